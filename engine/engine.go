@@ -43,6 +43,7 @@ type Engine interface {
 
 	// Debt returns how near Write is to waiting for a flush or a compaction: 0 is far
 	// away, and at 1 the next Write may wait. It may take a while on a sick disk.
+	// While it is called several times a second, background work yields to writers (Brake).
 	Debt() float64
 
 	// Close flushes what it can and releases the files. Snapshots must be closed
