@@ -3,11 +3,12 @@ package pebbledb
 import "sync/atomic"
 
 // memtableStop and level0Stop are how many full memtables, and layers of tables in level 0,
-// make pebble stop writers. From level0Compact layers on it compacts them.
+// make pebble stop writers. From level0Compact layers on it compacts them. Each such compaction
+// rewrites the whole level below, so the more layers share one, the less a row costs.
 const (
 	memtableStop  = 12
-	level0Compact = 8
-	level0Stop    = 24
+	level0Compact = 16
+	level0Stop    = 64
 )
 
 // entryBytes is about what an operation takes in a memtable beside key and value.
@@ -40,5 +41,10 @@ func (e *Engine) Debt() float64 {
 	}
 	m := e.db.Metrics()
 	waiting := e.unflushed.settle(int64(m.MemTable.Size), e.opts.memtableSize())
-	return min(1, max(float64(waiting)/float64(memtableStop*e.opts.memtableSize()), float64(m.Levels[0].Sublevels)/level0Stop))
+	memtables, layers := float64(waiting)/float64(e.opts.memtableSize()), float64(m.Levels[0].Sublevels)
+	// Pebble rewrites value files only when no other compaction is due.
+	garbage := float64(m.BlobFiles.ValueSize-m.BlobFiles.ReferencedValueSize) / float64(m.BlobFiles.ValueSize+1)
+	e.flushBrake.Observe(e.last.Load(), memtables < 2)
+	e.compactionBrake.Observe(e.last.Load(), layers < 1.5*level0Compact && garbage < 1.1*garbageRatio)
+	return min(1, max(memtables/memtableStop, layers/level0Stop))
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/engine"
 )
 
 // files is the file system for pebble. Pebble writes and reads its tables block by block, and
@@ -38,6 +40,12 @@ func (f files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, er
 	if isValues {
 		w.engine = f.engine
 	}
+	switch category {
+	case "pebble-memtable-flush":
+		w.brake = &f.engine.flushBrake
+	case "pebble-compaction", "pebble-blob-file-rewrite":
+		w.brake = &f.engine.compactionBrake
+	}
 	return w, nil
 }
 
@@ -56,6 +64,9 @@ type written struct {
 	buf *[bufferBytes]byte
 	n   int // bytes in buf
 
+	brake *engine.Brake // nil: a caller waits for this file
+	duty  engine.Duty
+
 	// engine is ended when values that are kept apart cannot be written; nil for a table.
 	// Pebble must not hear of that: it gives up such a file twice, and panics.
 	engine *Engine
@@ -72,6 +83,9 @@ func (w *written) check(err error) error {
 
 // Write implements vfs.File.
 func (w *written) Write(p []byte) (int, error) {
+	if w.brake != nil && w.brake.On() {
+		w.duty.Step()
+	}
 	total := len(p)
 	for len(p) > 0 {
 		n := copy(w.buf[w.n:], p)

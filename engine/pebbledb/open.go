@@ -39,6 +39,8 @@ type Engine struct {
 	flushed       atomic.Bool // a memtable became a table since durable was looked up
 	unflushed     unflushed
 
+	flushBrake, compactionBrake engine.Brake
+
 	writes, written, flushes, stalls atomic.Uint64
 
 	ingestDir    string

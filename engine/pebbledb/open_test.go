@@ -185,11 +185,11 @@ func TestFailedReadIsFatal(t *testing.T) {
 		return nil
 	}))
 	e := open(t, "d", pebbledb.Options{FS: fs})
-	put(t, e, "k", "v")
+	put(t, e, "k", strings.Repeat("v", 1<<10)) // in a value file, which Open does not read
 	require.NoError(t, e.Close())
 
 	fatal := make(chan error, 2)
-	e = open(t, "d", pebbledb.Options{FS: fs, CacheBytes: 1, OnFatal: func(err error) { fatal <- err }})
+	e = open(t, "d", pebbledb.Options{FS: fs, OnFatal: func(err error) { fatal <- err }})
 	s := e.Snapshot()
 	broken.Store(true)
 	_, found, err := s.Get(engine.Raw, []byte("k"))

@@ -88,12 +88,14 @@ func (o Options) pebble(e *Engine) *pebble.Options {
 		FS:                          files{o.FS, e},
 		ReadOnly:                    o.ReadOnly,
 		DisableWAL:                  true,
-		Cache:                       pebble.NewCache(o.CacheBytes),
+		Cache:                       pebble.NewCache(o.CacheBytes + 2*o.memtableSize()), // pebble takes its memtables out of it
+		MaxOpenFiles:                openFiles(),
 		MemTableSize:                uint64(o.memtableSize()),
 		MemTableStopWritesThreshold: memtableStop,
-		L0CompactionThreshold:       level0Compact,
+		L0CompactionThreshold:       2 * level0Compact, // pebble counts each layer twice
 		L0StopWritesThreshold:       level0Stop,
 		LBaseMaxBytes:               baseLevelSize,
+		TargetByteDeletionRate:      deletionRate,
 		FormatMajorVersion:          formatVersion,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 		Logger:                      &logger{log: o.Logger, engine: e},
@@ -119,8 +121,18 @@ const (
 	baseLevelSize = 512 << 20
 )
 
-// apart is how values are kept apart from their keys. They are written again when half of those
-// in files are garbage. That the values of a table are scattered over many files is no reason:
+// mostOpenFiles bounds the memory for readers of open files.
+const mostOpenFiles = 16 << 10
+
+// deletionRate is how many bytes of obsolete files pebble removes a second, unless they pile up or
+// the disk is low. A file system that discards freed blocks holds up every sync while it does.
+const deletionRate = 128 << 20
+
+// garbageRatio is the part of the value files that may be garbage.
+const garbageRatio = 0.5
+
+// apart is how values are kept apart from their keys. They are written again when their files
+// hold too much garbage. That the values of a table are scattered over many files is no reason:
 // each is read by itself anyway.
 func apart(bytes int) pebble.ValueSeparationPolicy {
 	return pebble.ValueSeparationPolicy{
@@ -128,6 +140,6 @@ func apart(bytes int) pebble.ValueSeparationPolicy {
 		MinimumSize:           bytes,
 		MaxBlobReferenceDepth: 10_000,
 		RewriteMinimumAge:     time.Minute,
-		TargetGarbageRatio:    0.5,
+		TargetGarbageRatio:    garbageRatio,
 	}
 }
