@@ -44,7 +44,10 @@ const (
 	// collectRest is how much longer the collector rests than it works.
 	collectRest = 3
 
-	stepRows  = 8 << 10   // are looked at in one go
+	// removeRest leaves the disk to others between two steps of removing a file.
+	removeRest = 15 * time.Millisecond
+
+	stepRows  = 2 << 10   // are looked at in one go
 	moveRows  = 256       // are written again in one batch,
 	moveBytes = 256 << 10 // or about so many bytes of values
 )
@@ -322,7 +325,7 @@ func (e *Engine) removeFiles() error {
 	if l.since > floor {
 		return nil
 	}
-	if err := e.blobs.Remove(l.files); err != nil {
+	if err := e.blobs.Remove(l.files, func() { _ = e.rest(removeRest) }); err != nil {
 		return err
 	}
 	e.collector.removed.Add(int64(len(l.files)))

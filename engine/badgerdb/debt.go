@@ -2,6 +2,7 @@ package badgerdb
 
 import (
 	"sync"
+	"time"
 
 	"github.com/dgraph-io/badger/v4"
 )
@@ -41,7 +42,26 @@ func (e *Engine) Debt() float64 {
 		return 0
 	}
 	full, bytes := e.full.unflushed(e.durable.Load(), e.inserted.Load())
-	return debtOf(e.db.Opts(), e.db.Levels()[0].NumTables, float64(full)+min(1, float64(bytes)/float64(e.memtable.size)))
+	debt := debtOf(e.db.Opts(), e.db.Levels()[0].NumTables, float64(full)+min(1, float64(bytes)/float64(e.memtable.size)))
+	e.brake.Observe(e.last.Load(), debt < brakeDebt)
+	return debt
+}
+
+// brakeDebt lies between the debt at which level 0 is compacted and that at which a store slows
+// its writers.
+const brakeDebt = 0.42
+
+// tablePause is about four times what a compaction takes for a table.
+const tablePause = 400 * time.Millisecond
+
+// pauseCompaction is called after a compaction has built a table. Badger builds up to five at a
+// time for each compaction; while the brake is on, they go on one by one.
+func (e *Engine) pauseCompaction() {
+	e.braking.Lock()
+	defer e.braking.Unlock()
+	for end := time.Now().Add(tablePause); e.brake.On() && time.Now().Before(end); {
+		time.Sleep(tablePause / 20)
+	}
 }
 
 // debtOf is the debt of a database with so many tables in level 0 and memtables that are not

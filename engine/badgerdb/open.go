@@ -36,6 +36,8 @@ type Engine struct {
 	full      fullMemtables
 	collector collector
 	probing   sync.Mutex
+	brake     engine.Brake
+	braking   sync.Mutex // held by the compaction that pauses
 
 	// inUse is held for reading by whoever asks Badger something that needs no
 	// view, for writing by Close.

@@ -233,6 +233,7 @@ func (e *Engine) awaitRoom(ctx context.Context) error {
 // beforeTable has a compaction wait for room. When there will be none for it, it must not go
 // on, and the engine is done.
 func (e *Engine) beforeTable() {
+	e.pauseCompaction()
 	if err := e.awaitRoom(context.Background()); err != nil {
 		_ = e.fail(err)
 		select {}

@@ -204,8 +204,8 @@ func (f *Files) Bytes() (sum int64) {
 	return sum
 }
 
-// Remove deletes files that nobody has a pointer to any more.
-func (f *Files) Remove(numbers []uint32) error {
+// Remove deletes files that nobody has a pointer to any more. It calls pause between its steps.
+func (f *Files) Remove(numbers []uint32, pause func()) error {
 	for _, number := range numbers {
 		f.mu.Lock()
 		removed := f.files[number]
@@ -217,7 +217,7 @@ func (f *Files) Remove(numbers []uint32) error {
 		if err := removed.Close(); err != nil {
 			return errors.Wrap(err, "close a value file")
 		}
-		if err := f.fs.Remove(f.path(number)); err != nil {
+		if err := remove(f.fs, f.path(number), pause); err != nil {
 			return errors.Wrap(err, "remove a value file")
 		}
 	}

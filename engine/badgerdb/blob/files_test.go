@@ -43,7 +43,7 @@ func TestFilesGrowAndGo(t *testing.T) {
 	require.Equal(t, map[uint32]int64{a.File: 21}, f.Full())
 
 	require.NoError(t, f.Sync())
-	require.NoError(t, f.Remove([]uint32{a.File, 99}))
+	require.NoError(t, f.Remove([]uint32{a.File, 99}, func() {}))
 	_, err = f.Read(b)
 	require.ErrorIs(t, err, blob.ErrMissing)
 	require.NoError(t, f.Close())
