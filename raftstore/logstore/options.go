@@ -11,7 +11,7 @@ import (
 
 const (
 	defaultSegmentBytes    = 64 << 20
-	defaultRecycleSegments = 3
+	defaultRecycleSegments = 6
 	defaultCacheBytes      = 32 << 20
 
 	minSegmentBytes = 16 << 10
@@ -31,8 +31,8 @@ type Options struct {
 	// fewer files, smaller ones give space back sooner.
 	SegmentBytes int64
 	// RecycleSegments is how many emptied segments are kept to be written again;
-	// 3. Negative keeps none. A recycled file needs no new blocks, which halves
-	// the cost of a sync.
+	// 6. Negative keeps none. A recycled file needs no new blocks, which halves
+	// the cost of a sync. A flush of the engine frees up to five at once.
 	RecycleSegments int
 	// CacheBytes bounds the entries kept in memory; 32 MiB. Negative keeps none.
 	CacheBytes int64
