@@ -11,6 +11,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pingcap/kvproto/pkg/raft_cmdpb"
 
+	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -81,7 +82,7 @@ func (s *Store) measure(ctx context.Context, c sizeCheck) (walked uint64) {
 	began := s.now()
 	view := s.options.Engine.Snapshot()
 	defer view.Close()
-	m, err := worker.Measure(ctx, view, c.region, s.config.splitLimits(), c.policy, s.options.AlignSplitKey)
+	m, err := worker.Measure(s.yielding(ctx), view, c.region, s.config.splitLimits(), c.policy, s.options.AlignSplitKey)
 	if err != nil {
 		if ctx.Err() == nil && !s.suspect(c.region.Id, err) {
 			s.logger.Error("region could not be measured", "region", c.region.Id, "err", err)
@@ -102,6 +103,18 @@ func (s *Store) measure(ctx context.Context, c sizeCheck) (walked uint64) {
 		s.refuseWish(c.region.Id, c.mark, &region.Refused{Region: c.region.Id, Why: "it holds no two keys to part", Final: true})
 	}
 	return m.Bytes
+}
+
+// yielding returns the IterOptions.Stop of a scan in the background: it ends the scan with ctx, and
+// pauses it while writes are under way.
+func (s *Store) yielding(ctx context.Context) func() error {
+	var duty engine.Duty
+	return func() error {
+		if !s.options.Manual && s.pending.writes.Load() > 0 {
+			duty.Step()
+		}
+		return ctx.Err()
+	}
 }
 
 func (s *Store) tellMeasured(r *metapb.Region, told peer.Measured) {

@@ -23,6 +23,7 @@ type estimate struct {
 	asked    walk          // what is under way
 	whole    Size          // as measured, when the region is too large and cannot be split
 	cut      bool          // the last walk found where to split, and nothing came of it yet
+	misses   int           // checks in a row that found the region small enough
 	hurry    bool          // for the next look
 	ticks    int
 }
@@ -54,6 +55,19 @@ func (e *estimate) set(measured Size) {
 	e.add(during)
 }
 
+// onMeasured takes the result of a walk.
+func (e *estimate) onMeasured(m Measured, c *Config) {
+	if m.Size.Known() {
+		misses, suspected := e.misses, e.size.tooLarge(c)
+		if e.set(m.Size); suspected && !m.Size.tooLarge(c) {
+			e.misses = misses + 1
+		}
+	}
+	if e.cut = m.Cut; !m.Cut && m.Size.tooLarge(c) {
+		e.whole = m.Size
+	}
+}
+
 // forget follows a change of what the region is. It is measured at the next tick.
 func (e *estimate) forget() { *e = estimate{ticks: e.ticks, hurry: true} }
 
@@ -68,10 +82,14 @@ func (e *estimate) share(parts uint64) {
 // A region that may be too large is walked over again when so large a part of a
 // region was written since the last walk; one that cannot be split, when as much was
 // written as it had; one from which was deleted, when that was so large a part of its keys.
+//
+// Overwritten rows count as growth, so each check that finds the region small enough doubles the
+// first part, up to overwrittenPart.
 const (
-	freshPart    = 16
-	deletedPart  = 2
-	someDeletion = 1000
+	overwrittenPart = 2
+	freshPart       = 16
+	deletedPart     = 2
+	someDeletion    = 1000
 )
 
 // due says which walk to ask for now.
@@ -88,8 +106,9 @@ func (e *estimate) due(c *Config) walk {
 
 // needs says which walk may find something to do.
 func (e *estimate) needs(c *Config) walk {
-	grown := e.fresh.Bytes >= max(c.RegionMaxBytes/freshPart, e.whole.Bytes) ||
-		e.fresh.Keys >= max(c.RegionMaxKeys/freshPart, e.whole.Keys)
+	part := max(uint64(freshPart)>>e.misses, overwrittenPart)
+	grown := e.fresh.Bytes >= max(c.RegionMaxBytes/part, e.whole.Bytes) ||
+		e.fresh.Keys >= max(c.RegionMaxKeys/part, e.whole.Keys)
 	mayBeLarge := !e.size.Known() || e.size.tooLarge(c)
 	switch {
 	case e.cut, grown && mayBeLarge:

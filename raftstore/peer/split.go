@@ -79,13 +79,7 @@ func (p *Peer) checkSplit(out *Output) {
 // onMeasured hears what a walk over the region has found.
 func (p *Peer) onMeasured(m Measured) {
 	p.estimate.asked = noWalk
-	if m.Version != region.EpochOf(p.region).Version {
-		return
-	}
-	if m.Size.Known() {
-		p.estimate.set(m.Size)
-	}
-	if p.estimate.cut = m.Cut; !m.Cut && m.Size.tooLarge(p.config) {
-		p.estimate.whole = m.Size
+	if m.Version == region.EpochOf(p.region).Version {
+		p.estimate.onMeasured(m, p.config)
 	}
 }

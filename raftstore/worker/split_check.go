@@ -2,7 +2,6 @@ package worker
 
 import (
 	"bytes"
-	"context"
 	"slices"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -37,11 +36,11 @@ type Measured struct {
 // Measure walks over the rows of a region and finds out where to cut it. The walk
 // ends when there are as many keys as a split takes. align moves the key of a
 // transaction's row back to where all rows of its user key begin; raw keys stay as
-// they are.
-func Measure(ctx context.Context, view engine.Snapshot, r *metapb.Region, l SplitLimits, p SplitPolicy, align func([]byte) []byte) (Measured, error) {
+// they are. stop is as in engine.IterOptions.
+func Measure(stop func() error, view engine.Snapshot, r *metapb.Region, l SplitLimits, p SplitPolicy, align func([]byte) []byte) (Measured, error) {
 	w := rows{view: view}
 	defer w.close()
-	w.open(engine.IterOptions{Lower: r.StartKey, Upper: r.EndKey, Stop: ctx.Err})
+	w.open(engine.IterOptions{Lower: r.StartKey, Upper: r.EndKey, Stop: stop})
 	var f finder = &sizeFinder{limits: l, last: r.StartKey}
 	if p == SplitInHalf {
 		f = &halfFinder{start: r.StartKey, step: 1}

@@ -30,7 +30,7 @@ func measure(t *testing.T, e engine.Engine, r *metapb.Region, l worker.SplitLimi
 	t.Helper()
 	view := e.Snapshot()
 	defer view.Close()
-	m, err := worker.Measure(t.Context(), view, r, l, p, func(key []byte) []byte { return key[:1] })
+	m, err := worker.Measure(t.Context().Err, view, r, l, p, func(key []byte) []byte { return key[:1] })
 	require.NoError(t, err)
 	return m
 }
@@ -122,7 +122,7 @@ func TestAWalkEndsWithItsContext(t *testing.T) {
 	cancel()
 	view := filled(t, 10).Snapshot()
 	defer view.Close()
-	_, err := worker.Measure(ctx, view, whole, worker.SplitLimits{}, worker.SplitInHalf, nil)
+	_, err := worker.Measure(ctx.Err, view, whole, worker.SplitLimits{}, worker.SplitInHalf, nil)
 	require.ErrorIs(t, err, context.Canceled)
 }
 
