@@ -147,6 +147,17 @@ func (c *Cluster) Split(ctx context.Context, keys ...[]byte) error {
 	if err != nil {
 		return err
 	}
+	err = c.Scheduler.wait(ctx, "aware of a leader", func() error {
+		var region struct{ Leader struct{ ID uint64 } }
+		err := c.Scheduler.get(ctx, fmt.Sprint("/pd/api/v1/region/id/", status.Regions[0].ID), &region)
+		if err == nil && region.Leader.ID == 0 {
+			err = errors.New("no leader has reported")
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
 	args := []string{"region", "split", fmt.Sprint(status.Regions[0].ID), "--scheduler", c.Scheduler.Address}
 	for _, k := range keys {
 		args = append(args, fmt.Sprintf("hex:%x", k))
