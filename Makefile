@@ -96,7 +96,7 @@ bench: build ## our cluster against a three-process etcd in the same run (about 
 	$(GO) run ./tests/bench -flotilla $(BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-sustained
-bench-sustained: build ## the same sides filled for hours, minute by minute (3 hours; BENCH_FLAGS="-sides pebble,etcd -duration 1m")
+bench-sustained: build ## the same sides filled for hours, minute by minute (2.5 hours; BENCH_FLAGS="-sides pebble,etcd -duration 1m")
 	$(GO) run ./tests/bench sustained -flotilla $(BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-large

@@ -20,15 +20,17 @@
 // The sub-command sustained shows what becomes of the rate when clusters are filled. Each
 // side has the machine for itself, for ten minutes with each size of values. Every
 // second put writes a new key until a replica holds -data, the others overwrite. After
-// that the side gets half of the rate it reached, whatever its answers take: latencies
+// that a side of ours gets half of the rate it reached, whatever its answers take: latencies
 // count from the time a put was due. etcd keeps a minute of its history. There is a row for
 // each minute, with the longest time in which no put was answered, the memory of a store
 // that no file backs, and what the disk wrote for each byte put. The disk counts for everybody:
-// nothing else may run on the machine.
+// nothing else may run on the machine. A probe syncs one block fifty times a second; "disk stalled"
+// is the sum of its syncs that took more than 50 ms.
 //
 // The sub-command large fills one store and has it start after a kill -9, scan, split, send a
 // snapshot and check its replicas, at a tenth of its size and in full: what each byte costs
-// should not grow with what lies around it.
+// should not grow with what lies around it. Before each task the store's files are dropped from
+// the page cache, which would hold the small store and not the large one.
 //
 // It judges nothing: goals are in README.md and rows of docs/ledger.md.
 package main

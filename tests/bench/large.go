@@ -35,7 +35,8 @@ type task struct {
 	What   string        `json:"task"`
 	Bytes  int64         `json:"bytes"` // of keys and values that it concerns
 	Took   time.Duration `json:"took_ns"`
-	CPU    time.Duration `json:"cpu_ns"` // of the cluster's processes
+	CPU    time.Duration `json:"cpu_ns"`          // of the cluster's processes
+	Memory int64         `json:"anonymous_bytes"` // of the larger store, at its highest
 }
 
 // perGiB is the CPU for a gibibyte.
@@ -45,7 +46,7 @@ func (t task) perGiB() time.Duration {
 
 func (t task) String() string {
 	size, _ := t.Size.MarshalText() // never fails
-	return fmt.Sprintf("%s, %s: %s: %v, %v CPU, %d MiB", t.Engine, size, t.What, short(t.Took), short(t.CPU), t.Bytes>>20)
+	return fmt.Sprintf("%s, %s: %s: %v, %v CPU, %d MiB, %d MiB of memory", t.Engine, size, t.What, short(t.Took), short(t.CPU), t.Bytes>>20, t.Memory>>20)
 }
 
 // large is the sub-command: it shows whether work on one part of a store costs more when the

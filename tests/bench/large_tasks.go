@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -24,6 +25,9 @@ import (
 // measure has the store do something, and notes what that took.
 func (s *sized) measure(ctx context.Context, what string, do func(context.Context) (int64, error)) error {
 	t := task{Engine: s.engine, Size: s.size, What: what}
+	if err := evict(filepath.Join(s.dir, s.engine)); err != nil {
+		return err
+	}
 	before := map[*process.Process]time.Duration{} // one that is started meanwhile begins at 0
 	for _, role := range s.cluster.Roles() {
 		used, err := role.CPU()
@@ -33,11 +37,13 @@ func (s *sized) measure(ctx context.Context, what string, do func(context.Contex
 		before[role.Process] = used
 	}
 	begin := time.Now()
+	peak := watchMemory(s.stores())
 	var err error
-	if t.Bytes, err = do(ctx); err != nil {
+	t.Bytes, err = do(ctx)
+	t.Took, t.Memory = time.Since(begin), max(peak(), mostMemory(s.stores()))
+	if err != nil {
 		return err
 	}
-	t.Took = time.Since(begin)
 	for _, role := range s.cluster.Roles() {
 		used, err := role.CPU()
 		if err != nil {
@@ -48,6 +54,31 @@ func (s *sized) measure(ctx context.Context, what string, do func(context.Contex
 	s.done = append(s.done, t)
 	fmt.Fprintln(s.progress, t)
 	return nil
+}
+
+// watchMemory samples the anonymous memory of processes until peak is called.
+func watchMemory(all []*process.Process) (peak func() int64) {
+	result := make(chan int64)
+	go func() {
+		for most := int64(0); ; {
+			most = max(most, mostMemory(all))
+			select {
+			case result <- most:
+				return
+			case <-time.After(100 * time.Millisecond):
+			}
+		}
+	}()
+	return func() int64 { return <-result }
+}
+
+func mostMemory(all []*process.Process) (most int64) {
+	for _, p := range all {
+		if memory, err := p.AnonymousMemory(); err == nil { // else the task has killed it
+			most = max(most, memory)
+		}
+	}
+	return most
 }
 
 const fillers = 64
@@ -198,7 +229,7 @@ func (s *sized) check(ctx context.Context) (int64, error) {
 }
 
 func printTasks(w io.Writer, tasks []task) {
-	t := newTable(w, "engine", "store", "task", "MiB", "took", "CPU", "CPU a GiB", "against the smallest store")
+	t := newTable(w, "engine", "store", "task", "MiB", "took", "CPU", "CPU a GiB", "against the smallest store", "memory MiB")
 	first := map[string]time.Duration{}
 	for _, done := range tasks {
 		size, _ := done.Size.MarshalText() // never fails
@@ -207,7 +238,7 @@ func printTasks(w io.Writer, tasks []task) {
 			first[what] = done.perGiB()
 		}
 		t.AppendRow(table.Row{done.Engine, string(size), done.What, done.Bytes >> 20, short(done.Took), short(done.CPU), short(done.perGiB()),
-			fmt.Sprintf("%.2f", float64(done.perGiB())/float64(first[what]))})
+			fmt.Sprintf("%.2f", float64(done.perGiB())/float64(first[what])), done.Memory >> 20})
 	}
 	t.Render()
 }

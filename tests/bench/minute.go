@@ -18,6 +18,7 @@ type minute struct {
 	P99     time.Duration `json:"p99_ns"`
 	Longest time.Duration `json:"longest_ns"`       // latency
 	Stall   time.Duration `json:"stall_ns"`         // the longest time in which no put was answered
+	Disk    time.Duration `json:"disk_stalled_ns"`  // the sum of the probe's slow syncs
 	CPU     time.Duration `json:"cpu_ns_per_put"`   // of all processes, the load included
 	Memory  int64         `json:"anonymous_bytes"`  // of the largest store, at its highest
 	Written float64       `json:"written_per_byte"` // by the disk, for each byte of keys and values and replica
@@ -37,6 +38,7 @@ func (m *minute) add(o minute) {
 	m.latency.Merge(o.latency)
 	m.Stall = max(m.Stall, o.Stall)
 	m.Memory = max(m.Memory, o.Memory)
+	m.Disk += o.Disk
 	m.Failed += o.Failed
 	m.Failure = cmp.Or(m.Failure, o.Failure)
 	m.used.cpu += o.used.cpu
@@ -56,8 +58,8 @@ func (m *minute) finish(pairSize int) {
 }
 
 func (m minute) String() string {
-	text := fmt.Sprintf("%.0f/s, p50 %v, p99 %v, longest %v, stall %v, %.1f µs CPU a put, %d MiB, %.1f bytes written a byte",
-		m.Rate, short(m.P50), short(m.P99), short(m.Longest), short(m.Stall), float64(m.CPU)/1000, m.Memory>>20, m.Written)
+	text := fmt.Sprintf("%.0f/s, p50 %v, p99 %v, longest %v, stall %v, disk stalled %v, %.1f µs CPU a put, %d MiB, %.1f bytes written a byte",
+		m.Rate, short(m.P50), short(m.P99), short(m.Longest), short(m.Stall), short(m.Disk), float64(m.CPU)/1000, m.Memory>>20, m.Written)
 	if m.Failed > 0 {
 		text += fmt.Sprintf(", %d failed, the first with: %s", m.Failed, m.Failure)
 	}
@@ -113,6 +115,12 @@ func (m *monitor) answered(begin, now time.Time) {
 	if now.After(m.last) {
 		m.now.Stall, m.last = max(m.now.Stall, now.Sub(m.last)), now
 	}
+}
+
+func (m *monitor) diskStalled(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.now.Disk += d
 }
 
 func (m *monitor) failed(err error) {

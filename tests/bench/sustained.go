@@ -79,7 +79,7 @@ func readFilling(args []string) (f filling, err error) {
 	flags.IntVar(&f.inFlight, "inflight", 256, "puts under way at once")
 	flags.DurationVar(&f.duration, "duration", 10*time.Minute, "of each side with each value size at its full rate, and again at half of it")
 	flags.TextVar(&f.data, "data", quantity.Size(4<<30), "`size` of the keys and values of a replica; when it has them all puts overwrite")
-	flags.BoolVar(&f.half, "half", true, "go on at half of the measured rate, whatever the answers take")
+	flags.BoolVar(&f.half, "half", true, "our sides go on at half of the measured rate, whatever the answers take")
 	flags.StringVar(&f.output, "o", "", "file for the result as JSON")
 	_ = flags.Parse(args) // it exits
 

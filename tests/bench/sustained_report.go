@@ -25,7 +25,7 @@ func (r fillReport) print(w io.Writer) {
 	data, _ := r.Data.MarshalText() // never fails
 	fmt.Fprintf(w, "%s, GOMAXPROCS %d, puts of new and of existing keys in turn, %d in flight, up to %s a replica\n",
 		r.Machine, r.GOMAXPROCS, r.InFlight, data)
-	t := newTable(w, "value", "side", "load", "minute", "puts/s", "p50", "p99", "longest", "stall", "CPU µs/put", "memory MiB", "written x", "failed")
+	t := newTable(w, "value", "side", "load", "minute", "puts/s", "p50", "p99", "longest", "stall", "disk stalled", "CPU µs/put", "memory MiB", "written x", "failed")
 	for _, turn := range r.Turns {
 		for _, s := range []struct {
 			load string
@@ -35,7 +35,7 @@ func (r fillReport) print(w io.Writer) {
 				continue
 			}
 			for i, m := range s.Minutes {
-				t.AppendRow(table.Row{turn.ValueSize, turn.Side, s.load, i + 1, fmt.Sprintf("%.0f", m.Rate), short(m.P50), short(m.P99), short(m.Longest), short(m.Stall),
+				t.AppendRow(table.Row{turn.ValueSize, turn.Side, s.load, i + 1, fmt.Sprintf("%.0f", m.Rate), short(m.P50), short(m.P99), short(m.Longest), short(m.Stall), short(m.Disk),
 					fmt.Sprintf("%.1f", float64(m.CPU)/1000), m.Memory >> 20, fmt.Sprintf("%.1f", m.Written), m.Failed})
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 )
 
@@ -64,7 +65,7 @@ func (f filling) fill(ctx context.Context, s side, t *turn) (err error) {
 	if t.Full, err = f.stretch(ctx, s, writers, 0, t.String()+", full rate"); err != nil {
 		return err
 	}
-	if f.half {
+	if f.half && t.Side != "etcd" {
 		if t.Half, err = f.stretch(ctx, s, writers, t.Full.Whole.Rate/2, t.String()+", half of it"); err != nil {
 			return err
 		}
@@ -79,11 +80,14 @@ func (f filling) fill(ctx context.Context, s side, t *turn) (err error) {
 // stretch lets all writers put, and takes down each minute.
 func (f filling) stretch(ctx context.Context, s side, writers []*writer, rate float64, title string) (*stretch, error) {
 	ctx, stop := context.WithCancelCause(ctx)
+	var probe sync.WaitGroup
+	defer probe.Wait()
 	defer stop(nil)
 	m, err := newMonitor(s, f.dir, pairSize(writers[0].valueSize))
 	if err != nil {
 		return nil, err
 	}
+	probe.Go(func() { stop(probeDisk(ctx, f.dir, m.diskStalled)) })
 	begin, done := m.begin.at, make(chan error, 1)
 	end := begin.Add(f.duration)
 	p := &pace{begin: begin, end: end, rate: rate}
