@@ -29,6 +29,7 @@ type collector struct {
 	usage   usage               // written under Engine.writing
 	written map[string]struct{} // likewise: the stored keys written during a step; nil: there is none
 	leaving leaving
+	budget  budget       // of the round under way
 	removed atomic.Int64 // files
 }
 
@@ -41,7 +42,7 @@ type leaving struct {
 const (
 	collectInterval = 100 * time.Millisecond
 
-	// collectRest is how much longer the collector rests than it works.
+	// collectRest is how much longer the collector rests than it works, within its budget.
 	collectRest = 3
 
 	// removeRest leaves the disk to others between two steps of removing a file.
@@ -108,6 +109,11 @@ func (e *Engine) rest(d time.Duration) error {
 	return errStopped
 }
 
+// yield rests between two steps of a round.
+func (e *Engine) yield(pause time.Duration) error {
+	return e.rest(e.collector.budget.shorten(pause, e.blobs.Bytes()))
+}
+
 func (e *Engine) collectOnce() error {
 	if err := e.removeFiles(); err != nil || len(e.collector.leaving.files) > 0 || e.blobs.Bytes() < e.leastGarbage() {
 		return err
@@ -123,7 +129,7 @@ func (e *Engine) collectOnce() error {
 	if err := e.VerifyTables(); err != nil { // a damaged block hides the rows behind it
 		return err
 	}
-	if err := e.rest(collectRest * time.Since(began)); err != nil {
+	if err := e.yield(collectRest * time.Since(began)); err != nil {
 		return err
 	}
 	leaves := func(_ []byte, at blob.Pointer) bool { return slices.Contains(leave, at.File) }
@@ -155,7 +161,9 @@ func (e *Engine) emptiest() []uint32 {
 	if garbage < e.leastGarbage() {
 		return nil
 	}
-	return emptiest(full, used, e.leastGarbage(), e.freeBytes())
+	free := e.freeBytes()
+	e.collector.budget = budgetOf(used, e.leastGarbage(), free)
+	return emptiest(full, used, e.leastGarbage(), free)
 }
 
 // useOfFiles returns the value files that get no more, and their sizes. Every row that points to
@@ -175,19 +183,15 @@ func (e *Engine) freeBytes() int64 {
 	return int64(min(usage.AvailBytes, math.MaxInt64))
 }
 
-// emptiest returns which of the full files to give up. There may be half as much garbage again as
-// there is in use, or as much as the disk has room, and always a least amount. If there is more,
+// emptiest returns which of the full files to give up. If the garbage exceeds its budget,
 // the emptiest files go until two thirds of that are left, or the others are full but for a fifth.
 // What is in use is written again first, and takes half of the disk's room at most.
 func emptiest(full, used map[uint32]int64, least, free int64) (leave []uint32) {
-	garbage, live := int64(0), int64(0)
+	garbage := int64(0)
 	for number, size := range full {
 		garbage += size - used[number]
 	}
-	for _, bytes := range used {
-		live += bytes
-	}
-	most := max(min(live+live/2, free), least)
+	most := budgetOf(used, least, free).garbage
 	if garbage < most {
 		return nil
 	}
@@ -227,7 +231,7 @@ func (e *Engine) eachApart(wanted func(key []byte, at blob.Pointer) bool, mostBy
 		if err != nil {
 			return err
 		}
-		if err := e.rest(collectRest * time.Since(began)); err != nil {
+		if err := e.yield(collectRest * time.Since(began)); err != nil {
 			return err
 		}
 	}
@@ -325,7 +329,7 @@ func (e *Engine) removeFiles() error {
 	if l.since > floor {
 		return nil
 	}
-	if err := e.blobs.Remove(l.files, func() { _ = e.rest(removeRest) }); err != nil {
+	if err := e.blobs.Remove(l.files, func() { _ = e.yield(removeRest) }); err != nil {
 		return err
 	}
 	e.collector.removed.Add(int64(len(l.files)))

@@ -18,7 +18,8 @@
 //     it does not notice damage, and its garbage collection brings deleted rows back.
 //   - Values that no row has any more are given up file by file (collect.go). The files take at
 //     most two and a half times what is in use, and four memtables; while old ones are being
-//     emptied, also what is written meanwhile. On a disk with less room there is less garbage.
+//     emptied, also what is written meanwhile, and the more that is, the less the collector
+//     pauses (budget.go). On a disk with less room there is less garbage.
 //   - Every stored value carries a checksum that is tied to its key.
 //   - Its background errors only reach its log. The logger given to it knows them
 //     and stops the engine (logger.go). One does not even get there: a table that

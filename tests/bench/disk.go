@@ -13,9 +13,9 @@ import (
 
 const (
 	// spaceFactor is how much of the disk three replicas take for each byte of data:
-	// three times what they hold, for the log, for versions that were overwritten and for
+	// four times what they hold, for the log, for versions that were overwritten and for
 	// compactions.
-	spaceFactor = 3 * 3
+	spaceFactor = 3 * 4
 
 	// spaceReserve of the disk is never used.
 	spaceReserve = 1 << 30
