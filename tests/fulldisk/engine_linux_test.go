@@ -92,6 +92,9 @@ func TestLife(t *testing.T) {
 	for ; written < 75 || e.DurableSeq() == 0; written++ { // some memtables
 		require.NoError(t, write(written))
 	}
+	if os.Getenv("KIND") == "badger" { // a table that is being written has no blocks set aside: docs/status.md
+		require.Eventually(t, func() bool { return e.Stats().Compactions > 0 }, 20*time.Second, 10*time.Millisecond)
+	}
 	fill(t, disk)
 	go func() {
 		for n := written; n < 2000 && write(n) == nil; n++ {
