@@ -56,15 +56,15 @@ small-world: ## every interleaving of small Raft groups (16 seconds)
 	$(GO) test ./raft -count=1 -timeout 10m -v -run SmallWorld -world
 
 .PHONY: mutants
-mutants: ## plants bugs in the Raft core, runs every rig on each, writes docs/mutants.md (15 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 120m -v -run 'TestMutants$$' ./tests/mutants -out $(abspath docs/mutants.md) $(MUTANTS_FLAGS)
+mutants: ## plants bugs in the Raft core, runs every rig on each, prints the table (15 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 120m -v -run 'TestMutants$$' ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: region-mutants
-region-mutants: ## the same for stores full of regions, writes docs/mutants-regions.md
-	$(GO) test -tags mutants -count=1 -timeout 240m -v -run TestRegionMutants ./tests/mutants -out $(abspath docs/mutants-regions.md) $(MUTANTS_FLAGS)
+region-mutants: ## the same for stores full of regions
+	$(GO) test -tags mutants -count=1 -timeout 240m -v -run TestRegionMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: txn-mutants
-txn-mutants: ## the same for transactions, prints the table
+txn-mutants: ## the same for transactions
 	$(GO) test -tags mutants -count=1 -timeout 120m -v -run TestTransactionMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: compat

@@ -12,10 +12,10 @@ import (
 	"github.com/flotillakv/flotilla/tests/mutants"
 )
 
-// TestWhatProofNamesExists: every row of docs/proof.md names tests that exist, and
+// TestWhatProofNamesExists: every row of tests/proof.md names tests that exist, and
 // mutants that are on the list; no row is missing.
 func TestWhatProofNamesExists(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "docs/proof.md"))
+	page, err := os.ReadFile(filepath.Join(root, "tests/proof.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,6 @@
 //
 // The list is held against the source in every run of the tests, so it does not
 // rot. With the build tag mutants the rigs are run against each of them, one after
-// the other, and docs/mutants.md is written (make mutants). make txn-mutants prints its
-// table.
+// the other, and the result is printed as a table: make mutants, make region-mutants and
+// make txn-mutants.
 package mutants
