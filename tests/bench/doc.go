@@ -32,5 +32,5 @@
 // should not grow with what lies around it. Before each task the store's files are dropped from
 // the page cache, which would hold the small store and not the large one.
 //
-// It judges nothing: goals are in README.md and rows of docs/ledger.md.
+// It judges nothing: goals and results are in docs/figures.md.
 package main

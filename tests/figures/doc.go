@@ -6,5 +6,5 @@
 // what many active regions cost (-active).
 //
 // It prints a table with the goals and exits with 1 when one is missed, so that it can
-// stand in a pipeline. Where the rows are kept is docs/ledger.md.
+// stand in a pipeline. Where the rows are kept is docs/figures.md.
 package main
