@@ -8,9 +8,9 @@ import (
 	"syscall"
 )
 
-// fileLimit returns how many descriptors this process may have open, 0 if it cannot be
+// FileLimit returns how many descriptors this process may have open, 0 if it cannot be
 // known. Go has raised the soft limit to the hard one when the process started.
-func fileLimit() int {
+func FileLimit() int {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		return 0

@@ -16,10 +16,10 @@ import (
 func TestSoftLimitIsRaised(t *testing.T) {
 	const soft = 100
 	if os.Getenv("FLOTILLA_TEST_LIMIT") != "" {
-		require.Greater(t, fileLimit(), soft)
+		require.Greater(t, FileLimit(), soft)
 		return
 	}
-	if fileLimit() <= soft {
+	if FileLimit() <= soft {
 		t.Skip("the hard limit is as low")
 	}
 	c := exec.Command("sh", "-c", `ulimit -Sn 100 && exec "$0" -test.run TestSoftLimitIsRaised`, os.Args[0])

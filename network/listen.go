@@ -16,7 +16,7 @@ const (
 )
 
 // process has the connections of all ports of this process: they share its descriptors.
-var process = newKeeper(fileLimit, openFiles)
+var process = newKeeper(FileLimit, openFiles)
 
 // Listen is net.Listen for TCP. When connections take the descriptors that the process needs
 // for files, those are closed that have been silent for longest; a new one always gets in.

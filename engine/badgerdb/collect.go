@@ -163,7 +163,7 @@ func (e *Engine) emptiest() []uint32 {
 	}
 	free := e.freeBytes()
 	e.collector.budget = budgetOf(used, e.leastGarbage(), free)
-	return emptiest(full, used, e.leastGarbage(), free)
+	return emptiest(full, used, e.collector.budget.garbage, free)
 }
 
 // useOfFiles returns the value files that get no more, and their sizes. Every row that points to
@@ -183,15 +183,14 @@ func (e *Engine) freeBytes() int64 {
 	return int64(min(usage.AvailBytes, math.MaxInt64))
 }
 
-// emptiest returns which of the full files to give up. If the garbage exceeds its budget,
+// emptiest returns which of the full files to give up. If the garbage has reached most,
 // the emptiest files go until two thirds of that are left, or the others are full but for a fifth.
 // What is in use is written again first, and takes half of the disk's room at most.
-func emptiest(full, used map[uint32]int64, least, free int64) (leave []uint32) {
+func emptiest(full, used map[uint32]int64, most, free int64) (leave []uint32) {
 	garbage := int64(0)
 	for number, size := range full {
 		garbage += size - used[number]
 	}
-	most := budgetOf(used, least, free).garbage
 	if garbage < most {
 		return nil
 	}

@@ -28,6 +28,10 @@ type Options struct {
 	// which is dear when they are short.
 	ApartBytes int
 
+	// OpenFiles is how many files stay open, from 1,000 to 16,384. Every flush leaves a value file,
+	// and a scan visits all of them in turn, so the least is too few from 15 GB on.
+	OpenFiles int
+
 	// ReadOnly opens an existing engine for reading. A failed read concerns what was
 	// asked for, and not the rest of the engine.
 	ReadOnly bool
@@ -89,7 +93,7 @@ func (o Options) pebble(e *Engine) *pebble.Options {
 		ReadOnly:                    o.ReadOnly,
 		DisableWAL:                  true,
 		Cache:                       pebble.NewCache(o.CacheBytes + 2*o.memtableSize()), // pebble takes its memtables out of it
-		MaxOpenFiles:                openFiles(),
+		MaxOpenFiles:                min(max(o.OpenFiles, leastOpenFiles), mostOpenFiles),
 		MemTableSize:                uint64(o.memtableSize()),
 		MemTableStopWritesThreshold: memtableStop,
 		L0CompactionThreshold:       2 * level0Compact, // pebble counts each layer twice
@@ -121,8 +125,10 @@ const (
 	baseLevelSize = 512 << 20
 )
 
-// mostOpenFiles bounds the memory for readers of open files.
-const mostOpenFiles = 16 << 10
+const (
+	leastOpenFiles = 1000     // pebble's default
+	mostOpenFiles  = 16 << 10 // bounds the memory for their readers
+)
 
 // deletionRate is how many bytes of obsolete files pebble removes a second, unless they pile up or
 // the disk is low. A file system that discards freed blocks holds up every sync while it does.

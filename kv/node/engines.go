@@ -1,7 +1,9 @@
 package node
 
 import (
+	"cmp"
 	"log/slog"
+	"math"
 	"runtime"
 
 	"github.com/pkg/errors"
@@ -9,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
 	"github.com/flotillakv/flotilla/engine/pebbledb"
+	"github.com/flotillakv/flotilla/network"
 )
 
 // chooseEngine returns the engine for a directory. One that was made before goes on with
@@ -54,10 +57,15 @@ func openEngine(dir string, c *StorageConfig, log *slog.Logger, fatal func(error
 	case Pebble:
 		return pebbledb.Open(dir, pebbledb.Options{
 			Logger: log, MemtableBytes: int64(c.MemtableSize), CacheBytes: int64(c.CacheSize), OnFatal: fatal,
+			OpenFiles: pebbleFiles(),
 		})
 	}
 	return nil, errors.Errorf("engine %q is not known", c.Engine)
 }
+
+// pebbleFiles returns how many files pebble may keep open: the quarter of the process's
+// descriptors that connections never take.
+func pebbleFiles() int { return cmp.Or(network.FileLimit(), math.MaxInt32) / 4 }
 
 // engineLimits returns what an engine takes in one batch, with memtables of that size.
 func engineLimits(name string, memtable int64) engine.Limits {

@@ -178,7 +178,7 @@ func openCopy(dir, scratch, kind string) (engine.Engine, error) {
 		}
 		return badgerdb.Open(scratch, badgerdb.Options{ReadOnly: true})
 	case Pebble:
-		return pebbledb.Open(scratch, pebbledb.Options{ReadOnly: true})
+		return pebbledb.Open(scratch, pebbledb.Options{ReadOnly: true, OpenFiles: pebbleFiles()})
 	}
 	return nil, errors.Errorf("engine %q is not known", kind)
 }
