@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/flotillakv/flotilla/raftstore/apply"
+	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -14,7 +15,7 @@ import (
 // everything queued into as few engine batches as possible.
 type applyWorker struct {
 	store   *Store
-	tasks   queue[apply.Task]
+	tasks   loop.Queue[apply.Task]
 	waiting atomic.Int64 // bytes of entries in tasks, and in those of the present round
 
 	appliers map[uint64]*apply.Applier // by region
@@ -27,7 +28,7 @@ type applyWorker struct {
 func newApplyWorker(s *Store) *applyWorker {
 	w := &applyWorker{
 		store:    s,
-		tasks:    newQueue[apply.Task](),
+		tasks:    loop.NewQueue[apply.Task](),
 		appliers: map[uint64]*apply.Applier{},
 		parked:   map[uint64][]apply.Task{},
 		round:    apply.NewRound(s.options.Engine, s.onApplied),
@@ -38,12 +39,12 @@ func newApplyWorker(s *Store) *applyWorker {
 	return w
 }
 
-func (w *applyWorker) wake() <-chan struct{} { return w.tasks.wake }
+func (w *applyWorker) Woken() <-chan struct{} { return w.tasks.Woken() }
 
 // hand queues a task; a worker that has ended answers at once.
 func (w *applyWorker) hand(t apply.Task) {
 	w.waiting.Add(bytesOf(t))
-	if !w.tasks.push(t) {
+	if !w.tasks.Push(t) {
 		w.abort(t)
 	}
 }
@@ -67,9 +68,9 @@ func (s *Store) waitsForApply() (bytes int64) {
 	return bytes
 }
 
-// step is one round.
-func (w *applyWorker) step() bool {
-	w.taken = w.tasks.take(w.taken)
+// Step is one round.
+func (w *applyWorker) Step() bool {
+	w.taken = w.tasks.Take(w.taken)
 	if len(w.taken) == 0 {
 		return false
 	}
@@ -163,8 +164,8 @@ func (w *applyWorker) undetermined(id uint64) error {
 	return &region.Undetermined{Region: id, Why: "the store stopped before the write was applied"}
 }
 
-func (w *applyWorker) stop() {
-	for _, task := range w.tasks.close() {
+func (w *applyWorker) Stop() {
+	for _, task := range w.tasks.Close() {
 		w.abort(task)
 	}
 	for _, id := range slices.Sorted(maps.Keys(w.parked)) {

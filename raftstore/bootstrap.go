@@ -59,7 +59,7 @@ func (s *Store) bootstrap(r *metapb.Region, campaign bool) error {
 	group.SetState(r.Id, descriptorMark, mark)
 	group.SetHardState(r.Id, &eraftpb.HardState{Term: keys.InitialTerm, Commit: keys.InitialIndex})
 	group.Begin(r.Id, keys.InitialIndex, keys.InitialTerm)
-	if err := s.logWriter.write(group); err != nil {
+	if err := s.logWriter.Write(group); err != nil {
 		s.fail(err)
 		return err
 	}

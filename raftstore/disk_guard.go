@@ -6,6 +6,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -28,10 +29,10 @@ import (
 // It is a loop: asking for the free space may take a while on a sick disk, and the
 // ticker must not wait.
 type diskGuard struct {
-	store  *Store
-	signal chan struct{}
-	asked  atomic.Bool
-	level  atomic.Int32 // of the constants below
+	store *Store
+	loop.Signal
+	asked atomic.Bool
+	level atomic.Int32 // of the constants below
 }
 
 const (
@@ -41,10 +42,9 @@ const (
 	diskFull
 )
 
-func newDiskGuard(s *Store) *diskGuard { return &diskGuard{store: s, signal: make(chan struct{}, 1)} }
+func newDiskGuard(s *Store) *diskGuard { return &diskGuard{store: s, Signal: loop.NewSignal()} }
 
-func (g *diskGuard) wake() <-chan struct{} { return g.signal }
-func (g *diskGuard) stop()                 {}
+func (g *diskGuard) Stop() {}
 
 // off says that nobody tells this store of its disk, or that nothing is reserved.
 func (g *diskGuard) off() bool {
@@ -55,11 +55,11 @@ func (g *diskGuard) off() bool {
 func (g *diskGuard) ask() {
 	if !g.off() {
 		g.asked.Store(true)
-		wake(g.signal)
+		g.Wake()
 	}
 }
 
-func (g *diskGuard) step() bool {
+func (g *diskGuard) Step() bool {
 	if !g.asked.Swap(false) {
 		return false
 	}
@@ -107,7 +107,7 @@ func (g *diskGuard) admit(r *metapb.Region, w *Write) error {
 	}
 	if g.level.Load() >= refusing {
 		full = g.store.options.StoreID
-	} else if stores := g.store.liveness.table.Load(); stores.Disk >= refusing {
+	} else if stores := g.store.liveness.Stores(); stores.Disk >= refusing {
 		full = fullMajority(r, stores, refusing)
 	}
 	if full == 0 {

@@ -5,20 +5,21 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/flotillakv/flotilla/raftstore/worker"
+	"github.com/flotillakv/flotilla/raftstore/loop"
+	"github.com/flotillakv/flotilla/raftstore/slowscore"
 )
 
 // engineWatch looks at the engine at every tick. It is a loop of its own: an engine may take
 // its time to answer when its disk is slow, and neither ticks nor heartbeats may wait for it.
 type engineWatch struct {
-	store     *Store
-	signal    chan struct{}
+	store *Store
+	loop.Signal
 	asked     atomic.Bool
 	diskBytes atomic.Uint64 // what the engine's files take
 	counted   time.Duration // the loop's alone: when they were counted
 
 	mu   sync.Mutex
-	slow *worker.SlowScore // of the looks since the last report
+	slow *slowscore.Score // of the looks since the last report
 }
 
 // slowDebt is a debt with which clients get about half of the writes that they are used to
@@ -26,22 +27,21 @@ type engineWatch struct {
 const slowDebt = 0.75
 
 func newEngineWatch(s *Store) *engineWatch {
-	w := &engineWatch{store: s, signal: make(chan struct{}, 1), slow: worker.NewSlowScore(0)}
+	w := &engineWatch{store: s, Signal: loop.NewSignal(), slow: slowscore.New(0)}
 	w.diskBytes.Store(s.options.Engine.Stats().DiskBytes)
 	return w
 }
 
-func (w *engineWatch) wake() <-chan struct{} { return w.signal }
-func (w *engineWatch) stop()                 {}
+func (w *engineWatch) Stop() {}
 
 // tick has the engine looked at soon.
 func (w *engineWatch) tick() {
 	w.asked.Store(true)
-	wake(w.signal)
+	w.Wake()
 }
 
-// step never leaves more to do.
-func (w *engineWatch) step() bool {
+// Step never leaves more to do.
+func (w *engineWatch) Step() bool {
 	if !w.asked.Swap(false) {
 		return false
 	}

@@ -2,7 +2,6 @@ package raftstore
 
 import (
 	"context"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
@@ -15,7 +14,7 @@ import (
 func (s *Store) StepLoop(i int) {
 	loops := s.allLoops()
 	if s.state.Load() != stopped {
-		loops[i%len(loops)].step()
+		loops[i%len(loops)].Step()
 	}
 }
 
@@ -80,48 +79,4 @@ func (s *Store) Snapshot(ctx context.Context, ref region.Ref) (*Snapshot, error)
 		}()
 		return nil, ctx.Err()
 	}
-}
-
-// Steps runs a loop that takes what work hands it, and returns how many steps that took.
-func Steps(items int, work func(hand func())) (steps int) {
-	ctx, cancel := context.WithCancel(context.Background())
-	l := &counting{queue: newQueue[int](), until: items, done: cancel}
-	go work(func() { l.push(1) })
-	run(ctx, l)
-	return l.steps
-}
-
-// counting is a loop that ends when it has taken enough.
-type counting struct {
-	queue[int]
-	until, steps int
-	done         func()
-}
-
-func (l *counting) step() bool {
-	n := len(l.take(nil))
-	if n == 0 {
-		return false
-	}
-	l.steps++
-	if l.until -= n; l.until == 0 {
-		l.done()
-	}
-	return true
-}
-
-func (l *counting) wake() <-chan struct{} { return l.queue.wake }
-func (l *counting) stop()                 {}
-
-// Waits returns how often a loop lets others go first in a second, when it is woken every
-// millisecond and they take so long.
-func Waits(each time.Duration) (n int) {
-	var c courtesy
-	for now := (time.Time{}); now.Before(time.Time{}.Add(time.Second)); now = now.Add(time.Millisecond) {
-		if c.isDue(now) {
-			n++
-			c.took(now, each)
-		}
-	}
-	return n
 }

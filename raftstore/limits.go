@@ -86,5 +86,5 @@ func (p *pending) removeRead() { p.reads.Add(-1) }
 // Waiting is how many bytes wait: of writes that were proposed here, and of entries from other
 // stores and for the log's disk.
 func (s *Store) Waiting() (writes, messages int64) {
-	return s.pending.bytes.Load(), s.pending.messages.Load() + s.logWriter.waiting.Load()
+	return s.pending.bytes.Load(), s.pending.messages.Load() + s.logWriter.Waiting()
 }

@@ -6,61 +6,6 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/peer"
 )
 
-// queue hands items from any goroutine to one loop: a slice under a mutex that
-// the loop swaps out as a whole, and a wake-up. Nobody ever waits for room.
-type queue[T any] struct {
-	wake chan struct{}
-
-	mu     sync.Mutex
-	items  []T
-	closed bool
-}
-
-func newQueue[T any]() queue[T] { return queue[T]{wake: make(chan struct{}, 1)} }
-
-// push adds an item; false means that the loop has ended.
-func (q *queue[T]) push(item T) bool {
-	q.mu.Lock()
-	if q.closed {
-		q.mu.Unlock()
-		return false
-	}
-	q.items = append(q.items, item)
-	first := len(q.items) == 1
-	q.mu.Unlock()
-	if first {
-		wake(q.wake)
-	}
-	return true
-}
-
-// take is everything queued; spare becomes the queue's next memory.
-func (q *queue[T]) take(spare []T) []T {
-	clear(spare)
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	items := q.items
-	q.items = spare[:0]
-	return items
-}
-
-// close refuses what comes and returns what is left.
-func (q *queue[T]) close() []T {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.closed = true
-	items := q.items
-	q.items = nil
-	return items
-}
-
-func wake(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // mailbox holds the messages for one peer until its worker's next round.
 type mailbox struct {
 	mu      sync.Mutex

@@ -1,6 +1,10 @@
 package raftstore
 
-import "context"
+import (
+	"context"
+
+	"github.com/flotillakv/flotilla/raftstore/loop"
+)
 
 // Part is a kind of loop of a manual store. Parts may be stepped in any order and
 // at any distance: in a running store they are different goroutines.
@@ -34,7 +38,7 @@ func (s *Store) StepPart(p Part) bool {
 	}
 	for _, l := range s.loopsOf(p) {
 		if s.state.Load() != stopped {
-			did = l.step() || did
+			did = l.Step() || did
 		}
 	}
 	if s.state.Load() == stopped {
@@ -61,14 +65,14 @@ func (s *Store) stepBackground() bool {
 }
 
 // allLoops are the loops in the order of Step.
-func (s *Store) allLoops() (loops []loop) {
+func (s *Store) allLoops() (loops []loop.Loop) {
 	for p := range Parts {
 		loops = append(loops, s.loopsOf(p)...)
 	}
 	return loops
 }
 
-func (s *Store) loopsOf(p Part) (loops []loop) {
+func (s *Store) loopsOf(p Part) (loops []loop.Loop) {
 	switch p {
 	case RaftPart:
 		for _, w := range s.raftWorkers {

@@ -250,14 +250,14 @@ func (s *Store) bury() {
 			return
 		}
 	}
-	group := s.logWriter.group()
+	group := s.logWriter.Group()
 	for _, id := range due {
 		group.Destroy(id)
 		// A snapshot that a crash would have had to install again, had it brought the
 		// region back: a merge does not wait for that.
 		s.arrivals.release(id)
 	}
-	s.logWriter.hand(logJob{group: group, buried: due})
+	s.logWriter.Submit(group, afterSync{buried: due})
 }
 
 // originOf is the epoch with which a replica's history begins, as its log says it.

@@ -28,5 +28,5 @@ func (s *Store) muteReplicas(why *OldCopy) error {
 	if g.Empty() {
 		return nil
 	}
-	return s.logWriter.write(g)
+	return s.logWriter.Write(g)
 }

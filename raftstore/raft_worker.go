@@ -2,8 +2,6 @@ package raftstore
 
 import (
 	"cmp"
-	"context"
-	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -13,6 +11,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/raft"
+	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/worker"
@@ -23,8 +22,8 @@ import (
 // peers want as a whole.
 type raftWorker struct {
 	store  *Store
-	ready  queue[*member] // with letters, or new
-	ticked atomic.Bool    // ticks merge
+	ready  loop.Queue[*member] // with letters, or new
+	ticked atomic.Bool         // ticks merge
 
 	members []*member // sorted by region
 	awake   []*member // those that get ticks; sorted by region
@@ -36,27 +35,27 @@ type raftWorker struct {
 }
 
 func newRaftWorker(s *Store) *raftWorker {
-	return &raftWorker{store: s, ready: newQueue[*member]()}
+	return &raftWorker{store: s, ready: loop.NewQueue[*member]()}
 }
 
-func (w *raftWorker) wake() <-chan struct{} { return w.ready.wake }
+func (w *raftWorker) Woken() <-chan struct{} { return w.ready.Woken() }
 
 // tick asks for a tick of every peer in the next round.
 func (w *raftWorker) tick() {
 	w.ticked.Store(true)
-	wake(w.ready.wake)
+	w.ready.Wake()
 }
 
-// step is one round.
-func (w *raftWorker) step() bool {
-	ready := w.ready.take(w.spare)
+// Step is one round.
+func (w *raftWorker) Step() bool {
+	ready := w.ready.Take(w.spare)
 	w.spare = ready
 	if len(ready) == 0 && !w.ticked.Load() {
 		return false
 	}
 	// Taken before anything is sent: leases count from it.
 	now := w.store.now()
-	w.out.Group = w.store.logWriter.group()
+	w.out.Group = w.store.logWriter.Group()
 	ticked := false
 	for _, m := range ready {
 		if m.gone.Load() {
@@ -66,7 +65,7 @@ func (w *raftWorker) step() bool {
 		w.adopt(m)
 		w.letters = m.mailbox.take(w.letters)
 		w.store.pending.removeMessages(w.letters)
-		w.out.Stores = w.store.liveness.table.Load() // not before the letters were taken
+		w.out.Stores = w.store.liveness.Stores() // not before the letters were taken
 		// Only a tick after a heartbeat counts towards the election time-out.
 		ticked = w.passTick() || ticked
 		for _, letter := range w.letters {
@@ -103,7 +102,7 @@ func (w *raftWorker) passTick() bool {
 		return false
 	}
 	w.ticked.Store(false)
-	w.out.Stores = w.store.liveness.table.Load()
+	w.out.Stores = w.store.liveness.Stores()
 	durable := w.store.options.Engine.DurableSeq()
 	tick := peer.Msg(peer.Tick{Durable: durable})
 	w.rouse()
@@ -163,7 +162,7 @@ func byRegion(a, b *member) int { return cmp.Compare(a.region, b.region) }
 
 // enlist puts a member with letters, or a new one, into the next round.
 func (w *raftWorker) enlist(m *member) {
-	if !w.ready.push(m) {
+	if !w.ready.Push(m) {
 		w.dismiss(m, w.store.stopping()) // the loop has ended, and will not
 	}
 }
@@ -226,7 +225,12 @@ func (w *raftWorker) carryOut(began time.Duration) {
 	for _, c := range out.Checked {
 		s.onChecked(c)
 	}
-	s.logWriter.hand(logJob{group: out.Group, messages: out.AfterSync, persisted: out.Persisted, born: born})
+	after := afterSync{messages: out.AfterSync, persisted: out.Persisted, born: born}
+	if out.Group.Empty() && after.empty() {
+		s.logWriter.Release(out.Group)
+	} else {
+		s.logWriter.Submit(out.Group, after)
+	}
 	out.AfterSync, out.Persisted = nil, nil
 	s.sendAll(out.Messages)
 	for _, task := range out.Apply {
@@ -259,9 +263,9 @@ func (w *raftWorker) carryOut(began time.Duration) {
 	out.Reset()
 }
 
-// stop answers everybody who waits for one of these peers.
-func (w *raftWorker) stop() {
-	for _, m := range w.ready.close() {
+// Stop answers everybody who waits for one of these peers.
+func (w *raftWorker) Stop() {
+	for _, m := range w.ready.Close() {
 		w.adopt(m)
 	}
 	for _, m := range w.members {
@@ -308,49 +312,9 @@ func (s *Store) sendAll(messages []*raft_serverpb.RaftMessage) {
 			s.options.Events.OnMessage(m)
 		}
 		if m.RegionId != 0 {
-			s.liveness.meet(m.ToPeer.GetStoreId())
+			s.liveness.Add(m.ToPeer.GetStoreId())
 		}
 		s.options.Transport.Send(m)
 	}
 	s.options.Transport.Flush()
-}
-
-// loop is one of the store's loops: step does what there is to do and says
-// whether there was anything.
-type loop interface {
-	step() bool
-	wake() <-chan struct{}
-	stop() // answers whoever waits; afterwards the loop takes nothing more
-}
-
-// run steps whenever the loop is woken, but lets goroutines that are ready to run go first: what
-// they hand over joins the step. On an idle machine that takes no time.
-func run(ctx context.Context, l loop) {
-	defer l.stop()
-	var c courtesy
-	for ctx.Err() == nil {
-		if l.step() {
-			continue
-		}
-		select {
-		case <-l.wake():
-			if began := time.Now(); c.isDue(began) {
-				runtime.Gosched()
-				c.took(began, time.Since(began))
-			}
-		case <-ctx.Done():
-		}
-	}
-}
-
-// courtesy says whether a loop lets others go first. Goroutines that compute, for a large scan or a
-// compaction, keep a processor for 10 ms each. After such a wait the loop does without.
-type courtesy struct{ paused time.Time }
-
-func (c *courtesy) isDue(now time.Time) bool { return !now.Before(c.paused) }
-
-func (c *courtesy) took(began time.Time, wait time.Duration) {
-	if wait > 5*time.Millisecond {
-		c.paused = began.Add(100 * wait) // so that it waits for a hundredth of the time at most
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/readload"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -18,7 +19,7 @@ type Snapshot struct {
 	engine.Snapshot
 	store *Store
 	view  *peer.View
-	load  *readLoad
+	load  *readload.Load
 
 	// Context is that of the reader; its end ends iterations. nil: nothing does.
 	Context context.Context

@@ -39,7 +39,10 @@ func (s *Store) HandleRaftMessage(m *raft_serverpb.RaftMessage) error {
 		return err
 	}
 	if m.RegionId == 0 {
-		return s.liveness.receive(m)
+		if !s.liveness.Receive(m) {
+			return &BadRaftMessage{What: "it is no sign of life"}
+		}
+		return nil
 	}
 	to := s.router.find(m.RegionId)
 	if to == nil {
@@ -57,7 +60,7 @@ func (s *Store) HandleRaftMessage(m *raft_serverpb.RaftMessage) error {
 	if committed := peer.LeaderCommitted(m); committed > 0 {
 		to.leaderCommitted.Store(committed)
 	}
-	if !s.pending.addMessage(m.Message, s.config.StorePendingMessageBytes-s.logWriter.waiting.Load()-s.waitsForApply()) {
+	if !s.pending.addMessage(m.Message, s.config.StorePendingMessageBytes-s.logWriter.Waiting()-s.waitsForApply()) {
 		s.metrics.dropped.WithLabelValues("memory").Inc()
 		return &region.Busy{Region: m.RegionId, Reason: "too many bytes of raft messages wait"}
 	}

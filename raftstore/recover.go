@@ -283,5 +283,5 @@ func (s *Store) beginLogs(newborn []recovered) error {
 	if g.Empty() {
 		return nil
 	}
-	return s.logWriter.write(g)
+	return s.logWriter.Write(g)
 }

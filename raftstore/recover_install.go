@@ -64,7 +64,7 @@ func (s *Store) resumeInstall(r *recovered) (broken string, err error) {
 	}
 	group := &logstore.Group{}
 	group.SetState(r.region.Id, peer.IntentMark, nil)
-	if err := s.logWriter.write(group); err != nil {
+	if err := s.logWriter.Write(group); err != nil {
 		return "", err
 	}
 	if s.options.Snapshots != nil {

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/readload"
+	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
 // member is one region's place in this store: its peer, which belongs to the
@@ -16,8 +18,8 @@ type member struct {
 	worker    *raftWorker
 	mailbox   mailbox
 	pending   pending
-	load      atomic.Pointer[readLoad] // nil until the first read, and mostly for good
-	checked   atomic.Int64             // when the last check of its replicas ended, since the store's origin
+	load      atomic.Pointer[readload.Load] // nil until the first read, and mostly for good
+	checked   atomic.Int64                  // when the last check of its replicas ended, since the store's origin
 
 	leaderCommitted atomic.Uint64 // the commit index that a leader has told last; 0: none since the start
 
@@ -34,11 +36,11 @@ type member struct {
 }
 
 // readLoad is where reads of the region are counted.
-func (m *member) readLoad() *readLoad {
+func (m *member) readLoad() *readload.Load {
 	if l := m.load.Load(); l != nil {
 		return l
 	}
-	m.load.CompareAndSwap(nil, new(readLoad))
+	m.load.CompareAndSwap(nil, new(readload.Load))
 	return m.load.Load()
 }
 
@@ -73,5 +75,14 @@ func (r *router) remove(m *member) { r.members.CompareAndDelete(m.region, m) }
 func (r *router) all() iter.Seq[*member] {
 	return func(yield func(*member) bool) {
 		r.members.Range(func(_, m any) bool { return yield(m.(*member)) })
+	}
+}
+
+// tellMembers tells the peers of all regions with a member on a store.
+func (s *Store) tellMembers(store uint64, msg peer.Msg, which func(*member) bool) {
+	for _, m := range s.sortedMembers() {
+		if which(m) && region.PeerOn(m.published.View().Region, store) != nil {
+			m.send(msg)
+		}
 	}
 }

@@ -12,8 +12,10 @@ import (
 	"github.com/pingcap/kvproto/pkg/raft_cmdpb"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/readload"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/worker"
 )
@@ -278,4 +280,26 @@ func (s *Store) beginSplitWish(ref region.Ref, wish *pdpb.SplitRegion, mark uint
 
 func refOf(r *metapb.Region) region.Ref {
 	return region.Ref{Region: r.Id, Epoch: region.EpochOf(r)}
+}
+
+// splitByLoad looks for regions that are read so much that they should be two.
+func (s *Store) splitByLoad(window time.Duration) {
+	least := uint64(float64(s.config.LoadSplitReads) * window.Seconds())
+	read := func(yield func(*member) bool) {
+		for m := range s.router.all() {
+			if m.load.Load() != nil && !yield(m) {
+				return
+			}
+		}
+	}
+	for _, m := range slices.SortedFunc(read, byRegion) {
+		samples := m.load.Load().EndWindow(least)
+		view := m.published.View()
+		if samples == nil || view.Role != raft.Leader {
+			continue
+		}
+		if key := readload.SplitKey(view.Region, samples); key != nil {
+			s.splits.Offer(splitWish{region: view.Region, keys: [][]byte{key}, why: "load"})
+		}
+	}
 }

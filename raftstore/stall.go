@@ -15,7 +15,7 @@ const stallTimeouts = 2
 // yieldWhenStalled is called every tick.
 func (s *Store) yieldWhenStalled() {
 	patience := stallTimeouts * time.Duration(s.config.ElectionTicksMax) * s.config.TickInterval
-	took := s.logWriter.underWay()
+	took := s.logWriter.InProgress()
 	if took < patience || s.ticks%uint64(s.config.ElectionTicks) != 0 {
 		return
 	}

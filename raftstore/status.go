@@ -244,7 +244,7 @@ func (s *Store) reportRegion(r *pdpb.RegionHeartbeatRequest) {
 		}
 		m.reported = now
 		if load := m.load.Load(); load != nil {
-			load.report(r)
+			load.Report(r)
 		}
 	}
 	s.report(worker.Report{Region: r})
@@ -253,7 +253,7 @@ func (s *Store) reportRegion(r *pdpb.RegionHeartbeatRequest) {
 // reportStore reports what the store as a whole holds, and its flow since the last
 // report. The ticker's alone.
 func (s *Store) reportStore() {
-	slow, longest := s.logWriter.slowScore(s.config.StoreHeartbeatInterval)
+	slow, longest := s.logWriter.SlowScore(s.config.StoreHeartbeatInterval)
 	slow = max(slow, s.engine.slowScore(s.config.StoreHeartbeatInterval))
 	s.slow.Store(slow)
 	stats := &pdpb.StoreStats{
@@ -273,7 +273,7 @@ func (s *Store) reportStore() {
 			stats.DamagedRegionsId = append(stats.DamagedRegionsId, m.region)
 		}
 		if load := m.load.Load(); load != nil {
-			keys, bytes := load.sinceStoreReport()
+			keys, bytes := load.SinceStoreReport()
 			stats.KeysRead, stats.BytesRead = stats.KeysRead+keys, stats.BytesRead+bytes
 		}
 	}

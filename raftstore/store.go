@@ -10,6 +10,9 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/raftstore/apply"
+	"github.com/flotillakv/flotilla/raftstore/liveness"
+	"github.com/flotillakv/flotilla/raftstore/logwriter"
+	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/worker"
@@ -27,7 +30,7 @@ type Store struct {
 	early  earlyVotes
 	index  *region.Index
 
-	liveness   *liveness
+	liveness   *liveness.Tracker
 	peerConfig *peer.Config // of all peers
 	disk       *diskGuard
 	engine     *engineWatch
@@ -39,15 +42,15 @@ type Store struct {
 
 	raftWorkers  []*raftWorker
 	applyWorkers []*applyWorker
-	logWriter    *logWriter
+	logWriter    *logwriter.Writer[afterSync]
 	logKeeper    *worker.LogKeeper
-	reporter     *worker.Worker[worker.Report] // nil without a scheduler
-	snapshots    *worker.Snapshots             // nil without a manager of files
+	reporter     *loop.Worker[worker.Report] // nil without a scheduler
+	snapshots    *worker.Snapshots           // nil without a manager of files
 	arrivals     arrivals
-	checks       *worker.Worker[sizeCheck]
-	surveys      *worker.Worker[sizeCheck]
-	splits       *worker.Worker[splitWish]
-	hashes       *worker.Worker[apply.Hashing]
+	checks       *loop.Worker[sizeCheck]
+	surveys      *loop.Worker[sizeCheck]
+	splits       *loop.Worker[splitWish]
+	hashes       *loop.Worker[apply.Hashing]
 	consistency  consistencyChecks
 	ticks        uint64                       // the ticker's alone
 	reported     struct{ bytes, keys uint64 } // the ticker's alone: written, as of the last report
@@ -92,7 +95,8 @@ func Open(o Options) (*Store, error) {
 	if s.metrics, err = newMetrics(o.Metrics); err != nil {
 		return nil, errors.WithMessagef(err, "store %d", o.StoreID)
 	}
-	s.liveness, s.peerConfig, s.disk = newLiveness(s), o.Config.peerConfig(), newDiskGuard(s)
+	s.peerConfig, s.disk = o.Config.peerConfig(), newDiskGuard(s)
+	s.liveness = newLiveness(s)
 	s.engine, s.throttle = newEngineWatch(s), newThrottle(s)
 	s.logWriter = newLogWriter(s)
 	for range workers(o.Config.RaftWorkers) {
@@ -113,10 +117,10 @@ func Open(o Options) (*Store, error) {
 		})
 	}
 	s.logKeeper = worker.NewLogKeeper(keeper)
-	s.checks = worker.New(queuedChecks, s.check)
-	s.surveys = worker.New(queuedChecks, s.survey)
-	s.splits = worker.New(queuedSplits, s.carrySplit)
-	s.hashes = worker.NewDiscarding(queuedHashes, s.hashRegion, func(h apply.Hashing) { h.View.Close() })
+	s.checks = loop.NewWorker(queuedChecks, s.check)
+	s.surveys = loop.NewWorker(queuedChecks, s.survey)
+	s.splits = loop.NewWorker(queuedSplits, s.carrySplit)
+	s.hashes = loop.NewDiscardingWorker(queuedHashes, s.hashRegion, func(h apply.Hashing) { h.View.Close() })
 	if o.Scheduler != nil {
 		s.reporter = worker.NewReporter(o.Scheduler, s.logger)
 	}
@@ -125,6 +129,18 @@ func Open(o Options) (*Store, error) {
 		return nil, errors.WithMessagef(err, "store %d", o.StoreID)
 	}
 	return s, nil
+}
+
+func newLiveness(s *Store) *liveness.Tracker {
+	c := &s.config
+	return liveness.New(liveness.Options{
+		StoreID: s.options.StoreID, Incarnation: s.options.Rand.Uint64() | 1,
+		TickInterval: c.TickInterval, HeartbeatTicks: c.HeartbeatTicks, ElectionTicks: c.ElectionTicks, DownTicks: c.ticks(c.DownPeerAfter),
+		Now: s.now, Disk: s.disk.level.Load, Send: s.sendAll,
+		Changed: func(store uint64) {
+			s.tellMembers(store, peer.StoreChanged{Store: store}, func(*member) bool { return true })
+		},
+	})
 }
 
 // now is the time since the store's origin, by the monotonic clock.
@@ -141,7 +157,7 @@ func (s *Store) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.cancel = cancel
 	for _, l := range s.allLoops() {
-		s.loops.Go(func() { run(ctx, l) })
+		s.loops.Go(func() { loop.Run(ctx, l) })
 	}
 	s.loops.Go(func() { s.logKeeper.Run(ctx) })
 	s.loops.Go(func() { s.checks.Run(ctx) })
@@ -178,7 +194,7 @@ func (s *Store) tickUntil(ctx context.Context) {
 func (s *Store) Tick() {
 	s.ticks++
 	s.bury()
-	s.liveness.tick()
+	s.liveness.Tick()
 	s.yieldWhenStalled()
 	s.engine.tick()
 	if (s.ticks-1)%uint64(max(1, s.config.ticks(time.Second))) == 0 { // the first tick asks
@@ -193,7 +209,7 @@ func (s *Store) Tick() {
 	}
 	due := (s.ticks-1)%uint64(s.config.ticks(s.config.StoreHeartbeatInterval)) == 0 // at the first tick, for one
 	if due {
-		s.liveness.keep(s.index.All())
+		s.liveness.Retain(s.index.All())
 	}
 	if s.reportWanted.Swap(false) || due {
 		s.reportStore()
@@ -255,7 +271,7 @@ func (s *Store) Close(ctx context.Context) error {
 func (s *Store) stopLoops() {
 	s.stopOnce.Do(func() {
 		for _, l := range s.allLoops() {
-			l.stop()
+			l.Stop()
 		}
 		if s.snapshots != nil {
 			s.snapshots.Close()

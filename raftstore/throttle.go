@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/worker"
 )
@@ -21,8 +22,8 @@ import (
 // throttle holds clients' writes back while the engine has too much debt. Its loop proposes
 // them when there is room.
 type throttle struct {
-	store    *Store
-	signal   chan struct{}
+	store *Store
+	loop.Signal
 	limited  atomic.Bool  // writes come here first
 	proposed atomic.Int64 // bytes since the last look at the engine
 
@@ -53,9 +54,7 @@ const (
 	throttleWait = time.Millisecond
 )
 
-func newThrottle(s *Store) *throttle { return &throttle{store: s, signal: make(chan struct{}, 1)} }
-
-func (t *throttle) wake() <-chan struct{} { return t.signal }
+func newThrottle(s *Store) *throttle { return &throttle{store: s, Signal: loop.NewSignal()} }
 
 // propose hands a write to its peer, now or when there is room.
 func (t *throttle) propose(c *writeCall, needed bool) {
@@ -85,7 +84,7 @@ func (t *throttle) hold(c *writeCall) bool {
 	}
 	t.held = append(t.held, heldWrite{c, t.store.now()})
 	if len(t.held) == 1 {
-		wake(t.signal)
+		t.Wake()
 	}
 	return true
 }
@@ -108,7 +107,7 @@ func (t *throttle) onDebt(debt float64) {
 	t.room = max(t.room, -t.limit*throttleOwed.Seconds()) // it may be from a higher limit
 	t.limited.Store(t.limit > 0 || len(t.held) > 0)
 	if len(t.held) > 0 {
-		wake(t.signal)
+		t.Wake()
 	}
 }
 
@@ -132,8 +131,8 @@ func (t *throttle) turnAway() {
 	}
 }
 
-// step proposes the writes for which there is room.
-func (t *throttle) step() bool {
+// Step proposes the writes for which there is room.
+func (t *throttle) Step() bool {
 	for _, w := range t.overdue() {
 		t.store.metrics.busy.WithLabelValues("engine").Inc()
 		w.call.Answer(&region.Busy{Region: w.call.member.region, Reason: "the engine takes fewer writes than there are", RetryAfter: time.Second})
@@ -143,7 +142,7 @@ func (t *throttle) step() bool {
 		t.pass(w.call)
 	}
 	if len(due) == 0 && wait > 0 && !t.store.options.Manual {
-		time.AfterFunc(wait, func() { wake(t.signal) })
+		time.AfterFunc(wait, func() { t.Wake() })
 	}
 	return len(due) > 0
 }
@@ -188,7 +187,7 @@ func (t *throttle) due() (due []heldWrite, wait time.Duration) {
 	return due, 0
 }
 
-func (t *throttle) stop() {
+func (t *throttle) Stop() {
 	t.mu.Lock()
 	held := t.held
 	t.held, t.stopped = nil, true

@@ -8,6 +8,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/raftstore/logstore"
+	"github.com/flotillakv/flotilla/raftstore/loop"
 )
 
 // LogKeeperOptions are what a log keeper works on.
@@ -31,7 +32,7 @@ type LogKeeperOptions struct {
 
 // LogKeeper gives back what space of the log it can, each time it is offered the
 // time of day.
-type LogKeeper = Worker[time.Duration]
+type LogKeeper = loop.Worker[time.Duration]
 
 // NewLogKeeper gives up segments that no region needs. When the log has grown
 // large and the engine has not flushed for long, it asks the engine to: the log
@@ -39,7 +40,7 @@ type LogKeeper = Worker[time.Duration]
 // may not flush by itself for days.
 func NewLogKeeper(o LogKeeperOptions) *LogKeeper {
 	k := &logKeeper{LogKeeperOptions: o}
-	return New(1, k.look)
+	return loop.NewWorker(1, k.look)
 }
 
 type logKeeper struct {

@@ -7,6 +7,8 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
+
+	"github.com/flotillakv/flotilla/raftstore/loop"
 )
 
 // Scheduler is what a store tells the other tower. Headers, and what only the
@@ -50,8 +52,8 @@ const queuedReports = 1 << 16
 
 // NewReporter tells s, one report after another. A report that fails is dropped:
 // the next one says more.
-func NewReporter(s Scheduler, logger *slog.Logger) *Worker[Report] {
-	return New(queuedReports, func(ctx context.Context, r Report) {
+func NewReporter(s Scheduler, logger *slog.Logger) *loop.Worker[Report] {
+	return loop.NewWorker(queuedReports, func(ctx context.Context, r Report) {
 		ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 		defer cancel()
 		if r.Region != nil {

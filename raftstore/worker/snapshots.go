@@ -12,6 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/raftstore/apply"
+	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/snap"
 )
@@ -38,9 +39,9 @@ type SnapshotsOptions struct {
 // what cannot be taken is answered as failed, and Raft asks again.
 type Snapshots struct {
 	o       SnapshotsOptions
-	build   *Worker[Build]
-	send    *Worker[*sending]
-	install *Worker[Installation]
+	build   *loop.Worker[Build]
+	send    *loop.Worker[*sending]
+	install *loop.Worker[Installation]
 
 	mu    sync.Mutex
 	sends map[peer.CancelSnapshot]*sending // by what would cancel them; the queued ones too
@@ -87,9 +88,9 @@ const (
 // NewSnapshots does work for one store.
 func NewSnapshots(o SnapshotsOptions) *Snapshots {
 	s := &Snapshots{o: o, sends: map[peer.CancelSnapshot]*sending{}}
-	s.build = NewDiscarding(queuedBuilds, s.doBuild, func(b Build) { b.Source.View.Close() })
-	s.send = New(queuedSends, s.doSend)
-	s.install = New(queuedInstalls, s.doInstall)
+	s.build = loop.NewDiscardingWorker(queuedBuilds, s.doBuild, func(b Build) { b.Source.View.Close() })
+	s.send = loop.NewWorker(queuedSends, s.doSend)
+	s.install = loop.NewWorker(queuedInstalls, s.doInstall)
 	return s
 }
 

@@ -1,4 +1,4 @@
-package worker
+package loop
 
 import (
 	"context"
@@ -15,18 +15,18 @@ type Worker[T any] struct {
 	mu     sync.Mutex
 	items  []T
 	closed bool
-	wake   chan struct{}
+	wake   Signal
 }
 
-// New is a worker whose queue holds up to limit items.
-func New[T any](limit int, do func(context.Context, T)) *Worker[T] {
-	return &Worker[T]{limit: limit, do: do, wake: make(chan struct{}, 1)}
+// NewWorker is a worker whose queue holds up to limit items.
+func NewWorker[T any](limit int, do func(context.Context, T)) *Worker[T] {
+	return &Worker[T]{limit: limit, do: do, wake: NewSignal()}
 }
 
-// NewDiscarding is New for items that must be given up in order: discard is told of
+// NewDiscardingWorker is NewWorker for items that must be given up in order: discard is told of
 // those that are dropped when the worker closes.
-func NewDiscarding[T any](limit int, do func(context.Context, T), discard func(T)) *Worker[T] {
-	w := New(limit, do)
+func NewDiscardingWorker[T any](limit int, do func(context.Context, T), discard func(T)) *Worker[T] {
+	w := NewWorker(limit, do)
 	w.discard = discard
 	return w
 }
@@ -41,16 +41,9 @@ func (w *Worker[T]) Offer(item T) bool {
 	}
 	w.mu.Unlock()
 	if taken {
-		w.signal()
+		w.wake.Wake()
 	}
 	return taken
-}
-
-func (w *Worker[T]) signal() {
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
 }
 
 // Step does the oldest item; false means that there was none.
@@ -68,7 +61,7 @@ func (w *Worker[T]) Step(ctx context.Context) bool {
 	more := len(w.items) > 0
 	w.mu.Unlock()
 	if more { // for whoever runs beside
-		w.signal()
+		w.wake.Wake()
 	}
 	w.do(ctx, item)
 	return true

@@ -1,4 +1,4 @@
-package worker_test
+package slowscore_test
 
 import (
 	"testing"
@@ -6,12 +6,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/raftstore/worker"
+	"github.com/flotillakv/flotilla/raftstore/slowscore"
 )
 
 func TestSlowScoreRisesFastAndFallsSlowly(t *testing.T) {
 	const interval = 10 * time.Second
-	s := worker.NewSlowScore(500 * time.Millisecond)
+	s := slowscore.New(500 * time.Millisecond)
 	writes := func(n, late int) uint64 {
 		for i := range n {
 			took := time.Millisecond

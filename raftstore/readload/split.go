@@ -1,4 +1,4 @@
-package worker
+package readload
 
 import (
 	"bytes"
@@ -10,14 +10,14 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// ReadRange is what one read has touched: the first key and the last.
-type ReadRange struct{ First, Last []byte }
+// Read is what one read has touched: the first key and the last.
+type Read struct{ First, Last []byte }
 
 // Samples are some of the reads of a region, every read as likely as any other. The
 // zero value is empty.
 type Samples struct {
 	Rand *rand.Rand
-	kept []ReadRange
+	kept []Read
 	seen int
 }
 
@@ -28,19 +28,19 @@ const (
 )
 
 // Add takes a read in. The keys are copied when they are kept.
-func (s *Samples) Add(r ReadRange) {
+func (s *Samples) Add(r Read) {
 	s.seen++
 	at := len(s.kept)
 	if at < maxSamples {
-		s.kept = append(s.kept, ReadRange{})
+		s.kept = append(s.kept, Read{})
 	} else if at = s.Rand.IntN(s.seen); at >= maxSamples {
 		return
 	}
-	s.kept[at] = ReadRange{slices.Clone(r.First), slices.Clone(r.Last)}
+	s.kept[at] = Read{slices.Clone(r.First), slices.Clone(r.Last)}
 }
 
 // Take empties the samples.
-func (s *Samples) Take() []ReadRange {
+func (s *Samples) Take() []Read {
 	taken := s.kept
 	s.kept, s.seen = nil, 0
 	return taken
@@ -53,9 +53,9 @@ const (
 	maxContained = 0.5  // reads on both sides, of all
 )
 
-// SplitByLoad is the key that parts the sampled reads best, nil if none is worth a
+// SplitKey is the key that parts the sampled reads best, nil if none is worth a
 // split: most reads are of one key, or walk over the whole region.
-func SplitByLoad(r *metapb.Region, reads []ReadRange) (best []byte) {
+func SplitKey(r *metapb.Region, reads []Read) (best []byte) {
 	if len(reads) < minSamples {
 		return nil
 	}

@@ -1,14 +1,14 @@
-package worker
+package slowscore
 
 import "time"
 
-// SlowScore says how slow a store has become: 1 is well, 100 is as bad as it gets. It is a
+// Score says how slow a store has become: 1 is well, 100 is as bad as it gets. It is a
 // function of what it is told and of nothing else.
 //
 // In every interval the part of the observations that were late raises the score, up to
 // double when a tenth or more did; an interval without any lowers it, so that the
 // worst score is gone after slowRecovery.
-type SlowScore struct {
+type Score struct {
 	limit       time.Duration
 	score       float64
 	late, total int
@@ -20,14 +20,14 @@ const (
 	slowRecovery   = 5 * time.Minute
 )
 
-// NewSlowScore makes a score of writes that should not take longer than limit.
-func NewSlowScore(limit time.Duration) *SlowScore { return &SlowScore{limit: limit, score: 1} }
+// New makes a score of writes that should not take longer than limit.
+func New(limit time.Duration) *Score { return &Score{limit: limit, score: 1} }
 
 // Observe takes the latency of one write.
-func (s *SlowScore) Observe(took time.Duration) { s.Count(took > s.limit) }
+func (s *Score) Observe(took time.Duration) { s.Count(took > s.limit) }
 
 // Count takes one observation.
-func (s *SlowScore) Count(late bool) {
+func (s *Score) Count(late bool) {
 	s.total++
 	if late {
 		s.late++
@@ -35,7 +35,7 @@ func (s *SlowScore) Count(late bool) {
 }
 
 // Pass ends an interval of that length and returns the score.
-func (s *SlowScore) Pass(interval time.Duration) uint64 {
+func (s *Score) Pass(interval time.Duration) uint64 {
 	if s.late > 0 {
 		part := min(float64(s.late)/float64(s.total)/slowPart, 1)
 		s.score = min(s.score*(1+part), worstSlowScore)

@@ -1,0 +1,53 @@
+package raftstore
+
+import (
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/raft_serverpb"
+
+	"github.com/flotillakv/flotilla/raftstore/logstore"
+	"github.com/flotillakv/flotilla/raftstore/logwriter"
+	"github.com/flotillakv/flotilla/raftstore/peer"
+)
+
+// afterSync is the work of a round that must wait until the round's log group is durable.
+type afterSync struct {
+	messages  []*raft_serverpb.RaftMessage // votes and acknowledgements
+	persisted []peer.Mark
+	born      []birth
+	buried    []uint64 // regions whose logs the group destroys
+}
+
+func (a *afterSync) empty() bool {
+	return len(a.messages)+len(a.persisted)+len(a.born)+len(a.buried) == 0
+}
+
+func newLogWriter(s *Store) *logwriter.Writer[afterSync] {
+	return logwriter.New(logwriter.Options[afterSync]{
+		Now: s.now, Durable: s.onDurable, Fail: s.fail,
+		Write: func(groups ...*logstore.Group) error {
+			if trace := s.options.Events.OnGroup; trace != nil {
+				for _, g := range groups {
+					trace(g)
+				}
+			}
+			return s.options.Log.Write(groups...)
+		},
+		Synced: func(took time.Duration) {
+			s.counters.logWrites.Add(1)
+			s.metrics.appendLog.Observe(took.Seconds())
+		},
+	})
+}
+
+// onDurable completes a round. It runs on the log writer's goroutine.
+func (s *Store) onDurable(a *afterSync) {
+	s.sendAll(a.messages)
+	for _, b := range a.born {
+		s.bear(b)
+	}
+	for _, mark := range a.persisted {
+		s.tellPeer(mark.Region, peer.Persisted{Number: mark.Number})
+	}
+	s.burials.done(a.buried)
+}

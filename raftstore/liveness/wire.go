@@ -1,0 +1,53 @@
+package liveness
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/flotillakv/flotilla/raftstore/peer"
+)
+
+// ping is what a ping of incarnation says.
+type ping struct {
+	incarnation uint64
+	at          time.Duration // by the sender's clock
+	disk        int32         // the level of the sender's disk
+}
+
+// answer is what comes back.
+type answer struct {
+	ping
+	trust peer.Trust
+}
+
+const pingBytes, answerBytes = 17, 33
+
+func (p ping) encode() []byte {
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, answerBytes), p.incarnation)
+	b = binary.BigEndian.AppendUint64(b, uint64(p.at))
+	return append(b, byte(p.disk))
+}
+
+func (a answer) encode() []byte {
+	b := binary.BigEndian.AppendUint64(a.ping.encode(), a.trust.Life)
+	return binary.BigEndian.AppendUint64(b, a.trust.Number)
+}
+
+func decodePing(b []byte) (p ping, ok bool) {
+	if len(b) != pingBytes {
+		return p, false
+	}
+	p = ping{incarnation: binary.BigEndian.Uint64(b), at: time.Duration(binary.BigEndian.Uint64(b[8:])), disk: int32(b[16])}
+	return p, p.incarnation != 0 && p.at >= 0
+}
+
+func decodeAnswer(b []byte) (a answer, ok bool) {
+	if len(b) != answerBytes {
+		return a, false
+	}
+	if a.ping, ok = decodePing(b[:pingBytes]); !ok {
+		return a, false
+	}
+	a.trust = peer.Trust{Life: binary.BigEndian.Uint64(b[pingBytes:]), Number: binary.BigEndian.Uint64(b[pingBytes+8:])}
+	return a, a.trust.Life != 0 && a.trust.Number != 0
+}

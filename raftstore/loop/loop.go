@@ -1,0 +1,66 @@
+package loop
+
+import (
+	"context"
+	"runtime"
+	"time"
+)
+
+// Loop is the work of one goroutine.
+type Loop interface {
+	// Step does the pending work and reports whether there was any.
+	Step() bool
+	// Woken returns the channel that announces new work.
+	Woken() <-chan struct{}
+	// Stop answers all pending requests. Afterwards the loop accepts none.
+	Stop()
+}
+
+// Signal wakes a loop. Wake-ups that the loop has not yet seen merge into one.
+type Signal chan struct{}
+
+// NewSignal returns a Signal without a pending wake-up.
+func NewSignal() Signal { return make(Signal, 1) }
+
+// Wake wakes the loop. It never blocks.
+func (s Signal) Wake() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// Woken implements that method of Loop.
+func (s Signal) Woken() <-chan struct{} { return s }
+
+// Run steps whenever the loop is woken, but lets goroutines that are ready to run go first: what
+// they hand over joins the step. On an idle machine that takes no time.
+func Run(ctx context.Context, l Loop) {
+	defer l.Stop()
+	var c courtesy
+	for ctx.Err() == nil {
+		if l.Step() {
+			continue
+		}
+		select {
+		case <-l.Woken():
+			if began := time.Now(); c.isDue(began) {
+				runtime.Gosched()
+				c.took(began, time.Since(began))
+			}
+		case <-ctx.Done():
+		}
+	}
+}
+
+// courtesy says whether a loop lets others go first. Goroutines that compute, for a large scan or a
+// compaction, keep a processor for 10 ms each. After such a wait the loop does without.
+type courtesy struct{ paused time.Time }
+
+func (c *courtesy) isDue(now time.Time) bool { return !now.Before(c.paused) }
+
+func (c *courtesy) took(began time.Time, wait time.Duration) {
+	if wait > 5*time.Millisecond {
+		c.paused = began.Add(100 * wait) // so that it waits for a hundredth of the time at most
+	}
+}
