@@ -14,7 +14,7 @@ import (
 type afterSync struct {
 	messages  []*raft_serverpb.RaftMessage // votes and acknowledgements
 	persisted []peer.Mark
-	born      []birth
+	born      []peerSpec
 	buried    []uint64 // regions whose logs the group destroys
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/keys"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
+	"github.com/flotillakv/flotilla/raftstore/recovery"
 )
 
 // The whole table of doc.go with a crash between every two of its steps: at
@@ -258,7 +259,7 @@ func TestContradictionsAreRefused(t *testing.T) {
 			before, written := dumpLocal(t, n.engine), n.disk.Counts().Writes
 			err := m.open(n)
 			require.ErrorContains(t, err, c.want)
-			require.ErrorAs(t, err, new(*raftstore.Corrupt))
+			require.ErrorAs(t, err, new(*recovery.Corrupt))
 			require.Equal(t, before, dumpLocal(t, n.engine), "nothing was changed")
 			require.Equal(t, written, n.disk.Counts().Writes)
 		})

@@ -1,16 +1,11 @@
 package raftstore
 
 import (
-	"maps"
-	"slices"
-
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/raftstore/apply"
-	"github.com/flotillakv/flotilla/raftstore/keys"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/worker"
@@ -106,110 +101,4 @@ func (s *Store) onDestroyed(id uint64, self *metapb.Peer, sequence uint64) {
 // wantsFlush says that what is gone waits for the engine to know it for good.
 func (s *Store) wantsFlush() bool {
 	return s.flushWanted.Swap(false) || s.burials.pending()
-}
-
-// finishDestroy removes what a crash has left of a region's rows. REQUIRES: nothing
-// runs yet.
-func (s *Store) finishDestroy(of *metapb.Region) error {
-	if err := s.clearRange(of); err != nil {
-		return err
-	}
-	batch := &engine.Batch{}
-	batch.Delete(engine.Local, keys.ApplyStateKey(of.Id))
-	_, err := s.options.Engine.Write(batch)
-	return errors.Wrapf(err, "region %d: clear", of.Id)
-}
-
-// clearRange removes a region's rows in one go. REQUIRES: nothing runs yet.
-func (s *Store) clearRange(of *metapb.Region) error {
-	for _, cf := range engine.CFs {
-		if cf == engine.Local {
-			continue
-		}
-		var to []byte
-		if len(of.EndKey) > 0 {
-			to = of.EndKey
-		}
-		if _, err := s.options.Engine.DeleteRange(cf, of.StartKey, to); err != nil {
-			return errors.Wrapf(err, "region %d: clear", of.Id)
-		}
-	}
-	return nil
-}
-
-// finishDestroys goes on with what a crash has cut off, and sees to the logs that are
-// still here of regions that are gone. REQUIRES: nothing runs yet.
-func (s *Store) finishDestroys(gone map[uint64]tombstone) error {
-	for _, id := range slices.Sorted(maps.Keys(gone)) {
-		if t := gone[id]; t.rows {
-			if err := s.finishDestroy(t.local.Region); err != nil {
-				return err
-			}
-		}
-		grave, err := s.isGrave(id, gone)
-		if err != nil {
-			return err
-		}
-		if grave {
-			s.burials.add(id, s.options.Engine.LastSeq())
-		}
-	}
-	return nil
-}
-
-// tombstone is a region that is gone, as the engine has it.
-type tombstone struct {
-	local *raft_serverpb.RegionLocalState
-	rows  bool // there may be some left
-}
-
-// readTombstones finds the regions that are gone.
-func readTombstones(view engine.Snapshot) (map[uint64]tombstone, error) {
-	gone := map[uint64]tombstone{}
-	from, to := keys.Regions()
-	it := view.Iterator(engine.Local, engine.IterOptions{Lower: from, Upper: to})
-	defer it.Close()
-	for ok := it.First(); ok; ok = it.Next() {
-		id, kind, known := keys.ParseRegion(it.Key())
-		if !known || kind != keys.RegionState {
-			continue
-		}
-		value, err := it.Value()
-		if err != nil {
-			return nil, errors.Wrapf(err, "region %d: read its state", id)
-		}
-		local, err := apply.DecodeRegionState(value)
-		if err != nil {
-			return nil, &Corrupt{id, err.Error()}
-		}
-		if local.State != raft_serverpb.PeerState_Tombstone {
-			continue
-		}
-		_, rows, err := view.Get(engine.Local, keys.ApplyStateKey(id))
-		if err != nil {
-			return nil, errors.Wrapf(err, "region %d: read its apply state", id)
-		}
-		gone[id] = tombstone{local, rows}
-	}
-	return gone, errors.Wrap(it.Err(), "read region states")
-}
-
-// isGrave says whether the log of a region is all that is left of it. It is not when
-// a later peer's snapshot is on its way into the engine.
-func (s *Store) isGrave(id uint64, gone map[uint64]tombstone) (bool, error) {
-	log, ok := s.options.Log.Region(id)
-	t, ended := gone[id]
-	if !ok || !ended {
-		return false, nil
-	}
-	mark := log.State(peer.IntentMark)
-	if mark == nil {
-		return true, nil
-	}
-	_, intent, err := apply.DecodeIntent(mark)
-	if err != nil {
-		return false, &Corrupt{id, err.Error()}
-	}
-	self := region.PeerOn(intent.Region, s.options.StoreID)
-	return self != nil && apply.Forbids(t.local, self), nil
 }

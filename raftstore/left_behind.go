@@ -9,6 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -34,7 +35,7 @@ import (
 // answerLeftBehind tells a peer of a region that is not here any more by whom it was
 // taken over, if it was, or that it had been removed before.
 func (s *Store) answerLeftBehind(m *raft_serverpb.RaftMessage) {
-	local, err := readRegionState(s.options.Engine, m.RegionId)
+	local, err := recovery.RegionState(s.options.Engine, m.RegionId)
 	if err != nil {
 		s.logger.Warn("a peer that was left behind cannot be answered", "region", m.RegionId, "err", err)
 		return
@@ -155,7 +156,7 @@ func (s *Store) condemn(source *member) {
 // missSource takes a target out of service which waits for a source that was
 // destroyed here; it says whether that is so.
 func (s *Store) missSource(c *apply.Claim) (missed bool, err error) {
-	local, err := readRegionState(s.options.Engine, c.Source.Id)
+	local, err := recovery.RegionState(s.options.Engine, c.Source.Id)
 	if err != nil || local.GetState() != raft_serverpb.PeerState_Tombstone {
 		return false, err
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/raftstore/apply"
-	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -104,7 +104,7 @@ func (s *Store) tell(t *peer.Tell) {
 	if !ok {
 		return // the next offer begins anew
 	}
-	local, err := readRegionState(s.options.Engine, t.Region)
+	local, err := recovery.RegionState(s.options.Engine, t.Region)
 	if err != nil {
 		s.logger.Warn("the target of a merge cannot be asked", "region", t.Region, "err", err)
 		return
@@ -258,17 +258,4 @@ func (s *Store) bury() {
 		s.arrivals.release(id)
 	}
 	s.logWriter.Submit(group, afterSync{buried: due})
-}
-
-// originOf is the epoch with which a replica's history begins, as its log says it.
-func originOf(log *logstore.Region) region.Epoch {
-	if mark := log.State(peer.OriginMark); mark != nil {
-		return peer.DecodeOrigin(mark)
-	}
-	if mark := log.State(descriptorMark); mark != nil {
-		if local, err := apply.DecodeRegionState(mark); err == nil {
-			return region.EpochOf(local.Region)
-		}
-	}
-	return region.Epoch{}
 }

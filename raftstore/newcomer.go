@@ -7,14 +7,12 @@ import (
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
-	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/apply"
-	"github.com/flotillakv/flotilla/raftstore/keys"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -67,7 +65,7 @@ func (s *Store) createNewcomer(m *raft_serverpb.RaftMessage) error {
 		return err
 	}
 	s.newcomers++
-	s.enrol(p, apply.NewApplier(unknown, &raft_serverpb.RaftApplyState{TruncatedState: &raft_serverpb.RaftTruncatedState{}}))
+	s.enrol(p, apply.NewApplier(unknown, &raft_serverpb.RaftApplyState{TruncatedState: &raft_serverpb.RaftTruncatedState{}}), false)
 	s.logger.Info("peer waits for its region", "region", m.RegionId, "peer", self.Id, "leader", m.FromPeer.Id)
 	return nil
 }
@@ -84,7 +82,7 @@ func (s *Store) admitNewcomer(m *raft_serverpb.RaftMessage) error {
 		s.doubt(others[0])
 		return refuse("region %d has keys of it here", others[0].Id)
 	}
-	local, err := readRegionState(s.options.Engine, m.RegionId)
+	local, err := recovery.RegionState(s.options.Engine, m.RegionId)
 	if err != nil {
 		return err
 	}
@@ -97,21 +95,6 @@ func (s *Store) admitNewcomer(m *raft_serverpb.RaftMessage) error {
 		}
 	}
 	return nil
-}
-
-// readRegionState is what the engine holds about a region, nil if nothing.
-func readRegionState(e engine.Engine, id uint64) (*raft_serverpb.RegionLocalState, error) {
-	view := e.Snapshot()
-	defer view.Close()
-	value, found, err := view.Get(engine.Local, keys.RegionStateKey(id))
-	if err != nil || !found {
-		return nil, errors.Wrapf(err, "region %d: read its state", id)
-	}
-	local, err := apply.DecodeRegionState(value)
-	if err != nil {
-		return nil, &Corrupt{id, err.Error()}
-	}
-	return local, nil
 }
 
 // replaceNewcomer makes room for a peer that knows its region, and says whether a

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/raftstore"
+	"github.com/flotillakv/flotilla/raftstore/recovery"
 )
 
 // Replicas of an older copy neither vote nor acknowledge, also after another restart, and
@@ -20,7 +21,7 @@ func TestAnOlderCopyIsMuted(t *testing.T) {
 	m.run()
 	require.Equal(t, answer{given: true}, *a)
 
-	m.adjust = func(o *raftstore.Options) { o.OldCopy = &raftstore.OldCopy{Has: 3, Had: 9} }
+	m.adjust = func(o *raftstore.Options) { o.OldCopy = &recovery.OldCopy{Has: 3, Had: 9} }
 	for _, n := range []*manualNode{second, third} {
 		m.stop(n)
 		require.NoError(t, m.open(n))

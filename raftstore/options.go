@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/raftstore/worker"
 	"github.com/flotillakv/flotilla/snap"
 )
@@ -31,7 +32,7 @@ type Options struct {
 	// OldCopy says that engine and log are older than what this store has vouched for; nil:
 	// they are not. All replicas in them are out of service from then on, also when Open is
 	// called without it, until a plan (Recover) has one of them lead.
-	OldCopy *OldCopy
+	OldCopy *recovery.OldCopy
 
 	// Follow has a family of the engine followed in memory; the zero value does not. The
 	// follower must know what the family holds when Open is called. From then on it hears
@@ -48,7 +49,7 @@ type Options struct {
 	AdmitSplit func(ctx context.Context, keys [][]byte) error
 
 	// Snapshots holds the files of regions on their way; nil: there are none, and
-	// the log is kept for the slowest replica. Its Needed is NeedsSnapshot of Log.
+	// the log is kept for the slowest replica. Its Needed is recovery.NeedsSnapshot of Log.
 	Snapshots *snap.Manager
 	// OpenSnapshot opens a stream to the store of the message's ToPeer, offers the
 	// snapshot on it and says how much of the file is there already.

@@ -204,7 +204,7 @@ func (w *raftWorker) carryOut(began time.Duration) {
 		out.Reset()
 		return
 	}
-	var born []birth
+	var born []peerSpec
 	for _, e := range out.Lifecycle {
 		born = append(born, s.onLifecycle(e, out.Group)...)
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/snap"
 )
 
@@ -42,7 +43,7 @@ func (m *manual) openSnapshots(n *manualNode) (err error) {
 	c.ChunkBytes, c.StallAfter, c.Deadline, c.RetryAfter = max(m.chunk, 1000), 0, 0, 0
 	n.snapshots, err = snap.Open(snap.Options{
 		FS: n.disk, Dir: "snap", StoreID: n.id, Config: c, Env: stillWorld{m},
-		Ranges: apply.Ranges, Needed: raftstore.NeedsSnapshot(n.log),
+		Ranges: apply.Ranges, Needed: recovery.NeedsSnapshot(n.log),
 	})
 	return err
 }
@@ -333,7 +334,7 @@ func TestSnapshotsBetweenRunningStores(t *testing.T) {
 		config.ChunkBytes, config.RetryAfter = 1000, time.Millisecond
 		manager, err := snap.Open(snap.Options{
 			FS: c.nodes[o.StoreID].disk, Dir: "snap", StoreID: o.StoreID, Config: config, Env: env.Real(),
-			Ranges: apply.Ranges, Needed: raftstore.NeedsSnapshot(o.Log),
+			Ranges: apply.Ranges, Needed: recovery.NeedsSnapshot(o.Log),
 		})
 		require.NoError(t, err)
 		managers[o.StoreID] = manager

@@ -7,13 +7,12 @@ import (
 	"sync"
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
-	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/raftstore/apply"
-	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/worker"
 	"github.com/flotillakv/flotilla/snap"
@@ -337,7 +336,7 @@ func (w *applyWorker) install(t *apply.Install) error {
 	}
 	w.parked[t.Region] = nil
 	w.store.snapshots.Install(worker.Installation{
-		Snapshot: t.Snapshot, Handle: arrived.handle, Clear: rangesOf(w.appliers[t.Region].Region()),
+		Snapshot: t.Snapshot, Handle: arrived.handle, Clear: recovery.Ranges(w.appliers[t.Region].Region()),
 	})
 	return nil
 }
@@ -355,29 +354,4 @@ func (w *applyWorker) unpark(id uint64) error {
 	waiting := w.parked[id]
 	delete(w.parked, id)
 	return w.doAll(waiting)
-}
-
-// rangesOf are the keys that a region has in this store; none before it is one.
-func rangesOf(r *metapb.Region) []snap.Range {
-	if len(r.GetPeers()) == 0 {
-		return nil
-	}
-	return apply.Ranges(r.StartKey, r.EndKey)
-}
-
-// NeedsSnapshot says which received files a log still needs: what snap.Options
-// wants to know before anything is opened on top of them.
-func NeedsSnapshot(log *logstore.Store) func(snap.Key) bool {
-	return func(k snap.Key) bool {
-		r, ok := log.Region(k.Region)
-		if !ok {
-			return false
-		}
-		mark := r.State(peer.IntentMark)
-		if mark == nil {
-			return false
-		}
-		_, intent, err := apply.DecodeIntent(mark)
-		return err == nil && intent.Manifest.Key == k
-	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/logwriter"
 	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/worker"
 )
@@ -124,11 +125,20 @@ func Open(o Options) (*Store, error) {
 	if o.Scheduler != nil {
 		s.reporter = worker.NewReporter(o.Scheduler, s.logger)
 	}
-	if err := s.recover(); err != nil {
+	restart := func(r recovery.Replica) error { return s.createPeer(peerSpec{Replica: r, restarted: true}) }
+	if err := s.storage().Recover(restart, s.burials.add); err != nil {
 		s.metrics.unregister()
 		return nil, errors.WithMessagef(err, "store %d", o.StoreID)
 	}
 	return s, nil
+}
+
+func (s *Store) storage() *recovery.Disk {
+	o := &s.options
+	return &recovery.Disk{
+		StoreID: o.StoreID, Engine: o.Engine, Log: o.Log, Snapshots: o.Snapshots, OldCopy: o.OldCopy,
+		WriteLog: s.logWriter.Write, OnBatch: o.Events.OnBatch, Logger: s.logger,
+	}
 }
 
 func newLiveness(s *Store) *liveness.Tracker {

@@ -12,11 +12,11 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/keys"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/snap"
@@ -183,8 +183,9 @@ func (c *checker) checkRegions() {
 	if c.Engine == nil || !c.logIsWhole() || c.Store == 0 {
 		return
 	}
-	for _, err := range raftstore.Examine(c.Store, c.Engine, c.Log.Log) {
-		var corrupt *raftstore.Corrupt
+	disk := recovery.Disk{StoreID: c.Store, Engine: c.Engine, Log: c.Log.Log}
+	for _, err := range disk.Examine() {
+		var corrupt *recovery.Corrupt
 		f := Finding{Where: "log and engine", What: err.Error(), Do: doKeep}
 		if errors.As(err, &corrupt) {
 			f.Region, f.Where, f.What = corrupt.Region, fmt.Sprintf("region %d", corrupt.Region), corrupt.What
@@ -254,7 +255,7 @@ func (c *checker) describeLog(f *found, log *logstore.Region) {
 	f.LastTerm, _ = log.Term(f.Last) // 0 in a log that was read in part
 	if f.State == unknown {
 		f.State = waiting
-		if born := raftstore.Born(log); born != nil {
+		if born := recovery.InitialRegion(log); born != nil {
 			f.State = logged
 			f.setShape(born)
 		}

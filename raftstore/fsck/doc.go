@@ -3,7 +3,7 @@
 //
 // Start with Check and Report. Check is given the log as logstore.Inspect sees it and
 // the engine, opened for reading; it changes nothing, and goes on behind every damage
-// it meets. First it asks raftstore.Examine, which refuses what a start would refuse;
+// it meets. First it asks recovery.Disk.Examine, which refuses what a start would refuse;
 // then it looks where a start does not: at rows that belong to no region, at values
 // that fail their checksum, at segments behind the first damage.
 //

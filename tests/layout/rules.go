@@ -57,10 +57,11 @@ var layers = []layer{
 	{"raftstore/liveness", []string{"raftstore/loop", "raftstore/peer"}},
 	{"raftstore/readload", []string{"raftstore/region"}},
 	{"raftstore/worker", []string{"raftstore/loop", "raftstore/peer", "raftstore/apply", "raftstore/logstore", "raftstore/region", "raftstore/keys", "engine", "snap"}},
+	{"raftstore/recovery", []string{"engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore", "raftstore/apply", "raftstore/peer", "raftstore/worker"}},
 	{"raftstore", []string{"quantity", "complaint", "proto/oldcopy", "proto/refusal", "raft", "engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore",
 		"raftstore/apply", "raftstore/peer", "raftstore/worker",
-		"raftstore/loop", "raftstore/slowscore", "raftstore/logwriter", "raftstore/liveness", "raftstore/readload"}},
-	{"raftstore/fsck", []string{"raftstore", "engine", "snap", "security", "raftstore/region", "raftstore/keys", "raftstore/logstore",
+		"raftstore/loop", "raftstore/slowscore", "raftstore/logwriter", "raftstore/liveness", "raftstore/readload", "raftstore/recovery"}},
+	{"raftstore/fsck", []string{"raftstore/recovery", "engine", "snap", "security", "raftstore/region", "raftstore/keys", "raftstore/logstore",
 		"raftstore/apply", "raftstore/peer"}},
 	{"raftstore/transport", []string{"raftstore", "snap", "security", "network", "proto/codec"}},
 

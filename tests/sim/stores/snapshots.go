@@ -9,6 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/apply"
+	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/snap"
 )
 
@@ -19,7 +20,7 @@ func (p *process) openSnapshots() (err error) {
 	c.SendAttempts = 1
 	p.snapshots, err = snap.Open(snap.Options{
 		FS: p.machine.Disk, Dir: "snap", StoreID: uint64(p.machine.ID), Config: c, Env: snapshotWorld{p},
-		Ranges: apply.Ranges, Needed: raftstore.NeedsSnapshot(p.log),
+		Ranges: apply.Ranges, Needed: recovery.NeedsSnapshot(p.log),
 	})
 	return err
 }

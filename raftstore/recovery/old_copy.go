@@ -1,4 +1,4 @@
-package raftstore
+package recovery
 
 import (
 	"fmt"
@@ -17,16 +17,16 @@ func (e *OldCopy) Error() string {
 
 // muteReplicas takes everything that an older copy holds out of service, at once and
 // durably. REQUIRES: all logs have begun.
-func (s *Store) muteReplicas(why *OldCopy) error {
+func (d *Disk) muteReplicas(why *OldCopy) error {
 	g := &logstore.Group{}
-	for _, id := range s.options.Log.Regions() {
-		if log, _ := s.options.Log.Region(id); log.State(peer.QuarantineMark) == nil {
+	for _, id := range d.Log.Regions() {
+		if log, _ := d.Log.Region(id); log.State(peer.QuarantineMark) == nil {
 			peer.MarkOldCopy(g, id, why.Error())
 		}
 	}
-	s.logger.Error("replicas of an older copy neither vote nor acknowledge: the scheduler replaces them where a majority is well; elsewhere see flotilla recover quorum --old-copies", "replicas", len(s.options.Log.Regions()), "err", why)
+	d.Logger.Error("replicas of an older copy neither vote nor acknowledge: the scheduler replaces them where a majority is well; elsewhere see flotilla recover quorum --old-copies", "replicas", len(d.Log.Regions()), "err", why)
 	if g.Empty() {
 		return nil
 	}
-	return s.logWriter.Write(g)
+	return d.WriteLog(g)
 }

@@ -1,4 +1,4 @@
-package raftstore
+package recovery
 
 import (
 	"fmt"
@@ -25,66 +25,47 @@ type Corrupt struct {
 
 func (e *Corrupt) Error() string { return fmt.Sprintf("region %d: corrupt: %s", e.Region, e.What) }
 
-// recover brings every region back to life. The log says which regions there
-// are; the engine says how far each was applied, and may be behind. What is
-// committed beyond that comes out of Raft again. Everything is checked before
-// anything is written.
-func (s *Store) recover() error {
-	view := s.options.Engine.Snapshot()
+// inventory is the content of a disk.
+type inventory struct {
+	logged     []recovered // regions whose logs have begun
+	unlogged   []recovered // regions that were split off, and whose logs have not begun
+	tombstones map[uint64]tombstone
+}
+
+// Examine returns every error for which Recover would reject the disk. It writes nothing, and
+// needs only StoreID, Engine and Log.
+func (d *Disk) Examine() []error {
+	_, errs := d.takeInventory()
+	return errs
+}
+
+// takeInventory reads all regions. The inventory is complete only if there is no error.
+func (d *Disk) takeInventory() (in inventory, errs []error) {
+	view := d.Engine.Snapshot()
 	defer view.Close()
-	gone, err := readTombstones(view)
-	if err != nil {
-		return err
+	var err error
+	if in.tombstones, err = readTombstones(view); err != nil {
+		return in, []error{err}
 	}
-	var found []recovered
-	for _, id := range s.options.Log.Regions() {
-		if grave, err := s.isGrave(id, gone); err != nil {
-			return err
-		} else if grave {
-			continue
+	for _, id := range d.Log.Regions() {
+		var r recovered
+		retired, err := d.isGrave(id, in.tombstones)
+		if err == nil && !retired {
+			r, err = d.inspect(view, id)
 		}
-		r, err := s.inspect(view, id)
 		if err != nil {
-			return err
-		}
-		if r.shape() != nil {
-			found = append(found, r)
-		}
-	}
-	if err := s.checkResting(found, gone); err != nil {
-		return err
-	}
-	newborn, err := s.inspectNewborn(view, found, gone)
-	if err != nil {
-		return err
-	}
-	if err := s.finishDestroys(gone); err != nil {
-		return err
-	}
-	if err := s.beginLogs(newborn); err != nil {
-		return err
-	}
-	if s.options.OldCopy != nil {
-		if err := s.muteReplicas(s.options.OldCopy); err != nil {
-			return err
+			errs = append(errs, err)
+		} else if r.shape() != nil {
+			in.logged = append(in.logged, r)
 		}
 	}
-	for _, r := range append(found, newborn...) {
-		if r.rewrite {
-			if err := s.writeInitialState(r.region); err != nil {
-				return err
-			}
-		}
-		broken, err := s.resumeInstall(&r)
-		if err != nil {
-			return err
-		}
-		if err := s.createPeer(r.region, r.applied, created{restarted: true, broken: broken, merging: r.merging, left: r.left}); err != nil {
-			return err
-		}
-		s.logger.Info("region recovered", "region", r.region.Id, "index", r.applied.AppliedIndex)
+	if err := d.checkResting(in.logged, in.tombstones); err != nil {
+		errs = append(errs, err)
 	}
-	return nil
+	if in.unlogged, err = d.inspectNewborn(view, in.logged, in.tombstones); err != nil {
+		errs = append(errs, err)
+	}
+	return in, errs
 }
 
 // recovered is a region as log and engine have it.
@@ -108,8 +89,8 @@ func (r *recovered) shape() *metapb.Region {
 	return r.region
 }
 
-func (s *Store) inspect(view engine.Snapshot, id uint64) (recovered, error) {
-	log, ok := s.options.Log.Region(id)
+func (d *Disk) inspect(view engine.Snapshot, id uint64) (recovered, error) {
+	log, ok := d.Log.Region(id)
 	if !ok {
 		return recovered{}, &Corrupt{id, "it has no log"}
 	}
@@ -118,7 +99,7 @@ func (s *Store) inspect(view engine.Snapshot, id uint64) (recovered, error) {
 		return recovered{}, err
 	}
 	if mark := log.State(peer.IntentMark); mark != nil {
-		return s.inspectInstall(log, id, mark, local, applied)
+		return d.inspectInstall(log, id, mark, local, applied)
 	}
 	if hasBegun := log.TruncatedIndex() >= keys.InitialIndex; !hasBegun || local == nil && isAhead(log) {
 		return recovered{}, nil
@@ -129,62 +110,13 @@ func (s *Store) inspect(view engine.Snapshot, id uint64) (recovered, error) {
 			return recovered{}, err
 		}
 	}
-	if err := s.checkStates(log, id, local, applied); err != nil {
+	if err := d.checkStates(log, id, local, applied); err != nil {
 		return recovered{}, err
 	}
-	return recovered{region: local.Region, applied: applied, rewrite: rewrite, merging: local.MergeState, left: apply.LeftIn(local, s.options.StoreID)}, nil
+	return recovered{region: local.Region, applied: applied, rewrite: rewrite, merging: local.MergeState, left: apply.LeftIn(local, d.StoreID)}, nil
 }
 
-// readStates is what the engine holds of a region; nil when it holds nothing.
-func readStates(view engine.Snapshot, id uint64) (*raft_serverpb.RegionLocalState, *raft_serverpb.RaftApplyState, error) {
-	regionState, hasRegion, err := view.Get(engine.Local, keys.RegionStateKey(id))
-	if err != nil {
-		return nil, nil, errors.Wrapf(err, "region %d: read its state", id)
-	}
-	applyState, hasApply, err := view.Get(engine.Local, keys.ApplyStateKey(id))
-	if err != nil {
-		return nil, nil, errors.Wrapf(err, "region %d: read its apply state", id)
-	}
-	var local *raft_serverpb.RegionLocalState
-	if hasRegion {
-		if local, err = apply.DecodeRegionState(regionState); err != nil {
-			return nil, nil, &Corrupt{id, err.Error()}
-		}
-	}
-	switch {
-	case local.GetState() == raft_serverpb.PeerState_Tombstone:
-		return nil, nil, nil // of an earlier peer
-	case hasRegion != hasApply:
-		return nil, nil, &Corrupt{id, "the engine holds one half of its state"}
-	case !hasRegion:
-		return nil, nil, nil
-	}
-	applied, err := apply.DecodeApplyState(applyState)
-	if err != nil {
-		return nil, nil, &Corrupt{id, err.Error()}
-	}
-	return local, applied, nil
-}
-
-// initialStates are those of a region the engine has never been told of, or has
-// forgotten in a crash.
-func initialStates(log *logstore.Region, id uint64) (*raft_serverpb.RegionLocalState, *raft_serverpb.RaftApplyState, error) {
-	mark := log.State(descriptorMark)
-	if mark == nil {
-		return nil, nil, &Corrupt{id, "its log does not say what it is"}
-	}
-	if log.TruncatedIndex() != keys.InitialIndex {
-		return nil, nil, &Corrupt{id, fmt.Sprintf("the engine has nothing of it, and its log begins behind %d", log.TruncatedIndex())}
-	}
-	initial, err := apply.DecodeRegionState(mark)
-	if err != nil {
-		return nil, nil, &Corrupt{id, err.Error()}
-	}
-	local, applied := apply.InitialState(initial.Region, keys.InitialIndex, keys.InitialTerm)
-	return local, applied, nil
-}
-
-func (s *Store) checkStates(log *logstore.Region, id uint64, local *raft_serverpb.RegionLocalState, applied *raft_serverpb.RaftApplyState) error {
+func (d *Disk) checkStates(log *logstore.Region, id uint64, local *raft_serverpb.RegionLocalState, applied *raft_serverpb.RaftApplyState) error {
 	if err := region.Validate(local.Region); err != nil {
 		return &Corrupt{id, err.Error()}
 	}
@@ -195,8 +127,8 @@ func (s *Store) checkStates(log *logstore.Region, id uint64, local *raft_serverp
 		return &Corrupt{id, "it is merging, and does not say into what"}
 	case local.State != raft_serverpb.PeerState_Normal && local.State != raft_serverpb.PeerState_Merging:
 		return &Corrupt{id, fmt.Sprintf("its state %v is not known here", local.State)}
-	case region.PeerOn(local.Region, s.options.StoreID) == nil && apply.LeftIn(local, s.options.StoreID) == nil:
-		return &Corrupt{id, fmt.Sprintf("it has no peer on store %d", s.options.StoreID)}
+	case region.PeerOn(local.Region, d.StoreID) == nil && apply.LeftIn(local, d.StoreID) == nil:
+		return &Corrupt{id, fmt.Sprintf("it has no peer on store %d", d.StoreID)}
 	case applied.AppliedIndex > log.LastIndex():
 		return &Corrupt{id, fmt.Sprintf("applied up to %d, but its log ends at %d", applied.AppliedIndex, log.LastIndex())}
 	case applied.AppliedIndex < log.TruncatedIndex():
@@ -221,7 +153,7 @@ func isAhead(log *logstore.Region) bool {
 // inspectNewborn finds the regions that were split off without their logs having
 // begun. Any other region that the log has never heard of is a stranger: engine and
 // log do not belong together.
-func (s *Store) inspectNewborn(view engine.Snapshot, others []recovered, gone map[uint64]tombstone) (newborn []recovered, err error) {
+func (d *Disk) inspectNewborn(view engine.Snapshot, others []recovered, gone map[uint64]tombstone) (newborn []recovered, err error) {
 	from, to := keys.Regions()
 	it := view.Iterator(engine.Local, engine.IterOptions{Lower: from, Upper: to, KeyOnly: true})
 	defer it.Close()
@@ -230,14 +162,14 @@ func (s *Store) inspectNewborn(view engine.Snapshot, others []recovered, gone ma
 		if _, tombstoned := gone[id]; !known || kind != keys.RegionState || tombstoned {
 			continue
 		}
-		if log, ok := s.options.Log.Region(id); ok && log.TruncatedIndex() >= keys.InitialIndex {
+		if log, ok := d.Log.Region(id); ok && log.TruncatedIndex() >= keys.InitialIndex {
 			continue
 		}
 		local, applied, err := readStates(view, id)
 		if err != nil {
 			return nil, err
 		}
-		if local.State != raft_serverpb.PeerState_Normal || applied.AppliedIndex != keys.InitialIndex || region.PeerOn(local.Region, s.options.StoreID) == nil {
+		if local.State != raft_serverpb.PeerState_Normal || applied.AppliedIndex != keys.InitialIndex || region.PeerOn(local.Region, d.StoreID) == nil {
 			return nil, &Corrupt{id, "the engine has state of it, the log has not"}
 		}
 		for _, other := range others {
@@ -253,13 +185,13 @@ func (s *Store) inspectNewborn(view engine.Snapshot, others []recovered, gone ma
 // checkResting refuses an engine that was emptied. Logs rest until a split comes again
 // that the engine has lost (isAhead); so there is a region that has something to apply,
 // or there was one.
-func (s *Store) checkResting(found []recovered, gone map[uint64]tombstone) error {
+func (d *Disk) checkResting(found []recovered, gone map[uint64]tombstone) error {
 	if len(gone) > 0 {
 		return nil
 	}
 	rests := uint64(0)
-	for _, id := range s.options.Log.Regions() {
-		log, _ := s.options.Log.Region(id)
+	for _, id := range d.Log.Regions() {
+		log, _ := d.Log.Region(id)
 		at := slices.IndexFunc(found, func(r recovered) bool { return r.shape().Id == id })
 		switch {
 		case at >= 0 && found[at].applied.GetAppliedIndex() < log.HardState().Commit:
@@ -272,16 +204,4 @@ func (s *Store) checkResting(found []recovered, gone map[uint64]tombstone) error
 		return &Corrupt{rests, "its log waits for a split, and nothing is here that could be split: the engine was emptied"}
 	}
 	return nil
-}
-
-// beginLogs begins the logs of regions that have none.
-func (s *Store) beginLogs(newborn []recovered) error {
-	g := &logstore.Group{}
-	for _, r := range newborn {
-		beginLog(s.options.Log, r.region, g)
-	}
-	if g.Empty() {
-		return nil
-	}
-	return s.logWriter.Write(g)
 }

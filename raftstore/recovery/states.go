@@ -1,0 +1,169 @@
+package recovery
+
+import (
+	"fmt"
+
+	"github.com/pingcap/kvproto/pkg/eraftpb"
+	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/pingcap/kvproto/pkg/raft_serverpb"
+	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/raftstore/apply"
+	"github.com/flotillakv/flotilla/raftstore/keys"
+	"github.com/flotillakv/flotilla/raftstore/logstore"
+	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/region"
+)
+
+// descriptorMark is the region's mark in the log store that holds the descriptor
+// it began with: an apply.EncodeRegionState value.
+const descriptorMark byte = 1
+
+// Bootstrap stores a new, empty region. The region exists once the log has it: if a crash
+// loses the engine's part, Recover writes that again.
+func (d *Disk) Bootstrap(r *metapb.Region) error {
+	local, _ := apply.InitialState(r, keys.InitialIndex, keys.InitialTerm)
+	mark, err := apply.EncodeRegionState(local)
+	if err != nil {
+		return errors.Wrapf(err, "region %d: encode its state", r.Id)
+	}
+	group := &logstore.Group{}
+	group.SetState(r.Id, descriptorMark, mark)
+	group.SetHardState(r.Id, &eraftpb.HardState{Term: keys.InitialTerm, Commit: keys.InitialIndex})
+	group.Begin(r.Id, keys.InitialIndex, keys.InitialTerm)
+	if err := d.WriteLog(group); err != nil {
+		return err
+	}
+	return d.writeInitialState(r)
+}
+
+// writeInitialState gives the engine a region to which nothing was applied yet.
+func (d *Disk) writeInitialState(r *metapb.Region) error {
+	local, applied := apply.InitialState(r, keys.InitialIndex, keys.InitialTerm)
+	regionState, err := apply.EncodeRegionState(local)
+	if err != nil {
+		return errors.Wrapf(err, "region %d: encode its state", r.Id)
+	}
+	applyState, err := apply.EncodeApplyState(applied)
+	if err != nil {
+		return errors.Wrapf(err, "region %d: encode its apply state", r.Id)
+	}
+	batch := &engine.Batch{}
+	batch.Put(engine.Local, keys.RegionStateKey(r.Id), regionState)
+	batch.Put(engine.Local, keys.ApplyStateKey(r.Id), applyState)
+	if d.OnBatch != nil {
+		d.OnBatch(batch)
+	}
+	_, err = d.Engine.Write(batch)
+	return errors.Wrapf(err, "region %d: write its initial state", r.Id)
+}
+
+// BeginLog lets the log of a region that was split off begin, unless it has begun:
+// then it may hold entries that this store has vouched for. A peer of the region
+// that was here before the region may have left its vote; it counts. The answer is
+// whether there was anything.
+func BeginLog(logs *logstore.Store, r *metapb.Region, g *logstore.Group) (existed bool) {
+	id := r.Id
+	hard := eraftpb.HardState{Term: keys.InitialTerm, Commit: keys.InitialIndex}
+	if log, ok := logs.Region(id); ok {
+		if log.TruncatedIndex() >= keys.InitialIndex {
+			return true
+		}
+		existed = true
+		if left := log.HardState(); left.Term > hard.Term {
+			hard.Term, hard.Vote = left.Term, left.Vote
+		}
+	}
+	g.Begin(id, keys.InitialIndex, keys.InitialTerm)
+	g.SetHardState(id, &hard)
+	g.SetState(id, peer.OriginMark, peer.EncodeOrigin(region.EpochOf(r)))
+	return existed
+}
+
+// Origin is the epoch with which a replica's history begins, as its log says it.
+func Origin(log *logstore.Region) region.Epoch {
+	if mark := log.State(peer.OriginMark); mark != nil {
+		return peer.DecodeOrigin(mark)
+	}
+	if mark := log.State(descriptorMark); mark != nil {
+		if local, err := apply.DecodeRegionState(mark); err == nil {
+			return region.EpochOf(local.Region)
+		}
+	}
+	return region.Epoch{}
+}
+
+// InitialRegion is the region as its log says that it began, nil if the log does not say. So a
+// region looks of which the engine has nothing durable yet.
+func InitialRegion(log *logstore.Region) *metapb.Region {
+	local, err := apply.DecodeRegionState(log.State(descriptorMark))
+	if err != nil {
+		return nil
+	}
+	return local.Region
+}
+
+// RegionState is what the engine holds about a region, nil if nothing.
+func RegionState(e engine.Engine, id uint64) (*raft_serverpb.RegionLocalState, error) {
+	view := e.Snapshot()
+	defer view.Close()
+	value, found, err := view.Get(engine.Local, keys.RegionStateKey(id))
+	if err != nil || !found {
+		return nil, errors.Wrapf(err, "region %d: read its state", id)
+	}
+	local, err := apply.DecodeRegionState(value)
+	if err != nil {
+		return nil, &Corrupt{id, err.Error()}
+	}
+	return local, nil
+}
+
+// readStates is what the engine holds of a region; nil when it holds nothing.
+func readStates(view engine.Snapshot, id uint64) (*raft_serverpb.RegionLocalState, *raft_serverpb.RaftApplyState, error) {
+	regionState, hasRegion, err := view.Get(engine.Local, keys.RegionStateKey(id))
+	if err != nil {
+		return nil, nil, errors.Wrapf(err, "region %d: read its state", id)
+	}
+	applyState, hasApply, err := view.Get(engine.Local, keys.ApplyStateKey(id))
+	if err != nil {
+		return nil, nil, errors.Wrapf(err, "region %d: read its apply state", id)
+	}
+	var local *raft_serverpb.RegionLocalState
+	if hasRegion {
+		if local, err = apply.DecodeRegionState(regionState); err != nil {
+			return nil, nil, &Corrupt{id, err.Error()}
+		}
+	}
+	switch {
+	case local.GetState() == raft_serverpb.PeerState_Tombstone:
+		return nil, nil, nil // of an earlier peer
+	case hasRegion != hasApply:
+		return nil, nil, &Corrupt{id, "the engine holds one half of its state"}
+	case !hasRegion:
+		return nil, nil, nil
+	}
+	applied, err := apply.DecodeApplyState(applyState)
+	if err != nil {
+		return nil, nil, &Corrupt{id, err.Error()}
+	}
+	return local, applied, nil
+}
+
+// initialStates are those of a region the engine has never been told of, or has
+// forgotten in a crash.
+func initialStates(log *logstore.Region, id uint64) (*raft_serverpb.RegionLocalState, *raft_serverpb.RaftApplyState, error) {
+	mark := log.State(descriptorMark)
+	if mark == nil {
+		return nil, nil, &Corrupt{id, "its log does not say what it is"}
+	}
+	if log.TruncatedIndex() != keys.InitialIndex {
+		return nil, nil, &Corrupt{id, fmt.Sprintf("the engine has nothing of it, and its log begins behind %d", log.TruncatedIndex())}
+	}
+	initial, err := apply.DecodeRegionState(mark)
+	if err != nil {
+		return nil, nil, &Corrupt{id, err.Error()}
+	}
+	local, applied := apply.InitialState(initial.Region, keys.InitialIndex, keys.InitialTerm)
+	return local, applied, nil
+}
