@@ -88,29 +88,22 @@ func (s *Store) doubt(held *metapb.Region) {
 }
 
 // onTakenOver hears that a region which is still here was taken over elsewhere.
-func (s *Store) onTakenOver(source *member, m *raft_serverpb.RaftMessage) error {
-	if from := region.PeerByID(source.published.View().Region, m.FromPeer.Id); from.GetStoreId() != m.FromPeer.StoreId {
-		return s.refuseStranger(m)
-	}
-	if err := region.Validate(m.MergeTarget); err != nil {
-		return &BadRaftMessage{m.RegionId, err.Error()}
-	}
+func (s *Store) onTakenOver(source *member, m *raft_serverpb.RaftMessage) {
 	s.lifecycle.Lock()
 	defer s.lifecycle.Unlock()
 	s.claims.end(m.RegionId, m.MergeTarget)
 	if s.rests(m.MergeTarget.Id) {
-		return nil // a split comes first that a crash has undone; then the target will claim it
+		return // a split comes first that a crash has undone; then the target will claim it
 	}
 	if by := s.router.find(m.MergeTarget.Id); by != nil {
 		now := by.published.View()
 		if now.Initialised() && region.EpochOf(now.Region).Version < m.MergeTarget.RegionEpoch.Version {
-			return nil
+			return
 		}
 	} else if s.expects(m.MergeTarget, m.RegionId) {
-		return nil
+		return
 	}
 	s.condemn(source)
-	return nil
 }
 
 // expects says whether a region that is not here may yet be split off another than the

@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/memdb"
 	"github.com/flotillakv/flotilla/raftstore"
+	"github.com/flotillakv/flotilla/raftstore/admission"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/snap"
@@ -474,7 +475,7 @@ func TestRaftMessagesAreChecked(t *testing.T) {
 		}
 	}
 	require.NoError(t, store.HandleRaftMessage(good()))
-	bad, other := new(*raftstore.BadRaftMessage), new(*region.StoreNotMatch)
+	bad, other := new(*admission.BadMessage), new(*region.StoreNotMatch)
 	for name, c := range map[string]struct {
 		spoil func(*raft_serverpb.RaftMessage)
 		want  any

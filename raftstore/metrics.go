@@ -163,3 +163,11 @@ func (m *metrics) sentMessages(messages []*raft_serverpb.RaftMessage) {
 		}
 	}
 }
+
+// drop counts a dropped Raft message, unless reason is empty, and returns err.
+func (m *metrics) drop(reason string, err error) error {
+	if reason != "" {
+		m.dropped.WithLabelValues(reason).Inc()
+	}
+	return err
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
 	"github.com/flotillakv/flotilla/raft"
+	"github.com/flotillakv/flotilla/raftstore/admission"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/peer"
@@ -72,7 +73,7 @@ func (s *Store) createNewcomer(m *raft_serverpb.RaftMessage) error {
 
 func (s *Store) admitNewcomer(m *raft_serverpb.RaftMessage) error {
 	refuse := func(format string, args ...any) error {
-		return &BadRaftMessage{m.RegionId, fmt.Sprintf(format, args...)}
+		return &admission.BadMessage{Region: m.RegionId, What: fmt.Sprintf(format, args...)}
 	}
 	if _, ok := s.options.Log.Region(m.RegionId); ok {
 		return refuse("the log of an earlier peer is still here")

@@ -3,13 +3,13 @@ package raftstore
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/raftstore/admission"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/recovery"
@@ -137,7 +137,7 @@ func (s *Store) judgeSnapshot(m *raft_serverpb.RaftMessage) (snap.Offer, apply.S
 	if s.options.Snapshots == nil {
 		return snap.Offer{}, none, &SnapshotRefused{m.GetRegionId(), "this store takes none"}
 	}
-	decoded, err := s.checkSnapshotMessage(m)
+	decoded, err := admission.CheckSnapshot(s.options.StoreID, m)
 	if err == nil {
 		err = s.admitSnapshot(m, decoded)
 	}
@@ -160,41 +160,6 @@ func (s *Store) judgeSnapshot(m *raft_serverpb.RaftMessage) (snap.Offer, apply.S
 			return nil
 		},
 	}, decoded, nil
-}
-
-// checkSnapshotMessage refuses what cannot be meant. Raft never sees a snapshot
-// that has not passed here.
-func (s *Store) checkSnapshotMessage(m *raft_serverpb.RaftMessage) (apply.Snapshot, error) {
-	if err := s.checkEnvelope(m); err != nil {
-		return apply.Snapshot{}, err
-	}
-	bad := func(what string) error { return &BadRaftMessage{m.RegionId, what} }
-	meta := m.Message.GetSnapshot().GetMetadata()
-	if m.Message.MsgType != eraftpb.MessageType_MsgSnapshot || meta.GetConfState() == nil {
-		return apply.Snapshot{}, bad("it announces no snapshot")
-	}
-	decoded, err := apply.DecodeSnapshot(m.Message.Snapshot)
-	if err != nil {
-		return apply.Snapshot{}, bad(err.Error())
-	}
-	to := region.PeerByID(decoded.Region, m.ToPeer.Id)
-	switch {
-	case decoded.Region.Id != m.RegionId:
-		return apply.Snapshot{}, bad(fmt.Sprintf("the snapshot is of region %d", decoded.Region.Id))
-	case to == nil || to.StoreId != s.options.StoreID:
-		return apply.Snapshot{}, bad(fmt.Sprintf("peer %d is no member in the snapshot", m.ToPeer.Id))
-	case !sameMembers(*meta.ConfState, peer.MembersOf(decoded.Region)):
-		return apply.Snapshot{}, bad("the members of the group are not those of the region")
-	}
-	return decoded, nil
-}
-
-func sameMembers(a, b eraftpb.ConfState) bool {
-	same := func(a, b []uint64) bool {
-		return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
-	}
-	return same(a.Voters, b.Voters) && same(a.VotersOutgoing, b.VotersOutgoing) && same(a.Learners, b.Learners) &&
-		same(a.LearnersNext, b.LearnersNext) && a.AutoLeave == b.AutoLeave
 }
 
 // admitSnapshot holds a snapshot against what this store has. It must not touch

@@ -58,9 +58,10 @@ var layers = []layer{
 	{"raftstore/readload", []string{"raftstore/region"}},
 	{"raftstore/worker", []string{"raftstore/loop", "raftstore/peer", "raftstore/apply", "raftstore/logstore", "raftstore/region", "raftstore/keys", "engine", "snap"}},
 	{"raftstore/recovery", []string{"engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore", "raftstore/apply", "raftstore/peer", "raftstore/worker"}},
+	{"raftstore/admission", []string{"raft", "raftstore/region", "raftstore/apply", "raftstore/peer"}},
 	{"raftstore", []string{"quantity", "complaint", "proto/oldcopy", "proto/refusal", "raft", "engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore",
 		"raftstore/apply", "raftstore/peer", "raftstore/worker",
-		"raftstore/loop", "raftstore/slowscore", "raftstore/logwriter", "raftstore/liveness", "raftstore/readload", "raftstore/recovery"}},
+		"raftstore/loop", "raftstore/slowscore", "raftstore/logwriter", "raftstore/liveness", "raftstore/readload", "raftstore/recovery", "raftstore/admission"}},
 	{"raftstore/fsck", []string{"raftstore/recovery", "engine", "snap", "security", "raftstore/region", "raftstore/keys", "raftstore/logstore",
 		"raftstore/apply", "raftstore/peer"}},
 	{"raftstore/transport", []string{"raftstore", "snap", "security", "network", "proto/codec"}},
@@ -147,7 +148,7 @@ var dialers = []string{"network", "tests/..."}
 // deterministic lists the packages that must do the same for the same input,
 // byte for byte: one seed replays them.
 var deterministic = []string{
-	"raft/...", "raftstore/peer", "raftstore/apply", "tests/sim", "tests/sim/groups",
+	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "tests/sim", "tests/sim/groups",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
 }
 
