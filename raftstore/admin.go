@@ -109,7 +109,7 @@ func (s *Store) Instruct(r *pdpb.RegionHeartbeatResponse) {
 	ref := region.Ref{Region: r.GetRegionId(), Epoch: epochOf(r.GetRegionEpoch()), Peer: r.GetTargetPeer().GetId()}
 	mark := refusal.MarkOf(r)
 	if wish := r.GetSplitRegion(); wish != nil {
-		s.onSplitWish(ref, wish, mark)
+		s.splitter.onCommand(ref, wish, mark)
 		return
 	}
 	command := instruction(r)

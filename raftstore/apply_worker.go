@@ -5,10 +5,14 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/pkg/errors"
+
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/raftstore/region"
+	"github.com/flotillakv/flotilla/raftstore/worker"
 )
 
 // applyWorker owns the appliers whose region ids hash to it. A round turns
@@ -35,7 +39,7 @@ func newApplyWorker(s *Store) *applyWorker {
 	}
 	w.round.Store = s.options.StoreID
 	w.round.OnBatch = s.options.Events.OnBatch
-	w.round.OnHash = s.offerHash
+	w.round.OnHash = s.consistency.offerHash
 	return w
 }
 
@@ -201,4 +205,133 @@ func (w *applyWorker) publish() {
 	c.engineWrites.Add(now.Batches - before.Batches)
 	c.engineBytes.Add(now.Bytes - before.Bytes)
 	c.refusedAtApply.Add(now.Refused - before.Refused)
+}
+
+// apply applies entries, as far as they do not wait for a source.
+func (w *applyWorker) apply(t *apply.Entries) error {
+	a := w.appliers[t.Region]
+	if err := w.round.Apply(a, t); err != nil {
+		return err
+	}
+	if c := a.Awaits(); c != nil {
+		w.parked[t.Region] = []apply.Task{t}
+		return w.store.claim(c)
+	}
+	return nil
+}
+
+// release gives a closed region's applier to the target that waits for it. All that
+// it has applied is written before.
+func (w *applyWorker) release(t *apply.Release) error {
+	if err := w.round.Write(); err != nil {
+		return err
+	}
+	a := w.appliers[t.Region]
+	delete(w.appliers, t.Region)
+	w.store.applyWorker(t.Target).hand(&apply.TakeOver{Region: t.Target, Source: a, Origin: t.Origin, Damaged: t.Damaged})
+	return nil
+}
+
+// takeOver goes on with what has waited for a source.
+func (w *applyWorker) takeOver(t *apply.TakeOver) error {
+	a := w.appliers[t.Region]
+	if a == nil || a.Awaits() == nil {
+		return errors.Errorf("region %d: it is given a source that it does not wait for", t.Region)
+	}
+	a.Give(t)
+	waiting := w.parked[t.Region]
+	delete(w.parked, t.Region)
+	if err := w.apply(waiting[0].(*apply.Entries)); err != nil {
+		w.abortAll(waiting[1:])
+		return err
+	}
+	return w.doAll(waiting[1:])
+}
+
+// capture takes a view of a region between two batches and has a snapshot built
+// of it.
+func (w *applyWorker) capture(t *apply.Capture) error {
+	// What is staged belongs to the applied index and must be in the view.
+	if err := w.round.Write(); err != nil {
+		return err
+	}
+	id, a := t.Region, w.appliers[t.Region]
+	if a.Merging() != nil {
+		// Its rows stand still, and what closed it is not in a snapshot.
+		w.store.tellPeer(id, &peer.SnapshotBuilt{Err: &region.Merging{Region: id}})
+		return nil
+	}
+	source, err := a.Source(peer.MembersOf(a.Region()))
+	if err != nil {
+		return err
+	}
+	source.EstimatedBytes = int64(t.Bytes)
+	source.View = w.store.options.Engine.Snapshot()
+	w.store.snapshots.Build(worker.Build{Source: source, Snapshot: apply.Snapshot{Region: a.Region()}})
+	return nil
+}
+
+// install has the rows of a region replaced. Until that is done its other tasks
+// wait, and those of other regions do not.
+func (w *applyWorker) install(t *apply.Install) error {
+	if err := w.round.Write(); err != nil {
+		return err
+	}
+	arrived := w.store.arrivals.find(t.Region)
+	if arrived == nil || arrived.snapshot.Manifest.Key != t.Snapshot.Manifest.Key {
+		panic(errors.Errorf("region %d: the file of the snapshot to install was given up", t.Region))
+	}
+	w.parked[t.Region] = nil
+	w.store.snapshots.Install(worker.Installation{
+		Snapshot: t.Snapshot, Handle: arrived.handle, Clear: recovery.Ranges(w.appliers[t.Region].Region()),
+	})
+	return nil
+}
+
+// finish puts a snapshot's state in force, and goes on with what has waited.
+func (w *applyWorker) finish(t *apply.Finish) error {
+	if err := w.round.Finish(w.appliers[t.Region], t.Snapshot); err != nil {
+		return err
+	}
+	return w.unpark(t.Region)
+}
+
+// unpark does the tasks of a region that has waited.
+func (w *applyWorker) unpark(id uint64) error {
+	waiting := w.parked[id]
+	delete(w.parked, id)
+	return w.doAll(waiting)
+}
+
+// destroy does one step of it.
+func (w *applyWorker) destroy(t *apply.Destroy) error {
+	a := w.appliers[t.Region]
+	if t.Torn != nil {
+		done, err := w.round.Become(a, t.Torn)
+		if err != nil {
+			return err
+		}
+		if !done {
+			w.hand(t) // behind what waits for other regions
+			return nil
+		}
+		t.Torn = nil
+	}
+	if !t.Buried {
+		if err := w.round.Bury(a, t.Self); err != nil {
+			return err
+		}
+		t.Buried = true
+	}
+	done, sequence, err := w.round.Clear(a.Region())
+	if err != nil {
+		return err
+	}
+	if !done {
+		w.hand(t) // behind what waits for other regions
+		return nil
+	}
+	delete(w.appliers, t.Region)
+	w.store.onDestroyed(t.Region, t.Self, sequence)
+	return nil
 }

@@ -188,3 +188,46 @@ func (s *Store) bear(spec peerSpec) {
 		s.fail(err)
 	}
 }
+
+// mergeRegions follows a merge: the source leaves the table of regions in the step
+// that widens the target, and its log goes when the engine has that for good.
+func (s *Store) mergeRegions(e *peer.Merged) {
+	s.claims.remove(e.Source.Id)
+	if err := s.index.Exchange([]*metapb.Region{e.Was, e.Source}, e.Now); err != nil {
+		s.fail(errors.WithMessage(err, "merge regions"))
+		return
+	}
+	if m := s.router.find(e.Source.Id); m != nil {
+		s.discharge(m)
+	}
+	s.dropSnapshots(e.Source.Id)
+	s.burials.add(e.Source.Id, e.Sequence)
+	s.metrics.merges.Inc()
+	s.logger.Info("regions merged", "region", e.Now.Id, "from", e.Source.Id, "version", region.EpochOf(e.Now).Version)
+}
+
+// onDestroyed takes a region out of the tables. Its log goes when the engine has
+// sequence durable.
+func (s *Store) onDestroyed(id uint64, self *metapb.Peer, sequence uint64) {
+	s.lifecycle.Lock()
+	defer s.lifecycle.Unlock()
+	if held := s.index.ByID(id); held != nil {
+		if err := s.index.Replace(held); err != nil {
+			panic(errors.WithMessagef(err, "region %d: the index contradicts itself", id))
+		}
+	}
+	if m := s.router.find(id); m != nil {
+		if !m.published.View().Initialised() {
+			s.newcomers--
+		}
+		s.discharge(m)
+	}
+	s.claims.remove(id)
+	for _, source := range s.claims.drop(id) {
+		s.tellPeer(source, peer.Tombstone{TakenOver: true})
+	}
+	s.dropSnapshots(id)
+	s.burials.add(id, sequence)
+	s.ReportStore() // it may have been out of service, and kept its successor away
+	s.logger.Info("replica destroyed", "region", id, "peer", self.GetId())
+}

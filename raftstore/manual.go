@@ -50,13 +50,9 @@ func (s *Store) StepPart(p Part) bool {
 
 // stepBackground does one item of every background worker.
 func (s *Store) stepBackground() bool {
-	did := s.logKeeper.Step(context.Background())
-	did = s.checks.Step(context.Background()) || did
-	did = s.surveys.Step(context.Background()) || did
-	did = s.splits.Step(context.Background()) || did
-	did = s.hashes.Step(context.Background()) || did
-	if s.reporter != nil {
-		did = s.reporter.Step(context.Background()) || did
+	did := false
+	for _, w := range s.backgroundWorkers() {
+		did = w.Step(context.Background()) || did
 	}
 	if s.snapshots != nil {
 		did = s.snapshots.Step(context.Background()) || did
@@ -90,4 +86,18 @@ func (s *Store) loopsOf(p Part) (loops []loop.Loop) {
 	case Parts:
 	}
 	return loops
+}
+
+// backgroundWorker is a loop.Worker of any item type.
+type backgroundWorker interface {
+	Step(context.Context) bool
+	Run(context.Context)
+}
+
+func (s *Store) backgroundWorkers() []backgroundWorker {
+	all := []backgroundWorker{s.logKeeper, s.splitter.checks, s.splitter.surveys, s.splitter.splits, s.consistency.hashes}
+	if s.reporter.queue != nil {
+		all = append(all, s.reporter.queue)
+	}
+	return all
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
-	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/raft"
@@ -223,7 +222,7 @@ func (w *raftWorker) carryOut(began time.Duration) {
 		s.metrics.quarantined.Inc()
 	}
 	for _, c := range out.Checked {
-		s.onChecked(c)
+		s.consistency.onChecked(c)
 	}
 	after := afterSync{messages: out.AfterSync, persisted: out.Persisted, born: born}
 	if out.Group.Empty() && after.empty() {
@@ -239,15 +238,15 @@ func (w *raftWorker) carryOut(began time.Duration) {
 	for _, task := range out.Tasks {
 		switch task := task.(type) {
 		case *peer.Heartbeat:
-			s.reportRegion(task.Request)
+			s.reporter.reportRegion(task.Request)
 		case *peer.WantDurable:
 			s.flushWanted.Store(true)
 		case *peer.FindLeader:
 			s.findLeader(task)
 		case *peer.CheckSplit:
-			s.offerCheck(task)
+			s.splitter.offerCheck(task)
 		case *peer.ReportSplit:
-			s.report(worker.Report{Split: task.Regions})
+			s.reporter.offer(worker.Report{Split: task.Regions})
 		case *peer.SendSnapshot:
 			s.snapshots.Send(task)
 		case *peer.CancelSnapshot:
@@ -299,22 +298,4 @@ func (w *raftWorker) dismiss(m *member, why error) {
 			*peer.WishRefused, peer.Nap, peer.StoreChanged, peer.CheckConsistency, *peer.Hashed, *peer.HashReport:
 		}
 	}
-}
-
-// sendAll sends messages and lets the transport go.
-func (s *Store) sendAll(messages []*raft_serverpb.RaftMessage) {
-	if len(messages) == 0 {
-		return
-	}
-	s.metrics.sentMessages(messages)
-	for _, m := range messages {
-		if s.options.Events.OnMessage != nil {
-			s.options.Events.OnMessage(m)
-		}
-		if m.RegionId != 0 {
-			s.liveness.Add(m.ToPeer.GetStoreId())
-		}
-		s.options.Transport.Send(m)
-	}
-	s.options.Transport.Flush()
 }

@@ -1,35 +1,13 @@
 package raftstore
 
 import (
-	"context"
-
-	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/peer"
-	"github.com/flotillakv/flotilla/raftstore/readload"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
-
-// Snapshot is a linearizable view of a region. The engine's view is of the whole
-// store: staying inside the region is the reader's business.
-type Snapshot struct {
-	engine.Snapshot
-	store *Store
-	view  *peer.View
-	load  *readload.Load
-
-	// Context is that of the reader; its end ends iterations. nil: nothing does.
-	Context context.Context
-}
-
-// Region is the descriptor as of the view.
-func (s *Snapshot) Region() *metapb.Region { return s.view.Region }
-
-// Term is the term under which the view was taken.
-func (s *Snapshot) Term() uint64 { return s.view.Term }
 
 // Read says what a view has to come after. The zero value asks for nothing more than
 // that the view shows every write acknowledged before the call.

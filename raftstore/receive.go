@@ -44,7 +44,7 @@ func (s *Store) receive(to *member, m *raft_serverpb.RaftMessage) error {
 	case admission.Merged:
 		s.onTakenOver(to, m)
 	case admission.HashReport:
-		s.onHashReport(to, m)
+		s.consistency.onHashReport(to, m)
 	case admission.None:
 	}
 	return s.metrics.drop(v.Reason, v.Err)
@@ -101,9 +101,4 @@ func (s *Store) deliverEarly(id uint64) {
 	for _, m := range s.early.take(id) {
 		_ = s.HandleRaftMessage(m) // what does not fit is dropped, as it would have been
 	}
-}
-
-// ReportUnreachable says that messages to a store were lost.
-func (s *Store) ReportUnreachable(store uint64) {
-	s.tellMembers(store, peer.Unreachable{Store: store}, func(m *member) bool { return !m.published.Asleep() })
 }

@@ -2,8 +2,11 @@ package raftstore
 
 import (
 	"iter"
+	"slices"
 	"sync"
 	"sync/atomic"
+
+	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/readload"
@@ -85,4 +88,38 @@ func (s *Store) tellMembers(store uint64, msg peer.Msg, which func(*member) bool
 			m.send(msg)
 		}
 	}
+}
+
+// sendAll sends messages and lets the transport go.
+func (s *Store) sendAll(messages []*raft_serverpb.RaftMessage) {
+	if len(messages) == 0 {
+		return
+	}
+	s.metrics.sentMessages(messages)
+	for _, m := range messages {
+		if s.options.Events.OnMessage != nil {
+			s.options.Events.OnMessage(m)
+		}
+		if m.RegionId != 0 {
+			s.liveness.Add(m.ToPeer.GetStoreId())
+		}
+		s.options.Transport.Send(m)
+	}
+	s.options.Transport.Flush()
+}
+
+// tellPeer passes a result on.
+func (s *Store) tellPeer(region uint64, m peer.Msg) {
+	if to := s.router.find(region); to != nil {
+		to.send(m)
+	}
+}
+
+func (s *Store) sortedMembers() []*member {
+	return slices.SortedFunc(s.router.all(), byRegion)
+}
+
+// ReportUnreachable says that messages to a store were lost.
+func (s *Store) ReportUnreachable(store uint64) {
+	s.tellMembers(store, peer.Unreachable{Store: store}, func(m *member) bool { return !m.published.Asleep() })
 }

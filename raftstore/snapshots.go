@@ -12,9 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/admission"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/peer"
-	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/raftstore/region"
-	"github.com/flotillakv/flotilla/raftstore/worker"
 	"github.com/flotillakv/flotilla/snap"
 )
 
@@ -31,6 +29,8 @@ func (e *SnapshotRefused) Error() string {
 // arrivals are the snapshots whose files are here and whose regions have not got
 // them for good: at most one of a region. An arrival reserves its range.
 type arrivals struct {
+	store *Store
+
 	mu       sync.Mutex // comes after Store.lifecycle
 	byRegion map[uint64]*arrival
 }
@@ -77,7 +77,7 @@ func (a *arrivals) release(region uint64) {
 // then its file. It returns when the file is here, whole and durable, and the
 // region's peer has the message; or why not.
 func (s *Store) ReceiveSnapshot(ctx context.Context, m *raft_serverpb.RaftMessage, stream snap.ReceiveStream) error {
-	offer, decoded, err := s.judgeSnapshot(m)
+	offer, decoded, err := s.arrivals.checkOffer(m)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (s *Store) ReceiveSnapshot(ctx context.Context, m *raft_serverpb.RaftMessag
 	if err != nil {
 		return err
 	}
-	return s.takeSnapshot(ctx, m, decoded, h)
+	return s.arrivals.take(ctx, m, decoded, h)
 }
 
 // SnapshotInProgress is a snapshot that arrives chunk by chunk: ReceiveSnapshot
@@ -99,7 +99,7 @@ type SnapshotInProgress struct {
 
 // AcceptSnapshot begins to take a snapshot, or goes on where a broken stream ended.
 func (s *Store) AcceptSnapshot(ctx context.Context, m *raft_serverpb.RaftMessage) (*SnapshotInProgress, error) {
-	offer, decoded, err := s.judgeSnapshot(m)
+	offer, decoded, err := s.arrivals.checkOffer(m)
 	if err != nil {
 		return nil, err
 	}
@@ -122,27 +122,27 @@ func (p *SnapshotInProgress) Finish(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return p.store.takeSnapshot(ctx, p.message, p.snapshot, h)
+	return p.store.arrivals.take(ctx, p.message, p.snapshot, h)
 }
 
 // Close ends it, also after an error. What has arrived waits for another try.
 func (p *SnapshotInProgress) Close() { p.incoming.Close() }
 
-// judgeSnapshot says whether a snapshot may come, by what is announced of it.
-func (s *Store) judgeSnapshot(m *raft_serverpb.RaftMessage) (snap.Offer, apply.Snapshot, error) {
+// checkOffer says whether a snapshot may come, by what is announced of it.
+func (a *arrivals) checkOffer(m *raft_serverpb.RaftMessage) (snap.Offer, apply.Snapshot, error) {
 	var none apply.Snapshot
-	if s.state.Load() == stopped {
-		return snap.Offer{}, none, s.stopping()
+	if a.store.state.Load() == stopped {
+		return snap.Offer{}, none, a.store.stopping()
 	}
-	if s.options.Snapshots == nil {
+	if a.store.options.Snapshots == nil {
 		return snap.Offer{}, none, &SnapshotRefused{m.GetRegionId(), "this store takes none"}
 	}
-	decoded, err := admission.CheckSnapshot(s.options.StoreID, m)
+	decoded, err := admission.CheckSnapshot(a.store.options.StoreID, m)
 	if err == nil {
-		err = s.admitSnapshot(m, decoded)
+		err = a.admit(m, decoded)
 	}
 	if err != nil {
-		s.metrics.dropped.WithLabelValues("snapshot").Inc()
+		a.store.metrics.dropped.WithLabelValues("snapshot").Inc()
 		return snap.Offer{}, none, err
 	}
 	descriptor, err := decoded.Region.Marshal()
@@ -162,10 +162,10 @@ func (s *Store) judgeSnapshot(m *raft_serverpb.RaftMessage) (snap.Offer, apply.S
 	}, decoded, nil
 }
 
-// admitSnapshot holds a snapshot against what this store has. It must not touch
+// admit holds a snapshot against what this store has. It must not touch
 // keys that another region has here: that one is behind, and will shrink or go.
-func (s *Store) admitSnapshot(m *raft_serverpb.RaftMessage, decoded apply.Snapshot) error {
-	to := s.router.find(m.RegionId)
+func (a *arrivals) admit(m *raft_serverpb.RaftMessage, decoded apply.Snapshot) error {
+	to := a.store.router.find(m.RegionId)
 	if to == nil {
 		return &region.NotFound{Region: m.RegionId}
 	}
@@ -180,15 +180,15 @@ func (s *Store) admitSnapshot(m *raft_serverpb.RaftMessage, decoded apply.Snapsh
 		to.deliver(peer.RaftMessage{Message: appendInPlaceOf(m)}, true)
 		return &SnapshotRefused{m.RegionId, fmt.Sprintf("it is at %d, and %d is committed here", decoded.Manifest.Index, to.published.Committed())}
 	}
-	if held := s.arrivals.find(m.RegionId); held != nil && held.snapshot.Manifest.Key != decoded.Manifest.Key {
-		s.flushWanted.Store(true) // perhaps it only waits for that
+	if held := a.find(m.RegionId); held != nil && held.snapshot.Manifest.Key != decoded.Manifest.Key {
+		a.store.flushWanted.Store(true) // perhaps it only waits for that
 		return &SnapshotRefused{m.RegionId, "another one is being installed"}
 	}
 	var inTheWay error
-	for _, other := range s.index.Overlapping(decoded.Region) {
+	for _, other := range a.store.index.Overlapping(decoded.Region) {
 		// A newcomer in a region that is here already: a split is about to replace it.
 		if other.Id != m.RegionId || !view.Initialised() {
-			s.makeRoom(other, decoded.Region)
+			a.store.makeRoom(other, decoded.Region)
 			inTheWay = &SnapshotRefused{m.RegionId, fmt.Sprintf("region %d has keys of it here", other.Id)}
 		}
 	}
@@ -209,39 +209,39 @@ func appendInPlaceOf(m *raft_serverpb.RaftMessage) *raft_serverpb.RaftMessage {
 	}
 }
 
-// takeSnapshot hands a snapshot whose file is here to its peer.
+// take hands a snapshot whose file is here to its peer.
 //
 // What made room for it in this store, a split of the region that had its keys,
 // may not be durable yet. From the moment the intent is, a crash must not bring
 // the old shape back; so the engine is flushed first.
-func (s *Store) takeSnapshot(ctx context.Context, m *raft_serverpb.RaftMessage, decoded apply.Snapshot, h *snap.Handle) error {
-	if err := s.reserveSnapshot(m, decoded, h); err != nil {
+func (a *arrivals) take(ctx context.Context, m *raft_serverpb.RaftMessage, decoded apply.Snapshot, h *snap.Handle) error {
+	if err := a.admitAndReserve(m, decoded, h); err != nil {
 		h.Release()
 		return err
 	}
-	err := s.options.Engine.Flush(ctx)
+	err := a.store.options.Engine.Flush(ctx)
 	if err == nil {
-		err = s.deliverSnapshot(m)
+		err = a.deliver(m)
 	}
 	if err != nil {
-		s.arrivals.release(m.RegionId)
+		a.release(m.RegionId)
 	}
 	return err
 }
 
-func (s *Store) reserveSnapshot(m *raft_serverpb.RaftMessage, decoded apply.Snapshot, h *snap.Handle) error {
-	s.lifecycle.Lock()
-	defer s.lifecycle.Unlock()
-	if err := s.admitSnapshot(m, decoded); err != nil {
+func (a *arrivals) admitAndReserve(m *raft_serverpb.RaftMessage, decoded apply.Snapshot, h *snap.Handle) error {
+	a.store.lifecycle.Lock()
+	defer a.store.lifecycle.Unlock()
+	if err := a.admit(m, decoded); err != nil {
 		return err
 	}
-	return s.arrivals.reserve(decoded, h)
+	return a.reserve(decoded, h)
 }
 
-func (s *Store) deliverSnapshot(m *raft_serverpb.RaftMessage) error {
-	to := s.router.find(m.RegionId)
+func (a *arrivals) deliver(m *raft_serverpb.RaftMessage) error {
+	to := a.store.router.find(m.RegionId)
 	if to == nil || to.deliver(peer.RaftMessage{Message: m}, false) == refused {
-		return s.stopping()
+		return a.store.stopping()
 	}
 	return nil
 }
@@ -257,66 +257,4 @@ func (s *Store) dropSnapshots(region uint64) {
 // onRows goes on with an install whose rows are in the engine.
 func (s *Store) onRows(installed apply.Snapshot) {
 	s.applyWorker(installed.Region.Id).hand(&apply.Finish{Region: installed.Region.Id, Snapshot: installed})
-}
-
-// tellPeer passes a result on.
-func (s *Store) tellPeer(region uint64, m peer.Msg) {
-	if to := s.router.find(region); to != nil {
-		to.send(m)
-	}
-}
-
-// capture takes a view of a region between two batches and has a snapshot built
-// of it.
-func (w *applyWorker) capture(t *apply.Capture) error {
-	// What is staged belongs to the applied index and must be in the view.
-	if err := w.round.Write(); err != nil {
-		return err
-	}
-	id, a := t.Region, w.appliers[t.Region]
-	if a.Merging() != nil {
-		// Its rows stand still, and what closed it is not in a snapshot.
-		w.store.tellPeer(id, &peer.SnapshotBuilt{Err: &region.Merging{Region: id}})
-		return nil
-	}
-	source, err := a.Source(peer.MembersOf(a.Region()))
-	if err != nil {
-		return err
-	}
-	source.EstimatedBytes = int64(t.Bytes)
-	source.View = w.store.options.Engine.Snapshot()
-	w.store.snapshots.Build(worker.Build{Source: source, Snapshot: apply.Snapshot{Region: a.Region()}})
-	return nil
-}
-
-// install has the rows of a region replaced. Until that is done its other tasks
-// wait, and those of other regions do not.
-func (w *applyWorker) install(t *apply.Install) error {
-	if err := w.round.Write(); err != nil {
-		return err
-	}
-	arrived := w.store.arrivals.find(t.Region)
-	if arrived == nil || arrived.snapshot.Manifest.Key != t.Snapshot.Manifest.Key {
-		panic(errors.Errorf("region %d: the file of the snapshot to install was given up", t.Region))
-	}
-	w.parked[t.Region] = nil
-	w.store.snapshots.Install(worker.Installation{
-		Snapshot: t.Snapshot, Handle: arrived.handle, Clear: recovery.Ranges(w.appliers[t.Region].Region()),
-	})
-	return nil
-}
-
-// finish puts a snapshot's state in force, and goes on with what has waited.
-func (w *applyWorker) finish(t *apply.Finish) error {
-	if err := w.round.Finish(w.appliers[t.Region], t.Snapshot); err != nil {
-		return err
-	}
-	return w.unpark(t.Region)
-}
-
-// unpark does the tasks of a region that has waited.
-func (w *applyWorker) unpark(id uint64) error {
-	waiting := w.parked[id]
-	delete(w.parked, id)
-	return w.doAll(waiting)
 }

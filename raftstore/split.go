@@ -14,11 +14,29 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/apply"
+	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/readload"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/worker"
 )
+
+// splitter decides where to split the regions that this store leads, and proposes the splits: by
+// size, by read load, or on the scheduler's command. peer/split.go describes the protocol.
+type splitter struct {
+	store   *Store
+	checks  *loop.Worker[sizeCheck] // regions that may be too large
+	surveys *loop.Worker[sizeCheck] // regions of unknown size; rate limited
+	splits  *loop.Worker[splitWish]
+}
+
+func newSplitter(s *Store) *splitter {
+	sp := &splitter{store: s}
+	sp.checks = loop.NewWorker(queuedChecks, sp.check)
+	sp.surveys = loop.NewWorker(queuedChecks, sp.survey)
+	sp.splits = loop.NewWorker(queuedSplits, sp.split)
+	return sp
+}
 
 // splitWish asks for a region to be cut at keys.
 type splitWish struct {
@@ -51,23 +69,23 @@ const surveyBytes = 64 << 20
 
 // offerCheck queues a walk over a region. The peer hears when it will not take
 // place.
-func (s *Store) offerCheck(t *peer.CheckSplit) {
-	walkers := s.checks
+func (sp *splitter) offerCheck(t *peer.CheckSplit) {
+	walkers := sp.checks
 	if t.Survey {
-		walkers = s.surveys
+		walkers = sp.surveys
 	}
 	if !walkers.Offer(sizeCheck{region: t.Region, policy: worker.SplitWhenTooLarge}) {
-		s.tellMeasured(t.Region, peer.Measured{})
+		sp.sendSize(t.Region, peer.Measured{})
 	}
 }
 
 // check walks over a region that may be too large.
-func (s *Store) check(ctx context.Context, c sizeCheck) { s.measure(ctx, c) }
+func (sp *splitter) check(ctx context.Context, c sizeCheck) { sp.measure(ctx, c) }
 
 // survey walks over a region of which nothing is known, and rests afterwards.
-func (s *Store) survey(ctx context.Context, c sizeCheck) {
-	walked := s.measure(ctx, c)
-	if s.options.Manual {
+func (sp *splitter) survey(ctx context.Context, c sizeCheck) {
+	walked := sp.measure(ctx, c)
+	if sp.store.options.Manual {
 		return
 	}
 	rest := time.NewTimer(time.Duration(float64(walked) / surveyBytes * float64(time.Second)))
@@ -80,94 +98,94 @@ func (s *Store) survey(ctx context.Context, c sizeCheck) {
 
 // measure walks over a region, tells its peer how large it is, and passes on where
 // to cut it. The answer is how much was read.
-func (s *Store) measure(ctx context.Context, c sizeCheck) (walked uint64) {
-	began := s.now()
-	view := s.options.Engine.Snapshot()
+func (sp *splitter) measure(ctx context.Context, c sizeCheck) (walked uint64) {
+	began := sp.store.now()
+	view := sp.store.options.Engine.Snapshot()
 	defer view.Close()
-	m, err := worker.Measure(s.yielding(ctx), view, c.region, s.config.splitLimits(), c.policy, s.options.AlignSplitKey)
+	m, err := worker.Measure(sp.yielding(ctx), view, c.region, sp.store.config.splitLimits(), c.policy, sp.store.options.AlignSplitKey)
 	if err != nil {
-		if ctx.Err() == nil && !s.suspect(c.region.Id, err) {
-			s.logger.Error("region could not be measured", "region", c.region.Id, "err", err)
+		if ctx.Err() == nil && !sp.store.consistency.suspect(c.region.Id, err) {
+			sp.store.logger.Error("region could not be measured", "region", c.region.Id, "err", err)
 		}
-		s.tellMeasured(c.region, peer.Measured{})
+		sp.sendSize(c.region, peer.Measured{})
 		return 0
 	}
-	s.metrics.checks.Observe((s.now() - began).Seconds())
+	sp.store.metrics.checks.Observe((sp.store.now() - began).Seconds())
 	told := peer.Measured{Cut: len(m.SplitKeys) > 0}
 	if !m.Partial {
 		told.Size = peer.Size{Bytes: max(1, m.Bytes), Keys: max(1, m.Keys)}
 	}
-	s.tellMeasured(c.region, told)
+	sp.sendSize(c.region, told)
 	switch {
 	case told.Cut:
-		s.splits.Offer(splitWish{region: c.region, keys: m.SplitKeys, shared: true, why: "size", mark: c.mark})
+		sp.splits.Offer(splitWish{region: c.region, keys: m.SplitKeys, shared: true, why: "size", mark: c.mark})
 	case c.policy == worker.SplitInHalf:
-		s.refuseWish(c.region.Id, c.mark, &region.Refused{Region: c.region.Id, Why: "it holds no two keys to part", Final: true})
+		sp.store.refuseWish(c.region.Id, c.mark, &region.Refused{Region: c.region.Id, Why: "it holds no two keys to part", Final: true})
 	}
 	return m.Bytes
 }
 
 // yielding returns the IterOptions.Stop of a scan in the background: it ends the scan with ctx, and
 // pauses it while writes are under way.
-func (s *Store) yielding(ctx context.Context) func() error {
+func (sp *splitter) yielding(ctx context.Context) func() error {
 	var duty engine.Duty
 	return func() error {
-		if !s.options.Manual && s.pending.writes.Load() > 0 {
+		if !sp.store.options.Manual && sp.store.pending.writes.Load() > 0 {
 			duty.Step()
 		}
 		return ctx.Err()
 	}
 }
 
-func (s *Store) tellMeasured(r *metapb.Region, told peer.Measured) {
+func (sp *splitter) sendSize(r *metapb.Region, told peer.Measured) {
 	told.Version = region.EpochOf(r).Version
-	if m := s.router.find(r.Id); m != nil {
+	if m := sp.store.router.find(r.Id); m != nil {
 		m.send(told)
 	}
 }
 
-// carrySplit has a region split without waiting for it: nobody asked for an answer.
+// split has a region split without waiting for it: nobody asked for an answer.
 // More keys than one split takes go on with the last part.
-func (s *Store) carrySplit(ctx context.Context, w splitWish) {
+func (sp *splitter) split(ctx context.Context, w splitWish) {
 	ctx, cancel := context.WithTimeout(ctx, splitTimeout)
 	defer cancel()
 	n := apply.FirstSplit(w.keys)
-	request, err := s.splitRequest(ctx, w.region, w.keys[:n], w.shared)
+	request, err := sp.request(ctx, w.region, w.keys[:n], w.shared)
 	if err != nil {
-		s.putOff(w, err)
+		sp.postpone(w, err)
 		return
 	}
-	s.SubmitAdmin(refOf(w.region), request, func(response *raft_cmdpb.AdminResponse, err error) {
+	sp.store.SubmitAdmin(refOf(w.region), request, func(response *raft_cmdpb.AdminResponse, err error) {
 		if err != nil {
-			s.putOff(w, err)
+			sp.postpone(w, err)
 			return
 		}
-		s.logger.Info("region split", "region", w.region.Id, "why", w.why, "parts", n+1)
+		sp.store.logger.Info("region split", "region", w.region.Id, "why", w.why, "parts", n+1)
 		if w.keys = w.keys[n:]; len(w.keys) > 0 {
 			w.region = lastPart(response)
-			s.splits.Offer(w)
+			sp.splits.Offer(w)
 		}
 	})
 }
 
-// putOff leaves a region whole; whoever wants it split comes again.
-func (s *Store) putOff(w splitWish, err error) {
-	s.logger.Info("split put off", "region", w.region.Id, "why", w.why, "err", err)
-	s.refuseWish(w.region.Id, w.mark, err)
+// postpone leaves a region whole; whoever wants it split comes again.
+func (sp *splitter) postpone(w splitWish, err error) {
+	sp.store.logger.Info("split put off", "region", w.region.Id, "why", w.why, "err", err)
+	sp.store.refuseWish(w.region.Id, w.mark, err)
 }
 
-// splitRequest is the command that cuts a region at keys, which must rise. The
+// request is the command that cuts a region at keys, which must rise. The
 // scheduler gives the ids.
-func (s *Store) splitRequest(ctx context.Context, r *metapb.Region, keys [][]byte, shared bool) (*raft_cmdpb.AdminRequest, error) {
-	if s.options.Scheduler == nil {
+func (sp *splitter) request(ctx context.Context, r *metapb.Region, keys [][]byte, shared bool) (*raft_cmdpb.AdminRequest, error) {
+	if sp.store.options.Scheduler == nil {
 		return nil, &region.Refused{Region: r.Id, Why: "no scheduler gives ids for new regions", Final: true}
 	}
-	if s.options.AdmitSplit != nil {
-		if err := s.options.AdmitSplit(ctx, keys); err != nil {
+	if sp.store.options.AdmitSplit != nil {
+		if err := sp.store.options.AdmitSplit(ctx, keys); err != nil {
 			return nil, &region.Refused{Region: r.Id, Why: err.Error(), Final: !errors.As(err, new(*region.Busy)), Cause: err}
 		}
 	}
-	ids, err := s.options.Scheduler.AskBatchSplit(ctx, r, uint32(len(keys)))
+	ids, err := sp.store.options.Scheduler.AskBatchSplit(ctx, r, uint32(len(keys)))
 	if err != nil {
 		return nil, &region.Busy{Region: r.Id, Reason: "the scheduler gives no ids: " + err.Error(), RetryAfter: retryAfter}
 	}
@@ -192,14 +210,14 @@ func (s *Store) Split(ctx context.Context, ref region.Ref, keys [][]byte) (parts
 	if err != nil {
 		return nil, err
 	}
-	keys, err = s.splitKeys(m, view, keys)
+	keys, err = s.splitter.checkKeys(m, view, keys)
 	if err != nil {
 		return nil, err
 	}
 	rest := view.Region
 	for len(keys) > 0 {
 		n := apply.FirstSplit(keys)
-		request, err := s.splitRequest(ctx, rest, keys[:n], false)
+		request, err := s.splitter.request(ctx, rest, keys[:n], false)
 		if err != nil {
 			return nil, err
 		}
@@ -219,16 +237,16 @@ func lastPart(split *raft_cmdpb.AdminResponse) *metapb.Region {
 	return split.Splits.Regions[len(split.Splits.Regions)-1]
 }
 
-// splitKeys are the keys in order, each once, without the region's start.
-func (s *Store) splitKeys(m *member, v *peer.View, keys [][]byte) ([][]byte, error) {
+// checkKeys are the keys in order, each once, without the region's start.
+func (sp *splitter) checkKeys(m *member, v *peer.View, keys [][]byte) ([][]byte, error) {
 	keys = slices.SortedFunc(slices.Values(keys), bytes.Compare)
 	keys = slices.CompactFunc(keys, bytes.Equal)
 	if len(keys) > 0 && bytes.Equal(keys[0], v.Region.StartKey) {
 		keys = keys[1:]
 	}
 	for _, key := range keys {
-		if len(key) > s.config.KeyMaxBytes {
-			return nil, &region.EntryTooLarge{Region: m.region, Size: uint64(len(key)), Max: uint64(s.config.KeyMaxBytes)}
+		if len(key) > sp.store.config.KeyMaxBytes {
+			return nil, &region.EntryTooLarge{Region: m.region, Size: uint64(len(key)), Max: uint64(sp.store.config.KeyMaxBytes)}
 		}
 		if !region.Contains(v.Region, key) {
 			return nil, &region.KeyNotInRegion{Key: key, Region: v.Region}
@@ -238,43 +256,43 @@ func (s *Store) splitKeys(m *member, v *peer.View, keys [][]byte) ([][]byte, err
 }
 
 // align moves a key to where a region may begin.
-func (s *Store) align(key []byte) []byte {
-	if s.options.AlignSplitKey == nil {
+func (sp *splitter) align(key []byte) []byte {
+	if sp.store.options.AlignSplitKey == nil {
 		return key
 	}
-	return s.options.AlignSplitKey(key)
+	return sp.store.options.AlignSplitKey(key)
 }
 
-// onSplitWish carries out the scheduler's wish for a split: at its keys, or wherever
+// onCommand carries out the scheduler's wish for a split: at its keys, or wherever
 // a walk over the region finds its middle.
-func (s *Store) onSplitWish(ref region.Ref, wish *pdpb.SplitRegion, mark uint64) {
-	if err := s.beginSplitWish(ref, wish, mark); err != nil {
-		s.logger.Info("the scheduler's wish for a split was refused", "region", ref.Region, "err", err)
-		s.refuseWish(ref.Region, mark, err)
+func (sp *splitter) onCommand(ref region.Ref, wish *pdpb.SplitRegion, mark uint64) {
+	if err := sp.beginCommand(ref, wish, mark); err != nil {
+		sp.store.logger.Info("the scheduler's wish for a split was refused", "region", ref.Region, "err", err)
+		sp.store.refuseWish(ref.Region, mark, err)
 	}
 }
 
-func (s *Store) beginSplitWish(ref region.Ref, wish *pdpb.SplitRegion, mark uint64) error {
-	m, view, err := s.admit(ref)
+func (sp *splitter) beginCommand(ref region.Ref, wish *pdpb.SplitRegion, mark uint64) error {
+	m, view, err := sp.store.admit(ref)
 	if err != nil {
 		return err
 	}
 	if len(wish.Keys) == 0 {
-		s.checks.Offer(sizeCheck{view.Region, worker.SplitInHalf, mark})
+		sp.checks.Offer(sizeCheck{view.Region, worker.SplitInHalf, mark})
 		return nil
 	}
 	keys := slices.Clone(wish.Keys)
 	for i := range keys {
-		keys[i] = s.align(keys[i])
+		keys[i] = sp.align(keys[i])
 	}
-	keys, err = s.splitKeys(m, view, keys)
+	keys, err = sp.checkKeys(m, view, keys)
 	switch {
 	case err != nil:
 		return err
 	case len(keys) == 0:
 		return &region.Refused{Region: ref.Region, Why: "it begins at that key already", Final: true}
 	}
-	s.splits.Offer(splitWish{region: view.Region, keys: keys, why: "the scheduler's wish", mark: mark})
+	sp.splits.Offer(splitWish{region: view.Region, keys: keys, why: "the scheduler's wish", mark: mark})
 	return nil
 }
 
@@ -282,11 +300,11 @@ func refOf(r *metapb.Region) region.Ref {
 	return region.Ref{Region: r.Id, Epoch: region.EpochOf(r)}
 }
 
-// splitByLoad looks for regions that are read so much that they should be two.
-func (s *Store) splitByLoad(window time.Duration) {
-	least := uint64(float64(s.config.LoadSplitReads) * window.Seconds())
+// checkLoad looks for regions that are read so much that they should be two.
+func (sp *splitter) checkLoad(window time.Duration) {
+	least := uint64(float64(sp.store.config.LoadSplitReads) * window.Seconds())
 	read := func(yield func(*member) bool) {
-		for m := range s.router.all() {
+		for m := range sp.store.router.all() {
 			if m.load.Load() != nil && !yield(m) {
 				return
 			}
@@ -299,7 +317,7 @@ func (s *Store) splitByLoad(window time.Duration) {
 			continue
 		}
 		if key := readload.SplitKey(view.Region, samples); key != nil {
-			s.splits.Offer(splitWish{region: view.Region, keys: [][]byte{key}, why: "load"})
+			sp.splits.Offer(splitWish{region: view.Region, keys: [][]byte{key}, why: "load"})
 		}
 	}
 }

@@ -1,19 +1,16 @@
 package raftstore
 
 import (
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
-	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
-	"github.com/flotillakv/flotilla/raftstore/worker"
 	"github.com/flotillakv/flotilla/snap"
 )
 
@@ -180,10 +177,6 @@ func statusOf(m *member, now time.Duration) RegionStatus {
 	}
 }
 
-func (s *Store) sortedMembers() []*member {
-	return slices.SortedFunc(s.router.all(), byRegion)
-}
-
 // countRegions brings the gauges up to date.
 func (s *Store) countRegions() {
 	members, leaders, inconsistent := 0, 0, 0
@@ -207,80 +200,3 @@ func (s *Store) Regions() []*metapb.Region { return s.index.All() }
 
 // RegionFor is the region that contains key, nil if this store has none.
 func (s *Store) RegionFor(key []byte) *metapb.Region { return s.index.ByKey(key) }
-
-// ReportRegions asks every leader to report to the scheduler at the next tick:
-// for a scheduler that has forgotten, or is another.
-func (s *Store) ReportRegions() {
-	for _, m := range s.sortedMembers() {
-		m.send(peer.Report{})
-	}
-}
-
-// ReportStore has the store report to the scheduler at the next tick: for a
-// scheduler that could not take the last report.
-func (s *Store) ReportStore() { s.reportWanted.Store(true) }
-
-// SlowScore says how slow the log's disk or the engine is, as of the last report: 1 is well,
-// 100 as bad as it gets.
-func (s *Store) SlowScore() uint64 { return max(1, s.slow.Load()) }
-
-// report queues a report to the scheduler, if there is one.
-func (s *Store) report(r worker.Report) {
-	if s.reporter != nil {
-		s.reporter.Offer(r)
-	}
-}
-
-// reportRegion completes a peer's report with what readers have counted, and queues
-// it.
-func (s *Store) reportRegion(r *pdpb.RegionHeartbeatRequest) {
-	if s.reporter == nil {
-		return
-	}
-	if m := s.router.find(r.Region.Id); m != nil {
-		now := s.options.Now().Unix()
-		if m.reported != 0 {
-			r.Interval = &pdpb.TimeInterval{StartTimestamp: uint64(m.reported), EndTimestamp: uint64(now)}
-		}
-		m.reported = now
-		if load := m.load.Load(); load != nil {
-			load.Report(r)
-		}
-	}
-	s.report(worker.Report{Region: r})
-}
-
-// reportStore reports what the store as a whole holds, and its flow since the last
-// report. The ticker's alone.
-func (s *Store) reportStore() {
-	slow, longest := s.logWriter.SlowScore(s.config.StoreHeartbeatInterval)
-	slow = max(slow, s.engine.slowScore(s.config.StoreHeartbeatInterval))
-	s.slow.Store(slow)
-	stats := &pdpb.StoreStats{
-		StoreId:     s.options.StoreID,
-		RegionCount: uint32(s.index.Len()),
-		StartTime:   uint32(s.origin.Unix()),
-		UsedSize:    s.engine.diskBytes.Load(),
-		// Whoever writes for as long as an election takes is no place for more.
-		IsBusy:    longest >= time.Duration(s.config.ElectionTicks)*s.config.TickInterval,
-		SlowScore: slow,
-	}
-	written, ops := s.counters.engineBytes.Load(), s.counters.ops.Load()
-	stats.BytesWritten, stats.KeysWritten = written-s.reported.bytes, ops-s.reported.keys
-	s.reported.bytes, s.reported.keys = written, ops
-	for m := range s.router.all() {
-		if v := m.published.View(); v.Quarantined != "" {
-			stats.DamagedRegionsId = append(stats.DamagedRegionsId, m.region)
-		}
-		if load := m.load.Load(); load != nil {
-			keys, bytes := load.SinceStoreReport()
-			stats.KeysRead, stats.BytesRead = stats.KeysRead+keys, stats.BytesRead+bytes
-		}
-	}
-	slices.Sort(stats.DamagedRegionsId)
-	if m := s.options.Snapshots; m != nil {
-		stats.SendingSnapCount, stats.ReceivingSnapCount = uint32(m.Active(snap.Sending)), uint32(m.Active(snap.Receiving))
-		stats.ApplyingSnapCount = uint32(m.Active(snap.Ingesting))
-	}
-	s.report(worker.Report{Store: stats})
-}

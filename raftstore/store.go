@@ -9,7 +9,6 @@ import (
 
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/liveness"
 	"github.com/flotillakv/flotilla/raftstore/logwriter"
 	"github.com/flotillakv/flotilla/raftstore/loop"
@@ -19,55 +18,51 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/worker"
 )
 
-// Store is one store's regions. Its methods may be called from any goroutine,
-// except Step and Tick of a manual store.
+// Store runs the replicas of one store. Its methods are safe for concurrent use, except Step
+// and Tick of a manual store.
 type Store struct {
-	options Options
-	config  Config
-	logger  *slog.Logger
-	origin  time.Time // the monotonic clock of leases starts here
+	options    Options
+	config     Config
+	peerConfig *peer.Config // shared by all peers
+	logger     *slog.Logger
+	origin     time.Time // the zero of the monotonic clock that leases use
 
-	router router
-	early  earlyVotes
-	index  *region.Index
+	// The replicas of this store, and the state of those that come or go.
+	lifecycle sync.Mutex // held while a peer is registered or removed
+	router    router
+	index     *region.Index
+	newcomers int // peers that do not know their region yet; guarded by lifecycle
+	early     earlyVotes
+	arrivals  arrivals
+	claims    claims
+	burials   burials
 
-	liveness   *liveness.Tracker
-	peerConfig *peer.Config // of all peers
-	disk       *diskGuard
-	engine     *engineWatch
-	throttle   *throttle
-
-	claims  claims
-	burials burials
-	leading leading
-
+	// The path of a write.
+	pending      storePending
+	throttle     *throttle
 	raftWorkers  []*raftWorker
-	applyWorkers []*applyWorker
 	logWriter    *logwriter.Writer[afterSync]
-	logKeeper    *worker.LogKeeper
-	reporter     *loop.Worker[worker.Report] // nil without a scheduler
-	snapshots    *worker.Snapshots           // nil without a manager of files
-	arrivals     arrivals
-	checks       *loop.Worker[sizeCheck]
-	surveys      *loop.Worker[sizeCheck]
-	splits       *loop.Worker[splitWish]
-	hashes       *loop.Worker[apply.Hashing]
-	consistency  consistencyChecks
-	ticks        uint64                       // the ticker's alone
-	reported     struct{ bytes, keys uint64 } // the ticker's alone: written, as of the last report
-	reportWanted atomic.Bool                  // before its time
-	slow         atomic.Uint64                // the score of the last report; 0 before it
+	applyWorkers []*applyWorker
 
-	lifecycle   sync.Mutex // held while peers come and go
-	newcomers   int        // peers that do not know their region; under lifecycle
-	pending     storePending
-	flushWanted atomic.Bool  // by a peer
-	state       atomic.Int32 // of the constants below
-	failure     atomic.Pointer[error]
-	stopOnce    sync.Once
-	cancel      context.CancelFunc
-	loops       sync.WaitGroup
+	// Background work.
+	liveness    *liveness.Tracker
+	disk        *diskGuard
+	engine      *engineWatch
+	splitter    *splitter
+	consistency *consistencyChecks
+	reporter    *reporter
+	logKeeper   *worker.LogKeeper
+	snapshots   *worker.Snapshots // nil without Options.Snapshots
+	flushWanted atomic.Bool       // a peer or a snapshot waits for the engine's flush
+	ticks       uint64            // owned by the ticker
 
+	state    atomic.Int32 // serving, draining or stopped
+	failure  atomic.Pointer[error]
+	stopOnce sync.Once
+	cancel   context.CancelFunc
+	loops    sync.WaitGroup
+
+	leading  leading
 	counters counters
 	metrics  *metrics
 }
@@ -99,6 +94,8 @@ func Open(o Options) (*Store, error) {
 	s.peerConfig, s.disk = o.Config.peerConfig(), newDiskGuard(s)
 	s.liveness = newLiveness(s)
 	s.engine, s.throttle = newEngineWatch(s), newThrottle(s)
+	s.splitter, s.consistency, s.reporter = newSplitter(s), newConsistencyChecks(s), newReporter(s)
+	s.arrivals.store = s
 	s.logWriter = newLogWriter(s)
 	for range workers(o.Config.RaftWorkers) {
 		s.raftWorkers = append(s.raftWorkers, newRaftWorker(s))
@@ -114,17 +111,10 @@ func Open(o Options) (*Store, error) {
 		keeper.Snapshots = o.Snapshots
 		s.snapshots = worker.NewSnapshots(worker.SnapshotsOptions{
 			Manager: o.Snapshots, Engine: o.Engine, Open: o.OpenSnapshot, Tell: s.tellPeer, Rows: s.onRows,
-			Suspect: s.suspect, Fatal: s.fail, Logger: s.logger,
+			Suspect: s.consistency.suspect, Fatal: s.fail, Logger: s.logger,
 		})
 	}
 	s.logKeeper = worker.NewLogKeeper(keeper)
-	s.checks = loop.NewWorker(queuedChecks, s.check)
-	s.surveys = loop.NewWorker(queuedChecks, s.survey)
-	s.splits = loop.NewWorker(queuedSplits, s.carrySplit)
-	s.hashes = loop.NewDiscardingWorker(queuedHashes, s.hashRegion, func(h apply.Hashing) { h.View.Close() })
-	if o.Scheduler != nil {
-		s.reporter = worker.NewReporter(o.Scheduler, s.logger)
-	}
 	restart := func(r recovery.Replica) error { return s.createPeer(peerSpec{Replica: r, restarted: true}) }
 	if err := s.storage().Recover(restart, s.burials.add); err != nil {
 		s.metrics.unregister()
@@ -169,13 +159,8 @@ func (s *Store) Start() {
 	for _, l := range s.allLoops() {
 		s.loops.Go(func() { loop.Run(ctx, l) })
 	}
-	s.loops.Go(func() { s.logKeeper.Run(ctx) })
-	s.loops.Go(func() { s.checks.Run(ctx) })
-	s.loops.Go(func() { s.surveys.Run(ctx) })
-	s.loops.Go(func() { s.splits.Run(ctx) })
-	s.loops.Go(func() { s.hashes.Run(ctx) })
-	if s.reporter != nil {
-		s.loops.Go(func() { s.reporter.Run(ctx) })
+	for _, w := range s.backgroundWorkers() {
+		s.loops.Go(func() { w.Run(ctx) })
 	}
 	if s.snapshots != nil {
 		s.snapshots.Run(ctx, s.loops.Go)
@@ -221,12 +206,12 @@ func (s *Store) Tick() {
 	if due {
 		s.liveness.Retain(s.index.All())
 	}
-	if s.reportWanted.Swap(false) || due {
-		s.reportStore()
+	if s.reporter.wanted.Swap(false) || due {
+		s.reporter.reportStore()
 	}
-	s.checkConsistency()
+	s.consistency.tick()
 	if s.config.LoadSplitReads > 0 && s.ticks%uint64(s.config.ticks(s.config.LoadSplitWindow)) == 0 {
-		s.splitByLoad(s.config.LoadSplitWindow)
+		s.splitter.checkLoad(s.config.LoadSplitWindow)
 	}
 }
 
@@ -286,7 +271,7 @@ func (s *Store) stopLoops() {
 		if s.snapshots != nil {
 			s.snapshots.Close()
 		}
-		s.hashes.Close()
+		s.consistency.hashes.Close()
 		s.metrics.unregister()
 	})
 }

@@ -11,15 +11,15 @@ var regionsElsewhere = []struct{ Name, Why string }{
 // S1 to S16 are bugs that real systems had.
 var Regions = []Mutant{
 	// Snapshots.
-	{"S1-no-room", "a replica that a merge has left behind stays in the way of a snapshot of its successor", "raftstore/left_behind.go",
+	{"S1-no-room", "a replica that a merge has left behind stays in the way of a snapshot of its successor", "raftstore/stale_replicas.go",
 		"\tif m := s.router.find(source.Id); m != nil {\n\t\ts.condemn(m)\n\t}\n", ""},
-	{"S1-room-early", "a region makes room for a snapshot before it is known to be taken over", "raftstore/left_behind.go",
+	{"S1-room-early", "a region makes room for a snapshot before it is known to be taken over", "raftstore/stale_replicas.go",
 		"if ended == nil || ended.Id != by.Id ||", "if ended != nil && ended.Id != by.Id || ended != nil &&"},
 	{"S5-wide-snapshot", "a late snapshot of a wider range is installed over a region that came meanwhile", "raftstore/snapshots.go",
 		"if other.Id != m.RegionId || !view.Initialised() {", "if false {"},
-	{"S6-rows-stay", "an install leaves the rows of its old, wider range", "raftstore/snapshots.go",
+	{"S6-rows-stay", "an install leaves the rows of its old, wider range", "raftstore/apply_worker.go",
 		"Clear: recovery.Ranges(w.appliers[t.Region].Region()),", ""},
-	{"S7-unwritten", "a snapshot is taken before the batch that its index stands for is written", "raftstore/snapshots.go",
+	{"S7-unwritten", "a snapshot is taken before the batch that its index stands for is written", "raftstore/apply_worker.go",
 		"\t// What is staged belongs to the applied index and must be in the view.\n\tif err := w.round.Write(); err != nil {\n\t\treturn err\n\t}\n", ""},
 	{"S8-old-log", "an install keeps the log that was there", "raftstore/peer/snapshot.go",
 		"\tout.Group.Begin(p.region.Id, meta.Index, meta.Term)\n", ""},
@@ -51,7 +51,7 @@ var Regions = []Mutant{
 		"if !next.Voters.Contains(n.id) {", "if false {"},
 	{"S16-twice", "a configuration change made for an older configuration is applied again", "raftstore/apply/admin.go",
 		"return true, false", "return false, false"},
-	{"destroy-log-first", "the log of a destroyed peer goes before its tombstone is durable", "raftstore/merge.go",
+	{"destroy-log-first", "the log of a destroyed peer goes before its tombstone is durable", "raftstore/retired_logs.go",
 		"if b.sequence[id] <= durable {", "if true {"},
 	{"destroy-rows", "a destroyed peer leaves its rows", "raftstore/apply/destroy.go",
 		"if left, err = r.clearFamily(cf, of, left); errors.As(err, new(*engine.Corrupt)) {", "if errors.As(err, new(*engine.Corrupt)) {"},

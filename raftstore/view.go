@@ -1,12 +1,44 @@
 package raftstore
 
 import (
+	"context"
 	"slices"
 
+	"github.com/pingcap/kvproto/pkg/metapb"
+
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/readload"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
+
+// Snapshot is a linearizable view of a region. The engine's view is of the whole
+// store: staying inside the region is the reader's business.
+type Snapshot struct {
+	engine.Snapshot
+	store *Store
+	view  *peer.View
+	load  *readload.Load
+
+	// Context is that of the reader; its end ends iterations. nil: nothing does.
+	Context context.Context
+}
+
+// Region is the descriptor as of the view.
+func (s *Snapshot) Region() *metapb.Region { return s.view.Region }
+
+// Term is the term under which the view was taken.
+func (s *Snapshot) Term() uint64 { return s.view.Term }
+
+// unreadable is what a reader is told instead of an error of the engine. A row that
+// is damaged is nobody's "not found": whoever asks comes back, and finds another replica.
+func (s *Snapshot) unreadable(err error) error {
+	id := s.view.Region.Id
+	if err == nil || !s.store.consistency.suspect(id, err) {
+		return err
+	}
+	return &region.Busy{Region: id, Reason: "a row of this replica is damaged, and the region is being checked", RetryAfter: retryAfter}
+}
 
 // Get reads one key and counts it.
 func (s *Snapshot) Get(cf engine.CF, key []byte) (value []byte, found bool, err error) {
@@ -21,7 +53,7 @@ func (s *Snapshot) Get(cf engine.CF, key []byte) (value []byte, found bool, err 
 // remember keeps a read that wants to be. Where it begins, a region may be cut.
 func (s *Snapshot) remember(cf engine.CF, first, last []byte) {
 	if cf != engine.Raw {
-		first = s.store.align(first)
+		first = s.store.splitter.align(first)
 	}
 	s.load.Sample(readload.Read{First: first, Last: last})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/raftstore/region"
+	"github.com/flotillakv/flotilla/raftstore/worker"
 )
 
 // A replica of a source may be left behind: the region has become part of another
@@ -157,4 +158,21 @@ func (s *Store) missSource(c *apply.Claim) (missed bool, err error) {
 		Err: errors.Errorf("region %d, which it would take over, was destroyed on this store", c.Source.Id),
 	})
 	return true, nil
+}
+
+// findLeader asks for a peer that has heard nobody for long whether it is still
+// needed. The scheduler is believed only as to whom to ask: what it was told, the
+// region may yet lose in a crash.
+func (s *Store) findLeader(t *peer.FindLeader) {
+	s.askMembers(t.Region, t.Self)
+	s.reporter.offer(worker.Report{Find: &worker.Find{Region: t.Region.Id, Found: func(r *metapb.Region, leader *metapb.Peer) {
+		if r == nil || leader == nil || region.EpochOf(r).ConfVer < region.EpochOf(t.Region).ConfVer || region.PeerByID(r, t.Self.Id) != nil {
+			return // it is needed, or nobody can tell
+		}
+		s.logger.Info("a replica that hears nobody is no member any more", "region", r.Id, "peer", t.Self.Id, "leader", leader.Id)
+		s.sendAll([]*raft_serverpb.RaftMessage{{
+			RegionId: r.Id, FromPeer: t.Self, ToPeer: leader, RegionEpoch: t.Region.RegionEpoch,
+			ExtraMsg: &raft_serverpb.ExtraMessage{Type: raft_serverpb.ExtraMessageType_MsgCheckStalePeer},
+		}})
+	}}})
 }

@@ -1,0 +1,108 @@
+package raftstore
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/pdpb"
+
+	"github.com/flotillakv/flotilla/raftstore/loop"
+	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/worker"
+	"github.com/flotillakv/flotilla/snap"
+)
+
+// reporter assembles the store's heartbeats and queues them for the scheduler.
+type reporter struct {
+	store   *Store
+	queue   *loop.Worker[worker.Report]  // nil without a scheduler
+	written struct{ bytes, keys uint64 } // at the last store heartbeat; owned by the ticker
+	wanted  atomic.Bool                  // a store heartbeat is due at the next tick
+	slow    atomic.Uint64                // the score of the last store heartbeat; 0 before the first
+}
+
+func newReporter(s *Store) *reporter {
+	rp := &reporter{store: s}
+	if s.options.Scheduler != nil {
+		rp.queue = worker.NewReporter(s.options.Scheduler, s.logger)
+	}
+	return rp
+}
+
+// ReportRegions asks every leader to report to the scheduler at the next tick:
+// for a scheduler that has forgotten, or is another.
+func (s *Store) ReportRegions() {
+	for _, m := range s.sortedMembers() {
+		m.send(peer.Report{})
+	}
+}
+
+// ReportStore has the store report to the scheduler at the next tick: for a
+// scheduler that could not take the last report.
+func (s *Store) ReportStore() { s.reporter.wanted.Store(true) }
+
+// SlowScore says how slow the log's disk or the engine is, as of the last report: 1 is well,
+// 100 as bad as it gets.
+func (s *Store) SlowScore() uint64 { return max(1, s.reporter.slow.Load()) }
+
+// offer queues a report to the scheduler, if there is one.
+func (rp *reporter) offer(r worker.Report) {
+	if rp.queue != nil {
+		rp.queue.Offer(r)
+	}
+}
+
+// reportRegion completes a peer's report with what readers have counted, and queues
+// it.
+func (rp *reporter) reportRegion(r *pdpb.RegionHeartbeatRequest) {
+	if rp.queue == nil {
+		return
+	}
+	if m := rp.store.router.find(r.Region.Id); m != nil {
+		now := rp.store.options.Now().Unix()
+		if m.reported != 0 {
+			r.Interval = &pdpb.TimeInterval{StartTimestamp: uint64(m.reported), EndTimestamp: uint64(now)}
+		}
+		m.reported = now
+		if load := m.load.Load(); load != nil {
+			load.Report(r)
+		}
+	}
+	rp.offer(worker.Report{Region: r})
+}
+
+// reportStore reports what the store as a whole holds, and its flow since the last
+// report. The ticker's alone.
+func (rp *reporter) reportStore() {
+	slow, longest := rp.store.logWriter.SlowScore(rp.store.config.StoreHeartbeatInterval)
+	slow = max(slow, rp.store.engine.slowScore(rp.store.config.StoreHeartbeatInterval))
+	rp.slow.Store(slow)
+	stats := &pdpb.StoreStats{
+		StoreId:     rp.store.options.StoreID,
+		RegionCount: uint32(rp.store.index.Len()),
+		StartTime:   uint32(rp.store.origin.Unix()),
+		UsedSize:    rp.store.engine.diskBytes.Load(),
+		// Whoever writes for as long as an election takes is no place for more.
+		IsBusy:    longest >= time.Duration(rp.store.config.ElectionTicks)*rp.store.config.TickInterval,
+		SlowScore: slow,
+	}
+	written, ops := rp.store.counters.engineBytes.Load(), rp.store.counters.ops.Load()
+	stats.BytesWritten, stats.KeysWritten = written-rp.written.bytes, ops-rp.written.keys
+	rp.written.bytes, rp.written.keys = written, ops
+	for m := range rp.store.router.all() {
+		if v := m.published.View(); v.Quarantined != "" {
+			stats.DamagedRegionsId = append(stats.DamagedRegionsId, m.region)
+		}
+		if load := m.load.Load(); load != nil {
+			keys, bytes := load.SinceStoreReport()
+			stats.KeysRead, stats.BytesRead = stats.KeysRead+keys, stats.BytesRead+bytes
+		}
+	}
+	slices.Sort(stats.DamagedRegionsId)
+	if m := rp.store.options.Snapshots; m != nil {
+		stats.SendingSnapCount, stats.ReceivingSnapCount = uint32(m.Active(snap.Sending)), uint32(m.Active(snap.Receiving))
+		stats.ApplyingSnapCount = uint32(m.Active(snap.Ingesting))
+	}
+	rp.offer(worker.Report{Store: stats})
+}
