@@ -19,22 +19,20 @@ import (
 // the command made, and may be empty. Errors are as for Write, and *region.Refused
 // where the command cannot be carried out as things are.
 func (s *Store) Admin(ctx context.Context, ref region.Ref, r *raft_cmdpb.AdminRequest) (*raft_cmdpb.AdminResponse, error) {
-	call := &adminCall{answer: make(chan adminAnswer, 1)}
-	if err := s.proposeAdmin(ref, r, call); err != nil {
-		return nil, err
-	}
-	select {
-	case a := <-call.answer:
-		return a.response, a.err
-	case <-ctx.Done():
-		return nil, ctx.Err() // the call is answered later, and nobody listens
-	}
+	return await(ctx, func(done func(*raft_cmdpb.AdminResponse, error)) { s.SubmitAdmin(ref, r, done) })
 }
 
 // SubmitAdmin is Admin without waiting. It calls done once, now or later, from
 // whatever goroutine knows the answer; done must not block.
 func (s *Store) SubmitAdmin(ref region.Ref, r *raft_cmdpb.AdminRequest, done func(*raft_cmdpb.AdminResponse, error)) {
-	if err := s.proposeAdmin(ref, r, &adminCall{done: done}); err != nil {
+	call := &adminCall{}
+	call.done = func(err error) {
+		if err == nil && call.response == nil {
+			call.response = &raft_cmdpb.AdminResponse{}
+		}
+		done(call.response, err)
+	}
+	if err := s.proposeAdmin(ref, r, call); err != nil {
 		done(nil, err)
 	}
 }
@@ -63,43 +61,16 @@ func (s *Store) proposeAdmin(ref region.Ref, r *raft_cmdpb.AdminRequest, call *a
 	return nil
 }
 
-// adminCall is an administrative command under way: an apply.AdminReply.
+// adminCall is a reply that also carries the result of an admin command.
 type adminCall struct {
-	member *member
-	bytes  int64
-
-	answer chan adminAnswer // of capacity one, so that answering never blocks
-	done   func(*raft_cmdpb.AdminResponse, error)
-}
-
-type adminAnswer struct {
+	reply
 	response *raft_cmdpb.AdminResponse
-	err      error
 }
-
-// Answer implements apply.Reply.
-func (c *adminCall) Answer(err error) { c.settle(nil, err) }
 
 // AnswerAdmin implements apply.AdminReply.
-func (c *adminCall) AnswerAdmin(r *raft_cmdpb.AdminResponse) { c.settle(r, nil) }
-
-func (c *adminCall) settle(r *raft_cmdpb.AdminResponse, err error) {
-	if r == nil && err == nil {
-		r = &raft_cmdpb.AdminResponse{}
-	}
-	s := c.member.worker.store
-	c.member.pending.removeWrite(c.bytes)
-	s.pending.removeWrite(c.bytes)
-	err = s.withSiblings(err)
-	if c.done != nil {
-		c.done(r, err)
-		return
-	}
-	select {
-	case c.answer <- adminAnswer{r, err}:
-	default:
-		panic(errors.Errorf("region %d: an administrative command was answered twice", c.member.region))
-	}
+func (c *adminCall) AnswerAdmin(r *raft_cmdpb.AdminResponse) {
+	c.response = r
+	c.Answer(nil)
 }
 
 // Instruct carries out the scheduler's answer to a region heartbeat. It is a wish,

@@ -67,7 +67,7 @@ func reportedState(v *peer.View) *raft_serverpb.RegionLocalState {
 // Recover begins what the plan wants of this store.
 func (s *Store) Recover(plan *pdpb.RecoveryPlan) {
 	for _, id := range plan.GetForceLeader().GetEnterForceLeaders() {
-		m, reply := s.router.find(id), &recoveryReply{s, id, "lead without a majority"}
+		m, reply := s.router.find(id), s.logStep(id, "lead without a majority")
 		if m == nil || !m.send(&peer.ForceLead{Lost: plan.ForceLeader.FailedStores, Reply: reply}) {
 			reply.Answer(&region.NotFound{Region: id})
 		}
@@ -76,23 +76,19 @@ func (s *Store) Recover(plan *pdpb.RecoveryPlan) {
 		s.demote(d)
 	}
 	for _, r := range plan.GetCreates() {
-		(&recoveryReply{s, r.GetId(), "begin empty"}).Answer(s.createEmpty(r))
+		s.logStep(r.GetId(), "begin empty").Answer(s.createEmpty(r))
 	}
 }
 
-// recoveryReply logs what became of a step.
-type recoveryReply struct {
-	store  *Store
-	region uint64
-	step   string
-}
-
-func (r *recoveryReply) Answer(err error) {
-	if err != nil {
-		r.store.logger.Info("a step of the recovery was refused", "region", r.region, "step", r.step, "err", err)
-		return
+// logStep returns a reply that logs the outcome of a step of the plan.
+func (s *Store) logStep(id uint64, step string) replyFunc {
+	return func(err error) {
+		if err != nil {
+			s.logger.Info("a step of the recovery was refused", "region", id, "step", step, "err", err)
+			return
+		}
+		s.logger.Warn("recovery after a lost majority", "region", id, "step", step)
 	}
-	r.store.logger.Warn("recovery after a lost majority", "region", r.region, "step", r.step)
 }
 
 // demote takes the votes of lost replicas away.
@@ -114,7 +110,7 @@ func (s *Store) demote(d *pdpb.DemoteFailedVoters) {
 	if len(changes.Changes) == 0 || region.Joint(now) {
 		return // done, or its leader is about to end the change under way
 	}
-	reply := &recoveryReply{s, d.RegionId, "take the votes of lost replicas away"}
+	reply := s.logStep(d.RegionId, "take the votes of lost replicas away")
 	s.SubmitAdmin(region.Ref{Region: d.RegionId, Epoch: region.EpochOf(now)},
 		&raft_cmdpb.AdminRequest{CmdType: raft_cmdpb.AdminCmdType_ChangePeerV2, ChangePeerV2: changes},
 		func(_ *raft_cmdpb.AdminResponse, err error) { reply.Answer(err) })
@@ -146,37 +142,25 @@ func (s *Store) createEmpty(r *metapb.Region) error {
 // copy of committed writes (peer/quarantine.go). It goes as soon as the region has another
 // one in its place. Errors are NotFound, and peer.NotKept for any other replica.
 func (s *Store) Discard(ctx context.Context, id uint64) error {
-	answer := make(chan error, 1)
-	s.SubmitDiscard(id, func(err error) { answer <- err })
-	select {
-	case err := <-answer:
-		return err
-	case <-ctx.Done():
-		return ctx.Err() // it is answered later, and nobody listens
-	}
+	_, err := await(ctx, func(done func(any, error)) {
+		s.SubmitDiscard(id, func(err error) { done(nil, err) })
+	})
+	return err
 }
 
 // SubmitDiscard is Discard without waiting. It calls done once, which must not block.
 func (s *Store) SubmitDiscard(id uint64, done func(error)) {
+	logged := replyFunc(func(err error) {
+		if err == nil {
+			s.logger.Warn("a replica that was kept is given up, as an operator wishes", "region", id)
+		}
+		done(err)
+	})
 	m := s.router.find(id)
 	switch {
 	case m == nil:
 		done(&region.NotFound{Region: id})
-	case !m.send(&peer.Discard{Reply: discarded{s, id, done}}):
+	case !m.send(&peer.Discard{Reply: logged}):
 		done(s.stopping())
 	}
-}
-
-type discarded struct {
-	store  *Store
-	region uint64
-	done   func(error)
-}
-
-// Answer implements apply.Reply.
-func (d discarded) Answer(err error) {
-	if err == nil {
-		d.store.logger.Warn("a replica that was kept is given up, as an operator wishes", "region", d.region)
-	}
-	d.done(err)
 }

@@ -246,7 +246,7 @@ func (w *raftWorker) carryOut(began time.Duration) {
 		case *peer.CheckSplit:
 			s.splitter.offerCheck(task)
 		case *peer.ReportSplit:
-			s.reporter.offer(worker.Report{Split: task.Regions})
+			s.reporter.offer(worker.SplitReport{Parts: task.Regions})
 		case *peer.SendSnapshot:
 			s.snapshots.Send(task)
 		case *peer.CancelSnapshot:

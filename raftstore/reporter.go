@@ -69,7 +69,7 @@ func (rp *reporter) reportRegion(r *pdpb.RegionHeartbeatRequest) {
 			load.Report(r)
 		}
 	}
-	rp.offer(worker.Report{Region: r})
+	rp.offer(worker.RegionReport{Request: r})
 }
 
 // reportStore reports what the store as a whole holds, and its flow since the last
@@ -104,5 +104,5 @@ func (rp *reporter) reportStore() {
 		stats.SendingSnapCount, stats.ReceivingSnapCount = uint32(m.Active(snap.Sending)), uint32(m.Active(snap.Receiving))
 		stats.ApplyingSnapCount = uint32(m.Active(snap.Ingesting))
 	}
-	rp.offer(worker.Report{Store: stats})
+	rp.offer(worker.StoreReport{Stats: stats})
 }

@@ -165,7 +165,7 @@ func (s *Store) missSource(c *apply.Claim) (missed bool, err error) {
 // region may yet lose in a crash.
 func (s *Store) findLeader(t *peer.FindLeader) {
 	s.askMembers(t.Region, t.Self)
-	s.reporter.offer(worker.Report{Find: &worker.Find{Region: t.Region.Id, Found: func(r *metapb.Region, leader *metapb.Peer) {
+	s.reporter.offer(worker.Find{Region: t.Region.Id, Found: func(r *metapb.Region, leader *metapb.Peer) {
 		if r == nil || leader == nil || region.EpochOf(r).ConfVer < region.EpochOf(t.Region).ConfVer || region.PeerByID(r, t.Self.Id) != nil {
 			return // it is needed, or nobody can tell
 		}
@@ -174,5 +174,5 @@ func (s *Store) findLeader(t *peer.FindLeader) {
 			RegionId: r.Id, FromPeer: t.Self, ToPeer: leader, RegionEpoch: t.Region.RegionEpoch,
 			ExtraMsg: &raft_serverpb.ExtraMessage{Type: raft_serverpb.ExtraMessageType_MsgCheckStalePeer},
 		}})
-	}}})
+	}})
 }

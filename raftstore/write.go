@@ -33,7 +33,7 @@ type Write struct {
 // may still be applied; after any other error it is certain not to be. done is called from
 // whatever goroutine knows the answer, so it must not block.
 func (s *Store) Submit(ref region.Ref, w *Write, done func(error)) {
-	if taken, err := s.propose(ref, w, &writeCall{done: done}); !taken {
+	if taken, err := s.propose(ref, w, &writeCall{reply: reply{done: done}}); !taken {
 		done(err)
 	}
 }
@@ -188,22 +188,8 @@ func (s *Store) takeRoom(m *member, size int64, needed bool) error {
 	return nil
 }
 
-// writeCall is a write under way: the message to the peer, and its reply.
+// writeCall holds a write's message and its reply in one allocation.
 type writeCall struct {
+	reply
 	propose peer.Propose
-	member  *member
-	bytes   int64
-	done    func(error) // nil once it was called
-}
-
-// Answer implements apply.Reply.
-func (c *writeCall) Answer(err error) {
-	s, done := c.member.worker.store, c.done
-	if done == nil {
-		panic(errors.Errorf("region %d: a write was answered twice", c.member.region))
-	}
-	c.done = nil
-	c.member.pending.removeWrite(c.bytes)
-	s.pending.removeWrite(c.bytes)
-	done(s.withSiblings(err))
 }

@@ -28,13 +28,19 @@ type Scheduler interface {
 	GetRegionByID(ctx context.Context, id uint64) (r *metapb.Region, leader *metapb.Peer, err error)
 }
 
-// Report is one thing to tell, or to ask: a region, the store, the parts of a split.
-type Report struct {
-	Region *pdpb.RegionHeartbeatRequest
-	Store  *pdpb.StoreStats
-	Split  []*metapb.Region
-	Find   *Find
-}
+// Report is one call to the scheduler.
+//
+//sumtype:decl
+type Report interface{ isReport() }
+
+// RegionReport is a region heartbeat.
+type RegionReport struct{ Request *pdpb.RegionHeartbeatRequest }
+
+// StoreReport is a store heartbeat.
+type StoreReport struct{ Stats *pdpb.StoreStats }
+
+// SplitReport lists the regions that a split has made, from left to right.
+type SplitReport struct{ Parts []*metapb.Region }
 
 // Find asks for what the scheduler knows of a region. Found is told, unless it cannot
 // be asked.
@@ -42,6 +48,11 @@ type Find struct {
 	Region uint64
 	Found  func(r *metapb.Region, leader *metapb.Peer)
 }
+
+func (RegionReport) isReport() {}
+func (StoreReport) isReport()  {}
+func (SplitReport) isReport()  {}
+func (Find) isReport()         {}
 
 // reportTimeout bounds one call, so that a scheduler that hangs costs reports
 // and nothing else.
@@ -56,26 +67,24 @@ func NewReporter(s Scheduler, logger *slog.Logger) *loop.Worker[Report] {
 	return loop.NewWorker(queuedReports, func(ctx context.Context, r Report) {
 		ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 		defer cancel()
-		if r.Region != nil {
-			if err := s.RegionHeartbeat(ctx, r.Region); err != nil && ctx.Err() == nil {
-				logger.Warn("region heartbeat failed", "region", r.Region.GetRegion().GetId(), "err", err)
+		switch r := r.(type) {
+		case RegionReport:
+			if err := s.RegionHeartbeat(ctx, r.Request); err != nil && ctx.Err() == nil {
+				logger.Warn("region heartbeat failed", "region", r.Request.GetRegion().GetId(), "err", err)
 			}
-		}
-		if r.Split != nil {
-			if err := s.ReportBatchSplit(ctx, r.Split); err != nil && ctx.Err() == nil {
-				logger.Warn("report of a split failed", "region", r.Split[0].GetId(), "err", err)
+		case SplitReport:
+			if err := s.ReportBatchSplit(ctx, r.Parts); err != nil && ctx.Err() == nil {
+				logger.Warn("report of a split failed", "region", r.Parts[0].GetId(), "err", err)
 			}
-		}
-		if f := r.Find; f != nil {
-			found, leader, err := s.GetRegionByID(ctx, f.Region)
+		case Find:
+			found, leader, err := s.GetRegionByID(ctx, r.Region)
 			if err == nil {
-				f.Found(found, leader)
+				r.Found(found, leader)
 			} else if ctx.Err() == nil {
-				logger.Warn("the scheduler could not be asked for a region", "region", f.Region, "err", err)
+				logger.Warn("the scheduler could not be asked for a region", "region", r.Region, "err", err)
 			}
-		}
-		if r.Store != nil {
-			if err := s.StoreHeartbeat(ctx, r.Store); err != nil && ctx.Err() == nil {
+		case StoreReport:
+			if err := s.StoreHeartbeat(ctx, r.Stats); err != nil && ctx.Err() == nil {
 				logger.Warn("store heartbeat failed", "err", err)
 			}
 		}

@@ -49,8 +49,8 @@ func (s *failingScheduler) StoreHeartbeat(ctx context.Context, _ *pdpb.StoreStat
 func TestReportsThatFailAreDropped(t *testing.T) {
 	s := &failingScheduler{}
 	r := worker.NewReporter(s, slog.New(slog.DiscardHandler))
-	r.Offer(worker.Report{Region: &pdpb.RegionHeartbeatRequest{}})
-	r.Offer(worker.Report{Store: &pdpb.StoreStats{}})
+	r.Offer(worker.RegionReport{Request: &pdpb.RegionHeartbeatRequest{}})
+	r.Offer(worker.StoreReport{Stats: &pdpb.StoreStats{}})
 	for r.Step(t.Context()) {
 	}
 	require.Equal(t, 2, s.calls)
