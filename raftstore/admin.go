@@ -73,14 +73,14 @@ func (c *adminCall) AnswerAdmin(r *raft_cmdpb.AdminResponse) {
 	c.Answer(nil)
 }
 
-// Instruct carries out the scheduler's answer to a region heartbeat. It is a wish,
+// Instruct carries out the scheduler's answer to a region heartbeat. It is a command,
 // made for an epoch: what does not fit any more is dropped, and the scheduler sees
 // from later heartbeats what became of it. What fits and is refused is in the next.
 func (s *Store) Instruct(r *pdpb.RegionHeartbeatResponse) {
 	ref := region.Ref{Region: r.GetRegionId(), Epoch: epochOf(r.GetRegionEpoch()), Peer: r.GetTargetPeer().GetId()}
 	mark := refusal.MarkOf(r)
-	if wish := r.GetSplitRegion(); wish != nil {
-		s.splitter.onCommand(ref, wish, mark)
+	if command := r.GetSplitRegion(); command != nil {
+		s.splitter.onCommand(ref, command, mark)
 		return
 	}
 	command := instruction(r)
@@ -90,16 +90,16 @@ func (s *Store) Instruct(r *pdpb.RegionHeartbeatResponse) {
 	s.SubmitAdmin(ref, command, func(_ *raft_cmdpb.AdminResponse, err error) {
 		if err != nil {
 			s.logger.Info("the scheduler's wish was refused", "region", ref.Region, "command", command.CmdType.String(), "err", err)
-			s.refuseWish(ref.Region, mark, err)
+			s.reportRejection(ref.Region, mark, err)
 			return
 		}
 		s.logger.Info("the scheduler's wish was carried out", "region", ref.Region, "command", command.CmdType.String())
 	})
 }
 
-// refuseWish has a region's leader tell the scheduler why its wish with that mark is not
+// reportRejection has a region's leader tell the scheduler why its command with that mark is not
 // fulfilled. Without a mark nobody listens.
-func (s *Store) refuseWish(id, mark uint64, err error) {
+func (s *Store) reportRejection(id, mark uint64, err error) {
 	why, final := reason(err)
 	m := s.router.find(id)
 	if mark == 0 || why == "" || m == nil {

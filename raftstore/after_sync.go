@@ -14,12 +14,12 @@ import (
 type afterSync struct {
 	messages  []*raft_serverpb.RaftMessage // votes and acknowledgements
 	persisted []peer.Mark
-	born      []peerSpec
-	buried    []uint64 // regions whose logs the group destroys
+	children  []peerSpec
+	deleted   []uint64 // regions whose logs the group destroys
 }
 
 func (a *afterSync) empty() bool {
-	return len(a.messages)+len(a.persisted)+len(a.born)+len(a.buried) == 0
+	return len(a.messages)+len(a.persisted)+len(a.children)+len(a.deleted) == 0
 }
 
 func newLogWriter(s *Store) *logwriter.Writer[afterSync] {
@@ -43,11 +43,11 @@ func newLogWriter(s *Store) *logwriter.Writer[afterSync] {
 // onDurable completes a round. It runs on the log writer's goroutine.
 func (s *Store) onDurable(a *afterSync) {
 	s.sendAll(a.messages)
-	for _, b := range a.born {
-		s.bear(b)
+	for _, b := range a.children {
+		s.createChild(b)
 	}
 	for _, mark := range a.persisted {
-		s.tellPeer(mark.Region, peer.Persisted{Number: mark.Number})
+		s.sendToPeer(mark.Region, peer.Persisted{Number: mark.Number})
 	}
-	s.burials.done(a.buried)
+	s.retiredLogs.done(a.deleted)
 }

@@ -46,7 +46,7 @@ func newApplyWorker(s *Store) *applyWorker {
 func (w *applyWorker) Woken() <-chan struct{} { return w.tasks.Woken() }
 
 // hand queues a task; a worker that has ended answers at once.
-func (w *applyWorker) hand(t apply.Task) {
+func (w *applyWorker) submit(t apply.Task) {
 	w.waiting.Add(bytesOf(t))
 	if !w.tasks.Push(t) {
 		w.abort(t)
@@ -228,7 +228,7 @@ func (w *applyWorker) release(t *apply.Release) error {
 	}
 	a := w.appliers[t.Region]
 	delete(w.appliers, t.Region)
-	w.store.applyWorker(t.Target).hand(&apply.TakeOver{Region: t.Target, Source: a, Origin: t.Origin, Damaged: t.Damaged})
+	w.store.applyWorker(t.Target).submit(&apply.TakeOver{Region: t.Target, Source: a, Origin: t.Origin, Damaged: t.Damaged})
 	return nil
 }
 
@@ -258,7 +258,7 @@ func (w *applyWorker) capture(t *apply.Capture) error {
 	id, a := t.Region, w.appliers[t.Region]
 	if a.Merging() != nil {
 		// Its rows stand still, and what closed it is not in a snapshot.
-		w.store.tellPeer(id, &peer.SnapshotBuilt{Err: &region.Merging{Region: id}})
+		w.store.sendToPeer(id, &peer.SnapshotBuilt{Err: &region.Merging{Region: id}})
 		return nil
 	}
 	source, err := a.Source(peer.MembersOf(a.Region()))
@@ -312,7 +312,7 @@ func (w *applyWorker) destroy(t *apply.Destroy) error {
 			return err
 		}
 		if !done {
-			w.hand(t) // behind what waits for other regions
+			w.submit(t) // behind what waits for other regions
 			return nil
 		}
 		t.Torn = nil
@@ -328,7 +328,7 @@ func (w *applyWorker) destroy(t *apply.Destroy) error {
 		return err
 	}
 	if !done {
-		w.hand(t) // behind what waits for other regions
+		w.submit(t) // behind what waits for other regions
 		return nil
 	}
 	delete(w.appliers, t.Region)

@@ -88,7 +88,7 @@ func (s *Store) claim(c *apply.Claim) error {
 // deliverClaim tells a source's peer, if there is one, that it is waited for.
 func (s *Store) deliverClaim(source uint64) {
 	if c := s.claims.find(source); c != nil {
-		s.tellPeer(source, &peer.Claim{Claim: c})
+		s.sendToPeer(source, &peer.Claim{Claim: c})
 	}
 }
 
@@ -96,7 +96,7 @@ func (s *Store) deliverClaim(source uint64) {
 // that has become part of a third region itself, its last state answers.
 func (s *Store) tell(t *peer.Tell) {
 	if s.router.find(t.Region) != nil {
-		s.tellPeer(t.Region, t.Msg)
+		s.sendToPeer(t.Region, t.Msg)
 		return
 	}
 	offer, ok := t.Msg.(*peer.MergeOffer)
@@ -110,6 +110,6 @@ func (s *Store) tell(t *peer.Tell) {
 	}
 	origin, ended := apply.TakenOver(local)
 	if ended && offer.Never(region.PeerOn(local.Region, s.options.StoreID).GetId(), local.Region, origin, true) {
-		s.tellPeer(offer.Source.Id, peer.MergeAnswer{Commit: offer.State.Commit, Verdict: peer.MergeNever})
+		s.sendToPeer(offer.Source.Id, peer.MergeAnswer{Commit: offer.State.Commit, Verdict: peer.MergeNever})
 	}
 }

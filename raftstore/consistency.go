@@ -36,8 +36,8 @@ const maxSuspects = 1024
 // suspectPause is between two checks that damage in a region causes.
 const suspectPause = time.Minute
 
-// consistencyChecks decide which region is checked when.
-type consistencyChecks struct {
+// consistencyChecker decide which region is checked when.
+type consistencyChecker struct {
 	store  *Store
 	hashes *loop.Worker[apply.Hashing]
 
@@ -50,8 +50,8 @@ type consistencyChecks struct {
 	wanted   []uint64                 // of those that this store leads: to be checked out of turn
 }
 
-func newConsistencyChecks(s *Store) *consistencyChecks {
-	c := &consistencyChecks{store: s}
+func newConsistencyChecker(s *Store) *consistencyChecker {
+	c := &consistencyChecker{store: s}
 	c.hashes = loop.NewDiscardingWorker(queuedHashes, c.hash, func(h apply.Hashing) { h.View.Close() })
 	return c
 }
@@ -60,10 +60,10 @@ func newConsistencyChecks(s *Store) *consistencyChecks {
 func (s *Store) CheckConsistency(id uint64) { s.consistency.want(id) }
 
 // tick begins a check when it is time for one. The ticker's alone.
-func (c *consistencyChecks) tick() {
+func (c *consistencyChecker) tick() {
 	now := c.store.now()
 	if id := c.nextWanted(); id != 0 {
-		c.store.tellPeer(id, peer.CheckConsistency{})
+		c.store.sendToPeer(id, peer.CheckConsistency{})
 	}
 	if c.store.config.ConsistencyCheckCycle == 0 || c.leaders == 0 || now-c.began < c.store.config.ConsistencyCheckCycle/time.Duration(c.leaders) {
 		return
@@ -74,14 +74,14 @@ func (c *consistencyChecks) tick() {
 	if id := c.longestUnchecked(); id != 0 {
 		c.began = now
 		c.current.Store(id)
-		c.store.tellPeer(id, peer.CheckConsistency{})
+		c.store.sendToPeer(id, peer.CheckConsistency{})
 	}
 }
 
 // longestUnchecked is the region led here whose last check is longest ago, 0 if none
 // is led. Of those that were never checked since the store was opened it is any one:
 // always the same order would leave out the same regions in a store that restarts often.
-func (c *consistencyChecks) longestUnchecked() (id uint64) {
+func (c *consistencyChecker) longestUnchecked() (id uint64) {
 	var since int64
 	order := func(id uint64) uint64 { return (id ^ uint64(c.store.origin.UnixNano())) * 0x9e3779b97f4a7c15 }
 	for m := range c.store.router.all() {
@@ -97,7 +97,7 @@ func (c *consistencyChecks) longestUnchecked() (id uint64) {
 }
 
 // onChecked follows the end of a check.
-func (c *consistencyChecks) onChecked(result peer.Checked) {
+func (c *consistencyChecker) onChecked(result peer.Checked) {
 	c.current.CompareAndSwap(result.Region, 0)
 	c.store.metrics.checked[result.Verdict].Inc()
 	if result.Verdict != peer.CheckUndone {
@@ -119,7 +119,7 @@ func (c *consistencyChecks) onChecked(result peer.Checked) {
 }
 
 // hash hashes a region for its peer.
-func (c *consistencyChecks) hash(ctx context.Context, h apply.Hashing) {
+func (c *consistencyChecker) hash(ctx context.Context, h apply.Hashing) {
 	defer h.View.Close()
 	rest := worker.Pace(ctx, c.store.config.ConsistencyCheckBytes)
 	if c.store.options.Manual {
@@ -132,12 +132,12 @@ func (c *consistencyChecks) hash(ctx context.Context, h apply.Hashing) {
 		}
 		c.store.logger.Error("a replica has rows that cannot be read", "region", h.Region.Id, "err", err)
 	}
-	c.store.tellPeer(h.Region.Id, &peer.Hashed{Index: h.Index, Hash: sum})
+	c.store.sendToPeer(h.Region.Id, &peer.Hashed{Index: h.Index, Hash: sum})
 }
 
 // offerHash queues a view to be hashed. Without room the replica has no say in this
 // check.
-func (c *consistencyChecks) offerHash(h apply.Hashing) {
+func (c *consistencyChecker) offerHash(h apply.Hashing) {
 	if !c.hashes.Offer(h) {
 		h.View.Close()
 	}
@@ -145,7 +145,7 @@ func (c *consistencyChecks) offerHash(h apply.Hashing) {
 
 // suspect has a region checked because of an error, if that is damage here; it says
 // whether it is. Until the verdict only those who read the damaged rows are concerned.
-func (c *consistencyChecks) suspect(id uint64, err error) (damaged bool) {
+func (c *consistencyChecker) suspect(id uint64, err error) (damaged bool) {
 	if !errors.As(err, new(*engine.Corrupt)) {
 		return false
 	}
@@ -167,8 +167,8 @@ func (c *consistencyChecks) suspect(id uint64, err error) (damaged bool) {
 	return true
 }
 
-// onHashReport passes on what another store's replica holds, or its wish for a check.
-func (c *consistencyChecks) onHashReport(to *member, m *raft_serverpb.RaftMessage) {
+// onHashReport passes on what another store's replica holds, or its command for a check.
+func (c *consistencyChecker) onHashReport(to *member, m *raft_serverpb.RaftMessage) {
 	if m.ExtraMsg.Index != 0 {
 		to.deliver(&peer.HashReport{Peer: m.FromPeer.Id, Index: m.ExtraMsg.Index, Hash: m.ExtraCtx}, true)
 	} else if c.note(to.region, c.store.now()) {
@@ -177,7 +177,7 @@ func (c *consistencyChecks) onHashReport(to *member, m *raft_serverpb.RaftMessag
 }
 
 // note says whether damage in a region is news.
-func (c *consistencyChecks) note(id uint64, now time.Duration) bool {
+func (c *consistencyChecker) note(id uint64, now time.Duration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if seen, ok := c.suspects[id]; ok && now-seen < suspectPause {
@@ -190,7 +190,7 @@ func (c *consistencyChecks) note(id uint64, now time.Duration) bool {
 	return true
 }
 
-func (c *consistencyChecks) want(id uint64) {
+func (c *consistencyChecker) want(id uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.wanted) < maxSuspects && !slices.Contains(c.wanted, id) {
@@ -198,7 +198,7 @@ func (c *consistencyChecks) want(id uint64) {
 	}
 }
 
-func (c *consistencyChecks) nextWanted() (id uint64) {
+func (c *consistencyChecker) nextWanted() (id uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.wanted) > 0 {

@@ -19,8 +19,8 @@ import (
 // would stand still for an election time-out.
 
 const (
-	drainPoll    = 5 * time.Millisecond
-	handOverPace = 100 * time.Millisecond // between two wishes for the same region
+	drainPoll     = 5 * time.Millisecond
+	transferRetry = 100 * time.Millisecond // between two wishes for the same region
 )
 
 // HandOver hands on what this store leads and others can; those on stores that are
@@ -28,7 +28,7 @@ const (
 // no leader has gone, or when ctx ends. left is how many regions this store leads even
 // so, those that nobody else can lead not counted. A manual store only begins.
 func (s *Store) HandOver(ctx context.Context, leaving ...uint64) (left int) {
-	left = s.askToLead(leaving)
+	left = s.beginTransfers(leaving)
 	if s.options.Manual {
 		return left
 	}
@@ -42,43 +42,43 @@ func (s *Store) HandOver(ctx context.Context, leaving ...uint64) (left int) {
 		case <-ctx.Done():
 			return left
 		}
-		now := len(s.ledBesideOthers(leaving))
+		now := len(s.transferable(leaving))
 		if now < left {
 			moved = s.now()
 		}
-		if left = now; s.now()-asked >= handOverPace {
-			asked, left = s.now(), s.askToLead(leaving)
+		if left = now; s.now()-asked >= transferRetry {
+			asked, left = s.now(), s.beginTransfers(leaving)
 		}
 	}
 	return left
 }
 
-// ledBesideOthers are the regions that this store leads and another could.
-func (s *Store) ledBesideOthers(leaving []uint64) (led []*peer.View) {
+// transferable are the regions that this store leads and another could.
+func (s *Store) transferable(leaving []uint64) (led []*peer.View) {
 	for _, m := range s.sortedMembers() {
-		if v := m.published.View(); v.Role == raft.Leader && len(heirs(v, leaving)) > 0 {
+		if v := m.published.View(); v.Role == raft.Leader && len(eligibleLeaders(v, leaving)) > 0 {
 			led = append(led, v)
 		}
 	}
 	return led
 }
 
-// askToLead asks, for every region that this store leads, the best of the others to.
-func (s *Store) askToLead(leaving []uint64) (led int) {
-	for _, v := range s.ledBesideOthers(leaving) {
+// beginTransfers asks, for every region that this store leads, the best of the others to.
+func (s *Store) beginTransfers(leaving []uint64) (led int) {
+	for _, v := range s.transferable(leaving) {
 		led++
 		ref := region.Ref{Region: v.Region.Id, Epoch: region.EpochOf(v.Region)}
 		transfer := &raft_cmdpb.AdminRequest{
 			CmdType:        raft_cmdpb.AdminCmdType_TransferLeader,
-			TransferLeader: &raft_cmdpb.TransferLeaderRequest{Peers: heirs(v, leaving)},
+			TransferLeader: &raft_cmdpb.TransferLeaderRequest{Peers: eligibleLeaders(v, leaving)},
 		}
 		s.SubmitAdmin(ref, transfer, func(*raft_cmdpb.AdminResponse, error) {}) // the change of leadership will show
 	}
 	return led
 }
 
-// heirs are the others who may lead a region.
-func heirs(v *peer.View, leaving []uint64) (others []*metapb.Peer) {
+// eligibleLeaders are the others who may lead a region.
+func eligibleLeaders(v *peer.View, leaving []uint64) (others []*metapb.Peer) {
 	for _, p := range v.Region.GetPeers() {
 		votes := p.Role == metapb.PeerRole_Voter || p.Role == metapb.PeerRole_IncomingVoter
 		if votes && p.Id != v.Self.Id && !slices.Contains(leaving, p.StoreId) {
@@ -125,7 +125,7 @@ func (s *Store) yieldWhenStalled() {
 	if took < patience || s.ticks%uint64(s.config.ElectionTicks) != 0 {
 		return
 	}
-	if led := s.askToLead(nil); led > 0 {
+	if led := s.beginTransfers(nil); led > 0 {
 		s.logger.Error("the disk of the raft log hangs: leaders are handed on", "took", took, "count", led)
 	}
 }

@@ -39,9 +39,9 @@ func (s *Store) BootstrapBeside(r *metapb.Region, campaign bool) error {
 // Reserves says whether a snapshot of a region is here that it has not got for good.
 func (s *Store) Reserves(region uint64) bool { return s.arrivals.find(region) != nil }
 
-// Enlisted is how many peers the raft workers of a manual store hold, those included
+// Registered is how many peers the raft workers of a manual store hold, those included
 // that nobody can reach any more.
-func (s *Store) Enlisted() (n int) {
+func (s *Store) Registered() (n int) {
 	for _, w := range s.raftWorkers {
 		n += len(w.members)
 	}

@@ -79,7 +79,7 @@ func (s *Store) createPeer(o peerSpec) error {
 			return err
 		}
 	}
-	s.enrol(p, apply.NewApplier(r, state).Close(o.Merging).Leave(o.Left), o.campaign)
+	s.register(p, apply.NewApplier(r, state).Close(o.Merging).Leave(o.Left), o.campaign)
 	return nil
 }
 
@@ -95,31 +95,31 @@ func (s *Store) usedTerm(restarted bool) uint64 {
 	return uint64(max(0, s.options.Now().Unix()-year2025))
 }
 
-// enrol makes a peer reachable. REQUIRES: as for createPeer.
-func (s *Store) enrol(p *peer.Peer, a *apply.Applier, campaign bool) {
+// register makes a peer reachable. REQUIRES: as for createPeer.
+func (s *Store) register(p *peer.Peer, a *apply.Applier, campaign bool) {
 	id := p.RegionID()
 	m := &member{region: id, published: p.Published(), worker: s.raftWorker(id), peer: p}
-	s.applyWorker(id).hand(&apply.Open{Applier: a})
+	s.applyWorker(id).submit(&apply.Open{Applier: a})
 	s.router.add(m)
 	if campaign {
 		m.send(peer.Campaign{})
 	}
-	m.worker.enlist(m)
+	m.worker.schedule(m)
 	s.deliverEarly(id)
 	s.deliverClaim(id)
 }
 
-// discharge takes a peer out. Its worker answers whoever waits for it. REQUIRES:
+// remove takes a peer out. Its worker answers whoever waits for it. REQUIRES:
 // lifecycle.
-func (s *Store) discharge(m *member) {
+func (s *Store) remove(m *member) {
 	s.router.remove(m)
 	m.gone.Store(true)
-	m.worker.enlist(m)
+	m.worker.schedule(m)
 }
 
 // onLifecycle carries out what a peer reports about the table of regions. What must
 // be in the log before a peer can be created goes to the round's group.
-func (s *Store) onLifecycle(e peer.Lifecycle, g *logstore.Group) (born []peerSpec) {
+func (s *Store) onLifecycle(e peer.Lifecycle, g *logstore.Group) (children []peerSpec) {
 	s.lifecycle.Lock()
 	defer s.lifecycle.Unlock()
 	switch e := e.(type) {
@@ -154,7 +154,7 @@ func (s *Store) replaceRegion(e *peer.Replaced) {
 
 // splitRegion follows a split: from here on the new regions are known, and their
 // logs begin with the round's group.
-func (s *Store) splitRegion(e *peer.Split, g *logstore.Group) (born []peerSpec) {
+func (s *Store) splitRegion(e *peer.Split, g *logstore.Group) (children []peerSpec) {
 	if err := s.index.Replace(e.Was, append([]*metapb.Region{e.Now}, e.Born...)...); err != nil {
 		s.fail(errors.WithMessage(err, "split a region"))
 		return nil
@@ -171,14 +171,14 @@ func (s *Store) splitRegion(e *peer.Split, g *logstore.Group) (born []peerSpec) 
 		}
 		spec := freshPeer(r, e.Campaign)
 		spec.restarted, spec.size = existed, e.Size
-		born = append(born, spec)
+		children = append(children, spec)
 		s.logger.Info("region split off", "region", r.Id, "from", e.Now.Id, "version", r.RegionEpoch.Version)
 	}
-	return born
+	return children
 }
 
-// bear creates the peer of a region that was split off.
-func (s *Store) bear(spec peerSpec) {
+// createChild creates the peer of a region that was split off.
+func (s *Store) createChild(spec peerSpec) {
 	s.lifecycle.Lock()
 	defer s.lifecycle.Unlock()
 	if s.state.Load() == stopped {
@@ -198,10 +198,10 @@ func (s *Store) mergeRegions(e *peer.Merged) {
 		return
 	}
 	if m := s.router.find(e.Source.Id); m != nil {
-		s.discharge(m)
+		s.remove(m)
 	}
 	s.dropSnapshots(e.Source.Id)
-	s.burials.add(e.Source.Id, e.Sequence)
+	s.retiredLogs.add(e.Source.Id, e.Sequence)
 	s.metrics.merges.Inc()
 	s.logger.Info("regions merged", "region", e.Now.Id, "from", e.Source.Id, "version", region.EpochOf(e.Now).Version)
 }
@@ -220,14 +220,14 @@ func (s *Store) onDestroyed(id uint64, self *metapb.Peer, sequence uint64) {
 		if !m.published.View().Initialised() {
 			s.newcomers--
 		}
-		s.discharge(m)
+		s.remove(m)
 	}
 	s.claims.remove(id)
 	for _, source := range s.claims.drop(id) {
-		s.tellPeer(source, peer.Tombstone{TakenOver: true})
+		s.sendToPeer(source, peer.Tombstone{TakenOver: true})
 	}
 	s.dropSnapshots(id)
-	s.burials.add(id, sequence)
+	s.retiredLogs.add(id, sequence)
 	s.ReportStore() // it may have been out of service, and kept its successor away
 	s.logger.Info("replica destroyed", "region", id, "peer", self.GetId())
 }

@@ -72,10 +72,10 @@ func (p *storePending) removeMessage(m *eraftpb.Message) {
 	}
 }
 
-// removeMessages gives back the room of those among letters that are Raft messages.
-func (p *storePending) removeMessages(letters []peer.Msg) {
-	for _, letter := range letters {
-		if m, ok := letter.(peer.RaftMessage); ok {
+// removeMessages gives back the room of those among messages that are Raft messages.
+func (p *storePending) removeMessages(messages []peer.Msg) {
+	for _, msg := range messages {
+		if m, ok := msg.(peer.RaftMessage); ok {
 			p.removeMessage(m.Message.GetMessage())
 		}
 	}

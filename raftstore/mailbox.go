@@ -8,14 +8,14 @@ import (
 
 // mailbox holds the messages for one peer until its worker's next round.
 type mailbox struct {
-	mu      sync.Mutex
-	letters []peer.Msg
-	raft    int  // of letters: messages from the network
-	queued  bool // the worker knows of the letters
-	closed  bool
+	mu       sync.Mutex
+	messages []peer.Msg
+	raft     int  // of letters: messages from the network
+	queued   bool // the worker knows of the letters
+	closed   bool
 }
 
-// delivery is what became of a letter.
+// delivery is what became of a msg.
 type delivery uint8
 
 const (
@@ -25,7 +25,7 @@ const (
 	refused                 // the peer is gone
 )
 
-// put adds a letter; at most maxRaft of them come from the network.
+// put adds a msg; at most maxRaft of them come from the network.
 func (b *mailbox) put(m peer.Msg, fromNetwork bool, maxRaft int) delivery {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -38,7 +38,7 @@ func (b *mailbox) put(m peer.Msg, fromNetwork bool, maxRaft int) delivery {
 	if fromNetwork {
 		b.raft++
 	}
-	b.letters = append(b.letters, m)
+	b.messages = append(b.messages, m)
 	if b.queued {
 		return delivered
 	}
@@ -51,17 +51,17 @@ func (b *mailbox) take(spare []peer.Msg) []peer.Msg {
 	clear(spare)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	letters := b.letters
-	b.letters, b.raft, b.queued = spare[:0], 0, false
-	return letters
+	messages := b.messages
+	b.messages, b.raft, b.queued = spare[:0], 0, false
+	return messages
 }
 
 // trim gives back memory that is only room for more.
 func (b *mailbox) trim() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.letters) == 0 {
-		b.letters = nil
+	if len(b.messages) == 0 {
+		b.messages = nil
 	}
 }
 
@@ -70,7 +70,7 @@ func (b *mailbox) close() []peer.Msg {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.closed = true
-	letters := b.letters
-	b.letters = nil
-	return letters
+	messages := b.messages
+	b.messages = nil
+	return messages
 }

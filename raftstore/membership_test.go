@@ -376,7 +376,7 @@ func TestS2APeerOfASplitTakesANewcomersPlace(t *testing.T) {
 		for _, n := range m.nodes {
 			require.Len(t, n.store.Status().Regions, 2)
 			require.Equal(t, m.nodes[0].regionOf(7), n.regionOf(7))
-			require.Equal(t, 2, n.store.Enlisted(), "the newcomer is gone, and not only out of sight")
+			require.Equal(t, 2, n.store.Registered(), "the newcomer is gone, and not only out of sight")
 		}
 		b := &answer{}
 		for _, n := range m.nodes {

@@ -67,7 +67,7 @@ func (s *Store) createNewcomer(m *raft_serverpb.RaftMessage) error {
 		return err
 	}
 	s.newcomers++
-	s.enrol(p, apply.NewApplier(unknown, &raft_serverpb.RaftApplyState{TruncatedState: &raft_serverpb.RaftTruncatedState{}}), false)
+	s.register(p, apply.NewApplier(unknown, &raft_serverpb.RaftApplyState{TruncatedState: &raft_serverpb.RaftTruncatedState{}}), false)
 	s.logger.Info("peer waits for its region", "region", m.RegionId, "peer", self.Id, "leader", m.FromPeer.Id)
 	return nil
 }
@@ -81,7 +81,7 @@ func (s *Store) admitNewcomer(m *raft_serverpb.RaftMessage) error {
 	}
 	// Before the engine is read: its leader asks again with every heartbeat.
 	if others := s.index.Overlapping(&metapb.Region{StartKey: m.StartKey, EndKey: m.EndKey}); len(others) > 0 {
-		s.doubt(others[0])
+		s.checkStale(others[0])
 		return refuse("region %d has keys of it here", others[0].Id)
 	}
 	local, err := recovery.RegionState(s.options.Engine, m.RegionId)
@@ -107,7 +107,7 @@ func (s *Store) replaceNewcomer(id uint64) bool {
 		return false
 	}
 	s.newcomers--
-	s.discharge(m)
+	s.remove(m)
 	return true
 }
 

@@ -24,13 +24,13 @@ type raftWorker struct {
 	ready  loop.Queue[*member] // with letters, or new
 	ticked atomic.Bool         // ticks merge
 
-	members []*member // sorted by region
-	awake   []*member // those that get ticks; sorted by region
-	stirred []*member // to be among them from the next tick on
-	naps    int       // ticks of this interval in which members had their turn to look around
-	out     peer.Output
-	spare   []*member
-	letters []peer.Msg
+	members  []*member // sorted by region
+	awake    []*member // those that get ticks; sorted by region
+	woken    []*member // to be among them from the next tick on
+	naps     int       // ticks of this interval in which members had their turn to look around
+	out      peer.Output
+	spare    []*member
+	messages []peer.Msg
 }
 
 func newRaftWorker(s *Store) *raftWorker {
@@ -58,22 +58,22 @@ func (w *raftWorker) Step() bool {
 	ticked := false
 	for _, m := range ready {
 		if m.gone.Load() {
-			w.expel(m)
+			w.remove(m)
 			continue
 		}
-		w.adopt(m)
-		w.letters = m.mailbox.take(w.letters)
-		w.store.pending.removeMessages(w.letters)
+		w.register(m)
+		w.messages = m.mailbox.take(w.messages)
+		w.store.pending.removeMessages(w.messages)
 		w.out.Stores = w.store.liveness.Stores() // not before the letters were taken
 		// Only a tick after a heartbeat counts towards the election time-out.
 		ticked = w.passTick() || ticked
-		for _, letter := range w.letters {
-			m.peer.Handle(letter, &w.out)
+		for _, msg := range w.messages {
+			m.peer.Handle(msg, &w.out)
 		}
 	}
 	touched := ready
 	if ticked = w.passTick() || ticked; ticked {
-		w.rouse()
+		w.mergeWoken()
 		touched = w.awake
 	}
 	for _, m := range touched {
@@ -85,7 +85,7 @@ func (w *raftWorker) Step() bool {
 		w.awake = slices.DeleteFunc(w.awake, func(m *member) bool {
 			m.awake = !m.gone.Load() && !m.peer.Asleep()
 			if !m.awake {
-				w.settle(m)
+				w.release(m)
 			}
 			return !m.awake
 		})
@@ -104,7 +104,7 @@ func (w *raftWorker) passTick() bool {
 	w.out.Stores = w.store.liveness.Stores()
 	durable := w.store.options.Engine.DurableSeq()
 	tick := peer.Msg(peer.Tick{Durable: durable})
-	w.rouse()
+	w.mergeWoken()
 	for _, m := range w.awake {
 		if !m.gone.Load() {
 			m.peer.Handle(tick, &w.out)
@@ -113,23 +113,23 @@ func (w *raftWorker) passTick() bool {
 	nap := peer.Msg(peer.Nap{Durable: durable})
 	for _, m := range w.nextNaps() {
 		if !m.awake && !m.gone.Load() {
-			w.stir(m)
+			w.wake(m)
 			m.peer.Handle(nap, &w.out)
 		}
 	}
 	return true
 }
 
-// stir gives a member ticks again, until it is found asleep.
-func (w *raftWorker) stir(m *member) {
+// wake gives a member ticks again, until it is found asleep.
+func (w *raftWorker) wake(m *member) {
 	if !m.awake {
 		m.awake = true
-		w.stirred = append(w.stirred, m)
+		w.woken = append(w.woken, m)
 	}
 }
 
-// settle gives back what a member that sleeps will not need soon.
-func (w *raftWorker) settle(m *member) {
+// release gives back what a member that sleeps will not need soon.
+func (w *raftWorker) release(m *member) {
 	m.mailbox.trim()
 	m.peer.Trim()
 	if log, ok := w.store.options.Log.Region(m.region); ok {
@@ -137,14 +137,14 @@ func (w *raftWorker) settle(m *member) {
 	}
 }
 
-// rouse puts those that were stirred among those that are awake.
-func (w *raftWorker) rouse() {
-	if len(w.stirred) == 0 {
+// mergeWoken puts those that were woken among those that are awake.
+func (w *raftWorker) mergeWoken() {
+	if len(w.woken) == 0 {
 		return
 	}
-	w.awake = append(w.awake, w.stirred...)
-	clear(w.stirred)
-	w.stirred = w.stirred[:0]
+	w.awake = append(w.awake, w.woken...)
+	clear(w.woken)
+	w.woken = w.woken[:0]
 	slices.SortFunc(w.awake, byRegion)
 }
 
@@ -159,18 +159,18 @@ func (w *raftWorker) nextNaps() []*member {
 
 func byRegion(a, b *member) int { return cmp.Compare(a.region, b.region) }
 
-// enlist puts a member with letters, or a new one, into the next round.
-func (w *raftWorker) enlist(m *member) {
+// schedule puts a member with messages, or a new one, into the next round.
+func (w *raftWorker) schedule(m *member) {
 	if !w.ready.Push(m) {
-		w.dismiss(m, w.store.stopping()) // the loop has ended, and will not
+		w.closeMailbox(m, w.store.stopping()) // the loop has ended, and will not
 	}
 }
 
-// expel lets a peer go that has left the router. Whoever waits for it is told that
+// remove lets a peer go that has left the router. Whoever waits for it is told that
 // the region is not here.
-func (w *raftWorker) expel(m *member) {
+func (w *raftWorker) remove(m *member) {
 	notFound := &region.NotFound{Region: m.region}
-	w.dismiss(m, notFound)
+	w.closeMailbox(m, notFound)
 	m.peer.Stop(notFound, "the replica has left this store")
 	if m.peer.HoldsSnapshot() {
 		w.store.arrivals.release(m.region)
@@ -180,13 +180,13 @@ func (w *raftWorker) expel(m *member) {
 	}
 }
 
-// adopt takes a peer in that is new, or has letters.
-func (w *raftWorker) adopt(m *member) {
-	w.stir(m)
-	if m.adopted {
+// register takes a peer in that is new, or has messages.
+func (w *raftWorker) register(m *member) {
+	w.wake(m)
+	if m.registered {
 		return
 	}
-	m.adopted = true
+	m.registered = true
 	at, _ := slices.BinarySearchFunc(w.members, m, byRegion)
 	w.members = slices.Insert(w.members, at, m)
 }
@@ -203,9 +203,9 @@ func (w *raftWorker) carryOut(began time.Duration) {
 		out.Reset()
 		return
 	}
-	var born []peerSpec
+	var children []peerSpec
 	for _, e := range out.Lifecycle {
-		born = append(born, s.onLifecycle(e, out.Group)...)
+		children = append(children, s.onLifecycle(e, out.Group)...)
 	}
 	for _, r := range out.Roles {
 		s.onRole(r)
@@ -224,7 +224,7 @@ func (w *raftWorker) carryOut(began time.Duration) {
 	for _, c := range out.Checked {
 		s.consistency.onChecked(c)
 	}
-	after := afterSync{messages: out.AfterSync, persisted: out.Persisted, born: born}
+	after := afterSync{messages: out.AfterSync, persisted: out.Persisted, children: children}
 	if out.Group.Empty() && after.empty() {
 		s.logWriter.Release(out.Group)
 	} else {
@@ -233,7 +233,7 @@ func (w *raftWorker) carryOut(began time.Duration) {
 	out.AfterSync, out.Persisted = nil, nil
 	s.sendAll(out.Messages)
 	for _, task := range out.Apply {
-		s.applyWorker(task.RegionID()).hand(task)
+		s.applyWorker(task.RegionID()).submit(task)
 	}
 	for _, task := range out.Tasks {
 		switch task := task.(type) {
@@ -265,33 +265,33 @@ func (w *raftWorker) carryOut(began time.Duration) {
 // Stop answers everybody who waits for one of these peers.
 func (w *raftWorker) Stop() {
 	for _, m := range w.ready.Close() {
-		w.adopt(m)
+		w.register(m)
 	}
 	for _, m := range w.members {
-		w.dismiss(m, w.store.stopping())
+		w.closeMailbox(m, w.store.stopping())
 		m.peer.Stop(w.store.stopping(), "the store is stopping")
 	}
 }
 
-// dismiss closes a mailbox and answers whoever waits in it.
-func (w *raftWorker) dismiss(m *member, why error) {
-	for _, letter := range m.mailbox.close() {
-		switch letter := letter.(type) {
+// closeMailbox closes a mailbox and answers whoever waits in it.
+func (w *raftWorker) closeMailbox(m *member, why error) {
+	for _, msg := range m.mailbox.close() {
+		switch msg := msg.(type) {
 		case *peer.Propose:
-			letter.Reply.Answer(why)
+			msg.Reply.Answer(why)
 		case *peer.ProposeAdmin:
-			letter.Reply.Answer(why)
+			msg.Reply.Answer(why)
 		case *peer.Read:
-			letter.Reply.AnswerRead(nil, why)
+			msg.Reply.AnswerRead(nil, why)
 		case *peer.ForceLead:
-			letter.Reply.Answer(why)
+			msg.Reply.Answer(why)
 		case *peer.Discard:
-			letter.Reply.Answer(why)
+			msg.Reply.Answer(why)
 		case *peer.SnapshotBuilt, *peer.SnapshotSent, *peer.InstallFailed:
 		case *peer.MergeOffer, peer.MergeAnswer, *peer.CommitMerge, *peer.Claim, *peer.SourceLost, peer.WantRollback:
 		case peer.RaftMessage:
-			w.store.pending.removeMessage(letter.Message.GetMessage())
-			if letter.Message.GetMessage().GetMsgType() == eraftpb.MessageType_MsgSnapshot {
+			w.store.pending.removeMessage(msg.Message.GetMessage())
+			if msg.Message.GetMessage().GetMsgType() == eraftpb.MessageType_MsgSnapshot {
 				w.store.arrivals.release(m.region)
 			}
 		case peer.Tick, peer.Tombstone, peer.Stranger, peer.Persisted, *peer.Applied, peer.Unreachable, peer.Report, peer.Measured, peer.Campaign,

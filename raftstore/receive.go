@@ -40,7 +40,7 @@ func (s *Store) receive(to *member, m *raft_serverpb.RaftMessage) error {
 	case admission.NoPeer:
 		return s.receiveWithoutPeer(m)
 	case admission.AskTombstone:
-		s.answerLeftBehind(m)
+		s.answerFromTombstone(m)
 	case admission.Merged:
 		s.onTakenOver(to, m)
 	case admission.HashReport:
@@ -86,7 +86,7 @@ func (s *Store) receiveWithoutPeer(m *raft_serverpb.RaftMessage) error {
 	switch {
 	case to == nil:
 		if kept { // the candidate may have missed a merge
-			s.answerLeftBehind(m)
+			s.answerFromTombstone(m)
 		}
 		return s.metrics.drop("region_not_found", &region.NotFound{Region: m.RegionId})
 	case kept:

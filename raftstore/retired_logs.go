@@ -6,15 +6,15 @@ import (
 	"sync"
 )
 
-// burials are logs of regions that are gone, which the engine may not know for good
+// retiredLogs are logs of regions that are gone, which the engine may not know for good
 // yet: until then a crash could bring a region back, and it would need its log.
-type burials struct {
+type retiredLogs struct {
 	mu       sync.Mutex
 	sequence map[uint64]uint64 // by region: the engine's batch that ends it
 	underWay map[uint64]bool   // regions whose logs are being destroyed
 }
 
-func (b *burials) add(region, sequence uint64) {
+func (b *retiredLogs) add(region, sequence uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.sequence == nil {
@@ -24,7 +24,7 @@ func (b *burials) add(region, sequence uint64) {
 }
 
 // has says whether a region's log waits.
-func (b *burials) has(region uint64) bool {
+func (b *retiredLogs) has(region uint64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	_, waits := b.sequence[region]
@@ -32,14 +32,14 @@ func (b *burials) has(region uint64) bool {
 }
 
 // pending says whether any wait.
-func (b *burials) pending() bool {
+func (b *retiredLogs) pending() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.sequence) > 0
 }
 
 // due are the regions whose end is durable, in order; they are listed no more.
-func (b *burials) due(durable uint64) (regions []uint64) {
+func (b *retiredLogs) due(durable uint64) (regions []uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(b.sequence)) {
@@ -56,14 +56,14 @@ func (b *burials) due(durable uint64) (regions []uint64) {
 }
 
 // all says whether nothing but logs that are being destroyed is left.
-func (b *burials) all(logs []uint64) bool {
+func (b *retiredLogs) all(logs []uint64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return !slices.ContainsFunc(logs, func(id uint64) bool { return !b.underWay[id] })
 }
 
 // done: these logs are gone.
-func (b *burials) done(regions []uint64) {
+func (b *retiredLogs) done(regions []uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, id := range regions {
@@ -71,13 +71,13 @@ func (b *burials) done(regions []uint64) {
 	}
 }
 
-// bury destroys the logs of regions whose end the engine has for good.
-func (s *Store) bury() {
-	due := s.burials.due(s.options.Engine.DurableSeq())
+// deleteRetiredLogs destroys the logs of regions whose end the engine has for good.
+func (s *Store) deleteRetiredLogs() {
+	due := s.retiredLogs.due(s.options.Engine.DurableSeq())
 	if len(due) == 0 {
 		return
 	}
-	if s.options.Emptied != nil && s.burials.all(s.options.Log.Regions()) {
+	if s.options.Emptied != nil && s.retiredLogs.all(s.options.Log.Regions()) {
 		if err := s.options.Emptied(); err != nil {
 			s.fail(err)
 			return
@@ -90,10 +90,10 @@ func (s *Store) bury() {
 		// region back: a merge does not wait for that.
 		s.arrivals.release(id)
 	}
-	s.logWriter.Submit(group, afterSync{buried: due})
+	s.logWriter.Submit(group, afterSync{deleted: due})
 }
 
 // wantsFlush says that what is gone waits for the engine to know it for good.
 func (s *Store) wantsFlush() bool {
-	return s.flushWanted.Swap(false) || s.burials.pending()
+	return s.flushWanted.Swap(false) || s.retiredLogs.pending()
 }

@@ -30,8 +30,8 @@ type member struct {
 
 	reported int64 // the worker's alone: when the region was last reported, in Unix seconds; 0: never
 
-	peer    *peer.Peer // the worker's alone
-	adopted bool       // the worker's alone: it is in the worker's list
+	peer       *peer.Peer // the worker's alone
+	registered bool       // the worker's alone: it is in the worker's list
 
 	awake bool // the worker's alone: it gets ticks, or will from the next one on
 
@@ -55,7 +55,7 @@ func (m *member) send(msg peer.Msg) bool {
 func (m *member) deliver(msg peer.Msg, fromNetwork bool) delivery {
 	d := m.mailbox.put(msg, fromNetwork, m.worker.store.config.PeerPendingMessages)
 	if d == deliveredFirst {
-		m.worker.enlist(m)
+		m.worker.schedule(m)
 	}
 	return d
 }
@@ -81,8 +81,8 @@ func (r *router) all() iter.Seq[*member] {
 	}
 }
 
-// tellMembers tells the peers of all regions with a member on a store.
-func (s *Store) tellMembers(store uint64, msg peer.Msg, which func(*member) bool) {
+// sendToPeersOn tells the peers of all regions with a member on a store.
+func (s *Store) sendToPeersOn(store uint64, msg peer.Msg, which func(*member) bool) {
 	for _, m := range s.sortedMembers() {
 		if which(m) && region.PeerOn(m.published.View().Region, store) != nil {
 			m.send(msg)
@@ -108,8 +108,8 @@ func (s *Store) sendAll(messages []*raft_serverpb.RaftMessage) {
 	s.options.Transport.Flush()
 }
 
-// tellPeer passes a result on.
-func (s *Store) tellPeer(region uint64, m peer.Msg) {
+// sendToPeer passes a result on.
+func (s *Store) sendToPeer(region uint64, m peer.Msg) {
 	if to := s.router.find(region); to != nil {
 		to.send(m)
 	}
@@ -121,5 +121,5 @@ func (s *Store) sortedMembers() []*member {
 
 // ReportUnreachable says that messages to a store were lost.
 func (s *Store) ReportUnreachable(store uint64) {
-	s.tellMembers(store, peer.Unreachable{Store: store}, func(m *member) bool { return !m.published.Asleep() })
+	s.sendToPeersOn(store, peer.Unreachable{Store: store}, func(m *member) bool { return !m.published.Asleep() })
 }

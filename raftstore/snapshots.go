@@ -256,5 +256,5 @@ func (s *Store) dropSnapshots(region uint64) {
 
 // onRows goes on with an install whose rows are in the engine.
 func (s *Store) onRows(installed apply.Snapshot) {
-	s.applyWorker(installed.Region.Id).hand(&apply.Finish{Region: installed.Region.Id, Snapshot: installed})
+	s.applyWorker(installed.Region.Id).submit(&apply.Finish{Region: installed.Region.Id, Snapshot: installed})
 }

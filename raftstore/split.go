@@ -27,7 +27,7 @@ type splitter struct {
 	store   *Store
 	checks  *loop.Worker[sizeCheck] // regions that may be too large
 	surveys *loop.Worker[sizeCheck] // regions of unknown size; rate limited
-	splits  *loop.Worker[splitWish]
+	splits  *loop.Worker[splitTask]
 }
 
 func newSplitter(s *Store) *splitter {
@@ -38,8 +38,8 @@ func newSplitter(s *Store) *splitter {
 	return sp
 }
 
-// splitWish asks for a region to be cut at keys.
-type splitWish struct {
+// splitTask asks for a region to be cut at keys.
+type splitTask struct {
 	region *metapb.Region // as of the moment when the keys were found
 	keys   [][]byte
 	shared bool   // the parts will be about equally large
@@ -118,9 +118,9 @@ func (sp *splitter) measure(ctx context.Context, c sizeCheck) (walked uint64) {
 	sp.sendSize(c.region, told)
 	switch {
 	case told.Cut:
-		sp.splits.Offer(splitWish{region: c.region, keys: m.SplitKeys, shared: true, why: "size", mark: c.mark})
+		sp.splits.Offer(splitTask{region: c.region, keys: m.SplitKeys, shared: true, why: "size", mark: c.mark})
 	case c.policy == worker.SplitInHalf:
-		sp.store.refuseWish(c.region.Id, c.mark, &region.Refused{Region: c.region.Id, Why: "it holds no two keys to part", Final: true})
+		sp.store.reportRejection(c.region.Id, c.mark, &region.Refused{Region: c.region.Id, Why: "it holds no two keys to part", Final: true})
 	}
 	return m.Bytes
 }
@@ -146,7 +146,7 @@ func (sp *splitter) sendSize(r *metapb.Region, told peer.Measured) {
 
 // split has a region split without waiting for it: nobody asked for an answer.
 // More keys than one split takes go on with the last part.
-func (sp *splitter) split(ctx context.Context, w splitWish) {
+func (sp *splitter) split(ctx context.Context, w splitTask) {
 	ctx, cancel := context.WithTimeout(ctx, splitTimeout)
 	defer cancel()
 	n := apply.FirstSplit(w.keys)
@@ -169,9 +169,9 @@ func (sp *splitter) split(ctx context.Context, w splitWish) {
 }
 
 // postpone leaves a region whole; whoever wants it split comes again.
-func (sp *splitter) postpone(w splitWish, err error) {
+func (sp *splitter) postpone(w splitTask, err error) {
 	sp.store.logger.Info("split put off", "region", w.region.Id, "why", w.why, "err", err)
-	sp.store.refuseWish(w.region.Id, w.mark, err)
+	sp.store.reportRejection(w.region.Id, w.mark, err)
 }
 
 // request is the command that cuts a region at keys, which must rise. The
@@ -263,25 +263,25 @@ func (sp *splitter) align(key []byte) []byte {
 	return sp.store.options.AlignSplitKey(key)
 }
 
-// onCommand carries out the scheduler's wish for a split: at its keys, or wherever
+// onCommand carries out the scheduler's command for a split: at its keys, or wherever
 // a walk over the region finds its middle.
-func (sp *splitter) onCommand(ref region.Ref, wish *pdpb.SplitRegion, mark uint64) {
-	if err := sp.beginCommand(ref, wish, mark); err != nil {
+func (sp *splitter) onCommand(ref region.Ref, command *pdpb.SplitRegion, mark uint64) {
+	if err := sp.beginCommand(ref, command, mark); err != nil {
 		sp.store.logger.Info("the scheduler's wish for a split was refused", "region", ref.Region, "err", err)
-		sp.store.refuseWish(ref.Region, mark, err)
+		sp.store.reportRejection(ref.Region, mark, err)
 	}
 }
 
-func (sp *splitter) beginCommand(ref region.Ref, wish *pdpb.SplitRegion, mark uint64) error {
+func (sp *splitter) beginCommand(ref region.Ref, command *pdpb.SplitRegion, mark uint64) error {
 	m, view, err := sp.store.admit(ref)
 	if err != nil {
 		return err
 	}
-	if len(wish.Keys) == 0 {
+	if len(command.Keys) == 0 {
 		sp.checks.Offer(sizeCheck{view.Region, worker.SplitInHalf, mark})
 		return nil
 	}
-	keys := slices.Clone(wish.Keys)
+	keys := slices.Clone(command.Keys)
 	for i := range keys {
 		keys[i] = sp.align(keys[i])
 	}
@@ -292,7 +292,7 @@ func (sp *splitter) beginCommand(ref region.Ref, wish *pdpb.SplitRegion, mark ui
 	case len(keys) == 0:
 		return &region.Refused{Region: ref.Region, Why: "it begins at that key already", Final: true}
 	}
-	sp.splits.Offer(splitWish{region: view.Region, keys: keys, why: "the scheduler's wish", mark: mark})
+	sp.splits.Offer(splitTask{region: view.Region, keys: keys, why: "the scheduler's wish", mark: mark})
 	return nil
 }
 
@@ -317,7 +317,7 @@ func (sp *splitter) checkLoad(window time.Duration) {
 			continue
 		}
 		if key := readload.SplitKey(view.Region, samples); key != nil {
-			sp.splits.Offer(splitWish{region: view.Region, keys: [][]byte{key}, why: "load"})
+			sp.splits.Offer(splitTask{region: view.Region, keys: [][]byte{key}, why: "load"})
 		}
 	}
 }

@@ -33,9 +33,9 @@ import (
 // another leader that has more of it. It would wait for a source that is gone; so it
 // goes out of service, and is replaced.
 
-// answerLeftBehind tells a peer of a region that is not here any more by whom it was
+// answerFromTombstone tells a peer of a region that is not here any more by whom it was
 // taken over, if it was, or that it had been removed before.
-func (s *Store) answerLeftBehind(m *raft_serverpb.RaftMessage) {
+func (s *Store) answerFromTombstone(m *raft_serverpb.RaftMessage) {
 	local, err := recovery.RegionState(s.options.Engine, m.RegionId)
 	if err != nil {
 		s.logger.Warn("a peer that was left behind cannot be answered", "region", m.RegionId, "err", err)
@@ -81,8 +81,8 @@ func (s *Store) askMembers(r *metapb.Region, self *metapb.Peer) {
 	s.sendAll(questions)
 }
 
-// doubt lets a region that is in the way of another one ask whether it is still there.
-func (s *Store) doubt(held *metapb.Region) {
+// checkStale lets a region that is in the way of another one ask whether it is still there.
+func (s *Store) checkStale(held *metapb.Region) {
 	if m := s.router.find(held.Id); m != nil {
 		s.askMembers(held, m.published.View().Self)
 	}
@@ -104,7 +104,7 @@ func (s *Store) onTakenOver(source *member, m *raft_serverpb.RaftMessage) {
 	} else if s.expects(m.MergeTarget, m.RegionId) {
 		return
 	}
-	s.condemn(source)
+	s.destroySource(source)
 }
 
 // expects says whether a region that is not here may yet be split off another than the
@@ -121,7 +121,7 @@ func (s *Store) expects(target *metapb.Region, source uint64) bool {
 // REQUIRES: lifecycle.
 func (s *Store) rests(id uint64) bool {
 	_, logged := s.options.Log.Region(id)
-	return logged && s.router.find(id) == nil && !s.burials.has(id)
+	return logged && s.router.find(id) == nil && !s.retiredLogs.has(id)
 }
 
 // makeRoom destroys a region that is in the way of a snapshot of the one that has
@@ -129,19 +129,19 @@ func (s *Store) rests(id uint64) bool {
 func (s *Store) makeRoom(source *metapb.Region, by *metapb.Region) {
 	ended := s.claims.endOf(source.Id)
 	if ended == nil {
-		s.doubt(source)
+		s.checkStale(source)
 	}
 	if ended == nil || ended.Id != by.Id || region.EpochOf(by).Version < region.EpochOf(ended).Version {
 		return
 	}
 	if m := s.router.find(source.Id); m != nil {
-		s.condemn(m)
+		s.destroySource(m)
 	}
 }
 
-// condemn has a region destroyed that was taken over elsewhere. One that is waited
+// destroySource has a region destroyed that was taken over elsewhere. One that is waited
 // for goes to whoever waits.
-func (s *Store) condemn(source *member) {
+func (s *Store) destroySource(source *member) {
 	if s.claims.find(source.region) == nil {
 		source.send(peer.Tombstone{TakenOver: true})
 	}
@@ -154,7 +154,7 @@ func (s *Store) missSource(c *apply.Claim) (missed bool, err error) {
 	if err != nil || local.GetState() != raft_serverpb.PeerState_Tombstone {
 		return false, err
 	}
-	s.tellPeer(c.Target, &peer.SourceLost{
+	s.sendToPeer(c.Target, &peer.SourceLost{
 		Err: errors.Errorf("region %d, which it would take over, was destroyed on this store", c.Source.Id),
 	})
 	return true, nil

@@ -28,14 +28,14 @@ type Store struct {
 	origin     time.Time // the zero of the monotonic clock that leases use
 
 	// The replicas of this store, and the state of those that come or go.
-	lifecycle sync.Mutex // held while a peer is registered or removed
-	router    router
-	index     *region.Index
-	newcomers int // peers that do not know their region yet; guarded by lifecycle
-	early     earlyVotes
-	arrivals  arrivals
-	claims    claims
-	burials   burials
+	lifecycle   sync.Mutex // held while a peer is registered or removed
+	router      router
+	index       *region.Index
+	newcomers   int // peers that do not know their region yet; guarded by lifecycle
+	early       earlyVotes
+	arrivals    arrivals
+	claims      claims
+	retiredLogs retiredLogs
 
 	// The path of a write.
 	pending      storePending
@@ -49,7 +49,7 @@ type Store struct {
 	disk        *diskGuard
 	engine      *engineWatch
 	splitter    *splitter
-	consistency *consistencyChecks
+	consistency *consistencyChecker
 	reporter    *reporter
 	logKeeper   *worker.LogKeeper
 	snapshots   *worker.Snapshots // nil without Options.Snapshots
@@ -94,7 +94,7 @@ func Open(o Options) (*Store, error) {
 	s.peerConfig, s.disk = o.Config.peerConfig(), newDiskGuard(s)
 	s.liveness = newLiveness(s)
 	s.engine, s.throttle = newEngineWatch(s), newThrottle(s)
-	s.splitter, s.consistency, s.reporter = newSplitter(s), newConsistencyChecks(s), newReporter(s)
+	s.splitter, s.consistency, s.reporter = newSplitter(s), newConsistencyChecker(s), newReporter(s)
 	s.arrivals.store = s
 	s.logWriter = newLogWriter(s)
 	for range workers(o.Config.RaftWorkers) {
@@ -110,13 +110,13 @@ func Open(o Options) (*Store, error) {
 	if o.Snapshots != nil {
 		keeper.Snapshots = o.Snapshots
 		s.snapshots = worker.NewSnapshots(worker.SnapshotsOptions{
-			Manager: o.Snapshots, Engine: o.Engine, Open: o.OpenSnapshot, Tell: s.tellPeer, Rows: s.onRows,
+			Manager: o.Snapshots, Engine: o.Engine, Open: o.OpenSnapshot, Tell: s.sendToPeer, Rows: s.onRows,
 			Suspect: s.consistency.suspect, Fatal: s.fail, Logger: s.logger,
 		})
 	}
 	s.logKeeper = worker.NewLogKeeper(keeper)
 	restart := func(r recovery.Replica) error { return s.createPeer(peerSpec{Replica: r, restarted: true}) }
-	if err := s.storage().Recover(restart, s.burials.add); err != nil {
+	if err := s.storage().Recover(restart, s.retiredLogs.add); err != nil {
 		s.metrics.unregister()
 		return nil, errors.WithMessagef(err, "store %d", o.StoreID)
 	}
@@ -138,7 +138,7 @@ func newLiveness(s *Store) *liveness.Tracker {
 		TickInterval: c.TickInterval, HeartbeatTicks: c.HeartbeatTicks, ElectionTicks: c.ElectionTicks, DownTicks: c.ticks(c.DownPeerAfter),
 		Now: s.now, Disk: s.disk.level.Load, Send: s.sendAll,
 		Changed: func(store uint64) {
-			s.tellMembers(store, peer.StoreChanged{Store: store}, func(*member) bool { return true })
+			s.sendToPeersOn(store, peer.StoreChanged{Store: store}, func(*member) bool { return true })
 		},
 	})
 }
@@ -188,7 +188,7 @@ func (s *Store) tickUntil(ctx context.Context) {
 // Tick passes one tick to every peer, and to the background work.
 func (s *Store) Tick() {
 	s.ticks++
-	s.bury()
+	s.deleteRetiredLogs()
 	s.liveness.Tick()
 	s.yieldWhenStalled()
 	s.engine.tick()

@@ -49,7 +49,7 @@ func (d *Disk) takeInventory() (in inventory, errs []error) {
 	}
 	for _, id := range d.Log.Regions() {
 		var r recovered
-		retired, err := d.isGrave(id, in.tombstones)
+		retired, err := d.isRetired(id, in.tombstones)
 		if err == nil && !retired {
 			r, err = d.inspect(view, id)
 		}
@@ -62,7 +62,7 @@ func (d *Disk) takeInventory() (in inventory, errs []error) {
 	if err := d.checkResting(in.logged, in.tombstones); err != nil {
 		errs = append(errs, err)
 	}
-	if in.unlogged, err = d.inspectNewborn(view, in.logged, in.tombstones); err != nil {
+	if in.unlogged, err = d.inspectUnlogged(view, in.logged, in.tombstones); err != nil {
 		errs = append(errs, err)
 	}
 	return in, errs
@@ -150,10 +150,10 @@ func isAhead(log *logstore.Region) bool {
 	return log.State(descriptorMark) == nil && log.TruncatedIndex() == keys.InitialIndex
 }
 
-// inspectNewborn finds the regions that were split off without their logs having
+// inspectUnlogged finds the regions that were split off without their logs having
 // begun. Any other region that the log has never heard of is a stranger: engine and
 // log do not belong together.
-func (d *Disk) inspectNewborn(view engine.Snapshot, others []recovered, gone map[uint64]tombstone) (newborn []recovered, err error) {
+func (d *Disk) inspectUnlogged(view engine.Snapshot, others []recovered, gone map[uint64]tombstone) (unlogged []recovered, err error) {
 	from, to := keys.Regions()
 	it := view.Iterator(engine.Local, engine.IterOptions{Lower: from, Upper: to, KeyOnly: true})
 	defer it.Close()
@@ -177,9 +177,9 @@ func (d *Disk) inspectNewborn(view engine.Snapshot, others []recovered, gone map
 				return nil, &Corrupt{id, fmt.Sprintf("it has no log, and keys of region %d", other.shape().Id)}
 			}
 		}
-		newborn = append(newborn, recovered{region: local.Region, applied: applied})
+		unlogged = append(unlogged, recovered{region: local.Region, applied: applied})
 	}
-	return newborn, errors.Wrap(it.Err(), "read region states")
+	return unlogged, errors.Wrap(it.Err(), "read region states")
 }
 
 // checkResting refuses an engine that was emptied. Logs rest until a split comes again

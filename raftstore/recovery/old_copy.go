@@ -15,9 +15,9 @@ func (e *OldCopy) Error() string {
 	return fmt.Sprintf("the disk is an older copy: its Raft log ends at position %d, and was at %d already", e.Has, e.Had)
 }
 
-// muteReplicas takes everything that an older copy holds out of service, at once and
+// quarantineAll takes everything that an older copy holds out of service, at once and
 // durably. REQUIRES: all logs have begun.
-func (d *Disk) muteReplicas(why *OldCopy) error {
+func (d *Disk) quarantineAll(why *OldCopy) error {
 	g := &logstore.Group{}
 	for _, id := range d.Log.Regions() {
 		if log, _ := d.Log.Region(id); log.State(peer.QuarantineMark) == nil {

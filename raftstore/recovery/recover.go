@@ -49,7 +49,7 @@ func (d *Disk) Recover(start func(Replica) error, retire func(region, sequence u
 		return err
 	}
 	if d.OldCopy != nil {
-		if err := d.muteReplicas(d.OldCopy); err != nil {
+		if err := d.quarantineAll(d.OldCopy); err != nil {
 			return err
 		}
 	}
@@ -72,9 +72,9 @@ func (d *Disk) Recover(start func(Replica) error, retire func(region, sequence u
 }
 
 // beginLogs begins the logs of regions that have none.
-func (d *Disk) beginLogs(newborn []recovered) error {
+func (d *Disk) beginLogs(unlogged []recovered) error {
 	g := &logstore.Group{}
-	for _, r := range newborn {
+	for _, r := range unlogged {
 		BeginLog(d.Log, r.region, g)
 	}
 	if g.Empty() {

@@ -52,9 +52,9 @@ func readTombstones(view engine.Snapshot) (map[uint64]tombstone, error) {
 	return gone, errors.Wrap(it.Err(), "read region states")
 }
 
-// isGrave says whether the log of a region is all that is left of it. It is not when
+// isRetired says whether the log of a region is all that is left of it. It is not when
 // a later peer's snapshot is on its way into the engine.
-func (d *Disk) isGrave(id uint64, gone map[uint64]tombstone) (bool, error) {
+func (d *Disk) isRetired(id uint64, gone map[uint64]tombstone) (bool, error) {
 	log, ok := d.Log.Region(id)
 	t, ended := gone[id]
 	if !ok || !ended {
@@ -81,11 +81,11 @@ func (d *Disk) finishDestroys(gone map[uint64]tombstone, retire func(region, seq
 				return err
 			}
 		}
-		grave, err := d.isGrave(id, gone)
+		retired, err := d.isRetired(id, gone)
 		if err != nil {
 			return err
 		}
-		if grave {
+		if retired {
 			retire(id, d.Engine.LastSeq())
 		}
 	}

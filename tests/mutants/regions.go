@@ -12,7 +12,7 @@ var regionsElsewhere = []struct{ Name, Why string }{
 var Regions = []Mutant{
 	// Snapshots.
 	{"S1-no-room", "a replica that a merge has left behind stays in the way of a snapshot of its successor", "raftstore/stale_replicas.go",
-		"\tif m := s.router.find(source.Id); m != nil {\n\t\ts.condemn(m)\n\t}\n", ""},
+		"\tif m := s.router.find(source.Id); m != nil {\n\t\ts.destroySource(m)\n\t}\n", ""},
 	{"S1-room-early", "a region makes room for a snapshot before it is known to be taken over", "raftstore/stale_replicas.go",
 		"if ended == nil || ended.Id != by.Id ||", "if ended != nil && ended.Id != by.Id || ended != nil &&"},
 	{"S5-wide-snapshot", "a late snapshot of a wider range is installed over a region that came meanwhile", "raftstore/snapshots.go",
@@ -38,7 +38,7 @@ var Regions = []Mutant{
 	{"S2-twin", "a split makes a peer that a message has made already", "raftstore/lifecycle.go",
 		"newcomer := s.replaceNewcomer(r.Id)", "newcomer := false"},
 	{"S2-twin-lives", "the twin that a split replaces is still fed", "raftstore/newcomer.go",
-		"s.newcomers--\n\ts.discharge(m)", "s.newcomers--"},
+		"s.newcomers--\n\ts.remove(m)", "s.newcomers--"},
 	{"S3-early-votes", "a request for a vote is lost when its region is not there yet", "raftstore/receive.go",
 		"kept := s.early.keep(m)", "kept := false"},
 	{"S6-tombstone", "a split brings a peer back that was removed", "raftstore/apply/split.go",
@@ -68,7 +68,7 @@ var Regions = []Mutant{
 	{"S4-no-reprieve", "a removed peer goes without the split that it has acknowledged", "raftstore/peer/destroy.go",
 		"case !m.TakenOver && !p.halted && p.reprieved(m, out):", "case false:"},
 	{"S4-no-log", "a child whose log was lost in a crash is not given one", "raftstore/recovery/inspect.go",
-		"in.unlogged, err = d.inspectNewborn(view, in.logged, in.tombstones)", "in.unlogged, err = nil, nil"},
+		"in.unlogged, err = d.inspectUnlogged(view, in.logged, in.tombstones)", "in.unlogged, err = nil, nil"},
 	{"S11-split-lease", "a lease goes on while a split is handed on", "raftstore/peer/split.go",
 		"\tp.lease.hold(index)\n", "_ = index\n"},
 	{"split-version", "the left side keeps its version", "raftstore/apply/split.go",
