@@ -106,11 +106,53 @@ func checkFences(fences []fence, packages []listed) (findings []string) {
 		}
 		for _, imported := range p.Imports {
 			for _, f := range fences {
-				if matches(f.outside, imported) && !matchesAny(f.except, imported) && !matchesAny(f.inside, name) {
+				if f.covers(imported) && !matchesAny(f.inside, name) {
 					findings = append(findings, fmt.Sprintf("%s imports %s, which belongs to %v", name, imported, f.inside))
 				}
 			}
 		}
 	}
 	return findings
+}
+
+// checkPermits finds rows without a package, and permitted imports that no package of the row makes.
+func checkPermits(layers []layer, packages []listed) (findings []string) {
+	imports := map[string][]string{} // by row
+	for _, p := range packages {
+		name, _ := ours(p.ImportPath)
+		row, _ := layerOf(layers, name)
+		imports[row.pkg] = append(imports[row.pkg], p.Imports...)
+	}
+	for _, row := range layers {
+		made, exists := imports[row.pkg]
+		if !exists {
+			findings = append(findings, fmt.Sprintf("%s has a row but no package; remove the row", row.pkg))
+			continue
+		}
+		for _, may := range row.may {
+			if !slices.ContainsFunc(made, func(path string) bool { return matches(module+"/"+may, path) }) {
+				findings = append(findings, fmt.Sprintf("%s does not import %s; remove the permit", row.pkg, may))
+			}
+		}
+	}
+	return findings
+}
+
+// checkFencePermits finds packages that may import a fenced package and do not.
+func checkFencePermits(fences []fence, packages []listed) (findings []string) {
+	for _, f := range fences {
+		for _, inside := range f.inside {
+			uses := func(p listed) bool {
+				return matches(module+"/"+inside, p.ImportPath) && slices.ContainsFunc(p.Imports, f.covers)
+			}
+			if !slices.ContainsFunc(packages, uses) {
+				findings = append(findings, fmt.Sprintf("%s does not import %s; remove it from the fence", inside, f.outside))
+			}
+		}
+	}
+	return findings
+}
+
+func (f fence) covers(path string) bool {
+	return matches(f.outside, path) && !matchesAny(f.except, path)
 }

@@ -5,8 +5,10 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"maps"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -41,6 +43,30 @@ func TestImportsPointDown(t *testing.T) {
 
 func TestOutsidePackagesStayInTheirRooms(t *testing.T) {
 	reportAll(t, checkFences(fences, allPackages(t)))
+}
+
+func TestEveryPermitIsUsed(t *testing.T) {
+	reportAll(t, checkPermits(layers, allPackages(t)))
+	reportAll(t, checkFencePermits(fences, allPackages(t)))
+}
+
+// TestPackageSizes prints the size of every package, and fails for an empty one.
+func TestPackageSizes(t *testing.T) {
+	fset := token.NewFileSet()
+	sizes, declarations := map[string]size{}, map[string]int{}
+	for name, file := range goFiles(t, fset) {
+		pkg := filepath.Dir(name)
+		declarations[pkg] += len(file.Decls)
+		if !strings.HasSuffix(name, "_test.go") {
+			sizes[pkg] = sizes[pkg].add(fset, file)
+		}
+	}
+	for _, pkg := range slices.Sorted(maps.Keys(sizes)) {
+		t.Logf("%-32s %v", pkg, sizes[pkg])
+		if declarations[pkg] == 0 {
+			t.Errorf("%s has neither code nor tests; create a package with its first code", pkg)
+		}
+	}
 }
 
 func TestEveryRowIsWellFormed(t *testing.T) {

@@ -32,7 +32,7 @@ var layers = []layer{
 	{"raft/tracker", []string{"raft/quorum"}},
 	{"raft/confchange", []string{"raft/quorum", "raft/tracker"}},
 	{"raft", []string{"raft/quorum", "raft/tracker", "raft/confchange"}},
-	{"raft/rafttest", []string{"raft", "raft/quorum", "raft/tracker", "raft/confchange"}},
+	{"raft/rafttest", []string{"raft", "raft/quorum", "raft/confchange"}},
 
 	// Disks.
 	{"engine", nil},
@@ -41,22 +41,20 @@ var layers = []layer{
 	{"engine/pebbledb", []string{"engine"}},
 	{"engine/memdb", []string{"engine"}},
 	{"engine/enginetest", []string{"engine"}},
-	{"engine/internal/...", []string{"engine"}},
 	{"snap", []string{"engine"}},
 
 	// A store full of regions.
 	{"raftstore/region", nil},
 	{"raftstore/keys", nil},
-	{"raftstore/logstore", []string{"raft", "raftstore/keys"}},
+	{"raftstore/logstore", []string{"raft"}},
 	{"raftstore/apply", []string{"engine", "raftstore/keys", "raftstore/region", "snap"}},
-	{"raftstore/peer", []string{"proto/refusal", "raft", "raftstore/region", "raftstore/keys", "raftstore/logstore", "raftstore/apply", "snap",
-		"engine"}}, // proposals carry an engine.Batch; the peer writes nothing
+	{"raftstore/peer", []string{"proto/refusal", "raft", "raftstore/region", "raftstore/logstore", "raftstore/apply", "snap"}}, // proposals carry an engine.Batch; the peer writes nothing
 	{"raftstore/loop", nil},
 	{"raftstore/slowscore", nil},
 	{"raftstore/logwriter", []string{"raftstore/logstore", "raftstore/loop", "raftstore/slowscore"}},
 	{"raftstore/liveness", []string{"raftstore/loop", "raftstore/peer"}},
 	{"raftstore/readload", []string{"raftstore/region"}},
-	{"raftstore/worker", []string{"raftstore/loop", "raftstore/peer", "raftstore/apply", "raftstore/logstore", "raftstore/region", "raftstore/keys", "engine", "snap"}},
+	{"raftstore/worker", []string{"raftstore/loop", "raftstore/peer", "raftstore/apply", "raftstore/logstore", "raftstore/keys", "engine", "snap"}},
 	{"raftstore/recovery", []string{"engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore", "raftstore/apply", "raftstore/peer", "raftstore/worker"}},
 	{"raftstore/admission", []string{"raft", "raftstore/region", "raftstore/apply", "raftstore/peer"}},
 	{"raftstore", []string{"quantity", "complaint", "proto/oldcopy", "proto/refusal", "raft", "engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore",
@@ -64,35 +62,33 @@ var layers = []layer{
 		"raftstore/loop", "raftstore/slowscore", "raftstore/logwriter", "raftstore/liveness", "raftstore/readload", "raftstore/recovery", "raftstore/admission"}},
 	{"raftstore/fsck", []string{"raftstore/recovery", "engine", "snap", "security", "raftstore/region", "raftstore/keys", "raftstore/logstore",
 		"raftstore/apply", "raftstore/peer"}},
-	{"raftstore/transport", []string{"raftstore", "snap", "security", "network", "proto/codec"}},
+	{"raftstore/transport", []string{"snap", "network", "proto/codec"}},
 
 	// What a request means.
 	{"kv/latch", []string{"env"}},
 	{"kv/backend", []string{"engine", "raftstore/region"}},
 	{"kv/backend/backendtest", []string{"kv/backend", "engine", "raftstore/region"}},
-	{"kv/backend/replicated", []string{"kv/backend", "engine", "env", "raftstore", "raftstore/region"}},
+	{"kv/backend/replicated", []string{"kv/backend", "env", "raftstore", "raftstore/region"}},
 	{"kv/backend/local", []string{"kv/backend", "engine", "raftstore/region"}},
-	{"kv/request", []string{"engine", "env", "kv/backend", "kv/latch", "raftstore/region"}},
+	{"kv/request", []string{"env", "kv/backend", "raftstore/region"}},
 	{"kv/mvcc", []string{"engine"}},
 	{"kv/txn/memlock", []string{"engine", "kv/mvcc"}},
-	{"kv/txn/percolator", []string{"engine", "kv/mvcc"}},
+	{"kv/txn/percolator", []string{"kv/mvcc"}},
 	{"kv/txn", []string{"engine", "env", "kv/backend", "raftstore/region", "kv/request", "kv/mvcc", "kv/txn/percolator", "kv/txn/memlock", "kv/latch"}},
 	{"kv/raw", []string{"engine", "env", "kv/backend", "kv/latch", "kv/request", "raftstore/region"}},
-	{"kv/gc", []string{"engine", "kv/backend", "kv/latch", "kv/txn", "kv/mvcc"}},
-	{"kv/server", []string{"kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore", "raftstore/region", "raftstore/transport", "snap",
-		"engine", "env", "security", "proto/codec", "proto/unknown"}},
+	{"kv/server", []string{"kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/transport",
+		"env", "security", "proto/codec", "proto/unknown"}},
 	{"kv/client", []string{"kv/mvcc", "scheduler/client", "env", "security", "network", "proto/codec", "proto/unknown"}},
-	{"kv/node", []string{"kv/...", "raftstore/...", "engine/...", "snap", "raft", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec", "proto/kind", "proto/oldcopy", "scheduler/client"}},
+	{"kv/node", []string{"kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "scheduler/client"}},
 
 	// Where data should live.
 	{"scheduler/storage", nil},
 	{"scheduler/election", []string{"scheduler/storage", "env"}},
 	{"scheduler/id", []string{"scheduler/storage"}},
 	{"scheduler/tso", []string{"scheduler/storage", "env"}},
-	{"scheduler/safepoint", []string{"scheduler/storage", "env"}},
 	{"scheduler/cluster", []string{"scheduler/storage", "env", "proto/kind", "proto/oldcopy", "proto/refusal"}},
 	{"scheduler/placement", []string{"scheduler/cluster"}},
-	{"scheduler/operator", []string{"scheduler/cluster", "scheduler/placement", "proto/refusal"}},
+	{"scheduler/operator", []string{"scheduler/cluster", "proto/refusal"}},
 	{"scheduler/operator/operatortest", []string{"scheduler/cluster"}},
 	{"scheduler/checker", []string{"scheduler/cluster", "scheduler/placement", "scheduler/operator"}},
 	{"scheduler/health", []string{"scheduler/cluster"}},
@@ -101,10 +97,9 @@ var layers = []layer{
 	{"scheduler/recovery", []string{"proto/oldcopy", "scheduler/cluster"}},
 	{"scheduler/coordinator", []string{"scheduler/cluster", "scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers",
 		"scheduler/recovery", "env"}},
-	{"scheduler/api", []string{"scheduler/...", "env", "security", "proto/codec"}},
-	{"scheduler/server", []string{"proto/kind", "proto/refusal", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
+	{"scheduler/api", []string{"scheduler/...", "security"}},
+	{"scheduler/server", []string{"proto/kind", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
 	{"scheduler/client", []string{"env", "security", "network", "proto/codec", "proto/kind"}},
-	{"scheduler", nil},
 
 	// Where everything meets.
 	{"cmd/...", []string{"..."}},
@@ -119,18 +114,18 @@ type fence struct {
 }
 
 var fences = []fence{
-	{"github.com/dgraph-io/badger/...", nil, []string{"engine/badgerdb", "tests/..."}},
-	{"github.com/cockroachdb/pebble/...", []string{"github.com/cockroachdb/pebble/v2/vfs/..."}, []string{"engine/pebbledb", "tests/..."}},
-	{"go.etcd.io/etcd/...", nil, []string{"scheduler/storage", "scheduler/server", "scheduler/election", "tests/..."}},
-	{"go.etcd.io/raft/...", nil, []string{"tests/..."}},
+	{"github.com/dgraph-io/badger/...", nil, []string{"engine/badgerdb"}},
+	{"github.com/cockroachdb/pebble/...", []string{"github.com/cockroachdb/pebble/v2/vfs/..."}, []string{"engine/pebbledb"}},
+	{"go.etcd.io/etcd/...", nil, []string{"scheduler/storage", "scheduler/server", "tests/..."}},
+	{"go.etcd.io/raft/...", nil, nil},
 	{"google.golang.org/grpc/...", nil, []string{"proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/client", "kv/node",
-		"scheduler/server", "scheduler/client", "scheduler/api", "cmd/...", "tests/..."}},
+		"scheduler/server", "scheduler/client", "cmd/...", "tests/..."}},
 	{"github.com/tikv/...", nil, nil}, // real clients live in tests/compat, in modules of their own
 	{"github.com/spf13/cobra/...", nil, []string{"cmd/..."}},
-	{"github.com/spf13/pflag/...", nil, []string{"cmd/..."}},
-	{"github.com/pelletier/go-toml/...", nil, []string{"cmd/...", "kv/node", "scheduler/server", "tests/..."}},
-	{"go.uber.org/zap/...", nil, []string{"scheduler/storage", "scheduler/server", "tests/..."}}, // etcd's logger, bridged to slog
-	{"log", nil, []string{"tests/..."}},
+	{"github.com/spf13/pflag/...", nil, nil},
+	{"github.com/pelletier/go-toml/...", nil, []string{"cmd/...", "kv/node", "scheduler/server"}},
+	{"go.uber.org/zap/...", nil, []string{"scheduler/server", "tests/..."}}, // etcd's logger, bridged to slog
+	{"log", nil, nil},
 	{"C", nil, nil},
 }
 

@@ -88,3 +88,20 @@ func TestBrokenLinksAreFound(t *testing.T) {
 	expect(t, checkLinks("page.md", page), "there.md")
 	expect(t, checkLinks("page.md", "# Part\n```\n# None\n```\n[part](#part), [none](#none)"), "#none")
 }
+
+func TestUnusedPermitsAreFound(t *testing.T) {
+	packages := []listed{{ImportPath: module + "/a", Imports: []string{module + "/b/c", "log"}}}
+	expect(t, checkPermits([]layer{{"a", []string{"b/..."}}}, packages), "")
+	expect(t, checkPermits([]layer{{"a", []string{"b"}}}, packages), "remove the permit")
+	expect(t, checkPermits([]layer{{"d", nil}}, packages), "remove the row")
+	expect(t, checkFencePermits([]fence{{"log", nil, []string{"a"}}}, packages), "")
+	expect(t, checkFencePermits([]fence{{"net", nil, []string{"a"}}}, packages), "remove it from the fence")
+}
+
+func TestSizesAreCounted(t *testing.T) {
+	fset, file := parse(t, "package p; func F() {}; func (*T[X]) M() {}; func (T[X]) m() {}; func (u) M() {}")
+	s := size{lines: softLines, methods: softMethods}.add(fset, file)
+	if s.methods != softMethods+1 || strings.Count(s.String(), "soft limit") != 2 {
+		t.Errorf("one method past both limits: %v", s)
+	}
+}
