@@ -7,14 +7,14 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// outcome is what became of an administrative command.
+// outcome is the result of an administrative command.
 type outcome struct {
 	response *raft_cmdpb.AdminResponse
 	refused  error // why it had no effect; nil when it had
 }
 
-// EpochChecks says which numbers of a region's epoch must not have moved between
-// the making of an administrative command and its effect.
+// EpochChecks returns which counters of a region's epoch must not change between the
+// proposal of an administrative command and its application.
 func EpochChecks(t raft_cmdpb.AdminCmdType) (confVer, version bool) {
 	switch t {
 	case raft_cmdpb.AdminCmdType_Split, raft_cmdpb.AdminCmdType_BatchSplit:
@@ -29,15 +29,13 @@ func EpochChecks(t raft_cmdpb.AdminCmdType) (confVer, version bool) {
 	return false, false
 }
 
-// CheckEpoch is nil when a command of that type, made for that epoch, fits the
-// epoch the region has now.
+// CheckEpoch reports whether a command of type t, proposed at epoch made, is valid at epoch now.
 func CheckEpoch(t raft_cmdpb.AdminCmdType, made, now region.Epoch) bool {
 	confVer, version := EpochChecks(t)
 	return (!confVer || made.ConfVer == now.ConfVer) && (!version || made.Version == now.Version)
 }
 
-// admin carries out an administrative command, unless the region has changed
-// since it was made.
+// admin applies an administrative command, unless the region has changed since the proposal.
 func (r *Round) admin(a *Applier, e *eraftpb.Entry, cmd *admin) (outcome, error) {
 	if !CheckEpoch(cmd.request.CmdType, cmd.epoch, region.EpochOf(a.region)) {
 		r.Counters.Refused++

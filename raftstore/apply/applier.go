@@ -12,58 +12,56 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Applier is how far one region has been applied. It belongs to one apply worker.
+// Applier holds the apply state of one region. It belongs to one apply worker.
 type Applier struct {
 	region *metapb.Region // immutable; replaced as a whole
 	index  uint64         // last applied entry, and its term
 	term   uint64
 	log    *raft_serverpb.RaftTruncatedState // up to where no replica needs the log; replaced as a whole
-	key    []byte                            // of what recordState writes
+	key    []byte                            // of the apply state
 
-	left    *metapb.Peer              // the peer here, when it is no member any more; nil otherwise
-	merging *raft_serverpb.MergeState // what closed the region, nil while it is open
-	awaits  *Claim                    // what the entries wait for
-	given   *TakeOver                 // what they waited for
+	left    *metapb.Peer              // this store's peer, if it was removed; nil otherwise
+	merging *raft_serverpb.MergeState // the merge that closed the region, nil while it is open
+	awaits  *Claim                    // blocks the entries; may be nil
+	given   *TakeOver                 // satisfies awaits
 
-	// siblings are what the last split has made of the region beside itself, and the
-	// version it then got.
+	// siblings are the regions that the last split created, and the version after that split.
 	siblings struct {
 		regions []*metapb.Region
 		since   uint64
 	}
 
-	// Of the round under way:
+	// State of the current round:
 	touched bool
 	written Written
 	changes []Change
 }
 
-// NewApplier goes on from recorded state.
+// NewApplier returns an applier that resumes from the recorded state.
 func NewApplier(r *metapb.Region, s *raft_serverpb.RaftApplyState) *Applier {
 	return &Applier{region: r, index: s.AppliedIndex, term: s.CommitTerm, log: s.TruncatedState, key: keys.ApplyStateKey(r.Id)}
 }
 
-// Leave is NewApplier for a peer that is no member any more.
+// Leave marks a new applier as that of a peer which was removed from its region, and returns a.
 func (a *Applier) Leave(as *metapb.Peer) *Applier {
 	a.left = as
 	return a
 }
 
-// Region is the descriptor as of the applied index.
+// Region returns the descriptor as of the applied index.
 func (a *Applier) Region() *metapb.Region { return a.region }
 
-// Index is the last applied index.
+// Index returns the last applied index.
 func (a *Applier) Index() uint64 { return a.index }
 
-// check refuses an entry that is not the next one: applying it would lose or
-// repeat a write.
+// check panics on an entry that is not the next one: applying it would lose or repeat a write.
 func (a *Applier) check(e *eraftpb.Entry) {
 	if e.Index != a.index+1 || e.Term < a.term {
 		panic(errors.Errorf("region %d: entry %d/%d does not follow applied %d/%d", a.region.Id, e.Term, e.Index, a.term, a.index))
 	}
 }
 
-// recordState puts the apply state beside the data it covers.
+// recordState adds the apply state to the batch that holds the entries' data.
 func (a *Applier) recordState(batch *engine.Batch) error {
 	value, err := EncodeApplyState(&raft_serverpb.RaftApplyState{
 		AppliedIndex: a.index, CommitTerm: a.term, TruncatedState: a.log,
@@ -75,13 +73,12 @@ func (a *Applier) recordState(batch *engine.Batch) error {
 	return nil
 }
 
-// replaceRegion puts a new descriptor in force; the batch must be the one that
-// will carry the apply state.
+// replaceRegion sets a new descriptor. The batch must also carry the apply state.
 func (a *Applier) replaceRegion(batch *engine.Batch, now *metapb.Region) error {
 	return a.reshape(batch, &raft_serverpb.RegionLocalState{State: raft_serverpb.PeerState_Normal, Region: now})
 }
 
-// reshape is replaceRegion with a state of its own.
+// reshape is like replaceRegion, but takes the whole region state.
 func (a *Applier) reshape(batch *engine.Batch, local *raft_serverpb.RegionLocalState) error {
 	if a.left != nil {
 		local.RemovedRecords = []*metapb.Peer{a.left}
@@ -95,16 +92,15 @@ func (a *Applier) reshape(batch *engine.Batch, local *raft_serverpb.RegionLocalS
 	return nil
 }
 
-// noteRemoval remembers who the peer on this store is, when a descriptor to come does
-// not have it any more. It waits to be destroyed, and is the same after a restart.
+// noteRemoval records this store's peer if the next descriptor no longer lists it. The
+// peer keeps its identity until it is destroyed, also across restarts.
 func (a *Applier) noteRemoval(next *metapb.Region, store uint64) {
 	if self := region.PeerOn(a.region, store); self != nil && region.PeerOn(next, store) == nil {
 		a.left = self
 	}
 }
 
-// LeftIn is the peer on a store that a region with that state has left behind, nil if
-// there is none.
+// LeftIn returns the store's peer if the state records it as removed, and nil otherwise.
 func LeftIn(local *raft_serverpb.RegionLocalState, store uint64) *metapb.Peer {
 	for _, p := range local.GetRemovedRecords() {
 		if p.StoreId == store {
@@ -114,7 +110,7 @@ func LeftIn(local *raft_serverpb.RegionLocalState, store uint64) *metapb.Peer {
 	return nil
 }
 
-// epochError is nil when a command made for this version of the region may be applied.
+// epochError returns nil if a write proposed for this version of the region may be applied.
 func (a *Applier) epochError(version uint64) error {
 	now := region.EpochOf(a.region)
 	if version == now.Version {
@@ -133,7 +129,7 @@ func (a *Applier) notMatch(asked region.Epoch) error {
 
 func (a *Applier) compactLog(r *raft_cmdpb.CompactLogRequest) {
 	if r.GetCompactIndex() <= a.log.GetIndex() || r.GetCompactIndex() > a.index {
-		return // an older leader's, overtaken
+		return // a stale command of an earlier leader
 	}
 	a.log = &raft_serverpb.RaftTruncatedState{Index: r.CompactIndex, Term: r.CompactTerm}
 	a.changes = append(a.changes, &Compacted{Index: r.CompactIndex})

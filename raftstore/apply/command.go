@@ -11,7 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// The language of log entries. FORMAT.md draws it.
+// The encoding of log entries; see FORMAT.md.
 const (
 	entryVersion = 1
 
@@ -23,7 +23,7 @@ const (
 	opDeleteRange = 3
 )
 
-// EntryOverhead bounds what an entry adds to the commands in it.
+// EntryOverhead bounds the bytes that an entry adds to the commands in it.
 const EntryOverhead = 2 + 2*binary.MaxVarintLen32
 
 // Range is [From, To) of one column family; an empty To is the region's end.
@@ -32,13 +32,12 @@ type Range struct {
 	From, To []byte
 }
 
-// BadEntry says that a log entry cannot be read: damaged, or written by a
-// newer version.
+// BadEntry reports an unreadable log entry: it is damaged, or a newer version wrote it.
 type BadEntry struct{ What string }
 
 func (e *BadEntry) Error() string { return "log entry: " + e.What }
 
-// CommandSize is what a write takes in an entry.
+// CommandSize returns the encoded size of a write in an entry.
 func CommandSize(version uint64, ops []engine.Op, ranges []Range) int {
 	body := commandBodySize(version, ops, ranges)
 	return uvarintLen(uint64(body)) + body
@@ -81,19 +80,19 @@ func appendCommand(dst []byte, version uint64, ops []engine.Op, ranges []Range) 
 	return dst
 }
 
-// AppendWrite appends an entry of one client's write. Others may join it: see AppendJoined.
+// AppendWrite appends an entry of one client's write. Other writes may join it: see AppendJoined.
 func AppendWrite(dst []byte, version uint64, ops []engine.Op, ranges []Range) []byte {
 	return appendCommand(AppendWrites(dst, 1, len(ops)+len(ranges)), version, ops, ranges)
 }
 
-// AppendJoined appends the command of an entry of one write, with so many operations, to a
-// larger entry.
+// AppendJoined appends the command in write, an entry from AppendWrite with ops
+// operations, to a larger entry.
 func AppendJoined(dst, write []byte, ops int) []byte {
 	return append(dst, write[2+uvarintLen(1)+uvarintLen(uint64(ops)):]...)
 }
 
-// AppendWrites appends the head of an entry of so many commands, which hold so
-// many operations together. The commands follow.
+// AppendWrites appends the header of an entry with the given total numbers of commands
+// and operations. The commands follow.
 func AppendWrites(dst []byte, commands, ops int) []byte {
 	dst = append(dst, entryVersion, kindWrites)
 	dst = binary.AppendUvarint(dst, uint64(commands))
@@ -132,7 +131,7 @@ func decodeAdmin(data []byte) (*admin, error) {
 	return a, nil
 }
 
-// Splits says whether an entry of a log asks for its region to be split.
+// Splits reports whether a log entry is a split command.
 func Splits(e *eraftpb.Entry) bool {
 	if e.GetEntryType() != eraftpb.EntryType_EntryNormal || len(e.Data) < 2 || e.Data[1] != kindAdmin {
 		return false
@@ -141,12 +140,12 @@ func Splits(e *eraftpb.Entry) bool {
 	return err == nil && head.admin.request.CmdType == raft_cmdpb.AdminCmdType_BatchSplit
 }
 
-// OnlyWrites says whether an entry of a log changes nothing but rows.
+// OnlyWrites reports whether an entry of a log changes nothing but rows.
 func OnlyWrites(e *eraftpb.Entry) bool {
 	return e.GetEntryType() == eraftpb.EntryType_EntryNormal && (len(e.Data) == 0 || len(e.Data) > 1 && e.Data[1] == kindWrites)
 }
 
-// entry is a decoded head; writes are read from it one command after another.
+// entry is a decoded entry header; writes are read from it one command after another.
 type entry struct {
 	admin    *admin // nil for writes
 	commands int
@@ -229,7 +228,7 @@ func (c *command) next() (op operation, ok bool, err error) {
 	return op, true, nil
 }
 
-// reader takes a byte slice apart; after the first misfit it is bad and yields zeros.
+// reader decodes a byte slice. After the first error, bad is set and all methods return zero.
 type reader struct {
 	data []byte
 	bad  bool
@@ -257,7 +256,7 @@ func (r *reader) uvarint() uint64 {
 	return v
 }
 
-// count is a number of things that follow, each at least one byte long.
+// count reads the number of following items, each at least one byte long.
 func (r *reader) count() int {
 	v := r.uvarint()
 	if v > uint64(len(r.data)) {

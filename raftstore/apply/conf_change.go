@@ -11,18 +11,17 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// A change of membership is an entry of its own kind, because Raft reads it too:
-// Raft's change with our administrative command as its context. The command names
-// stores, which Raft does not know. An entry without either leaves a joint
-// configuration; a leader proposes it by itself.
+// A membership change has its own entry type, because Raft reads it too. The entry is
+// Raft's change with an administrative command as its context; the command names the
+// stores, which Raft does not know. An empty entry leaves a joint configuration; the
+// leader proposes it automatically.
 //
-// The descriptor says all of it, so that a replica which restarts, or begins with
-// a snapshot, has the configuration that goes with its data: a voter that enters
-// is an IncomingVoter until the end, one that will be a learner a DemotingVoter.
-// There is no word for a voter that leaves; it is demoted first, and removed as a
-// learner.
+// The descriptor holds the whole configuration, so a replica that restarts or installs
+// a snapshot has the configuration that matches its data. In a joint configuration a
+// new voter is an IncomingVoter, and a future learner a DemotingVoter. No role exists
+// for a leaving voter: it is demoted first, and removed as a learner.
 
-// MemberChanges are the changes that a command of either form asks for.
+// MemberChanges returns the changes of a ChangePeer or ChangePeerV2 command.
 func MemberChanges(r *raft_cmdpb.AdminRequest) []*raft_cmdpb.ChangePeerRequest {
 	if r.GetCmdType() == raft_cmdpb.AdminCmdType_ChangePeer {
 		return []*raft_cmdpb.ChangePeerRequest{r.GetChangePeer()}
@@ -30,9 +29,8 @@ func MemberChanges(r *raft_cmdpb.AdminRequest) []*raft_cmdpb.ChangePeerRequest {
 	return r.GetChangePeerV2().GetChanges()
 }
 
-// EncodeConfChange is the entry for a command that changes members, made for the
-// given epoch: one change in a single step, several jointly, none to leave a
-// joint configuration.
+// EncodeConfChange returns the entry for a membership change, made for the given epoch:
+// one change in a single step, several jointly, none to leave a joint configuration.
 func EncodeConfChange(epoch region.Epoch, r *raft_cmdpb.AdminRequest) (*eraftpb.ConfChangeV2, error) {
 	changes := MemberChanges(r)
 	if len(changes) == 0 {
@@ -49,7 +47,7 @@ func EncodeConfChange(epoch region.Epoch, r *raft_cmdpb.AdminRequest) (*eraftpb.
 	return cc, nil
 }
 
-// confChange puts other members into the descriptor.
+// confChange applies a membership change to the descriptor.
 func (r *Round) confChange(a *Applier, e *eraftpb.Entry) (outcome, error) {
 	cc, cmd, err := decodeConfChange(e)
 	if err != nil {
@@ -107,9 +105,8 @@ func decodeConfChange(e *eraftpb.Entry) (*eraftpb.ConfChangeV2, *admin, error) {
 	return cc, decoded.admin, nil
 }
 
-// ChangeMembers is the descriptor after the changes, or why they make no sense: a
-// *region.Refused. No changes leave a joint configuration. The descriptor given
-// stays as it is.
+// ChangeMembers returns the descriptor after the changes, or a *region.Refused if they
+// are invalid. An empty list leaves a joint configuration. It does not modify r.
 func ChangeMembers(r *metapb.Region, changes []*raft_cmdpb.ChangePeerRequest) (*metapb.Region, error) {
 	next := &metapb.Region{
 		Id: r.Id, StartKey: r.StartKey, EndKey: r.EndKey, EncryptionMeta: r.EncryptionMeta,
@@ -149,7 +146,7 @@ func ChangeMembers(r *metapb.Region, changes []*raft_cmdpb.ChangePeerRequest) (*
 	return next, nil
 }
 
-// members is a descriptor that is being made.
+// members is a descriptor under construction.
 type members struct{ region *metapb.Region }
 
 func (m members) refuse(format string, args ...any) error {
@@ -173,7 +170,7 @@ func (m members) change(c *raft_cmdpb.ChangePeerRequest, joint bool) error {
 	return m.refuse("change %d is not known", c.ChangeType)
 }
 
-// add takes a new peer in, or makes another of one that is there.
+// add adds a peer, or changes the role of an existing one.
 func (m members) add(at int, c *raft_cmdpb.ChangePeerRequest, joint bool) error {
 	learns := c.ChangeType == eraftpb.ConfChangeType_AddLearnerNode
 	role := metapb.PeerRole_Voter
@@ -208,7 +205,7 @@ func (m members) remove(at int, p *metapb.Peer, joint bool) error {
 	return nil
 }
 
-// leaveJoint makes those who were on their way arrive.
+// leaveJoint turns incoming voters into voters, and demoting voters into learners.
 func (m members) leaveJoint() error {
 	arrived := 0
 	for i, p := range m.region.Peers {

@@ -8,20 +8,19 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// A check of whether the replicas hold the same has two entries. ComputeHash changes
-// nothing: it is the point in the log as of which every replica hashes its rows.
-// VerifyHash has the verdict. Package peer tells who proposes what.
+// A consistency check has two entries. ComputeHash changes nothing: it marks the index
+// at which every replica hashes its rows. VerifyHash carries the result. Package peer
+// proposes both.
 
-// Hashing is a region as of the entry at Index, for whoever hashes it. The view must
-// be closed.
+// Hashing is a region to be hashed, as of the entry at Index. The receiver must close the view.
 type Hashing struct {
 	Region *metapb.Region
 	Index  uint64
 	View   engine.Snapshot
 }
 
-// HashVerified: Hash is what a quorum holds as of Index; empty: no quorum holds the
-// same. Found says who holds what, for people.
+// HashVerified is the result of a consistency check at Index. Hash is the quorum's
+// hash, or empty if no quorum agrees. Found lists the replicas' hashes as text.
 type HashVerified struct {
 	Index uint64
 	Hash  []byte
@@ -30,8 +29,8 @@ type HashVerified struct {
 
 func (*HashVerified) applyChange() {}
 
-// computeHash takes the view. What is staged is written first, so it shows
-// everything before the entry and nothing behind it.
+// computeHash takes the view. It writes the staged batch first, so the view shows all
+// entries before e and none after it.
 func (r *Round) computeHash(a *Applier, e *eraftpb.Entry) error {
 	if r.OnHash == nil {
 		return nil

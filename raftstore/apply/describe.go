@@ -7,7 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 )
 
-// Describe says in a few words what an entry is for, without what users wrote.
+// Describe returns a short description of an entry, without user data.
 func Describe(e *eraftpb.Entry) string {
 	if e.EntryType != eraftpb.EntryType_EntryNormal {
 		_, cmd, err := decodeConfChange(e)

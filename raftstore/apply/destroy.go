@@ -10,46 +10,46 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// How a replica leaves the engine:
+// A replica is removed from the engine in three steps:
 //
-//  1. Bury: its state becomes a tombstone. From here on it will not come back.
-//  2. Clear, again and again: some of its rows go.
-//  3. With the last of them its apply state goes.
+//  1. Bury replaces its region state with a tombstone. The removal is now permanent.
+//  2. Each call of Clear deletes some of its rows.
+//  3. The last call deletes its apply state.
 //
-// A tombstone beside an apply state therefore means that there are still rows, and
-// a restart goes on at 2. What comes into the range afterwards has its state in the
-// engine after 3, and the engine loses only what is newest. A tombstone alone stays
-// for good: peers with the same id or an older one do not come back.
+// A tombstone with an apply state therefore means that rows may remain, and a restart
+// resumes at step 2. A later region in the same range writes its state after step 3,
+// and a crash loses only the newest batches. The tombstone stays, and keeps peers with
+// the same or a lower id from being created again.
 
 // Destroy asks for a region's replica to be removed from the engine. Its other tasks
 // have been done.
 type Destroy struct {
 	Region uint64
 	Self   *metapb.Peer // the replica
-	Buried bool         // the tombstone is there
+	Buried bool         // the tombstone is written
 
-	// Halted: what the region's other tasks wait for will not come. They are dropped.
+	// Halted means that the region's other tasks are blocked permanently. They are dropped.
 	Halted bool
 
-	// Torn is the region that a snapshot was to make of this one; some of its rows may
-	// be there. Nil: there was none.
+	// Torn is the descriptor of a partly installed snapshot, or nil. Some of its rows may exist.
 	Torn *metapb.Region
 }
 
 func (*Destroy) applyTask() {}
 
-// RegionID names the region.
+// RegionID implements Task.
 func (t *Destroy) RegionID() uint64 { return t.Region }
 
-// Tombstone is the state of a region that was here, as that peer of it.
+// Tombstone returns the state which records that peer self of r was removed.
 func Tombstone(r *metapb.Region, self *metapb.Peer) *raft_serverpb.RegionLocalState {
 	return &raft_serverpb.RegionLocalState{State: raft_serverpb.PeerState_Tombstone, Region: &metapb.Region{
 		Id: r.Id, StartKey: r.StartKey, EndKey: r.EndKey, RegionEpoch: r.RegionEpoch, Peers: []*metapb.Peer{self},
 	}}
 }
 
-// Become gives up the rows of what a region was, some at a time, and then has it be
-// what a snapshot was to make of it: the tombstone speaks of one shape only.
+// Become deletes some rows of the region's current range. When none are left, it sets
+// the descriptor to torn, that of a partly installed snapshot: a tombstone records only
+// one range.
 func (r *Round) Become(a *Applier, torn *metapb.Region) (done bool, err error) {
 	if len(a.region.Peers) > 0 {
 		if err := r.Write(); err != nil {
@@ -63,7 +63,7 @@ func (r *Round) Become(a *Applier, torn *metapb.Region) (done bool, err error) {
 	return true, nil
 }
 
-// Bury makes a region's state a tombstone.
+// Bury replaces a region's state with a tombstone.
 func (r *Round) Bury(a *Applier, self *metapb.Peer) error {
 	if err := r.Write(); err != nil {
 		return err
@@ -84,8 +84,8 @@ func (r *Round) Bury(a *Applier, self *metapb.Peer) error {
 // not held up.
 const rowsAtOnce = 4096
 
-// Clear removes some rows of a buried region. With done there are none left, and
-// from sequence on there is nothing of it but the tombstone.
+// Clear deletes some rows of a region that has a tombstone. If done is true, only the
+// tombstone remains as of sequence.
 func (r *Round) Clear(of *metapb.Region) (done bool, sequence uint64, err error) {
 	if err := r.Write(); err != nil {
 		return false, 0, err
@@ -98,7 +98,7 @@ func (r *Round) Clear(of *metapb.Region) (done bool, sequence uint64, err error)
 	return true, sequence, err
 }
 
-// clearRows removes some rows; with done there are none left.
+// clearRows deletes some rows and reports whether none are left.
 func (r *Round) clearRows(of *metapb.Region) (done bool, err error) {
 	left := rowsAtOnce
 	for _, cf := range engine.CFs {
@@ -122,7 +122,7 @@ func (r *Round) clearFamily(cf engine.CF, of *metapb.Region, limit int) (left in
 	it := view.Iterator(cf, engine.IterOptions{Lower: of.StartKey, Upper: of.EndKey, KeyOnly: true})
 	defer it.Close()
 	rows := 0
-	var to []byte // behind the last row counted
+	var to []byte // after the last row counted
 	for ok := it.First(); ok && rows < limit; ok = it.Next() {
 		rows++
 		to = append(append(to[:0], it.Key()...), 0)
@@ -134,8 +134,8 @@ func (r *Round) clearFamily(cf engine.CF, of *metapb.Region, limit int) (left in
 	return limit - rows, err
 }
 
-// clearUnread removes rows of a region that cannot be read, if the engine can do so. This
-// replica is no member any more: nobody misses them should a crash bring it back.
+// clearUnread deletes a region's unreadable rows, if the engine can. The replica is no
+// longer a member, so it does not need them even if a crash brings it back.
 func (r *Round) clearUnread(cf engine.CF, of *metapb.Region) error {
 	if d, ok := r.engine.(engine.RangeDiscarder); ok {
 		return d.DiscardRange(cf, of.StartKey, of.EndKey)
@@ -148,7 +148,7 @@ func (r *Round) clearUnread(cf engine.CF, of *metapb.Region) error {
 	return err
 }
 
-// flush writes a batch of its own.
+// flush writes the batch as it is, without apply states or replies.
 func (r *Round) flush() (sequence uint64, err error) {
 	if r.OnBatch != nil {
 		r.OnBatch(&r.batch)
@@ -158,8 +158,8 @@ func (r *Round) flush() (sequence uint64, err error) {
 	return sequence, errors.Wrap(err, "write engine batch")
 }
 
-// Forbids says whether a peer of a region may not come to a store which has that
-// state of the region: it, or a later one, was here and is gone.
+// Forbids reports whether local is the tombstone of p or of a later peer on the same
+// store. The store must then not create p.
 func Forbids(local *raft_serverpb.RegionLocalState, p *metapb.Peer) bool {
 	if local.GetState() != raft_serverpb.PeerState_Tombstone {
 		return false

@@ -1,27 +1,27 @@
 // Package apply turns committed entries into data.
 //
-// Start with command.go, the language of log entries, and with Applier and
-// Round. An Applier belongs to one region and to one apply worker: it knows the
-// region's descriptor and how far its log has been applied. A Round collects
-// the effects of many regions' entries in one engine batch, writes it, tells how far
-// each region is applied, and then answers those who wait for the entries:
+// Start with command.go, the encoding of log entries, and with Applier and Round. An
+// Applier belongs to one region and to one apply worker: it knows the region's
+// descriptor and how far its log has been applied. A Round collects the effects of many
+// regions' entries in one engine batch, writes it, reports how far each region is
+// applied, and then answers the proposals:
 //
 //	task.Entries ── Applier ──> ops ──> Round.batch ── engine.Write ──> Results ──> replies
 //
-// What must always hold:
+// Invariants:
 //
-//   - Data and the index it was applied to are in the same batch, so a restart
-//     sees both or neither. A batch is cut between entries, never inside one.
-//   - Applying is deterministic: it sees the entry and the region's state and
-//     nothing else, no clock and no configuration that may differ between stores.
-//   - A command made for another shape of the region changes nothing and is
+//   - Data and its applied index are in the same batch, so a restart sees both or
+//     neither. A batch ends between entries, never inside one.
+//   - Applying is deterministic: it depends only on the entry and the region's state,
+//     not on a clock or on configuration that may differ between stores.
+//   - A command proposed for another epoch of the region changes nothing and is
 //     answered with region.EpochNotMatch.
-//   - A range deletion is not atomic in the engine. It stands alone in its entry;
-//     what came before is written first, and the index moves past it only
-//     in a later batch, so a crash repeats it. Repeating it is harmless.
-//   - An entry that cannot be read is the end of this store, not something to
-//     skip: replicas that skip different entries are no replicas.
+//   - A range deletion is not atomic in the engine, so it is alone in its entry.
+//     Earlier entries are written first, and the index moves past it only in a later
+//     batch. A crash therefore repeats it, which is harmless.
+//   - An unreadable entry stops the store. Skipping it would let replicas diverge.
 //
-// The package does not talk to Raft and starts no goroutine. Persistent bytes
-// are drawn in FORMAT.md.
+// The package does not talk to Raft and starts no goroutine. FORMAT.md describes the
+// stored bytes. The steps of a split and a merge are in raftstore/peer/split.go and
+// merge.go.
 package apply

@@ -12,12 +12,11 @@ import (
 	"github.com/flotillakv/flotilla/snap"
 )
 
-// A replica that gets its region whole goes through here twice: Install says what
-// is to be replaced, somebody else replaces it, which takes long, and Installed
-// puts the new state in force. In between the region's other tasks wait.
+// Installing a snapshot takes two tasks. Install starts the replacement of the rows,
+// which is slow and runs outside this package. Finish writes the new state. The
+// region's other tasks wait in between.
 
-// Snapshot is a region at a log index: what a snapshot message says beside Raft's
-// own metadata.
+// Snapshot describes a region at a log index. It is the data of a Raft snapshot message.
 type Snapshot struct {
 	Region   *metapb.Region // as of the index
 	Manifest snap.Manifest  // of the file with its data
@@ -26,10 +25,10 @@ type Snapshot struct {
 // manifestKey names the manifest among the key-value pairs of RaftSnapshotData.
 const manifestKey = "flotilla/manifest"
 
-// snapshotVersion is raft_serverpb.RaftSnapshotData.version of what is written here.
+// snapshotVersion is written to raft_serverpb.RaftSnapshotData.version.
 const snapshotVersion = 1
 
-// EncodeSnapshot is the data of a Raft snapshot message.
+// EncodeSnapshot returns the data of a Raft snapshot message.
 func EncodeSnapshot(s Snapshot) ([]byte, error) {
 	return (&raft_serverpb.RaftSnapshotData{
 		Region:   s.Region,
@@ -40,13 +39,12 @@ func EncodeSnapshot(s Snapshot) ([]byte, error) {
 	}).Marshal()
 }
 
-// BadSnapshot says that the data of a snapshot message makes no sense.
+// BadSnapshot reports invalid data in a snapshot message.
 type BadSnapshot struct{ What string }
 
 func (e *BadSnapshot) Error() string { return "snapshot message: " + e.What }
 
-// DecodeSnapshot reads what EncodeSnapshot made and holds it against Raft's
-// metadata.
+// DecodeSnapshot decodes a snapshot message and checks it against Raft's metadata.
 func DecodeSnapshot(s *eraftpb.Snapshot) (Snapshot, error) {
 	data := &raft_serverpb.RaftSnapshotData{}
 	if err := data.Unmarshal(s.GetData()); err != nil {
@@ -69,11 +67,10 @@ func DecodeSnapshot(s *eraftpb.Snapshot) (Snapshot, error) {
 	return Snapshot{Region: data.Region, Manifest: manifest}, nil
 }
 
-// EncodeIntent is the mark in a region's log which says that a snapshot replaces
-// the region.
+// EncodeIntent returns the log store mark which records that a snapshot is being installed.
 func EncodeIntent(s *eraftpb.Snapshot) ([]byte, error) { return encodeState(s) }
 
-// DecodeIntent reads what EncodeIntent made.
+// DecodeIntent is the inverse of EncodeIntent.
 func DecodeIntent(b []byte) (*eraftpb.Snapshot, Snapshot, error) {
 	s := &eraftpb.Snapshot{}
 	if err := decodeState(b, s); err != nil {
@@ -83,8 +80,8 @@ func DecodeIntent(b []byte) (*eraftpb.Snapshot, Snapshot, error) {
 	return s, decoded, err
 }
 
-// Ranges are the keys of a region in the families that travel with it. Stores must
-// agree on it.
+// Ranges returns a region's key ranges in the families that a snapshot holds. All
+// stores must agree on them.
 func Ranges(start, end []byte) []snap.Range {
 	ranges := make([]snap.Range, 0, len(engine.CFs))
 	for _, cf := range engine.CFs {
@@ -95,8 +92,8 @@ func Ranges(start, end []byte) []snap.Range {
 	return ranges
 }
 
-// Capture asks for a view of a region as of what is applied when its turn comes. It
-// has about so many bytes.
+// Capture asks for a view of a region after its earlier tasks. Bytes is the region's
+// estimated size.
 type Capture struct{ Region, Bytes uint64 }
 
 // Install asks for a region to be replaced by a snapshot that is recorded in its
@@ -116,16 +113,16 @@ func (*Capture) applyTask() {}
 func (*Install) applyTask() {}
 func (*Finish) applyTask()  {}
 
-// RegionID names the region.
+// RegionID implements Task.
 func (t *Capture) RegionID() uint64 { return t.Region }
 
-// RegionID names the region.
+// RegionID implements Task.
 func (t *Install) RegionID() uint64 { return t.Region }
 
-// RegionID names the region.
+// RegionID implements Task.
 func (t *Finish) RegionID() uint64 { return t.Region }
 
-// Installed: the region is as a snapshot says, which replaced all of it.
+// Installed reports that a snapshot has replaced the region.
 type Installed struct {
 	Region *metapb.Region
 	Index  uint64
@@ -133,8 +130,8 @@ type Installed struct {
 
 func (*Installed) applyChange() {}
 
-// Source says what a snapshot of the region, as it is applied now, is of. The
-// caller adds the view. REQUIRES: nothing of the region is staged.
+// Source describes a snapshot of the region at its applied index. The caller adds the view.
+// REQUIRES: nothing of the region is staged.
 func (a *Applier) Source(members eraftpb.ConfState) (snap.Source, error) {
 	if a.touched {
 		panic(errors.Errorf("region %d: a view is taken between staging and writing", a.region.Id))
@@ -157,7 +154,7 @@ func (a *Applier) Source(members eraftpb.ConfState) (snap.Source, error) {
 	}, nil
 }
 
-// Finish stages the state of a region whose rows a snapshot has brought.
+// Finish writes the state of a region after a snapshot's rows were ingested.
 func (r *Round) Finish(a *Applier, s Snapshot) error {
 	if s.Manifest.Index <= a.index {
 		panic(errors.Errorf("region %d: a snapshot at %d replaces applied %d", a.region.Id, s.Manifest.Index, a.index))

@@ -14,24 +14,23 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// A merge has three entries. PrepareMerge closes the source, in the source's log;
-// from there on its rows stand still. CommitMerge, in the target's log, takes the
-// source over: applying it needs the source's applier, which must stand at
-// PrepareMerge or behind it, so the target's entries wait until they have it.
-// RollbackMerge opens the source again, in the source's log; it is proposed only
-// when CommitMerge can never take effect. Package peer tells who proposes what.
+// This file applies PrepareMerge and RollbackMerge in the source's log, and CommitMerge
+// in the target's. The target's entries wait at CommitMerge for the source's applier,
+// which must have applied PrepareMerge. The steps of a merge are in
+// raftstore/peer/merge.go.
 
-// MergePrepared: the region is closed until it is taken over or opened again.
+// MergePrepared reports that the region is closed: its rows do not change until the
+// merge commits or is rolled back.
 type MergePrepared struct {
 	Region *metapb.Region
 	State  *raft_serverpb.MergeState
 }
 
-// MergeRolledBack: the region is open again.
+// MergeRolledBack reports that the region is open again.
 type MergeRolledBack struct{ Region *metapb.Region }
 
-// Merged: the region has taken over Source, which is gone. Damaged says why the rows
-// that came with it are wrong on this store; empty when they are not.
+// Merged reports that Source was merged into the region and no longer exists. Damaged,
+// if not empty, is the reason why the source's rows are wrong on this store.
 type Merged struct {
 	Region, Source *metapb.Region
 	Damaged        string
@@ -41,9 +40,9 @@ func (*MergePrepared) applyChange()   {}
 func (*MergeRolledBack) applyChange() {}
 func (*Merged) applyChange()          {}
 
-// Claim is what a region's entries wait for: the applier of Source, closed by the
-// entry at index Commit. Entries are those that the source's replica here may
-// lack; they follow the entry at MinIndex.
+// Claim is a merge target's request for the applier of Source, which the entry at
+// State.Commit closed. Entries follow State.MinIndex; the source's replica on this
+// store may lack them.
 type Claim struct {
 	Target  uint64
 	Source  *metapb.Region
@@ -51,15 +50,15 @@ type Claim struct {
 	Entries []*eraftpb.Entry
 }
 
-// Release asks for the applier of a region that is closed: it goes to Target.
-// Origin is the epoch with which the replica's history begins; Damaged is as in Merged.
+// Release asks to transfer the applier of a closed region to Target. Origin is the
+// epoch with which the replica's history begins; Damaged is as in Merged.
 type Release struct {
 	Region, Target uint64
 	Origin         region.Epoch
 	Damaged        string
 }
 
-// TakeOver brings the applier that a region waits for.
+// TakeOver delivers the source's applier to the waiting merge target.
 type TakeOver struct {
 	Region uint64
 	Source *Applier
@@ -71,29 +70,29 @@ type TakeOver struct {
 func (*Release) applyTask()  {}
 func (*TakeOver) applyTask() {}
 
-// RegionID names the region.
+// RegionID implements Task.
 func (t *Release) RegionID() uint64 { return t.Region }
 
-// RegionID names the region.
+// RegionID implements Task.
 func (t *TakeOver) RegionID() uint64 { return t.Region }
 
-// Merging is what closed the region, nil while it is open.
+// Merging returns the merge that closed the region, or nil if the region is open.
 func (a *Applier) Merging() *raft_serverpb.MergeState { return a.merging }
 
-// Close is NewApplier for a region that is closed.
+// Close marks a new applier as that of a region which a merge has closed, and returns a.
 func (a *Applier) Close(by *raft_serverpb.MergeState) *Applier {
 	a.merging = by
 	return a
 }
 
-// Awaits is what this region's entries wait for, nil when they do not.
+// Awaits returns the claim that blocks this region's entries, or nil.
 func (a *Applier) Awaits() *Claim { return a.awaits }
 
-// Give brings what this region's entries wait for.
+// Give delivers the source's applier that Awaits asks for.
 func (a *Applier) Give(t *TakeOver) { a.given = t }
 
-// closed is nil while the region takes commands of that type. What keeps the log
-// in order goes on.
+// closed returns an error if a merge blocks commands of type t. Log compaction and the
+// rollback are never blocked.
 func (a *Applier) closed(t raft_cmdpb.AdminCmdType) error {
 	switch t {
 	case raft_cmdpb.AdminCmdType_CompactLog, raft_cmdpb.AdminCmdType_RollbackMerge:
@@ -105,8 +104,8 @@ func (a *Applier) closed(t raft_cmdpb.AdminCmdType) error {
 	return &region.Merging{Region: a.region.Id}
 }
 
-// MayMerge says why source cannot be merged into target as the two are, nil when it
-// can: they must be neighbours with replicas on the same stores in the same roles.
+// MayMerge returns an error unless source can be merged into target: they must be
+// adjacent, with replicas on the same stores in the same roles.
 func MayMerge(source, target *metapb.Region) error {
 	refuse := func(why string) error { return &region.Refused{Region: source.GetId(), Why: why, Final: true} }
 	switch {
@@ -130,13 +129,13 @@ func MayMerge(source, target *metapb.Region) error {
 	return nil
 }
 
-// adjoin says whether one region ends where the other begins.
+// adjoin reports whether one region ends where the other begins.
 func adjoin(a, b *metapb.Region) bool {
 	follows := func(a, b *metapb.Region) bool { return len(a.EndKey) > 0 && bytes.Equal(a.EndKey, b.StartKey) }
 	return follows(a, b) || follows(b, a)
 }
 
-// MergeRegions is what target becomes when it takes over source. REQUIRES: MayMerge.
+// MergeRegions returns the descriptor of target after the merge. REQUIRES: MayMerge.
 func MergeRegions(source, target *metapb.Region) *metapb.Region {
 	start, end := target.StartKey, target.EndKey
 	if bytes.Equal(source.StartKey, end) && len(end) > 0 {
@@ -204,8 +203,8 @@ func (r *Round) rollbackMerge(a *Applier, m *raft_cmdpb.RollbackMergeRequest) (o
 	}}, nil
 }
 
-// CheckClaim says whether a region may, as it is now, take over the source that a
-// CommitMerge names: only the very target that closed it may, in the very shape.
+// CheckClaim returns an error unless target may take over the source that a CommitMerge
+// names. The target must have the id and the epoch for which the source was closed.
 func CheckClaim(target *metapb.Region, s *raft_serverpb.RegionLocalState) error {
 	refuse := func(why string) error { return &region.Refused{Region: target.Id, Why: why} }
 	named := s.GetMergeState().GetTarget()
@@ -218,10 +217,10 @@ func CheckClaim(target *metapb.Region, s *raft_serverpb.RegionLocalState) error 
 	return MayMerge(s.Region, target)
 }
 
-// commitMerge takes the source over. Without its applier the entry is not applied:
-// awaits says what is missing.
+// commitMerge merges the source into a. Without the source's applier it sets a.awaits
+// and does not apply the entry.
 //
-// The batch has the end of the source and the new shape of the target, so that a
+// One batch holds the source's tombstone and the target's new descriptor, so that a
 // crash shows both or neither. Rows stay where they are.
 func (r *Round) commitMerge(a *Applier, m *raft_cmdpb.CommitMergeRequest) (outcome, error) {
 	claimed := m.GetSourceState()
@@ -258,7 +257,7 @@ func (r *Round) commitMerge(a *Applier, m *raft_cmdpb.CommitMergeRequest) (outco
 	}}, nil
 }
 
-// checkReleased holds the source's applier against what its leader said of it.
+// checkReleased checks the source's applier against the state in the CommitMerge entry.
 func (a *Applier) checkReleased(claimed *raft_serverpb.RegionLocalState) error {
 	switch {
 	case a.region.Id != claimed.Region.Id || a.merging.GetCommit() != claimed.MergeState.Commit:
@@ -270,8 +269,8 @@ func (a *Applier) checkReleased(claimed *raft_serverpb.RegionLocalState) error {
 	return nil
 }
 
-// tombstone is the last state of a region that was taken over: it says by whom, and
-// with which epoch the replica's history began.
+// tombstone encodes the final state of a merge's source. It records the target, and the
+// epoch at which the replica's history began.
 func tombstone(source, by *metapb.Region, origin region.Epoch) ([]byte, error) {
 	end, err := EncodeRegionState(&raft_serverpb.RegionLocalState{
 		State: raft_serverpb.PeerState_Tombstone, Region: source,
@@ -280,8 +279,8 @@ func tombstone(source, by *metapb.Region, origin region.Epoch) ([]byte, error) {
 	return end, errors.Wrapf(err, "region %d: encode its end", source.Id)
 }
 
-// TakenOver says whether a recorded state is the end of a region that another one
-// has taken over, and with which epoch the replica's history began.
+// TakenOver reports whether s is the tombstone of a merge's source, and returns the
+// epoch at which the replica's history began.
 func TakenOver(s *raft_serverpb.RegionLocalState) (origin region.Epoch, ok bool) {
 	m := s.GetMergeState()
 	if s.GetState() != raft_serverpb.PeerState_Tombstone || m.GetTarget() == nil {

@@ -9,8 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// A batch this full is written; larger ones gain nothing and keep the first
-// asker waiting.
+// A batch is written at these limits. Larger batches gain nothing and delay the first reply.
 const (
 	fullOps   = 4096
 	fullBytes = 4 << 20
@@ -19,7 +18,7 @@ const (
 // stateBytes is room for one region's apply state in a batch.
 const stateBytes = 128
 
-// Counters of a Round since it was made.
+// Counters are the totals of a Round since its creation.
 type Counters struct {
 	Entries  uint64
 	Commands uint64
@@ -42,10 +41,10 @@ type Round struct {
 
 	applied func(Result)
 
-	Store    uint64 // whose peers are ours
+	Store    uint64 // this store's id
 	Counters Counters
 	OnBatch  func(*engine.Batch) // for traces; may be nil
-	OnHash   func(Hashing)       // takes the views to be hashed over; nil: nothing is
+	OnHash   func(Hashing)       // receives and owns the views to hash; may be nil
 }
 
 type answer struct {
@@ -62,22 +61,22 @@ func (a *answer) give() {
 	AnswerAdmin(a.reply, a.response)
 }
 
-// NewRound applies to e. It calls applied for each region that a batch has brought forward,
-// before it answers anybody.
+// NewRound returns a round that writes to e. After each batch, the round calls applied
+// for every region in it, and then answers the proposals.
 func NewRound(e engine.Engine, applied func(Result)) *Round {
 	limits := e.Limits()
 	return &Round{engine: e, applied: applied, maxOps: min(fullOps, limits.BatchOps), maxBytes: min(fullBytes, limits.BatchBytes)}
 }
 
-// Fits says whether a largest entry of so many bytes and operations always fits
-// one batch of the engine, together with its region's state.
+// Fits reports whether an entry of the given size and number of operations always fits
+// one engine batch, together with its region's state.
 func Fits(l engine.Limits, entryBytes, entryOps int) bool {
 	return entryBytes+stateBytes <= l.BatchBytes && entryOps+1 <= l.BatchOps
 }
 
-// Apply takes the entries of one task. When it fails, the round is over: Abort
-// answers those who still wait. When the applier awaits something afterwards, the
-// task is what is left of it, to be given again.
+// Apply applies the entries of one task. After an error the round is unusable, and the
+// caller must call Abort. If a.Awaits is not nil afterwards, t holds the remaining
+// entries and must be applied again later.
 func (r *Round) Apply(a *Applier, t *Entries) error {
 	askers := t.Askers
 	for i, e := range t.Entries {
@@ -100,7 +99,8 @@ func (r *Round) Apply(a *Applier, t *Entries) error {
 	return nil
 }
 
-// apply stages one entry; owed is how many of its replies are already owed when it fails.
+// apply stages one entry. After an error, owed is the number of its replies that are
+// already queued.
 func (r *Round) apply(a *Applier, e *eraftpb.Entry, replies []Reply) (owed int, err error) {
 	a.check(e)
 	r.Counters.Entries++
@@ -132,7 +132,7 @@ func (r *Round) apply(a *Applier, e *eraftpb.Entry, replies []Reply) (owed int, 
 	return owed, nil
 }
 
-// conclude ends an entry with at most one who waits for it.
+// conclude finishes an entry that has at most one reply.
 func (r *Round) conclude(a *Applier, e *eraftpb.Entry, replies []Reply, o outcome, err error) error {
 	if err != nil {
 		return err
@@ -200,7 +200,7 @@ func (r *Round) deleteRange(a *Applier, op operation) error {
 	return errors.Wrap(err, "delete range")
 }
 
-// advance moves the applier past e; the batch under way will say so.
+// advance moves the applier past e; the current batch will record that.
 func (r *Round) advance(a *Applier, e *eraftpb.Entry) {
 	a.index, a.term = e.Index, e.Term
 	if !a.touched {
@@ -209,14 +209,14 @@ func (r *Round) advance(a *Applier, e *eraftpb.Entry) {
 	}
 }
 
-// owe answers the i-th reply once the batch is written.
+// owe queues the i-th reply until the batch is written.
 func (r *Round) owe(replies []Reply, i int, err error) {
 	if i < len(replies) && replies[i] != nil {
 		r.answers = append(r.answers, answer{reply: replies[i], err: err})
 	}
 }
 
-// makeRoom writes what is staged when an entry of that size would not fit beside it.
+// makeRoom writes the staged batch if an entry of the given size would not fit.
 func (r *Round) makeRoom(ops, bytes int) error {
 	regions := len(r.touched) + 1
 	if r.batch.Len() > 0 && (r.batch.Len()+ops+regions > r.maxOps || r.batch.Bytes()+bytes+regions*stateBytes > r.maxBytes) {
@@ -225,9 +225,9 @@ func (r *Round) makeRoom(ops, bytes int) error {
 	return nil
 }
 
-// Write writes what is staged, with the state of every region in it, tells how far the
-// regions are applied, and then answers: a client that reads after its answer must find its
-// write applied. It must be called at the end of a round.
+// Write writes the staged batch, with the state of every region in it, reports how far
+// the regions are applied, and then answers the proposals: a client that reads after
+// its answer must find its write applied. It must be called at the end of a round.
 func (r *Round) Write() error {
 	if len(r.touched) == 0 {
 		return nil
@@ -261,8 +261,8 @@ func (r *Round) Write() error {
 	return nil
 }
 
-// Abort answers those whose entries are staged but not written. The round cannot
-// go on.
+// Abort fails the proposals whose entries are staged but not written. The round is
+// unusable afterwards.
 func (r *Round) Abort(err error) {
 	for _, o := range r.answers {
 		o.reply.Answer(err)

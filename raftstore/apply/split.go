@@ -14,8 +14,9 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Split: the region has become several. They have the same version, which no
-// earlier descriptor of any of their keys had.
+// Split reports that the region was split. All parts have the same version, which no
+// earlier descriptor of any of their keys had. The steps of a split are in
+// raftstore/peer/split.go.
 type Split struct {
 	Derived *metapb.Region   // the one that keeps the id
 	Regions []*metapb.Region // all of them, Derived included, in the order of their keys
@@ -25,15 +26,15 @@ type Split struct {
 
 func (*Split) applyChange() {}
 
-// A split of more than this is refused: all of it must fit one batch of every
-// engine, whose limits may differ between the stores of a region.
+// A split above these limits is rejected: it must fit one batch of every engine, whose
+// limits may differ between the stores of a region.
 const (
 	maxSplitKeys     = 2048
 	maxSplitKeyBytes = 2 << 20
 )
 
-// FirstSplit is how many of the keys, which rise, one split takes: at least one. The
-// others are for the last of the regions that result.
+// FirstSplit returns how many of the ascending keys fit one split: at least one. The
+// remaining keys fall into the last resulting region.
 func FirstSplit(keys [][]byte) int {
 	size := 0
 	for i, key := range keys {
@@ -44,13 +45,13 @@ func FirstSplit(keys [][]byte) int {
 	return len(keys)
 }
 
-// mostSiblings is how many of the new regions those are told of whose commands were
-// overtaken by the split.
+// mostSiblings bounds the new regions listed in the EpochNotMatch for a command that a
+// split made stale.
 const mostSiblings = 64
 
-// SplitRegion cuts r at the keys of a request: the regions that result, in the
-// order of their keys, and the one among them that keeps the id. A request that
-// does not fit is refused. The descriptor given stays as it is.
+// SplitRegion splits r at the keys of a request. It returns the region that keeps the
+// id and all resulting regions in key order, or an error if the request is invalid. It
+// does not modify r.
 func SplitRegion(r *metapb.Region, s *raft_cmdpb.BatchSplitRequest) (derived *metapb.Region, all []*metapb.Region, err error) {
 	if err := checkSplit(r, s); err != nil {
 		return nil, nil, err
@@ -83,7 +84,7 @@ func SplitRegion(r *metapb.Region, s *raft_cmdpb.BatchSplitRequest) (derived *me
 	return derived, all, nil
 }
 
-// peersOf are the peers of a new region: on the stores of the old one, in the same
+// peersOf returns the peers of a new region: on the stores of the old one, in the same
 // roles, under ids of their own.
 func peersOf(child *raft_cmdpb.SplitRequest, old []*metapb.Peer) []*metapb.Peer {
 	peers := make([]*metapb.Peer, len(old))
@@ -93,8 +94,8 @@ func peersOf(child *raft_cmdpb.SplitRequest, old []*metapb.Peer) []*metapb.Peer 
 	return peers
 }
 
-// checkSplit says why a split makes no sense, nil when it does: the keys are inside
-// and rise, the ids are new, and there is one for every peer.
+// checkSplit returns an error unless the keys ascend within the region, the ids are
+// new, and every peer has one.
 func checkSplit(r *metapb.Region, s *raft_cmdpb.BatchSplitRequest) error {
 	refuse := func(format string, args ...any) error {
 		return &region.Refused{Region: r.Id, Why: fmt.Sprintf(format, args...), Final: true}
@@ -134,15 +135,15 @@ func checkSplit(r *metapb.Region, s *raft_cmdpb.BatchSplitRequest) error {
 	return nil
 }
 
-// split carries out a split in one batch: the descriptor of the region that keeps
-// the id, the beginnings of the new ones, and the apply index of this entry.
+// split applies a split in one batch: the descriptor of the region that keeps the id,
+// the initial states of the new ones, and the apply index of this entry.
 func (r *Round) split(a *Applier, s *raft_cmdpb.BatchSplitRequest) (outcome, error) {
 	derived, all, err := SplitRegion(a.region, s)
 	if err != nil {
 		r.Counters.Refused++
 		return outcome{refused: err}, nil
 	}
-	// The split needs a batch of its own, and what is staged may concern it.
+	// The split needs a batch of its own, and may depend on staged writes.
 	if err := r.Write(); err != nil {
 		return outcome{}, err
 	}
@@ -152,7 +153,7 @@ func (r *Round) split(a *Applier, s *raft_cmdpb.BatchSplitRequest) (outcome, err
 		if child == derived {
 			continue
 		}
-		born, err := r.bear(child)
+		born, err := r.stageChild(child)
 		if err != nil {
 			return outcome{}, errors.Wrapf(err, "split off region %d", child.Id)
 		}
@@ -174,9 +175,10 @@ func (r *Round) split(a *Applier, s *raft_cmdpb.BatchSplitRequest) (outcome, err
 	}}, nil
 }
 
-// bear stages the beginning of a new region, unless it has come and gone on this
-// store before this replica got to the split: then its keys are nobody's here.
-func (r *Round) bear(child *metapb.Region) (born bool, err error) {
+// stageChild stages the initial state of a new region, unless the region already exists
+// on this store. If it was created and removed here before this replica reached the
+// split, no replica owns its rows, and they are deleted.
+func (r *Round) stageChild(child *metapb.Region) (born bool, err error) {
 	view := r.engine.Snapshot()
 	state, found, err := view.Get(engine.Local, keys.RegionStateKey(child.Id))
 	view.Close()

@@ -10,20 +10,18 @@ import (
 // stateVersion is the first byte of the values below.
 const stateVersion = 1
 
-// Recorded state of a region is a version byte and a protobuf message:
-// RegionLocalState says what the region is, RaftApplyState how far its log has
-// been applied.
+// A region's state is stored as a version byte and a protobuf message. RegionLocalState
+// describes the region, and RaftApplyState its applied index.
 
-// BadState says that recorded region state cannot be read.
+// BadState reports that recorded region state cannot be read.
 type BadState struct{ What string }
 
 func (e *BadState) Error() string { return "region state: " + e.What }
 
-// EncodeRegionState is the value of a region's state key, and of the mark that
-// opens its log.
+// EncodeRegionState returns the value of a region's state key, and of the mark that opens its log.
 func EncodeRegionState(s *raft_serverpb.RegionLocalState) ([]byte, error) { return encodeState(s) }
 
-// DecodeRegionState reads what EncodeRegionState made.
+// DecodeRegionState is the inverse of EncodeRegionState.
 func DecodeRegionState(b []byte) (*raft_serverpb.RegionLocalState, error) {
 	s := &raft_serverpb.RegionLocalState{}
 	if err := decodeState(b, s); err != nil {
@@ -35,17 +33,17 @@ func DecodeRegionState(b []byte) (*raft_serverpb.RegionLocalState, error) {
 	return s, nil
 }
 
-// EncodeApplyState is the value of a region's apply state key.
+// EncodeApplyState returns the value of a region's apply state key.
 func EncodeApplyState(s *raft_serverpb.RaftApplyState) ([]byte, error) { return encodeState(s) }
 
-// DecodeApplyState reads what EncodeApplyState made.
+// DecodeApplyState is the inverse of EncodeApplyState.
 func DecodeApplyState(b []byte) (*raft_serverpb.RaftApplyState, error) {
 	s := &raft_serverpb.RaftApplyState{}
 	return s, decodeState(b, s)
 }
 
-// InitialState is what every replica of a first region begins with: nothing
-// applied beyond the log's beginning.
+// InitialState returns the states of a replica whose log starts after index and that
+// has applied no later entry.
 func InitialState(r *metapb.Region, index, term uint64) (*raft_serverpb.RegionLocalState, *raft_serverpb.RaftApplyState) {
 	return &raft_serverpb.RegionLocalState{State: raft_serverpb.PeerState_Normal, Region: r},
 		&raft_serverpb.RaftApplyState{

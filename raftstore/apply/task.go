@@ -8,19 +8,18 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// Reply takes the one answer of a write: nil when it has been applied. It
-// never blocks.
+// Reply receives the result of a write, once: nil if it was applied. Answer must not block.
 type Reply interface{ Answer(error) }
 
-// AdminReply is a Reply that wants to know what an administrative command has
-// made: when it has been applied, AnswerAdmin is called and Answer is not. The
-// response is nil where there is nothing to tell.
+// AdminReply is a Reply that also receives the response of an administrative command.
+// On success AnswerAdmin is called instead of Answer. The response is nil if the
+// command has none.
 type AdminReply interface {
 	Reply
 	AnswerAdmin(*raft_cmdpb.AdminResponse)
 }
 
-// AnswerAdmin tells r that its command has been applied, and what it has made.
+// AnswerAdmin reports to r that its command was applied, with the response if r is an AdminReply.
 func AnswerAdmin(r Reply, made *raft_cmdpb.AdminResponse) {
 	if admin, ok := r.(AdminReply); ok {
 		admin.AnswerAdmin(made)
@@ -29,14 +28,13 @@ func AnswerAdmin(r Reply, made *raft_cmdpb.AdminResponse) {
 	r.Answer(nil)
 }
 
-// Asker waits for the entry at Index: one reply for every command in it, nil
-// where nobody waits.
+// Asker holds the replies for the entry at Index: one for each command, nil if no caller waits.
 type Asker struct {
 	Index   uint64
 	Replies []Reply
 }
 
-// Task is what an apply worker is asked to do, in the order of the log.
+// Task is a unit of work for an apply worker. A region's tasks run in log order.
 //
 //sumtype:decl
 type Task interface {
@@ -44,7 +42,7 @@ type Task interface {
 	applyTask()
 }
 
-// Open hands a region's applier to its worker.
+// Open registers a region's applier with its worker.
 type Open struct{ Applier *Applier }
 
 // Entries are committed entries of one region, each given once and in order;
@@ -58,13 +56,13 @@ type Entries struct {
 func (*Open) applyTask()    {}
 func (*Entries) applyTask() {}
 
-// RegionID names the region.
+// RegionID implements Task.
 func (t *Open) RegionID() uint64 { return t.Applier.region.Id }
 
-// RegionID names the region.
+// RegionID implements Task.
 func (t *Entries) RegionID() uint64 { return t.Region }
 
-// Abort answers everybody who waits for these entries.
+// Abort answers all proposals of these entries with err.
 func (t *Entries) Abort(err error) {
 	for _, a := range t.Askers {
 		answerAll(a.Replies, err)
@@ -80,8 +78,7 @@ func answerAll(replies []Reply, err error) {
 	}
 }
 
-// Result is what became of a region's entries: everything up to Index, of Term,
-// is in the engine at Sequence.
+// Result reports that a region's entries up to Index, of Term, are in the engine as of Sequence.
 type Result struct {
 	Region      uint64
 	Index, Term uint64
@@ -90,9 +87,9 @@ type Result struct {
 	Changes     []Change
 }
 
-// Written is what commands of clients have written to a region. A row that is
-// written again counts again. Locks do not count: each commit puts and deletes one, so a
-// region does not grow by them.
+// Written counts the writes of clients to a region. A row that is written again counts
+// again. Locks do not count: each commit puts and deletes one, so a region does not
+// grow by them.
 type Written struct {
 	Bytes   uint64 // keys and values
 	Keys    uint64 // put
@@ -124,16 +121,16 @@ func (w *Written) Add(o Written) {
 	w.Ranges += o.Ranges
 }
 
-// Change is what applying an entry changed beyond data.
+// Change is an effect of an entry other than on rows.
 //
 //sumtype:decl
 type Change interface{ applyChange() }
 
-// Compacted: no replica needs the log up to Index any more.
+// Compacted reports that no replica needs the log up to Index any more.
 type Compacted struct{ Index uint64 }
 
-// ConfChanged: the region has other members. Change is what Raft has to put in
-// force, Region the descriptor that says so.
+// ConfChanged reports a membership change. Change is for Raft to apply, and Region is
+// the new descriptor.
 type ConfChanged struct {
 	Region *metapb.Region
 	Change *eraftpb.ConfChangeV2
