@@ -7,12 +7,12 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 )
 
-// NotFound: this store has no peer of the region.
+// NotFound reports that this store has no peer of the region.
 type NotFound struct{ Region uint64 }
 
 func (e *NotFound) Error() string { return fmt.Sprintf("region %d: not found on this store", e.Region) }
 
-// NotLeader: this peer cannot serve the request; Leader might.
+// NotLeader reports that this peer cannot serve the request; Leader might.
 type NotLeader struct {
 	Region uint64
 	Leader *metapb.Peer // nil if unknown
@@ -22,8 +22,8 @@ func (e *NotLeader) Error() string {
 	return fmt.Sprintf("region %d: not leader (leader: %v)", e.Region, e.Leader)
 }
 
-// EpochNotMatch: the request was made for another shape of the region. Current
-// are the regions this store knows there, the asked one first.
+// EpochNotMatch reports a request for another epoch of the region. Current lists the
+// regions that this store knows in that range, the requested one first.
 type EpochNotMatch struct {
 	Region  uint64
 	Asked   Epoch
@@ -39,22 +39,22 @@ func (e *EpochNotMatch) Error() string {
 		e.Region, e.Asked.ConfVer, e.Asked.Version, now.ConfVer, now.Version)
 }
 
-// StoreNotMatch: the request was meant for another store.
+// StoreNotMatch reports that the request was meant for another store.
 type StoreNotMatch struct{ Asked, Actual uint64 }
 
 func (e *StoreNotMatch) Error() string {
 	return fmt.Sprintf("store %d: request is for store %d", e.Actual, e.Asked)
 }
 
-// PeerMismatch: the request was meant for another peer of the region.
+// PeerMismatch reports that the request was meant for another peer of the region.
 type PeerMismatch struct{ Region, Asked, Actual uint64 }
 
 func (e *PeerMismatch) Error() string {
 	return fmt.Sprintf("region %d: request is for peer %d, this is peer %d", e.Region, e.Asked, e.Actual)
 }
 
-// KeyNotInRegion: a key of the request is outside although the epoch matched.
-// The key stays out of the text.
+// KeyNotInRegion reports that a key of the request is outside the region although the
+// epoch matched. The message omits the key.
 type KeyNotInRegion struct {
 	Key    []byte
 	Region *metapb.Region
@@ -64,8 +64,8 @@ func (e *KeyNotInRegion) Error() string {
 	return fmt.Sprintf("region %d: key is not in the region", e.Region.GetId())
 }
 
-// Busy: a limit was reached; nothing was proposed. Region is 0 when it is one of the
-// whole store. RetryAfter is a hint.
+// Busy reports that a limit was reached; nothing was proposed. Region is 0 for a limit
+// of the whole store. RetryAfter is a hint.
 type Busy struct {
 	Region     uint64
 	Reason     string
@@ -79,23 +79,23 @@ func (e *Busy) Error() string {
 	return fmt.Sprintf("region %d: busy: %s", e.Region, e.Reason)
 }
 
-// DataNotReady: this peer cannot tell which past it could show; the leader can
-// serve the read as of now.
+// DataNotReady reports that this peer has no safe timestamp for a stale read. The
+// leader can serve the read from current data.
 type DataNotReady struct{ Region, Peer uint64 }
 
 func (e *DataNotReady) Error() string {
 	return fmt.Sprintf("region %d: peer %d has no safe time to read at", e.Region, e.Peer)
 }
 
-// StaleCommand: the request certainly had no effect, because its term is over
-// or its place in the log was taken by another term.
+// StaleCommand reports that the request certainly had no effect, because its term is
+// over or its place in the log was taken by another term.
 type StaleCommand struct{ Region, Term uint64 }
 
 func (e *StaleCommand) Error() string {
 	return fmt.Sprintf("region %d: stale command of term %d", e.Region, e.Term)
 }
 
-// EntryTooLarge: the request exceeds the limit for one log entry.
+// EntryTooLarge reports that the request exceeds the limit for one log entry.
 type EntryTooLarge struct {
 	Region    uint64
 	Size, Max uint64
@@ -105,7 +105,7 @@ func (e *EntryTooLarge) Error() string {
 	return fmt.Sprintf("region %d: entry of %d bytes exceeds %d", e.Region, e.Size, e.Max)
 }
 
-// Undetermined: the request was proposed and its fate is not known here; it may
+// Undetermined reports that the request was proposed and its outcome is unknown; it may
 // yet be applied.
 type Undetermined struct {
 	Region uint64
@@ -116,36 +116,34 @@ func (e *Undetermined) Error() string {
 	return fmt.Sprintf("region %d: outcome undetermined: %s", e.Region, e.Why)
 }
 
-// DiskFull: the store has too little space left to take a write; nothing was
-// proposed.
+// DiskFull reports that the store has too little space left to take a write; nothing was proposed.
 type DiskFull struct{ Store uint64 }
 
 func (e *DiskFull) Error() string { return fmt.Sprintf("store %d: disk is almost full", e.Store) }
 
-// Stopping: this store is shutting down; nothing was proposed.
+// Stopping reports that this store is shutting down; nothing was proposed.
 type Stopping struct{ Store uint64 }
 
 func (e *Stopping) Error() string { return fmt.Sprintf("store %d: stopping", e.Store) }
 
-// Merging: the region is closed, because it is about to become part of another one.
+// Merging reports that the region is closed, because it is about to become part of another one.
 type Merging struct{ Region uint64 }
 
 func (e *Merging) Error() string { return fmt.Sprintf("region %d: it is merging", e.Region) }
 
-// Recovering: the region has lost a majority of its replicas for good, and is being
-// made able to go on without them.
+// Recovering reports that the region has permanently lost a majority of its replicas
+// and is being recovered without them.
 type Recovering struct{ Region uint64 }
 
 func (e *Recovering) Error() string {
 	return fmt.Sprintf("region %d: it recovers from the loss of its majority", e.Region)
 }
 
-// Refused: an administrative command cannot be carried out as things are; it had
-// no effect.
+// Refused reports that an administrative command was rejected and had no effect.
 type Refused struct {
 	Region uint64
 	Why    string
-	Final  bool  // for a region like this it will never be possible; otherwise it may pass
+	Final  bool  // a retry cannot succeed unless the region changes
 	Cause  error // may be nil
 }
 

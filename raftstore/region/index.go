@@ -9,16 +9,15 @@ import (
 	"github.com/pkg/errors"
 )
 
-// Index holds the regions of one store by key range. Regions in it never
-// overlap; keys between them belong to nobody here. All methods may be called
-// from any goroutine.
+// Index holds the regions of one store by key range. Regions in it never overlap; there
+// may be gaps between them. All methods may be called from any goroutine.
 type Index struct {
 	mu      sync.RWMutex
 	byStart *btree.BTreeG[*metapb.Region]
 	byID    map[uint64]*metapb.Region
 }
 
-// NewIndex is an empty index.
+// NewIndex returns an empty index.
 func NewIndex() *Index {
 	return &Index{
 		byStart: btree.NewG(32, func(a, b *metapb.Region) bool { return bytes.Compare(a.StartKey, b.StartKey) < 0 }),
@@ -26,9 +25,8 @@ func NewIndex() *Index {
 	}
 }
 
-// Replace takes old out (nil: nothing) and puts now in, as one step. It fails,
-// and changes nothing, when old is not what the index holds or when the result
-// would overlap.
+// Replace atomically removes old, which may be nil, and adds now. It fails without
+// effect if the index does not hold old at that epoch, or if regions would overlap.
 func (x *Index) Replace(old *metapb.Region, now ...*metapb.Region) error {
 	if old == nil {
 		return x.Exchange(nil, now...)
@@ -36,7 +34,7 @@ func (x *Index) Replace(old *metapb.Region, now ...*metapb.Region) error {
 	return x.Exchange([]*metapb.Region{old}, now...)
 }
 
-// Exchange is Replace for several.
+// Exchange is like Replace, but removes several regions.
 func (x *Index) Exchange(old []*metapb.Region, now ...*metapb.Region) error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -88,7 +86,7 @@ func (x *Index) fits(r *metapb.Region) error {
 	return nil
 }
 
-// overlap is a region that shares keys with r, nil if there is none.
+// overlap returns a region that shares keys with r, nil if there is none.
 func (x *Index) overlap(r *metapb.Region) *metapb.Region {
 	if left := x.at(r.StartKey); left != nil && Contains(left, r.StartKey) {
 		return left
@@ -103,7 +101,7 @@ func (x *Index) overlap(r *metapb.Region) *metapb.Region {
 	return right
 }
 
-// at is the region with the greatest start key at or before key.
+// at returns the region with the greatest start key at or before key.
 func (x *Index) at(key []byte) (found *metapb.Region) {
 	x.byStart.DescendLessOrEqual(&metapb.Region{StartKey: key}, func(r *metapb.Region) bool {
 		found = r
@@ -112,7 +110,7 @@ func (x *Index) at(key []byte) (found *metapb.Region) {
 	return found
 }
 
-// Overlapping are the regions that share keys with r, in the order of their keys.
+// Overlapping returns the regions that share keys with r, in the order of their keys.
 func (x *Index) Overlapping(r *metapb.Region) (found []*metapb.Region) {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
@@ -131,9 +129,9 @@ func (x *Index) Overlapping(r *metapb.Region) (found []*metapb.Region) {
 	return found
 }
 
-// Siblings are regions next to r, without a gap, that came to be after a version
-// of it: together with r they are what has become of the region as it was then, as
-// far as this store has it. There are at most so many.
+// Siblings returns up to most regions that are contiguous with r and newer than
+// version. Together with r they are this store's successors of the region at that
+// version.
 func (x *Index) Siblings(r *metapb.Region, version uint64, most int) (found []*metapb.Region) {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
@@ -159,7 +157,7 @@ func (x *Index) Siblings(r *metapb.Region, version uint64, most int) (found []*m
 	return found
 }
 
-// ByKey is the region that contains key, nil if this store has none.
+// ByKey returns the region that contains key, nil if this store has none.
 func (x *Index) ByKey(key []byte) *metapb.Region {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
@@ -169,14 +167,14 @@ func (x *Index) ByKey(key []byte) *metapb.Region {
 	return nil
 }
 
-// ByID is the region with that id, nil if it is not here.
+// ByID returns the region with that id, nil if it is not here.
 func (x *Index) ByID(id uint64) *metapb.Region {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	return x.byID[id]
 }
 
-// All are the regions in the order of their keys.
+// All returns the regions in the order of their keys.
 func (x *Index) All() []*metapb.Region {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
@@ -188,7 +186,7 @@ func (x *Index) All() []*metapb.Region {
 	return all
 }
 
-// Len is the number of regions.
+// Len returns the number of regions.
 func (x *Index) Len() int {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
