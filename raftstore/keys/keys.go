@@ -2,22 +2,21 @@ package keys
 
 import "encoding/binary"
 
-// Where the log of every region begins: a new region behaves as if an entry of
-// this index and term had been applied and cut away, so its first entry is
-// InitialIndex+1. Starting above zero lets a follower that knows nothing be
-// told apart from one that has everything.
+// A new region behaves as if an entry of this index and term had been applied and
+// compacted, so its first entry is InitialIndex+1. Starting above zero distinguishes an
+// uninitialized follower from one that is up to date.
 const (
 	InitialIndex = 5
 	InitialTerm  = 5
 )
 
-// First byte of a key: what it speaks about.
+// The first byte of a key is its scope.
 const (
 	storePrefix  byte = 0x01
 	regionPrefix byte = 0x02
 )
 
-// Last byte of a key: which state it holds.
+// The last byte of a key is the kind of state.
 const (
 	identSuffix byte = 0x01
 
@@ -28,7 +27,7 @@ const (
 // regionKeyBytes is the length of a region's key: prefix, id, suffix.
 const regionKeyBytes = 1 + 8 + 1
 
-// Kind says which of a region's states a key holds.
+// Kind identifies which of a region's states a key holds.
 type Kind uint8
 
 // The kinds. Their numbers are the key's last byte.
@@ -37,7 +36,7 @@ const (
 	ApplyState  = Kind(applyStateSuffix)
 )
 
-// String is the kind's name in logs and golden files.
+// String returns the kind's name in logs and golden files.
 func (k Kind) String() string {
 	switch k {
 	case RegionState:
@@ -48,24 +47,24 @@ func (k Kind) String() string {
 	return "unknown"
 }
 
-// StoreIdentKey holds the engine's copy of whose data this is.
+// StoreIdentKey returns the key of the engine's copy of the store identity.
 func StoreIdentKey() []byte { return []byte{storePrefix, identSuffix} }
 
-// RegionStateKey holds a region's raft_serverpb.RegionLocalState.
+// RegionStateKey returns the key of a region's raft_serverpb.RegionLocalState.
 func RegionStateKey(region uint64) []byte { return regionKey(region, regionStateSuffix) }
 
-// ApplyStateKey holds a region's raft_serverpb.RaftApplyState.
+// ApplyStateKey returns the key of a region's raft_serverpb.RaftApplyState.
 func ApplyStateKey(region uint64) []byte { return regionKey(region, applyStateSuffix) }
 
-// Regions is the range [from, to) of all keys of all regions.
+// Regions returns the range [from, to) of all keys of all regions.
 func Regions() (from, to []byte) { return []byte{regionPrefix}, []byte{regionPrefix + 1} }
 
-// Region is the range [from, to) of all keys of one region.
+// Region returns the range [from, to) of all keys of one region.
 func Region(region uint64) (from, to []byte) {
 	return regionKey(region, 0), regionKey(region, 0xff)
 }
 
-// ParseRegion takes a key of Regions apart; ok is false for any other key.
+// ParseRegion decodes a key of Regions; ok is false for any other key.
 func ParseRegion(key []byte) (region uint64, kind Kind, ok bool) {
 	if len(key) != regionKeyBytes || key[0] != regionPrefix {
 		return 0, 0, false
