@@ -7,29 +7,29 @@ import (
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 )
 
-// cache bounds the entries that regions keep in memory: what was written first
-// goes first. It belongs to the writer.
+// cache bounds the entries that regions keep in memory, and evicts the oldest first. It
+// belongs to the writer.
 type cache struct {
 	limit int64
 	bytes atomic.Int64
 	queue []cacheItem // in the order of writing
 }
 
-// cacheItem says that a region cached its entries up to last in one write. Once
-// they were dropped for another reason the item means nothing.
+// cacheItem records that a region cached its entries up to last in one write. Once they
+// were dropped for another reason the item is stale.
 type cacheItem struct {
 	region *Region
 	last   uint64
 }
 
-// entryOverhead is about what an entry takes in memory besides its bytes.
+// entryOverhead is the approximate memory of an entry besides its bytes.
 const entryOverhead = 128
 
 func cachedBytes(e *eraftpb.Entry) int64 {
 	return int64(len(e.Data)) + int64(len(e.Context)) + entryOverhead
 }
 
-// wrote takes account of a record that was published and keeps the limit.
+// wrote accounts for a published record and enforces the limit.
 func (c *cache) wrote(r *Region, rec *record, bytes int64) {
 	c.bytes.Add(bytes)
 	if rec.entries == nil || c.limit < 0 {
@@ -45,8 +45,8 @@ func (c *cache) wrote(r *Region, rec *record, bytes int64) {
 	}
 }
 
-// sweep drops the items that mean nothing any more, just before the queue would
-// grow, and lets it grow only if most of it is left.
+// sweep drops stale items just before the queue would grow, and lets it grow only if
+// most of it is left.
 func (c *cache) sweep() {
 	kept := c.queue[:0]
 	for _, item := range c.queue {
@@ -61,8 +61,8 @@ func (c *cache) sweep() {
 	}
 }
 
-// cache keeps the entries of a record that was just appended. What was cached
-// stays only if they follow it.
+// cache keeps the entries of a record that was just appended. Earlier cached entries
+// stay only if the new ones follow them.
 func (r *Region) cache(rec *record) (bytes int64) {
 	if r.store.cache.limit < 0 || rec.entries == nil {
 		return 0
@@ -106,8 +106,7 @@ func (r *Region) dropCached(last uint64) (bytes int64) {
 	return r.cutCache(r.cached.base, min(last, r.cached.end()-1)+1)
 }
 
-// Forget drops all cached entries: everybody who needs them has them, and nothing more
-// is expected soon.
+// Forget drops all cached entries. It is for an idle region whose replicas are up to date.
 func (r *Region) Forget() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

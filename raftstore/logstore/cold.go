@@ -6,26 +6,26 @@ import (
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 )
 
-// A region that nobody writes to keeps its last entries for ever, and with them
-// every segment from theirs on. Once a segment is old, the few entries that such
-// regions have in it are written again, at the end of the log, and it can go.
+// An idle region keeps its last entries indefinitely, which pins their segment and all
+// later ones. Once a segment is old, the few entries that such regions have in it are
+// rewritten at the end of the log, so that it can be purged.
 const (
-	// coldSegments is how far behind the active segment an entry is cold.
+	// coldSegments is how many segments before the active one an entry is cold.
 	coldSegments = 2
-	// coldShare is how many times its own size a log must pin to be moved, so that
-	// moving adds little to what is written anyway.
+	// coldShare is how many times its own size a log must pin to be moved, so that moving
+	// adds little to the normal writes.
 	coldShare = 4
 	// coldShareLong is the same for a log beyond carryBytes. Writers wait while it is
 	// moved, so that must be rare.
 	coldShareLong = 64
-	// coldBytes is the longest log that is moved. A longer one is kept for a replica that
-	// is away, which ends: it is back, or replaced.
+	// coldBytes is the longest log that is moved. A longer one is kept for an absent
+	// replica, which eventually returns or is replaced.
 	coldBytes = 16 << 20
-	// coldBytesAtOnce bounds what one Purge reads and writes.
+	// coldBytesAtOnce bounds the bytes that one Purge reads and writes.
 	coldBytesAtOnce = 4 << 20
 )
 
-// worthMoving reports whether a log of so many bytes is written again to give up the
+// worthMoving reports whether a log of this size should be rewritten to free the
 // segments that only it pins.
 func worthMoving(bytes, pinned int64) bool {
 	share := int64(coldShare)
@@ -97,11 +97,11 @@ type coldLog struct {
 	region  *Region
 	entries []*eraftpb.Entry
 	bytes   int64
-	first   position // of the first and the last of them: they say whether it is still the log
+	first   position // of the first and the last of them: they show whether the log has changed
 	last    position
 }
 
-// readCold reads the whole log. It may be another one a moment later.
+// readCold reads the whole log, which may change a moment later.
 func (r *Region) readCold() (coldLog, error) {
 	r.mu.RLock()
 	lo, hi := r.entries.base, r.entries.end()
@@ -118,8 +118,8 @@ func (r *Region) readCold() (coldLog, error) {
 	return log, err
 }
 
-// isStill says whether the region's log is the one that was read.
-func (l *coldLog) isStill() bool {
+// unchanged reports whether the region's log is the one that was read.
+func (l *coldLog) unchanged() bool {
 	l.region.mu.RLock()
 	defer l.region.mu.RUnlock()
 	e := &l.region.entries
@@ -127,14 +127,14 @@ func (l *coldLog) isStill() bool {
 		e.items[0] == l.first && e.items[len(e.items)-1] == l.last
 }
 
-// rewrite appends logs to where they are: the same entries, in a younger place.
-// Those that have changed since they were read are not cold.
+// rewrite appends the same entries again, to the active segment. It skips logs that
+// have changed since they were read.
 func (s *Store) rewrite(logs []coldLog) error {
 	s.writer.Lock()
 	defer s.writer.Unlock()
 	var g Group
 	for i := range logs {
-		if l := &logs[i]; l.isStill() { // and so its region was not destroyed
+		if l := &logs[i]; l.unchanged() { // and so its region was not destroyed
 			g.Append(l.region.id, l.entries)
 		}
 	}

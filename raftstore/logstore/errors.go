@@ -6,11 +6,11 @@ import (
 	"github.com/pkg/errors"
 )
 
-// ErrClosed answers every call that needs the files after Close.
+// ErrClosed is returned by every call that needs the files after Close.
 var ErrClosed = errors.New("raft log: closed")
 
-// Corrupt says that bytes which had been durable are damaged or missing. It is
-// never answered for a torn tail. The files are left as they were found.
+// Corrupt reports that bytes which had been durable are damaged or missing. It is never
+// returned for a torn tail. The files are left as they were found.
 type Corrupt struct {
 	File   string
 	Offset int64
@@ -21,8 +21,8 @@ func (e *Corrupt) Error() string {
 	return fmt.Sprintf("raft log %s: offset %d: corrupt: %s", e.File, e.Offset, e.What)
 }
 
-// Newer says that a file was written by a later version of this program. The
-// files are left as they were found.
+// Newer reports that a file was written by a later version of this program. The files
+// are left as they were found.
 type Newer struct {
 	File   string
 	Format uint32
@@ -34,7 +34,7 @@ func (e *Newer) Error() string {
 		e.File, e.Format, e.Known)
 }
 
-// TooLarge says that one Write was asked to write more than a group can hold.
+// TooLarge reports that one Write was asked to write more than a group can hold.
 // Nothing was written and the store is unharmed.
 type TooLarge struct {
 	Bytes, Max int64

@@ -69,9 +69,9 @@ func decodeSegmentHeader(file string, b []byte) (segmentHeader, error) {
 	}, nil
 }
 
-// groupHeader stands before the records of one Write.
+// groupHeader precedes the records of one Write.
 type groupHeader struct {
-	payload    uint32 // bytes of records behind the header
+	payload    uint32 // bytes of records after the header
 	previous   uint32 // the sum of the group before this one
 	generation uint64
 	sequence   uint64 // counts groups from 1, over all segments

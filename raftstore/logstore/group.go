@@ -8,9 +8,9 @@ import (
 // maxStateKey bounds the keys of SetState.
 const maxStateKey = 15
 
-// Group is what one round wants written: an ordered list of changes to any
-// number of regions. It is data and touches no file. A Group is not safe for
-// concurrent use; after Write it may be Reset and used again.
+// Group is an ordered list of changes to any number of regions. It is data and touches
+// no file. A Group is not safe for concurrent use; after Write it may be Reset and used
+// again.
 //
 // A Group keeps the entries and values it is given, and so does the store's
 // cache afterwards: they must not be changed any more.
@@ -19,7 +19,7 @@ type Group struct {
 	bytes int
 }
 
-// op is one change, as asked for. Which fields count is told by its kind.
+// op is one change. Its kind determines which fields are used.
 type op struct {
 	kind    kind
 	region  uint64
@@ -69,29 +69,27 @@ func (g *Group) SetState(region uint64, key byte, value []byte) {
 	g.add(op{kind: stateSet, region: region, key: key, value: value})
 }
 
-// Begin makes a region's log empty; it goes on behind index, which counts as an
-// entry of the given term. So a new region begins, and so a snapshot replaces a
-// log.
+// Begin empties a region's log. The log continues after index, which counts as an entry
+// of the given term. New regions and snapshots use it.
 func (g *Group) Begin(region, index, term uint64) {
 	g.add(op{kind: begun, region: region, index: index, term: term})
 }
 
-// Compact says that the entries up to index, the last of them of the given term,
-// are not needed any more; what follows stays. Beyond the last entry it is the
-// same as Begin, and an index that is already cut is ignored.
+// Compact drops the entries up to index, whose term is given; later entries stay.
+// Beyond the last entry it equals Begin. An index that is already compacted is ignored.
 func (g *Group) Compact(region, index, term uint64) {
 	g.add(op{kind: compacted, region: region, index: index, term: term})
 }
 
-// Destroy forgets a region: entries, hard state and marks.
+// Destroy removes a region: entries, hard state and marks.
 func (g *Group) Destroy(region uint64) {
 	g.add(op{kind: destroyed, region: region})
 }
 
-// Empty says whether nothing has been added since Reset.
+// Empty reports whether nothing has been added since Reset.
 func (g *Group) Empty() bool { return len(g.ops) == 0 }
 
-// Bytes is about what the group will take in the log, before padding.
+// Bytes returns the approximate size of the group in the log, before padding.
 func (g *Group) Bytes() int { return g.bytes }
 
 // Reset empties the group for reuse.
@@ -100,7 +98,7 @@ func (g *Group) Reset() {
 	g.ops, g.bytes = g.ops[:0], 0
 }
 
-// opBytes is about what an op takes besides entries and values.
+// opBytes is the approximate size of an op without entries and values.
 const opBytes = 16
 
 func (g *Group) add(o op) {

@@ -7,28 +7,28 @@ import (
 	"github.com/pkg/errors"
 )
 
-// Inspection is a log as somebody sees it who only looks.
+// Inspection is the result of reading a log without changing it.
 type Inspection struct {
 	// Log shows the regions as Open would; when Refusal is set, as they were up to
 	// the first damage. It is for reading.
 	Log *Store
 
-	// Refusal is what Open would answer: a *Corrupt, a *Newer, or nil.
+	// Refusal is the error that Open would return: a *Corrupt, a *Newer, or nil.
 	Refusal error
 
 	Segments []SegmentSummary // ascending
 }
 
-// SegmentSummary is what the groups of one file look like, each judged by itself.
+// SegmentSummary describes the groups of one file, each validated separately.
 type SegmentSummary struct {
 	File        string `json:"file"`
 	Bytes       int64  `json:"bytes"`
 	Groups      int    `json:"groups"`         // whole ones
 	First       uint64 `json:"first_sequence"` // of them; 0 when there is none
 	Last        uint64 `json:"last_sequence"`
-	End         int64  `json:"end"`               // behind the last whole group
-	Torn        bool   `json:"torn"`              // a group was begun there, and never answered for
-	Damaged     []Gap  `json:"damaged,omitempty"` // places with whole groups behind them
+	End         int64  `json:"end"`               // after the last whole group
+	Torn        bool   `json:"torn"`              // a group was begun there, and never acknowledged
+	Damaged     []Gap  `json:"damaged,omitempty"` // gaps that intact groups follow
 	Unreadable  string `json:"unreadable,omitempty"`
 	groupHeader groupHeader
 }
@@ -78,7 +78,7 @@ func (is *Inspection) markTorn() {
 	}
 }
 
-// summarise reads all groups of a segment, also those behind damage.
+// summarise reads all groups of a segment, and continues past damage.
 func (f *files) summarise(number uint64) SegmentSummary {
 	sum := SegmentSummary{File: segmentName(number, segmentSuffix), End: blockBytes}
 	if info, err := f.fs.Stat(f.path(sum.File)); err == nil {

@@ -15,14 +15,14 @@ type Store struct {
 	files   files
 	metrics *metrics
 
-	// purging is held by Purge. It comes before writer.
+	// purging is held by Purge. It is locked before writer.
 	purging sync.Mutex
-	settled uint64 // under purging: with this last group there was nothing to give up
+	settled uint64 // under purging: with this last group there was nothing to purge
 
-	// writer is held while something is written; it comes before mu and before
-	// the locks of regions.
+	// writer is held while something is written; it is locked before mu and before the
+	// locks of regions.
 	writer   sync.Mutex
-	failed   error // the first error, and the last word
+	failed   error // the first error; it is permanent
 	encoder  encoder
 	active   *segment
 	at       int64         // where the next group goes in active
@@ -36,8 +36,8 @@ type Store struct {
 
 	pinnedBy atomic.Uint64 // of Stats
 
-	// mu guards what readers look up. It comes after the locks of regions and is
-	// held for the look-up only.
+	// mu guards the fields below. It is locked after the locks of regions and is held for
+	// the look-up only.
 	mu       sync.RWMutex
 	regions  map[uint64]*Region
 	segments []*segment // contiguous numbers; the last is active
@@ -54,8 +54,8 @@ type preparation struct {
 // survive a crash. When it returns nil they are durable and readers see them. It
 // must not be called concurrently with itself.
 //
-// Any error but TooLarge is final: every later call answers it, and what became
-// of the groups is known only after the next Open.
+// Any error but TooLarge is final: every later call returns it, and only the next Open
+// shows whether the groups were written.
 func (s *Store) Write(groups ...*Group) error {
 	s.writer.Lock()
 	defer s.writer.Unlock()
@@ -89,8 +89,8 @@ func (s *Store) write(groups ...*Group) error {
 	return nil
 }
 
-// Sequence counts the groups that are durable, from the first one that this log ever had.
-// It never falls, unless the directory is set back.
+// Sequence counts the groups that are durable, from the first one that this log ever
+// had. It never falls, unless the directory is restored from an older copy.
 func (s *Store) Sequence() uint64 { return s.sequence.Load() }
 
 // check panics when the groups would leave a hole in a log: nothing may be
@@ -140,7 +140,7 @@ func (s *Store) boundsOf(region uint64) bounds {
 	return bounds{truncated: r.truncated.index, last: r.last()}
 }
 
-// encode lays the groups out behind room for their header and pads them.
+// encode lays the groups out after room for their header and pads them.
 func (s *Store) encode(groups []*Group) error {
 	bytes := int64(groupHeaderBytes)
 	for _, g := range groups {
@@ -186,7 +186,7 @@ func (s *Store) append() (*segment, int64, error) {
 	return s.active, offset, nil
 }
 
-// makeRoom goes on to the next segment when bytes do not fit the active one.
+// makeRoom switches to the next segment when bytes do not fit the active one.
 func (s *Store) makeRoom(bytes int64) error {
 	for s.at+bytes > s.active.size {
 		if s.next == nil {
@@ -219,14 +219,14 @@ func (s *Store) prepare(bytes int64) {
 	})
 }
 
-// newHeader is the header of a segment's next use. The number is part of the
-// generation, so that a simulator that restarts with the same seed draws no
-// generation twice.
+// newHeader returns the header of a segment's next use. The number is part of the
+// generation, so that a simulator that restarts with the same seed draws no generation
+// twice.
 func (s *Store) newHeader(number uint64, size int64) segmentHeader {
 	return segmentHeader{number: number, generation: s.options.Rand.Uint64() ^ number, size: size}
 }
 
-// publish shows a record to readers. Recovery comes this way too.
+// publish shows a record to readers. Recovery calls it too.
 func (s *Store) publish(rec *record, in *segment, offset int64) {
 	if rec.kind == purged {
 		s.needed = max(s.needed, rec.index)
@@ -239,7 +239,7 @@ func (s *Store) publish(rec *record, in *segment, offset int64) {
 	s.cache.wrote(r, rec, r.apply(rec, in.number, offset))
 }
 
-// regionOf is the region of a record, which begins or ends with it if need be.
+// regionOf returns the region of a record, and creates or removes it as the record requires.
 func (s *Store) regionOf(rec *record, segment uint64) *Region {
 	s.mu.RLock()
 	r := s.regions[rec.region]
@@ -258,7 +258,7 @@ func (s *Store) regionOf(rec *record, segment uint64) *Region {
 	return r
 }
 
-// Region is the log of one region; false if the store has none.
+// Region returns the log of one region; false if the store has none.
 func (s *Store) Region(id uint64) (*Region, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -266,7 +266,7 @@ func (s *Store) Region(id uint64) (*Region, bool) {
 	return r, ok
 }
 
-// Regions are the ids of all regions, sorted.
+// Regions returns the ids of all regions, sorted.
 func (s *Store) Regions() []uint64 {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -275,15 +275,14 @@ func (s *Store) Regions() []uint64 {
 	return ids
 }
 
-// segment is the live segment of a number.
+// segment returns the live segment of a number.
 func (s *Store) segment(number uint64) *segment {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.segments[number-s.segments[0].number]
 }
 
-// Close releases the files. Everything Write has answered is durable already.
-// Readers must have ended.
+// Close releases the files. Every successful Write is already durable. Readers must have finished.
 func (s *Store) Close() error {
 	s.purging.Lock()
 	defer s.purging.Unlock()

@@ -28,7 +28,7 @@ type Stats struct {
 	PinnedBy   uint64 `json:"pinned_by"` // region that kept the oldest segment at the last Purge, 0: none
 }
 
-// Stats are cheap and may be asked from any goroutine.
+// Stats returns the current figures. It is cheap and safe for concurrent use.
 func (s *Store) Stats() Stats {
 	st := Stats{
 		Groups:           s.metrics.groups.Load(),
@@ -87,8 +87,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	return m, m.register(reg)
 }
 
-// register exports the metrics. A registerer that already knows them, from a
-// store that was opened before, goes on counting with its own.
+// register exports the metrics. It reuses collectors that an earlier store has registered.
 func (m *metrics) register(reg prometheus.Registerer) error {
 	for _, c := range []*prometheus.Counter{&m.groupsTotal, &m.entriesTotal, &m.bytesTotal, &m.paddingTotal, &m.tornTotal} {
 		if err := registerOrReuse(reg, c); err != nil {

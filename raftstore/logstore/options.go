@@ -40,9 +40,8 @@ type Options struct {
 	Logger  *slog.Logger          // nil discards
 	Metrics prometheus.Registerer // nil: Stats only
 
-	// Rand draws the generations of segments; nil takes a source of its own that
-	// nobody can predict. Whoever can predict a generation and choose the bytes of
-	// entries could forge a group.
+	// Rand draws the generations of segments; nil uses an unpredictable source. A client
+	// that can predict a generation and choose the bytes of entries could forge a group.
 	Rand *rand.Rand
 	// Now is the clock of the latency metrics; nil is time.Now.
 	Now func() time.Time

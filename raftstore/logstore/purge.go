@@ -1,11 +1,10 @@
 package logstore
 
-// Purge gives up the oldest segments that nothing needs, down to the first one
-// that holds a live entry, a reader or the writer's place. States that were last
-// written in them are written forward first, together with the mark that from
-// then on they may be missing.
+// Purge frees the oldest segments, up to the first one that holds a live entry, has a
+// reader or is active. It first rewrites the states that were last written in them,
+// together with the mark that these segments may be missing.
 //
-// It may run beside Write. Its errors are as final as those of Write.
+// It may run concurrently with Write. Its errors are as final as those of Write.
 func (s *Store) Purge() error {
 	s.purging.Lock()
 	defer s.purging.Unlock()
@@ -43,8 +42,8 @@ func (s *Store) failure() error {
 	return s.failed
 }
 
-// floor is the first segment that holds a live entry. It may rise while it is
-// looked for, but never fall: new entries go to the active segment.
+// floor returns the first segment that holds a live entry. It may rise during the
+// search, but never fall: new entries go to the active segment.
 func (s *Store) floor() uint64 {
 	s.writer.Lock()
 	floor := s.active.number
@@ -67,7 +66,7 @@ func (s *Store) floor() uint64 {
 // all regions.
 const carryBytes = 1 << 20
 
-// carry writes forward the states that lie below floor, and the mark.
+// carry rewrites the states in segments below floor, and then writes the purged mark.
 func (s *Store) carry(floor uint64) error {
 	var g Group
 	regions := s.Regions()

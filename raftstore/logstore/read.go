@@ -11,8 +11,8 @@ import (
 // maxBytes, but at least one. They must not be changed. An entry counts as many
 // bytes as it takes in the log, which is its data and context and up to 15 more.
 //
-// Young entries come from memory; older ones are read from their files and
-// checked, and damage is a *Corrupt.
+// Recent entries come from memory; older ones are read from their files and checked,
+// and damage is a *Corrupt.
 func (r *Region) Entries(lo, hi, maxBytes uint64) ([]*eraftpb.Entry, error) {
 	p, err := r.plan(lo, hi, maxBytes)
 	if err != nil {
@@ -22,8 +22,8 @@ func (r *Region) Entries(lo, hi, maxBytes uint64) ([]*eraftpb.Entry, error) {
 	return p.execute()
 }
 
-// readPlan is what Entries found out under the region's lock: the positions to
-// read, whose segments it holds, and the cached entries that follow them.
+// readPlan is computed under the region's lock: the positions to read, whose segments
+// it holds, and the cached entries that follow them.
 type readPlan struct {
 	region   uint64
 	first    uint64
@@ -96,7 +96,7 @@ const (
 	spanGapBytes = 32 << 10 // of other regions' entries, rather read than skipped
 )
 
-// spanEnd is the end of the positions from at on that one read should fetch.
+// spanEnd returns the end of the positions from at on that one read should fetch.
 func spanEnd(ps []position, at int) int {
 	first := ps[at]
 	to := at + 1

@@ -47,7 +47,7 @@ type encoder struct {
 // keepBufferBytes is how large the buffer may stay between two groups.
 const keepBufferBytes = 4 << 20
 
-// begin starts a group after room for its header; it will take about so many bytes.
+// begin starts a group of about the given size, after room for its header.
 func (enc *encoder) begin(room, bytes int) {
 	enc.buf = slices.Grow(enc.buf[:0], max(room, bytes))[:room]
 }
@@ -61,7 +61,7 @@ func (enc *encoder) pad(block int) []byte {
 	return enc.buf
 }
 
-// release lets go of what the group referred to.
+// release drops the references to the group's data.
 func (enc *encoder) release() {
 	clear(enc.records)
 	enc.records, enc.places = enc.records[:0], enc.places[:0]
@@ -126,7 +126,7 @@ func entryBodyBytes(e *eraftpb.Entry) int {
 	return 1 + uvarintBytes(e.Term) + uvarintBytes(uint64(len(e.Context))) + len(e.Context) + len(e.Data)
 }
 
-// entryBytes is what an entry takes in a record.
+// entryBytes returns the size of an entry in a record.
 func entryBytes(e *eraftpb.Entry) int {
 	body := entryBodyBytes(e)
 	return uvarintBytes(uint64(body)) + body
@@ -161,8 +161,7 @@ func emptyToNil(b []byte) []byte {
 
 var errShort = errors.New("record ends early")
 
-// decoder takes the payload of a group apart. After a short read it answers
-// zeros and failed stays set.
+// decoder decodes the payload of a group. After a short read it returns zeros and failed stays set.
 type decoder struct {
 	buf    []byte
 	at     int
@@ -172,7 +171,7 @@ type decoder struct {
 
 func (d *decoder) more() bool { return d.at < len(d.buf) }
 
-// next is the record at the decoder's position. Values alias the buffer.
+// next returns the record at the decoder's position. Values alias the buffer.
 func (d *decoder) next() (record, error) {
 	r := record{op: op{kind: kind(d.byte()), region: d.uvarint()}}
 	switch r.kind {

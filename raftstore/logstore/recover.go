@@ -47,13 +47,13 @@ func newStore(fs vfs.FS, dir string, o Options) (*Store, error) {
 	}, nil
 }
 
-// recover brings back what was durable, in this order:
+// recover restores the durable state, in this order:
 //
-//  1. look at every name and every header, and at nothing else;
-//  2. replay the groups and tell a clean end, a torn tail and damage apart;
+//  1. read only the names and the headers;
+//  2. replay the groups, and distinguish a clean end, a torn tail and damage;
 //  3. check that no segment and no entry is missing;
-//  4. only now touch the files: sync what was read, so that nothing is shown that
-//     a power cut could still take back, and tidy up what is not of the log.
+//  4. only then change files: sync the active segment, so that readers see nothing that
+//     a power cut could undo, and remove leftover files.
 func (s *Store) recover() error {
 	found, err := s.read()
 	if err != nil {
@@ -65,8 +65,7 @@ func (s *Store) recover() error {
 	return s.settle(found)
 }
 
-// read is the part of recover that only reads. Without an error and a segment, there
-// is no log yet.
+// read is the read-only part of recover. If it succeeds and finds no segment, no log exists yet.
 func (s *Store) read() (found, error) {
 	found, err := s.files.look()
 	if err != nil {
@@ -127,7 +126,7 @@ func makeDir(fs vfs.FS, dir string) error {
 	return (&files{fs: fs, dir: parent}).syncDir()
 }
 
-// checkComplete finds what is missing although all that is there is sound.
+// checkComplete detects missing segments and entries after a successful replay.
 func (s *Store) checkComplete() error {
 	if first := s.segments[0].number; first > s.needed {
 		return &Corrupt{File: segmentName(first-1, segmentSuffix), What: "the segment is missing"}
@@ -145,9 +144,9 @@ func (s *Store) checkComplete() error {
 	return nil
 }
 
-// settle makes durable what was read and leaves only the log and spares in the
-// directory. Segments behind the active one hold nothing or a torn group; they
-// become spares, so that their generation is not used again.
+// settle syncs the replayed data and leaves only the log and spares in the directory.
+// Segments after the active one hold nothing or a torn group; they become spares, so
+// that their generation is not used again.
 func (s *Store) settle(found found) error {
 	if err := s.active.file.SyncData(); err != nil {
 		return errors.Wrapf(err, "raft log: sync %s", s.active.name)
@@ -195,14 +194,14 @@ func (f *files) tidy(found found, first uint64) error {
 	return f.syncDir()
 }
 
-// found is what lies in a log directory.
+// found lists the files of a log directory.
 type found struct {
 	segments []uint64 // numbers, ascending
 	spares   []uint64
 	temps    []uint64
 }
 
-// run is the newest segments without a gap.
+// run returns the newest contiguous segments.
 func (f found) run() []uint64 {
 	from := len(f.segments)
 	for from > 0 && (from == len(f.segments) || f.segments[from-1]+1 == f.segments[from]) {

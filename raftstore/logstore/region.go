@@ -9,9 +9,9 @@ import (
 	"github.com/flotillakv/flotilla/raft"
 )
 
-// Region is the log and the durable state of one region, as far as Write has
-// made them durable. All methods may be called from any goroutine. A Region that
-// was destroyed is empty and stays so; its id may begin anew as another Region.
+// Region is the log and the durable state of one region, as far as Write has made them
+// durable. All methods may be called from any goroutine. A Region that was destroyed is
+// empty and stays so; its id may be used again by another Region.
 type Region struct {
 	id    uint64
 	store *Store
@@ -20,7 +20,7 @@ type Region struct {
 	hard  hardState
 	marks []mark // sorted by key
 
-	// The log is cut up to truncated; entries holds the rest.
+	// The log is compacted up to truncated; entries holds the rest.
 	//
 	// INVARIANT: entries.base == truncated.index+1, outside of recovery.
 	// INVARIANT: the segments of entries do not fall with the index, because an
@@ -30,14 +30,14 @@ type Region struct {
 	bytes     int64 // of entries
 	terms     []termRun
 
-	// cached are the youngest entries, in memory: a suffix of the log.
+	// cached are the newest entries, in memory: a suffix of the log.
 	cached window[*eraftpb.Entry]
 
 	// The segments in which the states above were last written.
 	hardSegment, truncatedSegment uint64
 }
 
-// position says where an entry is and how to know that it is still itself.
+// position is the location and the checksum of an entry.
 type position struct {
 	segment, offset, length, sum uint32
 }
@@ -58,52 +58,52 @@ func newRegion(id uint64, s *Store, segment uint64) *Region {
 	return r
 }
 
-// ID is the region's.
+// ID returns the region's id.
 func (r *Region) ID() uint64 { return r.id }
 
-// HardState is what SetHardState wrote last; zero if it never did.
+// HardState returns the last hard state written, or zero if there is none.
 func (r *Region) HardState() eraftpb.HardState {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	return eraftpb.HardState{Term: r.hard.term, Vote: r.hard.vote, Commit: r.hard.commit}
 }
 
-// FirstIndex is the index of the first entry, or where it would be.
+// FirstIndex returns the index of the first entry, or where it would be.
 func (r *Region) FirstIndex() uint64 {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	return r.truncated.index + 1
 }
 
-// LastIndex is the index of the last entry; FirstIndex-1 if there is none.
+// LastIndex returns the index of the last entry; FirstIndex-1 if there is none.
 func (r *Region) LastIndex() uint64 {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	return r.last()
 }
 
-// TruncatedIndex is the index up to which the log was cut.
+// TruncatedIndex returns the index up to which the log was compacted.
 func (r *Region) TruncatedIndex() uint64 {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	return r.truncated.index
 }
 
-// TruncatedTerm is the term of the entry at TruncatedIndex.
+// TruncatedTerm returns the term of the entry at TruncatedIndex.
 func (r *Region) TruncatedTerm() uint64 {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	return r.truncated.term
 }
 
-// Bytes is what the entries take in the segments.
+// Bytes returns the size of the entries in the segments.
 func (r *Region) Bytes() int64 {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	return r.bytes
 }
 
-// State is a mark set by SetState, nil if there is none. It must not be changed.
+// State returns a mark set by SetState, nil if there is none. It must not be changed.
 func (r *Region) State(key byte) []byte {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
@@ -113,7 +113,7 @@ func (r *Region) State(key byte) []byte {
 	return nil
 }
 
-// Term of the entry at index: known from TruncatedIndex to LastIndex.
+// Term returns the term of an entry from TruncatedIndex to LastIndex.
 func (r *Region) Term(index uint64) (uint64, error) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
@@ -130,7 +130,7 @@ func (r *Region) Term(index uint64) (uint64, error) {
 
 func (r *Region) last() uint64 { return r.entries.end() - 1 }
 
-// term of an entry that exists.
+// term returns the term of an existing entry.
 func (r *Region) term(index uint64) uint64 {
 	after := sort.Search(len(r.terms), func(i int) bool { return r.terms[i].first > index })
 	return r.terms[after-1].term
@@ -141,9 +141,8 @@ func (r *Region) mark(key byte) (i int, found bool) {
 	return i, i < len(r.marks) && r.marks[i].key == key
 }
 
-// apply publishes one record that lies in a group whose first byte is at offset
-// of segment. It returns how many bytes of cached entries it added; a negative
-// number were dropped.
+// apply publishes one record that lies in a group whose first byte is at offset of
+// segment. It returns the change in cached bytes.
 //
 // Replay may begin in the middle of history, with records about entries that
 // were purged: it then sees gaps, which the records that allowed the purge close
@@ -257,7 +256,7 @@ func (r *Region) setMark(key byte, value []byte, segment uint64) {
 	r.marks[i] = m
 }
 
-// firstSegment is the segment of the oldest live entry.
+// firstSegment returns the segment of the oldest live entry.
 func (r *Region) firstSegment() (segment uint64, ok bool) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
@@ -267,8 +266,7 @@ func (r *Region) firstSegment() (segment uint64, ok bool) {
 	return uint64(r.entries.items[0].segment), true
 }
 
-// stateSegment is the oldest segment in which a state of the region was last
-// written.
+// stateSegment returns the oldest segment in which a state of the region was last written.
 func (r *Region) stateSegment() uint64 {
 	r.mu.RLock()
 	defer r.mu.RUnlock()

@@ -6,14 +6,13 @@ import (
 	"github.com/pkg/errors"
 )
 
-// replay publishes all groups of the segments, and leaves the writer's place
-// behind the last of them.
+// replay publishes all groups of the segments, and leaves the write position after the
+// last of them.
 //
-// Groups are numbered without gaps over all segments, and each is written only
-// after the one before was synced. So where the groups of a segment end, either
-// the next segment goes on with the very next number, and nothing was lost; or
-// nothing follows anywhere, and what lies there was never answered for.
-// Everything else is damage.
+// Groups are numbered without gaps over all segments, and each is written only after
+// the one before was synced. So where the groups of a segment end, either the next
+// segment continues with the very next number, and nothing was lost; or nothing follows
+// anywhere, and the bytes there were never acknowledged. Everything else is damage.
 func (s *Store) replay() error {
 	var ends []*scanner // of segments since the last group; nothing followed yet
 	for _, seg := range s.segments {
@@ -64,15 +63,14 @@ func (s *Store) checkFollows(g group, scan *scanner, ends []*scanner) error {
 	return s.gap(g, scan, ends)
 }
 
-// gap says where the groups are missing that should come before g, the first that
-// was found again.
+// gap returns the error that locates the groups missing before g.
 func (s *Store) gap(g group, scan *scanner, ends []*scanner) error {
 	where := scan
 	if len(ends) > 0 {
 		where = ends[0]
 	}
 	for _, end := range ends {
-		if err := s.checkNothingBehind(end); err != nil {
+		if err := s.checkNoLaterGroup(end); err != nil {
 			return err
 		}
 		if end.at == blockBytes { // rather a damaged first group than an unused segment
@@ -83,8 +81,7 @@ func (s *Store) gap(g group, scan *scanner, ends []*scanner) error {
 		What: fmt.Sprintf("group %d should follow here, but the next one is %d in %s", s.sequence.Load()+1, g.sequence, scan.segment.name)}
 }
 
-// replayGroup publishes a group and moves the writer's place and the scan
-// behind it.
+// replayGroup publishes a group and moves the write position and the scan past it.
 func (s *Store) replayGroup(scan *scanner, g group) error {
 	d := decoder{buf: g.bytes, at: groupHeaderBytes}
 	for d.more() {
@@ -101,9 +98,9 @@ func (s *Store) replayGroup(scan *scanner, g group) error {
 	return nil
 }
 
-// checkEnd judges a place behind which no segment goes on.
+// checkEnd checks the end of a segment when no later segment has a group.
 func (s *Store) checkEnd(end *scanner) error {
-	if err := s.checkNothingBehind(end); err != nil {
+	if err := s.checkNoLaterGroup(end); err != nil {
 		return err
 	}
 	torn, err := end.torn(s.sequence.Load() + 1)
@@ -115,9 +112,9 @@ func (s *Store) checkEnd(end *scanner) error {
 	return err
 }
 
-// checkNothingBehind looks for a later group in the same segment: it proves that
-// what lies at the end of the scan was durable once.
-func (s *Store) checkNothingBehind(end *scanner) error {
+// checkNoLaterGroup looks for a later group in the same segment: it proves that the
+// bytes at the end of the scan were durable once.
+func (s *Store) checkNoLaterGroup(end *scanner) error {
 	for at := end.at + blockBytes; at < end.segment.size; at += blockBytes {
 		g, ok, err := end.group(at)
 		if err != nil {
@@ -141,7 +138,7 @@ type group struct {
 // scanner reads the groups of one segment.
 type scanner struct {
 	segment *segment
-	at      int64 // behind the last good group
+	at      int64 // after the last good group
 
 	buf   []byte
 	bufAt int64
@@ -150,8 +147,7 @@ type scanner struct {
 // scanBytes is read at once, unless one group is larger.
 const scanBytes = 1 << 20
 
-// group is the group at an offset; false if there is none that is whole and of
-// this use of the file.
+// group returns the group at an offset, or false if no intact group of this generation is there.
 func (sc *scanner) group(at int64) (group, bool, error) {
 	h, sum, ok, err := sc.header(at)
 	if !ok || err != nil {
@@ -164,8 +160,8 @@ func (sc *scanner) group(at int64) (group, bool, error) {
 	return group{groupHeader: h, sum: sum, bytes: b}, true, nil
 }
 
-// header is a group's header at an offset, if one of this generation is there
-// that fits the segment.
+// header returns a group's header at an offset, if one of this generation is there that
+// fits the segment.
 func (sc *scanner) header(at int64) (h groupHeader, sum uint32, ok bool, err error) {
 	if at+groupHeaderBytes > sc.segment.size {
 		return h, 0, false, nil
@@ -180,7 +176,7 @@ func (sc *scanner) header(at int64) (h groupHeader, sum uint32, ok bool, err err
 	return h, sum, ok, nil
 }
 
-// torn says whether the beginning of the given group lies at the scan's end.
+// torn reports whether the beginning of the given group lies at the scan's end.
 func (sc *scanner) torn(sequence uint64) (bool, error) {
 	h, _, ok, err := sc.header(sc.at)
 	return ok && h.sequence == sequence, err

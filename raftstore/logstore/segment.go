@@ -20,8 +20,8 @@ const (
 	category = vfs.DiskWriteCategory("raft-log")
 )
 
-// segment is one file of the log. A reader holds it with acquire, so that Purge
-// does not give the file another content under the reader's hands.
+// segment is one file of the log. A reader holds it with acquire, so that Purge does
+// not recycle the file during the read.
 type segment struct {
 	segmentHeader
 	name string
@@ -37,7 +37,7 @@ func segmentName(number uint64, suffix string) string {
 	return fmt.Sprintf("%016d%s", number, suffix)
 }
 
-// parseName is the number of a file with the given suffix.
+// parseName returns the number of a file with the given suffix.
 func parseName(name, suffix string) (number uint64, ok bool) {
 	digits, ok := strings.CutSuffix(name, suffix)
 	if !ok {
@@ -118,8 +118,8 @@ func (f *files) make(h segmentHeader) (*segment, error) {
 // log's own syncs never wait for much of it.
 const fillBytes = 1 << 20
 
-// fill makes a durable file of zeros behind a header: its blocks exist, and a sync
-// of later writes has no metadata to write.
+// fill makes a durable file of zeros after a header: its blocks exist, and a sync of
+// later writes has no metadata to write.
 func (f *files) fill(name string, h segmentHeader) error {
 	file, err := f.fs.Create(f.path(name), category)
 	if err != nil {
@@ -131,7 +131,7 @@ func (f *files) fill(name string, h segmentHeader) error {
 	}
 	zeros := make([]byte, min(fillBytes, h.size))
 	for at := int64(blockBytes); at < h.size; at += int64(len(zeros)) {
-		clear(zeros) // a file may change what it was given
+		clear(zeros) // Write may modify its argument
 		zeros = zeros[:min(int64(len(zeros)), h.size-at)]
 		if _, err := file.Write(zeros); err != nil {
 			return errors.Wrapf(err, "raft log: fill segment %d", h.number)
@@ -169,9 +169,9 @@ func (f *files) takeSpare(size int64) (spare, bool) {
 	return taken, true
 }
 
-// retire takes segments that hold nothing needed out of the log: they become
-// spares or go. The names are durable before a spare may be overwritten;
-// otherwise a crash could bring an old name back with a new header in it.
+// retire takes obsolete segments out of the log: they become spares or are removed. The
+// names are durable before a spare may be overwritten; otherwise a crash could bring an
+// old name back with a new header in it.
 func (f *files) retire(segments []*segment) error {
 	var spares []spare
 	for _, s := range segments {
@@ -209,7 +209,7 @@ func (f *files) spareRoom() int {
 	return f.keep - len(f.spares)
 }
 
-// addSpare takes a spare unless there are enough or its size has gone out of use.
+// addSpare keeps a spare unless there are enough or its size differs from fullSize.
 func (f *files) addSpare(s spare) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

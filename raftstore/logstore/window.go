@@ -6,12 +6,12 @@ type window[T any] struct {
 	items []T
 }
 
-// end is the index behind the last item.
+// end returns the index after the last item.
 func (w *window[T]) end() uint64 { return w.base + uint64(len(w.items)) }
 
 func (w *window[T]) at(index uint64) *T { return &w.items[index-w.base] }
 
-// slice is the items in [lo, hi).
+// slice returns the items in [lo, hi).
 func (w *window[T]) slice(lo, hi uint64) []T { return w.items[lo-w.base : hi-w.base] }
 
 // reset empties the window; the next item will have the index base.
