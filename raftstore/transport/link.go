@@ -18,7 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/proto/codec"
 )
 
-// link is the way to one store: at most one connection with one stream.
+// link sends to one store: at most one connection with one stream.
 type link struct {
 	transport *Transport
 	store     uint64
@@ -31,9 +31,9 @@ type link struct {
 	full  bool     // a message has been dropped since the queue was taken
 }
 
-// run connects when there is something to send and sends until the stream
-// breaks, again and again. What was queued for a broken connection is lost: it
-// would be stale by the time of the next one.
+// run connects when there is something to send and sends until the stream breaks, in a
+// loop. Messages queued for a broken connection are dropped: they would be stale by the
+// time of the next one.
 func (l *link) run() {
 	o, ctx := &l.transport.o, l.transport.ctx
 	pause, reported := time.Duration(0), false
@@ -86,7 +86,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// connection lives from one dialling to the end of the stream.
+// connection dials the store and sends until the stream ends.
 func (l *link) connection(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -94,7 +94,7 @@ func (l *link) connection(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = conn.Close() }() // it has nothing left to say
+	defer func() { _ = conn.Close() }() // its error is of no use
 	l.transport.metrics.connects.Inc()
 
 	ended := make(chan error, 1)

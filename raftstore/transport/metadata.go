@@ -18,7 +18,7 @@ const (
 	keyIncarnation = "flotilla-incarnation"
 )
 
-// header is what a stream says about itself when it opens.
+// header is the metadata with which a stream opens.
 type header struct {
 	cluster     uint64
 	from, to    uint64
@@ -46,7 +46,8 @@ func headerOf(ctx context.Context) (h header, err error) {
 	return h, nil
 }
 
-// checkAddressee says whether a stream is meant for this process, a store of this cluster.
+// checkAddressee returns an error unless a stream is meant for this process, a store of
+// this cluster.
 func (h header) checkAddressee(cluster, store, incarnation uint64) error {
 	switch {
 	case h.cluster != cluster:
@@ -61,7 +62,7 @@ func (h header) checkAddressee(cluster, store, incarnation uint64) error {
 	return nil
 }
 
-// StoreNotMatch says that something for one store arrived at another, as
+// StoreNotMatch reports that a stream or message for one store arrived at another, as
 // happens when an address is given to a new store.
 type StoreNotMatch struct{ Asked, Actual uint64 }
 

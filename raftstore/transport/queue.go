@@ -33,7 +33,7 @@ func (l *link) push(m *raft_serverpb.RaftMessage) {
 	}
 }
 
-// flush wakes the link when something waits.
+// flush wakes the link when messages are queued.
 func (l *link) flush() {
 	if l.waiting() {
 		l.signal()

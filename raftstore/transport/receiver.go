@@ -14,18 +14,17 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// Handler takes the messages that have arrived. It owns them. An error means
-// that the message was dropped.
+// Handler receives incoming messages and owns them. An error means that the message was dropped.
 type Handler interface {
 	HandleRaftMessage(*raft_serverpb.RaftMessage) error
 }
 
-// ReceiverOptions wire a Receiver.
+// ReceiverOptions configure a Receiver.
 type ReceiverOptions struct {
 	StoreID, ClusterID uint64
 	Incarnation        uint64 // as in Options
 	Handler            Handler
-	Snapshots          SnapshotHandler // nil: none are taken
+	Snapshots          SnapshotHandler // nil rejects snapshots
 	Logger             *slog.Logger
 	Metrics            prometheus.Registerer
 }
@@ -39,7 +38,7 @@ type Receiver struct {
 	senders map[uint64]*sender
 }
 
-// sender is what is open from one store, all of one incarnation.
+// sender holds the open streams of one store, all of one incarnation.
 type sender struct {
 	incarnation uint64
 	streams     map[*context.CancelCauseFunc]struct{}
@@ -69,7 +68,7 @@ func (r *Receiver) Raft(stream tikvpb.Tikv_RaftServer) error {
 	}, func() error { return stream.SendAndClose(&raft_serverpb.Done{}) })
 }
 
-// serve lives as long as the stream may be heard. Receiving blocks, so it has a
+// serve runs until the stream ends or is superseded. Receiving blocks, so it has a
 // goroutine of its own, which gRPC ends when this function has returned.
 func (r *Receiver) serve(ctx context.Context, receive func() ([]*raft_serverpb.RaftMessage, error), done func() error) error {
 	ctx, h, leave, err := r.admit(ctx)
@@ -91,8 +90,8 @@ func (r *Receiver) serve(ctx context.Context, receive func() ([]*raft_serverpb.R
 	return err
 }
 
-// admit checks who opens a stream. The context it returns ends when the stream must
-// not be heard any more.
+// admit checks the sender of a stream. The returned context ends when the stream ends
+// or is superseded.
 func (r *Receiver) admit(ctx context.Context) (_ context.Context, h header, leave func(), err error) {
 	if h, err = headerOf(ctx); err != nil {
 		return nil, h, nil, err
@@ -130,9 +129,9 @@ func (r *Receiver) pump(ctx context.Context, from uint64, receive func() ([]*raf
 	}
 }
 
-// deliver hands a message on. One for another store ends the stream, so that its
-// sender looks the address up again; and so does one that claims to be from a
-// store other than the stream's.
+// deliver passes a message to the handler. A message for another store ends the stream,
+// so that the sender looks the address up again. So does a message from a store other
+// than the stream's.
 func (r *Receiver) deliver(from uint64, m *raft_serverpb.RaftMessage) error {
 	if to := m.GetToPeer().GetStoreId(); to != r.o.StoreID {
 		r.metrics.dropped.Inc()
@@ -150,9 +149,9 @@ func (r *Receiver) deliver(from uint64, m *raft_serverpb.RaftMessage) error {
 	return nil
 }
 
-// enter admits a stream. A later incarnation ends the streams of an earlier one;
-// an earlier one is refused as long as a later one is heard. (When none is, it
-// is admitted: the store's clock may have been set back between two starts.)
+// enter admits a stream. A later incarnation ends the streams of an earlier one; an
+// earlier one is rejected while a later one has a stream. (Otherwise it is admitted:
+// the store's clock may have been set back between two starts.)
 func (r *Receiver) enter(h header, cancel *context.CancelCauseFunc) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -16,17 +16,17 @@ import (
 	"github.com/flotillakv/flotilla/snap"
 )
 
-// A snapshot travels over a stream of its own, on a connection of its own, so that
-// no heartbeat ever waits behind it. The first chunk has the Raft message and no
-// data. The receiver answers with its header, which says how much of the file it
-// has already; the chunks that follow have data and no message, and Done says that
-// the file is whole, durable and handed on.
+// A snapshot travels over a stream of its own, on a connection of its own, so that no
+// heartbeat ever waits for it. The first chunk has the Raft message and no data. The
+// receiver answers with its header, which says how much of the file it has already; the
+// chunks that follow have data and no message, and Done says that the file is complete
+// and durable and the message delivered.
 
 // keyHave is the answer's header: how many bytes of the file are here already.
 const keyHave = "flotilla-snapshot-have"
 
-// OpenSnapshot opens a stream to the store of the message's ToPeer, offers the
-// snapshot on it and says how much of its file is there. The stream lives until
+// OpenSnapshot opens a stream to the store of the message's ToPeer, offers the snapshot
+// on it and returns how many bytes of the file the receiver has. The stream lives until
 // ctx ends, and so does its connection.
 func (t *Transport) OpenSnapshot(ctx context.Context, m *raft_serverpb.RaftMessage) (snap.SendStream, int64, error) {
 	to := m.GetToPeer().GetStoreId()
@@ -38,7 +38,7 @@ func (t *Transport) OpenSnapshot(ctx context.Context, m *raft_serverpb.RaftMessa
 	if err != nil {
 		return nil, 0, errors.Wrapf(err, "dial store %d", to)
 	}
-	context.AfterFunc(ctx, func() { _ = conn.Close() }) // it has nothing left to say
+	context.AfterFunc(ctx, func() { _ = conn.Close() }) // its error is of no use
 	h := header{cluster: t.o.ClusterID, from: t.o.StoreID, to: to, incarnation: t.o.Incarnation}
 	stream, err := tikvpb.NewTikvClient(conn).Snapshot(h.outgoing(ctx))
 	if err != nil {
@@ -51,7 +51,7 @@ func (t *Transport) OpenSnapshot(ctx context.Context, m *raft_serverpb.RaftMessa
 
 type snapshotSender struct{ stream tikvpb.Tikv_SnapshotClient }
 
-// offer sends the message and waits for what the receiver says to it.
+// offer sends the message and waits for the receiver's answer.
 func (s snapshotSender) offer(m *raft_serverpb.RaftMessage) (have int64, err error) {
 	if err := s.stream.Send(&raft_serverpb.SnapshotChunk{Message: m}); err != nil && !errors.Is(err, io.EOF) {
 		return 0, err
@@ -76,7 +76,7 @@ func (s snapshotSender) CloseAndRecv() error {
 	return s.verdict(nil)
 }
 
-// verdict is the receiver's last word, or without one.
+// verdict waits for the receiver's final status. It returns without if that status is OK.
 func (s snapshotSender) verdict(without error) error {
 	err := s.stream.RecvMsg(&raft_serverpb.Done{})
 	switch {
@@ -88,7 +88,7 @@ func (s snapshotSender) verdict(without error) error {
 	return err
 }
 
-// isRefusal tells what the receiver decided from what befell the stream.
+// isRefusal reports whether c is a rejection by the receiver rather than a stream failure.
 func isRefusal(c codes.Code) bool {
 	switch c {
 	case codes.ResourceExhausted, codes.FailedPrecondition, codes.InvalidArgument, codes.PermissionDenied, codes.Unimplemented:
@@ -97,10 +97,10 @@ func isRefusal(c codes.Code) bool {
 	return false
 }
 
-// SnapshotHandler takes the snapshots that arrive.
+// SnapshotHandler receives incoming snapshots.
 type SnapshotHandler interface {
-	// ReceiveSnapshot takes the message and then its file. It returns when the file
-	// is here and the message handed on, or why not.
+	// ReceiveSnapshot receives the file of a message. It returns nil once the file is
+	// stored and the message delivered.
 	ReceiveSnapshot(ctx context.Context, m *raft_serverpb.RaftMessage, stream snap.ReceiveStream) error
 }
 
@@ -152,8 +152,8 @@ func (s snapshotReceiver) Recv() ([]byte, error) {
 	return chunk.GetData(), err
 }
 
-// snapshotStatus says on the wire why a snapshot was not taken. What another
-// stream could do better is not called a refusal.
+// snapshotStatus converts an error to a gRPC status. Errors that a new stream may avoid
+// get codes for which isRefusal is false.
 func snapshotStatus(err error) error {
 	if _, already := status.FromError(err); already {
 		return err

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc"
 )
 
-// Options wire a Transport. Zero limits get their defaults.
+// Options configure a Transport. Zero limits get their defaults.
 type Options struct {
 	StoreID, ClusterID uint64
 
@@ -19,10 +19,10 @@ type Options struct {
 	// the start in nanoseconds.
 	Incarnation uint64
 
-	// Resolve finds the address of a store. It is asked for every connection.
+	// Resolve finds the address of a store. It is called for every connection.
 	Resolve func(ctx context.Context, store uint64) (addr string, err error)
 
-	// Unreachable hears that messages to a store were lost. It must not block.
+	// Unreachable is called when messages to a store were lost. It must not block.
 	Unreachable func(store uint64)
 
 	// DialOptions hold at least the transport credentials.
@@ -100,7 +100,7 @@ func (t *Transport) Send(m *raft_serverpb.RaftMessage) {
 	}
 }
 
-// Flush lets the links send what was queued since the last call.
+// Flush lets the links send the messages queued since the last call.
 func (t *Transport) Flush() {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -109,7 +109,7 @@ func (t *Transport) Flush() {
 	}
 }
 
-// Close ends all links; what is queued is lost.
+// Close ends all links and drops queued messages.
 func (t *Transport) Close() error {
 	t.mu.Lock()
 	t.cancel()
