@@ -11,26 +11,24 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// Source is what a snapshot is built from.
+// Source is the input of Build.
 type Source struct {
 	Header
 	Start, End []byte // of the region; Options.Ranges makes engine keys of them
 	// View is the engine as of Header.Index, taken between two apply batches. Build
 	// closes it, whatever happens.
 	View engine.Snapshot
-	// EstimatedBytes is about what the file will take, for the space check and the
-	// view; 0 if unknown.
+	// EstimatedBytes is the expected file size, for the space check and Status; 0 if unknown.
 	EstimatedBytes int64
 }
 
-// syncEvery has what is written sent to the disk as it comes: one big sync at the
-// end would hold up the syncs of the raft log.
+// syncEvery is the number of bytes between background syncs: one big sync at the end
+// would hold up the syncs of the raft log.
 const syncEvery = 1 << 20
 
-// Build makes a file of a region's data. It takes as long as that takes. While
-// one build of a region is under way others are refused with ErrBuilding; when
-// all places are taken, with *Busy. A file of the same key that exists already is
-// used again.
+// Build writes a region's data to a file, and blocks until it is done. It returns
+// ErrBuilding if a build of the region is running, and *Busy at the concurrency limit.
+// An existing file with the same key is reused.
 func (m *Manager) Build(ctx context.Context, s Source) (_ *Handle, err error) {
 	closeView := sync.OnceFunc(s.View.Close)
 	defer closeView()
@@ -56,7 +54,7 @@ func (m *Manager) Build(ctx context.Context, s Source) (_ *Handle, err error) {
 	}()
 
 	manifest, err := m.buildFile(ctx, t, name, func(w io.Writer) (Manifest, error) {
-		defer closeView() // what is left to do needs no view
+		defer closeView() // the remaining steps need no view
 		return writeRows(newWriter(w, s.Header), s.View, ranges)
 	})
 	if err != nil {
@@ -172,7 +170,7 @@ func writeRange(w *writer, view engine.Snapshot, r Range) (err error) {
 	return errors.Wrapf(it.Err(), "read %s", r.CF)
 }
 
-// countedWriter bounds a file and tells after each write.
+// countedWriter bounds a file and reports each write.
 type countedWriter struct {
 	out      io.Writer
 	max, had int64

@@ -5,21 +5,21 @@ import (
 	"hash/crc32"
 )
 
-// A chunk is a part of a file on its way: where it belongs, a checksum that ties
-// it to the file and the place, and the bytes.
+// A chunk is a part of a file in transit: an offset, a checksum that ties it to the
+// file and the offset, and the data.
 //
-// ChunkName is what a Corrupt calls it: unlike a file, it can be sent again.
+// ChunkName is Corrupt.File for a damaged chunk. Unlike a file, a chunk can be sent again.
 const ChunkName = "chunk"
 
 const chunkHeadBytes = 8 + 4
 
-// sealChunk fills the head of a chunk whose bytes are in place behind it.
+// sealChunk fills in the header of a chunk whose data is already in place.
 func sealChunk(chunk []byte, of Manifest, offset int64) {
 	binary.LittleEndian.PutUint64(chunk, uint64(offset))
 	binary.LittleEndian.PutUint32(chunk[8:], chunkSum(chunk, of))
 }
 
-// openChunk checks a chunk. want is where the next one belongs.
+// openChunk checks a chunk. want is the expected offset.
 func openChunk(chunk []byte, of Manifest, want int64) (data []byte, err error) {
 	corrupt := func(what string) error { return &Corrupt{File: ChunkName, Offset: want, What: what} }
 	if len(chunk) <= chunkHeadBytes {

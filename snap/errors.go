@@ -8,25 +8,25 @@ import (
 )
 
 var (
-	// ErrClosed answers calls after Close, and ends what was under way.
+	// ErrClosed is returned after Close, also by the work that Close interrupts.
 	ErrClosed = errors.New("snap: closed")
 
-	// ErrBuilding: a snapshot of the region is being built; Find will have it.
+	// ErrBuilding reports that a snapshot of the region is being built; Find will return it.
 	ErrBuilding = errors.New("snap: a snapshot of the region is being built")
 
-	// ErrCancelled ends what Cancel or DropRegion was asked to end.
+	// ErrCancelled is returned by work that Cancel or DropRegion has ended.
 	ErrCancelled = errors.New("snap: cancelled")
 
-	// ErrSuperseded ends a receive whose sender has come back on another stream,
-	// or for whose region a newer snapshot is on its way.
+	// ErrSuperseded ends a receive whose sender has reconnected on another stream, or for
+	// whose region a newer snapshot is on its way.
 	ErrSuperseded = errors.New("snap: superseded")
 
 	// ErrOverdue ends a transfer at its deadline.
 	ErrOverdue = errors.New("snap: deadline exceeded")
 )
 
-// Corrupt says that bytes of a file, a chunk or a manifest are damaged, missing,
-// or not what this package writes. It never holds the user's keys.
+// Corrupt reports that bytes of a file, a chunk or a manifest are damaged, missing, or
+// malformed. It never holds the user's keys.
 type Corrupt struct {
 	File   string
 	Offset int64
@@ -37,7 +37,7 @@ func (e *Corrupt) Error() string {
 	return fmt.Sprintf("snapshot %s: offset %d: corrupt: %s", e.File, e.Offset, e.What)
 }
 
-// Newer says that a later version of this program wrote the bytes.
+// Newer reports that a later version of this program wrote the bytes.
 type Newer struct {
 	File   string
 	Format uint32
@@ -48,7 +48,7 @@ func (e *Newer) Error() string {
 	return fmt.Sprintf("snapshot %s: format %d is newer than %d, the newest this program reads", e.File, e.Format, e.Known)
 }
 
-// Mismatch says that a sound file or offer is not the one that was expected.
+// Mismatch reports that a valid file or offer is not the one that was expected.
 type Mismatch struct {
 	Key  Key
 	What string
@@ -56,25 +56,24 @@ type Mismatch struct {
 
 func (e *Mismatch) Error() string { return fmt.Sprintf("snapshot of %s: mismatch: %s", e.Key, e.What) }
 
-// Misdirected says that an offer is meant for another store.
+// Misdirected reports that an offer is meant for another store.
 type Misdirected struct {
 	Key    Key
-	To, At uint64 // stores: whom it is meant for, where it arrived
+	To, At uint64 // the intended and the actual store
 }
 
 func (e *Misdirected) Error() string {
 	return fmt.Sprintf("snapshot of %s: meant for store %d, arrived at store %d", e.Key, e.To, e.At)
 }
 
-// Stale refuses an offer because a newer snapshot of the region is here or on
-// its way.
+// Stale rejects an offer because a newer snapshot of the region is here or on its way.
 type Stale struct{ Offered, Known Key }
 
 func (e *Stale) Error() string {
 	return fmt.Sprintf("snapshot of %s: stale: %d/%d is known", e.Offered, e.Known.Term, e.Known.Index)
 }
 
-// Busy refuses work above its limit. Try again later.
+// Busy rejects work above its limit. Try again later.
 type Busy struct {
 	Work  Work
 	Limit int
@@ -82,7 +81,7 @@ type Busy struct {
 
 func (e *Busy) Error() string { return fmt.Sprintf("snap: busy: %s limit is %d", e.Work, e.Limit) }
 
-// NoSpace refuses or ends work for want of disk space.
+// NoSpace rejects or ends work for lack of disk space.
 type NoSpace struct {
 	Need int64 // bytes that all work under way still needs
 	Err  error
@@ -94,7 +93,7 @@ func (e *NoSpace) Error() string {
 
 func (e *NoSpace) Unwrap() error { return e.Err }
 
-// TooLarge refuses what exceeds a limit of the format or of the configuration.
+// TooLarge reports that a limit of the format or of the configuration is exceeded.
 type TooLarge struct {
 	What       string
 	Bytes, Max int64
@@ -104,12 +103,12 @@ func (e *TooLarge) Error() string {
 	return fmt.Sprintf("snap: %s of %d bytes exceeds %d", e.What, e.Bytes, e.Max)
 }
 
-// Stalled ends a transfer that moved nothing for some time.
+// Stalled ends a transfer that made no progress for some time.
 type Stalled struct{ After time.Duration }
 
 func (e *Stalled) Error() string { return fmt.Sprintf("snap: nothing moved for %s", e.After) }
 
-// Refused says that the receiver answered and said no. A stream's implementation
+// Refused reports that the receiver rejected the snapshot. A stream's implementation
 // wraps such answers in it, so that Send does not try again.
 type Refused struct{ Err error }
 

@@ -23,8 +23,8 @@ const (
 	receivedFile fileKind = "received"
 )
 
-// fileID is what the name of a file says. The number is never used twice in a
-// process, so that a new file does not replace one that is still being read.
+// fileID is the parsed name of a file. The number is never used twice in a process, so
+// that a new file does not replace one that is still being read.
 type fileID struct {
 	kind   fileKind
 	key    Key
@@ -58,7 +58,7 @@ func parseName(name string) (id fileID, ok bool) {
 	return id, true
 }
 
-// newName is the name for a new file. REQUIRES: m.mu.
+// newName returns the name for a new file. REQUIRES: m.mu.
 func (m *Manager) newName(kind fileKind, key Key) string {
 	m.lastFile++
 	return fileID{kind, key, m.lastFile}.name()
@@ -74,18 +74,17 @@ type file struct {
 	made      time.Time
 	users     int
 	idleSince time.Time // since users fell to 0
-	doomed    bool      // it is no longer listed and goes with its last user
+	discarded bool      // it is no longer listed and goes with its last user
 }
 
-// Handle is the right to use a file. As long as one is not released, the file
-// stays.
+// Handle is a reference to a file. The file stays until all its handles are released.
 type Handle struct {
 	m        *Manager
 	f        *file
 	released atomic.Bool
 }
 
-// Header says what the snapshot is of.
+// Header returns the snapshot's header.
 func (h *Handle) Header() Header { return h.f.header }
 
 // Manifest describes the file.
@@ -97,7 +96,7 @@ func (h *Handle) Verify(ctx context.Context) error {
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-// Release gives the file back. Further calls do nothing.
+// Release drops the reference. Further calls do nothing.
 func (h *Handle) Release() {
 	if h.released.Swap(true) {
 		return
@@ -111,11 +110,11 @@ func (h *Handle) Release() {
 	}
 	f.idleSince = m.env.Now()
 	switch {
-	case m.closed: // the next start judges
-	case f.doomed:
+	case m.closed: // the next Open keeps or removes it
+	case f.discarded:
 		m.garbage = append(m.garbage, f.name)
 	case f.kind == receivedFile:
-		m.doom(f) // nobody else will ask for it
+		m.discard(f) // received files are not reused
 	default:
 		m.dropOlder(f.header.Region)
 	}
@@ -127,9 +126,8 @@ func (m *Manager) use(f *file) *Handle {
 	return &Handle{m: m, f: f}
 }
 
-// Find is a built snapshot of a region with an index of at least the given one,
-// to be used for another follower as well. building says that there may soon be
-// one.
+// Find returns a built snapshot of a region at or after index, or nil, so that another
+// follower can reuse it. building reports whether a build is running.
 func (m *Manager) Find(region, index uint64) (h *Handle, building bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -141,8 +139,8 @@ func (m *Manager) Find(region, index uint64) (h *Handle, building bool) {
 	return nil, building
 }
 
-// Received is a received snapshot that was found at Open, or is in use already:
-// how an install goes on after a restart.
+// Received returns a received snapshot that Open found or that is in use. An install
+// calls it to resume after a restart.
 func (m *Manager) Received(key Key) (*Handle, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -168,14 +166,14 @@ func (m *Manager) dropOlder(region uint64) {
 	files := slices.Clone(m.built[region])
 	for i, f := range files {
 		if f.users == 0 && i < len(files)-1 {
-			m.doom(f)
+			m.discard(f)
 		}
 	}
 }
 
-// doom takes a file off the lists; it becomes garbage now or with its last user.
+// discard takes a file off the lists; it becomes garbage now or with its last user.
 // REQUIRES: m.mu.
-func (m *Manager) doom(f *file) {
+func (m *Manager) discard(f *file) {
 	region := f.header.Region
 	if f.kind == builtFile {
 		m.built[region] = slices.DeleteFunc(m.built[region], func(o *file) bool { return o == f })
@@ -185,14 +183,13 @@ func (m *Manager) doom(f *file) {
 	} else if m.received[region] == f {
 		delete(m.received, region)
 	}
-	if f.users == 0 && !f.doomed {
+	if f.users == 0 && !f.discarded {
 		m.garbage = append(m.garbage, f.name)
 	}
-	f.doomed = true
+	f.discarded = true
 }
 
-// ReceivedFiles says of which snapshots there are whole files in dir that came from
-// other stores. It reads names only.
+// ReceivedFiles returns the keys of the complete received files in dir. It reads names only.
 func ReceivedFiles(fs vfs.FS, dir string) ([]Key, error) {
 	names, err := fs.List(dir)
 	if errors.Is(err, os.ErrNotExist) {

@@ -25,7 +25,7 @@ const (
 	// maxRowBytes bounds key and value of one row, far above what an engine takes
 	// in one batch.
 	maxRowBytes = 32 << 20
-	// maxFrameBytes bounds a frame's payload: a row behind an almost full block.
+	// maxFrameBytes bounds a frame's payload: a row after an almost full block.
 	maxFrameBytes = maxRowBytes + blockBytes + 64
 )
 
@@ -50,7 +50,7 @@ func appendPreamble(b []byte) []byte {
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b[at:], castagnoli))
 }
 
-// checkPreamble tells "newer" from "damaged". REQUIRES: b has preambleBytes.
+// checkPreamble distinguishes "newer" from "damaged". REQUIRES: b has preambleBytes.
 func checkPreamble(name string, b []byte) error {
 	if string(b[:8]) != magic || crc32.Checksum(b[:12], castagnoli) != binary.LittleEndian.Uint32(b[12:]) {
 		return &Corrupt{File: name, What: "not the beginning of a snapshot"}
@@ -64,7 +64,7 @@ func checkPreamble(name string, b []byte) error {
 	return nil
 }
 
-// frameHead is the head of a frame that begins at offset. The offset is part of
+// frameHead returns the head of a frame that begins at offset. The offset is part of
 // the checksum, so that a frame in the wrong place is a damaged one.
 func frameHead(kind frameKind, offset int64, payload []byte) (head [frameHeadBytes]byte) {
 	head[0] = byte(kind)

@@ -29,35 +29,35 @@ type partial struct {
 	gone bool
 }
 
-// close gives the partial file up and says its name, so that it can be removed.
+// close abandons the partial file and returns its name, so that it can be removed.
 func (p *partial) close() (name string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.gone = true
 	if p.out != nil {
-		_ = p.out.Close() // nobody wants the bytes
+		_ = p.out.Close() // the bytes are discarded
 		p.out = nil
 	}
 	return p.name + tempSuffix
 }
 
-// Incoming is the receiving side of one stream, for who would rather push than
-// be pulled from: Write each chunk in order, then Finish, then Close. Receive
-// drives it from a stream. It is used by one goroutine.
+// Incoming is the receiving side of one stream, for callers that push chunks: Write
+// each chunk in order, then Finish, then Close. Receive drives it from a stream. It is
+// used by one goroutine.
 type Incoming struct {
 	m     *Manager
 	p     *partial
 	offer Offer
 	have  int64           // when it began
 	t     *transfer       //
-	done  <-chan struct{} // closed when somebody cancels it
+	done  <-chan struct{} // closed on cancellation
 	why   func() error
 	err   error // how it ended
 	left  bool  // it is off the lists; guarded by Manager.mu
 }
 
-// Accept begins to receive, or goes on where a broken stream ended. The context
-// ends it.
+// Accept starts to receive a file, or resumes after a broken stream. Cancelling ctx
+// ends the session.
 func (m *Manager) Accept(ctx context.Context, o Offer) (*Incoming, error) {
 	_, in, err := m.accept(ctx, o)
 	return in, err
@@ -82,14 +82,14 @@ func (m *Manager) accept(ctx context.Context, o Offer) (context.Context, *Incomi
 		cancel(err)
 		return nil, nil, err
 	}
-	in.p.mu.Lock() // waits for what an earlier stream is still doing
+	in.p.mu.Lock() // waits for an earlier stream's write
 	in.have = in.p.have
 	in.p.mu.Unlock()
 	in.t.at(in.have)
 	return ctx, in, nil
 }
 
-// missing is how many bytes of the offered file are still to be written.
+// missing returns how many bytes of the offered file are still to be written.
 func (m *Manager) missing(o Offer) int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -130,9 +130,10 @@ func (m *Manager) enter(in *Incoming, cancel func(error)) error {
 	return nil
 }
 
-// partialFor finds or makes what the offered bytes go to. A file of another
-// snapshot that is under way is only given up for a newer one, so that two
-// senders cannot chase each other for ever. REQUIRES: m.mu.
+// partialFor finds or creates the file for an offer. An active receive of another
+// snapshot yields only to a newer one, so that two senders cannot displace each other
+// for ever.
+// REQUIRES: m.mu.
 func (m *Manager) partialFor(o Offer) (*partial, error) {
 	if f := m.received[o.Region]; f != nil {
 		if f.manifest.Equal(o.Manifest) {
@@ -167,12 +168,11 @@ func (m *Manager) leave(in *Incoming, why error) {
 	m.unlist(in.t, why)
 }
 
-// Have is how many bytes were here when the session began: where the sender is to
-// go on.
+// Have returns how many bytes were here when the session began. The sender resumes at that offset.
 func (in *Incoming) Have() int64 { return in.have }
 
-// Close ends the session, also after an error: its place is free only then. What
-// has arrived of an unfinished file waits for another session.
+// Close ends the session and frees its slot; it must be called after an error too. An
+// unfinished file is kept for another session.
 func (in *Incoming) Close() {
 	m := in.m
 	m.mu.Lock()
@@ -184,8 +184,8 @@ func (in *Incoming) Close() {
 	m.boundPartials()
 }
 
-// boundPartials lets no more half received files wait than may be received at
-// once. REQUIRES: m.mu.
+// boundPartials keeps at most as many idle partial files as may be received at once.
+// REQUIRES: m.mu.
 func (m *Manager) boundPartials() {
 	var idle []*partial
 	for _, p := range m.partial {
@@ -199,14 +199,14 @@ func (m *Manager) boundPartials() {
 	}
 }
 
-// failed keeps how the session ended.
+// failed records the session's error.
 func (in *Incoming) failed(err error) error {
 	in.err = err
 	return err
 }
 
-// spoiled is failed, and what has arrived is of no use. REQUIRES: p.mu.
-func (in *Incoming) spoiled(err error) error {
+// failAndDiscard is like failed, and also discards the received data. REQUIRES: p.mu.
+func (in *Incoming) failAndDiscard(err error) error {
 	in.m.mu.Lock()
 	in.m.forget(in.p)
 	in.m.mu.Unlock()
@@ -214,7 +214,7 @@ func (in *Incoming) spoiled(err error) error {
 	return in.failed(outOfSpace(err, in.p.left.Load()))
 }
 
-// usable says whether the session may still touch the file. REQUIRES: p.mu.
+// usable returns an error unless the session may still touch the file. REQUIRES: p.mu.
 func (in *Incoming) usable() error {
 	select {
 	case <-in.done:
@@ -227,8 +227,8 @@ func (in *Incoming) usable() error {
 	return nil
 }
 
-// Write takes the next chunk. After an error the session is over; a new one goes
-// on behind the last good chunk.
+// Write takes the next chunk. After an error the session is over; a new one resumes
+// after the last good chunk.
 func (in *Incoming) Write(chunk []byte) error {
 	p := in.p
 	p.mu.Lock()
@@ -243,12 +243,12 @@ func (in *Incoming) Write(chunk []byte) error {
 	if p.out == nil {
 		f, err := in.m.fs.Create(in.m.path(p.name+tempSuffix), category)
 		if err != nil {
-			return in.spoiled(errors.Wrapf(err, "create snapshot %s", p.name))
+			return in.failAndDiscard(errors.Wrapf(err, "create snapshot %s", p.name))
 		}
 		p.out = vfs.NewSyncingFile(f, vfs.SyncingFileOptions{NoSyncOnClose: true, BytesPerSync: syncEvery})
 	}
 	if _, err := p.out.Write(data); err != nil {
-		return in.spoiled(errors.Wrapf(err, "write snapshot %s", p.name))
+		return in.failAndDiscard(errors.Wrapf(err, "write snapshot %s", p.name))
 	}
 	p.have += int64(len(data))
 	p.left.Store(p.manifest.Bytes - p.have)
@@ -256,7 +256,7 @@ func (in *Incoming) Write(chunk []byte) error {
 	return nil
 }
 
-// Finish verifies the file and makes it count.
+// Finish verifies the file, makes it durable and returns a handle to it.
 func (in *Incoming) Finish() (*Handle, error) {
 	p := in.p
 	p.mu.Lock()
@@ -271,25 +271,25 @@ func (in *Incoming) Finish() (*Handle, error) {
 	if p.file == nil {
 		r, err := in.m.verify(p.name+tempSuffix, p.manifest, in.done, in.t)
 		if errors.Is(err, ErrCancelled) {
-			return nil, in.failed(in.why()) // the bytes may be good, and somebody wants them
+			return nil, in.failed(in.why()) // the bytes may be good: keep them for another session
 		}
 		if err == nil {
 			err = in.complete(r)
 		}
 		if err != nil {
-			return nil, in.spoiled(err)
+			return nil, in.failAndDiscard(err)
 		}
 	}
 	in.m.mu.Lock()
 	defer in.m.mu.Unlock()
-	if p.file.doomed {
+	if p.file.discarded {
 		return nil, in.failed(ErrSuperseded)
 	}
 	return in.m.use(p.file), nil
 }
 
-// complete holds the verified file against what it should be, makes it durable,
-// then known. REQUIRES: p.mu.
+// complete checks the verified file against the offer, makes it durable and then lists it.
+// REQUIRES: p.mu.
 func (in *Incoming) complete(r *reader) error {
 	p, m := in.p, in.m
 	if !slices.EqualFunc(r.ranges, m.opts.Ranges(in.offer.Start, in.offer.End), Range.Equal) {
@@ -323,17 +323,17 @@ func (in *Incoming) complete(r *reader) error {
 func (m *Manager) addReceived(p *partial) {
 	region := p.manifest.Region
 	if m.partial[region] != p { // DropRegion, or a newer snapshot, came meanwhile
-		m.doom(p.file)
+		m.discard(p.file)
 		return
 	}
 	delete(m.partial, region)
 	if old := m.received[region]; old != nil && old.users == 0 {
-		m.doom(old)
+		m.discard(old)
 	}
 	m.received[region] = p.file
 }
 
-// outOfSpace gives a full disk its type.
+// outOfSpace converts a disk-full error to *NoSpace.
 func outOfSpace(err error, need int64) error {
 	if errors.As(engine.FullDisk("", err), new(*engine.NoRoom)) {
 		return &NoSpace{Need: need, Err: err}

@@ -10,18 +10,18 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// Install says how a snapshot goes into an engine.
+// Install holds the parameters of Ingest.
 type Install struct {
 	Engine engine.Engine
 
-	// Clear is what to empty beside the snapshot's own ranges: those of an older
-	// descriptor that was wider, and of regions that the snapshot replaces.
+	// Clear lists ranges to empty besides the snapshot's own: those of an older descriptor
+	// that was wider, and of regions that the snapshot replaces.
 	Clear []Range
 
-	// Mark adds to a batch what makes the progress durable together with the batch:
-	// after a crash Resume is what the last mark that came back says. What it adds has
-	// always the same size, at most 4 KiB. It is optional; without it an install
-	// begins anew.
+	// Mark adds a record of the progress to a batch, so that both become durable together.
+	// After a crash, the caller sets Resume to the last recorded progress. The record must
+	// always have the same size, at most 4 KiB. If Mark is nil, an interrupted install
+	// starts over.
 	Mark   func(b *engine.Batch, progress int64)
 	Resume int64
 }
@@ -30,23 +30,22 @@ const (
 	ingestBatchBytes = 4 << 20
 	ingestBatchOps   = 16 << 10
 
-	// markRoom is kept free for the mark beside a row that fills a batch alone. A
-	// longer one goes without; the next batch has the mark.
+	// markRoom is kept free for the mark beside a row that fills a batch alone. A longer
+	// row is written without it; the next batch has the mark.
 	markRoom = 4 << 10
 
-	// clearKeys is how many keys are cleared in one go. Between two of them others
-	// get their turn, and a cancelled install ends.
+	// clearKeys is how many keys are cleared in one step. Between steps other writers get
+	// their turn, and a cancelled install ends.
 	clearKeys = 64 << 10
 )
 
-// Ingest installs a snapshot: it verifies the file, empties the ranges and writes
-// the rows, in steps that may be repeated. Cut off anywhere, by a crash or by its
-// context, it leaves ranges that are neither the old nor the new region; the
-// caller has recorded durably that it installs, before, and calls it again until
-// it succeeds.
+// Ingest installs a snapshot: it verifies the file, empties the ranges and writes the
+// rows, in steps that may be repeated. If interrupted by a crash or by its context, it
+// leaves ranges that are neither the old nor the new region. The caller must first
+// record the install durably, and then call Ingest until it succeeds.
 //
-// seq is the engine's sequence number of the last row. The file must stay until
-// that is durable, so the handle is released only then, and so must the caller's record.
+// seq is the engine's sequence number of the last row. The caller must keep the handle
+// and its record until seq is durable.
 func (m *Manager) Ingest(ctx context.Context, h *Handle, in Install) (seq uint64, err error) {
 	manifest := h.f.manifest
 	for _, r := range in.Clear {
@@ -104,7 +103,7 @@ type installer struct {
 func (i *installer) setLimits() {
 	i.limits = i.engine.Limits()
 	i.most = i.limits.BatchBytes
-	i.mark(&i.batch, i.r.size) // only to see what a mark takes
+	i.mark(&i.batch, i.r.size) // only to measure a mark
 	i.limits.BatchBytes = min(i.limits.BatchBytes, ingestBatchBytes) - i.batch.Bytes()
 	i.limits.BatchOps = min(i.limits.BatchOps, ingestBatchOps) - i.batch.Len()
 	i.batch.Reset()
@@ -139,8 +138,8 @@ func (i *installer) run(ctx context.Context) error {
 	return i.flush(ctx, i.r.manifest.Bytes)
 }
 
-// clearRange deletes in steps of clearKeys. A range that is empty, as that of a
-// new peer, costs one look.
+// clearRange deletes in steps of clearKeys. A range that is empty, as that of a new
+// peer, costs one seek.
 func (i *installer) clearRange(ctx context.Context, r Range) error {
 	for from := r.Lower; ; {
 		if err := context.Cause(ctx); err != nil {
@@ -181,15 +180,15 @@ func (i *installer) clearStep(r Range) (to []byte, some bool, err error) {
 	return r.Upper, n > 0, errors.Wrapf(it.Err(), "clear %s", r.CF)
 }
 
-// section puts the rows of one family in the place of what its range holds.
+// section replaces the contents of one family's range with the section's rows.
 func (i *installer) section(ctx context.Context) error {
 	if i.ends[len(i.r.ranges)-1] <= i.in.Resume {
-		return nil // all of it came back; nextSection skips it
+		return nil // it survived the crash; nextSection skips it
 	}
 	if i.tables != nil {
 		return i.sectionAsTables(ctx)
 	}
-	// A mark behind this place was written after the range had been cleared.
+	// A mark after this offset was written after the range had been cleared.
 	if i.r.offset >= i.in.Resume {
 		if err := i.clearRange(ctx, i.r.at); err != nil {
 			return err
@@ -197,7 +196,7 @@ func (i *installer) section(ctx context.Context) error {
 	}
 	for i.r.nextRow() {
 		if i.r.rowsAt < i.in.Resume {
-			continue // it was in a batch that came back
+			continue // it was in a batch that survived the crash
 		}
 		if err := i.put(ctx); err != nil {
 			return err
@@ -206,11 +205,11 @@ func (i *installer) section(ctx context.Context) error {
 	return i.r.err
 }
 
-// put adds the row to the batch, and writes the batch before if that is full.
+// put adds the row to the batch. It writes a full batch first.
 func (i *installer) put(ctx context.Context) error {
 	n := len(i.r.key) + len(i.r.value)
 	if i.batch.Len() > 0 && (i.batch.Len()+1 > i.limits.BatchOps || i.batch.Bytes()+n > i.limits.BatchBytes) {
-		// The row's frame is begun again if this is the last that comes back.
+		// If this is the last batch to survive a crash, the install resumes at the row's frame.
 		if err := i.flush(ctx, i.r.rowsAt); err != nil {
 			return err
 		}
@@ -245,7 +244,7 @@ func (i *installer) flush(ctx context.Context, progress int64) error {
 	return nil
 }
 
-// moved brings the view up to date.
+// moved updates the transfer's progress.
 func (i *installer) moved() {
 	if n := i.r.offset - i.t.progress(); n > 0 {
 		i.t.moved(int(n))

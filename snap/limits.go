@@ -2,7 +2,7 @@ package snap
 
 import "github.com/pkg/errors"
 
-// Work is what the package does with snapshots.
+// Work is a kind of work on snapshots.
 type Work uint8
 
 // The kinds of work, each with limits of its own.
@@ -14,7 +14,7 @@ const (
 	works = iota
 )
 
-// String is the name in metrics, logs and views.
+// String returns the name in metrics, logs and views.
 func (w Work) String() string {
 	return [...]string{"building", "sending", "receiving", "ingesting"}[w]
 }
@@ -24,8 +24,7 @@ func (w Work) MarshalText() ([]byte, error) { return []byte(w.String()), nil }
 
 // Limit of one kind of work.
 type Limit struct {
-	// AtOnce is how many may be under way; 0 pauses this kind of work: what is
-	// under way goes on, nothing new begins.
+	// AtOnce bounds the concurrency. With 0, running work continues and no new work starts.
 	AtOnce int `json:"at_once"`
 	// BytesPerSecond of all of them together; 0 is no limit.
 	BytesPerSecond int64 `json:"bytes_per_second"`
@@ -50,7 +49,7 @@ func DefaultLimits() Limits {
 	}
 }
 
-// Validate refuses numbers that mean nothing.
+// Validate rejects negative limits.
 func (l Limits) Validate() error {
 	for w := range Work(works) {
 		if of := l.of(w); of.AtOnce < 0 || of.BytesPerSecond < 0 {

@@ -12,9 +12,8 @@ import (
 	"github.com/pkg/errors"
 )
 
-// Manager owns a directory of snapshot files: it knows which exist, who uses
-// them, and what is being done with them. All methods may be called from any
-// goroutine.
+// Manager owns a directory of snapshot files: it tracks the files, their handles and
+// the work in progress. All methods may be called from any goroutine.
 type Manager struct {
 	opts    Options
 	fs      vfs.FS
@@ -36,11 +35,11 @@ type Manager struct {
 	building  map[uint64]int64    // by region: bytes it is expected to take
 	partial   map[uint64]*partial // by region
 	garbage   []string            // files that Collect is to remove
-	dropped   []*partial          // half received files that Collect is to remove
+	dropped   []*partial          // partial files that Collect is to remove
 }
 
-// Open makes the directory ready: it creates it, keeps the received files that
-// are still needed, and removes whatever else an earlier process has left.
+// Open makes the directory ready: it creates it, keeps the received files that are
+// still needed, and removes the other files that an earlier process has left.
 func Open(o Options) (*Manager, error) {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -71,7 +70,7 @@ func Open(o Options) (*Manager, error) {
 	return m, m.recover()
 }
 
-// SetLimits changes the limits. What is under way goes on, at the new rate.
+// SetLimits changes the limits. Running work continues at the new rate.
 func (m *Manager) SetLimits(l Limits) error {
 	if err := l.Validate(); err != nil {
 		return err
@@ -85,7 +84,7 @@ func (m *Manager) SetLimits(l Limits) error {
 	return nil
 }
 
-// recover looks through the directory after a start.
+// recover scans the directory after a start.
 func (m *Manager) recover() error {
 	if err := m.fs.MkdirAll(m.opts.Dir, 0o755); err != nil {
 		return errors.Wrapf(err, "create snapshot directory %s", m.opts.Dir)
@@ -118,13 +117,11 @@ func (m *Manager) recover() error {
 	return nil
 }
 
-// recoverReceived takes up a file that an install still needs. A damaged one is
-// listed all the same: Ingest finds the damage before it changes anything, and
-// its caller knows what to do.
+// recoverReceived lists a file that an install still needs, even if it is damaged:
+// Ingest detects the damage before it changes anything, and its caller handles that.
 func (m *Manager) recoverReceived(name string, id fileID) error {
 	if other := m.received[id.key.Region]; other != nil {
-		// Only a rename that was not yet answered leaves two; both are needed then
-		// and equal.
+		// Only a rename that was not yet acknowledged leaves two; both are needed then and equal.
 		if err := m.fs.Remove(m.path(other.name)); err != nil {
 			return errors.Wrapf(err, "remove left snapshot file %s", other.name)
 		}
@@ -139,8 +136,8 @@ func (m *Manager) recoverReceived(name string, id fileID) error {
 	return nil
 }
 
-// Close ends all work and waits for it. Handles need not be released before;
-// files of received snapshots stay for the next start to judge.
+// Close ends all work and waits for it. Handles need not be released before; files of
+// received snapshots stay, and the next Open keeps or removes them.
 func (m *Manager) Close() error {
 	m.mu.Lock()
 	if m.closed {
@@ -166,30 +163,29 @@ func (m *Manager) Close() error {
 	return nil
 }
 
-// Cancel ends one transfer by its number in the status view and says whether
-// there was one.
+// Cancel ends one transfer by its number in the status view and reports whether there was one.
 func (m *Manager) Cancel(id uint64) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.cancelWhere(ErrCancelled, func(t *transfer) bool { return t.id == id }) > 0
 }
 
-// DropRegion ends all work for a region that this store no longer has and lets
-// go of its files. What is still in use goes with its last user.
+// DropRegion ends all work for a region that this store no longer has and discards its
+// files. A file in use stays until its last handle is released.
 func (m *Manager) DropRegion(region uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.cancelWhere(ErrCancelled, func(t *transfer) bool { return t.key.Region == region })
 	for _, f := range slices.Clone(m.built[region]) {
-		m.doom(f)
+		m.discard(f)
 	}
 	if f := m.received[region]; f != nil {
-		m.doom(f)
+		m.discard(f)
 	}
 	m.forget(m.partial[region])
 }
 
-// forget takes a half received file off the list. REQUIRES: m.mu.
+// forget takes a partial file off the list. REQUIRES: m.mu.
 func (m *Manager) forget(p *partial) {
 	if p != nil && m.partial[p.manifest.Region] == p {
 		delete(m.partial, p.manifest.Region)
@@ -208,9 +204,9 @@ func (m *Manager) cancelWhere(cause error, chosen func(*transfer) bool) (n int) 
 	return n
 }
 
-// Collect removes what nobody needs any more: built files that have waited long
-// enough, half received ones whose sender has not come back, and all that have been
-// let go. Call it every few seconds: all deleting of files is done here.
+// Collect removes unneeded files: expired built files, partial files whose sender has
+// not reconnected, and discarded files. Call it every few seconds: releasing a file
+// does not delete it.
 func (m *Manager) Collect() {
 	m.mu.Lock()
 	now := m.env.Now()
@@ -224,7 +220,7 @@ func (m *Manager) Collect() {
 	m.sweep()
 }
 
-// sweep removes what is garbage. What it cannot remove the next start does.
+// sweep removes the discarded files. If that fails, the next start removes them.
 func (m *Manager) sweep() {
 	m.mu.Lock()
 	garbage, dropped := m.garbage, m.dropped
@@ -244,8 +240,9 @@ func (m *Manager) remove(name string) {
 	}
 }
 
-// collectBuilt removes unused built files that are too old or, the oldest first,
-// too much. REQUIRES: m.mu.
+// collectBuilt removes unused built files that are too old, and the oldest ones above
+// KeepBuiltBytes.
+// REQUIRES: m.mu.
 func (m *Manager) collectBuilt(now time.Time) {
 	var idle []*file
 	var bytes int64
@@ -265,11 +262,11 @@ func (m *Manager) collectBuilt(now time.Time) {
 			return
 		}
 		bytes -= f.manifest.Bytes
-		m.doom(f)
+		m.discard(f)
 	}
 }
 
-// start runs f as a task that Close waits for, unless it is too late.
+// start runs f as a task that Close waits for, unless the manager is closed.
 func (m *Manager) start(f func()) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -284,8 +281,8 @@ func (m *Manager) start(f func()) error {
 	return nil
 }
 
-// space asks whether there is room for need more bytes beside all that is under
-// way for other regions.
+// space checks that the disk has room for need bytes in addition to the running work of
+// other regions.
 func (m *Manager) space(region uint64, need int64) error {
 	m.mu.Lock()
 	for _, bytes := range m.building {
@@ -317,7 +314,7 @@ func (m *Manager) syncDir(dir string) error {
 	return errors.Wrapf(err, "sync directory %s", dir)
 }
 
-// read verifies a file and says what is in it.
+// read verifies a file and returns its header and manifest.
 func (m *Manager) read(name string) (Header, Manifest, error) {
 	r, closeFile, err := m.openReader(name)
 	if err != nil {
@@ -347,8 +344,8 @@ func (m *Manager) openReader(name string) (r *reader, closeFile func(), err erro
 	return r, closeFile, nil
 }
 
-// verify reads a whole file and holds it against its manifest, unless stop comes
-// first. For a transfer that is progress; t may be nil.
+// verify reads a whole file and checks it against its manifest, unless stop is closed
+// first. It reports progress to t, which may be nil.
 func (m *Manager) verify(name string, want Manifest, stop <-chan struct{}, t *transfer) (*reader, error) {
 	r, closeFile, err := m.openReader(name)
 	if err != nil {

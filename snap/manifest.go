@@ -22,8 +22,8 @@ type Key struct {
 
 func (k Key) String() string { return fmt.Sprintf("region %d at %d/%d", k.Region, k.Term, k.Index) }
 
-// Header is what a file says about its region. The package carries the encoded
-// descriptor and configuration and does not look into them.
+// Header describes the region of a file. The package carries the encoded descriptor and
+// configuration and does not look into them.
 type Header struct {
 	Key
 	Descriptor []byte // of the region, as of Index
@@ -37,18 +37,17 @@ type Range struct {
 	Lower, Upper []byte
 }
 
-// Contains says whether a key of the family lies in the range.
+// Contains reports whether a key of the family lies in the range.
 func (r Range) Contains(key []byte) bool {
 	return bytes.Compare(key, r.Lower) >= 0 && (len(r.Upper) == 0 || bytes.Compare(key, r.Upper) < 0)
 }
 
-// Equal says whether two ranges are the same.
+// Equal reports whether two ranges are the same.
 func (r Range) Equal(o Range) bool {
 	return r.CF == o.CF && bytes.Equal(r.Lower, o.Lower) && bytes.Equal(r.Upper, o.Upper)
 }
 
-// validate refuses what a snapshot must not hold: the store's own family, and a
-// range that is upside down.
+// validate rejects the Local family, unknown families, and empty or inverted ranges.
 func (r Range) validate() error {
 	if !r.CF.Valid() || r.CF == engine.Local {
 		return errors.Errorf("column family %d does not travel", r.CF)
@@ -59,7 +58,7 @@ func (r Range) validate() error {
 	return nil
 }
 
-// validateRanges wants at most one range a family, in the order of families.
+// validateRanges requires at most one range per family, in the order of families.
 func validateRanges(ranges []Range) error {
 	for i, r := range ranges {
 		if err := r.validate(); err != nil {
@@ -80,9 +79,9 @@ type Section struct {
 	Checksum uint32    `json:"checksum"` // of the encoded rows
 }
 
-// Manifest describes a complete file. It travels with the Raft message, ahead of
-// the file, and is what the file is held against. Two files with equal manifests
-// are taken for the same file.
+// Manifest describes a complete file. It travels with the Raft message, ahead of the
+// file, and the receiver checks the file against it. Two files with equal manifests
+// count as the same file.
 type Manifest struct {
 	Key
 	Bytes    int64     `json:"bytes"`    // of the file
@@ -90,12 +89,12 @@ type Manifest struct {
 	Sections []Section `json:"-"`        // in the order of families
 }
 
-// Equal says whether two manifests describe the same file.
+// Equal reports whether two manifests describe the same file.
 func (m Manifest) Equal(o Manifest) bool {
 	return m.Key == o.Key && m.Bytes == o.Bytes && m.Checksum == o.Checksum && slices.Equal(m.Sections, o.Sections)
 }
 
-// Rows is the number of rows of all families.
+// Rows returns the number of rows of all families.
 func (m Manifest) Rows() (rows uint64) {
 	for _, s := range m.Sections {
 		rows += s.Rows
@@ -103,7 +102,7 @@ func (m Manifest) Rows() (rows uint64) {
 	return rows
 }
 
-// DataBytes is the sum of the lengths of all keys and values.
+// DataBytes returns the sum of the lengths of all keys and values.
 func (m Manifest) DataBytes() (bytes uint64) {
 	for _, s := range m.Sections {
 		bytes += s.Bytes
@@ -117,7 +116,7 @@ const (
 	manifestSum     = 4
 )
 
-// Marshal encodes the manifest as FORMAT.md draws it.
+// Marshal encodes the manifest; see FORMAT.md.
 func (m Manifest) Marshal() []byte {
 	b := make([]byte, 0, manifestFixed+len(m.Sections)*manifestSection+manifestSum)
 	b = append(b, Format)
@@ -136,7 +135,7 @@ func (m Manifest) Marshal() []byte {
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// UnmarshalManifest decodes what Marshal made. It answers *Newer or *Corrupt.
+// UnmarshalManifest is the inverse of Marshal. Its error is *Newer or *Corrupt.
 func UnmarshalManifest(b []byte) (Manifest, error) {
 	const name = "manifest"
 	if len(b) > 0 && b[0] > Format {

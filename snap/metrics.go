@@ -14,8 +14,8 @@ type Metrics struct {
 	seconds *prometheus.HistogramVec
 }
 
-// NewMetrics makes the metrics and registers them. A registerer that already
-// knows them goes on counting with its own; nil registers nothing.
+// NewMetrics creates the metrics and registers them, unless reg is nil. It reuses
+// collectors that are already registered.
 func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 	m := &Metrics{
 		active: prometheus.NewGaugeVec(prometheus.GaugeOpts{

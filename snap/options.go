@@ -10,21 +10,19 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Config is what an operator may set.
+// Config holds the settings of a Manager.
 type Config struct {
 	Limits Limits
 
 	// ChunkBytes is how much of a file one message carries. Larger chunks cost
 	// memory on both sides, smaller ones messages.
 	ChunkBytes int
-	// MaxBytes bounds a snapshot file; larger ones are neither built nor taken.
+	// MaxBytes bounds a snapshot file; larger ones are neither built nor accepted.
 	MaxBytes int64
 
-	// StallAfter ends a send or receive during which nothing moved for so long; 0
-	// never does.
+	// StallAfter ends a send or receive that makes no progress for this long; 0 disables it.
 	StallAfter time.Duration
-	// Deadline bounds a send with all its streams, and each stream of a receive; 0
-	// does not.
+	// Deadline bounds a send with all its streams, and each stream of a receive; 0 disables it.
 	Deadline time.Duration
 	// SendAttempts is how many streams in a row may break without a new byte
 	// having arrived before a send is given up.
@@ -33,17 +31,15 @@ type Config struct {
 	// further one, up to 32 times.
 	RetryAfter time.Duration
 
-	// KeepBuilt is for how long a built snapshot that nobody uses waits for another
-	// follower that needs one.
+	// KeepBuilt is how long an unused built snapshot is kept for another follower.
 	KeepBuilt time.Duration
-	// KeepBuiltBytes bounds what waits so.
+	// KeepBuiltBytes bounds the total size of unused built snapshots.
 	KeepBuiltBytes int64
-	// KeepPartial is for how long a half received file waits for its sender to come
-	// back.
+	// KeepPartial is how long a partial file is kept for its sender to reconnect.
 	KeepPartial time.Duration
 }
 
-// DefaultConfig is what a store runs with.
+// DefaultConfig returns the default settings of a store.
 func DefaultConfig() Config {
 	return Config{
 		Limits:         DefaultLimits(),
@@ -65,7 +61,7 @@ const (
 	maxChunkBytes = 3 << 20
 )
 
-// Validate refuses a configuration that cannot work.
+// Validate rejects a configuration that cannot work.
 func (c Config) Validate() error {
 	switch {
 	case c.ChunkBytes < minChunkBytes || c.ChunkBytes > maxChunkBytes:
@@ -80,14 +76,14 @@ func (c Config) Validate() error {
 	return c.Limits.Validate()
 }
 
-// Env is what the package needs of the world; env.Env has it.
+// Env provides time and goroutines; env.Env implements it.
 type Env interface {
 	Now() time.Time
 	Sleep(ctx context.Context, d time.Duration) error
 	Go(f func())
 }
 
-// Options wire a Manager.
+// Options configure a Manager.
 type Options struct {
 	FS      vfs.FS // nil is the file system
 	Dir     string // its own; created if need be
@@ -95,16 +91,16 @@ type Options struct {
 	Config  Config // the zero value is DefaultConfig
 	Env     Env
 
-	// Ranges says which keys of which families make up the region [start, end), in
-	// the order of families. All stores of a cluster must agree on it.
+	// Ranges returns which keys of which families make up the region [start, end), in the
+	// order of families. All stores of a cluster must agree on it.
 	Ranges func(start, end []byte) []Range
 
-	// Needed says at Open which received snapshots a recorded install still needs.
-	// All others are removed; nil keeps none.
+	// Needed reports whether a recorded install still needs a received snapshot. Open
+	// removes all others; nil keeps none.
 	Needed func(Key) bool
 
-	// Space is asked before work that writes files begins, with all bytes that work
-	// under way still needs. Its error refuses the work; nil never does.
+	// Space is called before work that writes files, with the bytes that this and all
+	// running work still need. An error rejects the work. Space may be nil.
 	Space func(need int64) error
 
 	Logger  *slog.Logger          // nil discards

@@ -10,15 +10,15 @@ import (
 	"github.com/pkg/errors"
 )
 
-// reader takes a file apart and checks every byte of it on the way:
+// reader decodes a file and checks every byte of it:
 //
 //	for r.nextSection() {
 //		for r.nextRow() { ... r.key, r.value }
 //	}
 //	if r.err != nil { ... }
 //
-// What it has yielded is only then known to be all of a sound file when
-// nextSection has answered false without an error.
+// The rows are known to be complete and valid only after nextSection has returned false
+// without an error.
 type reader struct {
 	in   *bufio.Reader
 	name string
@@ -43,7 +43,7 @@ type reader struct {
 	err        error
 }
 
-// newReader reads the header. The size bounds what is allocated.
+// newReader reads the header. The size bounds allocations.
 func newReader(in io.Reader, name string, size int64) (*reader, error) {
 	r := &reader{in: bufio.NewReaderSize(in, ioBytes), name: name, size: size}
 	if size < smallestFile {
@@ -115,7 +115,7 @@ func (r *reader) frame() (frameKind, bool) {
 	return frameKind(head[0]), true
 }
 
-// nextSection goes to the next column family, behind the rows of this one.
+// nextSection skips the remaining rows and moves to the next column family.
 func (r *reader) nextSection() bool {
 	for r.within {
 		if !r.nextRow() && r.err != nil {
@@ -182,8 +182,8 @@ func (r *reader) rowsFrame() bool {
 	return true
 }
 
-// row decodes the row at the beginning of rows. The first of a frame stands for
-// itself; the others share a prefix with the key before.
+// row decodes the row at the beginning of rows. The first of a frame has its whole key;
+// the others share a prefix with the key before.
 func (r *reader) row(newFrame bool) bool {
 	shared, ok1 := r.uvarint()
 	own, ok2 := r.uvarint()
@@ -220,7 +220,7 @@ func (r *reader) uvarint() (uint64, bool) {
 	return n, true
 }
 
-// endSection holds what was read against what the writer counted.
+// endSection checks the section against the writer's totals.
 func (r *reader) endSection() {
 	if !bytes.Equal(r.payload, r.section.marshal()) {
 		r.corrupt("sums of a column family")
@@ -231,7 +231,7 @@ func (r *reader) endSection() {
 	r.within, r.key = false, r.key[:0]
 }
 
-// end holds the file against its end frame. before is the checksum up to it.
+// end checks the file against its end frame. before is the checksum up to it.
 func (r *reader) end(before uint32) {
 	r.manifest.Checksum, r.manifest.Bytes = before, r.offset
 	if !bytes.Equal(r.payload, endPayload(r.manifest)) {
@@ -245,7 +245,7 @@ func (r *reader) end(before uint32) {
 	}
 }
 
-// finish reads what is left and answers what the file holds.
+// finish reads the rest of the file and returns its manifest.
 func (r *reader) finish() (Manifest, error) {
 	for r.nextSection() {
 		for r.nextRow() {

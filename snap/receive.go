@@ -7,15 +7,15 @@ import (
 	"github.com/pkg/errors"
 )
 
-// Offer is what a sender says before it sends, as the receiver's caller has
-// understood and judged it.
+// Offer describes the snapshot that a sender announces. The caller of Receive has
+// decoded and validated it.
 type Offer struct {
 	Manifest
 	From, To uint64 // stores
 	// Start and End of the region, from its descriptor in the message.
 	Start, End []byte
-	// Check is asked about the header of the verified file before the file counts:
-	// does it belong to the message? nil asks nothing.
+	// Check, if not nil, checks that the header of the verified file matches the message.
+	// It runs before the file becomes visible.
 	Check func(Header) error
 }
 
@@ -23,15 +23,14 @@ type Offer struct {
 type ReceiveStream interface {
 	// Accept tells the sender how many bytes of the file are here already.
 	Accept(have int64) error
-	// Recv is the next chunk, which is the caller's to keep; io.EOF is the sender's
-	// clean end. It returns at the latest when whoever called Receive has returned.
+	// Recv returns the next chunk, which the caller may keep, or io.EOF at the sender's
+	// clean end. It must unblock at the latest when the caller of Receive has returned.
 	Recv() ([]byte, error)
 }
 
-// Receive takes a file over a stream, or the rest of one whose stream broke. Only
-// a file that is whole, verified and durable makes it succeed. The caller has
-// judged the message that came with the offer; it lets the message through when
-// it has the handle.
+// Receive receives a file from a stream, or the rest of one whose stream broke. It
+// succeeds only when the file is complete, verified and durable. The caller validates
+// the offer's message before, and delivers it once it has the handle.
 func (m *Manager) Receive(ctx context.Context, o Offer, stream ReceiveStream) (*Handle, error) {
 	ctx, in, err := m.accept(ctx, o)
 	if err != nil {
@@ -69,14 +68,14 @@ func (m *Manager) Receive(ctx context.Context, o Offer, stream ReceiveStream) (*
 	}
 }
 
-// arrival is what Recv returned.
+// arrival is a result of Recv.
 type arrival struct {
 	bytes []byte
 	err   error
 }
 
-// pump reads the stream ahead by one chunk, so that reading and writing overlap,
-// and so that a sender who says nothing cannot hold Receive.
+// pump reads the stream ahead by one chunk, so that reading and writing overlap, and so
+// that a silent sender cannot block Receive.
 func (in *Incoming) pump(ctx context.Context, stream ReceiveStream) (<-chan arrival, error) {
 	chunks := make(chan arrival)
 	return chunks, in.m.start(func() {

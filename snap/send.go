@@ -13,19 +13,19 @@ import (
 // SendStream is one stream of chunks to a receiver. Its calls end with the
 // context it was opened with.
 type SendStream interface {
-	// Send passes a chunk on. It waits while the receiver is behind, and does not
-	// keep the chunk. io.EOF says that the receiver has given its verdict already.
+	// Send sends a chunk and does not retain it. It blocks while the receiver lags. io.EOF
+	// means that the receiver has already sent its result.
 	Send(chunk []byte) error
-	// CloseAndRecv says that this was all, and waits for the receiver's verdict.
+	// CloseAndRecv ends the stream and waits for the receiver's result.
 	CloseAndRecv() error
 }
 
-// OpenStream opens a stream, offers the file on it, and returns how much of the
-// file the receiver says it has. A *Refused, here or from the stream, is the
-// receiver's own word; any other error is taken for a broken stream.
+// OpenStream opens a stream, offers the file on it, and returns how much of the file
+// the receiver says it has. A *Refused, here or from the stream, is a rejection by the
+// receiver; any other error counts as a broken stream.
 type OpenStream func(ctx context.Context) (stream SendStream, have int64, err error)
 
-// broken is an error of the stream: another one may do better.
+// broken is a stream error; a new stream may succeed.
 type broken struct{ err error }
 
 func (e *broken) Error() string { return e.err.Error() }
@@ -35,9 +35,9 @@ func (e *broken) Unwrap() error { return e.err }
 // mostDoublings bounds the pause between two streams.
 const mostDoublings = 5
 
-// Send sends a file to a store. When a stream breaks it opens another and goes on
-// where the receiver is. Whatever it answers is to be reported to Raft: nil says
-// that the receiver has the file, verified and durable.
+// Send sends a file to a store. When a stream breaks it opens another and resumes at
+// the receiver's offset. The caller must report the result to Raft: nil means that the
+// receiver has the file, verified and durable.
 func (m *Manager) Send(ctx context.Context, h *Handle, to uint64, open OpenStream) (err error) {
 	ctx, t, err := m.begin(ctx, Sending, h.f.header.Key, to, h.f.manifest.Bytes)
 	if err != nil {
@@ -83,10 +83,11 @@ func (m *Manager) pause(ctx context.Context, d time.Duration) error {
 	return nil
 }
 
-// sendOnce sends over one stream. It returns what the receiver had at first.
+// sendOnce sends over one stream. It returns the receiver's initial offset, or the
+// file's size if all chunks were sent.
 func (m *Manager) sendOnce(ctx context.Context, t *transfer, h *Handle, open OpenStream) (have int64, err error) {
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // lets go of the stream, however it ended
+	defer cancel() // releases the stream, however it ended
 	stream, have, err := open(ctx)
 	if err != nil {
 		return 0, &broken{errors.Wrap(err, "open snapshot stream")}
@@ -99,9 +100,9 @@ func (m *Manager) sendOnce(ctx context.Context, t *transfer, h *Handle, open Ope
 	if err := m.sendChunks(ctx, t, h, have, stream); err != nil {
 		return have, err
 	}
-	t.judged()
+	t.sentAll()
 	if err := stream.CloseAndRecv(); err != nil {
-		m.suspect(h, err)
+		m.discardIfDamaged(h, err)
 		return manifest.Bytes, &broken{errors.Wrap(err, "end snapshot stream")}
 	}
 	return manifest.Bytes, nil
@@ -137,9 +138,9 @@ func (m *Manager) sendChunks(ctx context.Context, t *transfer, h *Handle, from i
 	return nil
 }
 
-// suspect looks at our own file when a receiver refuses it whole. A damaged one
-// must not be sent to anybody else.
-func (m *Manager) suspect(h *Handle, verdict error) {
+// discardIfDamaged verifies the local file after a receiver has rejected it. A damaged file must
+// not be sent again.
+func (m *Manager) discardIfDamaged(h *Handle, verdict error) {
 	var refused *Refused
 	if !errors.As(verdict, &refused) || h.Verify(context.Background()) == nil {
 		return
@@ -147,5 +148,5 @@ func (m *Manager) suspect(h *Handle, verdict error) {
 	m.log.Warn("a built snapshot is damaged", "file", h.f.name, "region", h.f.header.Region, "index", h.f.header.Index)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.doom(h.f)
+	m.discard(h.f)
 }

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// Status is what a Manager has and does, for people and for heartbeats.
+// Status lists a Manager's files and work, for people and for heartbeats.
 type Status struct {
 	Transfers []Transfer   `json:"transfers"` // in the order they began
 	Files     []FileStatus `json:"files"`     // by region and index
 	Limits    Limits       `json:"limits"`
-	Partials  int          `json:"partials"` // half received files, under way or waiting
+	Partials  int          `json:"partials"` // partial files, under way or waiting
 }
 
 // Transfer is a piece of work under way.
@@ -39,7 +39,7 @@ type FileStatus struct {
 	Made     time.Time `json:"made"`
 }
 
-// Status is a copy; cheap enough to be asked every second.
+// Status returns a copy of the status. It is cheap enough to be called every second.
 func (m *Manager) Status() Status {
 	now := m.env.Now()
 	m.mu.Lock()
@@ -63,8 +63,7 @@ func (m *Manager) Status() Status {
 	return s
 }
 
-// Active is how many pieces of one kind of work are under way, for a store's
-// heartbeat.
+// Active returns how many pieces of one kind of work are under way, for a store's heartbeat.
 func (m *Manager) Active(w Work) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -25,8 +25,9 @@ type transfer struct {
 	attempts int
 	rate     meter
 
-	// judging: the receiver verifies what was sent, and may until then. Nothing moves here.
-	judging time.Time
+	// verifyUntil is the time until which the receiver may be verifying the file. The sender
+	// sees no progress meanwhile.
+	verifyUntil time.Time
 }
 
 // slowestCheck is how many bytes of a file a receiver verifies in a second, at least.
@@ -46,11 +47,12 @@ func (t *transfer) moved(n int) {
 func (t *transfer) at(done int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.done, t.judging = done, time.Time{}
+	t.done, t.verifyUntil = done, time.Time{}
 	t.attempts++
 }
 
-// verified counts n bytes that were found sound: that can take longer than a stall.
+// verified counts n verified bytes as progress, because verification can take longer
+// than StallAfter.
 func (t *transfer) verified(n int64) {
 	if t == nil {
 		return
@@ -60,18 +62,19 @@ func (t *transfer) verified(n int64) {
 	t.checked += n
 }
 
-// judged begins the wait for the receiver's verdict.
-func (t *transfer) judged() {
+// sentAll starts the wait for the receiver's result.
+func (t *transfer) sentAll() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.judging = t.m.env.Now().Add(time.Duration(float64(t.total) / slowestCheck * float64(time.Second)))
+	t.verifyUntil = t.m.env.Now().Add(time.Duration(float64(t.total) / slowestCheck * float64(time.Second)))
 }
 
-// life changes as long as something happens. A verdict that may still come is as good.
-func (t *transfer) life() (beat int64, waits bool) {
+// activity returns a counter that grows with any progress, and whether the receiver may
+// still be verifying.
+func (t *transfer) activity() (beat int64, waits bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.done + t.checked, t.m.env.Now().Before(t.judging)
+	return t.done + t.checked, t.m.env.Now().Before(t.verifyUntil)
 }
 
 func (t *transfer) progress() int64 {
@@ -80,8 +83,8 @@ func (t *transfer) progress() int64 {
 	return t.done
 }
 
-// begin admits work and lists it. The context it returns ends with the work, or
-// when somebody cancels it. The caller calls end, once.
+// begin admits work and lists it. The context it returns ends with the work, or when
+// the work is cancelled. The caller calls end, once.
 func (m *Manager) begin(ctx context.Context, w Work, key Key, store uint64, total int64) (context.Context, *transfer, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	m.mu.Lock()
@@ -93,7 +96,7 @@ func (m *Manager) begin(ctx context.Context, w Work, key Key, store uint64, tota
 	return ctx, m.list(w, key, store, total, cancel), nil
 }
 
-// admit says whether one more piece of work may begin. REQUIRES: m.mu.
+// admit returns an error unless one more piece of work may begin. REQUIRES: m.mu.
 func (m *Manager) admit(w Work) error {
 	if m.closed {
 		return ErrClosed
@@ -125,7 +128,7 @@ func (t *transfer) end(err error) {
 	t.m.unlist(t, err)
 }
 
-// unlist ends what list began. REQUIRES: m.mu.
+// unlist undoes list. REQUIRES: m.mu.
 func (m *Manager) unlist(t *transfer, err error) {
 	delete(m.transfers, t.id)
 	m.active[t.work]--
@@ -136,8 +139,7 @@ func (m *Manager) unlist(t *transfer, err error) {
 	m.tasks.Done()
 }
 
-// watch has the transfer cancelled when nothing moves or its deadline comes. It
-// ends with the context.
+// watch cancels the transfer when it stalls or reaches its deadline. It ends with the context.
 func (t *transfer) watch(ctx context.Context) error {
 	stall, deadline := t.m.opts.Config.StallAfter, t.m.opts.Config.Deadline
 	if stall == 0 && deadline == 0 {
@@ -156,7 +158,7 @@ func (t *transfer) watch(ctx context.Context) error {
 				t.cancel(ErrOverdue)
 				return
 			}
-			now, waits := t.life()
+			now, waits := t.activity()
 			if now == seen && pause == stall && !waits {
 				t.cancel(&Stalled{After: stall})
 				return
@@ -166,7 +168,7 @@ func (t *transfer) watch(ctx context.Context) error {
 	})
 }
 
-// meter is a rate that forgets: what happened meterMemory ago counts a third.
+// meter is an exponentially decaying rate: bytes from meterMemory ago count about a third.
 type meter struct {
 	began, last time.Time
 	weighted    float64 // bytes, each by its age
@@ -181,7 +183,7 @@ func (m *meter) add(now time.Time, n int) {
 	m.last = now
 }
 
-// perSecond is the rate at a time.
+// perSecond returns the rate at a time.
 func (m *meter) perSecond(now time.Time) float64 {
 	weight := meterMemory.Seconds() * (1 - decay(now.Sub(m.began)))
 	if weight <= 0 {

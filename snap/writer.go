@@ -9,8 +9,8 @@ import (
 
 const ioBytes = 256 << 10 // of one write or read
 
-// writer makes a file: a header, then sections with rows, then the end. The first
-// error sticks and is answered by every later call.
+// writer makes a file: a header, then sections with rows, then the end. The first error
+// sticks and is returned by every later call.
 type writer struct {
 	out      *bufio.Writer
 	offset   int64
