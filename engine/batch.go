@@ -35,13 +35,13 @@ func (b *Batch) Delete(cf CF, key []byte) {
 	b.bytes += len(key)
 }
 
-// Ops are the operations in order. They must not be changed.
+// Ops returns the operations in order. They must not be changed.
 func (b *Batch) Ops() []Op { return b.ops }
 
-// Len is the number of operations.
+// Len returns the number of operations.
 func (b *Batch) Len() int { return len(b.ops) }
 
-// Bytes is the sum of key and value lengths.
+// Bytes returns the sum of key and value lengths.
 func (b *Batch) Bytes() int { return b.bytes }
 
 // Reset empties the batch and keeps its memory.

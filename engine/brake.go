@@ -8,8 +8,9 @@ import (
 // Brake tells an engine's flushes and compactions when to pause between their steps. At full
 // speed they take the processors and the disk for seconds, and requests queue up meanwhile.
 //
-// The brake is on only while writes arrive and the engine keeps up with them. It comes off by
-// itself, so an engine whose debt nobody watches runs at full speed. The zero value is off.
+// The brake is on only while writes arrive and the engine keeps up with them. It comes
+// off by itself, so an engine whose Debt is not polled runs at full speed. The zero
+// value is off.
 type Brake struct {
 	seq   atomic.Uint64
 	until atomic.Pointer[time.Time]

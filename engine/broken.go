@@ -1,6 +1,6 @@
 package engine
 
-// Broken is the view of an engine that cannot be read: every read answers err.
+// Broken returns the view of an engine that cannot be read: every read returns err.
 func Broken(err error) Snapshot { return brokenSnapshot{err} }
 
 type brokenSnapshot struct{ err error }
@@ -9,7 +9,7 @@ func (s brokenSnapshot) Get(CF, []byte) ([]byte, bool, error) { return nil, fals
 func (s brokenSnapshot) Iterator(CF, IterOptions) Iterator    { return BrokenIterator(s.err) }
 func (s brokenSnapshot) Close()                               {}
 
-// BrokenIterator is an iteration that failed before it began.
+// BrokenIterator returns an iteration that failed before it began.
 func BrokenIterator(err error) Iterator { return brokenIterator{err} }
 
 type brokenIterator struct{ err error }

@@ -16,7 +16,7 @@ const (
 // CFs are all families, in the order of their numbers.
 var CFs = [...]CF{Default, Lock, Write, Raw, Local}
 
-// String is the family's name on the wire, in logs and in golden files.
+// String returns the family's name on the wire, in logs and in golden files.
 func (cf CF) String() string {
 	switch cf {
 	case Default:
@@ -33,5 +33,5 @@ func (cf CF) String() string {
 	return "unknown"
 }
 
-// Valid says whether cf is one of the families.
+// Valid reports whether cf is one of the families.
 func (cf CF) Valid() bool { return cf >= Default && cf <= Local }

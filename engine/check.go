@@ -1,7 +1,6 @@
 package engine
 
-// Check says whether an engine with these limits takes b: nil, ErrBatchTooLarge
-// or ErrUnknownCF.
+// Check returns ErrBatchTooLarge or ErrUnknownCF if an engine with these limits rejects b.
 func (l Limits) Check(b *Batch) error {
 	if b.Bytes() > l.BatchBytes || b.Len() > l.BatchOps {
 		return ErrBatchTooLarge

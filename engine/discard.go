@@ -1,11 +1,10 @@
 package engine
 
-// RangeDiscarder is what an engine may offer beside Engine: to get rid of rows that it
-// cannot read.
+// RangeDiscarder is an optional interface of an Engine that can remove unreadable rows.
 type RangeDiscarder interface {
-	// DiscardRange removes what [from, to) of a family holds without reading it; an
-	// empty to is the end of the family. It is durable at once, before batches that were
-	// written earlier may be, and shows in snapshots that are open. So it is for rows
-	// that are nobody's business any more.
+	// DiscardRange removes the rows in [from, to) of a family without reading them; an
+	// empty to is the end of the family. The removal is durable at once, possibly before
+	// earlier batches, and affects open snapshots. Use it only for rows that are no longer
+	// needed.
 	DiscardRange(cf CF, from, to []byte) error
 }

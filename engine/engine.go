@@ -14,16 +14,16 @@ type Engine interface {
 	// a storage failure and final.
 	Write(b *Batch) (seq uint64, err error)
 
-	// Snapshot is a view of all batches whose Write has returned. It must be closed.
-	// Of an engine that is closed or has failed, it is one whose reads all answer
-	// that error (Broken).
+	// Snapshot returns a view of all batches whose Write has returned. It must be closed.
+	// If the engine is closed or has failed, all reads of the view return that error
+	// (Broken).
 	Snapshot() Snapshot
 
-	// LastSeq is the sequence number of the last batch that is visible; 0 for an
-	// empty engine.
+	// LastSeq returns the sequence number of the last batch that is visible; 0 for an empty engine.
 	LastSeq() uint64
 
-	// DurableSeq: every batch up to it survives a power cut. It never falls.
+	// DurableSeq returns the sequence number up to which all batches survive a power cut.
+	// It never decreases.
 	DurableSeq() uint64
 
 	// Flush makes all batches written before the call durable, or fails.
@@ -35,20 +35,19 @@ type Engine interface {
 	// disturbed. It ends at a sequence number that DurableSeq later covers.
 	DeleteRange(cf CF, from, to []byte) (seq uint64, err error)
 
-	// Limits says what Write takes in one batch.
+	// Limits returns the limits of one batch.
 	Limits() Limits
 
-	// Stats are figures for metrics; cheap.
+	// Stats returns figures for metrics. It is cheap.
 	Stats() Stats
 
-	// Debt returns how near Write is to waiting for a flush or a compaction: 0 is far
-	// away, and at 1 the next Write may wait. It may take a while on a sick disk.
-	// While it is called several times a second, background work yields to writers (Brake).
+	// Debt returns how near Write is to waiting for a flush or a compaction: 0 is far away,
+	// and at 1 the next Write may wait. It may take a while on a failing disk. While it is
+	// called several times a second, background work yields to writers (Brake).
 	Debt() float64
 
-	// Close flushes what it can and releases the files. Snapshots must be closed
-	// before: while one is open, Close answers ErrSnapshotsOpen and the engine
-	// stays as it was.
+	// Close flushes if it can and releases the files. Snapshots must be closed before:
+	// while one is open, Close returns ErrSnapshotsOpen and the engine stays as it was.
 	Close() error
 }
 
@@ -63,7 +62,7 @@ type Limits struct {
 type Stats struct {
 	Writes       uint64 // batches
 	WrittenBytes uint64 // key and value bytes of all batches
-	DiskBytes    uint64 // what the files take now
+	DiskBytes    uint64 // current size of the files
 	Flushes      uint64 // times DurableSeq moved
 
 	Compactions uint64
@@ -71,8 +70,8 @@ type Stats struct {
 	CacheHits   uint64 // of blocks or indexes, whatever the engine caches
 	CacheMisses uint64
 
-	// In memory now: what was written and is in no table yet, and the cache of blocks. What an
-	// engine maps from files is not the process's own memory, and is not counted.
+	// MemtableBytes is the memory for unflushed writes, and CacheBytes that for cached
+	// blocks. Mapped files are not the process's own memory and are not counted.
 	MemtableBytes uint64
 	CacheBytes    uint64
 }
@@ -84,7 +83,7 @@ type Snapshot interface {
 	// value is a value. The caller owns the returned slice.
 	Get(cf CF, key []byte) (value []byte, found bool, err error)
 
-	// Iterator walks one column family. It must be closed before the snapshot.
+	// Iterator scans one column family. It must be closed before the snapshot.
 	Iterator(cf CF, o IterOptions) Iterator
 
 	Close()
@@ -97,9 +96,9 @@ type IterOptions struct {
 	Reverse bool   // from Upper down to Lower
 	KeyOnly bool   // Value is not asked for
 
-	// Stop is asked at the first step and every few hundred, and its error ends the
-	// iteration. A step is a row that is returned or, where the engine tells, one that was
-	// deleted. nil: nobody is asked.
+	// Stop, if not nil, is called at the first step and every few hundred steps; its error
+	// ends the iteration. A step is a returned row or, if the engine exposes it, a deleted
+	// one.
 	Stop func() error
 }
 
@@ -117,9 +116,9 @@ type Iterator interface {
 	// Key and Value are valid until the next call of First, Seek, Next or Close.
 	Key() []byte
 	Value() ([]byte, error)
-	// ValueLen returns the length of the value; a value that lies apart is not read for it.
+	// ValueLen returns the length of the value, without reading a value file.
 	ValueLen() (int, error)
-	// Err is the failure that ended the iteration, nil at a clean end.
+	// Err returns the failure that ended the iteration, nil at a clean end.
 	Err() error
 	Close() error
 }

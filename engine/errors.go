@@ -5,24 +5,24 @@ import (
 )
 
 var (
-	// ErrBatchTooLarge refuses a batch above Limits. The engine stays usable.
+	// ErrBatchTooLarge rejects a batch above Limits. The engine stays usable.
 	ErrBatchTooLarge = errors.New("engine: batch too large")
 
-	// ErrClosed answers calls after Close.
+	// ErrClosed is returned by calls after Close.
 	ErrClosed = errors.New("engine: closed")
 
-	// ErrReadOnly refuses changes to an engine that was opened for reading.
+	// ErrReadOnly rejects changes to an engine that was opened for reading.
 	ErrReadOnly = errors.New("engine: read only")
 
-	// ErrSnapshotsOpen refuses Close while somebody still reads.
+	// ErrSnapshotsOpen is returned by Close while a snapshot is open.
 	ErrSnapshotsOpen = errors.New("engine: snapshots are still open")
 
-	// ErrUnknownCF refuses a column family outside the closed set.
+	// ErrUnknownCF rejects a column family outside the closed set.
 	ErrUnknownCF = errors.New("engine: unknown column family")
 )
 
-// Corrupt says that stored bytes failed their checksum or cannot be decoded.
-// It names the place, never the user's key.
+// Corrupt reports that stored bytes failed their checksum or cannot be decoded. It
+// names the place, never the user's key.
 type Corrupt struct {
 	Where string // file or column family
 	What  string
@@ -30,29 +30,28 @@ type Corrupt struct {
 
 func (e *Corrupt) Error() string { return "engine: corrupt data in " + e.Where + ": " + e.What }
 
-// Locked says that another process, or this one, already has the directory open.
+// Locked reports that another process, or this one, already has the directory open.
 type Locked struct {
 	Dir string
-	Err error // what the lock answered
+	Err error // the error of the lock
 }
 
 func (e *Locked) Error() string { return "engine: " + e.Dir + " is in use: " + e.Err.Error() }
 
 func (e *Locked) Unwrap() error { return e.Err }
 
-// NoRoom says that the disk is full. Nothing that was durable is lost, and the directory can
-// be opened again when there is room.
+// NoRoom reports that the disk is full. Nothing that was durable is lost, and the
+// directory can be opened again when there is room.
 type NoRoom struct {
 	Dir string
-	Err error // what the operating system answered
+	Err error // the operating system's error
 }
 
 func (e *NoRoom) Error() string { return "engine: the disk of " + e.Dir + " is full: " + e.Err.Error() }
 
 func (e *NoRoom) Unwrap() error { return e.Err }
 
-// FullDisk returns err as a NoRoom if the operating system has refused for lack of space,
-// and as it is otherwise.
+// FullDisk returns a *NoRoom if err means that the disk is full, and err otherwise.
 func FullDisk(dir string, err error) error {
 	for _, full := range fullDisk {
 		if errors.Is(err, full) && !errors.As(err, new(*NoRoom)) {
@@ -62,8 +61,7 @@ func FullDisk(dir string, err error) error {
 	return err
 }
 
-// Foreign says that a directory holds files of something else than the engine
-// that was asked to open it. Nothing in it was touched.
+// Foreign reports that a directory holds another engine's files. The directory is unchanged.
 type Foreign struct{ Dir, File string }
 
 func (e *Foreign) Error() string {

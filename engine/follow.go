@@ -8,20 +8,20 @@ import (
 // Follower keeps the rows of one column family in memory, beside the engine. Several
 // goroutines may call it at once, each about keys that no other one writes meanwhile.
 type Follower interface {
-	// Applied follows operations of the family, in order, that the engine shows since a
-	// moment ago. The slices are valid only during the call.
+	// Applied receives the family's operations in order, just after they became visible in
+	// the engine. The slices are valid only during the call.
 	Applied(ops []Op)
 
-	// Replaced says that the rows in [from, to) have changed otherwise and must be read
-	// again; an empty to is the end of the family. After an error the follower must not
-	// answer for these rows. Corrupt concerns only those who read them from the engine; any
+	// Replaced reports that the rows in [from, to) have changed outside a batch and must be
+	// read again; an empty to is the end of the family. After an error the follower must
+	// not serve these rows. Corrupt concerns only reads of these rows from the engine; any
 	// other error is a storage failure.
 	Replaced(from, to []byte) error
 }
 
-// Follow returns e with a follower of a family. Every call that changes rows of the family
-// returns only after the follower knows. What the family holds already, the follower must
-// know before.
+// Follow returns e with a follower of a family. Every call that changes rows of the
+// family returns only after the follower was notified. The follower must already hold
+// the family's existing rows.
 func Follow(e Engine, cf CF, f Follower) Engine {
 	followed := &followed{e, cf, f}
 	if tables, ok := e.(rangeEngine); ok {
@@ -60,7 +60,8 @@ func (e *followed) DeleteRange(cf CF, from, to []byte) (seq uint64, err error) {
 	return seq, e.replaced(cf, from, to, err)
 }
 
-// replaced passes the end of a change on. A change that failed may have begun.
+// replaced notifies the follower after a range change, even a failed one, which may
+// have had some effect.
 func (e *followed) replaced(cf CF, from, to []byte, err error) error {
 	if cf != e.cf {
 		return err
@@ -71,7 +72,7 @@ func (e *followed) replaced(cf CF, from, to []byte, err error) error {
 	return err
 }
 
-// rangeEngine is an engine that can do more with ranges than it must.
+// rangeEngine is an engine with both optional range interfaces.
 type rangeEngine interface {
 	RangeIngester
 	RangeDiscarder

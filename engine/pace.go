@@ -1,9 +1,9 @@
 package engine
 
-// stepsBetweenLooks is how many steps an iteration makes between two questions to Stop.
+// stepsBetweenLooks is how many steps an iteration makes between two calls of Stop.
 const stepsBetweenLooks = 256
 
-// Pace counts the steps of an iterator and asks IterOptions.Stop.
+// Pace counts the steps of an iterator and calls IterOptions.Stop.
 type Pace struct {
 	stop  func() error
 	steps int

@@ -9,17 +9,17 @@ import (
 	"github.com/flotillakv/flotilla/engine/badgerdb/blob"
 )
 
-// Values from apartBytes on lie apart from the tables, in value files, and the tables point to
-// them: a compaction would write them again and again. Shorter ones are cheaper to read, and
-// to throw away, where they are.
+// Values of at least apartBytes are separated: they are stored in value files, and the
+// tables point to them, so compactions do not rewrite them. Shorter values are cheaper
+// to read and to drop in the tables.
 const apartBytes = 1 << 10
 
-// apartFile is in the directories whose tables may point to value files. Those that the first
-// release has made do without, so that it can be started on them again; one with this file it
-// takes for another engine's.
+// apartFile marks a directory whose tables may point to value files. Directories of the
+// first release never get it, so that release can still open them. It rejects a
+// directory with this file as another engine's.
 const apartFile = "marker.newer-release"
 
-// keepsApart reports whether values may lie apart in dir. A new directory is marked for it.
+// keepsApart reports whether values may be separated in dir. A new directory is marked for it.
 func keepsApart(dir string, readOnly bool) (bool, error) {
 	marker := filepath.Join(dir, apartFile)
 	if _, err := os.Stat(marker); err == nil || !os.IsNotExist(err) {
@@ -34,12 +34,12 @@ func keepsApart(dir string, readOnly bool) (bool, error) {
 	return true, errors.Wrap(syncDir(dir), "mark the engine's directory")
 }
 
-// putApart has a value written to the value files, in its envelope.
+// putApart writes a value to the value files, in its envelope.
 func (w *writer) putApart(key, value []byte) error {
 	return w.moveApart(key, func(buf []byte) []byte { return appendEnvelope(buf, kindWhole, key, value) })
 }
 
-// moveApart puts a pointer to what encode appends to a value file.
+// moveApart puts a pointer to the bytes that encode appends to a value file.
 func (w *writer) moveApart(key []byte, encode func([]byte) []byte) error {
 	e := w.engine
 	at, err := e.blobs.Stage(encode)
@@ -52,8 +52,8 @@ func (w *writer) moveApart(key []byte, encode func([]byte) []byte) error {
 	return w.set(key, w.take(func(buf []byte) []byte { return appendEnvelope(buf, kindApart, key, w.pointer) }))
 }
 
-// commitApart makes readable what the transaction points to, and durable what the memtable
-// points to if Badger may be about to write it as a table.
+// commitApart makes the transaction's separated values readable. It also syncs the
+// value files if Badger may be about to flush the memtable.
 func (w *writer) commitApart() error {
 	e := w.engine
 	if e.blobs == nil {
@@ -65,8 +65,7 @@ func (w *writer) commitApart() error {
 	return e.syncBeforeTable()
 }
 
-// syncBeforeTable makes all that lies apart durable if Badger may be about to write the
-// memtable as a table.
+// syncBeforeTable syncs the value files if Badger may be about to write the memtable as a table.
 // REQUIRES: writing is held.
 func (e *Engine) syncBeforeTable() error {
 	if !e.memtable.mayBeFull() {
@@ -75,8 +74,7 @@ func (e *Engine) syncBeforeTable() error {
 	return e.syncApart()
 }
 
-// syncApart makes all that lies apart durable.
-// REQUIRES: writing is held.
+// syncApart makes all separated values durable. REQUIRES: writing is held.
 func (e *Engine) syncApart() error {
 	if e.blobs == nil {
 		return nil
@@ -128,7 +126,7 @@ func (e *Engine) openApart() error {
 // liesApart reports whether a value goes to the value files.
 func (e *Engine) liesApart(value []byte) bool { return e.blobs != nil && len(value) >= apartBytes }
 
-// tableBytes is what a value takes in a table, without its envelope, at most.
+// tableBytes returns the maximum size of a value in a table, without its envelope.
 func (e *Engine) tableBytes(value []byte) int {
 	if e.liesApart(value) {
 		return blob.PointerBytes

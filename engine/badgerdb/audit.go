@@ -13,17 +13,17 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// audit holds compactions to their word. In Badger 4.9.6 a compaction that cannot
-// make one of its tables (no file handle left, a failed sync) goes on without it
-// and deletes the old ones: levels.go, subcompact, hands the error's value to
-// Throttle.Done before there is one. The rows of that table are gone, and nobody
-// is told. But it logs, for each table before it is made, how many keys are in it,
-// and when the compaction is done. So each announced table must have been there.
+// audit detects compactions that lose a table. In Badger 4.9.6 a compaction that cannot
+// make one of its tables (no file handle left, a failed sync) continues without it and
+// deletes the old ones: levels.go, subcompact, hands the error's value to Throttle.Done
+// before there is one. The rows of that table are lost silently. But Badger logs, for
+// each table before it is made, how many keys are in it, and when the compaction is
+// done. So each announced table must have existed.
 //
-// It need not be there any more. A compaction keeps others away from the old tables
-// of the level it writes to, and a new one may lie beside them: that one can have
-// been compacted away before its maker says that it is done. But not before the
-// other compaction said what it makes of it, so a look at that moment misses none.
+// The table need not exist any more. A compaction excludes others only from the old
+// tables of its target level, so a second compaction may consume a new table before the
+// first reports that it is done. The second announces its own output before that, so
+// listing the tables at each announcement misses none.
 type audit struct {
 	mu        sync.Mutex
 	tables    func() []badger.TableInfo // as they are now; nil until the engine is open
@@ -31,11 +31,11 @@ type audit struct {
 	seen      map[uint64]int            // keys of a table; 0 once it is accounted for
 }
 
-// Messages of Badger that tell about compactions.
+// Badger's log messages about compactions and flushes.
 const (
 	msgTable     = "[%d] LOG Compact. Added %d keys. Skipped %d keys. Iteration took: %v"
 	msgCompacted = "[Compactor: %d] Compaction for level: %d DONE"
-	msgStalled   = "L0 was stalled for %s\n" // told from a second on
+	msgStalled   = "L0 was stalled for %s\n" // logged for stalls of a second or more
 	msgRotated   = "Flushing memtable, mt.size=%d size of flushChan: %d\n"
 	msgDropped   = "DropPrefix done"
 )
@@ -48,7 +48,7 @@ func (a *audit) begin(tables func() []badger.TableInfo) {
 	a.settle()
 }
 
-// settle accounts for all tables, when none is to come.
+// settle accounts for all tables, when none is pending.
 func (a *audit) settle() {
 	a.announced = map[int][]int{}
 	a.seen = map[uint64]int{}
@@ -78,8 +78,8 @@ func (a *audit) tableAnnounced(compactor, keys int) {
 	}
 }
 
-// forget is for when a prefix was dropped: then a compaction may have been followed
-// by another one without a word. No compactor runs at that moment.
+// forget resets the audit after a prefix was dropped, because those compactions may not
+// log their end. No compactor runs at that moment.
 func (a *audit) forget() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -122,8 +122,8 @@ func (a *audit) unaccounted(keys int) (id uint64, found bool) {
 	return 0, false
 }
 
-// onCompacted ends the engine if the compaction has lost a table. What is lost
-// cannot be had back from here, so the directory must not be opened again.
+// onCompacted fails the engine if the compaction has lost a table. The engine cannot
+// recover the rows, so the directory must not be opened again.
 func (e *Engine) onCompacted(compactor int) {
 	e.compactions.Add(1)
 	if err := e.audit.compacted(compactor); err != nil {
@@ -134,7 +134,7 @@ func (e *Engine) onCompacted(compactor int) {
 	}
 }
 
-// damagedFile says why the directory must not be opened.
+// damagedFile records why the directory must not be opened.
 const damagedFile = "ENGINE.DAMAGED"
 
 func markDamaged(dir string, why error) error {

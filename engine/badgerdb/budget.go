@@ -2,11 +2,11 @@ package badgerdb
 
 import "time"
 
-// budget is what the value files may take.
+// budget is the disk space that the value files may use.
 type budget struct{ live, garbage int64 }
 
-// budgetOf allows half as much garbage again as there is in use, or as much as the disk has room,
-// and always a least amount.
+// budgetOf allows garbage of 1.5 times the live bytes, limited by the free disk space,
+// but never less than least.
 func budgetOf(used map[uint32]int64, least, free int64) (b budget) {
 	for _, bytes := range used {
 		b.live += bytes
@@ -15,9 +15,9 @@ func budgetOf(used map[uint32]int64, least, free int64) (b budget) {
 	return b
 }
 
-// shorten returns what is left of a pause while the files take so many bytes: all of it within the
-// budget, and nothing when the garbage exceeds that by two thirds. With fixed pauses, writers
-// would outrun the collector.
+// shorten scales a pause by the total size of the files: unchanged within the budget,
+// and zero when the garbage exceeds it by two thirds. With fixed pauses, writers would
+// outrun the collector.
 func (b budget) shorten(pause time.Duration, bytes int64) time.Duration {
 	if b == (budget{}) { // the usage is not known yet
 		return pause

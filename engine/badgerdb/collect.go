@@ -15,16 +15,16 @@ import (
 	"github.com/flotillakv/flotilla/engine/badgerdb/blob"
 )
 
-// collector gives back the disk space of values that no row has any more. It knows about how much
-// of each value file is in use. When there is too much garbage it looks through all rows, and
-// writes those again that lie in the emptiest files; then nothing points to these.
+// collector reclaims the disk space of unreferenced values. It estimates how much of
+// each value file is in use. When there is too much garbage, it scans all rows and
+// rewrites the values in the emptiest files, which can then be removed.
 //
-// The more garbage there may be, the emptier are the emptiest files: one that is given up with a
-// fifth of it in use costs a quarter of what it costs with half of it.
+// The more garbage is allowed, the emptier these files are. Per byte reclaimed, a file
+// that is one fifth live costs a quarter as much as one that is half live.
 //
-// Badger's own value log is not used: its garbage collection writes old versions of rows anew,
-// above the marks of rows that were deleted since, and compactions that drop the marks bring
-// those rows back (4.9.6).
+// Badger's own value log is not used: its garbage collection writes old versions of
+// rows again, above the tombstones of rows that were deleted since, and compactions
+// that drop the tombstones bring those rows back (4.9.6).
 type collector struct {
 	usage   usage               // written under Engine.writing
 	written map[string]struct{} // likewise: the stored keys written during a step; nil: there is none
@@ -55,8 +55,8 @@ const (
 
 var errStopped = errors.New("the engine stops")
 
-// collect runs until the engine stops, or finds a damaged table: it may hide rows, so one cannot
-// tell any more what is garbage.
+// collect runs until the engine stops, or finds a damaged table: it may hide rows, so
+// garbage can no longer be identified.
 func (e *Engine) collect() {
 	var err error
 	for err == nil {
@@ -66,14 +66,14 @@ func (e *Engine) collect() {
 	}
 	switch {
 	case e.refusal() != nil || err == errStopped:
-	case errors.As(err, new(*engine.Corrupt)): // it concerns whoever reads it
+	case errors.As(err, new(*engine.Corrupt)): // it fails only the reads that meet it
 		e.opts.Logger.Error("a table is damaged, so the space of old values is not given back", "dir", e.dir, "err", err)
 	default:
 		_ = e.fail(errors.Wrap(err, "give back the space of old values"))
 	}
 }
 
-// learnUsage looks at all rows, unless enough of them are followed.
+// learnUsage scans all rows, unless the sample is already representative.
 func (e *Engine) learnUsage() error {
 	u := &e.collector.usage
 	e.writing.Lock()
@@ -126,7 +126,7 @@ func (e *Engine) collectOnce() error {
 		return nil
 	}
 	began := time.Now()
-	if err := e.VerifyTables(); err != nil { // a damaged block hides the rows behind it
+	if err := e.VerifyTables(); err != nil { // a damaged block hides the rows after it
 		return err
 	}
 	if err := e.yield(collectRest * time.Since(began)); err != nil {
@@ -145,13 +145,13 @@ func (e *Engine) collectOnce() error {
 	if e.last.Load() <= e.durable.Load() {
 		return nil
 	}
-	return e.rotate() // or the files would wait for those who write on
+	return e.rotate() // otherwise the files would stay until later writes cause a flush
 }
 
-// leastGarbage is what is worth the work.
+// leastGarbage returns the least amount of garbage that is worth collecting.
 func (e *Engine) leastGarbage() int64 { return 4 * e.opts.MemtableBytes }
 
-// emptiest returns the value files to give up, if there is too much garbage.
+// emptiest returns the value files to collect, if there is too much garbage.
 func (e *Engine) emptiest() []uint32 {
 	full, used := e.useOfFiles()
 	garbage := e.blobs.Bytes()
@@ -166,15 +166,15 @@ func (e *Engine) emptiest() []uint32 {
 	return emptiest(full, used, e.collector.budget.garbage, free)
 }
 
-// useOfFiles returns the value files that get no more, and their sizes. Every row that points to
-// one is there for whoever reads from now on. It also returns how much of each file is in use.
+// useOfFiles returns the sizes of the full value files, and how much of each file is in
+// use. Every row that points to a full file is visible to later reads.
 func (e *Engine) useOfFiles() (full, used map[uint32]int64) {
 	e.writing.Lock() // a batch under way may fill one, and go on in the next
 	defer e.writing.Unlock()
 	return e.blobs.Full(), e.collector.usage.files()
 }
 
-// freeBytes returns how much room the disk has, as far as the operating system tells.
+// freeBytes returns the free disk space, or math.MaxInt64 if it is unknown.
 func (e *Engine) freeBytes() int64 {
 	usage, err := e.opts.values.GetDiskUsage(e.dir)
 	if err != nil {
@@ -183,9 +183,10 @@ func (e *Engine) freeBytes() int64 {
 	return int64(min(usage.AvailBytes, math.MaxInt64))
 }
 
-// emptiest returns which of the full files to give up. If the garbage has reached most,
-// the emptiest files go until two thirds of that are left, or the others are full but for a fifth.
-// What is in use is written again first, and takes half of the disk's room at most.
+// emptiest selects the full files to collect. Once the garbage has reached most, it
+// takes the emptiest files until two thirds of most are left, or the remaining files
+// are over 80% live. The live values are rewritten first, and may use at most half of
+// the free space.
 func emptiest(full, used map[uint32]int64, most, free int64) (leave []uint32) {
 	garbage := int64(0)
 	for number, size := range full {
@@ -208,15 +209,15 @@ func emptiest(full, used map[uint32]int64, most, free int64) (leave []uint32) {
 	return leave
 }
 
-// apartRow is a row whose value lies apart.
+// apartRow is a row with a separated value.
 type apartRow struct {
 	key []byte // as stored
 	at  blob.Pointer
 }
 
-// eachApart gives do all wanted rows whose values lie apart, some at a time, and about so many
-// bytes of values at most. It takes its time. Rows that are written meanwhile may be left out; those
-// that collector.written holds are out of date.
+// eachApart calls do with all wanted rows that have separated values, in steps of up to
+// about mostBytes of values, and pauses between steps. It may miss rows that are
+// written meanwhile. Rows in collector.written are stale.
 func (e *Engine) eachApart(wanted func(key []byte, at blob.Pointer) bool, mostBytes int, do func([]apartRow) error) error {
 	for from := []byte{}; from != nil; {
 		began := time.Now()
@@ -237,15 +238,15 @@ func (e *Engine) eachApart(wanted func(key []byte, at blob.Pointer) bool, mostBy
 	return nil
 }
 
-// noteWritten has writers note their keys in a set, or in none.
+// noteWritten makes writers record their keys in the set; nil stops that.
 func (e *Engine) noteWritten(keys map[string]struct{}) {
 	e.writing.Lock()
 	defer e.writing.Unlock()
 	e.collector.written = keys
 }
 
-// someApart looks for rows from a stored key on, and returns the one to go on with; nil at the
-// end. What it finds fits one batch.
+// someApart scans for rows from a stored key on, and returns the key to resume at, or
+// nil at the end. The rows fit one batch.
 func (e *Engine) someApart(from []byte, wanted func(key []byte, at blob.Pointer) bool, mostBytes int) (rows []apartRow, next []byte, err error) {
 	e.inUse.RLock()
 	defer e.inUse.RUnlock()
@@ -267,7 +268,7 @@ func (e *Engine) someApart(from []byte, wanted func(key []byte, at blob.Pointer)
 		err := item.Value(func(stored []byte) error {
 			kind, payload, err := openEnvelope(item.Key(), stored)
 			if err != nil || kind != kindApart {
-				return nil // damage is told to whoever reads the row
+				return nil // a read of the row reports the damage
 			}
 			if at, ok := blob.ParsePointer(payload); ok && wanted(item.Key(), at) {
 				rows = append(rows, apartRow{item.KeyCopy(nil), at})
@@ -318,8 +319,8 @@ func (e *Engine) move(rows []apartRow) error {
 	return nil
 }
 
-// removeFiles removes the files that nobody can come back to: not a reader, and not this engine
-// after a power cut.
+// removeFiles removes the collected files once neither a reader nor the engine after a
+// power cut can refer to them.
 func (e *Engine) removeFiles() error {
 	e.mu.Lock()
 	floor := min(e.views.floor(e.last.Load()), e.durable.Load())

@@ -6,17 +6,17 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// The first byte of a stored key says what it is; FORMAT.md draws the rest.
+// The first byte of a stored key is its key space; see FORMAT.md.
 const (
 	ownSpace   = 0x00 // the engine's own records
 	pieceSpace = 0x80 // plus a family: the pieces of its long values
 )
 
 var (
-	// markerKey is put by a batch that would leave no value behind, so that its
-	// sequence number is found again.
+	// markerKey is put by a batch that would store no value, so that its sequence number is
+	// found again.
 	markerKey = []byte{ownSpace, 1}
-	// scratchKey is what Flush writes and drops.
+	// scratchKey is the key that Flush writes and drops.
 	scratchKey = []byte{ownSpace, 2}
 )
 

@@ -7,14 +7,14 @@ import (
 	"github.com/dgraph-io/badger/v4"
 )
 
-// fullMemtables are those that wait to become tables.
+// fullMemtables tracks the memtables that wait to be flushed.
 type fullMemtables struct {
 	mu      sync.Mutex
 	lasts   []uint64 // the sequence number of the last batch in each, oldest first
 	written uint64   // Engine.inserted when the newest memtable began
 }
 
-// onRotated follows Badger when a memtable is full and the next one begins.
+// onRotated is called when a memtable is full and the next one begins.
 func (e *Engine) onRotated() {
 	e.checkRotation()
 	e.full.mu.Lock()
@@ -51,7 +51,7 @@ func (e *Engine) Debt() float64 {
 // its writers.
 const brakeDebt = 0.42
 
-// tablePause is about four times what a compaction takes for a table.
+// tablePause is about four times the time that a compaction takes for a table.
 const tablePause = 400 * time.Millisecond
 
 // pauseCompaction is called after a compaction has built a table. Badger builds up to five at a
@@ -64,9 +64,10 @@ func (e *Engine) pauseCompaction() {
 	}
 }
 
-// debtOf is the debt of a database with so many tables in level 0 and memtables that are not
-// flushed. A writer waits when its memtable is full, one is being written, and the queue of
-// those after it is full. Nobody writes them while level 0 has too many tables.
+// debtOf returns the debt for the given numbers of tables in level 0 and memtables that
+// are not flushed. A writer waits when its memtable is full, one is being written, and
+// the queue of those after it is full. Badger flushes none while level 0 has too many
+// tables.
 func debtOf(o badger.Options, level0 int, memtables float64) float64 {
 	room := float64(o.NumMemtables + 2)
 	return min(1, max(memtables/room, (float64(level0)+memtables)/(float64(o.NumLevelZeroTablesStall)+room)))

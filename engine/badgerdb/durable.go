@@ -12,8 +12,8 @@ import (
 // watchInterval is how often watch looks for a finished table.
 const watchInterval = 100 * time.Millisecond
 
-// watch notices that Badger has written a memtable, which it does without
-// telling. It looks only when enough was written to fill a good part of one.
+// watch notices that Badger has written a memtable, which it does silently. It checks
+// only when enough was written to fill a good part of one.
 func (e *Engine) watch() {
 	ticker := time.NewTicker(watchInterval)
 	defer ticker.Stop()

@@ -9,9 +9,9 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// emptied remembers the ranges that DeleteRange has emptied. Badger keeps a mark for every
-// deleted row until a compaction happens to drop it, and iterations would pass them one by
-// one. A range is forgotten with the process; then they do.
+// emptied remembers the ranges that DeleteRange has emptied. Badger keeps a tombstone
+// for every deleted row until a compaction happens to drop it, and iterations would
+// pass them one by one. The ranges are lost at a restart.
 //
 // The list is replaced and never changed, so iterators read it without a lock.
 // REQUIRES of all methods but beyond: Engine.writing.
@@ -36,7 +36,7 @@ const (
 	mostEmptied = 32
 )
 
-// begin notes a range before its rows are looked for: what is put there from now on counts.
+// begin records a range before its rows are scanned, so that later puts shrink it.
 func (e *emptied) begin(cf engine.CF, from, to []byte) (id uint64) {
 	e.made++
 	list := append(slices.Clone(e.all()), emptiedRange{cf: cf, from: bytes.Clone(from), to: bytes.Clone(to), since: underway, id: e.made})
@@ -47,7 +47,7 @@ func (e *emptied) begin(cf engine.CF, from, to []byte) (id uint64) {
 	return e.made
 }
 
-// end puts what is left of a range in force. With since 0 it is forgotten.
+// end activates the remainder of a range as of since. If since is 0, it drops the range.
 func (e *emptied) end(id, since uint64) {
 	list := slices.Clone(e.all())
 	for i := range list {
@@ -59,9 +59,9 @@ func (e *emptied) end(id, since uint64) {
 	e.list.Store(&list)
 }
 
-// put takes what a batch puts out of the ranges, before the batch can be seen, and with it
-// all between its first and its last key there. Views from before do not show the batch, so
-// they lose nothing. What lies before it goes as well when the list is full.
+// put cuts the span from a batch's first to its last put out of each range, before the
+// batch becomes visible. Older views do not show the batch, so they lose nothing. If
+// the list is full, the part of the range before the span is dropped too.
 func (e *emptied) put(b *engine.Batch) {
 	var list []emptiedRange
 	for i, r := range e.all() {
@@ -108,8 +108,8 @@ func (e *emptied) all() []emptiedRange {
 	return nil
 }
 
-// beyond returns where an iteration goes on that has come to a stored key: nil when the key
-// is in no range that the view shows as empty.
+// beyond returns where an iteration at a stored key continues, or nil if the key is in
+// no range that the view shows as empty.
 func (e *emptied) beyond(stored []byte, seq uint64, reverse bool) []byte {
 	cf, key := engine.CF(stored[0]), stored[1:]
 	for _, r := range e.all() {

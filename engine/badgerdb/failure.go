@@ -7,9 +7,8 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// fail makes err the engine's final answer, unless there is one already, and
-// returns the final answer. An engine that is only read from has nothing to lose by
-// going on.
+// fail records err as the engine's permanent failure, unless it has one, and returns
+// that failure. A read-only engine has nothing to lose and keeps running.
 func (e *Engine) fail(err error) error {
 	if e.opts.ReadOnly && e.opened.Load() {
 		return err
@@ -29,8 +28,7 @@ func (e *Engine) fail(err error) error {
 	return e.failure
 }
 
-// failRead is fail for a read. Damage in what was read concerns whoever asked for it;
-// the rest of the engine goes on.
+// failRead is like fail, for a read. Corruption fails only that read; the engine keeps running.
 func (e *Engine) failRead(err error) error {
 	if errors.As(err, new(*engine.Corrupt)) {
 		return err
@@ -38,21 +36,22 @@ func (e *Engine) failRead(err error) error {
 	return e.fail(err)
 }
 
-// notePanic turns a panic of Badger, which takes blocks on trust, into an error.
+// notePanic turns a panic of Badger, which does not validate blocks, into an error.
 func notePanic(err *error) {
 	if r := recover(); r != nil {
 		*err = &engine.Corrupt{Where: "a table", What: fmt.Sprint(r)}
 	}
 }
 
-// refusal is why the engine does nothing any more, nil while in service.
+// refusal returns the error with which the engine rejects all calls, or nil while it runs.
 func (e *Engine) refusal() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.refused
 }
 
-// cause is the innermost error, or ours. Badger wraps errors in texts that hold keys.
+// cause returns the innermost error, or an *engine.NoRoom that wraps it. Badger wraps
+// errors in texts that hold keys.
 func cause(err error) error {
 	for {
 		inner := errors.Unwrap(err)

@@ -9,8 +9,8 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// An iterator is shown every version of every row by Badger, the deleted ones too, so that
-// it can be stopped between any two and never goes beyond its bounds.
+// An iterator gets every version of every row from Badger, the deleted ones too, so
+// that it can be stopped between any two and never goes beyond its bounds.
 type iterator struct {
 	snapshot *snapshot
 	it       *badger.Iterator
@@ -18,9 +18,9 @@ type iterator struct {
 	pace     engine.Pace
 	buf      []byte // the key sought
 	row      row
-	deleted  int  // rows passed since one that lives
+	deleted  int  // rows passed since the last live one
 	older    int  // versions of row passed
-	valid    bool // row is what the iterator is at
+	valid    bool // the iterator is positioned at row
 	err      error
 }
 
@@ -33,8 +33,8 @@ type row struct {
 	stored  []byte // going backward
 }
 
-// Iterator implements engine.Snapshot. Badger must not prefetch: values are in
-// the tables, and its prefetching costs several times what reading them does.
+// Iterator implements engine.Snapshot. Badger must not prefetch: values are in the
+// tables, and its prefetching costs several times as much as reading them.
 func (s *snapshot) Iterator(cf engine.CF, o engine.IterOptions) engine.Iterator {
 	if err := s.check(cf); err != nil {
 		return engine.BrokenIterator(err)
@@ -52,7 +52,7 @@ func (s *snapshot) Iterator(cf engine.CF, o engine.IterOptions) engine.Iterator 
 	}
 }
 
-// bounds are the stored keys of o's bounds.
+// bounds returns the stored keys of o's bounds.
 func bounds(cf engine.CF, o engine.IterOptions) (lower, upper []byte) {
 	buf := make([]byte, 0, 2+len(o.Lower)+len(o.Upper))
 	lower = appendKey(buf, cf, o.Lower)
@@ -60,8 +60,8 @@ func bounds(cf engine.CF, o engine.IterOptions) (lower, upper []byte) {
 	case len(o.Upper) > 0:
 		return lower, appendKey(lower[len(lower):], cf, o.Upper)
 	case o.Reverse:
-		// Badger gives up when a reverse seek hits a key of the next family, so the
-		// end must be inside: behind the longest key there can be.
+		// Badger gives up when a reverse seek hits a key of the next family, so the end must be
+		// inside: after the longest key there can be.
 		return lower, appendKey(nil, cf, bytes.Repeat([]byte{0xff}, mostKeyBytes+1))
 	default:
 		return lower, appendKey(lower[len(lower):], cf+1, nil)
@@ -106,7 +106,7 @@ func (it *iterator) seek(stored []byte) bool {
 // seekBefore goes to the last key below Upper. Badger's reverse seek includes it.
 func (it *iterator) seekBefore() bool { return it.seek(it.opts.Upper) }
 
-// find goes to the next row that lives, from where Badger's iterator is.
+// find moves to the next live row, from the position of Badger's iterator.
 func (it *iterator) find() bool {
 	if it.opts.Reverse {
 		it.valid = it.findBackward()
@@ -117,7 +117,7 @@ func (it *iterator) find() bool {
 }
 
 // findForward looks at the newest version of each key that the view shows, which comes
-// first. The versions behind it are passed by their key.
+// first. It skips the older versions.
 func (it *iterator) findForward() bool {
 	for it.it.Valid() {
 		item := it.it.Item()
@@ -145,10 +145,10 @@ func (it *iterator) findForward() bool {
 	return false
 }
 
-// manyVersions of a key are left by a seek.
+// manyVersions is the number of versions of a key after which a seek skips the rest.
 const manyVersions = 64
 
-// passOlder passes a version behind the one that counts.
+// passOlder skips a version that is older than the visible one.
 func (it *iterator) passOlder() {
 	if it.older++; it.older < manyVersions {
 		it.it.Next()
@@ -193,11 +193,11 @@ func (it *iterator) findBackward() bool {
 	return found && !it.row.deleted
 }
 
-// jumpAfter is how many deleted rows are passed between two looks at the emptied ranges.
+// jumpAfter is how many deleted rows are passed between two checks of the emptied ranges.
 const jumpAfter = 64
 
-// jump is called behind a deleted row. It leaves a range that is known to be empty, if key,
-// where the iteration is, lies in one.
+// jump is called after a deleted row. It leaves a range that is known to be empty, if
+// key, where the iteration is, lies in one.
 func (it *iterator) jump(key []byte) bool {
 	it.deleted++
 	if it.deleted%jumpAfter != 1 {
@@ -211,13 +211,13 @@ func (it *iterator) jump(key []byte) bool {
 	return end != nil
 }
 
-// stopped reports whether somebody has ended the iteration.
+// stopped reports whether IterOptions.Stop has ended the iteration.
 func (it *iterator) stopped() bool {
 	it.err = it.pace.Step()
 	return it.err != nil
 }
 
-// copy makes a version the row.
+// copy copies a version into it.row.
 func (it *iterator) copy(item *badger.Item) (err error) {
 	r := &it.row
 	r.key, r.version, r.deleted = append(r.key[:0], item.Key()...), item.Version(), item.IsDeletedOrExpired()

@@ -8,7 +8,7 @@ import (
 	"github.com/pkg/errors"
 )
 
-// removeLeftovers deletes what the last life left and a power cut may have hurt:
+// removeLeftovers deletes files of the previous run that a power cut may have damaged:
 //
 //   - Memtable logs. Without a sync, a later one may have survived when an earlier
 //     one did not; the Raft log knows everything that was in them.
@@ -40,10 +40,10 @@ func removeLeftovers(dir string) error {
 	return nil
 }
 
-// valueLogHeader is the length of what Badger writes into every value log.
+// valueLogHeader is the length of the header that Badger writes into every value log.
 const valueLogHeader = 20
 
-// isEmptyValueLog says whether there is nothing but zeroes behind the header.
+// isEmptyValueLog reports whether there is nothing but zeroes after the header.
 func isEmptyValueLog(path string) (bool, error) {
 	f, err := os.Open(path)
 	if err != nil {

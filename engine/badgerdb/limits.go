@@ -6,8 +6,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// limits are ours, chosen so that a batch within them always fits a Badger
-// transaction together with what is added to it.
+// limits ensure that a batch always fits a Badger transaction, together with the engine's overhead.
 type limits struct {
 	engine.Limits
 	pieceBytes int // longest value that is stored whole, and longest piece
@@ -16,8 +15,8 @@ type limits struct {
 }
 
 const (
-	// entryBytes is what a stored entry takes in a transaction beside the user's
-	// key and value: family, envelope, Badger's own estimate.
+	// entryBytes is the size of a stored entry in a transaction besides the user's key and
+	// value: family, envelope, Badger's own estimate.
 	entryBytes = 1 + envelopeBytes + 12
 
 	mostOps      = 32 << 10
@@ -25,15 +24,15 @@ const (
 	mostPiece    = 512 << 10
 )
 
-// Limits returns what a new engine with these options takes in one batch; an older directory
-// takes no less.
+// Limits returns the batch limits of a new engine with these options. An older
+// directory's limits are no lower.
 func (o Options) Limits() engine.Limits {
 	o = o.withDefaults()
 	bytes := maxBatchBytes(o.memtableSize(true))
 	return limitsOf(memtableParts*int(bytes), memtableParts*int(bytes/int64(skl.MaxNodeSize))).Limits
 }
 
-// limitsOf returns the limits for batches of which Badger takes so many bytes and entries.
+// limitsOf derives the batch limits from Badger's limits on bytes and entries.
 func limitsOf(txnBytes, txnCount int) limits {
 	l := limits{txnBytes: txnBytes, txnCount: txnCount}
 	l.BatchOps = min(mostOps, l.txnCount/2)
@@ -47,11 +46,11 @@ func limitsOf(txnBytes, txnCount int) limits {
 	return l
 }
 
-// pieceKeyBytes is what the key of a piece, or the description of a value in
-// pieces, has beside the value's own key.
+// pieceKeyBytes is the overhead of a piece's key, or of the description of a value in
+// pieces, beyond the value's own key.
 const pieceKeyBytes = 20
 
-// piecesOf says into how many pieces a value is cut; 0: it is stored whole.
+// piecesOf returns into how many pieces a value is cut; 0: it is stored whole.
 func (l limits) piecesOf(value []byte) int {
 	if len(value) <= l.pieceBytes {
 		return 0
@@ -59,7 +58,7 @@ func (l limits) piecesOf(value []byte) int {
 	return (len(value) + l.pieceBytes - 1) / l.pieceBytes
 }
 
-// spare is what a transaction with the batch in it has room for.
+// spare returns the room left in a transaction that holds the batch.
 func (l limits) spare(b *engine.Batch) (bytes, count int) {
 	bytes = l.txnBytes - b.Bytes() - (b.Len()+2)*entryBytes
 	count = l.txnCount - (b.Len() + 2)

@@ -10,9 +10,9 @@ import (
 	"github.com/pkg/errors"
 )
 
-// logger takes what Badger logs. Badger tells its background errors nobody else,
-// and tries again for ever; so an error that is only logged is a storage failure
-// here. All the rest goes to debug. Keys are blotted out.
+// logger receives Badger's log. Badger reports background errors only there and retries
+// for ever, so a logged error counts as a storage failure. All messages are passed on
+// at debug level, with keys redacted.
 type logger struct {
 	log         *slog.Logger
 	audit       *audit
@@ -49,8 +49,8 @@ func (l *logger) Infof(format string, args ...any) {
 	}
 }
 
-// Debugf is for Badger's developers, and called for every batch; but it is also
-// where compactions tell what they do.
+// Debugf is for Badger's developers, and called for every batch; but it is also where
+// compactions report their progress.
 func (l *logger) Debugf(format string, args ...any) {
 	switch format {
 	case msgTable:
@@ -68,8 +68,8 @@ func (l *logger) Debugf(format string, args ...any) {
 	}
 }
 
-// isFailedCompaction knows a warning that a compaction failed from the one that
-// there was nothing to compact.
+// isFailedCompaction reports whether a warning means that a compaction failed, rather
+// than that it had nothing to do.
 func isFailedCompaction(text string) bool {
 	lower := strings.ToLower(text)
 	return strings.Contains(lower, "compact") && strings.Contains(lower, "error") &&

@@ -9,10 +9,10 @@ import (
 	"github.com/pkg/errors"
 )
 
-// Badger's manifest is a header and records, each appended and synced under one
-// lock; so only the last record can have been cut off by a power loss. Badger
-// notices when it is short, but refuses the whole database when it has its length
-// and lacks sectors of its content.
+// Badger's manifest is a header and records, each appended and synced under one lock;
+// so only the last record can have been cut off by a power loss. Badger notices when it
+// is short, but rejects the whole database when it has its length and lacks sectors of
+// its content.
 const (
 	manifestFile   = "MANIFEST"
 	manifestHeader = 8
@@ -21,9 +21,9 @@ const (
 )
 
 // cutTornRecord removes the last record of the manifest if it was never written
-// completely. The changes in it were not synced, so nobody relies on them. A record
-// that is damaged in another way stays: it may have been durable, and Badger
-// refuses it.
+// completely. The changes in it were not synced, so nothing relies on them. A record
+// that is damaged in another way stays: it may have been durable, and Badger rejects
+// it.
 func cutTornRecord(dir string) error {
 	path := filepath.Join(dir, manifestFile)
 	content, err := os.ReadFile(path)
@@ -50,10 +50,9 @@ func cutTornRecord(dir string) error {
 	return errors.Wrap(err, "cut the manifest")
 }
 
-// settle makes durable what an earlier process left: it may have died, and not the
-// machine, between writing the manifest and syncing it or the directory. What
-// Badger reads from here on it believes, and deletes tables by it. The tables
-// themselves were synced before the manifest named them.
+// settle syncs the manifest and the directory: an earlier process may have died between
+// writing and syncing them. Badger trusts the manifest and deletes tables according to
+// it. The tables themselves were synced before the manifest named them.
 func settle(dir string) error {
 	f, err := os.OpenFile(filepath.Join(dir, manifestFile), os.O_WRONLY, 0)
 	if err == nil {
@@ -70,9 +69,9 @@ func settle(dir string) error {
 	return errors.Wrap(syncDir(dir), "sync the engine's directory")
 }
 
-// soundLength is where the first record begins that is not whole. Zeroes are a
-// whole record of no content, which Badger writes into a new manifest and which
-// lost sectors look like; they count if a record with content comes after them.
+// soundLength returns the offset of the first record that is not intact. Zeroes are a
+// whole record of no content, which Badger writes into a new manifest and which lost
+// sectors look like; they count if a record with content comes after them.
 func soundLength(manifest []byte) (sound int) {
 	at := min(manifestHeader, len(manifest))
 	sound = at
@@ -90,8 +89,8 @@ func soundLength(manifest []byte) (sound int) {
 	return sound
 }
 
-// isTorn says whether the rest of the manifest looks like one record of which
-// some sectors were not written: in one of them, all of its bytes are zero.
+// isTorn reports whether the rest of the manifest looks like one record of which some
+// sectors were not written: in one of them, all of its bytes are zero.
 func isTorn(manifest []byte, from int) bool {
 	for at := from; at < len(manifest); {
 		end := min(len(manifest), at-at%sectorBytes+sectorBytes)

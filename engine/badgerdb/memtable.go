@@ -10,9 +10,9 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// memtable is what Badger's present memtable holds. Badger begins to write a full one as a
-// table when the next transaction comes, and asks nobody; mayBeFull reports when that can
-// happen, and not much earlier.
+// memtable tracks the size of Badger's current memtable. Badger begins to write a full
+// one as a table when the next transaction comes, without notice; mayBeFull reports
+// when that can happen, and not much earlier.
 // REQUIRES of all methods: Engine.writing, or that its holder waits for Badger.
 type memtable struct {
 	size    int64   // Badger's MemTableSize
@@ -25,14 +25,14 @@ type memtable struct {
 // filling is how far entries fill a memtable and its log.
 type filling struct {
 	entries int64
-	rows    int64 // bytes in the skip list, but for what is left to chance
+	rows    int64 // bytes in the skip list, with towers of average height
 	log     int64 // bytes in the log
 }
 
-// What Badger 4.9.6 takes for an entry beside key and value.
+// The overhead of an entry in Badger 4.9.6.
 const (
 	versionBytes = 8
-	nodeBytes    = 16 + 7 + 3 // skl: a node without its tower, its alignment, what is beside a value
+	nodeBytes    = 16 + 7 + 3 // skl: a node without its tower, its alignment, a value's metadata
 	towerBytes   = 6          // 4 for each level; a third of the nodes goes on to the next one
 	headBytes    = nodeBytes + 20*4
 	entryLog     = 2 + 1 + 4 // memtable.go: the fixed part of a header, the checksum
@@ -45,7 +45,8 @@ func (f *filling) add(key, value int) {
 	f.log += int64(key + value + entryLog + uvarintBytes(key) + uvarintBytes(value))
 }
 
-// end counts what Badger writes behind a transaction: its version in digits, in the log alone.
+// end counts the bytes that Badger writes after a transaction: its version in digits,
+// in the log alone.
 func (f *filling) end(version uint64) {
 	var digits [20]byte
 	f.log += int64(entryLog + 2 + len("!badger!txn") + versionBytes + len(strconv.AppendUint(digits[:0], version, 10)))
@@ -53,8 +54,9 @@ func (f *filling) end(version uint64) {
 
 func uvarintBytes(n int) int { return (bits.Len64(uint64(n)|1) + 6) / 7 }
 
-// most is an upper bound of what Badger compares with the size of a memtable. Towers are random:
-// all together are further from their mean than the allowance less than once in 10^20 memtables.
+// most returns an upper bound of the figure that Badger compares with the size of a
+// memtable. Towers are random: all together are further from their mean than the
+// allowance less than once in 10^20 memtables.
 func (f *filling) most() int64 {
 	allowance := int64(35 * math.Sqrt(float64(f.entries))) // ten times the deviation
 	return max(f.rows+allowance+headBytes, f.log+valueLogHeader)
@@ -62,7 +64,7 @@ func (f *filling) most() int64 {
 
 func (m *memtable) mayBeFull() bool { return m.held.most() >= m.size }
 
-// wrote follows Badger behind a transaction.
+// wrote accounts for a committed transaction.
 func (e *Engine) wrote(f filling, apart int64) {
 	e.unflushed.Add(f.rows)
 	e.inserted.Add(uint64(f.rows))
@@ -80,7 +82,7 @@ func (m *memtable) wrote(f filling, apart int64) {
 	m.synced, m.rotated = false, false
 }
 
-// checkRotation is called when Badger hands a full memtable over to be written.
+// checkRotation is called when Badger queues a full memtable for flushing.
 func (e *Engine) checkRotation() {
 	m := &e.memtable
 	m.rotated = true
@@ -93,8 +95,8 @@ func (e *Engine) checkRotation() {
 	}
 }
 
-// makeRoom lets the memtable fill with what lies apart for it. Then it has Badger begin another
-// one, if a batch does not fit behind that and takes several transactions.
+// makeRoom pads the memtable in proportion to its separated values. Then it rotates the
+// memtable if the batch needs several transactions and does not fit.
 func (e *Engine) makeRoom(b *engine.Batch) error {
 	m := &e.memtable
 	if e.blobs == nil || e.last.Load() == 0 {
@@ -117,15 +119,15 @@ func (e *Engine) makeRoom(b *engine.Batch) error {
 }
 
 const (
-	// mostApart is how many times the size of a memtable may lie apart for it. A start after a
-	// crash takes longer with more: what is not in a table must be written again.
+	// mostApart bounds a memtable's separated values, as a multiple of its size. A higher
+	// bound slows the start after a crash, which must write all unflushed data again.
 	mostApart = 16
 
 	// fillSteps is in how many steps a memtable is filled up. All at once would hold writers back.
 	fillSteps = 64
 
-	// fillVersion is that of the row which fills memtables up. With another one each time, all of
-	// them would be in the table.
+	// fillVersion is the version of the padding row. With a new version each time, the
+	// table would keep them all.
 	fillVersion = 1
 )
 
@@ -139,9 +141,8 @@ func (e *Engine) rotate() error {
 	}
 }
 
-// fill puts so many bytes into the memtable, or fewer, and reports whether Badger has begun another
-// one for them. They are a row of no meaning: written over again and again, it takes next to
-// nothing in the table.
+// fill pads the memtable with up to the given bytes, and reports whether Badger has
+// rotated it. The padding overwrites one row, so it takes almost no space in the table.
 func (e *Engine) fill(bytes int64) (rotated bool, err error) {
 	txn := e.db.NewTransactionAt(fillVersion, true)
 	value := make([]byte, min(bytes, badgerMaxInline/2, maxBatchBytes(e.memtable.size)/2))

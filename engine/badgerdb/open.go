@@ -26,12 +26,12 @@ type Engine struct {
 	limits limits
 	audit  audit
 
-	// writing is held by whoever changes the database; before mu.
+	// writing is held during every change of the database. It is locked before mu.
 	writing   sync.Mutex
 	writer    writer      // likewise of the holder of writing
 	room      room        // likewise
 	memtable  memtable    // likewise
-	blobs     *blob.Files // values that lie apart; nil: they are in the tables
+	blobs     *blob.Files // separated values; nil: they are in the tables
 	emptied   emptied
 	full      fullMemtables
 	collector collector
@@ -39,8 +39,7 @@ type Engine struct {
 	brake     engine.Brake
 	braking   sync.Mutex // held by the compaction that pauses
 
-	// inUse is held for reading by whoever asks Badger something that needs no
-	// view, for writing by Close.
+	// inUse is read-locked during calls to Badger that need no view. Close write-locks it.
 	inUse sync.RWMutex
 
 	// mu is taken when Badger logs an error, so nothing of Badger that takes locks
@@ -58,7 +57,7 @@ type Engine struct {
 
 	writes, written, flushes, compactions, stalls atomic.Uint64
 
-	opened  atomic.Bool   // failures before are Open's to tell
+	opened  atomic.Bool   // Open returns earlier failures
 	failed  chan struct{} // closed at the first failure
 	failure error         // set before failed is closed
 	fatal   sync.Once
@@ -68,9 +67,9 @@ type Engine struct {
 
 var _ engine.Engine = (*Engine)(nil)
 
-// Open opens the database in dir, which is made if it does not exist. It answers
-// *engine.Locked when somebody has it open and *engine.Foreign when dir holds
-// files that are not Badger's.
+// Open opens the database in dir, which is made if it does not exist. It returns
+// *engine.Locked when dir is in use and *engine.Foreign when dir holds files that are
+// not Badger's.
 func Open(dir string, o Options) (engine.Engine, error) {
 	e := &Engine{
 		opts:   o.withDefaults(),
@@ -155,8 +154,8 @@ func (e *Engine) open() (err error) {
 	return nil
 }
 
-// Settle puts right what a crash has left in a directory, as opening it for writing
-// does. Who wants to read what a crash has left calls it on a copy, and opens that.
+// Settle repairs a directory after a crash, as opening it for writing does. To inspect
+// such a directory unchanged, call Settle on a copy and open the copy.
 func Settle(dir string) error {
 	if err := removeLeftovers(dir); err != nil {
 		return err
@@ -179,8 +178,8 @@ func openBadger(o badger.Options) (db *badger.DB, err error) {
 
 const lockFile = "ENGINE.LOCK"
 
-// acquire takes the directory for this process. Badger has a lock of its own, but
-// takes it after the time when the leftovers must be gone.
+// acquire locks the directory for this process. Badger has a lock of its own, but takes
+// it too late to protect the removal of leftovers.
 func acquire(dir string) (io.Closer, error) {
 	if err := makeDir(dir); err != nil {
 		return nil, errors.Wrap(err, "make the engine's directory")
@@ -290,8 +289,8 @@ func (e *Engine) Close() error {
 	return errors.Wrap(e.lock.Close(), "unlock the engine's directory")
 }
 
-// refuse has the engine take no more calls, unless somebody reads. It returns why the engine
-// took none before.
+// refuse makes the engine reject further calls, unless snapshots are open. It returns
+// ErrSnapshotsOpen or the previous refusal, if any.
 func (e *Engine) refuse() error {
 	e.writing.Lock()
 	defer e.writing.Unlock()

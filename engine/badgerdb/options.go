@@ -13,24 +13,22 @@ type Options struct {
 	// Logger gets Badger's own messages, at debug level and without keys.
 	Logger *slog.Logger
 
-	// MemtableBytes bounds what is collected in memory before it is written as a
-	// table; 0 is 64 MiB, the least is 1 MiB. A batch can be about an eighth of it:
-	// 8 MiB needs 64.
+	// MemtableBytes bounds the data collected in memory before it is written as a table; 0
+	// is 64 MiB, the least is 1 MiB. A batch can be about an eighth of it: 8 MiB needs 64.
 	MemtableBytes int64
 
 	// CacheBytes is for table indexes; 0 keeps all of them in memory. Blocks are
 	// read through the page cache.
 	CacheBytes int64
 
-	// ReadOnly opens an engine that was closed cleanly, for reading. A failed read
-	// concerns what was asked for, and not the rest of the engine.
+	// ReadOnly opens an engine that was closed cleanly, for reading. A failed read does not
+	// fail the engine.
 	ReadOnly bool
 
 	values vfs.FS // for value files; set by tests
 
-	// OnFatal is called once, with the first storage failure, wherever it was
-	// noticed: in the background, by a write or by a read. The engine refuses
-	// everything from then on.
+	// OnFatal is called once, with the first storage failure, wherever it was noticed: in
+	// the background, by a write or by a read. The engine rejects everything from then on.
 	OnFatal func(error)
 }
 
@@ -56,8 +54,8 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// memtableParts is how many of Badger's memtables MemtableBytes are, where values lie apart. Each
-// points to many times its size, and is in memory as a whole.
+// memtableParts is the number of Badger memtables that share MemtableBytes when values
+// are separated. Each points to many times its size, and is in memory as a whole.
 const memtableParts = 4
 
 func (o Options) memtableSize(apart bool) int64 {
@@ -67,11 +65,12 @@ func (o Options) memtableSize(apart bool) int64 {
 	return o.MemtableBytes
 }
 
-// tableSize is that of tables on all levels but the first. A compaction builds up to 13 at a time,
-// each in memory of twice its size, which Badger keeps for the next ones.
+// tableSize is the size of tables on all levels but the first. A compaction builds up
+// to 13 at a time, each in memory of twice its size, which Badger keeps for the next
+// ones.
 const tableSize = 8 << 20
 
-// badger is how Badger is run; doc.go says why.
+// badger returns Badger's options; doc.go gives the reasons.
 func (o Options) badger(dir string, memtableSize int64, l *logger) badger.Options {
 	b := badger.DefaultOptions(dir).
 		WithLogger(l).
@@ -96,5 +95,5 @@ func (o Options) badger(dir string, memtableSize int64, l *logger) badger.Option
 	return b
 }
 
-// maxBatchBytes is Badger's limit for one transaction.
+// maxBatchBytes returns Badger's limit for one transaction.
 func maxBatchBytes(memtableBytes int64) int64 { return memtableBytes * 15 / 100 }

@@ -8,10 +8,10 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// Long values are stored as a description under their own key and as pieces, all
-// of one version, in the family's piece space. Whoever replaces such a value
-// deletes the pieces it no longer has. To know them the old value must be looked
-// at, which engines that never saw a long value are spared.
+// Long values are stored as a description under their own key and as pieces, all of one
+// version, in the family's piece space. A write that replaces such a value deletes the
+// surplus pieces, for which it must read the old value. An engine that never held a
+// long value skips that read.
 
 func (w *writer) hasLongValues() bool { return w.engine.longValues.Load() }
 
@@ -53,14 +53,14 @@ func (w *writer) replacePieces(key []byte, op engine.Op) error {
 	return nil
 }
 
-// spend takes one deletion out of what the transaction can hold beside the batch.
+// spend charges one deletion to the transaction's spare room, and reports whether it fits.
 func (w *writer) spend(keyBytes int) bool {
 	w.spareBytes -= keyBytes + pieceKeyBytes + entryBytes
 	w.spareCount--
 	return w.spareBytes > 0 && w.spareCount > 0
 }
 
-// countPieces says in how many pieces the value of key is as of seq.
+// countPieces returns the number of pieces of key's value as of seq.
 func (e *Engine) countPieces(key []byte, seq uint64) (count int, err error) {
 	defer notePanic(&err)
 	txn := e.db.NewTransactionAt(seq, false)
@@ -89,7 +89,7 @@ func (e *Engine) countPieces(key []byte, seq uint64) (count int, err error) {
 	return count, err
 }
 
-// findLongValues says whether any family has pieces.
+// findLongValues reports whether any family has pieces.
 func (e *Engine) findLongValues() bool {
 	txn := e.db.NewTransactionAt(e.last.Load(), false)
 	for _, cf := range engine.CFs {

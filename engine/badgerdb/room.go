@@ -17,17 +17,17 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// room holds the disk space for what has been written and is in no table yet. Badger writes
-// through maps of sparse files. On a full disk that is no error but a signal, which ends the
-// process and, since a start writes too, the next one as well. So the blocks are there
-// before Badger needs them:
+// room reserves disk space for unflushed data. Badger writes through maps of sparse
+// files. On a full disk that raises a signal, which ends the process and, since a start
+// writes too, the next one as well. So the blocks are allocated before Badger needs
+// them:
 //
-//   - in the log of the memtable under way, and in the one after it, which Badger opens
+//   - in the log of the current memtable, and in the one after it, which Badger opens
 //     when it needs it: an empty file with blocks counts as a new one;
-//   - in a file of nobody, for the table that the memtable becomes. It is removed when the
-//     memtable is full, or the engine closes.
+//   - in a placeholder file, for the table that the memtable becomes. It is removed
+//     when the memtable is full, or the engine closes.
 //
-// Where a file system cannot set blocks aside, nothing is.
+// If the file system cannot preallocate, nothing is reserved.
 type room struct {
 	dir    string
 	number int // of next
@@ -38,7 +38,7 @@ type room struct {
 	step   int64 // how much more is set aside at a time
 }
 
-// canSetAside says whether the operating system has a call for it that we use.
+// canSetAside is true on systems where the engine preallocates.
 const canSetAside = runtime.GOOS == "linux"
 
 const roomFile = "ENGINE.ROOM"
@@ -81,7 +81,7 @@ func (r *room) turn() (err error) {
 	return err
 }
 
-// ahead sets space aside for a batch that takes so many bytes in a log.
+// ahead reserves space for a batch that takes the given bytes in a log.
 func (r *room) ahead(bytes int64) error {
 	if r.dir == "" {
 		return nil
@@ -97,8 +97,7 @@ func (r *room) ahead(bytes int64) error {
 	return nil
 }
 
-// wrote follows Badger behind every batch: when it has begun the next log, the batch is
-// there.
+// wrote is called after every batch. If Badger has started the next log, the batch is in that one.
 func (r *room) wrote(bytes int64) error {
 	if r.dir == "" {
 		return nil
@@ -118,7 +117,7 @@ func (r *room) wrote(bytes int64) error {
 	return r.turn()
 }
 
-// free gives the space for the table to whoever writes it.
+// free releases the table's reservation, so that the flush can use the space.
 func (r *room) free() {
 	if r.table.file != nil {
 		_ = r.table.file.Close() // it is empty
@@ -127,7 +126,8 @@ func (r *room) free() {
 	}
 }
 
-// close gives everything back. The log after the present one would be in the way of the next start.
+// close releases all reservations. The log after the present one would be in the way of
+// the next start.
 func (r *room) close() {
 	r.free()
 	if r.log.file != nil {
@@ -161,7 +161,7 @@ type blocks struct {
 	bytes int64
 }
 
-// extend sets blocks aside up to an offset, and a step further if there is room.
+// extend preallocates blocks up to an offset, and a step further if there is room.
 func (b *blocks) extend(upTo, step int64) error {
 	if upTo <= b.bytes {
 		return nil
@@ -176,12 +176,12 @@ func (b *blocks) extend(upTo, step int64) error {
 	return nil
 }
 
-// cannotPreallocate says whether the file system does not know the call.
+// cannotPreallocate reports whether the file system lacks preallocation.
 func cannotPreallocate(err error) bool {
 	return errors.Is(err, syscall.EOPNOTSUPP) || errors.Is(err, syscall.ENOSYS) || errors.Is(err, syscall.EINVAL)
 }
 
-// probe sees whether the disk has room for a file of this size.
+// probe checks that the disk has room for a file of this size.
 func probe(dir string, bytes int64) error {
 	if !canSetAside {
 		return nil
@@ -202,11 +202,11 @@ func probe(dir string, bytes int64) error {
 // startBytes is more than Badger writes while it opens.
 const startBytes = 1 << 20
 
-// roomInterval is how often a full disk is looked at again.
+// roomInterval is how often a full disk is checked again.
 const roomInterval = time.Second
 
-// awaitRoom returns when the disk has room for what a compaction writes at a time, or why it
-// has not when ctx or the engine ends.
+// awaitRoom waits until the disk has room for one step of a compaction. It returns an
+// error if ctx or the engine ends first.
 func (e *Engine) awaitRoom(ctx context.Context) error {
 	for told := false; ; told = true {
 		e.probing.Lock()
@@ -230,8 +230,8 @@ func (e *Engine) awaitRoom(ctx context.Context) error {
 	}
 }
 
-// beforeTable has a compaction wait for room. When there will be none for it, it must not go
-// on, and the engine is done.
+// beforeTable makes a compaction wait for disk space. If the wait fails, it fails the
+// engine and blocks the compaction permanently.
 func (e *Engine) beforeTable() {
 	e.pauseCompaction()
 	if err := e.awaitRoom(context.Background()); err != nil {

@@ -68,9 +68,9 @@ func (s *snapshot) check(cf engine.CF) error {
 	return nil
 }
 
-// value gives the user's value of an item. It is the item's own memory unless it
-// was in pieces; so for an iterator's item it is valid as long as the item is,
-// and for one that Get made it is the caller's.
+// value returns the user's value of an item. It is the item's own memory unless it was
+// in pieces; so for an iterator's item it is valid as long as the item is, and for one
+// that Get made it is the caller's.
 func (v *view) value(key []byte, item *badger.Item) (value []byte, err error) {
 	err = item.Value(func(stored []byte) (err error) {
 		value, err = v.open(key, item.Version(), stored)
@@ -79,7 +79,7 @@ func (v *view) value(key []byte, item *badger.Item) (value []byte, err error) {
 	return value, err
 }
 
-// open gives the user's value of what is stored under key.
+// open returns the user's value for the bytes stored under key.
 func (v *view) open(key []byte, version uint64, stored []byte) ([]byte, error) {
 	kind, payload, err := openEnvelope(key, stored)
 	if err == nil && kind == kindApart {

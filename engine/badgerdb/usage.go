@@ -7,8 +7,8 @@ import (
 	"github.com/flotillakv/flotilla/engine/badgerdb/blob"
 )
 
-// usage estimates how much of each value file is in use. It follows the values of some rows, and
-// these are chosen by the hash of their keys: all of them while there are few, else one in two,
+// usage estimates how much of each value file is in use. It follows a sample of rows,
+// chosen by the hash of their keys: all of them while there are few, else one in two,
 // in four, and so on.
 // REQUIRES of all methods but follows: Engine.writing.
 type usage struct {
@@ -25,27 +25,27 @@ const (
 	// mostFollowed rows take about 4 MiB, and are 100 for each value file in 100 GiB.
 	mostFollowed = 128 << 10
 
-	// leastFollowed of many rows are enough to tell of the others.
+	// leastFollowed is the smallest representative sample.
 	leastFollowed = mostFollowed / 4
 )
 
-// begin follows what is written from now on. It is the whole if there was nothing before, or if
-// the caller sets what there was.
+// begin starts a new sample of the rows written from now on. whole means that no
+// earlier rows exist, or that the caller adds them.
 func (u *usage) begin(whole bool) {
 	u.seed, u.rows, u.bytes, u.whole = maphash.MakeSeed(), map[uint64]followed{}, map[uint32]int64{}, whole
 	u.mask.Store(0)
 }
 
-// isKnown reports whether the rows that are followed tell of all. They do not when most of many
+// isKnown reports whether the sample is representative. It is not after most of many
 // rows were deleted.
 func (u *usage) isKnown() bool {
 	return u.whole && (u.mask.Load() == 0 || len(u.rows) >= leastFollowed)
 }
 
-// follows reports whether the row is one of those chosen.
+// follows reports whether the row is in the sample.
 func (u *usage) follows(key []byte) bool { return maphash.Bytes(u.seed, key)&u.mask.Load() == 0 }
 
-// set says where the value of a row is now; the zero Pointer is nowhere.
+// set records the location of a row's value. The zero Pointer means that it is in no value file.
 func (u *usage) set(key []byte, at blob.Pointer) {
 	if at.Bytes == 0 && len(u.rows) == 0 {
 		return
@@ -76,7 +76,7 @@ func (u *usage) forget(hash uint64) {
 	}
 }
 
-// thin leaves every other row.
+// thin halves the sample.
 func (u *usage) thin() {
 	u.mask.Store(u.mask.Load()<<1 | 1)
 	for hash := range u.rows {

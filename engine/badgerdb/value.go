@@ -29,7 +29,7 @@ func appendEnvelope(buf []byte, kind byte, storedKey, payload []byte) []byte {
 	return buf
 }
 
-// openEnvelope checks a stored value and gives its kind and payload.
+// openEnvelope checks a stored value and returns its kind and payload.
 func openEnvelope(storedKey, stored []byte) (kind byte, payload []byte, err error) {
 	if len(stored) < envelopeBytes {
 		return 0, nil, corrupt(storedKey, "a value is too short")
@@ -41,7 +41,7 @@ func openEnvelope(storedKey, stored []byte) (kind byte, payload []byte, err erro
 	return kind, payload, nil
 }
 
-// lengthOf returns the length of the user's value of what is stored in a table.
+// lengthOf returns the length of the user's value for the bytes stored in a table.
 func lengthOf(storedKey, stored []byte) (int, error) {
 	kind, payload, err := openEnvelope(storedKey, stored)
 	if err != nil {
@@ -79,7 +79,7 @@ func parsePieces(storedKey, payload []byte) (pieces, error) {
 	return pieces{bytes: int(bytes), count: int(count)}, nil
 }
 
-// maxValueBytes is beyond what any batch takes; a longer description is damage.
+// maxValueBytes exceeds every batch limit; a longer description is damage.
 const maxValueBytes = 1 << 30
 
 func corrupt(storedKey []byte, what string) error {

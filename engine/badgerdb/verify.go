@@ -6,7 +6,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// VerifyTables reads every block of every table and holds it against its checksum,
+// VerifyTables reads every block of every table and checks it against its checksum,
 // which reading a key does not: a damaged block hides its keys without an error. It
 // stops at the first damage.
 func (e *Engine) VerifyTables() (err error) {

@@ -12,14 +12,15 @@ type view struct {
 	prev, next *view
 }
 
-// views are the open views, oldest first. Only that of the present may be without a
-// reader: it waits for the next one. REQUIRES of all methods: Engine.mu.
+// views are the open views, oldest first. Only the current view may have no reader: it
+// is kept for the next one.
+// REQUIRES of all methods: Engine.mu.
 type views struct {
 	oldest, newest *view
 	readers        int
 }
 
-// acquire gives the view as of seq, which is at or above all others.
+// acquire returns the view as of seq, which is at or above all others.
 func (v *views) acquire(e *Engine, seq uint64) *view {
 	v.readers++
 	if v.newest == nil || v.newest.seq != seq {
@@ -37,14 +38,14 @@ func (v *views) release(w *view) {
 	}
 }
 
-// advance says that the newest view is no longer the present.
+// advance is called when the newest view is no longer current.
 func (v *views) advance() {
 	if v.newest != nil && v.newest.refs == 0 {
 		v.unlink(v.newest)
 	}
 }
 
-// floor is the lowest sequence number somebody may read at.
+// floor returns the lowest sequence number that a reader may use.
 func (v *views) floor(last uint64) uint64 {
 	if v.oldest != nil {
 		return v.oldest.seq

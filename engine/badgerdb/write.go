@@ -9,7 +9,7 @@ import (
 )
 
 // Write implements engine.Engine. Badger's own WriteBatch is not used: it cuts
-// what is too large into several transactions.
+// a large batch into several transactions.
 func (e *Engine) Write(b *engine.Batch) (uint64, error) {
 	e.writing.Lock()
 	defer e.writing.Unlock()
@@ -32,7 +32,7 @@ func (e *Engine) Write(b *engine.Batch) (uint64, error) {
 	return seq, nil
 }
 
-// advance makes the batch the one everybody reads.
+// advance makes the batch visible to new readers.
 func (e *Engine) advance(seq uint64) {
 	e.mu.Lock()
 	e.last.Store(seq)
@@ -75,20 +75,20 @@ type writer struct {
 	entries []badger.Entry
 	buf     []byte
 
-	// pieces says in how many pieces the values written so far in this batch are.
-	// It is used only in an engine that has long values.
+	// pieces counts the pieces of each value written so far in this batch. It is used only
+	// in an engine that has long values.
 	pieces map[string]int
 
-	// spare is what Badger's transaction has left beside the batch itself. It is
-	// used only in an engine that has long values.
+	// spare is the room left in Badger's transaction besides the batch itself. It is used
+	// only in an engine that has long values.
 	spareBytes, spareCount int
 
-	logBytes int64 // what the transaction takes in the log of a memtable, at most
+	logBytes int64 // the transaction's size in the log of a memtable, at most
 
 	filling filling // of the memtable, by the transaction
 	apart   int64   // bytes of the values that it points to
 	parts   int     // transactions that the batch has had before
-	pointer []byte  // of the last value that lies apart
+	pointer []byte  // of the last separated value
 }
 
 func (w *writer) begin(e *Engine, b *engine.Batch, seq uint64) {
@@ -97,8 +97,8 @@ func (w *writer) begin(e *Engine, b *engine.Batch, seq uint64) {
 	if n := b.Len() + 1; cap(w.entries) < n {
 		w.entries = make([]badger.Entry, 0, n)
 	}
-	// Room for all of it, so that growing never moves what entries point to; pieces
-	// that need more get memory of their own.
+	// Room for all of it, so that growing never moves the bytes that entries point to;
+	// pieces that need more get memory of their own.
 	n := (b.Len()+1)*(1+envelopeBytes) + 2*len(markerKey)
 	for _, op := range b.Ops() {
 		n += len(op.Key) + e.tableBytes(op.Value)
@@ -147,8 +147,8 @@ func (w *writer) commitTxn() error {
 	return err
 }
 
-// In the log of a memtable, Badger writes a header and a checksum around every entry, a last
-// entry for the transaction, and zeroes behind it.
+// In the log of a memtable, Badger writes a header and a checksum around every entry, a
+// last entry for the transaction, and zeroes after it.
 const (
 	logEntryBytes = 64
 	logSlack      = 4 << 10
@@ -186,31 +186,32 @@ func (w *writer) putWhole(key, value []byte) error {
 	}))
 }
 
-// set hands an entry to the transaction, which keeps it until the commit.
+// set adds an entry to the transaction, which keeps it until the commit.
 func (w *writer) set(key, stored []byte) error {
 	if len(w.entries) == cap(w.entries) {
-		return w.hand(key, &badger.Entry{Key: key, Value: stored})
+		return w.add(key, &badger.Entry{Key: key, Value: stored})
 	}
 	w.entries = append(w.entries, badger.Entry{Key: key, Value: stored})
-	return w.hand(key, &w.entries[len(w.entries)-1])
+	return w.add(key, &w.entries[len(w.entries)-1])
 }
 
 func (w *writer) delete(key []byte) error {
 	w.engine.collector.usage.set(key, blob.Pointer{})
-	return w.hand(key, nil)
+	return w.add(key, nil)
 }
 
-// hand gives an entry to the transaction; nil deletes the key. If the transaction is full, the
-// batch goes on in another one: makeRoom has seen to it that one memtable takes all of them.
-func (w *writer) hand(key []byte, entry *badger.Entry) error {
-	err := w.tryHand(key, entry)
+// add adds an entry to the transaction; nil deletes the key. If the transaction is
+// full, the batch continues in another one: makeRoom has ensured that one memtable
+// takes all of them.
+func (w *writer) add(key []byte, entry *badger.Entry) error {
+	err := w.tryAdd(key, entry)
 	if err == badger.ErrTxnTooBig && w.engine.blobs != nil {
 		if err = w.commitTxn(); err != nil {
 			return err
 		}
 		w.parts++
 		w.beginTxn()
-		err = w.tryHand(key, entry)
+		err = w.tryAdd(key, entry)
 	}
 	stored := 0
 	if entry != nil {
@@ -221,14 +222,14 @@ func (w *writer) hand(key []byte, entry *badger.Entry) error {
 	return err
 }
 
-func (w *writer) tryHand(key []byte, entry *badger.Entry) error {
+func (w *writer) tryAdd(key []byte, entry *badger.Entry) error {
 	if entry == nil {
 		return w.txn.Delete(key)
 	}
 	return w.txn.SetEntry(entry)
 }
 
-// take lets f append to the batch's buffer and gives what it appended.
+// take lets f append to the batch's buffer and returns the appended bytes.
 func (w *writer) take(f func([]byte) []byte) []byte {
 	start := len(w.buf)
 	w.buf = f(w.buf)

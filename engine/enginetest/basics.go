@@ -80,8 +80,8 @@ func testEmptyBatch(t *testing.T, h Harness) {
 	require.NoError(t, e.Close())
 }
 
-// binaryKeys are in order. They hold what could be taken for an engine's own
-// bytes: zeroes, 0xff, a family's number, the empty key.
+// binaryKeys are in order. They resemble an engine's own bytes: zeroes, 0xff, a
+// family's number, the empty key.
 var binaryKeys = []string{
 	"", "\x00", "\x00\x00", "\x00\xff", "\x01", "\x01\x00", "\x04k", "\x05", "!badger!head",
 	"a", "a\x00", "a\x00\x00\x00\x00", "a\x01", "ab", "\x7f", "\x80", "\x84a", "\xfe\xff", "\xff", "\xff\x00", "\xff\xff\xff\xff\xff\xff\xff\xff\xff",

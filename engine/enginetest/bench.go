@@ -9,8 +9,8 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// Bench measures what a store does with an engine: apply batches, read single
-// rows, scan. Rows have keys of 20 and values of 128 bytes.
+// Bench measures a store's use of an engine: apply batches, read single rows, scan.
+// Rows have keys of 20 and values of 128 bytes.
 func Bench(b *testing.B, open func(testing.TB) engine.Engine) {
 	for _, rows := range []int{1, 16, 256} {
 		b.Run(fmt.Sprintf("write/rows=%d", rows), func(b *testing.B) { benchWrite(b, open(b), rows) })

@@ -14,14 +14,14 @@ import (
 func testSequenceOverRestart(t *testing.T, h Harness) {
 	dir := t.TempDir()
 	last := uint64(0)
-	// Each life ends with another kind of batch; the highest sequence number must
-	// come back although a deleted key leaves nothing to remember it by.
-	for life := range 8 {
+	// Each run ends with another kind of batch; the highest sequence number must come back
+	// although a deleted key leaves nothing to remember it by.
+	for run := range 8 {
 		e := h.Open(t, dir)
 		require.GreaterOrEqual(t, e.LastSeq(), last)
 		require.Equal(t, e.LastSeq(), e.DurableSeq(), "what was found at opening is durable")
 		for _, step := range []func() uint64{
-			func() uint64 { return put(t, e, engine.Raw, "k", fmt.Sprint(life)) },
+			func() uint64 { return put(t, e, engine.Raw, "k", fmt.Sprint(run)) },
 			func() uint64 { return remove(t, e, engine.Raw, "k") },
 			func() uint64 { return write(t, e, &engine.Batch{}) },
 			func() uint64 {
@@ -29,12 +29,12 @@ func testSequenceOverRestart(t *testing.T, h Harness) {
 				require.NoError(t, err)
 				return seq
 			},
-		}[:life%4+1] {
+		}[:run%4+1] {
 			seq := step()
 			require.GreaterOrEqual(t, seq, last)
 			last = seq
 		}
-		if life >= 4 {
+		if run >= 4 {
 			flush(t, e) // which may compact
 		}
 		require.NoError(t, e.Close())

@@ -13,7 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// BenchFill measures what it costs to fill an engine: an iteration writes a mebibyte of
+// BenchFill measures the cost of filling an engine: an iteration writes a mebibyte of
 // values, half of them to new keys in random order and half over older ones, so
 // -benchtime 4096x writes 4 GiB.
 func BenchFill(b *testing.B, open func(testing.TB) engine.Engine) {
@@ -65,8 +65,8 @@ func benchFill(b *testing.B, e engine.Engine, valueSize int) {
 	closeEngine(b, e)
 }
 
-// readFilled measures a scan of what an iteration of ten wrote, as a snapshot or a check of
-// a region reads it.
+// readFilled measures a scan of a tenth of the written data, as a snapshot or a check
+// of a region reads it.
 func readFilled(b *testing.B, e engine.Engine) {
 	s := e.Snapshot()
 	defer s.Close()
@@ -86,7 +86,7 @@ func readFilled(b *testing.B, e engine.Engine) {
 	b.ReportMetric((cpuTime()-used).Seconds()/float64(bytes)*(1<<30), "scan-cpu-s/GiB")
 }
 
-// cpuTime is what this process has used, user and system.
+// cpuTime returns the user and system time of this process.
 func cpuTime() time.Duration {
 	text, _ := os.ReadFile("/proc/self/stat") // Linux alone has it
 	_, after, _ := strings.Cut(string(text), ") ")
@@ -99,15 +99,15 @@ func cpuTime() time.Duration {
 	return (user + system) * 10 * time.Millisecond // ticks
 }
 
-// diskBytes is what this process had written to disk, or will have: pages that it made dirty
-// through files and maps, without those that were deleted before. Linux may keep several pages
-// as one, and then counts all of them for each; so it is too much where bytes are appended
-// and synced little by little.
+// diskBytes returns the bytes that this process has written or will write to disk:
+// pages that it made dirty through files and maps, without those that were deleted
+// before. Linux may keep several pages as one, and then counts all of them for each; so
+// the figure is too high where bytes are appended and synced little by little.
 func diskBytes() float64 {
 	return processFigure("/proc/self/io", "write_bytes") - processFigure("/proc/self/io", "cancelled_write_bytes")
 }
 
-// processFigure is what Linux tells about this process under a name; 0 elsewhere.
+// processFigure returns a named figure from a Linux /proc file; 0 on other systems.
 func processFigure(path, name string) (n float64) {
 	text, err := os.ReadFile(path)
 	if err != nil {

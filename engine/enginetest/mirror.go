@@ -23,7 +23,7 @@ type Mirror struct {
 
 var _ engine.Follower = (*Mirror)(nil)
 
-// NewMirror returns a mirror of what a family of e holds now.
+// NewMirror returns a mirror of the current rows of a family of e.
 func NewMirror(e engine.Engine, cf engine.CF) (*Mirror, error) {
 	m := &Mirror{engine: e, cf: cf, rows: btree.NewG(8, func(a, b engine.Op) bool { return bytes.Compare(a.Key, b.Key) < 0 })}
 	return m, m.Replaced(nil, nil)
@@ -60,7 +60,7 @@ func (m *Mirror) Replaced(from, to []byte) error {
 }
 
 // Compare returns an error that names the first row in which mirror and engine differ.
-// Nobody may write meanwhile.
+// It must not run concurrently with writes.
 func (m *Mirror) Compare() error {
 	rows, err := m.read(nil, nil)
 	if err != nil {

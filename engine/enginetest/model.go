@@ -15,7 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// state is what an engine should hold: the rows of each family.
+// state is the expected content of an engine: the rows of each family.
 type state [engine.Local + 1]map[string]string
 
 func (s *state) clone() *state {
@@ -36,7 +36,7 @@ func (s *state) apply(b *engine.Batch) {
 	}
 }
 
-// rows are the rows an iteration with these bounds should give.
+// rows returns the rows an iteration with these bounds should give.
 func (s *state) rows(cf engine.CF, o engine.IterOptions) (rows []string) {
 	for _, key := range slices.Sorted(maps.Keys(s[cf])) {
 		if key >= string(o.Lower) && (len(o.Upper) == 0 || key < string(o.Upper)) {
@@ -225,7 +225,7 @@ func (m *machine) crash(rt *rapid.T) {
 	rt.Fatalf("came back at %d, before everything known", m.engine.LastSeq())
 }
 
-// compare looks at everything, present and kept views.
+// compare checks the current state and all kept views against the model.
 func (m *machine) compare(rt *rapid.T) {
 	s := m.engine.Snapshot()
 	defer s.Close()

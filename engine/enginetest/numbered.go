@@ -7,9 +7,9 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// Numbered batches tell by what is there which of them are there. Batch n puts its
-// number and a row of its own and deletes the row some batches before, in several
-// families; so after batches 1 to n there are n and exactly the last rows.
+// An engine's rows show which numbered batches it holds. Batch n puts its number and a
+// row of its own and deletes the row some batches before, in several families; so after
+// batches 1 to n there are n and exactly the last rows.
 
 const numberedRows = 3
 
@@ -17,7 +17,7 @@ var numberedFamilies = []engine.CF{engine.Raw, engine.Write, engine.Local}
 
 func numberedRow(n int) []byte { return fmt.Appendf(nil, "row %09d", n) }
 
-// NumberedBatch is batch n, from 1 on. The filler is the row's value.
+// NumberedBatch returns batch n, from 1 on. The filler is the row's value.
 func NumberedBatch(n int, filler []byte) *engine.Batch {
 	var b engine.Batch
 	for _, cf := range numberedFamilies {
@@ -28,8 +28,8 @@ func NumberedBatch(n int, filler []byte) *engine.Batch {
 	return &b
 }
 
-// CountNumbered is the n for which there are exactly the batches 1 to n. It is an
-// error if there is none: then a batch is missing, or half there.
+// CountNumbered returns n if s holds exactly the batches 1 to n. It returns an error if
+// a batch is missing or partial.
 func CountNumbered(s engine.Snapshot) (int, error) {
 	count := -1
 	for _, cf := range numberedFamilies {

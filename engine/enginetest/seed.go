@@ -8,7 +8,7 @@ import (
 
 var seedFlag = flag.Uint64("engine.seed", 0, "seed of random engine tests; 0 draws one")
 
-// Seed is the test's source of chance. It is logged, and given again by -engine.seed.
+// Seed returns the test's random seed and logs it. The flag -engine.seed sets it.
 func Seed(t testing.TB) uint64 {
 	seed := *seedFlag
 	if seed == 0 {

@@ -10,17 +10,17 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// Harness is how the suite makes and breaks one kind of engine.
+// Harness opens, crashes and breaks one kind of engine for the suite.
 type Harness struct {
-	// Checks is how many random histories are tried; 0 is rapid's own number. The
-	// flag -rapid.checks goes first.
+	// Checks is how many random histories are tried; 0 is rapid's own number. The flag
+	// -rapid.checks takes precedence.
 	Checks int
 
-	// Open opens what dir holds; an unknown dir is an empty engine.
+	// Open opens the engine in dir; an unknown dir is an empty engine.
 	Open func(t testing.TB, dir string) engine.Engine
 
-	// Crash cuts off e, which was opened on dir, and opens what a power cut leaves.
-	// Where there is a choice the seed makes it.
+	// Crash simulates a power cut of e, which was opened on dir, and reopens it. The seed
+	// decides any random choice.
 	Crash func(t testing.TB, e engine.Engine, dir string, seed uint64) engine.Engine
 
 	// Break makes the next Write fail as a failing disk would; nil if the engine
@@ -28,7 +28,7 @@ type Harness struct {
 	Break func(t testing.TB, e engine.Engine)
 }
 
-// Run holds the engine against every promise of package engine.
+// Run tests the engine against every promise of package engine.
 func Run(t *testing.T, h Harness) {
 	for _, c := range []struct {
 		name string
@@ -126,7 +126,7 @@ func requireAbsent(t testing.TB, e engine.Engine, cf engine.CF, key string) {
 	require.False(t, found, "%s %q", cf, key)
 }
 
-// pairs walks an iteration from First to its end.
+// pairs runs an iteration from First to its end.
 func pairs(s engine.Snapshot, cf engine.CF, o engine.IterOptions) (got []string, err error) {
 	it := s.Iterator(cf, o)
 	for ok := it.First(); ok; ok = it.Next() {

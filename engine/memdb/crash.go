@@ -6,9 +6,9 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// Crash cuts the engine off, as a power cut would, and returns what comes back:
-// everything up to DurableSeq and as many of the later batches as r says, in
-// order; none if r is nil. The old engine answers ErrClosed from now on.
+// Crash simulates a power cut and returns the recovered engine. It holds all batches up
+// to DurableSeq and a random prefix of the later ones; none of these if r is nil. The
+// old engine returns ErrClosed from now on.
 func (e *Engine) Crash(r *rand.Rand) *Engine {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -40,8 +40,7 @@ func newTrees() *trees {
 	return &t
 }
 
-// clone is a state that later writes to t do not change. It costs the same
-// whatever t holds.
+// clone returns a state that later writes to t do not change. It costs the same whatever t holds.
 func (t *trees) clone() *trees {
 	var c trees
 	for _, cf := range engine.CFs {
@@ -65,7 +64,7 @@ type Engine struct {
 	opts Options
 
 	mu        sync.Mutex
-	live      *trees // what is visible; written under mu only
+	live      *trees // the visible data; written under mu only
 	published *trees // a clone of live for readers; nil when live has moved on
 	lastSeq   uint64
 	open      int   // snapshots
@@ -88,7 +87,7 @@ type write struct {
 
 var _ engine.Engine = (*Engine)(nil)
 
-// New is an empty engine.
+// New returns an empty engine.
 func New(o Options) *Engine { return newEngine(o, newTrees(), 0) }
 
 func newEngine(o Options, t *trees, seq uint64) *Engine {
@@ -136,7 +135,7 @@ func (e *Engine) Write(b *engine.Batch) (uint64, error) {
 	return e.lastSeq, nil
 }
 
-// copyOps takes the batch's bytes over into one allocation.
+// copyOps copies the batch's bytes into one allocation.
 func copyOps(b *engine.Batch) []engine.Op {
 	buf := make([]byte, 0, b.Bytes())
 	own := func(s []byte) []byte {
@@ -161,7 +160,7 @@ func (e *Engine) flush() {
 	e.stats.Flushes++
 }
 
-// publish is the state readers share until the next write. REQUIRES: mu.
+// publish returns the state readers share until the next write. REQUIRES: mu.
 func (e *Engine) publish() *trees {
 	if e.published == nil {
 		e.published = e.live.clone()
@@ -227,7 +226,7 @@ func (e *Engine) Stats() engine.Stats {
 	return e.stats
 }
 
-// Debt implements engine.Engine: nobody ever waits.
+// Debt implements engine.Engine: writers never wait.
 func (*Engine) Debt() float64 { return 0 }
 
 // Close implements engine.Engine. Reopen brings the data back.

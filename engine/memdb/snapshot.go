@@ -77,9 +77,9 @@ type place struct {
 type relation uint8
 
 const (
-	end   relation = iota // of the family: the one a walk in this direction starts from
+	end   relation = iota // of the family: the one a scan in this direction starts from
 	at                    // at key, or the next one if there is none
-	after                 // behind key
+	after                 // after key
 )
 
 func (it *iterator) First() bool {

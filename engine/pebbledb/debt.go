@@ -11,20 +11,20 @@ const (
 	level0Stop    = 64
 )
 
-// entryBytes is about what an operation takes in a memtable beside key and value.
+// entryBytes is the approximate overhead of an operation in a memtable.
 const entryBytes = 100
 
-// unflushed is about how many bytes the memtables hold. Pebble tells how large they are, but
-// not how full the newest one is.
+// unflushed estimates how many bytes the memtables hold. Pebble reports how large they
+// are, but not how full the newest one is.
 type unflushed struct{ bytes atomic.Int64 }
 
 func (u *unflushed) wrote(bytes int) { u.bytes.Add(int64(bytes)) }
 
-// flushed follows a flush of memtables with so many bytes.
+// flushed accounts for a flush of the given bytes.
 func (u *unflushed) flushed(bytes uint64) { u.bytes.Add(-int64(bytes)) }
 
-// settle keeps the estimate within what memtables of that size together can hold when only
-// the newest is not full, and returns it.
+// settle clamps the estimate to the range possible for memtables of this total size, of
+// which only the newest is not full, and returns it.
 func (u *unflushed) settle(size, newest int64) int64 {
 	estimate := u.bytes.Load()
 	settled := max(0, size-newest, min(estimate, size))

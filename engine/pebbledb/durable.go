@@ -15,7 +15,7 @@ func (e *Engine) DurableSeq() uint64 {
 	return e.durable.Load()
 }
 
-// observe reads the sequence number out of what is flushed.
+// observe reads the sequence number from the flushed data.
 func (e *Engine) observe() {
 	e.inUse.RLock()
 	defer e.inUse.RUnlock()
@@ -39,7 +39,7 @@ func (e *Engine) observe() {
 	}
 }
 
-// flushedSeq is the sequence number as flushed tables have it.
+// flushedSeq returns the sequence number in the flushed tables.
 func flushedSeq(db *pebble.DB) (seq uint64, err error) {
 	it, err := db.NewIter(&pebble.IterOptions{
 		LowerBound:                seqKey,

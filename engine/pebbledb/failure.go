@@ -5,14 +5,14 @@ import (
 	"github.com/pkg/errors"
 )
 
-// events is how pebble tells what it does in the background. A compaction that meets
-// damage ends the engine: it would be tried again for ever, and writes would stand still.
+// events returns the listener for pebble's background events. A compaction that meets
+// damage fails the engine: it would be tried again for ever, and writes would stall.
 func (e *Engine) events() *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: func(err error) {
 			_ = e.fail(errors.Wrap(err, "pebble, in the background"))
 		},
-		DataCorruption: func(info pebble.DataCorruptionInfo) { // whoever has met it is told
+		DataCorruption: func(info pebble.DataCorruptionInfo) { // the read that met it returns an error
 			e.opts.Logger.Error("a table is damaged", "file", info.Path, "err", info.Details.Error())
 		},
 		WriteStallBegin: func(pebble.WriteStallBeginInfo) { e.stalls.Add(1) },
@@ -25,9 +25,8 @@ func (e *Engine) events() *pebble.EventListener {
 	}
 }
 
-// fail makes err the engine's final answer, unless there is one already, and
-// returns the final answer. An engine that is only read from has nothing to lose by
-// going on.
+// fail records err as the engine's permanent failure, unless it has one, and returns
+// that failure. A read-only engine has nothing to lose and keeps running.
 func (e *Engine) fail(err error) error {
 	if e.opts.ReadOnly && e.opened.Load() {
 		return err
@@ -47,7 +46,7 @@ func (e *Engine) fail(err error) error {
 	return e.failure
 }
 
-// refusal is why the engine does nothing any more, nil while in service.
+// refusal returns the error with which the engine rejects all calls, or nil while it runs.
 func (e *Engine) refusal() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()

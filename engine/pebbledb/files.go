@@ -11,9 +11,9 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// files is the file system for pebble. Pebble writes and reads its tables block by block, and
-// the system calls for that were a third of what a busy store spent; here they move bufferBytes
-// at a time.
+// files is the file system for pebble. Pebble writes and reads its tables block by
+// block, and the system calls for that were a third of a busy store's time; here they
+// move bufferBytes at a time.
 type files struct { // pebble compares it
 	vfs.FS
 	engine *Engine
@@ -67,12 +67,12 @@ type written struct {
 	brake *engine.Brake // nil: a caller waits for this file
 	duty  engine.Duty
 
-	// engine is ended when values that are kept apart cannot be written; nil for a table.
-	// Pebble must not hear of that: it gives up such a file twice, and panics.
+	// engine is set for a value file, and nil for a table. A write error fails this engine
+	// and must not reach pebble, which would abort the file twice and panic.
 	engine *Engine
 }
 
-// check returns err, unless that ends the engine.
+// check returns err. For a value file, an error fails the engine and blocks permanently instead.
 func (w *written) check(err error) error {
 	if err != nil && w.engine != nil {
 		_ = w.engine.fail(errors.Wrap(err, "write long values"))
@@ -147,7 +147,7 @@ func (w *written) Close() error {
 type readAhead struct {
 	vfs.File
 	buf   *[bufferBytes]byte
-	start int64 // of what is in buf
+	start int64 // file offset of buf
 	n     int
 }
 

@@ -15,8 +15,8 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// ingestDir is where tables are made, below the engine's own directory. What a
-// crash leaves there is removed by the next start.
+// ingestDir is where tables are made, below the engine's own directory. The next start
+// removes the leftovers of a crash.
 const ingestDir = "ingest"
 
 // defaultTableBytes is about how large a table becomes. Several of them can be
@@ -27,14 +27,14 @@ var _ engine.RangeIngester = (*Engine)(nil)
 
 // IngestRange implements engine.RangeIngester.
 //
-// Each table begins with a range tombstone for its part of the range, unless the
-// range is empty: in one table rows are above it, and what the engine has is below.
-// So old and new rows change places at once, and snapshots keep what they had,
-// which excising the range would take from them.
+// Each table begins with a range tombstone for its part of the range, unless the range
+// is empty: it covers the engine's old rows, but not the rows of its own table. So the
+// replacement is atomic, and snapshots keep the old rows, which excising the range
+// would take from them.
 //
-// Pebble makes ingested tables durable at once. All earlier batches are flushed
-// before, while nobody writes, because the engine must come back to a prefix; most
-// of that is done ahead, while others still may.
+// Pebble makes ingested tables durable at once. All earlier batches are flushed first,
+// with writers blocked, because the engine must recover a prefix; most of that is done
+// before writers are blocked.
 func (e *Engine) IngestRange(ctx context.Context, cf engine.CF, from, to []byte,
 	next func() (key, value []byte, err error),
 ) (uint64, error) {
@@ -63,7 +63,7 @@ func (e *Engine) IngestRange(ctx context.Context, cf engine.CF, from, to []byte,
 	return e.ingest(ctx, t.paths)
 }
 
-// occupied says whether there is anything between two stored keys.
+// occupied reports whether there is anything between two stored keys.
 func (e *Engine) occupied(lower, upper []byte) (bool, error) {
 	e.inUse.RLock()
 	defer e.inUse.RUnlock()
@@ -81,7 +81,7 @@ func (e *Engine) occupied(lower, upper []byte) (bool, error) {
 	return found, nil
 }
 
-// ingest makes tables part of the database, behind everything that was written.
+// ingest makes tables part of the database, after all earlier writes.
 func (e *Engine) ingest(ctx context.Context, paths []string) (uint64, error) {
 	e.writing.Lock()
 	defer e.writing.Unlock()
@@ -175,7 +175,7 @@ func (t *tables) begin() error {
 	return nil
 }
 
-// finish completes the open table, which clears what lies before end.
+// finish completes the open table, which clears its range up to end.
 func (t *tables) finish(end []byte) (err error) {
 	if t.clears {
 		if err = t.out.DeleteRange(t.lower, end); err != nil {
@@ -189,7 +189,7 @@ func (t *tables) finish(end []byte) (err error) {
 	return errors.Wrap(err, "write a table")
 }
 
-// abandon lets go of the open table.
+// abandon closes the open table.
 func (t *tables) abandon() error {
 	if t.out == nil {
 		return nil
@@ -199,7 +199,7 @@ func (t *tables) abandon() error {
 	return err
 }
 
-// remove takes the files away that pebble has not taken over.
+// remove deletes the files that pebble has not ingested.
 func (t *tables) remove() {
 	for _, path := range t.paths {
 		_ = t.engine.opts.FS.Remove(path) // pebble has removed it, or the next start will

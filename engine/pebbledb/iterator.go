@@ -59,8 +59,8 @@ func (it *iterator) Next() bool {
 	}
 }
 
-// check notes why an iteration ended. pebble passes deleted rows without a word, but fast,
-// and compacts them away soon.
+// check notes why an iteration ended. pebble skips deleted rows without calling Stop,
+// but fast, and compacts them away soon.
 func (it *iterator) check(valid bool) bool {
 	if valid {
 		it.err = it.pace.Step()

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// logger takes what pebble logs. Keys are blotted out.
+// logger receives pebble's log and redacts keys.
 type logger struct {
 	log    *slog.Logger
 	engine *Engine
@@ -23,9 +23,9 @@ func (l *logger) Errorf(format string, args ...any) {
 	l.log.Debug("pebble error", "message", render(format, args))
 }
 
-// Fatalf is called when pebble cannot go on, and must not return. Whoever listens
-// to OnFatal ends the process; pebble's own locks are held until then. While the engine
-// opens, Open listens.
+// Fatalf is called when pebble cannot go on, and must not return. The OnFatal callback
+// ends the process; pebble's own locks are held until then. While the engine opens,
+// Open returns the error instead.
 func (l *logger) Fatalf(format string, args ...any) {
 	why := &fatal{text: "pebble: " + render(format, args)}
 	for _, arg := range args {
@@ -40,7 +40,7 @@ func (l *logger) Fatalf(format string, args ...any) {
 	select {}
 }
 
-// fatal is what pebble said last.
+// fatal is the error that pebble passed to Fatalf.
 type fatal struct {
 	text  string
 	cause error // nil: it named none

@@ -13,15 +13,15 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// checkManifest looks at pebble's list of its tables, before pebble does.
+// checkManifest checks pebble's list of its tables, before pebble reads it.
 //
 // The list is a log of records, and pebble takes damage anywhere in it for a torn end:
-// it would go back to the tables of that time and delete all that are younger. But each
-// record is synced before the next is written, so that behind a torn one there is none.
+// it would go back to the tables of that time and delete all newer ones. But each
+// record is synced before the next is written, so no record can follow a torn one.
 func checkManifest(o Options, dir string) error {
 	found, err := pebble.Peek(dir, o.FS)
 	if err != nil || !found.Exists {
-		return nil // what else may be wrong is pebble's to tell
+		return nil // pebble reports other problems
 	}
 	f, err := o.FS.Open(found.ManifestFilename)
 	if err != nil {
@@ -50,7 +50,8 @@ const (
 	chunkLast  = 4
 )
 
-// damaged is where the whole chunks of a log end, if a record begins behind that; else -1.
+// damaged returns the offset at which the intact chunks of a log end, if a record
+// begins after it; otherwise -1.
 func damaged(log []byte) int {
 	at := 0
 	for at < len(log) {
@@ -72,7 +73,7 @@ func damaged(log []byte) int {
 	return -1
 }
 
-// chunk is the whole chunk at an offset, 0 if there is none.
+// chunk returns the size and kind of the intact chunk at an offset, or zeros.
 func chunk(log []byte, at int) (size int, kind byte) {
 	end := min(len(log), at-at%blockBytes+blockBytes)
 	if end-at < chunkHeader {

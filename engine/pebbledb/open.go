@@ -23,10 +23,9 @@ type Engine struct {
 	db   *pebble.DB
 	lock *pebble.Lock
 
-	writing sync.Mutex // serialises what changes the database; before mu
+	writing sync.Mutex // serialises changes of the database; before mu
 
-	// inUse is held for reading by whoever asks pebble something that needs no
-	// snapshot, for writing by Close.
+	// inUse is read-locked during calls to pebble that need no snapshot. Close write-locks it.
 	inUse sync.RWMutex
 
 	// mu is taken inside pebble's callbacks, so nothing of pebble may be called
@@ -48,7 +47,7 @@ type Engine struct {
 	tableBytes   int
 	tableOptions sstable.WriterOptions
 
-	opened  atomic.Bool   // failures before are Open's to tell
+	opened  atomic.Bool   // Open returns earlier failures
 	failed  chan struct{} // closed at the first failure
 	failure error         // set before failed is closed
 	fatal   sync.Once
@@ -56,9 +55,9 @@ type Engine struct {
 
 var _ engine.Engine = (*Engine)(nil)
 
-// Open opens the database in dir, which is made if it does not exist. It answers
-// *engine.Locked when somebody has it open and *engine.Foreign when dir holds
-// files that are not pebble's.
+// Open opens the database in dir, which is made if it does not exist. It returns
+// *engine.Locked when dir is in use and *engine.Foreign when dir holds files that are
+// not pebble's.
 func Open(dir string, o Options) (engine.Engine, error) {
 	e := &Engine{opts: o.withDefaults(), failed: make(chan struct{}), tableBytes: defaultTableBytes}
 	if err := e.open(dir); err != nil {
@@ -107,8 +106,8 @@ func (e *Engine) open(dir string) (err error) {
 	return nil
 }
 
-// openPebble returns the first failure of pebble, also of its background, which begins to
-// write while it opens.
+// openPebble opens the database. It also returns a failure of pebble's background work,
+// which starts to write during the opening.
 func (e *Engine) openPebble(dir string, o *pebble.Options) (*pebble.DB, error) {
 	type result struct {
 		db  *pebble.DB
@@ -242,7 +241,7 @@ func (e *Engine) Close() error {
 	return errors.Wrap(e.lock.Close(), "unlock the engine's directory")
 }
 
-// closable says whether the files can be given up; if not, why.
+// closable returns an error unless the files can be closed.
 func (e *Engine) closable() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -16,29 +16,27 @@ type Options struct {
 	// Logger gets pebble's own messages, at debug level and without keys.
 	Logger *slog.Logger
 
-	// MemtableBytes is what four memtables take, each of which is written as a table when it
-	// is full; 0 is 64 MiB. Writers are stopped when twelve are in memory.
+	// MemtableBytes is the size of four memtables, each of which is written as a table when
+	// it is full; 0 is 64 MiB. Writers are stopped when twelve are in memory.
 	MemtableBytes int64
 
 	// CacheBytes is for table blocks; 0 is 32 MiB.
 	CacheBytes int64
 
-	// ApartBytes is how long a value is at least to be kept apart from its key, where most
-	// compactions leave it alone; 0 is 1 KiB. Scans find values that lie apart one by one,
-	// which is dear when they are short.
+	// ApartBytes is the minimum size of a value that is stored in a value file, where most
+	// compactions do not rewrite it; 0 is 1 KiB. Scans read such values one by one, which
+	// is expensive for short ones.
 	ApartBytes int
 
 	// OpenFiles is how many files stay open, from 1,000 to 16,384. Every flush leaves a value file,
 	// and a scan visits all of them in turn, so the least is too few from 15 GB on.
 	OpenFiles int
 
-	// ReadOnly opens an existing engine for reading. A failed read concerns what was
-	// asked for, and not the rest of the engine.
+	// ReadOnly opens an existing engine for reading. A failed read does not fail the engine.
 	ReadOnly bool
 
-	// OnFatal is called once, with the first storage failure, wherever it was
-	// noticed: in the background, by a write or by a read. The engine refuses
-	// everything from then on.
+	// OnFatal is called once, with the first storage failure, wherever it was noticed: in
+	// the background, by a write or by a read. The engine rejects everything from then on.
 	OnFatal func(error)
 
 	// FS is where the files are; nil is the file system.
@@ -51,20 +49,19 @@ const (
 	defaultCacheBytes    = 32 << 20
 	defaultApartBytes    = 1 << 10
 
-	// formatVersion is what new and older directories are brought to. A newer
-	// pebble may write a newer one; that is a decision, not a side effect.
+	// formatVersion is the format of new directories, and older ones are upgraded to it. A
+	// newer pebble may write a newer one; that is a decision, not a side effect.
 	formatVersion = pebble.FormatValueSeparation
 )
 
-// memtableSize is that of one memtable. A row costs half as much to insert in one of 16 MiB as
-// in one of 64 MiB, which the processor's caches do not hold.
+// memtableSize returns the size of one memtable. A row costs half as much to insert in
+// one of 16 MiB as in one of 64 MiB, which the processor's caches do not hold.
 func (o Options) memtableSize() int64 { return max(o.MemtableBytes/4, minMemtableBytes) }
 
-// limits are those of badgerdb as near as makes no difference, so that whoever
-// changes engines does not meet new ones.
+// limits are close to badgerdb's, so that a change of engines brings no new limits.
 var limits = engine.Limits{BatchBytes: 16 << 20, BatchOps: 32 << 10, KeyBytes: 16 << 10}
 
-// Limits returns what an engine with these options takes in one batch.
+// Limits returns the batch limits of an engine with these options.
 func (o Options) Limits() engine.Limits { return limits }
 
 func (o Options) withDefaults() Options {
@@ -86,7 +83,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// pebble is how pebble is run. The caller releases the cache.
+// pebble returns pebble's options. The caller releases the cache.
 func (o Options) pebble(e *Engine) *pebble.Options {
 	p := &pebble.Options{
 		FS:                          files{o.FS, e},
@@ -116,10 +113,11 @@ func (o Options) pebble(e *Engine) *pebble.Options {
 	return p
 }
 
-// tableSize is that of tables on all levels, and baseLevelSize that of the level which level 0 is
-// compacted into. Both count the values that lie apart, which compactions do not touch: rows with
-// values of 1 KiB take a hundredth of that in a table. Smaller tables cost more than the rows in
-// them, and a smaller level is one more that every row passes.
+// tableSize is the size of tables on all levels, and baseLevelSize that of the level
+// which level 0 is compacted into. Both count the separated values, which compactions
+// do not touch: rows with values of 1 KiB take a hundredth of that in a table. Smaller
+// tables cost more than the rows in them, and a smaller level is one more that every
+// row passes.
 const (
 	tableSize     = 64 << 20
 	baseLevelSize = 512 << 20
@@ -137,9 +135,9 @@ const deletionRate = 128 << 20
 // garbageRatio is the part of the value files that may be garbage.
 const garbageRatio = 0.5
 
-// apart is how values are kept apart from their keys. They are written again when their files
-// hold too much garbage. That the values of a table are scattered over many files is no reason:
-// each is read by itself anyway.
+// apart returns the value separation policy. Values are rewritten when their files hold
+// too much garbage, but not because a table's values are spread over many files: each
+// value is read separately anyway.
 func apart(bytes int) pebble.ValueSeparationPolicy {
 	return pebble.ValueSeparationPolicy{
 		Enabled:               true,

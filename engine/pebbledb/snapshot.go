@@ -23,7 +23,7 @@ func (e *Engine) Snapshot() engine.Snapshot {
 	return &snapshot{engine: e, view: e.db.NewSnapshot()}
 }
 
-// addReader keeps Close away until the reader is gone.
+// addReader registers a reader. Close fails while one is registered.
 func (e *Engine) addReader() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -70,8 +70,7 @@ func (s *snapshot) check(cf engine.CF) error {
 	return nil
 }
 
-// failRead is fail for a read. Damage in what was read concerns whoever asked for it;
-// the rest of the engine goes on.
+// failRead is like fail, for a read. Corruption fails only that read; the engine keeps running.
 func (e *Engine) failRead(cf engine.CF, err error) error {
 	if pebble.IsCorruptionError(err) {
 		return &engine.Corrupt{Where: "family " + cf.String(), What: err.Error()}
@@ -79,7 +78,7 @@ func (e *Engine) failRead(cf engine.CF, err error) error {
 	return e.fail(errors.Wrap(err, "read"))
 }
 
-// bounds are the stored keys of [lower, upper); an empty upper is the family's end.
+// bounds returns the stored keys of [lower, upper); an empty upper is the family's end.
 func bounds(cf engine.CF, lower, upper []byte) (from, to []byte) {
 	buf := make([]byte, 0, 2+len(lower)+len(upper))
 	from = appendKey(buf, cf, lower)

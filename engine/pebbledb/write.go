@@ -44,7 +44,7 @@ func (e *Engine) Write(b *engine.Batch) (uint64, error) {
 	return seq, nil
 }
 
-// opBytes is about what an operation takes in a pebble batch beside key and value.
+// opBytes is the approximate overhead of an operation in a pebble batch.
 const opBytes = 1 + 1 + 2*3
 
 func appendOp(p *pebble.Batch, op engine.Op) error {
@@ -73,7 +73,7 @@ func (e *Engine) DeleteRange(cf engine.CF, from, to []byte) (uint64, error) {
 	})
 }
 
-// apply writes what fill puts into a batch, together with its sequence number.
+// apply writes the batch that fill builds, together with its sequence number.
 func (e *Engine) apply(bytes int, fill func(*pebble.Batch) error) (uint64, error) {
 	e.writing.Lock()
 	defer e.writing.Unlock()

@@ -9,10 +9,10 @@ import (
 	"github.com/pkg/errors"
 )
 
-// Suffix is how the names of the files end.
+// Suffix is the extension of the file names.
 const Suffix = ".blob"
 
-// ErrMissing says that a pointer leads nowhere.
+// ErrMissing reports that the bytes at a pointer do not exist.
 var ErrMissing = errors.New("the file, or this part of it, is missing")
 
 // Files are the files of one directory. Make them with Open.
@@ -24,7 +24,7 @@ type Files struct {
 	mu    sync.RWMutex
 	files map[uint32]*file // open; written under mu
 
-	// The rest is for whoever appends.
+	// The remaining fields belong to the appending goroutine.
 	last     uint32 // number of the newest file
 	current  *file  // nil: the next Write makes one
 	staged   []byte
@@ -37,7 +37,7 @@ type file struct {
 	bytes int64 // written under Files.mu
 }
 
-// Open opens what is there. A file that has reached fullSize is followed by another one.
+// Open opens the files in dir. A file that has reached fullSize is followed by another one.
 func Open(fs vfs.FS, dir string, fullSize int64) (*Files, error) {
 	f := &Files{fs: fs, dir: dir, fullSize: fullSize, files: map[uint32]*file{}}
 	names, err := fs.List(dir)
@@ -88,8 +88,8 @@ func (f *Files) Stage(encode func(buf []byte) []byte) (Pointer, error) {
 	return Pointer{File: f.last, Offset: uint32(f.current.bytes) + uint32(start), Bytes: uint32(len(f.staged) - start)}, nil
 }
 
-// bytesPerSync is after how much the operating system is asked to begin writing, so that Sync
-// finds little to do.
+// bytesPerSync is after how many bytes the operating system is asked to begin writing,
+// so that Sync finds little to do.
 const bytesPerSync = 1 << 20
 
 // create begins a new file.
@@ -113,7 +113,7 @@ func (f *Files) create() error {
 // keepBytes bounds the memory that is kept for the next batch.
 const keepBytes = 1 << 20
 
-// Write writes what was staged: it can be read now, and is not durable. After an error
+// Write writes the staged bytes, which become readable but not durable. After an error
 // nothing may be staged any more.
 func (f *Files) Write() error {
 	if len(f.staged) == 0 {
@@ -156,7 +156,7 @@ func (f *Files) Sync() error {
 	return errors.Wrap(err, "sync the names of value files")
 }
 
-// Read returns the bytes at p, which are the caller's.
+// Read returns the bytes at p, which the caller owns.
 func (f *Files) Read(p Pointer) ([]byte, error) {
 	f.mu.RLock()
 	found := f.files[p.File]
@@ -173,7 +173,7 @@ func (f *Files) Read(p Pointer) ([]byte, error) {
 	return value, errors.Wrap(err, "read a value")
 }
 
-// Full returns the files that get no more, and their sizes.
+// Full returns the sizes of the files that are no longer appended to.
 func (f *Files) Full() map[uint32]int64 {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
@@ -185,7 +185,8 @@ func (f *Files) Full() map[uint32]int64 {
 	return full
 }
 
-// newest is the number of the newest file. It is never given up, so that no number comes twice.
+// newest returns the number of the newest file. That file is never removed, so that no
+// number is reused.
 // REQUIRES: mu is held.
 func (f *Files) newest() (newest uint32) {
 	for number := range f.files {
@@ -194,7 +195,7 @@ func (f *Files) newest() (newest uint32) {
 	return newest
 }
 
-// Bytes returns what all files take.
+// Bytes returns the total size of the files.
 func (f *Files) Bytes() (sum int64) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
@@ -204,7 +205,7 @@ func (f *Files) Bytes() (sum int64) {
 	return sum
 }
 
-// Remove deletes files that nobody has a pointer to any more. It calls pause between its steps.
+// Remove deletes files that are no longer referenced. It calls pause between its steps.
 func (f *Files) Remove(numbers []uint32, pause func()) error {
 	for _, number := range numbers {
 		f.mu.Lock()
@@ -224,7 +225,7 @@ func (f *Files) Remove(numbers []uint32, pause func()) error {
 	return nil
 }
 
-// Close releases the files. What was not synced may not be durable.
+// Close releases the files. Unsynced data may not be durable.
 func (f *Files) Close() (err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -2,7 +2,7 @@ package blob
 
 import "encoding/binary"
 
-// Pointer says where bytes are.
+// Pointer is the location of bytes in a file.
 type Pointer struct {
 	File   uint32
 	Offset uint32
@@ -16,7 +16,7 @@ func (p Pointer) Append(buf []byte) []byte {
 	return binary.AppendUvarint(buf, uint64(p.Bytes))
 }
 
-// ParsePointer decodes what Append has encoded, and reports whether it was that.
+// ParsePointer is the inverse of Append. It reports whether the encoding is valid.
 func ParsePointer(encoded []byte) (p Pointer, ok bool) {
 	for _, field := range []*uint32{&p.File, &p.Offset, &p.Bytes} {
 		value, n := binary.Uvarint(encoded)
@@ -28,5 +28,5 @@ func ParsePointer(encoded []byte) (p Pointer, ok bool) {
 	return p, len(encoded) == 0
 }
 
-// PointerBytes is the most that an encoded pointer takes.
+// PointerBytes is the maximum size of an encoded pointer.
 const PointerBytes = 3 * binary.MaxVarintLen32
