@@ -63,6 +63,6 @@ func (r *Round) admin(a *Applier, e *eraftpb.Entry, cmd *admin) (outcome, error)
 		a.verifyHash(cmd.request.GetVerifyHash())
 		return outcome{}, nil
 	default:
-		return outcome{}, &BadEntry{"administrative command " + cmd.request.CmdType.String() + " is not known here"}
+		return outcome{}, &BadEntry{"administrative command " + cmd.request.CmdType.String() + " is not known to this release"}
 	}
 }

@@ -123,7 +123,7 @@ func decodeAdmin(data []byte) (*admin, error) {
 	a := &admin{request: &raft_cmdpb.AdminRequest{}}
 	a.epoch.ConfVer, a.epoch.Version = rest.uvarint(), rest.uvarint()
 	if rest.bad {
-		return nil, &BadEntry{"the epoch of an administrative command"}
+		return nil, &BadEntry{"malformed epoch in an administrative command"}
 	}
 	if err := a.request.Unmarshal(rest.data); err != nil {
 		return nil, &BadEntry{"administrative command: " + err.Error()}
@@ -155,10 +155,10 @@ type entry struct {
 
 func decodeEntry(data []byte) (entry, error) {
 	if len(data) < 2 {
-		return entry{}, &BadEntry{"shorter than its head"}
+		return entry{}, &BadEntry{"shorter than its header"}
 	}
 	if data[0] != entryVersion {
-		return entry{}, &BadEntry{fmt.Sprintf("version %d is not known here", data[0])}
+		return entry{}, &BadEntry{fmt.Sprintf("version %d is not known to this release", data[0])}
 	}
 	switch data[1] {
 	case kindAdmin:
@@ -168,11 +168,11 @@ func decodeEntry(data []byte) (entry, error) {
 		e := entry{rest: reader{data: data[2:]}}
 		e.commands, e.ops = e.rest.count(), e.rest.count()
 		if e.rest.bad {
-			return entry{}, &BadEntry{"the counts in its head"}
+			return entry{}, &BadEntry{"malformed counts in the header"}
 		}
 		return e, nil
 	}
-	return entry{}, &BadEntry{fmt.Sprintf("kind %d is not known here", data[1])}
+	return entry{}, &BadEntry{fmt.Sprintf("kind %d is not known to this release", data[1])}
 }
 
 // command is one client's write inside an entry. Its slices alias the entry.
@@ -186,7 +186,7 @@ func (e *entry) next() (command, error) {
 	c := command{rest: reader{data: body}}
 	c.version = c.rest.uvarint()
 	if e.rest.bad || c.rest.bad {
-		return command{}, &BadEntry{"the head of a command"}
+		return command{}, &BadEntry{"malformed command header"}
 	}
 	return c, nil
 }
@@ -217,13 +217,13 @@ func (c *command) next() (op operation, ok bool, err error) {
 		op.arg = c.rest.bytes()
 	case opDelete:
 	default:
-		return operation{}, false, &BadEntry{fmt.Sprintf("operation %d is not known here", op.kind)}
+		return operation{}, false, &BadEntry{fmt.Sprintf("operation %d is not known to this release", op.kind)}
 	}
 	if c.rest.bad {
 		return operation{}, false, &BadEntry{"an operation is cut short"}
 	}
 	if !op.cf.Valid() || op.cf == engine.Local {
-		return operation{}, false, &BadEntry{fmt.Sprintf("column family %d is not for commands", op.cf)}
+		return operation{}, false, &BadEntry{fmt.Sprintf("column family %d is not allowed in commands", op.cf)}
 	}
 	return op, true, nil
 }

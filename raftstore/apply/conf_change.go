@@ -85,7 +85,7 @@ func changeResponse(t raft_cmdpb.AdminCmdType, r *metapb.Region) *raft_cmdpb.Adm
 
 func decodeConfChange(e *eraftpb.Entry) (*eraftpb.ConfChangeV2, *admin, error) {
 	if e.EntryType != eraftpb.EntryType_EntryConfChangeV2 {
-		return nil, nil, &BadEntry{"entries of type " + e.EntryType.String() + " are not known here"}
+		return nil, nil, &BadEntry{"entries of type " + e.EntryType.String() + " are not known to this release"}
 	}
 	cc := &eraftpb.ConfChangeV2{}
 	if err := cc.Unmarshal(e.Data); err != nil {
@@ -140,7 +140,7 @@ func ChangeMembers(r *metapb.Region, changes []*raft_cmdpb.ChangePeerRequest) (*
 	case !slices.ContainsFunc(next.Peers, votes):
 		return nil, m.refuse("no voter would be left")
 	case len(changes) > 1 && !region.Joint(next):
-		return nil, m.refuse("several changes, and none of a voter: make them one by one")
+		return nil, m.refuse("a joint change must involve a voter; change learners one at a time")
 	}
 	next.RegionEpoch.ConfVer += uint64(len(changes))
 	return next, nil
@@ -159,7 +159,7 @@ func (m members) change(c *raft_cmdpb.ChangePeerRequest, joint bool) error {
 		return m.refuse("peer %d is on store %d, not on %d", c.Peer.Id, known.StoreId, c.Peer.StoreId)
 	}
 	if at >= 0 && m.region.Peers[at].Id != c.Peer.Id {
-		return m.refuse("store %d has peer %d of it, not %d", c.Peer.StoreId, m.region.Peers[at].Id, c.Peer.Id)
+		return m.refuse("its peer on store %d is %d, not %d", c.Peer.StoreId, m.region.Peers[at].Id, c.Peer.Id)
 	}
 	switch c.ChangeType {
 	case eraftpb.ConfChangeType_AddNode, eraftpb.ConfChangeType_AddLearnerNode:
@@ -167,7 +167,7 @@ func (m members) change(c *raft_cmdpb.ChangePeerRequest, joint bool) error {
 	case eraftpb.ConfChangeType_RemoveNode:
 		return m.remove(at, c.Peer, joint)
 	}
-	return m.refuse("change %d is not known", c.ChangeType)
+	return m.refuse("unknown change type %d", c.ChangeType)
 }
 
 // add adds a peer, or changes the role of an existing one.
@@ -183,7 +183,7 @@ func (m members) add(at int, c *raft_cmdpb.ChangePeerRequest, joint bool) error 
 		role = metapb.PeerRole_IncomingVoter
 	}
 	if at >= 0 && (m.region.Peers[at].Role == metapb.PeerRole_Learner) == learns {
-		return m.refuse("peer %d is that already", c.Peer.Id)
+		return m.refuse("peer %d already has that role", c.Peer.Id)
 	}
 	p := &metapb.Peer{Id: c.Peer.Id, StoreId: c.Peer.StoreId, Role: role}
 	if at < 0 {
@@ -199,7 +199,7 @@ func (m members) remove(at int, p *metapb.Peer, joint bool) error {
 	case at < 0:
 		return m.refuse("it has no peer on store %d", p.StoreId)
 	case joint && m.region.Peers[at].Role != metapb.PeerRole_Learner:
-		return m.refuse("peer %d votes: demote it first", p.Id)
+		return m.refuse("peer %d is a voter: demote it first", p.Id)
 	}
 	m.region.Peers = slices.Delete(m.region.Peers, at, at+1)
 	return nil

@@ -51,7 +51,7 @@ func DecodeSnapshot(s *eraftpb.Snapshot) (Snapshot, error) {
 		return Snapshot{}, &BadSnapshot{err.Error()}
 	}
 	if data.Version != snapshotVersion || len(data.Data) != 1 || string(data.Data[0].GetKey()) != manifestKey {
-		return Snapshot{}, &BadSnapshot{"it is of a form that is not known here"}
+		return Snapshot{}, &BadSnapshot{"its format is not known to this release"}
 	}
 	manifest, err := snap.UnmarshalManifest(data.Data[0].Value)
 	if err != nil {
@@ -62,7 +62,7 @@ func DecodeSnapshot(s *eraftpb.Snapshot) (Snapshot, error) {
 	}
 	meta := s.GetMetadata()
 	if want := (snap.Key{Region: data.Region.Id, Term: meta.GetTerm(), Index: meta.GetIndex()}); manifest.Key != want {
-		return Snapshot{}, &BadSnapshot{"it is of " + want.String() + ", its file of " + manifest.Key.String()}
+		return Snapshot{}, &BadSnapshot{"it describes " + want.String() + ", but its file holds " + manifest.Key.String()}
 	}
 	return Snapshot{Region: data.Region, Manifest: manifest}, nil
 }

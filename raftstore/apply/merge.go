@@ -112,13 +112,13 @@ func MayMerge(source, target *metapb.Region) error {
 	case target.GetId() == 0 || target.GetRegionEpoch() == nil:
 		return refuse("a merge names no target")
 	case target.Id == source.GetId():
-		return refuse("a region does not merge into itself")
+		return refuse("a region cannot merge into itself")
 	case !adjoin(source, target):
-		return refuse("the target of the merge is no neighbour")
+		return refuse("the merge target is not adjacent")
 	case region.Joint(source) || region.Joint(target):
 		return &region.Refused{Region: source.Id, Why: "a change of members is not complete"}
 	case len(source.Peers) != len(target.Peers):
-		return refuse("the target has another number of replicas")
+		return refuse("the target has a different number of replicas")
 	}
 	for _, p := range source.Peers {
 		other := region.PeerOn(target, p.StoreId)
@@ -187,7 +187,7 @@ func (r *Round) prepareMerge(a *Applier, e *eraftpb.Entry, m *raft_cmdpb.Prepare
 func (r *Round) rollbackMerge(a *Applier, m *raft_cmdpb.RollbackMergeRequest) (outcome, error) {
 	if a.merging == nil || a.merging.Commit != m.GetCommit() {
 		r.Counters.Refused++
-		return outcome{refused: &region.Refused{Region: a.region.Id, Why: "it is not in that merge"}}, nil
+		return outcome{refused: &region.Refused{Region: a.region.Id, Why: "the merge to roll back is not in progress"}}, nil
 	}
 	local := &raft_serverpb.RegionLocalState{State: raft_serverpb.PeerState_Normal, Region: withEpoch(a.region, 0, 1)}
 	if err := r.Write(); err != nil {
@@ -210,9 +210,9 @@ func CheckClaim(target *metapb.Region, s *raft_serverpb.RegionLocalState) error 
 	named := s.GetMergeState().GetTarget()
 	switch {
 	case s.GetState() != raft_serverpb.PeerState_Merging || s.GetRegion().GetRegionEpoch() == nil || named == nil:
-		return refuse("a merge names no source that is closed")
+		return refuse("the merge names no prepared source")
 	case named.Id != target.Id || region.EpochOf(named) != region.EpochOf(target):
-		return refuse("the region has changed since the source was closed for it")
+		return refuse("the region has changed since the merge was prepared")
 	}
 	return MayMerge(s.Region, target)
 }
@@ -264,7 +264,7 @@ func (a *Applier) checkReleased(claimed *raft_serverpb.RegionLocalState) error {
 		return errors.Errorf("region %d, closed by entry %d, is taken over as region %d closed by entry %d",
 			a.region.Id, a.merging.GetCommit(), claimed.Region.Id, claimed.MergeState.Commit)
 	case region.EpochOf(a.region) != region.EpochOf(claimed.Region):
-		return errors.Errorf("region %d is taken over with another epoch than it has", a.region.Id)
+		return errors.Errorf("region %d has a different epoch than the merge entry names", a.region.Id)
 	}
 	return nil
 }
@@ -276,7 +276,7 @@ func tombstone(source, by *metapb.Region, origin region.Epoch) ([]byte, error) {
 		State: raft_serverpb.PeerState_Tombstone, Region: source,
 		MergeState: &raft_serverpb.MergeState{Target: by, MinIndex: origin.ConfVer, Commit: origin.Version},
 	})
-	return end, errors.Wrapf(err, "region %d: encode its end", source.Id)
+	return end, errors.Wrapf(err, "region %d: encode its tombstone", source.Id)
 }
 
 // TakenOver reports whether s is the tombstone of a merge's source, and returns the

@@ -195,7 +195,7 @@ func TestAClosedRegionTakesNothingButItsEnd(t *testing.T) {
 	require.NotContains(t, said, "put raw")
 	require.Contains(t, said, "10/7: region 10: it is merging")
 	require.Contains(t, said, "10/8: region 10: it is merging")
-	require.Contains(t, said, "10/9: region 10: refused: it is not in that merge")
+	require.Contains(t, said, "10/9: region 10: refused: the merge to roll back is not in progress")
 	require.Contains(t, said, "10/10: applied")
 
 	c.admin(t, c.source, rollback(6))

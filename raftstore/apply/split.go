@@ -116,17 +116,17 @@ func checkSplit(r *metapb.Region, s *raft_cmdpb.BatchSplitRequest) error {
 		case !region.Contains(r, key):
 			return &region.KeyNotInRegion{Key: key, Region: r}
 		case bytes.Compare(key, last) <= 0:
-			return refuse("the keys of a split must rise, beginning beyond the region's start")
+			return refuse("split keys must be ascending and after the region's start key")
 		case size > maxSplitKeyBytes:
 			return refuse("the keys of a split are longer than %d bytes together", maxSplitKeyBytes)
 		case taken[child.NewRegionId]:
-			return refuse("%d is no id for a new region", child.NewRegionId)
+			return refuse("new region id %d is zero or already in use", child.NewRegionId)
 		case len(child.NewPeerIds) != len(r.Peers):
 			return refuse("%d ids for %d peers of a new region", len(child.NewPeerIds), len(r.Peers))
 		}
 		for _, id := range child.NewPeerIds {
 			if takenPeers[id] {
-				return refuse("%d is no id for a new peer", id)
+				return refuse("new peer id %d is zero or already in use", id)
 			}
 			takenPeers[id] = true
 		}

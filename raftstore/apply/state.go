@@ -73,7 +73,7 @@ func decodeState(b []byte, m message) error {
 		return &BadState{"empty value"}
 	}
 	if b[0] != stateVersion {
-		return &BadState{fmt.Sprintf("version %d is not known here", b[0])}
+		return &BadState{fmt.Sprintf("version %d is not known to this release", b[0])}
 	}
 	if err := m.Unmarshal(b[1:]); err != nil {
 		return &BadState{err.Error()}
