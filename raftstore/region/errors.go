@@ -84,7 +84,7 @@ func (e *Busy) Error() string {
 type DataNotReady struct{ Region, Peer uint64 }
 
 func (e *DataNotReady) Error() string {
-	return fmt.Sprintf("region %d: peer %d has no safe time to read at", e.Region, e.Peer)
+	return fmt.Sprintf("region %d: peer %d has no safe timestamp for a stale read", e.Region, e.Peer)
 }
 
 // StaleCommand reports that the request certainly had no effect, because its term is
@@ -136,7 +136,7 @@ func (e *Merging) Error() string { return fmt.Sprintf("region %d: it is merging"
 type Recovering struct{ Region uint64 }
 
 func (e *Recovering) Error() string {
-	return fmt.Sprintf("region %d: it recovers from the loss of its majority", e.Region)
+	return fmt.Sprintf("region %d: recovering from the loss of its majority", e.Region)
 }
 
 // Refused reports that an administrative command was rejected and had no effect.
