@@ -57,7 +57,7 @@ func Inspect(fs vfs.FS, dir string, o Options) (*Inspection, error) {
 		_ = s.Close() // nothing was written
 		return nil, err
 	case len(s.segments) == 0:
-		is.Refusal = &Corrupt{File: dir, What: "no segment is there"}
+		is.Refusal = &Corrupt{File: dir, What: "no segment exists"}
 	}
 	for _, number := range found.segments {
 		is.Segments = append(is.Segments, s.files.summarise(number))

@@ -37,7 +37,7 @@ func (r *Region) plan(lo, hi, maxBytes uint64) (readPlan, error) {
 	defer r.mu.RUnlock()
 	switch {
 	case lo > hi:
-		return readPlan{}, errors.Errorf("region %d: entries from %d to %d", r.id, lo, hi)
+		return readPlan{}, errors.Errorf("region %d: invalid entry range from %d to %d", r.id, lo, hi)
 	case lo <= r.truncated.index:
 		return readPlan{}, raft.ErrCompacted
 	case hi > r.entries.end():

@@ -73,7 +73,7 @@ func (s *Store) read() (found, error) {
 	}
 	run := found.run()
 	if len(run) == 0 && len(found.spares) > 0 {
-		return found, &Corrupt{File: s.files.dir, What: "segments were emptied, but no segment is there"}
+		return found, &Corrupt{File: s.files.dir, What: "spare files exist, but no segment"}
 	}
 	for _, number := range run {
 		seg, err := s.files.open(number)
@@ -243,7 +243,7 @@ func (f *files) open(number uint64) (*segment, error) {
 	}
 	h, err := readHeader(file, name)
 	if err == nil && h.number != number {
-		err = &Corrupt{File: name, What: errors.Errorf("the file says that it is segment %d", h.number).Error()}
+		err = &Corrupt{File: name, What: errors.Errorf("the header names segment %d", h.number).Error()}
 	}
 	if err != nil {
 		_ = file.Close() // read-only so far

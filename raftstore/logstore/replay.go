@@ -122,7 +122,7 @@ func (s *Store) checkNoLaterGroup(end *scanner) error {
 		}
 		if ok {
 			return &Corrupt{File: end.segment.name, Offset: end.at,
-				What: fmt.Sprintf("group %d is damaged, but group %d behind it is whole", s.sequence.Load()+1, g.sequence)}
+				What: fmt.Sprintf("group %d is damaged, but group %d after it is intact", s.sequence.Load()+1, g.sequence)}
 		}
 	}
 	return nil

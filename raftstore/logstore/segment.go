@@ -83,7 +83,7 @@ func (f *files) syncDir() error {
 // segment is returned.
 func (f *files) make(h segmentHeader) (*segment, error) {
 	if h.number > math.MaxUint32 {
-		return nil, errors.Errorf("raft log: segment %d is beyond the last one", h.number)
+		return nil, errors.Errorf("raft log: segment number %d exceeds the maximum", h.number)
 	}
 	h.size = alignUp(h.size)
 	var from string
