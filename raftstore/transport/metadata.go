@@ -51,7 +51,7 @@ func headerOf(ctx context.Context) (h header, err error) {
 func (h header) checkAddressee(cluster, store, incarnation uint64) error {
 	switch {
 	case h.cluster != cluster:
-		return status.Errorf(codes.FailedPrecondition, "raft stream: store %d is of cluster %d, the sender's is %d", store, cluster, h.cluster)
+		return status.Errorf(codes.FailedPrecondition, "raft stream: store %d belongs to cluster %d, the sender to cluster %d", store, cluster, h.cluster)
 	case h.to != store:
 		return status.Errorf(codes.FailedPrecondition, "raft stream: %v", &StoreNotMatch{Asked: h.to, Actual: store})
 	case h.from == store && h.incarnation == incarnation:

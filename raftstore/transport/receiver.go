@@ -139,7 +139,7 @@ func (r *Receiver) deliver(from uint64, m *raft_serverpb.RaftMessage) error {
 	}
 	if claimed := m.GetFromPeer().GetStoreId(); claimed != from {
 		r.metrics.dropped.Inc()
-		return status.Errorf(codes.PermissionDenied, "raft stream: store %d cannot speak for store %d", from, claimed)
+		return status.Errorf(codes.PermissionDenied, "raft stream: store %d cannot send messages of store %d", from, claimed)
 	}
 	r.metrics.received.Inc()
 	if err := r.o.Handler.HandleRaftMessage(m); err != nil {
@@ -157,12 +157,12 @@ func (r *Receiver) enter(h header, cancel *context.CancelCauseFunc) error {
 	defer r.mu.Unlock()
 	s := r.senders[h.from]
 	if s != nil && h.incarnation < s.incarnation {
-		return status.Errorf(codes.FailedPrecondition, "raft stream: store %d is heard in a later incarnation", h.from)
+		return status.Errorf(codes.FailedPrecondition, "raft stream: store %d is already connected from a process that started later", h.from)
 	}
 	if s == nil || h.incarnation > s.incarnation {
 		if s != nil {
 			for end := range s.streams {
-				(*end)(status.Errorf(codes.Aborted, "raft stream: store %d came in a later incarnation", h.from))
+				(*end)(status.Errorf(codes.Aborted, "raft stream: store %d has connected from a process that started later", h.from))
 			}
 		}
 		s = &sender{incarnation: h.incarnation, streams: make(map[*context.CancelCauseFunc]struct{})}

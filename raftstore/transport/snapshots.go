@@ -60,7 +60,7 @@ func (s snapshotSender) offer(m *raft_serverpb.RaftMessage) (have int64, err err
 	if values := answer.Get(keyHave); err == nil && len(values) == 1 {
 		return strconv.ParseInt(values[0], 10, 64)
 	}
-	return 0, s.verdict(errors.New("the receiver says nothing"))
+	return 0, s.verdict(errors.New("the receiver did not answer the offer"))
 }
 
 // Send implements snap.SendStream.
@@ -107,7 +107,7 @@ type SnapshotHandler interface {
 // Snapshot serves one stream of a snapshot until it ends.
 func (r *Receiver) Snapshot(stream tikvpb.Tikv_SnapshotServer) error {
 	if r.o.Snapshots == nil {
-		return status.Error(codes.Unimplemented, "this store takes no snapshots")
+		return status.Error(codes.Unimplemented, "this store does not accept snapshots")
 	}
 	ctx, h, leave, err := r.admit(stream.Context())
 	if err != nil {
@@ -121,11 +121,11 @@ func (r *Receiver) Snapshot(stream tikvpb.Tikv_SnapshotServer) error {
 	m := first.GetMessage()
 	switch {
 	case m == nil || len(first.Data) > 0:
-		return status.Error(codes.InvalidArgument, "snapshot stream: the first chunk has a message and nothing else")
+		return status.Error(codes.InvalidArgument, "snapshot stream: the first chunk must have a message and no data")
 	case m.GetToPeer().GetStoreId() != r.o.StoreID:
 		return status.Errorf(codes.FailedPrecondition, "snapshot stream: %v", &StoreNotMatch{Asked: m.GetToPeer().GetStoreId(), Actual: r.o.StoreID})
 	case m.GetFromPeer().GetStoreId() != h.from:
-		return status.Errorf(codes.PermissionDenied, "snapshot stream: store %d cannot speak for store %d", h.from, m.GetFromPeer().GetStoreId())
+		return status.Errorf(codes.PermissionDenied, "snapshot stream: store %d cannot send messages of store %d", h.from, m.GetFromPeer().GetStoreId())
 	}
 	if err := r.o.Snapshots.ReceiveSnapshot(ctx, m, snapshotReceiver{stream}); err != nil {
 		if cause := context.Cause(ctx); cause != nil {
@@ -147,7 +147,7 @@ func (s snapshotReceiver) Accept(have int64) error {
 func (s snapshotReceiver) Recv() ([]byte, error) {
 	chunk, err := s.stream.Recv()
 	if err == nil && chunk.Message != nil {
-		return nil, status.Error(codes.InvalidArgument, "snapshot stream: a second message")
+		return nil, status.Error(codes.InvalidArgument, "snapshot stream: only the first chunk may have a message")
 	}
 	return chunk.GetData(), err
 }

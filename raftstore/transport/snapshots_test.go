@@ -129,7 +129,7 @@ func TestASnapshotGoesOverAStreamOfItsOwn(t *testing.T) {
 	other.FromPeer.StoreId = 9
 	err = send(other)
 	require.ErrorAs(t, err, new(*snap.Refused))
-	require.ErrorContains(t, err, "cannot speak for")
+	require.ErrorContains(t, err, "cannot send messages of")
 	other = announce()
 	other.ToPeer.StoreId = 3
 	d.where.Store(uint64(3), s.addr)
@@ -153,5 +153,5 @@ func TestAStoreWithoutSnapshotsRefusesThem(t *testing.T) {
 	defer cancel()
 	_, _, err := d.OpenSnapshot(ctx, message(2, 7, 0))
 	require.ErrorAs(t, err, new(*snap.Refused))
-	require.ErrorContains(t, err, "takes no snapshots")
+	require.ErrorContains(t, err, "does not accept snapshots")
 }

@@ -356,7 +356,7 @@ func TestWhatEndsAStream(t *testing.T) {
 	send(t, liar, message(2, 1, 1))
 	err = liar.RecvMsg(new(raft_serverpb.Done))
 	require.Equal(t, codes.PermissionDenied, status.Code(err))
-	require.ErrorContains(t, err, "store 3 cannot speak for store 1")
+	require.ErrorContains(t, err, "store 3 cannot send messages of store 1")
 	require.Empty(t, s.got)
 }
 
