@@ -26,7 +26,7 @@ func openChunk(chunk []byte, of Manifest, want int64) (data []byte, err error) {
 		return nil, corrupt("cut off")
 	}
 	if chunkSum(chunk, of) != binary.LittleEndian.Uint32(chunk[8:]) {
-		return nil, corrupt("checksum")
+		return nil, corrupt("checksum mismatch")
 	}
 	if at := binary.LittleEndian.Uint64(chunk); at != uint64(want) {
 		return nil, corrupt("out of order")

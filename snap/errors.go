@@ -106,7 +106,7 @@ func (e *TooLarge) Error() string {
 // Stalled ends a transfer that made no progress for some time.
 type Stalled struct{ After time.Duration }
 
-func (e *Stalled) Error() string { return fmt.Sprintf("snap: nothing moved for %s", e.After) }
+func (e *Stalled) Error() string { return fmt.Sprintf("snap: no progress for %s", e.After) }
 
 // Refused reports that the receiver rejected the snapshot. A stream's implementation
 // wraps such answers in it, so that Send does not try again.

@@ -293,7 +293,7 @@ func (in *Incoming) Finish() (*Handle, error) {
 func (in *Incoming) complete(r *reader) error {
 	p, m := in.p, in.m
 	if !slices.EqualFunc(r.ranges, m.opts.Ranges(in.offer.Start, in.offer.End), Range.Equal) {
-		return &Mismatch{Key: p.manifest.Key, What: "the file holds other ranges than its region has"}
+		return &Mismatch{Key: p.manifest.Key, What: "the file's ranges differ from the region's"}
 	}
 	if in.offer.Check != nil {
 		if err := in.offer.Check(r.header); err != nil {

@@ -110,9 +110,9 @@ func (m *Manager) recover() error {
 			continue
 		}
 		if err := m.fs.Remove(m.path(name)); err != nil {
-			return errors.Wrapf(err, "remove left snapshot file %s", name)
+			return errors.Wrapf(err, "remove leftover snapshot file %s", name)
 		}
-		m.log.Debug("removed a left snapshot file", "file", name)
+		m.log.Debug("removed a leftover snapshot file", "file", name)
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (m *Manager) recoverReceived(name string, id fileID) error {
 	if other := m.received[id.key.Region]; other != nil {
 		// Only a rename that was not yet acknowledged leaves two; both are needed then and equal.
 		if err := m.fs.Remove(m.path(other.name)); err != nil {
-			return errors.Wrapf(err, "remove left snapshot file %s", other.name)
+			return errors.Wrapf(err, "remove leftover snapshot file %s", other.name)
 		}
 	}
 	f := &file{name: name, kind: receivedFile, header: Header{Key: id.key}, made: m.env.Now()}
@@ -376,7 +376,7 @@ func (m *Manager) verify(name string, want Manifest, stop <-chan struct{}, t *tr
 		return nil, r.err
 	}
 	if !r.manifest.Equal(want) {
-		return nil, &Mismatch{Key: want.Key, What: "file " + name + " is sound, but another one"}
+		return nil, &Mismatch{Key: want.Key, What: "file " + name + " is intact, but does not match the manifest"}
 	}
 	return r, nil
 }

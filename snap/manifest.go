@@ -50,7 +50,7 @@ func (r Range) Equal(o Range) bool {
 // validate rejects the Local family, unknown families, and empty or inverted ranges.
 func (r Range) validate() error {
 	if !r.CF.Valid() || r.CF == engine.Local {
-		return errors.Errorf("column family %d does not travel", r.CF)
+		return errors.Errorf("column family %d is not allowed in a snapshot", r.CF)
 	}
 	if len(r.Upper) > 0 && bytes.Compare(r.Lower, r.Upper) >= 0 {
 		return errors.Errorf("column family %s: the range is empty", r.CF)
@@ -146,7 +146,7 @@ func UnmarshalManifest(b []byte) (Manifest, error) {
 	}
 	body, sum := b[:len(b)-manifestSum], b[len(b)-manifestSum:]
 	if crc32.Checksum(body, castagnoli) != binary.LittleEndian.Uint32(sum) {
-		return Manifest{}, &Corrupt{File: name, What: "checksum"}
+		return Manifest{}, &Corrupt{File: name, What: "checksum mismatch"}
 	}
 	m := Manifest{
 		Key: Key{
@@ -159,7 +159,7 @@ func UnmarshalManifest(b []byte) (Manifest, error) {
 	}
 	sections := body[manifestFixed:]
 	if len(sections) != int(body[manifestFixed-1])*manifestSection {
-		return Manifest{}, &Corrupt{File: name, What: "number of sections"}
+		return Manifest{}, &Corrupt{File: name, What: "wrong number of sections"}
 	}
 	for ; len(sections) > 0; sections = sections[manifestSection:] {
 		m.Sections = append(m.Sections, Section{
@@ -174,11 +174,11 @@ func UnmarshalManifest(b []byte) (Manifest, error) {
 
 func (m Manifest) validate() error {
 	if m.Bytes < smallestFile {
-		return &Corrupt{File: "manifest", What: "size of the file"}
+		return &Corrupt{File: "manifest", What: "invalid file size"}
 	}
 	for i, s := range m.Sections {
 		if !s.CF.Valid() || s.CF == engine.Local || i > 0 && m.Sections[i-1].CF >= s.CF {
-			return &Corrupt{File: "manifest", What: "column families"}
+			return &Corrupt{File: "manifest", What: "invalid column families"}
 		}
 	}
 	return nil

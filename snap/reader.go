@@ -61,7 +61,7 @@ func newReader(in io.Reader, name string, size int64) (*reader, error) {
 		return nil, r.err
 	}
 	if r.header, ok = unmarshalHeader(r.payload); !ok || kind != headerFrame {
-		return nil, r.corrupt("header")
+		return nil, r.corrupt("invalid header")
 	}
 	r.manifest.Key = r.header.Key
 	return r, nil
@@ -97,7 +97,7 @@ func (r *reader) frame() (frameKind, bool) {
 	n := int64(binary.LittleEndian.Uint32(head[4:]))
 	if n > maxFrameBytes || n > r.size-r.offset {
 		r.offset = at
-		r.corrupt("length of a frame")
+		r.corrupt("invalid length of a frame")
 		return 0, false
 	}
 	if int64(cap(r.payload)) < n {
@@ -109,7 +109,7 @@ func (r *reader) frame() (frameKind, bool) {
 	}
 	if frameSum(at, head[:8], r.payload) != binary.LittleEndian.Uint32(head[8:]) {
 		r.offset = at
-		r.corrupt("checksum of a frame")
+		r.corrupt("wrong checksum of a frame")
 		return 0, false
 	}
 	return frameKind(head[0]), true
@@ -138,7 +138,7 @@ func (r *reader) nextSection() bool {
 		return false
 	}
 	if r.at, ok = unmarshalRange(r.payload); !ok {
-		r.corrupt("range of a column family")
+		r.corrupt("invalid range of a column family")
 		return false
 	}
 	if n := len(r.manifest.Sections); n > 0 && r.manifest.Sections[n-1].CF >= r.at.CF {
@@ -190,7 +190,7 @@ func (r *reader) row(newFrame bool) bool {
 	value, ok3 := r.uvarint()
 	left := uint64(len(r.rows))
 	if !ok1 || !ok2 || !ok3 || own > left || value > left-own || shared > uint64(len(r.key)) || newFrame && shared > 0 {
-		r.corrupt("lengths of a row")
+		r.corrupt("invalid lengths of a row")
 		return false
 	}
 	suffix := r.rows[:own]
@@ -223,7 +223,7 @@ func (r *reader) uvarint() (uint64, bool) {
 // endSection checks the section against the writer's totals.
 func (r *reader) endSection() {
 	if !bytes.Equal(r.payload, r.section.marshal()) {
-		r.corrupt("sums of a column family")
+		r.corrupt("wrong sums of a column family")
 		return
 	}
 	r.manifest.Sections = append(r.manifest.Sections, r.section)
@@ -235,11 +235,11 @@ func (r *reader) endSection() {
 func (r *reader) end(before uint32) {
 	r.manifest.Checksum, r.manifest.Bytes = before, r.offset
 	if !bytes.Equal(r.payload, endPayload(r.manifest)) {
-		r.corrupt("sums of the file")
+		r.corrupt("wrong sums of the file")
 		return
 	}
 	if _, err := r.in.ReadByte(); err == nil || r.offset != r.size {
-		r.corrupt("bytes behind the end")
+		r.corrupt("bytes after the end")
 	} else if !errors.Is(err, io.EOF) {
 		r.err = errors.Wrapf(err, "read snapshot %s", r.name)
 	}
