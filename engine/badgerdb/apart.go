@@ -90,7 +90,7 @@ func (e *Engine) syncApart() error {
 func (e *Engine) readApart(key, pointer []byte) ([]byte, error) {
 	at, err := parseApart(key, pointer)
 	if err == nil && e.blobs == nil {
-		err = corrupt(key, "a value lies apart where none does")
+		err = corrupt(key, "a row points to a value file, but the directory uses none")
 	}
 	if err != nil {
 		return nil, err
@@ -105,7 +105,7 @@ func (e *Engine) readApart(key, pointer []byte) ([]byte, error) {
 func parseApart(key, pointer []byte) (blob.Pointer, error) {
 	at, ok := blob.ParsePointer(pointer)
 	if !ok || at.Bytes < envelopeBytes {
-		return at, corrupt(key, "the place of a value makes no sense")
+		return at, corrupt(key, "a value pointer is invalid")
 	}
 	return at, nil
 }

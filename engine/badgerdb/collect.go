@@ -67,9 +67,9 @@ func (e *Engine) collect() {
 	switch {
 	case e.refusal() != nil || err == errStopped:
 	case errors.As(err, new(*engine.Corrupt)): // it fails only the reads that meet it
-		e.opts.Logger.Error("a table is damaged, so the space of old values is not given back", "dir", e.dir, "err", err)
+		e.opts.Logger.Error("a table is damaged, so the space of old values is no longer reclaimed", "dir", e.dir, "err", err)
 	default:
-		_ = e.fail(errors.Wrap(err, "give back the space of old values"))
+		_ = e.fail(errors.Wrap(err, "reclaim the space of old values"))
 	}
 }
 

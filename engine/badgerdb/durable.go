@@ -87,7 +87,7 @@ func (e *Engine) Flush(ctx context.Context) error {
 		return e.fail(errors.Wrap(cause(err), "flush"))
 	}
 	if durable, last := e.durable.Load(), e.last.Load(); durable < last {
-		return e.fail(errors.Errorf("flush: tables end at %d, written was up to %d", durable, last))
+		return e.fail(errors.Errorf("flush: tables end at %d, but the last batch is %d", durable, last))
 	}
 	return e.refusal()
 }

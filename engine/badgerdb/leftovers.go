@@ -33,7 +33,7 @@ func removeLeftovers(dir string) error {
 		}
 		if remove {
 			if err := os.Remove(path); err != nil {
-				return errors.Wrap(err, "remove what the last life left")
+				return errors.Wrap(err, "remove leftovers of the previous run")
 			}
 		}
 	}

@@ -89,9 +89,9 @@ func (e *Engine) checkRotation() {
 	switch {
 	case e.blobs == nil:
 	case !m.synced:
-		_ = e.fail(errors.New("badger took a memtable for full too early: it may point to values that are not durable"))
+		_ = e.fail(errors.New("badger rotated a memtable too early: it may point to values that are not durable"))
 	case e.writer.parts > 0:
-		_ = e.fail(errors.New("badger took a memtable for full too early: a batch would be cut in two"))
+		_ = e.fail(errors.New("badger rotated a memtable too early: a batch would be cut in two"))
 	}
 }
 

@@ -119,7 +119,7 @@ func (v *view) joinPieces(key []byte, version uint64, p pieces) ([]byte, error) 
 		if err := item.Value(func(stored []byte) error {
 			kind, payload, err := openEnvelope(pieceKey, stored)
 			if err == nil && kind != kindPiece {
-				err = corrupt(key, "a piece of a long value is something else")
+				err = corrupt(key, "a piece of a long value has the wrong kind")
 			}
 			if err == nil && len(payload) > p.bytes-len(value) {
 				err = corrupt(key, "the pieces of a long value are too long")

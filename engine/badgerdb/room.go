@@ -104,7 +104,7 @@ func (r *room) wrote(bytes int64) error {
 	}
 	info, err := r.next.file.Stat()
 	if err != nil {
-		return errors.Wrap(err, "look at a memtable's log")
+		return errors.Wrap(err, "stat a memtable's log")
 	}
 	if info.Size() == 0 {
 		r.logged += bytes
@@ -152,7 +152,7 @@ func (r *room) open(name string) (blocks, error) {
 }
 
 func refusalOf(dir string, err error) error {
-	return errors.Wrap(engine.FullDisk(dir, err), "set disk space aside")
+	return errors.Wrap(engine.FullDisk(dir, err), "reserve disk space")
 }
 
 // blocks is a file whose first blocks exist, whatever its length is.
@@ -216,7 +216,7 @@ func (e *Engine) awaitRoom(ctx context.Context) error {
 			return err
 		}
 		if !told {
-			e.opts.Logger.Warn("a compaction waits for room on the disk", "dir", e.dir)
+			e.opts.Logger.Warn("compaction paused: the disk is full; free some space", "dir", e.dir)
 		}
 		select {
 		case <-time.After(roomInterval):

@@ -100,6 +100,6 @@ func (v *view) open(key []byte, version uint64, stored []byte) ([]byte, error) {
 		}
 		return v.joinPieces(key, version, p)
 	default:
-		return nil, corrupt(key, "a value is of a kind that does not belong there")
+		return nil, corrupt(key, "a value has an unexpected kind")
 	}
 }

@@ -74,7 +74,7 @@ func parsePieces(storedKey, payload []byte) (pieces, error) {
 	bytes, n := binary.Uvarint(payload)
 	count, m := binary.Uvarint(payload[max(n, 0):])
 	if n <= 0 || m <= 0 || n+m != len(payload) || count == 0 || bytes < count || bytes > maxValueBytes {
-		return pieces{}, corrupt(storedKey, "the description of a long value makes no sense")
+		return pieces{}, corrupt(storedKey, "the description of a long value is invalid")
 	}
 	return pieces{bytes: int(bytes), count: int(count)}, nil
 }

@@ -59,7 +59,7 @@ func testIngest(t *testing.T, h Harness) {
 	for range 2 { // also when it has been done already
 		seq := ingest(t, e, engine.Raw, "", "2000", rowsOf(1000, "new"))
 		all := e.Snapshot()
-		require.Equal(t, 2000, countRows(t, all, engine.Raw, engine.IterOptions{}), "1000 new rows, and those behind the range")
+		require.Equal(t, 2000, countRows(t, all, engine.Raw, engine.IterOptions{}), "1000 new rows, and the rows after the range")
 		require.Equal(t, 10, countRows(t, all, engine.Default, engine.IterOptions{}))
 		all.Close()
 		requireValue(t, e, engine.Raw, "0999", "new")

@@ -100,7 +100,7 @@ func (e *Engine) flush(ctx context.Context) error {
 	e.flushed.Store(false)
 	e.observe()
 	if durable, last := e.durable.Load(), e.last.Load(); durable < last {
-		return e.fail(errors.Errorf("flush: tables end at %d, written was up to %d", durable, last))
+		return e.fail(errors.Errorf("flush: tables end at %d, but the last batch is %d", durable, last))
 	}
 	return e.refusal()
 }

@@ -72,11 +72,11 @@ func (e *Engine) occupied(lower, upper []byte) (bool, error) {
 	}
 	it, err := e.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
-		return false, e.fail(errors.Wrap(err, "look at a range"))
+		return false, e.fail(errors.Wrap(err, "read a range"))
 	}
 	found := it.First()
 	if err := it.Close(); err != nil {
-		return false, e.fail(errors.Wrap(err, "look at a range"))
+		return false, e.fail(errors.Wrap(err, "read a range"))
 	}
 	return found, nil
 }
@@ -222,7 +222,7 @@ func (e *Engine) clearIngests(dir string) error {
 	}
 	for _, name := range left {
 		if err := fs.Remove(fs.PathJoin(e.ingestDir, name)); err != nil {
-			return errors.Wrap(err, "remove a left table")
+			return errors.Wrap(err, "remove a leftover table")
 		}
 	}
 	return nil

@@ -34,7 +34,7 @@ func checkManifest(o Options, dir string) error {
 	}
 	if at := damaged(log); at >= 0 {
 		return &engine.Corrupt{Where: found.ManifestFilename,
-			What: fmt.Sprintf("offset %d is damaged, and a record behind it is whole", at)}
+			What: fmt.Sprintf("offset %d is damaged, but a record after it is intact", at)}
 	}
 	return nil
 }

@@ -95,7 +95,7 @@ const bytesPerSync = 1 << 20
 // create begins a new file.
 func (f *Files) create() error {
 	if f.last == 1<<32-1 {
-		return errors.New("there are no more names for value files")
+		return errors.New("value file numbers are exhausted")
 	}
 	made, err := f.fs.Create(f.path(f.last+1), vfs.WriteCategoryUnspecified)
 	if err != nil {
