@@ -144,7 +144,7 @@ func newEtcdClient(endpoints ...string) (*clientv3.Client, error) {
 	return clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
 }
 
-// connect makes the clients anew, one connection each.
+// connect makes the clients again, one connection each.
 func (e *etcd) connect(n int) (err error) {
 	for _, c := range e.clients {
 		err = errors.Join(err, c.Close())

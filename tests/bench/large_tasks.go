@@ -177,7 +177,7 @@ consistency-check-max-bytes-per-sec = "1GiB"`
 	checks = 4 // regions to check
 )
 
-// configure starts the store anew, with other checks.
+// configure starts the store again, with other checks.
 func (s *sized) configure(ctx context.Context, from, to string) error {
 	file := s.full.Args[len(s.full.Args)-1]
 	text, err := os.ReadFile(file)

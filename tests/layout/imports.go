@@ -45,7 +45,7 @@ func listPackages(dir string) ([]listed, error) {
 	}
 }
 
-// matches says whether path is named by pattern: itself, or below "x/...".
+// matches reports whether path is named by pattern: itself, or below "x/...".
 func matches(pattern, path string) bool {
 	if pattern == "..." {
 		return true

@@ -147,7 +147,7 @@ var deterministic = []string{
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
 }
 
-// Deterministic says whether a package, by its import path, is one of them.
+// Deterministic reports whether a package, by its import path, is one of them.
 func Deterministic(importPath string) bool {
 	name, ok := ours(importPath)
 	return ok && matchesAny(deterministic, name)

@@ -8,7 +8,7 @@ import (
 )
 
 // A Link is the way from one process to another: a proxy on a port of its own,
-// which whoever calls is told to be the other's address. The answers to a call come
+// which the caller is told to be the other's address. The answers to a call come
 // back over the same link; calls in the other direction have theirs.
 type Link struct {
 	to       string
@@ -69,7 +69,7 @@ func (l *Link) Heal() {
 	l.release()
 }
 
-// Close ends the link for good.
+// Close ends the link permanently.
 func (l *Link) Close() {
 	_ = l.listener.Close() // nothing listens then, which is what we want
 	l.Break()

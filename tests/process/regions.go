@@ -21,7 +21,7 @@ type Region struct {
 	Applied   uint64 `json:"applied"`
 	First     uint64 `json:"first"` // of the log
 
-	Quarantined string `json:"quarantined"` // why the replica is out of service
+	Quarantined string `json:"quarantined"` // why the replica is quarantined
 }
 
 // StoreStatus is what a store tells of itself at /status.
@@ -48,7 +48,7 @@ func (c *Cluster) WaitCaughtUp(ctx context.Context) error {
 	err := c.lookAtRegions(ctx, func(r Region) {
 		goals[r.ID] = max(goals[r.ID], r.Committed)
 		if strings.Contains(r.Quarantined, "older copy") || strings.Contains(r.Quarantined, "others have committed another") {
-			mistaken = fmt.Sprintf("region %d: peer %d is out of service: %s", r.ID, r.Peer, r.Quarantined)
+			mistaken = fmt.Sprintf("region %d: peer %d is quarantined: %s", r.ID, r.Peer, r.Quarantined)
 		}
 	})
 	if err == nil && mistaken != "" {

@@ -6,7 +6,7 @@ import (
 )
 
 // untilStopped waits until the kernel has stopped every thread of the process, or it
-// has ended. The state stays for whoever waits for the end.
+// has ended. The state stays for a later Wait.
 func (p *Process) untilStopped() error {
 	for {
 		err := unix.Waitid(unix.P_PID, p.cmd.Process.Pid, nil, unix.WSTOPPED|unix.WEXITED|unix.WNOWAIT, nil)

@@ -88,10 +88,10 @@ func drawRate(r *rand.Rand) int64 {
 	return 1000 - DriftPerMille + r.Int64N(2*DriftPerMille+1)
 }
 
-// Up says whether a process runs, be it paused.
+// Up reports whether a process runs, be it paused.
 func (m *Machine) Up() bool { return m.up }
 
-// Paused says whether the process stands still.
+// Paused reports whether the process stands still.
 func (m *Machine) Paused() bool { return m.pauses > 0 }
 
 // Life is the number of the current or last process, from 1.
@@ -176,7 +176,7 @@ func (m *Machine) stop(power bool, down time.Duration) {
 }
 
 // scheduleTick has the timer of the ticks fire when the clock shows a time. It
-// starts anew when its tick is taken, so that two ticks are never closer than an
+// starts again when its tick is taken, so that two ticks are never closer than an
 // interval. With CatchesUp it goes by its own beat, as a ticker of Go does, which
 // holds one tick and drops the others.
 func (m *Machine) scheduleTick(at time.Duration) {

@@ -86,7 +86,7 @@ func (n *Network) Send(from, to int, message []byte) {
 	}
 }
 
-// Whole says whether a connection between two machines would go on: for what
+// Whole reports whether a connection between two machines would go on: for what
 // takes many messages, and breaks with the first that is lost.
 func (n *Network) Whole(a, b int) bool {
 	for _, l := range []*link{&n.links[a][b], &n.links[b][a]} {

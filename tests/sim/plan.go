@@ -36,7 +36,7 @@ const (
 	SlowApply   // what is committed is not applied for a while
 	Campaign    // a replica stands for election at once
 	Compact     // logs are cut as far as a replica may
-	Transfer    // leadership is handed on
+	Transfer    // leadership is transferred
 	Reconfigure // the membership changes
 	kinds
 )

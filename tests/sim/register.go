@@ -8,7 +8,7 @@ import (
 )
 
 // Register is the history of one register, from outside: what was asked, when,
-// and what came back. Err says whether one order of all operations explains it
+// and what came back. Err reports whether one order of all operations explains it
 // that keeps to real time. All written values are distinct; 0 is what the
 // register begins with.
 //

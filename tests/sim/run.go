@@ -92,7 +92,7 @@ const (
 var countNames = [counts]string{"seeds", "events", "simulated seconds", "messages", "lost", "repeated", "late", "starts",
 	"elections", "commits", "applied", "writes acknowledged", "lease reads", "quorum reads", "follower reads", "ops refused",
 	"ops unknown", "snapshots installed", "compactions", "configuration changes", "transfers", "log writes", "log writes cut off", "splits", "merges",
-	"replicas compared", "damage healed", "replicas out of service"}
+	"replicas compared", "damage healed", "quarantined replicas"}
 
 func (c Count) String() string { return countNames[c] }
 
@@ -150,7 +150,7 @@ func (t *Tally) Collect(s *Site) {
 	}
 }
 
-// Enough says whether a run counts as one: something was elected, committed and
+// Enough reports whether a run counts as one: something was elected, committed and
 // disturbed in it.
 func (t *Tally) Enough() bool {
 	return t.Counts[Elections] >= 2 && t.Counts[Commits] >= 50 && t.FaultsTotal() >= 5

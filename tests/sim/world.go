@@ -81,7 +81,7 @@ func (w *World) Fail(format string, args ...any) {
 // Err is what is wrong, nil if nothing is.
 func (w *World) Err() error { return w.err }
 
-// Traced says whether somebody reads the time line.
+// Traced reports whether the time line is recorded.
 func (w *World) Traced() bool { return w.line != nil }
 
 // Sayf adds to the time line.

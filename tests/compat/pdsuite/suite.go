@@ -124,7 +124,7 @@ func (s *suite) stores(t *testing.T) {
 			t.Errorf("store %d is at %q alone and at %q in the list", want.GetId(), got.GetAddress(), want.GetAddress())
 		}
 	}
-	// Clients search this text to learn that a store is gone for good.
+	// Clients search this text to learn that a store is gone permanently.
 	_, err = s.GetStore(ctx, s.client, 1<<40)
 	if err == nil || !strings.Contains(err.Error(), "invalid store ID") || !strings.Contains(err.Error(), "not found") {
 		t.Errorf("look-up of an unknown store: %v", err)

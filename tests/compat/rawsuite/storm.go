@@ -19,7 +19,7 @@ const (
 	stormPatience = 20 * time.Second
 )
 
-// Storm writes and reads for as long as FLOTILLA_STORM says, while whoever started it
+// Storm writes and reads for as long as FLOTILLA_STORM says, while its caller
 // lets stores fail, and at the end holds what is there against what was acknowledged.
 // No operation may end with an error but that of its deadline, or because the client
 // had given up by then: its own budget of pauses is as long.

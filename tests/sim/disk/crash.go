@@ -50,7 +50,7 @@ const (
 	moods = 4
 )
 
-// page says whether a page or a change of names is kept.
+// page reports whether a page or a change of names is kept.
 func (m mood) page(r *rand.Rand) bool {
 	switch m {
 	case losesAll:
@@ -61,7 +61,7 @@ func (m mood) page(r *rand.Rand) bool {
 	return r.IntN(2) == 0
 }
 
-// tears says whether a page is kept in parts.
+// tears reports whether a page is kept in parts.
 func (m mood) tears(r *rand.Rand) bool { return m == anyOfTorn && r.IntN(2) == 0 }
 
 // loseNames keeps some of the pending changes of names: all those up to one, as a

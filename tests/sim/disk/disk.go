@@ -119,7 +119,7 @@ func (d *Disk) CutAt(change uint64) {
 	d.cutAt = change
 }
 
-// Dark says whether the power is out.
+// Dark reports whether the power is out.
 func (d *Disk) Dark() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -95,7 +95,7 @@ func (f *file) WriteAt(p []byte, at int64) (int, error) {
 	return len(p), nil
 }
 
-// checkRoom says whether a file may become as long as size.
+// checkRoom reports whether a file may become as long as size.
 func (d *Disk) checkRoom(n *node, size int64) error {
 	more := size - int64(len(n.data))
 	if d.Capacity > 0 && more > 0 && d.used()+more > d.Capacity {

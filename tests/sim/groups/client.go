@@ -70,7 +70,7 @@ func (cl *client) next() {
 		cl.target = leader
 		goOn()
 	})
-	// Whoever gets no answer tries something else.
+	// A client that gets no answer tries something else.
 	c.World.After(2*time.Second+time.Duration(cl.rand.IntN(3000))*time.Millisecond, func() {
 		if cl.turn == turn {
 			cl.target = 0

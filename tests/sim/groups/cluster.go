@@ -50,7 +50,7 @@ type group struct {
 	probed  bool // a write was answered after the faults
 }
 
-// member is a replica of a group, whoever runs it.
+// member is a replica of a group, whichever Raft runs it.
 type member struct {
 	machine int
 	platter *platter
@@ -281,7 +281,7 @@ func (s *store) disturb(f sim.Fault) {
 	r.cutLog(1)
 }
 
-// askLeader asks whoever leads a group for what only a leader can do; mostly it
+// askLeader asks a group's leader for what only a leader can do; mostly it
 // does, and sometimes it is asked when it leads no more.
 func (c *cluster) askLeader(f sim.Fault) {
 	g := c.groups[f.Seed%uint64(len(c.groups))]

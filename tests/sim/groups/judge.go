@@ -174,13 +174,13 @@ func (j *judge) onConf(r *replica, config tracker.Config) {
 	j.conf, j.confIndex = config, r.image.index
 }
 
-// confIsDurable says whether a quorum of the newest configuration knows it even
+// confIsDurable reports whether a quorum of the newest configuration knows it even
 // after a power cut.
 func (j *judge) confIsDurable() bool {
 	return j.conf.Voters.Reached(func(id uint64) uint64 { return j.group.platter(id).knows() }) >= j.confIndex
 }
 
-// has says whether a peer is in the newest configuration.
+// has reports whether a peer is in the newest configuration.
 func (j *judge) has(id uint64) bool {
 	return j.conf.Voters.Contains(id) || slices.Contains(j.conf.Learners, id)
 }
@@ -256,7 +256,7 @@ func (j *judge) onSend(r *replica, m *eraftpb.Message) {
 	}
 }
 
-// onWord: whoever has answered a round on which a running lease stands neither
+// onWord: a replica that has answered a round on which a running lease stands neither
 // votes nor campaigns. Two leases that overlap need more to go wrong; this is
 // where it begins.
 func (j *judge) onWord(r *replica, m *eraftpb.Message) {
@@ -395,7 +395,7 @@ func (j *judge) onAnswer(o *op, index uint64) {
 	}
 }
 
-// explained says whether what clients have seen is what registers do.
+// explained reports whether what clients have seen is what registers do.
 func (j *judge) explained() error {
 	for i, register := range j.history {
 		if err := register.Err(); err != nil {

@@ -66,7 +66,7 @@ func (r *replica) drawChange(random *rand.Rand) *eraftpb.ConfChangeV2 {
 }
 
 // leaveJoint ends a joint configuration that waits to be ended. A leader that the
-// next one does not have as a voter hands on first.
+// next one does not have as a voter transfers leadership first.
 func (r *replica) leaveJoint() {
 	_, _, err := r.node.ProposeConfChange(&eraftpb.ConfChangeV2{})
 	if errors.Is(err, raft.ErrLeaderLeaves) {
@@ -76,7 +76,7 @@ func (r *replica) leaveJoint() {
 }
 
 // newcomer is a new member on a machine that has none, 0 if all have. Until it has
-// been in a configuration its id stands for its machine: whoever proposed it
+// been in a configuration its id stands for its machine: its proposer
 // earlier may still be heard.
 func (g *group) newcomer(random *rand.Rand) uint64 {
 	for _, i := range random.Perm(g.cluster.options.machines) {
@@ -93,7 +93,7 @@ func (g *group) newcomer(random *rand.Rand) uint64 {
 	return 0
 }
 
-// seat says whether a machine is free for a new member, and of which id if it has
+// seat reports whether a machine is free for a new member, and of which id if it has
 // been promised to one.
 func (g *group) seat(machine int) (id uint64, free bool) {
 	for id := range g.all() {
@@ -114,7 +114,7 @@ const gcInterval = time.Second
 // its group.
 //
 // Not before a quorum of those who stay would know the new configuration after a
-// power cut. A commit index is not synced for its own sake, and whoever forgets
+// power cut. A commit index is not synced for its own sake, and a replica that forgets
 // that the change was committed needs the votes of the old configuration: those of
 // a member that is gone included.
 func (c *cluster) collect() {

@@ -34,7 +34,7 @@ func (s *shadow) term(index uint64) (uint64, bool) {
 	return s.terms[index-s.base-1], true
 }
 
-// has says whether the log holds that entry, or has held it and cut it off.
+// has reports whether the log holds that entry, or has held it and cut it off.
 func (s *shadow) has(index, term uint64) bool {
 	if index < s.base {
 		return true

@@ -119,7 +119,7 @@ func (r *replica) start(restarted bool) (err error) {
 	return nil
 }
 
-// stop ends the replica while its store goes on. Whoever waits is told that
+// stop ends the replica while its store goes on. Each waiting client is told that
 // nobody knows.
 func (r *replica) stop() {
 	r.stopped = true
@@ -295,7 +295,7 @@ func (r *replica) apply() {
 	}
 	r.node.AppliedTo(r.image.index)
 	r.settleReads()
-	// A new configuration is made durable, so that whoever has left may go.
+	// A new configuration is made durable, so that a removed replica may go.
 	if r.store.rand.IntN(100) < r.store.cluster.options.flushPercent ||
 		(r.reconfigured && r.store.cluster.bug != BugDestroysEarly) {
 		r.reconfigured = false
@@ -460,7 +460,7 @@ func (r *replica) receive(m *eraftpb.Message) {
 	r.touch()
 }
 
-// hasMember says whether a peer is in the configuration.
+// hasMember reports whether a peer is in the configuration.
 func (r *replica) hasMember(id uint64) bool {
 	return r.voters.Contains(id) || slices.Contains(r.image.conf.Learners, id)
 }
@@ -482,7 +482,7 @@ func (r *replica) send(m *eraftpb.Message) {
 	}
 }
 
-// reportSnapshot tells the node in a while what became of a snapshot: whoever
+// reportSnapshot tells the node in a while what became of a snapshot: a leader that
 // sends one by a stream knows.
 func (r *replica) reportSnapshot(m *eraftpb.Message) {
 	r.store.machine.After(time.Duration(1+r.store.rand.IntN(2000))*time.Millisecond, func() {
@@ -526,7 +526,7 @@ func (s *storage) Snapshot(minIndex, _ uint64) (*eraftpb.Snapshot, error) {
 	}, nil
 }
 
-// atRest says whether a leader owes nobody anything.
+// atRest reports whether a leader owes nobody anything.
 func (r *replica) atRest() error {
 	if r.node.UncommittedBytes() != 0 {
 		return errors.Errorf("%d uncommitted bytes", r.node.UncommittedBytes())

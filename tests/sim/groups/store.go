@@ -187,7 +187,7 @@ func (s *store) Dying(r *rand.Rand) {
 			if draw > 1 {
 				s.machine.Disk.CutAt(s.machine.Disk.Changes() + 1 + r.Uint64N(4))
 			}
-			_ = s.writeLog(s.writing) // whoever boots next finds out
+			_ = s.writeLog(s.writing) // the next boot finds out
 		}
 	}
 	s.cluster.stores[s.machine.ID] = nil

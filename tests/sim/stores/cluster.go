@@ -46,7 +46,7 @@ type cluster struct {
 	tally     sim.Tally
 	quiet     bool
 
-	sick    map[uint64]bool   // by peer: it is out of service
+	sick    map[uint64]bool   // by peer: it is quarantined
 	forgets map[uint64]uint64 // by machine: the region whose log has lost its end at the next start
 
 	resting bool
@@ -59,7 +59,7 @@ var Faults = []sim.Kind{sim.PowerCut, sim.KillProcess, sim.PowerAtEffect, sim.Ki
 	sim.Pause, sim.SlowDisk, sim.StuckDisk, sim.Skew, sim.LateTicks, sim.Isolate, sim.CutOneWay, sim.CutPair, sim.Split, sim.Clog,
 	sim.Storm, sim.SlowApply, sim.Compact}
 
-// Enough says whether a run counts as one: besides what every tenant needs, a
+// Enough reports whether a run counts as one: besides what every tenant needs, a
 // store must have died.
 func Enough(t *sim.Tally) bool {
 	return t.Enough() && t.Faults[sim.PowerCut]+t.Faults[sim.KillProcess]+t.Faults[sim.PowerAtEffect]+

@@ -16,7 +16,7 @@ import (
 
 // Regions are checked all the time. While nothing is planted they must find nothing,
 // whatever happens around them. At the end of some runs one replica gets a row that the
-// others do not have: it must be found, taken out of service and replaced before the
+// others do not have: it must be found, quarantined and replaced before the
 // cluster is at rest again.
 
 // drawChecks says how often a region is checked, and whether there is damage at the end.
@@ -26,7 +26,7 @@ func (o *options) drawChecks(r *rand.Rand) {
 	o.damaged = o.replicas > 2 && r.IntN(4) > 0
 }
 
-// check has some region checked, by whoever the scheduler takes for its leader, and
+// check has some region checked, by the peer that the scheduler takes for its leader, and
 // goes on until there is nothing to find.
 func (c *cluster) check(r *rand.Rand) {
 	gap := c.options.checkGap
@@ -61,7 +61,7 @@ func (c *cluster) damage(r *rand.Rand) {
 	}
 }
 
-// damageIsGone says whether nobody has the planted row any more.
+// damageIsGone reports whether nobody has the planted row any more.
 func (c *cluster) damageIsGone() error {
 	for _, p := range c.running[1:] {
 		if p == nil {
@@ -77,7 +77,7 @@ func (c *cluster) damageIsGone() error {
 	return nil
 }
 
-// StoreHeartbeat implements worker.Scheduler: it names the replicas out of service.
+// StoreHeartbeat implements worker.Scheduler: it names the quarantined replicas.
 func (l line) StoreHeartbeat(_ context.Context, stats *pdpb.StoreStats) error {
 	c, p := l.from.cluster, l.from
 	for _, id := range stats.DamagedRegionsId {

@@ -56,7 +56,7 @@ func (e *watchedEngine) DeleteRange(cf engine.CF, from, to []byte) (uint64, erro
 	return e.Write(&b)
 }
 
-// Limits implements engine.Engine. Once the store runs they are small: whoever
+// Limits implements engine.Engine. Once the store runs they are small: code that
 // may take several steps has to.
 func (e *watchedEngine) Limits() engine.Limits {
 	l := e.Engine.Limits()

@@ -27,7 +27,7 @@ type judge struct {
 	epochs   map[uint64]region.Epoch
 	forms    map[regionEpoch]string // what a descriptor of that epoch looks like
 	merged   map[uint64]bool
-	wishes   map[uint64]uint64           // by peer id: the configuration that it was to be added to
+	addedTo  map[uint64]uint64           // by peer id: the configuration that it was to be added to
 	held     []map[uint64]*metapb.Region // by machine: what it is, as its engine shows
 	shapes   map[uint64][]*metapb.Region // the latest few, one for each configuration
 
@@ -49,14 +49,14 @@ type regionEpoch struct {
 // command is a committed entry, as the first replica saw it that applied it.
 type command struct{ term, hash uint64 }
 
-// owner is where a peer lives: for good.
+// owner is where a peer lives: permanently.
 type owner struct{ region, store uint64 }
 
 func newJudge(c *cluster) *judge {
 	j := &judge{
 		cluster: c, logs: make([]*logstore.Store, c.options.machines+1),
 		leaders: map[regionTerm]uint64{}, commands: map[regionIndex]command{},
-		peers: map[uint64]owner{}, epochs: map[uint64]region.Epoch{}, forms: map[regionEpoch]string{}, wishes: map[uint64]uint64{}, merged: map[uint64]bool{}, shapes: map[uint64][]*metapb.Region{},
+		peers: map[uint64]owner{}, epochs: map[uint64]region.Epoch{}, forms: map[regionEpoch]string{}, addedTo: map[uint64]uint64{}, merged: map[uint64]bool{}, shapes: map[uint64][]*metapb.Region{},
 		held: make([]map[uint64]*metapb.Region, c.options.machines+1),
 	}
 	for i := range j.history {
@@ -148,7 +148,7 @@ func (j *judge) onDescriptor(machine int, r *metapb.Region) {
 		is := owner{r.Id, p.StoreId}
 		if was, known := j.peers[p.Id]; !known {
 			j.peers[p.Id] = is
-			if to, wished := j.wishes[p.Id]; wished && r.RegionEpoch.ConfVer != to+1 {
+			if to, commanded := j.addedTo[p.Id]; commanded && r.RegionEpoch.ConfVer != to+1 {
 				j.breach(machine, "peer %d was to be added to configuration %d, and is new in %v", p.Id, to, r)
 			}
 		} else if was != is {
@@ -204,7 +204,7 @@ func (j *judge) onRole(machine int, r raftstore.RoleChange) {
 	case !known:
 		j.leaders[at] = r.Peer
 		j.cluster.tally.Counts[sim.Elections]++
-		if j.cluster.scheduler.heirs[r.Region] == r.Peer {
+		if j.cluster.scheduler.transferees[r.Region] == r.Peer {
 			j.cluster.tally.Counts[sim.Transfers]++
 		}
 	case leader != r.Peer:
@@ -213,7 +213,7 @@ func (j *judge) onRole(machine int, r raftstore.RoleChange) {
 }
 
 // onEntries: what is applied is the same everywhere, is in this machine's own log,
-// and was on a majority of logs when it was first handed on.
+// and was on a majority of logs when it was first passed to apply.
 func (j *judge) onEntries(p *process, id uint64, entries []*eraftpb.Entry) {
 	if len(entries) == 0 {
 		return
@@ -257,7 +257,7 @@ func hashOf(e *eraftpb.Entry) uint64 {
 	return h
 }
 
-// has says whether a log holds an entry, be it in a snapshot.
+// has reports whether a log holds an entry, be it in a snapshot.
 func has(log *logstore.Store, id, index, term uint64) bool {
 	if log == nil {
 		return false

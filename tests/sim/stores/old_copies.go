@@ -111,7 +111,7 @@ func (c *cluster) goBack() (kept int, err error) {
 	return kept, c.World.Err()
 }
 
-// isKept says whether a machine keeps its replica of a region: that which was spared or,
+// isKept reports whether a machine keeps its replica of a region: that which was spared or,
 // should that lead, the others.
 func (c *cluster) isKept(id uint64) bool {
 	return slices.ContainsFunc(c.running[1:], func(p *process) bool {
@@ -120,7 +120,7 @@ func (c *cluster) isKept(id uint64) bool {
 	})
 }
 
-// idle waits until all regions sleep: from then on every replica knows for good what is
+// idle waits until all regions sleep: from then on every replica knows permanently what is
 // committed.
 func (c *cluster) idle() error { return c.World.Run(c.World.Now() + 20*time.Second) }
 

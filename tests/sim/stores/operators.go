@@ -11,7 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// operator is a kind of wish.
+// operator is a kind of command.
 type operator uint8
 
 const (
@@ -32,31 +32,31 @@ const mostRegions = 12
 
 // begin has the scheduler want things until the cluster comes to rest.
 func (s *scheduler) begin() {
-	gap := time.Duration(s.wishes.ExpFloat64() * float64(s.cluster.options.gap)).Truncate(time.Microsecond)
+	gap := time.Duration(s.commands.ExpFloat64() * float64(s.cluster.options.gap)).Truncate(time.Microsecond)
 	s.cluster.World.After(gap, func() {
 		if s.cluster.resting {
 			return
 		}
-		s.wish()
+		s.command()
 		s.begin()
 	})
 }
 
-// wish wants something of a region. A merge wants its neighbour on the same
+// command wants something of a region. A merge wants its neighbour on the same
 // machines, so most regions of a kind that cannot be merged are moved towards it.
-func (s *scheduler) wish() {
+func (s *scheduler) command() {
 	regions := s.sorted()
 	if len(regions) == 0 {
 		return
 	}
-	i := s.wishes.IntN(len(regions))
+	i := s.commands.IntN(len(regions))
 	k := regions[i]
-	kind := min(merge, operator(s.wishes.IntN(int(operatorKinds)+2))) // a merge takes several wishes
+	kind := min(merge, operator(s.commands.IntN(int(operatorKinds)+2))) // a merge takes several commands
 	if k.leader == nil || !s.cluster.options.operators[kind] {
 		return
 	}
 	var answer *pdpb.RegionHeartbeatResponse
-	if ill := s.removable(k); ill != nil && s.wishes.IntN(2) == 0 {
+	if ill := s.removable(k); ill != nil && s.commands.IntN(2) == 0 {
 		s.instruct(k, change(eraftpb.ConfChangeType_RemoveNode, ill))
 		return
 	}
@@ -81,7 +81,7 @@ func (s *scheduler) wish() {
 
 // neighbour is the region on one side of the i-th, nil if none is known there.
 func (s *scheduler) neighbour(regions []*knownRegion, i int) *knownRegion {
-	if s.wishes.IntN(2) == 0 {
+	if s.commands.IntN(2) == 0 {
 		if i+1 < len(regions) && adjacent(regions[i].region, regions[i+1].region) {
 			return regions[i+1]
 		}
@@ -95,8 +95,8 @@ func (s *scheduler) neighbour(regions []*knownRegion, i int) *knownRegion {
 
 func (s *scheduler) split(k *knownRegion) *pdpb.RegionHeartbeatResponse {
 	wanted := &pdpb.SplitRegion{Policy: pdpb.CheckPolicy_USEKEY}
-	for range 1 + s.wishes.IntN(3)*s.wishes.IntN(2) {
-		if key := splitKeyIn(k.region, s.wishes); key != nil {
+	for range 1 + s.commands.IntN(3)*s.commands.IntN(2) {
+		if key := splitKeyIn(k.region, s.commands); key != nil {
 			wanted.Keys = append(wanted.Keys, key)
 		}
 	}
@@ -111,24 +111,24 @@ func (s *scheduler) move(k *knownRegion, kind operator) *pdpb.RegionHeartbeatRes
 	voters, learners, free := s.places(k.region)
 	switch kind {
 	case transferLeader:
-		return transferTo(pick(s.wishes, voters))
+		return transferTo(pick(s.commands, voters))
 	case addLearner, addVoter:
 		if len(free) == 0 {
 			return nil
 		}
-		peer := &metapb.Peer{Id: s.newID(), StoreId: free[s.wishes.IntN(len(free))]}
+		peer := &metapb.Peer{Id: s.newID(), StoreId: free[s.commands.IntN(len(free))]}
 		if kind == addLearner {
 			return change(eraftpb.ConfChangeType_AddLearnerNode, peer)
 		}
 		return change(eraftpb.ConfChangeType_AddNode, peer)
 	case promote:
-		return changePeer(eraftpb.ConfChangeType_AddNode, pick(s.wishes, learners))
+		return changePeer(eraftpb.ConfChangeType_AddNode, pick(s.commands, learners))
 	case demote:
-		return changePeer(eraftpb.ConfChangeType_AddLearnerNode, pick(s.wishes, voters))
+		return changePeer(eraftpb.ConfChangeType_AddLearnerNode, pick(s.commands, voters))
 	case remove:
-		return changePeer(eraftpb.ConfChangeType_RemoveNode, pick(s.wishes, k.region.Peers))
+		return changePeer(eraftpb.ConfChangeType_RemoveNode, pick(s.commands, k.region.Peers))
 	case swap:
-		return swapped(pick(s.wishes, learners), pick(s.wishes, voters))
+		return swapped(pick(s.commands, learners), pick(s.commands, voters))
 	case split, merge, operatorKinds:
 	}
 	return nil
@@ -170,7 +170,7 @@ func (s *scheduler) towards(k, target *knownRegion) *pdpb.RegionHeartbeatRespons
 	for _, p := range k.region.Peers {
 		if region.PeerOn(target.region, p.StoreId) == nil {
 			if p.Id == k.leader.Id {
-				return transferTo(pick(s.wishes, k.region.Peers))
+				return transferTo(pick(s.commands, k.region.Peers))
 			}
 			return change(eraftpb.ConfChangeType_RemoveNode, p)
 		}
@@ -217,7 +217,7 @@ func (s *scheduler) ill(k *knownRegion) *metapb.Peer {
 	return nil
 }
 
-// well says whether mend has nothing to want.
+// well reports whether mend has nothing to want.
 func (s *scheduler) well(r *metapb.Region) bool {
 	voters, _, _ := s.places(r)
 	return len(voters) == s.cluster.options.replicas && len(r.Peers) == len(voters)

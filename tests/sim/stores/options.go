@@ -81,7 +81,7 @@ func (o *options) drawConfig(r *rand.Rand) {
 	}
 	c.LogGCInterval = time.Duration(1+r.IntN(20)) * 100 * time.Millisecond
 	c.LogGCEntries = uint64(1 + r.IntN(20))
-	c.LogGCMaxEntries = c.LogGCEntries + uint64(r.IntN(20)) // whoever is further behind needs a snapshot
+	c.LogGCMaxEntries = c.LogGCEntries + uint64(r.IntN(20)) // a replica that is further behind needs a snapshot
 	c.LogFlushAfter = time.Duration(1+r.IntN(5)) * time.Second
 	c.LogFlushBytes = 1 << 10
 	if r.IntN(3) == 0 { // regions outgrow themselves

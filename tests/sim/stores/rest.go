@@ -138,7 +138,7 @@ func (c *cluster) same(r *metapb.Region) error {
 		case !ok:
 			return errors.Errorf("region %d: machine %d has no replica", r.Id, peer.StoreId)
 		case s.Quarantined != "":
-			return errors.Errorf("region %d: machine %d: out of service: %s", r.Id, peer.StoreId, s.Quarantined)
+			return errors.Errorf("region %d: machine %d: quarantined: %s", r.Id, peer.StoreId, s.Quarantined)
 		case s.Inconsistent:
 			c.World.Fail("region %d: machine %d: no majority holds the same", r.Id, peer.StoreId)
 		case s.Peer != peer.Id, s.Epoch != region.EpochOf(r):

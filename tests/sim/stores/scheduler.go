@@ -18,13 +18,13 @@ import (
 // from heartbeats, hands out ids, and wants one thing after the other, sensible or
 // not. While the cluster comes to rest it wants every region to be well.
 type scheduler struct {
-	cluster *cluster
-	rand    *rand.Rand
-	wishes  *rand.Rand // of operators
-	lastID  uint64
-	known   map[uint64]*knownRegion
-	heirs   map[uint64]uint64 // by region: the peer that it was last to be handed to
-	damaged map[uint64]bool   // by peer: its store has said so
+	cluster     *cluster
+	rand        *rand.Rand
+	commands    *rand.Rand // of operators
+	lastID      uint64
+	known       map[uint64]*knownRegion
+	transferees map[uint64]uint64 // by region: the peer that it was last to be handed to
+	damaged     map[uint64]bool   // by peer: its store has said so
 
 	changing map[uint64]uint64 // by region: the last configuration of which a change of members was wanted
 }
@@ -41,8 +41,8 @@ const firstID = 1000
 
 func newScheduler(c *cluster) *scheduler {
 	return &scheduler{
-		cluster: c, rand: c.World.Rand(forScheduler), wishes: c.World.Rand(forOperators),
-		lastID: firstID, known: map[uint64]*knownRegion{}, heirs: map[uint64]uint64{}, damaged: map[uint64]bool{},
+		cluster: c, rand: c.World.Rand(forScheduler), commands: c.World.Rand(forOperators),
+		lastID: firstID, known: map[uint64]*knownRegion{}, transferees: map[uint64]uint64{}, damaged: map[uint64]bool{},
 		changing: map[uint64]uint64{},
 	}
 }
@@ -74,7 +74,7 @@ func (s *scheduler) find(key []byte) *knownRegion {
 	return nil
 }
 
-// take takes a report in, unless a newer one was taken before. It says whether the
+// take takes a report in, unless a newer one was taken before. It reports whether the
 // reporter is right about the region.
 func (s *scheduler) take(r *metapb.Region, leader *metapb.Peer, term uint64) bool {
 	epoch := region.EpochOf(r)
@@ -177,7 +177,7 @@ func (s *scheduler) instruct(k *knownRegion, answer *pdpb.RegionHeartbeatRespons
 	}
 	answer.RegionId, answer.RegionEpoch, answer.TargetPeer = k.region.Id, k.region.RegionEpoch, k.leader
 	if p := answer.GetChangePeer().GetPeer(); p != nil && region.PeerByID(k.region, p.Id) == nil {
-		c.judge.wishes[p.Id] = k.region.RegionEpoch.ConfVer
+		c.judge.addedTo[p.Id] = k.region.RegionEpoch.ConfVer
 	}
 	if !c.resting && s.rand.IntN(1000) < c.options.deafness {
 		return
@@ -188,7 +188,7 @@ func (s *scheduler) instruct(k *knownRegion, answer *pdpb.RegionHeartbeatRespons
 		m.Do(func() {
 			p := c.running[m.ID]
 			p.store.Instruct(answer)
-			c.scheduler.heirs[answer.RegionId] = answer.GetTransferLeader().GetPeer().GetId()
+			c.scheduler.transferees[answer.RegionId] = answer.GetTransferLeader().GetPeer().GetId()
 			p.wake()
 		})
 	})

@@ -22,7 +22,7 @@ import (
 )
 
 // In some runs replicas find out that their logs lack what they had acknowledged, and
-// go out of service. Of half of them the log has really lost its end, when the machine
+// be quarantined. Of half of them the log has really lost its end, when the machine
 // starts the next time. It is never more than one of a region: with two of three it
 // would be lost, and rightly. Whatever else happens, they must be gone in the end, and
 // with them nothing but themselves.
@@ -33,7 +33,7 @@ func (o *options) drawSickness(r *rand.Rand) {
 	if r.IntN(2) == 0 {
 		o.config.LogFlushBytes = 1 << (10 + r.IntN(20))
 	}
-	o.operators[merge] = true // there are fewer, for none is wanted beside a replica out of service
+	o.operators[merge] = true // there are fewer, for none is wanted beside a quarantined replica
 	if o.replicas > 2 && r.IntN(5) < 2 {
 		o.sickGap = time.Duration(100+r.IntN(1000)) * time.Millisecond
 	}
@@ -61,8 +61,8 @@ func (c *cluster) fallIll(r *rand.Rand) {
 	})
 }
 
-// mayFallIll says whether a region can do without a replica: it has three voters, all
-// others are well and know that for good, and nobody has wanted another configuration
+// mayFallIll reports whether a region can do without a replica: it has three voters, all
+// others are well and know that permanently, and nobody has wanted another configuration
 // instead of this one: that may be in some log, and be committed yet.
 func (c *cluster) mayFallIll(k *knownRegion, who *metapb.Peer) bool {
 	if k == nil || who == nil || len(k.region.Peers) < 3 || k.leader.GetId() == who.Id ||
@@ -90,7 +90,7 @@ func (c *cluster) mayFallIll(k *knownRegion, who *metapb.Peer) bool {
 	return true
 }
 
-// knowsMembers says whether a replica knows its configuration after a power cut, too: what
+// knowsMembers reports whether a replica knows its configuration after a power cut, too: what
 // it has applied and not heard of since, it may then take for an entry like any other.
 func (p *process) knowsMembers(id uint64) bool {
 	log, ok := p.log.Region(id)
@@ -169,7 +169,7 @@ func (p *process) forget() error {
 	return p.log.Write(g)
 }
 
-// tooMuch says whether a wish would cost a region with a replica out of service its
+// tooMuch reports whether a command would cost a region with a quarantined replica its
 // majority, or might.
 func (c *cluster) tooMuch(k *knownRegion, answer *pdpb.RegionHeartbeatResponse) bool {
 	if into := c.scheduler.known[answer.GetMerge().GetTarget().GetId()]; into != nil && (c.sickIn(k.region) || c.sickIn(into.region)) {
@@ -191,7 +191,7 @@ func (c *cluster) sickIn(r *metapb.Region) bool {
 	return slices.ContainsFunc(r.Peers, func(p *metapb.Peer) bool { return c.sick[p.Id] })
 }
 
-// removable is a replica of a region that is out of service and can be removed, nil if
+// removable is a replica of a region that is quarantined and can be removed, nil if
 // there is none.
 func (s *scheduler) removable(k *knownRegion) *metapb.Peer {
 	for _, p := range k.region.Peers {

@@ -81,7 +81,7 @@ func (p *process) hangUpStreams() {
 	p.streams = nil
 }
 
-// whole says whether the next chunk arrives. Asking is an effect.
+// whole reports whether the next chunk arrives. Asking is an effect.
 func (s *snapshotStream) whole() bool {
 	return s.from.effect() && s.to != nil && s.to.alive() && !s.to.machine.Paused() &&
 		s.from.cluster.Network.Whole(s.from.machine.ID, s.to.machine.ID)

@@ -122,7 +122,7 @@ func (p *process) now() time.Time {
 	return time.Unix(1_700_000_000, 0).Add(p.machine.Clock.Now() + p.cluster.later)
 }
 
-// logger writes to the time line, if somebody reads it.
+// logger writes to the time line, if that is recorded.
 func (p *process) logger() *slog.Logger {
 	if !p.cluster.World.Traced() {
 		return nil
@@ -196,7 +196,7 @@ func (p *process) onError(err error) {
 	}
 }
 
-// alive says whether this process is the one that runs.
+// alive reports whether this process is the one that runs.
 func (p *process) alive() bool { return p.cluster.running[p.machine.ID] == p }
 
 // Tick implements sim.Program.
