@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// command is what is asked of one region. Its bytes are its own: a request may
-// still be on its way out when the caller has given up.
+// command is a request to one region. It owns its bytes, because it may still be waiting
+// to be sent after the caller has given up.
 type command interface {
 	name() string
 
@@ -24,39 +24,39 @@ type command interface {
 	writes() bool
 }
 
-// batched commands travel on a stream.
+// batched commands are sent on a BatchCommands stream.
 type batched interface {
 	command
 	request(*kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request
 	bytes() int
 }
 
-// single commands are calls of their own.
+// single commands are sent as unary calls.
 type single interface {
 	command
 	call(context.Context, tikvpb.TikvClient, *kvrpcpb.Context, ...grpc.CallOption) (answer, error)
 }
 
-// target finds the region of the next attempt, and makes the command that suits
-// it. It is asked again for every attempt, because regions change.
+// target finds the region for an attempt and builds the command for it. Every attempt
+// calls both functions again, because regions change.
 type target struct {
 	name    string
 	find    func(context.Context) (*region, error)
 	command func(*region) command
 }
 
-// do makes attempts until one is served, and says which region served it.
+// do retries until an attempt is served, and returns the response and its region.
 func (c *Client) do(ctx context.Context, t target) (answer, *region, error) {
-	p := c.patience(t.name)
-	return c.insist(ctx, t, &p)
+	p := c.newRetrier(t.name)
+	return c.retry(ctx, t, &p)
 }
 
-func (c *Client) patience(op string) patience {
-	return patience{env: c.options.Env, client: c.ctx, op: op, budget: c.options.Budget}
+func (c *Client) newRetrier(op string) retrier {
+	return retrier{env: c.options.Env, client: c.ctx, op: op, budget: c.options.Budget}
 }
 
-// insist is do for an operation that has used up some of its patience.
-func (c *Client) insist(ctx context.Context, t target, p *patience) (answer, *region, error) {
+// retry is like do, for an operation that has already used part of its budget.
+func (c *Client) retry(ctx context.Context, t target, p *retrier) (answer, *region, error) {
 	for {
 		if err := ctxError(ctx, p); err != nil {
 			return nil, nil, err
@@ -68,17 +68,16 @@ func (c *Client) insist(ctx context.Context, t target, p *patience) (answer, *re
 	}
 }
 
-// attempt asks one store once. It returns the answer, or a final error, or
-// neither: then it has done what the obstacle asked for, and the next attempt may
-// begin.
-func (c *Client) attempt(ctx context.Context, t target, p *patience) (answer, *region, error) {
+// attempt sends one request to one store. It returns the response, a final error, or
+// neither. In the last case it has handled the obstacle, and the next attempt may begin.
+func (c *Client) attempt(ctx context.Context, t target, p *retrier) (answer, *region, error) {
 	r, err := t.find(ctx)
 	if err != nil {
 		return nil, nil, c.afterLookup(ctx, p, err)
 	}
 	s, err := c.stores.get(ctx, r.peer.StoreId)
 	if err != nil {
-		c.regions.ask(r, r.next())
+		c.regions.redirect(r, r.next())
 		return nil, nil, c.afterLookup(ctx, p, err)
 	}
 	cmd := t.command(r)
@@ -93,7 +92,7 @@ func (c *Client) attempt(ctx context.Context, t target, p *patience) (answer, *r
 }
 
 // afterLookup waits before the scheduler is asked again.
-func (c *Client) afterLookup(ctx context.Context, p *patience, err error) error {
+func (c *Client) afterLookup(ctx context.Context, p *retrier, err error) error {
 	var final *Refused
 	switch {
 	case errors.Is(err, ErrClosed):
@@ -110,8 +109,8 @@ func (c *Client) exchange(ctx context.Context, s *store, r *region, cmd command)
 	if cmd, ok := cmd.(single); ok {
 		ctx, cancel := context.WithTimeout(ctx, c.options.Patience)
 		defer cancel()
-		c.watch(ctx, &loneCall{region: r, sentAt: c.options.Env.Now(), cancel: cancel})
-		return callAlone(ctx, cmd, lane, r)
+		c.watch(ctx, &unaryCall{region: r, sentAt: c.options.Env.Now(), cancel: cancel})
+		return callUnary(ctx, cmd, lane, r)
 	}
 	b := cmd.(batched)
 	k := newCall(b.request(r.context), b.bytes())
@@ -119,8 +118,9 @@ func (c *Client) exchange(ctx context.Context, s *store, r *region, cmd command)
 	return lane.add(c.ctx, k, c.options.Patience, c.options.Env.Now).await(ctx, k)
 }
 
-// callAlone tells a call that found no connection from one that was lost.
-func callAlone(ctx context.Context, cmd single, l *lane, r *region) (answer, error) {
+// callUnary makes a unary call. Its error distinguishes a request that was not sent from
+// one whose response was lost.
+func callUnary(ctx context.Context, cmd single, l *lane, r *region) (answer, error) {
 	var reached peer.Peer
 	a, err := cmd.call(ctx, l.rpc, r.context, grpc.Peer(&reached))
 	switch {
@@ -132,13 +132,12 @@ func callAlone(ctx context.Context, cmd single, l *lane, r *region) (answer, err
 	return nil, &lost{err}
 }
 
-// afterFailure decides what an attempt without an answer means. A write that may
-// have arrived ends here.
-func (c *Client) afterFailure(ctx context.Context, p *patience, r *region, cmd command, err error) error {
+// afterFailure handles an attempt without a response. A write that may have reached the
+// store is not retried.
+func (c *Client) afterFailure(ctx context.Context, p *retrier, r *region, cmd command, err error) error {
 	closed := c.ctx.Err() != nil
 	if !closed && !errors.Is(ctx.Err(), context.Canceled) {
-		// Also when this operation ends here: the next one must not wait for the
-		// same silence.
+		// Even if this operation ends here, the next one must not wait for the same peer.
 		c.moveOn(r, p)
 	}
 	if arrived(err) {
@@ -156,21 +155,20 @@ func (c *Client) afterFailure(ctx context.Context, p *patience, r *region, cmd c
 	if reason, final := refusal(err); final {
 		return &Refused{Op: p.op, Reason: reason}
 	}
-	c.stores.doubt(ctx, r.peer.StoreId)
+	c.stores.refresh(ctx, r.peer.StoreId)
 	return p.pause(ctx, connection, err, 0)
 }
 
-// moveOn asks another peer next; after a round of all of them, the scheduler.
-func (c *Client) moveOn(r *region, p *patience) {
+// moveOn directs the next attempt to another peer or, once all have failed, to a new look-up.
+func (c *Client) moveOn(r *region, p *retrier) {
 	if (p.met[connection]+1)%(len(r.meta.Peers)+1) == 0 {
 		c.regions.forget(r)
 		return
 	}
-	c.regions.ask(r, r.next())
+	c.regions.redirect(r, r.next())
 }
 
-// arrived says whether the store may have got the request although no answer
-// came.
+// arrived reports whether the store may have received an unanswered request.
 func arrived(err error) bool {
 	var l *lost
 	if !errors.As(err, &l) {
@@ -180,8 +178,7 @@ func arrived(err error) bool {
 	return !refused
 }
 
-// refusal says whether the server has turned away a whole call or stream, before
-// it looked at what was asked.
+// refusal reports whether the server rejected the call or stream before reading a request.
 func refusal(err error) (reason string, refused bool) {
 	st, ok := status.FromError(err)
 	if !ok {
@@ -194,9 +191,9 @@ func refusal(err error) (reason string, refused bool) {
 	return "", false
 }
 
-// afterRegionError does what the store's answer asks for. Except for the last
-// two kinds, each proves that the command had no effect.
-func (c *Client) afterRegionError(ctx context.Context, p *patience, r *region, cmd command, e *errorpb.Error) error {
+// afterRegionError updates the cache and backs off as the region error requires. Every
+// error except an undetermined result proves that the command had no effect.
+func (c *Client) afterRegionError(ctx context.Context, p *retrier, r *region, cmd command, e *errorpb.Error) error {
 	cause := errors.Errorf("store %d: %s", r.peer.StoreId, e.GetMessage())
 	switch {
 	case undetermined(e):
@@ -208,21 +205,21 @@ func (c *Client) afterRegionError(ctx context.Context, p *patience, r *region, c
 
 	case e.NotLeader != nil:
 		if hint := r.peerByID(e.NotLeader.GetLeader().GetId()); hint != nil && hint.Id != r.peer.Id {
-			c.regions.ask(r, hint)
+			c.regions.redirect(r, hint)
 			return p.hop(ctx, cause)
 		}
-		if e.NotLeader.GetLeader() != nil { // a peer we have not heard of
+		if e.NotLeader.GetLeader() != nil { // the leader is not in the cached descriptor
 			c.regions.forget(r)
 			return p.pause(ctx, regionMiss, cause, 0)
 		}
-		c.regions.ask(r, r.next())
+		c.regions.redirect(r, r.next())
 		return p.pause(ctx, scheduling, cause, 0)
 
 	case e.EpochNotMatch != nil:
 		return c.afterEpochNotMatch(ctx, p, r, e.EpochNotMatch, cause)
 
 	case e.StoreNotMatch != nil:
-		c.stores.doubt(ctx, r.peer.StoreId)
+		c.stores.refresh(ctx, r.peer.StoreId)
 		c.regions.forget(r)
 		return p.pause(ctx, regionMiss, cause, 0)
 
@@ -234,7 +231,7 @@ func (c *Client) afterRegionError(ctx context.Context, p *patience, r *region, c
 		return p.pause(ctx, busy, cause, busyHint(e.ServerIsBusy))
 
 	case e.StaleCommand != nil:
-		c.regions.ask(r, r.next())
+		c.regions.redirect(r, r.next())
 		return p.pause(ctx, stale, cause, 0)
 
 	case e.RaftEntryTooLarge != nil, e.FlashbackInProgress != nil, e.FlashbackNotPrepared != nil:
@@ -247,15 +244,16 @@ func (c *Client) afterRegionError(ctx context.Context, p *patience, r *region, c
 		return p.pause(ctx, diskFull, cause, 0)
 
 	case e.RegionNotInitialized != nil, e.IsWitness != nil, e.DataIsNotReady != nil:
-		c.regions.ask(r, r.next())
+		c.regions.redirect(r, r.next())
 		return p.pause(ctx, initializing, cause, 0)
 
 	case e.RecoveryInProgress != nil:
 		c.regions.forget(r)
 		return p.pause(ctx, recovering, cause, 0)
 	}
-	// A text alone: closing, applying a snapshot, and whatever comes later.
-	c.regions.ask(r, r.next())
+	// The error has only a message: the store is closing or applying a snapshot, or the
+	// kind is newer than this client.
+	c.regions.redirect(r, r.next())
 	return p.pause(ctx, regionMiss, cause, 0)
 }
 
@@ -263,9 +261,9 @@ func busyHint(e *errorpb.ServerIsBusy) time.Duration {
 	return time.Duration(max(e.GetBackoffMs(), uint64(e.GetEstimatedWaitMs()))) * time.Millisecond
 }
 
-// afterEpochNotMatch takes over the regions that the answer tells. When the store
-// itself is behind it needs a moment.
-func (c *Client) afterEpochNotMatch(ctx context.Context, p *patience, r *region, e *errorpb.EpochNotMatch, cause error) error {
+// afterEpochNotMatch caches the regions in the error. If the store is behind the cache, it
+// backs off instead.
+func (c *Client) afterEpochNotMatch(ctx context.Context, p *retrier, r *region, e *errorpb.EpochNotMatch, cause error) error {
 	if len(e.CurrentRegions) == 0 {
 		c.regions.forget(r)
 		return p.pause(ctx, regionMiss, cause, 0)

@@ -13,24 +13,23 @@ type obstacle int
 const (
 	connection obstacle = iota // a store was not reached
 	lookup                     // the scheduler did not answer
-	regionMiss                 // the region is elsewhere or has another shape
+	regionMiss                 // the region has moved, split or merged
 	scheduling                 // there is no leader now
 	busy                       // a store is overloaded
-	stale                      // the leader changed under the request
+	stale                      // the leader changed during the request
 	diskFull
 	initializing
 	recovering
-	locked   // a transaction that is still under way holds a key
-	conflict // another transaction was faster
+	locked   // a transaction that is still in progress holds a key
+	conflict // another transaction wrote a key first
 	obstacles
 )
 
-// pauses are the first and the longest pause of each kind. Those of the kinds
-// that TiKV has are TiKV's, with two exceptions. A busy store is asked again much
-// sooner: our stores are busy for milliseconds, or say for how long. And while a
-// leader is elected, those who wait are back a moment after it: a peer that says
-// so costs little, and between two attempts at a lost store, which gRPC fails at
-// once, the others are asked.
+// pauses holds the first and the longest pause for each obstacle. The values follow
+// TiKV's, with two exceptions. A busy store is retried much sooner, because it is busy for
+// milliseconds or reports how long to wait. Pauses during an election are short, so that
+// requests resume soon after it. Such retries are cheap: NotLeader costs a store little,
+// gRPC fails calls to a lost store at once, and the other peers are tried in between.
 var pauses = [obstacles]struct{ first, longest time.Duration }{
 	connection:   {20 * time.Millisecond, 300 * time.Millisecond},
 	lookup:       {100 * time.Millisecond, 3 * time.Second},
@@ -45,9 +44,9 @@ var pauses = [obstacles]struct{ first, longest time.Duration }{
 	conflict:     {time.Millisecond, 50 * time.Millisecond},
 }
 
-// patience is what one operation has left of its budget, and how often it met
-// what. The zero time of since means that nothing has gone wrong yet.
-type patience struct {
+// retrier tracks one operation's time budget and how often it met each obstacle. since is
+// zero until the first failure.
+type retrier struct {
 	env    env.Env
 	client context.Context // ends with the client
 	op     string
@@ -57,17 +56,17 @@ type patience struct {
 	hops   int // attempts in a row that were repeated without a pause
 	last   error
 
-	// unanswered reports whether a store may have got an attempt that it has not
-	// answered. It matters for commands that are repeated all the same.
+	// unanswered reports whether a store may have received an attempt without answering
+	// it. It matters for commands that are retried anyway.
 	unanswered bool
 }
 
-// maxHops is how often hints are followed at once before we pause: two stores
-// that point at each other must not make us spin.
+// maxHops limits consecutive retries without a pause, so that two stores that name each
+// other as leader cannot make the client spin.
 const maxHops = 4
 
-// hop allows the next attempt at once, or pauses when that was done too often.
-func (p *patience) hop(ctx context.Context, cause error) error {
+// hop allows an immediate retry, or pauses after maxHops of them.
+func (p *retrier) hop(ctx context.Context, cause error) error {
 	p.hops++
 	if p.hops <= maxHops {
 		p.note(cause)
@@ -78,7 +77,7 @@ func (p *patience) hop(ctx context.Context, cause error) error {
 
 // pause waits before the next attempt, at least for the given hint. It fails when
 // the context, the client or the budget ends.
-func (p *patience) pause(ctx context.Context, kind obstacle, cause error, hint time.Duration) error {
+func (p *retrier) pause(ctx context.Context, kind obstacle, cause error, hint time.Duration) error {
 	p.note(cause)
 	p.hops = 0
 	d := max(p.next(kind), hint)
@@ -96,15 +95,16 @@ func (p *patience) pause(ctx context.Context, kind obstacle, cause error, hint t
 	return ErrClosed
 }
 
-func (p *patience) note(cause error) {
+func (p *retrier) note(cause error) {
 	p.last = cause
 	if p.since.IsZero() {
 		p.since = p.env.Now()
 	}
 }
 
-// next doubles with each meeting, between half and all of it by chance.
-func (p *patience) next(kind obstacle) time.Duration {
+// next returns a random pause between half and all of a limit that doubles with each
+// occurrence of the obstacle.
+func (p *retrier) next(kind obstacle) time.Duration {
 	limits := pauses[kind]
 	d := limits.longest
 	if n := p.met[kind]; n < 16 && limits.first<<n < limits.longest {
@@ -114,8 +114,8 @@ func (p *patience) next(kind obstacle) time.Duration {
 	return d/2 + time.Duration(p.env.Rand().Int64N(int64(d/2)+1))
 }
 
-// ctxError is nil while the context lives.
-func ctxError(ctx context.Context, p *patience) error {
+// ctxError returns *Canceled if ctx is done, and nil otherwise.
+func ctxError(ctx context.Context, p *retrier) error {
 	if err := ctx.Err(); err != nil {
 		return &Canceled{Op: p.op, Cause: err, Last: p.last}
 	}

@@ -13,14 +13,14 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
-// maxGroups is how many requests of one batch are under way at once.
+// maxGroups limits the concurrent requests of one batch.
 const maxGroups = 16
 
-// BatchGet returns the values in the order of the keys, nil for a key that is not
-// there. It is not one view of all keys.
+// BatchGet returns the values in the order of the keys, nil for a missing key. It is not
+// atomic: different keys may be read at different times.
 func (c *Client) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
 	b := newBatch(keys, nil)
-	found := make([]map[string][]byte, len(b.items)) // by the item a group begins with
+	found := make([]map[string][]byte, len(b.items)) // indexed by a group's first item
 	err := c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, "batch get", from, to, &taken, func(items []item, size int) command {
@@ -55,9 +55,9 @@ func (c *Client) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) 
 	return values, nil
 }
 
-// BatchPut sets all pairs; of several with the same key the last one counts. It
-// is not atomic: after an error any of them may have been set, and
-// *OutcomeUnknown says that some may still be.
+// BatchPut sets all pairs, with a time to live as in [Client.PutTTL]. If a key occurs more
+// than once, the last value wins. BatchPut is not atomic: after an error any of the pairs
+// may have been set, and after [*OutcomeUnknown] some may still be set later.
 func (c *Client) BatchPut(ctx context.Context, pairs []Pair, ttl time.Duration) error {
 	seconds, err := ttlSeconds("batch put", ttl)
 	if err != nil {
@@ -83,7 +83,7 @@ func (c *Client) BatchPut(ctx context.Context, pairs []Pair, ttl time.Duration) 
 	})
 }
 
-// BatchDelete removes all keys; like BatchPut it is not atomic.
+// BatchDelete removes the keys. Like [Client.BatchPut], it is not atomic.
 func (c *Client) BatchDelete(ctx context.Context, keys [][]byte) error {
 	b := newBatch(keys, nil)
 	return c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
@@ -98,16 +98,16 @@ func (c *Client) BatchDelete(ctx context.Context, keys [][]byte) error {
 	})
 }
 
-// batch is what a batch operation was given, sorted, each key once.
+// batch holds the items of a batch operation, sorted by key and without duplicates.
 type batch struct {
 	items   []item
-	primary []byte // of a transaction: stores keep it with every item
+	primary []byte // a transaction's primary key, which is stored with every item
 }
 
 type item struct {
 	key, value []byte
-	place      []byte // the key as regions are bounded by it: encoded in a transaction
-	sent       bool   // to be locked by a transaction
+	place      []byte // the key in the form of region bounds: encoded in a transaction
+	sent       bool   // a prewrite may have locked the key
 }
 
 func newBatch(keys, values [][]byte) *batch {
@@ -123,7 +123,7 @@ func newBatch(keys, values [][]byte) *batch {
 	kept := b.items[:0]
 	for i, it := range b.items {
 		if i+1 < len(b.items) && bytes.Equal(it.key, b.items[i+1].key) {
-			continue // a later one with the same key counts
+			continue // the last duplicate wins
 		}
 		kept = append(kept, it)
 	}
@@ -131,7 +131,7 @@ func newBatch(keys, values [][]byte) *batch {
 	return b
 }
 
-// newTxBatch is a batch of keys in a transactional cluster.
+// newTxBatch returns a batch of keys in a transactional cluster.
 func newTxBatch(keys [][]byte) *batch {
 	b := newBatch(keys, nil)
 	for i := range b.items {
@@ -140,12 +140,12 @@ func newTxBatch(keys [][]byte) *batch {
 	return b
 }
 
-// inGroups cuts the batch by size and by the regions in the cache, and serves the
-// parts side by side. A part may turn out to lie in several regions: serve says how
-// many items it has done.
+// inGroups divides the batch by size and by cached regions, and serves the groups
+// concurrently. A group may turn out to span several regions, so serve returns the number
+// of items that it handled.
 //
-// After a failure nothing more is begun. What is under way is waited for and not
-// cut off, which would leave the outcome of a write open.
+// No request starts after a failure. Running requests are awaited, because canceling a
+// write would leave its outcome unknown.
 func (c *Client) inGroups(ctx context.Context, b *batch, serve func(ctx context.Context, from, to int) (int, error)) error {
 	var g errgroup.Group
 	g.SetLimit(maxGroups)
@@ -171,8 +171,7 @@ func (c *Client) inGroups(ctx context.Context, b *batch, serve func(ctx context.
 	return failed.get()
 }
 
-// failure is what is told of the errors of several parts: the first, or the first
-// that leaves an outcome open.
+// failure keeps one error of a batch: the first *OutcomeUnknown, or else the first error.
 type failure struct {
 	mu  sync.Mutex
 	err error
@@ -204,8 +203,7 @@ func (c *Client) cut(b *batch, from int) int {
 	return len(b.items)
 }
 
-// group aims at the region of the first item, with as many of the items as it
-// holds.
+// group targets the region of the first item, with as many items as that region holds.
 func (c *Client) group(b *batch, name string, from, to int, taken *int, ask func([]item, int) command) target {
 	return target{
 		name: name,

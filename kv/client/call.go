@@ -8,24 +8,24 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 )
 
-// answer is what every response of a store can say about its region.
+// answer is any response of a store.
 type answer interface {
 	GetRegionError() *errorpb.Error
 }
 
-// call is one request on a stream, from the goroutine that asks to the stream's
-// sender and receiver and back.
+// call is one request on a stream. It passes from the caller to the stream's sender and
+// receiver, and back.
 type call struct {
 	request *tikvpb.BatchCommandsRequest_Request
-	bytes   int     // about what it takes in a frame
-	region  *region // it is for
+	bytes   int     // approximate size in a frame
+	region  *region // the destination
 
 	id     uint64    // on its stream; 0 until it was packed into a frame
-	sentAt time.Time // when that was, or when it was first seen to wait for that
+	sentAt time.Time // when it was packed, or first seen waiting in the queue
 
 	answer answer
 	err    error         // of the stream; answer is nil then
-	done   chan struct{} // capacity 1: told once, by whoever took the call out of its stream
+	done   chan struct{} // capacity 1; signaled once, by the goroutine that removed the call from its stream
 }
 
 var calls = sync.Pool{New: func() any { return &call{done: make(chan struct{}, 1)} }}
@@ -36,8 +36,8 @@ func newCall(request *tikvpb.BatchCommandsRequest_Request, bytes int) *call {
 	return c
 }
 
-// release gives the call back. REQUIRES: done has been received, or the call was
-// taken out of its stream by cancel; nobody else knows it then.
+// release returns the call to the pool. REQUIRES: done was received or cancel removed the
+// call, so no other goroutine refers to it.
 func (c *call) release() {
 	*c = call{done: c.done}
 	calls.Put(c)
@@ -48,8 +48,7 @@ func (c *call) finish(a answer, err error) {
 	c.done <- struct{}{}
 }
 
-// unpack takes the response out of its wrapper; nil for a kind that this client never
-// asks for.
+// unpack returns the wrapped response, or nil for a kind that this client never requests.
 func unpack(r *tikvpb.BatchCommandsResponse_Response) answer {
 	switch cmd := r.GetCmd().(type) {
 	case *tikvpb.BatchCommandsResponse_Response_RawGet:

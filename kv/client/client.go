@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 )
 
-// Client reads and writes a cluster's keys: raw ones by its own methods, or those of
-// transactions by Update and View. See the package comment for what an error says about
-// the outcome.
+// Client reads and writes a cluster's keys. [Client.Update] and [Client.View] run
+// transactions; the other operations work on raw keys. A Client is safe for concurrent
+// use. The package comment explains its errors.
 type Client struct {
 	options   Options
 	locator   closing
@@ -20,11 +20,11 @@ type Client struct {
 	ctx    context.Context // of streams, look-ups and pauses; ends with Close
 	cancel context.CancelFunc
 	once   sync.Once
-	owned  func() // closes what Dial opened
+	owned  func() // closes the scheduler client that Dial opened
 }
 
-// New makes a client that finds regions and stores through l. It starts nothing
-// until it is asked for something.
+// New returns a client that finds regions and stores through l. It connects on first use.
+// Most programs call [Dial] instead.
 func New(l Locator, o Options) *Client {
 	c := &Client{options: o.withDefaults(), owned: func() {}}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -35,9 +35,9 @@ func New(l Locator, o Options) *Client {
 	return c
 }
 
-// Close ends the connections. Operations under way fail: reads with ErrClosed,
-// writes that have been sent with *OutcomeUnknown. Close first gives transactions that
-// have been committed a moment to remove their last locks.
+// Close waits up to two seconds for finished transactions to remove their remaining locks,
+// then closes the connections. Operations in progress fail with [ErrClosed], or with
+// [*OutcomeUnknown] if they have already sent a write.
 func (c *Client) Close() {
 	c.once.Do(func() {
 		c.followUps.wait()

@@ -8,11 +8,11 @@ import (
 	"google.golang.org/grpc"
 )
 
-// overhead is about what a request takes in a frame beside keys and values.
+// overhead is the approximate size of a request without its keys and values.
 const overhead = 64
 
-// A batched message is three structs of the wire that live and die together: one
-// piece of memory each time, on the path that every request takes.
+// A batched request consists of three structs with the same lifetime. The most frequent
+// commands allocate them together.
 
 type getCommand struct{ key []byte }
 
@@ -148,7 +148,7 @@ func (c *ttlCommand) call(ctx context.Context, rpc tikvpb.TikvClient, kv *kvrpcp
 }
 
 type swapCommand struct {
-	key, previous, value []byte // a nil previous is no value
+	key, previous, value []byte // a nil previous means that the key must not exist
 	ttl                  uint64
 }
 

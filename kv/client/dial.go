@@ -12,12 +12,12 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// lookupTimeout bounds one question to the scheduler; the operation's budget
-// decides how often it is asked again.
+// lookupTimeout bounds one call to the scheduler. The operation's budget bounds the retries.
 const lookupTimeout = 5 * time.Second
 
-// Dial makes a client of the cluster behind the scheduler's endpoints. It tries
-// until it has found the scheduler or ctx ends.
+// Dial returns a client of the cluster whose scheduler listens at endpoints ("host:port"
+// or URLs). A nil tls means plaintext. Dial retries until it reaches the scheduler or ctx
+// is done, or for 30 seconds if ctx has no deadline.
 func Dial(ctx context.Context, endpoints []string, tls *security.TLS, o Options) (*Client, error) {
 	if tls == nil {
 		tls = &security.TLS{}
@@ -42,7 +42,7 @@ func withCluster(o Options, id uint64) Options {
 	return o
 }
 
-// Scheduler is the Locator that asks a scheduler.
+// Scheduler returns a [Locator] that queries s. It also implements [Timestamps].
 func Scheduler(s *scheduler.Client) Locator { return locator{s} }
 
 type locator struct{ scheduler *scheduler.Client }
@@ -63,7 +63,7 @@ func place(ctx context.Context, key []byte, ask func(context.Context, []byte) (*
 		return nil, nil, lookupError(err)
 	}
 	if r == nil {
-		return nil, nil, errors.New("the scheduler knows no region there yet")
+		return nil, nil, errors.New("the scheduler knows no region for the key yet")
 	}
 	return r.Meta, r.Leader, nil
 }
@@ -79,10 +79,10 @@ func (l locator) Timestamp(ctx context.Context) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	milliseconds, counter, err := l.scheduler.GetTS(ctx)
-	return uint64(milliseconds)<<timestampCounter | uint64(counter), lookupError(err)
+	return uint64(milliseconds)<<logicalBits | uint64(counter), lookupError(err)
 }
 
-// lookupError makes final what asking again does not change.
+// lookupError converts errors that a retry cannot fix to *Refused.
 func lookupError(err error) error {
 	var mismatch *scheduler.ClusterMismatch
 	var refused *scheduler.Refused

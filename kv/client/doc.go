@@ -1,32 +1,39 @@
-// Package client is our Go client of a cluster.
+// Package client is the Go client for a Flotilla cluster.
 //
-// Start with Dial (or New with a Locator of your own), then Client.Get, Put,
-// Scan and the rest for raw keys, or Client.Update and View for transactions. The
-// first write decides which of the two a cluster holds. A Client is safe for any
-// number of goroutines and is meant to be shared: requests that are under way at the
-// same time travel together.
+// Connect with [Dial], or with [New] and a custom [Locator]. Use [Client.Get],
+// [Client.Put], [Client.Scan] and related methods for raw keys, or [Client.Update] and
+// [Client.View] for transactions. A cluster holds only one of the two kinds of data, and
+// its first write decides which.
 //
-// How a request goes: the region cache says which region holds the key and who
-// leads it; the command becomes one message of a BatchCommands stream to that
-// store; the stream's sender packs everything that waits into one frame, and
-// its receiver hands each answer to the goroutine that asked. Commands that
-// BatchCommands does not know (compare-and-swap, checksum, time to live) go as
-// calls of their own.
+// A Client is safe for concurrent use and should be shared, because it sends concurrent requests
+// in batches. It sends every request to a region's leader and does not balance load.
 //
-// When something is in the way the kind of error decides: follow the hint, ask
-// the scheduler again, wait a little, or give up (attempt.go). All of it within
-// the caller's context and a budget of time.
+// # Errors and retries
 //
-// What must always hold: an operation has one of three outcomes. No error: it
-// happened. *OutcomeUnknown: a write was sent and nobody knows. Any other error:
-// it had no effect. Therefore a write is sent again only after an answer that
-// proves that the last one had no effect; whoever wants more repeats it himself.
+// A write has one of three outcomes:
+//   - No error: the write took effect.
+//   - [*OutcomeUnknown]: the write was sent. It may have taken effect, or may do so later.
+//   - Any other error: the write had no effect.
 //
-// Transactions are Percolator's, as in TiKV. Their writes wait in the Tx until the
-// commit (tx_commit.go) locks all keys and then commits the first one, which decides.
-// Locks that are in the way belong to transactions whose first key tells how they
-// ended (tx_locks.go). Their commands may all be repeated, so only the commit of the
-// first key can have an unknown outcome.
+// [Client.BatchPut], [Client.BatchDelete] and [Client.DeleteRange] consist of several
+// writes, so they may have taken partial effect after any error.
 //
-// The package does not balance load.
+// The client retries after temporary failures, such as an election, a split or a busy
+// store, until the context is done or Options.Budget is spent. It sends a raw write again
+// only if the previous attempt certainly had no effect. After an unknown outcome, the
+// caller decides whether repeating the write is safe.
+//
+// # Transactions
+//
+// Transactions follow Percolator, as in TiKV. A [Tx] buffers its writes. The commit locks all keys
+// and then commits the smallest, the primary key, which decides the transaction. A client that
+// meets a lock learns the state of its transaction from that primary key. All transactional
+// commands are safe to repeat, so only the commit of the primary key can have an unknown outcome.
+//
+// # The path of a request
+//
+// A cache maps the key to its region and leader. The request joins the queue of a BatchCommands
+// stream to the leader's store. The stream's sender packs the queued requests into frames, and its
+// receiver delivers each response to the calling goroutine. Commands that BatchCommands lacks
+// (compare-and-swap, checksum, time to live) are unary calls.
 package client

@@ -6,15 +6,16 @@ import (
 	"time"
 )
 
-// ErrClosed answers operations of a closed client. They had no effect.
+// ErrClosed is returned by operations on a closed client. The request had no effect.
 var ErrClosed = errors.New("client: closed")
 
-// ErrConflict is why a transaction could not commit: another one has written the same key.
-// Update tries again, and returns *Unavailable with this cause only when its time is up.
+// ErrConflict means that a transaction could not commit because another one wrote one of
+// its keys. [Client.Update] retries after a conflict, and returns [*Unavailable] with this
+// cause only when its budget is spent.
 var ErrConflict = errors.New("write conflict")
 
-// OutcomeUnknown: the write was sent and no answer tells whether it happened, or
-// will still happen.
+// OutcomeUnknown means that a write was sent but its result is unknown. The write may have
+// taken effect, may do so later, or may never.
 type OutcomeUnknown struct {
 	Op    string
 	Cause error
@@ -26,12 +27,11 @@ func (e *OutcomeUnknown) Error() string {
 
 func (e *OutcomeUnknown) Unwrap() error { return e.Cause }
 
-// Unavailable: no store could serve the request within the budget. It had no
-// effect.
+// Unavailable means that the request was not served within Options.Budget. It had no effect.
 type Unavailable struct {
 	Op    string
 	Took  time.Duration
-	Cause error // the last obstacle
+	Cause error // why the last attempt failed
 }
 
 func (e *Unavailable) Error() string {
@@ -40,23 +40,24 @@ func (e *Unavailable) Error() string {
 
 func (e *Unavailable) Unwrap() error { return e.Cause }
 
-// Canceled: the context ended before the request was served. It had no effect.
+// Canceled means that the context ended before the request was served. It had no effect.
 type Canceled struct {
 	Op    string
 	Cause error // the context's error
-	Last  error // the last obstacle, nil when there was none
+	Last  error // why the last attempt failed; nil if none failed
 }
 
 func (e *Canceled) Error() string {
 	if e.Last != nil {
-		return fmt.Sprintf("%s: %v while waiting for: %v", e.Op, e.Cause, e.Last)
+		return fmt.Sprintf("%s: %v; last error: %v", e.Op, e.Cause, e.Last)
 	}
 	return fmt.Sprintf("%s: %v", e.Op, e.Cause)
 }
 
 func (e *Canceled) Unwrap() error { return e.Cause }
 
-// Refused: a store answered that it will not do this. Repeating it is useless.
+// Refused means that a store, the scheduler or the client itself rejected the request.
+// Retrying does not help.
 type Refused struct {
 	Op     string
 	Reason string
@@ -64,7 +65,7 @@ type Refused struct {
 
 func (e *Refused) Error() string { return e.Op + ": refused: " + e.Reason }
 
-// IsOutcomeUnknown says whether err leaves open what a write did.
+// IsOutcomeUnknown reports whether err is or wraps an [*OutcomeUnknown].
 func IsOutcomeUnknown(err error) bool {
 	var unknown *OutcomeUnknown
 	return errors.As(err, &unknown)

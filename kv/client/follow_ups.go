@@ -13,18 +13,18 @@ const (
 	closeWait    = 2 * time.Second
 )
 
-// followUps are what transactions still do when their callers have their answers. If one
-// is not done, other clients do it when they meet the locks.
+// followUps runs the tasks that remove a transaction's locks after Update has returned. If
+// a task does not finish, other clients resolve the locks when they meet them.
 type followUps struct {
 	env env.Env
 
 	mu      sync.Mutex
 	running int
-	idle    env.Event // nil until somebody waits
+	idle    env.Event // nil until wait is called
 }
 
-// run runs a task in the background, or at once when too many are running: so callers are
-// slowed down before the tasks pile up.
+// run runs a task in the background. If too many are running, it runs the task
+// synchronously, which slows callers down before tasks pile up.
 func (f *followUps) run(task func()) {
 	if !f.begin() {
 		task()
@@ -55,7 +55,7 @@ func (f *followUps) end() {
 	}
 }
 
-// wait returns when all tasks have ended, or after a moment. No task begins any more.
+// wait returns when all tasks have ended, or after closeWait. Later tasks run synchronously.
 func (f *followUps) wait() {
 	f.mu.Lock()
 	idle := env.NewEvent(f.env)
@@ -68,8 +68,8 @@ func (f *followUps) wait() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	f.env.Go(func() {
-		_ = f.env.Sleep(ctx, closeWait) // canceled when the tasks were faster
+		_ = f.env.Sleep(ctx, closeWait) // canceled if the tasks end first
 		cancel()
 	})
-	_ = idle.Wait(ctx) // after the moment other clients have to do it
+	_ = idle.Wait(ctx) // after a time-out, other clients resolve the locks
 }

@@ -42,7 +42,7 @@ func TestFirstCallOfAFailedStream(t *testing.T) {
 
 // Whoever gives up does not wait for an answer that is only just arriving.
 func TestGivingUpWaitsForNobody(t *testing.T) {
-	s := &stream{air: map[uint64]*call{}} // k was taken out, and is not finished yet
+	s := &stream{inFlight: map[uint64]*call{}} // k was taken out, and is not finished yet
 	k := newCall((&putCommand{}).request(&kvrpcpb.Context{}), 1)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// maxRequestBytes is refused here already: a larger message would end the
-	// stream for everybody on it. What a store takes is less.
+	// maxRequestBytes is checked in the client, because a larger message would break the
+	// stream for all of its calls. A store's own limit is lower.
 	maxRequestBytes = 32 << 20
 
 	// groupBytes and groupPairs cut a batch into requests.
@@ -21,7 +21,7 @@ const (
 
 func checkSize(op string, n int) error {
 	if n > maxRequestBytes {
-		return &Refused{Op: op, Reason: fmt.Sprintf("%d bytes are more than %d", n, maxRequestBytes)}
+		return &Refused{Op: op, Reason: fmt.Sprintf("request of %d bytes exceeds the limit of %d", n, maxRequestBytes)}
 	}
 	return nil
 }
@@ -33,7 +33,7 @@ func ttlSeconds(op string, ttl time.Duration) (uint64, error) {
 	return uint64((ttl + time.Second - 1) / time.Second), nil
 }
 
-// clonePair copies both into one piece of memory.
+// clonePair copies key and value into one allocation.
 func clonePair(key, value []byte) (k, v []byte) {
 	slab := make([]byte, len(key)+len(value))
 	n := copy(slab, key)

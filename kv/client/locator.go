@@ -6,27 +6,27 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 )
 
-// Locator knows where regions and stores are: the scheduler, or a fake of it.
-// Its methods may be called from any goroutine.
+// Locator finds regions and stores, normally by asking the scheduler. It must be safe for
+// concurrent use.
 type Locator interface {
-	// Region is the region that holds key, with its leader if one is known.
+	// Region returns the region that holds key, with its leader if one is known.
 	Region(ctx context.Context, key []byte) (*metapb.Region, *metapb.Peer, error)
 
-	// RegionBefore is the region that ends where the one that holds key begins.
+	// RegionBefore returns the region that ends where the one that holds key begins.
 	RegionBefore(ctx context.Context, key []byte) (*metapb.Region, *metapb.Peer, error)
 
 	Store(ctx context.Context, id uint64) (*metapb.Store, error)
 }
 
-// Timestamps is what a Locator must be as well, if its client is to run transactions.
+// Timestamps is the additional interface that a [Locator] needs for transactions.
 type Timestamps interface {
-	// Timestamp returns a time after all that it has returned to anybody before:
-	// milliseconds, and below them 18 bits that count.
+	// Timestamp returns a timestamp greater than any returned before, to any client. The
+	// low 18 bits are a counter, and the high bits are milliseconds.
 	Timestamp(ctx context.Context) (uint64, error)
 }
 
-// closing is a Locator whose answers are ErrClosed once its client is closed, also those that
-// somebody waits for.
+// closing wraps a Locator so that its calls, including pending ones, fail with ErrClosed
+// once the client is closed.
 type closing struct {
 	Locator
 	client context.Context
@@ -57,7 +57,7 @@ func (l closing) Store(ctx context.Context, id uint64) (*metapb.Store, error) {
 func (l closing) Timestamp(ctx context.Context) (uint64, error) {
 	source, ok := l.Locator.(Timestamps)
 	if !ok {
-		return 0, &Refused{Op: "timestamp", Reason: "the client's Locator has no timestamps"}
+		return 0, &Refused{Op: "timestamp", Reason: "the client's Locator does not implement Timestamps"}
 	}
 	ctx, cancel := either(ctx, l.client)
 	defer cancel()
@@ -83,15 +83,15 @@ func closedError(client context.Context, err error) error {
 	return err
 }
 
-// timestampCounter is how many bits of a timestamp count.
-const timestampCounter = 18
+// logicalBits is the width of a timestamp's counter.
+const logicalBits = 18
 
 // physical returns the milliseconds of a timestamp.
-func physical(timestamp uint64) uint64 { return timestamp >> timestampCounter }
+func physical(timestamp uint64) uint64 { return timestamp >> logicalBits }
 
-// timestamp asks until the scheduler answers.
+// timestamp returns a new timestamp, retrying within the budget.
 func (c *Client) timestamp(ctx context.Context) (uint64, error) {
-	p := c.patience("timestamp")
+	p := c.newRetrier("timestamp")
 	for {
 		if err := ctxError(ctx, &p); err != nil {
 			return 0, err

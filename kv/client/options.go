@@ -13,26 +13,27 @@ import (
 	"github.com/flotillakv/flotilla/proto/codec"
 )
 
-// Options of a Client. The zero value is complete.
+// Options configures a [Client]. The zero value selects the defaults.
 type Options struct {
-	// ClusterID goes with every request, so that a store of another cluster
-	// refuses it. 0 skips the check; Dial fills it in.
+	// ClusterID is sent with every request, so that a store of another cluster rejects it.
+	// Zero skips the check. Dial sets this field.
 	ClusterID uint64
 
-	// Connections to each store. One carries some hundred thousand small requests
-	// a second; more cost more than they bring below that.
+	// Connections is the number of connections to each store. The default is 1. One
+	// connection carries a few hundred thousand small requests a second; below that rate,
+	// more connections only add cost.
 	Connections int
 
-	// Budget is how long an operation goes on trying when its context sets no
-	// earlier end. It is looked at between attempts.
+	// Budget limits how long a request is retried after its first failure, unless its
+	// context ends earlier. It is checked between attempts. The default is 20 seconds.
 	Budget time.Duration
 
-	// Patience is how long one attempt waits for its answer.
+	// Patience limits how long one attempt waits for its response. The default is 30 seconds.
 	Patience time.Duration
 
-	DialOptions []grpc.DialOption // credentials above all; plaintext when empty
+	DialOptions []grpc.DialOption // for connections to stores; plaintext unless they or Dial set credentials
 	Logger      *slog.Logger
-	Env         env.Env // time, pauses and chance
+	Env         env.Env // clock and randomness; nil means the real ones
 }
 
 func (o Options) withDefaults() Options {

@@ -7,23 +7,23 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 )
 
-// DeleteRange removes the keys in [from, to), region by region; an empty to is
-// the end of all keys. After an error any of them may have been removed.
+// DeleteRange removes the keys in [from, to), region by region. An empty to means no upper
+// bound. After an error any of the keys may have been removed.
 func (c *Client) DeleteRange(ctx context.Context, from, to []byte) error {
 	return c.overRange(ctx, "delete range", from, to,
 		func(start, end []byte) command { return &deleteRangeCommand{start, end} },
 		func(a answer) error { return refused("delete range", a.(*kvrpcpb.RawDeleteRangeResponse).Error) })
 }
 
-// Checksum of a range: CRC-64 over each key and value, combined by XOR.
+// Checksum summarizes a range: the CRC-64 of each key and value, combined by XOR.
 type Checksum struct {
 	CRC64Xor uint64
 	Pairs    uint64
 	Bytes    uint64 // of keys and values
 }
 
-// Checksum reads the keys in [from, to) where they are; an empty to is the end of
-// all keys.
+// Checksum returns the checksum of the pairs in [from, to), which the stores compute
+// region by region. An empty to means no upper bound.
 func (c *Client) Checksum(ctx context.Context, from, to []byte) (sum Checksum, err error) {
 	err = c.overRange(ctx, "checksum", from, to,
 		func(start, end []byte) command { return &checksumCommand{start, end} },
@@ -37,7 +37,7 @@ func (c *Client) Checksum(ctx context.Context, from, to []byte) (sum Checksum, e
 	return sum, err
 }
 
-// overRange does one command in each region of the range, in order.
+// overRange runs one command in each region of the range, in order.
 func (c *Client) overRange(ctx context.Context, name string, from, to []byte,
 	make func(start, end []byte) command, take func(answer) error) error {
 	from, to = bytes.Clone(from), bytes.Clone(to)

@@ -13,8 +13,8 @@ import (
 // Pair is a key and its value.
 type Pair struct{ Key, Value []byte }
 
-// Get returns the value of key; found is false when there is none. An empty value
-// is a value.
+// Get returns the value of key and reports whether the key exists. An existing key may
+// have an empty value.
 func (c *Client) Get(ctx context.Context, key []byte) (value []byte, found bool, err error) {
 	cmd := &getCommand{key: bytes.Clone(key)}
 	a, _, err := c.do(ctx, c.at(key, cmd))
@@ -28,13 +28,13 @@ func (c *Client) Get(ctx context.Context, key []byte) (value []byte, found bool,
 	return present(get.Value), true, nil
 }
 
-// Put sets the value of key, for ever.
+// Put sets the value of key. The value does not expire.
 func (c *Client) Put(ctx context.Context, key, value []byte) error {
 	return c.PutTTL(ctx, key, value, 0)
 }
 
-// PutTTL sets the value of key for the given time, in whole seconds rounded up;
-// 0 is for ever.
+// PutTTL sets the value of key. The value expires after ttl, rounded up to whole seconds.
+// A ttl of 0 means no expiry.
 func (c *Client) PutTTL(ctx context.Context, key, value []byte, ttl time.Duration) error {
 	seconds, err := ttlSeconds("put", ttl)
 	if err != nil {
@@ -52,7 +52,7 @@ func (c *Client) PutTTL(ctx context.Context, key, value []byte, ttl time.Duratio
 	return refused(cmd.name(), a.(*kvrpcpb.RawPutResponse).Error)
 }
 
-// Delete removes key; that it is not there is no error.
+// Delete removes key. Deleting a missing key is not an error.
 func (c *Client) Delete(ctx context.Context, key []byte) error {
 	cmd := &deleteCommand{key: bytes.Clone(key)}
 	a, _, err := c.do(ctx, c.at(key, cmd))
@@ -62,7 +62,7 @@ func (c *Client) Delete(ctx context.Context, key []byte) error {
 	return refused(cmd.name(), a.(*kvrpcpb.RawDeleteResponse).Error)
 }
 
-// GetKeyTTL is the time that key has left, 0 for a key that stays.
+// GetKeyTTL returns the remaining time to live of key, or 0 if it does not expire.
 func (c *Client) GetKeyTTL(ctx context.Context, key []byte) (ttl time.Duration, found bool, err error) {
 	cmd := &ttlCommand{key: bytes.Clone(key)}
 	a, _, err := c.do(ctx, c.at(key, cmd))
@@ -76,15 +76,15 @@ func (c *Client) GetKeyTTL(ctx context.Context, key []byte) (ttl time.Duration, 
 	return time.Duration(answer.Ttl) * time.Second, true, nil
 }
 
-// Swap is the outcome of CompareAndSwap. Previous is what the key held, nil when
-// it held nothing.
+// Swap is the result of [Client.CompareAndSwap]. Previous is the key's value before the
+// call, or nil if the key did not exist.
 type Swap struct {
 	Swapped  bool
 	Previous []byte
 }
 
-// CompareAndSwap sets the value of key if it holds previous now; a nil previous
-// means that it holds nothing.
+// CompareAndSwap sets key to value if its current value equals previous. A nil previous
+// requires that the key does not exist. The ttl works as in [Client.PutTTL].
 func (c *Client) CompareAndSwap(ctx context.Context, key, previous, value []byte, ttl time.Duration) (Swap, error) {
 	seconds, err := ttlSeconds("compare and swap", ttl)
 	if err != nil {
@@ -110,7 +110,7 @@ func (c *Client) CompareAndSwap(ctx context.Context, key, previous, value []byte
 	return swap, nil
 }
 
-// at aims a command at the region that holds key.
+// at targets the region that holds key.
 func (c *Client) at(key []byte, cmd command) target {
 	return target{
 		name:    cmd.name(),
@@ -119,7 +119,7 @@ func (c *Client) at(key []byte, cmd command) target {
 	}
 }
 
-// present makes an empty value differ from none: the wire does not.
+// present returns value as a non-nil slice. The protocol does not distinguish empty from nil.
 func present(value []byte) []byte {
 	if value == nil {
 		return []byte{}
@@ -127,9 +127,8 @@ func present(value []byte) []byte {
 	return value
 }
 
-// refused is what the text in an answer says: nothing, that the request cannot
-// succeed, or (as a text, because generic clients would repeat the request) that
-// nobody knows what became of it.
+// refused converts a response's error text to nil, *Refused or *OutcomeUnknown. Stores report an
+// unknown outcome as text, because other clients would retry after a region error.
 func refused(op, text string) error {
 	switch {
 	case text == "":

@@ -7,18 +7,17 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 )
 
-// region is one entry of the cache: a region and the peer that is asked for it.
-// It is immutable; news makes a new entry.
+// region is a cache entry: a region and the peer that gets its requests. It is immutable;
+// an update replaces the entry.
 type region struct {
 	meta *metapb.Region
 	peer *metapb.Peer // the leader, as far as is known; one of meta.Peers
 
-	// context goes with every request to the region. It is shared by them and
-	// never changed.
+	// context is shared by all requests to the region and never modified.
 	context *kvrpcpb.Context
 }
 
-// newRegion is nil when the descriptor has no peer to ask.
+// newRegion returns nil if the descriptor has no peers.
 func newRegion(cluster uint64, meta *metapb.Region, leader *metapb.Peer) *region {
 	peer := memberOrFirst(meta, leader)
 	if peer == nil {
@@ -48,7 +47,7 @@ func memberOrFirst(meta *metapb.Region, leader *metapb.Peer) *metapb.Peer {
 	return meta.Peers[0]
 }
 
-// next is the peer after the one that is asked now, going round.
+// next returns the peer after the current one, wrapping around.
 func (r *region) next() *metapb.Peer {
 	for i, p := range r.meta.Peers {
 		if p.Id == r.peer.Id {
@@ -71,8 +70,8 @@ func (r *region) contains(key []byte) bool {
 	return bytes.Compare(key, r.meta.StartKey) >= 0 && r.beforeEnd(key)
 }
 
-// endsAtOrAfter says whether the region holds the keys just before end; an empty
-// end is the end of the key space.
+// endsAtOrAfter reports whether the region holds the keys just before end; an empty end is
+// the end of the key space.
 func (r *region) endsAtOrAfter(end []byte) bool {
 	if len(r.meta.EndKey) == 0 {
 		return true
@@ -84,8 +83,7 @@ func (r *region) beforeEnd(key []byte) bool {
 	return len(r.meta.EndKey) == 0 || bytes.Compare(key, r.meta.EndKey) < 0
 }
 
-// olderThan compares versions, then configurations: of two descriptors that
-// overlap, the younger one is true.
+// olderThan reports whether r has an older epoch than o, which it overlaps.
 func (r *region) olderThan(o *region) bool {
 	a, b := r.meta.GetRegionEpoch(), o.meta.GetRegionEpoch()
 	if a.GetVersion() != b.GetVersion() {
@@ -94,7 +92,7 @@ func (r *region) olderThan(o *region) bool {
 	return r.meta.Id == o.meta.Id && a.GetConfVer() < b.GetConfVer()
 }
 
-// peerOn is the region's peer on a store, nil if there is none.
+// peerOn returns the region's peer on a store, nil if there is none.
 func peerOn(meta *metapb.Region, store uint64) *metapb.Peer {
 	for _, p := range meta.Peers {
 		if p.StoreId == store {

@@ -10,12 +10,11 @@ import (
 	"github.com/pkg/errors"
 )
 
-// maxLookups is how many questions to the scheduler are under way at once. Who
-// waits for his turn looks into the cache again before he asks: after a cold
-// start or a split, one answer serves many.
+// maxLookups limits concurrent calls to the scheduler. A waiting goroutine checks the
+// cache again before its call, so after a cold start or a split one response serves many.
 const maxLookups = 4
 
-// regions is the cache of where keys live.
+// regions caches regions by key range.
 //
 // INVARIANT: the entries do not overlap.
 type regions struct {
@@ -44,7 +43,7 @@ func newRegions(l Locator, cluster uint64) *regions {
 	}
 }
 
-// locate is the region that holds key.
+// locate returns the region that holds key.
 func (c *regions) locate(ctx context.Context, key []byte) (*region, error) {
 	if r := c.cached(key); r != nil {
 		return r, nil
@@ -54,8 +53,8 @@ func (c *regions) locate(ctx context.Context, key []byte) (*region, error) {
 		func() (*metapb.Region, *metapb.Peer, error) { return c.locator.Region(ctx, key) })
 }
 
-// locateBefore is the region that holds the keys just before end; an empty end
-// is the end of the key space.
+// locateBefore returns the region that holds the keys just before end; an empty end is the
+// end of the key space.
 func (c *regions) locateBefore(ctx context.Context, end []byte) (*region, error) {
 	if len(end) == 0 {
 		return c.locateLast(ctx)
@@ -75,12 +74,12 @@ func (c *regions) locateBefore(ctx context.Context, end []byte) (*region, error)
 				if err != nil || bytes.Equal(meta.GetEndKey(), end) {
 					return meta, leader, err
 				}
-				// The two regions have merged between the questions.
+				// The two regions merged between the calls.
 			}
 		})
 }
 
-// locateLast walks to the last region from far to the right.
+// locateLast returns the last region, searching forward from a very large key.
 func (c *regions) locateLast(ctx context.Context) (*region, error) {
 	r, err := c.locate(ctx, farRight)
 	for err == nil && len(r.meta.EndKey) > 0 {
@@ -91,8 +90,7 @@ func (c *regions) locateLast(ctx context.Context) (*region, error) {
 
 var farRight = bytes.Repeat([]byte{0xff}, 32)
 
-// lookup asks the scheduler, unless the cache has the answer by the time it is
-// our turn.
+// lookup waits for a free slot and asks the scheduler, unless the region is cached by then.
 func (c *regions) lookup(ctx context.Context, cached func() *region,
 	ask func() (*metapb.Region, *metapb.Peer, error)) (*region, error) {
 	select {
@@ -110,7 +108,7 @@ func (c *regions) lookup(ctx context.Context, cached func() *region,
 	}
 	r := newRegion(c.cluster, meta, leader)
 	if r == nil {
-		return nil, errors.Errorf("region %d: the scheduler knows no peer of it", meta.GetId())
+		return nil, errors.Errorf("region %d: the scheduler knows none of its peers", meta.GetId())
 	}
 	c.insert(r)
 	return r, nil
@@ -142,7 +140,7 @@ func (c *regions) cachedBefore(end []byte) *region {
 	return nil
 }
 
-// atOrBefore is the entry with the largest start key not beyond key.
+// atOrBefore returns the entry with the largest start key not beyond key.
 func (c *regions) atOrBefore(key []byte) (found *region) {
 	c.tree.DescendLessOrEqual(entry{start: key}, func(e entry) bool {
 		found = e.region
@@ -151,8 +149,7 @@ func (c *regions) atOrBefore(key []byte) (found *region) {
 	return found
 }
 
-// insert replaces what r overlaps, unless something there is younger than r:
-// then r is old news.
+// insert replaces the entries that r overlaps. It does nothing if one of them is newer.
 func (c *regions) insert(r *region) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -184,7 +181,7 @@ func (c *regions) overlapping(r *region) (found []*region) {
 	return found
 }
 
-// forget drops r, unless newer news has replaced it already.
+// forget drops r, unless it was already replaced.
 func (c *regions) forget(r *region) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -193,8 +190,8 @@ func (c *regions) forget(r *region) {
 	}
 }
 
-// leave drops the regions that a store is asked for.
-func (c *regions) leave(store uint64) {
+// forgetStore drops the regions whose requests go to the store.
+func (c *regions) forgetStore(store uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var dropped []entry
@@ -209,9 +206,8 @@ func (c *regions) leave(store uint64) {
 	}
 }
 
-// ask makes peer the one that is asked for r from now on, unless newer news has
-// replaced r already.
-func (c *regions) ask(r *region, peer *metapb.Peer) {
+// redirect sends future requests for r to peer, unless r was already replaced.
+func (c *regions) redirect(r *region, peer *metapb.Peer) {
 	fresh := newRegion(c.cluster, r.meta, peer)
 	c.mu.Lock()
 	defer c.mu.Unlock()

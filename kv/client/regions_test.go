@@ -90,6 +90,6 @@ func TestChangesOfAReplacedEntryAreIgnored(t *testing.T) {
 	c.insert(old)
 	c.insert(young)
 	c.forget(old)
-	c.ask(old, old.peer)
+	c.redirect(old, old.peer)
 	require.Equal(t, []*region{young}, c.all())
 }

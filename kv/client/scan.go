@@ -8,9 +8,9 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 )
 
-// Scan says what to read: the keys in [From, To), from the lower end up or, in
-// reverse, from the upper end down. An empty To is the end of all keys. Limit 0
-// is no limit.
+// Scan describes a read of the keys in [From, To), in ascending order or, with Reverse, in
+// descending order. An empty To means no upper bound, and a Limit of 0 means no limit.
+// KeyOnly omits the values.
 type Scan struct {
 	From, To []byte
 	Limit    int
@@ -18,8 +18,8 @@ type Scan struct {
 	KeyOnly  bool
 }
 
-// Scan returns the pairs in the order of the scan. It is not one view: each page
-// is read when it is its turn.
+// Scan returns the pairs that s selects, in order. It is not atomic: it reads one page at
+// a time, so later pages may show later writes.
 func (c *Client) Scan(ctx context.Context, s Scan) ([]Pair, error) {
 	p := &pager{client: c, scan: s, page: scanPage,
 		from: bytes.Clone(s.From), to: bytes.Clone(s.To)}
@@ -31,7 +31,7 @@ func (c *Client) Scan(ctx context.Context, s Scan) ([]Pair, error) {
 	return p.pairs, nil
 }
 
-// pager is a scan under way: what is left of it, and what was found.
+// pager holds the remaining range of a scan and the pairs read so far.
 type pager struct {
 	client   *Client
 	scan     Scan
@@ -69,8 +69,8 @@ func (p *pager) next(ctx context.Context) error {
 	return nil
 }
 
-// afterRefusal tries a smaller page: a store refuses one that would be too many
-// bytes, because an answer cut short would look like the end of the region.
+// afterRefusal reduces the page size. A store rejects a page with too many bytes, because
+// a truncated response would look like the end of the region.
 func (p *pager) afterRefusal(err error, limit int) error {
 	var refusal *Refused
 	if limit == 1 || !errors.As(err, &refusal) {
@@ -94,7 +94,7 @@ func (p *pager) add(kv *kvrpcpb.KvPair) {
 	}
 }
 
-// leave goes on behind the region.
+// leave advances the scan past the region.
 func (p *pager) leave(r *region) {
 	if p.scan.Reverse {
 		p.to = r.meta.StartKey
@@ -126,7 +126,7 @@ func (p *pager) target(limit int) target {
 	return t
 }
 
-// after is the smallest key behind key.
+// after returns the smallest key greater than key.
 func after(key []byte) []byte { return append(bytes.Clone(key), 0) }
 
 func maxKey(a, b []byte) []byte {
@@ -136,7 +136,7 @@ func maxKey(a, b []byte) []byte {
 	return b
 }
 
-// minEnd is the lower of two upper bounds; an empty one is no bound.
+// minEnd returns the lower of two upper bounds; an empty one is no bound.
 func minEnd(a, b []byte) []byte {
 	if len(a) == 0 || len(b) > 0 && bytes.Compare(b, a) < 0 {
 		return b

@@ -12,8 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/network"
 )
 
-// store is the way to one store at one address: some connections, each with the
-// stream that is open on it.
+// store holds the connections to one store at one address, each with its stream.
 type store struct {
 	id      uint64
 	addr    string
@@ -24,10 +23,10 @@ type store struct {
 type lane struct {
 	conn  *grpc.ClientConn
 	rpc   tikvpb.TikvClient
-	watch func(context.Context, watched) // its streams
+	watch func(context.Context, watched) // called for each new stream
 
 	mu     sync.Mutex
-	stream *stream // nil until it is first wanted
+	stream *stream // nil until first use
 }
 
 func dialStore(id uint64, addr string, o *Options, watch func(context.Context, watched)) (*store, error) {
@@ -52,7 +51,7 @@ func (s *store) close() {
 	}
 }
 
-// add puts the call on the lane's stream and opens a new one if the last is over.
+// add queues the call on the lane's stream, opening a new stream if necessary.
 func (l *lane) add(ctx context.Context, c *call, patience time.Duration, now func() time.Time) *stream {
 	l.mu.Lock()
 	defer l.mu.Unlock()

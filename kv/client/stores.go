@@ -8,15 +8,14 @@ import (
 	"github.com/pkg/errors"
 )
 
-// addressAge is how old an address may be before a failure to reach it makes us
-// ask the scheduler whether the store has moved.
+// addressAge is the minimum age of a cached address before a failure triggers a new look-up.
 const addressAge = time.Second
 
-// stores are the stores we have talked to.
+// stores caches the connections to stores.
 type stores struct {
 	locator Locator
 	options *Options
-	watch   func(context.Context, watched) // the calls to them
+	watch   func(context.Context, watched) // called for each new stream
 
 	mu     sync.RWMutex
 	byID   map[uint64]*known
@@ -25,7 +24,7 @@ type stores struct {
 
 type known struct {
 	store  *store
-	asked  time.Time // when the scheduler last told the address
+	asked  time.Time // when the address was last resolved
 	asking bool
 }
 
@@ -43,9 +42,9 @@ func (s *stores) get(ctx context.Context, id uint64) (*store, error) {
 	return s.resolve(ctx, id)
 }
 
-// doubt says that the store could not be reached or is another one. Once in a
-// while that makes us ask for its address again.
-func (s *stores) doubt(ctx context.Context, id uint64) {
+// refresh resolves the address again after the store was unreachable or had another id. It
+// skips addresses younger than addressAge.
+func (s *stores) refresh(ctx context.Context, id uint64) {
 	s.mu.Lock()
 	k, ok := s.byID[id]
 	ask := ok && !k.asking && s.options.Env.Now().Sub(k.asked) > addressAge
@@ -66,15 +65,14 @@ func (s *stores) doubt(ctx context.Context, id uint64) {
 	}
 }
 
-// resolve asks the scheduler for the address and connects, unless the connection
-// we have goes there already.
+// resolve asks the scheduler for the address and connects if the address is new.
 func (s *stores) resolve(ctx context.Context, id uint64) (*store, error) {
 	meta, err := s.locator.Store(ctx, id)
 	if err != nil {
 		return nil, errors.WithMessagef(err, "store %d: no address", id)
 	}
 	if meta.GetAddress() == "" {
-		return nil, errors.Errorf("store %d: the scheduler knows no address of it", id)
+		return nil, errors.Errorf("store %d: the scheduler does not know its address", id)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

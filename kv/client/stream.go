@@ -15,7 +15,7 @@ import (
 
 const (
 	frameCalls = 512     // most calls in a frame
-	frameBytes = 1 << 20 // a frame is closed when it has reached this
+	frameBytes = 1 << 20 // a frame is complete once it reaches this size
 )
 
 var (
@@ -24,35 +24,33 @@ var (
 	errTimedOut = errors.New("no answer in time")
 )
 
-// lost says that a stream ended after the request was sent.
+// lost means that a request may have been sent but got no response.
 type lost struct{ cause error }
 
 func (e *lost) Error() string { return "connection lost: " + e.cause.Error() }
 func (e *lost) Unwrap() error { return e.cause }
 
-// stream is one BatchCommands stream and the calls on it. Three goroutines meet
-// here: who asks puts a call into the queue; the sender moves what waits there
-// into the air and sends it as frames; the receiver ends calls that are in the
-// air.
+// stream is one BatchCommands stream and its calls. Callers append to queue. The sender
+// moves queued calls to inFlight and sends them in frames. The receiver finishes them.
 //
-// INVARIANT: an unfinished call is in queue or in air, and whoever takes it out
-// finishes it. After broken is set both stay empty.
+// INVARIANT: an unfinished call is in queue or in inFlight, and the goroutine that removes
+// it finishes it. Both stay empty once broken is set.
 type stream struct {
-	patience time.Duration // how long a call may be in the air
+	patience time.Duration // how long a call may be in flight
 	wake     chan struct{}
 	now      func() time.Time
 	ctx      context.Context
 	end      context.CancelFunc
 
-	mu     sync.Mutex
-	queue  []*call
-	air    map[uint64]*call
-	lastID uint64
-	broken error
+	mu       sync.Mutex
+	queue    []*call
+	inFlight map[uint64]*call
+	lastID   uint64
+	broken   error
 }
 
-// openStream returns at once; the stream is opened in the background, and calls
-// wait for it in the queue. The first is there before anything can fail.
+// openStream opens a stream in the background while calls wait in its queue. The first
+// call is queued before opening can fail.
 func openStream(ctx context.Context, client tikvpb.TikvClient, first *call, patience time.Duration, now func() time.Time) *stream {
 	ctx, end := context.WithCancel(ctx)
 	s := &stream{
@@ -62,14 +60,14 @@ func openStream(ctx context.Context, client tikvpb.TikvClient, first *call, pati
 		ctx:      ctx,
 		end:      end,
 		queue:    []*call{first},
-		air:      make(map[uint64]*call),
+		inFlight: make(map[uint64]*call),
 	}
 	s.wake <- struct{}{}
 	go s.run(ctx, client)
 	return s
 }
 
-// add queues the call; false when the stream is over and has not taken it.
+// add queues the call. It returns false if the stream has ended.
 func (s *stream) add(c *call) bool {
 	s.mu.Lock()
 	if s.broken != nil {
@@ -88,7 +86,7 @@ func (s *stream) add(c *call) bool {
 	return true
 }
 
-// await waits for the end of the call or of the context. The call is used up.
+// await waits until the call finishes or ctx is done. The call must not be used afterwards.
 func (s *stream) await(ctx context.Context, c *call) (answer, error) {
 	select {
 	case <-c.done:
@@ -100,20 +98,20 @@ func (s *stream) await(ctx context.Context, c *call) (answer, error) {
 	taken, sent := s.cancel(c)
 	if taken {
 		c.release()
-	} // else somebody is just finishing it, and still knows it
+	} // else another goroutine is finishing the call and still refers to it
 	if taken && !sent {
 		return nil, ctx.Err()
 	}
 	return nil, &lost{ctx.Err()}
 }
 
-// cancel takes the call back. taken is false when it was taken out before, to be
-// finished; sent says whether the store may have got it.
+// cancel removes the call. taken is false if another goroutine has removed it to finish
+// it; sent reports whether the store may have received it.
 func (s *stream) cancel(c *call) (taken, sent bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, flying := s.air[c.id]; flying && s.air[c.id] == c {
-		delete(s.air, c.id)
+	if _, flying := s.inFlight[c.id]; flying && s.inFlight[c.id] == c {
+		delete(s.inFlight, c.id)
 		return true, true
 	}
 	for i, q := range s.queue {
@@ -159,8 +157,8 @@ func (s *stream) send(ctx context.Context, rpc tikvpb.Tikv_BatchCommandsClient) 
 	}
 }
 
-// gather lets callers that are about to ask do so now, as long as more of them do: their
-// calls travel in one frame, and the store replicates them together.
+// gather yields to other goroutines while the queue keeps growing, so that their calls
+// share a frame and the store replicates them together.
 func (s *stream) gather() {
 	for before, waiting := 0, 1; before < waiting && waiting < frameCalls; {
 		before = waiting
@@ -171,8 +169,7 @@ func (s *stream) gather() {
 	}
 }
 
-// fill moves the head of the queue into the air and into the frame; false when
-// nothing waits.
+// fill moves calls from the queue to inFlight and the frame, and reports whether there were any.
 func (s *stream) fill(frame *tikvpb.BatchCommandsRequest) bool {
 	clear(frame.Requests)
 	frame.Requests, frame.RequestIds = frame.Requests[:0], frame.RequestIds[:0]
@@ -186,7 +183,7 @@ func (s *stream) fill(frame *tikvpb.BatchCommandsRequest) bool {
 		}
 		s.lastID++
 		c.id, c.sentAt = s.lastID, now
-		s.air[c.id] = c
+		s.inFlight[c.id] = c
 		frame.Requests = append(frame.Requests, c.request)
 		frame.RequestIds = append(frame.RequestIds, c.id)
 		bytes += c.bytes
@@ -198,7 +195,7 @@ func (s *stream) fill(frame *tikvpb.BatchCommandsRequest) bool {
 }
 
 func (s *stream) receive(rpc tikvpb.Tikv_BatchCommandsClient) {
-	var landed []*call
+	var answered []*call
 	for {
 		frame, err := rpc.Recv()
 		if err != nil {
@@ -209,10 +206,10 @@ func (s *stream) receive(rpc tikvpb.Tikv_BatchCommandsClient) {
 			s.fail(errors.Errorf("frame with %d answers to %d requests", len(frame.Responses), len(frame.RequestIds)))
 			return
 		}
-		landed = s.land(frame.RequestIds, landed[:0])
-		for i, c := range landed {
+		answered = s.take(frame.RequestIds, answered[:0])
+		for i, c := range answered {
 			if c == nil {
-				continue // canceled, or nothing of ours
+				continue // canceled, or an unknown id
 			}
 			if a := unpack(frame.Responses[i]); a != nil {
 				c.finish(a, nil)
@@ -220,19 +217,19 @@ func (s *stream) receive(rpc tikvpb.Tikv_BatchCommandsClient) {
 				c.finish(nil, &lost{errors.New("answer of an unknown kind")})
 			}
 		}
-		clear(landed)
+		clear(answered)
 	}
 }
 
-// land takes the calls with these ids out of the air, nil where there is none.
-func (s *stream) land(ids []uint64, landed []*call) []*call {
+// take removes the calls with these ids from inFlight and returns them, nil for an unknown id.
+func (s *stream) take(ids []uint64, answered []*call) []*call {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, id := range ids {
-		landed = append(landed, s.air[id])
-		delete(s.air, id)
+		answered = append(answered, s.inFlight[id])
+		delete(s.inFlight, id)
 	}
-	return landed
+	return answered
 }
 
 // endOverdue ends the calls that a live stream has not answered for too long.
@@ -240,10 +237,10 @@ func (s *stream) endOverdue() {
 	before := s.now().Add(-s.patience)
 	var overdue []*call
 	s.mu.Lock()
-	for id, c := range s.air {
+	for id, c := range s.inFlight {
 		if c.sentAt.Before(before) {
 			overdue = append(overdue, c)
-			delete(s.air, id)
+			delete(s.inFlight, id)
 		}
 	}
 	s.mu.Unlock()
@@ -256,7 +253,7 @@ func (s *stream) endOverdue() {
 func (s *stream) silent(since time.Time) []*region {
 	regions := map[uint64]*region{}
 	s.mu.Lock()
-	for _, c := range s.air {
+	for _, c := range s.inFlight {
 		if c.sentAt.Before(since) {
 			regions[c.region.meta.Id] = c.region
 		}
@@ -276,10 +273,10 @@ func (s *stream) silent(since time.Time) []*region {
 func (s *stream) giveUp(r *region) {
 	var sent, unsent []*call
 	s.mu.Lock()
-	for id, c := range s.air {
+	for id, c := range s.inFlight {
 		if c.region.meta.Id == r.meta.Id {
 			sent = append(sent, c)
-			delete(s.air, id)
+			delete(s.inFlight, id)
 		}
 	}
 	s.queue = slices.DeleteFunc(s.queue, func(c *call) bool {
@@ -306,21 +303,20 @@ func (s *stream) fail(cause error) {
 		return
 	}
 	s.broken = cause
-	queue, air := s.queue, s.air
-	s.queue, s.air = nil, nil
+	queue, inFlight := s.queue, s.inFlight
+	s.queue, s.inFlight = nil, nil
 	s.mu.Unlock()
 
 	s.end()
 	for _, c := range queue {
 		c.finish(nil, errors.WithMessage(errNotSent, cause.Error()))
 	}
-	// A store that ends a stream in good order has answered every request that it
-	// took from it.
+	// A store that closes a stream cleanly has answered every request that it accepted.
 	left := error(&lost{cause})
 	if cause == io.EOF {
 		left = errNotTaken
 	}
-	for _, c := range air {
+	for _, c := range inFlight {
 		c.finish(nil, left)
 	}
 }

@@ -12,18 +12,18 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
-// Update runs fn in a transaction and commits what fn has put and deleted: all of it,
-// or nothing. Reads see the data as of the start of the transaction and its own writes.
+// Update runs fn in a transaction and commits its writes atomically. Reads see the data as
+// of the start of the transaction, plus the transaction's own writes.
 //
-// If another transaction has written one of the same keys in the meantime, Update calls
-// fn again with a new transaction, so fn must have no other effects. An error of fn ends
-// the transaction without a trace and is returned as it is. As for all writes,
-// *OutcomeUnknown means that the transaction may have been committed.
+// If another transaction writes one of the same keys in the meantime, Update calls fn again with a
+// new transaction, so fn must have no side effects. If fn returns an error, Update writes nothing
+// and returns that error. [*OutcomeUnknown] means that the transaction may have committed.
 //
-// Two transactions that write different keys do not conflict, also when each has read
-// what the other writes (snapshot isolation). To prevent that, put a key that was read.
+// The isolation level is snapshot isolation: transactions that write different keys do not
+// conflict, even if each reads a key that the other writes (write skew). To force a
+// conflict, also put the key that was read.
 func (c *Client) Update(ctx context.Context, fn func(tx *Tx) error) error {
-	p := c.patience("update")
+	p := c.newRetrier("update")
 	for {
 		tx, err := c.begin(ctx)
 		if err != nil {
@@ -42,8 +42,7 @@ func (c *Client) Update(ctx context.Context, fn func(tx *Tx) error) error {
 	}
 }
 
-// View runs fn in a transaction that cannot write: all of its reads see the data as of
-// the same time.
+// View runs fn in a read-only transaction. All reads see the data as of its start.
 func (c *Client) View(ctx context.Context, fn func(tx *Tx) error) error {
 	tx, err := c.begin(ctx)
 	if err != nil {
@@ -52,15 +51,15 @@ func (c *Client) View(ctx context.Context, fn func(tx *Tx) error) error {
 	return fn(tx)
 }
 
-// Tx is a transaction under way. It ends with the function it was passed to, and is for
-// one goroutine.
+// Tx is a transaction. It is valid only inside the function that receives it, and is not
+// safe for concurrent use.
 type Tx struct {
 	client *Client
 	start  uint64 // identifies the transaction
 	began  time.Time
-	writes map[string][]byte // nil values are deletions; a nil map takes none
+	writes map[string][]byte // a nil value is a deletion; the map is nil if read-only or ended
 
-	mu     sync.Mutex // reads of several regions run side by side
+	mu     sync.Mutex // reads of several regions run concurrently
 	passed []uint64   // transactions that hold locks and will commit after start
 }
 
@@ -74,7 +73,7 @@ func (tx *Tx) Put(key, value []byte) error {
 	return tx.write("put", key, append([]byte{}, value...))
 }
 
-// Delete removes key when the transaction commits. A missing key is no error.
+// Delete removes key when the transaction commits. A missing key is not an error.
 func (tx *Tx) Delete(key []byte) error { return tx.write("delete", key, nil) }
 
 func (tx *Tx) write(op string, key, value []byte) error {
@@ -88,7 +87,7 @@ func (tx *Tx) write(op string, key, value []byte) error {
 	return nil
 }
 
-// Get returns the value of key; found is false when there is none.
+// Get returns the value of key and reports whether the key exists.
 func (tx *Tx) Get(ctx context.Context, key []byte) (value []byte, found bool, err error) {
 	if value, written := tx.writes[string(key)]; written {
 		return bytes.Clone(value), value != nil, nil

@@ -7,8 +7,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 )
 
-// The commands of transactions may all be repeated while the outcome of an attempt is
-// unknown, so none of them counts as a write.
+// Transactional commands are safe to repeat after an unknown outcome, so their writes
+// methods return false.
 
 type txGetCommand struct {
 	key    []byte
@@ -64,7 +64,7 @@ type prewriteCommand struct {
 	primary []byte
 	start   uint64
 	ttl     time.Duration
-	again   bool // a store may have got it before
+	again   bool // a store may have received it before
 }
 
 func (*prewriteCommand) name() string { return "prewrite" }
@@ -84,7 +84,7 @@ func (c *prewriteCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsReq
 		StartVersion: c.start,
 		LockTtl:      uint64(c.ttl.Milliseconds()),
 		TxnSize:      uint64(len(c.items)),
-		MinCommitTs:  c.start + 1, // so readers can put the commit off
+		MinCommitTs:  c.start + 1, // lets readers push the commit timestamp
 	}
 	mutations := make([]kvrpcpb.Mutation, len(c.items))
 	for i, it := range c.items {

@@ -12,17 +12,16 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
-// A lock may be removed by other clients when it is older than its time to live: lockTTL,
-// and as much again for each MiB that the transaction writes, but not above maxLockTTL.
+// Other clients may remove a lock after its time to live: lockTTL, plus lockTTL for each
+// MiB that the transaction writes, up to maxLockTTL.
 const (
 	lockTTL    = 3 * time.Second
 	maxLockTTL = 20 * time.Second
 )
 
-// commit writes what the transaction has put and deleted, in two phases. First every key
-// is locked. Then the primary key, which is the first one, is committed: that decides the
-// transaction, and every other lock says where the primary key is. The caller need not
-// wait for the rest.
+// commit writes the transaction in two phases. First it locks every key. Then it commits
+// the primary key, the smallest one, which decides the transaction. Every lock names the
+// primary key, so the remaining keys are committed in the background.
 func (tx *Tx) commit(ctx context.Context) error {
 	b := tx.end()
 	if len(b.items) == 0 {
@@ -46,7 +45,7 @@ func (tx *Tx) commit(ctx context.Context) error {
 	return err
 }
 
-// end returns the writes in the order of their keys, and takes no more.
+// end returns the writes in key order and makes further writes fail.
 func (tx *Tx) end() *batch {
 	b := &batch{items: make([]item, 0, len(tx.writes))}
 	for key, value := range tx.writes {
@@ -60,7 +59,7 @@ func (tx *Tx) end() *batch {
 	return b
 }
 
-// prewrite locks all keys, the regions side by side. It may be repeated at will.
+// prewrite locks all keys, in all regions concurrently. It is idempotent.
 func (tx *Tx) prewrite(ctx context.Context, b *batch) error {
 	size := 0
 	for _, it := range b.items {
@@ -87,28 +86,28 @@ func (tx *Tx) prewrite(ctx context.Context, b *batch) error {
 	})
 }
 
-// commitPrimary commits the primary key and what lies in the same region. It returns how
-// many keys these are, and the time of the commit. It repeats itself until a store gives a
-// definite answer: a store commits a transaction once.
+// commitPrimary commits the primary key and the other keys of its group, and returns their
+// number and the commit timestamp. It retries unanswered attempts, which is safe because a
+// store commits a transaction only once.
 func (tx *Tx) commitPrimary(ctx context.Context, b *batch) (taken int, version uint64, err error) {
-	p := tx.client.patience("commit")
+	p := tx.client.newRetrier("commit")
 	for {
 		if version, err = tx.client.timestamp(ctx); err != nil {
 			return 0, 0, err
 		}
-		a, _, err := tx.client.insist(ctx, tx.client.group(b, p.op, 0, tx.client.cut(b, 0), &taken, tx.committing(version)), &p)
+		a, _, err := tx.client.retry(ctx, tx.client.group(b, p.op, 0, tx.client.cut(b, 0), &taken, tx.committing(version)), &p)
 		if err != nil {
 			return 0, 0, p.outcome(err)
 		}
 		e := a.(*kvrpcpb.CommitResponse).Error
 		if e.GetCommitTsExpired() == nil {
-			_, err = judge(p.op, e)
+			_, err = blockingLocks(p.op, e)
 			if err != nil && !errors.Is(err, ErrConflict) {
 				err = p.outcome(err)
 			}
 			return taken, version, err
 		}
-		// Readers were promised a later commit. So no attempt has succeeded, or will.
+		// A reader pushed the commit timestamp, so no earlier attempt has succeeded or will.
 		p.unanswered = false
 		if err := p.hop(ctx, errors.New("the commit time has expired")); err != nil {
 			return 0, 0, err
@@ -116,8 +115,8 @@ func (tx *Tx) commitPrimary(ctx context.Context, b *batch) (taken int, version u
 	}
 }
 
-// outcome is err, unless an attempt may have succeeded before.
-func (p *patience) outcome(err error) error {
+// outcome returns err, wrapped in *OutcomeUnknown if an earlier attempt may have succeeded.
+func (p *retrier) outcome(err error) error {
 	if p.unanswered {
 		return &OutcomeUnknown{Op: p.op, Cause: err}
 	}
@@ -130,7 +129,7 @@ func (tx *Tx) committing(version uint64) func([]item, int) command {
 	}
 }
 
-// commitRest commits the other keys. Those it misses are committed by their next reader.
+// commitRest commits the remaining keys. If it fails, their next reader commits them.
 func (tx *Tx) commitRest(b *batch, version uint64) {
 	if err := tx.client.endLocks(tx.client.ctx, "commit", b, tx.committing(version)); err != nil {
 		tx.client.options.Logger.Debug("locks of a committed transaction remain", "err", err)
@@ -153,7 +152,7 @@ func (c *Client) endLocks(ctx context.Context, name string, b *batch, ask func([
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, name, from, to, &taken, ask))
 		if err == nil {
-			_, err = judge(name, keyErrors(a)...)
+			_, err = blockingLocks(name, keyErrors(a)...)
 		}
 		return taken, err
 	})

@@ -8,7 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 )
 
-// read repeats a read until no lock is in its way.
+// read repeats a read until no lock blocks it.
 func (tx *Tx) read(ctx context.Context, t target) (answer, error) {
 	return tx.send(ctx, t, tx.start)
 }
@@ -19,37 +19,37 @@ func (tx *Tx) lock(ctx context.Context, t target) error {
 	return err
 }
 
-// send repeats a command until no lock is in its way. reader is the time of a read, 0 for
+// send repeats a command until no lock blocks it. reader is the timestamp of a read, 0 for
 // a write.
 func (tx *Tx) send(ctx context.Context, t target, reader uint64) (answer, error) {
-	p := tx.client.patience(t.name)
+	p := tx.client.newRetrier(t.name)
 	for {
-		a, _, err := tx.client.insist(ctx, t, &p)
+		a, _, err := tx.client.retry(ctx, t, &p)
 		if err != nil {
 			return nil, err
 		}
-		locks, err := judge(t.name, keyErrors(a)...)
+		locks, err := blockingLocks(t.name, keyErrors(a)...)
 		if err != nil || len(locks) == 0 {
 			return a, err
 		}
-		if err := tx.settle(ctx, &p, locks, reader); err != nil {
+		if err := tx.handleLocks(ctx, &p, locks, reader); err != nil {
 			return nil, err
 		}
 	}
 }
 
-// settle removes the locks of transactions that have ended, and waits a little if others
-// are under way. A reader need not wait for a transaction that will commit after its time.
-func (tx *Tx) settle(ctx context.Context, p *patience, locks []*kvrpcpb.LockInfo, reader uint64) error {
+// handleLocks resolves the locks of finished transactions and backs off for live ones. A
+// reader ignores a transaction that will commit after the read's timestamp.
+func (tx *Tx) handleLocks(ctx context.Context, p *retrier, locks []*kvrpcpb.LockInfo, reader uint64) error {
 	byStart := map[uint64][]*kvrpcpb.LockInfo{}
 	for _, l := range locks {
 		if reader == 0 && l.LockVersion > tx.start {
-			return ErrConflict // if it commits; and to wait for that would be in vain
+			return ErrConflict // a newer transaction conflicts if it commits, so do not wait
 		}
 		byStart[l.LockVersion] = append(byStart[l.LockVersion], l)
 	}
 	for start, held := range byStart {
-		f, err := tx.client.fate(ctx, held[0], reader)
+		f, err := tx.client.txStatus(ctx, held[0], reader)
 		switch {
 		case err != nil:
 			return err
@@ -78,19 +78,19 @@ func (tx *Tx) passing() []uint64 {
 	return tx.passed[:len(tx.passed):len(tx.passed)]
 }
 
-// fate is how a transaction stands.
-type fate struct {
+// txStatus is the state of another transaction.
+type txStatus struct {
 	live   bool
-	later  bool   // if it commits, then after the time of the reader that asked
+	later  bool   // it can commit only after the reader's timestamp
 	commit uint64 // the time of the commit; 0 if it is live or was rolled back
 }
 
-// fate asks a transaction's primary key how it stands. The store there rolls back a
-// transaction whose lock has expired.
-func (c *Client) fate(ctx context.Context, l *kvrpcpb.LockInfo, reader uint64) (fate, error) {
+// txStatus reads a transaction's state at its primary key. The store rolls the transaction
+// back if its lock has expired.
+func (c *Client) txStatus(ctx context.Context, l *kvrpcpb.LockInfo, reader uint64) (txStatus, error) {
 	now, err := c.timestamp(ctx)
 	if err != nil {
-		return fate{}, err
+		return txStatus{}, err
 	}
 	b := newTxBatch([][]byte{l.PrimaryLock})
 	var taken int
@@ -98,21 +98,21 @@ func (c *Client) fate(ctx context.Context, l *kvrpcpb.LockInfo, reader uint64) (
 		return &checkCommand{lock: l, reader: reader, now: now}
 	}))
 	if err != nil {
-		return fate{}, err
+		return txStatus{}, err
 	}
 	status := a.(*kvrpcpb.CheckTxnStatusResponse)
 	if e := status.Error; e.GetTxnNotFound() != nil || e.GetPrimaryMismatch() != nil {
-		return fate{live: true}, nil // the lock on the primary key may still be on its way
+		return txStatus{live: true}, nil // the lock on the primary key may still be on its way
 	}
-	_, err = judge("check transaction", status.Error)
-	return fate{
+	_, err = blockingLocks("check transaction", status.Error)
+	return txStatus{
 		live:   status.LockTtl > 0,
 		later:  status.LockTtl > 0 && status.Action == kvrpcpb.Action_MinCommitTSPushed,
 		commit: status.CommitVersion,
 	}, err
 }
 
-// resolve commits or rolls back what a transaction that has ended left on some keys.
+// resolve commits or rolls back the given locks of a finished transaction.
 func (c *Client) resolve(ctx context.Context, held []*kvrpcpb.LockInfo, commit uint64) error {
 	keys := make([][]byte, len(held))
 	for i, l := range held {
@@ -123,12 +123,12 @@ func (c *Client) resolve(ctx context.Context, held []*kvrpcpb.LockInfo, commit u
 	})
 }
 
-// expired reports whether a lock has outlived its time.
+// expired reports whether a lock's time to live has passed.
 func expired(l *kvrpcpb.LockInfo, now uint64) bool {
 	return physical(l.LockVersion)+l.LockTtl < physical(now)
 }
 
-// keyErrors returns what an answer says against single keys.
+// keyErrors returns the key errors of a response. Elements may be nil.
 func keyErrors(a answer) (errs []*kvrpcpb.KeyError) {
 	switch a := a.(type) {
 	case *kvrpcpb.PrewriteResponse:
@@ -144,8 +144,9 @@ func keyErrors(a answer) (errs []*kvrpcpb.KeyError) {
 	return nil
 }
 
-// judge returns the locks that were in the way of a command, or why else it has failed.
-func judge(op string, errs ...*kvrpcpb.KeyError) (locks []*kvrpcpb.LockInfo, err error) {
+// blockingLocks returns the locks that blocked a command, or an error if it failed for
+// another reason.
+func blockingLocks(op string, errs ...*kvrpcpb.KeyError) (locks []*kvrpcpb.LockInfo, err error) {
 	for _, e := range errs {
 		switch {
 		case e == nil:

@@ -8,15 +8,14 @@ import (
 	"github.com/flotillakv/flotilla/proto/unknown"
 )
 
-// undeterminedField is errorpb.Error.undetermined_result, which newer servers
-// answer and the kvproto we are built with does not name yet.
+// undeterminedField is errorpb.Error.undetermined_result, which newer servers send and the
+// pinned kvproto does not define.
 const undeterminedField = 22
 
 // undeterminedText is in the message of every such answer.
 const undeterminedText = "outcome undetermined"
 
-// undetermined says whether the store itself does not know what became of the
-// request.
+// undetermined reports whether the store itself does not know the request's outcome.
 func undetermined(e *errorpb.Error) bool {
 	_, _, told := unknown.Find(e.XXX_unrecognized, undeterminedField)
 	return told || strings.Contains(e.GetMessage(), undeterminedText)
