@@ -12,20 +12,20 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/placement"
 )
 
-// Checker knows what a region should be like.
+// Checker finds the repairs that regions need.
 type Checker struct {
-	// DownAfter is how long a replica may be away before another takes its place.
+	// DownAfter is how long a replica may be unreachable before it is replaced.
 	DownAfter time.Duration
 
-	// OnTheWay counts the replicas that are about to come to a store.
+	// OnTheWay returns the number of replicas that operators are adding to a store.
 	OnTheWay func(store uint64) int
 
 	// NewID yields ids for new peers.
 	NewID func() (uint64, error)
 }
 
-// Check finds what a region needs; nil when it is well, or when nothing can be
-// done for it.
+// Check returns the operator that a region needs, or nil if the region is healthy or
+// cannot be repaired now.
 func (c *Checker) Check(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
 	if r.Leader == nil {
 		return nil, nil
@@ -35,12 +35,12 @@ func (c *Checker) Check(v *cluster.View, r *cluster.Region) (*operator.Operator,
 		o.Origin = operator.Repair
 		return o, nil
 	}
-	e := &examination{Checker: c, v: v, r: r, wish: operator.WishOf(r)}
+	e := &examination{Checker: c, v: v, r: r, goal: operator.GoalOf(r)}
 	name := e.examine()
 	if name == "" {
 		return nil, nil
 	}
-	o, err := operator.Build(v, name, r, e.wish, c.NewID)
+	o, err := operator.Build(v, name, r, e.goal, c.NewID)
 	if err != nil {
 		return nil, err
 	}
@@ -48,39 +48,40 @@ func (c *Checker) Check(v *cluster.View, r *cluster.Region) (*operator.Operator,
 	return o, nil
 }
 
-// examination is one look at one region. It changes the wish, and names the change.
+// examination is one check of one region. Its methods edit goal and return the operator's
+// name, or "" for no change.
 type examination struct {
 	*Checker
 	v    *cluster.View
 	r    *cluster.Region
-	wish operator.Wish
+	goal operator.Goal
 }
 
 func (e *examination) examine() (name string) {
 	for _, p := range e.r.Meta.Peers {
-		if ill := e.illness(p); ill != "" {
-			if name := e.cure(p, ill); name != "" {
+		if fault := e.fault(p); fault != "" {
+			if name := e.repair(p, fault); name != "" {
 				return name
 			}
 		}
 	}
-	switch voters := len(e.wish.Voters); {
+	switch voters := len(e.goal.Voters); {
 	case voters < e.v.Replicas:
-		return e.supply()
+		return e.addVoter()
 	case voters > e.v.Replicas:
-		return e.shed()
+		return e.removeVoter()
 	}
-	if len(e.wish.Learners) > 0 {
-		e.wish.Learners = e.wish.Learners[1:]
+	if len(e.goal.Learners) > 0 {
+		e.goal.Learners = e.goal.Learners[1:]
 		return "remove-extra-learner"
 	}
-	return e.relieve()
+	return e.evictSlowLeader()
 }
 
-// relieve hands the leadership on when the leader's disk is slow: every write waits for
-// it, and not for that of a follower. When other stores are slow as well, something
-// else is the matter, and leaders would only go round.
-func (e *examination) relieve() (name string) {
+// evictSlowLeader transfers leadership away from a store with a slow disk, because every
+// write waits for the leader's disk. If another store is slow too, the cause is elsewhere
+// and transfers would only go in circles.
+func (e *examination) evictSlowLeader() (name string) {
 	if !e.v.Slow(e.r.Leader.StoreId) {
 		return ""
 	}
@@ -90,22 +91,22 @@ func (e *examination) relieve() (name string) {
 		}
 	}
 	least := 0
-	for _, store := range e.wish.Voters {
-		if store == e.r.Leader.StoreId || e.v.Stopping(store) || e.well([]uint64{store}) == 0 {
+	for _, store := range e.goal.Voters {
+		if store == e.r.Leader.StoreId || e.v.Stopping(store) || e.healthy([]uint64{store}) == 0 {
 			continue
 		}
-		if n := e.v.Tally(store).Leaders; e.wish.Leader == 0 || n < least {
-			e.wish.Leader, least = store, n
+		if n := e.v.Tally(store).Leaders; e.goal.Leader == 0 || n < least {
+			e.goal.Leader, least = store, n
 		}
 	}
-	if e.wish.Leader == 0 {
+	if e.goal.Leader == 0 {
 		return ""
 	}
 	return "evict-slow-store"
 }
 
-// illness is what is wrong with a replica, empty when nothing is.
-func (e *examination) illness(p *metapb.Peer) string {
+// fault returns why a replica must be replaced, or "" if it need not be.
+func (e *examination) fault(p *metapb.Peer) string {
 	s := e.v.Store(p.StoreId)
 	switch {
 	case e.v.Damaged(p):
@@ -118,39 +119,38 @@ func (e *examination) illness(p *metapb.Peer) string {
 	return ""
 }
 
-// cure replaces a replica, or takes it away when that is enough. Without a majority
-// nothing can be changed; a replica whose store is to go still counts for it.
-func (e *examination) cure(p *metapb.Peer, ill string) (name string) {
-	if !slices.Contains(e.wish.Voters, p.StoreId) {
-		e.wish.Learners = without(e.wish.Learners, p.StoreId)
-		return "remove-" + ill + "-learner"
+// repair replaces a replica, or removes it if enough others remain. A change of voters
+// needs a healthy majority; a replica on an offline store still counts toward it.
+func (e *examination) repair(p *metapb.Peer, fault string) (name string) {
+	if !slices.Contains(e.goal.Voters, p.StoreId) {
+		e.goal.Learners = without(e.goal.Learners, p.StoreId)
+		return "remove-" + fault + "-learner"
 	}
-	if e.well(e.wish.Voters) <= len(e.wish.Voters)/2 {
+	if e.healthy(e.goal.Voters) <= len(e.goal.Voters)/2 {
 		return ""
 	}
-	others := without(e.wish.Voters, p.StoreId)
-	if len(e.wish.Voters) > e.v.Replicas {
-		if e.well(others) <= len(others)/2 {
-			return "" // it is needed until another one has gone
+	others := without(e.goal.Voters, p.StoreId)
+	if len(e.goal.Voters) > e.v.Replicas {
+		if e.healthy(others) <= len(others)/2 {
+			return "" // it is needed until another replica is removed
 		}
-		e.wish.Voters = others
-		return "remove-" + ill + "-replica"
+		e.goal.Voters = others
+		return "remove-" + fault + "-replica"
 	}
 	if store := placement.Best(e.v, e.r, e.OnTheWay); store != 0 {
-		e.wish.Voters = append(others, store)
-		return "replace-" + ill + "-replica"
+		e.goal.Voters = append(others, store)
+		return "replace-" + fault + "-replica"
 	}
-	// A damaged replica helps nobody, and the only place for its successor may be
-	// its own store.
-	if ill == "damaged" && e.well(others) == len(others) && len(others) > 0 {
-		e.wish.Voters = others
+	// A damaged replica is useless, and its own store may be the only place for a new one.
+	if fault == "damaged" && e.healthy(others) == len(others) && len(others) > 0 {
+		e.goal.Voters = others
 		return "remove-damaged-replica"
 	}
 	return ""
 }
 
-// well counts the stores whose replica answers and is not behind.
-func (e *examination) well(stores []uint64) (n int) {
+// healthy counts the stores whose replica responds, is undamaged and does not lag.
+func (e *examination) healthy(stores []uint64) (n int) {
 	for _, s := range stores {
 		p := e.r.Peer(s)
 		if e.v.Health(s) == cluster.Up && e.r.DownFor(p) == 0 && !e.r.Pending(p) && !e.v.Damaged(p) {
@@ -160,37 +160,37 @@ func (e *examination) well(stores []uint64) (n int) {
 	return n
 }
 
-// supply makes a replica that is missing: of a learner that has caught up, or a
-// new one.
-func (e *examination) supply() (name string) {
-	for _, store := range e.wish.Learners {
+// addVoter promotes a learner that has caught up, or adds a new replica.
+func (e *examination) addVoter() (name string) {
+	for _, store := range e.goal.Learners {
 		if p := e.r.Peer(store); !e.r.Pending(p) && e.r.DownFor(p) == 0 {
-			e.wish.Learners, e.wish.Voters = without(e.wish.Learners, store), append(e.wish.Voters, store)
+			e.goal.Learners, e.goal.Voters = without(e.goal.Learners, store), append(e.goal.Voters, store)
 			return "promote-learner"
 		}
 	}
-	if len(e.wish.Voters)+len(e.wish.Learners) >= e.v.Replicas {
+	if len(e.goal.Voters)+len(e.goal.Learners) >= e.v.Replicas {
 		return "" // learners are catching up
 	}
 	store := placement.Best(e.v, e.r, e.OnTheWay)
 	if store == 0 {
 		return ""
 	}
-	e.wish.Voters = append(e.wish.Voters, store)
+	e.goal.Voters = append(e.goal.Voters, store)
 	return "make-up-replica"
 }
 
-// shed takes a replica away that is too many: one that is not well, or that of the fullest
-// store. The newest stays, since somebody wanted it there; the leader, unless nobody else can go.
-func (e *examination) shed() (name string) {
+// removeVoter removes a surplus voter: an unhealthy one, or else the one on the store with
+// the most regions. The newest replica stays if it is healthy, because it was added on
+// purpose. The leader is the last choice.
+func (e *examination) removeVoter() (name string) {
 	worst, weight := uint64(0), -1
 	newest := slices.MaxFunc(e.r.Meta.Peers, func(a, b *metapb.Peer) int { return cmp.Compare(a.Id, b.Id) })
-	for _, store := range e.wish.Voters {
+	for _, store := range e.goal.Voters {
 		w := 1 + e.v.Tally(store).Regions
 		switch {
 		case store == e.r.Leader.StoreId:
 			w = 0
-		case e.well([]uint64{store}) == 0:
+		case e.healthy([]uint64{store}) == 0:
 			w += 1 << 32
 		case store == newest.StoreId:
 			continue
@@ -199,7 +199,7 @@ func (e *examination) shed() (name string) {
 			worst, weight = store, w
 		}
 	}
-	e.wish.Voters = without(e.wish.Voters, worst)
+	e.goal.Voters = without(e.goal.Voters, worst)
 	return "remove-extra-replica"
 }
 

@@ -1,11 +1,12 @@
-// Package checker is whether one region is well, and what would make it so.
+// Package checker decides whether a region needs repair, and builds the operator for it.
 //
-// Check looks at one region in a view of the cluster and answers with the operator
-// it needs, or nil. In this order: an exchange of voters that was left half-way is
-// ended; replicas that are damaged, down for too long or on a store that is to go
-// are replaced; missing ones are made; those that are too many are removed; a leader
-// whose disk is slow hands over.
+// Check examines one region in a view of the cluster and takes the first action that applies:
+//  1. Leave an unfinished joint configuration.
+//  2. Replace a replica that is damaged, down for too long or on an offline store.
+//  3. Add a missing replica.
+//  4. Remove a surplus replica.
+//  5. Transfer leadership away from a slow disk.
 //
-// It wants as many voters as are configured, on different stores, and nobody else.
-// It is a function of what it is given, and changes nothing.
+// The goal is the configured number of voters, on different stores, and no learners. Check
+// depends only on its inputs and does not modify them.
 package checker

@@ -9,14 +9,15 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/placement"
 )
 
-// Stuck reports whether nothing about a region can be changed, because no leader has reported it
-// or no majority of its replicas answers and is up to date. It needs those then that are away.
+// Stuck reports whether a region cannot be changed, because no leader has reported it or
+// no majority of its voters responds and is up to date. Such a region needs its
+// unreachable replicas back.
 func Stuck(v *cluster.View, r *cluster.Region) bool {
-	e := &examination{v: v, r: r, wish: operator.WishOf(r)}
-	return r.Leader == nil || e.well(e.wish.Voters) <= len(e.wish.Voters)/2
+	e := &examination{v: v, r: r, goal: operator.GoalOf(r)}
+	return r.Leader == nil || e.healthy(e.goal.Voters) <= len(e.goal.Voters)/2
 }
 
-// Obstacle returns why a region's replica does not move to another store; empty when it can.
+// Obstacle returns why a region's replica cannot move to another store, or "" if it can.
 func Obstacle(v *cluster.View, r *cluster.Region) string {
 	switch {
 	case r.Leader == nil:
@@ -33,7 +34,7 @@ func Obstacle(v *cluster.View, r *cluster.Region) string {
 		}
 	}
 	if len(why) == 0 {
-		return fmt.Sprintf("no store is left that holds no replica of region %d yet: add one", r.ID())
+		return fmt.Sprintf("every store already holds a replica of region %d: add a store", r.ID())
 	}
 	return fmt.Sprintf("no other store can take region %d: %s", r.ID(), strings.Join(why, ", "))
 }

@@ -13,30 +13,31 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// The pace of trying again.
+// The timing of retries.
 const (
 	firstPause = 10 * time.Millisecond
 	lastPause  = time.Second
 
-	// tryTimeout ends one try, so that a member that hangs is left.
+	// tryTimeout limits one attempt, so that the client moves on from a hung member.
 	tryTimeout = 3 * time.Second
 )
 
-// Options is what a Client is made of. The zero value is good.
+// Options configures a Client. The zero value selects the defaults.
 type Options struct {
 	Logger      *slog.Logger
 	TLS         *security.TLS
 	DialOptions []grpc.DialOption
 	Env         env.Env
 
-	// ClusterID is the cluster that is meant: the scheduler of another one is refused.
-	// 0 is that of the first scheduler that answers.
+	// ClusterID is the expected cluster; the client rejects a scheduler of another one.
+	// Zero accepts the cluster of the first scheduler that responds.
 	ClusterID uint64
 
 	// Timeout limits a call whose context has no deadline; 0 means 30s.
 	Timeout time.Duration
 
-	// FailFast ends calls when TLS fails. Without it they wait for other certificates.
+	// FailFast fails a call when the TLS handshake fails. Otherwise the call retries,
+	// because the certificates may be replaced.
 	FailFast bool
 }
 
@@ -51,8 +52,8 @@ type Client struct {
 	tasks  sync.WaitGroup
 }
 
-// New finds the cluster behind the endpoints ("host:port" or URLs). It tries
-// until it has or ctx ends.
+// New connects to the scheduler at endpoints ("host:port" or URLs). It retries until it
+// finds the leader, ctx is done or Options.Timeout applies.
 func New(ctx context.Context, endpoints []string, o Options) (*Client, error) {
 	c, err := Open(endpoints, o)
 	if err != nil {
@@ -68,8 +69,7 @@ func New(ctx context.Context, endpoints []string, o Options) (*Client, error) {
 	return c, nil
 }
 
-// Open is New for those who can begin without the scheduler: it asks nobody yet, the
-// calls do.
+// Open is like New, but does not contact the scheduler until the first call.
 func Open(endpoints []string, o Options) (*Client, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -90,11 +90,10 @@ func Open(endpoints []string, o Options) (*Client, error) {
 	return c, nil
 }
 
-// ClusterID of the cluster; 0 as long as no scheduler has answered and none was given.
+// ClusterID returns the cluster's id, or 0 if none was given and no scheduler has responded yet.
 func (c *Client) ClusterID() uint64 { return c.members.cluster() }
 
-// LeaderAddr is where the member listens that leads, host:port. Its HTTP API is
-// there as well.
+// LeaderAddr returns the leader's host:port, which also serves its HTTP API.
 func (c *Client) LeaderAddr(ctx context.Context) (addr string, err error) {
 	err = c.retry(ctx, func(ctx context.Context) error {
 		m, err := c.members.leader(ctx)
@@ -106,7 +105,7 @@ func (c *Client) LeaderAddr(ctx context.Context) (addr string, err error) {
 	return addr, err
 }
 
-// Close ends everything under way.
+// Close cancels all calls and closes the connections.
 func (c *Client) Close() {
 	c.cancel()
 	c.tasks.Wait()
@@ -126,12 +125,12 @@ func (c *Client) task(f func()) {
 	})
 }
 
-// call makes one call on the leader, again on the next one where that may help.
+// call runs f against the leader. After a temporary error it finds the leader again and retries.
 func (c *Client) call(ctx context.Context, f func(ctx context.Context, pd pdpb.PDClient) error) error {
 	return c.callMember(ctx, func(ctx context.Context, m *member) error { return f(ctx, m.pd) })
 }
 
-// callMember is call for what is not PD's.
+// callMember is like call, for RPCs outside PD's service.
 func (c *Client) callMember(ctx context.Context, f func(context.Context, *member) error) error {
 	return c.retry(ctx, func(ctx context.Context) error {
 		m, err := c.members.leader(ctx)
@@ -146,7 +145,7 @@ func (c *Client) callMember(ctx context.Context, f func(context.Context, *member
 	})
 }
 
-// retry repeats one try until it succeeds, cannot succeed, or time is up.
+// retry calls try until it succeeds, fails permanently or runs out of time.
 func (c *Client) retry(ctx context.Context, try func(context.Context) error) error {
 	ctx, cancel := c.limit(ctx)
 	defer cancel()
@@ -169,7 +168,7 @@ func (c *Client) retry(ctx context.Context, try func(context.Context) error) err
 	}
 }
 
-// limit is ctx, with a deadline, ended also by Close.
+// limit returns a child of ctx that has a deadline and is canceled by Close.
 func (c *Client) limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	var cancel context.CancelFunc
 	if _, ok := ctx.Deadline(); ok {

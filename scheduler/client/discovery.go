@@ -30,7 +30,7 @@ type member struct {
 	pd    pdpb.PDClient
 }
 
-// explain returns why no connection comes about, if TLS is the reason, and err otherwise.
+// explain returns the TLS error if the handshake failed, and err otherwise.
 func (m *member) explain(err error) error {
 	if err != nil {
 		if why := security.Failure(m.creds); why != nil {
@@ -46,7 +46,7 @@ type members struct {
 	creds credentials.TransportCredentials
 	given []string // by the user; always tried as well
 
-	finding sync.Mutex // one look for the leader at a time
+	finding sync.Mutex // serializes searches for the leader
 
 	mu        sync.Mutex
 	clusterID uint64
@@ -79,20 +79,20 @@ func newMembers(endpoints []string, o Options) (*members, error) {
 	return m, nil
 }
 
-// BadEndpoint is a text that names no scheduler.
+// BadEndpoint means that an endpoint is neither host:port nor a URL with a port.
 type BadEndpoint struct{ Endpoint string }
 
 func (e *BadEndpoint) Error() string {
 	return fmt.Sprintf("scheduler: endpoint %q is not host:port", e.Endpoint)
 }
 
-// CheckEndpoint refuses with a BadEndpoint what New would refuse.
+// CheckEndpoint returns a *BadEndpoint if New would reject the endpoint.
 func CheckEndpoint(endpoint string) error {
 	_, err := hostPort(endpoint)
 	return err
 }
 
-// hostPort takes "host:port" or a URL.
+// hostPort returns the host:port of an endpoint, which may be a URL.
 func hostPort(endpoint string) (string, error) {
 	text := endpoint
 	if !strings.Contains(text, "://") {
@@ -111,7 +111,7 @@ func (m *members) cluster() uint64 {
 	return m.clusterID
 }
 
-// endpoints are all addresses worth asking, the advertised ones first.
+// endpoints returns the advertised addresses, followed by the given ones.
 func (m *members) endpoints() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -124,7 +124,7 @@ func (m *members) endpoints() []string {
 	return all
 }
 
-// leader is the member that leads, asked for when it is not known.
+// leader returns the leader, searching for it if it is unknown.
 func (m *members) leader(ctx context.Context) (*member, error) {
 	if l := m.lead(); l != nil {
 		return l, nil
@@ -132,7 +132,7 @@ func (m *members) leader(ctx context.Context) (*member, error) {
 	m.finding.Lock()
 	defer m.finding.Unlock()
 	if l := m.lead(); l != nil {
-		return l, nil // somebody else has just found it
+		return l, nil // another goroutine has just found it
 	}
 	return m.find(ctx)
 }
@@ -143,7 +143,7 @@ func (m *members) lead() *member {
 	return m.current
 }
 
-// suspect makes the next call look for the leader anew.
+// suspect makes the next call look for the leader again.
 func (m *members) suspect(l *member) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -152,7 +152,7 @@ func (m *members) suspect(l *member) {
 	}
 }
 
-// find asks every member at once; the first answer with a leader that can be reached counts.
+// find asks all members concurrently and returns the first reachable leader that one names.
 func (m *members) find(ctx context.Context) (*member, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -190,8 +190,8 @@ func (m *members) find(ctx context.Context) (*member, error) {
 		}
 		switch {
 		case !isMismatch(a.err):
-			// A member that answers may soon know a leader. Else a certificate is what the user can
-			// do something about.
+			// Prefer the error of a connected member, which may soon know a leader, and
+			// then a certificate error, which the user can fix.
 			talks := a.from.conn.GetState() == connectivity.Ready
 			if talks || !answered && !isHandshake(last) {
 				last = a.err
@@ -207,12 +207,12 @@ func (m *members) find(ctx context.Context) (*member, error) {
 	return nil, last
 }
 
-// advertisedTimeout is for an advertised address while another one has answered.
+// advertisedTimeout limits the wait for an advertised address after another one has responded.
 const advertisedTimeout = 300 * time.Millisecond
 
-// reach returns the leader at its advertised address, or at the one that has just answered:
-// behind a forwarded port the advertised one may lead nowhere, or to another cluster. It
-// returns nil if the leader answers at neither.
+// reach returns the leader at its advertised address, or at the one that has just
+// answered: with port forwarding the advertised one may lead nowhere, or to another
+// cluster. It returns nil if the leader answers at neither.
 func (m *members) reach(ctx context.Context, advertised, answered *member) *member {
 	if advertised == answered {
 		return advertised
@@ -228,13 +228,13 @@ func (m *members) reach(ctx context.Context, advertised, answered *member) *memb
 	return nil
 }
 
-// leads asks a member for what only the leader answers.
+// leads reports whether a member serves a request that only the leader serves.
 func (m *members) leads(ctx context.Context, x *member) bool {
 	_, err := x.pd.IsBootstrapped(ctx, &pdpb.IsBootstrappedRequest{Header: &pdpb.RequestHeader{ClusterId: m.cluster()}})
 	return err == nil
 }
 
-// follow makes a member the one that is called.
+// follow directs future calls to l.
 func (m *members) follow(l *member) *member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -252,7 +252,7 @@ func isHandshake(err error) bool {
 	return errors.As(err, &handshake)
 }
 
-// adopt takes an answer as the truth about the cluster, and returns its leader at the
+// adopt records the cluster id and members of a response, and returns the leader at its
 // advertised address.
 func (m *members) adopt(resp *pdpb.GetMembersResponse) (*member, error) {
 	if err := headerError(resp.Header); err != nil {
@@ -287,7 +287,7 @@ func (m *members) adopt(resp *pdpb.GetMembersResponse) (*member, error) {
 	return l, nil
 }
 
-// dial makes a connection, or finds it; nothing is sent yet.
+// dial returns the connection to addr, creating it if necessary. It sends nothing.
 func (m *members) dial(addr string) (*member, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -302,8 +302,7 @@ func (m *members) dial(addr string) (*member, error) {
 		grpc.WithTransportCredentials(creds),
 		grpc.WithDefaultCallOptions(codec.CallOption(), grpc.MaxCallRecvMsgSize(1<<30), grpc.MaxCallSendMsgSize(64<<20)),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second, PermitWithoutStream: true}),
-		// A member that was not up a moment ago may be now: start-up must not wait
-		// for gRPC's second.
+		// The member may be starting too: reconnect sooner than gRPC's default of one second.
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: firstPause, Multiplier: 1.6, Jitter: 0.2, MaxDelay: lastPause},
 			MinConnectTimeout: tryTimeout,

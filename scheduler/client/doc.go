@@ -1,18 +1,15 @@
-// Package client is how stores and clients talk to the scheduler.
+// Package client connects stores and clients to the scheduler.
 //
-// New finds the leader among the given endpoints and remembers the addresses
-// the members advertise. Every call goes to the leader, looks for the new one
-// when the old does not answer, and tries again until its context ends or a
-// time limit passes; the first try is made at once.
+// New finds the leader among the given endpoints and remembers the addresses that the members
+// advertise. Every call goes to the leader at once. If the leader does not respond, the call finds
+// the new one and retries until its context ends or a time limit passes.
 //
-// GetTS draws timestamps: callers that wait at the same time share one request
-// on one stream. Heartbeats carries the reports of regions: Send never blocks,
-// keeps only the newest report of each region, and after a lost stream asks for
-// all reports again.
+// GetTS allocates timestamps; concurrent callers share one request on one stream. Heartbeats opens
+// the stream for region reports. Its Send never blocks and keeps only the newest report of each
+// region. After a reconnect the stream asks the store for all reports again.
 //
-// What the scheduler refuses comes back as the typed errors of errors.go.
+// Rejected requests return the typed errors of errors.go.
 //
-// AllocID, PutStore and all reads may be repeated freely. A Bootstrap whose
-// first answer was lost reports AlreadyBootstrapped: ask for the first region to
-// learn whose it is.
+// AllocID, PutStore and all reads are safe to repeat. If a response to Bootstrap is lost, the
+// retry returns AlreadyBootstrapped; read the first region to learn which store created it.
 package client

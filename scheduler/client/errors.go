@@ -9,36 +9,36 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// NotBootstrapped: the cluster has no first region yet, or a recovered one waits for a store.
+// NotBootstrapped means that the cluster has no first region yet, or a recovered one waits
+// for a store.
 type NotBootstrapped struct{ Why string }
 
 func (e *NotBootstrapped) Error() string { return "scheduler: " + e.Why }
 
-// AlreadyBootstrapped: the cluster has its first region.
+// AlreadyBootstrapped means that the cluster has its first region.
 type AlreadyBootstrapped struct{}
 
 func (*AlreadyBootstrapped) Error() string { return "scheduler: cluster is already bootstrapped" }
 
-// ClusterMismatch: the endpoint belongs to another cluster.
+// ClusterMismatch means that the endpoint belongs to another cluster.
 type ClusterMismatch struct {
-	Found uint64 // that cluster; 0 if it was not told
+	Found uint64 // that cluster's id; 0 if unknown
 	Why   string
 }
 
 func (e *ClusterMismatch) Error() string { return "scheduler: " + e.Why }
 
-// StoreRemoved: the store was removed and its id does not come back.
+// StoreRemoved means that the store was removed permanently.
 type StoreRemoved struct{ Why string }
 
 func (e *StoreRemoved) Error() string { return "scheduler: " + e.Why }
 
-// StoreNotFound: no store has this id.
+// StoreNotFound means that no store has this id.
 type StoreNotFound struct{ Store uint64 }
 
 func (e *StoreNotFound) Error() string { return fmt.Sprintf("scheduler: store %d: not found", e.Store) }
 
-// Refused: the scheduler understood the request and does not grant it. Trying
-// again does not help.
+// Refused means that the scheduler rejected the request. Retrying does not help.
 type Refused struct {
 	Type pdpb.ErrorType
 	Why  string
@@ -46,8 +46,9 @@ type Refused struct {
 
 func (e *Refused) Error() string { return "scheduler: refused: " + e.Why }
 
-// Unavailable: no leader answered in time. Cause is what the last try met, End
-// what ended the trying: the caller's context, the time limit, or Close; nil with FailFast.
+// Unavailable means that no leader responded in time. Cause is the error of the last
+// attempt. End is the reason the retries stopped: the caller's context, the time limit or
+// Close. It is nil if FailFast stopped them.
 type Unavailable struct {
 	Endpoints  []string
 	Cause, End error
@@ -67,7 +68,7 @@ func (e *Unavailable) Unwrap() []error {
 	return []error{e.Cause, e.End}
 }
 
-// headerError is what the header of an answer says.
+// headerError returns the typed error for a response header, or nil.
 func headerError(h *pdpb.ResponseHeader) error {
 	e := h.GetError()
 	switch e.GetType() {
@@ -83,7 +84,7 @@ func headerError(h *pdpb.ResponseHeader) error {
 	return &Refused{Type: e.Type, Why: e.Message}
 }
 
-// callError tells what does not get better from what may.
+// callError returns the typed error for err and reports whether a retry may help.
 func callError(err error) (typed error, retry bool) {
 	if isMismatch(err) {
 		return err, false

@@ -7,8 +7,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 )
 
-// HeartbeatStream carries the reports of one store's leaders to the scheduler,
-// and the scheduler's wishes back.
+// HeartbeatStream carries the reports of one store's leaders to the scheduler, and the
+// scheduler's commands back.
 type HeartbeatStream struct {
 	c      *Client
 	ctx    context.Context
@@ -22,9 +22,9 @@ type HeartbeatStream struct {
 	onReconnect func()
 }
 
-// Heartbeats opens the stream; it is made anew whenever it is lost, until ctx
-// ends or Close. handle is called by one goroutine, for every answer but the
-// keep-alives; refused reports come with an error in the header.
+// Heartbeats opens the stream and reopens it after failures, until ctx ends or Close is
+// called. One goroutine calls handle for every response except keep-alives. The response
+// to a rejected report has an error in its header.
 func (c *Client) Heartbeats(ctx context.Context, handle func(*pdpb.RegionHeartbeatResponse)) *HeartbeatStream {
 	h := &HeartbeatStream{
 		c: c, handle: handle,
@@ -36,17 +36,16 @@ func (c *Client) Heartbeats(ctx context.Context, handle func(*pdpb.RegionHeartbe
 	return h
 }
 
-// OnReconnect sets what is called when a stream has replaced a lost one: the
-// scheduler may be another now, so all regions should be sent again.
+// OnReconnect sets a function to call after the stream was reopened. The scheduler's
+// leader may have changed, so f should report all regions again.
 func (h *HeartbeatStream) OnReconnect(f func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.onReconnect = f
 }
 
-// Send hands a report over and never blocks. A report of the same region that
-// has not left yet is replaced. The header is set here; the report is not the
-// caller's any more.
+// Send queues a report without blocking, replacing any unsent report of the same region.
+// The stream takes ownership of the report and sets its header.
 func (h *HeartbeatStream) Send(report *pdpb.RegionHeartbeatRequest) {
 	id := report.GetRegion().GetId()
 	h.mu.Lock()
@@ -92,7 +91,7 @@ func (h *HeartbeatStream) run() {
 		if healthy {
 			pause = firstPause
 		}
-		if healthy || !again { // not at every try while nobody is there
+		if healthy || !again { // do not log every retry during an outage
 			h.c.o.Logger.Warn("heartbeat stream lost, opening another", "err", err)
 		}
 		_ = h.c.o.Env.Sleep(h.ctx, pause)
@@ -100,8 +99,7 @@ func (h *HeartbeatStream) run() {
 	}
 }
 
-// session runs one stream to its end. It is healthy once the scheduler sent
-// anything, or took a report.
+// session runs one stream until it ends. healthy reports whether it sent a report.
 func (h *HeartbeatStream) session(again bool) (healthy bool, err error) {
 	limited, cancel := context.WithTimeout(h.ctx, tryTimeout)
 	m, err := h.c.members.leader(limited)
@@ -116,7 +114,7 @@ func (h *HeartbeatStream) session(again bool) (healthy bool, err error) {
 		h.c.members.suspect(m)
 		return false, err
 	}
-	defer h.c.members.suspect(m) // it ends for a reason: look who leads now
+	defer h.c.members.suspect(m) // the leader may have changed
 	h.mu.Lock()
 	onReconnect := h.onReconnect
 	h.mu.Unlock()

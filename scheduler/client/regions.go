@@ -7,7 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 )
 
-// Region is what the scheduler knows about a region.
+// Region is the scheduler's record of a region.
 type Region struct {
 	Meta         *metapb.Region
 	Leader       *metapb.Peer // nil when unknown
@@ -15,15 +15,14 @@ type Region struct {
 	PendingPeers []*metapb.Peer
 }
 
-// GetRegion finds the region that holds a key; nil when the scheduler knows none
-// (yet).
+// GetRegion returns the region that holds a key; nil when the scheduler knows none (yet).
 func (c *Client) GetRegion(ctx context.Context, key []byte) (*Region, error) {
 	return c.region(ctx, func(ctx context.Context, pd pdpb.PDClient) (*pdpb.GetRegionResponse, error) {
 		return pd.GetRegion(ctx, &pdpb.GetRegionRequest{Header: c.header(), RegionKey: key})
 	})
 }
 
-// GetPrevRegion finds the region before the one that holds a key.
+// GetPrevRegion returns the region before the one that holds a key.
 func (c *Client) GetPrevRegion(ctx context.Context, key []byte) (*Region, error) {
 	return c.region(ctx, func(ctx context.Context, pd pdpb.PDClient) (*pdpb.GetRegionResponse, error) {
 		return pd.GetPrevRegion(ctx, &pdpb.GetRegionRequest{Header: c.header(), RegionKey: key})
@@ -52,8 +51,8 @@ func (c *Client) region(ctx context.Context, ask func(context.Context, pdpb.PDCl
 	return newRegion(resp.Region, resp.Leader, resp.DownPeers, resp.PendingPeers), nil
 }
 
-// ScanRegions lists the regions that touch [start, end), in order; an empty end
-// is the end of the key space, limit 0 is none.
+// ScanRegions returns the regions that overlap [start, end), in order. An empty end means
+// no upper bound, and a limit of 0 means no limit.
 func (c *Client) ScanRegions(ctx context.Context, start, end []byte, limit int) ([]*Region, error) {
 	var resp *pdpb.ScanRegionsResponse
 	err := c.call(ctx, func(ctx context.Context, pd pdpb.PDClient) (err error) {

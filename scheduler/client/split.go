@@ -7,9 +7,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 )
 
-// AskBatchSplit asks for ids for count new regions that are split off a region,
-// each with as many peer ids as the region has peers, in their order. Ids that
-// are not used are lost, which costs nothing.
+// AskBatchSplit allocates ids for count new regions to split off a region. Each gets one
+// peer id for every peer of the region, in the same order. Leaving ids unused is harmless.
 func (c *Client) AskBatchSplit(ctx context.Context, region *metapb.Region, count uint32) ([]*pdpb.SplitID, error) {
 	var resp *pdpb.AskBatchSplitResponse
 	err := c.call(ctx, func(ctx context.Context, pd pdpb.PDClient) (err error) {
@@ -25,10 +24,9 @@ func (c *Client) AskBatchSplit(ctx context.Context, region *metapb.Region, count
 	return resp.Ids, checkSplitIDs(resp.Ids, region, count)
 }
 
-// checkSplitIDs trusts nobody: a split with too few ids, or with none, would be
-// written to a log.
+// checkSplitIDs validates the response, so that a split with missing ids never reaches a Raft log.
 func checkSplitIDs(ids []*pdpb.SplitID, region *metapb.Region, count uint32) error {
-	short := &Refused{Type: pdpb.ErrorType_UNKNOWN, Why: "the answer has not the ids that were asked for"}
+	short := &Refused{Type: pdpb.ErrorType_UNKNOWN, Why: "the response does not contain the requested ids"}
 	if len(ids) != int(count) {
 		return short
 	}
@@ -40,7 +38,7 @@ func checkSplitIDs(ids []*pdpb.SplitID, region *metapb.Region, count uint32) err
 	return nil
 }
 
-// ReportBatchSplit tells of the regions that a split has made, from left to right.
+// ReportBatchSplit reports the regions that result from a split, in key order.
 func (c *Client) ReportBatchSplit(ctx context.Context, parts []*metapb.Region) error {
 	var resp *pdpb.ReportBatchSplitResponse
 	err := c.call(ctx, func(ctx context.Context, pd pdpb.PDClient) (err error) {

@@ -13,12 +13,11 @@ import (
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
-// AllocID takes count consecutive ids and returns the first. The protocol gives
-// one id a call, and other callers take ids meanwhile: what does not follow on is
-// left unused.
+// AllocID allocates count consecutive ids and returns the first. The protocol yields one
+// id a call, so AllocID starts over if another caller takes an id in between.
 func (c *Client) AllocID(ctx context.Context, count uint32) (first uint64, err error) {
 	if count == 0 {
-		return 0, errors.New("scheduler: no ids asked for")
+		return 0, errors.New("scheduler: no ids requested")
 	}
 	var last uint64
 	for have := uint32(0); have < count; {
@@ -40,7 +39,7 @@ func (c *Client) AllocID(ctx context.Context, count uint32) (first uint64, err e
 	return first, nil
 }
 
-// IsBootstrapped says whether the cluster has its first region.
+// IsBootstrapped reports whether the cluster has its first region.
 func (c *Client) IsBootstrapped(ctx context.Context) (bool, error) {
 	var resp *pdpb.IsBootstrappedResponse
 	err := c.call(ctx, func(ctx context.Context, pd pdpb.PDClient) (err error) {
@@ -66,7 +65,7 @@ func (c *Client) Bootstrap(ctx context.Context, store *metapb.Store, region *met
 	return headerError(resp.Header)
 }
 
-// PutStore registers a store, at every start of it.
+// PutStore registers a store. A store calls it at every start.
 func (c *Client) PutStore(ctx context.Context, store *metapb.Store) error {
 	var resp *pdpb.PutStoreResponse
 	err := c.call(ctx, func(ctx context.Context, pd pdpb.PDClient) (err error) {
@@ -79,7 +78,7 @@ func (c *Client) PutStore(ctx context.Context, store *metapb.Store) error {
 	return headerError(resp.Header)
 }
 
-// GetStore finds a store, or StoreNotFound.
+// GetStore returns a store's descriptor, or a *StoreNotFound error.
 func (c *Client) GetStore(ctx context.Context, id uint64) (*metapb.Store, error) {
 	var resp *pdpb.GetStoreResponse
 	err := c.call(ctx, func(ctx context.Context, pd pdpb.PDClient) (err error) {
@@ -92,8 +91,8 @@ func (c *Client) GetStore(ctx context.Context, id uint64) (*metapb.Store, error)
 	return resp.Store, storeError(resp.Header, id)
 }
 
-// storeError is what the header of an answer about a store says. PD has no error type
-// for one that it does not know, only words.
+// storeError is like headerError, for a response about a store. It matches the message,
+// because PD has no error type for an unknown store.
 func storeError(h *pdpb.ResponseHeader, id uint64) error {
 	if m := h.GetError().GetMessage(); strings.Contains(m, "invalid store ID") && strings.Contains(m, "not found") {
 		return &StoreNotFound{Store: id}
@@ -114,7 +113,7 @@ func (c *Client) GetAllStores(ctx context.Context) ([]*metapb.Store, error) {
 	return resp.Stores, headerError(resp.Header)
 }
 
-// GetClusterConfig tells among others how many replicas a region has.
+// GetClusterConfig returns the cluster's configuration, including the number of replicas.
 func (c *Client) GetClusterConfig(ctx context.Context) (*metapb.Cluster, error) {
 	var resp *pdpb.GetClusterConfigResponse
 	err := c.call(ctx, func(ctx context.Context, pd pdpb.PDClient) (err error) {
@@ -148,7 +147,7 @@ func (c *Client) DecideKind(ctx context.Context, wanted kind.Kind) (kind.Kind, e
 	return kind.Of(resp.Cluster.XXX_unrecognized), nil
 }
 
-// StoreHeartbeat reports how a store fares.
+// StoreHeartbeat reports a store's statistics.
 func (c *Client) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats, report *pdpb.StoreReport) (*pdpb.StoreHeartbeatResponse, error) {
 	var resp *pdpb.StoreHeartbeatResponse
 	err := c.call(ctx, func(ctx context.Context, pd pdpb.PDClient) (err error) {

@@ -9,14 +9,14 @@ import (
 	"github.com/pkg/errors"
 )
 
-// maxBatch limits how many timestamps one request draws.
+// maxBatch limits how many timestamps one request allocates.
 const maxBatch = 10_000
 
 // logicalBits is the width of a timestamp's logical part.
 const logicalBits = 18
 
-// timestamps shares one stream between all callers: those that come while a
-// request is under way are served together by the next.
+// timestamps shares one stream among all callers. Calls that arrive during a request are
+// batched into the next one.
 type timestamps struct {
 	c       *Client
 	start   sync.Once
@@ -25,13 +25,13 @@ type timestamps struct {
 	stream pdpb.PD_TsoClient
 	end    context.CancelFunc // of the stream
 	member *member
-	last   uint64 // the largest seen; they must grow
+	last   uint64 // the largest timestamp received; later ones must be greater
 }
 
 type timestampCall struct {
 	count    int64
 	physical int64
-	logical  int64 // of the last of the count
+	logical  int64 // of the last timestamp
 	err      error
 	done     chan struct{}
 }
@@ -40,23 +40,23 @@ func newTimestamps(c *Client) *timestamps {
 	return &timestamps{c: c, waiting: make(chan *timestampCall, maxBatch)}
 }
 
-// GetTS draws one timestamp.
+// GetTS returns a new timestamp.
 func (c *Client) GetTS(ctx context.Context) (physical, logical int64, err error) {
 	return c.GetTSBatch(ctx, 1)
 }
 
-// GetTSBatch draws count consecutive timestamps of one physical time; logical is
-// that of the LAST of them.
+// GetTSBatch allocates count consecutive timestamps with the same physical time, and
+// returns the last of them.
 func (c *Client) GetTSBatch(ctx context.Context, count uint32) (physical, logical int64, err error) {
 	if count == 0 || count > maxBatch {
-		return 0, 0, errors.Errorf("scheduler: %d timestamps asked for, not 1 to %d", count, maxBatch)
+		return 0, 0, errors.Errorf("scheduler: %d timestamps requested, must be 1 to %d", count, maxBatch)
 	}
 	c.tso.start.Do(func() { c.task(c.tso.run) })
 	try := func(ctx context.Context) error {
 		physical, logical, err = c.tso.ask(ctx, int64(count))
 		return err
 	}
-	if try(ctx) != nil { // the usual case does without the contexts of retry
+	if try(ctx) != nil { // the first attempt avoids the cost of retry's contexts
 		err = c.retry(ctx, try)
 	}
 	return physical, logical, err
@@ -111,7 +111,7 @@ func (t *timestamps) run() {
 	}
 }
 
-// serve draws for a batch and shares it out in the order of arrival.
+// serve requests the timestamps of a batch and distributes them in order of arrival.
 func (t *timestamps) serve(batch []*timestampCall, count int64) {
 	ts, err := t.draw(uint32(count))
 	if err != nil {
@@ -145,7 +145,7 @@ func (t *timestamps) draw(count uint32) (*pdpb.Timestamp, error) {
 	now := uint64(ts.GetPhysical())<<logicalBits | uint64(ts.GetLogical())
 	switch {
 	case resp.Count != count || ts.GetLogical() < int64(count):
-		return nil, fmt.Errorf("scheduler: %d timestamps came for %d", resp.Count, count)
+		return nil, fmt.Errorf("scheduler: received %d timestamps, requested %d", resp.Count, count)
 	case now-uint64(count) < t.last:
 		return nil, fmt.Errorf("scheduler: timestamps went back from %d to %d", t.last, now)
 	}
@@ -174,7 +174,7 @@ func (t *timestamps) connect() error {
 	return nil
 }
 
-// drop gives the stream up; the leader may be another now.
+// drop closes the stream and forgets the leader, which may have changed.
 func (t *timestamps) drop() {
 	if t.stream == nil {
 		return

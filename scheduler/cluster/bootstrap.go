@@ -11,20 +11,20 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-// FirstRegionLost is the first region of a cluster whose scheduler is not the one that
-// has seen it made.
+// FirstRegionLost replaces the first region's id in the storage of a recovered scheduler,
+// which does not know that id.
 const FirstRegionLost = 0
 
-// Bootstrap gives the cluster its first region, once. The region must have as
-// many replicas as are configured, all on registered stores (the one that asks
-// may register by this call): there is no time in which data has one copy.
-func (c *Cluster) Bootstrap(ctx context.Context, said *metapb.Store, first *metapb.Region) error {
+// Bootstrap creates the cluster's first region, once. The region must have the configured
+// number of replicas, so that data is fully replicated from the start. All must be on
+// registered stores; this call registers the requesting store.
+func (c *Cluster) Bootstrap(ctx context.Context, sent *metapb.Store, first *metapb.Region) error {
 	c.changing.Lock()
 	defer c.changing.Unlock()
 	if c.Bootstrapped() {
 		return ErrAlreadyBootstrapped
 	}
-	s, err := c.register(said)
+	s, err := c.register(sent)
 	if err != nil {
 		return err
 	}
@@ -73,8 +73,7 @@ func (c *Cluster) writeBootstrap(ctx context.Context, s *metapb.Store, first *me
 	return nil
 }
 
-// adopt reads a bootstrap that was written by an attempt of this term whose
-// outcome had stayed open.
+// adopt loads a bootstrap that an earlier attempt of this term wrote with an unknown outcome.
 func (c *Cluster) adopt(ctx context.Context) error {
 	fresh, err := Load(ctx, c.o)
 	if err != nil {
@@ -101,7 +100,7 @@ func (c *Cluster) checkFirst(asking *Store, r *metapb.Region) error {
 	case len(r.Peers) != int(c.o.MaxReplicas):
 		return bad("has %d peers, %d replicas are configured", len(r.Peers), c.o.MaxReplicas)
 	case !c.o.Issued(r.Id):
-		return bad("this id was not given by this cluster")
+		return bad("this id was not allocated by this cluster")
 	}
 	asks := false
 	for _, p := range r.Peers {
@@ -109,7 +108,7 @@ func (c *Cluster) checkFirst(asking *Store, r *metapb.Region) error {
 		case p.Role != metapb.PeerRole_Voter || p.IsWitness:
 			return bad("peer %d is not an ordinary voter", p.Id)
 		case !c.o.Issued(p.Id):
-			return bad("the id of peer %d was not given by this cluster", p.Id)
+			return bad("the id of peer %d was not allocated by this cluster", p.Id)
 		case p.StoreId == asking.Meta.Id:
 			asks = true
 		case err != nil:
@@ -119,7 +118,7 @@ func (c *Cluster) checkFirst(asking *Store, r *metapb.Region) error {
 		}
 	}
 	if !asks {
-		return bad("has no peer on store %d, which asks", asking.Meta.Id)
+		return bad("has no peer on store %d, which sent the request", asking.Meta.Id)
 	}
 	return nil
 }

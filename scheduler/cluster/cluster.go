@@ -19,12 +19,12 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-// Options is what a Cluster is made of.
+// Options configures a Cluster.
 type Options struct {
 	ID          uint64
 	MaxReplicas uint32
 	KV          storage.KV           // guarded by the term's leader key
-	Issued      func(id uint64) bool // whether the scheduler has handed out an id
+	Issued      func(id uint64) bool // reports whether the scheduler has allocated an id
 
 	// Transactional is called before the cluster becomes transactional: from then on no
 	// older scheduler may run on the data directory. May be nil.
@@ -39,19 +39,18 @@ type Cluster struct {
 	o     Options
 	saver *saver
 
-	changing sync.Mutex // one change of stores, or bootstrap, at a time; held over its write
+	changing sync.Mutex // serializes store changes and bootstrap; held during their writes
 
-	mu           sync.RWMutex // the memory below; never held over IO
+	mu           sync.RWMutex // guards the fields below; never held during IO
 	bootstrapped bool
-	recovered    bool // what the scheduler knew was lost once
+	recovered    bool // the scheduler's data was lost and rebuilt
 	kind         kindMark
 	stores       map[uint64]*Store
-	forgotten    map[uint64]bool // removed stores of which only the id is left, to refuse it
+	forgotten    map[uint64]bool // removed stores; only the id is kept, to reject it
 	regions      *regionTree
 }
 
-// Load reads what earlier terms have written. Run must be called for regions to
-// be written.
+// Load reads the model from storage. Run must be called for regions to be written.
 func Load(ctx context.Context, o Options) (*Cluster, error) {
 	c := &Cluster{o: o, stores: make(map[uint64]*Store), forgotten: make(map[uint64]bool), regions: newRegionTree()}
 	c.saver = newSaver(o)
@@ -94,9 +93,8 @@ func (c *Cluster) loadStore(it storage.Item) error {
 	return nil
 }
 
-// loadRegion takes regions in the order of their ids. Regions that overlap were
-// written before a crash kept the newer one from being followed by the removal
-// of the older: the rules of a heartbeat sort them out again.
+// loadRegion is called in the order of region ids. Stored regions overlap after a crash between
+// writing the newer one and deleting the older one. The rules for heartbeats resolve the overlap.
 func (c *Cluster) loadRegion(it storage.Item) error {
 	m := new(metapb.Region)
 	if err := m.Unmarshal(it.Value); err != nil {
@@ -119,33 +117,34 @@ func (c *Cluster) loadRegion(it storage.Item) error {
 	return nil
 }
 
-// Run writes changed regions until ctx ends, and then what is left.
+// Run writes changed regions until ctx ends. It then writes the remaining changes and the
+// times of the stores' last heartbeats.
 func (c *Cluster) Run(ctx context.Context) {
 	c.saver.run(ctx)
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), savePatience)
 	defer cancel()
-	if err := c.remember(last, func(*Store, time.Duration) bool { return true }); err != nil && !errors.Is(err, storage.ErrGuardLost) {
-		c.o.Logger.Warn("it is not written when the stores were heard last", "err", err)
+	if err := c.saveHeartbeats(last, func(*Store, time.Duration) bool { return true }); err != nil && !errors.Is(err, storage.ErrGuardLost) {
+		c.o.Logger.Warn("cannot save the times of the stores' last heartbeats", "err", err)
 	}
 }
 
-// ID of the cluster.
+// ID returns the cluster's id.
 func (c *Cluster) ID() uint64 { return c.o.ID }
 
-// Meta is the cluster's configuration as stores see it, with the kind of its data.
+// Meta returns the cluster's configuration as stores see it, with the kind of its data.
 func (c *Cluster) Meta() *metapb.Cluster {
 	return &metapb.Cluster{Id: c.o.ID, MaxPeerCount: c.o.MaxReplicas, XXX_unrecognized: kind.Append(nil, c.Kind())}
 }
 
-// Bootstrapped says whether the cluster has its first region.
+// Bootstrapped reports whether the cluster has its first region.
 func (c *Cluster) Bootstrapped() bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.bootstrapped
 }
 
-// Registered reports whether a store has registered. The model may know it without that: in
-// a recovered cluster regions name stores.
+// Registered reports whether a store has registered. A recovered cluster also knows
+// unregistered stores, from the reports of regions.
 func (c *Cluster) Registered(id uint64) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -166,10 +165,9 @@ func (c *Cluster) Locate(id uint64) (*Store, error) {
 	return nil, &StoreNotFound{Store: id}
 }
 
-// DownPeers returns the peers of a region that clients must not look for: those that its leader
-// has reported as down, those that their store has reported as out of service, and those on
-// stores that have not registered since a recovery. A client would give the region up for want
-// of an address.
+// DownPeers returns the peers of a region that clients must avoid: peers that the leader
+// reports as down, quarantined peers, and peers on stores that have not registered since a
+// recovery. Without such a store's address, a client would give up on the whole region.
 func (c *Cluster) DownPeers(r *Region) []*pdpb.PeerStats {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -187,15 +185,15 @@ func (c *Cluster) DownPeers(r *Region) []*pdpb.PeerStats {
 	return down
 }
 
-// AwaitsStores reports whether the scheduler has taken the cluster over from one that is
-// lost, and no store has registered since. Regions name stores only after that.
+// AwaitsStores reports whether the scheduler was recovered and no store has registered
+// since. Region reports add stores only after the first registration.
 func (c *Cluster) AwaitsStores() bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.recovered && len(c.stores) == 0
 }
 
-// Store finds a store.
+// Store returns the store with the given id.
 func (c *Cluster) Store(id uint64) (*Store, error) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -227,22 +225,22 @@ func (c *Cluster) Region(id uint64) *Region {
 	return c.regions.byID[id]
 }
 
-// RegionAt finds the region that holds a key, nil in a gap.
+// RegionAt returns the region that holds a key, nil in a gap.
 func (c *Cluster) RegionAt(key []byte) *Region {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.regions.at(key)
 }
 
-// RegionBefore finds the region left of the one that holds a key.
+// RegionBefore returns the region before the one that holds a key.
 func (c *Cluster) RegionBefore(key []byte) *Region {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.regions.before(key)
 }
 
-// Scan lists the regions that touch [start, end), in order; an empty end is the
-// end of the key space, limit 0 is none.
+// Scan returns the regions that overlap [start, end), in order. An empty end means no
+// upper bound, and a limit of 0 means no limit.
 func (c *Cluster) Scan(start, end []byte, limit int) []*Region {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -269,7 +267,7 @@ func (c *Cluster) Regions() iter.Seq[*Region] {
 	}
 }
 
-// RegionCount is how many regions are known.
+// RegionCount returns the number of known regions.
 func (c *Cluster) RegionCount() int {
 	c.mu.RLock()
 	defer c.mu.RUnlock()

@@ -7,35 +7,34 @@ import (
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
-// The answers that need no details.
+// Errors about the bootstrap state.
 var (
 	ErrNotBootstrapped     = errors.New("cluster is not bootstrapped")
 	ErrAlreadyBootstrapped = errors.New("cluster is already bootstrapped")
 )
 
-// StoreNotFound: no store has this id. Clients take its text as the sign that
-// the store is gone for good.
+// StoreNotFound means that no store has this id. Clients match its text and conclude that
+// the store was removed permanently.
 type StoreNotFound struct{ Store uint64 }
 
 func (e *StoreNotFound) Error() string {
 	return fmt.Sprintf("invalid store ID %d, not found", e.Store)
 }
 
-// NotRegistered: the scheduler has taken the cluster over, and the store has not registered
-// since. Clients must not take it for gone.
+// NotRegistered means that the store has not registered since the scheduler was recovered.
+// Clients must not treat it as removed.
 type NotRegistered struct{ Store uint64 }
 
 func (e *NotRegistered) Error() string {
 	return fmt.Sprintf("store %d: has not registered since the scheduler was recovered, its address is not known", e.Store)
 }
 
-// StoreRemoved: the store was removed and its id does not come back.
+// StoreRemoved means that the store was removed permanently.
 type StoreRemoved struct{ Store uint64 }
 
 func (e *StoreRemoved) Error() string { return fmt.Sprintf("store %d: is removed", e.Store) }
 
-// BadStore: a registration or report does not describe a possible store. Store is 0 when
-// it names none.
+// BadStore means that a request about a store is invalid. Store is 0 if the request has no id.
 type BadStore struct {
 	Store uint64
 	Why   string
@@ -43,15 +42,14 @@ type BadStore struct {
 
 func (e *BadStore) Error() string { return about("store", e.Store) + e.Why }
 
-// BadKind: the request names no kind of data that a cluster could become.
+// BadKind means that the requested kind of data is neither raw nor transactional.
 type BadKind struct{ Kind kind.Kind }
 
 func (e *BadKind) Error() string {
 	return fmt.Sprintf("%q is not a kind of data: ask for %q or %q", e.Kind, kind.Raw, kind.Transactional)
 }
 
-// BadRegion: a bootstrap, report or question does not describe possible regions. Region
-// is 0 when it names none.
+// BadRegion means that a request about a region is invalid. Region is 0 if the request has no id.
 type BadRegion struct {
 	Region uint64
 	Why    string
@@ -59,7 +57,7 @@ type BadRegion struct {
 
 func (e *BadRegion) Error() string { return about("region", e.Region) + e.Why }
 
-// about begins a message about something that may have no id.
+// about returns the prefix of a message, omitting an id of 0.
 func about(what string, id uint64) string {
 	if id == 0 {
 		return what + ": "
@@ -67,7 +65,7 @@ func about(what string, id uint64) string {
 	return fmt.Sprintf("%s %d: ", what, id)
 }
 
-// StaleRegion: the report is older than what is known.
+// StaleRegion means that the report is older than the model.
 type StaleRegion struct {
 	Region uint64
 	Why    string

@@ -8,8 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 )
 
-// RegionHeartbeat takes in what a leader says about its region. A report that is
-// refused changes nothing.
+// RegionHeartbeat records a leader's report of its region. A rejected report changes nothing.
 func (c *Cluster) RegionHeartbeat(req *pdpb.RegionHeartbeatRequest) error {
 	if err := checkReport(req); err != nil {
 		return err
@@ -29,9 +28,8 @@ func (c *Cluster) RegionHeartbeat(req *pdpb.RegionHeartbeatRequest) error {
 	return err
 }
 
-// checkStores wants the stores of a region's peers to be registered. In a recovered
-// cluster a store that has not come back yet, and perhaps never will, counts as silent
-// from now on. REQUIRES: c.mu.
+// checkStores requires the stores of a region's peers to be registered. A recovered cluster
+// instead adds an unknown store, which may never return, as silent since now. REQUIRES: c.mu.
 func (c *Cluster) checkStores(r *metapb.Region) error {
 	for _, p := range r.Peers {
 		switch {
@@ -47,8 +45,8 @@ func (c *Cluster) checkStores(r *metapb.Region) error {
 	return nil
 }
 
-// put takes a region into the model and has the change written. gone are the
-// regions it shows to be outdated. REQUIRES: c.mu.
+// put adds a region to the model, queues it for saving and returns the outdated regions
+// that it replaced. REQUIRES: c.mu.
 func (c *Cluster) put(r *Region) (gone []*Region, err error) {
 	old := c.regions.byID[r.ID()]
 	if gone, err = c.regions.put(r); err != nil {
@@ -63,8 +61,8 @@ func (c *Cluster) put(r *Region) (gone []*Region, err error) {
 	return gone, nil
 }
 
-// Forget drops regions, until a leader reports them again: whoever knew them as they are
-// written here is lost, and no leader will ever say as much again.
+// Forget drops regions until a leader reports them again. Recovery uses it when the
+// replicas with the recorded state are lost, so that every future report would look stale.
 func (c *Cluster) Forget(ids []uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -76,7 +74,7 @@ func (c *Cluster) Forget(ids []uint64) {
 	}
 }
 
-// checkReport finds what no leader can say.
+// checkReport rejects a report that no leader could have sent.
 func checkReport(req *pdpb.RegionHeartbeatRequest) error {
 	if err := checkDescriptor(req.GetRegion()); err != nil {
 		return err
@@ -99,7 +97,7 @@ func checkReport(req *pdpb.RegionHeartbeatRequest) error {
 	return nil
 }
 
-// StoreHeartbeat takes in what a store says about itself.
+// StoreHeartbeat records a store's statistics.
 func (c *Cluster) StoreHeartbeat(stats *pdpb.StoreStats) (*Store, error) {
 	if stats.GetStoreId() == 0 {
 		return nil, &BadStore{Why: "heartbeat without statistics or store id"}
@@ -112,7 +110,7 @@ func (c *Cluster) StoreHeartbeat(stats *pdpb.StoreStats) (*Store, error) {
 		return nil, ErrNotBootstrapped
 	case c.forgotten[stats.StoreId]:
 		return nil, &StoreRemoved{Store: stats.StoreId}
-	case s == nil || !s.Registered(): // it is to register, also when regions have named it
+	case s == nil || !s.Registered(): // it must register, even if region reports have named it
 		return nil, &StoreNotFound{Store: stats.StoreId}
 	case s.Removed():
 		return nil, &StoreRemoved{Store: stats.StoreId}
@@ -126,12 +124,11 @@ func (c *Cluster) StoreHeartbeat(stats *pdpb.StoreStats) (*Store, error) {
 	return s, nil
 }
 
-// damaged finds the peers that a store says are damaged. It names regions only:
-// the peer that replaces a damaged one on the same store must not inherit the
-// verdict. While the old one has not gone from there, the new one has nothing of the
-// region yet. REQUIRES: c.mu.
+// damaged returns the ids of a store's damaged peers. The store reports only region ids, and a
+// peer that replaces a damaged one on the same store must not inherit the mark. The new peer is
+// recognized by being pending: it has no data until the old one is destroyed. REQUIRES: c.mu.
 func (c *Cluster) damaged(was *Store, stats *pdpb.StoreStats) (ids []uint64) {
-	forgotten := false // a region, for a moment (Forget): what was damaged of it still is
+	forgotten := false // a region that Forget has dropped keeps its damaged peers
 	for _, id := range stats.DamagedRegionsId {
 		r := c.regions.byID[id]
 		if r == nil {

@@ -33,7 +33,7 @@ func loadKind(ctx context.Context, kv storage.KV, bootstrapped bool) (kindMark, 
 	}
 	k := kind.Kind(item.Value)
 	if !k.Valid() {
-		return kindMark{}, &storage.Corrupt{Key: item.Key, What: fmt.Sprintf("%q is no kind of data", item.Value)}
+		return kindMark{}, &storage.Corrupt{Key: item.Key, What: fmt.Sprintf("%q is not a kind of data", item.Value)}
 	}
 	return kindMark{k, item.Revision}, nil
 }
@@ -61,14 +61,14 @@ func (c *Cluster) DecideKind(ctx context.Context, wanted kind.Kind) (kind.Kind, 
 		wanted = kind.Raw
 	}
 	err := c.writeKind(ctx, wanted)
-	if errors.Is(err, storage.ErrConflict) { // an earlier write arrived, whose outcome had stayed open
+	if errors.Is(err, storage.ErrConflict) { // an earlier write with an unknown outcome succeeded
 		return c.Kind(), nil
 	}
 	return c.Kind(), err
 }
 
-// writeKind stores the kind together with what else changes. After ErrConflict the kind is
-// that in storage. REQUIRES: c.changing.
+// writeKind stores the kind atomically with the other changes. After ErrConflict, c.kind
+// holds the stored kind. REQUIRES: c.changing.
 func (c *Cluster) writeKind(ctx context.Context, k kind.Kind, others ...storage.Op) error {
 	if k == kind.Transactional && c.o.Transactional != nil {
 		if err := c.o.Transactional(); err != nil {
@@ -113,9 +113,9 @@ func kindWith(cluster kind.Kind, s *metapb.Store) (kind.Kind, error) {
 		return own, nil
 	case cluster == kind.Transactional:
 		return "", &BadStore{Store: s.Id, Why: "this cluster is transactional, and the store can hold raw keys only: " +
-			"start the release of the other stores in an empty data directory"}
+			"run the same release as the other stores, with an empty data directory"}
 	}
-	return "", &BadStore{Store: s.Id, Why: "this cluster holds raw keys, and the data directory is that of a transactional store"}
+	return "", &BadStore{Store: s.Id, Why: "this cluster holds raw keys, and the data directory belongs to a transactional store"}
 }
 
 // hasRawStore reports whether a registered store can hold raw keys only.

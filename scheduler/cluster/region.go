@@ -11,7 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/proto/refusal"
 )
 
-// Region is what the newest accepted report said about a region. It is immutable.
+// Region is a region as of its newest accepted report. It is immutable.
 type Region struct {
 	Meta         *metapb.Region
 	Leader       *metapb.Peer // nil until a leader has reported
@@ -21,24 +21,24 @@ type Region struct {
 
 	ApproximateSize, ApproximateKeys uint64 // bytes and keys
 
-	// Seen is when its leader has reported, or, before the first report, when a split made it.
-	// It is zero as long as it is known from the database only.
+	// Seen is the time of the last report or, before the first, of the split that created
+	// the region. It is zero for a region that was only loaded from storage.
 	Seen time.Time
 
-	// Refusal is why the leader does not do what it was asked to; nil when the report has none.
+	// Refusal is why the leader rejected the scheduler's command, or nil.
 	Refusal *refusal.Refusal
 
-	// What was read and written in the interval before the report.
+	// The traffic in the interval before the report.
 	Flow     Flow
 	Interval *pdpb.TimeInterval
 }
 
-// Flow is traffic.
+// Flow counts a region's reads and writes.
 type Flow struct {
 	BytesWritten, KeysWritten, BytesRead, KeysRead uint64
 }
 
-// reported makes a Region of a heartbeat.
+// reported converts a heartbeat to a Region.
 func reported(req *pdpb.RegionHeartbeatRequest, now time.Time) *Region {
 	return &Region{
 		Meta: req.Region, Leader: req.Leader, Term: req.Term, Seen: now,
@@ -52,10 +52,10 @@ func reported(req *pdpb.RegionHeartbeatRequest, now time.Time) *Region {
 	}
 }
 
-// ID is the region's id.
+// ID returns the region's id.
 func (r *Region) ID() uint64 { return r.Meta.GetId() }
 
-// Peer is the region's peer on a store, nil if there is none.
+// Peer returns the region's peer on a store, nil if there is none.
 func (r *Region) Peer(store uint64) *metapb.Peer {
 	for _, p := range r.Meta.Peers {
 		if p.StoreId == store {
@@ -65,7 +65,7 @@ func (r *Region) Peer(store uint64) *metapb.Peer {
 	return nil
 }
 
-// PeerByID is the region's peer with an id, nil if there is none.
+// PeerByID returns the region's peer with an id, nil if there is none.
 func (r *Region) PeerByID(id uint64) *metapb.Peer {
 	for _, p := range r.Meta.Peers {
 		if p.Id == id {
@@ -75,12 +75,12 @@ func (r *Region) PeerByID(id uint64) *metapb.Peer {
 	return nil
 }
 
-// Pending says whether the leader has reported a peer as behind.
+// Pending reports whether the leader has reported a peer as behind.
 func (r *Region) Pending(p *metapb.Peer) bool {
 	return slices.ContainsFunc(r.PendingPeers, func(q *metapb.Peer) bool { return q.Id == p.GetId() })
 }
 
-// DownFor is how long the leader has not heard of a peer; 0 when it does.
+// DownFor returns how long the leader has not heard from a down peer, or 0 if it is not down.
 func (r *Region) DownFor(p *metapb.Peer) time.Duration {
 	for _, d := range r.DownPeers {
 		if d.GetPeer().GetId() == p.GetId() {
@@ -90,7 +90,7 @@ func (r *Region) DownFor(p *metapb.Peer) time.Duration {
 	return 0
 }
 
-// Joint says whether the region is between two sets of voters.
+// Joint reports whether the region is in a joint configuration.
 func (r *Region) Joint() bool {
 	return slices.ContainsFunc(r.Meta.Peers, func(p *metapb.Peer) bool {
 		return p.Role == metapb.PeerRole_IncomingVoter || p.Role == metapb.PeerRole_DemotingVoter
@@ -101,12 +101,12 @@ func (r *Region) version() uint64 { return r.Meta.GetRegionEpoch().GetVersion() 
 
 func (r *Region) confVer() uint64 { return r.Meta.GetRegionEpoch().GetConfVer() }
 
-// endsBefore says whether the whole region is left of key.
+// endsBefore reports whether the whole region is before key.
 func (r *Region) endsBefore(key []byte) bool {
 	return len(r.Meta.EndKey) > 0 && bytes.Compare(r.Meta.EndKey, key) <= 0
 }
 
-// sameDescriptor says whether nothing changed that is kept in storage.
+// sameDescriptor reports whether a and b have the same id, range, peers and epoch.
 func sameDescriptor(a, b *metapb.Region) bool {
 	return a.GetId() == b.GetId() && sameRange(a, b) && samePeers(a, b) &&
 		a.GetRegionEpoch().GetVersion() == b.GetRegionEpoch().GetVersion() &&
@@ -132,11 +132,10 @@ func samePeers(a, b *metapb.Region) bool {
 	return true
 }
 
-// maxDescriptorBytes is far above what a store or region can need, and below what
-// etcd takes in one write.
+// maxDescriptorBytes is far above any real descriptor, and below etcd's limit for one write.
 const maxDescriptorBytes = 256 << 10
 
-// checkDescriptor finds what no region can look like.
+// checkDescriptor validates a region's descriptor.
 func checkDescriptor(r *metapb.Region) error {
 	bad := func(why string) error { return &BadRegion{Region: r.GetId(), Why: why} }
 	switch {
@@ -166,7 +165,7 @@ func checkDescriptor(r *metapb.Region) error {
 	return nil
 }
 
-// peer is the region's own peer equal to p, nil if there is none.
+// peer returns the region's own peer equal to p, nil if there is none.
 func peer(r *metapb.Region, p *metapb.Peer) *metapb.Peer {
 	for _, q := range r.Peers {
 		if q.Id == p.GetId() && q.StoreId == p.GetStoreId() {

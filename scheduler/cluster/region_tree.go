@@ -8,8 +8,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 )
 
-// regionTree holds regions that do not overlap, by id and in the order of keys,
-// and counts what they mean for each store. It is not safe for concurrent use.
+// regionTree holds regions that do not overlap, by id and in the order of keys, and counts
+// the replicas and leaders of each store. It is not safe for concurrent use.
 type regionTree struct {
 	byID  map[uint64]*Region
 	byKey *btree.BTreeG[*Region]
@@ -21,8 +21,8 @@ func newRegionTree() *regionTree {
 	return &regionTree{byID: make(map[uint64]*Region), byKey: btree.NewG(32, less), tally: make(map[uint64]*Tally)}
 }
 
-// put accepts a report or says why it is older than what is known. gone are the
-// regions that the new one shows to be outdated.
+// put inserts a region and returns the outdated regions that it replaced. It fails if the
+// region is older than the tree's contents.
 func (t *regionTree) put(r *Region) (gone []*Region, err error) {
 	if err := t.checkOwn(r); err != nil {
 		return nil, err
@@ -31,7 +31,7 @@ func (t *regionTree) put(r *Region) (gone []*Region, err error) {
 	for _, o := range overlapped {
 		if o.ID() != r.ID() && o.version() >= r.version() {
 			return nil, &StaleRegion{Region: r.ID(), Why: fmt.Sprintf(
-				"region %d has version %d in this range, the report %d", o.ID(), o.version(), r.version())}
+				"region %d has version %d in this range, the report has %d", o.ID(), o.version(), r.version())}
 		}
 	}
 	for _, o := range overlapped {
@@ -41,7 +41,7 @@ func (t *regionTree) put(r *Region) (gone []*Region, err error) {
 		}
 	}
 	if old := t.byID[r.ID()]; old != nil {
-		t.remove(old) // it moved away from where it overlapped
+		t.remove(old) // its old range does not overlap the new one
 	}
 	t.byID[r.ID()] = r
 	t.byKey.ReplaceOrInsert(r)
@@ -49,7 +49,7 @@ func (t *regionTree) put(r *Region) (gone []*Region, err error) {
 	return gone, nil
 }
 
-// checkOwn compares a report with what is known about the same region.
+// checkOwn compares a report with the tree's entry for the same region.
 func (t *regionTree) checkOwn(r *Region) error {
 	old := t.byID[r.ID()]
 	stale := func(format string, args ...any) error {
@@ -90,7 +90,7 @@ func (t *regionTree) count(r *Region, by int) {
 	}
 }
 
-// at is the region that holds key, nil in a gap.
+// at returns the region that holds key, nil in a gap.
 func (t *regionTree) at(key []byte) *Region {
 	if r := t.atOrBefore(key); r != nil && !r.endsBefore(key) {
 		return r
@@ -98,7 +98,7 @@ func (t *regionTree) at(key []byte) *Region {
 	return nil
 }
 
-// atOrBefore is the last region that starts at or before key.
+// atOrBefore returns the last region that starts at or before key.
 func (t *regionTree) atOrBefore(key []byte) (found *Region) {
 	t.byKey.DescendLessOrEqual(pivot(key), func(r *Region) bool {
 		found = r
@@ -107,8 +107,7 @@ func (t *regionTree) atOrBefore(key []byte) (found *Region) {
 	return found
 }
 
-// before is the neighbour left of the region that holds key, nil if either is
-// unknown.
+// before returns the region before the one that holds key, or nil if either is unknown.
 func (t *regionTree) before(key []byte) *Region {
 	r := t.at(key)
 	if r == nil || len(r.Meta.StartKey) == 0 {
@@ -128,8 +127,7 @@ func (t *regionTree) before(key []byte) *Region {
 	return left
 }
 
-// scan lists the regions that touch [start, end), in order; an empty end is the
-// end of the key space, limit 0 is none.
+// scan implements Cluster.Scan.
 func (t *regionTree) scan(start, end []byte, limit int) (found []*Region) {
 	if len(end) > 0 && bytes.Compare(start, end) >= 0 {
 		return nil

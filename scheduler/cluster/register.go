@@ -9,13 +9,12 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-// PutStore registers a store, or a registered one anew after its restart. It is
-// allowed before the bootstrap, so that the first region can have all its
-// replicas from the beginning.
-func (c *Cluster) PutStore(ctx context.Context, said *metapb.Store) error {
+// PutStore registers a new or restarted store. It is allowed before the bootstrap, so that
+// the first region can start with all its replicas.
+func (c *Cluster) PutStore(ctx context.Context, sent *metapb.Store) error {
 	c.changing.Lock()
 	defer c.changing.Unlock()
-	s, err := c.register(said)
+	s, err := c.register(sent)
 	if err != nil {
 		return err
 	}
@@ -48,23 +47,23 @@ func (c *Cluster) writeStore(ctx context.Context, m *metapb.Store) error {
 	return err
 }
 
-// register makes the Store a registration leads to. REQUIRES: c.changing.
-func (c *Cluster) register(said *metapb.Store) (*Store, error) {
+// register validates a registration and returns the resulting Store. REQUIRES: c.changing.
+func (c *Cluster) register(sent *metapb.Store) (*Store, error) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	known := c.stores[said.GetId()]
-	meta, err := registered(said, known)
+	known := c.stores[sent.GetId()]
+	meta, err := registered(sent, known)
 	switch {
 	case err != nil:
 		return nil, err
 	case known != nil && known.Removed(), c.forgotten[meta.Id]:
 		return nil, &StoreRemoved{Store: meta.Id}
 	case known == nil && !c.o.Issued(meta.Id):
-		return nil, &BadStore{Store: meta.Id, Why: "this id was not given by this cluster"}
+		return nil, &BadStore{Store: meta.Id, Why: "this id was not allocated by this cluster"}
 	case known == nil && !c.recovered:
 		if id := c.storeAt(meta); id != 0 {
-			return nil, &BadStore{Store: meta.Id, Why: fmt.Sprintf("address %s is that of store %d: if the disk of that one is lost, "+
-				"remove it (flotilla store remove %d), and start this one when the other was silent for %v", meta.Address, id, id, DisconnectedAfter)}
+			return nil, &BadStore{Store: meta.Id, Why: fmt.Sprintf("address %s belongs to store %d: if that store's disk is lost, "+
+				"remove it (flotilla store remove %d), and start this store after the other has been silent for %v", meta.Address, id, id, DisconnectedAfter)}
 		}
 	}
 	s := &Store{Meta: meta, Seen: c.o.Env.Now(), written: meta.LastHeartbeat}
@@ -74,10 +73,11 @@ func (c *Cluster) register(said *metapb.Store) (*Store, error) {
 	return s, nil
 }
 
-// storeAt returns the store that has an address of a new one, 0 if none has. One that leaves and
-// is silent has none any more: the new store may be its successor on a new disk. Stores that come
-// back may have exchanged their addresses: until the other one has registered too, both have
-// the same, and each rejects what is meant for the other. REQUIRES: c.mu.
+// storeAt returns the id of a store that shares an address with a new store, or 0. It ignores a
+// store that is leaving and silent, because the new one may replace it with a new disk.
+//
+// Known stores are not checked, because they may swap addresses on restart. Until both have
+// registered they share an address, and each rejects requests for the other. REQUIRES: c.mu.
 func (c *Cluster) storeAt(fresh *metapb.Store) uint64 {
 	for id, other := range c.stores {
 		gone := other.Removed() || other.Leaving() && other.Health(c.o.Env.Now()) != Up

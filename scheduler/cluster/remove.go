@@ -11,21 +11,21 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-// RemoveStore begins to take a store out of the cluster: its replicas move away,
-// and when the last one has gone it is Bury's. One that is up must have somewhere to move
-// them. One that is silent may be removed before its successor is there: that can have its address.
+// RemoveStore marks a store as leaving. Its replicas move away, and then FinishRemovals completes
+// the removal. A store that is up may leave only if enough others remain for its replicas.
+// A silent store may always leave, so that its replacement can reuse its address.
 func (c *Cluster) RemoveStore(ctx context.Context, id uint64) error {
 	return c.changeStore(ctx, id, func(s *Store) error {
 		if others := c.staying(id); others < int(c.o.MaxReplicas) && s.Health(c.o.Env.Now()) == Up && !s.Leaving() {
-			return &BadStore{Store: id, Why: fmt.Sprintf("cannot go: the number of replicas is %d, and of the other stores %d are up and stay; "+
-				"add a store first, or wait until this one was silent for %v, if it is dead", c.o.MaxReplicas, others, DisconnectedAfter)}
+			return &BadStore{Store: id, Why: fmt.Sprintf("cannot be removed: the number of replicas is %d, and only %d of the other stores would remain up; "+
+				"add a store first, or, if this one is dead, wait until it has been silent for %v", c.o.MaxReplicas, others, DisconnectedAfter)}
 		}
 		s.Meta.State, s.Meta.NodeState = metapb.StoreState_Offline, metapb.NodeState_Removing
 		return nil
 	})
 }
 
-// KeepStore takes back a removal that is under way.
+// KeepStore cancels a removal in progress.
 func (c *Cluster) KeepStore(ctx context.Context, id uint64) error {
 	return c.changeStore(ctx, id, func(s *Store) error {
 		s.Meta.State, s.Meta.NodeState = metapb.StoreState_Up, metapb.NodeState_Serving
@@ -33,9 +33,8 @@ func (c *Cluster) KeepStore(ctx context.Context, id uint64) error {
 	})
 }
 
-// Bury removes the leaving stores that hold no replica any more, for good. It
-// answers which.
-func (c *Cluster) Bury(ctx context.Context) (buried []uint64, err error) {
+// FinishRemovals turns the leaving stores that hold no replicas into tombstones, and returns their ids.
+func (c *Cluster) FinishRemovals(ctx context.Context) (removed []uint64, err error) {
 	for _, s := range c.Stores() {
 		if !s.Leaving() || c.holds(s.Meta.Id) {
 			continue
@@ -44,26 +43,26 @@ func (c *Cluster) Bury(ctx context.Context) (buried []uint64, err error) {
 			s.Meta.State, s.Meta.NodeState = metapb.StoreState_Tombstone, metapb.NodeState_Removed
 			return nil
 		}); err != nil {
-			return buried, err
+			return removed, err
 		}
-		buried = append(buried, s.Meta.Id)
+		removed = append(removed, s.Meta.Id)
 	}
-	return buried, nil
+	return removed, nil
 }
 
-// rememberEvery is how old the last sign of a store that is up may be in storage.
-const rememberEvery = 5 * time.Minute
+// saveHeartbeatEvery is how far the stored heartbeat time of a running store may lag.
+const saveHeartbeatEvery = 5 * time.Minute
 
-// Remember writes when stores were heard last and how far their logs were, so that the next
-// term knows it: seldom while they live, and once when they stop or have fallen silent.
-func (c *Cluster) Remember(ctx context.Context) error {
+// SaveHeartbeats saves each store's last heartbeat time and log position for the next term:
+// rarely while the store runs, and once when it stops or falls silent.
+func (c *Cluster) SaveHeartbeats(ctx context.Context) error {
 	now := c.o.Env.Now()
-	return c.remember(ctx, func(s *Store, unwritten time.Duration) bool {
-		return unwritten >= rememberEvery || s.Health(now) != Up || s.Stats.GetIsStopping()
+	return c.saveHeartbeats(ctx, func(s *Store, unwritten time.Duration) bool {
+		return unwritten >= saveHeartbeatEvery || s.Health(now) != Up || s.Stats.GetIsStopping()
 	})
 }
 
-func (c *Cluster) remember(ctx context.Context, due func(s *Store, unwritten time.Duration) bool) error {
+func (c *Cluster) saveHeartbeats(ctx context.Context, due func(s *Store, unwritten time.Duration) bool) error {
 	for _, s := range c.Stores() {
 		unwritten := time.Duration(s.Meta.LastHeartbeat - s.written)
 		if s.Removed() || unwritten == 0 || !due(s, unwritten) {
@@ -76,7 +75,7 @@ func (c *Cluster) remember(ctx context.Context, due func(s *Store, unwritten tim
 	return nil
 }
 
-// Destroy removes stores for good that are lost with their disks, whatever they held.
+// Destroy turns lost stores into tombstones, even if they hold replicas.
 func (c *Cluster) Destroy(ctx context.Context, lost []uint64) error {
 	for _, id := range lost {
 		err := c.changeStore(ctx, id, func(s *Store) error {
@@ -90,8 +89,8 @@ func (c *Cluster) Destroy(ctx context.Context, lost []uint64) error {
 	return nil
 }
 
-// ForgetRemoved drops all that is known of removed stores, but for their ids: those stay
-// refused, and are never given again. It leaves stores alone that regions still name.
+// ForgetRemoved drops the records of removed stores. Their ids remain rejected and are
+// never reused. It skips the stores that regions still name, and returns both lists.
 func (c *Cluster) ForgetRemoved(ctx context.Context) (forgotten, named []uint64, err error) {
 	c.changing.Lock()
 	defer c.changing.Unlock()
@@ -111,7 +110,7 @@ func (c *Cluster) ForgetRemoved(ctx context.Context) (forgotten, named []uint64,
 	return forgotten, named, nil
 }
 
-// forget leaves a removed store that has nothing but an id. REQUIRES: c.changing.
+// forget reduces a removed store's record to its id. REQUIRES: c.changing.
 func (c *Cluster) forget(ctx context.Context, id uint64) error {
 	op, err := storeOp(&metapb.Store{Id: id, State: metapb.StoreState_Tombstone, NodeState: metapb.NodeState_Removed})
 	if err != nil {
@@ -127,7 +126,7 @@ func (c *Cluster) forget(ctx context.Context, id uint64) error {
 	return nil
 }
 
-// isForgotten tells a forgotten store from a removed one, which has a version.
+// isForgotten distinguishes a forgotten store from a removed one, which has a version.
 func isForgotten(m *metapb.Store) bool {
 	return m.State == metapb.StoreState_Tombstone && m.Version == ""
 }
@@ -139,8 +138,7 @@ func (c *Cluster) holds(store uint64) bool {
 	return t != nil && t.Regions > 0
 }
 
-// staying counts the stores but one that are up and not leaving.
-// REQUIRES: c.changing.
+// staying counts the other stores that are up and not leaving. REQUIRES: c.changing.
 func (c *Cluster) staying(but uint64) (n int) {
 	for _, s := range c.Stores() {
 		if s.Meta.Id != but && s.Health(c.o.Env.Now()) == Up && !s.Leaving() {
@@ -150,7 +148,7 @@ func (c *Cluster) staying(but uint64) (n int) {
 	return n
 }
 
-// changeStore writes a changed descriptor, and then remembers it.
+// changeStore writes a changed descriptor to storage, and then to the model.
 func (c *Cluster) changeStore(ctx context.Context, id uint64, change func(*Store) error) error {
 	c.changing.Lock()
 	defer c.changing.Unlock()

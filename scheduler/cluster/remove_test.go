@@ -14,7 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-// A store goes in three steps: it is told to, its replicas move, it is buried; each
+// A store goes in three steps: it is told to, its replicas move, it is removed; each
 // is remembered by the next term.
 func TestStoreLeavesForGood(t *testing.T) {
 	kv := storage.NewMemory()
@@ -36,21 +36,21 @@ func TestStoreLeavesForGood(t *testing.T) {
 	require.NoError(t, c.KeepStore(ctx, 3))
 	require.False(t, leaving())
 	require.NoError(t, c.RemoveStore(ctx, 3))
-	buried, err := c.Bury(ctx)
+	removed, err := c.FinishRemovals(ctx)
 	require.NoError(t, err)
-	require.Empty(t, buried, "it holds a replica")
+	require.Empty(t, removed, "it holds a replica")
 
 	require.NoError(t, c.RegionHeartbeat(report(func(r *pdpb.RegionHeartbeatRequest) {
 		r.Region.RegionEpoch.ConfVer, r.Region.Peers[2] = 5, &metapb.Peer{Id: 49, StoreId: 4}
 	})))
 	kv.BeforeCommit(func(storage.Txn) error { return errors.New("no quorum") })
-	_, err = c.Bury(ctx)
+	_, err = c.FinishRemovals(ctx)
 	require.Error(t, err)
 	require.True(t, leaving())
 	kv.BeforeCommit(nil)
-	buried, err = c.Bury(ctx)
+	removed, err = c.FinishRemovals(ctx)
 	require.NoError(t, err)
-	require.Equal(t, []uint64{3}, buried)
+	require.Equal(t, []uint64{3}, removed)
 	for _, c := range []*cluster.Cluster{c, load(t, kv)} {
 		s, err := c.Store(3)
 		require.NoError(t, err)
@@ -99,7 +99,7 @@ func TestAForgottenStoreStaysRefused(t *testing.T) {
 	forgotten, named, err := c.ForgetRemoved(ctx)
 	require.NoError(t, err)
 	require.Empty(t, append(forgotten, named...), "it leaves, and is not removed yet")
-	_, err = c.Bury(ctx)
+	_, err = c.FinishRemovals(ctx)
 	require.NoError(t, err)
 	require.NoError(t, c.Destroy(ctx, []uint64{3}))
 
@@ -145,12 +145,12 @@ func TestTheNextTermKnowsWhenAStoreWasHeard(t *testing.T) {
 		last = world.Now()
 		_, err := c.StoreHeartbeat(&pdpb.StoreStats{StoreId: 3})
 		require.NoError(t, err)
-		require.NoError(t, c.Remember(ctx))
+		require.NoError(t, c.SaveHeartbeats(ctx))
 	}
 	require.Equal(t, 36, writes, "the first, and one in five minutes")
 	for range 60 {
 		world.Advance(time.Second)
-		require.NoError(t, c.Remember(ctx))
+		require.NoError(t, c.SaveHeartbeats(ctx))
 	}
 	require.Equal(t, 37, writes, "when it has fallen silent")
 	s, err := load(t, kv).Store(3)

@@ -18,11 +18,11 @@ const (
 	saveRegions = storage.MaxTxnOps
 	saveBytes   = 1 << 20
 
-	savePatience = time.Second // after a failure, and with the last write of a term
+	savePatience = time.Second // pause after a failure; time-out of a term's last write
 )
 
-// saver writes regions behind the heartbeats that changed them. It keeps the
-// newest descriptor of each region only, so it holds at most one a region.
+// saver writes changed regions in the background. It keeps only the newest descriptor of
+// each region, which bounds its memory.
 type saver struct {
 	kv  storage.KV
 	env env.Env
@@ -108,7 +108,7 @@ func (s *saver) take() (batch map[uint64]*metapb.Region, ops []storage.Op, err e
 	return batch, ops, nil
 }
 
-// putBack keeps what was not written, unless it has changed again.
+// putBack marks the regions of a failed write as dirty, unless they have changed again.
 func (s *saver) putBack(batch map[uint64]*metapb.Region) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -10,15 +10,14 @@ import (
 // maxSplits limits how many regions one split may make.
 const maxSplits = 10_000
 
-// CheckSplit says why a region may not be given ids for a split. One that is
-// newer than what is known may: it has been split or moved a moment ago, and its
-// report is on the way.
+// CheckSplit returns an error if a region may not get ids for a split. It accepts a region
+// that is newer than the model, because its report may still be in transit.
 func (c *Cluster) CheckSplit(r *metapb.Region, count uint32) error {
 	if err := checkDescriptor(r); err != nil {
 		return err
 	}
 	if count == 0 || count > maxSplits {
-		return &BadRegion{Region: r.Id, Why: fmt.Sprintf("%d new regions are not between 1 and %d", count, maxSplits)}
+		return &BadRegion{Region: r.Id, Why: fmt.Sprintf("%d new regions requested, must be between 1 and %d", count, maxSplits)}
 	}
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -41,9 +40,8 @@ func (c *Cluster) CheckSplit(r *metapb.Region, count uint32) error {
 	return nil
 }
 
-// ReportSplit takes in all regions that a split has made, from left to right, so
-// that no look-up falls into the time between their first heartbeats. What is
-// known already, or newer, stays.
+// ReportSplit records all parts of a split at once, so that look-ups find no gap between
+// their first heartbeats. The parts must be in key order. Equal or newer records stay.
 func (c *Cluster) ReportSplit(parts []*metapb.Region) error {
 	if err := checkParts(parts); err != nil {
 		return err
@@ -58,16 +56,16 @@ func (c *Cluster) ReportSplit(parts []*metapb.Region) error {
 			return err
 		}
 	}
-	for _, r := range c.heirs(parts) {
-		// A part that is refused has been heard of since.
+	for _, r := range c.changedParts(parts) {
+		// An error means that a newer report has arrived.
 		_, _ = c.put(r)
 	}
 	return nil
 }
 
-// heirs are the parts that are news. The one that goes on under the old id keeps
-// its leader. REQUIRES: c.mu.
-func (c *Cluster) heirs(parts []*metapb.Region) (news []*Region) {
+// changedParts returns the parts that differ from the model. The part with the old id
+// keeps its leader. REQUIRES: c.mu.
+func (c *Cluster) changedParts(parts []*metapb.Region) (changed []*Region) {
 	for _, m := range parts {
 		r := &Region{Meta: m, Seen: c.o.Env.Now()}
 		if old := c.regions.byID[m.Id]; old != nil {
@@ -76,12 +74,12 @@ func (c *Cluster) heirs(parts []*metapb.Region) (news []*Region) {
 			}
 			r.Leader, r.Term = peer(m, old.Leader), old.Term
 		}
-		news = append(news, r)
+		changed = append(changed, r)
 	}
-	return news
+	return changed
 }
 
-// checkParts finds what cannot be the outcome of one split.
+// checkParts rejects parts that cannot result from one split.
 func checkParts(parts []*metapb.Region) error {
 	if len(parts) < 2 || len(parts) > maxSplits+1 {
 		return &BadRegion{Why: fmt.Sprintf("a split into %d regions", len(parts))}
@@ -97,7 +95,7 @@ func checkParts(parts []*metapb.Region) error {
 		case len(left.EndKey) == 0 || !bytes.Equal(left.EndKey, m.StartKey):
 			return &BadRegion{Region: m.Id, Why: "does not begin where the part before it ends"}
 		case left.RegionEpoch.Version != m.RegionEpoch.Version:
-			return &BadRegion{Region: m.Id, Why: "has another version than the part before it"}
+			return &BadRegion{Region: m.Id, Why: "has a different version from the part before it"}
 		}
 	}
 	return nil

@@ -12,20 +12,20 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 )
 
-// DefaultVersion is what a store without a version counts as. Clients choose
-// their protocol by it.
+// DefaultVersion is assumed for a store that reports no version. Clients choose their
+// protocol by a store's version.
 const DefaultVersion = "8.1.0"
 
-// When a store that is silent counts as what.
+// How long a store must be silent to count as disconnected or down.
 const (
 	DisconnectedAfter = 20 * time.Second
 	DownAfter         = 30 * time.Minute
 )
 
-// Health is how recently a store was heard of.
+// Health classifies a store by the age of its last heartbeat.
 type Health string
 
-// The healths of a store.
+// The values of Health.
 const (
 	Up           Health = "Up"
 	Disconnected Health = "Disconnected"
@@ -39,14 +39,13 @@ type Store struct {
 	Stats *pdpb.StoreStats // nil before the first heartbeat
 	Seen  time.Time        // registration, newest heartbeat, or the beginning of this term
 
-	// Damaged are the ids of its peers that it has reported as damaged, as far as
-	// they still are its peers when it does.
+	// Damaged holds the ids of the current peers that the store reported as damaged.
 	Damaged []uint64
 
 	written int64 // Meta.LastHeartbeat as it is in storage
 }
 
-// Health of the store at a time.
+// Health returns the store's health at the given time.
 func (s *Store) Health(now time.Time) Health {
 	switch silent := now.Sub(s.Seen); {
 	case s.Removed():
@@ -59,37 +58,37 @@ func (s *Store) Health(now time.Time) Health {
 	return Up
 }
 
-// Registered reports whether the store has said where it is.
+// Registered reports whether the store has registered an address.
 func (s *Store) Registered() bool { return s.Meta.Address != "" }
 
-// Removed says whether the store is gone for good.
+// Removed reports whether the store was removed permanently.
 func (s *Store) Removed() bool {
 	return s.Meta.State == metapb.StoreState_Tombstone || s.Meta.NodeState == metapb.NodeState_Removed
 }
 
-// Leaving says whether the store is to lose its replicas.
+// Leaving reports whether the store is being removed.
 func (s *Store) Leaving() bool {
 	return s.Meta.State == metapb.StoreState_Offline || s.Meta.NodeState == metapb.NodeState_Removing
 }
 
-// registered is the descriptor that is kept when a store registers: what the
-// store says about itself, and what the scheduler knows better.
-func registered(said *metapb.Store, known *Store) (*metapb.Store, error) {
-	if err := checkRegistration(said); err != nil {
+// registered returns the descriptor to keep after a registration: the store's own, merged
+// with the fields that the scheduler maintains.
+func registered(sent *metapb.Store, known *Store) (*metapb.Store, error) {
+	if err := checkRegistration(sent); err != nil {
 		return nil, err
 	}
-	m := *said
+	m := *sent
 	m.State, m.NodeState, m.PhysicallyDestroyed = metapb.StoreState_Up, metapb.NodeState_Serving, false
 	m.LastHeartbeat = 0
 	if m.Version == "" {
 		m.Version = DefaultVersion
 	}
-	m.Labels = slices.Clone(said.Labels)
+	m.Labels = slices.Clone(sent.Labels)
 	if known != nil {
 		m.State, m.NodeState = known.Meta.State, known.Meta.NodeState
 		m.LastHeartbeat = known.Meta.LastHeartbeat
-		m.Labels = mergeLabels(known.Meta.Labels, said.Labels)
-		m.XXX_unrecognized = withPosition(said, known.Meta.XXX_unrecognized)
+		m.Labels = mergeLabels(known.Meta.Labels, sent.Labels)
+		m.XXX_unrecognized = withPosition(sent, known.Meta.XXX_unrecognized)
 	}
 	return &m, nil
 }
@@ -114,7 +113,7 @@ func checkRegistration(s *metapb.Store) error {
 	}
 	if s.Version != "" {
 		if _, err := semver.NewVersion(strings.TrimPrefix(s.Version, "v")); err != nil {
-			return bad("version %q is not like 8.1.0", s.Version)
+			return bad("version %q is not of the form 8.1.0", s.Version)
 		}
 	}
 	for _, l := range s.Labels {
@@ -130,18 +129,18 @@ var (
 	labelValue = regexp.MustCompile(`^([-A-Za-z0-9_./]{1,256})?$`)
 )
 
-// mergeLabels lays new labels over known ones; keys are equal regardless of case.
-func mergeLabels(known, said []*metapb.StoreLabel) []*metapb.StoreLabel {
-	merged := slices.Clone(said)
+// mergeLabels overrides known labels with new ones. Keys are case-insensitive.
+func mergeLabels(known, sent []*metapb.StoreLabel) []*metapb.StoreLabel {
+	merged := slices.Clone(sent)
 	for _, l := range known {
-		if !slices.ContainsFunc(said, func(s *metapb.StoreLabel) bool { return strings.EqualFold(s.Key, l.Key) }) {
+		if !slices.ContainsFunc(sent, func(s *metapb.StoreLabel) bool { return strings.EqualFold(s.Key, l.Key) }) {
 			merged = append(merged, l)
 		}
 	}
 	return merged
 }
 
-// addresses are the names under which a store is dialled.
+// addresses returns the store's client and peer addresses.
 func addresses(s *metapb.Store) []string {
 	if s.PeerAddress == "" {
 		return []string{s.Address}
@@ -149,7 +148,7 @@ func addresses(s *metapb.Store) []string {
 	return []string{s.Address, s.PeerAddress}
 }
 
-// sharesAddress says whether two stores would be dialled at the same place.
+// sharesAddress reports whether two stores have an address in common.
 func sharesAddress(a, b *metapb.Store) bool {
 	for _, x := range addresses(a) {
 		if slices.Contains(addresses(b), x) {

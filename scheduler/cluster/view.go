@@ -7,11 +7,11 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 )
 
-// View is the model as a decision sees it: the stores as they were at one time,
-// and the regions as they are known.
+// View is the input of a scheduling decision. Its stores and tallies are fixed at
+// creation; its regions are read from the live model.
 type View struct {
 	Now      time.Time
-	Replicas int      // how many voters a region is to have
+	Replicas int      // the configured number of voters of a region
 	Stores   []*Store // by id, removed ones included
 
 	tally   map[uint64]Tally
@@ -21,12 +21,12 @@ type View struct {
 	}
 }
 
-// Tally is what a store carries.
+// Tally counts a store's replicas and leaders.
 type Tally struct {
 	Regions, Leaders int
 }
 
-// View is the model now.
+// View returns a view of the current model.
 func (c *Cluster) View() *View {
 	v := &View{Now: c.o.Env.Now(), Replicas: int(c.o.MaxReplicas), Stores: c.Stores(), tally: make(map[uint64]Tally), regions: c}
 	c.mu.RLock()
@@ -37,31 +37,31 @@ func (c *Cluster) View() *View {
 	return v
 }
 
-// NewView is a model of given stores and regions that do not overlap.
+// NewView returns a view of the given stores and non-overlapping regions.
 func NewView(now time.Time, replicas int, stores []*Store, regions ...*Region) (*View, error) {
-	still := &stillLife{newRegionTree()}
-	v := &View{Now: now, Replicas: replicas, Stores: stores, tally: make(map[uint64]Tally), regions: still}
+	fixed := &fixedRegions{newRegionTree()}
+	v := &View{Now: now, Replicas: replicas, Stores: stores, tally: make(map[uint64]Tally), regions: fixed}
 	for _, r := range regions {
 		if err := checkDescriptor(r.Meta); err != nil {
 			return nil, err
 		}
-		if _, err := still.put(r); err != nil {
+		if _, err := fixed.put(r); err != nil {
 			return nil, err
 		}
 	}
-	for id, l := range still.tally {
+	for id, l := range fixed.tally {
 		v.tally[id] = *l
 	}
 	return v, nil
 }
 
-// stillLife is a model in which nothing happens any more.
-type stillLife struct{ *regionTree }
+// fixedRegions is a set of regions that never changes.
+type fixedRegions struct{ *regionTree }
 
-func (s *stillLife) Region(id uint64) *Region    { return s.byID[id] }
-func (s *stillLife) RegionAt(key []byte) *Region { return s.at(key) }
+func (s *fixedRegions) Region(id uint64) *Region    { return s.byID[id] }
+func (s *fixedRegions) RegionAt(key []byte) *Region { return s.at(key) }
 
-// Store finds a store, nil if it is unknown.
+// Store returns a store, nil if it is unknown.
 func (v *View) Store(id uint64) *Store {
 	i, found := slices.BinarySearchFunc(v.Stores, id, func(s *Store, id uint64) int {
 		switch {
@@ -78,7 +78,7 @@ func (v *View) Store(id uint64) *Store {
 	return v.Stores[i]
 }
 
-// Health of a store; one that is unknown is a tombstone.
+// Health returns a store's health, or Tombstone if the store is unknown.
 func (v *View) Health(id uint64) Health {
 	if s := v.Store(id); s != nil {
 		return s.Health(v.Now)
@@ -86,32 +86,31 @@ func (v *View) Health(id uint64) Health {
 	return Tombstone
 }
 
-// Stopping says whether a store has said that it is about to stop. When it is back,
-// it says otherwise.
+// Stopping reports whether a store's last heartbeat announced a shutdown.
 func (v *View) Stopping(id uint64) bool {
 	s := v.Store(id)
 	return s != nil && s.Stats.GetIsStopping()
 }
 
-// slowScore is the score from which on a store is slow, for clients too.
+// slowScore is the lowest score of a slow store. Clients use the same threshold.
 const slowScore = 80
 
-// Slow says whether a store has a slow disk, as it has reported itself.
+// Slow reports whether a store has reported a slow disk.
 func (v *View) Slow(id uint64) bool {
 	s := v.Store(id)
 	return s != nil && s.Stats.GetSlowScore() >= slowScore
 }
 
-// Tally of a store.
+// Tally returns a store's counts.
 func (v *View) Tally(store uint64) Tally { return v.tally[store] }
 
 // Region finds a region by its id, nil if it is unknown.
 func (v *View) Region(id uint64) *Region { return v.regions.Region(id) }
 
-// RegionAt finds the region that holds a key, nil in a gap.
+// RegionAt returns the region that holds a key, nil in a gap.
 func (v *View) RegionAt(key []byte) *Region { return v.regions.RegionAt(key) }
 
-// Damaged says whether a store has reported a replica as damaged.
+// Damaged reports whether a store has reported a replica as damaged.
 func (v *View) Damaged(p *metapb.Peer) bool {
 	s := v.Store(p.GetStoreId())
 	return s != nil && slices.Contains(s.Damaged, p.GetId())

@@ -16,30 +16,30 @@ import (
 )
 
 const (
-	// patrolRegions are looked at in one go.
+	// patrolRegions is the number of regions that one patrol checks.
 	patrolRegions = 128
 
-	// tickEvery is how often operators of silent regions are looked at.
+	// tickEvery is how often operators of silent regions are checked.
 	tickEvery = time.Second
 )
 
-// Options is what a Coordinator is made of.
+// Options configures a Coordinator.
 type Options struct {
 	Cluster *cluster.Cluster
 
 	// NewID yields an id for a peer.
 	NewID func(context.Context) (uint64, error)
 
-	// Send hands a command to the store of its target peer. It must not block, and
-	// may lose it.
+	// Send sends a command to the store of its target peer. It must not block, and may
+	// drop the command.
 	Send func(*pdpb.RegionHeartbeatResponse)
 
-	// Ended is told of every operator that has ended; it must not block. May be nil.
+	// Ended, if not nil, is called for every operator that ends. It must not block.
 	Ended func(operator.Record)
 
-	Repair      bool          // whether replicas are repaired without being asked
-	DownAfter   time.Duration // how long a replica may be away
-	PatrolEvery time.Duration // the pause between looks at some regions
+	Repair      bool          // whether replicas are repaired automatically
+	DownAfter   time.Duration // how long a replica may be unreachable
+	PatrolEvery time.Duration // the pause between patrols
 	Limits      operator.Limits
 
 	Env    env.Env
@@ -54,12 +54,12 @@ type Coordinator struct {
 	ctl      *operator.Controller
 	recovery recovery.Controller
 
-	// Only Run's.
-	at     []byte // where the patrol goes on
+	// Used only by Run.
+	at     []byte // the start key of the next patrol
 	ticked time.Time
 }
 
-// New makes one; Run must be called for anything to happen by itself.
+// New returns a Coordinator. Patrols and time-outs require Run.
 func New(o Options) *Coordinator {
 	return &Coordinator{o: o, ctl: operator.NewController(o.Limits)}
 }
@@ -107,32 +107,31 @@ func (c *Coordinator) patrol(ctx context.Context) {
 	}
 }
 
-// tick looks after operators whose regions are silent, and stores that have become
-// empty.
+// tick advances the operators of silent regions, removes drained stores and saves heartbeat times.
 func (c *Coordinator) tick(ctx context.Context) {
 	v := c.o.Cluster.View()
 	c.mu.Lock()
 	commands := c.ctl.Tick(v)
 	ended := c.ctl.News()
 	c.mu.Unlock()
-	c.tell(ended)
+	c.reportEnded(ended)
 	for _, command := range commands {
 		c.o.Send(command)
 	}
-	buried, err := c.o.Cluster.Bury(ctx)
-	if len(buried) > 0 {
-		c.o.Logger.Info("stores removed for good", "stores", buried)
+	removed, err := c.o.Cluster.FinishRemovals(ctx)
+	if len(removed) > 0 {
+		c.o.Logger.Info("stores removed permanently", "stores", removed)
 	}
 	if err != nil && ctx.Err() == nil {
 		c.o.Logger.Warn("store not removed, trying again", "err", err)
 	}
-	if err := c.o.Cluster.Remember(ctx); err != nil && ctx.Err() == nil {
-		c.o.Logger.Warn("it is not written when a store was heard last, trying again", "err", err)
+	if err := c.o.Cluster.SaveHeartbeats(ctx); err != nil && ctx.Err() == nil {
+		c.o.Logger.Warn("cannot save the time of a store's last heartbeat, trying again", "err", err)
 	}
 }
 
-// Observe looks at a region that has just reported and sends its leader the next
-// command, if there is one.
+// Observe checks a region that has just reported and sends its leader the next command, if
+// there is one.
 func (c *Coordinator) Observe(region uint64) {
 	if !c.held(region) {
 		return
@@ -142,7 +141,7 @@ func (c *Coordinator) Observe(region uint64) {
 	command := c.ctl.Observe(v, region)
 	ended := c.ctl.News()
 	c.mu.Unlock()
-	c.tell(ended)
+	c.reportEnded(ended)
 	if command != nil {
 		c.o.Send(command)
 	}
@@ -159,7 +158,7 @@ func (c *Coordinator) add(o *operator.Operator) (operator.Record, error) {
 		record, err = c.ctl.Find(o.Region)
 	}
 	c.mu.Unlock()
-	c.tell(ended)
+	c.reportEnded(ended)
 	if err != nil {
 		return operator.Record{}, err
 	}
@@ -170,7 +169,7 @@ func (c *Coordinator) add(o *operator.Operator) (operator.Record, error) {
 	return record, nil
 }
 
-func (c *Coordinator) tell(ended []operator.Record) {
+func (c *Coordinator) reportEnded(ended []operator.Record) {
 	for _, r := range ended {
 		c.o.Logger.Info("operator ended", "operator", r.Name, "region", r.Region, "origin", r.Origin.String(),
 			"status", r.Status.String(), "why", r.End, "took", r.Ended.Sub(r.Began))
@@ -192,29 +191,29 @@ func (c *Coordinator) incoming(store uint64) int {
 	return c.ctl.Incoming(store)
 }
 
-// Merging says whether a region is in a merge, as source or target: it must not
-// split meanwhile.
+// Merging reports whether a region is in a merge, as source or target: it must not split
+// meanwhile.
 func (c *Coordinator) Merging(region uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.ctl.Merging(region)
 }
 
-// Find is the newest operator of a region.
+// Find returns the newest operator of a region.
 func (c *Coordinator) Find(region uint64) (operator.Record, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.ctl.Find(region)
 }
 
-// Running lists what is under way.
+// Running returns the running operators.
 func (c *Coordinator) Running() []operator.Record {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.ctl.Running()
 }
 
-// Ended lists what has ended, the oldest first.
+// Ended returns the recently ended operators, oldest first.
 func (c *Coordinator) Ended() []operator.Record {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -227,6 +226,6 @@ func (c *Coordinator) Cancel(region uint64) error {
 	err := c.ctl.Cancel(region, "by hand", c.o.Env.Now())
 	ended := c.ctl.News()
 	c.mu.Unlock()
-	c.tell(ended)
+	c.reportEnded(ended)
 	return err
 }

@@ -141,11 +141,11 @@ func (f *fleet) whole() {
 	for _, r := range f.model.Scan(nil, nil, 0) {
 		require.Equal(f.t, end, append([]byte{}, r.Meta.StartKey...), "the regions tile")
 		end = append([]byte{}, r.Meta.EndKey...)
-		wish := operator.WishOf(r)
-		require.Len(f.t, wish.Voters, 3, r.Meta)
-		require.Empty(f.t, wish.Learners, r.Meta)
+		goal := operator.GoalOf(r)
+		require.Len(f.t, goal.Voters, 3, r.Meta)
+		require.Empty(f.t, goal.Learners, r.Meta)
 		require.False(f.t, r.Joint())
-		for _, s := range wish.Voters {
+		for _, s := range goal.Voters {
 			require.False(f.t, f.away[s], r.Meta)
 		}
 	}
@@ -213,7 +213,7 @@ func TestUsersVerbs(t *testing.T) {
 	refused := func(want any) func(operator.Record, error) {
 		return func(_ operator.Record, err error) { t.Helper(); require.ErrorAs(t, err, want) }
 	}
-	voters := func(region uint64) []uint64 { return operator.WishOf(f.model.Region(region)).Voters }
+	voters := func(region uint64) []uint64 { return operator.GoalOf(f.model.Region(region)).Voters }
 
 	ok(f.c.TransferLeader(10, 2))
 	require.Equal(t, uint64(2), f.model.Region(10).Leader.StoreId)
@@ -293,9 +293,9 @@ func TestADrainSaysWhatItWaitsFor(t *testing.T) {
 	require.NoError(t, f.c.Cancel(10))
 
 	require.NoError(t, f.model.Destroy(t.Context(), []uint64{4}))
-	require.Equal(t, "no store is left that holds no replica of region 10 yet: add one", drain().WaitsFor)
+	require.Equal(t, "every store already holds a replica of region 10: add a store", drain().WaitsFor)
 	require.NoError(t, f.model.PutStore(t.Context(), f.store(5)))
-	require.Equal(t, "no other store can take region 10: store 5 has not told how it is yet", drain().WaitsFor)
+	require.Equal(t, "no other store can take region 10: store 5 has not sent a heartbeat yet", drain().WaitsFor)
 
 	off := newFleet(t, 4, false)
 	require.NoError(t, off.model.PutStore(t.Context(), off.store(4)))

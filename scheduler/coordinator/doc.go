@@ -1,12 +1,12 @@
-// Package coordinator is where intentions meet: it patrols the regions and asks the
-// checker about each, takes what users want, hands all of it to the operator
-// controller, and has the commands sent.
+// Package coordinator drives the scheduler's operators. It patrols the regions with the
+// checker, accepts users' requests, passes the resulting operators to the controller, and
+// sends the controller's commands.
 //
 //	patrol ─► checker ──┐
-//	users' verbs ───────┼─► operator.Controller ─► commands ─► Send
+//	user requests ──────┼─► operator.Controller ─► commands ─► Send
 //	region reports ─────┘        ▲
 //	                         Tick, every second
 //
-// A Coordinator belongs to one term. It is safe for concurrent use, and holds its
-// lock neither over a write nor over a send. It decides nothing of its own.
+// A Coordinator belongs to one term. It is safe for concurrent use, and never holds its
+// lock during a write or a send. It leaves all decisions to the packages that it calls.
 package coordinator

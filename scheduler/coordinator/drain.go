@@ -9,20 +9,20 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/operator"
 )
 
-// Drain is how far a store is that loses its replicas.
+// Drain is the progress of moving all replicas off a store.
 type Drain struct {
-	Left   int // replicas
-	Moving int // of them, those whose regions have an operator
-	Stuck  int // of them, those whose regions have no majority or no leader, and may need this store
+	Left   int // replicas still on the store
+	Moving int // replicas whose region has an operator
+	Stuck  int // replicas whose region has no majority or no leader, and may need this store
 
-	// WaitsFor is what the oldest operator does, or why nothing moves.
+	// WaitsFor describes the oldest operator's current step, or why nothing moves.
 	WaitsFor string
 
-	// Off: schedule.enable-replica-checker is off, and nothing will move.
+	// Off means that schedule.enable-replica-checker is off, and nothing will move.
 	Off bool
 }
 
-// Drain says how far a store is.
+// Drain returns the progress of a leaving store.
 func (c *Coordinator) Drain(v *cluster.View, store uint64) Drain {
 	d := Drain{Left: v.Tally(store).Regions, Off: !c.o.Repair}
 	var oldest operator.Record

@@ -10,17 +10,17 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/recovery"
 )
 
-// Recovery is how a recovery after lost majorities goes.
+// Recovery is the progress of a recovery from lost majorities.
 type Recovery struct {
 	recovery.Status
 
-	// Short counts the regions of the plan that do not have all the replicas yet that
-	// the stores which are there can give them.
+	// Short counts the recovered regions that are not yet fully replicated on the
+	// remaining stores.
 	Short int
 }
 
-// BeginRecovery gives stores up and finds out what that means. With auto that is done at
-// once; otherwise CarryRecovery does it.
+// BeginRecovery starts to plan a recovery without the lost stores. With auto the plan runs
+// as soon as it is ready; otherwise it waits for CarryRecovery.
 func (c *Coordinator) BeginRecovery(lost []uint64, auto bool) error {
 	v := c.o.Cluster.View()
 	c.mu.Lock()
@@ -36,7 +36,7 @@ func (c *Coordinator) CarryRecovery(plan string) error {
 	return c.recovery.Carry(v, plan)
 }
 
-// Recovery says how the newest one goes.
+// Recovery returns the progress of the latest recovery.
 func (c *Coordinator) Recovery() Recovery {
 	v := c.o.Cluster.View()
 	c.mu.Lock()
@@ -46,21 +46,21 @@ func (c *Coordinator) Recovery() Recovery {
 		return r
 	}
 	for _, planned := range r.Plan.Regions {
-		if known := v.Region(planned.Meta.Id); known != nil && !whole(v, known) {
+		if known := v.Region(planned.Meta.Id); known != nil && !fullyReplicated(v, known) {
 			r.Short++
 		}
 	}
 	for _, created := range r.Created {
-		if known := v.Region(created.Id); known == nil || !whole(v, known) {
+		if known := v.Region(created.Id); known == nil || !fullyReplicated(v, known) {
 			r.Short++
 		}
 	}
 	return r
 }
 
-// whole says whether a region has as many voters as the stores that are there allow, and
-// nobody else.
-func whole(v *cluster.View, r *cluster.Region) bool {
+// fullyReplicated reports whether a region has a leader, as many voters as the running
+// stores allow, and no other peers.
+func fullyReplicated(v *cluster.View, r *cluster.Region) bool {
 	stores, voters := 0, 0
 	for _, s := range v.Stores {
 		if s.Health(v.Now) == cluster.Up && !s.Leaving() {
@@ -76,8 +76,7 @@ func whole(v *cluster.View, r *cluster.Region) bool {
 	return r.Leader != nil && voters >= min(v.Replicas, stores)
 }
 
-// HearStore takes a store's heartbeat and answers with its part of a recovery, nil if
-// there is none.
+// HearStore handles a store's heartbeat and returns the store's recovery commands, or nil.
 func (c *Coordinator) HearStore(ctx context.Context, store uint64, report *pdpb.StoreReport) *pdpb.RecoveryPlan {
 	c.mu.Lock()
 	plan := c.recovery.Hear(c.o.Env.Now(), store, report, c.known)
@@ -96,8 +95,8 @@ func (c *Coordinator) known() (all []*metapb.Region) {
 	return all
 }
 
-// prepareRecovery removes the lost stores for good: from here on they are refused, so
-// nothing that they still have can contradict what is made without them.
+// prepareRecovery removes the lost stores permanently. The scheduler rejects them from
+// then on, so that their data cannot contradict the recovered regions.
 func (c *Coordinator) prepareRecovery(ctx context.Context, lost []uint64, count int) {
 	err := c.o.Cluster.Destroy(ctx, lost)
 	ids := make([]uint64, 0, count)
@@ -113,7 +112,7 @@ func (c *Coordinator) prepareRecovery(ctx context.Context, lost []uint64, count 
 		c.recovery.Fail("the lost stores could not be removed: " + err.Error())
 		return
 	}
-	c.o.Logger.Warn("stores given up for lost, regions go on without them", "stores", lost)
+	c.o.Logger.Warn("stores declared lost, regions continue without them", "stores", lost)
 	c.o.Cluster.Forget(c.recovery.Status(v.Now).Plan.Outdated(c.known()))
 	c.recovery.Prepared(v, ids)
 }

@@ -13,58 +13,58 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/schedulers"
 )
 
-// RegionNotFound: no region has this id.
+// RegionNotFound means that no region has this id.
 type RegionNotFound struct{ Region uint64 }
 
 func (e *RegionNotFound) Error() string { return fmt.Sprintf("region %d: not found", e.Region) }
 
-// TransferLeader hands the leadership of a region to a store.
+// TransferLeader transfers the leadership of a region to a store.
 func (c *Coordinator) TransferLeader(region, store uint64) (operator.Record, error) {
-	return c.want(region, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
+	return c.submit(region, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
 		return operator.NewTransfer(v, r, store)
 	})
 }
 
 // AddPeer gives a region one more replica.
 func (c *Coordinator) AddPeer(ctx context.Context, region, store uint64) (operator.Record, error) {
-	return c.want(region, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
+	return c.submit(region, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
 		if err := placement.Fit(v, r, store); err != nil {
 			return nil, err
 		}
-		wish := operator.WishOf(r)
-		wish.Voters = append(wish.Voters, store)
-		return c.build(ctx, v, "add-peer", r, wish)
+		goal := operator.GoalOf(r)
+		goal.Voters = append(goal.Voters, store)
+		return c.build(ctx, v, "add-peer", r, goal)
 	})
 }
 
-// RemovePeer takes the replica of a store away.
+// RemovePeer removes a region's replica from a store.
 func (c *Coordinator) RemovePeer(ctx context.Context, region, store uint64) (operator.Record, error) {
-	return c.want(region, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
+	return c.submit(region, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
 		if r.Peer(store) == nil {
 			return nil, &placement.NotFit{Store: store, Why: "holds no replica of the region"}
 		}
-		return c.build(ctx, v, "remove-peer", r, without(operator.WishOf(r), store))
+		return c.build(ctx, v, "remove-peer", r, without(operator.GoalOf(r), store))
 	})
 }
 
 // TransferPeer moves a replica from one store to another.
 func (c *Coordinator) TransferPeer(ctx context.Context, region, from, to uint64) (operator.Record, error) {
-	return c.want(region, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
+	return c.submit(region, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
 		if r.Peer(from) == nil {
 			return nil, &placement.NotFit{Store: from, Why: "holds no replica of the region"}
 		}
 		if err := placement.Fit(v, r, to); err != nil {
 			return nil, err
 		}
-		wish := without(operator.WishOf(r), from)
-		wish.Voters = append(wish.Voters, to)
-		return c.build(ctx, v, "transfer-peer", r, wish)
+		goal := without(operator.GoalOf(r), from)
+		goal.Voters = append(goal.Voters, to)
+		return c.build(ctx, v, "transfer-peer", r, goal)
 	})
 }
 
 // TransferRegion moves all replicas of a region to stores.
 func (c *Coordinator) TransferRegion(ctx context.Context, region uint64, stores []uint64) (operator.Record, error) {
-	return c.want(region, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
+	return c.submit(region, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
 		for _, s := range stores {
 			if r.Peer(s) != nil {
 				continue
@@ -73,20 +73,20 @@ func (c *Coordinator) TransferRegion(ctx context.Context, region uint64, stores 
 				return nil, err
 			}
 		}
-		return c.build(ctx, v, "transfer-region", r, operator.Wish{Voters: stores})
+		return c.build(ctx, v, "transfer-region", r, operator.Goal{Voters: stores})
 	})
 }
 
-// Split cuts a region, at keys or where the policy finds the middle.
+// Split splits a region at keys, or in the middle as found by the policy.
 func (c *Coordinator) Split(region uint64, policy pdpb.CheckPolicy, keys [][]byte) (operator.Record, error) {
-	return c.want(region, func(_ *cluster.View, r *cluster.Region) (*operator.Operator, error) {
+	return c.submit(region, func(_ *cluster.View, r *cluster.Region) (*operator.Operator, error) {
 		return operator.NewSplit(r, policy, keys)
 	})
 }
 
-// Merge joins a region to a neighbour.
+// Merge merges a region into an adjacent one.
 func (c *Coordinator) Merge(ctx context.Context, source, target uint64) (operator.Record, error) {
-	return c.want(source, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
+	return c.submit(source, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
 		into := v.Region(target)
 		if into == nil {
 			return nil, &RegionNotFound{target}
@@ -95,17 +95,17 @@ func (c *Coordinator) Merge(ctx context.Context, source, target uint64) (operato
 	})
 }
 
-// Scatter spreads a group of regions over the stores. It answers those for which
-// nothing could be done.
+// Scatter spreads a group of regions over the stores. It returns the regions that failed
+// and the first error.
 func (c *Coordinator) Scatter(ctx context.Context, regions []uint64) (failed []uint64, first error) {
 	group := schedulers.NewScatter(c.o.Cluster.View())
 	for _, id := range regions {
-		_, err := c.want(id, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
-			wish, change := group.Wish(r)
+		_, err := c.submit(id, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
+			goal, change := group.Goal(r)
 			if !change {
 				return nil, nil
 			}
-			return c.build(ctx, v, "scatter-region", r, wish)
+			return c.build(ctx, v, "scatter-region", r, goal)
 		})
 		if err != nil {
 			failed = append(failed, id)
@@ -117,9 +117,9 @@ func (c *Coordinator) Scatter(ctx context.Context, regions []uint64) (failed []u
 	return failed, first
 }
 
-// want makes a user's operator for a region and admits it. No operator and no
-// error: there is nothing to do.
-func (c *Coordinator) want(region uint64, plan func(*cluster.View, *cluster.Region) (*operator.Operator, error)) (operator.Record, error) {
+// submit builds and admits an operator for a user's request. plan returns nil, nil if
+// there is nothing to do.
+func (c *Coordinator) submit(region uint64, plan func(*cluster.View, *cluster.Region) (*operator.Operator, error)) (operator.Record, error) {
 	v := c.o.Cluster.View()
 	r := v.Region(region)
 	if r == nil {
@@ -133,15 +133,15 @@ func (c *Coordinator) want(region uint64, plan func(*cluster.View, *cluster.Regi
 	return c.add(o)
 }
 
-func (c *Coordinator) build(ctx context.Context, v *cluster.View, name string, r *cluster.Region, w operator.Wish) (*operator.Operator, error) {
-	o, err := operator.Build(v, name, r, w, c.newID(ctx))
+func (c *Coordinator) build(ctx context.Context, v *cluster.View, name string, r *cluster.Region, goal operator.Goal) (*operator.Operator, error) {
+	o, err := operator.Build(v, name, r, goal, c.newID(ctx))
 	if err == nil {
-		o.Then = c.then(v.Replicas, len(w.Voters))
+		o.Then = c.then(v.Replicas, len(goal.Voters))
 	}
 	return o, err
 }
 
-// then says what becomes of a region that has another number of replicas than it should.
+// then describes how the scheduler will treat a region with the wrong number of replicas.
 func (c *Coordinator) then(wanted, has int) string {
 	text := fmt.Sprintf("that makes %d replicas, and replication.max-replicas is %d", has, wanted)
 	if has == 1 {
@@ -166,9 +166,9 @@ func (c *Coordinator) newID(ctx context.Context) func() (uint64, error) {
 	return func() (uint64, error) { return c.o.NewID(ctx) }
 }
 
-// without is a wish but for one store.
-func without(w operator.Wish, store uint64) operator.Wish {
+// without removes a store from goal.
+func without(goal operator.Goal, store uint64) operator.Goal {
 	is := func(s uint64) bool { return s == store }
-	w.Voters, w.Learners = slices.DeleteFunc(w.Voters, is), slices.DeleteFunc(w.Learners, is)
-	return w
+	goal.Voters, goal.Learners = slices.DeleteFunc(goal.Voters, is), slices.DeleteFunc(goal.Learners, is)
+	return goal
 }

@@ -1,16 +1,14 @@
 // Package election decides which scheduler member leads.
 //
-// An Elector campaigns for the leader key. While it holds the key it runs one
-// function under a context that ends with the leadership; whatever only a
-// leader may do hangs on that context, and everything that function needs is
-// made anew for each term and thrown away with it.
+// An Elector campaigns for the leader key. While it holds the key, it runs one function
+// with a context that ends with the leadership. All leader-only work uses that context,
+// and its state is created for each term and discarded afterwards.
 //
-// A Leadership is one term. It is believed in two ways: Guard goes into every
-// write, so etcd refuses a deposed leader; Valid is asked before an answer
-// leaves that was not written anywhere (a timestamp), and is false from the
-// moment the lease may have ended, counted from when its last renewal was SENT.
+// A Leadership is one term, and is enforced in two ways. Guard is a condition of every
+// write, so etcd rejects a deposed leader. Valid is checked before sending a response that
+// involves no write, such as a timestamp. It is false as soon as the lease may have
+// expired, counted from when the last renewal was sent.
 //
-// What must always hold: two Leaderships are never Valid at the same time, as
-// long as clocks run at about the same speed; and a term that has ended never
-// becomes Valid again.
+// Invariants: two Leaderships are never Valid at the same time, provided that clocks run
+// at about the same speed; and a term that has ended never becomes Valid again.
 package election

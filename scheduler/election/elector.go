@@ -12,14 +12,13 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-// Options is what an Elector is made of.
+// Options configures an Elector.
 type Options struct {
 	KV    storage.KV
-	Value []byte // what the leader key says about this member
+	Value []byte // the leader key's value while this member leads
 
-	// Own tells whether a leader key was written by an earlier life of this
-	// member. It cannot be alive any more (its data directory is ours), so its
-	// lease need not be waited for.
+	// Own reports whether an earlier run of this member wrote a leader key. That run has ended,
+	// because this process holds its data directory, so its lease need not expire first.
 	Own func(value []byte) bool
 
 	Lease  time.Duration
@@ -34,11 +33,10 @@ type Elector struct {
 	leader []byte
 }
 
-// New makes an Elector that does nothing yet.
+// New returns an Elector. Call Run to campaign.
 func New(o Options) *Elector { return &Elector{o: o} }
 
-// Leader is the value of the newest leader key this member has seen; nil while
-// there is none.
+// Leader returns the value of the newest leader key this member has seen; nil while there is none.
 func (e *Elector) Leader() []byte {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -51,9 +49,8 @@ func (e *Elector) observe(leader []byte) {
 	e.leader = leader
 }
 
-// Run campaigns until ctx ends, again after every lost term. lead runs while
-// this member leads and returns soon after its context ends; when it returns
-// by itself, the leadership is given up.
+// Run campaigns until ctx ends, and again after every lost term. It calls lead for each term. lead
+// must return soon after its context ends; if it returns earlier, the member resigns.
 func (e *Elector) Run(ctx context.Context, lead func(ctx context.Context, l *Leadership) error) {
 	const patience = 200 * time.Millisecond
 	for ctx.Err() == nil {
@@ -68,7 +65,7 @@ func (e *Elector) Run(ctx context.Context, lead func(ctx context.Context, l *Lea
 	}
 }
 
-// campaign returns once the leader key is ours.
+// campaign returns once this member holds the leader key.
 func (e *Elector) campaign(ctx context.Context) (*Leadership, error) {
 	for {
 		item, err := e.o.KV.Get(ctx, storage.LeaderPath)
@@ -95,7 +92,7 @@ func (e *Elector) campaign(ctx context.Context) (*Leadership, error) {
 	}
 }
 
-// claim writes the leader key if nobody was faster.
+// claim writes the leader key if it is still absent.
 func (e *Elector) claim(ctx context.Context) (*Leadership, error) {
 	sent := e.o.Env.Now()
 	lease, err := e.o.KV.Grant(ctx, e.o.Lease)
@@ -119,7 +116,7 @@ func (e *Elector) claim(ctx context.Context) (*Leadership, error) {
 	return term, nil
 }
 
-// dropKey deletes a leader key, unless it has changed hands meanwhile.
+// dropKey deletes the leader key if it is still at the given revision.
 func (e *Elector) dropKey(ctx context.Context, revision int64) error {
 	_, err := e.o.KV.Commit(ctx, storage.Txn{
 		If:   []storage.Cond{{Key: storage.LeaderPath, Revision: revision}},
@@ -153,12 +150,12 @@ func (e *Elector) serve(ctx context.Context, term *Leadership, lead func(context
 	resign()
 	tasks.Wait()
 	e.observe(nil)
-	e.revoke(ctx, term.lease) // takes our key with it, and no other
+	e.revoke(ctx, term.lease) // deletes only this term's key
 	return err
 }
 
-// renewer keeps the lease. It gives up when the lease has ended, or when no
-// renewal came back for as long as the lease holds.
+// renewer returns a task that renews the lease. The task ends when the lease is gone, or
+// when no renewal succeeded within the lease's duration.
 func (e *Elector) renewer(term *Leadership) func(context.Context) error {
 	pause := term.ttl / 3
 	return func(ctx context.Context) error {
@@ -180,7 +177,7 @@ func (e *Elector) renewer(term *Leadership) func(context.Context) error {
 	}
 }
 
-// watcher ends when the leader key is not ours any more.
+// watcher returns a task that ends when the leader key changes.
 func (e *Elector) watcher(term *Leadership) func(context.Context) error {
 	return func(ctx context.Context) error {
 		if err := e.o.KV.AwaitChange(ctx, storage.LeaderPath, term.guard.Revision); err != nil {
@@ -190,11 +187,11 @@ func (e *Elector) watcher(term *Leadership) func(context.Context) error {
 	}
 }
 
-// revoke lets the next leader start at once; when it fails the lease runs out.
+// revoke lets the next leader start at once. If it fails, the lease expires.
 func (e *Elector) revoke(ctx context.Context, lease storage.Lease) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
 	if err := lease.Revoke(ctx); err != nil {
-		e.o.Logger.Warn("leader lease not revoked, it runs out by itself", "err", err)
+		e.o.Logger.Warn("leader lease not revoked, it will expire", "err", err)
 	}
 }

@@ -16,14 +16,14 @@ type Leadership struct {
 
 	mu    sync.Mutex
 	until time.Time // monotonic: the lease holds at least until then
-	over  bool      // never goes back
+	over  bool      // never reset
 }
 
-// Guard is the condition under which this term may write.
+// Guard returns the condition under which this term may write.
 func (l *Leadership) Guard() storage.Cond { return l.guard }
 
-// Valid says whether nobody else can lead yet. Ask AFTER making an answer and
-// before it leaves: the term may have ended while it was made.
+// Valid reports whether this member is certainly still the leader. Call it after computing
+// a response and before sending it, because the term may end during the computation.
 func (l *Leadership) Valid() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -1,18 +1,18 @@
-// Package health judges the cluster: from its stores and regions it makes one sentence,
-// counts over all regions, and a list of the regions that need attention.
+// Package health assesses the cluster. From its stores and regions it computes a summary
+// sentence, counts over all regions, and a list of the regions that need attention.
 //
-// It is the only place that judges. The scheduler serves its Report over HTTP, and
-// `flotilla status`, the metrics and /readyz?verbose show it. The package is pure: the same
-// State gives the same Report, in the same order.
+// No other package assesses health. The scheduler serves the Report over HTTP, and
+// `flotilla status`, the metrics and /readyz?verbose show it. The package is pure: the
+// same State gives the same Report, in the same order.
 //
-// A replica counts if its store is up, its leader hears of it, and it is neither damaged nor
-// waiting for a snapshot. Learners do not vote and do not count. The replicas of a store that
-// is leaving the cluster count until they have moved.
+// A replica counts if its store is up, its leader hears from it, and it is neither damaged
+// nor waiting for a snapshot. Learners do not count. The replicas of a leaving store count
+// until they have moved.
 //
-// A leader counts while its store is heard and the others could elect it, unless it has not
-// reported for long: stores that reach the scheduler may not reach each other.
+// A leader counts while its store sends heartbeats, a majority could elect it, and it has
+// reported recently. The last condition is needed because stores that reach the scheduler
+// may not reach each other.
 //
-// A scheduler that has just begun to lead knows stores and regions from its database only.
-// Until they have reported, or have had the time to, the Report says Starting and calls
-// nothing down.
+// A newly elected scheduler knows stores and regions only from its database. Until they have
+// reported or had time to, the Report has Starting set and does not count them as down.
 package health

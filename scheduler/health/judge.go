@@ -22,7 +22,7 @@ type State struct {
 	Regions      iter.Seq[*cluster.Region] // in the order of their keys
 }
 
-// Judge reports how the cluster is.
+// Judge returns the health report for a state.
 func Judge(s State) *Report {
 	j := &judgment{state: &s, stores: make(map[uint64]*Store), damaged: make(map[uint64][]uint64)}
 	j.early = s.Now.Sub(s.Began) <= cluster.DisconnectedAfter
@@ -47,8 +47,8 @@ const (
 	// electedWithin is how long a region that a split has made may be without a leader.
 	electedWithin = 10 * time.Second
 
-	// reportedWithin is how long a leader may be silent: three times as long as one is whose
-	// region sleeps. One that has lost its majority cannot say so, and its store may be up.
+	// reportedWithin is how long a leader may be silent: three report intervals of a hibernating
+	// region. A leader that has lost its majority stops reporting, although its store may be up.
 	reportedWithin = 15 * time.Minute
 )
 
@@ -121,18 +121,18 @@ func (j *judgment) region(r *cluster.Region) {
 	}
 	leader := j.stores[r.Leader.GetStoreId()]
 	if leader != nil && (leader.State == Disconnected || silent > reportedWithin || !outgoing.elect() || !incoming.elect()) {
-		leader = nil // a store that stops leads what it has not handed on yet
+		leader = nil // a stopping store still leads the regions that it has not transferred
 	}
 	if leader != nil {
 		leader.Leaders++
 	}
-	if ill := j.illness(leader, outgoing, incoming); ill != none {
-		j.mark(r, ill, leader, incoming.well)
+	if worst := j.countProblems(leader, outgoing, incoming); worst != none {
+		j.mark(r, worst, leader, incoming.well)
 	}
 }
 
-// illness counts what is wrong with a region, and returns the worst of it.
-func (j *judgment) illness(leader *Store, outgoing, incoming voters) (worst severity) {
+// countProblems counts a region's problems and returns the worst.
+func (j *judgment) countProblems(leader *Store, outgoing, incoming voters) (worst severity) {
 	c := &j.report.Counts
 	worst = none
 	commits := outgoing.commit() && incoming.commit()
@@ -168,7 +168,7 @@ func (v *voters) add(c condition) {
 func (v *voters) elect() bool  { return 2*v.alive > v.all }
 func (v *voters) commit() bool { return 2*v.well > v.all }
 
-// condition is what keeps a replica from being counted on.
+// condition is the state of one replica.
 type condition int
 
 const (

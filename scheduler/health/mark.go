@@ -14,7 +14,7 @@ import (
 // MaxMarked is how many regions a Report lists.
 const MaxMarked = 100
 
-// severity orders what can be wrong with a region, the worst first.
+// severity orders a region's problems, worst first.
 type severity int
 
 const (
@@ -24,7 +24,7 @@ const (
 	none
 )
 
-// Problem is what is wrong with a region.
+// Problem names the reason that a region needs attention.
 type Problem string
 
 // The problems of a region.
@@ -36,7 +36,7 @@ const (
 
 var severities = [...]Problem{noMajority: NoMajority, noLeader: NoLeader, short: Short}
 
-// Region needs attention.
+// Region describes a region that needs attention.
 type Region struct {
 	ID       uint64   `json:"id"`
 	StartKey string   `json:"start_key"` // in hexadecimal
@@ -47,12 +47,12 @@ type Region struct {
 	Stores   []uint64 `json:"stores"`
 }
 
-// mark lists a region, with what is wrong with each of its replicas.
-func (j *judgment) mark(r *cluster.Region, ill severity, leader *Store, replicas int) {
-	if len(j.marked[ill]) == MaxMarked {
+// mark lists a region with the problems of its replicas.
+func (j *judgment) mark(r *cluster.Region, worst severity, leader *Store, replicas int) {
+	if len(j.marked[worst]) == MaxMarked {
 		return
 	}
-	m := Region{ID: r.ID(), StartKey: hexKey(r.Meta.StartKey), EndKey: hexKey(r.Meta.EndKey), Problem: severities[ill]}
+	m := Region{ID: r.ID(), StartKey: hexKey(r.Meta.StartKey), EndKey: hexKey(r.Meta.EndKey), Problem: severities[worst]}
 	if leader != nil {
 		m.Leader = leader.ID
 	}
@@ -70,7 +70,7 @@ func (j *judgment) mark(r *cluster.Region, ill severity, leader *Store, replicas
 		why = append(why, fmt.Sprintf("no leader has reported for %v", silent.Round(time.Minute)))
 	}
 	m.Why = strings.Join(why, ", ")
-	j.marked[ill] = append(j.marked[ill], m)
+	j.marked[worst] = append(j.marked[worst], m)
 }
 
 func hexKey(k []byte) string { return strings.ToUpper(hex.EncodeToString(k)) }

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Report says how a cluster is. Programs read it as JSON.
+// Report describes a cluster's health. Programs read it as JSON.
 type Report struct {
 	Healthy  bool     `json:"healthy"`
 	Starting bool     `json:"starting"` // the scheduler has just begun to lead, and waits for first reports
@@ -13,10 +13,10 @@ type Report struct {
 	Replicas int      `json:"replicas"` // of each region
 	Counts   Counts   `json:"counts"`
 	Stores   []Store  `json:"stores"`         // by id, without removed ones
-	Marked   []Region `json:"marked_regions"` // those that need attention, the worst first; MaxMarked at most
+	Marked   []Region `json:"marked_regions"` // regions that need attention, worst first; at most MaxMarked
 }
 
-// Counts are over all stores and regions.
+// Counts holds totals over all stores and regions.
 type Counts struct {
 	Stores          int `json:"stores"`
 	StoresDown      int `json:"stores_down"`
@@ -29,7 +29,7 @@ type Counts struct {
 	Gaps            int `json:"unknown_ranges"`            // ranges of keys for which no region is known
 }
 
-// Store is how one store is.
+// Store describes one store's health.
 type Store struct {
 	ID         uint64     `json:"id"`
 	Addr       string     `json:"addr"`
@@ -38,20 +38,20 @@ type Store struct {
 	State      StoreState `json:"state"`
 	Leaving    bool       `json:"leaving"`
 	DiskFull   bool       `json:"disk_full"`
-	Busy       bool       `json:"busy"` // its disk takes as long for a write as an election
+	Busy       bool       `json:"busy"` // a disk write takes as long as an election
 	Regions    int        `json:"regions"`
 	Leaders    int        `json:"leaders"`
 	HeardAgo   string     `json:"heard_ago"`
 }
 
-// StoreState says whether a store can be counted on.
+// StoreState is a store's availability.
 type StoreState string
 
 // The states of a store.
 const (
 	Up           StoreState = "up"
 	Disconnected StoreState = "disconnected" // silent for cluster.DisconnectedAfter
-	Stopping     StoreState = "stopping"     // it has said so, and has not been heard since
+	Stopping     StoreState = "stopping"     // its last heartbeat announced a shutdown
 	Unknown      StoreState = "unknown"      // it has not reported yet to a scheduler that has just begun
 )
 
@@ -62,7 +62,7 @@ func (c *Counts) well() bool {
 	return c.StoresDown+c.StoresFull+c.WithoutMajority+c.WithoutLeader+c.Short+c.Gaps == 0
 }
 
-// sumUp says in one sentence how the cluster is.
+// sumUp sets Summary and Healthy.
 func (r *Report) sumUp(bootstrapped bool, silentStores, silentRegions int) {
 	c := &r.Counts
 	stores, regions := count(c.Stores, "store"), count(c.Regions, "region")
@@ -94,7 +94,7 @@ func (r *Report) alsoWrong() string {
 	return text
 }
 
-// leaving says how far the removal of stores is.
+// leaving describes the progress of store removals.
 func (r *Report) leaving() string {
 	if r.Counts.StoresLeaving == 0 {
 		return ""

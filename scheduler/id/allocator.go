@@ -13,21 +13,21 @@ import (
 // block is how many ids one durable write covers.
 const block = 1000
 
-// The answers of Alloc.
+// Errors returned by Alloc.
 var (
 	ErrNoCount   = errors.New("id: count is 0")
 	ErrExhausted = errors.New("id: no ids left")
 )
 
-// Allocator hands out ids for one term.
+// Allocator allocates ids for one term.
 type Allocator struct {
 	mu    sync.Mutex
-	next  uint64         // the next id to hand out
+	next  uint64         // the next id to allocate
 	bound *storage.Bound // the last id of the durable block
 }
 
-// New continues after everything that any earlier term may have handed out. kv
-// is guarded by the term's leader key.
+// New returns an Allocator that starts after every id of earlier terms. kv must be guarded
+// by the term's leader key.
 func New(ctx context.Context, kv storage.KV) (*Allocator, error) {
 	bound, err := storage.OpenBound(ctx, kv, storage.IDPath)
 	if err != nil {
@@ -36,7 +36,7 @@ func New(ctx context.Context, kv storage.KV) (*Allocator, error) {
 	return &Allocator{next: bound.Value() + 1, bound: bound}, nil
 }
 
-// Alloc hands out count consecutive ids and returns the first.
+// Alloc allocates count consecutive ids and returns the first.
 func (a *Allocator) Alloc(ctx context.Context, count uint32) (uint64, error) {
 	if count == 0 {
 		return 0, ErrNoCount
@@ -56,7 +56,7 @@ func (a *Allocator) Alloc(ctx context.Context, count uint32) (uint64, error) {
 	return first, nil
 }
 
-// Issued says whether an id may have been handed out by this or an earlier term.
+// Issued reports whether an id may have been allocated by this or an earlier term.
 func (a *Allocator) Issued(id uint64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

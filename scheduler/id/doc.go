@@ -1,7 +1,5 @@
-// Package id hands out numbers that were never handed out before: store,
-// region and peer ids come from one sequence.
+// Package id allocates unique ids. Stores, regions and peers share one sequence.
 //
-// An Allocator belongs to one term of one leader. It takes durable blocks of
-// ids from storage and gives them out from memory; what is left of a block at
-// the end of a term is lost, which costs nothing.
+// An Allocator belongs to one term of one leader. It reserves blocks of ids in storage and
+// allocates from memory. The rest of a block is skipped when the term ends, which is harmless.
 package id

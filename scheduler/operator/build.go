@@ -10,46 +10,46 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
-// Wish is what a region is to become.
-type Wish struct {
+// Goal is the desired placement of a region's replicas and leader.
+type Goal struct {
 	Voters, Learners []uint64 // stores
-	Leader           uint64   // a store of Voters; 0: whichever is easiest
+	Leader           uint64   // a store of Voters; 0 means any
 }
 
-// WishOf is the region as it is, or is becoming.
-func WishOf(r *cluster.Region) Wish {
-	w := Wish{Voters: voters(r)}
+// GoalOf returns a region's current placement, or the incoming one of a joint configuration.
+func GoalOf(r *cluster.Region) Goal {
+	goal := Goal{Voters: voters(r)}
 	for _, p := range r.Meta.Peers {
-		if !slices.Contains(w.Voters, p.StoreId) {
-			w.Learners = append(w.Learners, p.StoreId)
+		if !slices.Contains(goal.Voters, p.StoreId) {
+			goal.Learners = append(goal.Learners, p.StoreId)
 		}
 	}
-	return w
+	return goal
 }
 
-// Build makes the operator that leads from what a region is to a wish.
+// Build returns an operator that changes a region to match a goal, in this order:
 //
 //  1. New peers are added as learners and catch up.
-//  2. Voters are exchanged: by a promotion or removal when it is only that, and
-//     through a joint configuration when some come and some go. A leader that goes
-//     hands over before, or in between when all voters go.
-//  3. Peers that lost their vote and are not wanted are removed.
-//  4. The wished leader takes over.
+//  2. Voters change: one at a time if they are only added or only removed, and otherwise
+//     through a joint configuration. An outgoing leader transfers leadership first, or
+//     during the joint configuration if no eligible voter remains.
+//  3. Peers that are not in the goal are removed.
+//  4. Leadership is transferred to the goal's leader.
 //
 // Every id that newID yields is used at most once.
-func Build(v *cluster.View, name string, r *cluster.Region, w Wish, newID func() (uint64, error)) (*Operator, error) {
-	steps, err := plan(v, r, w, newID)
+func Build(v *cluster.View, name string, r *cluster.Region, goal Goal, newID func() (uint64, error)) (*Operator, error) {
+	steps, err := plan(v, r, goal, newID)
 	if err != nil {
 		return nil, err
 	}
 	return newOperator(name, r, steps...), nil
 }
 
-func plan(v *cluster.View, r *cluster.Region, w Wish, newID func() (uint64, error)) ([]Step, error) {
-	if err := checkWish(v, r, w); err != nil {
+func plan(v *cluster.View, r *cluster.Region, goal Goal, newID func() (uint64, error)) ([]Step, error) {
+	if err := checkGoal(v, r, goal); err != nil {
 		return nil, err
 	}
-	p := &planner{view: v, region: r, wish: w, leader: r.Leader.GetStoreId()}
+	p := &planner{view: v, region: r, goal: goal, leader: r.Leader.GetStoreId()}
 	if err := p.compare(newID); err != nil {
 		return nil, err
 	}
@@ -58,26 +58,26 @@ func plan(v *cluster.View, r *cluster.Region, w Wish, newID func() (uint64, erro
 	for _, peer := range p.gone {
 		p.step(&RemovePeer{Peer: peer})
 	}
-	if w.Leader != 0 && w.Leader != p.leader {
-		p.hand(w.Leader)
+	if goal.Leader != 0 && goal.Leader != p.leader {
+		p.transfer(goal.Leader)
 	}
 	return p.steps, nil
 }
 
-func checkWish(v *cluster.View, r *cluster.Region, w Wish) error {
-	all := slices.Concat(w.Voters, w.Learners)
+func checkGoal(v *cluster.View, r *cluster.Region, goal Goal) error {
+	all := slices.Concat(goal.Voters, goal.Learners)
 	slices.Sort(all)
 	switch {
 	case r.Leader == nil:
 		return impossible("region %d has no leader that has reported", r.ID())
 	case r.Joint():
-		return impossible("region %d is between two sets of voters", r.ID())
-	case len(w.Voters) == 0:
+		return impossible("region %d is in the middle of a membership change", r.ID())
+	case len(goal.Voters) == 0:
 		return impossible("region %d would have no voter", r.ID())
 	case len(slices.Compact(slices.Clone(all))) != len(all):
 		return impossible("region %d would have two peers on a store", r.ID())
-	case w.Leader != 0 && !slices.Contains(w.Voters, w.Leader):
-		return impossible("store %d would lead and not vote", w.Leader)
+	case goal.Leader != 0 && !slices.Contains(goal.Voters, goal.Leader):
+		return impossible("store %d cannot lead because it would not be a voter", goal.Leader)
 	}
 	for _, id := range all {
 		if v.Store(id) == nil {
@@ -91,20 +91,20 @@ func checkWish(v *cluster.View, r *cluster.Region, w Wish) error {
 type planner struct {
 	view   *cluster.View
 	region *cluster.Region
-	wish   Wish
+	goal   Goal
 	leader uint64 // the store that leads after the steps so far
 
-	adds     []*metapb.Peer // to come
-	promotes []*metapb.Peer // to vote, the new ones included
-	demotes  []*metapb.Peer // to lose their vote
-	gone     []*metapb.Peer // to go in the end, without a vote by then
-	keeps    []*metapb.Peer // vote before and after
+	adds     []*metapb.Peer // new peers
+	promotes []*metapb.Peer // peers that gain a vote, including new ones
+	demotes  []*metapb.Peer // peers that lose their vote
+	gone     []*metapb.Peer // peers to remove at the end
+	keeps    []*metapb.Peer // peers that vote before and after
 	steps    []Step
 }
 
-// compare finds what has to change.
+// compare computes the difference between the region and the goal.
 func (p *planner) compare(newID func() (uint64, error)) error {
-	for _, store := range slices.Concat(p.wish.Voters, p.wish.Learners) {
+	for _, store := range slices.Concat(p.goal.Voters, p.goal.Learners) {
 		peer := p.region.Peer(store)
 		if peer == nil {
 			id, err := newID()
@@ -114,7 +114,7 @@ func (p *planner) compare(newID func() (uint64, error)) error {
 			peer = &metapb.Peer{Id: id, StoreId: store, Role: metapb.PeerRole_Learner}
 			p.adds = append(p.adds, peer)
 		}
-		switch votes := slices.Contains(p.wish.Voters, store); {
+		switch votes := slices.Contains(p.goal.Voters, store); {
 		case votes && peer.Role == metapb.PeerRole_Voter:
 			p.keeps = append(p.keeps, peer)
 		case votes:
@@ -124,7 +124,7 @@ func (p *planner) compare(newID func() (uint64, error)) error {
 		}
 	}
 	for _, peer := range p.region.Meta.Peers {
-		if slices.Contains(p.wish.Voters, peer.StoreId) || slices.Contains(p.wish.Learners, peer.StoreId) {
+		if slices.Contains(p.goal.Voters, peer.StoreId) || slices.Contains(p.goal.Learners, peer.StoreId) {
 			continue
 		}
 		if peer.Role == metapb.PeerRole_Voter {
@@ -141,12 +141,12 @@ func (p *planner) add() {
 	}
 }
 
-// exchange changes who votes.
+// exchange adds the steps that change the voters.
 func (p *planner) exchange() {
 	leaves := slices.ContainsFunc(p.demotes, func(d *metapb.Peer) bool { return d.StoreId == p.leader })
-	heir := p.heir()
-	if leaves && heir != 0 {
-		p.hand(heir)
+	next := p.nextLeader()
+	if leaves && next != 0 {
+		p.transfer(next)
 		leaves = false
 	}
 	switch {
@@ -159,14 +159,13 @@ func (p *planner) exchange() {
 	default:
 		p.step(&EnterJoint{Promote: p.promotes, Demote: p.demotes})
 		if leaves {
-			p.hand(p.newHeir())
+			p.transfer(p.promotedLeader())
 		}
 		p.step(&LeaveJoint{Changes: uint64(len(p.promotes) + len(p.demotes))})
 	}
 }
 
-// shrink takes votes away, one after the other: from those that go by removing
-// them.
+// shrink demotes the voters that remain as learners. The others lose their vote on removal.
 func (p *planner) shrink() {
 	for _, peer := range p.demotes {
 		if !slices.Contains(p.gone, peer) {
@@ -175,13 +174,13 @@ func (p *planner) shrink() {
 	}
 }
 
-// heir is the store that can lead in place of a leader that goes: the wished one,
-// or the first that is well; 0 when none is.
-func (p *planner) heir() (first uint64) {
+// nextLeader returns the store of a remaining voter that is fit to lead: the goal's
+// leader, or else the first. It returns 0 if there is none.
+func (p *planner) nextLeader() (first uint64) {
 	for _, peer := range p.keeps {
 		switch {
 		case !p.fit(peer):
-		case peer.StoreId == p.wish.Leader:
+		case peer.StoreId == p.goal.Leader:
 			return peer.StoreId
 		case first == 0:
 			first = peer.StoreId
@@ -190,11 +189,11 @@ func (p *planner) heir() (first uint64) {
 	return first
 }
 
-// newHeir is the store that leads when all voters go: the wished one, or the first.
-// The stores may have chosen already, and then it may be another.
-func (p *planner) newHeir() uint64 {
+// promotedLeader returns the store that leads if no remaining voter can: the goal's
+// leader, or else the first promoted peer. The stores may have elected another by then.
+func (p *planner) promotedLeader() uint64 {
 	for _, peer := range p.promotes {
-		if peer.StoreId == p.wish.Leader {
+		if peer.StoreId == p.goal.Leader {
 			return peer.StoreId
 		}
 	}
@@ -205,14 +204,14 @@ func (p *planner) fit(peer *metapb.Peer) bool {
 	return answers(p.view, p.region, peer) && !p.view.Stopping(peer.StoreId) && !p.region.Pending(peer) && !p.view.Damaged(peer)
 }
 
-func (p *planner) hand(store uint64) {
+func (p *planner) transfer(store uint64) {
 	p.step(&TransferLeader{ToStore: store})
 	p.leader = store
 }
 
 func (p *planner) step(s Step) { p.steps = append(p.steps, s) }
 
-// NewTransfer makes the operator that hands the leadership to a store.
+// NewTransfer returns an operator that transfers leadership to a store.
 func NewTransfer(v *cluster.View, r *cluster.Region, store uint64) (*Operator, error) {
 	s := &TransferLeader{ToStore: store}
 	if err := s.possible(v, r); err != nil {
@@ -221,11 +220,11 @@ func NewTransfer(v *cluster.View, r *cluster.Region, store uint64) (*Operator, e
 	return newOperator("transfer-leader", r, s), nil
 }
 
-// NewSplit makes the operator that cuts a region: at keys, or without any where
-// the policy finds the middle.
+// NewSplit returns an operator that splits a region at keys or, without keys, in the
+// middle as found by the policy.
 func NewSplit(r *cluster.Region, policy pdpb.CheckPolicy, keys [][]byte) (*Operator, error) {
 	if len(keys) > 0 != (policy == pdpb.CheckPolicy_USEKEY) {
-		return nil, impossible("keys belong to the policy usekey, and only to it")
+		return nil, impossible("the policy usekey requires keys, and other policies take none")
 	}
 	for i, key := range keys {
 		switch {
@@ -238,29 +237,29 @@ func NewSplit(r *cluster.Region, policy pdpb.CheckPolicy, keys [][]byte) (*Opera
 	return newOperator("split-region", r, &Split{Policy: policy, Keys: keys, version: r.Meta.RegionEpoch.Version}), nil
 }
 
-// inside says whether a key parts the region: its first key does not.
+// inside reports whether a key is in the region and is not its start key.
 func inside(r *cluster.Region, key []byte) bool {
 	return bytes.Compare(r.Meta.StartKey, key) < 0 && (len(r.Meta.EndKey) == 0 || bytes.Compare(key, r.Meta.EndKey) < 0)
 }
 
-// NewMerge makes the operator that joins a region to a neighbour. The replicas of
-// the region move to the neighbour's stores first.
+// NewMerge returns an operator that merges source into the adjacent target. It first moves
+// the source's replicas to the target's stores.
 func NewMerge(v *cluster.View, source, target *cluster.Region, newID func() (uint64, error)) (*Operator, error) {
 	if err := inService(v, source, target); err != nil {
 		return nil, err
 	}
-	switch wish := WishOf(target); {
+	switch goal := GoalOf(target); {
 	case !adjacent(source, target):
 		return nil, impossible("regions %d and %d are not neighbours", source.ID(), target.ID())
 	case target.Leader == nil:
 		return nil, impossible("region %d has no leader that has reported", target.ID())
 	case target.Joint():
-		return nil, impossible("region %d is between two sets of voters", target.ID())
-	case len(wish.Learners) > 0:
+		return nil, impossible("region %d is in the middle of a membership change", target.ID())
+	case len(goal.Learners) > 0:
 		return nil, impossible("region %d has learners", target.ID())
 	default:
-		wish.Leader = target.Leader.StoreId
-		steps, err := plan(v, source, wish, newID)
+		goal.Leader = target.Leader.StoreId
+		steps, err := plan(v, source, goal, newID)
 		if err != nil {
 			return nil, err
 		}
@@ -277,15 +276,15 @@ func adjacent(a, b *cluster.Region) bool {
 	return touch(a, b) || touch(b, a)
 }
 
-// inService wants regions whose replicas are all in service. One that is not may lack
-// what it needs to merge, and then the merged region has one replica less too. For one
-// that does not answer the leaders would wait, and the regions' repair for the merge.
+// inService returns an error if a replica of the regions is quarantined or unreachable. A
+// quarantined replica may lack the data to merge, which would cost the merged region a replica
+// too. An unreachable one would stall the merge, and the merge would block its repair.
 func inService(v *cluster.View, regions ...*cluster.Region) error {
 	for _, r := range regions {
 		for _, p := range r.Meta.Peers {
 			switch {
 			case v.Damaged(p):
-				return impossible("the replica of region %d on store %d is out of service and must be replaced first", r.ID(), p.StoreId)
+				return impossible("the replica of region %d on store %d is quarantined and must be replaced first", r.ID(), p.StoreId)
 			case !answers(v, r, p):
 				return impossible("the replica of region %d on store %d does not answer: it must come back or be replaced first", r.ID(), p.StoreId)
 			}
@@ -294,19 +293,19 @@ func inService(v *cluster.View, regions ...*cluster.Region) error {
 	return nil
 }
 
-// answers says whether a replica is there, as far as its store and its leader have said.
+// answers reports whether a replica's store is up and its leader does not report it as down.
 func answers(v *cluster.View, r *cluster.Region, p *metapb.Peer) bool {
 	return v.Health(p.StoreId) == cluster.Up && r.DownFor(p) == 0
 }
 
-// mergeable wants neighbours with voters on the same stores and nobody else.
+// mergeable requires adjacent regions with voters on the same stores and no other peers.
 func mergeable(source, target *cluster.Region) error {
 	stores := func(r *cluster.Region) []uint64 { return slices.Sorted(slices.Values(voters(r))) }
 	switch {
 	case !adjacent(source, target):
 		return impossible("regions %d and %d are not neighbours", source.ID(), target.ID())
 	case source.Joint() || target.Joint():
-		return impossible("one of the regions is between two sets of voters")
+		return impossible("one of the regions is in the middle of a membership change")
 	case !slices.Equal(stores(source), stores(target)) ||
 		len(source.Meta.Peers) != len(voters(source)) || len(target.Meta.Peers) != len(voters(target)):
 		return impossible("regions %d and %d do not have their replicas on the same stores", source.ID(), target.ID())
@@ -314,8 +313,7 @@ func mergeable(source, target *cluster.Region) error {
 	return nil
 }
 
-// NewLeaveJoint makes the operator that ends an exchange of voters which was left
-// half-way.
+// NewLeaveJoint returns an operator that leaves an unfinished joint configuration.
 func NewLeaveJoint(v *cluster.View, r *cluster.Region) *Operator {
 	p := &planner{view: v, region: r}
 	var changing uint64
@@ -329,8 +327,8 @@ func NewLeaveJoint(v *cluster.View, r *cluster.Region) *Operator {
 		}
 	}
 	if r.PeerByID(r.Leader.GetId()).GetRole() == metapb.PeerRole_DemotingVoter {
-		if heir := p.heir(); heir != 0 {
-			p.hand(heir)
+		if next := p.nextLeader(); next != 0 {
+			p.transfer(next)
 		}
 	}
 	p.step(&LeaveJoint{Changes: changing})

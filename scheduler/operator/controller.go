@@ -12,50 +12,50 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
-// The pace of a controller.
+// The controller's intervals.
 const (
 	// sendAgainAfter is when a command counts as lost.
 	sendAgainAfter = 5 * time.Second
 
-	// askAgainAfter is when a command that was refused for the moment is sent again.
+	// askAgainAfter is the pause before resending a temporarily rejected command.
 	askAgainAfter = time.Second
 
-	// restAfterRefusal is how long a region is left alone whose store has refused for good:
-	// whoever looks for what regions need would find the same again at once.
+	// restAfterRefusal is how long a region gets no automatic operator after a permanent
+	// rejection. Without it, the checker would create the same operator again at once.
 	restAfterRefusal = time.Minute
 
-	// missingFor is how long a region may be unknown: between the reports of the
-	// parts of a split it is for a moment.
+	// missingFor is how long a region may be missing from the model, as it briefly is
+	// between the reports of a split's parts.
 	missingFor = 10 * time.Second
 )
 
-// Limits of what is under way at the same time. Users' operators do not count.
+// Limits bounds the concurrent operators. Users' operators are admitted regardless.
 type Limits struct {
 	Operators int // in all
 	Incoming  int // replicas copied to one store
 	History   int // operators that have ended and are remembered
 }
 
-// DefaultLimits keep a repair from being the load.
+// DefaultLimits returns limits that keep repairs from overloading the cluster.
 func DefaultLimits() Limits { return Limits{Operators: 64, Incoming: 4, History: 512} }
 
-// Controller watches over operators. It is not safe for concurrent use.
+// Controller admits and advances operators. It is not safe for concurrent use.
 type Controller struct {
 	limits  Limits
 	running []*Operator          // in the order of their regions
 	holds   map[uint64]*Operator // by every region an operator holds
 	history []*Operator          // the newest last
-	news    int                  // of them, those that News has not told
-	mark    uint64               // the newest that a command has
+	news    int                  // entries of history that News has not returned
+	mark    uint64               // the newest mark given to a command
 }
 
-// NewController makes one without operators.
+// NewController returns a Controller without operators.
 func NewController(l Limits) *Controller {
 	return &Controller{limits: l, holds: make(map[uint64]*Operator)}
 }
 
-// Add admits an operator, or says why not. The commands it answers are to be sent
-// at once: one, unless there is nothing to do.
+// Add admits an operator and returns its first command, which the caller must send. The
+// command is nil if the operator can only wait.
 func (c *Controller) Add(v *cluster.View, o *Operator) (*pdpb.RegionHeartbeatResponse, error) {
 	r := v.Region(o.Region)
 	switch {
@@ -66,7 +66,7 @@ func (c *Controller) Add(v *cluster.View, o *Operator) (*pdpb.RegionHeartbeatRes
 	case r.Meta.RegionEpoch.ConfVer != o.confVer:
 		return nil, impossible("region %d was changed meanwhile", o.Region)
 	case o.advance(r, v.Now):
-		return nil, impossible("region %d is like that already", o.Region)
+		return nil, impossible("region %d is already in the requested state", o.Region)
 	}
 	if err := o.Steps[o.at].possible(v, r); err != nil {
 		return nil, err
@@ -88,7 +88,7 @@ func (c *Controller) Add(v *cluster.View, o *Operator) (*pdpb.RegionHeartbeatRes
 	return c.command(v, o, r), nil
 }
 
-// admit compares an operator with those that run.
+// admit checks an operator against the running ones and the limits.
 func (c *Controller) admit(o *Operator, now time.Time) error {
 	for _, id := range o.regions() {
 		if old := c.holds[id]; old != nil && old.Origin >= o.Origin {
@@ -99,14 +99,14 @@ func (c *Controller) admit(o *Operator, now time.Time) error {
 		return nil
 	}
 	if c.refusedLately(o.Region, now) {
-		return &Limited{Why: "its store has refused an operator a moment ago"}
+		return &Limited{Why: "the region's store recently rejected an operator"}
 	}
 	if len(c.running) >= c.limits.Operators {
-		return &Limited{Why: "as many operators as are allowed are under way"}
+		return &Limited{Why: "the limit of running operators is reached"}
 	}
 	for _, store := range incoming(o) {
 		if c.Incoming(store) >= c.limits.Incoming {
-			return &Limited{Why: "as many replicas as are allowed are on their way to the store"}
+			return &Limited{Why: "the store's limit of incoming replicas is reached"}
 		}
 	}
 	return nil
@@ -124,7 +124,7 @@ func (c *Controller) refusedLately(region uint64, now time.Time) bool {
 	return false
 }
 
-// Incoming is how many replicas are on their way to a store, or about to be.
+// Incoming returns the number of replicas that operators are adding, or will add, to a store.
 func (c *Controller) Incoming(store uint64) (n int) {
 	for _, o := range c.running {
 		if slices.Contains(incoming(o), store) {
@@ -134,7 +134,7 @@ func (c *Controller) Incoming(store uint64) (n int) {
 	return n
 }
 
-// incoming are the stores that an operator has still to copy to.
+// incoming returns the stores to which an operator still has to copy the region.
 func incoming(o *Operator) (stores []uint64) {
 	for _, s := range o.Steps[o.at:] {
 		if add, ok := s.(*AddLearner); ok {
@@ -144,8 +144,8 @@ func incoming(o *Operator) (stores []uint64) {
 	return stores
 }
 
-// Observe looks at a region after its report. The answer is what its leader is to
-// do, nil when nothing.
+// Observe advances a region's operator after a report, and returns the next command for
+// the region's leader, or nil.
 func (c *Controller) Observe(v *cluster.View, region uint64) *pdpb.RegionHeartbeatResponse {
 	o := c.holds[region]
 	if o == nil {
@@ -156,23 +156,22 @@ func (c *Controller) Observe(v *cluster.View, region uint64) *pdpb.RegionHeartbe
 	case !runs || r == nil || o.Region != region:
 		return nil
 	case o.refused(r):
-		c.hear(o, r, v.Now)
+		c.handleRefusal(o, r, v.Now)
 		return nil
 	}
 	return c.command(v, o, r)
 }
 
-// hear takes a refusal. For a reason that may pass, the leader is asked again, but by
-// Tick: its answer makes it report at once, and the two would keep each other busy.
-func (c *Controller) hear(o *Operator, r *cluster.Region, now time.Time) {
+// handleRefusal records a rejected command. Only Tick retries after a temporary rejection:
+// a rejection triggers a report at once, so retrying here would be a busy loop.
+func (c *Controller) handleRefusal(o *Operator, r *cluster.Region, now time.Time) {
 	o.hitch = fmt.Sprintf("store %d refuses to %s: %s", r.Leader.GetStoreId(), o.Steps[o.at], r.Refusal.Why)
 	if r.Refusal.Final {
 		c.finish(o, Failed, o.hitch, now)
 	}
 }
 
-// Tick looks at all operators. The answers are commands that may have been lost
-// and are to be sent again.
+// Tick advances all operators, and returns the commands that are due to be sent again.
 func (c *Controller) Tick(v *cluster.View) (commands []*pdpb.RegionHeartbeatResponse) {
 	for _, o := range slices.Clone(c.running) {
 		r, runs := c.check(v, o)
@@ -190,8 +189,7 @@ func (c *Controller) Tick(v *cluster.View) (commands []*pdpb.RegionHeartbeatResp
 	return commands
 }
 
-// check moves an operator on, and ends it when there is a reason to. r is its
-// region, nil when it is not known.
+// check advances an operator or ends it. r is its region, or nil if that is unknown.
 func (c *Controller) check(v *cluster.View, o *Operator) (r *cluster.Region, runs bool) {
 	if r = v.Region(o.Region); r == nil {
 		return nil, c.checkMissing(v, o)
@@ -225,7 +223,7 @@ func (c *Controller) checkKnown(v *cluster.View, o *Operator, r *cluster.Region)
 	return true
 }
 
-// checkMissing is for a region that is not known any more.
+// checkMissing handles an operator whose region is missing from the model.
 func (c *Controller) checkMissing(v *cluster.View, o *Operator) (runs bool) {
 	switch {
 	case o.merged(v):
@@ -241,8 +239,8 @@ func (c *Controller) checkMissing(v *cluster.View, o *Operator) (runs bool) {
 	return true
 }
 
-// command is what the step under way asks of the region's leader; nil while there
-// is nobody to ask or nothing to do but wait.
+// command returns the current step's command, or nil if the region has no leader or the
+// step can only wait.
 func (c *Controller) command(v *cluster.View, o *Operator, r *cluster.Region) *pdpb.RegionHeartbeatResponse {
 	if r.Leader == nil {
 		return nil
@@ -252,7 +250,7 @@ func (c *Controller) command(v *cluster.View, o *Operator, r *cluster.Region) *p
 		return nil
 	}
 	if o.mark == 0 {
-		// Marks rise with the time, so that one of another scheduler's is none of ours.
+		// Marks derive from the time, so they differ from an earlier scheduler's marks.
 		c.mark = max(c.mark+1, uint64(v.Now.UnixNano()))
 		o.mark = c.mark
 	}
@@ -261,8 +259,7 @@ func (c *Controller) command(v *cluster.View, o *Operator, r *cluster.Region) *p
 	return resp
 }
 
-// Cancel ends a region's operator. What its leader was already told may happen all
-// the same.
+// Cancel ends a region's operator. A command that was already sent may still take effect.
 func (c *Controller) Cancel(region uint64, why string, now time.Time) error {
 	o := c.holds[region]
 	if o == nil {
@@ -288,30 +285,30 @@ func (c *Controller) finish(o *Operator, s Status, why string, now time.Time) {
 	}
 }
 
-// News lists what has ended since it was asked last.
+// News returns the operators that have ended since the last call.
 func (c *Controller) News() []Record {
 	fresh := c.history[len(c.history)-c.news:]
 	c.news = 0
 	return records(fresh)
 }
 
-// find is where a region's operator is among the running, or belongs.
+// find returns the index of a region's operator in c.running, or where to insert it.
 func (c *Controller) find(region uint64) (at int, found bool) {
 	return slices.BinarySearchFunc(c.running, region, func(o *Operator, region uint64) int {
 		return cmp.Compare(o.Region, region)
 	})
 }
 
-// Held says whether an operator holds a region.
+// Held reports whether an operator holds a region.
 func (c *Controller) Held(region uint64) bool { return c.holds[region] != nil }
 
-// Merging says whether a region is in a merge, as source or target.
+// Merging reports whether a region is in a merge, as source or target.
 func (c *Controller) Merging(region uint64) bool {
 	o := c.holds[region]
 	return o != nil && o.Also != 0
 }
 
-// Find is the newest operator of a region, running or ended.
+// Find returns the newest operator of a region, running or ended.
 func (c *Controller) Find(region uint64) (Record, error) {
 	if o := c.holds[region]; o != nil {
 		return o.record(), nil
@@ -324,10 +321,10 @@ func (c *Controller) Find(region uint64) (Record, error) {
 	return Record{}, &NotFound{Region: region}
 }
 
-// Running lists what is under way, in the order of regions.
+// Running returns the running operators, ordered by region id.
 func (c *Controller) Running() []Record { return records(c.running) }
 
-// Ended lists what has ended, the oldest first.
+// Ended returns the recently ended operators, oldest first.
 func (c *Controller) Ended() []Record { return records(c.history) }
 
 func records(list []*Operator) []Record {

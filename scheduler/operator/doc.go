@@ -1,25 +1,26 @@
-// Package operator is what is to be done to one region: an ordered list of steps,
-// how far it got, and when to give up.
+// Package operator changes a region through an ordered list of steps.
 //
-// A Step is one change that the region's own reports show as done or not. An
-// Operator is a list of them with a name and a reason to end. Build turns the
-// replicas that are wanted into steps in a safe order; the other constructors
-// make the operators that are not about replicas. A Controller watches over the
-// operators, one a region: it admits or refuses them, looks at each report,
-// answers with what the region's leader is to do next, and keeps what has ended
-// for a while.
+// A Step is one change whose completion shows in the region's reports. An Operator is a
+// named list of steps with its progress. Build turns a Goal into steps in a safe order;
+// other constructors cover leader transfers, splits and merges. A Controller admits or
+// rejects operators, checks each report, returns the next command for the region's leader,
+// and keeps a history of ended operators.
 //
 //	Build, NewTransfer, ... ─► Controller.Add ─► running
 //	report of the region ─► Observe ─► done? changed by others? impossible? late? refused? ─► command
 //	time passes ─► Tick ─► the same for regions that are silent, commands sent again
 //
-// Nothing waits for an answer: a command may be lost, come late or come twice, and
-// the leader checks it against its own epoch. A refusal is a courtesy: one for good
-// ends the operator, one that may pass slows it down, and without any it ends by its limits. What always holds: a region has at
-// most one operator; it is added to before it is taken from; a peer votes only when
-// it is not behind; a leader is moved before its peer is removed; when voters are
-// exchanged, the old and the new majority decide together in between.
+// Commands are not acknowledged. They may be lost, delayed or duplicated, and the leader checks
+// each against its epoch. A leader may report that it rejected a command. A permanent rejection
+// ends the operator, and a temporary one delays it. Without either, a stuck step times out.
 //
-// The package does not decide which operators are wanted, and knows no clock: every
-// call is given a view of the cluster with its time.
+// Invariants:
+//   - A region has at most one operator.
+//   - Replicas are added before others are removed.
+//   - A peer becomes a voter only after it has caught up.
+//   - Leadership is transferred before the leader's peer is removed.
+//   - While voters are exchanged, decisions need both the old and the new majority.
+//
+// The package does not decide which operators are needed, and reads no clock: callers pass
+// the time, usually in a view of the cluster.
 package operator

@@ -2,7 +2,7 @@ package operator
 
 import "fmt"
 
-// Impossible: what is wanted cannot be done, or not any more.
+// Impossible means that the requested change cannot be made, or can no longer be made.
 type Impossible struct{ Why string }
 
 func (e *Impossible) Error() string { return e.Why }
@@ -11,7 +11,7 @@ func impossible(format string, args ...any) error {
 	return &Impossible{Why: fmt.Sprintf(format, args...)}
 }
 
-// Busy: the region has an operator that goes first.
+// Busy means that the region has an operator of equal or higher priority.
 type Busy struct {
 	Region uint64
 	Name   string
@@ -21,12 +21,12 @@ func (e *Busy) Error() string {
 	return fmt.Sprintf("region %d: operator %s is under way", e.Region, e.Name)
 }
 
-// Limited: as much is under way as is allowed.
+// Limited means that a limit on automatic operators was reached.
 type Limited struct{ Why string }
 
 func (e *Limited) Error() string { return e.Why }
 
-// NotFound: the region has no operator.
+// NotFound means that the region has no operator.
 type NotFound struct{ Region uint64 }
 
 func (e *NotFound) Error() string { return fmt.Sprintf("region %d: has no operator", e.Region) }

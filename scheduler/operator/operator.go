@@ -6,18 +6,18 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
-// Origin says who wants an operator. A later one in this list may replace an
-// earlier one's.
+// Origin is the source and the priority of an operator. An operator replaces one with a
+// lower Origin.
 type Origin uint8
 
 // The origins.
 const (
 	Balance Origin = iota // even load
 	Repair                // replicas that are missing, lost or too many
-	User                  // somebody asked
+	User                  // a user's request
 )
 
-// String is the origin in texts.
+// String returns the origin's name.
 func (o Origin) String() string {
 	switch o {
 	case Repair:
@@ -28,7 +28,7 @@ func (o Origin) String() string {
 	return "balance"
 }
 
-// Status is how an operator fares.
+// Status is an operator's state.
 type Status uint8
 
 // The statuses. All but Running are final.
@@ -36,33 +36,33 @@ const (
 	Running  Status = iota
 	Success         // all steps are done
 	Timeout         // a step took too long
-	Failed          // a store has refused a step for good
-	Canceled        // impossible, overtaken by other changes, or not wanted any more
-	Replaced        // by an operator that goes first
+	Failed          // a store rejected a step permanently
+	Canceled        // impossible, overtaken by other changes, or canceled by a user
+	Replaced        // by an operator of higher priority
 )
 
-// String is the status in texts, in PD's words where it has one.
+// String returns the status's name, which is PD's where PD has one.
 func (s Status) String() string {
 	return [...]string{"RUNNING", "SUCCESS", "TIMEOUT", "FAILED", "CANCEL", "REPLACE"}[s]
 }
 
-// Operator is what is to be done to one region.
+// Operator is the list of steps that changes one region.
 type Operator struct {
-	Name   string // the verb: add-peer, merge-region
-	Then   string // what becomes of the region afterwards, if that needs saying
+	Name   string // for example add-peer or merge-region
+	Then   string // an optional note on how the scheduler treats the region afterwards
 	Origin Origin
 	Region uint64
-	Also   uint64 // a second region that nothing else may happen to meanwhile; 0: none
+	Also   uint64 // a second region that the operator holds, or 0
 	Steps  []Step
 
 	confVer uint64 // of the region when it was made
 
 	// The progress. Only the controller changes it.
-	at               int // the step under way
+	at               int // the step in progress
 	began, stepBegan time.Time
 	sent             time.Time // the newest command
-	mark             uint64    // of the step's commands, by which a refusal is known; 0 before the first
-	hitch            string    // why the leader has refused the newest command, for a reason that may pass
+	mark             uint64    // matches a rejection to this step's commands; 0 before the first
+	hitch            string    // why the leader temporarily rejected the newest command
 	missing          time.Time // since when the region is unknown
 	start            []byte    // where the region began when it was seen last
 	status           Status
@@ -75,7 +75,7 @@ func newOperator(name string, r *cluster.Region, steps ...Step) *Operator {
 		confVer: r.Meta.RegionEpoch.ConfVer, start: r.Meta.StartKey}
 }
 
-// regions are those that the operator holds.
+// regions returns the regions that the operator holds.
 func (o *Operator) regions() []uint64 {
 	if o.Also != 0 {
 		return []uint64{o.Region, o.Also}
@@ -83,7 +83,7 @@ func (o *Operator) regions() []uint64 {
 	return []uint64{o.Region}
 }
 
-// advance passes the steps that the region shows as done.
+// advance skips the completed steps and reports whether all are done.
 func (o *Operator) advance(r *cluster.Region, now time.Time) (all bool) {
 	for o.at < len(o.Steps) && o.Steps[o.at].done(r) {
 		o.at++
@@ -92,14 +92,14 @@ func (o *Operator) advance(r *cluster.Region, now time.Time) (all bool) {
 	return o.at == len(o.Steps)
 }
 
-// overtaken says whether somebody else has changed the region's replicas: its
-// configuration is newer than the steps so far can have made it.
+// overtaken returns an error if the region's replicas were changed from outside: its
+// configuration version is higher than the steps so far explain.
 func (o *Operator) overtaken(r *cluster.Region) error {
 	expected := o.confVer
 	for _, s := range o.Steps[:o.at] {
 		expected += s.confChanges()
 	}
-	switch s := o.Steps[o.at].(type) { // those that are under way for a while
+	switch s := o.Steps[o.at].(type) { // some steps raise the version before they are done
 	case *Merge:
 		expected += s.confChanges()
 	case *AddLearner:
@@ -115,12 +115,12 @@ func (o *Operator) overtaken(r *cluster.Region) error {
 	return nil
 }
 
-// refused says whether a report refuses the step under way.
+// refused reports whether a report rejects the current step.
 func (o *Operator) refused(r *cluster.Region) bool {
 	return r.Refusal != nil && r.Refusal.Mark == o.mark
 }
 
-// merged says whether a merge has made the region part of its neighbour.
+// merged reports whether a merge has made the region part of its neighbour.
 func (o *Operator) merged(v *cluster.View) bool {
 	m, ok := o.Steps[o.at].(*Merge)
 	if !ok {
@@ -130,7 +130,7 @@ func (o *Operator) merged(v *cluster.View) bool {
 	return r != nil && r.ID() == m.Into
 }
 
-// Record is an operator as it is shown. It is a copy.
+// Record is a copy of an operator's state, for display.
 type Record struct {
 	Name, Then   string
 	Origin       Origin
@@ -138,9 +138,9 @@ type Record struct {
 	Steps        []string
 	At           int // steps done
 	Status       Status
-	Began, Ended time.Time // zero while it runs
+	Began, Ended time.Time // Ended is zero while it runs
 	End          string    // why it ended
-	Hitch        string    // while it runs: why the store does not take the step yet, if it has said so
+	Hitch        string    // why the store temporarily rejects the current step, if it does
 }
 
 func (o *Operator) record() Record {

@@ -17,23 +17,23 @@ import (
 //
 //sumtype:decl
 type Step interface {
-	// String is the step as operators of the cluster read it.
+	// String describes the step for users.
 	String() string
 
-	// done says whether the region shows the step as taken.
+	// done reports whether the region shows the step as taken.
 	done(r *cluster.Region) bool
 
-	// possible says why the step cannot be taken now or ever; nil when it can.
+	// possible returns an error if the step cannot be taken.
 	possible(v *cluster.View, r *cluster.Region) error
 
-	// command fills in what the region's leader is to do; false when it can only
+	// command writes the leader's command into resp. It returns false if the step can only
 	// wait. REQUIRES: possible.
 	command(v *cluster.View, r *cluster.Region, resp *pdpb.RegionHeartbeatResponse) bool
 
-	// confChanges is by how much the step raises the configuration version.
+	// confChanges returns by how much the step raises the configuration version.
 	confChanges() uint64
 
-	// limit is how long the step may take.
+	// limit returns how long the step may take.
 	limit(r *cluster.Region) time.Duration
 }
 
@@ -129,7 +129,7 @@ func (s *DemoteVoter) done(r *cluster.Region) bool {
 }
 
 func (s *DemoteVoter) possible(v *cluster.View, r *cluster.Region) error {
-	return spare(v, r, s.Peer)
+	return checkSpare(v, r, s.Peer)
 }
 
 func (s *DemoteVoter) command(_ *cluster.View, _ *cluster.Region, resp *pdpb.RegionHeartbeatResponse) bool {
@@ -156,7 +156,7 @@ func (s *RemovePeer) possible(v *cluster.View, r *cluster.Region) error {
 	if p := r.PeerByID(s.Peer.Id); p.GetRole() == metapb.PeerRole_Learner {
 		return nil
 	}
-	return spare(v, r, s.Peer)
+	return checkSpare(v, r, s.Peer)
 }
 
 func (s *RemovePeer) command(_ *cluster.View, r *cluster.Region, resp *pdpb.RegionHeartbeatResponse) bool {
@@ -234,7 +234,7 @@ func (*LeaveJoint) possible(_ *cluster.View, r *cluster.Region) error {
 	return nil
 }
 
-// command is a change of nothing: that is how the protocol says it.
+// command sends an empty change, which the protocol defines as leaving the joint configuration.
 func (*LeaveJoint) command(_ *cluster.View, _ *cluster.Region, resp *pdpb.RegionHeartbeatResponse) bool {
 	resp.ChangePeerV2 = new(pdpb.ChangePeerV2)
 	return true
@@ -242,7 +242,7 @@ func (*LeaveJoint) command(_ *cluster.View, _ *cluster.Region, resp *pdpb.Region
 
 func (s *LeaveJoint) confChanges() uint64 { return s.Changes }
 
-// TransferLeader hands the leadership to the peer on a store.
+// TransferLeader transfers leadership to the peer on a store.
 type TransferLeader struct {
 	fast
 	ToStore uint64
@@ -295,12 +295,12 @@ func (s *Merge) possible(v *cluster.View, r *cluster.Region) error {
 	return mergeable(r, target)
 }
 
-// command first brings the two leaders together: the source's leader asks the
-// target's on its own store.
+// command first moves the source's leader to the store of the target's leader, because the
+// two leaders communicate within one store.
 func (s *Merge) command(v *cluster.View, r *cluster.Region, resp *pdpb.RegionHeartbeatResponse) bool {
 	target := v.Region(s.Into)
 	if target == nil {
-		return false // it has gone since
+		return false // the target disappeared after the check
 	}
 	together := &TransferLeader{ToStore: target.Leader.GetStoreId()}
 	if target.Leader != nil && !together.done(r) && together.possible(v, r) == nil {
@@ -349,8 +349,8 @@ func change(kind eraftpb.ConfChangeType, p *metapb.Peer, role metapb.PeerRole) *
 	return &pdpb.ChangePeer{ChangeType: kind, Peer: &metapb.Peer{Id: p.Id, StoreId: p.StoreId, Role: role, IsWitness: p.IsWitness}}
 }
 
-// promotable wants a learner that is there. It had caught up when it was added; should it
-// be behind again, its leader refuses, and is asked again until the step takes too long.
+// promotable requires the learner to exist. It had caught up when it was added. If it lags
+// again, the leader rejects the promotion, which is retried until the step times out.
 func promotable(v *cluster.View, r *cluster.Region, p *metapb.Peer) error {
 	switch {
 	case r.PeerByID(p.Id) == nil:
@@ -361,8 +361,8 @@ func promotable(v *cluster.View, r *cluster.Region, p *metapb.Peer) error {
 	return nil
 }
 
-// spare wants a peer that does not lead, and without which a majority answers.
-func spare(v *cluster.View, r *cluster.Region, p *metapb.Peer) error {
+// checkSpare requires that the peer is not the leader and that a majority responds without it.
+func checkSpare(v *cluster.View, r *cluster.Region, p *metapb.Peer) error {
 	left, answering := 0, 0
 	for _, store := range voters(r) {
 		if store == p.StoreId {
@@ -386,7 +386,7 @@ func spare(v *cluster.View, r *cluster.Region, p *metapb.Peer) error {
 	return nil
 }
 
-// voters are the stores of the peers that will vote once nothing is under way.
+// voters returns the stores of the voters, using the incoming set of a joint configuration.
 func voters(r *cluster.Region) (stores []uint64) {
 	for _, p := range r.Meta.Peers {
 		if p.Role == metapb.PeerRole_Voter || p.Role == metapb.PeerRole_IncomingVoter {

@@ -212,11 +212,11 @@ func (w *world) add(d *datadriven.TestData, words []string) string {
 	)
 	switch d.Cmd {
 	case "build":
-		wish := operator.Wish{Voters: list("voters"), Learners: list("learners")}
+		goal := operator.Goal{Voters: list("voters"), Learners: list("learners")}
 		if lead := list("lead"); len(lead) > 0 {
-			wish.Leader = lead[0]
+			goal.Leader = lead[0]
 		}
-		o, err = operator.Build(w.view(), words[1], r, wish, w.newID)
+		o, err = operator.Build(w.view(), words[1], r, goal, w.newID)
 	case "transfer":
 		o, err = operator.NewTransfer(w.view(), r, number(w.t, words[1]))
 	case "split":

@@ -1,9 +1,8 @@
-// Package placement is which stores may hold which replicas.
+// Package placement decides which stores may hold a replica.
 //
-// Fit says why a store may not be given a replica of a region, in words for the
-// one who asked; Best picks among those that may, and prefers those with room. A
-// region has its replicas on different stores; that is all for now: rules and labels
-// will live here.
+// Fit returns the reason that a store cannot take a replica of a region, worded for users.
+// Best picks one of the stores that can, preferring free space. The only placement rule is
+// that a region's replicas are on different stores; labels are ignored.
 //
-// The functions are pure: a view of the cluster in, a store out.
+// Both are pure functions of a view of the cluster.
 package placement

@@ -7,7 +7,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
-// NotFit says why a store cannot take a replica.
+// NotFit means that a store cannot take a replica.
 type NotFit struct {
 	Store uint64
 	Why   string
@@ -18,7 +18,7 @@ func (e *NotFit) Error() string { return fmt.Sprintf("store %d %s", e.Store, e.W
 // fullPercent is the part of its disk that a store must keep free.
 const fullPercent = 5
 
-// Fit says why a store may not be given a replica of a region; nil when it may.
+// Fit returns an error if a store cannot take a replica of a region.
 func Fit(v *cluster.View, r *cluster.Region, store uint64) error {
 	not := func(format string, args ...any) error {
 		return &NotFit{Store: store, Why: fmt.Sprintf(format, args...)}
@@ -34,9 +34,9 @@ func Fit(v *cluster.View, r *cluster.Region, store uint64) error {
 	case r.Peer(store) != nil:
 		return not("holds a replica of region %d already", r.ID())
 	case s.Stats == nil:
-		return not("has not told how it is yet")
+		return not("has not sent a heartbeat yet")
 	case slices.Contains(s.Stats.DamagedRegionsId, r.ID()):
-		return not("has a replica of region %d out of service", r.ID())
+		return not("has a quarantined replica of region %d", r.ID())
 	case s.Stats.IsBusy:
 		return not("is busy")
 	case s.Stats.IsStopping:
@@ -47,8 +47,8 @@ func Fit(v *cluster.View, r *cluster.Region, store uint64) error {
 	return nil
 }
 
-// full keeps room for the replica and a reserve. A store that tells no capacity is
-// full, as for PD.
+// full reports whether a store lacks space for the replica and a reserve. As in PD, a
+// store that reports no capacity is full.
 func full(s *cluster.Store, r *cluster.Region) bool {
 	return s.Stats.Available < s.Stats.Capacity/100*fullPercent+r.ApproximateSize || s.Stats.Capacity == 0
 }
@@ -56,12 +56,12 @@ func full(s *cluster.Store, r *cluster.Region) bool {
 // lowPercent is the part of its disk below which a store is low on space.
 const lowPercent = 20
 
-// low says whether a store should get a replica only when the others are low as well.
+// low reports whether a store should get a replica only when the others are low as well.
 func low(s *cluster.Store) bool { return s.Stats.Available < s.Stats.Capacity/100*lowPercent }
 
-// Best is the store for one more replica of a region, 0 when there is none. Of those that
-// may, and are not excluded, it is one that is not low on space, if there is one; then the
-// one with the fewest replicas, counting those that more says are to come.
+// Best returns the store for a new replica of a region, or 0 if there is none. Among the stores
+// that fit and are not excluded, it prefers one that is not low on space, and then the one with
+// the fewest replicas. more returns a store's incoming replicas, which count too.
 func Best(v *cluster.View, r *cluster.Region, more func(store uint64) int, excluded ...uint64) uint64 {
 	var best *cluster.Store
 	least := 0

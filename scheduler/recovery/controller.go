@@ -12,7 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
-// Stage is how far a recovery is; doc.go has the story.
+// Stage is the phase of a recovery. The package comment describes each one.
 type Stage string
 
 // The stages.
@@ -27,11 +27,11 @@ const (
 	Failed     Stage = "failed"
 )
 
-// patience is how long a round may take: a store that is left has a few heartbeats to
-// be asked and to answer.
-const patience = 2 * time.Minute
+// roundTimeout limits a round. It gives each remaining store a few heartbeats to receive
+// its commands and report.
+const roundTimeout = 2 * time.Minute
 
-// Refused says why a recovery cannot begin, or go on.
+// Refused means that a recovery cannot begin or continue.
 type Refused struct{ Why string }
 
 func (e *Refused) Error() string { return "recovery refused: " + e.Why }
@@ -39,12 +39,12 @@ func (e *Refused) Error() string { return "recovery refused: " + e.Why }
 // Controller runs one recovery at a time. It is not safe for concurrent use.
 type Controller struct {
 	stage Stage
-	auto  bool // it goes on without waiting for anybody
+	auto  bool // run the plan without confirmation
 
 	lost, left []uint64 // stores, ascending
 	began      time.Time
 	progress   time.Time // when the round began
-	why        string    // it failed
+	why        string    // why it failed
 
 	step    uint64
 	heard   map[uint64][]*pdpb.PeerReport // of this step, by store
@@ -55,8 +55,8 @@ type Controller struct {
 	created []*metapb.Region // empty regions in the place of lost ones
 	rounds  int              // of Running
 
-	open  string    // what the newest round of Running has found to do
-	since time.Time // it has been the same
+	open  string    // the commands of the newest round of Running
+	since time.Time // when these commands last changed
 }
 
 // Status is a recovery at one moment.
@@ -65,7 +65,7 @@ type Status struct {
 	Lost    []uint64
 	Waiting []uint64 // stores that have not reported in this round
 	Began   time.Time
-	Why     string  // it failed
+	Why     string  // why it failed
 	Plan    *Survey // nil before there is one
 	ID      string  // of the plan
 	Now     *Survey // the newest
@@ -73,8 +73,8 @@ type Status struct {
 	Rounds  int
 }
 
-// Check says why these stores cannot be given up: one of them lives, or another one is
-// silent as well.
+// Check returns the stores that remain without the lost ones. It fails if a lost store is
+// up, another store is silent too, or no store would remain.
 func Check(v *cluster.View, lost []uint64) (left []uint64, err error) {
 	refuse := func(format string, args ...any) ([]uint64, error) {
 		return nil, &Refused{fmt.Sprintf(format, args...)}
@@ -84,7 +84,7 @@ func Check(v *cluster.View, lost []uint64) (left []uint64, err error) {
 			return nil, &cluster.StoreNotFound{Store: id}
 		}
 		if v.Health(id) == cluster.Up {
-			return refuse("store %d was heard %s ago: it is not lost, or not known to be for %s yet", id,
+			return refuse("store %d was heard %s ago: it is not lost until it has been silent for %s", id,
 				v.Now.Sub(v.Store(id).Seen).Round(time.Second), cluster.DisconnectedAfter)
 		}
 	}
@@ -104,9 +104,9 @@ func Check(v *cluster.View, lost []uint64) (left []uint64, err error) {
 	return left, nil
 }
 
-// Begin asks the stores that are left for what they have. Without lost stores it is about
-// replicas that are older copies: these have no say in any recovery. With auto it goes on by
-// itself when that is known. What was planned before is forgotten.
+// Begin discards any earlier plan and starts collecting reports from the remaining stores.
+// Replicas that are older copies never count toward a majority, so with no lost stores the
+// recovery handles only them. With auto the plan runs without a call to Carry.
 func (c *Controller) Begin(v *cluster.View, lost []uint64, auto bool) error {
 	lost = slices.Compact(slices.Sorted(slices.Values(lost)))
 	left, err := Check(v, lost)
@@ -114,20 +114,20 @@ func (c *Controller) Begin(v *cluster.View, lost []uint64, auto bool) error {
 	case err != nil:
 		return err
 	case c.stage == Confirming, c.stage == Preparing, c.stage == Running:
-		return &Refused{fmt.Sprintf("one is under way, for stores %v", c.lost)}
+		return &Refused{fmt.Sprintf("another recovery is in progress for stores %v", c.lost)}
 	}
 	*c = Controller{stage: Collecting, auto: auto, lost: lost, left: left, began: v.Now, step: c.step}
 	c.round(v.Now, nil)
 	return nil
 }
 
-// Carry begins to carry the plan out, if it is the newest and nothing has changed.
+// Carry starts to execute the plan, provided that it is the newest and nothing has changed.
 func (c *Controller) Carry(v *cluster.View, plan string) error {
 	switch {
 	case c.stage != Planned:
 		return &Refused{fmt.Sprintf("there is no plan to carry out (%s)", cmp.Or(c.stage, Idle))}
 	case plan != c.id:
-		return &Refused{fmt.Sprintf("plan %s is not the newest, that is %s", plan, c.id)}
+		return &Refused{fmt.Sprintf("plan %s is not the newest; the newest is %s", plan, c.id)}
 	}
 	left, err := Check(v, c.lost)
 	if err != nil {
@@ -138,7 +138,7 @@ func (c *Controller) Carry(v *cluster.View, plan string) error {
 	return nil
 }
 
-// round begins a step: every store is to do its part, and to report.
+// round starts a step, in which every store executes its commands and reports.
 func (c *Controller) round(now time.Time, wants map[uint64]*pdpb.RecoveryPlan) {
 	c.step++
 	c.progress, c.wants, c.heard = now, wants, map[uint64][]*pdpb.PeerReport{}
@@ -148,9 +148,8 @@ func (c *Controller) asks() bool {
 	return c.stage == Collecting || c.stage == Confirming || c.stage == Running
 }
 
-// Hear takes a store's heartbeat, with its report if it has one, and answers with what
-// the store is to do; nil: nothing, nor to report. known is asked for the regions as the
-// scheduler has them.
+// Hear handles a store's heartbeat and its optional report. It returns the store's commands, or
+// nil if the store need neither act nor report. known returns the scheduler's regions.
 func (c *Controller) Hear(now time.Time, store uint64, report *pdpb.StoreReport, known func() []*metapb.Region) *pdpb.RecoveryPlan {
 	c.expire(now)
 	if !slices.Contains(c.left, store) {
@@ -163,7 +162,7 @@ func (c *Controller) Hear(now time.Time, store uint64, report *pdpb.StoreReport,
 			c.decide(now)
 		}
 	}
-	if !c.asks() && c.stage != Preparing { // which is short, and then it goes on
+	if !c.asks() && c.stage != Preparing { // Preparing is brief, so the stores keep reporting
 		return nil
 	}
 	plan := &pdpb.RecoveryPlan{Step: c.step}
@@ -178,7 +177,7 @@ func (c *Controller) hasReported(store uint64) bool {
 	return ok
 }
 
-// decide goes on from the survey of a complete round.
+// decide picks the next stage from the survey of a complete round.
 func (c *Controller) decide(now time.Time) {
 	switch c.stage {
 	case Collecting:
@@ -201,17 +200,17 @@ func (c *Controller) decide(now time.Time) {
 		switch {
 		case len(wants) == 0:
 			c.stage = Finished
-		case now.Sub(c.since) > patience:
-			c.fail("%d regions do not come forward; the logs of the stores say why", len(c.survey.Regions))
+		case now.Sub(c.since) > roundTimeout:
+			c.fail("%d regions make no progress; see the stores' logs", len(c.survey.Regions))
 		default:
 			c.round(now, wants)
 		}
-	case Idle, Planned, Preparing, Finished, Failed: // nobody was asked
+	case Idle, Planned, Preparing, Finished, Failed: // these stages collect no reports
 	}
 }
 
-// Due says what must be done before the first step: the lost stores are to be removed for
-// good, and so many ids are needed. It says so once.
+// Due returns the caller's tasks before the first step: the stores to remove permanently
+// and the number of ids to allocate. due is true only once.
 func (c *Controller) Due() (lost []uint64, ids int, due bool) {
 	if c.stage != Preparing || c.created != nil {
 		return nil, 0, false
@@ -220,7 +219,7 @@ func (c *Controller) Due() (lost []uint64, ids int, due bool) {
 	return c.lost, 2 * len(c.plan.Gone), true
 }
 
-// Prepared goes on when that is done.
+// Prepared starts the first step, after the caller has done the tasks of Due.
 func (c *Controller) Prepared(v *cluster.View, ids []uint64) {
 	if c.stage != Preparing {
 		return
@@ -229,7 +228,7 @@ func (c *Controller) Prepared(v *cluster.View, ids []uint64) {
 		store := c.emptiest(v)
 		c.created = append(c.created, &metapb.Region{
 			Id: ids[2*i], StartKey: was.StartKey, EndKey: was.EndKey,
-			// Above that of the region it replaces, which clients may still know.
+			// The epoch exceeds that of the replaced region, which clients may have cached.
 			RegionEpoch: &metapb.RegionEpoch{ConfVer: was.GetRegionEpoch().GetConfVer() + 1, Version: was.GetRegionEpoch().GetVersion() + 1},
 			Peers:       []*metapb.Peer{{Id: ids[2*i+1], StoreId: store}},
 		})
@@ -238,7 +237,7 @@ func (c *Controller) Prepared(v *cluster.View, ids []uint64) {
 	c.round(v.Now, c.steps())
 }
 
-// emptiest is the store that is left with the fewest regions, those to come included.
+// emptiest returns the remaining store with the fewest regions, including planned ones.
 func (c *Controller) emptiest(v *cluster.View) uint64 {
 	load := func(store uint64) int {
 		n := v.Tally(store).Regions
@@ -252,7 +251,7 @@ func (c *Controller) emptiest(v *cluster.View) uint64 {
 	return slices.MinFunc(c.left, func(a, b uint64) int { return cmp.Or(cmp.Compare(load(a), load(b)), cmp.Compare(a, b)) })
 }
 
-// steps are what the survey calls for, by store.
+// steps returns the commands that the survey requires, by store.
 func (c *Controller) steps() map[uint64]*pdpb.RecoveryPlan {
 	wants := map[uint64]*pdpb.RecoveryPlan{}
 	of := func(store uint64) *pdpb.RecoveryPlan {
@@ -282,17 +281,17 @@ func (c *Controller) steps() map[uint64]*pdpb.RecoveryPlan {
 	return wants
 }
 
-// Fail ends a recovery; what was done of it stays.
+// Fail ends a recovery. Completed steps are not undone.
 func (c *Controller) Fail(why string) { c.fail("%s", why) }
 
 func (c *Controller) fail(format string, args ...any) {
 	c.stage, c.why = Failed, fmt.Sprintf(format, args...)
 }
 
-// expire ends a recovery that waits in vain.
+// expire fails a recovery whose round has timed out.
 func (c *Controller) expire(now time.Time) {
-	if c.asks() && now.Sub(c.progress) > patience {
-		c.fail("stores %v did not report within %s; see to them and begin again", c.waiting(), patience)
+	if c.asks() && now.Sub(c.progress) > roundTimeout {
+		c.fail("stores %v did not report within %s; check them and start the recovery again", c.waiting(), roundTimeout)
 	}
 }
 
@@ -305,7 +304,7 @@ func (c *Controller) waiting() (stores []uint64) {
 	return stores
 }
 
-// Status of the newest recovery.
+// Status returns the state of the latest recovery.
 func (c *Controller) Status(now time.Time) Status {
 	c.expire(now)
 	return Status{Stage: cmp.Or(c.stage, Idle), Lost: c.lost, Waiting: c.waiting(), Began: c.began, Why: c.why,

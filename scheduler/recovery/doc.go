@@ -1,23 +1,22 @@
-// Package recovery brings regions back whose majority is lost for good: unsafe recovery,
-// as PD calls it. Whatever only the lost stores had is gone, so it is done only when
-// somebody who knows that they do not come back says so, and after he has seen the plan.
+// Package recovery restores regions that have permanently lost their majority. PD calls
+// this unsafe recovery. Writes that only the lost stores held are gone, so a recovery runs
+// only when a user declares the stores lost and accepts the plan.
 //
-// Start with Controller. It is told which stores are lost (Begin), hears the reports
-// that the other stores send on its demand (Hear), and answers each of them with its part
-// of the work. Survey is what it thinks of a set of reports.
+// Start with Controller. Begin names the lost stores. Hear receives the reports of the
+// remaining stores and returns each store's commands. A Survey is the analysis of one set
+// of reports. The stages are:
 //
-//	Collecting   every store that is left reports its replicas
-//	Planned      what would be done is known; it waits for somebody to say so
-//	Confirming   the stores report again: is it still so?
-//	Preparing    the lost stores are removed for good, before anything else happens
-//	Running      round after round: reports, and from them the next steps
+//	Collecting   every remaining store reports its replicas
+//	Planned      the plan waits for the user's confirmation
+//	Confirming   the stores report again, to verify that the plan still applies
+//	Preparing    the lost stores are removed permanently, before any other change
+//	Running      each round collects reports and derives the next commands
 //	Finished, Failed
 //
-// A round does what the reports call for, whatever was done before: a region without a
-// leader gets a forced one (the replica with the best log), a forced leader is asked to
-// take the lost replicas' votes away, a range without any replica gets an empty region.
-// So lost messages, restarts and a new scheduler cost rounds and nothing else. Making up
-// the number of replicas is the checker's business.
+// A round's commands follow from its reports, regardless of earlier rounds. A region without a
+// leader gets a forced one, the replica with the best log. A forced leader demotes the lost
+// voters. A range without replicas gets an empty region. So lost messages, restarts and a new
+// scheduler only cost more rounds. The checker restores the number of replicas afterwards.
 //
-// The package decides and does nothing: no clock, no lock, no IO.
+// The package is pure: it uses no clock, lock or IO.
 package recovery

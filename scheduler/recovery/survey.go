@@ -16,33 +16,34 @@ import (
 	"github.com/flotillakv/flotilla/proto/oldcopy"
 )
 
-// Survey is what is left of the regions when some stores are lost.
+// Survey classifies the regions after the loss of some stores.
 type Survey struct {
-	Regions []Region         // that have lost their majority, in the order of their keys
-	Gone    []*metapb.Region // of which no replica is left, as the scheduler knew them
-	Stuck   []Stuck          // that cannot be helped
-	Healthy int              // that have a majority, and are left alone
+	Regions []Region         // regions that lost their majority, in key order
+	Gone    []*metapb.Region // regions that lost all replicas, as the scheduler knew them
+	Stuck   []Stuck          // regions that cannot be recovered
+	Healthy int              // regions that have a majority and stay unchanged
 
 	reported map[uint64]bool // regions of which there is a replica
 }
 
-// Region has lost its majority.
+// Region describes a region that has lost its majority.
 type Region struct {
 	Meta   *metapb.Region // as the chosen replica has it
-	Leader *metapb.Peer   // who will lead: of those left the one with the best log
-	Forced bool           // it does already
+	Leader *metapb.Peer   // the future leader: the remaining voter with the best log
+	Forced bool           // it is already the forced leader
 
-	Term, Last, Commit uint64 // of its log: the last entry, and what is known to be committed
+	Term, Last, Commit uint64 // the leader's term, last index and commit index
 
 	Left []uint64       // stores with a replica
 	Lost []*metapb.Peer // voters that are gone, or older copies
 	Old  []uint64       // stores whose replica is an older copy; that of the leader is accepted
 
-	// Ahead is a store whose replica has no vote and more of the log: that is given up.
+	// Ahead is a store whose replica has a longer log but no vote. Its extra entries are
+	// discarded.
 	Ahead uint64
 }
 
-// Stuck is a region that this kind of recovery cannot help.
+// Stuck is a region that cannot be recovered this way.
 type Stuck struct {
 	Region uint64
 	Why    string
@@ -67,7 +68,7 @@ func (r *replica) self() *metapb.Peer {
 	return nil
 }
 
-// without are the stores that have no say when the region goes on: those of lost voters.
+// without returns the stores of the lost voters, in ascending order.
 func (r *Region) without() (stores []uint64) {
 	for _, p := range r.Lost {
 		stores = append(stores, p.StoreId)
@@ -76,16 +77,15 @@ func (r *Region) without() (stores []uint64) {
 	return stores
 }
 
-// better orders replicas by what they have: the one with the later last entry has
-// everything that the other ever saw committed.
+// better orders replicas by their logs, best first. The replica with the later last entry
+// has every entry that the other saw committed.
 func better(a, b *replica) int {
 	x, y := a.report.RaftState, b.report.RaftState
 	return cmp.Or(cmp.Compare(y.GetHardState().GetTerm(), x.GetHardState().GetTerm()), cmp.Compare(y.GetLastIndex(), x.GetLastIndex()),
 		cmp.Compare(y.GetHardState().GetCommit(), x.GetHardState().GetCommit()), cmp.Compare(a.store, b.store))
 }
 
-// Take surveys what the stores that are left report. known are the regions as the
-// scheduler has them.
+// Take builds a survey from the reports of the remaining stores and the scheduler's known regions.
 func Take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, known []*metapb.Region) *Survey {
 	s := &Survey{reported: map[uint64]bool{}}
 	byRegion := map[uint64][]*replica{}
@@ -113,7 +113,7 @@ func Take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, known []*metapb.
 	return s
 }
 
-// judge says how one region is, by all that is left of it.
+// judge classifies one region by its remaining replicas.
 func (s *Survey) judge(lost []uint64, left []*replica, all, known []*metapb.Region) {
 	slices.SortFunc(left, better)
 	meta := left[0].meta()
@@ -134,9 +134,9 @@ func (s *Survey) judge(lost []uint64, left []*replica, all, known []*metapb.Regi
 	}
 	for _, other := range all {
 		if other.Id != meta.Id && other.GetRegionEpoch().GetVersion() > meta.GetRegionEpoch().GetVersion() && overlap(other, meta) {
-			// It was left behind by a merge, and does not matter; or by a split, and does.
+			// The replica missed a merge, which is harmless, or a split, which is not.
 			if slices.ContainsFunc(known, func(k *metapb.Region) bool { return k.Id == meta.Id }) {
-				stuck("what is left of it is older than region %d, which has some of its keys", other.Id)
+				stuck("its remaining replicas are older than region %d, which has some of its keys", other.Id)
 			}
 			return
 		}
@@ -154,10 +154,10 @@ func (s *Survey) judge(lost []uint64, left []*replica, all, known []*metapb.Regi
 	case best.isOld():
 		lost = slices.DeleteFunc(lost, func(store uint64) bool { return store == best.store })
 	case state.State == raft_serverpb.PeerState_Merging:
-		stuck("it is being merged into region %d; when that has recovered it may take this one over", state.GetMergeState().GetTarget().GetId())
+		stuck("it is being merged into region %d; the merge may finish once that region has recovered", state.GetMergeState().GetTarget().GetId())
 		return
 	case state.State == raft_serverpb.PeerState_Unavailable:
-		stuck("its replica on store %d is out of service", best.store)
+		stuck("its replica on store %d is quarantined", best.store)
 		return
 	}
 	r := Region{Meta: best.meta(), Leader: best.self(), Forced: best.report.IsForceLeader, Left: storesOf(left), Old: old,
@@ -173,9 +173,8 @@ func (s *Survey) judge(lost []uint64, left []*replica, all, known []*metapb.Regi
 	s.Regions = append(s.Regions, r)
 }
 
-// Outdated are the regions, as the scheduler knows them, that would keep it from
-// believing the leaders to come: in what those that are left have, the epoch or the term may
-// be older.
+// Outdated returns the known regions that could make the scheduler reject the new leaders'
+// reports as stale, because the remaining replicas may have an older epoch or term.
 func (s *Survey) Outdated(known []*metapb.Region) (ids []uint64) {
 	for _, k := range known {
 		if slices.ContainsFunc(s.Regions, func(r Region) bool {
@@ -196,8 +195,8 @@ func storesOf(replicas []*replica) (stores []uint64) {
 	return stores
 }
 
-// hasMajority says whether a region can elect a leader without the lost stores. While
-// a change of several members is under way both sets of voters decide.
+// hasMajority reports whether a region can elect a leader without the lost stores. A joint
+// configuration needs a majority of both sets of voters.
 func hasMajority(r *metapb.Region, lost []uint64) bool {
 	for _, half := range [][]metapb.PeerRole{
 		{metapb.PeerRole_Voter, metapb.PeerRole_IncomingVoter}, {metapb.PeerRole_Voter, metapb.PeerRole_DemotingVoter},
@@ -223,7 +222,7 @@ func overlap(a, b *metapb.Region) bool {
 		(len(a.EndKey) == 0 || bytes.Compare(b.StartKey, a.EndKey) < 0)
 }
 
-// Fingerprint is equal for surveys that call for the same and would lose the same.
+// Fingerprint returns a hash that is equal for surveys with the same actions and the same losses.
 func (s *Survey) Fingerprint(lost []uint64) string {
 	var text strings.Builder
 	fmt.Fprintln(&text, lost)

@@ -1,9 +1,7 @@
-// Package schedulers is whether the cluster is even.
+// Package schedulers spreads regions evenly over the stores.
 //
-// Scatter spreads the regions of one group, made by splits a moment ago, over the
-// stores, so that they do not all stay where they were born. Balancing by leaders,
-// regions and heat will live here.
+// Scatter spreads a group of newly split regions, which would otherwise all stay on the stores of
+// their parent. There is no continuous balancing by leaders, regions or load yet.
 //
-// The package knows views and wishes; it does not make operators, and does not
-// decide when to look.
+// The package computes goals from views. It does not build operators or decide when to run.
 package schedulers

@@ -8,17 +8,17 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/placement"
 )
 
-// worthwhile is how many regions a store must have more than another for a copy
-// to be worth its cost: with less, the two would only change places.
+// worthwhile is the smallest difference in regions between two stores that justifies a
+// move. With less, the stores would only swap their counts.
 const worthwhile = 2
 
-// Scatter spreads a group of regions: each store is to have as many of the group's
-// leaders as the others, and replicas move where another store has less to carry.
-// It counts from the view of the beginning: what moves meanwhile is its own doing.
+// Scatter spreads a group of regions. It gives each store an equal share of the group's
+// leaders, and moves replicas to stores with fewer regions. It counts from its initial
+// view plus its own moves.
 type Scatter struct {
 	v       *cluster.View
 	leaders map[uint64]int // of the group, by store
-	moved   map[uint64]int // replicas that the group brings, or takes away, by store
+	moved   map[uint64]int // the group's net change of replicas, by store
 }
 
 // NewScatter begins a group.
@@ -26,25 +26,25 @@ func NewScatter(v *cluster.View) *Scatter {
 	return &Scatter{v: v, leaders: make(map[uint64]int), moved: make(map[uint64]int)}
 }
 
-// Wish is where the next region of the group should be; false when it is there.
-func (s *Scatter) Wish(r *cluster.Region) (w operator.Wish, change bool) {
-	w = operator.WishOf(r)
+// Goal returns the placement of the group's next region, and reports whether that is a change.
+func (s *Scatter) Goal(r *cluster.Region) (goal operator.Goal, change bool) {
+	goal = operator.GoalOf(r)
 	if r.Leader == nil || r.Joint() {
-		return w, false
+		return goal, false
 	}
-	for range len(w.Voters) {
-		from, to := s.fullest(w.Voters), placement.Best(s.v, r, s.more, w.Voters...)
+	for range len(goal.Voters) {
+		from, to := s.fullest(goal.Voters), placement.Best(s.v, r, s.more, goal.Voters...)
 		if to == 0 || s.weight(from)-s.weight(to) < worthwhile {
 			break
 		}
-		w.Voters[slices.Index(w.Voters, from)] = to
+		goal.Voters[slices.Index(goal.Voters, from)] = to
 		s.moved[from]--
 		s.moved[to]++
 		change = true
 	}
-	w.Leader = s.leader(r, w.Voters)
-	s.leaders[w.Leader]++
-	return w, change || w.Leader != r.Leader.StoreId
+	goal.Leader = s.leader(r, goal.Voters)
+	s.leaders[goal.Leader]++
+	return goal, change || goal.Leader != r.Leader.StoreId
 }
 
 func (s *Scatter) weight(store uint64) int { return s.v.Tally(store).Regions + s.more(store) }
@@ -60,8 +60,7 @@ func (s *Scatter) fullest(stores []uint64) (fullest uint64) {
 	return fullest
 }
 
-// leader is the store with the fewest of the group's leaders; the present one if
-// it is among them.
+// leader returns the store with the fewest of the group's leaders. The current leader wins a tie.
 func (s *Scatter) leader(r *cluster.Region, stores []uint64) (best uint64) {
 	if slices.Contains(stores, r.Leader.StoreId) {
 		best = r.Leader.StoreId

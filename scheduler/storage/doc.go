@@ -1,17 +1,16 @@
-// Package storage is what the scheduler must not forget.
+// Package storage holds the scheduler's durable state.
 //
-// Start with KV: an ordered map of strings whose only write is Commit, a
-// transaction of conditions and operations. Etcd is the real one, Memory the
-// one for tests; both pass storagetest.
+// Start with KV, an ordered map whose only write is Commit, a transaction of conditions
+// and operations. Etcd implements it for production and Memory for tests; both pass the
+// same conformance tests.
 //
-// What must always hold: whatever only a leader may write is written through
-// Guarded, which puts the leader key into the conditions of every transaction.
-// A deposed leader, however slow, then changes nothing: the check and the write
-// are one step of etcd.
+// Invariant: every leader-only write goes through Guarded, which adds the leader key to
+// the conditions of each transaction. etcd checks and writes atomically, so a deposed
+// leader cannot change anything, however late its write arrives.
 //
-// A Commit that returns ErrConflict or ErrGuardLost had no effect. Any other
-// error leaves its outcome open.
+// A Commit that returns ErrConflict or ErrGuardLost had no effect. After any other error
+// its outcome is unknown.
 //
-// The package knows keys and bytes, paths.go names the keys. FORMAT.md tells
-// what stands behind each of them.
+// The package handles only keys and bytes. paths.go names the keys, and FORMAT.md
+// describes their values.
 package storage

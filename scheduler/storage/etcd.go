@@ -12,7 +12,7 @@ import (
 // Etcd is a KV in an etcd cluster.
 type Etcd struct{ client *clientv3.Client }
 
-// NewEtcd wraps a client, which stays the caller's to close.
+// NewEtcd wraps a client. The caller must close the client.
 func NewEtcd(client *clientv3.Client) *Etcd { return &Etcd{client: client} }
 
 // Get implements KV.
@@ -42,8 +42,8 @@ func (e *Etcd) Range(ctx context.Context, from, to string, limit int) ([]Item, e
 	return items, nil
 }
 
-// Commit implements KV. When the transaction declines, etcd reads the guard in
-// the same step, which tells the two reasons apart.
+// Commit implements KV. A failed transaction also reads the guard, to distinguish
+// ErrGuardLost from ErrConflict.
 func (e *Etcd) Commit(ctx context.Context, txn Txn) (int64, error) {
 	if err := txn.check(); err != nil {
 		return 0, err
@@ -109,8 +109,8 @@ func (e *Etcd) AwaitChange(ctx context.Context, key string, revision int64) erro
 		if now != revision {
 			return nil
 		}
-		// Any event after what was read is a change. A watch that breaks off
-		// (compaction, a lost member) sends us back to read again.
+		// Any event after the read is a change. If the watch breaks (compaction, a lost
+		// member), read again.
 		for w := range e.client.Watch(ctx, key, clientv3.WithRev(resp.Header.Revision+1)) {
 			if len(w.Events) > 0 {
 				return nil

@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// The answers of Commit that say it had no effect.
+// Errors of a Commit that had no effect.
 var (
-	// ErrConflict: a condition of the transaction did not hold.
+	// ErrConflict means that a condition of the transaction did not hold.
 	ErrConflict = errors.New("storage: condition does not hold")
 
-	// ErrGuardLost: the leader key is no longer the one the writer was elected with.
+	// ErrGuardLost means that the leader key is no longer the one the writer was elected with.
 	ErrGuardLost = errors.New("storage: leadership lost")
 
-	// ErrTooManyOps: the transaction is larger than MaxTxnOps.
+	// ErrTooManyOps means that the transaction is larger than MaxTxnOps.
 	ErrTooManyOps = errors.New("storage: too many operations in one transaction")
 )
 
@@ -34,8 +34,7 @@ type Cond struct {
 	Revision int64
 }
 
-// Op puts a value, or deletes the key. A put under a lease goes when the lease
-// ends.
+// Op puts a value, or deletes the key. A key with a lease is deleted when the lease ends.
 type Op struct {
 	Key    string
 	Value  []byte
@@ -43,21 +42,21 @@ type Op struct {
 	Lease  int64
 }
 
-// Put makes a put.
+// Put returns an Op that sets key.
 func Put(key string, value []byte) Op { return Op{Key: key, Value: value} }
 
-// Delete makes a delete.
+// Delete returns an Op that deletes key.
 func Delete(key string) Op { return Op{Key: key, Delete: true} }
 
-// Txn is done as a whole when Guard and every condition hold, and else not at
-// all. A key is named in Then at most once.
+// Txn is applied atomically if Guard and all conditions hold. A key may occur in Then at
+// most once.
 type Txn struct {
 	Guard Cond // the leader key; the zero value is no guard
 	If    []Cond
 	Then  []Op
 }
 
-// KV is the store behind the scheduler. Reads are linearizable.
+// KV is the scheduler's database. Reads are linearizable.
 type KV interface {
 	// Get returns nil for a key that is absent.
 	Get(ctx context.Context, key string) (*Item, error)
@@ -82,10 +81,10 @@ type Lease interface {
 	Revoke(ctx context.Context) error
 }
 
-// ErrLeaseGone: the lease has ended, and its keys with it.
+// ErrLeaseGone means that the lease has ended, and its keys with it.
 var ErrLeaseGone = errors.New("storage: lease has ended")
 
-// Guarded is kv with a guard in every transaction.
+// Guarded returns kv with a guard in every transaction.
 func Guarded(kv KV, guard Cond) KV { return &guarded{KV: kv, guard: guard} }
 
 type guarded struct {
@@ -98,8 +97,8 @@ func (g *guarded) Commit(ctx context.Context, txn Txn) (int64, error) {
 	return g.KV.Commit(ctx, txn)
 }
 
-// Scan calls f for every key with the prefix, in order, a page at a time: the
-// pages are each of one moment, the whole is not.
+// Scan calls f for every key with the prefix, in order, a page at a time. Each page is
+// consistent, but the whole scan is not atomic.
 func Scan(ctx context.Context, kv KV, prefix string, f func(Item) error) error {
 	const page = 1000
 	from, to := prefix, prefixEnd(prefix)
@@ -120,7 +119,7 @@ func Scan(ctx context.Context, kv KV, prefix string, f func(Item) error) error {
 	}
 }
 
-// prefixEnd is the first key after all that have the prefix.
+// prefixEnd returns the first key after all that have the prefix.
 func prefixEnd(prefix string) string {
 	b := []byte(prefix)
 	b[len(b)-1]++ // our prefixes end in '/'

@@ -9,8 +9,7 @@ import (
 	"github.com/google/btree"
 )
 
-// Memory is a KV for tests. Its leases end when they are revoked or when a test
-// says so, never by themselves.
+// Memory is a KV for tests. Its leases end only through Revoke, Expire or ExpireAll.
 type Memory struct {
 	mu        sync.Mutex
 	before    func(Txn) error
@@ -26,14 +25,14 @@ type memoryItem struct {
 	lease int64
 }
 
-// NewMemory makes an empty one.
+// NewMemory returns an empty Memory.
 func NewMemory() *Memory {
 	less := func(a, b memoryItem) bool { return a.Key < b.Key }
 	return &Memory{items: btree.NewG(16, less), leases: make(map[int64]bool), changed: make(chan struct{})}
 }
 
-// BeforeCommit sets what sees each transaction before it happens and may refuse
-// it; nil ends that.
+// BeforeCommit sets a hook that runs before each transaction and may reject it. Nil
+// removes the hook.
 func (m *Memory) BeforeCommit(f func(Txn) error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -7,10 +7,10 @@ import (
 	"fmt"
 )
 
-// EncodeNumber is how numbers are stored: eight bytes, big endian.
+// EncodeNumber returns the stored form of n: eight bytes, big endian.
 func EncodeNumber(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
-// DecodeNumber reads one back; an absent item is 0.
+// DecodeNumber returns the number in an item, or 0 for a nil item.
 func DecodeNumber(item *Item) (uint64, error) {
 	switch {
 	case item == nil:
@@ -21,8 +21,8 @@ func DecodeNumber(item *Item) (uint64, error) {
 	return binary.BigEndian.Uint64(item.Value), nil
 }
 
-// Bound is a durable number that only grows. It belongs to one writer, whose
-// guard keeps all others away; its methods are called by one goroutine at a time.
+// Bound is a durable number that only grows. It has one writer, whose guard excludes all
+// others. It is not safe for concurrent use.
 type Bound struct {
 	kv       KV
 	path     string
@@ -36,11 +36,11 @@ func OpenBound(ctx context.Context, kv KV, path string) (*Bound, error) {
 	return b, b.read(ctx)
 }
 
-// Value is at most what is durable.
+// Value returns the last known value. The durable value is at least as large.
 func (b *Bound) Value() uint64 { return b.value }
 
-// Raise makes the bound at least to. Each write names the revision it replaces,
-// so one that was given up and arrives late cannot lower what came after it.
+// Raise raises the bound to at least to. Each write is conditional on the revision that it
+// replaces, so an abandoned write that arrives late cannot lower the bound.
 func (b *Bound) Raise(ctx context.Context, to uint64) error {
 	for b.value < to {
 		revision, err := b.kv.Commit(ctx, Txn{

@@ -9,12 +9,12 @@ import (
 	"github.com/pkg/errors"
 )
 
-// bbolt, in which etcd keeps its rows, trusts its file: damage is a panic, often on a
-// goroutine of its own, or a fault when a page is missing. ReadPages finds out beforehand.
+// etcd stores its rows in bbolt, which trusts its file: damage causes a panic, often on another
+// goroutine, or a memory fault if a page is missing. ReadPages detects damage first.
 //
-// The file is a row of pages, in the byte order of the machine. Each begins with a header: its
-// number (8 bytes), its kind (2), how many elements it has (2), and over how many further
-// pages it extends (4). Pages 0 and 1 describe the file, by turns.
+// The file is a sequence of pages, in the machine's byte order. Each begins with a header:
+// its number (8 bytes), its kind (2), its number of elements (2), and its number of
+// overflow pages (4). Pages 0 and 1 are meta pages, written alternately.
 const (
 	pageHeader    = 16
 	elementHeader = 16
@@ -30,8 +30,8 @@ const (
 
 var order = binary.NativeEndian
 
-// ReadPages reads all that is reachable in a file of bbolt, and gives each row to visit, which
-// must not keep it. It returns an error for the first damage.
+// ReadPages reads every reachable page of a bbolt file and passes each row to visit, which
+// must not retain it. It returns an error at the first damage.
 func ReadPages(file io.ReaderAt, size int64, visit func(bucket string, key, value []byte) error) error {
 	m, err := newestMeta(file, size)
 	if err != nil {
@@ -41,16 +41,16 @@ func ReadPages(file io.ReaderAt, size int64, visit func(bucket string, key, valu
 	return r.tree(m.root, "", nil, nil)
 }
 
-// meta is what describes the file.
+// meta is the content of a meta page.
 type meta struct {
 	pageBytes int64
 	root      uint64 // page of the bucket that holds the buckets
-	pages     uint64 // all have smaller numbers
+	pages     uint64 // every page number is below this
 	txn       uint64
 }
 
-// newestMeta returns the valid description with the latest transaction. Where the second one
-// is depends on the size of a page, a power of two.
+// newestMeta returns the valid meta page with the latest transaction. The offset of the
+// second one is the page size, a power of two.
 func newestMeta(file io.ReaderAt, size int64) (newest meta, err error) {
 	raw := make([]byte, pageHeader+metaBytes)
 	for at := int64(0); at < size && at <= 16<<20; at = max(1<<10, 2*at) {
@@ -70,7 +70,7 @@ func newestMeta(file io.ReaderAt, size int64) (newest meta, err error) {
 
 func parseMeta(raw []byte) (meta, bool) {
 	sum := fnv.New64a()
-	_, _ = sum.Write(raw[:metaBytes-8]) // a hash takes all
+	_, _ = sum.Write(raw[:metaBytes-8]) // writing to a hash never fails
 	ok := order.Uint32(raw) == metaMagic && order.Uint32(raw[4:]) == metaVersion && order.Uint64(raw[metaBytes-8:]) == sum.Sum64()
 	return meta{
 		pageBytes: int64(order.Uint32(raw[8:])), root: order.Uint64(raw[16:]), pages: order.Uint64(raw[40:]), txn: order.Uint64(raw[48:]),
@@ -85,7 +85,7 @@ type pageReader struct {
 	visit func(bucket string, key, value []byte) error
 }
 
-// page returns a page with all that it extends over. Every page has one place in one tree.
+// page returns a page with its overflow pages. Each page may be referenced only once.
 func (r *pageReader) page(id uint64) ([]byte, error) {
 	var header [pageHeader]byte
 	if id < 2 || id >= r.meta.pages {
@@ -100,7 +100,7 @@ func (r *pageReader) page(id uint64) ([]byte, error) {
 	}
 	further := uint64(order.Uint32(header[12:]))
 	if is := order.Uint64(header[:]); is != id {
-		return nil, errors.Errorf("page %d: it says that it is page %d", id, is)
+		return nil, errors.Errorf("page %d: its header has the page number %d", id, is)
 	}
 	if id+further >= r.meta.pages {
 		return nil, errors.Errorf("page %d: it extends over %d further pages, beyond the end", id, further)
@@ -119,8 +119,7 @@ func (r *pageReader) page(id uint64) ([]byte, error) {
 	return page, errors.Wrapf(err, "page %d", id)
 }
 
-// tree reads the pages from id down. Their keys are from low up to high, exclusive; nil is no
-// limit.
+// tree reads the subtree at page id. Its keys must be in [low, high); nil means no bound.
 func (r *pageReader) tree(id uint64, bucket string, low, high []byte) error {
 	page, err := r.page(id)
 	if err != nil {
@@ -135,7 +134,7 @@ func (r *pageReader) elements(page []byte, bucket string, low, high []byte) erro
 		return errors.Errorf("its kind is %d", kind)
 	}
 	if kind == branchPage && count == 0 {
-		return errors.New("it leads nowhere")
+		return errors.New("the branch has no children")
 	}
 	all := make([]element, count)
 	for i := range all {

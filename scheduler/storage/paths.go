@@ -27,7 +27,7 @@ const (
 	BootstrapPath = root + "bootstrapped"
 
 	// KindPath holds the kind of data of the cluster, as text. A bootstrapped cluster
-	// without it holds raw keys: releases that have no kinds made it.
+	// without it holds raw keys, because it was created before kinds existed.
 	KindPath = root + "kind"
 
 	// StorePrefix and RegionPrefix begin the paths of all stores and regions.
@@ -38,10 +38,10 @@ const (
 	SafePointPath = "/tidb/store/gcworker/saved_safe_point"
 )
 
-// StorePath is where a store is kept.
+// StorePath returns the key of a store's descriptor.
 func StorePath(id uint64) string { return fmt.Sprintf("%s%020d", StorePrefix, id) }
 
-// RegionPath is where a region is kept.
+// RegionPath returns the key of a region's descriptor.
 func RegionPath(id uint64) string { return fmt.Sprintf("%s%020d", RegionPrefix, id) }
 
 // ParseID reads the number back from a path with that prefix.

@@ -1,16 +1,14 @@
-// Package tso hands out timestamps: a physical part in milliseconds and a
-// logical counter of 18 bits. Every timestamp is larger than all handed out
-// before it, by whichever member, before or after whatever crash.
+// Package tso allocates timestamps: a physical part in milliseconds and a logical counter
+// of 18 bits. Every timestamp is larger than all earlier ones, across members and crashes.
 //
-// An Oracle belongs to one term of one leader and is thrown away with it, so no
-// state of an earlier term can be served from. It hands out physical times only
-// below a durable bound, which it moves ahead in windows of three seconds. A new
-// Oracle begins at that bound, above anything that was handed out.
+// An Oracle belongs to one term of one leader and is discarded with it, so it never serves from an
+// earlier term's state. It returns only physical times below a durable bound, which it advances in
+// windows of three seconds. A new Oracle starts at or above that bound.
 //
-// The wall clock leads, but never backwards: when it is set back, the physical
-// part stands still and the logical one counts; when the logical part is used
-// up the physical one goes on, by a millisecond per millisecond.
+// The physical part follows the wall clock, but never backwards. If the clock is set back,
+// the physical part stands still and the logical part counts. When the logical part
+// overflows, the physical part advances, by at most a millisecond per millisecond.
 //
-// Leadership is checked after a timestamp was drawn and before it is returned: a
-// check before could pass, the term end, and the next leader be asked meanwhile.
+// Leadership is checked between allocating a timestamp and returning it. After an earlier
+// check, the term could end and the next leader could return a larger timestamp first.
 package tso

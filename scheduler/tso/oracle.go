@@ -17,7 +17,7 @@ import (
 const (
 	LogicalBits = 18
 
-	// MaxCount is how many timestamps one request may draw.
+	// MaxCount is how many timestamps one request may allocate.
 	MaxCount = 1<<LogicalBits - 1
 
 	// maxPhysical leaves a bit between the largest timestamp and the sign bit.
@@ -27,26 +27,26 @@ const (
 // Timestamp is one point in the order.
 type Timestamp struct{ Physical, Logical int64 }
 
-// Uint64 is the form transactions use.
+// Uint64 returns the timestamp as transactions use it.
 func (t Timestamp) Uint64() uint64 { return uint64(t.Physical)<<LogicalBits | uint64(t.Logical) }
 
-// The answers of Get.
+// Errors returned by Get.
 var (
-	// ErrNotLeader: the term is over. Timestamps drawn meanwhile were discarded.
+	// ErrNotLeader means that the term is over. Timestamps allocated meanwhile were discarded.
 	ErrNotLeader = errors.New("tso: not leader")
 
-	// ErrClockTooFar: the clock is so far in the future that timestamps run out.
+	// ErrClockTooFar means that the clock is so far in the future that timestamps run out.
 	ErrClockTooFar = errors.New("tso: the clock is beyond the last timestamp")
 )
 
-// BadCount refuses a request for no timestamps or too many.
+// BadCount means that a request asks for no timestamps or too many.
 type BadCount struct{ Count uint32 }
 
 func (e *BadCount) Error() string {
 	return fmt.Sprintf("tso: count %d is not between 1 and %d", e.Count, MaxCount)
 }
 
-// Options is what an Oracle is made of.
+// Options configures an Oracle.
 type Options struct {
 	KV     storage.KV  // guarded by the term's leader key
 	Valid  func() bool // whether the term still lasts
@@ -55,17 +55,17 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Oracle hands out the timestamps of one term.
+// Oracle allocates the timestamps of one term.
 type Oracle struct {
 	o      Options
 	window *window
 
 	mu       sync.Mutex
-	last     Timestamp // the largest handed out
+	last     Timestamp // the largest allocated
 	overflow time.Time // when the logical part was last used up
 }
 
-// New makes the Oracle of a new term, beginning at the durable bound.
+// New returns the Oracle of a new term, beginning at the durable bound.
 func New(ctx context.Context, o Options) (*Oracle, error) {
 	w, err := openWindow(ctx, o)
 	if err != nil {
@@ -73,7 +73,7 @@ func New(ctx context.Context, o Options) (*Oracle, error) {
 	}
 	bound, now := w.bound.Load(), o.Env.Now().UnixMilli()
 	if ahead := bound - now; ahead > 2*o.Window.Milliseconds() {
-		o.Logger.Warn("the clock is behind timestamps handed out earlier", "behind", time.Duration(ahead)*time.Millisecond)
+		o.Logger.Warn("the clock is behind timestamps allocated earlier", "behind", time.Duration(ahead)*time.Millisecond)
 	}
 	first := max(now, bound)
 	if err := w.cover(ctx, first); err != nil {
@@ -82,8 +82,7 @@ func New(ctx context.Context, o Options) (*Oracle, error) {
 	return &Oracle{o: o, window: w, last: Timestamp{Physical: first}}, nil
 }
 
-// Get draws count consecutive timestamps of one physical time and returns the
-// LAST of them.
+// Get allocates count consecutive timestamps with the same physical time, and returns the last.
 func (o *Oracle) Get(ctx context.Context, count uint32) (Timestamp, error) {
 	if count == 0 || count > MaxCount {
 		return Timestamp{}, &BadCount{Count: count}
@@ -99,8 +98,8 @@ func (o *Oracle) Get(ctx context.Context, count uint32) (Timestamp, error) {
 			}
 			continue
 		}
-		// INVARIANT: what leaves is below the durable bound. A drawn timestamp
-		// that does not leave is a gap and harms nobody.
+		// INVARIANT: every returned timestamp is below the durable bound. One that is
+		// allocated but not returned leaves a harmless gap.
 		if err := o.window.cover(ctx, ts.Physical); err != nil {
 			return Timestamp{}, err
 		}
@@ -112,7 +111,7 @@ func (o *Oracle) Get(ctx context.Context, count uint32) (Timestamp, error) {
 }
 
 // Pass makes all timestamps from now on larger than ts, which another scheduler may have
-// handed out.
+// allocated.
 func (o *Oracle) Pass(ctx context.Context, ts uint64) error {
 	next := int64(ts>>LogicalBits) + 1
 	if next >= maxPhysical {
@@ -129,7 +128,7 @@ func (o *Oracle) Pass(ctx context.Context, ts uint64) error {
 	return nil
 }
 
-// draw takes the next timestamps, or says how long to wait for them.
+// draw allocates the next timestamps, or returns how long to wait for them.
 func (o *Oracle) draw(count int64) (ts Timestamp, wait time.Duration, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -10,12 +10,12 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-// window is the durable bound under which timestamps may leave.
+// window is the durable upper bound of the timestamps that may be returned.
 type window struct {
 	o      Options
 	length int64        // milliseconds
 	bound  atomic.Int64 // durable; only grows
-	ahead  atomic.Bool  // an early write is under way
+	ahead  atomic.Bool  // an early write is in progress
 
 	writing sync.Mutex // one write at a time
 	durable *storage.Bound
@@ -34,8 +34,8 @@ func openWindow(ctx context.Context, o Options) (*window, error) {
 	return w, nil
 }
 
-// cover returns once the bound is above physical. In a steady flow the bound
-// has been moved early, and nobody waits.
+// cover returns once the bound is above physical. Under steady load it raises the bound in
+// advance, so callers do not wait.
 func (w *window) cover(ctx context.Context, physical int64) error {
 	bound := w.bound.Load()
 	if physical >= bound {

@@ -33,7 +33,7 @@ func with3(stores string, regions ...*cluster.Region) health.State {
 	}
 }
 
-// early is the same three seconds after the scheduler has begun to lead.
+// early moves s to three seconds after the scheduler's election.
 func early(s health.State) health.State {
 	s.Began = now.Add(-3 * time.Second)
 	return s
@@ -98,18 +98,18 @@ func region(id uint64, start, end, words string) *cluster.Region {
 		r.Meta.Peers = append(r.Meta.Peers, p)
 	}
 	if !leaderless {
-		r.Leader, r.Seen = r.Meta.Peers[0], now.Add(-5*time.Minute) // it sleeps
+		r.Leader, r.Seen = r.Meta.Peers[0], now.Add(-5*time.Minute) // it hibernates
 	}
 	return r
 }
 
-// seen is a region whose leader has reported so long ago, or that a split has made then.
+// seen sets the age of a region's last report, or of its split.
 func seen(ago time.Duration, r *cluster.Region) *cluster.Region {
 	r.Seen = now.Add(-ago)
 	return r
 }
 
-// many regions are well, but for the last one.
+// many returns n regions on stores 1, 2 and 3, except for the last.
 func many(n int, last string) (list []*cluster.Region) {
 	key := func(i int) string { return fmt.Sprintf("%05d", i) }
 	for i := range n {
@@ -194,7 +194,7 @@ func Cases() []Case {
 		Summary: "waiting for reports: the scheduler has just begun to lead; 1 of 3 stores and 1 of 2 regions have reported",
 		Counts:  health.Counts{Stores: 3, Regions: 2},
 	}, {
-		Name:    "a scheduler that has just begun and heard everybody",
+		Name:    "a scheduler that has just begun and has all reports",
 		State:   early(with3("1 2 3", region(7, "", "", "3 1 2"))),
 		Summary: fmt.Sprintf(healthy, "3 stores up, 1 region"), Healthy: true, Counts: health.Counts{Stores: 3, Regions: 1},
 	}, {
@@ -225,7 +225,7 @@ func Cases() []Case {
 		Counts:  health.Counts{Stores: 3, StoresDown: 1, Regions: 1, Short: 1},
 		Marked:  []string{"7 short of replicas, led by 1: 2 of 3 replicas well, store 3 is down"},
 	}, {
-		Name:    "a store that stops leads what it has not handed on yet",
+		Name:    "a stopping store still leads the regions that it has not transferred",
 		State:   with3("1e 2 3", region(7, "", "", "1 2 3")),
 		Summary: "not well: 2 of 3 stores up; of 1 region 0 without a leader, 1 short of replicas, 0 without a majority",
 		Counts:  health.Counts{Stores: 3, StoresDown: 1, Regions: 1, Short: 1},
@@ -245,7 +245,7 @@ func Cases() []Case {
 		Summary: "waiting for stores: 2 of the 3 that the first region needs have registered",
 		Counts:  health.Counts{Stores: 2},
 	}, {
-		Name:    "the scheduler was recovered, and nobody is back",
+		Name:    "the scheduler was recovered, and no store is back",
 		State:   with3(""),
 		Summary: "waiting for stores: none has registered since the scheduler took the cluster over",
 		Counts:  health.Counts{Gaps: 1},

@@ -1,4 +1,3 @@
-// Package healthtest holds clusters in the states that operators meet, and what is to be said
-// of each. The tests of health, of the scheduler's HTTP API and of `flotilla status` go
-// through the same table.
+// Package healthtest provides typical cluster states and the expected report for each. The tests
+// of health, of the scheduler's HTTP API and of `flotilla status` use the same table.
 package healthtest

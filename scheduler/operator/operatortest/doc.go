@@ -1,6 +1,5 @@
-// Package operatortest is a store that obeys, for tests of what gives the orders.
+// Package operatortest simulates a store for tests of the scheduler's commands.
 //
-// Obey carries out one command of a heartbeat answer on a region, as a store would
-// when nothing is in the way, and answers what its leader would report then. It
-// knows the epochs, and nothing of data, time or failure.
+// Obey applies one command of a heartbeat response to a region, and returns the region as
+// its leader would then report it. It models epochs, but not data, time or failures.
 package operatortest

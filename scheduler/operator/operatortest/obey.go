@@ -11,8 +11,8 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
-// Obey is the region after the command. It panics on an order that no store could
-// carry out. Splits and merges concern two regions: Split and Merge are for them.
+// Obey returns the region after the command, and panics on an invalid one. Use Split and
+// Merge for commands that involve two regions.
 func Obey(old *cluster.Region, c *pdpb.RegionHeartbeatResponse) *cluster.Region {
 	r := *old
 	r.Meta = clone(old.Meta)
@@ -29,7 +29,7 @@ func Obey(old *cluster.Region, c *pdpb.RegionHeartbeatResponse) *cluster.Region 
 	case c.TransferLeader != nil:
 		r.Leader = r.Peer(c.TransferLeader.Peer.StoreId)
 	default:
-		panic("operatortest: an order that is not about one region's peers")
+		panic("operatortest: the command is not about one region's peers")
 	}
 	return &r
 }
@@ -49,7 +49,7 @@ func Split(old *cluster.Region, c *pdpb.RegionHeartbeatResponse, newID func() ui
 	return &l, &r
 }
 
-// Merge is the target with the source's range.
+// Merge returns the target, extended by the source's range.
 func Merge(source, target *cluster.Region) *cluster.Region {
 	t := *target
 	t.Meta = clone(target.Meta)
