@@ -11,41 +11,40 @@ import (
 
 // Backend reads and writes regions.
 type Backend interface {
-	// Snapshot is a linearizable view of the region: it shows every write that was
-	// acknowledged before the call. It must be closed. The end of ctx ends the iterations
-	// over it with the context's error.
+	// Snapshot returns a linearizable view of the region, which shows every write
+	// acknowledged before the call. The caller must close it. Once ctx is done, the view's
+	// iterators fail with the context's error.
 	Snapshot(ctx context.Context, ref region.Ref, o Read) (Snapshot, error)
 
 	// Write replicates w and returns when it has been applied here. It is atomic.
 	// region.Undetermined and context errors mean that it may still be applied.
 	Write(ctx context.Context, ref region.Ref, w *Write) error
 
-	// Submit is Write without waiting. It calls done once, when the fate of the write is
-	// known, from whatever goroutine knows it; done must not block.
+	// Submit is an asynchronous Write. It calls done once, on any goroutine, when the
+	// outcome is known. done must not block.
 	Submit(ref region.Ref, w *Write, done func(error))
 
-	// OnLead has f called whenever this store begins to lead a region in a term, and with
-	// term 0 when it does not lead the region any more. A new term says that all earlier
-	// ones are over, too. f must not block.
+	// OnLead registers f, which is called when this store becomes a region's leader, and
+	// with term 0 when it stops leading. A new term implies that all earlier ones have
+	// ended. f must not block.
 	OnLead(f func(region, term uint64))
 }
 
-// Read says what a view has to come after. The zero value asks for nothing more than
-// every Snapshot promises.
+// Read holds optional requirements for a Snapshot. The zero value adds none.
 type Read struct {
-	// Index is a log index that the view must show. The region's leader has named it for
-	// this read, so a replica need not ask the leader again; 0: none.
+	// Index, if not 0, is a log index that the view must include. The region's leader
+	// supplied it for this read, so a follower need not ask the leader again.
 	Index uint64
 
-	// Fresh is called when everything acknowledged before the call has been applied here,
-	// and before the view is taken. What it sees of the rows that apply keeps in memory is
-	// so neither older than the call nor newer than the view. It may be called several
-	// times; the last call is the one that belongs to the view. It must not block.
+	// Fresh is called after all writes acknowledged before Snapshot are applied here, and
+	// before the view is taken. The in-memory rows that it reads are therefore no older
+	// than the call and no newer than the view. If it is called several times, the last
+	// call belongs to the view. It must not block.
 	Fresh func()
 }
 
-// Snapshot is a view of one region. Bounds are the caller's business: the view
-// itself shows the whole engine.
+// Snapshot is a view of one region. It exposes the whole engine, so the caller must keep
+// to the region's bounds.
 type Snapshot interface {
 	engine.Snapshot
 	Region() *metapb.Region // as of the view
@@ -63,12 +62,12 @@ type Write struct {
 	// term of the Snapshot the decision was read from (compare-and-swap).
 	Term uint64
 
-	// Needed lets the write through while disks are almost full, though not when they are
-	// fuller still: readers or writers wait for it, as for the end of a lock.
+	// Needed admits the write when disks are almost full, up to a stricter limit. It is
+	// for writes that other requests wait for, such as the removal of a lock.
 	Needed bool
 }
 
-// Range of keys [From, To) of one column family; an empty To is the region's end.
+// Range is the keys [From, To) of one column family; an empty To is the region's end.
 type Range struct {
 	CF       engine.CF
 	From, To []byte

@@ -1,7 +1,8 @@
-// Package backend is the waist of a store: two verbs, Snapshot and Write. Above
-// it nobody knows Raft; below it nobody knows raw keys or transactions.
+// Package backend is the interface between a store's commands and its replication. It has
+// two operations, Snapshot and Write. The packages above it know nothing of Raft, and the
+// packages below it know nothing of raw keys or transactions.
 //
-// replicated implements it over raftstore, local over a single engine for tests.
-// Errors are the answers of raftstore/region, or the context's error. After a
-// context error of Write the outcome is unknown.
+// Package replicated implements it over raftstore, and package local over a single engine
+// for tests. Errors come from raftstore/region or from the context. After a context error,
+// the outcome of a Write is unknown.
 package backend

@@ -1,7 +1,6 @@
-// Package latch lets one command at a time decide about a key and write it.
+// Package latch lets one command at a time read and then write a key.
 //
-// A latch is not the lock of a transaction: it lives for one command, in memory, on one
-// store. Commands get a key in the order in which they asked for it. A command joins the
-// queues of all its keys in one step, so every queue has the same order and commands
-// cannot deadlock.
+// A latch is not the lock of a transaction: it lives for one command, in memory, on one store.
+// Commands get a key in the order in which they asked for it. A command joins the queues of all
+// its keys in one step, so every queue has the same order and commands cannot deadlock.
 package latch

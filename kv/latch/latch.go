@@ -51,8 +51,7 @@ func (l *Latches) Acquire(ctx context.Context, keys ...[]byte) (*Guard, error) {
 	return g, nil
 }
 
-// TryAcquire is Acquire for callers who would not wait. It reports whether all keys were
-// free.
+// TryAcquire is like Acquire, but does not wait. It reports whether all keys were free.
 func (l *Latches) TryAcquire(keys ...[]byte) (*Guard, bool) {
 	g := l.enqueue(keys)
 	if g.ready == nil {

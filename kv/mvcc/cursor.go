@@ -9,8 +9,8 @@ import (
 // nearSteps is how many rows a cursor passes one by one before it seeks.
 const nearSteps = 8
 
-// Cursor goes over the keys of a range and finds for each the newest version at a time.
-// Keys are encoded ones.
+// Cursor iterates over the keys of a range and finds each key's newest version as of a
+// timestamp. Keys are encoded.
 type Cursor struct {
 	it     engine.Iterator
 	reader *Reader // of the same rows, for a cursor that goes backward
@@ -37,7 +37,7 @@ func NewCursor(view engine.Snapshot, lower, upper []byte, at uint64, back bool) 
 	return c
 }
 
-// Close gives the iterators back.
+// Close releases the iterators.
 func (c *Cursor) Close() error {
 	err := c.it.Close()
 	if c.reader != nil {
@@ -84,7 +84,7 @@ func (c *Cursor) Next() bool {
 // Err returns the error that has ended the cursor, nil at a clean end.
 func (c *Cursor) Err() error { return c.err }
 
-// row returns the time of the row that the iterator is at, if it is one of the key.
+// row returns the timestamp of the iterator's row, if the row belongs to the current key.
 func (c *Cursor) row() (at uint64, ok bool) {
 	if !c.valid {
 		return 0, false
@@ -93,7 +93,7 @@ func (c *Cursor) row() (at uint64, ok bool) {
 	return at, ok && bytes.Equal(key, c.key)
 }
 
-// newestForward finds the version from the newest row on, and stays there.
+// newestForward finds the visible version, starting at the key's newest row, and stays on it.
 func (c *Cursor) newestForward() bool {
 	at, ok := c.row()
 	for steps := 0; ok && at > c.at; steps++ {
@@ -111,7 +111,7 @@ func (c *Cursor) newestForward() bool {
 	return ok
 }
 
-// leave passes the older versions of the key.
+// leave skips the older versions of the key.
 func (c *Cursor) leave() {
 	c.found = false
 	for range nearSteps {
@@ -123,8 +123,8 @@ func (c *Cursor) leave() {
 	c.valid = c.it.Seek(After(c.key))
 }
 
-// newestBackward finds the version from the oldest row on: the last one that is not too
-// new. A key with many versions is asked for by a seek.
+// newestBackward finds the visible version, starting at the key's oldest row. It seeks
+// instead if the key has many versions.
 func (c *Cursor) newestBackward() (found bool) {
 	at, ok := c.row()
 	for steps := 0; ok; steps++ {
@@ -149,7 +149,7 @@ func (c *Cursor) seekBackward() (found bool) {
 		c.err = err
 		return false
 	}
-	c.valid = c.it.Seek(c.key) // no row has this key: it is at the last one before
+	c.valid = c.it.Seek(c.key) // no row has exactly this key, so this lands on the previous key
 	return found
 }
 

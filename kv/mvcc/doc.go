@@ -1,7 +1,7 @@
-// Package mvcc knows how transactions are laid out in the column families of the engine:
-// locks, versions, and how each transaction has ended (FORMAT.md).
+// Package mvcc defines how transactions are stored in the engine's column families: locks,
+// versions, and each transaction's outcome (FORMAT.md).
 //
-// Writes makes rows, Reader and Cursor read them from one view. Keys are encoded ones
-// (EncodeKey) everywhere but in a lock's Primary. The package decides nothing: whether a
-// lock may be written is the business of kv/txn/percolator.
+// Writes builds rows; Reader and Cursor read them from one view. All keys are encoded
+// (EncodeKey), except a lock's Primary. The package makes no protocol decisions:
+// kv/txn/percolator decides whether a lock may be written.
 package mvcc

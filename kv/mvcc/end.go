@@ -6,21 +6,21 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// The default family holds one row for a key and a transaction's start at most. It is
-// exactly one of these; the numbers are on disk.
+// The default family holds at most one row for each key and transaction, the transaction's
+// "own row". These are its kinds; the numbers are stored on disk.
 const (
 	ownLong       = 1 // the value, for the lock and later for the version
 	ownRolledBack = 2 // the transaction was rolled back on this key
-	ownLocked     = 3 // it has locked the key, not changed it, and is committed
+	ownLocked     = 3 // the transaction only locked the key, and committed
 )
 
-// End is how a transaction has ended on a key.
+// End is a transaction's outcome on one key.
 type End struct {
 	Commit     uint64 // 0: not committed
 	RolledBack bool
 }
 
-// Known reports whether the transaction has ended on the key, as far as its rows say.
+// Known reports whether the transaction committed or rolled back on the key.
 func (e End) Known() bool { return e.RolledBack || e.Commit != 0 }
 
 func encodeOwn(row []byte, what byte, body []byte) []byte {
@@ -28,7 +28,7 @@ func encodeOwn(row []byte, what byte, body []byte) []byte {
 	return seal(row, append(b, body...))
 }
 
-// own is what the default family holds for a key and a start.
+// own is a decoded own row.
 type own struct {
 	what byte
 	body []byte
@@ -43,7 +43,7 @@ func decodeOwn(row, stored []byte) (o own, err error) {
 	return o, f.end(engine.Default, o.what >= ownLong && o.what <= ownLocked)
 }
 
-// end returns the end that the row tells of; none for a long value, whose version does.
+// end returns the outcome that the row records. A long value records none; its version does.
 func (o own) end() (e End, err error) {
 	switch o.what {
 	case ownRolledBack:

@@ -6,7 +6,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// History is all that a store knows of a key.
+// History holds all records of a key.
 type History struct {
 	Lock       *Lock
 	Versions   []Version // the newest first, with their values
@@ -14,11 +14,10 @@ type History struct {
 	Locked     []Version // of transactions that only locked the key
 }
 
-// HistoryOf reads all rows of a key, until they hold more than limit bytes: then the
-// oldest are missing.
+// HistoryOf reads a key's rows, newest first, and stops after about limit bytes.
 func HistoryOf(view engine.Snapshot, key []byte, limit int) (h History, err error) {
 	r := NewReader(view, key, key)
-	defer func() { _ = r.Close() }() // what it has read is answered
+	defer func() { _ = r.Close() }() // the reads have reported their errors
 	if l, found, err := r.Lock(key); err != nil {
 		return h, err
 	} else if found {
@@ -39,10 +38,10 @@ func HistoryOf(view engine.Snapshot, key []byte, limit int) (h History, err erro
 	return h, h.readOwn(view, key, limit)
 }
 
-// readOwn reads the ends that have left no version.
+// readOwn reads the outcomes that left no version.
 func (h *History) readOwn(view engine.Snapshot, key []byte, limit int) error {
 	it := view.Iterator(engine.Default, engine.IterOptions{Lower: key, Upper: After(key)})
-	defer func() { _ = it.Close() }() // what it has read is answered
+	defer func() { _ = it.Close() }() // the reads have reported their errors
 	for ok := it.First(); ok && (len(h.RolledBack)+len(h.Locked))*32 < limit; ok = it.Next() {
 		row := it.Key()
 		of, start, ok := splitVersion(row)
@@ -83,7 +82,7 @@ func FindStart(view engine.Snapshot, lower, upper []byte, start uint64) ([]byte,
 }
 
 func findStart(it engine.Iterator, cf engine.CF, start uint64) ([]byte, error) {
-	defer func() { _ = it.Close() }() // what it has read is answered
+	defer func() { _ = it.Close() }() // the reads have reported their errors
 	for ok := it.First(); ok; ok = it.Next() {
 		key, at, valid := splitVersion(it.Key())
 		if !valid || at == frontTime {

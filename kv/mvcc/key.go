@@ -2,16 +2,16 @@ package mvcc
 
 import "encoding/binary"
 
-// A transaction's key is on disk as groups of eight bytes, each followed by a
-// marker: 0xff when more groups follow, else 0xff less the number of zero bytes
-// that fill the last group up. So encoded keys sort like the keys themselves, and
-// none is the beginning of another. Versions of a key add eight bytes of time.
+// A transaction's key is stored as groups of eight bytes, each followed by a marker: 0xff
+// if more groups follow, or else 0xff minus the number of zero bytes that pad the last
+// group. Encoded keys therefore sort like user keys, and none is a prefix of another. A
+// version's key appends eight bytes of timestamp.
 const (
 	groupBytes = 8
 	moreGroups = 0xff
 )
 
-// EncodeKey is a user key as it stands in the column families of transactions.
+// EncodeKey returns the stored form of a user key.
 func EncodeKey(key []byte) []byte {
 	encoded := make([]byte, 0, (len(key)/groupBytes+1)*(groupBytes+1))
 	for {
@@ -27,9 +27,8 @@ func EncodeKey(key []byte) []byte {
 	}
 }
 
-// AlignSplitKey moves the key of a transaction's row back to where all rows of its
-// user key begin: a region that begins there has the lock and all versions of every
-// key that it has anything of. A key that is not encoded stays as it is.
+// AlignSplitKey truncates a row's key to its encoded user key, so that a split there keeps
+// a key's lock and versions in one region. It returns a key that is not encoded unchanged.
 func AlignSplitKey(key []byte) []byte {
 	if n := encodedLen(key); n > 0 {
 		return key[:n:n]
@@ -37,11 +36,11 @@ func AlignSplitKey(key []byte) []byte {
 	return key
 }
 
-// IsEncodedKey reports whether the whole key is one encoded user key. Only there may a
-// region of a transactional cluster begin: clients decode the bounds of regions.
+// IsEncodedKey reports whether the whole key is one encoded user key. A region of a transactional
+// cluster must begin at such a key, because clients decode the bounds of regions.
 func IsEncodedKey(key []byte) bool { return len(key) > 0 && encodedLen(key) == len(key) }
 
-// encodedLen is the length of the encoded user key that key begins with, 0 when it
+// encodedLen returns the length of the encoded user key that key begins with, 0 when it
 // begins with none.
 func encodedLen(key []byte) int {
 	for at := 0; at+groupBytes < len(key); at += groupBytes + 1 {
@@ -87,7 +86,7 @@ func versionKey(key []byte, at uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(row, key...), ^at)
 }
 
-// splitVersion parts the row key of a version.
+// splitVersion splits a version's row key into the encoded key and the timestamp.
 func splitVersion(row []byte) (key []byte, at uint64, ok bool) {
 	n := len(row) - timeBytes
 	if n <= 0 {

@@ -6,7 +6,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// Kind is what a transaction does to a key. The numbers are on disk.
+// Kind is a transaction's operation on a key. The numbers are stored on disk.
 type Kind uint8
 
 const (
@@ -15,9 +15,9 @@ const (
 	LockOnly Kind = 3 // the key is locked and does not change
 )
 
-// ValueInline is the longest value that stands in the lock and in the version itself.
-// Longer ones have a row of their own. Clients cut a commit by the bytes of its keys, 16 KiB:
-// the versions of 8,192 keys of two bytes must fit one log entry.
+// ValueInline is the longest value that is stored inside the lock and the version. Longer
+// values have their own row. Clients split a commit at 16 KiB of keys, so the versions of
+// 8,192 two-byte keys must fit one log entry.
 const ValueInline = 896
 
 // Lock is the row that a prewrite leaves in the lock family.
@@ -26,13 +26,13 @@ type Lock struct {
 	Start     uint64 // identifies the transaction
 	Primary   []byte // a user key
 	TTL       uint64 // milliseconds after Start
-	TxnSize   uint64 // keys of the transaction in this region, as the client says
+	TxnSize   uint64 // keys of the transaction in this region, as the client reports
 	MinCommit uint64 // the commit time is at least this
 	Long      bool   // the value has a row of its own
 	Value     []byte // of a Put that is not Long
 }
 
-// flagLong says that the value has a row of its own.
+// flagLong means that the value has a row of its own.
 const flagLong = 1
 
 func flags(long bool) byte {
@@ -54,7 +54,7 @@ func (l *Lock) encode(key []byte) []byte {
 	return seal(key, append(b, l.Value...))
 }
 
-// DecodeLock reads a row of the lock family. The lock shares its memory.
+// DecodeLock reads a row of the lock family. The lock shares memory with stored.
 func DecodeLock(key, stored []byte) (l Lock, err error) {
 	f, err := open(engine.Lock, key, stored)
 	if err != nil {

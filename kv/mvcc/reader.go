@@ -7,14 +7,13 @@ import (
 )
 
 // Reader reads the rows of transactions from one view. It keeps an iterator between calls,
-// so it belongs to one goroutine, and must be closed before the view. Keys are encoded
-// ones.
+// so it belongs to one goroutine, and must be closed before the view. Keys are encoded.
 type Reader struct {
 	view         engine.Snapshot
 	lower, upper []byte          // of the keys that will be asked for
 	versions     engine.Iterator // nil until it is needed
 
-	// Unlocked reports that a key is known to have no lock; nil: nothing is known.
+	// Unlocked, if not nil, reports whether a key is known to have no lock.
 	Unlocked func(key []byte) bool
 }
 
@@ -28,7 +27,7 @@ func NewReaderOf(view engine.Snapshot, lower, upper []byte) *Reader {
 	return &Reader{view: view, lower: lower, upper: upper}
 }
 
-// Close gives the iterator back.
+// Close releases the iterator.
 func (r *Reader) Close() error {
 	if r.versions == nil {
 		return nil
@@ -62,7 +61,7 @@ func (r *Reader) Version(key []byte, at uint64) (v Version, found bool, err erro
 	return r.versionHere(key, r.iterator().Seek(versionKey(key, min(at, frontTime-1))))
 }
 
-// versionHere returns the version that the iterator is at, if it is at one of the key.
+// versionHere returns the version at the iterator, if it belongs to the key.
 func (r *Reader) versionHere(key []byte, valid bool) (v Version, found bool, err error) {
 	it := r.versions
 	if !valid {
@@ -111,7 +110,7 @@ func (r *Reader) End(key []byte, start uint64) (End, error) {
 	return r.EndBelow(key, start, front, v, found)
 }
 
-// EndBelow is End behind a call of Latest, whose results it is given.
+// EndBelow is like End, but continues from the results of the preceding call to Latest.
 func (r *Reader) EndBelow(key []byte, start uint64, front Front, v Version, found bool) (e End, err error) {
 	if front.RolledBack >= start || front.Locked > start {
 		row := versionKey(key, start)
@@ -140,12 +139,12 @@ func (r *Reader) EndBelow(key []byte, start uint64, front Front, v Version, foun
 	return e, nil
 }
 
-// Value returns the value of a version, in memory of its own.
+// Value returns a copy of a version's value.
 func (r *Reader) Value(key []byte, v Version) ([]byte, error) {
 	return r.value(key, v.Start, v.Long, v.Value)
 }
 
-// LockedValue returns the value that a Put lock holds, in memory of its own.
+// LockedValue returns a copy of a Put lock's value.
 func (r *Reader) LockedValue(key []byte, l Lock) ([]byte, error) {
 	return r.value(key, l.Start, l.Long, l.Value)
 }
@@ -164,7 +163,7 @@ func (r *Reader) value(key []byte, start uint64, long bool, inline []byte) ([]by
 	}
 	own, err := decodeOwn(row, stored)
 	if err == nil && own.what != ownLong {
-		err = corrupt(engine.Default, "the row of transaction %d holds no value, although a version says so", start)
+		err = corrupt(engine.Default, "the row of transaction %d holds no value, although a version refers to it", start)
 	}
 	return own.body, err
 }

@@ -20,19 +20,18 @@ func checksum(key, record []byte) uint32 {
 	return crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, record)
 }
 
-// seal ends a record with its checksum, which covers the row's key: a record that stands
-// under another key is found out.
+// seal appends a record's checksum. It covers the row's key, to detect a record under the
+// wrong key.
 func seal(key, record []byte) []byte {
 	return binary.BigEndian.AppendUint32(record, checksum(key, record))
 }
 
-// corrupt says what is wrong with a row. The user's key stays out of it.
+// corrupt returns the error for a damaged row. The message must not contain the user's key.
 func corrupt(cf engine.CF, format string, args ...any) error {
 	return &engine.Corrupt{Where: cf.String(), What: fmt.Sprintf(format, args...)}
 }
 
-// fields reads the fields of a record. The first that is missing makes it bad, and all
-// later ones zero.
+// fields decodes the fields of a record. A missing field sets bad, and later fields read as zero.
 type fields struct {
 	rest []byte
 	bad  bool
@@ -83,7 +82,7 @@ func (f *fields) bytes() []byte {
 	return b
 }
 
-// end reports what is wrong with the fields that were read.
+// end returns an error if a field was missing or ok is false.
 func (f *fields) end(cf engine.CF, ok bool) error {
 	if f.bad || !ok {
 		return corrupt(cf, "a transaction's row cannot be read")

@@ -21,7 +21,7 @@ func (v *Version) encode(row []byte) []byte {
 	return seal(row, append(b, v.Value...))
 }
 
-// decodeVersion reads a row of the write family. The version shares its memory.
+// decodeVersion reads a row of the write family. The version shares memory with stored.
 func decodeVersion(row []byte, commit uint64, stored []byte) (v Version, err error) {
 	f, err := open(engine.Write, row, stored)
 	if err != nil {
@@ -33,12 +33,12 @@ func decodeVersion(row []byte, commit uint64, stored []byte) (v Version, err err
 	return v, f.end(engine.Write, (v.Kind == Put || v.Kind == Delete) && flags <= flagLong && v.Start < commit)
 }
 
-// frontTime is the time under which a key's front row stands: before all versions, and
-// later than any time that can be read at.
+// frontTime is the timestamp of a key's front row. It sorts before all versions and is
+// later than any read.
 const frontTime = ^uint64(0)
 
-// Front is the row before all versions of a key. It says how far the transactions go that
-// have left no version: a prewrite need not look for their ends above it.
+// Front is the row before all versions of a key. It holds the newest timestamps of transactions
+// that left no version, so that a later transaction's prewrite need not look for its own row.
 type Front struct {
 	RolledBack uint64 // newest start of a transaction that was rolled back here
 	Locked     uint64 // newest commit time of a transaction that only locked the key

@@ -2,7 +2,7 @@ package mvcc
 
 import "github.com/flotillakv/flotilla/engine"
 
-// Writes are the rows that a step of a transaction leaves. Every key is an encoded one.
+// Writes collects the rows that one step of a transaction writes. Keys are encoded.
 type Writes struct {
 	engine.Batch
 	Locks bool // there are new locks; otherwise the rows end or push old ones
@@ -22,7 +22,7 @@ func (w *Writes) Lock(key []byte, l Lock) {
 // Relock replaces the lock of a key by one that differs in its times only.
 func (w *Writes) Relock(key []byte, l Lock) { w.Put(engine.Lock, key, l.encode(key)) }
 
-// Commit turns the lock of a key into its newest version. The front is that of the key.
+// Commit turns the lock of a key into its newest version. front must be the key's front row.
 func (w *Writes) Commit(key []byte, l Lock, front Front, commit uint64) {
 	if l.Kind == LockOnly {
 		row := versionKey(key, l.Start)

@@ -8,18 +8,18 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Checksum of a set of rows. It does not depend on their order, so those of
-// disjoint ranges can be joined: XOR the sums, add the counts.
+// Checksum summarizes a set of rows regardless of their order. To combine disjoint ranges,
+// XOR the sums and add the counts.
 type Checksum struct {
 	Sum   uint64 // XOR over the rows of CRC-64/XZ of key and value
 	Rows  uint64
 	Bytes uint64
 }
 
-// Range of keys [Start, End), with the bounds of a Scan.
+// Range is the keys [Start, End), with the bounds of a Scan.
 type Range struct{ Start, End []byte }
 
-// Checksum reads the living rows of the ranges.
+// Checksum returns the checksum of the unexpired rows in the ranges.
 func (kv *KV) Checksum(ctx context.Context, ref region.Ref, ranges []Range) (Checksum, error) {
 	if len(ranges) > kv.limits.BatchKeys {
 		return Checksum{}, request.Invalidf("batch of %d ranges is larger than %d", len(ranges), kv.limits.BatchKeys)
@@ -33,7 +33,7 @@ func (kv *KV) Checksum(ctx context.Context, ref region.Ref, ranges []Range) (Che
 	var c Checksum
 	table := crc64.MakeTable(crc64.ECMA)
 	for _, r := range ranges {
-		err := view.walk(r.Start, r.End, false, func(key, value []byte) (bool, error) {
+		err := view.eachRow(r.Start, r.End, false, func(key, value []byte) (bool, error) {
 			c.Sum ^= crc64.Update(crc64.Update(0, table, key), table, value)
 			c.Rows++
 			c.Bytes += uint64(len(key) + len(value))

@@ -16,22 +16,21 @@ type Swap struct {
 	Key, Value      []byte
 	TTL             uint64
 	Delete          bool   // removes the key instead of writing the value
-	Previous        []byte // what must be there for the swap to happen
-	PreviousMissing bool   // nothing may be there; Previous does not matter
+	Previous        []byte // the expected value
+	PreviousMissing bool   // the key must not exist; Previous is ignored
 }
 
-// Swapped is what a compare-and-swap found and did.
+// Swapped is the result of a compare-and-swap.
 type Swapped struct {
 	Done            bool
-	Previous        []byte // what was there, whether it happened or not
+	Previous        []byte // the value found, whether or not it was swapped
 	PreviousMissing bool
 }
 
-// CompareAndSwap writes the value, or removes the key, if the key holds what the caller
-// expects.
+// CompareAndSwap writes the value, or removes the key, if the key has the expected value.
 //
-// The first look at the backend is only for its refusals: on a store that does
-// not lead the region, the latch may be held by a write whose fate takes long.
+// It checks the region before waiting for the latch. On a store that has lost leadership,
+// a write may hold the latch for a long time, until its outcome is known.
 func (kv *KV) CompareAndSwap(ctx context.Context, ref region.Ref, s Swap) (Swapped, error) {
 	entry := []Entry{{Key: s.Key, Value: s.Value, TTL: s.TTL}}
 	if err := checkEntries(kv.limits, entry); err != nil {
@@ -64,8 +63,7 @@ func (kv *KV) CompareAndSwap(ctx context.Context, ref region.Ref, s Swap) (Swapp
 	return found, nil
 }
 
-// compare reads the key under the latch. Done says that the condition holds in
-// term.
+// compare reads the key under the latch. Done reports whether the condition holds in term.
 func (kv *KV) compare(ctx context.Context, ref region.Ref, s Swap) (found Swapped, term uint64, err error) {
 	view, err := kv.View(ctx, ref)
 	if err != nil {

@@ -9,9 +9,9 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// DeleteRange removes the keys in [start, end). Both bounds must be in the region, or its
-// caller would take a part for the whole; an empty one is the end of all keys. It is not
-// atomic: readers may see a part of it gone.
+// DeleteRange removes the keys in [start, end); an empty bound is unbounded. Both bounds
+// must be in the region, so that the caller cannot mistake a partial deletion for a
+// complete one. It is not atomic: readers may see a partly deleted range.
 func (kv *KV) DeleteRange(ctx context.Context, ref region.Ref, cf string, start, end []byte) error {
 	if err := checkFamily(cf); err != nil {
 		return err

@@ -1,25 +1,23 @@
-// Package raw is the plain key-value face of a store: put, get, delete, scan,
-// compare-and-swap, time to live, checksum.
+// Package raw serves a store's non-transactional requests: put, get, delete, scan,
+// compare-and-swap, time to live and checksum.
 //
-// Start with KV. Every call names a region (region.Ref) and goes through the
-// waist: reads take one backend.Snapshot, writes are one backend.Write. Keys are
-// stored as they are, in the column family engine.Raw; values carry an envelope
-// with their expiry (FORMAT.md).
+// Start with KV. Every call names a region (region.Ref). A read takes one
+// backend.Snapshot, and a write is one backend.Write. Keys are stored unchanged, in the
+// column family engine.Raw; values carry an envelope with their expiry (FORMAT.md).
 //
-// What must always hold:
+// Invariants:
 //
 //   - An expired value is absent everywhere: in reads, scans, checksums and
 //     compare-and-swap.
-//   - A scan's answer is shorter than its limit only when nothing is left in the
-//     region. Clients take a short answer for the region's end; one cut for any
-//     other reason would silently hide data. What does not fit is an error.
-//   - A compare-and-swap decides on a linearizable view and is carried out only in
-//     the term it was read in. Its latch is held until the fate of its write is
-//     known, even when the caller has left: another one that read before a late
-//     write is applied would decide on what is no longer true.
+//   - A scan returns fewer rows than its limit only at the end of the range or region.
+//     Clients rely on that, so any other truncation would silently hide data. An oversized
+//     response is an error.
+//   - A compare-and-swap reads a linearizable view and writes only in that view's term. It
+//     holds its latch until the write's outcome is known, even if the caller has left.
+//     Otherwise the next one could read a value that the late write then replaces.
 //
-// Plain writes take no latch: one that shall not race with a compare-and-swap says
-// so (Atomic), as in the protocol.
+// Plain writes take no latch. As in the protocol, a write that must not race with a
+// compare-and-swap sets Atomic.
 //
 // Errors are request.Invalid for requests that can never succeed, region errors, and
 // engine failures. The package knows neither gRPC nor Raft.

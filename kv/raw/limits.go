@@ -6,7 +6,7 @@ import "github.com/flotillakv/flotilla/kv/request"
 // expiry from wrapping round to a time long past.
 const MaxTTL = 100 * 366 * 24 * 3600
 
-// checkFamily: raw data has one column family on the wire, under two names.
+// checkFamily accepts the two names of the only column family for raw data.
 func checkFamily(cf string) error {
 	if cf != "" && cf != "default" {
 		if len(cf) > 32 {
@@ -17,7 +17,7 @@ func checkFamily(cf string) error {
 	return nil
 }
 
-// checkEntries checks what would be written.
+// checkEntries checks the entries of a write against the limits.
 func checkEntries(l request.Limits, entries []Entry) error {
 	bytes := 0
 	for i := range entries {

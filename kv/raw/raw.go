@@ -11,11 +11,11 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Options of a KV; the zero value is usable.
+// Options configures a KV. The zero value is usable.
 type Options struct {
-	Env    env.Env // whose Now decides what has expired
+	Env    env.Env // its clock decides expiry
 	Limits request.Limits
-	Room   request.Room // for large answers; nil: without end
+	Room   request.Room // memory for large responses; nil means unlimited
 }
 
 // KV serves raw requests. Its methods may be called from any goroutine.
@@ -27,7 +27,7 @@ type KV struct {
 	room    request.Room
 }
 
-// New makes a KV over a backend.
+// New returns a KV over a backend.
 func New(b backend.Backend, o Options) *KV {
 	if o.Env == nil {
 		o.Env = env.Real()
@@ -38,7 +38,7 @@ func New(b backend.Backend, o Options) *KV {
 	return &KV{backend: b, latches: latch.New(o.Env), env: o.Env, limits: o.Limits, room: o.Room}
 }
 
-// answer is the count of a new answer, which ends with Done.
+// answer returns the size counter for a new response. The caller must call Done.
 func (kv *KV) answer() request.Answer { return request.NewAnswer(kv.limits.AnswerBytes, kv.room) }
 
 // Pair is a row of an answer.
@@ -87,7 +87,7 @@ func (kv *KV) BatchGet(ctx context.Context, ref region.Ref, cf string, keys [][]
 	return pairs, nil
 }
 
-// TTL is how many seconds the key has left, 0 if it does not expire.
+// TTL returns how many seconds the key has left, 0 if it does not expire.
 func (kv *KV) TTL(ctx context.Context, ref region.Ref, cf string, key []byte) (seconds uint64, found bool, err error) {
 	view, err := kv.View(ctx, ref)
 	if err != nil {
@@ -129,7 +129,7 @@ func (v *View) Get(cf string, key []byte) (value []byte, found bool, err error) 
 	return value, found, nil
 }
 
-// Close gives the view back.
+// Close releases the view.
 func (v *View) Close() { v.snapshot.Close() }
 
 func (v *View) get(cf string, key []byte) (value []byte, expiry uint64, found bool, err error) {

@@ -8,11 +8,10 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Scan is a walk over part of a region.
+// Scan describes a read of part of a region.
 //
-// Forward it covers [Start, End). Backward it covers [End, Start), from the
-// upper end down. An empty bound is the end of all keys. Start must be in the
-// region; an End beyond the region is cut to it.
+// Forward it covers [Start, End). Backward it covers [End, Start), from the upper end down. An
+// empty bound is unbounded. Start must be in the region; an End beyond the region is cut to it.
 type Scan struct {
 	CF         string
 	Start, End []byte
@@ -65,7 +64,7 @@ func (v *View) scan(s *Scan, c *collector) error {
 		return nil
 	}
 	left := s.Limit
-	return v.walk(s.Start, s.End, s.Reverse, func(key, value []byte) (bool, error) {
+	return v.eachRow(s.Start, s.End, s.Reverse, func(key, value []byte) (bool, error) {
 		if s.KeyOnly {
 			value = nil
 		}
@@ -74,10 +73,10 @@ func (v *View) scan(s *Scan, c *collector) error {
 	})
 }
 
-// walk calls visit with each living row from start to end, which are those of a Scan,
-// until it says no more. Key and value are valid during the call. Values are read even
-// if nobody wants them: they say whether the row has expired.
-func (v *View) walk(start, end []byte, reverse bool, visit func(key, value []byte) (more bool, err error)) error {
+// eachRow calls visit for each unexpired row between the bounds of a Scan, until visit
+// returns false. Key and value are valid only during the call. Values are always read,
+// because they hold the expiry.
+func (v *View) eachRow(start, end []byte, reverse bool, visit func(key, value []byte) (more bool, err error)) error {
 	if err := request.CheckBegin(v.snapshot.Region(), start, reverse); err != nil {
 		return err
 	}
@@ -116,7 +115,7 @@ func (v *View) visitAll(it engine.Iterator, visit func(key, value []byte) (bool,
 	return it.Err()
 }
 
-// collector copies rows, because an iterator takes its bytes back.
+// collector copies rows, because an iterator reuses its buffers.
 type collector struct {
 	pairs []Pair
 	size  request.Answer

@@ -46,16 +46,16 @@ func decodeValue(stored []byte) (value []byte, expiry uint64, err error) {
 	return nil, 0, &engine.Corrupt{Where: engine.Raw.String(), What: what}
 }
 
-// clock is the second a request is served in. Within one request time stands
-// still, so that all its rows are judged alike.
+// clock is the Unix second at which a request is served. It is fixed for the request, so
+// that its rows expire consistently.
 type clock uint64
 
 func clockAt(t time.Time) clock { return clock(max(t.Unix(), 0)) }
 
-// expired says whether a value with this expiry is gone.
+// expired reports whether a value with this expiry has expired.
 func (c clock) expired(expiry uint64) bool { return expiry != 0 && expiry <= uint64(c) }
 
-// expiry is when a value that lives ttl seconds from now is gone; 0 for ever.
+// expiry returns the expiry time for a ttl in seconds, or 0 (never) for a ttl of 0.
 func (c clock) expiry(ttl uint64) uint64 {
 	if ttl == 0 {
 		return 0

@@ -12,7 +12,7 @@ import (
 // Entry is one key to write.
 type Entry struct {
 	Key, Value []byte
-	TTL        uint64 // seconds; 0 lives for ever
+	TTL        uint64 // seconds; 0 means no expiry
 	Delete     bool   // then Value and TTL do not matter
 }
 
@@ -21,10 +21,10 @@ type Entry struct {
 type Write struct {
 	CF      string
 	Entries []Entry
-	Atomic  bool // keeps apart from compare-and-swap on the same keys
+	Atomic  bool // takes latches, to exclude compare-and-swap on the same keys
 }
 
-// Write carries out a write.
+// Write applies all entries atomically.
 func (kv *KV) Write(ctx context.Context, ref region.Ref, w Write) error {
 	if err := checkFamily(w.CF); err != nil {
 		return err
@@ -32,7 +32,7 @@ func (kv *KV) Write(ctx context.Context, ref region.Ref, w Write) error {
 	if err := checkEntries(kv.limits, w.Entries); err != nil {
 		return err
 	}
-	if len(w.Entries) == 0 { // nothing to do, but the region must be right
+	if len(w.Entries) == 0 { // nothing to write, but still check the region
 		view, err := kv.View(ctx, ref)
 		if err == nil {
 			view.Close()
@@ -49,9 +49,8 @@ func (kv *KV) Write(ctx context.Context, ref region.Ref, w Write) error {
 	return request.Write(ctx, kv.backend, kv.env, ref, change, nil)
 }
 
-// Joined are plain writes of single keys that have nothing to do with each
-// other but their region, and are carried out as one because that is cheaper.
-// The zero value is not usable: see Join.
+// Joined combines independent single-key writes to one region, because one larger write is
+// cheaper. Create it with Join.
 type Joined struct {
 	kv     *KV
 	change backend.Write
@@ -62,8 +61,7 @@ type Joined struct {
 // Join begins an empty set.
 func (kv *KV) Join() *Joined { return &Joined{kv: kv, now: clockAt(kv.env.Now())} }
 
-// Add checks one write and takes it into the set, or refuses it and leaves the
-// set as it was.
+// Add validates a write and adds it to the set. After an error the set is unchanged.
 func (j *Joined) Add(cf string, e Entry) error {
 	if err := checkFamily(cf); err != nil {
 		return err
@@ -75,12 +73,11 @@ func (j *Joined) Add(cf string, e Entry) error {
 	return nil
 }
 
-// Bytes is the size of the set so far.
+// Bytes returns the size of the set so far.
 func (j *Joined) Bytes() int { return j.change.Batch.Bytes() }
 
-// Commit carries the set out. Its error is that of all writes in it, but for
-// region.KeyNotInRegion and region.EntryTooLarge: then nothing was done, and
-// each write may be tried on its own.
+// Commit writes the set. Its error applies to every write in it, except for region.KeyNotInRegion
+// and region.EntryTooLarge: then nothing was written, and each write may be retried separately.
 func (j *Joined) Commit(ctx context.Context, ref region.Ref) error {
 	if j.change.Batch.Len() == 0 {
 		return nil

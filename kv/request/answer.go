@@ -2,18 +2,18 @@ package request
 
 import "fmt"
 
-// Room is memory that all answers of a store share. Take returns an error when too little
-// is left. Give returns what was taken, when the answer has been made.
+// Room is the memory budget that a store's responses share. Take reserves bytes, or fails
+// if too few are left. Give releases them once the response is built.
 type Room interface {
 	Take(bytes int) error
 	Give(bytes int)
 }
 
-// roomStep is how much an answer takes at a time. The first step is free: small answers
-// are made whatever the others do.
+// roomStep is how far a response may grow before it reserves memory. Small responses
+// therefore never fail for lack of room.
 const roomStep = 1 << 20
 
-// Answer counts the bytes of an answer that is being made. It ends with Done.
+// Answer counts the bytes of a response while it is built. The caller must call Done.
 type Answer struct {
 	limit, bytes int
 	rows         int
@@ -21,10 +21,10 @@ type Answer struct {
 	taken        int
 }
 
-// NewAnswer returns an answer of at most limit bytes. A nil room has no end.
+// NewAnswer returns an answer of at most limit bytes. A nil room is unlimited.
 func NewAnswer(limit int, room Room) Answer { return Answer{limit: limit, room: room} }
 
-// Add counts one more row. Its errors are TooLarge and those of the room.
+// Add counts one more row. It returns TooLarge or the room's error if the row does not fit.
 func (a *Answer) Add(key, value []byte) error {
 	a.bytes += len(key) + len(value)
 	a.rows++
@@ -40,23 +40,23 @@ func (a *Answer) Add(key, value []byte) error {
 	return nil
 }
 
-// Done gives back what the answer took.
+// Done releases the reserved memory.
 func (a *Answer) Done() {
 	if a.taken > 0 {
 		a.room.Give(a.taken)
 	}
 }
 
-// CheckRoom returns the error of a room that has no place for an answer of one value. It
-// takes nothing.
+// CheckRoom returns an error if the room cannot hold a response with this value. It keeps
+// no reservation.
 func CheckRoom(room Room, value []byte) error {
 	a := NewAnswer(len(value), room)
 	defer a.Done()
 	return a.Add(nil, value)
 }
 
-// TooLarge is the error of an answer that does not fit a message. Nothing is returned,
-// because a part of it would look like all of it.
+// TooLarge means that a response does not fit a message. No rows are returned, because a
+// partial response would look complete.
 type TooLarge struct{ Rows, Limit int }
 
 func (e *TooLarge) Error() string {

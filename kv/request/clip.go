@@ -8,9 +8,9 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// CheckBegin returns an error if a read of a range begins outside of a region: its client has
-// taken the region for another one, and would miss the rows between. A read in reverse begins
-// at its upper bound. An empty bound is the end of all keys on that side.
+// CheckBegin returns an error if a range read begins outside the region. The client's
+// region cache is then stale, and it would miss the rows in between. A reverse read begins
+// at its upper bound. An empty bound is unbounded.
 func CheckBegin(r *metapb.Region, begin []byte, reverse bool) error {
 	inside := region.ContainsEnd(r, begin) // a read from the region's other end finds nothing
 	if len(begin) == 0 && !reverse {

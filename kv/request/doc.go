@@ -1,4 +1,4 @@
-// Package request holds what every command of a store needs, raw or transactional.
+// Package request holds the parts that a store's raw and transactional commands share.
 //
 //   - Limits checks keys, values and the sizes of requests. Its errors are Invalid.
 //   - Answer counts the bytes of an answer against its limit (TooLarge) and against the

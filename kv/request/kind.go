@@ -2,7 +2,7 @@ package request
 
 // WrongKind refuses a request because the cluster holds the other kind of data. Raw and
 // transactional keys cannot share regions: clients could not find their keys any more.
-type WrongKind struct{ Transactional bool } // what the cluster is
+type WrongKind struct{ Transactional bool } // the cluster's kind
 
 func (e *WrongKind) Error() string {
 	if e.Transactional {

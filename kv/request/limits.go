@@ -2,8 +2,8 @@ package request
 
 import "fmt"
 
-// Limits of requests. They are the same on all stores of a cluster, or a client
-// would see its data refused after a leader moved.
+// Limits bounds the size of requests. All stores of a cluster must use the same limits, or
+// a change of leader could make a valid request fail.
 type Limits struct {
 	KeyBytes    int    // of one key
 	ValueBytes  int    // of one value
@@ -14,7 +14,7 @@ type Limits struct {
 	AnswerBytes int    // keys and values of one answer: it must fit one message
 }
 
-// DefaultLimits returns what README and the protocol promise.
+// DefaultLimits returns the limits that the README and the protocol promise.
 func DefaultLimits() Limits {
 	return Limits{
 		KeyBytes:    8 << 10,

@@ -8,13 +8,12 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Guard is what a write holds until its outcome is known, for instance latches.
+// Guard is a resource, such as latches, that a write holds until its outcome is known.
 type Guard interface{ Release() }
 
-// Write replicates a change and releases guard when the outcome is known; nil holds
-// nothing. The caller need not wait that long: when ctx ends first, Write returns
-// region.Undetermined and the guard stays held. A context that has ended before the call
-// is returned as its own error, and nothing is written.
+// Write replicates a change and releases guard, which may be nil, once the outcome is known. If
+// ctx ends first, Write returns region.Undetermined, and the guard stays held until then. If ctx
+// has ended before the call, Write returns its error and writes nothing.
 func Write(ctx context.Context, b backend.Backend, e env.Env, ref region.Ref, change *backend.Write, guard Guard) error {
 	if err := ctx.Err(); err != nil {
 		if guard != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Commit is the second phase, for some keys of a transaction: all of them or none. It
-// returns the commit time, which is the first one's when the request came before.
+// Commit is the second phase: it atomically commits some keys of a transaction. It returns
+// the commit timestamp, which for a repeated request is the original one.
 func (kv *KV) Commit(ctx context.Context, ref region.Ref, start, commit uint64, users [][]byte) (uint64, error) {
 	if err := kv.checkCommit(ctx, start, commit); err != nil {
 		return 0, err
@@ -42,7 +42,7 @@ func (kv *KV) checkCommit(ctx context.Context, start, commit uint64) error {
 }
 
 // Rollback ends a transaction on keys, so that it can never write them. It fails with
-// Committed when it comes too late.
+// Committed if the transaction has committed.
 func (kv *KV) Rollback(ctx context.Context, ref region.Ref, start uint64, users [][]byte) error {
 	if err := checkStart(start); err != nil {
 		return err
@@ -61,8 +61,8 @@ func (kv *KV) Rollback(ctx context.Context, ref region.Ref, start uint64, users 
 	})
 }
 
-// Cleanup ends a transaction on one key when its lock has expired at now; 0 ends it
-// whatever its age. It fails with Committed, or with Locked when the lock lives.
+// Cleanup rolls a transaction back on one key if its lock has expired at now, or always if
+// now is 0. It fails with Committed, or with Locked if the lock has not expired.
 func (kv *KV) Cleanup(ctx context.Context, ref region.Ref, start uint64, user []byte, now uint64) error {
 	return kv.changeOne(ctx, ref, start, user, func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) error {
 		return percolator.Cleanup(r, w, k, start, now)

@@ -1,20 +1,20 @@
-// Package txn serves the transactional requests of TiKV's clients: reads at a time, the two
-// phases of a commit, and what ends the locks of clients that went away.
+// Package txn serves the transactional requests of TiKV's clients: reads at a timestamp,
+// the two phases of a commit, and the resolution of abandoned locks.
 //
 // Start with KV. Every request names a region (region.Ref). A read takes a View. A write
-// takes a step (KV.change): it latches its keys, takes a view, has package percolator
-// decide for each key, and writes once, in the term of that view. Keys are latched until
-// the fate of the write is known, also when the caller has gone.
+// (KV.change) latches its keys, takes a view, lets package percolator decide for each key,
+// and writes once, in the term of that view. The keys stay latched until the write's
+// outcome is known, even if the caller has left.
 //
-// What must always hold:
+// Invariants:
 //
 //   - A request writes all of its keys or none.
-//   - A request may come twice, late, and in any order. Once a transaction was told to be
-//     rolled back on a key it never writes that key, and a commit time never changes.
-//   - A read at a time sees every transaction committed at or before it, or is told whose
-//     lock is in the way. View says in which order it must look.
+//   - Requests may be duplicated, delayed and reordered. A transaction that was rolled
+//     back on a key never writes that key, and a commit timestamp never changes.
+//   - A read sees every transaction committed at or before its timestamp, or returns the
+//     lock that blocks it. KV.View documents the order of steps that ensures this.
 //   - A scan's answer is shorter than its limit only when the region has no more rows.
 //
-// Errors are request.Invalid for requests that can never succeed, those of errors.go, region
-// errors, and engine failures. The package knows neither gRPC nor Raft.
+// Errors are request.Invalid for requests that can never succeed, the types in errors.go,
+// region errors, and engine failures. The package knows neither gRPC nor Raft.
 package txn

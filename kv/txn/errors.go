@@ -20,14 +20,14 @@ type (
 	Committed       = percolator.Committed
 )
 
-// FutureTime: a request names a time that the scheduler has not given out yet.
+// FutureTime means that a request has a timestamp that the scheduler has not allocated yet.
 type FutureTime struct{ Asked, Newest uint64 }
 
 func (e *FutureTime) Error() string {
 	return fmt.Sprintf("invalid max_ts update: time %d is too far ahead of the newest timestamp %d", e.Asked, e.Newest)
 }
 
-// KeyErrors are what a prewrite met on its keys. It has written nothing.
+// KeyErrors lists the errors of a prewrite's keys. The prewrite has written nothing.
 type KeyErrors []error
 
 func (e KeyErrors) Error() string {

@@ -9,10 +9,10 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// History is all that a store knows of a key, for people who look.
+// History holds all records of a key, for debugging.
 type History = mvcc.History
 
-// History returns what the store knows of a key.
+// History returns all records of a key.
 func (kv *KV) History(ctx context.Context, ref region.Ref, user []byte) (h History, err error) {
 	if err := kv.limits.CheckKey(user); err != nil {
 		return h, err

@@ -9,11 +9,11 @@ import (
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
 )
 
-// contextCheckLocks is how many locks in memory are looked at between two looks at the context.
+// contextCheckLocks is the number of in-memory locks visited between two checks of the context.
 const contextCheckLocks = 256
 
-// eachLock calls visit with the locks of [from, to) in the view, those of one transaction
-// or, with start 0, of all, until visit returns false. Key and lock are the visitor's.
+// eachLock calls visit for the locks in [from, to) of one transaction, or of all if start
+// is 0, until visit returns false. visit may retain its arguments.
 func (v *View) eachLock(ctx context.Context, start uint64, from, to []byte, visit func(stored []byte, l mvcc.Lock) (more bool)) error {
 	if !v.locks.Complete(from, to) {
 		return v.eachStoredLock(start, from, to, visit)
@@ -25,7 +25,7 @@ func (v *View) eachLock(ctx context.Context, start uint64, from, to []byte, visi
 			err = ctx.Err()
 			return false
 		}
-		// A lock may have gone since the locks in memory were looked at, or another come.
+		// The lock may have been removed or replaced since the in-memory view was taken.
 		lock, found, failed := v.over().Lock(held.Key)
 		if failed != nil {
 			err = failed
@@ -41,10 +41,10 @@ func (v *View) eachLock(ctx context.Context, start uint64, from, to []byte, visi
 	return err
 }
 
-// eachStoredLock is eachLock by the engine alone.
+// eachStoredLock is like eachLock, but reads only the engine.
 func (v *View) eachStoredLock(start uint64, from, to []byte, visit func([]byte, mvcc.Lock) bool) error {
 	it := v.view.Iterator(engine.Lock, engine.IterOptions{Lower: from, Upper: to})
-	defer func() { _ = it.Close() }() // what it has read is answered
+	defer func() { _ = it.Close() }() // the reads have reported their errors
 	for ok := it.First(); ok; ok = it.Next() {
 		stored, err := it.Value()
 		if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// What a prewrite is made of stands in package percolator.
+// The types of a prewrite, documented in package percolator.
 type (
 	Prewrite  = percolator.Prewrite
 	Mutation  = percolator.Mutation
@@ -19,7 +19,7 @@ type (
 	Assertion = percolator.Assertion
 )
 
-// What a mutation does, and what the client is sure of about its key.
+// The operations and assertions of a mutation.
 const (
 	Put            = percolator.Put
 	Delete         = percolator.Delete
@@ -32,8 +32,7 @@ const (
 	NotExists   = percolator.NotExists
 )
 
-// Prewrite locks all keys of the request, or none. Its errors are KeyErrors and those of
-// the store.
+// Prewrite locks all keys of the request, or none. It fails with KeyErrors or a store error.
 func (kv *KV) Prewrite(ctx context.Context, ref region.Ref, p Prewrite) error {
 	keys, order, err := kv.checkPrewrite(&p)
 	if err != nil {
@@ -43,7 +42,7 @@ func (kv *KV) Prewrite(ctx context.Context, ref region.Ref, p Prewrite) error {
 		return err
 	}
 	if slices.ContainsFunc(p.Mutations, func(m Mutation) bool { return m.Op == Insert || m.Op == CheckNotExists }) {
-		// It tells what exists at the start time, as a read would.
+		// An existence check is a read at the start timestamp.
 		if err := kv.noteRead(ctx, p.Start); err != nil {
 			return err
 		}
@@ -99,7 +98,7 @@ func (kv *KV) checkPrewrite(p *Prewrite) (keys []percolator.Key, order []int, er
 		return nil, nil, err
 	}
 	if len(keys) != len(users) {
-		return nil, nil, request.Invalidf("a key is there more than once")
+		return nil, nil, request.Invalidf("a key occurs more than once")
 	}
 	order = make([]int, len(users))
 	for i := range order {

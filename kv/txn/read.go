@@ -13,14 +13,14 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Newest as the time of a read asks for the newest versions; as the time of a CheckStatus
-// it ends every lock.
+// Newest is a special timestamp. A read at Newest returns the newest versions, and a
+// CheckStatus at Newest treats every lock as expired.
 const Newest = percolator.Newest
 
-// Read says what a read sees.
+// Read selects the versions and locks that a read sees.
 type Read struct {
 	At            uint64   // commit times up to this one
-	Resolved      []uint64 // transactions whose locks the client knows to be of no concern
+	Resolved      []uint64 // transactions whose locks the read ignores
 	Committed     []uint64 // transactions whose locks the client knows to be committed before At
 	ReadCommitted bool     // locks are ignored
 }
@@ -32,17 +32,17 @@ type Pair struct {
 	Locked     *Locked // then there is no value
 }
 
-// meaning is what a lock means for a read.
-type meaning uint8
+// lockEffect is the effect of a lock on a read.
+type lockEffect uint8
 
 const (
-	ignored meaning = iota
-	through         // the lock is committed: its value is the answer
+	ignored lockEffect = iota
+	through            // the lock is committed: its value is the answer
 	blocked
 )
 
-// meets returns what a lock on a user key means.
-func (r *Read) meets(key []byte, l *mvcc.Lock) meaning {
+// meets returns the effect of a lock on a user key.
+func (r *Read) meets(key []byte, l *mvcc.Lock) lockEffect {
 	switch {
 	case r.ReadCommitted, l.Start > r.At, l.Kind == mvcc.LockOnly, l.MinCommit > r.At, slices.Contains(r.Resolved, l.Start):
 		return ignored
@@ -50,8 +50,8 @@ func (r *Read) meets(key []byte, l *mvcc.Lock) meaning {
 		return through
 	case r.At == Newest && bytes.Equal(l.Primary, key):
 		// The transaction has not committed at its primary key, so this key's old value is
-		// still the newest. Clients read one key at this time: of several, each would be the
-		// newest, but not of one moment.
+		// still the newest. Clients read only single keys at Newest, because several would
+		// not form a consistent snapshot.
 		return ignored
 	}
 	return blocked
@@ -66,9 +66,10 @@ type View struct {
 	reader *mvcc.Reader
 }
 
-// View takes a view for reads at times up to at (Newest does not count). The order makes
-// it safe: the time is noted first, so that commit times which the store calculates from now
-// on are later; locks are looked at when the region is fresh; the engine's view comes last.
+// View returns a view for reads at timestamps up to at, and at Newest. Safety depends on
+// the order. First it records the timestamp, so that commit timestamps that the store
+// computes from now on are later. Then, once the region has applied all acknowledged
+// writes, it reads the in-memory locks. It takes the engine's view last.
 func (kv *KV) View(ctx context.Context, ref region.Ref, at uint64) (*View, error) {
 	if err := kv.noteRead(ctx, at); err != nil {
 		return nil, err
@@ -81,7 +82,7 @@ func (kv *KV) View(ctx context.Context, ref region.Ref, at uint64) (*View, error
 	return v, nil
 }
 
-// noteRead notes the time of a read.
+// noteRead validates and records the timestamp of a read.
 func (kv *KV) noteRead(ctx context.Context, at uint64) error {
 	if at == Newest {
 		return nil
@@ -93,10 +94,10 @@ func (kv *KV) noteRead(ctx context.Context, at uint64) error {
 	return nil
 }
 
-// Close gives the view back.
+// Close releases the view.
 func (v *View) Close() {
 	if v.reader != nil {
-		_ = v.reader.Close() // what it has read is answered
+		_ = v.reader.Close() // the reads have reported their errors
 	}
 	v.view.Close()
 }
@@ -110,8 +111,8 @@ func (v *View) over() *mvcc.Reader {
 	return v.reader
 }
 
-// Get returns the value of key; found is false when it is absent. Its errors are Locked
-// and those of the store.
+// Get returns the value of key; found is false when it is absent. It fails with Locked or
+// a store error.
 func (v *View) Get(r Read, key []byte) (p Pair, found bool, err error) {
 	if err := v.kv.limits.CheckKey(key); err != nil {
 		return p, false, err
@@ -152,10 +153,9 @@ func (v *View) get(r *Read, k percolator.Key) (p Pair, found bool, err error) {
 	return Pair{Key: k.User, Value: value, Commit: version.Commit}, err == nil, err
 }
 
-// lock returns the lock of a key that may be in the way of a read. The locks in memory say
-// whether there is one to look at; the view decides, because a commit may have come
-// between the two. A read of the newest versions names no time, so a lock that came between
-// them counts as well.
+// lock returns a key's lock if it may block the read. The in-memory table shows whether to look,
+// and the engine's view decides, because a commit may have happened between the two. A read at
+// Newest always asks the engine, because a lock written between the two also matters to it.
 func (v *View) lock(r *Read, k percolator.Key) (l mvcc.Lock, found bool, err error) {
 	if r.ReadCommitted {
 		return l, false, nil

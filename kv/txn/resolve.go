@@ -9,17 +9,17 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Resolution says how a transaction has ended: at Commit, or rolled back when that is 0.
+// Resolution is a transaction's outcome: committed at Commit, or rolled back if that is 0.
 type Resolution struct{ Start, Commit uint64 }
 
 // resolveKeys is how many locks are ended by one write.
 const resolveKeys = 256
 
-// ResolveLocks ends the locks of transactions whose fate is known: on keys, or, when there
-// are none, in the whole region.
+// ResolveLocks commits or rolls back the locks of finished transactions, on the given keys
+// or, without keys, in the whole region.
 func (kv *KV) ResolveLocks(ctx context.Context, ref region.Ref, ended []Resolution, users [][]byte) error {
 	if len(ended) > kv.limits.BatchKeys {
-		return request.Invalidf("%d transactions are more than %d", len(ended), kv.limits.BatchKeys)
+		return request.Invalidf("batch of %d transactions is larger than %d", len(ended), kv.limits.BatchKeys)
 	}
 	for _, e := range ended {
 		if err := checkStart(e.Start); err != nil {
@@ -49,8 +49,8 @@ func (kv *KV) ResolveLocks(ctx context.Context, ref region.Ref, ended []Resoluti
 	return nil
 }
 
-// resolveRegion ends all locks of a transaction in the region. The locks may change while
-// it looks, so it looks until it finds none.
+// resolveRegion resolves all locks of a transaction in the region, in batches, until it
+// finds no more.
 func (kv *KV) resolveRegion(ctx context.Context, ref region.Ref, e Resolution) error {
 	for from := []byte(nil); ; {
 		keys, err := kv.locksOf(ctx, ref, e.Start, from)
@@ -64,7 +64,7 @@ func (kv *KV) resolveRegion(ctx context.Context, ref region.Ref, e Resolution) e
 	}
 }
 
-// locksOf returns the first keys from a key on that a transaction has locked.
+// locksOf returns up to resolveKeys keys, starting at from, that a transaction has locked.
 func (kv *KV) locksOf(ctx context.Context, ref region.Ref, start uint64, from []byte) (keys []percolator.Key, err error) {
 	v, err := kv.view(ctx, ref)
 	if err != nil {
@@ -89,7 +89,7 @@ func (kv *KV) view(ctx context.Context, ref region.Ref) (*View, error) {
 	return kv.View(ctx, ref, Newest)
 }
 
-// resolve ends locks of one transaction. A key whose lock is gone is as it should be.
+// resolve resolves locks of one transaction. A lock that is already resolved is not an error.
 func (kv *KV) resolve(ctx context.Context, ref region.Ref, e Resolution, keys []percolator.Key) error {
 	return kv.change(ctx, ref, keys, func(r *mvcc.Reader, w *mvcc.Writes) error {
 		for _, k := range keys {
@@ -141,7 +141,7 @@ func (kv *KV) ScanLocks(ctx context.Context, ref region.Ref, upTo uint64, start,
 		if full = size.Add(user, l.Primary); full != nil {
 			return false
 		}
-		l.Value = nil // nobody asks for it
+		l.Value = nil // the response has no values
 		locks = append(locks, Locked{Key: user, Lock: l})
 		return limit == 0 || len(locks) < int(limit)
 	})

@@ -18,12 +18,11 @@ type Scan struct {
 	Limit      uint32
 	Reverse    bool
 	KeyOnly    bool
-	Step       uint32 // returns one key of so many and looks at no locks; 0 and 1: every key
+	Step       uint32 // returns every Step-th key and ignores locks; 0 and 1 return every key
 }
 
-// Scan returns up to Limit rows: fewer only when the region has no more. A locked key is a
-// row. A scan that would begin outside of the region is refused: its client has taken the
-// region for another one, and would miss the rows between.
+// Scan returns up to Limit rows, and fewer only if the region has no more. A locked key
+// counts as a row. A scan must begin inside the region; see request.CheckBegin.
 func (kv *KV) Scan(ctx context.Context, ref region.Ref, r Read, s Scan) ([]Pair, error) {
 	if err := kv.limits.CheckScan(s.Limit); err != nil {
 		return nil, err
@@ -64,7 +63,7 @@ func encodeBound(key []byte) []byte {
 	return mvcc.EncodeKey(key)
 }
 
-// scanner merges two orders of keys: those with versions, and those with locks.
+// scanner merges two sorted sequences: keys with versions and keys with locks.
 type scanner struct {
 	view *View
 	read Read
@@ -80,10 +79,10 @@ func (w *scanner) run(from, to []byte) ([]Pair, error) {
 	locks := w.view.lockedKeys(&w.read, from, to, w.scan.Reverse)
 	defer locks.close()
 	versions := mvcc.NewCursor(w.view.view, from, to, w.read.At, w.scan.Reverse)
-	defer func() { _ = versions.Close() }() // what it has read is answered
+	defer func() { _ = versions.Close() }() // the reads have reported their errors
 
 	locked, err := locks.next()
-	var key []byte // of the next version, nil behind the last
+	var key []byte // of the next version, nil after the last
 	var version mvcc.Version
 	for wanted := true; err == nil && !w.full(); {
 		if wanted {
@@ -137,7 +136,7 @@ func (w *scanner) addLocked(stored []byte) (handled bool, err error) {
 	}
 	user, ok := mvcc.DecodeKey(stored)
 	if !ok {
-		return false, &engine.Corrupt{Where: engine.Lock.String(), What: "a lock's key is not an encoded one"}
+		return false, &engine.Corrupt{Where: engine.Lock.String(), What: "a lock's key is not encoded"}
 	}
 	switch w.read.meets(user, &lock) {
 	case blocked:
@@ -166,7 +165,7 @@ func (w *scanner) addVersion(stored []byte, v mvcc.Version) error {
 	}
 	user, ok := mvcc.DecodeKey(stored)
 	if !ok {
-		return &engine.Corrupt{Where: engine.Write.String(), What: "a version's key is not an encoded one"}
+		return &engine.Corrupt{Where: engine.Write.String(), What: "a version's key is not encoded"}
 	}
 	p := Pair{Key: user, Commit: v.Commit}
 	switch {
@@ -201,8 +200,8 @@ type lockedKeys struct {
 	none     bool
 }
 
-// lockedKeys asks the locks in memory, unless they do not have all of the range or the
-// read names no time (see lock).
+// lockedKeys uses the in-memory locks, unless they are incomplete for the range or the
+// read is at Newest (see lock).
 func (v *View) lockedKeys(r *Read, from, to []byte, back bool) *lockedKeys {
 	l := &lockedKeys{view: v, read: r, from: from, to: to, back: back, none: r.ReadCommitted}
 	if !l.none && (r.At == Newest || !v.locks.Complete(from, to)) {
@@ -213,7 +212,7 @@ func (v *View) lockedKeys(r *Read, from, to []byte, back bool) *lockedKeys {
 
 func (l *lockedKeys) close() {
 	if l.engine != nil {
-		_ = l.engine.Close() // what it has read is answered
+		_ = l.engine.Close() // the reads have reported their errors
 	}
 }
 

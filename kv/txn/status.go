@@ -8,14 +8,14 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// What a CheckStatus is made of stands in package percolator.
+// The types of a status check, documented in package percolator.
 type (
 	CheckStatus = percolator.CheckStatus
 	Status      = percolator.Status
 	Action      = percolator.Action
 )
 
-// What a CheckStatus has done, or found.
+// The actions that a CheckStatus reports.
 const (
 	NoAction                     = percolator.NoAction
 	TTLExpireRollback            = percolator.TTLExpireRollback
@@ -25,10 +25,10 @@ const (
 	LockNotExistDoNothing        = percolator.LockNotExistDoNothing
 )
 
-// CheckStatus returns the fate of a transaction, and ends it when its lock has expired.
-// Its errors are NotFound, PrimaryMismatch and those of the store.
+// CheckStatus returns a transaction's status, and rolls it back if its lock has expired.
+// It fails with NotFound, PrimaryMismatch or a store error.
 func (kv *KV) CheckStatus(ctx context.Context, ref region.Ref, c CheckStatus) (s Status, err error) {
-	for _, at := range []uint64{c.Start, c.Caller, c.Now} { // each is told something as of its time
+	for _, at := range []uint64{c.Start, c.Caller, c.Now} { // the check counts as a read at each
 		if err := kv.noteRead(ctx, at); err != nil {
 			return s, err
 		}
@@ -43,8 +43,8 @@ func (kv *KV) CheckStatus(ctx context.Context, ref region.Ref, c CheckStatus) (s
 	return s, nil
 }
 
-// Heartbeat lengthens the life of a transaction's primary lock to at least ttl
-// milliseconds and returns what it is now. It fails with NotFound.
+// Heartbeat extends the time to live of a transaction's primary lock to at least ttl
+// milliseconds, and returns the result. It fails with NotFound if the lock is gone.
 func (kv *KV) Heartbeat(ctx context.Context, ref region.Ref, start uint64, primary []byte, ttl, minCommit uint64) (now uint64, err error) {
 	err = kv.changeOne(ctx, ref, start, primary, func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) error {
 		now, err = percolator.Heartbeat(r, w, k, start, ttl, minCommit)

@@ -10,28 +10,28 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// times refuses times that the scheduler has not given out yet. A read at such a time could
-// not be repeated, and would lift later commit times. A commit at such a time would be seen
-// by no reader, and would be a conflict for every writer until then.
+// times rejects timestamps that the scheduler has not allocated yet. A read at such a
+// timestamp would not be repeatable, and would raise later commit timestamps. A commit at
+// one would be invisible to readers and conflict with every writer until that time.
 type times struct {
 	now   func(context.Context) (uint64, error)
 	env   env.Env
 	known atomic.Pointer[knownTime]
 }
 
-// knownTime is a timestamp and when it came.
+// knownTime is a timestamp and the local time at which it was requested.
 type knownTime struct {
 	newest uint64
 	at     time.Time
 }
 
-// allowance is how far the clocks of scheduler and store may part before the scheduler is
-// asked again.
+// allowance is how far the clocks of scheduler and store may drift apart before the
+// scheduler is asked again.
 const allowance = time.Second
 
-// check refuses a time of a request. Requests usually come with a timestamp of a moment
-// ago, so most are let in by the store's clock; only against a timestamp that was drawn
-// after the request came is one refused.
+// check returns an error for a future timestamp. Most timestamps are recent, and the
+// store's clock suffices to accept them. check rejects one only after comparing it with a
+// timestamp allocated after the request arrived.
 func (t *times) check(ctx context.Context, at uint64) error {
 	if t.now == nil || at == Newest || t.plausible(at) {
 		return nil
@@ -42,7 +42,7 @@ func (t *times) check(ctx context.Context, at uint64) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		return &region.Busy{Reason: "the scheduler gives no timestamp to check the time of a request"}
+		return &region.Busy{Reason: "cannot get a timestamp from the scheduler to validate the request"}
 	}
 	t.known.Store(&knownTime{newest, began})
 	if at > newest {
@@ -63,7 +63,7 @@ func (t *times) plausible(at uint64) bool {
 	return ahead <= uint64((t.env.Now().Sub(known.at) + allowance).Milliseconds())
 }
 
-// Timestamp joins the two parts that the scheduler gives.
+// Timestamp combines the physical and logical parts of a timestamp.
 func Timestamp(physical, logical int64) uint64 {
 	return uint64(physical)<<percolator.LogicalBits | uint64(logical)
 }

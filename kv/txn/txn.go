@@ -15,12 +15,12 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Options of a KV.
+// Options configures a KV.
 type Options struct {
 	Env    env.Env // nil: the real one
 	Limits request.Limits
-	Room   request.Room // for large answers; nil: without end
-	// AnswerBytes is the largest answer; 0 is 192 MiB, which is the most.
+	Room   request.Room // memory for large responses; nil means unlimited
+	// AnswerBytes limits the size of a response. The default and maximum is 192 MiB.
 	AnswerBytes int
 	Locks       *memlock.Table // follows the lock family of the backend's engine
 
@@ -29,7 +29,7 @@ type Options struct {
 }
 
 // KV serves transactional requests. Its methods may be called from any goroutine. Keys in
-// requests and answers are those of users, never encoded.
+// requests and answers are user keys, never encoded.
 type KV struct {
 	backend backend.Backend
 	env     env.Env
@@ -92,13 +92,13 @@ func checkStart(start uint64) error {
 	return nil
 }
 
-// step decides what becomes of some keys. It reads by r and leaves in w what is to be
-// written; an error means that nothing is.
+// step decides how some keys change. It reads from r and adds rows to w. After an error
+// nothing is written.
 type step func(r *mvcc.Reader, w *mvcc.Writes) error
 
-// change takes a step: it latches the keys, reads, decides, writes in the term it has read
-// in, and keeps the latches until the fate of the write is known. Without keys only the
-// region is checked. REQUIRES: keys is in order.
+// change latches the keys, reads, decides, and writes in the term of the read. It holds
+// the latches until the write's outcome is known. Without keys it only checks the region.
+// REQUIRES: keys is sorted.
 func (kv *KV) change(ctx context.Context, ref region.Ref, keys []percolator.Key, decide step) error {
 	if len(keys) == 0 {
 		return kv.refusal(ctx, ref)
@@ -109,8 +109,8 @@ func (kv *KV) change(ctx context.Context, ref region.Ref, keys []percolator.Key,
 	}
 	guard, free := kv.latches.TryAcquire(latched...)
 	if !free {
-		// On a store that no longer leads the region, the latches may be held by a write whose
-		// fate takes long.
+		// On a store that has lost leadership, a write may hold the latches for a long
+		// time, until its outcome is known.
 		err := kv.refusal(ctx, ref)
 		if err != nil {
 			return err
@@ -127,7 +127,7 @@ func (kv *KV) change(ctx context.Context, ref region.Ref, keys []percolator.Key,
 	return request.Write(ctx, kv.backend, kv.env, ref, change, guard)
 }
 
-// refusal returns what the backend has against the region of a request.
+// refusal returns the backend's error if it cannot serve the region.
 func (kv *KV) refusal(ctx context.Context, ref region.Ref) error {
 	view, err := kv.backend.Snapshot(ctx, ref, backend.Read{})
 	if err == nil {
@@ -149,7 +149,7 @@ func (kv *KV) decide(ctx context.Context, ref region.Ref, keys []percolator.Key,
 		}
 	}
 	r := mvcc.NewReader(view, keys[0].Stored, keys[len(keys)-1].Stored)
-	defer func() { _ = r.Close() }() // it has been read, or the error is known
+	defer func() { _ = r.Close() }() // the reads have reported their errors
 	r.Unlocked = unlocked(locks)
 	var w mvcc.Writes
 	if err := decide(r, &w); err != nil {
@@ -158,8 +158,8 @@ func (kv *KV) decide(ctx context.Context, ref region.Ref, keys []percolator.Key,
 	return &backend.Write{Batch: w.Batch, Term: view.Term(), Needed: !w.Locks}, nil
 }
 
-// unlocked says what the locks in memory know of a key. Nobody else changes the lock of a
-// latched key, so what was seen when the region was found fresh holds in the view.
+// unlocked returns a test for keys that certainly have no lock. No other request changes
+// the lock of a latched key, so the in-memory locks agree with the later engine view.
 func unlocked(locks memlock.View) func(key []byte) bool {
 	return func(key []byte) bool {
 		_, held := locks.Get(key)

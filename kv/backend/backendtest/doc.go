@@ -1,6 +1,6 @@
-// Package backendtest holds every backend.Backend to the promises of package backend, so
-// that tests of the layers above may use the one over a single engine and mean a store.
+// Package backendtest is the conformance suite for backend.Backend. It ensures that tests
+// on the local backend also hold for a real store.
 //
-// Run takes a function that opens a backend. What only several replicas can show, such as
-// a read by a replica, is proved in package raftstore.
+// Run takes a function that opens a backend. Behaviour that needs several replicas, such
+// as follower reads, is tested in package raftstore.
 package backendtest

@@ -16,7 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Region is what a backend under test leads.
+// Region returns the region that a backend under test leads.
 func Region() *metapb.Region {
 	return &metapb.Region{
 		Id: 1, StartKey: []byte("b"), EndKey: []byte("y"), RegionEpoch: &metapb.RegionEpoch{ConfVer: 1, Version: 3},
@@ -32,10 +32,10 @@ type Opened struct {
 	Elect   func() // returns when the backend leads the region in another term
 }
 
-// Open returns an empty backend whose engine is followed.
+// Open returns an empty backend that reports changes of cf to f.
 type Open func(t *testing.T, cf engine.CF, f engine.Follower) Opened
 
-// Run holds backends against every promise of package backend.
+// Run tests a backend against the contract of package backend.
 func Run(t *testing.T, open Open) {
 	for _, c := range []struct {
 		name string
@@ -49,7 +49,7 @@ func Run(t *testing.T, open Open) {
 		{"requests that do not fit the region are refused", (*suite).refusals},
 		{"Submit calls back once", (*suite).callsBackOnce},
 		{"an ended context ends a call", (*suite).contexts},
-		{"a new term is told", (*suite).leads},
+		{"a new term is reported", (*suite).leads},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -77,7 +77,7 @@ func (s *suite) Replaced([]byte, []byte) error { return nil }
 func number(t *testing.T, b []byte) int64 {
 	n, err := strconv.ParseInt(string(b), 10, 64)
 	if err != nil {
-		t.Errorf("%q is no number", b)
+		t.Errorf("%q is not a number", b)
 	}
 	return n
 }
@@ -165,7 +165,7 @@ func (s *suite) readsItsWrites() {
 	s.Fatal("a write is answered before it counts as applied")
 }
 
-// fresh reads while somebody counts up.
+// fresh reads while another goroutine increments a counter.
 func (s *suite) fresh() {
 	var acknowledged atomic.Int64
 	s.write(put(engine.Lock, "k", "0"))
@@ -250,7 +250,7 @@ func (s *suite) callsBackOnce() {
 		answers := make(chan error, 2)
 		s.Backend.Submit(c.ref, c.w, func(err error) { answers <- err })
 		require.Equal(s, c.ok, <-answers == nil, name)
-		s.write(put(engine.Raw, "d", "1")) // whatever is owed comes before its answer
+		s.write(put(engine.Raw, "d", "1")) // a second callback would arrive before this returns
 		require.Empty(s, answers, name)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// EntryMax is how large one write may be, as a store's limit for a log entry.
+// EntryMax limits the size of one write, like a store's limit for a log entry.
 const EntryMax = 8 << 20
 
 // Backend serves one region from one engine, as its only peer and leader.
@@ -26,7 +26,7 @@ type Backend struct {
 	onLead []func(region, term uint64)
 }
 
-// WholeRange is a region over all keys, at epoch 1/1, with one peer on the store.
+// WholeRange returns a region over all keys, at epoch 1/1, with one peer on the store.
 func WholeRange(id, peer, store uint64) *metapb.Region {
 	return &metapb.Region{
 		Id:          id,
@@ -35,7 +35,7 @@ func WholeRange(id, peer, store uint64) *metapb.Region {
 	}
 }
 
-// New makes a backend of store for r, in term 1.
+// New returns a backend of store for r, in term 1.
 func New(e engine.Engine, r *metapb.Region, store uint64) *Backend {
 	return &Backend{engine: e, store: store, region: r, term: 1}
 }

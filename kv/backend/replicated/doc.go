@@ -1,9 +1,8 @@
-// Package replicated is the waist over a raftstore: backend.Backend on a Store.
+// Package replicated implements backend.Backend on a raftstore.Store.
 //
-// New wraps a Store. Writes go through Raft and are answered when applied here;
-// views are linearizable. Callers wait through env, on goroutines or in a simulation. What can be answered, and when an outcome is unknown,
-// is said in package backend and kept by package raftstore.
+// Writes go through Raft and return once applied on this store; views are linearizable.
+// Callers wait through env, so the package also runs in a simulation. Package backend
+// documents the errors and unknown outcomes.
 //
-// The package holds no state. Opening and closing the Store is the caller's
-// business.
+// The package holds no state. The caller opens and closes the Store.
 package replicated

@@ -45,14 +45,14 @@ func (r replicated) await(ctx context.Context, ref region.Ref, o raftstore.Read)
 	return a.view, a.err
 }
 
-// answer is a view on its way to a caller who may give up.
+// answer delivers a view to a caller that may have given up.
 type answer struct {
 	ready env.Event
 
 	mu        sync.Mutex
 	view      *raftstore.Snapshot
 	err       error
-	abandoned bool // nobody waits for the view any more
+	abandoned bool // the caller has stopped waiting
 }
 
 func (a *answer) give(view *raftstore.Snapshot, err error) {
@@ -70,7 +70,7 @@ func (a *answer) abandon() {
 	a.closeAbandoned()
 }
 
-// closeAbandoned closes the view when it has come and nobody takes it. REQUIRES: a.mu.
+// closeAbandoned closes a delivered view if the caller has given up. REQUIRES: a.mu.
 func (a *answer) closeAbandoned() {
 	if a.abandoned && a.view != nil {
 		a.view.Close()

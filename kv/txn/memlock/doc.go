@@ -1,11 +1,11 @@
 // Package memlock keeps the locks of a store in memory, without their values, and the
-// largest time that anybody has read at.
+// largest timestamp of any read.
 //
 // The lock family of an engine is nearly empty of live rows and full of deleted ones, so
 // readers ask the table which locks exist. One table serves all regions of a store: their
 // ranges do not overlap, and a split or a merge changes no lock.
 //
-// # Who publishes before whom
+// # Order of visibility
 //
 // A write becomes visible in this order: the engine, the table (Applied, Replaced), the
 // region's applied index, the answer to the client. A read at a time R goes the other way:
@@ -16,8 +16,8 @@
 //  4. It takes its view of the engine.
 //
 // Such a read misses no lock that matters. A lock matters if its transaction may commit at
-// or before R. The client draws a commit time after every prewrite has been acknowledged;
-// if that time is at most R, then R was drawn later still, and step 2 covers the prewrite.
+// or before R. The client gets a commit time after every prewrite has been acknowledged;
+// if that time is at most R, then R was allocated later, and step 2 covers the prewrite.
 // So the View has the lock, unless a commit or a rollback has removed it; that was in the
 // engine before it was in the table, and step 4 comes last, so the reader sees the result.
 // If the store calculates the commit time itself, step 1 keeps that time above R.

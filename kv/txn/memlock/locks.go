@@ -7,7 +7,8 @@ import (
 	"github.com/google/btree"
 )
 
-// locks is a set of locks in two orders, and the range of keys that it knows nothing of.
+// locks is a set of locks, ordered by key and by transaction, and the range that it does
+// not track.
 type locks struct {
 	byKey, byStart *btree.BTreeG[*Lock]
 	gap            *span // nil: every lock is here. It holds no lock and is never changed
@@ -25,8 +26,7 @@ func newLocks(gap *span) locks {
 	}
 }
 
-// clone returns a set that later changes to s leave alone. It costs the same whatever s
-// holds.
+// clone returns an independent copy in constant time.
 func (s *locks) clone() locks { return locks{s.byKey.Clone(), s.byStart.Clone(), s.gap} }
 
 func (s *locks) put(l *Lock) {
@@ -76,7 +76,7 @@ func (s *locks) widenGap(latest *Lock) {
 	}
 }
 
-// common returns how many bytes two keys begin with alike.
+// common returns the length of the common prefix of a and b.
 func common(a, b []byte) int {
 	n := 0
 	for n < len(a) && n < len(b) && a[n] == b[n] {
@@ -88,7 +88,7 @@ func common(a, b []byte) int {
 // span is the range of keys [from, to); an empty to is the end.
 type span struct{ from, to []byte }
 
-// has reports whether key is in the span; nothing is in no span.
+// has reports whether key is in the span. A nil span is empty.
 func (s *span) has(key []byte) bool {
 	return s != nil && bytes.Compare(key, s.from) >= 0 && before(key, s.to)
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
-// Lock is what is known of a lock without a look into the engine. A row that cannot be
-// decoded is a lock of transaction 0: readers who meet it get its error from the engine.
+// Lock is the in-memory summary of a lock. A row that cannot be decoded becomes a lock of
+// transaction 0, so that readers look it up in the engine and get the error.
 type Lock struct {
-	Key       []byte // encoded, as it stands in the engine
+	Key       []byte // encoded
 	Start     uint64
 	MinCommit uint64
 	Kind      mvcc.Kind
@@ -25,13 +25,13 @@ type Table struct {
 	largest   atomic.Uint64 // read time
 	published atomic.Pointer[locks]
 
-	mu     sync.Mutex // writers exclude each other; readers need only what is published
+	mu     sync.Mutex // serializes writers; readers use only published
 	engine engine.Engine
 	locks  locks
 }
 
-// NewTable returns a table that holds up to limit locks; for what is above it, readers
-// ask the engine. Until Load, they ask it for everything.
+// NewTable returns a table that holds up to limit locks. Readers ask the engine for locks
+// beyond the limit, and for all locks until Load is called.
 func NewTable(limit int) *Table {
 	t := &Table{limit: limit, locks: newLocks(&span{})}
 	t.publish()
@@ -46,8 +46,8 @@ func (t *Table) Load(e engine.Engine) error {
 	return t.Replaced(nil, nil)
 }
 
-// Applied follows operations on the lock family that the engine shows since a moment ago.
-// Operations on other families are ignored. Repeating a call is harmless.
+// Applied records operations on the lock family that have just become visible in the
+// engine. Operations on other families are ignored. Repeating a call is harmless.
 func (t *Table) Applied(ops []engine.Op) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -72,8 +72,8 @@ func (t *Table) Applied(ops []engine.Op) {
 	}
 }
 
-// Replaced reads the range [from, to) of the lock family anew. After an error, which is
-// that of the engine, readers ask the engine for everything.
+// Replaced reads the range [from, to) of the lock family again. After an engine error,
+// readers ask the engine for everything.
 func (t *Table) Replaced(from, to []byte) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -112,7 +112,7 @@ func (t *Table) publish() {
 	t.published.Store(&now)
 }
 
-// put notes a lock. It copies what it keeps: the row may be a part of a large log entry.
+// put records a lock. It copies the key, because the row may be part of a large log entry.
 func (t *Table) put(key, value []byte) {
 	l := &Lock{Key: bytes.Clone(key)}
 	if row, err := mvcc.DecodeLock(key, value); err == nil {

@@ -66,5 +66,5 @@ func (v View) Oldest(from, to []byte) (start uint64, found bool) {
 	return start, found
 }
 
-// Len is how many locks are in memory.
+// Len returns the number of locks in memory.
 func (v View) Len() int { return v.locks.byKey.Len() }

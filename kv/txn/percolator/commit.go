@@ -2,8 +2,8 @@ package percolator
 
 import "github.com/flotillakv/flotilla/kv/mvcc"
 
-// Commit turns the lock of a transaction into a version. When that has happened before, it
-// writes nothing and returns the commit time of then.
+// Commit turns a transaction's lock into a version. If the key is already committed, it
+// writes nothing and returns the original commit timestamp.
 func Commit(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64) (uint64, error) {
 	lock, locked, err := r.Lock(k.Stored)
 	if err != nil {
@@ -29,7 +29,7 @@ func Commit(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64) (uint64
 	return end.Commit, err
 }
 
-// Rollback ends a transaction on a key for good: a prewrite that comes later will fail.
+// Rollback ends a transaction on a key permanently: a prewrite that comes later will fail.
 func Rollback(r *mvcc.Reader, w *mvcc.Writes, k Key, start uint64) error {
 	lock, locked, err := r.Lock(k.Stored)
 	if err != nil {
@@ -67,8 +67,7 @@ func rollBackMissing(r *mvcc.Reader, w *mvcc.Writes, k Key, start uint64) error 
 	return nil
 }
 
-// Cleanup is Rollback of a transaction whose lock has expired at now; 0 ends it whatever
-// its age.
+// Cleanup is like Rollback, but only if the lock has expired at now, or now is 0.
 func Cleanup(r *mvcc.Reader, w *mvcc.Writes, k Key, start, now uint64) error {
 	lock, locked, err := r.Lock(k.Stored)
 	switch {

@@ -1,3 +1,3 @@
-// Package percolator decides what one step of the commit protocol does to one key. It is
-// pure: a reader and a request in, rows to write or a typed error out.
+// Package percolator applies one step of the commit protocol to one key. It is pure: its
+// functions take a reader and a request, and produce rows to write or a typed error.
 package percolator

@@ -9,7 +9,7 @@ import (
 // The errors here are about keys and transactions. Clients act on each of them, so every
 // one has its own form on the wire. Keys stay out of the texts.
 
-// Locked: another transaction holds a lock that is in the way.
+// Locked means that another transaction holds a lock on the key.
 type Locked struct {
 	Key  []byte // user key
 	Lock mvcc.Lock
@@ -17,8 +17,8 @@ type Locked struct {
 
 func (e *Locked) Error() string { return fmt.Sprintf("key is locked by transaction %d", e.Lock.Start) }
 
-// WriteConflict: another transaction has written the key since the transaction began, or the
-// transaction was rolled back here.
+// WriteConflict means that another transaction has written the key since the transaction
+// began, or the transaction was rolled back here.
 type WriteConflict struct {
 	Start          uint64
 	ConflictStart  uint64
@@ -31,12 +31,12 @@ func (e *WriteConflict) Error() string {
 	return fmt.Sprintf("write conflict: transaction %d meets %d, committed at %d", e.Start, e.ConflictStart, e.ConflictCommit)
 }
 
-// AlreadyExists: an insert finds a value.
+// AlreadyExists means that an insert finds a value.
 type AlreadyExists struct{ Key []byte }
 
 func (e *AlreadyExists) Error() string { return "key exists already" }
 
-// AssertionFailed: the client was sure that the key exists, or does not.
+// AssertionFailed means that the client's assertion about the key's existence is false.
 type AssertionFailed struct {
 	Start, ExistingStart, ExistingCommit uint64
 	Key                                  []byte
@@ -47,7 +47,7 @@ func (e *AssertionFailed) Error() string {
 	return fmt.Sprintf("transaction %d: assertion about a key does not hold", e.Start)
 }
 
-// LockNotFound: a commit finds neither the lock nor a commit of the transaction.
+// LockNotFound means that a commit finds neither the lock nor a commit of the transaction.
 type LockNotFound struct {
 	Start, Commit uint64
 	Key           []byte
@@ -58,7 +58,7 @@ func (e *LockNotFound) Error() string {
 	return fmt.Sprintf("TxnLockNotFound: transaction %d has no lock to commit at %d", e.Start, e.Commit)
 }
 
-// NotFound: nothing is known of the transaction.
+// NotFound means that the transaction was not found at its primary key.
 type NotFound struct {
 	Start   uint64
 	Primary []byte
@@ -66,7 +66,7 @@ type NotFound struct {
 
 func (e *NotFound) Error() string { return fmt.Sprintf("transaction %d is not found", e.Start) }
 
-// CommitExpired: readers were promised that the commit time would be larger.
+// CommitExpired means that readers were promised that the commit time would be larger.
 type CommitExpired struct {
 	Start, Commit, MinCommit uint64
 	Key                      []byte
@@ -76,7 +76,7 @@ func (e *CommitExpired) Error() string {
 	return fmt.Sprintf("transaction %d: commit time %d is below %d", e.Start, e.Commit, e.MinCommit)
 }
 
-// PrimaryMismatch: the lock asked about is not the primary one of its transaction.
+// PrimaryMismatch means that the lock asked about is not the primary one of its transaction.
 type PrimaryMismatch struct {
 	Key  []byte
 	Lock mvcc.Lock
@@ -86,15 +86,15 @@ func (e *PrimaryMismatch) Error() string {
 	return fmt.Sprintf("the lock of transaction %d here is not its primary one", e.Lock.Start)
 }
 
-// Committed: a transaction that is to be rolled back is committed.
+// Committed means that a transaction that is to be rolled back is committed.
 type Committed struct{ Start, Commit uint64 }
 
 func (e *Committed) Error() string {
 	return fmt.Sprintf("transaction %d is already committed at %d", e.Start, e.Commit)
 }
 
-// OfKey reports whether an error is about one key of a prewrite: the other keys are looked
-// at all the same, so that the client hears of every lock at once.
+// OfKey reports whether an error concerns only one key of a prewrite. The other keys are
+// still checked, so that the client learns of all locks at once.
 func OfKey(err error) bool {
 	switch err.(type) {
 	case *Locked, *WriteConflict, *AlreadyExists, *AssertionFailed:

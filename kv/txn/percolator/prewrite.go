@@ -2,13 +2,13 @@ package percolator
 
 import "github.com/flotillakv/flotilla/kv/mvcc"
 
-// Key is a key of a request, as its user knows it and as it is stored.
+// Key is a request's key in its user form and its encoded form.
 type Key struct{ User, Stored []byte }
 
 // KeyOf encodes a user key.
 func KeyOf(user []byte) Key { return Key{user, mvcc.EncodeKey(user)} }
 
-// Op is what a mutation does.
+// Op is the operation of a mutation.
 type Op uint8
 
 const (
@@ -19,7 +19,7 @@ const (
 	CheckNotExists // writes nothing
 )
 
-// Assertion is what the client is sure of about a key.
+// Assertion is the client's claim about a key's existence.
 type Assertion uint8
 
 const (
@@ -43,12 +43,12 @@ type Prewrite struct {
 	TTL       uint64 // milliseconds
 	TxnSize   uint64
 	MinCommit uint64
-	Assert    bool // assertions are looked at
-	Unchecked bool // newer versions are no conflict
+	Assert    bool // check assertions
+	Unchecked bool // newer versions do not conflict
 }
 
-// Key locks the key of one mutation, or says what is in the way. A request may come twice,
-// and late: so the transaction's own end on the key comes first.
+// Key locks the key of one mutation, or returns the reason that it cannot. Requests may be
+// duplicated and delayed, so it checks the transaction's own outcome before any conflict.
 func (p *Prewrite) Key(r *mvcc.Reader, w *mvcc.Writes, k Key, m *Mutation) error {
 	lock, locked, err := r.Lock(k.Stored)
 	if err != nil || locked && lock.Start == p.Start {
@@ -78,7 +78,7 @@ func (p *Prewrite) Key(r *mvcc.Reader, w *mvcc.Writes, k Key, m *Mutation) error
 	return nil
 }
 
-// check looks for what others have committed on the key.
+// check compares a mutation with the commits of other transactions.
 func (p *Prewrite) check(k Key, m *Mutation, front mvcc.Front, newest mvcc.Version, found bool) error {
 	conflict := &WriteConflict{Start: p.Start, Key: k.User, Primary: p.Primary}
 	switch {

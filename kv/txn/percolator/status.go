@@ -6,31 +6,31 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
-// Newest as the time of a read asks for the newest versions; as the time of a CheckStatus
-// it ends every lock.
+// Newest is a special timestamp. A read at Newest returns the newest versions, and a
+// CheckStatus at Newest treats every lock as expired.
 const Newest = ^uint64(0)
 
 // LogicalBits is the width of a timestamp's counter, below its milliseconds.
 const LogicalBits = 18
 
-// expired reports whether a lock has outlived its time at now. Only timestamps are
-// compared: the store's clock has no say.
+// expired reports whether a lock's time to live has passed at now. It compares only
+// timestamps, and never reads the store's clock.
 func expired(l *mvcc.Lock, now uint64) bool {
 	return now == Newest || now > l.Start && now>>LogicalBits-l.Start>>LogicalBits > l.TTL
 }
 
-// CheckStatus asks for the fate of a transaction at its primary key.
+// CheckStatus asks for the status of a transaction at its primary key.
 type CheckStatus struct {
 	Primary            []byte
 	Start              uint64
 	Caller             uint64 // start time of the transaction that asks; 0: none does
-	Now                uint64 // decides what has expired; Newest: everything
+	Now                uint64 // the time for expiry; Newest expires every lock
 	RollbackIfNotExist bool
 	Pessimistic        bool // it is about a pessimistic lock
 	VerifyPrimary      bool
 }
 
-// Action is what a CheckStatus has done, or found.
+// Action is the effect or finding of a CheckStatus.
 type Action uint8
 
 const (
@@ -42,7 +42,7 @@ const (
 	LockNotExistDoNothing
 )
 
-// Status is the fate of a transaction: locked when TTL is not 0, committed when Commit is
+// Status is the state of a transaction: locked when TTL is not 0, committed when Commit is
 // not 0, else rolled back.
 type Status struct {
 	TTL    uint64
@@ -51,7 +51,7 @@ type Status struct {
 	Lock   *Locked // as it is now, nil when there is none
 }
 
-// Key returns the fate of the transaction, and ends it when its lock has expired.
+// Key returns the transaction's status, and rolls it back if its lock has expired.
 func (c *CheckStatus) Key(r *mvcc.Reader, w *mvcc.Writes, k Key) (Status, error) {
 	lock, locked, err := r.Lock(k.Stored)
 	switch {
@@ -67,9 +67,9 @@ func (c *CheckStatus) Key(r *mvcc.Reader, w *mvcc.Writes, k Key) (Status, error)
 	return c.alive(w, k, lock), nil
 }
 
-// alive lets the caller read past a lock that lives: the transaction will commit later
-// than the caller reads. A lock without a least commit time cannot be pushed, because its
-// client does not look for one.
+// alive pushes a live lock's minimum commit timestamp past the caller's, so that the
+// caller can ignore the lock. A lock without a minimum cannot be pushed, because its
+// client does not expect that.
 func (c *CheckStatus) alive(w *mvcc.Writes, k Key, lock mvcc.Lock) Status {
 	if lock.MinCommit != 0 && c.Caller != Newest && c.Caller >= lock.MinCommit {
 		lock.MinCommit = max(c.Caller+1, c.Now)
@@ -82,7 +82,7 @@ func (c *CheckStatus) alive(w *mvcc.Writes, k Key, lock mvcc.Lock) Status {
 	return s
 }
 
-// missing is the answer when the transaction has no lock on its primary key.
+// missing returns the status of a transaction without a lock on its primary key.
 func (c *CheckStatus) missing(r *mvcc.Reader, w *mvcc.Writes, k Key) (Status, error) {
 	front, newest, found, err := r.Latest(k.Stored)
 	if err != nil {
@@ -103,7 +103,7 @@ func (c *CheckStatus) missing(r *mvcc.Reader, w *mvcc.Writes, k Key) (Status, er
 	return Status{Action: LockNotExistRollback}, nil
 }
 
-// Heartbeat lengthens the life of a lock, and returns what it is now.
+// Heartbeat extends a lock's time to live and returns the result.
 func Heartbeat(r *mvcc.Reader, w *mvcc.Writes, k Key, start, ttl, minCommit uint64) (uint64, error) {
 	lock, locked, err := r.Lock(k.Stored)
 	if err != nil {
