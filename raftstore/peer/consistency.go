@@ -296,7 +296,7 @@ func (p *Peer) found() string {
 
 // onHashVerified hears the verdict (5).
 func (p *Peer) onHashVerified(v *apply.HashVerified, out *Output) {
-	if p.quarantined != "" {
+	if p.fault.reason != "" {
 		return
 	}
 	p.published.inconsistent.Store(len(v.Hash) == 0)
@@ -338,7 +338,7 @@ func (e *RowsDiffer) Error() string {
 // holds. Its log is right, so it goes on keeping that, votes and applies; but it serves
 // nobody, and hands leadership on whenever it has it.
 func (p *Peer) loseRows(why string, heirs []*metapb.Peer, out *Output) {
-	if p.damaged != "" || p.quarantined != "" {
+	if p.damaged != "" || p.fault.reason != "" {
 		return
 	}
 	err := &RowsDiffer{why}

@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/raftstore/apply"
@@ -133,7 +132,7 @@ func (p *Peer) doubt(out *Output) {
 	if p.reprieve != nil {
 		p.reprieve.ticks++
 	}
-	if p.leads() || p.raft.Quiesced() && p.quarantined == "" {
+	if p.leads() || p.raft.Quiesced() && p.state == active {
 		p.silence = 0
 		return
 	}
@@ -150,7 +149,7 @@ func (p *Peer) doubt(out *Output) {
 // torn is the region that a snapshot was to make of this one, and cannot; nil when
 // the rows are those of the region.
 func (p *Peer) torn() *metapb.Region {
-	if p.halted && p.snapshots.installing() {
+	if p.fault.halted && p.snapshots.installing() {
 		return p.snapshots.install.snapshot.Region
 	}
 	return nil
@@ -167,62 +166,36 @@ func (p *Peer) onTombstone(m Tombstone, out *Output) {
 	now := region.EpochOf(p.region)
 	member := region.PeerByID(p.region, p.self.Id) != nil
 	switch {
-	case p.kept:
+	case p.fault.kept:
 		return
 	case !p.promises():
 		out.Lifecycle = append(out.Lifecycle, &Unwanted{Region: p.region.Id, Peer: p.self.Id})
 		return
 	case !m.TakenOver && (m.Epoch.ConfVer < now.ConfVer || m.Epoch.ConfVer == now.ConfVer && member):
 		return // about an earlier life of the configuration
-	case !m.TakenOver && !p.halted && p.reprieved(m, out):
+	case !m.TakenOver && !p.fault.halted && p.reprieved(m, out):
 		return
-	case p.appliedIndex < p.raft.Committed() && !p.halted:
+	case p.appliedIndex < p.raft.Committed() && !p.fault.halted:
 		return // what is left may make or end other regions; it will be said again
 	}
-	p.condemned = true
+	p.become(removed)
 	p.leaveGroup(out)
 	p.endSending(out)
 	p.releaseArrived(out)
 	p.Stop(&region.NotFound{Region: p.region.Id}, "the replica on this store was removed")
-	p.maybeDie(out)
+	p.maybeDestroy(out)
 }
 
-// maybeDie asks for the end once nothing of this peer is with apply, and no snapshot
+// maybeDestroy asks for the end once nothing of this peer is with apply, and no snapshot
 // that a crash would bring back.
-func (p *Peer) maybeDie(out *Output) {
+func (p *Peer) maybeDestroy(out *Output) {
 	torn := p.torn()
 	if p.snapshots.install != nil && torn == nil {
 		out.Tasks = append(out.Tasks, &WantDurable{})
 		return
 	}
-	if !p.dying && (p.halted || p.appliedIndex >= p.handedIndex) {
-		p.dying = true
-		out.Apply = append(out.Apply, &apply.Destroy{Region: p.region.Id, Self: p.self, Halted: p.halted, Torn: torn})
-	}
-}
-
-// handleCondemned is Handle for a peer that waits for its end.
-func (p *Peer) handleCondemned(m Msg, out *Output) {
-	if refuse(m, &region.NotFound{Region: p.region.Id}, out) {
-		return
-	}
-	switch m := m.(type) {
-	case RaftMessage:
-		if m.Message.GetMessage().GetMsgType() == eraftpb.MessageType_MsgSnapshot {
-			out.Tasks = append(out.Tasks, &ReleaseSnapshot{Region: p.region.Id})
-		}
-	case Persisted:
-		p.raft.Persisted(m.Number)
-		p.onPersisted(m.Number, out)
-	case *Applied:
-		p.onApplied(&m.Result, out)
-		p.maybeDie(out)
-	case *InstallFailed:
-		p.halted = true
-		p.maybeDie(out)
-	case Tick:
-		p.forgetIntent(m.Durable, out)
-		p.maybeDie(out)
-	default: // what concerns a living peer
+	if p.state == removed && (p.fault.halted || p.appliedIndex >= p.handedIndex) {
+		p.become(destroying)
+		out.Apply = append(out.Apply, &apply.Destroy{Region: p.region.Id, Self: p.self, Halted: p.fault.halted, Torn: torn})
 	}
 }

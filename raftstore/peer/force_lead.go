@@ -28,7 +28,10 @@ type ForceLead struct {
 
 func (*ForceLead) peerMsg() {}
 
-func (p *Peer) onForceLead(m *ForceLead) {
+func (p *Peer) onForceLead(m *ForceLead, out *Output) {
+	if p.state == quarantined {
+		p.acceptOldCopy(out)
+	}
 	var lost []uint64
 	for _, other := range p.region.Peers {
 		if slices.Contains(m.Lost, other.StoreId) {

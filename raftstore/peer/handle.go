@@ -12,16 +12,8 @@ import (
 
 // Handle takes one message in. Its effects are collected until Output.
 func (p *Peer) Handle(m Msg, out *Output) {
-	if p.condemned {
-		p.handleCondemned(m, out)
-		return
-	}
-	if p.quarantined != "" {
-		p.handleQuarantined(m, out)
-		return
-	}
-	if p.merge.given {
-		p.handleGiven(m, out)
+	if !p.handles(m) {
+		p.drop(m, out)
 		return
 	}
 	switch m := m.(type) {
@@ -74,7 +66,7 @@ func (p *Peer) Handle(m Msg, out *Output) {
 	case Campaign:
 		p.raft.Campaign()
 	case *ForceLead:
-		p.onForceLead(m)
+		p.onForceLead(m, out)
 	case *Discard:
 		p.onDiscard(m, out)
 	case Nap:
@@ -88,26 +80,6 @@ func (p *Peer) Handle(m Msg, out *Output) {
 	case *HashReport:
 		p.onHashReport(m, out)
 	}
-}
-
-// refuse answers a message that is somebody's request, and says whether it is one.
-func refuse(m Msg, why error, out *Output) bool {
-	switch m := m.(type) {
-	case *Propose:
-		m.Reply.Answer(why)
-	case *ProposeAdmin:
-		m.Reply.Answer(why)
-	case *Read:
-		m.Reply.AnswerRead(nil, why)
-	case *ForceLead:
-		m.Reply.Answer(why)
-	case *Discard:
-		m.Reply.Answer(why)
-	default:
-		return false
-	}
-	out.Counters.Refused++
-	return true
 }
 
 func (p *Peer) onPropose(m *Propose, out *Output) {
@@ -191,6 +163,18 @@ func (p *Peer) step(m *raft_serverpb.RaftMessage, out *Output) {
 }
 
 func (p *Peer) onTick(m Tick, out *Output) {
+	switch p.state {
+	case active:
+		p.tickActive(m, out)
+	case quarantined:
+		p.tickQuarantined(m, out)
+	case removed, destroying:
+		p.forgetIntent(m.Durable, out)
+		p.maybeDestroy(out)
+	}
+}
+
+func (p *Peer) tickActive(m Tick, out *Output) {
 	p.raft.Tick()
 	if p.unwanted() {
 		out.Lifecycle = append(out.Lifecycle, &Unwanted{Region: p.region.Id, Peer: p.self.Id})
@@ -251,6 +235,9 @@ func (p *Peer) onApplied(r *apply.Result, out *Output) {
 	}
 	p.onMergeApplied()
 	p.raft.AppliedTo(r.Index) // after the changes: Raft goes on by the new configuration
+	if p.isRemoved() {
+		p.maybeDestroy(out)
+	}
 }
 
 func (p *Peer) onUnreachable(store uint64) {

@@ -41,7 +41,6 @@ type merge struct {
 	state    *raft_serverpb.MergeState // what has closed the region; nil while it is open
 	rollback uint64                    // our RollbackMerge is under way
 	claim    *apply.Claim              // the target waits for this region's applier
-	given    bool                      // and has got it
 	ticks    int                       // since the last offer
 
 	// news is where the log ended when this leader had applied what last changed the
@@ -429,8 +428,8 @@ func (p *Peer) proposeRollback() {
 // end comes with the claim, and goes the way of any committed entry.
 func (p *Peer) onClaim(m *Claim, out *Output) {
 	p.merge.claim = m.Claim
-	if p.halted || p.kept {
-		p.failClaim(errors.New(p.quarantined), out)
+	if p.fault.halted || p.fault.kept {
+		p.failClaim(errors.New(p.fault.reason), out)
 		return
 	}
 	if err := p.learn(m.Claim.State.MinIndex, m.Claim.Entries); err != nil {
@@ -438,7 +437,7 @@ func (p *Peer) onClaim(m *Claim, out *Output) {
 			p.keep(forked, out)
 			return
 		}
-		if p.quarantined == "" {
+		if p.state == active {
 			p.quarantine(err, out) // it had acknowledged what it now lacks
 		}
 		p.failClaim(err, out)
@@ -474,18 +473,15 @@ func (p *Peer) learn(after uint64, entries []*eraftpb.Entry) error {
 // and what was applied has been followed up. From here on this peer is silent.
 func (p *Peer) maybeHandOver(out *Output) {
 	claim, state := p.merge.claim, p.merge.state
-	if claim == nil || state.GetCommit() != claim.State.Commit || p.merge.given || p.kept {
+	if claim == nil || state.GetCommit() != claim.State.Commit || p.state == merged || p.fault.kept {
 		return // it may still be closed for an earlier merge, which was rolled back
 	}
-	p.merge.given = true
+	if !p.isRemoved() { // a halted peer can be removed before apply reports its PrepareMerge
+		p.become(merged)
+	}
 	p.leaveGroup(out)
 	p.Stop(&region.Merging{Region: p.region.Id}, "the region has become part of another one")
 	out.Apply = append(out.Apply, &apply.Release{Region: p.region.Id, Target: claim.Target, Origin: p.origin, Damaged: p.damaged})
-}
-
-// handleGiven is Handle for a region that is its target's.
-func (p *Peer) handleGiven(m Msg, out *Output) {
-	refuse(m, &region.Merging{Region: p.region.Id}, out) // nothing else concerns it any more
 }
 
 // onMerged takes the source's range.

@@ -19,10 +19,10 @@ func MarkOldCopy(g *logstore.Group, region uint64, why string) {
 }
 
 // acceptOldCopy brings a replica back into service that is to lead.
-func (p *Peer) acceptOldCopy(m *ForceLead, out *Output) {
+func (p *Peer) acceptOldCopy(out *Output) {
 	out.Group.SetState(p.region.Id, QuarantineMark, nil)
 	out.Group.SetState(p.region.Id, OldCopyMark, nil)
-	p.quarantined, p.oldCopy = "", false
+	p.become(active)
+	p.fault.reason, p.fault.oldCopy = "", false
 	p.replaceView()
-	p.onForceLead(m)
 }

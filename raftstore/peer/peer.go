@@ -51,15 +51,11 @@ type Peer struct {
 
 	farewells farewells
 	reprieve  *reprieve // nil until the peer is told to go and has to find something out
-	condemned bool      // the region goes on without this peer, which waits for its end
-	dying     bool      // apply was told
 	unwritten bool      // Raft's hard state has changed since it was last written
 
-	quarantined string // why this peer is silent; empty when it is not
-	halted      bool   // it is, and can apply nothing more
-	kept        bool   // it is, and stays until an operator gives it up
-	oldCopy     bool   // as in Options
-	damaged     string // why it serves nobody, though it keeps its log; empty when it does
+	state   state // changed by become only
+	fault   fault
+	damaged string // why it serves nobody, though it keeps its log; empty when it does
 
 	appliedIndex, appliedTerm uint64
 	handedIndex               uint64 // the last index given to apply
@@ -116,7 +112,11 @@ func New(o Options) (*Peer, error) {
 	p.lease = lease{length: o.Config.Lease}
 	p.published = &Published{}
 	p.gc.onApplied(o.Applied, o.Sequence)
-	p.quarantined, p.halted, p.kept, p.oldCopy, p.damaged = o.Broken, o.Halted, o.Kept, o.OldCopy, o.Damaged
+	p.fault = fault{reason: o.Broken, halted: o.Halted, kept: o.Kept, oldCopy: o.OldCopy}
+	p.damaged = o.Damaged
+	if o.Broken != "" {
+		p.become(quarantined)
+	}
 	if o.Size.Known() {
 		p.estimate.set(o.Size)
 	}
@@ -152,9 +152,9 @@ func (p *Peer) replaceView() {
 		Closed:      p.merge.closed(),
 		Forced:      p.role.Forced,
 		Into:        p.merge.state.GetTarget().GetId(),
-		Quarantined: cmp.Or(p.quarantined, p.damaged),
-		Kept:        p.kept,
-		OldCopy:     p.oldCopy,
+		Quarantined: cmp.Or(p.fault.reason, p.damaged),
+		Kept:        p.fault.kept,
+		OldCopy:     p.fault.oldCopy,
 	}
 	p.published.view.Store(p.view)
 }

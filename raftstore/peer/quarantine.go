@@ -31,13 +31,23 @@ import (
 // its rows, and its keys are taken on this store: nothing else that has any of them comes
 // here, and no merge takes them over. That ends when an operator gives it up (Discard).
 
+// fault describes why a peer was quarantined; it is zero for a healthy peer. The causes
+// can coincide, and they still matter after the peer is merged or removed.
+type fault struct {
+	reason  string
+	halted  bool // the peer can apply no more entries
+	kept    bool // the replica stays until an operator discards it
+	oldCopy bool // the store's disk is an older copy
+}
+
 // quarantine takes this peer out of service; what it was about to say in this round
 // is not said. What the log has lost stays lost over a restart: loseLog marks it.
 func (p *Peer) quarantine(why error, out *Output) {
 	if a := p.snapshots.arrived; a != nil && a.shown {
-		p.halted = true // Raft's log begins at it, and nothing else does
+		p.fault.halted = true // Raft's log begins at it, and nothing else does
 	}
-	p.quarantined = why.Error()
+	p.become(quarantined)
+	p.fault.reason = why.Error()
 	p.leaveGroup(out)
 	p.releaseArrived(out)
 	p.endSending(out)
@@ -66,11 +76,11 @@ func (e *NotKept) Error() string {
 }
 
 func (p *Peer) onDiscard(m *Discard, out *Output) {
-	if !p.kept {
+	if !p.fault.kept {
 		m.Reply.Answer(&NotKept{p.region.Id})
 		return
 	}
-	p.kept = false
+	p.fault.kept = false
 	out.Group.SetState(p.region.Id, KeepMark, nil)
 	p.silence = p.config.StaleTicks - 1 // so that it asks at the next tick whether it was removed
 	p.replaceView()
@@ -79,7 +89,7 @@ func (p *Peer) onDiscard(m *Discard, out *Output) {
 
 // keep quarantines a peer that has committed what the others have not.
 func (p *Peer) keep(forked *raft.Forked, out *Output) {
-	p.kept = true
+	p.fault.kept = true
 	out.Group.SetState(p.region.Id, QuarantineMark, []byte(forked.Error()))
 	out.Group.SetState(p.region.Id, KeepMark, []byte{1})
 	p.quarantine(forked, out)
@@ -117,8 +127,12 @@ func (p *Peer) loseLog(lost *raft.LogLost, out *Output) {
 
 // halt quarantines a peer that can apply nothing more.
 func (p *Peer) halt(why error, out *Output) {
-	p.halted = true
-	if p.quarantined == "" {
+	p.fault.halted = true
+	if p.isRemoved() {
+		p.maybeDestroy(out)
+		return
+	}
+	if p.state == active {
 		p.quarantine(why, out)
 	}
 	if p.merge.claim != nil {
@@ -126,9 +140,9 @@ func (p *Peer) halt(why error, out *Output) {
 	}
 }
 
-// goOn has applied what a peer out of service knows to be committed.
-func (p *Peer) goOn(out *Output) {
-	for !p.halted && out.Err == nil && p.raft.HasReady() {
+// outputQuarantined has applied what a peer out of service knows to be committed.
+func (p *Peer) outputQuarantined(out *Output) {
+	for !p.fault.halted && out.Err == nil && p.raft.HasReady() {
 		rd := p.raft.Ready()
 		if rd.Err != nil {
 			out.Err = p.unreadable(rd.Err)
@@ -139,62 +153,19 @@ func (p *Peer) goOn(out *Output) {
 			p.handToApply(rd.Committed, out)
 		}
 	}
-	if p.kept {
+	if p.fault.kept {
 		p.writeHardState(out) // nothing else will
 	}
 }
 
-// handleQuarantined is Handle for a peer that is out of service.
-func (p *Peer) handleQuarantined(m Msg, out *Output) {
-	if p.merge.given {
-		p.handleGiven(m, out)
-		return
+func (p *Peer) tickQuarantined(m Tick, out *Output) {
+	if !p.fault.kept {
+		p.doubt(out)
 	}
-	if m, ok := m.(*Discard); ok {
-		p.onDiscard(m, out)
-		return
-	}
-	if m, ok := m.(*ForceLead); ok && p.oldCopy {
-		p.acceptOldCopy(m, out)
-		return
-	}
-	if refuse(m, &region.NotLeader{Region: p.region.Id}, out) {
-		return
-	}
-	switch m := m.(type) {
-	case RaftMessage:
-		p.silence = 0
-		out.Counters.Rejected++
-		if m.Message.GetMessage().GetMsgType() == eraftpb.MessageType_MsgSnapshot {
-			out.Tasks = append(out.Tasks, &ReleaseSnapshot{Region: p.region.Id})
-		}
-	case *Applied:
-		p.onApplied(&m.Result, out)
-	case Tombstone:
-		p.onTombstone(m, out)
-	case *Claim:
-		p.onClaim(m, out)
-	case *InstallFailed:
-		p.halt(m.Err, out)
-	case *SourceLost:
-		p.halt(m.Err, out)
-	case MergeAnswer: // what closed the region is right too, and perhaps only here the target's leader hears of it
-		if m.Verdict == MergeLeads {
-			p.onMergeAnswer(m, out)
-		}
-	case Persisted:
-		p.raft.Persisted(m.Number)
-		p.onPersisted(m.Number, out)
-	case Tick:
-		if !p.kept {
-			p.doubt(out)
-		}
-		p.gc.onTick(m.Durable)
-		p.forgetIntent(m.Durable, out)
-		p.tickMerge(out)
-		if p.gc.due(p.config.LogGCTicks) {
-			p.collectLog(out)
-		}
-	default: // what concerns a peer in service
+	p.gc.onTick(m.Durable)
+	p.forgetIntent(m.Durable, out)
+	p.tickMerge(out)
+	if p.gc.due(p.config.LogGCTicks) {
+		p.collectLog(out)
 	}
 }

@@ -55,7 +55,7 @@ type sleep struct {
 var ErrLeaseRenewed = errors.New("the lease is renewed")
 
 // Asleep says that the peer needs no ticks.
-func (p *Peer) Asleep() bool { return p.quarantined == "" && p.raft.Quiesced() && !p.needsTicks() }
+func (p *Peer) Asleep() bool { return p.fault.reason == "" && p.raft.Quiesced() && !p.needsTicks() }
 
 // Trim gives back memory that is only room for more.
 func (p *Peer) Trim() {

@@ -18,15 +18,16 @@ import (
 // waited go into Raft, and everything Raft has ready comes out. now must not be
 // later than the moment the messages leave.
 func (p *Peer) Output(now time.Duration, out *Output) {
-	if p.merge.given || p.condemned {
-		p.publish()
-		return
+	switch p.state {
+	case active:
+		p.outputActive(now, out)
+	case quarantined:
+		p.outputQuarantined(out)
 	}
-	if p.quarantined != "" {
-		p.goOn(out)
-		p.publish()
-		return
-	}
+	p.publish()
+}
+
+func (p *Peer) outputActive(now time.Duration, out *Output) {
 	p.answerSleeping(now, out)
 	for out.Err == nil {
 		// Again after every Ready: it may have made room for those who wait, and
@@ -50,7 +51,6 @@ func (p *Peer) Output(now time.Duration, out *Output) {
 	if p.Asleep() {
 		p.writeHardState(out) // no other write will have the last commit index before long
 	}
-	p.publish()
 }
 
 // proposeWaiting puts waiting commands into entries, as few as possible. While
