@@ -138,6 +138,11 @@ func (n *Node) Wake() { n.wake() }
 // stamps of the time in which the group fell asleep, and wakes it when that ends.
 func (n *Node) QuiescentLease(heard func(peer uint64) uint64) uint64 { return n.quiescentLease(heard) }
 
+// GrantsLeases reports whether Ready.ConfirmedRound can carry a lease. It always can:
+// a member that answers a round rejects vote requests for ElectionTicks, even across a
+// restart, unless the leader has given up its lease.
+func (n *Node) GrantsLeases() bool { return true }
+
 // SetPriority changes Config.Priority.
 func (n *Node) SetPriority(priority int64) { n.cfg.Priority = priority }
 

@@ -29,6 +29,10 @@ type ForceLead struct {
 func (*ForceLead) peerMsg() {}
 
 func (p *Peer) onForceLead(m *ForceLead, out *Output) {
+	if !p.forcible {
+		m.Reply.Answer(errUnsupported) // and an old copy stays quarantined
+		return
+	}
 	if p.state == quarantined {
 		p.acceptOldCopy(out)
 	}

@@ -36,6 +36,8 @@ import (
 
 // merge is a peer's part in merges: as the source of one, and as a target.
 type merge struct {
+	supported bool // the Raft is a Merger
+
 	proposed uint64                    // our PrepareMerge is under way at that index; 0: none is
 	from     uint64                    // the MinIndex in it
 	state    *raft_serverpb.MergeState // what has closed the region; nil while it is open
@@ -166,6 +168,9 @@ func (*Merged) lifecycle() {}
 
 // proposePrepareMerge closes the region for a merge into its neighbour.
 func (p *Peer) proposePrepareMerge(m *ProposeAdmin) error {
+	if !p.merge.supported {
+		return p.refusal(errUnsupported)
+	}
 	refuse := func(why string) error { return &region.Refused{Region: p.region.Id, Why: why} }
 	target := m.Command.GetPrepareMerge().GetTarget()
 	if err := apply.MayMerge(p.region, target); err != nil {

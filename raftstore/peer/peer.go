@@ -33,6 +33,7 @@ type Options struct {
 	Origin    region.Epoch              // of the descriptor with which the replica's history begins; zero if not known
 	Merging   *raft_serverpb.MergeState // what has closed the region, nil if it is open
 	Rand      *rand.Rand
+	NewRaft   NewRaft // nil means raft.New
 }
 
 // Peer is one replica of one region. It belongs to one raft worker.
@@ -41,7 +42,7 @@ type Peer struct {
 	self   *metapb.Peer
 	region *metapb.Region // immutable; replaced when apply reports a change
 	log    Log
-	raft   *raft.Node
+	raft   fullRaft
 	role   raft.RoleState
 	heir   uint64 // whom leadership was handed on to, until somebody leads; 0 if to nobody
 
@@ -51,6 +52,7 @@ type Peer struct {
 
 	farewells farewells
 	reprieve  *reprieve // nil until the peer is told to go and has to find something out
+	forcible  bool      // the Raft is a ForceLeader
 	unwritten bool      // Raft's hard state has changed since it was last written
 
 	state   state // changed by become only
@@ -87,7 +89,7 @@ func New(o Options) (*Peer, error) {
 		lastIndex: o.Log.LastIndex(),
 		snapshots: snapshots{offered: o.Snapshots, version: region.EpochOf(o.Region).Version},
 	}
-	node, err := raft.New(raft.Config{
+	node, err := o.NewRaft.create(raft.Config{
 		ID:                  o.Self.Id,
 		ElectionTicks:       o.Config.ElectionTicks,
 		ElectionTicksMax:    o.Config.ElectionTicksMax,
@@ -107,7 +109,9 @@ func New(o Options) (*Peer, error) {
 	if err != nil {
 		return nil, errors.Wrapf(err, "region %d: start peer %d", o.Region.Id, o.Self.Id)
 	}
-	p.raft = node
+	p.raft = withFallbacks(node)
+	_, p.merge.supported = node.(Merger)
+	_, p.forcible = node.(ForceLeader)
 	p.proposals = proposals{region: o.Region.Id}
 	p.lease = lease{length: o.Config.Lease}
 	p.published = &Published{}
@@ -121,7 +125,7 @@ func New(o Options) (*Peer, error) {
 		p.estimate.set(o.Size)
 	}
 	p.origin, p.merge.state = o.Origin, o.Merging
-	p.role = raft.RoleState{Role: node.Role(), Term: node.Term(), Leader: node.Leader()}
+	p.role = raft.RoleState{Role: p.raft.Role(), Term: p.raft.Term(), Leader: p.raft.Leader()}
 	p.replaceView()
 	p.publish()
 	return p, nil

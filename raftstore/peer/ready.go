@@ -39,7 +39,7 @@ func (p *Peer) outputActive(now time.Duration, out *Output) {
 		}
 		p.takeReady(now, p.raft.Ready(), out)
 	}
-	p.lease.open = p.leads() && p.appliedTerm == p.role.Term && p.damaged == ""
+	p.lease.open = p.leads() && p.appliedTerm == p.role.Term && p.damaged == "" && p.raft.GrantsLeases()
 	p.lease.onApplied(p.appliedIndex)
 	if p.reports.now && p.leads() {
 		p.heartbeat(out)
@@ -113,7 +113,8 @@ func (p *Peer) refusal(err error) error {
 	case errors.Is(err, raft.ErrProposalDropped):
 		return &region.Busy{Region: p.region.Id, Reason: "too much is not committed yet"}
 	}
-	final := errors.Is(err, raft.ErrLeaderLeaves) || errors.As(err, new(*raft.BadConfChange)) || errors.As(err, new(*raft.BadTransfer))
+	final := errors.Is(err, raft.ErrLeaderLeaves) || errors.Is(err, errUnsupported) ||
+		errors.As(err, new(*raft.BadConfChange)) || errors.As(err, new(*raft.BadTransfer))
 	return &region.Refused{Region: p.region.Id, Why: err.Error(), Final: final}
 }
 

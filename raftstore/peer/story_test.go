@@ -30,7 +30,9 @@ import (
 // A story is a group of peers of region 10, one a store, driven by hand. The
 // peer on store n is 100+n; a tick is 100 ms.
 //
-//	group stores=(1 2 3)     make it; the stores sync and apply in settle only
+//	group stores=(1 2 3)     make it; the stores sync and apply in settle only;
+//	                         raft= names one of rafts
+//	merge store=1            prepare a merge, without a target
 //	campaign store=1         stand for election
 //	force store=1 lost=(2,3) lead without the majority that was on those stores
 //	demote store=1 stores=(2,3)   their voters are to be learners
@@ -112,6 +114,10 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 		s.handle(s.store(d), m)
 	case "demote":
 		s.demote(d)
+	case "merge":
+		s.handle(s.store(d), &peer.ProposeAdmin{Ref: s.ref(d), Reply: &reply{s, "merge"}, Command: &raft_cmdpb.AdminRequest{
+			CmdType: raft_cmdpb.AdminCmdType_PrepareMerge,
+		}})
 	case "campaign":
 		s.handle(s.store(d), peer.Campaign{})
 	case "tick":
@@ -250,6 +256,8 @@ func (s *story) group(ids []uint64, d *datadriven.TestData) {
 		MaxUncommittedBytes: 2000, SplitCheckTicks: 1 << 30, CheckTicks: 30, RegionMaxBytes: 1000, RegionMaxKeys: 1000,
 	}
 	d.MaybeScanArgs(s.t, "split-check", &config.SplitCheckTicks)
+	var kind string
+	d.MaybeScanArgs(s.t, "raft", &kind)
 	for _, id := range ids {
 		st := &store{id: id, engine: memdb.New(memdb.Options{FlushBytes: -1}), rows: "same"}
 		var err error
@@ -264,7 +272,7 @@ func (s *story) group(ids []uint64, d *datadriven.TestData) {
 		_, applied := apply.InitialState(r, keys.InitialIndex, keys.InitialTerm)
 		st.applier = apply.NewApplier(r, applied)
 		st.peer, err = peer.New(peer.Options{
-			Config: &config, Region: r, Self: region.PeerOn(r, id), Log: log,
+			Config: &config, Region: r, Self: region.PeerOn(r, id), Log: log, NewRaft: rafts[kind],
 			Applied: keys.InitialIndex, Term: keys.InitialTerm, Restarted: d.HasArg("restarted"), Snapshots: d.HasArg("snapshots"), Rand: rand.New(rand.NewPCG(id, 3)),
 		})
 		require.NoError(s.t, err)
