@@ -38,7 +38,7 @@ func (n *Node) onAppend(m *eraftpb.Message) error {
 	switch {
 	case m.Index < n.log.committed:
 		// Late, or a leader that does not know how far we are.
-		if differs, err := n.heldAgainst(m); differs {
+		if differs, err := n.appendForks(m); differs {
 			return err
 		}
 		entries = entries[min(n.log.committed, last)-m.Index:]

@@ -23,7 +23,7 @@ import (
 // asking is what a follower wants to know from its leader.
 type asking struct {
 	reads  reads
-	life   uint64 // drawn at the first question
+	nonce  uint64 // drawn at the first question
 	sent   uint64 // number of the newest question
 	open   bool   // it has not been answered
 	wanted bool   // a question is to be sent
@@ -48,14 +48,14 @@ func (n *Node) followerRead(context []byte) error {
 // ask sends one question for all reads that wait.
 func (n *Node) ask() {
 	a := &n.asking
-	if a.life == 0 {
-		a.life = n.cfg.Rand.Uint64() | 1
+	if a.nonce == 0 {
+		a.nonce = n.cfg.Rand.Uint64() | 1
 	}
 	a.sent++
 	a.wanted, a.open, a.since = false, true, n.clock
 	a.reads.join(a.sent)
 	n.send(&eraftpb.Message{
-		MsgType: eraftpb.MessageType_MsgReadIndex, To: n.leader, Context: encodeQuestion(a.life, a.sent),
+		MsgType: eraftpb.MessageType_MsgReadIndex, To: n.leader, Context: encodeQuestion(a.nonce, a.sent),
 	})
 }
 
@@ -91,8 +91,8 @@ func (n *Node) onReadIndex(m *eraftpb.Message) error {
 // onReadIndexResp gives out the reads that the answer is good for.
 func (n *Node) onReadIndexResp(m *eraftpb.Message) {
 	a := &n.asking
-	life, number, _ := decodeQuestion(m.Context)
-	if n.role != Follower || m.From != n.leader || life != a.life || number > a.sent {
+	nonce, number, _ := decodeQuestion(m.Context)
+	if n.role != Follower || m.From != n.leader || nonce != a.nonce || number > a.sent {
 		return
 	}
 	for _, r := range a.reads.take(number) {
@@ -110,17 +110,17 @@ func (n *Node) dropReads() {
 	}
 	n.readStates = nil
 	n.leading.reads = reads{}
-	n.asking = asking{life: n.asking.life, sent: n.asking.sent}
+	n.asking = asking{nonce: n.asking.nonce, sent: n.asking.sent}
 }
 
 const questionBytes = 16
 
-func encodeQuestion(life, number uint64) []byte {
-	context := binary.BigEndian.AppendUint64(make([]byte, 0, questionBytes), life)
+func encodeQuestion(nonce, number uint64) []byte {
+	context := binary.BigEndian.AppendUint64(make([]byte, 0, questionBytes), nonce)
 	return binary.BigEndian.AppendUint64(context, number)
 }
 
-func decodeQuestion(context []byte) (life, number uint64, ok bool) {
+func decodeQuestion(context []byte) (nonce, number uint64, ok bool) {
 	if len(context) != questionBytes {
 		return 0, 0, false
 	}

@@ -18,9 +18,9 @@ import "github.com/pingcap/kvproto/pkg/eraftpb"
 // so much is known that no term there was later than that of its last entry. Terms never
 // fall along a log, and the first entry of a fork is of a new one (Config.UsedTerm).
 
-// heldAgainst holds an append that begins below our commit index against what we have
+// appendForks holds an append that begins below our commit index against what we have
 // committed. It says whether anything differs; the error is Forked if that is final.
-func (n *Node) heldAgainst(m *eraftpb.Message) (differs bool, err error) {
+func (n *Node) appendForks(m *eraftpb.Message) (differs bool, err error) {
 	if term, known := n.log.differs(m.Index, m.LogTerm); known {
 		return true, n.forked(m.Index, term, m.LogTerm, m.Commit)
 	}
@@ -42,7 +42,7 @@ func (n *Node) forked(index, term, other, commit uint64) error {
 	return &Forked{Peer: n.id, Index: index, Term: term, Other: other}
 }
 
-// snapshotForks is heldAgainst for a snapshot, all of which is committed. One that ends
+// snapshotForks is appendForks for a snapshot, all of which is committed. One that ends
 // behind our commit index cannot end in an older term.
 func (n *Node) snapshotForks(meta *eraftpb.SnapshotMetadata) error {
 	at := min(meta.Index, n.log.committed)

@@ -157,8 +157,8 @@ func (n *Node) sleepsThrough(m *eraftpb.Message) bool {
 	}
 }
 
-// rouse wakes the leader, because somebody else is awake.
-func (n *Node) rouse() {
+// wakeLeader wakes the leader, because somebody else is awake.
+func (n *Node) wakeLeader() {
 	switch {
 	case n.role == Leader:
 		n.stayAwake()

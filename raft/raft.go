@@ -246,7 +246,7 @@ func (n *Node) Step(m *eraftpb.Message) error {
 		return nil
 	}
 	if n.sleepsThrough(m) || (isVoteRequest(m) && !n.mayAnswer(m)) {
-		n.rouse()
+		n.wakeLeader()
 		return nil
 	}
 	if m.Term > n.term {

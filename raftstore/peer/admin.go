@@ -87,5 +87,5 @@ func (p *Peer) takeRegion(now *metapb.Region) {
 	}
 	p.replaceView()
 	p.reports.now = true
-	p.onNews()
+	p.setMergeBarrier()
 }

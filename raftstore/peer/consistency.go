@@ -22,7 +22,7 @@ import (
 //     another entry than the one it asked about, count for nothing.
 //  4. As soon as a quorum of the voters has reported the same the leader proposes it
 //     (VerifyHash); when all have and none has a quorum, that.
-//  5. A replica that holds something else than a quorum goes out of service (loseRows),
+//  5. A replica that holds something else than a quorum goes out of service (markDamaged),
 //     is reported, and is replaced by one that a snapshot makes. If that is the leader, it
 //     serves nobody from 4 on and hands leadership to one of the quorum. Without a quorum
 //     nobody goes: the region says that it is inconsistent.
@@ -154,12 +154,12 @@ func (p *Peer) tickCheck(out *Output) {
 			p.dropCheck(out)
 		}
 	case c.own != nil && c.said < reportTimes && c.ticks >= p.config.ElectionTicks:
-		p.tellLeader(out)
+		p.reportHash(out)
 	}
 }
 
-// tellLeader tells it what this replica holds.
-func (p *Peer) tellLeader(out *Output) {
+// reportHash tells it what this replica holds.
+func (p *Peer) reportHash(out *Output) {
 	c, leader := p.consistency, region.PeerByID(p.region, p.raft.Leader())
 	c.said, c.ticks = c.said+1, 0
 	if leader == nil || leader.Id == p.self.Id {
@@ -200,7 +200,7 @@ func (p *Peer) onHashed(m *Hashed, out *Output) {
 	case p.checks():
 		p.onHashReport(c.own, out)
 	default:
-		p.tellLeader(out)
+		p.reportHash(out)
 	}
 }
 
@@ -252,7 +252,7 @@ func (p *Peer) judge(last bool, out *Output) {
 	holders := c.holders(hash)
 	c.asked, c.of, c.reports = 0, nil, nil
 	if c.own != nil && c.own.Index == asked && hash != nil && !bytes.Equal(c.own.Hash, hash) {
-		p.loseRows(found, holders, out)
+		p.markDamaged(found, holders, out)
 	}
 }
 
@@ -324,7 +324,7 @@ func (p *Peer) compare(out *Output) {
 		p.checked(HoldsTheSame, "", out)
 		return
 	}
-	p.loseRows(fmt.Sprintf("as of entry %d, a quorum holds %x", c.index, c.verdict[:min(4, len(c.verdict))]), p.region.Peers, out)
+	p.markDamaged(fmt.Sprintf("as of entry %d, a quorum holds %x", c.index, c.verdict[:min(4, len(c.verdict))]), p.region.Peers, out)
 }
 
 // RowsDiffer is why a replica goes out of service that does not hold what a quorum does.
@@ -334,10 +334,10 @@ func (e *RowsDiffer) Error() string {
 	return "its rows are not those of the other replicas: " + e.Found
 }
 
-// loseRows takes this peer out of service because its rows are not those that a quorum
+// markDamaged takes this peer out of service because its rows are not those that a quorum
 // holds. Its log is right, so it goes on keeping that, votes and applies; but it serves
 // nobody, and hands leadership on whenever it has it.
-func (p *Peer) loseRows(why string, heirs []*metapb.Peer, out *Output) {
+func (p *Peer) markDamaged(why string, preferred []*metapb.Peer, out *Output) {
 	if p.damaged != "" || p.fault.reason != "" {
 		return
 	}
@@ -352,31 +352,31 @@ func (p *Peer) loseRows(why string, heirs []*metapb.Peer, out *Output) {
 	notLeader := &region.NotLeader{Region: p.region.Id}
 	p.proposals.refuseWaiting(notLeader)
 	p.reads.refuse(notLeader)
-	p.handOn(heirs)
+	p.yieldLeadership(preferred)
 }
 
-// handOn gives leadership away, if this peer has it: to one of the heirs if possible.
-func (p *Peer) handOn(heirs []*metapb.Peer) {
-	if !p.leads() || p.handsOn() {
+// yieldLeadership gives leadership away, if this peer has it: to one of the heirs if possible.
+func (p *Peer) yieldLeadership(preferred []*metapb.Peer) {
+	if !p.leads() || p.transferring() {
 		return
 	}
-	to := p.bestOf(heirs)
+	to := p.bestOf(preferred)
 	if to == 0 {
 		to = p.bestOf(p.region.Peers)
 	}
 	_ = p.raft.TransferLeader(to) // refused: the next tick tries again
 }
 
-// nextHeir is another member in every term: should there be more whose rows are wrong,
+// nextSuccessor is another member in every term: should there be more whose rows are wrong,
 // they do not hand leadership to each other for ever.
-func (p *Peer) nextHeir() []*metapb.Peer {
+func (p *Peer) nextSuccessor() []*metapb.Peer {
 	at := p.role.Term % uint64(len(p.region.Peers))
 	return p.region.Peers[at : at+1]
 }
 
-// healRows follows a snapshot that has replaced the rows: what was known of them is of
+// clearDamage follows a snapshot that has replaced the rows: what was known of them is of
 // no interest, and a peer whose rows were wrong is in service again.
-func (p *Peer) healRows(since uint64, out *Output) {
+func (p *Peer) clearDamage(since uint64, out *Output) {
 	p.consistency = &consistency{since: since}
 	if p.damaged != "" {
 		p.damaged = ""

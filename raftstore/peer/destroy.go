@@ -45,30 +45,30 @@ type Stranger struct {
 func (Tombstone) peerMsg() {}
 func (Stranger) peerMsg()  {}
 
-// farewells are what a leader owes to peers that are no members any more.
-type farewells struct {
-	owed []farewell
+// notices are what a leader owes to peers that are no members any more.
+type notices struct {
+	owed []notice
 
 	// known is an index: when it is committed, a quorum has the newest change of
 	// members durable as committed.
 	known uint64
 }
 
-type farewell struct {
+type notice struct {
 	peer  *metapb.Peer
 	about uint64 // the entry that it asks about; 0: none
 	said  int
 	ticks int // until it is said again
 }
 
-// A farewell is said that often, a heartbeat apart; more than maxFarewells at a time
+// A farewell is said that often, a heartbeat apart; more than maxNotices at a time
 // are left to the peers' own questions.
 const (
-	farewellTimes = 5
-	maxFarewells  = 16
+	noticeTimes = 5
+	maxNotices  = 16
 )
 
-func (f *farewells) owe(to *metapb.Peer, about uint64) {
+func (f *notices) owe(to *metapb.Peer, about uint64) {
 	for i := range f.owed {
 		if o := &f.owed[i]; o.peer.Id == to.Id {
 			if about != 0 {
@@ -77,13 +77,13 @@ func (f *farewells) owe(to *metapb.Peer, about uint64) {
 			return
 		}
 	}
-	if len(f.owed) < maxFarewells {
-		f.owed = append(f.owed, farewell{peer: to, about: about})
+	if len(f.owed) < maxNotices {
+		f.owed = append(f.owed, notice{peer: to, about: about})
 	}
 }
 
 // onMembersChanged notes whom the change has left out.
-func (f *farewells) onMembersChanged(was, now *metapb.Region, last uint64) {
+func (f *notices) onMembersChanged(was, now *metapb.Region, last uint64) {
 	f.known = last + 1
 	for _, p := range was.Peers {
 		if region.PeerByID(now, p.Id) == nil {
@@ -94,11 +94,11 @@ func (f *farewells) onMembersChanged(was, now *metapb.Region, last uint64) {
 
 // onLeading begins anew: this leader's first entry, the last of its log, tells
 // everybody what was committed before.
-func (f *farewells) onLeading(last uint64) { *f = farewells{known: last} }
+func (f *notices) onLeading(last uint64) { *f = notices{known: last} }
 
-// sayFarewells tells those who may be told, and has an entry committed if that takes one.
-func (p *Peer) sayFarewells(out *Output) {
-	f := &p.farewells
+// sendNotices tells those who may be told, and has an entry committed if that takes one.
+func (p *Peer) sendNotices(out *Output) {
+	f := &p.notices
 	if len(f.owed) == 0 || !p.leads() {
 		return
 	}
@@ -119,7 +119,7 @@ func (p *Peer) sayFarewells(out *Output) {
 			}
 			out.Messages = append(out.Messages, m)
 		}
-		if o.said < farewellTimes {
+		if o.said < noticeTimes {
 			kept = append(kept, o)
 		}
 	}
@@ -127,10 +127,10 @@ func (p *Peer) sayFarewells(out *Output) {
 	f.owed = kept
 }
 
-// doubt counts a tick of silence, and has the scheduler asked when it lasts.
-func (p *Peer) doubt(out *Output) {
-	if p.reprieve != nil {
-		p.reprieve.ticks++
+// tickSilence counts a tick of silence, and has the scheduler asked when it lasts.
+func (p *Peer) tickSilence(out *Output) {
+	if p.pendingSplit != nil {
+		p.pendingSplit.ticks++
 	}
 	if p.leads() || p.raft.Quiesced() && p.state == active {
 		p.silence = 0
@@ -157,7 +157,7 @@ func (p *Peer) torn() *metapb.Region {
 
 func (p *Peer) onStranger(m Stranger) {
 	if p.leads() && region.PeerByID(p.region, m.Peer.Id) == nil {
-		p.farewells.owe(m.Peer, m.About)
+		p.notices.owe(m.Peer, m.About)
 	}
 }
 
@@ -173,7 +173,7 @@ func (p *Peer) onTombstone(m Tombstone, out *Output) {
 		return
 	case !m.TakenOver && (m.Epoch.ConfVer < now.ConfVer || m.Epoch.ConfVer == now.ConfVer && member):
 		return // about an earlier life of the configuration
-	case !m.TakenOver && !p.fault.halted && p.reprieved(m, out):
+	case !m.TakenOver && !p.fault.halted && p.awaitsSplit(m, out):
 		return
 	case p.appliedIndex < p.raft.Committed() && !p.fault.halted:
 		return // what is left may make or end other regions; it will be said again

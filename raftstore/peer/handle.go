@@ -56,7 +56,7 @@ func (p *Peer) Handle(m Msg, out *Output) {
 		p.reports.asked = true
 		p.reports.now = p.reports.now || p.Asleep() // no tick will come
 	case *WishRefused:
-		p.onWishRefused(m)
+		p.onCommandRejected(m)
 	case Measured:
 		p.onMeasured(m)
 	case Tombstone:
@@ -141,7 +141,7 @@ func (p *Peer) step(m *raft_serverpb.RaftMessage, out *Output) {
 	if !p.mayHear(m.GetMessage()) {
 		return
 	}
-	p.meet(m.GetFromPeer())
+	p.noteSender(m.GetFromPeer())
 	if err := p.raft.Step(m.GetMessage()); err != nil {
 		out.Counters.Rejected++
 		var lost *raft.LogLost
@@ -179,8 +179,8 @@ func (p *Peer) tickActive(m Tick, out *Output) {
 	if p.unwanted() {
 		out.Lifecycle = append(out.Lifecycle, &Unwanted{Region: p.region.Id, Peer: p.self.Id})
 	}
-	p.sayFarewells(out)
-	p.doubt(out)
+	p.sendNotices(out)
+	p.tickSilence(out)
 	p.gc.onTick(m.Durable)
 	p.forgetIntent(m.Durable, out)
 	p.showSnapshot(out)
@@ -188,13 +188,13 @@ func (p *Peer) tickActive(m Tick, out *Output) {
 	p.tickMerge(out)
 	p.tickCheck(out)
 	if p.damaged != "" {
-		p.handOn(p.nextHeir())
+		p.yieldLeadership(p.nextSuccessor())
 	}
 	if p.gc.due(p.config.LogGCTicks) {
 		p.collectLog(out)
 	}
 	p.checkSplit(out)
-	if p.leads() && p.reports.due(p.config.RegionHeartbeatTicks, func() unwell { return p.unwell(out.Stores) }) {
+	if p.leads() && p.reports.due(p.config.RegionHeartbeatTicks, func() unhealthy { return p.unhealthy(out.Stores) }) {
 		p.heartbeat(out)
 	}
 	p.maybeSleep(out)
@@ -202,7 +202,7 @@ func (p *Peer) tickActive(m Tick, out *Output) {
 
 func (p *Peer) onApplied(r *apply.Result, out *Output) {
 	if r.Term != p.appliedTerm {
-		p.onNews()
+		p.setMergeBarrier()
 	}
 	p.appliedIndex, p.appliedTerm = r.Index, r.Term
 	p.gc.onApplied(r.Index, r.Sequence)

@@ -15,10 +15,10 @@ import (
 // reports say when the scheduler is told of the region again: at an interval,
 // when something asked for it, and when a replica falls behind or comes back.
 type reports struct {
-	ticks  int
-	asked  bool    // at the next tick
-	now    bool    // in this round
-	unwell *unwell // as last told; nil when all were well
+	ticks     int
+	asked     bool       // at the next tick
+	now       bool       // in this round
+	unhealthy *unhealthy // as last told; nil when all were well
 
 	refusal *refusal.Refusal // of what the scheduler has asked for; nil: none that it does not know
 
@@ -30,15 +30,15 @@ type WishRefused struct{ Refusal refusal.Refusal }
 
 func (*WishRefused) peerMsg() {}
 
-// onWishRefused lets the scheduler know. Another leader hears of its wish anew.
-func (p *Peer) onWishRefused(m *WishRefused) {
+// onCommandRejected lets the scheduler know. Another leader hears of its wish anew.
+func (p *Peer) onCommandRejected(m *WishRefused) {
 	if p.leads() {
 		p.reports.refusal, p.reports.now = &m.Refusal, true
 	}
 }
 
-// unwell are replicas that cannot be counted on.
-type unwell struct {
+// unhealthy are replicas that cannot be counted on.
+type unhealthy struct {
 	pending []*metapb.Peer    // left behind by the log
 	down    []*pdpb.PeerStats // silent for long
 }
@@ -47,27 +47,27 @@ type unwell struct {
 const reviewTicks = 10
 
 // due says whether to report now; is looks after the replicas.
-func (r *reports) due(every int, is func() unwell) bool {
+func (r *reports) due(every int, is func() unhealthy) bool {
 	r.ticks++
 	if r.asked || r.ticks >= every {
 		return true
 	}
-	if r.unwell != nil {
-		return !r.unwell.same(is())
+	if r.unhealthy != nil {
+		return !r.unhealthy.same(is())
 	}
 	return r.ticks%reviewTicks == 0 && !is().none()
 }
 
-func (u unwell) none() bool { return len(u.pending) == 0 && len(u.down) == 0 }
+func (u unhealthy) none() bool { return len(u.pending) == 0 && len(u.down) == 0 }
 
 // same compares the replicas, not for how long they have been silent.
-func (u unwell) same(o unwell) bool {
+func (u unhealthy) same(o unhealthy) bool {
 	return slices.EqualFunc(u.pending, o.pending, func(a, b *metapb.Peer) bool { return a.Id == b.Id }) &&
 		slices.EqualFunc(u.down, o.down, func(a, b *pdpb.PeerStats) bool { return a.Peer.Id == b.Peer.Id })
 }
 
-// unwell looks after the other replicas of a leader.
-func (p *Peer) unwell(stores *Stores) (u unwell) {
+// unhealthy looks after the other replicas of a leader.
+func (p *Peer) unhealthy(stores *Stores) (u unhealthy) {
 	first := p.log.FirstIndex()
 	for _, m := range p.raft.Status().Progress {
 		other := region.PeerByID(p.region, m.ID)
@@ -88,10 +88,10 @@ func (p *Peer) unwell(stores *Stores) (u unwell) {
 
 // heartbeat reports the region to the scheduler.
 func (p *Peer) heartbeat(out *Output) {
-	u, written, refused := p.unwell(out.Stores), p.reports.written, p.reports.refusal
+	u, written, refused := p.unhealthy(out.Stores), p.reports.written, p.reports.refusal
 	p.reports = reports{}
 	if !u.none() {
-		p.reports.unwell = &u
+		p.reports.unhealthy = &u
 	}
 	report := &pdpb.RegionHeartbeatRequest{
 		Region: p.region, Leader: p.self, Term: p.role.Term, PendingPeers: u.pending, DownPeers: u.down,

@@ -84,10 +84,10 @@ func (p *Peer) collectLog(out *Output) {
 	out.Group.Compact(p.region.Id, cut, term)
 }
 
-// spare is up to where the log is not needed. A replica that is behind keeps it,
+// compactable is up to where the log is not needed. A replica that is behind keeps it,
 // whether it answers or not, because entries are cheaper than a snapshot; but not
 // more of it than the limits allow: then the older half goes.
-func (p *Peer) spare(first uint64) uint64 {
+func (p *Peer) compactable(first uint64) uint64 {
 	if !p.snapshots.offered {
 		return p.raft.MinMatch()
 	}
@@ -107,7 +107,7 @@ func (p *Peer) proposeCompaction(out *Output) {
 	if p.appliedIndex < first || !p.worthCutting(p.appliedIndex-first) {
 		return
 	}
-	match := min(p.spare(first), p.appliedIndex)
+	match := min(p.compactable(first), p.appliedIndex)
 	if match < first || !p.worthCutting(match-first) {
 		return
 	}

@@ -44,7 +44,7 @@ func (p *Peer) onConfChanged(c *apply.ConfChanged, out *Output) {
 	was := p.region
 	p.replaceRegion(c.Region, out)
 	if p.leads() {
-		p.farewells.onMembersChanged(was, c.Region, p.raft.Status().LastIndex)
+		p.notices.onMembersChanged(was, c.Region, p.raft.Status().LastIndex)
 	}
 	if _, err := p.raft.ApplyConfChange(c.Change); err != nil {
 		// The descriptor, which every replica has, and Raft disagree about who the

@@ -47,7 +47,7 @@ type merge struct {
 
 	// news is where the log ended when this leader had applied what last changed the
 	// region, or the first entry of its own term.
-	news uint64
+	barrier uint64
 
 	commit uint64 // as the target: our CommitMerge is under way
 }
@@ -183,7 +183,7 @@ func (p *Peer) proposePrepareMerge(m *ProposeAdmin) error {
 	if err != nil {
 		return err
 	}
-	if from <= p.merge.news {
+	if from <= p.merge.barrier {
 		// An entry that says nothing lets everybody know; then the scheduler's next
 		// wish can be fulfilled.
 		_, _, _ = p.raft.Propose(nil, nil) // refused: the next wish tries again
@@ -203,13 +203,13 @@ func (p *Peer) proposePrepareMerge(m *ProposeAdmin) error {
 	return nil
 }
 
-// onNews notes that the region has changed, or that a leader knows what its
+// setMergeBarrier notes that the region has changed, or that a leader knows what its
 // predecessors had committed. It is no source of a merge before every replica has an
 // entry that was proposed after that: together with it, each has made durable that
 // the change is committed. A replica that does not know it can learn it from nobody
 // once the merge is done. And if the change was the split that made the target, its
 // store would have no target either, which brings what is missing.
-func (p *Peer) onNews() { p.merge.news = p.raft.Status().LastIndex }
+func (p *Peer) setMergeBarrier() { p.merge.barrier = p.raft.Status().LastIndex }
 
 // mergeFrom is the lowest index that every replica has durably. What is behind it
 // must travel in CommitMerge. What a replica knows to be committed would not do: it
@@ -251,7 +251,7 @@ func (p *Peer) onMergePrepared(c *apply.MergePrepared, out *Output) {
 	refused := &region.Merging{Region: p.region.Id}
 	p.proposals.refuseWaiting(refused)
 	p.offerMerge(out)
-	p.maybeHandOver(out)
+	p.maybeRelease(out)
 }
 
 // onMergeRolledBack: the region is open again.
@@ -312,13 +312,13 @@ func (m *MergeOffer) Never(self uint64, now *metapb.Region, origin region.Epoch,
 // mayCommitMerge says whether this peer leads and can propose CommitMerge now.
 func (p *Peer) mayCommitMerge(source *metapb.Region, s *raft_serverpb.MergeState) bool {
 	return p.raft.Role() == raft.Leader && p.appliedTerm == p.raft.Term() && !p.merge.closed() && p.merge.commit == 0 &&
-		p.everybodyIsHere() && apply.CheckClaim(p.region, mergingState(source, s)) == nil
+		p.allMembersStarted() && apply.CheckClaim(p.region, mergingState(source, s)) == nil
 }
 
-// everybodyIsHere says whether every member that is alive has something of the log.
+// allMembersStarted says whether every member that is alive has something of the log.
 // One that has not is about to be made by a split which its store has not applied:
 // if the source is the region that was split, it had better apply that first.
-func (p *Peer) everybodyIsHere() bool {
+func (p *Peer) allMembersStarted() bool {
 	for _, m := range p.raft.Status().Progress {
 		if m.Match == 0 && m.Silent < uint64(p.config.ElectionTicks) {
 			return false
@@ -349,7 +349,7 @@ func (p *Peer) onMergeAnswer(m MergeAnswer, out *Output) {
 // commitMerge is the command that takes this region over, with what other replicas
 // may lack of its log.
 func (p *Peer) commitMerge(s *raft_serverpb.MergeState) *CommitMerge {
-	entries, err := p.entriesBehind(s.MinIndex, s.Commit)
+	entries, err := p.entriesAfter(s.MinIndex, s.Commit)
 	if err != nil {
 		// This log began, or was cut, behind the lowest replica. The leader's was not.
 		return &CommitMerge{LeadOn: region.PeerByID(p.region, p.raft.Leader()).GetStoreId()}
@@ -362,8 +362,8 @@ func (p *Peer) commitMerge(s *raft_serverpb.MergeState) *CommitMerge {
 	}}
 }
 
-// entriesBehind are the entries of the log in (after, last].
-func (p *Peer) entriesBehind(after, last uint64) (entries []*eraftpb.Entry, err error) {
+// entriesAfter are the entries of the log in (after, last].
+func (p *Peer) entriesAfter(after, last uint64) (entries []*eraftpb.Entry, err error) {
 	for next := after + 1; next <= last; {
 		page, err := p.log.Entries(next, last+1, p.config.MaxMessageBytes)
 		if err != nil {
@@ -448,7 +448,7 @@ func (p *Peer) onClaim(m *Claim, out *Output) {
 		p.failClaim(err, out)
 		return
 	}
-	p.maybeHandOver(out)
+	p.maybeRelease(out)
 }
 
 // failClaim tells the target's replica that it waits in vain. It goes out of service
@@ -474,9 +474,9 @@ func (p *Peer) learn(after uint64, entries []*eraftpb.Entry) error {
 	return p.raft.Learn(after, term, entries)
 }
 
-// maybeHandOver gives the region to the target that waits for it, once it is closed
+// maybeRelease gives the region to the target that waits for it, once it is closed
 // and what was applied has been followed up. From here on this peer is silent.
-func (p *Peer) maybeHandOver(out *Output) {
+func (p *Peer) maybeRelease(out *Output) {
 	claim, state := p.merge.claim, p.merge.state
 	if claim == nil || state.GetCommit() != claim.State.Commit || p.state == merged || p.fault.kept {
 		return // it may still be closed for an earlier merge, which was rolled back
@@ -495,6 +495,6 @@ func (p *Peer) onMerged(c *apply.Merged, sequence uint64, out *Output) {
 	p.estimate = estimate{}
 	p.takeRegion(c.Region)
 	if c.Damaged != "" {
-		p.loseRows(fmt.Sprintf("region %d, which it has taken over: %s", c.Source.Id, c.Damaged), c.Region.Peers, out)
+		p.markDamaged(fmt.Sprintf("region %d, which it has taken over: %s", c.Source.Id, c.Damaged), c.Region.Peers, out)
 	}
 }

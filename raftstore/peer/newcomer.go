@@ -62,8 +62,8 @@ func (c contacts) find(id uint64) *metapb.Peer {
 	return nil
 }
 
-// meet remembers who has spoken.
-func (p *Peer) meet(from *metapb.Peer) {
+// noteSender remembers who has spoken.
+func (p *Peer) noteSender(from *metapb.Peer) {
 	p.silence = 0
 	if from == nil || region.PeerByID(p.region, from.Id) != nil || p.contacts.find(from.Id) != nil {
 		return

@@ -38,22 +38,22 @@ type Options struct {
 
 // Peer is one replica of one region. It belongs to one raft worker.
 type Peer struct {
-	config *Config
-	self   *metapb.Peer
-	region *metapb.Region // immutable; replaced when apply reports a change
-	log    Log
-	raft   fullRaft
-	role   raft.RoleState
-	heir   uint64 // whom leadership was handed on to, until somebody leads; 0 if to nobody
+	config    *Config
+	self      *metapb.Peer
+	region    *metapb.Region // immutable; replaced when apply reports a change
+	log       Log
+	raft      fullRaft
+	role      raft.RoleState
+	successor uint64 // whom leadership was handed on to, until somebody leads; 0 if to nobody
 
 	contacts contacts     // who is not a member, as far as this peer knows
 	silence  uint64       // ticks since this peer heard another one, while it does not lead
 	origin   region.Epoch // as in Options
 
-	farewells farewells
-	reprieve  *reprieve // nil until the peer is told to go and has to find something out
-	forcible  bool      // the Raft is a ForceLeader
-	unwritten bool      // Raft's hard state has changed since it was last written
+	notices      notices
+	pendingSplit *pendingSplit // nil until the peer is told to go and has to find something out
+	forcible     bool          // the Raft is a ForceLeader
+	unwritten    bool          // Raft's hard state has changed since it was last written
 
 	state   state // changed by become only
 	fault   fault
@@ -150,7 +150,7 @@ func (p *Peer) replaceView() {
 		Role:   p.role.Role,
 		Term:   p.role.Term,
 		Leader: region.PeerByID(p.region, p.role.Leader),
-		Heir:   region.PeerByID(p.region, p.heir),
+		Heir:   region.PeerByID(p.region, p.successor),
 
 		Installing:  p.snapshots.installing(),
 		Closed:      p.merge.closed(),

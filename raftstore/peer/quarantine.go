@@ -107,7 +107,7 @@ func (p *Peer) takeTail() {
 	if s.Durable != s.LastIndex || s.LastIndex != p.log.LastIndex() {
 		return // a part is being replaced
 	}
-	tail, err := p.entriesBehind(known, s.LastIndex)
+	tail, err := p.entriesAfter(known, s.LastIndex)
 	if err != nil {
 		return
 	}
@@ -160,7 +160,7 @@ func (p *Peer) outputQuarantined(out *Output) {
 
 func (p *Peer) tickQuarantined(m Tick, out *Output) {
 	if !p.fault.kept {
-		p.doubt(out)
+		p.tickSilence(out)
 	}
 	p.gc.onTick(m.Durable)
 	p.forgetIntent(m.Durable, out)

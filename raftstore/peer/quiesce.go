@@ -73,7 +73,7 @@ func (p *Peer) Trim() {
 // needsTicks says that something other than Raft waits for the clock.
 func (p *Peer) needsTicks() bool {
 	return p.snapshots.install != nil || p.snapshots.arrived != nil || len(p.snapshots.sending) > 0 ||
-		p.merge.closed() || p.merge.claim != nil || p.merge.commit != 0 || len(p.farewells.owed) > 0
+		p.merge.closed() || p.merge.claim != nil || p.merge.commit != 0 || len(p.notices.owed) > 0
 }
 
 // onNap is the little that a sleeping peer does by the clock.
@@ -120,7 +120,7 @@ func (p *Peer) maybeSleep(out *Output) {
 func (p *Peer) busy() bool {
 	return p.lastIndex != p.sleep.last || p.appliedIndex != p.sleep.applied || p.appliedIndex != p.lastIndex ||
 		len(p.proposals.waiting)+len(p.proposals.placed) > 0 || p.reads.any() ||
-		p.handsOn() || p.checks() || p.lease.held != 0 || p.needsTicks() || p.estimate.asked != noWalk || p.estimate.needs(p.config) != noWalk
+		p.transferring() || p.checks() || p.lease.held != 0 || p.needsTicks() || p.estimate.asked != noScan || p.estimate.needs(p.config) != noScan
 }
 
 // trusts are those in which the members' stores answer this one, and the members

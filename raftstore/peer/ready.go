@@ -57,7 +57,7 @@ func (p *Peer) outputActive(now time.Duration, out *Output) {
 // enough entries are under way the rest waits and widens the next one; while
 // leadership is handed on all of it waits for whoever will lead.
 func (p *Peer) proposeWaiting(out *Output) {
-	for len(p.proposals.waiting) > 0 && len(p.proposals.placed) < p.config.InflightEntries && !p.handsOn() {
+	for len(p.proposals.waiting) > 0 && len(p.proposals.placed) < p.config.InflightEntries && !p.transferring() {
 		p.refuseOtherTerms(out)
 		commands, bytes, ops := p.proposals.take(p.config.MergedEntryBytes, p.config.MergedEntryOps)
 		if len(commands) == 0 {
@@ -220,7 +220,7 @@ func (p *Peer) handToApply(entries []*eraftpb.Entry, out *Output) {
 func (p *Peer) onRole(r *raft.RoleState, out *Output) {
 	before := p.role
 	p.role = *r
-	p.heir = p.heirAfter(before)
+	p.successor = p.successorAfter(before)
 	p.lease.withdraw()
 	if !p.leads() {
 		p.merge.stopLeading()
@@ -239,7 +239,7 @@ func (p *Peer) onRole(r *raft.RoleState, out *Output) {
 		p.reads.refuse(notLeader) // Raft has dropped them
 	}
 	if p.leads() && before.Role != r.Role {
-		p.farewells.onLeading(p.raft.Status().LastIndex)
+		p.notices.onLeading(p.raft.Status().LastIndex)
 	}
 	p.reports.asked, p.reports.written = true, apply.Written{}
 	if r.Role == before.Role && r.Term == before.Term && r.Leader == before.Leader {

@@ -20,7 +20,7 @@ type estimate struct {
 	measured Size          // as measured
 	fresh    apply.Written // since then
 	during   apply.Written // since the walk under way was asked for
-	asked    walk          // what is under way
+	asked    scan          // what is under way
 	whole    Size          // as measured, when the region is too large and cannot be split
 	cut      bool          // the last walk found where to split, and nothing came of it yet
 	misses   int           // checks in a row that found the region small enough
@@ -28,11 +28,11 @@ type estimate struct {
 	ticks    int
 }
 
-// walk is how a walk over the region is asked for.
-type walk uint8
+// scan is how a walk over the region is asked for.
+type scan uint8
 
 const (
-	noWalk walk = iota
+	noScan scan = iota
 	survey      // nothing is known; there may be many such regions, and there is time
 	check       // the region may be too large
 )
@@ -93,19 +93,19 @@ const (
 )
 
 // due says which walk to ask for now.
-func (e *estimate) due(c *Config) walk {
+func (e *estimate) due(c *Config) scan {
 	if e.ticks++; e.ticks < c.SplitCheckTicks && !e.hurry {
-		return noWalk
+		return noScan
 	}
 	e.ticks, e.hurry = 0, false
 	if w := e.needs(c); w > e.asked {
 		return w
 	}
-	return noWalk
+	return noScan
 }
 
 // needs says which walk may find something to do.
-func (e *estimate) needs(c *Config) walk {
+func (e *estimate) needs(c *Config) scan {
 	part := max(uint64(freshPart)>>e.misses, overwrittenPart)
 	grown := e.fresh.Bytes >= max(c.RegionMaxBytes/part, e.whole.Bytes) ||
 		e.fresh.Keys >= max(c.RegionMaxKeys/part, e.whole.Keys)
@@ -116,8 +116,8 @@ func (e *estimate) needs(c *Config) walk {
 	case !e.size.Known(), e.fresh.Ranges > 0, e.fresh.Deletes >= max(someDeletion, e.measured.Keys/deletedPart):
 		return survey
 	}
-	return noWalk
+	return noScan
 }
 
 // ask notes that a walk has been asked for.
-func (e *estimate) ask(w walk) { e.asked, e.during = w, apply.Written{} }
+func (e *estimate) ask(w scan) { e.asked, e.during = w, apply.Written{} }

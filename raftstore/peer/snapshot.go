@@ -288,7 +288,7 @@ func (p *Peer) onPersisted(number uint64, out *Output) {
 // onInstalled follows the region into its new shape.
 func (p *Peer) onInstalled(c *apply.Installed, sequence uint64, out *Output) {
 	p.snapshots.install.sequence = sequence
-	p.healRows(c.Index, out)
+	p.clearDamage(c.Index, out)
 	p.gc.onCompacted(c.Index)
 	p.replaceRegion(c.Region, out)
 }

@@ -70,7 +70,7 @@ func (p *Peer) checkSplit(out *Output) {
 	if !p.leads() {
 		return
 	}
-	if w := p.estimate.due(p.config); w != noWalk {
+	if w := p.estimate.due(p.config); w != noScan {
 		p.estimate.ask(w)
 		out.Tasks = append(out.Tasks, &CheckSplit{Region: p.region, Survey: w == survey})
 	}
@@ -78,7 +78,7 @@ func (p *Peer) checkSplit(out *Output) {
 
 // onMeasured hears what a walk over the region has found.
 func (p *Peer) onMeasured(m Measured) {
-	p.estimate.asked = noWalk
+	p.estimate.asked = noScan
 	if m.Version == region.EpochOf(p.region).Version {
 		p.estimate.onMeasured(m, p.config)
 	}

@@ -37,19 +37,19 @@ func (p *Peer) beginTransfer(m *ProposeAdmin) error {
 	return nil
 }
 
-// heirAfter is whom clients are sent to while the new leader has not shown itself.
-func (p *Peer) heirAfter(before raft.RoleState) uint64 {
+// successorAfter is whom clients are sent to while the new leader has not shown itself.
+func (p *Peer) successorAfter(before raft.RoleState) uint64 {
 	switch {
 	case p.leads() || p.role.Leader != 0:
 		return 0
 	case before.Transferee != 0:
 		return before.Transferee
 	}
-	return p.heir
+	return p.successor
 }
 
-// handsOn says that leadership is being handed on.
-func (p *Peer) handsOn() bool { return p.leads() && p.role.Transferee != 0 }
+// transferring says that leadership is being handed on.
+func (p *Peer) transferring() bool { return p.leads() && p.role.Transferee != 0 }
 
 // bestOf is the one among candidates that would lead soonest, 0 if none could: a
 // live voter that the log can still reach; of several the one that has most of it.

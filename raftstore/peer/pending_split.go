@@ -39,24 +39,24 @@ func (a Agreed) encode() []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, a.Index), a.Term)
 }
 
-// reprieve is the time between the first word that a peer is to go, and its going.
-type reprieve struct {
+// pendingSplit is the time between the first word that a peer is to go, and its going.
+type pendingSplit struct {
 	ticks   uint64 // since the first word
 	asked   uint64 // the tick of the last question
 	about   uint64 // the entry it was about
 	settled bool   // what is committed of the log is known
 }
 
-// reprieved says whether a peer that is told to go has to find out first whether it
+// awaitsSplit says whether a peer that is told to go has to find out first whether it
 // has acknowledged a split.
-func (p *Peer) reprieved(m Tombstone, out *Output) bool {
-	if p.reprieve == nil {
+func (p *Peer) awaitsSplit(m Tombstone, out *Output) bool {
+	if p.pendingSplit == nil {
 		if !p.mayOweSplit() {
 			return false
 		}
-		p.reprieve = &reprieve{about: p.log.LastIndex()}
+		p.pendingSplit = &pendingSplit{about: p.log.LastIndex()}
 	}
-	r := p.reprieve
+	r := p.pendingSplit
 	if m.Agreed.Index != 0 && !r.settled {
 		p.agree(m.Agreed)
 	}
@@ -93,7 +93,7 @@ func (p *Peer) mayOweSplit() bool {
 
 // agree holds this log against an entry that is committed (3).
 func (p *Peer) agree(a Agreed) {
-	r, known := p.reprieve, p.raft.Committed()
+	r, known := p.pendingSplit, p.raft.Committed()
 	at := min(a.Index, r.about)
 	for ; at > known; at-- {
 		term, err := p.log.Term(at)
@@ -113,7 +113,7 @@ func (p *Peer) agree(a Agreed) {
 	if at <= known {
 		return
 	}
-	if entries, err := p.entriesBehind(known, at); err == nil {
+	if entries, err := p.entriesAfter(known, at); err == nil {
 		_ = p.learn(known, entries) // refused: nothing is lost that this peer could still give
 	}
 }
