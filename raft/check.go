@@ -6,8 +6,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 )
 
-// check refuses what no correct peer sends, before anything is touched. What it
-// lets through may be late, repeated or out of order, but never absurd.
+// check rejects a message that no correct peer sends, before any state changes. A message
+// that passes may still be late, repeated or out of order.
 func (n *Node) check(m *eraftpb.Message) error {
 	if m == nil {
 		return &BadMessage{Peer: n.id, Why: "no message"}
@@ -23,7 +23,7 @@ func (n *Node) refuse(m *eraftpb.Message, format string, args ...any) error {
 	return &BadMessage{Peer: n.id, From: m.From, Type: m.MsgType, Why: fmt.Sprintf(format, args...)}
 }
 
-// flaw is what is wrong with a message, "" if nothing is.
+// flaw returns why a message is invalid, or "" if it is valid.
 func (n *Node) flaw(m *eraftpb.Message) string {
 	switch {
 	case m.To != n.id:
@@ -67,8 +67,8 @@ func (n *Node) flaw(m *eraftpb.Message) string {
 	}
 }
 
-// flawOfEntries holds entries that follow the one at index, which has the given
-// term, against each other: no gap, terms that do not fall, none beyond highest.
+// flawOfEntries checks entries that follow the given index and term: they must have no
+// gap, and terms that neither decrease nor exceed highest.
 func flawOfEntries(index, term, highest uint64, entries []*eraftpb.Entry) string {
 	for _, e := range entries {
 		index++

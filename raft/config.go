@@ -6,14 +6,14 @@ import (
 	"github.com/pkg/errors"
 )
 
-// Config is what a node is made of. The zero value of a byte limit is no limit.
+// Config holds a node's settings. The zero value of a byte limit is no limit.
 type Config struct {
 	// ID is this peer. Ids are never reused within a group.
 	ID uint64
 
-	// ElectionTicks is the shortest election time-out: for that long after the
-	// last word of a leader this node votes for nobody else. Each wait is drawn
-	// from [ElectionTicks, ElectionTicksMax), so that candidates seldom collide.
+	// ElectionTicks is the shortest election time-out: for that long after the last message
+	// from a leader this node grants no vote. Each wait is drawn from [ElectionTicks,
+	// ElectionTicksMax), so that candidates seldom collide.
 	ElectionTicks, ElectionTicksMax int
 
 	// HeartbeatTicks is how often a leader proves that it lives.
@@ -39,41 +39,41 @@ type Config struct {
 	// not seen committed. One proposal is always taken.
 	MaxUncommittedBytes uint64
 
-	// MaxCommittedBytes bounds Ready.Committed, and pauses it while that much has
-	// been given out and is not applied.
+	// MaxCommittedBytes bounds Ready.Committed, and pauses it while that much has been
+	// delivered and is not applied.
 	MaxCommittedBytes uint64
 
-	// ApplyUnpersisted lets a leader give out committed entries that a quorum of
-	// others has but its own disk does not yet. A jitter of its disk then costs no
-	// latency, but after a crash the applied state may be ahead of the log, which
-	// the caller has to know how to mend. Without it, on any node, an entry is
-	// durable in its own log before it is given out.
+	// ApplyUnpersisted lets a leader deliver committed entries that a quorum of others has
+	// but its own disk does not yet. A jitter of its disk then costs no latency, but after a
+	// crash the applied state may be ahead of the log, which the caller has to know how to
+	// mend. Without it, on any node, an entry is durable in its own log before it is
+	// delivered.
 	ApplyUnpersisted bool
 
-	// Applied is the index up to which the state machine is when the node starts.
+	// Applied is the state machine's applied index at the start.
 	Applied uint64
 
-	// Restarted says that this peer may have voted, or may have answered a leader
-	// whose lease is still running, in an earlier life. It then votes for nobody,
-	// itself included, for one election time-out. A group of one voter is exempt.
+	// Restarted is true if this peer may have voted, or supported a lease that still runs,
+	// before this start. The node then neither votes nor campaigns for one election time-out.
+	// A group of one voter is exempt.
 	Restarted bool
 
-	// UsedTerm is the highest term that others may have used before this life: the first
-	// one in which this node stands of its own accord is later. A majority that was started
-	// from older copies of its disks would otherwise use terms again, and make other entries
-	// of the same index and term, which nobody can tell apart (Forked).
+	// UsedTerm is the highest term that the group may have used before this start. The node's
+	// first election, other than by transfer, uses a later term. A majority restored from
+	// older disks would otherwise reuse terms, and write different entries with the same
+	// index and term, which hides the fork (Forked).
 	UsedTerm uint64
 
-	// Priority prefers this node among those with an equal log: it refuses its vote
-	// to one of a lower priority, and stands itself.
+	// Priority prefers this node among nodes with an equal log: it rejects its vote to one of
+	// a lower priority, and stands itself.
 	Priority int64
 
-	// Rand draws the time-outs, and the word by which a life of this peer knows its
-	// own questions; so it must not say the same after a restart.
+	// Rand draws the time-outs and the nonce of follower reads. It must yield different
+	// numbers after a restart.
 	Rand *rand.Rand
 }
 
-// Validate says what is wrong with a config, nil if nothing is.
+// Validate returns an error if the config is invalid.
 func (c *Config) Validate() error {
 	switch {
 	case c.ID == 0:

@@ -10,7 +10,7 @@ import (
 // The descriptions are for people: stories, traces, logs. A place in the log is
 // term/index. Data is shown by its size only, since it is the user's.
 
-// DescribeEntry is an entry in a few characters.
+// DescribeEntry returns an entry in a few characters.
 func DescribeEntry(e *eraftpb.Entry) string {
 	place := fmt.Sprintf("%d/%d", e.GetTerm(), e.GetIndex())
 	switch {
@@ -23,7 +23,7 @@ func DescribeEntry(e *eraftpb.Entry) string {
 	}
 }
 
-// DescribeEntries is a list of entries.
+// DescribeEntries returns a list of entries.
 func DescribeEntries(entries []*eraftpb.Entry) string {
 	parts := make([]string, len(entries))
 	for i, e := range entries {
@@ -32,7 +32,7 @@ func DescribeEntries(entries []*eraftpb.Entry) string {
 	return "[" + strings.Join(parts, ", ") + "]"
 }
 
-// DescribeMessage is a message on one line.
+// DescribeMessage returns a message on one line.
 func DescribeMessage(m *eraftpb.Message) string {
 	return fmt.Sprintf("%d->%d term %d %s", m.GetFrom(), m.GetTo(), m.GetTerm(), describeBody(m))
 }
@@ -99,7 +99,7 @@ func describeSleep(m *eraftpb.Message) (out string) {
 	return out
 }
 
-// String is the Ready on one line, without what is empty.
+// String returns the Ready on one line, without what is empty.
 func (rd Ready) String() string {
 	parts := []string{fmt.Sprintf("ready %d:", rd.Number)}
 	add := func(format string, args ...any) { parts = append(parts, fmt.Sprintf(format, args...)) }

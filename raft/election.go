@@ -6,13 +6,13 @@ import (
 	"github.com/flotillakv/flotilla/raft/quorum"
 )
 
-// An election, from the first thought to the first entry:
+// An election:
 //
 //  1. A follower has not heard a leader for its drawn time-out, or is told to
 //     Campaign. It must be a voter, must know its configuration (no change in
 //     the log is committed and not applied), and must not be refusing votes.
-//  2. With PreVote it asks everybody whether they would vote for it in the next
-//     term. Nobody's term changes. Only a quorum of yes lets it go on.
+//  2. With PreVote it asks the voters whether they would vote for it in the next term. No
+//     term changes. Only a quorum of yes lets it go on.
 //  3. It raises its term, votes for itself and asks for votes. The requests
 //     wait for the sync, because they tell others of that vote; and the vote
 //     counts when the sync is done (onVotePersisted).
@@ -22,21 +22,20 @@ import (
 //  5. With a quorum it is leader and appends an empty entry of its term.
 //
 // Requests and refusals also say how far their sender knows the log to be committed
-// (learnCommit). A commit index is not durable for its own sake. Who has lost it
-// may need the vote of somebody who knows of the change that ended his right to
-// vote, and who has the longer log: neither would ever be elected.
+// (learnCommit). A commit index is not durable for its own sake. A node that has lost it
+// may need the vote of a member that has a longer log and knows of its own demotion.
+// Neither could be elected.
 
-// refusesVotes says that this node may have promised a leader not to vote for
-// anybody else yet: one was heard within the shortest time-out, or was perhaps
-// heard before a restart. A leader's lease stands on this promise.
+// refusesVotes reports whether this node may have promised a leader not to vote for
+// another node yet: one was heard within the shortest time-out, or was perhaps heard
+// before a restart. A leader's lease stands on this promise.
 func (n *Node) refusesVotes() bool {
 	return n.role == Leader || n.promise > 0 || n.voteRefusal > 0
 }
 
-// mayAnswer says whether a request for a vote of no older term is listened to,
-// and drops the promise that has become void. The leader itself may ask for a
-// vote in a later term: then it leads no more, and has perhaps been restarted. Or
-// it may want somebody else to be elected.
+// mayAnswer reports whether a vote request of this term or a later one is considered. It
+// drops the promise to the leader if the leader itself campaigns in a later term, perhaps
+// after a restart, or has started a transfer to the candidate.
 func (n *Node) mayAnswer(m *eraftpb.Message) bool {
 	if m.From == n.leader && m.Term > n.term {
 		n.leaderGone(m.From)
@@ -48,7 +47,7 @@ func (n *Node) mayAnswer(m *eraftpb.Message) bool {
 	return !n.refusesVotes()
 }
 
-// leaderGone forgets a leader of which the caller knows that it leads no more.
+// leaderGone forgets a leader that is known to have stopped leading.
 func (n *Node) leaderGone(leader uint64) {
 	if leader == 0 || n.leader != leader || n.role != Follower {
 		return
@@ -66,18 +65,18 @@ func (n *Node) standSoon() {
 	}
 }
 
-// mayCampaign says whether this node can stand for election at all.
+// mayCampaign reports whether this node can stand for election at all.
 func (n *Node) mayCampaign() bool {
 	return n.role != Leader && n.tracker.Voters.Contains(n.id) &&
 		n.log.snapshot == nil && n.log.failed == nil && n.term < maxNumber && n.knowsConfiguration()
 }
 
-// knowsConfiguration says that no configuration change is committed and not yet
-// applied. With one pending, votes would be counted by a configuration that is
-// no longer in force, and two leaders could be elected in one term.
+// knowsConfiguration reports whether no configuration change is committed and not yet
+// applied. With one pending, votes would be counted by a configuration that is no longer
+// in force, and two leaders could be elected in one term.
 func (n *Node) knowsConfiguration() bool { return n.unchangedUpTo(n.log.committed) }
 
-// unchangedUpTo says that no entry after the applied ones, and none beyond last,
+// unchangedUpTo reports whether no entry after the applied ones, and none beyond last,
 // changes the configuration.
 func (n *Node) unchangedUpTo(last uint64) bool {
 	const pageBytes = 1 << 20
@@ -194,8 +193,8 @@ func (n *Node) onVoteRequest(m *eraftpb.Message) {
 	switch {
 	case !yes:
 		if free {
-			// Ours is the better one. A request that raises the term begins our time-out
-			// anew, and could do so for ever.
+			// Ours is the better one. A request that raises the term begins our time-out again, and
+			// could do so for ever.
 			n.standSoon()
 		}
 		n.tellCommit(answer)
@@ -234,10 +233,10 @@ func (n *Node) learnCommit(m *eraftpb.Message) {
 	}
 }
 
-// isGoodEnough says whether a candidate's log is better than ours or, if it is
-// equal, whether the candidate is. Only then: a candidate with a better log may be
-// the only one who can win, whatever its priority. And not if this node could not
-// stand itself, or if the leader has chosen the candidate.
+// isGoodEnough reports whether a candidate's log is better than ours or, if it is equal,
+// whether the candidate is. Only then: a candidate with a better log may be the only one
+// that can win, whatever its priority. And not if this node could not stand itself, or if
+// the leader has chosen the candidate.
 func (n *Node) isGoodEnough(m *eraftpb.Message) bool {
 	last := n.log.lastIndex()
 	lastTerm, err := n.log.term(last)

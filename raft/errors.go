@@ -7,20 +7,20 @@ import (
 	"github.com/pkg/errors"
 )
 
-// Answers of the verbs.
+// Errors of a Node's methods.
 var (
 	// ErrNotLeader: only a leader can do this.
 	ErrNotLeader = errors.New("raft: not leader")
 
-	// ErrProposalDropped: the proposal was not taken and will have no effect;
-	// too much is uncommitted, or leadership is being handed on.
+	// ErrProposalDropped: the proposal was not taken and will have no effect; too much is
+	// uncommitted, or leadership is being transferred.
 	ErrProposalDropped = errors.New("raft: proposal dropped")
 
 	// ErrNoLeader: this node knows no leader that could be asked.
 	ErrNoLeader = errors.New("raft: no leader known")
 
-	// ErrConfChangePending: an earlier change of membership is not applied yet, or
-	// this leader does not know yet whether there is one. Propose again later.
+	// ErrConfChangePending: an earlier membership change is not applied yet, or this leader
+	// does not know yet whether there is one. Propose again later.
 	ErrConfChangePending = errors.New("raft: a configuration change is pending")
 
 	// ErrLeaderLeaves: the change would end the leader's vote. Transfer first.
@@ -30,16 +30,16 @@ var (
 	// are lost.
 	ErrForced = errors.New("raft: the group has lost its quorum, and only its lost members can be removed")
 
-	// ErrQuorumAtRisk: of those who would vote after the change so many are silent now,
-	// or lack what is committed, that the group could not go on.
+	// ErrQuorumAtRisk: too many voters of the new configuration are silent or lagging for it
+	// to have a quorum.
 	ErrQuorumAtRisk = errors.New("raft: no quorum of the new configuration is alive")
 )
 
-// Transferring refuses a proposal while leadership is being handed on. It is an
+// Transferring rejects a proposal while leadership is being transferred. It is an
 // ErrProposalDropped.
 type Transferring struct {
 	Peer uint64
-	To   uint64 // who will probably take it
+	To   uint64 // the likely next leader
 }
 
 func (e *Transferring) Error() string {
@@ -48,7 +48,7 @@ func (e *Transferring) Error() string {
 
 func (e *Transferring) Unwrap() error { return ErrProposalDropped }
 
-// BadTransfer refuses to hand leadership to somebody who does not vote, or to oneself.
+// BadTransfer rejects a transfer to a non-voter or to the leader itself.
 type BadTransfer struct {
 	Peer uint64
 	To   uint64
@@ -58,7 +58,7 @@ func (e *BadTransfer) Error() string {
 	return fmt.Sprintf("peer %d: %d is no other voter to hand leadership on to", e.Peer, e.To)
 }
 
-// BadConfChange refuses a change that makes no configuration.
+// BadConfChange rejects a change that yields an invalid configuration.
 type BadConfChange struct {
 	Peer uint64
 	Why  string
@@ -66,8 +66,7 @@ type BadConfChange struct {
 
 func (e *BadConfChange) Error() string { return fmt.Sprintf("peer %d: %s", e.Peer, e.Why) }
 
-// NotInSync refuses to make a voter of a member that is not a learner with all
-// that was committed lately.
+// NotInSync rejects the promotion of a member that is not an up-to-date learner.
 type NotInSync struct {
 	Peer  uint64 // the member
 	Match uint64 // up to where its log is known to be ours
@@ -78,8 +77,8 @@ func (e *NotInSync) Error() string {
 	return fmt.Sprintf("peer %d: not ready to vote, has %d of %d", e.Peer, e.Match, e.Need)
 }
 
-// BadMessage says that a message was refused because no correct peer of this
-// group sends it to this one. Nothing but, at most, the term has changed.
+// BadMessage reports that a message was rejected because no correct peer of this group
+// sends it to this one. Nothing but, at most, the term has changed.
 type BadMessage struct {
 	Peer uint64 // this one
 	From uint64
@@ -91,7 +90,7 @@ func (e *BadMessage) Error() string {
 	return fmt.Sprintf("peer %d: %v from %d refused: %s", e.Peer, e.Type, e.From, e.Why)
 }
 
-// BadEntries refuses entries that were said to be committed and cannot be: they
+// BadEntries rejects entries that were said to be committed and cannot be: they
 // contradict this log, or each other.
 type BadEntries struct {
 	Peer uint64 // this one
@@ -100,9 +99,9 @@ type BadEntries struct {
 
 func (e *BadEntries) Error() string { return fmt.Sprintf("peer %d: %s", e.Peer, e.Why) }
 
-// LogLost says that the leader has seen this peer acknowledge an index that its
-// log does not have: a disk forgot what it had promised to keep. The peer must
-// not go on voting with this log; it has to be replaced.
+// LogLost reports that the leader has seen this peer acknowledge an index that its log
+// does not have: its disk has lost synced writes. The peer must not go on voting with
+// this log; it has to be replaced.
 type LogLost struct {
 	Peer         uint64
 	Acknowledged uint64
@@ -114,9 +113,9 @@ func (e *LogLost) Error() string {
 		e.Peer, e.Acknowledged, e.Last)
 }
 
-// Forked says that the group has committed another entry than this peer at one index: a
-// majority has lost what it had promised to keep, and went on without it. What this peer
-// has committed may be the only copy there is.
+// Forked reports that the group and this peer have committed different entries at one
+// index: a majority has lost acknowledged entries and continued without them. This peer
+// may hold the only copy.
 type Forked struct {
 	Peer  uint64
 	Index uint64

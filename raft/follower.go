@@ -6,7 +6,7 @@ import (
 	"github.com/flotillakv/flotilla/raft/confchange"
 )
 
-// stepFollower takes what only the leader of the term sends, and follows it.
+// stepFollower handles a message that only a leader sends, and follows the sender.
 func (n *Node) stepFollower(m *eraftpb.Message) error {
 	switch {
 	case n.role == Leader, n.leader != 0 && n.leader != m.From:
@@ -59,9 +59,8 @@ func (n *Node) accept(to, index uint64) {
 	n.sendAfterSync(&eraftpb.Message{MsgType: eraftpb.MessageType_MsgAppendResponse, To: to, Index: index})
 }
 
-// reject tells the leader where the logs may agree: skipping, beside what is
-// beyond our end, every entry of a term later than that of the one it tried. It
-// vouches for nothing and leaves at once.
+// reject sends the leader the last index at which the logs may match, skipping entries
+// with a later term than m.LogTerm. It promises nothing, so it needs no sync.
 func (n *Node) reject(m *eraftpb.Message) {
 	hint, hintTerm := n.log.agreement(min(m.Index, n.log.lastIndex()), m.LogTerm)
 	n.send(&eraftpb.Message{
@@ -70,14 +69,14 @@ func (n *Node) reject(m *eraftpb.Message) {
 	})
 }
 
-// onHeartbeat echoes the round. The answer promises nothing durable: it says
-// that this node was in the term when it was sent, which is what a read needs,
-// and that it starts its election clock anew, which is what a lease needs.
+// onHeartbeat echoes the round. The answer promises nothing durable: it says that this
+// node was in the term when it was sent, which is what a read needs, and that it starts
+// its election clock again, which is what a lease needs.
 func (n *Node) onHeartbeat(m *eraftpb.Message) error {
 	if n.asleep {
 		return nil // late: a newer round was answered
 	}
-	// A leader commits by heartbeat only what this node has acknowledged.
+	// A leader commits by heartbeat only entries that this node has acknowledged.
 	if m.Commit > n.log.lastIndex() {
 		return &LogLost{Peer: n.id, Acknowledged: m.Commit, Last: n.log.lastIndex()}
 	}

@@ -8,19 +8,17 @@ import (
 
 // A linearizable read on a follower:
 //
-//  1. FollowerRead queues the read. The next Ready asks the leader for a read
-//     index, once for everything that waits; while a question is open later reads
-//     wait for the next one.
-//  2. The leader treats the question as a read of its own: committed in its term,
-//     and a quorum confirms that it still leads.
-//  3. The answer is good for every read that was queued before the question was
-//     sent, and for no other. So each question has a number, used once, and beside
-//     it a word drawn at the start of this life: an answer that comes after a
-//     restart means nobody any more.
-//  4. A lost question or answer is made good by a new question with a new number.
-//     A change of leader drops the reads, and Ready.Role tells so.
+//  1. FollowerRead queues the read. The next Ready sends the leader one request for all
+//     waiting reads. While a request is open, later reads wait for the next one.
+//  2. The leader treats the request as a read of its own: it must have committed in its
+//     term, and a quorum must confirm that it still leads.
+//  3. The response confirms only the reads that were queued before the request was sent.
+//     So each request has a unique number, and a nonce that invalidates responses from
+//     before a restart.
+//  4. A lost request or response is retried with a new number. A change of leader drops
+//     the reads, which Ready.Role reports.
 
-// asking is what a follower wants to know from its leader.
+// asking is the state of a follower's read index requests.
 type asking struct {
 	reads  reads
 	nonce  uint64 // drawn at the first question
@@ -59,7 +57,7 @@ func (n *Node) ask() {
 	})
 }
 
-// retryAsking asks anew when an answer is overdue.
+// retryAsking asks again when an answer is overdue.
 func (n *Node) retryAsking() {
 	a := &n.asking
 	if a.waits() && a.open && n.clock-a.since >= uint64(n.cfg.HeartbeatTicks) {
@@ -67,11 +65,11 @@ func (n *Node) retryAsking() {
 	}
 }
 
-// onReadIndex takes a follower's question. One that asks faster than its window
-// lets it append is not listened to: it will ask again.
+// onReadIndex queues a follower's request. It drops the request if the follower has
+// MaxInflightMessages open; the follower will retry.
 func (n *Node) onReadIndex(m *eraftpb.Message) error {
 	if n.role != Leader || n.forced() {
-		return nil // it will hear who is, or ask again
+		return nil // it will hear from the leader, or ask again
 	}
 	if n.tracker.Get(m.From) == nil {
 		return n.refuse(m, "not a member")
@@ -88,7 +86,7 @@ func (n *Node) onReadIndex(m *eraftpb.Message) error {
 	return nil
 }
 
-// onReadIndexResp gives out the reads that the answer is good for.
+// onReadIndexResp delivers the reads that the answer is good for.
 func (n *Node) onReadIndexResp(m *eraftpb.Message) {
 	a := &n.asking
 	nonce, number, _ := decodeQuestion(m.Context)
@@ -103,7 +101,7 @@ func (n *Node) onReadIndexResp(m *eraftpb.Message) {
 	}
 }
 
-// dropReads forgets every read that was not given out: who leads has changed.
+// dropReads forgets every read that was not delivered: the leader has changed.
 func (n *Node) dropReads() {
 	if len(n.readStates)+len(n.leading.reads.waiting)+len(n.asking.reads.waiting) > 0 {
 		n.tellRole() // also if the leader is back before the next Ready

@@ -10,20 +10,20 @@ import (
 	"github.com/flotillakv/flotilla/raft/quorum"
 )
 
-// A group whose quorum is lost for good can do nothing by itself, and that is right:
-// what is missing may have been promised. Somebody who knows that it is gone, and will
-// not come back, can have it go on with what is left:
+// A group that has lost its quorum must not continue by itself, because the lost members
+// may hold committed entries. An operator who knows that they will not return can force
+// it to:
 //
-//  1. He chooses the member with the best log, which has everything that any of those
-//     left ever saw committed, and calls ForceLead there with the lost members.
-//  2. It asks for votes as always. All who are left must say yes; one who refuses has
-//     a better log, and was overlooked.
-//  3. It leads, with quorums of those who are left, and so commits its log. It takes no
-//     writes and no reads: only changes that end the votes of lost members.
+//  1. The caller chooses the survivor with the best log, which has every entry that any
+//     survivor saw committed, and calls ForceLead there.
+//  2. That node requests votes. All surviving voters must agree; a rejection means that a
+//     better log was overlooked.
+//  3. It leads with quorums of the survivors, and so commits its log. It takes no writes
+//     and no reads: only changes that end the votes of lost members.
 //  4. When the last of them has no vote, the group is an ordinary one, with a quorum.
 //
-// Nothing of this is written down. A crash or an election ends it, and it is begun
-// again: the changes that were committed until then stay.
+// The forced state is not durable. A crash or an election ends it, and it is begun again:
+// the changes that were committed until then stay.
 //
 // It is safe only if the lost members are lost. If they were not, they could elect a
 // leader of their own, and both halves would go on.
@@ -37,7 +37,7 @@ var (
 	ErrLeaderAlive = errors.New("raft: a leader was heard a moment ago")
 )
 
-// CannotLead says that a member cannot lead its group at all, or not yet.
+// CannotLead reports that a member cannot lead its group at all, or not yet.
 type CannotLead struct {
 	Peer uint64
 	Why  string
@@ -45,7 +45,7 @@ type CannotLead struct {
 
 func (e *CannotLead) Error() string { return fmt.Sprintf("peer %d: cannot lead: %s", e.Peer, e.Why) }
 
-// forced says that this node leads, or wants to, without a quorum.
+// forced reports whether this node leads, or wants to, without a quorum.
 func (n *Node) forced() bool { return n.tracker.Lost() != nil }
 
 func (n *Node) forceLead(lost []uint64) error {
@@ -74,8 +74,8 @@ func (n *Node) forceLead(lost []uint64) error {
 	return nil
 }
 
-// mayForce says whether a change may be proposed by this leader: by a forced one,
-// only if it ends the votes of lost members.
+// mayForce reports whether a change may be proposed by this leader: by a forced one, only
+// if it ends the votes of lost members.
 func (n *Node) mayForce(cc *eraftpb.ConfChangeV2) bool {
 	return !n.forced() || !slices.ContainsFunc(cc.GetChanges(), func(c *eraftpb.ConfChangeSingle) bool {
 		return c.GetChangeType() == eraftpb.ConfChangeType_AddNode || !slices.Contains(n.tracker.Lost(), c.GetNodeId())

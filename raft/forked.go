@@ -2,24 +2,22 @@ package raft
 
 import "github.com/pingcap/kvproto/pkg/eraftpb"
 
-// What is committed here is in the log of every later leader. It is not when a majority
-// of the members has come back from older copies of their disks: they elect a leader
-// without what they had acknowledged, and go on from there. A member that was spared has
-// then committed entries which the group has forgotten, and perhaps nobody else has them.
-// It must neither give them up nor take part (Forked).
+// Every later leader has this node's committed entries, unless a majority was restored
+// from older disks and elected a leader without them. A member that was not restored may
+// then hold the only copy. It must neither discard the entries nor take part in the group
+// (Forked).
 //
-// Only what both sides have committed proves that. A leader may have other entries where
-// we have committed ours, and be merely deposed without knowing it yet: we may have heard
-// of the commit from somebody who asked for a vote, or by Learn, and be in an older term
-// than the one in which it was made. Such a leader gets no answer. If it is none of a term
-// that is over it will commit what it has, say so, and be found out.
+// Only entries that both sides have committed prove a fork. A leader with different
+// entries may just be deposed: this node may have learned of the commit from a vote
+// request or from Learn, and still be in an older term. Such a leader gets no response.
+// If it is not deposed, it will commit its entries, and its next append proves the fork.
 //
-// Of what the log does not hold any more, because it was cut or came as a snapshot, only
-// so much is known that no term there was later than that of its last entry. Terms never
-// fall along a log, and the first entry of a fork is of a new one (Config.UsedTerm).
+// For compacted entries the node knows only that their terms are at most that of the last
+// one. Terms never decrease along a log, and a fork begins with a new term
+// (Config.UsedTerm).
 
-// appendForks holds an append that begins below our commit index against what we have
-// committed. It says whether anything differs; the error is Forked if that is final.
+// appendForks reports whether an append that begins before the commit index contradicts a
+// committed entry. The error is Forked if the leader has committed its version too.
 func (n *Node) appendForks(m *eraftpb.Message) (differs bool, err error) {
 	if term, known := n.log.differs(m.Index, m.LogTerm); known {
 		return true, n.forked(m.Index, term, m.LogTerm, m.Commit)
@@ -43,7 +41,7 @@ func (n *Node) forked(index, term, other, commit uint64) error {
 }
 
 // snapshotForks is appendForks for a snapshot, all of which is committed. One that ends
-// behind our commit index cannot end in an older term.
+// after our commit index cannot end in an older term.
 func (n *Node) snapshotForks(meta *eraftpb.SnapshotMetadata) error {
 	at := min(meta.Index, n.log.committed)
 	if term, known := n.log.differs(at, meta.Term); known && (at == meta.Index || term > meta.Term) {
@@ -52,8 +50,8 @@ func (n *Node) snapshotForks(meta *eraftpb.SnapshotMetadata) error {
 	return nil
 }
 
-// differs says whether the log is known to have an entry of another term at index, and
-// of which; of one that was cut, that it was of none after that.
+// differs reports whether the entry at index is known to have another term, and returns
+// that term or, for a compacted entry, its upper bound.
 func (l *log) differs(index, term uint64) (ours uint64, known bool) {
 	if cut := l.firstIndex() - 1; index < cut {
 		ours, err := l.term(cut)

@@ -14,8 +14,8 @@ func (n *Node) append(e *eraftpb.Entry) {
 	n.leading.uncommittedBytes += payload(e)
 }
 
-// payload is what counts against MaxUncommittedBytes: the data, so that a
-// leader's empty entry is always allowed.
+// payload returns the bytes that count against MaxUncommittedBytes. A leader's empty
+// entry has none, so it is always allowed.
 func payload(e *eraftpb.Entry) uint64 { return uint64(len(e.Data) + len(e.Context)) }
 
 // propose appends an entry for the caller.
@@ -38,8 +38,8 @@ func (n *Node) propose(e *eraftpb.Entry) (index, term uint64, err error) {
 	return e.Index, e.Term, nil
 }
 
-// releaseUncommitted takes what was given out for applying off the cap. Entries
-// of earlier terms were never on it.
+// releaseUncommitted takes delivered entries off the cap. Entries of earlier terms were
+// never on it.
 func (n *Node) releaseUncommitted(entries []*eraftpb.Entry) {
 	if n.role != Leader {
 		return
@@ -51,7 +51,7 @@ func (n *Node) releaseUncommitted(entries []*eraftpb.Entry) {
 	}
 }
 
-// onPersisted moves the leader's own match to what its disk has.
+// onPersisted moves the leader's own match to its durable index.
 func (n *Node) onPersisted() {
 	if n.role != Leader {
 		return
@@ -63,9 +63,9 @@ func (n *Node) onPersisted() {
 	}
 }
 
-// advanceCommit commits what a quorum has durably. Entries of earlier terms are
-// committed only together with one of this term: counting replicas of an older
-// entry proves nothing, since a node that lacks it may still be elected.
+// advanceCommit commits the entries that a quorum has durably. Entries of earlier terms
+// are committed only together with one of this term: counting replicas of an older entry
+// proves nothing, since a node that lacks it may still be elected.
 func (n *Node) advanceCommit() {
 	if reached := n.tracker.Committed(); reached >= n.leading.firstIndex {
 		n.log.commitTo(reached)
@@ -73,8 +73,8 @@ func (n *Node) advanceCommit() {
 	}
 }
 
-// committedInTerm says that this leader's commit index covers everything that
-// was ever acknowledged to a client.
+// committedInTerm reports whether this leader's commit index covers everything that was
+// ever acknowledged to a client.
 func (n *Node) committedInTerm() bool { return n.log.committed >= n.leading.firstIndex }
 
 func (n *Node) tickLeader() {
@@ -117,8 +117,8 @@ func (n *Node) onAppendResponse(p *tracker.Progress, m *eraftpb.Message) error {
 	}
 	p.ActiveTick = n.clock
 	if m.Reject {
-		// The hint skips what of the follower's log cannot agree with ours; the
-		// term there lets us skip what of ours cannot agree with it.
+		// The hint skips the follower's entries that cannot match; its term lets the leader skip
+		// its own.
 		hint := m.RejectHint
 		if m.LogTerm > 0 {
 			hint, _ = n.log.agreement(min(hint, n.log.lastIndex()), m.LogTerm)
@@ -146,7 +146,7 @@ func (n *Node) onHeartbeatResponse(p *tracker.Progress, m *eraftpb.Message) erro
 	p.ActiveTick = n.clock
 	switch {
 	case round == 0:
-		n.stayAwake() // a sleeper calls
+		n.stayAwake() // a sleeping follower wakes its leader
 	case m.Index == n.log.lastIndex():
 		n.onAsleep(p, round)
 	}
@@ -161,7 +161,7 @@ func (n *Node) onHeartbeatResponse(p *tracker.Progress, m *eraftpb.Message) erro
 	return nil
 }
 
-// owesAppend says whether replicate would send to the member.
+// owesAppend reports whether replicate would send to the member.
 func (n *Node) owesAppend(p *tracker.Progress) bool {
 	if p.ID == n.id || p.Paused() || n.log.failed != nil {
 		return false

@@ -6,19 +6,16 @@ import (
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 )
 
-// Entries that are known to be committed may reach a node by another way than from
-// its leader: the log of another group can carry them, when that group takes over
-// what this one held.
+// Committed entries may reach a node from outside its group: in a merge, the target's log
+// carries the last entries of the source.
 //
-// They need no leader's word. Every leader of a later term has them, so they replace
-// nothing that anybody could still count on, and nobody is told: the node has
-// acknowledged nothing. A leader that does not have them belongs to a term that is
-// over. Where this node has committed others, it is Forked.
+// They need no leader's confirmation. Every leader of a later term has them, so they
+// replace no entry that could still commit. The node sends no acknowledgement. A leader
+// that does not have them belongs to a term that is over. Where this node has committed
+// others, it is Forked.
 
-// learn appends committed entries behind the entry at index, which has the given
-// term, and moves the commit index to the last of them. What the log already knows
-// to be committed is passed over. It refuses, without effect, when the log does not
-// reach up to index.
+// learn implements Learn. It skips entries that are already committed, and moves the
+// commit index to the last entry.
 func (n *Node) learn(index, term uint64, entries []*eraftpb.Entry) error {
 	if why := flawOfEntries(index, term, maxNumber, entries); why != "" {
 		return &BadEntries{Peer: n.id, Why: why}

@@ -16,8 +16,8 @@ const noLimit = math.MaxUint64
 //
 //	first ... applied ... handed ... committed ... last
 //
-// handed is the last entry given out for applying, applied the last one known
-// to be applied. Entries in between belong to the caller.
+// handed is the last entry delivered for applying, applied the last one known to be
+// applied. Entries in between belong to the caller.
 //
 // INVARIANT: applied <= handed <= committed <= last, and none of them falls.
 type log struct {
@@ -28,8 +28,8 @@ type log struct {
 	handed    uint64
 	applied   uint64
 
-	// applying are the pages between applied and handed; their bytes pause the
-	// handing out, so that a slow apply stage is not buried.
+	// applying are the pages between applied and handed; their bytes pause the delivery, so
+	// that a slow apply stage is not overloaded.
 	applying      []page
 	applyingBytes uint64
 
@@ -41,7 +41,7 @@ type log struct {
 	failed error
 }
 
-// page is what one Ready gave out for applying.
+// page describes the entries that one Ready delivered.
 type page struct {
 	last  uint64
 	bytes uint64
@@ -56,7 +56,7 @@ func openLog(s Storage, commit, applied uint64) (log, error) {
 	if err != nil {
 		return log{}, errors.WithMessage(err, "last index")
 	}
-	// A commit index alone is not synced, so what was applied may be ahead of it.
+	// A commit index alone is not synced, so the applied index may be ahead of it.
 	commit = max(commit, applied)
 	switch {
 	case first == 0 || last+1 < first || last > maxNumber:
@@ -87,7 +87,7 @@ func (l *log) answer(err error) error {
 	return err
 }
 
-// firstIndex is the first entry that the log still has.
+// firstIndex returns the first entry that the log still has.
 func (l *log) firstIndex() uint64 {
 	if l.snapshot != nil {
 		return l.snapshot.GetMetadata().GetIndex() + 1
@@ -99,8 +99,8 @@ func (l *log) firstIndex() uint64 {
 	return first
 }
 
-// term is the term of the entry at index. Of an index that was compacted away it
-// is not 0 but unknown: an error.
+// term returns the term of the entry at index. Of an index that was compacted away it is
+// not 0 but unknown: an error.
 func (l *log) term(index uint64) (uint64, error) {
 	switch {
 	case index > l.lastIndex():
@@ -117,13 +117,13 @@ func (l *log) term(index uint64) (uint64, error) {
 	return t, l.answer(err)
 }
 
-// matches says whether the log has an entry of that term at index.
+// matches reports whether the log has an entry of that term at index.
 func (l *log) matches(index, term uint64) bool {
 	t, err := l.term(index)
 	return err == nil && t == term
 }
 
-// slice is the entries in [lo, hi), as many as fit maxBytes but at least one.
+// slice returns the entries in [lo, hi), as many as fit maxBytes but at least one.
 // REQUIRES: lo < hi <= lastIndex+1.
 func (l *log) slice(lo, hi, maxBytes uint64) ([]*eraftpb.Entry, error) {
 	if lo >= l.offset {
@@ -153,8 +153,8 @@ func (l *log) slice(lo, hi, maxBytes uint64) ([]*eraftpb.Entry, error) {
 	return append(durable[:len(durable):len(durable)], tail...), nil
 }
 
-// fit is the longest beginning within maxBytes, at least one entry, with no
-// capacity beyond it.
+// fit returns the longest prefix within maxBytes, at least one entry, with no capacity
+// beyond it.
 func fit(entries []*eraftpb.Entry, maxBytes uint64) []*eraftpb.Entry {
 	n := len(entries)
 	if maxBytes != noLimit && n > 1 {
@@ -176,9 +176,9 @@ func size(entries []*eraftpb.Entry) (bytes uint64) {
 	return bytes
 }
 
-// agreement is the last index at or below index at which a log with term there
-// may agree with ours: the last of our entries with a term not above it. Terms
-// never fall along a log, so it is found by bisection.
+// agreement returns the last index at or below index at which a log with term there may
+// agree with ours: the last of our entries with a term not above it. Terms never fall
+// along a log, so it is found by bisection.
 func (l *log) agreement(index, term uint64) (uint64, uint64) {
 	below := l.firstIndex() - 1
 	if index < below {
@@ -201,7 +201,7 @@ func (l *log) agreement(index, term uint64) (uint64, uint64) {
 	return at, t
 }
 
-// conflict is the first of entries that the log does not have; nil when it has all.
+// conflict returns the first of entries that the log does not have; nil when it has all.
 func (l *log) conflict(entries []*eraftpb.Entry) []*eraftpb.Entry {
 	for i, e := range entries {
 		if !l.matches(e.Index, e.Term) {
@@ -220,8 +220,8 @@ func (l *log) commitTo(index uint64) bool {
 	return true
 }
 
-// nextCommitted is what can be given out for applying, at most maxBytes at once
-// and no more than that waiting to be applied; ceiling bounds the index.
+// nextCommitted returns the entries that can be delivered for applying, at most maxBytes
+// at once and no more than that waiting to be applied; ceiling bounds the index.
 func (l *log) nextCommitted(ceiling, maxBytes uint64) []*eraftpb.Entry {
 	if !l.hasCommitted(ceiling, maxBytes) {
 		return nil
@@ -245,7 +245,7 @@ func (l *log) hasCommitted(ceiling, maxBytes uint64) bool {
 	return l.handed < min(l.committed, ceiling) && l.applyingBytes < maxBytes && l.failed == nil
 }
 
-// appliedTo notes that everything up to index is applied.
+// appliedTo records that everything up to index is applied.
 func (l *log) appliedTo(index uint64) {
 	l.applied = index
 	if index >= l.installing {
@@ -261,7 +261,7 @@ func (l *log) appliedTo(index uint64) {
 	}
 }
 
-// trim gives back memory that is only room for more.
+// trim releases spare capacity.
 func (l *log) trim() {
 	if len(l.applying) == 0 {
 		l.applying = nil

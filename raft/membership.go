@@ -10,24 +10,23 @@ import (
 	"github.com/flotillakv/flotilla/raft/tracker"
 )
 
-// A change of membership, from the wish to the fact:
+// A membership change:
 //
-//  1. The leader proposes it as an entry. It must have committed an entry of its
-//     own term, and no earlier change may be waiting: then its configuration is
-//     the newest that anybody can be using, and the one after it meets it in
-//     every quorum.
+//  1. The leader proposes it as an entry. It must have committed an entry of its own
+//     term, and no earlier change may be waiting: then its configuration is the newest
+//     that any member can be using, and the one after it meets it in every quorum.
 //  2. The entry is committed by the configuration in force, not by the new one.
-//  3. Whoever applies it says ApplyConfChange; from then on that member counts by
-//     the new one. Until a committed change is applied the member does not
-//     campaign (knowsConfiguration).
-//  4. A joint configuration is left by a second, empty change, which the leader
-//     proposes by itself unless the change said explicit. One whose vote ends with
-//     it hands on first, and its successor proposes it.
+//  3. Each member that applies it calls ApplyConfChange; from then on that member counts
+//     by the new one. Until a committed change is applied the member does not campaign
+//     (knowsConfiguration).
+//  4. A joint configuration is left by a second, empty change, which the leader proposes
+//     by itself unless the change said explicit. A leader that loses its vote by it
+//     transfers leadership first, and its successor proposes it.
 //  5. A leader that is no longer a voter goes on until the others know that it
 //     has left, and then steps down.
 
-// proposeConfChange checks what only a leader knows: that this is the moment, and
-// that the group stays able to decide.
+// proposeConfChange checks that no change is pending and that the group keeps a quorum,
+// and proposes the change.
 func (n *Node) proposeConfChange(cc *eraftpb.ConfChangeV2) (index, term uint64, err error) {
 	switch {
 	case n.role != Leader:
@@ -55,10 +54,10 @@ func (n *Node) proposeConfChange(cc *eraftpb.ConfChangeV2) (index, term uint64, 
 	return index, term, err
 }
 
-// admit says whether the group would be well with a configuration.
+// admit returns an error if the group could not work with the next configuration.
 func (n *Node) admit(next *tracker.Config) error {
 	if !next.Voters.Contains(n.id) {
-		return ErrLeaderLeaves // jointly it may: somebody takes over before the end
+		return ErrLeaderLeaves // jointly it may: another voter takes over before the end
 	}
 	for _, id := range next.Voters.Incoming {
 		if !n.tracker.Voters.Contains(id) {
@@ -67,9 +66,8 @@ func (n *Node) admit(next *tracker.Config) error {
 			}
 		}
 	}
-	// A quorum of silent members would stop the group for good, and so would one of
-	// members that cannot lead. A member that was not heard since this node leads is
-	// neither known to be alive nor what it has.
+	// A quorum of silent members would stop the group permanently, and so would one of
+	// members that cannot lead. A member that this leader has never heard does not count.
 	patience := uint64(n.cfg.ElectionTicks)
 	well := next.Voters.Without(n.tracker.Lost()).Reached(func(id uint64) uint64 {
 		p := n.tracker.Get(id)
@@ -84,9 +82,9 @@ func (n *Node) admit(next *tracker.Config) error {
 	return nil
 }
 
-// inSync says whether a learner is ready to vote: it has what was committed at
-// the last heartbeat. A voter that has to catch up first would count in every
-// quorum and help in none.
+// inSync returns an error unless a learner has the entries that were committed at the
+// last heartbeat. A voter that has to catch up first would count in every quorum and help
+// in none.
 func (n *Node) inSync(id uint64) error {
 	behind := &NotInSync{Peer: id, Need: n.leading.syncPoint}
 	p := n.tracker.Get(id)
@@ -100,8 +98,8 @@ func (n *Node) inSync(id uint64) error {
 	return nil
 }
 
-// applyConfChange puts a change in force. One that was given out before a
-// snapshot replaced everything is over: the snapshot's configuration is later.
+// applyConfChange puts a change in force. One that was delivered before a snapshot
+// replaced everything is over: the snapshot's configuration is later.
 func (n *Node) applyConfChange(cc *eraftpb.ConfChangeV2) (eraftpb.ConfState, error) {
 	if n.log.installing != 0 {
 		return n.tracker.ConfState(), nil
@@ -125,8 +123,8 @@ func (n *Node) switchTo(next tracker.Config) {
 	}
 }
 
-// onLeaderSwitched does what a new configuration asks of the leader: fewer voters
-// may be a quorum already.
+// onLeaderSwitched adapts the leader to a new configuration: fewer voters may be a quorum
+// already.
 func (n *Node) onLeaderSwitched(votes bool) {
 	if to := n.leading.transfer.to; to != 0 && !n.tracker.Voters.Incoming.Contains(to) {
 		n.abortTransfer()
@@ -135,24 +133,24 @@ func (n *Node) onLeaderSwitched(votes bool) {
 	n.advanceCommit()
 	n.answerReads()
 	if !votes {
-		// Somebody who goes on must learn the commit index, or the members that are
-		// left may need this one to elect a leader. Every heartbeat tells it.
+		// A remaining member must learn the commit index, or the members that are left may need
+		// this one to elect a leader. Every heartbeat tells it.
 		n.leading.parting = n.leading.rounds.sent + 1
 		n.leading.rounds.wanted = true
 	}
 }
 
-// maybePart ends a leadership that has left the group, once a quorum of those who
-// stay has answered a round sent after that.
+// maybePart ends a leadership that has left the group, once a quorum of the remaining
+// voters has answered a round sent after that.
 func (n *Node) maybePart() {
 	if parting := n.leading.parting; parting != 0 && n.confirmedRound() >= parting {
 		n.becomeFollower(n.term, 0)
 	}
 }
 
-// maybeLeaveJoint ends a joint configuration that says so. The entry counts
-// nothing against the cap of uncommitted bytes and waits for no promotion: both
-// sets of voters have agreed to it when they entered.
+// maybeLeaveJoint ends a joint configuration that has AutoLeave. The entry counts nothing
+// against the cap of uncommitted bytes and waits for no promotion: both sets of voters
+// have agreed to it when they entered.
 func (n *Node) maybeLeaveJoint() {
 	if n.role != Leader || !n.tracker.AutoLeave || n.leading.transfer.to != 0 ||
 		!n.committedInTerm() || n.leading.pendingConf > n.log.applied {
@@ -160,14 +158,14 @@ func (n *Node) maybeLeaveJoint() {
 	}
 	if !n.tracker.Voters.Incoming.Contains(n.id) && !n.leading.offered {
 		n.leading.offered = true
-		_ = n.transferLeader(n.successor()) // cannot be refused: it stays a voter and is not this one
+		_ = n.transferLeader(n.successor()) // cannot be rejected: it stays a voter and is not this one
 		return
 	}
 	n.append(&eraftpb.Entry{EntryType: eraftpb.EntryType_EntryConfChangeV2})
 	n.leading.pendingConf = n.log.lastIndex()
 }
 
-// successor is the voter of the next configuration that has the most of the log.
+// successor returns the voter of the next configuration that has the most of the log.
 func (n *Node) successor() (id uint64) {
 	most := uint64(0)
 	for _, voter := range n.tracker.Voters.Incoming {

@@ -6,24 +6,24 @@ import (
 	"github.com/flotillakv/flotilla/raft/tracker"
 )
 
-// An idle group sleeps: no ticks, no messages, and nobody campaigns.
+// An idle group sleeps: no ticks, no messages, no elections.
 //
-//  1. The leader is told to Quiesce and finds everything at rest: all is applied,
-//     every member has the whole log, nobody waits. Its next heartbeats name the
-//     end of the log.
+//  1. The leader is told to Quiesce and finds everything at rest: all is applied, every
+//     member has the whole log, no read waits. Its next heartbeats name the end of the
+//     log.
 //  2. A follower whose log ends there, all of it committed and durable, falls
 //     asleep and says so. Its promise not to vote against the leader stands still
 //     with its clock: asleep, it is never over.
 //  3. When all have said so the leader sleeps too. Members that the caller knows
 //     to be down are not waited for.
-//  4. Anything to do wakes the leader, and its next heartbeat wakes the others.
-//     A follower is woken by its leader, by a newer leader, by a vote its leader
-//     wants, or by its caller, who knows that the leader's store is lost; then it
-//     waits a whole election time-out as if it had just heard the leader. Nothing
-//     else wakes it, because of 5, not even what its leader said earlier and comes
-//     late; it calls the leader instead (rouse).
-//  5. So the lease of a sleeping leader needs no heartbeat of the group. It stands
-//     on what the stores tell each other: see QuiescentLease.
+//  4. Anything to do wakes the leader, and its next heartbeat wakes the others. A
+//     follower is woken by its leader, by a newer leader, by a transfer's vote request,
+//     or by its caller, which knows that the leader's store is lost; then it waits a
+//     whole election time-out as if it had just heard the leader. Nothing else wakes it,
+//     because of 5, not even a delayed message of its leader; it wakes the leader instead
+//     (wakeLeader).
+//  5. So the lease of a sleeping leader needs no heartbeat of the group. It relies on the
+//     heartbeats between stores: see QuiescentLease.
 
 // quiesce begins to fall asleep.
 func (n *Node) quiesce(down []uint64) bool {
@@ -45,7 +45,7 @@ func (n *Node) quiesce(down []uint64) bool {
 	return n.asleep
 }
 
-// atRest says that the leader and every member that is up have nothing to do.
+// atRest reports whether the leader and every member that is up have nothing to do.
 func (n *Node) atRest(down []uint64) bool {
 	last := n.log.lastIndex()
 	if n.role != Leader || n.forced() || n.log.applied != last || n.log.durable() != last || n.log.failed != nil ||
@@ -67,7 +67,7 @@ next:
 	return true
 }
 
-// maybeSleep sleeps when everybody else does.
+// maybeSleep puts the leader to sleep once all members sleep.
 func (n *Node) maybeSleep() {
 	for _, p := range n.tracker.Members() {
 		if !p.Asleep {
@@ -79,7 +79,7 @@ func (n *Node) maybeSleep() {
 	n.trim()
 }
 
-// trim gives back memory that is only room for more.
+// trim releases spare capacity.
 func (n *Node) trim() {
 	n.log.trim()
 	for _, p := range n.tracker.Members() {
@@ -89,7 +89,7 @@ func (n *Node) trim() {
 	}
 }
 
-// onAsleep notes that a follower sleeps since a round.
+// onAsleep records that a follower sleeps since a round.
 func (n *Node) onAsleep(p *tracker.Progress, round uint64) {
 	if n.leading.drowsy != 0 && round >= n.leading.drowsy {
 		p.Asleep = true
@@ -107,9 +107,9 @@ func (n *Node) fallAsleep(m *eraftpb.Message) bool {
 	return n.asleep
 }
 
-// isLate says of a message of the leader that it was sent before the heartbeat that
-// sent this follower to sleep, or is a repetition of it. It must not wake: the
-// leader, who sleeps, would not know, and its lease would stand on one who is awake.
+// isLate reports whether the leader sent m no later than the heartbeat that put this
+// follower to sleep. Such a message must not wake the follower: the leader would not
+// notice, and its lease relies on the follower's sleep.
 func (n *Node) isLate(m *eraftpb.Message) bool {
 	switch m.MsgType {
 	case eraftpb.MessageType_MsgHeartbeat:
@@ -129,7 +129,7 @@ func (n *Node) stayAwake() {
 	}
 	n.leading.drowsy = 0
 	n.asleep = false
-	// Those that sleep are woken by a round that does not name the end of the log.
+	// Sleeping followers are woken by a round that does not name the end of the log.
 	n.leading.rounds.wanted = true
 	n.heartbeatElapsed = 0
 }
@@ -143,8 +143,8 @@ func (n *Node) wake() {
 	n.asleep = false
 }
 
-// sleepsThrough says whether a sleeping follower leaves a message alone. What a
-// leader says it hears; what is not of a later term cannot move it.
+// sleepsThrough reports whether a sleeping follower ignores m: a message of a later term
+// that is neither from a leader nor a vote request.
 func (n *Node) sleepsThrough(m *eraftpb.Message) bool {
 	if !n.asleep || n.role == Leader || m.Term <= n.term || isVoteRequest(m) {
 		return false
@@ -157,7 +157,7 @@ func (n *Node) sleepsThrough(m *eraftpb.Message) bool {
 	}
 }
 
-// wakeLeader wakes the leader, because somebody else is awake.
+// wakeLeader wakes the leader, because another member is awake.
 func (n *Node) wakeLeader() {
 	switch {
 	case n.role == Leader:
@@ -169,7 +169,7 @@ func (n *Node) wakeLeader() {
 	}
 }
 
-// quiescentLease is the stamp that a quorum reaches.
+// quiescentLease returns the stamp that a quorum reaches.
 func (n *Node) quiescentLease(heard func(peer uint64) uint64) uint64 {
 	if !n.asleep || n.role != Leader {
 		return 0

@@ -8,7 +8,7 @@ import (
 	"github.com/flotillakv/flotilla/raft/tracker"
 )
 
-// Role is what a node is in its term.
+// Role is a node's role in its term.
 type Role uint8
 
 const (
@@ -41,7 +41,7 @@ type Node struct {
 	id  uint64
 
 	term   uint64
-	vote   uint64 // whom this node voted for in term, 0: nobody
+	vote   uint64 // the candidate that got this node's vote in term; 0 if none
 	leader uint64 // of term, 0: unknown
 	role   Role
 
@@ -54,16 +54,16 @@ type Node struct {
 	log     log
 	tracker tracker.Tracker
 
-	// clock counts ticks. The others count what is left or has passed since.
+	// clock counts ticks. The others count remaining or elapsed ticks.
 	clock            uint64
 	electionElapsed  int // since the leader was heard, or the last campaign began
 	electionTicks    int // the drawn time-out
 	heartbeatElapsed int
-	promise          int // ticks left in which nobody gets a vote: a leader was heard
-	voteRefusal      int // ticks left in which nobody gets a vote: perhaps one was, before a restart
+	promise          int // ticks left without granting votes: a leader was heard
+	voteRefusal      int // ticks left without granting votes: perhaps one was, before a restart
 
-	// settled is the last transfer of leadership that the leader of this term has
-	// called over.
+	// settled is the last transfer of leadership that the leader of this term has declared
+	// finished.
 	settled uint64
 
 	leading leading // means something in role Leader only
@@ -81,7 +81,7 @@ type Node struct {
 	told              told
 }
 
-// leading is what a leader knows beyond the progress of its followers.
+// leading is a leader's state beyond the progress of its followers.
 type leading struct {
 	// firstIndex is the index of the entry that began this leadership. All
 	// entries from there on are of this term; a commit index at or beyond it
@@ -91,7 +91,7 @@ type leading struct {
 	// pendingConf is an index at or beyond the last unapplied configuration change.
 	pendingConf uint64
 
-	// uncommittedBytes is the data of entries proposed here and not given out.
+	// uncommittedBytes is the data of entries proposed here and not delivered.
 	uncommittedBytes uint64
 
 	// syncPoint is the commit index at the last heartbeat; a learner that has it
@@ -105,8 +105,8 @@ type leading struct {
 	settled   uint64 // the last transfer that is over
 	leaseFrom uint64 // the first round that a lease may stand on
 
-	// offered: this leader's vote ends with the joint configuration, and it has tried
-	// to hand on. It tries once; after that it leaves, and the others elect somebody.
+	// offered: this leader's vote ends with the joint configuration, and it has tried a
+	// transfer. It tries once; then it leaves, and the others hold an election.
 	offered bool
 
 	// parting is the round that ends a leadership which is no longer of the group.
@@ -116,7 +116,7 @@ type leading struct {
 	drowsy uint64
 }
 
-// told is what the last Ready said, so that the next says only what is new.
+// told is the state as of the last Ready, so that the next reports only changes.
 type told struct {
 	hard      hardState
 	role      RoleState
@@ -161,9 +161,8 @@ func newNode(cfg Config, s Storage) (*Node, error) {
 	return n, nil
 }
 
-// alone says that nobody else can have led this group: this node is its only voter.
-// The data may have fallen back to the time when that was so; then the log, which has
-// not, knows of the others.
+// alone reports whether this node is the only voter, so that no other can have led. It
+// checks the log too, because a crash may have reverted the applied configuration.
 func (n *Node) alone() bool {
 	v := n.tracker.Voters
 	return len(v.Outgoing) == 0 && len(v.Incoming) == 1 && v.Incoming[0] == n.id && n.unchangedUpTo(n.log.lastIndex())
@@ -205,7 +204,7 @@ func (n *Node) become(role Role, leader uint64) {
 	}
 }
 
-// stopLeading forgets what only a leader knows.
+// stopLeading clears the leader's state.
 func (n *Node) stopLeading() {
 	n.leading = leading{rounds: rounds{sent: n.leading.rounds.sent}}
 }
@@ -223,8 +222,7 @@ func (n *Node) becomeLeader() {
 	last := n.log.lastIndex()
 	n.leading = leading{
 		firstIndex: last + 1,
-		// What lies between the commit index and the end may hold a change; the
-		// end is a safe bound and costs no scan.
+		// The uncommitted entries may hold a change; the end is a safe bound and costs no scan.
 		pendingConf: last,
 		syncPoint:   last + 1,
 		rounds:      rounds{sent: n.leading.rounds.sent},
@@ -234,9 +232,8 @@ func (n *Node) becomeLeader() {
 	n.onPersisted()
 }
 
-// Step takes a message from another peer. An error says that the message was
-// refused (BadMessage, LogLost, Forked); one that merely comes too late is ignored
-// without an error.
+// Step processes a message from another peer. It returns BadMessage, LogLost or Forked if
+// it rejects the message. A late message is ignored without an error.
 func (n *Node) Step(m *eraftpb.Message) error {
 	if err := n.check(m); err != nil {
 		return err
@@ -271,8 +268,7 @@ func (n *Node) Step(m *eraftpb.Message) error {
 	return nil
 }
 
-// onNewTerm follows a peer into its term, unless the message only asks or says
-// what could happen in it.
+// onNewTerm moves to the message's term, except for a pre-vote request or a granted pre-vote.
 func (n *Node) onNewTerm(m *eraftpb.Message) {
 	switch m.MsgType {
 	case eraftpb.MessageType_MsgRequestPreVote:
@@ -283,14 +279,12 @@ func (n *Node) onNewTerm(m *eraftpb.Message) {
 			return
 		}
 	}
-	// Who leads the term is learned in stepFollower, if this message tells it.
+	// stepFollower sets the leader, if the message comes from one.
 	n.becomeFollower(m.Term, 0)
 }
 
-// onOldTerm answers who does not know yet that his term is over. Without that,
-// a node which has reached a higher term than a healthy leader, and which
-// everybody refuses to vote for because that leader lives, would never be
-// listened to again.
+// onOldTerm informs the sender that its term is over. Otherwise a node with a higher term
+// than a healthy leader could never rejoin: it would ignore the leader, and get no votes.
 func (n *Node) onOldTerm(m *eraftpb.Message) {
 	switch m.MsgType {
 	case eraftpb.MessageType_MsgAppend, eraftpb.MessageType_MsgHeartbeat, eraftpb.MessageType_MsgSnapshot:
@@ -298,7 +292,7 @@ func (n *Node) onOldTerm(m *eraftpb.Message) {
 	case eraftpb.MessageType_MsgRequestPreVote:
 		n.send(&eraftpb.Message{MsgType: eraftpb.MessageType_MsgRequestPreVoteResponse, To: m.From, Reject: true})
 	case eraftpb.MessageType_MsgRequestVoteResponse, eraftpb.MessageType_MsgRequestPreVoteResponse:
-		// A refusal. What is committed is so in every term, and only this voter may know.
+		// A rejection. A commit index is valid in every term, and only this voter may know it.
 		n.learnCommit(m)
 	}
 }

@@ -8,19 +8,19 @@ import (
 
 // A linearizable read without a log entry:
 //
-//  1. ReadIndex notes the commit index and asks for a heartbeat round. All
-//     reads of one Ready share a round.
-//  2. Ready numbers the round and sends it. A number is used once in a node's
-//     life, so an answer, however late, speaks for its own round and older ones
-//     and never for a newer one.
-//  3. When a quorum has answered a round that was sent after the call, nobody
-//     else was leader at the time of the call, and the index is given out as a
-//     ReadState. A lost answer costs no retry of its own: the next heartbeat is
-//     a newer round and confirms all before it.
+//  1. ReadIndex records the commit index and asks for a heartbeat round. All reads of one
+//     Ready share a round.
+//  2. Ready numbers the round and sends it. A number is used once in a node's run, so an
+//     answer, however late, speaks for its own round and older ones and never for a newer
+//     one.
+//  3. When a quorum has answered a round that was sent after the call, no other node was
+//     leader at the time of the call, and the index is delivered as a ReadState. A lost
+//     answer costs no retry of its own: the next heartbeat is a newer round and confirms
+//     all before it.
 //
-// The same rounds carry leases: Ready tells which round it sent and which one a
-// quorum has answered, and the caller, who owns the clock, counts the lease from
-// the moment it took the Ready that sent the round.
+// The same rounds carry leases: Ready tells which round it sent and which one a quorum
+// has answered, and the caller, which owns the clock, counts the lease from the moment it
+// took the Ready that sent the round.
 
 // rounds are the numbered broadcasts of heartbeats.
 type rounds struct {
@@ -41,7 +41,7 @@ func (r *reads) join(round uint64) {
 	}
 }
 
-// take removes those that waited for this round or an older one.
+// take removes and returns the reads that waited for this round or an older one.
 func (r *reads) take(round uint64) []waitingRead {
 	done := 0
 	for done < len(r.waiting) && r.waiting[done].round != 0 && r.waiting[done].round <= round {
@@ -62,7 +62,7 @@ type waitingRead struct {
 	from    uint64 // the follower that asks; 0: our own caller
 }
 
-// ReadState says that whoever has applied up to Index may answer the read.
+// ReadState confirms a read, which may be served once Index is applied.
 type ReadState struct {
 	Context []byte
 	Index   uint64
@@ -125,7 +125,7 @@ func (n *Node) sendRound() uint64 {
 	return rounds.sent
 }
 
-// confirmedRound is the newest round of this leadership that a quorum has answered.
+// confirmedRound returns the newest round of this leadership that a quorum has answered.
 func (n *Node) confirmedRound() uint64 {
 	if n.role != Leader {
 		return 0
@@ -133,7 +133,7 @@ func (n *Node) confirmedRound() uint64 {
 	return min(n.tracker.Confirmed(), n.leading.rounds.sent)
 }
 
-// leaseRound is the newest round on which a lease can stand.
+// leaseRound returns the newest round on which a lease can stand.
 func (n *Node) leaseRound() uint64 {
 	confirmed := n.confirmedRound()
 	if n.leading.transfer.to != 0 || n.forced() || confirmed < n.leading.leaseFrom {
@@ -142,9 +142,9 @@ func (n *Node) leaseRound() uint64 {
 	return confirmed
 }
 
-// answerReads gives out the reads whose round is confirmed. Until this leader
-// has committed an entry of its term, its commit index may be behind what an
-// earlier leader has acknowledged, and they all wait.
+// answerReads delivers the reads whose round is confirmed. Until this leader has
+// committed an entry of its term, its commit index may be behind writes that an earlier
+// leader has acknowledged, and they all wait.
 func (n *Node) answerReads() {
 	if len(n.leading.reads.waiting) == 0 || !n.committedInTerm() {
 		return
@@ -165,7 +165,7 @@ func (n *Node) answerReads() {
 
 const roundBytes = 8
 
-// EncodeRound is the context of the heartbeats of a round.
+// EncodeRound returns the context of the heartbeats of a round.
 func EncodeRound(round uint64) []byte {
 	return binary.BigEndian.AppendUint64(make([]byte, 0, roundBytes), round)
 }

@@ -2,20 +2,19 @@ package raft
 
 import "github.com/pingcap/kvproto/pkg/eraftpb"
 
-// Ready is what a node wants done. The caller owns it; entries and messages in
-// it are shared with the log and must not be changed.
+// Ready is the work that a node asks of its caller. The caller owns it; entries and
+// messages in it are shared with the log and must not be changed.
 //
-// The caller writes HardState, Snapshot and Entries in the order of Numbers and
-// says Persisted when they are durable. It sends Messages whenever it likes, and
-// MessagesAfterSync once this Ready and all before it are durable. It applies
-// Snapshot and Committed in order and says AppliedTo.
+// The caller writes HardState, Snapshot and Entries in the order of Numbers and calls
+// Persisted when they are durable. It sends Messages whenever it likes, and
+// MessagesAfterSync once this Ready and all before it are durable. It applies Snapshot
+// and Committed in order and calls AppliedTo.
 type Ready struct {
 	// Number counts Readys, from 1.
 	Number uint64
 
-	// HardState is nil when it has not changed. Without MustSync only its commit
-	// index has: it may wait for the next write, which must then have it, for no later
-	// Ready tells it again.
+	// HardState is nil when it has not changed. Without MustSync only its commit index has:
+	// it may wait for the next write, which must then have it, for no later Ready repeats it.
 	HardState *eraftpb.HardState
 
 	// Entries follow the log without a gap, or replace its tail from
@@ -32,43 +31,42 @@ type Ready struct {
 	Messages          []*eraftpb.Message
 	MessagesAfterSync []*eraftpb.Message
 
-	// Committed is to be applied, in order. Every entry is given out once.
+	// Committed is to be applied, in order. Every entry is delivered once.
 	Committed []*eraftpb.Entry
 
-	// Reads may be answered by who has applied up to their index.
+	// Reads may be served once their index is applied.
 	Reads []ReadState
 
-	// Role is non-nil when anything in it has changed, perhaps back to what it was.
-	// Then a lease is over; and unless RoleState.KeepsReads, all reads that were not
-	// given out are dropped, and in no later Ready will they come.
+	// Role is non-nil when anything in it has changed, perhaps back to what it was. Then a
+	// lease is over; and unless RoleState.KeepsReads, all reads that were not delivered are
+	// dropped, and in no later Ready will they come.
 	Role *RoleState
 
-	// SentRound is the heartbeat round that Messages carry, 0 if none. A lease
-	// counts from the moment this Ready was taken once ConfirmedRound, the newest
-	// round of this leadership that a quorum has answered, reaches it. While
-	// leadership is handed on no round counts, and after a transfer that failed
-	// only those that were sent later.
+	// SentRound is the heartbeat round that Messages carry, 0 if none. A lease counts from
+	// the moment this Ready was taken once ConfirmedRound, the newest round of this
+	// leadership that a quorum has answered, reaches it. While leadership is transferred no
+	// round counts, and after a transfer that failed only those that were sent later.
 	SentRound, ConfirmedRound uint64
 
-	// Err says, once, that the log could not be read. The node campaigns and gives
-	// out entries no more; the caller has to stop it.
+	// Err reports, once, that the log could not be read. The node no longer campaigns or
+	// delivers entries, and the caller must stop it.
 	Err error
 }
 
-// RoleState is who a node is, and whom it takes for the leader (0: nobody).
+// RoleState is a node's role, term and leader (0 if unknown).
 type RoleState struct {
 	Role   Role
 	Term   uint64
 	Leader uint64
 
-	// Transferee is the member to whom this leader is handing on, 0 if none.
+	// Transferee is the target of this leader's transfer, or 0.
 	Transferee uint64
 
-	// Forced: this leader leads without a quorum, and does nothing but end that.
+	// Forced is true while this node leads, or campaigns, without a quorum (ForceLead).
 	Forced bool
 }
 
-// KeepsReads says whether reads outlive the change from an earlier state to this one:
+// KeepsReads reports whether reads outlive the change from an earlier state to this one:
 // they do if it is about nothing but the transferee.
 func (r RoleState) KeepsReads(before RoleState) bool {
 	transfer := r.Transferee != before.Transferee
@@ -76,10 +74,10 @@ func (r RoleState) KeepsReads(before RoleState) bool {
 	return transfer && r == before
 }
 
-// tellRole has the next Ready tell the role, even if it is what the last one told.
+// tellRole makes the next Ready report the role, even if it is unchanged.
 func (n *Node) tellRole() { n.told.role = RoleState{} }
 
-// ready takes everything there is.
+// ready collects all pending work.
 func (n *Node) ready() Ready {
 	n.number++
 	rd := Ready{Number: n.number}
@@ -136,17 +134,17 @@ func (n *Node) readyToSend(rd *Ready) {
 	rd.Messages, n.messages = n.messages, nil
 	rd.MessagesAfterSync, n.messagesAfterSync = n.messagesAfterSync, nil
 	if len(n.log.writes) == 0 && len(rd.MessagesAfterSync) > 0 {
-		// What they vouch for is durable already.
+		// The state that they vouch for is durable already.
 		rd.Messages = append(rd.Messages, rd.MessagesAfterSync...)
 		rd.MessagesAfterSync = nil
 	}
 }
 
-// applyCeiling is the last index that may be given out for applying, committed
-// provided. The log on this disk comes first, so that after a crash the applied
-// state is never ahead of it, unless the caller asked otherwise for a leader.
-// A leader's commit index moved past its own disk only if a quorum of others has
-// the entries, so even then a single voter waits for its disk.
+// applyCeiling returns the last index that may be delivered for applying if it is
+// committed. The log on this disk comes first, so that after a crash the applied state is
+// never ahead of it, unless the caller asked otherwise for a leader. A leader's commit
+// index moved past its own disk only if a quorum of others has the entries, so even then
+// a single voter waits for its disk.
 func (n *Node) applyCeiling() uint64 {
 	if n.cfg.ApplyUnpersisted && n.role == Leader {
 		return n.log.lastIndex()
@@ -154,8 +152,8 @@ func (n *Node) applyCeiling() uint64 {
 	return n.log.durable()
 }
 
-// hasReady says whether ready would have anything in it. A commit index that
-// moved without anything to apply is not worth a Ready.
+// hasReady reports whether ready would have anything in it. A commit index that moved
+// without anything to apply is not worth a Ready.
 func (n *Node) hasReady() bool {
 	switch {
 	case len(n.messages) > 0, len(n.messagesAfterSync) > 0, n.log.hasUnsent():

@@ -6,7 +6,7 @@ import (
 	"github.com/flotillakv/flotilla/raft/tracker"
 )
 
-// Status is a node at one moment.
+// Status is a node's state at one moment.
 type Status struct {
 	ID     uint64
 	Term   uint64
@@ -39,7 +39,7 @@ type MemberStatus struct {
 	PendingSnapshot uint64
 }
 
-// Status describes the node. It is made anew at each call.
+// Status returns a copy of the node's state.
 func (n *Node) Status() Status {
 	s := Status{
 		ID: n.id, Term: n.term, Vote: n.vote, Role: n.role, Leader: n.leader,
@@ -63,31 +63,32 @@ func (n *Node) Status() Status {
 	return s
 }
 
-// HardState is the state that the last Ready told of, or one before it.
+// HardState returns the hard state as of the last Ready.
 func (n *Node) HardState() eraftpb.HardState {
 	told := n.told.hard
 	return eraftpb.HardState{Term: told.term, Vote: told.vote, Commit: told.commit}
 }
 
-// Leader is whom this node takes for the leader of its term, 0 if nobody.
+// Leader returns the leader of the current term, or 0 if it is unknown.
 func (n *Node) Leader() uint64 { return n.leader }
 
-// Role is what this node is in its term.
+// Role returns the node's role.
 func (n *Node) Role() Role { return n.role }
 
-// Term is the term this node is in.
+// Term returns the term this node is in.
 func (n *Node) Term() uint64 { return n.term }
 
-// Committed is the last index known to be committed.
+// Committed returns the last index known to be committed.
 func (n *Node) Committed() uint64 { return n.log.committed }
 
-// UncommittedBytes is the data proposed by this leader and not given out yet.
+// UncommittedBytes returns the size of the data proposed by this leader and not delivered
+// yet.
 func (n *Node) UncommittedBytes() uint64 { return n.leading.uncommittedBytes }
 
-// Compactable is the last index up to which this leader's log can go without any
-// member that lives needing a snapshot for it: those that were silent for an
-// election time-out are not waited for, and of one that is sent a snapshot only
-// what follows it is kept. 0 when this node does not lead.
+// Compactable returns the index up to which the log can be compacted without a live
+// member needing a snapshot. It ignores members that were silent for an election
+// time-out, and counts a pending snapshot as received. It returns 0 unless this node
+// leads.
 func (n *Node) Compactable() uint64 {
 	if n.role != Leader {
 		return 0
@@ -101,8 +102,8 @@ func (n *Node) Compactable() uint64 {
 	return lowest
 }
 
-// MinMatch is the last index that every member is known to have; below it the
-// log can go without anybody needing a snapshot. 0 when this node does not lead.
+// MinMatch returns the last index that every member is known to have, or 0 unless this
+// node leads.
 func (n *Node) MinMatch() uint64 {
 	if n.role != Leader {
 		return 0

@@ -6,23 +6,22 @@ import (
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 )
 
-// Handing leadership on:
+// A leadership transfer:
 //
 //  1. From TransferLeader on the leader takes no proposals, so its log stands
 //     still, and no lease: RoleState.Transferee says so in the next Ready.
-//  2. When the member has the whole log, it is told to campaign now. It does so
-//     without a pre-vote, which everybody would refuse because the leader lives,
-//     and its requests say that the leader wants it.
+//  2. When the member has the whole log, it is told to campaign now. It does so without a
+//     pre-vote, which the voters would reject because the leader lives, and its requests
+//     say that the leader wants it.
 //  3. After an election time-out the leader gives up and takes proposals again.
 //
-// The word to campaign, or the requests it led to, may arrive long after that,
-// when the leader has a lease again; voters that then broke their promise would
-// make two leaders that read. So transfers are numbered. Heartbeats tell the
-// number of the last one that is over, a voter refuses that and all before it,
-// and a lease counts only rounds sent after the transfer was over: whoever
-// answered such a round knows.
+// MsgTimeoutNow, or the requests it led to, may arrive long after that, when the leader
+// has a lease again; voters that then broke their promise would make two leaders that
+// read. So transfers are numbered. Heartbeats tell the number of the last one that is
+// over, a voter rejects that and all before it, and a lease counts only rounds sent after
+// the transfer was over: a voter that answered such a round knows the number.
 
-// transfer is the handing on that is under way.
+// transfer is the leadership transfer in progress.
 type transfer struct {
 	to     uint64 // 0: none
 	number uint64 // of this leadership's last transfer
@@ -97,8 +96,8 @@ func (n *Node) onTimeoutNow(m *eraftpb.Message) {
 	}
 }
 
-// isWanted says whether a request for a vote comes with the will of the leader
-// that this node has promised not to vote against.
+// isWanted reports whether a vote request belongs to a valid transfer, which releases
+// this node from its promise to the leader.
 func (n *Node) isWanted(m *eraftpb.Message) bool {
 	number, ok := decodeTransfer(m.Context)
 	if !ok || m.MsgType != eraftpb.MessageType_MsgRequestVote || n.voteRefusal > 0 {

@@ -2,21 +2,21 @@ package raft
 
 import "github.com/pingcap/kvproto/pkg/eraftpb"
 
-// unstable is the tail of the log that is not known to be durable: a snapshot to
-// install, entries behind it, and the writes that are under way.
+// unstable is the tail of the log that is not known to be durable: a snapshot to install,
+// entries after it, and the writes that are in progress.
 //
-// A write is one Ready. Writes happen in the order of their numbers, so write n
-// being durable means that all up to n are. What it does NOT mean is that the
-// entries of write n are the durable log: an entry may have been replaced, and
-// even replaced by an equal one, while its write was under way.
+// A write is one Ready. Writes happen in the order of their numbers, so write n being
+// durable means that all up to n are. It does NOT mean that the entries of write n are
+// the durable log: an entry may have been replaced, and even replaced by an equal one,
+// while its write was in progress.
 //
 //	Ready 1 writes 6..10 of term 2    another leader, Ready 2 writes 6..8 of term 3
 //	                                  a third leader, Ready 3 writes 6..10 of term 2 again
 //
-// When Ready 1 is durable the log on disk holds 6..10 of term 2, exactly as the
-// log in memory does, and yet write 2 is about to destroy them. So replacing an
-// entry cuts every write under way down to what stays, and only Ready 3 makes
-// 6..10 durable. (This is the append/ack ABA case; comparing terms does not see it.)
+// When Ready 1 is durable the log on disk holds 6..10 of term 2, exactly as the log in
+// memory does, and yet write 2 is about to destroy them. So replacing an entry cuts every
+// write in progress down to the entries that remain, and only Ready 3 makes 6..10
+// durable. (This is the append/ack ABA case; comparing terms does not see it.)
 //
 // INVARIANT: entries[i].Index == offset+i; everything below offset is durable,
 // unless there is a snapshot, and then nothing is.
@@ -41,7 +41,7 @@ type write struct {
 
 func (u *unstable) lastIndex() uint64 { return u.offset + uint64(len(u.entries)) - 1 }
 
-// durable is the last index known to be durable and not about to be replaced.
+// durable returns the last index known to be durable and not about to be replaced.
 func (u *unstable) durable() uint64 {
 	if u.snapshot != nil {
 		return 0
@@ -87,7 +87,7 @@ func (u *unstable) cutWrites(last uint64) {
 	}
 }
 
-// unsent is what the next Ready has to write.
+// unsent returns the snapshot and entries that no Ready has carried yet.
 func (u *unstable) unsent() (*eraftpb.Snapshot, []*eraftpb.Entry) {
 	var s *eraftpb.Snapshot
 	if !u.snapshotSent {
@@ -101,7 +101,7 @@ func (u *unstable) hasUnsent() bool {
 	return u.sent < u.lastIndex() || (u.snapshot != nil && !u.snapshotSent)
 }
 
-// handOut notes that Ready number carries everything unsent.
+// handOut records that Ready number carries everything unsent.
 func (u *unstable) handOut(number uint64) {
 	w := write{number: number, last: u.lastIndex()}
 	if u.snapshot != nil && !u.snapshotSent {
@@ -111,7 +111,7 @@ func (u *unstable) handOut(number uint64) {
 	u.writes = append(u.writes, w)
 }
 
-// persisted notes that all Readys up to number are durable.
+// persisted records that all Readys up to number are durable.
 func (u *unstable) persisted(number uint64) {
 	done := 0
 	for done < len(u.writes) && u.writes[done].number <= number {

@@ -10,12 +10,12 @@ import (
 	"github.com/flotillakv/flotilla/raft/tracker"
 )
 
-// Leaves says whether the change is the one that ends a joint configuration.
+// Leaves reports whether the change is the one that ends a joint configuration.
 func Leaves(cc *eraftpb.ConfChangeV2) bool {
 	return len(cc.GetChanges()) == 0 && cc.GetTransition() == eraftpb.ConfChangeTransition_Auto
 }
 
-// Next is the configuration that the change makes of c, which it leaves as it is.
+// Next returns the configuration that results from the change. It does not modify c.
 func Next(c tracker.Config, cc *eraftpb.ConfChangeV2) (tracker.Config, error) {
 	switch {
 	case Leaves(cc):
@@ -47,7 +47,7 @@ func After(cs *eraftpb.ConfState, cc *eraftpb.ConfChangeV2) (eraftpb.ConfState, 
 	return after.ConfState(), nil
 }
 
-// apply makes all changes at once, as if nobody had to agree to them.
+// apply makes all changes at once, without a joint configuration.
 func apply(c tracker.Config, changes []*eraftpb.ConfChangeSingle) (tracker.Config, error) {
 	voters, learners := slices.Clone([]uint64(c.Voters.Incoming)), slices.Clone(c.Learners)
 	for i, change := range changes {

@@ -10,8 +10,8 @@ import (
 	"github.com/flotillakv/flotilla/raft/tracker"
 )
 
-// Restore is the configuration that cs describes. An empty one is that of a
-// replica which waits for its first snapshot.
+// Restore returns the configuration that cs describes. An empty one is that of a replica
+// which waits for its first snapshot.
 func Restore(cs *eraftpb.ConfState) (tracker.Config, error) {
 	c := tracker.Config{AutoLeave: cs.GetAutoLeave()}
 	for _, set := range []struct {

@@ -12,7 +12,7 @@ import (
 // stands in the way.
 type Majority []uint64
 
-// Contains says whether id votes.
+// Contains reports whether id votes.
 func (m Majority) Contains(id uint64) bool {
 	_, found := slices.BinarySearch(m, id)
 	return found
@@ -22,7 +22,7 @@ func (m Majority) without(ids []uint64) Majority {
 	return slices.DeleteFunc(slices.Clone(m), func(id uint64) bool { return slices.Contains(ids, id) })
 }
 
-// Reached is the largest number that a majority of voters is at or beyond.
+// Reached returns the largest number that a majority of voters is at or beyond.
 func (m Majority) Reached(at func(id uint64) uint64) uint64 {
 	n := len(m)
 	if n == 0 {
@@ -50,7 +50,7 @@ func insert(numbers []uint64, x uint64) []uint64 {
 	return numbers
 }
 
-// Vote is the result of the ballots cast so far.
+// Vote returns the result of the ballots cast so far.
 func (m Majority) Vote(ballot func(id uint64) Ballot) Result {
 	if len(m) == 0 {
 		return Won

@@ -1,6 +1,6 @@
 package quorum
 
-// Ballot is what one voter said.
+// Ballot is one voter's response.
 type Ballot uint8
 
 const (
@@ -9,7 +9,7 @@ const (
 	No
 )
 
-// Result is what a set of ballots amounts to.
+// Result is the outcome of a vote.
 type Result uint8
 
 const (

@@ -10,25 +10,24 @@ import (
 	"github.com/flotillakv/flotilla/raft/quorum"
 )
 
-// Checker knows what must hold across a group whatever happens, and keeps the
-// first breach it sees.
+// Checker checks a group's invariants, and keeps the first breach it sees.
 //
 //   - Election safety: a term has one leader.
 //   - State machine safety: an index is applied with one entry everywhere.
-//   - Committed is never lost: those without what was applied anywhere can elect
-//     nobody, at the moment it is applied and for ever after.
+//   - Committed is never lost: members that lack an applied entry cannot elect a leader,
+//     at the moment it is applied and for ever after.
 //   - Log order: a member applies without gaps, and its log is at or beyond what
 //     it has applied.
-//   - Leases: nobody is elected while another's lease runs, be it awake or asleep.
+//   - Leases: no leader is elected while another's lease runs, be it awake or asleep.
 //   - Term and commit index of a running node never fall, and a durable vote is
 //     not changed within its term.
-//   - Nobody is taken for forked.
+//   - No member reports a fork.
 type Checker struct {
 	leaders map[uint64]uint64         // term to leader
-	applied map[uint64]*eraftpb.Entry // by index, by whoever came first
+	applied map[uint64]*eraftpb.Entry // by index, as first applied
 	highest uint64                    // the largest applied index
 	next    map[uint64]uint64         // member to the index it applies next
-	seen    map[uint64]raft.Status    // member to what it was, in this life
+	seen    map[uint64]raft.Status    // member to its last status since its start
 	votes   map[uint64]eraftpb.HardState
 	voters  quorum.Joint // of the newest configuration applied anywhere
 	changed uint64       // the index it is of
@@ -41,7 +40,7 @@ type Checker struct {
 	Unpersisted bool
 }
 
-// NewChecker has seen nothing of a group with these voters.
+// NewChecker returns a checker for a new group with these voters.
 func NewChecker(voters []uint64) Checker {
 	return Checker{
 		leases:  newLeases(),
@@ -56,13 +55,13 @@ func (c *Checker) setVoters(conf eraftpb.ConfState, index uint64) {
 	c.voters, c.changed = quorum.Joint{Incoming: conf.Voters, Outgoing: conf.VotersOutgoing}, index
 }
 
-// Err is the first breach, nil if there was none.
+// Err returns the first breach, nil if there was none.
 func (c *Checker) Err() error { return c.err }
 
-// Applied is the largest index applied anywhere.
+// Applied returns the largest index applied anywhere.
 func (c *Checker) Applied() uint64 { return c.highest }
 
-// Leaderships is how many terms had a leader.
+// Leaderships returns how many terms had a leader.
 func (c *Checker) Leaderships() uint64 { return uint64(len(c.leaders)) }
 
 func (c *Checker) breach(format string, args ...any) {
@@ -71,7 +70,7 @@ func (c *Checker) breach(format string, args ...any) {
 	}
 }
 
-// OnReady looks at what a member was given to do.
+// OnReady checks a member's Ready.
 func (c *Checker) OnReady(m *Member, rd *raft.Ready) {
 	c.leases.onReady(m.ID, rd)
 	if rd.Snapshot != nil {
@@ -90,7 +89,7 @@ func (c *Checker) OnReady(m *Member, rd *raft.Ready) {
 	c.OnStep(m)
 }
 
-// OnStep looks at a member after anything happened to it.
+// OnStep checks a member after any input.
 func (c *Checker) OnStep(m *Member) {
 	now, before := m.Node.Status(), c.seen[m.ID]
 	if now.Term < before.Term || now.Committed < before.Committed {
@@ -116,14 +115,14 @@ func (c *Checker) OnStep(m *Member) {
 	}
 }
 
-// OnAnswer looks at what a member says to a message of another one.
+// OnAnswer checks the result of a member's Step.
 func (c *Checker) OnAnswer(m *Member, err error) {
 	if forked := new(raft.Forked); errors.As(err, &forked) {
 		c.breach("member %d: %v", m.ID, forked)
 	}
 }
 
-// OnSync looks at a disk after a write.
+// OnSync checks a disk after a write.
 func (c *Checker) OnSync(m *Member) {
 	before, now := c.votes[m.ID], m.Storage.hard
 	if now.Term < before.Term || (now.Term == before.Term && before.Vote != 0 && now.Vote != before.Vote) {
@@ -133,7 +132,7 @@ func (c *Checker) OnSync(m *Member) {
 	c.OnStep(m)
 }
 
-// OnApply looks at what a member applies.
+// OnApply checks the entries that a member applies.
 func (c *Checker) OnApply(m *Member, entries []*eraftpb.Entry) {
 	for _, e := range entries {
 		if next := c.next[m.ID]; next != 0 && e.Index != next {
@@ -155,16 +154,16 @@ func (c *Checker) OnApply(m *Member, entries []*eraftpb.Entry) {
 	}
 }
 
-// OnCrash forgets what held for the life that ended. In the next one entries
-// come again from where the data is.
+// OnCrash forgets a member's volatile state. After the restart, entries are delivered
+// again from its applied index.
 func (c *Checker) OnCrash(m *Member) {
 	delete(c.seen, m.ID)
 	c.leases.drop(m.ID)
 	c.next[m.ID] = m.applied + 1
 }
 
-// Durable looks at all disks: those that lack what was applied anywhere must not
-// be able to elect a leader, by the newest configuration that anybody has applied.
+// Durable checks that the members whose disks lack an applied entry cannot elect a
+// leader, under the newest applied configuration.
 func (c *Checker) Durable(members []*Member) {
 	for index := c.highest; index > InitialIndex; index-- {
 		e := c.applied[index]
@@ -182,7 +181,7 @@ func (c *Checker) Durable(members []*Member) {
 	}
 }
 
-// has says whether the member's disk has the entry, or something made of it.
+// has reports whether the member's disk has the entry, or something made of it.
 func (m *Member) has(index uint64, e *eraftpb.Entry) bool {
 	if index <= m.Storage.index {
 		return true // compacted, so it was applied
@@ -191,7 +190,7 @@ func (m *Member) has(index uint64, e *eraftpb.Entry) bool {
 	return err == nil && e != nil && term == e.Term
 }
 
-// Elected looks at everybody's lease when a leader may have been elected.
+// Elected checks all leases when a leader may have been elected.
 func (c *Checker) Elected(leader *Member, members []*Member) {
 	term := leader.Node.Term()
 	if leader.Node.Role() != raft.Leader || c.checked >= term {

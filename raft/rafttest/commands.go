@@ -136,7 +136,7 @@ func (s *story) command(t *testing.T, d *datadriven.TestData) {
 	}
 }
 
-// memberCommand is a command whose first word is a member.
+// memberCommand returns a command whose first word is a member.
 func (s *story) memberCommand(t *testing.T, d *datadriven.TestData, m *Member) {
 	t.Helper()
 	g := s.group
@@ -170,7 +170,7 @@ func (s *story) memberCommand(t *testing.T, d *datadriven.TestData, m *Member) {
 	}
 }
 
-// nodeCommand is a command to a running node.
+// nodeCommand returns a command to a running node.
 func (s *story) nodeCommand(t *testing.T, d *datadriven.TestData, m *Member) {
 	t.Helper()
 	g := s.group
@@ -464,7 +464,7 @@ func (s *story) member(t *testing.T, d *datadriven.TestData) *Member {
 	return nil
 }
 
-// words are the arguments without a value, but for the member and quiet.
+// words returns the arguments without a value, but for the member and quiet.
 func words(d *datadriven.TestData) (out []string) {
 	for i, a := range d.CmdArgs {
 		if len(a.Vals) == 0 && a.Key != "quiet" && (i > 0 || d.Cmd == "status") {

@@ -13,7 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/raft"
 )
 
-// A group's first log is empty and begins behind these, as that of a new region does.
+// A group's first log is empty and begins after these, as that of a new region does.
 const (
 	InitialIndex = 5
 	InitialTerm  = 5
@@ -66,7 +66,7 @@ func NewGroup(conf eraftpb.ConfState, seed uint64, tune func(*raft.Config)) (*Gr
 	return g, nil
 }
 
-// Member is the member with that id.
+// Member returns the member with that id.
 func (g *Group) Member(id uint64) *Member {
 	for _, m := range g.Members {
 		if m.ID == id {
@@ -212,8 +212,8 @@ func (g *Group) Crash(m *Member, unflushed uint64) {
 	g.Checker.OnCrash(m)
 }
 
-// SetBack ends a member and gives it the disk that was copied. The group has broken its
-// word with that, and the Checker has nothing more to say.
+// SetBack ends a member and gives it the disk that was copied. That breaks Raft's
+// assumptions, so it disables the Checker.
 func (g *Group) SetBack(m *Member) {
 	g.Crash(m, 0)
 	m.Storage, m.applied, m.confs = m.copied.Storage, m.copied.applied, m.copied.confs

@@ -7,14 +7,14 @@ import (
 	"github.com/flotillakv/flotilla/raft"
 )
 
-// leases knows which leaders would answer reads alone, in a world without clocks:
-// a lease certainly runs as long as no member has ticked a whole election time-out
-// since the round it counts from was sent. Members tick as unevenly as the weather
-// wants, so this is the least that every real clock would grant. Time that stands
-// still for one and rushes for another is what tikv#9737 (R16) was about.
+// leases knows which leaders would answer reads alone, in a world without clocks: a lease
+// certainly runs as long as no member has ticked a whole election time-out since the
+// round it counts from was sent. Members tick at arbitrary rates, so this is the least
+// that every real clock would grant. Time that stands still for one and rushes for
+// another is what tikv#9737 (R16) was about.
 type leases struct {
 	members []uint64       // that have ticked
-	ticks   map[uint64]int // by member, of all its lives
+	ticks   map[uint64]int // by member, across restarts
 	sent    map[uint64]map[uint64]map[uint64]int
 	held    map[uint64]map[uint64]int // by leader: the ticks when its lease began
 	length  int
@@ -59,7 +59,7 @@ func (l *leases) drop(id uint64) {
 	delete(l.held, id)
 }
 
-// runs says whether the lease of a leader runs for certain.
+// runs reports whether the lease of a leader runs for certain.
 func (l *leases) runs(id uint64) bool {
 	stamp := l.held[id]
 	if stamp == nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/flotillakv/flotilla/raft/confchange"
 )
 
-// Member is a node and what its caller owes it.
+// Member is a node with its pending writes and entries to apply.
 type Member struct {
 	ID      uint64
 	Node    *raft.Node // nil while it is down
@@ -20,7 +20,7 @@ type Member struct {
 	// applied only by Apply.
 	Slow bool
 
-	// UsedTerm is that of the next life.
+	// UsedTerm is Config.UsedTerm for the next restart.
 	UsedTerm uint64
 
 	config  raft.Config
@@ -104,7 +104,7 @@ func (m *Member) Sync(n int) (out []*eraftpb.Message) {
 	return out
 }
 
-// Apply applies everything given out and returns it.
+// Apply applies everything delivered and returns it.
 func (m *Member) Apply() ([]*eraftpb.Entry, error) {
 	entries := m.apply
 	m.apply = nil
@@ -140,7 +140,7 @@ func (m *Member) switchConf(e *eraftpb.Entry) error {
 	return nil
 }
 
-// confAt is the configuration as of an applied index.
+// confAt returns the configuration as of an applied index.
 func (m *Member) confAt(index uint64) eraftpb.ConfState {
 	at := len(m.confs) - 1
 	for at > 0 && m.confs[at].index > index {
@@ -149,7 +149,7 @@ func (m *Member) confAt(index uint64) eraftpb.ConfState {
 	return m.confs[at].conf
 }
 
-// Conf is the configuration that belongs to the applied data.
+// Conf returns the configuration that belongs to the applied data.
 func (m *Member) Conf() eraftpb.ConfState { return m.Storage.conf }
 
 // Crash ends the node; what was not durable is gone, and of the data the last
@@ -170,7 +170,7 @@ func (m *Member) Copy() {
 	m.copied = &Member{Storage: &storage, applied: m.applied, confs: slices.Clone(m.confs)}
 }
 
-// Restart begins a new life from what is durable.
+// Restart starts the node again from its durable state.
 func (m *Member) Restart() error {
 	if m.Node != nil {
 		return errors.Errorf("member %d is running", m.ID)
@@ -180,8 +180,8 @@ func (m *Member) Restart() error {
 	return m.start()
 }
 
-// Applied is how far the data is.
+// Applied returns how far the data is.
 func (m *Member) Applied() uint64 { return m.applied }
 
-// Ahead is how far the data is ahead of the log on disk.
+// Ahead returns how far the data is ahead of the log on disk.
 func (m *Member) Ahead() uint64 { return m.applied - min(m.applied, m.Storage.last()) }

@@ -22,8 +22,8 @@ type Storage struct {
 	Fail error
 }
 
-// NewStorage is the storage of a group's first start: an empty log that begins
-// behind index and term.
+// NewStorage returns the storage of a group's first start: an empty log that begins after
+// index and term.
 func NewStorage(conf eraftpb.ConfState, index, term uint64) *Storage {
 	return &Storage{
 		hard: eraftpb.HardState{Term: term, Commit: index}, conf: conf, index: index, term: term,
@@ -121,7 +121,7 @@ func (s *Storage) Compact(index uint64) error {
 	return nil
 }
 
-// MakeSnapshot makes a snapshot for those who ask: of the data applied up to index.
+// MakeSnapshot makes a snapshot of the data applied up to index.
 func (s *Storage) MakeSnapshot(index uint64) error {
 	term, err := s.Term(index)
 	if err != nil {

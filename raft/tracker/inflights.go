@@ -23,7 +23,7 @@ func NewInflights(count int, bytes uint64) Inflights {
 	return Inflights{maxCount: count, maxBytes: bytes}
 }
 
-// Full says whether another append has to wait.
+// Full reports whether another append has to wait.
 func (in *Inflights) Full() bool {
 	return in.count >= in.maxCount || (in.maxBytes > 0 && in.bytes >= in.maxBytes)
 }
@@ -60,6 +60,6 @@ func (in *Inflights) Reset() {
 	in.ring, in.start, in.count, in.bytes = nil, 0, 0, 0
 }
 
-// Count is the number of appends on their way, Bytes their size.
+// Count returns the number of appends on their way, Bytes their size.
 func (in *Inflights) Count() int    { return in.count }
 func (in *Inflights) Bytes() uint64 { return in.bytes }

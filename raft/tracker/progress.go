@@ -12,7 +12,7 @@ const (
 	// Replicate: they agree up to Match. Appends follow each other without
 	// waiting, as far as the window allows.
 	Replicate
-	// Snapshot: what the member needs is no longer in the log. Nothing is sent
+	// Snapshot: the entries that the member needs are no longer in the log. Nothing is sent
 	// until the snapshot has arrived or failed.
 	Snapshot
 )
@@ -87,15 +87,14 @@ func (p *Progress) become(s State) {
 	p.Inflights.Reset()
 }
 
-// BecomeProbe starts over behind what is known to match, or behind the snapshot
-// that is known to have arrived.
+// BecomeProbe starts probing after Match, or after a snapshot that has arrived.
 func (p *Progress) BecomeProbe() {
 	next := max(p.Match, p.PendingSnapshot) + 1
 	p.become(Probe)
 	p.Next = next
 }
 
-// BecomeReplicate goes on behind what is known to match.
+// BecomeReplicate resumes replication after Match.
 func (p *Progress) BecomeReplicate() {
 	p.become(Replicate)
 	p.Next = p.Match + 1
@@ -107,7 +106,7 @@ func (p *Progress) BecomeSnapshot(index uint64) {
 	p.PendingSnapshot = index
 }
 
-// Paused says that nothing may be sent to the member now.
+// Paused reports whether nothing may be sent to the member now.
 func (p *Progress) Paused() bool {
 	switch p.State {
 	case Probe:
@@ -119,7 +118,7 @@ func (p *Progress) Paused() bool {
 	}
 }
 
-// OnlyEmpty says that the append which may be sent now must have no entries: it
+// OnlyEmpty reports whether the append which may be sent now must have no entries: it
 // only asks whether others were lost.
 func (p *Progress) OnlyEmpty() bool {
 	switch p.State {
@@ -145,8 +144,8 @@ func (p *Progress) Sent(last, bytes, tick uint64) {
 	}
 }
 
-// Accepted records that the member has everything up to index, durably. It
-// returns whether that was news.
+// Accepted records that the member has everything up to index, durably. It reports
+// whether Match advanced.
 func (p *Progress) Accepted(index, tick uint64) bool {
 	p.Inflights.Free(index)
 	p.Retrying = false
@@ -198,10 +197,9 @@ func (p *Progress) SnapshotFailed() {
 	p.BecomeProbe()
 }
 
-// Overdue says that the member lives, lacks something, and has not moved for
-// patience ticks: whatever was sent last may be lost. It then allows one more
-// append, which in Probe is an empty one: if the member is slow and not cut off,
-// more of the same would not help it.
+// Overdue is called for a live member that lags. After patience ticks without progress,
+// the last append may be lost. It then allows one more append, which in Probe is an empty
+// one: if the member is slow and not cut off, more of the same would not help it.
 func (p *Progress) Overdue(tick, patience uint64) bool {
 	if tick-p.QuietSince < patience<<p.Failures {
 		return false

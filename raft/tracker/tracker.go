@@ -8,23 +8,23 @@ import (
 	"github.com/flotillakv/flotilla/raft/quorum"
 )
 
-// Config is who belongs to a group. All sets are sorted.
+// Config is the membership of a group. All sets are sorted.
 //
-// INVARIANT: Learners and Voters are disjoint. LearnersNext are outgoing voters
-// that become learners when the change under way ends; outside a change there
-// are none, and AutoLeave is false.
+// INVARIANT: Learners and Voters are disjoint. LearnersNext are outgoing voters that
+// become learners when the change in progress ends; outside a change there are none, and
+// AutoLeave is false.
 type Config struct {
 	Voters       quorum.Joint
 	Learners     []uint64
 	LearnersNext []uint64
-	// AutoLeave: the leader ends the change under way by itself once it is committed.
+	// AutoLeave: the leader ends the change in progress by itself once it is committed.
 	AutoLeave bool
 }
 
-// Joint says whether a configuration change is under way.
+// Joint reports whether a configuration change is in progress.
 func (c *Config) Joint() bool { return len(c.Voters.Outgoing) > 0 }
 
-// ConfState is the configuration as it is stored.
+// ConfState returns the configuration as it is stored.
 func (c *Config) ConfState() eraftpb.ConfState {
 	return eraftpb.ConfState{
 		Voters:         slices.Clone(c.Voters.Incoming),
@@ -36,7 +36,7 @@ func (c *Config) ConfState() eraftpb.ConfState {
 }
 
 // Tracker is the configuration and, between Follow and Forget, the progress of every
-// member. Most nodes are followers, who have no use for it.
+// member. Most nodes are followers, which have no use for it.
 type Tracker struct {
 	Config
 	members []*Progress // sorted by id
@@ -61,11 +61,11 @@ func (t *Tracker) Follow(next, tick uint64) {
 // Forget leaves only the configuration.
 func (t *Tracker) Forget() { t.members = nil }
 
-// Members are all members that are followed, sorted by id. The caller must not change
+// Members returns all members that are followed, sorted by id. The caller must not change
 // the slice.
 func (t *Tracker) Members() []*Progress { return t.members }
 
-// Get is the progress of a member, nil if id is none or nobody is followed.
+// Get returns a member's progress, or nil if id is not a member or progress is not tracked.
 func (t *Tracker) Get(id uint64) *Progress {
 	// Groups are small; a scan beats a search.
 	for _, p := range t.members {
@@ -106,14 +106,14 @@ func (t *Tracker) follow(next, tick uint64) {
 	t.members = members
 }
 
-// forced is how a group decides that has lost its quorum for good.
+// forced holds the voters of a group that has lost its quorum permanently.
 type forced struct {
 	lost     []uint64     // members that will never answer
 	deciders quorum.Joint // the other voters
 }
 
-// Force lets no quorum wait for the lost members any more, as long as one of them is
-// a voter. Nobody lost: every voter counts again.
+// Force lets no quorum wait for the lost members any more, as long as one of them is a
+// voter. With an empty list every voter counts again.
 func (t *Tracker) Force(lost []uint64) {
 	t.forced = nil
 	if slices.ContainsFunc(lost, t.Voters.Contains) {
@@ -121,7 +121,7 @@ func (t *Tracker) Force(lost []uint64) {
 	}
 }
 
-// Lost are the members that no quorum waits for; nil unless the group is forced.
+// Lost returns the members that no quorum waits for; nil unless the group is forced.
 func (t *Tracker) Lost() []uint64 {
 	if t.forced == nil {
 		return nil
@@ -129,7 +129,7 @@ func (t *Tracker) Lost() []uint64 {
 	return t.forced.lost
 }
 
-// deciders are the voters that quorums are made of.
+// deciders returns the voters that quorums are made of.
 func (t *Tracker) deciders() quorum.Joint {
 	if t.forced == nil {
 		return t.Voters
@@ -137,24 +137,25 @@ func (t *Tracker) deciders() quorum.Joint {
 	return t.forced.deciders
 }
 
-// Committed is the last index that a quorum has durably.
+// Committed returns the last index that a quorum has durably.
 func (t *Tracker) Committed() uint64 {
 	return t.deciders().Reached(func(id uint64) uint64 { return t.Get(id).Match })
 }
 
-// Confirmed is the newest heartbeat round that a quorum has answered.
+// Confirmed returns the newest heartbeat round that a quorum has answered.
 func (t *Tracker) Confirmed() uint64 {
 	return t.deciders().Reached(func(id uint64) uint64 { return t.Get(id).Round })
 }
 
-// ActiveTick is the latest tick since which a quorum has been heard.
+// ActiveTick returns the latest tick since which a quorum has been heard.
 func (t *Tracker) ActiveTick() uint64 {
 	return t.deciders().Reached(func(id uint64) uint64 { return t.Get(id).ActiveTick })
 }
 
-// Cast records a ballot, the first one of each member only, and returns the result so far.
-// Ballots of members that do not vote are kept and not counted. A forced group elects
-// by all who are left: any of them may have the only copy of something committed.
+// Cast records a ballot, the first one of each member only, and returns the result so
+// far. Ballots of members that do not vote are kept and not counted. A forced group
+// elects by all surviving voters: any of them may have the only copy of something
+// committed.
 func (t *Tracker) Cast(id uint64, yes bool) quorum.Result {
 	if p := t.Get(id); p != nil && p.Ballot == quorum.Open {
 		p.Ballot = quorum.No

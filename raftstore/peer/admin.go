@@ -10,8 +10,8 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// onProposeAdmin begins an administrative command. Whoever asked is answered when
-// it has been applied, or at once when it cannot begin.
+// onProposeAdmin begins an administrative command. The request is answered when it has
+// been applied, or at once when it cannot begin.
 func (p *Peer) onProposeAdmin(m *ProposeAdmin, out *Output) {
 	if err := p.beginAdmin(m, out); err != nil {
 		out.Counters.Refused++
@@ -19,7 +19,7 @@ func (p *Peer) onProposeAdmin(m *ProposeAdmin, out *Output) {
 	}
 }
 
-// beginAdmin either sees to it that m is answered, or returns why not.
+// beginAdmin starts the command. If it returns an error, the caller must answer m.
 func (p *Peer) beginAdmin(m *ProposeAdmin, out *Output) error {
 	if err := p.admitAdmin(m); err != nil {
 		return err
@@ -37,8 +37,8 @@ func (p *Peer) beginAdmin(m *ProposeAdmin, out *Output) error {
 	return &region.Refused{Region: p.region.Id, Why: m.Command.GetCmdType().String() + " is not known here", Final: true}
 }
 
-// admitAdmin says whether an administrative command may be proposed now: which
-// numbers of the epoch count depends on the command.
+// admitAdmin returns an error if the command cannot be proposed now. The command's type
+// decides which counters of the epoch must match.
 func (p *Peer) admitAdmin(m *ProposeAdmin) error {
 	now := region.EpochOf(p.region)
 	ref := m.Ref
@@ -56,9 +56,9 @@ func (p *Peer) admitAdmin(m *ProposeAdmin) error {
 	return nil
 }
 
-// proposeAdmin puts an administrative command into the log, made for the region
-// as it is. reply, unless nil, is answered when it has been applied. On an error
-// nothing happened, and nobody is answered.
+// proposeAdmin puts an administrative command into the log, made for the region as it is.
+// reply, unless nil, is answered when it has been applied. On an error nothing happened,
+// and reply is not called.
 func (p *Peer) proposeAdmin(command *raft_cmdpb.AdminRequest, reply apply.Reply) (index uint64, err error) {
 	data, err := apply.EncodeAdmin(region.EpochOf(p.region), command)
 	if err != nil {
@@ -72,8 +72,8 @@ func (p *Peer) proposeAdmin(command *raft_cmdpb.AdminRequest, reply apply.Reply)
 	return index, nil
 }
 
-// replaceRegion takes a new descriptor: from here on this is the region, for
-// everybody. The scheduler is told at once.
+// replaceRegion adopts a new descriptor and passes it to the store. A leader also reports
+// it to the scheduler at once.
 func (p *Peer) replaceRegion(now *metapb.Region, out *Output) {
 	out.Lifecycle = append(out.Lifecycle, &Replaced{Was: p.region, Now: now})
 	p.takeRegion(now)

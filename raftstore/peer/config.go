@@ -2,8 +2,8 @@ package peer
 
 import "time"
 
-// Config is what the peers of a store have in common. raftstore.Config derives
-// and validates it.
+// Config holds the settings that all peers of a store share. raftstore.Config derives and
+// validates it.
 type Config struct {
 	HeartbeatTicks      int
 	ElectionTicks       int
@@ -17,26 +17,26 @@ type Config struct {
 
 	MergedEntryBytes int // waiting commands share an entry up to here
 	MergedEntryOps   int
-	InflightEntries  int // entries of ours under way; further commands wait, and share the next one
-	InflightReads    int // read index rounds under way; further reads wait, and share the next one
+	InflightEntries  int // proposed entries in flight; further commands wait, and share the next one
+	InflightReads    int // read index rounds in progress; further reads wait, and share the next one
 
-	HibernateTicks int // without anything to do, until a region sleeps; 0: it does not
+	HibernateTicks int // idle ticks before a region hibernates; 0 means never
 
-	MergeBytes uint64 // of the log may travel with a merge
+	MergeBytes uint64 // limit of the entries that a CommitMerge carries
 
-	LogGCTicks           int    // between two looks at the log
+	LogGCTicks           int    // between checks for log compaction
 	LogGCEntries         uint64 // entries worth a compaction
 	LogGCMaxEntries      uint64 // kept for a replica that is behind
 	LogGCMaxBytes        int64  // the same
 	RegionHeartbeatTicks int
 	DownPeerTicks        uint64 // silence after which a replica is reported as down
-	NewcomerTicks        uint64 // silence after which a peer without a region is given up
+	NewcomerTicks        uint64 // silence after which a peer without a region is dropped
 	StaleTicks           uint64 // silence after which a peer asks whether it is still needed
 	TickInterval         time.Duration
 
-	CheckTicks int // after which a check of whether replicas hold the same ends with what is known
+	CheckTicks int // time limit of a consistency check
 
-	SplitCheckTicks int    // between two looks at the size of the region
+	SplitCheckTicks int    // between checks of the region's size
 	RegionMaxBytes  uint64 // a region that may hold more is measured
 	RegionMaxKeys   uint64
 }

@@ -13,45 +13,43 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Do the replicas of a region hold the same? A check, from the wish to the verdict:
+// A consistency check compares the rows of a region's replicas:
 //
 //  1. The store asks the leader (CheckConsistency), which proposes ComputeHash.
 //  2. Every replica takes a view as of that entry and has it hashed in the background
 //     (Hashed). A row that cannot be read makes a hash that equals none.
-//  3. Each tells the leader (HashReport). Reports to a leader that has not asked, and of
-//     another entry than the one it asked about, count for nothing.
-//  4. As soon as a quorum of the voters has reported the same the leader proposes it
-//     (VerifyHash); when all have and none has a quorum, that.
-//  5. A replica that holds something else than a quorum goes out of service (markDamaged),
-//     is reported, and is replaced by one that a snapshot makes. If that is the leader, it
-//     serves nobody from 4 on and hands leadership to one of the quorum. Without a quorum
-//     nobody goes: the region says that it is inconsistent.
+//  3. Each replica sends a HashReport. The leader ignores reports that it has not asked for.
+//  4. When a quorum of voters has reported one hash, the leader proposes it (VerifyHash).
+//     If all have reported and no hash has a quorum, it proposes an empty hash.
+//  5. A replica that differs from the quorum stops serving (markDamaged), is reported as
+//     quarantined, and is replaced. A leader that differs stops at step 4 and transfers
+//     leadership to a member of the quorum. Without a quorum all replicas stay, and the
+//     region is reported as inconsistent.
 //
-// A region that has changed in between is not judged: so the quorum of 4 is one of those
-// who are members in 5, and goes on without the others. Whatever is lost on
-// the way, by a crash or with a leader, ends the check without a verdict, and the next
-// one finds the same. A crash that has entries applied again has them hashed again.
+// A change of the region cancels the check, so the quorum of step 4 is still one in step
+// 5. A crash or a leader change may also end the check without a verdict; the next check
+// finds the same difference. Entries that are applied again after a crash are hashed
+// again.
 
-// DamageMark is the region's mark in the log store that says why its replica, whose
-// rows are wrong, is out of service.
+// DamageMark is the log store mark that records why a replica's rows are wrong.
 const DamageMark byte = 5
 
-// HashReportType is the type of the message that tells a leader what a replica holds:
+// HashReportType is the type of the message that reports a replica's hash to its leader:
 // the index is the entry's, the hash is the message's extra context. Index 0 asks for a
 // check.
 const HashReportType raft_serverpb.ExtraMessageType = 1001
 
-// CheckConsistency asks a leader to have the replicas compared, unless that is under way.
+// CheckConsistency asks a leader to have the replicas compared, unless that is in progress.
 type CheckConsistency struct{}
 
-// Hashed: the rows of this replica as of an entry have this hash; none if they cannot
+// Hashed carries the hash of this replica's rows at Index. Hash is empty if they cannot
 // be read.
 type Hashed struct {
 	Index uint64
 	Hash  []byte
 }
 
-// HashReport is what another replica has found.
+// HashReport carries another replica's hash.
 type HashReport struct {
 	Peer, Index uint64
 	Hash        []byte
@@ -65,7 +63,7 @@ func (*HashReport) peerMsg()      {}
 type Checked struct {
 	Region  uint64
 	Verdict Verdict
-	Found   string // who holds what
+	Found   string // the hash of each store
 }
 
 // Verdict of a check.
@@ -73,19 +71,19 @@ type Verdict uint8
 
 // The verdicts.
 const (
-	CheckUndone   Verdict = iota // it came to nothing
+	CheckUndone   Verdict = iota // the check ended without a verdict
 	HoldsTheSame                 // as a quorum
-	HoldsAnother                 // than a quorum: this replica goes out of service
+	HoldsAnother                 // than a quorum: this replica is quarantined
 	NobodyIsRight                // no quorum holds the same
 )
 
-// consistency is what a peer remembers of a check; nil when there is none.
+// consistency is a peer's state of a check.
 type consistency struct {
-	index   uint64 // as of which the next two are
+	index   uint64 // the entry that own and verdict refer to
 	own     *HashReport
 	verdict []byte
 
-	said  int // how often the leader was told of own
+	said  int // how often own was sent to the leader
 	ticks int // since then, or, at the leader, since it asked
 
 	since uint64 // rows as of earlier entries were replaced by a snapshot
@@ -96,7 +94,7 @@ type consistency struct {
 	reports []*HashReport
 }
 
-// consistencyAt is what is known as of an index, nil if that is of no interest any more.
+// consistencyAt returns the state of the check at index, or nil if that check is obsolete.
 func (p *Peer) consistencyAt(index uint64) *consistency {
 	if p.consistency == nil {
 		p.consistency = &consistency{}
@@ -133,14 +131,14 @@ func (p *Peer) onCheckConsistency(out *Output) {
 	p.consistency.asked, p.consistency.of, p.consistency.ticks = index, p.region, 0
 }
 
-// checks says that this leader's check is under way.
+// checks reports whether this leader's check is in progress.
 func (p *Peer) checks() bool { return p.consistency != nil && p.consistency.asked != 0 }
 
-// reportTimes is how often a replica tells what it holds, an election time-out apart,
-// until it hears the verdict: messages may be lost.
+// reportTimes is how often a replica sends its hash, an election time-out apart, until it
+// receives the verdict: messages may be lost.
 const reportTimes = 5
 
-// tickCheck goes on with what is known of a check.
+// tickCheck repeats a replica's report and enforces the leader's time limit.
 func (p *Peer) tickCheck(out *Output) {
 	c := p.consistency
 	if c == nil {
@@ -158,7 +156,7 @@ func (p *Peer) tickCheck(out *Output) {
 	}
 }
 
-// reportHash tells it what this replica holds.
+// reportHash sends this replica's hash to the leader.
 func (p *Peer) reportHash(out *Output) {
 	c, leader := p.consistency, region.PeerByID(p.region, p.raft.Leader())
 	c.said, c.ticks = c.said+1, 0
@@ -183,8 +181,8 @@ func (p *Peer) checked(v Verdict, found string, out *Output) {
 	out.Checked = append(out.Checked, Checked{Region: p.region.Id, Verdict: v, Found: found})
 }
 
-// onHashed takes in what this replica holds, and tells the leader (3). One that was
-// judged already has no say.
+// onHashed records this replica's hash and reports it (3). A replica that is known to be
+// damaged reports an empty hash.
 func (p *Peer) onHashed(m *Hashed, out *Output) {
 	c := p.consistencyAt(m.Index)
 	if c == nil {
@@ -256,8 +254,8 @@ func (p *Peer) judge(last bool, out *Output) {
 	}
 }
 
-// heldBy is the hash that so many have reported, nil if there is none. Rows that
-// cannot be read are not the same as any others.
+// heldBy returns the hash that quorum replicas have reported, nil if there is none. Rows
+// that cannot be read are not the same as any others.
 func (c *consistency) heldBy(quorum int) []byte {
 	for _, r := range c.reports {
 		if len(r.Hash) > 0 && len(c.holders(r.Hash)) >= quorum {
@@ -276,12 +274,12 @@ func (c *consistency) holders(hash []byte) (peers []*metapb.Peer) {
 	return peers
 }
 
-// differ says whether not all that was reported is the same.
+// differ reports whether the reports disagree.
 func (c *consistency) differ() bool {
 	return len(c.reports) > 0 && (len(c.reports[0].Hash) == 0 || len(c.holders(c.reports[0].Hash)) < len(c.reports))
 }
 
-// found says who has reported what.
+// found describes each store's hash.
 func (p *Peer) found() string {
 	var found []string
 	for _, r := range p.consistency.reports {
@@ -294,7 +292,7 @@ func (p *Peer) found() string {
 	return fmt.Sprintf("as of entry %d, %s", p.consistency.asked, strings.Join(found, ", "))
 }
 
-// onHashVerified hears the verdict (5).
+// onHashVerified handles the verdict (5).
 func (p *Peer) onHashVerified(v *apply.HashVerified, out *Output) {
 	if p.fault.reason != "" {
 		return
@@ -310,7 +308,7 @@ func (p *Peer) onHashVerified(v *apply.HashVerified, out *Output) {
 	}
 }
 
-// compare holds what this replica has against the verdict, once both are known.
+// compare checks this replica's hash against the verdict, once both are known.
 func (p *Peer) compare(out *Output) {
 	c := p.consistency
 	if c.own == nil || c.verdict == nil {
@@ -327,16 +325,16 @@ func (p *Peer) compare(out *Output) {
 	p.markDamaged(fmt.Sprintf("as of entry %d, a quorum holds %x", c.index, c.verdict[:min(4, len(c.verdict))]), p.region.Peers, out)
 }
 
-// RowsDiffer is why a replica goes out of service that does not hold what a quorum does.
+// RowsDiffer reports that a replica's rows differ from a quorum's.
 type RowsDiffer struct{ Found string }
 
 func (e *RowsDiffer) Error() string {
 	return "its rows are not those of the other replicas: " + e.Found
 }
 
-// markDamaged takes this peer out of service because its rows are not those that a quorum
-// holds. Its log is right, so it goes on keeping that, votes and applies; but it serves
-// nobody, and hands leadership on whenever it has it.
+// markDamaged stops this peer from serving, because its rows differ from a quorum's. Its
+// log is intact, so it stays active: it replicates, votes and applies. It transfers
+// leadership whenever it leads.
 func (p *Peer) markDamaged(why string, preferred []*metapb.Peer, out *Output) {
 	if p.damaged != "" || p.fault.reason != "" {
 		return
@@ -355,7 +353,7 @@ func (p *Peer) markDamaged(why string, preferred []*metapb.Peer, out *Output) {
 	p.yieldLeadership(preferred)
 }
 
-// yieldLeadership gives leadership away, if this peer has it: to one of the heirs if possible.
+// yieldLeadership starts a transfer if this peer leads, to a preferred peer if possible.
 func (p *Peer) yieldLeadership(preferred []*metapb.Peer) {
 	if !p.leads() || p.transferring() {
 		return
@@ -364,18 +362,18 @@ func (p *Peer) yieldLeadership(preferred []*metapb.Peer) {
 	if to == 0 {
 		to = p.bestOf(p.region.Peers)
 	}
-	_ = p.raft.TransferLeader(to) // refused: the next tick tries again
+	_ = p.raft.TransferLeader(to) // rejected: the next tick tries again
 }
 
-// nextSuccessor is another member in every term: should there be more whose rows are wrong,
-// they do not hand leadership to each other for ever.
+// nextSuccessor picks a different member in each term, so that two damaged replicas do
+// not pass leadership back and forth forever.
 func (p *Peer) nextSuccessor() []*metapb.Peer {
 	at := p.role.Term % uint64(len(p.region.Peers))
 	return p.region.Peers[at : at+1]
 }
 
-// clearDamage follows a snapshot that has replaced the rows: what was known of them is of
-// no interest, and a peer whose rows were wrong is in service again.
+// clearDamage is called after a snapshot has replaced the rows. It discards earlier
+// hashes and lets a damaged peer serve again.
 func (p *Peer) clearDamage(since uint64, out *Output) {
 	p.consistency = &consistency{since: since}
 	if p.damaged != "" {

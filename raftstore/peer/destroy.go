@@ -7,27 +7,26 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// How a peer that has been removed goes:
+// Removal of a replica:
 //
-//  1. The leader applies the change. It owes the peer a word, but may not give it yet:
-//     if it lost power now, with its commit index, the group would go on by the old
-//     configuration, and might need the peer to elect anybody (S16).
-//  2. It has another entry committed. Whoever acknowledges that one has made durable
-//     that the change is committed, and after a crash applies it before he votes by
-//     it. A quorum of those who stay has: nobody needs the peer any more.
-//  3. The leader says so (Tombstone), a few times. A peer that did not hear it asks the
-//     scheduler after long silence who leads the region, and that leader.
-//  4. A peer that has applied all that is committed of its log, since that may concern
-//     other regions (reprieve.go), answers whoever waits and has itself destroyed
-//     (apply/destroy.go, raftstore/destroy.go). One that can apply nothing more
-//     (quarantine.go) does not wait for it.
+//  1. The leader applies the membership change, but must not notify the removed peer yet.
+//     A power cut could lose the leader's commit index; the group would then use the old
+//     configuration and might need the peer's vote (S16 in tests/proof.md).
+//  2. The leader commits another entry. A member that acknowledges it has durably
+//     recorded the change as committed, and after a crash applies the change before it
+//     counts votes. Once a quorum of the remaining members has, the peer is not needed.
+//  3. The leader sends a Tombstone, a few times. A peer that misses them all asks the
+//     scheduler for the region's leader after a long silence, and then asks that leader.
+//  4. The peer first applies all its committed entries, because they may affect other
+//     regions (pending_split.go). Then it answers waiting requests and has its data
+//     destroyed (apply/destroy.go). A halted peer (quarantine.go) does not wait.
 //
-// A peer that applies its own removal does nothing about it. It is no voter in its
-// own eyes and so does not campaign, and it still votes for those who ask.
+// A peer that applies its own removal takes no action. It no longer campaigns, but it
+// still answers vote requests.
 
-// Tombstone tells a peer that the region of that epoch goes on without it.
-// TakenOver: no region goes on, it has become part of another one. From says so, and can
-// be asked; nil if nobody can. Agreed answers what was asked.
+// Tombstone reports that the region at Epoch no longer needs this peer or, with
+// TakenOver, that the region was merged into another. From is the sender, which the peer
+// may query; it can be nil. Agreed answers such a query.
 type Tombstone struct {
 	Epoch     region.Epoch
 	TakenOver bool
@@ -35,8 +34,8 @@ type Tombstone struct {
 	Agreed    Agreed
 }
 
-// Stranger: a peer that is no member, and whose configuration is older than ours,
-// has shown itself. It asks about an entry of its log, unless that is 0.
+// Stranger reports a message from a peer that is not a member and has an older
+// configuration. About is the log index that the peer queries, or 0.
 type Stranger struct {
 	Peer  *metapb.Peer
 	About uint64
@@ -45,12 +44,12 @@ type Stranger struct {
 func (Tombstone) peerMsg() {}
 func (Stranger) peerMsg()  {}
 
-// notices are what a leader owes to peers that are no members any more.
+// notices are the tombstones that a leader owes to removed peers.
 type notices struct {
 	owed []notice
 
-	// known is an index: when it is committed, a quorum has the newest change of
-	// members durable as committed.
+	// known is an index whose commit proves that a quorum has durably recorded the latest
+	// membership change as committed.
 	known uint64
 }
 
@@ -58,11 +57,11 @@ type notice struct {
 	peer  *metapb.Peer
 	about uint64 // the entry that it asks about; 0: none
 	said  int
-	ticks int // until it is said again
+	ticks int // until it is sent again
 }
 
-// A farewell is said that often, a heartbeat apart; more than maxNotices at a time
-// are left to the peers' own questions.
+// A notice is sent noticeTimes times, a heartbeat apart. Beyond maxNotices, removed peers
+// have to ask.
 const (
 	noticeTimes = 5
 	maxNotices  = 16
@@ -82,7 +81,7 @@ func (f *notices) owe(to *metapb.Peer, about uint64) {
 	}
 }
 
-// onMembersChanged notes whom the change has left out.
+// onMembersChanged queues a notice for each peer that the change removed.
 func (f *notices) onMembersChanged(was, now *metapb.Region, last uint64) {
 	f.known = last + 1
 	for _, p := range was.Peers {
@@ -92,11 +91,11 @@ func (f *notices) onMembersChanged(was, now *metapb.Region, last uint64) {
 	}
 }
 
-// onLeading begins anew: this leader's first entry, the last of its log, tells
-// everybody what was committed before.
+// onLeading resets the notices. The new leader's first entry, at index last, spreads all
+// earlier commits.
 func (f *notices) onLeading(last uint64) { *f = notices{known: last} }
 
-// sendNotices tells those who may be told, and has an entry committed if that takes one.
+// sendNotices sends the tombstones that are due, or first proposes the entry of step 2.
 func (p *Peer) sendNotices(out *Output) {
 	f := &p.notices
 	if len(f.owed) == 0 || !p.leads() {
@@ -104,7 +103,7 @@ func (p *Peer) sendNotices(out *Output) {
 	}
 	if p.raft.Committed() < f.known {
 		if p.raft.Status().LastIndex < f.known {
-			_, _, _ = p.raft.Propose(nil, nil) // refused: the next tick tries again
+			_, _, _ = p.raft.Propose(nil, nil) // rejected: the next tick tries again
 		}
 		return
 	}
@@ -127,7 +126,8 @@ func (p *Peer) sendNotices(out *Output) {
 	f.owed = kept
 }
 
-// tickSilence counts a tick of silence, and has the scheduler asked when it lasts.
+// tickSilence counts a tick of silence, and asks the scheduler for the leader every
+// StaleTicks.
 func (p *Peer) tickSilence(out *Output) {
 	if p.pendingSplit != nil {
 		p.pendingSplit.ticks++
@@ -146,8 +146,8 @@ func (p *Peer) tickSilence(out *Output) {
 	}
 }
 
-// torn is the region that a snapshot was to make of this one, and cannot; nil when
-// the rows are those of the region.
+// torn returns the descriptor of a snapshot whose installation failed, or nil if there is
+// none.
 func (p *Peer) torn() *metapb.Region {
 	if p.fault.halted && p.snapshots.installing() {
 		return p.snapshots.install.snapshot.Region
@@ -161,7 +161,7 @@ func (p *Peer) onStranger(m Stranger) {
 	}
 }
 
-// onTombstone begins the end of this peer.
+// onTombstone removes this peer, if that is safe (step 4).
 func (p *Peer) onTombstone(m Tombstone, out *Output) {
 	now := region.EpochOf(p.region)
 	member := region.PeerByID(p.region, p.self.Id) != nil
@@ -172,11 +172,11 @@ func (p *Peer) onTombstone(m Tombstone, out *Output) {
 		out.Lifecycle = append(out.Lifecycle, &Unwanted{Region: p.region.Id, Peer: p.self.Id})
 		return
 	case !m.TakenOver && (m.Epoch.ConfVer < now.ConfVer || m.Epoch.ConfVer == now.ConfVer && member):
-		return // about an earlier life of the configuration
+		return // the tombstone is stale
 	case !m.TakenOver && !p.fault.halted && p.awaitsSplit(m, out):
 		return
 	case p.appliedIndex < p.raft.Committed() && !p.fault.halted:
-		return // what is left may make or end other regions; it will be said again
+		return // unapplied entries may create or end other regions; the tombstone will recur
 	}
 	p.become(removed)
 	p.leaveGroup(out)
@@ -186,8 +186,8 @@ func (p *Peer) onTombstone(m Tombstone, out *Output) {
 	p.maybeDestroy(out)
 }
 
-// maybeDestroy asks for the end once nothing of this peer is with apply, and no snapshot
-// that a crash would bring back.
+// maybeDestroy asks apply to destroy the replica once no apply task is pending and a
+// crash cannot bring a snapshot back.
 func (p *Peer) maybeDestroy(out *Output) {
 	torn := p.torn()
 	if p.snapshots.install != nil && torn == nil {

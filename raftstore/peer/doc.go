@@ -1,21 +1,24 @@
-// Package peer is what one replica of one region does: a deterministic step
-// machine over raft.Node.
+// Package peer implements one replica of one region as a deterministic step machine over
+// a [Raft].
 //
-// Start with Peer, Msg and Output. The owner (a raft worker of package
-// raftstore) hands messages to Handle and, once a round, asks Output for
-// everything the peer wants done:
+// Start with Peer, Msg and Output. The owner, a raft worker of package raftstore, passes
+// messages to Handle and calls Output once a round to collect their effects:
 //
-//	Msg ── Handle ──> raft.Node ── Output ──> log group            written and synced as one, for all regions
+//	Msg ── Handle ──>   Raft    ── Output ──> log group            written and synced as one, for all regions
 //	                                          Messages             may leave now
 //	                                          AfterSync            vouch for what the group makes durable
-//	                                          Apply                committed entries, with those who wait for them
+//	                                          Apply                committed entries, with their replies
 //	                                          Tasks                background work
 //
-// Message is a closed set of types; the switch is in handle.go. What others may
-// see of a peer is its Published part: an immutable View (who leads, in which
-// term, over which range, until when it may read alone) and a few numbers.
+// Msg is a closed set of types. life.go decides which of them a peer handles in each
+// state, and handle.go dispatches them. Other goroutines see only Published: an immutable
+// View (leader, term, range, lease) and a few indexes.
 //
-// What must always hold:
+// Each protocol is described at the top of its file: split.go, merge.go, membership.go,
+// newcomer.go, destroy.go (removal), snapshot.go, quiesce.go (hibernation),
+// follower_read.go, consistency.go, quarantine.go and force_lead.go.
+//
+// Invariants:
 //
 //   - Every Propose and every Read is answered exactly once, unless the store
 //     itself is gone. A proposal whose place in the log is not decided keeps
@@ -26,9 +29,8 @@
 //     sent, and is open only after an entry of the leader's own term was applied.
 //   - A peer that sleeps is woken by its leader, or because this store has stopped
 //     trusting its leader's store, and by nothing else (quiesce.go).
-//   - The commit index alone is never worth a sync; it rides along with the next write.
+//   - The commit index alone is not synced in a busy region; the next write includes it.
 //
-// A peer starts no goroutine, takes no lock, reads no clock and writes nothing;
-// its only IO is reading its own log. It is created and destroyed by
-// raftstore/lifecycle.go alone.
+// A peer starts no goroutine, takes no lock, reads no clock and writes nothing; its only
+// IO is reading its own log. Package raftstore creates and destroys it.
 package peer

@@ -10,19 +10,17 @@ import (
 //  1. The peer asks its leader for the commit index; the leader answers when a
 //     quorum has confirmed it after the question, and not before it has committed
 //     in its own term (raft/follower_read.go).
-//  2. The peer waits until it has applied that far. A split or merge that was
-//     committed by then has changed its epoch, and the read is refused for it
-//     (raftstore/read.go).
-//  3. With another leader or term the read is refused, and the client asks again:
-//     what an earlier leader said is not kept.
+//  2. The peer waits until it has applied that far. A split or merge that was committed
+//     by then has changed its epoch, and the read is rejected for it (raftstore/read.go).
+//  3. With another leader or term the read is rejected, and the client asks again: an
+//     earlier leader's answer is discarded.
 //
-// A follower may so show a write before its leader has applied it. A lease read
-// therefore waits, too, until everything is applied that was committed when the
-// lease was looked at.
+// A follower may therefore show a write before its leader has applied it. A lease read
+// therefore waits, too, until everything is applied that was committed when the lease was
+// checked.
 
-// AdmitRead says whether a read made for ref may be served under this view. Reads
-// of the past are for transactions, which say which past is safe; until then
-// clients are sent on to the leader.
+// AdmitRead returns an error if a read for ref cannot be served under this view. Stale
+// reads are not supported; DataNotReady sends the client to the leader.
 func (v *View) AdmitRead(ref region.Ref) error {
 	anywhere := ref.Replica || ref.Stale
 	if err := v.admit(ref, v.Role == raft.Leader || anywhere && v.Leader != nil && !v.Installing); err != nil {

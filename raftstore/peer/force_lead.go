@@ -9,18 +9,19 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// How a region goes on whose majority is lost for good; raft/forced.go has the reasons:
+// Recovery of a region that has lost its majority permanently (raft/forced.go has the
+// reasons):
 //
-//  1. The scheduler, told by a user, chooses the replica with the best log and says
-//     ForceLead there. It must be said again until it has come to something.
-//  2. The peer leads (View.Forced). Whatever it is asked, it answers
-//     region.Recovering, but for changes of members.
-//  3. The scheduler has the lost voters demoted, by an ordinary change of members.
+//  1. At an operator's request, the scheduler sends ForceLead to the replica with the
+//     best log, and repeats it until it takes effect.
+//  2. The peer leads (View.Forced). It rejects all requests except membership changes
+//     with region.Recovering.
+//  3. The scheduler has the lost voters demoted, by an ordinary membership change.
 //  4. When that is applied the peer is an ordinary leader and reports the region; the
 //     lost replicas are removed and replaced as learners always are.
 
-// ForceLead asks the peer to lead although the replicas on the lost stores, and with
-// them a majority, are gone for good. Reply is told whether it has begun.
+// ForceLead asks the peer to lead although the replicas on the lost stores, and with them
+// a majority, are gone permanently. Reply gets nil once the election has begun.
 type ForceLead struct {
 	Lost  []uint64 // stores
 	Reply apply.Reply
@@ -43,8 +44,8 @@ func (p *Peer) onForceLead(m *ForceLead, out *Output) {
 		}
 	}
 	if p.merge.closed() {
-		// As source it takes no change of members, and cannot say by itself what became
-		// of the merge.
+		// A merge source accepts no membership change, and cannot determine the outcome of the
+		// merge alone.
 		m.Reply.Answer(&region.Merging{Region: p.region.Id})
 		return
 	}
@@ -52,7 +53,7 @@ func (p *Peer) onForceLead(m *ForceLead, out *Output) {
 	m.Reply.Answer(p.raft.ForceLead(lost))
 }
 
-// changesMembers says whether a command is one that a forced leader takes.
+// changesMembers reports whether a command is one that a forced leader takes.
 func changesMembers(r *raft_cmdpb.AdminRequest) bool {
 	return r.GetCmdType() == raft_cmdpb.AdminCmdType_ChangePeer || r.GetCmdType() == raft_cmdpb.AdminCmdType_ChangePeerV2
 }

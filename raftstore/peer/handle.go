@@ -10,7 +10,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Handle takes one message in. Its effects are collected until Output.
+// Handle processes one message. Its effects go to out, now or in the next call of Output.
 func (p *Peer) Handle(m Msg, out *Output) {
 	if !p.handles(m) {
 		p.drop(m, out)
@@ -91,8 +91,8 @@ func (p *Peer) onPropose(m *Propose, out *Output) {
 	p.proposals.waiting = append(p.proposals.waiting, m)
 }
 
-// admit says whether a write may be proposed now. It asks Raft, not the view,
-// for the role: the view is as of the end of the last round.
+// admit returns an error if a write cannot be proposed now. It takes the role from Raft,
+// because the view dates from the last round.
 func (p *Peer) admit(m *Propose) error {
 	if err := p.current().Admit(m.Ref); err != nil {
 		return err
@@ -103,7 +103,7 @@ func (p *Peer) admit(m *Propose) error {
 	return nil
 }
 
-// current is the view as of this moment, for the checks of a request.
+// current returns the view as of this moment, for the checks of a request.
 func (p *Peer) current() *View {
 	if p.raft.Role() == p.view.Role && p.raft.Term() == p.view.Term {
 		return p.view
@@ -234,7 +234,7 @@ func (p *Peer) onApplied(r *apply.Result, out *Output) {
 		}
 	}
 	p.onMergeApplied()
-	p.raft.AppliedTo(r.Index) // after the changes: Raft goes on by the new configuration
+	p.raft.AppliedTo(r.Index) // after the changes: Raft continues with the new configuration
 	if p.isRemoved() {
 		p.maybeDestroy(out)
 	}

@@ -12,25 +12,26 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// reports say when the scheduler is told of the region again: at an interval,
-// when something asked for it, and when a replica falls behind or comes back.
+// reports decides when the region is reported to the scheduler: at an interval, on
+// request, and when a replica falls behind or recovers.
 type reports struct {
 	ticks     int
 	asked     bool       // at the next tick
 	now       bool       // in this round
-	unhealthy *unhealthy // as last told; nil when all were well
+	unhealthy *unhealthy // as last reported; nil if all were healthy
 
-	refusal *refusal.Refusal // of what the scheduler has asked for; nil: none that it does not know
+	refusal *refusal.Refusal // of a scheduler command, not yet reported; may be nil
 
-	written apply.Written // since then
+	written apply.Written // since the last report
 }
 
-// WishRefused says why this store does not do what the scheduler has asked a leader for.
+// WishRefused reports why this store rejected a scheduler command.
 type WishRefused struct{ Refusal refusal.Refusal }
 
 func (*WishRefused) peerMsg() {}
 
-// onCommandRejected lets the scheduler know. Another leader hears of its wish anew.
+// onCommandRejected reports the rejection to the scheduler. If leadership has moved, the
+// new leader receives the command again.
 func (p *Peer) onCommandRejected(m *WishRefused) {
 	if p.leads() {
 		p.reports.refusal, p.reports.now = &m.Refusal, true
@@ -43,10 +44,10 @@ type unhealthy struct {
 	down    []*pdpb.PeerStats // silent for long
 }
 
-// reviewTicks is how often a leader looks after replicas that were well.
+// reviewTicks is how often a leader checks replicas that were healthy.
 const reviewTicks = 10
 
-// due says whether to report now; is looks after the replicas.
+// due counts a tick and reports whether a report is due; is returns the unhealthy replicas.
 func (r *reports) due(every int, is func() unhealthy) bool {
 	r.ticks++
 	if r.asked || r.ticks >= every {
@@ -66,7 +67,7 @@ func (u unhealthy) same(o unhealthy) bool {
 		slices.EqualFunc(u.down, o.down, func(a, b *pdpb.PeerStats) bool { return a.Peer.Id == b.Peer.Id })
 }
 
-// unhealthy looks after the other replicas of a leader.
+// unhealthy returns a leader's pending and down replicas.
 func (p *Peer) unhealthy(stores *Stores) (u unhealthy) {
 	first := p.log.FirstIndex()
 	for _, m := range p.raft.Status().Progress {

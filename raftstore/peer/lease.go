@@ -23,7 +23,7 @@ type sentRound struct {
 	at    time.Duration
 }
 
-// onSent notes that a heartbeat round is about to leave.
+// onSent records that a heartbeat round is about to leave.
 func (l *lease) onSent(round uint64, now time.Duration) {
 	if round != 0 {
 		l.sent = append(l.sent, sentRound{round, now})
@@ -43,9 +43,9 @@ func (l *lease) onConfirmed(round uint64) {
 	}
 }
 
-// hold suspends the lease until the entry at index has been applied here: others
-// may act on it before that, and accept what a read here would not see. A change
-// of leadership, without which the entry cannot be dropped, ends it too.
+// hold suspends the lease until the entry at index has been applied here: others may act
+// on it before that, and accept writes that a read here would not see. A change of
+// leadership, without which the entry cannot be dropped, ends it too.
 func (l *lease) hold(index uint64) { l.held = max(l.held, index) }
 
 // onApplied ends the suspension.
@@ -58,7 +58,7 @@ func (l *lease) onApplied(index uint64) {
 // withdraw ends the lease: another peer may lead from now on.
 func (l *lease) withdraw() { *l = lease{length: l.length, sent: l.sent[:0]} }
 
-// published is the word readers compare with the clock.
+// published returns the deadline that readers compare with the clock, or 0.
 func (l *lease) published() int64 {
 	if !l.open || l.held != 0 {
 		return 0

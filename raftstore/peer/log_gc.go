@@ -4,12 +4,12 @@ import (
 	"github.com/pingcap/kvproto/pkg/raft_cmdpb"
 )
 
-// logGC decides what of the log may go. It takes two: the leader knows what
-// every replica has, and says so in a CompactLog entry; each store knows what
-// its own engine would bring back after a crash, and cuts to the smaller one.
+// logGC decides how far the log is compacted. The leader proposes, in a CompactLog entry,
+// an index that the replicas no longer need. Each store compacts up to that index or to
+// its engine's durable applied index, whichever is lower.
 type logGC struct {
 	ticks    int
-	replicas uint64   // every replica has the log up to here, says a compaction that was applied
+	replicas uint64   // the index of the last applied CompactLog
 	durable  uint64   // the engine brings back at least this applied index
 	samples  []sample // applied indexes whose batches may not be durable yet, oldest first
 }
@@ -54,11 +54,11 @@ func (g *logGC) due(every int) bool {
 	return true
 }
 
-// cutBytes is how large a log is cut however few entries it has: a few long ones in
-// a region that falls idle would hold all that other regions write after them.
+// cutBytes is the size from which a log is compacted however few entries it has. A few
+// large entries of an idle region would otherwise pin all later writes of other regions.
 const cutBytes = 128 << 10
 
-// worthCutting says whether so many of the first entries are worth a cut.
+// worthCutting reports whether so many of the first entries are worth a cut.
 func (p *Peer) worthCutting(entries uint64) bool {
 	return entries >= p.config.LogGCEntries || entries > 0 && p.log.Bytes() >= cutBytes
 }
@@ -84,16 +84,16 @@ func (p *Peer) collectLog(out *Output) {
 	out.Group.Compact(p.region.Id, cut, term)
 }
 
-// compactable is up to where the log is not needed. A replica that is behind keeps it,
-// whether it answers or not, because entries are cheaper than a snapshot; but not
-// more of it than the limits allow: then the older half goes.
+// compactable returns the index up to which the log is not needed. The log is kept for a
+// lagging replica, even a silent one, because entries are cheaper than a snapshot. Beyond
+// the configured limits the older half is dropped.
 func (p *Peer) compactable(first uint64) uint64 {
 	if !p.snapshots.offered {
 		return p.raft.MinMatch()
 	}
 	lowest := p.raft.Status().Durable
 	for _, m := range p.raft.Status().Progress {
-		// Whoever waits for a snapshot needs what follows it.
+		// A replica that waits for a snapshot needs the entries after it.
 		lowest = min(lowest, max(m.Match, m.PendingSnapshot))
 	}
 	if p.appliedIndex-first >= p.config.LogGCMaxEntries || p.log.Bytes() >= p.config.LogGCMaxBytes {
@@ -121,5 +121,5 @@ func (p *Peer) proposeCompaction(out *Output) {
 	}, nil)
 	if err == nil {
 		out.Counters.Compactions++
-	} // else: not the leader any more, or too much is under way; the next look tries again
+	} // else: not the leader any more, or too much is in progress; the next look tries again
 }

@@ -7,22 +7,22 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// A change of members, from the wish to the fact:
+// A membership change:
 //
-//  1. Somebody asks the leader, for an epoch (onProposeAdmin). The descriptor must
-//     allow it, and so must Raft: an entry of its own term is committed and no
-//     earlier change is waiting, the leader stays a voter, whoever becomes a voter is
-//     in sync, and those who would decide afterwards are alive.
-//  2. The entry is committed by the members there are (raft/membership.go).
+//  1. The leader receives a request for an epoch (onProposeAdmin). The descriptor must
+//     allow the change, and so must Raft: an entry of its own term is committed and no
+//     earlier change is waiting, the leader stays a voter, each new voter is in sync, and
+//     a quorum of the new configuration is alive.
+//  2. The entry is committed by the old configuration (raft/membership.go).
 //  3. apply writes the new descriptor with the apply state (apply/conf_change.go).
 //  4. The peer takes the descriptor and tells Raft; the index of regions follows, and
 //     a leader reports to the scheduler.
 //  5. A joint configuration is left by a second entry, which the leader proposes by
 //     itself.
-//  6. A peer that is not a member any more falls silent. It is destroyed when it is
-//     told to be (destroy.go): only others can know that it is not needed.
+//  6. A peer that is not a member any more falls silent. It is destroyed only after a
+//     tombstone (destroy.go), because it cannot know by itself that it is not needed.
 
-// proposeChange proposes a change of members.
+// proposeChange proposes a membership change.
 func (p *Peer) proposeChange(m *ProposeAdmin) error {
 	if _, err := apply.ChangeMembers(p.region, apply.MemberChanges(m.Command)); err != nil {
 		return err
@@ -39,7 +39,7 @@ func (p *Peer) proposeChange(m *ProposeAdmin) error {
 	return nil
 }
 
-// onConfChanged puts a change in force that has been applied.
+// onConfChanged puts an applied change into effect.
 func (p *Peer) onConfChanged(c *apply.ConfChanged, out *Output) {
 	was := p.region
 	p.replaceRegion(c.Region, out)
@@ -47,8 +47,8 @@ func (p *Peer) onConfChanged(c *apply.ConfChanged, out *Output) {
 		p.notices.onMembersChanged(was, c.Region, p.raft.Status().LastIndex)
 	}
 	if _, err := p.raft.ApplyConfChange(c.Change); err != nil {
-		// The descriptor, which every replica has, and Raft disagree about who the
-		// members are: this replica must not go on.
+		// The descriptor, which every replica has, and Raft disagree about the members: this
+		// replica must not go on.
 		out.Err = errors.WithMessagef(err, "region %d: put a change of members in force", p.region.Id)
 	}
 }

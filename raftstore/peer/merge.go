@@ -15,47 +15,49 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// A merge of a source into a target beside it (docs/adr/0005-region-merge.md):
+// A merge of a source region into an adjacent target (docs/adr/0005-region-merge.md has
+// the reasons):
 //
-//  1. The source's leader closes it: PrepareMerge. From the proposal on it has no
-//     lease and takes nothing; every replica that applies the entry keeps its log
-//     from the lowest index that all replicas have.
-//  2. Every replica of the source asks the target's replica on its own store, at its
-//     ticks (MergeOffer). The one that leads the target asks for the entries that
-//     others may lack (MergeAnswer), gets them (CommitMerge), and proposes.
-//  3. A replica of the target that applies CommitMerge waits. Its claim goes to the
-//     source's replica (Claim), which appends what it lacks, as committed, applies
-//     it, and then falls silent and hands over its applier.
-//  4. The target's applier goes on, with the source's end and its own new shape in
-//     one batch. The peer takes the descriptor, the store forgets the source.
+//  1. The source's leader proposes PrepareMerge, after the checks in proposePrepareMerge.
+//     From then on the source is closed: it has no lease and rejects requests. Each
+//     replica that applies the entry keeps its log after MinIndex, up to which all
+//     replicas have it.
+//  2. Each source replica periodically sends a MergeOffer to the target's replica on its
+//     store, so leader changes need no rule. The target's leader asks for the entries
+//     after MinIndex (MergeAnswer), receives them (CommitMerge) and proposes them.
+//  3. A target replica that reaches CommitMerge pauses and sends a Claim to the source
+//     replica on its store. The source appends its missing entries as committed, applies
+//     them, leaves its group and releases its applier. It needs no quorum for this.
+//  4. The target's applier writes the source's tombstone and its own new descriptor in
+//     one batch. The peer adopts the descriptor and the store drops the source. The
+//     source's log is deleted once that batch is durable.
 //
-// When the target has moved on from the shape in which the source may join it,
-// CommitMerge can never take effect. A replica of the target that has seen this in
-// its own log says so, the source's leader hears of it and opens the source again:
-// RollbackMerge.
+// CommitMerge takes effect only at the target's epoch that PrepareMerge names. A target
+// replica whose own log has left that epoch answers MergeNever. One such answer is
+// enough: the source's leader proposes RollbackMerge, which reopens the source.
 
 // merge is a peer's part in merges: as the source of one, and as a target.
 type merge struct {
 	supported bool // the Raft is a Merger
 
-	proposed uint64                    // our PrepareMerge is under way at that index; 0: none is
+	proposed uint64                    // our PrepareMerge is in progress at that index; 0: none is
 	from     uint64                    // the MinIndex in it
-	state    *raft_serverpb.MergeState // what has closed the region; nil while it is open
-	rollback uint64                    // our RollbackMerge is under way
+	state    *raft_serverpb.MergeState // the merge that has closed the region; nil while it is open
+	rollback uint64                    // our RollbackMerge is in progress
 	claim    *apply.Claim              // the target waits for this region's applier
 	ticks    int                       // since the last offer
 
-	// news is where the log ended when this leader had applied what last changed the
-	// region, or the first entry of its own term.
+	// barrier is the log's last index when this peer applied the latest change of the region,
+	// or the first entry of a term. See setMergeBarrier.
 	barrier uint64
 
-	commit uint64 // as the target: our CommitMerge is under way
+	commit uint64 // as the target: our CommitMerge is in progress
 }
 
-// closed says that the region takes nothing.
+// closed reports whether the region rejects requests because of a merge.
 func (m *merge) closed() bool { return m.proposed != 0 || m.state != nil }
 
-// keeps is the index behind which the log is kept, and whether anything is.
+// keeps returns the index after which a merge needs the log, and whether one does.
 func (m *merge) keeps() (uint64, bool) {
 	switch {
 	case m.state != nil:
@@ -66,11 +68,10 @@ func (m *merge) keeps() (uint64, bool) {
 	return 0, false
 }
 
-// stopLeading forgets what was under way: it may be dropped, or applied.
+// stopLeading forgets the proposals in flight, which may still be applied or dropped.
 func (m *merge) stopLeading() { m.proposed, m.rollback, m.commit = 0, 0, 0 }
 
-// onMergeApplied forgets what was under way and has been applied, with or without
-// effect.
+// onMergeApplied forgets the proposals that were applied, with or without effect.
 func (p *Peer) onMergeApplied() {
 	wasClosed := p.merge.closed()
 	for _, underWay := range []*uint64{&p.merge.proposed, &p.merge.rollback, &p.merge.commit} {
@@ -90,18 +91,18 @@ type MergeOffer struct {
 	State  *raft_serverpb.MergeState
 }
 
-// MergeAnswer is what the target's replica says to an offer.
+// MergeAnswer is the target replica's response to a MergeOffer.
 type MergeAnswer struct {
 	Commit  uint64 // of the offer's state
 	Verdict MergeVerdict
 }
 
-// MergeVerdict is what the target's replica knows of a merge.
+// MergeVerdict is the target replica's judgement of a merge.
 type MergeVerdict uint8
 
 const (
 	MergeLeads MergeVerdict = iota // this replica leads and takes CommitMerge
-	MergeNever                     // it can never come to be
+	MergeNever                     // the merge can never commit
 )
 
 // CommitMerge is the command that a target's leader has asked for.
@@ -112,15 +113,15 @@ type CommitMerge struct {
 	LeadOn uint64
 }
 
-// Claim says that the target waits for this region's applier.
+// Claim reports that the target waits for this region's applier.
 type Claim struct{ Claim *apply.Claim }
 
-// SourceLost says that the source for which this region's entries wait will not come:
-// its replica on this store is gone, or lacks what it would need to join.
+// SourceLost reports that the source for which this region's entries wait will not come:
+// its replica on this store is gone, or lacks entries that the merge needs.
 type SourceLost struct{ Err error }
 
-// WantRollback says that a replica knows that the merge which closed the region at
-// Commit can never come to be.
+// WantRollback reports that a replica knows that the merge which closed the region at
+// Commit can never commit.
 type WantRollback struct{ Commit uint64 }
 
 func (*MergeOffer) peerMsg()  {}
@@ -130,7 +131,7 @@ func (*Claim) peerMsg()       {}
 func (*SourceLost) peerMsg()  {}
 func (WantRollback) peerMsg() {}
 
-// Tell passes a message on to another region's peer on this store.
+// Tell sends a message to another region's peer on this store.
 type Tell struct {
 	Region uint64
 	Msg    Msg
@@ -138,9 +139,8 @@ type Tell struct {
 
 func (*Tell) peerTask() {}
 
-// OriginMark is the region's mark in the log store that says with which epoch this
-// replica's history begins, where it does not begin with the region's: an
-// EncodeOrigin value.
+// OriginMark is the log store mark that holds the epoch at which this replica's history
+// begins, if that differs from the region's first epoch. See EncodeOrigin.
 const OriginMark byte = 3
 
 // EncodeOrigin makes the value of OriginMark.
@@ -148,7 +148,8 @@ func EncodeOrigin(e region.Epoch) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(nil, e.ConfVer), e.Version)
 }
 
-// DecodeOrigin reads what EncodeOrigin made; zero, "not known", when it cannot.
+// DecodeOrigin decodes the value of OriginMark. It returns zero, meaning unknown, for an
+// invalid value.
 func DecodeOrigin(b []byte) region.Epoch {
 	confVer, n := binary.Uvarint(b)
 	version, m := binary.Uvarint(b[max(n, 0):])
@@ -158,10 +159,10 @@ func DecodeOrigin(b []byte) region.Epoch {
 	return region.Epoch{ConfVer: confVer, Version: version}
 }
 
-// Merged: a region has taken over another one, which is no more.
+// Merged reports that a region has taken over another one, which no longer exists.
 type Merged struct {
 	Was, Now, Source *metapb.Region
-	Sequence         uint64 // of the engine's batch that says so
+	Sequence         uint64 // of the engine's batch that records the merge
 }
 
 func (*Merged) lifecycle() {}
@@ -184,9 +185,8 @@ func (p *Peer) proposePrepareMerge(m *ProposeAdmin) error {
 		return err
 	}
 	if from <= p.merge.barrier {
-		// An entry that says nothing lets everybody know; then the scheduler's next
-		// wish can be fulfilled.
-		_, _, _ = p.raft.Propose(nil, nil) // refused: the next wish tries again
+		// An empty entry spreads the commit index, so that the next request can succeed.
+		_, _, _ = p.raft.Propose(nil, nil) // on an error the next request tries again
 		return refuse("a replica may not know its last change yet")
 	}
 	index, err := p.proposeAdmin(&raft_cmdpb.AdminRequest{
@@ -203,17 +203,16 @@ func (p *Peer) proposePrepareMerge(m *ProposeAdmin) error {
 	return nil
 }
 
-// setMergeBarrier notes that the region has changed, or that a leader knows what its
-// predecessors had committed. It is no source of a merge before every replica has an
-// entry that was proposed after that: together with it, each has made durable that
-// the change is committed. A replica that does not know it can learn it from nobody
-// once the merge is done. And if the change was the split that made the target, its
-// store would have no target either, which brings what is missing.
+// setMergeBarrier is called when the region changes or a new term's first entry is
+// applied. The region cannot be a merge source until every replica has a later entry, and
+// so has durably recorded the change as committed. After the merge no leader is left to
+// report that commit. If the change is the split that created the target, the replica's
+// store would also lack the target, which supplies the missing entries.
 func (p *Peer) setMergeBarrier() { p.merge.barrier = p.raft.Status().LastIndex }
 
-// mergeFrom is the lowest index that every replica has durably. What is behind it
-// must travel in CommitMerge. What a replica knows to be committed would not do: it
-// may have heard of that from nobody, or forgotten it.
+// mergeFrom returns the index up to which every replica has the log durably. CommitMerge
+// must carry the entries after it. Commit indexes would not do: a replica may never have
+// received one, or may have lost it in a crash.
 func (p *Peer) mergeFrom() (uint64, error) {
 	refuse := func(why string) (uint64, error) { return 0, &region.Refused{Region: p.region.Id, Why: why} }
 	status := p.raft.Status()
@@ -244,7 +243,7 @@ func (p *Peer) mergeFrom() (uint64, error) {
 	return lowest, nil
 }
 
-// onMergePrepared: the region is closed.
+// onMergePrepared closes the region.
 func (p *Peer) onMergePrepared(c *apply.MergePrepared, out *Output) {
 	p.merge.state = c.State
 	p.replaceRegion(c.Region, out)
@@ -254,13 +253,13 @@ func (p *Peer) onMergePrepared(c *apply.MergePrepared, out *Output) {
 	p.maybeRelease(out)
 }
 
-// onMergeRolledBack: the region is open again.
+// onMergeRolledBack reopens the region.
 func (p *Peer) onMergeRolledBack(c *apply.MergeRolledBack, out *Output) {
 	p.merge.state = nil
 	p.replaceRegion(c.Region, out)
 }
 
-// tickMerge asks again.
+// tickMerge repeats the offer once a heartbeat interval.
 func (p *Peer) tickMerge(out *Output) {
 	if p.merge.state == nil {
 		return
@@ -277,8 +276,8 @@ func (p *Peer) offerMerge(out *Output) {
 	})
 }
 
-// onMergeOffer is the target's part: it takes the source, says that it never will,
-// or waits until it knows.
+// onMergeOffer runs on the target. It accepts the offer, rejects it permanently, or does
+// not answer yet.
 func (p *Peer) onMergeOffer(m *MergeOffer, out *Output) {
 	answer := func(v MergeVerdict) {
 		out.Tasks = append(out.Tasks, &Tell{Region: m.Source.Id, Msg: MergeAnswer{Commit: m.State.Commit, Verdict: v}})
@@ -291,13 +290,13 @@ func (p *Peer) onMergeOffer(m *MergeOffer, out *Output) {
 	}
 }
 
-// Never says whether the CommitMerge for an offer can take no effect any more, by
-// what the target's replica on this store is: its peer, its shape, the shape with
-// which its history begins, and whether it is closed itself, or has ended so.
+// Never reports whether the offered merge can no longer commit. The arguments describe
+// the target's replica on this store: its peer id, its descriptor, the epoch at which its
+// history begins, and whether it is, or ended as, a closed source itself.
 //
-// The replica's own log must show it: it has come from the shape that the source was
-// closed for to another one, entry by entry, and would have taken the source over
-// on the way. One whose history begins later may have missed that.
+// The proof must come from the replica's own log: a replica that left the named epoch
+// entry by entry would have applied CommitMerge on the way. A replica whose history
+// begins later may have skipped that entry.
 func (m *MergeOffer) Never(self uint64, now *metapb.Region, origin region.Epoch, closed bool) bool {
 	named, is := region.EpochOf(m.State.Target), region.EpochOf(now)
 	if region.PeerByID(m.State.Target, self) == nil || named.Older(origin) || origin == (region.Epoch{}) {
@@ -309,15 +308,15 @@ func (m *MergeOffer) Never(self uint64, now *metapb.Region, origin region.Epoch,
 	return named.Older(is)
 }
 
-// mayCommitMerge says whether this peer leads and can propose CommitMerge now.
+// mayCommitMerge reports whether this peer leads and can propose CommitMerge now.
 func (p *Peer) mayCommitMerge(source *metapb.Region, s *raft_serverpb.MergeState) bool {
 	return p.raft.Role() == raft.Leader && p.appliedTerm == p.raft.Term() && !p.merge.closed() && p.merge.commit == 0 &&
 		p.allMembersStarted() && apply.CheckClaim(p.region, mergingState(source, s)) == nil
 }
 
-// allMembersStarted says whether every member that is alive has something of the log.
-// One that has not is about to be made by a split which its store has not applied:
-// if the source is the region that was split, it had better apply that first.
+// allMembersStarted reports whether every member has acknowledged an entry or is down.
+// Any other member may wait for its store to apply the split that creates it. If the
+// source is the split's parent, it should apply the split first.
 func (p *Peer) allMembersStarted() bool {
 	for _, m := range p.raft.Status().Progress {
 		if m.Match == 0 && m.Silent < uint64(p.config.ElectionTicks) {
@@ -331,8 +330,7 @@ func mergingState(source *metapb.Region, s *raft_serverpb.MergeState) *raft_serv
 	return &raft_serverpb.RegionLocalState{State: raft_serverpb.PeerState_Merging, Region: source, MergeState: s}
 }
 
-// onMergeAnswer is the source's part: it gives what is asked for, or wants to be
-// open again.
+// onMergeAnswer runs on the source. It sends the CommitMerge command or asks for a rollback.
 func (p *Peer) onMergeAnswer(m MergeAnswer, out *Output) {
 	s := p.merge.state
 	if s == nil || s.Commit != m.Commit {
@@ -346,12 +344,12 @@ func (p *Peer) onMergeAnswer(m MergeAnswer, out *Output) {
 	}
 }
 
-// commitMerge is the command that takes this region over, with what other replicas
-// may lack of its log.
+// commitMerge returns the command that takes this region over, with the entries that
+// other replicas may lack.
 func (p *Peer) commitMerge(s *raft_serverpb.MergeState) *CommitMerge {
 	entries, err := p.entriesAfter(s.MinIndex, s.Commit)
 	if err != nil {
-		// This log began, or was cut, behind the lowest replica. The leader's was not.
+		// This log begins after MinIndex. The leader's does not.
 		return &CommitMerge{LeadOn: region.PeerByID(p.region, p.raft.Leader()).GetStoreId()}
 	}
 	return &CommitMerge{Command: &raft_cmdpb.AdminRequest{
@@ -362,7 +360,7 @@ func (p *Peer) commitMerge(s *raft_serverpb.MergeState) *CommitMerge {
 	}}
 }
 
-// entriesAfter are the entries of the log in (after, last].
+// entriesAfter returns the entries of the log in (after, last].
 func (p *Peer) entriesAfter(after, last uint64) (entries []*eraftpb.Entry, err error) {
 	for next := after + 1; next <= last; {
 		page, err := p.log.Entries(next, last+1, p.config.MaxMessageBytes)
@@ -375,11 +373,11 @@ func (p *Peer) entriesAfter(after, last uint64) (entries []*eraftpb.Entry, err e
 	return entries, nil
 }
 
-// onCommitMerge proposes what this leader has asked for.
+// onCommitMerge proposes the command that this leader has asked for.
 func (p *Peer) onCommitMerge(m *CommitMerge) {
 	if m.Command == nil {
 		if to := region.PeerOn(p.region, m.LeadOn); to != nil && p.raft.Role() == raft.Leader {
-			_ = p.raft.TransferLeader(to.Id) // refused: the next offer asks again
+			_ = p.raft.TransferLeader(to.Id) // rejected: the next offer asks again
 		}
 		return
 	}
@@ -409,7 +407,7 @@ func (p *Peer) wantRollback(out *Output) {
 	})
 }
 
-// onWantRollback hears it from another replica. One is enough.
+// onWantRollback handles another replica's request for a rollback. One request is enough.
 func (p *Peer) onWantRollback(m WantRollback) {
 	if p.merge.state.GetCommit() == m.Commit {
 		p.proposeRollback()
@@ -429,8 +427,8 @@ func (p *Peer) proposeRollback() {
 	} // else: the next answer asks again
 }
 
-// onClaim: the target has committed the merge. What this log lacks of the source's
-// end comes with the claim, and goes the way of any committed entry.
+// onClaim runs on the source when the target has committed the merge. The claim carries
+// the entries that this log may lack.
 func (p *Peer) onClaim(m *Claim, out *Output) {
 	p.merge.claim = m.Claim
 	if p.fault.halted || p.fault.kept {
@@ -443,7 +441,7 @@ func (p *Peer) onClaim(m *Claim, out *Output) {
 			return
 		}
 		if p.state == active {
-			p.quarantine(err, out) // it had acknowledged what it now lacks
+			p.quarantine(err, out) // its log lacks acknowledged entries
 		}
 		p.failClaim(err, out)
 		return
@@ -451,15 +449,15 @@ func (p *Peer) onClaim(m *Claim, out *Output) {
 	p.maybeRelease(out)
 }
 
-// failClaim tells the target's replica that it waits in vain. It goes out of service
-// too: it would stand still for ever, and might lead meanwhile.
+// failClaim reports to the target's replica that the source is lost. That replica is
+// quarantined too: it could never apply again, but might become leader.
 func (p *Peer) failClaim(why error, out *Output) {
 	out.Tasks = append(out.Tasks, &Tell{Region: p.merge.claim.Target, Msg: &SourceLost{
 		Err: errors.WithMessagef(why, "region %d, which it would take over, is out of service here", p.region.Id),
 	}})
 }
 
-// learn takes the entries behind an index that this log has acknowledged.
+// learn appends committed entries after an index that this log has acknowledged.
 func (p *Peer) learn(after uint64, entries []*eraftpb.Entry) error {
 	for cut := p.log.FirstIndex() - 1; after < cut && len(entries) > 0; after++ {
 		entries = entries[1:]
@@ -474,8 +472,8 @@ func (p *Peer) learn(after uint64, entries []*eraftpb.Entry) error {
 	return p.raft.Learn(after, term, entries)
 }
 
-// maybeRelease gives the region to the target that waits for it, once it is closed
-// and what was applied has been followed up. From here on this peer is silent.
+// maybeRelease releases the applier to the waiting target once the peer has handled all
+// applied changes up to PrepareMerge. The peer then leaves its group.
 func (p *Peer) maybeRelease(out *Output) {
 	claim, state := p.merge.claim, p.merge.state
 	if claim == nil || state.GetCommit() != claim.State.Commit || p.state == merged || p.fault.kept {

@@ -8,7 +8,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Msg is what a peer can be told. The set is closed; handle.go has the switch.
+// Msg is an input of a peer. The set is closed; see life.go and handle.go.
 //
 //sumtype:decl
 type Msg interface{ peerMsg() }
@@ -16,8 +16,8 @@ type Msg interface{ peerMsg() }
 // Propose asks for a write to be replicated.
 type Propose struct {
 	Ref   region.Ref
-	Term  uint64 // when not 0, refused unless proposed in exactly this term
-	Entry []byte // of this write alone, in apply's language, made for Ref.Epoch.Version
+	Term  uint64 // when not 0, rejected unless proposed in exactly this term
+	Entry []byte // of this write alone, in apply's encoding, made for Ref.Epoch.Version
 	Ops   int    // operations in it
 	Alone bool   // must not share an entry with other writes
 	Reply apply.Reply
@@ -31,17 +31,16 @@ type ProposeAdmin struct {
 	Reply   apply.Reply // may be an apply.AdminReply
 }
 
-// Read asks for a moment from which on an engine snapshot shows every write
-// acknowledged before the call.
+// Read waits until an engine snapshot would show every write acknowledged before the request.
 type Read struct {
 	Ref    region.Ref
-	Index  uint64 // enough when applied: found under a lease after the call; 0 asks a quorum
+	Index  uint64 // the index to wait for, if the caller knows it; 0 asks a quorum
 	Insist bool   // a lease was not enough: ask a quorum, even if that wakes the group
 	Reply  ReadReply
 }
 
-// ReadReply takes the one answer of a Read: the view the read may go on under,
-// or why not, or ErrLeaseRenewed. It never blocks.
+// ReadReply receives the single answer to a Read: the view under which the read may
+// proceed, or an error, which may be ErrLeaseRenewed. It must not block.
 type ReadReply interface{ AnswerRead(*View, error) }
 
 // RaftMessage came from another store and has been checked to be for this peer.
@@ -51,21 +50,20 @@ type RaftMessage struct{ Message *raft_serverpb.RaftMessage }
 // sequence number at that time.
 type Tick struct{ Durable uint64 }
 
-// Persisted: the log writes up to the Ready of that number are durable.
+// Persisted reports that the log writes up to the Ready of that number are durable.
 type Persisted struct{ Number uint64 }
 
-// Applied: the apply worker has written entries up to a point.
+// Applied reports that the apply worker has written entries up to a point.
 type Applied struct{ Result apply.Result }
 
-// Unreachable: messages to that store were lost.
+// Unreachable reports that messages to that store were lost.
 type Unreachable struct{ Store uint64 }
 
 // Report asks a leader to report its region to the scheduler at the next tick.
 type Report struct{}
 
-// Measured: a walk over the region, as of Version, has found so much; an unknown
-// size says that it was not walked over to its end. Cut says that it should be split,
-// and that somebody has been asked to.
+// Measured is the result of a scan of the region at Version. An unknown Size means that
+// the scan did not reach the end. Cut means that a split has been requested.
 type Measured struct {
 	Version uint64
 	Size    Size
@@ -75,10 +73,10 @@ type Measured struct {
 // Campaign asks the peer to stand for election now.
 type Campaign struct{}
 
-// Nap comes seldom to a peer that sleeps and so gets no ticks.
+// Nap is the infrequent substitute for Tick while a peer hibernates.
 type Nap struct{ Durable uint64 }
 
-// StoreChanged: what is known of that store has changed (Output.Stores).
+// StoreChanged reports that the store's entry in Output.Stores has changed.
 type StoreChanged struct{ Store uint64 }
 
 func (*Propose) peerMsg()      {}

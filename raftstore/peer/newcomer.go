@@ -9,32 +9,32 @@ import (
 
 // A peer that is added to a region learns of it from its leader:
 //
-//  1. The leader, once it has the peer for a member, sends it heartbeats that commit
-//     nothing, with the range of the region (Founds).
-//  2. The store creates a peer without a region, a log or a state in the engine
-//     (raftstore/newcomer.go). Raft has an empty configuration for it.
-//  3. It rejects the leader's entries, which begin somewhere above nothing, and so is
-//     sent a snapshot. That tells what the region is, and begins its log.
+//  1. Once it has applied the change, the leader sends the peer heartbeats with commit
+//     index 0 and the region's range (Founds).
+//  2. The store creates a peer without a region, a log or a state in the engine. Raft has
+//     an empty configuration for it.
+//  3. The peer rejects the leader's entries, because no region's log begins at index 1,
+//     and so receives a snapshot. The snapshot supplies the descriptor and begins the
+//     log.
 //
-// Until then the peer promises nothing: it hears no request for a vote, vouches for
-// no entry, and writes nothing. So it may be forgotten at any time, by a crash or
-// because nobody speaks to it any more, and the leader's next heartbeat creates it
-// again. Only its answers to heartbeats bind it: they let a leader have a lease. So
-// for an election time-out after its creation, whatever it has become by then, it
-// votes for nobody.
+// Until then the peer promises nothing: it ignores vote requests, acknowledges no entry
+// and writes nothing. A crash or a long silence may drop it, and the next heartbeat
+// creates it again. Only its heartbeat responses bind it, because they support a lease.
+// So it grants no vote for an election time-out after its creation, even if it is
+// initialised by then.
 
-// Founds says whether a message creates the peer it is for, where there is none.
+// Founds reports whether m creates its recipient if that peer does not exist.
 func Founds(m *eraftpb.Message) bool {
 	return m.GetMsgType() == eraftpb.MessageType_MsgHeartbeat && m.Commit == 0
 }
 
-// initialised says that the peer knows its region.
+// initialised reports whether the peer knows its region.
 func (p *Peer) initialised() bool { return len(p.region.Peers) > 0 }
 
-// promises says that others count on what this peer has said.
+// promises reports whether other members rely on this peer's votes and acknowledgements.
 func (p *Peer) promises() bool { return p.initialised() || p.snapshots.install != nil }
 
-// mayHear says whether a message is for this peer as it is.
+// mayHear reports whether Raft may see m: a newcomer takes no part in elections.
 func (p *Peer) mayHear(m *eraftpb.Message) bool {
 	switch m.GetMsgType() {
 	case eraftpb.MessageType_MsgRequestVote, eraftpb.MessageType_MsgRequestPreVote, eraftpb.MessageType_MsgTimeoutNow:
@@ -43,11 +43,11 @@ func (p *Peer) mayHear(m *eraftpb.Message) bool {
 	return true
 }
 
-// unwanted says whether this peer waits in vain for its region.
+// unwanted reports whether this peer has waited too long for its first snapshot.
 func (p *Peer) unwanted() bool { return !p.promises() && p.silence >= p.config.NewcomerTicks }
 
-// contacts are peers that have been heard and are no members as far as this peer
-// knows: their configuration is newer. They are answered.
+// contacts are senders that this peer's descriptor does not list, because their
+// configuration is newer. The peer needs their addresses to respond.
 type contacts []*metapb.Peer
 
 // maxContacts is more than the members of any region.
@@ -62,7 +62,7 @@ func (c contacts) find(id uint64) *metapb.Peer {
 	return nil
 }
 
-// noteSender remembers who has spoken.
+// noteSender ends the silence and records an unknown sender as a contact.
 func (p *Peer) noteSender(from *metapb.Peer) {
 	p.silence = 0
 	if from == nil || region.PeerByID(p.region, from.Id) != nil || p.contacts.find(from.Id) != nil {

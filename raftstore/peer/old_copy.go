@@ -3,13 +3,12 @@ package peer
 import "github.com/flotillakv/flotilla/raftstore/logstore"
 
 // When the disk of a store is an older copy, its replicas have forgotten votes and
-// acknowledgements. They are out of service, as after the loss of a log, and are replaced
-// where a majority is well. Where it is not, somebody may accept that what they have
-// forgotten is lost: the scheduler then has the best replica lead without the others,
-// and that can be one of these.
+// acknowledgements. They are quarantined, and replaced in regions with a healthy
+// majority. In other regions an operator may accept the loss. The scheduler then forces
+// the best replica to lead, which may be an old copy.
 
-// OldCopyMark is the region's mark in the log store that says that its replica is out of
-// service for this reason; the QuarantineMark, which older releases know too, says so in words.
+// OldCopyMark is the log store mark of a replica that is quarantined as an old copy. It
+// accompanies QuarantineMark, which older releases know too.
 const OldCopyMark byte = 7
 
 // MarkOldCopy marks a region whose replica is part of an older copy.
@@ -18,7 +17,7 @@ func MarkOldCopy(g *logstore.Group, region uint64, why string) {
 	g.SetState(region, OldCopyMark, []byte{1})
 }
 
-// acceptOldCopy brings a replica back into service that is to lead.
+// acceptOldCopy ends the quarantine of an old copy that is forced to lead.
 func (p *Peer) acceptOldCopy(out *Output) {
 	out.Group.SetState(p.region.Id, QuarantineMark, nil)
 	out.Group.SetState(p.region.Id, OldCopyMark, nil)

@@ -10,22 +10,22 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 )
 
-// Output is what the peers of one round want done. A round hands the same
-// Output to all its peers; the worker then carries it out as a whole.
+// Output collects the effects of one round. The worker passes the same Output to all its
+// peers and then carries it out as a whole.
 type Output struct {
 	Group      *logstore.Group              // log writes; the worker provides it
 	Stores     *Stores                      // as of when the peer's messages were taken; the worker provides it
 	Messages   []*raft_serverpb.RaftMessage // may leave now
 	AfterSync  []*raft_serverpb.RaftMessage // only after Group, and all earlier groups, are durable
-	Persisted  []Mark                       // to be told then
+	Persisted  []Mark                       // to report to the peers at that point
 	Apply      []apply.Task
 	Tasks      []Task
 	Lifecycle  []Lifecycle // in order
 	Roles      []RoleChange
-	Rejections []Rejection // messages that made no sense, for the log
+	Rejections []Rejection // invalid messages, for logging
 
-	Quarantined []Rejection // peers that went out of service, and why
-	Checked     []Checked   // checks of whether replicas hold the same that have ended
+	Quarantined []Rejection // peers that were quarantined, and why
+	Checked     []Checked   // finished consistency checks
 
 	Counters Counters
 	Err      error // the peer cannot go on, and with it this store
@@ -34,7 +34,7 @@ type Output struct {
 // Mark names a Ready of a region.
 type Mark struct{ Region, Number uint64 }
 
-// RoleChange says that a peer's role, term or leader is now another.
+// RoleChange reports that a peer's role, term or leader has changed.
 type RoleChange struct {
 	Region, Peer uint64
 	Role, Before raft.Role
@@ -42,13 +42,13 @@ type RoleChange struct {
 	Leader       uint64 // peer id, 0 if unknown
 }
 
-// Rejection is a Raft message that was refused.
+// Rejection is a Raft message that was rejected.
 type Rejection struct {
 	Region uint64
 	Err    error
 }
 
-// Counters of what peers did.
+// Counters count the work of peers.
 type Counters struct {
 	Proposals   uint64 // client writes put into entries
 	Proposed    uint64 // entries they became
@@ -57,8 +57,8 @@ type Counters struct {
 	Entries     uint64 // appended to the log
 	Committed   uint64 // handed to apply
 	Messages    uint64 // sent
-	Rejected    uint64 // Raft messages that made no sense
-	Refused     uint64 // proposals and reads refused on admission
+	Rejected    uint64 // Raft messages that were invalid or dropped
+	Refused     uint64 // proposals and reads rejected on admission
 	Compactions uint64 // log compactions proposed
 	Installs    uint64 // snapshots that replaced a log
 }
@@ -78,8 +78,8 @@ func (c *Counters) Add(o Counters) {
 	c.Installs += o.Installs
 }
 
-// Reset empties the output for the next round and keeps its memory. Slices that
-// were handed on must have been replaced before.
+// Reset empties the output for the next round and keeps its memory. The caller must first
+// replace any slice that it has passed elsewhere.
 func (o *Output) Reset() {
 	clear(o.Messages)
 	clear(o.Apply)
@@ -99,8 +99,8 @@ type Task interface{ peerTask() }
 // Heartbeat reports a region to the scheduler.
 type Heartbeat struct{ Request *pdpb.RegionHeartbeatRequest }
 
-// CheckSplit asks for a walk over a region: how large is it, and must it be split?
-// Measured is the answer. A Survey has time: it is asked for because nothing is known.
+// CheckSplit asks for a scan that measures a region and finds split keys. Measured is the
+// answer. A Survey is not urgent: it only replaces an unknown or outdated size.
 type CheckSplit struct {
 	Region *metapb.Region
 	Survey bool
@@ -110,14 +110,14 @@ type CheckSplit struct {
 // right.
 type ReportSplit struct{ Regions []*metapb.Region }
 
-// FindLeader asks the scheduler who leads the region, and that peer whether this one
-// is still needed: it has heard nobody for long.
+// FindLeader asks the scheduler for the region's leader, and the leader whether this peer
+// is still needed. It follows a long silence.
 type FindLeader struct {
 	Region *metapb.Region // as this peer knows it
 	Self   *metapb.Peer
 }
 
-// WantDurable asks that the engine make durable what it has before long.
+// WantDurable asks for a flush of the engine soon.
 type WantDurable struct{}
 
 func (*WantDurable) peerTask() {}
@@ -132,17 +132,16 @@ func (*ReportSplit) peerTask() {}
 //sumtype:decl
 type Lifecycle interface{ lifecycle() }
 
-// Replaced: a region has a new descriptor.
+// Replaced reports that a region has a new descriptor.
 type Replaced struct{ Was, Now *metapb.Region }
 
-// Unwanted: a peer that was created by a message waits for nobody any more. There
-// is nothing of it outside memory.
+// Unwanted asks the store to drop an uninitialised peer, which exists only in memory.
 type Unwanted struct{ Region, Peer uint64 }
 
-// Split: a region has become several. Born are those whose peers here must be
-// created; the engine has their state. With Campaign these stand for election at
-// once; Size is about what each of them holds. Damaged says why the rows of all of
-// them are wrong here; empty when they are not.
+// Split reports that a region has become several. Born are the regions whose peers here
+// must be created; the engine has their state. With Campaign these stand for election at
+// once; Size is the estimated size of each. Damaged says why the rows of all of them are
+// wrong here; empty when they are not.
 type Split struct {
 	Was, Now *metapb.Region
 	Born     []*metapb.Region

@@ -12,26 +12,26 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Options make a peer.
+// Options are the inputs of New.
 type Options struct {
 	Config    *Config        // shared by all peers of a store
 	Region    *metapb.Region // without peers when it is not known yet
 	Self      *metapb.Peer
 	Log       Log
-	Applied   uint64 // what the engine shows, and the term of that entry
+	Applied   uint64 // the engine's applied index; Term is that entry's term
 	Term      uint64
 	Sequence  uint64                    // the engine's sequence number that covers Applied
 	Snapshots bool                      // this store can build snapshots
-	Broken    string                    // why the peer is out of service; empty when it is not
-	Halted    bool                      // and can apply nothing more
-	Kept      bool                      // and stays until an operator gives it up
+	Broken    string                    // why the peer is quarantined; empty when it is not
+	Halted    bool                      // with Broken: it can apply no more entries
+	Kept      bool                      // with Broken: it stays until an operator discards it
 	OldCopy   bool                      // the replica is part of an older copy of its store's disk
 	Damaged   string                    // why its rows are wrong; empty when they are not
-	Restarted bool                      // it may have voted in an earlier life
+	Restarted bool                      // it may have voted before a restart
 	UsedTerm  uint64                    // as in raft.Config
-	Size      Size                      // about what the region holds, if that is known
+	Size      Size                      // the region's estimated size, if known
 	Origin    region.Epoch              // of the descriptor with which the replica's history begins; zero if not known
-	Merging   *raft_serverpb.MergeState // what has closed the region, nil if it is open
+	Merging   *raft_serverpb.MergeState // the merge that has closed the region, nil if it is open
 	Rand      *rand.Rand
 	NewRaft   NewRaft // nil means raft.New
 }
@@ -44,26 +44,26 @@ type Peer struct {
 	log       Log
 	raft      fullRaft
 	role      raft.RoleState
-	successor uint64 // whom leadership was handed on to, until somebody leads; 0 if to nobody
+	successor uint64 // the target of the last transfer, until a leader is known; 0 if none
 
-	contacts contacts     // who is not a member, as far as this peer knows
+	contacts contacts     // senders that are not members, as far as this peer knows
 	silence  uint64       // ticks since this peer heard another one, while it does not lead
 	origin   region.Epoch // as in Options
 
 	notices      notices
-	pendingSplit *pendingSplit // nil until the peer is told to go and has to find something out
+	pendingSplit *pendingSplit // nil unless a tombstone arrived while a split may be pending
 	forcible     bool          // the Raft is a ForceLeader
 	unwritten    bool          // Raft's hard state has changed since it was last written
 
 	state   state // changed by become only
 	fault   fault
-	damaged string // why it serves nobody, though it keeps its log; empty when it does
+	damaged string // why its rows are wrong: it replicates but does not serve
 
 	appliedIndex, appliedTerm uint64
 	handedIndex               uint64 // the last index given to apply
 	shapedIndex               uint64 // the last applied index that changed more than data
 
-	lastIndex uint64 // of the log, what is being written included
+	lastIndex uint64 // of the log, including writes in progress
 
 	proposals proposals
 	reads     reads
@@ -81,7 +81,7 @@ type Peer struct {
 	published *Published
 }
 
-// New makes a peer that goes on from its log.
+// New creates a peer that resumes from its log.
 func New(o Options) (*Peer, error) {
 	p := &Peer{
 		config: o.Config, self: o.Self, region: o.Region, log: o.Log,
@@ -131,26 +131,26 @@ func New(o Options) (*Peer, error) {
 	return p, nil
 }
 
-// RegionID names the region.
+// RegionID returns the id of the peer's region.
 func (p *Peer) RegionID() uint64 { return p.region.Id }
 
-// Published is the part that others may read.
+// Published returns the state that other goroutines may read.
 func (p *Peer) Published() *Published { return p.published }
 
 func (p *Peer) leads() bool { return p.role.Role == raft.Leader }
 
-// replaceView shows others a new role, term, leader or region.
+// replaceView publishes a new role, term, leader or region.
 func (p *Peer) replaceView() {
 	if p.view != nil {
 		p.view.lease.Store(0)
 	}
 	p.view = &View{
-		Self:   p.self,
-		Region: p.region,
-		Role:   p.role.Role,
-		Term:   p.role.Term,
-		Leader: region.PeerByID(p.region, p.role.Leader),
-		Heir:   region.PeerByID(p.region, p.successor),
+		Self:      p.self,
+		Region:    p.region,
+		Role:      p.role.Role,
+		Term:      p.role.Term,
+		Leader:    region.PeerByID(p.region, p.role.Leader),
+		Successor: region.PeerByID(p.region, p.successor),
 
 		Installing:  p.snapshots.installing(),
 		Closed:      p.merge.closed(),
@@ -163,7 +163,7 @@ func (p *Peer) replaceView() {
 	p.published.view.Store(p.view)
 }
 
-// publish brings the numbers and the lease up to date.
+// publish updates the published indexes and the lease.
 func (p *Peer) publish() {
 	p.view.lease.Store(p.lease.published())
 	p.published.committed.Store(p.raft.Committed())
@@ -173,8 +173,8 @@ func (p *Peer) publish() {
 	p.published.asleep.Store(p.Asleep())
 }
 
-// Stop answers everybody who waits here: what has no place in the log with
-// refused, the rest with an undetermined outcome.
+// Stop ends the lease and answers every waiting request. Proposals that are already in
+// the log get region.Undetermined; all other requests get the given error.
 func (p *Peer) Stop(refused error, why string) {
 	p.lease.withdraw()
 	p.view.lease.Store(0)

@@ -8,26 +8,24 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/apply"
 )
 
-// A peer that has been removed may have acknowledged a split without ever hearing that
-// it is committed. The new regions count on it: their first configuration has a peer on
-// its store, and perhaps no majority without. So before it goes it finds out, and
-// carries the split out:
+// A removed peer may have acknowledged a split without learning that it is committed. The
+// new regions have a member on the peer's store, and may have no majority without it. So
+// the peer resolves the split before it is destroyed:
 //
-//  1. Its log goes on with a split behind what it knows to be committed. It asks whoever
-//     told it to go about the end of its log (MsgCheckStalePeer, with an index).
-//  2. A leader names the newest entry up to there that it has applied, with the term
-//     (Agreed). Its own removal is among what that leader has applied, so nothing behind
-//     is this peer's business.
-//  3. If the peer's entry has that term, everything up to it is committed. If not, it
-//     asks about the last entry that is not younger: that much may be the same.
+//  1. If its log has a split after its commit index, the peer queries the tombstone's
+//     sender about its last index (MsgCheckStalePeer).
+//  2. The leader returns index and term of its latest applied entry up to that index
+//     (Agreed). It has applied the removal, so later entries do not concern the peer.
+//  3. If the peer's entry has that term, all entries up to it are committed. Otherwise
+//     the peer repeats the query with the last earlier entry whose term is not higher.
 //
-// Nobody can tell once the leader's log is cut, or the region has become part of another
-// one. So a reprieve ends.
+// No answer is possible once the leader's log is compacted or the region is merged, so
+// the peer waits at most StaleTicks.
 
-// Agreed is an entry that is committed and applied; zero: none is named.
+// Agreed identifies a committed and applied entry. The zero value identifies none.
 type Agreed struct{ Index, Term uint64 }
 
-// AgreedIn is what a farewell names.
+// AgreedIn returns the entry that a tombstone message names.
 func AgreedIn(m *raft_serverpb.RaftMessage) Agreed {
 	if len(m.ExtraCtx) != 16 {
 		return Agreed{}
@@ -39,16 +37,16 @@ func (a Agreed) encode() []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, a.Index), a.Term)
 }
 
-// pendingSplit is the time between the first word that a peer is to go, and its going.
+// pendingSplit is the state of these queries.
 type pendingSplit struct {
-	ticks   uint64 // since the first word
+	ticks   uint64 // since the first tombstone
 	asked   uint64 // the tick of the last question
 	about   uint64 // the entry it was about
-	settled bool   // what is committed of the log is known
+	settled bool   // the committed part of the log is known
 }
 
-// awaitsSplit says whether a peer that is told to go has to find out first whether it
-// has acknowledged a split.
+// awaitsSplit reports whether the removal must wait for a split to be resolved, and sends
+// the next query when it is due.
 func (p *Peer) awaitsSplit(m Tombstone, out *Output) bool {
 	if p.pendingSplit == nil {
 		if !p.mayOweSplit() {
@@ -72,8 +70,7 @@ func (p *Peer) awaitsSplit(m Tombstone, out *Output) bool {
 	return true
 }
 
-// mayOweSplit says whether the log goes on with a split behind what is known to be
-// committed.
+// mayOweSplit reports whether the log has a split after the commit index.
 func (p *Peer) mayOweSplit() bool {
 	known, last := p.raft.Committed(), p.log.LastIndex()
 	for known < last {
@@ -91,7 +88,7 @@ func (p *Peer) mayOweSplit() bool {
 	return false
 }
 
-// agree holds this log against an entry that is committed (3).
+// agree compares this log with a committed entry (step 3).
 func (p *Peer) agree(a Agreed) {
 	r, known := p.pendingSplit, p.raft.Committed()
 	at := min(a.Index, r.about)
@@ -114,7 +111,7 @@ func (p *Peer) agree(a Agreed) {
 		return
 	}
 	if entries, err := p.entriesAfter(known, at); err == nil {
-		_ = p.learn(known, entries) // refused: nothing is lost that this peer could still give
+		_ = p.learn(known, entries) // on an error the peer has no other way to apply them
 	}
 }
 

@@ -7,8 +7,8 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// proposals are the writes of this peer that are not decided yet: first waiting
-// for a place in the log, then waiting for what becomes of that place.
+// proposals are the writes of this peer that are not decided yet: first waiting for a
+// place in the log, then waiting for that index to commit.
 type proposals struct {
 	region  uint64
 	waiting []*Propose
@@ -41,7 +41,7 @@ func (p *proposals) take(maxBytes, maxOps int) (commands []*Propose, bytes, ops 
 	return commands, bytes, ops
 }
 
-// place notes where the commands went.
+// place records where the commands went.
 func (p *proposals) place(index, term uint64, commands []*Propose) {
 	replies := make([]apply.Reply, len(commands))
 	for i, c := range commands {
@@ -50,16 +50,16 @@ func (p *proposals) place(index, term uint64, commands []*Propose) {
 	p.placed = append(p.placed, placed{index, term, replies})
 }
 
-// placeAdmin notes where an administrative command went; nil: nobody waits.
+// placeAdmin records where an administrative command went; reply may be nil.
 func (p *proposals) placeAdmin(index, term uint64, reply apply.Reply) {
 	if reply != nil {
 		p.placed = append(p.placed, placed{index, term, []apply.Reply{reply}})
 	}
 }
 
-// settle decides what a committed entry decides. It returns who waits for that
-// very entry; those whose place it took are answered. An entry of a later term
-// also decides the places behind it: terms never fall along a log.
+// settle returns the replies that wait for the committed entry e, and rejects the
+// proposals that e has replaced. These include later proposals of an older term, because
+// terms never decrease along a log.
 func (p *proposals) settle(e *eraftpb.Entry) (replies []apply.Reply) {
 	kept := p.placed[:0]
 	for _, w := range p.placed {
@@ -85,7 +85,7 @@ func (p *proposals) refuseWaiting(err error) {
 	p.waiting = nil
 }
 
-// abandon answers the commands whose fate will not be known here.
+// abandon answers the commands whose outcome will not be known here.
 func (p *proposals) abandon(why string) {
 	for _, w := range p.placed {
 		answerAll(w.replies, &region.Undetermined{Region: p.region, Why: why})

@@ -11,25 +11,26 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// A peer goes out of service in one of three ways, or is from the start (old_copy.go):
+// A peer is quarantined at its start (old_copy.go, QuarantineMark) or for one of three
+// causes:
 //
-//   - Its log has lost what it had promised to keep (loseLog): no vote and no
-//     acknowledgement of it counts any more. What it knows to be committed is right,
-//     and it goes on applying that: a split among it may have made regions whose
-//     replicas here are well, and which a crash brings back only in this way.
-//   - The others have committed something else where it has committed its own (keep):
-//     they have lost what they had promised to keep, and it may have the only copy. It
-//     goes on applying, too.
-//   - It cannot apply what comes next (halt): the file of its snapshot is damaged, or
-//     the source of its merge is not here.
+//   - Its log has lost acknowledged entries (loseLog), so its votes and acknowledgements
+//     cannot be trusted. It still applies the entries that it knows to be committed: a
+//     split among them may have created healthy replicas, which only that entry restores
+//     after a crash.
+//   - The group has committed different entries than this peer (keep). The other members
+//     have lost acknowledged entries, and this peer may hold the only copy. It still
+//     applies, too.
+//   - It cannot apply the next entry (halt): its snapshot file is damaged, or the source
+//     of its merge is missing.
 //
-// It says nothing to the other members from there on, and hears nothing. The rest of
-// the store is not concerned. The store reports it, so that the replica is replaced;
-// it goes like any other one that was removed (destroy.go), and asks whether it was.
+// A quarantined peer exchanges no Raft messages. Other regions are not affected. The
+// store reports the replica and the scheduler replaces it; it is then removed like any
+// other (destroy.go).
 //
-// Only a replica that is kept does not go. Whoever removes it, it stays with its log and
-// its rows, and its keys are taken on this store: nothing else that has any of them comes
-// here, and no merge takes them over. That ends when an operator gives it up (Discard).
+// A kept replica ignores its removal until an operator discards it (Discard). It keeps
+// its log, its rows and its key range: the store accepts no overlapping replica, and no
+// merge takes the range over.
 
 // fault describes why a peer was quarantined; it is zero for a healthy peer. The causes
 // can coincide, and they still matter after the peer is merged or removed.
@@ -40,11 +41,11 @@ type fault struct {
 	oldCopy bool // the store's disk is an older copy
 }
 
-// quarantine takes this peer out of service; what it was about to say in this round
-// is not said. What the log has lost stays lost over a restart: loseLog marks it.
+// quarantine takes this peer out of its group and suppresses its unsent Raft messages.
+// The caller writes QuarantineMark if the state must survive a restart.
 func (p *Peer) quarantine(why error, out *Output) {
 	if a := p.snapshots.arrived; a != nil && a.shown {
-		p.fault.halted = true // Raft's log begins at it, and nothing else does
+		p.fault.halted = true // Raft's log now begins at a snapshot that will not be installed
 	}
 	p.become(quarantined)
 	p.fault.reason = why.Error()
@@ -55,20 +56,19 @@ func (p *Peer) quarantine(why error, out *Output) {
 	out.Quarantined = append(out.Quarantined, Rejection{Region: p.region.Id, Err: why})
 }
 
-// QuarantineMark is the region's mark in the log store that says why its replica is
-// out of service.
+// QuarantineMark is the log store mark that holds the reason for a replica's quarantine.
 const QuarantineMark byte = 4
 
-// KeepMark is the region's mark in the log store that says that its replica, which is out
-// of service, must stay until an operator gives it up.
+// KeepMark is the log store mark of a quarantined replica that stays until an operator
+// discards it.
 const KeepMark byte = 6
 
-// Discard gives up a replica that is kept: it goes like any other that is out of service.
+// Discard lets a kept replica be removed like any other quarantined replica.
 type Discard struct{ Reply apply.Reply }
 
 func (*Discard) peerMsg() {}
 
-// NotKept refuses to give up a replica that is not kept.
+// NotKept is the error of a Discard for a replica that is not kept.
 type NotKept struct{ Region uint64 }
 
 func (e *NotKept) Error() string {
@@ -87,7 +87,7 @@ func (p *Peer) onDiscard(m *Discard, out *Output) {
 	m.Reply.Answer(nil)
 }
 
-// keep quarantines a peer that has committed what the others have not.
+// keep quarantines a peer whose committed entries differ from the group's.
 func (p *Peer) keep(forked *raft.Forked, out *Output) {
 	p.fault.kept = true
 	out.Group.SetState(p.region.Id, QuarantineMark, []byte(forked.Error()))
@@ -99,9 +99,9 @@ func (p *Peer) keep(forked *raft.Forked, out *Output) {
 	}
 }
 
-// takeTail has a replica that is kept apply the writes at the end of its log. After a power
-// cut it does not know of the last ones that they are committed, and nobody will tell it;
-// but they may have been acknowledged, and who looks for them looks at its rows.
+// takeTail makes a kept replica apply the writes at the end of its log. A power cut may
+// have lost their commit index, and no leader will resend it. They may have been
+// acknowledged, and an operator will look for them in the rows.
 func (p *Peer) takeTail() {
 	known, s := p.raft.Committed(), p.raft.Status()
 	if s.Durable != s.LastIndex || s.LastIndex != p.log.LastIndex() {
@@ -114,10 +114,10 @@ func (p *Peer) takeTail() {
 	if other := slices.IndexFunc(tail, func(e *eraftpb.Entry) bool { return !apply.OnlyWrites(e) }); other >= 0 {
 		tail = tail[:other]
 	}
-	_ = p.learn(known, tail) // refused: the rows are as of what is known
+	_ = p.learn(known, tail) // on an error the rows stay at the known commit index
 }
 
-// loseLog quarantines a peer whose log was seen to lack what it had acknowledged.
+// loseLog quarantines a peer whose log lacks acknowledged entries.
 func (p *Peer) loseLog(lost *raft.LogLost, out *Output) {
 	if p.promises() {
 		out.Group.SetState(p.region.Id, QuarantineMark, []byte(lost.Error()))
@@ -140,7 +140,7 @@ func (p *Peer) halt(why error, out *Output) {
 	}
 }
 
-// outputQuarantined has applied what a peer out of service knows to be committed.
+// outputQuarantined writes the log and applies committed entries, but sends nothing.
 func (p *Peer) outputQuarantined(out *Output) {
 	for !p.fault.halted && out.Err == nil && p.raft.HasReady() {
 		rd := p.raft.Ready()

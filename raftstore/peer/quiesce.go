@@ -12,31 +12,28 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// An idle region sleeps: no tick, no message. raft/quiescence.go tells how a group
-// falls asleep and wakes; raftstore/liveness.go how stores tell each other that they
-// live. This is what lies between:
+// Hibernation: an idle region gets no ticks and sends no messages. raft/quiescence.go
+// describes how a group sleeps and wakes. Heartbeats between stores replace those of the
+// region; a Trust is an unbroken period in which one store receives another's.
 //
-//  1. A leader that had nothing to do for a while notes the trust in which each
-//     member's store answers this one, and asks Raft to let the group sleep. Members
-//     on silent stores are not waited for. It does not ask while a store that is
-//     not silent has said nothing of its trust.
-//  2. A follower that falls asleep notes in which time of its own store's trust it
-//     did. When that trust ends, or there is none, it wakes, and waits a whole
-//     election time-out. Nothing else on this side wakes it.
-//  3. So a store that still answers in the trust of 1 has followers that sleep, or
-//     have just been woken, and the lease counts from when the sign that it answered
-//     was sent. INVARIANT: the trust of 1 is noted before the heartbeat that sends the
-//     group to sleep, and that of 2 is read after it has arrived, so it is never an
-//     older one: a follower is not woken for the end of a trust before the one its
-//     leader relies on.
-//  4. When what a store says of its trust changes, when it falls silent or comes
-//     back, the leaders with a member there wake. They fall asleep again by 1.
-//  5. A read at a sleeping leader renews the lease from the answers of the stores
-//     and wakes nobody. Anything else wakes the group.
-//  6. Now and then a sleeping peer is told to look around (Nap): it reports to the
-//     scheduler and cuts its log.
+//  1. An idle leader records the Trust that each member's store has reported, and asks
+//     Raft to quiesce. It ignores members on silent stores, but waits for any other store
+//     that has reported no Trust.
+//  2. A follower that falls asleep records its own store's Trust in the leader's store.
+//     When that Trust ends, or if there is none, the follower wakes and waits a full
+//     election time-out. Its store wakes it for no other reason.
+//  3. So while a store reports the Trust of step 1, its followers sleep or have only just
+//     woken. The lease counts from the sending of the last heartbeat that the store
+//     answered. INVARIANT: step 1 precedes the Raft heartbeat that starts the sleep, and
+//     step 2 follows it. A follower therefore never wakes for the end of an older Trust
+//     than the one its leader relies on.
+//  4. When a store reports another Trust, falls silent or returns, the leaders with a
+//     member there wake, and start again at step 1.
+//  5. A read at a sleeping leader renews the lease from the stores' responses without
+//     waking the group. Any other request wakes it.
+//  6. An occasional Nap lets a sleeping peer report to the scheduler and compact its log.
 
-// sleep is what a peer must remember of its group's sleep.
+// sleep is a peer's hibernation state.
 type sleep struct {
 	idle    int    // ticks since something was done
 	last    uint64 // of the log, at the last tick
@@ -54,10 +51,10 @@ type sleep struct {
 // ErrLeaseRenewed answers a read at a sleeping leader: it has a lease again.
 var ErrLeaseRenewed = errors.New("the lease is renewed")
 
-// Asleep says that the peer needs no ticks.
+// Asleep reports whether the peer needs no ticks.
 func (p *Peer) Asleep() bool { return p.fault.reason == "" && p.raft.Quiesced() && !p.needsTicks() }
 
-// Trim gives back memory that is only room for more.
+// Trim releases spare capacity.
 func (p *Peer) Trim() {
 	if len(p.proposals.placed) == 0 {
 		p.proposals.placed = nil
@@ -70,21 +67,20 @@ func (p *Peer) Trim() {
 	}
 }
 
-// needsTicks says that something other than Raft waits for the clock.
+// needsTicks reports whether something other than Raft waits for the clock.
 func (p *Peer) needsTicks() bool {
 	return p.snapshots.install != nil || p.snapshots.arrived != nil || len(p.snapshots.sending) > 0 ||
 		p.merge.closed() || p.merge.claim != nil || p.merge.commit != 0 || len(p.notices.owed) > 0
 }
 
-// onNap is the little that a sleeping peer does by the clock.
+// onNap does the periodic work of a sleeping peer.
 func (p *Peer) onNap(m Nap, out *Output) {
 	p.gc.onTick(m.Durable)
 	p.collectLog(out)
 	p.reports.now = p.reports.now || p.leads()
 }
 
-// onStoreChanged: another store fell silent or came back, or says something new of
-// its trust in this one.
+// onStoreChanged wakes a leader that has a member on the store (step 4).
 func (p *Peer) onStoreChanged(m StoreChanged) {
 	if p.leads() && region.PeerOn(p.region, m.Store) != nil {
 		p.sleep.idle = 0
@@ -116,15 +112,15 @@ func (p *Peer) maybeSleep(out *Output) {
 	p.raft.Quiesce(down...)
 }
 
-// busy says that there is something to do, or was since the last tick.
+// busy reports whether there is something to do, or was since the last tick.
 func (p *Peer) busy() bool {
 	return p.lastIndex != p.sleep.last || p.appliedIndex != p.sleep.applied || p.appliedIndex != p.lastIndex ||
 		len(p.proposals.waiting)+len(p.proposals.placed) > 0 || p.reads.any() ||
 		p.transferring() || p.checks() || p.lease.held != 0 || p.needsTicks() || p.estimate.asked != noScan || p.estimate.needs(p.config) != noScan
 }
 
-// trusts are those in which the members' stores answer this one, and the members
-// on silent stores; known is false when one of the others has not answered yet.
+// trusts returns the Trust of each member's store, and the members on silent stores.
+// known is false if another store has not answered yet.
 func (p *Peer) trusts(stores *Stores) (trusts []Trust, down []uint64, known bool) {
 	trusts = make([]Trust, len(p.region.Peers))
 	for i, m := range p.region.Peers {
@@ -144,7 +140,7 @@ func (p *Peer) trusts(stores *Stores) (trusts []Trust, down []uint64, known bool
 	return trusts, down, true
 }
 
-// relies says whether these trusts are those noted.
+// relies reports whether trusts are the ones recorded in step 1.
 func (p *Peer) relies(trusts []Trust) bool {
 	if p.sleep.members != p.region || len(trusts) != len(p.sleep.trusts) {
 		return false
@@ -157,8 +153,8 @@ func (p *Peer) relies(trusts []Trust) bool {
 	return true
 }
 
-// renewLease gives a sleeping leader the lease that its followers' stores vouch for,
-// and says whether it runs now.
+// renewLease gives a sleeping leader the lease that its followers' stores vouch for, and
+// reports whether it is valid now.
 func (p *Peer) renewLease(now time.Duration, stores *Stores) bool {
 	from := p.raft.QuiescentLease(func(id uint64) uint64 {
 		if id == p.self.Id {
@@ -193,14 +189,13 @@ func (p *Peer) answerSleeping(now time.Duration, out *Output) {
 		p.reads.waiting = append(p.reads.waiting, replies...)
 		return
 	}
-	p.publish() // before they look
+	p.publish() // before the readers check the lease
 	for _, reply := range replies {
 		reply.AnswerRead(p.view, ErrLeaseRenewed)
 	}
 }
 
-// noteTrust notes in which trust a follower was sent to sleep, by a heartbeat that
-// says where the log ends.
+// noteTrust records the Trust in which a heartbeat put this follower to sleep (step 2).
 func (p *Peer) noteTrust(m *eraftpb.Message, stores *Stores) {
 	if m.MsgType == eraftpb.MessageType_MsgHeartbeat && m.Index != 0 && p.raft.Quiesced() {
 		p.sleep.trusted = stores.Of(p.leaderStore()).Trusted

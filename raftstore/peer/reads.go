@@ -18,7 +18,7 @@ type readRound struct {
 	replies []ReadReply
 }
 
-// add takes a read in, at a leader that may be asleep.
+// add queues a read. asleep is true at a hibernating leader.
 func (r *reads) add(m *Read, asleep bool) {
 	switch {
 	case m.Index != 0:
@@ -30,12 +30,12 @@ func (r *reads) add(m *Read, asleep bool) {
 	}
 }
 
-// any says whether there are reads that are not answered.
+// any reports whether there are reads that are not answered.
 func (r *reads) any() bool {
 	return len(r.sleeping)+len(r.waiting)+len(r.asked)+len(r.applied) > 0
 }
 
-// begin makes a round of everything that waits; ctx names it in Raft.
+// begin makes a round of all waiting reads; ctx names it in Raft.
 func (r *reads) begin() (ctx []byte) {
 	r.last++
 	r.asked = append(r.asked, readRound{number: r.last, replies: r.waiting})
@@ -43,7 +43,7 @@ func (r *reads) begin() (ctx []byte) {
 	return binary.BigEndian.AppendUint64(nil, r.last)
 }
 
-// onConfirmed notes the index a round must see.
+// onConfirmed records the index a round must see.
 func (r *reads) onConfirmed(ctx []byte, index uint64) {
 	if len(ctx) != 8 {
 		return // not ours
@@ -59,7 +59,7 @@ func (r *reads) onConfirmed(ctx []byte, index uint64) {
 	}
 }
 
-// ready removes and returns those whose index has been applied.
+// ready removes and returns the reads whose index has been applied.
 func (r *reads) ready(applied uint64) (replies []ReadReply) {
 	kept := r.applied[:0]
 	for _, round := range r.applied {
@@ -74,7 +74,7 @@ func (r *reads) ready(applied uint64) (replies []ReadReply) {
 	return replies
 }
 
-// refuse answers all of them.
+// refuse answers all reads with err.
 func (r *reads) refuse(err error) {
 	for _, round := range append(r.asked, r.applied...) {
 		for _, reply := range round.replies {

@@ -14,9 +14,8 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Output adds what this peer wants done to out: proposals and reads that have
-// waited go into Raft, and everything Raft has ready comes out. now must not be
-// later than the moment the messages leave.
+// Output passes waiting proposals and reads to Raft, and adds all of Raft's pending work
+// to out. now must not be later than the moment the messages are sent.
 func (p *Peer) Output(now time.Duration, out *Output) {
 	switch p.state {
 	case active:
@@ -30,8 +29,8 @@ func (p *Peer) Output(now time.Duration, out *Output) {
 func (p *Peer) outputActive(now time.Duration, out *Output) {
 	p.answerSleeping(now, out)
 	for out.Err == nil {
-		// Again after every Ready: it may have made room for those who wait, and
-		// nothing else may come that would wake this peer.
+		// Again after every Ready: it may have made room for waiting requests, and nothing else
+		// may come that would wake this peer.
 		p.proposeWaiting(out)
 		p.askReadIndex(out)
 		if !p.raft.HasReady() {
@@ -53,9 +52,9 @@ func (p *Peer) outputActive(now time.Duration, out *Output) {
 	}
 }
 
-// proposeWaiting puts waiting commands into entries, as few as possible. While
-// enough entries are under way the rest waits and widens the next one; while
-// leadership is handed on all of it waits for whoever will lead.
+// proposeWaiting puts waiting commands into entries, as few as possible. At the limit of
+// entries in flight, the rest waits and shares the next entry. During a transfer all
+// commands wait.
 func (p *Peer) proposeWaiting(out *Output) {
 	for len(p.proposals.waiting) > 0 && len(p.proposals.placed) < p.config.InflightEntries && !p.transferring() {
 		p.refuseOtherTerms(out)
@@ -85,8 +84,7 @@ func (p *Peer) proposeWaiting(out *Output) {
 	}
 }
 
-// refuseOtherTerms answers the waiting commands that were decided in a term
-// which is over.
+// refuseOtherTerms rejects the waiting commands that are bound to another term.
 func (p *Peer) refuseOtherTerms(out *Output) {
 	term := p.raft.Term()
 	kept := p.proposals.waiting[:0]
@@ -101,7 +99,7 @@ func (p *Peer) refuseOtherTerms(out *Output) {
 	p.proposals.waiting = kept
 }
 
-// refusal is what Raft's refusal of a proposal or read means to a client.
+// refusal translates an error of Raft into an error for the client.
 func (p *Peer) refusal(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrNoLeader):
@@ -167,8 +165,8 @@ func (p *Peer) unreadable(err error) error {
 	return errors.Wrapf(err, "region %d: peer %d", p.region.Id, p.self.Id)
 }
 
-// write adds what must be durable to the round's log group. A commit index that
-// moved alone waits for the next write: losing it costs nothing but a little work.
+// write adds a Ready's writes to the round's log group. A change of the commit index
+// alone waits for the next write, because it can be recovered.
 func (p *Peer) write(rd *raft.Ready, out *Output) {
 	p.unwritten = p.unwritten || rd.HardState != nil
 	if !rd.MustSync {
@@ -190,8 +188,8 @@ func (p *Peer) write(rd *raft.Ready, out *Output) {
 	out.Persisted = append(out.Persisted, Mark{Region: p.region.Id, Number: rd.Number})
 }
 
-// writeHardState adds what is known and not yet written: after a crash, what was
-// committed is known to be.
+// writeHardState writes the hard state if it has changed, so that the commit index
+// survives a crash.
 func (p *Peer) writeHardState(out *Output) {
 	if p.unwritten {
 		hard := p.raft.HardState()
@@ -200,7 +198,7 @@ func (p *Peer) writeHardState(out *Output) {
 	}
 }
 
-// handToApply passes committed entries on, with those who wait for them.
+// handToApply passes committed entries and their replies to apply.
 func (p *Peer) handToApply(entries []*eraftpb.Entry, out *Output) {
 	task := &apply.Entries{Region: p.region.Id, Entries: entries}
 	if len(p.proposals.placed) > 0 {
@@ -215,8 +213,8 @@ func (p *Peer) handToApply(entries []*eraftpb.Entry, out *Output) {
 	out.Counters.Committed += uint64(len(entries))
 }
 
-// onRole follows a change of role, term or leader. Whoever waits for a place in
-// the log is sent on to the new leader; whoever has one goes on waiting.
+// onRole handles a change of role, term or leader. Proposals that are not in the log yet
+// are redirected to the new leader; the others keep waiting.
 func (p *Peer) onRole(r *raft.RoleState, out *Output) {
 	before := p.role
 	p.role = *r
@@ -243,13 +241,13 @@ func (p *Peer) onRole(r *raft.RoleState, out *Output) {
 	}
 	p.reports.asked, p.reports.written = true, apply.Written{}
 	if r.Role == before.Role && r.Term == before.Term && r.Leader == before.Leader {
-		return // only whom it hands on to, or that it is forced no more
+		return // only Transferee or Forced has changed
 	}
 	out.Roles = append(out.Roles, RoleChange{Region: p.region.Id, Peer: p.self.Id, Role: r.Role, Before: before.Role, Term: r.Term, Leader: r.Leader})
 }
 
-// leaveGroup makes this peer a follower without a leader. It takes no part in its group from
-// now on, so Raft will not say that it leads no more.
+// leaveGroup makes this peer a follower without a leader. It takes no part in its group
+// from now on, so Raft will not report the change of role.
 func (p *Peer) leaveGroup(out *Output) {
 	led := p.leads()
 	p.role = raft.RoleState{Role: raft.Follower, Term: p.raft.Term()}
@@ -287,9 +285,9 @@ func (p *Peer) envelop(to []*raft_serverpb.RaftMessage, messages []*eraftpb.Mess
 	return to
 }
 
-// LeaderCommitted returns how far a leader had committed when it sent a message; 0 if that does
-// not tell. Entries do. Heartbeats do to a follower that is behind: one that needs a snapshot
-// gets no entries.
+// LeaderCommitted returns the leader's commit index when it sent m, or 0 if m does not
+// carry it. Appends carry it. So do heartbeats to a lagging follower, which gets no
+// appends while it needs a snapshot.
 func LeaderCommitted(m *raft_serverpb.RaftMessage) uint64 {
 	switch {
 	case m.Message.MsgType == eraftpb.MessageType_MsgAppend:
@@ -300,7 +298,7 @@ func LeaderCommitted(m *raft_serverpb.RaftMessage) uint64 {
 	return 0
 }
 
-// address is the envelope of a message.
+// address returns the envelope of a message.
 func (p *Peer) address(to *metapb.Peer) *raft_serverpb.RaftMessage {
 	return &raft_serverpb.RaftMessage{RegionId: p.region.Id, FromPeer: p.self, ToPeer: to, RegionEpoch: p.region.RegionEpoch}
 }

@@ -2,33 +2,33 @@ package peer
 
 import "github.com/flotillakv/flotilla/raftstore/apply"
 
-// Size is about what a region holds; the zero value says that it is not known.
+// Size is a region's approximate size. The zero value means unknown.
 type Size struct{ Bytes, Keys uint64 }
 
-// Known says whether the size is known. A region that holds nothing has a size of 1.
+// Known reports whether the size is known. A region that holds nothing has a size of 1.
 func (s Size) Known() bool { return s != Size{} }
 
 func (s Size) tooLarge(c *Config) bool {
 	return s.Bytes >= c.RegionMaxBytes || s.Keys >= c.RegionMaxKeys
 }
 
-// estimate is what a peer believes its region to hold. A walk over the region
-// measures it, as rarely as possible; in between what is written is added up, so
-// that it errs on the large side. Every replica adds, only a leader has it measured.
+// estimate tracks a region's size. A scan measures it, as rarely as possible. Between
+// scans writes are added, so the estimate errs on the large side. Every replica adds;
+// only a leader requests scans.
 type estimate struct {
-	size     Size          // as measured, and what was written since
+	size     Size          // as measured, plus later writes
 	measured Size          // as measured
 	fresh    apply.Written // since then
-	during   apply.Written // since the walk under way was asked for
-	asked    scan          // what is under way
+	during   apply.Written // since the current scan was requested
+	asked    scan          // the scan in progress
 	whole    Size          // as measured, when the region is too large and cannot be split
-	cut      bool          // the last walk found where to split, and nothing came of it yet
+	cut      bool          // the last scan found split keys, and no split has followed yet
 	misses   int           // checks in a row that found the region small enough
-	hurry    bool          // for the next look
+	hurry    bool          // check at the next tick
 	ticks    int
 }
 
-// scan is how a walk over the region is asked for.
+// scan is the kind of a requested scan, in order of urgency.
 type scan uint8
 
 const (
@@ -37,7 +37,7 @@ const (
 	check       // the region may be too large
 )
 
-// add follows what was written.
+// add counts applied writes.
 func (e *estimate) add(w apply.Written) {
 	e.fresh.Add(w)
 	e.during.Add(w)
@@ -46,8 +46,8 @@ func (e *estimate) add(w apply.Written) {
 	}
 }
 
-// set follows a walk. What was written between the asking and the walk counts
-// twice; the next walk will know better.
+// set records a measurement. Writes between the request and the scan count twice until
+// the next scan.
 func (e *estimate) set(measured Size) {
 	measured = Size{max(1, measured.Bytes), max(1, measured.Keys)}
 	during := e.during
@@ -55,7 +55,7 @@ func (e *estimate) set(measured Size) {
 	e.add(during)
 }
 
-// onMeasured takes the result of a walk.
+// onMeasured takes the result of a scan.
 func (e *estimate) onMeasured(m Measured, c *Config) {
 	if m.Size.Known() {
 		misses, suspected := e.misses, e.size.tooLarge(c)
@@ -68,7 +68,7 @@ func (e *estimate) onMeasured(m Measured, c *Config) {
 	}
 }
 
-// forget follows a change of what the region is. It is measured at the next tick.
+// forget drops the estimate after a change of the region. The next tick requests a scan.
 func (e *estimate) forget() { *e = estimate{ticks: e.ticks, hurry: true} }
 
 // share follows a split into parts of about the same size.
@@ -79,9 +79,9 @@ func (e *estimate) share(parts uint64) {
 	}
 }
 
-// A region that may be too large is walked over again when so large a part of a
-// region was written since the last walk; one that cannot be split, when as much was
-// written as it had; one from which was deleted, when that was so large a part of its keys.
+// A region that may be too large is scanned again after writes of 1/freshPart of the size
+// limit or, if it cannot be split, of its measured size. A region is also scanned after
+// 1/deletedPart of its keys, and at least someDeletion, were deleted.
 //
 // Overwritten rows count as growth, so each check that finds the region small enough doubles the
 // first part, up to overwrittenPart.
@@ -92,7 +92,7 @@ const (
 	someDeletion    = 1000
 )
 
-// due says which walk to ask for now.
+// due counts a tick and returns the scan to request now.
 func (e *estimate) due(c *Config) scan {
 	if e.ticks++; e.ticks < c.SplitCheckTicks && !e.hurry {
 		return noScan
@@ -104,7 +104,7 @@ func (e *estimate) due(c *Config) scan {
 	return noScan
 }
 
-// needs says which walk may find something to do.
+// needs returns the scan that the estimate calls for.
 func (e *estimate) needs(c *Config) scan {
 	part := max(uint64(freshPart)>>e.misses, overwrittenPart)
 	grown := e.fresh.Bytes >= max(c.RegionMaxBytes/part, e.whole.Bytes) ||
@@ -119,5 +119,5 @@ func (e *estimate) needs(c *Config) scan {
 	return noScan
 }
 
-// ask notes that a walk has been asked for.
+// ask records that a scan was requested.
 func (e *estimate) ask(w scan) { e.asked, e.during = w, apply.Written{} }

@@ -12,34 +12,33 @@ import (
 	"github.com/flotillakv/flotilla/snap"
 )
 
-// How a region goes to a replica that the log cannot help any more.
+// A snapshot brings a replica up to date when the log cannot.
 //
 // On the leader:
-//  1. Raft asks storage for a snapshot and is told to ask again. Output asks apply
-//     for a view, and whoever gets it builds a file (SnapshotBuilt).
-//  2. Raft asks again, when it next hears from the follower, and gets the message.
-//     Output passes it on as SendSnapshot, beside the ordinary messages.
-//  3. SnapshotSent tells Raft what became of it, in every case.
+//  1. Raft asks storage for a snapshot and is told to retry. Output asks apply for a
+//     view, from which a worker builds a file (SnapshotBuilt).
+//  2. Raft retries when it next hears from the follower. Output emits the message as a
+//     SendSnapshot task, apart from ordinary messages.
+//  3. SnapshotSent reports success or failure to Raft.
 //
-// On the follower, where the message arrives only after its file has:
-//  4. It waits until all that is known to be committed here is applied, and what
-//     changed the shape of the region is durable in the engine: from 5 on the log that
-//     could repeat it is gone.
-//  5. Raft takes it. One log group has the intent, the empty log and the hard state.
-//     From here on the snapshot is this replica's past, whatever happens.
-//  6. When that is durable, apply installs it; until Installed this peer's data is
-//     neither old nor new, and its applied index stays where it was.
-//  7. When the engine has it durable the intent goes, and the file.
+// On the follower, where the message arrives after its file:
+//  4. The message waits until all committed entries are applied and all splits and merges
+//     are durable in the engine, because step 5 deletes the log that could repeat them.
+//  5. Raft accepts the snapshot. One log group holds the intent, the empty log and the
+//     hard state. From here on the installation cannot be undone.
+//  6. When that group is durable, apply installs the snapshot. Until Installed the rows
+//     are inconsistent and the applied index does not move.
+//  7. When the installation is durable in the engine, the intent and the file are deleted.
 
 // IntentMark is the region's mark in the log store that says which snapshot is
 // being installed: an apply.EncodeIntent value.
 const IntentMark byte = 2
 
-// snapshots are those that this peer sends and the one that it installs.
+// snapshots tracks the snapshots that this peer sends and installs.
 type snapshots struct {
 	offered bool // this store can build them
 
-	wanted   bool              // Raft has asked in vain
+	wanted   bool              // Raft has asked for one that is not built
 	building bool              // one is on its way to SnapshotBuilt
 	built    *eraftpb.Snapshot // the newest, while this peer leads
 	members  *metapb.Region    // the descriptor in it
@@ -60,7 +59,7 @@ type arrivedSnapshot struct {
 // install is a snapshot that replaced the log.
 type install struct {
 	snapshot apply.Snapshot
-	number   uint64 // of the Ready that said so
+	number   uint64 // of the Ready that carried it
 	handed   bool   // to apply
 	sequence uint64 // of the batch that completed it; 0 before
 }
@@ -71,21 +70,21 @@ type SnapshotBuilt struct {
 	Err      error
 }
 
-// SnapshotSent says what became of a snapshot that was to be sent.
+// SnapshotSent reports the outcome of a SendSnapshot.
 type SnapshotSent struct {
 	To, Index uint64
 	Err       error
 	Gone      bool // there is no such file any more, or it is damaged
 }
 
-// InstallFailed: the file of a snapshot that has replaced the log cannot be read.
+// InstallFailed reports that the file of a snapshot that has replaced the log cannot be read.
 type InstallFailed struct{ Err error }
 
 func (*SnapshotBuilt) peerMsg() {}
 func (*SnapshotSent) peerMsg()  {}
 func (*InstallFailed) peerMsg() {}
 
-// SendSnapshot passes a snapshot message on. It is answered with SnapshotSent.
+// SendSnapshot asks the store to send a snapshot. It is answered with SnapshotSent.
 type SendSnapshot struct {
 	Message *raft_serverpb.RaftMessage
 	Key     snap.Key
@@ -95,18 +94,17 @@ type SendSnapshot struct {
 // beginning: the replica there does not need it.
 type CancelSnapshot struct{ Region, Store, Index uint64 }
 
-// ReleaseSnapshot gives up the received snapshot of a region: it was not taken, or
-// is installed for good.
+// ReleaseSnapshot releases a region's received snapshot, which was rejected or is durably
+// installed.
 type ReleaseSnapshot struct{ Region uint64 }
 
 func (*SendSnapshot) peerTask()    {}
 func (*CancelSnapshot) peerTask()  {}
 func (*ReleaseSnapshot) peerTask() {}
 
-// give is the snapshot for a member. One that was built for somebody else serves
-// as well, if the receiver is a member in it, since it could not know itself
-// otherwise, and if the region has kept its shape: the receiver may have what it lost
-// since, and would refuse the older shape for ever.
+// give returns a snapshot for a member. It reuses the last one if that lists the member,
+// which could not find itself otherwise, and has the current version. An older range may
+// overlap another region on the receiver, which would always reject it.
 func (s *snapshots) give(minIndex, to uint64) (*eraftpb.Snapshot, error) {
 	if s.built != nil && s.built.Metadata.Index >= minIndex && region.PeerByID(s.members, to) != nil &&
 		region.EpochOf(s.members).Version == s.version {
@@ -140,7 +138,7 @@ func (p *Peer) onSnapshotBuilt(m *SnapshotBuilt) {
 	}}
 }
 
-// sendSnapshot takes a snapshot out of the way of the other messages.
+// sendSnapshot turns a snapshot message into a task.
 func (p *Peer) sendSnapshot(m *raft_serverpb.RaftMessage, out *Output) {
 	meta := m.Message.Snapshot.Metadata
 	p.snapshots.sending = append(p.snapshots.sending, sentSnapshot{m.ToPeer.Id, m.ToPeer.StoreId, meta.Index})
@@ -161,8 +159,7 @@ func (p *Peer) onSnapshotSent(m *SnapshotSent) {
 	}
 }
 
-// reviewSending cancels what no follower waits for any more: it caught up by the
-// log, or has left.
+// reviewSending cancels snapshots whose follower has caught up or left.
 func (p *Peer) reviewSending(out *Output) {
 	if len(p.snapshots.sending) == 0 {
 		return
@@ -182,7 +179,7 @@ func (p *Peer) reviewSending(out *Output) {
 	p.snapshots.sending = kept
 }
 
-// endSending gives up what only a leader has.
+// endSending cancels all outgoing snapshots and forgets the built one.
 func (p *Peer) endSending(out *Output) {
 	for _, sent := range p.snapshots.sending {
 		out.Tasks = append(out.Tasks, &CancelSnapshot{p.region.Id, sent.store, sent.index})
@@ -190,8 +187,8 @@ func (p *Peer) endSending(out *Output) {
 	p.snapshots.sending, p.snapshots.built, p.snapshots.members, p.snapshots.wanted = nil, nil, nil, false
 }
 
-// onSnapshotMessage takes a snapshot in whose file is here. The store passes on
-// one at a time.
+// onSnapshotMessage receives a snapshot whose file has arrived. The store delivers one at
+// a time.
 func (p *Peer) onSnapshotMessage(m *raft_serverpb.RaftMessage, out *Output) {
 	if p.snapshots.arrived != nil {
 		panic(errors.Errorf("region %d: a second snapshot arrives before the first is given up", p.region.Id))
@@ -215,14 +212,15 @@ func (p *Peer) showSnapshot(out *Output) {
 	p.step(a.message, out)
 }
 
-// HoldsSnapshot says whether a file waits for this peer and for nobody else.
+// HoldsSnapshot reports whether the peer holds a received snapshot that it has not passed
+// to apply.
 func (p *Peer) HoldsSnapshot() bool {
 	i := p.snapshots.install
 	return p.snapshots.arrived != nil || i != nil && !i.handed
 }
 
-// reshapes says whether a change goes beyond this region's own state, so that
-// another region would miss it if it came undone.
+// reshapes reports whether a change goes beyond this region's own state, so that another
+// region would miss it if it came undone.
 func reshapes(c apply.Change) bool {
 	switch c.(type) {
 	case *apply.Compacted, *apply.ConfChanged, *apply.Installed, *apply.HashVerified:
@@ -233,14 +231,14 @@ func reshapes(c apply.Change) bool {
 	return true
 }
 
-// settleArrived gives up the snapshot that Raft was shown and did not take.
+// settleArrived releases a snapshot that Raft has seen and not accepted.
 func (p *Peer) settleArrived(out *Output) {
 	if a := p.snapshots.arrived; a != nil && a.shown {
 		p.releaseArrived(out)
 	}
 }
 
-// releaseArrived gives up a snapshot that Raft has not taken.
+// releaseArrived releases a snapshot that Raft has not taken.
 func (p *Peer) releaseArrived(out *Output) {
 	if p.snapshots.arrived != nil {
 		p.snapshots.arrived = nil
@@ -248,7 +246,7 @@ func (p *Peer) releaseArrived(out *Output) {
 	}
 }
 
-// beginInstall adds to the log group that this snapshot is the region's past (5).
+// beginInstall adds the intent and the empty log to the log group (5).
 func (p *Peer) beginInstall(rd *raft.Ready, out *Output) {
 	decoded, err := apply.DecodeSnapshot(rd.Snapshot)
 	if err == nil && decoded.Region.Id != p.region.Id {
@@ -274,7 +272,7 @@ func (p *Peer) beginInstall(rd *raft.Ready, out *Output) {
 	out.Counters.Installs++
 }
 
-// installing says that the rows of this region are neither old nor new.
+// installing reports whether the region's rows are being replaced.
 func (s *snapshots) installing() bool { return s.install != nil && s.install.sequence == 0 }
 
 // onPersisted hands the install to apply once its intent is durable (6).
@@ -285,7 +283,7 @@ func (p *Peer) onPersisted(number uint64, out *Output) {
 	}
 }
 
-// onInstalled follows the region into its new shape.
+// onInstalled adopts the snapshot's descriptor.
 func (p *Peer) onInstalled(c *apply.Installed, sequence uint64, out *Output) {
 	p.snapshots.install.sequence = sequence
 	p.clearDamage(c.Index, out)
@@ -293,7 +291,7 @@ func (p *Peer) onInstalled(c *apply.Installed, sequence uint64, out *Output) {
 	p.replaceRegion(c.Region, out)
 }
 
-// forgetIntent ends an install that the engine would bring back after a crash (7).
+// forgetIntent ends an install once it is durable in the engine (7).
 func (p *Peer) forgetIntent(durable uint64, out *Output) {
 	i := p.snapshots.install
 	if i == nil || i.sequence == 0 {
@@ -308,5 +306,5 @@ func (p *Peer) forgetIntent(durable uint64, out *Output) {
 	out.Tasks = append(out.Tasks, &ReleaseSnapshot{Region: p.region.Id})
 }
 
-// MembersOf is the Raft configuration that a descriptor describes.
+// MembersOf returns the Raft configuration that a descriptor describes.
 func MembersOf(r *metapb.Region) eraftpb.ConfState { return membersOf(r) }

@@ -5,31 +5,29 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// A split, from the wish to the fact:
+// A split:
 //
-//  1. Somebody knows keys to cut at: a walk over a region that has grown
-//     (checkSplit), a look at its reads, the scheduler, or a client. Ids for the new
-//     regions and their peers come from the scheduler (raftstore/split.go).
+//  1. Split keys come from a scan of a grown region (checkSplit), from its read load,
+//     from the scheduler or from a client. The scheduler allocates the ids of the new
+//     regions and peers.
 //  2. The leader proposes them (proposeSplit). From there on it has no lease: once
 //     the entry is committed another store may have applied it, elected a leader of a
 //     new region and accepted writes that a read here would not see.
-//  3. apply writes all the regions in the batch of the entry (apply/split.go).
-//     Commands behind it in the log that were made for the old shape are refused.
-//  4. The peer takes its new descriptor (onSplit). The store's table of regions
-//     changes in one step, and the new peers are created (raftstore/lifecycle.go): the
-//     log begins at 5/5, then there is a peer. In between the region is known but not
-//     reached, and votes for it are kept.
-//  5. The new peer beside the old leader stands for election at once, and the old
-//     leader tells the others that the split is committed: those that have it applied
-//     before a time-out ends will vote.
-//  6. The scheduler is told by the leader of the old region, and by those of the new
-//     ones.
+//  3. apply writes all the regions in the batch of the entry (apply/split.go). Later
+//     commands that were made for the old epoch are rejected.
+//  4. The peer takes its new descriptor (onSplit). The store's table of regions changes
+//     in one step, and the new peers are created (raftstore/lifecycle.go): the log begins
+//     at index 5, term 5, and then the peer starts. In between the region is known but
+//     unreachable, and vote requests for it are kept.
+//  5. The new peer beside the old leader stands for election at once, and the old leader
+//     tells the others that the split is committed: replicas that apply it before a
+//     time-out ends will vote.
+//  6. The leaders of the old and the new regions report to the scheduler.
 //
-// A crash between 3 and 4 leaves the new regions without logs, when the engine has
-// the batch: recovery begins them (raftstore/recover.go). Or the engine has lost the
-// batch: then the entry is applied again, finds logs that began, and keeps them.
-// Nothing must come in between, least of all a snapshot that jumps over the split; so
-// the group in which the new logs begin also says that the entry is committed.
+// After a crash between 3 and 4, the engine may have the batch; recovery then creates the
+// missing logs. If the engine has lost the batch, the entry is applied again and keeps
+// any logs that exist. A snapshot must not skip the split meanwhile, so the log group
+// that creates the new logs also records the entry as committed.
 
 // proposeSplit proposes a split.
 func (p *Peer) proposeSplit(m *ProposeAdmin) error {
@@ -65,7 +63,7 @@ func (p *Peer) onSplit(c *apply.Split, out *Output) {
 	}
 }
 
-// checkSplit has the region measured when that may show that it is too large.
+// checkSplit requests a scan if the region's size is unknown or may be too large.
 func (p *Peer) checkSplit(out *Output) {
 	if !p.leads() {
 		return
@@ -76,7 +74,7 @@ func (p *Peer) checkSplit(out *Output) {
 	}
 }
 
-// onMeasured hears what a walk over the region has found.
+// onMeasured handles the result of a scan.
 func (p *Peer) onMeasured(m Measured) {
 	p.estimate.asked = noScan
 	if m.Version == region.EpochOf(p.region).Version {

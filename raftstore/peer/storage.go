@@ -21,7 +21,7 @@ type storage Peer
 
 func (s *storage) InitialState() (eraftpb.HardState, eraftpb.ConfState, error) {
 	h := s.log.HardState()
-	// What has been applied was committed; the commit index is not synced for its own sake.
+	// Applied entries are committed; the commit index is not synced for its own sake.
 	h.Commit = max(h.Commit, s.appliedIndex)
 	return h, membersOf(s.region), nil
 }
@@ -38,7 +38,7 @@ func (s *storage) Snapshot(minIndex, to uint64) (*eraftpb.Snapshot, error) {
 	return s.snapshots.give(minIndex, to)
 }
 
-// membersOf is the Raft configuration that a descriptor describes.
+// membersOf returns the Raft configuration that a descriptor describes.
 func membersOf(r *metapb.Region) (c eraftpb.ConfState) {
 	var outgoing []uint64
 	joint := false

@@ -2,8 +2,7 @@ package peer
 
 import "time"
 
-// Stores is what this store knows of the others at one moment. It is immutable;
-// raftstore/liveness.go makes it. The nil table knows nobody.
+// Stores is an immutable table of the other stores' liveness. A nil table is empty.
 type Stores struct {
 	ByID map[uint64]Acquaintance
 
@@ -11,33 +10,33 @@ type Stores struct {
 	Disk int32
 }
 
-// Acquaintance is what is known of one other store.
+// Acquaintance is this store's knowledge of one other store.
 type Acquaintance struct {
-	// Trusted numbers the unbroken time for which this store has heard that one's
-	// signs of life; 0: it does not hear them. A number is used once.
+	// Trusted numbers the unbroken period in which this store has received the other's
+	// heartbeats; 0 if it receives none. Numbers are not reused.
 	Trusted uint64
 
-	// Trust names the same on the other side, as of the newest answer to our signs,
-	// and Heard is our clock when the sign that it answers was about to be sent.
+	// Trust is the other store's period for this one, from its latest response. Heard is this
+	// store's clock just before it sent the heartbeat that was answered.
 	Trust Trust
 	Heard time.Duration
 
-	// Shared: it gets our signs, for it shares a region with us.
+	// Shared is true if the stores share a region, and so exchange heartbeats.
 	Shared bool
 
 	// Silent is for how long it has not answered, once that is an election time-out.
 	Silent time.Duration
 
-	// Disk is how full its disk is, says its newest sign: a level of raftstore/disk_guard.go.
+	// Disk is the disk usage level in its latest heartbeat.
 	Disk int32
 }
 
-// Trust names an unbroken time in which one store trusts another to live: the life
-// of the one that trusts, and a number that is used once in it. The zero value
-// names none.
+// Trust identifies an unbroken period in which one store considers another alive. Life
+// identifies the run of the trusting store, and Number is unique within it. The zero
+// value identifies no period.
 type Trust struct{ Life, Number uint64 }
 
-// Of is what is known of a store.
+// Of returns a store's entry, or zero if it has none.
 func (s *Stores) Of(store uint64) Acquaintance {
 	if s == nil {
 		return Acquaintance{}

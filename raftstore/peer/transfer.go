@@ -11,12 +11,12 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Handing leadership on (raft/transfer.go has the steps). While it lasts nothing
-// is proposed and there is no lease; writes wait here, and go on to the new leader
-// or, when it did not come to be, into the log. It ends within an election time-out.
+// During a leadership transfer (raft/transfer.go has the steps) the leader proposes
+// nothing and has no lease. Writes wait; they are redirected to the new leader, or
+// proposed if the transfer fails. A transfer ends within an election time-out.
 
-// beginTransfer hands leadership to the named peer, or to the best of those named.
-// Whoever asked is answered now: the change of leadership will show.
+// beginTransfer starts a transfer to the best of the named peers. It answers the request
+// without waiting for the outcome.
 func (p *Peer) beginTransfer(m *ProposeAdmin) error {
 	named := m.Command.GetTransferLeader()
 	candidates := named.GetPeers()
@@ -37,7 +37,7 @@ func (p *Peer) beginTransfer(m *ProposeAdmin) error {
 	return nil
 }
 
-// successorAfter is whom clients are sent to while the new leader has not shown itself.
+// successorAfter returns the peer to which clients are redirected until a leader is known.
 func (p *Peer) successorAfter(before raft.RoleState) uint64 {
 	switch {
 	case p.leads() || p.role.Leader != 0:
@@ -48,11 +48,11 @@ func (p *Peer) successorAfter(before raft.RoleState) uint64 {
 	return p.successor
 }
 
-// transferring says that leadership is being handed on.
+// transferring reports whether leadership is being transferred.
 func (p *Peer) transferring() bool { return p.leads() && p.role.Transferee != 0 }
 
-// bestOf is the one among candidates that would lead soonest, 0 if none could: a
-// live voter that the log can still reach; of several the one that has most of it.
+// bestOf returns the candidate with the longest log among the live voters that need no
+// snapshot, or 0 if there is none.
 func (p *Peer) bestOf(candidates []*metapb.Peer) (best uint64) {
 	var match uint64
 	first := p.log.FirstIndex()
@@ -69,7 +69,7 @@ func (p *Peer) bestOf(candidates []*metapb.Peer) (best uint64) {
 	return best
 }
 
-// votes says whether a member may lead, now and when a joint configuration is left.
+// votes reports whether a member may lead, now and when a joint configuration is left.
 func votes(p *metapb.Peer) bool {
 	return p.Role == metapb.PeerRole_Voter || p.Role == metapb.PeerRole_IncomingVoter
 }

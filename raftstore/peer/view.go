@@ -10,49 +10,49 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// View is what others may know of a peer. It is immutable but for the lease,
-// and replaced as a whole when the role, the term, the leader or the region
-// changes; a replaced view has no lease any more.
+// View is the public state of a peer. It is immutable except for the lease, and replaced
+// as a whole when the role, the term, the leader or the region changes; a replaced view
+// has no lease any more.
 type View struct {
-	Self   *metapb.Peer
-	Region *metapb.Region
-	Role   raft.Role
-	Term   uint64
-	Leader *metapb.Peer // nil if unknown
-	Heir   *metapb.Peer // whom this peer has handed leadership on to, until it knows who leads
+	Self      *metapb.Peer
+	Region    *metapb.Region
+	Role      raft.Role
+	Term      uint64
+	Leader    *metapb.Peer // nil if unknown
+	Successor *metapb.Peer // the target of this peer's last transfer, until a leader is known
 
-	// Installing says that the region's data is being replaced: it is nobody's
-	// business until that is done.
+	// Installing is true while a snapshot replaces the region's data, which must not be read.
 	Installing bool
 
-	// Closed says that the region takes nothing, because it is to become part of
-	// another one: of Into, 0 while that is not certain.
+	// Closed is true while the region rejects requests because it is merging into region
+	// Into. Into is 0 until PrepareMerge is applied.
 	Closed bool
 	Into   uint64
 
-	// Forced says that the peer leads without a majority, only to end that.
+	// Forced is true while the peer leads without a majority, to demote the lost voters.
 	Forced bool
 
-	// Quarantined says why the peer is out of service; empty when it is not.
+	// Quarantined is the reason why the peer is quarantined or its rows are damaged; empty
+	// for a healthy peer.
 	Quarantined string
-	OldCopy     bool // it is, because the store's disk is an older copy
+	OldCopy     bool // the reason is that the store's disk is an older copy
 
-	// Kept: the peer is out of service and stays until an operator gives it up.
+	// Kept is true if the peer is quarantined and stays until an operator discards it.
 	Kept bool
 
 	lease atomic.Int64 // nanoseconds since the store's origin; 0 when there is none
 }
 
-// MayRead says whether, now, this peer is the only one that can have acknowledged
+// MayRead reports whether, now, this peer is the only one that can have acknowledged
 // writes. Published.Committed covers them all.
 func (v *View) MayRead(now time.Duration) bool { return int64(now) < v.lease.Load() }
 
-// Admit says whether a write made for ref may be served under this view.
+// Admit returns an error if a write for ref cannot be served under this view.
 func (v *View) Admit(ref region.Ref) error { return v.admit(ref, v.Role == raft.Leader) }
 
-// admit says whether a request made for ref may be served under this view by a
-// peer that can, or cannot, serve its kind at all. The order of the checks is the
-// wire protocol's.
+// admit returns an error if a request for ref cannot be served under this view. able is
+// whether the peer's role allows the request. The wire protocol fixes the order of the
+// checks.
 func (v *View) admit(ref region.Ref, able bool) error {
 	switch {
 	case !v.Initialised():
@@ -75,17 +75,17 @@ func (v *View) admit(ref region.Ref, able bool) error {
 	return nil
 }
 
-// likelyLeader is who leads, or who was about to when this peer last knew; nil if
-// neither is known. One that is out of service does not stay.
+// likelyLeader returns the leader, or else the target of the last transfer, or nil. A
+// damaged leader does not name itself, because it is about to step down.
 func (v *View) likelyLeader() *metapb.Peer {
 	if v.Leader == nil || v.Quarantined != "" && v.Leader.Id == v.Self.Id {
-		return v.Heir
+		return v.Successor
 	}
 	return v.Leader
 }
 
-// Initialised says that the peer knows its region: one that was created by a
-// message waits for a snapshot to tell.
+// Initialised reports whether the peer knows its region: one that was created by a
+// message waits for a snapshot.
 func (v *View) Initialised() bool { return len(v.Region.GetPeers()) > 0 }
 
 func (v *View) notMatch(ref region.Ref) error {
@@ -100,8 +100,8 @@ type Published struct {
 	inconsistent                      atomic.Bool
 }
 
-// ShowApplied says that the engine shows the effects of everything up to index.
-// The apply worker says it as soon as that is so, the peer when it hears of it.
+// ShowApplied records that the engine shows all entries up to index. The apply worker
+// calls it first, and the peer again when it gets the result.
 func (p *Published) ShowApplied(index uint64) {
 	for {
 		shown := p.applied.Load()
@@ -111,25 +111,25 @@ func (p *Published) ShowApplied(index uint64) {
 	}
 }
 
-// View is the peer's current view.
+// View returns the peer's current view.
 func (p *Published) View() *View { return p.view.Load() }
 
-// Committed is the last committed index the peer knows of. No other member learns
-// of a later one from this peer before it is to be seen here.
+// Committed returns the last committed index the peer knows of. No other member learns of
+// a later one from this peer before it is visible here.
 func (p *Published) Committed() uint64 { return p.committed.Load() }
 
-// Applied is the last index whose effects the engine shows.
+// Applied returns the last index whose effects the engine shows.
 func (p *Published) Applied() uint64 { return p.applied.Load() }
 
-// Durable is the last index known to be durable in this store's log.
+// Durable returns the last index known to be durable in this store's log.
 func (p *Published) Durable() uint64 { return p.durable.Load() }
 
-// Asleep says that the peer gets no ticks.
+// Asleep reports whether the peer gets no ticks.
 func (p *Published) Asleep() bool { return p.asleep.Load() }
 
-// Inconsistent says that the last check has found no quorum of replicas that hold
-// the same.
+// Inconsistent reports whether the last check has found no quorum of replicas with equal
+// data.
 func (p *Published) Inconsistent() bool { return p.inconsistent.Load() }
 
-// Last is the last index of the log.
+// Last returns the last index of the log.
 func (p *Published) Last() uint64 { return p.last.Load() }
