@@ -29,7 +29,7 @@ func (n *Node) flaw(m *eraftpb.Message) string {
 	case m.To != n.id:
 		return fmt.Sprintf("addressed to %d", m.To)
 	case m.From == 0 || m.From == n.id:
-		return "a message from oneself or from nobody"
+		return "the sender is missing or is this peer"
 	case m.Term == 0 || m.Term > maxNumber || m.LogTerm > m.Term:
 		return fmt.Sprintf("term %d with a log of term %d", m.Term, m.LogTerm)
 	case m.Index > maxNumber || m.RejectHint > maxNumber || m.Commit > maxNumber:

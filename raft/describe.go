@@ -139,7 +139,7 @@ func (rd Ready) String() string {
 func (r RoleState) String() string {
 	out := fmt.Sprintf("%v term %d leader %d", r.Role, r.Term, r.Leader)
 	if r.Transferee != 0 {
-		out += fmt.Sprintf(" handing on to %d", r.Transferee)
+		out += fmt.Sprintf(" transferring to %d", r.Transferee)
 	}
 	return out
 }

@@ -43,7 +43,7 @@ type Transferring struct {
 }
 
 func (e *Transferring) Error() string {
-	return fmt.Sprintf("peer %d: leadership is being handed on to %d", e.Peer, e.To)
+	return fmt.Sprintf("peer %d: leadership is being transferred to %d", e.Peer, e.To)
 }
 
 func (e *Transferring) Unwrap() error { return ErrProposalDropped }
@@ -55,7 +55,7 @@ type BadTransfer struct {
 }
 
 func (e *BadTransfer) Error() string {
-	return fmt.Sprintf("peer %d: %d is no other voter to hand leadership on to", e.Peer, e.To)
+	return fmt.Sprintf("peer %d: %d cannot take over leadership: it is not a voter, or leads already", e.Peer, e.To)
 }
 
 // BadConfChange rejects a change that yields an invalid configuration.

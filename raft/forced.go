@@ -34,7 +34,7 @@ var (
 
 	// ErrLeaderAlive: a leader was heard, or may have been before a restart, within an
 	// election time-out.
-	ErrLeaderAlive = errors.New("raft: a leader was heard a moment ago")
+	ErrLeaderAlive = errors.New("raft: a leader may still be alive; retry after an election time-out")
 )
 
 // CannotLead reports that a member cannot lead its group at all, or not yet.
@@ -64,9 +64,9 @@ func (n *Node) forceLead(lost []uint64) error {
 	case n.refusesVotes():
 		return ErrLeaderAlive
 	case slices.Contains(lost, n.id), !voters.Incoming.Contains(n.id):
-		return &CannotLead{Peer: n.id, Why: "it is no voter of the newest configuration"}
+		return &CannotLead{Peer: n.id, Why: "it is not a voter in the latest configuration"}
 	case !n.mayCampaign():
-		return &CannotLead{Peer: n.id, Why: "it has to apply or install something first"}
+		return &CannotLead{Peer: n.id, Why: "it must first apply a membership change or a snapshot"}
 	}
 	n.becomeCandidate()
 	n.tracker.Force(slices.Clone(lost))

@@ -49,6 +49,6 @@ func (p *Peer) onConfChanged(c *apply.ConfChanged, out *Output) {
 	if _, err := p.raft.ApplyConfChange(c.Change); err != nil {
 		// The descriptor, which every replica has, and Raft disagree about the members: this
 		// replica must not go on.
-		out.Err = errors.WithMessagef(err, "region %d: put a change of members in force", p.region.Id)
+		out.Err = errors.WithMessagef(err, "region %d: apply a membership change", p.region.Id)
 	}
 }

@@ -187,7 +187,7 @@ func (p *Peer) proposePrepareMerge(m *ProposeAdmin) error {
 	if from <= p.merge.barrier {
 		// An empty entry spreads the commit index, so that the next request can succeed.
 		_, _, _ = p.raft.Propose(nil, nil) // on an error the next request tries again
-		return refuse("a replica may not know its last change yet")
+		return refuse("a replica may not know the region's latest change yet; retry")
 	}
 	index, err := p.proposeAdmin(&raft_cmdpb.AdminRequest{
 		CmdType:      raft_cmdpb.AdminCmdType_PrepareMerge,
@@ -224,7 +224,7 @@ func (p *Peer) mergeFrom() (uint64, error) {
 		lowest = min(lowest, m.Match)
 	}
 	if lowest+1 < max(p.log.FirstIndex(), p.gc.replicas+1) {
-		return refuse("a replica lacks entries that are not kept any more")
+		return refuse("a replica lacks entries that were compacted")
 	}
 	bytes, missing := p.raft.UncommittedBytes(), uint64(0)
 	if last := p.log.LastIndex(); lowest < last {
@@ -453,7 +453,7 @@ func (p *Peer) onClaim(m *Claim, out *Output) {
 // quarantined too: it could never apply again, but might become leader.
 func (p *Peer) failClaim(why error, out *Output) {
 	out.Tasks = append(out.Tasks, &Tell{Region: p.merge.claim.Target, Msg: &SourceLost{
-		Err: errors.WithMessagef(why, "region %d, which it would take over, is out of service here", p.region.Id),
+		Err: errors.WithMessagef(why, "region %d, which it would take over, is quarantined on this store", p.region.Id),
 	}})
 }
 
@@ -483,7 +483,7 @@ func (p *Peer) maybeRelease(out *Output) {
 		p.become(merged)
 	}
 	p.leaveGroup(out)
-	p.Stop(&region.Merging{Region: p.region.Id}, "the region has become part of another one")
+	p.Stop(&region.Merging{Region: p.region.Id}, "the region was merged into another")
 	out.Apply = append(out.Apply, &apply.Release{Region: p.region.Id, Target: claim.Target, Origin: p.origin, Damaged: p.damaged})
 }
 

@@ -52,7 +52,7 @@ func (p *Peer) quarantine(why error, out *Output) {
 	p.leaveGroup(out)
 	p.releaseArrived(out)
 	p.endSending(out)
-	p.Stop(&region.NotLeader{Region: p.region.Id}, "the replica on this store has lost a part of its log")
+	p.Stop(&region.NotLeader{Region: p.region.Id}, "the replica on this store was quarantined")
 	out.Quarantined = append(out.Quarantined, Rejection{Region: p.region.Id, Err: why})
 }
 
@@ -72,7 +72,7 @@ func (*Discard) peerMsg() {}
 type NotKept struct{ Region uint64 }
 
 func (e *NotKept) Error() string {
-	return fmt.Sprintf("region %d: its replica here is not one that waits for an operator", e.Region)
+	return fmt.Sprintf("region %d: the replica on this store is not kept, so it cannot be discarded", e.Region)
 }
 
 func (p *Peer) onDiscard(m *Discard, out *Output) {

@@ -105,11 +105,11 @@ func (p *Peer) refusal(err error) error {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrNoLeader):
 		return &region.NotLeader{Region: p.region.Id, Leader: region.PeerByID(p.region, p.raft.Leader())}
 	case errors.As(err, new(*raft.Transferring)):
-		return &region.Busy{Region: p.region.Id, Reason: "leadership is being handed on"}
+		return &region.Busy{Region: p.region.Id, Reason: "leadership is being transferred"}
 	case errors.Is(err, raft.ErrForced):
 		return &region.Recovering{Region: p.region.Id}
 	case errors.Is(err, raft.ErrProposalDropped):
-		return &region.Busy{Region: p.region.Id, Reason: "too much is not committed yet"}
+		return &region.Busy{Region: p.region.Id, Reason: "too many uncommitted writes"}
 	}
 	final := errors.Is(err, raft.ErrLeaderLeaves) || errors.Is(err, errUnsupported) ||
 		errors.As(err, new(*raft.BadConfChange)) || errors.As(err, new(*raft.BadTransfer))

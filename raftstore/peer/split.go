@@ -35,7 +35,7 @@ func (p *Peer) proposeSplit(m *ProposeAdmin) error {
 		return err
 	}
 	if region.Joint(p.region) {
-		return &region.Refused{Region: p.region.Id, Why: "a change of its members is not complete"}
+		return &region.Refused{Region: p.region.Id, Why: "a membership change is in progress"}
 	}
 	index, err := p.proposeAdmin(m.Command, m.Reply)
 	if err != nil {

@@ -25,7 +25,7 @@ func (p *Peer) beginTransfer(m *ProposeAdmin) error {
 	}
 	to := p.bestOf(candidates)
 	if to == 0 {
-		return &region.Refused{Region: p.region.Id, Why: "no other voter that was named is alive and has the log"}
+		return &region.Refused{Region: p.region.Id, Why: "no transfer target is a live, up-to-date voter other than the leader"}
 	}
 	if err := p.raft.TransferLeader(to); err != nil {
 		return p.refusal(err)
