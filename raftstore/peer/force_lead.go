@@ -30,7 +30,7 @@ type ForceLead struct {
 func (*ForceLead) peerMsg() {}
 
 func (p *Peer) onForceLead(m *ForceLead, out *Output) {
-	if !p.forcible {
+	if !p.can.force {
 		m.Reply.Answer(errUnsupported) // and an old copy stays quarantined
 		return
 	}

@@ -175,7 +175,9 @@ func (p *Peer) onTick(m Tick, out *Output) {
 }
 
 func (p *Peer) tickActive(m Tick, out *Output) {
-	p.raft.Tick()
+	if !p.awaitsElection() {
+		p.raft.Tick()
+	}
 	if p.unwanted() {
 		out.Lifecycle = append(out.Lifecycle, &Unwanted{Region: p.region.Id, Peer: p.self.Id})
 	}

@@ -38,8 +38,6 @@ import (
 
 // merge is a peer's part in merges: as the source of one, and as a target.
 type merge struct {
-	supported bool // the Raft is a Merger
-
 	proposed uint64                    // our PrepareMerge is in progress at that index; 0: none is
 	from     uint64                    // the MinIndex in it
 	state    *raft_serverpb.MergeState // the merge that has closed the region; nil while it is open
@@ -169,7 +167,7 @@ func (*Merged) lifecycle() {}
 
 // proposePrepareMerge closes the region for a merge into its neighbour.
 func (p *Peer) proposePrepareMerge(m *ProposeAdmin) error {
-	if !p.merge.supported {
+	if !p.can.merge {
 		return p.refusal(errUnsupported)
 	}
 	refuse := func(why string) error { return &region.Refused{Region: p.region.Id, Why: why} }

@@ -43,6 +43,7 @@ type Peer struct {
 	region    *metapb.Region // immutable; replaced when apply reports a change
 	log       Log
 	raft      fullRaft
+	can       abilities
 	role      raft.RoleState
 	successor uint64 // the target of the last transfer, until a leader is known; 0 if none
 
@@ -52,7 +53,6 @@ type Peer struct {
 
 	notices      notices
 	pendingSplit *pendingSplit // nil unless a tombstone arrived while a split may be pending
-	forcible     bool          // the Raft is a ForceLeader
 	unwritten    bool          // Raft's hard state has changed since it was last written
 
 	state   state // changed by become only
@@ -110,8 +110,7 @@ func New(o Options) (*Peer, error) {
 		return nil, errors.Wrapf(err, "region %d: start peer %d", o.Region.Id, o.Self.Id)
 	}
 	p.raft = withFallbacks(node)
-	_, p.merge.supported = node.(Merger)
-	_, p.forcible = node.(ForceLeader)
+	p.can = abilitiesOf(node)
 	p.proposals = proposals{region: o.Region.Id}
 	p.lease = lease{length: o.Config.Lease}
 	p.published = &Published{}

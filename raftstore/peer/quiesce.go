@@ -91,7 +91,7 @@ func (p *Peer) onStoreChanged(m StoreChanged) {
 // maybeSleep lets the group sleep when nothing was done for a while. It is called
 // every tick.
 func (p *Peer) maybeSleep(out *Output) {
-	if p.config.HibernateTicks == 0 || !p.leads() {
+	if p.config.HibernateTicks == 0 || !p.leads() || p.awaitsElection() {
 		return
 	}
 	if p.busy() {

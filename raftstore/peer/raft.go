@@ -80,7 +80,7 @@ type Sleeper interface {
 }
 
 // Transferrer is a Raft that transfers leadership. Without it transfers are rejected,
-// and a region whose leader has damaged rows is unavailable until the next election.
+// and a leader with damaged rows stops its heartbeats until another is elected.
 type Transferrer interface {
 	TransferLeader(to uint64) error
 }

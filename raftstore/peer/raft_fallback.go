@@ -12,6 +12,21 @@ import (
 // errUnsupported rejects a request that needs an optional interface.
 var errUnsupported = errors.New("this store's Raft implementation does not support the operation")
 
+// abilities are the options whose absence the peer must know in advance.
+type abilities struct{ merge, force, transfer bool }
+
+func abilitiesOf(r Raft) (can abilities) {
+	_, can.merge = r.(Merger)
+	_, can.force = r.(ForceLeader)
+	_, can.transfer = r.(Transferrer)
+	return can
+}
+
+// awaitsElection reports whether this leader has damaged rows and cannot transfer its
+// leadership. Its Raft then gets no ticks, so heartbeats stop and the followers elect
+// another leader.
+func (p *Peer) awaitsElection() bool { return !p.can.transfer && p.damaged != "" && p.leads() }
+
 // withFallbacks returns r with a fallback for each optional interface that it lacks.
 func withFallbacks(r Raft) fullRaft {
 	if full, ok := r.(fullRaft); ok {
