@@ -49,7 +49,7 @@ var List = []Mutant{
 	{"R10-same-question", "a follower asks again under the number of an older question", "raft/follower_read.go",
 		"a.sent++", "a.sent = 1"},
 	{"R10-same-life", "an answer to an earlier life of a follower is taken", "raft/follower_read.go",
-		"a.life = n.cfg.Rand.Uint64() | 1", "a.life = 1"},
+		"a.nonce = n.cfg.Rand.Uint64() | 1", "a.nonce = 1"},
 	{"R11-reads", "reads survive the loss of leadership", "raft/follower_read.go",
 		"n.readStates = nil\n\tn.leading.reads = reads{}", ""},
 	{"R12-own-term", "a change is proposed before an entry of the own term is committed", "raft/membership.go",
@@ -153,7 +153,7 @@ var List = []Mutant{
 	{"sleep-never-again", "a member that was out of reach keeps an idle group awake", "raft/node.go",
 		"p.State == tracker.Replicate && p.Match < n.log.lastIndex() {", "p.State == tracker.Replicate {"},
 	{"sleep-unheard", "a sleeping group is not woken by a peer that is awake", "raft/raft.go",
-		"n.rouse()\n", ""},
+		"n.wakeLeader()\n", ""},
 	{"sleep-no-promise", "a follower that is woken has forgotten its promise", "raft/quiescence.go",
 		"n.asleep = false\n}\n\n// sleepsThrough", "n.asleep, n.promise = false, 0\n}\n\n// sleepsThrough"},
 }

@@ -36,7 +36,7 @@ var Transactions = []Mutant{
 	{"T5-told-as-failed", "a write without an outcome is reported as failed", "kv/request/write.go",
 		"if err := known.Wait(ctx); err != nil {\n\t\treturn undetermined(ref, err)", "if err := known.Wait(ctx); err != nil {\n\t\treturn err"},
 	{"T12-view-before-latch", "a command takes its view before its latches", "kv/txn/txn.go",
-		"\tguard, free := kv.latches.TryAcquire(latched...)\n\tif !free {\n\t\t// On a store that no longer leads the region, the latches may be held by a write whose\n\t\t// fate takes long.\n" +
+		"\tguard, free := kv.latches.TryAcquire(latched...)\n\tif !free {\n\t\t// On a store that has lost leadership, a write may hold the latches for a long\n\t\t// time, until its outcome is known.\n" +
 			"\t\terr := kv.refusal(ctx, ref)\n\t\tif err != nil {\n\t\t\treturn err\n\t\t}\n\t\tif guard, err = kv.latches.Acquire(ctx, latched...); err != nil {\n\t\t\treturn err\n\t\t}\n\t}\n\tchange, err := kv.decide(ctx, ref, keys, decide)\n",
 		"\tchange, refused := kv.decide(ctx, ref, keys, decide)\n\tguard, err := kv.latches.Acquire(ctx, latched...)\n\tif err != nil {\n\t\treturn err\n\t}\n\terr = refused\n"},
 	{"T12-any-term", "a write is applied in a later term than its view was taken in", "kv/txn/txn.go",
@@ -54,7 +54,7 @@ var Transactions = []Mutant{
 	{"T2-lock-scan", "a scan of locks does not raise the largest read time", "kv/txn/resolve.go",
 		"\tif err := kv.noteRead(ctx, upTo); err != nil {\n\t\treturn nil, err\n\t}\n", ""},
 	{"T9-cursor-stays", "a backward scan that sought a version does not leave the key", "kv/mvcc/cursor.go",
-		"\tc.valid = c.it.Seek(c.key) // no row has this key: it is at the last one before\n", ""},
+		"\tc.valid = c.it.Seek(c.key) // no row has exactly this key, so this lands on the previous key\n", ""},
 	{"T14-newest", "a read of the newest versions ignores all locks", "kv/txn/read.go",
 		"bytes.Equal(l.Primary, key)", "bytes.Equal(key, key)"},
 	{"T15-first-lock", "a scan looks at the first lock only", "kv/txn/scan.go",

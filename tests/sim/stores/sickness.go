@@ -22,7 +22,7 @@ import (
 )
 
 // In some runs replicas find out that their logs lack what they had acknowledged, and
-// be quarantined. Of half of them the log has really lost its end, when the machine
+// are quarantined. Of half of them the log has really lost its end, when the machine
 // starts the next time. It is never more than one of a region: with two of three it
 // would be lost, and rightly. Whatever else happens, they must be gone in the end, and
 // with them nothing but themselves.
