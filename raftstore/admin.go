@@ -13,17 +13,16 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Admin proposes an administrative command and returns when it has been applied
-// here. ref must name the leader's region; which numbers of its epoch count depends
-// on the command. TransferLeader returns when it has begun. The response has what
-// the command made, and may be empty. Errors are as for Write, and *region.Refused
-// where the command cannot be carried out as things are.
+// Admin proposes an admin command and returns once this store has applied it. This store
+// must lead ref's region; the command determines which counters of the epoch must match.
+// TransferLeader returns once the transfer has begun. The response may be empty. Errors are
+// as for Submit, and *region.Refused if the region's state does not allow the command.
 func (s *Store) Admin(ctx context.Context, ref region.Ref, r *raft_cmdpb.AdminRequest) (*raft_cmdpb.AdminResponse, error) {
 	return await(ctx, func(done func(*raft_cmdpb.AdminResponse, error)) { s.SubmitAdmin(ref, r, done) })
 }
 
-// SubmitAdmin is Admin without waiting. It calls done once, now or later, from
-// whatever goroutine knows the answer; done must not block.
+// SubmitAdmin is Admin without waiting. It calls done once, now or later, on any goroutine;
+// done must not block.
 func (s *Store) SubmitAdmin(ref region.Ref, r *raft_cmdpb.AdminRequest, done func(*raft_cmdpb.AdminResponse, error)) {
 	call := &adminCall{}
 	call.done = func(err error) {
@@ -37,8 +36,7 @@ func (s *Store) SubmitAdmin(ref region.Ref, r *raft_cmdpb.AdminRequest, done fun
 	}
 }
 
-// proposeAdmin hands a command to its peer, which will answer call. When it fails,
-// the command is over.
+// proposeAdmin sends a command to its peer, which answers call. After an error call gets no answer.
 func (s *Store) proposeAdmin(ref region.Ref, r *raft_cmdpb.AdminRequest, call *adminCall) error {
 	if s.state.Load() == stopped {
 		return s.stopping()
@@ -73,9 +71,9 @@ func (c *adminCall) AnswerAdmin(r *raft_cmdpb.AdminResponse) {
 	c.Answer(nil)
 }
 
-// Instruct carries out the scheduler's answer to a region heartbeat. It is a command,
-// made for an epoch: what does not fit any more is dropped, and the scheduler sees
-// from later heartbeats what became of it. What fits and is refused is in the next.
+// Instruct carries out the command with which the scheduler answered a region heartbeat. A
+// command for a stale epoch is dropped; later heartbeats show the scheduler the region's
+// state. If the region rejects a current command, its next heartbeat reports why.
 func (s *Store) Instruct(r *pdpb.RegionHeartbeatResponse) {
 	ref := region.Ref{Region: r.GetRegionId(), Epoch: epochOf(r.GetRegionEpoch()), Peer: r.GetTargetPeer().GetId()}
 	mark := refusal.MarkOf(r)
@@ -97,8 +95,8 @@ func (s *Store) Instruct(r *pdpb.RegionHeartbeatResponse) {
 	})
 }
 
-// reportRejection has a region's leader tell the scheduler why its command with that mark is not
-// fulfilled. Without a mark nobody listens.
+// reportRejection makes a region's leader report why the scheduler's command with that mark
+// failed. Without a mark the scheduler expects no report.
 func (s *Store) reportRejection(id, mark uint64, err error) {
 	why, final := reason(err)
 	m := s.router.find(id)
@@ -108,8 +106,9 @@ func (s *Store) reportRejection(id, mark uint64, err error) {
 	m.send(&peer.WishRefused{Refusal: refusal.Refusal{Mark: mark, Why: why, Final: final}})
 }
 
-// reason is what an error says about the region, and whether that is final. It is empty
-// when the error is about who was asked, or when: the region's reports show that.
+// reason returns the text of a rejection, and whether it is final. The text is empty for
+// errors such as a wrong leader or a stale epoch, which the region's heartbeats show
+// anyway.
 func reason(err error) (why string, final bool) {
 	var (
 		refused  *region.Refused
@@ -133,7 +132,7 @@ func reason(err error) (why string, final bool) {
 	return "", false
 }
 
-// instruction is the command that an answer of the scheduler asks for, nil if none.
+// instruction returns the command in a heartbeat response, or nil.
 func instruction(r *pdpb.RegionHeartbeatResponse) *raft_cmdpb.AdminRequest {
 	switch {
 	case r.GetChangePeer() != nil:

@@ -23,9 +23,9 @@ type applyWorker struct {
 	waiting atomic.Int64 // bytes of entries in tasks, and in those of the present round
 
 	appliers map[uint64]*apply.Applier // by region
-	parked   map[uint64][]apply.Task   // by region: they wait until something else is done for it
+	parked   map[uint64][]apply.Task   // by region: tasks that wait for an install or a merge's source
 	round    *apply.Round
-	counted  apply.Counters // what of the round's counters has been published
+	counted  apply.Counters // the round's counters at the last publish
 	taken    []apply.Task
 }
 
@@ -45,7 +45,7 @@ func newApplyWorker(s *Store) *applyWorker {
 
 func (w *applyWorker) Woken() <-chan struct{} { return w.tasks.Woken() }
 
-// hand queues a task; a worker that has ended answers at once.
+// submit queues a task. A stopped worker aborts it at once.
 func (w *applyWorker) submit(t apply.Task) {
 	w.waiting.Add(bytesOf(t))
 	if !w.tasks.Push(t) {
@@ -53,7 +53,7 @@ func (w *applyWorker) submit(t apply.Task) {
 	}
 }
 
-// bytesOf is what a task takes in memory beside a little.
+// bytesOf returns the size of a task's entries.
 func bytesOf(t apply.Task) (n int64) {
 	if t, ok := t.(*apply.Entries); ok {
 		for _, e := range t.Entries {
@@ -63,8 +63,8 @@ func bytesOf(t apply.Task) (n int64) {
 	return n
 }
 
-// waitsForApply is how many bytes of entries wait for the engine. Those that wait for
-// something else of their region do not count: it may have to arrive.
+// waitsForApply returns the bytes of entries that wait for the engine. Parked entries do
+// not count: they may wait for messages that the limit would keep out.
 func (s *Store) waitsForApply() (bytes int64) {
 	for _, w := range s.applyWorkers {
 		bytes += w.waiting.Load()
@@ -72,7 +72,7 @@ func (s *Store) waitsForApply() (bytes int64) {
 	return bytes
 }
 
-// Step is one round.
+// Step runs one round.
 func (w *applyWorker) Step() bool {
 	w.taken = w.tasks.Take(w.taken)
 	if len(w.taken) == 0 {
@@ -98,7 +98,7 @@ func (w *applyWorker) Step() bool {
 	return true
 }
 
-// onApplied publishes how far a region is applied.
+// onApplied publishes a region's applied index and notifies its peer.
 func (s *Store) onApplied(r apply.Result) {
 	if m := s.router.find(r.Region); m != nil {
 		m.published.ShowApplied(r.Index)
@@ -111,7 +111,7 @@ func (w *applyWorker) do(t apply.Task) error {
 		w.abortAll(w.parked[d.Region])
 		delete(w.parked, d.Region)
 	}
-	if waiting, parked := w.parked[t.RegionID()]; parked && !ends(t) {
+	if waiting, parked := w.parked[t.RegionID()]; parked && !unparks(t) {
 		w.parked[t.RegionID()] = append(waiting, t)
 		return nil
 	}
@@ -139,14 +139,14 @@ func (w *applyWorker) do(t apply.Task) error {
 	return nil
 }
 
-// ends says whether a task is what the others of its region wait for.
-func ends(t apply.Task) bool {
+// unparks reports whether t is the task for which a region's parked tasks wait.
+func unparks(t apply.Task) bool {
 	_, finish := t.(*apply.Finish)
 	_, takeOver := t.(*apply.TakeOver)
 	return finish || takeOver
 }
 
-// fail ends the store: what is staged or queued may be applied after a restart.
+// fail stops the store. Staged and queued entries may still be applied after a restart.
 func (w *applyWorker) fail(err error, rest []apply.Task) {
 	w.store.fail(err)
 	w.round.Abort(w.undetermined(0))
@@ -155,7 +155,7 @@ func (w *applyWorker) fail(err error, rest []apply.Task) {
 	}
 }
 
-// abort answers those who wait for a task that will not be done.
+// abort answers the proposals of a task that will not run.
 func (w *applyWorker) abort(t apply.Task) {
 	switch t := t.(type) {
 	case *apply.Entries:
@@ -183,7 +183,7 @@ func (w *applyWorker) abortAll(tasks []apply.Task) {
 	}
 }
 
-// doAll does tasks that have waited.
+// doAll runs tasks in order. After an error it aborts the rest.
 func (w *applyWorker) doAll(tasks []apply.Task) error {
 	for i, t := range tasks {
 		if err := w.do(t); err != nil {
@@ -194,7 +194,7 @@ func (w *applyWorker) doAll(tasks []apply.Task) error {
 	return nil
 }
 
-// publish makes the round's counters readable.
+// publish adds the round's counters to the store's.
 func (w *applyWorker) publish() {
 	now, before := w.round.Counters, w.counted
 	w.counted = now
@@ -207,7 +207,7 @@ func (w *applyWorker) publish() {
 	c.refusedAtApply.Add(now.Refused - before.Refused)
 }
 
-// apply applies entries, as far as they do not wait for a source.
+// apply applies entries. It parks the region at a merge that must wait for its source.
 func (w *applyWorker) apply(t *apply.Entries) error {
 	a := w.appliers[t.Region]
 	if err := w.round.Apply(a, t); err != nil {
@@ -220,8 +220,7 @@ func (w *applyWorker) apply(t *apply.Entries) error {
 	return nil
 }
 
-// release gives a closed region's applier to the target that waits for it. All that
-// it has applied is written before.
+// release writes the staged batch, and then gives the applier of a merge's source to the target.
 func (w *applyWorker) release(t *apply.Release) error {
 	if err := w.round.Write(); err != nil {
 		return err
@@ -232,7 +231,7 @@ func (w *applyWorker) release(t *apply.Release) error {
 	return nil
 }
 
-// takeOver goes on with what has waited for a source.
+// takeOver gives a target its source's applier, and resumes the target's parked tasks.
 func (w *applyWorker) takeOver(t *apply.TakeOver) error {
 	a := w.appliers[t.Region]
 	if a == nil || a.Awaits() == nil {
@@ -248,16 +247,15 @@ func (w *applyWorker) takeOver(t *apply.TakeOver) error {
 	return w.doAll(waiting[1:])
 }
 
-// capture takes a view of a region between two batches and has a snapshot built
-// of it.
+// capture takes a view between two batches, and queues the build of a region's snapshot from it.
 func (w *applyWorker) capture(t *apply.Capture) error {
-	// What is staged belongs to the applied index and must be in the view.
+	// The applied index covers the staged writes, so the view must contain them.
 	if err := w.round.Write(); err != nil {
 		return err
 	}
 	id, a := t.Region, w.appliers[t.Region]
 	if a.Merging() != nil {
-		// Its rows stand still, and what closed it is not in a snapshot.
+		// A snapshot cannot carry the merge state that has closed the region.
 		w.store.sendToPeer(id, &peer.SnapshotBuilt{Err: &region.Merging{Region: id}})
 		return nil
 	}
@@ -271,8 +269,8 @@ func (w *applyWorker) capture(t *apply.Capture) error {
 	return nil
 }
 
-// install has the rows of a region replaced. Until that is done its other tasks
-// wait, and those of other regions do not.
+// install queues the replacement of a region's rows by a snapshot. The region's tasks are
+// parked until finish; other regions continue.
 func (w *applyWorker) install(t *apply.Install) error {
 	if err := w.round.Write(); err != nil {
 		return err
@@ -288,7 +286,7 @@ func (w *applyWorker) install(t *apply.Install) error {
 	return nil
 }
 
-// finish puts a snapshot's state in force, and goes on with what has waited.
+// finish writes the state of an installed snapshot and unparks its region.
 func (w *applyWorker) finish(t *apply.Finish) error {
 	if err := w.round.Finish(w.appliers[t.Region], t.Snapshot); err != nil {
 		return err
@@ -296,14 +294,15 @@ func (w *applyWorker) finish(t *apply.Finish) error {
 	return w.unpark(t.Region)
 }
 
-// unpark does the tasks of a region that has waited.
+// unpark runs a region's parked tasks.
 func (w *applyWorker) unpark(id uint64) error {
 	waiting := w.parked[id]
 	delete(w.parked, id)
 	return w.doAll(waiting)
 }
 
-// destroy does one step of it.
+// destroy writes a replica's tombstone and deletes a part of its rows. It queues the task
+// again until no row is left.
 func (w *applyWorker) destroy(t *apply.Destroy) error {
 	a := w.appliers[t.Region]
 	if t.Torn != nil {
@@ -312,7 +311,7 @@ func (w *applyWorker) destroy(t *apply.Destroy) error {
 			return err
 		}
 		if !done {
-			w.submit(t) // behind what waits for other regions
+			w.submit(t) // other regions' tasks run first
 			return nil
 		}
 		t.Torn = nil
@@ -328,7 +327,7 @@ func (w *applyWorker) destroy(t *apply.Destroy) error {
 		return err
 	}
 	if !done {
-		w.submit(t) // behind what waits for other regions
+		w.submit(t) // other regions' tasks run first
 		return nil
 	}
 	delete(w.appliers, t.Region)

@@ -7,14 +7,9 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Bootstrap makes the first region, on every store it names. With campaign its
-// peer stands for election at once. Calling it again is harmless.
-//
-//  1. The log gets the descriptor, the initial hard state and an empty log, in one
-//     durable group: from here on the region exists.
-//  2. The engine gets the region's initial state. Open repeats this when a crash
-//     came in between.
-//  3. The peer is created.
+// Bootstrap creates this store's replica of the cluster's first region: it writes the log,
+// then the engine, and then creates the peer. Every store that r names must call it. With
+// campaign the peer starts an election at once. A second call is harmless.
 func (s *Store) Bootstrap(r *metapb.Region, campaign bool) error {
 	if err := region.Validate(r); err != nil {
 		return err

@@ -13,15 +13,16 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// claims are what targets of merges wait for: their sources' appliers. A source's
-// peer may not exist yet, when the split that makes it is not applied here.
+// claims records the sources whose appliers the targets of merges wait for. A source has no
+// peer until this store has applied the split that creates it. peer/merge.go describes the
+// protocol.
 type claims struct {
 	mu       sync.Mutex
 	bySource map[uint64]*apply.Claim
-	ended    map[uint64]*metapb.Region // sources that are known to be taken over, and by whom
+	ended    map[uint64]*metapb.Region // by source: the target into which another store has merged it
 }
 
-// end notes by whom a source was taken over elsewhere.
+// end records the target into which a source was merged on another store.
 func (c *claims) end(source uint64, by *metapb.Region) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -31,7 +32,7 @@ func (c *claims) end(source uint64, by *metapb.Region) {
 	c.ended[source] = by
 }
 
-// endOf is by whom a source was taken over elsewhere, nil if that is not known.
+// endOf returns the target that end recorded for a source, or nil.
 func (c *claims) endOf(source uint64) *metapb.Region {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -53,8 +54,8 @@ func (c *claims) find(source uint64) *apply.Claim {
 	return c.bySource[source]
 }
 
-// drop ends the waiting of a target that is not here any more, and says for whom it
-// has waited. They have become part of it elsewhere.
+// drop removes the claims of a destroyed target and returns their sources. Other stores
+// have merged these into the target.
 func (c *claims) drop(target uint64) (sources []uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,7 +68,7 @@ func (c *claims) drop(target uint64) (sources []uint64) {
 	return sources
 }
 
-// remove forgets a source that is not here any more.
+// remove forgets a source that has left this store.
 func (c *claims) remove(source uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -75,7 +76,7 @@ func (c *claims) remove(source uint64) {
 	delete(c.ended, source)
 }
 
-// claim passes on what a target's entries wait for.
+// claim records that a target waits for its source, and notifies the source.
 func (s *Store) claim(c *apply.Claim) error {
 	s.claims.put(c)
 	if missed, err := s.missSource(c); missed || err != nil {
@@ -85,23 +86,24 @@ func (s *Store) claim(c *apply.Claim) error {
 	return nil
 }
 
-// deliverClaim tells a source's peer, if there is one, that it is waited for.
+// deliverClaim sends a pending claim to the source's peer, if that exists.
 func (s *Store) deliverClaim(source uint64) {
 	if c := s.claims.find(source); c != nil {
 		s.sendToPeer(source, &peer.Claim{Claim: c})
 	}
 }
 
-// tell passes a message on to another region's peer on this store. For a target
-// that has become part of a third region itself, its last state answers.
-func (s *Store) tell(t *peer.Tell) {
+// forward sends a peer's message to another region's peer on this store. If a merge's
+// target was itself merged into a third region, forward answers from the target's
+// tombstone.
+func (s *Store) forward(t *peer.Tell) {
 	if s.router.find(t.Region) != nil {
 		s.sendToPeer(t.Region, t.Msg)
 		return
 	}
 	offer, ok := t.Msg.(*peer.MergeOffer)
 	if !ok {
-		return // the next offer begins anew
+		return // the next offer starts again
 	}
 	local, err := recovery.RegionState(s.options.Engine, t.Region)
 	if err != nil {

@@ -8,17 +8,16 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/worker"
 )
 
-// Config is what an operator may set. Time-outs are counted in ticks, so that
+// Config holds the settings of a store. Time-outs are counted in ticks, so that
 // TickInterval scales them all.
 type Config struct {
-	// TickInterval is the unit of all time-outs. Shorter finds a lost leader
-	// sooner and costs more heartbeats.
+	// TickInterval is the unit of all time-outs. A shorter one detects a lost leader sooner
+	// and costs more heartbeats.
 	TickInterval time.Duration
-	// HeartbeatTicks is how often a leader proves that it lives.
+	// HeartbeatTicks is the interval of a leader's heartbeats.
 	HeartbeatTicks int
-	// ElectionTicks and ElectionTicksMax bound how long a follower waits for a
-	// sign of life before it stands for election. Too short elects leaders for
-	// nothing on a busy machine.
+	// ElectionTicks and ElectionTicksMax bound how long a follower waits for its leader before
+	// it starts an election. Low values cause needless elections on a busy machine.
 	ElectionTicks, ElectionTicksMax int
 	// Lease is how long after a confirmed heartbeat a leader answers reads alone.
 	// It must end before another leader can exist: see Validate. 0 turns it off, and
@@ -45,52 +44,49 @@ type Config struct {
 	// PeerPendingMessages bounds the Raft messages that wait for one peer. More are
 	// dropped; Raft repeats them.
 	PeerPendingMessages int
-	// StorePendingMessageBytes bounds the entries that wait in Raft messages for all
-	// peers, for the log's disk after that, and for the engine in the end. Messages with
-	// more are dropped, too.
+	// StorePendingMessageBytes bounds the entries of all regions that wait in mailboxes, for
+	// the log's disk or for the engine. Messages whose entries exceed it are dropped.
 	StorePendingMessageBytes int64
 
 	// RaftWorkers and ApplyWorkers are how many loops share the regions. 0 chooses
 	// by the number of processors.
 	RaftWorkers, ApplyWorkers int
 
-	// RegionHeartbeatInterval and StoreHeartbeatInterval are how often the
-	// scheduler is told. Changes are told at once.
+	// RegionHeartbeatInterval and StoreHeartbeatInterval are the intervals of reports to the
+	// scheduler. Changes are reported at once.
 	RegionHeartbeatInterval, StoreHeartbeatInterval time.Duration
 	// DownPeerAfter is the silence after which a replica is reported as down.
 	DownPeerAfter time.Duration
-	// StalePeerAfter is the silence after which a replica asks whether it still belongs
-	// to its region. Shorter gives back the space of removed replicas sooner.
+	// StalePeerAfter is the silence after which a replica asks whether it still belongs to its
+	// region. A shorter time frees the space of removed replicas sooner.
 	StalePeerAfter time.Duration
 
-	// HibernateAfter is how long nothing is done in a region until it sleeps: no ticks
-	// and no messages until something comes. 0 keeps all awake.
+	// HibernateAfter is the idle time after which a region hibernates: it gets no ticks and
+	// sends no messages until a request wakes it. 0 turns hibernation off.
 	HibernateAfter time.Duration
-	// SleepHeartbeatInterval is how often the scheduler is told of a region that
-	// sleeps.
+	// SleepHeartbeatInterval replaces RegionHeartbeatInterval for a hibernating region.
 	SleepHeartbeatInterval time.Duration
 
 	// DiskReserve is how much space is kept free on the disk: with less, writes are
 	// refused. 0 turns the guard off.
 	DiskReserve int64
 
-	// ConsistencyCheckCycle is the time in which every region has its turn to be checked:
-	// do its replicas hold the same? 0 turns that off.
+	// ConsistencyCheckCycle is the time in which the replicas of every region are compared
+	// once. 0 turns periodic checks off.
 	ConsistencyCheckCycle time.Duration
-	// ConsistencyCheckBytes is how much a store reads for that in a second, at most.
+	// ConsistencyCheckBytes limits the bytes per second that a store reads for these checks.
 	ConsistencyCheckBytes int64
 
-	// LogGCInterval is how often a region looks whether its log can be cut, and
-	// LogGCEntries how much makes that worth it.
+	// LogGCInterval is how often a region checks whether it can compact its log. LogGCEntries
+	// is the number of entries that are worth a compaction.
 	LogGCInterval time.Duration
 	LogGCEntries  uint64
 	// LogGCMaxEntries and LogGCMaxBytes bound the log that a region keeps for a
 	// replica that is behind. One that is further behind needs a snapshot.
 	LogGCMaxEntries uint64
 	LogGCMaxBytes   int64
-	// LogFlushBytes is how large the log may grow while the engine has not flushed by
-	// itself for LogFlushAfter; then it is asked to. Otherwise a store with few writes
-	// would never give log space back.
+	// LogFlushBytes is the size of the log at which the store flushes an engine that has not
+	// flushed for LogFlushAfter. Otherwise a store with few writes would never free log space.
 	LogFlushBytes int64
 	LogFlushAfter time.Duration
 
@@ -100,16 +96,15 @@ type Config struct {
 	RegionSplitBytes, RegionMaxBytes uint64
 	RegionSplitKeys, RegionMaxKeys   uint64
 	SplitBatchKeys                   int
-	// SplitCheckInterval is how often a leader looks whether its region may have grown
-	// too large.
+	// SplitCheckInterval is how often a leader checks whether its region may have grown too large.
 	SplitCheckInterval time.Duration
-	// LoadSplitReads is how many reads a second make a region worth splitting between
-	// them, measured over LoadSplitWindow. 0 turns that off.
+	// LoadSplitReads is the number of reads per second, measured over LoadSplitWindow, at
+	// which a region is split by load. 0 turns such splits off.
 	LoadSplitReads  int
 	LoadSplitWindow time.Duration
 }
 
-// DefaultConfig is what a store runs with unless told otherwise.
+// DefaultConfig returns the default settings.
 func DefaultConfig() Config {
 	return Config{
 		TickInterval:        100 * time.Millisecond,
@@ -163,7 +158,7 @@ const (
 	mergedEntryOps   = 8 << 10
 )
 
-// peerConfig is the part that peers see.
+// peerConfig returns the settings that peers use.
 func (c *Config) peerConfig() *peer.Config {
 	return &peer.Config{
 		HeartbeatTicks:       c.HeartbeatTicks,
@@ -172,7 +167,7 @@ func (c *Config) peerConfig() *peer.Config {
 		Lease:                c.Lease,
 		MaxMessageBytes:      1 << 20,
 		MaxInflightMessages:  256,
-		MaxInflightBytes:     uint64(min(32<<20, c.StorePendingMessageBytes/2)), // what a store like this one takes
+		MaxInflightBytes:     uint64(min(32<<20, c.StorePendingMessageBytes/2)), // within the limit of a receiver with these settings
 		MaxUncommittedBytes:  64 << 20,
 		MaxCommittedBytes:    16 << 20,
 		MergedEntryBytes:     mergedEntryBytes,
@@ -205,10 +200,10 @@ func (c *Config) splitLimits() worker.SplitLimits {
 	}
 }
 
-// ticks is how many ticks an interval lasts.
+// ticks converts a duration to ticks, rounding down.
 func (c *Config) ticks(d time.Duration) int { return int(d / c.TickInterval) }
 
-// hibernateTicks is at least one tick, unless hibernation is off.
+// hibernateTicks returns at least one tick, unless hibernation is off.
 func (c *Config) hibernateTicks() int {
 	if c.HibernateAfter == 0 {
 		return 0
@@ -216,7 +211,7 @@ func (c *Config) hibernateTicks() int {
 	return max(1, c.ticks(c.HibernateAfter))
 }
 
-// workers is how many loops to run when the config leaves it open.
+// workers returns the configured number of loops, or a default for 0.
 func workers(configured int) int {
 	if configured > 0 {
 		return configured

@@ -18,36 +18,34 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/worker"
 )
 
-// Which region is checked when (peer/consistency.go says what a check is). A store has
-// one region at a time checked of those that it leads, the one whose last check is
-// longest ago, so often that all have their turn within the interval. A region with a
-// row that cannot be read comes first.
-
-// checkTimeout is how long a leader waits for what the other replicas hold.
+// checkTimeout is how long a leader waits for the hashes of the other replicas.
 const checkTimeout = 10 * time.Minute
 
-// queuedHashes bounds the views that wait to be hashed: each keeps old rows in the
-// engine. Every store has one check in turn at a time.
+// queuedHashes bounds the views that wait to be hashed: each keeps old rows in the engine.
+// Every store starts only one periodic check at a time.
 const queuedHashes = 16
 
-// maxSuspects bounds the regions that want to be checked out of turn.
+// maxSuspects bounds the regions that wait for a check out of turn.
 const maxSuspects = 1024
 
-// suspectPause is between two checks that damage in a region causes.
+// suspectPause is the least time between two checks that damage in one region triggers.
 const suspectPause = time.Minute
 
-// consistencyChecker decide which region is checked when.
+// consistencyChecker schedules the checks of the regions that this store leads, and hashes
+// replicas. It checks one region at a time, the least recently checked, at a pace that
+// covers all within Config.ConsistencyCheckCycle. A region with an unreadable row comes
+// first. peer/consistency.go describes the protocol.
 type consistencyChecker struct {
 	store  *Store
 	hashes *loop.Worker[apply.Hashing]
 
-	began   time.Duration // the last one; the ticker's alone
-	leaders int           // regions that this store leads, about; the ticker's alone
+	began   time.Duration // start of the last periodic check; owned by the ticker
+	leaders int           // recent number of leaders here; owned by the ticker
 	current atomic.Uint64 // the region whose check is under way; 0: none
 
 	mu       sync.Mutex
-	suspects map[uint64]time.Duration // regions with damage, and when it was last seen to
-	wanted   []uint64                 // of those that this store leads: to be checked out of turn
+	suspects map[uint64]time.Duration // by region: when damage last triggered a check
+	wanted   []uint64                 // regions to check out of turn
 }
 
 func newConsistencyChecker(s *Store) *consistencyChecker {
@@ -56,10 +54,10 @@ func newConsistencyChecker(s *Store) *consistencyChecker {
 	return c
 }
 
-// CheckConsistency has a region checked that this store leads, out of turn.
+// CheckConsistency requests a check, out of turn, of a region that this store leads.
 func (s *Store) CheckConsistency(id uint64) { s.consistency.want(id) }
 
-// tick begins a check when it is time for one. The ticker's alone.
+// tick starts the checks that are due. Only the ticker calls it.
 func (c *consistencyChecker) tick() {
 	now := c.store.now()
 	if id := c.nextWanted(); id != 0 {
@@ -78,9 +76,9 @@ func (c *consistencyChecker) tick() {
 	}
 }
 
-// longestUnchecked is the region led here whose last check is longest ago, 0 if none
-// is led. Of those that were never checked since the store was opened it is any one:
-// always the same order would leave out the same regions in a store that restarts often.
+// longestUnchecked returns the least recently checked region that this store leads, or 0.
+// The order of regions not yet checked differs in each run: with a fixed order, a store
+// that restarts often would always skip the same regions.
 func (c *consistencyChecker) longestUnchecked() (id uint64) {
 	var since int64
 	order := func(id uint64) uint64 { return (id ^ uint64(c.store.origin.UnixNano())) * 0x9e3779b97f4a7c15 }
@@ -96,7 +94,7 @@ func (c *consistencyChecker) longestUnchecked() (id uint64) {
 	return id
 }
 
-// onChecked follows the end of a check.
+// onChecked records the result of a check.
 func (c *consistencyChecker) onChecked(result peer.Checked) {
 	c.current.CompareAndSwap(result.Region, 0)
 	c.store.metrics.checked[result.Verdict].Inc()
@@ -128,23 +126,22 @@ func (c *consistencyChecker) hash(ctx context.Context, h apply.Hashing) {
 	sum, err := worker.Hash(ctx, h, rest)
 	if err != nil {
 		if !errors.As(err, new(*engine.Corrupt)) {
-			return // the store ends
+			return // the store is stopping
 		}
 		c.store.logger.Error("a replica has rows that cannot be read", "region", h.Region.Id, "err", err)
 	}
 	c.store.sendToPeer(h.Region.Id, &peer.Hashed{Index: h.Index, Hash: sum})
 }
 
-// offerHash queues a view to be hashed. Without room the replica has no say in this
-// check.
+// offerHash queues a view to be hashed. If the queue is full, the replica takes no part in this check.
 func (c *consistencyChecker) offerHash(h apply.Hashing) {
 	if !c.hashes.Offer(h) {
 		h.View.Close()
 	}
 }
 
-// suspect has a region checked because of an error, if that is damage here; it says
-// whether it is. Until the verdict only those who read the damaged rows are concerned.
+// suspect reports whether err means damaged data, and if so requests a check of the region.
+// Until the verdict only reads of the damaged rows fail.
 func (c *consistencyChecker) suspect(id uint64, err error) (damaged bool) {
 	if !errors.As(err, new(*engine.Corrupt)) {
 		return false
@@ -167,7 +164,7 @@ func (c *consistencyChecker) suspect(id uint64, err error) (damaged bool) {
 	return true
 }
 
-// onHashReport passes on what another store's replica holds, or its command for a check.
+// onHashReport delivers another replica's hash to the peer. A report with index 0 requests a check.
 func (c *consistencyChecker) onHashReport(to *member, m *raft_serverpb.RaftMessage) {
 	if m.ExtraMsg.Index != 0 {
 		to.deliver(&peer.HashReport{Peer: m.FromPeer.Id, Index: m.ExtraMsg.Index, Hash: m.ExtraCtx}, true)
@@ -176,7 +173,7 @@ func (c *consistencyChecker) onHashReport(to *member, m *raft_serverpb.RaftMessa
 	}
 }
 
-// note says whether damage in a region is news.
+// note records damage in a region, and reports whether it is the first within suspectPause.
 func (c *consistencyChecker) note(id uint64, now time.Duration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

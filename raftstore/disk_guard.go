@@ -11,23 +11,22 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// diskGuard keeps a store from filling its disk, since the first write that fails
-// ends it, and without room for a flush it could not start again.
+// diskGuard keeps a store from filling its disk. The first failed write stops the store,
+// and without room for a flush it could not restart.
 //
-//   - Below the reserve (Config.DiskReserve) clients' writes are refused with DiskFull.
-//     Reads go on, and so do the writes that others wait for (Write.Needed), deletions, and
-//     every administrative command, such as a cut of the log, a change of members, a
-//     transfer of leadership.
-//   - Stores tell each other (liveness.go). When a majority of a region's replicas is on
-//     such stores, its leader refuses writes in the same way, whatever room it has itself.
-//   - Below two fifths of it needed writes are refused, too, and entries that other stores
-//     send are dropped, as if lost. A majority goes on without this replica, which catches up later. An entry
-//     that comes again and is not committed yet is taken: the region needs this replica,
-//     and nothing that makes room could be committed without it.
-//   - Below an eighth deletions are refused, too: they need room before they make some.
+//   - Below Config.DiskReserve the store rejects clients' writes with DiskFull. It still
+//     accepts reads, writes with Write.Needed, deletions and all admin commands.
+//   - Stores exchange their disk levels (package liveness). If the voters with room are not
+//     a majority, the region's leader rejects writes in the same way, even if its own disk
+//     has room.
+//   - Below two fifths of the reserve the store also rejects needed writes, and drops
+//     entries from other stores. A majority continues without this replica, which catches
+//     up later. An uncommitted entry that arrives again is accepted: the region needs this
+//     replica, and could not even commit a deletion without it.
+//   - Below an eighth the store also rejects deletions, which take space before they free any.
 //
-// It is a loop: asking for the free space may take a while on a sick disk, and the
-// ticker must not wait.
+// The guard is a loop of its own, because a failing disk may be slow to report its free
+// space, and the ticker must not wait.
 type diskGuard struct {
 	store *Store
 	loop.Signal
@@ -46,12 +45,12 @@ func newDiskGuard(s *Store) *diskGuard { return &diskGuard{store: s, Signal: loo
 
 func (g *diskGuard) Stop() {}
 
-// off says that nobody tells this store of its disk, or that nothing is reserved.
+// off reports whether the guard is disabled.
 func (g *diskGuard) off() bool {
 	return g.store.options.FreeSpace == nil || g.store.config.DiskReserve == 0
 }
 
-// ask has the free space looked at soon.
+// ask schedules a check of the free space.
 func (g *diskGuard) ask() {
 	if !g.off() {
 		g.asked.Store(true)
@@ -83,7 +82,7 @@ func (g *diskGuard) Step() bool {
 	return true
 }
 
-// diskLevel is how full a disk with so many free bytes is.
+// diskLevel returns the level of a disk with that many free bytes.
 func diskLevel(free, reserve uint64) int32 {
 	switch {
 	case free < reserve/8:
@@ -96,7 +95,7 @@ func diskLevel(free, reserve uint64) int32 {
 	return diskHasRoom
 }
 
-// admit refuses a write to a region when it needs more room than there is.
+// admit returns DiskFull if this store or the region's majority has no room for w.
 func (g *diskGuard) admit(r *metapb.Region, w *Write) error {
 	full, refusing := uint64(0), diskLow
 	switch {
@@ -126,8 +125,8 @@ func onlyDeletes(w *Write) bool {
 	return true
 }
 
-// fullMajority names a store whose disk is at the level or above it, if so many of a
-// region's voters are on such stores that the others are no majority; 0 if they are one.
+// fullMajority returns 0 if the disks of a majority of r's voters are below level.
+// Otherwise it returns the store of a voter at or above level.
 func fullMajority(r *metapb.Region, stores *peer.Stores, level int32) (store uint64) {
 	voters, roomy := 0, 0
 	for _, p := range r.GetPeers() {
@@ -147,7 +146,8 @@ func fullMajority(r *metapb.Region, stores *peer.Stores, level int32) (store uin
 	return store
 }
 
-// drops says whether a message would write too much, and the region can do without.
+// drops reports whether to drop m because the disk is critical and the region may manage
+// without this replica.
 func (g *diskGuard) drops(to *member, m *eraftpb.Message) bool {
 	if g.level.Load() < diskCritical || len(m.GetEntries()) == 0 {
 		return false

@@ -1,33 +1,62 @@
-// Package raftstore is a store full of regions, replicated.
+// Package raftstore runs the replicas of one store.
 //
-// Start with Store, Options and Write. A Store runs the peers of one process:
-// it takes writes and reads for regions, speaks Raft with other stores through
-// a Transport, keeps the logs in a logstore.Store and the data in an
-// engine.Engine. Both are opened and closed by whoever wires the process.
+// Start with Store, Options and Write. A Store accepts writes and reads for its
+// regions, and exchanges Raft messages with other stores through a Transport. It
+// keeps the logs in a logstore.Store and the data in an engine.Engine. The caller
+// opens and closes both.
 //
-// # The life of a proposal
+// # Files
+//
+//	setup       store.go, options.go, config.go, bootstrap.go, drain.go, manual.go
+//	requests    write.go, read.go, view.go, admin.go, reply.go, lost_quorum.go
+//	messages    receive.go, router.go, mailbox.go
+//	loops       raft_worker.go, after_sync.go, apply_worker.go
+//	replicas    lifecycle.go, newcomer.go, split.go, claims.go (merges), snapshots.go,
+//	            stale_replicas.go, retired_logs.go, consistency.go
+//	overload    limits.go, throttle.go, engine_watch.go, disk_guard.go
+//	reporting   reporter.go, status.go, leading.go, metrics.go
+//
+// # Sub-packages
+//
+//	peer        one replica as a step machine; the steps of split, merge, snapshot and removal
+//	apply       turns committed entries into engine batches
+//	admission   decides on a message from another store
+//	region      descriptors, their index, and the errors of requests
+//	keys        the keys of the store's own records
+//	logstore    the Raft logs of all regions on disk
+//	logwriter   one write and one sync for many rounds
+//	recovery    finds the replicas on disk and completes interrupted work
+//	fsck        checks the disk of a stopped store
+//	transport   carries messages between stores
+//	liveness    heartbeats between stores
+//	loop        queues, wake-ups and workers
+//	worker      background work: reports, snapshots, scans, log space
+//	readload    counts and samples reads, for splits by load
+//	slowscore   rates how slow a disk or an engine is
+//
+// # The path of a proposal
 //
 //	caller            Store.Submit: admission, encode, mailbox; while the engine has too
 //	                  much debt, the throttle holds it back before the mailbox
 //	raft worker       a round: every waiting message, peer.Handle; then every touched
 //	                  peer.Output; messages leave, one log group goes to the log writer
-//	log writer        one write and one sync of everything queued; messages that vouch
-//	                  for it leave; peer.Persisted goes back to the mailboxes
+//	log writer        one write and one sync of everything queued; votes and
+//	                  acknowledgements leave; peer.Persisted goes back to the mailboxes
 //	raft worker       a later round: the entry is committed, and goes to the apply worker
 //	apply worker      a round: one engine batch for many regions; then the applied indexes
 //	                  are published; then the replies
 //
-// Three hand-overs, none of them by a timer. A loop never waits for another
-// loop's queue: queues are slices swapped as a whole, and every one of them is
-// bounded by what may be under way (Config's limits and Raft's windows).
+// No stage waits for a timer, and no loop waits for room in another loop's queue.
+// Queues are slices that a loop takes as a whole. Config's limits and Raft's
+// windows bound their length.
 //
-// Reads go on in the caller's goroutine while the peer's published view has a
-// lease, and through the peer otherwise (read.go).
+// A read runs in the caller's goroutine while the peer's published view has a
+// lease, and goes through the peer otherwise (read.go).
 //
 // # The order of writes
 //
-// What survives which crash is decided by the order of these steps. A test
-// crashes between every two of them.
+// The order of these steps determines the state after a crash. A test crashes
+// between every two of them. The files in parentheses describe the protocols.
 //
 //	step                                          after a crash before the next step
 //	bootstrap
@@ -35,36 +64,36 @@
 //	    log at 5, one group                       initial state again from the mark
 //	  2 engine: region state and apply state      complete
 //	write
-//	  3 log: entries and hard state, one group,   the entry is there; nobody was promised
-//	    one sync                                  anything unless a quorum has it
-//	  4 messages that vouch for it                the leader may count this replica
+//	  3 log: entries and hard state, one group,   the entry is there; no client got a
+//	    one sync                                  reply unless a quorum has it
+//	  4 votes and acknowledgements                the leader may count this replica
 //	  5 engine: data and apply state, one batch   the batch is there whole or not at all, and
-//	    (not synced)                              not after one that is missing; Raft hands
-//	                                              out again what is missing
+//	    (not synced)                              not after one that is missing; Raft delivers
+//	                                              the missing entries again
 //	  6 reply                                     a quorum has the entry durable
 //	range deletion
 //	  7 engine: delete in chunks, not atomic      repeated: the apply index is still before it
 //	  8 engine: apply state past the entry        complete
-//	split (peer/split.go tells the whole story)
+//	split (peer/split.go)
 //	  P1 engine: states of all parts and the old  the batch is there, then P2; or not at all, and
 //	    region's apply state, one batch           the entry is applied again, then P2
 //	  P2 log: the new regions' logs begin at 5,   Open finds them. When the engine has lost P1,
-//	    with what was voted before, one group     they rest until the entry is applied again
+//	    with any earlier vote, one group          they wait until the entry is applied again
 //	  P3 the new peers are created                complete
-//	merge (peer/merge.go tells the whole story)
+//	merge (peer/merge.go)
 //	  M1 log of the source: PrepareMerge            as any entry
 //	  M2 engine: the source is Merging, with its    the batch is there, or the entry comes again
 //	    apply state
 //	  M3 log of the target: CommitMerge             as any entry; the target waits again
-//	  M4 log of the source: what it lacked, from    it is there; the target waits again
+//	  M4 log of the source: missing entries, from   it is there; the target waits again
 //	    CommitMerge
 //	  M5 engine: the source's data and apply state  the batch is there, or the entries come again
 //	  M6 engine: the source's tombstone, the        both or neither: M5 came before it
-//	    target's shape and apply state, one batch
-//	  M7 the engine reports it durable              the source's log is still there, and rests
+//	    target's range and apply state, one batch
+//	  M7 the engine reports it durable              the source's log is still there, unused
 //	  M8 log: the source's log is destroyed         complete
-//	snapshot (peer/snapshot.go tells the whole story)
-//	  S1 file: verified, synced, renamed, its       nobody needs it: removed
+//	snapshot (peer/snapshot.go)
+//	  S1 file: verified, synced, renamed, its       no intent names the file: it is removed
 //	    directory synced
 //	  S2 engine: flushed                            the same
 //	  S3 log: intent, empty log at the snapshot,    Open installs, from S4 on
@@ -74,40 +103,40 @@
 //	  S5 engine: region state and apply state       the batch is there, then S6; or not, then S4
 //	  S6 the engine reports it durable              the same
 //	  S7 log: intent removed                        complete; the file is removed
-//	change of members (peer/membership.go tells the whole story)
+//	change of members (peer/membership.go)
 //	  C1 log: the change, as an entry               as for a write
 //	  C2 engine: descriptor and apply state, one    the batch is there, or the entry is applied again
 //	    batch                                       before this replica counts votes by either
-//	  C3 log: a later entry, on a quorum            who was removed is still there, and not told to go
-//	  C4 who was removed is told                    it may be told again, and asks
-//	removal of a replica (peer/destroy.go and destroy.go tell the whole story)
+//	  C3 log: a later entry, on a quorum            the removed replica remains, not yet notified
+//	  C4 the removed replica is notified            it may be notified again, and asks
+//	removal of a replica (peer/destroy.go, retired_logs.go)
 //	  D1 engine: tombstone, one batch               it is there, then D2; or not, and the replica is
 //	                                                as it was, and asks again
 //	  D2 engine: rows, some at a time               Open removes the rest
 //	  D3 engine: apply state, one batch             the same
 //	  D4 the engine reports it durable              Open finds a log and a tombstone, then D5
 //	  D5 log: destroyed                             complete; the tombstone stays
-//	comparing replicas (peer/consistency.go tells the whole story)
+//	comparing replicas (peer/consistency.go)
 //	  H1 log: ComputeHash, as an entry              it is applied again, and the rows hashed again
-//	  H2 log: VerifyHash, as an entry               the same: whoever differs finds out again
-//	  H3 log of a replica that differs: a mark      it is out of service
+//	  H2 log: VerifyHash, as an entry               the same: a replica detects its difference again
+//	  H3 log of a replica that differs: a mark      the replica is quarantined
 //	compaction
-//	  9 the engine reports a sequence durable     the log still holds what it covers
-//	 10 log: compact mark up to that apply index  replay begins above it
-//	 11 log: whole segments are given up          nothing needs them
+//	  9 the engine reports a sequence durable     the log still holds the entries that it covers
+//	 10 log: compact mark up to that apply index  replay begins after it
+//	 11 log: whole segments are purged            nothing needs them
 //
 // So the log is the write-ahead log of the engine, and Open has no replay code:
-// Raft starts at the engine's apply index and hands out what is committed
-// beyond it.
+// Raft starts at the engine's apply index and delivers the committed entries
+// after it.
 //
-// # What must always hold
+// # Invariants
 //
-//   - Nothing is acknowledged that is not durable on a quorum and visible here.
-//   - What is applied is never ahead of this store's own durable log.
+//   - A write is acknowledged only when it is durable on a quorum and visible here.
+//   - The applied index is never ahead of this store's own durable log.
 //   - Every Submit and every SubmitRead is answered once, whatever happens.
-//   - The first storage error is final: it goes to Options.Fatal, whoever waits is
-//     told that the outcome is not known, and nothing is acknowledged after it.
+//   - The first storage error is final: it goes to Options.Fatal, pending writes
+//     end with an undetermined outcome, and nothing is acknowledged after it.
 //   - With Options.Manual there is no goroutine: Step runs one step of every loop
-//     in a fixed order, StepPart those of one kind, so the same calls give the
+//     in a fixed order, StepPart of one kind of loop, so the same calls give the
 //     same messages, log groups and batches.
 package raftstore

@@ -13,20 +13,19 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// A store that stops in order hands its leaders on first, while it still serves, and
-// refuses requests only then: whoever asks meanwhile waits for the few milliseconds
-// that a transfer takes, and is sent to the new leader. Without that every region
-// would stand still for an election time-out.
+// A store that shuts down transfers its leaders while it still serves, and only then
+// rejects requests. A request waits the few milliseconds of a transfer and is redirected to
+// the new leader. Otherwise every region would stall for an election time-out.
 
 const (
 	drainPoll     = 5 * time.Millisecond
-	transferRetry = 100 * time.Millisecond // between two wishes for the same region
+	transferRetry = 100 * time.Millisecond // between two transfer commands for a region
 )
 
-// HandOver hands on what this store leads and others can; those on stores that are
-// leaving cannot. It returns when that is done, when for the longest election time-out
-// no leader has gone, or when ctx ends. left is how many regions this store leads even
-// so, those that nobody else can lead not counted. A manual store only begins.
+// HandOver transfers this store's leaders to other voters, except voters on the leaving
+// stores. It returns when all have moved, when none has moved for the longest election
+// time-out, or when ctx ends. left counts the regions that this store still leads although
+// another voter could. A manual store only begins the transfers.
 func (s *Store) HandOver(ctx context.Context, leaving ...uint64) (left int) {
 	left = s.beginTransfers(leaving)
 	if s.options.Manual {
@@ -53,7 +52,7 @@ func (s *Store) HandOver(ctx context.Context, leaving ...uint64) (left int) {
 	return left
 }
 
-// transferable are the regions that this store leads and another could.
+// transferable returns the regions that this store leads and another voter could lead.
 func (s *Store) transferable(leaving []uint64) (led []*peer.View) {
 	for _, m := range s.sortedMembers() {
 		if v := m.published.View(); v.Role == raft.Leader && len(eligibleLeaders(v, leaving)) > 0 {
@@ -63,7 +62,7 @@ func (s *Store) transferable(leaving []uint64) (led []*peer.View) {
 	return led
 }
 
-// beginTransfers asks, for every region that this store leads, the best of the others to.
+// beginTransfers begins a transfer in every transferable region and returns their number.
 func (s *Store) beginTransfers(leaving []uint64) (led int) {
 	for _, v := range s.transferable(leaving) {
 		led++
@@ -72,12 +71,12 @@ func (s *Store) beginTransfers(leaving []uint64) (led int) {
 			CmdType:        raft_cmdpb.AdminCmdType_TransferLeader,
 			TransferLeader: &raft_cmdpb.TransferLeaderRequest{Peers: eligibleLeaders(v, leaving)},
 		}
-		s.SubmitAdmin(ref, transfer, func(*raft_cmdpb.AdminResponse, error) {}) // the change of leadership will show
+		s.SubmitAdmin(ref, transfer, func(*raft_cmdpb.AdminResponse, error) {}) // the peer's view will show the result
 	}
 	return led
 }
 
-// eligibleLeaders are the others who may lead a region.
+// eligibleLeaders returns a region's other voters on stores that are not leaving.
 func eligibleLeaders(v *peer.View, leaving []uint64) (others []*metapb.Peer) {
 	for _, p := range v.Region.GetPeers() {
 		votes := p.Role == metapb.PeerRole_Voter || p.Role == metapb.PeerRole_IncomingVoter
@@ -88,9 +87,8 @@ func eligibleLeaders(v *peer.View, leaving []uint64) (others []*metapb.Peer) {
 	return others
 }
 
-// Drain refuses new requests and waits until those under way are answered, or
-// until ctx ends. The store keeps its regions: it goes on voting and replicating
-// until Close.
+// Drain rejects new requests and waits until all pending proposals are answered or ctx
+// ends. The store continues to vote and replicate until Close.
 func (s *Store) Drain(ctx context.Context) error {
 	s.state.CompareAndSwap(serving, draining)
 	if s.options.Manual {
@@ -108,17 +106,17 @@ func (s *Store) Drain(ctx context.Context) error {
 	return nil
 }
 
-// A disk that hangs gives no error. Its store goes on sending heartbeats, which need no
-// disk, so nobody else is elected, and nothing that its leaders are asked to write is
-// ever applied. So leaders are handed on when a write of the log takes too long; that
-// needs no disk either. Without it this store cannot lead again, because its own vote
-// must be durable to count.
-
 // stallTimeouts is how many of the longest election time-outs a write may take. A disk
 // that is only slow now and then should not move leaders around.
 const stallTimeouts = 2
 
-// yieldWhenStalled is called every tick.
+// yieldWhenStalled transfers the store's leaders when a write of the log takes too long.
+// The ticker calls it at every tick.
+//
+// A disk that hangs returns no error. Heartbeats need no disk, so no follower starts an
+// election, yet the leaders apply no write. A transfer needs no disk either. The store
+// cannot lead again while the disk hangs, because its own vote counts only when it is
+// durable.
 func (s *Store) yieldWhenStalled() {
 	patience := stallTimeouts * time.Duration(s.config.ElectionTicksMax) * s.config.TickInterval
 	took := s.logWriter.InProgress()

@@ -9,21 +9,21 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/slowscore"
 )
 
-// engineWatch looks at the engine at every tick. It is a loop of its own: an engine may take
-// its time to answer when its disk is slow, and neither ticks nor heartbeats may wait for it.
+// engineWatch polls the engine at every tick. It is a loop of its own, because an engine on
+// a slow disk may answer slowly, and ticks and heartbeats must not wait.
 type engineWatch struct {
 	store *Store
 	loop.Signal
 	asked     atomic.Bool
-	diskBytes atomic.Uint64 // what the engine's files take
-	counted   time.Duration // the loop's alone: when they were counted
+	diskBytes atomic.Uint64 // size of the engine's files
+	counted   time.Duration // when diskBytes was updated; owned by the loop
 
 	mu   sync.Mutex
-	slow *slowscore.Score // of the looks since the last report
+	slow *slowscore.Score // of the polls since the last report
 }
 
-// slowDebt is a debt with which clients get about half of the writes that they are used to
-// (worker.Throttle). A store where that goes on should lead less.
+// slowDebt is the debt at which worker.Throttle admits about half of the usual writes. A
+// store that stays there should lead fewer regions.
 const slowDebt = 0.75
 
 func newEngineWatch(s *Store) *engineWatch {
@@ -34,13 +34,13 @@ func newEngineWatch(s *Store) *engineWatch {
 
 func (w *engineWatch) Stop() {}
 
-// tick has the engine looked at soon.
+// tick schedules a poll of the engine.
 func (w *engineWatch) tick() {
 	w.asked.Store(true)
 	w.Wake()
 }
 
-// Step never leaves more to do.
+// Step polls the engine if a tick has passed. It always returns false: no work remains.
 func (w *engineWatch) Step() bool {
 	if !w.asked.Swap(false) {
 		return false
@@ -59,7 +59,7 @@ func (w *engineWatch) Step() bool {
 	return false
 }
 
-// slowScore is how slow the engine has been, as of a report every interval.
+// slowScore ends a report interval and returns the engine's slow score.
 func (w *engineWatch) slowScore(interval time.Duration) uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()

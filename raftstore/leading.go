@@ -7,22 +7,22 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/peer"
 )
 
-// leading knows who wants to hear which regions this store leads.
+// leading holds the listeners of OnLead.
 type leading struct {
 	mu        sync.Mutex
 	listeners []func(region, term uint64)
 }
 
-// OnLead has f called whenever this store begins to lead a region in a term, and with
-// term 0 when it does not lead the region any more. Of one region f hears in order. It is
-// called from the raft workers, so it must not block.
+// OnLead registers f. The store calls f when it begins to lead a region in a term, and with
+// term 0 when it stops leading it. The calls for one region are ordered. They run on the
+// raft workers, so f must not block.
 func (s *Store) OnLead(f func(region, term uint64)) {
 	s.leading.mu.Lock()
 	defer s.leading.mu.Unlock()
 	s.leading.listeners = append(s.leading.listeners, f)
 }
 
-func (l *leading) tell(region, term uint64) {
+func (l *leading) notify(region, term uint64) {
 	l.mu.Lock()
 	listeners := l.listeners
 	l.mu.Unlock()
@@ -42,8 +42,8 @@ func (s *Store) onRole(r peer.RoleChange) {
 	}
 	switch {
 	case r.Role == raft.Leader:
-		s.leading.tell(r.Region, r.Term)
+		s.leading.notify(r.Region, r.Term)
 	case r.Before == raft.Leader:
-		s.leading.tell(r.Region, 0)
+		s.leading.notify(r.Region, 0)
 	}
 }

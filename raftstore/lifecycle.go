@@ -28,9 +28,9 @@ func freshPeer(r *metapb.Region, campaign bool) peerSpec {
 	return peerSpec{Replica: recovery.Replica{Region: r, Applied: applied}, campaign: campaign}
 }
 
-// createPeer brings a region to life on this store from what log and engine
-// hold. It is the only way a peer comes to be. REQUIRES: lifecycle, or that
-// nothing runs yet.
+// createPeer creates and registers a region's peer from its stored state. All peers except
+// newcomers are created here.
+// REQUIRES: s.lifecycle is held, or no loop runs yet.
 func (s *Store) createPeer(o peerSpec) error {
 	r, state := o.Region, o.Applied
 	self := region.PeerOn(r, s.options.StoreID)
@@ -40,7 +40,7 @@ func (s *Store) createPeer(o peerSpec) error {
 	if self == nil {
 		return errors.Errorf("region %d: it has no peer on this store", r.Id)
 	}
-	// A newcomer may have answered a leader that the region already has (S2).
+	// A newcomer may already have answered the region's leader, so its successor counts as restarted.
 	newcomer := s.replaceNewcomer(r.Id)
 	log, ok := s.options.Log.Region(r.Id)
 	if !ok {
@@ -83,10 +83,10 @@ func (s *Store) createPeer(o peerSpec) error {
 	return nil
 }
 
-// usedTerm bounds the terms that other stores may have used before this life. A store
-// cannot know whether its disk is an older copy; but time goes on, and terms after a
-// restart begin at the seconds since 2025. A wrong clock does no harm: then older copies
-// may use terms again.
+// usedTerm returns a bound on the terms that other stores may have used before this
+// restart. A store cannot know whether its disk is an older copy, so terms after a restart
+// begin at the seconds since 2025. A wrong clock only loses this protection: an older copy
+// may then reuse terms.
 func (s *Store) usedTerm(restarted bool) uint64 {
 	const year2025 = 1_735_689_600
 	if !restarted {
@@ -109,16 +109,16 @@ func (s *Store) register(p *peer.Peer, a *apply.Applier, campaign bool) {
 	s.deliverClaim(id)
 }
 
-// remove takes a peer out. Its worker answers whoever waits for it. REQUIRES:
-// lifecycle.
+// remove takes a member out of the router. Its worker answers its pending requests.
+// REQUIRES: s.lifecycle is held.
 func (s *Store) remove(m *member) {
 	s.router.remove(m)
 	m.gone.Store(true)
 	m.worker.schedule(m)
 }
 
-// onLifecycle carries out what a peer reports about the table of regions. What must
-// be in the log before a peer can be created goes to the round's group.
+// onLifecycle applies a peer's event to the table of regions. It returns the peers to
+// create once g, the round's group, is durable.
 func (s *Store) onLifecycle(e peer.Lifecycle, g *logstore.Group) (children []peerSpec) {
 	s.lifecycle.Lock()
 	defer s.lifecycle.Unlock()
@@ -135,9 +135,8 @@ func (s *Store) onLifecycle(e peer.Lifecycle, g *logstore.Group) (children []pee
 	return nil
 }
 
-// replaceRegion follows a change of descriptor. The index refuses one that it does
-// not expect; then log and engine, which agree on every replica, are right and this
-// store's own table is wrong.
+// replaceRegion records a new descriptor. If the index rejects it, the store stops: log and
+// engine agree on every replica, so the store's own table must be wrong.
 func (s *Store) replaceRegion(e *peer.Replaced) {
 	was := e.Was
 	if len(was.Peers) == 0 {
@@ -152,8 +151,8 @@ func (s *Store) replaceRegion(e *peer.Replaced) {
 	s.logger.Info("region changed", "region", e.Now.Id, "conf_ver", epoch.ConfVer, "version", epoch.Version, "peers", len(e.Now.Peers))
 }
 
-// splitRegion follows a split: from here on the new regions are known, and their
-// logs begin with the round's group.
+// splitRegion adds the new regions of a split to the index, and begins their logs in g.
+// peer/split.go describes the protocol.
 func (s *Store) splitRegion(e *peer.Split, g *logstore.Group) (children []peerSpec) {
 	if err := s.index.Replace(e.Was, append([]*metapb.Region{e.Now}, e.Born...)...); err != nil {
 		s.fail(errors.WithMessage(err, "split a region"))
@@ -182,15 +181,15 @@ func (s *Store) createChild(spec peerSpec) {
 	s.lifecycle.Lock()
 	defer s.lifecycle.Unlock()
 	if s.state.Load() == stopped {
-		return // recovery will
+		return // the next Open creates the peer
 	}
 	if err := s.createPeer(spec); err != nil {
 		s.fail(err)
 	}
 }
 
-// mergeRegions follows a merge: the source leaves the table of regions in the step
-// that widens the target, and its log goes when the engine has that for good.
+// mergeRegions removes a merge's source from the index and widens the target in one step.
+// It retires the source's log. peer/merge.go describes the protocol.
 func (s *Store) mergeRegions(e *peer.Merged) {
 	s.claims.remove(e.Source.Id)
 	if err := s.index.Exchange([]*metapb.Region{e.Was, e.Source}, e.Now); err != nil {
@@ -206,8 +205,8 @@ func (s *Store) mergeRegions(e *peer.Merged) {
 	s.logger.Info("regions merged", "region", e.Now.Id, "from", e.Source.Id, "version", region.EpochOf(e.Now).Version)
 }
 
-// onDestroyed takes a region out of the tables. Its log goes when the engine has
-// sequence durable.
+// onDestroyed removes a destroyed replica from index and router, which frees its range. Its
+// log is deleted once the engine's sequence is durable.
 func (s *Store) onDestroyed(id uint64, self *metapb.Peer, sequence uint64) {
 	s.lifecycle.Lock()
 	defer s.lifecycle.Unlock()
@@ -228,6 +227,6 @@ func (s *Store) onDestroyed(id uint64, self *metapb.Peer, sequence uint64) {
 	}
 	s.dropSnapshots(id)
 	s.retiredLogs.add(id, sequence)
-	s.ReportStore() // it may have been out of service, and kept its successor away
+	s.ReportStore() // a reported quarantine would keep a new replica off this store
 	s.logger.Info("replica destroyed", "region", id, "peer", self.GetId())
 }

@@ -8,20 +8,20 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/peer"
 )
 
-// pending counts what waits, against limits.
+// pending counts unanswered requests, so that they can be limited.
 type pending struct {
 	writes atomic.Int64
 	bytes  atomic.Int64
 	reads  atomic.Int64
 }
 
-// storePending is what waits in all regions of a store.
+// storePending counts the pending requests and messages of all regions.
 type storePending struct {
 	pending
 	messages atomic.Int64 // bytes of entries from other stores
 }
 
-// addWrite takes room for a write; false when there is none.
+// addWrite reserves room for a write and reports whether there was any.
 func (p *pending) addWrite(bytes, maxWrites, maxBytes int64) bool {
 	writes, total := p.writes.Add(1), p.bytes.Add(bytes)
 	if writes > maxWrites || total > maxBytes {
@@ -36,7 +36,7 @@ func (p *pending) removeWrite(bytes int64) {
 	p.bytes.Add(-bytes)
 }
 
-// addRead takes room for a read; false when there is none.
+// addRead reserves room for a read and reports whether there was any.
 func (p *pending) addRead(maxReads int64) bool {
 	if p.reads.Add(1) > maxReads {
 		p.reads.Add(-1)
@@ -45,7 +45,7 @@ func (p *pending) addRead(maxReads int64) bool {
 	return true
 }
 
-// entryBytes is what counts of a Raft message: all else in it is small.
+// entryBytes returns the size of an append's entries. The rest of a message is too small to count.
 func entryBytes(m *eraftpb.Message) (n int64) {
 	if m.GetMsgType() != eraftpb.MessageType_MsgAppend {
 		return 0
@@ -56,7 +56,7 @@ func entryBytes(m *eraftpb.Message) (n int64) {
 	return n
 }
 
-// addMessage takes room for a Raft message; false when there is none.
+// addMessage reserves room for a Raft message and reports whether there was any.
 func (p *storePending) addMessage(m *eraftpb.Message, maxBytes int64) bool {
 	bytes := entryBytes(m)
 	if bytes > 0 && p.messages.Add(bytes) > maxBytes {
@@ -72,7 +72,7 @@ func (p *storePending) removeMessage(m *eraftpb.Message) {
 	}
 }
 
-// removeMessages gives back the room of those among messages that are Raft messages.
+// removeMessages releases the room of the Raft messages among messages.
 func (p *storePending) removeMessages(messages []peer.Msg) {
 	for _, msg := range messages {
 		if m, ok := msg.(peer.RaftMessage); ok {
@@ -83,8 +83,8 @@ func (p *storePending) removeMessages(messages []peer.Msg) {
 
 func (p *pending) removeRead() { p.reads.Add(-1) }
 
-// Waiting is how many bytes wait: of writes that were proposed here, and of entries from other
-// stores and for the log's disk.
+// Waiting returns the bytes of this store's unanswered proposals, and the bytes of entries
+// that wait in mailboxes or for the log's disk.
 func (s *Store) Waiting() (writes, messages int64) {
 	return s.pending.bytes.Load(), s.pending.messages.Load() + s.logWriter.Waiting()
 }

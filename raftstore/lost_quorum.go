@@ -16,25 +16,26 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// When majorities of regions are lost for good, the scheduler asks every store that is
-// left what it has (PeerReports), decides, and has the stores carry out its plan
-// (Recover), again and again until all is well. A plan is a wish, like the answer to a
-// heartbeat: what does not fit is refused, and the next reports show it.
+// When regions have lost their majorities permanently, the scheduler collects the state of
+// the remaining stores (PeerReports) and sends them a plan (Recover). It repeats this until
+// all regions have recovered. A store rejects a step that no longer applies, and its next
+// report shows that.
 
-// PeerReports are all replicas here. The term in a report's hard state is that of the
-// last entry of the log: it is for finding out who has the most.
+// PeerReports describes the initialised replicas of this store. The term in a report's hard
+// state is that of the last log entry, so that the scheduler can find the most complete
+// log.
 func (s *Store) PeerReports() []*pdpb.PeerReport {
 	var reports []*pdpb.PeerReport
 	for _, m := range s.sortedMembers() {
 		v := m.published.View()
 		log, ok := s.options.Log.Region(m.region)
 		if !ok || !v.Initialised() {
-			continue // it has promised nothing, and has nothing
+			continue // the peer has no data and has acknowledged none
 		}
 		last := log.LastIndex()
 		term, err := log.Term(last)
 		if err != nil {
-			continue // it was cut or replaced just now; the next report has it
+			continue // the log was just truncated or replaced; the next report includes it
 		}
 		report := &pdpb.PeerReport{
 			RaftState: &raft_serverpb.RaftLocalState{
@@ -64,7 +65,7 @@ func reportedState(v *peer.View) *raft_serverpb.RegionLocalState {
 	return local
 }
 
-// Recover begins what the plan wants of this store.
+// Recover begins this store's steps of the plan.
 func (s *Store) Recover(plan *pdpb.RecoveryPlan) {
 	for _, id := range plan.GetForceLeader().GetEnterForceLeaders() {
 		m, reply := s.router.find(id), s.logStep(id, "lead without a majority")
@@ -91,7 +92,7 @@ func (s *Store) logStep(id uint64, step string) replyFunc {
 	}
 }
 
-// demote takes the votes of lost replicas away.
+// demote proposes to turn lost voters into learners.
 func (s *Store) demote(d *pdpb.DemoteFailedVoters) {
 	m := s.router.find(d.GetRegionId())
 	if m == nil {
@@ -116,7 +117,7 @@ func (s *Store) demote(d *pdpb.DemoteFailedVoters) {
 		func(_ *raft_cmdpb.AdminResponse, err error) { reply.Answer(err) })
 }
 
-// createEmpty begins a region in the place of one of which no replica is left.
+// createEmpty creates an empty region in place of one that has lost all replicas.
 func (s *Store) createEmpty(r *metapb.Region) error {
 	if err := region.Validate(r); err != nil {
 		return err
@@ -130,7 +131,7 @@ func (s *Store) createEmpty(r *metapb.Region) error {
 	case s.state.Load() != serving:
 		return s.stopping()
 	case known || s.router.find(r.Id) != nil:
-		return nil // this was said before
+		return nil // the plan was repeated
 	}
 	if at := slices.IndexFunc(s.index.All(), func(other *metapb.Region) bool { return region.Overlap(r, other) }); at >= 0 {
 		return errors.Errorf("region %d: store %d has a region there", r.Id, s.options.StoreID)
@@ -138,9 +139,10 @@ func (s *Store) createEmpty(r *metapb.Region) error {
 	return s.bootstrap(r, true)
 }
 
-// Discard gives up a replica that is out of service and kept because it may hold the only
-// copy of committed writes (peer/quarantine.go). It goes as soon as the region has another
-// one in its place. Errors are NotFound, and peer.NotKept for any other replica.
+// Discard gives up a quarantined replica that is kept because it may hold the only copy of
+// committed writes (see package peer). The replica is removed once the region has a
+// replacement. Discard returns region.NotFound if the region is not here, and peer.NotKept
+// for any other replica.
 func (s *Store) Discard(ctx context.Context, id uint64) error {
 	_, err := await(ctx, func(done func(any, error)) {
 		s.SubmitDiscard(id, func(err error) { done(nil, err) })
@@ -148,7 +150,7 @@ func (s *Store) Discard(ctx context.Context, id uint64) error {
 	return err
 }
 
-// SubmitDiscard is Discard without waiting. It calls done once, which must not block.
+// SubmitDiscard is Discard without waiting. It calls done once; done must not block.
 func (s *Store) SubmitDiscard(id uint64, done func(error)) {
 	logged := replyFunc(func(err error) {
 		if err == nil {

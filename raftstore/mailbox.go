@@ -10,22 +10,22 @@ import (
 type mailbox struct {
 	mu       sync.Mutex
 	messages []peer.Msg
-	raft     int  // of letters: messages from the network
-	queued   bool // the worker knows of the letters
+	raft     int  // how many of the messages came from the network
+	queued   bool // the member is scheduled
 	closed   bool
 }
 
-// delivery is what became of a msg.
+// delivery is the result of putting a message into a mailbox.
 type delivery uint8
 
 const (
 	delivered      delivery = iota
-	deliveredFirst          // and the worker must be told
-	dropped                 // too many of its kind
+	deliveredFirst          // the caller must schedule the member
+	dropped                 // too many messages from the network
 	refused                 // the peer is gone
 )
 
-// put adds a msg; at most maxRaft of them come from the network.
+// put adds a message. The mailbox holds at most maxRaft messages from the network.
 func (b *mailbox) put(m peer.Msg, fromNetwork bool, maxRaft int) delivery {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -46,7 +46,7 @@ func (b *mailbox) put(m peer.Msg, fromNetwork bool, maxRaft int) delivery {
 	return deliveredFirst
 }
 
-// take empties the mailbox; spare becomes its next memory.
+// take removes and returns all messages. The mailbox reuses the memory of spare.
 func (b *mailbox) take(spare []peer.Msg) []peer.Msg {
 	clear(spare)
 	b.mu.Lock()
@@ -56,7 +56,7 @@ func (b *mailbox) take(spare []peer.Msg) []peer.Msg {
 	return messages
 }
 
-// trim gives back memory that is only room for more.
+// trim frees the memory of an empty mailbox.
 func (b *mailbox) trim() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -65,7 +65,7 @@ func (b *mailbox) trim() {
 	}
 }
 
-// close refuses what comes and returns what is left.
+// close closes the mailbox and returns the remaining messages.
 func (b *mailbox) close() []peer.Msg {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -6,21 +6,21 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/loop"
 )
 
-// Part is a kind of loop of a manual store. Parts may be stepped in any order and
-// at any distance: in a running store they are different goroutines.
+// Part is a kind of loop of a manual store. Parts may be stepped in any order and at any
+// pace: in a running store they are different goroutines.
 type Part uint8
 
-// The parts, along the way of a write.
+// The parts, in the order in which a write passes them.
 const (
-	RaftPart       Part = iota // the raft workers: one round each; then the signs of life
+	RaftPart       Part = iota // the raft workers: one round each; then the liveness tracker
 	LogPart                    // the log writer: one write and one sync
 	ApplyPart                  // the apply workers: one round each
 	BackgroundPart             // one item of every background worker
 	Parts
 )
 
-// Step runs one step of every loop of a manual store, in a fixed order; false
-// means that there was nothing to do.
+// Step runs one step of every loop of a manual store, in a fixed order, and reports whether
+// there was any work.
 func (s *Store) Step() bool {
 	did := false
 	for p := range Parts {
@@ -29,8 +29,7 @@ func (s *Store) Step() bool {
 	return did
 }
 
-// StepPart runs one step of every loop of a part; false means that there was
-// nothing to do.
+// StepPart runs one step of every loop of a part, and reports whether there was any work.
 func (s *Store) StepPart(p Part) bool {
 	did := false
 	if p == BackgroundPart {
@@ -48,7 +47,7 @@ func (s *Store) StepPart(p Part) bool {
 	return did
 }
 
-// stepBackground does one item of every background worker.
+// stepBackground processes one item of every background worker.
 func (s *Store) stepBackground() bool {
 	did := false
 	for _, w := range s.backgroundWorkers() {
@@ -60,7 +59,7 @@ func (s *Store) stepBackground() bool {
 	return did
 }
 
-// allLoops are the loops in the order of Step.
+// allLoops returns the loops in the order of Step.
 func (s *Store) allLoops() (loops []loop.Loop) {
 	for p := range Parts {
 		loops = append(loops, s.loopsOf(p)...)

@@ -12,10 +12,10 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/peer"
 )
 
-// metrics are exported when the store was given a registerer. Families that mean
-// what TiKV's mean have TiKV's names.
+// metrics are exported when the store was given a registerer. A metric with an equivalent
+// in TiKV has TiKV's name.
 type metrics struct {
-	registerer prometheus.Registerer // nil: nobody looks
+	registerer prometheus.Registerer // nil: not exported
 	all        []prometheus.Collector
 
 	appendLog prometheus.Histogram // one write and sync of the log
@@ -38,11 +38,11 @@ type metrics struct {
 	diskFull     prometheus.Gauge
 	merges       prometheus.Counter
 
-	checks prometheus.Histogram // one walk over a region
+	checks prometheus.Histogram // one scan of a region
 	splits prometheus.Counter
 
 	debt     prometheus.Gauge   // of the engine
-	heldBack prometheus.Counter // for how long writes were
+	heldBack prometheus.Counter // seconds that writes spent in the throttle
 
 	dropped *prometheus.CounterVec // by reason
 	busy    *prometheus.CounterVec // by limit
@@ -132,7 +132,7 @@ func (m *metrics) register() error {
 	return nil
 }
 
-// unregister takes the metrics back, so that the store can be opened again.
+// unregister removes the metrics from the registerer, so that the store can be opened again.
 func (m *metrics) unregister() {
 	if m.registerer == nil {
 		return

@@ -18,26 +18,23 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// newcomerTimeouts is how many election time-outs a peer without a region waits for
-// another message. A leader speaks to it several times in each.
+// newcomerTimeouts is how many election time-outs a newcomer, a peer that does not know its
+// region yet, waits for another message. A leader sends several in each.
 const newcomerTimeouts = 10
 
-// maxNewcomers bounds how many peers wait for their region: what strangers can make
-// a store keep.
+// maxNewcomers bounds the newcomers, and so the memory that unknown senders can occupy.
 const maxNewcomers = 1024
 
-// createNewcomer creates the peer that a message is for (peer/newcomer.go), unless
-// this store knows better:
+// createNewcomer creates the peer to which m is addressed (see package peer), except in these cases:
 //
-//   - A peer of the region that was at least as new has been destroyed here: the
-//     message is late.
-//   - Something of an earlier peer is still here, and will go.
-//   - Another region has keys of the range. It is behind: a split or merge that it
-//     has not applied yet makes room, and creates the peer itself if it is a split.
-//     Or it was removed, or taken over elsewhere, and nobody has told it: so it asks.
+//   - This store has destroyed that peer or a later one of the region: the message is late.
+//   - The state of an earlier peer is still here, and will be deleted.
+//   - Another region overlaps the range. If that region lags, a pending split or merge will
+//     make room, and a split creates the peer itself. It may also have missed its removal
+//     or merge, so it asks its members.
 //
-// The peer of a split and the newcomer are made under the same lock, so that there
-// is never more than one: whoever comes later sees the other. A newcomer gives way.
+// Splits create their peers under the same lock, so a region never has two peers here. The
+// peer of a split replaces a newcomer.
 func (s *Store) createNewcomer(m *raft_serverpb.RaftMessage) error {
 	s.lifecycle.Lock()
 	defer s.lifecycle.Unlock()
@@ -79,7 +76,7 @@ func (s *Store) admitNewcomer(m *raft_serverpb.RaftMessage) error {
 	if _, ok := s.options.Log.Region(m.RegionId); ok {
 		return refuse("the log of an earlier peer is still here")
 	}
-	// Before the engine is read: its leader asks again with every heartbeat.
+	// Check this before reading the engine: the leader retries with every heartbeat.
 	if others := s.index.Overlapping(&metapb.Region{StartKey: m.StartKey, EndKey: m.EndKey}); len(others) > 0 {
 		s.checkStale(others[0])
 		return refuse("region %d has keys of it here", others[0].Id)
@@ -99,8 +96,8 @@ func (s *Store) admitNewcomer(m *raft_serverpb.RaftMessage) error {
 	return nil
 }
 
-// replaceNewcomer makes room for a peer that knows its region, and says whether a
-// newcomer was there. REQUIRES: lifecycle, or that nothing runs yet.
+// replaceNewcomer removes a region's newcomer and reports whether there was one.
+// REQUIRES: s.lifecycle is held, or no loop runs yet.
 func (s *Store) replaceNewcomer(id uint64) bool {
 	m := s.router.find(id)
 	if m == nil || m.published.View().Initialised() {
@@ -111,7 +108,8 @@ func (s *Store) replaceNewcomer(id uint64) bool {
 	return true
 }
 
-// dropNewcomer forgets a newcomer that waits in vain. REQUIRES: lifecycle.
+// dropNewcomer removes a newcomer that has timed out.
+// REQUIRES: s.lifecycle is held.
 func (s *Store) dropNewcomer(e *peer.Unwanted) {
 	m := s.router.find(e.Region)
 	if m != nil && m.published.View().Self.Id == e.Peer && s.replaceNewcomer(e.Region) {
@@ -188,11 +186,11 @@ type earlyVotes struct {
 	kept []*raft_serverpb.RaftMessage // oldest first; one of every sender and region
 }
 
-// maxEarlyVotes bounds what strangers can make a store keep. It has room for the votes
-// of two candidates for every region of the largest split.
+// maxEarlyVotes bounds the memory that unknown senders can occupy. It has room for the
+// votes of two candidates for every region of the largest split.
 const maxEarlyVotes = 4096
 
-// keep takes a request for a vote over; anything else is not kept.
+// keep stores m if it is a vote request, and reports whether it is.
 func (v *earlyVotes) keep(m *raft_serverpb.RaftMessage) bool {
 	switch m.Message.MsgType {
 	case eraftpb.MessageType_MsgRequestVote, eraftpb.MessageType_MsgRequestPreVote:
@@ -214,7 +212,7 @@ func (v *earlyVotes) keep(m *raft_serverpb.RaftMessage) bool {
 	return true
 }
 
-// take removes and returns what was kept for a region.
+// take removes and returns the requests kept for a region.
 func (v *earlyVotes) take(region uint64) (found []*raft_serverpb.RaftMessage) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -19,7 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/snap"
 )
 
-// Options wire a store.
+// Options hold a store's settings and dependencies.
 type Options struct {
 	StoreID, ClusterID uint64
 	Config             Config
@@ -27,32 +27,33 @@ type Options struct {
 	Engine    engine.Engine
 	Log       *logstore.Store
 	Transport Transport
-	Scheduler worker.Scheduler // nil: nobody is told, and no region is split
+	Scheduler worker.Scheduler // nil: no reports and no splits
 
-	// OldCopy says that engine and log are older than what this store has vouched for; nil:
-	// they are not. All replicas in them are out of service from then on, also when Open is
-	// called without it, until a plan (Recover) has one of them lead.
+	// OldCopy is not nil if engine and log are older than the state that this store has
+	// acknowledged. All their replicas are then quarantined, also after a later Open without
+	// OldCopy, until a recovery plan (Recover) makes one of them lead.
 	OldCopy *recovery.OldCopy
 
-	// Follow has a family of the engine followed in memory; the zero value does not. The
-	// follower must know what the family holds when Open is called. From then on it hears
-	// of every change, recovery and snapshots included, before a reader can find the region
-	// fresh and before the write is answered.
+	// Follow, if set, reports the changes of one column family to a follower in memory. The
+	// follower must know the family's content when Open is called. It then receives every
+	// change, including recovery and snapshots, before a reader can find the region fresh and
+	// before the write is answered.
 	Follow Follow
 
 	// AlignSplitKey moves the key of a transaction's row back to where all rows of its
 	// user key begin; nil: every row may begin a region.
 	AlignSplitKey func(key []byte) []byte
 
-	// AdmitSplit is asked before a region is split at keys. An error refuses that, for
-	// good unless it is a *region.Busy; nil: every key may begin a region.
+	// AdmitSplit is called before a region is split at keys. An error rejects the split,
+	// permanently unless it is a *region.Busy. If nil, every key may begin a region.
 	AdmitSplit func(ctx context.Context, keys [][]byte) error
 
-	// Snapshots holds the files of regions on their way; nil: there are none, and
-	// the log is kept for the slowest replica. Its Needed is recovery.NeedsSnapshot of Log.
+	// Snapshots manages the snapshot files. If nil, the store uses no snapshots and keeps the
+	// log for the slowest replica. The manager's Needed option must be
+	// recovery.NeedsSnapshot(Log).
 	Snapshots *snap.Manager
-	// OpenSnapshot opens a stream to the store of the message's ToPeer, offers the
-	// snapshot on it and says how much of the file is there already.
+	// OpenSnapshot opens a stream to the store of the message's ToPeer, offers the snapshot on
+	// it and returns how many bytes of the file the receiver already has.
 	OpenSnapshot func(ctx context.Context, m *raft_serverpb.RaftMessage) (stream snap.SendStream, have int64, err error)
 
 	Logger  *slog.Logger          // nil discards
@@ -61,22 +62,22 @@ type Options struct {
 	Rand    *rand.Rand            // nil takes a source of its own
 	Events  Events
 
-	// FreeSpace is how many bytes the file system of engine and log has left; nil: the
-	// disk is not guarded. It may take a while.
+	// FreeSpace returns the free bytes of the file system that holds engine and log. It may be
+	// slow. If nil, the disk is not guarded.
 	FreeSpace func() (uint64, error)
 
-	// Emptied is told before the log loses its last region, with which it looks like
-	// one that was lost. An error ends the store. May be nil.
+	// Emptied is called before the log's last region is deleted, because an empty log looks
+	// like a lost one. An error stops the store. May be nil.
 	Emptied func() error
 
 	// Manual starts no goroutine: the caller steps the store.
 	Manual bool
 
-	// Fatal is told the first storage error, once. The process must end; nil panics.
+	// Fatal receives the first storage error, once. The process must end; nil panics.
 	Fatal func(error)
 }
 
-// Follow names a family and who follows it.
+// Follow names a column family and its follower.
 type Follow struct {
 	CF       engine.CF
 	Follower engine.Follower
@@ -85,19 +86,19 @@ type Follow struct {
 // Transport carries Raft messages to other stores. Messages may be lost,
 // repeated and reordered.
 type Transport interface {
-	// Send takes a message over. It never blocks; what does not fit is dropped.
+	// Send takes ownership of a message. It never blocks: without room it drops the message.
 	Send(*raft_serverpb.RaftMessage)
-	// Flush says that nothing more comes for now.
+	// Flush marks the end of a batch of messages.
 	Flush()
 }
 
-// RoleChange says that a peer's role, term or leader is now another.
+// RoleChange describes a change of a peer's role, term or leader.
 type RoleChange = peer.RoleChange
 
-// Events are told what changes in the store, from the loop where it changes.
-// They must not block. Any of them may be nil.
+// Events are callbacks that run on the loop where a change happens. They must not block.
+// Any of them may be nil.
 type Events struct {
-	// OnRole: a peer's role, term or leader is now another.
+	// OnRole is called when a peer's role, term or leader changes.
 	OnRole func(RoleChange)
 	// OnBatch and OnGroup see every engine batch and every log group before it is
 	// written, OnMessage every message before it is sent: for traces.

@@ -16,18 +16,17 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/worker"
 )
 
-// raftWorker owns the peers whose region ids hash to it. Everything that has
-// arrived for them is one round: handle all of it, then carry out what the
-// peers want as a whole.
+// raftWorker owns the peers whose region ids hash to it. In one round it handles all their
+// pending messages, and then carries out their combined output.
 type raftWorker struct {
 	store  *Store
-	ready  loop.Queue[*member] // with letters, or new
+	ready  loop.Queue[*member] // members that are new, removed or have messages
 	ticked atomic.Bool         // ticks merge
 
 	members  []*member // sorted by region
-	awake    []*member // those that get ticks; sorted by region
-	woken    []*member // to be among them from the next tick on
-	naps     int       // ticks of this interval in which members had their turn to look around
+	awake    []*member // members that get ticks; sorted by region
+	woken    []*member // members that join awake at the next tick
+	naps     int       // ticks passed in the current interval of nextNaps
 	out      peer.Output
 	spare    []*member
 	messages []peer.Msg
@@ -45,14 +44,14 @@ func (w *raftWorker) tick() {
 	w.ready.Wake()
 }
 
-// Step is one round.
+// Step runs one round.
 func (w *raftWorker) Step() bool {
 	ready := w.ready.Take(w.spare)
 	w.spare = ready
 	if len(ready) == 0 && !w.ticked.Load() {
 		return false
 	}
-	// Taken before anything is sent: leases count from it.
+	// Read the clock before anything is sent: leases count from this time.
 	now := w.store.now()
 	w.out.Group = w.store.logWriter.Group()
 	ticked := false
@@ -64,7 +63,7 @@ func (w *raftWorker) Step() bool {
 		w.register(m)
 		w.messages = m.mailbox.take(w.messages)
 		w.store.pending.removeMessages(w.messages)
-		w.out.Stores = w.store.liveness.Stores() // not before the letters were taken
+		w.out.Stores = w.store.liveness.Stores() // must be read after the messages were taken
 		// Only a tick after a heartbeat counts towards the election time-out.
 		ticked = w.passTick() || ticked
 		for _, msg := range w.messages {
@@ -94,8 +93,8 @@ func (w *raftWorker) Step() bool {
 	return true
 }
 
-// passTick passes a tick, if one has come, to every peer that is awake, and lets a
-// few of the others look around.
+// passTick delivers a pending tick to every awake peer, and a peer.Nap to a few hibernating
+// ones. It reports whether a tick was pending.
 func (w *raftWorker) passTick() bool {
 	if !w.ticked.Load() {
 		return false
@@ -128,7 +127,7 @@ func (w *raftWorker) wake(m *member) {
 	}
 }
 
-// release gives back what a member that sleeps will not need soon.
+// release frees the buffers and caches of a hibernating member.
 func (w *raftWorker) release(m *member) {
 	m.mailbox.trim()
 	m.peer.Trim()
@@ -137,7 +136,7 @@ func (w *raftWorker) release(m *member) {
 	}
 }
 
-// mergeWoken puts those that were woken among those that are awake.
+// mergeWoken moves the members in w.woken to w.awake.
 func (w *raftWorker) mergeWoken() {
 	if len(w.woken) == 0 {
 		return
@@ -148,8 +147,8 @@ func (w *raftWorker) mergeWoken() {
 	slices.SortFunc(w.awake, byRegion)
 }
 
-// nextNaps are the members whose turn it is at this tick, so that all of them have
-// one within the interval of the heartbeats of sleeping regions.
+// nextNaps returns the members whose turn it is at this tick. Each has one turn in
+// Config.SleepHeartbeatInterval.
 func (w *raftWorker) nextNaps() []*member {
 	interval, n := w.store.config.ticks(w.store.config.SleepHeartbeatInterval), len(w.members)
 	from, to := n*w.naps/interval, n*(w.naps+1)/interval
@@ -162,12 +161,11 @@ func byRegion(a, b *member) int { return cmp.Compare(a.region, b.region) }
 // schedule puts a member with messages, or a new one, into the next round.
 func (w *raftWorker) schedule(m *member) {
 	if !w.ready.Push(m) {
-		w.closeMailbox(m, w.store.stopping()) // the loop has ended, and will not
+		w.closeMailbox(m, w.store.stopping()) // the loop has stopped
 	}
 }
 
-// remove lets a peer go that has left the router. Whoever waits for it is told that
-// the region is not here.
+// remove stops a peer that has left the router, and answers its pending requests.
 func (w *raftWorker) remove(m *member) {
 	notFound := &region.NotFound{Region: m.region}
 	w.closeMailbox(m, notFound)
@@ -180,7 +178,7 @@ func (w *raftWorker) remove(m *member) {
 	}
 }
 
-// register takes a peer in that is new, or has messages.
+// register wakes a scheduled member, and adds it to w.members if it is new.
 func (w *raftWorker) register(m *member) {
 	w.wake(m)
 	if m.registered {
@@ -191,8 +189,8 @@ func (w *raftWorker) register(m *member) {
 	w.members = slices.Insert(w.members, at, m)
 }
 
-// carryOut does what the peers of a round want: the log first, since its sync
-// takes longest, then messages, then the rest.
+// carryOut executes a round's output: the log first, since its sync takes longest, then
+// messages, then the rest.
 func (w *raftWorker) carryOut(began time.Duration) {
 	s, out := w.store, &w.out
 	if out.Err != nil {
@@ -254,7 +252,7 @@ func (w *raftWorker) carryOut(began time.Duration) {
 		case *peer.ReleaseSnapshot:
 			s.arrivals.release(task.Region)
 		case *peer.Tell:
-			s.tell(task)
+			s.forward(task)
 		}
 	}
 	s.counters.addPeers(&out.Counters)
@@ -262,7 +260,7 @@ func (w *raftWorker) carryOut(began time.Duration) {
 	out.Reset()
 }
 
-// Stop answers everybody who waits for one of these peers.
+// Stop answers the pending requests of all the worker's peers.
 func (w *raftWorker) Stop() {
 	for _, m := range w.ready.Close() {
 		w.register(m)
@@ -273,7 +271,7 @@ func (w *raftWorker) Stop() {
 	}
 }
 
-// closeMailbox closes a mailbox and answers whoever waits in it.
+// closeMailbox closes a mailbox and answers the requests in it with why.
 func (w *raftWorker) closeMailbox(m *member, why error) {
 	for _, msg := range m.mailbox.close() {
 		switch msg := msg.(type) {

@@ -9,8 +9,8 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Read says what a view has to come after. The zero value asks for nothing more than
-// that the view shows every write acknowledged before the call.
+// Read holds the options of a read. With the zero value, the view shows every write
+// acknowledged before the call.
 type Read struct {
 	// Index is the least log index that a replica must have applied. The region's leader has
 	// named it for this read, so the replica need not ask the leader again. A leader
@@ -23,9 +23,9 @@ type Read struct {
 	Fresh func()
 }
 
-// ReadByLease returns a view if this store may read alone and has applied all that is
-// committed, and nil if the peer has to be asked: SubmitRead does that. The view must be
-// closed.
+// ReadByLease returns a view if this store holds the region's lease and has applied all
+// committed entries. Otherwise the view is nil, and SubmitRead must ask the peer. The view
+// must be closed.
 func (s *Store) ReadByLease(ref region.Ref, o Read) (*Snapshot, error) {
 	m, view, err := s.admitRead(ref)
 	if err != nil {
@@ -35,9 +35,9 @@ func (s *Store) ReadByLease(ref region.Ref, o Read) (*Snapshot, error) {
 	return snapshot, nil
 }
 
-// SubmitRead calls done once, now or later, with a view that shows every write
-// acknowledged before the call, or with an error. It does so from whatever goroutine knows
-// the answer, so done must not block. The view must be closed.
+// SubmitRead calls done once, now or later, with a view that shows every write acknowledged
+// before the call, or with an error. done may run on any goroutine and must not block. The
+// view must be closed.
 func (s *Store) SubmitRead(ref region.Ref, o Read, done func(*Snapshot, error)) {
 	s.submitRead(&readCall{ref: ref, read: o, done: done}, false)
 }
@@ -79,14 +79,14 @@ func (s *Store) submitRead(call *readCall, insist bool) {
 	}
 }
 
-// readByLease takes a view while this leader is the only one that can have
-// acknowledged writes; nil when that is not certain. The order matters: the lease, the
-// committed index, what is applied, Fresh, the view, and the lease again, for only then is
-// it known to have held when the view was taken.
+// readByLease returns a view, or nil if another leader may have acknowledged writes. The
+// order matters: the lease, the committed index, the applied index, Fresh, the view, and
+// the lease again. Only the second check proves that the lease held when the view was
+// taken.
 //
-// The view must show what was committed when the call began, for another replica
-// may have shown it already. When it cannot yet, and the lease holds, the answer
-// is the index to wait for.
+// The view must show all entries committed before the call, because another replica may
+// have shown them already. If they are not applied yet and the lease holds, readByLease
+// returns the index to wait for.
 func (s *Store) readByLease(m *member, v *peer.View, o Read) (snapshot *Snapshot, index uint64) {
 	if !v.MayRead(s.now()) {
 		return nil, 0
@@ -121,9 +121,9 @@ func (s *Store) takeView(o Read) engine.Snapshot {
 	return s.options.Engine.Snapshot()
 }
 
-// finishRead takes the view that the peer has answered for: its leader is confirmed, and
-// the engine has caught up. It returns nil when the region has changed since, or has
-// another shape than the one asked for: then the call begins again.
+// finishRead takes the view after the peer has confirmed the leader and the engine has
+// caught up. It returns nil if the region has changed since, or if its version differs from
+// the request's; the read then starts again.
 func (s *Store) finishRead(call *readCall, as *peer.View) *Snapshot {
 	view := s.takeView(call.read)
 	if now := call.member.published.View(); now.Installing || now.Region != as.Region ||

@@ -96,9 +96,9 @@ func (s *Store) receiveWithoutPeer(m *raft_serverpb.RaftMessage) error {
 	return s.receive(to, m)
 }
 
-// deliverEarly hands a region the votes that were kept for it.
+// deliverEarly delivers the vote requests that were kept for a region.
 func (s *Store) deliverEarly(id uint64) {
 	for _, m := range s.early.take(id) {
-		_ = s.HandleRaftMessage(m) // what does not fit is dropped, as it would have been
+		_ = s.HandleRaftMessage(m) // a rejected request is dropped like any other message
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/pkg/errors"
 )
 
-// reply answers a proposal, a write or an admin command, exactly once. Until then the proposal
-// counts against the limits of its region and of the store.
+// reply answers a proposal (a write or an admin command) exactly once. Until then the
+// proposal counts against the limits of its region and of the store.
 type reply struct {
 	member *member
 	bytes  int64

@@ -30,20 +30,20 @@ func newReporter(s *Store) *reporter {
 	return rp
 }
 
-// ReportRegions asks every leader to report to the scheduler at the next tick:
-// for a scheduler that has forgotten, or is another.
+// ReportRegions makes every leader send a heartbeat at the next tick, for a scheduler that
+// has restarted or changed.
 func (s *Store) ReportRegions() {
 	for _, m := range s.sortedMembers() {
 		m.send(peer.Report{})
 	}
 }
 
-// ReportStore has the store report to the scheduler at the next tick: for a
-// scheduler that could not take the last report.
+// ReportStore makes the store send a heartbeat at the next tick, as after a failed
+// heartbeat or a change of its state.
 func (s *Store) ReportStore() { s.reporter.wanted.Store(true) }
 
-// SlowScore says how slow the log's disk or the engine is, as of the last report: 1 is well,
-// 100 as bad as it gets.
+// SlowScore returns the worse slow score of the log's disk and the engine, as of the last
+// store heartbeat: 1 is healthy, 100 is the worst.
 func (s *Store) SlowScore() uint64 { return max(1, s.reporter.slow.Load()) }
 
 // offer queues a report to the scheduler, if there is one.
@@ -53,8 +53,7 @@ func (rp *reporter) offer(r worker.Report) {
 	}
 }
 
-// reportRegion completes a peer's report with what readers have counted, and queues
-// it.
+// reportRegion adds the interval and the read load to a region heartbeat, and queues it.
 func (rp *reporter) reportRegion(r *pdpb.RegionHeartbeatRequest) {
 	if rp.queue == nil {
 		return
@@ -72,8 +71,8 @@ func (rp *reporter) reportRegion(r *pdpb.RegionHeartbeatRequest) {
 	rp.offer(worker.RegionReport{Request: r})
 }
 
-// reportStore reports what the store as a whole holds, and its flow since the last
-// report. The ticker's alone.
+// reportStore queues a store heartbeat with the store's size and its traffic since the last
+// one. Only the ticker calls it.
 func (rp *reporter) reportStore() {
 	slow, longest := rp.store.logWriter.SlowScore(rp.store.config.StoreHeartbeatInterval)
 	slow = max(slow, rp.store.engine.slowScore(rp.store.config.StoreHeartbeatInterval))
@@ -83,7 +82,7 @@ func (rp *reporter) reportStore() {
 		RegionCount: uint32(rp.store.index.Len()),
 		StartTime:   uint32(rp.store.origin.Unix()),
 		UsedSize:    rp.store.engine.diskBytes.Load(),
-		// Whoever writes for as long as an election takes is no place for more.
+		// A store on which a write takes an election time-out should get no more load.
 		IsBusy:    longest >= time.Duration(rp.store.config.ElectionTicks)*rp.store.config.TickInterval,
 		SlowScore: slow,
 	}

@@ -6,12 +6,18 @@ import (
 	"sync"
 )
 
-// retiredLogs are logs of regions that are gone, which the engine may not know for good
-// yet: until then a crash could bring a region back, and it would need its log.
+// retiredLogs holds the logs of destroyed and merged replicas until they can be deleted.
+//
+// A replica's range is free once the apply worker has written its tombstone and deleted its
+// rows, or has given them to a merge's target. Its log must stay until the engine has made
+// that durable: a crash may lose the tombstone, and the replica then returns as it was and
+// needs its log. Until the log is deleted, the store admits no other peer of the region.
+//
+// peer/destroy.go and peer/merge.go describe the earlier steps.
 type retiredLogs struct {
 	mu       sync.Mutex
-	sequence map[uint64]uint64 // by region: the engine's batch that ends it
-	underWay map[uint64]bool   // regions whose logs are being destroyed
+	sequence map[uint64]uint64 // by region: the engine's sequence that must be durable
+	underWay map[uint64]bool   // regions whose logs are being deleted
 }
 
 func (b *retiredLogs) add(region, sequence uint64) {
@@ -23,7 +29,7 @@ func (b *retiredLogs) add(region, sequence uint64) {
 	b.sequence[region] = sequence
 }
 
-// has says whether a region's log waits.
+// has reports whether a region's log waits for the engine.
 func (b *retiredLogs) has(region uint64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -31,14 +37,14 @@ func (b *retiredLogs) has(region uint64) bool {
 	return waits
 }
 
-// pending says whether any wait.
+// pending reports whether any log waits for the engine.
 func (b *retiredLogs) pending() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.sequence) > 0
 }
 
-// due are the regions whose end is durable, in order; they are listed no more.
+// due returns the regions whose tombstones are durable, sorted, and marks their logs as being deleted.
 func (b *retiredLogs) due(durable uint64) (regions []uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -55,14 +61,14 @@ func (b *retiredLogs) due(durable uint64) (regions []uint64) {
 	return regions
 }
 
-// all says whether nothing but logs that are being destroyed is left.
+// all reports whether all the given logs are being deleted.
 func (b *retiredLogs) all(logs []uint64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return !slices.ContainsFunc(logs, func(id uint64) bool { return !b.underWay[id] })
 }
 
-// done: these logs are gone.
+// done records that the logs of the regions were deleted.
 func (b *retiredLogs) done(regions []uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -71,7 +77,7 @@ func (b *retiredLogs) done(regions []uint64) {
 	}
 }
 
-// deleteRetiredLogs destroys the logs of regions whose end the engine has for good.
+// deleteRetiredLogs deletes the logs of replicas whose tombstones are durable.
 func (s *Store) deleteRetiredLogs() {
 	due := s.retiredLogs.due(s.options.Engine.DurableSeq())
 	if len(due) == 0 {
@@ -86,14 +92,15 @@ func (s *Store) deleteRetiredLogs() {
 	group := s.logWriter.Group()
 	for _, id := range due {
 		group.Destroy(id)
-		// A snapshot that a crash would have had to install again, had it brought the
-		// region back: a merge does not wait for that.
+		// A merge does not wait until its source's last install is durable. Until now a crash
+		// could have brought back the region, which would have needed the file.
 		s.arrivals.release(id)
 	}
 	s.logWriter.Submit(group, afterSync{deleted: due})
 }
 
-// wantsFlush says that what is gone waits for the engine to know it for good.
+// wantsFlush reports whether a peer, a snapshot or a retired log waits for the engine's
+// flush. It resets flushWanted.
 func (s *Store) wantsFlush() bool {
 	return s.flushWanted.Swap(false) || s.retiredLogs.pending()
 }

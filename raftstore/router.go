@@ -13,32 +13,32 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// member is one region's place in this store: its peer, which belongs to the
-// raft worker, and what others need to reach it.
+// member is a region's entry in the router: its peer, which the raft worker owns, and the
+// state through which other goroutines reach it.
 type member struct {
 	region    uint64
 	published *peer.Published
 	worker    *raftWorker
 	mailbox   mailbox
 	pending   pending
-	load      atomic.Pointer[readload.Load] // nil until the first read, and mostly for good
+	load      atomic.Pointer[readload.Load] // nil until the first read
 	checked   atomic.Int64                  // when the last check of its replicas ended, since the store's origin
 
-	leaderCommitted atomic.Uint64 // the commit index that a leader has told last; 0: none since the start
+	leaderCommitted atomic.Uint64 // the last commit index from a leader; 0: none since the start
 
-	declined atomic.Uint64 // index of the first entry that was dropped last, for want of disk
+	declined atomic.Uint64 // first index of the last append that met a critical disk
 
-	reported int64 // the worker's alone: when the region was last reported, in Unix seconds; 0: never
+	reported int64 // Unix time of the last heartbeat, or 0; owned by the worker
 
-	peer       *peer.Peer // the worker's alone
-	registered bool       // the worker's alone: it is in the worker's list
+	peer       *peer.Peer // owned by the worker
+	registered bool       // in the worker's list; owned by the worker
 
-	awake bool // the worker's alone: it gets ticks, or will from the next one on
+	awake bool // gets the next tick; owned by the worker
 
-	gone atomic.Bool // has left the router: the worker lets it go in its next round
+	gone atomic.Bool // has left the router; the worker removes it in its next round
 }
 
-// readLoad is where reads of the region are counted.
+// readLoad returns the region's read counters, which it creates on first use.
 func (m *member) readLoad() *readload.Load {
 	if l := m.load.Load(); l != nil {
 		return l
@@ -47,7 +47,7 @@ func (m *member) readLoad() *readload.Load {
 	return m.load.Load()
 }
 
-// send puts a message into the peer's mailbox; false means that the peer is gone.
+// send puts a message into the peer's mailbox, and reports whether the mailbox was open.
 func (m *member) send(msg peer.Msg) bool {
 	return m.deliver(msg, false) != refused
 }
@@ -71,17 +71,17 @@ func (r *router) find(region uint64) *member {
 
 func (r *router) add(m *member) { r.members.Store(m.region, m) }
 
-// remove takes a member out, unless another one has its place already.
+// remove deletes a member, unless another one has replaced it.
 func (r *router) remove(m *member) { r.members.CompareAndDelete(m.region, m) }
 
-// all are the members, in no order.
+// all yields the members in no particular order.
 func (r *router) all() iter.Seq[*member] {
 	return func(yield func(*member) bool) {
 		r.members.Range(func(_, m any) bool { return yield(m.(*member)) })
 	}
 }
 
-// sendToPeersOn tells the peers of all regions with a member on a store.
+// sendToPeersOn sends msg to each selected peer whose region has a replica on store.
 func (s *Store) sendToPeersOn(store uint64, msg peer.Msg, which func(*member) bool) {
 	for _, m := range s.sortedMembers() {
 		if which(m) && region.PeerOn(m.published.View().Region, store) != nil {
@@ -90,7 +90,7 @@ func (s *Store) sendToPeersOn(store uint64, msg peer.Msg, which func(*member) bo
 	}
 }
 
-// sendAll sends messages and lets the transport go.
+// sendAll sends messages and flushes the transport.
 func (s *Store) sendAll(messages []*raft_serverpb.RaftMessage) {
 	if len(messages) == 0 {
 		return
@@ -108,7 +108,7 @@ func (s *Store) sendAll(messages []*raft_serverpb.RaftMessage) {
 	s.options.Transport.Flush()
 }
 
-// sendToPeer passes a result on.
+// sendToPeer sends m to a region's peer, if this store has one.
 func (s *Store) sendToPeer(region uint64, m peer.Msg) {
 	if to := s.router.find(region); to != nil {
 		to.send(m)
@@ -119,7 +119,7 @@ func (s *Store) sortedMembers() []*member {
 	return slices.SortedFunc(s.router.all(), byRegion)
 }
 
-// ReportUnreachable says that messages to a store were lost.
+// ReportUnreachable notifies the awake peers that messages to a store were lost.
 func (s *Store) ReportUnreachable(store uint64) {
 	s.sendToPeersOn(store, peer.Unreachable{Store: store}, func(m *member) bool { return !m.published.Asleep() })
 }

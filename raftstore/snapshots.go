@@ -16,7 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/snap"
 )
 
-// SnapshotRefused says why a store does not take a snapshot now.
+// SnapshotRefused is the error for a snapshot that the store cannot accept now.
 type SnapshotRefused struct {
 	Region uint64
 	What   string
@@ -26,12 +26,13 @@ func (e *SnapshotRefused) Error() string {
 	return fmt.Sprintf("region %d: snapshot refused: %s", e.Region, e.What)
 }
 
-// arrivals are the snapshots whose files are here and whose regions have not got
-// them for good: at most one of a region. An arrival reserves its range.
+// arrivals admits incoming snapshots, and holds their files until they are durably
+// installed. A region has at most one arrival, which reserves its range. peer/snapshot.go
+// describes the protocol.
 type arrivals struct {
 	store *Store
 
-	mu       sync.Mutex // comes after Store.lifecycle
+	mu       sync.Mutex // locked after Store.lifecycle
 	byRegion map[uint64]*arrival
 }
 
@@ -40,11 +41,11 @@ type arrival struct {
 	handle   *snap.Handle
 }
 
-// reserve lists an arrival, unless another one is in its way.
+// reserve records an arrival, unless it overlaps another one.
 func (a *arrivals) reserve(s apply.Snapshot, h *snap.Handle) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, other := range a.byRegion { // the region's own among them: the same file may come twice
+	for _, other := range a.byRegion { // including the region's own: a file may arrive twice
 		if region.Overlap(other.snapshot.Region, s.Region) {
 			return &SnapshotRefused{s.Region.Id, fmt.Sprintf("one of region %d with keys of it is being installed", other.snapshot.Region.Id)}
 		}
@@ -62,7 +63,7 @@ func (a *arrivals) find(region uint64) *arrival {
 	return a.byRegion[region]
 }
 
-// release gives up the file of a region and what it reserved.
+// release releases the file and the range of a region's arrival.
 func (a *arrivals) release(region uint64) {
 	a.mu.Lock()
 	held := a.byRegion[region]
@@ -73,9 +74,9 @@ func (a *arrivals) release(region uint64) {
 	}
 }
 
-// ReceiveSnapshot takes a snapshot over a stream: the message that announces it,
-// then its file. It returns when the file is here, whole and durable, and the
-// region's peer has the message; or why not.
+// ReceiveSnapshot receives from stream the file of the snapshot that m announces. It
+// returns nil once the file is complete and durable, and the message is in the peer's
+// mailbox.
 func (s *Store) ReceiveSnapshot(ctx context.Context, m *raft_serverpb.RaftMessage, stream snap.ReceiveStream) error {
 	offer, decoded, err := s.arrivals.checkOffer(m)
 	if err != nil {
@@ -88,8 +89,8 @@ func (s *Store) ReceiveSnapshot(ctx context.Context, m *raft_serverpb.RaftMessag
 	return s.arrivals.take(ctx, m, decoded, h)
 }
 
-// SnapshotInProgress is a snapshot that arrives chunk by chunk: ReceiveSnapshot
-// for who would rather push than be pulled from, and has no goroutine to wait in.
+// SnapshotInProgress is a snapshot whose chunks the caller pushes. It replaces
+// ReceiveSnapshot for a caller without a goroutine to block.
 type SnapshotInProgress struct {
 	store    *Store
 	message  *raft_serverpb.RaftMessage
@@ -97,7 +98,7 @@ type SnapshotInProgress struct {
 	incoming *snap.Incoming
 }
 
-// AcceptSnapshot begins to take a snapshot, or goes on where a broken stream ended.
+// AcceptSnapshot begins to receive a snapshot, or resumes where a broken stream ended.
 func (s *Store) AcceptSnapshot(ctx context.Context, m *raft_serverpb.RaftMessage) (*SnapshotInProgress, error) {
 	offer, decoded, err := s.arrivals.checkOffer(m)
 	if err != nil {
@@ -110,13 +111,13 @@ func (s *Store) AcceptSnapshot(ctx context.Context, m *raft_serverpb.RaftMessage
 	return &SnapshotInProgress{s, m, decoded, in}, nil
 }
 
-// Have is how many bytes of the file are here already.
+// Have returns how many bytes of the file the store already has.
 func (p *SnapshotInProgress) Have() int64 { return p.incoming.Have() }
 
-// Write takes the next chunk.
+// Write appends the next chunk.
 func (p *SnapshotInProgress) Write(chunk []byte) error { return p.incoming.Write(chunk) }
 
-// Finish verifies the file and hands the message to the region's peer.
+// Finish verifies the file and delivers the message to the region's peer.
 func (p *SnapshotInProgress) Finish(ctx context.Context) error {
 	h, err := p.incoming.Finish()
 	if err != nil {
@@ -125,10 +126,10 @@ func (p *SnapshotInProgress) Finish(ctx context.Context) error {
 	return p.store.arrivals.take(ctx, p.message, p.snapshot, h)
 }
 
-// Close ends it, also after an error. What has arrived waits for another try.
+// Close ends the reception, also after an error. The received bytes are kept for another attempt.
 func (p *SnapshotInProgress) Close() { p.incoming.Close() }
 
-// checkOffer says whether a snapshot may come, by what is announced of it.
+// checkOffer returns the offer that m announces, or an error if the store cannot accept it.
 func (a *arrivals) checkOffer(m *raft_serverpb.RaftMessage) (snap.Offer, apply.Snapshot, error) {
 	var none apply.Snapshot
 	if a.store.state.Load() == stopped {
@@ -162,8 +163,8 @@ func (a *arrivals) checkOffer(m *raft_serverpb.RaftMessage) (snap.Offer, apply.S
 	}, decoded, nil
 }
 
-// admit holds a snapshot against what this store has. It must not touch
-// keys that another region has here: that one is behind, and will shrink or go.
+// admit checks a snapshot against this store's replicas. It must not overlap another region
+// here: such a region lags, and will shrink or be removed.
 func (a *arrivals) admit(m *raft_serverpb.RaftMessage, decoded apply.Snapshot) error {
 	to := a.store.router.find(m.RegionId)
 	if to == nil {
@@ -181,12 +182,12 @@ func (a *arrivals) admit(m *raft_serverpb.RaftMessage, decoded apply.Snapshot) e
 		return &SnapshotRefused{m.RegionId, fmt.Sprintf("it is at %d, and %d is committed here", decoded.Manifest.Index, to.published.Committed())}
 	}
 	if held := a.find(m.RegionId); held != nil && held.snapshot.Manifest.Key != decoded.Manifest.Key {
-		a.store.flushWanted.Store(true) // perhaps it only waits for that
+		a.store.flushWanted.Store(true) // the earlier install may only wait for a flush
 		return &SnapshotRefused{m.RegionId, "another one is being installed"}
 	}
 	var inTheWay error
 	for _, other := range a.store.index.Overlapping(decoded.Region) {
-		// A newcomer in a region that is here already: a split is about to replace it.
+		// A newcomer whose region is already in the index is about to be replaced by a split.
 		if other.Id != m.RegionId || !view.Initialised() {
 			a.store.makeRoom(other, decoded.Region)
 			inTheWay = &SnapshotRefused{m.RegionId, fmt.Sprintf("region %d has keys of it here", other.Id)}
@@ -195,9 +196,9 @@ func (a *arrivals) admit(m *raft_serverpb.RaftMessage, decoded apply.Snapshot) e
 	return inTheWay
 }
 
-// appendInPlaceOf is what a leader says to a replica that has all that its snapshot
-// stands for. The replica answers how far it is; otherwise a leader that missed the answer
-// to its snapshot would send that again for ever.
+// appendInPlaceOf returns an empty append at the snapshot's index, for a replica that has
+// committed that index already. The replica answers with its position. Otherwise a leader
+// that missed the answer to its snapshot would resend it forever.
 func appendInPlaceOf(m *raft_serverpb.RaftMessage) *raft_serverpb.RaftMessage {
 	last := m.Message.Snapshot.Metadata
 	return &raft_serverpb.RaftMessage{
@@ -209,11 +210,10 @@ func appendInPlaceOf(m *raft_serverpb.RaftMessage) *raft_serverpb.RaftMessage {
 	}
 }
 
-// take hands a snapshot whose file is here to its peer.
+// take delivers a received snapshot to its peer.
 //
-// What made room for it in this store, a split of the region that had its keys,
-// may not be durable yet. From the moment the intent is, a crash must not bring
-// the old shape back; so the engine is flushed first.
+// The split that freed the snapshot's range may not be durable yet. Once the intent is
+// durable, a crash must not restore the old range, so take flushes the engine first.
 func (a *arrivals) take(ctx context.Context, m *raft_serverpb.RaftMessage, decoded apply.Snapshot, h *snap.Handle) error {
 	if err := a.admitAndReserve(m, decoded, h); err != nil {
 		h.Release()
@@ -246,15 +246,15 @@ func (a *arrivals) deliver(m *raft_serverpb.RaftMessage) error {
 	return nil
 }
 
-// dropSnapshots ends what is done for the snapshots of a region that has left: builds,
-// sends, and what has arrived of a file.
+// dropSnapshots cancels a removed region's snapshot builds and sends, and drops its partly
+// received files.
 func (s *Store) dropSnapshots(region uint64) {
 	if s.options.Snapshots != nil {
 		s.options.Snapshots.DropRegion(region)
 	}
 }
 
-// onRows goes on with an install whose rows are in the engine.
+// onRows continues an install whose rows are in the engine.
 func (s *Store) onRows(installed apply.Snapshot) {
 	s.applyWorker(installed.Region.Id).submit(&apply.Finish{Region: installed.Region.Id, Snapshot: installed})
 }

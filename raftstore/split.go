@@ -38,57 +38,56 @@ func newSplitter(s *Store) *splitter {
 	return sp
 }
 
-// splitTask asks for a region to be cut at keys.
+// splitTask requests the split of a region at keys.
 type splitTask struct {
 	region *metapb.Region // as of the moment when the keys were found
 	keys   [][]byte
 	shared bool   // the parts will be about equally large
 	why    string // for the log
-	mark   uint64 // of the scheduler's wish; 0 if it is not one
+	mark   uint64 // of the scheduler's command; 0 without one
 }
 
-// sizeCheck asks for a walk over a region.
+// sizeCheck requests a scan of a region.
 type sizeCheck struct {
 	region *metapb.Region
 	policy worker.SplitPolicy
-	mark   uint64 // of the scheduler's wish; 0 if it is not one
+	mark   uint64 // of the scheduler's command; 0 without one
 }
 
-// Limits of what waits; whoever asked asks again.
+// The limits of the queues. The sender of a dropped request repeats it.
 const (
 	queuedChecks = 1 << 16 // room for every region of a large store
 	queuedSplits = 1 << 10
 )
 
-// splitTimeout bounds the question for ids.
+// splitTimeout bounds the request for ids.
 const splitTimeout = 3 * time.Second
 
-// surveyBytes is how much of regions whose size is not known is read in a second.
-// After a restart that is all of them.
+// surveyBytes limits the bytes per second that scans of regions of unknown size read. After
+// a restart all sizes are unknown.
 const surveyBytes = 64 << 20
 
-// offerCheck queues a walk over a region. The peer hears when it will not take
-// place.
+// offerCheck queues a scan of a region. If the queue is full, the peer gets an empty result.
 func (sp *splitter) offerCheck(t *peer.CheckSplit) {
-	walkers := sp.checks
+	queue := sp.checks
 	if t.Survey {
-		walkers = sp.surveys
+		queue = sp.surveys
 	}
-	if !walkers.Offer(sizeCheck{region: t.Region, policy: worker.SplitWhenTooLarge}) {
+	if !queue.Offer(sizeCheck{region: t.Region, policy: worker.SplitWhenTooLarge}) {
 		sp.sendSize(t.Region, peer.Measured{})
 	}
 }
 
-// check walks over a region that may be too large.
+// check scans a region that may be too large.
 func (sp *splitter) check(ctx context.Context, c sizeCheck) { sp.measure(ctx, c) }
 
-// survey walks over a region of which nothing is known, and rests afterwards.
+// survey scans a region of unknown size, and then pauses to keep to surveyBytes.
 func (sp *splitter) survey(ctx context.Context, c sizeCheck) {
-	walked := sp.measure(ctx, c)
+	scanned := sp.measure(ctx, c)
 	if sp.store.options.Manual {
 		return
 	}
-	rest := time.NewTimer(time.Duration(float64(walked) / surveyBytes * float64(time.Second)))
+	rest := time.NewTimer(time.Duration(float64(scanned) / surveyBytes * float64(time.Second)))
 	defer rest.Stop()
 	select {
 	case <-rest.C:
@@ -96,9 +95,9 @@ func (sp *splitter) survey(ctx context.Context, c sizeCheck) {
 	}
 }
 
-// measure walks over a region, tells its peer how large it is, and passes on where
-// to cut it. The answer is how much was read.
-func (sp *splitter) measure(ctx context.Context, c sizeCheck) (walked uint64) {
+// measure scans a region, sends the size to its peer, and queues a split if it found split
+// keys. It returns the bytes read.
+func (sp *splitter) measure(ctx context.Context, c sizeCheck) (scanned uint64) {
 	began := sp.store.now()
 	view := sp.store.options.Engine.Snapshot()
 	defer view.Close()
@@ -111,13 +110,13 @@ func (sp *splitter) measure(ctx context.Context, c sizeCheck) (walked uint64) {
 		return 0
 	}
 	sp.store.metrics.checks.Observe((sp.store.now() - began).Seconds())
-	told := peer.Measured{Cut: len(m.SplitKeys) > 0}
+	result := peer.Measured{Cut: len(m.SplitKeys) > 0}
 	if !m.Partial {
-		told.Size = peer.Size{Bytes: max(1, m.Bytes), Keys: max(1, m.Keys)}
+		result.Size = peer.Size{Bytes: max(1, m.Bytes), Keys: max(1, m.Keys)}
 	}
-	sp.sendSize(c.region, told)
+	sp.sendSize(c.region, result)
 	switch {
-	case told.Cut:
+	case result.Cut:
 		sp.splits.Offer(splitTask{region: c.region, keys: m.SplitKeys, shared: true, why: "size", mark: c.mark})
 	case c.policy == worker.SplitInHalf:
 		sp.store.reportRejection(c.region.Id, c.mark, &region.Refused{Region: c.region.Id, Why: "it holds no two keys to part", Final: true})
@@ -137,15 +136,15 @@ func (sp *splitter) yielding(ctx context.Context) func() error {
 	}
 }
 
-func (sp *splitter) sendSize(r *metapb.Region, told peer.Measured) {
-	told.Version = region.EpochOf(r).Version
+func (sp *splitter) sendSize(r *metapb.Region, result peer.Measured) {
+	result.Version = region.EpochOf(r).Version
 	if m := sp.store.router.find(r.Id); m != nil {
-		m.send(told)
+		m.send(result)
 	}
 }
 
-// split has a region split without waiting for it: nobody asked for an answer.
-// More keys than one split takes go on with the last part.
+// split proposes a split and does not wait for it. Keys that do not fit into one command
+// are queued again for the last part.
 func (sp *splitter) split(ctx context.Context, w splitTask) {
 	ctx, cancel := context.WithTimeout(ctx, splitTimeout)
 	defer cancel()
@@ -168,14 +167,14 @@ func (sp *splitter) split(ctx context.Context, w splitTask) {
 	})
 }
 
-// postpone leaves a region whole; whoever wants it split comes again.
+// postpone logs and reports a failed split. Its initiator requests it again.
 func (sp *splitter) postpone(w splitTask, err error) {
 	sp.store.logger.Info("split put off", "region", w.region.Id, "why", w.why, "err", err)
 	sp.store.reportRejection(w.region.Id, w.mark, err)
 }
 
-// request is the command that cuts a region at keys, which must rise. The
-// scheduler gives the ids.
+// request returns the command that splits a region at keys, which must ascend. It gets the
+// new ids from the scheduler.
 func (sp *splitter) request(ctx context.Context, r *metapb.Region, keys [][]byte, shared bool) (*raft_cmdpb.AdminRequest, error) {
 	if sp.store.options.Scheduler == nil {
 		return nil, &region.Refused{Region: r.Id, Why: "no scheduler gives ids for new regions", Final: true}
@@ -201,10 +200,9 @@ func (sp *splitter) request(ctx context.Context, r *metapb.Region, keys [][]byte
 	return &raft_cmdpb.AdminRequest{CmdType: raft_cmdpb.AdminCmdType_BatchSplit, Splits: split}, nil
 }
 
-// Split cuts a region at keys and returns the regions that result, in the order of
-// their keys, when that has been applied here. The keys may come in any order and
-// repeatedly; one that is the region's start is cut already. Errors are as for
-// Admin, and *region.KeyNotInRegion.
+// Split splits a region at keys and returns the parts in key order, once this store has
+// applied the split. The keys may be unsorted and may repeat; the region's start key is
+// ignored. Errors are as for Admin, and *region.KeyNotInRegion.
 func (s *Store) Split(ctx context.Context, ref region.Ref, keys [][]byte) (parts []*metapb.Region, err error) {
 	m, view, err := s.admit(ref)
 	if err != nil {
@@ -232,12 +230,13 @@ func (s *Store) Split(ctx context.Context, ref region.Ref, keys [][]byte) (parts
 	return append(parts, rest), nil
 }
 
-// lastPart is the region that went on under the old id.
+// lastPart returns the part of a split that keeps the region's id.
 func lastPart(split *raft_cmdpb.AdminResponse) *metapb.Region {
 	return split.Splits.Regions[len(split.Splits.Regions)-1]
 }
 
-// checkKeys are the keys in order, each once, without the region's start.
+// checkKeys validates split keys and returns them sorted, without duplicates and without
+// the region's start key.
 func (sp *splitter) checkKeys(m *member, v *peer.View, keys [][]byte) ([][]byte, error) {
 	keys = slices.SortedFunc(slices.Values(keys), bytes.Compare)
 	keys = slices.CompactFunc(keys, bytes.Equal)
@@ -263,8 +262,8 @@ func (sp *splitter) align(key []byte) []byte {
 	return sp.store.options.AlignSplitKey(key)
 }
 
-// onCommand carries out the scheduler's command for a split: at its keys, or wherever
-// a walk over the region finds its middle.
+// onCommand carries out the scheduler's split command: at its keys, or without keys at the
+// middle that a scan finds.
 func (sp *splitter) onCommand(ref region.Ref, command *pdpb.SplitRegion, mark uint64) {
 	if err := sp.beginCommand(ref, command, mark); err != nil {
 		sp.store.logger.Info("the scheduler's wish for a split was refused", "region", ref.Region, "err", err)
@@ -300,7 +299,8 @@ func refOf(r *metapb.Region) region.Ref {
 	return region.Ref{Region: r.Id, Epoch: region.EpochOf(r)}
 }
 
-// checkLoad looks for regions that are read so much that they should be two.
+// checkLoad ends a window of read samples, and queues splits of the busy regions that this
+// store leads.
 func (sp *splitter) checkLoad(window time.Duration) {
 	least := uint64(float64(sp.store.config.LoadSplitReads) * window.Seconds())
 	read := func(yield func(*member) bool) {

@@ -14,27 +14,25 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/worker"
 )
 
-// A replica of a source may be left behind: the region has become part of another
-// one, its group is gone, and what this store needs to follow does not come by a
-// log any more.
+// A replica of a merge's source can miss the merge (peer/merge.go). Its Raft group is then
+// gone, and no leader sends it the missing entries.
 //
-//  1. It hears nobody and stands for election, or asks (askMembers). A store that has
-//     taken part in the merge finds its tombstone, which says by whom the region was
-//     taken over, and answers with that. It is final: the merge is applied there, so it
-//     is committed.
-//  2. What the target's replica on this store will do by itself is left to it: it is
-//     behind too, or yet to be split off a region that is, and will claim the source. If
-//     it does not come, or has jumped over the merge by a snapshot, the source is
-//     destroyed like a replica that was removed.
-//  3. If the target's replica needs a snapshot, that wants the source's keys. Then the
-//     source is destroyed first, and the snapshot comes again.
+//  1. The stale replica starts an election or asks its members (askMembers). A store that
+//     has applied the merge answers from its tombstone, which names the target. The answer
+//     is final, because an applied merge is committed.
+//  2. If the target's replica on this store lags too, or has yet to be split off a region
+//     that lags, it will claim the source, so the source stays. If no such replica is
+//     expected, or a snapshot has taken it past the merge, the store destroys the source
+//     like a removed replica.
+//  3. If the target's replica needs a snapshot, that overlaps the source. The store
+//     destroys the source first, and the leader sends the snapshot again.
 //
-// In the third case the target's replica might still get the merge by the log, from
-// another leader that has more of it. It would wait for a source that is gone; so it
-// goes out of service, and is replaced.
+// In the third case the target's replica may still receive the merge through the log, from
+// another leader with a longer log. It would wait for a destroyed source, so it is
+// quarantined and replaced.
 
-// answerFromTombstone tells a peer of a region that is not here any more by whom it was
-// taken over, if it was, or that it had been removed before.
+// answerFromTombstone answers a peer of a region that this store has merged into another.
+// The answer names the target, unless the peer was removed before the merge.
 func (s *Store) answerFromTombstone(m *raft_serverpb.RaftMessage) {
 	local, err := recovery.RegionState(s.options.Engine, m.RegionId)
 	if err != nil {
@@ -45,7 +43,7 @@ func (s *Store) answerFromTombstone(m *raft_serverpb.RaftMessage) {
 		return
 	}
 	if by := s.router.find(local.MergeState.Target.GetId()); by != nil && by.published.View().Kept {
-		return // the others may have lost that merge with all else
+		return // the other replicas may have lost that merge too
 	}
 	self := region.PeerOn(local.Region, s.options.StoreID)
 	if self == nil {
@@ -56,8 +54,8 @@ func (s *Store) answerFromTombstone(m *raft_serverpb.RaftMessage) {
 	}
 	switch other := region.PeerByID(local.Region, m.FromPeer.GetId()); {
 	case other == nil && epochOf(m.RegionEpoch).ConfVer < region.EpochOf(local.Region).ConfVer:
-		// It was removed before the merge, and nobody was left to tell it. All of those
-		// that merged knew the configuration without it.
+		// The sender was removed before the merge, and no leader is left to notify it. All
+		// replicas that merged knew of the removal.
 	case other != nil && other.StoreId == m.FromPeer.GetStoreId():
 		answer.MergeTarget = local.MergeState.Target
 	default:
@@ -66,8 +64,7 @@ func (s *Store) answerFromTombstone(m *raft_serverpb.RaftMessage) {
 	s.sendAll([]*raft_serverpb.RaftMessage{answer})
 }
 
-// askMembers lets a peer that hears nobody ask the other members' stores whether the
-// region is still there.
+// askMembers asks the stores of a region's other members whether the peer self is stale.
 func (s *Store) askMembers(r *metapb.Region, self *metapb.Peer) {
 	var questions []*raft_serverpb.RaftMessage
 	for _, p := range r.Peers {
@@ -81,20 +78,21 @@ func (s *Store) askMembers(r *metapb.Region, self *metapb.Peer) {
 	s.sendAll(questions)
 }
 
-// checkStale lets a region that is in the way of another one ask whether it is still there.
+// checkStale calls askMembers for a region that occupies the range of another one.
 func (s *Store) checkStale(held *metapb.Region) {
 	if m := s.router.find(held.Id); m != nil {
 		s.askMembers(held, m.published.View().Self)
 	}
 }
 
-// onTakenOver hears that a region which is still here was taken over elsewhere.
+// onTakenOver handles the report that a region was merged on another store. It destroys the
+// replica unless the target may still claim it here.
 func (s *Store) onTakenOver(source *member, m *raft_serverpb.RaftMessage) {
 	s.lifecycle.Lock()
 	defer s.lifecycle.Unlock()
 	s.claims.end(m.RegionId, m.MergeTarget)
-	if s.rests(m.MergeTarget.Id) {
-		return // a split comes first that a crash has undone; then the target will claim it
+	if s.awaitsSplit(m.MergeTarget.Id) {
+		return // a crash undid the target's split; the target will claim the source after it
 	}
 	if by := s.router.find(m.MergeTarget.Id); by != nil {
 		now := by.published.View()
@@ -107,25 +105,25 @@ func (s *Store) onTakenOver(source *member, m *raft_serverpb.RaftMessage) {
 	s.destroySource(source)
 }
 
-// expects says whether a region that is not here may yet be split off another than the
-// source: one that has some of its keys in an older version, and was not taken over itself,
-// as far as is known. So two sources never wait for each other.
-// REQUIRES: lifecycle.
+// expects reports whether an absent target may yet be split off a region other than the
+// source. Such a region overlaps the target, has an older version, and is not known to be
+// merged itself. So two sources never wait for each other.
+// REQUIRES: s.lifecycle is held.
 func (s *Store) expects(target *metapb.Region, source uint64) bool {
 	return slices.ContainsFunc(s.index.Overlapping(target), func(held *metapb.Region) bool {
 		return held.Id != source && region.EpochOf(held).Version < target.RegionEpoch.Version && s.claims.endOf(held.Id) == nil
 	})
 }
 
-// rests says whether there is a log of a region that is not here, and not gone either.
-// REQUIRES: lifecycle.
-func (s *Store) rests(id uint64) bool {
+// awaitsSplit reports whether a region has a log that is not retired, but no peer.
+// REQUIRES: s.lifecycle is held.
+func (s *Store) awaitsSplit(id uint64) bool {
 	_, logged := s.options.Log.Region(id)
 	return logged && s.router.find(id) == nil && !s.retiredLogs.has(id)
 }
 
-// makeRoom destroys a region that is in the way of a snapshot of the one that has
-// taken it over. As long as nothing is known of that, it asks.
+// makeRoom destroys a merged source that blocks a snapshot of its target. If no merge of
+// the source is known, it asks the source's members.
 func (s *Store) makeRoom(source *metapb.Region, by *metapb.Region) {
 	ended := s.claims.endOf(source.Id)
 	if ended == nil {
@@ -139,16 +137,16 @@ func (s *Store) makeRoom(source *metapb.Region, by *metapb.Region) {
 	}
 }
 
-// destroySource has a region destroyed that was taken over elsewhere. One that is waited
-// for goes to whoever waits.
+// destroySource destroys the replica of a region that was merged on another store, unless a
+// target here has claimed it.
 func (s *Store) destroySource(source *member) {
 	if s.claims.find(source.region) == nil {
 		source.send(peer.Tombstone{TakenOver: true})
 	}
 }
 
-// missSource takes a target out of service which waits for a source that was
-// destroyed here; it says whether that is so.
+// missSource reports whether a claim's source was destroyed on this store. If so, it
+// quarantines the target.
 func (s *Store) missSource(c *apply.Claim) (missed bool, err error) {
 	local, err := recovery.RegionState(s.options.Engine, c.Source.Id)
 	if err != nil || local.GetState() != raft_serverpb.PeerState_Tombstone {
@@ -160,14 +158,14 @@ func (s *Store) missSource(c *apply.Claim) (missed bool, err error) {
 	return true, nil
 }
 
-// findLeader asks for a peer that has heard nobody for long whether it is still
-// needed. The scheduler is believed only as to whom to ask: what it was told, the
-// region may yet lose in a crash.
+// findLeader asks whether a peer that has long had no contact is still a member. The
+// scheduler only names the leader to ask: the region may yet lose, in a crash, a change
+// that it has reported.
 func (s *Store) findLeader(t *peer.FindLeader) {
 	s.askMembers(t.Region, t.Self)
 	s.reporter.offer(worker.Find{Region: t.Region.Id, Found: func(r *metapb.Region, leader *metapb.Peer) {
 		if r == nil || leader == nil || region.EpochOf(r).ConfVer < region.EpochOf(t.Region).ConfVer || region.PeerByID(r, t.Self.Id) != nil {
-			return // it is needed, or nobody can tell
+			return // the peer is a member, or the scheduler does not know
 		}
 		s.logger.Info("a replica that hears nobody is no member any more", "region", r.Id, "peer", t.Self.Id, "leader", leader.Id)
 		s.sendAll([]*raft_serverpb.RaftMessage{{

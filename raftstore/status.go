@@ -27,8 +27,7 @@ type Status struct {
 	Snapshots snap.Status    `json:"snapshots"`
 }
 
-// RegionStatus is one region's peer on this store. Indexes move between the
-// reading of one field and the next.
+// RegionStatus is one region's peer on this store. Its indexes are not read atomically.
 type RegionStatus struct {
 	ID        uint64       `json:"id"`
 	Epoch     region.Epoch `json:"epoch"`
@@ -48,27 +47,27 @@ type RegionStatus struct {
 	First     uint64       `json:"first"` // of the log
 	Last      uint64       `json:"last"`
 
-	// LeaderCommitted is how far the leader had committed when it last sent entries, or found
-	// this replica behind; 0: it has done neither since the store was opened.
+	// LeaderCommitted is the leader's commit index when it last sent entries or found that
+	// this replica lags. It is 0 if neither has happened since the store was opened.
 	LeaderCommitted uint64 `json:"leader_committed,omitempty"`
 
 	Asleep bool `json:"asleep,omitempty"`
 
-	// MergesInto is the region of which this one is about to become part; 0: it is not.
+	// MergesInto is the target of this region's pending merge, or 0.
 	MergesInto uint64 `json:"merges_into,omitempty"`
 
-	// Quarantined says why the peer is out of service; empty when it is not.
+	// Quarantined is the reason for the peer's quarantine, or empty.
 	Quarantined string `json:"quarantined,omitempty"`
 
-	// Kept: the peer is out of service, may hold the only copy of committed writes, and
-	// stays until an operator gives it up.
+	// Kept is true if the quarantined peer may hold the only copy of committed writes. It
+	// stays until an operator discards it.
 	Kept bool `json:"kept,omitempty"`
 
-	// Inconsistent: the last check has found no majority of replicas that hold the same.
+	// Inconsistent is true if the last check found no majority of replicas with the same data.
 	Inconsistent bool `json:"inconsistent,omitempty"`
 }
 
-// Member is a replica of a region as a peer's descriptor has it.
+// Member is a replica in a region's descriptor.
 type Member struct {
 	Peer  uint64 `json:"peer"`
 	Store uint64 `json:"store"`
@@ -82,8 +81,8 @@ func membersOf(r *metapb.Region) (members []Member) {
 	return members
 }
 
-// Counters count what the store did since it was opened. With them the cost of an
-// operation can be told without a clock.
+// Counters count the store's work since it was opened. They show the cost of an operation
+// without a clock.
 type Counters struct {
 	Proposals      uint64 `json:"proposals"`        // client writes put into entries
 	ProposedEntry  uint64 `json:"proposed_entries"` // entries they became
@@ -105,7 +104,7 @@ type Counters struct {
 	ReadRounds     uint64 `json:"read_rounds"`
 	Compactions    uint64 `json:"compactions"`
 	Installs       uint64 `json:"installs"` // snapshots that replaced a region
-	Checks         uint64 `json:"checks"`   // of whether replicas hold the same, with a verdict
+	Checks         uint64 `json:"checks"`   // consistency checks that reached a verdict
 }
 
 type counters struct {
@@ -195,8 +194,8 @@ func (s *Store) countRegions() {
 	s.consistency.leaders = leaders
 }
 
-// Regions are the descriptors of this store, in the order of their keys.
+// Regions returns the descriptors of this store's regions in key order.
 func (s *Store) Regions() []*metapb.Region { return s.index.All() }
 
-// RegionFor is the region that contains key, nil if this store has none.
+// RegionFor returns the region that contains key, or nil if this store has none.
 func (s *Store) RegionFor(key []byte) *metapb.Region { return s.index.ByKey(key) }

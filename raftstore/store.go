@@ -27,7 +27,7 @@ type Store struct {
 	logger     *slog.Logger
 	origin     time.Time // the zero of the monotonic clock that leases use
 
-	// The replicas of this store, and the state of those that come or go.
+	// The replicas of this store, including replicas that are being added or removed.
 	lifecycle   sync.Mutex // held while a peer is registered or removed
 	router      router
 	index       *region.Index
@@ -67,7 +67,7 @@ type Store struct {
 	metrics  *metrics
 }
 
-// The life of a store. It only goes forward.
+// The states of a store. It never returns to an earlier one.
 const (
 	serving int32 = iota
 	draining
@@ -143,10 +143,10 @@ func newLiveness(s *Store) *liveness.Tracker {
 	})
 }
 
-// now is the time since the store's origin, by the monotonic clock.
+// now returns the time since the store's origin, by the monotonic clock.
 func (s *Store) now() time.Duration { return s.options.Now().Sub(s.origin) }
 
-// StoreID is the store's id.
+// StoreID returns the store's id.
 func (s *Store) StoreID() uint64 { return s.options.StoreID }
 
 // Start starts the loops; a manual store has none.
@@ -168,9 +168,9 @@ func (s *Store) Start() {
 	s.loops.Go(func() { s.tickUntil(ctx) })
 }
 
-// tickUntil is the one ticker of the store. Ticks are never closer together than
-// the interval, or a follower's election time-out could end before the lease that
-// is reckoned from it; so no time.Ticker, which makes up for a late tick.
+// tickUntil is the store's only ticker. Ticks must be at least an interval apart, or a
+// follower's election time-out could end before the leader's lease. That rules out
+// time.Ticker, which makes up for a late tick.
 func (s *Store) tickUntil(ctx context.Context) {
 	timer := time.NewTimer(s.config.TickInterval)
 	defer timer.Stop()
@@ -202,7 +202,7 @@ func (s *Store) Tick() {
 		s.logKeeper.Offer(s.now())
 		s.countRegions()
 	}
-	due := (s.ticks-1)%uint64(s.config.ticks(s.config.StoreHeartbeatInterval)) == 0 // at the first tick, for one
+	due := (s.ticks-1)%uint64(s.config.ticks(s.config.StoreHeartbeatInterval)) == 0 // including the first tick
 	if due {
 		s.liveness.Retain(s.index.All())
 	}
@@ -223,8 +223,8 @@ func (s *Store) applyWorker(region uint64) *applyWorker {
 	return s.applyWorkers[region%uint64(len(s.applyWorkers))]
 }
 
-// fail is the one place where a storage failure ends the store. The first one
-// counts. Nothing is acknowledged after it.
+// fail stops the store after a storage failure. Only the first call has an effect. Nothing
+// is acknowledged after it.
 func (s *Store) fail(err error) {
 	if !s.failure.CompareAndSwap(nil, &err) {
 		return
@@ -235,7 +235,7 @@ func (s *Store) fail(err error) {
 	s.options.Fatal(errors.WithMessagef(err, "store %d", s.options.StoreID))
 }
 
-// Failure is the error that ended the store, nil while it is well.
+// Failure returns the error that stopped the store, or nil.
 func (s *Store) Failure() error {
 	if err := s.failure.Load(); err != nil {
 		return *err
@@ -243,8 +243,8 @@ func (s *Store) Failure() error {
 	return nil
 }
 
-// Close stops the loops and answers everybody who still waits. It waits for the
-// loops until ctx ends. Engine and log stay open: they are the caller's.
+// Close stops the loops and answers all pending requests. It waits for the loops until ctx
+// ends. The caller closes engine and log.
 func (s *Store) Close(ctx context.Context) error {
 	s.state.Store(stopped)
 	s.cancel()
@@ -262,7 +262,8 @@ func (s *Store) Close(ctx context.Context) error {
 	return nil
 }
 
-// stopLoops answers everybody who waits. REQUIRES: no loop is running.
+// stopLoops answers all pending requests.
+// REQUIRES: no loop is running.
 func (s *Store) stopLoops() {
 	s.stopOnce.Do(func() {
 		for _, l := range s.allLoops() {

@@ -11,13 +11,12 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/worker"
 )
 
-// An engine that cannot flush and compact as fast as a store writes stops its writers in the
-// end, for as long as a table takes. Then everything committed waits, and every read of it.
-// So the store looks at the engine's debt at every tick, and slows clients' writes evenly
-// before that: it holds them back before they are proposed, in the order in which they came,
-// and proposes them at the rate that worker.Throttle says. Nothing else is held back: reads,
-// the writes that others wait for (Write.Needed), administrative commands, and what other
-// stores send.
+// An engine that cannot flush and compact fast enough eventually stops its writers for as
+// long as it takes to write a table. All committed entries then wait, and so do the reads
+// of them. The store therefore polls the engine's debt at every tick and slows clients'
+// writes evenly before that happens. It holds them back and proposes them in order, at the
+// rate of worker.Throttle. It never holds back reads, writes with Write.Needed, admin
+// commands or messages from other stores.
 
 // throttle holds clients' writes back while the engine has too much debt. Its loop proposes
 // them when there is room.
@@ -25,11 +24,11 @@ type throttle struct {
 	store *Store
 	loop.Signal
 	limited  atomic.Bool  // writes come here first
-	proposed atomic.Int64 // bytes since the last look at the engine
+	proposed atomic.Int64 // bytes since the last onDebt
 
 	mu      sync.Mutex
 	rate    worker.Throttle
-	looked  time.Duration // when the engine was looked at last
+	looked  time.Duration // time of the last onDebt
 	limit   float64       // bytes a second; 0: none
 	room    float64       // bytes that may go now; below 0 after a write that was larger
 	counted time.Duration // up to when room was added
@@ -45,10 +44,10 @@ type heldWrite struct {
 const (
 	// throttleBurst is for how long unused room is kept.
 	throttleBurst = 10 * time.Millisecond
-	// throttleOwed is how long the next write waits for one that was larger, at most.
+	// throttleOwed bounds how long one large write delays the next.
 	throttleOwed = time.Second
-	// throttlePatience is how long a write is held back. After that it is refused, before
-	// its caller gives up: else only writes that nobody waits for would get through.
+	// throttlePatience bounds how long a write is held back. It is then rejected, before its
+	// caller times out; otherwise only abandoned writes would get through.
 	throttlePatience = 5 * time.Second
 	// throttleWait is how long the loop waits for more room, at least.
 	throttleWait = time.Millisecond
@@ -56,7 +55,7 @@ const (
 
 func newThrottle(s *Store) *throttle { return &throttle{store: s, Signal: loop.NewSignal()} }
 
-// propose hands a write to its peer, now or when there is room.
+// propose sends a write to its peer, now or when there is room.
 func (t *throttle) propose(c *writeCall, needed bool) {
 	if needed || !t.limited.Load() || !t.hold(c) {
 		t.pass(c)
@@ -75,7 +74,7 @@ func (t *throttle) pass(c *writeCall) {
 	c.Answer(err)
 }
 
-// hold reports whether the write waits now.
+// hold queues the write if writes are being held back, and reports whether it did.
 func (t *throttle) hold(c *writeCall) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -89,7 +88,7 @@ func (t *throttle) hold(c *writeCall) bool {
 	return true
 }
 
-// onDebt sets the limit anew.
+// onDebt recomputes the limit from the engine's debt.
 func (t *throttle) onDebt(debt float64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -111,22 +110,22 @@ func (t *throttle) onDebt(debt float64) {
 	}
 }
 
-// turnAway passes on the writes whose region has another leader or another shape by now. Their
-// peers refuse them, and their callers go on elsewhere.
+// turnAway releases the held writes whose region has changed its leader or epoch. Their
+// peers reject them, so that their callers can retry elsewhere.
 func (t *throttle) turnAway() {
 	t.mu.Lock()
-	var vain []heldWrite
+	var stale []heldWrite
 	now := t.store.now()
 	t.held = slices.DeleteFunc(t.held, func(w heldWrite) bool {
 		if w.call.member.published.View().Admit(w.call.propose.Ref) == nil {
 			return false
 		}
 		t.store.metrics.heldBack.Add((now - w.since).Seconds())
-		vain = append(vain, w)
+		stale = append(stale, w)
 		return true
 	})
 	t.mu.Unlock()
-	for _, w := range vain {
+	for _, w := range stale {
 		t.pass(w.call)
 	}
 }
@@ -169,7 +168,7 @@ func (t *throttle) due() (due []heldWrite, wait time.Duration) {
 	if len(t.held) == 0 {
 		return nil, 0
 	}
-	now := t.store.now() // not before mu is held: a write that came meanwhile would be from later
+	now := t.store.now() // read under mu, so that no held write is newer
 	t.room = min(t.room+t.limit*(now-t.counted).Seconds(), t.limit*throttleBurst.Seconds())
 	t.counted = now
 	n := 0

@@ -12,26 +12,26 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Snapshot is a linearizable view of a region. The engine's view is of the whole
-// store: staying inside the region is the reader's business.
+// Snapshot is a linearizable view of a region. The engine's view covers the whole store, so
+// the reader must keep to the region's range.
 type Snapshot struct {
 	engine.Snapshot
 	store *Store
 	view  *peer.View
 	load  *readload.Load
 
-	// Context is that of the reader; its end ends iterations. nil: nothing does.
+	// Context, if not nil, stops iterators when it ends.
 	Context context.Context
 }
 
-// Region is the descriptor as of the view.
+// Region returns the descriptor as of the view.
 func (s *Snapshot) Region() *metapb.Region { return s.view.Region }
 
-// Term is the term under which the view was taken.
+// Term returns the term under which the view was taken.
 func (s *Snapshot) Term() uint64 { return s.view.Term }
 
-// unreadable is what a reader is told instead of an error of the engine. A row that
-// is damaged is nobody's "not found": whoever asks comes back, and finds another replica.
+// unreadable turns the error for a damaged row into region.Busy. Damage must never look
+// like a missing key: the client retries, and reaches another replica.
 func (s *Snapshot) unreadable(err error) error {
 	id := s.view.Region.Id
 	if err == nil || !s.store.consistency.suspect(id, err) {
@@ -44,21 +44,21 @@ func (s *Snapshot) unreadable(err error) error {
 func (s *Snapshot) Get(cf engine.CF, key []byte) (value []byte, found bool, err error) {
 	value, found, err = s.Snapshot.Get(cf, key)
 	if s.load.Count() && region.Contains(s.view.Region, key) {
-		s.remember(cf, key, key)
+		s.sample(cf, key, key)
 	}
 	s.load.Add(1, len(key)+len(value))
 	return value, found, s.unreadable(err)
 }
 
-// remember keeps a read that wants to be. Where it begins, a region may be cut.
-func (s *Snapshot) remember(cf engine.CF, first, last []byte) {
+// sample adds a read to the region's sample. Its first key is a candidate for a split.
+func (s *Snapshot) sample(cf engine.CF, first, last []byte) {
 	if cf != engine.Raw {
 		first = s.store.splitter.align(first)
 	}
 	s.load.Sample(readload.Read{First: first, Last: last})
 }
 
-// Iterator walks over rows and counts them.
+// Iterator returns an iterator that counts its rows as read load.
 func (s *Snapshot) Iterator(cf engine.CF, o engine.IterOptions) engine.Iterator {
 	if s.Context != nil {
 		o.Stop = s.Context.Err
@@ -66,7 +66,7 @@ func (s *Snapshot) Iterator(cf engine.CF, o engine.IterOptions) engine.Iterator 
 	return &countedIterator{Iterator: s.Snapshot.Iterator(cf, o), of: s, cf: cf, load: s.load, reverse: o.Reverse, sampled: s.load.Count()}
 }
 
-// countedIterator counts the rows it stands on.
+// countedIterator counts the rows that it visits.
 type countedIterator struct {
 	engine.Iterator
 	of          *Snapshot
@@ -74,17 +74,17 @@ type countedIterator struct {
 	load        *readload.Load
 	reverse     bool
 	sampled     bool
-	from, to    []byte // of a sampled walk: the keys where it began and is
+	from, to    []byte // the first and the current key of a sampled scan
 	keys, bytes int
 }
 
-func (it *countedIterator) First() bool { return it.stand(it.Iterator.First()) }
+func (it *countedIterator) First() bool { return it.count(it.Iterator.First()) }
 
-func (it *countedIterator) Seek(key []byte) bool { return it.stand(it.Iterator.Seek(key)) }
+func (it *countedIterator) Seek(key []byte) bool { return it.count(it.Iterator.Seek(key)) }
 
-func (it *countedIterator) Next() bool { return it.stand(it.Iterator.Next()) }
+func (it *countedIterator) Next() bool { return it.count(it.Iterator.Next()) }
 
-func (it *countedIterator) stand(ok bool) bool {
+func (it *countedIterator) count(ok bool) bool {
 	if !ok {
 		return false
 	}
@@ -114,7 +114,7 @@ func (it *countedIterator) Close() error {
 		if it.reverse {
 			first, last = last, first
 		}
-		it.of.remember(it.cf, first, last)
+		it.of.sample(it.cf, first, last)
 	}
 	return it.Iterator.Close()
 }

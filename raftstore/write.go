@@ -28,18 +28,18 @@ type Write struct {
 	Needed bool
 }
 
-// Submit replicates w and calls done once, now or later, when it has been applied here or
-// will not be. Its errors are the answers of package region. After region.Undetermined it
-// may still be applied; after any other error it is certain not to be. done is called from
-// whatever goroutine knows the answer, so it must not block.
+// Submit replicates w and calls done once, now or later, when this store has applied the
+// write or has given up. Package region defines the errors. After region.Undetermined the
+// write may still be applied; after any other error it never is. done may run on any
+// goroutine and must not block.
 func (s *Store) Submit(ref region.Ref, w *Write, done func(error)) {
 	if taken, err := s.propose(ref, w, &writeCall{reply: reply{done: done}}); !taken {
 		done(err)
 	}
 }
 
-// propose hands a write to its peer, which will answer call. When it does not,
-// the write is over: refused, or there was nothing to do.
+// propose reports whether it accepted the write; call is then answered later. Otherwise the
+// write was rejected or empty.
 func (s *Store) propose(ref region.Ref, w *Write, call *writeCall) (taken bool, err error) {
 	m, view, err := s.admit(ref)
 	if err != nil {
@@ -74,8 +74,7 @@ func (s *Store) propose(ref region.Ref, w *Write, call *writeCall) (taken bool, 
 	return true, nil
 }
 
-// admit finds the region's place in this store and checks what can be checked
-// outside its loop. The peer checks again.
+// admit finds the region's member and checks ref against its published view. The peer checks again.
 func (s *Store) admit(ref region.Ref) (*member, *peer.View, error) {
 	m, err := s.locate(ref)
 	if err != nil {
@@ -85,11 +84,11 @@ func (s *Store) admit(ref region.Ref) (*member, *peer.View, error) {
 	return m, view, s.withSiblings(view.Admit(ref))
 }
 
-// mostSiblings bounds how much an answer tells of what has become of a region.
+// mostSiblings bounds the regions that withSiblings adds to an error.
 const mostSiblings = 64
 
-// withSiblings lets an answer about an older shape of a region name all regions that
-// it has become, as far as they are here: whoever asked need not ask again for each.
+// withSiblings adds to an EpochNotMatch error the regions on this store that were split off
+// the requested one. The client then need not look up each of them.
 func (s *Store) withSiblings(err error) error {
 	if err == nil {
 		return nil
@@ -114,7 +113,7 @@ func (s *Store) locate(ref region.Ref) (*member, error) {
 	switch {
 	case m != nil:
 		return m, nil
-	case s.index.ByID(ref.Region) != nil: // split off a moment ago: nobody leads it yet
+	case s.index.ByID(ref.Region) != nil: // just split off: it has no peer yet
 		return nil, &region.NotLeader{Region: ref.Region}
 	}
 	return nil, &region.NotFound{Region: ref.Region}
@@ -122,8 +121,8 @@ func (s *Store) locate(ref region.Ref) (*member, error) {
 
 func (s *Store) stopping() error { return &region.Stopping{Store: s.options.StoreID} }
 
-// checkWrite refuses what could not be applied. The view has the epoch version
-// that the write was made for, so its range is the one the write will meet.
+// checkWrite rejects a write that could not be applied. The view has the write's epoch
+// version, and so the range in which the write will be applied.
 func (s *Store) checkWrite(v *peer.View, w *Write) error {
 	if len(w.Ops) > 0 && len(w.Ranges) > 0 {
 		return errors.Errorf("region %d: a write has either operations or ranges", v.Region.Id)
@@ -166,8 +165,9 @@ func (s *Store) checkKey(v *peer.View, cf engine.CF, key []byte) error {
 // retryAfter is the hint to a client that was refused for lack of room.
 const retryAfter = 20 * time.Millisecond
 
-// takeRoom counts a write against the limits of its region and of the store. The last sixteenth
-// is for needed ones and commands: writes that are held back would take all of it.
+// takeRoom counts a write against the limits of its region and of the store. The last
+// sixteenth is reserved for needed writes and admin commands, because throttled writes
+// would otherwise take all the room.
 func (s *Store) takeRoom(m *member, size int64, needed bool) error {
 	part := func(limit int64) int64 {
 		if needed {

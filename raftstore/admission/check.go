@@ -34,8 +34,8 @@ func checkEnvelope(store uint64, m *raft_serverpb.RaftMessage) error {
 	return nil
 }
 
-// checkSnapshotMessage refuses what cannot be meant. Raft never sees a snapshot
-// that has not passed here.
+// CheckSnapshot decodes the message that announces a snapshot, and returns an error if it
+// is malformed or inconsistent. Raft sees only snapshots that have passed this check.
 func CheckSnapshot(store uint64, m *raft_serverpb.RaftMessage) (apply.Snapshot, error) {
 	if err := checkEnvelope(store, m); err != nil {
 		return apply.Snapshot{}, err

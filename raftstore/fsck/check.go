@@ -30,8 +30,8 @@ type Input struct {
 
 	Received []snap.Key // files of snapshots that have arrived
 
-	Detail uint64 // the region whose log's end is wanted; 0: none
-	Tail   int    // so many entries of it
+	Detail uint64 // the region whose last entries to list; 0: none
+	Tail   int    // the number of entries to list
 }
 
 // checker is one run of Check.
@@ -42,20 +42,19 @@ type checker struct {
 	regions []*found // ascending ids
 }
 
-// state is what the engine holds of a region.
+// state holds the engine's records of a region.
 type state struct {
 	local   *raft_serverpb.RegionLocalState
 	applied *raft_serverpb.RaftApplyState
 }
 
-// found is a region with what log and engine say of it.
+// found is a region that the log or the engine knows.
 type found struct {
 	Region
-	covers *metapb.Region // whose keys may be here; nil: none
+	covers *metapb.Region // the range in which it may have rows; nil: none
 }
 
-// Check adds to the report what it finds. It goes on behind damage; where damage
-// would make it break, that becomes a finding.
+// Check adds its findings to r. It continues after damage, and turns a panic into a finding.
 func Check(in Input, r *Report) {
 	c := &checker{Input: in, report: r, engine: map[uint64]*state{}}
 	c.guard("raft log", c.checkLog)
@@ -70,8 +69,7 @@ func Check(in Input, r *Report) {
 	}
 }
 
-// guard turns a panic, which damaged files can cause in those who read them, into a
-// finding.
+// guard turns a panic, which a damaged file can cause in its reader, into a finding.
 func (c *checker) guard(where string, do func()) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -108,10 +106,10 @@ func (c *checker) checkLog() {
 	}
 }
 
-// logIsWhole says whether the log can be held against the engine.
+// logIsWhole reports whether the log is intact, so that it can be compared with the engine.
 func (c *checker) logIsWhole() bool { return c.Log != nil && c.Log.Refusal == nil }
 
-// verifier is an engine whose tables carry checksums that reading does not look at.
+// verifier is an engine whose tables carry checksums that reads do not verify.
 type verifier interface{ VerifyTables() error }
 
 func (c *checker) checkTables() {
@@ -164,7 +162,7 @@ func (c *checker) readState(id uint64, kind keys.Kind, value []byte) (err error)
 	return err
 }
 
-// checkRegions describes every region, and asks what a start would refuse.
+// checkRegions describes every region and runs the checks of a store's start.
 func (c *checker) checkRegions() {
 	ids := map[uint64]bool{}
 	for id := range c.engine {
@@ -194,7 +192,7 @@ func (c *checker) checkRegions() {
 	}
 }
 
-// describe fills in what log and engine say of a region.
+// describe fills in f from the log and the engine.
 func (c *checker) describe(f *found) {
 	if s := c.engine[f.ID]; s != nil {
 		c.describeState(f, s)
@@ -240,7 +238,7 @@ func (f *found) setShape(r *metapb.Region) {
 	}
 }
 
-// bound is a region's boundary, or the end of the key space when it has none there.
+// bound formats a region's boundary key. It returns end for an empty key.
 func bound(key []byte, end string) string {
 	if len(key) == 0 {
 		return end
@@ -255,9 +253,9 @@ func (c *checker) describeLog(f *found, log *logstore.Region) {
 	f.LastTerm, _ = log.Term(f.Last) // 0 in a log that was read in part
 	if f.State == unknown {
 		f.State = waiting
-		if born := recovery.InitialRegion(log); born != nil {
+		if initial := recovery.InitialRegion(log); initial != nil {
 			f.State = logged
-			f.setShape(born)
+			f.setShape(initial)
 		}
 	}
 	for _, mark := range []byte{peer.QuarantineMark, peer.DamageMark} {
@@ -282,7 +280,7 @@ func (c *checker) describeLog(f *found, log *logstore.Region) {
 	}
 }
 
-// describeIntent is about a region that a snapshot replaces, or just has.
+// describeIntent checks a region whose log records the install of a snapshot.
 func (c *checker) describeIntent(f *found, mark []byte) {
 	where := fmt.Sprintf("region %d", f.ID)
 	_, intent, err := apply.DecodeIntent(mark)
@@ -302,7 +300,7 @@ func (c *checker) describeIntent(f *found, mark []byte) {
 	c.report.Note(Finding{Region: f.ID, Where: where, What: fmt.Sprintf("a snapshot at index %d was being installed; the next start does it again", intent.Manifest.Index)})
 }
 
-// union covers the keys of both regions, which touch.
+// union returns a range that covers both regions, which overlap or touch. a may be nil.
 func union(a, b *metapb.Region) *metapb.Region {
 	if a == nil {
 		return b
@@ -332,7 +330,7 @@ func (c *checker) checkOverlaps() {
 	}
 }
 
-// byStart are the regions that have keys here, in the order of these.
+// byStart returns the regions that have keys here, sorted by start key.
 func (c *checker) byStart() []*found {
 	var list []*found
 	for _, f := range c.regions {
@@ -344,7 +342,7 @@ func (c *checker) byStart() []*found {
 	return list
 }
 
-// readTail lists the last entries of the region that was asked for.
+// readTail lists the last entries of the region Input.Detail.
 func (c *checker) readTail() {
 	if c.Log == nil || c.Detail == 0 || c.Tail <= 0 {
 		return

@@ -1,15 +1,14 @@
-// Package fsck looks through what a stopped store has left on its disk, and says what
-// it has found.
+// Package fsck checks the disk of a stopped store and reports its findings.
 //
-// Start with Check and Report. Check is given the log as logstore.Inspect sees it and
-// the engine, opened for reading; it changes nothing, and goes on behind every damage
-// it meets. First it asks recovery.Disk.Examine, which refuses what a start would refuse;
-// then it looks where a start does not: at rows that belong to no region, at values
-// that fail their checksum, at segments behind the first damage.
+// Start with Check and Report. Check takes the result of logstore.Inspect and an engine
+// that is open for reading. It changes nothing and continues after damage. It runs the
+// checks of a store's start (recovery.Disk.Examine), and also finds faults that a start
+// would miss: rows outside every region, values that fail their checksum, and damaged
+// segments after the first one.
 //
-// A Finding is damage, which somebody must do something about, or a note: a state that
-// a crash leaves and the next start puts right by itself.
+// A Finding is either damage, which needs an operator, or a note: a state that a crash
+// leaves and the next start repairs.
 //
-// Finding the directory, its lock and a copy of the engine's files that may be opened
-// is the business of kv/node.
+// Package kv/node finds the directory, locks it, and provides a copy of the engine's files
+// that is safe to open.
 package fsck

@@ -5,8 +5,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Report is what a store's disk holds. Keys of users in it are redacted, unless
-// security.ShowUserData says otherwise.
+// Report describes a store's disk. It redacts user keys unless security.ShowUserData allows them.
 type Report struct {
 	Dir      string    `json:"dir"`
 	Cluster  uint64    `json:"cluster"`
@@ -27,16 +26,16 @@ type Report struct {
 	LastSeq uint64 `json:"engine_sequence"`
 }
 
-// Finding is something that is not as in a store that was closed.
+// Finding is a difference from the disk of a cleanly closed store.
 type Finding struct {
-	Damage bool   `json:"damage"` // somebody must do something
+	Damage bool   `json:"damage"` // an operator must act
 	Region uint64 `json:"region,omitempty"`
 	Where  string `json:"where"`
 	What   string `json:"what"`
 	Do     string `json:"do,omitempty"`
 }
 
-// Region is what log and engine hold of one region.
+// Region describes one region's state in the log and the engine.
 type Region struct {
 	ID    uint64       `json:"id"`
 	State string       `json:"state"`
@@ -61,17 +60,17 @@ type Region struct {
 	Rows  uint64 `json:"rows"`
 	Bytes uint64 `json:"bytes"`
 
-	Tail []Entry `json:"tail,omitempty"` // of the region that was asked for
+	Tail []Entry `json:"tail,omitempty"` // only for Input.Detail
 }
 
-// Peer is a replica as the descriptor on this disk has it.
+// Peer is a replica in the stored descriptor of a region.
 type Peer struct {
 	ID    uint64 `json:"id"`
 	Store uint64 `json:"store"`
 	Role  string `json:"role"`
 }
 
-// Entry is an entry of a log, without what users wrote.
+// Entry describes a log entry, without user data.
 type Entry struct {
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
@@ -79,29 +78,29 @@ type Entry struct {
 	Bytes int    `json:"bytes"`
 }
 
-// The states of a region here.
+// The values of Region.State.
 const (
 	normal     = "normal"
 	merging    = "merging"
 	installing = "installing"
 	gone       = "gone"
-	logged     = "in the log" // the engine has nothing of it yet, and will get it from there
+	logged     = "in the log" // the next start writes the engine's state from the log
 	waiting    = "waiting"    // for its split to be applied again, or for its first snapshot
 	unknown    = "unknown"
 )
 
-// What its reader can do.
+// Advice for Finding.Do.
 const (
 	doReplace = "if the other replicas are well, start a new store in an empty directory and remove this one from the cluster; " +
 		"if most of them are lost too, see flotilla recover quorum"
 	doKeep = "keep the directory as it is, and look for what the disk did; " + doReplace
 )
 
-// Damaged adds a finding that somebody must do something about.
+// Damaged adds a finding that needs an operator, and marks the store as unhealthy.
 func (r *Report) Damaged(f Finding) {
 	f.Damage, r.Healthy = true, false
 	r.Findings = append(r.Findings, f)
 }
 
-// Note adds a finding that a start puts right.
+// Note adds a finding that the next start repairs.
 func (r *Report) Note(f Finding) { r.Findings = append(r.Findings, f) }

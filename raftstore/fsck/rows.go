@@ -7,8 +7,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// checkRows reads every row: those of each region, and those between them, which
-// belong to nobody.
+// checkRows reads every row, inside the regions and between them.
 func (c *checker) checkRows() {
 	if c.Engine == nil {
 		return
@@ -49,7 +48,7 @@ func (c *checker) readRows(view engine.Snapshot, f *found) {
 	}
 }
 
-// readStrays counts rows where no region of this store is.
+// readStrays reports rows in a range that no region of this store covers.
 func (c *checker) readStrays(view engine.Snapshot, from, to []byte) {
 	for _, cf := range engine.CFs {
 		if cf == engine.Local {
@@ -65,12 +64,12 @@ func (c *checker) readStrays(view engine.Snapshot, from, to []byte) {
 	}
 }
 
-// scan is what reading a range has shown.
+// scan is the result of reading a range.
 type scan struct {
 	rows, bytes uint64
 	damaged     uint64
-	first       error // of the damaged ones
-	ended       error // why there may be more
+	first       error // of the first damaged row
+	ended       error // why the scan ended early
 }
 
 func (c *checker) read(view engine.Snapshot, cf engine.CF, from, to []byte) (s scan) {

@@ -36,7 +36,7 @@ type Options struct {
 type Tracker struct {
 	options Options
 	loop.Signal
-	table atomic.Pointer[peer.Stores] // what all see; replaced whole
+	table atomic.Pointer[peer.Stores] // the published state; replaced as a whole
 
 	mu      sync.Mutex
 	others  map[uint64]*otherStore
@@ -44,13 +44,13 @@ type Tracker struct {
 	ticks   uint64
 	answers []*raft_serverpb.RaftMessage // to be sent
 	pings   bool                         // it is time to send them
-	changed []uint64                     // stores that peers must be told of
+	changed []uint64                     // stores to pass to Options.Changed
 }
 
-// otherStore is what this store knows of another one.
+// otherStore is the tracked state of another store.
 type otherStore struct {
 	incarnation uint64 // as of its newest ping
-	disk        int32  // its level, as of the same
+	disk        int32  // its disk level in that ping
 	trusted     uint64 // the number of our trust; 0: none
 	quiet       int    // ticks since its last ping
 
@@ -60,7 +60,7 @@ type otherStore struct {
 	heard      time.Duration
 }
 
-// maxOtherStores bounds whom a store listens to.
+// maxOtherStores bounds the number of tracked stores.
 const maxOtherStores = 10_000
 
 // New returns a Tracker that knows no other store.
@@ -73,9 +73,10 @@ func New(o Options) *Tracker {
 // Stores returns the current state of the other stores. The caller must not modify it.
 func (t *Tracker) Stores() *peer.Stores { return t.table.Load() }
 
+// Stop implements loop.Loop. No request waits for a Tracker.
 func (t *Tracker) Stop() {}
 
-// meet notes that this store shares a region with another one.
+// Add records that this store shares a region with another one.
 func (t *Tracker) Add(store uint64) {
 	if t.table.Load().Of(store).Shared {
 		return
@@ -88,7 +89,9 @@ func (t *Tracker) Add(store uint64) {
 	}
 }
 
-// other is the entry of a store, made if there is room.
+// other returns a store's entry, which it creates if needed. It returns nil for an invalid
+// id or a full table.
+// REQUIRES: t.mu is held.
 func (t *Tracker) other(store uint64) *otherStore {
 	o := t.others[store]
 	if o == nil && store != 0 && store != t.options.StoreID && len(t.others) < maxOtherStores {
@@ -98,7 +101,7 @@ func (t *Tracker) other(store uint64) *otherStore {
 	return o
 }
 
-// tick passes one tick.
+// Tick advances the time-outs by one tick and schedules the pings that are due.
 func (t *Tracker) Tick() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -117,7 +120,7 @@ func (t *Tracker) Tick() {
 		if !o.shared {
 			continue
 		}
-		// When it is silent for long the leaders report it.
+		// After a long silence the leaders report the store's replicas as down.
 		if o.unanswered++; o.unanswered == election || o.unanswered == down {
 			t.changed = append(t.changed, id)
 		}
@@ -133,7 +136,8 @@ func (t *Tracker) Tick() {
 
 func (t *Tracker) ids() []uint64 { return slices.Sorted(maps.Keys(t.others)) }
 
-// keep forgets the stores that this one shares no region with any more.
+// Retain stops the pings to stores without a replica of any of the regions. It forgets such
+// a store unless it still trusts it.
 func (t *Tracker) Retain(regions []*metapb.Region) {
 	shared := map[uint64]bool{}
 	for _, r := range regions {
@@ -151,7 +155,8 @@ func (t *Tracker) Retain(regions []*metapb.Region) {
 	t.publish()
 }
 
-// receive takes a message of region 0. REQUIRES: its addresses have been checked.
+// Receive handles a message of region 0, and reports whether it was a valid ping or answer.
+// REQUIRES: admission.Decide has checked the envelope.
 func (t *Tracker) Receive(m *raft_serverpb.RaftMessage) bool {
 	from, context := m.FromPeer.StoreId, m.Message.Context
 	switch m.Message.MsgType {
@@ -210,7 +215,7 @@ func (t *Tracker) onAnswer(from uint64, a answer) {
 		o.trust, o.heard = a.trust, a.at
 		t.changed = append(t.changed, from)
 	default:
-		return // an older one, come late
+		return // a late answer under an older trust
 	}
 	o.unanswered = 0
 	if silent {
@@ -222,7 +227,8 @@ func (t *Tracker) onAnswer(from uint64, a answer) {
 	}
 }
 
-// publish shows what is known. REQUIRES: mu.
+// publish replaces the table that Stores returns.
+// REQUIRES: t.mu is held.
 func (t *Tracker) publish() {
 	table := &peer.Stores{ByID: make(map[uint64]peer.Acquaintance, len(t.others))}
 	for id, o := range t.others {
@@ -236,7 +242,7 @@ func (t *Tracker) publish() {
 	t.table.Store(table)
 }
 
-// Step sends what is to be sent, and tells peers what has changed.
+// Step sends the queued pings and answers, and notifies peers of changes.
 func (t *Tracker) Step() bool {
 	t.mu.Lock()
 	messages, changed := t.answers, t.changed

@@ -7,14 +7,14 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/peer"
 )
 
-// ping is what a ping of incarnation says.
+// ping is a heartbeat from one store to another.
 type ping struct {
 	incarnation uint64
 	at          time.Duration // by the sender's clock
 	disk        int32         // the level of the sender's disk
 }
 
-// answer is what comes back.
+// answer repeats a ping and names the trust under which it was received.
 type answer struct {
 	ping
 	trust peer.Trust

@@ -27,13 +27,13 @@ type Writer[T any] struct {
 	jobs    loop.Queue[job[T]]
 	waiting atomic.Int64 // bytes that are not durable yet
 
-	// writing is held around Log.Write, which wants one caller at a time.
+	// writing serializes the calls of Options.Write.
 	writing sync.Mutex
 
 	slowness sync.Mutex
 	slow     *slowscore.Score // of the syncs since the last report
-	longest  time.Duration    // of those
-	began    time.Duration    // of the one that is under way; 0: none is
+	longest  time.Duration    // the longest of these syncs
+	began    time.Duration    // start of the current sync; 0: none
 
 	spareMu sync.Mutex
 	spare   []*logstore.Group
@@ -48,11 +48,10 @@ type job[T any] struct {
 	after T
 }
 
-// writeBytes is how much is written and synced at a time, one group more or less.
+// writeBytes bounds one write and sync, unless a single group is larger.
 const writeBytes = 8 << 20
 
-// keepGroups is how many empty groups are kept for the next rounds, and
-// keepGroupBytes how large one may have been.
+// keepGroups bounds the groups kept for reuse. A group larger than keepGroupBytes is not kept.
 const (
 	keepGroups     = 8
 	keepGroupBytes = 1 << 20
@@ -70,20 +69,20 @@ func New[T any](o Options[T]) *Writer[T] {
 // Waiting returns the number of submitted bytes that are not durable yet.
 func (w *Writer[T]) Waiting() int64 { return w.waiting.Load() }
 
-// SlowScore is how slow the log's disk has been, as of a report every interval, and how
-// long the longest write since the last one took.
+// SlowScore ends a report interval. It returns the disk's slow score and the duration of
+// the interval's longest write.
 func (w *Writer[T]) SlowScore(interval time.Duration) (score uint64, longest time.Duration) {
 	took := w.InProgress()
 	w.slowness.Lock()
 	defer w.slowness.Unlock()
-	if took > slowSync { // perhaps it never ends
+	if took > slowSync { // the write may never end
 		w.slow.Observe(took)
 	}
 	longest, w.longest = max(w.longest, took), 0
 	return w.slow.Pass(interval), longest
 }
 
-// InProgress is how long the present write has taken so far.
+// InProgress returns how long the current write has taken so far, or 0 if there is none.
 func (w *Writer[T]) InProgress() time.Duration {
 	w.slowness.Lock()
 	defer w.slowness.Unlock()
@@ -93,9 +92,10 @@ func (w *Writer[T]) InProgress() time.Duration {
 	return w.o.Now() - w.began
 }
 
+// Woken implements loop.Loop.
 func (w *Writer[T]) Woken() <-chan struct{} { return w.jobs.Woken() }
 
-// group is an empty group.
+// Group returns an empty group, which the caller passes to Submit or Release.
 func (w *Writer[T]) Group() *logstore.Group {
 	w.spareMu.Lock()
 	defer w.spareMu.Unlock()
@@ -107,6 +107,7 @@ func (w *Writer[T]) Group() *logstore.Group {
 	return &logstore.Group{}
 }
 
+// Release takes back a group for reuse. The caller must not use it afterwards.
 func (w *Writer[T]) Release(g *logstore.Group) {
 	tooLarge := g.Bytes() > keepGroupBytes
 	g.Reset()
@@ -124,7 +125,7 @@ func (w *Writer[T]) Submit(g *logstore.Group, after T) {
 	w.jobs.Push(job[T]{g, after})
 }
 
-// Step writes what is queued.
+// Step writes queued rounds with one sync and completes them. It reports whether there were any.
 func (w *Writer[T]) Step() bool {
 	if len(w.queued) == 0 {
 		w.taken = w.jobs.Take(w.taken)
@@ -163,8 +164,7 @@ func (w *Writer[T]) next() (jobs []job[T]) {
 	return jobs
 }
 
-// write makes the groups durable. It may also be called from outside the loop,
-// before a region exists.
+// Write makes the groups durable. It may also be called from outside the loop, before a region exists.
 func (w *Writer[T]) Write(groups ...*logstore.Group) error {
 	if len(groups) == 0 {
 		return nil
@@ -187,6 +187,7 @@ func (w *Writer[T]) Write(groups ...*logstore.Group) error {
 	return nil
 }
 
+// Stop drops the queued rounds without completing them.
 func (w *Writer[T]) Stop() {
 	w.jobs.Close()
 	w.queued = nil

@@ -33,11 +33,11 @@ func (s Signal) Wake() {
 // Woken implements that method of Loop.
 func (s Signal) Woken() <-chan struct{} { return s }
 
-// Run steps whenever the loop is woken, but lets goroutines that are ready to run go first: what
-// they hand over joins the step. On an idle machine that takes no time.
+// Run steps l until ctx ends, and then stops it. After a wake-up it yields to runnable
+// goroutines, so that their items join the step. On an idle machine that takes no time.
 func Run(ctx context.Context, l Loop) {
 	defer l.Stop()
-	var c courtesy
+	var c yieldPolicy
 	for ctx.Err() == nil {
 		if l.Step() {
 			continue
@@ -53,13 +53,14 @@ func Run(ctx context.Context, l Loop) {
 	}
 }
 
-// courtesy says whether a loop lets others go first. Goroutines that compute, for a large scan or a
-// compaction, keep a processor for 10 ms each. After such a wait the loop does without.
-type courtesy struct{ paused time.Time }
+// yieldPolicy decides whether a loop yields. A goroutine that computes, for a large scan or
+// a compaction, keeps a processor for 10 ms. After such a wait the loop does not yield for
+// a while.
+type yieldPolicy struct{ paused time.Time }
 
-func (c *courtesy) isDue(now time.Time) bool { return !now.Before(c.paused) }
+func (c *yieldPolicy) isDue(now time.Time) bool { return !now.Before(c.paused) }
 
-func (c *courtesy) took(began time.Time, wait time.Duration) {
+func (c *yieldPolicy) took(began time.Time, wait time.Duration) {
 	if wait > 5*time.Millisecond {
 		c.paused = began.Add(100 * wait) // so that it waits for a hundredth of the time at most
 	}

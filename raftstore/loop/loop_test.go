@@ -58,7 +58,7 @@ func (l *counting) Stop() {}
 // countYields returns how often a loop lets others go first in a second, when it is woken every
 // millisecond and they take so long.
 func countYields(each time.Duration) (n int) {
-	var c courtesy
+	var c yieldPolicy
 	for now := (time.Time{}); now.Before(time.Time{}.Add(time.Second)); now = now.Add(time.Millisecond) {
 		if c.isDue(now) {
 			n++

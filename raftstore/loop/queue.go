@@ -2,8 +2,8 @@ package loop
 
 import "sync"
 
-// Queue hands items from any goroutine to one loop: a slice under a mutex that
-// the loop swaps out as a whole, and a wake-up. Nobody ever waits for room.
+// Queue carries items from any goroutine to one loop, which takes them all at once. It has
+// no limit, so a sender never waits for room.
 type Queue[T any] struct {
 	Signal
 
@@ -12,9 +12,10 @@ type Queue[T any] struct {
 	closed bool
 }
 
+// NewQueue returns an empty Queue.
 func NewQueue[T any]() Queue[T] { return Queue[T]{Signal: NewSignal()} }
 
-// Push adds an item; false means that the loop has ended.
+// Push reports whether the item was queued. It fails only after Close.
 func (q *Queue[T]) Push(item T) bool {
 	q.mu.Lock()
 	if q.closed {
@@ -30,7 +31,7 @@ func (q *Queue[T]) Push(item T) bool {
 	return true
 }
 
-// Take is everything queued; spare becomes the queue's next memory.
+// Take removes and returns all items. The queue reuses the memory of spare.
 func (q *Queue[T]) Take(spare []T) []T {
 	clear(spare)
 	q.mu.Lock()
@@ -40,7 +41,7 @@ func (q *Queue[T]) Take(spare []T) []T {
 	return items
 }
 
-// Close refuses what comes and returns what is left.
+// Close closes the queue and returns the remaining items.
 func (q *Queue[T]) Close() []T {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -5,12 +5,12 @@ import (
 	"sync"
 )
 
-// Worker does one item after another; several at a time when Run is called by
-// several goroutines. Step and Run must not be used together.
+// Worker processes queued items one at a time, or concurrently if several goroutines call
+// Run. Step and Run must not be used together.
 type Worker[T any] struct {
 	limit   int
 	do      func(context.Context, T)
-	discard func(T) // told of what is dropped when the worker closes; may be nil
+	discard func(T) // receives the items that Close drops; may be nil
 
 	mu     sync.Mutex
 	items  []T
@@ -18,21 +18,20 @@ type Worker[T any] struct {
 	wake   Signal
 }
 
-// NewWorker is a worker whose queue holds up to limit items.
+// NewWorker returns a worker whose queue holds up to limit items.
 func NewWorker[T any](limit int, do func(context.Context, T)) *Worker[T] {
 	return &Worker[T]{limit: limit, do: do, wake: NewSignal()}
 }
 
-// NewDiscardingWorker is NewWorker for items that must be given up in order: discard is told of
-// those that are dropped when the worker closes.
+// NewDiscardingWorker is NewWorker for items that hold resources: Close calls discard for
+// each item that it drops.
 func NewDiscardingWorker[T any](limit int, do func(context.Context, T), discard func(T)) *Worker[T] {
 	w := NewWorker(limit, do)
 	w.discard = discard
 	return w
 }
 
-// Offer queues an item; false means that the queue is full, or closed, and the
-// item dropped.
+// Offer reports whether the item was queued. It fails if the queue is full or closed.
 func (w *Worker[T]) Offer(item T) bool {
 	w.mu.Lock()
 	taken := !w.closed && len(w.items) < w.limit
@@ -46,7 +45,7 @@ func (w *Worker[T]) Offer(item T) bool {
 	return taken
 }
 
-// Step does the oldest item; false means that there was none.
+// Step processes the oldest item and reports whether there was one.
 func (w *Worker[T]) Step(ctx context.Context) bool {
 	w.mu.Lock()
 	if len(w.items) == 0 {
@@ -60,14 +59,14 @@ func (w *Worker[T]) Step(ctx context.Context) bool {
 	w.items = w.items[1:]
 	more := len(w.items) > 0
 	w.mu.Unlock()
-	if more { // for whoever runs beside
+	if more { // wake another goroutine in Run
 		w.wake.Wake()
 	}
 	w.do(ctx, item)
 	return true
 }
 
-// Run works until ctx ends. What is queued then is dropped.
+// Run processes items until ctx ends, and then closes the worker.
 func (w *Worker[T]) Run(ctx context.Context) {
 	defer w.Close()
 	for ctx.Err() == nil {
@@ -81,7 +80,7 @@ func (w *Worker[T]) Run(ctx context.Context) {
 	}
 }
 
-// Close drops what is queued and refuses what comes.
+// Close drops the queued items and rejects later ones.
 func (w *Worker[T]) Close() {
 	w.mu.Lock()
 	dropped := w.items

@@ -8,31 +8,31 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 )
 
-// Load counts what is read from a region, and remembers where. It is in the way
-// of every read, and so costs a few additions; one read in sampleEvery may also be
-// remembered.
+// Load counts the reads of a region and samples their keys. Every read updates it, so an
+// update costs only a few additions; one read in sampleEvery is sampled.
 type Load struct {
-	reads, keys, bytes atomic.Uint64 // since the peer came to be
+	reads, keys, bytes atomic.Uint64 // since the peer was created
 
-	sampling sync.Mutex
-	samples  Samples
-	judged   uint64 // reads at the last judgement
+	sampling      sync.Mutex
+	samples       Samples
+	atWindowStart uint64 // reads at the last EndWindow
 
-	reported struct{ keys, bytes uint64 } // the raft worker's: as of the last report of the region
-	summed   struct{ keys, bytes uint64 } // the ticker's: as of the last report of the store
+	reported struct{ keys, bytes uint64 } // at the last Report
+	summed   struct{ keys, bytes uint64 } // at the last SinceStoreReport
 }
 
 const sampleEvery = 16
 
-// count takes a read in; sampled says that it wants to be remembered.
+// Count counts a read and reports whether the caller should pass it to Sample.
 func (l *Load) Count() (sampled bool) { return l.reads.Add(1)%sampleEvery == 0 }
 
+// Add counts the keys and bytes of a read.
 func (l *Load) Add(keys, bytes int) {
 	l.keys.Add(uint64(keys))
 	l.bytes.Add(uint64(bytes))
 }
 
-// remember keeps a read, unless another is being kept.
+// Sample adds a read to the sample. It skips the read rather than wait for the lock.
 func (l *Load) Sample(r Read) {
 	if !l.sampling.TryLock() {
 		return
@@ -44,28 +44,28 @@ func (l *Load) Sample(r Read) {
 	l.samples.Add(r)
 }
 
-// judge ends a window: what was remembered in it, if so much was read that a split
-// may help.
+// EndWindow ends a window and returns its sample, or nil if it had fewer reads than least.
 func (l *Load) EndWindow(least uint64) []Read {
 	l.sampling.Lock()
 	defer l.sampling.Unlock()
 	samples, reads := l.samples.Take(), l.reads.Load()
-	before := l.judged
-	l.judged = reads
+	before := l.atWindowStart
+	l.atWindowStart = reads
 	if reads-before < least {
 		return nil
 	}
 	return samples
 }
 
-// report fills in what was read since the last report.
+// Report fills in the keys and bytes read since its last call. Only the region's raft worker calls it.
 func (l *Load) Report(r *pdpb.RegionHeartbeatRequest) {
 	keys, bytes, before := l.keys.Load(), l.bytes.Load(), l.reported
 	l.reported.keys, l.reported.bytes = keys, bytes
 	r.KeysRead, r.BytesRead = keys-before.keys, bytes-before.bytes
 }
 
-// sinceStoreReport is what was read since the last call.
+// SinceStoreReport returns the keys and bytes read since its last call. Only the store's
+// ticker calls it.
 func (l *Load) SinceStoreReport() (keys, bytes uint64) {
 	keys, bytes = l.keys.Load(), l.bytes.Load()
 	before := l.summed

@@ -10,11 +10,10 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Read is what one read has touched: the first key and the last.
+// Read holds the first and the last key that one read touched.
 type Read struct{ First, Last []byte }
 
-// Samples are some of the reads of a region, every read as likely as any other. The
-// zero value is empty.
+// Samples is a uniform random sample of a region's reads. Rand must be set before Add.
 type Samples struct {
 	Rand *rand.Rand
 	kept []Read
@@ -27,7 +26,7 @@ const (
 	minSamples = 32
 )
 
-// Add takes a read in. The keys are copied when they are kept.
+// Add offers a read to the sample, and copies its keys if it keeps it.
 func (s *Samples) Add(r Read) {
 	s.seen++
 	at := len(s.kept)
@@ -39,22 +38,21 @@ func (s *Samples) Add(r Read) {
 	s.kept[at] = Read{slices.Clone(r.First), slices.Clone(r.Last)}
 }
 
-// Take empties the samples.
+// Take removes and returns the sampled reads.
 func (s *Samples) Take() []Read {
 	taken := s.kept
 	s.kept, s.seen = nil, 0
 	return taken
 }
 
-// What a key must do to the sampled reads to be worth a split: nearly as many on
-// one side as on the other, and few that would touch both regions.
+// A key is worth a split if it divides the sampled reads almost evenly, and few of them span it.
 const (
-	maxImbalance = 0.25 // difference of the sides, of their sum
-	maxContained = 0.5  // reads on both sides, of all
+	maxImbalance = 0.25 // difference of the two sides, divided by their sum
+	maxContained = 0.5  // share of reads that span the key
 )
 
-// SplitKey is the key that parts the sampled reads best, nil if none is worth a
-// split: most reads are of one key, or walk over the whole region.
+// SplitKey returns the key that divides the sampled reads best. It returns nil if no key is
+// worth a split, as when most reads get one key or scan the whole region.
 func SplitKey(r *metapb.Region, reads []Read) (best []byte) {
 	if len(reads) < minSamples {
 		return nil

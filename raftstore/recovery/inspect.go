@@ -16,8 +16,8 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Corrupt says that log and engine contradict each other in a way that no crash
-// of a correct store leaves behind. Nothing was changed.
+// Corrupt is the error for a contradiction between log and engine that no crash of a
+// correct store can cause. Recovery has changed nothing.
 type Corrupt struct {
 	Region uint64
 	What   string
@@ -68,20 +68,20 @@ func (d *Disk) takeInventory() (in inventory, errs []error) {
 	return in, errs
 }
 
-// recovered is a region as log and engine have it.
+// recovered is a region's state in log and engine.
 type recovered struct {
 	region  *metapb.Region
 	applied *raft_serverpb.RaftApplyState
-	rewrite bool // the engine knew nothing of it
+	rewrite bool // the engine lacks its initial state
 
-	merging *raft_serverpb.MergeState // what has closed it
-	left    *metapb.Peer              // the peer here, when it is no member any more
+	merging *raft_serverpb.MergeState // not nil for the source of a merge
+	left    *metapb.Peer              // this store's peer, if it is no longer a member
 
-	intent *apply.Snapshot // a snapshot was to replace it, and may have done so
+	intent *apply.Snapshot // a snapshot whose install may be incomplete
 }
 
-// shape is what the region is, or will be if it has been nothing here; nil when
-// there is none.
+// shape returns the region's descriptor, or that of its pending snapshot if the engine has
+// none. It returns nil if neither exists.
 func (r *recovered) shape() *metapb.Region {
 	if r.region == nil && r.intent != nil {
 		return r.intent.Region
@@ -144,15 +144,15 @@ func (d *Disk) checkStates(log *logstore.Region, id uint64, local *raft_serverpb
 	return nil
 }
 
-// isAhead says that a log began with a split that the engine has lost: the old
-// region's log has the split, and applies it again. Until then the log rests.
+// isAhead reports whether a log began with a split and was never compacted. If the engine
+// lacks the region, it has lost that split. The log then stays unused until the parent
+// applies the split again.
 func isAhead(log *logstore.Region) bool {
 	return log.State(descriptorMark) == nil && log.TruncatedIndex() == keys.InitialIndex
 }
 
-// inspectUnlogged finds the regions that were split off without their logs having
-// begun. Any other region that the log has never heard of is a stranger: engine and
-// log do not belong together.
+// inspectUnlogged returns the regions that were split off but whose logs have not begun.
+// Any other region without a log is an error: engine and log do not belong together.
 func (d *Disk) inspectUnlogged(view engine.Snapshot, others []recovered, gone map[uint64]tombstone) (unlogged []recovered, err error) {
 	from, to := keys.Regions()
 	it := view.Iterator(engine.Local, engine.IterOptions{Lower: from, Upper: to, KeyOnly: true})
@@ -182,9 +182,8 @@ func (d *Disk) inspectUnlogged(view engine.Snapshot, others []recovered, gone ma
 	return unlogged, errors.Wrap(it.Err(), "read region states")
 }
 
-// checkResting refuses an engine that was emptied. Logs rest until a split comes again
-// that the engine has lost (isAhead); so there is a region that has something to apply,
-// or there was one.
+// checkResting returns an error if the engine was emptied. A log that waits for a lost
+// split (isAhead) implies a region with entries to apply, or the tombstone of one.
 func (d *Disk) checkResting(found []recovered, gone map[uint64]tombstone) error {
 	if len(gone) > 0 {
 		return nil

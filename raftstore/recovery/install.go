@@ -19,8 +19,8 @@ import (
 	"github.com/flotillakv/flotilla/snap"
 )
 
-// inspectInstall is inspect for a region whose log says that a snapshot replaces
-// it: the log begins at the snapshot, and the engine is before it or not.
+// inspectInstall is inspect for a region whose log records the intent to install a
+// snapshot. The log begins at the snapshot; the engine may not have reached it.
 func (d *Disk) inspectInstall(log *logstore.Region, id uint64, mark []byte,
 	local *raft_serverpb.RegionLocalState, applied *raft_serverpb.RaftApplyState,
 ) (recovered, error) {
@@ -44,9 +44,9 @@ func (d *Disk) inspectInstall(log *logstore.Region, id uint64, mark []byte,
 	return r, nil
 }
 
-// resumeInstall completes an install that a crash has cut off, or that only its
-// record has survived. broken says why it cannot: the file is damaged or gone, and
-// with it what this replica had promised to have.
+// resumeInstall completes an interrupted install and removes its intent. If the file is
+// damaged or missing, the replica has lost data that it acknowledged, and broken gives the
+// reason.
 func (d *Disk) resumeInstall(r *recovered) (broken string, err error) {
 	if r.intent == nil {
 		return "", nil
@@ -69,15 +69,16 @@ func (d *Disk) resumeInstall(r *recovered) (broken string, err error) {
 	}
 	if d.Snapshots != nil {
 		if h, ok := d.Snapshots.Received(r.intent.Manifest.Key); ok {
-			h.Release() // the last to need the file
+			h.Release() // the file is no longer needed
 		}
 	}
 	return "", nil
 }
 
-// giveUpShape has a replica that cannot be installed keep the keys of its snapshot
-// only, as the store's table of regions has it from here on: what else the region had
-// will be another one's, which must find nothing there. REQUIRES: nothing runs yet.
+// giveUpShape gives a replica whose install failed the range of its snapshot, as the table
+// of regions will. It clears the old range, because another region may get a part of it and
+// must find that empty.
+// REQUIRES: no loop runs yet.
 func (d *Disk) giveUpShape(was, now *metapb.Region) error {
 	if bytes.Equal(was.StartKey, now.StartKey) && bytes.Equal(was.EndKey, now.EndKey) {
 		return nil
@@ -96,7 +97,8 @@ func (d *Disk) giveUpShape(was, now *metapb.Region) error {
 	return errors.Wrapf(err, "region %d: write its state", now.Id)
 }
 
-// redoInstall installs the snapshot, durably. REQUIRES: nothing runs yet.
+// redoInstall installs the snapshot, durably.
+// REQUIRES: no loop runs yet.
 func (d *Disk) redoInstall(was *metapb.Region, intent apply.Snapshot) (broken string, err error) {
 	id := intent.Region.Id
 	if d.Snapshots == nil {
@@ -125,7 +127,7 @@ func (d *Disk) redoInstall(was *metapb.Region, intent apply.Snapshot) (broken st
 	return "", errors.Wrapf(err, "region %d: install a snapshot", id)
 }
 
-// Ranges are the keys that a region has in this store; none before it is one.
+// Ranges returns a region's key ranges in the engine, or nil for an uninitialised region.
 func Ranges(r *metapb.Region) []snap.Range {
 	if len(r.GetPeers()) == 0 {
 		return nil
@@ -133,8 +135,8 @@ func Ranges(r *metapb.Region) []snap.Range {
 	return apply.Ranges(r.StartKey, r.EndKey)
 }
 
-// NeedsSnapshot says which received files a log still needs: what snap.Options
-// wants to know before anything is opened on top of them.
+// NeedsSnapshot returns the function for snap.Options.Needed. It reports whether the log
+// records the intent to install a received file, and works before the store is opened.
 func NeedsSnapshot(log *logstore.Store) func(snap.Key) bool {
 	return func(k snap.Key) bool {
 		r, ok := log.Region(k.Region)

@@ -7,16 +7,16 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/peer"
 )
 
-// OldCopy says that the disk of a store is an older copy, as after a machine was restored
-// from a snapshot: votes and acknowledgements that other stores count on are missing.
-type OldCopy struct{ Has, Had uint64 } // positions of the log: now, and when the store was heard last
+// OldCopy is the error for a disk that is an older copy, as after a machine was restored
+// from a backup. It lacks votes and acknowledgements on which other stores rely.
+type OldCopy struct{ Has, Had uint64 } // positions of the log: now, and as last reported
 
 func (e *OldCopy) Error() string {
 	return fmt.Sprintf("the disk is an older copy: its Raft log ends at position %d, and was at %d already", e.Has, e.Had)
 }
 
-// quarantineAll takes everything that an older copy holds out of service, at once and
-// durably. REQUIRES: all logs have begun.
+// quarantineAll quarantines every replica in one durable write.
+// REQUIRES: all logs have begun.
 func (d *Disk) quarantineAll(why *OldCopy) error {
 	g := &logstore.Group{}
 	for _, id := range d.Log.Regions() {

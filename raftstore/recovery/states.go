@@ -38,7 +38,7 @@ func (d *Disk) Bootstrap(r *metapb.Region) error {
 	return d.writeInitialState(r)
 }
 
-// writeInitialState gives the engine a region to which nothing was applied yet.
+// writeInitialState writes the engine's records of a region that has applied no entry.
 func (d *Disk) writeInitialState(r *metapb.Region) error {
 	local, applied := apply.InitialState(r, keys.InitialIndex, keys.InitialTerm)
 	regionState, err := apply.EncodeRegionState(local)
@@ -59,10 +59,9 @@ func (d *Disk) writeInitialState(r *metapb.Region) error {
 	return errors.Wrapf(err, "region %d: write its initial state", r.Id)
 }
 
-// BeginLog lets the log of a region that was split off begin, unless it has begun:
-// then it may hold entries that this store has vouched for. A peer of the region
-// that was here before the region may have left its vote; it counts. The answer is
-// whether there was anything.
+// BeginLog adds the start of a split-off region's log to g. It leaves a log that has begun
+// alone, because that may hold acknowledged entries. It keeps the term and vote of a peer
+// that was here before the split. It reports whether the log store knew the region.
 func BeginLog(logs *logstore.Store, r *metapb.Region, g *logstore.Group) (existed bool) {
 	id := r.Id
 	hard := eraftpb.HardState{Term: keys.InitialTerm, Commit: keys.InitialIndex}
@@ -81,7 +80,7 @@ func BeginLog(logs *logstore.Store, r *metapb.Region, g *logstore.Group) (existe
 	return existed
 }
 
-// Origin is the epoch with which a replica's history begins, as its log says it.
+// Origin returns the epoch at which a replica's history begins, or zero if its log does not record it.
 func Origin(log *logstore.Region) region.Epoch {
 	if mark := log.State(peer.OriginMark); mark != nil {
 		return peer.DecodeOrigin(mark)
@@ -94,8 +93,8 @@ func Origin(log *logstore.Region) region.Epoch {
 	return region.Epoch{}
 }
 
-// InitialRegion is the region as its log says that it began, nil if the log does not say. So a
-// region looks of which the engine has nothing durable yet.
+// InitialRegion returns the descriptor that Bootstrap recorded in a log, or nil. It
+// describes a region that has no durable state in the engine yet.
 func InitialRegion(log *logstore.Region) *metapb.Region {
 	local, err := apply.DecodeRegionState(log.State(descriptorMark))
 	if err != nil {
@@ -104,7 +103,7 @@ func InitialRegion(log *logstore.Region) *metapb.Region {
 	return local.Region
 }
 
-// RegionState is what the engine holds about a region, nil if nothing.
+// RegionState returns a region's state in the engine, or nil if it has none.
 func RegionState(e engine.Engine, id uint64) (*raft_serverpb.RegionLocalState, error) {
 	view := e.Snapshot()
 	defer view.Close()
@@ -119,7 +118,8 @@ func RegionState(e engine.Engine, id uint64) (*raft_serverpb.RegionLocalState, e
 	return local, nil
 }
 
-// readStates is what the engine holds of a region; nil when it holds nothing.
+// readStates returns a region's two records in the engine. Both are nil if there are none,
+// or if there is a tombstone.
 func readStates(view engine.Snapshot, id uint64) (*raft_serverpb.RegionLocalState, *raft_serverpb.RaftApplyState, error) {
 	regionState, hasRegion, err := view.Get(engine.Local, keys.RegionStateKey(id))
 	if err != nil {
@@ -150,8 +150,8 @@ func readStates(view engine.Snapshot, id uint64) (*raft_serverpb.RegionLocalStat
 	return local, applied, nil
 }
 
-// initialStates are those of a region the engine has never been told of, or has
-// forgotten in a crash.
+// initialStates rebuilds a bootstrapped region's records from its log, for an engine that
+// never got them or lost them in a crash.
 func initialStates(log *logstore.Region, id uint64) (*raft_serverpb.RegionLocalState, *raft_serverpb.RaftApplyState, error) {
 	mark := log.State(descriptorMark)
 	if mark == nil {

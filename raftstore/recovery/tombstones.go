@@ -15,13 +15,13 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// tombstone is a region that is gone, as the engine has it.
+// tombstone is the engine's record of a destroyed replica.
 type tombstone struct {
 	local *raft_serverpb.RegionLocalState
-	rows  bool // there may be some left
+	rows  bool // rows may remain
 }
 
-// readTombstones finds the regions that are gone.
+// readTombstones returns all tombstones by region id.
 func readTombstones(view engine.Snapshot) (map[uint64]tombstone, error) {
 	gone := map[uint64]tombstone{}
 	from, to := keys.Regions()
@@ -52,8 +52,8 @@ func readTombstones(view engine.Snapshot) (map[uint64]tombstone, error) {
 	return gone, errors.Wrap(it.Err(), "read region states")
 }
 
-// isRetired says whether the log of a region is all that is left of it. It is not when
-// a later peer's snapshot is on its way into the engine.
+// isRetired reports whether a region's log belongs to a destroyed replica. A log that
+// records the install of a later peer's snapshot does not.
 func (d *Disk) isRetired(id uint64, gone map[uint64]tombstone) (bool, error) {
 	log, ok := d.Log.Region(id)
 	t, ended := gone[id]
@@ -72,8 +72,8 @@ func (d *Disk) isRetired(id uint64, gone map[uint64]tombstone) (bool, error) {
 	return self != nil && apply.Forbids(t.local, self), nil
 }
 
-// finishDestroys goes on with what a crash has cut off, and sees to the logs that are
-// still here of regions that are gone. REQUIRES: nothing runs yet.
+// finishDestroys completes interrupted removals and retires the remaining logs of destroyed replicas.
+// REQUIRES: no loop runs yet.
 func (d *Disk) finishDestroys(gone map[uint64]tombstone, retire func(region, sequence uint64)) error {
 	for _, id := range slices.Sorted(maps.Keys(gone)) {
 		if t := gone[id]; t.rows {
@@ -92,8 +92,8 @@ func (d *Disk) finishDestroys(gone map[uint64]tombstone, retire func(region, seq
 	return nil
 }
 
-// finishDestroy removes what a crash has left of a region's rows. REQUIRES: nothing
-// runs yet.
+// finishDestroy deletes a destroyed replica's remaining rows and its apply state.
+// REQUIRES: no loop runs yet.
 func (d *Disk) finishDestroy(of *metapb.Region) error {
 	if err := d.clearRange(of); err != nil {
 		return err
@@ -104,7 +104,8 @@ func (d *Disk) finishDestroy(of *metapb.Region) error {
 	return errors.Wrapf(err, "region %d: clear", of.Id)
 }
 
-// clearRange removes a region's rows in one go. REQUIRES: nothing runs yet.
+// clearRange deletes all rows of a region.
+// REQUIRES: no loop runs yet.
 func (d *Disk) clearRange(of *metapb.Region) error {
 	for _, cf := range engine.CFs {
 		if cf == engine.Local {

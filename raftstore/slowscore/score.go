@@ -2,12 +2,11 @@ package slowscore
 
 import "time"
 
-// Score says how slow a store has become: 1 is well, 100 is as bad as it gets. It is a
-// function of what it is told and of nothing else.
+// Score rates how slow a store is, from 1 to 100. It depends only on its observations.
 //
-// In every interval the part of the observations that were late raises the score, up to
-// double when a tenth or more did; an interval without any lowers it, so that the
-// worst score is gone after slowRecovery.
+// An interval with late observations raises the score, and doubles it if a tenth or more
+// were late. An interval without any lowers it, so that the worst score returns to 1 within
+// slowRecovery.
 type Score struct {
 	limit       time.Duration
 	score       float64
@@ -20,13 +19,13 @@ const (
 	slowRecovery   = 5 * time.Minute
 )
 
-// New makes a score of writes that should not take longer than limit.
+// New returns a Score for which a write is late if it takes longer than limit.
 func New(limit time.Duration) *Score { return &Score{limit: limit, score: 1} }
 
-// Observe takes the latency of one write.
+// Observe records the latency of one write.
 func (s *Score) Observe(took time.Duration) { s.Count(took > s.limit) }
 
-// Count takes one observation.
+// Count records one observation.
 func (s *Score) Count(late bool) {
 	s.total++
 	if late {

@@ -1,11 +1,10 @@
-// Package worker does a store's background work: reporting to the scheduler,
-// giving back log space, finding out where to cut regions, and hashing them.
+// Package worker does a store's background work.
 //
-// Worker is a bounded queue with one loop; Reporter and LogKeeper say what is
-// done with the items. Measure walks over a region and SplitByLoad looks at its
-// reads: both only answer where a cut would be good. None of it is in the way of a request: when a queue is
-// full the item is dropped, because whoever asked asks again.
+// NewReporter sends reports to the scheduler, NewLogKeeper frees log space, and Snapshots
+// builds, sends and installs snapshots. They run on the bounded queues of loop.Worker and
+// never block a request: a full queue drops the item, and the sender asks again. Measure
+// scans a region for its size and split keys, Hash hashes a replica, and Throttle computes
+// the rate of writes that the engine can sustain.
 //
-// The package does not decide what of a log may go (package peer does) and never
-// touches a peer.
+// The package never touches a peer. Package peer decides which log entries may be deleted.
 package worker

@@ -14,14 +14,13 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/keys"
 )
 
-// pacedBytes are read between two rests.
+// pacedBytes is how much Hash reads between two pauses.
 const pacedBytes = 1 << 20
 
-// Hash reads all of a region and hashes it: the rows that travel with it, its
-// descriptor and how far it is applied. Replicas that hold the same have the same hash.
-// rest is called after every so many bytes.
+// Hash returns the hash of a region's rows, descriptor and applied position. Consistent
+// replicas have the same hash. Hash calls rest after every pacedBytes and at the end.
 func Hash(ctx context.Context, h apply.Hashing, rest func(bytes int)) ([]byte, error) {
-	w := hashWalk{view: h.View, sum: sha256.New(), rest: rest}
+	w := hasher{view: h.View, sum: sha256.New(), rest: rest}
 	if err := w.state(h.Region.Id); err != nil {
 		return nil, errors.Wrapf(err, "region %d: hash its state", h.Region.Id)
 	}
@@ -35,7 +34,7 @@ func Hash(ctx context.Context, h apply.Hashing, rest func(bytes int)) ([]byte, e
 	return w.sum.Sum(nil), nil
 }
 
-type hashWalk struct {
+type hasher struct {
 	view engine.Snapshot
 	sum  hash.Hash
 	rest func(int)
@@ -43,9 +42,9 @@ type hashWalk struct {
 	head [binary.MaxVarintLen64]byte
 }
 
-// state takes in what the replicas' own records have in common: not who is on its way
-// out, and not up to where the log is needed.
-func (w *hashWalk) state(id uint64) error {
+// state hashes the parts of a replica's records that all replicas share. It omits the
+// departing peer and the log's truncation point.
+func (w *hasher) state(id uint64) error {
 	value, _, err := w.view.Get(engine.Local, keys.RegionStateKey(id))
 	if err != nil {
 		return err
@@ -71,7 +70,7 @@ func (w *hashWalk) state(id uint64) error {
 	return nil
 }
 
-func (w *hashWalk) rows(cf engine.CF, o engine.IterOptions) error {
+func (w *hasher) rows(cf engine.CF, o engine.IterOptions) error {
 	it := w.view.Iterator(cf, o)
 	defer it.Close()
 	for ok := it.First(); ok; ok = it.Next() {
@@ -89,14 +88,14 @@ func (w *hashWalk) rows(cf engine.CF, o engine.IterOptions) error {
 	return it.Err()
 }
 
-// bytes takes b in, and where it ends.
-func (w *hashWalk) bytes(b []byte) {
+// bytes hashes b and its length.
+func (w *hasher) bytes(b []byte) {
 	w.sum.Write(w.head[:binary.PutUvarint(w.head[:], uint64(len(b)))])
 	w.sum.Write(b)
 	w.read += len(b)
 }
 
-// Pace is a rest that keeps the reading to so many bytes a second.
+// Pace returns a rest function for Hash that limits reading to bytesPerSecond.
 func Pace(ctx context.Context, bytesPerSecond int64) func(read int) {
 	return func(read int) {
 		pause(ctx, time.Duration(float64(read)/float64(bytesPerSecond)*float64(time.Second)))

@@ -11,7 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/loop"
 )
 
-// LogKeeperOptions are what a log keeper works on.
+// LogKeeperOptions connect a LogKeeper to its store.
 type LogKeeperOptions struct {
 	Log interface {
 		Purge() error
@@ -24,20 +24,19 @@ type LogKeeperOptions struct {
 	}
 	Snapshots  interface{ Collect() } // nil: there are none
 	Logger     *slog.Logger
-	Fatal      func(error) // told of a storage failure
-	Wanted     func() bool // somebody waits for the engine to be durable; nil: never
+	Fatal      func(error) // receives a storage failure
+	Wanted     func() bool // reports whether the store waits for a flush; may be nil
 	FlushBytes int64
 	FlushAfter time.Duration
 }
 
-// LogKeeper gives back what space of the log it can, each time it is offered the
-// time of day.
+// LogKeeper frees log space each time it is offered the store's current time.
 type LogKeeper = loop.Worker[time.Duration]
 
-// NewLogKeeper gives up segments that no region needs. When the log has grown
-// large and the engine has not flushed for long, it asks the engine to: the log
-// is cut only below what the engine has durable, and an engine with few writes
-// may not flush by itself for days.
+// NewLogKeeper returns a worker that purges the segments that no region needs. It flushes
+// the engine on request, or when the log is large and the engine has not flushed for long.
+// The log can be compacted only up to the engine's durable state, and an engine with few
+// writes may not flush for days.
 func NewLogKeeper(o LogKeeperOptions) *LogKeeper {
 	k := &logKeeper{LogKeeperOptions: o}
 	return loop.NewWorker(1, k.look)

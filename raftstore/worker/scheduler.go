@@ -11,20 +11,18 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/loop"
 )
 
-// Scheduler is what a store tells the other tower. Headers, and what only the
-// process knows (capacity of its disk, for one), are filled in behind it.
+// Scheduler is a store's client of the scheduler. The implementation adds headers and the
+// facts that only the process knows, such as the disk's capacity.
 type Scheduler interface {
 	RegionHeartbeat(ctx context.Context, r *pdpb.RegionHeartbeatRequest) error
 	StoreHeartbeat(ctx context.Context, s *pdpb.StoreStats) error
 
-	// AskBatchSplit asks for ids for so many new regions that are split off one, and
-	// for their peers.
+	// AskBatchSplit allocates ids for count regions to be split off r, and for their peers.
 	AskBatchSplit(ctx context.Context, r *metapb.Region, count uint32) ([]*pdpb.SplitID, error)
-	// ReportBatchSplit tells of the regions that a split has made, from left to right.
+	// ReportBatchSplit reports the regions that a split has made, from left to right.
 	ReportBatchSplit(ctx context.Context, parts []*metapb.Region) error
 
-	// GetRegionByID is a region as the scheduler knows it, nil if it does not, and its
-	// leader, nil if that is not known.
+	// GetRegionByID returns a region and its leader. Either is nil if the scheduler does not know it.
 	GetRegionByID(ctx context.Context, id uint64) (r *metapb.Region, leader *metapb.Peer, err error)
 }
 
@@ -42,8 +40,7 @@ type StoreReport struct{ Stats *pdpb.StoreStats }
 // SplitReport lists the regions that a split has made, from left to right.
 type SplitReport struct{ Parts []*metapb.Region }
 
-// Find asks for what the scheduler knows of a region. Found is told, unless it cannot
-// be asked.
+// Find looks up a region at the scheduler. Found receives the result, unless the call fails.
 type Find struct {
 	Region uint64
 	Found  func(r *metapb.Region, leader *metapb.Peer)
@@ -61,8 +58,8 @@ const reportTimeout = 3 * time.Second
 // queuedReports is room for one report of every region of a large store.
 const queuedReports = 1 << 16
 
-// NewReporter tells s, one report after another. A report that fails is dropped:
-// the next one says more.
+// NewReporter returns a worker that sends reports to s, one at a time. It drops a report
+// that fails, because the next one supersedes it.
 func NewReporter(s Scheduler, logger *slog.Logger) *loop.Worker[Report] {
 	return loop.NewWorker(queuedReports, func(ctx context.Context, r Report) {
 		ctx, cancel := context.WithTimeout(ctx, reportTimeout)

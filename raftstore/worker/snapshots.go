@@ -17,26 +17,27 @@ import (
 	"github.com/flotillakv/flotilla/snap"
 )
 
-// SnapshotsOptions are what the work on snapshots needs.
+// SnapshotsOptions connect Snapshots to its store.
 type SnapshotsOptions struct {
 	Manager *snap.Manager
 	Engine  engine.Engine
 	// Open opens a stream to the store of the message's ToPeer and offers the
 	// snapshot on it.
 	Open func(ctx context.Context, m *raft_serverpb.RaftMessage) (snap.SendStream, int64, error)
-	// Tell passes a result on to a region's peer. It never blocks.
+	// Tell sends a result to a region's peer. It never blocks.
 	Tell func(region uint64, m peer.Msg)
-	// Suspect hears why a region could not be read.
+	// Suspect receives the error of each build, which may be nil, and reports whether it means
+	// damaged data.
 	Suspect func(region uint64, err error) (damaged bool)
-	// Rows says that an install's rows are in the engine.
+	// Rows is called when an install's rows are in the engine.
 	Rows   func(apply.Snapshot)
-	Fatal  func(error) // told of a storage failure
+	Fatal  func(error) // receives a storage failure
 	Logger *slog.Logger
 }
 
-// Snapshots builds, sends and installs: three queues, because each kind of work
-// waits for something else. How much is done at a time is for the manager to say;
-// what cannot be taken is answered as failed, and Raft asks again.
+// Snapshots builds, sends and installs snapshots. Each kind of work has its own queue,
+// because each waits for a different resource. The manager limits their concurrency. A
+// build or send without room fails, and Raft asks again.
 type Snapshots struct {
 	o       SnapshotsOptions
 	build   *loop.Worker[Build]
@@ -44,10 +45,10 @@ type Snapshots struct {
 	install *loop.Worker[Installation]
 
 	mu    sync.Mutex
-	sends map[peer.CancelSnapshot]*sending // by what would cancel them; the queued ones too
+	sends map[peer.CancelSnapshot]*sending // queued and running sends
 }
 
-// sending is a snapshot that is to be sent, for as long as somebody wants it.
+// sending is a queued or running send, which the peer can cancel.
 type sending struct {
 	task   *peer.SendSnapshot
 	wanted context.Context
@@ -61,14 +62,14 @@ func (s *sending) id() peer.CancelSnapshot {
 // Build is a view of a region that is to become a file.
 type Build struct {
 	Source   snap.Source
-	Snapshot apply.Snapshot // the manifest is what the build adds
+	Snapshot apply.Snapshot // the build adds the manifest
 }
 
 // Installation is a received file that is to replace the rows of a region.
 type Installation struct {
 	Snapshot apply.Snapshot
 	Handle   *snap.Handle
-	Clear    []snap.Range // what the region held before
+	Clear    []snap.Range // the region's previous ranges
 }
 
 // The queues hold at least one item of every region that can have one.
@@ -78,14 +79,14 @@ const (
 	queuedInstalls = 1 << 16
 )
 
-// How many goroutines wait for each kind of work.
+// The number of goroutines for each kind of work.
 const (
 	builders   = 4
 	senders    = 16
 	installers = 2
 )
 
-// NewSnapshots does work for one store.
+// NewSnapshots returns the idle snapshot workers of one store.
 func NewSnapshots(o SnapshotsOptions) *Snapshots {
 	s := &Snapshots{o: o, sends: map[peer.CancelSnapshot]*sending{}}
 	s.build = loop.NewDiscardingWorker(queuedBuilds, s.doBuild, func(b Build) { b.Source.View.Close() })
@@ -94,7 +95,7 @@ func NewSnapshots(o SnapshotsOptions) *Snapshots {
 	return s
 }
 
-// Run works until ctx ends; start begins a goroutine that is waited for.
+// Run starts the workers, which run until ctx ends. start must run its argument in a new goroutine.
 func (s *Snapshots) Run(ctx context.Context, start func(func())) {
 	for range builders {
 		start(func() { s.build.Run(ctx) })
@@ -107,14 +108,14 @@ func (s *Snapshots) Run(ctx context.Context, start func(func())) {
 	}
 }
 
-// Step does one item of each queue; false means that there was none.
+// Step processes one item of each queue and reports whether there was any.
 func (s *Snapshots) Step(ctx context.Context) bool {
 	did := s.build.Step(ctx)
 	did = s.send.Step(ctx) || did
 	return s.install.Step(ctx) || did
 }
 
-// Build takes a view over and closes it. The peer is told SnapshotBuilt.
+// Build queues a build and takes ownership of its view. The peer receives SnapshotBuilt.
 func (s *Snapshots) Build(b Build) {
 	if !s.build.Offer(b) {
 		b.Source.View.Close()
@@ -122,7 +123,7 @@ func (s *Snapshots) Build(b Build) {
 	}
 }
 
-// Send sends a snapshot. The peer is told SnapshotSent.
+// Send queues a send. The peer receives SnapshotSent.
 func (s *Snapshots) Send(t *peer.SendSnapshot) {
 	of := &sending{task: t}
 	of.wanted, of.cancel = context.WithCancel(context.Background())
@@ -134,7 +135,7 @@ func (s *Snapshots) Send(t *peer.SendSnapshot) {
 	}
 }
 
-// Cancel ends the sending of a snapshot, or has it end before it begins.
+// Cancel cancels a queued or running send.
 func (s *Snapshots) Cancel(c peer.CancelSnapshot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,14 +144,16 @@ func (s *Snapshots) Cancel(c peer.CancelSnapshot) {
 	}
 }
 
-// Install replaces a region's rows. Rows is told, or the peer InstallFailed.
+// Install queues the replacement of a region's rows. On success it calls Rows; if the file
+// is damaged, the peer receives InstallFailed.
 func (s *Snapshots) Install(i Installation) {
 	if !s.install.Offer(i) {
 		s.o.Logger.Warn("the install of a snapshot waits for the next start", "region", i.Snapshot.Region.Id)
 	}
 }
 
-// Close drops what waits. REQUIRES: nothing runs any more.
+// Close drops the queued work.
+// REQUIRES: the workers have stopped.
 func (s *Snapshots) Close() {
 	s.build.Close()
 	s.send.Close()
@@ -162,7 +165,7 @@ func (s *Snapshots) doBuild(ctx context.Context, b Build) {
 	h, err := s.o.Manager.Build(ctx, b.Source)
 	if err == nil {
 		built.Snapshot.Manifest = h.Manifest()
-		h.Release() // it stays for a while, for whoever sends it
+		h.Release() // the manager keeps the file for a while, for the send
 	}
 	built.Err = err
 	s.o.Suspect(b.Source.Region, err)
@@ -195,7 +198,7 @@ func (s *Snapshots) doSend(ctx context.Context, of *sending) {
 	s.sent(of, err, errors.As(err, new(*snap.Corrupt)))
 }
 
-// sent tells the peer. It may send the same snapshot there again right away.
+// sent reports the result to the peer, which may repeat the same send at once.
 func (s *Snapshots) sent(of *sending, err error, gone bool) {
 	of.cancel()
 	s.mu.Lock()
@@ -207,8 +210,7 @@ func (s *Snapshots) sent(of *sending, err error, gone bool) {
 	s.o.Tell(t.Key.Region, &peer.SnapshotSent{To: t.Message.ToPeer.Id, Index: t.Key.Index, Err: err, Gone: gone})
 }
 
-// log tells of a failure. That there is no room just now, or that nobody wants the
-// snapshot any more, is none.
+// log logs a failure. A lack of room and a cancellation are expected, and logged only at debug level.
 func (s *Snapshots) log(ctx context.Context, what string, key snap.Key, err error) {
 	switch {
 	case err == nil || ctx.Err() != nil:
@@ -219,12 +221,12 @@ func (s *Snapshots) log(ctx context.Context, what string, key snap.Key, err erro
 	}
 }
 
-// busyPause is between two looks whether an install may begin.
+// busyPause is the time between two attempts to begin an install.
 const busyPause = 200 * time.Millisecond
 
-// doInstall repeats an install until it succeeds: its region has no other way to
-// go. A storage failure of the engine ends the store, a file that cannot be read
-// only this replica.
+// doInstall retries an install until it succeeds, because its replica cannot continue
+// without it. A failure of the engine stops the store; an unreadable file stops only this
+// replica.
 func (s *Snapshots) doInstall(ctx context.Context, i Installation) {
 	for {
 		_, err := s.o.Manager.Ingest(ctx, i.Handle, snap.Install{Engine: s.o.Engine, Clear: i.Clear})
@@ -233,7 +235,7 @@ func (s *Snapshots) doInstall(ctx context.Context, i Installation) {
 			s.o.Rows(i.Snapshot)
 			return
 		case ctx.Err() != nil, errors.Is(err, snap.ErrClosed):
-			return // the next start goes on
+			return // the next start resumes the install
 		case errors.As(err, new(*snap.Busy)), errors.Is(err, snap.ErrCancelled):
 			pause(ctx, busyPause)
 		case DamagedFile(err):
@@ -255,8 +257,7 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// DamagedFile says whether an install failed because of its file, so that nothing
-// was changed.
+// DamagedFile reports whether an install failed because of its file, so that nothing was changed.
 func DamagedFile(err error) bool {
 	return errors.As(err, new(*snap.Corrupt)) || errors.As(err, new(*snap.Mismatch)) ||
 		errors.As(err, new(*snap.Newer)) || errors.Is(err, os.ErrNotExist)

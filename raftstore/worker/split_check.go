@@ -10,33 +10,33 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// SplitLimits say when a region is too large, and how large its parts shall be.
+// SplitLimits define when a region is too large, and the size of its parts.
 type SplitLimits struct {
-	SplitBytes, MaxBytes uint64 // a part ends at the first; a region larger than the second is cut
+	SplitBytes, MaxBytes uint64 // the size of a part, and the size at which a region is split
 	SplitKeys, MaxKeys   uint64
-	BatchKeys            int // the most keys at which a region is cut at a time
+	BatchKeys            int // the most split keys of one scan
 }
 
-// SplitPolicy says what a check of a region is for.
+// SplitPolicy selects how Measure chooses split keys.
 type SplitPolicy uint8
 
 // The policies.
 const (
 	SplitWhenTooLarge SplitPolicy = iota // into parts of the limits' size, if it exceeds them
-	SplitInHalf                          // in two of about the same size, whatever it has
+	SplitInHalf                          // into two parts of about equal size, regardless of the limits
 )
 
-// Measured is what a walk over a region has found.
+// Measured is the result of a region's scan.
 type Measured struct {
 	Bytes, Keys uint64   // of the rows seen: all of the region's unless Partial
-	Partial     bool     // the walk ended early: there is at least this much
-	SplitKeys   [][]byte // where to cut; none when it need not be
+	Partial     bool     // the scan ended early: the size is a lower bound
+	SplitKeys   [][]byte // empty if the region needs no split
 }
 
-// Measure walks over the rows of a region and finds out where to cut it. The walk
-// ends when there are as many keys as a split takes. align moves the key of a
-// transaction's row back to where all rows of its user key begin; raw keys stay as
-// they are. stop is as in engine.IterOptions.
+// Measure scans a region and returns its size and split keys. The scan ends early if the
+// region needs more than l.BatchKeys split keys. align moves the key of a transaction's row
+// back to where all rows of its user key begin; raw keys stay as they are. stop is as in
+// engine.IterOptions.
 func Measure(stop func() error, view engine.Snapshot, r *metapb.Region, l SplitLimits, p SplitPolicy, align func([]byte) []byte) (Measured, error) {
 	w := rows{view: view}
 	defer w.close()
@@ -67,16 +67,16 @@ func Measure(stop func() error, view engine.Snapshot, r *metapb.Region, l SplitL
 	return m, nil
 }
 
-// finder looks for the keys to cut at while rows pass by.
+// finder chooses split keys during a scan.
 type finder interface {
-	// row takes the next row: where a part that begins with it would begin, and its
-	// size. It says whether enough was seen.
+	// row takes the next row's size, and the key at which a part that begins with the row
+	// would start. It reports whether the scan can end.
 	row(boundary []byte, size uint64) (enough bool)
-	// found are the keys, after the last row.
+	// found returns the split keys, after the last row.
 	found(Measured) [][]byte
 }
 
-// sizeFinder cuts a region that is too large into parts of about the same size.
+// sizeFinder splits a region that is too large into parts of about the same size.
 type sizeFinder struct {
 	limits       SplitLimits
 	last         []byte // where the part under way begins
@@ -116,9 +116,9 @@ func (f *sizeFinder) fits(bytes, keys uint64) bool {
 	return bytes < f.limits.MaxBytes && keys < f.limits.MaxKeys
 }
 
-// halfFinder cuts a region in the middle, which is known only when all of it has
-// been seen. It remembers boundaries at about equal distances, and doubles the
-// distance whenever there are too many.
+// halfFinder splits a region in the middle, which is known only when all of it has been
+// seen. It remembers boundaries at about equal distances, and doubles the distance whenever
+// there are too many.
 type halfFinder struct {
 	start  []byte
 	step   uint64 // bytes between two marks, at least
@@ -126,7 +126,7 @@ type halfFinder struct {
 	marked []mark
 }
 
-// mark is a possible boundary and what lies before it.
+// mark is a possible boundary and the bytes before it.
 type mark struct {
 	key    []byte
 	before uint64
@@ -177,19 +177,19 @@ func (f *halfFinder) found(m Measured) [][]byte {
 	return [][]byte{best.key}
 }
 
-// rows walks over the families of clients as one, in the order of keys. Locks are left out:
-// they are gone before long, and where there were many the walk would pass what is left of them.
+// rows scans the clients' column families as one, in key order. It skips locks: they are
+// short-lived, and the scan would have to step over all the deleted ones.
 type rows struct {
 	view     engine.Snapshot
 	families []family
-	at       int // the family of the row under the walk
+	at       int // the family of the current row
 	begun    bool
 }
 
 type family struct {
 	cf engine.CF
 	it engine.Iterator
-	ok bool // it stands on a row
+	ok bool // the iterator is at a row
 }
 
 func (w *rows) open(o engine.IterOptions) {
@@ -200,7 +200,7 @@ func (w *rows) open(o engine.IterOptions) {
 	}
 }
 
-// next goes to the next row; false means that there is none, or an error.
+// next advances to the next row. It returns false at the end or after an error.
 func (w *rows) next() bool {
 	if w.begun {
 		f := &w.families[w.at]
@@ -223,7 +223,7 @@ func (w *rows) next() bool {
 
 func (w *rows) family() engine.CF { return w.families[w.at].cf }
 
-// row is the key, valid until next, and the size of the row.
+// row returns the key, valid until next, and the size of the row.
 func (w *rows) row() (key []byte, size uint64, err error) {
 	it := w.families[w.at].it
 	length, err := it.ValueLen()
@@ -241,6 +241,6 @@ func (w *rows) err() error {
 
 func (w *rows) close() {
 	for i := range w.families {
-		_ = w.families[i].it.Close() // Err has said what there was to say
+		_ = w.families[i].it.Close() // Err has reported any failure
 	}
 }

@@ -2,12 +2,12 @@ package worker
 
 import "time"
 
-// Throttle says how fast a store may admit writes, so that its engine never has to stop
-// them. It is a function of what it is told and of nothing else.
+// Throttle computes how fast a store may admit writes, so that its engine never has to stop
+// them. It depends only on its observations.
 //
-// From throttleFrom on, the limit falls as the engine's debt grows: from half as much again
-// as the store has admitted lately to almost nothing at a debt of 1. So the debt settles
-// where the store admits as much as the engine can flush and compact.
+// From throttleFrom on, the limit falls as the engine's debt grows: from 1.5 times the
+// recent rate to almost nothing at a debt of 1. So the debt settles where the store admits
+// as much as the engine can flush and compact.
 type Throttle struct {
 	usual float64 // bytes a second, lately
 }
