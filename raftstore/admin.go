@@ -87,11 +87,11 @@ func (s *Store) Instruct(r *pdpb.RegionHeartbeatResponse) {
 	}
 	s.SubmitAdmin(ref, command, func(_ *raft_cmdpb.AdminResponse, err error) {
 		if err != nil {
-			s.logger.Info("the scheduler's wish was refused", "region", ref.Region, "command", command.CmdType.String(), "err", err)
+			s.logger.Info("scheduler command rejected", "region", ref.Region, "command", command.CmdType.String(), "err", err)
 			s.reportRejection(ref.Region, mark, err)
 			return
 		}
-		s.logger.Info("the scheduler's wish was carried out", "region", ref.Region, "command", command.CmdType.String())
+		s.logger.Info("scheduler command executed", "region", ref.Region, "command", command.CmdType.String())
 	})
 }
 

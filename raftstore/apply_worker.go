@@ -235,7 +235,7 @@ func (w *applyWorker) release(t *apply.Release) error {
 func (w *applyWorker) takeOver(t *apply.TakeOver) error {
 	a := w.appliers[t.Region]
 	if a == nil || a.Awaits() == nil {
-		return errors.Errorf("region %d: it is given a source that it does not wait for", t.Region)
+		return errors.Errorf("region %d: received a merge source that it has not claimed", t.Region)
 	}
 	a.Give(t)
 	waiting := w.parked[t.Region]
@@ -277,7 +277,7 @@ func (w *applyWorker) install(t *apply.Install) error {
 	}
 	arrived := w.store.arrivals.find(t.Region)
 	if arrived == nil || arrived.snapshot.Manifest.Key != t.Snapshot.Manifest.Key {
-		panic(errors.Errorf("region %d: the file of the snapshot to install was given up", t.Region))
+		panic(errors.Errorf("region %d: snapshot file was released before its install", t.Region))
 	}
 	w.parked[t.Region] = nil
 	w.store.snapshots.Install(worker.Installation{

@@ -107,7 +107,7 @@ func (s *Store) forward(t *peer.Tell) {
 	}
 	local, err := recovery.RegionState(s.options.Engine, t.Region)
 	if err != nil {
-		s.logger.Warn("the target of a merge cannot be asked", "region", t.Region, "err", err)
+		s.logger.Warn("cannot read the state of a merge target", "region", t.Region, "err", err)
 		return
 	}
 	origin, ended := apply.TakenOver(local)

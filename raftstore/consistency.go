@@ -111,7 +111,7 @@ func (c *consistencyChecker) onChecked(result peer.Checked) {
 		m.checked.Store(int64(at))
 	}
 	if result.Verdict == peer.NobodyIsRight {
-		c.store.logger.Error("replicas are inconsistent, and no majority holds the same: somebody must decide which of them to remove",
+		c.store.logger.Error("replicas are inconsistent and no majority agrees; decide which replicas to remove",
 			"region", result.Region, "found", result.Found)
 	}
 }
@@ -150,7 +150,7 @@ func (c *consistencyChecker) suspect(id uint64, err error) (damaged bool) {
 	if m == nil || !c.note(id, c.store.now()) {
 		return true
 	}
-	c.store.logger.Error("a replica has a row that cannot be read: its region is checked", "region", id, "err", err)
+	c.store.logger.Error("a replica has a row that cannot be read; requesting a consistency check", "region", id, "err", err)
 	v := m.published.View()
 	switch {
 	case v.Role == raft.Leader:

@@ -206,12 +206,12 @@ func TestContradictionsAreRefused(t *testing.T) {
 		"applied before the log": {func(n *manualNode) {
 			_, applied := state(firstRegion(1), 3, 5)
 			local(n.engine, keys.ApplyStateKey(1), applied)
-		}, "its log begins behind 5"},
+		}, "its log begins after 5"},
 		"another term": {func(n *manualNode) {
 			_, applied := state(firstRegion(1), 6, 9)
 			local(n.engine, keys.ApplyStateKey(1), applied)
 		}, "applied 9/6, but its log has term 6 there"},
-		"half a state":       {func(n *manualNode) { local(n.engine, keys.ApplyStateKey(1), nil) }, "one half of its state"},
+		"half a state":       {func(n *manualNode) { local(n.engine, keys.ApplyStateKey(1), nil) }, "only one of its region state and its apply state"},
 		"unreadable state":   {func(n *manualNode) { local(n.engine, keys.RegionStateKey(1), []byte{9}) }, "version 9"},
 		"unreadable applied": {func(n *manualNode) { local(n.engine, keys.ApplyStateKey(1), []byte{1, 0xff}) }, "region state"},
 		"another region's": {func(n *manualNode) {
@@ -232,19 +232,19 @@ func TestContradictionsAreRefused(t *testing.T) {
 			regionState, applied := state(r, 5, 5)
 			local(n.engine, keys.RegionStateKey(7), regionState)
 			local(n.engine, keys.ApplyStateKey(7), applied)
-		}, "region 7: corrupt: it has no log, and keys of region 1"},
+		}, "region 7: corrupt: it has no log and overlaps region 1"},
 		"a region whose log is gone": {func(n *manualNode) {
 			r := firstRegion(1)
 			r.Id = 7
 			regionState, applied := state(r, 9, 6)
 			local(n.engine, keys.RegionStateKey(7), regionState)
 			local(n.engine, keys.ApplyStateKey(7), applied)
-		}, "region 7: corrupt: the engine has state of it, the log has not"},
+		}, "region 7: corrupt: it has state in the engine, but no log"},
 		"an engine that lost everything behind a cut log": {func(n *manualNode) {
 			local(n.engine, keys.RegionStateKey(1), nil)
 			local(n.engine, keys.ApplyStateKey(1), nil)
 			group(n, func(g *logstore.Group) { g.Compact(1, 6, 6) })
-		}, "its log begins behind 6"},
+		}, "its log begins after 6"},
 		"a log that does not say what it is": {func(n *manualNode) {
 			group(n, func(g *logstore.Group) { g.Begin(8, 9, 6) })
 		}, "region 8: corrupt"},

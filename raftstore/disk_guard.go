@@ -64,7 +64,7 @@ func (g *diskGuard) Step() bool {
 	}
 	free, err := g.store.options.FreeSpace()
 	if err != nil {
-		g.store.logger.Warn("free space is not known", "err", err)
+		g.store.logger.Warn("cannot read the free disk space", "err", err)
 		return true
 	}
 	level, reserve := diskLevel(free, uint64(g.store.config.DiskReserve)), g.store.config.DiskReserve
@@ -75,7 +75,7 @@ func (g *diskGuard) Step() bool {
 	}
 	switch {
 	case level > before:
-		g.store.logger.Error("disk is almost full: writes are refused", "free", free, "reserve", reserve, "critical", level >= diskCritical)
+		g.store.logger.Error("disk is almost full: writes are refused; free some space or add a store", "free", free, "reserve", reserve, "critical", level >= diskCritical)
 	case level < before:
 		g.store.logger.Info("disk has room again", "free", free, "reserve", reserve, "writes", level == diskHasRoom)
 	}

@@ -124,6 +124,6 @@ func (s *Store) yieldWhenStalled() {
 		return
 	}
 	if led := s.beginTransfers(nil); led > 0 {
-		s.logger.Error("the disk of the raft log hangs: leaders are handed on", "took", took, "count", led)
+		s.logger.Error("raft log disk stalled; transferring leaders to other stores; check the disk", "took", took, "count", led)
 	}
 }

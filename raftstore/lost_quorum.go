@@ -77,7 +77,7 @@ func (s *Store) Recover(plan *pdpb.RecoveryPlan) {
 		s.demote(d)
 	}
 	for _, r := range plan.GetCreates() {
-		s.logStep(r.GetId(), "begin empty").Answer(s.createEmpty(r))
+		s.logStep(r.GetId(), "create an empty region").Answer(s.createEmpty(r))
 	}
 }
 
@@ -85,7 +85,7 @@ func (s *Store) Recover(plan *pdpb.RecoveryPlan) {
 func (s *Store) logStep(id uint64, step string) replyFunc {
 	return func(err error) {
 		if err != nil {
-			s.logger.Info("a step of the recovery was refused", "region", id, "step", step, "err", err)
+			s.logger.Info("recovery step rejected", "region", id, "step", step, "err", err)
 			return
 		}
 		s.logger.Warn("recovery after a lost majority", "region", id, "step", step)
@@ -111,7 +111,7 @@ func (s *Store) demote(d *pdpb.DemoteFailedVoters) {
 	if len(changes.Changes) == 0 || region.Joint(now) {
 		return // done, or its leader is about to end the change under way
 	}
-	reply := s.logStep(d.RegionId, "take the votes of lost replicas away")
+	reply := s.logStep(d.RegionId, "demote lost voters")
 	s.SubmitAdmin(region.Ref{Region: d.RegionId, Epoch: region.EpochOf(now)},
 		&raft_cmdpb.AdminRequest{CmdType: raft_cmdpb.AdminCmdType_ChangePeerV2, ChangePeerV2: changes},
 		func(_ *raft_cmdpb.AdminResponse, err error) { reply.Answer(err) })
@@ -134,7 +134,7 @@ func (s *Store) createEmpty(r *metapb.Region) error {
 		return nil // the plan was repeated
 	}
 	if at := slices.IndexFunc(s.index.All(), func(other *metapb.Region) bool { return region.Overlap(r, other) }); at >= 0 {
-		return errors.Errorf("region %d: store %d has a region there", r.Id, s.options.StoreID)
+		return errors.Errorf("region %d: it overlaps a region on store %d", r.Id, s.options.StoreID)
 	}
 	return s.bootstrap(r, true)
 }
@@ -154,7 +154,7 @@ func (s *Store) Discard(ctx context.Context, id uint64) error {
 func (s *Store) SubmitDiscard(id uint64, done func(error)) {
 	logged := replyFunc(func(err error) {
 		if err == nil {
-			s.logger.Warn("a replica that was kept is given up, as an operator wishes", "region", id)
+			s.logger.Warn("kept replica discarded at an operator's request", "region", id)
 		}
 		done(err)
 	})

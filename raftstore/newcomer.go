@@ -79,7 +79,7 @@ func (s *Store) admitNewcomer(m *raft_serverpb.RaftMessage) error {
 	// Check this before reading the engine: the leader retries with every heartbeat.
 	if others := s.index.Overlapping(&metapb.Region{StartKey: m.StartKey, EndKey: m.EndKey}); len(others) > 0 {
 		s.checkStale(others[0])
-		return refuse("region %d has keys of it here", others[0].Id)
+		return refuse("it overlaps region %d on this store", others[0].Id)
 	}
 	local, err := recovery.RegionState(s.options.Engine, m.RegionId)
 	if err != nil {
@@ -87,10 +87,10 @@ func (s *Store) admitNewcomer(m *raft_serverpb.RaftMessage) error {
 	}
 	if local != nil {
 		if local.State != raft_serverpb.PeerState_Tombstone {
-			return refuse("its state is here, and its peer will be")
+			return refuse("the region's state is stored, and its peer is about to be created")
 		}
 		if apply.Forbids(local, m.ToPeer) {
-			return refuse("peer %d, or a later one, was here and is gone", m.ToPeer.Id)
+			return refuse("peer %d, or a later one, was destroyed on this store", m.ToPeer.Id)
 		}
 	}
 	return nil
@@ -114,7 +114,7 @@ func (s *Store) dropNewcomer(e *peer.Unwanted) {
 	m := s.router.find(e.Region)
 	if m != nil && m.published.View().Self.Id == e.Peer && s.replaceNewcomer(e.Region) {
 		s.dropSnapshots(e.Region)
-		s.logger.Info("nobody speaks to a peer without a region: given up", "region", e.Region, "peer", e.Peer)
+		s.logger.Info("uninitialised peer removed; no leader contacts it", "region", e.Region, "peer", e.Peer)
 	}
 }
 

@@ -116,7 +116,7 @@ func (o Options) withDefaults() (Options, error) {
 	case o.Engine == nil, o.Log == nil, o.Transport == nil:
 		return o, errors.Errorf("store %d: engine, log and transport are needed", o.StoreID)
 	case o.Snapshots != nil && o.OpenSnapshot == nil:
-		return o, errors.Errorf("store %d: snapshots need a way to be sent", o.StoreID)
+		return o, errors.Errorf("store %d: Options.Snapshots requires Options.OpenSnapshot", o.StoreID)
 	}
 	if o.Follow.Follower != nil {
 		o.Engine = engine.Follow(o.Engine, o.Follow.CF, o.Follow.Follower)

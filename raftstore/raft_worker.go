@@ -212,9 +212,9 @@ func (w *raftWorker) carryOut(began time.Duration) {
 		s.logger.Debug("raft message refused", "region", r.Region, "err", r.Err)
 	}
 	for _, q := range out.Quarantined {
-		what := "replica out of service: it must be replaced"
+		what := "replica quarantined; the scheduler will replace it"
 		if errors.As(q.Err, new(*raft.Forked)) {
-			what = "replica out of service: it may hold the only copy of committed writes, and is kept until an operator decides (flotilla recover discard)"
+			what = "replica quarantined; it may hold the only copy of committed writes, and is kept until you decide: see \"A replica is kept\" in docs/operating.md"
 		}
 		s.logger.Error(what, "region", q.Region, "err", q.Err)
 		s.metrics.quarantined.Inc()

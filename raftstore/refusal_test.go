@@ -65,7 +65,7 @@ func TestTheSchedulerHearsWhyItsWishIsRefused(t *testing.T) {
 		return &pdpb.RegionHeartbeatResponse{ChangePeer: &pdpb.ChangePeer{ChangeType: kind, Peer: p}}
 	}
 
-	require.Equal(t, &refusal.Refusal{Mark: 7, Why: "it holds no two keys to part", Final: true}, answerTo(marked(7, split())))
+	require.Equal(t, &refusal.Refusal{Mark: 7, Why: "it has too few keys to split", Final: true}, answerTo(marked(7, split())))
 	require.Equal(t, &refusal.Refusal{Mark: 8, Why: "it begins at that key already", Final: true}, answerTo(marked(8, split(""))))
 	require.Equal(t, &refusal.Refusal{Mark: 8, Why: "this is no place for raw keys", Final: true}, answerTo(marked(8, split("k"))))
 	require.Equal(t, &refusal.Refusal{Mark: 8, Why: "busy: not known yet"}, answerTo(marked(8, split("later"))))

@@ -86,7 +86,7 @@ func TestS5ALateWideSnapshotDoesNotCoverANewerRegion(t *testing.T) {
 		require.Equal(t, "new", engineGet(t, fourth.engine, "a"))
 	})
 	require.ErrorAs(t, err, new(*raftstore.SnapshotRefused))
-	require.ErrorContains(t, err, "has keys of it here")
+	require.ErrorContains(t, err, "it overlaps region")
 	_, err = fourth.store.AcceptSnapshot(t.Context(), wide)
 	require.ErrorAs(t, err, new(*raftstore.SnapshotRefused), "and at the offer")
 	m.tick(5)

@@ -47,7 +47,7 @@ func (a *arrivals) reserve(s apply.Snapshot, h *snap.Handle) error {
 	defer a.mu.Unlock()
 	for _, other := range a.byRegion { // including the region's own: a file may arrive twice
 		if region.Overlap(other.snapshot.Region, s.Region) {
-			return &SnapshotRefused{s.Region.Id, fmt.Sprintf("one of region %d with keys of it is being installed", other.snapshot.Region.Id)}
+			return &SnapshotRefused{s.Region.Id, fmt.Sprintf("an overlapping snapshot of region %d is being installed", other.snapshot.Region.Id)}
 		}
 	}
 	if a.byRegion == nil {
@@ -136,7 +136,7 @@ func (a *arrivals) checkOffer(m *raft_serverpb.RaftMessage) (snap.Offer, apply.S
 		return snap.Offer{}, none, a.store.stopping()
 	}
 	if a.store.options.Snapshots == nil {
-		return snap.Offer{}, none, &SnapshotRefused{m.GetRegionId(), "this store takes none"}
+		return snap.Offer{}, none, &SnapshotRefused{m.GetRegionId(), "this store accepts no snapshots"}
 	}
 	decoded, err := admission.CheckSnapshot(a.store.options.StoreID, m)
 	if err == nil {
@@ -156,7 +156,7 @@ func (a *arrivals) checkOffer(m *raft_serverpb.RaftMessage) (snap.Offer, apply.S
 		Start: decoded.Region.StartKey, End: decoded.Region.EndKey,
 		Check: func(h snap.Header) error {
 			if string(h.Descriptor) != string(descriptor) {
-				return &SnapshotRefused{m.RegionId, "the file describes another region than the message"}
+				return &SnapshotRefused{m.RegionId, "file and message describe different regions"}
 			}
 			return nil
 		},
@@ -190,7 +190,7 @@ func (a *arrivals) admit(m *raft_serverpb.RaftMessage, decoded apply.Snapshot) e
 		// A newcomer whose region is already in the index is about to be replaced by a split.
 		if other.Id != m.RegionId || !view.Initialised() {
 			a.store.makeRoom(other, decoded.Region)
-			inTheWay = &SnapshotRefused{m.RegionId, fmt.Sprintf("region %d has keys of it here", other.Id)}
+			inTheWay = &SnapshotRefused{m.RegionId, fmt.Sprintf("it overlaps region %d on this store", other.Id)}
 		}
 	}
 	return inTheWay

@@ -119,7 +119,7 @@ func (sp *splitter) measure(ctx context.Context, c sizeCheck) (scanned uint64) {
 	case result.Cut:
 		sp.splits.Offer(splitTask{region: c.region, keys: m.SplitKeys, shared: true, why: "size", mark: c.mark})
 	case c.policy == worker.SplitInHalf:
-		sp.store.reportRejection(c.region.Id, c.mark, &region.Refused{Region: c.region.Id, Why: "it holds no two keys to part", Final: true})
+		sp.store.reportRejection(c.region.Id, c.mark, &region.Refused{Region: c.region.Id, Why: "it has too few keys to split", Final: true})
 	}
 	return m.Bytes
 }
@@ -169,7 +169,7 @@ func (sp *splitter) split(ctx context.Context, w splitTask) {
 
 // postpone logs and reports a failed split. Its initiator requests it again.
 func (sp *splitter) postpone(w splitTask, err error) {
-	sp.store.logger.Info("split put off", "region", w.region.Id, "why", w.why, "err", err)
+	sp.store.logger.Info("split postponed", "region", w.region.Id, "why", w.why, "err", err)
 	sp.store.reportRejection(w.region.Id, w.mark, err)
 }
 
@@ -177,7 +177,7 @@ func (sp *splitter) postpone(w splitTask, err error) {
 // new ids from the scheduler.
 func (sp *splitter) request(ctx context.Context, r *metapb.Region, keys [][]byte, shared bool) (*raft_cmdpb.AdminRequest, error) {
 	if sp.store.options.Scheduler == nil {
-		return nil, &region.Refused{Region: r.Id, Why: "no scheduler gives ids for new regions", Final: true}
+		return nil, &region.Refused{Region: r.Id, Why: "the store has no scheduler to allocate region ids", Final: true}
 	}
 	if sp.store.options.AdmitSplit != nil {
 		if err := sp.store.options.AdmitSplit(ctx, keys); err != nil {
@@ -186,10 +186,10 @@ func (sp *splitter) request(ctx context.Context, r *metapb.Region, keys [][]byte
 	}
 	ids, err := sp.store.options.Scheduler.AskBatchSplit(ctx, r, uint32(len(keys)))
 	if err != nil {
-		return nil, &region.Busy{Region: r.Id, Reason: "the scheduler gives no ids: " + err.Error(), RetryAfter: retryAfter}
+		return nil, &region.Busy{Region: r.Id, Reason: "cannot get ids from the scheduler: " + err.Error(), RetryAfter: retryAfter}
 	}
 	if len(ids) != len(keys) {
-		return nil, &region.Refused{Region: r.Id, Why: "the scheduler gave another number of ids than was asked for"}
+		return nil, &region.Refused{Region: r.Id, Why: "the scheduler returned the wrong number of ids"}
 	}
 	split := &raft_cmdpb.BatchSplitRequest{RightDerive: true, ShareSourceRegionSize: shared}
 	for i, key := range keys {
@@ -266,7 +266,7 @@ func (sp *splitter) align(key []byte) []byte {
 // middle that a scan finds.
 func (sp *splitter) onCommand(ref region.Ref, command *pdpb.SplitRegion, mark uint64) {
 	if err := sp.beginCommand(ref, command, mark); err != nil {
-		sp.store.logger.Info("the scheduler's wish for a split was refused", "region", ref.Region, "err", err)
+		sp.store.logger.Info("scheduler split command rejected", "region", ref.Region, "err", err)
 		sp.store.reportRejection(ref.Region, mark, err)
 	}
 }
@@ -291,7 +291,7 @@ func (sp *splitter) beginCommand(ref region.Ref, command *pdpb.SplitRegion, mark
 	case len(keys) == 0:
 		return &region.Refused{Region: ref.Region, Why: "it begins at that key already", Final: true}
 	}
-	sp.splits.Offer(splitTask{region: view.Region, keys: keys, why: "the scheduler's wish", mark: mark})
+	sp.splits.Offer(splitTask{region: view.Region, keys: keys, why: "scheduler command", mark: mark})
 	return nil
 }
 

@@ -36,7 +36,7 @@ import (
 func (s *Store) answerFromTombstone(m *raft_serverpb.RaftMessage) {
 	local, err := recovery.RegionState(s.options.Engine, m.RegionId)
 	if err != nil {
-		s.logger.Warn("a peer that was left behind cannot be answered", "region", m.RegionId, "err", err)
+		s.logger.Warn("cannot read a region's state to answer a stale peer", "region", m.RegionId, "err", err)
 		return
 	}
 	if _, ended := apply.TakenOver(local); !ended {
@@ -167,7 +167,7 @@ func (s *Store) findLeader(t *peer.FindLeader) {
 		if r == nil || leader == nil || region.EpochOf(r).ConfVer < region.EpochOf(t.Region).ConfVer || region.PeerByID(r, t.Self.Id) != nil {
 			return // the peer is a member, or the scheduler does not know
 		}
-		s.logger.Info("a replica that hears nobody is no member any more", "region", r.Id, "peer", t.Self.Id, "leader", leader.Id)
+		s.logger.Info("the scheduler no longer lists this replica; asking the leader", "region", r.Id, "peer", t.Self.Id, "leader", leader.Id)
 		s.sendAll([]*raft_serverpb.RaftMessage{{
 			RegionId: r.Id, FromPeer: t.Self, ToPeer: leader, RegionEpoch: t.Region.RegionEpoch,
 			ExtraMsg: &raft_serverpb.ExtraMessage{Type: raft_serverpb.ExtraMessageType_MsgCheckStalePeer},

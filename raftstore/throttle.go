@@ -134,7 +134,7 @@ func (t *throttle) turnAway() {
 func (t *throttle) Step() bool {
 	for _, w := range t.overdue() {
 		t.store.metrics.busy.WithLabelValues("engine").Inc()
-		w.call.Answer(&region.Busy{Region: w.call.member.region, Reason: "the engine takes fewer writes than there are", RetryAfter: time.Second})
+		w.call.Answer(&region.Busy{Region: w.call.member.region, Reason: "the engine cannot keep up with the writes", RetryAfter: time.Second})
 	}
 	due, wait := t.due()
 	for _, w := range due {

@@ -54,9 +54,9 @@ func CheckSnapshot(store uint64, m *raft_serverpb.RaftMessage) (apply.Snapshot, 
 	case decoded.Region.Id != m.RegionId:
 		return apply.Snapshot{}, bad(fmt.Sprintf("the snapshot is of region %d", decoded.Region.Id))
 	case to == nil || to.StoreId != store:
-		return apply.Snapshot{}, bad(fmt.Sprintf("peer %d is no member in the snapshot", m.ToPeer.Id))
+		return apply.Snapshot{}, bad(fmt.Sprintf("peer %d is not a member in the snapshot", m.ToPeer.Id))
 	case !sameMembers(*meta.ConfState, peer.MembersOf(decoded.Region)):
-		return apply.Snapshot{}, bad("the members of the group are not those of the region")
+		return apply.Snapshot{}, bad("the snapshot's Raft members differ from its region's peers")
 	}
 	return decoded, nil
 }

@@ -73,7 +73,7 @@ func Check(in Input, r *Report) {
 func (c *checker) guard(where string, do func()) {
 	defer func() {
 		if p := recover(); p != nil {
-			c.report.Damaged(Finding{Where: where, What: fmt.Sprintf("reading it breaks off: %v", p), Do: doKeep})
+			c.report.Damaged(Finding{Where: where, What: fmt.Sprintf("reading aborted: %v", p), Do: doKeep})
 		}
 	}()
 	do()
@@ -98,10 +98,10 @@ func (c *checker) checkLog() {
 			c.report.Damaged(Finding{Where: where, What: s.Unreadable, Do: doKeep})
 		}
 		for _, g := range s.Damaged {
-			c.report.Damaged(Finding{Where: where, What: fmt.Sprintf("the bytes from %d to %d are damaged, whole groups follow", g.From, g.To), Do: doKeep})
+			c.report.Damaged(Finding{Where: where, What: fmt.Sprintf("the bytes from %d to %d are damaged; intact groups follow", g.From, g.To), Do: doKeep})
 		}
 		if s.Torn {
-			c.report.Note(Finding{Where: where, What: fmt.Sprintf("a torn tail at offset %d: a write that was cut off and never acknowledged; the next start cuts it", s.End)})
+			c.report.Note(Finding{Where: where, What: fmt.Sprintf("a torn tail at offset %d: an interrupted write that was never acknowledged; the next start truncates it", s.End)})
 		}
 	}
 }
@@ -216,7 +216,7 @@ func (c *checker) describeState(f *found, s *state) {
 		f.State = normal
 	case raft_serverpb.PeerState_Merging:
 		f.State = merging
-		c.report.Note(Finding{Region: f.ID, Where: where, What: fmt.Sprintf("it is being merged into region %d; it serves nothing until that has it", s.local.MergeState.GetTarget().GetId())})
+		c.report.Note(Finding{Region: f.ID, Where: where, What: fmt.Sprintf("it is being merged into region %d and serves no requests until the merge ends", s.local.MergeState.GetTarget().GetId())})
 	case raft_serverpb.PeerState_Tombstone:
 		f.State = gone
 		if s.applied != nil {
@@ -266,9 +266,9 @@ func (c *checker) describeLog(f *found, log *logstore.Region) {
 		f.Marks = append(f.Marks, "out of service")
 		do := "the scheduler replaces it once the store runs; flotilla region move-peer does so at once"
 		if log.State(peer.KeepMark) != nil {
-			do = "it may hold the only copy of committed writes, and stays until somebody decides: see \"A replica is kept\" in docs/operating.md"
+			do = "it may hold the only copy of committed writes, and stays until you discard it: see \"A replica is kept\" in docs/operating.md"
 		}
-		c.report.Damaged(Finding{Region: f.ID, Where: fmt.Sprintf("region %d", f.ID), What: "this replica is out of service: " + string(why),
+		c.report.Damaged(Finding{Region: f.ID, Where: fmt.Sprintf("region %d", f.ID), What: "this replica is quarantined: " + string(why),
 			Do: do})
 	}
 	if log.State(peer.OriginMark) != nil {
@@ -294,10 +294,10 @@ func (c *checker) describeIntent(f *found, mark []byte) {
 	f.State, f.covers = installing, union(f.covers, intent.Region)
 	f.setShape(intent.Region)
 	if !slices.Contains(c.Received, intent.Manifest.Key) {
-		c.report.Damaged(Finding{Region: f.ID, Where: where, What: "a snapshot was being installed, and its file is gone: this replica will go out of service", Do: doReplace})
+		c.report.Damaged(Finding{Region: f.ID, Where: where, What: "a snapshot was being installed, and its file is gone: this replica will be quarantined", Do: doReplace})
 		return
 	}
-	c.report.Note(Finding{Region: f.ID, Where: where, What: fmt.Sprintf("a snapshot at index %d was being installed; the next start does it again", intent.Manifest.Index)})
+	c.report.Note(Finding{Region: f.ID, Where: where, What: fmt.Sprintf("a snapshot at index %d was being installed; the next start installs it again", intent.Manifest.Index)})
 }
 
 // union returns a range that covers both regions, which overlap or touch. a may be nil.
@@ -324,7 +324,7 @@ func (c *checker) checkOverlaps() {
 		}
 		if last != nil && region.Overlap(last.covers, f.covers) {
 			c.report.Damaged(Finding{Region: f.ID, Where: fmt.Sprintf("region %d", f.ID),
-				What: fmt.Sprintf("it has keys in common with region %d", last.ID), Do: doKeep})
+				What: fmt.Sprintf("it overlaps region %d", last.ID), Do: doKeep})
 		}
 		last = f
 	}

@@ -111,11 +111,11 @@ func TestFindings(t *testing.T) {
 	}{
 		"applied beyond the log": {func(s *store, _ *fsck.Input) { s.applied(3, 9, 6) }, true, "applied up to 9, but its log ends at 8"},
 		"another history":        {func(s *store, _ *fsck.Input) { s.applied(3, 7, 7) }, true, "applied 7/7, but its log has term 6 there"},
-		"half a state":           {func(s *store, _ *fsck.Input) { s.batch.Delete(engine.Local, keys.ApplyStateKey(3)) }, true, "one half of its state"},
+		"half a state":           {func(s *store, _ *fsck.Input) { s.batch.Delete(engine.Local, keys.ApplyStateKey(3)) }, true, "only one of its region state and its apply state"},
 		"a state that is noise":  {func(s *store, _ *fsck.Input) { s.batch.Put(engine.Local, keys.RegionStateKey(3), []byte{9}) }, true, "version 9 is not known"},
 		"shared keys": {func(s *store, _ *fsck.Input) {
 			s.state(&raft_serverpb.RegionLocalState{Region: region(3, "k", "")})
-		}, true, "keys in common with region 2"},
+		}, true, "overlaps region 2"},
 		"rows of nobody": {func(s *store, _ *fsck.Input) {
 			s.state(&raft_serverpb.RegionLocalState{Region: region(3, "m", "p")})
 		}, true, "1 rows between 1B#"},
@@ -124,7 +124,7 @@ func TestFindings(t *testing.T) {
 			r.Peers = r.Peers[1:]
 			s.state(&raft_serverpb.RegionLocalState{Region: r})
 		}, true, "it has no peer on store 1"},
-		"out of service": {func(s *store, _ *fsck.Input) { s.log.SetState(3, peer.QuarantineMark, []byte("lost 7")) }, true, "out of service: lost 7"},
+		"out of service": {func(s *store, _ *fsck.Input) { s.log.SetState(3, peer.QuarantineMark, []byte("lost 7")) }, true, "quarantined: lost 7"},
 		"merge under way": {func(s *store, _ *fsck.Input) {
 			s.state(&raft_serverpb.RegionLocalState{Region: region(3, "m", ""), State: raft_serverpb.PeerState_Merging,
 				MergeState: &raft_serverpb.MergeState{Target: region(2, "", "m")}})

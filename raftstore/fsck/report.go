@@ -91,9 +91,9 @@ const (
 
 // Advice for Finding.Do.
 const (
-	doReplace = "if the other replicas are well, start a new store in an empty directory and remove this one from the cluster; " +
+	doReplace = "if the other replicas are healthy, start a new store in an empty directory and remove this one from the cluster; " +
 		"if most of them are lost too, see flotilla recover quorum"
-	doKeep = "keep the directory as it is, and look for what the disk did; " + doReplace
+	doKeep = "keep the directory as it is, and check the disk for faults; " + doReplace
 )
 
 // Damaged adds a finding that needs an operator, and marks the store as unhealthy.

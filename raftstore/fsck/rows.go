@@ -42,7 +42,7 @@ func (c *checker) readRows(view engine.Snapshot, f *found) {
 			}
 			if s.ended != nil {
 				c.report.Damaged(Finding{Region: f.ID, Where: where + ", family " + cf.String(),
-					What: fmt.Sprintf("reading ends behind %d rows: %v", s.rows, s.ended), Do: doReplace})
+					What: fmt.Sprintf("the scan failed after %d rows: %v", s.rows, s.ended), Do: doReplace})
 			}
 		})
 	}
@@ -58,7 +58,7 @@ func (c *checker) readStrays(view engine.Snapshot, from, to []byte) {
 			if s := c.read(view, cf, from, to); s.rows > 0 {
 				c.report.Damaged(Finding{Where: "engine, family " + cf.String(),
 					What: fmt.Sprintf("%d rows between %s and %s belong to no region of this store", s.rows, bound(from, "-∞"), bound(to, "+∞")),
-					Do:   "nobody reads them; but a region that comes here would find them. " + doReplace})
+					Do:   "no request reads these rows now, but a region that moves here would see them; " + doReplace})
 			}
 		})
 	}

@@ -124,15 +124,15 @@ func (d *Disk) checkStates(log *logstore.Region, id uint64, local *raft_serverpb
 	case local.Region.Id != id:
 		return &Corrupt{id, fmt.Sprintf("its state is that of region %d", local.Region.Id)}
 	case local.State == raft_serverpb.PeerState_Merging && local.MergeState.GetTarget() == nil:
-		return &Corrupt{id, "it is merging, and does not say into what"}
+		return &Corrupt{id, "it is merging, but its state names no target"}
 	case local.State != raft_serverpb.PeerState_Normal && local.State != raft_serverpb.PeerState_Merging:
-		return &Corrupt{id, fmt.Sprintf("its state %v is not known here", local.State)}
+		return &Corrupt{id, fmt.Sprintf("its state %v is not supported", local.State)}
 	case region.PeerOn(local.Region, d.StoreID) == nil && apply.LeftIn(local, d.StoreID) == nil:
 		return &Corrupt{id, fmt.Sprintf("it has no peer on store %d", d.StoreID)}
 	case applied.AppliedIndex > log.LastIndex():
 		return &Corrupt{id, fmt.Sprintf("applied up to %d, but its log ends at %d", applied.AppliedIndex, log.LastIndex())}
 	case applied.AppliedIndex < log.TruncatedIndex():
-		return &Corrupt{id, fmt.Sprintf("applied up to %d, but its log begins behind %d", applied.AppliedIndex, log.TruncatedIndex())}
+		return &Corrupt{id, fmt.Sprintf("applied up to %d, but its log begins after %d", applied.AppliedIndex, log.TruncatedIndex())}
 	}
 	term, err := log.Term(applied.AppliedIndex)
 	if err != nil {
@@ -170,11 +170,11 @@ func (d *Disk) inspectUnlogged(view engine.Snapshot, others []recovered, gone ma
 			return nil, err
 		}
 		if local.State != raft_serverpb.PeerState_Normal || applied.AppliedIndex != keys.InitialIndex || region.PeerOn(local.Region, d.StoreID) == nil {
-			return nil, &Corrupt{id, "the engine has state of it, the log has not"}
+			return nil, &Corrupt{id, "it has state in the engine, but no log"}
 		}
 		for _, other := range others {
 			if region.Overlap(other.shape(), local.Region) {
-				return nil, &Corrupt{id, fmt.Sprintf("it has no log, and keys of region %d", other.shape().Id)}
+				return nil, &Corrupt{id, fmt.Sprintf("it has no log and overlaps region %d", other.shape().Id)}
 			}
 		}
 		unlogged = append(unlogged, recovered{region: local.Region, applied: applied})
@@ -200,7 +200,7 @@ func (d *Disk) checkResting(found []recovered, gone map[uint64]tombstone) error 
 		}
 	}
 	if rests != 0 {
-		return &Corrupt{rests, "its log waits for a split, and nothing is here that could be split: the engine was emptied"}
+		return &Corrupt{rests, "its log waits for a split that no region here can apply: the engine was emptied"}
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func (d *Disk) inspectInstall(log *logstore.Region, id uint64, mark []byte,
 	case intent.Region.Id != id || region.PeerOn(intent.Region, d.StoreID) == nil:
 		return recovered{}, &Corrupt{id, fmt.Sprintf("the snapshot to install is of region %d, or not for store %d", intent.Region.Id, d.StoreID)}
 	case log.TruncatedIndex() < intent.Manifest.Index:
-		return recovered{}, &Corrupt{id, fmt.Sprintf("its log begins behind %d, before the snapshot at %d", log.TruncatedIndex(), intent.Manifest.Index)}
+		return recovered{}, &Corrupt{id, fmt.Sprintf("its log is truncated at %d, before the snapshot at %d", log.TruncatedIndex(), intent.Manifest.Index)}
 	}
 	r := recovered{intent: &intent}
 	if local != nil {
@@ -109,7 +109,7 @@ func (d *Disk) redoInstall(was *metapb.Region, intent apply.Snapshot) (broken st
 		return "the file of the snapshot that was being installed is gone", nil
 	}
 	defer h.Release()
-	d.Logger.Info("goes on with the install of a snapshot", "region", id, "index", intent.Manifest.Index)
+	d.Logger.Info("resuming snapshot install", "region", id, "index", intent.Manifest.Index)
 	_, err = d.Snapshots.Ingest(context.Background(), h, snap.Install{Engine: d.Engine, Clear: Ranges(was)})
 	if worker.DamagedFile(err) {
 		return err.Error(), nil

@@ -24,7 +24,7 @@ func (d *Disk) quarantineAll(why *OldCopy) error {
 			peer.MarkOldCopy(g, id, why.Error())
 		}
 	}
-	d.Logger.Error("replicas of an older copy neither vote nor acknowledge: the scheduler replaces them where a majority is well; elsewhere see flotilla recover quorum --old-copies", "replicas", len(d.Log.Regions()), "err", why)
+	d.Logger.Error("replicas of an older copy neither vote nor acknowledge; the scheduler replaces them in regions with a healthy majority; for other regions see flotilla recover quorum --old-copies", "replicas", len(d.Log.Regions()), "err", why)
 	if g.Empty() {
 		return nil
 	}

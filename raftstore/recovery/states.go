@@ -139,7 +139,7 @@ func readStates(view engine.Snapshot, id uint64) (*raft_serverpb.RegionLocalStat
 	case local.GetState() == raft_serverpb.PeerState_Tombstone:
 		return nil, nil, nil // of an earlier peer
 	case hasRegion != hasApply:
-		return nil, nil, &Corrupt{id, "the engine holds one half of its state"}
+		return nil, nil, &Corrupt{id, "the engine has only one of its region state and its apply state"}
 	case !hasRegion:
 		return nil, nil, nil
 	}
@@ -155,10 +155,10 @@ func readStates(view engine.Snapshot, id uint64) (*raft_serverpb.RegionLocalStat
 func initialStates(log *logstore.Region, id uint64) (*raft_serverpb.RegionLocalState, *raft_serverpb.RaftApplyState, error) {
 	mark := log.State(descriptorMark)
 	if mark == nil {
-		return nil, nil, &Corrupt{id, "its log does not say what it is"}
+		return nil, nil, &Corrupt{id, "neither the engine nor its log has its descriptor"}
 	}
 	if log.TruncatedIndex() != keys.InitialIndex {
-		return nil, nil, &Corrupt{id, fmt.Sprintf("the engine has nothing of it, and its log begins behind %d", log.TruncatedIndex())}
+		return nil, nil, &Corrupt{id, fmt.Sprintf("it has no state in the engine, and its log begins after %d", log.TruncatedIndex())}
 	}
 	initial, err := apply.DecodeRegionState(mark)
 	if err != nil {

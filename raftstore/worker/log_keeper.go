@@ -64,7 +64,7 @@ func (k *logKeeper) look(ctx context.Context, now time.Duration) {
 	if k.Engine.LastSeq() == k.durable || !wanted && !large {
 		return
 	}
-	k.Logger.Info("flushing the engine, so that the raft log can be cut", "bytes", k.Log.Stats().DiskBytes)
+	k.Logger.Info("flushing the engine, so that the raft log can be compacted", "bytes", k.Log.Stats().DiskBytes)
 	k.movedAt = now
 	if err := k.Engine.Flush(ctx); err != nil && ctx.Err() == nil {
 		k.Fatal(errors.Wrap(err, "flush engine"))

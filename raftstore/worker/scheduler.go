@@ -78,7 +78,7 @@ func NewReporter(s Scheduler, logger *slog.Logger) *loop.Worker[Report] {
 			if err == nil {
 				r.Found(found, leader)
 			} else if ctx.Err() == nil {
-				logger.Warn("the scheduler could not be asked for a region", "region", r.Region, "err", err)
+				logger.Warn("region lookup at the scheduler failed", "region", r.Region, "err", err)
 			}
 		case StoreReport:
 			if err := s.StoreHeartbeat(ctx, r.Stats); err != nil && ctx.Err() == nil {

@@ -148,7 +148,7 @@ func (s *Snapshots) Cancel(c peer.CancelSnapshot) {
 // is damaged, the peer receives InstallFailed.
 func (s *Snapshots) Install(i Installation) {
 	if !s.install.Offer(i) {
-		s.o.Logger.Warn("the install of a snapshot waits for the next start", "region", i.Snapshot.Region.Id)
+		s.o.Logger.Warn("snapshot install postponed until the next start; its queue is full or closed", "region", i.Snapshot.Region.Id)
 	}
 }
 
