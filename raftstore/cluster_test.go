@@ -21,7 +21,7 @@ import (
 	"github.com/flotillakv/flotilla/tests/sim/disk"
 )
 
-// The region of all tests: region 1, peer 100+n on store n.
+// firstRegion returns the region of all tests: region 1, peer 100+n on store n.
 func firstRegion(stores int) *metapb.Region {
 	r := &metapb.Region{Id: 1, RegionEpoch: &metapb.RegionEpoch{ConfVer: 1, Version: 1}}
 	for id := uint64(1); id <= uint64(stores); id++ {
@@ -244,7 +244,7 @@ func (c *cluster) waitLeader() *raftstore.Store {
 	return c.nodes[id].store
 }
 
-// put writes through whoever leads, and tries again while that is nobody.
+// put writes through the leader, and retries while there is none.
 func (c *cluster) put(key, value string) {
 	c.t.Helper()
 	require.NoError(c.t, c.tryPut(c.t.Context(), key, value))
@@ -274,7 +274,7 @@ func (c *cluster) leaderStore() *raftstore.Store {
 	return c.network.stores[id]
 }
 
-// get reads through whoever leads.
+// get reads through the leader.
 func (c *cluster) get(key string) (string, bool) {
 	c.t.Helper()
 	var value []byte

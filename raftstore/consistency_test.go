@@ -26,7 +26,7 @@ func (n *manualNode) spoil(t *testing.T, key, value string) {
 	require.NoError(t, err)
 }
 
-// check has region 1 checked by whoever leads it, and lets that come to an end.
+// check runs a consistency check of region 1 to its end.
 func (m *manual) check() {
 	m.t.Helper()
 	leader := m.leader(1)
@@ -62,8 +62,8 @@ func TestReplicasThatHoldTheSameAreLeftAlone(t *testing.T) {
 	}
 }
 
-// A row that one replica holds differently is found; the replica goes out of service,
-// and is rebuilt from the others.
+// A row that one replica holds differently is found; the replica is quarantined and is
+// rebuilt from the others.
 func TestAReplicaThatDiffersIsReplaced(t *testing.T) {
 	for name, value := range map[string]string{"another value": "w", "a row that is gone": ""} {
 		for _, which := range []uint64{1, 3} { // the leader, and a follower
@@ -108,7 +108,7 @@ func TestAReplicaThatDiffersIsReplaced(t *testing.T) {
 	}
 }
 
-// Two replicas cannot outvote each other: nobody is thrown away, and somebody is told.
+// Two replicas cannot outvote each other: both stay, and the store raises an alarm.
 func TestWithoutAMajorityNobodyIsThrownAway(t *testing.T) {
 	m := newManual(t, 3).boot()
 	m.write(m.nodes[0], "k", "v")
@@ -130,8 +130,8 @@ func TestWithoutAMajorityNobodyIsThrownAway(t *testing.T) {
 	}
 }
 
-// Whenever the power goes during a check, of the store that differs or of the leader,
-// the right replica goes out of service: in this check or in the next one.
+// Whenever the power goes during a check, of the store that differs or of the leader, the
+// right replica is quarantined: in this check or in the next one.
 func TestACheckSurvivesCrashes(t *testing.T) {
 	for _, differs := range []uint64{1, 3} {
 		for _, crashes := range []uint64{1, 2, 3} {
@@ -216,8 +216,7 @@ func TestAClosedRegionIsNotChecked(t *testing.T) {
 	m.requireMerged(source, target)
 }
 
-// What a replica out of service hands to another region takes that one's replica out
-// of service, too.
+// A replica that gets its rows from a quarantined replica is quarantined too.
 func TestDamageIsMergedAndSplitWithItsRegion(t *testing.T) {
 	m := newManual(t, 3).bootPair(1)
 	m.mustWrite(source, "a", "1")
@@ -301,8 +300,8 @@ func (it *unreadableIterator) Value() ([]byte, error) {
 	return it.Iterator.Value()
 }
 
-// A row that cannot be read is never "not found". Whoever meets it is asked to come
-// again, and finds another replica; the store goes on.
+// A row that cannot be read is never "not found". The client is asked to retry, and finds
+// another replica; the store goes on.
 func TestADamagedRowTakesItsReplicaOutOfService(t *testing.T) {
 	for _, which := range []uint64{1, 3} {
 		m := newManual(t, 3)
@@ -328,7 +327,7 @@ func TestADamagedRowTakesItsReplicaOutOfService(t *testing.T) {
 	}
 }
 
-// A replica without others has nobody to tell it what is right.
+// A region's only replica cannot be compared with another.
 func TestADamagedRowWithoutOtherReplicasIsAnAlarm(t *testing.T) {
 	m := newManual(t, 1)
 	n := m.nodes[0]

@@ -69,7 +69,7 @@ func states(t *testing.T, e engine.Engine) (local *raft_serverpb.RegionLocalStat
 	return local, applied
 }
 
-// isDestroyed says whether a store has nothing left of region 1 but its tombstone.
+// isDestroyed reports whether a store has nothing left of region 1 but its tombstone.
 func (n *manualNode) isDestroyed(t *testing.T) bool {
 	local, applied := states(t, n.engine)
 	return len(n.store.Status().Regions) == 0 && len(n.store.Regions()) == 0 && len(n.log.Regions()) == 0 &&
@@ -156,8 +156,7 @@ func TestS16OfTwoTheRemovedOneStaysUntilTheOtherCanGoOnAlone(t *testing.T) {
 	}
 }
 
-// A replica that has applied its own removal before anybody else has still votes for
-// whoever asks: the group may need it.
+// A replica that is the first to apply its own removal still votes: the group may need it.
 func TestS16ARemovedReplicaThatKnowsItStillVotes(t *testing.T) {
 	for seed := range uint64(4) {
 		m := newManual(t, 2).withDirectory().bootOn(2)
@@ -244,8 +243,8 @@ func TestFarewellsThatAreNotMeantAreIgnored(t *testing.T) {
 	require.ErrorAs(t, second.store.HandleRaftMessage(message), new(*region.NotFound))
 }
 
-// A crash between every two steps of a destruction: afterwards the replica is there
-// whole or gone for good, and in the end it is gone.
+// A crash between every two steps of a destruction: afterwards the replica is there whole
+// or destroyed permanently, and in the end it is gone.
 func TestCrashBetweenEveryTwoStepsOfADestruction(t *testing.T) {
 	places := destroyAt(t, nowhere, 0)
 	t.Logf("%d changes of the disk, %d batches", places.changes, places.batches)
@@ -302,8 +301,8 @@ func destroyAt(t *testing.T, at place, seed uint64) (places place) {
 	return places
 }
 
-// A replica may apply its own removal, and stop before it is told to go. It comes
-// back as what it is: nobody's member that waits, and votes for those who ask.
+// A replica may apply its own removal and stop before it is notified. It restarts as a non-
+// member that waits and still votes.
 func TestARemovedReplicaThatWasNotToldSurvivesARestart(t *testing.T) {
 	m := newManual(t, 3).withSnapshots().boot()
 	m.withDirectory()

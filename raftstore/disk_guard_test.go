@@ -89,8 +89,8 @@ func needed(key, value string) *raftstore.Write {
 	return w
 }
 
-// When the disks of a majority are almost full, whoever they belong to, writes are refused,
-// those that others wait for only when the disks are fuller still, and what makes room goes on.
+// When the disks of any majority are almost full, writes are rejected. Needed writes are
+// rejected only when the disks are fuller still, and deletions continue.
 func TestAMajorityOfFullDisks(t *testing.T) {
 	for name, full := range map[string][]uint64{"all": {1, 2, 3}, "the followers'": {2, 3}} {
 		t.Run(name, func(t *testing.T) {

@@ -36,11 +36,11 @@ func (s *Store) BootstrapBeside(r *metapb.Region, campaign bool) error {
 	return s.bootstrap(r, campaign)
 }
 
-// Reserves says whether a snapshot of a region is here that it has not got for good.
+// Reserves reports whether the store holds a region's snapshot that is not durably installed.
 func (s *Store) Reserves(region uint64) bool { return s.arrivals.find(region) != nil }
 
-// Registered is how many peers the raft workers of a manual store hold, those included
-// that nobody can reach any more.
+// Registered returns how many peers the raft workers of a manual store hold, including
+// unreachable ones.
 func (s *Store) Registered() (n int) {
 	for _, w := range s.raftWorkers {
 		n += len(w.members)

@@ -16,8 +16,7 @@ type givenAnswer struct{ err error }
 
 func (a *givenAnswer) Answer(err error) { a.err = err }
 
-// Entries of the round in which the store fails are handed to nobody; who waits
-// for them is told so.
+// Entries of the round in which the store fails are not applied, and their proposals are answered.
 func TestAskersOfAFailedRoundAreAnswered(t *testing.T) {
 	m := newManual(t, 1).boot()
 	n := m.nodes[0]

@@ -171,7 +171,7 @@ func TestReplicaReadsNeverGoBack(t *testing.T) {
 	c.put("n", string(rune(1)))
 	ctx, cancel := context.WithCancel(t.Context())
 	var mu sync.Mutex
-	seen := rune(1) // acknowledged to somebody
+	seen := rune(1) // acknowledged to a client
 	var work sync.WaitGroup
 	work.Go(func() {
 		for n := rune(2); ctx.Err() == nil; n++ {

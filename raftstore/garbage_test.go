@@ -39,8 +39,8 @@ func TestGarbageFromOtherStoresNeverPanics(t *testing.T) {
 	}
 }
 
-// A replica whose log has lost what its leader saw it acknowledge goes out of
-// service: it hears and says nothing more. The store and the region go on.
+// A replica whose log has lost what its leader saw it acknowledge is quarantined: it
+// neither receives nor sends. The store and the region go on.
 func TestALostLogQuarantinesItsReplicaOnly(t *testing.T) {
 	m := newManual(t, 3).boot()
 	leader, n := m.nodes[0], m.nodes[1]

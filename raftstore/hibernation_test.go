@@ -26,7 +26,7 @@ func sleepy(t *testing.T) *manual {
 	return m
 }
 
-// signs counts the messages that are not for a region, and those that are.
+// count counts the messages that are not for a region, and those that are.
 func (m *manual) count(ticks int) (signs, others int) {
 	m.onWire = func(message *raft_serverpb.RaftMessage) {
 		if message.RegionId == 0 {
@@ -179,8 +179,7 @@ func TestARestartedStoreWakesWhatFollowedIt(t *testing.T) {
 	}
 }
 
-// Somebody who is no longer what he was when the group fell asleep does not count:
-// the answers of a store that has given the leader up, and trusts it anew, carry no
+// A store that has stopped trusting the leader, and trusts it again, does not extend a
 // lease that began before.
 func TestAnotherTrustIsAnotherLease(t *testing.T) {
 	m := sleepy(t)
@@ -210,9 +209,9 @@ func TestAnotherTrustIsAnotherLease(t *testing.T) {
 // R16: no leader, asleep or not, answers by lease when another has been elected,
 // whatever the network does and however the clocks differ within the drift.
 //
-// Method: a region that falls asleep as soon as it can; now and then a link loses the
-// signs of life or the messages of the region, or holds them back, in one direction;
-// clocks tick unevenly; at every step every leader is asked for a read.
+// Method: a region that falls asleep as soon as it can; now and then a link loses the pings
+// or the messages of the region, or holds them back, in one direction; clocks tick
+// unevenly; at every step every leader is asked for a read.
 func TestNoLeaseBesideANewerLeader(t *testing.T) {
 	first, last := uint64(1), 4**seedsFlag
 	if *seedFlag != 0 {

@@ -103,7 +103,7 @@ func TestAReplicaThatAloneHasACommittedWriteIsKept(t *testing.T) {
 	m.tick(100)
 	kept("after a restart")
 
-	// Until somebody decides.
+	// Until an operator decides.
 	discard := func(id uint64) (err error) {
 		third.store.SubmitDiscard(id, func(e error) { err = e })
 		m.run()

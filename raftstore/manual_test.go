@@ -32,7 +32,7 @@ type manual struct {
 	wire   []*raft_serverpb.RaftMessage
 	ids    *idSource // nil: no scheduler
 
-	cut       map[uint64]bool                       // stores that nobody reaches
+	cut       map[uint64]bool                       // unreachable stores
 	lost      func(*raft_serverpb.RaftMessage) bool // messages that do not arrive; nil: all do
 	engines   memdb.Options                         // of remake
 	snapshots bool
@@ -567,7 +567,7 @@ func TestCloseAnswersEverybody(t *testing.T) {
 	m = newManual(t, 3).boot()
 	n = m.nodes[0]
 	placed := n.submit(put("a", "1"))
-	n.store.Step() // proposed; nobody has answered
+	n.store.Step() // proposed; no follower has answered
 	require.False(t, placed.given)
 	require.NoError(t, n.store.Close(t.Context()))
 	require.ErrorAs(t, placed.err, new(*region.Undetermined))

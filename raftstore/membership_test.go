@@ -151,7 +151,7 @@ const (
 	removePeer = eraftpb.ConfChangeType_RemoveNode
 )
 
-// change has a member changed, for good.
+// change completes a membership change.
 func (m *manual) change(leader *manualNode, kind eraftpb.ConfChangeType, id, store uint64) {
 	m.t.Helper()
 	a := leader.admin(changePeer(kind, id, store))
@@ -220,7 +220,7 @@ func TestAReplicaIsReplacedJointly(t *testing.T) {
 	require.EqualValues(t, 7, fourth.region().RegionEpoch.ConfVer)
 }
 
-// When nobody stays, the leader hands on before its own vote ends, without being told.
+// When no voter stays, the leader starts a transfer by itself before it loses its vote.
 func TestAllVotersAreExchangedAtOnce(t *testing.T) {
 	for _, voters := range []uint64{1, 3} {
 		m := newManual(t, 2*int(voters)).withSnapshots().bootOn(int(voters))
@@ -273,7 +273,7 @@ func TestANewReplicaSurvivesACrash(t *testing.T) {
 	require.Equal(t, "w", engineGet(t, fourth.engine, "k"))
 }
 
-// S12: whoever waits for a region that nobody gives it is forgotten.
+// S12: a newcomer that never receives its region is removed.
 func TestS12ANewcomerThatNobodyWantsIsForgotten(t *testing.T) {
 	m := newManual(t, 4).bootOn(3) // without snapshots, it never learns what the region is
 	first, fourth := m.nodes[0], m.nodes[3]
@@ -293,7 +293,7 @@ func TestS12ANewcomerThatNobodyWantsIsForgotten(t *testing.T) {
 	require.Empty(t, fourth.store.Status().Regions)
 }
 
-// Stores that leave together are nobody's heirs.
+// Stores that leave together do not transfer leaders to each other.
 func TestLeadersAreNotHandedToStoresThatLeave(t *testing.T) {
 	m := newManual(t, 3).boot()
 	m.tick(3)
@@ -306,7 +306,7 @@ func TestLeadersAreNotHandedToStoresThatLeave(t *testing.T) {
 	require.True(t, m.nodes[2].status().Leads)
 }
 
-// A store that stops hands all it leads to whoever has most of the log, and lives.
+// A store that stops transfers each leader to the live voter with the longest log.
 func TestAStoreHandsItsLeadersOn(t *testing.T) {
 	m := newManual(t, 3).boot()
 	m.tick(3)
@@ -344,8 +344,8 @@ func founding(id uint64, from, to *metapb.Peer, start, end string) *raft_serverp
 	}
 }
 
-// S2: a peer is made by a message and by a split. There is one in the end, the
-// split's, whoever came first.
+// S2: a peer is made by a message and by a split. There is one in the end, the split's,
+// whichever came first.
 func TestS2APeerOfASplitTakesANewcomersPlace(t *testing.T) {
 	for _, late := range []bool{false, true} {
 		m := newManual(t, 3).withSnapshots().start()
@@ -392,8 +392,7 @@ func TestS2APeerOfASplitTakesANewcomersPlace(t *testing.T) {
 	}
 }
 
-// A newcomer is made for nobody who was here, for no range that others have, and not
-// without end.
+// A store creates no newcomer for a destroyed peer, for an occupied range, or beyond its limit.
 func TestNewcomersAreAdmittedWithCare(t *testing.T) {
 	m := newManual(t, 2)
 	n := m.nodes[0]

@@ -115,7 +115,7 @@ func tellMerge(t *testing.T, crashing uint64, at place, seed uint64, lagging boo
 		if m.merged(source)() {
 			return true
 		}
-		// The wish may have been lost with its leader.
+		// The command may have been lost with its leader.
 		if l := m.leader(source); l != nil && l.regionOf(source) != nil && l.statusOf(source).MergesInto == 0 {
 			l.adminFor(l.refOf(source), mergeInto(l.regionOf(target)))
 		}

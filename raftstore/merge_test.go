@@ -70,7 +70,7 @@ func (n *manualNode) statusOf(id uint64) *raftstore.RegionStatus {
 	return nil
 }
 
-// leader is the one with the highest term who thinks so.
+// leader returns the node that claims leadership in the highest term.
 func (m *manual) leader(id uint64) (leader *manualNode) {
 	term := uint64(0)
 	for _, n := range m.nodes {
@@ -81,7 +81,7 @@ func (m *manual) leader(id uint64) (leader *manualNode) {
 	return leader
 }
 
-// region is a node's descriptor of a region; nil when it has none.
+// regionOf returns a node's descriptor of a region; nil when it has none.
 func (n *manualNode) regionOf(id uint64) *metapb.Region {
 	for _, r := range n.store.Regions() {
 		if r.Id == id {
@@ -159,7 +159,7 @@ func (m *manual) begin(from, into uint64) {
 	})
 }
 
-// settled says that every running node has the one region and nothing of the other.
+// requireMerged asserts that every running node has the one region and nothing of the other.
 func (m *manual) requireMerged(from, into uint64) {
 	m.t.Helper()
 	for _, n := range m.nodes {
@@ -227,7 +227,7 @@ func TestRegionsMerge(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "2", value)
 
-		// Who still asks for what was is sent on.
+		// A request for an old region is redirected.
 		_, err = m.read(m.nodes[0], before, "a")
 		require.ErrorAs(t, err, new(*region.NotFound))
 		_, err = m.read(n, region.Ref{Region: target, Epoch: region.Epoch{ConfVer: 1, Version: 1}}, "z")
@@ -246,7 +246,7 @@ func TestASourceServesNothingOnceItIsClosed(t *testing.T) {
 	require.Positive(t, n.store.Status().Counters.LeaseReads)
 
 	a := m.merge(source, target)
-	n.store.Step() // proposed, and sent to nobody yet
+	n.store.Step() // proposed, but not sent yet
 	require.False(t, a.given)
 	refused := []error{}
 	n.store.SubmitRead(ref, raftstore.Read{}, func(view *raftstore.Snapshot, err error) { refused = append(refused, err) })
@@ -261,8 +261,8 @@ func TestASourceServesNothingOnceItIsClosed(t *testing.T) {
 	require.Equal(t, "1", engineGet(t, n.engine, "a"))
 }
 
-// Reads at a source's replicas never miss what the target has taken: S11 again,
-// with a leader that does not hear that it is closed for good.
+// Reads at a source's replicas never miss what the target has taken: S11 again, with a
+// leader that does not hear that it is closed permanently.
 func TestNoReadAtTheSourceMissesAWriteOfTheTarget(t *testing.T) {
 	m := newManual(t, 3).bootPair(2)
 	n := m.nodes[0]
@@ -462,7 +462,7 @@ func TestMergeGoesOnThroughLeaderChanges(t *testing.T) {
 				m.crash(n, rng.Uint64())
 			case 1:
 				m.cut[n.id] = true
-				m.tick(60) // somebody else leads
+				m.tick(60) // another replica leads
 				delete(m.cut, n.id)
 			case 2:
 				m.tick(1)
@@ -628,7 +628,7 @@ func (c *churn) regions() (found []*metapb.Region) {
 
 func (c *churn) key() string { return fmt.Sprintf("%c%02d", 'a'+rune(c.rng.IntN(26)), c.rng.IntN(20)) }
 
-// scribble sends writes to whoever leads; some are answered much later.
+// scribble sends writes to the current leader; some are answered much later.
 func (c *churn) scribble() {
 	for _, n := range c.nodes {
 		for range 3 {
@@ -736,9 +736,9 @@ func (c *churn) rest() {
 	c.close()
 }
 
-// A source whose last shape some replica may not know is not merged. The one that is
-// cut off here has not seen the split that made the target: nobody could tell it any
-// more, the target's replica on its store would never be made, and without it the
+// A source whose last shape some replica may not know is not merged. The one that is cut
+// off here has not seen the split that made the target: no leader could send it the split
+// any more, the target's replica on its store would never be made, and without it the
 // source's would wait for ever. Found with real processes.
 func TestASourceThatNotAllHaveSeenChangeIsNotMerged(t *testing.T) {
 	for seed := uint64(1); seed <= 6; seed++ {

@@ -13,7 +13,7 @@ import (
 )
 
 // Replicas of an older copy neither vote nor acknowledge, also after another restart, and
-// with all the others gone: not until somebody accepts what they have forgotten.
+// with all the others gone: not until an operator accepts the loss.
 func TestAnOlderCopyIsMuted(t *testing.T) {
 	m := newManual(t, 3).boot()
 	first, second, third := m.nodes[0], m.nodes[1], m.nodes[2]

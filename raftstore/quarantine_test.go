@@ -92,8 +92,7 @@ func TestAReplicaThatMissedTheFarewellGoes(t *testing.T) {
 	}
 }
 
-// A split that a crash has undone is done again by a replica that is out of service
-// too: the regions it has made are well.
+// A quarantined replica also repeats a split that a crash has undone, and the new regions are healthy.
 func TestARegionSplitOffAReplicaOutOfServiceSurvivesACrash(t *testing.T) {
 	for _, sick := range []bool{false, true} {
 		m := newSplitting(t, 3).withSnapshots().boot()
@@ -188,9 +187,9 @@ func TestAReplicaThatCannotBeInstalledIsReplaced(t *testing.T) {
 	}
 }
 
-// One replica of a region that merges is out of service. If it still has all that was
-// committed, its rows are right and go with the merge. If not, the target's replica
-// there goes out of service too; both go, and a successor comes.
+// One replica of a merge's source is quarantined. If it has all committed entries, its rows
+// are correct and are merged. Otherwise the target's replica there is quarantined too, and
+// both are replaced.
 func TestAMergeMeetsASourceOutOfService(t *testing.T) {
 	for _, lost := range []bool{false, true} {
 		t.Run(fmt.Sprintf("its log has lost entries: %v", lost), func(t *testing.T) {

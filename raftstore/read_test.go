@@ -61,7 +61,7 @@ func TestFreshIsCalledBetweenFreshnessAndView(t *testing.T) {
 	}
 }
 
-// A replica that was given an index asks nobody, and answers as soon as it has applied it.
+// A replica that was given an index does not ask the leader, and answers as soon as it has applied it.
 func TestAReplicaWaitsForTheIndexOfItsRead(t *testing.T) {
 	m := newManual(t, 3).boot()
 	m.tick(2)
@@ -92,7 +92,7 @@ func TestAReplicaWaitsForTheIndexOfItsRead(t *testing.T) {
 	require.EqualValues(t, 2, follower.store.Status().Counters.ReplicaReads)
 }
 
-// Whoever reads when a write is answered finds it applied, and need not go through the peer.
+// A read that follows a write's answer finds the write applied, and need not go through the peer.
 func TestAnAcknowledgedWriteIsReadByLease(t *testing.T) {
 	m := newManual(t, 3).boot()
 	m.tick(2)
@@ -110,7 +110,7 @@ func TestAnAcknowledgedWriteIsReadByLease(t *testing.T) {
 	require.True(t, read)
 }
 
-// TestLeadershipIsTold follows a leader that hands on, and takes over again.
+// TestLeadershipIsTold follows a leader that transfers its leadership and regains it.
 func TestLeadershipIsTold(t *testing.T) {
 	m := newManual(t, 3).start()
 	var told []uint64
@@ -165,7 +165,7 @@ func TestRowsAreFollowedBeforeTheyCountAsApplied(t *testing.T) {
 	require.Equal(t, []string{"1 followed at 0", "answered at 1"}, steps)
 }
 
-// A region that became part of another one is led by nobody, though no election said so.
+// The source of a merge loses its leader without an election.
 func TestAMergedRegionIsLedNoMore(t *testing.T) {
 	m := newManual(t, 3).bootPair(1)
 	told := map[uint64][]uint64{}

@@ -15,9 +15,8 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// What a leader does not do for the scheduler is in its next report, with the reason:
-// at once, though the region sleeps. A wish for an older shape and one without a mark
-// are passed over in silence.
+// A leader reports a rejected scheduler command and the reason at once, even if the region
+// hibernates. It does not report a command for an older epoch or without a mark.
 func TestTheSchedulerHearsWhyItsWishIsRefused(t *testing.T) {
 	m := newSplitting(t, 3)
 	m.adjust = func(o *raftstore.Options) {

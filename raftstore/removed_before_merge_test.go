@@ -11,9 +11,8 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// A replica that was removed and not told, and whose region has become a part of
-// another since, has no leader to ask: those who took part in the merge tell it. Until
-// then it would keep what has its keys now from coming to its store.
+// A replica that missed its removal has no leader to ask once its region is merged, so the
+// stores that applied the merge notify it. Until then it keeps the target off its store.
 func TestAReplicaThatWasRemovedBeforeAMergeGoes(t *testing.T) {
 	m := newManual(t, 3)
 	m.config.StalePeerAfter = 50 * m.config.TickInterval
@@ -52,7 +51,7 @@ func TestAReplicaThatWasRemovedBeforeAMergeMakesRoom(t *testing.T) {
 		require.NoError(t, a.err)
 	}
 	old := region.PeerOn(first.regionOf(source), 3)
-	change(source, changePeers(changePeer(addLearner, old.Id, 3).ChangePeer)) // who has no vote does not stand for election
+	change(source, changePeers(changePeer(addLearner, old.Id, 3).ChangePeer)) // a learner starts no election
 	m.await("its demotion", func() bool { return region.PeerOn(third.regionOf(source), 3).Role == metapb.PeerRole_Learner })
 	m.lost = func(r *raft_serverpb.RaftMessage) bool { return r.RegionId == source && r.ToPeer.StoreId == 3 }
 	change(source, changePeer(removePeer, old.Id, 3))

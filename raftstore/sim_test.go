@@ -226,8 +226,8 @@ func (s *sim) step() {
 	}
 }
 
-// laziness is how often nothing is done, per mille, when there is to be little to
-// do: more than nothing while somebody may believe to lead who does not.
+// laziness is how often nothing is done, per mille, when there is to be little to do: above
+// zero while a deposed leader may believe that it leads.
 func (s *sim) laziness() int {
 	for _, n := range s.nodes {
 		if n.cut || s.now.Before(n.stalled) {
@@ -475,7 +475,7 @@ func (s *sim) statuses() (all []raftstore.RegionStatus) {
 	return all
 }
 
-// calm: one leader, and everybody has applied the whole log of its term.
+// calm reports whether there is one leader, and all replicas have applied the whole log of its term.
 func (s *sim) calm() bool {
 	all := s.statuses()
 	leaders := 0

@@ -98,8 +98,8 @@ func TestS5ALateWideSnapshotDoesNotCoverANewerRegion(t *testing.T) {
 	require.Equal(t, dumpRegion(t, first.engine), dumpRegion(t, fourth.engine))
 }
 
-// S6: a snapshot that jumps over a split leaves nothing of what the region has lost,
-// as long as nobody else has it.
+// S6: a snapshot that jumps over a split leaves nothing of what the region has lost, as
+// long as no other region has it.
 func TestS6ANarrowerSnapshotLeavesNoRows(t *testing.T) {
 	m := newSplitting(t, 3).withSnapshots().boot()
 	third := m.nodes[2]
@@ -150,8 +150,8 @@ func TestS16ASnapshotThatComesTwiceIsInstalledOnce(t *testing.T) {
 	require.Equal(t, dumpRegion(t, m.nodes[0].engine), dumpRegion(t, third.engine))
 }
 
-// A snapshot arrives, and neither its sender nor the leader hears of that. Nobody writes any
-// more, so the next one is the same and is refused; the leader learns all the same.
+// A snapshot arrives, and neither its sender nor the leader hears of that. No client writes
+// any more, so the next one is the same and is refused; the leader learns all the same.
 func TestALeaderThatMissedTheEndOfASnapshotLearnsOfIt(t *testing.T) {
 	m := newManual(t, 3).withSnapshots().boot()
 	m.missMuch(64, 300)
@@ -177,7 +177,7 @@ func TestS7ASnapshotHoldsWhatIsStaged(t *testing.T) {
 	leader.lags = true
 	m.cut[3] = false
 	var asked []*answer
-	for i := range 20 { // the wish for a view ends up among them
+	for i := range 20 { // the request for a view ends up among them
 		asked = append(asked, leader.submit(put(fmt.Sprintf("staged%02d", i), "v")))
 		m.tick(1)
 	}
@@ -214,8 +214,8 @@ func TestS8AnOldSnapshotIsRefused(t *testing.T) {
 	require.Equal(t, dumpRegion(t, m.nodes[0].engine), dumpRegion(t, m.nodes[2].engine))
 }
 
-// S9: whoever learns a configuration from a snapshot is in the same one as those who
-// have applied the entries, at once and after a restart.
+// S9: a replica gets the same configuration from a snapshot as from the entries, at once
+// and after a restart.
 func TestS9TheConfigurationOfASnapshotIsThatOfTheEntries(t *testing.T) {
 	m := newManual(t, 4).withSnapshots().bootOn(3)
 	first, third := m.nodes[0], m.nodes[2]
@@ -240,8 +240,8 @@ func TestS9TheConfigurationOfASnapshotIsThatOfTheEntries(t *testing.T) {
 	}
 }
 
-// While the rows of a region are replaced its further entries wait, nobody reads
-// them, and the store's other regions go on.
+// While the rows of a region are replaced its further entries wait, no request reads the
+// rows, and the store's other regions go on.
 func TestTheEntriesOfARegionWaitForItsInstall(t *testing.T) {
 	m := newSplitting(t, 3).withSnapshots().boot()
 	m.split(m.nodes[0], m.nodes[0].store.Regions()[0], "a")
@@ -292,8 +292,8 @@ func TestABrokenStreamIsResumed(t *testing.T) {
 	require.Less(t, chunks, 40, "20 KiB in chunks of 1000 bytes, and a few more")
 }
 
-// A replica whose received file is damaged before it is installed is out of service,
-// and the rest of the store is not; also when that is found after a restart.
+// A replica whose received file is damaged before it is installed is quarantined, and the
+// rest of the store is not; also when that is found after a restart.
 func TestADamagedFilePutsTheReplicaOutOfService(t *testing.T) {
 	for name, restarted := range map[string]bool{"at once": false, "after a restart": true} {
 		t.Run(name, func(t *testing.T) {

@@ -24,7 +24,7 @@ import (
 	"github.com/flotillakv/flotilla/snap"
 )
 
-// stillWorld is the world of a manual store's snapshots: nobody waits in it.
+// stillWorld is the world of a manual store's snapshots: no call waits in it.
 type stillWorld struct{ m *manual }
 
 func (w stillWorld) Now() time.Time                                   { return w.m.now }

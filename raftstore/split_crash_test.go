@@ -132,8 +132,8 @@ func (m *manual) tellSteps(n *manualNode) (acknowledged int) {
 	return acknowledged
 }
 
-// A region whose peer could not be created before the crash begins its log anew:
-// with the vote that a peer of it may have left, when there is one.
+// A region whose peer could not be created before the crash begins its log again: with the
+// vote that a peer of it may have left, when there is one.
 func TestALogThatASplitLeftOutBegins(t *testing.T) {
 	for name, vote := range map[string]bool{"nothing": false, "a vote": true} {
 		t.Run(name, func(t *testing.T) {
@@ -204,8 +204,8 @@ func TestPromisesOfANewRegionOutliveTheEngine(t *testing.T) {
 	require.Equal(t, "v", engineGet(t, n.engine, "a"))
 }
 
-// S6: the new region has come and gone before this replica of the old one applies
-// the split. Its rows are nobody's here, and go; its end stays recorded.
+// S6: the new region has come and gone before this replica of the old one applies the
+// split. Its rows belong to no replica here and are deleted; its tombstone stays.
 func TestS6ASplitThatComesAfterTheEndOfItsRegion(t *testing.T) {
 	m := newSplitting(t, 3).boot()
 	slow := m.nodes[2]

@@ -38,7 +38,7 @@ func TestS6ASnapshotWaitsForASplitThatACrashHasUndone(t *testing.T) {
 	log, _ := m.nodes[0].log.Region(1)
 	require.Greater(t, log.FirstIndex(), uint64(20), "the log that store 3 misses is gone")
 
-	m.restart(m.nodes[0], false) // who leads next does not know what store 3 had
+	m.restart(m.nodes[0], false) // the next leader does not know what store 3 had
 	m.tick(60)
 	require.NoError(t, m.open(lost))
 	m.run()

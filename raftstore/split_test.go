@@ -125,7 +125,7 @@ func (m *manual) putTo(key, value string) *answer {
 	return a
 }
 
-// leads says whether a store leads the region of a key.
+// leads reports whether a store leads the region of a key.
 func (n *manualNode) leads(key string) bool {
 	r := n.store.RegionFor([]byte(key))
 	return slices.ContainsFunc(n.store.Status().Regions, func(s raftstore.RegionStatus) bool {
@@ -576,8 +576,8 @@ func TestNoSplitBeginsInAJointConfiguration(t *testing.T) {
 	require.Equal(t, answer{given: true}, *a)
 }
 
-// A region that is too large is split in the end, also when nobody gave ids at first
-// and nothing more is written to it.
+// A region that is too large is split in the end, also when the scheduler gave no ids at
+// first and nothing more is written to it.
 func TestASplitThatWasRefusedComesAgain(t *testing.T) {
 	m := newSplitting(t, 1)
 	m.config.RegionSplitBytes, m.config.RegionMaxBytes = 10_000, 15_000
@@ -645,9 +645,9 @@ func TestAStoreReportsWhenAsked(t *testing.T) {
 	require.Equal(t, uint32(1), m.ids.stores[0].RegionCount)
 }
 
-// Between the change of the table of regions and the creation of a new peer, whose
-// log is being written, its region is one without a leader, not one that is unknown:
-// a client comes again at once, and asks nobody else.
+// Between the change of the table of regions and the creation of a new peer, whose log is
+// being written, its region is one without a leader, not one that is unknown: a client
+// retries at once, without a lookup.
 func TestARegionIsKnownBeforeItsPeer(t *testing.T) {
 	m := newSplitting(t, 1).boot()
 	n := m.nodes[0]

@@ -14,7 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/tests/sim/disk"
 )
 
-// A leader whose disk hangs gives no error, and can write nothing: somebody else leads soon.
+// A leader whose disk hangs gives no error, and can write nothing: another replica leads soon.
 func TestALeaderWhoseDiskHangsGivesWay(t *testing.T) {
 	c := newCluster(t, 3).start().bootstrap()
 	c.put("k", "v")

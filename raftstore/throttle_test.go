@@ -212,7 +212,7 @@ func TestManyWriteAtOnceWhileTheEngineHasDebt(t *testing.T) {
 	writers.Wait()
 }
 
-// Whoever waits for a leader that is none any more is soon told who leads.
+// A write that waits at a deposed leader is soon redirected to the new one.
 func TestWritesThatAreHeldBackInVainAreRefused(t *testing.T) {
 	m, e := bootIndebted(t)
 	e.debt = 1

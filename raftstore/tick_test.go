@@ -46,7 +46,7 @@ func TestATickBeforeAHeartbeatDoesNotCountAfterIt(t *testing.T) {
 	require.Equal(t, m.config.ElectionTicks, ticks)
 }
 
-// canvasses says whether somebody asks for votes.
+// canvasses reports whether any replica requests votes.
 func canvasses(wire []*raft_serverpb.RaftMessage) bool {
 	return slices.ContainsFunc(wire, func(m *raft_serverpb.RaftMessage) bool {
 		return m.Message.MsgType == eraftpb.MessageType_MsgRequestPreVote

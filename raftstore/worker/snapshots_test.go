@@ -18,8 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/tests/sim/disk"
 )
 
-// A snapshot that nobody wants any more is not sent, also when it still waits; the
-// newer one for the same store is.
+// A cancelled snapshot is not sent, also when it still waits; the newer one for the same store is.
 func TestOnlyTheSnapshotThatIsNotWantedIsCancelled(t *testing.T) {
 	m, err := snap.Open(snap.Options{FS: disk.New(1), Dir: "snap", StoreID: 1, Env: env.Real(), Ranges: apply.Ranges})
 	require.NoError(t, err)
