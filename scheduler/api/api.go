@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/health"
@@ -85,7 +86,7 @@ func New(o Options) http.Handler {
 func (h *handler) changing(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if h.TLS != nil && !h.TLS.HTTPAllowed(r, security.Admin) {
-			reply(w, http.StatusForbidden, map[string]string{"error": "only for administrators"})
+			reply(w, http.StatusForbidden, admin.Error{Message: "only for administrators"})
 			return
 		}
 		next(w, r)
@@ -139,5 +140,5 @@ func reply(w http.ResponseWriter, code int, v any) {
 }
 
 func refuse(w http.ResponseWriter, err error) {
-	reply(w, http.StatusServiceUnavailable, map[string]string{"error": err.Error()})
+	reply(w, http.StatusServiceUnavailable, admin.Error{Message: err.Error()})
 }

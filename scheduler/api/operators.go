@@ -1,16 +1,17 @@
 package api
 
 import (
+	"context"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/operator"
@@ -21,32 +22,13 @@ import (
 // maxBodyBytes limits a request.
 const maxBodyBytes = 1 << 20
 
-type operatorJSON struct {
-	RegionID  uint64     `json:"region_id"`
-	WithID    uint64     `json:"with_region_id,omitempty"` // the target of a merge
-	Name      string     `json:"name"`
-	Origin    string     `json:"origin"`
-	Status    string     `json:"status"`
-	Steps     []stepJSON `json:"steps"`
-	Began     time.Time  `json:"began"`
-	Ended     *time.Time `json:"ended,omitempty"`
-	EndReason string     `json:"end_reason,omitempty"`
-	Hitch     string     `json:"hitch,omitempty"` // why the next step is refused for the moment
-	Then      string     `json:"then,omitempty"`  // what becomes of the region afterwards
-}
-
-type stepJSON struct {
-	Step string `json:"step"`
-	Done bool   `json:"done"`
-}
-
-func showOperator(r operator.Record) *operatorJSON {
-	x := &operatorJSON{
+func showOperator(r operator.Record) *admin.Operator {
+	x := &admin.Operator{
 		RegionID: r.Region, WithID: r.Also, Name: r.Name, Origin: r.Origin.String(), Status: r.Status.String(),
-		Steps: []stepJSON{}, Began: r.Began.UTC(), EndReason: r.End, Hitch: r.Hitch, Then: r.Then,
+		Steps: []admin.Step{}, Began: r.Began.UTC(), EndReason: r.End, Hitch: r.Hitch, Then: r.Then,
 	}
 	for i, s := range r.Steps {
-		x.Steps = append(x.Steps, stepJSON{Step: s, Done: i < r.At})
+		x.Steps = append(x.Steps, admin.Step{Step: s, Done: i < r.At})
 	}
 	if !r.Ended.IsZero() {
 		ended := r.Ended.UTC()
@@ -55,8 +37,8 @@ func showOperator(r operator.Record) *operatorJSON {
 	return x
 }
 
-func showOperators(list []operator.Record) []*operatorJSON {
-	shown := []*operatorJSON{}
+func showOperators(list []operator.Record) []*admin.Operator {
+	shown := []*admin.Operator{}
 	for _, r := range list {
 		shown = append(shown, showOperator(r))
 	}
@@ -100,30 +82,16 @@ func (h *handler) cancelOperator(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// wanted is what somebody asks for, with PD's names.
-type wanted struct {
-	Name     string   `json:"name"`
-	Region   uint64   `json:"region_id"`
-	Store    uint64   `json:"store_id"`
-	ToStore  uint64   `json:"to_store_id"`
-	From     uint64   `json:"from_store_id"`
-	ToStores []uint64 `json:"to_store_ids"`
-	Source   uint64   `json:"source_region_id"`
-	Target   uint64   `json:"target_region_id"`
-	Policy   string   `json:"policy"` // scan, approximate, usekey
-	Keys     []string `json:"keys"`   // in hexadecimal
-}
-
 // addOperator makes the operator that somebody asks for.
 func (h *handler) addOperator(w http.ResponseWriter, r *http.Request) {
 	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) {
 		d := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBodyBytes))
 		d.DisallowUnknownFields()
-		var want wanted
-		if err := d.Decode(&want); err != nil {
+		var req admin.OperatorRequest
+		if err := d.Decode(&req); err != nil {
 			return nil, badRequest("the body is not an operator: %v", err)
 		}
-		made, err := want.ask(c, r)
+		made, err := startOperator(r.Context(), c, &req)
 		if err != nil {
 			return nil, err
 		}
@@ -134,53 +102,52 @@ func (h *handler) addOperator(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-func (want *wanted) ask(c *coordinator.Coordinator, r *http.Request) (operator.Record, error) {
-	ctx := r.Context()
-	switch want.Name {
+func startOperator(ctx context.Context, c *coordinator.Coordinator, req *admin.OperatorRequest) (operator.Record, error) {
+	switch req.Name {
 	case "transfer-leader":
-		return c.TransferLeader(want.Region, want.ToStore)
+		return c.TransferLeader(req.Region, req.ToStore)
 	case "add-peer":
-		return c.AddPeer(ctx, want.Region, want.Store)
+		return c.AddPeer(ctx, req.Region, req.Store)
 	case "remove-peer":
-		return c.RemovePeer(ctx, want.Region, want.Store)
+		return c.RemovePeer(ctx, req.Region, req.Store)
 	case "transfer-peer":
-		return c.TransferPeer(ctx, want.Region, want.From, want.ToStore)
+		return c.TransferPeer(ctx, req.Region, req.FromStore, req.ToStore)
 	case "transfer-region":
-		return c.TransferRegion(ctx, want.Region, want.ToStores)
+		return c.TransferRegion(ctx, req.Region, req.ToStores)
 	case "merge-region":
-		return c.Merge(ctx, want.Source, want.Target)
+		return c.Merge(ctx, req.Source, req.Target)
 	case "scatter-region":
-		if _, err := c.Scatter(ctx, []uint64{want.Region}); err != nil {
+		if _, err := c.Scatter(ctx, []uint64{req.Region}); err != nil {
 			return operator.Record{}, err
 		}
-		found, err := c.Find(want.Region)
-		if err != nil || found.Name != want.Name {
+		found, err := c.Find(req.Region)
+		if err != nil || found.Name != req.Name {
 			return operator.Record{}, nil // it is where it should be
 		}
 		return found, nil
 	case "split-region":
-		policy, keys, err := want.splitting()
+		policy, keys, err := parseSplit(req)
 		if err != nil {
 			return operator.Record{}, err
 		}
-		return c.Split(want.Region, policy, keys)
+		return c.Split(req.Region, policy, keys)
 	}
-	return operator.Record{}, badRequest("no operator is called %q", want.Name)
+	return operator.Record{}, badRequest("no operator is called %q", req.Name)
 }
 
-func (want *wanted) splitting() (policy pdpb.CheckPolicy, keys [][]byte, err error) {
-	text := want.Policy
+func parseSplit(req *admin.OperatorRequest) (policy pdpb.CheckPolicy, keys [][]byte, err error) {
+	text := req.Policy
 	if text == "" {
 		text = "approximate"
-		if len(want.Keys) > 0 {
+		if len(req.Keys) > 0 {
 			text = "usekey"
 		}
 	}
 	value, ok := pdpb.CheckPolicy_value[strings.ToUpper(text)]
 	if !ok {
-		return 0, nil, badRequest("policy %q is not scan, approximate or usekey", want.Policy)
+		return 0, nil, badRequest("policy %q is not scan, approximate or usekey", req.Policy)
 	}
-	for _, k := range want.Keys {
+	for _, k := range req.Keys {
 		key, err := hex.DecodeString(k)
 		if err != nil {
 			return 0, nil, badRequest("a key is not hexadecimal")
@@ -203,7 +170,7 @@ func (h *handler) withCoordinator(w http.ResponseWriter, do func(*coordinator.Co
 func answer[C any](w http.ResponseWriter, do func(C) (any, error), c C) {
 	shown, err := do(c)
 	if err != nil {
-		reply(w, statusOf(err), map[string]string{"error": err.Error()})
+		reply(w, statusOf(err), admin.Error{Message: err.Error()})
 		return
 	}
 	reply(w, http.StatusOK, shown)

@@ -9,43 +9,10 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 )
-
-// maxRegions limits one answer.
-const maxRegions = 1000
-
-type peerJSON struct {
-	ID       uint64 `json:"id"`
-	StoreID  uint64 `json:"store_id"`
-	RoleName string `json:"role_name"`
-}
-
-type regionJSON struct {
-	ID       uint64 `json:"id"`
-	StartKey string `json:"start_key"`
-	EndKey   string `json:"end_key"`
-	Epoch    struct {
-		ConfVer uint64 `json:"conf_ver"`
-		Version uint64 `json:"version"`
-	} `json:"epoch"`
-	Peers           []*peerJSON `json:"peers"`
-	Leader          *peerJSON   `json:"leader,omitempty"`
-	DownPeers       []*downJSON `json:"down_peers,omitempty"`
-	PendingPeers    []*peerJSON `json:"pending_peers,omitempty"`
-	WrittenBytes    uint64      `json:"written_bytes"`
-	ReadBytes       uint64      `json:"read_bytes"`
-	WrittenKeys     uint64      `json:"written_keys"`
-	ReadKeys        uint64      `json:"read_keys"`
-	ApproximateSize uint64      `json:"approximate_size"` // MiB, as in PD; what is not empty is at least 1
-	ApproximateKeys uint64      `json:"approximate_keys"`
-}
-
-type downJSON struct {
-	DownSec uint64    `json:"down_seconds"`
-	Peer    *peerJSON `json:"peer"`
-}
 
 // regionByID shows one region.
 func (h *handler) regionByID(w http.ResponseWriter, r *http.Request) {
@@ -110,11 +77,6 @@ func (h *handler) withCluster(w http.ResponseWriter, do func(*cluster.Cluster) (
 	answer(w, do, c)
 }
 
-type regionsJSON struct {
-	Count   int           `json:"count"`
-	Regions []*regionJSON `json:"regions"`
-}
-
 // regions lists regions in the order of keys: ?key=<hex> to begin at, ?limit=.
 func (h *handler) regions(w http.ResponseWriter, r *http.Request) {
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
@@ -128,23 +90,23 @@ func (h *handler) regions(w http.ResponseWriter, r *http.Request) {
 				return nil, badRequest("limit is not a positive number")
 			}
 		}
-		shown := regionsJSON{Count: c.RegionCount(), Regions: []*regionJSON{}}
-		for _, x := range c.Scan(from, nil, min(limit, maxRegions)) {
+		shown := admin.Regions{Count: c.RegionCount(), Regions: []*admin.Region{}}
+		for _, x := range c.Scan(from, nil, min(limit, admin.MaxRegions)) {
 			shown.Regions = append(shown.Regions, showRegion(c, x))
 		}
 		return shown, nil
 	})
 }
 
-func showRegion(c *cluster.Cluster, r *cluster.Region) *regionJSON {
-	x := &regionJSON{
+func showRegion(c *cluster.Cluster, r *cluster.Region) *admin.Region {
+	x := &admin.Region{
 		ID: r.ID(), StartKey: key(r.Meta.StartKey), EndKey: key(r.Meta.EndKey),
 		Peers: peers(r.Meta.Peers), PendingPeers: peers(r.PendingPeers),
 		WrittenBytes: r.Flow.BytesWritten, WrittenKeys: r.Flow.KeysWritten, ReadBytes: r.Flow.BytesRead, ReadKeys: r.Flow.KeysRead,
 		ApproximateSize: (r.ApproximateSize + 1<<20 - 1) >> 20, ApproximateKeys: r.ApproximateKeys,
 	}
 	for _, d := range c.DownPeers(r) {
-		x.DownPeers = append(x.DownPeers, &downJSON{DownSec: d.DownSeconds, Peer: peers([]*metapb.Peer{d.Peer})[0]})
+		x.DownPeers = append(x.DownPeers, &admin.DownPeer{Seconds: d.DownSeconds, Peer: peers([]*metapb.Peer{d.Peer})[0]})
 	}
 	x.Epoch.ConfVer, x.Epoch.Version = r.Meta.RegionEpoch.ConfVer, r.Meta.RegionEpoch.Version
 	if r.Leader != nil {
@@ -155,9 +117,9 @@ func showRegion(c *cluster.Cluster, r *cluster.Region) *regionJSON {
 
 func key(k []byte) string { return strings.ToUpper(hex.EncodeToString(k)) }
 
-func peers(ps []*metapb.Peer) (shown []*peerJSON) {
+func peers(ps []*metapb.Peer) (shown []*admin.Peer) {
 	for _, p := range ps {
-		shown = append(shown, &peerJSON{ID: p.Id, StoreID: p.StoreId, RoleName: p.Role.String()})
+		shown = append(shown, &admin.Peer{ID: p.Id, StoreID: p.StoreId, RoleName: p.Role.String()})
 	}
 	return shown
 }

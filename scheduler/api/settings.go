@@ -3,6 +3,8 @@ package api
 import (
 	"encoding/json"
 	"net/http"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 // maxSettingsBytes is more than all settings together take.
@@ -16,7 +18,7 @@ func (h *handler) settings(w http.ResponseWriter, _ *http.Request) {
 func (h *handler) changeSettings(w http.ResponseWriter, r *http.Request) {
 	var settings map[string]json.RawMessage
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSettingsBytes)).Decode(&settings); err != nil {
-		reply(w, http.StatusBadRequest, map[string]string{"error": `the body is not like {"section.key": value}: ` + err.Error()})
+		reply(w, http.StatusBadRequest, admin.Error{Message: `the body is not like {"section.key": value}: ` + err.Error()})
 		return
 	}
 	h.change(w, settings, "The config is updated.")
@@ -26,7 +28,7 @@ func (h *handler) changeSettings(w http.ResponseWriter, r *http.Request) {
 func (h *handler) setLogLevel(w http.ResponseWriter, r *http.Request) {
 	var level json.RawMessage
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSettingsBytes)).Decode(&level); err != nil {
-		reply(w, http.StatusBadRequest, map[string]string{"error": `the body is not like "info": ` + err.Error()})
+		reply(w, http.StatusBadRequest, admin.Error{Message: `the body is not like "info": ` + err.Error()})
 		return
 	}
 	h.change(w, map[string]json.RawMessage{"log.level": level}, "The log level is updated.")
@@ -34,7 +36,7 @@ func (h *handler) setLogLevel(w http.ResponseWriter, r *http.Request) {
 
 func (h *handler) change(w http.ResponseWriter, settings map[string]json.RawMessage, done string) {
 	if err := h.Change(settings); err != nil {
-		reply(w, http.StatusBadRequest, map[string]string{"error": err.Error()})
+		reply(w, http.StatusBadRequest, admin.Error{Message: err.Error()})
 		return
 	}
 	reply(w, http.StatusOK, done)

@@ -12,44 +12,11 @@ import (
 	"github.com/docker/go-units"
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
 var errNotLeading = errors.New("not leader")
-
-type storeJSON struct {
-	Store struct {
-		ID            uint64            `json:"id"`
-		Address       string            `json:"address"` // empty until the store has registered
-		StatusAddress string            `json:"status_address,omitempty"`
-		Version       string            `json:"version"`
-		Labels        map[string]string `json:"labels,omitempty"`
-		StateName     string            `json:"state_name"`
-		NodeStateName string            `json:"node_state_name"`
-		StartedAt     int64             `json:"start_timestamp,omitempty"`
-		LastHeartbeat int64             `json:"last_heartbeat,omitempty"`
-	} `json:"store"`
-	Status struct {
-		Capacity      string `json:"capacity"`
-		Available     string `json:"available"`
-		UsedSize      string `json:"used_size"`
-		LeaderCount   int    `json:"leader_count"`
-		RegionCount   int    `json:"region_count"`
-		LastHeartbeat string `json:"last_heartbeat_ts,omitempty"`
-		IsBusy        bool   `json:"is_busy,omitempty"`
-		SlowScore     uint64 `json:"slow_score,omitempty"`
-	} `json:"status"`
-	Leaving *leavingJSON `json:"leaving,omitempty"` // it loses its replicas
-}
-
-// leavingJSON is how far a store is that leaves.
-type leavingJSON struct {
-	Left     int    `json:"replicas_left"`
-	Moving   int    `json:"replicas_moving"`
-	Stuck    int    `json:"replicas_stuck,omitempty"` // their regions may need this store
-	WaitsFor string `json:"waits_for,omitempty"`
-	Off      bool   `json:"replica_checker_off,omitempty"` // nothing moves
-}
 
 // stores lists the stores, without those that are removed: ?state=0 to 2, as often as wanted,
 // asks for those that are up, leave, or are removed. The first release's flotilla store list gets
@@ -58,11 +25,11 @@ func (h *handler) stores(w http.ResponseWriter, r *http.Request) {
 	wanted := r.URL.Query()["state"]
 	for _, state := range wanted {
 		if !slices.Contains([]string{"0", "1", "2"}, state) {
-			reply(w, http.StatusBadRequest, map[string]string{"error": fmt.Sprintf("state %q is not 0 (up), 1 (leaves) or 2 (removed)", state)})
+			reply(w, http.StatusBadRequest, admin.Error{Message: fmt.Sprintf("state %q is not 0 (up), 1 (leaves) or 2 (removed)", state)})
 			return
 		}
 	}
-	h.listStores(w, func(s *storeJSON, m *metapb.Store) bool {
+	h.listStores(w, func(s *admin.Store, m *metapb.Store) bool {
 		if len(wanted) == 0 {
 			return m.State != metapb.StoreState_Tombstone || fromFirstRelease(r)
 		}
@@ -77,21 +44,18 @@ func (h *handler) storesByName(w http.ResponseWriter, r *http.Request) {
 	same := func(a string) func(string) bool { return func(b string) bool { return strings.EqualFold(a, b) } }
 	for _, state := range wanted {
 		if !slices.ContainsFunc(names, same(state)) {
-			reply(w, http.StatusBadRequest, map[string]string{"error": fmt.Sprintf("state %q is none of %s", state, strings.Join(names, ", "))})
+			reply(w, http.StatusBadRequest, admin.Error{Message: fmt.Sprintf("state %q is none of %s", state, strings.Join(names, ", "))})
 			return
 		}
 	}
-	h.listStores(w, func(s *storeJSON, _ *metapb.Store) bool {
+	h.listStores(w, func(s *admin.Store, _ *metapb.Store) bool {
 		return len(wanted) == 0 || slices.ContainsFunc(wanted, same(s.Store.StateName))
 	})
 }
 
-func (h *handler) listStores(w http.ResponseWriter, wanted func(*storeJSON, *metapb.Store) bool) {
+func (h *handler) listStores(w http.ResponseWriter, wanted func(*admin.Store, *metapb.Store) bool) {
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
-		shown := struct {
-			Count  int          `json:"count"`
-			Stores []*storeJSON `json:"stores"`
-		}{Stores: []*storeJSON{}}
+		shown := admin.Stores{Stores: []*admin.Store{}}
 		v := c.View()
 		for _, s := range v.Stores {
 			if x := h.showStore(v, s); wanted(x, s.Meta) {
@@ -107,7 +71,7 @@ func (h *handler) listStores(w http.ResponseWriter, wanted func(*storeJSON, *met
 func (h *handler) forgetStores(w http.ResponseWriter, r *http.Request) {
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
 		forgotten, named, err := c.ForgetRemoved(r.Context())
-		return map[string][]uint64{"forgotten": forgotten, "still_named_by_regions": named}, err
+		return admin.RemovedTombstones{Forgotten: forgotten, StillNamed: named}, err
 	})
 }
 
@@ -149,11 +113,11 @@ func (h *handler) withStore(w http.ResponseWriter, r *http.Request, do func(*clu
 	})
 }
 
-func (h *handler) showStore(v *cluster.View, s *cluster.Store) *storeJSON {
-	x, m := new(storeJSON), s.Meta
+func (h *handler) showStore(v *cluster.View, s *cluster.Store) *admin.Store {
+	x, m := new(admin.Store), s.Meta
 	if c := h.Coordinator(); c != nil && s.Leaving() && !s.Removed() {
 		d := c.Drain(v, m.Id)
-		x.Leaving = &leavingJSON{Left: d.Left, Moving: d.Moving, Stuck: d.Stuck, WaitsFor: d.WaitsFor, Off: d.Off}
+		x.Leaving = &admin.Leaving{Left: d.Left, Moving: d.Moving, Stuck: d.Stuck, WaitsFor: d.WaitsFor, Off: d.Off}
 	}
 	x.Status.LeaderCount, x.Status.RegionCount = v.Tally(m.Id).Leaders, v.Tally(m.Id).Regions
 	x.Status.SlowScore = s.Stats.GetSlowScore()

@@ -1,0 +1,105 @@
+package admin
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+)
+
+const (
+	prefix           = "/pd/api/v1/"
+	maxResponseBytes = 64 << 20
+)
+
+// Client calls the HTTP API of one scheduler. It neither retries nor finds the leader: a member
+// that does not lead rejects most requests with status 503.
+//
+// Methods return the decoded response and its JSON as received, which includes any fields that
+// a newer scheduler has added.
+type Client struct {
+	url  string
+	send func(*http.Request) (*http.Response, error)
+}
+
+// NewClient returns a client for the server at url, such as "http://127.0.0.1:2379". send is
+// usually the Do method of an http.Client.
+func NewClient(url string, send func(*http.Request) (*http.Response, error)) *Client {
+	return &Client{url: url, send: send}
+}
+
+// Error is the response to a rejected request.
+type Error struct {
+	StatusCode int    `json:"-"`
+	Message    string `json:"error"`
+}
+
+func (e *Error) Error() string { return e.Message }
+
+// NoRoute is returned when the server's release does not have the requested route.
+type NoRoute struct{ Status string }
+
+func (e *NoRoute) Error() string { return "the server responded with " + e.Status }
+
+// Do sends a request to a path that starts with a slash, and decodes the response into result.
+// Both body and result may be nil.
+func (c *Client) Do(ctx context.Context, method, path string, body, result any) (json.RawMessage, error) {
+	var text bytes.Buffer
+	if body != nil {
+		if err := json.NewEncoder(&text).Encode(body); err != nil {
+			return nil, err
+		}
+	}
+	req, err := http.NewRequestWithContext(ctx, method, c.url+path, &text)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := c.send(req)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = resp.Body.Close() }() // it has been read
+	raw, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes))
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode != http.StatusOK {
+		return nil, errorOf(resp, raw)
+	}
+	if result == nil {
+		result = new(json.RawMessage) // the response must still be JSON
+	}
+	if err := json.Unmarshal(raw, result); err != nil {
+		return nil, fmt.Errorf("cannot decode the server's response: %w", err)
+	}
+	return raw, nil
+}
+
+func errorOf(resp *http.Response, body []byte) error {
+	rejected := &Error{StatusCode: resp.StatusCode}
+	switch {
+	case json.Unmarshal(body, rejected) == nil && rejected.Message != "":
+		return rejected
+	case resp.StatusCode == http.StatusNotFound:
+		return &NoRoute{resp.Status}
+	}
+	return fmt.Errorf("the server responded with %s", resp.Status)
+}
+
+// call is Do for a route under prefix whose response is a T.
+func call[T any](ctx context.Context, c *Client, method, route string, body any) (*T, json.RawMessage, error) {
+	result := new(T)
+	raw, err := c.Do(ctx, method, prefix+route, body, result)
+	if err != nil {
+		return nil, nil, err
+	}
+	return result, raw, nil
+}
+
+// Health decodes the cluster's health into report, usually a *health.Report. It returns a
+// *NoRoute for a scheduler of the first release.
+func (c *Client) Health(ctx context.Context, report any) (json.RawMessage, error) {
+	return c.Do(ctx, http.MethodGet, prefix+"flotilla/health", nil, report)
+}

@@ -1,0 +1,86 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+)
+
+// Store is a store's registration and its latest statistics.
+type Store struct {
+	Store struct {
+		ID            uint64            `json:"id"`
+		Address       string            `json:"address"` // empty until the store has registered
+		StatusAddress string            `json:"status_address,omitempty"`
+		Version       string            `json:"version"`
+		Labels        map[string]string `json:"labels,omitempty"`
+		StateName     string            `json:"state_name"`
+		NodeStateName string            `json:"node_state_name"`
+		StartedAt     int64             `json:"start_timestamp,omitempty"`
+		LastHeartbeat int64             `json:"last_heartbeat,omitempty"` // Unix nanoseconds; 0: never
+	} `json:"store"`
+	Status struct {
+		Capacity      string `json:"capacity"`
+		Available     string `json:"available"`
+		UsedSize      string `json:"used_size"`
+		LeaderCount   int    `json:"leader_count"`
+		RegionCount   int    `json:"region_count"`
+		LastHeartbeat string `json:"last_heartbeat_ts,omitempty"`
+		IsBusy        bool   `json:"is_busy,omitempty"`
+		SlowScore     uint64 `json:"slow_score,omitempty"`
+	} `json:"status"`
+	Leaving *Leaving `json:"leaving,omitempty"` // nil unless the store is being removed
+}
+
+// Leaving is the progress of a store's removal.
+type Leaving struct {
+	Left     int    `json:"replicas_left"`
+	Moving   int    `json:"replicas_moving"`
+	Stuck    int    `json:"replicas_stuck,omitempty"` // their regions may need this store
+	WaitsFor string `json:"waits_for,omitempty"`
+	Off      bool   `json:"replica_checker_off,omitempty"` // no replica will move
+}
+
+// Stores is a list of stores.
+type Stores struct {
+	Count  int      `json:"count"`
+	Stores []*Store `json:"stores"`
+}
+
+// RemovedTombstones lists, by id, the removed stores that were dropped from the list of stores,
+// and the ones that stay because regions still have replicas on them.
+type RemovedTombstones struct {
+	Forgotten  []uint64 `json:"forgotten"`
+	StillNamed []uint64 `json:"still_named_by_regions"`
+}
+
+// Stores returns all stores, including removed ones.
+func (c *Client) Stores(ctx context.Context) (*Stores, json.RawMessage, error) {
+	return call[Stores](ctx, c, http.MethodGet, "stores?state=0&state=1&state=2", nil)
+}
+
+// RemovedStores returns the stores that were removed permanently.
+func (c *Client) RemovedStores(ctx context.Context) (*Stores, json.RawMessage, error) {
+	return call[Stores](ctx, c, http.MethodGet, "stores?state=2", nil)
+}
+
+// Store returns the store with the given id.
+func (c *Client) Store(ctx context.Context, id uint64) (*Store, json.RawMessage, error) {
+	return call[Store](ctx, c, http.MethodGet, fmt.Sprintf("store/%d", id), nil)
+}
+
+// RemoveStore starts to move a store's replicas away. Once empty, the store is removed permanently.
+func (c *Client) RemoveStore(ctx context.Context, id uint64) (*Store, json.RawMessage, error) {
+	return call[Store](ctx, c, http.MethodDelete, fmt.Sprintf("store/%d", id), nil)
+}
+
+// KeepStore cancels a removal that has not finished.
+func (c *Client) KeepStore(ctx context.Context, id uint64) (*Store, json.RawMessage, error) {
+	return call[Store](ctx, c, http.MethodPost, fmt.Sprintf("store/%d/state?state=Up", id), nil)
+}
+
+// RemoveTombstones drops removed stores from the list of stores. Their ids are still rejected.
+func (c *Client) RemoveTombstones(ctx context.Context) (*RemovedTombstones, json.RawMessage, error) {
+	return call[RemovedTombstones](ctx, c, http.MethodDelete, "stores/remove-tombstone", nil)
+}
