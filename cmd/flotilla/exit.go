@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	schedserver "github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/security"
@@ -160,7 +162,7 @@ func judgeOwn(err error) verdict {
 		signal  *signaled
 		files   *badCertificate
 		layer   *config.Error
-		refused *apiRefusal
+		refused *admin.Error
 		port    *portTaken
 		left    *goesOn
 	)
@@ -182,11 +184,25 @@ func judgeOwn(err error) verdict {
 	case errors.As(err, &signal):
 		return verdict{code: signal.code}
 	case errors.As(err, &refused):
-		return refused.verdict()
+		return judgeStatus(refused.StatusCode)
 	case errors.As(err, &layer):
 		return verdict{code: exitUsage}
 	}
 	return verdict{}
+}
+
+func judgeStatus(status int) verdict {
+	switch status {
+	case http.StatusNotFound:
+		return verdict{code: exitNotFound}
+	case http.StatusConflict:
+		return verdict{code: exitPrecondition}
+	case http.StatusForbidden:
+		return verdict{exitDenied, "a certificate whose name is in security.cert-admin-cn of the scheduler"}
+	case http.StatusServiceUnavailable:
+		return verdict{exitUnreachable, "flotilla status"}
+	}
+	return verdict{code: exitFailed}
 }
 
 func judgeClient(err error) verdict {

@@ -5,12 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 func (a *app) operator() *cobra.Command {
@@ -27,25 +28,7 @@ func (a *app) operator() *cobra.Command {
 	return c
 }
 
-// operatorAnswer is an operator as the scheduler tells it.
-type operatorAnswer struct {
-	Region uint64 `json:"region_id"`
-	Name   string
-	Origin string
-	Status string
-	Steps  []struct {
-		Step string
-		Done bool
-	}
-	Began     time.Time
-	Ended     *time.Time
-	EndReason string `json:"end_reason"`
-	Hitch     string
-	Then      string // what becomes of the region afterwards
-	Message   string // instead of all that, when there was nothing to do
-}
-
-func (o *operatorAnswer) done() (n int) {
+func stepsDone(o *admin.Operator) (n int) {
 	for _, s := range o.Steps {
 		if s.Done {
 			n++
@@ -54,25 +37,25 @@ func (o *operatorAnswer) done() (n int) {
 	return n
 }
 
-// line is the operator in a sentence.
-func (o *operatorAnswer) line() string {
-	text := fmt.Sprintf("%s of region %d: %s, %d of %s", o.Name, o.Region, statusWord(o.Status), o.done(), count(len(o.Steps), "step"))
+// operatorLine is the operator in a sentence.
+func operatorLine(o *admin.Operator) string {
+	text := fmt.Sprintf("%s of region %d: %s, %d of %s", o.Name, o.RegionID, statusWord(o.Status), stepsDone(o), count(len(o.Steps), "step"))
 	if why := o.EndReason + o.Hitch; why != "" { // there is one of them at most
 		text += ": " + why
 	}
 	return text
 }
 
-// failure is the operator as an error, when it has ended without success.
-func (o *operatorAnswer) failure() error {
+// operatorFailure is the operator as an error, when it has ended without success.
+func operatorFailure(o *admin.Operator) error {
 	if o.Status == "" || o.Status == "RUNNING" || o.Status == "SUCCESS" {
 		return nil
 	}
-	return &notMet{o.line()}
+	return &notMet{operatorLine(o)}
 }
 
-func (o *operatorAnswer) print(w io.Writer) {
-	fmt.Fprintf(w, "%s (wanted by %s, began %s)\n", o.line(), o.Origin, o.Began.Local().Format(time.DateTime))
+func printOperator(w io.Writer, o *admin.Operator) {
+	fmt.Fprintf(w, "%s (wanted by %s, began %s)\n", operatorLine(o), o.Origin, o.Began.Local().Format(time.DateTime))
 	for _, s := range o.Steps {
 		mark := " "
 		if s.Done {
@@ -80,26 +63,27 @@ func (o *operatorAnswer) print(w io.Writer) {
 		}
 		fmt.Fprintf(w, "  [%s] %s\n", mark, s.Step)
 	}
-	o.printThen(w)
+	printThen(w, o)
 }
 
 // printThen says what becomes of the region, unless nothing has come of the operator.
-func (o *operatorAnswer) printThen(w io.Writer) {
-	if o.Then != "" && o.failure() == nil {
-		fmt.Fprintf(w, "region %d: %s\n", o.Region, o.Then)
+func printThen(w io.Writer, o *admin.Operator) {
+	if o.Then != "" && operatorFailure(o) == nil {
+		fmt.Fprintf(w, "region %d: %s\n", o.RegionID, o.Then)
 	}
 }
 
-func printOperators(w io.Writer, list []operatorAnswer) {
+func printOperators(w io.Writer, list []admin.Operator) {
 	t := newTable(w, "region", "operator", "wanted by", "status", "steps", "next or why it ended")
-	for _, o := range list {
+	for i := range list {
+		o := &list[i]
 		note := o.EndReason
-		if next := o.done(); o.Status == "RUNNING" && next < len(o.Steps) {
+		if next := stepsDone(o); o.Status == "RUNNING" && next < len(o.Steps) {
 			if note = o.Steps[next].Step; o.Hitch != "" {
 				note = o.Hitch
 			}
 		}
-		t.AppendRow(table.Row{o.Region, o.Name, o.Origin, statusWord(o.Status), fmt.Sprintf("%d/%d", o.done(), len(o.Steps)), note})
+		t.AppendRow(table.Row{o.RegionID, o.Name, o.Origin, statusWord(o.Status), fmt.Sprintf("%d/%d", stepsDone(o), len(o.Steps)), note})
 	}
 	t.Render()
 }
@@ -124,77 +108,73 @@ func (w *waiting) addSure(c *cobra.Command) {
 }
 
 // operate makes an operator and follows it to its end.
-func (a *app) operate(f *regionFlags, w waiting, region uint64, want map[string]any) error {
-	if want["name"] == "remove-peer" && !w.sure {
-		if err := a.confirmRemoval(f, region, want["store_id"].(uint64)); err != nil {
+func (a *app) operate(f *regionFlags, w waiting, region uint64, req admin.OperatorRequest) error {
+	if req.Name == "remove-peer" && !w.sure {
+		if err := a.confirmRemoval(f, region, req.Store); err != nil {
 			return err
 		}
 	}
-	return f.withAPI(func(ctx context.Context, p *api) error {
-		var raw json.RawMessage
-		var o operatorAnswer
-		if err := p.call(ctx, http.MethodPost, "operators", want, &raw, &o); err != nil {
+	return f.withAPI(func(ctx context.Context, api *admin.Client) error {
+		o, raw, err := api.AddOperator(ctx, req)
+		if err != nil {
 			return err
 		}
 		for o.Status == "RUNNING" && !w.not {
-			if err := p.follow(ctx, region, &raw, &o); err != nil {
+			if o, raw, err = followOperator(ctx, api, region, o); err != nil {
 				return err
 			}
 		}
-		if o.failure() != nil && !f.json() {
-			return o.failure()
+		if operatorFailure(o) != nil && !f.json() {
+			return operatorFailure(o)
 		}
-		if err := a.printAnswer(f, raw, func() { a.printOutcome(&o) }); err != nil {
+		if err := a.printAnswer(f, raw, func() { a.printOutcome(o) }); err != nil {
 			return err
 		}
-		return o.failure()
+		return operatorFailure(o)
 	})
 }
 
-func (a *app) printOutcome(o *operatorAnswer) {
-	if o.Message != "" {
-		fmt.Fprintln(a.out, o.Message)
+func (a *app) printOutcome(o *admin.Operator) {
+	if o.Name == "" {
+		fmt.Fprintln(a.out, "nothing to do")
 		return
 	}
-	fmt.Fprintln(a.out, o.line())
-	o.printThen(a.out)
+	fmt.Fprintln(a.out, operatorLine(o))
+	printThen(a.out, o)
 }
 
 // followEvery is the pause between two looks at an operator.
 const followEvery = 50 * time.Millisecond
 
-// follow looks again at an operator, a moment later.
-func (p *api) follow(ctx context.Context, region uint64, raw *json.RawMessage, o *operatorAnswer) error {
-	last := *o
+// followOperator pauses, then returns the new state of an operator.
+func followOperator(ctx context.Context, api *admin.Client, region uint64, last *admin.Operator) (*admin.Operator, json.RawMessage, error) {
 	select {
 	case <-time.After(followEvery):
 	case <-ctx.Done():
 	}
-	err := p.look(ctx, region, last.Began, raw, o)
-	return leaves(ctx, err, last.line(), fmt.Sprintf("flotilla operator show %d; flotilla operator cancel %d ends it", region, region))
+	o, raw, err := findOperator(ctx, api, region, last.Began)
+	return o, raw, leaves(ctx, err, operatorLine(last), fmt.Sprintf("flotilla operator show %d; flotilla operator cancel %d ends it", region, region))
 }
 
-// look finds the operator of a region that began at a time: the newest, or one that
-// has ended before that.
-func (p *api) look(ctx context.Context, region uint64, began time.Time, raw *json.RawMessage, o *operatorAnswer) error {
-	*o = operatorAnswer{}
-	err := p.call(ctx, http.MethodGet, fmt.Sprintf("operators/%d", region), nil, raw, o)
+// findOperator returns the region's operator that began at the given time, even if the region
+// has a newer one by now.
+func findOperator(ctx context.Context, api *admin.Client, region uint64, began time.Time) (*admin.Operator, json.RawMessage, error) {
+	o, raw, err := api.Operator(ctx, region)
 	if err != nil || o.Began.Equal(began) {
-		return err
+		return o, raw, err
+	}
+	ended, raw, err := api.EndedOperators(ctx)
+	if err != nil {
+		return nil, nil, err
 	}
 	var records []json.RawMessage
-	if err := p.call(ctx, http.MethodGet, "operators/records", nil, &records); err != nil {
-		return err
+	if err := json.Unmarshal(raw, &records); err != nil {
+		return nil, nil, err
 	}
-	for _, record := range slices.Backward(records) {
-		*o = operatorAnswer{}
-		if err := json.Unmarshal(record, o); err != nil {
-			return err
-		}
-		if o.Region == region && o.Began.Equal(began) {
-			*raw = record
-			return nil
+	for i, record := range slices.Backward(records) {
+		if o := &ended[i]; o.RegionID == region && o.Began.Equal(began) {
+			return o, record, nil
 		}
 	}
-	return &notFound{fmt.Sprintf("the operator of region %d that was followed", region)}
+	return nil, nil, &notFound{fmt.Sprintf("the operator of region %d that was followed", region)}
 }

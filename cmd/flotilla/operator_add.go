@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 // addable are the operators one can ask for, with pd-ctl's names: the fields of
@@ -47,20 +49,29 @@ func (a *app) operatorAdd(f *regionFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			want := map[string]any{"name": args[0]}
-			for i, field := range addable[args[0]] {
-				if rest, ok := strings.CutSuffix(field, "..."); ok {
-					want[rest] = id[i:]
-					break
-				}
-				want[field] = id[i]
-			}
-			return a.operate(f, w, id[0], want)
+			return a.operate(f, w, id[0], operatorRequest(args[0], id))
 		},
 	}
 	w.add(c)
 	w.addSure(c)
 	return c
+}
+
+// operatorRequest returns the request for an operator. ids are in the order that addable gives.
+func operatorRequest(name string, ids []uint64) admin.OperatorRequest {
+	req := admin.OperatorRequest{Name: name}
+	fields := map[string]*uint64{
+		"region_id": &req.Region, "source_region_id": &req.Source, "target_region_id": &req.Target,
+		"store_id": &req.Store, "from_store_id": &req.FromStore, "to_store_id": &req.ToStore,
+	}
+	for i, field := range addable[name] {
+		if field == "to_store_ids..." {
+			req.ToStores = ids[i:]
+		} else {
+			*fields[field] = ids[i]
+		}
+	}
+	return req
 }
 
 func operatorNames() (names []string) {

@@ -2,10 +2,10 @@ package main
 
 import (
 	"context"
-	"encoding/json"
-	"net/http"
 
 	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 func (a *app) operatorList(f *regionFlags) *cobra.Command {
@@ -15,14 +15,13 @@ func (a *app) operatorList(f *regionFlags) *cobra.Command {
 		Short: "List the operators that are under way, or that have ended",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			path := "operators"
-			if ended {
-				path += "/records"
-			}
-			return f.withAPI(func(ctx context.Context, p *api) error {
-				var raw json.RawMessage
-				var list []operatorAnswer
-				if err := p.call(ctx, http.MethodGet, path, nil, &raw, &list); err != nil {
+			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
+				fetch := api.Operators
+				if ended {
+					fetch = api.EndedOperators
+				}
+				list, raw, err := fetch(ctx)
+				if err != nil {
 					return err
 				}
 				return a.printAnswer(f, raw, func() { printOperators(a.out, list) })

@@ -6,16 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
-)
 
-const recoveryPath = "admin/unsafe/remove-failed-stores"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
 
 func (a *app) recover() *cobra.Command {
 	f := &regionFlags{}
@@ -61,13 +60,10 @@ Regions that still have their majority are left alone.`,
 		if (len(lost) == 0 && !old) == (plan == "") {
 			return &usageError{errors.New("give --lost-stores or --old-copies, or the --plan that was made for them")}
 		}
-		if lost == nil {
-			lost = []uint{}
-		}
 		if !c.Flags().Changed("timeout") {
 			f.timeout = 10 * time.Minute
 		}
-		return f.withAPI(func(ctx context.Context, p *api) error { return a.recoverFrom(ctx, p, f, lost, plan, yes) })
+		return f.withAPI(func(ctx context.Context, api *admin.Client) error { return a.recoverFrom(ctx, api, f, lost, plan, yes) })
 	}
 	return c
 }
@@ -76,73 +72,36 @@ func (a *app) recoverShow(f *regionFlags) *cobra.Command {
 	return &cobra.Command{
 		Use: "show", Short: "Show how the newest recovery goes", Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return f.withAPI(func(ctx context.Context, p *api) error {
-				r := &recoveryAnswer{}
-				if err := p.call(ctx, http.MethodGet, recoveryPath+"/show", nil, &r.raw, r); err != nil {
+			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
+				r, raw, err := api.Recovery(ctx)
+				if err != nil {
 					return err
 				}
-				return a.printAnswer(f, r.raw, func() { r.print(a.out) })
+				return a.printAnswer(f, raw, func() { printRecovery(a.out, r) })
 			})
 		},
 	}
 }
 
-// recoveryAnswer is a recovery as the scheduler tells it.
-type recoveryAnswer struct {
-	Stage      string
-	LostStores []uint64 `json:"lost_stores"`
-	WaitingFor []uint64 `json:"waiting_for_stores"`
-	Why        string
-	Plan       struct {
-		ID      string
-		Regions []struct {
-			ID       uint64
-			StartKey string `json:"start_key"`
-			EndKey   string `json:"end_key"`
-			Leader   peerAnswer
-			LastTerm uint64       `json:"last_term"`
-			Last     uint64       `json:"last_index"`
-			Commit   uint64       `json:"commit"`
-			Left     []uint64     `json:"stores_left"`
-			Lost     []peerAnswer `json:"lost_voters"`
-			Ahead    uint64       `json:"given_up_on_store"`
-			Old      []uint64     `json:"old_copies_on"`
-		}
-		Gone []struct {
-			ID       uint64
-			StartKey string `json:"start_key"`
-			EndKey   string `json:"end_key"`
-		}
-		Stuck []struct {
-			ID  uint64
-			Why string
-		}
-		Healthy int
-	}
-	WithoutMajority int `json:"regions_without_majority"`
-	Short           int `json:"regions_short_of_replicas"`
-
-	raw json.RawMessage
-}
-
 // recoverFrom makes the plan, shows it, and carries it out if that is wanted.
-func (a *app) recoverFrom(ctx context.Context, p *api, f *regionFlags, lost []uint, plan string, yes bool) error {
-	r := &recoveryAnswer{}
+func (a *app) recoverFrom(ctx context.Context, api *admin.Client, f *regionFlags, lost []uint, plan string, yes bool) error {
 	if plan == "" {
-		if err := p.call(ctx, http.MethodPost, recoveryPath, map[string]any{"stores": lost, "old_copies": len(lost) == 0, "plan_only": true}, &r.raw, r); err != nil {
-			return err
+		req := admin.RecoveryRequest{OldCopies: len(lost) == 0, PlanOnly: true}
+		for _, id := range lost {
+			req.Stores = append(req.Stores, uint64(id))
 		}
-		if err := a.followRecovery(ctx, p, r, func() bool { return r.Stage == "planned" }); err != nil {
+		r, raw, err := a.runRecovery(ctx, api, req, func(r *admin.Recovery) bool { return r.Stage == "planned" })
+		if err != nil {
 			return err
 		}
 		empty := len(r.Plan.Regions)+len(r.Plan.Gone) == 0
 		if yes && len(r.Plan.Gone) > 0 {
-			r.print(a.err)
+			printRecovery(a.err, r)
 			return &notMet{fmt.Sprintf("%s would begin empty: to want that, name the plan (--plan %s)", count(len(r.Plan.Gone), "region"), r.Plan.ID)}
 		}
 		if !yes || empty {
-			return a.printAnswer(f, r.raw, func() {
-				r.print(a.out)
+			return a.printAnswer(f, raw, func() {
+				printRecovery(a.out, r)
 				if !empty {
 					fmt.Fprintf(a.out, "\nNothing was done yet. To carry it out: flotilla recover quorum --plan %s\n", r.Plan.ID)
 				}
@@ -150,30 +109,32 @@ func (a *app) recoverFrom(ctx context.Context, p *api, f *regionFlags, lost []ui
 		}
 		plan = r.Plan.ID
 		if !f.json() {
-			r.print(a.out)
+			printRecovery(a.out, r)
 			fmt.Fprintln(a.out)
 		}
 	}
-	if err := p.call(ctx, http.MethodPost, recoveryPath, map[string]any{"plan": plan}, &r.raw, r); err != nil {
+	r, raw, err := a.runRecovery(ctx, api, admin.RecoveryRequest{Plan: plan}, func(r *admin.Recovery) bool { return r.Stage == "finished" && r.Short == 0 })
+	if err != nil {
 		return err
 	}
-	if err := a.followRecovery(ctx, p, r, func() bool { return r.Stage == "finished" && r.Short == 0 }); err != nil {
-		return err
-	}
-	return a.printAnswer(f, r.raw, func() { fmt.Fprintln(a.out, r.line()) })
+	return a.printAnswer(f, raw, func() { fmt.Fprintln(a.out, recoveryLine(r)) })
 }
 
-// followRecovery looks again and again until it is as wanted.
-func (a *app) followRecovery(ctx context.Context, p *api, r *recoveryAnswer, done func() bool) error {
+// runRecovery sends a request and reports the progress until done returns true.
+func (a *app) runRecovery(ctx context.Context, api *admin.Client, req admin.RecoveryRequest, done func(*admin.Recovery) bool) (*admin.Recovery, json.RawMessage, error) {
+	r, raw, err := api.Recover(ctx, req)
+	if err != nil {
+		return nil, nil, err
+	}
 	said := ""
 	for {
 		if r.Stage == "failed" {
-			return &notMet{r.line()}
+			return nil, nil, &notMet{recoveryLine(r)}
 		}
-		if done() {
-			return nil
+		if done(r) {
+			return r, raw, nil
 		}
-		if line := r.line(); line != said {
+		if line := recoveryLine(r); line != said {
 			fmt.Fprintln(a.err, line)
 			said = line
 		}
@@ -181,17 +142,14 @@ func (a *app) followRecovery(ctx context.Context, p *api, r *recoveryAnswer, don
 		case <-time.After(followEvery):
 		case <-ctx.Done():
 		}
-		next := &recoveryAnswer{}
-		err := p.call(ctx, http.MethodGet, recoveryPath+"/show", nil, &next.raw, next)
-		if err != nil {
-			return leaves(ctx, err, said, "flotilla recover show")
+		if r, raw, err = api.Recovery(ctx); err != nil {
+			return nil, nil, leaves(ctx, err, said, "flotilla recover show")
 		}
-		*r = *next
 	}
 }
 
-// line is the recovery in a sentence.
-func (r *recoveryAnswer) line() string {
+// recoveryLine is the recovery in a sentence.
+func recoveryLine(r *admin.Recovery) string {
 	recovered := count(len(r.Plan.Regions), "region")
 	if n := len(r.Plan.Gone); n > 0 {
 		recovered += fmt.Sprintf(" and %s from nothing", count(n, "region"))
@@ -202,19 +160,19 @@ func (r *recoveryAnswer) line() string {
 	case "collecting", "confirming":
 		return fmt.Sprintf("asking the stores that are left what they have; stores %s have not answered yet", storeList(r.WaitingFor))
 	case "planned":
-		return fmt.Sprintf("plan %s for %s%s", r.Plan.ID, recovered, r.without())
+		return fmt.Sprintf("plan %s for %s%s", r.Plan.ID, recovered, withoutStores(r))
 	case "preparing", "running":
 		return fmt.Sprintf("recovering %s; %d to go", recovered, r.WithoutMajority)
 	case "finished":
 		if r.Short > 0 {
 			return fmt.Sprintf("serving again: %s; %d still getting their replicas", recovered, r.Short)
 		}
-		return fmt.Sprintf("done: %s recovered%s", recovered, r.without())
+		return fmt.Sprintf("done: %s recovered%s", recovered, withoutStores(r))
 	}
 	return "the recovery failed: " + r.Why
 }
 
-func (r *recoveryAnswer) without() string {
+func withoutStores(r *admin.Recovery) string {
 	if len(r.LostStores) == 0 {
 		return ""
 	}
@@ -225,8 +183,8 @@ func storeList(list []uint64) string {
 	return strings.Trim(strings.ReplaceAll(fmt.Sprint(list), " ", ", "), "[]")
 }
 
-func (r *recoveryAnswer) print(w io.Writer) {
-	fmt.Fprintln(w, r.line())
+func printRecovery(w io.Writer, r *admin.Recovery) {
+	fmt.Fprintln(w, recoveryLine(r))
 	if r.Plan.ID == "" {
 		return
 	}
@@ -236,9 +194,9 @@ func (r *recoveryAnswer) print(w io.Writer) {
 		for _, p := range r.Plan.Regions {
 			lost := make([]uint64, len(p.Lost))
 			for i, peer := range p.Lost {
-				lost[i] = peer.Store
+				lost[i] = peer.StoreID
 			}
-			t.AppendRow(table.Row{p.ID, lowerBound(fromHex(p.StartKey)), upperBound(fromHex(p.EndKey)), p.Leader.Store,
+			t.AppendRow(table.Row{p.ID, lowerBound(fromHex(p.StartKey)), upperBound(fromHex(p.EndKey)), p.Leader.StoreID,
 				fmt.Sprintf("%d/%d", p.LastTerm, p.Last), p.Commit, storeList(p.Left), storeList(lost)})
 		}
 		t.Render()
@@ -250,8 +208,8 @@ func (r *recoveryAnswer) print(w io.Writer) {
 		}
 	}
 	for _, p := range r.Plan.Regions {
-		if slices.Contains(p.Old, p.Leader.Store) {
-			fmt.Fprintf(w, "region %d: the disk of store %d is an older copy; WHAT WAS WRITTEN SINCE THAT COPY WAS MADE IS LOST\n", p.ID, p.Leader.Store)
+		if slices.Contains(p.Old, p.Leader.StoreID) {
+			fmt.Fprintf(w, "region %d: the disk of store %d is an older copy; WHAT WAS WRITTEN SINCE THAT COPY WAS MADE IS LOST\n", p.ID, p.Leader.StoreID)
 		}
 	}
 	for _, g := range r.Plan.Gone {

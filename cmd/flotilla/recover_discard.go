@@ -12,6 +12,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/spf13/cobra"
 
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
@@ -38,9 +39,9 @@ Without --region the replicas are listed that the store keeps. Without --yes not
 		if store == 0 || yes && region == 0 {
 			return &usageError{errors.New("give --store, and with --yes the --region")}
 		}
-		return f.withStore(store, func(ctx context.Context, p *api) error {
-			var raw json.RawMessage
-			if err := p.call(ctx, http.MethodGet, "status", nil, &raw); err != nil {
+		return f.withStore(store, func(ctx context.Context, api *admin.Client) error {
+			raw, err := api.Do(ctx, http.MethodGet, "/status", nil, nil)
+			if err != nil {
 				return err
 			}
 			kept, err := keptIn(raw, store)
@@ -57,7 +58,7 @@ Without --region the replicas are listed that the store keeps. Without --yes not
 			if !yes {
 				return a.printAnswer(f, kept[at], func() { a.printDiscard(store, kept[at]) })
 			}
-			if err := p.call(ctx, http.MethodPost, fmt.Sprintf("regions/%d/discard", region), nil, &raw); err != nil {
+			if raw, err = api.Do(ctx, http.MethodPost, fmt.Sprintf("/regions/%d/discard", region), nil, nil); err != nil {
 				return err
 			}
 			return a.printAnswer(f, raw, func() {
@@ -126,7 +127,7 @@ Nothing was done yet. To give it up: flotilla recover discard --store %d --regio
 }
 
 // withStore runs do with the status address of a store.
-func (f *clusterFlags) withStore(id uint64, do func(context.Context, *api) error) error {
+func (f *clusterFlags) withStore(id uint64, do func(context.Context, *admin.Client) error) error {
 	return f.withScheduler(func(ctx context.Context, s *scheduler.Client) error {
 		stores, err := s.GetAllStores(ctx)
 		if err != nil {
@@ -139,6 +140,6 @@ func (f *clusterFlags) withStore(id uint64, do func(context.Context, *api) error
 		if stores[at].StatusAddress == "" {
 			return &notMet{fmt.Sprintf("store %d has no status address (server.status-addr)", id)}
 		}
-		return f.withAPIAt(stores[at].StatusAddress, "/", func(p *api) error { return do(ctx, p) })
+		return f.withAPIAt(stores[at].StatusAddress, func(api *admin.Client) error { return do(ctx, api) })
 	})
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/docker/go-units"
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 // regionFlags are shared by the region and operator commands.
@@ -35,47 +37,21 @@ func (a *app) region() *cobra.Command {
 	return c
 }
 
-// regionAnswer is a region as the scheduler tells it.
-type regionAnswer struct {
-	ID       uint64 `json:"id"`
-	StartKey string `json:"start_key"` // in hexadecimal
-	EndKey   string `json:"end_key"`
-	Epoch    struct {
-		ConfVer uint64 `json:"conf_ver"`
-		Version uint64 `json:"version"`
-	} `json:"epoch"`
-	Peers   []peerAnswer `json:"peers"`
-	Leader  *peerAnswer  `json:"leader"`
-	Pending []peerAnswer `json:"pending_peers"`
-	Down    []struct {
-		Seconds uint64     `json:"down_seconds"`
-		Peer    peerAnswer `json:"peer"`
-	} `json:"down_peers"`
-	Size uint64 `json:"approximate_size"` // MiB
-	Keys uint64 `json:"approximate_keys"`
-}
-
-type peerAnswer struct {
-	ID    uint64 `json:"id"`
-	Store uint64 `json:"store_id"`
-	Role  string `json:"role_name"`
-}
-
-// place is a peer in a table: its store, and what is special about it.
-func (r *regionAnswer) place(p peerAnswer) string {
-	text := strconv.FormatUint(p.Store, 10)
-	if p.Role != "Voter" {
-		text += " " + strings.ToLower(p.Role)
+// describePeer is a peer in a table: its store, and what is special about it.
+func describePeer(r *admin.Region, p *admin.Peer) string {
+	text := strconv.FormatUint(p.StoreID, 10)
+	if p.RoleName != "Voter" {
+		text += " " + strings.ToLower(p.RoleName)
 	}
 	if r.Leader != nil && r.Leader.ID == p.ID {
 		text += " leader"
 	}
-	for _, q := range r.Pending {
+	for _, q := range r.PendingPeers {
 		if q.ID == p.ID {
 			text += " pending"
 		}
 	}
-	for _, d := range r.Down {
+	for _, d := range r.DownPeers {
 		if d.Peer.ID == p.ID {
 			text += fmt.Sprintf(" down %ds", d.Seconds)
 		}
@@ -83,27 +59,27 @@ func (r *regionAnswer) place(p peerAnswer) string {
 	return text
 }
 
-func printRegions(w io.Writer, list []regionAnswer) {
+func printRegions(w io.Writer, list []*admin.Region) {
 	t := newTable(w, "region", "from", "to", "epoch", "stores", "size", "keys")
 	for _, r := range list {
 		places := make([]string, len(r.Peers))
 		for i, p := range r.Peers {
-			places[i] = r.place(p)
+			places[i] = describePeer(r, p)
 		}
-		size, keys := r.measured()
+		size, keys := regionSize(r)
 		t.AppendRow(table.Row{r.ID, lowerBound(fromHex(r.StartKey)), upperBound(fromHex(r.EndKey)),
 			fmt.Sprintf("%d/%d", r.Epoch.ConfVer, r.Epoch.Version), strings.Join(places, ", "), size, keys})
 	}
 	t.Render()
 }
 
-// measured is the size and the number of keys. Until its leader has measured a region
+// regionSize is the size and the number of keys. Until its leader has measured a region
 // the scheduler says 0 of both, which is nothing that it knows.
-func (r *regionAnswer) measured() (size, keys string) {
-	if r.Size == 0 && r.Keys == 0 {
+func regionSize(r *admin.Region) (size, keys string) {
+	if r.ApproximateSize == 0 && r.ApproximateKeys == 0 {
 		return "-", "-"
 	}
-	return units.BytesSize(float64(r.Size << 20)), strconv.FormatUint(r.Keys, 10)
+	return units.BytesSize(float64(r.ApproximateSize << 20)), strconv.FormatUint(r.ApproximateKeys, 10)
 }
 
 // fromHex is a key of an answer as it can be typed.

@@ -2,16 +2,12 @@ package main
 
 import (
 	"context"
-	"encoding/hex"
-	"encoding/json"
 	"fmt"
-	"net/http"
 
 	"github.com/spf13/cobra"
-)
 
-// maxListed is what the scheduler answers at most.
-const maxListed = 1000
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
 
 func (a *app) regionList(f *regionFlags) *cobra.Command {
 	limit := 0
@@ -20,24 +16,17 @@ func (a *app) regionList(f *regionFlags) *cobra.Command {
 		Short: "List regions in the order of their keys, beginning with the one that holds FROM",
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			if limit < 1 || limit > maxListed {
-				return &usageError{fmt.Errorf("--limit %d is not between 1 and %d", limit, maxListed)}
+			if limit < 1 || limit > admin.MaxRegions {
+				return &usageError{fmt.Errorf("--limit %d is not between 1 and %d", limit, admin.MaxRegions)}
 			}
 			from, err := parseAll(args)
 			if err != nil {
 				return err
 			}
-			path := fmt.Sprintf("regions?limit=%d", limit)
-			if len(from) > 0 {
-				path += "&key=" + hex.EncodeToString(from[0])
-			}
-			return f.withAPI(func(ctx context.Context, p *api) error {
-				var raw json.RawMessage
-				var shown struct {
-					Count   int
-					Regions []regionAnswer
-				}
-				if err := p.call(ctx, http.MethodGet, path, nil, &raw, &shown); err != nil {
+			from = append(from, nil) // without FROM, the first region
+			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
+				shown, raw, err := api.Regions(ctx, from[0], limit)
+				if err != nil {
 					return err
 				}
 				return a.printAnswer(f, raw, func() {

@@ -4,24 +4,21 @@ import (
 	"bufio"
 	"context"
 	"fmt"
-	"net/http"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 func (a *app) regionAddPeer(f *regionFlags) *cobra.Command {
-	return a.regionVerb(f, &waiting{}, "add-peer ID STORE", "Give a region a replica on a store; if it has enough, the scheduler then removes another one", func(id []uint64) map[string]any {
-		return map[string]any{"name": "add-peer", "region_id": id[0], "store_id": id[1]}
-	})
+	return a.regionVerb(f, &waiting{}, "add-peer ID STORE", "Give a region a replica on a store; if it has enough, the scheduler then removes another one", "add-peer")
 }
 
 func (a *app) regionRemovePeer(f *regionFlags) *cobra.Command {
 	w := &waiting{}
-	c := a.regionVerb(f, w, "remove-peer ID STORE", "Take the replica of a region on a store away; if too few are left, the scheduler then makes a new one", func(id []uint64) map[string]any {
-		return map[string]any{"name": "remove-peer", "region_id": id[0], "store_id": id[1]}
-	})
+	c := a.regionVerb(f, w, "remove-peer ID STORE", "Take the replica of a region on a store away; if too few are left, the scheduler then makes a new one", "remove-peer")
 	w.addSure(c)
 	return c
 }
@@ -29,9 +26,10 @@ func (a *app) regionRemovePeer(f *regionFlags) *cobra.Command {
 // confirmRemoval asks whoever types the command before a region is left with one replica, and
 // warns everybody else: scripts go on, also those that are started at a terminal.
 func (a *app) confirmRemoval(f *regionFlags, region, store uint64) error {
-	var r regionAnswer
-	if err := f.withAPI(func(ctx context.Context, p *api) error {
-		return p.call(ctx, http.MethodGet, fmt.Sprintf("region/id/%d", region), nil, &r)
+	var r *admin.Region
+	if err := f.withAPI(func(ctx context.Context, api *admin.Client) (err error) {
+		r, _, err = api.Region(ctx, region)
+		return err
 	}); err != nil {
 		return err
 	}
@@ -39,11 +37,11 @@ func (a *app) confirmRemoval(f *regionFlags, region, store uint64) error {
 	votes := false
 	for _, p := range r.Peers {
 		switch {
-		case p.Role != "Voter":
-		case p.Store == store:
+		case p.RoleName != "Voter":
+		case p.StoreID == store:
 			votes = true
 		default:
-			left = append(left, p.Store)
+			left = append(left, p.StoreID)
 		}
 	}
 	if !votes || len(left) != 1 {
@@ -72,14 +70,12 @@ func atTerminal() bool {
 }
 
 func (a *app) regionMovePeer(f *regionFlags) *cobra.Command {
-	return a.regionVerb(f, &waiting{}, "move-peer ID FROM TO", "Move the replica of a region from one store to another", func(id []uint64) map[string]any {
-		return map[string]any{"name": "transfer-peer", "region_id": id[0], "from_store_id": id[1], "to_store_id": id[2]}
-	})
+	return a.regionVerb(f, &waiting{}, "move-peer ID FROM TO", "Move the replica of a region from one store to another", "transfer-peer")
 }
 
 // regionVerb is a command that takes ids, the region's first, and makes an operator
 // of them.
-func (a *app) regionVerb(f *regionFlags, w *waiting, use, short string, want func(id []uint64) map[string]any) *cobra.Command {
+func (a *app) regionVerb(f *regionFlags, w *waiting, use, short, operator string) *cobra.Command {
 	c := &cobra.Command{
 		Use: use, Short: short, Args: cobra.ExactArgs(strings.Count(use, " ")),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -87,7 +83,7 @@ func (a *app) regionVerb(f *regionFlags, w *waiting, use, short string, want fun
 			if err != nil {
 				return err
 			}
-			return a.operate(f, *w, id[0], want(id))
+			return a.operate(f, *w, id[0], operatorRequest(operator, id))
 		},
 	}
 	w.add(c)

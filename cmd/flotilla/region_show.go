@@ -2,13 +2,12 @@ package main
 
 import (
 	"context"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"net/http"
 
 	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 func (a *app) regionShow(f *regionFlags) *cobra.Command {
@@ -25,36 +24,27 @@ func (a *app) regionShow(f *regionFlags) *cobra.Command {
 		return nil
 	}
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		path, err := regionPath(args, key)
+		id, err := parseIDs(args)
 		if err != nil {
 			return err
 		}
-		return f.withAPI(func(ctx context.Context, p *api) error {
+		parsed, err := parseBytes(key)
+		if err != nil {
+			return err
+		}
+		return f.withAPI(func(ctx context.Context, api *admin.Client) (err error) {
 			var raw json.RawMessage
-			var shown regionAnswer
-			if err := p.call(ctx, http.MethodGet, path, nil, &raw, &shown); err != nil {
+			var shown *admin.Region
+			if len(id) > 0 {
+				shown, raw, err = api.Region(ctx, id[0])
+			} else {
+				shown, raw, err = api.RegionByKey(ctx, parsed)
+			}
+			if err != nil {
 				return err
 			}
-			return a.printAnswer(f, raw, func() { printRegions(a.out, []regionAnswer{shown}) })
+			return a.printAnswer(f, raw, func() { printRegions(a.out, []*admin.Region{shown}) })
 		})
 	}
 	return c
-}
-
-func regionPath(args []string, key string) (string, error) {
-	if len(args) == 0 {
-		b, err := parseBytes(key)
-		if err != nil {
-			return "", err
-		}
-		if len(b) == 0 { // a path has no empty part
-			b = []byte{0}
-		}
-		return "region/key/" + hex.EncodeToString(b) + "?format=hex", nil
-	}
-	id, err := parseIDs(args)
-	if err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("region/id/%d", id[0]), nil
 }

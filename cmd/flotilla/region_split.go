@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 func (a *app) regionSplit(f *regionFlags) *cobra.Command {
@@ -23,15 +25,15 @@ func (a *app) regionSplit(f *regionFlags) *cobra.Command {
 			if !slices.Contains([]string{"approximate", "scan"}, policy) {
 				return &usageError{fmt.Errorf("--policy %q is not approximate or scan", policy)}
 			}
-			want := map[string]any{"name": "split-region", "region_id": id[0], "policy": policy}
+			req := admin.OperatorRequest{Name: "split-region", Region: id[0], Policy: policy}
 			keys, err := parseAll(args[1:])
 			if err != nil {
 				return err
 			}
 			if len(keys) > 0 {
-				want["policy"], want["keys"] = "usekey", hexAll(keys)
+				req.Policy, req.Keys = "usekey", hexAll(keys)
 			}
-			return a.operate(f, w, id[0], want)
+			return a.operate(f, w, id[0], req)
 		},
 	}
 	c.Flags().StringVar(&policy, "policy", policy, "how the middle is found: approximate or scan")

@@ -1,9 +1,9 @@
 package main
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
+)
 
 func (a *app) regionTransfer(f *regionFlags) *cobra.Command {
-	return a.regionVerb(f, &waiting{}, "transfer ID STORE", "Hand the leadership of a region to the replica on a store", func(id []uint64) map[string]any {
-		return map[string]any{"name": "transfer-leader", "region_id": id[0], "to_store_id": id[1]}
-	})
+	return a.regionVerb(f, &waiting{}, "transfer ID STORE", "Hand the leadership of a region to the replica on a store", "transfer-leader")
 }

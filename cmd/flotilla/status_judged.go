@@ -10,6 +10,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/health"
@@ -28,14 +29,15 @@ func (f *clusterFlags) judged(ctx context.Context, s *scheduler.Client) (*health
 			return nil, err
 		}
 		report := new(health.Report)
-		err = f.withAPIAt(addr, "/pd/api/v1/", func(p *api) error {
-			return p.call(ctx, http.MethodGet, "flotilla/health", nil, report)
+		err = f.withAPIAt(addr, func(api *admin.Client) error {
+			_, err := api.Health(ctx, report)
+			return err
 		})
-		var refused *apiRefusal
+		var refused *admin.Error
 		switch {
-		case errors.As(err, new(*noRoute)):
+		case errors.As(err, new(*admin.NoRoute)):
 			return judgeHere(ctx, s, bootstrapped, time.Now())
-		case errors.As(err, &refused) && refused.status == http.StatusServiceUnavailable && pause(ctx) == nil:
+		case errors.As(err, &refused) && refused.StatusCode == http.StatusServiceUnavailable && pause(ctx) == nil:
 			continue
 		case err != nil:
 			return nil, err

@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"time"
 
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
@@ -20,13 +20,13 @@ const (
 	// through all regions.
 	drainEvery = time.Second
 
-	// lookTimeout is when one look is given up, and somebody told that the scheduler is away.
-	lookTimeout = 10 * time.Second
+	// pollTimeout is when one look is given up, and somebody told that the scheduler is away.
+	pollTimeout = 10 * time.Second
 )
 
-// look asks the scheduler that leads for a store.
-func (f *clusterFlags) look(ctx context.Context, c *scheduler.Client, path string) (s *storeAnswer, raw json.RawMessage, err error) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+// pollStore asks the scheduler that leads for a store.
+func (f *clusterFlags) pollStore(ctx context.Context, c *scheduler.Client, id uint64) (s *admin.Store, raw json.RawMessage, err error) {
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	if _, err := c.IsBootstrapped(ctx); err != nil { // finds the leader anew if it has changed
 		return nil, nil, err
@@ -35,29 +35,31 @@ func (f *clusterFlags) look(ctx context.Context, c *scheduler.Client, path strin
 	if err != nil {
 		return nil, nil, err
 	}
-	s = &storeAnswer{}
-	err = f.withAPIAt(addr, "/pd/api/v1/", func(p *api) error { return p.call(ctx, http.MethodGet, path, nil, &raw, s) })
+	err = f.withAPIAt(addr, func(api *admin.Client) (err error) {
+		s, raw, err = api.Store(ctx, id)
+		return err
+	})
 	return s, raw, err
 }
 
 // followDrain returns when the store is removed, also when the scheduler restarts meanwhile.
-func (a *app) followDrain(ctx context.Context, s *storeAnswer, look func(context.Context) (*storeAnswer, json.RawMessage, error)) (raw json.RawMessage, err error) {
+func (a *app) followDrain(ctx context.Context, s *admin.Store, poll func(context.Context) (*admin.Store, json.RawMessage, error)) (raw json.RawMessage, err error) {
 	began, first, away := time.Now(), s.Status.RegionCount, false
 	for said := first; s.Store.StateName != "Tombstone"; {
 		if left := s.Status.RegionCount; left != said {
 			said = left
-			fmt.Fprintln(a.err, s.progress()+timeLeft(time.Since(began), first-left, left))
+			fmt.Fprintln(a.err, removalProgress(s)+timeLeft(time.Since(began), first-left, left))
 		}
 		select {
 		case <-time.After(drainEvery):
 		case <-ctx.Done():
 		}
-		next, answer, err := look(ctx)
+		next, answer, err := poll(ctx)
 		switch {
 		case err == nil:
 			s, raw, away = next, answer, false
 		case ctx.Err() != nil || !schedulerAway(err):
-			return nil, leaves(ctx, err, s.progress(), fmt.Sprintf("flotilla store list; flotilla store keep %d ends it", s.Store.ID))
+			return nil, leaves(ctx, err, removalProgress(s), fmt.Sprintf("flotilla store list; flotilla store keep %d ends it", s.Store.ID))
 		case !away:
 			away = true
 			fmt.Fprintf(a.err, "%v; still waiting\n", err)

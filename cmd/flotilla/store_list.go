@@ -2,15 +2,15 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 func (a *app) storeList() *cobra.Command {
@@ -20,14 +20,13 @@ func (a *app) storeList() *cobra.Command {
 		Short: "List the stores: how they are, what they hold, and how far those are that leave",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			path := "stores?state=0&state=1&state=2"
-			if removed {
-				path = "stores?state=2"
-			}
-			return f.withAPI(func(ctx context.Context, p *api) error {
-				var raw json.RawMessage
-				var shown struct{ Stores []storeAnswer }
-				if err := p.call(ctx, http.MethodGet, path, nil, &raw, &shown); err != nil {
+			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
+				list := api.Stores
+				if removed {
+					list = api.RemovedStores
+				}
+				shown, raw, err := list(ctx)
+				if err != nil {
 					return err
 				}
 				return a.printAnswer(f, raw, func() {
@@ -45,33 +44,10 @@ func (a *app) storeList() *cobra.Command {
 	return c
 }
 
-// storeAnswer is a store as the scheduler tells it.
-type storeAnswer struct {
-	Store struct {
-		ID            uint64
-		Address       string
-		StateName     string `json:"state_name"`
-		NodeStateName string `json:"node_state_name"`
-		LastHeartbeat int64  `json:"last_heartbeat"` // nanoseconds since 1970; 0: never
-	}
-	Status struct {
-		Capacity, Available string
-		UsedSize            string `json:"used_size"`
-		LeaderCount         int    `json:"leader_count"`
-		RegionCount         int    `json:"region_count"`
-	}
-	Leaving struct {
-		Moving   int    `json:"replicas_moving"`
-		Stuck    int    `json:"replicas_stuck"`
-		WaitsFor string `json:"waits_for"`
-		Off      bool   `json:"replica_checker_off"`
-	}
-}
+func isLeaving(s *admin.Store) bool { return s.Store.NodeStateName == "Removing" }
 
-func (s *storeAnswer) leaves() bool { return s.Store.NodeStateName == "Removing" }
-
-// health is how the store is, whether it leaves or not.
-func (s *storeAnswer) health(now time.Time) string {
+// storeHealth is how the store is, whether it leaves or not.
+func storeHealth(s *admin.Store, now time.Time) string {
 	words := map[string]string{"Tombstone": "removed", "Offline": stateUp}
 	state := words[s.Store.StateName]
 	if state == "" {
@@ -83,24 +59,27 @@ func (s *storeAnswer) health(now time.Time) string {
 	return state
 }
 
-// state is how the store is. One that leaves may be away as well.
-func (s *storeAnswer) state(now time.Time) string {
-	switch state := s.health(now); {
-	case !s.leaves():
+// storeState is how the store is. One that leaves may be away as well.
+func storeState(s *admin.Store, now time.Time) string {
+	switch state := storeHealth(s, now); {
+	case !isLeaving(s):
 		return state
 	case state == stateUp:
-		return "leaving, " + s.left()
+		return "leaving, " + replicasLeft(s)
 	default:
-		return "leaving, " + state + ", " + s.left()
+		return "leaving, " + state + ", " + replicasLeft(s)
 	}
 }
 
-// left is what a store that leaves still has.
-func (s *storeAnswer) left() string { return count(s.Status.RegionCount, "replica") + " to move" }
+// replicasLeft is what a store that leaves still has.
+func replicasLeft(s *admin.Store) string { return count(s.Status.RegionCount, "replica") + " to move" }
 
-// progress is how far a store that leaves is, and what it waits for.
-func (s *storeAnswer) progress() string {
-	text := fmt.Sprintf("store %d leaves: %s", s.Store.ID, s.left())
+// removalProgress is how far a store that leaves is, and what it waits for.
+func removalProgress(s *admin.Store) string {
+	text := fmt.Sprintf("store %d leaves: %s", s.Store.ID, replicasLeft(s))
+	if s.Leaving == nil {
+		return text
+	}
 	if s.Leaving.Moving > 0 {
 		text += fmt.Sprintf(", %d on the way", s.Leaving.Moving)
 	}
@@ -110,7 +89,7 @@ func (s *storeAnswer) progress() string {
 	return text
 }
 
-func (s *storeAnswer) heard(now time.Time) string {
+func lastHeard(s *admin.Store, now time.Time) string {
 	if s.Store.LastHeartbeat == 0 {
 		return "never"
 	}
@@ -118,7 +97,7 @@ func (s *storeAnswer) heard(now time.Time) string {
 }
 
 // withoutRemoved leaves out the stores that were removed, after a line that names them.
-func withoutRemoved(w io.Writer, list []storeAnswer) (there []storeAnswer) {
+func withoutRemoved(w io.Writer, list []*admin.Store) (there []*admin.Store) {
 	var removed []uint64
 	for _, s := range list {
 		if s.Store.StateName == "Tombstone" {
@@ -133,19 +112,19 @@ func withoutRemoved(w io.Writer, list []storeAnswer) (there []storeAnswer) {
 	return there
 }
 
-func printStores(w io.Writer, list []storeAnswer, now time.Time) {
+func printStores(w io.Writer, list []*admin.Store, now time.Time) {
 	t := newTable(w, "store", "address", "state", "regions", "leaders", "size", "room left", "heard")
 	for _, s := range list {
 		size, room := s.Status.UsedSize, s.Status.Available+" of "+s.Status.Capacity
 		if s.Status.Capacity == "0B" { // not told since the scheduler has begun
 			size, room = "-", "-"
 		}
-		t.AppendRow(table.Row{s.Store.ID, s.Store.Address, s.state(now), s.Status.RegionCount, s.Status.LeaderCount, size, room, s.heard(now)})
+		t.AppendRow(table.Row{s.Store.ID, s.Store.Address, storeState(s, now), s.Status.RegionCount, s.Status.LeaderCount, size, room, lastHeard(s, now)})
 	}
 	t.Render()
 	for _, s := range list {
-		if s.leaves() {
-			fmt.Fprintln(w, s.progress())
+		if isLeaving(s) {
+			fmt.Fprintln(w, removalProgress(s))
 		}
 	}
 }

@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
@@ -31,21 +31,23 @@ store in an empty directory may then start at the same address.`,
 			return err
 		}
 		var raw json.RawMessage
-		s := &storeAnswer{}
-		path := fmt.Sprintf("store/%d", id[0])
-		err = f.withAPI(func(ctx context.Context, p *api) error { return p.call(ctx, http.MethodDelete, path, nil, &raw, s) })
+		var s *admin.Store
+		err = f.withAPI(func(ctx context.Context, api *admin.Client) (err error) {
+			s, raw, err = api.RemoveStore(ctx, id[0])
+			return err
+		})
 		if err != nil {
 			return err
 		}
 		if !wait {
-			return a.printAnswer(f, raw, func() { s.printRemoval(a.out, time.Now()) })
+			return a.printAnswer(f, raw, func() { printRemoval(a.out, s, time.Now()) })
 		}
 		if !c.Flags().Changed("timeout") {
 			f.timeout = drainTimeout
 		}
 		return f.withScheduler(func(ctx context.Context, c *scheduler.Client) error {
-			s.printRemoval(a.err, time.Now())
-			raw, err := a.followDrain(ctx, s, func(ctx context.Context) (*storeAnswer, json.RawMessage, error) { return f.look(ctx, c, path) })
+			printRemoval(a.err, s, time.Now())
+			raw, err := a.followDrain(ctx, s, func(ctx context.Context) (*admin.Store, json.RawMessage, error) { return f.pollStore(ctx, c, id[0]) })
 			if err != nil {
 				return err
 			}
@@ -59,21 +61,21 @@ store in an empty directory may then start at the same address.`,
 }
 
 // printRemoval says what happens next to a store that is to go, and what to do about it.
-func (s *storeAnswer) printRemoval(w io.Writer, now time.Time) {
+func printRemoval(w io.Writer, s *admin.Store, now time.Time) {
 	id := s.Store.ID
 	if s.Status.RegionCount == 0 {
 		fmt.Fprintf(w, "store %d holds nothing and is removed now: its process can be stopped\n", id)
 		return
 	}
-	fmt.Fprintln(w, s.progress())
+	fmt.Fprintln(w, removalProgress(s))
 	switch {
-	case s.Leaving.Off:
+	case s.Leaving != nil && s.Leaving.Off:
 		fmt.Fprintln(w, "To have them moved, set schedule.enable-replica-checker = true and restart the scheduler.")
-	case s.health(now) != stateUp && s.Leaving.Stuck > 0:
+	case storeHealth(s, now) != stateUp && s.Leaving != nil && s.Leaving.Stuck > 0:
 		fmt.Fprintf(w, "It was heard %s. Keep its disk, and start it again if there is any way to: %s may need it, and cannot be moved without (flotilla status).\n",
-			s.heard(now), count(s.Leaving.Stuck, "region"))
-	case s.health(now) != stateUp:
-		fmt.Fprintf(w, "It was heard %s, and need not come back: its replicas are made anew on other stores, up to four at a time on each.\n", s.heard(now))
+			lastHeard(s, now), count(s.Leaving.Stuck, "region"))
+	case storeHealth(s, now) != stateUp:
+		fmt.Fprintf(w, "It was heard %s, and need not come back: its replicas are made anew on other stores, up to four at a time on each.\n", lastHeard(s, now))
 		fmt.Fprintf(w, "To replace it, start a store in an empty directory, also at the same address (%s).\n", s.Store.Address)
 	default:
 		fmt.Fprintf(w, "It must go on running until it is removed: the others copy its %s, up to four replicas at a time to each.\n", s.Status.UsedSize)
@@ -90,9 +92,9 @@ func (a *app) storeKeep() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return f.withAPI(func(ctx context.Context, p *api) error {
-				var raw json.RawMessage
-				if err := p.call(ctx, http.MethodPost, fmt.Sprintf("store/%d/state?state=Up", id[0]), nil, &raw); err != nil {
+			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
+				_, raw, err := api.KeepStore(ctx, id[0])
+				if err != nil {
 					return err
 				}
 				return a.printAnswer(f, raw, func() { fmt.Fprintf(a.out, "store %d stays\n", id[0]) })
@@ -110,13 +112,9 @@ func (a *app) storeForget() *cobra.Command {
 	c := &cobra.Command{
 		Use: "remove-tombstone", Short: "Take removed stores out of the list (store list --removed); their ids stay refused", Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return f.withAPI(func(ctx context.Context, p *api) error {
-				var raw json.RawMessage
-				var done struct {
-					Forgotten []uint64
-					Named     []uint64 `json:"still_named_by_regions"`
-				}
-				if err := p.call(ctx, http.MethodDelete, "stores/remove-tombstone", nil, &raw, &done); err != nil {
+			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
+				done, raw, err := api.RemoveTombstones(ctx)
+				if err != nil {
 					return err
 				}
 				return a.printAnswer(f, raw, func() {
@@ -125,8 +123,8 @@ func (a *app) storeForget() *cobra.Command {
 					} else {
 						fmt.Fprintf(a.out, "forgotten: stores %s\n", storeList(done.Forgotten))
 					}
-					if len(done.Named) > 0 {
-						fmt.Fprintf(a.out, "not yet, because regions have replicas there: stores %s\n", storeList(done.Named))
+					if len(done.StillNamed) > 0 {
+						fmt.Fprintf(a.out, "not yet, because regions have replicas there: stores %s\n", storeList(done.StillNamed))
 					}
 				})
 			})
