@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"time"
 
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -33,4 +34,14 @@ func (f *clusterFlags) withAPIAt(addr string, do func(*admin.Client) error) erro
 		scheme = "https"
 	}
 	return do(admin.NewClient(scheme+"://"+addr, client.Do))
+}
+
+// pause waits briefly before a retry.
+func pause(ctx context.Context) error {
+	select {
+	case <-time.After(2 * time.Millisecond):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }

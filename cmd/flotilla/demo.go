@@ -10,6 +10,7 @@ import (
 	"github.com/pkg/errors"
 	"github.com/spf13/cobra"
 
+	"github.com/flotillakv/flotilla/embedded"
 	single "github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
@@ -21,28 +22,22 @@ import (
 var started = time.Now()
 
 func (a *app) demo() *cobra.Command {
-	o := localOptions{stores: 3}
+	o := embedded.Options{Stores: 3, FixedPorts: true}
 	logs := logFlags{}
 	d := demonstration{}
 	c := &cobra.Command{
 		Use:   "demo",
 		Short: "A temporary cluster of three stores in one process, to look at",
 		Args:  cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) (err error) {
-			if err := o.check(); err != nil {
-				return err
-			}
-			if o.log, err = logs.open(a.err); err != nil {
-				return err
-			}
+		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("port-offset") {
-				o.offset = freeOffset(o)
+				o.PortOffset = embedded.FreePortOffset(o.Stores)
 			}
-			return o.log.ends(a.runDemo(o, d))
+			return a.runEmbedded(o, &logs, func(ctx context.Context, o embedded.Options) error { return a.runDemo(ctx, o, d) })
 		},
 	}
-	c.Flags().IntVar(&o.offset, "port-offset", 0, "added to every port; without it free ports are looked for")
-	c.Flags().StringVar(&o.engine, "engine", "", "badger or pebble")
+	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "added to every port; without it free ports are looked for")
+	c.Flags().StringVar(&o.Engine, "engine", "", "badger or pebble")
 	c.Flags().BoolVar(&d.once, "once", false, "end after the first write")
 	c.Flags().BoolVar(&d.transactions, "txn", false, "show transactions; the cluster then takes no raw keys")
 	logs.add(c)
@@ -55,58 +50,43 @@ type demonstration struct {
 	transactions bool
 }
 
-// freeOffset is 0, or the first of some offsets at which nobody listens. When all
-// are taken the start says which port it was.
-func freeOffset(o localOptions) int {
-	for offset := 0; offset < 4000; offset += 100 {
-		o.offset = offset
-		if o.takenPort() == 0 {
-			return offset
-		}
-	}
-	return 0
-}
-
-func (a *app) runDemo(o localOptions, d demonstration) (err error) {
-	ctx, stop := untilSignal(context.Background(), o.log.reopen)
-	defer stop()
-	if o.dir, err = os.MkdirTemp("", "flotilla-demo-"); err != nil {
+func (a *app) runDemo(ctx context.Context, o embedded.Options, d demonstration) (err error) {
+	if o.Dir, err = os.MkdirTemp("", "flotilla-demo-"); err != nil {
 		return err
 	}
 	defer func() {
-		if removeErr := os.RemoveAll(o.dir); err == nil {
+		if removeErr := os.RemoveAll(o.Dir); err == nil {
 			err = removeErr
 		}
 	}()
-	l, err := startLocal(ctx, o)
+	limitMemory(o.MemoryLimit())
+	cluster, err := embedded.Start(ctx, o)
 	if err != nil {
 		return interrupted(ctx, err)
 	}
-	a.printf("three stores and a scheduler are up after %s, data in %s (removed at the end)\n", sinceStart(), o.dir)
+	a.printf("three stores and a scheduler are up after %s, data in %s (removed at the end)\n", sinceStart(), o.Dir)
 	show := a.show
 	if d.transactions {
 		show = a.showTransactions
 	}
-	if err := show(ctx, l); err != nil {
-		_ = l.close(context.WithoutCancel(ctx)) // the first error is the one to tell
-		return interrupted(ctx, err)
+	limited, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	if err := show(limited, cluster); err != nil {
+		return abort(ctx, cluster, err)
 	}
 	if d.once {
-		return l.close(ctx)
+		return cluster.Close(ctx)
 	}
-	if err := l.awaitKnown(ctx); err != nil {
-		_ = l.close(context.WithoutCancel(ctx)) // likewise
-		return interrupted(ctx, err)
+	if err := cluster.WaitReady(limited); err != nil {
+		return abort(ctx, cluster, err)
 	}
-	a.invite(l, o, d)
-	return l.untilEnd(ctx)
+	a.invite(cluster, o, d)
+	return serveEmbedded(ctx, cluster)
 }
 
 // show writes and reads through the real client, and looks into each store.
-func (a *app) show(ctx context.Context, l *local) error {
-	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
-	defer cancel()
-	c, err := l.client(ctx)
+func (a *app) show(ctx context.Context, cluster *embedded.Cluster) error {
+	c, err := cluster.Client(ctx)
 	if err != nil {
 		return err
 	}
@@ -116,7 +96,7 @@ func (a *app) show(ctx context.Context, l *local) error {
 		return err
 	}
 	a.printf("put %s=%q acknowledged after %s\n", key, value, sinceStart())
-	for _, s := range l.stores {
+	for _, s := range cluster.Stores() {
 		if err := awaitReplica(ctx, s, key, value); err != nil {
 			return err
 		}
@@ -167,20 +147,20 @@ func awaitReplica(ctx context.Context, s *node.Node, key, value []byte) error {
 	}
 }
 
-func (a *app) invite(l *local, o localOptions, d demonstration) {
+func (a *app) invite(cluster *embedded.Cluster, o embedded.Options, d demonstration) {
 	kind, commands := "raw", []string{"kv put greeting hello", "kv get greeting", "kv scan", "status", "bench raw --duration 5s"}
 	if d.transactions {
 		kind, commands = "transactional", []string{"region list", "status"}
 	}
 	flag := ""
-	if o.offset != 0 {
-		flag = " --scheduler " + l.endpoint()
+	if o.PortOffset != 0 {
+		flag = " --scheduler " + cluster.Endpoint()
 	}
-	a.printf("\nconnect any TiKV %s client to %s, or try in another terminal:\n", kind, l.endpoint())
+	a.printf("\nconnect any TiKV %s client to %s, or try in another terminal:\n", kind, cluster.Endpoint())
 	for _, command := range commands {
 		a.printf("  %s %s%s\n", os.Args[0], command, flag) // as it can be typed where this was
 	}
-	a.printf("metrics, health and profiles: http://%s/metrics, /readyz?verbose, /debug/pprof\n", l.stores[0].StatusAddr())
+	a.printf("metrics, health and profiles: http://%s/metrics, /readyz?verbose, /debug/pprof\n", cluster.Stores()[0].StatusAddr())
 	a.printf("Ctrl-C ends it and removes the data\n")
 }
 

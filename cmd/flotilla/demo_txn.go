@@ -6,22 +6,21 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
 // showTransactions moves money between two accounts that are in different regions.
-func (a *app) showTransactions(ctx context.Context, l *local) error {
-	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
-	defer cancel()
-	c, err := l.client(ctx)
+func (a *app) showTransactions(ctx context.Context, cluster *embedded.Cluster) error {
+	c, err := cluster.Client(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	ada, bob, border := []byte("account/ada"), []byte("account/bob"), []byte("account/b")
-	if err := l.split(ctx, mvcc.EncodeKey(border)); err != nil {
+	if err := splitAt(ctx, cluster, mvcc.EncodeKey(border)); err != nil {
 		return err
 	}
 	a.printf("the first region is split at %s: %s and %s are in different regions\n", border, ada, bob)
@@ -65,10 +64,10 @@ func add(ctx context.Context, tx *client.Tx, key []byte, amount int) error {
 	return tx.Put(key, strconv.AppendInt(nil, int64(n+amount), 10))
 }
 
-// split splits the region that holds an encoded key at this key.
-func (l *local) split(ctx context.Context, key []byte) (err error) {
+// splitAt splits the region that holds an encoded key at this key.
+func splitAt(ctx context.Context, cluster *embedded.Cluster, key []byte) (err error) {
 	for {
-		for _, s := range l.stores { // only the leader's store does it
+		for _, s := range cluster.Stores() { // only the leader's store does it
 			whole := s.Store().RegionFor(key)
 			if whole == nil {
 				continue

@@ -3,105 +3,52 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/flotillakv/flotilla/kv/node"
+	"github.com/flotillakv/flotilla/embedded"
 )
 
-// readyTimeout is how long a cluster on this machine may take to come up.
-const readyTimeout = 60 * time.Second
-
 func (a *app) dev() *cobra.Command {
-	o := localOptions{}
+	o := embedded.Options{FixedPorts: true}
 	logs := logFlags{}
 	c := &cobra.Command{
 		Use:   "dev",
 		Short: "A cluster on disk in one process; prints one JSON line when it takes writes",
 		Args:  cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) (err error) {
-			if n := storesIn(o.dir); n > 0 && !c.Flags().Changed("stores") {
-				o.stores = n
+		RunE: func(c *cobra.Command, _ []string) error {
+			if !c.Flags().Changed("stores") {
+				o.Stores = 0 // as many as the directory holds
+			} else if o.Stores == 0 {
+				return &usageError{fmt.Errorf("--stores 0 is not between 1 and %d", embedded.MaxStores)}
 			}
-			if err := o.check(); err != nil {
-				return err
-			}
-			if o.log, err = logs.open(a.err); err != nil {
-				return err
-			}
-			return o.log.ends(a.runDev(o))
+			return a.runEmbedded(o, &logs, a.runDev)
 		},
 	}
-	c.Flags().IntVar(&o.stores, "stores", 3, "number of stores; without it as many as the directory has")
-	c.Flags().StringVar(&o.dir, "data-dir", "flotilla-data", "directory of the cluster; one that exists is continued")
-	c.Flags().IntVar(&o.offset, "port-offset", 0, "added to every port")
-	c.Flags().StringVar(&o.engine, "engine", "", "badger or pebble; without it that of the directory")
+	c.Flags().IntVar(&o.Stores, "stores", 3, "number of stores; without it as many as the directory has")
+	c.Flags().StringVar(&o.Dir, "data-dir", "flotilla-data", "directory of the cluster; one that exists is continued")
+	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "added to every port")
+	c.Flags().StringVar(&o.Engine, "engine", "", "badger or pebble; without it that of the directory")
 	logs.add(c)
 	return c
 }
 
-func (a *app) runDev(o localOptions) error {
-	ctx, stop := untilSignal(context.Background(), o.log.reopen)
-	defer stop()
-	if err := os.MkdirAll(o.dir, 0o700); err != nil {
-		return err
-	}
-	l, err := bringUp(ctx, o)
+func (a *app) runDev(ctx context.Context, o embedded.Options) error {
+	limited, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	limitMemory(o.MemoryLimit())
+	cluster, err := embedded.Start(limited, o)
 	if err != nil {
 		return interrupted(ctx, err)
 	}
-	if err := json.NewEncoder(a.out).Encode(l.ready()); err != nil {
+	if err := cluster.WaitReady(limited); err != nil {
+		return abort(ctx, cluster, fmt.Errorf("the cluster is not ready: %w", err))
+	}
+	if err := json.NewEncoder(a.out).Encode(newReadyLine(cluster)); err != nil {
 		return err
 	}
-	return l.untilEnd(ctx)
-}
-
-// bringUp starts a cluster and waits until it takes writes.
-func bringUp(ctx context.Context, o localOptions) (*local, error) {
-	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
-	defer cancel()
-	l, err := startLocal(ctx, o)
-	if err != nil {
-		return nil, err
-	}
-	c, err := l.client(ctx)
-	if err == nil {
-		err = l.awaitReady(ctx, c)
-		c.Close()
-	}
-	if err != nil {
-		_ = l.close(context.WithoutCancel(ctx)) // the first error is the one to tell
-		return nil, fmt.Errorf("the cluster is not ready: %w", err)
-	}
-	return l, nil
-}
-
-// untilEnd returns when the cluster has been drained after a signal, or at once
-// when a part of it has failed.
-func (l *local) untilEnd(ctx context.Context) error {
-	select {
-	case err := <-l.failed(ctx):
-		return err
-	case <-ctx.Done():
-	}
-	limited, cancel := context.WithTimeout(context.Background(), time.Duration(node.DefaultConfig().Server.DrainTimeout))
-	defer cancel()
-	return l.close(limited)
-}
-
-// interrupted tells an end that was asked for from a failure.
-func interrupted(ctx context.Context, err error) error {
-	if errors.As(err, new(*goesOn)) {
-		return err
-	}
-	if cause := context.Cause(ctx); cause != nil {
-		return cause
-	}
-	return err
+	return serveEmbedded(ctx, cluster)
 }
 
 // readyLine is what dev prints. Its names are a promise to scripts.
@@ -119,9 +66,10 @@ type readyStore struct {
 	StatusAddr string `json:"status_addr"`
 }
 
-func (l *local) ready() readyLine {
-	line := readyLine{Ready: true, ClusterID: l.scheduler.ClusterID(), ClusterIDText: l.scheduler.ClusterID(), Scheduler: l.endpoint()}
-	for _, s := range l.stores {
+func newReadyLine(cluster *embedded.Cluster) readyLine {
+	id := cluster.Scheduler().ClusterID()
+	line := readyLine{Ready: true, ClusterID: id, ClusterIDText: id, Scheduler: cluster.Endpoint()}
+	for _, s := range cluster.Stores() {
 		line.Stores = append(line.Stores, readyStore{ID: s.StoreID(), Addr: s.Addr(), StatusAddr: s.StatusAddr()})
 	}
 	return line

@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
@@ -163,7 +164,8 @@ func judgeOwn(err error) verdict {
 		files   *badCertificate
 		layer   *config.Error
 		refused *admin.Error
-		port    *portTaken
+		port    *embedded.PortInUse
+		dir     *embedded.BadDir
 		left    *goesOn
 	)
 	switch {
@@ -175,7 +177,7 @@ func judgeOwn(err error) verdict {
 		return verdict{code: exitUsage}
 	case errors.As(err, &missing):
 		return verdict{code: exitNotFound}
-	case errors.As(err, &unmet):
+	case errors.As(err, &unmet), errors.As(err, &dir):
 		return verdict{code: exitPrecondition}
 	case errors.As(err, &port):
 		return verdict{exitFailed, "end what listens there, or --port-offset 100, which moves every port"}

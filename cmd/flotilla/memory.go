@@ -7,9 +7,6 @@ import (
 	"github.com/flotillakv/flotilla/quantity"
 )
 
-// schedulerMemory is what a scheduler beside stores takes.
-const schedulerMemory = 128 << 20
-
 // limitMemory tells the Go runtime what the stores of this process may take together: near it
 // the runtime collects garbage sooner. A limit that the user gives the runtime stays.
 func limitMemory(limit quantity.Size) {

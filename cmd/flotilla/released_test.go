@@ -29,11 +29,11 @@ func TestWhatWasReleasedOpens(t *testing.T) {
 		t.Run(strings.TrimPrefix(name, "testdata/released/"), func(t *testing.T) {
 			engine, _, _ := strings.Cut(filepath.Base(archive), "-")
 			o := testOptions(t, engine)
-			require.NoError(t, unpack(archive, o.dir))
-			l, c := startWith(t, o)
+			require.NoError(t, unpack(archive, o.Dir))
+			cluster, c := startWith(t, o)
 			if expected, err := os.ReadFile(name + ".expected"); err == nil {
 				var out, failed bytes.Buffer
-				require.Zero(t, run([]string{"kv", "scan", "--scheduler", l.scheduler.Addr()}, &out, &failed), failed.String())
+				require.Zero(t, run([]string{"kv", "scan", "--scheduler", cluster.Endpoint()}, &out, &failed), failed.String())
 				require.Equal(t, string(expected), out.String())
 				require.NoError(t, c.Put(t.Context(), []byte("after"), []byte("release")))
 				return

@@ -109,8 +109,7 @@ type role interface {
 	Close(context.Context) error
 }
 
-// runRole runs until a signal asks for the end, and drains then; a failure ends it
-// at once, because its disk cannot be trusted to let it end well.
+// runRole starts a role and serves until a signal or a failure.
 func runRole(drain time.Duration, reopen func(), start func(context.Context) (role, error)) error {
 	ctx, stop := untilSignal(context.Background(), reopen)
 	defer stop()
@@ -118,6 +117,12 @@ func runRole(drain time.Duration, reopen func(), start func(context.Context) (ro
 	if err != nil {
 		return interrupted(ctx, err)
 	}
+	return serve(ctx, r, drain)
+}
+
+// serve waits until ctx ends, then drains the role. After a failure it returns at once, because
+// a failed disk may block an orderly shutdown.
+func serve(ctx context.Context, r role, drain time.Duration) error {
 	select {
 	case err := <-r.Done():
 		return err

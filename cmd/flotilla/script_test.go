@@ -46,13 +46,13 @@ func TestScripts(t *testing.T) {
 				return err
 			}
 			e.Setenv("OFFSET", strconv.Itoa(offset))
-			e.Setenv("SCHEDULER", loopback(schedulerPort+offset))
-			e.Setenv("SCHEDULER_STATUS", loopback(schedulerStatusPort+offset))
+			e.Setenv("SCHEDULER", process.Loopback(process.SchedulerPort+offset))
+			e.Setenv("SCHEDULER_STATUS", process.Loopback(process.SchedulerPort+2+offset))
 			for i := range 3 {
-				e.Setenv(fmt.Sprintf("STORE%d", i+1), loopback(storePort+offset+i))
-				e.Setenv(fmt.Sprintf("STATUS%d", i+1), loopback(storeStatusPort+offset+i))
+				e.Setenv(fmt.Sprintf("STORE%d", i+1), process.Loopback(process.StorePort+offset+i))
+				e.Setenv(fmt.Sprintf("STATUS%d", i+1), process.Loopback(process.StatusPort+offset+i))
 			}
-			e.Setenv("FLOTILLA_SCHEDULER", loopback(schedulerPort+offset))
+			e.Setenv("FLOTILLA_SCHEDULER", process.Loopback(process.SchedulerPort+offset))
 			e.Setenv("GOLDEN", golden)
 			return nil
 		},

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"os"
 	"os/signal"
 	"syscall"
@@ -50,4 +51,15 @@ func untilSignal(parent context.Context, reopen func()) (ctx context.Context, st
 		close(finished)
 		cancel(nil)
 	}
+}
+
+// interrupted returns the signal that ended ctx, if any, in place of the error that it caused.
+func interrupted(ctx context.Context, err error) error {
+	if errors.As(err, new(*goesOn)) {
+		return err
+	}
+	if cause := context.Cause(ctx); cause != nil {
+		return cause
+	}
+	return err
 }

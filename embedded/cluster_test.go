@@ -1,0 +1,148 @@
+package embedded
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/kv/backend/local"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/node"
+	"github.com/flotillakv/flotilla/kv/raw"
+	"github.com/flotillakv/flotilla/raftstore/region"
+	"github.com/flotillakv/flotilla/tests/process"
+)
+
+func start(t *testing.T, o Options) (*Cluster, *client.Client) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	cluster, err := Start(ctx, o)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, cluster.Close(context.Background())) })
+	require.NoError(t, cluster.WaitReady(ctx))
+	c, err := cluster.Client(ctx)
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	return cluster, c
+}
+
+// The directory alone is enough to reopen a cluster, although all its ports change.
+func TestAClusterReopens(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "new")
+	first, c := start(t, Options{Dir: dir, Stores: 2, Engine: node.Pebble})
+	require.NoError(t, c.Put(t.Context(), []byte("k"), []byte("v")))
+	require.NoError(t, first.Close(t.Context()))
+
+	_, err := Start(t.Context(), Options{Dir: dir, Stores: 1})
+	require.ErrorAs(t, err, new(*BadDir))
+
+	second, c := start(t, Options{Dir: dir})
+	require.Equal(t, 2, len(second.Stores()))
+	value, _, err := c.Get(t.Context(), []byte("k"))
+	require.NoError(t, err)
+	require.Equal(t, "v", string(value))
+}
+
+func TestBadOptionsCreateNothing(t *testing.T) {
+	for _, o := range []Options{{Stores: -1}, {Stores: MaxStores + 1}, {Engine: "other"}, {PortOffset: 100}, {FixedPorts: true, PortOffset: 60000}} {
+		o.Dir = filepath.Join(t.TempDir(), "new")
+		_, err := Start(t.Context(), o)
+		require.ErrorAs(t, err, new(*BadOption))
+		require.NoDirExists(t, o.Dir)
+	}
+	_, err := Start(t.Context(), Options{})
+	require.ErrorContains(t, err, "directory is not set")
+}
+
+// A new cluster on a disk without room for writes says so at once; one that is there
+// already comes up, to be read.
+func TestNoRoomForANewCluster(t *testing.T) {
+	o := Options{Stores: 3, Dir: t.TempDir()}
+	has := func(free uint64) func(string) (vfs.DiskUsage, error) {
+		return func(string) (vfs.DiskUsage, error) { return vfs.DiskUsage{AvailBytes: free}, nil }
+	}
+	var refused *BadDir
+	require.ErrorAs(t, o.checkSpace(has(200<<20)), &refused)
+	require.ErrorContains(t, refused, "has 200MiB free, and a store needs 512MiB")
+	require.NoError(t, o.checkSpace(has(512<<20)))
+	require.NoError(t, os.Mkdir(storeDir(o.Dir, 0), 0o700))
+	require.NoError(t, o.checkSpace(has(200<<20)))
+}
+
+// leaderOf returns the index of the store that leads the first region.
+func leaderOf(cluster *Cluster) int {
+	for i, s := range cluster.stores {
+		for _, r := range s.Store().Status().Regions {
+			if r.Leads {
+				return i
+			}
+		}
+	}
+	return -1
+}
+
+// The leader's store is drained under load: every write is acknowledged, none is
+// left open, and the store comes back with all of them.
+func TestDrainedStoreLeavesNothingOpen(t *testing.T) {
+	for _, engine := range []string{node.Badger, node.Pebble} {
+		t.Run(engine, func(t *testing.T) {
+			offset, err := process.FreeOffset(3)
+			require.NoError(t, err)
+			cluster, c := start(t, Options{Dir: t.TempDir(), Engine: engine, FixedPorts: true, PortOffset: offset})
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+			defer cancel()
+			var (
+				writers sync.WaitGroup
+				stop    atomic.Bool
+				written [8]atomic.Int64
+			)
+			for w := range written {
+				writers.Go(func() {
+					for i := int64(1); !stop.Load(); i++ {
+						if err := c.Put(ctx, fmt.Appendf(nil, "w%d", w), fmt.Append(nil, i)); err != nil {
+							t.Errorf("write %d: %v", i, err)
+							return
+						}
+						written[w].Store(i)
+					}
+				})
+			}
+			more := func(n int64) {
+				for w := range written {
+					for from := written[w].Load(); written[w].Load() < from+n && ctx.Err() == nil && !t.Failed(); {
+						time.Sleep(time.Millisecond) //sleep: polls until the deadline
+					}
+				}
+			}
+			more(20)
+			drained := leaderOf(cluster)
+			require.NoError(t, cluster.stores[drained].Close(ctx))
+			more(20)
+			cluster.stores[drained], err = cluster.startStore(ctx, drained)
+			require.NoError(t, err)
+			more(20)
+			stop.Store(true)
+			writers.Wait()
+			require.NoError(t, cluster.WaitReady(ctx))
+			s := cluster.stores[drained]
+			alone := raw.New(local.New(s.Engine(), local.WholeRange(1, 1, s.StoreID()), s.StoreID()), raw.Options{})
+			ref := region.Ref{Region: 1, Epoch: region.Epoch{ConfVer: 1, Version: 1}}
+			for w := range written {
+				require.NoError(t, poll(ctx, func() bool {
+					held, _, err := alone.Get(ctx, ref, "", fmt.Appendf(nil, "w%d", w))
+					require.NoError(t, err)
+					return string(held) == fmt.Sprint(written[w].Load())
+				}))
+			}
+		})
+	}
+}

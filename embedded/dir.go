@@ -1,0 +1,59 @@
+package embedded
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/docker/go-units"
+)
+
+// BadDir is returned when the cluster cannot start in its directory.
+type BadDir struct {
+	Dir     string // the cluster's directory, or one of its subdirectories
+	Problem string
+}
+
+func (e *BadDir) Error() string { return e.Dir + " " + e.Problem }
+
+func missingDir(dir, evidence string) error {
+	return &BadDir{dir, "is missing, but " + evidence + ": restore it, or start a new cluster in another directory"}
+}
+
+func schedulerDir(dir string) string { return filepath.Join(dir, "scheduler") }
+
+func storeDir(dir string, i int) string { return filepath.Join(dir, fmt.Sprintf("store-%d", i+1)) }
+
+// storesIn returns the highest number of a store in dir, or 0 if it has none.
+func storesIn(dir string) int {
+	for n := MaxStores; n > 0; n-- {
+		if _, err := os.Stat(storeDir(dir, n-1)); err == nil {
+			return n
+		}
+	}
+	return 0
+}
+
+// checkDir rejects a start with only a part of an existing cluster.
+func (o Options) checkDir() error {
+	if _, err := os.Stat(storeDir(o.Dir, o.Stores)); err == nil {
+		return &BadDir{o.Dir, fmt.Sprintf("holds a cluster of more than %d stores: start at least as many as it holds", o.Stores)}
+	}
+	if _, err := os.Stat(schedulerDir(o.Dir)); os.IsNotExist(err) && storesIn(o.Dir) > 0 {
+		return missingDir(schedulerDir(o.Dir), "the stores beside it belong to its cluster")
+	}
+	return nil
+}
+
+// checkSpace rejects a new cluster that could not accept its first write. An existing cluster
+// starts on a full disk, because it can still serve reads and deletes.
+func (o Options) checkSpace(usage func(dir string) (vfs.DiskUsage, error)) error {
+	reserve := uint64(o.storeConfig(0).Storage.ReserveSpace)
+	disk, err := usage(o.Dir)
+	if err != nil || disk.AvailBytes >= reserve || storesIn(o.Dir) > 0 {
+		return nil // unknown free space is no reason to fail
+	}
+	return &BadDir{o.Dir, fmt.Sprintf("is on a disk that has %s free, and a store needs %s to accept writes: free some space, or choose another directory",
+		units.BytesSize(float64(disk.AvailBytes)), units.BytesSize(float64(reserve)))}
+}

@@ -1,0 +1,108 @@
+package embedded
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+
+	"github.com/flotillakv/flotilla/kv/node"
+	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/scheduler/server"
+)
+
+// MaxStores is the largest number of stores. With more, their fixed ports would overlap.
+const MaxStores = storeStatusPort - storePort
+
+// schedulerMemory is the scheduler's share of the process's memory.
+const schedulerMemory = 128 << 20
+
+// Options configures a cluster. Only Dir is required.
+type Options struct {
+	// Dir is the cluster's directory. Start creates it if necessary.
+	Dir string
+
+	// Stores is the number of stores. The default is the number that Dir holds, or 3 for a new
+	// cluster. Regions have three replicas, or one on each store if there are fewer stores.
+	Stores int
+
+	// Engine is "badger" or "pebble". The default is the engine that Dir was created with, or a
+	// store's default for a new cluster.
+	Engine string
+
+	// FixedPorts selects the standard ports plus PortOffset: 2379 and 2381 (status) for the
+	// scheduler, and consecutive ports from 20160 and 20180 (status) for the stores. By default
+	// the operating system chooses free ports at each start. Prefer fixed ports for a cluster
+	// that is reopened: Start recognizes a store whose directory is missing only by its address.
+	FixedPorts bool
+	PortOffset int
+
+	// Logger receives the logs of the whole cluster. By default they are discarded.
+	Logger *slog.Logger
+
+	// LogLevel is Logger's level. If it is set, POST /config can change it, and Close raises it
+	// to Error, because the stores warn about losing each other while they stop.
+	LogLevel *slog.LevelVar
+
+	// GitHash is the revision that the stores report to the scheduler.
+	GitHash string
+}
+
+// BadOption is returned for an option with an invalid value.
+type BadOption struct {
+	Option  string // "stores", "port-offset" or "engine"
+	Problem string
+}
+
+func (e *BadOption) Error() string { return e.Option + " " + e.Problem }
+
+// Validate returns a *BadOption if a value is invalid, and a *BadDir if Dir is set and its
+// contents conflict with the options. It changes nothing. Start calls it too.
+func (o Options) Validate() error {
+	o = o.withDefaults()
+	switch {
+	case o.Stores < 1 || o.Stores > MaxStores:
+		return &BadOption{"stores", fmt.Sprintf("%d is not between 1 and %d", o.Stores, MaxStores)}
+	case o.PortOffset < 0 || o.PortOffset > maxPortOffset:
+		return &BadOption{"port-offset", fmt.Sprintf("%d is not between 0 and %d", o.PortOffset, maxPortOffset)}
+	case o.PortOffset != 0 && !o.FixedPorts:
+		return &BadOption{"port-offset", "requires FixedPorts"}
+	case o.Engine != "" && o.Engine != node.Badger && o.Engine != node.Pebble:
+		return &BadOption{"engine", fmt.Sprintf("%q is not %s or %s", o.Engine, node.Badger, node.Pebble)}
+	case o.Dir == "":
+		return nil
+	}
+	return o.checkDir()
+}
+
+// MemoryLimit returns the memory that the whole cluster is sized for. A program that runs nothing
+// else can pass it to debug.SetMemoryLimit.
+func (o Options) MemoryLimit() quantity.Size {
+	o = o.withDefaults()
+	return quantity.Size(o.Stores)*o.storeConfig(0).Storage.MemoryLimit + schedulerMemory
+}
+
+func (o Options) withDefaults() Options {
+	o.Stores = cmp.Or(o.Stores, storesIn(o.Dir), 3)
+	return o
+}
+
+func (o Options) schedulerConfig() server.Config {
+	c := server.DefaultConfig()
+	c.DataDir = schedulerDir(o.Dir)
+	c.ClientURLs = "http://" + o.addr(schedulerPort)
+	c.StatusAddr = o.addr(schedulerStatusPort)
+	c.Replication.MaxReplicas = uint64(min(3, o.Stores))
+	return c
+}
+
+// storeConfig returns the configuration of store i, except for the scheduler's address.
+func (o Options) storeConfig(i int) node.Config {
+	c := node.DefaultConfig()
+	c.Storage.DataDir = storeDir(o.Dir, i)
+	// A store that is added to a cluster gets the engine of the first.
+	c.Storage.Engine = cmp.Or(o.Engine, node.EngineOf(c.Storage.DataDir), node.EngineOf(storeDir(o.Dir, 0)))
+	c.Server.Addr = o.addr(storePort + i)
+	c.Server.StatusAddr = o.addr(storeStatusPort + i)
+	c.Storage.MemoryLimit = node.DefaultMemoryLimit(&c, o.Stores)
+	return c
+}
