@@ -9,8 +9,7 @@ import (
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
-// withAPI runs do with the API of the member that leads, within the time-out and
-// until a signal.
+// withAPI calls do with a client of the leading scheduler. The time-out or a signal ends its context.
 func (f *clusterFlags) withAPI(do func(context.Context, *admin.Client) error) error {
 	return f.withScheduler(func(ctx context.Context, s *scheduler.Client) error {
 		addr, err := s.LeaderAddr(ctx)
@@ -21,7 +20,7 @@ func (f *clusterFlags) withAPI(do func(context.Context, *admin.Client) error) er
 	})
 }
 
-// withAPIAt runs do with what a process answers under an address.
+// withAPIAt calls do with an HTTP client of the scheduler or store at addr.
 func (f *clusterFlags) withAPIAt(addr string, do func(*admin.Client) error) error {
 	tls, err := f.tls.HTTPClientConfig()
 	if err != nil {

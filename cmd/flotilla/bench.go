@@ -14,7 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-// benchExtra is for filling before and reading back after the measurement.
+// benchExtra is the time allowed for filling before the measurement and verifying after it.
 const benchExtra = 10 * time.Minute
 
 // benchOptions describe one run.
@@ -30,7 +30,7 @@ type benchOptions struct {
 	fill        bool
 }
 
-// benchResult is what one run measured, with these names in JSON.
+// benchResult is the outcome of one run.
 type benchResult struct {
 	Op        string  `json:"op"`
 	Inflight  int     `json:"inflight"`
@@ -135,13 +135,13 @@ func micros(us float64) string {
 	return time.Duration(us * float64(time.Microsecond)).Round(time.Microsecond).String()
 }
 
-// benchRun is one run under way. Each worker owns the keys that are its number
-// modulo the number of workers, so that it knows what they hold.
+// benchRun is a run in progress. Worker w owns the keys whose index is w modulo the number of
+// workers, so it knows their values.
 type benchRun struct {
 	*benchOptions
 	client   *client.Client
 	filler   []byte
-	versions []uint64 // by key: of the last acknowledged write, 0 none, or unsure
+	versions []uint64 // per key: the last acknowledged version, 0 for none, or unsure
 
 	ops, errors, unknown atomic.Int64
 	firstErr             atomic.Pointer[string]
@@ -177,7 +177,7 @@ func (o *benchOptions) run(ctx context.Context, c *client.Client) (*benchResult,
 
 func (r *benchRun) key(i int) []byte { return fmt.Appendf(nil, "%s%09d", r.prefix, i) }
 
-// value begins with its version; the rest is the same for all.
+// value returns the version followed by the shared filler.
 func (r *benchRun) value(version uint64) []byte {
 	v := append([]byte(nil), r.filler...)
 	for i := range 8 {
@@ -201,7 +201,7 @@ func (r *benchRun) fillAll(ctx context.Context) error {
 	return nil
 }
 
-// measure lets all workers run and adds up what they saw.
+// measure runs the workers and merges their latencies.
 func (r *benchRun) measure(ctx context.Context) (*hdrhistogram.Histogram, time.Duration) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -232,7 +232,7 @@ func (r *benchRun) measure(ctx context.Context) (*hdrhistogram.Histogram, time.D
 
 func newHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(1, 120_000_000, 3) }
 
-// one operation of worker w on one of its keys.
+// one performs one operation on a key of worker w.
 func (r *benchRun) one(ctx context.Context, w int, rnd *rand.Rand, h *hdrhistogram.Histogram) {
 	i := w + r.inflight*rnd.IntN((r.keys-w+r.inflight-1)/r.inflight)
 	begin := time.Now()
@@ -289,7 +289,7 @@ func (r *benchRun) result(h *hdrhistogram.Histogram, took time.Duration) *benchR
 	return result
 }
 
-// readBack compares every key that was written with what it should hold.
+// readBack compares every written key with its last acknowledged value.
 func (r *benchRun) readBack(ctx context.Context) (verified int, err error) {
 	const batch = 1000
 	for from := 0; from < r.keys; from += batch {

@@ -32,7 +32,7 @@ func parseAll(args []string) ([][]byte, error) {
 	return parsed, nil
 }
 
-// parseKeys reads keys that are to hold a value, which the empty one cannot.
+// parseKeys is like parseAll but rejects the empty key, which cannot hold a value.
 func parseKeys(args ...string) ([][]byte, error) {
 	keys, err := parseAll(args)
 	for i, key := range keys {
@@ -43,7 +43,7 @@ func parseKeys(args ...string) ([][]byte, error) {
 	return keys, err
 }
 
-// parseBytes is never nil: an argument that is given is there, also when empty.
+// parseBytes decodes an argument. An empty argument yields an empty slice, not nil.
 func parseBytes(arg string) ([]byte, error) {
 	prefix, rest := notation(arg)
 	if prefix == "" {
@@ -65,7 +65,7 @@ func notation(arg string) (prefix, rest string) {
 	return "", arg
 }
 
-// printable is b as it can be typed again: as it is when that is plain text.
+// printable returns b in a notation that parseBytes accepts, unchanged if it is plain text.
 func printable(b []byte) string {
 	text := string(b)
 	if !plainText(text) {

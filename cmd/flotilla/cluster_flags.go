@@ -24,7 +24,7 @@ const defaultScheduler = "127.0.0.1:2379"
 
 func environmentScheduler() string { return os.Getenv(schedulerVariable) }
 
-// clusterFlags say which cluster a command talks to, and for how long.
+// clusterFlags select a cluster, the certificates and a time-out.
 type clusterFlags struct {
 	scheduler string
 	timeout   time.Duration
@@ -66,13 +66,12 @@ func (f *clusterFlags) endpoints() ([]string, error) {
 	return list, nil
 }
 
-// withClient runs do with a client, within the time-out and until a signal.
+// withClient calls do with a client. The time-out or a signal ends its context.
 func (f *clusterFlags) withClient(o client.Options, do func(context.Context, *client.Client) error) error {
 	return f.withClientFor(f.timeout, o, do)
 }
 
-// withClientFor is the same for what may last longer than the time-out, which
-// then is only for finding the cluster.
+// withClientFor is like withClient with its own time limit. The time-out applies only to connecting.
 func (f *clusterFlags) withClientFor(limit time.Duration, o client.Options, do func(context.Context, *client.Client) error) error {
 	endpoints, err := f.endpoints()
 	if err != nil {
@@ -102,7 +101,7 @@ func (f *clusterFlags) withClientFor(limit time.Duration, o client.Options, do f
 	return nil
 }
 
-// withScheduler is the same for questions to the scheduler.
+// withScheduler is like withClient for a client of the scheduler.
 func (f *clusterFlags) withScheduler(do func(context.Context, *scheduler.Client) error) error {
 	endpoints, err := f.endpoints()
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// started is as near to the start of the process as we can look.
+// started approximates the start time of the process.
 var started = time.Now()
 
 func (a *app) demo() *cobra.Command {
@@ -44,7 +44,7 @@ func (a *app) demo() *cobra.Command {
 	return c
 }
 
-// demonstration says what to show.
+// demonstration holds the flags that select the demo's content.
 type demonstration struct {
 	once         bool
 	transactions bool
@@ -84,7 +84,7 @@ func (a *app) runDemo(ctx context.Context, o embedded.Options, d demonstration) 
 	return serveEmbedded(ctx, cluster)
 }
 
-// show writes and reads through the real client, and looks into each store.
+// show writes and reads through the real client, and checks each store's engine.
 func (a *app) show(ctx context.Context, cluster *embedded.Cluster) error {
 	c, err := cluster.Client(ctx)
 	if err != nil {
@@ -126,8 +126,7 @@ func (a *app) showMore(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// awaitReplica reads the key from one store's engine alone, without the others,
-// until that store has applied the write.
+// awaitReplica polls one store's engine until the store has applied the write.
 func awaitReplica(ctx context.Context, s *node.Node, key, value []byte) error {
 	alone := raw.New(single.New(s.Engine(), single.WholeRange(1, 1, s.StoreID()), s.StoreID()), raw.Options{})
 	ref := region.Ref{Region: 1, Epoch: region.Epoch{ConfVer: 1, Version: 1}}
@@ -158,7 +157,7 @@ func (a *app) invite(cluster *embedded.Cluster, o embedded.Options, d demonstrat
 	}
 	a.printf("\nconnect any TiKV %s client to %s, or try in another terminal:\n", kind, cluster.Endpoint())
 	for _, command := range commands {
-		a.printf("  %s %s%s\n", os.Args[0], command, flag) // as it can be typed where this was
+		a.printf("  %s %s%s\n", os.Args[0], command, flag) // the path by which the user ran this program
 	}
 	a.printf("metrics, health and profiles: http://%s/metrics, /readyz?verbose, /debug/pprof\n", cluster.Stores()[0].StatusAddr())
 	a.printf("Ctrl-C ends it and removes the data\n")

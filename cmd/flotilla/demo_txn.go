@@ -51,7 +51,7 @@ func (a *app) showTransactions(ctx context.Context, cluster *embedded.Cluster) e
 	})
 }
 
-// add changes a number that a key holds.
+// add adds amount to the number that a key holds.
 func add(ctx context.Context, tx *client.Tx, key []byte, amount int) error {
 	held, _, err := tx.Get(ctx, key)
 	if err != nil {
@@ -67,7 +67,7 @@ func add(ctx context.Context, tx *client.Tx, key []byte, amount int) error {
 // splitAt splits the region that holds an encoded key at this key.
 func splitAt(ctx context.Context, cluster *embedded.Cluster, key []byte) (err error) {
 	for {
-		for _, s := range cluster.Stores() { // only the leader's store does it
+		for _, s := range cluster.Stores() { // only the leader's store accepts the split
 			whole := s.Store().RegionFor(key)
 			if whole == nil {
 				continue

@@ -51,7 +51,7 @@ func (a *app) runDev(ctx context.Context, o embedded.Options) error {
 	return serveEmbedded(ctx, cluster)
 }
 
-// readyLine is what dev prints. Its names are a promise to scripts.
+// readyLine is the output of dev. Scripts depend on its field names.
 type readyLine struct {
 	Ready         bool         `json:"ready"`
 	ClusterID     uint64       `json:"cluster_id"`

@@ -1,7 +1,7 @@
-// Command flotilla is the whole of Flotilla: it runs stores and schedulers, whole
-// clusters for trying out, and it is the operator's and the user's tool.
+// Command flotilla runs stores, schedulers and single-process clusters, and is the command-line
+// client for users and administrators.
 //
-// One sub-command is one file. Data goes to standard output and everything else to
-// standard error; exit.go has the exit codes. Packages below read no flags and
-// make no loggers: that is done here, in roles.go.
+// Each subcommand has its own file. Data goes to standard output and everything else to standard
+// error; exit.go defines the exit codes. Only this package reads flags (roles.go) and creates
+// loggers (logging.go).
 package main

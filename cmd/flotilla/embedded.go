@@ -28,7 +28,7 @@ func (a *app) runEmbedded(o embedded.Options, logs *logFlags, run func(context.C
 	o.Logger, o.LogLevel, o.GitHash = log.Logger, log.level, commit()
 	ctx, stop := untilSignal(context.Background(), log.reopen)
 	defer stop()
-	return log.ends(run(ctx, o))
+	return log.logExit(run(ctx, o))
 }
 
 func serveEmbedded(ctx context.Context, cluster *embedded.Cluster) error {

@@ -20,7 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// Exit codes. They are a promise to scripts.
+// Exit codes. Scripts depend on them.
 const (
 	exitOK           = 0
 	exitFailed       = 1
@@ -33,7 +33,7 @@ const (
 	exitDenied       = 8
 )
 
-// usageError is a command line that cannot be understood.
+// usageError is an invalid command line.
 type usageError struct{ cause error }
 
 func (e *usageError) Error() string { return e.cause.Error() }
@@ -45,7 +45,7 @@ type badConfig struct{ cause error }
 func (e *badConfig) Error() string { return e.cause.Error() }
 func (e *badConfig) Unwrap() error { return e.cause }
 
-// unknownKey says whether a key is wrong, not only a value.
+// unknownKey reports whether one of the errors is an unknown key.
 func (e *badConfig) unknownKey() bool {
 	var all config.Errors
 	errors.As(e.cause, &all)
@@ -55,23 +55,23 @@ func (e *badConfig) unknownKey() bool {
 	})
 }
 
-// badCertificate is a command that cannot use the certificates it was given.
+// badCertificate means that a command cannot use the given certificates.
 type badCertificate struct{ cause error }
 
 func (e *badCertificate) Error() string { return e.cause.Error() }
 func (e *badCertificate) Unwrap() error { return e.cause }
 
-// notFound: what was asked for is not there.
+// notFound means that the requested object does not exist.
 type notFound struct{ what string }
 
 func (e *notFound) Error() string { return e.what + ": not found" }
 
-// notMet: the cluster is in a state in which this was not to happen.
+// notMet means that a precondition of the command does not hold.
 type notMet struct{ what string }
 
 func (e *notMet) Error() string { return e.what }
 
-// signaled: the command was ended by a signal.
+// signaled means that a signal ended the command.
 type signaled struct {
 	name string
 	code int
@@ -79,17 +79,16 @@ type signaled struct {
 
 func (e *signaled) Error() string { return "ended by " + e.name }
 
-// goesOn: the command has ended, and what it was following has not.
-type goesOn struct {
-	line  string    // how far it is
-	look  string    // the commands that show or end it
-	ended *signaled // by what; nil: the time was up
+// stillRunning means that the command stopped waiting for an operation that is still running.
+type stillRunning struct {
+	line  string    // the operation's progress
+	look  string    // the commands that show or cancel it
+	ended *signaled // nil after a time-out
 }
 
-// leaves returns the error of a command that followed something when its context ended; err if
-// that is not why it stopped.
-func leaves(ctx context.Context, err error, line, look string) error {
-	left := &goesOn{line: line, look: look}
+// stoppedWaiting converts err to a *stillRunning if a signal or a time-out caused it.
+func stoppedWaiting(ctx context.Context, err error, line, look string) error {
+	left := &stillRunning{line: line, look: look}
 	if err == nil {
 		return nil
 	}
@@ -99,21 +98,21 @@ func leaves(ctx context.Context, err error, line, look string) error {
 	return err
 }
 
-func (e *goesOn) Error() string {
+func (e *stillRunning) Error() string {
 	if e.ended != nil {
 		return e.ended.Error() + "; " + e.line + "; it goes on"
 	}
 	return e.line + "; it goes on"
 }
 
-func (e *goesOn) verdict() verdict {
+func (e *stillRunning) verdict() verdict {
 	if e.ended != nil {
 		return verdict{e.ended.code, e.look}
 	}
 	return verdict{exitTimeout, "a longer --timeout, or " + e.look}
 }
 
-// verdict is what kind of error it is: an exit code, and what its reader can try.
+// verdict is the exit code for an error, and advice for the user.
 type verdict struct {
 	code int
 	try  string
@@ -121,8 +120,8 @@ type verdict struct {
 
 func exitCode(err error) int { return judge(err).code }
 
-// describe is what the user of a command reads: what, why, and what to try. It is one
-// line, but for a configuration, of which all that is wrong is told.
+// describe returns an error's message followed by advice. It is one line, except that a bad
+// configuration gets one line for each error.
 func describe(err error, command string) string {
 	try, between := judge(err).try, " "
 	var bad *badConfig
@@ -130,7 +129,7 @@ func describe(err error, command string) string {
 	case errors.As(err, &bad):
 		between = "\nflotilla: "
 		if bad.unknownKey() {
-			try = command + " --print-config shows every key" // without the file, or it would be refused again
+			try = command + " --print-config shows every key" // without the file, which would be rejected again
 		}
 	case errors.As(err, new(*usageError)) && strings.Contains(command, " "):
 		try = command + " --help"
@@ -166,7 +165,7 @@ func judgeOwn(err error) verdict {
 		refused *admin.Error
 		port    *embedded.PortInUse
 		dir     *embedded.BadDir
-		left    *goesOn
+		left    *stillRunning
 	)
 	switch {
 	case errors.As(err, &usage):

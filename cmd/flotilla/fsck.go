@@ -21,7 +21,7 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// fsckFlags are those of flotilla fsck, and of the process that does its work.
+// fsckFlags are shared by flotilla fsck and its worker process.
 type fsckFlags struct {
 	outputFlag
 	node.FsckOptions
@@ -54,7 +54,7 @@ a store runs in the directory.`,
 	return c
 }
 
-// fsckWorker looks through the directory for fsck, which keeps it locked.
+// fsckWorker returns the hidden command that checks the directory while fsck holds the lock.
 func (a *app) fsckWorker() *cobra.Command {
 	f := &fsckFlags{}
 	c := &cobra.Command{
@@ -107,8 +107,8 @@ func (a *app) runFsck(f *fsckFlags) error {
 	return err
 }
 
-// inspect has another process do the work: an engine whose files are damaged may take
-// down the one that opens them. If it did, the engine is left out.
+// inspect runs the check in a child process, because an engine with damaged files may crash the
+// process that opens it. After such a crash it repeats the check without the engine.
 func (f *fsckFlags) inspect() (*fsckReport, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -129,7 +129,7 @@ func (f *fsckFlags) inspect() (*fsckReport, error) {
 	}
 	security.ShowUserData(f.show)
 	if ended != nil && ended.ExitCode() >= 0 && !crashed(complaint.String()) {
-		_, err := node.Fsck(f.withoutEngine("it is left out")) // the same answer, as an error with its type
+		_, err := node.Fsck(f.withoutEngine("it is left out")) // reproduces the error with its type
 		return nil, cmp.Or(err, errors.New(firstLine(complaint.String())))
 	}
 	r.Report, err = node.Fsck(f.withoutEngine("it ends the process that reads it: " + firstLine(complaint.String())))
@@ -142,7 +142,7 @@ func (f *fsckFlags) withoutEngine(why string) node.FsckOptions {
 	return o
 }
 
-// crashed knows the last words of a Go program that did not end by itself.
+// crashed reports whether the standard error of a Go program shows a crash.
 func crashed(complaint string) bool {
 	for line := range strings.Lines(complaint) {
 		for _, words := range []string{"panic: ", "fatal error: ", "unexpected fault address", "SIG"} {
@@ -159,10 +159,11 @@ func firstLine(text string) string {
 	return line
 }
 
-// fsckReport is a report that can be read.
+// fsckReport adds filtering and printing to a report.
 type fsckReport struct{ *fsck.Report }
 
-// keep leaves one region, and what concerns it or all.
+// keep reduces the report to one region and the findings about it or the whole store. It reports
+// whether the region exists.
 func (r *fsckReport) keep(id uint64) (found bool) {
 	var regions []fsck.Region
 	for _, region := range r.Regions {

@@ -26,7 +26,7 @@ func (a *app) kvRemove(f *kvFlags) *cobra.Command {
 		case ranged() && len(args) > 0:
 			return errors.New("give keys or a range, not both")
 		case ranged() && !all && (from == "" || to == ""):
-			// An unset variable of a script is an empty text, and would remove everything.
+			// A script's unset variable expands to "", which would remove everything.
 			return errors.New("--from and --to must both be given and not be empty; --all removes up to the ends of the key space")
 		case ranged() && !yes:
 			return errors.New("removing a range needs --yes")

@@ -26,7 +26,7 @@ func (a *app) kvScan(f *kvFlags) *cobra.Command {
 			}
 			bounds = append(bounds, nil, nil)
 			s.From, s.To = bounds[0], bounds[1]
-			// One more than is printed by itself, to know whether there is more.
+			// With the default limit, fetch one extra key to detect a truncated result.
 			limited := !c.Flags().Changed("limit")
 			if limited {
 				s.Limit++
@@ -50,7 +50,7 @@ func (a *app) kvScan(f *kvFlags) *cobra.Command {
 	return c
 }
 
-// printPairs prints one pair a line, tab between, or one JSON object a line.
+// printPairs prints one pair per line, tab-separated or as a JSON object.
 func (a *app) printPairs(f *kvFlags, pairs []client.Pair, keyOnly bool) error {
 	buffered := &app{out: bufio.NewWriter(a.out)}
 	for _, p := range pairs {

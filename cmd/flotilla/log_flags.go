@@ -11,8 +11,8 @@ import (
 	"github.com/flotillakv/flotilla/logging"
 )
 
-// logFlags are for commands that have no configuration file. They say little
-// unless they are asked for more.
+// logFlags configure the log of commands without a configuration file. By default these log only
+// warnings and errors.
 type logFlags struct {
 	config  logging.Config
 	command *cobra.Command

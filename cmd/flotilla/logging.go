@@ -21,8 +21,8 @@ type processLog struct {
 	reopen func() // opens the file again; nil: the log goes to standard error
 }
 
-// openLog opens the log of a process, whose configuration has been validated. It writes to
-// the file, or to w when there is none. What libraries log by themselves goes there, too.
+// openLog opens the process's log from a validated configuration. It writes to the configured file,
+// or else to w, and also captures the logs of libraries.
 func openLog(w io.Writer, c logging.Config) (*processLog, error) {
 	l := &processLog{level: new(slog.LevelVar)}
 	if err := l.level.UnmarshalText([]byte(c.Level)); err != nil {
@@ -41,34 +41,34 @@ func openLog(w io.Writer, c logging.Config) (*processLog, error) {
 	}
 	l.Logger = slog.New(unifiedlog.New(w, c.Format, l.level))
 	slog.SetDefault(l.Logger)
-	slog.SetLogLoggerLevel(slog.LevelWarn) // of package log, where net/http complains of its clients
+	slog.SetLogLoggerLevel(slog.LevelWarn) // for package log, where net/http reports client errors
 	grpclog.SetLoggerV2(&grpcLog{grpclog.NewLoggerV2(io.Discard, io.Discard, os.Stderr), l.Logger})
 	return l, nil
 }
 
-// ends returns the error with which the process ends, and writes it to the log file, if there
-// is one: standard error has it anyway.
-func (l *processLog) ends(err error) error {
+// logExit writes the process's final error to the log file, if there is one, and returns it. run
+// prints it to standard error.
+func (l *processLog) logExit(err error) error {
 	if err != nil && l.reopen != nil && !errors.As(err, new(*signaled)) {
 		l.Error("process ends", "err", err, "try", judge(err).try)
 	}
 	return err
 }
 
-// refused returns why a role cannot start, and writes it to its log file if the configuration
-// is good for that.
-func refused(c logging.Config, err error) error {
+// logStartError writes a role's start-up error to its log file, if the log's configuration is valid, and
+// returns the error.
+func logStartError(c logging.Config, err error) error {
 	good := c.File.Filename != ""
 	c.Check(func(string, string, ...any) { good = false })
 	if good {
 		if l, openErr := openLog(io.Discard, c); openErr == nil {
-			return l.ends(err)
+			return l.logExit(err)
 		}
 	}
 	return err
 }
 
-// grpcLog has the errors of gRPC logged, as gRPC's own logger does.
+// grpcLog logs only gRPC's errors, like gRPC's default logger.
 type grpcLog struct {
 	grpclog.LoggerV2
 	log *slog.Logger

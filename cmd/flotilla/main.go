@@ -4,14 +4,14 @@ import (
 	"os"
 )
 
-// version is set by make build; without it releaseOf has what Go recorded.
+// version is set by make build. If it is empty, releaseOf supplies the version.
 var version string
 
 func main() {
-	// Package network passes a proxy by. The etcd in a scheduler has no setting for it, and
-	// would reach the other members through it.
+	// Package network ignores proxies. The scheduler's etcd has no such setting, and would reach the
+	// other members through the proxy.
 	for _, name := range []string{"HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"} {
-		_ = os.Unsetenv(name) // fails for no such name
+		_ = os.Unsetenv(name) // cannot fail for these names
 	}
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }

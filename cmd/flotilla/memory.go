@@ -7,8 +7,7 @@ import (
 	"github.com/flotillakv/flotilla/quantity"
 )
 
-// limitMemory tells the Go runtime what the stores of this process may take together: near it
-// the runtime collects garbage sooner. A limit that the user gives the runtime stays.
+// limitMemory sets the Go runtime's soft memory limit, unless the user has set GOMEMLIMIT.
 func limitMemory(limit quantity.Size) {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(int64(limit))

@@ -37,16 +37,16 @@ func stepsDone(o *admin.Operator) (n int) {
 	return n
 }
 
-// operatorLine is the operator in a sentence.
+// operatorLine returns a one-line summary of an operator.
 func operatorLine(o *admin.Operator) string {
 	text := fmt.Sprintf("%s of region %d: %s, %d of %s", o.Name, o.RegionID, statusWord(o.Status), stepsDone(o), count(len(o.Steps), "step"))
-	if why := o.EndReason + o.Hitch; why != "" { // there is one of them at most
+	if why := o.EndReason + o.Hitch; why != "" { // at most one is set
 		text += ": " + why
 	}
 	return text
 }
 
-// operatorFailure is the operator as an error, when it has ended without success.
+// operatorFailure returns an error if the operator ended without success.
 func operatorFailure(o *admin.Operator) error {
 	if o.Status == "" || o.Status == "RUNNING" || o.Status == "SUCCESS" {
 		return nil
@@ -66,7 +66,7 @@ func printOperator(w io.Writer, o *admin.Operator) {
 	printThen(w, o)
 }
 
-// printThen says what becomes of the region, unless nothing has come of the operator.
+// printThen prints the scheduler's next change to the region, unless the operator failed.
 func printThen(w io.Writer, o *admin.Operator) {
 	if o.Then != "" && operatorFailure(o) == nil {
 		fmt.Fprintf(w, "region %d: %s\n", o.RegionID, o.Then)
@@ -96,20 +96,20 @@ func statusWord(status string) string {
 	return status
 }
 
-// waiting says whether a command follows the operator it has made, and whether it asks before.
-type waiting struct{ not, sure bool }
+// operatorFlags holds the flags --no-wait and --yes of the commands that start an operator.
+type operatorFlags struct{ noWait, yes bool }
 
-func (w *waiting) add(c *cobra.Command) {
-	c.Flags().BoolVar(&w.not, "no-wait", false, "leave when it has begun")
+func (w *operatorFlags) add(c *cobra.Command) {
+	c.Flags().BoolVar(&w.noWait, "no-wait", false, "leave when it has begun")
 }
 
-func (w *waiting) addSure(c *cobra.Command) {
-	c.Flags().BoolVar(&w.sure, "yes", false, "remove the last replica but one without asking or warning")
+func (w *operatorFlags) addYes(c *cobra.Command) {
+	c.Flags().BoolVar(&w.yes, "yes", false, "remove the last replica but one without asking or warning")
 }
 
-// operate makes an operator and follows it to its end.
-func (a *app) operate(f *regionFlags, w waiting, region uint64, req admin.OperatorRequest) error {
-	if req.Name == "remove-peer" && !w.sure {
+// operate starts an operator and, unless --no-wait is set, waits until it ends.
+func (a *app) operate(f *regionFlags, w operatorFlags, region uint64, req admin.OperatorRequest) error {
+	if req.Name == "remove-peer" && !w.yes {
 		if err := a.confirmRemoval(f, region, req.Store); err != nil {
 			return err
 		}
@@ -119,7 +119,7 @@ func (a *app) operate(f *regionFlags, w waiting, region uint64, req admin.Operat
 		if err != nil {
 			return err
 		}
-		for o.Status == "RUNNING" && !w.not {
+		for o.Status == "RUNNING" && !w.noWait {
 			if o, raw, err = followOperator(ctx, api, region, o); err != nil {
 				return err
 			}
@@ -143,7 +143,7 @@ func (a *app) printOutcome(o *admin.Operator) {
 	printThen(a.out, o)
 }
 
-// followEvery is the pause between two looks at an operator.
+// followEvery is the interval between polls of an operator or a recovery.
 const followEvery = 50 * time.Millisecond
 
 // followOperator pauses, then returns the new state of an operator.
@@ -153,7 +153,7 @@ func followOperator(ctx context.Context, api *admin.Client, region uint64, last 
 	case <-ctx.Done():
 	}
 	o, raw, err := findOperator(ctx, api, region, last.Began)
-	return o, raw, leaves(ctx, err, operatorLine(last), fmt.Sprintf("flotilla operator show %d; flotilla operator cancel %d ends it", region, region))
+	return o, raw, stoppedWaiting(ctx, err, operatorLine(last), fmt.Sprintf("flotilla operator show %d; flotilla operator cancel %d ends it", region, region))
 }
 
 // findOperator returns the region's operator that began at the given time, even if the region

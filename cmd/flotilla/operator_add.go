@@ -10,8 +10,8 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// addable are the operators one can ask for, with pd-ctl's names: the fields of
-// their ids in order. A name that ends in "..." takes the rest.
+// addable maps each operator that a user can start, named as in pd-ctl, to the request fields that
+// its arguments fill. A field that ends in "..." takes the remaining arguments.
 var addable = map[string][]string{
 	"add-peer":        {"region_id", "store_id"},
 	"remove-peer":     {"region_id", "store_id"},
@@ -24,7 +24,7 @@ var addable = map[string][]string{
 }
 
 func (a *app) operatorAdd(f *regionFlags) *cobra.Command {
-	w := waiting{}
+	w := operatorFlags{}
 	c := &cobra.Command{
 		Use:   "add NAME ID...",
 		Short: "Ask for something to be done to a region",
@@ -53,7 +53,7 @@ func (a *app) operatorAdd(f *regionFlags) *cobra.Command {
 		},
 	}
 	w.add(c)
-	w.addSure(c)
+	w.addYes(c)
 	return c
 }
 

@@ -15,7 +15,7 @@ func (a *app) operatorShow(f *regionFlags) *cobra.Command {
 	return c
 }
 
-// operatorVerb is a command about one region's operator.
+// operatorVerb returns a command that shows or cancels a region's operator.
 func (a *app) operatorVerb(f *regionFlags, use, short string, cancel bool) *cobra.Command {
 	return &cobra.Command{
 		Use: use, Short: short, Args: cobra.ExactArgs(1),

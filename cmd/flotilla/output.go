@@ -7,8 +7,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// output remembers that it could not be written, so that a command need not ask
-// after each line of a table.
+// output records the first write error, so that commands need not check every write.
 type output struct {
 	to     io.Writer
 	failed error // the first
@@ -32,8 +31,7 @@ func (o *outputFlag) add(c *cobra.Command) {
 
 func (o *outputFlag) json() bool { return o.format == "json" }
 
-// String, Set and Type make it a pflag.Value, so that a wrong format is a wrong
-// command line.
+// String, Set and Type implement pflag.Value, so that an unknown format is a usage error.
 func (o *outputFlag) String() string { return o.format }
 
 func (o *outputFlag) Type() string { return "format" }

@@ -12,8 +12,8 @@ import (
 	"github.com/flotillakv/flotilla/complaint"
 )
 
-// locate adds to what a configuration says of its values where they came from. Complaints that
-// concern a key of which others complain are left out: its value is not the one that was given.
+// locate adds the origin of the value to each validation error. It drops errors that involve a key
+// in others, because that key does not hold the value that the user gave.
 func locate(err error, places config.Places, others config.Errors) (located config.Errors) {
 	joined, ok := err.(interface{ Unwrap() []error })
 	if !ok {
@@ -34,8 +34,8 @@ func locate(err error, places config.Places, others config.Errors) (located conf
 	return located
 }
 
-// locateOne returns the error at the place of its key or, when that has its default, at that of
-// the first key that was set and contradicts it.
+// locateOne attributes an error to the place that set its key or, if the key has its default, to
+// the place of the first conflicting key that was set.
 func locateOne(err error, places config.Places, key, why string, with []string) error {
 	if place := places[key]; place != "" {
 		return &config.Error{Where: place, Key: key, What: key + ": " + why}
@@ -48,7 +48,7 @@ func locateOne(err error, places config.Places, key, why string, with []string) 
 	return err
 }
 
-// sortByLine puts what stands in the file first, in its order.
+// sortByLine puts the file's errors first, ordered by line.
 func sortByLine(all config.Errors) {
 	line := func(err error) int {
 		var e *config.Error
@@ -62,7 +62,7 @@ func sortByLine(all config.Errors) {
 	slices.SortStableFunc(all, func(a, b error) int { return cmp.Compare(line(a), line(b)) })
 }
 
-// about returns what the configuration of a role says of a key, and the keys that it contradicts.
+// about returns the key, the reason and the conflicting keys of a validation error.
 func about(err error) (key, why string, with []string) {
 	var bad *complaint.Bad
 	if errors.As(err, &bad) {

@@ -4,12 +4,11 @@ import (
 	"log/slog"
 )
 
-// quiet leaves out what etcd says by itself: at each first start it complains
-// about what a first start is like. A failure of etcd is told all the same,
-// because it ends the scheduler.
+// quiet drops etcd's log records, because etcd warns about normal conditions at every first start.
+// A failure of etcd is still reported, since it stops the scheduler.
 type quiet struct{ slog.Handler }
 
-// WithAttrs sees the mark of etcd's records.
+// WithAttrs recognizes etcd's logger by its attribute.
 func (q quiet) WithAttrs(attrs []slog.Attr) slog.Handler {
 	for _, a := range attrs {
 		if a.Key == "from" && a.Value.String() == "etcd" {

@@ -83,7 +83,7 @@ func (a *app) recoverShow(f *regionFlags) *cobra.Command {
 	}
 }
 
-// recoverFrom makes the plan, shows it, and carries it out if that is wanted.
+// recoverFrom makes and shows a plan unless one is given, and executes it if the user has confirmed.
 func (a *app) recoverFrom(ctx context.Context, api *admin.Client, f *regionFlags, lost []uint, plan string, yes bool) error {
 	if plan == "" {
 		req := admin.RecoveryRequest{OldCopies: len(lost) == 0, PlanOnly: true}
@@ -143,12 +143,12 @@ func (a *app) runRecovery(ctx context.Context, api *admin.Client, req admin.Reco
 		case <-ctx.Done():
 		}
 		if r, raw, err = api.Recovery(ctx); err != nil {
-			return nil, nil, leaves(ctx, err, said, "flotilla recover show")
+			return nil, nil, stoppedWaiting(ctx, err, said, "flotilla recover show")
 		}
 	}
 }
 
-// recoveryLine is the recovery in a sentence.
+// recoveryLine returns a one-line summary of a recovery.
 func recoveryLine(r *admin.Recovery) string {
 	recovered := count(len(r.Plan.Regions), "region")
 	if n := len(r.Plan.Gone); n > 0 {

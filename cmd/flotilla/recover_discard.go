@@ -69,7 +69,7 @@ Without --region the replicas are listed that the store keeps. Without --yes not
 	return c
 }
 
-// keptReplica is a replica that waits for an operator, as its store tells it.
+// keptReplica is a replica that waits for an administrator's decision, as its store reports it.
 type keptReplica struct {
 	ID      uint64 `json:"id"`
 	Peer    uint64 `json:"peer"`
@@ -78,8 +78,8 @@ type keptReplica struct {
 	Kept    bool   `json:"kept"`
 }
 
-// keptIn reads what a store tells of itself. At a status address that is good on the store's own
-// machine only, another store answers.
+// keptIn returns the kept replicas in a store's status page. It checks the store's id, because a
+// status address that is valid only on the store's machine may reach another store.
 func keptIn(status []byte, store uint64) ([]keptReplica, error) {
 	var told struct {
 		StoreID uint64 `json:"store_id"`
@@ -126,7 +126,7 @@ Nothing was done yet. To give it up: flotilla recover discard --store %d --regio
 `, r.ID, store, r.Why, store, r.ID)
 }
 
-// withStore runs do with the status address of a store.
+// withStore calls do with a client of a store's status port.
 func (f *clusterFlags) withStore(id uint64, do func(context.Context, *admin.Client) error) error {
 	return f.withScheduler(func(ctx context.Context, s *scheduler.Client) error {
 		stores, err := s.GetAllStores(ctx)

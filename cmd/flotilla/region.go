@@ -37,7 +37,7 @@ func (a *app) region() *cobra.Command {
 	return c
 }
 
-// describePeer is a peer in a table: its store, and what is special about it.
+// describePeer returns a replica's store, role and condition for the table.
 func describePeer(r *admin.Region, p *admin.Peer) string {
 	text := strconv.FormatUint(p.StoreID, 10)
 	if p.RoleName != "Voter" {
@@ -73,8 +73,8 @@ func printRegions(w io.Writer, list []*admin.Region) {
 	t.Render()
 }
 
-// regionSize is the size and the number of keys. Until its leader has measured a region
-// the scheduler says 0 of both, which is nothing that it knows.
+// regionSize formats a region's size and number of keys. The scheduler reports 0 for both until the
+// leader has measured the region.
 func regionSize(r *admin.Region) (size, keys string) {
 	if r.ApproximateSize == 0 && r.ApproximateKeys == 0 {
 		return "-", "-"
@@ -82,7 +82,7 @@ func regionSize(r *admin.Region) (size, keys string) {
 	return units.BytesSize(float64(r.ApproximateSize << 20)), strconv.FormatUint(r.ApproximateKeys, 10)
 }
 
-// fromHex is a key of an answer as it can be typed.
+// fromHex converts a key from the API to the notation of the command line.
 func fromHex(key string) string {
 	b, err := hex.DecodeString(key)
 	if err != nil {
@@ -104,8 +104,7 @@ func parseIDs(args []string) ([]uint64, error) {
 	return list, nil
 }
 
-// printAnswer prints what the scheduler has answered: as it is for programs, and
-// as text for people.
+// printAnswer prints answer as JSON if that format is selected, and calls text otherwise.
 func (a *app) printAnswer(f *regionFlags, answer any, text func()) error {
 	if f.json() {
 		return a.printJSON(answer)

@@ -13,18 +13,18 @@ import (
 )
 
 func (a *app) regionAddPeer(f *regionFlags) *cobra.Command {
-	return a.regionVerb(f, &waiting{}, "add-peer ID STORE", "Give a region a replica on a store; if it has enough, the scheduler then removes another one", "add-peer")
+	return a.regionVerb(f, &operatorFlags{}, "add-peer ID STORE", "Give a region a replica on a store; if it has enough, the scheduler then removes another one", "add-peer")
 }
 
 func (a *app) regionRemovePeer(f *regionFlags) *cobra.Command {
-	w := &waiting{}
+	w := &operatorFlags{}
 	c := a.regionVerb(f, w, "remove-peer ID STORE", "Take the replica of a region on a store away; if too few are left, the scheduler then makes a new one", "remove-peer")
-	w.addSure(c)
+	w.addYes(c)
 	return c
 }
 
-// confirmRemoval asks whoever types the command before a region is left with one replica, and
-// warns everybody else: scripts go on, also those that are started at a terminal.
+// confirmRemoval warns before a region is left with one replica, and asks an interactive user to
+// confirm. Scripts continue, even if they run at a terminal.
 func (a *app) confirmRemoval(f *regionFlags, region, store uint64) error {
 	var r *admin.Region
 	if err := f.withAPI(func(ctx context.Context, api *admin.Client) (err error) {
@@ -52,14 +52,14 @@ func (a *app) confirmRemoval(f *regionFlags, region, store uint64) error {
 		return nil
 	}
 	fmt.Fprint(a.err, "Remove the replica? [y/N] ")
-	line, _ := bufio.NewReader(os.Stdin).ReadString('\n') // the end of the input is no yes
+	line, _ := bufio.NewReader(os.Stdin).ReadString('\n') // end of input means no
 	if answer := strings.ToLower(strings.TrimSpace(line)); answer != "y" && answer != "yes" {
 		return &notMet{fmt.Sprintf("region %d: nothing was done", region)}
 	}
 	return nil
 }
 
-// atTerminal reports whether somebody can answer.
+// atTerminal reports whether standard input is a terminal.
 func atTerminal() bool {
 	in, err := os.Stdin.Stat()
 	if err != nil || in.Mode()&os.ModeCharDevice == 0 {
@@ -70,12 +70,11 @@ func atTerminal() bool {
 }
 
 func (a *app) regionMovePeer(f *regionFlags) *cobra.Command {
-	return a.regionVerb(f, &waiting{}, "move-peer ID FROM TO", "Move the replica of a region from one store to another", "transfer-peer")
+	return a.regionVerb(f, &operatorFlags{}, "move-peer ID FROM TO", "Move the replica of a region from one store to another", "transfer-peer")
 }
 
-// regionVerb is a command that takes ids, the region's first, and makes an operator
-// of them.
-func (a *app) regionVerb(f *regionFlags, w *waiting, use, short, operator string) *cobra.Command {
+// regionVerb returns a command that starts the named operator. Its arguments are ids, the region's first.
+func (a *app) regionVerb(f *regionFlags, w *operatorFlags, use, short, operator string) *cobra.Command {
 	c := &cobra.Command{
 		Use: use, Short: short, Args: cobra.ExactArgs(strings.Count(use, " ")),
 		RunE: func(_ *cobra.Command, args []string) error {

@@ -12,7 +12,7 @@ import (
 
 func (a *app) regionSplit(f *regionFlags) *cobra.Command {
 	policy := "approximate"
-	w := waiting{}
+	w := operatorFlags{}
 	c := &cobra.Command{
 		Use:   "split ID [KEY...]",
 		Short: "Split a region at keys, or in the middle",
@@ -41,7 +41,7 @@ func (a *app) regionSplit(f *regionFlags) *cobra.Command {
 	return c
 }
 
-// hexAll is keys as the scheduler takes them, in order.
+// hexAll returns the keys sorted and in hexadecimal, as the scheduler requires.
 func hexAll(keys [][]byte) []string {
 	list := make([]string, len(keys))
 	for i, k := range keys {

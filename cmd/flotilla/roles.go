@@ -16,14 +16,14 @@ import (
 	"github.com/flotillakv/flotilla/kv/node"
 )
 
-// roleFlags are the flags of a role that is configured: the file, what to do with
-// it, and short names for some keys.
+// roleFlags are the flags of a store or a scheduler: the configuration file, the flags that print
+// or validate it, and short names for some keys.
 type roleFlags struct {
 	file         string
 	print, check bool
 	sets         []string
 	keys         map[string]string // flag to key
-	aliases      map[string]string // variable to key, beside those that are named after keys
+	aliases      map[string]string // variable to key, in addition to the variables named after keys
 }
 
 func (r *roleFlags) add(c *cobra.Command, keys map[string][2]string) {
@@ -39,8 +39,8 @@ func (r *roleFlags) add(c *cobra.Command, keys map[string][2]string) {
 	}
 }
 
-// newerKeys have come since the first release. Who runs it may have a variable like
-// FLOTILLA_MEMORY_LIMIT for something else, with which the next release starts, too.
+// newerKeys were added after the first release. A similar variable, such as FLOTILLA_MEMORY_LIMIT,
+// may already be set for another purpose, and must not prevent a start after an upgrade.
 var newerKeys = []string{"storage.memory-limit", "log.file.max-size", "log.file.max-days", "log.file.max-backups"}
 
 // roleConfig is the configuration of a role.
@@ -49,11 +49,11 @@ type roleConfig interface {
 	CheckFiles() error
 }
 
-// load fills target, which holds the defaults, and validates it. done reports whether the
-// flags asked for no more than to look at it.
+// load fills target, which holds the defaults, and validates it. done reports whether the flags
+// asked only to print or validate the configuration.
 func (r *roleFlags) load(c *cobra.Command, out *app, target roleConfig) (done bool, err error) {
 	layers := config.Layers{File: r.file, Environ: os.Environ(), Aliases: r.aliases, Newer: newerKeys}
-	for _, flag := range slices.Sorted(maps.Keys(r.keys)) { // so that errors have an order
+	for _, flag := range slices.Sorted(maps.Keys(r.keys)) { // for a stable order of errors
 		if c.Flags().Changed(flag) {
 			layers.Flags = append(layers.Flags, config.Flag{Name: flag, Key: r.keys[flag], Value: c.Flag(flag).Value.String()})
 		}
@@ -95,7 +95,7 @@ func (r *roleFlags) load(c *cobra.Command, out *app, target roleConfig) (done bo
 	return false, nil
 }
 
-// inForce fills in what a store would choose by itself.
+// inForce fills in the values that a store would choose at its start.
 func inForce(target any) any {
 	if store, ok := target.(*node.Config); ok {
 		return store.InForce()
@@ -103,7 +103,7 @@ func inForce(target any) any {
 	return target
 }
 
-// role is a running part of a cluster.
+// role is a running store, scheduler or embedded cluster.
 type role interface {
 	Done() <-chan error
 	Close(context.Context) error

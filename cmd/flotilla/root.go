@@ -30,10 +30,10 @@ func run(args []string, stdout, stderr io.Writer) int {
 	return exitCode(err)
 }
 
-// app is what all commands share.
+// app holds the state that all commands share.
 type app struct {
 	out, err io.Writer
-	running  bool // the command line was understood, its command has begun
+	running  bool // the command line is valid and the command has started
 }
 
 func (a *app) root() *cobra.Command {
@@ -73,7 +73,7 @@ func (a *app) root() *cobra.Command {
 	return root
 }
 
-// subcommand is for commands that only hold others.
+// subcommand rejects arguments to a command group, and suggests the nearest subcommand.
 func subcommand(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil

@@ -9,7 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
-// schedulerDrain is how long a stop waits for calls under way.
+// schedulerDrain is how long a shutdown waits for requests in progress.
 const schedulerDrain = 5 * time.Second
 
 func (a *app) scheduler() *cobra.Command {
@@ -23,13 +23,13 @@ func (a *app) scheduler() *cobra.Command {
 			if done, err := flags.load(c, a, &cfg); done {
 				return err
 			} else if err != nil {
-				return refused(cfg.Log, err)
+				return logStartError(cfg.Log, err)
 			}
 			log, err := openLog(a.err, cfg.Log)
 			if err != nil {
 				return err
 			}
-			return log.ends(runRole(schedulerDrain, log.reopen, func(ctx context.Context) (role, error) {
+			return log.logExit(runRole(schedulerDrain, log.reopen, func(ctx context.Context) (role, error) {
 				return server.Start(ctx, server.Options{Config: cfg, Logger: log.Logger, LogLevel: log.level})
 			}))
 		},

@@ -11,14 +11,13 @@ import (
 // signalCodes are the exit codes of a process that a signal ended.
 var signalCodes = map[os.Signal]int{syscall.SIGHUP: 129, os.Interrupt: 130, syscall.SIGTERM: 143}
 
-// untilSignal is a context that ends with the first SIGINT or SIGTERM, which asks
-// for an orderly end. The second one ends the process at once.
+// untilSignal returns a context that ends at the first SIGINT or SIGTERM, to start an orderly
+// shutdown. A second signal exits at once.
 //
-// SIGHUP calls reopen, because another process has moved the log file. Without a log file,
-// when reopen is nil, it means that the terminal has closed, and asks for an orderly end too,
-// unless the process was started to ignore it (nohup).
+// SIGHUP calls reopen, for log rotation. If reopen is nil, SIGHUP means that the terminal has
+// closed and also starts a shutdown, unless the process was started to ignore it (nohup).
 //
-// While the context lasts an idle process gives memory back (trim.go).
+// Until the context ends, an idle process releases memory (trim.go).
 func untilSignal(parent context.Context, reopen func()) (ctx context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(parent)
 	go trimWhenIdle(ctx)
@@ -38,7 +37,7 @@ func untilSignal(parent context.Context, reopen func()) (ctx context.Context, st
 					reopen()
 				case ctx.Err() == nil:
 					cancel(&signaled{name: s.String(), code: signalCodes[s]})
-				case s != syscall.SIGHUP: // of which a terminal that closes sends several
+				case s != syscall.SIGHUP: // a closing terminal sends several
 					os.Exit(signalCodes[s])
 				}
 			case <-finished:
@@ -55,7 +54,7 @@ func untilSignal(parent context.Context, reopen func()) (ctx context.Context, st
 
 // interrupted returns the signal that ended ctx, if any, in place of the error that it caused.
 func interrupted(ctx context.Context, err error) error {
-	if errors.As(err, new(*goesOn)) {
+	if errors.As(err, new(*stillRunning)) {
 		return err
 	}
 	if cause := context.Cause(ctx); cause != nil {

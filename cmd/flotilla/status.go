@@ -31,8 +31,8 @@ const (
 // shownRegions is how many regions the command lists.
 const shownRegions = 1000
 
-// clusterStatus is what the command prints, as JSON with these names. The scheduler judges
-// over all regions; Regions are the first ones.
+// clusterStatus is the output of status. Health covers all regions; Regions holds only the first
+// shownRegions.
 type clusterStatus struct {
 	ClusterID uint64          `json:"cluster_id"`
 	Healthy   bool            `json:"healthy"`
@@ -51,7 +51,7 @@ type storeStatus struct {
 	ID         uint64 `json:"id"`
 	Addr       string `json:"addr"`
 	StatusAddr string `json:"status_addr"`
-	State      string `json:"state"` // up, disconnected, stopping, unknown; offline: it leaves, PD's word
+	State      string `json:"state"` // up, disconnected, stopping, unknown, or offline (PD's word for leaving)
 	Version    string `json:"version"`
 	Regions    int    `json:"regions"`
 	Leaders    int    `json:"leaders"`
@@ -60,7 +60,7 @@ type storeStatus struct {
 	DiskFull   bool   `json:"disk_full"`
 	Busy       bool   `json:"busy"`
 
-	judged health.StoreState // also of one that leaves
+	judged health.StoreState // the state regardless of Leaving
 }
 
 type regionStatus struct {
@@ -103,7 +103,7 @@ func (a *app) status() *cobra.Command {
 	return c
 }
 
-// check is an error unless the cluster is healthy.
+// check returns an error unless the cluster is healthy.
 func (s *clusterStatus) check() error {
 	if s.Healthy {
 		return nil
@@ -112,7 +112,7 @@ func (s *clusterStatus) check() error {
 }
 
 func (f *clusterFlags) inspect(ctx context.Context, s *scheduler.Client) (*clusterStatus, error) {
-	report, err := f.judged(ctx, s)
+	report, err := f.fetchHealth(ctx, s)
 	if err != nil {
 		return nil, err
 	}
@@ -199,7 +199,7 @@ func (s *clusterStatus) print(w io.Writer) error {
 	return nil
 }
 
-// describe is the state of a store for people.
+// describe returns the store's state for the table.
 func (s *storeStatus) describe() string {
 	words := []string{string(s.judged)}
 	for _, x := range []struct {
@@ -239,8 +239,7 @@ func (s *clusterStatus) printRegions(w io.Writer) {
 	}
 }
 
-// lowerBound and upperBound are the ends of a region. The key space has none: the empty
-// key stands for both.
+// lowerBound and upperBound format a region's bounds. The empty key means unbounded.
 func lowerBound(key string) string { return bound(key, "-∞") }
 
 func upperBound(key string) string { return bound(key, "+∞") }

@@ -20,14 +20,14 @@ func (a *app) store() *cobra.Command {
 			if done, err := flags.load(c, a, &cfg); done {
 				return err
 			} else if err != nil {
-				return refused(cfg.Log, err)
+				return logStartError(cfg.Log, err)
 			}
 			log, err := openLog(a.err, cfg.Log)
 			if err != nil {
 				return err
 			}
 			limitMemory(cfg.InForce().Storage.MemoryLimit)
-			return log.ends(runRole(time.Duration(cfg.Server.DrainTimeout), log.reopen, func(ctx context.Context) (role, error) {
+			return log.logExit(runRole(time.Duration(cfg.Server.DrainTimeout), log.reopen, func(ctx context.Context) (role, error) {
 				return node.Start(ctx, node.Options{Config: cfg, Logger: log.Logger, LogLevel: log.level, GitHash: commit()})
 			}))
 		},

@@ -13,22 +13,21 @@ import (
 )
 
 const (
-	// drainTimeout is how long store remove --wait follows a store, unless --timeout says otherwise.
+	// drainTimeout is the default time-out of store remove --wait.
 	drainTimeout = 24 * time.Hour
 
-	// drainEvery is the pause between two looks at the store, for each of which the scheduler goes
-	// through all regions.
+	// drainEvery is the interval between polls. Each poll makes the scheduler scan all regions.
 	drainEvery = time.Second
 
-	// pollTimeout is when one look is given up, and somebody told that the scheduler is away.
+	// pollTimeout limits one poll. After it the command reports that the scheduler is unavailable.
 	pollTimeout = 10 * time.Second
 )
 
-// pollStore asks the scheduler that leads for a store.
+// pollStore fetches a store from the current leader of the schedulers.
 func (f *clusterFlags) pollStore(ctx context.Context, c *scheduler.Client, id uint64) (s *admin.Store, raw json.RawMessage, err error) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	if _, err := c.IsBootstrapped(ctx); err != nil { // finds the leader anew if it has changed
+	if _, err := c.IsBootstrapped(ctx); err != nil { // finds the new leader after a change
 		return nil, nil, err
 	}
 	addr, err := c.LeaderAddr(ctx)
@@ -42,7 +41,7 @@ func (f *clusterFlags) pollStore(ctx context.Context, c *scheduler.Client, id ui
 	return s, raw, err
 }
 
-// followDrain returns when the store is removed, also when the scheduler restarts meanwhile.
+// followDrain waits until the store is removed, even across restarts of the scheduler.
 func (a *app) followDrain(ctx context.Context, s *admin.Store, poll func(context.Context) (*admin.Store, json.RawMessage, error)) (raw json.RawMessage, err error) {
 	began, first, away := time.Now(), s.Status.RegionCount, false
 	for said := first; s.Store.StateName != "Tombstone"; {
@@ -58,8 +57,8 @@ func (a *app) followDrain(ctx context.Context, s *admin.Store, poll func(context
 		switch {
 		case err == nil:
 			s, raw, away = next, answer, false
-		case ctx.Err() != nil || !schedulerAway(err):
-			return nil, leaves(ctx, err, removalProgress(s), fmt.Sprintf("flotilla store list; flotilla store keep %d ends it", s.Store.ID))
+		case ctx.Err() != nil || !schedulerUnavailable(err):
+			return nil, stoppedWaiting(ctx, err, removalProgress(s), fmt.Sprintf("flotilla store list; flotilla store keep %d ends it", s.Store.ID))
 		case !away:
 			away = true
 			fmt.Fprintf(a.err, "%v; still waiting\n", err)
@@ -71,12 +70,12 @@ func (a *app) followDrain(ctx context.Context, s *admin.Store, poll func(context
 	return raw, nil
 }
 
-// schedulerAway reports whether a question may be answered when a scheduler leads again.
-func schedulerAway(err error) bool {
+// schedulerUnavailable reports whether the request may succeed once a scheduler leads again.
+func schedulerUnavailable(err error) bool {
 	return exitCode(err) == exitUnreachable || errors.As(err, new(*url.Error))
 }
 
-// timeLeft is how long the rest takes if it goes on as it has gone; empty when nobody can tell.
+// timeLeft estimates the remaining time from the rate so far. It returns "" if there is no estimate.
 func timeLeft(took time.Duration, moved, left int) string {
 	if moved <= 0 || left == 0 {
 		return ""

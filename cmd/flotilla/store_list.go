@@ -46,7 +46,7 @@ func (a *app) storeList() *cobra.Command {
 
 func isLeaving(s *admin.Store) bool { return s.Store.NodeStateName == "Removing" }
 
-// storeHealth is how the store is, whether it leaves or not.
+// storeHealth returns a store's state regardless of whether it is leaving.
 func storeHealth(s *admin.Store, now time.Time) string {
 	words := map[string]string{"Tombstone": "removed", "Offline": stateUp}
 	state := words[s.Store.StateName]
@@ -54,12 +54,12 @@ func storeHealth(s *admin.Store, now time.Time) string {
 		state = strings.ToLower(s.Store.StateName)
 	}
 	if state == stateUp && now.Sub(time.Unix(0, s.Store.LastHeartbeat)) > upFor {
-		state = stateDisconnected // the scheduler has begun a moment ago, and waits for it
+		state = stateDisconnected // the scheduler has just started and still waits for this store
 	}
 	return state
 }
 
-// storeState is how the store is. One that leaves may be away as well.
+// storeState returns a store's state for the table. A leaving store may also be down.
 func storeState(s *admin.Store, now time.Time) string {
 	switch state := storeHealth(s, now); {
 	case !isLeaving(s):
@@ -71,10 +71,10 @@ func storeState(s *admin.Store, now time.Time) string {
 	}
 }
 
-// replicasLeft is what a store that leaves still has.
+// replicasLeft describes how many replicas a leaving store still holds.
 func replicasLeft(s *admin.Store) string { return count(s.Status.RegionCount, "replica") + " to move" }
 
-// removalProgress is how far a store that leaves is, and what it waits for.
+// removalProgress describes the progress of a removal, and any obstacle.
 func removalProgress(s *admin.Store) string {
 	text := fmt.Sprintf("store %d leaves: %s", s.Store.ID, replicasLeft(s))
 	if s.Leaving == nil {
@@ -96,7 +96,7 @@ func lastHeard(s *admin.Store, now time.Time) string {
 	return max(0, now.Sub(time.Unix(0, s.Store.LastHeartbeat))).Round(time.Second).String() + " ago"
 }
 
-// withoutRemoved leaves out the stores that were removed, after a line that names them.
+// withoutRemoved prints the ids of the removed stores and returns the other stores.
 func withoutRemoved(w io.Writer, list []*admin.Store) (there []*admin.Store) {
 	var removed []uint64
 	for _, s := range list {
@@ -116,7 +116,7 @@ func printStores(w io.Writer, list []*admin.Store, now time.Time) {
 	t := newTable(w, "store", "address", "state", "regions", "leaders", "size", "room left", "heard")
 	for _, s := range list {
 		size, room := s.Status.UsedSize, s.Status.Available+" of "+s.Status.Capacity
-		if s.Status.Capacity == "0B" { // not told since the scheduler has begun
+		if s.Status.Capacity == "0B" { // not reported since the scheduler started
 			size, room = "-", "-"
 		}
 		t.AppendRow(table.Row{s.Store.ID, s.Store.Address, storeState(s, now), s.Status.RegionCount, s.Status.LeaderCount, size, room, lastHeard(s, now)})

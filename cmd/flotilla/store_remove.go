@@ -60,7 +60,7 @@ store in an empty directory may then start at the same address.`,
 	return c
 }
 
-// printRemoval says what happens next to a store that is to go, and what to do about it.
+// printRemoval prints the next steps of a removal, with advice for the user.
 func printRemoval(w io.Writer, s *admin.Store, now time.Time) {
 	id := s.Store.ID
 	if s.Status.RegionCount == 0 {
@@ -106,7 +106,7 @@ func (a *app) storeKeep() *cobra.Command {
 	return c
 }
 
-// storeForget has pd-ctl's name.
+// storeForget returns the command remove-tombstone, named as in pd-ctl.
 func (a *app) storeForget() *cobra.Command {
 	f := &regionFlags{}
 	c := &cobra.Command{

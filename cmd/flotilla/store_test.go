@@ -16,7 +16,7 @@ import (
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
-// Who removes a store reads what happens next, whether the store is there or not.
+// A removal prints the next steps, whether the store is up or down.
 func TestARemovalSaysWhatHappensNext(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	removal := func(name string, silent time.Duration, change func(*admin.Store)) string {

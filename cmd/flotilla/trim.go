@@ -7,14 +7,13 @@ import (
 	"time"
 )
 
-// A process that has worked and then idles keeps what it allocated: nothing
-// allocates, so the collector, which waits for the heap to double, does not run. An
-// engine's large arenas make that a lot. trim gives it back.
+// An idle process keeps its garbage, because the collector waits for the heap to double. An
+// engine's large arenas make that a lot of memory. Trimming returns it to the operating system.
 
 const (
 	trimInterval = 10 * time.Second
-	trimQuiet    = 32 << 20 // allocated in an interval at most, to be idle
-	trimWorth    = 32 << 20 // allocated since the last time, to be worth a collection
+	trimQuiet    = 32 << 20 // an idle process allocates at most this much in an interval
+	trimWorth    = 32 << 20 // this much must be allocated between two trims
 )
 
 // trimWhenIdle trims the process's memory until ctx ends.
@@ -34,17 +33,17 @@ func trimWhenIdle(ctx context.Context) {
 	}
 }
 
-// allocated is how many bytes the process has ever allocated on the heap.
+// allocated returns the total number of bytes ever allocated on the heap.
 func allocated() uint64 {
 	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
 	metrics.Read(sample)
 	return sample[0].Value.Uint64()
 }
 
-// trimmer says when a trim is worth its collection.
+// trimmer decides when a trim is worth a garbage collection.
 type trimmer struct{ seen, trimmed uint64 }
 
-// due takes what was ever allocated, once an interval.
+// due reports whether to trim now. It is called once per interval with the total allocation.
 func (t *trimmer) due(allocated uint64) bool {
 	quiet := allocated-t.seen <= trimQuiet
 	t.seen = allocated

@@ -2,5 +2,5 @@
 
 package main
 
-// typed reports whether the command was typed at a shell. Here nobody can tell.
+// typed reports whether the command was typed at a shell. This platform cannot detect that.
 func typed() bool { return false }

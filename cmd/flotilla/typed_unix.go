@@ -7,6 +7,6 @@ import (
 	"syscall"
 )
 
-// typed reports whether the command was typed at a shell, which gives it a process group of its
-// own. In a script it is in that of the script.
+// typed reports whether the command was typed at a shell, which gives it its own process group. A
+// command in a script shares the script's group.
 func typed() bool { return syscall.Getpgrp() == os.Getpid() }

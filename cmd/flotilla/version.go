@@ -56,7 +56,7 @@ func describeBuild() build {
 	}
 }
 
-// commit is the revision the binary was built from.
+// commit returns the revision that the binary was built from.
 func commit() string {
 	info, _ := debug.ReadBuildInfo()
 	return commitOf(info)
@@ -71,9 +71,8 @@ func releaseOf(info *debug.BuildInfo) string {
 	return info.Main.Version
 }
 
-// commitOf returns the revision that Go recorded, "unknown" if there is none. A binary that was
-// built from a checkout has all of it; one of go install MODULE@REVISION has its beginning, in
-// the version.
+// commitOf returns the revision that Go recorded, or "unknown". A build from a checkout has the
+// full revision; go install MODULE@REVISION leaves only a prefix, in the version.
 func commitOf(info *debug.BuildInfo) string {
 	if info == nil {
 		return "unknown"
@@ -88,7 +87,7 @@ func commitOf(info *debug.BuildInfo) string {
 		}
 	}
 	if revision == "" {
-		revision, _ = module.PseudoVersionRev(info.Main.Version) // which is none of a tag
+		revision, _ = module.PseudoVersionRev(info.Main.Version) // empty for a tag
 	}
 	return cmp.Or(revision, "unknown") + dirty
 }

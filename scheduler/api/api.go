@@ -18,13 +18,13 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// Check is one condition of fitness.
+// Check is one condition of readiness.
 type Check struct {
 	Name string
-	Err  error // nil: fulfilled
+	Err  error // nil if the condition holds
 }
 
-// Options is what the handler shows.
+// Options connects the handler to a scheduler.
 type Options struct {
 	Gatherer    prometheus.Gatherer
 	Members     func() (*pdpb.GetMembersResponse, error)
@@ -33,14 +33,14 @@ type Options struct {
 	Health      func() *health.Report           // nil when this member does not lead
 	Checks      func() []Check
 	Config      func() any
-	Change      func(settings map[string]json.RawMessage) error // all of them or none
+	Change      func(settings map[string]json.RawMessage) error // applies all settings or none
 	Version     string
-	TLS         *security.TLS // says who may change something
+	TLS         *security.TLS // identifies administrators
 }
 
 type handler struct{ Options }
 
-// New makes the handler of the whole port.
+// New returns the handler for all routes.
 func New(o Options) http.Handler {
 	h := &handler{o}
 	mux := http.NewServeMux()
@@ -82,7 +82,7 @@ func New(o Options) http.Handler {
 	return mux
 }
 
-// changing lets only operators of the cluster in.
+// changing restricts a route to administrators.
 func (h *handler) changing(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if h.TLS != nil && !h.TLS.HTTPAllowed(r, security.Admin) {
@@ -93,7 +93,7 @@ func (h *handler) changing(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// pathID is the id in a path.
+// pathID returns the id in a request's path.
 func pathID(r *http.Request) (uint64, error) {
 	id, err := strconv.ParseUint(r.PathValue("id"), 10, 64)
 	if err != nil || id == 0 {
@@ -102,8 +102,8 @@ func pathID(r *http.Request) (uint64, error) {
 	return id, nil
 }
 
-// readyz names what is missing. How the cluster is does not make this member unfit: the
-// others, and the stores, need it then.
+// readyz lists the failed checks. An unhealthy cluster does not make this member unready, because
+// the stores and the other members need it to recover.
 func (h *handler) readyz(w http.ResponseWriter, r *http.Request) {
 	checks, code, verbose := h.Checks(), http.StatusOK, r.URL.Query().Has("verbose")
 	for _, c := range checks {
@@ -122,7 +122,7 @@ func (h *handler) readyz(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if verbose {
-		if report := h.Health(); report != nil { // it looks through all regions
+		if report := h.Health(); report != nil { // scans all regions
 			fmt.Fprintf(w, "[i] cluster %s\n", report.Summary)
 		}
 	}
@@ -136,7 +136,7 @@ func reply(w http.ResponseWriter, code int, v any) {
 	w.WriteHeader(code)
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
-	_ = enc.Encode(v) // the client has gone
+	_ = enc.Encode(v) // fails only if the client has disconnected
 }
 
 func refuse(w http.ResponseWriter, err error) {

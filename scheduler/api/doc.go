@@ -1,24 +1,25 @@
-// Package api is the scheduler's HTTP port for people and monitoring.
+// Package api serves the scheduler's HTTP API for administration and monitoring.
+// Package admin defines the JSON bodies and a client.
 //
-//	/livez /readyz[?verbose]   is the process alive, is it fit for work and if not why
+//	/livez /readyz[?verbose]   liveness and readiness, with the failed checks
 //	/metrics                   Prometheus, etcd's own metrics included
 //	/config                    the configuration in use; POST changes the log level
 //	/debug/pprof/              Go's profiles
 //	/pd/api/v1/{members,health,version}
-//	/pd/api/v1/flotilla/health                how the cluster is (package health)
+//	/pd/api/v1/flotilla/health                the cluster's health (package health)
 //	/pd/api/v1/stores[?state=2], stores/check[?state=Down]
-//	                                          without ?state=2 those that are removed are left out;
+//	                                          stores omits removed stores unless ?state=2 is given;
 //	                                          DELETE stores/remove-tombstone drops them from all lists
-//	/pd/api/v1/store/{id}                     DELETE: its replicas move away, then it is gone for good;
-//	                                          POST store/{id}/state?state=Up takes that back
+//	/pd/api/v1/store/{id}                     DELETE moves its replicas away, then removes it permanently;
+//	                                          POST store/{id}/state?state=Up cancels the removal
 //	/pd/api/v1/regions, region/id/{id}, region/key/{key}[?format=hex]
 //	/pd/api/v1/operators, operators/records, operators/{region}
-//	                                          POST operators makes one, DELETE cancels
+//	                                          POST operators starts one, DELETE cancels it
 //
-// The paths, names and fields under /pd are PD's where there is one; they are also
-// served on the clients' port, where PD has them. What changes something is for
-// administrators' certificates, when there are certificates. Refusals say why in
-// {"error": ...}: 400 not understood, 404 not there, 409 not as things are, 503 this
-// member does not lead. User keys are shown in hexadecimal, as PD does: the port is
-// for operators.
+// Paths and fields under /pd follow PD where it has an equivalent, and are also served on
+// the client port, as in PD. With TLS, changes require an administrator's certificate.
+// A rejection has the body {"error": ...} and the status 400 (malformed), 403 (not an
+// administrator), 404 (not found), 409 (conflicts with the cluster's state) or 503 (this
+// member does not lead, or another failure). As in PD, user keys appear unredacted, in
+// hexadecimal: the API is meant for administrators.
 package api

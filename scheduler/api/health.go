@@ -9,15 +9,15 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
-// healthAnswer is the judgment of the cluster with the cluster's name. JavaScript and jq
-// round numbers as large as the id, hence the text.
+// healthAnswer is the health report with the cluster's id. The id is also a string, because
+// JavaScript and jq round such large numbers.
 type healthAnswer struct {
 	ClusterID     uint64 `json:"cluster_id"`
 	ClusterIDText string `json:"cluster_id_text"`
 	*health.Report
 }
 
-// clusterHealth shows how the cluster is.
+// clusterHealth serves the health report.
 func (h *handler) clusterHealth(w http.ResponseWriter, _ *http.Request) {
 	c, report := h.Cluster(), h.Health()
 	if c == nil || report == nil {
@@ -27,8 +27,8 @@ func (h *handler) clusterHealth(w http.ResponseWriter, _ *http.Request) {
 	reply(w, http.StatusOK, healthAnswer{c.ID(), strconv.FormatUint(c.ID(), 10), report})
 }
 
-// HealthMetrics returns the figures of a judgment as gauges. There are none while of returns
-// nil: only the member that leads judges.
+// HealthMetrics returns a collector that exports the health report as gauges. It exports nothing
+// while of returns nil, as on a member that does not lead.
 func HealthMetrics(of func() *health.Report) prometheus.Collector { return healthMetrics{of} }
 
 type healthMetrics struct{ of func() *health.Report }

@@ -31,8 +31,8 @@ func (h *handler) members(w http.ResponseWriter, _ *http.Request) {
 	reply(w, http.StatusOK, shown)
 }
 
-// health tells what this member knows: others are members, and healthy as far as
-// they lead.
+// health lists the members, and reports only the leader as healthy: the state of the others is
+// unknown here.
 func (h *handler) health(w http.ResponseWriter, _ *http.Request) {
 	resp, err := h.Members()
 	if err != nil {

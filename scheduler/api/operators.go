@@ -45,12 +45,12 @@ func showOperators(list []operator.Record) []*admin.Operator {
 	return shown
 }
 
-// operators lists what is under way.
+// operators lists the running operators.
 func (h *handler) operators(w http.ResponseWriter, _ *http.Request) {
 	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) { return showOperators(c.Running()), nil })
 }
 
-// operatorRecords lists what has ended, the newest last.
+// operatorRecords lists the ended operators, the newest last.
 func (h *handler) operatorRecords(w http.ResponseWriter, _ *http.Request) {
 	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) { return showOperators(c.Ended()), nil })
 }
@@ -67,7 +67,7 @@ func (h *handler) operatorOf(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// cancelOperator ends a region's operator.
+// cancelOperator cancels a region's operator.
 func (h *handler) cancelOperator(w http.ResponseWriter, r *http.Request) {
 	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) {
 		id, err := pathID(r)
@@ -82,7 +82,7 @@ func (h *handler) cancelOperator(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// addOperator makes the operator that somebody asks for.
+// addOperator starts the requested operator.
 func (h *handler) addOperator(w http.ResponseWriter, r *http.Request) {
 	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) {
 		d := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBodyBytes))
@@ -122,7 +122,7 @@ func startOperator(ctx context.Context, c *coordinator.Coordinator, req *admin.O
 		}
 		found, err := c.Find(req.Region)
 		if err != nil || found.Name != req.Name {
-			return operator.Record{}, nil // it is where it should be
+			return operator.Record{}, nil // the region need not move
 		}
 		return found, nil
 	case "split-region":
@@ -157,7 +157,7 @@ func parseSplit(req *admin.OperatorRequest) (policy pdpb.CheckPolicy, keys [][]b
 	return pdpb.CheckPolicy(value), keys, nil
 }
 
-// withCoordinator answers with what do finds, or with why not.
+// withCoordinator responds with the result of do, or with 503 if this member does not lead.
 func (h *handler) withCoordinator(w http.ResponseWriter, do func(*coordinator.Coordinator) (any, error)) {
 	c := h.Coordinator()
 	if c == nil {
@@ -176,20 +176,19 @@ func answer[C any](w http.ResponseWriter, do func(C) (any, error), c C) {
 	reply(w, http.StatusOK, shown)
 }
 
-// bad is a request that cannot be understood.
+// bad is a malformed request.
 type bad struct{ why string }
 
 func (e *bad) Error() string { return e.why }
 
-// absent is something that is not there.
+// absent means that the requested object does not exist.
 type absent struct{ what string }
 
 func (e *absent) Error() string { return e.what + ": not found" }
 
 func badRequest(format string, args ...any) error { return &bad{fmt.Sprintf(format, args...)} }
 
-// statusOf is an error as an HTTP status: what is not there, what cannot be asked,
-// what cannot be done as things are.
+// statusOf returns the HTTP status for an error.
 func statusOf(err error) int {
 	var (
 		unread     *bad

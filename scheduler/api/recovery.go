@@ -36,8 +36,8 @@ func showRecovery(r coordinator.Recovery) *admin.Recovery {
 	return x
 }
 
-// removeFailedStores begins a recovery. As with PD, naming stores is enough to have it
-// done; with plan_only it is only planned, and naming the plan has that carried out.
+// removeFailedStores starts a recovery. As in PD, a request that names stores executes it. With
+// plan_only the recovery is only planned, and a later request that names the plan executes it.
 func (h *handler) removeFailedStores(w http.ResponseWriter, r *http.Request) {
 	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) {
 		var req admin.RecoveryRequest
@@ -62,7 +62,7 @@ func (h *handler) removeFailedStores(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// recovery shows the newest one.
+// recovery shows the newest recovery.
 func (h *handler) recovery(w http.ResponseWriter, _ *http.Request) {
 	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) { return showRecovery(c.Recovery()), nil })
 }

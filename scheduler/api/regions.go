@@ -42,8 +42,8 @@ func (h *handler) regionByKey(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// pathKey is the key at the end of a path. As with PD it is escaped like a value of a query,
-// and what that yields is the key itself, or with ?format=hex the key in hexadecimal.
+// pathKey returns the key at the end of a path. As in PD, it is escaped like a query value, and is
+// hexadecimal if ?format=hex is given.
 func pathKey(r *http.Request) ([]byte, error) {
 	path := r.URL.EscapedPath()
 	text, err := url.QueryUnescape(path[strings.LastIndexByte(path, '/')+1:])
@@ -60,14 +60,14 @@ func pathKey(r *http.Request) ([]byte, error) {
 	return []byte(text), nil
 }
 
-// fromFirstRelease reports whether a request may be that of the first release's flotilla. Its
-// region show --key sends hexadecimal and does not say so. It names itself no more than any
-// program in Go does; PD's clients say who calls.
+// fromFirstRelease reports whether a request may come from the first release's flotilla, whose
+// region show --key sends hexadecimal without ?format=hex. That command has Go's default user
+// agent, whereas PD's clients identify themselves in a header.
 func fromFirstRelease(r *http.Request) bool {
 	return r.UserAgent() == "Go-http-client/1.1" && r.Header.Get("X-Caller-ID") == "" && r.Header.Get("Component") == ""
 }
 
-// withCluster answers with what do finds, or with why not.
+// withCluster responds with the result of do, or with 503 if this member does not lead.
 func (h *handler) withCluster(w http.ResponseWriter, do func(*cluster.Cluster) (any, error)) {
 	c := h.Cluster()
 	if c == nil {
@@ -77,7 +77,7 @@ func (h *handler) withCluster(w http.ResponseWriter, do func(*cluster.Cluster) (
 	answer(w, do, c)
 }
 
-// regions lists regions in the order of keys: ?key=<hex> to begin at, ?limit=.
+// regions lists up to ?limit= regions in key order, starting at ?key=<hex>.
 func (h *handler) regions(w http.ResponseWriter, r *http.Request) {
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
 		from, err := hex.DecodeString(r.URL.Query().Get("key"))

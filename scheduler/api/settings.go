@@ -7,7 +7,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// maxSettingsBytes is more than all settings together take.
+// maxSettingsBytes exceeds the size of all settings together.
 const maxSettingsBytes = 64 << 10
 
 func (h *handler) settings(w http.ResponseWriter, _ *http.Request) {

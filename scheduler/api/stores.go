@@ -18,9 +18,9 @@ import (
 
 var errNotLeading = errors.New("not leader")
 
-// stores lists the stores, without those that are removed: ?state=0 to 2, as often as wanted,
-// asks for those that are up, leave, or are removed. The first release's flotilla store list gets
-// them all: scripts wait there for a store to be removed.
+// stores lists the stores that are not removed. The repeatable ?state= selects stores that are up
+// (0), leaving (1) or removed (2). The first release's flotilla store list gets all stores, because
+// scripts poll it until a store appears as removed.
 func (h *handler) stores(w http.ResponseWriter, r *http.Request) {
 	wanted := r.URL.Query()["state"]
 	for _, state := range wanted {
@@ -37,7 +37,7 @@ func (h *handler) stores(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// storesByName lists all stores, or those with one of the names in ?state= as their state.
+// storesByName lists all stores, or only the stores in the states that ?state= names.
 func (h *handler) storesByName(w http.ResponseWriter, r *http.Request) {
 	names := []string{"Up", "Offline", "Tombstone", "Disconnected", "Down"}
 	wanted := r.URL.Query()["state"]
@@ -67,7 +67,7 @@ func (h *handler) listStores(w http.ResponseWriter, wanted func(*admin.Store, *m
 	})
 }
 
-// forgetStores drops the removed stores from all lists. Their ids stay refused.
+// forgetStores drops the removed stores from all lists. Their ids are still rejected.
 func (h *handler) forgetStores(w http.ResponseWriter, r *http.Request) {
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
 		forgotten, named, err := c.ForgetRemoved(r.Context())
@@ -80,12 +80,12 @@ func (h *handler) store(w http.ResponseWriter, r *http.Request) {
 	h.withStore(w, r, func(*cluster.Cluster, uint64) error { return nil })
 }
 
-// removeStore begins to empty a store.
+// removeStore starts the removal of a store.
 func (h *handler) removeStore(w http.ResponseWriter, r *http.Request) {
 	h.withStore(w, r, func(c *cluster.Cluster, id uint64) error { return c.RemoveStore(r.Context(), id) })
 }
 
-// keepStore takes a removal back: ?state=Up is the only state to ask for.
+// keepStore cancels a removal. It accepts only ?state=Up.
 func (h *handler) keepStore(w http.ResponseWriter, r *http.Request) {
 	h.withStore(w, r, func(c *cluster.Cluster, id uint64) error {
 		if state := r.URL.Query().Get("state"); state != "Up" {
@@ -95,7 +95,7 @@ func (h *handler) keepStore(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// withStore does something to a store, and shows what came of it.
+// withStore calls do for the store in the path, and responds with the store's new state.
 func (h *handler) withStore(w http.ResponseWriter, r *http.Request, do func(*cluster.Cluster, uint64) error) {
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
 		id, err := pathID(r)
@@ -139,8 +139,8 @@ func (h *handler) showStore(v *cluster.View, s *cluster.Store) *admin.Store {
 	return x
 }
 
-// stateName is PD's word for how a store is: one that is to go is Offline for as
-// long as it answers.
+// stateName returns PD's name for a store's state. A leaving store is Offline as long as it sends
+// heartbeats.
 func stateName(v *cluster.View, s *cluster.Store) string {
 	switch health := s.Health(v.Now); {
 	case health != cluster.Up:

@@ -1,13 +1,11 @@
-// Package config fills a role's configuration from four layers: default, file,
-// environment, flag; each wins over the one before.
+// Package config fills a role's configuration from four layers: defaults, file, environment and
+// flags. Each layer overrides the previous one.
 //
-// A configuration is a struct with toml tags, filled with its defaults. Start
-// with Layers.Apply. A key is a dotted path of tags, "log.file.filename"; in the
-// environment it is FLOTILLA_LOG_FILE_FILENAME.
+// A configuration is a struct with toml tags that holds its defaults. Start with Layers.Apply. A
+// key is a dotted path of tags, such as "log.file.filename"; its variable is
+// FLOTILLA_LOG_FILE_FILENAME.
 //
-// What must always hold: a key that does not exist, or a text that is no value
-// of its key, is an error that says where it stands and what was probably meant,
-// and all of them are told at once. What a value means, and whether values fit
-// together, is the business of the configuration's own Validate; Places say where
-// the values came from that it complains of.
+// An unknown key or an unparsable value is an error that names its origin and, if possible, the
+// intended key. Apply reports all errors at once. Ranges and conflicts are left to the
+// configuration's own Validate; Places gives the origin of the values that it rejects.
 package config

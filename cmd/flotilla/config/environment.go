@@ -8,7 +8,7 @@ import (
 
 const variablePrefix = "FLOTILLA_"
 
-// EnvName is the environment variable of a key.
+// EnvName returns the environment variable of a key.
 func EnvName(path string) string {
 	return variablePrefix + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(path))
 }
@@ -40,9 +40,9 @@ func (a *application) environment(environ []string, aliases map[string]string, n
 	}
 }
 
-// meantBy is the variable that was probably meant by one that is no key's: a letter
-// or two are wrong, or the section is left out. Others that begin like ours are let be:
-// machines have them for versions, directories and services, and for the other role.
+// meantBy returns the variable of which name is probably a misspelling: a letter or two differ, or
+// the section is missing. It returns "" for other names with our prefix, because machines use them
+// for versions, directories, services and the other role.
 func (k keys) meantBy(name string, newer []string) string {
 	best, limit := "", (len(name)-len(variablePrefix))/4+1
 	for _, path := range k.sorted() {

@@ -12,8 +12,7 @@ import (
 	"github.com/pelletier/go-toml/v2/unstable"
 )
 
-// file lays a TOML file over the defaults. It is read without a type first, so that
-// all that is wrong in it can be told, in our words and with its line.
+// file applies a TOML file. It decodes into a map first, so that it can report every error with its line.
 func (a *application) file(path string) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -87,7 +86,7 @@ func (f *file) section(prefix string, values map[string]any) {
 	}
 }
 
-// line is where a key stands, or the table around it when that is written in one line.
+// line returns the line of a key, or of the inline table that contains it.
 func (f *file) line(path string) int {
 	for {
 		if line, ok := f.lines[path]; ok {
@@ -101,7 +100,7 @@ func (f *file) line(path string) int {
 	}
 }
 
-// linesOf is where each key and section of a good file stands.
+// linesOf returns the line of each key and section of a valid file.
 func linesOf(text []byte) map[string]int {
 	lines := make(map[string]int)
 	p := unstable.Parser{}
@@ -129,7 +128,7 @@ func linesOf(text []byte) map[string]int {
 	return lines
 }
 
-// plain leaves out what the place says already.
+// plain returns an error's message without the path, which the place already names.
 func plain(err error) string {
 	var p *os.PathError
 	if errors.As(err, &p) {

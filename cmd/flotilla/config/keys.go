@@ -12,7 +12,7 @@ type keys map[string]reflect.Value
 
 var textType = reflect.TypeFor[encoding.TextUnmarshaler]()
 
-// keysOf walks the struct that target points to.
+// keysOf returns the keys of the struct that target points to.
 func keysOf(target any) keys {
 	k := make(keys)
 	k.add("", reflect.ValueOf(target).Elem())
@@ -36,7 +36,7 @@ func (k keys) add(prefix string, v reflect.Value) {
 
 func (k keys) sorted() []string { return sortedKeys(k) }
 
-// withSections are the keys and the sections that hold them.
+// withSections returns the keys and the sections that hold them.
 func (k keys) withSections() []string {
 	all := k.sorted()
 	seen := make(map[string]bool)
@@ -68,8 +68,8 @@ func unknownText(key string, k keys) string {
 	return text
 }
 
-// nearest is the key or section that was probably meant, empty when none is near.
-// The last word decides when it is right and only the section is wrong.
+// nearest returns the most similar key or section, or "" if none is close. A key with the right
+// name in the wrong section counts as close.
 func (k keys) nearest(unknown string) string {
 	best, limit := "", max(2, len(unknown)/3)+1
 	for _, path := range k.withSections() {
@@ -86,7 +86,7 @@ func (k keys) nearest(unknown string) string {
 
 func lastWord(path string) string { return path[strings.LastIndexByte(path, '.')+1:] }
 
-// distance is Levenshtein's.
+// distance returns the Levenshtein distance.
 func distance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {

@@ -9,17 +9,17 @@ import (
 	"github.com/pelletier/go-toml/v2"
 )
 
-// Error says which layer holds what cannot be.
+// Error is an invalid setting and its origin.
 type Error struct {
 	Where   string // file:line, or the name of a variable or flag
-	Key     string // that has no such value; empty if no key is meant
+	Key     string // empty if the error concerns no key
 	What    string
 	Unknown bool // there is no such key
 }
 
 func (e *Error) Error() string { return e.Where + ": " + e.What }
 
-// Errors are all that is wrong, in the order of the layers, a line each.
+// Errors lists all errors in the order of the layers. It prints one per line.
 type Errors []error
 
 func (e Errors) Error() string {
@@ -32,26 +32,26 @@ func (e Errors) Error() string {
 
 func (e Errors) Unwrap() []error { return e }
 
-// Layers are what is laid over the defaults.
+// Layers are the sources that override the defaults.
 type Layers struct {
 	File    string            // path of a TOML file, empty for none
-	Environ []string          // as os.Environ has it
-	Aliases map[string]string // further variables that set a key, by name; the key's own wins
-	Newer   []string          // keys that earlier releases did not have: variables that resemble theirs are let be
+	Environ []string          // in the format of os.Environ
+	Aliases map[string]string // additional variables and their keys; a key's own variable overrides them
+	Newer   []string          // keys added after the first release; variables that resemble theirs are ignored
 	Flags   []Flag            // in order
-	Sets    []Flag            // the same for flags that take any key, with the key as it was typed
+	Sets    []Flag            // flags that take any key, with the key as typed; applied after Flags
 }
 
 // Flag is a key that a command-line flag has set.
 type Flag struct{ Name, Key, Value string }
 
-// Places say where each key, and each section, got its value last: "file:line", or
-// the name of a variable or flag. What has its default has no place.
+// Places maps each key and section to the place that last set it: "file:line", or the name of a
+// variable or flag. Keys that keep their default are absent.
 type Places map[string]string
 
-// Apply fills target, a pointer to a configuration that holds its defaults. An error
-// is an Errors; what is good is in target all the same, with its places, unless the file
-// could not be read.
+// Apply fills target, a pointer to a configuration that holds its defaults. Any error is of type
+// Errors. Valid settings are applied despite errors. The places are nil if the file could not be
+// read.
 func (l Layers) Apply(target any) (Places, error) {
 	a := application{keys: keysOf(target), places: make(Places), read: l.File == ""}
 	if l.File != "" {
@@ -75,14 +75,14 @@ type application struct {
 	keys   keys
 	places Places
 	errs   Errors
-	read   bool // the file, or there is none
+	read   bool // the file was read, or there is none
 }
 
 func (a *application) refuse(where, what string) {
 	a.errs = append(a.errs, &Error{Where: where, What: what})
 }
 
-// set gives a key the value of a text.
+// set parses text and assigns it to a key.
 func (a *application) set(where, key, text string) {
 	field, known := a.keys[key]
 	if !known {
@@ -99,7 +99,7 @@ func (a *application) set(where, key, text string) {
 	}
 }
 
-// Print is the configuration as a file, every key of it.
+// Print returns the configuration as a TOML file with every key.
 func Print(target any) ([]byte, error) {
 	var b bytes.Buffer
 	e := toml.NewEncoder(&b)
@@ -110,5 +110,5 @@ func Print(target any) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// sortedKeys are the keys of a map in order, so that errors have one.
+// sortedKeys returns a map's keys sorted, for a stable order of errors.
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

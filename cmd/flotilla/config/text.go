@@ -9,8 +9,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// decode returns the text of a file as UTF-8. Editors on Windows also write UTF-16, and begin
-// either with a byte order mark. An error is about a line.
+// decode converts a file to UTF-8. Editors on Windows may write UTF-16, and may start either
+// encoding with a byte order mark. An error comes with its line.
 func decode(file []byte) (text []byte, line int, err error) {
 	text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), file)
 	if err != nil {

@@ -52,7 +52,7 @@ func set(field reflect.Value, text string) error {
 	return nil
 }
 
-// setList reads a comma-separated list of texts.
+// setList parses a comma-separated list of strings.
 func setList(field reflect.Value, text string) error {
 	if field.Type().Elem().Kind() != reflect.String {
 		return errors.New("cannot be set here, only in a file")
@@ -67,7 +67,7 @@ func setList(field reflect.Value, text string) error {
 	return nil
 }
 
-// setValue takes a value of a file, which has a type already.
+// setValue assigns a decoded TOML value to a field.
 func setValue(field reflect.Value, value any) error {
 	_, parses := field.Addr().Interface().(encoding.TextUnmarshaler)
 	wantsText := parses || field.Kind() == reflect.String
@@ -91,7 +91,7 @@ func setValue(field reflect.Value, value any) error {
 	return errors.New("takes one value, not a section or a date")
 }
 
-// setTexts sets a list of texts, the only kind of list there is.
+// setTexts assigns a list of strings, the only supported kind of list.
 func setTexts(field reflect.Value, values []any) error {
 	if field.Kind() != reflect.Slice {
 		return errors.New("takes one value, not a list")

@@ -18,8 +18,8 @@ import (
 
 const timeLayout = "2006/01/02 15:04:05.000 -07:00"
 
-// New is a handler that writes records of at least the level to w, as text or,
-// when format is "json", as JSON.
+// New returns a handler that writes records at or above the level to w: as JSON if format is
+// "json", and as text otherwise.
 func New(w io.Writer, format string, level slog.Leveler) slog.Handler {
 	if format == "json" {
 		return newJSON(w, level)
@@ -118,7 +118,7 @@ func valueText(v slog.Value) string {
 	return v.String()
 }
 
-// appendText quotes what the format would otherwise misread.
+// appendText appends a string, quoted if the format requires it.
 func appendText(line []byte, s string) []byte {
 	if !needsQuotes(s) {
 		return append(line, s...)
@@ -153,7 +153,7 @@ func levelName(l slog.Level) string {
 	return "ERROR"
 }
 
-// caller is file:line, "unknown" for a record that was made without it.
+// caller returns file:line, or "unknown" for a record without a source.
 func caller(pc uintptr) string {
 	if pc == 0 {
 		return "<unknown>"
@@ -162,7 +162,7 @@ func caller(pc uintptr) string {
 	return filepath.Base(frame.File) + ":" + strconv.Itoa(frame.Line)
 }
 
-// newJSON is slog's own encoder with the format's names.
+// newJSON returns slog's JSON handler with the format's field names.
 func newJSON(w io.Writer, level slog.Leveler) slog.Handler {
 	return slog.NewJSONHandler(w, &slog.HandlerOptions{
 		AddSource: true,

@@ -16,11 +16,10 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
-// judged asks the scheduler how the cluster is, and another member when the leader has just
-// changed.
-func (f *clusterFlags) judged(ctx context.Context, s *scheduler.Client) (*health.Report, error) {
+// fetchHealth fetches the health report from the leading scheduler, and retries if the leader changes.
+func (f *clusterFlags) fetchHealth(ctx context.Context, s *scheduler.Client) (*health.Report, error) {
 	for {
-		bootstrapped, err := s.IsBootstrapped(ctx) // finds the leader anew if it has changed
+		bootstrapped, err := s.IsBootstrapped(ctx) // finds the new leader after a change
 		if err != nil {
 			return nil, err
 		}
@@ -36,7 +35,7 @@ func (f *clusterFlags) judged(ctx context.Context, s *scheduler.Client) (*health
 		var refused *admin.Error
 		switch {
 		case errors.As(err, new(*admin.NoRoute)):
-			return judgeHere(ctx, s, bootstrapped, time.Now())
+			return computeHealth(ctx, s, bootstrapped, time.Now())
 		case errors.As(err, &refused) && refused.StatusCode == http.StatusServiceUnavailable && pause(ctx) == nil:
 			continue
 		case err != nil:
@@ -46,9 +45,9 @@ func (f *clusterFlags) judged(ctx context.Context, s *scheduler.Client) (*health
 	}
 }
 
-// judgeHere judges from what a scheduler lists that does not judge itself. It does not tell
-// which disks are full, nor whether it has just begun.
-func judgeHere(ctx context.Context, s *scheduler.Client, bootstrapped bool, now time.Time) (*health.Report, error) {
+// computeHealth computes the health report for a scheduler that is too old to serve one. Such a
+// scheduler reports neither full disks nor whether it has just started.
+func computeHealth(ctx context.Context, s *scheduler.Client, bootstrapped bool, now time.Time) (*health.Report, error) {
 	config, err := s.GetClusterConfig(ctx)
 	if err != nil {
 		return nil, err
@@ -71,7 +70,7 @@ func judgeHere(ctx context.Context, s *scheduler.Client, bootstrapped bool, now 
 		for _, r := range page {
 			known := &cluster.Region{Meta: r.Meta, Leader: r.Leader, PendingPeers: r.PendingPeers}
 			if r.Leader != nil {
-				known.Seen = now // it does not say when
+				known.Seen = now // the scheduler does not report the time
 			}
 			for _, p := range r.DownPeers {
 				known.DownPeers = append(known.DownPeers, &pdpb.PeerStats{Peer: p})
