@@ -64,7 +64,7 @@ func (a *app) benchRaw() *cobra.Command {
 	f, output, o := clusterFlags{}, outputFlag{}, benchOptions{}
 	c := &cobra.Command{
 		Use:   "raw",
-		Short: "Put and get raw keys as fast as it goes",
+		Short: "Measure the throughput and latency of raw puts and gets",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if err := o.check(); err != nil {
@@ -93,14 +93,14 @@ func (a *app) benchRaw() *cobra.Command {
 	output.add(c)
 	flags := c.Flags()
 	flags.StringVar(&o.op, "op", "put", "put, get or mixed (half of each)")
-	flags.IntVar(&o.inflight, "inflight", 64, "operations under way at once")
+	flags.IntVar(&o.inflight, "inflight", 64, "number of concurrent operations")
 	flags.IntVar(&o.connections, "connections", 1, "connections to each store")
-	flags.IntVar(&o.valueSize, "value-size", 128, "bytes of a value")
-	flags.IntVar(&o.keys, "keys", 100_000, "different keys")
-	flags.DurationVar(&o.duration, "duration", 10*time.Second, "how long")
-	flags.StringVar(&o.prefix, "prefix", "bench/", "what the keys begin with")
-	flags.BoolVar(&o.fill, "fill", true, "write all keys first, when they will be read")
-	flags.BoolVar(&o.verify, "verify", false, "read back what was written, afterwards")
+	flags.IntVar(&o.valueSize, "value-size", 128, "size of a value in bytes")
+	flags.IntVar(&o.keys, "keys", 100_000, "number of distinct keys")
+	flags.DurationVar(&o.duration, "duration", 10*time.Second, "length of the measurement")
+	flags.StringVar(&o.prefix, "prefix", "bench/", "prefix of the keys")
+	flags.BoolVar(&o.fill, "fill", true, "write all keys before a get or mixed run")
+	flags.BoolVar(&o.verify, "verify", false, "verify the written values after the run")
 	return c
 }
 

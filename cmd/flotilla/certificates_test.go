@@ -75,16 +75,16 @@ func TestToolsAndTheirCertificates(t *testing.T) {
 func TestCheckConfigLooksAtCertificates(t *testing.T) {
 	ca, hour := securitytest.New(t), time.Hour
 	for want, files := range map[string]security.TLS{
-		"the configuration is good": ca.Write(t, t.TempDir(), "x", -hour, hour),
-		"has expired on":            ca.Write(t, t.TempDir(), "x", -2*hour, -hour),
-		"is not for 127.0.0.1":      ca.Write(t, t.TempDir(), "x", -hour, hour, "kv.example"),
+		"the configuration is valid": ca.Write(t, t.TempDir(), "x", -hour, hour),
+		"has expired on":             ca.Write(t, t.TempDir(), "x", -2*hour, -hour),
+		"is not for 127.0.0.1":       ca.Write(t, t.TempDir(), "x", -hour, hour, "kv.example"),
 	} {
 		for _, role := range [][]string{{"store"}, {"scheduler", "--client-urls", "https://127.0.0.1:2379"}} {
 			var out, failed bytes.Buffer
 			code := run(append(role, "--check-config", "--set", "security.ca-path="+files.CAPath, "--set", "security.cert-path="+files.CertPath,
 				"--set", "security.key-path="+files.KeyPath), &out, &failed)
 			require.Contains(t, failed.String(), want)
-			if want != "the configuration is good" {
+			if want != "the configuration is valid" {
 				require.Equal(t, exitUsage, code)
 				require.Contains(t, failed.String(), "flag --set: security.cert-path: "+files.CertPath)
 			}

@@ -37,15 +37,15 @@ func (f *clusterFlags) add(c *cobra.Command) {
 		endpoint = defaultScheduler
 	}
 	flags := c.PersistentFlags()
-	flags.StringVar(&f.scheduler, "scheduler", endpoint, "where the scheduler is, host:port[,...] ("+schedulerVariable+")")
-	flags.DurationVar(&f.timeout, "timeout", 10*time.Second, "give up after")
+	flags.StringVar(&f.scheduler, "scheduler", endpoint, "scheduler addresses, host:port[,...] ("+schedulerVariable+")")
+	flags.DurationVar(&f.timeout, "timeout", 10*time.Second, "time limit for the command")
 	for _, file := range []struct {
 		path       *string
 		name, what string
 	}{
-		{&f.tls.CAPath, "ca-path", "certificate of the authority, PEM"},
-		{&f.tls.CertPath, "cert-path", "our certificate, PEM"},
-		{&f.tls.KeyPath, "key-path", "our private key, PEM"},
+		{&f.tls.CAPath, "ca-path", "CA certificate, PEM"},
+		{&f.tls.CertPath, "cert-path", "client certificate, PEM"},
+		{&f.tls.KeyPath, "key-path", "client private key, PEM"},
 	} {
 		variable := config.EnvName("security." + file.name) // as for the roles
 		flags.StringVar(file.path, file.name, os.Getenv(variable), file.what+" ("+variable+")")
@@ -55,7 +55,7 @@ func (f *clusterFlags) add(c *cobra.Command) {
 func (f *clusterFlags) endpoints() ([]string, error) {
 	list := splitList(f.scheduler)
 	if len(list) == 0 {
-		return nil, &usageError{errors.New("--scheduler names nobody")}
+		return nil, &usageError{errors.New("--scheduler is empty")}
 	}
 	if f.timeout <= 0 {
 		return nil, &usageError{fmt.Errorf("--timeout %v is not positive", f.timeout)}

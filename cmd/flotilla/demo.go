@@ -27,7 +27,7 @@ func (a *app) demo() *cobra.Command {
 	d := demonstration{}
 	c := &cobra.Command{
 		Use:   "demo",
-		Short: "A temporary cluster of three stores in one process, to look at",
+		Short: "Run a temporary cluster of three stores in one process",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("port-offset") {
@@ -36,10 +36,10 @@ func (a *app) demo() *cobra.Command {
 			return a.runEmbedded(o, &logs, func(ctx context.Context, o embedded.Options) error { return a.runDemo(ctx, o, d) })
 		},
 	}
-	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "added to every port; without it free ports are looked for")
+	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "number to add to every port; if omitted, free ports are chosen")
 	c.Flags().StringVar(&o.Engine, "engine", "", "badger or pebble")
-	c.Flags().BoolVar(&d.once, "once", false, "end after the first write")
-	c.Flags().BoolVar(&d.transactions, "txn", false, "show transactions; the cluster then takes no raw keys")
+	c.Flags().BoolVar(&d.once, "once", false, "exit after the demonstration")
+	c.Flags().BoolVar(&d.transactions, "txn", false, "show transactions; the cluster then rejects raw requests")
 	logs.add(c)
 	return c
 }
@@ -64,7 +64,7 @@ func (a *app) runDemo(ctx context.Context, o embedded.Options, d demonstration) 
 	if err != nil {
 		return interrupted(ctx, err)
 	}
-	a.printf("three stores and a scheduler are up after %s, data in %s (removed at the end)\n", sinceStart(), o.Dir)
+	a.printf("three stores and a scheduler are up after %s, data in %s (removed on exit)\n", sinceStart(), o.Dir)
 	show := a.show
 	if d.transactions {
 		show = a.showTransactions
@@ -141,7 +141,7 @@ func awaitReplica(ctx context.Context, s *node.Node, key, value []byte) error {
 		select {
 		case <-time.After(time.Millisecond):
 		case <-ctx.Done():
-			return errors.Wrapf(ctx.Err(), "store %d does not get the write", s.StoreID())
+			return errors.Wrapf(ctx.Err(), "store %d has not applied the write", s.StoreID())
 		}
 	}
 }
@@ -160,7 +160,7 @@ func (a *app) invite(cluster *embedded.Cluster, o embedded.Options, d demonstrat
 		a.printf("  %s %s%s\n", os.Args[0], command, flag) // the path by which the user ran this program
 	}
 	a.printf("metrics, health and profiles: http://%s/metrics, /readyz?verbose, /debug/pprof\n", cluster.Stores()[0].StatusAddr())
-	a.printf("Ctrl-C ends it and removes the data\n")
+	a.printf("Ctrl-C stops the cluster and removes its data\n")
 }
 
 func sinceStart() time.Duration { return time.Since(started).Round(time.Millisecond) }

@@ -78,7 +78,7 @@ func splitAt(ctx context.Context, cluster *embedded.Cluster, key []byte) (err er
 			}
 		}
 		if end := pause(ctx); end != nil {
-			return fmt.Errorf("the first region is not split: %w: %w", end, err)
+			return fmt.Errorf("cannot split the first region: %w: %w", end, err)
 		}
 	}
 }

@@ -15,7 +15,7 @@ func (a *app) dev() *cobra.Command {
 	logs := logFlags{}
 	c := &cobra.Command{
 		Use:   "dev",
-		Short: "A cluster on disk in one process; prints one JSON line when it takes writes",
+		Short: "Run a persistent cluster in one process; print one JSON line when it is ready",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("stores") {
@@ -26,10 +26,10 @@ func (a *app) dev() *cobra.Command {
 			return a.runEmbedded(o, &logs, a.runDev)
 		},
 	}
-	c.Flags().IntVar(&o.Stores, "stores", 3, "number of stores; without it as many as the directory has")
-	c.Flags().StringVar(&o.Dir, "data-dir", "flotilla-data", "directory of the cluster; one that exists is continued")
-	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "added to every port")
-	c.Flags().StringVar(&o.Engine, "engine", "", "badger or pebble; without it that of the directory")
+	c.Flags().IntVar(&o.Stores, "stores", 3, "number of stores; if omitted, an existing cluster keeps its number")
+	c.Flags().StringVar(&o.Dir, "data-dir", "flotilla-data", "directory of the cluster; an existing cluster is reopened")
+	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "number to add to every port")
+	c.Flags().StringVar(&o.Engine, "engine", "", "badger or pebble; defaults to the engine of an existing directory")
 	logs.add(c)
 	return c
 }

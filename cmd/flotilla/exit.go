@@ -100,9 +100,9 @@ func stoppedWaiting(ctx context.Context, err error, line, look string) error {
 
 func (e *stillRunning) Error() string {
 	if e.ended != nil {
-		return e.ended.Error() + "; " + e.line + "; it goes on"
+		return e.ended.Error() + "; " + e.line + "; the operation continues"
 	}
-	return e.line + "; it goes on"
+	return e.line + "; the operation continues"
 }
 
 func (e *stillRunning) verdict() verdict {
@@ -179,7 +179,7 @@ func judgeOwn(err error) verdict {
 	case errors.As(err, &unmet), errors.As(err, &dir):
 		return verdict{code: exitPrecondition}
 	case errors.As(err, &port):
-		return verdict{exitFailed, "end what listens there, or --port-offset 100, which moves every port"}
+		return verdict{exitFailed, "stop the process that uses it, or --port-offset 100, which moves every port"}
 	case errors.As(err, &left):
 		return left.verdict()
 	case errors.As(err, &signal):
@@ -218,7 +218,7 @@ func judgeClient(err error) verdict {
 	)
 	switch {
 	case errors.As(err, &unknown):
-		return verdict{exitUnknown, "read the key to see whether it happened"}
+		return verdict{exitUnknown, "read the key to see whether the write took effect"}
 	case errors.As(err, &unavailable):
 		return verdict{exitUnreachable, "flotilla status"}
 	case errors.As(err, &canceled) && errors.Is(err, context.DeadlineExceeded):
@@ -232,7 +232,7 @@ func judgeClient(err error) verdict {
 	case errors.As(err, &away):
 		return verdict{exitUnreachable, fmt.Sprintf("is a scheduler running at %s? --scheduler or FLOTILLA_SCHEDULER names another", strings.Join(away.Endpoints, ","))}
 	case errors.As(err, &mismatch):
-		return verdict{exitPrecondition, "check that all endpoints are of one cluster"}
+		return verdict{exitPrecondition, "check that all endpoints belong to the same cluster"}
 	}
 	return verdict{}
 }
@@ -253,17 +253,17 @@ func judgeStore(err error) verdict {
 	)
 	switch {
 	case errors.As(err, &full):
-		return verdict{exitFailed, "make room on that disk, or enlarge it, and start again: nothing that was acknowledged is lost"}
+		return verdict{exitFailed, "free space on that disk or enlarge it, then restart: no acknowledged write is lost"}
 	case errors.As(err, &bad):
 		return verdict{code: exitUsage}
 	case errors.As(err, &locked):
-		return verdict{exitPrecondition, "end that process, or choose another --data-dir"}
+		return verdict{exitPrecondition, "stop that process, or choose another --data-dir"}
 	case errors.As(err, &newer):
 		return verdict{exitPrecondition, "run the newer release"}
 	case errors.As(err, &damaged):
 		return verdict{exitFailed, "keep the directory as it is, restore the disk, or start a new store in an empty one"}
 	case errors.As(err, &foreign):
-		return verdict{exitPrecondition, "an empty --data-dir, or that of one store"}
+		return verdict{exitPrecondition, "an empty --data-dir, or the directory of a single store"}
 	case errors.As(err, &cluster):
 		return verdict{exitPrecondition, "check --scheduler, or choose another --data-dir"}
 	case errors.As(err, &other):
@@ -271,9 +271,9 @@ func judgeStore(err error) verdict {
 	case errors.As(err, &taken) && taken.Ours != 0:
 		return verdict{exitPrecondition, "an --addr or --advertise-addr that leads to this store"}
 	case errors.As(err, &taken):
-		return verdict{exitPrecondition, fmt.Sprintf("if the disk of store %d is lost, flotilla store remove %d, and start this one again; if not, bring its directory back, or take another --addr", taken.Store, taken.Store)}
+		return verdict{exitPrecondition, fmt.Sprintf("if the disk of store %d is lost, flotilla store remove %d, and restart this store; otherwise restore its directory, or choose another --addr", taken.Store, taken.Store)}
 	case errors.As(err, &runs):
-		return verdict{exitPrecondition, "end that process, or start a new store with an empty --data-dir"}
+		return verdict{exitPrecondition, "stop that process, or start a new store with an empty --data-dir"}
 	case errors.As(err, &removed):
 		return verdict{exitPrecondition, "start a new store in an empty --data-dir"}
 	}
@@ -289,7 +289,7 @@ func judgeScheduler(err error) verdict {
 	)
 	switch {
 	case errors.As(err, &locked):
-		return verdict{exitPrecondition, "end that process, or choose another --data-dir"}
+		return verdict{exitPrecondition, "stop that process, or choose another --data-dir"}
 	case errors.As(err, &damaged):
 		return verdict{exitFailed, "keep the directory as it is, and restore the disk, or take the cluster over with --recover-cluster-id and an empty --data-dir"}
 	case errors.As(err, &newer):

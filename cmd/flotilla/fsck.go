@@ -31,18 +31,20 @@ type fsckFlags struct {
 func (f *fsckFlags) add(c *cobra.Command) {
 	flags := c.Flags()
 	flags.StringVar(&f.Dir, "data-dir", "", "the directory of the stopped store")
-	flags.Uint64Var(&f.Region, "region", 0, "show this region alone, with the end of its log")
-	flags.IntVar(&f.Tail, "tail", 20, "with --region: how many entries of its log")
-	flags.BoolVar(&f.show, "show-user-data", false, "show keys of users, in hexadecimal")
+	flags.Uint64Var(&f.Region, "region", 0, "show only this region, with the end of its log")
+	flags.IntVar(&f.Tail, "tail", 20, "with --region: number of log entries to show")
+	flags.BoolVar(&f.show, "show-user-data", false, "show user keys, in hexadecimal")
 }
 
 func (a *app) fsck() *cobra.Command {
 	f := &fsckFlags{}
 	c := &cobra.Command{
 		Use:   "fsck --data-dir DIR",
-		Short: "Look through the directory of a stopped store for damage, and change nothing",
-		Long: `Look through the directory of a stopped store for damage, and change nothing: identity,
-Raft log, engine, and whether they fit together. Every record and every row is read.
+		Short: "Check the directory of a stopped store for damage (read-only)",
+		Long: `Check the directory of a stopped store for damage (read-only).
+
+The command checks the store's identity, Raft log and engine, and that they are consistent.
+It reads every record and every row.
 
 The exit code is 0 when the store can start and nothing is lost, 4 when there is damage or
 a store runs in the directory.`,
@@ -75,7 +77,7 @@ func (a *app) fsckWorker() *cobra.Command {
 
 func (a *app) runFsck(f *fsckFlags) error {
 	if f.Dir == "" {
-		return &usageError{errors.New("--data-dir names no directory")}
+		return &usageError{errors.New("--data-dir is required")}
 	}
 	release, held, err := node.LockStopped(f.Dir)
 	if err != nil {
@@ -132,7 +134,7 @@ func (f *fsckFlags) inspect() (*fsckReport, error) {
 		_, err := node.Fsck(f.withoutEngine("it is left out")) // reproduces the error with its type
 		return nil, cmp.Or(err, errors.New(firstLine(complaint.String())))
 	}
-	r.Report, err = node.Fsck(f.withoutEngine("it ends the process that reads it: " + firstLine(complaint.String())))
+	r.Report, err = node.Fsck(f.withoutEngine("it crashes the process that reads it: " + firstLine(complaint.String())))
 	return r, err
 }
 

@@ -21,7 +21,7 @@ func (a *app) kv() *cobra.Command {
 		Short: "Read and write raw keys",
 		Long: "Read and write raw keys.\n\nKeys and values are taken as they are typed, or with a prefix:\n" +
 			"  text:hex:61   the text \"hex:61\"\n  hex:6b6579    bytes in hex\n  b64:a2V5      bytes in base64\n  esc:a\\x00b    a Go string without its quotes\n" +
-			"What is printed can be typed again.",
+			"Output uses the same notation.",
 		Args: subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
@@ -46,7 +46,7 @@ func (a *app) printJSON(v any) error {
 
 func ttlFlag(c *cobra.Command) *ttl {
 	t := new(ttl)
-	c.Flags().Var(t, "ttl", "time to live, in whole seconds; 0 is for ever")
+	c.Flags().Var(t, "ttl", "time to live, in whole seconds; 0 means no expiry")
 	return t
 }
 
@@ -63,7 +63,7 @@ func (t *ttl) Set(text string) error {
 	case err != nil:
 		return errors.New("not a duration like 90s or 1h")
 	case d < 0:
-		return errors.New("a time to live is not negative")
+		return errors.New("a time to live must not be negative")
 	}
 	*t = ttl(d)
 	return nil

@@ -17,9 +17,9 @@ func (a *app) kvRemove(f *kvFlags) *cobra.Command {
 		Short: "Remove keys, or a range of them",
 	}
 	c.Flags().StringVar(&from, "from", "", "first key of a range")
-	c.Flags().StringVar(&to, "to", "", "end of the range, itself not in it")
-	c.Flags().BoolVar(&all, "all", false, "without --from begin at the first key there is, without --to end behind the last")
-	c.Flags().BoolVar(&yes, "yes", false, "remove the range without asking")
+	c.Flags().StringVar(&to, "to", "", "end of the range (exclusive)")
+	c.Flags().BoolVar(&all, "all", false, "let a missing --from or --to mean the start or the end of the key space")
+	c.Flags().BoolVar(&yes, "yes", false, "confirm the removal of a range")
 	ranged := func() bool { return all || c.Flags().Changed("from") || c.Flags().Changed("to") }
 	c.Args = func(_ *cobra.Command, args []string) error {
 		switch {

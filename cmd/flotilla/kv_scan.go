@@ -44,9 +44,9 @@ func (a *app) kvScan(f *kvFlags) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().IntVar(&s.Limit, "limit", 100, "print at most so many, 0 is all")
-	c.Flags().BoolVar(&s.Reverse, "reverse", false, "from the upper end down")
-	c.Flags().BoolVar(&s.KeyOnly, "keys-only", false, "leave the values out")
+	c.Flags().IntVar(&s.Limit, "limit", 100, "maximum number of keys to print; 0 prints all")
+	c.Flags().BoolVar(&s.Reverse, "reverse", false, "scan in descending order")
+	c.Flags().BoolVar(&s.KeyOnly, "keys-only", false, "omit the values")
 	return c
 }
 

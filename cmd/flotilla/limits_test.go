@@ -170,7 +170,7 @@ func TestLimitsOfEveryKey(t *testing.T) {
 					word, value := key[strings.LastIndexByte(key, '.')+1:], strings.TrimPrefix(strings.Trim(bad, "[]'"), "http://")
 					require.True(t, slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool {
 						return strings.HasPrefix(line, "flotilla: "+file+":1: ") && strings.Contains(line, word) &&
-							(strings.Contains(line, value) || strings.Contains(line, "does not go with") || strings.HasPrefix(key, "security."))
+							(strings.Contains(line, value) || strings.Contains(line, "conflicts with") || strings.HasPrefix(key, "security."))
 					}), "%s: %s", bad, text)
 				}
 			})

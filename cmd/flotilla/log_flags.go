@@ -22,7 +22,7 @@ func (l *logFlags) add(c *cobra.Command) {
 	l.command, l.config = c, logging.DefaultConfig()
 	c.Flags().StringVar(&l.config.Level, "log-level", "warn", "debug, info, warn or error")
 	c.Flags().StringVar(&l.config.Format, "log-format", "text", "text or json")
-	c.Flags().StringVar(&l.config.File.Filename, "log-file", "", "where the log goes instead of standard error")
+	c.Flags().StringVar(&l.config.File.Filename, "log-file", "", "log to this file instead of standard error")
 }
 
 func (l *logFlags) open(w io.Writer) (log *processLog, err error) {

@@ -50,7 +50,7 @@ func openLog(w io.Writer, c logging.Config) (*processLog, error) {
 // prints it to standard error.
 func (l *processLog) logExit(err error) error {
 	if err != nil && l.reopen != nil && !errors.As(err, new(*signaled)) {
-		l.Error("process ends", "err", err, "try", judge(err).try)
+		l.Error("process exiting", "err", err, "try", judge(err).try)
 	}
 	return err
 }

@@ -18,7 +18,7 @@ func (a *app) operator() *cobra.Command {
 	f := &regionFlags{}
 	c := &cobra.Command{
 		Use:   "operator",
-		Short: "What is being done to regions, and what else should be",
+		Short: "List, add and cancel operators, the scheduler's changes to regions",
 		Args:  subcommand,
 		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
@@ -55,7 +55,7 @@ func operatorFailure(o *admin.Operator) error {
 }
 
 func printOperator(w io.Writer, o *admin.Operator) {
-	fmt.Fprintf(w, "%s (wanted by %s, began %s)\n", operatorLine(o), o.Origin, o.Began.Local().Format(time.DateTime))
+	fmt.Fprintf(w, "%s (requested by %s, started %s)\n", operatorLine(o), o.Origin, o.Began.Local().Format(time.DateTime))
 	for _, s := range o.Steps {
 		mark := " "
 		if s.Done {
@@ -100,11 +100,11 @@ func statusWord(status string) string {
 type operatorFlags struct{ noWait, yes bool }
 
 func (w *operatorFlags) add(c *cobra.Command) {
-	c.Flags().BoolVar(&w.noWait, "no-wait", false, "leave when it has begun")
+	c.Flags().BoolVar(&w.noWait, "no-wait", false, "return as soon as the operator has started")
 }
 
 func (w *operatorFlags) addYes(c *cobra.Command) {
-	c.Flags().BoolVar(&w.yes, "yes", false, "remove the last replica but one without asking or warning")
+	c.Flags().BoolVar(&w.yes, "yes", false, "do not ask or warn if only one replica would remain")
 }
 
 // operate starts an operator and, unless --no-wait is set, waits until it ends.
@@ -153,7 +153,7 @@ func followOperator(ctx context.Context, api *admin.Client, region uint64, last 
 	case <-ctx.Done():
 	}
 	o, raw, err := findOperator(ctx, api, region, last.Began)
-	return o, raw, stoppedWaiting(ctx, err, operatorLine(last), fmt.Sprintf("flotilla operator show %d; flotilla operator cancel %d ends it", region, region))
+	return o, raw, stoppedWaiting(ctx, err, operatorLine(last), fmt.Sprintf("flotilla operator show %d; flotilla operator cancel %d stops it", region, region))
 }
 
 // findOperator returns the region's operator that began at the given time, even if the region
@@ -176,5 +176,5 @@ func findOperator(ctx context.Context, api *admin.Client, region uint64, began t
 			return o, record, nil
 		}
 	}
-	return nil, nil, &notFound{fmt.Sprintf("the operator of region %d that was followed", region)}
+	return nil, nil, &notFound{fmt.Sprintf("the operator that this command started on region %d", region)}
 }

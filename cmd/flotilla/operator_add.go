@@ -27,17 +27,17 @@ func (a *app) operatorAdd(f *regionFlags) *cobra.Command {
 	w := operatorFlags{}
 	c := &cobra.Command{
 		Use:   "add NAME ID...",
-		Short: "Ask for something to be done to a region",
-		Long: `Ask for something to be done to a region:
+		Short: "Start an operator on a region",
+		Long: `Start an operator on a region:
 
-  add-peer REGION STORE             a replica; if it has enough, another one is then removed
-  remove-peer REGION STORE          one less; if too few are left, a new one is then made
-  transfer-leader REGION STORE      the leadership
-  transfer-peer REGION FROM TO      a replica, from store to store
-  transfer-region REGION STORE...   all replicas, to these stores
-  merge-region SOURCE TARGET        a region into its neighbour
-  split-region REGION               in the middle; flotilla region split takes keys
-  scatter-region REGION             to where there is less`,
+  add-peer REGION STORE             add a replica; a surplus replica is then removed
+  remove-peer REGION STORE          remove a replica; it is replaced if too few remain
+  transfer-leader REGION STORE      transfer the leadership
+  transfer-peer REGION FROM TO      move a replica to another store
+  transfer-region REGION STORE...   move all replicas to these stores
+  merge-region SOURCE TARGET        merge a region into its neighbour
+  split-region REGION               split in the middle; flotilla region split takes keys
+  scatter-region REGION             move replicas to stores that hold fewer`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return fmt.Errorf("give the name of an operator: %s", strings.Join(operatorNames(), ", "))
@@ -85,7 +85,7 @@ func operatorNames() (names []string) {
 func checkAddable(name string, ids int) error {
 	fields, ok := addable[name]
 	if !ok {
-		return fmt.Errorf("no operator is called %q; there are %s", name, strings.Join(operatorNames(), ", "))
+		return fmt.Errorf("unknown operator %q; choose one of %s", name, strings.Join(operatorNames(), ", "))
 	}
 	open := strings.HasSuffix(fields[len(fields)-1], "...")
 	if ids < len(fields) || ids > len(fields) && !open {

@@ -5,7 +5,7 @@ import (
 )
 
 func (a *app) operatorCancel(f *regionFlags) *cobra.Command {
-	c := a.operatorVerb(f, "cancel REGION", "End a region's operator; what was asked of its store already may still happen", true)
+	c := a.operatorVerb(f, "cancel REGION", "Cancel a region's operator; a step that was already sent may still take effect", true)
 	c.Aliases = []string{"remove"} // pd-ctl's word
 	return c
 }

@@ -12,7 +12,7 @@ func (a *app) operatorList(f *regionFlags) *cobra.Command {
 	ended := false
 	c := &cobra.Command{
 		Use:   "list",
-		Short: "List the operators that are under way, or that have ended",
+		Short: "List running or ended operators",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
@@ -28,6 +28,6 @@ func (a *app) operatorList(f *regionFlags) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().BoolVar(&ended, "ended", false, "those that have ended, the newest last; the scheduler forgets them with its term")
+	c.Flags().BoolVar(&ended, "ended", false, "list ended operators, newest last; a scheduler restart or leader change clears the list")
 	return c
 }

@@ -11,7 +11,7 @@ import (
 
 func (a *app) operatorShow(f *regionFlags) *cobra.Command {
 	c := a.operatorVerb(f, "show REGION", "Show the newest operator of a region, with its steps", false)
-	c.Long = c.Short + ".\n\nThe exit code is 4 when it has ended without success."
+	c.Long = c.Short + ".\n\nThe exit code is 4 if the operator ended without success."
 	return c
 }
 

@@ -42,7 +42,7 @@ func locateOne(err error, places config.Places, key, why string, with []string) 
 	}
 	for _, other := range with {
 		if place := places[other]; place != "" {
-			return &config.Error{Where: place, Key: other, What: other + ": does not go with " + key + ": " + why}
+			return &config.Error{Where: place, Key: other, What: other + ": conflicts with " + key + ": " + why}
 		}
 	}
 	return err

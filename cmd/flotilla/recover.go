@@ -39,23 +39,23 @@ func (a *app) recoverQuorum(f *regionFlags) *cobra.Command {
 		Short: "Restore regions that have permanently lost a majority of their replicas",
 		Long: `Restore regions that have permanently lost a majority of their replicas.
 
-Without --yes the command shows what would be done and what may be lost, and changes nothing.
+Without --yes or --plan the command only shows the plan and the data that may be lost.
 
-The lost stores must be silent and must never come back: they are rejected from then on.
-Writes that only they had are lost. A region without any replica left is replaced by an
-empty one; that takes the plan's id, --yes is not enough.
+The lost stores must be down and must never return: the scheduler rejects them from then on.
+Writes that only those stores held are lost. A region with no replica left is replaced by
+an empty region; this requires --plan, and --yes is not enough.
 
-With --old-copies no store is lost, but the disks of some were set back to older copies. A
-region without a majority of other replicas goes on with the one that has the best log. If
-that is an older copy, writes made since the copy are lost.
+Use --old-copies if no store is lost, but some disks were restored from older copies. A
+region without a majority of other replicas continues from the replica with the most
+up-to-date log. If that replica is an older copy, writes made since the copy are lost.
 
-Regions that still have their majority are left alone.`,
+Regions that still have a majority are not changed.`,
 		Args: cobra.NoArgs,
 	}
-	c.Flags().UintSliceVar(&lost, "lost-stores", nil, "the ids of the stores that are gone for good")
-	c.Flags().BoolVar(&old, "old-copies", false, "no store is gone, but some disks are older copies")
-	c.Flags().StringVar(&plan, "plan", "", "carry out this plan, which was shown before")
-	c.Flags().BoolVar(&yes, "yes", false, "carry the plan out at once")
+	c.Flags().UintSliceVar(&lost, "lost-stores", nil, "ids of the permanently lost stores")
+	c.Flags().BoolVar(&old, "old-copies", false, "no store is lost, but some disks were restored from older copies")
+	c.Flags().StringVar(&plan, "plan", "", "execute the plan with this id, shown by an earlier run")
+	c.Flags().BoolVar(&yes, "yes", false, "execute the plan immediately")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if (len(lost) == 0 && !old) == (plan == "") {
 			return &usageError{errors.New("give --lost-stores or --old-copies, or the --plan that was made for them")}
@@ -70,7 +70,7 @@ Regions that still have their majority are left alone.`,
 
 func (a *app) recoverShow(f *regionFlags) *cobra.Command {
 	return &cobra.Command{
-		Use: "show", Short: "Show how the newest recovery goes", Args: cobra.NoArgs,
+		Use: "show", Short: "Show the progress of the latest recovery", Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
 				r, raw, err := api.Recovery(ctx)
@@ -97,13 +97,13 @@ func (a *app) recoverFrom(ctx context.Context, api *admin.Client, f *regionFlags
 		empty := len(r.Plan.Regions)+len(r.Plan.Gone) == 0
 		if yes && len(r.Plan.Gone) > 0 {
 			printRecovery(a.err, r)
-			return &notMet{fmt.Sprintf("%s would begin empty: to want that, name the plan (--plan %s)", count(len(r.Plan.Gone), "region"), r.Plan.ID)}
+			return &notMet{fmt.Sprintf("%s would lose all data and start empty: to confirm, name the plan (--plan %s)", count(len(r.Plan.Gone), "region"), r.Plan.ID)}
 		}
 		if !yes || empty {
 			return a.printAnswer(f, raw, func() {
 				printRecovery(a.out, r)
 				if !empty {
-					fmt.Fprintf(a.out, "\nNothing was done yet. To carry it out: flotilla recover quorum --plan %s\n", r.Plan.ID)
+					fmt.Fprintf(a.out, "\nNothing was done yet. To execute the plan: flotilla recover quorum --plan %s\n", r.Plan.ID)
 				}
 			})
 		}
@@ -152,13 +152,13 @@ func (a *app) runRecovery(ctx context.Context, api *admin.Client, req admin.Reco
 func recoveryLine(r *admin.Recovery) string {
 	recovered := count(len(r.Plan.Regions), "region")
 	if n := len(r.Plan.Gone); n > 0 {
-		recovered += fmt.Sprintf(" and %s from nothing", count(n, "region"))
+		recovered += fmt.Sprintf(" and %s", count(n, "empty region"))
 	}
 	switch r.Stage {
 	case "idle":
-		return "no recovery was asked for since the scheduler began to lead"
+		return "no recovery was requested since this scheduler became the leader"
 	case "collecting", "confirming":
-		return fmt.Sprintf("asking the stores that are left what they have; stores %s have not answered yet", storeList(r.WaitingFor))
+		return fmt.Sprintf("collecting reports from the remaining stores; stores %s have not answered yet", storeList(r.WaitingFor))
 	case "planned":
 		return fmt.Sprintf("plan %s for %s%s", r.Plan.ID, recovered, withoutStores(r))
 	case "preparing", "running":
@@ -189,7 +189,7 @@ func printRecovery(w io.Writer, r *admin.Recovery) {
 		return
 	}
 	if len(r.Plan.Regions) > 0 {
-		fmt.Fprint(w, "\nThese have lost their majority. The replica with the best log will lead; writes that only lost voters had are lost:\n")
+		fmt.Fprint(w, "\nThese regions have lost their majority. The replica with the most up-to-date log will lead; writes that only lost voters had are lost:\n")
 		t := newTable(w, "region", "from", "to", "leader on", "log to", "committed", "replicas left on", "lost voters on")
 		for _, p := range r.Plan.Regions {
 			lost := make([]uint64, len(p.Lost))
@@ -203,13 +203,13 @@ func printRecovery(w io.Writer, r *admin.Recovery) {
 	}
 	for _, p := range r.Plan.Regions {
 		if p.Ahead != 0 {
-			fmt.Fprintf(w, "region %d: the learner on store %d has more of the log, and the region goes on without that; if it was committed, the store keeps it until you decide (flotilla recover discard --store %d)\n",
+			fmt.Fprintf(w, "region %d: the learner on store %d has log entries that the region will lose; if they were committed, the store keeps its replica until you decide (flotilla recover discard --store %d)\n",
 				p.ID, p.Ahead, p.Ahead)
 		}
 	}
 	for _, p := range r.Plan.Regions {
 		if slices.Contains(p.Old, p.Leader.StoreID) {
-			fmt.Fprintf(w, "region %d: the disk of store %d is an older copy; WHAT WAS WRITTEN SINCE THAT COPY WAS MADE IS LOST\n", p.ID, p.Leader.StoreID)
+			fmt.Fprintf(w, "region %d: the disk of store %d is an older copy; ALL WRITES SINCE THAT COPY ARE LOST\n", p.ID, p.Leader.StoreID)
 		}
 	}
 	for _, g := range r.Plan.Gone {
@@ -220,7 +220,7 @@ func printRecovery(w io.Writer, r *admin.Recovery) {
 		fmt.Fprintf(w, "region %d cannot be recovered in this way: %s\n", s.ID, s.Why)
 	}
 	if len(r.Plan.Regions)+len(r.Plan.Gone) == 0 {
-		fmt.Fprintln(w, "There is nothing to recover: lost replicas are replaced by themselves after schedule.max-store-down-time.")
+		fmt.Fprintln(w, "There is nothing to recover: lost replicas are replaced automatically after schedule.max-store-down-time.")
 	}
-	fmt.Fprintf(w, "Left alone, because a majority is there: %s.\n", count(r.Plan.Healthy, "region"))
+	fmt.Fprintf(w, "Not changed, because a majority remains: %s.\n", count(r.Plan.Healthy, "region"))
 }

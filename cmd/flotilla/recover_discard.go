@@ -21,23 +21,23 @@ func (a *app) recoverDiscard(f *regionFlags) *cobra.Command {
 	yes := false
 	c := &cobra.Command{
 		Use:   "discard --store ID [--region ID [--yes]]",
-		Short: "Give up a replica that a store keeps because it may hold the only copy of writes",
-		Long: `Give up a replica that a store keeps because it may hold the only copy of writes.
+		Short: "Discard a replica that a store keeps because it may hold the only copy of writes",
+		Long: `Discard a replica that a store keeps because it may hold the only copy of writes.
 
-When a majority of a region's stores came back from older copies of their disks, the
-replica that was spared has committed writes which the region has forgotten. Its store
-keeps it, and takes no other replica of these keys. Look first whether something in it is
-wanted: "A replica is kept" in docs/operating.md says how.
+If a majority of a region's stores were restored from older copies of their disks, another
+replica may hold committed writes that the region has lost. Its store keeps that replica
+and accepts no other replica of the same keys. First check whether you need its data: see
+"A replica is kept" in docs/operating.md.
 
-Without --region the replicas are listed that the store keeps. Without --yes nothing is done.`,
+Without --region the command lists the kept replicas. Without --yes it changes nothing.`,
 		Args: cobra.NoArgs,
 	}
-	c.Flags().Uint64Var(&store, "store", 0, "the store that keeps it")
-	c.Flags().Uint64Var(&region, "region", 0, "the region that it is of")
-	c.Flags().BoolVar(&yes, "yes", false, "give it up, with all writes that only it has")
+	c.Flags().Uint64Var(&store, "store", 0, "id of the store that keeps the replica")
+	c.Flags().Uint64Var(&region, "region", 0, "id of the replica's region")
+	c.Flags().BoolVar(&yes, "yes", false, "discard the replica, and lose the writes that only it holds")
 	c.RunE = func(*cobra.Command, []string) error {
 		if store == 0 || yes && region == 0 {
-			return &usageError{errors.New("give --store, and with --yes the --region")}
+			return &usageError{errors.New("--store is required, and --yes also requires --region")}
 		}
 		return f.withStore(store, func(ctx context.Context, api *admin.Client) error {
 			raw, err := api.Do(ctx, http.MethodGet, "/status", nil, nil)
@@ -62,7 +62,7 @@ Without --region the replicas are listed that the store keeps. Without --yes not
 				return err
 			}
 			return a.printAnswer(f, raw, func() {
-				fmt.Fprintf(a.out, "store %d gives up its replica of region %d, and may take a new one\n", store, region)
+				fmt.Fprintf(a.out, "store %d will discard its replica of region %d, and can then accept a new one\n", store, region)
 			})
 		})
 	}
@@ -86,14 +86,14 @@ func keptIn(status []byte, store uint64) ([]keptReplica, error) {
 		Regions []keptReplica
 	}
 	if err := json.Unmarshal(status, &told); err != nil {
-		return nil, fmt.Errorf("the store's answer is not understood: %w", err)
+		return nil, fmt.Errorf("cannot decode the store's response: %w", err)
 	}
 	switch told.StoreID {
 	case store:
 	case 0:
 		return nil, &notMet{fmt.Sprintf("store %d has not opened its regions yet", store)}
 	default:
-		return nil, &notMet{fmt.Sprintf("store %d answers at the status address of store %d: set server.advertise-status-addr there to what this machine can reach, "+
+		return nil, &notMet{fmt.Sprintf("store %d answers at the status address of store %d: set server.advertise-status-addr on the latter to an address that this machine can reach, "+
 			"or run this command on its machine", told.StoreID, store)}
 	}
 	kept := []keptReplica{}
@@ -107,7 +107,7 @@ func keptIn(status []byte, store uint64) ([]keptReplica, error) {
 
 func (a *app) printKept(store uint64, kept []keptReplica) {
 	if len(kept) == 0 {
-		fmt.Fprintf(a.out, "store %d keeps no replica for you to decide about\n", store)
+		fmt.Fprintf(a.out, "store %d keeps no replica that needs your decision\n", store)
 		return
 	}
 	t := newTable(a.out, "region", "peer", "applied", "why")
@@ -120,9 +120,9 @@ func (a *app) printKept(store uint64, kept []keptReplica) {
 func (a *app) printDiscard(store uint64, r keptReplica) {
 	fmt.Fprintf(a.out, `region %d on store %d: %s
 
-The store would remove this replica with all its rows as soon as the region does without it, and could take a
-new one from the region's leader. WRITES THAT ONLY THIS REPLICA HAS ARE LOST THEN.
-Nothing was done yet. To give it up: flotilla recover discard --store %d --region %d --yes
+The store would remove this replica with all its rows as soon as the region no longer needs it, and could accept a
+new one from the region's leader. WRITES THAT ONLY THIS REPLICA HOLDS WOULD BE LOST.
+Nothing was done yet. To discard the replica: flotilla recover discard --store %d --region %d --yes
 `, r.ID, store, r.Why, store, r.ID)
 }
 

@@ -16,14 +16,15 @@ func (a *app) recoverRows(f *regionFlags) *cobra.Command {
 	var o node.FsckOptions
 	c := &cobra.Command{
 		Use:   "rows --data-dir DIR --region ID",
-		Short: "Print the keys and values that a stopped store's replica holds, and change nothing",
-		Long: `Print the keys and values that a stopped store's replica of a region holds, and change
-nothing. They stand as flotilla kv scan prints them. The store must have been stopped in
-order: after a kill, start it and stop it again.`,
+		Short: "Print the keys and values of a replica on a stopped store (read-only)",
+		Long: `Print the keys and values of a replica on a stopped store (read-only).
+
+The format is the same as for flotilla kv scan. The store must have shut down cleanly:
+if it was killed, start it and stop it again.`,
 		Args: cobra.NoArgs,
 	}
 	c.Flags().StringVar(&o.Dir, "data-dir", "", "the directory of the stopped store")
-	c.Flags().Uint64Var(&o.Region, "region", 0, "the region")
+	c.Flags().Uint64Var(&o.Region, "region", 0, "id of the region")
 	c.RunE = func(*cobra.Command, []string) error {
 		if o.Dir == "" || o.Region == 0 {
 			return &usageError{errors.New("give --data-dir and --region")}

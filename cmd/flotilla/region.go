@@ -24,9 +24,9 @@ func (a *app) region() *cobra.Command {
 	f := &regionFlags{}
 	c := &cobra.Command{
 		Use:   "region",
-		Short: "Look at regions, split, merge and move them",
-		Long: "Look at regions, split, merge and move them.\n\nWhat changes a region is an operator: a list of steps that its stores take. The commands\n" +
-			"follow it until it has ended; with --no-wait they leave when it has begun.",
+		Short: "Inspect, split, merge and move regions",
+		Long: "Inspect, split, merge and move regions.\n\nEach change runs as an operator: a list of steps for the region's stores. The commands\n" +
+			"wait until the operator ends; with --no-wait they return as soon as it has started.",
 		Args: subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}

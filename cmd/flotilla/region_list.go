@@ -13,7 +13,7 @@ func (a *app) regionList(f *regionFlags) *cobra.Command {
 	limit := 0
 	c := &cobra.Command{
 		Use:   "list [FROM]",
-		Short: "List regions in the order of their keys, beginning with the one that holds FROM",
+		Short: "List regions in key order, starting with the region that holds FROM",
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if limit < 1 || limit > admin.MaxRegions {
@@ -38,6 +38,6 @@ func (a *app) regionList(f *regionFlags) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().IntVar(&limit, "limit", 100, "list at most so many")
+	c.Flags().IntVar(&limit, "limit", 100, "maximum number of regions to list")
 	return c
 }

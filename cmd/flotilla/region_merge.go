@@ -5,5 +5,5 @@ import (
 )
 
 func (a *app) regionMerge(f *regionFlags) *cobra.Command {
-	return a.regionVerb(f, &operatorFlags{}, "merge SOURCE TARGET", "Make a region a part of its neighbour TARGET", "merge-region")
+	return a.regionVerb(f, &operatorFlags{}, "merge SOURCE TARGET", "Merge region SOURCE into its neighbour TARGET", "merge-region")
 }

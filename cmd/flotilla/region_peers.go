@@ -13,12 +13,12 @@ import (
 )
 
 func (a *app) regionAddPeer(f *regionFlags) *cobra.Command {
-	return a.regionVerb(f, &operatorFlags{}, "add-peer ID STORE", "Give a region a replica on a store; if it has enough, the scheduler then removes another one", "add-peer")
+	return a.regionVerb(f, &operatorFlags{}, "add-peer ID STORE", "Add a replica on a store; the scheduler removes another if the region then has too many", "add-peer")
 }
 
 func (a *app) regionRemovePeer(f *regionFlags) *cobra.Command {
 	w := &operatorFlags{}
-	c := a.regionVerb(f, w, "remove-peer ID STORE", "Take the replica of a region on a store away; if too few are left, the scheduler then makes a new one", "remove-peer")
+	c := a.regionVerb(f, w, "remove-peer ID STORE", "Remove a replica from a store; the scheduler adds another if too few remain", "remove-peer")
 	w.addYes(c)
 	return c
 }
@@ -47,7 +47,7 @@ func (a *app) confirmRemoval(f *regionFlags, region, store uint64) error {
 	if !votes || len(left) != 1 {
 		return nil
 	}
-	fmt.Fprintf(a.err, "flotilla: region %d is left with 1 replica, on store %d: until there is another, its data is lost with that disk\n", region, left[0])
+	fmt.Fprintf(a.err, "flotilla: region %d will be left with 1 replica, on store %d: until it has another, losing that disk loses its data\n", region, left[0])
 	if !atTerminal() || !typed() {
 		return nil
 	}

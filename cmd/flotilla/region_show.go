@@ -16,7 +16,7 @@ func (a *app) regionShow(f *regionFlags) *cobra.Command {
 		Use:   "show ID | show --key KEY",
 		Short: "Show one region",
 	}
-	c.Flags().StringVar(&key, "key", "", "the region that holds this key")
+	c.Flags().StringVar(&key, "key", "", "show the region that holds this key")
 	c.Args = func(c *cobra.Command, args []string) error {
 		if (len(args) == 1) == c.Flags().Changed("key") || len(args) > 1 {
 			return errors.New("give the ID of a region, or --key")

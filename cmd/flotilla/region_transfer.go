@@ -5,5 +5,5 @@ import (
 )
 
 func (a *app) regionTransfer(f *regionFlags) *cobra.Command {
-	return a.regionVerb(f, &operatorFlags{}, "transfer ID STORE", "Hand the leadership of a region to the replica on a store", "transfer-leader")
+	return a.regionVerb(f, &operatorFlags{}, "transfer ID STORE", "Transfer the leadership of a region to the replica on a store", "transfer-leader")
 }

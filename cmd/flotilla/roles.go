@@ -29,8 +29,8 @@ type roleFlags struct {
 func (r *roleFlags) add(c *cobra.Command, keys map[string][2]string) {
 	f := c.Flags()
 	f.StringVarP(&r.file, "config", "C", "", "configuration file, TOML")
-	f.BoolVar(&r.print, "print-config", false, "print the configuration that would be in force, and end")
-	f.BoolVar(&r.check, "check-config", false, "say whether the configuration is good, and end")
+	f.BoolVar(&r.print, "print-config", false, "print the effective configuration and exit")
+	f.BoolVar(&r.check, "check-config", false, "validate the configuration and exit")
 	f.StringArrayVar(&r.sets, "set", nil, "set any key, as section.key=value; can be repeated")
 	r.keys = make(map[string]string)
 	for flag, key := range keys {
@@ -89,7 +89,7 @@ func (r *roleFlags) load(c *cobra.Command, out *app, target roleConfig) (done bo
 			}
 			return true, err
 		}
-		_, err := fmt.Fprintln(out.err, "the configuration is good")
+		_, err := fmt.Fprintln(out.err, "the configuration is valid")
 		return true, err
 	}
 	return false, nil

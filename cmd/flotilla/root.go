@@ -54,11 +54,11 @@ func (a *app) root() *cobra.Command {
 			a.running = true
 		},
 	}
-	root.Flags().BoolVar(&version, "version", false, "what this binary is")
+	root.Flags().BoolVar(&version, "version", false, "print version information")
 	root.AddGroup(
 		&cobra.Group{ID: "try", Title: "Try it out:"},
-		&cobra.Group{ID: "run", Title: "Run one role a process:"},
-		&cobra.Group{ID: "use", Title: "Use and look:"})
+		&cobra.Group{ID: "run", Title: "Run one role per process:"},
+		&cobra.Group{ID: "use", Title: "Use and manage a cluster:"})
 	for group, commands := range map[string][]*cobra.Command{
 		"try": {a.demo(), a.dev()},
 		"run": {a.store(), a.scheduler()},

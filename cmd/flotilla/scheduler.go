@@ -16,7 +16,7 @@ func (a *app) scheduler() *cobra.Command {
 	flags := roleFlags{}
 	c := &cobra.Command{
 		Use:   "scheduler",
-		Short: "One scheduler",
+		Short: "Run a scheduler",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg := server.DefaultConfig()
@@ -36,16 +36,16 @@ func (a *app) scheduler() *cobra.Command {
 	}
 	flags.add(c, map[string][2]string{
 		"name":                  {"name", "name of this member"},
-		"data-dir":              {"data-dir", "directory of this member alone"},
-		"client-urls":           {"client-urls", "where to listen for clients and stores"},
-		"advertise-client-urls": {"advertise-client-urls", "what clients and stores dial"},
-		"peer-urls":             {"peer-urls", "where to listen for other members"},
-		"advertise-peer-urls":   {"advertise-peer-urls", "what other members dial"},
+		"data-dir":              {"data-dir", "data directory, used only by this member"},
+		"client-urls":           {"client-urls", "URL to listen on for clients and stores"},
+		"advertise-client-urls": {"advertise-client-urls", "URL that clients and stores connect to"},
+		"peer-urls":             {"peer-urls", "URL to listen on for other members"},
+		"advertise-peer-urls":   {"advertise-peer-urls", "URL that other members connect to"},
 		"initial-cluster":       {"initial-cluster", "all members of a new cluster, name=peer-url,..."},
-		"status-addr":           {"status-addr", "metrics, health and profiles"},
-		"recover-cluster-id":    {"recover-cluster-id", "the cluster whose scheduler's directory is lost; needs an empty one"},
+		"status-addr":           {"status-addr", "address for metrics, health checks and profiles"},
+		"recover-cluster-id":    {"recover-cluster-id", "id of the cluster to take over after its scheduler's data is lost; needs an empty data directory"},
 		"log-level":             {"log.level", "debug, info, warn or error; POST /config on the status port changes it while the process runs"},
-		"log-file":              {"log.file.filename", "where the log goes instead of standard error"},
+		"log-file":              {"log.file.filename", "log to this file instead of standard error"},
 	})
 	return c
 }

@@ -13,7 +13,7 @@ func (a *app) store() *cobra.Command {
 	flags := roleFlags{aliases: map[string]string{schedulerVariable: "pd.endpoints"}}
 	c := &cobra.Command{
 		Use:   "store",
-		Short: "One store; with a command, the stores of a cluster",
+		Short: "Run a store, or manage the cluster's stores",
 		Args:  subcommand,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg := node.DefaultConfig()
@@ -33,14 +33,14 @@ func (a *app) store() *cobra.Command {
 		},
 	}
 	flags.add(c, map[string][2]string{
-		"addr":           {"server.addr", "where to listen"},
-		"advertise-addr": {"server.advertise-addr", "what others dial"},
-		"status-addr":    {"server.status-addr", "metrics, health and profiles"},
-		"data-dir":       {"storage.data-dir", "directory of this store alone"},
-		"engine":         {"storage.engine", "badger or pebble; without it that of the directory"},
-		"scheduler":      {"pd.endpoints", "where the scheduler is, host:port[,...]"},
+		"addr":           {"server.addr", "address to listen on"},
+		"advertise-addr": {"server.advertise-addr", "address that clients and other stores connect to"},
+		"status-addr":    {"server.status-addr", "address for metrics, health checks and profiles"},
+		"data-dir":       {"storage.data-dir", "data directory, used only by this store"},
+		"engine":         {"storage.engine", "badger or pebble; defaults to the engine of an existing directory"},
+		"scheduler":      {"pd.endpoints", "scheduler addresses, host:port[,...]"},
 		"log-level":      {"log.level", "debug, info, warn or error; POST /config on the status port changes it while the process runs"},
-		"log-file":       {"log.file.filename", "where the log goes instead of standard error"},
+		"log-file":       {"log.file.filename", "log to this file instead of standard error"},
 	})
 	c.AddCommand(a.storeList(), a.storeRemove(), a.storeKeep(), a.storeForget())
 	return c

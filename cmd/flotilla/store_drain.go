@@ -58,13 +58,13 @@ func (a *app) followDrain(ctx context.Context, s *admin.Store, poll func(context
 		case err == nil:
 			s, raw, away = next, answer, false
 		case ctx.Err() != nil || !schedulerUnavailable(err):
-			return nil, stoppedWaiting(ctx, err, removalProgress(s), fmt.Sprintf("flotilla store list; flotilla store keep %d ends it", s.Store.ID))
+			return nil, stoppedWaiting(ctx, err, removalProgress(s), fmt.Sprintf("flotilla store list; flotilla store keep %d stops it", s.Store.ID))
 		case !away:
 			away = true
 			fmt.Fprintf(a.err, "%v; still waiting\n", err)
 		}
 		if s.Store.NodeStateName == "Serving" {
-			return nil, &notMet{fmt.Sprintf("store %d stays: its removal was taken back", s.Store.ID)}
+			return nil, &notMet{fmt.Sprintf("store %d stays: its removal was canceled", s.Store.ID)}
 		}
 	}
 	return raw, nil

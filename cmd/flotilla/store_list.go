@@ -17,7 +17,7 @@ func (a *app) storeList() *cobra.Command {
 	f, removed := &regionFlags{}, false
 	c := &cobra.Command{
 		Use:   "list",
-		Short: "List the stores: how they are, what they hold, and how far those are that leave",
+		Short: "List the stores with their state, usage and removal progress",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
@@ -40,7 +40,7 @@ func (a *app) storeList() *cobra.Command {
 	}
 	f.clusterFlags.add(c)
 	f.outputFlag.add(c)
-	c.Flags().BoolVar(&removed, "removed", false, "only those that were removed for good")
+	c.Flags().BoolVar(&removed, "removed", false, "list only permanently removed stores")
 	return c
 }
 
@@ -76,12 +76,12 @@ func replicasLeft(s *admin.Store) string { return count(s.Status.RegionCount, "r
 
 // removalProgress describes the progress of a removal, and any obstacle.
 func removalProgress(s *admin.Store) string {
-	text := fmt.Sprintf("store %d leaves: %s", s.Store.ID, replicasLeft(s))
+	text := fmt.Sprintf("store %d is leaving: %s", s.Store.ID, replicasLeft(s))
 	if s.Leaving == nil {
 		return text
 	}
 	if s.Leaving.Moving > 0 {
-		text += fmt.Sprintf(", %d on the way", s.Leaving.Moving)
+		text += fmt.Sprintf(", %d in progress", s.Leaving.Moving)
 	}
 	if s.Leaving.WaitsFor != "" {
 		text += "; " + s.Leaving.WaitsFor

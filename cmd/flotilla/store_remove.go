@@ -17,12 +17,12 @@ func (a *app) storeRemove() *cobra.Command {
 	f, wait := &regionFlags{}, false
 	c := &cobra.Command{
 		Use:   "remove ID",
-		Short: "Have a store's replicas moved to the others, and then remove it for good",
-		Long: `Have a store's replicas moved to the others, and then remove it for good.
+		Short: "Move a store's replicas to other stores, then remove it permanently",
+		Long: `Move a store's replicas to other stores, then remove it permanently.
 
-A store that is up must go on running until it is removed. One whose disk is lost need not come
-back, if its regions have a majority without it: its replicas are made anew from the others. A new
-store in an empty directory may then start at the same address.`,
+A store that is up must keep running until it is removed. A store that lost its disk need not
+return if its regions have a majority without it: its replicas are rebuilt from the others. A new
+store with an empty directory may then start at the same address.`,
 		Args: cobra.ExactArgs(1),
 	}
 	c.RunE = func(_ *cobra.Command, args []string) error {
@@ -56,7 +56,7 @@ store in an empty directory may then start at the same address.`,
 	}
 	f.clusterFlags.add(c)
 	f.outputFlag.add(c)
-	c.Flags().BoolVar(&wait, "wait", false, "return when the store is removed, and say how far it is until then")
+	c.Flags().BoolVar(&wait, "wait", false, "wait until the store is removed, and report progress")
 	return c
 }
 
@@ -70,23 +70,23 @@ func printRemoval(w io.Writer, s *admin.Store, now time.Time) {
 	fmt.Fprintln(w, removalProgress(s))
 	switch {
 	case s.Leaving != nil && s.Leaving.Off:
-		fmt.Fprintln(w, "To have them moved, set schedule.enable-replica-checker = true and restart the scheduler.")
+		fmt.Fprintln(w, "To move the replicas, set schedule.enable-replica-checker = true and restart the scheduler.")
 	case storeHealth(s, now) != stateUp && s.Leaving != nil && s.Leaving.Stuck > 0:
-		fmt.Fprintf(w, "It was heard %s. Keep its disk, and start it again if there is any way to: %s may need it, and cannot be moved without (flotilla status).\n",
+		fmt.Fprintf(w, "Last heartbeat: %s. Keep its disk, and restart it if at all possible: %s may need it, and cannot be moved without it (flotilla status).\n",
 			lastHeard(s, now), count(s.Leaving.Stuck, "region"))
 	case storeHealth(s, now) != stateUp:
-		fmt.Fprintf(w, "It was heard %s, and need not come back: its replicas are made anew on other stores, up to four at a time on each.\n", lastHeard(s, now))
+		fmt.Fprintf(w, "Last heartbeat: %s. The store need not come back: its replicas are rebuilt on other stores, up to four at a time on each.\n", lastHeard(s, now))
 		fmt.Fprintf(w, "To replace it, start a store in an empty directory, also at the same address (%s).\n", s.Store.Address)
 	default:
-		fmt.Fprintf(w, "It must go on running until it is removed: the others copy its %s, up to four replicas at a time to each.\n", s.Status.UsedSize)
+		fmt.Fprintf(w, "It must keep running until it is removed: the others copy its %s, up to four replicas at a time to each.\n", s.Status.UsedSize)
 	}
-	fmt.Fprintf(w, "flotilla store list shows how far it is, flotilla store keep %d takes it back.\n", id)
+	fmt.Fprintf(w, "flotilla store list shows the progress; flotilla store keep %d cancels the removal.\n", id)
 }
 
 func (a *app) storeKeep() *cobra.Command {
 	f := &regionFlags{}
 	c := &cobra.Command{
-		Use: "keep ID", Short: "Take the removal of a store back; what has moved stays where it is", Args: cobra.ExactArgs(1),
+		Use: "keep ID", Short: "Cancel the removal of a store; replicas that have moved do not move back", Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			id, err := parseIDs(args)
 			if err != nil {
@@ -110,7 +110,7 @@ func (a *app) storeKeep() *cobra.Command {
 func (a *app) storeForget() *cobra.Command {
 	f := &regionFlags{}
 	c := &cobra.Command{
-		Use: "remove-tombstone", Short: "Take removed stores out of the list (store list --removed); their ids stay refused", Args: cobra.NoArgs,
+		Use: "remove-tombstone", Short: "Drop removed stores from the list (store list --removed); their ids are still rejected", Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
 				done, raw, err := api.RemoveTombstones(ctx)
@@ -124,7 +124,7 @@ func (a *app) storeForget() *cobra.Command {
 						fmt.Fprintf(a.out, "forgotten: stores %s\n", storeList(done.Forgotten))
 					}
 					if len(done.StillNamed) > 0 {
-						fmt.Fprintf(a.out, "not yet, because regions have replicas there: stores %s\n", storeList(done.StillNamed))
+						fmt.Fprintf(a.out, "still listed, because regions have replicas there: stores %s\n", storeList(done.StillNamed))
 					}
 				})
 			})

@@ -29,20 +29,20 @@ func TestARemovalSaysWhatHappensNext(t *testing.T) {
 		return out.String()
 	}
 	asItIs := func(*admin.Store) {}
-	require.Equal(t, "store 3 leaves: 2 replicas to move\n"+
-		"It must go on running until it is removed: the others copy its 3GiB, up to four replicas at a time to each.\n"+
-		"flotilla store list shows how far it is, flotilla store keep 3 takes it back.\n", removal("Offline", time.Second, asItIs))
+	require.Equal(t, "store 3 is leaving: 2 replicas to move\n"+
+		"It must keep running until it is removed: the others copy its 3GiB, up to four replicas at a time to each.\n"+
+		"flotilla store list shows the progress; flotilla store keep 3 cancels the removal.\n", removal("Offline", time.Second, asItIs))
 	for name, silent := range map[string]time.Duration{"Disconnected": time.Minute, "Down": time.Hour, "Offline": time.Minute} {
 		text := removal(name, silent, asItIs)
-		require.NotContains(t, text, "must go on running")
-		require.Contains(t, text, "need not come back: its replicas are made anew")
+		require.NotContains(t, text, "must keep running")
+		require.Contains(t, text, "need not come back: its replicas are rebuilt")
 		require.Contains(t, text, "also at the same address (a:1)")
 	}
 	needed := removal("Down", time.Hour, func(s *admin.Store) { s.Leaving = &admin.Leaving{Stuck: 2} })
-	require.Contains(t, needed, "Keep its disk, and start it again if there is any way to: 2 regions may need it")
+	require.Contains(t, needed, "Keep its disk, and restart it if at all possible: 2 regions may need it")
 	require.NotContains(t, needed, "need not come back")
 	require.Contains(t, removal("Down", time.Hour, func(s *admin.Store) { s.Leaving = &admin.Leaving{Off: true, WaitsFor: "nothing moves"} }),
-		"store 3 leaves: 2 replicas to move; nothing moves\nTo have them moved, set schedule.enable-replica-checker = true")
+		"store 3 is leaving: 2 replicas to move; nothing moves\nTo move the replicas, set schedule.enable-replica-checker = true")
 	require.Equal(t, " (about 30s to go)", timeLeft(time.Minute, 20, 10))
 	require.Empty(t, timeLeft(time.Minute, -1, 10))
 	require.Contains(t, removal("Up", 0, func(s *admin.Store) { s.Status.RegionCount = 0 }), "holds nothing and is removed now")
@@ -74,10 +74,10 @@ func TestAWaitOutlivesARestartOfTheScheduler(t *testing.T) {
 			store("Offline", "Removing", 1), away, store("Tombstone", "Removed", 0))
 		require.NoError(t, err)
 		require.Equal(t, "scheduler a:1: unavailable: connection refused; still waiting\n"+
-			"store 3 leaves: 1 replica to move (about 4s to go)\n"+
+			"store 3 is leaving: 1 replica to move (about 4s to go)\n"+
 			"scheduler a:1: unavailable: connection refused; still waiting\n", said)
 		_, err = follow(store("Up", "Serving", 2))
-		require.ErrorContains(t, err, "its removal was taken back")
+		require.ErrorContains(t, err, "its removal was canceled")
 		_, err = follow(&admin.Error{StatusCode: http.StatusForbidden, Message: "not allowed"})
 		require.ErrorContains(t, err, "not allowed")
 	})

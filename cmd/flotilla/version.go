@@ -28,7 +28,7 @@ func (a *app) version() *cobra.Command {
 	output := outputFlag{}
 	c := &cobra.Command{
 		Use:   "version",
-		Short: "What this binary is",
+		Short: "Print version information",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return a.printVersion(output.json())

@@ -37,7 +37,7 @@ var healthGauges = []struct {
 	about *prometheus.Desc
 	of    func(*health.Report) int
 }{
-	{gauge("healthy", "1 if every store is up and takes writes, and every region has its replicas and a leader."), func(r *health.Report) int {
+	{gauge("healthy", "1 if every store is up and accepts writes, and every region has its replicas and a leader."), func(r *health.Report) int {
 		if r.Healthy {
 			return 1
 		}
@@ -49,7 +49,7 @@ var healthGauges = []struct {
 	{gauge("stores_disk_full", "Stores that reject writes because their disk is full."), func(r *health.Report) int { return r.Counts.StoresFull }},
 	{gauge("regions", "Regions of the cluster."), func(r *health.Report) int { return r.Counts.Regions }},
 	{gauge("regions_without_majority", "Regions that cannot write: too few replicas are up and complete."), func(r *health.Report) int { return r.Counts.WithoutMajority }},
-	{gauge("regions_without_leader", "Regions that serve nothing."), func(r *health.Report) int { return r.Counts.WithoutLeader }},
+	{gauge("regions_without_leader", "Regions that have no leader and cannot serve requests."), func(r *health.Report) int { return r.Counts.WithoutLeader }},
 	{gauge("regions_short_of_replicas", "Regions that have a majority, and fewer replicas than configured."), func(r *health.Report) int { return r.Counts.Short }},
 	{gauge("unknown_ranges", "Ranges of keys for which no region is known."), func(r *health.Report) int { return r.Counts.Gaps }},
 }

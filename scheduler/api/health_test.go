@@ -40,7 +40,7 @@ func TestHealthIsServed(t *testing.T) {
 		return w.Body.String()
 	}
 	require.Contains(t, get("/pd/api/v1/flotilla/health", http.StatusServiceUnavailable), "not leader")
-	require.Empty(t, get("/metrics", http.StatusOK), "who does not lead does not judge")
+	require.Empty(t, get("/metrics", http.StatusOK), "only the leader exports health")
 
 	for _, c := range healthtest.Cases() {
 		t.Run(c.Name, func(t *testing.T) {

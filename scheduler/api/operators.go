@@ -132,7 +132,7 @@ func startOperator(ctx context.Context, c *coordinator.Coordinator, req *admin.O
 		}
 		return c.Split(req.Region, policy, keys)
 	}
-	return operator.Record{}, badRequest("no operator is called %q", req.Name)
+	return operator.Record{}, badRequest("unknown operator %q", req.Name)
 }
 
 func parseSplit(req *admin.OperatorRequest) (policy pdpb.CheckPolicy, keys [][]byte, err error) {

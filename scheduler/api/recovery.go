@@ -42,7 +42,7 @@ func (h *handler) removeFailedStores(w http.ResponseWriter, r *http.Request) {
 	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) {
 		var req admin.RecoveryRequest
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBodyBytes)).Decode(&req); err != nil {
-			return nil, badRequest("the request is not understood: %v", err)
+			return nil, badRequest("invalid request body: %v", err)
 		}
 		var err error
 		switch {

@@ -18,7 +18,7 @@ func (h *handler) settings(w http.ResponseWriter, _ *http.Request) {
 func (h *handler) changeSettings(w http.ResponseWriter, r *http.Request) {
 	var settings map[string]json.RawMessage
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSettingsBytes)).Decode(&settings); err != nil {
-		reply(w, http.StatusBadRequest, admin.Error{Message: `the body is not like {"section.key": value}: ` + err.Error()})
+		reply(w, http.StatusBadRequest, admin.Error{Message: `the body must have the form {"section.key": value}: ` + err.Error()})
 		return
 	}
 	h.change(w, settings, "The config is updated.")
@@ -28,7 +28,7 @@ func (h *handler) changeSettings(w http.ResponseWriter, r *http.Request) {
 func (h *handler) setLogLevel(w http.ResponseWriter, r *http.Request) {
 	var level json.RawMessage
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSettingsBytes)).Decode(&level); err != nil {
-		reply(w, http.StatusBadRequest, admin.Error{Message: `the body is not like "info": ` + err.Error()})
+		reply(w, http.StatusBadRequest, admin.Error{Message: `the body must have the form "info": ` + err.Error()})
 		return
 	}
 	h.change(w, map[string]json.RawMessage{"log.level": level}, "The log level is updated.")

@@ -25,7 +25,7 @@ func (h *handler) stores(w http.ResponseWriter, r *http.Request) {
 	wanted := r.URL.Query()["state"]
 	for _, state := range wanted {
 		if !slices.Contains([]string{"0", "1", "2"}, state) {
-			reply(w, http.StatusBadRequest, admin.Error{Message: fmt.Sprintf("state %q is not 0 (up), 1 (leaves) or 2 (removed)", state)})
+			reply(w, http.StatusBadRequest, admin.Error{Message: fmt.Sprintf("state %q is not 0 (up), 1 (leaving) or 2 (removed)", state)})
 			return
 		}
 	}
@@ -44,7 +44,7 @@ func (h *handler) storesByName(w http.ResponseWriter, r *http.Request) {
 	same := func(a string) func(string) bool { return func(b string) bool { return strings.EqualFold(a, b) } }
 	for _, state := range wanted {
 		if !slices.ContainsFunc(names, same(state)) {
-			reply(w, http.StatusBadRequest, admin.Error{Message: fmt.Sprintf("state %q is none of %s", state, strings.Join(names, ", "))})
+			reply(w, http.StatusBadRequest, admin.Error{Message: fmt.Sprintf("state %q is not one of %s", state, strings.Join(names, ", "))})
 			return
 		}
 	}

@@ -30,7 +30,7 @@ func (a *application) file(path string) {
 		line, column := broken.Position()
 		what := strings.TrimPrefix(broken.Error(), "toml: ")
 		if char := charAt(text, line, column); char > unicode.MaxASCII {
-			what = fmt.Sprintf("%q (%U) cannot stand here: it looks like a space or a quote of ASCII, or belongs in quotes", char, char)
+			what = fmt.Sprintf("%q (%U) is not allowed here: use an ASCII space or quote, or put it in quotes", char, char)
 		}
 		a.refuse(fmt.Sprintf("%s:%d", path, line), what)
 		return

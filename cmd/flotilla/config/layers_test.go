@@ -106,11 +106,11 @@ func TestAllThatIsWrongIsTold(t *testing.T) {
 	require.ErrorAs(t, err, &all)
 	require.Len(t, all, 7)
 	for i, want := range []string{
-		`c.toml:1: quota: "7" must stand without quotes`,
+		`c.toml:1: quota: "7" must not be in quotes`,
 		`c.toml:3: server.workers: "1.5" is not a whole number`,
 		`c.toml:4: unknown key "server.adr"; the nearest known key is "server.addr"`,
 		`c.toml:5: server.wait-time: "soon": `,
-		`c.toml:7: pd.endpoints: "a:1" must stand in brackets, as a list`,
+		`c.toml:7: pd.endpoints: "a:1" must be in brackets, as a list`,
 		`environment variable FLOTILLA_INSECURE: insecure: "perhaps" is not true or false`,
 		`flag --set: unknown key "quoota"; the nearest known key is "quota"`,
 	} {
@@ -160,7 +160,7 @@ func TestWhatCannotBeSaysWhere(t *testing.T) {
 		{name: "unknown section", file: "[sever]\naddr = \"x\"\n", want: `c.toml:1: unknown key "sever"; the nearest known key is "server"`},
 		{name: "wrong type", file: "[server]\nworkers = \"two\"\n", want: "c.toml:2: server.workers: "},
 		{name: "bad duration", file: "[server]\n\nwait-time = \"5 apples\"\n", want: "c.toml:3: server.wait-time: "},
-		{name: "text without quotes", file: "[server]\naddr = 7\n", want: "c.toml:2: server.addr: 7 must stand in quotes"},
+		{name: "text without quotes", file: "[server]\naddr = 7\n", want: "c.toml:2: server.addr: 7 must be in quotes"},
 		{name: "section as a key", file: "server = 7\n", want: "c.toml:1: server: is a section, not a key"},
 		{name: "key as a section", file: "[server.addr]\nx = 1\n", want: "c.toml:1: server.addr: takes one value"},
 		{name: "in one line", file: "quota = 1\nserver = { adr = \"x\" }\n", want: `c.toml:2: unknown key "server.adr"`},
@@ -202,10 +202,10 @@ func TestFilesAreReadAsWindowsSavesThem(t *testing.T) {
 		require.Equal(t, uint64(7), s.Quota)
 	}
 	for file, want := range map[string]string{
-		little[2:]:                         "c.toml:1: is no text, or UTF-16 without a byte order mark",
+		little[2:]:                         "c.toml:1: is not text, or is UTF-16 without a byte order mark",
 		"quota = 7\n# Gr\xf6\xdfe\n":       "c.toml:2: has characters that are not UTF-8",
-		"quota =\u00a07\n":                 `c.toml:1: '\u00a0' (U+00A0) cannot stand here`,
-		"[server]\naddr = \u201cx:1\u201d": "c.toml:2: '\u201c' (U+201C) cannot stand here",
+		"quota =\u00a07\n":                 `c.toml:1: '\u00a0' (U+00A0) is not allowed here`,
+		"[server]\naddr = \u201cx:1\u201d": "c.toml:2: '\u201c' (U+201C) is not allowed here",
 	} {
 		_, err := apply(t, file, nil)
 		require.ErrorContains(t, err, want, "%q", file)

@@ -19,7 +19,7 @@ func decode(file []byte) (text []byte, line int, err error) {
 	for i, rest := range bytes.Split(text, []byte("\n")) {
 		switch {
 		case bytes.IndexByte(rest, 0) >= 0:
-			return nil, i + 1, errors.New("is no text, or UTF-16 without a byte order mark: save the file as UTF-8")
+			return nil, i + 1, errors.New("is not text, or is UTF-16 without a byte order mark: save the file as UTF-8")
 		case !utf8.Valid(rest):
 			return nil, i + 1, errors.New("has characters that are not UTF-8: save the file as UTF-8")
 		}

@@ -35,7 +35,7 @@ func set(field reflect.Value, text string) error {
 	case reflect.Uint, reflect.Uint64:
 		v, err := strconv.ParseUint(text, 10, field.Type().Bits())
 		if err != nil {
-			return fmt.Errorf("%q is not a whole number from 0", text)
+			return fmt.Errorf("%q is not a whole number of 0 or more", text)
 		}
 		field.SetUint(v)
 	case reflect.Float64:
@@ -77,14 +77,14 @@ func setValue(field reflect.Value, value any) error {
 	case string:
 		switch err := set(field, v); {
 		case field.Kind() == reflect.Slice:
-			return fmt.Errorf("%q must stand in brackets, as a list", v)
+			return fmt.Errorf("%q must be in brackets, as a list", v)
 		case err != nil || wantsText:
 			return err
 		}
-		return fmt.Errorf("%q must stand without quotes", v)
+		return fmt.Errorf("%q must not be in quotes", v)
 	case int64, float64, bool:
 		if wantsText && !parses || field.Kind() == reflect.Slice {
-			return fmt.Errorf("%v must stand in quotes", v)
+			return fmt.Errorf("%v must be in quotes", v)
 		}
 		return set(field, fmt.Sprint(v))
 	}
@@ -100,7 +100,7 @@ func setTexts(field reflect.Value, values []any) error {
 	for i, v := range values {
 		text, ok := v.(string)
 		if !ok {
-			return fmt.Errorf("%v must stand in quotes", v)
+			return fmt.Errorf("%v must be in quotes", v)
 		}
 		list[i] = text
 	}
