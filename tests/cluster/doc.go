@@ -1,21 +1,21 @@
-// Package cluster kills real processes and looks at what is left.
+// Package cluster kills real processes and checks the data that survives.
 //
-// A scheduler and three stores run as four processes. Writers with keys of their
-// own keep a ledger of what was acknowledged (ledger.go); other clients share a few
-// hot keys and record a history of calls and answers (history.go). Meanwhile
-// processes are killed with signal 9 and started again. In the end every
-// acknowledged write must be there, nothing that was reported as without effect
-// may be, and each history must have a linear order, which porcupine looks for.
+// A scheduler and three stores run as four processes, which the tests kill with signal 9
+// and restart. Writers with separate keys record their acknowledged writes (ledger.go).
+// Other clients share a few hot keys and record a history of calls and responses
+// (history.go). At the end, every acknowledged write must exist, no write that was
+// reported to have no effect may exist, and porcupine must find each history
+// linearizable.
 //
-// TestChaos has five stores and a proxy in the way from each of them to each other
-// one (process.Network): several faults at a time, majorities too, and after each
-// round the cluster must go on at once.
+// TestChaos runs five stores with a proxy on every link between them (process.Network).
+// It injects several faults at once, also into majorities. After each round the cluster
+// must resume promptly.
 //
-// A kill does not cut the power: the page cache survives it. Power cuts are the
-// business of tests/crashfs.
+// Orders makes the scheduler split, merge and move regions during a test. ReadReplicas
+// and CompareReplicas inspect the data of stopped stores.
 //
-// Orders has the scheduler split, merge and move regions meanwhile; ReadReplicas and
-// CompareReplicas look at what stopped stores have.
+// A kill is not a power cut, because the page cache survives it. See tests/crashfs for
+// power cuts.
 //
 // The short form runs with the other tests; -cycles and -seed make it long and
 // repeatable. Both checkers are tested on planted faults.

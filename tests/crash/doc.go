@@ -1,11 +1,9 @@
-// Package crash takes the power from real processes and holds what comes back
-// against what had been acknowledged.
+// Package crash cuts the power of real processes, and checks that every acknowledged
+// write survives.
 //
-// Every process of a cluster has its data on a crashfs of its own. A cycle stops
-// the processes, cuts the power of all, or of one, kills them, and starts them
-// again on the disks that are left. Killing alone would prove nothing, because
-// the kernel's page cache survives it.
+// Each process of a cluster keeps its data on its own crashfs. A cycle pauses the
+// processes, cuts the power of one or all, kills them, and restarts them on the surviving
+// data. A kill alone would prove nothing, because the kernel's page cache survives it.
 //
-// The tests need Linux, /dev/fuse and root; they say so loudly when they cannot
-// run.
+// The tests need Linux, /dev/fuse and root. Otherwise they are skipped with the reason.
 package crash

@@ -1,27 +1,22 @@
-// Package crashfs is a file system that can lose power: the proof that what was
-// acknowledged as durable is durable.
+// Package crashfs is a file system that can lose power, for tests of durability.
 //
-// Killing a process proves nothing about durability, because the kernel's page
-// cache survives it. Mount serves a directory through FUSE and keeps two images
-// of every file: what programs see, and what a disk would have been told to
-// keep, which changes only at fsync, fdatasync or msync. Writes through a
-// shared mapping are seen too: the kernel hands their pages over at msync.
+// Killing a process proves nothing about durability, because the kernel's page cache
+// survives it. Mount serves a directory through FUSE and keeps two images of every file:
+// the visible one, and the durable one, which changes only at fsync, fdatasync or msync.
+// This covers writes through a shared mapping, whose pages the kernel delivers at msync.
 //
-// Start with Mount, FS.Cut and Disk. Cut takes the power away: every later
-// operation fails, and the Disk it returns is what is left: all that was synced,
-// and of the rest, by the seed, each 4 KiB page kept, lost or torn at 512-byte
-// sectors. Names follow one of two models, see Names. A Disk can be mounted
-// again or written out into an ordinary directory.
+// Start with Mount, FS.Cut and Disk. After Cut, every operation fails. The Disk that it
+// returns holds all synced data. The seed decides whether each unsynced 4 KiB page is
+// kept, lost, or torn at 512-byte sectors. File names follow one of two models; see
+// Names. A Disk can be mounted again or written to an ordinary directory.
 //
-// Chosen syncs can be made to fail, as a broken disk would (the pages count as
-// clean afterwards and are never kept, the behaviour of Linux file systems that
-// fsync retries founder on), to stall, or to be lost with the program that asked
-// for them; all syncs are counted.
+// All syncs are counted. A test can make a chosen sync stall, be lost with its caller, or
+// fail. After a failure the pages count as clean and never become durable, as on Linux,
+// where retrying fsync is therefore unsafe.
 //
-// A process that maps files must not be the one that serves them: a page fault
-// would wait for the very process it stopped. Tests serve the file system and
-// run what they test as a child process.
+// A process must not map the files that it serves: a page fault would wait for the
+// process that it has stopped. Tests therefore serve the file system, and run the code
+// under test in a child process.
 //
-// The package needs Linux, /dev/fuse and the right to mount; Available says
-// whether they are there.
+// The package needs Linux, /dev/fuse and the right to mount; Available checks for them.
 package crashfs

@@ -1,8 +1,8 @@
-// Package fulldisk has engines and stores live on a small disk that somebody else fills to
-// the last byte.
+// Package fulldisk runs engines and stores on a small disk that another writer fills
+// completely.
 //
-// It shows that a full disk ends no process by a signal: an engine refuses what it has no
-// room for, what was durable is there afterwards, and the next start works or says how to
-// make room. Each case runs as a process of its own, in a mount name space of its own, on a
-// loop device with ext4. Where none can be mounted it is skipped, with the reason.
+// The tests check that an engine rejects writes for which it has no room instead of dying
+// from a signal, that durable data survives, and that the next start either works or
+// explains how to make room. Each case runs in its own process and mount namespace, on a
+// loop device with ext4. If mounting is impossible, the case is skipped with the reason.
 package fulldisk

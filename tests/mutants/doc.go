@@ -1,15 +1,12 @@
-// Package mutants shows that the tests of the Raft core can find bugs: it plants
-// some and looks who sees them.
+// Package mutants plants bugs in the product and reports which tests find them.
 //
-// A Mutant is one wrong line in the place of a right one. It is never part of the
-// product: the toolchain is given the changed file as an overlay, and only for the
-// test binary that is to fail. List holds them; those that stand for a bug that a
-// real system had carry its name, R1 to R17 as the stories name them. Regions holds
-// those of stores full of regions, S1 to S16. Transactions holds those of transactions, T2
-// to T33.
+// A Mutant replaces one correct line with a wrong one. The changed file exists only as a
+// build overlay for the test binary that should fail. List holds the mutants of the Raft
+// core, Regions the mutants of stores, and Transactions the mutants of transactions. A
+// mutant that reproduces a real system's bug is named after its row in tests/proof.md,
+// such as R1, S1 or T2.
 //
-// The list is held against the source in every run of the tests, so it does not
-// rot. With the build tag mutants the rigs are run against each of them, one after
-// the other, and the result is printed as a table: make mutants, make region-mutants and
-// make txn-mutants.
+// Every test run checks that the lists still match the source. With the build tag
+// mutants, the tests run against each mutant in turn and the result is printed as a
+// table: see make mutants, make region-mutants and make txn-mutants.
 package mutants

@@ -1,15 +1,14 @@
-// Package process runs the built binary as real processes, for the tests and
-// measurements that must see what a user sees: `flotilla dev` as one process, or a
-// scheduler and stores as one process each.
+// Package process runs the built binary for end-to-end tests and measurements: `flotilla
+// dev` as one process, or a scheduler and stores as one process each.
 //
-// Start with Binary, then StartDev or StartCluster. A Process can be killed without
-// warning, stopped politely, started again as it was, and asked for its CPU time
-// and memory. Its output goes to a file, whose end is part of every error.
+// Start with Binary, then StartDev or StartCluster. A Process can be killed, stopped
+// gracefully, restarted with the same arguments, and queried for its CPU time and memory.
+// Its output goes to a file, and every error includes the end of that file.
 //
-// A Network puts a Link into the way from every store to every other one, so that
-// each direction can fail by itself; it needs no rights.
+// A Network puts a Link on the path from each store to each other store, so that each
+// direction can fail separately. It needs no privileges.
 //
-// Nothing here knows testing.T: callers decide what a failure means. Ports are
-// searched below the range the system hands out by itself, so that a restarted
-// process finds its port free.
+// The package does not use testing.T: callers decide what a failure means. It chooses
+// ports below the system's ephemeral range, so that a restarted process finds its port
+// free.
 package process

@@ -1,10 +1,10 @@
 // Package upgrade runs the released binary and this one in the same cluster.
 //
-// The released binary is built from the repository's own history. A scheduler and three
-// stores of it serve a steady load while they are replaced one after the other. No
-// acknowledged write may be lost, and clients that try again may see no error. Afterwards the
-// cluster holds raw keys as before, in directories that the released binary still opens.
-// A transactional cluster refuses that binary, as a store and as a scheduler.
+// The released binary is built from the repository's history. Its scheduler and three
+// stores serve a steady load while they are upgraded one at a time. No acknowledged write
+// may be lost, and clients that retry must see no error. Afterwards the cluster is still
+// raw, and the released binary can still open its directories. A transactional cluster
+// must reject that binary, as a store and as a scheduler.
 //
 // It runs only when FLOTILLA_BIN names the binary (`make upgrade` does that).
 package upgrade

@@ -1,9 +1,9 @@
-// Package pdsuite asks a running scheduler what PD clients ask: where regions are,
-// which stores there are, and what time it is, alone and from many callers at once.
+// Package pdsuite makes the calls of a PD client against a running scheduler. It looks up
+// regions, stores and timestamps, from one caller and from many at once.
 //
-// It is compiled once per release of the PD client, by the modules beside it. Each
-// gives its client and says whether look-ups must travel on the QueryRegion stream;
-// the suite counts the methods called to make sure that they did.
+// The neighbouring modules compile it once per release of the PD client. Each supplies
+// its client, and may require that look-ups use the QueryRegion stream. The suite
+// verifies this by counting the calls of each method.
 //
-// The cluster is given by the environment; the runner in tests/compat starts it.
+// The environment names the cluster; the runner in tests/compat starts it.
 package pdsuite

@@ -1,11 +1,10 @@
-// Package plaingrpc talks to a running cluster as somebody does who has only the
-// .proto files: it compiles them, builds messages from JSON and calls methods by
-// name, one at a time. No generated code and no client library takes part.
+// Package plaingrpc tests a running cluster with nothing but the .proto files. It
+// compiles them, builds messages from JSON and calls methods by name, without generated
+// code or a client library.
 //
-// It also asks the servers about themselves by reflection and health, and calls
-// every method there is once with an empty request: whatever is not served must
-// say so at once.
+// It also queries the reflection and health services, and calls every method once with an
+// empty request. A method that is not served must report that at once.
 //
-// It is a module of its own, for the sake of the .proto compiler. The cluster is
-// given by the environment; the runner in tests/compat starts it.
+// It is a separate module because it needs the .proto compiler. The environment names the
+// cluster; the runner in tests/compat starts it.
 package plaingrpc

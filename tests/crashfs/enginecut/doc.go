@@ -1,17 +1,15 @@
-// Package enginecut takes the power from engines.
+// Package enginecut tests engines under power cuts.
 //
-// A child process, this test's own binary, writes numbered batches through an
-// engine on a crashfs and tells which of them the engine calls durable. Its power
-// is cut at some sync or other, also while it opens; another child opens what is
-// left, which must be exactly the first so many batches, and no fewer than it was
-// told. Then the next cycle goes on from there.
+// A child process (the test binary itself) writes numbered batches to an engine on a
+// crashfs, and reports which of them the engine calls durable. The test cuts the power at
+// an arbitrary sync, possibly while the engine opens. The next child must find a prefix
+// of the batches that includes all durable ones, and continues from there.
 //
-// A process may also be killed in the middle of a sync, so that the next one finds
-// in the page cache what no disk has: before it calls that durable it must sync it.
+// A child may also be killed during a sync. The next child then finds data that is only
+// in the page cache, and must sync it before calling it durable.
 //
-// A sync that fails must end the child within a second, with nothing called
-// durable that is not.
+// A failed sync must end the child within a second, and no unsynced batch may be called
+// durable.
 //
-// The tests need Linux, /dev/fuse and root; they say so loudly when they cannot
-// run.
+// The tests need Linux, /dev/fuse and root. Otherwise they are skipped with the reason.
 package enginecut

@@ -1,13 +1,11 @@
-// Package purity is an analyzer for `go vet`: it finds what would make a
-// deterministic package do different things for the same input. That is a
-// goroutine, a lock, the clock, a global random source, the order of a map, a
-// choice between channels, the outside world.
+// Package purity is a `go vet` analyzer that finds sources of nondeterminism: goroutines,
+// locks, the clock, global random sources, map order, select statements and I/O.
 //
-// New is given who must be deterministic. A line is let through by a comment with
-// the reason:
+// The caller of New selects the code that must be deterministic. A comment with a reason
+// exempts a line:
 //
 //	for id := range p.peers { //deterministic: only counts
 //
-// It reads one package at a time and does not look into what that calls: the
-// packages below are on the list themselves, or harmless.
+// The analyzer reads one package at a time and does not follow calls. Imported packages
+// must be checked themselves, or be harmless.
 package purity

@@ -1,3 +1,3 @@
-// Package vet is the `go vet` that holds the project's own rules beside the usual
-// ones: make lint and the tests of package layout run it with -vettool.
+// Command vet runs the project's own analyzers under `go vet`. Both make lint and the
+// tests of package layout pass it as -vettool.
 package main

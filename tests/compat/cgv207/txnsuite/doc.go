@@ -3,13 +3,13 @@
 // commit transactions over several regions and check at every read that no transaction is
 // seen in part, also while regions split, leaders move and stores are killed.
 //
-// The environment names the cluster; the runner in tests/compat starts one. A Link stands
-// between a client and the stores: it holds requests, and ends a client between two of
-// them.
+// The environment names the cluster; the runner in tests/compat starts one. A Link is a
+// proxy between a client and the stores. It can delay requests, and cut a client off
+// between two of them.
 //
 // The suite is built with two releases of the client (../go.mod and ../v204.mod), so it
 // uses only calls that both have.
 //
-// The package imports nothing of the product: what it shows must hold for everybody who
-// has only a client and an address.
+// The package imports nothing from the product: its results must hold for a user who has
+// only a client and an address.
 package txnsuite
