@@ -19,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/proto/codec"
+	"github.com/flotillakv/flotilla/proto/reflection"
 	"github.com/flotillakv/flotilla/raftstore/transport"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -159,7 +160,7 @@ func New(o Options) *Server {
 func (s *Server) Register(g *grpc.Server) {
 	tikvpb.RegisterTikvServer(g, s)
 	grpc_health_v1.RegisterHealthServer(g, s.health.serving)
-	registerReflection(g)
+	reflection.Register(g)
 	if missing := security.NewPolicy(nil, methods()).Missing(g.GetServiceInfo()); len(missing) > 0 {
 		panic(errors.Errorf("methods without a policy: %v", missing))
 	}

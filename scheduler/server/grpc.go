@@ -20,6 +20,7 @@ import (
 
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/proto/reflection"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -48,9 +49,7 @@ func (s *Server) newGRPC() (*grpc.Server, error) {
 	etcdserverpb.RegisterKVServer(g, &etcdKV{Server: s})
 	etcdserverpb.RegisterClusterServer(g, &etcdCluster{Server: s})
 	healthpb.RegisterHealthServer(g, s.health.server)
-	if err := registerReflection(g); err != nil {
-		return nil, errors.Wrap(err, "register reflection")
-	}
+	reflection.Register(g)
 	if missing := policy.Missing(g.GetServiceInfo()); len(missing) > 0 {
 		return nil, errors.Errorf("methods without a policy: %v", missing)
 	}
