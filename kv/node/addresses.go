@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -26,13 +24,10 @@ type addresses struct {
 
 // openAddresses reads them. Beside an error there are none: they are learned anew.
 func openAddresses(d *dataDir) (*addresses, error) {
-	a := &addresses{write: func(text []byte) error { return d.write(addressesFile, text) }, known: make(map[uint64]string)}
-	text, err := os.ReadFile(filepath.Join(d.path, addressesFile))
-	if os.IsNotExist(err) {
-		return a, nil
-	}
-	if err != nil {
-		return a, errors.WithStack(err)
+	a := &addresses{write: func(text []byte) error { return d.Write(addressesFile, text) }, known: make(map[uint64]string)}
+	text, found, err := d.Read(addressesFile)
+	if !found {
+		return a, err
 	}
 	known, err := decodeAddresses(text)
 	if err == nil {
@@ -62,7 +57,7 @@ func (a *addresses) note(stores ...*metapb.Store) error {
 		return nil
 	}
 	if err := a.write(encodeAddresses(known)); err != nil {
-		return errors.Wrap(err, "data directory: note the addresses of stores")
+		return err
 	}
 	a.known = known
 	return nil

@@ -2,7 +2,6 @@ package node
 
 import (
 	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -31,14 +30,14 @@ func FuzzDecodeAddresses(f *testing.F) {
 func TestAddressesAreKept(t *testing.T) {
 	d, err := openDataDir(claimed(t), Badger)
 	require.NoError(t, err)
-	defer d.close()
+	defer d.Close()
 	a, err := openAddresses(d)
 	require.NoError(t, err)
 	require.Empty(t, a.of(4))
 	require.NoError(t, a.note(&metapb.Store{Id: 4, Address: "a:1"}, &metapb.Store{Id: 5, Address: "b:1"}))
 	require.NoError(t, a.note(&metapb.Store{Id: 5, Address: "c:1"}))
 
-	path := filepath.Join(d.path, addressesFile)
+	path := d.Join(addressesFile)
 	before, err := os.Stat(path)
 	require.NoError(t, err)
 	require.NoError(t, a.note(&metapb.Store{Id: 4, Address: "a:1"}))

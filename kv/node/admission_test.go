@@ -33,7 +33,7 @@ func newUndecided(t *testing.T, s *fakeScheduler) *admission {
 // noted is the kind in the data directory.
 func noted(t *testing.T, a *admission) kind.Kind {
 	t.Helper()
-	d := &dataDir{path: a.dir.path}
+	d := dataDirAt(a.dir.Path())
 	require.NoError(t, d.examine(Badger))
 	return d.ident.kind
 }
@@ -148,9 +148,9 @@ func TestKindThatCannotBeNoted(t *testing.T) {
 	a := newUndecided(t, &fakeScheduler{})
 	failed := make(chan error, 1)
 	a.fail = func(err error) { failed <- err }
-	a.dir.path = filepath.Join(a.dir.path, "gone")
+	a.dir.Dir = dataDirAt(filepath.Join(a.dir.Path(), "gone")).Dir
 	require.Error(t, a.admitWrite(kind.Raw))
-	require.ErrorContains(t, <-failed, "note the kind of data")
+	require.ErrorContains(t, <-failed, "write STORE")
 	require.Equal(t, kind.Undecided, a.known.Load())
 }
 

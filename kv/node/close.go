@@ -120,7 +120,7 @@ func (n *Node) closeFloors() (first error) {
 		first = cmp.Or(first, n.raftLog.Close())
 	}
 	if n.dir != nil {
-		n.dir.close()
+		n.dir.Close()
 	}
 	return first
 }

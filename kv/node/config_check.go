@@ -40,8 +40,7 @@ func (c *Config) CheckFiles() error {
 	if bad.Len() > 0 {
 		return bad.Err()
 	}
-	dir := dataDir{path: c.Storage.DataDir}
-	if err := dir.examine(c.Storage.Engine); !errors.Is(err, os.ErrPermission) {
+	if err := dataDirAt(c.Storage.DataDir).examine(c.Storage.Engine); !errors.Is(err, os.ErrPermission) {
 		return err
 	}
 	return nil

@@ -5,11 +5,11 @@ import (
 	"hash/crc32"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -20,50 +20,10 @@ const (
 	addressesFile = "ADDRESSES"
 	timestampFile = "TIMESTAMP"
 	positionFile  = "POSITION"
-	tempFile      = "STORE.tmp"
-	lockFile      = "LOCK"
 	logDir        = "log"
 	engineDir     = "data"
 	snapDir       = "snap"
 )
-
-// DirLocked: another process uses the directory.
-type DirLocked struct {
-	Dir string
-	PID string // as that process wrote it; empty if it cannot be read
-}
-
-func (e *DirLocked) Error() string {
-	who := "another process"
-	if e.PID != "" {
-		who = "process " + e.PID
-	}
-	return fmt.Sprintf("data directory %s: in use by %s", e.Dir, who)
-}
-
-// DirNewer: a newer release wrote the directory.
-type DirNewer struct {
-	Dir    string
-	Format int
-}
-
-func (e *DirNewer) Error() string {
-	return fmt.Sprintf("data directory %s: format %d is newer than %d, the newest this release knows", e.Dir, e.Format, formatVersion)
-}
-
-// DirDamaged: the directory is a store's, but something in it is wrong or gone.
-type DirDamaged struct{ Dir, What string }
-
-func (e *DirDamaged) Error() string {
-	return fmt.Sprintf("data directory %s: damaged: %s", e.Dir, e.What)
-}
-
-// DirForeign: the directory holds something that is not a store's.
-type DirForeign struct{ Dir, What string }
-
-func (e *DirForeign) Error() string {
-	return fmt.Sprintf("data directory %s: not a store's: it holds %s", e.Dir, e.What)
-}
 
 // OtherCluster: the directory belongs to another cluster than the scheduler's.
 type OtherCluster struct {
@@ -82,28 +42,25 @@ func (e *OtherEngine) Error() string {
 	return fmt.Sprintf("data directory %s: made with engine %s, not %s", e.Dir, e.Made, e.Asked)
 }
 
-// damaged is a DirDamaged that names the store and the directory below.
-func (d *dataDir) damaged(below string, err error) error {
-	return &DirDamaged{Dir: d.path, What: fmt.Sprintf("store %d: %s: %v", d.ident.store, below, err)}
-}
-
-// dataDir is a directory that is ours until close.
+// dataDir is the data directory of a store.
 type dataDir struct {
-	path  string
-	lock  *os.File
+	*datadir.Dir
 	ident *ident // nil until the store has an id; its kind is that of the start
 
-	// hasRegions says that the log holds a region, or has lost it.
-	hasRegions bool
-	noting     sync.Mutex // held while that changes
-
-	writing sync.Mutex // held while there is a tempFile
+	noting     sync.Mutex // held while hasRegions changes
+	hasRegions bool       // regionsFile exists: the log holds a region, or has lost it
 }
 
-func (d *dataDir) log() string    { return filepath.Join(d.path, logDir) }
-func (d *dataDir) engine() string { return filepath.Join(d.path, engineDir) }
+func dataDirAt(path string) *dataDir { return &dataDir{Dir: datadir.At(datadir.Store, path)} }
 
-func (d *dataDir) snapshots() string { return filepath.Join(d.path, snapDir) }
+func (d *dataDir) log() string       { return d.Join(logDir) }
+func (d *dataDir) engine() string    { return d.Join(engineDir) }
+func (d *dataDir) snapshots() string { return d.Join(snapDir) }
+
+// damaged returns a *datadir.Damaged that names the store and a subdirectory.
+func (d *dataDir) damaged(subdir string, err error) error {
+	return d.Damagedf("store %d: %s: %v", d.ident.store, subdir, err)
+}
 
 // EngineOf returns the engine that a store's directory was made with, empty if it is no
 // store's yet.
@@ -126,19 +83,16 @@ func openDataDir(path, engine string) (*dataDir, error) {
 	if err != nil {
 		return nil, errors.Wrapf(err, "data directory %s", path)
 	}
-	d := &dataDir{path: path}
+	d := dataDirAt(path)
 	if err := d.examine(engine); err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(path, 0o700); err != nil {
-		return nil, errors.Wrap(err, "data directory: make")
-	}
-	if err := d.takeLock(); err != nil {
+	if err := d.Lock(); err != nil {
 		return nil, err
 	}
 	// Who held the lock until now may have written the identity meanwhile.
 	if err := d.examine(engine); err != nil {
-		d.close()
+		d.Close()
 		return nil, err
 	}
 	return d, nil
@@ -146,33 +100,30 @@ func openDataDir(path, engine string) (*dataDir, error) {
 
 // examine reads the identity and refuses what cannot be ours.
 func (d *dataDir) examine(engine string) error {
-	text, err := os.ReadFile(filepath.Join(d.path, identFile))
-	if os.IsNotExist(err) {
-		return d.examineNew()
-	}
+	text, exists, err := d.Read(identFile)
 	if err != nil {
-		return errors.Wrap(err, "data directory")
+		return err
+	}
+	if !exists {
+		return d.examineNew()
 	}
 	found, err := decodeIdent(text)
 	var newer newerFormat
 	switch {
 	case errors.As(err, &newer):
-		return &DirNewer{Dir: d.path, Format: int(newer)}
+		return &datadir.Newer{Dir: d.Path(), Format: int(newer), Known: formatVersion}
 	case err != nil:
-		return &DirDamaged{Dir: d.path, What: identFile + ": " + err.Error()}
+		return d.Damagedf("%s: %v", identFile, err)
 	case engine != "" && found.engine != engine:
-		return &OtherEngine{Dir: d.path, Made: found.engine, Asked: engine}
+		return &OtherEngine{Dir: d.Path(), Made: found.engine, Asked: engine}
 	}
 	for _, dir := range []string{logDir, engineDir} {
-		if _, err := os.Stat(filepath.Join(d.path, dir)); err != nil {
-			return &DirDamaged{Dir: d.path, What: fmt.Sprintf("the directory %s of store %d is missing", dir, found.store)}
+		if _, err := os.Stat(d.Join(dir)); err != nil {
+			return d.Damagedf("the directory %s of store %d is missing", dir, found.store)
 		}
 	}
-	switch _, err := os.Stat(filepath.Join(d.path, regionsFile)); {
-	case err == nil:
-		d.hasRegions = true
-	case !os.IsNotExist(err):
-		return errors.Wrap(err, "data directory")
+	if d.hasRegions, err = d.Has(regionsFile); err != nil {
+		return err
 	}
 	d.ident = &found
 	return nil
@@ -181,49 +132,25 @@ func (d *dataDir) examine(engine string) error {
 // examineNew accepts a directory that is not there or holds no more than a first
 // start that broke off leaves behind.
 func (d *dataDir) examineNew() error {
-	entries, err := os.ReadDir(d.path)
-	if err != nil && !os.IsNotExist(err) {
-		return errors.Wrap(err, "data directory")
+	names, err := d.Names()
+	if err != nil {
+		return err
 	}
-	for _, e := range entries {
-		switch e.Name() {
-		case lockFile, tempFile, "lost+found":
-			continue
+	for _, name := range names {
+		switch name {
 		case logDir, engineDir, snapDir:
-			inside, err := os.ReadDir(filepath.Join(d.path, e.Name()))
+			inside, err := os.ReadDir(d.Join(name))
 			if err != nil {
 				return errors.Wrap(err, "data directory")
 			}
 			if len(inside) > 0 {
-				return &DirDamaged{Dir: d.path, What: fmt.Sprintf("the file %s is missing, but %s holds data", identFile, e.Name())}
+				return d.Damagedf("the file %s is missing, but %s holds data", identFile, name)
 			}
 		case regionsFile, addressesFile, timestampFile, positionFile:
-			return &DirDamaged{Dir: d.path, What: fmt.Sprintf("the file %s is missing, but %s is there", identFile, e.Name())}
+			return d.Damagedf("the file %s is missing, but %s is there", identFile, name)
 		default:
-			return &DirForeign{Dir: d.path, What: e.Name()}
+			return d.Foreignf("it holds %s", name)
 		}
-	}
-	return nil
-}
-
-// takeLock locks the directory and leaves our process id for who comes second.
-func (d *dataDir) takeLock() error {
-	path := filepath.Join(d.path, lockFile)
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return errors.Wrap(err, "data directory")
-	}
-	if err := lock(f); err != nil {
-		pid, _ := os.ReadFile(path) // only for the message
-		_ = f.Close()               // nothing was written
-		if errors.Is(err, errLocked) {
-			return &DirLocked{Dir: d.path, PID: strings.TrimSpace(string(pid))}
-		}
-		return errors.Wrapf(err, "data directory %s: lock", d.path)
-	}
-	d.lock = f
-	if err := f.Truncate(0); err == nil {
-		_, _ = fmt.Fprintf(f, "%d\n", os.Getpid()) // the lock counts, the text is a courtesy
 	}
 	return nil
 }
@@ -235,12 +162,8 @@ func (d *dataDir) claim(i ident) error {
 			return errors.Wrap(err, "data directory: make")
 		}
 	}
-	err := d.write(identFile, i.encode())
-	if err == nil {
-		err = syncDir(filepath.Dir(d.path))
-	}
-	if err != nil {
-		return errors.Wrap(err, "data directory: write identity")
+	if err := d.WriteIdentity(i.encode()); err != nil {
+		return err
 	}
 	d.ident = &i
 	return nil
@@ -250,7 +173,7 @@ func (d *dataDir) claim(i ident) error {
 func (d *dataDir) noteKind(k kind.Kind) error {
 	noted := *d.ident
 	noted.kind = k
-	return errors.Wrap(d.write(identFile, noted.encode()), "data directory: note the kind of data")
+	return d.Write(identFile, noted.encode())
 }
 
 // checkLog compares how many regions the log holds with what is known to have been
@@ -261,8 +184,8 @@ func (d *dataDir) checkLog(regions int) error {
 	case regions > 0:
 		return d.noteRegions(nil)
 	case d.hasRegions:
-		return &DirDamaged{Dir: d.path, What: fmt.Sprintf("store %d has had regions, but its Raft log %s holds none; "+
-			"bring the log back, or remove the store from the cluster and start a new one", d.ident.store, d.log())}
+		return d.Damagedf("store %d has had regions, but its Raft log %s holds none; "+
+			"bring the log back, or remove the store from the cluster and start a new one", d.ident.store, d.log())
 	}
 	return nil
 }
@@ -276,8 +199,8 @@ func (d *dataDir) noteRegions(still func() bool) error {
 	if d.hasRegions || still != nil && !still() {
 		return nil
 	}
-	if err := d.write(regionsFile, []byte("the Raft log of this store holds regions\n")); err != nil {
-		return errors.Wrap(err, "data directory: note that there are regions")
+	if err := d.Write(regionsFile, []byte("the Raft log of this store holds regions\n")); err != nil {
+		return err
 	}
 	d.hasRegions = true
 	return nil
@@ -290,12 +213,8 @@ func (d *dataDir) forgetRegions() error {
 	if !d.hasRegions {
 		return nil
 	}
-	err := os.Remove(filepath.Join(d.path, regionsFile))
-	if err == nil {
-		err = syncDir(d.path)
-	}
-	if err != nil {
-		return errors.Wrap(err, "data directory: note that there are no regions")
+	if err := d.Remove(regionsFile); err != nil {
+		return err
 	}
 	d.hasRegions = false
 	return nil
@@ -310,53 +229,19 @@ func (d *dataDir) noteTimestamp(bound uint64) error {
 	}
 	body := fmt.Appendf(nil, timestampText, bound)
 	text := fmt.Appendf(body, "crc32c %08x\n", crc32.Checksum(body, castagnoli))
-	return errors.Wrap(d.write(timestampFile, text), "data directory: note the newest timestamp")
+	return d.Write(timestampFile, text)
 }
 
 // timestamp returns the bound that was noted, 0 if there is none.
 func (d *dataDir) timestamp() (bound uint64, err error) {
-	text, err := os.ReadFile(filepath.Join(d.path, timestampFile))
-	if os.IsNotExist(err) {
-		return 0, nil
-	}
-	if err != nil {
-		return 0, errors.Wrap(err, "data directory")
+	text, found, err := d.Read(timestampFile)
+	if !found {
+		return 0, err
 	}
 	var sum uint32
 	if _, err := fmt.Sscanf(string(text), timestampText+"crc32c %x\n", &bound, &sum); err != nil ||
 		sum != crc32.Checksum(fmt.Appendf(nil, timestampText, bound), castagnoli) {
-		return 0, errors.Errorf("data directory %s: %s is damaged", d.path, timestampFile)
+		return 0, errors.Errorf("data directory %s: %s is damaged", d.Path(), timestampFile)
 	}
 	return bound, nil
 }
-
-// write makes a file, durably and as a whole or not at all.
-func (d *dataDir) write(name string, text []byte) error {
-	d.writing.Lock()
-	defer d.writing.Unlock()
-	temp := filepath.Join(d.path, tempFile)
-	if err := writeSynced(temp, text); err != nil {
-		return err
-	}
-	if err := os.Rename(temp, filepath.Join(d.path, name)); err != nil {
-		return err
-	}
-	return syncDir(d.path)
-}
-
-func writeSynced(path string, text []byte) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if _, err = f.Write(text); err == nil {
-		err = f.Sync()
-	}
-	if closeErr := f.Close(); err == nil {
-		err = closeErr
-	}
-	return err
-}
-
-// close gives the lock back.
-func (d *dataDir) close() { _ = d.lock.Close() }

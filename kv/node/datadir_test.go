@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -62,7 +63,7 @@ func claimed(t *testing.T) string {
 	require.NoError(t, err)
 	require.Nil(t, d.ident)
 	require.NoError(t, d.claim(sample))
-	d.close()
+	d.Close()
 	return dir
 }
 
@@ -70,7 +71,7 @@ func TestClaimedDirectoryIsFoundAgain(t *testing.T) {
 	d, err := openDataDir(claimed(t), "badger")
 	require.NoError(t, err)
 	require.Equal(t, sample, *d.ident)
-	d.close()
+	d.Close()
 }
 
 func TestSecondProcessIsRefused(t *testing.T) {
@@ -78,13 +79,13 @@ func TestSecondProcessIsRefused(t *testing.T) {
 	first, err := openDataDir(dir, "badger")
 	require.NoError(t, err)
 	_, err = openDataDir(dir, "badger")
-	var locked *DirLocked
+	var locked *datadir.Locked
 	require.ErrorAs(t, err, &locked)
 	require.Equal(t, strconv.Itoa(os.Getpid()), locked.PID)
-	first.close()
+	first.Close()
 	again, err := openDataDir(dir, "badger")
 	require.NoError(t, err)
-	again.close()
+	again.Close()
 }
 
 // A directory that cannot be ours is refused and stays as it is.
@@ -102,21 +103,21 @@ func TestRefusedDirectoryIsUntouched(t *testing.T) {
 			rewrite(t, dir, func(s string) string {
 				return strings.Replace(s, "format 1", "format 3", 1) + "more\n"
 			})
-		}, new(*DirNewer)},
+		}, new(*datadir.Newer)},
 		"flipped bit": {func(t *testing.T, dir string) {
 			rewrite(t, dir, func(s string) string { return strings.Replace(s, "store 4", "store 5", 1) })
-		}, new(*DirDamaged)},
-		"empty identity": {func(t *testing.T, dir string) { rewrite(t, dir, func(string) string { return "" }) }, new(*DirDamaged)},
-		"no log":         {func(t *testing.T, dir string) { require.NoError(t, os.RemoveAll(filepath.Join(dir, logDir))) }, new(*DirDamaged)},
-		"no data":        {func(t *testing.T, dir string) { require.NoError(t, os.RemoveAll(filepath.Join(dir, engineDir))) }, new(*DirDamaged)},
+		}, new(*datadir.Damaged)},
+		"empty identity": {func(t *testing.T, dir string) { rewrite(t, dir, func(string) string { return "" }) }, new(*datadir.Damaged)},
+		"no log":         {func(t *testing.T, dir string) { require.NoError(t, os.RemoveAll(filepath.Join(dir, logDir))) }, new(*datadir.Damaged)},
+		"no data":        {func(t *testing.T, dir string) { require.NoError(t, os.RemoveAll(filepath.Join(dir, engineDir))) }, new(*datadir.Damaged)},
 		"identity gone": {func(t *testing.T, dir string) {
 			require.NoError(t, os.WriteFile(filepath.Join(dir, logDir, "1"), []byte("x"), 0o600))
 			require.NoError(t, os.Remove(filepath.Join(dir, identFile)))
-		}, new(*DirDamaged)},
+		}, new(*datadir.Damaged)},
 		"something else": {func(t *testing.T, dir string) {
 			require.NoError(t, os.RemoveAll(dir))
 			require.NoError(t, os.MkdirAll(filepath.Join(dir, "pictures"), 0o700))
-		}, new(*DirForeign)},
+		}, new(*datadir.Foreign)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := claimed(t)
@@ -135,14 +136,14 @@ func TestBrokenOffFirstStartIsRepeated(t *testing.T) {
 	for _, sub := range []string{logDir, engineDir} {
 		require.NoError(t, os.Mkdir(filepath.Join(dir, sub), 0o700))
 	}
-	for _, file := range []string{lockFile, tempFile} {
+	for _, file := range []string{"LOCK", "STORE.tmp"} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, file), []byte("half"), 0o600))
 	}
 	d, err := openDataDir(dir, "badger")
 	require.NoError(t, err)
 	require.Nil(t, d.ident)
 	require.NoError(t, d.claim(sample))
-	d.close()
+	d.Close()
 }
 
 func rewrite(t *testing.T, dir string, change func(string) string) {
@@ -165,7 +166,7 @@ func TestNewestTimestampIsNoted(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, c.want, bound)
 	}
-	path := filepath.Join(d.path, timestampFile)
+	path := d.Join(timestampFile)
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(path, bytes.Replace(text, []byte("4"), []byte("5"), 1), 0o600))

@@ -43,7 +43,7 @@ func (n *Node) settleEngine() {
 	n.config.Storage.Engine, n.settings.config.Storage.Engine = engine, engine
 	if !syncsTables(engine, runtime.GOOS) {
 		n.base.Warn("Badger does not sync its tables on Windows: a power cut may take what this store has acknowledged. "+
-			"Start a new store with pebble in an empty directory at another address, then remove this one: flotilla store remove", "dir", n.dir.path)
+			"Start a new store with pebble in an empty directory at another address, then remove this one: flotilla store remove", "dir", n.dir.Path())
 	}
 }
 

@@ -27,7 +27,7 @@ func TestADirectoryKnowsItsEngine(t *testing.T) {
 	d, err := openDataDir(dir, "")
 	require.NoError(t, err)
 	require.Equal(t, Badger, d.ident.engine)
-	d.close()
+	d.Close()
 	_, err = openDataDir(dir, Pebble)
 	require.ErrorAs(t, err, new(*OtherEngine))
 	require.Empty(t, EngineOf(t.TempDir()))

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
@@ -66,7 +67,7 @@ func TestDamageNamesTheStoreAndThePlace(t *testing.T) {
 			d, err := openDataDir(dir, c.kind)
 			require.NoError(t, err)
 			require.NoError(t, d.claim(ident{cluster: 1, store: 4, engine: c.kind, kind: kind.Raw}))
-			d.close()
+			d.Close()
 			n, err := floors(t, dir, c.kind)
 			require.NoError(t, err)
 			shown := false
@@ -90,7 +91,7 @@ func TestDamageNamesTheStoreAndThePlace(t *testing.T) {
 
 			c.damage(t, dir)
 			n, err = floors(t, dir, c.kind)
-			var damaged *DirDamaged
+			var damaged *datadir.Damaged
 			require.ErrorAs(t, err, &damaged)
 			require.Equal(t, dir, damaged.Dir)
 			require.Contains(t, damaged.What, c.want)

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
 	"github.com/flotillakv/flotilla/engine/pebbledb"
@@ -29,32 +30,17 @@ type FsckOptions struct {
 	EngineRefusal string
 }
 
-// LockStopped keeps a store from starting in the directory, until release. It answers
-// *DirLocked when one runs there, and writes nothing. Without a lock file, which a
-// store never removes, there is nothing to hold: held is false.
+// LockStopped keeps a store from starting in the directory until release is called. It returns
+// a *datadir.Locked if a store runs there, and writes nothing. Without a lock file, held is false.
 func LockStopped(dir string) (release func(), held bool, err error) {
+	d := dataDirAt(dir)
 	if info, err := os.Stat(dir); err != nil {
 		return nil, false, errors.Wrap(err, "data directory")
 	} else if !info.IsDir() {
-		return nil, false, &DirForeign{Dir: dir, What: "no files: it is one"}
+		return nil, false, d.Foreignf("it holds no files: it is one")
 	}
-	path := filepath.Join(dir, lockFile)
-	f, err := os.Open(path)
-	if os.IsNotExist(err) {
-		return func() {}, false, nil
-	}
-	if err != nil {
-		return nil, false, errors.Wrap(err, "data directory")
-	}
-	if err := lock(f); err != nil {
-		pid, _ := os.ReadFile(path) // only for the message
-		_ = f.Close()               // nothing was written
-		if errors.Is(err, errLocked) {
-			return nil, false, &DirLocked{Dir: dir, PID: strings.TrimSpace(string(pid))}
-		}
-		return nil, false, errors.Wrapf(err, "data directory %s: lock", dir)
-	}
-	return func() { _ = f.Close() }, true, nil
+	held, err = d.LockReadOnly()
+	return d.Close, held, err
 }
 
 // Fsck looks through the directory of a stopped store and changes nothing there.
@@ -102,10 +88,11 @@ func Fsck(o FsckOptions) (*fsck.Report, error) {
 // readIdentity reads whose directory it is. One that is nobody's is an error.
 func readIdentity(dir string, r *fsck.Report) error {
 	text, err := os.ReadFile(filepath.Join(dir, identFile))
-	var damaged *DirDamaged
+	var damaged *datadir.Damaged
 	if os.IsNotExist(err) {
-		if err = (&dataDir{path: dir}).examineNew(); err == nil {
-			return &DirForeign{Dir: dir, What: "nothing"}
+		d := dataDirAt(dir)
+		if err = d.examineNew(); err == nil {
+			return d.Foreignf("it holds nothing")
 		}
 		if !errors.As(err, &damaged) {
 			return err
@@ -119,7 +106,7 @@ func readIdentity(dir string, r *fsck.Report) error {
 	var newer newerFormat
 	switch {
 	case errors.As(err, &newer):
-		return &DirNewer{Dir: dir, Format: int(newer)}
+		return &datadir.Newer{Dir: dir, Format: int(newer), Known: formatVersion}
 	case err != nil:
 		r.Engine = guessEngine(filepath.Join(dir, engineDir))
 		r.Damaged(fsck.Finding{Where: identFile, What: err.Error(),

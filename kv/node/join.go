@@ -70,7 +70,7 @@ func identify(ctx context.Context, s Scheduler, d *dataDir, engine, addr string)
 	}
 	for _, other := range stores {
 		if other.Address == addr && other.State == metapb.StoreState_Up { // of one that leaves the scheduler knows whether it is there
-			return ident{}, &AddressTaken{Addr: addr, Store: other.Id, Dir: d.path}
+			return ident{}, &AddressTaken{Addr: addr, Store: other.Id, Dir: d.Path()}
 		}
 	}
 	cluster, err := s.GetClusterConfig(ctx)
@@ -93,7 +93,7 @@ func listStores(ctx context.Context, s Scheduler, d *dataDir) ([]*metapb.Store, 
 	stores, err := s.GetAllStores(ctx)
 	var other *client.ClusterMismatch
 	if errors.As(err, &other) && d.ident != nil {
-		return nil, &OtherCluster{Dir: d.path, Ours: d.ident.cluster, Scheduler: other.Found}
+		return nil, &OtherCluster{Dir: d.Path(), Ours: d.ident.cluster, Scheduler: other.Found}
 	}
 	return stores, errors.WithMessage(err, "list the stores")
 }

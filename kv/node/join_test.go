@@ -251,7 +251,7 @@ func openNew(t *testing.T) *dataDir {
 	t.Helper()
 	d, err := openDataDir(filepath.Join(t.TempDir(), "s"), Badger)
 	require.NoError(t, err)
-	t.Cleanup(d.close)
+	t.Cleanup(d.Close)
 	return d
 }
 
@@ -276,18 +276,18 @@ func TestForeignSurroundingsAreRefused(t *testing.T) {
 	var cluster *OtherCluster
 	_, err = identify(t.Context(), &fakeScheduler{foreign: &client.ClusterMismatch{Found: 78}}, d, Badger, "here:1")
 	require.ErrorAs(t, err, &cluster)
-	require.Equal(t, OtherCluster{Dir: d.path, Ours: 77, Scheduler: 78}, *cluster)
+	require.Equal(t, OtherCluster{Dir: d.Path(), Ours: 77, Scheduler: 78}, *cluster)
 
 	// The disk of store 9 was lost: it must not come back under another id at the
 	// same address.
 	s.stores = []*metapb.Store{{Id: 9, Address: "here:1"}}
 	empty := openNew(t)
-	before := contents(t, empty.path)
+	before := contents(t, empty.Path())
 	var taken *AddressTaken
 	_, err = identify(t.Context(), s, empty, Badger, "here:1")
 	require.ErrorAs(t, err, &taken)
 	require.Equal(t, uint64(9), taken.Store)
-	require.Equal(t, before, contents(t, empty.path))
+	require.Equal(t, before, contents(t, empty.Path()))
 }
 
 // serveAs answers the Raft streams of other stores, as a store does until end.
@@ -356,7 +356,7 @@ func newNode(t *testing.T, s Scheduler) *Node {
 	t.Helper()
 	d, err := openDataDir(claimed(t), Badger)
 	require.NoError(t, err)
-	t.Cleanup(d.close)
+	t.Cleanup(d.Close)
 	a, err := openAddresses(d)
 	require.NoError(t, err)
 	silent := slog.New(slog.DiscardHandler)

@@ -204,7 +204,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		Logger:      n.base,
 		Metrics:     n.registry,
 	})
-	reports := &reporter{scheduler: n.scheduler, dir: n.dir.path, reserve: uint64(n.config.Storage.ReserveSpace), started: n.started, now: time.Now, logger: n.log,
+	reports := &reporter{scheduler: n.scheduler, dir: n.dir.Path(), reserve: uint64(n.config.Storage.ReserveSpace), started: n.started, now: time.Now, logger: n.log,
 		noteRegions: n.dir.noteRegions, learnKind: n.admission.learn, givenUp: n.fail, follow: n.tasks.Go, ctx: n.ctx,
 		toTell: n.toTell, register: func(ctx context.Context) error { return n.register(ctx, self) }}
 	n.reports = reports
@@ -239,7 +239,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 	})
 	var corrupt *raftstore.Corrupt
 	if errors.As(err, &corrupt) {
-		return &DirDamaged{Dir: n.dir.path, What: corrupt.Error()}
+		return n.dir.Damagedf("%s", corrupt.Error())
 	}
 	if err != nil {
 		return err
@@ -302,7 +302,7 @@ func (n *Node) describe(gitHash string) *metapb.Store {
 		Version:        TiKVVersion,
 		StartTimestamp: n.started.Unix(),
 		GitHash:        gitHash,
-		DeployPath:     n.dir.path,
+		DeployPath:     n.dir.Path(),
 	}
 }
 

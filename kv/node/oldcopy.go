@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
-	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -41,21 +39,18 @@ const positionText = "flotilla position, format 1\noffset %d\nmissed %d\n"
 func (d *dataDir) notePosition(p position) error {
 	body := fmt.Appendf(nil, positionText, p.offset, p.missed)
 	text := fmt.Appendf(body, "crc32c %08x\n", crc32.Checksum(body, castagnoli))
-	return errors.Wrap(d.write(positionFile, text), "data directory: note the position of the log")
+	return d.Write(positionFile, text)
 }
 
 func (d *dataDir) position() (p position, err error) {
-	text, err := os.ReadFile(filepath.Join(d.path, positionFile))
-	if os.IsNotExist(err) {
-		return p, nil
-	}
-	if err != nil {
-		return p, errors.Wrap(err, "data directory")
+	text, found, err := d.Read(positionFile)
+	if !found {
+		return p, err
 	}
 	var sum uint32
 	if _, err := fmt.Sscanf(string(text), positionText+"crc32c %x\n", &p.offset, &p.missed, &sum); err != nil ||
 		sum != crc32.Checksum(fmt.Appendf(nil, positionText, p.offset, p.missed), castagnoli) {
-		return p, &DirDamaged{Dir: d.path, What: fmt.Sprintf("%s cannot be read; without that file the disk counts as healthy", positionFile)}
+		return p, d.Damagedf("%s cannot be read; without that file the disk counts as healthy", positionFile)
 	}
 	return p, nil
 }
@@ -120,7 +115,7 @@ func (n *Node) compareLate(stores []*metapb.Store) error {
 	if err := n.dir.notePosition(position{offset: n.offset, missed: had}); err != nil {
 		return err
 	}
-	return &OldDisk{Dir: n.dir.path, Store: n.ident.store, OldCopy: raftstore.OldCopy{Has: n.began, Had: had}}
+	return &OldDisk{Dir: n.dir.Path(), Store: n.ident.store, OldCopy: raftstore.OldCopy{Has: n.began, Had: had}}
 }
 
 // heardPosition asks the scheduler how far this store's log has been; 0 when it does not know.

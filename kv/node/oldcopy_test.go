@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +15,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/proto/oldcopy"
 )
 
@@ -222,7 +222,7 @@ func TestPositionFile(t *testing.T) {
 	p, err = d.position()
 	require.NoError(t, err)
 	require.Equal(t, want, p)
-	require.NoError(t, os.WriteFile(filepath.Join(d.path, positionFile), []byte("flotilla position, format 1\noffset 1\n"), 0o600))
+	require.NoError(t, os.WriteFile(d.Join(positionFile), []byte("flotilla position, format 1\noffset 1\n"), 0o600))
 	_, err = d.position()
-	require.True(t, errors.As(err, new(*DirDamaged)), err)
+	require.True(t, errors.As(err, new(*datadir.Damaged)), err)
 }

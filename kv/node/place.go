@@ -77,7 +77,7 @@ func (n *Node) askAround(ctx context.Context, self *metapb.Store, stores []*meta
 			continue
 		}
 		if store, here := n.identify(ctx, addr); store == self.Id && !here {
-			return &RunsAlready{Dir: n.dir.path, Store: store, Addr: addr}
+			return &RunsAlready{Dir: n.dir.Path(), Store: store, Addr: addr}
 		}
 	}
 	if !shared {
@@ -86,7 +86,7 @@ func (n *Node) askAround(ctx context.Context, self *metapb.Store, stores []*meta
 	// Stores may exchange their addresses. Until the other one has registered its new
 	// address, only an answer tells whether it is still there.
 	if store, _ := n.identify(ctx, self.Address); store != 0 && store != self.Id {
-		return &AddressTaken{Addr: self.Address, Store: store, Ours: self.Id, Dir: n.dir.path}
+		return &AddressTaken{Addr: self.Address, Store: store, Ours: self.Id, Dir: n.dir.Path()}
 	}
 	return ctx.Err()
 }

@@ -32,7 +32,7 @@ func (n *Node) openSnapshots() (err error) {
 
 // freeSpace is what the disk of engine and log has left.
 func (n *Node) freeSpace() (uint64, error) {
-	usage, err := vfs.Default.GetDiskUsage(n.dir.path)
+	usage, err := vfs.Default.GetDiskUsage(n.dir.Path())
 	return usage.AvailBytes, errors.Wrap(err, "disk usage")
 }
 
@@ -42,7 +42,7 @@ const keepFree = 1 << 30
 
 // spaceFor refuses snapshots that would fill the disk.
 func (n *Node) spaceFor(need int64) error {
-	usage, err := vfs.Default.GetDiskUsage(n.dir.path)
+	usage, err := vfs.Default.GetDiskUsage(n.dir.Path())
 	if err != nil {
 		return errors.Wrap(err, "disk usage")
 	}

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/url"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -52,7 +51,7 @@ func (c *Config) CheckFiles() error {
 	if bad.Len() > 0 {
 		return bad.Err()
 	}
-	if _, err := examine(c.DataDir); !errors.Is(err, os.ErrPermission) {
+	if err := dataDirAt(c.DataDir).examine(); !errors.Is(err, os.ErrPermission) {
 		return err
 	}
 	return nil
@@ -111,7 +110,7 @@ func (c *Config) checkMembers(bad *complaint.List) {
 	}
 	bad.Clash(c.PeerURLs == "", "peer-urls", []string{"initial-cluster"}, "must be set, because initial-cluster names members")
 	// With data the URLs mean nothing any more.
-	born := wal.Exist(filepath.Join(c.DataDir, etcdDir, "member", "wal"))
+	born := wal.Exist(dataDirAt(c.DataDir).etcdLog())
 	members := make(map[string]string) // URLs by name
 	for entry := range strings.SplitSeq(c.InitialCluster, ",") {
 		name, u, ok := strings.Cut(entry, "=")

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
@@ -29,7 +30,7 @@ func TestDamagedDatabaseIsTold(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
 		s, err := server.Start(ctx, server.Options{Config: config(dir)})
-		var damaged *server.DirDamaged
+		var damaged *datadir.Damaged
 		switch {
 		case errors.As(err, &damaged):
 			fmt.Println("told:", err)

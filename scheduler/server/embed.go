@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"encoding/binary"
-	"fmt"
 	"log/slog"
 	"net/url"
 	"os"
@@ -36,17 +35,17 @@ type etcdMember struct {
 
 // startEtcd starts the member; it serves when ready is closed. clientURL is what
 // it publishes for itself.
-func startEtcd(c *Config, dir, clientURL string, log *slog.Logger) (m *etcdMember, err error) {
+func startEtcd(c *Config, dir *dataDir, clientURL string, log *slog.Logger) (m *etcdMember, err error) {
 	defer func() {
 		// etcd panics on files it cannot read.
 		if why := recover(); why != nil {
-			m, err = nil, &DirDamaged{Dir: c.DataDir, What: fmt.Sprint(why)}
+			m, err = nil, dir.Damagedf("%v", why)
 		}
 	}()
-	if err := checkDatabase(dir); err != nil {
-		return nil, &DirDamaged{Dir: c.DataDir, What: err.Error()}
+	if err := checkDatabase(dir.etcd()); err != nil {
+		return nil, dir.Damagedf("%v", err)
 	}
-	cfg, err := etcdConfig(c, dir, clientURL, log)
+	cfg, err := etcdConfig(c, dir.etcd(), clientURL, log)
 	if err != nil {
 		return nil, err
 	}

@@ -26,6 +26,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -280,18 +281,18 @@ func TestDirectoriesThatAreRefusedStayAsTheyWere(t *testing.T) {
 		want any
 		text string
 	}{
-		"used by another process": {func(*testing.T) string { return locked.DataDir }, new(*server.DirLocked), "in use"},
+		"used by another process": {func(*testing.T) string { return locked.DataDir }, new(*datadir.Locked), "in use"},
 		"of a newer release": {func(t *testing.T) string {
 			return dirWith(t, "SCHEDULER", "flotilla scheduler, format 3\n")
-		}, new(*server.DirNewer), "format 3 is newer than 2"},
-		"with a damaged ident": {func(t *testing.T) string { return dirWith(t, "SCHEDULER", "\x00\x00") }, new(*server.DirForeign), "damaged"},
+		}, new(*datadir.Newer), "format 3 is newer than 2"},
+		"with a damaged ident": {func(t *testing.T) string { return dirWith(t, "SCHEDULER", "\x00\x00") }, new(*datadir.Foreign), "damaged"},
 		"that has lost its etcd": {func(t *testing.T) string {
 			c := config(t.TempDir())
 			stop(t, start(t, c))
 			require.NoError(t, os.RemoveAll(filepath.Join(c.DataDir, "etcd")))
 			return c.DataDir
-		}, new(*server.DirDamaged), "bring the directory etcd back"},
-		"of a store": {func(t *testing.T) string { return dirWith(t, "STORE", "x") }, new(*server.DirForeign), "holds STORE"},
+		}, new(*datadir.Damaged), "bring the directory etcd back"},
+		"of a store": {func(t *testing.T) string { return dirWith(t, "STORE", "x") }, new(*datadir.Foreign), "holds STORE"},
 		"a file":     {func(t *testing.T) string { return filepath.Join(dirWith(t, "f", "x"), "f") }, nil, "not a directory"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -360,7 +361,7 @@ func TestDamageIsAnErrorAndNotAPanic(t *testing.T) {
 			require.ErrorContains(t, err, dir)
 			require.NotErrorIs(t, err, context.DeadlineExceeded)
 			if name == "database" {
-				require.ErrorAs(t, err, new(*server.DirDamaged))
+				require.ErrorAs(t, err, new(*datadir.Damaged))
 			}
 		})
 	}
@@ -385,7 +386,7 @@ func TestDamagedLogIsNotCutOff(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, log, 0o600))
 
 	_, err = server.Start(t.Context(), server.Options{Config: config(dir)})
-	require.ErrorAs(t, err, new(*server.DirDamaged))
+	require.ErrorAs(t, err, new(*datadir.Damaged))
 	require.ErrorContains(t, err, "can be read up to entry")
 	after, err := os.ReadFile(path)
 	require.NoError(t, err)

@@ -138,7 +138,7 @@ func (s *Server) start(ctx context.Context) error {
 	if err := s.dir.dropUnborn(); err != nil {
 		return err
 	}
-	member, err := startEtcd(&s.config, s.dir.etcd(), s.clientURL, s.log)
+	member, err := startEtcd(&s.config, s.dir, s.clientURL, s.log)
 	if err != nil {
 		return err
 	}
@@ -364,7 +364,7 @@ func (s *Server) close(ctx context.Context) (err error) {
 		m.close()
 	}
 	if s.dir != nil {
-		s.dir.close()
+		s.dir.Close()
 	}
 	return err
 }

@@ -2,9 +2,7 @@ package server
 
 import (
 	"os"
-	"path/filepath"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/pkg/errors"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
@@ -19,13 +17,10 @@ const joinedFile = "JOINED"
 // etcd itself makes nothing of such a directory: it takes the member for an old
 // one, finds that it is in no cluster, and waits for ever.
 func (d *dataDir) dropUnborn() error {
-	if _, err := os.Stat(filepath.Join(d.path, joinedFile)); err == nil {
+	if joined, _ := d.Has(joinedFile); joined || !isUnborn(d.etcdLog()) {
 		return nil
 	}
-	if !isUnborn(filepath.Join(d.etcd(), "member", "wal")) {
-		return nil
-	}
-	return errors.Wrapf(os.RemoveAll(d.etcd()), "data directory %s: remove the rest of a first start", d.path)
+	return errors.Wrapf(os.RemoveAll(d.etcd()), "data directory %s: remove the rest of a first start", d.Path())
 }
 
 // isUnborn says whether a write-ahead log is missing, or holds nothing but its
@@ -49,13 +44,8 @@ func isUnborn(dir string) bool {
 
 // markJoined remembers that the member is in its cluster.
 func (d *dataDir) markJoined() error {
-	path := filepath.Join(d.path, joinedFile)
-	if _, err := os.Stat(path); err == nil {
+	if joined, _ := d.Has(joinedFile); joined {
 		return nil
 	}
-	err := writeSynced(vfs.Default, path, "")
-	if err == nil {
-		err = syncDir(vfs.Default, d.path)
-	}
-	return errors.Wrapf(err, "data directory %s: mark as joined", d.path)
+	return d.Write(joinedFile, nil)
 }

@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"errors"
@@ -9,7 +9,7 @@ import (
 
 var errLocked = errors.New("locked by another process")
 
-// lockedByte lies behind what is ever written, so that others can read the file.
+// lockedByte lies after the content, so that other processes can read the file.
 const lockedByte = 1 << 20
 
 // lock holds f for this open file until it is closed or the process ends.
