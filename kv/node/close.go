@@ -88,7 +88,7 @@ func (n *Node) drain(ctx context.Context, leaving []uint64) error {
 
 // closeDoors lets nobody in any more. After an error somebody is still inside.
 func (n *Node) closeDoors(ctx context.Context) error {
-	n.closeStatus()
+	n.status.Close()
 	if n.grpc == nil {
 		if n.listener != nil {
 			_ = n.listener.Close() // nobody was served

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"net"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
 	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/transport"
@@ -74,8 +74,7 @@ type Node struct {
 	reports   *reporter
 	server    *server.Server
 	grpc      *grpc.Server
-	status    *http.Server
-	statusAt  net.Listener
+	status    *probe.Port
 
 	opened atomic.Pointer[raftstore.Store] // store, for the status port, which is there before it
 

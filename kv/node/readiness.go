@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/flotillakv/flotilla/kv/server"
+	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/raftstore"
 )
 
@@ -36,7 +36,7 @@ func (r *readiness) begin(now time.Time) {
 	r.began = now
 }
 
-func (r *readiness) checks(regions []raftstore.RegionStatus, now time.Time) []server.Check {
+func (r *readiness) checks(regions []raftstore.RegionStatus, now time.Time) []probe.Check {
 	leaderless, lagging := 0, 0
 	for i := range regions {
 		switch s := &regions[i]; {
@@ -55,7 +55,7 @@ func (r *readiness) checks(regions []raftstore.RegionStatus, now time.Time) []se
 	}
 	led, caughtUp := leaderless == 0 || waited >= leaderPatience, lagging == 0 || waited >= catchUpPatience
 	r.done = r.done || !r.began.IsZero() && led && caughtUp
-	return []server.Check{
+	return []probe.Check{
 		{Name: "leaders", OK: r.done || led, What: fmt.Sprintf("%d regions without a leader", leaderless)},
 		{Name: "replicas", OK: r.done || caughtUp, What: fmt.Sprintf("%d replicas lag behind their leaders", lagging)},
 	}

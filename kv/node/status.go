@@ -9,45 +9,35 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/kv/server"
-	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/security"
 )
 
 // serveStatus opens the HTTP port for operators. It is the first to answer: what
 // restarts a process that is not alive must not meet a store that only waits.
-func (n *Node) serveStatus() error {
+func (n *Node) serveStatus() (err error) {
 	if n.config.Server.StatusAddr == "" {
 		return nil
 	}
-	l, err := network.Listen(n.config.Server.StatusAddr, n.base)
-	if err != nil {
+	handler := server.NewStatus(server.StatusOptions{
+		Gatherer: n.registry,
+		Live:     n.live,
+		Ready:    n.checks,
+		Status:   func() any { return n.regions() },
+		Config:   n.configPage,
+
+		Configure: n.settings.change,
+		MayChange: func(r *http.Request) bool { return n.config.Security.HTTPAllowed(r, security.Admin) },
+		Discard:   n.discard,
+
+		Logger: n.base,
+	})
+	if n.status, err = probe.Listen(n.config.Server.StatusAddr, &n.config.Security, handler, n.base); err != nil {
 		return errors.Wrap(err, "server.status-addr")
 	}
-	n.statusAt = l
-	secure, err := n.config.Security.Listener(l, n.base)
-	if err != nil {
-		return err
-	}
-	n.status = &http.Server{
-		ConnContext: security.ConnContext,
-		Handler: server.NewStatus(server.StatusOptions{
-			Gatherer: n.registry,
-			Live:     n.live,
-			Ready:    n.checks,
-			Status:   func() any { return n.regions() },
-			Config:   n.configPage,
-
-			Configure: n.settings.change,
-			MayChange: func(r *http.Request) bool { return n.config.Security.HTTPAllowed(r, security.Admin) },
-			Discard:   n.discard,
-
-			Logger: n.base,
-		}),
-		ReadHeaderTimeout: 10 * time.Second,
-	}
 	n.tasks.Go(func() {
-		if err := n.status.Serve(secure); !errors.Is(err, http.ErrServerClosed) && n.ctx.Err() == nil {
+		if err := n.status.Serve(); err != nil && n.ctx.Err() == nil {
 			n.fail(errors.Wrap(err, "serve status"))
 		}
 	})
@@ -67,22 +57,8 @@ func (n *Node) configPage() any {
 	return server.ConfigPage(names)
 }
 
-func (n *Node) closeStatus() {
-	switch {
-	case n.status != nil:
-		_ = n.status.Close() // reads only
-	case n.statusAt != nil:
-		_ = n.statusAt.Close() // nobody was served
-	}
-}
-
-// StatusAddr is where operators look; empty when nowhere.
-func (n *Node) StatusAddr() string {
-	if n.statusAt == nil {
-		return ""
-	}
-	return n.statusAt.Addr().String()
-}
+// StatusAddr returns the address of the status port, empty if it is disabled.
+func (n *Node) StatusAddr() string { return n.status.Addr() }
 
 func (n *Node) advertisedStatus() string {
 	if a := n.config.Server.AdvertiseStatusAddr; a != "" {
@@ -108,12 +84,12 @@ func (n *Node) discard(ctx context.Context, region uint64) error {
 	return s.Discard(ctx, region)
 }
 
-func (n *Node) live() []server.Check {
-	c := server.Check{Name: "storage", OK: true}
+func (n *Node) live() []probe.Check {
+	c := probe.Check{Name: "storage", OK: true}
 	if s := n.opened.Load(); s != nil && s.Failure() != nil {
 		c.OK, c.What = false, s.Failure().Error()
 	}
-	return []server.Check{c}
+	return []probe.Check{c}
 }
 
 // Ready reports whether the store may get requests, and another one be stopped.
@@ -126,12 +102,12 @@ func (n *Node) Ready() bool {
 	return true
 }
 
-func (n *Node) checks() []server.Check {
-	registered := server.Check{Name: "registered", OK: n.registered.Load(), What: "the scheduler knows this store"}
+func (n *Node) checks() []probe.Check {
+	registered := probe.Check{Name: "registered", OK: n.registered.Load(), What: "the scheduler knows this store"}
 	if !registered.OK {
 		registered.What = "the scheduler is not reached; a store that had regions serves them all the same"
 	}
-	checks := append(n.live(), registered, server.Check{Name: "joined", OK: n.joined.Load(), What: "the cluster has its first region"})
+	checks := append(n.live(), registered, probe.Check{Name: "joined", OK: n.joined.Load(), What: "the cluster has its first region"})
 	checks = append(checks, n.readiness.checks(n.regions().Regions, time.Now())...)
-	return append(checks, server.Check{Name: "draining", OK: !n.stopping.Load(), What: "a store that stops is not ready"})
+	return append(checks, probe.Check{Name: "draining", OK: !n.stopping.Load(), What: "a store that stops is not ready"})
 }

@@ -3,29 +3,21 @@ package server
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"log/slog"
 	"net/http"
-	"net/http/pprof"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
-)
 
-// Check is one condition of being ready.
-type Check struct {
-	Name string
-	OK   bool
-	What string // in words, for people; no user data
-}
+	"github.com/flotillakv/flotilla/probe"
+)
 
 // StatusOptions wire the HTTP face. A nil function leaves its page out.
 type StatusOptions struct {
 	Gatherer prometheus.Gatherer
-	Live     func() []Check // does the process still work at all?
-	Ready    func() []Check // can it serve requests?
-	Status   func() any     // regions and counters, shown as JSON
-	Config   func() any     // effective settings, shown as JSON; secrets left out
+	Live     func() []probe.Check // does the process still work at all?
+	Ready    func() []probe.Check // can it serve requests?
+	Status   func() any           // regions and counters, shown as JSON
+	Config   func() any           // effective settings, shown as JSON; secrets left out
 
 	// Configure changes settings, all of them or none. They are named as in the
 	// configuration file, with a dot between section and key.
@@ -45,12 +37,11 @@ func NewStatus(o StatusOptions) http.Handler {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	mux := http.NewServeMux()
-	if o.Gatherer != nil {
-		mux.Handle("GET /metrics", promhttp.HandlerFor(o.Gatherer, promhttp.HandlerOpts{}))
-	}
-	mux.HandleFunc("GET /livez", checks(o.Live))
-	mux.HandleFunc("GET /readyz", checks(o.Ready))
+	mux := probe.NewMux(probe.Options{
+		Gatherer: o.Gatherer,
+		Live:     probe.Probe{Checks: o.Live, Format: formatCheck},
+		Ready:    probe.Probe{Checks: o.Ready, Format: formatCheck},
+	})
 	page(mux, "GET /status", o.Status, o.Logger)
 	page(mux, "GET /config", o.Config, o.Logger)
 	if o.Configure != nil {
@@ -59,45 +50,14 @@ func NewStatus(o StatusOptions) http.Handler {
 	if o.Discard != nil {
 		mux.HandleFunc("POST /regions/{id}/discard", discard(o))
 	}
-	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
-	mux.HandleFunc("GET /debug/pprof/cmdline", pprof.Cmdline)
-	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
-	mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
-	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	return mux
 }
 
-// checks answers 200 if all is well and 503 otherwise; with ?verbose it names
-// every check, and without it only those that failed.
-func checks(of func() []Check) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		var all []Check
-		if of != nil {
-			all = of()
-		}
-		_, verbose := r.URL.Query()["verbose"]
-		text, code := "", http.StatusOK
-		for _, c := range all {
-			mark := "[+]"
-			if !c.OK {
-				mark, code = "[-]", http.StatusServiceUnavailable
-			}
-			if verbose || !c.OK {
-				text += mark + c.Name
-				if c.What != "" {
-					text += ": " + c.What
-				}
-				text += "\n"
-			}
-		}
-		if code == http.StatusOK {
-			text += "ok\n"
-		}
-		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		w.Header().Set("Cache-Control", "no-store")
-		w.WriteHeader(code)
-		_, _ = fmt.Fprint(w, text) // the reader has gone
+func formatCheck(c probe.Check) string {
+	if c.What == "" {
+		return c.Name
 	}
+	return c.Name + ": " + c.What
 }
 
 func page(mux *http.ServeMux, pattern string, of func() any, log *slog.Logger) {

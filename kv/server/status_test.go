@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/kv/server"
+	"github.com/flotillakv/flotilla/probe"
 )
 
 func page(t *testing.T, h http.Handler, path string) (int, string) {
@@ -28,10 +29,10 @@ func page(t *testing.T, h http.Handler, path string) (int, string) {
 func TestStatusPages(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	server.NewMetrics(registry)
-	ready := []server.Check{{Name: "scheduler", OK: true}, {Name: "log", OK: true, What: "synced"}}
+	ready := []probe.Check{{Name: "scheduler", OK: true}, {Name: "log", OK: true, What: "synced"}}
 	h := server.NewStatus(server.StatusOptions{
 		Gatherer: registry,
-		Ready:    func() []server.Check { return ready },
+		Ready:    func() []probe.Check { return ready },
 		Status:   func() any { return map[string]int{"regions": 3} },
 		Config: func() any {
 			return server.ConfigPage(map[string]any{
@@ -49,7 +50,7 @@ func TestStatusPages(t *testing.T) {
 	require.Equal(t, "ok\n", body)
 	_, body = page(t, h, "/readyz?verbose")
 	require.Equal(t, "[+]scheduler\n[+]log: synced\nok\n", body)
-	ready[1] = server.Check{Name: "log", What: "behind"}
+	ready[1] = probe.Check{Name: "log", What: "behind"}
 	code, body = page(t, h, "/readyz")
 	require.Equal(t, 503, code)
 	require.Equal(t, "[-]log: behind\n", body)

@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/election"
@@ -46,20 +47,19 @@ type Server struct {
 	metrics *metrics
 	started time.Time
 
-	dir        *dataDir
-	doors      *doors
-	status     *http.Server
-	web        *http.Server // on the clients' port
-	statusAddr string
-	clientURL  string
-	grpc       *grpc.Server
-	health     *healthState
-	etcd       atomic.Pointer[etcdMember]
-	kv         storage.KV
-	elector    atomic.Pointer[election.Elector]
-	clusterID  atomic.Uint64
-	term       atomic.Pointer[term]
-	streams    *streams
+	dir       *dataDir
+	doors     *doors
+	status    *probe.Port
+	web       *http.Server // on the clients' port
+	clientURL string
+	grpc      *grpc.Server
+	health    *healthState
+	etcd      atomic.Pointer[etcdMember]
+	kv        storage.KV
+	elector   atomic.Pointer[election.Elector]
+	clusterID atomic.Uint64
+	term      atomic.Pointer[term]
+	streams   *streams
 
 	foreigner atomic.Uint64 // the newest cluster whose store has looked for its scheduler here in vain
 
@@ -313,7 +313,7 @@ func (s *Server) Done() <-chan error { return s.done }
 func (s *Server) Addr() string { return s.doors.inner.Addr().String() }
 
 // StatusAddr is where it listens for people; empty when it does not.
-func (s *Server) StatusAddr() string { return s.statusAddr }
+func (s *Server) StatusAddr() string { return s.status.Addr() }
 
 // ClusterID is 0 until the member has joined.
 func (s *Server) ClusterID() uint64 { return s.clusterID.Load() }
@@ -356,9 +356,7 @@ func (s *Server) close(ctx context.Context) (err error) {
 	if s.web != nil {
 		_ = s.web.Close() // verbs have been answered, or are not waited for
 	}
-	if s.status != nil {
-		_ = s.status.Close() // reads only
-	}
+	s.status.Close()
 	s.tasks.Wait()
 	if m := s.etcd.Load(); m != nil {
 		m.close()

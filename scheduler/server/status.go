@@ -3,37 +3,27 @@ package server
 import (
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/pkg/errors"
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
-	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/api"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
-	"github.com/flotillakv/flotilla/security"
 )
 
 // serveStatus opens the HTTP port.
-func (s *Server) serveStatus() error {
+func (s *Server) serveStatus() (err error) {
 	if s.config.StatusAddr == "" {
 		return nil
 	}
-	l, err := network.Listen(s.config.StatusAddr, s.log)
-	if err != nil {
+	if s.status, err = probe.Listen(s.config.StatusAddr, &s.config.Security, s.statusHandler(), s.log); err != nil {
 		return errors.Wrap(err, "status-addr")
 	}
-	secure, err := s.config.Security.Listener(l, s.log)
-	if err != nil {
-		_ = l.Close() // nothing was served
-		return err
-	}
-	s.statusAddr = l.Addr().String()
-	s.status = &http.Server{ConnContext: security.ConnContext, Handler: s.statusHandler(), ReadHeaderTimeout: 10 * time.Second}
 	s.task(func() {
-		if err := s.status.Serve(secure); !errors.Is(err, http.ErrServerClosed) {
+		if err := s.status.Serve(); err != nil {
 			s.fail(errors.Wrap(err, "serve status"))
 		}
 	})
