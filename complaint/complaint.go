@@ -5,18 +5,18 @@ import (
 	"fmt"
 )
 
-// Bad names a value that cannot work.
+// Bad describes an invalid setting.
 type Bad struct {
-	Of       string // whose configuration
+	Of       string // the owner of the configuration
 	Key, Why string
 	With     []string // keys that it contradicts
 }
 
 func (e *Bad) Error() string { return e.Of + " config: " + e.Key + ": " + e.Why }
 
-// List collects what is wrong.
+// List collects invalid settings.
 type List struct {
-	Of  string // whose configuration
+	Of  string // the owner of the configuration
 	all []error
 }
 
@@ -41,7 +41,7 @@ func (l *List) Len() int { return len(l.all) }
 // Err returns an error that joins a Bad for each complaint, nil if there is none.
 func (l *List) Err() error { return errors.Join(l.all...) }
 
-// In returns what an error of Err joins.
+// In returns the complaints that an error of List.Err joins.
 func In(err error) (all []*Bad) {
 	joined, ok := err.(interface{ Unwrap() []error })
 	if !ok {

@@ -1,6 +1,6 @@
-// Package complaint tells what is wrong with a configuration: all of it at once, value by value.
+// Package complaint collects all errors of a configuration, so that they are reported at once.
 //
-// Whoever checks a configuration adds to a List; its error joins a Bad for each value that cannot
-// work, with the key, the reason, and the keys that it contradicts. The package knows neither files
-// nor lines: cmd/flotilla finds where a key was set, and names the place.
+// A validator adds to a List. Its error joins a Bad for each invalid value, with the key, the
+// reason, and the keys that it contradicts. The package knows neither files nor lines:
+// cmd/flotilla finds where a key was set.
 package complaint

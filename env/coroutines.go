@@ -20,14 +20,14 @@ import (
 type Coroutines struct {
 	now     time.Time
 	rand    *rand.Rand
-	choice  *rand.Rand   // of the task that goes on: what tasks draw does not change it
+	choice  *rand.Rand   // picks the next task, independently of the tasks' use of rand
 	tasks   []*coroutine // that have not ended, the oldest first
 	running *coroutine   // nil between two steps
 }
 
 var _ Env = (*Coroutines)(nil)
 
-// coroutine is a task. Between two steps it waits for what ready reports.
+// coroutine is a task. Between two steps it waits until ready reports true.
 type coroutine struct {
 	next   func() (struct{}, bool)
 	stop   func()
@@ -195,7 +195,7 @@ func (w *Coroutines) Close() {
 	}
 }
 
-// Deadlock says that tasks wait and that nothing can wake them.
+// Deadlock means that tasks wait and that nothing can wake them.
 type Deadlock struct {
 	Waits []string // where each of them waits
 }

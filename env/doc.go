@@ -1,6 +1,5 @@
-// Package env is what a loop or a blocking task needs of the world: the time, a
-// pause, another task, and chance. It is the ground floor: everything may import
-// it, it imports nothing of ours.
+// Package env abstracts the world of a loop or a blocking task: clock, sleep, new tasks and
+// randomness. Every package may import it; it imports none of ours.
 //
 // Real is the world itself. Virtual is a world whose clock moves only when a
 // test says so. Coroutines is a world for simulations: one task runs at a time, a seed

@@ -21,7 +21,7 @@ type Env interface {
 	Rand() *rand.Rand
 }
 
-// Real is the world itself.
+// Real returns the Env of the system clock and ordinary goroutines.
 func Real() Env { return realWorld{} }
 
 type realWorld struct{}

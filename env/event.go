@@ -40,7 +40,7 @@ func (e *event) Wait(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	select {
-	case <-e.happened: // both have, and what is known counts
+	case <-e.happened: // the event wins if both have happened
 		return nil
 	default:
 		return ctx.Err()

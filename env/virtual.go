@@ -29,7 +29,7 @@ func NewVirtual(now time.Time, seed uint64) *Virtual {
 	return v
 }
 
-// Now is the time Advance has reached.
+// Now returns the time Advance has reached.
 func (v *Virtual) Now() time.Time {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -65,7 +65,7 @@ func (v *Virtual) Go(f func()) { go f() }
 // Rand draws from the seed.
 func (v *Virtual) Rand() *rand.Rand { return v.rand }
 
-// Advance moves the clock and wakes those whose time has come.
+// Advance moves the clock and wakes the sleepers that are due.
 func (v *Virtual) Advance(d time.Duration) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

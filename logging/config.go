@@ -24,9 +24,9 @@ type Config struct {
 type FileConfig struct {
 	// Filename is the file that is written; empty means standard error.
 	Filename string `toml:"filename"`
-	// MaxSize is how many MiB the file may have: then it is moved aside and a new one begun. 0 is no limit.
+	// MaxSize is the size in MiB at which the file is rotated; 0 means no limit.
 	MaxSize uint64 `toml:"max-size"`
-	// MaxDays is for how long files that were moved aside are kept; 0 keeps them.
+	// MaxDays is how long rotated files are kept; 0 means no limit.
 	MaxDays uint64 `toml:"max-days"`
 	// MaxBackups is how many of them are kept; 0 keeps all.
 	MaxBackups uint64 `toml:"max-backups"`

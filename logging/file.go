@@ -98,14 +98,13 @@ func (f *File) rotate(now time.Time) error {
 	return nil
 }
 
-// parts returns what stands before and after the time in the names of files moved aside.
+// parts returns the text before and after the time in the name of a rotated file.
 func (f *File) parts() (stem, ext string) {
 	ext = filepath.Ext(f.config.Filename)
 	return strings.TrimSuffix(f.config.Filename, ext) + "-", ext
 }
 
-// removeOld removes the files moved aside that are too old or too many. What it cannot read
-// or remove stays.
+// removeOld removes the rotated files beyond MaxDays or MaxBackups. It ignores errors.
 func (f *File) removeOld(now time.Time) {
 	stem, ext := f.parts()
 	entries, _ := os.ReadDir(filepath.Dir(stem))

@@ -12,16 +12,14 @@ func IsAddr(text string) bool {
 	return err == nil && port != ""
 }
 
-// IsWildcard reports whether an address stands for all of this machine, so that nobody can
-// dial it.
+// IsWildcard reports whether an address stands for all interfaces, and so cannot be dialled.
 func IsWildcard(addr string) bool {
 	host, _, _ := net.SplitHostPort(addr)
 	ip := net.ParseIP(host)
 	return host == "" || ip != nil && ip.IsUnspecified()
 }
 
-// SamePort reports whether a process that listens on one address cannot listen on the other,
-// too. What host names resolve to is not asked.
+// SamePort reports whether listeners on the two addresses would conflict. It resolves no host names.
 func SamePort(a, b string) bool {
 	if !IsAddr(a) || !IsAddr(b) {
 		return false

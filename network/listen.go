@@ -18,8 +18,8 @@ const (
 // process has the connections of all ports of this process: they share its descriptors.
 var process = newKeeper(FileLimit, openFiles)
 
-// Listen is net.Listen for TCP. When connections take the descriptors that the process needs
-// for files, those are closed that have been silent for longest; a new one always gets in.
+// Listen is net.Listen for TCP. When connections take the descriptors that the process needs for
+// files, the longest idle ones are closed; a new connection is always accepted.
 func Listen(addr string, log *slog.Logger) (net.Listener, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
@@ -32,7 +32,7 @@ func Listen(addr string, log *slog.Logger) (net.Listener, error) {
 type keeper struct {
 	limit, open func() int // 0: not known
 	began       time.Time
-	lowLimit    sync.Once // the warning of it
+	lowLimit    sync.Once // warns of a low limit
 
 	mu      sync.Mutex
 	log     *slog.Logger
@@ -75,12 +75,12 @@ func (k *keeper) enter(inner net.Conn) *conn {
 	return c
 }
 
-// state is the input of the decision. REQUIRES: mu is held.
+// state returns the input of the decision. REQUIRES: mu is held.
 func (k *keeper) state() descriptors {
 	return descriptors{limit: k.limit(), files: k.files, conns: len(k.conns)}
 }
 
-// look counts the open files, makes room, and comes back while there are many connections.
+// look counts the open files and makes room. It repeats while there are many connections.
 func (k *keeper) look() {
 	open := k.open()
 	k.mu.Lock()
@@ -117,7 +117,7 @@ func (k *keeper) makeRoom() {
 	k.mu.Unlock()
 
 	for _, h := range silent {
-		_ = h.conn.Conn.Close() // nobody waits for it
+		_ = h.conn.Conn.Close() // the connection is dropped anyway
 	}
 	if warn {
 		log.Warn("idle client connections are closed, to leave descriptors for files: raise the limit for open files (ulimit -n, LimitNOFILE of systemd)",
@@ -148,7 +148,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	return l.keeper.enter(inner), nil
 }
 
-// conn notes when its other end was heard.
+// conn records when it last received data.
 type conn struct {
 	net.Conn
 	keeper *keeper
@@ -162,8 +162,8 @@ type remote struct {
 	conn *conn
 }
 
-// KeepMember notes that a member of the cluster is at the other end of the connection that
-// has this remote address: it is closed only when nobody else's is left.
+// KeepMember marks the connection with this remote address as that of a cluster member. Such
+// connections are closed after all others.
 func KeepMember(a net.Addr) {
 	if r, ok := a.(remote); ok {
 		r.conn.member.Store(true)

@@ -7,15 +7,15 @@ import (
 )
 
 const (
-	// lowLimit is a limit for open files of which a process warns: a store with some
-	// hundred gigabytes has thousands of files.
+	// lowLimit is the limit for open files below which a process warns: a store with some hundred
+	// gigabytes has thousands of files.
 	lowLimit = 4096
 
 	// mostReserved is the largest number of descriptors that are kept free.
 	mostReserved = 1024
 )
 
-// descriptors is what the decision about connections stands on.
+// descriptors counts the file descriptors of the process.
 type descriptors struct {
 	limit int // for the process; 0: none
 	files int // open, apart from client connections
@@ -23,8 +23,8 @@ type descriptors struct {
 }
 
 // surplus returns how many connections must be closed, so that a quarter of the limit, or
-// mostReserved, is free for new files. Some connections always stay: a process that serves
-// nobody is of no use.
+// mostReserved, is free for new files. Some connections always stay, so that the process still
+// serves.
 func (d descriptors) surplus() int {
 	if d.limit == 0 {
 		return 0
@@ -34,13 +34,13 @@ func (d descriptors) surplus() int {
 	if over <= 0 {
 		return 0
 	}
-	return max(over, d.conns/100) // some more of very many, because each search reads them all
+	return max(over, d.conns/100) // at least 1%, because each search sorts them all
 }
 
 // crowded reports whether there are so many connections that the files must be counted.
 func (d descriptors) crowded() bool { return d.limit > 0 && d.conns > d.limit/8 }
 
-// heard is when a connection's other end was heard last.
+// heard records when a connection last received data.
 type heard struct {
 	conn   *conn
 	at     time.Duration

@@ -1,4 +1,3 @@
-// Package quantity has sizes and durations as people write them in configuration files:
-// "512MiB", "1m30s". Both are encoding.TextMarshalers and the like, so TOML and JSON take
-// them as they are.
+// Package quantity defines sizes and durations as configuration files write them: "512MiB",
+// "1m30s". Both types marshal as text, so they work with TOML and JSON.
 package quantity

@@ -28,8 +28,7 @@ func (d *Duration) UnmarshalText(text []byte) error {
 // Size is a number of bytes, written like "8MiB". As in TiKV and PD "8MB" means the same.
 type Size int64
 
-// mostSize is the largest Size that is read, so that sums of a few do not overflow. Whoever
-// writes more means that there is no limit, and gets this one.
+// mostSize caps a parsed Size, so that sums of a few do not overflow. A larger value means no limit.
 const mostSize = 1 << 50
 
 var sizeUnits = []struct {

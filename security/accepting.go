@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// Listener returns a listener for servers that speak the protocols over TLS; it is l when TLS
-// is off. Its connections make their handshake when they are read first, and know its result
-// (ConnContext). Whoever is refused is named in the log.
+// Listener wraps l in TLS with the given ALPN protocols; it returns l when TLS is off. A
+// connection makes its handshake on the first read and exposes the result (ConnContext).
+// Rejected clients are logged.
 func (t *TLS) Listener(l net.Listener, log *slog.Logger, protocols ...string) (net.Listener, error) {
 	if !t.Enabled() {
 		return l, nil
@@ -63,7 +63,7 @@ func (c *accepted) Read(p []byte) (int, error) {
 	return c.Conn.Read(p)
 }
 
-// refuse answers those who do not use TLS in a language that they understand.
+// refuse logs a failed handshake, and answers a plaintext HTTP client in plaintext.
 func (c *accepted) refuse(err error) {
 	c.source.refused(c.RemoteAddr(), err)
 	var noTLS tls.RecordHeaderError
@@ -106,8 +106,7 @@ func (r *refusals) admit(client string, now time.Time) bool {
 	return true
 }
 
-// refused tells of a handshake that failed. Who only looks whether the port is open, and says
-// nothing, is not worth a line.
+// refused logs a failed handshake, unless the client just disconnected, as a port check does.
 func (s *source) refused(client net.Addr, err error) {
 	certificate, why := s.tls.reason(s.current(), err)
 	if why == "" {

@@ -6,17 +6,16 @@ import (
 	"net/netip"
 )
 
-// UnsafeBinding says that a plaintext port would be open to other machines
-// although nobody asked for that.
+// UnsafeBinding means that a plaintext port would be open to other machines although insecure is
+// not set.
 type UnsafeBinding struct{ Addr string }
 
 func (e *UnsafeBinding) Error() string {
 	return fmt.Sprintf("address %s: reachable from other machines without TLS: configure TLS or set insecure = true", e.Addr)
 }
 
-// CheckBinding refuses to listen on addr in plaintext unless it is a loopback
-// address or insecure was asked for. A name counts as public unless it is
-// localhost: what it resolves to may change.
+// CheckBinding rejects a plaintext listener on addr, unless it is a loopback address or insecure
+// is set. Every name but localhost counts as public, because its address may change.
 func CheckBinding(addr string, tls, insecure bool) error {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {

@@ -6,7 +6,7 @@ func (t *TLS) Check(report func(key, format string, args ...any)) {
 	Report(t.Validate(), report)
 }
 
-// Report reports what an error of Validate or CheckUse joins, with the keys of a configuration.
+// Report reports each BadFile in an error of Validate or CheckUse, with its configuration key.
 func Report(err error, report func(key, format string, args ...any)) {
 	for _, bad := range BadFiles(err) {
 		report("security."+bad.Key, "%s", bad.What())

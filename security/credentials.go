@@ -13,9 +13,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 )
 
-// Credentials are what a gRPC server or connection uses: plaintext when TLS is
-// off. They read the files at the first handshake after a change; a set that
-// does not load is logged as an error and the last good one stays in use.
+// Credentials returns the credentials of a gRPC server or connection, plaintext when TLS is off.
+// They reload the files at the first handshake after a change. If that fails, they log an error
+// and keep the last good files.
 func (t *TLS) Credentials(log *slog.Logger) (credentials.TransportCredentials, error) {
 	if !t.Enabled() {
 		return insecure.NewCredentials(), nil
@@ -27,7 +27,7 @@ func (t *TLS) Credentials(log *slog.Logger) (credentials.TransportCredentials, e
 	return &reloading{source: s, failure: new(failure)}, nil
 }
 
-// HTTPClientConfig is for a client of HTTP servers; nil when TLS is off.
+// HTTPClientConfig returns the configuration of an HTTP client, nil when TLS is off.
 func (t *TLS) HTTPClientConfig() (*tls.Config, error) {
 	if !t.Enabled() {
 		return nil, nil
@@ -83,7 +83,7 @@ func (r *reloading) Clone() credentials.TransportCredentials {
 	return &reloading{r.source, r.serverName, new(failure)}
 }
 
-// OverrideServerName is part of the interface.
+// OverrideServerName implements credentials.TransportCredentials.
 func (r *reloading) OverrideServerName(name string) error {
 	r.serverName = name
 	return nil
@@ -100,7 +100,7 @@ type source struct {
 	good   *material
 	stamp  stamp
 	broken string    // why the newest files do not load; empty: they do
-	read   time.Time // the newest files
+	read   time.Time // when the files were last read
 }
 
 // rereadInterval is how often files that do not load are read again although they have not

@@ -14,12 +14,12 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 )
 
-// HandshakeError says why a connection to a server did not come about: one end does not
-// accept the other's certificate, or only one of them uses TLS.
+// HandshakeError explains a failed connection to a server: one end rejects the other's
+// certificate, or only one end uses TLS.
 type HandshakeError struct {
 	Server string // its address
 	Why    string
-	Ours   bool // the server refuses our certificate, or misses it
+	Ours   bool // the server rejects our certificate, or requires one
 }
 
 func (e *HandshakeError) Error() string { return e.Server + ": " + e.Why }
@@ -44,7 +44,7 @@ func (t *TLS) explain(server net.Addr, ours *material, err error) *HandshakeErro
 			return &HandshakeError{Server: server.String(), Why: "the server ends the handshake: " + remote.Err.Error()}
 		}
 		bad := t.check(ours, now, Use{Dials: true})
-		if bad == nil { // in our eyes
+		if bad == nil { // the local check finds no fault
 			bad = &BadFile{"cert-path", t.CertPath, nameOf(ours.certificate.Leaf) + " " + why}
 		}
 		return &HandshakeError{server.String(), "the server refuses our certificate: " + bad.Error(), true}
@@ -60,7 +60,7 @@ var refusedWith = map[string]string{
 	tls.AlertError(45).Error():  "is not valid by the server's clock",
 	tls.AlertError(46).Error():  "is refused for a reason that the server does not tell",
 	tls.AlertError(48).Error():  "is not signed by an authority in the server's ca-path",
-	tls.AlertError(116).Error(): "is not signed by an authority in the server's ca-path", // so that we have kept it back
+	tls.AlertError(116).Error(): "is not signed by an authority in the server's ca-path", // so the client did not send it
 }
 
 // Plaintext returns credentials without TLS that notice a server with it.

@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	lookInterval   = time.Hour           // between two looks at the certificates
-	repeatInterval = 24 * time.Hour      // until the log says the same again
+	lookInterval   = time.Hour           // between two checks of the certificates
+	repeatInterval = 24 * time.Hour      // until a message is logged again
 	longestWarning = 30 * 24 * time.Hour // before a certificate expires
 )
 
-// Watch says in the log that no administrator is named, if so, and until ctx ends what is wrong
-// with our certificate, or soon will be.
+// Watch warns once if no administrator is configured. Until ctx ends, it logs faults of the
+// certificate and its approaching expiry.
 func (t *TLS) Watch(ctx context.Context, use Use, log *slog.Logger) {
 	if !t.Enabled() {
 		return
@@ -50,7 +50,7 @@ type notice struct {
 	text  string
 }
 
-// news are the lines for the log at a time.
+// news returns the messages to log at a time.
 func (t *TLS) news(now time.Time, use Use) (lines []notice) {
 	m, err := t.load()
 	if err == nil {
@@ -71,8 +71,8 @@ func (t *TLS) news(now time.Time, use Use) (lines []notice) {
 	return lines
 }
 
-// expiresSoon reports whether the last quarter of a certificate's life has begun, or its last
-// thirty days.
+// expiresSoon reports whether less than a quarter of a certificate's validity is left, and less
+// than thirty days.
 func expiresSoon(c *x509.Certificate, now time.Time) bool {
 	return c.NotAfter.Sub(now) < min(c.NotAfter.Sub(c.NotBefore)/4, longestWarning)
 }
@@ -83,8 +83,8 @@ type expiring struct {
 	certificate *x509.Certificate
 }
 
-// expiring returns the end of our certificate with those beside it, and of the authority that has
-// signed it. Other authorities in ca-path may be old ones.
+// expiring returns the first certificate of our chain to expire, and the authority that signed
+// the chain. Other authorities in ca-path may be obsolete.
 func (t *TLS) expiring(m *material) []expiring {
 	first, last := m.certificate.Leaf, m.certificate.Leaf
 	for _, c := range m.chain {
@@ -110,7 +110,7 @@ func (t *TLS) expiring(m *material) []expiring {
 var expiryDesc = prometheus.NewDesc("flotilla_certificate_expiry_seconds",
 	"Seconds until the certificate in the file expires, negative after that; of ca-path the authority that has signed ours.", []string{"file"}, nil)
 
-// Metrics shows when our certificates expire; nothing when TLS is off.
+// Metrics returns a collector of certificate expiry times, which is empty when TLS is off.
 func (t *TLS) Metrics() prometheus.Collector { return expiryMetrics{t} }
 
 type expiryMetrics struct{ tls *TLS }

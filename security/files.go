@@ -15,11 +15,11 @@ import (
 	"strings"
 )
 
-// BadFile says what is wrong with a file that the configuration names.
+// BadFile describes a fault of a file that the configuration names.
 type BadFile struct {
 	Key  string // of the section security
 	Path string
-	Why  string // what is wrong, and what to do
+	Why  string // the fault and its remedy
 }
 
 func (e *BadFile) Error() string { return e.Key + ": " + e.What() }
@@ -37,7 +37,7 @@ type material struct {
 	authorities *x509.CertPool
 	trusted     []*x509.Certificate // the same
 	certificate tls.Certificate     // ours; Leaf is set
-	chain       []*x509.Certificate // what stands after it in its file
+	chain       []*x509.Certificate // the certificates after it in its file
 }
 
 // load reads the files. Its error joins a BadFile for each that cannot be used.
@@ -121,7 +121,7 @@ func readCertificates(key, path string) (all []*x509.Certificate, err error) {
 		case broken == nil:
 			all = append(all, c)
 		case key == "ca-path":
-			err = broken // a collection may have odd ones that nobody needs
+			err = broken // a bundle may contain unparsable certificates that are not needed
 		default:
 			return nil, &BadFile{key, path, fmt.Sprintf("certificate %d in it cannot be read: %v", len(all)+1, broken)}
 		}
@@ -192,7 +192,7 @@ func (t *TLS) match(key crypto.Signer, certificates []*x509.Certificate) error {
 	return &BadFile{"key-path", t.KeyPath, fmt.Sprintf("is not the key of cert-path %s (%s)", t.CertPath, nameOf(certificates[0]))}
 }
 
-// BadFiles returns what an error of Validate or CheckUse joins.
+// BadFiles returns each BadFile in an error of Validate or CheckUse.
 func BadFiles(err error) (all []*BadFile) {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		for _, err := range joined.Unwrap() {

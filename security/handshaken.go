@@ -13,8 +13,8 @@ import (
 // Secured is a connection that knows the result of its TLS handshake.
 type Secured interface{ ConnectionState() tls.ConnectionState }
 
-// Handshaken are a gRPC server's credentials for connections whose handshake was
-// made before they came to it; one without a handshake is plaintext.
+// Handshaken returns gRPC server credentials for connections that have already made their
+// handshake. A connection without one is plaintext.
 func Handshaken() credentials.TransportCredentials {
 	return &handshaken{insecure.NewCredentials()}
 }
@@ -49,7 +49,7 @@ func ConnContext(ctx context.Context, conn net.Conn) context.Context {
 	return ctx
 }
 
-// HTTPAllowed says whether the caller of a request is of the wanted class.
+// HTTPAllowed reports whether the caller of a request is of the wanted class.
 func (t *TLS) HTTPAllowed(r *http.Request, wanted Access) bool {
 	if !t.Enabled() {
 		return true

@@ -14,19 +14,19 @@ import (
 	"github.com/flotillakv/flotilla/network"
 )
 
-// Access says who may call a method.
+// Access is the class of callers that may call a method.
 type Access uint8
 
-// The classes of callers. Their zero value is nobody.
+// The classes of callers. The zero value admits none.
 const (
 	Nobody Access = iota
-	Anyone        // whoever may connect
+	Anyone        // every client that may connect
 	Client        // users' programs
 	Peer          // other members of the cluster
 	Admin         // operators
 )
 
-// String is the class in texts and tables.
+// String returns the class in texts and tables.
 func (a Access) String() string {
 	switch a {
 	case Anyone:
@@ -41,8 +41,8 @@ func (a Access) String() string {
 	return "nobody"
 }
 
-// Policy decides who may call which method. A method it does not list is
-// refused, so that a new one cannot be open by accident.
+// Policy authorizes calls by method. It rejects a method that it does not list, so that a new
+// one cannot be open by accident.
 type Policy struct {
 	methods map[string]Access // full method names, "/package.Service/Method"
 	tls     *TLS
@@ -57,7 +57,7 @@ func NewPolicy(tls *TLS, tables ...map[string]Access) *Policy {
 	return p
 }
 
-// Methods that every server has.
+// CommonMethods returns the methods that every server has.
 func CommonMethods() map[string]Access {
 	return map[string]Access{
 		"/grpc.health.v1.Health/Check":                                   Anyone,
@@ -68,8 +68,7 @@ func CommonMethods() map[string]Access {
 	}
 }
 
-// Missing are the registered methods without a line, sorted; a server with any
-// is not fit to start.
+// Missing returns the sorted registered methods without an entry. A server with any must not start.
 func (p *Policy) Missing(services map[string]grpc.ServiceInfo) []string {
 	var missing []string
 	for service, info := range services {
@@ -83,7 +82,7 @@ func (p *Policy) Missing(services map[string]grpc.ServiceInfo) []string {
 	return missing
 }
 
-// Unary is the interceptor for unary calls.
+// Unary returns the interceptor for unary calls.
 func (p *Policy) Unary() grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 		if err := p.check(ctx, info.FullMethod); err != nil {
@@ -93,7 +92,7 @@ func (p *Policy) Unary() grpc.UnaryServerInterceptor {
 	}
 }
 
-// Stream is the interceptor for streams.
+// Stream returns the interceptor for streams.
 func (p *Policy) Stream() grpc.StreamServerInterceptor {
 	return func(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
 		if err := p.check(stream.Context(), info.FullMethod); err != nil {
@@ -129,7 +128,7 @@ func (p *Policy) allow(ctx context.Context, method string, access Access) error 
 	return nil
 }
 
-// identity is the common name of the caller's verified certificate.
+// identity returns the common name of the caller's verified certificate.
 func identity(ctx context.Context) (string, bool) {
 	caller, ok := peer.FromContext(ctx)
 	if !ok {

@@ -21,18 +21,17 @@ type TLS struct {
 	// empty means every certificate of the authority.
 	AllowedCN []string `toml:"cert-allowed-cn"`
 
-	// PeerCN and AdminCN narrow who may act as a member of the cluster and as an
-	// operator; empty means everybody who may connect.
+	// PeerCN and AdminCN are the common names that may act as a cluster member and as an
+	// administrator; empty means every certificate that may connect.
 	PeerCN  []string `toml:"cert-peer-cn"`
 	AdminCN []string `toml:"cert-admin-cn"`
 }
 
-// Enabled says whether connections are encrypted.
+// Enabled reports whether connections are encrypted.
 func (t *TLS) Enabled() bool { return t.CAPath != "" || t.CertPath != "" || t.KeyPath != "" }
 
-// Validate finds a configuration that cannot work, including files that do not
-// belong together: its error joins a BadFile for each. CheckUse looks at what may change
-// by itself.
+// Validate checks the configuration and that its files belong together. Its error joins a
+// BadFile for each fault. CheckUse finds the faults that do not prevent a start.
 func (t *TLS) Validate() error {
 	if !t.Enabled() {
 		var bad []error
@@ -50,7 +49,7 @@ func (t *TLS) Validate() error {
 	return err
 }
 
-// allows says whether an identity that may connect is of the wanted class.
+// allows reports whether an identity that may connect is of the wanted class.
 func (t *TLS) allows(name string, wanted Access) bool {
 	switch wanted {
 	case Peer:
@@ -61,7 +60,7 @@ func (t *TLS) allows(name string, wanted Access) bool {
 	return true
 }
 
-// server is the configuration of an accepting end.
+// server returns the configuration of an accepting end.
 func (t *TLS) server(m *material) *tls.Config {
 	return &tls.Config{
 		MinVersion:   tls.VersionTLS12,
@@ -77,7 +76,7 @@ func (t *TLS) server(m *material) *tls.Config {
 	}
 }
 
-// client is the configuration of a dialling end.
+// client returns the configuration of a dialling end.
 func (t *TLS) client(m *material) *tls.Config {
 	return &tls.Config{
 		MinVersion:   tls.VersionTLS12,

@@ -9,16 +9,16 @@ import (
 	"time"
 )
 
-// Use says what a process does with its certificate.
+// Use describes how a process uses its certificate.
 type Use struct {
 	Dials bool     // it connects to others
-	Hosts []string // where others reach it; none: nobody does
+	Hosts []string // under which it is dialled; none for a pure client
 }
 
-// CheckUse finds reasons for which others refuse our certificate at a time: it has expired, is
-// not valid yet, is of another authority, or lacks a name or a purpose. Its error joins a
-// BadFile for each. Such a configuration becomes good when the files are replaced or the
-// clock is set, so that a server starts with it.
+// CheckUse returns the reasons for which peers would reject our certificate at a time: it has
+// expired, is not valid yet, has another authority, or lacks a name or a purpose. Its error
+// joins a BadFile for each. A server starts despite them, because new files or a corrected clock
+// fix them.
 func (t *TLS) CheckUse(now time.Time, use Use) error {
 	if !t.Enabled() {
 		return nil
@@ -51,8 +51,7 @@ func (t *TLS) check(m *material, now time.Time, use Use) error {
 	return errors.Join(wrong...)
 }
 
-// verify holds our certificate against our own authorities, which are those of the whole
-// cluster as a rule.
+// verify checks our certificate against our own authorities, which the whole cluster usually shares.
 func (m *material) verify(now time.Time) error {
 	between := x509.NewCertPool()
 	for _, c := range m.chain {
@@ -76,12 +75,12 @@ func serves(c *x509.Certificate, usage x509.ExtKeyUsage) bool {
 	return false
 }
 
-// nameOf is what people recognise a certificate by.
+// nameOf returns the subject and serial number of a certificate, for messages.
 func nameOf(c *x509.Certificate) string {
 	return fmt.Sprintf("certificate %q, serial %x", c.Subject, c.SerialNumber)
 }
 
-// validity says why a certificate is not valid at a time; empty if it is.
+// validity returns why a certificate is not valid at a time; empty if it is.
 func validity(c *x509.Certificate, now time.Time) string {
 	switch {
 	case now.After(c.NotAfter):
@@ -92,7 +91,7 @@ func validity(c *x509.Certificate, now time.Time) string {
 	return ""
 }
 
-// whyNot says why a certificate was refused, in words that go on after its name.
+// whyNot returns why a certificate was rejected, as a phrase that follows its name.
 func whyNot(err error, c *x509.Certificate, now time.Time, authorities string) string {
 	var (
 		unknown x509.UnknownAuthorityError
@@ -114,7 +113,7 @@ func whyNot(err error, c *x509.Certificate, now time.Time, authorities string) s
 	return "is refused: " + strings.TrimPrefix(err.Error(), "x509: ")
 }
 
-// names are the hosts that a certificate is for.
+// names returns the hosts that a certificate is for.
 func names(c *x509.Certificate) string {
 	all := slices.Clone(c.DNSNames)
 	for _, ip := range c.IPAddresses {

@@ -13,16 +13,16 @@ import (
 	"github.com/pkg/errors"
 )
 
-// addresses are where the stores of the cluster were last known to be, this one among
-// them. They are kept in the data directory, for a start while the scheduler is away.
+// addresses holds the last known address of every store, including this one. It is kept in the
+// data directory, so that the store can start while the scheduler is unreachable.
 type addresses struct {
-	write func(text []byte) error // as a whole and durably
+	write func(text []byte) error // atomic and durable
 
 	mu    sync.Mutex // held while known changes, on disk as well
 	known map[uint64]string
 }
 
-// openAddresses reads them. Beside an error there are none: they are learned anew.
+// openAddresses reads the file. With an error it returns an empty table, which is usable.
 func openAddresses(d *dataDir) (*addresses, error) {
 	a := &addresses{write: func(text []byte) error { return d.Write(addressesFile, text) }, known: make(map[uint64]string)}
 	text, found, err := d.Read(addressesFile)
@@ -36,20 +36,20 @@ func openAddresses(d *dataDir) (*addresses, error) {
 	return a, errors.WithMessage(err, addressesFile)
 }
 
-// of a store; empty if it is not known.
+// of returns the address of a store, empty if it is unknown.
 func (a *addresses) of(store uint64) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.known[store]
 }
 
-// note writes down what is new. Stores that are gone stay: nobody looks for them.
+// note persists changed addresses. Removed stores stay in the file; they are never looked up.
 func (a *addresses) note(stores ...*metapb.Store) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	known := maps.Clone(a.known)
 	for _, s := range stores {
-		if s.Address != "" { // schedulers may list a store that they only know by name
+		if s.Address != "" { // the scheduler may know only the id of a store
 			known[s.Id] = s.Address
 		}
 	}
@@ -63,7 +63,7 @@ func (a *addresses) note(stores ...*metapb.Store) error {
 	return nil
 }
 
-// encodeAddresses is the file that FORMAT.md draws.
+// encodeAddresses returns the file that FORMAT.md describes.
 func encodeAddresses(known map[uint64]string) []byte {
 	body := []byte("flotilla addresses, format 1\n")
 	for _, store := range slices.Sorted(maps.Keys(known)) {

@@ -17,11 +17,11 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// admission admits the kind of data that the cluster holds. The first write decides that
-// kind: the store asks the scheduler, notes the answer in its data directory, and only then
-// proposes the write. From then on it asks nobody.
+// admission admits the kind of data that the cluster holds. The first write decides that kind:
+// the store asks the scheduler, persists the answer, and only then proposes the write. Later
+// writes need no scheduler.
 type admission struct {
-	ctx       context.Context // of the questions; ends with the store
+	ctx       context.Context // for calls to the scheduler; ends with the store
 	dir       *dataDir
 	engine    engine.Engine
 	scheduler Scheduler
@@ -92,7 +92,7 @@ func (a *admission) admitSplit(_ context.Context, keys [][]byte) error {
 	return nil
 }
 
-// decide notes the kind of the cluster, which is the wanted one if it was undecided.
+// decide persists the kind of the cluster. An undecided cluster gets the wanted kind.
 func (a *admission) decide(wanted kind.Kind) error {
 	if k, err := a.learn(); err != nil || k != kind.Undecided {
 		return err
@@ -150,7 +150,7 @@ func (a *admission) note(k kind.Kind) error {
 	return nil
 }
 
-// describe adds to a registration what the store can hold.
+// describe returns a copy of self with the store's level and kind of data.
 func (a *admission) describe(self *metapb.Store) (*metapb.Store, error) {
 	k, err := a.learn()
 	described := *self

@@ -9,8 +9,8 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// admitted is a backend that takes only writes of the cluster's kind. It asks when a write
-// is about to be proposed, so a request that was refused before decides nothing.
+// admitted is a backend that accepts only writes of the cluster's kind. It checks just before a
+// write is proposed, so a request that was rejected earlier decides nothing.
 type admitted struct {
 	backend.Backend
 	admission *admission

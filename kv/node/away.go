@@ -13,20 +13,20 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
 
-// A store that was in its cluster before, at the same address, and has regions does not
-// need the scheduler to serve them: it knows where the others were. It registers when
-// the scheduler is back, and ends if it is told then that it must not run.
+// A store that restarts with regions, at the same address, serves them without the scheduler: it
+// knows the addresses of the other stores. It registers when the scheduler is back, and fails if
+// it then learns that it must not run.
 
 const (
-	schedulerSaid = 10 * time.Second // how often a store that waits says so
+	schedulerSaid = 10 * time.Second // between two warnings of a waiting store
 
-	// A store that could do without an answer waits this long for one: who was removed
-	// from the cluster, or given up for lost, should hear of it before he serves.
+	// A store that can serve without the scheduler waits this long for it: a store that was removed
+	// or declared lost should learn that before it serves.
 	schedulerPatience = 2 * time.Second
 )
 
-// askScheduler finds out which store this is. It tries until the scheduler has answered,
-// or, unless this store needs it, has not.
+// askScheduler determines the store's identity. It retries until the scheduler answers; a store
+// that can serve without the scheduler gives up after schedulerPatience.
 func (n *Node) askScheduler(ctx context.Context) (answered bool, err error) {
 	o := client.Options{Logger: n.base, TLS: &n.config.Security}
 	if n.dir.ident != nil {
@@ -61,12 +61,12 @@ func (n *Node) askScheduler(ctx context.Context) (answered bool, err error) {
 	}
 }
 
-// canDoWithout says whether this store can serve although the scheduler has not answered.
+// canDoWithout reports whether this store can serve although the scheduler has not answered.
 func (n *Node) canDoWithout() bool {
 	return n.dir.ident != nil && n.dir.hasRegions && n.addresses.of(n.dir.ident.store) == n.Addr()
 }
 
-// register tells the scheduler about this store as it is now.
+// register reports the current description of this store to the scheduler.
 func (n *Node) register(ctx context.Context, self *metapb.Store) error {
 	self, err := n.admission.describe(self)
 	if err != nil {
@@ -90,8 +90,8 @@ func (n *Node) register(ctx context.Context, self *metapb.Store) error {
 	return register(ctx, n.scheduler, n.addresses, self, stores)
 }
 
-// registerLate registers a store that serves already, unless it is registered. It says
-// whether the store may go on.
+// registerLate registers a store that already serves, unless it is registered. It reports
+// whether the store may keep running.
 func (n *Node) registerLate(self *metapb.Store) bool {
 	for !n.registered.Load() {
 		err := n.register(n.ctx, self)
@@ -114,8 +114,8 @@ func (n *Node) registerLate(self *metapb.Store) bool {
 	return true
 }
 
-// resolve is where the transport finds another store. As long as the scheduler has not
-// answered once it is not asked: to wait for it would cost an election.
+// resolve returns the address of another store for the transport. Until this store is registered
+// it prefers the last known address: waiting for the scheduler would cost an election.
 func (n *Node) resolve(ctx context.Context, id uint64) (string, error) {
 	last := n.addresses.of(id)
 	if last != "" && !n.registered.Load() {

@@ -6,7 +6,7 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// certificateUse is that of a store: it dials the scheduler and other stores, and they dial it.
+// certificateUse describes a store: it dials the scheduler and other stores, and is dialled.
 func (c *Config) certificateUse() security.Use {
 	addr := c.Server.AdvertiseAddr
 	if addr == "" {

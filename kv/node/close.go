@@ -9,14 +9,13 @@ import (
 	"time"
 )
 
-// Close drains the store and ends it: readiness goes first, requests under way
-// are answered until ctx ends, then everything is closed from the door inwards.
-// What does not end in time keeps what is below it open; only the end of the
-// process helps then.
+// Close drains and stops the store: it becomes unready, answers the requests in flight until ctx
+// ends, and closes listeners, regions and storage in that order. If a layer does not stop in
+// time, the layers below it stay open until the process exits.
 func (n *Node) Close(ctx context.Context) error { return CloseAll(ctx, n) }
 
-// CloseAll closes stores that end together. None of them hands its leaders to another,
-// and each goes on voting until all have answered what was under way.
+// CloseAll closes stores that stop together. They transfer no leaders to each other, and each
+// keeps voting until all have answered their requests in flight.
 func CloseAll(ctx context.Context, nodes ...*Node) error {
 	leaving := make([]uint64, len(nodes))
 	for i, n := range nodes {
@@ -56,12 +55,12 @@ func (n *Node) close(ctx context.Context) error {
 	return cmp.Or(n.drained, n.closeFloors())
 }
 
-// loopsTimeout is for loops that are just writing: longer than a slow disk takes,
-// shorter than whoever waits for the process to end.
+// loopsTimeout bounds the wait for loops that are writing. It is longer than a write to a slow
+// disk, and shorter than a process supervisor waits.
 const loopsTimeout = 10 * time.Second
 
-// drain hands this store's leaders on, but not to those that leave as well, and answers
-// what is under way.
+// drain transfers this store's leaders to stores that are not leaving, and answers the requests
+// in flight.
 func (n *Node) drain(ctx context.Context, leaving []uint64) error {
 	n.stopping.Store(true)
 	if n.store != nil {
@@ -86,12 +85,12 @@ func (n *Node) drain(ctx context.Context, leaving []uint64) error {
 	return nil
 }
 
-// closeDoors lets nobody in any more. After an error somebody is still inside.
+// closeDoors closes the status port and the gRPC server. After an error some requests still run.
 func (n *Node) closeDoors(ctx context.Context) error {
 	n.status.Close()
 	if n.grpc == nil {
 		if n.listener != nil {
-			_ = n.listener.Close() // nobody was served
+			_ = n.listener.Close() // nothing was served
 		}
 		return nil
 	}
@@ -102,7 +101,7 @@ func (n *Node) closeDoors(ctx context.Context) error {
 	return nil
 }
 
-// closeFloors closes what the regions stood on. REQUIRES: nothing runs any more.
+// closeFloors closes everything that the regions used. REQUIRES: nothing runs any more.
 func (n *Node) closeFloors() (first error) {
 	if n.transport != nil {
 		first = cmp.Or(first, n.transport.Close())

@@ -6,8 +6,7 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// Config is what an operator may set. Where TiKV has a key of the same meaning
-// the name is TiKV's.
+// Config holds the settings of a store. A key has TiKV's name if TiKV has one of the same meaning.
 type Config struct {
 	Server    ServerConfig    `toml:"server"`
 	Storage   StorageConfig   `toml:"storage"`
@@ -20,25 +19,25 @@ type Config struct {
 	Security  security.TLS    `toml:"security"`
 }
 
-// ServerConfig says where the store is reached.
+// ServerConfig holds the network settings.
 type ServerConfig struct {
 	// Addr is where to listen for clients and other stores. Port 0 picks a free one.
 	Addr string `toml:"addr"`
-	// AdvertiseAddr is what others dial; empty means Addr.
+	// AdvertiseAddr is the address that clients and stores dial; empty means Addr.
 	AdvertiseAddr string `toml:"advertise-addr"`
 	// StatusAddr serves metrics, health and profiles; empty switches it off.
 	StatusAddr string `toml:"status-addr"`
-	// AdvertiseStatusAddr is what the scheduler tells others; empty means StatusAddr.
+	// AdvertiseStatusAddr is the status address that the scheduler publishes; empty means StatusAddr.
 	AdvertiseStatusAddr string `toml:"advertise-status-addr"`
 	// Insecure allows plaintext on addresses that other machines reach.
 	Insecure bool `toml:"insecure"`
-	// DrainTimeout is how long a stop waits for requests under way.
+	// DrainTimeout is how long a stop waits for requests in flight.
 	DrainTimeout quantity.Duration `toml:"graceful-shutdown-timeout"`
-	// SnapSend and SnapReceive are how many regions may be on their way from and to
-	// this store at a time; 0 pauses that direction.
+	// SnapSend and SnapReceive limit the snapshots that this store sends and receives at a time; 0
+	// pauses that direction.
 	SnapSend    int `toml:"concurrent-send-snap-limit"`
 	SnapReceive int `toml:"concurrent-recv-snap-limit"`
-	// SnapRate bounds the bytes a second in each direction; 0 does not.
+	// SnapRate limits the bytes per second in each direction; 0 means no limit.
 	SnapRate quantity.Size `toml:"snap-io-max-bytes-per-sec"`
 }
 
@@ -47,11 +46,11 @@ type StorageConfig struct {
 	// DataDir belongs to this store alone. A store whose directory was lost is not
 	// taken back: a new one starts in an empty directory, at another address.
 	DataDir string `toml:"data-dir"`
-	// Engine is badger or pebble. It cannot be changed once the store has data. Empty is
-	// that of the directory; a new one gets badger, or pebble on Windows.
+	// Engine is badger or pebble. It cannot be changed once the store has data. Empty means the
+	// directory's engine; a new directory gets badger, or pebble on Windows.
 	Engine string `toml:"engine"`
-	// MemoryLimit is for the whole store; 0 is a quarter of what the machine has, or the
-	// process's cgroup. Sizes of caches and queues that are 0 follow from it (memory.go).
+	// MemoryLimit applies to the whole store; 0 means a quarter of the memory of the machine or
+	// cgroup. Sizes of caches and queues that are 0 are derived from it (memory.go).
 	MemoryLimit quantity.Size `toml:"memory-limit"`
 	// MemtableSize is how much is collected in memory before it becomes a file. A
 	// restart replays up to that much of the Raft log.
@@ -68,7 +67,7 @@ type PDConfig struct {
 	Endpoints []string `toml:"endpoints"`
 }
 
-// RaftLogConfig is the Raft log's.
+// RaftLogConfig holds the settings of the Raft log.
 type RaftLogConfig struct {
 	// TargetFileSize is the size a segment grows to.
 	TargetFileSize quantity.Size `toml:"target-file-size"`
@@ -82,7 +81,7 @@ const (
 	Pebble = "pebble"
 )
 
-// DefaultConfig is a store on this machine.
+// DefaultConfig returns the configuration of a store on the loopback interface.
 func DefaultConfig() Config {
 	return Config{
 		Server: ServerConfig{

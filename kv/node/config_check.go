@@ -14,8 +14,8 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// Validate finds all that cannot work before anything is touched: its error joins a
-// complaint.Bad for each.
+// Validate checks all settings and changes nothing. Its error joins a complaint.Bad for each
+// invalid value.
 func (c *Config) Validate() error {
 	bad := complaint.List{Of: "store"}
 	c.checkServer(&bad)
@@ -27,10 +27,11 @@ func (c *Config) Validate() error {
 	return bad.Err()
 }
 
-// CheckFiles returns what a start would refuse on this machine: a log file that cannot be made,
-// a data directory that is not a store's or has another engine. It changes nothing. What this
-// user may not read passes, because the store may run as another one. Certificates that others
-// refuse are an error here, although a store starts with them: it reads them again.
+// CheckFiles returns the errors that a start on this machine would meet: a log file that cannot
+// be created, a data directory that is foreign or has another engine. It changes nothing. Files
+// that this user may not read pass, because the store may run as another user. A certificate
+// that peers would reject is an error here, although a store starts with it and reloads it
+// later.
 func (c *Config) CheckFiles() error {
 	bad := complaint.List{Of: "store"}
 	if err := c.Log.File.CheckPlace(); err != nil {
@@ -83,11 +84,11 @@ func (c *Config) checkAddrs(bad *complaint.List) {
 	}
 }
 
-// What sizes in Storage may ask for.
+// The bounds of the sizes in StorageConfig.
 const (
 	leastMemtable = 1 * mib
 	mostMemtable  = 1024 * mib
-	mostCache     = 1 << 40 // engines allocate what they count its entries with
+	mostCache     = 1 << 40 // engines allocate counters in proportion to it
 )
 
 func (c *Config) checkStorage(bad *complaint.List) {
@@ -96,7 +97,7 @@ func (c *Config) checkStorage(bad *complaint.List) {
 	for _, s := range []struct {
 		key               string
 		size, least, most quantity.Size
-		open              bool // the limit of memory decides
+		open              bool // derived from the memory limit
 	}{
 		{"storage.memtable-size", c.Storage.MemtableSize, leastMemtable, mostMemtable, c.Storage.MemtableSize == 0},
 		{"storage.cache-size", c.Storage.CacheSize, 0, mostCache, false},

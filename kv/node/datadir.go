@@ -25,7 +25,7 @@ const (
 	snapDir       = "snap"
 )
 
-// OtherCluster: the directory belongs to another cluster than the scheduler's.
+// OtherCluster means that the directory belongs to another cluster than the scheduler's.
 type OtherCluster struct {
 	Dir             string
 	Ours, Scheduler uint64
@@ -35,7 +35,7 @@ func (e *OtherCluster) Error() string {
 	return fmt.Sprintf("data directory %s: belongs to cluster %d, the scheduler is of cluster %d", e.Dir, e.Ours, e.Scheduler)
 }
 
-// OtherEngine: the directory was made with another engine.
+// OtherEngine means that the directory was made with another engine.
 type OtherEngine struct{ Dir, Made, Asked string }
 
 func (e *OtherEngine) Error() string {
@@ -71,13 +71,13 @@ func EngineOf(dir string) string {
 	}
 	found, err := decodeIdent(text)
 	if err != nil {
-		return "" // whoever opens it says why
+		return "" // openDataDir reports the error
 	}
 	return found.engine
 }
 
-// openDataDir takes the directory for a store with the given engine, or with whichever it
-// has when that is empty. It looks before it touches: a directory that is refused stays as it was.
+// openDataDir locks the directory for a store with the given engine; empty accepts any engine.
+// It examines the directory first, so a rejected one stays as it was.
 func openDataDir(path, engine string) (*dataDir, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -90,7 +90,7 @@ func openDataDir(path, engine string) (*dataDir, error) {
 	if err := d.Lock(); err != nil {
 		return nil, err
 	}
-	// Who held the lock until now may have written the identity meanwhile.
+	// The previous holder of the lock may have written the identity meanwhile.
 	if err := d.examine(engine); err != nil {
 		d.Close()
 		return nil, err
@@ -98,7 +98,7 @@ func openDataDir(path, engine string) (*dataDir, error) {
 	return d, nil
 }
 
-// examine reads the identity and refuses what cannot be ours.
+// examine reads the identity, and rejects a directory that this store cannot use.
 func (d *dataDir) examine(engine string) error {
 	text, exists, err := d.Read(identFile)
 	if err != nil {
@@ -129,8 +129,7 @@ func (d *dataDir) examine(engine string) error {
 	return nil
 }
 
-// examineNew accepts a directory that is not there or holds no more than a first
-// start that broke off leaves behind.
+// examineNew accepts a directory that is missing, empty, or left by an interrupted first start.
 func (d *dataDir) examineNew() error {
 	names, err := d.Names()
 	if err != nil {
@@ -155,7 +154,7 @@ func (d *dataDir) examineNew() error {
 	return nil
 }
 
-// claim makes the directory a store's, durably.
+// claim creates the subdirectories and then persists the identity.
 func (d *dataDir) claim(i ident) error {
 	for _, dir := range []string{d.log(), d.engine()} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -169,16 +168,15 @@ func (d *dataDir) claim(i ident) error {
 	return nil
 }
 
-// noteKind writes down, durably, which kind of data the directory may hold from now on.
+// noteKind persists the kind of data that the directory may hold from now on.
 func (d *dataDir) noteKind(k kind.Kind) error {
 	noted := *d.ident
 	noted.kind = k
 	return d.Write(identFile, noted.encode())
 }
 
-// checkLog compares how many regions the log holds with what is known to have been
-// there. A log that was emptied looks like that of a new store; with it went the
-// votes and acknowledgements that the other stores still count on.
+// checkLog compares the number of regions in the log with regionsFile. An emptied log looks like
+// that of a new store, but has lost votes and acknowledgements that other stores rely on.
 func (d *dataDir) checkLog(regions int) error {
 	switch {
 	case regions > 0:
@@ -190,9 +188,8 @@ func (d *dataDir) checkLog(regions int) error {
 	return nil
 }
 
-// noteRegions writes down, durably, that the log holds a region. Whoever heard of that
-// a while ago gives still, which says whether there is one: the last may have left since,
-// and the next start would miss it.
+// noteRegions persists that the log holds a region. A caller with possibly stale information
+// passes still, which reports whether a region is left: a wrong mark would fail the next start.
 func (d *dataDir) noteRegions(still func() bool) error {
 	d.noting.Lock()
 	defer d.noting.Unlock()
@@ -206,7 +203,7 @@ func (d *dataDir) noteRegions(still func() bool) error {
 	return nil
 }
 
-// forgetRegions takes it back: the last region is about to leave the store.
+// forgetRegions removes the mark, before the last region leaves the store.
 func (d *dataDir) forgetRegions() error {
 	d.noting.Lock()
 	defer d.noting.Unlock()
@@ -222,7 +219,7 @@ func (d *dataDir) forgetRegions() error {
 
 const timestampText = "flotilla timestamp, format 1\nbound %d\n"
 
-// noteTimestamp writes down, durably, that timestamps up to this bound may be in use.
+// noteTimestamp persists that timestamps up to bound may be in use. The bound never decreases.
 func (d *dataDir) noteTimestamp(bound uint64) error {
 	if noted, err := d.timestamp(); err == nil && noted >= bound {
 		return nil

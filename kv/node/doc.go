@@ -1,16 +1,16 @@
-// Package node assembles a store: directory, scheduler client, engine, log,
-// regions, transport and server, and takes it through its life.
+// Package node assembles and runs a store: directory, scheduler client, engine, log, regions,
+// transport and server.
 //
-// Start brings a store up and returns when it listens; Node.Done tells when it has
-// failed, Node.Close drains and ends it.
+// Start returns when the store listens. Node.Done reports a failure; Node.Close drains and stops
+// the store.
 //
-// The first start of a store: take the directory, ask the scheduler for an id,
-// write the identity durably, register, and only then wait for the first region
-// (join.go). Every later start finds the identity and registers again; a store that has
-// regions serves them before that if the scheduler is away (away.go). Before it serves, it asks
-// whether another process runs as this store, on a copy of its directory (place.go).
+// On its first start a store locks the directory, gets an id from the scheduler, persists its
+// identity, registers, and only then waits for the first region (join.go). A restart reads the
+// identity and registers again; if the scheduler is unreachable, a store with regions serves
+// them before that (away.go). Before it serves, a store checks that no other process runs on a
+// copy of its directory (place.go).
 //
-// What must always hold: a directory that is not this store's, in this cluster,
+// Invariants: a directory that is not this store's, in this cluster,
 // with this engine, is refused before anything in it is touched (datadir.go). The
 // first storage failure ends the node: Done yields it at once, and nothing is
 // acknowledged after it.

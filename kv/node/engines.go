@@ -14,8 +14,8 @@ import (
 	"github.com/flotillakv/flotilla/network"
 )
 
-// chooseEngine returns the engine for a directory. One that was made before goes on with
-// its own; made is empty for a new one, and asked when nobody has asked for an engine.
+// chooseEngine returns the engine for a directory: the one it was made with, else the one asked
+// for, else the platform's default.
 func chooseEngine(made, asked, goos string) string {
 	switch {
 	case made != "":
@@ -28,9 +28,9 @@ func chooseEngine(made, asked, goos string) string {
 	return Badger
 }
 
-// syncsTables reports whether what an engine calls durable survives a power cut. Badger
-// writes its tables through memory maps, and the library it does that with syncs none on
-// Windows (ristretto 2.2, z/mmap_windows.go).
+// syncsTables reports whether an engine's flushed tables survive a power cut. Badger writes
+// tables through memory maps, which its library does not sync on Windows (ristretto 2.2,
+// z/mmap_windows.go).
 func syncsTables(engine, goos string) bool { return engine != Badger || goos != "windows" }
 
 // settleEngine puts the engine of the directory into the configuration.
@@ -67,7 +67,7 @@ func openEngine(dir string, c *StorageConfig, log *slog.Logger, fatal func(error
 // descriptors that connections never take.
 func pebbleFiles() int { return cmp.Or(network.FileLimit(), math.MaxInt32) / 4 }
 
-// engineLimits returns what an engine takes in one batch, with memtables of that size.
+// engineLimits returns an engine's limits for one batch, with memtables of that size.
 func engineLimits(name string, memtable int64) engine.Limits {
 	if name == Badger {
 		return badgerdb.Options{MemtableBytes: memtable}.Limits()

@@ -11,7 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 )
 
-// openFloors opens what the regions stand on: the Raft log and the engine.
+// openFloors opens the Raft log and the engine.
 func (n *Node) openFloors() (err error) {
 	n.raftLog, err = logstore.Open(vfs.Default, n.dir.log(), logstore.Options{
 		SegmentBytes: int64(n.config.RaftLog.TargetFileSize),
@@ -38,10 +38,9 @@ func (n *Node) openFloors() (err error) {
 	return errors.Wrap(n.registry.Register(engineMetrics{n.engine}), "metrics of the engine")
 }
 
-// isDamage says whether an engine did not open because of what it found in its files.
-// Engines have no type for most of that: a lost table, a manifest that cannot be read.
-// What the operating system refuses is no damage, unless it is that a file is missing:
-// the directory was seen to be there.
+// isDamage reports whether an engine failed to open because of its files. Engines have no error
+// type for most such cases, such as a lost table or an unreadable manifest. An error of the
+// operating system is no damage, except for a missing file: the directory is known to exist.
 func isDamage(err error) bool {
 	switch {
 	case err == nil, errors.As(err, new(*engine.Locked)), errors.As(err, new(*engine.Foreign)):

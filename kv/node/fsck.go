@@ -18,15 +18,15 @@ import (
 	"github.com/flotillakv/flotilla/snap"
 )
 
-// FsckOptions say how to look through a stopped store's directory.
+// FsckOptions configure the check of a stopped store's directory.
 type FsckOptions struct {
 	Dir     string
 	Scratch string // an empty directory, for a copy of the engine's small files
 
-	Region uint64 // the region whose log's end is wanted; 0: none
-	Tail   int    // so many entries of it
+	Region uint64 // the region whose last log entries are shown; 0: none
+	Tail   int    // the number of those entries
 
-	// EngineRefusal is why the engine is left out; empty: it is not.
+	// EngineRefusal, if not empty, skips the engine and gives the reason.
 	EngineRefusal string
 }
 
@@ -43,10 +43,9 @@ func LockStopped(dir string) (release func(), held bool, err error) {
 	return d.Close, held, err
 }
 
-// Fsck looks through the directory of a stopped store and changes nothing there.
-// REQUIRES: nobody uses it (LockStopped). An engine that is damaged in some ways ends
-// the process that opens it: run Fsck in one that may end, and again with
-// EngineRefusal if it did.
+// Fsck checks the directory of a stopped store and changes nothing there. Some damage makes the
+// engine end the process: run Fsck in a child process, and again with EngineRefusal if it died.
+// REQUIRES: the directory is not in use (LockStopped).
 func Fsck(o FsckOptions) (*fsck.Report, error) {
 	r := &fsck.Report{Dir: o.Dir, Healthy: true, Findings: []fsck.Finding{}}
 	if err := readIdentity(o.Dir, r); err != nil {
@@ -75,7 +74,7 @@ func Fsck(o FsckOptions) (*fsck.Report, error) {
 	}
 	fsck.Check(in, r)
 	if o.Scratch != "" {
-		for i := range r.Findings { // the copy is gone when somebody reads them
+		for i := range r.Findings { // the copy is gone when the user reads them
 			r.Findings[i].What = strings.ReplaceAll(r.Findings[i].What, o.Scratch, filepath.Join(o.Dir, engineDir))
 		}
 	}
@@ -85,7 +84,7 @@ func Fsck(o FsckOptions) (*fsck.Report, error) {
 	return r, nil
 }
 
-// readIdentity reads whose directory it is. One that is nobody's is an error.
+// readIdentity copies the directory's identity into r. A foreign or newer directory is an error.
 func readIdentity(dir string, r *fsck.Report) error {
 	text, err := os.ReadFile(filepath.Join(dir, identFile))
 	var damaged *datadir.Damaged
@@ -118,7 +117,7 @@ func readIdentity(dir string, r *fsck.Report) error {
 	return nil
 }
 
-// guessEngine says whose files these are, where the identity does not.
+// guessEngine recognises the engine by its files, when the identity is unreadable.
 func guessEngine(dir string) string {
 	if _, err := os.Stat(filepath.Join(dir, "KEYREGISTRY")); err == nil {
 		return Badger
@@ -126,7 +125,7 @@ func guessEngine(dir string) string {
 	return Pebble
 }
 
-// checkEmptied tells a log that was emptied from that of a store without regions.
+// checkEmptied reports damage if a store whose log is empty is marked as having regions.
 func checkEmptied(dir string, r *fsck.Report) {
 	if _, err := os.Stat(filepath.Join(dir, regionsFile)); err == nil {
 		r.Damaged(fsck.Finding{Where: logDir, What: fmt.Sprintf("store %d has had regions, but its Raft log holds none", r.Store),
@@ -134,8 +133,8 @@ func checkEmptied(dir string, r *fsck.Report) {
 	}
 }
 
-// openCopy opens an engine for reading without a change to its directory: the tables
-// are linked into scratch, and what an engine may write to is copied there.
+// openCopy opens an engine for reading without changing its directory: it links the tables into
+// scratch, and copies the files that the engine may write.
 func openCopy(dir, scratch, kind string) (engine.Engine, error) {
 	from, err := filepath.Abs(dir)
 	if err != nil {
@@ -148,7 +147,7 @@ func openCopy(dir, scratch, kind string) (engine.Engine, error) {
 	for _, entry := range entries {
 		path, copied := filepath.Join(from, entry.Name()), filepath.Join(scratch, entry.Name())
 		switch ext := filepath.Ext(path); {
-		case entry.IsDir(), strings.HasSuffix(path, "LOCK"), ext == ".mem": // of nobody, or what no start reads
+		case entry.IsDir(), strings.HasSuffix(path, "LOCK"), ext == ".mem": // not needed to open the engine
 		case ext == ".sst" || ext == ".blob":
 			err = os.Symlink(path, copied)
 		default:

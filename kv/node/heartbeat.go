@@ -17,8 +17,8 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
 
-// reporter carries a store's reports to the scheduler: worker.Scheduler. It adds
-// what only the process knows.
+// reporter implements worker.Scheduler. It sends a store's reports to the scheduler, and adds
+// facts about the process and its disk.
 type reporter struct {
 	scheduler Scheduler
 	stream    *client.HeartbeatStream
@@ -29,21 +29,21 @@ type reporter struct {
 	logger    *slog.Logger
 
 	givenUp     func(error)                   // ends the store
-	noteRegions func(still func() bool) error // the store has regions, for when its log is found empty
+	noteRegions func(still func() bool) error // marks that the store has regions, to detect an emptied log
 	toTell      func() uint64                 // position of the store's log
-	learnKind   func() (kind.Kind, error)     // the store has rows, which tell the kind of the cluster
+	learnKind   func() (kind.Kind, error)     // derives the kind of the cluster from the store's rows
 
-	register func(context.Context) error // makes the scheduler know this store
+	register func(context.Context) error // registers this store with the scheduler
 
-	store atomic.Pointer[raftstore.Store] // whom the scheduler's answers concern; nil until it is open
+	store atomic.Pointer[raftstore.Store] // receives the scheduler's commands; nil until it is open
 
-	recovering atomic.Bool       // somebody follows the scheduler's plan
-	follow     func(task func()) // runs what goes on beside the reports
-	ctx        context.Context   // of it
+	recovering atomic.Bool       // a task follows the scheduler's plan
+	follow     func(task func()) // starts that task
+	ctx        context.Context   // of that task
 
 	last time.Time // of the last store heartbeat; raftstore sends one after the other
 
-	latest   atomic.Pointer[pdpb.StoreStats] // that the scheduler took
+	latest   atomic.Pointer[pdpb.StoreStats] // the last that the scheduler accepted
 	stopping atomic.Bool
 }
 
@@ -76,7 +76,7 @@ func (r *reporter) GetRegionByID(ctx context.Context, id uint64) (*metapb.Region
 func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) error {
 	now := r.now()
 	if usage, err := vfs.Default.GetDiskUsage(r.dir); err == nil {
-		// Others fill the disk, too. A store that refuses writes has nothing available.
+		// Other programs fill the disk, too. A store that rejects writes has nothing available.
 		stats.Capacity, stats.Available = usage.TotalBytes, usage.AvailBytes-min(usage.AvailBytes, r.reserve)
 	} else {
 		r.logger.Warn("disk usage is not known", "err", err)
@@ -103,21 +103,20 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 		r.recover(stats, resp.RecoveryPlan)
 	}
 	if errors.As(err, new(*client.StoreRemoved)) && stats.RegionCount > 0 {
-		// It was given up for lost while it was cut off, and its regions go on without
-		// it: whoever still reaches it must not be served.
+		// The store was declared lost while it was cut off, and its regions run without it. It must not
+		// serve clients that still reach it.
 		r.givenUp(&Removed{Store: stats.StoreId})
 	}
 	if errors.As(err, new(*client.StoreNotFound)) {
 		return r.comeBack(ctx)
 	}
 	if errors.As(err, new(*client.NotBootstrapped)) {
-		return nil // the first stores are there before their cluster is
+		return nil // the first stores start before the cluster is bootstrapped
 	}
 	return err
 }
 
-// comeBack registers the store anew with a scheduler that has taken the cluster over
-// after its own was lost, and tells it about the regions.
+// comeBack registers the store and reports its regions to a scheduler that replaces a lost one.
 func (r *reporter) comeBack(ctx context.Context) error {
 	r.logger.Warn("the scheduler does not know this store: it registers anew")
 	err := r.register(ctx)
@@ -130,21 +129,21 @@ func (r *reporter) comeBack(ctx context.Context) error {
 	return err
 }
 
-// farewellTimeout bounds what a store that stops waits for the scheduler.
+// farewellTimeout bounds the last heartbeat of a stopping store.
 const farewellTimeout = time.Second
 
-// farewell tells the scheduler at once that this store stops: until it is back,
-// neither replicas nor leaders are to come here.
+// farewell reports at once that this store is stopping, so that the scheduler moves neither
+// replicas nor leaders here until it is back.
 func (r *reporter) farewell(ctx context.Context) {
 	r.stopping.Store(true)
 	latest := r.latest.Load()
 	if latest == nil {
-		return // it does not know this store well enough to place anything here
+		return // the scheduler has no heartbeat of this run to place anything by
 	}
 	stats := *latest
 	stats.IsStopping = true
 	stats.XXX_unrecognized = oldcopy.WithPosition(nil, r.toTell())
-	stats.BytesWritten, stats.KeysWritten, stats.BytesRead, stats.KeysRead = 0, 0, 0, 0 // told already
+	stats.BytesWritten, stats.KeysWritten, stats.BytesRead, stats.KeysRead = 0, 0, 0, 0 // already reported
 	ctx, cancel := context.WithTimeout(ctx, farewellTimeout)
 	defer cancel()
 	if _, err := r.scheduler.StoreHeartbeat(ctx, &stats, nil); err != nil {
@@ -152,14 +151,14 @@ func (r *reporter) farewell(ctx context.Context) {
 	}
 }
 
-// hasRegions asks the store itself: a report may be older than its last region's end,
-// which leaves the store's table before anybody hears of it.
+// hasRegions asks the store, because a report may predate the removal of the last region. A
+// region leaves the store's table before its removal is announced.
 func (r *reporter) hasRegions() bool {
 	store := r.store.Load()
 	return store != nil && len(store.Regions()) > 0
 }
 
-// onOperator hears what the scheduler wants changed, or that it refused a report.
+// onOperator handles a command of the scheduler, or its rejection of a report.
 func (r *reporter) onOperator(resp *pdpb.RegionHeartbeatResponse) {
 	if e := resp.GetHeader().GetError(); e != nil {
 		r.logger.Warn("region heartbeat refused", "region", resp.RegionId, "err", e.GetMessage())

@@ -17,7 +17,7 @@ const (
 	formatVersion = formatKinds // the newest
 )
 
-// ident is who a data directory belongs to. FORMAT.md draws its file.
+// ident identifies the owner of a data directory. FORMAT.md describes its file.
 type ident struct {
 	cluster, store uint64
 	engine         string
@@ -46,8 +46,7 @@ func (i ident) encode() []byte {
 	return fmt.Appendf(nil, "%scrc32c %08x\n", body, crc32.Checksum([]byte(body), castagnoli))
 }
 
-// newerFormat is what decodeIdent says of a file that a later release wrote. Of such
-// a file nothing but the title is read.
+// newerFormat is decodeIdent's error for a file of a later release. Only its first line is read.
 type newerFormat int
 
 func (n newerFormat) Error() string { return fmt.Sprintf("format %d", int(n)) }

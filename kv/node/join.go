@@ -27,14 +27,14 @@ import (
 //  4. Each store that the accepted region names makes its peer of it, from the
 //     same initial state. The winner's peer stands for election at once.
 //
-// Any step may be repeated after a crash: ids are taken anew, registering and
+// Any step may be repeated after a crash: ids are allocated again, registering and
 // making the peer are idempotent, and step 4 reads the region from the scheduler.
 
-// AddressTaken: another store has our address. If our directory is empty, it is most likely
-// this store before the directory was lost, and is to be removed first.
+// AddressTaken means that another store has this store's address. If the directory is empty,
+// that is most likely this store before it lost its directory, and must be removed first.
 type AddressTaken struct {
 	Addr  string
-	Store uint64 // who is registered there
+	Store uint64 // the store at that address
 	Ours  uint64 // 0 for a store that has no id yet
 	Dir   string
 }
@@ -46,7 +46,7 @@ func (e *AddressTaken) Error() string {
 	return fmt.Sprintf("address %s: store %d answers there, this is store %d", e.Addr, e.Store, e.Ours)
 }
 
-// Removed: the store was removed from its cluster.
+// Removed means that the store was removed from its cluster.
 type Removed struct{ Store uint64 }
 
 func (e *Removed) Error() string {
@@ -56,10 +56,10 @@ func (e *Removed) Error() string {
 const (
 	pollFirst = 20 * time.Millisecond
 	pollLast  = time.Second
-	waitSaid  = 10 * time.Second // how often a store says what it waits for
+	waitSaid  = 10 * time.Second // between two log lines of a waiting store
 )
 
-// identify finds out which store this is, and gives a new one its id.
+// identify returns the store's identity. For a new store it allocates and persists one.
 func identify(ctx context.Context, s Scheduler, d *dataDir, engine, addr string) (ident, error) {
 	stores, err := listStores(ctx, s, d)
 	if err != nil {
@@ -69,7 +69,7 @@ func identify(ctx context.Context, s Scheduler, d *dataDir, engine, addr string)
 		return *d.ident, nil
 	}
 	for _, other := range stores {
-		if other.Address == addr && other.State == metapb.StoreState_Up { // of one that leaves the scheduler knows whether it is there
+		if other.Address == addr && other.State == metapb.StoreState_Up { // the scheduler decides about a store that is leaving
 			return ident{}, &AddressTaken{Addr: addr, Store: other.Id, Dir: d.Path()}
 		}
 	}
@@ -98,8 +98,7 @@ func listStores(ctx context.Context, s Scheduler, d *dataDir) ([]*metapb.Store, 
 	return stores, errors.WithMessage(err, "list the stores")
 }
 
-// register tells the scheduler that this store is up and where, and notes where the
-// others are.
+// register registers this store with the scheduler, and persists the addresses of all stores.
 func register(ctx context.Context, s Scheduler, a *addresses, self *metapb.Store, stores []*metapb.Store) error {
 	err := s.PutStore(ctx, self)
 	var removed *client.StoreRemoved
@@ -112,13 +111,13 @@ func register(ctx context.Context, s Scheduler, a *addresses, self *metapb.Store
 	return a.note(append(stores, self)...)
 }
 
-// mustNotRun says whether the scheduler has told a store that it is none of its cluster.
+// mustNotRun reports whether an error of registration must stop the store.
 func mustNotRun(err error) bool {
 	return errors.As(err, new(*OtherCluster)) || errors.As(err, new(*AddressTaken)) || errors.As(err, new(*RunsAlready)) || errors.As(err, new(*Removed)) ||
 		errors.As(err, new(*OldDisk))
 }
 
-// joiner brings the first region into being.
+// joiner bootstraps the first region.
 type joiner struct {
 	scheduler Scheduler
 	self      *metapb.Store
@@ -126,11 +125,11 @@ type joiner struct {
 	sleep     func(context.Context, time.Duration) error
 	log       *slog.Logger // nil: silent
 
-	waiting string // for whom or what, as of the last try
+	waiting string // the reason for waiting, as of the last try
 }
 
-// join returns when the cluster has its first region and this store its part of
-// it, if it has one.
+// join returns when the cluster has its first region and this store has created its initial
+// replica, if it gets one.
 func (j *joiner) join(ctx context.Context) error {
 	silent := time.Duration(0)
 	for pause := pollFirst; ; pause = min(pause*5/4, pollLast) {
@@ -162,8 +161,8 @@ func (j *joiner) try(ctx context.Context) (done bool, err error) {
 	return j.adopt(ctx, won)
 }
 
-// found asks for the first region if it is up to this store, and says whether it
-// was granted. A request that another one has overtaken is no error.
+// proposeRegion proposes the first region if this store has the smallest id, and reports whether
+// the scheduler accepted it. Losing to another store is no error.
 func (j *joiner) found(ctx context.Context) (won bool, err error) {
 	members, err := j.founders(ctx)
 	if err != nil || len(members) == 0 {
@@ -189,11 +188,10 @@ func (j *joiner) found(ctx context.Context) (won bool, err error) {
 	return err == nil, err
 }
 
-// founders are the stores that the first region will be on, by id; none as long
-// as too few have registered. Stores report to the scheduler only after that region
-// is there, so nobody can tell whether one that registered has died since. If it is
-// the one with the smallest id, the others wait, and say so; if it is another one,
-// the region begins with a replica down.
+// founders returns the sorted ids of the stores for the first region, none while too few have
+// registered. The scheduler accepts heartbeats only after that region exists, so a founder may
+// be dead unnoticed. If it has the smallest id, the others wait and log it; otherwise the region
+// starts with a replica down.
 func (j *joiner) founders(ctx context.Context) ([]uint64, error) {
 	cluster, err := j.scheduler.GetClusterConfig(ctx)
 	if err != nil {
@@ -218,9 +216,8 @@ func (j *joiner) founders(ctx context.Context) ([]uint64, error) {
 	return ids[:replicas], nil
 }
 
-// adopt makes this store's peer of the first region, as long as that is still the
-// region it was born as. A region that has changed since is not made from the
-// initial state: its members send what is needed.
+// adopt creates this store's peer of the first region, if that still has its initial epoch.
+// Otherwise the peer is not created from the initial state: the region's leader sends the data.
 func (j *joiner) adopt(ctx context.Context, campaign bool) (done bool, err error) {
 	found, err := j.scheduler.GetRegion(ctx, nil)
 	var not *client.NotBootstrapped

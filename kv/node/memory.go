@@ -13,9 +13,9 @@ import (
 	"github.com/flotillakv/flotilla/quantity"
 )
 
-// shares are what the owners of a store's memory may hold.
+// shares divides a store's memory among its components, in bytes.
 type shares struct {
-	memtable int64 // a third of what all memtables may take
+	memtable int64 // a third of the total for memtables
 	cache    int64 // of the engine
 	logCache int64 // entries of the Raft log
 	peer     int64 // writes that wait in one region
@@ -28,10 +28,10 @@ type shares struct {
 
 const mib = 1 << 20
 
-// divide gives each owner what it needs to work, and a part of what is left of the limit as far
-// as it has use for that. What the configuration sets stays. least is the sum of what they need.
+// divide gives each component its minimum and a part of the rest of the limit, up to its
+// maximum. Configured sizes stay. least is the smallest limit that works.
 func divide(limit int64, engine string, c *Config) (s shares, least int64) {
-	entries := max(16*mib, 2*int64(c.RaftStore.EntryMaxSize)) // for what holds entries
+	entries := max(16*mib, 2*int64(c.RaftStore.EntryMaxSize)) // the minimum of a queue of entries
 	memtable, memtables, cache := int64(16*mib), int64(3), int64(8*mib)
 	if engine == Badger { // its largest batch is a part of a memtable, it sets aside a third more, and maps its tables
 		memtable, memtables, cache = 64*mib, 4, 0
@@ -40,14 +40,14 @@ func divide(limit int64, engine string, c *Config) (s shares, least int64) {
 		share      *int64
 		set        quantity.Size
 		need, most int64
-		times      int64 // it is in memory
-		part       int64 // of what is left, in hundredths
+		times      int64 // copies in memory
+		part       int64 // of the rest, in percent
 	}{
 		{&s.memtable, c.Storage.MemtableSize, memtable, 64 * mib, memtables, 20},
 		{&s.cache, c.Storage.CacheSize, cache, 4 * cache, 1, 3},
 		{&s.logCache, c.RaftLog.CacheSize, 8 * mib, 32 * mib, 1, 3},
-		// A write is there as it came and as it goes on: a request and what is stored of it, a
-		// command and its entry in the log, an entry and its record.
+		// Each stage holds a write twice: a request and its stored form, a command and its log entry, an
+		// entry and its record.
 		{&s.requests, 0, 16 * mib, 256 * mib, 2, 12},
 		{&s.writes, c.RaftStore.StorePendingSize, entries, 256 * mib, 2, 12},
 		{&s.messages, 0, entries, 256 * mib, 2, 12},
@@ -72,10 +72,10 @@ func divide(limit int64, engine string, c *Config) (s shares, least int64) {
 	return s, least
 }
 
-// processBytes is what a store takes without data and load.
+// processBytes is the memory of a store without data and load.
 const processBytes = 48 * mib
 
-// engine is that of the store's directory, or the one that a new one gets.
+// engine returns the engine of the store's directory, or the one that a new directory gets.
 func (c *Config) engine() string {
 	return chooseEngine(EngineOf(c.Storage.DataDir), c.Storage.Engine, runtime.GOOS)
 }
@@ -87,8 +87,8 @@ func DefaultMemoryLimit(c *Config, stores int) quantity.Size {
 	return quantity.Size(max(machineMemory()/4/int64(stores), least+mib-1) / mib * mib)
 }
 
-// machineMemory is what the machine has, or the process's cgroup if that may have less. It is 0
-// where neither can be found out.
+// machineMemory returns the memory of the machine, or of the cgroup if that is less; 0 if
+// neither is known.
 var machineMemory = sync.OnceValue(func() int64 {
 	memory, err := memlimit.FromSystem()
 	if err != nil {
@@ -100,13 +100,13 @@ var machineMemory = sync.OnceValue(func() int64 {
 	return int64(memory)
 })
 
-// InForce returns the configuration with the sizes that it leaves open.
+// InForce returns the configuration with all derived sizes filled in.
 func (c Config) InForce() Config {
 	c.settle()
 	return c
 }
 
-// settle fills those sizes in, and returns how the memory is divided.
+// settle fills in the derived sizes, and returns how the memory is divided.
 func (c *Config) settle() shares {
 	c.Regions = c.Regions.inForce()
 	if c.Storage.MemoryLimit == 0 {

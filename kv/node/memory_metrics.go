@@ -8,7 +8,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/server"
 )
 
-// memoryMetrics show who holds a store's memory, and who may hold how much.
+// memoryMetrics exports the memory use and the share of each component.
 type memoryMetrics struct {
 	node *Node
 	room *server.Room
@@ -56,7 +56,7 @@ func (m memoryMetrics) Collect(to chan<- prometheus.Metric) {
 	gauge(memoryUsed, processMemory())
 }
 
-// processMemory is what the Go runtime has from the operating system.
+// processMemory returns the bytes that the Go runtime holds from the operating system.
 func processMemory() int64 {
 	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	metrics.Read(samples)

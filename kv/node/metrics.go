@@ -7,14 +7,14 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// newRegistry is one with what there is to know of the process.
+// newRegistry returns a registry with the metrics of the process.
 func newRegistry() *prometheus.Registry {
 	r := prometheus.NewRegistry()
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r
 }
 
-// engineMetrics shows an engine's own counts, which are read when somebody asks.
+// engineMetrics exports an engine's counters, which it reads at each scrape.
 type engineMetrics struct{ engine engine.Engine }
 
 type engineMetric struct {

@@ -27,8 +27,7 @@ import (
 	"github.com/flotillakv/flotilla/snap"
 )
 
-// TiKVVersion is what a store says it is compatible with; PD decides by it which
-// requests it may send.
+// TiKVVersion is the version that a store reports. PD decides by it which requests it may send.
 const TiKVVersion = "8.1.0"
 
 const (
@@ -36,22 +35,22 @@ const (
 	defaultSnaps = 8
 )
 
-// Options is what the program wires.
+// Options configure Start.
 type Options struct {
 	Config   Config
 	Logger   *slog.Logger         // nil: silent
-	Registry *prometheus.Registry // nil: an own one, with the figures of the process
+	Registry *prometheus.Registry // nil: a new one, with the metrics of the process
 	GitHash  string               // shown to the scheduler
 
-	// LogLevel is the Logger's, to be changed while the store runs; nil: it cannot be.
+	// LogLevel is the level of Logger; nil means that it cannot be changed at run time.
 	LogLevel *slog.LevelVar
 }
 
 // Node is one running store.
 type Node struct {
 	config   Config       // of the start
-	base     *slog.Logger // does not name the store: for what begins before it has an id, and for raftstore, which names it itself
-	log      *slog.Logger // names it; nil until it has an id
+	base     *slog.Logger // without the store id: for use before it is known, and for raftstore, which adds it
+	log      *slog.Logger // with the store id; nil until that is known
 	registry *prometheus.Registry
 	started  time.Time
 	settings settings
@@ -65,7 +64,7 @@ type Node struct {
 	engine    engine.Engine
 	locks     *memlock.Table // of transactions, in the engine
 	raftLog   *logstore.Store
-	offset    uint64 // of the log's position, and where that was at the start (oldcopy.go)
+	offset    uint64 // position.offset; began is the position at the start (oldcopy.go)
 	began     uint64
 	snapshots *snap.Manager
 	transport *transport.Transport
@@ -76,26 +75,25 @@ type Node struct {
 	grpc      *grpc.Server
 	status    *probe.Port
 
-	opened atomic.Pointer[raftstore.Store] // store, for the status port, which is there before it
+	opened atomic.Pointer[raftstore.Store] // store, for the status port, which opens first
 
 	registered, serving, joined, stopping atomic.Bool
 
 	readiness readiness
 
-	ctx     context.Context // of everything the node does by itself; ends with Close
+	ctx     context.Context // of background tasks; ends with Close
 	cancel  context.CancelFunc
 	tasks   sync.WaitGroup
 	failing sync.Once
 	done    chan error
 
 	draining, closing sync.Once // one after the other
-	drained, closed   error     // what came of them
+	drained, closed   error     // their results
 }
 
-// Start brings a store up. It returns when the store listens and is registered;
-// its part of the first region comes when enough stores have registered. Without
-// a scheduler it waits for one until ctx ends, unless the store can serve what it has
-// (away.go).
+// Start starts a store, and returns when it listens and is registered. The first region follows
+// when enough stores have registered. Start waits for the scheduler until ctx ends, unless the
+// store can serve its regions without it (away.go).
 func Start(ctx context.Context, o Options) (*Node, error) {
 	if err := o.Config.Validate(); err != nil {
 		return nil, err
@@ -111,13 +109,13 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	n.settings.config, n.settings.level = n.config, o.LogLevel
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	if err := n.start(ctx, o.GitHash); err != nil {
-		_ = n.Close(ctx) // the first error is the one to tell
+		_ = n.Close(ctx) // the first error is returned
 		return nil, err
 	}
 	return n, nil
 }
 
-// start is Start's order. What it has opened when it fails, Close closes.
+// start opens the components in order. After an error the caller must call Close.
 func (n *Node) start(ctx context.Context, gitHash string) (err error) {
 	if n.dir, err = openDataDir(n.config.Storage.DataDir, n.config.Storage.Engine); err != nil {
 		return err
@@ -128,7 +126,7 @@ func (n *Node) start(ctx context.Context, gitHash string) (err error) {
 	if n.listener, err = network.Listen(n.config.Server.Addr, n.base); err != nil {
 		return errors.Wrap(err, "server.addr")
 	}
-	if err := n.serveStatus(); err != nil { // a store that waits is alive, and says so
+	if err := n.serveStatus(); err != nil { // /livez must answer while the store waits
 		return err
 	}
 	if n.addresses, err = openAddresses(n.dir); err != nil {
@@ -158,7 +156,7 @@ func (n *Node) start(ctx context.Context, gitHash string) (err error) {
 		return err
 	}
 	n.registered.Store(answered)
-	n.joined.Store(n.dir.hasRegions) // whatever the scheduler knows of them
+	n.joined.Store(n.dir.hasRegions) // even if the scheduler does not know the regions
 	n.store.Start()
 	n.serving.Store(true)
 	if n.joined.Load() {
@@ -254,7 +252,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 	return nil
 }
 
-// serve opens the door for clients and other stores.
+// serve starts the gRPC server for clients and other stores.
 func (n *Node) serve() error {
 	regions := &admitted{replicated.New(n.store, env.Real()), n.admission, n.tasks.Go}
 	limits := n.memory.server(n.config.Storage.MemoryLimit)
@@ -292,7 +290,7 @@ func (n *Node) serve() error {
 	return nil
 }
 
-// describe is this store as the scheduler knows it.
+// describe returns the description with which this store registers.
 func (n *Node) describe(gitHash string) *metapb.Store {
 	return &metapb.Store{
 		Id:             n.ident.store,
@@ -305,8 +303,8 @@ func (n *Node) describe(gitHash string) *metapb.Store {
 	}
 }
 
-// join runs until this store has its part of the first region. Errors of the
-// scheduler are waited out; one of the store is final.
+// join runs until the store has joined the first region. It retries after errors of the
+// scheduler, and gives up when the store fails.
 func (n *Node) join(self *metapb.Store) {
 	self, err := n.admission.describe(self)
 	if err != nil {
@@ -346,8 +344,7 @@ func (n *Node) bootstrap(r *metapb.Region, campaign bool) error {
 	return nil
 }
 
-// fail ends the node: the first failure is told to Done, and nothing is waited
-// for.
+// fail reports the first failure to Done. It does not block.
 func (n *Node) fail(err error) {
 	n.failing.Do(func() {
 		log := n.base
@@ -359,23 +356,23 @@ func (n *Node) fail(err error) {
 	})
 }
 
-// Done yields the failure that makes this store useless. The program must end it
-// within a second, without waiting for Close.
+// Done yields the store's fatal error. The program must then exit within a second, without
+// waiting for Close.
 func (n *Node) Done() <-chan error { return n.done }
 
-// StoreID is this store's id.
+// StoreID returns this store's id.
 func (n *Node) StoreID() uint64 { return n.ident.store }
 
-// ClusterID is the id of its cluster.
+// ClusterID returns the id of the store's cluster.
 func (n *Node) ClusterID() uint64 { return n.ident.cluster }
 
-// Store is the Raft store inside.
+// Store returns the Raft store.
 func (n *Node) Store() *raftstore.Store { return n.store }
 
-// Engine is where the data is: for looking, not for writing.
+// Engine returns the store's engine. Callers must not write to it.
 func (n *Node) Engine() engine.Engine { return n.engine }
 
-// Addr is what others dial.
+// Addr returns the address that clients and other stores dial.
 func (n *Node) Addr() string {
 	if n.config.Server.AdvertiseAddr != "" {
 		return n.config.Server.AdvertiseAddr

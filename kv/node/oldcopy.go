@@ -20,18 +20,19 @@ import (
 //
 //  1. Every heartbeat says how many groups of the log are durable. The scheduler keeps the
 //     highest number.
-//  2. A store that starts compares. If its log ends before that, all its replicas are out of
-//     service, durably (raftstore.OldCopy).
+//  2. A store that starts compares. If its log ends before that, all its replicas are
+//     quarantined, durably (raftstore.OldCopy).
 //  3. From then on it counts on from the scheduler's number, so that later replicas are
 //     trusted and an even older copy is still known.
 //
-// Without a number from the scheduler the disk counts as healthy. A store that has started
-// without the scheduler and hears of it late writes it down and ends; its next start does 2.
+// Without a number from the scheduler the disk counts as healthy. A store that started without
+// the scheduler and gets a higher number later persists it and stops; its next start does step
+// 2.
 
-// position says how this store's count goes on from that of its log.
+// position relates the store's position to the count of its log.
 type position struct {
-	offset uint64 // what is added to the log's own count
-	missed uint64 // the position of which it was heard late; 0: everything is settled
+	offset uint64 // added to the log's count
+	missed uint64 // a higher position that the store learned after it began to serve; 0: none
 }
 
 const positionText = "flotilla position, format 1\noffset %d\nmissed %d\n"
@@ -55,11 +56,11 @@ func (d *dataDir) position() (p position, err error) {
 	return p, nil
 }
 
-// reached is the position of this store now: so much of its log is durable.
+// reached returns the durable position of this store.
 func (n *Node) reached() uint64 { return n.offset + n.raftLog.Sequence() }
 
-// toTell is the position for a heartbeat; 0, which says nothing, until the store is registered:
-// it would find its own number when it compares late.
+// toTell returns the position for a heartbeat. It is 0, meaning unknown, until the store is
+// registered: otherwise compareLate would see a number of this run.
 func (n *Node) toTell() uint64 {
 	if !n.registered.Load() {
 		return 0
@@ -67,8 +68,8 @@ func (n *Node) toTell() uint64 {
 	return n.reached()
 }
 
-// compareDisk finds out whether the disk is an older copy, before anything runs on it.
-// asked says whether the scheduler has answered.
+// compareDisk returns nil unless the disk is an older copy. It runs before any replica does.
+// asked is true if the scheduler has answered.
 func (n *Node) compareDisk(ctx context.Context, asked bool) (old *raftstore.OldCopy, err error) {
 	p, err := n.dir.position()
 	if err != nil {
@@ -90,8 +91,8 @@ func (n *Node) compareDisk(ctx context.Context, asked bool) (old *raftstore.OldC
 	return &raftstore.OldCopy{Has: n.began, Had: had}, nil
 }
 
-// settle goes on from the position that an older copy should have had. Its replicas are out
-// of service now.
+// advancePosition continues from the position that an older copy should have had. REQUIRES: its
+// replicas are quarantined.
 func (n *Node) settle(old *raftstore.OldCopy) error {
 	if old == nil {
 		return nil
@@ -101,8 +102,8 @@ func (n *Node) settle(old *raftstore.OldCopy) error {
 	return n.dir.notePosition(position{offset: n.offset})
 }
 
-// compareLate is for a store that has not asked the scheduler before it began to serve, and
-// is among the given ones.
+// compareLate is compareDisk for a store that began to serve without the scheduler. It returns
+// an *OldDisk if the store's entry in stores has a higher position.
 func (n *Node) compareLate(stores []*metapb.Store) error {
 	own := slices.IndexFunc(stores, func(s *metapb.Store) bool { return s.Id == n.ident.store })
 	if own < 0 || n.registered.Load() {
@@ -118,13 +119,13 @@ func (n *Node) compareLate(stores []*metapb.Store) error {
 	return &OldDisk{Dir: n.dir.Path(), Store: n.ident.store, OldCopy: raftstore.OldCopy{Has: n.began, Had: had}}
 }
 
-// heardPosition asks the scheduler how far this store's log has been; 0 when it does not know.
+// heardPosition returns the highest position that the scheduler has for this store, 0 if none.
 func (n *Node) heardPosition(ctx context.Context) (uint64, error) {
 	s, err := n.scheduler.GetStore(ctx, n.ident.store)
 	switch {
 	case errors.As(err, new(*client.Unavailable)), ctx.Err() != nil:
 		return 0, errors.WithMessage(err, "ask how far the Raft log of this store has been")
-	case err != nil: // a new store, or one of which the scheduler will say more when it registers
+	case err != nil: // a new store, or an error that registration reports
 		return 0, nil
 	}
 	return oldcopy.Position(s.XXX_unrecognized), nil

@@ -15,7 +15,7 @@ import (
 // processes would vote and acknowledge as one store. So a store asks, before it serves and
 // registers, at the addresses that its directory and the scheduler have for it.
 
-// RunsAlready: another process runs as this store.
+// RunsAlready means that another process runs as this store.
 type RunsAlready struct {
 	Dir   string
 	Store uint64
@@ -29,7 +29,7 @@ func (e *RunsAlready) Error() string {
 const (
 	answerTimeout = time.Second // of an address
 
-	// The process before this one may still be draining.
+	// The previous process may still be draining.
 	successionTries = 10
 	successionPause = time.Second
 )
@@ -60,8 +60,7 @@ func (n *Node) checkPlace(ctx context.Context, self *metapb.Store, stores []*met
 	return err
 }
 
-// askAround looks for another process once. An address at which nothing answers in time proves
-// nothing.
+// askAround looks for another process once. An address that does not answer in time counts as free.
 func (n *Node) askAround(ctx context.Context, self *metapb.Store, stores []*metapb.Store) error {
 	own, shared := []string{n.addresses.of(self.Id)}, false
 	for _, s := range stores {
@@ -84,7 +83,7 @@ func (n *Node) askAround(ctx context.Context, self *metapb.Store, stores []*meta
 		return ctx.Err()
 	}
 	// Stores may exchange their addresses. Until the other one has registered its new
-	// address, only an answer tells whether it is still there.
+	// address, only an answer shows whether it is still there.
 	if store, _ := n.identify(ctx, self.Address); store != 0 && store != self.Id {
 		return &AddressTaken{Addr: self.Address, Store: store, Ours: self.Id, Dir: n.dir.Path()}
 	}

@@ -15,21 +15,19 @@ const (
 	catchUpPatience = 5 * time.Minute
 )
 
-// catchUpWithin is how many entries a replica may lag behind its leader: there is always
-// something on its way.
+// catchUpWithin is the lag, in entries, that counts as caught up: some entries are always in flight.
 const catchUpWithin = 128
 
-// readiness says when the replicas of a store that has started have caught up. Before that
-// no other store should be stopped, since their regions may need both. Afterwards nothing
-// that happens to a region makes the store unready: the scheduler judges the cluster.
+// readiness tracks whether the replicas have caught up since the start. Until then no other
+// store should be stopped, because a region may need both. Afterwards no region makes the store
+// unready: the scheduler reports the health of the cluster.
 type readiness struct {
 	mu    sync.Mutex
 	began time.Time // zero: not yet
 	done  bool
 }
 
-// begin starts the time in which replicas are waited for: the store serves, and has its part
-// of the first region.
+// begin starts the wait for replicas, once the store serves and has joined.
 func (r *readiness) begin(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -61,8 +59,8 @@ func (r *readiness) checks(regions []raftstore.RegionStatus, now time.Time) []pr
 	}
 }
 
-// votes reports whether a replica counts for its region. One that is being received does not
-// know its region yet, and one that is out of service waits for the scheduler or an operator.
+// votes reports whether a replica counts for a majority. A replica that awaits its first
+// snapshot does not know its region; a quarantined one waits for the scheduler or an operator.
 func votes(r *raftstore.RegionStatus) bool {
 	if r.Quarantined != "" {
 		return false

@@ -9,16 +9,15 @@ import (
 	"github.com/flotillakv/flotilla/env"
 )
 
-// The pause between two rounds of a recovery: long enough for a step to show, as an
-// election does; and how long one report may take.
+// recoveryPause separates two rounds of a recovery, so that a step such as an election can take
+// effect. recoveryTimeout bounds one report.
 const (
 	recoveryPause   = 300 * time.Millisecond
 	recoveryTimeout = 10 * time.Second
 )
 
-// recover follows the scheduler's plan after the loss of majorities, if there is one:
-// while the scheduler wants something, it is done and reported without waiting for the
-// next regular heartbeat.
+// recover follows the scheduler's plan, if any, after majorities were lost. It executes and
+// reports step after step, without waiting for the regular heartbeat.
 func (r *reporter) recover(stats *pdpb.StoreStats, plan *pdpb.RecoveryPlan) {
 	if plan == nil || !r.recovering.CompareAndSwap(false, true) {
 		return

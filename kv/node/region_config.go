@@ -13,9 +13,8 @@ import (
 
 // RegionConfig says how large regions are. Its section has TiKV's name.
 type RegionConfig struct {
-	// A region that holds MaxSize or MaxKeys is split into parts of about SplitSize or
-	// SplitKeys, into at most SplitLimit + 1 at a time. What is 0 follows from the other of
-	// its pair.
+	// A region that holds MaxSize or MaxKeys is split into parts of about SplitSize or SplitKeys,
+	// into at most SplitLimit + 1 at a time. A value of 0 is derived from the other of its pair.
 	SplitSize  quantity.Size `toml:"region-split-size"`
 	MaxSize    quantity.Size `toml:"region-max-size"`
 	SplitKeys  uint64        `toml:"region-split-keys"`
@@ -41,7 +40,7 @@ func (c RegionConfig) inForce() RegionConfig {
 	return c
 }
 
-// matched fills in how large a part is, and a region that is split: half as much again.
+// matched derives a missing value, so that most is one and a half times part.
 func matched[T ~int64 | ~uint64](part, most, usual T) (T, T) {
 	switch {
 	case part == 0 && most == 0:

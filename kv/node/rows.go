@@ -22,7 +22,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// NoReplica says that a directory holds no replica of a region.
+// NoReplica means that a directory holds no replica of a region.
 type NoReplica struct {
 	Dir    string
 	Region uint64
@@ -35,10 +35,9 @@ func (e *NoReplica) Error() string {
 // rowsAtOnce is how many rows are read from one view.
 const rowsAtOnce = 1000
 
-// Rows visits what clients would read from o.Region, in the order of the keys, if the
-// replica in the directory of a stopped store were asked. Locks of transactions are passed
-// over. It changes nothing there. REQUIRES: nobody uses the directory (LockStopped), and
-// its store was not killed: what it had not flushed is missing.
+// Rows visits, in key order, the rows that clients would read from a stopped store's replica of
+// o.Region. It ignores the locks of transactions and changes nothing. REQUIRES: the directory is
+// not in use (LockStopped), and the store stopped cleanly: unflushed writes are missing.
 func Rows(ctx context.Context, o FsckOptions, visit func(key, value []byte) error) error {
 	found := &fsck.Report{Dir: o.Dir}
 	if err := readIdentity(o.Dir, found); err != nil {
@@ -57,7 +56,7 @@ func Rows(ctx context.Context, o FsckOptions, visit func(key, value []byte) erro
 }
 
 func visitRows(ctx context.Context, e engine.Engine, r *metapb.Region, of kind.Kind, visit func(key, value []byte) error) error {
-	const self = 1 // in a region of its own, whoever the members are
+	const self = 1 // the only member, regardless of the real ones
 	r.Peers = []*metapb.Peer{{Id: self, StoreId: self}}
 	b, ref := local.New(e, r, self), region.Ref{Region: r.Id, Epoch: region.EpochOf(r)}
 	next := func(from []byte) ([]raw.Pair, error) {
@@ -92,7 +91,7 @@ func committed(ctx context.Context, b *local.Backend, ref region.Ref, from []byt
 	return pairs, err
 }
 
-// replicaIn is what the engine holds of a region.
+// replicaIn returns the descriptor of o.Region in the engine, or a *NoReplica.
 func replicaIn(e engine.Engine, o FsckOptions) (*metapb.Region, error) {
 	view := e.Snapshot()
 	defer view.Close()

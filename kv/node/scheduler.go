@@ -10,7 +10,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
 
-// Scheduler is what a store asks of the scheduler; scheduler/client has it.
+// Scheduler is the part of scheduler/client that a store uses.
 type Scheduler interface {
 	ClusterID() uint64
 	AllocID(ctx context.Context, count uint32) (first uint64, err error)

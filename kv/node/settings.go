@@ -26,8 +26,8 @@ var changeable = []string{
 
 const logLevel = "log.level"
 
-// settings are the configuration in force: that of the start, with what was changed
-// since. Changes end with the process.
+// settings holds the configuration in force: that of the start, with later changes. Changes are
+// not persisted.
 type settings struct {
 	mu        sync.Mutex
 	config    Config
@@ -45,7 +45,7 @@ func (s *settings) inForce() Config {
 	return c
 }
 
-// change puts new values in force, or tells all that is wrong and changes nothing.
+// change applies new values, or reports all invalid ones and changes nothing.
 func (s *settings) change(values map[string]json.RawMessage) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,7 +55,7 @@ func (s *settings) change(values map[string]json.RawMessage) error {
 			bad.Add(key, "cannot be changed while the store runs; what can: %s", strings.Join(changeable, ", "))
 			continue
 		}
-		// A number or a string of JSON is one of TOML, and means what it means in the file.
+		// A JSON number or string is valid TOML, with the same meaning as in the file.
 		if err := toml.Unmarshal(fmt.Appendf(nil, "%s = %s", key, values[key]), &changed); err != nil {
 			bad.Add(key, "%s: %v", values[key], err)
 		}
@@ -63,7 +63,7 @@ func (s *settings) change(values map[string]json.RawMessage) error {
 	if bad.Len() > 0 {
 		return bad.Err()
 	}
-	// What stays was good at the start. Certificates may be broken since, which is no reason to refuse.
+	// The other values were valid at the start. A certificate that broke since must not block the change.
 	for _, one := range complaint.In(changed.Validate()) {
 		if values[one.Key] != nil {
 			bad.Clash(true, one.Key, one.With, "%s", one.Why)
@@ -78,7 +78,7 @@ func (s *settings) change(values map[string]json.RawMessage) error {
 		}
 	}
 	if _, set := values[logLevel]; set {
-		_ = s.level.UnmarshalText([]byte(changed.Log.Level)) // Validate knows it
+		_ = s.level.UnmarshalText([]byte(changed.Log.Level)) // validated above
 	}
 	s.config = changed
 	return nil

@@ -10,8 +10,8 @@ import (
 	"github.com/flotillakv/flotilla/snap"
 )
 
-// openSnapshots opens the directory of regions on their way. What a crash has left
-// half done the log knows.
+// openSnapshots opens the snapshot directory. The log determines which files are still needed
+// after a crash.
 func (n *Node) openSnapshots() (err error) {
 	n.settings.mu.Lock()
 	defer n.settings.mu.Unlock()
@@ -30,14 +30,13 @@ func (n *Node) openSnapshots() (err error) {
 	return err
 }
 
-// freeSpace is what the disk of engine and log has left.
+// freeSpace returns the available bytes on the disk of the data directory.
 func (n *Node) freeSpace() (uint64, error) {
 	usage, err := vfs.Default.GetDiskUsage(n.dir.Path())
 	return usage.AvailBytes, errors.Wrap(err, "disk usage")
 }
 
-// keepFree is what snapshots leave of the disk: the log and the engine need it
-// more.
+// keepFree is the disk space that snapshots leave for the log and the engine.
 const keepFree = 1 << 30
 
 // spaceFor refuses snapshots that would fill the disk.
@@ -52,7 +51,7 @@ func (n *Node) spaceFor(need int64) error {
 	return nil
 }
 
-// snapshots is what the package calls these settings.
+// snapshots returns the configuration of package snap.
 func (c *ServerConfig) snapshots() snap.Config {
 	s := snap.DefaultConfig()
 	s.Limits.Send.AtOnce, s.Limits.Receive.AtOnce = c.SnapSend, c.SnapReceive

@@ -14,8 +14,8 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// serveStatus opens the HTTP port for operators. It is the first to answer: what
-// restarts a process that is not alive must not meet a store that only waits.
+// serveStatus opens the status port. It serves before anything else, so that a liveness probe
+// does not restart a store that is only waiting.
 func (n *Node) serveStatus() (err error) {
 	if n.config.Server.StatusAddr == "" {
 		return nil
@@ -44,7 +44,7 @@ func (n *Node) serveStatus() (err error) {
 	return nil
 }
 
-// configPage is the configuration in force under the names of its file.
+// configPage returns the configuration in force under the names of its file.
 func (n *Node) configPage() any {
 	names := make(map[string]any)
 	text, err := toml.Marshal(n.settings.inForce())
@@ -67,7 +67,7 @@ func (n *Node) advertisedStatus() string {
 	return n.StatusAddr()
 }
 
-// regions is the store's status; empty before it is open.
+// regions returns the store's status; empty before it is open.
 func (n *Node) regions() (status raftstore.Status) {
 	if s := n.opened.Load(); s != nil {
 		status = s.Status()

@@ -16,11 +16,11 @@ import (
 	"github.com/flotillakv/flotilla/raftstore"
 )
 
-// lockBytes is about what a lock takes in memory.
+// lockBytes is the approximate size of a lock in memory.
 const lockBytes = 200
 
-// followLocks reads the locks that the engine holds, and says how raftstore keeps the
-// table up to date.
+// followLocks loads the engine's locks into memory, and returns the hook with which raftstore
+// keeps them up to date.
 func (n *Node) followLocks() (raftstore.Follow, error) {
 	n.locks = memlock.NewTable(int(n.memory.locks / lockBytes))
 	if err := n.locks.Load(n.engine); errors.As(err, new(*engine.Corrupt)) {
@@ -31,19 +31,19 @@ func (n *Node) followLocks() (raftstore.Follow, error) {
 	return raftstore.Follow{CF: engine.Lock, Follower: n.locks}, nil
 }
 
-// transactions serves them over a backend. Large answers share the room with raw ones.
+// transactions returns the transaction layer over b. Its large answers share room with raw ones.
 func (n *Node) transactions(b backend.Backend, room request.Room) *txn.KV {
 	return txn.New(b, txn.Options{Locks: n.locks, Now: n.timestamp, Room: room, AnswerBytes: int(n.memory.answers * 3 / 4)})
 }
 
-// timestamp draws one from the scheduler.
+// timestamp returns a new timestamp from the scheduler.
 func (n *Node) timestamp(ctx context.Context) (uint64, error) {
 	physical, logical, err := n.scheduler.GetTS(ctx)
 	return txn.Timestamp(physical, logical), err
 }
 
-// A transactional store notes every timestampPause how far timestamps may go in the next
-// timestampAhead. If the scheduler is lost, the next one must go on above.
+// Every timestampPause a transactional store persists a bound that lies timestampAhead in the
+// future. A scheduler that replaces a lost one must continue above it.
 const (
 	timestampPause = 10 * time.Second
 	timestampAhead = 30 * time.Second

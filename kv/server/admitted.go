@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// admitted is a frame, or a part of one, from before it is received until its commands are
-// answered.
+// admitted accounts for a frame, or a part of one, from before it is received until its commands
+// are answered.
 type admitted struct {
 	load    *load
 	room    *intake // nil: it has none
 	bytes   int64   // of the room
-	refused error   // what its commands are answered instead of being served
+	refused error   // if not nil, the answer to all its commands
 	late    *lateIDs
 	open    atomic.Int32 // commands that are not answered
 }
@@ -31,10 +31,10 @@ func (l *load) admit(ctx context.Context, room *intake, bytes int64, deadline fu
 	return l.reject(ctx, bytes, errNoRoom)
 }
 
-// deadline is until when a request that begins now may wait for room.
+// deadline returns the time until which a request that begins now may wait for room.
 func (l *load) deadline() time.Time { return time.Now().Add(l.patience) }
 
-// reject waits until a frame may be received that is refused.
+// reject waits for room to receive a frame whose commands are all answered with err.
 func (l *load) reject(ctx context.Context, bytes int64, err error) *admitted {
 	in := &admitted{load: l, refused: err}
 	if l.refused.wait(ctx, bytes) {
@@ -63,7 +63,7 @@ func (a *admitted) begin(commands int) error {
 	return a.refused
 }
 
-// done says that commands are answered.
+// done records that commands are answered.
 func (a *admitted) done(commands int) {
 	if a.refused == nil && a.open.Add(int32(-commands)) == 0 {
 		a.leave()

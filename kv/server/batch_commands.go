@@ -72,7 +72,7 @@ func (st *stream) serveWhole(m *arrival) error {
 	return nil
 }
 
-// check refuses frames whose ids do not say which command an answer is for.
+// check rejects a frame unless each command has its own id.
 func (f *frame) check() error {
 	if len(f.commands) != len(f.ids) {
 		return status.Errorf(codes.InvalidArgument, "batch commands: %d requests with %d ids", len(f.commands), len(f.ids))
@@ -100,8 +100,8 @@ func (f *frame) checkIDs() error {
 	return nil
 }
 
-// dispatch starts all commands of a frame: singles in groups, every other
-// command by itself. Of a frame that is refused it answers them.
+// dispatch starts all commands of a frame: singles in groups, every other command by itself. If
+// the frame is rejected, it answers them with the error.
 func (st *stream) dispatch(f *frame, in *admitted) {
 	if st.overloaded(len(f.commands)) && in.refused == nil {
 		in.refused = &region.Busy{Reason: "too many commands of one stream in service"}

@@ -19,12 +19,12 @@ import (
 type command[Q message, A any] struct {
 	method  string          // of tikvpb.Tikv
 	name    string          // in metrics
-	access  security.Access // who may call the method
+	access  security.Access // the class of callers
 	txn     bool            // it is a transactional command, not a raw one
 	anyKind bool            // clusters of both kinds serve it
 
-	// unwrap returns nil for requests of other kinds. A nil unwrap is that of a command
-	// which does not travel in streams.
+	// unwrap returns nil for requests of other kinds. The field is nil for a command that streams do
+	// not carry.
 	unwrap func(*fromClient) Q
 
 	// serve is nil when the command is not offered.
@@ -118,7 +118,7 @@ func (s *Server) refuseCommand(r *fromClient, err error) *toClient {
 	return new(toClient)
 }
 
-// unary serves a request that came by itself.
+// unary serves a unary call.
 func unary[Q message, A any](ctx context.Context, s *Server, c *command[Q, A], req Q) (none A, _ error) {
 	if c.txn && s.o.Txn == nil {
 		return none, status.Errorf(codes.Unimplemented, "method %s is not offered", c.method)

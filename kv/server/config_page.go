@@ -7,9 +7,8 @@ import (
 	"net/http"
 )
 
-// ConfigPage adds to a configuration, given under the names it has in its file,
-// what schedulers and test suites look for on a store's /config page. A setting
-// of the configuration itself with such a name stays.
+// ConfigPage returns config, which has the keys of the configuration file, with the keys that
+// schedulers and test suites expect on a store's /config page. Existing keys keep their values.
 func ConfigPage(config map[string]any) map[string]any {
 	page := maps.Clone(config)
 	if page == nil {
@@ -20,7 +19,7 @@ func ConfigPage(config map[string]any) map[string]any {
 	return page
 }
 
-// section fills in what a section of the page does not say.
+// section adds the missing values to a section of the page.
 func section(page map[string]any, name string, values map[string]any) {
 	own, _ := page[name].(map[string]any)
 	maps.Copy(values, own)

@@ -13,26 +13,26 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// wrongCluster: the request was made for another cluster.
+// wrongCluster means that the request was made for another cluster.
 type wrongCluster struct{ asked, actual uint64 }
 
 func (e *wrongCluster) Error() string {
 	return fmt.Sprintf("request is for cluster %d, this is cluster %d", e.asked, e.actual)
 }
 
-// unsupported: the request asks for something this version does not offer.
+// unsupported means that the request asks for something this version does not offer.
 type unsupported struct{ what string }
 
 func (e *unsupported) Error() string { return e.what + " is not offered" }
 
-// call is what the context of a request says about serving it. It is
-// comparable: requests with equal calls may be served together.
+// call holds the parameters from a request's context. It is comparable: requests with equal
+// calls may be served together.
 type call struct {
 	ref     region.Ref
 	timeout time.Duration // 0: none
 }
 
-// maxTimeout bounds what a client may ask for; longer is as good as none.
+// maxTimeout bounds a client's timeout; a longer one means none.
 const maxTimeout = time.Hour
 
 // open reads the context of a request. A nil context names region 0, which no store has.

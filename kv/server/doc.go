@@ -1,22 +1,20 @@
-// Package server is a store's face to the world: gRPC for clients and other
-// stores, HTTP for operators.
+// Package server implements a store's network services: gRPC for clients and other stores, HTTP
+// for operators.
 //
-// It decodes, calls and encodes; what a request means is decided in kv/raw, kv/txn and
-// below. Start with Server (the services of tikvpb) and NewStatus (metrics,
-// health, profiles).
+// It decodes, calls and encodes; kv/raw and kv/txn execute the requests. Start with Server (the
+// services of tikvpb) and NewStatus (metrics, probes, profiles).
 //
-// A request comes through one of two doors, as a unary call or inside a
-// BatchCommands stream, and both use the same table of commands, as does the access
-// policy (raw_commands.go, txn_commands.go, refused_commands.go):
+// A request arrives as a unary call or inside a BatchCommands stream. Both paths and the access
+// policy use one table of commands (raw_commands.go, txn_commands.go, refused_commands.go):
 //
 //	unary ─────────────────────────────► command ──► kv/raw, kv/txn
 //	BatchCommands ──► read ──► workers ──► command ──► kv/raw, kv/txn
 //	                              └─► answers ──► write (one goroutine a stream)
 //
-// What must always hold:
+// Invariants:
 //
 //   - Every request id of a stream is answered exactly once, by a response of the
-//     request's own kind; what cannot be served is answered with an error.
+//     request's own kind; a request that cannot be served gets an error.
 //   - No command waits for another one of its stream. Single gets, puts and
 //     deletes for one region that arrive in one frame are served together.
 //   - Everything has a limit: commands of a stream, bytes of all requests in

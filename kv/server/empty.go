@@ -10,7 +10,7 @@ import (
 // serveEmpty answers a command that tests the stream, after the time it asks for.
 func (s *Server) serveEmpty(ctx context.Context, req *tikvpb.BatchCommandsEmptyRequest) *toClient {
 	delay := min(time.Duration(min(req.DelayTime, uint64(maxTimeout/time.Millisecond)))*time.Millisecond, maxTimeout)
-	_ = s.env.Sleep(ctx, delay) // when the stream ends, nobody wants the answer
+	_ = s.env.Sleep(ctx, delay) // an ended stream drops the answer
 	return empty(req)
 }
 

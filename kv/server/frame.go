@@ -13,10 +13,9 @@ import (
 
 // frame is a BatchCommandsRequest as the store reads it.
 //
-// Single gets and plain single writes are by far the most frequent commands.
-// They are decoded by hand, into one piece of memory and without a copy of
-// their own; the generated code makes about nine. Whatever is not exactly of
-// their form takes the generated way.
+// Single gets and plain single writes are by far the most frequent commands. They are decoded by
+// hand, into one piece of memory and without copying; the generated code allocates about nine
+// times. The generated code decodes every other form.
 type frame struct {
 	commands []incoming
 	ids      []uint64
@@ -30,7 +29,7 @@ type frame struct {
 // incoming is one command: a single, or any other.
 type incoming struct {
 	kind    singleKind
-	commits bool // the answer to a transactional get tells the commit time
+	commits bool // the answer to a transactional get includes the commit timestamp
 	single  single
 	context *kvrpcpb.Context                     // of a single; shared, not to be changed
 	other   *tikvpb.BatchCommandsRequest_Request // if kind is notSingle

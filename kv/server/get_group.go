@@ -37,15 +37,15 @@ func (g *getGroup) serve() {
 	}
 }
 
-// answer answers every get with what get returns for its place in the group: the response
-// and the size of its value. The closure is only passed down, so it needs no memory.
+// answer answers every get. get returns the response and the size of the value for an index in
+// the group. The closure does not escape, so it is not allocated.
 func (g *getGroup) answer(start time.Time, metric *groupMetric, get func(i int) (_ *toClient, bytes int)) {
 	answers, bytes := make([]answer, 0, len(g.ids)), 0
 	for i, id := range g.ids {
 		response, size := get(i)
 		size += 16
 		answers = append(answers, answer{id: id, response: response, bytes: size})
-		if bytes += size; bytes > g.stream.server.limits.FrameBytes { // what is large leaves at once
+		if bytes += size; bytes > g.stream.server.limits.FrameBytes { // large answers are sent at once
 			g.stream.answer(g.in, answers...)
 			answers, bytes = answers[:0], 0
 		}
@@ -54,7 +54,7 @@ func (g *getGroup) answer(start time.Time, metric *groupMetric, get func(i int) 
 	g.stream.answer(g.in, answers...)
 }
 
-// A response to a get stands in one piece of memory with its wrappers.
+// A response to a get shares one allocation with its wrappers.
 type (
 	rawGotten struct {
 		response toClient
@@ -89,8 +89,8 @@ func (g *getGroup) serveRaw(ctx context.Context, start time.Time) {
 	})
 }
 
-// serveTxn takes a view for the latest time that is asked for. When that lies in the
-// future, the other gets must not suffer: each has a view of its own.
+// serveTxn takes one view at the latest requested timestamp. If that lies in the future, each
+// get takes its own view, so that the other gets succeed.
 func (g *getGroup) serveTxn(ctx context.Context, start time.Time) {
 	s, messages := g.stream.server, make([]txnGotten, len(g.ids))
 	view, failed := s.o.Txn.View(ctx, g.call.ref, g.latest())
@@ -117,7 +117,7 @@ func (g *getGroup) serveTxn(ctx context.Context, start time.Time) {
 	})
 }
 
-// latest returns the largest time of the gets. Those of the newest versions name none.
+// latest returns the largest timestamp of the gets, ignoring txn.Newest unless all have it.
 func (g *getGroup) latest() uint64 {
 	at := txn.Newest
 	for _, c := range g.commands {

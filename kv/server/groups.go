@@ -21,7 +21,7 @@ type groups struct {
 
 	context *kvrpcpb.Context // of the single before
 	txn     bool             // that one is transactional
-	call    call             // what its context says
+	call    call             // parsed from its context
 	err     error
 }
 
@@ -54,7 +54,7 @@ func (g *groups) add(id uint64, c *incoming) {
 	}
 }
 
-// get is the group of gets for the current call that has room. A frame names few
+// get returns the group of gets for the current call that has room. A frame names few
 // regions.
 func (g *groups) get(txn bool) *getGroup {
 	for _, group := range g.gets {
@@ -67,7 +67,7 @@ func (g *groups) get(txn bool) *getGroup {
 	return group
 }
 
-// write is the group of writes for the current call that has room.
+// write returns the group of writes for the current call that has room.
 func (g *groups) write() *writeGroup {
 	for _, group := range g.writes {
 		if group.call == g.call && !group.full() {
@@ -125,8 +125,8 @@ func (g *writeGroup) add(id uint64, c *incoming) {
 	g.ids, g.commands = append(g.ids, id), append(g.commands, c)
 }
 
-// serve carries the writes out. All have the same outcome, so those of a kind
-// share one response, which nobody changes.
+// serve executes the writes. All have the same outcome, so writes of one kind share an immutable
+// response.
 func (g *writeGroup) serve() {
 	if len(g.ids) == 0 {
 		return
@@ -161,8 +161,8 @@ func responsesOf(r refusal) *writeResponses {
 	return &writeResponses{singlePut: singlePut.refuse(r), singleDelete: singleDelete.refuse(r)}
 }
 
-// concernsOne says whether an error of the group may be the fault of one of its
-// writes, with nothing done.
+// concernsOne reports whether a single write may have caused the group's error. Nothing was
+// written in that case.
 func concernsOne(err error) bool {
 	var key *region.KeyNotInRegion
 	var entry *region.EntryTooLarge

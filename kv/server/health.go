@@ -15,17 +15,17 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// feedbackEvery is how often a health feedback rides on an ordinary frame.
+// feedbackEvery is how often health feedback is attached to an ordinary frame.
 const feedbackEvery = time.Second
 
-// storeHealth tells clients how the store is.
+// storeHealth reports the store's health to clients.
 type storeHealth struct {
 	store    uint64
 	slow     func() uint64 // how slow it is, from 1 to 100; clients avoid 80 and more
 	env      env.Env
 	serving  *health.Server
 	sequence atomic.Uint64 // of feedbacks; begins at the time of the start
-	last     atomic.Int64  // when one rode on a frame, unix ms
+	last     atomic.Int64  // when one was last attached to a frame, unix ms
 }
 
 func newStoreHealth(store uint64, slow func() uint64, e env.Env) *storeHealth {
@@ -42,7 +42,7 @@ func (h *storeHealth) feedback() *kvrpcpb.HealthFeedback {
 	return &kvrpcpb.HealthFeedback{StoreId: h.store, FeedbackSeqNo: h.sequence.Add(1), SlowScore: int32(h.slow())}
 }
 
-// feedbackForFrame is a feedback if it is time for one.
+// feedbackForFrame returns a feedback if it is time for one.
 func (h *storeHealth) feedbackForFrame() *kvrpcpb.HealthFeedback {
 	now, last := h.env.Now().UnixMilli(), h.last.Load()
 	if now-last < feedbackEvery.Milliseconds() || !h.last.CompareAndSwap(last, now) {

@@ -10,20 +10,20 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// load counts what is in service and closes the doors when the store stops.
+// load counts the requests in service, and rejects new ones when the store stops.
 type load struct {
 	store    uint64
 	open     atomic.Int64 // calls, streams, and frames of streams
 	stopping atomic.Bool
 
-	// Requests take room before they are received, and give it back when they are answered.
-	// Small ones have room of their own, so that reads go on while large writes wait; and so
-	// have those that are received only to be refused, and calls that are received and wait.
+	// Requests take room before they are received, and release it when they are answered. Small
+	// requests have their own room, so that reads continue while large writes wait. So do requests
+	// that are received only to be rejected, and received calls that wait.
 	large, small, refused, waiting *intake
 	patience                       time.Duration // how long a request waits for room
 }
 
-// smallRequest is how large a small request is at most.
+// smallRequest is the maximum size of a small request.
 const smallRequest = 64 << 10
 
 func newLoad(store uint64, l *Limits) load {
@@ -34,9 +34,9 @@ func newLoad(store uint64, l *Limits) load {
 	}
 }
 
-// begin counts a call or a frame. A refusal leaves nothing behind.
+// begin counts a call or a frame. After an error the caller must not call end.
 func (l *load) begin() error {
-	l.open.Add(1) // before the look at stopping: whoever sets it then waits for us
+	l.open.Add(1) // before stopping is read, so that Drain waits for this request
 	if l.stopping.Load() {
 		l.open.Add(-1)
 		return &region.Stopping{Store: l.store}
@@ -66,8 +66,8 @@ func (l *load) try(room *intake, bytes int64) *intake {
 	return nil
 }
 
-// wait is try for a call that has been received. It waits in line, unless too many do: they are
-// in memory.
+// wait is try for a call that has been received. The call queues for room, unless too many bytes
+// already do: they occupy memory. wait returns nil if the call gets no room.
 func (l *load) wait(ctx context.Context, bytes int64) *intake {
 	room := l.intake(bytes)
 	if free := l.try(room, bytes); free != nil {
@@ -98,14 +98,14 @@ func (l *load) enter(ctx context.Context, bytes int64) (done func(), err error) 
 	return func() { room.give(bytes); l.end() }, nil
 }
 
-// RequestBytes is how much there is of requests that are being received or in service.
+// RequestBytes returns the bytes of the requests that are being received or in service.
 func (s *Server) RequestBytes() int64 {
 	return s.load.large.used.Load() + s.load.small.used.Load() + s.load.refused.used.Load() + s.load.waiting.used.Load()
 }
 
 var errNoRoom = &region.Busy{Reason: "too many bytes of requests in service"}
 
-// intake is room for requests.
+// intake is a memory budget for requests. "Room" means bytes of such a budget.
 type intake struct {
 	free *semaphore.Weighted
 	size int64
@@ -117,10 +117,10 @@ func newIntake(size int64) *intake {
 	return &intake{free: semaphore.NewWeighted(size), size: size}
 }
 
-// share is what a request takes. One alone may be larger than all the room.
+// share returns the room that a request takes. A request larger than the intake takes all of it.
 func (in *intake) share(bytes int64) int64 { return min(bytes, in.size) }
 
-// try takes room if there is some, and nobody waits for it.
+// try takes room if it is free and no request waits for it.
 func (in *intake) try(bytes int64) bool {
 	taken := in.free.TryAcquire(in.share(bytes))
 	if taken {
@@ -129,7 +129,7 @@ func (in *intake) try(bytes int64) bool {
 	return taken
 }
 
-// wait takes room when there is some. false means that ctx has ended before.
+// wait waits for room and takes it. It reports false if ctx ends first.
 func (in *intake) wait(ctx context.Context, bytes int64) bool {
 	taken := in.free.Acquire(ctx, in.share(bytes)) == nil
 	if taken {

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Metrics of a server. The family names are TiKV's where the meaning is.
+// Metrics holds the metrics of a server. A family has TiKV's name if it has the same meaning.
 type Metrics struct {
 	durations *prometheus.HistogramVec
 	refusals  *prometheus.CounterVec

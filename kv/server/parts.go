@@ -12,18 +12,18 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Clients put all that waits into one frame, also when that is hundreds of megabytes. The
-// commands of such a frame go into service while it arrives, part after part, as far as there is
-// room. Their ids come last, and their answers wait for them.
+// Clients put all waiting commands into one frame, even hundreds of megabytes. The server starts
+// such commands while the frame arrives, part by part, as room allows. The ids come last, so the
+// answers wait for them.
 
-// lateIDs are those of a frame that is served while it arrives. The stream's mutex guards them.
+// lateIDs holds the ids of a frame that is served while it arrives. The stream's mutex guards it.
 type lateIDs struct {
 	ids   []uint64 // nil until all are there
 	held  []answer // until then; the place of a command in the frame is the id of its answer
 	bytes int      // of held
 }
 
-// hold keeps answers whose ids are not known yet, and gives the others theirs.
+// hold keeps the answers if their ids are still unknown, and otherwise fills the ids in.
 func (l *lateIDs) hold(answers []answer, bytes int) (held bool) {
 	switch {
 	case l == nil:
@@ -43,7 +43,7 @@ func (l *lateIDs) name(answers []answer) {
 	}
 }
 
-// expectIDs says that a frame arrives whose ids come last.
+// expectIDs begins a frame whose ids come last.
 func (st *stream) expectIDs() *lateIDs {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -110,11 +110,11 @@ type partReader struct {
 	ids      []uint64
 	part     frame
 	in       *admitted // of the part; nil: it is empty
-	refused  error     // what the rest of the frame is answered
-	deadline time.Time // for all its parts: what is done is answered when all has arrived
+	refused  error     // if not nil, the answer to the rest of the frame
+	deadline time.Time // shared by all parts, because no answer leaves before the last one arrives
 }
 
-// field reads one field of the frame; io.EOF says that there is none.
+// field reads one field of the frame. It returns io.EOF after the last one.
 func (r *partReader) field() error {
 	tag, err := binary.ReadUvarint(r.from)
 	if err != nil {
@@ -222,7 +222,7 @@ func (r *partReader) close() {
 	}
 }
 
-// cutShort is for reads within a message: its end is no end of the frame there.
+// cutShort turns an EOF inside a field into an error, so that it is not taken for the frame's end.
 func cutShort(err error) error {
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
 		return status.Error(codes.Internal, "a message is cut short")

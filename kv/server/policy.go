@@ -2,9 +2,8 @@ package server
 
 import "github.com/flotillakv/flotilla/security"
 
-// methods returns who may call which method of the store: what the commands say, and the
-// methods that are no commands. A method that is not here is refused; a test compares the
-// table with the service.
+// methods returns the access class of every method of the store. A method that is missing here
+// is rejected; a test compares the table with the service.
 func methods() map[string]security.Access {
 	table := security.CommonMethods()
 	for _, c := range commands {

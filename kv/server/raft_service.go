@@ -18,7 +18,7 @@ func (s *Server) BatchRaft(stream tikvpb.Tikv_BatchRaftServer) error {
 	return s.receiver.BatchRaft(batchRaftStream{stream, ctx})
 }
 
-// Raft is the same with one message at a time.
+// Raft is BatchRaft with one message at a time.
 func (s *Server) Raft(stream tikvpb.Tikv_RaftServer) error {
 	if s.receiver == nil {
 		return status.Error(codes.Unimplemented, "this server takes no raft messages")
@@ -38,7 +38,7 @@ func (s *Server) Snapshot(stream tikvpb.Tikv_SnapshotServer) error {
 	return s.receiver.Snapshot(snapshotStream{stream, ctx})
 }
 
-// raftContext ends with ctx, and with the streams of all stores.
+// raftContext returns a context that ends with ctx or with Stop.
 func (s *Server) raftContext(ctx context.Context) (_ context.Context, done func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	unwatch := context.AfterFunc(s.raftStreams, func() { cancel(context.Cause(s.raftStreams)) })

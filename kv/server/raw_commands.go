@@ -96,7 +96,7 @@ func (s *Server) RawBatchPut(ctx context.Context, req *kvrpcpb.RawBatchPutReques
 	return unary(ctx, s, rawBatchPut, req)
 }
 
-// ttls are the times to live of a batch: none, one for all, or one each. Old
+// ttls returns the times to live of a batch: none, one for all, or one each. Old
 // clients know a single field for all.
 func ttls(req *kvrpcpb.RawBatchPutRequest) (of func(i int) uint64, _ error) {
 	switch len(req.Ttls) {
@@ -279,7 +279,7 @@ func (s *Server) RawChecksum(ctx context.Context, req *kvrpcpb.RawChecksumReques
 	return unary(ctx, s, rawChecksum, req)
 }
 
-// rows are pairs as the protocol wants them.
+// rows converts pairs to the protocol's type.
 func rows(pairs []raw.Pair) []*kvrpcpb.KvPair {
 	if len(pairs) == 0 {
 		return nil

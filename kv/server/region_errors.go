@@ -118,19 +118,19 @@ func translate(err error) (r refusal, kind string) {
 	case errors.As(err, &invalid), errors.As(err, &large), errors.As(err, &unsupported), errors.As(err, &foreign), errors.As(err, &wrongKind):
 		return refusal{text: err.Error(), keys: keys}, kindInvalid
 	case errors.As(err, &declined):
-		kind = "refused" // the message alone: as things are, and they may change
+		kind = "refused" // the message alone: a retry may succeed
 	case errors.Is(err, context.DeadlineExceeded):
-		// The text is what clients look for before they try another replica.
+		// Clients match this text before they try another replica.
 		e.ServerIsBusy, kind = &errorpb.ServerIsBusy{Reason: "deadline is exceeded"}, "deadline"
 	case errors.Is(err, context.Canceled):
-		kind = "cancelled" // nobody is there to read it
+		kind = "cancelled" // the client has gone
 	default:
 		return refusal{text: err.Error(), keys: keys}, kindInternal
 	}
 	return refusal{region: e}, kind
 }
 
-// hard is the refusal as a region error, for responses without a text. Of the
+// hard returns the refusal as a region error, for responses without a text. Of the
 // errors that every client knows, RaftEntryTooLarge is the one that is shown to
 // the user at once and not tried again. An error inside a row would be no
 // substitute: clients read rows without looking for one.
@@ -141,7 +141,7 @@ func (r refusal) hard() *errorpb.Error {
 	return &errorpb.Error{Message: r.text, RaftEntryTooLarge: &errorpb.RaftEntryTooLarge{}}
 }
 
-// final is the refusal of a request that must not be repeated by itself: an
+// final returns the refusal of a request that must not be repeated by itself: an
 // unknown outcome becomes a text, which clients hand to the user.
 func (r refusal) final() refusal {
 	if r.region != nil && len(r.region.XXX_unrecognized) > 0 {

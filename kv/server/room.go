@@ -6,8 +6,8 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Room is the memory that large answers of a store share: those that are being made, and
-// those that clients have not taken yet. It implements request.Room.
+// Room is the memory budget of a store's large answers, from when they are built until they are
+// sent. It implements request.Room.
 type Room struct {
 	limit  int64
 	unsent func() int64 // encoded, and not on the wire
@@ -18,7 +18,7 @@ type Room struct {
 // NewRoom returns room for so many bytes.
 func NewRoom(bytes int64) *Room { return &Room{limit: bytes, unsent: func() int64 { return 0 }} }
 
-// Take refuses what would pass the limit. One answer alone is never as large as that.
+// Take reserves bytes, or returns a *region.Busy above the limit. A single answer always fits.
 func (r *Room) Take(bytes int) error {
 	for {
 		making := r.making.Load()
@@ -31,8 +31,8 @@ func (r *Room) Take(bytes int) error {
 	}
 }
 
-// Give ends a Take that was not refused.
+// Give releases the bytes of a successful Take.
 func (r *Room) Give(bytes int) { r.making.Add(-int64(bytes)) }
 
-// Bytes is how much of it is in use.
+// Bytes returns the bytes in use.
 func (r *Room) Bytes() int64 { return r.making.Load() + r.queued.Load() + r.unsent() }

@@ -38,7 +38,7 @@ type Limits struct {
 	IdleWorkers       int           // goroutines kept for the next command
 }
 
-// DefaultLimits are good for a store with some gigabytes of memory.
+// DefaultLimits returns limits for a store with some gigabytes of memory.
 func DefaultLimits() Limits {
 	return Limits{
 		MessageBytes:      1 << 30, // client-go sends up to 128 commands at once, of 6 MiB each
@@ -74,7 +74,7 @@ func setDefault[T int | int64 | time.Duration](field *T, value T) {
 	}
 }
 
-// Options wire a Server.
+// Options configure a Server.
 type Options struct {
 	StoreID, ClusterID uint64
 	Incarnation        uint64 // of this store, as its transport has it
@@ -93,15 +93,14 @@ type Options struct {
 	Raft      transport.Handler // nil: no Raft messages are taken
 	Snapshots transport.SnapshotHandler
 	Split     SplitFunc     // nil: no region is split by request
-	SlowScore func() uint64 // of the store, from 1 to 100; nil: it is always well
+	SlowScore func() uint64 // of the store, from 1 to 100; nil: always 1
 	Limits    Limits
 	Env       env.Env // nil: the real one
 	Logger    *slog.Logger
 	Metrics   prometheus.Registerer
 }
 
-// Server implements tikvpb.Tikv. What it does not offer is answered
-// Unimplemented.
+// Server implements tikvpb.Tikv. Methods that it does not offer answer Unimplemented.
 type Server struct {
 	tikvpb.UnimplementedTikvServer
 
@@ -166,7 +165,7 @@ func (s *Server) Register(g *grpc.Server) {
 	}
 }
 
-// GRPCOptions are what the gRPC server is made with.
+// GRPCOptions returns the options for the gRPC server.
 func (s *Server) GRPCOptions(tls *security.TLS, log *slog.Logger) ([]grpc.ServerOption, error) {
 	if tls == nil {
 		tls = new(security.TLS)
@@ -193,5 +192,5 @@ func (s *Server) GRPCOptions(tls *security.TLS, log *slog.Logger) ([]grpc.Server
 	}, nil
 }
 
-// Close releases what is left. REQUIRES: the gRPC server has stopped.
+// Close ends the workers. REQUIRES: the gRPC server has stopped.
 func (s *Server) Close() { s.workers.close() }

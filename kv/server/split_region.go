@@ -11,8 +11,8 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// SplitFunc cuts a region at keys, which users gave: raw ones, or those of
-// transactions. It returns the regions that result, in the order of their keys.
+// SplitFunc splits a region at user keys, raw or transactional. It returns the resulting regions
+// in key order.
 type SplitFunc func(ctx context.Context, ref region.Ref, keys [][]byte, rawKeys bool) ([]*metapb.Region, error)
 
 // SplitRegion cuts a region at the keys that the caller names.

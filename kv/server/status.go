@@ -11,18 +11,18 @@ import (
 	"github.com/flotillakv/flotilla/probe"
 )
 
-// StatusOptions wire the HTTP face. A nil function leaves its page out.
+// StatusOptions configure the status port. A nil function omits its page; a nil probe passes.
 type StatusOptions struct {
 	Gatherer prometheus.Gatherer
-	Live     func() []probe.Check // does the process still work at all?
-	Ready    func() []probe.Check // can it serve requests?
+	Live     func() []probe.Check // of /livez
+	Ready    func() []probe.Check // of /readyz
 	Status   func() any           // regions and counters, shown as JSON
 	Config   func() any           // effective settings, shown as JSON; secrets left out
 
 	// Configure changes settings, all of them or none. They are named as in the
 	// configuration file, with a dot between section and key.
 	Configure func(map[string]json.RawMessage) error
-	MayChange func(*http.Request) bool // nil: whoever comes
+	MayChange func(*http.Request) bool // nil: every caller may
 
 	// Discard gives up a region's replica that waits for an operator.
 	Discard func(ctx context.Context, region uint64) error
@@ -30,9 +30,9 @@ type StatusOptions struct {
 	Logger *slog.Logger
 }
 
-// NewStatus is the HTTP face of a process: /metrics, /livez, /readyz, /status,
-// /config and /debug/pprof. It shows neither keys nor values of users. Whoever
-// reaches it may look: bind it where only operators come.
+// NewStatus returns the handler of the status port: /metrics, /livez, /readyz, /status, /config
+// and /debug/pprof. It shows no user keys or values. Every client that connects may read it, so
+// bind it to an address that only operators reach.
 func NewStatus(o StatusOptions) http.Handler {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

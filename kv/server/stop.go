@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// farewell is how long Stop waits for a client that keeps something open for
-// nothing or does not read, and for requests that were cut off.
+// farewell is how long Stop waits for a client that keeps an idle stream open or does not read,
+// and then for cancelled requests.
 const farewell = time.Second
 
 // Drain tells clients to go elsewhere, refuses new requests, and returns when
@@ -27,12 +27,12 @@ func (s *Server) Drain(ctx context.Context) error {
 	return s.untilIdle(ctx)
 }
 
-// Stop ends g, which this server is registered with: at once what comes from
-// other stores, gracefully the rest, so that gRPC hands out the answers it still
-// holds. When ctx ends, or after a moment, what is left is cut off.
+// Stop stops g, which this server is registered with. It ends the streams of other stores at
+// once and the rest gracefully, so that gRPC sends its buffered answers. When ctx ends, or after
+// farewell, it cancels the remaining calls.
 //
-// After it no request uses the backend any more; an error means that some still
-// do, and that what is below must not be closed under them.
+// After Stop no request uses the backend. An error means that some still do, and that the caller
+// must not close the backend.
 // REQUIRES: Drain has been called.
 func (s *Server) Stop(ctx context.Context, g *grpc.Server) error {
 	s.endRaftStreams(status.Error(codes.Unavailable, "the store is stopping"))
@@ -53,7 +53,7 @@ func (s *Server) Stop(ctx context.Context, g *grpc.Server) error {
 }
 
 func (s *Server) untilIdle(ctx context.Context) error {
-	// In this order: who is answered may have a task that is just ending.
+	// In this order: the task of an answered request may still be ending.
 	for s.load.open.Load() > 0 || s.workers.busy.Load() > 0 {
 		if err := s.env.Sleep(ctx, time.Millisecond); err != nil {
 			return err

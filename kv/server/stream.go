@@ -8,15 +8,14 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 )
 
-// stream is one BatchCommands stream: what is in service and what waits to be
-// sent.
+// stream is the state of one BatchCommands stream: commands in service and unsent answers.
 type stream struct {
 	server *Server
 	rpc    tikvpb.Tikv_BatchCommandsServer
-	wire   wire            // what rpc reads from
+	wire   wire            // the transport under rpc
 	ctx    context.Context // of the commands; ends with the stream
 
-	wake chan struct{} // capacity 1: write has something to look at
+	wake chan struct{} // capacity 1: write has work
 
 	mu      sync.Mutex
 	room    *sync.Cond // answers were sent, or the stream is over
@@ -28,7 +27,7 @@ type stream struct {
 	ended   bool     // nothing more will be read
 	broken  bool     // end without waiting for commands in service
 	gone    bool     // nothing more will be sent
-	err     error    // what the stream ends with
+	err     error    // the stream's final status
 }
 
 // answer is a response to one request.
@@ -44,7 +43,7 @@ func newStream(ctx context.Context, s *Server, rpc tikvpb.Tikv_BatchCommandsServ
 	return st
 }
 
-// close lets go whoever waits for the writer, which has ended.
+// close releases the goroutines that wait for the writer, which has ended.
 func (st *stream) close() {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -106,7 +105,7 @@ func (st *stream) answer(in *admitted, answers ...answer) {
 	st.signal()
 }
 
-// end says that nothing more will be read.
+// end records that nothing more will be read.
 func (st *stream) end(err error, broken bool) {
 	st.mu.Lock()
 	st.ended, st.broken, st.err = true, broken, err
@@ -155,7 +154,7 @@ func (st *stream) take() (answers []answer, bytes int) {
 	return answers, bytes
 }
 
-// sent ends the service of answered commands, and says whether that was all.
+// sent accounts for sent answers, and reports whether the stream is over.
 func (st *stream) sent(answers []answer) (over bool, err error) {
 	n := len(answers)
 	clear(answers)

@@ -11,7 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/txn"
 )
 
-// readOf returns what a read at a time sees, and what its client knows of locks.
+// readOf returns the parameters of a read at a timestamp, with the locks that its client has resolved.
 func readOf(c *kvrpcpb.Context, at uint64) txn.Read {
 	return txn.Read{
 		At: at, Resolved: c.GetResolvedLocks(), Committed: c.GetCommittedLocks(), ReadCommitted: c.GetIsolationLevel() == kvrpcpb.IsolationLevel_RC,

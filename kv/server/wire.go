@@ -35,7 +35,7 @@ type arrival struct {
 	compressed bool
 }
 
-// nextMessage waits for a message to begin. io.EOF says that the client has sent all it had.
+// nextMessage waits for a message to begin. It returns io.EOF when the client has closed its side.
 func nextMessage(w wire, limit int) (*arrival, error) {
 	var header [5]byte
 	if err := w.ReadMessageHeader(header[:]); err != nil {
@@ -48,7 +48,7 @@ func nextMessage(w wire, limit int) (*arrival, error) {
 	return m, nil
 }
 
-// readBytes is how much of a message gRPC holds at a time, beside what the client may send ahead.
+// readBytes is how much of a message gRPC holds at a time, beside the flow control window.
 const readBytes = 1 << 20
 
 // Read implements io.Reader.
@@ -79,7 +79,7 @@ func (m *arrival) frame() (*frame, error) {
 	return f, nil
 }
 
-// content is the message as the client has made it.
+// content returns the decompressed message.
 func (m *arrival) content() (io.Reader, error) {
 	if !m.compressed {
 		return m, nil

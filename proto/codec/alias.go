@@ -7,7 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 )
 
-// aliases says whether a decoded m may keep references into the bytes it was
+// aliases reports whether a decoded m may keep references into the bytes it was
 // decoded from. The answer depends on its type alone and is remembered.
 func (c *Codec) aliases(m message) bool {
 	switch m.(type) {
@@ -25,7 +25,7 @@ func (c *Codec) aliases(m message) bool {
 
 var sharedBytes = reflect.TypeFor[sharedbytes.SharedBytes]()
 
-// reachesShared says whether a value of type t can hold SharedBytes. An
+// reachesShared reports whether a value of type t can hold SharedBytes. An
 // interface is a oneof: which types fit it is not known here, so the generated
 // list of wrappers is asked for.
 func reachesShared(t reflect.Type, seen map[reflect.Type]bool) bool {

@@ -44,7 +44,7 @@ func ServerOption() grpc.ServerOption { return grpc.ForceServerCodecV2(New()) }
 // CallOption makes a client call (or, as a default, a connection) use the codec.
 func CallOption() grpc.CallOption { return grpc.ForceCodecV2(New()) }
 
-// message is what kvproto's generated code offers.
+// message lists the methods of kvproto's generated code that the codec uses.
 type message interface {
 	Reset()
 	Size() int
@@ -52,7 +52,7 @@ type message interface {
 	Unmarshal([]byte) error
 }
 
-// Name is the content-subtype: on the wire this is ordinary protobuf.
+// Name returns the content-subtype: on the wire this is ordinary protobuf.
 func (c *Codec) Name() string { return proto.Name }
 
 // Marshal encodes v. gRPC frees the buffer after the bytes have been written.
@@ -83,14 +83,14 @@ func (c *Codec) Marshal(v any) (mem.BufferSlice, error) {
 	return mem.BufferSlice{mem.NewBuffer(data, c.lend(size))}, nil
 }
 
-// Unsent is how many bytes of large messages are encoded and not written yet. gRPC takes
+// Unsent returns how many bytes of large messages are encoded and not written yet. gRPC takes
 // any number of them from its callers, and a client that reads slowly leaves them there.
 func (c *Codec) Unsent() int64 { return c.unsent.Load() }
 
 // loan counts one large message until gRPC gives its memory back.
 type loan struct {
 	codec *Codec
-	lost  runtime.Cleanup // gRPC forgets what waits on a connection that breaks
+	lost  runtime.Cleanup // gRPC does not free the buffers of a broken connection
 }
 
 func (c *Codec) lend(size int) *loan {

@@ -1,12 +1,11 @@
-// Package codec is how our gRPC servers and clients turn kvproto messages into
-// bytes and back.
+// Package codec encodes and decodes kvproto messages for our gRPC servers and clients.
 //
 // gRPC's own codec takes kvproto's messages through a compatibility layer that
 // costs more than the message itself. Codec calls the generated methods
 // directly, into pooled buffers. Messages without generated methods (etcd,
 // health, reflection) take the ordinary way.
 //
-// What must always hold: a decoded message owns its bytes. gRPC takes its
+// Invariants: a decoded message owns its bytes. gRPC takes its
 // receive buffers back as soon as Unmarshal returns, and some kvproto fields
 // keep a reference into the bytes they were decoded from; messages that can
 // reach such a field are decoded from a copy of their own.

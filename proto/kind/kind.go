@@ -6,9 +6,8 @@ import (
 	"github.com/flotillakv/flotilla/proto/unknown"
 )
 
-// Kind is what a cluster holds. It is written as this text in messages, in the scheduler's
-// storage and in the directories of stores. The empty Kind means that the sender's release
-// has no kinds.
+// Kind is the kind of data in a cluster. Messages, the scheduler's storage and the directories
+// of stores contain this text. The empty Kind means that the sender's release has no kinds.
 type Kind string
 
 // The kinds. A cluster leaves Undecided once, and changes no more.
@@ -21,14 +20,14 @@ const (
 // Valid reports whether k is one of the kinds.
 func (k Kind) Valid() bool { return k == Undecided || k == Raw || k == Transactional }
 
-// Level says what a release of the store understands. A scheduler lets nothing be written
-// that a registered store does not understand.
+// Level is the feature level of this release of the store. The scheduler allows no data that a
+// registered store does not understand.
 //
 //	0  releases that do not send a level: raw keys
 //	1  transactions
 const Level = 1
 
-// Our field numbers, the same in every message, far above what kvproto may grow to.
+// Our field numbers, the same in every message, far above kvproto's.
 const (
 	kindField protowire.Number = iota + 50_002
 	levelField

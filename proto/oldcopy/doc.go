@@ -1,5 +1,5 @@
-// Package oldcopy is how a store finds out that its disk was set back to an older copy, and
-// how its replicas are told from others that are out of service.
+// Package oldcopy defines the fields by which a store detects that its disk was restored from an
+// older copy, and by which the scheduler distinguishes its replicas from other quarantined ones.
 //
 //	store ── StoreHeartbeat: position of its Raft log ───► scheduler, which keeps the highest
 //	store ◄── GetStore: that position, at the next start ── scheduler

@@ -6,7 +6,7 @@ import (
 	"github.com/flotillakv/flotilla/proto/unknown"
 )
 
-// Our field numbers, far above what kvproto may grow to.
+// Our field numbers, far above kvproto's.
 const (
 	positionField protowire.Number = iota + 50_005
 	markField
@@ -35,7 +35,7 @@ func Position(fields []byte) uint64 {
 	return position
 }
 
-// Mark returns the unknown fields of a pdpb.PeerReport about a part of an older copy.
+// Mark returns the unknown fields of a pdpb.PeerReport about a replica of an older copy.
 func Mark() []byte { return appendNumber(nil, markField, 1) }
 
 // IsMarked reports whether a pdpb.PeerReport has the Mark.

@@ -14,7 +14,7 @@ type Refusal struct {
 	Final bool // asking again cannot help
 }
 
-// field is our number in both messages, far above what kvproto may grow to.
+// field is our number in both messages, far above kvproto's.
 const field protowire.Number = 50_001
 
 // The fields of a Refusal.
@@ -24,13 +24,12 @@ const (
 	finalField
 )
 
-// Mark makes a command one that may be refused with an answer. The mark is the
-// scheduler's business; 0 is none.
+// Mark asks for a Refusal if the command is rejected. The scheduler chooses the mark; 0 means none.
 func Mark(c *pdpb.RegionHeartbeatResponse, mark uint64) {
 	c.XXX_unrecognized = protowire.AppendVarint(protowire.AppendTag(c.XXX_unrecognized, field, protowire.VarintType), mark)
 }
 
-// MarkOf is the mark of a command, 0 without one.
+// MarkOf returns the mark of a command, 0 without one.
 func MarkOf(c *pdpb.RegionHeartbeatResponse) uint64 {
 	mark, _, _ := unknown.Find(c.XXX_unrecognized, field)
 	return mark
@@ -44,7 +43,7 @@ func (r *Refusal) Attach(report *pdpb.RegionHeartbeatRequest) {
 	report.XXX_unrecognized = protowire.AppendBytes(protowire.AppendTag(report.XXX_unrecognized, field, protowire.BytesType), body)
 }
 
-// Of is the refusal in a report, nil when there is none that can be read.
+// Of returns the refusal in a report, nil when there is none that can be read.
 func Of(report *pdpb.RegionHeartbeatRequest) *Refusal {
 	_, body, _ := unknown.Find(report.XXX_unrecognized, field)
 	mark, _, _ := unknown.Find(body, markField)

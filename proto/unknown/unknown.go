@@ -2,8 +2,8 @@ package unknown
 
 import "google.golang.org/protobuf/encoding/protowire"
 
-// Find returns the last value of a field, as a number or as bytes. It reads until the fields
-// make no sense.
+// Find returns the last value of a field, as a number or as bytes. It stops at the first
+// malformed field.
 func Find(fields []byte, wanted protowire.Number) (number uint64, body []byte, found bool) {
 	for len(fields) > 0 {
 		n, kind, tag := protowire.ConsumeTag(fields)

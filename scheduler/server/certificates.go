@@ -10,7 +10,7 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// checkPeerFiles refuses files that we can read and etcd cannot, which speaks with other members.
+// checkPeerFiles rejects files that package security reads but etcd, which connects the members, cannot.
 func (c *Config) checkPeerFiles(bad *complaint.List) {
 	if c.single() || !c.Security.Enabled() {
 		return
@@ -22,7 +22,7 @@ func (c *Config) checkPeerFiles(bad *complaint.List) {
 	}
 }
 
-// certificateUse is that of a scheduler: others dial it, and it dials other members.
+// certificateUse describes a scheduler: it is dialled, and dials the other members.
 func (c *Config) certificateUse() security.Use {
 	use := security.Use{Dials: !c.single()}
 	for _, url := range [][2]string{{c.AdvertiseClientURLs, c.ClientURLs}, {c.AdvertisePeerURLs, c.PeerURLs}} {

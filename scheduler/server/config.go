@@ -8,8 +8,7 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// Config is what an operator may set. Names and meanings are PD's where there
-// is one.
+// Config holds the settings of a member. A key has PD's name if PD has one of the same meaning.
 type Config struct {
 	// Name of this member, unique in the scheduler's cluster.
 	Name string `toml:"name"`
@@ -17,17 +16,16 @@ type Config struct {
 	// DataDir belongs to this member alone. Losing it loses the member.
 	DataDir string `toml:"data-dir"`
 
-	// RecoverClusterID makes a new data directory the scheduler's of a cluster that has
-	// lost its own: of its id, with ids and timestamps beyond all that it can have
-	// given. Stores and regions come back with their reports. It means nothing in a
-	// directory that is of this cluster already.
+	// RecoverClusterID makes a new data directory replace the lost scheduler of that cluster. Ids
+	// and timestamps continue above all that can have been allocated; heartbeats restore the stores
+	// and regions. It has no effect on a directory that already belongs to the cluster.
 	RecoverClusterID uint64 `toml:"recover-cluster-id"`
 
 	// ClientURLs is where to listen, one URL. Port 0 picks a free one.
 	ClientURLs string `toml:"client-urls"`
 
-	// AdvertiseClientURLs is what clients and stores dial. Ours stay at the address that
-	// they were started with if only that one answers. Empty means ClientURLs.
+	// AdvertiseClientURLs is the URL that clients and stores dial. Flotilla's own keep their
+	// configured address if only that one answers. Empty means ClientURLs.
 	AdvertiseClientURLs string `toml:"advertise-client-urls"`
 
 	// PeerURLs is where the other members reach this one. Empty means that there
@@ -48,12 +46,11 @@ type Config struct {
 	// Insecure allows plaintext on addresses that other machines reach.
 	Insecure bool `toml:"insecure"`
 
-	// Lease is how long a leader that is not heard of stays leader, in seconds.
+	// Lease is how long an unresponsive leader stays leader, in seconds.
 	Lease int64 `toml:"lease"`
 
-	// TickInterval and ElectionInterval are etcd's heartbeat and election time;
-	// 0 means 10ms and 50ms without a peer port, where there is nobody to disturb,
-	// and else 100ms and 1s.
+	// TickInterval and ElectionInterval are etcd's heartbeat and election time. 0 means 100ms and
+	// 1s, or 10ms and 50ms for a member without a peer port.
 	TickInterval     quantity.Duration `toml:"tick-interval"`
 	ElectionInterval quantity.Duration `toml:"election-interval"`
 
@@ -77,22 +74,20 @@ type ReplicationConfig struct {
 	MaxReplicas uint64 `toml:"max-replicas"`
 }
 
-// ScheduleConfig says what is done for the cluster without being asked.
+// ScheduleConfig configures automatic scheduling.
 type ScheduleConfig struct {
-	// EnableReplicaChecker has replicas repaired: those that are missing made, those
-	// that are damaged, away for too long or on a store that is to go replaced, and
-	// those that are too many removed.
+	// EnableReplicaChecker turns repair on. The scheduler adds missing replicas, removes surplus
+	// ones, and replaces replicas that are damaged, down for too long, or on a leaving store.
 	EnableReplicaChecker bool `toml:"enable-replica-checker"`
 
-	// MaxStoreDownTime is how long a store may be away before its replicas are made
-	// anew elsewhere.
+	// MaxStoreDownTime is how long a store may be down before its replicas are replaced.
 	MaxStoreDownTime quantity.Duration `toml:"max-store-down-time"`
 
-	// PatrolRegionInterval is the pause between looks at 128 regions each.
+	// PatrolRegionInterval is the pause between two checks of 128 regions.
 	PatrolRegionInterval quantity.Duration `toml:"patrol-region-interval"`
 }
 
-// DefaultConfig is a single member on this machine.
+// DefaultConfig returns the configuration of a single member on the loopback interface.
 func DefaultConfig() Config {
 	return Config{
 		Name:                "scheduler",
@@ -112,7 +107,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// single says whether this member can only be the whole cluster.
+// single reports whether this member has no peer port, and so is the only one.
 func (c *Config) single() bool { return c.PeerURLs == "" }
 
 func (c *Config) timing() (tick, election time.Duration) {

@@ -20,8 +20,8 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// Validate finds all that cannot work before anything is touched: its error joins a
-// complaint.Bad for each.
+// Validate checks all settings and changes nothing. Its error joins a complaint.Bad for each
+// invalid value.
 func (c *Config) Validate() error {
 	bad := complaint.List{Of: "scheduler"}
 	c.Security.Check(bad.Add)
@@ -38,10 +38,10 @@ func (c *Config) Validate() error {
 	return bad.Err()
 }
 
-// CheckFiles returns what a start would refuse on this machine: a log file that cannot be made,
-// a data directory that is not a scheduler's. It changes nothing. What this user may not read
-// passes, because the scheduler may run as another one. Certificates that others refuse are an
-// error here, although a scheduler starts with them: it reads them again.
+// CheckFiles returns the errors that a start on this machine would meet: a log file that cannot
+// be created, an unusable data directory. It changes nothing. Files that this user may not read
+// pass, because the scheduler may run as another user. A certificate that peers would reject is
+// an error here, although a scheduler starts with it and reloads it later.
 func (c *Config) CheckFiles() error {
 	bad := complaint.List{Of: "scheduler"}
 	if err := c.Log.File.CheckPlace(); err != nil {
@@ -78,7 +78,7 @@ func (c *Config) checkURLs(bad *complaint.List) {
 			bad.Add(u.key, "%s", why)
 		} else if u.listens {
 			c.checkBinding(bad, u.key, hostOf(u.text))
-		} else if strings.HasPrefix(hostOf(u.text), ":") && !(u.key == "advertise-peer-urls" && c.single()) { // then it means nothing
+		} else if strings.HasPrefix(hostOf(u.text), ":") && !(u.key == "advertise-peer-urls" && c.single()) { // a single member ignores it
 			bad.Add(u.key, "%q names no host that others can dial", u.text)
 		}
 	}
@@ -109,7 +109,7 @@ func (c *Config) checkMembers(bad *complaint.List) {
 		return
 	}
 	bad.Clash(c.PeerURLs == "", "peer-urls", []string{"initial-cluster"}, "must be set, because initial-cluster names members")
-	// With data the URLs mean nothing any more.
+	// A member with data ignores the URLs.
 	born := wal.Exist(dataDirAt(c.DataDir).etcdLog())
 	members := make(map[string]string) // URLs by name
 	for entry := range strings.SplitSeq(c.InitialCluster, ",") {
@@ -133,8 +133,7 @@ func (c *Config) checkMembers(bad *complaint.List) {
 	}
 }
 
-// elsewhere reports whether two URLs cannot lead to the same port. What names resolve to is not
-// asked.
+// elsewhere reports whether two URLs cannot lead to the same port. It resolves no names.
 func elsewhere(a, b string) bool {
 	hostA, portA, _ := net.SplitHostPort(hostOf(a))
 	hostB, portB, _ := net.SplitHostPort(hostOf(b))
@@ -142,10 +141,9 @@ func elsewhere(a, b string) bool {
 	return portA != portB || ipA != nil && ipB != nil && !ipA.Equal(ipB)
 }
 
-// checkEtcd asks etcd, which judges its own configuration when it starts, about the URLs of
-// members.
+// checkEtcd runs etcd's own validation on the URLs of the members.
 func (c Config) checkEtcd(bad *complaint.List) {
-	c.TickInterval, c.ElectionInterval = 0, 0 // checkTimes has them
+	c.TickInterval, c.ElectionInterval = 0, 0 // checkTimes validates them
 	cfg, err := etcdConfig(&c, c.DataDir, cmp.Or(c.AdvertiseClientURLs, c.ClientURLs), slog.New(slog.DiscardHandler))
 	if err == nil {
 		err = cfg.Validate()
@@ -179,7 +177,7 @@ func (c *Config) checkSizes(bad *complaint.List) {
 	bad.When(c.QuotaBackendBytes < 16<<20 || c.QuotaBackendBytes > 64<<30, "quota-backend-bytes", "%v is not between 16MiB and 64GiB", c.QuotaBackendBytes)
 }
 
-// wrongURL says why a text is not one of our URLs, nothing if it is.
+// wrongURL returns why a URL is invalid, empty if it is valid.
 func (c *Config) wrongURL(text string) string {
 	u, err := url.Parse(text)
 	scheme := "http"
@@ -199,7 +197,7 @@ func (c *Config) wrongURL(text string) string {
 	return ""
 }
 
-// hostOf is the host:port of a URL.
+// hostOf returns the host:port of a URL.
 func hostOf(text string) string {
 	u, err := url.Parse(text)
 	if err != nil {

@@ -1,10 +1,10 @@
 // Package server is one member of the scheduler: etcd inside, an election, and
 // PD's protocol on one gRPC port.
 //
-// Start with Config and Start. A Server opens its data directory, listens, runs
-// its etcd member and campaigns. While it leads it has a term: ids, timestamps
-// and the cluster model, all made anew and thrown away together. Calls that need
-// the leader find the term through one pointer, which is nil on a follower.
+// Start with Config and Start. A Server listens, opens its data directory, runs its etcd member
+// and campaigns. While it leads it has a term: ids, timestamps and the cluster model, created
+// and discarded together. Calls that need the leader find the term through one pointer, which is
+// nil on a follower.
 //
 //	listen ─ etcd member ─ elector ─┬─ not leading: "not leader"
 //	                                └─ term{ids, oracle, cluster} ─ handlers
@@ -14,11 +14,10 @@
 // reflection. etcd itself has no client port, and without other members no peer
 // port.
 //
-// What must always hold: only errors.go makes protocol errors; a call of another
+// Invariants: only errors.go makes protocol errors; a call of another
 // cluster is refused by its cluster id, but never before this member knows its
 // own, because clients end their process on that answer; calls that are not
 // offered say Unimplemented.
 //
-// The data directory belongs to one process (datadir.go). The HTTP port for
-// people is scheduler/api's.
+// The data directory belongs to one process (datadir.go). Package scheduler/api serves HTTP.
 package server

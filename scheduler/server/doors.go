@@ -15,16 +15,15 @@ import (
 )
 
 const (
-	// knockTimeout is how long a caller may take to show what it speaks.
+	// knockTimeout bounds the wait for a client's first bytes.
 	knockTimeout = 10 * time.Second
 
-	// preface is how a connection begins that speaks HTTP/2, as gRPC does. No
-	// request of HTTP/1 does.
+	// preface begins every HTTP/2 connection, and so every gRPC one, but no HTTP/1 request.
 	preface = "PRI"
 )
 
-// doors are two listeners on one port: for gRPC, and for people and their tools,
-// which expect PD's HTTP API on the port of its clients.
+// portMux splits one port into a gRPC and an HTTP listener: tools expect PD's HTTP API on the
+// client port.
 type doors struct {
 	inner net.Listener // its connections make their TLS handshake themselves
 	rpc   *lane
@@ -43,7 +42,7 @@ func (d *doors) run() error {
 	defer d.close()
 	var deciding sync.WaitGroup
 	defer deciding.Wait()
-	defer d.close() // ends those that decide
+	defer d.close() // unblocks the goroutines in route
 	pause := 5 * time.Millisecond
 	for {
 		conn, err := d.inner.Accept()
@@ -71,21 +70,21 @@ func (d *doors) enter(conn net.Conn) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.undecided == nil {
-		_ = conn.Close() // nobody is served any more
+		_ = conn.Close() // the port is closed
 		return false
 	}
 	d.undecided[conn] = true
 	return true
 }
 
-// show leads one connection to its door.
+// route passes a connection to the listener of its protocol.
 func (d *doors) show(conn net.Conn) {
 	known, err := d.listen(conn)
 	d.mu.Lock()
 	delete(d.undecided, conn)
 	d.mu.Unlock()
 	if err != nil {
-		_ = conn.Close() // it said nothing that could be answered
+		_ = conn.Close() // its protocol is unknown
 		return
 	}
 	if known.rpc {
@@ -100,7 +99,7 @@ type shown struct {
 	rpc  bool
 }
 
-// listen reads how the caller begins.
+// sniff detects the protocol from the first bytes.
 func (d *doors) listen(conn net.Conn) (shown, error) {
 	if err := conn.SetDeadline(time.Now().Add(knockTimeout)); err != nil {
 		return shown{}, err
@@ -119,8 +118,7 @@ func (d *doors) listen(conn net.Conn) (shown, error) {
 	return shown{again, string(head) == preface}, nil
 }
 
-// close lets nobody in any more. Connections that went through a door are not
-// touched.
+// close closes the port and the connections that are not routed yet.
 func (d *doors) close() {
 	_ = d.inner.Close() // again, perhaps
 	d.mu.Lock()
@@ -133,7 +131,7 @@ func (d *doors) close() {
 	_ = d.web.Close()
 }
 
-// lane is one door's listener.
+// lane is the listener of one protocol.
 type lane struct {
 	addr   net.Addr
 	conns  chan net.Conn
@@ -149,7 +147,7 @@ func (l *lane) hand(conn net.Conn) {
 	select {
 	case l.conns <- conn:
 	case <-l.closed:
-		_ = conn.Close() // nobody is served any more
+		_ = conn.Close() // the port is closed
 	}
 }
 
@@ -187,7 +185,7 @@ func (r *rewound) Read(p []byte) (int, error) {
 	return r.Conn.Read(p)
 }
 
-// secured knows its handshake, for those who ask who is calling.
+// secured exposes the TLS state, for authorization.
 type secured struct {
 	*rewound
 	security.Secured

@@ -24,7 +24,7 @@ import (
 // A scheduler writes little: etcd need not reserve 64 MiB for each log file.
 func init() { wal.SegmentSizeBytes = 16 << 20 }
 
-// alonePeerURL is what a member without a peer port is called. Nobody dials it.
+// alonePeerURL is the peer URL of a member without a peer port. It is never dialled.
 const alonePeerURL = "http://127.0.0.1:2380"
 
 // etcdMember is the etcd inside this process.
@@ -33,8 +33,7 @@ type etcdMember struct {
 	client *clientv3.Client // direct calls, no socket
 }
 
-// startEtcd starts the member; it serves when ready is closed. clientURL is what
-// it publishes for itself.
+// startEtcd starts the member, which publishes clientURL. It serves once awaitReady returns.
 func startEtcd(c *Config, dir *dataDir, clientURL string, log *slog.Logger) (m *etcdMember, err error) {
 	defer func() {
 		// etcd panics on files it cannot read.
@@ -91,8 +90,8 @@ func checkDatabase(dir string) error {
 	return checkLog(log, applied)
 }
 
-// checkRevision looks at a row of a client's key: two numbers with a mark between them, and a
-// mark after them if the key was deleted.
+// checkRevision validates a row of etcd's key bucket. Its key is two numbers with a separator,
+// followed by a mark if the client's key was deleted.
 func checkRevision(key, value []byte) error {
 	const plain, deleted = 17, 18
 	if len(key) != plain && len(key) != deleted || key[8] != '_' {
@@ -101,9 +100,9 @@ func checkRevision(key, value []byte) error {
 	return errors.Wrapf(proto.Unmarshal(value, new(mvccpb.KeyValue)), "revision %x", key)
 }
 
-// checkLog refuses a log that cannot be read, or ends before what the database has of it. etcd
-// takes damage to the length of a record for the torn end that a crash leaves, cuts off all
-// that follows, and then waits for ever for entries that the database has already.
+// checkLog rejects a log that is unreadable or ends before the database's applied index. etcd
+// mistakes a damaged record length for the torn end after a crash, truncates the log there, and
+// then waits forever for entries that the database already has.
 func checkLog(path string, applied uint64) error {
 	if !wal.Exist(path) {
 		return nil

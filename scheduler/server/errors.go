@@ -17,8 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/tso"
 )
 
-// The errors that concern the call and not what it asks for. Clients look for
-// these words.
+// The errors of a call as a whole. Clients match these texts.
 var (
 	errNotStarted = status.Error(codes.Unavailable, "server not started")
 	errNotLeader  = status.Error(codes.Unavailable, "not leader")
@@ -32,8 +31,7 @@ func errClusterMismatch(need, got uint64) error {
 	return status.Errorf(codes.FailedPrecondition, "mismatch cluster id, need %d but got %d", need, got)
 }
 
-// headerError puts what is wrong with a request into its answer's header, where
-// PD puts it; nil when the call itself failed.
+// headerError returns err as PD puts it into a response header, or nil if err fails the whole call.
 func headerError(err error) *pdpb.Error {
 	var (
 		removed   *cluster.StoreRemoved
@@ -67,7 +65,7 @@ func headerError(err error) *pdpb.Error {
 	return &pdpb.Error{Type: kind, Message: err.Error()}
 }
 
-// callError is a failure as a gRPC status.
+// callError returns a failure as a gRPC status.
 func callError(err error) error {
 	var (
 		count *tso.BadCount

@@ -13,8 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-// What clients may see of etcd: TiDB's part of the key space to read, the safe
-// point to write.
+// Clients may read TiDB's part of etcd's key space, and write only the safe point.
 const readablePrefix = "/tidb/"
 
 // safePointBytes is the longest safe point that is stored; a timestamp has 20 digits.
@@ -79,7 +78,7 @@ func (s *metaStorage) Get(context.Context, *meta_storagepb.GetRequest) (*meta_st
 	return &meta_storagepb.GetResponse{Header: &meta_storagepb.ResponseHeader{ClusterId: s.ClusterID()}}, nil
 }
 
-// member is etcd once it answers.
+// member returns the etcd member, or errNotStarted until it has joined.
 func (s *Server) member() (*etcdMember, error) {
 	if s.ClusterID() == 0 {
 		return nil, errNotStarted

@@ -8,23 +8,22 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// newZap lets etcd, which logs through zap, write to our log: warnings and worse.
-// What etcd calls fatal (it cannot write its log any more) is a panic here: the
-// process ends at once as well, but start-up can tell the user why.
+// newZap returns a logger that forwards etcd's warnings and errors to log. A fatal message, such
+// as a failed write of etcd's log, panics: the process still ends at once, but startEtcd can
+// report the cause.
 func newZap(log *slog.Logger) *zap.Logger {
 	core := &slogCore{handler: log.With("from", "etcd").Handler()}
 	return zap.New(core, zap.AddCaller(), zap.WithFatalHook(zapcore.WriteThenPanic))
 }
 
-// expected are etcd's messages that a member like ours always causes: it has no
-// client port and no users, and a new one has no history to tell its format from.
+// expected lists the messages that etcd always logs here: it has no client port and no users,
+// and a new member has no history from which to detect its format.
 var expected = map[string]bool{
 	"Running http and grpc server on single port. This is not recommended for production.": true,
 	"simple token is not cryptographically signed":                                         true,
 	"Failed to detect schema version":                                                      true,
 	"failed to update storage version":                                                     true,
-	// A port that closes with its member, too. A port that fails ends the scheduler, which has the
-	// error from etcd (watchEtcd).
+	// etcd also logs this on a normal close. watchEtcd reports a real failure of the port.
 	"setting up serving from embedded etcd failed.": true,
 }
 

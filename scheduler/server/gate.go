@@ -5,12 +5,12 @@ import (
 	"sync"
 )
 
-// gate counts calls under way, and lets none in once it is shut.
+// gate counts the calls in flight, and admits none once it is shut.
 type gate struct {
 	mu     sync.Mutex
 	inside int
 	shut   bool
-	empty  chan struct{} // closed when shut and nobody is inside
+	empty  chan struct{} // closed when shut and no call is left
 }
 
 func newGate() *gate { return &gate{empty: make(chan struct{})} }
@@ -34,7 +34,7 @@ func (g *gate) leave() {
 	}
 }
 
-// close shuts the gate and waits for those inside.
+// close shuts the gate and waits for the calls in flight.
 func (g *gate) close(ctx context.Context) error {
 	g.mu.Lock()
 	if !g.shut {

@@ -24,14 +24,14 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// maxMessageBytes limits what a client may send.
+// maxMessageBytes limits the size of a request.
 const maxMessageBytes = 64 << 20
 
 func (s *Server) newGRPC() (*grpc.Server, error) {
-	// Whatever is not offered answers Unimplemented, to everybody.
+	// Methods that are not offered answer Unimplemented to every caller.
 	policy := security.NewPolicy(&s.config.Security, notOffered(), security.CommonMethods(), offered())
 	g := grpc.NewServer(
-		grpc.Creds(security.Handshaken()), // the doors made it
+		grpc.Creds(security.Handshaken()), // the listener made the handshake
 		codec.ServerOption(),
 		grpc.MaxRecvMsgSize(maxMessageBytes),
 		grpc.MaxSendMsgSize(math.MaxInt32),
@@ -56,7 +56,7 @@ func (s *Server) newGRPC() (*grpc.Server, error) {
 	return g, nil
 }
 
-// offered are the calls this package serves, and who may make them.
+// offered returns the methods that this package serves, with their access classes.
 func offered() map[string]security.Access {
 	table := make(map[string]security.Access)
 	for access, methods := range map[security.Access][]string{
@@ -83,7 +83,7 @@ func offered() map[string]security.Access {
 	return table
 }
 
-// notOffered are all calls of the services above; offered overrides its own.
+// notOffered returns all methods of the services; the entries of offered override them.
 func notOffered() map[string]security.Access {
 	g := grpc.NewServer()
 	pdpb.RegisterPDServer(g, &pdpb.UnimplementedPDServer{})
@@ -99,9 +99,9 @@ func notOffered() map[string]security.Access {
 	return table
 }
 
-// refuseForwarded: a client that cannot reach the leader may ask another member
-// to pass its call on. Serving it here instead would be a wrong answer. Clients of
-// 2022 and 2023 name the member in every call, also the one they are talking to.
+// refuseForwarded rejects a call that the client wants forwarded to another member; serving it
+// here would give a wrong answer. Clients of 2022 and 2023 name a member in every call, even the
+// one they are connected to.
 func (s *Server) refuseForwarded(ctx context.Context) error {
 	host := metadata.ValueFromIncomingContext(ctx, "pd-forwarded-host")
 	if len(host) == 0 || host[0] == "" || authority(host[0]) == authority(s.clientURL) {
@@ -110,7 +110,7 @@ func (s *Server) refuseForwarded(ctx context.Context) error {
 	return errForwarded
 }
 
-// authority is the host and port of a URL, or of what is just that.
+// authority returns the host and port of a URL, whose scheme is optional.
 func authority(url string) string {
 	if _, rest, ok := strings.Cut(url, "://"); ok {
 		url = rest

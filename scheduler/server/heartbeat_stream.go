@@ -10,13 +10,12 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
-// keepAliveEvery is how often a store hears from us when there is nothing to say.
+// keepAliveEvery is the interval of empty responses on a heartbeat stream.
 const keepAliveEvery = time.Minute
 
-// RegionHeartbeat takes the reports of one store's leaders, and is the way back to
-// them for what operators want. A report that is refused is answered and the
-// stream goes on; the stream ends with the term, so
-// that the store looks for the new leader and reports to it.
+// RegionHeartbeat receives the reports of one store's leaders, and sends them the commands of
+// operators. A rejected report is answered and the stream continues. The stream ends with the
+// term, so that the store looks for the new leader.
 func (s *pdService) RegionHeartbeat(stream pdpb.PD_RegionHeartbeatServer) error {
 	reports := make(chan *pdpb.RegionHeartbeatRequest)
 	ended := make(chan error, 1)
@@ -70,7 +69,7 @@ func (s *pdService) RegionHeartbeat(stream pdpb.PD_RegionHeartbeatServer) error 
 	}
 }
 
-// report takes one report in. A store that has not registered ends the stream.
+// report handles one report. A report of an unregistered store ends the stream.
 func (s *pdService) report(
 	t *term, stream pdpb.PD_RegionHeartbeatServer, commands chan *pdpb.RegionHeartbeatResponse, req *pdpb.RegionHeartbeatRequest,
 ) error {

@@ -8,21 +8,21 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
-// restFactor is how many times as long as a judgment took it is shown: however many ask, no
-// more than a fiftieth of a processor looks through the regions. maxShown is the limit, since a
-// judgment also takes long when the machine was halted.
+// A health report is cached for restFactor times as long as it took to compute, so scanning the
+// regions takes at most a fiftieth of a processor. maxShown caps that time, because a report
+// also takes long when the machine was paused.
 const (
 	restFactor = 50
 	maxShown   = 10 * time.Second
 )
 
-// judge has the cluster judged during one term, when somebody asks.
+// healthCache computes the cluster's health on demand, during one term.
 type judge struct {
 	cluster *cluster.Cluster
 	began   time.Time // after the cluster was loaded
 	now     func() time.Time
 
-	mu     sync.Mutex // one judgment at a time, the others wait for it
+	mu     sync.Mutex // one computation at a time
 	latest *health.Report
 	until  time.Time // when latest is too old to show
 }
@@ -41,7 +41,7 @@ func (j *judge) report() *health.Report {
 	return j.latest
 }
 
-// Health returns how the cluster is, nil when this member does not lead.
+// Health returns the health of the cluster, nil if this member does not lead.
 func (s *Server) Health() *health.Report {
 	if t := s.term.Load(); t != nil && t.valid() {
 		return t.judge.report()

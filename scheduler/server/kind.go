@@ -57,7 +57,7 @@ func (s *Server) becomeTransactional() error {
 	return err
 }
 
-// followKind does the same on members that do not lead, once the cluster has its kind.
+// followKind calls becomeTransactional on followers too, once the cluster is transactional.
 func (s *Server) followKind() {
 	for s.ctx.Err() == nil {
 		err := s.awaitKind()

@@ -7,8 +7,8 @@ import (
 	"github.com/pkg/errors"
 )
 
-// members answers on every member. The leader is whoever holds the leader key;
-// clients find it also in the list, under the addresses it has published.
+// members lists the members; followers answer too. The leader is the holder of the leader key,
+// and appears in the list with the addresses from that key.
 func (s *Server) members() (*pdpb.GetMembersResponse, error) {
 	elector, m := s.elector.Load(), s.etcd.Load()
 	if elector == nil || s.ClusterID() == 0 {

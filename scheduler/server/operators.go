@@ -31,7 +31,7 @@ var operatorStatus = map[operator.Status]pdpb.OperatorStatus{
 	operator.Replaced: pdpb.OperatorStatus_REPLACE, operator.Failed: pdpb.OperatorStatus_CANCEL, // the nearest word
 }
 
-// operating finds the coordinator for a call of a client.
+// operating returns the term for a client's call, once the cluster is bootstrapped.
 func (s *pdService) operating(h *pdpb.RequestHeader) (*term, error) {
 	t, err := s.leading(h)
 	if err != nil {
@@ -43,8 +43,7 @@ func (s *pdService) operating(h *pdpb.RequestHeader) (*term, error) {
 	return t, nil
 }
 
-// GetOperator tells how a region's newest operator fares. Clients take "not found"
-// as "long done".
+// GetOperator returns the status of a region's newest operator. Clients take "not found" as finished.
 func (s *pdService) GetOperator(_ context.Context, req *pdpb.GetOperatorRequest) (*pdpb.GetOperatorResponse, error) {
 	t, err := s.operating(req.Header)
 	var found operator.Record
@@ -61,8 +60,7 @@ func (s *pdService) GetOperator(_ context.Context, req *pdpb.GetOperatorRequest)
 	}, nil
 }
 
-// ScatterRegion spreads regions over the stores. It answers at once; GetOperator
-// tells how it goes on.
+// ScatterRegion spreads regions over the stores. It answers at once; GetOperator reports progress.
 func (s *pdService) ScatterRegion(ctx context.Context, req *pdpb.ScatterRegionRequest) (*pdpb.ScatterRegionResponse, error) {
 	t, err := s.operating(req.Header)
 	ids := req.RegionsId
@@ -80,7 +78,7 @@ func (s *pdService) ScatterRegion(ctx context.Context, req *pdpb.ScatterRegionRe
 	default:
 		failed, err = t.coordinator.Scatter(ctx, ids)
 		if len(req.RegionsId) > 0 && len(failed) < len(ids) {
-			err = nil // a part is done, and the answer tells which is not
+			err = nil // partial success: the response lists the failed regions
 		}
 	}
 	if err != nil {
@@ -92,7 +90,7 @@ func (s *pdService) ScatterRegion(ctx context.Context, req *pdpb.ScatterRegionRe
 	}, nil
 }
 
-// SplitRegions splits at keys and waits until it is so.
+// SplitRegions splits at keys and waits for the result.
 func (s *pdService) SplitRegions(ctx context.Context, req *pdpb.SplitRegionsRequest) (*pdpb.SplitRegionsResponse, error) {
 	done, regions, err := s.splitAt(ctx, req.Header, req.SplitKeys)
 	if err != nil {
@@ -102,7 +100,7 @@ func (s *pdService) SplitRegions(ctx context.Context, req *pdpb.SplitRegionsRequ
 	return &pdpb.SplitRegionsResponse{Header: s.header(), FinishedPercentage: done, RegionsId: regions}, nil
 }
 
-// SplitAndScatterRegions is SplitRegions, and ScatterRegion for what came of it.
+// SplitAndScatterRegions splits regions and scatters the parts.
 func (s *pdService) SplitAndScatterRegions(ctx context.Context, req *pdpb.SplitAndScatterRegionsRequest) (*pdpb.SplitAndScatterRegionsResponse, error) {
 	done, regions, err := s.splitAt(ctx, req.Header, req.SplitKeys)
 	if err != nil {
@@ -122,8 +120,8 @@ func (s *pdService) SplitAndScatterRegions(ctx context.Context, req *pdpb.SplitA
 	return resp, nil
 }
 
-// splitAt has regions split at keys, and answers which regions begin there and for
-// how many of the keys, in percent, that is so. It waits for no split that was refused.
+// splitAt splits regions at keys. It returns the percentage of keys at which a region begins,
+// and those regions. It does not wait for a rejected split.
 func (s *pdService) splitAt(ctx context.Context, h *pdpb.RequestHeader, keys [][]byte) (done uint64, regions []uint64, err error) {
 	t, err := s.operating(h)
 	switch {
@@ -161,9 +159,9 @@ func beginning(c *cluster.Cluster, keys [][]byte) (ids []uint64) {
 	return ids
 }
 
-// askSplits makes an operator for every region with keys inside. One that is busy
-// is asked again later, one whose store has refused since then is not. It says whether
-// there is anything left to wait for.
+// askSplits creates an operator for every region with keys inside. A later call retries a busy
+// region, but not one whose store has rejected an operator begun at or after since. It reports
+// whether a split is still pending.
 func askSplits(coord *coordinator.Coordinator, c *cluster.Cluster, keys [][]byte, since time.Time) (hope bool) {
 	for at := 0; at < len(keys); {
 		r := c.RegionAt(keys[at])

@@ -12,7 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
-// pdService is pdpb.PD. What has no method here answers Unimplemented.
+// pdService implements pdpb.PD. Methods that it does not define answer Unimplemented.
 type pdService struct {
 	pdpb.UnimplementedPDServer
 	*Server
@@ -23,9 +23,9 @@ func (s *pdService) GetMembers(_ context.Context, req *pdpb.GetMembersRequest) (
 	return s.members()
 }
 
-// noteForeigner warns, once for each cluster, when a store of another one looks for its scheduler
-// and this scheduler still waits for the first store of the cluster that it has taken over: most
-// likely the id that it was given is not quite that of the stores.
+// noteForeigner logs when a store of another cluster calls while a recovered scheduler still
+// waits for its first store: most likely recover-cluster-id is mistyped. It does not log the
+// same cluster twice in a row.
 func (s *Server) noteForeigner(id uint64) {
 	t := s.term.Load()
 	if id == 0 || id == s.ClusterID() || t == nil || !t.cluster.AwaitsStores() || s.foreigner.Swap(id) == id {
@@ -118,8 +118,8 @@ func (s *pdService) PutStore(ctx context.Context, req *pdpb.PutStoreRequest) (*p
 	return &pdpb.PutStoreResponse{Header: header}, nil
 }
 
-// passTimestamps raises timestamps above those that a store knows of a scheduler that is lost.
-// Those of a store that is registered came from this one.
+// passTimestamps raises timestamps above the bound that a store has from a lost scheduler. The
+// bound of a registered store came from this scheduler.
 func (t *term) passTimestamps(ctx context.Context, s *metapb.Store) error {
 	if s == nil || t.cluster.Registered(s.Id) {
 		return nil
@@ -140,8 +140,8 @@ func (s *pdService) GetStore(_ context.Context, req *pdpb.GetStoreRequest) (*pdp
 	return &pdpb.GetStoreResponse{Header: s.header(), Store: store.Meta, Stats: store.Stats}, nil
 }
 
-// GetAllStores also answers before the bootstrap: the stores wait for each other. It leaves
-// out those that have not registered since a recovery.
+// GetAllStores also answers before the bootstrap, when the stores wait for each other. It omits
+// stores that have not registered since a recovery.
 func (s *pdService) GetAllStores(_ context.Context, req *pdpb.GetAllStoresRequest) (*pdpb.GetAllStoresResponse, error) {
 	t, err := s.leading(req.Header)
 	if err != nil {
@@ -173,7 +173,7 @@ func (s *pdService) StoreHeartbeat(ctx context.Context, req *pdpb.StoreHeartbeat
 	}, nil
 }
 
-// GetGCSafePoint is 0: nothing may be collected, see scheduler/safepoint.
+// GetGCSafePoint returns 0: nothing may be collected, see scheduler/safepoint.
 func (s *pdService) GetGCSafePoint(_ context.Context, req *pdpb.GetGCSafePointRequest) (*pdpb.GetGCSafePointResponse, error) {
 	t, err := s.leading(req.Header)
 	if err != nil {

@@ -163,7 +163,7 @@ func (s *pdService) BatchScanRegions(_ context.Context, req *pdpb.BatchScanRegio
 	return resp, nil
 }
 
-// scanned is a region in a list, where an unknown leader is an empty peer.
+// scanned returns a region in a list, where an unknown leader is an empty peer.
 func scanned(c *cluster.Cluster, r *cluster.Region) *pdpb.Region {
 	leader := r.Leader
 	if leader == nil {
@@ -179,7 +179,7 @@ func checkRange(start, end []byte) error {
 	return nil
 }
 
-// checkRanges wants ranges in order and apart.
+// checkRanges requires sorted, disjoint ranges.
 func checkRanges(ranges []*pdpb.KeyRange) error {
 	for i, r := range ranges {
 		if err := checkRange(r.GetStartKey(), r.GetEndKey()); err != nil {
@@ -195,8 +195,8 @@ func checkRanges(ranges []*pdpb.KeyRange) error {
 	return nil
 }
 
-// covers says whether regions, in order, leave no gap in a range; of a list that
-// was cut short only its beginning is judged.
+// covers reports whether sorted regions leave no gap in a range. If a limit cut the list, it
+// need not reach the end of the range.
 func covers(found []*cluster.Region, rng *pdpb.KeyRange, cut bool) bool {
 	at := rng.GetStartKey()
 	for _, r := range found {

@@ -18,11 +18,11 @@ import (
 // clears an alarm that was raised all the same.
 
 const (
-	roomInterval = time.Second // between two looks
+	roomInterval = time.Second // between two checks
 	roomPause    = time.Minute // after a failure
 )
 
-// room is what the decisions about the database stand on.
+// room describes the space of the database.
 type room struct {
 	quota int64
 	size  int64 // of the file
@@ -36,7 +36,7 @@ func (r room) tight() bool { return r.size > r.least+max(0, r.quota-r.least)/2 }
 // enough reports whether an alarm can be cleared without being raised again at once.
 func (r room) enough() bool { return r.size < r.quota-r.quota/16 }
 
-// databaseFull is what the operator has to know while the alarm is raised.
+// databaseFull is the error while the alarm is raised.
 type databaseFull struct{ size, quota int64 }
 
 func (e *databaseFull) Error() string {

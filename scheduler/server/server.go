@@ -25,15 +25,15 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-// Version is what the scheduler says it is compatible with.
+// Version is the version of PD that the scheduler reports.
 const Version = "8.1.0"
 
-// Options is what the program wires.
+// Options configure Start.
 type Options struct {
 	Config   Config
 	Logger   *slog.Logger         // nil: silent
-	LogLevel *slog.LevelVar       // the Logger's, to be changed while the member runs; nil: it cannot be
-	Registry *prometheus.Registry // nil: an own one
+	LogLevel *slog.LevelVar       // of Logger; nil: it cannot be changed at run time
+	Registry *prometheus.Registry // nil: a new one
 	Env      env.Env              // nil: the real world
 }
 
@@ -61,7 +61,7 @@ type Server struct {
 	term      atomic.Pointer[term]
 	streams   *streams
 
-	foreigner atomic.Uint64 // the newest cluster whose store has looked for its scheduler here in vain
+	foreigner atomic.Uint64 // the cluster id that noteForeigner logged last
 
 	ready sync.Once
 	led   chan struct{} // closed when this member has led once
@@ -76,15 +76,15 @@ type Server struct {
 	closed  error
 }
 
-// Start runs a member. One without a peer port leads when Start returns; another
-// goes on in the background, since it may have to wait for the rest.
+// Start starts a member. A member without a peer port leads when Start returns. Any other joins
+// in the background, because it may have to wait for its peers.
 func Start(ctx context.Context, o Options) (*Server, error) {
 	if err := o.Config.Validate(); err != nil {
 		return nil, err
 	}
 	s := newServer(o)
 	if err := s.start(ctx); err != nil {
-		_ = s.Close(ctx) // the first error is the one to tell
+		_ = s.Close(ctx) // the first error is returned
 		return nil, err
 	}
 	return s, nil
@@ -162,16 +162,16 @@ func (s *Server) start(ctx context.Context) error {
 	}
 }
 
-// listen opens the clients' port. Nobody is served before serve.
+// listen opens the client port. Connections wait until serve runs.
 func (s *Server) listen() error {
 	l, err := network.Listen(hostOf(s.config.ClientURLs), s.log)
 	if err != nil {
 		return errors.Wrap(err, "client-urls")
 	}
-	// gRPC wants HTTP/2 by name; who also speaks HTTP/1 is after the HTTP API.
+	// gRPC clients offer only h2; a client that also offers HTTP/1.1 wants the HTTP API.
 	secure, err := s.config.Security.Listener(l, s.log, "http/1.1", "h2")
 	if err != nil {
-		_ = l.Close() // nobody was served
+		_ = l.Close() // nothing was served
 		return err
 	}
 	s.doors = newDoors(secure)
@@ -267,8 +267,8 @@ func (s *Server) joinCluster() (uint64, error) {
 			}
 			return id, err
 		}
-		// Seconds above chance, like PD's: ids of clusters made one after the
-		// other are far apart, and positive in every language.
+		// Seconds in the high half and random bits in the low one, as in PD: ids of successive clusters
+		// are far apart, and positive as signed integers.
 		id := uint64(s.env.Now().Unix())&(1<<31-1)<<32 | uint64(s.env.Rand().Uint32()) | 1
 		var past []storage.Op
 		if s.config.RecoverClusterID != 0 {
@@ -284,10 +284,10 @@ func (s *Server) joinCluster() (uint64, error) {
 	}
 }
 
-// recoveredPast is what is known of a cluster whose scheduler is lost.
+// recoveredPast returns the initial state for a cluster whose scheduler was lost.
 //
-// Nobody knows the last id that was given. But ids are counted from 1, and a cluster gives
-// fewer than one a millisecond: the time is beyond all of them, also of an earlier recovery.
+// The last allocated id is unknown. But ids count from 1, and a cluster allocates fewer than one
+// per millisecond, so the time exceeds them all, even after an earlier recovery.
 func recoveredPast(now time.Time) []storage.Op {
 	const clocksDiffer = 10 * time.Second // and timestamps were made durable ahead of the clock
 	return []storage.Op{
@@ -306,19 +306,19 @@ func (s *Server) fail(err error) {
 	s.failure.Do(func() { s.done <- err })
 }
 
-// Done gives the error that makes this member useless; the program then closes it.
+// Done yields the member's fatal error. The program must then call Close.
 func (s *Server) Done() <-chan error { return s.done }
 
-// Addr is where it listens for clients.
+// Addr returns the address of the client port.
 func (s *Server) Addr() string { return s.doors.inner.Addr().String() }
 
-// StatusAddr is where it listens for people; empty when it does not.
+// StatusAddr returns the address of the status port, empty if it is disabled.
 func (s *Server) StatusAddr() string { return s.status.Addr() }
 
-// ClusterID is 0 until the member has joined.
+// ClusterID returns the id of the cluster, 0 until the member has joined.
 func (s *Server) ClusterID() uint64 { return s.clusterID.Load() }
 
-// Leading says whether this member leads now.
+// Leading reports whether this member leads now.
 func (s *Server) Leading() bool {
 	t := s.term.Load()
 	return t != nil && t.valid()
@@ -336,8 +336,7 @@ func (s *Server) AwaitLeading(ctx context.Context) error {
 
 func (s *Server) window() time.Duration { return time.Duration(s.config.TSOSaveInterval) }
 
-// Close gives the leadership up, lets unary calls under way end until ctx does,
-// and stops everything.
+// Close resigns the leadership, waits for unary calls in flight until ctx ends, and stops everything.
 func (s *Server) Close(ctx context.Context) error {
 	s.closing.Do(func() { s.closed = s.close(ctx) })
 	return s.closed
@@ -354,7 +353,7 @@ func (s *Server) close(ctx context.Context) (err error) {
 		s.doors.close()
 	}
 	if s.web != nil {
-		_ = s.web.Close() // verbs have been answered, or are not waited for
+		_ = s.web.Close() // does not wait for HTTP requests
 	}
 	s.status.Close()
 	s.tasks.Wait()

@@ -47,7 +47,7 @@ func (s *Server) changeSettings(values map[string]json.RawMessage) error {
 		return bad.Err()
 	}
 	if len(values) > 0 {
-		_ = s.level.UnmarshalText([]byte(changed.Level)) // Check knows it
+		_ = s.level.UnmarshalText([]byte(changed.Level)) // validated above
 	}
 	return nil
 }

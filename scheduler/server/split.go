@@ -63,7 +63,7 @@ func (s *pdService) askSplit(ctx context.Context, h *pdpb.RequestHeader, r *meta
 	return ids, nil
 }
 
-// ReportBatchSplit hears of the parts, from left to right.
+// ReportBatchSplit records the parts of a split, given from left to right.
 func (s *pdService) ReportBatchSplit(_ context.Context, req *pdpb.ReportBatchSplitRequest) (*pdpb.ReportBatchSplitResponse, error) {
 	header, err := s.reportSplit(req.Header, req.Regions)
 	if err != nil {

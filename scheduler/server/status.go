@@ -55,7 +55,8 @@ func (s *Server) statusHandler() http.Handler {
 	})
 }
 
-// checks are what makes this member fit: it has joined, and there is a leader.
+// checks returns the conditions of readiness: the member has joined, a leader is known, and the
+// database accepts writes.
 func (s *Server) checks() []api.Check {
 	joined, led := api.Check{Name: "etcd"}, api.Check{Name: "leader"}
 	if s.ClusterID() == 0 {

@@ -6,11 +6,11 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 )
 
-// queuedCommands waits for one store that does not read. What does not fit is
-// dropped: operators say again what they want.
+// queuedCommands limits the commands queued for one store. Further ones are dropped: operators
+// repeat their commands.
 const queuedCommands = 1024
 
-// streams knows the way to each store: the stream on which it reported last.
+// streams maps each store to the heartbeat stream on which it reported last.
 type streams struct {
 	mu      sync.Mutex
 	byStore map[uint64]chan *pdpb.RegionHeartbeatResponse
@@ -20,7 +20,7 @@ func newStreams() *streams {
 	return &streams{byStore: make(map[uint64]chan *pdpb.RegionHeartbeatResponse)}
 }
 
-// bind makes a stream's queue the way to a store.
+// bind routes a store's commands to a stream's queue.
 func (s *streams) bind(store uint64, queue chan *pdpb.RegionHeartbeatResponse) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -38,7 +38,7 @@ func (s *streams) release(queue chan *pdpb.RegionHeartbeatResponse) {
 	}
 }
 
-// send hands a command to the store it is meant for. It never blocks.
+// send queues a command for its target store. It never blocks.
 func (s *streams) send(command *pdpb.RegionHeartbeatResponse) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

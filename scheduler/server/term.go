@@ -92,8 +92,7 @@ func (s *Server) newCoordinator(model *cluster.Cluster, ids *id.Allocator) *coor
 	})
 }
 
-// leading finds the term for a request, after it has proved to be meant for this
-// cluster.
+// leading checks a request's cluster id and returns the current term.
 func (s *Server) leading(h *pdpb.RequestHeader) (*term, error) {
 	own := s.ClusterID()
 	switch {
@@ -113,7 +112,7 @@ func (s *Server) leading(h *pdpb.RequestHeader) (*term, error) {
 
 func (s *Server) header() *pdpb.ResponseHeader { return &pdpb.ResponseHeader{ClusterId: s.ClusterID()} }
 
-// refusal is the header of an answer to a request that cannot be granted, or the
+// refusal returns the header of an answer to a request that cannot be granted, or the
 // error of the whole call.
 func (s *Server) refusal(err error) (*pdpb.ResponseHeader, error) {
 	h := s.header()
@@ -123,7 +122,7 @@ func (s *Server) refusal(err error) (*pdpb.ResponseHeader, error) {
 	return h, nil
 }
 
-// outcome is the header of an answer without anything else in it.
+// outcome returns the header of an answer without anything else in it.
 func (s *Server) outcome(err error) (*pdpb.ResponseHeader, error) {
 	if err == nil {
 		return s.header(), nil

@@ -12,10 +12,9 @@ import (
 // joinedFile exists once the etcd member was ready for the first time.
 const joinedFile = "JOINED"
 
-// dropUnborn removes an etcd member whose first start was cut off before it had
-// written anything that anybody could rely on: no vote, no entry, no snapshot.
-// etcd itself makes nothing of such a directory: it takes the member for an old
-// one, finds that it is in no cluster, and waits for ever.
+// dropUnborn removes an etcd member whose first start was interrupted before it wrote a vote, an
+// entry or a snapshot. etcd would take it for an existing member, find it in no cluster, and
+// wait forever.
 func (d *dataDir) dropUnborn() error {
 	if joined, _ := d.Has(joinedFile); joined || !isUnborn(d.etcdLog()) {
 		return nil
@@ -23,8 +22,7 @@ func (d *dataDir) dropUnborn() error {
 	return errors.Wrapf(os.RemoveAll(d.etcd()), "data directory %s: remove the rest of a first start", d.Path())
 }
 
-// isUnborn says whether a write-ahead log is missing, or holds nothing but its
-// own beginning.
+// isUnborn reports whether a write-ahead log is missing, or holds no term, vote or entry.
 func isUnborn(dir string) bool {
 	if !wal.Exist(dir) {
 		return true
@@ -32,7 +30,7 @@ func isUnborn(dir string) bool {
 	none := uint64(0)
 	w, err := wal.OpenForRead(zap.NewNop(), dir, &walpb.Snapshot{Index: &none, Term: &none})
 	if err != nil {
-		return false // it has a past; etcd will say what is wrong
+		return false // it was used; etcd reports the error
 	}
 	defer w.Close()
 	_, state, entries, err := w.ReadAll()
