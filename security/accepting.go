@@ -80,10 +80,10 @@ func looksLikeHTTP(begin [5]byte) bool {
 	return false
 }
 
-// The log names a client once in tellInterval, and no more than mostTold in that time.
+// The log names a client once in logInterval, and no more than maxLogged in that time.
 const (
-	tellInterval = time.Minute
-	mostTold     = 100
+	logInterval = time.Minute
+	maxLogged   = 100
 )
 
 // refusals are the clients, by host and certificate, that the log has named since a time.
@@ -96,10 +96,10 @@ type refusals struct {
 func (r *refusals) admit(client string, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if now.Sub(r.since) >= tellInterval {
+	if now.Sub(r.since) >= logInterval {
 		r.since, r.told = now, make(map[string]bool)
 	}
-	if r.told[client] || len(r.told) >= mostTold {
+	if r.told[client] || len(r.told) >= maxLogged {
 		return false
 	}
 	r.told[client] = true

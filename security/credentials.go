@@ -61,7 +61,7 @@ func (r *reloading) ClientHandshake(ctx context.Context, authority string, raw n
 		}
 		return nil, nil, err
 	}
-	return newAsked(conn, explain), info, nil
+	return newUnconfirmed(conn, explain), info, nil
 }
 
 // ServerHandshake implements credentials.TransportCredentials.

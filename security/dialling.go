@@ -79,7 +79,7 @@ func (p *plaintext) ClientHandshake(ctx context.Context, authority string, raw n
 	if err != nil {
 		return nil, nil, err
 	}
-	return newAsked(conn, func(answer []byte, _ error) error {
+	return newUnconfirmed(conn, func(answer []byte, _ error) error {
 		if !bytes.HasPrefix(answer, []byte("HTTP/1")) || !bytes.Contains(answer, []byte("HTTPS")) {
 			return p.note(nil)
 		}
@@ -119,10 +119,10 @@ func Failure(c credentials.TransportCredentials) *HandshakeError {
 // refusalTimeout is how long a failed write waits for the reason.
 const refusalTimeout = time.Second
 
-// asked is a client's connection whose server has to answer yet. With TLS 1.3 a server
+// unconfirmed is a client's connection whose server has to answer yet. With TLS 1.3 a server
 // refuses a certificate when the client has ended the handshake and begun to write: the
 // reason is in the first answer, while the write may fail with a broken pipe.
-type asked struct {
+type unconfirmed struct {
 	net.Conn
 	judge func(answer []byte, err error) error // of the first read
 
@@ -132,12 +132,12 @@ type asked struct {
 	refusal  error         // does not change after that
 }
 
-func newAsked(conn net.Conn, judge func([]byte, error) error) *asked {
-	return &asked{Conn: conn, judge: judge, done: make(chan struct{})}
+func newUnconfirmed(conn net.Conn, judge func([]byte, error) error) *unconfirmed {
+	return &unconfirmed{Conn: conn, judge: judge, done: make(chan struct{})}
 }
 
 // Read implements net.Conn.
-func (a *asked) Read(p []byte) (int, error) {
+func (a *unconfirmed) Read(p []byte) (int, error) {
 	n, err := a.Conn.Read(p)
 	if a.answered.Load() {
 		return n, err
@@ -154,7 +154,7 @@ func (a *asked) Read(p []byte) (int, error) {
 }
 
 // Write implements net.Conn.
-func (a *asked) Write(p []byte) (int, error) {
+func (a *unconfirmed) Write(p []byte) (int, error) {
 	n, err := a.Conn.Write(p)
 	if err == nil {
 		return n, nil

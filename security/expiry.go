@@ -31,9 +31,9 @@ func (t *TLS) Watch(ctx context.Context, use Use, log *slog.Logger) {
 	defer tick.Stop()
 	for {
 		now := time.Now()
-		if news := t.news(now, use); !slices.Equal(news, told) || now.Sub(at) >= repeatInterval {
-			told, at = news, now
-			for _, n := range news {
+		if notices := t.notices(now, use); !slices.Equal(notices, told) || now.Sub(at) >= repeatInterval {
+			told, at = notices, now
+			for _, n := range notices {
 				log.Log(ctx, n.level, n.text)
 			}
 		}
@@ -50,8 +50,8 @@ type notice struct {
 	text  string
 }
 
-// news returns the messages to log at a time.
-func (t *TLS) news(now time.Time, use Use) (lines []notice) {
+// notices returns the messages to log at a time.
+func (t *TLS) notices(now time.Time, use Use) (lines []notice) {
 	m, err := t.load()
 	if err == nil {
 		err = t.check(m, now, use)

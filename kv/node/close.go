@@ -21,8 +21,8 @@ func CloseAll(ctx context.Context, nodes ...*Node) error {
 	for i, n := range nodes {
 		leaving[i] = n.ident.store
 	}
-	sideBySide(nodes, func(n *Node) { n.draining.Do(func() { n.drained = n.drain(ctx, leaving) }) })
-	sideBySide(nodes, func(n *Node) { n.closing.Do(func() { n.closed = n.close(ctx) }) })
+	inParallel(nodes, func(n *Node) { n.draining.Do(func() { n.drained = n.drain(ctx, leaving) }) })
+	inParallel(nodes, func(n *Node) { n.closing.Do(func() { n.closed = n.close(ctx) }) })
 	errs := make([]error, len(nodes))
 	for i, n := range nodes {
 		errs[i] = n.closed
@@ -30,7 +30,7 @@ func CloseAll(ctx context.Context, nodes ...*Node) error {
 	return errors.Join(errs...)
 }
 
-func sideBySide(nodes []*Node, do func(*Node)) {
+func inParallel(nodes []*Node, do func(*Node)) {
 	var running sync.WaitGroup
 	for _, n := range nodes {
 		running.Go(func() { do(n) })
@@ -41,7 +41,7 @@ func sideBySide(nodes []*Node, do func(*Node)) {
 // close ends a store that was drained.
 func (n *Node) close(ctx context.Context) error {
 	n.cancel()
-	if err := n.closeDoors(ctx); err != nil {
+	if err := n.closeServers(ctx); err != nil {
 		return err
 	}
 	if n.store != nil {
@@ -52,7 +52,7 @@ func (n *Node) close(ctx context.Context) error {
 		}
 	}
 	n.tasks.Wait()
-	return cmp.Or(n.drained, n.closeFloors())
+	return cmp.Or(n.drained, n.closeResources())
 }
 
 // loopsTimeout bounds the wait for loops that are writing. It is longer than a write to a slow
@@ -64,7 +64,7 @@ const loopsTimeout = 10 * time.Second
 func (n *Node) drain(ctx context.Context, leaving []uint64) error {
 	n.stopping.Store(true)
 	if n.store != nil {
-		n.tasks.Go(func() { n.reports.farewell(context.WithoutCancel(ctx)) })
+		n.tasks.Go(func() { n.reports.reportStopping(context.WithoutCancel(ctx)) })
 		if left := n.store.HandOver(ctx, leaving...); left > 0 {
 			n.log.Warn("regions are still led here, others will find out by an election", "regions", left)
 		}
@@ -85,8 +85,8 @@ func (n *Node) drain(ctx context.Context, leaving []uint64) error {
 	return nil
 }
 
-// closeDoors closes the status port and the gRPC server. After an error some requests still run.
-func (n *Node) closeDoors(ctx context.Context) error {
+// closeServers closes the status port and the gRPC server. After an error some requests still run.
+func (n *Node) closeServers(ctx context.Context) error {
 	n.status.Close()
 	if n.grpc == nil {
 		if n.listener != nil {
@@ -101,8 +101,8 @@ func (n *Node) closeDoors(ctx context.Context) error {
 	return nil
 }
 
-// closeFloors closes everything that the regions used. REQUIRES: nothing runs any more.
-func (n *Node) closeFloors() (first error) {
+// closeResources closes everything that the regions used. REQUIRES: nothing runs any more.
+func (n *Node) closeResources() (first error) {
 	if n.transport != nil {
 		first = cmp.Or(first, n.transport.Close())
 	}

@@ -7,8 +7,8 @@
 // On its first start a store locks the directory, gets an id from the scheduler, persists its
 // identity, registers, and only then waits for the first region (join.go). A restart reads the
 // identity and registers again; if the scheduler is unreachable, a store with regions serves
-// them before that (away.go). Before it serves, a store checks that no other process runs on a
-// copy of its directory (place.go).
+// them before that (register.go). Before it serves, a store checks that no other process runs on a
+// copy of its directory (duplicate.go).
 //
 // Invariants: a directory that is not this store's, in this cluster,
 // with this engine, is refused before anything in it is touched (datadir.go). The

@@ -33,8 +33,8 @@ func chooseEngine(made, asked, goos string) string {
 // z/mmap_windows.go).
 func syncsTables(engine, goos string) bool { return engine != Badger || goos != "windows" }
 
-// settleEngine puts the engine of the directory into the configuration.
-func (n *Node) settleEngine() {
+// resolveEngine puts the engine of the directory into the configuration.
+func (n *Node) resolveEngine() {
 	made := ""
 	if n.dir.ident != nil {
 		made = n.dir.ident.engine

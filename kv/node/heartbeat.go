@@ -28,10 +28,10 @@ type reporter struct {
 	now       func() time.Time
 	logger    *slog.Logger
 
-	givenUp     func(error)                   // ends the store
-	noteRegions func(still func() bool) error // marks that the store has regions, to detect an emptied log
-	toTell      func() uint64                 // position of the store's log
-	learnKind   func() (kind.Kind, error)     // derives the kind of the cluster from the store's rows
+	fail             func(error)                   // ends the store
+	noteRegions      func(still func() bool) error // marks that the store has regions, to detect an emptied log
+	reportedPosition func() uint64                 // position of the store's log
+	learnKind        func() (kind.Kind, error)     // derives the kind of the cluster from the store's rows
 
 	register func(context.Context) error // registers this store with the scheduler
 
@@ -95,7 +95,7 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 	stats.StartTime = uint32(r.started.Unix())
 	stats.Interval = &pdpb.TimeInterval{StartTimestamp: uint64(r.last.Unix()), EndTimestamp: uint64(now.Unix())}
 	stats.IsStopping = r.stopping.Load()
-	stats.XXX_unrecognized = oldcopy.WithPosition(nil, r.toTell())
+	stats.XXX_unrecognized = oldcopy.WithPosition(nil, r.reportedPosition())
 	resp, err := r.scheduler.StoreHeartbeat(ctx, stats, nil)
 	if err == nil {
 		r.last = now
@@ -105,10 +105,10 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 	if errors.As(err, new(*client.StoreRemoved)) && stats.RegionCount > 0 {
 		// The store was declared lost while it was cut off, and its regions run without it. It must not
 		// serve clients that still reach it.
-		r.givenUp(&Removed{Store: stats.StoreId})
+		r.fail(&Removed{Store: stats.StoreId})
 	}
 	if errors.As(err, new(*client.StoreNotFound)) {
-		return r.comeBack(ctx)
+		return r.registerAgain(ctx)
 	}
 	if errors.As(err, new(*client.NotBootstrapped)) {
 		return nil // the first stores start before the cluster is bootstrapped
@@ -116,12 +116,12 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 	return err
 }
 
-// comeBack registers the store and reports its regions to a scheduler that replaces a lost one.
-func (r *reporter) comeBack(ctx context.Context) error {
+// registerAgain registers the store and reports its regions to a scheduler that replaces a lost one.
+func (r *reporter) registerAgain(ctx context.Context) error {
 	r.logger.Warn("the scheduler does not know this store: it registers anew")
 	err := r.register(ctx)
 	if mustNotRun(err) {
-		r.givenUp(err)
+		r.fail(err)
 	}
 	if store := r.store.Load(); err == nil && store != nil {
 		store.ReportRegions()
@@ -129,12 +129,12 @@ func (r *reporter) comeBack(ctx context.Context) error {
 	return err
 }
 
-// farewellTimeout bounds the last heartbeat of a stopping store.
-const farewellTimeout = time.Second
+// stoppingTimeout bounds the last heartbeat of a stopping store.
+const stoppingTimeout = time.Second
 
-// farewell reports at once that this store is stopping, so that the scheduler moves neither
+// reportStopping reports at once that this store is stopping, so that the scheduler moves neither
 // replicas nor leaders here until it is back.
-func (r *reporter) farewell(ctx context.Context) {
+func (r *reporter) reportStopping(ctx context.Context) {
 	r.stopping.Store(true)
 	latest := r.latest.Load()
 	if latest == nil {
@@ -142,9 +142,9 @@ func (r *reporter) farewell(ctx context.Context) {
 	}
 	stats := *latest
 	stats.IsStopping = true
-	stats.XXX_unrecognized = oldcopy.WithPosition(nil, r.toTell())
+	stats.XXX_unrecognized = oldcopy.WithPosition(nil, r.reportedPosition())
 	stats.BytesWritten, stats.KeysWritten, stats.BytesRead, stats.KeysRead = 0, 0, 0, 0 // already reported
-	ctx, cancel := context.WithTimeout(ctx, farewellTimeout)
+	ctx, cancel := context.WithTimeout(ctx, stoppingTimeout)
 	defer cancel()
 	if _, err := r.scheduler.StoreHeartbeat(ctx, &stats, nil); err != nil {
 		r.logger.Info("the scheduler does not know that this store stops", "err", err)

@@ -54,9 +54,9 @@ func (e *Removed) Error() string {
 }
 
 const (
-	pollFirst = 20 * time.Millisecond
-	pollLast  = time.Second
-	waitSaid  = 10 * time.Second // between two log lines of a waiting store
+	pollFirst       = 20 * time.Millisecond
+	pollLast        = time.Second
+	waitLogInterval = 10 * time.Second // between two log lines of a waiting store
 )
 
 // identify returns the store's identity. For a new store it allocates and persists one.
@@ -140,7 +140,7 @@ func (j *joiner) join(ctx context.Context) error {
 		if err := j.sleep(ctx, pause); err != nil {
 			return err
 		}
-		if silent += pause; silent >= waitSaid && j.log != nil {
+		if silent += pause; silent >= waitLogInterval && j.log != nil {
 			j.log.Info("the first region is not there yet", "waits_for", j.waiting)
 			silent = 0
 		}
@@ -154,16 +154,16 @@ func (j *joiner) try(ctx context.Context) (done bool, err error) {
 	}
 	won := false
 	if !bootstrapped {
-		if won, err = j.found(ctx); err != nil || !won {
+		if won, err = j.proposeRegion(ctx); err != nil || !won {
 			return false, err
 		}
 	}
-	return j.adopt(ctx, won)
+	return j.createPeer(ctx, won)
 }
 
 // proposeRegion proposes the first region if this store has the smallest id, and reports whether
 // the scheduler accepted it. Losing to another store is no error.
-func (j *joiner) found(ctx context.Context) (won bool, err error) {
+func (j *joiner) proposeRegion(ctx context.Context) (won bool, err error) {
 	members, err := j.founders(ctx)
 	if err != nil || len(members) == 0 {
 		return false, err
@@ -216,9 +216,9 @@ func (j *joiner) founders(ctx context.Context) ([]uint64, error) {
 	return ids[:replicas], nil
 }
 
-// adopt creates this store's peer of the first region, if that still has its initial epoch.
+// createPeer creates this store's peer of the first region, if that still has its initial epoch.
 // Otherwise the peer is not created from the initial state: the region's leader sends the data.
-func (j *joiner) adopt(ctx context.Context, campaign bool) (done bool, err error) {
+func (j *joiner) createPeer(ctx context.Context, campaign bool) (done bool, err error) {
 	found, err := j.scheduler.GetRegion(ctx, nil)
 	var not *client.NotBootstrapped
 	if errors.As(err, &not) || err == nil && found == nil {

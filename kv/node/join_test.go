@@ -221,7 +221,7 @@ func TestTwoFoundersOneRegion(t *testing.T) {
 	s.first = &metapb.Region{Id: 50, RegionEpoch: &metapb.RegionEpoch{ConfVer: 1, Version: 1}, Peers: []*metapb.Peer{{Id: 51, StoreId: 1}}}
 	m := &made{}
 	j := newJoiner(s, 1, m)
-	won, err := j.found(t.Context())
+	won, err := j.proposeRegion(t.Context())
 	require.NoError(t, err)
 	require.False(t, won)
 	require.NoError(t, j.join(t.Context()))
@@ -377,11 +377,11 @@ func TestCopyIsRefusedWithoutTheScheduler(t *testing.T) {
 	n.serving.Store(true) // it does not wait
 	addr, _ := serveAs(t, 4)
 	self := &metapb.Store{Id: 4, Address: addr}
-	require.NoError(t, n.checkPlace(t.Context(), self, nil))
+	require.NoError(t, n.checkDuplicate(t.Context(), self, nil))
 	require.NoError(t, n.addresses.note(self))
-	require.ErrorAs(t, n.checkPlace(t.Context(), self, nil), new(*RunsAlready))
+	require.ErrorAs(t, n.checkDuplicate(t.Context(), self, nil), new(*RunsAlready))
 	n.registered.Store(true)
-	require.NoError(t, n.checkPlace(t.Context(), self, nil))
+	require.NoError(t, n.checkDuplicate(t.Context(), self, nil))
 }
 
 type writerFunc func()
@@ -398,5 +398,5 @@ func TestStoreWaitsForItsPredecessor(t *testing.T) {
 	self := &metapb.Store{Id: 4, Address: addr}
 	require.NoError(t, n.addresses.note(self))
 	n.log = slog.New(slog.NewTextHandler(writerFunc(end), nil)) // it ends when the store says that it waits
-	require.NoError(t, n.checkPlace(t.Context(), self, nil))
+	require.NoError(t, n.checkDuplicate(t.Context(), self, nil))
 }

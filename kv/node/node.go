@@ -93,7 +93,7 @@ type Node struct {
 
 // Start starts a store, and returns when it listens and is registered. The first region follows
 // when enough stores have registered. Start waits for the scheduler until ctx ends, unless the
-// store can serve its regions without it (away.go).
+// store can serve its regions without it (register.go).
 func Start(ctx context.Context, o Options) (*Node, error) {
 	if err := o.Config.Validate(); err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func (n *Node) start(ctx context.Context, gitHash string) (err error) {
 	if n.dir, err = openDataDir(n.config.Storage.DataDir, n.config.Storage.Engine); err != nil {
 		return err
 	}
-	n.settleEngine()
+	n.resolveEngine()
 	n.memory = n.config.settle()
 	n.settings.config = n.config
 	if n.listener, err = network.Listen(n.config.Server.Addr, n.base); err != nil {
@@ -150,7 +150,7 @@ func (n *Node) start(ctx context.Context, gitHash string) (err error) {
 	if answered {
 		err = n.register(ctx, self)
 	} else {
-		err = n.checkPlace(ctx, self, nil)
+		err = n.checkDuplicate(ctx, self, nil)
 	}
 	if err != nil {
 		return err
@@ -175,7 +175,7 @@ func (n *Node) start(ctx context.Context, gitHash string) (err error) {
 
 // openStore opens everything below the services.
 func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool) error {
-	if err := n.openFloors(); err != nil {
+	if err := n.openStorage(); err != nil {
 		return err
 	}
 	oldCopy, err := n.compareDisk(ctx, answered)
@@ -202,8 +202,8 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		Metrics:     n.registry,
 	})
 	reports := &reporter{scheduler: n.scheduler, dir: n.dir.Path(), reserve: uint64(n.config.Storage.ReserveSpace), started: n.started, now: time.Now, logger: n.log,
-		noteRegions: n.dir.noteRegions, learnKind: n.admission.learn, givenUp: n.fail, follow: n.tasks.Go, ctx: n.ctx,
-		toTell: n.toTell, register: func(ctx context.Context) error { return n.register(ctx, self) }}
+		noteRegions: n.dir.noteRegions, learnKind: n.admission.learn, fail: n.fail, follow: n.tasks.Go, ctx: n.ctx,
+		reportedPosition: n.reportedPosition, register: func(ctx context.Context) error { return n.register(ctx, self) }}
 	n.reports = reports
 	reports.stream = n.scheduler.Heartbeats(n.ctx, reports.onOperator)
 	locks, err := n.followLocks()
@@ -241,7 +241,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 	if err != nil {
 		return err
 	}
-	if err := n.settle(oldCopy); err != nil {
+	if err := n.advancePosition(oldCopy); err != nil {
 		return err
 	}
 	reports.store.Store(n.store)

@@ -59,9 +59,9 @@ func (d *dataDir) position() (p position, err error) {
 // reached returns the durable position of this store.
 func (n *Node) reached() uint64 { return n.offset + n.raftLog.Sequence() }
 
-// toTell returns the position for a heartbeat. It is 0, meaning unknown, until the store is
+// reportedPosition returns the position for a heartbeat. It is 0, meaning unknown, until the store is
 // registered: otherwise compareLate would see a number of this run.
-func (n *Node) toTell() uint64 {
+func (n *Node) reportedPosition() uint64 {
 	if !n.registered.Load() {
 		return 0
 	}
@@ -79,7 +79,7 @@ func (n *Node) compareDisk(ctx context.Context, asked bool) (old *raftstore.OldC
 	n.began = n.reached()
 	had := p.missed
 	if asked {
-		heard, err := n.heardPosition(ctx)
+		heard, err := n.schedulerPosition(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -93,7 +93,7 @@ func (n *Node) compareDisk(ctx context.Context, asked bool) (old *raftstore.OldC
 
 // advancePosition continues from the position that an older copy should have had. REQUIRES: its
 // replicas are quarantined.
-func (n *Node) settle(old *raftstore.OldCopy) error {
+func (n *Node) advancePosition(old *raftstore.OldCopy) error {
 	if old == nil {
 		return nil
 	}
@@ -119,8 +119,8 @@ func (n *Node) compareLate(stores []*metapb.Store) error {
 	return &OldDisk{Dir: n.dir.Path(), Store: n.ident.store, OldCopy: raftstore.OldCopy{Has: n.began, Had: had}}
 }
 
-// heardPosition returns the highest position that the scheduler has for this store, 0 if none.
-func (n *Node) heardPosition(ctx context.Context) (uint64, error) {
+// schedulerPosition returns the highest position that the scheduler has for this store, 0 if none.
+func (n *Node) schedulerPosition(ctx context.Context) (uint64, error) {
 	s, err := n.scheduler.GetStore(ctx, n.ident.store)
 	switch {
 	case errors.As(err, new(*client.Unavailable)), ctx.Err() != nil:

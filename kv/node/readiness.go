@@ -11,8 +11,8 @@ import (
 
 // How long a store that has started waits for its replicas before it is ready without them.
 const (
-	leaderPatience  = 10 * time.Second // several elections: a region without a leader by then has lost its majority
-	catchUpPatience = 5 * time.Minute
+	leaderTimeout  = 10 * time.Second // several elections: a region without a leader by then has lost its majority
+	catchUpTimeout = 5 * time.Minute
 )
 
 // catchUpWithin is the lag, in entries, that counts as caught up: some entries are always in flight.
@@ -51,7 +51,7 @@ func (r *readiness) checks(regions []raftstore.RegionStatus, now time.Time) []pr
 	if !r.began.IsZero() {
 		waited = now.Sub(r.began)
 	}
-	led, caughtUp := leaderless == 0 || waited >= leaderPatience, lagging == 0 || waited >= catchUpPatience
+	led, caughtUp := leaderless == 0 || waited >= leaderTimeout, lagging == 0 || waited >= catchUpTimeout
 	r.done = r.done || !r.began.IsZero() && led && caughtUp
 	return []probe.Check{
 		{Name: "leaders", OK: r.done || led, What: fmt.Sprintf("%d regions without a leader", leaderless)},

@@ -32,8 +32,8 @@ func TestReadiness(t *testing.T) {
 		{"is received", replica(func(r *raftstore.RegionStatus) { r.Leader, r.Members, r.Applied = 0, nil, 0 }), 0},
 		{"a learner", replica(func(r *raftstore.RegionStatus) { r.Members[1].Role, r.Applied = "learner", 0 }), 0},
 		{"is kept for an operator", replica(func(r *raftstore.RegionStatus) { r.Leader, r.Quarantined = 0, "forked" }), 0},
-		{"has no leader", leaderless, leaderPatience},
-		{"lags behind its leader", lags, catchUpPatience},
+		{"has no leader", leaderless, leaderTimeout},
+		{"lags behind its leader", lags, catchUpTimeout},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var r readiness

@@ -56,12 +56,12 @@ func (g *getGroup) answer(start time.Time, metric *groupMetric, get func(i int) 
 
 // A response to a get shares one allocation with its wrappers.
 type (
-	rawGotten struct {
+	rawGetAnswer struct {
 		response toClient
 		command  tikvpb.BatchCommandsResponse_Response_RawGet
 		message  kvrpcpb.RawGetResponse
 	}
-	txnGotten struct {
+	txnGetAnswer struct {
 		response toClient
 		command  tikvpb.BatchCommandsResponse_Response_Get
 		message  kvrpcpb.GetResponse
@@ -69,7 +69,7 @@ type (
 )
 
 func (g *getGroup) serveRaw(ctx context.Context, start time.Time) {
-	s, messages := g.stream.server, make([]rawGotten, len(g.ids))
+	s, messages := g.stream.server, make([]rawGetAnswer, len(g.ids))
 	view, failed := s.raw.View(ctx, g.call.ref)
 	if failed == nil {
 		defer view.Close()
@@ -92,7 +92,7 @@ func (g *getGroup) serveRaw(ctx context.Context, start time.Time) {
 // serveTxn takes one view at the latest requested timestamp. If that lies in the future, each
 // get takes its own view, so that the other gets succeed.
 func (g *getGroup) serveTxn(ctx context.Context, start time.Time) {
-	s, messages := g.stream.server, make([]txnGotten, len(g.ids))
+	s, messages := g.stream.server, make([]txnGetAnswer, len(g.ids))
 	view, failed := s.o.Txn.View(ctx, g.call.ref, g.latest())
 	if failed == nil {
 		defer view.Close()

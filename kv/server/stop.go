@@ -10,9 +10,9 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// farewell is how long Stop waits for a client that keeps an idle stream open or does not read,
+// stopGrace is how long Stop waits for a client that keeps an idle stream open or does not read,
 // and then for cancelled requests.
-const farewell = time.Second
+const stopGrace = time.Second
 
 // Drain tells clients to go elsewhere, refuses new requests, and returns when
 // every request that was taken has been answered and every BatchCommands stream
@@ -29,14 +29,14 @@ func (s *Server) Drain(ctx context.Context) error {
 
 // Stop stops g, which this server is registered with. It ends the streams of other stores at
 // once and the rest gracefully, so that gRPC sends its buffered answers. When ctx ends, or after
-// farewell, it cancels the remaining calls.
+// stopGrace, it cancels the remaining calls.
 //
 // After Stop no request uses the backend. An error means that some still do, and that the caller
 // must not close the backend.
 // REQUIRES: Drain has been called.
 func (s *Server) Stop(ctx context.Context, g *grpc.Server) error {
 	s.endRaftStreams(status.Error(codes.Unavailable, "the store is stopping"))
-	polite, gone := context.WithTimeout(ctx, farewell)
+	polite, gone := context.WithTimeout(ctx, stopGrace)
 	s.env.Go(func() { // for as long as there are handlers
 		defer gone()
 		g.GracefulStop()
@@ -44,7 +44,7 @@ func (s *Server) Stop(ctx context.Context, g *grpc.Server) error {
 	<-polite.Done()
 	g.Stop()
 
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), farewell)
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopGrace)
 	defer cancel()
 	if s.untilIdle(last) != nil {
 		return errors.Errorf("%d requests do not end, with %d tasks", s.load.open.Load(), s.workers.busy.Load())

@@ -110,7 +110,7 @@ func (c *Config) checkMembers(bad *complaint.List) {
 	}
 	bad.Clash(c.PeerURLs == "", "peer-urls", []string{"initial-cluster"}, "must be set, because initial-cluster names members")
 	// A member with data ignores the URLs.
-	born := wal.Exist(dataDirAt(c.DataDir).etcdLog())
+	hasData := wal.Exist(dataDirAt(c.DataDir).etcdLog())
 	members := make(map[string]string) // URLs by name
 	for entry := range strings.SplitSeq(c.InitialCluster, ",") {
 		name, u, ok := strings.Cut(entry, "=")
@@ -120,7 +120,7 @@ func (c *Config) checkMembers(bad *complaint.List) {
 			bad.Add("initial-cluster", "%s", why)
 		}
 		for other, known := range members {
-			bad.When(known == u && !born, "initial-cluster", "%s=%s,%s=%s are two members at one URL", other, known, name, u)
+			bad.When(known == u && !hasData, "initial-cluster", "%s=%s,%s=%s are two members at one URL", other, known, name, u)
 		}
 		members[name] = u
 	}
@@ -128,7 +128,7 @@ func (c *Config) checkMembers(bad *complaint.List) {
 	switch others := cmp.Or(c.AdvertisePeerURLs, c.PeerURLs); {
 	case !listed:
 		bad.Clash(true, "initial-cluster", []string{"name"}, "%q does not name this member, %q", c.InitialCluster, c.Name)
-	case bad.Len() == 0 && !born && c.InitialClusterState == "new" && elsewhere(own, others):
+	case bad.Len() == 0 && !hasData && c.InitialClusterState == "new" && elsewhere(own, others):
 		bad.Clash(true, "initial-cluster", []string{"advertise-peer-urls", "peer-urls"}, "%s=%s is this member, which the others reach at %s (advertise-peer-urls, else peer-urls)", c.Name, own, others)
 	}
 }

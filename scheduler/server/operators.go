@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// splitPatience is how long a client waits for the splits it has asked for.
-	splitPatience = 10 * time.Second
-	splitPoll     = 20 * time.Millisecond
+	// splitTimeout is how long a client waits for the splits it has asked for.
+	splitTimeout = 10 * time.Second
+	splitPoll    = 20 * time.Millisecond
 
 	// maxAsked limits the keys and regions of one call.
 	maxAsked = 10_000
@@ -135,7 +135,7 @@ func (s *pdService) splitAt(ctx context.Context, h *pdpb.RequestHeader, keys [][
 	keys = slices.Clone(keys)
 	slices.SortFunc(keys, bytes.Compare)
 	keys = slices.CompactFunc(keys, bytes.Equal)
-	ctx, cancel := context.WithTimeout(ctx, splitPatience)
+	ctx, cancel := context.WithTimeout(ctx, splitTimeout)
 	defer cancel()
 	began := s.env.Now()
 	for {
@@ -162,12 +162,12 @@ func beginning(c *cluster.Cluster, keys [][]byte) (ids []uint64) {
 // askSplits creates an operator for every region with keys inside. A later call retries a busy
 // region, but not one whose store has rejected an operator begun at or after since. It reports
 // whether a split is still pending.
-func askSplits(coord *coordinator.Coordinator, c *cluster.Cluster, keys [][]byte, since time.Time) (hope bool) {
+func askSplits(coord *coordinator.Coordinator, c *cluster.Cluster, keys [][]byte, since time.Time) (pending bool) {
 	for at := 0; at < len(keys); {
 		r := c.RegionAt(keys[at])
 		if r == nil {
 			at++
-			hope = true
+			pending = true
 			continue
 		}
 		var inside [][]byte
@@ -180,10 +180,10 @@ func askSplits(coord *coordinator.Coordinator, c *cluster.Cluster, keys [][]byte
 		refused := err == nil && last.Status == operator.Failed && !last.Began.Before(since)
 		if len(inside) > 0 && !refused {
 			_, _ = coord.Split(r.ID(), pdpb.CheckPolicy_USEKEY, inside) // refused: there is an operator, or no leader
-			hope = true
+			pending = true
 		}
 	}
-	return hope
+	return pending
 }
 
 func percentage(part, whole int) uint64 { return uint64(part * 100 / whole) }

@@ -19,16 +19,16 @@ type pdService struct {
 }
 
 func (s *pdService) GetMembers(_ context.Context, req *pdpb.GetMembersRequest) (*pdpb.GetMembersResponse, error) {
-	s.noteForeigner(req.GetHeader().GetClusterId())
+	s.logForeignStore(req.GetHeader().GetClusterId())
 	return s.members()
 }
 
-// noteForeigner logs when a store of another cluster calls while a recovered scheduler still
+// logForeignStore logs when a store of another cluster calls while a recovered scheduler still
 // waits for its first store: most likely recover-cluster-id is mistyped. It does not log the
 // same cluster twice in a row.
-func (s *Server) noteForeigner(id uint64) {
+func (s *Server) logForeignStore(id uint64) {
 	t := s.term.Load()
-	if id == 0 || id == s.ClusterID() || t == nil || !t.cluster.AwaitsStores() || s.foreigner.Swap(id) == id {
+	if id == 0 || id == s.ClusterID() || t == nil || !t.cluster.AwaitsStores() || s.foreignCluster.Swap(id) == id {
 		return
 	}
 	s.log.Error("a store of another cluster looks for its scheduler here: if it is to be this one, "+

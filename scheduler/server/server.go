@@ -48,7 +48,7 @@ type Server struct {
 	started time.Time
 
 	dir       *dataDir
-	doors     *doors
+	mux       *portMux
 	status    *probe.Port
 	web       *http.Server // on the clients' port
 	clientURL string
@@ -61,7 +61,7 @@ type Server struct {
 	term      atomic.Pointer[term]
 	streams   *streams
 
-	foreigner atomic.Uint64 // the cluster id that noteForeigner logged last
+	foreignCluster atomic.Uint64 // the cluster id that logForeignStore logged last
 
 	ready sync.Once
 	led   chan struct{} // closed when this member has led once
@@ -135,7 +135,7 @@ func (s *Server) start(ctx context.Context) error {
 	if err := s.serveStatus(); err != nil {
 		return err
 	}
-	if err := s.dir.dropUnborn(); err != nil {
+	if err := s.dir.removeUnusedEtcd(); err != nil {
 		return err
 	}
 	member, err := startEtcd(&s.config, s.dir, s.clientURL, s.log)
@@ -147,7 +147,7 @@ func (s *Server) start(ctx context.Context) error {
 	s.task(s.serve)
 	s.task(func() { s.config.Security.Watch(s.ctx, s.config.certificateUse(), s.log) })
 	s.task(s.watchEtcd)
-	s.task(s.keepRoom)
+	s.task(s.watchQuota)
 	s.task(s.run)
 	if !s.config.single() {
 		return nil
@@ -174,7 +174,7 @@ func (s *Server) listen() error {
 		_ = l.Close() // nothing was served
 		return err
 	}
-	s.doors = newDoors(secure)
+	s.mux = newPortMux(secure)
 	return nil
 }
 
@@ -188,16 +188,16 @@ func (s *Server) task(f func()) {
 
 func (s *Server) serve() {
 	s.task(func() {
-		if err := s.grpc.Serve(s.doors.rpc); err != nil && s.ctx.Err() == nil {
+		if err := s.grpc.Serve(s.mux.rpc); err != nil && s.ctx.Err() == nil {
 			s.fail(errors.Wrap(err, "serve gRPC"))
 		}
 	})
 	s.task(func() {
-		if err := s.web.Serve(s.doors.web); err != nil && s.ctx.Err() == nil {
+		if err := s.web.Serve(s.mux.web); err != nil && s.ctx.Err() == nil {
 			s.fail(errors.Wrap(err, "serve HTTP"))
 		}
 	})
-	if err := s.doors.run(); s.ctx.Err() == nil {
+	if err := s.mux.run(); s.ctx.Err() == nil {
 		s.fail(errors.Wrap(err, "listen"))
 	}
 }
@@ -310,7 +310,7 @@ func (s *Server) fail(err error) {
 func (s *Server) Done() <-chan error { return s.done }
 
 // Addr returns the address of the client port.
-func (s *Server) Addr() string { return s.doors.inner.Addr().String() }
+func (s *Server) Addr() string { return s.mux.inner.Addr().String() }
 
 // StatusAddr returns the address of the status port, empty if it is disabled.
 func (s *Server) StatusAddr() string { return s.status.Addr() }
@@ -349,8 +349,8 @@ func (s *Server) close(ctx context.Context) (err error) {
 	if s.grpc != nil {
 		s.grpc.Stop() // streams have no end of their own
 	}
-	if s.doors != nil {
-		s.doors.close()
+	if s.mux != nil {
+		s.mux.close()
 	}
 	if s.web != nil {
 		_ = s.web.Close() // does not wait for HTTP requests

@@ -26,7 +26,7 @@ type term struct {
 	oracle      *tso.Oracle
 	cluster     *cluster.Cluster
 	coordinator *coordinator.Coordinator
-	judge       *judge
+	health      *healthCache
 }
 
 // lead serves one term.
@@ -74,7 +74,7 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	}
 	return &term{
 		ctx: ctx, valid: l.Valid, ids: ids, oracle: oracle, cluster: model,
-		coordinator: s.newCoordinator(model, ids), judge: &judge{cluster: model, began: s.env.Now(), now: s.env.Now},
+		coordinator: s.newCoordinator(model, ids), health: &healthCache{cluster: model, began: s.env.Now(), now: s.env.Now},
 	}, nil
 }
 

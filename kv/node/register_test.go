@@ -275,12 +275,12 @@ func TestWhoCanDoWithoutTheScheduler(t *testing.T) {
 	var err error
 	n.addresses, err = openAddresses(n.dir)
 	require.NoError(t, err)
-	require.False(t, n.canDoWithout())
+	require.False(t, n.canServeAlone())
 	require.NoError(t, n.dir.claim(sample))
 	require.NoError(t, n.addresses.note(&metapb.Store{Id: sample.store, Address: "here:1"}))
-	require.False(t, n.canDoWithout())
+	require.False(t, n.canServeAlone())
 	require.NoError(t, n.dir.noteRegions(nil))
-	require.True(t, n.canDoWithout())
+	require.True(t, n.canServeAlone())
 	n.config.Server.AdvertiseAddr = "elsewhere:1"
-	require.False(t, n.canDoWithout())
+	require.False(t, n.canServeAlone())
 }

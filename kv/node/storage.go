@@ -11,8 +11,8 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 )
 
-// openFloors opens the Raft log and the engine.
-func (n *Node) openFloors() (err error) {
+// openStorage opens the Raft log and the engine.
+func (n *Node) openStorage() (err error) {
 	n.raftLog, err = logstore.Open(vfs.Default, n.dir.log(), logstore.Options{
 		SegmentBytes: int64(n.config.RaftLog.TargetFileSize),
 		CacheBytes:   int64(n.config.RaftLog.CacheSize),

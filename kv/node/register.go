@@ -18,23 +18,23 @@ import (
 // it then learns that it must not run.
 
 const (
-	schedulerSaid = 10 * time.Second // between two warnings of a waiting store
+	schedulerWarnInterval = 10 * time.Second // between two warnings of a waiting store
 
 	// A store that can serve without the scheduler waits this long for it: a store that was removed
 	// or declared lost should learn that before it serves.
-	schedulerPatience = 2 * time.Second
+	schedulerTimeout = 2 * time.Second
 )
 
 // askScheduler determines the store's identity. It retries until the scheduler answers; a store
-// that can serve without the scheduler gives up after schedulerPatience.
+// that can serve without the scheduler gives up after schedulerTimeout.
 func (n *Node) askScheduler(ctx context.Context) (answered bool, err error) {
 	o := client.Options{Logger: n.base, TLS: &n.config.Security}
 	if n.dir.ident != nil {
 		o.ClusterID = n.dir.ident.cluster
 	}
-	patience, needed := schedulerSaid, !n.canDoWithout()
+	patience, needed := schedulerWarnInterval, !n.canServeAlone()
 	if !needed {
-		patience = schedulerPatience
+		patience = schedulerTimeout
 	}
 	c, err := client.Open(n.config.PD.Endpoints, o)
 	if err != nil {
@@ -61,8 +61,8 @@ func (n *Node) askScheduler(ctx context.Context) (answered bool, err error) {
 	}
 }
 
-// canDoWithout reports whether this store can serve although the scheduler has not answered.
-func (n *Node) canDoWithout() bool {
+// canServeAlone reports whether this store can serve although the scheduler has not answered.
+func (n *Node) canServeAlone() bool {
 	return n.dir.ident != nil && n.dir.hasRegions && n.addresses.of(n.dir.ident.store) == n.Addr()
 }
 
@@ -81,7 +81,7 @@ func (n *Node) register(ctx context.Context, self *metapb.Store) error {
 	if err != nil {
 		return err
 	}
-	if err := n.checkPlace(ctx, self, stores); err != nil {
+	if err := n.checkDuplicate(ctx, self, stores); err != nil {
 		return err
 	}
 	if err := n.compareLate(stores); err != nil {

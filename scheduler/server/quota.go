@@ -14,12 +14,12 @@ import (
 
 // etcd keeps old revisions, and its file never shrinks by itself. When the file reaches the
 // quota, etcd raises an alarm, refuses writes, and never clears the alarm: no scheduler can
-// lead from then on. keepRoom removes old revisions and rewrites the file before that, and
+// lead from then on. watchQuota removes old revisions and rewrites the file before that, and
 // clears an alarm that was raised all the same.
 
 const (
-	roomInterval = time.Second // between two checks
-	roomPause    = time.Minute // after a failure
+	quotaInterval = time.Second // between two checks
+	quotaPause    = time.Minute // after a failure
 )
 
 // room describes the space of the database.
@@ -53,20 +53,20 @@ func (m *etcdMember) room(quota int64) room {
 	return r
 }
 
-// keepRoom runs until the server closes.
-func (s *Server) keepRoom() {
-	m, least, told, pause := s.etcd.Load(), int64(0), false, roomInterval
+// watchQuota runs until the server closes.
+func (s *Server) watchQuota() {
+	m, least, told, pause := s.etcd.Load(), int64(0), false, quotaInterval
 	for s.env.Sleep(s.ctx, pause) == nil {
 		r := m.room(int64(s.config.QuotaBackendBytes))
-		r.least, pause = least, roomInterval
+		r.least, pause = least, quotaInterval
 		if r.full && !told {
 			s.log.Error((&databaseFull{r.size, r.quota}).Error())
 		}
 		told = r.full
 		err := m.makeRoom(s.ctx, &r)
 		if err != nil && s.ctx.Err() == nil {
-			s.log.Warn("the database cannot be compacted, trying again", "err", err, "pause", roomPause)
-			pause = roomPause
+			s.log.Warn("the database cannot be compacted, trying again", "err", err, "pause", quotaPause)
+			pause = quotaPause
 		}
 		if r.least != least {
 			s.log.Info("database compacted", "bytes", r.least, "quota", r.quota)

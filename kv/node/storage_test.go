@@ -25,7 +25,7 @@ func floors(t *testing.T, dir, kind string) (*Node, error) {
 	var err error
 	n.dir, err = openDataDir(dir, kind)
 	require.NoError(t, err)
-	return n, n.openFloors()
+	return n, n.openStorage()
 }
 
 // Whatever part of a directory is damaged, the error says which store's it is, where,
@@ -87,7 +87,7 @@ func TestDamageNamesTheStoreAndThePlace(t *testing.T) {
 				}
 			}
 			require.True(t, shown, "the engine's counts are in /metrics")
-			require.NoError(t, n.closeFloors())
+			require.NoError(t, n.closeResources())
 
 			c.damage(t, dir)
 			n, err = floors(t, dir, c.kind)
@@ -95,7 +95,7 @@ func TestDamageNamesTheStoreAndThePlace(t *testing.T) {
 			require.ErrorAs(t, err, &damaged)
 			require.Equal(t, dir, damaged.Dir)
 			require.Contains(t, damaged.What, c.want)
-			require.NoError(t, n.closeFloors())
+			require.NoError(t, n.closeResources())
 		})
 	}
 }

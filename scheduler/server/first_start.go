@@ -12,18 +12,18 @@ import (
 // joinedFile exists once the etcd member was ready for the first time.
 const joinedFile = "JOINED"
 
-// dropUnborn removes an etcd member whose first start was interrupted before it wrote a vote, an
+// removeUnusedEtcd removes an etcd member whose first start was interrupted before it wrote a vote, an
 // entry or a snapshot. etcd would take it for an existing member, find it in no cluster, and
 // wait forever.
-func (d *dataDir) dropUnborn() error {
-	if joined, _ := d.Has(joinedFile); joined || !isUnborn(d.etcdLog()) {
+func (d *dataDir) removeUnusedEtcd() error {
+	if joined, _ := d.Has(joinedFile); joined || !isUnusedLog(d.etcdLog()) {
 		return nil
 	}
 	return errors.Wrapf(os.RemoveAll(d.etcd()), "data directory %s: remove the rest of a first start", d.Path())
 }
 
-// isUnborn reports whether a write-ahead log is missing, or holds no term, vote or entry.
-func isUnborn(dir string) bool {
+// isUnusedLog reports whether a write-ahead log is missing, or holds no term, vote or entry.
+func isUnusedLog(dir string) bool {
 	if !wal.Exist(dir) {
 		return true
 	}

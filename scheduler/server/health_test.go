@@ -23,12 +23,12 @@ func TestAJudgmentDoesNotStayForLong(t *testing.T) {
 	c := &clock{env.Real(), time.Unix(1_700_000_000, 0)}
 	model, err := cluster.Load(t.Context(), cluster.Options{ID: 7, KV: storage.NewMemory(), Env: c})
 	require.NoError(t, err)
-	j := &judge{cluster: model, began: c.now, now: func() time.Time {
+	j := &healthCache{cluster: model, began: c.now, now: func() time.Time {
 		c.now = c.now.Add(time.Minute)
 		return c.now
 	}}
 	first := j.report()
 	require.Same(t, first, j.report(), "whoever asks at once gets the same")
-	c.now = c.now.Add(maxShown)
+	c.now = c.now.Add(maxCacheAge)
 	require.NotSame(t, first, j.report())
 }

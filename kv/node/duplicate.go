@@ -30,38 +30,38 @@ const (
 	answerTimeout = time.Second // of an address
 
 	// The previous process may still be draining.
-	successionTries = 10
-	successionPause = time.Second
+	duplicateTries = 10
+	duplicatePause = time.Second
 )
 
 // incarnation grows with each start of the store.
 func (n *Node) incarnation() uint64 { return uint64(n.started.UnixNano()) }
 
-// checkPlace returns RunsAlready or AddressTaken if another process answers where this store
+// checkDuplicate returns RunsAlready or AddressTaken if another process answers where this store
 // is or was. Before the store serves, it waits for that process to end. A registered store
 // does not ask: it goes on when a copy appears.
-func (n *Node) checkPlace(ctx context.Context, self *metapb.Store, stores []*metapb.Store) error {
+func (n *Node) checkDuplicate(ctx context.Context, self *metapb.Store, stores []*metapb.Store) error {
 	if n.registered.Load() {
 		return nil
 	}
-	err := n.askAround(ctx, self, stores)
+	err := n.findDuplicate(ctx, self, stores)
 	if err == nil || n.serving.Load() {
 		return err
 	}
-	n.log.Warn("another process has the place of this store, waiting for its end", "at_most", successionTries*successionPause, "err", err)
-	for try := 0; err != nil && try < successionTries; try++ {
-		if env.Real().Sleep(ctx, successionPause) != nil {
+	n.log.Warn("another process has the place of this store, waiting for its end", "at_most", duplicateTries*duplicatePause, "err", err)
+	for try := 0; err != nil && try < duplicateTries; try++ {
+		if env.Real().Sleep(ctx, duplicatePause) != nil {
 			return err
 		}
-		if next := n.askAround(ctx, self, stores); ctx.Err() == nil {
+		if next := n.findDuplicate(ctx, self, stores); ctx.Err() == nil {
 			err = next
 		}
 	}
 	return err
 }
 
-// askAround looks for another process once. An address that does not answer in time counts as free.
-func (n *Node) askAround(ctx context.Context, self *metapb.Store, stores []*metapb.Store) error {
+// findDuplicate looks for another process once. An address that does not answer in time counts as free.
+func (n *Node) findDuplicate(ctx context.Context, self *metapb.Store, stores []*metapb.Store) error {
 	own, shared := []string{n.addresses.of(self.Id)}, false
 	for _, s := range stores {
 		if s.Id == self.Id {

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// knockTimeout bounds the wait for a client's first bytes.
-	knockTimeout = 10 * time.Second
+	// sniffTimeout bounds the wait for a client's first bytes.
+	sniffTimeout = 10 * time.Second
 
 	// preface begins every HTTP/2 connection, and so every gRPC one, but no HTTP/1 request.
 	preface = "PRI"
@@ -24,28 +24,28 @@ const (
 
 // portMux splits one port into a gRPC and an HTTP listener: tools expect PD's HTTP API on the
 // client port.
-type doors struct {
+type portMux struct {
 	inner net.Listener // its connections make their TLS handshake themselves
-	rpc   *lane
-	web   *lane
+	rpc   *subListener
+	web   *subListener
 
 	mu        sync.Mutex
 	undecided map[net.Conn]bool // nil once closed
 }
 
-func newDoors(inner net.Listener) *doors {
-	return &doors{inner: inner, undecided: make(map[net.Conn]bool), rpc: newLane(inner.Addr()), web: newLane(inner.Addr())}
+func newPortMux(inner net.Listener) *portMux {
+	return &portMux{inner: inner, undecided: make(map[net.Conn]bool), rpc: newSubListener(inner.Addr()), web: newSubListener(inner.Addr())}
 }
 
 // run accepts until the listener closes.
-func (d *doors) run() error {
-	defer d.close()
+func (m *portMux) run() error {
+	defer m.close()
 	var deciding sync.WaitGroup
 	defer deciding.Wait()
-	defer d.close() // unblocks the goroutines in route
+	defer m.close() // unblocks the goroutines in route
 	pause := 5 * time.Millisecond
 	for {
-		conn, err := d.inner.Accept()
+		conn, err := m.inner.Accept()
 		if err != nil {
 			if temporary(err) { // no file descriptors, for one
 				time.Sleep(pause)
@@ -55,8 +55,8 @@ func (d *doors) run() error {
 			return err
 		}
 		pause = 5 * time.Millisecond
-		if d.enter(conn) {
-			deciding.Go(func() { d.show(conn) })
+		if m.enter(conn) {
+			deciding.Go(func() { m.route(conn) })
 		}
 	}
 }
@@ -66,84 +66,84 @@ func temporary(err error) bool {
 	return errors.As(err, &t) && t.Temporary()
 }
 
-func (d *doors) enter(conn net.Conn) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.undecided == nil {
+func (m *portMux) enter(conn net.Conn) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.undecided == nil {
 		_ = conn.Close() // the port is closed
 		return false
 	}
-	d.undecided[conn] = true
+	m.undecided[conn] = true
 	return true
 }
 
 // route passes a connection to the listener of its protocol.
-func (d *doors) show(conn net.Conn) {
-	known, err := d.listen(conn)
-	d.mu.Lock()
-	delete(d.undecided, conn)
-	d.mu.Unlock()
+func (m *portMux) route(conn net.Conn) {
+	known, err := m.sniff(conn)
+	m.mu.Lock()
+	delete(m.undecided, conn)
+	m.mu.Unlock()
 	if err != nil {
 		_ = conn.Close() // its protocol is unknown
 		return
 	}
 	if known.rpc {
-		d.rpc.hand(known.conn)
+		m.rpc.deliver(known.conn)
 		return
 	}
-	d.web.hand(known.conn)
+	m.web.deliver(known.conn)
 }
 
-type shown struct {
+type sniffed struct {
 	conn net.Conn
 	rpc  bool
 }
 
 // sniff detects the protocol from the first bytes.
-func (d *doors) listen(conn net.Conn) (shown, error) {
-	if err := conn.SetDeadline(time.Now().Add(knockTimeout)); err != nil {
-		return shown{}, err
+func (m *portMux) sniff(conn net.Conn) (sniffed, error) {
+	if err := conn.SetDeadline(time.Now().Add(sniffTimeout)); err != nil {
+		return sniffed{}, err
 	}
 	head := make([]byte, len(preface))
 	if _, err := io.ReadFull(conn, head); err != nil {
-		return shown{}, err
+		return sniffed{}, err
 	}
 	if err := conn.SetDeadline(time.Time{}); err != nil {
-		return shown{}, err
+		return sniffed{}, err
 	}
 	again := &rewound{Conn: conn, head: head}
 	if secure, ok := conn.(security.Secured); ok {
-		return shown{&secured{again, secure}, string(head) == preface}, nil
+		return sniffed{&secured{again, secure}, string(head) == preface}, nil
 	}
-	return shown{again, string(head) == preface}, nil
+	return sniffed{again, string(head) == preface}, nil
 }
 
 // close closes the port and the connections that are not routed yet.
-func (d *doors) close() {
-	_ = d.inner.Close() // again, perhaps
-	d.mu.Lock()
-	for conn := range d.undecided {
+func (m *portMux) close() {
+	_ = m.inner.Close() // again, perhaps
+	m.mu.Lock()
+	for conn := range m.undecided {
 		_ = conn.Close() // not served yet
 	}
-	d.undecided = nil
-	d.mu.Unlock()
-	_ = d.rpc.Close()
-	_ = d.web.Close()
+	m.undecided = nil
+	m.mu.Unlock()
+	_ = m.rpc.Close()
+	_ = m.web.Close()
 }
 
-// lane is the listener of one protocol.
-type lane struct {
+// subListener is the listener of one protocol.
+type subListener struct {
 	addr   net.Addr
 	conns  chan net.Conn
 	closed chan struct{}
 	once   sync.Once
 }
 
-func newLane(addr net.Addr) *lane {
-	return &lane{addr: addr, conns: make(chan net.Conn), closed: make(chan struct{})}
+func newSubListener(addr net.Addr) *subListener {
+	return &subListener{addr: addr, conns: make(chan net.Conn), closed: make(chan struct{})}
 }
 
-func (l *lane) hand(conn net.Conn) {
+func (l *subListener) deliver(conn net.Conn) {
 	select {
 	case l.conns <- conn:
 	case <-l.closed:
@@ -152,7 +152,7 @@ func (l *lane) hand(conn net.Conn) {
 }
 
 // Accept implements net.Listener.
-func (l *lane) Accept() (net.Conn, error) {
+func (l *subListener) Accept() (net.Conn, error) {
 	select {
 	case conn := <-l.conns:
 		return conn, nil
@@ -162,13 +162,13 @@ func (l *lane) Accept() (net.Conn, error) {
 }
 
 // Close implements net.Listener.
-func (l *lane) Close() error {
+func (l *subListener) Close() error {
 	l.once.Do(func() { close(l.closed) })
 	return nil
 }
 
 // Addr implements net.Listener.
-func (l *lane) Addr() net.Addr { return l.addr }
+func (l *subListener) Addr() net.Addr { return l.addr }
 
 // rewound is a connection whose first bytes are read again.
 type rewound struct {
@@ -195,7 +195,7 @@ type secured struct {
 func (s *Server) newWeb() *http.Server {
 	api := s.statusHandler()
 	return &http.Server{
-		ReadHeaderTimeout: knockTimeout, ConnContext: security.ConnContext,
+		ReadHeaderTimeout: sniffTimeout, ConnContext: security.ConnContext,
 		BaseContext: func(net.Listener) context.Context { return s.ctx },
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if !strings.HasPrefix(r.URL.Path, "/pd/api/") {
