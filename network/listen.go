@@ -52,7 +52,7 @@ func (k *keeper) listen(l net.Listener, log *slog.Logger) net.Listener {
 	k.mu.Unlock()
 	if limit := k.limit(); limit > 0 && limit < lowLimit {
 		k.lowLimit.Do(func() {
-			log.Warn("this process may open few files: raise the limit (ulimit -n, LimitNOFILE of systemd)", "limit", limit, "wanted", lowLimit)
+			log.Warn("the limit for open files is low: raise it (ulimit -n, LimitNOFILE of systemd)", "limit", limit, "wanted", lowLimit)
 		})
 	}
 	return &listener{l, k}

@@ -88,7 +88,7 @@ func TestSilentConnectionsAreClosedFirst(t *testing.T) {
 	defer k.mu.Unlock()
 	require.Len(t, k.conns, limit/2)
 	require.Equal(t, 1, bytes.Count(log.Bytes(), []byte("connections are closed")), "%s", log.String())
-	require.Equal(t, 1, bytes.Count(log.Bytes(), []byte("may open few files")), "%s", log.String())
+	require.Equal(t, 1, bytes.Count(log.Bytes(), []byte("limit for open files is low")), "%s", log.String())
 }
 
 // What a gRPC handler knows of its caller leads back to the connection.

@@ -58,7 +58,7 @@ var refusedWith = map[string]string{
 	tls.AlertError(43).Error():  "is of a kind that the server does not support",
 	tls.AlertError(44).Error():  "is revoked",
 	tls.AlertError(45).Error():  "is not valid by the server's clock",
-	tls.AlertError(46).Error():  "is refused for a reason that the server does not tell",
+	tls.AlertError(46).Error():  "is refused for a reason that the server does not report",
 	tls.AlertError(48).Error():  "is not signed by an authority in the server's ca-path",
 	tls.AlertError(116).Error(): "is not signed by an authority in the server's ca-path", // so the client did not send it
 }

@@ -186,7 +186,7 @@ func (t *TLS) match(key crypto.Signer, certificates []*x509.Certificate) error {
 		case i == 0:
 			return nil
 		default:
-			return &BadFile{"cert-path", t.CertPath, fmt.Sprintf("certificate %d in it (%s) is that of key-path: put it first, those that have signed it after it", i+1, nameOf(c))}
+			return &BadFile{"cert-path", t.CertPath, fmt.Sprintf("certificate %d in it (%s) is that of key-path: put it first, followed by its issuers", i+1, nameOf(c))}
 		}
 	}
 	return &BadFile{"key-path", t.KeyPath, fmt.Sprintf("is not the key of cert-path %s (%s)", t.CertPath, nameOf(certificates[0]))}

@@ -108,7 +108,7 @@ func whyNot(err error, c *x509.Certificate, now time.Time, authorities string) s
 	case errors.As(err, &unknown):
 		return "is not signed by " + authorities
 	case errors.As(err, &invalid) && invalid.Reason == x509.IncompatibleUsage:
-		return "has not the extended key usage that is needed: give it serverAuth and clientAuth"
+		return "lacks the required extended key usage: give it serverAuth and clientAuth"
 	}
 	return "is refused: " + strings.TrimPrefix(err.Error(), "x509: ")
 }

@@ -66,7 +66,7 @@ func (n *Node) drain(ctx context.Context, leaving []uint64) error {
 	if n.store != nil {
 		n.tasks.Go(func() { n.reports.reportStopping(context.WithoutCancel(ctx)) })
 		if left := n.store.HandOver(ctx, leaving...); left > 0 {
-			n.log.Warn("regions are still led here, others will find out by an election", "regions", left)
+			n.log.Warn("leader transfer incomplete; the remaining regions will elect new leaders", "regions", left)
 		}
 	}
 	if n.server != nil {

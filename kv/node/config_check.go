@@ -78,9 +78,9 @@ func (c *Config) checkAddrs(bad *complaint.List) {
 	bad.Clash(network.SamePort(c.Server.Addr, c.Server.StatusAddr), "server.status-addr", []string{"server.addr"}, "%s is the port of server.addr (%s)", c.Server.StatusAddr, c.Server.Addr)
 	switch {
 	case c.Server.AdvertiseAddr != "":
-		bad.When(network.IsWildcard(c.Server.AdvertiseAddr), "server.advertise-addr", "nobody can dial %s", c.Server.AdvertiseAddr)
+		bad.When(network.IsWildcard(c.Server.AdvertiseAddr), "server.advertise-addr", "clients cannot dial %s", c.Server.AdvertiseAddr)
 	case network.IsAddr(c.Server.Addr):
-		bad.Clash(network.IsWildcard(c.Server.Addr), "server.advertise-addr", []string{"server.addr"}, "must be set, because nobody can dial %s", c.Server.Addr)
+		bad.Clash(network.IsWildcard(c.Server.Addr), "server.advertise-addr", []string{"server.addr"}, "must be set, because clients cannot dial %s", c.Server.Addr)
 	}
 }
 

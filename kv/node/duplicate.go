@@ -48,7 +48,7 @@ func (n *Node) checkDuplicate(ctx context.Context, self *metapb.Store, stores []
 	if err == nil || n.serving.Load() {
 		return err
 	}
-	n.log.Warn("another process has the place of this store, waiting for its end", "at_most", duplicateTries*duplicatePause, "err", err)
+	n.log.Warn("another process has this store's id or address, waiting for it to exit", "at_most", duplicateTries*duplicatePause, "err", err)
 	for try := 0; err != nil && try < duplicateTries; try++ {
 		if env.Real().Sleep(ctx, duplicatePause) != nil {
 			return err

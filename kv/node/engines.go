@@ -42,7 +42,7 @@ func (n *Node) resolveEngine() {
 	engine := chooseEngine(made, n.config.Storage.Engine, runtime.GOOS)
 	n.config.Storage.Engine, n.settings.config.Storage.Engine = engine, engine
 	if !syncsTables(engine, runtime.GOOS) {
-		n.base.Warn("Badger does not sync its tables on Windows: a power cut may take what this store has acknowledged. "+
+		n.base.Warn("Badger does not sync its tables on Windows: a power cut may lose acknowledged writes. "+
 			"Start a new store with pebble in an empty directory at another address, then remove this one: flotilla store remove", "dir", n.dir.Path())
 	}
 }

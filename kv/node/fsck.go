@@ -37,7 +37,7 @@ func LockStopped(dir string) (release func(), held bool, err error) {
 	if info, err := os.Stat(dir); err != nil {
 		return nil, false, errors.Wrap(err, "data directory")
 	} else if !info.IsDir() {
-		return nil, false, d.Foreignf("it holds no files: it is one")
+		return nil, false, d.Foreignf("it is a file")
 	}
 	held, err = d.LockReadOnly()
 	return d.Close, held, err
@@ -54,12 +54,12 @@ func Fsck(o FsckOptions) (*fsck.Report, error) {
 	in := fsck.Input{Store: r.Store, Detail: o.Region, Tail: o.Tail}
 	var err error
 	if in.Log, err = logstore.Inspect(vfs.Default, filepath.Join(o.Dir, logDir), logstore.Options{}); err != nil {
-		r.Damaged(fsck.Finding{Where: logDir, What: err.Error(), Do: "look for what the disk did"})
+		r.Damaged(fsck.Finding{Where: logDir, What: err.Error(), Do: "check the disk and the kernel log for errors"})
 	} else {
 		defer in.Log.Log.Close()
 	}
 	if in.Received, err = snap.ReceivedFiles(vfs.Default, filepath.Join(o.Dir, snapDir)); err != nil {
-		r.Damaged(fsck.Finding{Where: snapDir, What: err.Error(), Do: "look for what the disk did"})
+		r.Damaged(fsck.Finding{Where: snapDir, What: err.Error(), Do: "check the disk and the kernel log for errors"})
 	}
 	if o.EngineRefusal == "" {
 		if in.Engine, err = openCopy(filepath.Join(o.Dir, engineDir), o.Scratch, r.Engine); err != nil {
@@ -70,7 +70,7 @@ func Fsck(o FsckOptions) (*fsck.Report, error) {
 	}
 	if o.EngineRefusal != "" {
 		r.Damaged(fsck.Finding{Where: "engine", What: "it cannot be opened, so nothing in it was checked: " + o.EngineRefusal,
-			Do: "keep the directory as it is; if the other replicas are well, start a new store in an empty directory and remove this one from the cluster"})
+			Do: "keep the directory as it is; if the other replicas are healthy, start a new store in an empty directory and remove this one from the cluster"})
 	}
 	fsck.Check(in, r)
 	if o.Scratch != "" {

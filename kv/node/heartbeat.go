@@ -86,7 +86,7 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 	}
 	if stats.RegionCount > 0 {
 		if err := r.noteRegions(r.hasRegions); err != nil {
-			r.logger.Warn("the mark that there are regions could not be written", "err", err)
+			r.logger.Warn("REGIONS file could not be written; the next heartbeat retries", "err", err)
 		}
 		if _, err := r.learnKind(); err != nil {
 			return err
@@ -118,7 +118,7 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 
 // registerAgain registers the store and reports its regions to a scheduler that replaces a lost one.
 func (r *reporter) registerAgain(ctx context.Context) error {
-	r.logger.Warn("the scheduler does not know this store: it registers anew")
+	r.logger.Warn("the scheduler does not know this store, registering again")
 	err := r.register(ctx)
 	if mustNotRun(err) {
 		r.fail(err)
@@ -147,7 +147,7 @@ func (r *reporter) reportStopping(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, stoppingTimeout)
 	defer cancel()
 	if _, err := r.scheduler.StoreHeartbeat(ctx, &stats, nil); err != nil {
-		r.logger.Info("the scheduler does not know that this store stops", "err", err)
+		r.logger.Info("shutdown could not be reported to the scheduler", "err", err)
 	}
 }
 

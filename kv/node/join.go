@@ -79,7 +79,7 @@ func identify(ctx context.Context, s Scheduler, d *dataDir, engine, addr string)
 	}
 	id, err := s.AllocID(ctx, 1)
 	if err != nil {
-		return ident{}, errors.WithMessage(err, "take a store id")
+		return ident{}, errors.WithMessage(err, "allocate a store id")
 	}
 	fresh := ident{cluster: s.ClusterID(), store: id, engine: engine, kind: kind.Raw}
 	if k := kind.Of(cluster.XXX_unrecognized); k.Valid() { // older schedulers have raw clusters
@@ -141,7 +141,7 @@ func (j *joiner) join(ctx context.Context) error {
 			return err
 		}
 		if silent += pause; silent >= waitLogInterval && j.log != nil {
-			j.log.Info("the first region is not there yet", "waits_for", j.waiting)
+			j.log.Info("waiting for the first region", "waits_for", j.waiting)
 			silent = 0
 		}
 	}

@@ -28,16 +28,16 @@ func engineCount(name, help string, of func(engine.Stats) uint64) engineMetric {
 }
 
 var engineFamilies = []engineMetric{
-	{prometheus.NewDesc("flotilla_engine_disk_bytes", "What the engine's files take.", nil, nil), prometheus.GaugeValue,
+	{prometheus.NewDesc("flotilla_engine_disk_bytes", "Size of the engine's files.", nil, nil), prometheus.GaugeValue,
 		func(s engine.Stats) uint64 { return s.DiskBytes }},
 	engineCount("writes_total", "Batches written.", func(s engine.Stats) uint64 { return s.Writes }),
-	engineCount("written_bytes_total", "Bytes of keys and values in them.", func(s engine.Stats) uint64 { return s.WrittenBytes }),
+	engineCount("written_bytes_total", "Bytes of keys and values written.", func(s engine.Stats) uint64 { return s.WrittenBytes }),
 	engineCount("flushes_total", "Times that memory was made durable as tables.", func(s engine.Stats) uint64 { return s.Flushes }),
 	engineCount("compactions_total", "Compactions.", func(s engine.Stats) uint64 { return s.Compactions }),
-	engineCount("stalls_total", "Times writing had to wait for a compaction; Badger tells those of a second and more.",
+	engineCount("stalls_total", "Times writing had to wait for a compaction; Badger counts only waits of a second or more.",
 		func(s engine.Stats) uint64 { return s.Stalls }),
 	engineCount("cache_hits_total", "Blocks (pebble) or indexes (Badger) found in the cache.", func(s engine.Stats) uint64 { return s.CacheHits }),
-	engineCount("cache_misses_total", "Those read from the disk.", func(s engine.Stats) uint64 { return s.CacheMisses }),
+	engineCount("cache_misses_total", "Blocks (pebble) or indexes (Badger) not found in the cache.", func(s engine.Stats) uint64 { return s.CacheMisses }),
 }
 
 // Describe implements prometheus.Collector.

@@ -130,7 +130,7 @@ func (n *Node) start(ctx context.Context, gitHash string) (err error) {
 		return err
 	}
 	if n.addresses, err = openAddresses(n.dir); err != nil {
-		n.base.Warn("it is not known where the other stores were, the scheduler has to say", "err", err)
+		n.base.Warn("saved store addresses are unreadable, waiting for the scheduler", "err", err)
 	}
 	n.tasks.Go(func() { n.config.Security.Watch(n.ctx, n.config.certificateUse(), n.base) })
 	n.base.Info("store starts", "addr", n.Addr(), "status", n.StatusAddr(), "scheduler", n.config.PD.Endpoints)
@@ -326,7 +326,7 @@ func (n *Node) join(self *metapb.Store) {
 		case n.ctx.Err() != nil || n.store.Failure() != nil:
 			return
 		}
-		n.log.Warn("cannot join yet, trying on", "err", err)
+		n.log.Warn("store cannot join the cluster yet, retrying", "err", err)
 		if env.Real().Sleep(n.ctx, pollLast) != nil {
 			return
 		}

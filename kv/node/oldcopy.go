@@ -124,7 +124,7 @@ func (n *Node) schedulerPosition(ctx context.Context) (uint64, error) {
 	s, err := n.scheduler.GetStore(ctx, n.ident.store)
 	switch {
 	case errors.As(err, new(*client.Unavailable)), ctx.Err() != nil:
-		return 0, errors.WithMessage(err, "ask how far the Raft log of this store has been")
+		return 0, errors.WithMessage(err, "get this store's Raft log position from the scheduler")
 	case err != nil: // a new store, or an error that registration reports
 		return 0, nil
 	}

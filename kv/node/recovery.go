@@ -37,7 +37,7 @@ func (r *reporter) recover(stats *pdpb.StoreStats, plan *pdpb.RecoveryPlan) {
 			resp, err := r.scheduler.StoreHeartbeat(ctx, stats, &pdpb.StoreReport{PeerReports: store.PeerReports(), Step: plan.Step})
 			cancel()
 			if err != nil {
-				r.logger.Warn("report for a recovery failed; the next heartbeat begins again", "err", err)
+				r.logger.Warn("recovery report failed; the next heartbeat retries", "err", err)
 				return
 			}
 			plan = resp.RecoveryPlan

@@ -57,7 +57,7 @@ func (n *Node) askScheduler(ctx context.Context) (answered bool, err error) {
 			n.base.Warn("scheduler does not answer, serving without it", "store", n.ident.store, "err", err)
 			return false, nil
 		}
-		n.base.Warn("scheduler does not answer, trying on", "endpoints", n.config.PD.Endpoints, "err", err)
+		n.base.Warn("scheduler does not answer, retrying", "endpoints", n.config.PD.Endpoints, "err", err)
 	}
 }
 
@@ -106,7 +106,7 @@ func (n *Node) registerLate(self *metapb.Store) bool {
 			n.fail(err)
 			return false
 		}
-		n.log.Warn("cannot register yet, trying on", "err", err)
+		n.log.Warn("store registration failed, retrying", "err", err)
 		if env.Real().Sleep(n.ctx, pollLast) != nil {
 			return false
 		}
@@ -131,7 +131,7 @@ func (n *Node) resolve(ctx context.Context, id uint64) (string, error) {
 		return "", errors.Errorf("store %d: the scheduler knows no address of it", id)
 	}
 	if err := n.addresses.note(s); err != nil {
-		n.log.Warn("the address of a store could not be noted", "of", id, "err", err)
+		n.log.Warn("store address could not be saved", "of", id, "err", err)
 	}
 	return s.Address, nil
 }

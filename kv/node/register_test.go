@@ -156,7 +156,7 @@ func TestStoresServeWithoutTheScheduler(t *testing.T) {
 	ctx := t.Context()
 	require.NoError(t, c.client().Put(ctx, []byte("before"), []byte("1")))
 	c.closeStores()
-	require.NotContains(t, c.said.String(), "still led here", "stores that end together do not wait for each other to lead")
+	require.NotContains(t, c.said.String(), "leader transfer incomplete", "stores that end together do not wait for each other to lead")
 	c.closeScheduler()
 
 	c.startStores()

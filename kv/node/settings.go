@@ -52,7 +52,7 @@ func (s *settings) change(values map[string]json.RawMessage) error {
 	changed, bad := s.config, complaint.List{Of: "store"}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		if !slices.Contains(changeable, key) || key == logLevel && s.level == nil {
-			bad.Add(key, "cannot be changed while the store runs; what can: %s", strings.Join(changeable, ", "))
+			bad.Add(key, "cannot be changed while the store runs; changeable keys: %s", strings.Join(changeable, ", "))
 			continue
 		}
 		// A JSON number or string is valid TOML, with the same meaning as in the file.

@@ -32,7 +32,7 @@ func TestSettingsChangeAtRunTime(t *testing.T) {
 		return w.Code, string(text)
 	}
 	for body, want := range map[string]string{
-		`{"server.addr": "127.0.0.1:1"}`:                                                       "server.addr: cannot be changed while the store runs; what can: server.concurrent-send-snap-limit, ",
+		`{"server.addr": "127.0.0.1:1"}`:                                                       "server.addr: cannot be changed while the store runs; changeable keys: server.concurrent-send-snap-limit, ",
 		`{"server.concurrent-send-snap-limit": 3, "nonsense": {"a": [1, 2]}}`:                  "nonsense: cannot be changed",
 		`{"server.concurrent-send-snap-limit": 3, "server.snap-io-max-bytes-per-sec": "fast"}`: `server.snap-io-max-bytes-per-sec: "fast": `,
 		`{"server.concurrent-recv-snap-limit": "many"}`:                                        `server.concurrent-recv-snap-limit: "many": `,

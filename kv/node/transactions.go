@@ -60,7 +60,7 @@ func (n *Node) noteTimestamps() {
 			continue // without a scheduler there are no new ones
 		}
 		if err := n.dir.noteTimestamp(newest + txn.Timestamp(timestampAhead.Milliseconds(), 0)); err != nil {
-			n.log.Warn("timestamps go on without a note", "err", err)
+			n.log.Warn("timestamp bound could not be saved; a recovered scheduler may repeat timestamps", "err", err)
 		}
 	}
 }

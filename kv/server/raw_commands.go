@@ -107,7 +107,7 @@ func ttls(req *kvrpcpb.RawBatchPutRequest) (of func(i int) uint64, _ error) {
 	case len(req.Pairs):
 		return func(i int) uint64 { return req.Ttls[i] }, nil
 	}
-	return nil, &request.Invalid{What: "as many times to live as pairs are needed, or one, or none"}
+	return nil, &request.Invalid{What: "a batch needs no TTL, one TTL, or one for each pair"}
 }
 
 var rawDelete = register(&command[*kvrpcpb.RawDeleteRequest, *kvrpcpb.RawDeleteResponse]{

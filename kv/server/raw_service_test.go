@@ -99,7 +99,7 @@ func testRawCommands(t *testing.T, call caller) {
 	call(t, &kvrpcpb.RawBatchPutRequest{Context: kctx(), Pairs: pairs("d", "4", "e", "5"), Ttls: []uint64{0, 100}, ForCas: true, Cf: "default"}, &batchPut)
 	require.Empty(t, batchPut.Error)
 	call(t, &kvrpcpb.RawBatchPutRequest{Context: kctx(), Pairs: pairs("d", "4", "e", "5"), Ttls: []uint64{0, 100, 200}}, &batchPut)
-	require.Contains(t, batchPut.Error, "times to live")
+	require.Contains(t, batchPut.Error, "one TTL")
 
 	get := func(key string) (value string, found bool) {
 		var resp kvrpcpb.RawGetResponse

@@ -47,7 +47,7 @@ func (s *Server) Stop(ctx context.Context, g *grpc.Server) error {
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopGrace)
 	defer cancel()
 	if s.untilIdle(last) != nil {
-		return errors.Errorf("%d requests do not end, with %d tasks", s.load.open.Load(), s.workers.busy.Load())
+		return errors.Errorf("%d requests still run after the server stopped, with %d tasks", s.load.open.Load(), s.workers.busy.Load())
 	}
 	return nil
 }

@@ -137,7 +137,7 @@ func TestStopWaitsForWhatItCutOff(t *testing.T) {
 	over, cancel := context.WithCancel(t.Context())
 	cancel()
 	require.ErrorIs(t, r.server.Drain(over), context.Canceled)
-	require.ErrorContains(t, r.server.Stop(over, r.grpc), "1 requests do not end")
+	require.ErrorContains(t, r.server.Stop(over, r.grpc), "1 requests still run")
 	stopped := make(chan error, 1)
 	go func() { stopped <- r.server.Stop(over, r.grpc) }()
 	stillOpen(t, stopped, "stopped with an open view")

@@ -149,7 +149,7 @@ func (c Config) checkEtcd(bad *complaint.List) {
 		err = cfg.Validate()
 	}
 	if err != nil {
-		bad.Add("peer-urls", "%v; what other members dial is advertise-peer-urls", err)
+		bad.Add("peer-urls", "%v; other members dial advertise-peer-urls", err)
 	}
 }
 

@@ -62,7 +62,7 @@ func checkDatabase(dir string) error {
 	file, err := os.Open(path)
 	if os.IsNotExist(err) {
 		if snapshots, err := wal.ValidSnapshotEntries(zap.NewNop(), log); err == nil && len(snapshots) > 0 && snapshots[len(snapshots)-1].GetIndex() > 0 {
-			return errors.Errorf("%s is gone, and the log has only the newest part of what was in it", path)
+			return errors.Errorf("%s is gone, and the log is too short to rebuild it", path)
 		}
 		return nil // etcd makes it from the log
 	}
@@ -95,7 +95,7 @@ func checkDatabase(dir string) error {
 func checkRevision(key, value []byte) error {
 	const plain, deleted = 17, 18
 	if len(key) != plain && len(key) != deleted || key[8] != '_' {
-		return errors.Errorf("%x is no revision", key)
+		return errors.Errorf("%x is not a revision", key)
 	}
 	return errors.Wrapf(proto.Unmarshal(value, new(mvccpb.KeyValue)), "revision %x", key)
 }

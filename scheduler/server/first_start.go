@@ -19,7 +19,7 @@ func (d *dataDir) removeUnusedEtcd() error {
 	if joined, _ := d.Has(joinedFile); joined || !isUnusedLog(d.etcdLog()) {
 		return nil
 	}
-	return errors.Wrapf(os.RemoveAll(d.etcd()), "data directory %s: remove the rest of a first start", d.Path())
+	return errors.Wrapf(os.RemoveAll(d.etcd()), "data directory %s: clean up an interrupted first start", d.Path())
 }
 
 // isUnusedLog reports whether a write-ahead log is missing, or holds no term, vote or entry.

@@ -43,7 +43,7 @@ func (s *Server) decideKind(ctx context.Context, req *pdpb.GetClusterConfigReque
 		return &pdpb.GetClusterConfigResponse{Header: header}, err
 	}
 	if now != before {
-		s.log.Info("the first write has decided what the cluster holds", "kind", now)
+		s.log.Info("cluster kind decided by the first write", "kind", now)
 	}
 	return &pdpb.GetClusterConfigResponse{Header: s.header(), Cluster: t.cluster.Meta()}, nil
 }
@@ -85,7 +85,7 @@ func (s *Server) awaitKind() error {
 				return nil
 			case kind.Undecided:
 			default:
-				return errors.Errorf("%q is no kind of data", item.Value)
+				return errors.Errorf("%q is not a kind of data", item.Value)
 			}
 		}
 		if err := s.kv.AwaitChange(s.ctx, storage.KindPath, revision); err != nil {

@@ -31,8 +31,8 @@ func (s *Server) logForeignStore(id uint64) {
 	if id == 0 || id == s.ClusterID() || t == nil || !t.cluster.AwaitsStores() || s.foreignCluster.Swap(id) == id {
 		return
 	}
-	s.log.Error("a store of another cluster looks for its scheduler here: if it is to be this one, "+
-		"begin again with an empty data-dir and recover-cluster-id = the store's cluster", "store_cluster", id, "cluster", s.ClusterID())
+	s.log.Error("a store of another cluster contacted this scheduler: to recover that cluster, "+
+		"restart with an empty data-dir and recover-cluster-id = the store's cluster", "store_cluster", id, "cluster", s.ClusterID())
 }
 
 func (s *pdService) GetClusterInfo(context.Context, *pdpb.GetClusterInfoRequest) (*pdpb.GetClusterInfoResponse, error) {

@@ -35,9 +35,9 @@ func (s *Server) changeSettings(values map[string]json.RawMessage) error {
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		var level *string // nil for null
 		if key != "log.level" || s.level == nil {
-			bad.Add(key, "cannot be changed while the scheduler runs; what can: log.level")
+			bad.Add(key, "cannot be changed while the scheduler runs; changeable keys: log.level")
 		} else if err := json.Unmarshal(values[key], &level); err != nil || level == nil {
-			bad.Add(key, "%s is no text", values[key])
+			bad.Add(key, "%s is not a string", values[key])
 		} else {
 			changed.Level = *level
 		}

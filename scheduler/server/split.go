@@ -59,7 +59,7 @@ func (s *pdService) askSplit(ctx context.Context, h *pdpb.RequestHeader, r *meta
 		}
 		next += uint64(each)
 	}
-	s.log.Info("ids given for a split", "region", r.Id, "count", count)
+	s.log.Info("ids allocated for a split", "region", r.Id, "count", count)
 	return ids, nil
 }
 
