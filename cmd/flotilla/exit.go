@@ -10,13 +10,13 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
-	schedserver "github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -145,7 +145,7 @@ func judge(err error) verdict {
 	if err == nil {
 		return verdict{code: exitOK}
 	}
-	for _, judge := range []func(error) verdict{judgeOwn, judgeClient, judgeStore, judgeScheduler} {
+	for _, judge := range []func(error) verdict{judgeOwn, judgeClient, judgeStore, judgeDataDir} {
 		if v := judge(err); v.code != exitOK {
 			return v
 		}
@@ -240,10 +240,6 @@ func judgeClient(err error) verdict {
 func judgeStore(err error) verdict {
 	var (
 		bad     *complaint.Bad
-		locked  *node.DirLocked
-		newer   *node.DirNewer
-		damaged *node.DirDamaged
-		foreign *node.DirForeign
 		cluster *node.OtherCluster
 		other   *node.OtherEngine
 		taken   *node.AddressTaken
@@ -256,14 +252,6 @@ func judgeStore(err error) verdict {
 		return verdict{exitFailed, "free space on that disk or enlarge it, then restart: no acknowledged write is lost"}
 	case errors.As(err, &bad):
 		return verdict{code: exitUsage}
-	case errors.As(err, &locked):
-		return verdict{exitPrecondition, "stop that process, or choose another --data-dir"}
-	case errors.As(err, &newer):
-		return verdict{exitPrecondition, "run the newer release"}
-	case errors.As(err, &damaged):
-		return verdict{exitFailed, "keep the directory as it is, restore the disk, or start a new store in an empty one"}
-	case errors.As(err, &foreign):
-		return verdict{exitPrecondition, "an empty --data-dir, or the directory of a single store"}
 	case errors.As(err, &cluster):
 		return verdict{exitPrecondition, "check --scheduler, or choose another --data-dir"}
 	case errors.As(err, &other):
@@ -280,22 +268,22 @@ func judgeStore(err error) verdict {
 	return verdict{}
 }
 
-func judgeScheduler(err error) verdict {
+func judgeDataDir(err error) verdict {
 	var (
-		locked  *schedserver.DirLocked
-		newer   *schedserver.DirNewer
-		foreign *schedserver.DirForeign
-		damaged *schedserver.DirDamaged
+		foreign *datadir.Foreign
+		damaged *datadir.Damaged
 	)
 	switch {
-	case errors.As(err, &locked):
+	case errors.As(err, new(*datadir.Locked)):
 		return verdict{exitPrecondition, "stop that process, or choose another --data-dir"}
-	case errors.As(err, &damaged):
-		return verdict{exitFailed, "keep the directory as it is, and restore the disk, or take the cluster over with --recover-cluster-id and an empty --data-dir"}
-	case errors.As(err, &newer):
-		return verdict{code: exitPrecondition}
+	case errors.As(err, new(*datadir.Newer)):
+		return verdict{exitPrecondition, "run the newer release"}
 	case errors.As(err, &foreign):
-		return verdict{code: exitPrecondition}
+		return verdict{exitPrecondition, "an empty --data-dir, or the directory of a single " + string(foreign.Role)}
+	case errors.As(err, &damaged) && damaged.Role == datadir.Scheduler:
+		return verdict{exitFailed, "keep the directory as it is, and restore the disk, or take the cluster over with --recover-cluster-id and an empty --data-dir"}
+	case damaged != nil:
+		return verdict{exitFailed, "keep the directory as it is, restore the disk, or start a new store in an empty one"}
 	}
 	return verdict{}
 }
