@@ -2,27 +2,19 @@ package api
 
 import (
 	"encoding/json"
-	"fmt"
 	"net/http"
-	"net/http/pprof"
 	"strconv"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/health"
 	"github.com/flotillakv/flotilla/security"
 )
-
-// Check is one condition of readiness.
-type Check struct {
-	Name string
-	Err  error // nil if the condition holds
-}
 
 // Options connects the handler to a scheduler.
 type Options struct {
@@ -31,7 +23,7 @@ type Options struct {
 	Cluster     func() *cluster.Cluster         // nil when this member does not lead
 	Coordinator func() *coordinator.Coordinator // nil when this member does not lead
 	Health      func() *health.Report           // nil when this member does not lead
-	Checks      func() []Check
+	Checks      func() []probe.Check
 	Config      func() any
 	Change      func(settings map[string]json.RawMessage) error // applies all settings or none
 	Version     string
@@ -43,10 +35,10 @@ type handler struct{ Options }
 // New returns the handler for all routes.
 func New(o Options) http.Handler {
 	h := &handler{o}
-	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(o.Gatherer, promhttp.HandlerOpts{}))
-	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
-	mux.HandleFunc("GET /readyz", h.readyz)
+	mux := probe.NewMux(probe.Options{
+		Gatherer: o.Gatherer,
+		Ready:    probe.Probe{Checks: o.Checks, Format: formatCheck, Info: h.clusterInfo},
+	})
 	mux.HandleFunc("GET /config", h.settings)
 	mux.HandleFunc("POST /config", h.changing(h.changeSettings))
 	mux.HandleFunc("GET /pd/api/v1/config", h.settings)
@@ -74,11 +66,6 @@ func New(o Options) http.Handler {
 	mux.HandleFunc("GET /pd/api/v1/version", func(w http.ResponseWriter, _ *http.Request) {
 		reply(w, http.StatusOK, map[string]string{"version": o.Version})
 	})
-	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
-	mux.HandleFunc("GET /debug/pprof/cmdline", pprof.Cmdline)
-	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
-	mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
-	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	return mux
 }
 
@@ -102,33 +89,20 @@ func pathID(r *http.Request) (uint64, error) {
 	return id, nil
 }
 
-// readyz lists the failed checks. An unhealthy cluster does not make this member unready, because
-// the stores and the other members need it to recover.
-func (h *handler) readyz(w http.ResponseWriter, r *http.Request) {
-	checks, code, verbose := h.Checks(), http.StatusOK, r.URL.Query().Has("verbose")
-	for _, c := range checks {
-		if c.Err != nil {
-			code = http.StatusServiceUnavailable
-		}
+func formatCheck(c probe.Check) string {
+	if c.OK {
+		return " " + c.Name + " ok"
 	}
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	w.WriteHeader(code)
-	for _, c := range checks {
-		switch {
-		case c.Err != nil:
-			fmt.Fprintf(w, "[-] %s: %v\n", c.Name, c.Err)
-		case verbose:
-			fmt.Fprintf(w, "[+] %s ok\n", c.Name)
-		}
+	return " " + c.Name + ": " + c.What
+}
+
+// clusterInfo returns the cluster's health for /readyz?verbose. It is no check: the stores of an
+// unhealthy cluster need this member.
+func (h *handler) clusterInfo() string {
+	if report := h.Health(); report != nil { // scans all regions
+		return "[i] cluster " + report.Summary + "\n"
 	}
-	if verbose {
-		if report := h.Health(); report != nil { // scans all regions
-			fmt.Fprintf(w, "[i] cluster %s\n", report.Summary)
-		}
-	}
-	if code == http.StatusOK {
-		fmt.Fprintln(w, "ok")
-	}
+	return ""
 }
 
 func reply(w http.ResponseWriter, code int, v any) {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/api"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/health"
@@ -30,7 +31,7 @@ func TestHealthIsServed(t *testing.T) {
 		Gatherer: reg,
 		Cluster:  func() *cluster.Cluster { return model },
 		Health:   func() *health.Report { return report },
-		Checks:   func() []api.Check { return []api.Check{{Name: "leader"}} },
+		Checks:   func() []probe.Check { return []probe.Check{{Name: "leader", OK: true}} },
 	})
 	get := func(path string, code int) string {
 		t.Helper()

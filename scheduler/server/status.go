@@ -57,21 +57,19 @@ func (s *Server) statusHandler() http.Handler {
 
 // checks returns the conditions of readiness: the member has joined, a leader is known, and the
 // database accepts writes.
-func (s *Server) checks() []api.Check {
-	joined, led := api.Check{Name: "etcd"}, api.Check{Name: "leader"}
-	if s.ClusterID() == 0 {
-		joined.Err = errors.New("member has not joined its cluster")
-	}
-	if _, err := s.members(); err != nil {
-		led.Err = errors.New("no leader is known")
-	}
-	database := api.Check{Name: "database"}
+func (s *Server) checks() []probe.Check {
+	_, err := s.members()
+	database := probe.Check{Name: "database", OK: true}
 	if m := s.etcd.Load(); m != nil {
 		if r := m.room(int64(s.config.QuotaBackendBytes)); r.full {
-			database.Err = &databaseFull{r.size, r.quota}
+			database.OK, database.What = false, (&databaseFull{r.size, r.quota}).Error()
 		}
 	}
-	return []api.Check{joined, led, database}
+	return []probe.Check{
+		{Name: "etcd", OK: s.ClusterID() != 0, What: "member has not joined its cluster"},
+		{Name: "leader", OK: err == nil, What: "no leader is known"},
+		database,
+	}
 }
 
 // gatherProcess takes the families of etcd and of the process out of the default
