@@ -103,7 +103,7 @@ func (s *Store) reportRejection(id, mark uint64, err error) {
 	if mark == 0 || why == "" || m == nil {
 		return
 	}
-	m.send(&peer.WishRefused{Refusal: refusal.Refusal{Mark: mark, Why: why, Final: final}})
+	m.send(&peer.CommandRejected{Refusal: refusal.Refusal{Mark: mark, Why: why, Final: final}})
 }
 
 // reason returns the text of a rejection, and whether it is final. The text is empty for

@@ -305,8 +305,8 @@ func (w *applyWorker) unpark(id uint64) error {
 // again until no row is left.
 func (w *applyWorker) destroy(t *apply.Destroy) error {
 	a := w.appliers[t.Region]
-	if t.Torn != nil {
-		done, err := w.round.Become(a, t.Torn)
+	if t.PartlyInstalled != nil {
+		done, err := w.round.SwitchRange(a, t.PartlyInstalled)
 		if err != nil {
 			return err
 		}
@@ -314,13 +314,13 @@ func (w *applyWorker) destroy(t *apply.Destroy) error {
 			w.submit(t) // other regions' tasks run first
 			return nil
 		}
-		t.Torn = nil
+		t.PartlyInstalled = nil
 	}
-	if !t.Buried {
-		if err := w.round.Bury(a, t.Self); err != nil {
+	if !t.Tombstoned {
+		if err := w.round.WriteTombstone(a, t.Self); err != nil {
 			return err
 		}
-		t.Buried = true
+		t.Tombstoned = true
 	}
 	done, sequence, err := w.round.Clear(a.Region())
 	if err != nil {

@@ -103,14 +103,14 @@ func (c *consistencyChecker) onChecked(result peer.Checked) {
 	}
 	at := c.store.now()
 	switch result.Verdict {
-	case peer.CheckUndone, peer.NobodyIsRight:
+	case peer.CheckUndone, peer.NoMajority:
 		at -= c.store.config.ConsistencyCheckCycle / 2 // it is repeated sooner
 	case peer.HoldsTheSame, peer.HoldsAnother:
 	}
 	if m := c.store.router.find(result.Region); m != nil {
 		m.checked.Store(int64(at))
 	}
-	if result.Verdict == peer.NobodyIsRight {
+	if result.Verdict == peer.NoMajority {
 		c.store.logger.Error("replicas are inconsistent and no majority agrees; decide which replicas to remove",
 			"region", result.Region, "found", result.Found)
 	}

@@ -22,11 +22,11 @@ const (
 	transferRetry = 100 * time.Millisecond // between two transfer commands for a region
 )
 
-// HandOver transfers this store's leaders to other voters, except voters on the leaving
+// TransferLeaders transfers this store's leaders to other voters, except voters on the leaving
 // stores. It returns when all have moved, when none has moved for the longest election
 // time-out, or when ctx ends. left counts the regions that this store still leads although
 // another voter could. A manual store only begins the transfers.
-func (s *Store) HandOver(ctx context.Context, leaving ...uint64) (left int) {
+func (s *Store) TransferLeaders(ctx context.Context, leaving ...uint64) (left int) {
 	left = s.beginTransfers(leaving)
 	if s.options.Manual {
 		return left

@@ -22,7 +22,7 @@ func TestAskersOfAFailedRoundAreAnswered(t *testing.T) {
 	n := m.nodes[0]
 	asker := &givenAnswer{}
 	n.store.FailRound(errors.New("the log cannot be read"), &apply.Entries{
-		Region: 1, Entries: []*eraftpb.Entry{{Index: 7}}, Askers: []apply.Asker{{Index: 7, Replies: []apply.Reply{asker}}},
+		Region: 1, Entries: []*eraftpb.Entry{{Index: 7}}, Waiters: []apply.Waiter{{Index: 7, Replies: []apply.Reply{asker}}},
 	})
 	require.Error(t, n.failed)
 	require.ErrorAs(t, asker.err, new(*region.Undetermined))

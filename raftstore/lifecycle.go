@@ -79,7 +79,7 @@ func (s *Store) createPeer(o peerSpec) error {
 			return err
 		}
 	}
-	s.register(p, apply.NewApplier(r, state).Close(o.Merging).Leave(o.Left), o.campaign)
+	s.register(p, apply.NewApplier(r, state).MarkMerging(o.Merging).MarkRemoved(o.Left), o.campaign)
 	return nil
 }
 
@@ -154,13 +154,13 @@ func (s *Store) replaceRegion(e *peer.Replaced) {
 // splitRegion adds the new regions of a split to the index, and begins their logs in g.
 // peer/split.go describes the protocol.
 func (s *Store) splitRegion(e *peer.Split, g *logstore.Group) (children []peerSpec) {
-	if err := s.index.Replace(e.Was, append([]*metapb.Region{e.Now}, e.Born...)...); err != nil {
+	if err := s.index.Replace(e.Was, append([]*metapb.Region{e.Now}, e.Created...)...); err != nil {
 		s.fail(errors.WithMessage(err, "split a region"))
 		return nil
 	}
 	s.metrics.splits.Inc()
 	parent, _ := s.options.Log.Region(e.Now.Id)
-	for _, r := range e.Born {
+	for _, r := range e.Created {
 		existed := recovery.BeginLog(s.options.Log, r, g)
 		if e.Damaged != "" {
 			g.SetState(r.Id, peer.DamageMark, []byte(e.Damaged))

@@ -298,10 +298,10 @@ func TestLeadersAreNotHandedToStoresThatLeave(t *testing.T) {
 	m := newManual(t, 3).boot()
 	m.tick(3)
 	first := m.nodes[0]
-	require.Zero(t, first.store.HandOver(t.Context(), 1, 2, 3), "nobody stays who could lead")
+	require.Zero(t, first.store.TransferLeaders(t.Context(), 1, 2, 3), "nobody stays who could lead")
 	m.run()
 	require.True(t, first.status().Leads)
-	require.Equal(t, 1, first.store.HandOver(t.Context(), 1, 2))
+	require.Equal(t, 1, first.store.TransferLeaders(t.Context(), 1, 2))
 	m.run()
 	require.True(t, m.nodes[2].status().Leads)
 }
@@ -314,15 +314,15 @@ func TestAStoreHandsItsLeadersOn(t *testing.T) {
 	m.cut[2] = true
 	m.tick(m.config.ElectionTicks + 1)
 	require.True(t, first.status().Leads)
-	require.Equal(t, 1, first.store.HandOver(t.Context()))
+	require.Equal(t, 1, first.store.TransferLeaders(t.Context()))
 	m.run()
 	require.True(t, third.status().Leads, "not the one that is silent")
 	m.cut[2] = false
 	m.tick(5)
-	require.Zero(t, first.store.HandOver(t.Context()))
+	require.Zero(t, first.store.TransferLeaders(t.Context()))
 
 	m.cut[1], m.cut[2] = true, true
-	require.Equal(t, 1, third.store.HandOver(t.Context()))
+	require.Equal(t, 1, third.store.TransferLeaders(t.Context()))
 	m.tick(2)
 	a := third.submit(put("k", "v"))
 	m.tick(2)

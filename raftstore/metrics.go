@@ -33,7 +33,7 @@ type metrics struct {
 	leaders prometheus.Gauge
 
 	quarantined  prometheus.Counter
-	checked      [peer.NobodyIsRight + 1]prometheus.Counter // by verdict
+	checked      [peer.NoMajority + 1]prometheus.Counter // by verdict
 	inconsistent prometheus.Gauge
 	diskFull     prometheus.Gauge
 	merges       prometheus.Counter

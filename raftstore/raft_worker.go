@@ -293,7 +293,7 @@ func (w *raftWorker) closeMailbox(m *member, why error) {
 				w.store.arrivals.release(m.region)
 			}
 		case peer.Tick, peer.Tombstone, peer.Stranger, peer.Persisted, *peer.Applied, peer.Unreachable, peer.Report, peer.Measured, peer.Campaign,
-			*peer.WishRefused, peer.Nap, peer.StoreChanged, peer.CheckConsistency, *peer.Hashed, *peer.HashReport:
+			*peer.CommandRejected, peer.Nap, peer.StoreChanged, peer.CheckConsistency, *peer.Hashed, *peer.HashReport:
 		}
 	}
 }

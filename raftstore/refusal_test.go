@@ -74,7 +74,7 @@ func TestTheSchedulerHearsWhyItsWishIsRefused(t *testing.T) {
 	require.Nil(t, answerTo(stale))
 
 	merge := answerTo(marked(10, &pdpb.RegionHeartbeatResponse{Merge: &pdpb.Merge{Target: &metapb.Region{Id: 99, RegionEpoch: whole.RegionEpoch}}}))
-	require.Equal(t, &refusal.Refusal{Mark: 10, Why: "the target of the merge is no neighbour", Final: true}, merge)
+	require.Equal(t, &refusal.Refusal{Mark: 10, Why: "the merge target is not adjacent", Final: true}, merge)
 	leaves := answerTo(marked(11, change(eraftpb.ConfChangeType_RemoveNode, whole.Peers[0])))
 	require.True(t, leaves.Final)
 	require.Contains(t, leaves.Why, "transfer leadership first")

@@ -282,11 +282,11 @@ func TestHandOverOfARunningStore(t *testing.T) {
 	c := newCluster(t, 3).start().bootstrap()
 	first := c.waitLeader()
 	c.put("before", "1")
-	require.Zero(t, first.HandOver(t.Context()))
+	require.Zero(t, first.TransferLeaders(t.Context()))
 	require.False(t, first.Status().Regions[0].Leads)
 	c.put("after", "1")
 
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	require.LessOrEqual(t, c.waitLeader().HandOver(ctx), 1, "as long as the context lasts")
+	require.LessOrEqual(t, c.waitLeader().TransferLeaders(ctx), 1, "as long as the context lasts")
 }

@@ -65,7 +65,7 @@ func (n *Node) drain(ctx context.Context, leaving []uint64) error {
 	n.stopping.Store(true)
 	if n.store != nil {
 		n.tasks.Go(func() { n.reports.reportStopping(context.WithoutCancel(ctx)) })
-		if left := n.store.HandOver(ctx, leaving...); left > 0 {
+		if left := n.store.TransferLeaders(ctx, leaving...); left > 0 {
 			n.log.Warn("leader transfer incomplete; the remaining regions will elect new leaders", "regions", left)
 		}
 	}

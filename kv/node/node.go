@@ -23,6 +23,7 @@ import (
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
+	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/raftstore/transport"
 	"github.com/flotillakv/flotilla/snap"
 )
@@ -234,7 +235,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		AlignSplitKey: mvcc.AlignSplitKey,
 		AdmitSplit:    n.admission.admitSplit,
 	})
-	var corrupt *raftstore.Corrupt
+	var corrupt *recovery.Corrupt
 	if errors.As(err, &corrupt) {
 		return n.dir.Damagedf("%s", corrupt.Error())
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/proto/oldcopy"
-	"github.com/flotillakv/flotilla/raftstore"
+	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
 
@@ -21,7 +21,7 @@ import (
 //  1. Every heartbeat says how many groups of the log are durable. The scheduler keeps the
 //     highest number.
 //  2. A store that starts compares. If its log ends before that, all its replicas are
-//     quarantined, durably (raftstore.OldCopy).
+//     quarantined, durably (recovery.OldCopy).
 //  3. From then on it counts on from the scheduler's number, so that later replicas are
 //     trusted and an even older copy is still known.
 //
@@ -70,7 +70,7 @@ func (n *Node) reportedPosition() uint64 {
 
 // compareDisk returns nil unless the disk is an older copy. It runs before any replica does.
 // asked is true if the scheduler has answered.
-func (n *Node) compareDisk(ctx context.Context, asked bool) (old *raftstore.OldCopy, err error) {
+func (n *Node) compareDisk(ctx context.Context, asked bool) (old *recovery.OldCopy, err error) {
 	p, err := n.dir.position()
 	if err != nil {
 		return nil, err
@@ -88,12 +88,12 @@ func (n *Node) compareDisk(ctx context.Context, asked bool) (old *raftstore.OldC
 	if had <= n.began && p.missed == 0 {
 		return nil, nil
 	}
-	return &raftstore.OldCopy{Has: n.began, Had: had}, nil
+	return &recovery.OldCopy{Has: n.began, Had: had}, nil
 }
 
 // advancePosition continues from the position that an older copy should have had. REQUIRES: its
 // replicas are quarantined.
-func (n *Node) advancePosition(old *raftstore.OldCopy) error {
+func (n *Node) advancePosition(old *recovery.OldCopy) error {
 	if old == nil {
 		return nil
 	}
@@ -116,7 +116,7 @@ func (n *Node) compareLate(stores []*metapb.Store) error {
 	if err := n.dir.notePosition(position{offset: n.offset, missed: had}); err != nil {
 		return err
 	}
-	return &OldDisk{Dir: n.dir.Path(), Store: n.ident.store, OldCopy: raftstore.OldCopy{Has: n.began, Had: had}}
+	return &OldDisk{Dir: n.dir.Path(), Store: n.ident.store, OldCopy: recovery.OldCopy{Has: n.began, Had: had}}
 }
 
 // schedulerPosition returns the highest position that the scheduler has for this store, 0 if none.
@@ -136,7 +136,7 @@ func (n *Node) schedulerPosition(ctx context.Context) (uint64, error) {
 type OldDisk struct {
 	Dir   string
 	Store uint64
-	raftstore.OldCopy
+	recovery.OldCopy
 }
 
 func (e *OldDisk) Error() string {

@@ -39,7 +39,7 @@ func TestSettingsChangeAtRunTime(t *testing.T) {
 		`{"log.level": "loud", "server.concurrent-send-snap-limit": 3}`:                        `log.level: "loud" is not debug`,
 		`{"server.concurrent-recv-snap-limit": null}`:                                          "server.concurrent-recv-snap-limit: null: ",
 		`{"server.concurrent-recv-snap-limit": -1}`:                                            "server.concurrent-recv-snap-limit: -1 is negative",
-		`server.concurrent-recv-snap-limit = 1`:                                                "the body is not like",
+		`server.concurrent-recv-snap-limit = 1`:                                                "the body must have the form",
 	} {
 		code, text := ask(http.MethodPost, body)
 		require.Equal(t, http.StatusBadRequest, code, body)

@@ -5,8 +5,8 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/apply"
+	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/snap"
 )
 
@@ -21,7 +21,7 @@ func (n *Node) openSnapshots() (err error) {
 		Config:  n.settings.config.Server.snapshots(),
 		Env:     env.Real(),
 		Ranges:  apply.Ranges,
-		Needed:  raftstore.NeedsSnapshot(n.raftLog),
+		Needed:  recovery.NeedsSnapshot(n.raftLog),
 		Space:   n.spaceFor,
 		Logger:  n.log,
 		Metrics: n.registry,

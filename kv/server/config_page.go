@@ -38,7 +38,7 @@ func configure(o StatusOptions) http.HandlerFunc {
 		}
 		var settings map[string]json.RawMessage
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSettingsBytes)).Decode(&settings); err != nil {
-			http.Error(w, `the body is not like {"section.key": value}: `+err.Error(), http.StatusBadRequest)
+			http.Error(w, `the body must have the form {"section.key": value}: `+err.Error(), http.StatusBadRequest)
 			return
 		}
 		if err := o.Configure(settings); err != nil {

@@ -42,8 +42,8 @@ func NewApplier(r *metapb.Region, s *raft_serverpb.RaftApplyState) *Applier {
 	return &Applier{region: r, index: s.AppliedIndex, term: s.CommitTerm, log: s.TruncatedState, key: keys.ApplyStateKey(r.Id)}
 }
 
-// Leave marks a new applier as that of a peer which was removed from its region, and returns a.
-func (a *Applier) Leave(as *metapb.Peer) *Applier {
+// MarkRemoved marks a new applier as that of a peer which was removed from its region, and returns a.
+func (a *Applier) MarkRemoved(as *metapb.Peer) *Applier {
 	a.left = as
 	return a
 }
@@ -100,8 +100,8 @@ func (a *Applier) noteRemoval(next *metapb.Region, store uint64) {
 	}
 }
 
-// LeftIn returns the store's peer if the state records it as removed, and nil otherwise.
-func LeftIn(local *raft_serverpb.RegionLocalState, store uint64) *metapb.Peer {
+// RemovedPeer returns the store's peer if the state records it as removed, and nil otherwise.
+func RemovedPeer(local *raft_serverpb.RegionLocalState, store uint64) *metapb.Peer {
 	for _, p := range local.GetRemovedRecords() {
 		if p.StoreId == store {
 			return p

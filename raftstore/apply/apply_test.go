@@ -130,7 +130,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 				case *Compacted:
 					fmt.Fprintf(&s.out, ", compacted to %d", c.Index)
 				case *Split:
-					fmt.Fprintf(&s.out, ", split into%s; %d keeps its id; here begin%s", shapes(c.Regions), c.Derived.Id, shapes(c.Born))
+					fmt.Fprintf(&s.out, ", split into%s; %d keeps its id; here begin%s", shapes(c.Regions), c.Derived.Id, shapes(c.Created))
 				case *HashVerified:
 					fmt.Fprintf(&s.out, ", as of %d a quorum holds %q", c.Index, c.Hash)
 				}
@@ -175,12 +175,12 @@ func (s *script) entry(t *testing.T, d *datadriven.TestData) {
 		e.Data = encodeAdmin(t, version, &raft_cmdpb.AdminRequest{CmdType: raft_cmdpb.AdminCmdType_VerifyHash, VerifyHash: verify})
 	case strings.HasPrefix(d.Input, "split"):
 		e.Data = encodeSplit(t, region.Epoch{ConfVer: 1, Version: version}, strings.Fields(d.Input)[1:], !d.HasArg("left"))
-		task.Askers = []Asker{{Index: e.Index, Replies: []Reply{printedReply{&s.out, "split"}}}}
+		task.Waiters = []Waiter{{Index: e.Index, Replies: []Reply{printedReply{&s.out, "split"}}}}
 	case d.Input != "":
 		var replies []Reply
 		e.Data, replies = encodeLines(t, &s.out, version, d.Input)
 		if !d.HasArg("silent") {
-			task.Askers = []Asker{{Index: e.Index, Replies: replies}}
+			task.Waiters = []Waiter{{Index: e.Index, Replies: replies}}
 		}
 	}
 	if err := s.round.Apply(s.applier, task); err != nil {
@@ -388,7 +388,7 @@ func TestEverybodyIsAnsweredOnceWhenARoundFails(t *testing.T) {
 	for i, data := range [][]byte{good, half, bad, good} {
 		index := uint64(6 + i)
 		task.Entries = append(task.Entries, &eraftpb.Entry{Index: index, Term: 6, Data: data})
-		task.Askers = append(task.Askers, Asker{index, []Reply{countedReply{&answers[2*i]}, countedReply{&answers[2*i+1]}}})
+		task.Waiters = append(task.Waiters, Waiter{index, []Reply{countedReply{&answers[2*i]}, countedReply{&answers[2*i+1]}}})
 	}
 	require.Error(t, round.Apply(NewApplier(r, state), task))
 	round.Abort(nil)

@@ -12,7 +12,7 @@ import (
 
 // A replica is removed from the engine in three steps:
 //
-//  1. Bury replaces its region state with a tombstone. The removal is now permanent.
+//  1. WriteTombstone replaces its region state with a tombstone. The removal is now permanent.
 //  2. Each call of Clear deletes some of its rows.
 //  3. The last call deletes its apply state.
 //
@@ -24,15 +24,15 @@ import (
 // Destroy asks for a region's replica to be removed from the engine. Its other tasks
 // have been done.
 type Destroy struct {
-	Region uint64
-	Self   *metapb.Peer // the replica
-	Buried bool         // the tombstone is written
+	Region     uint64
+	Self       *metapb.Peer // the replica
+	Tombstoned bool         // the tombstone is written
 
 	// Halted means that the region's other tasks are blocked permanently. They are dropped.
 	Halted bool
 
-	// Torn is the descriptor of a partly installed snapshot, or nil. Some of its rows may exist.
-	Torn *metapb.Region
+	// PartlyInstalled is the descriptor of a partly installed snapshot, or nil. Some of its rows may exist.
+	PartlyInstalled *metapb.Region
 }
 
 func (*Destroy) applyTask() {}
@@ -47,10 +47,10 @@ func Tombstone(r *metapb.Region, self *metapb.Peer) *raft_serverpb.RegionLocalSt
 	}}
 }
 
-// Become deletes some rows of the region's current range. When none are left, it sets
+// SwitchRange deletes some rows of the region's current range. When none are left, it sets
 // the descriptor to torn, that of a partly installed snapshot: a tombstone records only
 // one range.
-func (r *Round) Become(a *Applier, torn *metapb.Region) (done bool, err error) {
+func (r *Round) SwitchRange(a *Applier, torn *metapb.Region) (done bool, err error) {
 	if len(a.region.Peers) > 0 {
 		if err := r.Write(); err != nil {
 			return false, err
@@ -63,8 +63,8 @@ func (r *Round) Become(a *Applier, torn *metapb.Region) (done bool, err error) {
 	return true, nil
 }
 
-// Bury replaces a region's state with a tombstone.
-func (r *Round) Bury(a *Applier, self *metapb.Peer) error {
+// WriteTombstone replaces a region's state with a tombstone.
+func (r *Round) WriteTombstone(a *Applier, self *metapb.Peer) error {
 	if err := r.Write(); err != nil {
 		return err
 	}

@@ -79,8 +79,8 @@ func (t *TakeOver) RegionID() uint64 { return t.Region }
 // Merging returns the merge that closed the region, or nil if the region is open.
 func (a *Applier) Merging() *raft_serverpb.MergeState { return a.merging }
 
-// Close marks a new applier as that of a region which a merge has closed, and returns a.
-func (a *Applier) Close(by *raft_serverpb.MergeState) *Applier {
+// MarkMerging marks a new applier as that of a region which a merge has closed, and returns a.
+func (a *Applier) MarkMerging(by *raft_serverpb.MergeState) *Applier {
 	a.merging = by
 	return a
 }

@@ -53,7 +53,7 @@ func newCouple() *couple {
 // entry applies one entry to a region.
 func (c *couple) entry(t *testing.T, a *Applier, data []byte) *Entries {
 	task := &Entries{Region: a.region.Id, Entries: []*eraftpb.Entry{{Index: a.index + 1, Term: 6, Data: data}}}
-	task.Askers = []Asker{{Index: a.index + 1, Replies: []Reply{printedReply{&c.out, fmt.Sprintf("%d/%d", a.region.Id, a.index+1)}}}}
+	task.Waiters = []Waiter{{Index: a.index + 1, Replies: []Reply{printedReply{&c.out, fmt.Sprintf("%d/%d", a.region.Id, a.index+1)}}}}
 	require.NoError(t, c.round.Apply(a, task))
 	return task
 }

@@ -78,7 +78,7 @@ func Fits(l engine.Limits, entryBytes, entryOps int) bool {
 // caller must call Abort. If a.Awaits is not nil afterwards, t holds the remaining
 // entries and must be applied again later.
 func (r *Round) Apply(a *Applier, t *Entries) error {
-	askers := t.Askers
+	askers := t.Waiters
 	for i, e := range t.Entries {
 		var replies []Reply
 		left := askers
@@ -88,11 +88,11 @@ func (r *Round) Apply(a *Applier, t *Entries) error {
 		if owed, err := r.apply(a, e, replies); err != nil {
 			undetermined := &region.Undetermined{Region: a.region.Id, Why: "the store failed"}
 			answerAll(replies[min(owed, len(replies)):], undetermined)
-			(&Entries{Entries: t.Entries[i+1:], Askers: askers}).Abort(undetermined)
+			(&Entries{Entries: t.Entries[i+1:], Waiters: askers}).Abort(undetermined)
 			return errors.Wrapf(err, "region %d: apply entry %d/%d", a.region.Id, e.Term, e.Index)
 		}
 		if a.awaits != nil {
-			t.Entries, t.Askers = t.Entries[i:], left
+			t.Entries, t.Waiters = t.Entries[i:], left
 			return nil
 		}
 	}

@@ -20,7 +20,7 @@ import (
 type Split struct {
 	Derived *metapb.Region   // the one that keeps the id
 	Regions []*metapb.Region // all of them, Derived included, in the order of their keys
-	Born    []*metapb.Region // the new ones that begin on this store
+	Created []*metapb.Region // the new ones that begin on this store
 	Shared  bool             // the parts are about equally large
 }
 
@@ -158,7 +158,7 @@ func (r *Round) split(a *Applier, s *raft_cmdpb.BatchSplitRequest) (outcome, err
 			return outcome{}, errors.Wrapf(err, "split off region %d", child.Id)
 		}
 		if born {
-			change.Born = append(change.Born, child)
+			change.Created = append(change.Created, child)
 		}
 		if len(siblings) < mostSiblings {
 			siblings = append(siblings, child)

@@ -28,8 +28,8 @@ func AnswerAdmin(r Reply, made *raft_cmdpb.AdminResponse) {
 	r.Answer(nil)
 }
 
-// Asker holds the replies for the entry at Index: one for each command, nil if no caller waits.
-type Asker struct {
+// Waiter holds the replies for the entry at Index: one for each command, nil if no caller waits.
+type Waiter struct {
 	Index   uint64
 	Replies []Reply
 }
@@ -46,11 +46,11 @@ type Task interface {
 type Open struct{ Applier *Applier }
 
 // Entries are committed entries of one region, each given once and in order;
-// Askers are sorted by index and may be fewer.
+// Waiters are sorted by index and may be fewer.
 type Entries struct {
 	Region  uint64
 	Entries []*eraftpb.Entry
-	Askers  []Asker
+	Waiters []Waiter
 }
 
 func (*Open) applyTask()    {}
@@ -64,10 +64,10 @@ func (t *Entries) RegionID() uint64 { return t.Region }
 
 // Abort answers all proposals of these entries with err.
 func (t *Entries) Abort(err error) {
-	for _, a := range t.Askers {
+	for _, a := range t.Waiters {
 		answerAll(a.Replies, err)
 	}
-	t.Askers = nil
+	t.Waiters = nil
 }
 
 func answerAll(replies []Reply, err error) {

@@ -230,9 +230,9 @@ func (t *Tracker) onAnswer(from uint64, a answer) {
 // publish replaces the table that Stores returns.
 // REQUIRES: t.mu is held.
 func (t *Tracker) publish() {
-	table := &peer.Stores{ByID: make(map[uint64]peer.Acquaintance, len(t.others))}
+	table := &peer.Stores{ByID: make(map[uint64]peer.StoreLiveness, len(t.others))}
 	for id, o := range t.others {
-		known := peer.Acquaintance{Trusted: o.trusted, Trust: o.trust, Heard: o.heard, Shared: o.shared, Disk: o.disk}
+		known := peer.StoreLiveness{Trusted: o.trusted, Trust: o.trust, Heard: o.heard, Shared: o.shared, Disk: o.disk}
 		table.Disk = max(table.Disk, o.disk)
 		if o.shared && o.unanswered >= t.options.ElectionTicks {
 			known.Silent = time.Duration(o.unanswered) * t.options.TickInterval

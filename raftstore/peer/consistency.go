@@ -71,10 +71,10 @@ type Verdict uint8
 
 // The verdicts.
 const (
-	CheckUndone   Verdict = iota // the check ended without a verdict
-	HoldsTheSame                 // as a quorum
-	HoldsAnother                 // than a quorum: this replica is quarantined
-	NobodyIsRight                // no quorum holds the same
+	CheckUndone  Verdict = iota // the check ended without a verdict
+	HoldsTheSame                // as a quorum
+	HoldsAnother                // than a quorum: this replica is quarantined
+	NoMajority                  // no quorum holds the same
 )
 
 // consistency is a peer's state of a check.
@@ -299,7 +299,7 @@ func (p *Peer) onHashVerified(v *apply.HashVerified, out *Output) {
 	}
 	p.published.inconsistent.Store(len(v.Hash) == 0)
 	if len(v.Hash) == 0 {
-		p.checked(NobodyIsRight, v.Found, out)
+		p.checked(NoMajority, v.Found, out)
 		return
 	}
 	if c := p.consistencyAt(v.Index); c != nil {

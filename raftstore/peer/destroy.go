@@ -196,6 +196,6 @@ func (p *Peer) maybeDestroy(out *Output) {
 	}
 	if p.state == removed && (p.fault.halted || p.appliedIndex >= p.handedIndex) {
 		p.become(destroying)
-		out.Apply = append(out.Apply, &apply.Destroy{Region: p.region.Id, Self: p.self, Halted: p.fault.halted, Torn: torn})
+		out.Apply = append(out.Apply, &apply.Destroy{Region: p.region.Id, Self: p.self, Halted: p.fault.halted, PartlyInstalled: torn})
 	}
 }

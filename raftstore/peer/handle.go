@@ -55,7 +55,7 @@ func (p *Peer) Handle(m Msg, out *Output) {
 	case Report:
 		p.reports.asked = true
 		p.reports.now = p.reports.now || p.Asleep() // no tick will come
-	case *WishRefused:
+	case *CommandRejected:
 		p.onCommandRejected(m)
 	case Measured:
 		p.onMeasured(m)

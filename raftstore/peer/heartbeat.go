@@ -25,14 +25,14 @@ type reports struct {
 	written apply.Written // since the last report
 }
 
-// WishRefused reports why this store rejected a scheduler command.
-type WishRefused struct{ Refusal refusal.Refusal }
+// CommandRejected reports why this store rejected a scheduler command.
+type CommandRejected struct{ Refusal refusal.Refusal }
 
-func (*WishRefused) peerMsg() {}
+func (*CommandRejected) peerMsg() {}
 
 // onCommandRejected reports the rejection to the scheduler. If leadership has moved, the
 // new leader receives the command again.
-func (p *Peer) onCommandRejected(m *WishRefused) {
+func (p *Peer) onCommandRejected(m *CommandRejected) {
 	if p.leads() {
 		p.reports.refusal, p.reports.now = &m.Refusal, true
 	}

@@ -64,7 +64,7 @@ func (p *Peer) handles(m Msg) bool {
 	case *Propose, *ProposeAdmin, *Read,
 		RaftMessage, Campaign, Unreachable, Stranger, Nap, StoreChanged,
 		*SnapshotBuilt, *SnapshotSent, *MergeOffer, *CommitMerge, WantRollback,
-		Report, *WishRefused, Measured, CheckConsistency, *Hashed, *HashReport:
+		Report, *CommandRejected, Measured, CheckConsistency, *Hashed, *HashReport:
 		in = row{yes, no, no, no, no}
 	}
 	return in[p.state]
@@ -116,7 +116,7 @@ func Reject(m Msg, err error) bool {
 	case Tick, Persisted, *Applied, RaftMessage, Campaign, Unreachable, Tombstone, Stranger, Nap, StoreChanged,
 		*SnapshotBuilt, *SnapshotSent, *InstallFailed,
 		*MergeOffer, MergeAnswer, *CommitMerge, *Claim, *SourceLost, WantRollback,
-		Report, *WishRefused, Measured, CheckConsistency, *Hashed, *HashReport:
+		Report, *CommandRejected, Measured, CheckConsistency, *Hashed, *HashReport:
 		return false
 	}
 	return true

@@ -10,7 +10,7 @@ import (
 // A peer that is added to a region learns of it from its leader:
 //
 //  1. Once it has applied the change, the leader sends the peer heartbeats with commit
-//     index 0 and the region's range (Founds).
+//     index 0 and the region's range (CreatesPeer).
 //  2. The store creates a peer without a region, a log or a state in the engine. Raft has
 //     an empty configuration for it.
 //  3. The peer rejects the leader's entries, because no region's log begins at index 1,
@@ -23,8 +23,8 @@ import (
 // So it grants no vote for an election time-out after its creation, even if it is
 // initialised by then.
 
-// Founds reports whether m creates its recipient if that peer does not exist.
-func Founds(m *eraftpb.Message) bool {
+// CreatesPeer reports whether m creates its recipient if that peer does not exist.
+func CreatesPeer(m *eraftpb.Message) bool {
 	return m.GetMsgType() == eraftpb.MessageType_MsgHeartbeat && m.Commit == 0
 }
 

@@ -138,13 +138,13 @@ type Replaced struct{ Was, Now *metapb.Region }
 // Unwanted asks the store to drop an uninitialised peer, which exists only in memory.
 type Unwanted struct{ Region, Peer uint64 }
 
-// Split reports that a region has become several. Born are the regions whose peers here
+// Split reports that a region has become several. Created are the regions whose peers here
 // must be created; the engine has their state. With Campaign these stand for election at
 // once; Size is the estimated size of each. Damaged says why the rows of all of them are
 // wrong here; empty when they are not.
 type Split struct {
 	Was, Now *metapb.Region
-	Born     []*metapb.Region
+	Created  []*metapb.Region
 	Campaign bool
 	Size     Size
 	Damaged  string

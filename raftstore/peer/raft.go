@@ -18,7 +18,7 @@ type NewRaft func(raft.Config, raft.Storage) (Raft, error)
 //
 //   - A new leader appends an empty entry, and Propose accepts empty data.
 //   - A leader sends MsgHeartbeat to every member, with a Commit no higher than the
-//     member has acknowledged. A Commit of 0 creates a missing replica (see [Founds]).
+//     member has acknowledged. A Commit of 0 creates a missing replica (see [CreatesPeer]).
 //   - A node with an empty configuration never campaigns, and accepts a snapshot.
 //   - A membership change takes effect in ApplyConfChange. It may add learners. A
 //     leader that accepts a joint change also proposes to leave it.

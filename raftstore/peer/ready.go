@@ -204,7 +204,7 @@ func (p *Peer) handToApply(entries []*eraftpb.Entry, out *Output) {
 	if len(p.proposals.placed) > 0 {
 		for _, e := range entries {
 			if replies := p.proposals.settle(e); replies != nil {
-				task.Askers = append(task.Askers, apply.Asker{Index: e.Index, Replies: replies})
+				task.Waiters = append(task.Waiters, apply.Waiter{Index: e.Index, Replies: replies})
 			}
 		}
 	}
@@ -270,7 +270,7 @@ func (p *Peer) envelop(to []*raft_serverpb.RaftMessage, messages []*eraftpb.Mess
 		}
 		enveloped := p.address(target)
 		enveloped.Message = m
-		if Founds(m) {
+		if CreatesPeer(m) {
 			enveloped.StartKey, enveloped.EndKey = p.region.StartKey, p.region.EndKey
 		}
 		if committed := p.raft.Committed(); m.MsgType == eraftpb.MessageType_MsgHeartbeat && m.Commit < committed {

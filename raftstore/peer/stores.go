@@ -4,14 +4,14 @@ import "time"
 
 // Stores is an immutable table of the other stores' liveness. A nil table is empty.
 type Stores struct {
-	ByID map[uint64]Acquaintance
+	ByID map[uint64]StoreLiveness
 
 	// Disk is the highest of their levels.
 	Disk int32
 }
 
-// Acquaintance is this store's knowledge of one other store.
-type Acquaintance struct {
+// StoreLiveness is this store's knowledge of one other store.
+type StoreLiveness struct {
 	// Trusted numbers the unbroken period in which this store has received the other's
 	// heartbeats; 0 if it receives none. Numbers are not reused.
 	Trusted uint64
@@ -37,9 +37,9 @@ type Acquaintance struct {
 type Trust struct{ Life, Number uint64 }
 
 // Of returns a store's entry, or zero if it has none.
-func (s *Stores) Of(store uint64) Acquaintance {
+func (s *Stores) Of(store uint64) StoreLiveness {
 	if s == nil {
-		return Acquaintance{}
+		return StoreLiveness{}
 	}
 	return s.ByID[store]
 }

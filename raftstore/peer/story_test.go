@@ -413,7 +413,7 @@ func (s *story) describe(st *store, out *peer.Output) {
 	}
 	for _, e := range out.Lifecycle {
 		if split, ok := e.(*peer.Split); ok {
-			s.say("store %d: region %d is split; %d begin here, at once: %v, with about %d bytes", st.id, split.Was.Id, len(split.Born), split.Campaign, split.Size.Bytes)
+			s.say("store %d: region %d is split; %d begin here, at once: %v, with about %d bytes", st.id, split.Was.Id, len(split.Created), split.Campaign, split.Size.Bytes)
 		}
 	}
 	for _, c := range out.Checked {

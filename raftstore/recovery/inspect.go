@@ -113,7 +113,7 @@ func (d *Disk) inspect(view engine.Snapshot, id uint64) (recovered, error) {
 	if err := d.checkStates(log, id, local, applied); err != nil {
 		return recovered{}, err
 	}
-	return recovered{region: local.Region, applied: applied, rewrite: rewrite, merging: local.MergeState, left: apply.LeftIn(local, d.StoreID)}, nil
+	return recovered{region: local.Region, applied: applied, rewrite: rewrite, merging: local.MergeState, left: apply.RemovedPeer(local, d.StoreID)}, nil
 }
 
 func (d *Disk) checkStates(log *logstore.Region, id uint64, local *raft_serverpb.RegionLocalState, applied *raft_serverpb.RaftApplyState) error {
@@ -127,7 +127,7 @@ func (d *Disk) checkStates(log *logstore.Region, id uint64, local *raft_serverpb
 		return &Corrupt{id, "it is merging, but its state names no target"}
 	case local.State != raft_serverpb.PeerState_Normal && local.State != raft_serverpb.PeerState_Merging:
 		return &Corrupt{id, fmt.Sprintf("its state %v is not supported", local.State)}
-	case region.PeerOn(local.Region, d.StoreID) == nil && apply.LeftIn(local, d.StoreID) == nil:
+	case region.PeerOn(local.Region, d.StoreID) == nil && apply.RemovedPeer(local, d.StoreID) == nil:
 		return &Corrupt{id, fmt.Sprintf("it has no peer on store %d", d.StoreID)}
 	case applied.AppliedIndex > log.LastIndex():
 		return &Corrupt{id, fmt.Sprintf("applied up to %d, but its log ends at %d", applied.AppliedIndex, log.LastIndex())}

@@ -38,7 +38,7 @@ func (d *Disk) inspectInstall(log *logstore.Region, id uint64, mark []byte,
 		r.region, r.applied = local.Region, applied
 	}
 	if applied.GetAppliedIndex() >= intent.Manifest.Index { // it may have changed since
-		r.merging, r.left = local.MergeState, apply.LeftIn(local, d.StoreID)
+		r.merging, r.left = local.MergeState, apply.RemovedPeer(local, d.StoreID)
 		return r, d.checkStates(log, id, local, applied)
 	}
 	return r, nil

@@ -49,7 +49,7 @@ func (h *handler) removeFailedStores(w http.ResponseWriter, r *http.Request) {
 		case req.Plan != "" && len(req.Stores) > 0:
 			return nil, badRequest("name stores or a plan, not both")
 		case req.Plan != "":
-			err = c.CarryRecovery(req.Plan)
+			err = c.ExecuteRecovery(req.Plan)
 		case len(req.Stores) == 0 && !req.OldCopies:
 			err = &recovery.Refused{Why: "no store is named"}
 		default:

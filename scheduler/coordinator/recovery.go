@@ -20,7 +20,7 @@ type Recovery struct {
 }
 
 // BeginRecovery starts to plan a recovery without the lost stores. With auto the plan runs
-// as soon as it is ready; otherwise it waits for CarryRecovery.
+// as soon as it is ready; otherwise it waits for ExecuteRecovery.
 func (c *Coordinator) BeginRecovery(lost []uint64, auto bool) error {
 	v := c.o.Cluster.View()
 	c.mu.Lock()
@@ -28,8 +28,8 @@ func (c *Coordinator) BeginRecovery(lost []uint64, auto bool) error {
 	return c.recovery.Begin(v, lost, auto)
 }
 
-// CarryRecovery carries out the plan with that id.
-func (c *Coordinator) CarryRecovery(plan string) error {
+// ExecuteRecovery carries out the plan with that id.
+func (c *Coordinator) ExecuteRecovery(plan string) error {
 	v := c.o.Cluster.View()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -76,8 +76,8 @@ func fullyReplicated(v *cluster.View, r *cluster.Region) bool {
 	return r.Leader != nil && voters >= min(v.Replicas, stores)
 }
 
-// HearStore handles a store's heartbeat and returns the store's recovery commands, or nil.
-func (c *Coordinator) HearStore(ctx context.Context, store uint64, report *pdpb.StoreReport) *pdpb.RecoveryPlan {
+// HandleStoreReport handles a store's heartbeat and returns the store's recovery commands, or nil.
+func (c *Coordinator) HandleStoreReport(ctx context.Context, store uint64, report *pdpb.StoreReport) *pdpb.RecoveryPlan {
 	c.mu.Lock()
 	plan := c.recovery.Hear(c.o.Env.Now(), store, report, c.known)
 	lost, ids, due := c.recovery.Due()

@@ -37,13 +37,13 @@ func TestRecoveryBelievesWhoIsLeft(t *testing.T) {
 			if id == 3 {
 				report.PeerReports = []*pdpb.PeerReport{state}
 			}
-			plan := f.c.HearStore(t.Context(), id, report)
+			plan := f.c.HandleStoreReport(t.Context(), id, report)
 			steps[id] = plan.GetStep()
 			force = force || len(plan.GetForceLeader().GetEnterForceLeaders()) > 0
 		}
 		return force
 	}
-	require.Nil(t, f.c.HearStore(t.Context(), 3, nil), "nobody asked")
+	require.Nil(t, f.c.HandleStoreReport(t.Context(), 3, nil), "nobody asked")
 	require.ErrorAs(t, f.c.BeginRecovery([]uint64{1}, false), new(*recovery.Refused), "store 2 is silent too")
 	require.NoError(t, f.c.BeginRecovery([]uint64{1, 2}, false))
 	beat()
@@ -55,7 +55,7 @@ func TestRecoveryBelievesWhoIsLeft(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, s.Removed(), "a plan changes nothing")
 
-	require.NoError(t, f.c.CarryRecovery(planned.ID))
+	require.NoError(t, f.c.ExecuteRecovery(planned.ID))
 	for rounds := 0; !beat(); rounds++ {
 		require.Less(t, rounds, 5)
 	}

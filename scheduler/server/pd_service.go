@@ -169,7 +169,7 @@ func (s *pdService) StoreHeartbeat(ctx context.Context, req *pdpb.StoreHeartbeat
 	}
 	return &pdpb.StoreHeartbeatResponse{
 		Header: s.header(), ClusterVersion: Version, State: store.Meta.NodeState,
-		RecoveryPlan: t.coordinator.HearStore(ctx, store.Meta.Id, req.StoreReport),
+		RecoveryPlan: t.coordinator.HandleStoreReport(ctx, store.Meta.Id, req.StoreReport),
 	}, nil
 }
 

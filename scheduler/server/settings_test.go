@@ -33,8 +33,8 @@ func TestLogLevelChangesAtRunTime(t *testing.T) {
 		{"config", `{"log.level": "loud"}`, 400, "is not debug, info, warn or error", slog.LevelWarn},
 		{"config", `{"log.level": 7}`, 400, "log.level: 7 is not a string", slog.LevelWarn},
 		{"admin/log", `null`, 400, "log.level: null is not a string", slog.LevelWarn},
-		{"config", `log.level = "info"`, 400, "the body is not like", slog.LevelWarn},
-		{"admin/log", `info`, 400, "the body is not like", slog.LevelWarn},
+		{"config", `log.level = "info"`, 400, "the body must have the form", slog.LevelWarn},
+		{"admin/log", `info`, 400, "the body must have the form", slog.LevelWarn},
 	} {
 		response, err := web.Post("http://"+s.Addr()+"/pd/api/v1/"+c.path, "application/json", strings.NewReader(c.body))
 		require.NoError(t, err)

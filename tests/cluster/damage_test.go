@@ -72,7 +72,7 @@ func tellFlippedBits(t *testing.T, engine string) {
 		}
 		time.Sleep(50 * time.Millisecond) //sleep: between two looks, until the deadline
 	}
-	if log := damaged.Tail(1 << 20); !bytes.Contains(log, []byte("replica out of service")) {
+	if log := damaged.Tail(1 << 20); !bytes.Contains(log, []byte("replica quarantined")) {
 		t.Errorf("the log does not say why:\n%s", log)
 	}
 	check(t, c.WaitCaughtUp(within(t, 30*time.Second)))

@@ -56,7 +56,7 @@ func TestStoreOnAFullDisk(t *testing.T) {
 				requireThere(t, ctx, kv, key(20))
 				require.NoError(t, os.Remove(fillerOf(disk)))
 			} else {
-				require.ErrorContains(t, err, "make room on that disk")
+				require.ErrorContains(t, err, "free space on that disk")
 				require.Equal(t, 1, store.ExitCode())
 				require.NoError(t, os.Remove(fillerOf(disk)))
 				store.Process, err = store.Again()

@@ -9,7 +9,7 @@ type layer struct {
 }
 
 // layers is the design. Imports point down; the two towers (kv with raftstore,
-// and scheduler) meet only on the wire, in cmd and in tests. The one bridge is
+// and scheduler) meet only on the wire, in embedded, cmd and tests. The one bridge is
 // scheduler/client, which knows the wire and nothing of the scheduler.
 var layers = []layer{
 	// The ground floor.
@@ -19,6 +19,9 @@ var layers = []layer{
 	{"network", nil},
 	{"security", []string{"network"}},
 	{"logging", nil},
+	{"datadir", nil},
+	{"probe", []string{"network", "security"}},
+	{"proto/reflection", nil},
 	{"security/securitytest", []string{"security"}},
 	{"proto", nil},
 	{"proto/codec", nil},
@@ -76,10 +79,10 @@ var layers = []layer{
 	{"kv/txn/percolator", []string{"kv/mvcc"}},
 	{"kv/txn", []string{"engine", "env", "kv/backend", "raftstore/region", "kv/request", "kv/mvcc", "kv/txn/percolator", "kv/txn/memlock", "kv/latch"}},
 	{"kv/raw", []string{"engine", "env", "kv/backend", "kv/latch", "kv/request", "raftstore/region"}},
-	{"kv/server", []string{"kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/transport",
+	{"kv/server", []string{"probe", "proto/reflection", "kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/transport",
 		"env", "security", "proto/codec", "proto/unknown"}},
 	{"kv/client", []string{"kv/mvcc", "scheduler/client", "env", "security", "network", "proto/codec", "proto/unknown"}},
-	{"kv/node", []string{"kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "scheduler/client"}},
+	{"kv/node", []string{"datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "scheduler/client"}},
 
 	// Where data should live.
 	{"scheduler/storage", nil},
@@ -97,11 +100,13 @@ var layers = []layer{
 	{"scheduler/recovery", []string{"proto/oldcopy", "scheduler/cluster"}},
 	{"scheduler/coordinator", []string{"scheduler/cluster", "scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers",
 		"scheduler/recovery", "env"}},
-	{"scheduler/api", []string{"scheduler/...", "security"}},
-	{"scheduler/server", []string{"proto/kind", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
+	{"scheduler/admin", nil},
+	{"scheduler/api", []string{"probe", "scheduler/...", "security"}},
+	{"scheduler/server", []string{"datadir", "probe", "proto/reflection", "proto/kind", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
 	{"scheduler/client", []string{"env", "security", "network", "proto/codec", "proto/kind"}},
 
 	// Where everything meets.
+	{"embedded", []string{"kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},
 	{"cmd/...", []string{"..."}},
 	{"tests/...", []string{"..."}},
 }
@@ -118,7 +123,7 @@ var fences = []fence{
 	{"github.com/cockroachdb/pebble/...", []string{"github.com/cockroachdb/pebble/v2/vfs/..."}, []string{"engine/pebbledb"}},
 	{"go.etcd.io/etcd/...", nil, []string{"scheduler/storage", "scheduler/server", "tests/..."}},
 	{"go.etcd.io/raft/...", nil, nil},
-	{"google.golang.org/grpc/...", nil, []string{"proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/client", "kv/node",
+	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/client", "kv/node",
 		"scheduler/server", "scheduler/client", "cmd/...", "tests/..."}},
 	{"github.com/tikv/...", nil, nil}, // real clients live in tests/compat, in modules of their own
 	{"github.com/spf13/cobra/...", nil, []string{"cmd/..."}},
@@ -132,7 +137,7 @@ var fences = []fence{
 // fileAccess lists who may open, create, rename or remove files through package
 // os. Everybody else is given a vfs.FS, a reader, or bytes.
 var fileAccess = []string{
-	"cmd/...", "tests/...", "kv/node", "scheduler/server", "scheduler/storage", "security", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
+	"cmd/...", "tests/...", "embedded", "datadir", "kv/node", "scheduler/server", "scheduler/storage", "security", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
 	"engine/enginetest", // a suite: it makes the directories its engines live in
 }
 

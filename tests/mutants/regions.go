@@ -20,7 +20,7 @@ var Regions = []Mutant{
 	{"S6-rows-stay", "an install leaves the rows of its old, wider range", "raftstore/apply_worker.go",
 		"Clear: recovery.Ranges(w.appliers[t.Region].Region()),", ""},
 	{"S7-unwritten", "a snapshot is taken before the batch that its index stands for is written", "raftstore/apply_worker.go",
-		"\t// What is staged belongs to the applied index and must be in the view.\n\tif err := w.round.Write(); err != nil {\n\t\treturn err\n\t}\n", ""},
+		"\t// The applied index covers the staged writes, so the view must contain them.\n\tif err := w.round.Write(); err != nil {\n\t\treturn err\n\t}\n", ""},
 	{"S8-old-log", "an install keeps the log that was there", "raftstore/peer/snapshot.go",
 		"\tout.Group.Begin(p.region.Id, meta.Index, meta.Term)\n", ""},
 	{"S8-old-snapshot", "a snapshot older than what is applied is installed", "raft/follower.go",
