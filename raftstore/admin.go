@@ -46,7 +46,7 @@ func (s *Store) proposeAdmin(ref region.Ref, r *raft_cmdpb.AdminRequest, call *a
 		return &region.NotFound{Region: ref.Region}
 	}
 	size := r.Size()
-	if size > s.config.EntryMaxBytes {
+	if size > int(s.config.EntryMaxBytes) {
 		return &region.EntryTooLarge{Region: ref.Region, Size: uint64(size), Max: uint64(s.config.EntryMaxBytes)}
 	}
 	if err := s.takeRoom(m, int64(size), true); err != nil {

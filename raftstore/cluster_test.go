@@ -15,6 +15,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/memdb"
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -35,9 +36,9 @@ var firstRef = region.Ref{Region: 1, Epoch: region.Epoch{ConfVer: 1, Version: 1}
 // testConfig makes a second's wait a fifth of one.
 func testConfig() raftstore.Config {
 	c := raftstore.DefaultConfig()
-	c.TickInterval = 20 * time.Millisecond
-	c.Lease = 140 * time.Millisecond
-	c.LogGCInterval = 100 * time.Millisecond
+	c.TickInterval = 20 * quantity.Millisecond
+	c.Lease = 140 * quantity.Millisecond
+	c.LogGCInterval = 100 * quantity.Millisecond
 	c.LogGCEntries = 16
 	return c
 }

@@ -1,7 +1,9 @@
 package raftstore
 
 import (
+	"cmp"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/flotillakv/flotilla/complaint"
@@ -14,8 +16,8 @@ const (
 	// clockDrift is how much faster or slower than another a store's clock may run.
 	clockDrift = 0.1
 
-	shortestTick = time.Millisecond
-	longestTick  = 10 * time.Second
+	shortestTick = quantity.Millisecond
+	longestTick  = 10 * quantity.Second
 	mostTicks    = 1 << 20 // of an election time-out
 	mostWorkers  = 1 << 10
 )
@@ -29,94 +31,92 @@ func (c *Config) Validate() error {
 	c.checkWrites(&bad)
 	c.checkLog(&bad)
 	c.checkSplits(&bad)
-	bad.When(c.RaftWorkers < 0 || c.RaftWorkers > mostWorkers, "RaftWorkers", "%d is not between 0 and %d", c.RaftWorkers, mostWorkers)
-	bad.When(c.ApplyWorkers < 0 || c.ApplyWorkers > mostWorkers, "ApplyWorkers", "%d is not between 0 and %d", c.ApplyWorkers, mostWorkers)
-	bad.When(c.DiskReserve < 0, "DiskReserve", "%v is negative", quantity.Size(c.DiskReserve))
-	bad.When(c.ConsistencyCheckCycle < 0, "ConsistencyCheckCycle", "%v is negative", c.ConsistencyCheckCycle)
-	bad.When(c.ConsistencyCheckBytes <= 0, "ConsistencyCheckBytes", "%v is less than 1B", quantity.Size(c.ConsistencyCheckBytes))
+	bad.When(c.RaftWorkers < 0 || c.RaftWorkers > mostWorkers, c.Key(&c.RaftWorkers), "%d is not between 0 and %d", c.RaftWorkers, mostWorkers)
+	bad.When(c.ApplyWorkers < 0 || c.ApplyWorkers > mostWorkers, c.Key(&c.ApplyWorkers), "%d is not between 0 and %d", c.ApplyWorkers, mostWorkers)
+	bad.When(c.DiskReserve < 0, c.Key(&c.DiskReserve), "%v is negative", quantity.Size(c.DiskReserve))
+	bad.When(c.ConsistencyCheckCycle < 0, c.Key(&c.ConsistencyCheckCycle), "%v is negative", c.ConsistencyCheckCycle)
+	bad.When(c.ConsistencyCheckBytes <= 0, c.Key(&c.ConsistencyCheckBytes), "%v is less than 1B", c.ConsistencyCheckBytes)
 	return bad.Err()
 }
 
+// Key returns the configuration key of a field, or the field's name if it has no key. It panics
+// unless field points to a field of c.
+func (c *Config) Key(field any) string {
+	for f, value := range reflect.ValueOf(c).Elem().Fields() {
+		if value.Addr().Interface() != field {
+			continue
+		}
+		if name := f.Tag.Get("toml"); name != "-" {
+			return "raftstore." + name
+		}
+		return cmp.Or(f.Tag.Get("key"), f.Name)
+	}
+	panic(fmt.Sprintf("%T does not point into the Config", field))
+}
+
 func (c *Config) checkTicks(bad *complaint.List) {
-	bad.When(c.TickInterval < shortestTick || c.TickInterval > longestTick, "TickInterval", "%v is not between %v and %v", c.TickInterval, shortestTick, longestTick)
-	bad.When(c.HeartbeatTicks <= 0, "HeartbeatTicks", "%d is less than 1", c.HeartbeatTicks)
-	bad.Clash(c.ElectionTicks <= c.HeartbeatTicks, "ElectionTicks", []string{"HeartbeatTicks"}, "%d ticks are not more than the %d between heartbeats", c.ElectionTicks, c.HeartbeatTicks)
-	bad.Clash(c.ElectionTicksMax <= c.ElectionTicks, "ElectionTicksMax", []string{"ElectionTicks"}, "%d ticks are not more than the shortest election time-out, %d", c.ElectionTicksMax, c.ElectionTicks)
-	bad.When(c.ElectionTicksMax > mostTicks, "ElectionTicksMax", "%d ticks are more than %d", c.ElectionTicksMax, mostTicks)
-	bad.When(c.Lease < 0, "Lease", "%v is negative", c.Lease)
+	bad.When(c.TickInterval < shortestTick || c.TickInterval > longestTick, c.Key(&c.TickInterval), "%v is not between %v and %v", c.TickInterval, shortestTick, longestTick)
+	bad.When(c.HeartbeatTicks <= 0, c.Key(&c.HeartbeatTicks), "%d is less than 1", c.HeartbeatTicks)
+	bad.Clash(c.ElectionTicks <= c.HeartbeatTicks, c.Key(&c.ElectionTicks), []string{c.Key(&c.HeartbeatTicks)}, "%d ticks are not more than the %d between heartbeats", c.ElectionTicks, c.HeartbeatTicks)
+	bad.Clash(c.ElectionTicksMax <= c.ElectionTicks, c.Key(&c.ElectionTicksMax), []string{c.Key(&c.ElectionTicks)}, "%d ticks are not more than the shortest election time-out, %d", c.ElectionTicksMax, c.ElectionTicks)
+	bad.When(c.ElectionTicksMax > mostTicks, c.Key(&c.ElectionTicksMax), "%d ticks are more than %d", c.ElectionTicksMax, mostTicks)
+	bad.When(c.Lease < 0, c.Key(&c.Lease), "%v is negative", c.Lease)
 	if longest := c.longestLease(); bad.Len() == 0 {
-		bad.Clash(c.Lease > longest, "Lease", []string{"ElectionTicks", "TickInterval"}, "%v is too long for an election time-out of %d ticks of %v: at most %v",
-			c.Lease, c.ElectionTicks, c.TickInterval, longest.Truncate(time.Millisecond))
+		bad.Clash(c.Lease > longest, c.Key(&c.Lease), []string{c.Key(&c.ElectionTicks), c.Key(&c.TickInterval)}, "%v is too long for an election time-out of %d ticks of %v: at most %v",
+			c.Lease, c.ElectionTicks, c.TickInterval, longest.Std().Truncate(time.Millisecond))
 	}
 }
 
 // longestLease holds the rule of leases: by the clock of a slow leader the lease ends
 // before, by the clock of a fast follower, an election can begin.
-func (c *Config) longestLease() time.Duration {
-	shortest := time.Duration(c.ElectionTicks-1) * c.TickInterval
-	return time.Duration(float64(shortest) * (1 - clockDrift) / (1 + clockDrift))
+func (c *Config) longestLease() quantity.Duration {
+	shortest := quantity.Duration(c.ElectionTicks-1) * c.TickInterval
+	return quantity.Duration(float64(shortest) * (1 - clockDrift) / (1 + clockDrift))
 }
 
 func (c *Config) checkIntervals(bad *complaint.List) {
-	for _, f := range []struct {
-		field    string
-		interval time.Duration
-	}{
-		{"RegionHeartbeatInterval", c.RegionHeartbeatInterval}, {"StoreHeartbeatInterval", c.StoreHeartbeatInterval},
-		{"DownPeerAfter", c.DownPeerAfter}, {"StalePeerAfter", c.StalePeerAfter}, {"SleepHeartbeatInterval", c.SleepHeartbeatInterval},
-		{"SplitCheckInterval", c.SplitCheckInterval}, {"LoadSplitWindow", c.LoadSplitWindow},
-		{"LogGCInterval", c.LogGCInterval}, {"LogFlushAfter", c.LogFlushAfter},
+	for _, interval := range []*quantity.Duration{
+		&c.RegionHeartbeatInterval, &c.StoreHeartbeatInterval, &c.DownPeerAfter, &c.StalePeerAfter, &c.SleepHeartbeatInterval,
+		&c.SplitCheckInterval, &c.LoadSplitWindow, &c.LogGCInterval, &c.LogFlushAfter,
 	} {
-		bad.Clash(f.interval < max(c.TickInterval, shortestTick), f.field, []string{"TickInterval"}, "%v is less than a tick (%v)", f.interval, c.TickInterval)
+		bad.Clash(*interval < max(c.TickInterval, shortestTick), c.Key(interval), []string{c.Key(&c.TickInterval)}, "%v is less than a tick (%v)", *interval, c.TickInterval)
 	}
-	bad.When(c.HibernateAfter < 0, "HibernateAfter", "%v is negative", c.HibernateAfter)
+	bad.When(c.HibernateAfter < 0, c.Key(&c.HibernateAfter), "%v is negative", c.HibernateAfter)
 }
 
 func (c *Config) checkWrites(bad *complaint.List) {
-	for _, f := range []struct {
-		field string
-		limit int
-	}{
-		{"EntryMaxOps", c.EntryMaxOps}, {"KeyMaxBytes", c.KeyMaxBytes},
-		{"PeerPendingWrites", c.PeerPendingWrites}, {"StorePendingWrites", c.StorePendingWrites},
-		{"PeerPendingReads", c.PeerPendingReads}, {"PeerPendingMessages", c.PeerPendingMessages},
-	} {
-		bad.When(f.limit <= 0, f.field, "%d is less than 1", f.limit)
+	for _, limit := range []*int{&c.EntryMaxOps, &c.KeyMaxBytes, &c.PeerPendingWrites, &c.StorePendingWrites, &c.PeerPendingReads, &c.PeerPendingMessages} {
+		bad.When(*limit <= 0, c.Key(limit), "%d is less than 1", *limit)
 	}
-	bad.When(c.EntryMaxBytes <= 0, "EntryMaxBytes", "%v is less than 1B", quantity.Size(c.EntryMaxBytes))
-	for _, f := range []struct {
-		field        string
-		bytes, least int64
-		writes       string
-	}{
-		{"PeerPendingBytes", c.PeerPendingBytes, int64(c.EntryMaxBytes), "the largest write"},
-		{"StorePendingBytes", c.StorePendingBytes, int64(c.EntryMaxBytes), "the largest write"},
-		{"StorePendingMessageBytes", c.StorePendingMessageBytes, 2 * int64(c.EntryMaxBytes), "two of the largest writes"},
-	} {
-		bad.Clash(f.bytes < max(f.least, 1), f.field, []string{"EntryMaxBytes"}, "%v is less than %s (%v)", quantity.Size(f.bytes), f.writes, quantity.Size(f.least))
+	bad.When(c.EntryMaxBytes <= 0, c.Key(&c.EntryMaxBytes), "%v is less than 1B", c.EntryMaxBytes)
+	entry := []string{c.Key(&c.EntryMaxBytes)}
+	for _, limit := range []*quantity.Size{&c.PeerPendingBytes, &c.StorePendingBytes} {
+		bad.Clash(*limit < max(c.EntryMaxBytes, 1), c.Key(limit), entry, "%v is less than the largest write (%v)", *limit, c.EntryMaxBytes)
 	}
+	messages := quantity.Size(c.StorePendingMessageBytes)
+	bad.Clash(messages < max(2*c.EntryMaxBytes, 1), c.Key(&c.StorePendingMessageBytes), entry, "%v is less than two of the largest writes (%v)", messages, 2*c.EntryMaxBytes)
 }
 
 func (c *Config) checkLog(bad *complaint.List) {
-	bad.When(c.LogGCMaxEntries == 0, "LogGCMaxEntries", "0 is less than 1")
-	bad.When(c.LogGCMaxBytes <= 0, "LogGCMaxBytes", "%v is less than 1B", quantity.Size(c.LogGCMaxBytes))
-	bad.When(c.LogFlushBytes <= 0, "LogFlushBytes", "%v is less than 1B", quantity.Size(c.LogFlushBytes))
+	bad.When(c.LogGCMaxEntries == 0, c.Key(&c.LogGCMaxEntries), "0 is less than 1")
+	bad.When(c.LogGCMaxBytes <= 0, c.Key(&c.LogGCMaxBytes), "%v is less than 1B", c.LogGCMaxBytes)
+	bad.When(c.LogFlushBytes <= 0, c.Key(&c.LogFlushBytes), "%v is less than 1B", c.LogFlushBytes)
 }
 
 func (c *Config) checkSplits(bad *complaint.List) {
-	bad.When(c.RegionSplitBytes == 0, "RegionSplitBytes", "0 is less than 1")
-	bad.When(c.RegionSplitKeys == 0, "RegionSplitKeys", "0 is less than 1")
-	bad.When(c.SplitBatchKeys <= 0, "SplitBatchKeys", "%d is less than 1", c.SplitBatchKeys)
-	bad.Clash(c.RegionMaxBytes < c.RegionSplitBytes, "RegionMaxBytes", []string{"RegionSplitBytes"}, "%v is less than the size of the parts of a split region (%v)",
+	bad.When(c.RegionSplitBytes == 0, c.Key(&c.RegionSplitBytes), "0 is less than 1")
+	bad.When(c.RegionSplitKeys == 0, c.Key(&c.RegionSplitKeys), "0 is less than 1")
+	bad.When(c.SplitBatchKeys <= 0, c.Key(&c.SplitBatchKeys), "%d is less than 1", c.SplitBatchKeys)
+	bad.Clash(c.RegionMaxBytes < c.RegionSplitBytes, c.Key(&c.RegionMaxBytes), []string{c.Key(&c.RegionSplitBytes)}, "%v is less than the size of the parts of a split region (%v)",
 		quantity.Size(c.RegionMaxBytes), quantity.Size(c.RegionSplitBytes))
-	bad.Clash(c.RegionMaxKeys < c.RegionSplitKeys, "RegionMaxKeys", []string{"RegionSplitKeys"}, "%d is less than the keys of the parts of a split region (%d)", c.RegionMaxKeys, c.RegionSplitKeys)
-	bad.When(c.LoadSplitReads < 0, "LoadSplitReads", "%d is negative", c.LoadSplitReads)
+	bad.Clash(c.RegionMaxKeys < c.RegionSplitKeys, c.Key(&c.RegionMaxKeys), []string{c.Key(&c.RegionSplitKeys)}, "%d is less than the keys of the parts of a split region (%d)", c.RegionMaxKeys, c.RegionSplitKeys)
+	bad.When(c.LoadSplitReads < 0, c.Key(&c.LoadSplitReads), "%d is negative", c.LoadSplitReads)
 }
 
 // ValidateEngine checks that the largest write fits a batch of an engine with such limits. A
 // committed entry that did not fit could never be applied.
 func (c *Config) ValidateEngine(l engine.Limits) error {
-	bytes, ops := max(c.EntryMaxBytes, mergedEntryBytes)+apply.EntryOverhead, max(c.EntryMaxOps, mergedEntryOps)
+	bytes, ops := max(int(c.EntryMaxBytes), mergedEntryBytes)+apply.EntryOverhead, max(c.EntryMaxOps, mergedEntryOps)
 	if !apply.Fits(l, bytes, ops) || c.KeyMaxBytes > l.KeyBytes {
 		return fmt.Errorf("the largest write (%d bytes, %d operations, keys of %d bytes) does not fit the engine (%d bytes, %d operations, keys of %d bytes)",
 			bytes, ops, c.KeyMaxBytes, l.BatchBytes, l.BatchOps, l.KeyBytes)

@@ -33,7 +33,7 @@ const suspectPause = time.Minute
 
 // consistencyChecker schedules the checks of the regions that this store leads, and hashes
 // replicas. It checks one region at a time, the least recently checked, at a pace that
-// covers all within Config.ConsistencyCheckCycle. A region with an unreadable row comes
+// covers all within Config.ConsistencyCheckCycle.Std(). A region with an unreadable row comes
 // first. peer/consistency.go describes the protocol.
 type consistencyChecker struct {
 	store  *Store
@@ -63,7 +63,7 @@ func (c *consistencyChecker) tick() {
 	if id := c.nextWanted(); id != 0 {
 		c.store.sendToPeer(id, peer.CheckConsistency{})
 	}
-	if c.store.config.ConsistencyCheckCycle == 0 || c.leaders == 0 || now-c.began < c.store.config.ConsistencyCheckCycle/time.Duration(c.leaders) {
+	if c.store.config.ConsistencyCheckCycle == 0 || c.leaders == 0 || now-c.began < c.store.config.ConsistencyCheckCycle.Std()/time.Duration(c.leaders) {
 		return
 	}
 	if m := c.store.router.find(c.current.Load()); m != nil && m.published.View().Role == raft.Leader && now-c.began < checkTimeout {
@@ -104,7 +104,7 @@ func (c *consistencyChecker) onChecked(result peer.Checked) {
 	at := c.store.now()
 	switch result.Verdict {
 	case peer.CheckUndone, peer.NoMajority:
-		at -= c.store.config.ConsistencyCheckCycle / 2 // it is repeated sooner
+		at -= c.store.config.ConsistencyCheckCycle.Std() / 2 // it is repeated sooner
 	case peer.HoldsTheSame, peer.HoldsAnother:
 	}
 	if m := c.store.router.find(result.Region); m != nil {
@@ -119,7 +119,7 @@ func (c *consistencyChecker) onChecked(result peer.Checked) {
 // hash hashes a region for its peer.
 func (c *consistencyChecker) hash(ctx context.Context, h apply.Hashing) {
 	defer h.View.Close()
-	rest := worker.Pace(ctx, c.store.config.ConsistencyCheckBytes)
+	rest := worker.Pace(ctx, int64(c.store.config.ConsistencyCheckBytes))
 	if c.store.options.Manual {
 		rest = func(int) {}
 	}

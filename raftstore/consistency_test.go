@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -89,7 +89,7 @@ func TestAReplicaThatDiffersIsReplaced(t *testing.T) {
 
 			m.reopen(damaged)
 			require.Contains(t, damaged.status().Quarantined, "not those of the other replicas", "a restart heals nothing")
-			m.tick(int(m.config.StoreHeartbeatInterval / m.config.TickInterval))
+			m.tick(int(m.config.StoreHeartbeatInterval.Std() / m.config.TickInterval.Std()))
 			last := m.ids.stores[len(m.ids.stores)-1]
 			for _, s := range m.ids.stores {
 				if s.StoreId == which {
@@ -237,7 +237,7 @@ func TestDamageIsMergedAndSplitWithItsRegion(t *testing.T) {
 // Every region has its turn within the interval, asleep as it is, and sleeps on.
 func TestEveryRegionIsCheckedWithinTheInterval(t *testing.T) {
 	m := newSplitting(t, 3)
-	m.config.ConsistencyCheckCycle, m.config.HibernateAfter = time.Minute, time.Second
+	m.config.ConsistencyCheckCycle, m.config.HibernateAfter = quantity.Minute, quantity.Second
 	m.boot()
 	for _, key := range []string{"d", "g", "m"} {
 		m.split(m.nodes[0], m.nodes[0].store.RegionFor([]byte("z")), key)
@@ -251,7 +251,7 @@ func TestEveryRegionIsCheckedWithinTheInterval(t *testing.T) {
 	m.nodes[2].spoil(t, "e", "from nowhere")
 	before := m.nodes[0].store.Status().Counters
 	awake := 0
-	for range int(m.config.ConsistencyCheckCycle / m.config.TickInterval) {
+	for range int(m.config.ConsistencyCheckCycle.Std() / m.config.TickInterval.Std()) {
 		if m.tick(1); !asleep() {
 			awake++
 		}

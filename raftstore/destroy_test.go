@@ -343,7 +343,7 @@ func TestAStoreThatLosesItsLastRegionsSaysSo(t *testing.T) {
 	for _, id := range []uint64{source, target} {
 		m.leader(id).adminFor(m.leader(id).refOf(id), changePeer(removePeer, 100*id+3, 3))
 		for range 50 {
-			m.now = m.now.Add(m.config.TickInterval)
+			m.now = m.now.Add(m.config.TickInterval.Std())
 			m.nodes[0].store.Tick()
 			m.nodes[1].store.Tick()
 			m.run()

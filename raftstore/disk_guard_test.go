@@ -27,7 +27,7 @@ func TestAnAlmostFullDiskRefusesWrites(t *testing.T) {
 		o.FreeSpace = func() (uint64, error) { return free[id], sick }
 	}
 	m.boot()
-	second := int(1e9 / m.config.TickInterval)
+	second := int(1e9 / m.config.TickInterval.Std())
 	w := m.nodes[0].submit(put("k", "v"))
 	m.run()
 	require.Equal(t, answer{given: true}, *w)
@@ -106,7 +106,7 @@ func TestAMajorityOfFullDisks(t *testing.T) {
 				for _, id := range full {
 					free[id] = left
 				}
-				m.tick(int(time.Second / m.config.TickInterval))
+				m.tick(int(time.Second / m.config.TickInterval.Std()))
 			}
 			submit := func(w *raftstore.Write) error {
 				write := m.nodes[0].submit(w)

@@ -31,7 +31,7 @@ func (s *Store) TransferLeaders(ctx context.Context, leaving ...uint64) (left in
 	if s.options.Manual {
 		return left
 	}
-	patience := time.Duration(s.config.ElectionTicksMax) * s.config.TickInterval
+	patience := time.Duration(s.config.ElectionTicksMax) * s.config.TickInterval.Std()
 	poll := time.NewTicker(drainPoll)
 	defer poll.Stop()
 	asked, moved := s.now(), s.now()
@@ -118,7 +118,7 @@ const stallTimeouts = 2
 // cannot lead again while the disk hangs, because its own vote counts only when it is
 // durable.
 func (s *Store) yieldWhenStalled() {
-	patience := stallTimeouts * time.Duration(s.config.ElectionTicksMax) * s.config.TickInterval
+	patience := stallTimeouts * time.Duration(s.config.ElectionTicksMax) * s.config.TickInterval.Std()
 	took := s.logWriter.InProgress()
 	if took < patience || s.ticks%uint64(s.config.ElectionTicks) != 0 {
 		return

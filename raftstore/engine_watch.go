@@ -52,7 +52,7 @@ func (w *engineWatch) Step() bool {
 	w.mu.Lock()
 	w.slow.Count(debt >= slowDebt)
 	w.mu.Unlock()
-	if now := w.store.now(); now-w.counted >= w.store.config.StoreHeartbeatInterval/2 {
+	if now := w.store.now(); now-w.counted >= w.store.config.StoreHeartbeatInterval.Std()/2 {
 		w.counted = now
 		w.diskBytes.Store(w.store.options.Engine.Stats().DiskBytes)
 	}

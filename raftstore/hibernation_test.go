@@ -122,7 +122,7 @@ func TestASleepingLeaderThatIsCutOffHasNoLease(t *testing.T) {
 		}
 		m.tick(1)
 	}
-	require.Less(t, time.Duration(leased)*m.config.TickInterval, m.config.Lease+time.Millisecond)
+	require.Less(t, time.Duration(leased)*m.config.TickInterval.Std(), m.config.Lease.Std()+time.Millisecond)
 	require.False(t, byLease(), "another store leads")
 
 	m.lost = nil
@@ -275,7 +275,7 @@ func newAdversary(t *testing.T, seed uint64) *adversary {
 
 func (a *adversary) step() {
 	a.steps++
-	a.m.now = a.m.now.Add(a.m.config.TickInterval / stepsPerTick)
+	a.m.now = a.m.now.Add(a.m.config.TickInterval.Std() / stepsPerTick)
 	if a.rng.IntN(100) == 0 {
 		a.change()
 	}
@@ -440,6 +440,6 @@ func TestASleepingRegionIsReportedSeldom(t *testing.T) {
 	m := newSplitting(t, 3).boot()
 	m.tick(2000)
 	before := len(m.ids.regions)
-	m.tick(int(m.config.SleepHeartbeatInterval / m.config.TickInterval))
+	m.tick(int(m.config.SleepHeartbeatInterval.Std() / m.config.TickInterval.Std()))
 	require.LessOrEqual(t, len(m.ids.regions)-before, 2)
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/memdb"
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/admission"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
@@ -205,7 +206,7 @@ func (m *manual) step() (moved bool) {
 // tick passes ticks to all stores.
 func (m *manual) tick(n int) {
 	for range n {
-		m.now = m.now.Add(m.config.TickInterval)
+		m.now = m.now.Add(m.config.TickInterval.Std())
 		for _, n := range m.nodes {
 			if n.store != nil {
 				n.store.Tick()
@@ -636,7 +637,7 @@ func TestTheLogIsCutBehindDurableReplicas(t *testing.T) {
 // asked to.
 func TestAQuietEngineIsFlushed(t *testing.T) {
 	m := newManual(t, 1)
-	m.config.LogFlushBytes, m.config.LogFlushAfter = 200<<10, time.Second
+	m.config.LogFlushBytes, m.config.LogFlushAfter = 200<<10, quantity.Second
 	m.boot()
 	n := m.nodes[0]
 	for i := range 100 {
@@ -658,7 +659,7 @@ func TestConfigIsValidated(t *testing.T) {
 		"heartbeat":        func(c *raftstore.Config) { c.HeartbeatTicks = 0 },
 		"election":         func(c *raftstore.Config) { c.ElectionTicks = 2 },
 		"election range":   func(c *raftstore.Config) { c.ElectionTicksMax = 10 },
-		"lease":            func(c *raftstore.Config) { c.Lease = 740 * time.Millisecond },
+		"lease":            func(c *raftstore.Config) { c.Lease = 740 * quantity.Millisecond },
 		"negative lease":   func(c *raftstore.Config) { c.Lease = -1 },
 		"entry":            func(c *raftstore.Config) { c.EntryMaxBytes = 0 },
 		"ops":              func(c *raftstore.Config) { c.EntryMaxOps = -1 },
@@ -675,7 +676,7 @@ func TestConfigIsValidated(t *testing.T) {
 		"raft workers":     func(c *raftstore.Config) { c.RaftWorkers = -1 },
 		"apply workers":    func(c *raftstore.Config) { c.ApplyWorkers = -1 },
 		"heartbeats":       func(c *raftstore.Config) { c.RegionHeartbeatInterval = 0 },
-		"store heartbeats": func(c *raftstore.Config) { c.StoreHeartbeatInterval = time.Millisecond },
+		"store heartbeats": func(c *raftstore.Config) { c.StoreHeartbeatInterval = quantity.Millisecond },
 		"log gc":           func(c *raftstore.Config) { c.LogGCInterval = 0 },
 		"flush bytes":      func(c *raftstore.Config) { c.LogFlushBytes = 0 },
 		"split size":       func(c *raftstore.Config) { c.RegionSplitBytes = 0 },

@@ -148,7 +148,7 @@ func (w *raftWorker) mergeWoken() {
 }
 
 // nextNaps returns the members whose turn it is at this tick. Each has one turn in
-// Config.SleepHeartbeatInterval.
+// Config.SleepHeartbeatInterval.Std().
 func (w *raftWorker) nextNaps() []*member {
 	interval, n := w.store.config.ticks(w.store.config.SleepHeartbeatInterval), len(w.members)
 	from, to := n*w.naps/interval, n*(w.naps+1)/interval

@@ -74,8 +74,8 @@ func (rp *reporter) reportRegion(r *pdpb.RegionHeartbeatRequest) {
 // reportStore queues a store heartbeat with the store's size and its traffic since the last
 // one. Only the ticker calls it.
 func (rp *reporter) reportStore() {
-	slow, longest := rp.store.logWriter.SlowScore(rp.store.config.StoreHeartbeatInterval)
-	slow = max(slow, rp.store.engine.slowScore(rp.store.config.StoreHeartbeatInterval))
+	slow, longest := rp.store.logWriter.SlowScore(rp.store.config.StoreHeartbeatInterval.Std())
+	slow = max(slow, rp.store.engine.slowScore(rp.store.config.StoreHeartbeatInterval.Std()))
 	rp.slow.Store(slow)
 	stats := &pdpb.StoreStats{
 		StoreId:     rp.store.options.StoreID,
@@ -83,7 +83,7 @@ func (rp *reporter) reportStore() {
 		StartTime:   uint32(rp.store.origin.Unix()),
 		UsedSize:    rp.store.engine.diskBytes.Load(),
 		// A store on which a write takes an election time-out should get no more load.
-		IsBusy:    longest >= time.Duration(rp.store.config.ElectionTicks)*rp.store.config.TickInterval,
+		IsBusy:    longest >= time.Duration(rp.store.config.ElectionTicks)*rp.store.config.TickInterval.Std(),
 		SlowScore: slow,
 	}
 	written, ops := rp.store.counters.engineBytes.Load(), rp.store.counters.ops.Load()

@@ -19,6 +19,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/memdb"
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -156,7 +157,7 @@ func (s *sim) boot(n *simNode) {
 		config.HibernateAfter = 3 * config.TickInterval
 		config.SplitCheckInterval = config.TickInterval
 	}
-	config.LogFlushAfter, config.LogFlushBytes = 2*time.Second, 1<<10
+	config.LogFlushAfter, config.LogFlushBytes = 2*quantity.Second, 1<<10
 	n.store, err = raftstore.Open(raftstore.Options{
 		StoreID: n.id, ClusterID: 7, Config: config, Engine: n.engine, Log: n.log, Manual: true,
 		Transport: simTransport{s, n}, Now: s.clock(n), Rand: rand.New(rand.NewPCG(s.rng.Uint64(), n.id)),

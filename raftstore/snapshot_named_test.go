@@ -163,7 +163,7 @@ func TestALeaderThatMissedTheEndOfASnapshotLearnsOfIt(t *testing.T) {
 	require.NoError(t, third.engine.Flush(t.Context()))
 	m.tick(20)
 	m.lost, m.onOffer = nil, nil
-	m.tick(4 * int(m.config.HibernateAfter/m.config.TickInterval))
+	m.tick(4 * int(m.config.HibernateAfter.Std()/m.config.TickInterval.Std()))
 	require.True(t, m.nodes[0].status().Asleep, "it knows that all have everything")
 	require.Equal(t, dumpRegion(t, m.nodes[0].engine), dumpRegion(t, third.engine))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/memdb"
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/peer"
@@ -327,7 +328,7 @@ func (c *cluster) openSnapshot(ctx context.Context, message *raft_serverpb.RaftM
 func TestSnapshotsBetweenRunningStores(t *testing.T) {
 	c := newCluster(t, 3)
 	c.config.LogGCEntries, c.config.LogGCMaxEntries = 4, 16
-	c.config.LogFlushBytes, c.config.LogFlushAfter = 1, 100*time.Millisecond
+	c.config.LogFlushBytes, c.config.LogFlushAfter = 1, 100*quantity.Millisecond
 	managers := map[uint64]*snap.Manager{}
 	c.options = func(o *raftstore.Options) {
 		config := snap.DefaultConfig()
@@ -394,7 +395,7 @@ func TestASnapshotHasTheEngineMadeDurableThatItWaitsFor(t *testing.T) {
 	m.cut[3] = false
 	m.await("a snapshot has arrived", func() bool { return third.store.Reserves(1) })
 	third.lags = false
-	m.tick(int(time.Minute / m.config.TickInterval))
+	m.tick(int(time.Minute / m.config.TickInterval.Std()))
 	require.Equal(t, m.nodes[0].statusOf(1).Applied, third.statusOf(1).Applied)
 }
 
@@ -404,7 +405,7 @@ func TestAnInstalledSnapshotIsForgotten(t *testing.T) {
 	m.missMuch(64, 300)
 	m.cut[3] = false
 	m.await("caught up", m.caughtUp)
-	m.tick(int(time.Minute / m.config.TickInterval))
+	m.tick(int(time.Minute / m.config.TickInterval.Std()))
 	require.False(t, m.nodes[2].store.Reserves(1))
 	require.True(t, m.nodes[2].status().Asleep)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/tests/sim/disk"
 )
@@ -56,7 +57,7 @@ func (s *slowReports) StoreHeartbeat(_ context.Context, stats *pdpb.StoreStats) 
 func TestAHungDiskShowsInTheSlowScore(t *testing.T) {
 	c, release := newCluster(t, 1), make(chan struct{})
 	reports := &slowReports{stats: make(chan *pdpb.StoreStats, 1)}
-	c.config.StoreHeartbeatInterval = 100 * time.Millisecond
+	c.config.StoreHeartbeatInterval = 100 * quantity.Millisecond
 	c.options = func(o *raftstore.Options) { o.Scheduler = reports }
 	c.start().bootstrap()
 	c.put("k", "v")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore/liveness"
 	"github.com/flotillakv/flotilla/raftstore/logwriter"
 	"github.com/flotillakv/flotilla/raftstore/loop"
@@ -105,7 +106,7 @@ func Open(o Options) (*Store, error) {
 	}
 	keeper := worker.LogKeeperOptions{
 		Log: o.Log, Engine: o.Engine, Logger: s.logger, Fatal: s.fail, Wanted: s.wantsFlush,
-		FlushBytes: o.Config.LogFlushBytes, FlushAfter: o.Config.LogFlushAfter,
+		FlushBytes: int64(o.Config.LogFlushBytes), FlushAfter: o.Config.LogFlushAfter.Std(),
 	}
 	if o.Snapshots != nil {
 		keeper.Snapshots = o.Snapshots
@@ -135,7 +136,7 @@ func newLiveness(s *Store) *liveness.Tracker {
 	c := &s.config
 	return liveness.New(liveness.Options{
 		StoreID: s.options.StoreID, Incarnation: s.options.Rand.Uint64() | 1,
-		TickInterval: c.TickInterval, HeartbeatTicks: c.HeartbeatTicks, ElectionTicks: c.ElectionTicks, DownTicks: c.ticks(c.DownPeerAfter),
+		TickInterval: c.TickInterval.Std(), HeartbeatTicks: c.HeartbeatTicks, ElectionTicks: c.ElectionTicks, DownTicks: c.ticks(c.DownPeerAfter),
 		Now: s.now, Disk: s.disk.level.Load, Send: s.sendAll,
 		Changed: func(store uint64) {
 			s.sendToPeersOn(store, peer.StoreChanged{Store: store}, func(*member) bool { return true })
@@ -172,13 +173,13 @@ func (s *Store) Start() {
 // follower's election time-out could end before the leader's lease. That rules out
 // time.Ticker, which makes up for a late tick.
 func (s *Store) tickUntil(ctx context.Context) {
-	timer := time.NewTimer(s.config.TickInterval)
+	timer := time.NewTimer(s.config.TickInterval.Std())
 	defer timer.Stop()
 	for {
 		select {
 		case <-timer.C:
 			s.Tick()
-			timer.Reset(s.config.TickInterval)
+			timer.Reset(s.config.TickInterval.Std())
 		case <-ctx.Done():
 			return
 		}
@@ -192,7 +193,7 @@ func (s *Store) Tick() {
 	s.liveness.Tick()
 	s.yieldWhenStalled()
 	s.engine.tick()
-	if (s.ticks-1)%uint64(max(1, s.config.ticks(time.Second))) == 0 { // the first tick asks
+	if (s.ticks-1)%uint64(max(1, s.config.ticks(quantity.Second))) == 0 { // the first tick asks
 		s.disk.ask()
 	}
 	for _, w := range s.raftWorkers {
@@ -211,7 +212,7 @@ func (s *Store) Tick() {
 	}
 	s.consistency.tick()
 	if s.config.LoadSplitReads > 0 && s.ticks%uint64(s.config.ticks(s.config.LoadSplitWindow)) == 0 {
-		s.splitter.checkLoad(s.config.LoadSplitWindow)
+		s.splitter.checkLoad(s.config.LoadSplitWindow.Std())
 	}
 }
 

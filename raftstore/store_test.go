@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -242,9 +243,9 @@ func (r *recorder) StoreHeartbeat(_ context.Context, s *pdpb.StoreStats) error {
 func TestTheSchedulerIsTold(t *testing.T) {
 	told := map[uint64]*recorder{1: {}, 2: {}, 3: {}}
 	c := newCluster(t, 3)
-	c.config.DownPeerAfter = 400 * time.Millisecond
-	c.config.RegionHeartbeatInterval = 100 * time.Millisecond
-	c.config.StoreHeartbeatInterval = 100 * time.Millisecond
+	c.config.DownPeerAfter = 400 * quantity.Millisecond
+	c.config.RegionHeartbeatInterval = 100 * quantity.Millisecond
+	c.config.StoreHeartbeatInterval = 100 * quantity.Millisecond
 	c.options = func(o *raftstore.Options) {
 		o.Scheduler = told[o.StoreID]
 		o.Metrics = prometheus.NewRegistry()

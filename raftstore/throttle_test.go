@@ -110,7 +110,7 @@ func TestALongWriteHoldsTheNextOneBackForASecond(t *testing.T) {
 	m.run()
 	require.True(t, long.given)
 	require.False(t, next.given)
-	m.tick(int(1100 * time.Millisecond / m.config.TickInterval))
+	m.tick(int(1100 * time.Millisecond / m.config.TickInterval.Std()))
 	require.Equal(t, answer{given: true}, *next)
 }
 
@@ -169,7 +169,7 @@ func TestMoreDebtDoesNotStopWrites(t *testing.T) {
 	e.debt = 1
 	m.tick(1)
 	next := m.nodes[0].submit(put("l", "v"))
-	m.tick(int(1500 * time.Millisecond / m.config.TickInterval))
+	m.tick(int(1500 * time.Millisecond / m.config.TickInterval.Std()))
 	require.Equal(t, answer{given: true}, *next)
 }
 
@@ -182,7 +182,7 @@ func TestNoWriteIsHeldBackForLong(t *testing.T) {
 	for i := range 1000 {
 		answers = append(answers, m.nodes[0].submit(put(key(i), strings.Repeat("v", 10<<10))))
 	}
-	m.tick(int(11 * time.Second / m.config.TickInterval))
+	m.tick(int(11 * time.Second / m.config.TickInterval.Std()))
 	require.Equal(t, 1000, given(answers))
 	done := 0
 	for _, a := range answers {

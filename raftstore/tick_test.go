@@ -77,16 +77,16 @@ func TestTicksAreNeverCloserThanTheInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newManual(t, 1)
 		m.config.LogGCInterval = m.config.TickInterval
-		slow := &slowClock{every: 3, pause: m.config.TickInterval * 27 / 10}
+		slow := &slowClock{every: 3, pause: m.config.TickInterval.Std() * 27 / 10}
 		m.adjust = func(o *raftstore.Options) { o.Now = slow.now }
 		m.start()
 		slow.asked = nil
-		ctx, cancel := context.WithTimeout(t.Context(), 60*m.config.TickInterval)
+		ctx, cancel := context.WithTimeout(t.Context(), 60*m.config.TickInterval.Std())
 		defer cancel()
 		m.nodes[0].store.TickUntil(ctx)
 		require.Greater(t, len(slow.asked), 20)
 		for i, at := range slow.asked[1:] {
-			require.GreaterOrEqual(t, at.Sub(slow.asked[i]), m.config.TickInterval)
+			require.GreaterOrEqual(t, at.Sub(slow.asked[i]), m.config.TickInterval.Std())
 		}
 	})
 }

@@ -55,7 +55,7 @@ func (s *Store) propose(ref region.Ref, w *Write, call *writeCall) (taken bool, 
 		return false, err
 	}
 	size := apply.CommandSize(ref.Epoch.Version, w.Ops, w.Ranges)
-	if size > s.config.EntryMaxBytes {
+	if size > int(s.config.EntryMaxBytes) {
 		return false, &region.EntryTooLarge{Region: ref.Region, Size: uint64(size), Max: uint64(s.config.EntryMaxBytes)}
 	}
 	if err := s.takeRoom(m, int64(size), w.Needed); err != nil {
@@ -176,11 +176,11 @@ func (s *Store) takeRoom(m *member, size int64, needed bool) error {
 		return limit - limit/16
 	}
 	bytes := func(limit int64) int64 { return max(part(limit), int64(s.config.EntryMaxBytes)) }
-	if !s.pending.addWrite(size, part(int64(s.config.StorePendingWrites)), bytes(s.config.StorePendingBytes)) {
+	if !s.pending.addWrite(size, part(int64(s.config.StorePendingWrites)), bytes(int64(s.config.StorePendingBytes))) {
 		s.metrics.busy.WithLabelValues("store").Inc()
 		return &region.Busy{Region: m.region, Reason: "too many writes wait in the store", RetryAfter: retryAfter}
 	}
-	if !m.pending.addWrite(size, part(int64(s.config.PeerPendingWrites)), bytes(s.config.PeerPendingBytes)) {
+	if !m.pending.addWrite(size, part(int64(s.config.PeerPendingWrites)), bytes(int64(s.config.PeerPendingBytes))) {
 		s.pending.removeWrite(size)
 		s.metrics.busy.WithLabelValues("region").Inc()
 		return &region.Busy{Region: m.region, Reason: "too many writes wait in the region", RetryAfter: retryAfter}

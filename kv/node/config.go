@@ -3,20 +3,21 @@ package node
 import (
 	"github.com/flotillakv/flotilla/logging"
 	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/security"
 )
 
 // Config holds the settings of a store. A key has TiKV's name if TiKV has one of the same meaning.
 type Config struct {
-	Server    ServerConfig    `toml:"server"`
-	Storage   StorageConfig   `toml:"storage"`
-	PD        PDConfig        `toml:"pd"`
-	RaftStore RaftStoreConfig `toml:"raftstore"`
-	Regions   RegionConfig    `toml:"coprocessor"`
-	Split     SplitConfig     `toml:"split"`
-	RaftLog   RaftLogConfig   `toml:"raft-engine"`
-	Log       logging.Config  `toml:"log"`
-	Security  security.TLS    `toml:"security"`
+	Server    ServerConfig     `toml:"server"`
+	Storage   StorageConfig    `toml:"storage"`
+	PD        PDConfig         `toml:"pd"`
+	RaftStore raftstore.Config `toml:"raftstore"`
+	Regions   RegionConfig     `toml:"coprocessor"`
+	Split     SplitConfig      `toml:"split"`
+	RaftLog   RaftLogConfig    `toml:"raft-engine"`
+	Log       logging.Config   `toml:"log"`
+	Security  security.TLS     `toml:"security"`
 }
 
 // ServerConfig holds the network settings.

@@ -107,46 +107,42 @@ func (c *Config) checkStorage(bad *complaint.List) {
 	}
 }
 
-// checkRaftStore has raftstore judge what becomes its configuration, in the operator's words.
+// checkRaftStore adds the complaints of raftstore.Config.Validate.
 func (c *Config) checkRaftStore(bad *complaint.List) {
 	r := c.raftstore(c.shares())
-	if memtable := c.Storage.MemtableSize; c.RaftStore.EntryMaxSize > 0 && (memtable == 0 || memtable >= leastMemtable) {
+	if memtable := c.Storage.MemtableSize; c.RaftStore.EntryMaxBytes > 0 && (memtable == 0 || memtable >= leastMemtable) {
 		c.checkEngine(bad)
 	}
 	for _, field := range complaint.In(r.Validate()) {
-		if field.Key == "PeerPendingBytes" && c.RaftStore.PeerPendingSize == 0 { // it follows from the store's
+		if field.Key == r.Key(&r.PeerPendingBytes) && c.RaftStore.PeerPendingBytes == 0 { // it follows from the store's
 			continue
 		}
-		with := make([]string, len(field.With))
-		for i, other := range field.With {
-			with[i] = raftstoreKeys[other]
-		}
-		bad.Clash(true, raftstoreKeys[field.Key], with, "%s", field.Why)
+		bad.Clash(true, field.Key, field.With, "%s", field.Why)
 	}
 }
 
 // checkEngine refuses sizes with which the engine would not take the largest write.
 func (c *Config) checkEngine(bad *complaint.List) {
-	if c.fitsEngine(c.Storage.MemtableSize, c.RaftStore.EntryMaxSize) {
+	if c.fitsEngine(c.Storage.MemtableSize, c.RaftStore.EntryMaxBytes) {
 		return
 	}
 	const entry, memtable = "raftstore.raft-entry-max-size", "storage.memtable-size"
-	least := quantity.Size(sort.Search(mostMemtable/mib, func(n int) bool { return c.fitsEngine(quantity.Size(n)*mib, c.RaftStore.EntryMaxSize) })) * mib
+	least := quantity.Size(sort.Search(mostMemtable/mib, func(n int) bool { return c.fitsEngine(quantity.Size(n)*mib, c.RaftStore.EntryMaxBytes) })) * mib
 	switch {
 	case least < mostMemtable && c.Storage.MemtableSize != 0:
 		bad.Clash(true, memtable, []string{entry}, "%v is too little for writes of up to %v (%s): a store with %s needs %v",
-			c.Storage.MemtableSize, c.RaftStore.EntryMaxSize, entry, c.engine(), least)
+			c.Storage.MemtableSize, c.RaftStore.EntryMaxBytes, entry, c.engine(), least)
 	case least < mostMemtable:
-		bad.Add(entry, "%v is too much for %s, unless you set %s = %v", c.RaftStore.EntryMaxSize, c.engine(), memtable, least)
+		bad.Add(entry, "%v is too much for %s, unless you set %s = %v", c.RaftStore.EntryMaxBytes, c.engine(), memtable, least)
 	default:
-		tooMuch := sort.Search(int(c.RaftStore.EntryMaxSize/mib), func(n int) bool { return !c.fitsEngine(mostMemtable, quantity.Size(n)*mib) })
-		bad.Add(entry, "%v is too much for %s: at most %v", c.RaftStore.EntryMaxSize, c.engine(), quantity.Size(tooMuch-1)*mib)
+		tooMuch := sort.Search(int(c.RaftStore.EntryMaxBytes/mib), func(n int) bool { return !c.fitsEngine(mostMemtable, quantity.Size(n)*mib) })
+		bad.Add(entry, "%v is too much for %s: at most %v", c.RaftStore.EntryMaxBytes, c.engine(), quantity.Size(tooMuch-1)*mib)
 	}
 }
 
 // fitsEngine reports whether writes of up to a size fit the engine with such memtables.
 func (c Config) fitsEngine(memtable, entry quantity.Size) bool {
-	c.Storage.MemtableSize, c.RaftStore.EntryMaxSize = memtable, entry
+	c.Storage.MemtableSize, c.RaftStore.EntryMaxBytes = memtable, entry
 	memory := c.shares()
 	r := c.raftstore(memory)
 	return r.ValidateEngine(engineLimits(c.engine(), memory.memtable)) == nil

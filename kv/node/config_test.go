@@ -13,7 +13,7 @@ import (
 func TestDefaultConfigIsGood(t *testing.T) {
 	c := DefaultConfig()
 	require.NoError(t, c.Validate())
-	require.Equal(t, keyMaxBytes, c.RaftStore.config().KeyMaxBytes)
+	require.Equal(t, keyMaxBytes, c.RaftStore.KeyMaxBytes)
 }
 
 func TestOpenPortsNeedAClearWord(t *testing.T) {
@@ -40,8 +40,9 @@ store config: split.qps-threshold: -1 is negative`)
 // Every field that raftstore may complain of is a key of ours, or has no key and is always good.
 func TestFieldsOfRaftstoreHaveKeys(t *testing.T) {
 	keyless := []string{"EntryMaxOps", "KeyMaxBytes", "PeerPendingReads", "PeerPendingMessages", "StorePendingMessageBytes", "LoadSplitWindow"}
-	for f := range reflect.TypeFor[raftstore.Config]().Fields() {
-		require.NotEqual(t, slices.Contains(keyless, f.Name), raftstoreKeys[f.Name] != "", f.Name)
+	var c raftstore.Config
+	for f, value := range reflect.ValueOf(&c).Elem().Fields() {
+		require.NotEqual(t, slices.Contains(keyless, f.Name), c.Key(value.Addr().Interface()) != f.Name, f.Name)
 	}
 }
 

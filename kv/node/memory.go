@@ -31,7 +31,7 @@ const mib = 1 << 20
 // divide gives each component its minimum and a part of the rest of the limit, up to its
 // maximum. Configured sizes stay. least is the smallest limit that works.
 func divide(limit int64, engine string, c *Config) (s shares, least int64) {
-	entries := max(16*mib, 2*int64(c.RaftStore.EntryMaxSize)) // the minimum of a queue of entries
+	entries := max(16*mib, 2*int64(c.RaftStore.EntryMaxBytes)) // the minimum of a queue of entries
 	memtable, memtables, cache := int64(16*mib), int64(3), int64(8*mib)
 	if engine == Badger { // its largest batch is a part of a memtable, it sets aside a third more, and maps its tables
 		memtable, memtables, cache = 64*mib, 4, 0
@@ -49,7 +49,7 @@ func divide(limit int64, engine string, c *Config) (s shares, least int64) {
 		// Each stage holds a write twice: a request and its stored form, a command and its log entry, an
 		// entry and its record.
 		{&s.requests, 0, 16 * mib, 256 * mib, 2, 12},
-		{&s.writes, c.RaftStore.StorePendingSize, entries, 256 * mib, 2, 12},
+		{&s.writes, c.RaftStore.StorePendingBytes, entries, 256 * mib, 2, 12},
 		{&s.messages, 0, entries, 256 * mib, 2, 12},
 		{&s.answers, 0, 64 * mib, 256 * mib, 1, 10},
 		{&s.locks, 0, 8 * mib, 200 * mib, 1, 3},
@@ -66,7 +66,7 @@ func divide(limit int64, engine string, c *Config) (s shares, least int64) {
 			*o.share = max(o.need, min(o.most, o.need+left*o.part/100/o.times)/mib*mib)
 		}
 	}
-	if s.peer = int64(c.RaftStore.PeerPendingSize); s.peer == 0 {
+	if s.peer = int64(c.RaftStore.PeerPendingBytes); s.peer == 0 {
 		s.peer = min(s.writes, max(entries, 64*mib))
 	}
 	return s, least
@@ -115,7 +115,7 @@ func (c *Config) settle() shares {
 	s := c.shares()
 	c.Storage.MemtableSize, c.Storage.CacheSize = quantity.Size(s.memtable), quantity.Size(s.cache)
 	c.RaftLog.CacheSize = quantity.Size(s.logCache)
-	c.RaftStore.PeerPendingSize, c.RaftStore.StorePendingSize = quantity.Size(s.peer), quantity.Size(s.writes)
+	c.RaftStore.PeerPendingBytes, c.RaftStore.StorePendingBytes = quantity.Size(s.peer), quantity.Size(s.writes)
 	return s
 }
 
@@ -136,7 +136,7 @@ func (c *Config) checkMemory(bad *complaint.List) {
 		size quantity.Size
 	}{
 		{"storage.memtable-size", c.Storage.MemtableSize}, {"storage.cache-size", c.Storage.CacheSize}, {"raft-engine.cache-size", c.RaftLog.CacheSize},
-		{"raftstore.store-pending-size", c.RaftStore.StorePendingSize},
+		{"raftstore.store-pending-size", c.RaftStore.StorePendingBytes},
 	} {
 		if s.size > 0 {
 			keys = append(keys, s.key)

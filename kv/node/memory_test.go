@@ -27,7 +27,7 @@ func TestMemoryIsDivided(t *testing.T) {
 			shares{memtable: 64, cache: 32, logCache: 32, peer: 64, writes: 256, messages: 256, requests: 256, answers: 256, locks: 200}, 280},
 		{"what is set stays", 1024, Pebble, func(c *Config) { c.Storage.MemtableSize, c.RaftLog.CacheSize = 100*mib, 1*mib },
 			shares{memtable: 100, cache: 22, logCache: 1, peer: 45, writes: 45, messages: 45, requests: 45, answers: 113, locks: 22}, 525},
-		{"large entries", 1024, Pebble, func(c *Config) { c.RaftStore.EntryMaxSize = 50 * mib },
+		{"large entries", 1024, Pebble, func(c *Config) { c.RaftStore.EntryMaxBytes = 50 * mib },
 			shares{memtable: 43, cache: 20, logCache: 20, peer: 100, writes: 124, messages: 124, requests: 40, answers: 104, locks: 20}, 616},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -75,7 +75,7 @@ func TestTooSmallALimitNamesItsKeys(t *testing.T) {
 	inForce := c.InForce()
 	require.NoError(t, inForce.Validate())
 	require.GreaterOrEqual(t, inForce.Storage.MemoryLimit, quantity.Size(924*mib))
-	require.Zero(t, c.RaftStore.StorePendingSize, "the configuration itself stays")
+	require.Zero(t, c.RaftStore.StorePendingBytes, "the configuration itself stays")
 }
 
 // Stores of one process share what one would get.
@@ -91,13 +91,13 @@ func TestDefaultMemoryLimit(t *testing.T) {
 // Sizes need not be whole MiB: neither the limit nor a share is rounded to less than is needed.
 func TestAnySizesThatAreSetWork(t *testing.T) {
 	c := DefaultConfig()
-	c.Storage.Engine, c.RaftStore.EntryMaxSize = Pebble, 9_000_001
+	c.Storage.Engine, c.RaftStore.EntryMaxBytes = Pebble, 9_000_001
 	_, least := divide(0, Pebble, &c)
 	for limit := least; limit < least+50*mib; limit += mib {
 		c.Storage.MemoryLimit = quantity.Size(limit)
 		require.NoError(t, c.Validate())
 	}
-	c.Storage.MemoryLimit, c.RaftStore.StorePendingSize = 0, 1<<40+1 // more than a quarter of the machine
+	c.Storage.MemoryLimit, c.RaftStore.StorePendingBytes = 0, 1<<40+1 // more than a quarter of the machine
 	inForce := c.InForce()
 	require.NoError(t, inForce.Validate())
 }

@@ -28,6 +28,20 @@ type SplitConfig struct {
 	QPSThreshold int `toml:"qps-threshold"`
 }
 
+// These limits of a write are not settings: they must be the same on all stores, and fit every
+// engine, because the replicas of a region may have different engines.
+const (
+	keyMaxBytes = 16 << 10
+	entryMaxOps = 30_000 // an engine takes 32 Ki in a batch; the region's state is one more
+)
+
+func defaultRaftStore() raftstore.Config {
+	c := raftstore.DefaultConfig()
+	c.KeyMaxBytes, c.EntryMaxOps = keyMaxBytes, entryMaxOps
+	c.PeerPendingBytes, c.StorePendingBytes = 0, 0 // derived from the memory limit
+	return c
+}
+
 func defaultRegions() RegionConfig {
 	return RegionConfig{SplitLimit: raftstore.DefaultConfig().SplitBatchKeys}
 }
@@ -57,10 +71,10 @@ func defaultSplit() SplitConfig {
 	return SplitConfig{QPSThreshold: raftstore.DefaultConfig().LoadSplitReads}
 }
 
-// raftstore is what the sections about regions say, in raftstore's words.
+// raftstore returns c.RaftStore, completed from the memory limit and the other sections.
 func (c *Config) raftstore(memory shares) raftstore.Config {
-	r, regions := c.RaftStore.config(), c.Regions.inForce()
-	r.PeerPendingBytes, r.StorePendingBytes, r.StorePendingMessageBytes = memory.peer, memory.writes, memory.messages
+	r, regions := c.RaftStore, c.Regions.inForce()
+	r.PeerPendingBytes, r.StorePendingBytes, r.StorePendingMessageBytes = quantity.Size(memory.peer), quantity.Size(memory.writes), memory.messages
 	r.DiskReserve = int64(c.Storage.ReserveSpace)
 	r.RegionSplitBytes, r.RegionMaxBytes = uint64(regions.SplitSize), uint64(regions.MaxSize)
 	r.RegionSplitKeys, r.RegionMaxKeys = regions.SplitKeys, regions.MaxKeys

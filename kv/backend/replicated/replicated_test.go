@@ -21,6 +21,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -53,7 +54,7 @@ func (c *cluster) store(id uint64) *raftstore.Store {
 // changes that: no store is so slow that another one stands for election.
 func start(t *testing.T, first raftstore.Options, lease time.Duration) *cluster {
 	c := &cluster{t: t, config: raftstore.DefaultConfig(), stores: map[uint64]*raftstore.Store{}}
-	c.config.ElectionTicks, c.config.ElectionTicksMax, c.config.Lease = 200, 300, lease
+	c.config.ElectionTicks, c.config.ElectionTicksMax, c.config.Lease = 200, 300, quantity.Duration(lease)
 	first.StoreID = 1
 	c.open(first)
 	c.open(raftstore.Options{StoreID: 2, Engine: memdb.New(memdb.Options{})})
@@ -95,7 +96,7 @@ func (c *cluster) lead(id uint64) {
 			}
 		}
 		status := c.stores[id].Status().Regions[0]
-		return status.Leads && (status.Lease || c.config.Lease == 0)
+		return status.Leads && (status.Lease || c.config.Lease.Std() == 0)
 	}, time.Minute, 10*time.Millisecond)
 }
 

@@ -87,7 +87,7 @@ func Run(run sim.Run) sim.Report {
 
 func newCluster(w *sim.World, o options, swarm sim.Swarm) *cluster {
 	c := &cluster{
-		Site: sim.NewSite(w, o.machines, o.config.TickInterval, swarm), options: o,
+		Site: sim.NewSite(w, o.machines, o.config.TickInterval.Std(), swarm), options: o,
 		founded: make([]bool, o.machines+1),
 		running: make([]*process, o.machines+1), engines: make([]*memdb.Engine, o.machines+1),
 		open: make([][]*op, o.machines+1), sick: map[uint64]bool{}, forgets: map[uint64]uint64{},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/memdb"
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/tests/sim"
 	"github.com/flotillakv/flotilla/tests/sim/disk"
 )
@@ -26,7 +27,7 @@ func OldCopies(run sim.Run) (report sim.Report, kept int) {
 	o.drawChecks(w.Rand(forChecks))
 	o.machines, o.replicas, o.apart, o.damaged = 3, 3, false, false
 	o.config.LogGCMaxEntries = 10_000 // behind a snapshot nobody could tell
-	o.config.HibernateAfter = time.Second
+	o.config.HibernateAfter = quantity.Second
 	o.config.RegionSplitKeys, o.config.RegionMaxKeys = 1<<30, 1<<31 // a scheduler does not believe in a region's earlier shape
 	draw := run.Draw(w, o.machines, Faults)
 	c := newCluster(w, o, draw.Swarm)

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 )
 
@@ -79,27 +80,27 @@ func (o *options) drawConfig(r *rand.Rand) {
 	if r.IntN(4) == 0 {
 		c.Lease = 0
 	}
-	c.LogGCInterval = time.Duration(1+r.IntN(20)) * 100 * time.Millisecond
+	c.LogGCInterval = quantity.Duration(1+r.IntN(20)) * 100 * quantity.Millisecond
 	c.LogGCEntries = uint64(1 + r.IntN(20))
 	c.LogGCMaxEntries = c.LogGCEntries + uint64(r.IntN(20)) // a replica that is further behind needs a snapshot
-	c.LogFlushAfter = time.Duration(1+r.IntN(5)) * time.Second
+	c.LogFlushAfter = quantity.Duration(1+r.IntN(5)) * quantity.Second
 	c.LogFlushBytes = 1 << 10
 	if r.IntN(3) == 0 { // regions outgrow themselves
 		c.RegionSplitKeys = uint64(20 + r.IntN(60))
 		c.RegionMaxKeys = c.RegionSplitKeys * 3 / 2
-		c.SplitCheckInterval = time.Duration(2+r.IntN(30)) * 100 * time.Millisecond
+		c.SplitCheckInterval = quantity.Duration(2+r.IntN(30)) * 100 * quantity.Millisecond
 		c.SplitBatchKeys = 1 + r.IntN(4)
 	}
-	c.RegionHeartbeatInterval = time.Duration(2+r.IntN(20)) * 100 * time.Millisecond
-	c.StoreHeartbeatInterval = time.Second
-	c.HibernateAfter = time.Duration(r.IntN(3)) * time.Duration(1+r.IntN(40)) * 100 * time.Millisecond
+	c.RegionHeartbeatInterval = quantity.Duration(2+r.IntN(20)) * 100 * quantity.Millisecond
+	c.StoreHeartbeatInterval = quantity.Second
+	c.HibernateAfter = quantity.Duration(r.IntN(3)) * quantity.Duration(1+r.IntN(40)) * 100 * quantity.Millisecond
 	c.SleepHeartbeatInterval = 5 * c.RegionHeartbeatInterval
-	c.StalePeerAfter = time.Duration(1+r.IntN(10)) * time.Second
+	c.StalePeerAfter = quantity.Duration(1+r.IntN(10)) * quantity.Second
 	c.RaftWorkers, c.ApplyWorkers = 1+r.IntN(2), 1+r.IntN(2)
 	if c.HibernateAfter = 0; r.IntN(4) > 0 {
-		c.HibernateAfter = time.Duration(1+r.IntN(30)) * 100 * time.Millisecond
+		c.HibernateAfter = quantity.Duration(1+r.IntN(30)) * 100 * quantity.Millisecond
 	}
-	c.SleepHeartbeatInterval = time.Duration(1+r.IntN(6)) * time.Second // this scheduler speaks to regions that report, and to no others
+	c.SleepHeartbeatInterval = quantity.Duration(1+r.IntN(6)) * quantity.Second // this scheduler speaks to regions that report, and to no others
 }
 
 func (o options) String() string {
