@@ -132,7 +132,7 @@ func (m *manual) story(n *manualNode, e *crashingEngine) (acknowledged int) {
 	for i := range 14 {
 		w := put(key(i), string(make([]byte, 3000)))
 		if i == 6 {
-			w = &raftstore.Write{Ranges: []raftstore.Range{{CF: engine.Raw, From: []byte(key(2)), To: []byte(key(5))}}}
+			w = &raftstore.Write{Ranges: []engine.Range{{CF: engine.Raw, From: []byte(key(2)), To: []byte(key(5))}}}
 		}
 		m.run()
 		a := n.submit(w)

@@ -401,8 +401,8 @@ func TestWritesThatCouldNotBeAppliedAreRefused(t *testing.T) {
 	require.NoError(t, n.store.Bootstrap(r, true))
 	m.run()
 	raw := func(key string) engine.Op { return engine.Op{CF: engine.Raw, Key: []byte(key)} }
-	span := func(from, to string) raftstore.Range {
-		return raftstore.Range{CF: engine.Raw, From: []byte(from), To: []byte(to)}
+	span := func(from, to string) engine.Range {
+		return engine.Range{CF: engine.Raw, From: []byte(from), To: []byte(to)}
 	}
 	tooLarge, outside := new(*region.EntryTooLarge), new(*region.KeyNotInRegion)
 	for name, c := range map[string]struct {
@@ -417,11 +417,11 @@ func TestWritesThatCouldNotBeAppliedAreRefused(t *testing.T) {
 		"second key":      {raftstore.Write{Ops: []engine.Op{raw("c"), raw("z")}}, outside},
 		"local":           {raftstore.Write{Ops: []engine.Op{{CF: engine.Local, Key: []byte("c")}}}, nil},
 		"no such family":  {raftstore.Write{Ops: []engine.Op{{CF: 77, Key: []byte("c")}}}, nil},
-		"both":            {raftstore.Write{Ops: []engine.Op{raw("c")}, Ranges: []raftstore.Range{span("c", "d")}}, nil},
-		"range before":    {raftstore.Write{Ranges: []raftstore.Range{span("a", "c")}}, outside},
-		"range beyond":    {raftstore.Write{Ranges: []raftstore.Range{span("c", "z")}}, outside},
-		"long range end":  {raftstore.Write{Ranges: []raftstore.Range{span("c", "dddddddddddddddddddddd")}}, tooLarge},
-		"range of locals": {raftstore.Write{Ranges: []raftstore.Range{{CF: engine.Local, From: []byte("c")}}}, nil},
+		"both":            {raftstore.Write{Ops: []engine.Op{raw("c")}, Ranges: []engine.Range{span("c", "d")}}, nil},
+		"range before":    {raftstore.Write{Ranges: []engine.Range{span("a", "c")}}, outside},
+		"range beyond":    {raftstore.Write{Ranges: []engine.Range{span("c", "z")}}, outside},
+		"long range end":  {raftstore.Write{Ranges: []engine.Range{span("c", "dddddddddddddddddddddd")}}, tooLarge},
+		"range of locals": {raftstore.Write{Ranges: []engine.Range{{CF: engine.Local, From: []byte("c")}}}, nil},
 	} {
 		a := n.submit(&c.write)
 		require.True(t, a.given, name)
@@ -431,7 +431,7 @@ func TestWritesThatCouldNotBeAppliedAreRefused(t *testing.T) {
 		}
 	}
 	require.Equal(t, answer{given: true}, *n.submit(&raftstore.Write{}), "nothing to do")
-	fine := n.submit(&raftstore.Write{Ranges: []raftstore.Range{span("c", "")}})
+	fine := n.submit(&raftstore.Write{Ranges: []engine.Range{span("c", "")}})
 	m.run()
 	require.Equal(t, answer{given: true}, *fine)
 }

@@ -370,7 +370,7 @@ func (s *sim) deleteRange() {
 	if n := s.someone(); n != nil {
 		from := s.rng.IntN(100)
 		s.asked++
-		n.store.Submit(firstRef, &raftstore.Write{Ranges: []raftstore.Range{
+		n.store.Submit(firstRef, &raftstore.Write{Ranges: []engine.Range{
 			{CF: engine.Raw, From: fmt.Appendf(nil, "d%d", from), To: fmt.Appendf(nil, "d%dz", from)},
 		}}, func(error) { s.answered++ })
 	}

@@ -151,7 +151,7 @@ func TestAFollowerThatMissedTheLogGetsASnapshot(t *testing.T) {
 	m := newManual(t, 3).withSnapshots().boot()
 	m.nodes[0].submit(put("old", "1"))
 	m.tick(3)
-	m.nodes[0].submit(&raftstore.Write{Ranges: []raftstore.Range{{CF: engine.Raw, From: []byte("old"), To: []byte("ole")}}})
+	m.nodes[0].submit(&raftstore.Write{Ranges: []engine.Range{{CF: engine.Raw, From: []byte("old"), To: []byte("ole")}}})
 	m.missMuch(64, 300)
 	require.Equal(t, "1", engineGet(t, m.nodes[2].engine, "old"))
 
@@ -206,7 +206,7 @@ func (m *manual) behind() *manualNode {
 	m.boot()
 	m.nodes[0].submit(put("old", "1"))
 	m.tick(3)
-	m.nodes[0].submit(&raftstore.Write{Ranges: []raftstore.Range{{CF: engine.Raw, From: []byte("old"), To: []byte("ole")}}})
+	m.nodes[0].submit(&raftstore.Write{Ranges: []engine.Range{{CF: engine.Raw, From: []byte("old"), To: []byte("ole")}}})
 	m.missMuch(installWrites, installBytes)
 	require.NoError(m.t, m.nodes[2].engine.Flush(context.Background()))
 	return m.nodes[2]

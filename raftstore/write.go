@@ -11,13 +11,10 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Range is [From, To) of one column family; an empty To is the region's end.
-type Range = apply.Range
-
 // Write is one atomic change of a region: operations, or ranges to delete.
 type Write struct {
 	Ops    []engine.Op
-	Ranges []Range
+	Ranges []engine.Range
 
 	// Term, when not 0, makes the write conditional: refused with
 	// region.StaleCommand unless it is proposed in exactly this term.

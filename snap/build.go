@@ -136,7 +136,7 @@ func (m *Manager) publish(name string) error {
 	return m.syncDir(m.opts.Dir)
 }
 
-func writeRows(w *writer, view engine.Snapshot, ranges []Range) (Manifest, error) {
+func writeRows(w *writer, view engine.Snapshot, ranges []engine.Range) (Manifest, error) {
 	for _, r := range ranges {
 		if err := w.beginSection(r); err != nil {
 			return Manifest{}, err
@@ -151,8 +151,8 @@ func writeRows(w *writer, view engine.Snapshot, ranges []Range) (Manifest, error
 	return w.end()
 }
 
-func writeRange(w *writer, view engine.Snapshot, r Range) (err error) {
-	it := view.Iterator(r.CF, engine.IterOptions{Lower: r.Lower, Upper: r.Upper})
+func writeRange(w *writer, view engine.Snapshot, r engine.Range) (err error) {
+	it := view.Iterator(r.CF, engine.IterOptions{Lower: r.From, Upper: r.To})
 	defer func() {
 		if closeErr := it.Close(); err == nil {
 			err = errors.Wrapf(closeErr, "read %s", r.CF)

@@ -226,7 +226,7 @@ func flipped(b []byte, at int) []byte {
 // an enemy writes is not installed. Method: files made of hand-written frames.
 func TestSoundFramesWithWrongContentAreRefused(t *testing.T) {
 	hdr := snap.HeaderFrame(header(key))
-	raw := snap.SectionFrame(snap.Range{CF: engine.Raw, Lower: []byte("b"), Upper: []byte("y")})
+	raw := snap.SectionFrame(engine.Range{CF: engine.Raw, From: []byte("b"), To: []byte("y")})
 	row := func(shared, own, value int, rest string) string {
 		return string([]byte{byte(shared), byte(own), byte(value)}) + rest
 	}
@@ -254,10 +254,10 @@ func TestSoundFramesWithWrongContentAreRefused(t *testing.T) {
 		"a sum of other rows":     {hdr, raw, rows(c, d), end(2, 4, rows(c)), snap.EndFrame(2)},
 		"rows of the file":        {hdr, raw, rows(c, d), end(2, 4, rows(c, d)), snap.EndFrame(3)},
 		"a family twice":          {hdr, raw, end(0, 0), raw, end(0, 0), snap.EndFrame(0)},
-		"families out of order":   {hdr, raw, end(0, 0), snap.SectionFrame(snap.Range{CF: engine.Lock}), end(0, 0), snap.EndFrame(0)},
-		"the local family":        {hdr, snap.SectionFrame(snap.Range{CF: engine.Local}), end(0, 0), snap.EndFrame(0)},
-		"an unknown family":       {hdr, snap.SectionFrame(snap.Range{CF: 9}), end(0, 0), snap.EndFrame(0)},
-		"an empty range":          {hdr, snap.SectionFrame(snap.Range{CF: engine.Raw, Lower: []byte("b"), Upper: []byte("b")}), end(0, 0), snap.EndFrame(0)},
+		"families out of order":   {hdr, raw, end(0, 0), snap.SectionFrame(engine.Range{CF: engine.Lock}), end(0, 0), snap.EndFrame(0)},
+		"the local family":        {hdr, snap.SectionFrame(engine.Range{CF: engine.Local}), end(0, 0), snap.EndFrame(0)},
+		"an unknown family":       {hdr, snap.SectionFrame(engine.Range{CF: 9}), end(0, 0), snap.EndFrame(0)},
+		"an empty range":          {hdr, snap.SectionFrame(engine.Range{CF: engine.Raw, From: []byte("b"), To: []byte("b")}), end(0, 0), snap.EndFrame(0)},
 		"rows outside a section":  {hdr, rows(c), snap.EndFrame(1)},
 		"a section within one":    {hdr, raw, raw, end(0, 0), end(0, 0), snap.EndFrame(0)},
 		"an end within a section": {hdr, raw, rows(c, d), snap.EndFrame(2)},

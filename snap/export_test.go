@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"time"
+
+	"github.com/flotillakv/flotilla/engine"
 )
 
 // ReadAll takes a file apart as every reader does.
@@ -80,7 +82,7 @@ type Frame struct {
 func HeaderFrame(h Header) Frame { return Frame{headerFrame, h.marshal()} }
 
 // SectionFrame begins a family.
-func SectionFrame(r Range) Frame { return Frame{sectionFrame, r.marshal()} }
+func SectionFrame(r engine.Range) Frame { return Frame{sectionFrame, marshalRange(r)} }
 
 // RowsFrame has encoded rows.
 func RowsFrame(rows string) Frame { return Frame{rowsFrame, []byte(rows)} }

@@ -106,22 +106,22 @@ func unmarshalHeader(b []byte) (h Header, ok bool) {
 	return h, ok && len(b) == 0
 }
 
-func (r Range) marshal() []byte {
+func marshalRange(r engine.Range) []byte {
 	b := []byte{byte(r.CF)}
-	b = appendBytes(b, r.Lower)
-	return appendBytes(b, r.Upper)
+	b = appendBytes(b, r.From)
+	return appendBytes(b, r.To)
 }
 
-func unmarshalRange(b []byte) (r Range, ok bool) {
+func unmarshalRange(b []byte) (r engine.Range, ok bool) {
 	if len(b) == 0 {
 		return r, false
 	}
 	r.CF = engine.CF(b[0])
-	if r.Lower, b, ok = cutBytes(b[1:]); !ok {
+	if r.From, b, ok = cutBytes(b[1:]); !ok {
 		return r, false
 	}
-	r.Upper, b, ok = cutBytes(b)
-	return r, ok && len(b) == 0 && r.validate() == nil
+	r.To, b, ok = cutBytes(b)
+	return r, ok && len(b) == 0 && validateRange(r) == nil
 }
 
 const sectionEndBytes = 8 + 8 + 4

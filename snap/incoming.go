@@ -292,7 +292,7 @@ func (in *Incoming) Finish() (*Handle, error) {
 // REQUIRES: p.mu.
 func (in *Incoming) complete(r *reader) error {
 	p, m := in.p, in.m
-	if !slices.EqualFunc(r.ranges, m.opts.Ranges(in.offer.Start, in.offer.End), Range.Equal) {
+	if !slices.EqualFunc(r.ranges, m.opts.Ranges(in.offer.Start, in.offer.End), engine.Range.Equal) {
 		return &Mismatch{Key: p.manifest.Key, What: "the file's ranges differ from the region's"}
 	}
 	if in.offer.Check != nil {

@@ -16,7 +16,7 @@ type Install struct {
 
 	// Clear lists ranges to empty besides the snapshot's own: those of an older descriptor
 	// that was wider, and of regions that the snapshot replaces.
-	Clear []Range
+	Clear []engine.Range
 
 	// Mark adds a record of the progress to a batch, so that both become durable together.
 	// After a crash, the caller sets Resume to the last recorded progress. The record must
@@ -49,7 +49,7 @@ const (
 func (m *Manager) Ingest(ctx context.Context, h *Handle, in Install) (seq uint64, err error) {
 	manifest := h.f.manifest
 	for _, r := range in.Clear {
-		if err := r.validate(); err != nil {
+		if err := validateRange(r); err != nil {
 			return 0, errors.Wrapf(err, "install snapshot of %s", h.f.header.Key)
 		}
 	}
@@ -140,19 +140,19 @@ func (i *installer) run(ctx context.Context) error {
 
 // clearRange deletes in steps of clearKeys. A range that is empty, as that of a new
 // peer, costs one seek.
-func (i *installer) clearRange(ctx context.Context, r Range) error {
-	for from := r.Lower; ; {
+func (i *installer) clearRange(ctx context.Context, r engine.Range) error {
+	for from := r.From; ; {
 		if err := context.Cause(ctx); err != nil {
 			return err
 		}
-		to, some, err := i.clearStep(Range{r.CF, from, r.Upper})
+		to, some, err := i.clearStep(engine.Range{CF: r.CF, From: from, To: r.To})
 		if err != nil || !some {
 			return err
 		}
 		if i.seq, err = i.engine.DeleteRange(r.CF, from, to); err != nil {
 			return errors.Wrapf(err, "clear %s", r.CF)
 		}
-		if string(to) == string(r.Upper) {
+		if string(to) == string(r.To) {
 			return nil
 		}
 		from = to
@@ -161,10 +161,10 @@ func (i *installer) clearRange(ctx context.Context, r Range) error {
 
 // clearStep finds where the next deletion ends, and whether there is anything to
 // delete.
-func (i *installer) clearStep(r Range) (to []byte, some bool, err error) {
+func (i *installer) clearStep(r engine.Range) (to []byte, some bool, err error) {
 	view := i.engine.Snapshot()
 	defer view.Close()
-	it := view.Iterator(r.CF, engine.IterOptions{Lower: r.Lower, Upper: r.Upper, KeyOnly: true})
+	it := view.Iterator(r.CF, engine.IterOptions{Lower: r.From, Upper: r.To, KeyOnly: true})
 	defer func() {
 		if closeErr := it.Close(); err == nil {
 			err = errors.Wrapf(closeErr, "clear %s", r.CF)
@@ -177,7 +177,7 @@ func (i *installer) clearStep(r Range) (to []byte, some bool, err error) {
 		}
 		n++
 	}
-	return r.Upper, n > 0, errors.Wrapf(it.Err(), "clear %s", r.CF)
+	return r.To, n > 0, errors.Wrapf(it.Err(), "clear %s", r.CF)
 }
 
 // section replaces the contents of one family's range with the section's rows.
@@ -261,7 +261,7 @@ func (i *installer) sectionAsTables(ctx context.Context) error {
 		i.moved()
 		return i.r.key, i.r.value, i.m.pacers[Ingesting].wait(ctx, len(i.r.key)+len(i.r.value))
 	}
-	seq, err := i.tables.IngestRange(ctx, at.CF, at.Lower, at.Upper, next)
+	seq, err := i.tables.IngestRange(ctx, at.CF, at.From, at.To, next)
 	if err != nil {
 		return errors.Wrapf(err, "install %s", at.CF)
 	}

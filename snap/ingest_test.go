@@ -83,7 +83,7 @@ func TestInstallSurvivesACrashAtEveryWrite(t *testing.T) {
 	want := fill(t, from, r, 600, 400) // frames of 64 KiB: some are begun twice
 	m, _ := manager(t, 1)
 	h := build(t, m, from, key)
-	clear := []snap.Range{{CF: engine.Raw, Lower: []byte("a"), Upper: []byte("z")}}
+	clear := []engine.Range{{CF: engine.Raw, From: []byte("a"), To: []byte("z")}}
 
 	for _, withMark := range []bool{false, true} {
 		for _, flushBytes := range []int{1, 20_000, -1} {
@@ -208,10 +208,10 @@ func TestInstallRefusesNonsense(t *testing.T) {
 		_, err := m.Ingest(t.Context(), h, snap.Install{Engine: e, Resume: resume})
 		as[*snap.Mismatch](t, err)
 	}
-	for _, r := range []snap.Range{
-		{CF: engine.Local}, {CF: 0}, {CF: 9}, {CF: engine.Raw, Lower: []byte("b"), Upper: []byte("a")},
+	for _, r := range []engine.Range{
+		{CF: engine.Local}, {CF: 0}, {CF: 9}, {CF: engine.Raw, From: []byte("b"), To: []byte("a")},
 	} {
-		_, err := m.Ingest(t.Context(), h, snap.Install{Engine: e, Clear: []snap.Range{r}})
+		_, err := m.Ingest(t.Context(), h, snap.Install{Engine: e, Clear: []engine.Range{r}})
 		require.Error(t, err)
 	}
 	require.Zero(t, e.LastSeq())

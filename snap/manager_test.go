@@ -482,7 +482,7 @@ func TestBadConfigurationIsRefused(t *testing.T) {
 	require.Error(t, m.SetLimits(snap.Limits{Send: snap.Limit{AtOnce: -1}}))
 	m2 := open(t, func() snap.Options {
 		o := options(disk.New(1), 1)
-		o.Ranges = func([]byte, []byte) []snap.Range { return []snap.Range{{CF: engine.Local}} }
+		o.Ranges = func([]byte, []byte) []engine.Range { return []engine.Range{{CF: engine.Local}} }
 		return o
 	}())
 	_, err := m2.Build(t.Context(), source(key, small(t)))

@@ -30,38 +30,21 @@ type Header struct {
 	ConfState  []byte // of the Raft group, as of Index
 }
 
-// Range is a part of one column family: [Lower, Upper) in the engine's keys. An
-// empty Upper is the end of the family.
-type Range struct {
-	CF           engine.CF
-	Lower, Upper []byte
-}
-
-// Contains reports whether a key of the family lies in the range.
-func (r Range) Contains(key []byte) bool {
-	return bytes.Compare(key, r.Lower) >= 0 && (len(r.Upper) == 0 || bytes.Compare(key, r.Upper) < 0)
-}
-
-// Equal reports whether two ranges are the same.
-func (r Range) Equal(o Range) bool {
-	return r.CF == o.CF && bytes.Equal(r.Lower, o.Lower) && bytes.Equal(r.Upper, o.Upper)
-}
-
-// validate rejects the Local family, unknown families, and empty or inverted ranges.
-func (r Range) validate() error {
+// validateRange rejects the Local family, unknown families, and empty or inverted ranges.
+func validateRange(r engine.Range) error {
 	if !r.CF.Valid() || r.CF == engine.Local {
 		return errors.Errorf("column family %d is not allowed in a snapshot", r.CF)
 	}
-	if len(r.Upper) > 0 && bytes.Compare(r.Lower, r.Upper) >= 0 {
+	if len(r.To) > 0 && bytes.Compare(r.From, r.To) >= 0 {
 		return errors.Errorf("column family %s: the range is empty", r.CF)
 	}
 	return nil
 }
 
 // validateRanges requires at most one range per family, in the order of families.
-func validateRanges(ranges []Range) error {
+func validateRanges(ranges []engine.Range) error {
 	for i, r := range ranges {
-		if err := r.validate(); err != nil {
+		if err := validateRange(r); err != nil {
 			return err
 		}
 		if i > 0 && ranges[i-1].CF >= r.CF {

@@ -8,6 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/pkg/errors"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/flotillakv/flotilla/engine"
 )
 
 // Config holds the settings of a Manager.
@@ -93,7 +95,7 @@ type Options struct {
 
 	// Ranges returns which keys of which families make up the region [start, end), in the
 	// order of families. All stores of a cluster must agree on it.
-	Ranges func(start, end []byte) []Range
+	Ranges func(start, end []byte) []engine.Range
 
 	// Needed reports whether a recorded install still needs a received snapshot. Open
 	// removes all others; nil keeps none.

@@ -8,6 +8,8 @@ import (
 	"io"
 
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/engine"
 )
 
 // reader decodes a file and checks every byte of it:
@@ -28,12 +30,12 @@ type reader struct {
 	sum      uint32 // of everything before offset
 	header   Header
 	manifest Manifest
-	ranges   []Range // of the sections so far
-	ends     []int64 // where they ended
-	payload  []byte  // of the frame read last
+	ranges   []engine.Range // of the sections so far
+	ends     []int64        // where they ended
+	payload  []byte         // of the frame read last
 
-	within  bool  // a section
-	at      Range // the section's
+	within  bool         // a section
+	at      engine.Range // the section's
 	section Section
 	rows    []byte // left of the rows frame
 	rowsAt  int64  // where the frame of the row begins

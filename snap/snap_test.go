@@ -29,18 +29,18 @@ var key = snap.Key{Region: 7, Term: 5, Index: 120}
 
 // regionRanges stands in for the store's mapping: raw keys as they are, the others
 // behind a letter.
-func regionRanges(start, end []byte) []snap.Range {
+func regionRanges(start, end []byte) []engine.Range {
 	with := func(k []byte, empty string) []byte {
 		if len(k) == 0 {
 			return []byte(empty)
 		}
 		return append([]byte("t"), k...)
 	}
-	return []snap.Range{
-		{CF: engine.Default, Lower: with(start, "t"), Upper: with(end, "u")},
-		{CF: engine.Lock, Lower: with(start, "t"), Upper: with(end, "u")},
-		{CF: engine.Write, Lower: with(start, "t"), Upper: with(end, "u")},
-		{CF: engine.Raw, Lower: start, Upper: end},
+	return []engine.Range{
+		{CF: engine.Default, From: with(start, "t"), To: with(end, "u")},
+		{CF: engine.Lock, From: with(start, "t"), To: with(end, "u")},
+		{CF: engine.Write, From: with(start, "t"), To: with(end, "u")},
+		{CF: engine.Raw, From: start, To: end},
 	}
 }
 
@@ -134,7 +134,7 @@ func content(t testing.TB, e engine.Engine) rows {
 	defer view.Close()
 	found := rows{}
 	for _, r := range regionRanges(regionStart, regionEnd) {
-		it := view.Iterator(r.CF, engine.IterOptions{Lower: r.Lower, Upper: r.Upper})
+		it := view.Iterator(r.CF, engine.IterOptions{Lower: r.From, Upper: r.To})
 		for ok := it.First(); ok; ok = it.Next() {
 			v, err := it.Value()
 			require.NoError(t, err)
@@ -308,7 +308,7 @@ func outsideOf(t testing.TB, e engine.Engine) map[string]string {
 	t.Helper()
 	view := e.Snapshot()
 	defer view.Close()
-	inside := map[engine.CF]snap.Range{}
+	inside := map[engine.CF]engine.Range{}
 	for _, r := range regionRanges(regionStart, regionEnd) {
 		inside[r.CF] = r
 	}

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"io"
+
+	"github.com/flotillakv/flotilla/engine"
 )
 
 const ioBytes = 256 << 10 // of one write or read
@@ -47,9 +49,9 @@ func (w *writer) frame(kind frameKind, payload []byte) {
 	w.write(payload)
 }
 
-func (w *writer) beginSection(r Range) error {
+func (w *writer) beginSection(r engine.Range) error {
 	w.section = Section{CF: r.CF}
-	w.frame(sectionFrame, r.marshal())
+	w.frame(sectionFrame, marshalRange(r))
 	return w.err
 }
 

@@ -55,7 +55,7 @@ type Snapshot interface {
 // with ranges carries no batch.
 type Write struct {
 	Batch  engine.Batch
-	Ranges []Range
+	Ranges []engine.Range
 
 	// Term, when not 0, makes the write conditional: it is refused with
 	// region.StaleCommand unless the leader proposes it in exactly this term, the
@@ -65,10 +65,4 @@ type Write struct {
 	// Needed admits the write when disks are almost full, up to a stricter limit. It is
 	// for writes that other requests wait for, such as the removal of a lock.
 	Needed bool
-}
-
-// Range is the keys [From, To) of one column family; an empty To is the region's end.
-type Range struct {
-	CF       engine.CF
-	From, To []byte
 }

@@ -58,7 +58,7 @@ func TestWritesHaveTheKindOfTheirFamily(t *testing.T) {
 		engine.Raw: kind.Raw, engine.Lock: kind.Transactional, engine.Write: kind.Transactional, engine.Default: kind.Transactional,
 	} {
 		require.Equal(t, want, kindOf(put(cf, "k")))
-		require.Equal(t, want, kindOf(&backend.Write{Ranges: []backend.Range{{CF: cf}}}))
+		require.Equal(t, want, kindOf(&backend.Write{Ranges: []engine.Range{{CF: cf}}}))
 	}
 }
 

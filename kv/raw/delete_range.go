@@ -32,6 +32,6 @@ func (kv *KV) DeleteRange(ctx context.Context, ref region.Ref, cf string, start,
 	if empty {
 		return nil
 	}
-	change := &backend.Write{Ranges: []backend.Range{{CF: engine.Raw, From: from, To: to}}}
+	change := &backend.Write{Ranges: []engine.Range{{CF: engine.Raw, From: from, To: to}}}
 	return request.Write(ctx, kv.backend, kv.env, ref, change, nil)
 }

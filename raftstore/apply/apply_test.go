@@ -257,7 +257,7 @@ func encodeLines(t *testing.T, out *strings.Builder, version uint64, input strin
 	count, total := 0, 0
 	for line := range strings.Lines(input) {
 		var ops []engine.Op
-		var ranges []Range
+		var ranges []engine.Range
 		for part := range strings.SplitSeq(strings.TrimSpace(line), ";") {
 			f := strings.Fields(part)
 			cf := map[string]engine.CF{"raw": engine.Raw, "lock": engine.Lock, "local": engine.Local}[f[1]]
@@ -271,7 +271,7 @@ func encodeLines(t *testing.T, out *strings.Builder, version uint64, input strin
 				if len(f) > 3 {
 					to = f[3]
 				}
-				ranges = append(ranges, Range{CF: cf, From: []byte(f[2]), To: []byte(to)})
+				ranges = append(ranges, engine.Range{CF: cf, From: []byte(f[2]), To: []byte(to)})
 			default:
 				t.Fatalf("unknown operation %s", f[0])
 			}

@@ -26,24 +26,18 @@ const (
 // EntryOverhead bounds the bytes that an entry adds to the commands in it.
 const EntryOverhead = 2 + 2*binary.MaxVarintLen32
 
-// Range is [From, To) of one column family; an empty To is the region's end.
-type Range struct {
-	CF       engine.CF
-	From, To []byte
-}
-
 // BadEntry reports an unreadable log entry: it is damaged, or a newer version wrote it.
 type BadEntry struct{ What string }
 
 func (e *BadEntry) Error() string { return "log entry: " + e.What }
 
 // CommandSize returns the encoded size of a write in an entry.
-func CommandSize(version uint64, ops []engine.Op, ranges []Range) int {
+func CommandSize(version uint64, ops []engine.Op, ranges []engine.Range) int {
 	body := commandBodySize(version, ops, ranges)
 	return uvarintLen(uint64(body)) + body
 }
 
-func commandBodySize(version uint64, ops []engine.Op, ranges []Range) int {
+func commandBodySize(version uint64, ops []engine.Op, ranges []engine.Range) int {
 	n := uvarintLen(version)
 	for i := range ops {
 		n += 1 + bytesLen(ops[i].Key)
@@ -59,7 +53,7 @@ func commandBodySize(version uint64, ops []engine.Op, ranges []Range) int {
 
 // appendCommand appends one client's write, made for the given epoch version of
 // the region: first the operations, then the ranges to delete.
-func appendCommand(dst []byte, version uint64, ops []engine.Op, ranges []Range) []byte {
+func appendCommand(dst []byte, version uint64, ops []engine.Op, ranges []engine.Range) []byte {
 	dst = binary.AppendUvarint(dst, uint64(commandBodySize(version, ops, ranges)))
 	dst = binary.AppendUvarint(dst, version)
 	for i := range ops {
@@ -81,7 +75,7 @@ func appendCommand(dst []byte, version uint64, ops []engine.Op, ranges []Range) 
 }
 
 // AppendWrite appends an entry of one client's write. Other writes may join it: see AppendJoined.
-func AppendWrite(dst []byte, version uint64, ops []engine.Op, ranges []Range) []byte {
+func AppendWrite(dst []byte, version uint64, ops []engine.Op, ranges []engine.Range) []byte {
 	return appendCommand(AppendWrites(dst, 1, len(ops)+len(ranges)), version, ops, ranges)
 }
 

@@ -82,11 +82,11 @@ func DecodeIntent(b []byte) (*eraftpb.Snapshot, Snapshot, error) {
 
 // Ranges returns a region's key ranges in the families that a snapshot holds. All
 // stores must agree on them.
-func Ranges(start, end []byte) []snap.Range {
-	ranges := make([]snap.Range, 0, len(engine.CFs))
+func Ranges(start, end []byte) []engine.Range {
+	ranges := make([]engine.Range, 0, len(engine.CFs))
 	for _, cf := range engine.CFs {
 		if cf != engine.Local {
-			ranges = append(ranges, snap.Range{CF: cf, Lower: start, Upper: end})
+			ranges = append(ranges, engine.Range{CF: cf, From: start, To: end})
 		}
 	}
 	return ranges

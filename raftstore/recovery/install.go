@@ -128,7 +128,7 @@ func (d *Disk) redoInstall(was *metapb.Region, intent apply.Snapshot) (broken st
 }
 
 // Ranges returns a region's key ranges in the engine, or nil for an uninitialised region.
-func Ranges(r *metapb.Region) []snap.Range {
+func Ranges(r *metapb.Region) []engine.Range {
 	if len(r.GetPeers()) == 0 {
 		return nil
 	}

@@ -62,8 +62,8 @@ func (s *breakingStream) Recv() ([]byte, error) {
 	return s.ReceiveStream.Recv()
 }
 
-func ranges(start, end []byte) []snap.Range {
-	return []snap.Range{{CF: engine.Raw, Lower: start, Upper: end}}
+func ranges(start, end []byte) []engine.Range {
+	return []engine.Range{{CF: engine.Raw, From: start, To: end}}
 }
 
 func snapshots(t *testing.T, store uint64) *snap.Manager {

@@ -26,7 +26,7 @@ func Hash(ctx context.Context, h apply.Hashing, rest func(bytes int)) ([]byte, e
 	}
 	for _, r := range apply.Ranges(h.Region.StartKey, h.Region.EndKey) {
 		w.bytes([]byte{byte(r.CF)})
-		if err := w.rows(r.CF, engine.IterOptions{Lower: r.Lower, Upper: r.Upper, Stop: ctx.Err}); err != nil {
+		if err := w.rows(r.CF, engine.IterOptions{Lower: r.From, Upper: r.To, Stop: ctx.Err}); err != nil {
 			return nil, errors.Wrapf(err, "region %d: hash its rows", h.Region.Id)
 		}
 	}

@@ -69,7 +69,7 @@ type Build struct {
 type Installation struct {
 	Snapshot apply.Snapshot
 	Handle   *snap.Handle
-	Clear    []snap.Range // the region's previous ranges
+	Clear    []engine.Range // the region's previous ranges
 }
 
 // The queues hold at least one item of every region that can have one.

@@ -129,7 +129,7 @@ func (s *suite) ranges() {
 	for _, key := range []string{"b", "c", "d", "x"} {
 		s.write(put(engine.Raw, key, "1"))
 	}
-	s.write(&backend.Write{Ranges: []backend.Range{
+	s.write(&backend.Write{Ranges: []engine.Range{
 		{CF: engine.Raw, From: []byte("b"), To: []byte("c")}, {CF: engine.Raw, From: []byte("d")},
 	}})
 	view, left := s.view(backend.Read{}), ""
@@ -228,7 +228,7 @@ func (s *suite) refusals() {
 	for _, key := range []string{"a", "y", "z"} {
 		require.ErrorAs(s, s.Backend.Write(s.ctx, ref, put(engine.Raw, key, "1")), new(*region.KeyNotInRegion), key)
 	}
-	beyond := &backend.Write{Ranges: []backend.Range{{CF: engine.Raw, From: []byte("c"), To: []byte("z")}}}
+	beyond := &backend.Write{Ranges: []engine.Range{{CF: engine.Raw, From: []byte("c"), To: []byte("z")}}}
 	require.ErrorAs(s, s.Backend.Write(s.ctx, ref, beyond), new(*region.KeyNotInRegion))
 	require.ErrorAs(s, s.Backend.Write(s.ctx, ref, put(engine.Raw, "c", string(make([]byte, 9<<20)))), new(*region.EntryTooLarge))
 	require.Equal(s, "absent", s.get(s.view(backend.Read{}), "c"))

@@ -99,9 +99,5 @@ func (r replicated) Submit(ref region.Ref, w *backend.Write, done func(error)) {
 func (r replicated) OnLead(f func(region, term uint64)) { r.store.OnLead(f) }
 
 func changeOf(w *backend.Write) *raftstore.Write {
-	change := &raftstore.Write{Ops: w.Batch.Ops(), Term: w.Term, Needed: w.Needed}
-	for _, x := range w.Ranges {
-		change.Ranges = append(change.Ranges, raftstore.Range{CF: x.CF, From: x.From, To: x.To})
-	}
-	return change
+	return &raftstore.Write{Ops: w.Batch.Ops(), Ranges: w.Ranges, Term: w.Term, Needed: w.Needed}
 }

@@ -158,7 +158,7 @@ func putsOf(o *op) (ops []engine.Op) {
 func (cl *client) scratchWrite(register, end int) *raftstore.Write {
 	w := &raftstore.Write{}
 	if cl.rand.IntN(5) == 0 {
-		w.Ranges = []raftstore.Range{{CF: engine.Default, From: keyOf(register)}} // to the end of the region
+		w.Ranges = []engine.Range{{CF: engine.Default, From: keyOf(register)}} // to the end of the region
 		if to := register + 1 + cl.rand.IntN(end-register); to < end {
 			w.Ranges[0].To = keyOf(to)
 		}
