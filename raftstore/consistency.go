@@ -11,6 +11,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/loop"
@@ -38,6 +39,7 @@ const suspectPause = time.Minute
 type consistencyChecker struct {
 	store  *Store
 	hashes *loop.Worker[apply.Hashing]
+	pacer  *env.Pacer
 
 	began   time.Duration // start of the last periodic check; owned by the ticker
 	leaders int           // recent number of leaders here; owned by the ticker
@@ -49,7 +51,7 @@ type consistencyChecker struct {
 }
 
 func newConsistencyChecker(s *Store) *consistencyChecker {
-	c := &consistencyChecker{store: s}
+	c := &consistencyChecker{store: s, pacer: s.newPacer(int64(s.config.ConsistencyCheckBytes))}
 	c.hashes = loop.NewDiscardingWorker(queuedHashes, c.hash, func(h apply.Hashing) { h.View.Close() })
 	return c
 }
@@ -119,10 +121,7 @@ func (c *consistencyChecker) onChecked(result peer.Checked) {
 // hash hashes a region for its peer.
 func (c *consistencyChecker) hash(ctx context.Context, h apply.Hashing) {
 	defer h.View.Close()
-	rest := worker.Pace(ctx, int64(c.store.config.ConsistencyCheckBytes))
-	if c.store.options.Manual {
-		rest = func(int) {}
-	}
+	rest := func(read int) { _ = c.pacer.Wait(ctx, read) } // Hash notices the end of ctx
 	sum, err := worker.Hash(ctx, h, rest)
 	if err != nil {
 		if !errors.As(err, new(*engine.Corrupt)) {

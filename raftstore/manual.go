@@ -3,6 +3,7 @@ package raftstore
 import (
 	"context"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/raftstore/loop"
 )
 
@@ -99,4 +100,12 @@ func (s *Store) backgroundWorkers() []backgroundWorker {
 		all = append(all, s.reporter.queue)
 	}
 	return all
+}
+
+// newPacer returns a rate limit for background reads. A manual store never waits.
+func (s *Store) newPacer(bytesPerSecond int64) *env.Pacer {
+	if s.options.Manual {
+		bytesPerSecond = 0
+	}
+	return env.NewPacer(env.Real(), bytesPerSecond)
 }

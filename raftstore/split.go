@@ -12,6 +12,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/raft_cmdpb"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/loop"
@@ -28,10 +29,11 @@ type splitter struct {
 	checks  *loop.Worker[sizeCheck] // regions that may be too large
 	surveys *loop.Worker[sizeCheck] // regions of unknown size; rate limited
 	splits  *loop.Worker[splitTask]
+	pacer   *env.Pacer // of surveys
 }
 
 func newSplitter(s *Store) *splitter {
-	sp := &splitter{store: s}
+	sp := &splitter{store: s, pacer: s.newPacer(surveyBytes)}
 	sp.checks = loop.NewWorker(queuedChecks, sp.check)
 	sp.surveys = loop.NewWorker(queuedChecks, sp.survey)
 	sp.splits = loop.NewWorker(queuedSplits, sp.split)
@@ -83,16 +85,7 @@ func (sp *splitter) check(ctx context.Context, c sizeCheck) { sp.measure(ctx, c)
 
 // survey scans a region of unknown size, and then pauses to keep to surveyBytes.
 func (sp *splitter) survey(ctx context.Context, c sizeCheck) {
-	scanned := sp.measure(ctx, c)
-	if sp.store.options.Manual {
-		return
-	}
-	rest := time.NewTimer(time.Duration(float64(scanned) / surveyBytes * float64(time.Second)))
-	defer rest.Stop()
-	select {
-	case <-rest.C:
-	case <-ctx.Done():
-	}
+	_ = sp.pacer.Wait(ctx, int(sp.measure(ctx, c))) // fails only when the store stops
 }
 
 // measure scans a region, sends the size to its peer, and queues a split if it found split

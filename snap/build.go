@@ -112,7 +112,7 @@ func (m *Manager) buildFile(ctx context.Context, t *transfer, name string,
 		max: m.opts.Config.MaxBytes,
 		wrote: func(n int) error {
 			t.moved(n)
-			return m.pacers[Building].wait(ctx, n)
+			return m.pacers[Building].Wait(ctx, n)
 		},
 	}
 	manifest, err := fill(out)

@@ -2,7 +2,6 @@ package snap
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
 	"hash/crc32"
 	"time"
@@ -24,19 +23,6 @@ func ReadAll(b []byte) (Header, Manifest, error) {
 func OpenChunk(chunk []byte, of Manifest, want int64) ([]byte, error) {
 	return openChunk(chunk, of, want)
 }
-
-// Pacer is a pacer.
-type Pacer struct{ p pacer }
-
-// NewPacer is a pacer with a rate.
-func NewPacer(env Env, rate int64) *Pacer {
-	p := &Pacer{pacer{env: env}}
-	p.p.setRate(rate)
-	return p
-}
-
-// Wait lets bytes through.
-func (p *Pacer) Wait(ctx context.Context, n int) error { return p.p.wait(ctx, n) }
 
 // Meter is a meter.
 type Meter struct{ m meter }

@@ -224,7 +224,7 @@ func (i *installer) put(ctx context.Context) error {
 // flush writes the batch with the mark.
 func (i *installer) flush(ctx context.Context, progress int64) error {
 	bytes := i.batch.Bytes()
-	if err := i.m.pacers[Ingesting].wait(ctx, bytes); err != nil {
+	if err := i.m.pacers[Ingesting].Wait(ctx, bytes); err != nil {
 		return err
 	}
 	if bytes <= max(i.limits.BatchBytes, i.most-markRoom) {
@@ -259,7 +259,7 @@ func (i *installer) sectionAsTables(ctx context.Context) error {
 			return nil, nil, cmp.Or(i.r.err, io.EOF)
 		}
 		i.moved()
-		return i.r.key, i.r.value, i.m.pacers[Ingesting].wait(ctx, len(i.r.key)+len(i.r.value))
+		return i.r.key, i.r.value, i.m.pacers[Ingesting].Wait(ctx, len(i.r.key)+len(i.r.value))
 	}
 	seq, err := i.tables.IngestRange(ctx, at.CF, at.From, at.To, next)
 	if err != nil {

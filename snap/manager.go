@@ -10,6 +10,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/env"
 )
 
 // Manager owns a directory of snapshot files: it tracks the files, their handles and
@@ -20,7 +22,7 @@ type Manager struct {
 	env     Env
 	log     *slog.Logger
 	metrics *Metrics
-	pacers  [works]*pacer
+	pacers  [works]*env.Pacer
 	tasks   sync.WaitGroup // transfers and the goroutines they started
 
 	mu        sync.Mutex
@@ -62,7 +64,7 @@ func Open(o Options) (*Manager, error) {
 		partial:   map[uint64]*partial{},
 	}
 	for w := range m.pacers {
-		m.pacers[w] = &pacer{env: o.Env}
+		m.pacers[w] = env.NewPacer(o.Env, 0)
 	}
 	if err := m.SetLimits(o.Config.Limits); err != nil {
 		return nil, err
@@ -79,7 +81,7 @@ func (m *Manager) SetLimits(l Limits) error {
 	m.limits = l
 	m.mu.Unlock()
 	for w, p := range m.pacers {
-		p.setRate(l.of(Work(w)).BytesPerSecond)
+		p.SetRate(l.of(Work(w)).BytesPerSecond)
 	}
 	return nil
 }

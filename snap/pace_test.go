@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/snap"
 	"github.com/flotillakv/flotilla/tests/sim/disk"
 )
@@ -29,7 +30,7 @@ func (c *stepClock) Go(f func()) { go f() }
 func TestPacerKeepsItsRate(t *testing.T) {
 	c := &stepClock{now: time.Unix(1000, 0)}
 	start := c.now
-	p := snap.NewPacer(c, 1000)
+	p := env.NewPacer(c, 1000)
 	for range 100 {
 		require.NoError(t, p.Wait(t.Context(), 500))
 	}
@@ -45,9 +46,9 @@ func TestPacerKeepsItsRate(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(errCut)
 	require.ErrorIs(t, p.Wait(ctx, 1), errCut)
-	require.ErrorIs(t, snap.NewPacer(c, 0).Wait(ctx, 1), errCut)
+	require.ErrorIs(t, env.NewPacer(c, 0).Wait(ctx, 1), errCut)
 	start = c.now
-	require.NoError(t, snap.NewPacer(c, 0).Wait(t.Context(), 1<<30))
+	require.NoError(t, env.NewPacer(c, 0).Wait(t.Context(), 1<<30))
 	require.Equal(t, start, c.now)
 }
 

@@ -118,7 +118,7 @@ func (m *Manager) sendChunks(ctx context.Context, t *transfer, h *Handle, from i
 	chunk := make([]byte, chunkHeadBytes+min(int64(m.opts.Config.ChunkBytes), manifest.Bytes))
 	for at := from; at < manifest.Bytes; {
 		n := min(int64(len(chunk)-chunkHeadBytes), manifest.Bytes-at)
-		if err := m.pacers[Sending].wait(ctx, int(n)); err != nil {
+		if err := m.pacers[Sending].Wait(ctx, int(n)); err != nil {
 			return err
 		}
 		chunk = chunk[:chunkHeadBytes+n]

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"hash"
-	"time"
 
 	"github.com/pkg/errors"
 
@@ -93,11 +92,4 @@ func (w *hasher) bytes(b []byte) {
 	w.sum.Write(w.head[:binary.PutUvarint(w.head[:], uint64(len(b)))])
 	w.sum.Write(b)
 	w.read += len(b)
-}
-
-// Pace returns a rest function for Hash that limits reading to bytesPerSecond.
-func Pace(ctx context.Context, bytesPerSecond int64) func(read int) {
-	return func(read int) {
-		pause(ctx, time.Duration(float64(read)/float64(bytesPerSecond)*float64(time.Second)))
-	}
 }

@@ -44,7 +44,7 @@ var layers = []layer{
 	{"engine/pebbledb", []string{"engine"}},
 	{"engine/memdb", []string{"engine"}},
 	{"engine/enginetest", []string{"engine"}},
-	{"snap", []string{"engine"}},
+	{"snap", []string{"env", "engine"}},
 
 	// A store full of regions.
 	{"raftstore/region", nil},
@@ -60,7 +60,7 @@ var layers = []layer{
 	{"raftstore/worker", []string{"raftstore/loop", "raftstore/peer", "raftstore/apply", "raftstore/logstore", "raftstore/keys", "engine", "snap"}},
 	{"raftstore/recovery", []string{"engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore", "raftstore/apply", "raftstore/peer", "raftstore/worker"}},
 	{"raftstore/admission", []string{"raft", "raftstore/region", "raftstore/apply", "raftstore/peer"}},
-	{"raftstore", []string{"quantity", "complaint", "proto/oldcopy", "proto/refusal", "raft", "engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore",
+	{"raftstore", []string{"env", "quantity", "complaint", "proto/oldcopy", "proto/refusal", "raft", "engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore",
 		"raftstore/apply", "raftstore/peer", "raftstore/worker",
 		"raftstore/loop", "raftstore/slowscore", "raftstore/logwriter", "raftstore/liveness", "raftstore/readload", "raftstore/recovery", "raftstore/admission"}},
 	{"raftstore/fsck", []string{"raftstore/recovery", "engine", "snap", "security", "raftstore/region", "raftstore/keys", "raftstore/logstore",
