@@ -75,7 +75,7 @@ func (c *Cluster) startStore(ctx context.Context, i int) (*node.Node, error) {
 	o := c.options
 	config := o.storeConfig(i)
 	config.PD.Endpoints = []string{c.Endpoint()}
-	s, err := node.Start(ctx, node.Options{Config: config, Logger: o.Logger, LogLevel: o.LogLevel, GitHash: o.GitHash})
+	s, err := node.Start(ctx, node.Options{Config: config, Logger: o.Logger, LogLevel: o.LogLevel, GitHash: o.GitHash, NewRaft: o.NewRaft})
 	var taken *node.AddressTaken
 	if errors.As(err, &taken) && taken.Ours == 0 { // an empty directory at a known store's address
 		return nil, missingDir(config.Storage.DataDir, fmt.Sprintf("it held store %d", taken.Store))

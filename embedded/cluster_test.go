@@ -17,6 +17,8 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/kv/raw"
+	"github.com/flotillakv/flotilla/raft"
+	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/tests/process"
 )
@@ -145,4 +147,18 @@ func TestDrainedStoreLeavesNothingOpen(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAClusterRunsOnAnotherRaft(t *testing.T) {
+	var created atomic.Int32
+	_, c := start(t, Options{Dir: t.TempDir(), NewRaft: func(c raft.Config, s raft.Storage) (peer.Raft, error) {
+		created.Add(1)
+		n, err := raft.New(c, s)
+		return struct{ peer.Raft }{n}, err // only the required methods
+	}})
+	require.NoError(t, c.Put(t.Context(), []byte("k"), []byte("v")))
+	value, _, err := c.Get(t.Context(), []byte("k"))
+	require.NoError(t, err)
+	require.Equal(t, "v", string(value))
+	require.GreaterOrEqual(t, created.Load(), int32(3))
 }

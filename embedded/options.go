@@ -7,6 +7,7 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
@@ -45,6 +46,9 @@ type Options struct {
 
 	// GitHash is the revision that the stores report to the scheduler.
 	GitHash string
+
+	// NewRaft creates the Raft of each replica; nil means raft.New.
+	NewRaft peer.NewRaft
 }
 
 // BadOption is returned for an option with an invalid value.

@@ -52,6 +52,7 @@ func (s *Store) createPeer(o peerSpec) error {
 	}
 	p, err := peer.New(peer.Options{
 		Config:    s.peerConfig,
+		NewRaft:   s.options.NewRaft,
 		Region:    r,
 		Self:      self,
 		Log:       log,

@@ -53,6 +53,7 @@ func (s *Store) createNewcomer(m *raft_serverpb.RaftMessage) error {
 	self := &metapb.Peer{Id: m.ToPeer.Id, StoreId: m.ToPeer.StoreId, Role: m.ToPeer.Role}
 	p, err := peer.New(peer.Options{
 		Config:    s.peerConfig,
+		NewRaft:   s.options.NewRaft,
 		Region:    unknown,
 		Self:      self,
 		Log:       &lateLog{store: s.options.Log, id: m.RegionId},

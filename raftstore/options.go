@@ -29,6 +29,9 @@ type Options struct {
 	Transport Transport
 	Scheduler worker.Scheduler // nil: no reports and no splits
 
+	// NewRaft creates the Raft of each replica; nil means raft.New.
+	NewRaft peer.NewRaft
+
 	// OldCopy is not nil if engine and log are older than the state that this store has
 	// acknowledged. All their replicas are then quarantined, also after a later Open without
 	// OldCopy, until a recovery plan (Recover) makes one of them lead.

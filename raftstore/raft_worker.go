@@ -274,26 +274,12 @@ func (w *raftWorker) Stop() {
 // closeMailbox closes a mailbox and answers the requests in it with why.
 func (w *raftWorker) closeMailbox(m *member, why error) {
 	for _, msg := range m.mailbox.close() {
-		switch msg := msg.(type) {
-		case *peer.Propose:
-			msg.Reply.Answer(why)
-		case *peer.ProposeAdmin:
-			msg.Reply.Answer(why)
-		case *peer.Read:
-			msg.Reply.AnswerRead(nil, why)
-		case *peer.ForceLead:
-			msg.Reply.Answer(why)
-		case *peer.Discard:
-			msg.Reply.Answer(why)
-		case *peer.SnapshotBuilt, *peer.SnapshotSent, *peer.InstallFailed:
-		case *peer.MergeOffer, peer.MergeAnswer, *peer.CommitMerge, *peer.Claim, *peer.SourceLost, peer.WantRollback:
-		case peer.RaftMessage:
+		peer.Reject(msg, why)
+		if msg, ok := msg.(peer.RaftMessage); ok {
 			w.store.pending.removeMessage(msg.Message.GetMessage())
 			if msg.Message.GetMessage().GetMsgType() == eraftpb.MessageType_MsgSnapshot {
 				w.store.arrivals.release(m.region)
 			}
-		case peer.Tick, peer.Tombstone, peer.Stranger, peer.Persisted, *peer.Applied, peer.Unreachable, peer.Report, peer.Measured, peer.Campaign,
-			*peer.CommandRejected, peer.Nap, peer.StoreChanged, peer.CheckConsistency, *peer.Hashed, *peer.HashReport:
 		}
 	}
 }

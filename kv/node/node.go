@@ -23,6 +23,7 @@ import (
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
+	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/raftstore/transport"
 	"github.com/flotillakv/flotilla/snap"
@@ -45,11 +46,15 @@ type Options struct {
 
 	// LogLevel is the level of Logger; nil means that it cannot be changed at run time.
 	LogLevel *slog.LevelVar
+
+	// NewRaft creates the Raft of each replica; nil means raft.New.
+	NewRaft peer.NewRaft
 }
 
 // Node is one running store.
 type Node struct {
-	config   Config       // of the start
+	config   Config // of the start
+	newRaft  peer.NewRaft
 	base     *slog.Logger // without the store id: for use before it is known, and for raftstore, which adds it
 	log      *slog.Logger // with the store id; nil until that is known
 	registry *prometheus.Registry
@@ -99,7 +104,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	if err := o.Config.Validate(); err != nil {
 		return nil, err
 	}
-	n := &Node{config: o.Config, base: o.Logger, registry: o.Registry, started: time.Now(), done: make(chan error, 1)}
+	n := &Node{config: o.Config, newRaft: o.NewRaft, base: o.Logger, registry: o.Registry, started: time.Now(), done: make(chan error, 1)}
 	if n.base == nil {
 		n.base = slog.New(slog.DiscardHandler)
 	}
@@ -218,6 +223,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		Engine:    n.engine,
 		Log:       n.raftLog,
 		Transport: n.transport,
+		NewRaft:   n.newRaft,
 		Scheduler: reports,
 		Follow:    locks,
 		OldCopy:   oldCopy,

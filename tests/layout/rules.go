@@ -106,7 +106,7 @@ var layers = []layer{
 	{"scheduler/client", []string{"env", "security", "network", "proto/codec", "proto/kind"}},
 
 	// Where everything meets.
-	{"embedded", []string{"kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},
+	{"embedded", []string{"raftstore/peer", "kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},
 	{"cmd/...", []string{"..."}},
 	{"tests/...", []string{"..."}},
 }

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flotillakv/flotilla/raft"
+	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/tests/sim"
 	"github.com/flotillakv/flotilla/tests/sim/groups"
 	"github.com/flotillakv/flotilla/tests/sim/stores"
@@ -270,4 +272,22 @@ func describe(name string, r sim.Run, report sim.Report) string {
 	}
 	fmt.Fprintf(&b, "again: %s -v", again)
 	return b.String()
+}
+
+// TestStoresOnAPlainRaft hides all but the required methods of our Raft from the stores.
+func TestStoresOnAPlainRaft(t *testing.T) {
+	created := 0
+	plain := func(c raft.Config, s raft.Storage) (peer.Raft, error) {
+		created++
+		n, err := raft.New(c, s)
+		return struct{ peer.Raft }{n}, err
+	}
+	for seed := *firstFlag; seed <= *firstFlag+*seedsFlag/20; seed++ {
+		if err := stores.RunOn(plain, runOf(seed)).Err; err != nil {
+			t.Errorf("-first %d -seeds 1: %v", seed, err)
+		}
+	}
+	if created == 0 {
+		t.Error("no store used the plain Raft")
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/memdb"
 	"github.com/flotillakv/flotilla/raft"
+	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/tests/sim"
 )
 
@@ -67,11 +68,15 @@ func Enough(t *sim.Tally) bool {
 }
 
 // Run is the tenant.
-func Run(run sim.Run) sim.Report {
+func Run(run sim.Run) sim.Report { return RunOn(nil, run) }
+
+// RunOn is Run with another implementation of Raft.
+func RunOn(newRaft peer.NewRaft, run sim.Run) sim.Report {
 	w := sim.NewWorld(run.Seed, run.Line)
 	o := drawOptions(w.Rand(forOptions))
 	o.drawChecks(w.Rand(forChecks))
 	o.drawSickness(w.Rand(forSickness))
+	o.newRaft = newRaft
 	draw := run.Draw(w, o.machines, Faults)
 	c := newCluster(w, o, draw.Swarm)
 	w.Sayf("%v; %v", o, draw.Swarm)

@@ -7,12 +7,14 @@ import (
 
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
+	"github.com/flotillakv/flotilla/raftstore/peer"
 )
 
 // options is how a run's cluster is made; the seed draws them.
 type options struct {
 	machines, replicas, regions, clients int
 	config                               raftstore.Config
+	newRaft                              peer.NewRaft
 	segmentBytes, cacheBytes             int64
 	flushBytes                           int
 	think, phase                         time.Duration

@@ -95,7 +95,7 @@ func (p *process) open() (err error) {
 		Follow:  raftstore.Follow{CF: engine.Default, Follower: p.mirror},
 		StoreID: uint64(m.ID), ClusterID: 7, Config: o.config, Engine: &watchedEngine{p.engine, p}, Log: p.log, Manual: true,
 		Transport: transport{p}, Scheduler: line{p}, Now: p.now, Rand: p.cluster.World.Rand(forStore, uint64(m.ID), m.Life()),
-		Logger: p.logger(), Snapshots: p.snapshots, OpenSnapshot: p.openSnapshot,
+		Logger: p.logger(), Snapshots: p.snapshots, OpenSnapshot: p.openSnapshot, NewRaft: o.newRaft,
 		Fatal: func(err error) { p.failed = err },
 		Events: raftstore.Events{
 			OnRole: func(r raftstore.RoleChange) { p.cluster.judge.onRole(m.ID, r) },
