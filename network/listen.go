@@ -10,10 +10,7 @@ import (
 	"time"
 )
 
-const (
-	lookInterval = time.Second // between two counts of open files
-	warnInterval = time.Minute
-)
+const warnInterval = time.Minute
 
 // process has the connections of all ports of this process: they share its descriptors.
 var process = newKeeper(FileLimit, openFiles)
@@ -87,7 +84,7 @@ func (k *keeper) look() {
 	k.files = max(0, open-len(k.conns))
 	k.looking = k.state().crowded()
 	if k.looking {
-		time.AfterFunc(lookInterval, k.look)
+		time.AfterFunc(k.state().lookInterval(), k.look)
 	}
 	k.mu.Unlock()
 	k.makeRoom()

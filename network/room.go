@@ -29,12 +29,20 @@ func (d descriptors) surplus() int {
 	if d.limit == 0 {
 		return 0
 	}
-	room := d.limit - max(d.files, d.limit/4) - min(d.limit/4, mostReserved)
+	room := d.limit - max(d.files, d.limit/4) - d.reserve()
 	over := d.conns - max(room, d.limit/16)
 	if over <= 0 {
 		return 0
 	}
 	return max(over, d.conns/100) // at least 1%, because each search sorts them all
+}
+
+func (d descriptors) reserve() int { return min(d.limit/4, mostReserved) }
+
+// lookInterval returns the time between two counts of the open files. The reserve lasts that long
+// while the process opens a thousand files a second.
+func (d descriptors) lookInterval() time.Duration {
+	return time.Duration(max(10, d.reserve())) * time.Millisecond
 }
 
 // crowded reports whether there are so many connections that the files must be counted.
