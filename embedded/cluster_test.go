@@ -162,3 +162,22 @@ func TestAClusterRunsOnAnotherRaft(t *testing.T) {
 	require.Equal(t, "v", string(value))
 	require.GreaterOrEqual(t, created.Load(), int32(3))
 }
+
+// When stores stop one by one, the last may hold a proposal that no majority is left to commit.
+func TestTheLastStoreStopsWithAPendingWrite(t *testing.T) {
+	cluster, c := start(t, Options{Dir: t.TempDir(), Stores: 2})
+	require.NoError(t, c.Put(t.Context(), []byte("k"), nil))
+	writing, leave := context.WithTimeout(t.Context(), time.Minute)
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	defer leave()
+	writer.Go(func() {
+		for c.Put(writing, []byte("k"), nil) == nil {
+		}
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	last := leaderOf(cluster)
+	require.NoError(t, cluster.stores[1-last].Close(ctx))
+	require.NoError(t, cluster.stores[last].Close(ctx))
+}

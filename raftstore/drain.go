@@ -87,6 +87,38 @@ func eligibleLeaders(v *peer.View, leaving []uint64) (others []*metapb.Peer) {
 	return others
 }
 
+// StopWhenStranded stops the store's loops once all pending proposals have been in regions without
+// a leader for the longest election time-out. Their callers get region.Undetermined. It returns
+// then, or when ctx ends. A process runs it while it drains: the last store of a cluster to stop
+// would otherwise wait for a majority that does not return.
+func (s *Store) StopWhenStranded(ctx context.Context) {
+	poll := time.NewTicker(s.config.TickInterval.Std())
+	defer poll.Stop()
+	for ticks := 0; ticks < s.config.ElectionTicksMax; {
+		select {
+		case <-poll.C:
+		case <-ctx.Done():
+			return
+		}
+		if ticks++; !s.stranded() {
+			ticks = 0
+		}
+	}
+	s.logger.Warn("store stops with proposals of unknown outcome: their regions have no leader", "count", s.pending.writes.Load())
+	s.state.Store(stopped)
+	s.cancel()
+}
+
+// stranded reports whether proposals are pending, and only in regions without a leader.
+func (s *Store) stranded() bool {
+	for m := range s.router.all() {
+		if m.pending.writes.Load() > 0 && m.published.View().Leader != nil {
+			return false
+		}
+	}
+	return s.pending.writes.Load() > 0
+}
+
 // Drain rejects new requests and waits until all pending proposals are answered or ctx
 // ends. The store continues to vote and replicate until Close.
 func (s *Store) Drain(ctx context.Context) error {

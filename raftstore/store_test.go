@@ -291,3 +291,34 @@ func TestHandOverOfARunningStore(t *testing.T) {
 	cancel()
 	require.LessOrEqual(t, c.waitLeader().TransferLeaders(ctx), 1, "as long as the context lasts")
 }
+
+// No client waits for the store's own proposals, such as a split.
+func TestDrainEndsWithoutAMajority(t *testing.T) {
+	c := newCluster(t, 3).start().bootstrap()
+	answer := make(chan error, 1)
+	var last *raftstore.Store
+	eventually(t, "a proposal in the leader's log", func() bool {
+		c.put("a", "1")
+		last = c.waitLeader()
+		before := last.Status().Counters.Proposals
+		isolate := func(on bool) {
+			c.network.mu.Lock()
+			defer c.network.mu.Unlock()
+			c.network.isolated[last.StoreID()] = on
+		}
+		isolate(true)
+		last.Submit(firstRef, put("a", "2"), func(err error) { answer <- err })
+		eventually(t, "the leader steps down", func() bool { return !last.Status().Regions[0].Leads })
+		if len(answer) == 0 && last.Status().Counters.Proposals > before {
+			return true
+		}
+		isolate(false) // the store lost its leadership first
+		<-answer
+		return false
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	go last.StopWhenStranded(ctx)
+	require.NoError(t, last.Drain(ctx))
+	require.ErrorAs(t, <-answer, new(*region.Undetermined))
+}
