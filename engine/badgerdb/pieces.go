@@ -29,9 +29,9 @@ func (w *writer) putInPieces(key, value []byte) error {
 	return w.set(key, appendEnvelope(nil, kindPieces, key, p.append(nil)))
 }
 
-// replacePieces deletes the pieces of the present value of key that op's value
+// trimPieces deletes the pieces of the present value of key that op's value
 // does not write over.
-func (w *writer) replacePieces(key []byte, op engine.Op) error {
+func (w *writer) trimPieces(key []byte, op engine.Op) error {
 	had, known := w.pieces[string(key)]
 	if !known {
 		var err error
@@ -44,7 +44,7 @@ func (w *writer) replacePieces(key []byte, op engine.Op) error {
 	w.pieces[string(key)] = has
 	for i := has; i < had; i++ {
 		if !w.spend(len(key)) {
-			return nil // they stay as garbage until the key gets a long value again
+			return nil // they stay as garbage, unless a later value of the key overwrites them
 		}
 		if err := w.delete(appendPieceKey(nil, key, i)); err != nil {
 			return err

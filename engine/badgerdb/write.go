@@ -163,7 +163,7 @@ func (w *writer) op(op engine.Op) error {
 		written[string(key)] = struct{}{}
 	}
 	if w.hasLongValues() {
-		if err := w.replacePieces(key, op); err != nil {
+		if err := w.trimPieces(key, op); err != nil {
 			return err
 		}
 	}

@@ -10,7 +10,7 @@ import (
 // Inspection is the result of reading a log without changing it.
 type Inspection struct {
 	// Log shows the regions as Open would; when Refusal is set, as they were up to
-	// the first damage. It is for reading.
+	// the first damage. It is read-only, and the caller must close it.
 	Log *Store
 
 	// Refusal is the error that Open would return: a *Corrupt, a *Newer, or nil.
@@ -39,7 +39,7 @@ type Gap struct {
 	To   int64 `json:"to"`
 }
 
-// Inspect reads the log in dir and changes nothing. The error is the file system's;
+// Inspect reads the log in dir for fsck, and changes nothing. The error is the file system's;
 // damage is in the inspection. The caller has the directory to itself.
 func Inspect(fs vfs.FS, dir string, o Options) (*Inspection, error) {
 	s, err := newStore(readOnly{fs}, dir, o)

@@ -78,6 +78,7 @@ type SnapshotSent struct {
 }
 
 // InstallFailed reports that the file of a snapshot that has replaced the log cannot be read.
+// The peer is then quarantined and applies nothing more; the store keeps running.
 type InstallFailed struct{ Err error }
 
 func (*SnapshotBuilt) peerMsg() {}
@@ -102,9 +103,9 @@ func (*SendSnapshot) peerTask()    {}
 func (*CancelSnapshot) peerTask()  {}
 func (*ReleaseSnapshot) peerTask() {}
 
-// give returns a snapshot for a member. It reuses the last one if that lists the member,
-// which could not find itself otherwise, and has the current version. An older range may
-// overlap another region on the receiver, which would always reject it.
+// give implements Raft's Storage.Snapshot. It returns the last snapshot if that reaches minIndex,
+// lists the member and has the region's current version; otherwise it requests a build. A receiver
+// rejects a snapshot that does not list it, or whose older range overlaps another of its regions.
 func (s *snapshots) give(minIndex, to uint64) (*eraftpb.Snapshot, error) {
 	if s.built != nil && s.built.Metadata.Index >= minIndex && region.PeerByID(s.members, to) != nil &&
 		region.EpochOf(s.members).Version == s.version {
@@ -197,8 +198,8 @@ func (p *Peer) onSnapshotMessage(m *raft_serverpb.RaftMessage, out *Output) {
 	p.showSnapshot(out)
 }
 
-// showSnapshot lets Raft see the snapshot that has arrived, once nothing but data
-// would be lost with the log (4).
+// showSnapshot lets Raft see the snapshot that has arrived, once no split or merge
+// depends on the log that it replaces (4).
 func (p *Peer) showSnapshot(out *Output) {
 	a := p.snapshots.arrived
 	if a == nil || a.shown || p.snapshots.install != nil || p.appliedIndex < p.raft.Committed() {
@@ -213,7 +214,7 @@ func (p *Peer) showSnapshot(out *Output) {
 }
 
 // HoldsSnapshot reports whether the peer holds a received snapshot that it has not passed
-// to apply.
+// to apply. A raft worker that removes such a peer must release the snapshot.
 func (p *Peer) HoldsSnapshot() bool {
 	i := p.snapshots.install
 	return p.snapshots.arrived != nil || i != nil && !i.handed

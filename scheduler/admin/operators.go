@@ -60,7 +60,8 @@ func (c *Client) Operator(ctx context.Context, region uint64) (*Operator, json.R
 	return call[Operator](ctx, c, http.MethodGet, fmt.Sprintf("operators/%d", region), nil)
 }
 
-// AddOperator starts an operator. It returns a zero Operator if there is nothing to do.
+// AddOperator starts an operator. It returns a zero Operator if there is nothing to do. The
+// second result is the response as the scheduler sent it.
 func (c *Client) AddOperator(ctx context.Context, req OperatorRequest) (*Operator, json.RawMessage, error) {
 	return call[Operator](ctx, c, http.MethodPost, "operators", req)
 }

@@ -12,7 +12,7 @@ import (
 type View struct {
 	Now      time.Time
 	Replicas int      // the configured number of voters of a region
-	Stores   []*Store // by id, removed ones included
+	Stores   []*Store // sorted by id, removed ones included
 
 	tally   map[uint64]Tally
 	regions interface {
@@ -37,7 +37,8 @@ func (c *Cluster) View() *View {
 	return v
 }
 
-// NewView returns a view of the given stores and non-overlapping regions.
+// NewView returns a view of the given stores and non-overlapping regions, for tests.
+// REQUIRES: stores is sorted by id.
 func NewView(now time.Time, replicas int, stores []*Store, regions ...*Region) (*View, error) {
 	fixed := &fixedRegions{newRegionTree()}
 	v := &View{Now: now, Replicas: replicas, Stores: stores, tally: make(map[uint64]Tally), regions: fixed}

@@ -43,7 +43,7 @@ func (e *Etcd) Range(ctx context.Context, from, to string, limit int) ([]Item, e
 }
 
 // Commit implements KV. A failed transaction also reads the guard, to distinguish
-// ErrGuardLost from ErrConflict.
+// ErrGuardLost from ErrConflict. After a time-out the transaction may still have committed.
 func (e *Etcd) Commit(ctx context.Context, txn Txn) (int64, error) {
 	if err := txn.check(); err != nil {
 		return 0, err
