@@ -18,7 +18,7 @@ var Regions = []Mutant{
 	{"S5-wide-snapshot", "a late snapshot of a wider range is installed over a region that came meanwhile", "raftstore/snapshots.go",
 		"if other.Id != m.RegionId || !view.Initialised() {", "if false {"},
 	{"S6-rows-stay", "an install leaves the rows of its old, wider range", "raftstore/apply_worker.go",
-		"Clear: recovery.Ranges(w.appliers[t.Region].Region()),", ""},
+		"Clear: recovery.Ranges(w.appliers[t.Region].Region()),", "Clear: recovery.Ranges(nil),"},
 	{"S7-unwritten", "a snapshot is taken before the batch that its index stands for is written", "raftstore/apply_worker.go",
 		"\t// The applied index covers the staged writes, so the view must contain them.\n\tif err := w.round.Write(); err != nil {\n\t\treturn err\n\t}\n", ""},
 	{"S8-old-log", "an install keeps the log that was there", "raftstore/peer/snapshot.go",
