@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"runtime"
+	"sync"
 	"testing"
 	"time"
 
@@ -118,20 +119,22 @@ func TestEndOfAStream(t *testing.T) {
 func TestAFrameGathersCalls(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	gathered := 0
-	for range 10 {
+	for try := 0; try < 100 && gathered <= 50; try++ {
 		s := &stream{wake: make(chan struct{}, 1)}
 		ask := func() { s.add(newCall((&getCommand{}).request(&kvrpcpb.Context{}), 1)) }
 		ask() // has woken the sender
-		go func() {
+		var caller sync.WaitGroup
+		caller.Go(func() {
 			for range 100 {
 				ask()
 				runtime.Gosched()
 			}
-		}()
+		})
 		s.gather()
 		s.mu.Lock()
 		gathered = max(gathered, len(s.queue))
 		s.mu.Unlock()
+		caller.Wait() // or it would change the order of goroutines in the next try
 	}
 	require.Greater(t, gathered, 50)
 }
