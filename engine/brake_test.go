@@ -13,17 +13,18 @@ import (
 func TestTheBrakeIsOnWhileAnEngineKeepsUpWithWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var b engine.Brake
-		require.False(t, b.On())
-		b.Observe(1, true)
-		require.True(t, b.On())
-		b.Observe(1, true)
-		require.False(t, b.On(), "nothing was written")
-		b.Observe(2, true)
-		b.Observe(3, false)
-		require.False(t, b.On(), "the engine lags")
-		b.Observe(4, true)
+		require.Zero(t, b.Force())
+		b.Observe(1, 1)
+		require.Equal(t, 1.0, b.Force())
+		b.Observe(1, 1)
+		require.Zero(t, b.Force(), "nothing was written")
+		for i, c := range []struct{ backlog, force float64 }{{0, 1}, {10, 1}, {15, 0.75}, {30, 0}, {40, 0}} {
+			b.Observe(uint64(2+i), engine.Slack(c.backlog, 10, 30))
+			require.Equal(t, c.force, b.Force(), "at a backlog of %v", c.backlog)
+		}
+		b.Observe(10, 1)
 		time.Sleep(time.Second) //sleep: virtual time
-		require.False(t, b.On(), "nobody watches the engine")
+		require.Zero(t, b.Force(), "the engine's debt is not polled")
 	})
 }
 
@@ -31,10 +32,10 @@ func TestDutyLeavesTwoThirdsOfTheTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var d engine.Duty
 		began := time.Now()
-		d.Step()
+		d.Step(2)
 		for range 1000 {
 			time.Sleep(100 * time.Microsecond) //sleep: work, in virtual time
-			d.Step()
+			d.Step(2)
 		}
 		require.Equal(t, 300*time.Millisecond, time.Since(began))
 	})

@@ -123,7 +123,7 @@ func (sp *splitter) yielding(ctx context.Context) func() error {
 	var duty engine.Duty
 	return func() error {
 		if !sp.store.options.Manual && sp.store.pending.writes.Load() > 0 {
-			duty.Step()
+			duty.Step(2)
 		}
 		return ctx.Err()
 	}

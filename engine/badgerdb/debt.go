@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/flotillakv/flotilla/engine"
 )
 
 // fullMemtables tracks the memtables that wait to be flushed.
@@ -43,24 +45,35 @@ func (e *Engine) Debt() float64 {
 	}
 	full, bytes := e.full.unflushed(e.durable.Load(), e.inserted.Load())
 	debt := debtOf(e.db.Opts(), e.db.Levels()[0].NumTables, float64(full)+min(1, float64(bytes)/float64(e.memtable.size)))
-	e.brake.Observe(e.last.Load(), debt < brakeDebt)
+	e.brake.Observe(e.last.Load(), engine.Slack(debt, usualDebt, urgentDebt))
 	return debt
 }
 
-// brakeDebt lies between the debt at which level 0 is compacted and that at which a store slows
-// its writers.
-const brakeDebt = 0.42
+// Level 0 is compacted at about usualDebt. A store slows its writers a little above urgentDebt.
+const (
+	usualDebt  = 0.3
+	urgentDebt = 0.48
+)
 
-// tablePause is about four times the time that a compaction takes for a table.
-const tablePause = 400 * time.Millisecond
+// Under the full brake, compactions build one table for each tableShare bytes that writers add to
+// memtables, which spreads one round of compactions over the time until the next. With few writes
+// they build one in each tablePause.
+const (
+	tableShare = tableSize / 3
+	tablePause = time.Second
+)
 
 // pauseCompaction is called after a compaction has built a table. Badger builds up to five at a
 // time for each compaction; while the brake is on, they go on one by one.
 func (e *Engine) pauseCompaction() {
 	e.braking.Lock()
 	defer e.braking.Unlock()
-	for end := time.Now().Add(tablePause); e.brake.On() && time.Now().Before(end); {
-		time.Sleep(tablePause / 20)
+	began, before := time.Now(), e.inserted.Load()
+	paused := func() float64 {
+		return max(float64(e.inserted.Load()-before)/tableShare, float64(time.Since(began))/float64(tablePause))
+	}
+	for paused() < e.brake.Force() {
+		time.Sleep(tablePause / 100)
 	}
 }
 

@@ -93,7 +93,7 @@ func (e *Engine) Flush(ctx context.Context) error {
 }
 
 func (e *Engine) flush() error {
-	e.brake.Observe(e.last.Load(), false) // writers wait until compactions have ended
+	e.brake.Observe(e.last.Load(), 0) // writers wait until compactions have ended
 	if err := e.syncApart(); err != nil {
 		return err
 	}

@@ -65,10 +65,13 @@ func (o Options) memtableSize(apart bool) int64 {
 	return o.MemtableBytes
 }
 
-// tableSize is the size of tables on all levels but the first. A compaction builds up
-// to 13 at a time, each in memory of twice its size, which Badger keeps for the next
-// ones.
-const tableSize = 8 << 20
+// tableSize is the size of tables on the level that level 0 is compacted into, and doubles with
+// each level below. Tables are small because a compaction can pause only between them. It also
+// builds up to 13 at a time, each in memory of twice its size, which Badger keeps for the next ones.
+const (
+	tableSize     = 2 << 20
+	baseLevelSize = 64 << 20
+)
 
 // badger returns Badger's options; doc.go gives the reasons.
 func (o Options) badger(dir string, memtableSize int64, l *logger) badger.Options {
@@ -87,8 +90,7 @@ func (o Options) badger(dir string, memtableSize int64, l *logger) badger.Option
 		WithValueThreshold(min(badgerMaxInline, maxBatchBytes(memtableSize))).
 		WithValueLogFileSize(badgerMaxInline).
 		WithBaseTableSize(tableSize).
-		WithBaseLevelSize(8 * tableSize)
-	b.TableSizeMultiplier = 1
+		WithBaseLevelSize(baseLevelSize)
 	if memtableSize < o.MemtableBytes {
 		b.NumLevelZeroTables, b.NumLevelZeroTablesStall = 2*b.NumLevelZeroTables, 2*b.NumLevelZeroTablesStall
 	}

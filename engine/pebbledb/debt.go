@@ -1,6 +1,10 @@
 package pebbledb
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"github.com/flotillakv/flotilla/engine"
+)
 
 // memtableStop and level0Stop are how many full memtables, and layers of tables in level 0,
 // make pebble stop writers. From level0Compact layers on it compacts them. Each such compaction
@@ -44,7 +48,9 @@ func (e *Engine) Debt() float64 {
 	memtables, layers := float64(waiting)/float64(e.opts.memtableSize()), float64(m.Levels[0].Sublevels)
 	// Pebble rewrites value files only when no other compaction is due.
 	garbage := float64(m.BlobFiles.ValueSize-m.BlobFiles.ReferencedValueSize) / float64(m.BlobFiles.ValueSize+1)
-	e.flushBrake.Observe(e.last.Load(), memtables < 2)
-	e.compactionBrake.Observe(e.last.Load(), layers < 1.5*level0Compact && garbage < 1.1*garbageRatio)
+	e.flushBrake.Observe(e.last.Load(), engine.Slack(memtables, 1, 2.5))
+	e.compactionBrake.Observe(e.last.Load(), min(
+		engine.Slack(layers, level0Compact, 1.75*level0Compact),
+		engine.Slack(garbage, garbageRatio, 1.2*garbageRatio)))
 	return min(1, max(memtables/memtableStop, layers/level0Stop))
 }

@@ -85,7 +85,7 @@ func (e *Engine) Flush(ctx context.Context) error {
 
 // flush writes the memtables. REQUIRES: writing is held.
 func (e *Engine) flush(ctx context.Context) error {
-	e.flushBrake.Observe(e.last.Load(), false) // writers wait for this flush
+	e.flushBrake.Observe(e.last.Load(), 0) // writers wait for this flush
 	done, err := e.db.AsyncFlush()
 	if err != nil {
 		return e.fail(errors.Wrap(err, "flush"))

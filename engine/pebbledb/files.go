@@ -81,10 +81,14 @@ func (w *written) check(err error) error {
 	return err
 }
 
+// longestRest leaves a flush or compaction a fifth of a processor under the full brake. With a
+// tenth, compactions lagged and caught up in bursts.
+const longestRest = 4
+
 // Write implements vfs.File.
 func (w *written) Write(p []byte) (int, error) {
-	if w.brake != nil && w.brake.On() {
-		w.duty.Step()
+	if w.brake != nil {
+		w.duty.Step(longestRest * w.brake.Force())
 	}
 	total := len(p)
 	for len(p) > 0 {
