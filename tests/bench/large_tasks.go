@@ -174,7 +174,12 @@ const (
 	noChecks   = `consistency-check-cycle = "0s"`
 	manyChecks = `consistency-check-cycle = "1s"
 consistency-check-max-bytes-per-sec = "1GiB"`
-	checks = 4 // regions to check
+
+	// checks is less than the regions of 3 GiB: a second check of a region reads the page cache.
+	checks = 6
+
+	// checkPoll is long, because a store's status costs CPU for each of its regions.
+	checkPoll = 250 * time.Millisecond
 )
 
 // configure starts the store again, with other checks.
@@ -213,17 +218,17 @@ func (s *sized) check(ctx context.Context) (int64, error) {
 		return 0, err
 	}
 	for {
+		select {
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		case <-time.After(checkPoll):
+		}
 		status, err := s.full.StoreStatus(ctx)
 		if err != nil {
 			return 0, err
 		}
 		if done := status.Counters["checks"] - before.Counters["checks"]; done >= checks {
 			return int64(s.size) / int64(len(status.Regions)) * int64(done), nil
-		}
-		select {
-		case <-ctx.Done():
-			return 0, ctx.Err()
-		case <-time.After(10 * time.Millisecond):
 		}
 	}
 }
