@@ -24,6 +24,10 @@
 // -data; the others overwrite. A Flotilla side then gets a fixed load of half its rate,
 // and latencies count from the time a put was due. etcd keeps one minute of history.
 //
+// A shared machine changes its speed from minute to minute, and with it the ratio of the
+// last minute to the first. So the filled cluster then takes turns of two seconds with an
+// empty one, for a minute each: "filled/empty" is the ratio of their rates.
+//
 // Each minute's row shows the longest time without a response, a store's anonymous
 // memory, and the bytes that the disk wrote per byte put. The disk's counters include all
 // processes, so nothing else may run on the machine. A probe syncs one block fifty times

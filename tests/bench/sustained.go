@@ -28,6 +28,7 @@ type filling struct {
 	minute     time.Duration // of each row; tests have less time
 	data       quantity.Size // keys and values of a replica, at most
 	half       bool
+	control    bool
 	output     string
 	progress   io.Writer
 }
@@ -80,6 +81,7 @@ func readFilling(args []string) (f filling, err error) {
 	flags.DurationVar(&f.duration, "duration", 10*time.Minute, "of each side with each value size at its full rate, and again at half of it")
 	flags.TextVar(&f.data, "data", quantity.Size(4<<30), "`size` of the keys and values of a replica; when it has them all puts overwrite")
 	flags.BoolVar(&f.half, "half", true, "our sides go on at half of the measured rate, whatever the answers take")
+	flags.BoolVar(&f.control, "control", true, "after the full rate, our sides take turns with an empty cluster for a minute each")
 	flags.StringVar(&f.output, "o", "", "file for the result as JSON")
 	_ = flags.Parse(args) // it exits
 

@@ -47,11 +47,11 @@ func (r fillReport) print(w io.Writer) {
 
 func (r fillReport) printSummary(w io.Writer) {
 	fmt.Fprintln(w, "\nin all: the rate of the last minute against the first, rates and CPU a put against the others, then at half of the rate")
-	t := newTable(w, "value", "side", "puts/s", "last/first", "rate x etcd", "CPU x etcd", "rate x pebble", "memory MiB", "written x", "half: p99", "half: stall", "half: longest", "keys", "read back", "")
+	t := newTable(w, "value", "side", "puts/s", "last/first", "filled/empty", "rate x etcd", "CPU x etcd", "rate x pebble", "memory MiB", "written x", "half: p99", "half: stall", "half: longest", "keys", "read back", "")
 	for _, turn := range r.Turns {
 		failure, _, _ := strings.Cut(turn.Error, "\n") // a log may follow
 		if turn.Full == nil {
-			t.AppendRow(table.Row{turn.ValueSize, turn.Side, "", "", "", "", "", "", "", "", "", "", "", "", failure})
+			t.AppendRow(table.Row{turn.ValueSize, turn.Side, "", "", "", "", "", "", "", "", "", "", "", "", "", failure})
 			continue
 		}
 		full, minutes := turn.Full.Whole, turn.Full.Minutes
@@ -59,7 +59,7 @@ func (r fillReport) printSummary(w io.Writer) {
 		if turn.Half != nil {
 			p99, stall, longest = short(turn.Half.Whole.P99), short(turn.Half.Whole.Stall), short(turn.Half.Whole.Longest)
 		}
-		t.AppendRow(table.Row{turn.ValueSize, turn.Side, fmt.Sprintf("%.0f", full.Rate), fmt.Sprintf("%.2f", minutes[len(minutes)-1].Rate/minutes[0].Rate),
+		t.AppendRow(table.Row{turn.ValueSize, turn.Side, fmt.Sprintf("%.0f", full.Rate), fmt.Sprintf("%.2f", minutes[len(minutes)-1].Rate/minutes[0].Rate), turn.Control.ratio(),
 			r.against(turn, "etcd", rateOf), r.against(turn, "etcd", cpuOf), r.against(turn, "pebble", rateOf),
 			full.Memory >> 20, fmt.Sprintf("%.1f", full.Written), p99, stall, longest, turn.Keys, turn.Checked, failure})
 	}

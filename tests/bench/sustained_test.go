@@ -55,6 +55,20 @@ func TestFillingStopsAtItsLimitAndReadsBack(t *testing.T) {
 	}
 }
 
+func TestTheControlGivesEachClusterItsOwnPuts(t *testing.T) {
+	f := testFilling(t)
+	filled, empty := &moody{shelf: &shelf{values: map[string][]byte{}}}, &moody{shelf: &shelf{values: map[string][]byte{}}}
+	c, err := f.alternate(t.Context(), filled, empty, f.writers(32))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for s, m := range map[*moody]minute{filled: c.Filled, empty: c.Empty} {
+		if m.Puts == 0 || m.Puts+m.Failed != s.puts.Load() || m.Seconds < 0.99*f.minute.Seconds() {
+			t.Errorf("a side got %d puts, and is reported with %v in %v s", s.puts.Load(), m, m.Seconds)
+		}
+	}
+}
+
 func TestKeysNeverRepeat(t *testing.T) {
 	if d := new(big.Int).GCD(nil, nil, big.NewInt(keyStride), big.NewInt(keySpace)); d.Int64() != 1 {
 		t.Errorf("keys repeat after %d", keySpace/d.Int64())

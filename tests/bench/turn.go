@@ -17,6 +17,7 @@ type turn struct {
 	ValueSize   int      `json:"value_size"`
 	Connections int      `json:"connections"`
 	Full        *stretch `json:"full,omitempty"`
+	Control     *control `json:"control,omitempty"`
 	Half        *stretch `json:"half,omitempty"`
 	Keys        int      `json:"keys"` // at the end
 	Checked     int      `json:"read_back"`
@@ -58,12 +59,14 @@ func (f filling) fill(ctx context.Context, s side, t *turn) (err error) {
 	}
 	t.Connections = s.connections()
 	noise() // made now, not under the clock
-	writers := make([]*writer, f.inFlight)
-	for i := range writers {
-		writers[i] = newWriter(i, f.inFlight, f.keys(t.ValueSize)/f.inFlight, t.ValueSize)
-	}
+	writers := f.writers(t.ValueSize)
 	if t.Full, err = f.stretch(ctx, s, writers, 0, t.String()+", full rate"); err != nil {
 		return err
+	}
+	if f.control && t.Side != "etcd" {
+		if t.Control, err = f.againstEmpty(ctx, s, writers, t); err != nil {
+			return fmt.Errorf("against an empty cluster: %w", err)
+		}
 	}
 	if f.half && t.Side != "etcd" {
 		if t.Half, err = f.stretch(ctx, s, writers, t.Full.Whole.Rate/2, t.String()+", half of it"); err != nil {
@@ -75,6 +78,14 @@ func (f filling) fill(ctx context.Context, s side, t *turn) (err error) {
 	}
 	t.Checked, err = readBackSome(ctx, s, writers)
 	return err
+}
+
+func (f filling) writers(valueSize int) []*writer {
+	writers := make([]*writer, f.inFlight)
+	for i := range writers {
+		writers[i] = newWriter(i, f.inFlight, f.keys(valueSize)/f.inFlight, valueSize)
+	}
+	return writers
 }
 
 // stretch lets all writers put, and takes down each minute.
