@@ -96,11 +96,11 @@ bench: build ## our cluster against a three-process etcd in the same run (about 
 	$(GO) run ./tests/bench -flotilla $(BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-sustained
-bench-sustained: build ## the same sides filled for hours, minute by minute (2.5 hours; BENCH_FLAGS="-sides pebble,etcd -duration 1m")
+bench-sustained: build ## the same sides filled for hours, minute by minute (2.7 hours; BENCH_FLAGS="-sides pebble,etcd -duration 1m")
 	$(GO) run ./tests/bench sustained -flotilla $(BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-large
-bench-large: build ## a store of 3 GB and of 30 GB: what a start, a scan, a split, a snapshot and a check cost (30 minutes, 40 GB of disk)
+bench-large: build ## a store of 3 GB and of 30 GB: what a start, a scan, a split, a snapshot and a check cost (15 minutes, 40 GB of disk)
 	$(GO) run ./tests/bench large -flotilla $(BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-snapshots
