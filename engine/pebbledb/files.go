@@ -32,7 +32,7 @@ func (f files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, er
 	if err != nil {
 		return nil, err
 	}
-	isTable, isValues := strings.HasSuffix(name, ".sst"), strings.HasSuffix(name, ".blob")
+	isTable, isValues := strings.HasSuffix(name, ".sst"), strings.HasSuffix(name, valueFileSuffix)
 	if !isTable && !isValues {
 		return file, nil
 	}
@@ -51,7 +51,11 @@ func (f files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, er
 
 // Open implements vfs.FS.
 func (f files) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
-	file, err := f.FS.Open(name, options...)
+	open := f.FS.Open
+	if strings.HasSuffix(name, valueFileSuffix) {
+		open = f.openValues
+	}
+	file, err := open(name, options...)
 	if err != nil || len(options) != 1 || options[0] != vfs.SequentialReadsOption {
 		return file, err
 	}

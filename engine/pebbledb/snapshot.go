@@ -72,6 +72,9 @@ func (s *snapshot) check(cf engine.CF) error {
 
 // failRead is like fail, for a read. Corruption fails only that read; the engine keeps running.
 func (e *Engine) failRead(cf engine.CF, err error) error {
+	if errors.As(err, new(*engine.Corrupt)) {
+		return err
+	}
 	if pebble.IsCorruptionError(err) {
 		return &engine.Corrupt{Where: "family " + cf.String(), What: err.Error()}
 	}
