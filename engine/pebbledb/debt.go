@@ -54,3 +54,12 @@ func (e *Engine) Debt() float64 {
 		engine.Slack(garbage, garbageRatio, 1.2*garbageRatio)))
 	return min(1, max(memtables/memtableStop, layers/level0Stop))
 }
+
+// compactionSlots returns how many compactions may run at once, usually and at most. Each pauses
+// by itself, so under the brake a second one would double the share that requests lose.
+func (e *Engine) compactionSlots() (usual, most int) {
+	if e.compactionBrake.Force() > 0 {
+		return 1, 1
+	}
+	return 1, 2
+}

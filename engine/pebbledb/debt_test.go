@@ -60,6 +60,18 @@ func TestDebtTellsOfAStallBeforeItComes(t *testing.T) {
 	require.NoError(t, e.Close())
 }
 
+func TestOneCompactionRunsWhileWritesArrive(t *testing.T) {
+	e := open(t, "db", pebbledb.Options{FS: vfs.NewMem()}).(*pebbledb.Engine)
+	require.Eventually(t, func() bool {
+		put(t, e, "k", "v")
+		e.Debt()
+		return e.MostCompactions() == 1
+	}, 10*time.Second, time.Millisecond)
+	e.Debt() // no write since the last poll
+	require.Equal(t, 2, e.MostCompactions())
+	require.NoError(t, e.Close())
+}
+
 func BenchmarkDebt(b *testing.B) {
 	e, err := pebbledb.Open("db", pebbledb.Options{FS: vfs.NewMem(), MemtableBytes: 1 << 20})
 	require.NoError(b, err)

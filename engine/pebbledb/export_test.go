@@ -41,3 +41,11 @@ func (e *Engine) Release() {
 
 // Files is the file system that pebble gets.
 func Files(fs vfs.FS) vfs.FS { return files{FS: fs} }
+
+// MostCompactions returns how many compactions pebble may run at once.
+func (e *Engine) MostCompactions() int {
+	options := e.opts.pebble(e)
+	defer options.Cache.Unref()
+	_, most := options.CompactionConcurrencyRange()
+	return most
+}

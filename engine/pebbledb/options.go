@@ -98,7 +98,7 @@ func (o Options) pebble(e *Engine) *pebble.Options {
 		LBaseMaxBytes:               baseLevelSize,
 		TargetByteDeletionRate:      deletionRate,
 		FormatMajorVersion:          formatVersion,
-		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
+		CompactionConcurrencyRange:  e.compactionSlots,
 		Logger:                      &logger{log: o.Logger, engine: e},
 		EventListener:               e.events(),
 	}
