@@ -17,7 +17,7 @@ const valueFileSuffix = ".blob"
 
 // openValues opens a value file and checks its footer. It returns *engine.Corrupt if the file is
 // missing or the footer is damaged. pebble 2.1.7 passes that error on, but panics if it finds
-// either fault itself (file_cache.go, findOrCreateBlob).
+// either fault itself, in findOrCreateBlob.
 func (f files) openValues(name string, options ...vfs.OpenOption) (vfs.File, error) {
 	file, err := f.FS.Open(name, options...)
 	if errors.Is(err, os.ErrNotExist) {
