@@ -37,6 +37,15 @@ func (r refusal) key() *kvrpcpb.KeyError {
 	return r.keys[0]
 }
 
+// pairs repeats the key error as a row, as TiKV does. Some clients look only there, and
+// would take the refusal for an empty result.
+func (r refusal) pairs() []*kvrpcpb.KvPair {
+	if len(r.keys) == 0 {
+		return nil
+	}
+	return []*kvrpcpb.KvPair{{Error: r.key()}}
+}
+
 // refuse translates an error for the wire.
 func (s *Server) refuse(err error) refusal {
 	r, kind := translate(err)

@@ -41,7 +41,7 @@ var kvBatchGet = register(&command[*kvrpcpb.BatchGetRequest, *kvrpcpb.BatchGetRe
 		return &kvrpcpb.BatchGetResponse{Pairs: txnRows(pairs, req.NeedCommitTs)}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.BatchGetResponse {
-		return &kvrpcpb.BatchGetResponse{RegionError: r.region, Error: r.key()}
+		return &kvrpcpb.BatchGetResponse{RegionError: r.region, Error: r.key(), Pairs: r.pairs()}
 	},
 	wrap: func(a *kvrpcpb.BatchGetResponse) *toClient {
 		return &toClient{Cmd: &tikvpb.BatchCommandsResponse_Response_BatchGet{BatchGet: a}}
@@ -62,7 +62,7 @@ var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
 		return &kvrpcpb.ScanResponse{Pairs: txnRows(pairs, false)}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.ScanResponse {
-		return &kvrpcpb.ScanResponse{RegionError: r.region, Error: r.key()}
+		return &kvrpcpb.ScanResponse{RegionError: r.region, Error: r.key(), Pairs: r.pairs()}
 	},
 	wrap: func(a *kvrpcpb.ScanResponse) *toClient {
 		return &toClient{Cmd: &tikvpb.BatchCommandsResponse_Response_Scan{Scan: a}}

@@ -19,13 +19,18 @@ func readOf(c *kvrpcpb.Context, at uint64) txn.Read {
 }
 
 // prewriteOf returns the prewrite of a request. A client that asks for async commit or for
-// one phase gets an answer without their times, which means two phases.
+// one phase gets an answer without their times, which means two phases. Only a client that
+// sets max_commit_ts expects that answer; client-rust does not, and would report a commit
+// that never happens.
 func prewriteOf(req *kvrpcpb.PrewriteRequest) (p txn.Prewrite, err error) {
 	switch {
 	case req.ForUpdateTs != 0 || slices.ContainsFunc(req.PessimisticActions, checksPessimistic):
 		return p, &unsupported{what: "a pessimistic transaction"}
 	case len(req.TxnFileChunks) > 0:
 		return p, &unsupported{what: "a transaction in files"}
+	case (req.UseAsyncCommit || req.TryOnePc) && req.MaxCommitTs == 0:
+		return p, request.Invalidf("async commit and one-phase commit are not offered, and a prewrite without max_commit_ts " +
+			"cannot fall back to two phases: turn both off in the client")
 	}
 	p = txn.Prewrite{
 		Start: req.StartVersion, Primary: req.PrimaryLock, TTL: req.LockTtl, TxnSize: req.TxnSize, MinCommit: req.MinCommitTs,
