@@ -94,9 +94,9 @@ func (c *command[Q, A]) answer(ctx context.Context, s *Server, r *fromClient) *t
 
 func (c *command[Q, A]) refusal(r refusal) *toClient { return c.wrap(c.refuse(r)) }
 
-// serveCommand answers one command of a stream with a response of its kind. A kind that
+// Serve answers one command of a stream with a response of its kind. A kind that
 // this version does not know gets an empty response, which clients take for an error.
-func (s *Server) serveCommand(ctx context.Context, r *fromClient) *toClient {
+func (s *Server) Serve(ctx context.Context, r *fromClient) *toClient {
 	if test := r.GetEmpty(); test != nil {
 		return s.serveEmpty(ctx, test)
 	}
