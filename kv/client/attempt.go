@@ -10,7 +10,6 @@ import (
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 )
 
@@ -75,13 +74,13 @@ func (c *Client) attempt(ctx context.Context, t target, p *retrier) (answer, *re
 	if err != nil {
 		return nil, nil, c.afterLookup(ctx, p, err)
 	}
-	s, err := c.stores.get(ctx, r.peer.StoreId)
+	store, err := c.connect(ctx, r.peer.StoreId)
 	if err != nil {
 		c.regions.redirect(r, r.next())
 		return nil, nil, c.afterLookup(ctx, p, err)
 	}
 	cmd := t.command(r)
-	a, err := c.exchange(ctx, s, r, cmd)
+	a, err := store.exchange(ctx, r, cmd)
 	if err != nil {
 		return nil, nil, c.afterFailure(ctx, p, r, cmd, err)
 	}
@@ -101,35 +100,6 @@ func (c *Client) afterLookup(ctx context.Context, p *retrier, err error) error {
 		return final
 	}
 	return p.pause(ctx, lookup, err, 0)
-}
-
-// exchange sends the command and waits for its answer.
-func (c *Client) exchange(ctx context.Context, s *store, r *region, cmd command) (answer, error) {
-	lane := s.lane(c.tickets.Add(1))
-	if cmd, ok := cmd.(single); ok {
-		ctx, cancel := context.WithTimeout(ctx, c.options.Patience)
-		defer cancel()
-		c.watch(ctx, &unaryCall{region: r, sentAt: c.options.Env.Now(), cancel: cancel})
-		return callUnary(ctx, cmd, lane, r)
-	}
-	b := cmd.(batched)
-	k := newCall(b.request(r.context), b.bytes())
-	k.region = r
-	return lane.add(c.ctx, k, c.options.Patience, c.options.Env.Now).await(ctx, k)
-}
-
-// callUnary makes a unary call. Its error distinguishes a request that was not sent from
-// one whose response was lost.
-func callUnary(ctx context.Context, cmd single, l *lane, r *region) (answer, error) {
-	var reached peer.Peer
-	a, err := cmd.call(ctx, l.rpc, r.context, grpc.Peer(&reached))
-	switch {
-	case err == nil:
-		return a, nil
-	case reached.Addr == nil:
-		return nil, errors.WithMessage(errNotSent, err.Error())
-	}
-	return nil, &lost{err}
 }
 
 // afterFailure handles an attempt without a response. A write that may have reached the

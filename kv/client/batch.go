@@ -4,17 +4,12 @@ import (
 	"bytes"
 	"context"
 	"sort"
-	"sync"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
-
-// maxGroups limits the concurrent requests of one batch.
-const maxGroups = 16
 
 // BatchGet returns the values in the order of the keys, nil for a missing key. It is not
 // atomic: different keys may be read at different times.
@@ -107,7 +102,8 @@ type batch struct {
 type item struct {
 	key, value []byte
 	place      []byte // the key in the form of region bounds: encoded in a transaction
-	sent       bool   // a prewrite may have locked the key
+	sent       bool   // a prewrite has carried the key
+	locked     bool   // a prewrite may have locked the key
 }
 
 func newBatch(keys, values [][]byte) *batch {
@@ -138,57 +134,6 @@ func newTxBatch(keys [][]byte) *batch {
 		b.items[i].place = mvcc.EncodeKey(b.items[i].key)
 	}
 	return b
-}
-
-// inGroups divides the batch by size and by cached regions, and serves the groups
-// concurrently. A group may turn out to span several regions, so serve returns the number
-// of items that it handled.
-//
-// No request starts after a failure. Running requests are awaited, because canceling a
-// write would leave its outcome unknown.
-func (c *Client) inGroups(ctx context.Context, b *batch, serve func(ctx context.Context, from, to int) (int, error)) error {
-	var g errgroup.Group
-	g.SetLimit(maxGroups)
-	var failed failure
-	for from := 0; from < len(b.items) && failed.get() == nil; {
-		first, end := from, c.cut(b, from)
-		from = end
-		part := func() error {
-			for first < end && failed.get() == nil {
-				done, err := serve(ctx, first, end)
-				failed.add(err)
-				first += done
-			}
-			return nil
-		}
-		if end == len(b.items) {
-			_ = part() // the last, and often the only one, needs no goroutine
-		} else {
-			g.Go(part)
-		}
-	}
-	_ = g.Wait() // its errors are in failed
-	return failed.get()
-}
-
-// failure keeps one error of a batch: the first *OutcomeUnknown, or else the first error.
-type failure struct {
-	mu  sync.Mutex
-	err error
-}
-
-func (f *failure) add(err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.err == nil || !IsOutcomeUnknown(f.err) && IsOutcomeUnknown(err) {
-		f.err = err
-	}
-}
-
-func (f *failure) get() error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.err
 }
 
 // cut returns the end of the group that begins at from.

@@ -71,6 +71,10 @@ func unpack(r *tikvpb.BatchCommandsResponse_Response) answer {
 		return nonNil(cmd.Get)
 	case *tikvpb.BatchCommandsResponse_Response_BatchGet:
 		return nonNil(cmd.BatchGet)
+	case *tikvpb.BatchCommandsResponse_Response_Scan:
+		return nonNil(cmd.Scan)
+	case *tikvpb.BatchCommandsResponse_Response_TxnHeartBeat:
+		return nonNil(cmd.TxnHeartBeat)
 	case *tikvpb.BatchCommandsResponse_Response_Prewrite:
 		return nonNil(cmd.Prewrite)
 	case *tikvpb.BatchCommandsResponse_Response_Commit:

@@ -30,8 +30,8 @@ func New(l Locator, o Options) *Client {
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.locator = closing{l, c.ctx}
 	c.followUps.env = c.options.Env
-	c.regions = newRegions(c.locator, c.options.ClusterID)
-	c.stores = newStores(c.locator, &c.options, c.watch)
+	c.regions = newRegions(c.locator, c.options.ClusterID, c.options.Env)
+	c.stores = newStores(c)
 	return c
 }
 

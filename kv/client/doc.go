@@ -28,7 +28,13 @@
 // Transactions follow Percolator, as in TiKV. A [Tx] buffers its writes. The commit locks all keys
 // and then commits the smallest, the primary key, which decides the transaction. A client that
 // meets a lock learns the state of its transaction from that primary key. All transactional
-// commands are safe to repeat, so only the commit of the primary key can have an unknown outcome.
+// commands are safe to repeat, so only the commit of the primary key can have an unknown outcome,
+// which [Client.Settle] turns into a definite one.
+//
+// A transaction holds locks only while it commits. The client renews them every second, and removes
+// them afterwards, whatever the outcome. If the client dies, its locks expire after three seconds
+// (ten for a large transaction), and the next client that meets one ends the transaction. Until
+// then a writer waits, and a reader passes the lock by making the transaction commit later.
 //
 // # The path of a request
 //

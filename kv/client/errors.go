@@ -10,12 +10,13 @@ import (
 var ErrClosed = errors.New("client: closed")
 
 // ErrConflict means that a transaction could not commit because another one wrote one of
-// its keys. [Client.Update] retries after a conflict, and returns [*Unavailable] with this
+// its keys, or rolled it back after its locks had expired. The transaction had no effect.
+// [Client.Update] retries after a conflict, and returns [*Unavailable] with this
 // cause only when its budget is spent.
 var ErrConflict = errors.New("write conflict")
 
 // OutcomeUnknown means that a write was sent but its result is unknown. The write may have
-// taken effect, may do so later, or may never.
+// taken effect, may do so later, or may never. For a transaction, [Client.Settle] finds out.
 type OutcomeUnknown struct {
 	Op    string
 	Cause error

@@ -146,6 +146,9 @@ func (s *fakeStore) serveTx(r *tikvpb.BatchCommandsRequest_Request) (answer *tik
 	case *tikvpb.BatchCommandsRequest_Request_CheckTxnStatus:
 		command = cmd.CheckTxnStatus
 		answer.Cmd = &tikvpb.BatchCommandsResponse_Response_CheckTxnStatus{CheckTxnStatus: s.check(cmd.CheckTxnStatus)}
+	case *tikvpb.BatchCommandsRequest_Request_TxnHeartBeat:
+		command = cmd.TxnHeartBeat
+		answer.Cmd = &tikvpb.BatchCommandsResponse_Response_TxnHeartBeat{TxnHeartBeat: s.heartbeat(cmd.TxnHeartBeat)}
 	default:
 		panic(fmt.Sprintf("unexpected command %T", r.Cmd))
 	}
@@ -297,6 +300,14 @@ func (s *fakeStore) check(q *kvrpcpb.CheckTxnStatusRequest) *kvrpcpb.CheckTxnSta
 	default:
 		r.rollBack(q.LockTs)
 		a.Action = kvrpcpb.Action_LockNotExistRollback
+	}
+	return a
+}
+
+func (s *fakeStore) heartbeat(q *kvrpcpb.TxnHeartBeatRequest) *kvrpcpb.TxnHeartBeatResponse {
+	a := &kvrpcpb.TxnHeartBeatResponse{RegionError: s.admitTx(q.Context, q, q.PrimaryLock)}
+	if r := s.cluster.row(string(q.PrimaryLock)); a.RegionError == nil && r.holds(q.StartVersion) {
+		r.lock.ttl = max(r.lock.ttl, q.AdviseLockTtl)
 	}
 	return a
 }

@@ -17,6 +17,11 @@ const (
 	// scanPage is the most pairs that one request of a scan asks for. Stores serve
 	// up to 10,240.
 	scanPage = 1024
+
+	// An iterator's first page is short, because callers often stop early. Its pages grow
+	// while they are smaller than pageBytes.
+	firstPage = 64
+	pageBytes = 2 << 20
 )
 
 func checkSize(op string, n int) error {

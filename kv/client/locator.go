@@ -82,26 +82,3 @@ func closedError(client context.Context, err error) error {
 	}
 	return err
 }
-
-// logicalBits is the width of a timestamp's counter.
-const logicalBits = 18
-
-// physical returns the milliseconds of a timestamp.
-func physical(timestamp uint64) uint64 { return timestamp >> logicalBits }
-
-// timestamp returns a new timestamp, retrying within the budget.
-func (c *Client) timestamp(ctx context.Context) (uint64, error) {
-	p := c.newRetrier("timestamp")
-	for {
-		if err := ctxError(ctx, &p); err != nil {
-			return 0, err
-		}
-		now, err := c.locator.Timestamp(ctx)
-		if err == nil {
-			return now, nil
-		}
-		if err := c.afterLookup(ctx, &p, err); err != nil {
-			return 0, err
-		}
-	}
-}

@@ -33,7 +33,8 @@ type Options struct {
 
 	DialOptions []grpc.DialOption // for connections to stores; plaintext unless they or Dial set credentials
 	Logger      *slog.Logger
-	Env         env.Env // clock and randomness; nil means the real ones
+	Env         env.Env   // clock, tasks and randomness; nil means the real ones
+	Transport   Transport // nil means gRPC
 }
 
 func (o Options) withDefaults() Options {

@@ -8,6 +8,8 @@ import (
 	"github.com/google/btree"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/env"
 )
 
 // maxLookups limits concurrent calls to the scheduler. A waiting goroutine checks the
@@ -20,7 +22,7 @@ const maxLookups = 4
 type regions struct {
 	locator Locator
 	cluster uint64
-	lookups chan struct{}
+	lookups *env.Slots
 
 	mu   sync.RWMutex
 	tree *btree.BTreeG[entry]
@@ -34,11 +36,11 @@ type entry struct {
 
 func startsBefore(a, b entry) bool { return bytes.Compare(a.start, b.start) < 0 }
 
-func newRegions(l Locator, cluster uint64) *regions {
+func newRegions(l Locator, cluster uint64, e env.Env) *regions {
 	return &regions{
 		locator: l,
 		cluster: cluster,
-		lookups: make(chan struct{}, maxLookups),
+		lookups: env.NewSlots(e, maxLookups),
 		tree:    btree.NewG(16, startsBefore),
 	}
 }
@@ -93,12 +95,10 @@ var farRight = bytes.Repeat([]byte{0xff}, 32)
 // lookup waits for a free slot and asks the scheduler, unless the region is cached by then.
 func (c *regions) lookup(ctx context.Context, cached func() *region,
 	ask func() (*metapb.Region, *metapb.Peer, error)) (*region, error) {
-	select {
-	case c.lookups <- struct{}{}:
-		defer func() { <-c.lookups }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := c.lookups.Acquire(ctx); err != nil {
+		return nil, err
 	}
+	defer c.lookups.Release()
 	if r := cached(); r != nil {
 		return r, nil
 	}

@@ -27,14 +27,14 @@ func (c *regions) all() (found []*region) {
 func TestYoungerDescriptorIsKept(t *testing.T) {
 	whole, left, right := described(1, 1, "", ""), described(1, 2, "", "m"), described(2, 2, "m", "")
 	for _, order := range [][]*region{{whole, left, right}, {left, whole, right}, {right, left, whole}} {
-		c := newRegions(nil, 0)
+		c := newRegions(nil, 0, nil)
 		for _, r := range order {
 			c.insert(r)
 		}
 		require.Equal(t, []*region{left, right}, c.all())
 	}
 	merged := described(2, 3, "", "")
-	c := newRegions(nil, 0)
+	c := newRegions(nil, 0, nil)
 	for _, r := range []*region{left, right, merged, left} {
 		c.insert(r)
 	}
@@ -47,7 +47,7 @@ func TestEntriesNeverOverlap(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))
-	c := newRegions(nil, 0)
+	c := newRegions(nil, 0, nil)
 	for i := range 3000 {
 		a, b := rnd.IntN(40), rnd.IntN(40)
 		start, end := fmt.Sprintf("%02d", min(a, b)), fmt.Sprintf("%02d", max(a, b)+1)
@@ -85,7 +85,7 @@ func TestEntriesNeverOverlap(t *testing.T) {
 
 // Old news about a region does not undo new news.
 func TestChangesOfAReplacedEntryAreIgnored(t *testing.T) {
-	c := newRegions(nil, 0)
+	c := newRegions(nil, 0, nil)
 	old, young := described(1, 1, "", ""), described(1, 2, "", "")
 	c.insert(old)
 	c.insert(young)

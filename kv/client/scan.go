@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+
+	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
 // Scan describes a read of the keys in [From, To), in ascending order or, with Reverse, in
@@ -20,53 +23,83 @@ type Scan struct {
 
 // Scan returns the pairs that s selects, in order. It is not atomic: it reads one page at
 // a time, so later pages may show later writes.
-func (c *Client) Scan(ctx context.Context, s Scan) ([]Pair, error) {
-	p := &pager{client: c, scan: s, page: scanPage,
-		from: bytes.Clone(s.From), to: bytes.Clone(s.To)}
-	for !p.done() {
-		if err := p.next(ctx); err != nil {
+func (c *Client) Scan(ctx context.Context, s Scan) (pairs []Pair, err error) {
+	for p := newPager(c, nil, s); !p.done() && (s.Limit <= 0 || len(pairs) < s.Limit); {
+		limit := scanPage
+		if s.Limit > 0 {
+			limit = s.Limit - len(pairs)
+		}
+		page, err := p.next(ctx, limit)
+		if err != nil {
 			return nil, err
 		}
+		pairs = append(pairs, page...)
 	}
-	return p.pairs, nil
+	return pairs, nil
 }
 
-// pager holds the remaining range of a scan and the pairs read so far.
+// pager holds the remaining range of a scan. It ignores the scan's limit.
 type pager struct {
 	client   *Client
+	tx       *Tx // nil for raw keys
 	scan     Scan
 	from, to []byte
-	page     int // most pairs in the next request
-	pairs    []Pair
+	most     int // pairs in one request
 	atEnd    bool
 }
 
-func (p *pager) done() bool {
-	return p.atEnd || p.scan.Limit > 0 && len(p.pairs) >= p.scan.Limit ||
-		len(p.to) > 0 && bytes.Compare(p.from, p.to) >= 0
+func newPager(c *Client, tx *Tx, s Scan) *pager {
+	return &pager{client: c, tx: tx, scan: s, most: scanPage, from: bytes.Clone(s.From), to: bytes.Clone(s.To)}
 }
 
-// next reads one page of one region.
-func (p *pager) next(ctx context.Context) error {
-	limit := p.page
-	if p.scan.Limit > 0 {
-		limit = min(limit, p.scan.Limit-len(p.pairs))
-	}
-	a, r, err := p.client.do(ctx, p.target(limit))
+func (p *pager) done() bool { return p.atEnd || len(p.to) > 0 && bytes.Compare(p.from, p.to) >= 0 }
+
+// next returns up to limit pairs of one region. An empty page does not end the scan.
+func (p *pager) next(ctx context.Context, limit int) ([]Pair, error) {
+	limit = min(limit, p.most)
+	kvs, r, err := p.read(ctx, limit)
 	if err != nil {
-		return p.afterRefusal(err, limit)
+		return nil, p.afterRefusal(err, limit)
+	}
+	page := make([]Pair, len(kvs))
+	for i, kv := range kvs {
+		if page[i].Key = kv.Key; !p.scan.KeyOnly {
+			page[i].Value = present(kv.Value)
+		}
+	}
+	low, high, _ := p.bounds(r) // find has checked them
+	if len(kvs) >= limit {
+		last := kvs[len(kvs)-1].Key
+		low, high = bytes.Clone(last), after(last)
+	}
+	if p.scan.Reverse {
+		p.to, p.atEnd = low, len(low) == 0
+	} else {
+		p.from, p.atEnd = high, len(high) == 0
+	}
+	return page, nil
+}
+
+func (p *pager) read(ctx context.Context, limit int) ([]*kvrpcpb.KvPair, *region, error) {
+	t := target{name: "scan", find: p.find, command: func(r *region) command { return p.command(r, limit) }}
+	if p.tx != nil {
+		a, r, err := p.tx.read(ctx, t)
+		if err != nil {
+			return nil, nil, err
+		}
+		return a.(*kvrpcpb.ScanResponse).Pairs, r, nil
+	}
+	a, r, err := p.client.do(ctx, t)
+	if err != nil {
+		return nil, nil, err
 	}
 	kvs := a.(*kvrpcpb.RawScanResponse).Kvs
 	for _, kv := range kvs {
 		if kv.Error != nil {
-			return p.afterRefusal(&Refused{Op: "scan", Reason: kv.Error.GetAbort()}, limit)
+			return nil, nil, &Refused{Op: "scan", Reason: kv.Error.GetAbort()}
 		}
-		p.add(kv)
 	}
-	if len(kvs) < limit {
-		p.leave(r)
-	}
-	return nil
+	return kvs, r, nil
 }
 
 // afterRefusal reduces the page size. A store rejects a page with too many bytes, because
@@ -76,54 +109,48 @@ func (p *pager) afterRefusal(err error, limit int) error {
 	if limit == 1 || !errors.As(err, &refusal) {
 		return err
 	}
-	p.page = max(1, limit/8)
+	p.most = max(1, limit/8)
 	return nil
 }
 
-func (p *pager) add(kv *kvrpcpb.KvPair) {
-	pair := Pair{Key: kv.Key}
-	if !p.scan.KeyOnly {
-		pair.Value = present(kv.Value)
-	}
-	p.pairs = append(p.pairs, pair)
+// find returns the region in which the remaining range begins.
+func (p *pager) find(ctx context.Context) (r *region, err error) {
+	locate, key := p.client.regions.locate, p.from
 	if p.scan.Reverse {
-		p.to = kv.Key
-		p.atEnd = len(kv.Key) == 0 // below the empty key is nothing; an empty to would be no bound
-	} else {
-		p.from = after(kv.Key)
+		locate, key = p.client.regions.locateBefore, p.to
 	}
+	if p.tx != nil && len(key) > 0 {
+		key = mvcc.EncodeKey(key)
+	}
+	if r, err = locate(ctx, key); err != nil {
+		return nil, err
+	}
+	if _, _, ok := p.bounds(r); !ok {
+		return nil, &Refused{Op: "scan", Reason: fmt.Sprintf("region %d is bounded by raw keys: the cluster holds raw keys, not transactions", r.meta.Id)}
+	}
+	return r, nil
 }
 
-// leave advances the scan past the region.
-func (p *pager) leave(r *region) {
-	if p.scan.Reverse {
-		p.to = r.meta.StartKey
-		p.atEnd = len(p.to) == 0
-	} else {
-		p.from = r.meta.EndKey
-		p.atEnd = len(p.from) == 0
+// bounds returns the region's bounds as the keys of users, and reports whether they are such keys.
+func (p *pager) bounds(r *region) (low, high []byte, ok bool) {
+	if p.tx == nil {
+		return r.meta.StartKey, r.meta.EndKey, true
 	}
+	low, lowOK := mvcc.DecodeKey(r.meta.StartKey)
+	high, highOK := mvcc.DecodeKey(r.meta.EndKey)
+	return low, high, (lowOK || len(r.meta.StartKey) == 0) && (highOK || len(r.meta.EndKey) == 0)
 }
 
-func (p *pager) target(limit int) target {
-	t := target{name: "scan"}
-	cmd := scanCommand{limit: uint32(limit), reverse: p.scan.Reverse, keyOnly: p.scan.KeyOnly}
-	if p.scan.Reverse {
-		t.find = func(ctx context.Context) (*region, error) { return p.client.regions.locateBefore(ctx, p.to) }
-	} else {
-		t.find = func(ctx context.Context) (*region, error) { return p.client.regions.locate(ctx, p.from) }
+func (p *pager) command(r *region, limit int) command {
+	low, high, _ := p.bounds(r) // find has checked them
+	cmd := scanCommand{start: maxKey(p.from, low), end: minEnd(p.to, high), limit: uint32(limit), reverse: p.scan.Reverse, keyOnly: p.scan.KeyOnly}
+	if cmd.reverse {
+		cmd.start, cmd.end = cmd.end, cmd.start
 	}
-	t.command = func(r *region) command {
-		clipped := cmd
-		low, high := maxKey(p.from, r.meta.StartKey), minEnd(p.to, r.meta.EndKey)
-		if p.scan.Reverse {
-			clipped.start, clipped.end = high, low
-		} else {
-			clipped.start, clipped.end = low, high
-		}
-		return &clipped
+	if p.tx != nil {
+		return &txScanCommand{scanCommand: cmd, at: p.tx.start, passed: p.tx.passing()}
 	}
-	return t
+	return &cmd
 }
 
 // after returns the smallest key greater than key.

@@ -14,10 +14,10 @@ import (
 
 // store holds the connections to one store at one address, each with its stream.
 type store struct {
-	id      uint64
-	addr    string
-	options *Options
-	lanes   []*lane
+	id     uint64
+	addr   string
+	client *Client
+	lanes  []*lane
 }
 
 type lane struct {
@@ -29,15 +29,15 @@ type lane struct {
 	stream *stream // nil until first use
 }
 
-func dialStore(id uint64, addr string, o *Options, watch func(context.Context, watched)) (*store, error) {
-	s := &store{id: id, addr: addr, options: o}
+func dialStore(c *Client, id uint64, addr string) (*store, error) {
+	s, o := &store{id: id, addr: addr, client: c}, &c.options
 	for range o.Connections {
 		conn, err := network.Dial(addr, o.dialOptions()...)
 		if err != nil {
 			s.close()
 			return nil, errors.Wrapf(err, "store %d at %s", id, addr)
 		}
-		s.lanes = append(s.lanes, &lane{conn: conn, rpc: tikvpb.NewTikvClient(conn), watch: watch})
+		s.lanes = append(s.lanes, &lane{conn: conn, rpc: tikvpb.NewTikvClient(conn), watch: c.watch})
 	}
 	return s, nil
 }

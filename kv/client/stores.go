@@ -13,9 +13,7 @@ const addressAge = time.Second
 
 // stores caches the connections to stores.
 type stores struct {
-	locator Locator
-	options *Options
-	watch   func(context.Context, watched) // called for each new stream
+	client *Client
 
 	mu     sync.RWMutex
 	byID   map[uint64]*known
@@ -28,9 +26,7 @@ type known struct {
 	asking bool
 }
 
-func newStores(l Locator, o *Options, watch func(context.Context, watched)) *stores {
-	return &stores{locator: l, options: o, watch: watch, byID: make(map[uint64]*known)}
-}
+func newStores(c *Client) *stores { return &stores{client: c, byID: make(map[uint64]*known)} }
 
 func (s *stores) get(ctx context.Context, id uint64) (*store, error) {
 	s.mu.RLock()
@@ -47,7 +43,7 @@ func (s *stores) get(ctx context.Context, id uint64) (*store, error) {
 func (s *stores) refresh(ctx context.Context, id uint64) {
 	s.mu.Lock()
 	k, ok := s.byID[id]
-	ask := ok && !k.asking && s.options.Env.Now().Sub(k.asked) > addressAge
+	ask := ok && !k.asking && s.client.options.Env.Now().Sub(k.asked) > addressAge
 	if ask {
 		k.asking = true
 	}
@@ -55,7 +51,7 @@ func (s *stores) refresh(ctx context.Context, id uint64) {
 	if ask {
 		_, err := s.resolve(ctx, id)
 		if err != nil { // the old address stays; the next failure asks again
-			s.options.Logger.Debug("store cannot be resolved", "store", id, "err", err)
+			s.client.options.Logger.Debug("store cannot be resolved", "store", id, "err", err)
 		}
 		s.mu.Lock()
 		if k, ok := s.byID[id]; ok {
@@ -67,7 +63,7 @@ func (s *stores) refresh(ctx context.Context, id uint64) {
 
 // resolve asks the scheduler for the address and connects if the address is new.
 func (s *stores) resolve(ctx context.Context, id uint64) (*store, error) {
-	meta, err := s.locator.Store(ctx, id)
+	meta, err := s.client.locator.Store(ctx, id)
 	if err != nil {
 		return nil, errors.WithMessagef(err, "store %d: no address", id)
 	}
@@ -81,17 +77,17 @@ func (s *stores) resolve(ctx context.Context, id uint64) (*store, error) {
 	}
 	k, ok := s.byID[id]
 	if ok && k.store.addr == meta.Address {
-		k.asked = s.options.Env.Now()
+		k.asked = s.client.options.Env.Now()
 		return k.store, nil
 	}
-	fresh, err := dialStore(id, meta.Address, s.options, s.watch)
+	fresh, err := dialStore(s.client, id, meta.Address)
 	if err != nil {
 		return nil, err
 	}
 	if ok {
 		k.store.close()
 	}
-	s.byID[id] = &known{store: fresh, asked: s.options.Env.Now()}
+	s.byID[id] = &known{store: fresh, asked: s.client.options.Env.Now()}
 	return fresh, nil
 }
 

@@ -19,9 +19,10 @@ const (
 )
 
 var (
-	errNotSent  = errors.New("the stream ended before the request was sent")
-	errNotTaken = errors.New("the store is stopping and did not take the request")
-	errTimedOut = errors.New("no answer in time")
+	errNotSent     = errors.New("the stream ended before the request was sent")
+	errNotTaken    = errors.New("the store is stopping and did not take the request")
+	errTimedOut    = errors.New("no answer in time")
+	errUnknownKind = errors.New("answer of an unknown kind")
 )
 
 // lost means that a request may have been sent but got no response.
@@ -214,7 +215,7 @@ func (s *stream) receive(rpc tikvpb.Tikv_BatchCommandsClient) {
 			if a := unpack(frame.Responses[i]); a != nil {
 				c.finish(a, nil)
 			} else {
-				c.finish(nil, &lost{errors.New("answer of an unknown kind")})
+				c.finish(nil, &lost{errUnknownKind})
 			}
 		}
 		clear(answered)

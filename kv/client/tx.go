@@ -7,9 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/pingcap/kvproto/pkg/kvrpcpb"
-
-	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/google/btree"
 )
 
 // Update runs fn in a transaction and commits its writes atomically. Reads see the data as
@@ -17,7 +15,8 @@ import (
 //
 // If another transaction writes one of the same keys in the meantime, Update calls fn again with a
 // new transaction, so fn must have no side effects. If fn returns an error, Update writes nothing
-// and returns that error. [*OutcomeUnknown] means that the transaction may have committed.
+// and returns that error. [*OutcomeUnknown] means that the transaction may have committed; pass
+// it to [Client.Settle] to find out.
 //
 // The isolation level is snapshot isolation: transactions that write different keys do not
 // conflict, even if each reads a key that the other writes (write skew). To force a
@@ -25,11 +24,11 @@ import (
 func (c *Client) Update(ctx context.Context, fn func(tx *Tx) error) error {
 	p := c.newRetrier("update")
 	for {
-		tx, err := c.begin(ctx)
+		tx, err := c.Begin(ctx)
 		if err != nil {
 			return err
 		}
-		tx.writes = map[string][]byte{}
+		tx.managed = true
 		if err := fn(tx); err != nil {
 			return err
 		}
@@ -44,105 +43,106 @@ func (c *Client) Update(ctx context.Context, fn func(tx *Tx) error) error {
 
 // View runs fn in a read-only transaction. All reads see the data as of its start.
 func (c *Client) View(ctx context.Context, fn func(tx *Tx) error) error {
-	tx, err := c.begin(ctx)
+	now, err := c.timestamp(ctx)
 	if err != nil {
 		return err
 	}
-	return fn(tx)
+	return fn(&Tx{client: c, start: now, managed: true})
 }
 
-// Tx is a transaction. It is valid only inside the function that receives it, and is not
-// safe for concurrent use.
+// ViewAt runs fn in a read-only transaction that sees the transactions committed at or
+// before at. It waits for a time up to a second in the future, and refuses a later one.
+func (c *Client) ViewAt(ctx context.Context, at Timestamp, fn func(tx *Tx) error) error {
+	if at == 0 {
+		return &Refused{Op: "view", Reason: "the time to read at is 0; use View to read the present"}
+	}
+	if err := c.reach(ctx, at); err != nil {
+		return err
+	}
+	return fn(&Tx{client: c, start: uint64(at), managed: true})
+}
+
+// Begin starts a transaction for a caller that handles conflicts itself; most programs use
+// [Client.Update]. A transaction holds nothing in the cluster before [Tx.Commit], so the caller
+// abandons it by dropping it.
+func (c *Client) Begin(ctx context.Context) (*Tx, error) {
+	began := c.options.Env.Now()
+	start, err := c.timestamp(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &Tx{client: c, start: start, began: began, writable: true}, nil
+}
+
+// Tx is a transaction. It is not safe for concurrent use. A Tx that is passed to a function
+// is valid only inside that function.
 type Tx struct {
-	client *Client
-	start  uint64 // identifies the transaction
-	began  time.Time
-	writes map[string][]byte // a nil value is a deletion; the map is nil if read-only or ended
+	client    *Client
+	start     uint64    // identifies the transaction
+	began     time.Time // by the client's clock, not later than start
+	managed   bool      // the client ends it, not the caller
+	writable  bool
+	writes    *btree.BTreeG[Pair] // nil before the first write; a nil value is a deletion
+	committed uint64
 
 	mu     sync.Mutex // reads of several regions run concurrently
 	passed []uint64   // transactions that hold locks and will commit after start
 }
 
-func (c *Client) begin(ctx context.Context) (*Tx, error) {
-	start, err := c.timestamp(ctx)
-	return &Tx{client: c, start: start, began: c.options.Env.Now()}, err
+// StartTS returns the timestamp at which the transaction reads.
+func (tx *Tx) StartTS() Timestamp { return Timestamp(tx.start) }
+
+// CommitTS returns the timestamp from which the transaction's writes are visible. It returns 0
+// unless the commit has succeeded and has written something. It may be called after
+// [Client.Update] has returned.
+func (tx *Tx) CommitTS() Timestamp { return Timestamp(tx.committed) }
+
+// Commit atomically commits the writes of a transaction from [Client.Begin]. After
+// [*OutcomeUnknown] the transaction may have committed. After any other error it had no
+// effect; if the error is [ErrConflict], a new transaction may succeed.
+func (tx *Tx) Commit(ctx context.Context) error {
+	switch {
+	case tx.managed:
+		return &Refused{Op: "commit", Reason: "the transaction ends when its function returns; use Begin to commit by hand"}
+	case !tx.writable:
+		return &Refused{Op: "commit", Reason: "the transaction has ended; begin a new one"}
+	}
+	return tx.commit(ctx)
 }
 
 // Put sets the value of key when the transaction commits.
 func (tx *Tx) Put(key, value []byte) error {
-	return tx.write("put", key, append([]byte{}, value...))
+	key, value = clonePair(key, value)
+	return tx.write("put", Pair{Key: key, Value: value})
 }
 
 // Delete removes key when the transaction commits. A missing key is not an error.
-func (tx *Tx) Delete(key []byte) error { return tx.write("delete", key, nil) }
+func (tx *Tx) Delete(key []byte) error { return tx.write("delete", Pair{Key: bytes.Clone(key)}) }
 
-func (tx *Tx) write(op string, key, value []byte) error {
-	if tx.writes == nil {
+func (tx *Tx) write(op string, p Pair) error {
+	if !tx.writable {
 		return &Refused{Op: op, Reason: "the transaction is read-only or has ended"}
 	}
-	if err := checkSize(op, len(key)+len(value)); err != nil {
+	if err := checkSize(op, len(p.Key)+len(p.Value)); err != nil {
 		return err
 	}
-	tx.writes[string(key)] = value
+	if tx.writes == nil {
+		tx.writes = btree.NewWithFreeListG(16, keyLess, noFreeList)
+	}
+	tx.writes.ReplaceOrInsert(p)
 	return nil
 }
 
-// Get returns the value of key and reports whether the key exists.
-func (tx *Tx) Get(ctx context.Context, key []byte) (value []byte, found bool, err error) {
-	if value, written := tx.writes[string(key)]; written {
-		return bytes.Clone(value), value != nil, nil
-	}
-	key = bytes.Clone(key)
-	place := mvcc.EncodeKey(key)
-	a, err := tx.read(ctx, target{
-		name:    "get",
-		find:    func(ctx context.Context) (*region, error) { return tx.client.regions.locate(ctx, place) },
-		command: func(*region) command { return &txGetCommand{key: key, at: tx.start, passed: tx.passing()} },
-	})
-	if err != nil {
-		return nil, false, err
-	}
-	get := a.(*kvrpcpb.GetResponse)
-	if get.NotFound {
-		return nil, false, nil
-	}
-	return present(get.Value), true, nil
-}
+// noFreeList saves each transaction a free list: its writes are never removed from their tree.
+var noFreeList = btree.NewFreeListG[Pair](0)
 
-// BatchGet returns the values in the order of the keys, nil for a missing key.
-func (tx *Tx) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
-	var stored [][]byte
-	for _, k := range keys {
-		if _, written := tx.writes[string(k)]; !written {
-			stored = append(stored, k)
-		}
+func keyLess(a, b Pair) bool { return bytes.Compare(a.Key, b.Key) < 0 }
+
+// written returns a copy of the transaction's own value of key, nil for a deletion.
+func (tx *Tx) written(key []byte) (value []byte, ok bool) {
+	if tx.writes == nil {
+		return nil, false
 	}
-	b, found := newTxBatch(stored), map[string][]byte{}
-	err := tx.client.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
-		var taken int
-		a, err := tx.read(ctx, tx.client.group(b, "batch get", from, to, &taken, func(items []item, size int) command {
-			return &txBatchGetCommand{keys: keysOf(items), size: size, at: tx.start, passed: tx.passing()}
-		}))
-		if err != nil {
-			return 0, err
-		}
-		tx.mu.Lock()
-		defer tx.mu.Unlock()
-		for _, pair := range a.(*kvrpcpb.BatchGetResponse).Pairs {
-			found[string(pair.Key)] = present(pair.Value)
-		}
-		return taken, nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	values := make([][]byte, len(keys))
-	for i, k := range keys {
-		if value, written := tx.writes[string(k)]; written {
-			values[i] = bytes.Clone(value)
-		} else {
-			values[i] = found[string(k)]
-		}
-	}
-	return values, nil
+	p, ok := tx.writes.Get(Pair{Key: key})
+	return bytes.Clone(p.Value), ok
 }

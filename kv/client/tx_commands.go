@@ -48,6 +48,20 @@ func (c *txBatchGetCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsR
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_BatchGet{BatchGet: body}}
 }
 
+type txScanCommand struct {
+	scanCommand
+	at     uint64
+	passed []uint64
+}
+
+func (c *txScanCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
+	body := &kvrpcpb.ScanRequest{
+		Context: passing(ctx, c.passed), Version: c.at,
+		StartKey: c.start, EndKey: c.end, Limit: c.limit, Reverse: c.reverse, KeyOnly: c.keyOnly,
+	}
+	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_Scan{Scan: body}}
+}
+
 // passing returns the context of a read that ignores the locks of some transactions.
 func passing(ctx *kvrpcpb.Context, transactions []uint64) *kvrpcpb.Context {
 	if len(transactions) == 0 {
@@ -141,26 +155,43 @@ func (c *resolveCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequ
 }
 
 type checkCommand struct {
-	lock   *kvrpcpb.LockInfo
-	reader uint64
-	now    uint64
+	primary []byte
+	start   uint64
+	reader  uint64
+	now     uint64
+	expired bool // the store rolls the transaction back if it finds no trace of it
 }
 
 func (*checkCommand) name() string { return "check transaction" }
 func (*checkCommand) writes() bool { return false }
-func (c *checkCommand) bytes() int { return overhead + len(c.lock.PrimaryLock) }
+func (c *checkCommand) bytes() int { return overhead + len(c.primary) }
 
 func (c *checkCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
 	body := &kvrpcpb.CheckTxnStatusRequest{
 		Context:            ctx,
-		PrimaryKey:         c.lock.PrimaryLock,
-		LockTs:             c.lock.LockVersion,
+		PrimaryKey:         c.primary,
+		LockTs:             c.start,
 		CallerStartTs:      c.reader,
 		CurrentTs:          c.now,
-		RollbackIfNotExist: expired(c.lock, c.now),
+		RollbackIfNotExist: c.expired,
 		VerifyIsPrimary:    true,
 	}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_CheckTxnStatus{CheckTxnStatus: body}}
+}
+
+type heartbeatCommand struct {
+	primary []byte
+	start   uint64
+	ttl     uint64 // milliseconds from start
+}
+
+func (*heartbeatCommand) name() string { return "heartbeat" }
+func (*heartbeatCommand) writes() bool { return false }
+func (c *heartbeatCommand) bytes() int { return overhead + len(c.primary) }
+
+func (c *heartbeatCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
+	body := &kvrpcpb.TxnHeartBeatRequest{Context: ctx, PrimaryLock: c.primary, StartVersion: c.start, AdviseLockTtl: c.ttl}
+	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_TxnHeartBeat{TxnHeartBeat: body}}
 }
 
 func sizeOf(keys [][]byte) int {

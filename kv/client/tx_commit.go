@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -12,13 +11,6 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
-// Other clients may remove a lock after its time to live: lockTTL, plus lockTTL for each
-// MiB that the transaction writes, up to maxLockTTL.
-const (
-	lockTTL    = 3 * time.Second
-	maxLockTTL = 20 * time.Second
-)
-
 // commit writes the transaction in two phases. First it locks every key. Then it commits
 // the primary key, the smallest one, which decides the transaction. Every lock names the
 // primary key, so the remaining keys are committed in the background.
@@ -27,48 +19,59 @@ func (tx *Tx) commit(ctx context.Context) error {
 	if len(b.items) == 0 {
 		return nil
 	}
-	committed, version := 0, uint64(0)
-	err := tx.prewrite(ctx, b)
-	if err == nil {
-		committed, version, err = tx.commitPrimary(ctx, b)
-	}
+	committed, version, err := tx.decide(ctx, b)
+	c := tx.client
 	switch {
 	case err == nil:
-		if rest := (&batch{items: b.items[committed:]}); len(rest.items) > 0 {
-			tx.client.followUps.run(func() { tx.commitRest(rest, version) })
+		tx.committed = version
+		if b.items = b.items[committed:]; len(b.items) > 0 {
+			c.followUps.run(func() { _ = tx.unlock(c.ctx, b, version) })
 		}
-	case errors.Is(err, ErrConflict):
-		tx.rollBack(ctx, b) // before the next try meets these locks
-	case !IsOutcomeUnknown(err):
-		tx.client.followUps.run(func() { tx.rollBack(tx.client.ctx, b) })
+	case IsOutcomeUnknown(err):
+		c.followUps.run(func() {
+			if version, err := c.settle(c.ctx, tx.start, b.primary); err == nil {
+				_ = tx.unlock(c.ctx, b, version)
+			}
+		})
+	case errors.Is(err, ErrConflict) && tx.unlock(ctx, b, 0) == nil: // before the next try meets these locks
+	default:
+		c.followUps.run(func() { _ = tx.unlock(c.ctx, b, 0) })
 	}
 	return err
 }
 
 // end returns the writes in key order and makes further writes fail.
 func (tx *Tx) end() *batch {
-	b := &batch{items: make([]item, 0, len(tx.writes))}
-	for key, value := range tx.writes {
-		b.items = append(b.items, item{key: []byte(key), value: value, place: mvcc.EncodeKey([]byte(key))})
+	tx.writable = false
+	if tx.writes == nil {
+		return &batch{}
 	}
-	slices.SortFunc(b.items, func(a, b item) int { return bytes.Compare(a.key, b.key) })
-	if len(b.items) > 0 {
-		b.primary = b.items[0].key
-	}
-	tx.writes = nil
+	b := &batch{items: make([]item, 0, tx.writes.Len())}
+	tx.writes.Ascend(func(p Pair) bool {
+		b.items = append(b.items, item{key: p.Key, value: p.Value, place: mvcc.EncodeKey(p.Key)})
+		return true
+	})
+	b.primary = b.items[0].key
 	return b
 }
 
-// prewrite locks all keys, in all regions concurrently. It is idempotent.
-func (tx *Tx) prewrite(ctx context.Context, b *batch) error {
-	size := 0
-	for _, it := range b.items {
-		size += len(it.key) + len(it.value)
+// decide runs both phases up to the commit of the primary key, and keeps the locks alive
+// meanwhile. It returns the results of commitPrimary.
+func (tx *Tx) decide(ctx context.Context, b *batch) (taken int, version uint64, err error) {
+	ttl := timeToLive(b)
+	defer tx.keepAlive(ctx, b.primary, ttl)()
+	if err := tx.prewrite(ctx, b, ttl); err != nil {
+		return 0, 0, err
 	}
-	ttl := min(lockTTL+lockTTL*time.Duration(size)/(1<<20), maxLockTTL)
+	return tx.commitPrimary(ctx, b)
+}
+
+// prewrite locks all keys, in all regions concurrently. It is idempotent.
+func (tx *Tx) prewrite(ctx context.Context, b *batch, ttl time.Duration) error {
 	return tx.client.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
 		var taken int
-		err := tx.lock(ctx, tx.client.group(b, "prewrite", from, to, &taken, func(items []item, size int) command {
+		p := tx.client.newRetrier("prewrite")
+		_, _, err := tx.send(ctx, tx.client.group(b, p.op, from, to, &taken, func(items []item, size int) command {
 			age := tx.client.options.Env.Now().Sub(tx.began) // a lock's time counts from the start
 			cmd := &prewriteCommand{items: items, size: size, primary: b.primary, start: tx.start, ttl: age + ttl}
 			for i := range items {
@@ -76,11 +79,10 @@ func (tx *Tx) prewrite(ctx context.Context, b *batch) error {
 				items[i].sent = true
 			}
 			return cmd
-		}))
-		if errors.Is(err, ErrConflict) { // the store has locked nothing
-			for i := range taken {
-				b.items[from+i].sent = false
-			}
+		}), &p, 0)
+		for i := from; i < to; i++ {
+			it := &b.items[i]
+			it.locked = it.locked || it.sent && p.unanswered || err == nil && i < from+taken
 		}
 		return taken, err
 	})
@@ -97,13 +99,13 @@ func (tx *Tx) commitPrimary(ctx context.Context, b *batch) (taken int, version u
 		}
 		a, _, err := tx.client.retry(ctx, tx.client.group(b, p.op, 0, tx.client.cut(b, 0), &taken, tx.committing(version)), &p)
 		if err != nil {
-			return 0, 0, p.outcome(err)
+			return 0, 0, tx.outcome(&p, b, err)
 		}
 		e := a.(*kvrpcpb.CommitResponse).Error
 		if e.GetCommitTsExpired() == nil {
 			_, err = blockingLocks(p.op, e)
 			if err != nil && !errors.Is(err, ErrConflict) {
-				err = p.outcome(err)
+				err = tx.outcome(&p, b, err)
 			}
 			return taken, version, err
 		}
@@ -116,9 +118,9 @@ func (tx *Tx) commitPrimary(ctx context.Context, b *batch) (taken int, version u
 }
 
 // outcome returns err, wrapped in *OutcomeUnknown if an earlier attempt may have succeeded.
-func (p *retrier) outcome(err error) error {
+func (tx *Tx) outcome(p *retrier, b *batch, err error) error {
 	if p.unanswered {
-		return &OutcomeUnknown{Op: p.op, Cause: err}
+		return &OutcomeUnknown{Op: p.op, Cause: &undecided{cause: err, start: tx.start, primary: b.primary}}
 	}
 	return err
 }
@@ -129,21 +131,19 @@ func (tx *Tx) committing(version uint64) func([]item, int) command {
 	}
 }
 
-// commitRest commits the remaining keys. If it fails, their next reader commits them.
-func (tx *Tx) commitRest(b *batch, version uint64) {
-	if err := tx.client.endLocks(tx.client.ctx, "commit", b, tx.committing(version)); err != nil {
-		tx.client.options.Logger.Debug("locks of a committed transaction remain", "err", err)
+// unlock commits the transaction's locks at version. If version is 0, it rolls them back, which
+// also prevents late ones. After an error, other clients resolve the locks that remain.
+func (tx *Tx) unlock(ctx context.Context, b *batch, version uint64) error {
+	b.items = slices.DeleteFunc(b.items, func(it item) bool { return !it.locked })
+	name, ask := "commit", tx.committing(version)
+	if version == 0 {
+		name, ask = "roll back", func(items []item, _ int) command { return &rollbackCommand{keys: keysOf(items), start: tx.start} }
 	}
-}
-
-// rollBack removes the locks of a transaction that has failed, and prevents late ones.
-func (tx *Tx) rollBack(ctx context.Context, b *batch) {
-	b.items = slices.DeleteFunc(b.items, func(it item) bool { return !it.sent })
-	if err := tx.client.endLocks(ctx, "roll back", b, func(items []item, _ int) command {
-		return &rollbackCommand{keys: keysOf(items), start: tx.start}
-	}); err != nil {
-		tx.client.options.Logger.Debug("locks of a failed transaction remain", "err", err)
+	err := tx.client.endLocks(ctx, name, b, ask)
+	if err != nil {
+		tx.client.options.Logger.Debug("locks of a finished transaction remain", "start", tx.start, "err", err)
 	}
+	return err
 }
 
 // endLocks sends a command for all keys, region by region.

@@ -1,69 +1,87 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 )
 
 // read repeats a read until no lock blocks it.
-func (tx *Tx) read(ctx context.Context, t target) (answer, error) {
-	return tx.send(ctx, t, tx.start)
-}
-
-// lock repeats a prewrite until it has its locks.
-func (tx *Tx) lock(ctx context.Context, t target) error {
-	_, err := tx.send(ctx, t, 0)
-	return err
+func (tx *Tx) read(ctx context.Context, t target) (answer, *region, error) {
+	p := tx.client.newRetrier(t.name)
+	return tx.send(ctx, t, &p, tx.start)
 }
 
 // send repeats a command until no lock blocks it. reader is the timestamp of a read, 0 for
 // a write.
-func (tx *Tx) send(ctx context.Context, t target, reader uint64) (answer, error) {
-	p := tx.client.newRetrier(t.name)
+func (tx *Tx) send(ctx context.Context, t target, p *retrier, reader uint64) (answer, *region, error) {
+	var previous *kvrpcpb.LockInfo
 	for {
-		a, _, err := tx.client.retry(ctx, t, &p)
+		a, r, err := tx.client.retry(ctx, t, p)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		locks, err := blockingLocks(t.name, keyErrors(a)...)
 		if err != nil || len(locks) == 0 {
-			return a, err
+			return a, r, err
 		}
-		if err := tx.handleLocks(ctx, &p, locks, reader); err != nil {
-			return nil, err
+		live, err := tx.handleLocks(ctx, locks, reader)
+		switch first := locks[0]; {
+		case err != nil:
+		case live != 0:
+			err = p.pause(ctx, locked, fmt.Errorf("a key is locked by transaction %d", live), 0)
+		case first.LockVersion == previous.GetLockVersion() && bytes.Equal(first.Key, previous.Key):
+			err = p.hop(ctx, fmt.Errorf("a lock of transaction %d remains after its end", first.LockVersion))
+		default: // progress costs no budget: a scan may have to pass millions of locks
+			previous = first
+		}
+		if err != nil {
+			return nil, nil, err
 		}
 	}
 }
 
-// handleLocks resolves the locks of finished transactions and backs off for live ones. A
-// reader ignores a transaction that will commit after the read's timestamp.
-func (tx *Tx) handleLocks(ctx context.Context, p *retrier, locks []*kvrpcpb.LockInfo, reader uint64) error {
+// handleLocks resolves the locks of finished transactions, and returns the start of a live
+// one that the caller must wait for, or 0. A reader ignores a transaction that will commit
+// after the read's timestamp.
+func (tx *Tx) handleLocks(ctx context.Context, locks []*kvrpcpb.LockInfo, reader uint64) (live uint64, err error) {
 	byStart := map[uint64][]*kvrpcpb.LockInfo{}
 	for _, l := range locks {
+		// A newer transaction conflicts if it commits. Waiting only for older ones also
+		// rules out deadlocks.
 		if reader == 0 && l.LockVersion > tx.start {
-			return ErrConflict // a newer transaction conflicts if it commits, so do not wait
+			return 0, ErrConflict
 		}
 		byStart[l.LockVersion] = append(byStart[l.LockVersion], l)
 	}
-	for start, held := range byStart {
-		f, err := tx.client.txStatus(ctx, held[0], reader)
+	for _, start := range slices.Sorted(maps.Keys(byStart)) {
+		held := byStart[start]
+		now, err := tx.client.timestamp(ctx)
+		if err != nil {
+			return 0, err
+		}
+		status, err := tx.client.txStatus(ctx, &checkCommand{
+			primary: held[0].PrimaryLock, start: start, reader: reader, now: now, expired: expired(held[0], now),
+		})
 		switch {
 		case err != nil:
-			return err
-		case f.later && reader > 0:
+			return 0, err
+		case status.later && reader > 0:
 			tx.pass(start)
-		case f.live:
-			return p.pause(ctx, locked, fmt.Errorf("a key is locked by transaction %d", start), 0)
+		case status.live:
+			return start, nil
 		default:
-			if err := tx.client.resolve(ctx, held, f.commit); err != nil {
-				return err
+			if err := tx.client.resolve(ctx, held, status.commit); err != nil {
+				return 0, err
 			}
 		}
 	}
-	return p.hop(ctx, fmt.Errorf("%d keys were locked", len(locks)))
+	return 0, nil
 }
 
 func (tx *Tx) pass(start uint64) {
@@ -87,16 +105,8 @@ type txStatus struct {
 
 // txStatus reads a transaction's state at its primary key. The store rolls the transaction
 // back if its lock has expired.
-func (c *Client) txStatus(ctx context.Context, l *kvrpcpb.LockInfo, reader uint64) (txStatus, error) {
-	now, err := c.timestamp(ctx)
-	if err != nil {
-		return txStatus{}, err
-	}
-	b := newTxBatch([][]byte{l.PrimaryLock})
-	var taken int
-	a, _, err := c.do(ctx, c.group(b, "check transaction", 0, 1, &taken, func([]item, int) command {
-		return &checkCommand{lock: l, reader: reader, now: now}
-	}))
+func (c *Client) txStatus(ctx context.Context, check *checkCommand) (txStatus, error) {
+	a, _, err := c.do(ctx, c.atKey(check.primary, check))
 	if err != nil {
 		return txStatus{}, err
 	}
@@ -128,16 +138,22 @@ func expired(l *kvrpcpb.LockInfo, now uint64) bool {
 	return physical(l.LockVersion)+l.LockTtl < physical(now)
 }
 
+// pairsAnswer is the response to a batch get or a scan.
+type pairsAnswer interface {
+	GetPairs() []*kvrpcpb.KvPair
+	GetError() *kvrpcpb.KeyError
+}
+
 // keyErrors returns the key errors of a response. Elements may be nil.
 func keyErrors(a answer) (errs []*kvrpcpb.KeyError) {
 	switch a := a.(type) {
 	case *kvrpcpb.PrewriteResponse:
 		return a.Errors
-	case *kvrpcpb.BatchGetResponse:
-		for _, pair := range a.Pairs {
+	case pairsAnswer:
+		for _, pair := range a.GetPairs() {
 			errs = append(errs, pair.Error)
 		}
-		return append(errs, a.Error)
+		return append(errs, a.GetError())
 	case interface{ GetError() *kvrpcpb.KeyError }:
 		return []*kvrpcpb.KeyError{a.GetError()}
 	}

@@ -1,0 +1,85 @@
+package client
+
+import (
+	"context"
+	"sync"
+
+	"github.com/flotillakv/flotilla/env"
+)
+
+// maxGroups limits the concurrent requests of one batch.
+const maxGroups = 16
+
+// serveGroup sends a request for the items in [from, to) of a batch. The group may turn out
+// to span several regions, so it returns the number of items that it handled.
+type serveGroup func(ctx context.Context, from, to int) (int, error)
+
+// inGroups divides the batch by size and by cached regions, and serves the groups
+// concurrently. It returns the first *OutcomeUnknown, or else the first error.
+//
+// No request starts after a failure. Running requests are awaited, because canceling a
+// write would leave its outcome unknown.
+func (c *Client) inGroups(ctx context.Context, b *batch, serve serveGroup) error {
+	g := &groups{client: c, batch: b, serve: serve, workers: 1}
+	g.work(ctx)
+	if g.done != nil {
+		_ = g.done.Wait(context.Background()) // the workers end with ctx
+	}
+	return g.err
+}
+
+// groups is a batch in progress. The caller is the first worker, and often the only one.
+type groups struct {
+	client *Client
+	batch  *batch
+	serve  serveGroup
+	done   env.Event // nil without a second worker
+
+	mu      sync.Mutex
+	next    int // the first item of the next group
+	workers int
+	err     error
+}
+
+func (g *groups) work(ctx context.Context) {
+	for from, to := g.take(ctx); from < to; from, to = g.take(ctx) {
+		for from < to {
+			served, err := g.serve(ctx, from, to)
+			if g.failed(err) {
+				break
+			}
+			from += served
+		}
+	}
+}
+
+// take returns the next group, and starts another worker if more groups follow. An empty
+// group ends the calling worker.
+func (g *groups) take(ctx context.Context) (from, to int) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.err != nil || g.next == len(g.batch.items) {
+		if g.workers--; g.workers == 0 && g.done != nil {
+			g.done.Wake()
+		}
+		return 0, 0
+	}
+	from, g.next = g.next, g.client.cut(g.batch, g.next)
+	if e := g.client.options.Env; g.next < len(g.batch.items) && g.workers < maxGroups {
+		if g.workers++; g.done == nil {
+			g.done = env.NewEvent(e)
+		}
+		e.Go(func() { g.work(ctx) })
+	}
+	return from, g.next
+}
+
+// failed records err, and reports whether any request has failed.
+func (g *groups) failed(err error) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.err == nil || !IsOutcomeUnknown(g.err) && IsOutcomeUnknown(err) {
+		g.err = err
+	}
+	return g.err != nil
+}

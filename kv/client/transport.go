@@ -1,0 +1,84 @@
+package client
+
+import (
+	"context"
+
+	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"github.com/pkg/errors"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+)
+
+// Transport carries requests to stores in place of gRPC. A client with a Transport waits
+// only through it, its [Locator] and Options.Env, so a simulation can run the client. Commands
+// that BatchCommands lacks, such as compare-and-swap, are refused.
+type Transport interface {
+	// Call returns the store's response. After an error the store may or may not have
+	// received the request. Call must limit its own wait.
+	Call(ctx context.Context, store uint64, request *tikvpb.BatchCommandsRequest_Request) (*tikvpb.BatchCommandsResponse_Response, error)
+}
+
+// link is the way to one store.
+type link interface {
+	// exchange sends the command and waits for its answer.
+	exchange(ctx context.Context, r *region, cmd command) (answer, error)
+}
+
+func (c *Client) connect(ctx context.Context, store uint64) (link, error) {
+	if c.options.Transport != nil {
+		return transportLink{c.options.Transport}, nil
+	}
+	s, err := c.stores.get(ctx, store)
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+type transportLink struct{ Transport }
+
+func (l transportLink) exchange(ctx context.Context, r *region, cmd command) (answer, error) {
+	b, ok := cmd.(batched)
+	if !ok {
+		return nil, status.Error(codes.Unimplemented, "the client's Transport carries no unary calls")
+	}
+	response, err := l.Call(ctx, r.peer.StoreId, b.request(r.context))
+	if err != nil {
+		return nil, &lost{err}
+	}
+	if a := unpack(response); a != nil {
+		return a, nil
+	}
+	return nil, &lost{errUnknownKind}
+}
+
+func (s *store) exchange(ctx context.Context, r *region, cmd command) (answer, error) {
+	c := s.client
+	lane := s.lane(c.tickets.Add(1))
+	if cmd, ok := cmd.(single); ok {
+		ctx, cancel := context.WithTimeout(ctx, c.options.Patience)
+		defer cancel()
+		c.watch(ctx, &unaryCall{region: r, sentAt: c.options.Env.Now(), cancel: cancel})
+		return callUnary(ctx, cmd, lane, r)
+	}
+	b := cmd.(batched)
+	k := newCall(b.request(r.context), b.bytes())
+	k.region = r
+	return lane.add(c.ctx, k, c.options.Patience, c.options.Env.Now).await(ctx, k)
+}
+
+// callUnary makes a unary call. Its error distinguishes a request that was not sent from
+// one whose response was lost.
+func callUnary(ctx context.Context, cmd single, l *lane, r *region) (answer, error) {
+	var reached peer.Peer
+	a, err := cmd.call(ctx, l.rpc, r.context, grpc.Peer(&reached))
+	switch {
+	case err == nil:
+		return a, nil
+	case reached.Addr == nil:
+		return nil, errors.WithMessage(errNotSent, err.Error())
+	}
+	return nil, &lost{err}
+}

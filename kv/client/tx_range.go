@@ -1,0 +1,135 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"iter"
+
+	"github.com/google/btree"
+)
+
+// Range returns an iterator over the pairs that s selects, in order. It shows the writes that
+// the transaction made before the loop began; the loop may write too. It reads one page at a
+// time, so a range may be larger than memory. An error is the iterator's last element:
+//
+//	for pair, err := range tx.Range(ctx, client.Scan{From: from, To: to}) {
+//		if err != nil {
+//			return err
+//		}
+//		...
+//	}
+func (tx *Tx) Range(ctx context.Context, s Scan) iter.Seq2[Pair, error] {
+	s.From, s.To = bytes.Clone(s.From), bytes.Clone(s.To)
+	return func(yield func(Pair, error) bool) {
+		m := &merger{scan: s, stored: newPager(tx.client, tx, s), size: firstPage}
+		if s.Limit > 0 {
+			m.size = min(m.size, s.Limit)
+		}
+		if tx.writes != nil {
+			m.writes = tx.writes.Clone()
+			m.seekWrite(nil)
+		}
+		for n := 0; s.Limit <= 0 || n < s.Limit; n++ {
+			p, ok, err := m.next(ctx)
+			if err != nil {
+				yield(Pair{}, err)
+			}
+			if !ok || !yield(p, nil) {
+				return
+			}
+		}
+	}
+}
+
+// merger merges the stored pairs of a range with a transaction's own writes.
+type merger struct {
+	scan   Scan
+	stored *pager
+	page   []Pair // the rest of the current page
+	size   int    // of the next page
+	writes *btree.BTreeG[Pair]
+	write  *Pair // the next one in the range; nil after the last
+}
+
+// next returns the next pair, or false after the last one and with an error.
+func (m *merger) next(ctx context.Context) (Pair, bool, error) {
+	for {
+		if err := m.fill(ctx); err != nil {
+			return Pair{}, false, err
+		}
+		w := m.write
+		if len(m.page) > 0 && (w == nil || m.before(m.page[0].Key, w.Key)) {
+			p := m.page[0]
+			m.page = m.page[1:]
+			return p, true, nil
+		}
+		if w == nil {
+			return Pair{}, false, nil
+		}
+		if len(m.page) > 0 && bytes.Equal(m.page[0].Key, w.Key) {
+			m.page = m.page[1:]
+		}
+		m.seekWrite(w)
+		if w.Value == nil {
+			continue
+		}
+		if m.scan.KeyOnly {
+			return Pair{Key: bytes.Clone(w.Key)}, true, nil
+		}
+		key, value := clonePair(w.Key, w.Value)
+		return Pair{Key: key, Value: value}, true, nil
+	}
+}
+
+// fill reads pages until one has a pair, or the range ends.
+func (m *merger) fill(ctx context.Context) (err error) {
+	for len(m.page) == 0 && !m.stored.done() {
+		if m.page, err = m.stored.next(ctx, m.size); err != nil {
+			return err
+		}
+		size := 0
+		for _, p := range m.page {
+			size += len(p.Key) + len(p.Value)
+		}
+		if size < pageBytes && len(m.page) == m.size {
+			m.size = min(4*m.size, scanPage)
+		}
+	}
+	return nil
+}
+
+// before reports whether a comes before b in the order of the scan.
+func (m *merger) before(a, b []byte) bool {
+	if m.scan.Reverse {
+		a, b = b, a
+	}
+	return bytes.Compare(a, b) < 0
+}
+
+// seekWrite moves to the write that follows last, or to the first one if last is nil.
+func (m *merger) seekWrite(last *Pair) {
+	from, to := m.scan.From, m.scan.To
+	visit := func(p Pair) (more bool) {
+		tooHigh := len(to) > 0 && bytes.Compare(p.Key, to) >= 0
+		if m.scan.Reverse && tooHigh || last != nil && bytes.Equal(p.Key, last.Key) {
+			return true
+		}
+		if !tooHigh && bytes.Compare(p.Key, from) >= 0 {
+			m.write = &p
+		}
+		return false
+	}
+	m.write = nil
+	switch {
+	case !m.scan.Reverse && last != nil:
+		m.writes.AscendGreaterOrEqual(*last, visit)
+	case !m.scan.Reverse:
+		m.writes.AscendGreaterOrEqual(Pair{Key: from}, visit)
+	case last != nil:
+		m.writes.DescendLessOrEqual(*last, visit)
+	case len(to) > 0:
+		m.writes.DescendLessOrEqual(Pair{Key: to}, visit)
+	default:
+		m.writes.Descend(visit)
+	}
+}

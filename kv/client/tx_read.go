@@ -1,0 +1,79 @@
+package client
+
+import (
+	"bytes"
+	"context"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+
+	"github.com/flotillakv/flotilla/kv/mvcc"
+)
+
+// Get returns the value of key and reports whether the key exists.
+func (tx *Tx) Get(ctx context.Context, key []byte) (value []byte, found bool, err error) {
+	if value, ok := tx.written(key); ok {
+		return value, value != nil, nil
+	}
+	key = bytes.Clone(key)
+	a, _, err := tx.read(ctx, target{
+		name:    "get",
+		find:    tx.client.finder(key),
+		command: func(*region) command { return &txGetCommand{key: key, at: tx.start, passed: tx.passing()} },
+	})
+	if err != nil {
+		return nil, false, err
+	}
+	get := a.(*kvrpcpb.GetResponse)
+	if get.NotFound {
+		return nil, false, nil
+	}
+	return present(get.Value), true, nil
+}
+
+// BatchGet returns the values in the order of the keys, nil for a missing key.
+func (tx *Tx) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
+	var stored [][]byte
+	found := map[string][]byte{}
+	for _, k := range keys {
+		if value, ok := tx.written(k); ok {
+			found[string(k)] = value
+		} else {
+			stored = append(stored, k)
+		}
+	}
+	b := newTxBatch(stored)
+	err := tx.client.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
+		var taken int
+		a, _, err := tx.read(ctx, tx.client.group(b, "batch get", from, to, &taken, func(items []item, size int) command {
+			return &txBatchGetCommand{keys: keysOf(items), size: size, at: tx.start, passed: tx.passing()}
+		}))
+		if err != nil {
+			return 0, err
+		}
+		tx.mu.Lock()
+		defer tx.mu.Unlock()
+		for _, pair := range a.(*kvrpcpb.BatchGetResponse).Pairs {
+			found[string(pair.Key)] = present(pair.Value)
+		}
+		return taken, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	values := make([][]byte, len(keys))
+	for i, k := range keys {
+		values[i] = found[string(k)]
+	}
+	return values, nil
+}
+
+// finder returns a function that locates the region of a transaction's key.
+func (c *Client) finder(key []byte) func(context.Context) (*region, error) {
+	place := mvcc.EncodeKey(key)
+	return func(ctx context.Context) (*region, error) { return c.regions.locate(ctx, place) }
+}
+
+// atKey targets the region of a transaction's key with a fixed command.
+func (c *Client) atKey(key []byte, cmd command) target {
+	return target{name: cmd.name(), find: c.finder(key), command: func(*region) command { return cmd }}
+}
