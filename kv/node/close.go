@@ -30,6 +30,20 @@ func CloseAll(ctx context.Context, nodes ...*Node) error {
 	return errors.Join(errs...)
 }
 
+// Kill stops the store without notice to anyone: its connections break, its leaders stay where they
+// are, and requests in flight get no answer. It then closes the storage as Close does.
+func (n *Node) Kill(ctx context.Context) error {
+	n.draining.Do(func() {
+		n.stopping.Store(true)
+		n.cancel()
+		n.grpc.Stop()
+		if n.drained = n.store.Close(ctx); n.drained == nil { // which ends the requests that wait for Raft
+			n.drained = n.server.Drain(ctx)
+		}
+	})
+	return n.Close(ctx)
+}
+
 func inParallel(nodes []*Node, do func(*Node)) {
 	var running sync.WaitGroup
 	for _, n := range nodes {

@@ -6,6 +6,7 @@ import (
 	"math"
 	"runtime"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
@@ -47,17 +48,20 @@ func (n *Node) resolveEngine() {
 	}
 }
 
-// openEngine opens the engine that the config names.
-func openEngine(dir string, c *StorageConfig, log *slog.Logger, fatal func(error)) (engine.Engine, error) {
+// openEngine opens the engine that the config names. A nil fs is the file system.
+func openEngine(fs vfs.FS, dir string, c *StorageConfig, log *slog.Logger, fatal func(error)) (engine.Engine, error) {
 	switch c.Engine {
 	case Badger:
+		if fs != nil {
+			return nil, errors.New("engine badger runs only on the real file system: choose pebble")
+		}
 		return badgerdb.Open(dir, badgerdb.Options{
 			Logger: log, MemtableBytes: int64(c.MemtableSize), CacheBytes: int64(c.CacheSize), OnFatal: fatal,
 		})
 	case Pebble:
 		return pebbledb.Open(dir, pebbledb.Options{
 			Logger: log, MemtableBytes: int64(c.MemtableSize), CacheBytes: int64(c.CacheSize), OnFatal: fatal,
-			OpenFiles: pebbleFiles(),
+			OpenFiles: pebbleFiles(), FS: fs,
 		})
 	}
 	return nil, errors.Errorf("engine %q is not known", c.Engine)

@@ -22,7 +22,7 @@ import (
 type reporter struct {
 	scheduler Scheduler
 	stream    *client.HeartbeatStream
-	dir       string
+	usage     func() (vfs.DiskUsage, error)
 	reserve   uint64 // of the disk, which is not for data: storage.reserve-space
 	started   time.Time
 	now       func() time.Time
@@ -75,7 +75,7 @@ func (r *reporter) GetRegionByID(ctx context.Context, id uint64) (*metapb.Region
 // StoreHeartbeat implements worker.Scheduler.
 func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) error {
 	now := r.now()
-	if usage, err := vfs.Default.GetDiskUsage(r.dir); err == nil {
+	if usage, err := r.usage(); err == nil {
 		// Other programs fill the disk, too. A store that rejects writes has nothing available.
 		stats.Capacity, stats.Available = usage.TotalBytes, usage.AvailBytes-min(usage.AvailBytes, r.reserve)
 	} else {

@@ -19,7 +19,6 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
-	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
@@ -49,12 +48,15 @@ type Options struct {
 
 	// NewRaft creates the Raft of each replica; nil means raft.New.
 	NewRaft peer.NewRaft
+
+	Host Host
 }
 
 // Node is one running store.
 type Node struct {
 	config   Config // of the start
 	newRaft  peer.NewRaft
+	host     Host
 	base     *slog.Logger // without the store id: for use before it is known, and for raftstore, which adds it
 	log      *slog.Logger // with the store id; nil until that is known
 	registry *prometheus.Registry
@@ -104,7 +106,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	if err := o.Config.Validate(); err != nil {
 		return nil, err
 	}
-	n := &Node{config: o.Config, newRaft: o.NewRaft, base: o.Logger, registry: o.Registry, started: time.Now(), done: make(chan error, 1)}
+	n := &Node{config: o.Config, newRaft: o.NewRaft, host: o.Host, base: o.Logger, registry: o.Registry, started: time.Now(), done: make(chan error, 1)}
 	if n.base == nil {
 		n.base = slog.New(slog.DiscardHandler)
 	}
@@ -129,7 +131,7 @@ func (n *Node) start(ctx context.Context, gitHash string) (err error) {
 	n.resolveEngine()
 	n.memory = n.config.settle()
 	n.settings.config = n.config
-	if n.listener, err = network.Listen(n.config.Server.Addr, n.base); err != nil {
+	if n.listener, err = n.host.listen(n.config.Server.Addr, n.base); err != nil {
 		return errors.Wrap(err, "server.addr")
 	}
 	if err := n.serveStatus(); err != nil { // /livez must answer while the store waits
@@ -202,12 +204,12 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		Incarnation: n.incarnation(),
 		Resolve:     n.resolve,
 		Unreachable: func(store uint64) { n.store.ReportUnreachable(store) },
-		DialOptions: []grpc.DialOption{grpc.WithTransportCredentials(creds)},
+		DialOptions: append(n.host.dialOptions(), grpc.WithTransportCredentials(creds)),
 		QueueBytes:  min(n.memory.messages, 64*mib),
 		Logger:      n.base,
 		Metrics:     n.registry,
 	})
-	reports := &reporter{scheduler: n.scheduler, dir: n.dir.Path(), reserve: uint64(n.config.Storage.ReserveSpace), started: n.started, now: time.Now, logger: n.log,
+	reports := &reporter{scheduler: n.scheduler, usage: n.diskUsage, reserve: uint64(n.config.Storage.ReserveSpace), started: n.started, now: time.Now, logger: n.log,
 		noteRegions: n.dir.noteRegions, learnKind: n.admission.learn, fail: n.fail, follow: n.tasks.Go, ctx: n.ctx,
 		reportedPosition: n.reportedPosition, register: func(ctx context.Context) error { return n.register(ctx, self) }}
 	n.reports = reports
@@ -277,6 +279,7 @@ func (n *Node) serve() error {
 		Split:       n.splitRegion,
 		SlowScore:   n.store.SlowScore,
 		Limits:      limits,
+		Env:         n.host.Clock,
 		Logger:      n.log,
 		Metrics:     n.registry,
 	})

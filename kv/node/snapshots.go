@@ -16,6 +16,7 @@ func (n *Node) openSnapshots() (err error) {
 	n.settings.mu.Lock()
 	defer n.settings.mu.Unlock()
 	n.snapshots, err = snap.Open(snap.Options{
+		FS:      n.host.files(),
 		Dir:     n.dir.snapshots(),
 		StoreID: n.ident.store,
 		Config:  n.settings.config.Server.snapshots(),
@@ -30,10 +31,16 @@ func (n *Node) openSnapshots() (err error) {
 	return err
 }
 
+// diskUsage describes the disk of the data directory.
+func (n *Node) diskUsage() (vfs.DiskUsage, error) {
+	usage, err := n.host.files().GetDiskUsage(n.dir.Path())
+	return usage, errors.Wrap(err, "disk usage")
+}
+
 // freeSpace returns the available bytes on the disk of the data directory.
 func (n *Node) freeSpace() (uint64, error) {
-	usage, err := vfs.Default.GetDiskUsage(n.dir.Path())
-	return usage.AvailBytes, errors.Wrap(err, "disk usage")
+	usage, err := n.diskUsage()
+	return usage.AvailBytes, err
 }
 
 // keepFree is the disk space that snapshots leave for the log and the engine.
@@ -41,9 +48,9 @@ const keepFree = 1 << 30
 
 // spaceFor refuses snapshots that would fill the disk.
 func (n *Node) spaceFor(need int64) error {
-	usage, err := vfs.Default.GetDiskUsage(n.dir.Path())
+	usage, err := n.diskUsage()
 	if err != nil {
-		return errors.Wrap(err, "disk usage")
+		return err
 	}
 	if left := int64(usage.AvailBytes) - need; left < min(keepFree, int64(usage.TotalBytes/10)) {
 		return errors.Errorf("%d bytes would be left on the disk", left)

@@ -4,7 +4,6 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
@@ -13,7 +12,7 @@ import (
 
 // openStorage opens the Raft log and the engine.
 func (n *Node) openStorage() (err error) {
-	n.raftLog, err = logstore.Open(vfs.Default, n.dir.log(), logstore.Options{
+	n.raftLog, err = logstore.Open(n.host.files(), n.dir.log(), logstore.Options{
 		SegmentBytes: int64(n.config.RaftLog.TargetFileSize),
 		CacheBytes:   int64(n.config.RaftLog.CacheSize),
 		Logger:       n.log,
@@ -28,7 +27,7 @@ func (n *Node) openStorage() (err error) {
 	if err := n.dir.checkLog(len(n.raftLog.Regions())); err != nil {
 		return err
 	}
-	n.engine, err = openEngine(n.dir.engine(), &n.config.Storage, n.log, n.fail)
+	n.engine, err = openEngine(n.host.FS, n.dir.engine(), &n.config.Storage, n.log, n.fail)
 	if isDamage(err) {
 		return n.dir.damaged(engineDir, err)
 	}

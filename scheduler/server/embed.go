@@ -34,7 +34,7 @@ type etcdMember struct {
 }
 
 // startEtcd starts the member, which publishes clientURL. It serves once awaitReady returns.
-func startEtcd(c *Config, dir *dataDir, clientURL string, log *slog.Logger) (m *etcdMember, err error) {
+func startEtcd(c *Config, dir *dataDir, clientURL string, noSync bool, log *slog.Logger) (m *etcdMember, err error) {
 	defer func() {
 		// etcd panics on files it cannot read.
 		if why := recover(); why != nil {
@@ -48,6 +48,7 @@ func startEtcd(c *Config, dir *dataDir, clientURL string, log *slog.Logger) (m *
 	if err != nil {
 		return nil, err
 	}
+	cfg.UnsafeNoFsync = noSync
 	e, err := embed.StartEtcd(cfg)
 	if err != nil {
 		return nil, errors.Wrapf(err, "data directory %s: start etcd", c.DataDir)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/url"
 	"sync"
@@ -35,6 +36,21 @@ type Options struct {
 	LogLevel *slog.LevelVar       // of Logger; nil: it cannot be changed at run time
 	Registry *prometheus.Registry // nil: a new one
 	Env      env.Env              // nil: the real world
+
+	Host Host
+}
+
+// Host replaces parts of the machine that a member runs on, for tests. The zero value is the real one.
+type Host struct {
+	// Listen opens the client port.
+	Listen func(addr string) (net.Listener, error)
+
+	// Clock is the time that timestamps follow. The leader's lease and the liveness of stores
+	// follow Options.Env.
+	Clock env.Env
+
+	// NoSync keeps etcd from syncing its files, so that a power cut may damage them.
+	NoSync bool
 }
 
 // Server is one running member.
@@ -43,6 +59,7 @@ type Server struct {
 	log     *slog.Logger
 	level   *slog.LevelVar // of the log; nil: not known
 	env     env.Env
+	host    Host
 	reg     *prometheus.Registry
 	metrics *metrics
 	started time.Time
@@ -92,7 +109,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 
 func newServer(o Options) *Server {
 	s := &Server{
-		config: o.Config, log: o.Logger, level: o.LogLevel, reg: o.Registry, env: o.Env,
+		config: o.Config, log: o.Logger, level: o.LogLevel, reg: o.Registry, env: o.Env, host: o.Host,
 		health: newHealthState(), calls: newGate(), streams: newStreams(), led: make(chan struct{}), done: make(chan error, 1),
 	}
 	if s.log == nil {
@@ -104,6 +121,12 @@ func newServer(o Options) *Server {
 	}
 	if s.env == nil {
 		s.env = env.Real()
+	}
+	if s.host.Clock == nil {
+		s.host.Clock = s.env
+	}
+	if s.host.Listen == nil {
+		s.host.Listen = func(addr string) (net.Listener, error) { return network.Listen(addr, s.log) }
 	}
 	s.started = s.env.Now()
 	s.metrics = newMetrics(s.reg, s.Health)
@@ -138,7 +161,7 @@ func (s *Server) start(ctx context.Context) error {
 	if err := s.dir.removeUnusedEtcd(); err != nil {
 		return err
 	}
-	member, err := startEtcd(&s.config, s.dir, s.clientURL, s.log)
+	member, err := startEtcd(&s.config, s.dir, s.clientURL, s.host.NoSync, s.log)
 	if err != nil {
 		return err
 	}
@@ -164,7 +187,7 @@ func (s *Server) start(ctx context.Context) error {
 
 // listen opens the client port. Connections wait until serve runs.
 func (s *Server) listen() error {
-	l, err := network.Listen(hostOf(s.config.ClientURLs), s.log)
+	l, err := s.host.Listen(hostOf(s.config.ClientURLs))
 	if err != nil {
 		return errors.Wrap(err, "client-urls")
 	}

@@ -60,7 +60,7 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 		return nil, err
 	}
 	oracle, err := tso.New(ctx, tso.Options{
-		KV: kv, Valid: l.Valid, Window: s.window(), Env: s.env, Logger: s.log,
+		KV: kv, Valid: l.Valid, Window: s.window(), Env: s.host.Clock, Logger: s.log,
 	})
 	if err != nil {
 		return nil, err
