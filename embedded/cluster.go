@@ -3,10 +3,10 @@ package embedded
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"os"
-	"slices"
+	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -17,11 +17,15 @@ import (
 
 // Cluster is a running scheduler and its stores. Its methods are safe for concurrent use.
 type Cluster struct {
-	options   Options
-	scheduler *server.Server
-	stores    []*node.Node
+	options  Options
+	endpoint string
+
+	changing  sync.Mutex                    // held while a member starts or stops
+	scheduler atomic.Pointer[server.Server] // nil while it is stopped
+	stores    []atomic.Pointer[node.Node]   // likewise
 
 	failed       chan error
+	watching     context.Context // ends with Close
 	stopWatching context.CancelFunc
 }
 
@@ -32,24 +36,21 @@ func Start(ctx context.Context, o Options) (_ *Cluster, err error) {
 	if err := o.prepare(); err != nil {
 		return nil, err
 	}
-	watching, stop := context.WithCancel(context.Background())
-	c := &Cluster{options: o, failed: make(chan error, 1+o.Stores), stopWatching: stop}
+	c := &Cluster{options: o, stores: make([]atomic.Pointer[node.Node], o.Stores), failed: make(chan error, 1+o.Stores)}
+	c.watching, c.stopWatching = context.WithCancel(context.Background())
 	defer func() {
 		if err != nil {
 			_ = c.Close(context.WithoutCancel(ctx)) // report the first error
 		}
 	}()
-	if c.scheduler, err = server.Start(ctx, server.Options{Config: o.schedulerConfig(), Logger: o.Logger, LogLevel: o.LogLevel}); err != nil {
+	if err := c.StartScheduler(ctx); err != nil {
 		return nil, err
 	}
-	go c.watch(watching, c.scheduler.Done())
+	c.endpoint = c.Scheduler().Addr()
 	for i := range o.Stores { // one at a time, so that ids follow the order of the directories
-		s, err := c.startStore(ctx, i)
-		if err != nil {
+		if err := c.StartStore(ctx, i); err != nil {
 			return nil, err
 		}
-		c.stores = append(c.stores, s)
-		go c.watch(watching, s.Done())
 	}
 	return c, nil
 }
@@ -71,39 +72,34 @@ func (o Options) prepare() error {
 	return o.checkSpace(vfs.Default.GetDiskUsage)
 }
 
-func (c *Cluster) startStore(ctx context.Context, i int) (*node.Node, error) {
-	o := c.options
-	config := o.storeConfig(i)
-	config.PD.Endpoints = []string{c.Endpoint()}
-	s, err := node.Start(ctx, node.Options{Config: config, Logger: o.Logger, LogLevel: o.LogLevel, GitHash: o.GitHash, NewRaft: o.NewRaft})
-	var taken *node.AddressTaken
-	if errors.As(err, &taken) && taken.Ours == 0 { // an empty directory at a known store's address
-		return nil, missingDir(config.Storage.DataDir, fmt.Sprintf("it held store %d", taken.Store))
-	}
-	return s, err
-}
-
-func (c *Cluster) watch(ctx context.Context, done <-chan error) {
-	select {
-	case err := <-done:
-		c.failed <- err // buffered for every watcher
-	case <-ctx.Done():
-	}
-}
-
 // Endpoint returns the scheduler's host:port, which TiKV's clients call the PD address.
-func (c *Cluster) Endpoint() string { return c.scheduler.Addr() }
+func (c *Cluster) Endpoint() string { return c.endpoint }
 
 // Client returns a new client of the cluster. The caller must close it.
 func (c *Cluster) Client(ctx context.Context) (*client.Client, error) {
 	return client.Dial(ctx, []string{c.Endpoint()}, nil, client.Options{Logger: c.options.Logger})
 }
 
-// Scheduler returns the running scheduler.
-func (c *Cluster) Scheduler() *server.Server { return c.scheduler }
+// Scheduler returns the scheduler, or nil while it is stopped.
+func (c *Cluster) Scheduler() *server.Server { return c.scheduler.Load() }
 
 // Stores returns the running stores in the order of their directories.
-func (c *Cluster) Stores() []*node.Node { return slices.Clone(c.stores) }
+func (c *Cluster) Stores() (running []*node.Node) {
+	for i := range c.stores {
+		if s := c.Store(i); s != nil {
+			running = append(running, s)
+		}
+	}
+	return running
+}
+
+// Store returns store i, counted from 0, or nil if no such store runs.
+func (c *Cluster) Store(i int) *node.Node {
+	if i < 0 || i >= len(c.stores) {
+		return nil
+	}
+	return c.stores[i].Load()
+}
 
 // Done returns a channel that receives the fatal errors of the scheduler and the stores, in place
 // of their own Done channels. It is never closed. After a fatal error, Close may hang on the disk.
@@ -112,13 +108,15 @@ func (c *Cluster) Done() <-chan error { return c.failed }
 // Close stops the stores together, then the scheduler. Requests in progress may finish until ctx
 // ends. The directory is kept. Close may be called more than once.
 func (c *Cluster) Close(ctx context.Context) error {
+	c.changing.Lock()
+	defer c.changing.Unlock()
 	c.stopWatching()
 	if level := c.options.LogLevel; level != nil {
 		level.Set(max(level.Level(), slog.LevelError))
 	}
-	err := node.CloseAll(ctx, c.stores...)
-	if c.scheduler != nil {
-		err = errors.Join(err, c.scheduler.Close(ctx))
+	err := node.CloseAll(ctx, c.Stores()...)
+	if s := c.Scheduler(); s != nil {
+		err = errors.Join(err, s.Close(ctx))
 	}
 	return err
 }

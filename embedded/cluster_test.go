@@ -82,7 +82,7 @@ func TestNoRoomForANewCluster(t *testing.T) {
 
 // leaderOf returns the index of the store that leads the first region.
 func leaderOf(cluster *Cluster) int {
-	for i, s := range cluster.stores {
+	for i, s := range cluster.Stores() {
 		for _, r := range s.Store().Status().Regions {
 			if r.Leads {
 				return i
@@ -127,15 +127,14 @@ func TestDrainedStoreLeavesNothingOpen(t *testing.T) {
 			}
 			more(20)
 			drained := leaderOf(cluster)
-			require.NoError(t, cluster.stores[drained].Close(ctx))
+			require.NoError(t, cluster.stores[drained].Swap(nil).Close(ctx))
 			more(20)
-			cluster.stores[drained], err = cluster.startStore(ctx, drained)
-			require.NoError(t, err)
+			require.NoError(t, cluster.StartStore(ctx, drained))
 			more(20)
 			stop.Store(true)
 			writers.Wait()
 			require.NoError(t, cluster.WaitReady(ctx))
-			s := cluster.stores[drained]
+			s := cluster.Store(drained)
 			alone := raw.New(local.New(s.Engine(), local.WholeRange(1, 1, s.StoreID()), s.StoreID()), raw.Options{})
 			ref := region.Ref{Region: 1, Epoch: region.Epoch{ConfVer: 1, Version: 1}}
 			for w := range written {
@@ -178,6 +177,6 @@ func TestTheLastStoreStopsWithAPendingWrite(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	last := leaderOf(cluster)
-	require.NoError(t, cluster.stores[1-last].Close(ctx))
-	require.NoError(t, cluster.stores[last].Close(ctx))
+	require.NoError(t, cluster.Store(1-last).Close(ctx))
+	require.NoError(t, cluster.Store(last).Close(ctx))
 }

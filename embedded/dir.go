@@ -49,7 +49,7 @@ func (o Options) checkDir() error {
 // checkSpace rejects a new cluster that could not accept its first write. An existing cluster
 // starts on a full disk, because it can still serve reads and deletes.
 func (o Options) checkSpace(usage func(dir string) (vfs.DiskUsage, error)) error {
-	reserve := uint64(o.storeConfig(0).Storage.ReserveSpace)
+	reserve := uint64(o.store(0).Config.Storage.ReserveSpace)
 	disk, err := usage(o.Dir)
 	if err != nil || disk.AvailBytes >= reserve || storesIn(o.Dir) > 0 {
 		return nil // unknown free space is no reason to fail

@@ -49,6 +49,11 @@ type Options struct {
 
 	// NewRaft creates the Raft of each replica; nil means raft.New.
 	NewRaft peer.NewRaft
+
+	// AdjustScheduler and AdjustStore, if set, change the options of the scheduler and of store i,
+	// counted from 0. They may be called several times for one start, and must do nothing else.
+	AdjustScheduler func(*server.Options)
+	AdjustStore     func(i int, o *node.Options)
 }
 
 // BadOption is returned for an option with an invalid value.
@@ -82,7 +87,7 @@ func (o Options) Validate() error {
 // else can pass it to debug.SetMemoryLimit.
 func (o Options) MemoryLimit() quantity.Size {
 	o = o.withDefaults()
-	return quantity.Size(o.Stores)*o.storeConfig(0).Storage.MemoryLimit + schedulerMemory
+	return quantity.Size(o.Stores)*o.store(0).Config.Storage.MemoryLimit + schedulerMemory
 }
 
 func (o Options) withDefaults() Options {
@@ -90,17 +95,22 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-func (o Options) schedulerConfig() server.Config {
+// scheduler returns the options of a scheduler that listens on addr.
+func (o Options) scheduler(addr string) server.Options {
 	c := server.DefaultConfig()
 	c.DataDir = schedulerDir(o.Dir)
-	c.ClientURLs = "http://" + o.addr(schedulerPort)
+	c.ClientURLs = "http://" + addr
 	c.StatusAddr = o.addr(schedulerStatusPort)
 	c.Replication.MaxReplicas = uint64(min(3, o.Stores))
-	return c
+	s := server.Options{Config: c, Logger: o.Logger, LogLevel: o.LogLevel}
+	if o.AdjustScheduler != nil {
+		o.AdjustScheduler(&s)
+	}
+	return s
 }
 
-// storeConfig returns the configuration of store i, except for the scheduler's address.
-func (o Options) storeConfig(i int) node.Config {
+// store returns the options of store i, except for the scheduler's address.
+func (o Options) store(i int) node.Options {
 	c := node.DefaultConfig()
 	c.Storage.DataDir = storeDir(o.Dir, i)
 	// A store that is added to a cluster gets the engine of the first.
@@ -108,5 +118,9 @@ func (o Options) storeConfig(i int) node.Config {
 	c.Server.Addr = o.addr(storePort + i)
 	c.Server.StatusAddr = o.addr(storeStatusPort + i)
 	c.Storage.MemoryLimit = node.DefaultMemoryLimit(&c, o.Stores)
-	return c
+	s := node.Options{Config: c, Logger: o.Logger, LogLevel: o.LogLevel, GitHash: o.GitHash, NewRaft: o.NewRaft}
+	if o.AdjustStore != nil {
+		o.AdjustStore(i, &s)
+	}
+	return s
 }

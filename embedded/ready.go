@@ -24,7 +24,11 @@ func (c *Cluster) WaitReady(ctx context.Context) error {
 	}
 	deadline := time.Now().Add(healthTimeout)
 	return poll(ctx, func() bool {
-		report := c.scheduler.Health()
+		s := c.Scheduler()
+		if s == nil {
+			return true
+		}
+		report := s.Health()
 		return report != nil && report.Healthy || time.Now().After(deadline)
 	})
 }
@@ -71,14 +75,14 @@ func (c *Cluster) readOnce(ctx context.Context) error {
 // applied its committed entries. A leader that has served a read has committed in its term.
 func (c *Cluster) caughtUp() bool {
 	committed, replicas := make(map[uint64]uint64), make(map[uint64]int)
-	for _, s := range c.stores {
+	for _, s := range c.Stores() {
 		for _, r := range s.Store().Status().Regions {
 			if r.Leads {
 				committed[r.ID], replicas[r.ID] = r.Committed, r.Replicas
 			}
 		}
 	}
-	for _, s := range c.stores {
+	for _, s := range c.Stores() {
 		for _, r := range s.Store().Status().Regions {
 			if index, led := committed[r.ID]; led && r.Applied >= index {
 				replicas[r.ID]--
