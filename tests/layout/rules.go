@@ -107,6 +107,7 @@ var layers = []layer{
 
 	// Where everything meets.
 	{"embedded", []string{"raftstore/peer", "kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},
+	{"testcluster", []string{"embedded", "env", "kv/client", "kv/mvcc", "kv/node", "proto/kind", "quantity", "raftstore", "raftstore/region", "scheduler/client", "scheduler/server"}},
 	{"cmd/...", []string{"..."}},
 	{"tests/...", []string{"..."}},
 }
@@ -143,7 +144,7 @@ var fileAccess = []string{
 
 // dialers lists who may open connections to others. Everybody else does so through package
 // network, which passes the environment's proxy by.
-var dialers = []string{"network", "tests/..."}
+var dialers = []string{"network", "testcluster", "tests/..."}
 
 // deterministic lists the packages that must do the same for the same input,
 // byte for byte: one seed replays them.

@@ -1,0 +1,45 @@
+// Package testcluster runs a real cluster inside a Go test.
+//
+//	func TestSurvivesALostLeader(t *testing.T) {
+//		c := testcluster.Start(t)
+//		key := []byte("greeting")
+//		if err := c.Client().Put(t.Context(), key, []byte("hello")); err != nil {
+//			t.Fatal(err)
+//		}
+//		c.Kill(c.Leader(key))
+//		value, _, err := c.Client().Get(t.Context(), key)
+//		if err != nil || string(value) != "hello" {
+//			t.Fatalf("got %q, %v", value, err)
+//		}
+//	}
+//
+// [Start] runs the production scheduler and stores on free ports of 127.0.0.1, without TLS. Any
+// TiKV client can connect to [Cluster.Endpoint]. As in production, the first write decides whether
+// the cluster is raw or transactional. Clusters are independent of each other, so their tests may
+// be parallel. When the test ends, the cluster's goroutines, ports and files are gone.
+//
+// # Faults
+//
+// [Cluster.Kill] and [Cluster.Restart] stop and start a store or the scheduler.
+// [Cluster.Partition] and [Cluster.Heal] cut and restore the connections between them.
+// [Cluster.Advance] moves the clock. To aim a fault, [Cluster.SplitTxn] and [Cluster.SplitRaw]
+// put keys into different regions, and [Cluster.Leader] finds the store that serves a key.
+//
+// # Storage
+//
+// By default the stores keep their Raft logs, snapshots and data (pebble) in memory, where
+// they survive Kill and Restart. A temporary directory holds a few small files of each store, and
+// the scheduler's etcd, which does not sync. [OnDisk] puts everything there, with all syncs.
+//
+// # Differences from production
+//
+// Raft's time-outs are halved, so an election takes 0.5 to 1 second. The scheduler reserves
+// timestamps for 0.1 seconds, not 3, so they do not jump when it restarts. Stores keep no disk
+// space in reserve.
+//
+// # Failures
+//
+// The methods return no errors. Misuse, or a wait of more than a minute, ends the test with
+// t.Fatal; so call them from the goroutine of the test that started the cluster. A fatal error of
+// a store or the scheduler fails the test too. A failed test prints the end of the cluster's log.
+package testcluster
