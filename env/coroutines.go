@@ -151,6 +151,9 @@ func (w *Coroutines) forget(t *coroutine) {
 	w.tasks = slices.DeleteFunc(w.tasks, func(other *coroutine) bool { return other == t })
 }
 
+// Len returns the number of tasks that have not ended.
+func (w *Coroutines) Len() int { return len(w.tasks) }
+
 // NextWake returns when the next sleeping task wakes; ok is false when none sleeps.
 func (w *Coroutines) NextWake() (at time.Time, ok bool) {
 	for _, t := range w.tasks {

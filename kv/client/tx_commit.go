@@ -29,7 +29,8 @@ func (tx *Tx) commit(ctx context.Context) error {
 		}
 	case IsOutcomeUnknown(err):
 		c.followUps.run(func() {
-			if version, err := c.settle(c.ctx, tx.start, b.primary); err == nil {
+			version, err := c.settle(c.ctx, tx.start, b.primary)
+			if tx.logRemains(err) == nil {
 				_ = tx.unlock(c.ctx, b, version)
 			}
 		})
@@ -139,7 +140,11 @@ func (tx *Tx) unlock(ctx context.Context, b *batch, version uint64) error {
 	if version == 0 {
 		name, ask = "roll back", func(items []item, _ int) command { return &rollbackCommand{keys: keysOf(items), start: tx.start} }
 	}
-	err := tx.client.endLocks(ctx, name, b, ask)
+	return tx.logRemains(tx.client.endLocks(ctx, name, b, ask))
+}
+
+// logRemains logs and returns the error of a failed attempt to remove the transaction's locks.
+func (tx *Tx) logRemains(err error) error {
 	if err != nil {
 		tx.client.options.Logger.Debug("locks of a finished transaction remain", "start", tx.start, "err", err)
 	}

@@ -1,7 +1,7 @@
 package mutants
 
 // Transactions are the mutants of transactions, from the latch to the locks in memory. The
-// list was written before any rig ran on one of them. T2 to T33 are bugs that real systems
+// list was written before any rig ran on one of them. T2 to T34 are bugs that real systems
 // had.
 var Transactions = []Mutant{
 	// Phases of a transaction.
@@ -9,6 +9,8 @@ var Transactions = []Mutant{
 		"\tcase !end.RolledBack:\n\t\tw.Rollback(k.Stored, start, front, false)\n", ""},
 	{"T4-expires-early", "a lock expires a millisecond too early", "kv/txn/percolator/status.go",
 		"LogicalBits > l.TTL", "LogicalBits >= l.TTL"},
+	{"T6-own-lock", "a repeated prewrite takes its own lock for that of another transaction", "kv/txn/percolator/prewrite.go",
+		"if err != nil || locked && lock.Start == p.Start {", "if err != nil {"},
 	{"T8-commits-any-lock", "a commit takes the lock of another transaction", "kv/txn/percolator/commit.go",
 		"if locked && lock.Start == start {\n\t\tif commit < lock.MinCommit {", "if locked {\n\t\tif commit < lock.MinCommit {"},
 	{"T10-lost-update", "a prewrite ignores newer versions", "kv/txn/percolator/prewrite.go",
@@ -59,6 +61,8 @@ var Transactions = []Mutant{
 		"bytes.Equal(l.Primary, key)", "bytes.Equal(key, key)"},
 	{"T15-first-lock", "a scan looks at the first lock only", "kv/txn/scan.go",
 		"l.from = append(bytes.Clone(key), 0)", "l.none = true"},
+	{"T29-dead-locks", "a scan steps over the engine's deleted locks", "kv/txn/scan.go",
+		"(r.At == Newest || !v.locks.Complete(from, to))", "true"},
 	{"T30-past-region", "a scan without an upper bound reads past its region", "kv/request/clip.go",
 		"(len(to) == 0 || bytes.Compare(to, r.EndKey) > 0)", "bytes.Compare(to, r.EndKey) > 0"},
 	{"T32-future", "a read at a time in the future is served", "kv/txn/times.go",
@@ -85,4 +89,32 @@ var Transactions = []Mutant{
 		"if cf != e.cf {", "if cf != e.cf || err != nil {"},
 	{"answer-early", "a write is answered before its index counts as applied", "raftstore/apply/round.go",
 		"\tfor _, a := range r.touched {\n\t\tr.applied(", "\tfor i := range r.answers {\n\t\tr.answers[i].give()\n\t}\n\tr.answers = r.answers[:0]\n\tfor _, a := range r.touched {\n\t\tr.applied("},
+
+	// The client.
+	{"T4-resolves-early", "a client rolls back a transaction whose primary lock is still on its way", "kv/client/tx_locks.go",
+		"expired: expired(held[0], now)", "expired: true"},
+	{"T5-forgets-unanswered", "a commit whose answer was lost is reported as failed", "kv/client/tx_commit.go",
+		"\tif p.unanswered {\n\t\treturn &OutcomeUnknown", "\tif false {\n\t\treturn &OutcomeUnknown"},
+	{"T5-rolls-back-unknown", "a client rolls its locks back after an unknown outcome", "kv/client/tx_commit.go",
+		"version, err := c.settle(c.ctx, tx.start, b.primary)", "version, err := uint64(0), error(nil)"},
+	{"T5-settles-alive", "Settle reports a rollback and leaves the transaction alive", "kv/client/tx_settle.go",
+		"now: math.MaxUint64, expired: true})\n\tif err == nil && status.live {", "now: min(start, math.MaxUint64)})\n\tif false {"},
+	{"T10-keeps-snapshot", "Update commits the old writes at a new start time after a conflict", "kv/client/tx.go",
+		"\t\tif err := tx.commit(ctx); !errors.Is(err, ErrConflict) {", "\t\ttx.start, _ = c.timestamp(ctx)\n\t\tif err := tx.commit(ctx); !errors.Is(err, ErrConflict) {"},
+	{"T30-skips-rest", "an iterator leaves a region after its first page", "kv/client/scan.go",
+		"if len(kvs) >= limit {", "if len(kvs) >= limit && p.tx == nil {"},
+	{"T30-encoded-bound", "an iterator takes a region's encoded bound for a key", "kv/client/scan.go",
+		"\tif p.tx == nil {\n\t\treturn r.meta.StartKey", "\tif true {\n\t\treturn r.meta.StartKey"},
+	{"T33-no-heartbeat", "a commit that takes long does not renew its primary lock", "kv/client/tx_commit.go",
+		"\tdefer tx.keepAlive(ctx, b.primary, ttl)()\n", ""},
+	{"T34-unanswered-lock", "a failed transaction leaves the locks of its unanswered prewrites", "kv/client/tx_commit.go",
+		"it.sent && p.unanswered || ", ""},
+	{"T34-leaves-secondaries", "a committed transaction leaves its secondary locks", "kv/client/tx_commit.go",
+		"b.items = b.items[committed:]; len(b.items) > 0", "b.items = b.items[committed:]; false"},
+	{"passes-any-lock", "a reader ignores a live transaction that it has not pushed", "kv/client/tx_locks.go",
+		"case status.later && reader > 0:", "case status.live && reader > 0:"},
+	{"resolves-at-now", "a client commits the lock of another transaction at the present time", "kv/client/tx_locks.go",
+		"tx.client.resolve(ctx, held, status.commit)", "tx.client.resolve(ctx, held, min(status.commit, 1)*now)"},
+	{"reads-the-future", "ViewAt reads at a time that the scheduler has not reached", "kv/client/timestamp.go",
+		"if err != nil || now >= at {", "if err != nil || now >= at || at.Time().Sub(now.Time()) < maxAhead {"},
 }
