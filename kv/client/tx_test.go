@@ -189,7 +189,6 @@ func TestUnansweredPhasesAreRepeated(t *testing.T) {
 // Only a commit of the primary key can leave the outcome open. It stays open until a store
 // gives a definite answer, whatever else the stores say.
 func TestOutcomeOfATransaction(t *testing.T) {
-	busy := func(any) *errorpb.Error { return &errorpb.Error{ServerIsBusy: &errorpb.ServerIsBusy{}} }
 	for name, c := range map[string]struct {
 		lost    func(any) bool // the answers to such commands are lost, and the stores are busy from then on
 		unknown bool
@@ -216,7 +215,7 @@ func TestOutcomeOfATransaction(t *testing.T) {
 
 // A transaction that was rolled back between its phases begins anew, also when an attempt
 // to commit was not answered.
-func TestRolledBackTransactionBeginsAnew(t *testing.T) {
+func TestRolledBackTransactionRunsAgain(t *testing.T) {
 	ctx := withTimeout(t)
 	f := newFake(t, 1)
 	commits := 0
