@@ -149,7 +149,7 @@ var dialers = []string{"network", "testcluster", "tests/..."}
 // deterministic lists the packages that must do the same for the same input,
 // byte for byte: one seed replays them.
 var deterministic = []string{
-	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "tests/sim", "tests/sim/groups",
+	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "tests/sim", "tests/sim/groups", "tests/isolation",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
 }
 

@@ -1,0 +1,46 @@
+package isolation
+
+import "slices"
+
+// checkTimestamps checks that starts are unique, and that commits come after them.
+func (e *exact) checkTimestamps() {
+	starts := map[uint64]int{}
+	for i := range e.h {
+		t := &e.h[i]
+		wrote := slices.ContainsFunc(t.Ops, func(op Op) bool { return op.writes() })
+		if t.Outcome == Committed && wrote && t.Commit <= t.Start {
+			e.add(BadTimestamp, "%s did not commit after its start", e.describe(i))
+		}
+		if t.Past {
+			continue
+		}
+		if other, ok := starts[t.Start]; ok {
+			e.add(BadTimestamp, "%s and %s both started at %d", Name(other), Name(i), t.Start)
+		}
+		starts[t.Start] = i
+	}
+}
+
+// checkRealTime checks that a transaction starts after all timestamps of those that ended
+// before it began. Equal real times order only the transactions of one client.
+func (e *exact) checkRealTime() {
+	counts := func(t *Txn) bool { return t.Outcome != Unknown && !t.Past }
+	last := func(i int) uint64 { return max(e.h[i].Start, e.h[i].Commit) }
+	ended := e.h.byEnd(counts)
+	greatest := slices.Clone(ended) // the transaction with the greatest timestamp in each prefix of ended
+	for n := 1; n < len(greatest); n++ {
+		if last(greatest[n-1]) > last(greatest[n]) {
+			greatest[n] = greatest[n-1]
+		}
+	}
+	for i, before := range e.h.predecessors(counts) {
+		t := &e.h[i]
+		n := e.h.endedBefore(ended, i)
+		if n > 0 && (before < 0 || last(greatest[n-1]) > last(before)) {
+			before = greatest[n-1]
+		}
+		if !t.Past && before >= 0 && last(before) >= t.Start {
+			e.add(RealTime, "%s ended at %v, but %s began at %v and got the start %d", e.describe(before), e.h[before].Ended, Name(i), t.Began, t.Start)
+		}
+	}
+}
