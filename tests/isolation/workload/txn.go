@@ -1,0 +1,175 @@
+package workload
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/tests/isolation"
+)
+
+// A plan is a transaction that has yet to run.
+type plan struct {
+	label    string
+	readOnly bool
+	body     func(*txn)
+}
+
+// A txn runs operations and records those that succeed. After an error it does nothing more,
+// and its reads return empty values.
+type txn struct {
+	ctx    context.Context
+	w      *Workload
+	tx     *client.Tx
+	index  int // in the history
+	writes int
+	err    error
+}
+
+// run runs a plan in a new transaction, or at the timestamp at unless that is 0.
+func (w *Workload) run(ctx context.Context, c *client.Client, number int, p plan, at uint64) error {
+	// The record says "failed" until the commit, so it is true whenever the client dies.
+	record := isolation.Txn{Client: number, Label: p.label, Outcome: isolation.Failed, Past: at != 0, Began: w.now()}
+	t := &txn{ctx: ctx, w: w}
+	body := func(tx *client.Tx) error {
+		record.Start, record.Ended = uint64(tx.StartTS()), w.now()
+		w.mu.Lock()
+		t.tx, t.index, w.history = tx, len(w.history), append(w.history, record)
+		w.mu.Unlock()
+		p.body(t)
+		return t.err
+	}
+	var err error
+	if record.Past {
+		err = c.ViewAt(ctx, client.Timestamp(at), body)
+	} else {
+		err = t.commit(c, body)
+	}
+	if t.tx != nil {
+		t.end(err)
+	}
+	return err
+}
+
+func (t *txn) commit(c *client.Client, body func(*client.Tx) error) error {
+	tx, err := c.Begin(t.ctx)
+	if err != nil {
+		return err
+	}
+	if err := body(tx); err != nil {
+		return err
+	}
+	t.w.update(t.index, func(r *isolation.Txn) { r.Outcome = isolation.Unknown })
+	return tx.Commit(t.ctx)
+}
+
+// end records the outcome.
+func (t *txn) end(err error) {
+	commit := uint64(t.tx.CommitTS())
+	t.w.update(t.index, func(r *isolation.Txn) {
+		r.Ended = t.w.now()
+		switch {
+		case err == nil:
+			r.Outcome, r.Commit = isolation.Committed, commit
+		case r.Outcome == isolation.Unknown && client.IsOutcomeUnknown(err):
+			r.Error, t.w.unsettled = err.Error(), append(t.w.unsettled, unsettled{t.index, err})
+		default:
+			r.Outcome, r.Error = isolation.Failed, err.Error()
+		}
+	})
+}
+
+func (t *txn) record(op isolation.Op) {
+	if t.err == nil {
+		t.w.update(t.index, func(r *isolation.Txn) { r.Ops = append(r.Ops, op) })
+	}
+}
+
+// unique returns a text that no other write has. It begins with the transaction's number.
+func (t *txn) unique() string { return fmt.Sprintf("%d.%d", t.index+1, t.writes) }
+
+func (t *txn) get(key string) string {
+	if t.err != nil {
+		return ""
+	}
+	var stored []byte
+	var found bool
+	stored, found, t.err = t.tx.Get(t.ctx, []byte(key))
+	return t.got(key, stored, found)
+}
+
+func (t *txn) got(key string, stored []byte, found bool) string {
+	value := decode(stored, found)
+	t.record(isolation.Op{Kind: isolation.Get, Key: isolation.Bytes(key), Value: value})
+	return string(value)
+}
+
+func (t *txn) batchGet(keys ...string) []string {
+	values := make([]string, len(keys))
+	if t.err != nil {
+		return values
+	}
+	var asked, stored [][]byte
+	for _, key := range keys {
+		asked = append(asked, []byte(key))
+	}
+	stored, t.err = t.tx.BatchGet(t.ctx, asked)
+	for i, value := range stored {
+		values[i] = t.got(keys[i], value, value != nil)
+	}
+	return values
+}
+
+func (t *txn) scan(s client.Scan) {
+	if t.err != nil {
+		return
+	}
+	op := isolation.Op{Kind: isolation.Range, Key: isolation.Bytes(s.From), To: isolation.Bytes(s.To), Limit: s.Limit, Reverse: s.Reverse}
+	for p, err := range t.tx.Range(t.ctx, s) {
+		if t.err = err; err != nil {
+			return
+		}
+		op.Pairs = append(op.Pairs, isolation.Pair{Key: isolation.Bytes(p.Key), Value: decode(p.Value, true)})
+	}
+	t.record(op)
+}
+
+// write puts, appends or deletes.
+func (t *txn) write(kind isolation.Kind, key, value string) {
+	if t.err != nil {
+		return
+	}
+	if t.writes++; kind == isolation.Delete {
+		t.err = t.tx.Delete([]byte(key))
+	} else {
+		t.err = t.tx.Put([]byte(key), []byte(encode(value, (t.index+t.writes)%longEvery == 0)))
+	}
+	t.record(isolation.Op{Kind: kind, Key: isolation.Bytes(key), Value: isolation.Bytes(value)})
+}
+
+// One value in longEvery is stored with more than longSize bytes.
+const (
+	longEvery = 16
+	longSize  = 1200
+)
+
+// encode returns a value as it is stored. A long one is repeated, with spaces between.
+func encode(value string, long bool) string {
+	if !long {
+		return value
+	}
+	return value + strings.Repeat(" "+value, longSize/(len(value)+1)+1)
+}
+
+// decode undoes encode, which keeps the history small. It leaves a damaged value as it is,
+// so that the checks report it.
+func decode(stored []byte, found bool) isolation.Bytes {
+	if found && len(stored) == 0 {
+		return "(empty)"
+	}
+	if value, _, long := strings.Cut(string(stored), " "); long && value != "" && encode(value, true) == string(stored) {
+		return isolation.Bytes(value)
+	}
+	return isolation.Bytes(stored)
+}

@@ -1,0 +1,161 @@
+package workload
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/tests/isolation"
+)
+
+// Kind is a kind of transactions. The package comment describes them.
+type Kind int
+
+// The kinds.
+const (
+	Bank Kind = iota
+	LongFork
+	Lists
+	Skew
+	Mixed
+	kinds
+)
+
+// Options configures a Workload.
+type Options struct {
+	// Keys are at least four distinct keys for each kind. A full list continues under its key
+	// followed by "#" and a number. The range from the first key to the last one and its
+	// continuations must be empty at first, and only the workload may write to it.
+	Keys [][]byte
+
+	// Now returns the time on a clock that all clients share and that never goes back.
+	Now func() time.Duration
+
+	// Kinds selects the kinds; nil means all. A kind that is named twice gets two shares of
+	// the keys and of the transactions.
+	Kinds []Kind
+}
+
+// A Workload runs transactions and records them. It is safe for concurrent use.
+type Workload struct {
+	now   func() time.Duration
+	kinds []Kind
+	all   []string // sorted, and followed by the end of the workload's range
+	keys  [kinds][]string
+
+	mu        sync.Mutex
+	history   isolation.History
+	unsettled []unsettled
+	retired   []int // for each key of Lists, the number of its full lists
+}
+
+// unsettled is a transaction whose commit returned an unknown outcome.
+type unsettled struct {
+	txn int
+	err error
+}
+
+// groupSize is the number of keys that a reader of LongFork reads, and the least for any kind.
+const groupSize = 4
+
+// New returns a workload with an empty history. It panics if a kind gets too few keys.
+func New(o Options) *Workload {
+	w := &Workload{now: o.Now, kinds: o.Kinds}
+	if len(w.kinds) == 0 {
+		w.kinds = []Kind{Bank, LongFork, Lists, Skew, Mixed}
+	}
+	end := ""
+	for _, key := range o.Keys {
+		w.all, end = append(w.all, string(key)), max(end, string(key)+"$") // "$" follows "#"
+	}
+	slices.Sort(w.all)
+	if w.all = slices.Compact(w.all); len(w.all) < groupSize*len(w.kinds) {
+		panic(fmt.Sprintf("workload: %d distinct keys are too few; pass at least %d", len(w.all), groupSize*len(w.kinds)))
+	}
+	for i, key := range w.all {
+		kind := w.kinds[i%len(w.kinds)]
+		w.keys[kind] = append(w.keys[kind], key)
+	}
+	w.all, w.retired = append(w.all, end), make([]int, len(w.keys[Lists]))
+	return w
+}
+
+// Step runs one random transaction, without a retry, and returns the client's error. Errors
+// such as client.ErrConflict are part of a correct history. Concurrent calls need different
+// numbers, which must not be negative.
+func (w *Workload) Step(ctx context.Context, c *client.Client, number int, r *rand.Rand) error {
+	plans := [kinds]func(*rand.Rand) plan{w.bank, w.longFork, w.lists, w.skew, w.mixed}
+	p := plans[w.kinds[r.IntN(len(w.kinds))]](r)
+	var at uint64
+	if p.readOnly && r.IntN(5) == 0 {
+		at = w.earlier(r)
+	}
+	return w.run(ctx, c, number, p, at)
+}
+
+// earlier returns a timestamp at or just before a recent start or commit, or 0.
+func (w *Workload) earlier(r *rand.Rand) uint64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.history) == 0 {
+		return 0
+	}
+	t := &w.history[len(w.history)-1-r.IntN(min(len(w.history), 64))]
+	return max(t.Start, t.Commit) - r.Uint64N(2)
+}
+
+// Settle asks for the outcomes that commits have returned as unknown so far, and records the
+// answers. It stops at the first error and may be called again. Calling it is optional:
+// definite outcomes make the checks sharper, but they accept unknown ones.
+func (w *Workload) Settle(ctx context.Context, c *client.Client) error {
+	w.mu.Lock()
+	open := slices.Clone(w.unsettled)
+	w.mu.Unlock()
+	for _, u := range open {
+		commit, err := c.Settle(ctx, u.err)
+		if err != nil {
+			return fmt.Errorf("settle %s: %w", isolation.Name(u.txn), err)
+		}
+		w.update(u.txn, func(t *isolation.Txn) {
+			t.Outcome, t.Commit, t.Ended = isolation.Committed, uint64(commit), w.now()
+			if commit == 0 {
+				t.Outcome = isolation.Failed
+			}
+			w.unsettled = slices.DeleteFunc(w.unsettled, func(other unsettled) bool { return other.txn == u.txn })
+		})
+	}
+	return nil
+}
+
+// Finish reads all keys in one transaction, so that a lost write cannot stay unseen. Call it
+// after the last Step, and again if it fails.
+func (w *Workload) Finish(ctx context.Context, c *client.Client) error {
+	return w.run(ctx, c, -1, plan{label: auditLabel, body: func(t *txn) {
+		t.scan(w.everything(false))
+	}}, 0)
+}
+
+func (w *Workload) everything(reverse bool) client.Scan {
+	return client.Scan{From: []byte(w.all[0]), To: []byte(w.all[len(w.all)-1]), Reverse: reverse}
+}
+
+// History returns a copy of the history so far.
+func (w *Workload) History() isolation.History {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Clone(w.history) // operations are only appended
+}
+
+// Check runs all checks on the history so far.
+func (w *Workload) Check() Report { return Check(w.History()) }
+
+// update changes the record of a transaction under the lock.
+func (w *Workload) update(i int, change func(*isolation.Txn)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	change(&w.history[i])
+}
