@@ -180,3 +180,23 @@ func TestTheLastStoreStopsWithAPendingWrite(t *testing.T) {
 	require.NoError(t, cluster.Store(1-last).Close(ctx))
 	require.NoError(t, cluster.Store(last).Close(ctx))
 }
+
+// Elections take too long here to happen, so only a transfer could make another leader.
+func TestAKilledStoreTransfersNoLeader(t *testing.T) {
+	cluster, c := start(t, Options{Dir: t.TempDir(), Engine: node.Pebble, AdjustStore: func(_ int, o *node.Options) {
+		o.Config.RaftStore.ElectionTicks, o.Config.RaftStore.ElectionTicksMax = 1000, 2000
+	}})
+	require.NoError(t, c.Put(t.Context(), []byte("k"), nil))
+	killed := leaderOf(cluster)
+	require.NoError(t, cluster.KillStore(t.Context(), killed))
+	require.Len(t, cluster.Stores(), 2)
+	for _, s := range cluster.Stores() {
+		require.EqualValues(t, killed+1, s.Store().Status().Regions[0].LeaderOn)
+	}
+
+	require.ErrorContains(t, cluster.KillStore(t.Context(), killed), "no running store")
+	require.ErrorContains(t, cluster.StartStore(t.Context(), 3), "no stopped store")
+	require.ErrorContains(t, cluster.StartScheduler(t.Context()), "runs already")
+	require.NoError(t, cluster.Close(t.Context()))
+	require.ErrorIs(t, cluster.StartStore(t.Context(), killed), errClosed)
+}

@@ -3,6 +3,7 @@ package testcluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
 	"testing"
@@ -70,8 +71,21 @@ func (c *Cluster) start(ctx context.Context, o embedded.Options) (err error) {
 	if err := c.cluster.WaitReady(ctx); err != nil {
 		return err
 	}
+	if err := retry(ctx, c.joined); err != nil {
+		return err
+	}
 	c.client, err = c.cluster.Client(ctx)
 	return err
+}
+
+// joined returns an error until all stores are ready. Only then can they restart without the scheduler.
+func (c *Cluster) joined() error {
+	for _, s := range c.cluster.Stores() {
+		if !s.Ready() {
+			return fmt.Errorf("store %d is not ready", s.StoreID())
+		}
+	}
+	return nil
 }
 
 // watch fails the test at each fatal error of a member.
@@ -134,6 +148,7 @@ func (c *Cluster) Close() {
 	if err := c.stop(); err != nil {
 		c.t.Errorf("testcluster: Close: %v", err)
 	}
+	c.memory = nil // the test may keep c for long
 	close(c.closed)
 	c.watching.Wait()
 	if c.t.Failed() && last != "" {

@@ -119,8 +119,15 @@ func (c *Cluster) split(ctx context.Context, wanted kind.Kind, keys [][]byte) er
 // splitAt makes a region begin at a position, unless one does.
 func (c *Cluster) splitAt(ctx context.Context, position []byte) error {
 	m, r, err := c.leader(position)
-	if err == nil {
-		_, err = c.cluster.Store(m.index()).Store().Split(ctx, region.Ref{Region: r.Id, Epoch: region.EpochOf(r)}, [][]byte{position})
+	if err != nil {
+		return err
+	}
+	if !c.network.reaches(m, Scheduler) {
+		return final{fmt.Errorf("a split needs the scheduler, and the leader on %v is cut off from it: call Heal first", m)}
+	}
+	_, err = c.cluster.Store(m.index()).Store().Split(ctx, region.Ref{Region: r.Id, Epoch: region.EpochOf(r)}, [][]byte{position})
+	if errors.As(err, new(*region.EntryTooLarge)) {
+		return final{fmt.Errorf("a key is too long: %w", err)}
 	}
 	return err
 }
@@ -171,11 +178,14 @@ func (c *Cluster) dialScheduler(ctx context.Context) (*scheduler.Client, error) 
 	return scheduler.New(ctx, []string{c.Endpoint()}, scheduler.Options{})
 }
 
-// retry calls try until it succeeds, or fails in a way that cannot pass, or ctx ends.
+// final is an error that a retry cannot mend.
+type final struct{ error }
+
+// retry calls try until it succeeds or returns a final error, or ctx ends.
 func retry(ctx context.Context, try func() error) error {
 	for {
 		err := try()
-		if err == nil || errors.As(err, new(*region.EntryTooLarge)) {
+		if err == nil || errors.As(err, new(final)) {
 			return err
 		}
 		select {
