@@ -1,6 +1,9 @@
 package sim
 
-import "time"
+import (
+	"math/rand/v2"
+	"time"
+)
 
 // DriftPerMille is how far the rate of a clock may be from the true one.
 const DriftPerMille = 100
@@ -16,8 +19,9 @@ type Clock struct {
 	perMille     int64
 }
 
-func newClock(w *World, shown time.Duration) Clock {
-	return Clock{world: w, since: w.now, shown: shown, perMille: 1000}
+// DrawClock returns a clock that shows any time and runs at any permitted rate.
+func DrawClock(w *World, r *rand.Rand) Clock {
+	return Clock{world: w, since: w.now, shown: between(r, 0, time.Hour), perMille: drawRate(r)}
 }
 
 // Now is what the clock shows.

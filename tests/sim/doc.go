@@ -8,6 +8,7 @@
 //	Network   long-tailed delays, loss, duplicates, one-way partitions, clogging
 //	Machine   a process that can be killed at any effect, paused and restarted;
 //	          a disk that tears and loses writes (package disk); a drifting clock
+//	Tasks     sequential code of a process, such as a client, as coroutines
 //	Plan      the faults of a run, drawn from the seed in advance: a list that
 //	          can be printed, minimized (Shrink) and replayed
 //	Tenant    takes a Run and returns a Report; Campaign runs it with many seeds

@@ -68,13 +68,7 @@ type doom struct {
 
 func newMachine(w *World, id int, tick time.Duration) *Machine {
 	r := w.Rand(forMachine, uint64(id))
-	m := &Machine{
-		ID: id, world: w, rand: r, tick: tick,
-		Clock: newClock(w, between(r, 0, time.Hour)),
-		Disk:  disk.New(Mix(w.seed, forDisk, uint64(id))),
-	}
-	m.Clock.SetRate(drawRate(r))
-	return m
+	return &Machine{ID: id, world: w, rand: r, tick: tick, Clock: DrawClock(w, r), Disk: disk.New(Mix(w.seed, forDisk, uint64(id)))}
 }
 
 // drawRate draws the rate of a clock, often one that is as wrong as clocks may be.

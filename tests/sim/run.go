@@ -86,13 +86,26 @@ const (
 	Checks
 	Healed
 	Ill
+	Transactions // the first count of transactions
+	FailedTransactions
+	UnknownTransactions
+	WriteSkews
+	Heartbeats
+	Pushes
+	ExpiredLocks
+	ResolvedLocks
+	RepeatedRequests
+	DeadClients
+	ClockSteps
 	counts
 )
 
 var countNames = [counts]string{"seeds", "events", "simulated seconds", "messages", "lost", "repeated", "late", "starts",
 	"elections", "commits", "applied", "writes acknowledged", "lease reads", "quorum reads", "follower reads", "ops refused",
 	"ops unknown", "snapshots installed", "compactions", "configuration changes", "transfers", "log writes", "log writes cut off", "splits", "merges",
-	"replicas compared", "damage healed", "quarantined replicas"}
+	"replicas compared", "damage healed", "quarantined replicas",
+	"transactions committed", "transactions failed", "transactions unknown", "write skews", "heartbeats", "commits pushed",
+	"transactions expired", "locks resolved", "requests repeated", "clients killed", "clock steps"}
 
 func (c Count) String() string { return countNames[c] }
 

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/peer"
@@ -21,7 +23,7 @@ import (
 )
 
 var (
-	tenantFlag  = flag.String("tenant", "groups", "with -seed: who lives in the world, groups or stores")
+	tenantFlag  = flag.String("tenant", "groups", "with -seed: who lives in the world, groups, stores or transactions")
 	seedFlag    = flag.Uint64("seed", 0, "play this seed and no other")
 	keepFlag    = flag.String("keep", "", "with -seed: places of the faults in the plan that happen (1,4,7); - for none, empty for all")
 	shrinkFlag  = flag.Int("shrink", 300, "how many runs may be spent on finding a smaller plan that fails")
@@ -31,6 +33,13 @@ var (
 	secondsFlag = flag.Int("seconds", 60, "simulated seconds of faults in a run")
 )
 
+// A run has a small heap and much garbage, so frequent collections would take a third of its time.
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(1000)
+	debug.SetMemoryLimit(1 << 30)
+	m.Run()
+}
+
 // tenants live in the world, one at a time.
 var tenants = []struct {
 	name   string
@@ -38,9 +47,19 @@ var tenants = []struct {
 	faults []sim.Kind
 	enough func(*sim.Tally) bool // for a run to count
 	lacks  []sim.Count           // what cannot happen in it
+	share  uint64                // percent of -seeds that it runs
 }{
-	{"groups", groups.Run, groups.Faults, (*sim.Tally).Enough, []sim.Count{sim.Splits, sim.Merges, sim.Checks, sim.Healed, sim.Ill}},
-	{"stores", stores.Run, stores.Faults, stores.Enough, []sim.Count{sim.TornWrites}},
+	{"groups", groups.Run, groups.Faults, (*sim.Tally).Enough, withoutTransactions(sim.Splits, sim.Merges, sim.Checks, sim.Healed, sim.Ill), 100},
+	{"stores", stores.Run, stores.Faults, stores.Enough, withoutTransactions(sim.TornWrites), 100},
+	{"transactions", stores.Transactions, stores.Faults, stores.EnoughTransactions,
+		[]sim.Count{sim.TornWrites, sim.Writes, sim.FollowerReads, sim.RefusedOps, sim.UnknownOps, sim.Healed}, 30},
+}
+
+func withoutTransactions(lacks ...sim.Count) []sim.Count {
+	for count := sim.Transactions; count <= sim.ClockSteps; count++ {
+		lacks = append(lacks, count)
+	}
+	return lacks
 }
 
 func tenant(t *testing.T, name string) sim.Tenant {
@@ -108,8 +127,10 @@ func TestSeeds(t *testing.T) {
 		t.Run(tenant.name, func(t *testing.T) {
 			var sum sim.Tally
 			began, thin := time.Now(), uint64(0)
-			for first := *firstFlag; sum.Counts[sim.Seeds] < *seedsFlag; {
-				for i, report := range several(tenant.run, first) {
+			wanted := (*seedsFlag*tenant.share + 99) / 100
+			for first := *firstFlag; sum.Counts[sim.Seeds] < wanted; {
+				n := min(wanted-sum.Counts[sim.Seeds], 32)
+				for i, report := range several(tenant.run, first, n) {
 					failOn(t, tenant.name, runOf(first+uint64(i)), report)
 					if !tenant.enough(&report.Tally) {
 						thin++
@@ -117,7 +138,7 @@ func TestSeeds(t *testing.T) {
 					}
 					sum.Add(&report.Tally)
 				}
-				first += uint64(runtime.NumCPU())
+				first += n
 			}
 			t.Logf("seeds from %d, %d of them thin, %v: %v", *firstFlag, thin, time.Since(began).Round(time.Millisecond), &sum)
 			if thin > sum.Counts[sim.Seeds] {
@@ -127,13 +148,14 @@ func TestSeeds(t *testing.T) {
 				return
 			}
 			// What never happened is not proved.
+			least := 5 * tenant.share
 			for count := range sum.Counts {
-				if sum.Counts[count] < 500 && !slices.Contains(tenant.lacks, sim.Count(count)) {
+				if sum.Counts[count] < least && !slices.Contains(tenant.lacks, sim.Count(count)) {
 					t.Errorf("%v: only %d", sim.Count(count), sum.Counts[count])
 				}
 			}
 			for _, kind := range tenant.faults {
-				if sum.Faults[kind] < 500 {
+				if sum.Faults[kind] < least {
 					t.Errorf("%v: only %d", kind, sum.Faults[kind])
 				}
 			}
@@ -141,14 +163,18 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// several runs some seeds at a time, each on a goroutine of its own.
-func several(run sim.Tenant, first uint64) []sim.Report {
-	reports := make([]sim.Report, runtime.NumCPU())
-	var runs sync.WaitGroup
-	for i := range reports {
-		runs.Go(func() { reports[i] = run(runOf(first + uint64(i))) })
+// several runs n seeds on all cores.
+func several(run sim.Tenant, first, n uint64) []sim.Report {
+	reports := make([]sim.Report, n)
+	var runs errgroup.Group
+	runs.SetLimit(runtime.NumCPU())
+	for i := range n {
+		runs.Go(func() error {
+			reports[i] = run(runOf(first + i))
+			return nil
+		})
 	}
-	runs.Wait()
+	_ = runs.Wait() // the reports have the errors
 	return reports
 }
 
@@ -177,7 +203,7 @@ func TestSameSeedSameRun(t *testing.T) {
 	for _, tenant := range tenants {
 		t.Run(tenant.name, func(t *testing.T) {
 			seen := map[uint64]uint64{}
-			for seed := uint64(1); seed <= 50; seed++ {
+			for seed := uint64(1); seed <= tenant.share/2; seed++ {
 				once, twice := tenant.run(runOf(seed)), tenant.run(runOf(seed))
 				if once.Hash != twice.Hash || once.Events != twice.Events {
 					t.Errorf("seed %d: hash %016x after %d events, and %016x after %d", seed, once.Hash, once.Events, twice.Hash, twice.Events)

@@ -30,6 +30,7 @@ const (
 	forDamage
 	forSickness
 	forOldCopies
+	forTransactions
 )
 
 // cluster is a run under way.
@@ -44,6 +45,7 @@ type cluster struct {
 	ops       uint64
 	judge     *judge
 	scheduler *scheduler
+	txns      *transactions // nil: the clients use registers
 	tally     sim.Tally
 	quiet     bool
 
@@ -73,12 +75,25 @@ func Run(run sim.Run) sim.Report { return RunOn(nil, run) }
 // RunOn is Run with another implementation of Raft.
 func RunOn(newRaft peer.NewRaft, run sim.Run) sim.Report {
 	w := sim.NewWorld(run.Seed, run.Line)
+	o := drawAll(w)
+	o.newRaft = newRaft
+	return play(run, w, o)
+}
+
+func drawAll(w *sim.World) options {
 	o := drawOptions(w.Rand(forOptions))
 	o.drawChecks(w.Rand(forChecks))
 	o.drawSickness(w.Rand(forSickness))
-	o.newRaft = newRaft
+	return o
+}
+
+// play runs a cluster under the faults of a run, and lets it come to rest.
+func play(run sim.Run, w *sim.World, o options) sim.Report {
 	draw := run.Draw(w, o.machines, Faults)
 	c := newCluster(w, o, draw.Swarm)
+	if c.txns != nil {
+		defer c.txns.end()
+	}
 	w.Sayf("%v; %v", o, draw.Swarm)
 	c.Schedule(draw.Plan)
 	err := w.Run(run.Length)
@@ -109,8 +124,12 @@ func newCluster(w *sim.World, o options, swarm sim.Swarm) *cluster {
 		m.Boot = c.boot
 		w.After(time.Duration(m.ID)*time.Millisecond, m.Start)
 	}
-	for number := range o.clients {
-		newClient(c, uint64(number)).pause()
+	if o.txn != nil {
+		c.txns = newTransactions(c, swarm.Weather)
+	} else {
+		for number := range o.clients {
+			newClient(c, uint64(number)).pause()
+		}
 	}
 	if o.phase > 0 {
 		c.nextPhase(w.Rand(forPhase))
@@ -125,6 +144,9 @@ func newCluster(w *sim.World, o options, swarm sim.Swarm) *cluster {
 // machines or each on its own.
 func (c *cluster) drawRegions(r *rand.Rand) (regions []*metapb.Region) {
 	starts := divide(c.options.regions)
+	for i := range starts {
+		starts[i] = c.bound(starts[i])
+	}
 	places := r.Perm(c.options.machines)
 	for i, start := range starts {
 		g := &metapb.Region{Id: uint64(1 + i), StartKey: start, RegionEpoch: &metapb.RegionEpoch{ConfVer: 1, Version: 1}}

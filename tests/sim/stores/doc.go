@@ -25,4 +25,7 @@
 // At the end, within a bounded time, the regions must tile the key space. Each must have
 // a leader, accept writes, have the members that the scheduler requested, and hold equal
 // data on all of them. No machine may keep any other peer, log or row.
+//
+// [Transactions] is a second tenant on the same stores. It has the product's transactional
+// client and executor in place of the registers.
 package stores

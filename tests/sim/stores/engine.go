@@ -24,7 +24,7 @@ func (e *watchedEngine) Write(b *engine.Batch) (uint64, error) {
 	p.note(b.String())
 	seq, err := e.Engine.Write(b)
 	if err == nil {
-		p.changed = p.changed || slices.ContainsFunc(b.Ops(), func(op engine.Op) bool { return op.CF == engine.Default })
+		p.changed = p.changed || slices.ContainsFunc(b.Ops(), func(op engine.Op) bool { return op.CF == p.follow.CF })
 		p.cluster.judge.onBatch(p.machine.ID, e.Engine, b)
 	}
 	return seq, err

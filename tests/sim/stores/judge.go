@@ -244,7 +244,7 @@ func (j *judge) requireMirrored(p *process) {
 		return
 	}
 	p.changed = false
-	if err := p.mirror.Compare(); err != nil {
+	if err := p.compare(); err != nil {
 		j.breach(p.machine.ID, "rows in memory: %v", err)
 	}
 }

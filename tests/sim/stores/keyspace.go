@@ -7,6 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -61,6 +62,14 @@ func divide(regions int) (starts [][]byte) {
 		starts = append(starts, keyOf(i*registers/regions))
 	}
 	return starts
+}
+
+// bound returns the bound of a region that begins at a key. Transactions have encoded keys.
+func (c *cluster) bound(key []byte) []byte {
+	if c.options.txn == nil || key == nil {
+		return key
+	}
+	return mvcc.EncodeKey(key)
 }
 
 func adjacent(left, right *metapb.Region) bool {

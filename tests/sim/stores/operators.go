@@ -97,7 +97,7 @@ func (s *scheduler) split(k *knownRegion) *pdpb.RegionHeartbeatResponse {
 	wanted := &pdpb.SplitRegion{Policy: pdpb.CheckPolicy_USEKEY}
 	for range 1 + s.commands.IntN(3)*s.commands.IntN(2) {
 		if key := splitKeyIn(k.region, s.commands); key != nil {
-			wanted.Keys = append(wanted.Keys, key)
+			wanted.Keys = append(wanted.Keys, s.cluster.bound(key))
 		}
 	}
 	if len(wanted.Keys) == 0 {

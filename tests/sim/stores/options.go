@@ -34,6 +34,8 @@ type options struct {
 	checkGap time.Duration // between two checks of regions, on average
 	damaged  bool          // a replica gets a row from nowhere at the end
 	sickGap  time.Duration // between two replicas that fall ill, on average; 0: none does
+
+	txn *txnOptions // nil: the clients use registers
 }
 
 func drawOptions(r *rand.Rand) options {
@@ -107,5 +109,9 @@ func (o *options) drawConfig(r *rand.Rand) {
 
 func (o options) String() string {
 	type plain options
-	return fmt.Sprintf("%+v", plain(o))
+	txn := ""
+	if o.txn != nil {
+		txn, o.txn = fmt.Sprintf(" %+v", *o.txn), nil
+	}
+	return fmt.Sprintf("%+v%s", plain(o), txn)
 }

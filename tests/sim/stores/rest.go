@@ -26,6 +26,9 @@ func (c *cluster) rest() error {
 	w := c.World
 	c.resting = true
 	c.Heal()
+	if c.txns != nil {
+		return c.txns.rest()
+	}
 	p := &prober{client: newClient(c, 1<<32)}
 	w.After(time.Second, p.next)
 	err := c.await("no rest", func() error {

@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/enginetest"
 	"github.com/flotillakv/flotilla/engine/memdb"
+	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/keys"
@@ -41,9 +42,12 @@ type process struct {
 	streams []*snapshotStream // of the step under way
 	latches map[int][]func()  // by register: who waits for its turn to compare and swap
 
-	leads   map[uint64]uint64  // by region: the term in which this store leads it, as it was told
-	mirror  *enginetest.Mirror // follows the family of the scratch keys
-	changed bool               // that family has, since the mirror was last compared
+	leads   map[uint64]uint64 // by region: the term in which this store leads it, as it was told
+	follow  raftstore.Follow  // mirrors the family of the scratch keys, or that of the locks
+	compare func() error      // returns how the mirror differs from the engine
+	changed bool              // the family has, since the mirror was last compared
+
+	service *service // of transactions; nil without them
 }
 
 var _ sim.Program = (*process)(nil)
@@ -65,6 +69,9 @@ func (c *cluster) boot(m *sim.Machine) sim.Program {
 		return nil
 	}
 	c.running[m.ID] = p
+	if p.service != nil {
+		p.service.start()
+	}
 	p.wake()
 	return p
 }
@@ -88,11 +95,11 @@ func (p *process) open() (err error) {
 		return err
 	}
 	p.cluster.judge.onStart(m.ID, p.engine, p.log)
-	if p.mirror, err = enginetest.NewMirror(p.engine, engine.Default); err != nil {
+	if err := p.mirror(); err != nil {
 		return err
 	}
 	p.store, err = raftstore.Open(raftstore.Options{
-		Follow:  raftstore.Follow{CF: engine.Default, Follower: p.mirror},
+		Follow: p.follow, AlignSplitKey: mvcc.AlignSplitKey,
 		StoreID: uint64(m.ID), ClusterID: 7, Config: o.config, Engine: &watchedEngine{p.engine, p}, Log: p.log, Manual: true,
 		Transport: transport{p}, Scheduler: line{p}, Now: p.now, Rand: p.cluster.World.Rand(forStore, uint64(m.ID), m.Life()),
 		Logger: p.logger(), Snapshots: p.snapshots, OpenSnapshot: p.openSnapshot, NewRaft: o.newRaft,
@@ -117,9 +124,21 @@ func (p *process) open() (err error) {
 	return nil
 }
 
+// mirror loads the rows that the store also keeps in memory.
+func (p *process) mirror() error {
+	if p.cluster.txns != nil {
+		p.service = newService(p)
+		p.follow, p.compare = raftstore.Follow{CF: engine.Lock, Follower: p.service.locks}, p.service.compareLocks
+		return p.service.locks.Load(p.engine)
+	}
+	m, err := enginetest.NewMirror(p.engine, engine.Default)
+	p.follow, p.compare = raftstore.Follow{CF: engine.Default, Follower: m}, m.Compare
+	return err
+}
+
 // now is what the machine's clock shows.
 func (p *process) now() time.Time {
-	return time.Unix(1_700_000_000, 0).Add(p.machine.Clock.Now() + p.cluster.later)
+	return sim.Epoch.Add(p.machine.Clock.Now() + p.cluster.later)
 }
 
 // logger writes to the time line, if that is recorded.
@@ -212,6 +231,9 @@ func (p *process) Dying(r *rand.Rand) {
 	p.cluster.running[p.machine.ID] = nil
 	p.cluster.crashEngine(p.machine.ID, r)
 	p.cluster.hangUp(p.machine.ID)
+	if p.service != nil {
+		p.service.hangUp()
+	}
 }
 
 // count adds to the tally what the store did in this life.
@@ -274,6 +296,9 @@ func (p *process) step(part raftstore.Part) {
 		p.cluster.judge.requireMirrored(p)
 		if did {
 			p.wake()
+		}
+		if p.service != nil {
+			p.service.wake()
 		}
 	}
 }

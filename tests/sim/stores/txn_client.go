@@ -1,0 +1,164 @@
+package stores
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"github.com/pkg/errors"
+
+	kv "github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/tests/sim"
+)
+
+// txnProcess is a process that runs the product's client, on a clock of its own. It is the
+// client's Locator and Transport.
+type txnProcess struct {
+	*transactions
+	clock  sim.Clock
+	tasks  *sim.Tasks
+	client *kv.Client
+	pauses int
+	dead   bool
+}
+
+func (t *transactions) newProcess() *txnProcess {
+	p := &txnProcess{transactions: t, clock: sim.DrawClock(t.world, t.rand)}
+	p.tasks = sim.NewTasks(t.world, &p.clock, t.rand.Uint64())
+	p.tasks.Paused = func() bool { return p.pauses > 0 }
+	p.client = kv.New(p, kv.Options{
+		Env: p.tasks, Transport: p, Budget: t.options.budget, Logger: slog.New(excuses{protocol: t.protocol}),
+	})
+	t.processes = append(t.processes, p)
+	return p
+}
+
+// startClient starts a process whose tasks share a client and run transactions until the
+// cluster comes to rest.
+func (t *transactions) startClient() {
+	p := t.newProcess()
+	for range t.options.tasks {
+		number, r := t.numbers, rand.New(rand.NewPCG(t.rand.Uint64(), 0))
+		t.numbers++
+		p.tasks.Start(func() {
+			for !t.cluster.resting {
+				p.step(number, r)
+			}
+		})
+	}
+}
+
+// step runs one transaction. Some have a deadline that may end it anywhere.
+func (p *txnProcess) step(number int, r *rand.Rand) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	_ = p.tasks.Sleep(ctx, p.upTo(2*p.cluster.options.think)) // ctx is not done
+	if p.happens(p.options.hurryPerMille) {
+		p.world.After(p.upTo(p.upTo(200*time.Millisecond)), func() {
+			cancel()
+			p.tasks.Wake()
+		})
+	}
+	err := p.workload.Step(ctx, p.client, number, r)
+	if p.world.Traced() {
+		p.world.Sayf("client %d: %v", number, err)
+	}
+	if refused := new(*kv.Refused); errors.As(err, refused) {
+		p.world.Fail("client %d: %v", number, err)
+	}
+	if kv.IsOutcomeUnknown(err) {
+		p.cluster.tally.Counts[sim.UnknownTransactions]++
+		if p.options.settles {
+			_ = p.workload.Settle(context.Background(), p.client) // the outcome stays unknown
+		}
+	}
+}
+
+// disturbClients kills or pauses a client now and then. It waits for a client that sends a
+// prewrite or a commit, because only then does a client hold locks.
+func (t *transactions) disturbClients() {
+	if t.options.clientGap == 0 {
+		return
+	}
+	t.world.After(t.upTo(2*t.options.clientGap), func() {
+		if t.cluster.resting {
+			return
+		}
+		t.ambushed = true
+		t.disturbClients()
+	})
+}
+
+// disturb kills the process and starts another, or pauses it.
+func (p *txnProcess) disturb() {
+	switch {
+	case p.dead || p.cluster.resting:
+	case p.rand.IntN(2) == 0:
+		p.world.Sayf("a client dies")
+		p.cluster.tally.Counts[sim.DeadClients]++
+		p.dead = true
+		p.tasks.End()
+		p.startClient()
+	default:
+		p.pauses++
+		p.world.After(p.upTo(8*time.Second), func() {
+			p.pauses--
+			p.tasks.Wake()
+		})
+	}
+}
+
+// Call implements client.Transport.
+func (p *txnProcess) Call(ctx context.Context, store uint64, r *tikvpb.BatchCommandsRequest_Request) (*tikvpb.BatchCommandsResponse_Response, error) {
+	p.protocol.onRequest(p, r)
+	if p.ambushed && (r.GetPrewrite() != nil || r.GetCommit() != nil) && p.rand.IntN(2) == 0 {
+		p.ambushed = false
+		p.world.After(p.upTo(10*time.Millisecond), p.disturb)
+	}
+	return p.callStore(ctx, p.tasks, int(store), r)
+}
+
+// Timestamp implements client.Timestamps.
+func (p *txnProcess) Timestamp(ctx context.Context) (uint64, error) { return p.timestamp(ctx, p.tasks) }
+
+// Region implements client.Locator.
+func (p *txnProcess) Region(ctx context.Context, key []byte) (*metapb.Region, *metapb.Peer, error) {
+	return p.locate(ctx, func() *knownRegion { return p.cluster.scheduler.find(key) })
+}
+
+// RegionBefore implements client.Locator.
+func (p *txnProcess) RegionBefore(ctx context.Context, key []byte) (*metapb.Region, *metapb.Peer, error) {
+	return p.locate(ctx, func() *knownRegion {
+		s := p.cluster.scheduler
+		if next := s.find(key); next != nil {
+			for _, k := range s.sorted() {
+				if adjacent(k.region, next.region) {
+					return k
+				}
+			}
+		}
+		return nil
+	})
+}
+
+func (p *txnProcess) locate(ctx context.Context, find func() *knownRegion) (*metapb.Region, *metapb.Peer, error) {
+	var k *knownRegion
+	err := p.askScheduler(ctx, p.tasks, func() error {
+		if k = find(); k == nil {
+			return errors.New("the scheduler knows no such region")
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	return k.region, k.leader, nil
+}
+
+// Store implements client.Locator. A client with a Transport needs no address.
+func (p *txnProcess) Store(_ context.Context, id uint64) (*metapb.Store, error) {
+	return nil, errors.Errorf("store %d has no address", id)
+}

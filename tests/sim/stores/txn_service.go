@@ -1,0 +1,140 @@
+package stores
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/kv/backend/replicated"
+	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/kv/server"
+	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/tests/sim"
+)
+
+// service is the upper half of a store: the product's handlers, transaction executor, latches
+// and locks in memory. Each request is a task.
+type service struct {
+	process *process
+	locks   *memlock.Table
+	tasks   *sim.Tasks
+	server  *server.Server
+	open    []*served
+}
+
+// served is a request in service.
+type served struct {
+	call   *call
+	cancel context.CancelFunc
+}
+
+func newService(p *process) *service {
+	return &service{process: p, locks: memlock.NewTable(p.cluster.options.txn.locksInMemory)}
+}
+
+// start begins to serve. REQUIRES: the store is open.
+func (s *service) start() {
+	p := s.process
+	s.tasks = sim.NewTasks(p.cluster.World, &p.machine.Clock, p.rand.Uint64())
+	s.tasks.Paused, s.tasks.Stepped = p.machine.Paused, p.wake
+	b := replicated.New(p.store, s.tasks)
+	kv := txn.New(b, txn.Options{Env: s.tasks, Locks: s.locks, Now: func(ctx context.Context) (uint64, error) {
+		return p.cluster.txns.timestamp(ctx, s.tasks)
+	}})
+	s.server = server.New(server.Options{StoreID: uint64(p.machine.ID), Backend: b, Txn: kv, Env: s.tasks})
+}
+
+// wake lets requests go on that the store may have answered.
+func (s *service) wake() {
+	if len(s.open) > 0 {
+		s.tasks.Wake()
+	}
+}
+
+// serve handles one copy of a call's request.
+func (s *service) serve(k *call) {
+	t := s.process.cluster.txns
+	request := new(tikvpb.BatchCommandsRequest_Request)
+	if err := request.Unmarshal(k.request); err != nil {
+		t.world.Fail("machine %d: %v", k.machine, err)
+		return
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	this := &served{k, cancel}
+	s.open = append(s.open, this)
+	s.tasks.Start(func() {
+		response := s.server.Serve(ctx, request)
+		cancel()
+		s.open = slices.DeleteFunc(s.open, func(o *served) bool { return o == this })
+		t.protocol.onResponse(k.machine, request, response)
+		t.answer(k, response)
+	})
+}
+
+// abandon cancels the requests of a call whose client has stopped waiting.
+func (s *service) abandon(k *call) {
+	for _, o := range s.open {
+		if o.call == k {
+			o.cancel()
+		}
+	}
+	s.wake()
+}
+
+// hangUp ends the service with its process.
+func (s *service) hangUp() {
+	t := s.process.cluster.txns
+	for _, o := range s.open {
+		t.after(func() { o.call.end(nil, errGone) })
+	}
+	s.open = nil
+	s.tasks.End()
+}
+
+// compareLocks returns how the locks in memory differ from those of the engine. The table may
+// lack locks only where it says so.
+func (s *service) compareLocks() error {
+	table, held := s.locks.View(), 0
+	err := eachLock(s.process, func(key []byte, l mvcc.Lock) error {
+		known, found := table.Get(key)
+		if found {
+			held++
+		}
+		if table.Complete(key, mvcc.After(key)) && (!found || known.Start != l.Start) {
+			return errors.Errorf("%q is locked by %d, and in memory by %d", key, l.Start, known.Start)
+		}
+		return nil
+	})
+	if err == nil && held != table.Len() {
+		return errors.Errorf("%d locks in memory are not in the engine", table.Len()-held)
+	}
+	return err
+}
+
+// eachLock calls visit for the locks in a machine's engine, until it returns an error.
+func eachLock(p *process, visit func(key []byte, l mvcc.Lock) error) error {
+	view := p.engine.Snapshot()
+	defer view.Close()
+	it := view.Iterator(engine.Lock, engine.IterOptions{})
+	defer func() { _ = it.Close() }() // of a state in memory
+	for ok := it.First(); ok; ok = it.Next() {
+		value, err := it.Value()
+		if err != nil {
+			return err
+		}
+		key := bytes.Clone(it.Key())
+		l, err := mvcc.DecodeLock(key, value)
+		if err == nil {
+			err = visit(key, l)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return it.Err()
+}
