@@ -19,7 +19,7 @@ func (e *undecided) Unwrap() error { return e.cause }
 
 // Settle turns the [*OutcomeUnknown] of a transaction into a definite answer. It returns the
 // commit timestamp if the transaction has committed. Otherwise it rolls the transaction back
-// for good and returns 0, and the caller may run the transaction again.
+// permanently and returns 0, and the caller may run the transaction again.
 //
 // If the cluster gives no answer, the error is again an *OutcomeUnknown, and Settle may be
 // called again, also on another client of the cluster. The outcome of a raw write cannot be settled.
