@@ -1,0 +1,184 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"iter"
+	"math"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"google.golang.org/grpc"
+
+	"github.com/flotillakv/flotilla/kv/mvcc"
+)
+
+// lockPage is the most locks that one request asks for. A lock holds two keys, so a
+// response stays below 5 MiB.
+const lockPage = 256
+
+// Effect is what a transaction does to a key.
+type Effect string
+
+// The effects of locks and records.
+const (
+	EffectPut      Effect = "put"
+	EffectDelete   Effect = "delete"
+	EffectLock     Effect = "lock"     // the key is locked, but keeps its value
+	EffectRollback Effect = "rollback" // records only
+)
+
+// Lock is a transaction's claim on a key, from its prewrite until its commit or rollback.
+type Lock struct {
+	Key     []byte
+	Primary []byte    // the key whose commit decides the transaction
+	Start   Timestamp // identifies the transaction
+	Effect  Effect
+
+	// Expires is the end of the lock's time to live, by the scheduler's clock. Heartbeats
+	// extend only the lock on the primary key, and that lock counts for the transaction.
+	Expires time.Time
+}
+
+// Record is the outcome of one transaction at one key.
+type Record struct {
+	Effect Effect
+	Start  Timestamp
+	Commit Timestamp // 0 for a rollback
+	Value  []byte    // nil unless Effect is EffectPut
+}
+
+// History holds what a store keeps for a key of a transactional cluster.
+type History struct {
+	Lock    *Lock    // nil if the key is not locked
+	Records []Record // the newest first; a rollback is ordered by its start
+}
+
+// History returns the lock and the records of a key. It neither waits for the lock nor
+// resolves it. A store omits the oldest records if they exceed its limit for one response.
+func (c *Client) History(ctx context.Context, key []byte) (History, error) {
+	cmd := &historyCommand{key: bytes.Clone(key)}
+	a, _, err := c.do(ctx, c.atKey(cmd.key, cmd))
+	if err != nil {
+		return History{}, err
+	}
+	response := a.(*kvrpcpb.MvccGetByKeyResponse)
+	if err := refused(cmd.name(), response.Error); err != nil {
+		return History{}, err
+	}
+	return historyOf(cmd.key, response.Info), nil
+}
+
+func historyOf(key []byte, info *kvrpcpb.MvccInfo) (h History) {
+	if l := info.GetLock(); l != nil {
+		lock := lockOf(&kvrpcpb.LockInfo{Key: key, PrimaryLock: l.Primary, LockVersion: l.StartTs, LockTtl: l.Ttl, LockType: l.Type})
+		h.Lock = &lock
+	}
+	long := map[uint64][]byte{} // values by start timestamp
+	for _, v := range info.GetValues() {
+		long[v.StartTs] = v.Value
+	}
+	for _, w := range info.GetWrites() {
+		r := Record{Effect: effectOf(w.Type), Start: Timestamp(w.StartTs)}
+		if r.Effect != EffectRollback {
+			r.Commit = Timestamp(w.CommitTs)
+		}
+		if r.Effect == EffectPut {
+			if r.Value = long[w.StartTs]; r.Value == nil {
+				r.Value = present(w.ShortValue)
+			}
+		}
+		h.Records = append(h.Records, r)
+	}
+	return h
+}
+
+// Locks returns the locks in [from, to) of the transactions that started at or before
+// upTo, in key order. An empty to means no upper bound. Locks resolves nothing. It is not
+// atomic: it reads one page at a time. An error ends the sequence.
+func (c *Client) Locks(ctx context.Context, from, to []byte, upTo Timestamp) iter.Seq2[Lock, error] {
+	from, to = bytes.Clone(from), bytes.Clone(to)
+	return func(yield func(Lock, error) bool) {
+		for next := from; len(to) == 0 || bytes.Compare(next, to) < 0; {
+			page, rest, err := c.pageOfLocks(ctx, next, to, upTo)
+			if err != nil {
+				yield(Lock{}, err)
+				return
+			}
+			for _, l := range page {
+				if !yield(lockOf(l), nil) {
+					return
+				}
+			}
+			if next = rest; len(next) == 0 {
+				return
+			}
+		}
+	}
+}
+
+// pageOfLocks reads one page in the region that holds from. next is the start of the
+// following page, and is empty after the last region.
+func (c *Client) pageOfLocks(ctx context.Context, from, to []byte, upTo Timestamp) (page []*kvrpcpb.LockInfo, next []byte, err error) {
+	const op = "scan locks"
+	a, _, err := c.do(ctx, target{
+		name: op,
+		find: c.finder(from),
+		command: func(r *region) command {
+			next, _ = mvcc.DecodeKey(r.meta.EndKey) // only a raw cluster has other bounds, and it rejects the request
+			return &scanLockCommand{start: from, end: minEnd(to, next), upTo: uint64(upTo)}
+		},
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	response := a.(*kvrpcpb.ScanLockResponse)
+	if _, err := blockingLocks(op, response.Error); err != nil {
+		return nil, nil, err
+	}
+	if page = response.Locks; len(page) >= lockPage {
+		next = after(page[len(page)-1].Key)
+	}
+	return page, next, nil
+}
+
+func lockOf(l *kvrpcpb.LockInfo) Lock {
+	start := Timestamp(l.LockVersion)
+	ttl := time.Duration(min(l.LockTtl, uint64(math.MaxInt64/time.Millisecond))) * time.Millisecond
+	return Lock{Key: l.Key, Primary: l.PrimaryLock, Start: start, Effect: effectOf(l.LockType), Expires: start.Time().Add(ttl)}
+}
+
+func effectOf(op kvrpcpb.Op) Effect {
+	switch op {
+	case kvrpcpb.Op_Put, kvrpcpb.Op_Insert:
+		return EffectPut
+	case kvrpcpb.Op_Del:
+		return EffectDelete
+	case kvrpcpb.Op_Rollback:
+		return EffectRollback
+	default:
+		return EffectLock
+	}
+}
+
+type historyCommand struct{ key []byte }
+
+func (*historyCommand) name() string { return "history" }
+func (*historyCommand) writes() bool { return false }
+
+func (c *historyCommand) call(ctx context.Context, rpc tikvpb.TikvClient, kv *kvrpcpb.Context, o ...grpc.CallOption) (answer, error) {
+	return rpc.MvccGetByKey(ctx, &kvrpcpb.MvccGetByKeyRequest{Context: kv, Key: c.key}, o...)
+}
+
+type scanLockCommand struct {
+	start, end []byte
+	upTo       uint64
+}
+
+func (*scanLockCommand) name() string { return "scan locks" }
+func (*scanLockCommand) writes() bool { return false }
+
+func (c *scanLockCommand) call(ctx context.Context, rpc tikvpb.TikvClient, kv *kvrpcpb.Context, o ...grpc.CallOption) (answer, error) {
+	return rpc.KvScanLock(ctx, &kvrpcpb.ScanLockRequest{Context: kv, StartKey: c.start, EndKey: c.end, MaxVersion: c.upTo, Limit: lockPage}, o...)
+}
