@@ -3,7 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
-	"time"
+	"math/rand/v2"
 
 	"github.com/spf13/cobra"
 
@@ -11,53 +11,61 @@ import (
 )
 
 func (a *app) benchRaw() *cobra.Command {
-	f, output, o := clusterFlags{}, outputFlag{}, benchOptions{}
-	c := &cobra.Command{
-		Use:   "raw",
-		Short: "Measure the throughput and latency of raw puts and gets",
-		Args:  cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
-			if err := o.check(); err != nil {
-				return err
-			}
-			var result *benchResult
-			err := f.withClientFor(o.duration+benchExtra, client.Options{Connections: o.connections}, func(ctx context.Context, c *client.Client) (err error) {
-				result, err = o.run(ctx, c)
-				return err
-			})
-			if err != nil {
-				return err
-			}
-			if output.json() {
-				err = a.printJSON(result)
-			} else {
-				a.printBench(result)
-			}
-			if err == nil && result.Errors > 0 {
-				return fmt.Errorf("%d operations failed, the first with: %s", result.Errors, result.FirstErr)
-			}
-			return err
-		},
+	o := &benchOptions{}
+	c := &cobra.Command{Use: "raw", Short: "Measure the throughput and latency of raw puts and gets"}
+	c.Flags().StringVar(&o.op, "op", "put", "put, get or mixed (half of each)")
+	return a.benchCommand(c, o, o.checkRaw, func(r *benchRun) workload { return &rawLoad{r, make([]uint64, o.keys)} })
+}
+
+func (o *benchOptions) checkRaw() error {
+	switch {
+	case o.op != "put" && o.op != "get" && o.op != "mixed":
+		return fmt.Errorf("--op %q is not put, get or mixed", o.op)
+	case o.keys < o.inflight || o.keys > maxBenchKeys:
+		return fmt.Errorf("--keys %d is not between --inflight and %d", o.keys, maxBenchKeys)
 	}
-	f.add(c)
-	output.add(c)
-	flags := c.Flags()
-	flags.StringVar(&o.op, "op", "put", "put, get or mixed (half of each)")
-	flags.IntVar(&o.inflight, "inflight", 64, "number of concurrent operations")
-	flags.IntVar(&o.connections, "connections", 1, "connections to each store")
-	flags.IntVar(&o.valueSize, "value-size", 128, "size of a value in bytes")
-	flags.IntVar(&o.keys, "keys", 100_000, "number of distinct keys")
-	flags.DurationVar(&o.duration, "duration", 10*time.Second, "length of the measurement")
-	flags.StringVar(&o.prefix, "prefix", "bench/", "prefix of the keys")
-	flags.BoolVar(&o.fill, "fill", true, "write all keys before a get or mixed run")
-	flags.BoolVar(&o.verify, "verify", false, "verify the written values after the run")
-	return c
+	return nil
+}
+
+// rawLoad puts and gets raw keys. Worker w owns the keys whose index is w modulo the number of
+// workers, so it knows their values.
+type rawLoad struct {
+	*benchRun
+	versions []uint64 // per key: the last acknowledged version, 0 for none, or unsure
 }
 
 // unsure marks a key whose last write has no known outcome.
 const unsure = ^uint64(0)
 
-func (r *benchRun) fillAll(ctx context.Context) error {
+func (r *rawLoad) prepare(ctx context.Context) error {
+	if r.op != "put" && r.fill {
+		return r.fillAll(ctx)
+	}
+	if _, _, err := r.client.Get(ctx, r.key(0)); wrongKind(err) {
+		return err
+	}
+	return nil // the measurement counts other errors
+}
+
+func (r *rawLoad) operate(ctx context.Context, w int, rnd *rand.Rand) error {
+	i := w + r.inflight*rnd.IntN((r.keys-w+r.inflight-1)/r.inflight)
+	if r.op == "put" || r.op == "mixed" && rnd.IntN(2) == 0 {
+		return r.put(ctx, i)
+	}
+	_, _, err := r.client.Get(ctx, r.key(i))
+	return err
+}
+
+func (r *rawLoad) finish(ctx context.Context, result *benchResult) error {
+	if !r.verify {
+		return nil
+	}
+	n, err := r.readBack(ctx)
+	result.Verified = &n
+	return err
+}
+
+func (r *rawLoad) fillAll(ctx context.Context) error {
 	const batch = 1000
 	for from := 0; from < r.keys; from += batch {
 		var pairs []client.Pair
@@ -72,7 +80,7 @@ func (r *benchRun) fillAll(ctx context.Context) error {
 	return nil
 }
 
-func (r *benchRun) put(ctx context.Context, i int) error {
+func (r *rawLoad) put(ctx context.Context, i int) error {
 	version := r.versions[i] + 1
 	if r.versions[i] == unsure {
 		version = 1 << 32
@@ -88,7 +96,7 @@ func (r *benchRun) put(ctx context.Context, i int) error {
 }
 
 // readBack compares every written key with its last acknowledged value.
-func (r *benchRun) readBack(ctx context.Context) (verified int, err error) {
+func (r *rawLoad) readBack(ctx context.Context) (verified int, err error) {
 	const batch = 1000
 	for from := 0; from < r.keys; from += batch {
 		var keys [][]byte

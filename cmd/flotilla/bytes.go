@@ -51,7 +51,7 @@ func parseBytes(arg string) ([]byte, error) {
 	}
 	b, err := notations[prefix](rest)
 	if err != nil {
-		return nil, &usageError{fmt.Errorf("%q is not %s notation: %w", arg, strings.TrimSuffix(prefix, ":"), err)}
+		return nil, &usageError{fmt.Errorf("%q is not %s notation: %w", abridged(arg), strings.TrimSuffix(prefix, ":"), err)}
 	}
 	return append([]byte{}, b...), nil
 }
@@ -75,6 +75,35 @@ func printable(b []byte) string {
 		return "text:" + text
 	}
 	return text
+}
+
+// asTyped returns an argument for a message, unchanged unless it would disturb a terminal.
+func asTyped(arg string) string {
+	if plainText(arg) {
+		return arg
+	}
+	return printable([]byte(arg))
+}
+
+// shellWord returns b as an argument that a user can paste into a shell.
+func shellWord(b []byte) string {
+	text := printable(b)
+	special := func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/:._-", r)
+	}
+	if strings.ContainsFunc(text, special) || strings.HasPrefix(text, "-") {
+		return "hex:" + hex.EncodeToString(b)
+	}
+	return text
+}
+
+// abridged shortens text for a table or a message.
+func abridged(text string) string {
+	const most = 64
+	if utf8.RuneCountInString(text) <= most {
+		return text
+	}
+	return fmt.Sprintf("%.*s…", most-1, text)
 }
 
 func plainText(s string) bool {

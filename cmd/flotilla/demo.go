@@ -149,7 +149,7 @@ func awaitReplica(ctx context.Context, s *node.Node, key, value []byte) error {
 func (a *app) invite(cluster *embedded.Cluster, o embedded.Options, d demonstration) {
 	kind, commands := "raw", []string{"kv put greeting hello", "kv get greeting", "kv scan", "status", "bench raw --duration 5s"}
 	if d.transactions {
-		kind, commands = "transactional", []string{"region list", "status"}
+		kind, commands = "transactional", []string{"kv scan --txn", "kv put --txn account/ada 80", "txn key account/ada", "region list", "status", "bench txn --duration 5s"}
 	}
 	flag := ""
 	if o.PortOffset != 0 {

@@ -71,6 +71,15 @@ type notMet struct{ what string }
 
 func (e *notMet) Error() string { return e.what }
 
+// advised replaces the advice for an error. The exit code stays the same.
+type advised struct {
+	cause error
+	try   string
+}
+
+func (e *advised) Error() string { return e.cause.Error() }
+func (e *advised) Unwrap() error { return e.cause }
+
 // signaled means that a signal ended the command.
 type signaled struct {
 	name string
@@ -124,8 +133,15 @@ func exitCode(err error) int { return judge(err).code }
 // configuration gets one line for each error.
 func describe(err error, command string) string {
 	try, between := judge(err).try, " "
-	var bad *badConfig
+	var (
+		bad    *badConfig
+		better *advised
+	)
 	switch {
+	case errors.As(err, &better):
+		try = better.try
+	case wrongKind(err):
+		try = otherKind(err, command)
 	case errors.As(err, &bad):
 		between = "\nflotilla: "
 		if bad.unknownKey() {
@@ -217,6 +233,8 @@ func judgeClient(err error) verdict {
 		mismatch    *scheduler.ClusterMismatch
 	)
 	switch {
+	case wrongKind(err):
+		return verdict{code: exitPrecondition}
 	case errors.As(err, &unknown):
 		return verdict{exitUnknown, "read the key to see whether the write took effect"}
 	case errors.As(err, &unavailable):

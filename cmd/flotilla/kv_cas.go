@@ -26,6 +26,8 @@ func (a *app) kvSwap(f *kvFlags) *cobra.Command {
 	ttl := ttlFlag(c)
 	c.Args = func(_ *cobra.Command, args []string) error {
 		switch {
+		case f.transactional():
+			return errors.New("cas is only for raw keys: in a transaction, give flotilla txn run the lines \"expect KEY OLD\" and \"put KEY NEW\"")
 		case absent && len(args) != 2:
 			return errors.New("with --absent give KEY and NEW")
 		case !absent && len(args) != 3:
@@ -69,7 +71,7 @@ func (a *app) printSwap(f *kvFlags, key string, swap client.Swap) error {
 		}
 	}
 	if !swap.Swapped {
-		return &notMet{"key " + key + " holds " + holds}
+		return &notMet{"key " + asTyped(key) + " holds " + holds}
 	}
 	return nil
 }

@@ -15,19 +15,22 @@ func (a *app) kvGet(f *kvFlags) *cobra.Command {
 		Use:   "get KEY",
 		Short: "Print the value of a key",
 		Args:  cobra.ExactArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := f.checkTTL(c); err != nil {
+				return err
+			}
 			keys, err := parseKeys(args[0])
 			if err != nil {
 				return err
 			}
 			key := keys[0]
 			return f.withClient(client.Options{}, func(ctx context.Context, c *client.Client) error {
-				value, found, err := c.Get(ctx, key)
+				value, found, err := f.get(ctx, c, key)
 				if err != nil {
 					return err
 				}
 				if !found {
-					return &notFound{"key " + args[0]}
+					return &notFound{"key " + asTyped(args[0])}
 				}
 				p := pairJSON{Key: printable(key)}
 				if withTTL {
@@ -44,6 +47,17 @@ func (a *app) kvGet(f *kvFlags) *cobra.Command {
 	c.Flags().BoolVar(&withTTL, "ttl", false, "also print how many seconds the key has left")
 	c.Flags().BoolVar(&raw, "raw", false, "print the bytes of the value and nothing else, not even a newline")
 	return c
+}
+
+func (f *kvFlags) get(ctx context.Context, c *client.Client, key []byte) (value []byte, found bool, err error) {
+	if !f.transactional() {
+		return c.Get(ctx, key)
+	}
+	err = f.at.view(ctx, c, func(tx *client.Tx) (err error) {
+		value, found, err = tx.Get(ctx, key)
+		return err
+	})
+	return value, found, err
 }
 
 func (a *app) printValue(f *kvFlags, p pairJSON, value []byte, raw bool) (err error) {

@@ -16,7 +16,11 @@ func (a *app) kvPut(f *kvFlags) *cobra.Command {
 		Args:  cobra.ExactArgs(2),
 	}
 	ttl := ttlFlag(c)
+	f.addPrintCommit(c)
 	c.RunE = func(_ *cobra.Command, args []string) error {
+		if err := f.checkWrite(c); err != nil {
+			return err
+		}
 		if _, err := parseKeys(args[0]); err != nil {
 			return err
 		}
@@ -25,6 +29,9 @@ func (a *app) kvPut(f *kvFlags) *cobra.Command {
 			return err
 		}
 		return f.withClient(client.Options{}, func(ctx context.Context, c *client.Client) error {
+			if f.txn {
+				return a.write(ctx, c, f, func(t *transaction) error { return t.put(pair[0], pair[1]) })
+			}
 			return c.PutTTL(ctx, pair[0], pair[1], time.Duration(*ttl))
 		})
 	}

@@ -1,9 +1,10 @@
 package main
 
 import (
-	"bufio"
+	"bytes"
 	"context"
 	"fmt"
+	"iter"
 
 	"github.com/spf13/cobra"
 
@@ -21,8 +22,8 @@ func (a *app) kvScan(f *kvFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if s.Limit < 0 {
-				return &usageError{fmt.Errorf("--limit %d is negative", s.Limit)}
+			if err := checkLimit(s.Limit); err != nil {
+				return err
 			}
 			bounds = append(bounds, nil, nil)
 			s.From, s.To = bounds[0], bounds[1]
@@ -31,16 +32,17 @@ func (a *app) kvScan(f *kvFlags) *cobra.Command {
 			if limited {
 				s.Limit++
 			}
+			show := func(pairs iter.Seq2[client.Pair, error]) error {
+				if limited {
+					pairs = a.firstPairs(pairs, s.Limit-1)
+				}
+				return a.buffered(func(a *app) error { return a.printPairs(f, pairs, s.KeyOnly, printable) })
+			}
 			return f.withClient(client.Options{}, func(ctx context.Context, c *client.Client) error {
-				pairs, err := c.Scan(ctx, s)
-				if err != nil {
-					return err
+				if !f.transactional() {
+					return show(rawRange(ctx, c, s))
 				}
-				if !limited || len(pairs) < s.Limit {
-					return a.printPairs(f, pairs, s.KeyOnly)
-				}
-				fmt.Fprintf(a.err, "flotilla: there are more than these %d keys; --limit 0 prints all\n", s.Limit-1)
-				return a.printPairs(f, pairs[:s.Limit-1], s.KeyOnly)
+				return f.at.view(ctx, c, func(tx *client.Tx) error { return show(tx.Range(ctx, s)) })
 			})
 		},
 	}
@@ -50,25 +52,76 @@ func (a *app) kvScan(f *kvFlags) *cobra.Command {
 	return c
 }
 
-// printPairs prints one pair per line, tab-separated or as a JSON object.
-func (a *app) printPairs(f *kvFlags, pairs []client.Pair, keyOnly bool) error {
-	buffered := &app{out: bufio.NewWriter(a.out)}
-	for _, p := range pairs {
-		line := pairJSON{Key: printable(p.Key)}
-		text := printable(p.Value)
-		if !keyOnly {
-			line.Value = &text
-		}
-		switch {
-		case f.json():
-			if err := buffered.printJSON(line); err != nil {
-				return err
+// rawRange returns the raw pairs that s selects, and holds one page of them at a time.
+func rawRange(ctx context.Context, c *client.Client, s client.Scan) iter.Seq2[client.Pair, error] {
+	const pageSize = 1024
+	return func(yield func(client.Pair, error) bool) {
+		for page, read := s, 0; s.Limit == 0 || read < s.Limit; read += pageSize {
+			if page.Limit = pageSize; s.Limit > 0 {
+				page.Limit = min(pageSize, s.Limit-read)
 			}
-		case keyOnly:
-			buffered.printf("%s\n", line.Key)
-		default:
-			buffered.printf("%s\t%s\n", line.Key, text)
+			pairs, err := c.Scan(ctx, page)
+			if err != nil {
+				yield(client.Pair{}, err)
+				return
+			}
+			for _, p := range pairs {
+				if !yield(p, nil) {
+					return
+				}
+			}
+			if len(pairs) < pageSize {
+				return
+			}
+			if last := pairs[pageSize-1].Key; s.Reverse {
+				page.To = last
+			} else {
+				page.From = append(bytes.Clone(last), 0)
+			}
 		}
 	}
-	return buffered.out.(*bufio.Writer).Flush()
+}
+
+// firstPairs ends pairs after n of them, and tells the user if there are more.
+func (a *app) firstPairs(pairs iter.Seq2[client.Pair, error], n int) iter.Seq2[client.Pair, error] {
+	return func(yield func(client.Pair, error) bool) {
+		seen := 0
+		for p, err := range pairs {
+			if seen++; seen > n && err == nil {
+				a.notef("there are more than these %d keys; --limit 0 prints all", n)
+				return
+			}
+			if !yield(p, err) {
+				return
+			}
+		}
+	}
+}
+
+// printPairs prints each pair as it arrives.
+func (a *app) printPairs(f *kvFlags, pairs iter.Seq2[client.Pair, error], keyOnly bool, word func([]byte) string) error {
+	for p, err := range pairs {
+		if err == nil {
+			err = a.printPair(f, p, keyOnly, word)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// printPair prints one line: a JSON object, or two words with a tab between them.
+func (a *app) printPair(f *kvFlags, p client.Pair, keyOnly bool, word func([]byte) string) (err error) {
+	switch {
+	case f.json() && keyOnly:
+		return a.printJSON(pairJSON{Key: printable(p.Key)})
+	case f.json():
+		return a.printJSON(pairJSON{Key: printable(p.Key), Value: new(printable(p.Value))})
+	case keyOnly:
+		_, err = fmt.Fprintln(a.out, word(p.Key))
+	default:
+		_, err = fmt.Fprintf(a.out, "%s\t%s\n", word(p.Key), word(p.Value))
+	}
+	return err
 }

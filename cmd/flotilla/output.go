@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 
@@ -19,6 +21,18 @@ func (o *output) Write(p []byte) (int, error) {
 		o.failed = err
 	}
 	return n, err
+}
+
+// buffered calls do with an app that buffers its output, and flushes it, also after an error.
+func (a *app) buffered(do func(*app) error) error {
+	out := bufio.NewWriter(a.out)
+	err := do(&app{out: out, err: a.err})
+	return cmp.Or(err, out.Flush())
+}
+
+// notef prints a remark that is not part of the result.
+func (a *app) notef(format string, args ...any) {
+	fmt.Fprintf(a.err, "flotilla: "+format+"\n", args...)
 }
 
 // outputFlag chooses between text for people and JSON for programs.

@@ -57,16 +57,18 @@ func TestScripts(t *testing.T) {
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"exits":   exits,
-			"ready":   ready,
-			"golden":  compareGolden,
-			"damage":  damage,
-			"term":    send(syscall.SIGTERM),
-			"hangup":  send(syscall.SIGHUP),
-			"idle":    idle,
-			"await":   await,
-			"capture": capture,
-			"until":   until,
+			"exits":    exits,
+			"ready":    ready,
+			"golden":   compareGolden,
+			"damage":   damage,
+			"term":     send(syscall.SIGTERM),
+			"hangup":   send(syscall.SIGHUP),
+			"idle":     idle,
+			"await":    await,
+			"capture":  capture,
+			"until":    until,
+			"prewrite": prewrite,
+			"finish":   finish,
 		},
 	})
 }

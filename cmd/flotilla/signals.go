@@ -6,6 +6,8 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"github.com/flotillakv/flotilla/kv/client"
 )
 
 // signalCodes are the exit codes of a process that a signal ended.
@@ -54,7 +56,8 @@ func untilSignal(parent context.Context, reopen func()) (ctx context.Context, st
 
 // interrupted returns the signal that ended ctx, if any, in place of the error that it caused.
 func interrupted(ctx context.Context, err error) error {
-	if errors.As(err, new(*stillRunning)) {
+	unsettled := errors.As(err, new(*advised)) && client.IsOutcomeUnknown(err) // the user needs the advice
+	if errors.As(err, new(*stillRunning)) || unsettled {
 		return err
 	}
 	if cause := context.Cause(ctx); cause != nil {

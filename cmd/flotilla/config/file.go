@@ -19,7 +19,7 @@ func (a *application) file(path string) {
 		a.refuse(path, plain(err))
 		return
 	}
-	text, line, err := decode(text)
+	text, line, err := Decode(text)
 	if err != nil {
 		a.refuse(fmt.Sprintf("%s:%d", path, line), err.Error())
 		return

@@ -9,19 +9,20 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// decode converts a file to UTF-8. Editors on Windows may write UTF-16, and may start either
+// Decode converts a file to UTF-8. Editors on Windows may write UTF-16, and may start either
 // encoding with a byte order mark. An error comes with its line.
-func decode(file []byte) (text []byte, line int, err error) {
+func Decode(file []byte) (text []byte, line int, err error) {
 	text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), file)
 	if err != nil {
 		return nil, 1, err
 	}
-	for i, rest := range bytes.Split(text, []byte("\n")) {
+	for rest := range bytes.Lines(text) {
+		line++
 		switch {
 		case bytes.IndexByte(rest, 0) >= 0:
-			return nil, i + 1, errors.New("is not text, or is UTF-16 without a byte order mark: save the file as UTF-8")
+			return nil, line, errors.New("is not text, or is UTF-16 without a byte order mark: save the file as UTF-8")
 		case !utf8.Valid(rest):
-			return nil, i + 1, errors.New("has characters that are not UTF-8: save the file as UTF-8")
+			return nil, line, errors.New("has characters that are not UTF-8: save the file as UTF-8")
 		}
 	}
 	return text, 0, nil
