@@ -39,7 +39,8 @@ func (a *app) txnKey(f *kvFlags) *cobra.Command {
 		Long: `Show the lock, the versions and the rollbacks of a key, the newest first. This changes nothing.
 
 START identifies a transaction. The --at flag of flotilla kv accepts a COMMIT or a TIME.
-The table shortens long values; -o json has them whole.`,
+The table shortens long values; -o json has them whole. A store omits the oldest records of a key
+if all together exceed its limit for one response.`,
 		Example: "  flotilla txn key account/ada",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {

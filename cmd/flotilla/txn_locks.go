@@ -33,7 +33,8 @@ func (a *app) txnLocks(f *kvFlags) *cobra.Command {
 		Long: `List the transactions that hold locks on the keys from FROM up to TO, the oldest first.
 
 Without --resolve this changes nothing. --resolve reads the locked keys of the listed transactions
-that are no longer alive, which ends their locks as any reader would. Live transactions continue.`,
+that are no longer alive, which ends their locks as any reader would. Live transactions continue.
+After a time-out, run it again: it continues with the locks that remain.`,
 		Example: "  flotilla txn locks --older-than 1m\n  flotilla txn locks --older-than 1m --resolve",
 		Args:    cobra.MaximumNArgs(2),
 		RunE: func(_ *cobra.Command, args []string) error {

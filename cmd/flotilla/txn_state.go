@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"time"
 
@@ -39,6 +40,9 @@ type lockHolder struct {
 // holderOf returns the transaction of a lock. It reads the primary key's history, because asking
 // for the status as a client does would roll back an expired transaction.
 func holderOf(ctx context.Context, c *client.Client, l client.Lock, now client.Timestamp) (lockHolder, error) {
+	if bytes.Equal(l.Key, l.Primary) { // the history of a hot key is long, and adds nothing here
+		return judgeHolder(l, client.History{Lock: &l}, now), nil
+	}
 	primary, err := c.History(ctx, l.Primary)
 	return judgeHolder(l, primary, now), err
 }

@@ -195,6 +195,20 @@ func TestScansCrossPages(t *testing.T) {
 	}
 }
 
+func TestARangeBeyondTheLimitIsRemovedInParts(t *testing.T) {
+	t.Parallel()
+	tx, err := testcluster.Start(t, testcluster.Stores(1)).Client().Begin(t.Context())
+	require.NoError(t, err)
+	for _, key := range numberedKeys(0, maxTxnKeys+1) {
+		require.NoError(t, tx.Put([]byte(key), nil)) // a range includes the transaction's own writes
+	}
+	removal := &transaction{tx: tx}
+	err = removal.removeRange(t.Context(), nil, nil)
+	require.Equal(t, exitPrecondition, exitCode(err))
+	require.Contains(t, describe(err, "flotilla kv rm"), "the first with --to k100000")
+	require.NoError(t, removal.removeRange(t.Context(), nil, []byte("k100000")))
+}
+
 func TestManyLocksAreCountedAndResolved(t *testing.T) {
 	t.Parallel()
 	cluster := testcluster.Start(t, testcluster.Stores(1))
