@@ -16,7 +16,7 @@ import (
 func (c *Client) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
 	b := newBatch(keys, nil)
 	found := make([]map[string][]byte, len(b.items)) // indexed by a group's first item
-	err := c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
+	err := c.inGroups(ctx, b, shrinking(func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, "batch get", from, to, &taken, func(items []item, size int) command {
 			return &batchGetCommand{keys: keysOf(items), size: size}
@@ -33,7 +33,7 @@ func (c *Client) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) 
 		}
 		found[from] = values
 		return taken, nil
-	})
+	}))
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Client reads and writes a cluster's keys. [Client.Update] and [Client.View] run
@@ -16,6 +17,7 @@ type Client struct {
 	stores    *stores
 	tickets   atomic.Uint64 // spreads requests over connections
 	followUps followUps
+	starved   atomic.Pointer[time.Time] // when readers last kept a transaction from committing
 
 	ctx    context.Context // of streams, look-ups and pauses; ends with Close
 	cancel context.CancelFunc
@@ -29,7 +31,7 @@ func New(l Locator, o Options) *Client {
 	c := &Client{options: o.withDefaults(), owned: func() {}}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.locator = closing{l, c.ctx}
-	c.followUps.env = c.options.Env
+	c.followUps.env, c.followUps.client = c.options.Env, c.ctx
 	c.regions = newRegions(c.locator, c.options.ClusterID, c.options.Env)
 	c.stores = newStores(c)
 	return c

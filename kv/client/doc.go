@@ -32,9 +32,11 @@
 // which [Client.Settle] turns into a definite one.
 //
 // A transaction holds locks only while it commits. The client renews them every second, and removes
-// them afterwards, whatever the outcome. If the client dies, its locks expire after three seconds
-// (ten for a large transaction), and the next client that meets one ends the transaction. Until
-// then a writer waits, and a reader passes the lock by making the transaction commit later.
+// them afterwards, whatever the outcome. If it cannot, because it dies, is closed or does not reach
+// a store, the locks expire after three seconds (up to ten for a large transaction), and the next
+// client that meets one ends the transaction. Until then a writer waits. A reader usually passes the
+// lock, by making the transaction commit later; it waits if the primary key is not locked yet, or if
+// readers have recently kept the lock's client from committing.
 //
 // # The path of a request
 //

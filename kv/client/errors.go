@@ -10,7 +10,8 @@ import (
 var ErrClosed = errors.New("client: closed")
 
 // ErrConflict means that a transaction could not commit because another one wrote one of
-// its keys, or rolled it back after its locks had expired. The transaction had no effect.
+// its keys, rolled it back after its locks had expired, or kept pushing its commit timestamp.
+// The transaction had no effect.
 // [Client.Update] retries after a conflict, and returns [*Unavailable] with this
 // cause only when its budget is spent.
 var ErrConflict = errors.New("write conflict")

@@ -16,7 +16,8 @@ const (
 // followUps runs the tasks that remove a transaction's locks after Update has returned. If
 // a task does not finish, other clients resolve the locks when they meet them.
 type followUps struct {
-	env env.Env
+	env    env.Env
+	client context.Context // ends with the client
 
 	mu      sync.Mutex
 	running int
@@ -24,15 +25,15 @@ type followUps struct {
 }
 
 // run runs a task in the background. If too many are running, it runs the task
-// synchronously, which slows callers down before tasks pile up.
-func (f *followUps) run(task func()) {
+// synchronously until ctx is done, which slows callers down before tasks pile up.
+func (f *followUps) run(ctx context.Context, task func(context.Context)) {
 	if !f.begin() {
-		task()
+		task(ctx)
 		return
 	}
 	f.env.Go(func() {
 		defer f.end()
-		task()
+		task(f.client)
 	})
 }
 

@@ -2,7 +2,9 @@ package client
 
 import (
 	"context"
+	"errors"
 	"sync"
+	"sync/atomic"
 
 	"github.com/flotillakv/flotilla/env"
 )
@@ -17,7 +19,7 @@ type serveGroup func(ctx context.Context, from, to int) (int, error)
 // inGroups divides the batch by size and by cached regions, and serves the groups
 // concurrently. It returns the first *OutcomeUnknown, or else the first error.
 //
-// No request starts after a failure. Running requests are awaited, because canceling a
+// No group starts after a failure. Running groups are awaited, because canceling a
 // write would leave its outcome unknown.
 func (c *Client) inGroups(ctx context.Context, b *batch, serve serveGroup) error {
 	g := &groups{client: c, batch: b, serve: serve, workers: 1}
@@ -26,6 +28,23 @@ func (c *Client) inGroups(ctx context.Context, b *batch, serve serveGroup) error
 		_ = g.done.Wait(context.Background()) // the workers end with ctx
 	}
 	return g.err
+}
+
+// shrinking wraps a read, and asks for fewer keys after a refusal. A store rejects a request
+// whose response would be too large, and only the store knows the size of the values.
+func shrinking(read serveGroup) serveGroup {
+	var most atomic.Int64
+	most.Store(groupPairs)
+	return func(ctx context.Context, from, to int) (int, error) {
+		for {
+			n := min(to-from, int(most.Load()))
+			served, err := read(ctx, from, from+n)
+			if n == 1 || !errors.As(err, new(*Refused)) {
+				return served, err
+			}
+			most.Store(int64(max(1, n/8)))
+		}
+	}
 }
 
 // groups is a batch in progress. The caller is the first worker, and often the only one.

@@ -18,8 +18,8 @@ const (
 	// up to 10,240.
 	scanPage = 1024
 
-	// An iterator's first page is short, because callers often stop early. Its pages grow
-	// while they are smaller than pageBytes.
+	// An iterator's first page is short, because callers often stop early. Later pages
+	// approach pageBytes.
 	firstPage = 64
 	pageBytes = 2 << 20
 )

@@ -28,7 +28,7 @@ type link interface {
 
 func (c *Client) connect(ctx context.Context, store uint64) (link, error) {
 	if c.options.Transport != nil {
-		return transportLink{c.options.Transport}, nil
+		return transportLink{c.options.Transport}, closedError(c.ctx, c.ctx.Err())
 	}
 	s, err := c.stores.get(ctx, store)
 	if err != nil {

@@ -2,12 +2,15 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"sync"
 	"time"
 
 	"github.com/google/btree"
+
+	"github.com/flotillakv/flotilla/kv/request"
 )
 
 // Update runs fn in a transaction and commits its writes atomically. Reads see the data as
@@ -110,7 +113,8 @@ func (tx *Tx) Commit(ctx context.Context) error {
 	return tx.commit(ctx)
 }
 
-// Put sets the value of key when the transaction commits.
+// Put sets the value of key when the transaction commits. A key has 1 byte to 8 KiB, and a
+// value up to 6 MiB.
 func (tx *Tx) Put(key, value []byte) error {
 	key, value = clonePair(key, value)
 	return tx.write("put", Pair{Key: key, Value: value})
@@ -123,8 +127,9 @@ func (tx *Tx) write(op string, p Pair) error {
 	if !tx.writable {
 		return &Refused{Op: op, Reason: "the transaction is read-only or has ended"}
 	}
-	if err := checkSize(op, len(p.Key)+len(p.Value)); err != nil {
-		return err
+	limits := request.DefaultLimits()
+	if err := cmp.Or(limits.CheckKey(p.Key), limits.CheckValue(p.Value)); err != nil {
+		return &Refused{Op: op, Reason: err.Error()}
 	}
 	if tx.writes == nil {
 		tx.writes = btree.NewWithFreeListG(16, keyLess, noFreeList)

@@ -125,6 +125,15 @@ func TestTransactionsOnACluster(t *testing.T) {
 		require.Equal(t, []string{"first"}, values(ctx, t, c, "race"))
 	})
 
+	t.Run("a write past a limit is refused at once", func(t *testing.T) {
+		require.NoError(t, c.Update(ctx, func(tx *client.Tx) error {
+			require.ErrorAs(t, tx.Put(nil, nil), &refused)
+			require.ErrorAs(t, tx.Delete(make([]byte, 8<<10+1)), &refused)
+			require.ErrorAs(t, tx.Put([]byte("large"), make([]byte, 6<<20+1)), &refused)
+			return tx.Put(make([]byte, 8<<10), make([]byte, 6<<20))
+		}))
+	})
+
 	t.Run("a read at a time is repeatable or refused", func(t *testing.T) {
 		now, err := c.Now(ctx)
 		require.NoError(t, err)

@@ -73,12 +73,13 @@ func passing(ctx *kvrpcpb.Context, transactions []uint64) *kvrpcpb.Context {
 }
 
 type prewriteCommand struct {
-	items   []item
-	size    int
-	primary []byte
-	start   uint64
-	ttl     time.Duration
-	again   bool // a store may have received it before
+	items    []item
+	size     int
+	primary  []byte
+	start    uint64
+	ttl      time.Duration
+	again    bool // a store may have received it before
+	pushable bool // readers may push the commit timestamp
 }
 
 func (*prewriteCommand) name() string { return "prewrite" }
@@ -98,7 +99,9 @@ func (c *prewriteCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsReq
 		StartVersion: c.start,
 		LockTtl:      uint64(c.ttl.Milliseconds()),
 		TxnSize:      uint64(len(c.items)),
-		MinCommitTs:  c.start + 1, // lets readers push the commit timestamp
+	}
+	if c.pushable {
+		body.MinCommitTs = c.start + 1
 	}
 	mutations := make([]kvrpcpb.Mutation, len(c.items))
 	for i, it := range c.items {

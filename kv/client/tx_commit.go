@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -25,18 +26,18 @@ func (tx *Tx) commit(ctx context.Context) error {
 	case err == nil:
 		tx.committed = version
 		if b.items = b.items[committed:]; len(b.items) > 0 {
-			c.followUps.run(func() { _ = tx.unlock(c.ctx, b, version) })
+			c.followUps.run(ctx, func(ctx context.Context) { _ = tx.unlock(ctx, b, version) })
 		}
 	case IsOutcomeUnknown(err):
-		c.followUps.run(func() {
-			version, err := c.settle(c.ctx, tx.start, b.primary)
+		c.followUps.run(ctx, func(ctx context.Context) {
+			version, err := c.settle(ctx, tx.start, b.primary)
 			if tx.logRemains(err) == nil {
-				_ = tx.unlock(c.ctx, b, version)
+				_ = tx.unlock(ctx, b, version)
 			}
 		})
 	case errors.Is(err, ErrConflict) && tx.unlock(ctx, b, 0) == nil: // before the next try meets these locks
 	default:
-		c.followUps.run(func() { _ = tx.unlock(c.ctx, b, 0) })
+		c.followUps.run(ctx, func(ctx context.Context) { _ = tx.unlock(ctx, b, 0) })
 	}
 	return err
 }
@@ -59,22 +60,28 @@ func (tx *Tx) end() *batch {
 // decide runs both phases up to the commit of the primary key, and keeps the locks alive
 // meanwhile. It returns the results of commitPrimary.
 func (tx *Tx) decide(ctx context.Context, b *batch) (taken int, version uint64, err error) {
+	ctx, end := context.WithCancel(ctx)
+	defer end()
 	ttl := timeToLive(b)
-	defer tx.keepAlive(ctx, b.primary, ttl)()
-	if err := tx.prewrite(ctx, b, ttl); err != nil {
+	tx.keepAlive(ctx, b.primary, ttl)
+	if err := tx.prewrite(ctx, end, b, ttl); err != nil {
 		return 0, 0, err
 	}
 	return tx.commitPrimary(ctx, b)
 }
 
-// prewrite locks all keys, in all regions concurrently. It is idempotent.
-func (tx *Tx) prewrite(ctx context.Context, b *batch, ttl time.Duration) error {
-	return tx.client.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
+// prewrite locks all keys, in all regions concurrently. It is idempotent. At the first error it
+// calls abort, which ends ctx, so that a doomed transaction does not wait for other locks.
+func (tx *Tx) prewrite(ctx context.Context, abort func(), b *batch, ttl time.Duration) error {
+	var first error
+	var failure sync.Once
+	pushable := tx.client.pushable()
+	_ = tx.client.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) { // its error may be a later one
 		var taken int
 		p := tx.client.newRetrier("prewrite")
 		_, _, err := tx.send(ctx, tx.client.group(b, p.op, from, to, &taken, func(items []item, size int) command {
 			age := tx.client.options.Env.Now().Sub(tx.began) // a lock's time counts from the start
-			cmd := &prewriteCommand{items: items, size: size, primary: b.primary, start: tx.start, ttl: age + ttl}
+			cmd := &prewriteCommand{items: items, size: size, primary: b.primary, start: tx.start, ttl: age + ttl, pushable: pushable}
 			for i := range items {
 				cmd.again = cmd.again || items[i].sent
 				items[i].sent = true
@@ -85,8 +92,26 @@ func (tx *Tx) prewrite(ctx context.Context, b *batch, ttl time.Duration) error {
 			it := &b.items[i]
 			it.locked = it.locked || it.sent && p.unanswered || err == nil && i < from+taken
 		}
+		if err != nil {
+			failure.Do(func() { first = err })
+			abort()
+		}
 		return taken, err
 	})
+	return first
+}
+
+// A reader pushes the commit timestamp of a lock that it meets, and the writer must then get a
+// later one. A steady stream of readers can always be faster. So after maxPushes a transaction
+// gives up, and for starvedFor the client writes locks that readers have to wait for.
+const (
+	maxPushes  = 8
+	starvedFor = time.Minute
+)
+
+func (c *Client) pushable() bool {
+	starved := c.starved.Load()
+	return starved == nil || c.options.Env.Now().Sub(*starved) > starvedFor
 }
 
 // commitPrimary commits the primary key and the other keys of its group, and returns their
@@ -94,7 +119,7 @@ func (tx *Tx) prewrite(ctx context.Context, b *batch, ttl time.Duration) error {
 // store commits a transaction only once.
 func (tx *Tx) commitPrimary(ctx context.Context, b *batch) (taken int, version uint64, err error) {
 	p := tx.client.newRetrier("commit")
-	for {
+	for range maxPushes {
 		if version, err = tx.client.timestamp(ctx); err != nil {
 			return 0, 0, err
 		}
@@ -112,10 +137,10 @@ func (tx *Tx) commitPrimary(ctx context.Context, b *batch) (taken int, version u
 		}
 		// A reader pushed the commit timestamp, so no earlier attempt has succeeded or will.
 		p.unanswered = false
-		if err := p.hop(ctx, errors.New("the commit time has expired")); err != nil {
-			return 0, 0, err
-		}
 	}
+	now := tx.client.options.Env.Now()
+	tx.client.starved.Store(&now)
+	return 0, 0, ErrConflict
 }
 
 // outcome returns err, wrapped in *OutcomeUnknown if an earlier attempt may have succeeded.

@@ -21,11 +21,10 @@ func timeToLive(b *batch) time.Duration {
 	return min(lockTTL+lockTTL*time.Duration(size>>10)>>10, maxLockTTL)
 }
 
-// keepAlive renews the primary lock until stop is called or ctx is done. Other clients judge
+// keepAlive renews the primary lock until ctx is done. Other clients judge
 // all locks of a transaction by that one.
-func (tx *Tx) keepAlive(ctx context.Context, primary []byte, ttl time.Duration) (stop func()) {
+func (tx *Tx) keepAlive(ctx context.Context, primary []byte, ttl time.Duration) {
 	c := tx.client
-	ctx, stop = context.WithCancel(ctx)
 	c.options.Env.Go(func() {
 		for c.options.Env.Sleep(ctx, lockTTL/3) == nil {
 			// The scheduler's clock decides when a lock expires, and it may have jumped.
@@ -38,5 +37,4 @@ func (tx *Tx) keepAlive(ctx context.Context, primary []byte, ttl time.Duration) 
 			_, _, _ = c.do(ctx, c.atKey(primary, &heartbeatCommand{primary: primary, start: tx.start, ttl: age + uint64(ttl.Milliseconds())}))
 		}
 	})
-	return stop
 }

@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -50,6 +51,7 @@ func TestSettle(t *testing.T) {
 			require.True(t, client.IsOutcomeUnknown(unknown), "%v", unknown)
 			_, unknown = first.Settle(ctx, unknown)
 			require.True(t, client.IsOutcomeUnknown(unknown), "%v", unknown)
+			require.NotErrorAs(t, unknown, new(*client.Unavailable), "that error promises no effect")
 			first.Close()
 
 			f.setHooks(nil, nil)
@@ -114,4 +116,90 @@ func TestHeartbeatsKeepACommitAlive(t *testing.T) {
 		return nil
 	}
 	put(ctx, t, f.client(client.Options{Env: hasty{env.Real()}}), "a", "1")
+}
+
+// So many transactions fail that their rollbacks run on the callers. No caller waits past its context.
+func TestRollbacksDoNotDelayCallers(t *testing.T) {
+	ctx, f := withTimeout(t), newFake(t, 1)
+	c := f.client(client.Options{Budget: time.Hour})
+	for i := range 300 {
+		caller, leave := context.WithCancel(ctx)
+		f.setHooks(nil, func(command any) bool {
+			if _, ok := command.(*kvrpcpb.PrewriteRequest); ok {
+				leave()
+			}
+			return true // the store answers nothing
+		})
+		done := make(chan error, 1)
+		go func() { done <- c.Update(caller, func(tx *client.Tx) error { return tx.Put(fmt.Append(nil, i), nil) }) }()
+		select {
+		case err := <-done:
+			require.ErrorIs(t, err, context.Canceled)
+		case <-ctx.Done():
+			t.Fatalf("update %d outlasts its context", i)
+		}
+	}
+}
+
+// A reader pushes the commit timestamp before every commit arrives. The writer still commits.
+func TestReadersDoNotStarveAWriter(t *testing.T) {
+	ctx, f := withTimeout(t), newFake(t, 1)
+	f.before = func(command any) *errorpb.Error {
+		if _, ok := command.(*kvrpcpb.CommitRequest); ok && f.row("a").lock.minCommit != 0 {
+			f.clock++
+			f.row("a").lock.minCommit = f.clock + 1
+		}
+		return nil
+	}
+	c := f.client(client.Options{Budget: 5 * time.Second})
+	put(ctx, t, c, "a", "1")
+	require.Equal(t, []string{"1"}, values(ctx, t, c, "a"))
+}
+
+// One key conflicts while another waits for a live transaction. The commit does not wait any longer.
+func TestAConflictEndsTheWaitForOtherKeys(t *testing.T) {
+	ctx, f := withTimeout(t), newFake(t, 1, encoded("m"))
+	c := f.client(client.Options{Budget: time.Hour})
+	values(ctx, t, c, "a", "z") // the client learns both regions
+	f.abandon("z", "z")
+	tx, err := c.Begin(ctx)
+	require.NoError(t, err)
+	put(ctx, t, c, "a", "first")
+	waits := false
+	f.setHooks(func(command any) *errorpb.Error {
+		switch q := command.(type) {
+		case *kvrpcpb.CheckTxnStatusRequest:
+			waits = true
+		case *kvrpcpb.PrewriteRequest:
+			if !waits && string(q.Mutations[0].Key) == "a" {
+				return &errorpb.Error{StaleCommand: &errorpb.StaleCommand{}}
+			}
+		}
+		return nil
+	}, nil)
+	require.NoError(t, putBoth(tx))
+	require.ErrorIs(t, tx.Commit(ctx), client.ErrConflict)
+	require.NoError(t, ctx.Err())
+}
+
+// A store rejects a response that is too large, and the client asks for fewer keys.
+func TestBatchGetOfLargeValues(t *testing.T) {
+	ctx, f := withTimeout(t), newFake(t, 1)
+	c := f.client(client.Options{})
+	var keys [][]byte
+	for i := range 100 {
+		keys = append(keys, fmt.Append(nil, i))
+		put(ctx, t, c, string(keys[i]), string(keys[i]))
+	}
+	f.setHooks(func(command any) *errorpb.Error {
+		if len(command.(*kvrpcpb.BatchGetRequest).Keys) > 7 {
+			return &errorpb.Error{Message: "too large", RaftEntryTooLarge: &errorpb.RaftEntryTooLarge{}}
+		}
+		return nil
+	}, nil)
+	require.NoError(t, c.View(ctx, func(tx *client.Tx) error {
+		got, err := tx.BatchGet(ctx, keys)
+		require.Equal(t, keys, got)
+		return err
+	}))
 }

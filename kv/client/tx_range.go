@@ -22,14 +22,11 @@ func (tx *Tx) Range(ctx context.Context, s Scan) iter.Seq2[Pair, error] {
 	s.From, s.To = bytes.Clone(s.From), bytes.Clone(s.To)
 	return func(yield func(Pair, error) bool) {
 		m := &merger{scan: s, stored: newPager(tx.client, tx, s), size: firstPage}
-		if s.Limit > 0 {
-			m.size = min(m.size, s.Limit)
-		}
 		if tx.writes != nil {
 			m.writes = tx.writes.Clone()
 			m.seekWrite(nil)
 		}
-		for n := 0; s.Limit <= 0 || n < s.Limit; n++ {
+		for ; s.Limit <= 0 || m.yielded < s.Limit; m.yielded++ {
 			p, ok, err := m.next(ctx)
 			if err != nil {
 				yield(Pair{}, err)
@@ -43,12 +40,14 @@ func (tx *Tx) Range(ctx context.Context, s Scan) iter.Seq2[Pair, error] {
 
 // merger merges the stored pairs of a range with a transaction's own writes.
 type merger struct {
-	scan   Scan
-	stored *pager
-	page   []Pair // the rest of the current page
-	size   int    // of the next page
-	writes *btree.BTreeG[Pair]
-	write  *Pair // the next one in the range; nil after the last
+	scan    Scan
+	stored  *pager
+	page    []Pair // the rest of the current page
+	size    int    // of the next page
+	yielded int
+	deleted int // writes passed so far that are deletions
+	writes  *btree.BTreeG[Pair]
+	write   *Pair // the next one in the range; nil after the last
 }
 
 // next returns the next pair, or false after the last one and with an error.
@@ -71,6 +70,7 @@ func (m *merger) next(ctx context.Context) (Pair, bool, error) {
 		}
 		m.seekWrite(w)
 		if w.Value == nil {
+			m.deleted++
 			continue
 		}
 		if m.scan.KeyOnly {
@@ -84,15 +84,19 @@ func (m *merger) next(ctx context.Context) (Pair, bool, error) {
 // fill reads pages until one has a pair, or the range ends.
 func (m *merger) fill(ctx context.Context) (err error) {
 	for len(m.page) == 0 && !m.stored.done() {
-		if m.page, err = m.stored.next(ctx, m.size); err != nil {
+		limit := m.size
+		if m.scan.Limit > 0 { // more deletions may follow, and must not cost a request each
+			limit = min(limit, m.scan.Limit-m.yielded+m.deleted)
+		}
+		if m.page, err = m.stored.next(ctx, limit); err != nil {
 			return err
 		}
-		size := 0
+		size := 1
 		for _, p := range m.page {
 			size += len(p.Key) + len(p.Value)
 		}
-		if size < pageBytes && len(m.page) == m.size {
-			m.size = min(4*m.size, scanPage)
+		if len(m.page) > 0 {
+			m.size = max(1, min(4*m.size, scanPage, len(m.page)*pageBytes/size))
 		}
 	}
 	return nil

@@ -42,7 +42,7 @@ func (tx *Tx) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
 		}
 	}
 	b := newTxBatch(stored)
-	err := tx.client.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
+	err := tx.client.inGroups(ctx, b, shrinking(func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := tx.read(ctx, tx.client.group(b, "batch get", from, to, &taken, func(items []item, size int) command {
 			return &txBatchGetCommand{keys: keysOf(items), size: size, at: tx.start, passed: tx.passing()}
@@ -56,7 +56,7 @@ func (tx *Tx) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
 			found[string(pair.Key)] = present(pair.Value)
 		}
 		return taken, nil
-	})
+	}))
 	if err != nil {
 		return nil, err
 	}

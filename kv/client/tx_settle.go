@@ -15,7 +15,12 @@ type undecided struct {
 }
 
 func (e *undecided) Error() string { return fmt.Sprintf("transaction %d: %v", e.start, e.cause) }
-func (e *undecided) Unwrap() error { return e.cause }
+
+// Is reports whether the context's error is target. The other causes stay hidden, because they
+// promise that a request had no effect.
+func (e *undecided) Is(target error) bool {
+	return (target == context.Canceled || target == context.DeadlineExceeded) && errors.Is(e.cause, target)
+}
 
 // Settle turns the [*OutcomeUnknown] of a transaction into a definite answer. It returns the
 // commit timestamp if the transaction has committed. Otherwise it rolls the transaction back

@@ -81,7 +81,7 @@ var layers = []layer{
 	{"kv/raw", []string{"engine", "env", "kv/backend", "kv/latch", "kv/request", "raftstore/region"}},
 	{"kv/server", []string{"probe", "proto/reflection", "kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/transport",
 		"env", "security", "proto/codec", "proto/unknown"}},
-	{"kv/client", []string{"kv/mvcc", "scheduler/client", "env", "security", "network", "proto/codec", "proto/unknown"}},
+	{"kv/client", []string{"kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/unknown"}},
 	{"kv/node", []string{"datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "scheduler/client"}},
 
 	// Where data should live.

@@ -72,7 +72,7 @@ func (p *txnProcess) step(number int, r *rand.Rand) {
 	if kv.IsOutcomeUnknown(err) {
 		p.cluster.tally.Counts[sim.UnknownTransactions]++
 		if p.options.settles {
-			_ = p.workload.Settle(context.Background(), p.client) // the outcome stays unknown
+			_ = p.workload.Settle(context.WithValue(context.Background(), settling{}, true), p.client) // the outcome stays unknown
 		}
 	}
 }
@@ -113,7 +113,7 @@ func (p *txnProcess) disturb() {
 
 // Call implements client.Transport.
 func (p *txnProcess) Call(ctx context.Context, store uint64, r *tikvpb.BatchCommandsRequest_Request) (*tikvpb.BatchCommandsResponse_Response, error) {
-	p.protocol.onRequest(p, r)
+	p.protocol.onRequest(ctx, p, r)
 	if p.ambushed && (r.GetPrewrite() != nil || r.GetCommit() != nil) && p.rand.IntN(2) == 0 {
 		p.ambushed = false
 		p.world.After(p.upTo(10*time.Millisecond), p.disturb)

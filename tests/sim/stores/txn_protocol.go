@@ -36,8 +36,11 @@ type seen struct {
 	excused bool // its locks may remain
 }
 
+// settling is the key of a context value. It marks calls by which a user settles a transaction.
+type settling struct{}
+
 // onRequest sees a request when a client sends it.
-func (p *protocol) onRequest(from *txnProcess, r *tikvpb.BatchCommandsRequest_Request) {
+func (p *protocol) onRequest(ctx context.Context, from *txnProcess, r *tikvpb.BatchCommandsRequest_Request) {
 	if q := r.GetPrewrite(); q != nil {
 		if p.known[q.StartVersion] == nil {
 			p.known[q.StartVersion] = &seen{primary: string(q.PrimaryLock), owner: from, ttl: math.MaxUint64}
@@ -52,7 +55,18 @@ func (p *protocol) onRequest(from *txnProcess, r *tikvpb.BatchCommandsRequest_Re
 		p.presume(q.StartVersion, q.CommitVersion)
 	}
 	if q := r.GetBatchRollback(); q != nil {
+		p.requireOwner(from, q.StartVersion)
 		p.decide(q.StartVersion, 0) // its own client says that it will never commit
+	}
+	if q := r.GetCheckTxnStatus(); q.GetCurrentTs() == math.MaxUint64 && ctx.Value(settling{}) == nil {
+		p.requireOwner(from, q.LockTs)
+	}
+}
+
+// requireOwner checks a request that ends a transaction whether its locks have expired or not.
+func (p *protocol) requireOwner(from *txnProcess, start uint64) {
+	if p.known[start].owner != from {
+		p.world.Fail("transaction %d is ended by force by another client", start)
 	}
 }
 
@@ -101,7 +115,7 @@ func (p *protocol) onStatus(q *kvrpcpb.CheckTxnStatusRequest, a *kvrpcpb.CheckTx
 	case kvrpcpb.Action_MinCommitTSPushed:
 		p.tally.Counts[sim.Pushes]++
 	case kvrpcpb.Action_TTLExpireRollback, kvrpcpb.Action_LockNotExistRollback:
-		if q.CurrentTs == math.MaxUint64 { // its own client settles it
+		if q.CurrentTs == math.MaxUint64 { // onRequest has checked who settles it
 			return
 		}
 		p.tally.Counts[sim.ExpiredLocks]++
