@@ -128,7 +128,7 @@ func (e *exact) collectReads(i int) {
 // checkWriters checks that the known commits of a key do not overlap with later writers.
 // The windows of unknown outcomes do the same for them.
 func (e *exact) checkWriters(key Bytes) {
-	k, last := e.keys[key], -1 // the known commit with the greatest timestamp so far
+	k, last := e.keys[key], -1 // the last writer with a known commit
 	for _, v := range k.possible {
 		if !e.tookEffect(v.txn) {
 			continue
@@ -138,7 +138,7 @@ func (e *exact) checkWriters(key Bytes) {
 		if last >= 0 && e.h[last].Commit > t.Start {
 			e.add(LostUpdate, "%s and %s overlap, and both wrote %q", e.describe(last), e.describe(v.txn), key)
 		}
-		if t.Outcome == Committed && (last < 0 || t.Commit > e.h[last].Commit) {
+		if t.Outcome == Committed {
 			last = v.txn
 		}
 	}

@@ -3,8 +3,10 @@ package workload
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -19,6 +21,24 @@ import (
 	"github.com/flotillakv/flotilla/testcluster"
 	"github.com/flotillakv/flotilla/tests/isolation"
 )
+
+var saved = flag.String("history", "", "absolute path of a saved history for TestSavedHistory")
+
+// TestSavedHistory checks the history of an earlier run again.
+func TestSavedHistory(t *testing.T) {
+	if *saved == "" {
+		t.Skip("needs -history")
+	}
+	file, err := os.Open(*saved)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, file.Close()) }()
+	h, err := isolation.Read(file)
+	require.NoError(t, err)
+	require.NotEmpty(t, h)
+	r := Check(h)
+	t.Log(r)
+	require.NoError(t, r.Err())
+}
 
 // start returns a client of a new cluster with three regions, and options for 48 keys.
 func start(t *testing.T) (*client.Client, Options) {
