@@ -140,16 +140,18 @@ func (c *Cluster) Split(ctx context.Context, keys ...[]byte) error {
 	if len(keys) == 0 {
 		return nil
 	}
-	status, err := c.Stores[0].StoreStatus(ctx)
-	if err == nil && len(status.Regions) != 1 {
-		err = fmt.Errorf("a new cluster has %d regions", len(status.Regions))
+	var id uint64
+	regions := map[uint64]bool{}
+	err := c.lookAtRegions(ctx, func(r Region) { id, regions[r.ID] = r.ID, true }) // a store may hold no replica
+	if err == nil && len(regions) != 1 {
+		err = fmt.Errorf("a new cluster has %d regions", len(regions))
 	}
 	if err != nil {
 		return err
 	}
 	err = c.Scheduler.wait(ctx, "aware of a leader", func() error {
 		var region struct{ Leader struct{ ID uint64 } }
-		err := c.Scheduler.get(ctx, fmt.Sprint("/pd/api/v1/region/id/", status.Regions[0].ID), &region)
+		err := c.Scheduler.get(ctx, fmt.Sprint("/pd/api/v1/region/id/", id), &region)
 		if err == nil && region.Leader.ID == 0 {
 			err = errors.New("no leader has reported")
 		}
@@ -158,7 +160,7 @@ func (c *Cluster) Split(ctx context.Context, keys ...[]byte) error {
 	if err != nil {
 		return err
 	}
-	args := []string{"region", "split", fmt.Sprint(status.Regions[0].ID), "--scheduler", c.Scheduler.Address}
+	args := []string{"region", "split", fmt.Sprint(id), "--scheduler", c.Scheduler.Address}
 	for _, k := range keys {
 		args = append(args, fmt.Sprintf("hex:%x", k))
 	}
