@@ -76,8 +76,12 @@ readme: build ## every command of README.md and docs/operating.md
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 5m -parallel 4 -v ./tests/readme
 
 .PHONY: chaos
-chaos: build ## processes under sixteen writers: 30 times kill -9; five stores killed, stopped and cut off for 60 s
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -cycles 30 -chaos 60s -strangers cgv207 $(CHAOS_FLAGS)
+chaos: build ## processes under sixteen writers: 30 times kill -9; five stores killed, stopped and cut off for 60 s; one history of transactions
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -cycles 30 -chaos 60s -histories 1 -strangers cgv207 $(CHAOS_FLAGS)
+
+.PHONY: txn-chaos
+txn-chaos: build ## 30 histories of at least 5,000 transactions under the faults of chaos, checked for snapshot isolation (15 minutes)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/cluster -run TestTransactionsUnderChaos -histories 30 $(CHAOS_FLAGS)
 
 .PHONY: upgrade
 upgrade: build ## clusters of the released binary are upgraded under load (builds that binary from git's history)

@@ -19,14 +19,20 @@ var (
 	replicas = flag.Int("replicas", 3, "of each region in TestChaos; with fewer than its five stores, regions are moved too")
 )
 
+const chaosStores = 5
+
+func chaosCluster() process.ClusterOptions {
+	return process.ClusterOptions{Stores: chaosStores, Replicas: *replicas, Links: true, RaftStore: Restless}
+}
+
 // TestChaos has regions split, merged and moved and leaders handed over by orders to
 // the scheduler, and five stores killed, stopped and cut off from each other, each
 // direction by itself, several at a time and majorities too, while sixteen writers
 // and eight clients of hot keys go on. After every round of faults all is made well,
 // and the cluster must go on at once.
 func TestChaos(t *testing.T) {
-	s := newScene(t, process.ClusterOptions{Stores: 5, Replicas: *replicas, Links: true, RaftStore: Restless})
-	storm := &storm{scene: s, seen: map[string]int{}}
+	s := newScene(t, chaosCluster())
+	storm := &storm{stage: s.stage, seen: map[string]int{}}
 	others := s.startStrangers(t, *chaos)
 	orders, err := StartOrders(within(t, 30*time.Second), s.Cluster, *seed)
 	check(t, err)
@@ -47,13 +53,13 @@ func TestChaos(t *testing.T) {
 		t.Error(err)
 	}
 	check(t, orders.Stop(within(t, 90*time.Second)))
-	tellOrders(t, orders, *chaos >= 5*time.Minute)
+	tellOrders(t, orders.Ended, *chaos >= 5*time.Minute)
 	s.verify(t)
 }
 
 // requireLinks wants the stores to have talked over the links: all with the
 // scheduler, and with each other those that have shared a region.
-func (s *scene) requireLinks(t *testing.T) {
+func (s *stage) requireLinks(t *testing.T) {
 	t.Helper()
 	between := 0
 	for i, store := range s.Stores {
@@ -78,17 +84,25 @@ func (s *scene) recovered(t *testing.T) error {
 	if err := s.ledger.WaitFor(within(t, 30*time.Second), 100); err != nil {
 		return fmt.Errorf("after the faults were taken back: %w\n%s", err, s.tails())
 	}
-	for _, r := range s.Roles() {
-		if err := r.WaitReady(within(t, 30*time.Second)); err != nil {
-			return fmt.Errorf("%w\n%s", err, s.regions(t))
-		}
+	if err := s.ready(t); err != nil {
+		return err
 	}
 	t.Logf("well again after %v", time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
+// ready waits until every process is ready.
+func (s *stage) ready(t *testing.T) error {
+	for _, r := range s.Roles() {
+		if err := r.WaitReady(within(t, 30*time.Second)); err != nil {
+			return fmt.Errorf("%w\n%s", err, s.regions(t))
+		}
+	}
+	return nil
+}
+
 // regions are what all stores tell of theirs.
-func (s *scene) regions(t *testing.T) string {
+func (s *stage) regions(t *testing.T) string {
 	var b strings.Builder
 	for _, store := range s.Stores {
 		status, err := store.StoreStatus(within(t, 5*time.Second))
@@ -101,7 +115,7 @@ func (s *scene) regions(t *testing.T) string {
 }
 
 // tails are the ends of all logs.
-func (s *scene) tails() string {
+func (s *stage) tails() string {
 	var b strings.Builder
 	for _, r := range s.Roles() {
 		fmt.Fprintf(&b, "--- %s:\n%s\n", r.Name, r.Tail(10))
@@ -111,17 +125,17 @@ func (s *scene) tails() string {
 
 // tellOrders logs how many orders of each kind ended how. A long run without one of
 // each kind that was carried out is void.
-func tellOrders(t *testing.T, o *Orders, long bool) {
+func tellOrders(t *testing.T, ended map[string]map[string]int, long bool) {
 	t.Helper()
-	for _, name := range slices.Sorted(maps.Keys(o.Ended)) {
-		t.Logf("%s: %v", name, o.Ended[name])
+	for _, name := range slices.Sorted(maps.Keys(ended)) {
+		t.Logf("%s: %v", name, ended[name])
 	}
 	wanted := []string{"split-region", "merge-region", "transfer-leader", "transfer-peer"}
-	if *replicas == len(o.stores) {
+	if *replicas == chaosStores {
 		wanted = wanted[:3]
 	}
 	for _, name := range wanted {
-		if long && o.Ended[name]["SUCCESS"] == 0 {
+		if long && ended[name]["SUCCESS"] == 0 {
 			t.Errorf("no %s was carried out", name)
 		}
 	}

@@ -11,6 +11,9 @@
 // It injects several faults at once, also into majorities. After each round the cluster
 // must resume promptly.
 //
+// TestTransactionsUnderChaos runs the workloads of tests/isolation under the same faults,
+// and also kills clients. It runs only with -histories.
+//
 // Orders makes the scheduler split, merge and move regions during a test. ReadReplicas
 // and CompareReplicas inspect the data of stopped stores.
 //

@@ -29,15 +29,33 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// scene is a cluster with clients at work.
-type scene struct {
+// stage is a cluster, with the source of its faults.
+type stage struct {
 	*process.Cluster
-	dir     string
+	dir  string
+	rand *rand.Rand
+}
+
+// newStage starts the processes in o.Dir.
+func newStage(t *testing.T, o process.ClusterOptions, seed uint64) *stage {
+	t.Helper()
+	t.Logf("seed %d (-seed repeats it)", seed)
+	binary, err := process.Binary()
+	check(t, err)
+	o.Binary, o.Engine = binary, *kindOfEngine
+	c, err := process.StartCluster(within(t, time.Minute), o)
+	check(t, err)
+	t.Cleanup(func() { _ = c.Kill() }) // those that still run
+	return &stage{Cluster: c, dir: o.Dir, rand: rand.New(rand.NewPCG(seed, 0))}
+}
+
+// scene is a cluster with clients of raw keys at work.
+type scene struct {
+	*stage
 	kv      *client.Client
 	ledger  *Ledger
 	history *History
 	epoch   atomic.Int64 // hot keys change with it
-	rand    *rand.Rand
 	stop    func() error // ends the clients; they must end by themselves
 }
 
@@ -49,22 +67,16 @@ const (
 // newScene starts the processes and the clients.
 func newScene(t *testing.T, o process.ClusterOptions) *scene {
 	t.Helper()
-	t.Logf("seed %d (-seed repeats it)", *seed)
-	binary, err := process.Binary()
-	check(t, err)
-	o.Binary, o.Dir, o.Engine = binary, *keepIn, *kindOfEngine
-	if o.Dir == "" {
+	if o.Dir = *keepIn; o.Dir == "" {
 		o.Dir = t.TempDir()
 	}
-	c, err := process.StartCluster(within(t, time.Minute), o)
-	check(t, err)
-	t.Cleanup(func() { _ = c.Kill() }) // those that still run
+	c := newStage(t, o, *seed)
 
 	kv, err := client.Dial(within(t, 10*time.Second), []string{c.Scheduler.Address}, nil, client.Options{Budget: operationLimit})
 	check(t, err)
 	t.Cleanup(kv.Close)
 
-	s := &scene{Cluster: c, dir: o.Dir, kv: kv, ledger: NewLedger(), history: NewHistory(), rand: rand.New(rand.NewPCG(*seed, 0))}
+	s := &scene{stage: c, kv: kv, ledger: NewLedger(), history: NewHistory()}
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	for id := range writers {
@@ -133,10 +145,9 @@ func (s *scene) verify(t *testing.T) {
 	s.compareReplicas(t)
 }
 
-// compareReplicas looks at the data of the stopped stores.
-func (s *scene) compareReplicas(t *testing.T) {
+// compareReplicas looks at the data of the stopped stores, and returns their replicas.
+func (s *stage) compareReplicas(t *testing.T) (all []Replica) {
 	t.Helper()
-	var all []Replica
 	rows := 0
 	for _, store := range s.Stores {
 		replicas, err := ReadReplicas(s.dir, *kindOfEngine, store.Name)
@@ -155,6 +166,7 @@ func (s *scene) compareReplicas(t *testing.T) {
 	if t.Logf("%d replicas with %d rows, %d of them compared with another", len(all), rows, compared); compared == 0 || rows == 0 {
 		t.Error("no two replicas of a region with rows were found")
 	}
+	return all
 }
 
 func TestKilledStoresLoseNothing(t *testing.T) {

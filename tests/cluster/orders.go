@@ -27,6 +27,7 @@ stale-peer-after = "3s"`
 // over, one order after the other, as an operator with a grudge would.
 type Orders struct {
 	cluster *process.Cluster
+	layout  Layout
 	rand    *rand.Rand
 	stores  []uint64 // their ids
 	cancel  context.CancelFunc
@@ -59,9 +60,24 @@ type shownOperator struct {
 	End    string    `json:"end_reason"`
 }
 
-// StartOrders gives orders until Stop. The stores must answer now.
+// A Layout is the shape in which orders keep the regions.
+type Layout struct {
+	Borders      [][]byte // where regions may split; encoded in a transactional cluster
+	Fewest, Most int      // regions
+}
+
+// StartOrders gives orders for regions that hold the keys of a Ledger; see [Layout.StartOrders].
 func StartOrders(ctx context.Context, c *process.Cluster, seed uint64) (*Orders, error) {
-	o := &Orders{cluster: c, rand: rand.New(rand.NewPCG(seed, 3000)), Ended: map[string]map[string]int{}, counted: map[string]bool{}}
+	l := Layout{Fewest: 4, Most: 10}
+	for i := range ledgerWriters * 50 {
+		l.Borders = append(l.Borders, fmt.Appendf(nil, "ledger/%02d/%03d", i/50, i%50))
+	}
+	return l.StartOrders(ctx, c, seed)
+}
+
+// StartOrders gives orders until Stop. The stores must answer now.
+func (l Layout) StartOrders(ctx context.Context, c *process.Cluster, seed uint64) (*Orders, error) {
+	o := &Orders{cluster: c, layout: l, rand: rand.New(rand.NewPCG(seed, 3000)), Ended: map[string]map[string]int{}, counted: map[string]bool{}}
 	for _, store := range c.Stores {
 		status, err := store.StoreStatus(ctx)
 		if err != nil {
@@ -147,7 +163,7 @@ func (o *Orders) give(ctx context.Context) {
 // think makes up an order about a region; nil when none comes to mind.
 func (o *Orders) think(all []shownRegion, i int) map[string]any {
 	r := all[i]
-	few, many := len(all) < 4, len(all) > 10
+	few, many := len(all) < o.layout.Fewest, len(all) > o.layout.Most
 	switch roll := o.rand.IntN(100); {
 	case few || (roll < 25 && !many):
 		return o.split(r)
@@ -172,10 +188,10 @@ func (o *Orders) think(all []shownRegion, i int) map[string]any {
 // regions are split.
 const ledgerWriters = 16
 
-// split cuts at one of the writers' keys, if it lies within.
+// split cuts at one of the layout's borders, if it lies within.
 func (o *Orders) split(r shownRegion) map[string]any {
 	for range 20 {
-		key := fmt.Sprintf("%X", fmt.Sprintf("ledger/%02d/%03d", o.rand.IntN(ledgerWriters), o.rand.IntN(50)))
+		key := fmt.Sprintf("%X", o.layout.Borders[o.rand.IntN(len(o.layout.Borders))])
 		if key > r.Start && (r.End == "" || key < r.End) {
 			return map[string]any{"name": "split-region", "region_id": r.ID, "policy": "usekey", "keys": []string{key}}
 		}

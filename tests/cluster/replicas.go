@@ -26,6 +26,7 @@ type Replica struct {
 	Store  string
 	Region *metapb.Region
 	Rows   int
+	Locks  int               // the rows that are locks of transactions
 	Sum    [sha256.Size]byte // over all rows of all families
 }
 
@@ -112,6 +113,9 @@ func readRows(view engine.Snapshot, regions []*metapb.Region) (replicas []Replic
 				return nil
 			}
 			replicas[at].Rows++
+			if cf == engine.Lock {
+				replicas[at].Locks++
+			}
 			addRow(sums[at], cf, key, value)
 			return nil
 		}))

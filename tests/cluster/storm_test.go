@@ -18,17 +18,28 @@ type fault struct {
 
 // storm draws faults.
 type storm struct {
-	*scene
+	*stage
 	seen map[string]int
 	busy map[*process.Role]bool // its process is the matter of a fault of this round
 }
 
-// round has one to three faults at a time, and takes them back. It says what they were.
-func (s *storm) round() (names []string, err error) {
+// A maker makes a fault, for the store i if it needs one. It returns no functions if another
+// fault of the round has the same process.
+type maker func(i int) (what string, begin, end func() error)
+
+// round has the given faults and one to three drawn ones at a time, and takes them back. It
+// returns their names.
+func (s *storm) round(given ...maker) (names []string, err error) {
 	s.busy = map[*process.Role]bool{}
 	var faults []fault
 	for range 1 + s.rand.IntN(3) {
-		f := s.draw()
+		given = append(given, s.draw())
+	}
+	for _, build := range given {
+		var f fault
+		if f.name, f.begin, f.end = build(s.rand.IntN(len(s.Stores))); f.begin == nil {
+			continue
+		}
 		names = append(names, f.name)
 		faults = append(faults, f)
 		if err := f.begin(); err != nil {
@@ -51,12 +62,12 @@ func (s *storm) pause(least, most time.Duration) {
 	time.Sleep(least + time.Duration(s.rand.Int64N(int64(most-least)))) //sleep: how long a fault lasts
 }
 
-// draw makes up a fault.
-func (s *storm) draw() fault {
+// draw chooses a kind of fault.
+func (s *storm) draw() maker {
 	kinds := []struct {
 		name   string
 		weight int
-		make   func(i int) (what string, begin, end func() error)
+		make   maker
 	}{
 		{"kill", 25, s.kill},
 		{"stop", 20, s.suspend},
@@ -76,9 +87,8 @@ func (s *storm) draw() fault {
 	roll := s.rand.IntN(total)
 	for _, k := range kinds {
 		if roll -= k.weight; roll < 0 {
-			what, begin, end := k.make(s.rand.IntN(len(s.Stores)))
 			s.seen[k.name]++
-			return fault{name: what, begin: begin, end: end}
+			return k.make
 		}
 	}
 	panic("a roll beyond all weights")
@@ -105,7 +115,7 @@ func (s *storm) beheaded(int) (what string, begin, end func() error) {
 
 func (s *storm) killRole(r *process.Role) (what string, begin, end func() error) {
 	if !s.take(r) {
-		return "no second fault for " + r.Name, nothing, nothing
+		return "", nil, nil
 	}
 	return "kill " + r.Name, func() error { return r.Kill() }, func() error { return r.Restart() }
 }
@@ -113,7 +123,7 @@ func (s *storm) killRole(r *process.Role) (what string, begin, end func() error)
 func (s *storm) suspend(i int) (what string, begin, end func() error) {
 	r := s.Stores[i]
 	if !s.take(r) {
-		return "no second fault for " + r.Name, nothing, nothing
+		return "", nil, nil
 	}
 	return "stop " + r.Name, func() error { return r.Pause() }, func() error { return r.Resume() }
 }

@@ -1,0 +1,199 @@
+//go:build unix
+
+package cluster
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/tests/isolation"
+)
+
+var (
+	histories    = flag.Int("histories", 0, "of TestTransactionsUnderChaos, each on a new cluster; 30 is the long form")
+	transactions = flag.Int("transactions", 5000, "how many must commit in each history")
+)
+
+// A history is void with less than this.
+const (
+	leastFaults    = 6
+	leastBetween   = 300 // commits before and after each round of faults
+	leastOperators = 5   // that the scheduler carried out
+	leastRegions   = 8   // at the end
+)
+
+// txnTotals adds up histories.
+type txnTotals struct {
+	histories, transactions, committed, unknown, settled, skews, faults int
+
+	operators map[string]map[string]int // by name and status
+}
+
+// TestTransactionsUnderChaos runs 24 workers over about sixteen regions, under the faults
+// and orders of TestChaos. Every history also has a kill of a client, of the scheduler and of a
+// store. It must pass all checks of package workload and show write skew. At the end no lock
+// may be left, and the replicas must be equal.
+func TestTransactionsUnderChaos(t *testing.T) {
+	if *histories == 0 {
+		t.Skip("needs -histories; make chaos and make txn-chaos set it")
+	}
+	sum := &txnTotals{operators: map[string]map[string]int{}}
+	for n := range uint64(*histories) {
+		t.Run(fmt.Sprint(n+1), func(t *testing.T) { runHistory(t, *seed+n, sum) })
+	}
+	tellOrders(t, sum.operators, sum.histories >= 10)
+	t.Logf("%d histories, %d faults: %d transactions, %d committed, %d unknown to the end, %d settled; %d write skews",
+		sum.histories, sum.faults, sum.transactions, sum.committed, sum.unknown, sum.settled, sum.skews)
+}
+
+func runHistory(t *testing.T, seed uint64, sum *txnTotals) {
+	o := chaosCluster()
+	o.Dir = historyDir(t)
+	s := newStage(t, o, seed)
+	var keys, first [][]byte
+	layout := Layout{Fewest: 12, Most: 20}
+	for i := range 192 {
+		keys = append(keys, fmt.Appendf(nil, "txn/%03d", i))
+		if layout.Borders = append(layout.Borders, mvcc.EncodeKey(keys[i])); i%12 == 6 {
+			first = append(first, layout.Borders[i])
+		}
+	}
+	check(t, s.Split(within(t, 30*time.Second), first...))
+	kv := dial(t, s.Cluster, client.Options{})
+	clients := startTxnClients(t, s, keys)
+	defer func() { judge(t, clients, sum) }() // also after a failure, which an anomaly may explain
+	orders, err := layout.StartOrders(within(t, 30*time.Second), s.Cluster, seed)
+	check(t, err)
+	t.Cleanup(orders.End)
+
+	sum.faults += runFaults(t, clients, kv)
+	orders.End()
+	clients.stop()
+	check(t, orders.Stop(within(t, 90*time.Second)))
+	for name, ended := range orders.Ended {
+		if sum.operators[name] == nil {
+			sum.operators[name] = map[string]int{}
+		}
+		for status, n := range ended {
+			sum.operators[name][status] += n
+		}
+	}
+	s.requireLinks(t)
+	readUntilUnlocked(t, clients, kv)
+	check(t, s.WaitCaughtUp(within(t, 30*time.Second)))
+	check(t, s.Stop(20*time.Second))
+	regions := map[uint64]bool{}
+	for _, r := range s.compareReplicas(t) {
+		if regions[r.Region.Id] = true; r.Locks > 0 {
+			t.Errorf("%s has %d locks in region %d", r.Store, r.Locks, r.Region.Id)
+		}
+	}
+	carriedOut := 0
+	for _, ended := range orders.Ended {
+		carriedOut += ended["SUCCESS"]
+	}
+	if t.Logf("%d operators, %d regions at the end", carriedOut, len(regions)); carriedOut < leastOperators || len(regions) < leastRegions {
+		t.Errorf("the run is void: it needs %d operators and %d regions", leastOperators, leastRegions)
+	}
+}
+
+// runFaults spreads rounds of faults over the history, three for every 5,000 commits, and
+// returns the number of faults. It settles the unknown outcomes up to the end of the second
+// round; later ones stay unknown.
+func runFaults(t *testing.T, clients *txnClients, kv *client.Client) (faults int) {
+	storm := &storm{stage: clients.stage, seen: map[string]int{}}
+	given := []maker{storm.kill, clients.kill, storm.beheaded}
+	storm.rand.Shuffle(len(given), func(i, j int) { given[i], given[j] = given[j], given[i] })
+	rounds := max(len(given), *transactions*len(given)/5000)
+	check(t, clients.waitForCommits(leastBetween))
+	for round := 0; round < rounds || faults < leastFaults; round++ {
+		before := clients.commits()
+		names, err := storm.round(given[round%len(given)])
+		t.Logf("%s: %d commits meanwhile, %d so far", strings.Join(names, ", "), clients.commits()-before, clients.commits())
+		check(t, err)
+		check(t, clients.waitForCommits(max(leastBetween, *transactions*min(round+1, rounds)/rounds-clients.commits())))
+		check(t, storm.ready(t))
+		if faults += len(names); round == 1 {
+			check(t, clients.Settle(within(t, 30*time.Second), kv))
+		}
+	}
+	return faults
+}
+
+// readUntilUnlocked makes the final read, and repeats it until the locks of dead transactions
+// have expired and a read has removed them.
+func readUntilUnlocked(t *testing.T, clients *txnClients, kv *client.Client) {
+	ctx := within(t, 15*time.Second)
+	for locked := true; locked; {
+		check(t, clients.Finish(ctx, kv))
+		now, err := kv.Now(ctx)
+		check(t, err)
+		locked = false
+		for lock, err := range kv.Locks(ctx, nil, nil, now) {
+			check(t, err)
+			if locked = true; now.Time().Sub(lock.Start.Time()) > 30*time.Second {
+				t.Fatalf("reads do not remove the lock on %s from %d", lock.Key, lock.Start)
+			}
+		}
+		if locked {
+			time.Sleep(200 * time.Millisecond) //sleep: polls the locks
+		}
+	}
+}
+
+// judge checks the history, and saves it if the directory stays.
+func judge(t *testing.T, clients *txnClients, sum *txnTotals) {
+	history, report := clients.History(), clients.Check()
+	settled := int(clients.unknown.Load()) - report.Unknown
+	t.Logf("%d transactions: %v; %d settled", len(history), report, settled)
+	if err := report.Err(); err != nil {
+		t.Error(err)
+	}
+	if report.WriteSkews == 0 || clients.unknown.Load() == 0 {
+		t.Error("the run is void: it needs write skew and an unknown outcome")
+	}
+	sum.histories++
+	sum.transactions += len(history)
+	sum.committed += report.Committed
+	sum.unknown += report.Unknown
+	sum.settled += settled
+	sum.skews += report.WriteSkews
+	if t.Failed() || *keepIn != "" {
+		save(t, history, filepath.Join(clients.stage.dir, "history.jsonl"))
+	}
+}
+
+func save(t *testing.T, history isolation.History, name string) {
+	file, err := os.Create(name)
+	check(t, err)
+	check(t, errors.Join(history.Write(file), file.Close()))
+	t.Logf("to check the history again: go test ./tests/isolation/workload -v -run Saved -history %s", name)
+}
+
+// historyDir returns a new directory for data, logs and the history. It stays after a failure,
+// and with -keep.
+func historyDir(t *testing.T) string {
+	if *keepIn != "" {
+		check(t, os.MkdirAll(*keepIn, 0o755))
+	}
+	dir, err := os.MkdirTemp(*keepIn, "flotilla-history-")
+	check(t, err)
+	dir, err = filepath.Abs(dir)
+	check(t, err)
+	t.Cleanup(func() {
+		if t.Failed() || *keepIn != "" {
+			t.Logf("data and logs stay in %s", dir)
+		} else {
+			check(t, os.RemoveAll(dir))
+		}
+	})
+	return dir
+}
