@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// A handMade is a history of testdata, whose README describes the text.
-type handMade struct {
+// An example is a history of testdata, whose README describes the text.
+type example struct {
 	title        string
 	exact, lists []string
 	history      History
 }
 
-func readHandMade(t *testing.T) (all []handMade) {
+func readExamples(t *testing.T) (all []example) {
 	for _, file := range []string{"testdata/lists.txt", "testdata/timestamps.txt"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -27,7 +27,7 @@ func readHandMade(t *testing.T) (all []handMade) {
 		for line := range strings.Lines(string(text)) {
 			line = strings.TrimSpace(line)
 			if title, ok := strings.CutPrefix(line, "= "); ok {
-				all = append(all, handMade{title: title})
+				all = append(all, example{title: title})
 				continue
 			}
 			m := &all[len(all)-1]
@@ -97,10 +97,10 @@ func parseTxn(t *testing.T, client int, head, ops string) Txn {
 	return txn
 }
 
-// TestHandMadeHistories requires exactly the stated anomalies from both checks, and a
+// TestCalibrationHistories requires exactly the stated anomalies from both checks, and a
 // history for every anomaly.
-func TestHandMadeHistories(t *testing.T) {
-	all, clean := readHandMade(t), 0
+func TestCalibrationHistories(t *testing.T) {
+	all, clean := readExamples(t), 0
 	var met []string
 	for _, m := range all {
 		found := Exact(m.history)
@@ -139,7 +139,7 @@ func TestFindingsExplainThemselves(t *testing.T) {
 		"an unknown outcome appears and disappears": `no-commit-time: T2 (start 3, outcome unknown) took effect, but no commit time fits: ` +
 			`T3 saw its write of "x" at 5, and T4 did not see its write of "y" at 6`,
 	}
-	for _, m := range readHandMade(t) {
+	for _, m := range readExamples(t) {
 		if want, ok := texts[m.title]; ok {
 			delete(texts, m.title)
 			cycles, _ := Lists(m.history)

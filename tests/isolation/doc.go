@@ -10,6 +10,6 @@
 // Both checks treat an unknown outcome as "maybe": the transaction took effect entirely
 // or not at all, at any time after its start.
 //
-// The hand-made histories in testdata calibrate both checks, and so does a model database
+// The small histories in testdata calibrate both checks, and so does a model database
 // with planted faults. Package workload records histories with the real client.
 package isolation
