@@ -68,8 +68,8 @@ txn-mutants: ## the same for transactions
 	$(GO) test -tags mutants -count=1 -timeout 120m -v -run TestTransactionMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: compat
-compat: build ## real clients of several releases against the built binary
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -v ./tests/compat $(COMPAT_FLAGS)
+compat: build ## real clients of several releases, and go-ycsb, against the built binary (COMPAT_FLAGS=-short for less)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -v ./tests/compat $(COMPAT_FLAGS)
 
 .PHONY: readme
 readme: build ## every command of README.md and docs/operating.md

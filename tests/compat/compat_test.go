@@ -2,10 +2,13 @@ package compat
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"flag"
 	"os"
 	"os/exec"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -15,12 +18,12 @@ import (
 
 var (
 	full   = flag.Bool("full", false, "the long form: clients idle for 5 minutes")
-	keys   = flag.String("keys", "100000", "keys of the large scans")
+	keys   = flag.Int("keys", 100_000, "keys of the raw clients' large scans; -short takes half")
 	engine = flag.String("engine", "", "engine of the stores, if not the default")
 )
 
-// modules are the directories below that hold clients.
-var modules = []string{"cgv204", "cgv207", "pd20260609", "pd20260805", "plaingrpc"}
+// costly lists the modules that -short leaves out, because they take long to compile.
+var costly = []string{"cgv201", "ycsb"}
 
 // rawTests are all but those of transactions, which need a cluster without raw keys.
 var rawTests = []string{"-skip=^TestTxn"}
@@ -32,33 +35,53 @@ func requireBinary(t *testing.T) {
 	}
 }
 
-func TestCompat(t *testing.T) {
+// eachModule runs a test for each of the modules, side by side.
+func eachModule(t *testing.T, modules []string, test func(t *testing.T, module string)) {
 	requireBinary(t)
 	for _, module := range modules {
 		t.Run(module, func(t *testing.T) {
-			t.Parallel() // the clients spend most of the time idle
-			job{module: module, flags: rawTests}.runOnDev(t)
+			if testing.Short() && slices.Contains(costly, module) {
+				t.Skip("SKIPPED: `make compat` without -short runs this")
+			}
+			t.Parallel()
+			test(t, module)
 		})
 	}
+}
+
+func TestCompat(t *testing.T) {
+	eachModule(t, []string{"cgv204", "cgv207", "pd20260609", "pd20260805", "plaingrpc"}, func(t *testing.T, module string) {
+		job{module: module, flags: rawTests}.runOnDev(t)
+	})
 }
 
 // The clients' suites again, over a key space that is cut into many regions while
 // they fill it.
 func TestCompatOverManyRegions(t *testing.T) {
-	requireBinary(t)
-	for _, module := range []string{"cgv204", "cgv207"} {
-		t.Run(module, func(t *testing.T) {
-			t.Parallel()
-			job{module: module, flags: rawTests}.runOverManyRegions(t)
-		})
-	}
+	eachModule(t, []string{"cgv204", "cgv207"}, func(t *testing.T, module string) {
+		j := job{module: module, flags: rawTests}
+		if testing.Short() {
+			j.env = []string{"FLOTILLA_IDLE=1s"} // TestCompat has the long wait
+		}
+		j.runOverManyRegions(t)
+	})
+}
+
+// TestYCSB runs go-ycsb with raw keys and with transactions, while regions split.
+func TestYCSB(t *testing.T) {
+	eachModule(t, []string{"ycsb"}, func(t *testing.T, module string) {
+		for _, kind := range []string{"Raw", "Txn"} {
+			t.Run(kind, job{module: module, flags: []string{"-v", "-run=^Test" + kind}}.runOverManyRegions)
+		}
+	})
 }
 
 // A job is some of the tests of a module, to be run against a cluster.
 type job struct {
-	module string
-	flags  []string // of `go test`; they choose the tests
-	env    []string
+	module   string
+	packages string   // of the module; all by default
+	flags    []string // of `go test`; they choose the tests
+	env      []string
 }
 
 func (j job) runOverManyRegions(t *testing.T) {
@@ -135,24 +158,35 @@ func (j job) runOnDev(t *testing.T) {
 
 func (j job) run(t *testing.T, scheduler string, stores []string, log *process.Process) {
 	t.Helper()
-	idle := "45s"
-	if *full {
-		idle = "5m"
-	}
-	tests := exec.Command("go", append([]string{"test", "-count=1", "-timeout=15m", "./..."}, j.flags...)...)
-	tests.Dir = j.module
-	tests.Env = append(os.Environ(), "CGO_ENABLED=0", "FLOTILLA_SCHEDULER="+scheduler, "FLOTILLA_STORES="+strings.Join(stores, ","),
-		"FLOTILLA_KEYS="+*keys, "FLOTILLA_IDLE="+idle)
-	tests.Env = append(tests.Env, j.env...)
-	out, err := tests.CombinedOutput()
-	t.Logf("%s", out)
-	if err != nil {
-		t.Errorf("%s: %v; the cluster's log ends with:\n%s", j.module, err, log.Tail(20))
-	}
-	if bytes.Contains(out, []byte("no tests to run")) {
-		t.Errorf("%s has no tests for %v", j.module, j.flags)
+	if !j.test(t, "FLOTILLA_SCHEDULER="+scheduler, "FLOTILLA_STORES="+strings.Join(stores, ",")) {
+		t.Logf("the cluster's log ends with:\n%s", log.Tail(20))
 	}
 	if said := log.Tail(1 << 20); bytes.Contains(said, []byte("too_many_pings")) {
 		t.Error("the cluster complains about its clients' pings")
 	}
+}
+
+// test runs `go test` in the module, and reports whether it has passed.
+func (j job) test(t *testing.T, env ...string) bool {
+	t.Helper()
+	idle, keys := "45s", *keys
+	if testing.Short() {
+		keys /= 2
+	}
+	if *full {
+		idle = "5m"
+	}
+	arguments := []string{"test", "-count=1", "-timeout=15m", "-short=" + strconv.FormatBool(testing.Short()), cmp.Or(j.packages, "./...")}
+	tests := exec.Command("go", append(arguments, j.flags...)...)
+	tests.Dir = j.module
+	tests.Env = slices.Concat(os.Environ(), []string{"CGO_ENABLED=0", "FLOTILLA_KEYS=" + strconv.Itoa(keys), "FLOTILLA_IDLE=" + idle}, env, j.env)
+	out, err := tests.CombinedOutput()
+	t.Logf("%s", out)
+	if err != nil {
+		t.Errorf("%s: %v", j.module, err)
+	}
+	if bytes.Contains(out, []byte("no tests to run")) {
+		t.Errorf("%s has no tests for %v", j.module, j.flags)
+	}
+	return err == nil
 }

@@ -1,15 +1,25 @@
 // Package compat runs real clients of several releases against the built binary.
 //
-// Each subdirectory is a separate Go module, because the clients and the product need
-// different releases of gRPC and kvproto. For each module, this package starts a
-// three-store cluster (`flotilla dev`) in a temporary directory, passes its addresses in
-// the environment, and runs the module's tests. Several modules share rawsuite and
-// pdsuite.
+// Each subdirectory is a separate Go module, because most clients need other releases of
+// gRPC and kvproto than the product. For each module, this package starts a three-store
+// cluster in a temporary directory, passes its addresses in the environment, and runs the
+// module's tests.
 //
-// A cluster holds raw keys or transactions, so the transactional suite (cgv207/txnsuite)
-// gets separate clusters. One of them has three processes on disk, which the runner kills
-// and restarts at the suite's request.
+//	cgv201, cgv204, cgv207  client-go of July 2022, v2.0.4 and v2.0.7
+//	cgv208                  client-go of August 2026, with package testcluster
+//	cgv208/juicefs          the requests of JuiceFS, from 64 writers
+//	surrealdb               the requests of SurrealDB and client-rust
+//	ycsb                    the command of go-ycsb, workloads A to F
+//	pd20260609, pd20260805  the scheduler's client
+//	plaingrpc               the .proto files alone
 //
-// It runs only when FLOTILLA_BIN names the binary (`make compat` does that): the
-// clients are downloaded from the module proxy, which ordinary tests should not need.
+// The releases of a client share rawsuite, txnsuite or pdsuite. A cluster holds raw keys or
+// transactions, so the suites get separate clusters. One of them has processes that the
+// runner kills and restarts at the suite's request.
+//
+// The flag -short leaves out cgv201 and ycsb, and makes the large scans, the large
+// transactions and the load of JuiceFS smaller.
+//
+// The clients run only when FLOTILLA_BIN names the binary (`make compat` does that): they
+// are downloaded from the module proxy, which ordinary tests should not need.
 package compat

@@ -13,16 +13,30 @@ import (
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
-// TestTransactions makes every call of the transactional clients. The suite belongs to the
-// module of the newer release; v204.mod there builds it with the older one.
+// TestTransactions makes every call of the older transactional clients.
 func TestTransactions(t *testing.T) {
+	eachModule(t, []string{"cgv201", "cgv204", "cgv207"}, func(t *testing.T, module string) {
+		job{module: module, flags: []string{"-v", "-run=^TestTxnClient$"}}.runOnDev(t)
+	})
+}
+
+// TestNewestClient does the same with the newest client, whose tests start their own clusters.
+func TestNewestClient(t *testing.T) {
 	requireBinary(t)
-	for _, requirements := range []string{"v204.mod", "go.mod"} {
-		t.Run(requirements, func(t *testing.T) {
-			t.Parallel()
-			job{module: "cgv207", flags: []string{"-v", "-run=^TestTxnClient$", "-modfile=" + requirements}}.runOnDev(t)
-		})
-	}
+	t.Parallel()
+	job{module: "cgv208", packages: ".", flags: []string{"-v", "-tags=cgv208"}}.test(t)
+}
+
+func TestPatternOfJuiceFS(t *testing.T) {
+	requireBinary(t)
+	t.Parallel()
+	job{module: "cgv208", packages: "./juicefs", flags: []string{"-v"}}.runOnCluster(t, startCluster(t))
+}
+
+func TestPatternOfSurrealDB(t *testing.T) {
+	requireBinary(t)
+	t.Parallel()
+	job{module: "surrealdb", flags: []string{"-v"}}.runOnCluster(t, startCluster(t))
 }
 
 // TestTransactionsOverFaults commits transactions over several regions, while leaders move

@@ -4,8 +4,7 @@ go 1.26.0
 
 require (
 	github.com/flotillakv/flotilla/tests/compat/rawsuite v0.0.0
-	github.com/pingcap/kvproto v0.0.0-20230403051650-e166ae588106
-	github.com/tikv/client-go/v2 v2.0.7
+	github.com/flotillakv/flotilla/tests/compat/txnsuite v0.0.0
 )
 
 require (
@@ -26,6 +25,7 @@ require (
 	github.com/opentracing/opentracing-go v1.2.0 // indirect
 	github.com/pingcap/errors v0.11.5-0.20211224045212-9687c2b0f87c // indirect
 	github.com/pingcap/failpoint v0.0.0-20220801062533-2eaa32854a6c // indirect
+	github.com/pingcap/kvproto v0.0.0-20230403051650-e166ae588106 // indirect
 	github.com/pingcap/log v1.1.1-0.20221110025148-ca232912c9f3 // indirect
 	github.com/pkg/errors v0.9.1 // indirect
 	github.com/prometheus/client_golang v1.14.0 // indirect
@@ -34,6 +34,7 @@ require (
 	github.com/prometheus/procfs v0.9.0 // indirect
 	github.com/remyoudompheng/bigfft v0.0.0-20200410134404-eec4a21b6bb0 // indirect
 	github.com/tiancaiamao/gp v0.0.0-20221230034425-4025bc8a4d4a // indirect
+	github.com/tikv/client-go/v2 v2.0.7 // indirect
 	github.com/tikv/pd/client v0.0.0-20230329114254-1948c247c2b1 // indirect
 	github.com/twmb/murmur3 v1.1.3 // indirect
 	go.etcd.io/etcd/api/v3 v3.5.2 // indirect
@@ -52,4 +53,7 @@ require (
 	gopkg.in/natefinch/lumberjack.v2 v2.2.1 // indirect
 )
 
-replace github.com/flotillakv/flotilla/tests/compat/rawsuite => ../rawsuite
+replace (
+	github.com/flotillakv/flotilla/tests/compat/rawsuite => ../rawsuite
+	github.com/flotillakv/flotilla/tests/compat/txnsuite => ../txnsuite
+)

@@ -3,7 +3,7 @@ package cgv207
 import (
 	"testing"
 
-	"github.com/flotillakv/flotilla/tests/compat/cgv207/txnsuite"
+	"github.com/flotillakv/flotilla/tests/compat/txnsuite"
 )
 
 func TestTxnClient(t *testing.T) { txnsuite.Run(t) }

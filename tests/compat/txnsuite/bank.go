@@ -155,7 +155,7 @@ func (s *suite) move(from, to, amount int, receipt string) error {
 		return err
 	}
 	for i, change := range map[int]int{from: -amount, to: amount} {
-		value, err := txn.Get(ctx, []byte(account(i)))
+		value, err := getValue(ctx, txn, []byte(account(i)))
 		if err != nil {
 			return err
 		}

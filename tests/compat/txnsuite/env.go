@@ -20,6 +20,8 @@ import (
 type settings struct {
 	scheduler []string
 	lasts     time.Duration // of the bank
+	keys      int           // of the transaction with many keys
+	megabytes int           // of the transaction with many bytes
 	seed      uint64
 }
 
@@ -29,9 +31,12 @@ func read(t *testing.T) settings {
 	if scheduler == "" {
 		t.Fatal("FLOTILLA_SCHEDULER is not set; `make compat` starts a cluster and sets it")
 	}
-	s := settings{scheduler: strings.Split(scheduler, ","), lasts: 10 * time.Second, seed: uint64(time.Now().UnixNano())}
+	s := settings{scheduler: strings.Split(scheduler, ","), lasts: 10 * time.Second, keys: 100_000, megabytes: 100, seed: uint64(time.Now().UnixNano())}
 	if v := os.Getenv("FLOTILLA_LASTS"); v != "" {
 		s.lasts = must(time.ParseDuration(v))
+	}
+	if testing.Short() {
+		s.keys, s.megabytes = s.keys/10, s.megabytes/10
 	}
 	if v := os.Getenv("FLOTILLA_SEED"); v != "" {
 		s.seed = must(strconv.ParseUint(v, 10, 64))
@@ -131,18 +136,10 @@ func (s *suite) now(t *testing.T) uint64 {
 	return ts
 }
 
-// source is a transaction or a snapshot.
-type source interface {
-	Get(ctx context.Context, key []byte) ([]byte, error)
-	BatchGet(ctx context.Context, keys [][]byte) (map[string][]byte, error)
-	Iter(from, to []byte) (tikv.Iterator, error)
-	IterReverse(below []byte) (tikv.Iterator, error)
-}
-
 // get returns the value of a key, or "" when it is absent.
 func get(t *testing.T, from source, key string) string {
 	t.Helper()
-	value, err := from.Get(within(t, 30*time.Second), []byte(key))
+	value, err := getValue(within(t, 30*time.Second), from, []byte(key))
 	if tikverr.IsErrNotFound(err) {
 		return ""
 	}
@@ -160,7 +157,7 @@ func want(t *testing.T, from source, pairs ...string) {
 			t.Fatalf("get %q: %q, want %q", pairs[i], got, pairs[i+1])
 		}
 	}
-	all, err := from.BatchGet(within(t, 30*time.Second), keys)
+	all, err := getValues(within(t, 30*time.Second), from, keys)
 	check(t, err)
 	for i := 0; i < len(pairs); i += 2 {
 		if got, found := all[pairs[i]]; string(got) != pairs[i+1] || found != (pairs[i+1] != "") {

@@ -1,7 +1,6 @@
 package txnsuite
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -39,7 +38,7 @@ func Run(t *testing.T) {
 		{"Options", (*suite).options},
 		{"ReadsFromReplicas", (*suite).replicaReads},
 		{"FasterCommitsWorkOrFallBack", (*suite).fasterCommits},
-		{"LargeTransactions", (*suite).large},
+		{"LargeValues", (*suite).largeValues},
 		{"ReadersPassALongTransaction", (*suite).longTransaction},
 		{"Timestamps", (*suite).timestamps},
 		{"SplitRegions", (*suite).splitRegions},
@@ -51,6 +50,8 @@ func Run(t *testing.T) {
 		{"DeleteRange", (*suite).deleteRange},
 		{"PessimisticLocksAreRefusedAtOnce", (*suite).pessimistic},
 		{"RawKeysAreRefusedAtOnce", (*suite).rawKeys},
+		{"ManyKeysInOneTransaction", (*suite).manyKeys},
+		{"ManyBytesInOneTransaction", (*suite).manyBytes},
 	} {
 		t.Run(part.name, func(t *testing.T) { part.run(s, t) })
 	}
@@ -71,7 +72,7 @@ func (s *suite) ownWrites(t *testing.T) {
 	if got := list(t, it, err, ""); !slices.Equal(got, []string{"own/a=2", "own/c=2", "own/d=1"}) {
 		t.Errorf("forward: %v", got)
 	}
-	it, err = txn.IterReverse([]byte("own/d"))
+	it, err = iterReverse(txn, []byte("own/d"))
 	if got := list(t, it, err, "own/"); !slices.Equal(got, []string{"own/c=2", "own/a=2"}) {
 		t.Errorf("backward: %v", got)
 	}
@@ -212,7 +213,7 @@ func (s *suite) scans(t *testing.T) {
 		if got := list(t, it, err, ""); !slices.Equal(got, rows) {
 			t.Errorf("forward by %d: %d rows, want %d", size, len(got), n)
 		}
-		it, err = snapshot.IterReverse([]byte("scan0"))
+		it, err = iterReverse(snapshot, []byte("scan0"))
 		if got := list(t, it, err, "scan/"); !slices.Equal(got, backward) {
 			t.Errorf("backward by %d: %d rows, want %d", size, len(got), n)
 		}
@@ -306,12 +307,15 @@ func (s *suite) options(t *testing.T) {
 	txn.SetResourceGroupTag([]byte("tag"))
 	txn.SetScope(oracle.GlobalTxnScope)
 	txn.SetDiskFullOpt(kvrpcpb.DiskFullOpt_AllowedOnAlmostFull)
-	txn.SetTxnSource(1)
+	newer, since204 := any(txn).(interface{ SetTxnSource(uint64) })
+	if since204 {
+		newer.SetTxnSource(1)
+	}
 	txn.SetRequestSourceInternal(true)
 	txn.SetRequestSourceType("test")
 	txn.SetKVFilter(filter("option/unwanted"))
 	requests := 0
-	txn.AddRPCInterceptor(func(next interceptor.RPCInterceptorFunc) interceptor.RPCInterceptorFunc {
+	intercept(txn, func(next interceptor.RPCInterceptorFunc) interceptor.RPCInterceptorFunc {
 		return func(target string, req *tikvrpc.Request) (*tikvrpc.Response, error) {
 			requests++
 			return next(target, req)
@@ -325,10 +329,12 @@ func (s *suite) options(t *testing.T) {
 		t.Errorf("commit at %d, start at %d, %d requests", bound, txn.StartTS(), requests)
 	}
 
-	txn = s.begin(t)
-	txn.SetCommitTSUpperBoundCheck(func(uint64) bool { return false })
-	set(t, txn, "option/a", "2")
-	wantError(t, txn.Commit(within(t, 30*time.Second)), "upper bound")
+	if since204 { // older releases commit in spite of the check
+		txn = s.begin(t)
+		txn.SetCommitTSUpperBoundCheck(func(uint64) bool { return false })
+		set(t, txn, "option/a", "2")
+		wantError(t, txn.Commit(within(t, 30*time.Second)), "upper bound")
+	}
 	s.put(t, "option/b", "1") // its lock is cleaned up
 
 	snapshot := s.GetSnapshot(s.now(t))
@@ -359,7 +365,7 @@ func (s *suite) replicaReads(t *testing.T) {
 	}
 	stale := s.GetSnapshot(s.now(t))
 	stale.SetIsStalenessReadOnly(true)
-	if value, err := stale.Get(within(t, 60*time.Second), []byte("replica/a")); err == nil && string(value) != "9" {
+	if value, err := getValue(within(t, 60*time.Second), stale, []byte("replica/a")); err == nil && string(value) != "9" {
 		t.Errorf("a stale read of the newest time: %q", value)
 	}
 }
@@ -401,49 +407,6 @@ func (s *suite) fasterCommits(t *testing.T) {
 		}
 		want(t, open(t, s.settings).begin(t), "fast/a", value, "fast/b", value)
 	}
-}
-
-// large commits many keys, and large values. What is too large is refused at once.
-func (s *suite) large(t *testing.T) {
-	const n = 5000
-	txn := s.begin(t)
-	for i := range n {
-		set(t, txn, fmt.Sprintf("large/%05d", i), strings.Repeat("v", i%300+1))
-	}
-	began := time.Now()
-	check(t, txn.Commit(within(t, 2*time.Minute)))
-	t.Logf("%d keys committed in %v", n, time.Since(began))
-	it, err := s.begin(t).Iter([]byte("large/"), []byte("large0"))
-	if got := list(t, it, err, ""); len(got) != n {
-		t.Errorf("%d of %d keys", len(got), n)
-	}
-
-	values := map[string][]byte{}
-	txn = s.begin(t)
-	for i, size := range []int{1 << 20, 1 << 20, 3 << 20, 1000, 1025} {
-		value := make([]byte, size)
-		for j := range value {
-			value[j] = byte(s.rand.Uint32())
-		}
-		key := fmt.Sprintf("huge/%d", i)
-		values[key] = value
-		check(t, txn.Set([]byte(key), value))
-	}
-	check(t, txn.Commit(within(t, 2*time.Minute)))
-	txn = s.begin(t)
-	for key, value := range values {
-		if got := get(t, txn, key); !bytes.Equal([]byte(got), value) {
-			t.Errorf("%s: a value of %d bytes came back as another of %d", key, len(value), len(got))
-		}
-	}
-
-	txn = s.begin(t)
-	check(t, txn.Set([]byte("huge/too huge"), make([]byte, 20<<20)))
-	began = time.Now()
-	if err := txn.Commit(within(t, 2*time.Minute)); err == nil || time.Since(began) > 20*time.Second {
-		t.Errorf("a value of 20 MiB: %v after %v", err, time.Since(began))
-	}
-	s.put(t, "huge/afterwards", "the client still works")
 }
 
 func (s *suite) timestamps(t *testing.T) {
@@ -501,7 +464,7 @@ func (s *suite) splitRegions(t *testing.T) {
 		t.Errorf("forward over 5 regions: %v", got)
 	}
 	slices.Reverse(rows)
-	it, err = s.begin(t).IterReverse([]byte("split0"))
+	it, err = iterReverse(s.begin(t), []byte("split0"))
 	if got := list(t, it, err, "split/"); !slices.Equal(got, rows) {
 		t.Errorf("backward over 5 regions: %v", got)
 	}

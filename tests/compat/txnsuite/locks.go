@@ -188,7 +188,7 @@ func (s *suite) garbage(t *testing.T) {
 		t.Errorf("the safe point is %d, want %d", reached, safe)
 	}
 	want(t, s.begin(t), "gc/a", "2", "gc/b", "", "gc/c", "", "gc/d", "2", "gc/e", "2")
-	value, err := s.GetSnapshot(old).Get(within(t, 30*time.Second), []byte("gc/a"))
+	value, err := getValue(within(t, 30*time.Second), s.GetSnapshot(old), []byte("gc/a"))
 	if tikverr.IsErrNotFound(err) || (err == nil && string(value) != "1") {
 		t.Errorf("a read below the safe point: %q, %v; want the old value or a refusal", value, err)
 	}

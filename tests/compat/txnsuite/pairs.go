@@ -149,7 +149,7 @@ func readRows(ctx context.Context, from source, way int, prefix string, keys []s
 		for _, i := range rand.Perm(len(keys)) {
 			asked = append(asked, []byte(keys[i]))
 		}
-		values, err := from.BatchGet(ctx, asked)
+		values, err := getValues(ctx, from, asked)
 		for key, value := range values {
 			rows[key] = string(value)
 		}
@@ -157,7 +157,7 @@ func readRows(ctx context.Context, from source, way int, prefix string, keys []s
 	}
 	it, err := from.Iter([]byte(prefix), after(prefix))
 	if way%3 == 1 {
-		it, err = from.IterReverse(after(prefix))
+		it, err = iterReverse(from, after(prefix))
 	}
 	if err != nil {
 		return nil, err

@@ -1,5 +1,6 @@
 // Package txnsuite drives the transactional client of client-go against a running
-// cluster. Run makes every public call of an optimistic transaction once. Pairs and Bank
+// cluster. Run makes every public call of an optimistic transaction once, and commits
+// transactions of 100,000 keys and of 100 MB (a tenth of that with -short). Pairs and Bank
 // commit transactions over several regions and check at every read that no transaction is
 // seen in part, also while regions split, leaders move and stores are killed.
 //
@@ -7,8 +8,9 @@
 // proxy between a client and the stores. It can delay requests, and cut a client off
 // between two of them.
 //
-// The suite is built with two releases of the client (../go.mod and ../v204.mod), so it
-// uses only calls that both have.
+// The modules cgv201, cgv204, cgv207 and cgv208 each compile it with their release of the
+// client. The newest has changed some signatures and needs the build tag cgv208; see
+// release.go.
 //
 // The package imports nothing from the product: its results must hold for a user who has
 // only a client and an address.

@@ -1,0 +1,9 @@
+package cgv201
+
+import (
+	"testing"
+
+	"github.com/flotillakv/flotilla/tests/compat/txnsuite"
+)
+
+func TestTxnClient(t *testing.T) { txnsuite.Run(t) }

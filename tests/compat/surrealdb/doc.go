@@ -1,0 +1,19 @@
+// Package surrealdb uses a running cluster the way SurrealDB's optimistic transactions do
+// through client-rust. It contains no code of either. It follows these facts, in which that
+// client differs from client-go:
+//
+//   - Every request is a unary call, and its context has only the region, epoch and peer.
+//   - A scan goes to all its regions at once, each with the full limit.
+//   - Only the pairs of a scan or batch get are searched for errors.
+//   - A reader never passes a live lock. It waits ten times, and then fails.
+//   - Locks are resolved for a whole region, never by key.
+//   - The status of a transaction must have one of three shapes; another one is a panic.
+//   - A busy server and an entry that is too large are errors for the application.
+//   - There is no fallback from async commit or one-phase commit. SurrealDB asks for both
+//     unless SURREAL_TIKV_ASYNC_COMMIT and SURREAL_TIKV_ONE_PHASE_COMMIT are false.
+//
+// One rule differs on purpose: region errors are retried until the test's deadline, not ten
+// times, so that a slow machine passes.
+//
+// The environment names the cluster; the runner in tests/compat starts it.
+package surrealdb
