@@ -117,38 +117,33 @@ func (c *Client) pushable() bool {
 // commitPrimary commits the primary key and the other keys of its group, and returns their
 // number and the commit timestamp. It retries unanswered attempts, which is safe because a
 // store commits a transaction only once.
+//
+// Once a request has left, only the state of the primary lock gives a definite answer. A region
+// error does not: a proxy may have repeated the request, and the copy may still arrive.
 func (tx *Tx) commitPrimary(ctx context.Context, b *batch) (taken int, version uint64, err error) {
-	p := tx.client.newRetrier("commit")
+	c := tx.client
+	p := c.newRetrier("commit")
 	for range maxPushes {
-		if version, err = tx.client.timestamp(ctx); err != nil {
+		if version, err = c.timestamp(ctx); err != nil {
 			return 0, 0, err
 		}
-		a, _, err := tx.client.retry(ctx, tx.client.group(b, p.op, 0, tx.client.cut(b, 0), &taken, tx.committing(version)), &p)
-		if err != nil {
-			return 0, 0, tx.outcome(&p, b, err)
-		}
-		e := a.(*kvrpcpb.CommitResponse).Error
-		if e.GetCommitTsExpired() == nil {
-			_, err = blockingLocks(p.op, e)
-			if err != nil && !errors.Is(err, ErrConflict) {
-				err = tx.outcome(&p, b, err)
+		taken = 0 // until a request is made
+		a, _, err := c.retry(ctx, c.group(b, p.op, 0, c.cut(b, 0), &taken, tx.committing(version)), &p)
+		if err == nil {
+			e := a.(*kvrpcpb.CommitResponse).Error
+			if e.GetCommitTsExpired() != nil {
+				continue // a reader has pushed the lock, so no attempt with this version can succeed
 			}
-			return taken, version, err
+			_, err = blockingLocks(p.op, e)
 		}
-		// A reader pushed the commit timestamp, so no earlier attempt has succeeded or will.
-		p.unanswered = false
+		if err != nil && taken > 0 && !errors.Is(err, ErrConflict) {
+			err = &OutcomeUnknown{Op: p.op, Cause: &undecided{cause: err, start: tx.start, primary: b.primary}}
+		}
+		return taken, version, err
 	}
-	now := tx.client.options.Env.Now()
-	tx.client.starved.Store(&now)
+	now := c.options.Env.Now()
+	c.starved.Store(&now)
 	return 0, 0, ErrConflict
-}
-
-// outcome returns err, wrapped in *OutcomeUnknown if an earlier attempt may have succeeded.
-func (tx *Tx) outcome(p *retrier, b *batch, err error) error {
-	if p.unanswered {
-		return &OutcomeUnknown{Op: p.op, Cause: &undecided{cause: err, start: tx.start, primary: b.primary}}
-	}
-	return err
 }
 
 func (tx *Tx) committing(version uint64) func([]item, int) command {

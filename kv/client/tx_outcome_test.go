@@ -203,3 +203,25 @@ func TestBatchGetOfLargeValues(t *testing.T) {
 		return err
 	}))
 }
+
+// The stores reject every attempt to commit, but a copy of one is still on its way. A definite
+// error would be wrong, and a rollback of the other keys would tear the transaction apart.
+func TestARejectedCommitMayStillArrive(t *testing.T) {
+	ctx, f := withTimeout(t), newFake(t, 1, encoded("m"))
+	var copied *kvrpcpb.CommitRequest
+	f.before = func(command any) *errorpb.Error {
+		if q, ok := command.(*kvrpcpb.CommitRequest); ok && f.row("a").lock != nil {
+			copied = q
+			return busy(command)
+		}
+		if copied != nil && f.row("a").lock != nil { // just before the clean-up
+			f.row("a").commit(copied.CommitVersion)
+		}
+		return nil
+	}
+	c := f.client(client.Options{Budget: 100 * time.Millisecond})
+	err := c.Update(ctx, putBoth)
+	require.True(t, client.IsOutcomeUnknown(err), "%v", err)
+	f.awaitNoLocks(ctx)
+	require.Equal(t, []string{"1", "2"}, values(ctx, t, c, "a", "z"))
+}
