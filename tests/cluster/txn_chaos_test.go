@@ -22,7 +22,7 @@ var (
 	transactions = flag.Int("transactions", 5000, "how many must commit in each history")
 )
 
-// A history is void with less than this.
+// A history is void with less than this. It must still pass the checks, and another runs in its place.
 const (
 	leastFaults    = 6
 	leastBetween   = 300 // commits before and after each round of faults
@@ -32,7 +32,7 @@ const (
 
 // txnTotals adds up histories.
 type txnTotals struct {
-	histories, transactions, committed, unknown, settled, skews, faults int
+	histories, void, transactions, committed, unknown, settled, skews, faults int
 
 	operators map[string]map[string]int // by name and status
 }
@@ -46,12 +46,15 @@ func TestTransactionsUnderChaos(t *testing.T) {
 		t.Skip("needs -histories; make chaos and make txn-chaos set it")
 	}
 	sum := &txnTotals{operators: map[string]map[string]int{}}
-	for n := range uint64(*histories) {
+	for n := uint64(0); sum.histories < *histories && !t.Failed(); n++ {
 		t.Run(fmt.Sprint(n+1), func(t *testing.T) { runHistory(t, *seed+n, sum) })
+		if sum.void > 2+sum.histories/5 {
+			t.Errorf("%d histories were void, and %d were not", sum.void, sum.histories)
+		}
 	}
 	tellOrders(t, sum.operators, sum.histories >= 10)
-	t.Logf("%d histories, %d faults: %d transactions, %d committed, %d unknown to the end, %d settled; %d write skews",
-		sum.histories, sum.faults, sum.transactions, sum.committed, sum.unknown, sum.settled, sum.skews)
+	t.Logf("%d histories and %d void ones, %d faults: %d transactions, %d committed, %d unknown to the end, %d settled; %d write skews",
+		sum.histories, sum.void, sum.faults, sum.transactions, sum.committed, sum.unknown, sum.settled, sum.skews)
 }
 
 func runHistory(t *testing.T, seed uint64, sum *txnTotals) {
@@ -69,7 +72,8 @@ func runHistory(t *testing.T, seed uint64, sum *txnTotals) {
 	check(t, s.Split(within(t, 30*time.Second), first...))
 	kv := dial(t, s.Cluster, client.Options{})
 	clients := startTxnClients(t, s, keys)
-	defer func() { judge(t, clients, sum) }() // also after a failure, which an anomaly may explain
+	changed := false                                   // the regions have, often enough
+	defer func() { judge(t, clients, changed, sum) }() // also after a failure, which an anomaly may explain
 	orders, err := layout.StartOrders(within(t, 30*time.Second), s.Cluster, seed)
 	check(t, err)
 	t.Cleanup(orders.End)
@@ -100,9 +104,8 @@ func runHistory(t *testing.T, seed uint64, sum *txnTotals) {
 	for _, ended := range orders.Ended {
 		carriedOut += ended["SUCCESS"]
 	}
-	if t.Logf("%d operators, %d regions at the end", carriedOut, len(regions)); carriedOut < leastOperators || len(regions) < leastRegions {
-		t.Errorf("the run is void: it needs %d operators and %d regions", leastOperators, leastRegions)
-	}
+	t.Logf("%d operators, %d regions at the end", carriedOut, len(regions))
+	changed = carriedOut >= leastOperators && len(regions) >= leastRegions
 }
 
 // runFaults spreads rounds of faults over the history, three for every 5,000 commits, and
@@ -150,17 +153,19 @@ func readUntilUnlocked(t *testing.T, clients *txnClients, kv *client.Client) {
 }
 
 // judge checks the history, and saves it if the directory stays.
-func judge(t *testing.T, clients *txnClients, sum *txnTotals) {
+func judge(t *testing.T, clients *txnClients, changed bool, sum *txnTotals) {
 	history, report := clients.History(), clients.Check()
 	settled := int(clients.unknown.Load()) - report.Unknown
 	t.Logf("%d transactions: %v; %d settled", len(history), report, settled)
 	if err := report.Err(); err != nil {
 		t.Error(err)
 	}
-	if report.WriteSkews == 0 || clients.unknown.Load() == 0 {
-		t.Error("the run is void: it needs write skew and an unknown outcome")
+	if changed && report.WriteSkews > 0 && clients.unknown.Load() > 0 {
+		sum.histories++
+	} else {
+		sum.void++
+		t.Logf("the history is void: it needs write skew, an unknown outcome, %d operators and %d regions", leastOperators, leastRegions)
 	}
-	sum.histories++
 	sum.transactions += len(history)
 	sum.committed += report.Committed
 	sum.unknown += report.Unknown
