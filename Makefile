@@ -51,6 +51,10 @@ sim: ## clusters in a simulated world, whole stores by hand, Raft on random sche
 	$(GO) test -count=1 -timeout 20m ./raftstore/logstore ./tests/sim/disk -run 'Cut|Crash|Damage|Model'
 	$(GO) test -count=1 -timeout 20m -v ./tests/sim -seeds $$(($(SEEDS) * 50))
 
+.PHONY: txn-sim
+txn-sim: ## 10,000 seeds of transactions in the simulated world (50 minutes of CPU)
+	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestSeeds$$/transactions' -seeds 33334 $(SIM_FLAGS)
+
 .PHONY: small-world
 small-world: ## every interleaving of small Raft groups (16 seconds)
 	$(GO) test ./raft -count=1 -timeout 10m -v -run SmallWorld -world
@@ -125,6 +129,10 @@ cross: ## cgo-free builds for every platform we promise
 		printf '  %-14s ' $$p; \
 		GOOS=$${p%/*} GOARCH=$${p#*/} $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o /dev/null ./cmd/flotilla && echo ok || exit 1; \
 	done
+
+.PHONY: cross-check
+cross-check: ## type-checks our code for the same platforms, which is much faster
+	$(GO) test -count=1 ./tests/layout -run PlatformsTypeCheck -platforms '$(PLATFORMS)'
 
 .PHONY: clean
 clean: ## what the targets above left behind
