@@ -84,7 +84,7 @@ var transactionRigs = []rig{
 	{name: "bank", pkg: "./kv/txn", run: "Bank", args: briefRapid},
 	{name: "store", pkg: "./kv/backend/replicated", run: ".", args: brief},
 	{name: "store", pkg: "./raftstore", run: "Followed|AcknowledgedWriteIsRead", args: brief},
-	{name: "client", pkg: "./kv/client", run: ".", args: briefRapid},
+	{name: "client", pkg: "./kv/client", run: "."},
 	{name: "sim", pkg: "./tests/sim", run: "TestSeeds$/^transactions$", args: []string{"-seeds=200", "-shrink=1"}, long: []string{"-seeds=1000", "-shrink=1"}},
 }
 
