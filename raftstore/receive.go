@@ -77,8 +77,8 @@ func (s *Store) deliver(to *member, m *raft_serverpb.RaftMessage) error {
 // the peer exists, and drops any other message.
 func (s *Store) receiveWithoutPeer(m *raft_serverpb.RaftMessage) error {
 	kept := s.early.keep(m)
-	if peer.CreatesPeer(m.Message) {
-		if err := s.createNewcomer(m); err != nil {
+	if peer.CreatesPeer(m) {
+		if err := s.createNewcomer(m); err != nil && !kept {
 			return s.metrics.drop("region_not_found", err)
 		}
 	}

@@ -138,7 +138,7 @@ func (p *Peer) onRaftMessage(m RaftMessage, out *Output) {
 }
 
 func (p *Peer) step(m *raft_serverpb.RaftMessage, out *Output) {
-	if !p.mayHear(m.GetMessage()) {
+	if p.onMissedSplit(m, out) || !p.mayHear(m.GetMessage()) {
 		return
 	}
 	p.noteSender(m.GetFromPeer())
@@ -183,6 +183,7 @@ func (p *Peer) tickActive(m Tick, out *Output) {
 	}
 	p.sendNotices(out)
 	p.tickSilence(out)
+	p.tickStranded()
 	p.gc.onTick(m.Durable)
 	p.forgetIntent(m.Durable, out)
 	p.showSnapshot(out)

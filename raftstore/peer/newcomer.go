@@ -3,6 +3,7 @@ package peer
 import (
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -24,7 +25,11 @@ import (
 // initialised by then.
 
 // CreatesPeer reports whether m creates its recipient if that peer does not exist.
-func CreatesPeer(m *eraftpb.Message) bool {
+func CreatesPeer(m *raft_serverpb.RaftMessage) bool {
+	return firstHeartbeat(m.Message) || offersReplica(m)
+}
+
+func firstHeartbeat(m *eraftpb.Message) bool {
 	return m.GetMsgType() == eraftpb.MessageType_MsgHeartbeat && m.Commit == 0
 }
 

@@ -47,9 +47,10 @@ type Peer struct {
 	role      raft.RoleState
 	successor uint64 // the target of the last transfer, until a leader is known; 0 if none
 
-	contacts contacts     // senders that are not members, as far as this peer knows
-	silence  uint64       // ticks since this peer heard another one, while it does not lead
-	origin   region.Epoch // as in Options
+	contacts   contacts     // senders that are not members, as far as this peer knows
+	silence    uint64       // ticks since this peer heard another one, while it does not lead
+	leaderless int          // ticks for which a region that was split off has had no first leader
+	origin     region.Epoch // as in Options
 
 	notices      notices
 	pendingSplit *pendingSplit // nil unless a tombstone arrived while a split may be pending

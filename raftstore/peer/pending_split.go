@@ -20,7 +20,8 @@ import (
 //     the peer repeats the query with the last earlier entry whose term is not higher.
 //
 // No answer is possible once the leader's log is compacted or the region is merged, so
-// the peer waits at most StaleTicks.
+// the peer waits at most StaleTicks. Another replica must then supply the missing one
+// (missed_split.go).
 
 // Agreed identifies a committed and applied entry. The zero value identifies none.
 type Agreed struct{ Index, Term uint64 }

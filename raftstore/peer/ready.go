@@ -270,7 +270,7 @@ func (p *Peer) envelop(to []*raft_serverpb.RaftMessage, messages []*eraftpb.Mess
 		}
 		enveloped := p.address(target)
 		enveloped.Message = m
-		if CreatesPeer(m) {
+		if firstHeartbeat(m) || m.MsgType == eraftpb.MessageType_MsgRequestPreVote && p.stranded() {
 			enveloped.StartKey, enveloped.EndKey = p.region.StartKey, p.region.EndKey
 		}
 		if committed := p.raft.Committed(); m.MsgType == eraftpb.MessageType_MsgHeartbeat && m.Commit < committed {

@@ -40,7 +40,7 @@ type snapshots struct {
 
 	wanted   bool              // Raft has asked for one that is not built
 	building bool              // one is on its way to SnapshotBuilt
-	built    *eraftpb.Snapshot // the newest, while this peer leads
+	built    *eraftpb.Snapshot // the newest, while this peer leads or is stranded
 	members  *metapb.Region    // the descriptor in it
 	version  uint64            // of the region's epoch now
 	sending  []sentSnapshot
@@ -125,7 +125,7 @@ func (p *Peer) askForView(out *Output) {
 
 func (p *Peer) onSnapshotBuilt(m *SnapshotBuilt) {
 	p.snapshots.building = false
-	if m.Err != nil || !p.leads() || p.damaged != "" {
+	if m.Err != nil || !p.leads() && !p.stranded() || p.damaged != "" {
 		return
 	}
 	data, err := apply.EncodeSnapshot(m.Snapshot)
@@ -162,7 +162,7 @@ func (p *Peer) onSnapshotSent(m *SnapshotSent) {
 
 // reviewSending cancels snapshots whose follower has caught up or left.
 func (p *Peer) reviewSending(out *Output) {
-	if len(p.snapshots.sending) == 0 {
+	if len(p.snapshots.sending) == 0 || p.stranded() {
 		return
 	}
 	awaited := map[uint64]uint64{} // peer to the index of the snapshot it waits for

@@ -51,7 +51,7 @@ var layers = []layer{
 	{"raftstore/keys", nil},
 	{"raftstore/logstore", []string{"raft"}},
 	{"raftstore/apply", []string{"engine", "raftstore/keys", "raftstore/region", "snap"}},
-	{"raftstore/peer", []string{"proto/refusal", "raft", "raftstore/region", "raftstore/logstore", "raftstore/apply", "snap"}}, // proposals carry an engine.Batch; the peer writes nothing
+	{"raftstore/peer", []string{"proto/refusal", "raft", "raftstore/keys", "raftstore/region", "raftstore/logstore", "raftstore/apply", "snap"}}, // proposals carry an engine.Batch; the peer writes nothing
 	{"raftstore/loop", nil},
 	{"raftstore/slowscore", nil},
 	{"raftstore/logwriter", []string{"raftstore/logstore", "raftstore/loop", "raftstore/slowscore"}},
