@@ -377,7 +377,7 @@ func passes(dir, binary string, r *rig) (bool, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	// A bug may let a rig grow without end; the machine is not to suffer for it.
-	bounded := append([]string{"-c", `ulimit -v 6000000; exec "$0" "$@"`, binary}, args...)
+	bounded := append([]string{"-c", `ulimit -d 6000000; exec "$0" "$@"`, binary}, args...)
 	cmd := exec.CommandContext(ctx, "sh", bounded...)
 	cmd.Dir = dir
 	said, err := cmd.CombinedOutput()
