@@ -37,6 +37,10 @@ type Options struct {
 	// OldCopy, until a recovery plan (Recover) makes one of them lead.
 	OldCopy *recovery.OldCopy
 
+	// Restored is set if the disk is or has ever been such a copy. The store may then have
+	// forgotten replicas that voted, so it takes new ones from leaders only.
+	Restored bool
+
 	// Follow, if set, reports the changes of one column family to a follower in memory. The
 	// follower must know the family's content when Open is called. It then receives every
 	// change, including recovery and snapshots, before a reader can find the region fresh and

@@ -93,6 +93,7 @@ func Open(o Options) (*Store, error) {
 		return nil, errors.WithMessagef(err, "store %d", o.StoreID)
 	}
 	s.peerConfig, s.disk = o.Config.peerConfig(), newDiskGuard(s)
+	s.peerConfig.Restored = o.Restored
 	s.liveness = newLiveness(s)
 	s.engine, s.throttle = newEngineWatch(s), newThrottle(s)
 	s.splitter, s.consistency, s.reporter = newSplitter(s), newConsistencyChecker(s), newReporter(s)

@@ -229,6 +229,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		Scheduler: reports,
 		Follow:    locks,
 		OldCopy:   oldCopy,
+		Restored:  oldCopy != nil || n.offset > 0,
 
 		Snapshots:    n.snapshots,
 		OpenSnapshot: n.transport.OpenSnapshot,

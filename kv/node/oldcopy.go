@@ -31,7 +31,7 @@ import (
 
 // position relates the store's position to the count of its log.
 type position struct {
-	offset uint64 // added to the log's count
+	offset uint64 // added to the log's count; not 0 if the disk has ever been an older copy
 	missed uint64 // a higher position that the store learned after it began to serve; 0: none
 }
 
@@ -97,7 +97,7 @@ func (n *Node) advancePosition(old *recovery.OldCopy) error {
 	if old == nil {
 		return nil
 	}
-	n.offset += max(old.Had, n.reached()) - n.reached()
+	n.offset += max(old.Had, n.reached()+1) - n.reached()
 	n.began = n.reached()
 	return n.dir.notePosition(position{offset: n.offset})
 }

@@ -5,6 +5,8 @@ import "time"
 // Config holds the settings that all peers of a store share. raftstore.Config derives and
 // validates it.
 type Config struct {
+	Restored bool // the store's disk has been an older copy of itself
+
 	HeartbeatTicks      int
 	ElectionTicks       int
 	ElectionTicksMax    int

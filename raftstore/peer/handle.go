@@ -183,7 +183,7 @@ func (p *Peer) tickActive(m Tick, out *Output) {
 	}
 	p.sendNotices(out)
 	p.tickSilence(out)
-	p.tickStranded()
+	p.tickStranded(out)
 	p.gc.onTick(m.Durable)
 	p.forgetIntent(m.Durable, out)
 	p.showSnapshot(out)

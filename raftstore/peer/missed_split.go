@@ -21,15 +21,19 @@ import (
 //  4. The replica takes part in the next election.
 //
 // A replica that has ever voted has a log or a tombstone, and the store creates no newcomer in
-// its place. So no vote is forgotten.
+// its place. A restored disk may lack both, so its newcomers do not respond.
 
 // strandedTimeouts is how many election time-outs a new region gets to elect a leader without help.
 const strandedTimeouts = 2
 
-// tickStranded counts the ticks for which a new region has had no leader.
-func (p *Peer) tickStranded() {
+// tickStranded counts the ticks for which a new region has had no leader. Two replicas that the
+// region has removed hear each other, so silence alone would never make them ask for its leader.
+func (p *Peer) tickStranded(out *Output) {
 	if p.leaderless++; p.role.Leader != 0 || p.lastIndex != keys.InitialIndex {
 		p.leaderless = 0
+	}
+	if p.stranded() && uint64(p.leaderless)%p.config.StaleTicks == 0 {
+		out.Tasks = append(out.Tasks, &FindLeader{Region: p.region, Self: p.self})
 	}
 }
 
@@ -53,6 +57,11 @@ func missingReplica(m *raft_serverpb.RaftMessage) bool {
 func (p *Peer) onMissedSplit(m *raft_serverpb.RaftMessage, out *Output) bool {
 	switch {
 	case offersReplica(m) && !p.promises():
+		// A newcomer that has heard a leader would reject the split's term. It expires instead,
+		// and a later request creates it again.
+		if p.config.Restored || p.raft.Term() > keys.InitialTerm {
+			return true
+		}
 		p.silence = 0
 		response := p.address(m.FromPeer)
 		response.Message = &eraftpb.Message{MsgType: eraftpb.MessageType_MsgRequestPreVoteResponse, From: p.self.Id, To: m.FromPeer.Id, Reject: true}

@@ -66,7 +66,7 @@ var Regions = []Mutant{
 	{"S4-hard-state", "the log of a child forgets the vote that its uninitialised twin gave", "raftstore/recovery/states.go",
 		"\tg.SetHardState(id, &hard)\n", ""},
 	{"S4-stranded", "a new region waits forever for replicas that missed the split", "raftstore/peer/handle.go",
-		"\tp.tickStranded()\n", ""},
+		"\tp.tickStranded(out)\n", ""},
 	{"S4-pending-split", "a removed peer goes without the split that it has acknowledged", "raftstore/peer/destroy.go",
 		"case !m.TakenOver && !p.fault.halted && p.awaitsSplit(m, out):", "case false:"},
 	{"S4-no-log", "a child whose log was lost in a crash is not given one", "raftstore/recovery/inspect.go",
