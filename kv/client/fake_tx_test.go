@@ -289,6 +289,8 @@ func (s *fakeStore) check(q *kvrpcpb.CheckTxnStatusRequest) *kvrpcpb.CheckTxnSta
 	case r.holds(q.LockTs) && r.lock.start>>18+r.lock.ttl < q.CurrentTs>>18:
 		r.rollBack(q.LockTs)
 		a.Action = kvrpcpb.Action_TTLExpireRollback
+	case r.holds(q.LockTs) && r.lock.minCommit == 0: // it cannot be pushed
+		a.LockTtl = r.lock.ttl
 	case r.holds(q.LockTs):
 		a.LockTtl, a.Action = r.lock.ttl, kvrpcpb.Action_MinCommitTSPushed
 		r.lock.minCommit = max(r.lock.minCommit, q.CallerStartTs+1)

@@ -266,6 +266,23 @@ func TestReadersPassLiveTransactions(t *testing.T) {
 	require.Greater(t, f.row("a").lock.minCommit, start+1)
 }
 
+// A lock that cannot be pushed may still commit below the reader's timestamp, so the reader waits.
+func TestReadersWaitForLocksThatTheyCannotPush(t *testing.T) {
+	ctx, f := withTimeout(t), newFake(t, 1)
+	commit := f.abandon("a", "a") + 1
+	f.row("a").lock.minCommit, f.clock = 0, commit
+	checks := 0
+	f.before = func(command any) *errorpb.Error {
+		if _, ok := command.(*kvrpcpb.CheckTxnStatusRequest); ok {
+			if checks++; checks == 3 {
+				f.row("a").commit(commit)
+			}
+		}
+		return nil
+	}
+	require.Equal(t, []string{"dead"}, values(ctx, t, f.client(client.Options{}), "a"))
+}
+
 // A transaction whose commit was put off by a reader draws a later time.
 func TestPushedTransactionCommitsLater(t *testing.T) {
 	ctx := withTimeout(t)
