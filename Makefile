@@ -68,7 +68,7 @@ region-mutants: ## the same for stores full of regions
 	$(GO) test -tags mutants -count=1 -timeout 240m -v -run TestRegionMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: txn-mutants
-txn-mutants: ## the same for transactions (25 minutes)
+txn-mutants: ## the same for transactions (under 40 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 120m -v -run TestTransactionMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: compat
