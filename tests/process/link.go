@@ -151,8 +151,8 @@ func (l *Link) pump(to, from net.Conn, carried *atomic.Uint64) {
 		n, err := from.Read(buffer)
 		if n > 0 {
 			l.pass()
+			carried.Add(uint64(n)) // before the receiver can see the bytes
 			_, writeErr := to.Write(buffer[:n])
-			carried.Add(uint64(n))
 			err = errors.Join(err, writeErr)
 		}
 		if err != nil {
