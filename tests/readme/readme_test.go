@@ -21,7 +21,7 @@ var prints = map[string]string{
 	"kv get greeting": "hello",
 	"RawGet":          "dmFsdWU=",
 	"RawScan":         "a2V5",
-	"txn.Commit":      "alice=90 bob=110",
+	"c.Update":        "guest/alice=7 seat/7=alice",
 }
 
 func TestReadme(t *testing.T) {
@@ -115,12 +115,13 @@ func (r *reader) run(t *testing.T, b block) {
 const program = `package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log"
-	"math"
 
-	"github.com/tikv/client-go/v2/txnkv"
+	"github.com/flotillakv/flotilla/kv/client"
 )
 
 func main() {
@@ -128,16 +129,19 @@ func main() {
 	if err := run(ctx); err != nil {
 		log.Fatal(err)
 	}
-	client, err := txnkv.NewClient([]string{"127.0.0.1:%d"})
+	c, err := client.Dial(ctx, []string{"127.0.0.1:%d"}, nil, client.Options{})
 	if err != nil {
 		log.Fatal(err)
 	}
-	for _, key := range []string{"alice", "bob"} {
-		value, err := client.GetSnapshot(math.MaxUint64).Get(ctx, []byte(key))
+	tx, err := c.Begin(ctx)
+	if err != nil {
+		log.Fatal(err)
+	}
+	for pair, err := range tx.Range(ctx, client.Scan{}) {
 		if err != nil {
 			log.Fatal(err)
 		}
-		fmt.Printf("%%s=%%s ", key, value)
+		fmt.Printf("%%s=%%s ", pair.Key, pair.Value)
 	}
 }
 
@@ -145,7 +149,7 @@ func run(ctx context.Context) error {
 %s}
 `
 
-// runGo compiles a block of Go with the client of a module in tests/compat, and runs it.
+// runGo compiles a block of Go in this module, and runs it.
 func (r *reader) runGo(t *testing.T, b block) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // the client is compiled, too
 	defer cancel()
@@ -153,7 +157,7 @@ func (r *reader) runGo(t *testing.T, b block) {
 	text := fmt.Sprintf(program, process.SchedulerPort, b.script)
 	check(t, os.WriteFile(file, []byte(moved(text, r.root, r.offset, process.SchedulerPort)), 0o644))
 	run := exec.CommandContext(ctx, "go", "run", file)
-	run.Dir = filepath.Join(r.root, "tests", "compat", "cgv207")
+	run.Dir = r.root
 	r.read(t, b, run)
 }
 
