@@ -29,6 +29,7 @@ var layers = []layer{
 	{"proto/refusal", []string{"proto/unknown"}},
 	{"proto/kind", []string{"proto/unknown"}},
 	{"proto/oldcopy", []string{"proto/unknown"}},
+	{"proto/gcpb", []string{"proto/unknown"}},
 
 	// Consensus.
 	{"raft/quorum", nil},
@@ -103,7 +104,7 @@ var layers = []layer{
 	{"scheduler/admin", nil},
 	{"scheduler/api", []string{"probe", "scheduler/...", "security"}},
 	{"scheduler/server", []string{"datadir", "probe", "proto/reflection", "proto/kind", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
-	{"scheduler/client", []string{"env", "security", "network", "proto/codec", "proto/kind"}},
+	{"scheduler/client", []string{"env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind"}},
 
 	// Where everything meets.
 	{"embedded", []string{"raftstore/peer", "kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},

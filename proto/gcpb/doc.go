@@ -1,0 +1,2 @@
+// Package gcpb holds the messages of garbage collection that the pinned kvproto lacks.
+package gcpb
