@@ -40,6 +40,8 @@ func newApplyWorker(s *Store) *applyWorker {
 	w.round.Store = s.options.StoreID
 	w.round.OnBatch = s.options.Events.OnBatch
 	w.round.OnHash = s.consistency.offerHash
+	w.round.OnFloor = s.onFloor
+	w.round.OnDamage = func(id uint64, err error) { s.consistency.suspect(id, err) }
 	return w
 }
 
@@ -265,7 +267,7 @@ func (w *applyWorker) capture(t *apply.Capture) error {
 	}
 	source.EstimatedBytes = int64(t.Bytes)
 	source.View = w.store.options.Engine.Snapshot()
-	w.store.snapshots.Build(worker.Build{Source: source, Snapshot: apply.Snapshot{Region: a.Region()}})
+	w.store.snapshots.Build(worker.Build{Source: source, Snapshot: apply.Snapshot{Region: a.Region(), Floor: a.Floor()}})
 	return nil
 }
 

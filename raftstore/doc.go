@@ -8,7 +8,7 @@
 // # Files
 //
 //	setup       store.go, options.go, config.go, bootstrap.go, drain.go, manual.go
-//	requests    write.go, read.go, view.go, admin.go, reply.go, lost_quorum.go
+//	requests    write.go, read.go, view.go, floor.go, admin.go, reply.go, lost_quorum.go
 //	messages    receive.go, router.go, mailbox.go
 //	loops       raft_worker.go, after_sync.go, apply_worker.go
 //	replicas    lifecycle.go, newcomer.go, split.go, claims.go (merges), snapshots.go,

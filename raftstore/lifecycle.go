@@ -100,6 +100,7 @@ func (s *Store) usedTerm(restarted bool) uint64 {
 func (s *Store) register(p *peer.Peer, a *apply.Applier, campaign bool) {
 	id := p.RegionID()
 	m := &member{region: id, published: p.Published(), worker: s.raftWorker(id), peer: p}
+	m.floor.Store(a.Floor())
 	s.applyWorker(id).submit(&apply.Open{Applier: a})
 	s.router.add(m)
 	if campaign {
@@ -170,7 +171,7 @@ func (s *Store) splitRegion(e *peer.Split, g *logstore.Group) (children []peerSp
 			peer.MarkOldCopy(g, r.Id, string(parent.State(peer.QuarantineMark)))
 		}
 		spec := freshPeer(r, e.Campaign)
-		spec.restarted, spec.size = existed, e.Size
+		spec.restarted, spec.size, spec.Applied.Floor = existed, e.Size, e.Floor
 		children = append(children, spec)
 		s.logger.Info("region split off", "region", r.Id, "from", e.Now.Id, "version", r.RegionEpoch.Version)
 	}

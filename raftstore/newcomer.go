@@ -65,7 +65,8 @@ func (s *Store) createNewcomer(m *raft_serverpb.RaftMessage) error {
 		return err
 	}
 	s.newcomers++
-	s.register(p, apply.NewApplier(unknown, &raft_serverpb.RaftApplyState{TruncatedState: &raft_serverpb.RaftTruncatedState{}}), false)
+	_, nothing := apply.InitialState(unknown, 0, 0)
+	s.register(p, apply.NewApplier(unknown, nothing), false)
 	s.logger.Info("peer waits for its region", "region", m.RegionId, "peer", self.Id, "leader", m.FromPeer.Id)
 	return nil
 }

@@ -102,7 +102,7 @@ func (s *Store) readByLease(m *member, v *peer.View, o Read) (snapshot *Snapshot
 	if s.stillLeased(m, v) {
 		s.counters.leaseReads.Add(1)
 		s.metrics.leaseReads.Inc()
-		return &Snapshot{Snapshot: view, store: s, view: v, load: m.readLoad()}, 0
+		return s.newSnapshot(m, v, view), 0
 	}
 	view.Close()
 	return nil, 0
@@ -140,7 +140,7 @@ func (s *Store) finishRead(call *readCall, as *peer.View) *Snapshot {
 	}
 	path.Add(1)
 	seen.Inc()
-	return &Snapshot{Snapshot: view, store: s, view: as, load: call.member.readLoad()}
+	return s.newSnapshot(call.member, as, view)
 }
 
 // readCall is a read that goes through the peer.

@@ -24,6 +24,8 @@ type member struct {
 	load      atomic.Pointer[readload.Load] // nil until the first read
 	checked   atomic.Int64                  // when the last check of its replicas ended, since the store's origin
 
+	floor atomic.Uint64 // the region's floor; see floor.go
+
 	leaderCommitted atomic.Uint64 // the last commit index from a leader; 0: none since the start
 
 	declined atomic.Uint64 // first index of the last append that met a critical disk

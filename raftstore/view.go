@@ -19,9 +19,15 @@ type Snapshot struct {
 	store *Store
 	view  *peer.View
 	load  *readload.Load
+	floor uint64
 
 	// Context, if not nil, stops iterators when it ends.
 	Context context.Context
+}
+
+// newSnapshot returns the view of m's region in rows, which were taken under v.
+func (s *Store) newSnapshot(m *member, v *peer.View, rows engine.Snapshot) *Snapshot {
+	return &Snapshot{Snapshot: rows, store: s, view: v, load: m.readLoad(), floor: m.floor.Load()}
 }
 
 // Region returns the descriptor as of the view.

@@ -11,10 +11,17 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Write is one atomic change of a region: operations, or ranges to delete.
+// Write is one atomic change of a region: either ranges to delete, or anything else.
 type Write struct {
 	Ops    []engine.Op
 	Ranges []engine.Range
+
+	// Unchanged are conditional deletes, which precede Ops. Each deletes its row if the stored
+	// value begins with Value when the write is applied.
+	Unchanged []engine.Op
+
+	// Floor, if it is above the region's floor, becomes the floor. See floor.go.
+	Floor uint64
 
 	// Term, when not 0, makes the write conditional: refused with
 	// region.StaleCommand unless it is proposed in exactly this term.
@@ -42,16 +49,17 @@ func (s *Store) propose(ref region.Ref, w *Write, call *writeCall) (taken bool, 
 	if err != nil {
 		return false, err
 	}
-	if err := s.checkWrite(view, w); err != nil {
+	command := apply.Command{Version: ref.Epoch.Version, Floor: w.Floor, Unchanged: w.Unchanged, Ops: w.Ops, Ranges: w.Ranges}
+	if err := s.checkWrite(view, &command); err != nil {
 		return false, err
 	}
-	if len(w.Ops) == 0 && len(w.Ranges) == 0 {
+	if command.Len() == 0 {
 		return false, nil
 	}
 	if err := s.disk.admit(view.Region, w); err != nil {
 		return false, err
 	}
-	size := apply.CommandSize(ref.Epoch.Version, w.Ops, w.Ranges)
+	size := command.Size()
 	if size > int(s.config.EntryMaxBytes) {
 		return false, &region.EntryTooLarge{Region: ref.Region, Size: uint64(size), Max: uint64(s.config.EntryMaxBytes)}
 	}
@@ -62,8 +70,8 @@ func (s *Store) propose(ref region.Ref, w *Write, call *writeCall) (taken bool, 
 	call.propose = peer.Propose{
 		Ref:   ref,
 		Term:  w.Term,
-		Entry: apply.AppendWrite(make([]byte, 0, apply.EntryOverhead+size), ref.Epoch.Version, w.Ops, w.Ranges),
-		Ops:   len(w.Ops) + len(w.Ranges),
+		Entry: apply.AppendWrite(make([]byte, 0, apply.EntryOverhead+size), &command),
+		Ops:   command.Len(),
 		Alone: len(w.Ranges) > 0,
 		Reply: call,
 	}
@@ -120,16 +128,18 @@ func (s *Store) stopping() error { return &region.Stopping{Store: s.options.Stor
 
 // checkWrite rejects a write that could not be applied. The view has the write's epoch
 // version, and so the range in which the write will be applied.
-func (s *Store) checkWrite(v *peer.View, w *Write) error {
-	if len(w.Ops) > 0 && len(w.Ranges) > 0 {
-		return errors.Errorf("region %d: a write has either operations or ranges", v.Region.Id)
+func (s *Store) checkWrite(v *peer.View, w *apply.Command) error {
+	if len(w.Ranges) > 0 && w.Len() > len(w.Ranges) {
+		return errors.Errorf("region %d: a write with ranges can have no operations and no floor", v.Region.Id)
 	}
-	if n := len(w.Ops) + len(w.Ranges); n > s.config.EntryMaxOps {
+	if n := w.Len(); n > s.config.EntryMaxOps {
 		return &region.EntryTooLarge{Region: v.Region.Id, Size: uint64(n), Max: uint64(s.config.EntryMaxOps)}
 	}
-	for i := range w.Ops {
-		if err := s.checkKey(v, w.Ops[i].CF, w.Ops[i].Key); err != nil {
-			return err
+	for _, ops := range [...][]engine.Op{w.Ops, w.Unchanged} {
+		for i := range ops {
+			if err := s.checkKey(v, ops[i].CF, ops[i].Key); err != nil {
+				return err
+			}
 		}
 	}
 	for i := range w.Ranges {

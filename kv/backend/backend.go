@@ -49,13 +49,25 @@ type Snapshot interface {
 	engine.Snapshot
 	Region() *metapb.Region // as of the view
 	Term() uint64           // under which it was taken; a conditional write carries it
+
+	// Floor returns at least the floor of every write whose effects the view shows, and no
+	// floor that is not committed. It does not read the engine.
+	Floor() uint64
 }
 
-// Write is one replicated change: the batch, then the ranges to delete. A write
-// with ranges carries no batch.
+// Write is one replicated change: either ranges to delete, or anything else.
 type Write struct {
 	Batch  engine.Batch
 	Ranges []engine.Range
+
+	// Unchanged are conditional deletes, which precede the batch. Each deletes its row if the
+	// stored value begins with Value when the write is applied. Op.Delete is ignored.
+	Unchanged []engine.Op
+
+	// Floor, if it is above the region's floor, becomes the floor, atomically with the rest of
+	// the write. Every part of a split inherits the floor, and a merge takes the larger one.
+	// A write may have only a floor.
+	Floor uint64
 
 	// Term, when not 0, makes the write conditional: it is refused with
 	// region.StaleCommand unless the leader proposes it in exactly this term, the

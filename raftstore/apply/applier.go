@@ -17,6 +17,7 @@ type Applier struct {
 	region *metapb.Region // immutable; replaced as a whole
 	index  uint64         // last applied entry, and its term
 	term   uint64
+	floor  uint64
 	log    *raft_serverpb.RaftTruncatedState // up to where no replica needs the log; replaced as a whole
 	key    []byte                            // of the apply state
 
@@ -38,8 +39,8 @@ type Applier struct {
 }
 
 // NewApplier returns an applier that resumes from the recorded state.
-func NewApplier(r *metapb.Region, s *raft_serverpb.RaftApplyState) *Applier {
-	return &Applier{region: r, index: s.AppliedIndex, term: s.CommitTerm, log: s.TruncatedState, key: keys.ApplyStateKey(r.Id)}
+func NewApplier(r *metapb.Region, s *State) *Applier {
+	return &Applier{region: r, index: s.AppliedIndex, term: s.CommitTerm, floor: s.Floor, log: s.TruncatedState, key: keys.ApplyStateKey(r.Id)}
 }
 
 // MarkRemoved marks a new applier as that of a peer which was removed from its region, and returns a.
@@ -54,6 +55,9 @@ func (a *Applier) Region() *metapb.Region { return a.region }
 // Index returns the last applied index.
 func (a *Applier) Index() uint64 { return a.index }
 
+// Floor returns the floor as of the applied index.
+func (a *Applier) Floor() uint64 { return a.floor }
+
 // check panics on an entry that is not the next one: applying it would lose or repeat a write.
 func (a *Applier) check(e *eraftpb.Entry) {
 	if e.Index != a.index+1 || e.Term < a.term {
@@ -63,8 +67,9 @@ func (a *Applier) check(e *eraftpb.Entry) {
 
 // recordState adds the apply state to the batch that holds the entries' data.
 func (a *Applier) recordState(batch *engine.Batch) error {
-	value, err := EncodeApplyState(&raft_serverpb.RaftApplyState{
-		AppliedIndex: a.index, CommitTerm: a.term, TruncatedState: a.log,
+	value, err := EncodeApplyState(&State{
+		RaftApplyState: raft_serverpb.RaftApplyState{AppliedIndex: a.index, CommitTerm: a.term, TruncatedState: a.log},
+		Floor:          a.floor,
 	})
 	if err != nil {
 		return errors.Wrapf(err, "region %d: encode apply state", a.region.Id)

@@ -277,8 +277,9 @@ func encodeLines(t *testing.T, out *strings.Builder, version uint64, input strin
 			}
 		}
 		before := len(commands)
-		commands = AppendJoined(commands, AppendWrite(nil, version, ops, ranges), len(ops)+len(ranges))
-		require.Equal(t, CommandSize(version, ops, ranges), len(commands)-before)
+		c := &Command{Version: version, Ops: ops, Ranges: ranges}
+		commands = AppendJoined(commands, AppendWrite(nil, c), c.Len())
+		require.Equal(t, c.Size(), len(commands)-before)
 		count, total = count+1, total+len(ops)+len(ranges)
 		replies = append(replies, printedReply{out, strings.TrimSpace(line)})
 	}

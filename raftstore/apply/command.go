@@ -18,9 +18,13 @@ const (
 	kindWrites = 1
 	kindAdmin  = 2
 
-	opPut         = 1
-	opDelete      = 2
-	opDeleteRange = 3
+	opPut             = 1
+	opDelete          = 2
+	opDeleteRange     = 3
+	opDeleteUnchanged = 4
+	opFloor           = 5
+
+	floorTag = opFloor << 4 // a floor has no column family
 )
 
 // EntryOverhead bounds the bytes that an entry adds to the commands in it.
@@ -31,52 +35,72 @@ type BadEntry struct{ What string }
 
 func (e *BadEntry) Error() string { return "log entry: " + e.What }
 
-// CommandSize returns the encoded size of a write in an entry.
-func CommandSize(version uint64, ops []engine.Op, ranges []engine.Range) int {
-	body := commandBodySize(version, ops, ranges)
+// Command is one client's write. Apply performs its parts in the order of the fields.
+type Command struct {
+	Version   uint64      // of the region's epoch, for which the write was made
+	Floor     uint64      // raises the region's floor; 0: none
+	Unchanged []engine.Op // rows to delete if their values still begin with Value
+	Ops       []engine.Op
+	Ranges    []engine.Range // to delete
+}
+
+// Len returns the number of operations in the command.
+func (c *Command) Len() int {
+	return int(min(c.Floor, 1)) + len(c.Unchanged) + len(c.Ops) + len(c.Ranges)
+}
+
+// Size returns the encoded size of the command in an entry.
+func (c *Command) Size() int {
+	body := c.bodySize()
 	return uvarintLen(uint64(body)) + body
 }
 
-func commandBodySize(version uint64, ops []engine.Op, ranges []engine.Range) int {
-	n := uvarintLen(version)
-	for i := range ops {
-		n += 1 + bytesLen(ops[i].Key)
-		if !ops[i].Delete {
-			n += bytesLen(ops[i].Value)
+func (c *Command) bodySize() int {
+	n := uvarintLen(c.Version)
+	if c.Floor != 0 {
+		n += 1 + uvarintLen(c.Floor)
+	}
+	for i := range c.Unchanged {
+		n += 1 + bytesLen(c.Unchanged[i].Key) + bytesLen(c.Unchanged[i].Value)
+	}
+	for i := range c.Ops {
+		n += 1 + bytesLen(c.Ops[i].Key)
+		if !c.Ops[i].Delete {
+			n += bytesLen(c.Ops[i].Value)
 		}
 	}
-	for i := range ranges {
-		n += 1 + bytesLen(ranges[i].From) + bytesLen(ranges[i].To)
+	for i := range c.Ranges {
+		n += 1 + bytesLen(c.Ranges[i].From) + bytesLen(c.Ranges[i].To)
 	}
 	return n
 }
 
-// appendCommand appends one client's write, made for the given epoch version of
-// the region: first the operations, then the ranges to delete.
-func appendCommand(dst []byte, version uint64, ops []engine.Op, ranges []engine.Range) []byte {
-	dst = binary.AppendUvarint(dst, uint64(commandBodySize(version, ops, ranges)))
-	dst = binary.AppendUvarint(dst, version)
-	for i := range ops {
-		if op := &ops[i]; op.Delete {
-			dst = append(dst, opDelete<<4|byte(op.CF))
-			dst = appendBytes(dst, op.Key)
+// AppendWrite appends an entry of one command. Other commands may join it: see AppendJoined.
+func AppendWrite(dst []byte, c *Command) []byte {
+	dst = AppendWrites(dst, 1, c.Len())
+	dst = binary.AppendUvarint(dst, uint64(c.bodySize()))
+	dst = binary.AppendUvarint(dst, c.Version)
+	if c.Floor != 0 {
+		dst = binary.AppendUvarint(append(dst, floorTag), c.Floor)
+	}
+	for _, op := range c.Unchanged {
+		dst = appendBytes(appendOp(dst, opDeleteUnchanged, op.CF, op.Key), op.Value)
+	}
+	for i := range c.Ops {
+		if op := &c.Ops[i]; op.Delete {
+			dst = appendOp(dst, opDelete, op.CF, op.Key)
 		} else {
-			dst = append(dst, opPut<<4|byte(op.CF))
-			dst = appendBytes(dst, op.Key)
-			dst = appendBytes(dst, op.Value)
+			dst = appendBytes(appendOp(dst, opPut, op.CF, op.Key), op.Value)
 		}
 	}
-	for i := range ranges {
-		dst = append(dst, opDeleteRange<<4|byte(ranges[i].CF))
-		dst = appendBytes(dst, ranges[i].From)
-		dst = appendBytes(dst, ranges[i].To)
+	for _, r := range c.Ranges {
+		dst = appendBytes(appendOp(dst, opDeleteRange, r.CF, r.From), r.To)
 	}
 	return dst
 }
 
-// AppendWrite appends an entry of one client's write. Other writes may join it: see AppendJoined.
-func AppendWrite(dst []byte, version uint64, ops []engine.Op, ranges []engine.Range) []byte {
-	return appendCommand(AppendWrites(dst, 1, len(ops)+len(ranges)), version, ops, ranges)
+func appendOp(dst []byte, kind byte, cf engine.CF, key []byte) []byte {
+	return appendBytes(append(dst, kind<<4|byte(cf)), key)
 }
 
 // AppendJoined appends the command in write, an entry from AppendWrite with ops
@@ -193,11 +217,12 @@ func (e *entry) end() error {
 	return nil
 }
 
-// operation is a put, a delete or the deletion of a range.
+// operation is one step of a command.
 type operation struct {
 	kind     byte
 	cf       engine.CF
-	key, arg []byte // arg: the value of a put, the end of a range
+	key, arg []byte // arg: the value of a put, the end of a range, the prefix of an unchanged value
+	floor    uint64
 }
 
 func (c *command) next() (op operation, ok bool, err error) {
@@ -205,78 +230,23 @@ func (c *command) next() (op operation, ok bool, err error) {
 		return operation{}, false, nil
 	}
 	tag := c.rest.byte()
-	op = operation{kind: tag >> 4, cf: engine.CF(tag & 0x0f), key: c.rest.bytes()}
+	op = operation{kind: tag >> 4, cf: engine.CF(tag & 0x0f)}
 	switch op.kind {
-	case opPut, opDeleteRange:
+	case opPut, opDeleteRange, opDeleteUnchanged:
+		op.key = c.rest.bytes()
 		op.arg = c.rest.bytes()
 	case opDelete:
+		op.key = c.rest.bytes()
+	case opFloor:
+		op.floor = c.rest.uvarint()
 	default:
 		return operation{}, false, &BadEntry{fmt.Sprintf("operation %d is not known to this release", op.kind)}
 	}
 	if c.rest.bad {
 		return operation{}, false, &BadEntry{"an operation is cut short"}
 	}
-	if !op.cf.Valid() || op.cf == engine.Local {
+	if tag != floorTag && (op.kind == opFloor || !op.cf.Valid() || op.cf == engine.Local) {
 		return operation{}, false, &BadEntry{fmt.Sprintf("column family %d is not allowed in commands", op.cf)}
 	}
 	return op, true, nil
-}
-
-// reader decodes a byte slice. After the first error, bad is set and all methods return zero.
-type reader struct {
-	data []byte
-	bad  bool
-}
-
-func (r *reader) fail() { r.data, r.bad = nil, true }
-
-func (r *reader) byte() byte {
-	if len(r.data) == 0 {
-		r.fail()
-		return 0
-	}
-	b := r.data[0]
-	r.data = r.data[1:]
-	return b
-}
-
-func (r *reader) uvarint() uint64 {
-	v, n := binary.Uvarint(r.data)
-	if n <= 0 {
-		r.fail()
-		return 0
-	}
-	r.data = r.data[n:]
-	return v
-}
-
-// count reads the number of following items, each at least one byte long.
-func (r *reader) count() int {
-	v := r.uvarint()
-	if v > uint64(len(r.data)) {
-		r.fail()
-		return 0
-	}
-	return int(v)
-}
-
-func (r *reader) bytes() []byte {
-	n := r.count()
-	b := r.data[:n:n]
-	r.data = r.data[n:]
-	return b
-}
-
-func appendBytes(dst, b []byte) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
-}
-
-func bytesLen(b []byte) int { return uvarintLen(uint64(len(b))) + len(b) }
-
-func uvarintLen(v uint64) int {
-	n := 1
-	for ; v >= 0x80; v >>= 7 {
-		n++
-	}
-	return n
 }

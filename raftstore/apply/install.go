@@ -1,13 +1,14 @@
 package apply
 
 import (
+	"encoding/binary"
+
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/raftstore/keys"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/snap"
 )
@@ -19,22 +20,30 @@ import (
 // Snapshot describes a region at a log index. It is the data of a Raft snapshot message.
 type Snapshot struct {
 	Region   *metapb.Region // as of the index
+	Floor    uint64         // as of the index
 	Manifest snap.Manifest  // of the file with its data
 }
 
-// manifestKey names the manifest among the key-value pairs of RaftSnapshotData.
-const manifestKey = "flotilla/manifest"
+// The keys of the key-value pairs of RaftSnapshotData.
+const (
+	manifestKey = "flotilla/manifest"
+	floorKey    = "flotilla/floor" // only if it is not 0
+)
 
 // snapshotVersion is written to raft_serverpb.RaftSnapshotData.version.
 const snapshotVersion = 1
 
 // EncodeSnapshot returns the data of a Raft snapshot message.
 func EncodeSnapshot(s Snapshot) ([]byte, error) {
+	pairs := []*raft_serverpb.KeyValue{{Key: []byte(manifestKey), Value: s.Manifest.Marshal()}}
+	if s.Floor != 0 {
+		pairs = append(pairs, &raft_serverpb.KeyValue{Key: []byte(floorKey), Value: binary.BigEndian.AppendUint64(nil, s.Floor)})
+	}
 	return (&raft_serverpb.RaftSnapshotData{
 		Region:   s.Region,
 		FileSize: uint64(s.Manifest.Bytes),
 		Version:  snapshotVersion,
-		Data:     []*raft_serverpb.KeyValue{{Key: []byte(manifestKey), Value: s.Manifest.Marshal()}},
+		Data:     pairs,
 		Meta:     &raft_serverpb.SnapshotMeta{},
 	}).Marshal()
 }
@@ -50,6 +59,10 @@ func DecodeSnapshot(s *eraftpb.Snapshot) (Snapshot, error) {
 	if err := data.Unmarshal(s.GetData()); err != nil {
 		return Snapshot{}, &BadSnapshot{err.Error()}
 	}
+	var floor uint64
+	if pairs := data.Data; len(pairs) == 2 && string(pairs[1].GetKey()) == floorKey && len(pairs[1].Value) == 8 {
+		floor, data.Data = binary.BigEndian.Uint64(pairs[1].Value), pairs[:1]
+	}
 	if data.Version != snapshotVersion || len(data.Data) != 1 || string(data.Data[0].GetKey()) != manifestKey {
 		return Snapshot{}, &BadSnapshot{"its format is not known to this release"}
 	}
@@ -64,7 +77,7 @@ func DecodeSnapshot(s *eraftpb.Snapshot) (Snapshot, error) {
 	if want := (snap.Key{Region: data.Region.Id, Term: meta.GetTerm(), Index: meta.GetIndex()}); manifest.Key != want {
 		return Snapshot{}, &BadSnapshot{"it describes " + want.String() + ", but its file holds " + manifest.Key.String()}
 	}
-	return Snapshot{Region: data.Region, Manifest: manifest}, nil
+	return Snapshot{Region: data.Region, Floor: floor, Manifest: manifest}, nil
 }
 
 // EncodeIntent returns the log store mark which records that a snapshot is being installed.
@@ -165,6 +178,7 @@ func (r *Round) Finish(a *Applier, s Snapshot) error {
 	if err := StageInstalled(&r.batch, s); err != nil {
 		return err
 	}
+	r.raiseFloor(a, s.Floor)
 	a.region, a.merging = s.Region, nil
 	a.index, a.term = s.Manifest.Index, s.Manifest.Term
 	a.log = &raft_serverpb.RaftTruncatedState{Index: a.index, Term: a.term}
@@ -176,18 +190,15 @@ func (r *Round) Finish(a *Applier, s Snapshot) error {
 	return r.Write()
 }
 
+// States returns the states of a region that s has replaced.
+func (s Snapshot) States() (*raft_serverpb.RegionLocalState, *State) {
+	local, applied := InitialState(s.Region, s.Manifest.Index, s.Manifest.Term)
+	applied.Floor = s.Floor
+	return local, applied
+}
+
 // StageInstalled adds the states of a region that a snapshot has replaced.
 func StageInstalled(batch *engine.Batch, s Snapshot) error {
-	local, applied := InitialState(s.Region, s.Manifest.Index, s.Manifest.Term)
-	regionState, err := EncodeRegionState(local)
-	if err != nil {
-		return errors.Wrapf(err, "region %d: encode its state", s.Region.Id)
-	}
-	applyState, err := EncodeApplyState(applied)
-	if err != nil {
-		return errors.Wrapf(err, "region %d: encode its apply state", s.Region.Id)
-	}
-	batch.Put(engine.Local, keys.RegionStateKey(s.Region.Id), regionState)
-	batch.Put(engine.Local, keys.ApplyStateKey(s.Region.Id), applyState)
-	return nil
+	local, applied := s.States()
+	return StageStates(batch, local, applied)
 }

@@ -245,6 +245,7 @@ func (r *Round) commitMerge(a *Applier, m *raft_cmdpb.CommitMergeRequest) (outco
 	if err := r.Write(); err != nil { // from here on, one batch
 		return outcome{}, err
 	}
+	r.raiseFloor(a, source.floor)
 	r.batch.Put(engine.Local, keys.RegionStateKey(source.region.Id), end)
 	r.batch.Delete(engine.Local, keys.ApplyStateKey(source.region.Id))
 	local := &raft_serverpb.RegionLocalState{State: raft_serverpb.PeerState_Normal, Region: merged}

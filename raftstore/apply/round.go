@@ -39,12 +39,21 @@ type Round struct {
 	touched []*Applier // whose state the batch must carry, in the order of their entries
 	answers []answer   // owed once the batch is written
 
+	before rowsBefore
+
 	applied func(Result)
 
 	Store    uint64 // this store's id
 	Counters Counters
 	OnBatch  func(*engine.Batch) // for traces; may be nil
 	OnHash   func(Hashing)       // receives and owns the views to hash; may be nil
+
+	// OnFloor receives a region's raised floor before the engine shows any effect of the
+	// entry or snapshot that raises it. May be nil.
+	OnFloor func(region, floor uint64)
+
+	// OnDamage receives the error of a row that a conditional delete cannot read. May be nil.
+	OnDamage func(region uint64, err error)
 }
 
 type answer struct {
@@ -164,6 +173,7 @@ func (r *Round) writes(a *Applier, e *entry, replies []Reply) (owed int, err err
 }
 
 func (r *Round) command(a *Applier, c *command) error {
+	defer r.before.close()
 	for {
 		op, ok, err := c.next()
 		if err != nil || !ok {
@@ -177,15 +187,21 @@ func (r *Round) command(a *Applier, c *command) error {
 		case opDelete:
 			r.batch.Delete(op.cf, op.key)
 		case opDeleteRange:
-			if err := r.deleteRange(a, op); err != nil {
-				return err
-			}
+			err = r.deleteRange(a, op)
+		case opDeleteUnchanged:
+			err = r.deleteUnchanged(a, op)
+		case opFloor:
+			r.raiseFloor(a, op.floor)
+		}
+		if err != nil {
+			return err
 		}
 	}
 }
 
 // deleteRange runs at once, after everything staged before it.
 func (r *Round) deleteRange(a *Applier, op operation) error {
+	r.before.close()
 	if err := r.Write(); err != nil {
 		return err
 	}
@@ -198,6 +214,17 @@ func (r *Round) deleteRange(a *Applier, op operation) error {
 	}
 	_, err := r.engine.DeleteRange(op.cf, op.key, to)
 	return errors.Wrap(err, "delete range")
+}
+
+// raiseFloor raises the region's floor, if it is lower. The current batch will record that.
+func (r *Round) raiseFloor(a *Applier, floor uint64) {
+	if floor <= a.floor {
+		return
+	}
+	a.floor = floor
+	if r.OnFloor != nil {
+		r.OnFloor(a.region.Id, floor)
+	}
 }
 
 // advance moves the applier past e; the current batch will record that.
@@ -247,6 +274,7 @@ func (r *Round) Write() error {
 	r.Counters.Batches++
 	r.Counters.Bytes += uint64(r.batch.Bytes())
 	r.batch.Reset()
+	r.before.forgetBatch()
 	for _, a := range r.touched {
 		r.applied(Result{Region: a.region.Id, Index: a.index, Term: a.term, Sequence: sequence, Written: a.written, Changes: a.changes})
 		a.touched, a.written, a.changes = false, Written{}, nil

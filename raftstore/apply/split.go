@@ -22,6 +22,7 @@ type Split struct {
 	Regions []*metapb.Region // all of them, Derived included, in the order of their keys
 	Created []*metapb.Region // the new ones that begin on this store
 	Shared  bool             // the parts are about equally large
+	Floor   uint64           // of every part
 }
 
 func (*Split) applyChange() {}
@@ -148,12 +149,12 @@ func (r *Round) split(a *Applier, s *raft_cmdpb.BatchSplitRequest) (outcome, err
 		return outcome{}, err
 	}
 	var siblings []*metapb.Region
-	change := &Split{Derived: derived, Regions: all, Shared: s.ShareSourceRegionSize}
+	change := &Split{Derived: derived, Regions: all, Shared: s.ShareSourceRegionSize, Floor: a.floor}
 	for _, child := range all {
 		if child == derived {
 			continue
 		}
-		born, err := r.stageChild(child)
+		born, err := r.stageChild(child, a.floor)
 		if err != nil {
 			return outcome{}, errors.Wrapf(err, "split off region %d", child.Id)
 		}
@@ -178,7 +179,7 @@ func (r *Round) split(a *Applier, s *raft_cmdpb.BatchSplitRequest) (outcome, err
 // stageChild stages the initial state of a new region, unless the region already exists
 // on this store. If it was created and removed here before this replica reached the
 // split, no replica owns its rows, and they are deleted.
-func (r *Round) stageChild(child *metapb.Region) (born bool, err error) {
+func (r *Round) stageChild(child *metapb.Region, floor uint64) (born bool, err error) {
 	view := r.engine.Snapshot()
 	state, found, err := view.Get(engine.Local, keys.RegionStateKey(child.Id))
 	view.Close()
@@ -201,22 +202,9 @@ func (r *Round) stageChild(child *metapb.Region) (born bool, err error) {
 	if ended {
 		return false, r.clear(child.StartKey, child.EndKey)
 	}
-	return true, r.begin(child)
-}
-
-func (r *Round) begin(child *metapb.Region) error {
 	local, applied := InitialState(child, keys.InitialIndex, keys.InitialTerm)
-	regionState, err := EncodeRegionState(local)
-	if err != nil {
-		return errors.Wrap(err, "encode its state")
-	}
-	applyState, err := EncodeApplyState(applied)
-	if err != nil {
-		return errors.Wrap(err, "encode its apply state")
-	}
-	r.batch.Put(engine.Local, keys.RegionStateKey(child.Id), regionState)
-	r.batch.Put(engine.Local, keys.ApplyStateKey(child.Id), applyState)
-	return nil
+	applied.Floor = floor
+	return true, StageStates(&r.batch, local, applied)
 }
 
 // clear removes all rows of clients in [from, to). A crash repeats it: the apply

@@ -1,14 +1,22 @@
 package apply
 
 import (
+	"encoding/binary"
 	"fmt"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
+	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/raftstore/keys"
 )
 
-// stateVersion is the first byte of the values below.
-const stateVersion = 1
+// The first byte of the values below.
+const (
+	stateVersion      = 1
+	floorStateVersion = 2 // a floor, and then an apply state of version 1
+)
 
 // A region's state is stored as a version byte and a protobuf message. RegionLocalState
 // describes the region, and RaftApplyState its applied index.
@@ -33,24 +41,64 @@ func DecodeRegionState(b []byte) (*raft_serverpb.RegionLocalState, error) {
 	return s, nil
 }
 
-// EncodeApplyState returns the value of a region's apply state key.
-func EncodeApplyState(s *raft_serverpb.RaftApplyState) ([]byte, error) { return encodeState(s) }
+// State is a region's apply state.
+type State struct {
+	raft_serverpb.RaftApplyState
+
+	// Floor is the highest floor of the entries up to AppliedIndex, including those of the
+	// regions that this one was split from or has absorbed.
+	Floor uint64
+}
+
+// EncodeApplyState returns the value of a region's apply state key. A state without a
+// floor has the format that every release reads.
+func EncodeApplyState(s *State) ([]byte, error) {
+	b, err := encodeState(&s.RaftApplyState)
+	if err != nil || s.Floor == 0 {
+		return b, err
+	}
+	head := append(make([]byte, 0, len(b)+binary.MaxVarintLen64+1), floorStateVersion)
+	return append(binary.AppendUvarint(head, s.Floor), b...), nil
+}
 
 // DecodeApplyState is the inverse of EncodeApplyState.
-func DecodeApplyState(b []byte) (*raft_serverpb.RaftApplyState, error) {
-	s := &raft_serverpb.RaftApplyState{}
-	return s, decodeState(b, s)
+func DecodeApplyState(b []byte) (*State, error) {
+	s := &State{}
+	if len(b) > 0 && b[0] == floorStateVersion {
+		rest := reader{data: b[1:]}
+		if s.Floor = rest.uvarint(); s.Floor == 0 {
+			return s, &BadState{"malformed floor"}
+		}
+		b = rest.data
+	}
+	return s, decodeState(b, &s.RaftApplyState)
 }
 
 // InitialState returns the states of a replica whose log starts after index and that
-// has applied no later entry.
-func InitialState(r *metapb.Region, index, term uint64) (*raft_serverpb.RegionLocalState, *raft_serverpb.RaftApplyState) {
+// has applied no later entry. The floor is 0.
+func InitialState(r *metapb.Region, index, term uint64) (*raft_serverpb.RegionLocalState, *State) {
 	return &raft_serverpb.RegionLocalState{State: raft_serverpb.PeerState_Normal, Region: r},
-		&raft_serverpb.RaftApplyState{
+		&State{RaftApplyState: raft_serverpb.RaftApplyState{
 			AppliedIndex:   index,
 			CommitTerm:     term,
 			TruncatedState: &raft_serverpb.RaftTruncatedState{Index: index, Term: term},
-		}
+		}}
+}
+
+// StageStates adds both states of a region to batch.
+func StageStates(batch *engine.Batch, local *raft_serverpb.RegionLocalState, applied *State) error {
+	id := local.Region.Id
+	regionState, err := EncodeRegionState(local)
+	if err != nil {
+		return errors.Wrapf(err, "region %d: encode its state", id)
+	}
+	applyState, err := EncodeApplyState(applied)
+	if err != nil {
+		return errors.Wrapf(err, "region %d: encode its apply state", id)
+	}
+	batch.Put(engine.Local, keys.RegionStateKey(id), regionState)
+	batch.Put(engine.Local, keys.ApplyStateKey(id), applyState)
+	return nil
 }
 
 type message interface {

@@ -45,7 +45,7 @@ type checker struct {
 // state holds the engine's records of a region.
 type state struct {
 	local   *raft_serverpb.RegionLocalState
-	applied *raft_serverpb.RaftApplyState
+	applied *apply.State
 }
 
 // found is a region that the log or the engine knows.
@@ -206,7 +206,9 @@ func (c *checker) describe(f *found) {
 }
 
 func (c *checker) describeState(f *found, s *state) {
-	f.Applied, f.AppliedTerm = s.applied.GetAppliedIndex(), s.applied.GetCommitTerm()
+	if s.applied != nil {
+		f.Applied, f.AppliedTerm = s.applied.AppliedIndex, s.applied.CommitTerm
+	}
 	if s.local == nil {
 		return
 	}

@@ -53,7 +53,7 @@ func StoreIdentKey() []byte { return []byte{storePrefix, identSuffix} }
 // RegionStateKey returns the key of a region's raft_serverpb.RegionLocalState.
 func RegionStateKey(region uint64) []byte { return regionKey(region, regionStateSuffix) }
 
-// ApplyStateKey returns the key of a region's raft_serverpb.RaftApplyState.
+// ApplyStateKey returns the key of a region's apply state.
 func ApplyStateKey(region uint64) []byte { return regionKey(region, applyStateSuffix) }
 
 // Regions returns the range [from, to) of all keys of all regions.

@@ -147,6 +147,7 @@ type Split struct {
 	Created  []*metapb.Region
 	Campaign bool
 	Size     Size
+	Floor    uint64
 	Damaged  string
 }
 

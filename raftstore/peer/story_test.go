@@ -313,7 +313,7 @@ func (s *story) propose(d *datadriven.TestData) {
 	m := &peer.Propose{Ref: ref, Ops: 1, Alone: d.HasArg("alone"), Reply: &reply{s, name}}
 	d.MaybeScanArgs(s.t, "term", &m.Term)
 	ops := []engine.Op{{CF: engine.Raw, Key: []byte(name), Value: make([]byte, size)}}
-	m.Entry = apply.AppendWrite(nil, ref.Epoch.Version, ops, nil)
+	m.Entry = apply.AppendWrite(nil, &apply.Command{Version: ref.Epoch.Version, Ops: ops})
 	s.handle(s.store(d), m)
 }
 

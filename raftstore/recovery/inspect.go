@@ -71,7 +71,7 @@ func (d *Disk) takeInventory() (in inventory, errs []error) {
 // recovered is a region's state in log and engine.
 type recovered struct {
 	region  *metapb.Region
-	applied *raft_serverpb.RaftApplyState
+	applied *apply.State
 	rewrite bool // the engine lacks its initial state
 
 	merging *raft_serverpb.MergeState // not nil for the source of a merge
@@ -87,6 +87,14 @@ func (r *recovered) shape() *metapb.Region {
 		return r.intent.Region
 	}
 	return r.region
+}
+
+// appliedIndex returns the applied index in the engine, or 0 if the engine has no state.
+func (r *recovered) appliedIndex() uint64 {
+	if r.applied == nil {
+		return 0
+	}
+	return r.applied.AppliedIndex
 }
 
 func (d *Disk) inspect(view engine.Snapshot, id uint64) (recovered, error) {
@@ -116,7 +124,7 @@ func (d *Disk) inspect(view engine.Snapshot, id uint64) (recovered, error) {
 	return recovered{region: local.Region, applied: applied, rewrite: rewrite, merging: local.MergeState, left: apply.RemovedPeer(local, d.StoreID)}, nil
 }
 
-func (d *Disk) checkStates(log *logstore.Region, id uint64, local *raft_serverpb.RegionLocalState, applied *raft_serverpb.RaftApplyState) error {
+func (d *Disk) checkStates(log *logstore.Region, id uint64, local *raft_serverpb.RegionLocalState, applied *apply.State) error {
 	if err := region.Validate(local.Region); err != nil {
 		return &Corrupt{id, err.Error()}
 	}
@@ -193,7 +201,7 @@ func (d *Disk) checkResting(found []recovered, gone map[uint64]tombstone) error 
 		log, _ := d.Log.Region(id)
 		at := slices.IndexFunc(found, func(r recovered) bool { return r.shape().Id == id })
 		switch {
-		case at >= 0 && found[at].applied.GetAppliedIndex() < log.HardState().Commit:
+		case at >= 0 && found[at].appliedIndex() < log.HardState().Commit:
 			return nil
 		case at < 0 && isAhead(log):
 			rests = id

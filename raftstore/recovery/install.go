@@ -22,7 +22,7 @@ import (
 // inspectInstall is inspect for a region whose log records the intent to install a
 // snapshot. The log begins at the snapshot; the engine may not have reached it.
 func (d *Disk) inspectInstall(log *logstore.Region, id uint64, mark []byte,
-	local *raft_serverpb.RegionLocalState, applied *raft_serverpb.RaftApplyState,
+	local *raft_serverpb.RegionLocalState, applied *apply.State,
 ) (recovered, error) {
 	_, intent, err := apply.DecodeIntent(mark)
 	switch {
@@ -37,7 +37,7 @@ func (d *Disk) inspectInstall(log *logstore.Region, id uint64, mark []byte,
 	if local != nil {
 		r.region, r.applied = local.Region, applied
 	}
-	if applied.GetAppliedIndex() >= intent.Manifest.Index { // it may have changed since
+	if r.appliedIndex() >= intent.Manifest.Index { // it may have changed since
 		r.merging, r.left = local.MergeState, apply.RemovedPeer(local, d.StoreID)
 		return r, d.checkStates(log, id, local, applied)
 	}
@@ -51,13 +51,13 @@ func (d *Disk) resumeInstall(r *recovered) (broken string, err error) {
 	if r.intent == nil {
 		return "", nil
 	}
-	if r.applied.GetAppliedIndex() < r.intent.Manifest.Index {
+	if r.appliedIndex() < r.intent.Manifest.Index {
 		broken, err = d.redoInstall(r.region, *r.intent)
 		if broken != "" && r.region != nil {
 			err = d.giveUpShape(r.region, r.intent.Region)
 		}
 		r.region = r.intent.Region
-		_, r.applied = apply.InitialState(r.region, r.intent.Manifest.Index, r.intent.Manifest.Term)
+		_, r.applied = r.intent.States()
 		if broken != "" || err != nil {
 			return broken, err
 		}

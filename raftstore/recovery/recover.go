@@ -7,6 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/snap"
 )
@@ -27,7 +28,7 @@ type Disk struct {
 // Replica is the stored state from which a peer starts.
 type Replica struct {
 	Region  *metapb.Region
-	Applied *raft_serverpb.RaftApplyState
+	Applied *apply.State
 	Merging *raft_serverpb.MergeState // not nil if the region is the source of a merge
 	Left    *metapb.Peer              // this store's peer, if Region no longer lists it
 	Broken  string                    // why the replica can apply nothing; empty if it can

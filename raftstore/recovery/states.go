@@ -41,21 +41,14 @@ func (d *Disk) Bootstrap(r *metapb.Region) error {
 // writeInitialState writes the engine's records of a region that has applied no entry.
 func (d *Disk) writeInitialState(r *metapb.Region) error {
 	local, applied := apply.InitialState(r, keys.InitialIndex, keys.InitialTerm)
-	regionState, err := apply.EncodeRegionState(local)
-	if err != nil {
-		return errors.Wrapf(err, "region %d: encode its state", r.Id)
-	}
-	applyState, err := apply.EncodeApplyState(applied)
-	if err != nil {
-		return errors.Wrapf(err, "region %d: encode its apply state", r.Id)
-	}
 	batch := &engine.Batch{}
-	batch.Put(engine.Local, keys.RegionStateKey(r.Id), regionState)
-	batch.Put(engine.Local, keys.ApplyStateKey(r.Id), applyState)
+	if err := apply.StageStates(batch, local, applied); err != nil {
+		return err
+	}
 	if d.OnBatch != nil {
 		d.OnBatch(batch)
 	}
-	_, err = d.Engine.Write(batch)
+	_, err := d.Engine.Write(batch)
 	return errors.Wrapf(err, "region %d: write its initial state", r.Id)
 }
 
@@ -120,7 +113,7 @@ func RegionState(e engine.Engine, id uint64) (*raft_serverpb.RegionLocalState, e
 
 // readStates returns a region's two records in the engine. Both are nil if there are none,
 // or if there is a tombstone.
-func readStates(view engine.Snapshot, id uint64) (*raft_serverpb.RegionLocalState, *raft_serverpb.RaftApplyState, error) {
+func readStates(view engine.Snapshot, id uint64) (*raft_serverpb.RegionLocalState, *apply.State, error) {
 	regionState, hasRegion, err := view.Get(engine.Local, keys.RegionStateKey(id))
 	if err != nil {
 		return nil, nil, errors.Wrapf(err, "region %d: read its state", id)
@@ -152,7 +145,7 @@ func readStates(view engine.Snapshot, id uint64) (*raft_serverpb.RegionLocalStat
 
 // initialStates rebuilds a bootstrapped region's records from its log, for an engine that
 // never got them or lost them in a crash.
-func initialStates(log *logstore.Region, id uint64) (*raft_serverpb.RegionLocalState, *raft_serverpb.RaftApplyState, error) {
+func initialStates(log *logstore.Region, id uint64) (*raft_serverpb.RegionLocalState, *apply.State, error) {
 	mark := log.State(descriptorMark)
 	if mark == nil {
 		return nil, nil, &Corrupt{id, "neither the engine nor its log has its descriptor"}

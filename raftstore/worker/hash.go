@@ -16,7 +16,7 @@ import (
 // pacedBytes is how much Hash reads between two pauses.
 const pacedBytes = 1 << 20
 
-// Hash returns the hash of a region's rows, descriptor and applied position. Consistent
+// Hash returns the hash of a region's rows, descriptor, floor and applied position. Consistent
 // replicas have the same hash. Hash calls rest after every pacedBytes and at the end.
 func Hash(ctx context.Context, h apply.Hashing, rest func(bytes int)) ([]byte, error) {
 	w := hasher{view: h.View, sum: sha256.New(), rest: rest}
@@ -66,6 +66,9 @@ func (w *hasher) state(id uint64) error {
 	}
 	w.bytes(descriptor)
 	w.bytes(binary.AppendUvarint(binary.AppendUvarint(nil, applied.AppliedIndex), applied.CommitTerm))
+	if applied.Floor != 0 { // a release that knows no floors must compute the same hash
+		w.bytes(binary.BigEndian.AppendUint64(nil, applied.Floor))
+	}
 	return nil
 }
 

@@ -1,7 +1,9 @@
 package local
 
 import (
+	"bytes"
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -23,6 +25,7 @@ type Backend struct {
 	mu     sync.RWMutex // writes exclude each other and see one region and term
 	region *metapb.Region
 	term   uint64
+	floor  uint64 // in memory only, like the region and the term
 	onLead []func(region, term uint64)
 }
 
@@ -74,7 +77,7 @@ func (b *Backend) Snapshot(ctx context.Context, ref region.Ref, o backend.Read) 
 	if o.Fresh != nil {
 		o.Fresh()
 	}
-	return &snapshot{Snapshot: b.engine.Snapshot(), ctx: ctx, region: b.region, term: b.term}, nil
+	return &snapshot{Snapshot: b.engine.Snapshot(), ctx: ctx, region: b.region, term: b.term, floor: b.floor}, nil
 }
 
 // Submit implements backend.Backend.
@@ -98,11 +101,16 @@ func (b *Backend) Write(ctx context.Context, ref region.Ref, w *backend.Write) e
 	if err := b.checkKeys(w); err != nil {
 		return err
 	}
-	if w.Batch.Len() > 0 {
-		if _, err := b.engine.Write(&w.Batch); err != nil {
+	batch, err := b.batchOf(w)
+	if err != nil {
+		return err
+	}
+	if batch.Len() > 0 {
+		if _, err := b.engine.Write(batch); err != nil {
 			return errors.Wrap(err, "write")
 		}
 	}
+	b.floor = max(b.floor, w.Floor)
 	for _, r := range w.Ranges {
 		to := r.To
 		if len(to) == 0 {
@@ -116,6 +124,32 @@ func (b *Backend) Write(ctx context.Context, ref region.Ref, w *backend.Write) e
 		}
 	}
 	return nil
+}
+
+// batchOf returns w's batch, preceded by the conditional deletes that take effect.
+func (b *Backend) batchOf(w *backend.Write) (*engine.Batch, error) {
+	if len(w.Unchanged) == 0 {
+		return &w.Batch, nil
+	}
+	view, batch := b.engine.Snapshot(), &engine.Batch{}
+	defer view.Close()
+	for _, op := range w.Unchanged {
+		value, found, err := view.Get(op.CF, op.Key)
+		if err != nil {
+			return nil, errors.Wrap(err, "read the row of a conditional delete")
+		}
+		if found && bytes.HasPrefix(value, op.Value) {
+			batch.Delete(op.CF, op.Key)
+		}
+	}
+	for _, op := range w.Batch.Ops() {
+		if op.Delete {
+			batch.Delete(op.CF, op.Key)
+		} else {
+			batch.Put(op.CF, op.Key, op.Value)
+		}
+	}
+	return batch, nil
 }
 
 func (b *Backend) check(ref region.Ref) error {
@@ -139,7 +173,10 @@ func (b *Backend) checkKeys(w *backend.Write) error {
 	if size := w.Batch.Bytes(); size > EntryMax {
 		return &region.EntryTooLarge{Region: b.region.Id, Size: uint64(size), Max: EntryMax}
 	}
-	for _, op := range w.Batch.Ops() {
+	if len(w.Ranges) > 0 && (w.Batch.Len()+len(w.Unchanged) > 0 || w.Floor != 0) {
+		return errors.Errorf("region %d: a write with ranges can have no operations and no floor", b.region.Id)
+	}
+	for _, op := range slices.Concat(w.Batch.Ops(), w.Unchanged) {
 		if !region.Contains(b.region, op.Key) {
 			return &region.KeyNotInRegion{Key: op.Key, Region: b.region}
 		}
@@ -160,10 +197,12 @@ type snapshot struct {
 	ctx    context.Context
 	region *metapb.Region
 	term   uint64
+	floor  uint64
 }
 
 func (s *snapshot) Region() *metapb.Region { return s.region }
 func (s *snapshot) Term() uint64           { return s.term }
+func (s *snapshot) Floor() uint64          { return s.floor }
 
 func (s *snapshot) Iterator(cf engine.CF, o engine.IterOptions) engine.Iterator {
 	o.Stop = s.ctx.Err
