@@ -85,6 +85,10 @@ func unpack(r *tikvpb.BatchCommandsResponse_Response) answer {
 		return nonNil(cmd.ResolveLock)
 	case *tikvpb.BatchCommandsResponse_Response_CheckTxnStatus:
 		return nonNil(cmd.CheckTxnStatus)
+	case *tikvpb.BatchCommandsResponse_Response_CheckSecondaryLocks:
+		return nonNil(cmd.CheckSecondaryLocks)
+	case *tikvpb.BatchCommandsResponse_Response_ScanLock:
+		return nonNil(cmd.ScanLock)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -15,6 +16,12 @@ var ErrClosed = errors.New("client: closed")
 // [Client.Update] retries after a conflict, and returns [*Unavailable] with this
 // cause only when its budget is spent.
 var ErrConflict = errors.New("write conflict")
+
+// ErrTooOld matches the [*Refused] of a read or commit whose transaction started before the GC
+// safe point. The stores may have deleted the versions that it needs. A new transaction can succeed.
+var ErrTooOld = errors.New("the transaction " + tooOldText)
+
+const tooOldText = "is older than the GC safe point"
 
 // OutcomeUnknown means that a write was sent but its result is unknown. The write may have
 // taken effect, may do so later, or may never. For a transaction, [Client.Settle] finds out.
@@ -66,6 +73,11 @@ type Refused struct {
 }
 
 func (e *Refused) Error() string { return e.Op + ": refused: " + e.Reason }
+
+// Is reports whether target is [ErrTooOld] and that is the reason.
+func (e *Refused) Is(target error) bool {
+	return target == ErrTooOld && strings.Contains(e.Reason, tooOldText)
+}
 
 // IsOutcomeUnknown reports whether err is or wraps an [*OutcomeUnknown].
 func IsOutcomeUnknown(err error) bool {

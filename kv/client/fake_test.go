@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"runtime"
+	"slices"
 	"sort"
 	"sync"
 	"testing"
@@ -34,8 +35,10 @@ type fakeCluster struct {
 	lookups int
 	down    bool // the scheduler does not answer
 
-	rows  map[string]*fakeRow // of transactions
-	clock uint64              // the last timestamp
+	rows    map[string]*fakeRow // of transactions
+	clock   uint64              // the last timestamp
+	floor   uint64              // versions up to this time may have been collected
+	maxRead uint64
 	// before may answer a transaction's command with a region error, or do something else
 	// first. after may keep it from being answered.
 	before func(command any) *errorpb.Error
@@ -170,11 +173,19 @@ func (f *fakeCluster) cut(key string) {
 		}
 		epoch := &metapb.RegionEpoch{ConfVer: 1, Version: r.RegionEpoch.Version + 1}
 		left := &metapb.Region{Id: r.Id, StartKey: r.StartKey, EndKey: []byte(key), RegionEpoch: epoch, Peers: r.Peers}
-		right := &metapb.Region{Id: f.regions[0].Id + uint64(1000+len(f.regions)), StartKey: []byte(key), EndKey: r.EndKey, RegionEpoch: epoch, Peers: r.Peers}
+		right := &metapb.Region{Id: f.regions[0].Id + uint64(1000+len(f.leaders)), StartKey: []byte(key), EndKey: r.EndKey, RegionEpoch: epoch, Peers: r.Peers}
 		f.regions = append(f.regions[:i:i], append([]*metapb.Region{left, right}, f.regions[i+1:]...)...)
 		f.leaders[right.Id] = f.leaders[r.Id]
 		return
 	}
+}
+
+// join merges a region with the next one without telling anybody. Caller holds mu.
+func (f *fakeCluster) join(i int) {
+	left, right := f.regions[i], f.regions[i+1]
+	epoch := &metapb.RegionEpoch{ConfVer: 1, Version: max(left.RegionEpoch.Version, right.RegionEpoch.Version) + 1}
+	both := &metapb.Region{Id: left.Id, StartKey: left.StartKey, EndKey: right.EndKey, RegionEpoch: epoch, Peers: left.Peers}
+	f.regions = slices.Replace(slices.Clone(f.regions), i, i+2, both)
 }
 
 func (f *fakeCluster) move(region, store uint64) {

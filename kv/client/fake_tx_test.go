@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"fmt"
+	"maps"
 	"runtime"
 	"slices"
 
@@ -26,6 +27,8 @@ type fakeLock struct {
 	primary               string
 	value                 []byte
 	deletes               bool
+	async                 bool
+	secondaries           [][]byte
 }
 
 type fakeVersion struct {
@@ -66,7 +69,8 @@ func (r *fakeRow) rollBack(start uint64) {
 }
 
 func (l *fakeLock) told(key string) *kvrpcpb.KeyError {
-	return &kvrpcpb.KeyError{Locked: &kvrpcpb.LockInfo{Key: []byte(key), PrimaryLock: []byte(l.primary), LockVersion: l.start, LockTtl: l.ttl, MinCommitTs: l.minCommit}}
+	return &kvrpcpb.KeyError{Locked: &kvrpcpb.LockInfo{Key: []byte(key), PrimaryLock: []byte(l.primary), LockVersion: l.start, LockTtl: l.ttl,
+		MinCommitTs: l.minCommit, UseAsyncCommit: l.async, Secondaries: l.secondaries}}
 }
 
 // awaitNoLocks waits until the last transaction has committed all of its keys.
@@ -149,6 +153,12 @@ func (s *fakeStore) serveTx(r *tikvpb.BatchCommandsRequest_Request) (answer *tik
 	case *tikvpb.BatchCommandsRequest_Request_TxnHeartBeat:
 		command = cmd.TxnHeartBeat
 		answer.Cmd = &tikvpb.BatchCommandsResponse_Response_TxnHeartBeat{TxnHeartBeat: s.heartbeat(cmd.TxnHeartBeat)}
+	case *tikvpb.BatchCommandsRequest_Request_CheckSecondaryLocks:
+		command = cmd.CheckSecondaryLocks
+		answer.Cmd = &tikvpb.BatchCommandsResponse_Response_CheckSecondaryLocks{CheckSecondaryLocks: s.checkSecondaries(cmd.CheckSecondaryLocks)}
+	case *tikvpb.BatchCommandsRequest_Request_ScanLock:
+		command = cmd.ScanLock
+		answer.Cmd = &tikvpb.BatchCommandsResponse_Response_ScanLock{ScanLock: s.scanLocks(cmd.ScanLock)}
 	default:
 		panic(fmt.Sprintf("unexpected command %T", r.Cmd))
 	}
@@ -158,7 +168,13 @@ func (s *fakeStore) serveTx(r *tikvpb.BatchCommandsRequest_Request) (answer *tik
 	return answer, false
 }
 
+var tooOld = &kvrpcpb.KeyError{Abort: "the timestamp is older than the GC safe point"}
+
 func (s *fakeStore) read(key []byte, at uint64, resolved []uint64) (value []byte, found bool, e *kvrpcpb.KeyError) {
+	if at < s.cluster.floor {
+		return nil, false, tooOld
+	}
+	s.cluster.maxRead = max(s.cluster.maxRead, at)
 	r := s.cluster.row(string(key))
 	if l := r.lock; l != nil && l.start <= at && l.minCommit <= at && !slices.Contains(resolved, l.start) {
 		return nil, false, l.told(string(key))
@@ -286,6 +302,8 @@ func (s *fakeStore) check(q *kvrpcpb.CheckTxnStatusRequest) *kvrpcpb.CheckTxnSta
 	}
 	r := s.cluster.row(string(q.PrimaryKey))
 	switch {
+	case r.holds(q.LockTs) && r.lock.async && !q.ForceSyncCommit:
+		a.LockTtl, a.LockInfo = r.lock.ttl, r.lock.told(string(q.PrimaryKey)).Locked
 	case r.holds(q.LockTs) && r.lock.start>>18+r.lock.ttl < q.CurrentTs>>18:
 		r.rollBack(q.LockTs)
 		a.Action = kvrpcpb.Action_TTLExpireRollback
@@ -296,12 +314,46 @@ func (s *fakeStore) check(q *kvrpcpb.CheckTxnStatusRequest) *kvrpcpb.CheckTxnSta
 		r.lock.minCommit = max(r.lock.minCommit, q.CallerStartTs+1)
 	case r.committed(q.LockTs) > 0:
 		a.CommitVersion = r.committed(q.LockTs)
-	case r.rolledBack[q.LockTs]:
+	case r.rolledBack[q.LockTs] || q.LockTs <= s.cluster.floor:
 	case !q.RollbackIfNotExist:
 		a.Error = &kvrpcpb.KeyError{TxnNotFound: &kvrpcpb.TxnNotFound{StartTs: q.LockTs, PrimaryKey: q.PrimaryKey}}
 	default:
 		r.rollBack(q.LockTs)
 		a.Action = kvrpcpb.Action_LockNotExistRollback
+	}
+	return a
+}
+
+func (s *fakeStore) checkSecondaries(q *kvrpcpb.CheckSecondaryLocksRequest) *kvrpcpb.CheckSecondaryLocksResponse {
+	a := &kvrpcpb.CheckSecondaryLocksResponse{}
+	if a.RegionError = s.admitTx(q.Context, q, q.Keys...); a.RegionError != nil {
+		return a
+	}
+	for _, k := range q.Keys {
+		r := s.cluster.row(string(k))
+		if !r.holds(q.StartVersion) {
+			if a.Locks, a.CommitTs = nil, r.committed(q.StartVersion); a.CommitTs == 0 {
+				r.rollBack(q.StartVersion)
+			}
+			return a
+		}
+		a.Locks = append(a.Locks, r.lock.told(string(k)).Locked)
+	}
+	return a
+}
+
+func (s *fakeStore) scanLocks(q *kvrpcpb.ScanLockRequest) *kvrpcpb.ScanLockResponse {
+	a := &kvrpcpb.ScanLockResponse{}
+	if a.RegionError = s.admitTx(q.Context, q, q.StartKey); a.RegionError != nil {
+		return a
+	}
+	region, _ := s.admit(q.Context, false)
+	for _, k := range slices.Sorted(maps.Keys(s.cluster.rows)) {
+		l := s.cluster.rows[k].lock
+		inRange := k >= string(q.StartKey) && (len(q.EndKey) == 0 || k < string(q.EndKey)) && holds(region, []byte(encoded(k)))
+		if l != nil && l.start <= q.MaxVersion && inRange && len(a.Locks) < int(q.Limit) {
+			a.Locks = append(a.Locks, l.told(k).Locked)
+		}
 	}
 	return a
 }

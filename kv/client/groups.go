@@ -39,12 +39,17 @@ func shrinking(read serveGroup) serveGroup {
 		for {
 			n := min(to-from, int(most.Load()))
 			served, err := read(ctx, from, from+n)
-			if n == 1 || !errors.As(err, new(*Refused)) {
+			if n == 1 || !mayBeTooLarge(err) {
 				return served, err
 			}
 			most.Store(int64(max(1, n/8)))
 		}
 	}
+}
+
+// mayBeTooLarge reports whether a store may have refused a read for the size of its response.
+func mayBeTooLarge(err error) bool {
+	return errors.As(err, new(*Refused)) && !errors.Is(err, ErrTooOld)
 }
 
 // groups is a batch in progress. The caller is the first worker, and often the only one.

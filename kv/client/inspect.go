@@ -10,8 +10,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"google.golang.org/grpc"
-
-	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
 // lockPage is the most locks that one request asks for. A lock holds two keys, so a
@@ -100,8 +98,7 @@ func historyOf(key []byte, info *kvrpcpb.MvccInfo) (h History) {
 func (c *Client) Locks(ctx context.Context, from, to []byte, upTo Timestamp) iter.Seq2[Lock, error] {
 	from, to = bytes.Clone(from), bytes.Clone(to)
 	return func(yield func(Lock, error) bool) {
-		for next := from; len(to) == 0 || bytes.Compare(next, to) < 0; {
-			page, rest, err := c.pageOfLocks(ctx, next, to, upTo)
+		for page, err := range c.pagesOfLocks(ctx, from, to, upTo) {
 			if err != nil {
 				yield(Lock{}, err)
 				return
@@ -111,7 +108,16 @@ func (c *Client) Locks(ctx context.Context, from, to []byte, upTo Timestamp) ite
 					return
 				}
 			}
-			if next = rest; len(next) == 0 {
+		}
+	}
+}
+
+// pagesOfLocks is like Locks, but returns whole responses.
+func (c *Client) pagesOfLocks(ctx context.Context, from, to []byte, upTo Timestamp) iter.Seq2[[]*kvrpcpb.LockInfo, error] {
+	return func(yield func([]*kvrpcpb.LockInfo, error) bool) {
+		for next := from; len(to) == 0 || bytes.Compare(next, to) < 0; {
+			page, rest, err := c.pageOfLocks(ctx, next, to, upTo)
+			if next = rest; !yield(page, err) || len(next) == 0 {
 				return
 			}
 		}
@@ -119,15 +125,15 @@ func (c *Client) Locks(ctx context.Context, from, to []byte, upTo Timestamp) ite
 }
 
 // pageOfLocks reads one page in the region that holds from. next is the start of the
-// following page, and is empty after the last region.
+// following page, and is empty after the last region and with an error.
 func (c *Client) pageOfLocks(ctx context.Context, from, to []byte, upTo Timestamp) (page []*kvrpcpb.LockInfo, next []byte, err error) {
 	const op = "scan locks"
-	a, _, err := c.do(ctx, target{
+	a, r, err := c.do(ctx, target{
 		name: op,
 		find: c.finder(from),
 		command: func(r *region) command {
-			next, _ = mvcc.DecodeKey(r.meta.EndKey) // only a raw cluster has other bounds, and it rejects the request
-			return &scanLockCommand{start: from, end: minEnd(to, next), upTo: uint64(upTo)}
+			end, _ := txEnd(op, r) // the store's refusal of raw keys comes first
+			return &scanLockCommand{start: from, end: minEnd(to, end), upTo: uint64(upTo)}
 		},
 	})
 	if err != nil {
@@ -138,9 +144,10 @@ func (c *Client) pageOfLocks(ctx context.Context, from, to []byte, upTo Timestam
 		return nil, nil, err
 	}
 	if page = response.Locks; len(page) >= lockPage {
-		next = after(page[len(page)-1].Key)
+		return page, after(page[len(page)-1].Key), nil
 	}
-	return page, next, nil
+	next, err = txEnd(op, r)
+	return page, next, err
 }
 
 func lockOf(l *kvrpcpb.LockInfo) Lock {
@@ -178,7 +185,9 @@ type scanLockCommand struct {
 
 func (*scanLockCommand) name() string { return "scan locks" }
 func (*scanLockCommand) writes() bool { return false }
+func (c *scanLockCommand) bytes() int { return overhead + len(c.start) + len(c.end) }
 
-func (c *scanLockCommand) call(ctx context.Context, rpc tikvpb.TikvClient, kv *kvrpcpb.Context, o ...grpc.CallOption) (answer, error) {
-	return rpc.KvScanLock(ctx, &kvrpcpb.ScanLockRequest{Context: kv, StartKey: c.start, EndKey: c.end, MaxVersion: c.upTo, Limit: lockPage}, o...)
+func (c *scanLockCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
+	body := &kvrpcpb.ScanLockRequest{Context: ctx, StartKey: c.start, EndKey: c.end, MaxVersion: c.upTo, Limit: lockPage}
+	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_ScanLock{ScanLock: body}}
 }

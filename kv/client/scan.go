@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -105,8 +104,7 @@ func (p *pager) read(ctx context.Context, limit int) ([]*kvrpcpb.KvPair, *region
 // afterRefusal reduces the page size. A store rejects a page with too many bytes, because
 // a truncated response would look like the end of the region.
 func (p *pager) afterRefusal(err error, limit int) error {
-	var refusal *Refused
-	if limit == 1 || !errors.As(err, &refusal) {
+	if limit == 1 || !mayBeTooLarge(err) {
 		return err
 	}
 	p.most = max(1, limit/8)
@@ -126,9 +124,13 @@ func (p *pager) find(ctx context.Context) (r *region, err error) {
 		return nil, err
 	}
 	if _, _, ok := p.bounds(r); !ok {
-		return nil, &Refused{Op: "scan", Reason: fmt.Sprintf("region %d is bounded by raw keys: the cluster holds raw keys, not transactions", r.meta.Id)}
+		return nil, rawBounds("scan", r)
 	}
 	return r, nil
+}
+
+func rawBounds(op string, r *region) error {
+	return &Refused{Op: op, Reason: fmt.Sprintf("region %d is bounded by raw keys: the cluster holds raw keys, not transactions", r.meta.Id)}
 }
 
 // bounds returns the region's bounds as the keys of users, and reports whether they are such keys.

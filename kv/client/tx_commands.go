@@ -163,6 +163,8 @@ type checkCommand struct {
 	reader  uint64
 	now     uint64
 	expired bool // the store rolls the transaction back if it finds no trace of it
+
+	twoPhases bool // the store treats a lock of async commit like any other
 }
 
 func (*checkCommand) name() string { return "check transaction" }
@@ -177,9 +179,24 @@ func (c *checkCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsReques
 		CallerStartTs:      c.reader,
 		CurrentTs:          c.now,
 		RollbackIfNotExist: c.expired,
+		ForceSyncCommit:    c.twoPhases,
 		VerifyIsPrimary:    true,
 	}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_CheckTxnStatus{CheckTxnStatus: body}}
+}
+
+type checkSecondariesCommand struct {
+	keys  [][]byte
+	start uint64
+}
+
+func (*checkSecondariesCommand) name() string { return "check secondary locks" }
+func (*checkSecondariesCommand) writes() bool { return false }
+func (c *checkSecondariesCommand) bytes() int { return sizeOf(c.keys) }
+
+func (c *checkSecondariesCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
+	body := &kvrpcpb.CheckSecondaryLocksRequest{Context: ctx, Keys: c.keys, StartVersion: c.start}
+	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_CheckSecondaryLocks{CheckSecondaryLocks: body}}
 }
 
 type heartbeatCommand struct {

@@ -160,7 +160,7 @@ func (tx *Tx) unlock(ctx context.Context, b *batch, version uint64) error {
 	if version == 0 {
 		name, ask = "roll back", func(items []item, _ int) command { return &rollbackCommand{keys: keysOf(items), start: tx.start} }
 	}
-	return tx.logRemains(tx.client.endLocks(ctx, name, b, ask))
+	return tx.logRemains(tx.client.sendAll(ctx, name, b, ask))
 }
 
 // logRemains logs and returns the error of a failed attempt to remove the transaction's locks.
@@ -171,8 +171,8 @@ func (tx *Tx) logRemains(err error) error {
 	return err
 }
 
-// endLocks sends a command for all keys, region by region.
-func (c *Client) endLocks(ctx context.Context, name string, b *batch, ask func([]item, int) command) error {
+// sendAll sends a command for all keys, region by region.
+func (c *Client) sendAll(ctx context.Context, name string, b *batch, ask func([]item, int) command) error {
 	return c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, name, from, to, &taken, ask))

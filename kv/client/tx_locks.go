@@ -50,24 +50,17 @@ func (tx *Tx) send(ctx context.Context, t target, p *retrier, reader uint64) (an
 // one that the caller must wait for, or 0. A reader ignores a transaction that will commit
 // after the read's timestamp.
 func (tx *Tx) handleLocks(ctx context.Context, locks []*kvrpcpb.LockInfo, reader uint64) (live uint64, err error) {
-	byStart := map[uint64][]*kvrpcpb.LockInfo{}
-	for _, l := range locks {
-		// A newer transaction conflicts if it commits. Waiting only for older ones also
-		// rules out deadlocks.
-		if reader == 0 && l.LockVersion > tx.start {
-			return 0, ErrConflict
-		}
-		byStart[l.LockVersion] = append(byStart[l.LockVersion], l)
+	// A newer transaction conflicts if it commits. Waiting only for older ones also rules out deadlocks.
+	if reader == 0 && slices.ContainsFunc(locks, func(l *kvrpcpb.LockInfo) bool { return l.LockVersion > tx.start }) {
+		return 0, ErrConflict
 	}
-	for _, start := range slices.Sorted(maps.Keys(byStart)) {
-		held := byStart[start]
+	for _, held := range byTransaction(locks) {
+		start := held[0].LockVersion
 		now, err := tx.client.timestamp(ctx)
 		if err != nil {
 			return 0, err
 		}
-		status, err := tx.client.txStatus(ctx, &checkCommand{
-			primary: held[0].PrimaryLock, start: start, reader: reader, now: now, expired: expired(held[0], now),
-		})
+		status, err := tx.client.txStatus(ctx, checkOf(held[0], reader, now))
 		switch {
 		case err != nil:
 			return 0, err
@@ -76,12 +69,32 @@ func (tx *Tx) handleLocks(ctx context.Context, locks []*kvrpcpb.LockInfo, reader
 		case status.live:
 			return start, nil
 		default:
-			if err := tx.client.resolve(ctx, held, status.commit); err != nil {
+			if err := tx.client.resolve(ctx, start, status.commit, lockedKeys(held)); err != nil {
 				return 0, err
 			}
 		}
 	}
 	return 0, nil
+}
+
+// byTransaction groups locks by their transactions, the oldest first.
+func byTransaction(locks []*kvrpcpb.LockInfo) (groups [][]*kvrpcpb.LockInfo) {
+	byStart := map[uint64][]*kvrpcpb.LockInfo{}
+	for _, l := range locks {
+		byStart[l.LockVersion] = append(byStart[l.LockVersion], l)
+	}
+	for _, start := range slices.Sorted(maps.Keys(byStart)) {
+		groups = append(groups, byStart[start])
+	}
+	return groups
+}
+
+func lockedKeys(locks []*kvrpcpb.LockInfo) [][]byte {
+	keys := make([][]byte, len(locks))
+	for i, l := range locks {
+		keys[i] = l.Key
+	}
+	return keys
 }
 
 func (tx *Tx) pass(start uint64) {
@@ -94,48 +107,6 @@ func (tx *Tx) passing() []uint64 {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
 	return tx.passed[:len(tx.passed):len(tx.passed)]
-}
-
-// txStatus is the state of another transaction.
-type txStatus struct {
-	live   bool
-	later  bool   // it can commit only after the reader's timestamp
-	commit uint64 // the time of the commit; 0 if it is live or was rolled back
-}
-
-// txStatus reads a transaction's state at its primary key. The store rolls the transaction
-// back if its lock has expired.
-func (c *Client) txStatus(ctx context.Context, check *checkCommand) (txStatus, error) {
-	a, _, err := c.do(ctx, c.atKey(check.primary, check))
-	if err != nil {
-		return txStatus{}, err
-	}
-	status := a.(*kvrpcpb.CheckTxnStatusResponse)
-	if e := status.Error; e.GetTxnNotFound() != nil || e.GetPrimaryMismatch() != nil {
-		return txStatus{live: true}, nil // the lock on the primary key may still be on its way
-	}
-	_, err = blockingLocks("check transaction", status.Error)
-	return txStatus{
-		live:   status.LockTtl > 0,
-		later:  status.LockTtl > 0 && status.Action == kvrpcpb.Action_MinCommitTSPushed,
-		commit: status.CommitVersion,
-	}, err
-}
-
-// resolve commits or rolls back the given locks of a finished transaction.
-func (c *Client) resolve(ctx context.Context, held []*kvrpcpb.LockInfo, commit uint64) error {
-	keys := make([][]byte, len(held))
-	for i, l := range held {
-		keys[i] = l.Key
-	}
-	return c.endLocks(ctx, "resolve lock", newTxBatch(keys), func(items []item, _ int) command {
-		return &resolveCommand{keys: keysOf(items), start: held[0].LockVersion, commit: commit}
-	})
-}
-
-// expired reports whether a lock's time to live has passed.
-func expired(l *kvrpcpb.LockInfo, now uint64) bool {
-	return physical(l.LockVersion)+l.LockTtl < physical(now)
 }
 
 // pairsAnswer is the response to a batch get or a scan.

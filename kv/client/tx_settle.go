@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 )
 
 // undecided is the cause of a commit's unknown outcome. It names the transaction for Settle.
@@ -43,7 +42,7 @@ func (c *Client) Settle(ctx context.Context, unknown error) (commit Timestamp, e
 // settle decides a transaction that its own client has given up, without waiting for its locks
 // to expire. It returns the commit timestamp, or 0 for a rollback.
 func (c *Client) settle(ctx context.Context, start uint64, primary []byte) (commit uint64, err error) {
-	status, err := c.txStatus(ctx, &checkCommand{primary: primary, start: start, now: math.MaxUint64, expired: true})
+	status, err := c.txStatus(ctx, checkCommand{primary: primary, start: start, now: endOfTime, expired: true})
 	if err == nil && status.live {
 		err = errors.New("the store has not ended the transaction")
 	}

@@ -91,9 +91,9 @@ var Transactions = []Mutant{
 		"\tfor _, a := range r.touched {\n\t\tr.applied(", "\tfor i := range r.answers {\n\t\tr.answers[i].give()\n\t}\n\tr.answers = r.answers[:0]\n\tfor _, a := range r.touched {\n\t\tr.applied("},
 
 	// The client.
-	{"T4-resolves-early", "a client rolls back a transaction whose primary lock is still on its way", "kv/client/tx_locks.go",
-		"expired: expired(held[0], now)", "expired: true"},
-	{"T4-ends-by-force", "a client ends every transaction whose lock it meets", "kv/client/tx_locks.go",
+	{"T4-resolves-early", "a client rolls back a transaction whose primary lock is still on its way", "kv/client/tx_status.go",
+		"expired: expired(l, now)", "expired: true"},
+	{"T4-ends-by-force", "a client ends every transaction whose lock it meets", "kv/client/tx_status.go",
 		"reader: reader, now: now,", "reader: reader, now: ^uint64(0),"},
 	{"T5-forgets-unanswered", "a commit whose answer was lost is reported as failed", "kv/client/tx_commit.go",
 		"err != nil && taken > 0 && ", "false && "},
@@ -102,7 +102,7 @@ var Transactions = []Mutant{
 	{"T5-rolls-back-unknown", "a client rolls its locks back after an unknown outcome", "kv/client/tx_commit.go",
 		"version, err := c.settle(ctx, tx.start, b.primary)", "version, err := uint64(0), error(nil)"},
 	{"T5-settles-alive", "Settle reports a rollback and leaves the transaction alive", "kv/client/tx_settle.go",
-		"now: math.MaxUint64, expired: true})\n\tif err == nil && status.live {", "now: min(start, math.MaxUint64)})\n\tif false {"},
+		"now: endOfTime, expired: true})\n\tif err == nil && status.live {", "now: start})\n\tif false {"},
 	{"T10-keeps-snapshot", "Update commits the old writes at a new start time after a conflict", "kv/client/tx.go",
 		"\t\tif err := tx.commit(ctx); !errors.Is(err, ErrConflict) {", "\t\ttx.start, _ = c.timestamp(ctx)\n\t\tif err := tx.commit(ctx); !errors.Is(err, ErrConflict) {"},
 	{"T30-skips-rest", "an iterator leaves a region after its first page", "kv/client/scan.go",
@@ -118,7 +118,7 @@ var Transactions = []Mutant{
 	{"passes-any-lock", "a reader ignores a live transaction that it has not pushed", "kv/client/tx_locks.go",
 		"case status.later && reader > 0:", "case status.live && reader > 0:"},
 	{"resolves-at-now", "a client commits the lock of another transaction at the present time", "kv/client/tx_locks.go",
-		"tx.client.resolve(ctx, held, status.commit)", "tx.client.resolve(ctx, held, min(status.commit, 1)*now)"},
+		"resolve(ctx, start, status.commit,", "resolve(ctx, start, min(status.commit, 1)*now,"},
 	{"reads-the-future", "ViewAt reads at a time that the scheduler has not reached", "kv/client/timestamp.go",
 		"if err != nil || now >= at {", "if err != nil || now >= at || at.Time().Sub(now.Time()) < maxAhead {"},
 }

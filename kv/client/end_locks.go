@@ -1,0 +1,125 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+
+	"github.com/flotillakv/flotilla/kv/mvcc"
+)
+
+// EndLocks works on sweepRegions regions at once, and in each on sweepTransactions
+// transactions of one page of locks.
+const (
+	sweepRegions      = 16
+	sweepTransactions = 8
+)
+
+// EndLocks ends every lock of the transactions that started at or before upTo, as garbage
+// collection requires. It asks the leaders of the whole key space, which counts as a read at
+// upTo: a transaction that locks a key afterwards commits later than upTo.
+//
+// The locks of a committed transaction are committed. A transaction that started after
+// spareAfter and is still alive keeps its locks, and EndLocks returns the start of the oldest
+// one, or 0. All others are rolled back. After an error, any of the locks may remain.
+func (c *Client) EndLocks(ctx context.Context, upTo, spareAfter Timestamp) (oldestSpared Timestamp, err error) {
+	s := &sweep{client: c, upTo: upTo, spareAfter: uint64(spareAfter)}
+	ranges := newTasks(c.options.Env, sweepRegions)
+	// The cached regions only divide the work. The ranges cover all keys even if they are stale.
+	for next := []byte(nil); ; {
+		from := next
+		to, err := c.endOfRegion(ctx, from)
+		if ranges.record(err) != nil || !ranges.start(func() error { return s.endRange(ctx, from, to) }) || len(to) == 0 {
+			break
+		}
+		next = to
+	}
+	if err := ranges.wait(); err != nil {
+		return 0, err
+	}
+	return Timestamp(s.oldestSpared), nil
+}
+
+// endOfRegion returns the end of the region that holds a transaction's key.
+func (c *Client) endOfRegion(ctx context.Context, key []byte) ([]byte, error) {
+	p := c.newRetrier("end locks")
+	for {
+		if err := ctxError(ctx, &p); err != nil {
+			return nil, err
+		}
+		r, err := c.regions.locate(ctx, mvcc.EncodeKey(key))
+		if err == nil {
+			end, err := txEnd(p.op, r)
+			if err != nil {
+				c.regions.forget(r) // no store will correct the entry
+			}
+			return end, err
+		}
+		if err := c.afterLookup(ctx, &p, err); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// txEnd returns the end of a region as a transaction's key, which is empty for the last region.
+func txEnd(op string, r *region) ([]byte, error) {
+	end, ok := mvcc.DecodeKey(r.meta.EndKey)
+	if !ok && len(r.meta.EndKey) > 0 {
+		return nil, rawBounds(op, r)
+	}
+	return end, nil
+}
+
+// sweep is a call of EndLocks in progress.
+type sweep struct {
+	client     *Client
+	upTo       Timestamp
+	spareAfter uint64
+
+	mu           sync.Mutex
+	oldestSpared uint64
+}
+
+// endRange ends the locks in [from, to), page by page.
+func (s *sweep) endRange(ctx context.Context, from, to []byte) error {
+	for page, err := range s.client.pagesOfLocks(ctx, from, to, s.upTo) {
+		if err != nil {
+			return err
+		}
+		transactions := newTasks(s.client.options.Env, sweepTransactions)
+		for _, held := range byTransaction(page) {
+			transactions.start(func() error { return s.endTransaction(ctx, held) })
+		}
+		if err := transactions.wait(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// endTransaction ends or spares some locks of one transaction.
+func (s *sweep) endTransaction(ctx context.Context, held []*kvrpcpb.LockInfo) (err error) {
+	c, start := s.client, held[0].LockVersion
+	now := uint64(endOfTime)
+	if start > s.spareAfter {
+		if now, err = c.timestamp(ctx); err != nil {
+			return err
+		}
+	}
+	status, err := c.txStatus(ctx, checkOf(held[0], 0, now))
+	switch {
+	case err != nil:
+		return err
+	case !status.live:
+		return c.resolve(ctx, start, status.commit, lockedKeys(held))
+	case now == endOfTime:
+		return &Refused{Op: "end locks", Reason: fmt.Sprintf("the locks of transaction %d name different primary keys", start)}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.oldestSpared = min(cmp.Or(s.oldestSpared, start), start)
+	return nil
+}

@@ -1,0 +1,120 @@
+package client
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+)
+
+// endOfTime is the timestamp at which every lock has expired.
+const endOfTime = math.MaxUint64
+
+// expired reports whether a lock's time to live has passed.
+func expired(l *kvrpcpb.LockInfo, now uint64) bool {
+	return now == endOfTime || now > l.LockVersion && physical(now)-physical(l.LockVersion) > l.LockTtl
+}
+
+// checkOf returns the request for the status of a lock's transaction.
+func checkOf(l *kvrpcpb.LockInfo, reader, now uint64) checkCommand {
+	return checkCommand{primary: l.PrimaryLock, start: l.LockVersion, reader: reader, now: now, expired: expired(l, now)}
+}
+
+// txStatus is the state of a transaction.
+type txStatus struct {
+	live   bool
+	later  bool   // it can commit only after the reader's timestamp
+	commit uint64 // the time of the commit; 0 if it is live or was rolled back
+}
+
+// txStatus reads a transaction's state at its primary key, and ends the transaction if that
+// lock has expired.
+func (c *Client) txStatus(ctx context.Context, check checkCommand) (txStatus, error) {
+	a, _, err := c.do(ctx, c.atKey(check.primary, &check))
+	if err != nil {
+		return txStatus{}, err
+	}
+	status := a.(*kvrpcpb.CheckTxnStatusResponse)
+	if e := status.Error; e.GetTxnNotFound() != nil || e.GetPrimaryMismatch() != nil {
+		return txStatus{live: true}, nil // the lock on the primary key may still be on its way
+	}
+	if _, err := blockingLocks(check.name(), status.Error); err != nil {
+		return txStatus{}, err
+	}
+	if primary := status.LockInfo; primary.GetUseAsyncCommit() && !check.twoPhases {
+		if !expired(primary, check.now) {
+			return txStatus{live: true}, nil // it may have committed below the reader's timestamp
+		}
+		return c.endAsyncCommit(ctx, check, primary)
+	}
+	return txStatus{
+		live:   status.LockTtl > 0,
+		later:  status.LockTtl > 0 && status.Action == kvrpcpb.Action_MinCommitTSPushed,
+		commit: status.CommitVersion,
+	}, nil
+}
+
+// endAsyncCommit ends all locks of an async commit whose client has gone. The transaction has
+// committed if all of its keys are locked, at the largest of their minimum commit timestamps.
+// A store that finds a key unlocked rolls it back, so all resolvers come to the same result.
+func (c *Client) endAsyncCommit(ctx context.Context, check checkCommand, primary *kvrpcpb.LockInfo) (txStatus, error) {
+	found, err := c.checkSecondaries(ctx, primary)
+	switch {
+	case err != nil:
+		return txStatus{}, err
+	case found.commit != 0 || found.missing:
+	case found.twoPhases:
+		check.twoPhases = true
+		return c.txStatus(ctx, check)
+	default:
+		found.commit = max(found.minCommit, primary.MinCommitTs)
+	}
+	keys := append(slices.Clip(primary.Secondaries), check.primary)
+	return txStatus{commit: found.commit}, c.resolve(ctx, check.start, found.commit, keys)
+}
+
+// secondaries sums up the keys of an async commit other than the primary.
+type secondaries struct {
+	commit    uint64 // of a key that is committed
+	minCommit uint64 // the largest of the locks
+	missing   bool   // a key is not locked
+	twoPhases bool   // a store has fallen back, so the primary key decides
+}
+
+func (c *Client) checkSecondaries(ctx context.Context, primary *kvrpcpb.LockInfo) (found secondaries, err error) {
+	const op = "check secondary locks"
+	var mu sync.Mutex
+	b := newTxBatch(primary.Secondaries)
+	err = c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
+		var taken int
+		a, _, err := c.do(ctx, c.group(b, op, from, to, &taken, func(items []item, _ int) command {
+			return &checkSecondariesCommand{keys: keysOf(items), start: primary.LockVersion}
+		}))
+		if err != nil {
+			return 0, err
+		}
+		response := a.(*kvrpcpb.CheckSecondaryLocksResponse)
+		if _, err := blockingLocks(op, response.Error); err != nil {
+			return 0, err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		found.commit = max(found.commit, response.CommitTs)
+		found.missing = found.missing || len(response.Locks) < taken
+		for _, l := range response.Locks {
+			found.minCommit = max(found.minCommit, l.MinCommitTs)
+			found.twoPhases = found.twoPhases || !l.UseAsyncCommit
+		}
+		return taken, nil
+	})
+	return found, err
+}
+
+// resolve commits the locks of a finished transaction on the keys, or rolls them back if commit is 0.
+func (c *Client) resolve(ctx context.Context, start, commit uint64, keys [][]byte) error {
+	return c.sendAll(ctx, "resolve lock", newTxBatch(keys), func(items []item, _ int) command {
+		return &resolveCommand{keys: keysOf(items), start: start, commit: commit}
+	})
+}
