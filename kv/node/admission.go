@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -28,7 +27,6 @@ type admission struct {
 	fail      func(error) // ends the store
 
 	known  atomic.Value // a kind.Kind, the one in the data directory
-	noting sync.Mutex   // held while that changes
 	asking singleflight.Group
 }
 
@@ -137,12 +135,7 @@ func hasRows(view engine.Snapshot, cf engine.CF) bool {
 
 // note writes the kind to the data directory.
 func (a *admission) note(k kind.Kind) error {
-	a.noting.Lock()
-	defer a.noting.Unlock()
-	if a.known.Load() == k {
-		return nil
-	}
-	if err := a.dir.noteKind(k); err != nil {
+	if err := a.dir.amend(func(i *ident) { i.kind = k }); err != nil {
 		a.fail(err)
 		return err
 	}
@@ -154,6 +147,6 @@ func (a *admission) note(k kind.Kind) error {
 func (a *admission) describe(self *metapb.Store) (*metapb.Store, error) {
 	k, err := a.learn()
 	described := *self
-	described.XXX_unrecognized = kind.Append(kind.AppendLevel(nil), k)
+	described.XXX_unrecognized = kind.Append(kind.AppendLevel(nil, kind.Level), k)
 	return &described, err
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"os"
@@ -10,7 +11,6 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/datadir"
-	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 // The names in a data directory.
@@ -45,7 +45,10 @@ func (e *OtherEngine) Error() string {
 // dataDir is the data directory of a store.
 type dataDir struct {
 	*datadir.Dir
-	ident *ident // nil until the store has an id; its kind is that of the start
+	ident *ident // nil until the store has an id; it stays as it was at the start
+
+	amending sync.Mutex // held while identFile changes
+	amended  *ident     // the content of identFile, if it has changed since the start
 
 	noting     sync.Mutex // held while hasRegions changes
 	hasRegions bool       // regionsFile exists: the log holds a region, or has lost it
@@ -168,11 +171,20 @@ func (d *dataDir) claim(i ident) error {
 	return nil
 }
 
-// noteKind persists the kind of data that the directory may hold from now on.
-func (d *dataDir) noteKind(k kind.Kind) error {
-	noted := *d.ident
-	noted.kind = k
-	return d.Write(identFile, noted.encode())
+// amend persists a change of what the directory may hold from now on.
+func (d *dataDir) amend(change func(*ident)) error {
+	d.amending.Lock()
+	defer d.amending.Unlock()
+	was := *cmp.Or(d.amended, d.ident)
+	next := was
+	if change(&next); next == was {
+		return nil
+	}
+	if err := d.Write(identFile, next.encode()); err != nil {
+		return err
+	}
+	d.amended = &next
+	return nil
 }
 
 // checkLog compares the number of regions in the log with regionsFile. An emptied log looks like

@@ -33,7 +33,8 @@ func TestIdentIsPinned(t *testing.T) {
 
 func FuzzDecodeIdent(f *testing.F) {
 	f.Add(sample.encode())
-	f.Add(ident{1, 2, Pebble, kind.Undecided}.encode())
+	f.Add(ident{1, 2, Pebble, kind.Undecided, false}.encode())
+	f.Add(ident{1, 2, Pebble, kind.Raw, true}.encode())
 	f.Fuzz(func(t *testing.T, text []byte) {
 		if i, err := decodeIdent(text); err == nil {
 			require.Equal(t, string(text), string(i.encode()))
@@ -96,12 +97,12 @@ func TestRefusedDirectoryIsUntouched(t *testing.T) {
 	}{
 		"other engine": {func(t *testing.T, dir string) {
 			rewrite(t, dir, func(s string) string {
-				return string(ident{sample.cluster, sample.store, "pebble", kind.Raw}.encode())
+				return string(ident{sample.cluster, sample.store, "pebble", kind.Raw, false}.encode())
 			})
 		}, new(*OtherEngine)},
 		"newer format": {func(t *testing.T, dir string) {
 			rewrite(t, dir, func(s string) string {
-				return strings.Replace(s, "format 1", "format 3", 1) + "more\n"
+				return strings.Replace(s, "format 1", "format 4", 1) + "more\n"
 			})
 		}, new(*datadir.Newer)},
 		"flipped bit": {func(t *testing.T, dir string) {

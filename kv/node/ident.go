@@ -9,12 +9,13 @@ import (
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
-// The layouts of a data directory. Releases that know only the first one do not know
-// transactions: they refuse a directory that may hold some.
+// The layouts of a data directory. A release refuses a directory that may hold data that it does
+// not know.
 const (
-	formatRaw     = 1
-	formatKinds   = 2
-	formatVersion = formatKinds // the newest
+	formatRaw      = 1
+	formatKinds    = 2              // transactions
+	formatUpgraded = 3              // feature level 2
+	formatVersion  = formatUpgraded // the newest
 )
 
 // ident identifies the owner of a data directory. FORMAT.md describes its file.
@@ -22,6 +23,7 @@ type ident struct {
 	cluster, store uint64
 	engine         string
 	kind           kind.Kind // of the data that may be here
+	upgraded       bool      // feature level 2 is in force
 }
 
 const (
@@ -32,7 +34,10 @@ const (
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func (i ident) format() int {
-	if i.kind == kind.Raw {
+	switch {
+	case i.upgraded:
+		return formatUpgraded
+	case i.kind == kind.Raw:
 		return formatRaw
 	}
 	return formatKinds
@@ -40,7 +45,7 @@ func (i ident) format() int {
 
 func (i ident) encode() []byte {
 	body := fmt.Sprintf(identTitle+"cluster %d\nstore %d\nengine %s\n", i.format(), i.cluster, i.store, i.engine)
-	if i.kind != kind.Raw {
+	if i.format() != formatRaw {
 		body += fmt.Sprintf(identKind, i.kind)
 	}
 	return fmt.Appendf(nil, "%scrc32c %08x\n", body, crc32.Checksum([]byte(body), castagnoli))
@@ -59,9 +64,9 @@ func decodeIdent(text []byte) (i ident, err error) {
 	if format > formatVersion {
 		return i, newerFormat(format)
 	}
-	i.kind = kind.Raw
+	i.kind, i.upgraded = kind.Raw, format == formatUpgraded
 	layout, fields := identTitle+"cluster %d\nstore %d\nengine %s\n", []any{&format, &i.cluster, &i.store, &i.engine}
-	if format == formatKinds {
+	if format != formatRaw {
 		layout, fields = layout+identKind, append(fields, &i.kind)
 	}
 	if _, err := fmt.Sscanf(string(text), layout, fields...); err != nil || !i.kind.Valid() {

@@ -81,7 +81,7 @@ func identify(ctx context.Context, s Scheduler, d *dataDir, engine, addr string)
 	if err != nil {
 		return ident{}, errors.WithMessage(err, "allocate a store id")
 	}
-	fresh := ident{cluster: s.ClusterID(), store: id, engine: engine, kind: kind.Raw}
+	fresh := ident{cluster: s.ClusterID(), store: id, engine: engine, kind: kind.Raw, upgraded: kind.InForce(cluster.XXX_unrecognized) >= kind.Level}
 	if k := kind.Of(cluster.XXX_unrecognized); k.Valid() { // older schedulers have raw clusters
 		fresh.kind = k
 	}

@@ -77,6 +77,7 @@ type Node struct {
 	snapshots *snap.Manager
 	transport *transport.Transport
 	admission *admission
+	level     *level
 	store     *raftstore.Store
 	reports   *reporter
 	server    *server.Server
@@ -173,6 +174,7 @@ func (n *Node) start(ctx context.Context, gitHash string) (err error) {
 	n.log.Info("store started", "cluster", n.ident.cluster, "addr", n.Addr(), "status", n.StatusAddr(),
 		"engine", n.ident.engine, "took", time.Since(n.started))
 	n.tasks.Go(n.noteTimestamps)
+	n.tasks.Go(func() { n.level.run(n.ctx) })
 	n.tasks.Go(func() {
 		if n.registerLate(self) {
 			n.join(self)
@@ -191,6 +193,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		return err
 	}
 	n.admission = newAdmission(n)
+	n.level = newLevel(n)
 	if err := n.openSnapshots(); err != nil {
 		return err
 	}
@@ -204,7 +207,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		Incarnation: n.incarnation(),
 		Resolve:     n.resolve,
 		Unreachable: func(store uint64) { n.store.ReportUnreachable(store) },
-		DialOptions: append(n.host.dialOptions(), grpc.WithTransportCredentials(creds)),
+		DialOptions: append(n.host.dialOptions(), grpc.WithTransportCredentials(creds), grpc.WithChainStreamInterceptor(n.level.announce)),
 		QueueBytes:  min(n.memory.messages, 64*mib),
 		Logger:      n.base,
 		Metrics:     n.registry,
@@ -291,7 +294,7 @@ func (n *Node) serve() error {
 	if err != nil {
 		return err
 	}
-	n.grpc = grpc.NewServer(options...)
+	n.grpc = grpc.NewServer(append(options, grpc.ChainStreamInterceptor(n.level.listen))...)
 	n.server.Register(n.grpc)
 	n.tasks.Go(func() {
 		if err := n.grpc.Serve(n.listener); err != nil && n.ctx.Err() == nil {

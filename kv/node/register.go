@@ -77,6 +77,9 @@ func (n *Node) register(ctx context.Context, self *metapb.Store) error {
 		n.log.Warn("the newest timestamp is not known, a recovered scheduler may repeat some", "err", err)
 	}
 	self.XXX_unrecognized = kind.AppendTimestamp(self.XXX_unrecognized, bound)
+	if n.level.inForce.Load() {
+		self.XXX_unrecognized = kind.AppendInForce(self.XXX_unrecognized, kind.Level)
+	}
 	stores, err := listStores(ctx, n.scheduler, n.dir)
 	if err != nil {
 		return err

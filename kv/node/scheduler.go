@@ -21,6 +21,7 @@ type Scheduler interface {
 	GetAllStores(ctx context.Context) ([]*metapb.Store, error)
 	GetClusterConfig(ctx context.Context) (*metapb.Cluster, error)
 	DecideKind(ctx context.Context, wanted kind.Kind) (kind.Kind, error)
+	RaiseLevel(ctx context.Context, wanted uint64) (inForce uint64, err error)
 	GetTS(ctx context.Context) (physical, logical int64, err error)
 	GetRegion(ctx context.Context, key []byte) (*client.Region, error)
 	AskBatchSplit(ctx context.Context, region *metapb.Region, count uint32) ([]*pdpb.SplitID, error)

@@ -1,20 +1,23 @@
-// Package kind lets stores and the scheduler agree on the kind of data that a cluster holds: raw
-// or transactional keys, never both.
+// Package kind lets stores and the scheduler agree on what a cluster may hold: its kind of data,
+// raw or transactional keys but never both, and its feature level.
 //
-//	store ── PutStore: level and kind of the store, ─────► scheduler
-//	         and a bound of the timestamps it knows
-//	store ◄── GetClusterConfig: kind of the cluster ────── scheduler
-//	store ── DecideKind: the kind of the first write ────► scheduler
-//	store ◄── kind of the cluster, now permanent ───────── scheduler
+//	store ── PutStore: level and kind of the store, the ──► scheduler
+//	         level in force, a bound of its timestamps
+//	store ◄── GetClusterConfig: kind, level in force ────── scheduler
+//	store ── DecideKind: the kind of the first write ─────► scheduler
+//	store ◄── kind of the cluster, now permanent ────────── scheduler
+//	store ── RaiseLevel: the level that it needs ─────────► scheduler
+//	store ◄── level in force, raised if all stores have it  scheduler
+//	store ── Raft stream: level in force, then messages ──► store
 //
 // PD's protocol has no fields for this, so it travels in unknown fields, which protobuf keeps
-// and other programs ignore. DecideKind is a method of our own with PD's messages.
+// and other programs ignore. DecideKind and RaiseLevel are methods of our own with PD's messages.
 package kind
 
-// DecideKind is the full name of the method. It takes a pdpb.GetClusterConfigRequest with
-// a kind and returns a pdpb.GetClusterConfigResponse whose cluster has one.
+// DecideKind and RaiseLevel are the full names of the methods. They take a
+// pdpb.GetClusterConfigRequest with a kind or a level, and return a pdpb.GetClusterConfigResponse.
 const (
 	Service    = "flotilla.Scheduler"
-	Method     = "DecideKind"
-	DecideKind = "/" + Service + "/" + Method
+	DecideKind = "/" + Service + "/DecideKind"
+	RaiseLevel = "/" + Service + "/RaiseLevel"
 )

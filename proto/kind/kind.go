@@ -20,18 +20,13 @@ const (
 // Valid reports whether k is one of the kinds.
 func (k Kind) Valid() bool { return k == Undecided || k == Raw || k == Transactional }
 
-// Level is the feature level of this release of the store. The scheduler allows no data that a
-// registered store does not understand.
-//
-//	0  releases that do not send a level: raw keys
-//	1  transactions
-const Level = 1
-
 // Our field numbers, the same in every message, far above kvproto's.
 const (
 	kindField protowire.Number = iota + 50_002
 	levelField
 	timestampField
+
+	inForceField protowire.Number = 50_010
 )
 
 // Append adds a kind to the unknown fields of a message.
@@ -45,21 +40,10 @@ func Of(fields []byte) Kind {
 	return Kind(text)
 }
 
-// AppendLevel adds the level of this release to the unknown fields of a metapb.Store.
-func AppendLevel(fields []byte) []byte {
-	return protowire.AppendVarint(protowire.AppendTag(fields, levelField, protowire.VarintType), Level)
-}
-
-// LevelOf returns the level in the unknown fields of a metapb.Store.
-func LevelOf(fields []byte) uint64 {
-	level, _, _ := unknown.Find(fields, levelField)
-	return level
-}
-
 // AppendTimestamp adds a bound to the unknown fields of a metapb.Store: the store has seen no
 // larger timestamp.
 func AppendTimestamp(fields []byte, bound uint64) []byte {
-	return protowire.AppendVarint(protowire.AppendTag(fields, timestampField, protowire.VarintType), bound)
+	return appendNumber(fields, timestampField, bound)
 }
 
 // TimestampOf returns the bound in the unknown fields of a metapb.Store, 0 if there is none.

@@ -12,7 +12,7 @@ import (
 // These bytes are in the storage of schedulers.
 func TestFieldsArePinned(t *testing.T) {
 	require.Zero(t, oldcopy.Position(nil))
-	fields := oldcopy.WithPosition(kind.AppendLevel(nil), 300)
+	fields := oldcopy.WithPosition(kind.AppendLevel(nil, 1), 300)
 	require.Equal(t, "\x98\xb5\x18\x01"+"\xa8\xb5\x18\xac\x02", string(fields))
 	fields = oldcopy.WithPosition(fields, 7)
 	require.Equal(t, "\x98\xb5\x18\x01"+"\xa8\xb5\x18\x07", string(fields))

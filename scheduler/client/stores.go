@@ -7,10 +7,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
-	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 // AllocID allocates count consecutive ids and returns the first. The protocol yields one
@@ -124,27 +120,6 @@ func (c *Client) GetClusterConfig(ctx context.Context) (*metapb.Cluster, error) 
 		return nil, err
 	}
 	return resp.Cluster, headerError(resp.Header)
-}
-
-// DecideKind returns the kind of data that the cluster holds from now on: the wanted one if
-// it was undecided. The kind is empty when the scheduler's release has no kinds.
-func (c *Client) DecideKind(ctx context.Context, wanted kind.Kind) (kind.Kind, error) {
-	resp := new(pdpb.GetClusterConfigResponse)
-	err := c.callMember(ctx, func(ctx context.Context, m *member) error {
-		req := &pdpb.GetClusterConfigRequest{Header: c.header(), XXX_unrecognized: kind.Append(nil, wanted)}
-		err := m.conn.Invoke(ctx, kind.DecideKind, req, resp)
-		if status.Code(err) == codes.Unimplemented {
-			return nil
-		}
-		return err
-	})
-	switch {
-	case err != nil:
-		return "", err
-	case resp.Cluster == nil:
-		return "", headerError(resp.Header)
-	}
-	return kind.Of(resp.Cluster.XXX_unrecognized), nil
 }
 
 // StoreHeartbeat reports a store's statistics.

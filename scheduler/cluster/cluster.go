@@ -30,6 +30,9 @@ type Options struct {
 	// older scheduler may run on the data directory. May be nil.
 	Transactional func() error
 
+	// Upgraded is called for the same purpose before the level in force rises. May be nil.
+	Upgraded func() error
+
 	Env    env.Env
 	Logger *slog.Logger
 }
@@ -40,11 +43,13 @@ type Cluster struct {
 	saver *saver
 
 	changing sync.Mutex // serializes store changes and bootstrap; held during their writes
+	raising  uint64     // the highest level whose write has begun; guarded by changing
 
 	mu           sync.RWMutex // guards the fields below; never held during IO
 	bootstrapped bool
 	recovered    bool // the scheduler's data was lost and rebuilt
 	kind         kindMark
+	level        uint64 // in force, as it is in storage
 	stores       map[uint64]*Store
 	forgotten    map[uint64]bool // removed stores; only the id is kept, to reject it
 	regions      *regionTree
@@ -66,6 +71,9 @@ func Load(ctx context.Context, o Options) (*Cluster, error) {
 		c.bootstrapped, c.recovered = true, first == FirstRegionLost
 	}
 	if c.kind, err = loadKind(ctx, o.KV, c.bootstrapped); err != nil {
+		return nil, err
+	}
+	if c.level, err = loadLevel(ctx, o.KV); err != nil {
 		return nil, err
 	}
 	if err := storage.Scan(ctx, o.KV, storage.StorePrefix, c.loadStore); err != nil {
@@ -131,9 +139,10 @@ func (c *Cluster) Run(ctx context.Context) {
 // ID returns the cluster's id.
 func (c *Cluster) ID() uint64 { return c.o.ID }
 
-// Meta returns the cluster's configuration as stores see it, with the kind of its data.
+// Meta returns the cluster's configuration as stores see it, with its kind and level.
 func (c *Cluster) Meta() *metapb.Cluster {
-	return &metapb.Cluster{Id: c.o.ID, MaxPeerCount: c.o.MaxReplicas, XXX_unrecognized: kind.Append(nil, c.Kind())}
+	own := kind.AppendInForce(kind.Append(nil, c.Kind()), c.Level())
+	return &metapb.Cluster{Id: c.o.ID, MaxPeerCount: c.o.MaxReplicas, XXX_unrecognized: own}
 }
 
 // Bootstrapped reports whether the cluster has its first region.

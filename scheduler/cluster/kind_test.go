@@ -18,7 +18,7 @@ import (
 func storeOf(id uint64, k kind.Kind) *metapb.Store {
 	s := store(id)
 	if k != "" {
-		s.XXX_unrecognized = kind.Append(kind.AppendLevel(nil), k)
+		s.XXX_unrecognized = kind.Append(kind.AppendLevel(nil, kind.Level), k)
 	}
 	return s
 }

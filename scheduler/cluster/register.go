@@ -27,7 +27,7 @@ func (c *Cluster) PutStore(ctx context.Context, sent *metapb.Store) error {
 	return nil
 }
 
-// writeStore stores a registration, and the kind of the cluster if that decides it.
+// writeStore stores a registration, and the kind and level of the cluster if that decides them.
 // REQUIRES: c.changing.
 func (c *Cluster) writeStore(ctx context.Context, m *metapb.Store) error {
 	op, err := storeOp(m)
@@ -37,6 +37,9 @@ func (c *Cluster) writeStore(ctx context.Context, m *metapb.Store) error {
 	if c.Bootstrapped() {
 		k, err := kindWith(c.Kind(), m)
 		if err != nil {
+			return err
+		}
+		if err := c.admitLevel(ctx, m); err != nil {
 			return err
 		}
 		if k != c.Kind() {

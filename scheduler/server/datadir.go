@@ -20,12 +20,13 @@ const (
 	identText = "flotilla scheduler, format "
 )
 
-// The formats of a data directory. Only the scheduler of a transactional cluster has the
-// newer one: releases that would register stores without transactions refuse it.
+// The formats of a data directory. They differ only in the number, which keeps out the releases
+// that would register stores that cannot hold the cluster's data.
 const (
 	formatRaw           = 1
 	formatTransactional = 2
-	formatVersion       = formatTransactional // the newest
+	formatUpgraded      = 3              // feature level 2 is in force
+	formatVersion       = formatUpgraded // the newest
 )
 
 // dataDir is the data directory of a member.

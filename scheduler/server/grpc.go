@@ -73,7 +73,7 @@ func offered() map[string]security.Access {
 			"/pdpb.PD/AllocID", "/pdpb.PD/Bootstrap", "/pdpb.PD/PutStore",
 			"/pdpb.PD/StoreHeartbeat", "/pdpb.PD/RegionHeartbeat",
 			"/pdpb.PD/AskSplit", "/pdpb.PD/ReportSplit", "/pdpb.PD/AskBatchSplit", "/pdpb.PD/ReportBatchSplit",
-			kind.DecideKind,
+			kind.DecideKind, kind.RaiseLevel,
 		},
 	} {
 		for _, m := range methods {

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"path"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
@@ -16,18 +17,21 @@ import (
 var kindService = grpc.ServiceDesc{
 	ServiceName: kind.Service,
 	HandlerType: (*any)(nil),
-	Methods:     []grpc.MethodDesc{{MethodName: kind.Method, Handler: handleDecideKind}},
+	Methods:     []grpc.MethodDesc{configMethod(kind.DecideKind, (*Server).decideKind), configMethod(kind.RaiseLevel, (*Server).raiseLevel)},
 }
 
-func handleDecideKind(srv any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
-	request := new(pdpb.GetClusterConfigRequest)
-	if err := decode(request); err != nil {
-		return nil, err
+// configMethod describes a method of kindService, given its full name.
+func configMethod(name string, serve func(*Server, context.Context, *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error)) grpc.MethodDesc {
+	handle := func(srv any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
+		request := new(pdpb.GetClusterConfigRequest)
+		if err := decode(request); err != nil {
+			return nil, err
+		}
+		return intercept(ctx, request, &grpc.UnaryServerInfo{Server: srv, FullMethod: name}, func(ctx context.Context, request any) (any, error) {
+			return serve(srv.(*Server), ctx, request.(*pdpb.GetClusterConfigRequest))
+		})
 	}
-	info := &grpc.UnaryServerInfo{Server: srv, FullMethod: kind.DecideKind}
-	return intercept(ctx, request, info, func(ctx context.Context, request any) (any, error) {
-		return srv.(*Server).decideKind(ctx, request.(*pdpb.GetClusterConfigRequest))
-	})
+	return grpc.MethodDesc{MethodName: path.Base(name), Handler: handle}
 }
 
 // decideKind returns the cluster's kind of data, for the first write of the wanted kind.
@@ -49,46 +53,56 @@ func (s *Server) decideKind(ctx context.Context, req *pdpb.GetClusterConfigReque
 }
 
 // becomeTransactional makes releases without transactions refuse the data directory.
-func (s *Server) becomeTransactional() error {
-	err := s.dir.raiseFormat(formatTransactional)
+func (s *Server) becomeTransactional() error { return s.raiseFormat(formatTransactional) }
+
+// raiseFormat raises the format of the data directory. A failure ends the member.
+func (s *Server) raiseFormat(to int) error {
+	err := s.dir.raiseFormat(to)
 	if err != nil {
 		s.fail(err)
 	}
 	return err
 }
 
-// followKind calls becomeTransactional on followers too, once the cluster is transactional.
-func (s *Server) followKind() {
+// noteKind marks the directory of a member that need not lead. It reports whether the kind is final.
+func (s *Server) noteKind(item *storage.Item) (final bool, err error) {
+	switch kind.Kind(item.Value) {
+	case kind.Transactional:
+		return true, s.becomeTransactional()
+	case kind.Raw:
+		return true, nil
+	case kind.Undecided:
+		return false, nil
+	}
+	return false, errors.Errorf("%q is not a kind of data", item.Value)
+}
+
+// follow passes the values of a key to note, until note reports a final one or the member closes.
+func (s *Server) follow(key string, note func(*storage.Item) (final bool, err error)) {
 	for s.ctx.Err() == nil {
-		err := s.awaitKind()
+		err := s.awaitFinal(key, note)
 		if err == nil || s.ctx.Err() != nil {
 			return
 		}
-		s.log.Warn("the cluster's kind is not known, trying again", "err", err)
+		s.log.Warn("the cluster's kind or level is not known, trying again", "path", key, "err", err)
 		_ = s.env.Sleep(s.ctx, time.Second)
 	}
 }
 
-func (s *Server) awaitKind() error {
+func (s *Server) awaitFinal(key string, note func(*storage.Item) (final bool, err error)) error {
 	for {
-		item, err := s.kv.Get(s.ctx, storage.KindPath)
+		item, err := s.kv.Get(s.ctx, key)
 		if err != nil {
 			return err
 		}
 		var revision int64
 		if item != nil {
 			revision = item.Revision
-			switch kind.Kind(item.Value) {
-			case kind.Transactional:
-				return s.becomeTransactional()
-			case kind.Raw:
-				return nil
-			case kind.Undecided:
-			default:
-				return errors.Errorf("%q is not a kind of data", item.Value)
+			if final, err := note(item); final || err != nil {
+				return err
 			}
 		}
-		if err := s.kv.AwaitChange(s.ctx, storage.KindPath, revision); err != nil {
+		if err := s.kv.AwaitChange(s.ctx, key, revision); err != nil {
 			return err
 		}
 	}

@@ -22,7 +22,7 @@ func newStore(t *testing.T, c *client.Client, k kind.Kind) (*metapb.Store, error
 	require.NoError(t, err)
 	s := &metapb.Store{Id: id, Address: fmt.Sprintf("127.0.0.1:%d", 20000+id)}
 	if k != "" {
-		s.XXX_unrecognized = kind.Append(kind.AppendLevel(nil), k)
+		s.XXX_unrecognized = kind.Append(kind.AppendLevel(nil, kind.Level), k)
 	}
 	return s, c.PutStore(t.Context(), s)
 }

@@ -269,7 +269,8 @@ func (s *Server) run() {
 	s.elector.Store(elector)
 	s.clusterID.Store(id)
 	s.log.Info("scheduler joined its cluster", "cluster", id, "clients", s.clientURL)
-	s.task(s.followKind)
+	s.task(func() { s.follow(storage.KindPath, s.noteKind) })
+	s.task(func() { s.follow(storage.LevelPath, s.noteLevel) })
 	elector.Run(s.ctx, s.lead)
 }
 

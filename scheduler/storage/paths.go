@@ -30,6 +30,9 @@ const (
 	// without it holds raw keys, because it was created before kinds existed.
 	KindPath = root + "kind"
 
+	// LevelPath holds the feature level in force, once that is above 1.
+	LevelPath = root + "level"
+
 	// StorePrefix and RegionPrefix begin the paths of all stores and regions.
 	StorePrefix  = root + "store/"
 	RegionPrefix = root + "region/"

@@ -1,0 +1,106 @@
+package node
+
+import (
+	"context"
+
+	"github.com/pingcap/kvproto/pkg/raft_serverpb"
+	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/proto/kind"
+)
+
+// An announcement is a Raft message with the level in force and nothing else, alone in its frame
+// or chunk. It names no store, and every older release ends a stream at a message that is not for
+// its store. That keeps new data from an older release that serves without the scheduler.
+
+// The streams that carry entries and rows from store to store.
+const (
+	raftMethod     = "/tikvpb.Tikv/BatchRaft"
+	snapshotMethod = "/tikvpb.Tikv/Snapshot"
+)
+
+// announce is the gRPC interceptor for the streams that this store opens to others.
+func (l *level) announce(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, o ...grpc.CallOption) (grpc.ClientStream, error) {
+	stream, err := open(ctx, desc, conn, method, o...)
+	if err != nil {
+		return nil, err
+	}
+	return &announcing{ClientStream: stream, level: l}, nil
+}
+
+// announcing sends an announcement before the first message that follows the rise of the level.
+type announcing struct {
+	grpc.ClientStream
+	level *level
+	done  bool
+}
+
+// SendMsg implements grpc.ClientStream.
+func (s *announcing) SendMsg(next any) error {
+	if !s.done && s.level.inForce.Load() {
+		s.done = true
+		m := &raft_serverpb.RaftMessage{XXX_unrecognized: kind.AppendInForce(nil, kind.Level)}
+		var frame any = &tikvpb.BatchRaftMessage{Msgs: []*raft_serverpb.RaftMessage{m}}
+		if _, is := next.(*raft_serverpb.SnapshotChunk); is {
+			frame = &raft_serverpb.SnapshotChunk{Message: m}
+		}
+		if err := s.ClientStream.SendMsg(frame); err != nil {
+			return err
+		}
+	}
+	return s.ClientStream.SendMsg(next)
+}
+
+// listen is the gRPC interceptor for the streams that this store serves. Their handlers check
+// the sender before they receive anything.
+func (l *level) listen(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, serve grpc.StreamHandler) error {
+	if info.FullMethod == raftMethod || info.FullMethod == snapshotMethod {
+		stream = listening{stream, l}
+	}
+	return serve(server, stream)
+}
+
+// listening takes the announcements out of a stream.
+type listening struct {
+	grpc.ServerStream
+	level *level
+}
+
+// RecvMsg implements grpc.ServerStream.
+func (s listening) RecvMsg(frame any) error {
+	for {
+		if err := s.ServerStream.RecvMsg(frame); err != nil {
+			return err
+		}
+		switch level := announced(frame); {
+		case level == 0:
+			return nil
+		case level != kind.Level:
+			return status.Errorf(codes.FailedPrecondition, "raft stream: the sender writes data of feature level %d, "+
+				"and this store has level %d: upgrade it", level, kind.Level)
+		}
+		if err := s.level.note(); err != nil {
+			return status.Error(codes.Unavailable, err.Error())
+		}
+	}
+}
+
+// announced returns the level in an announcement, and 0 for any other frame or chunk.
+func announced(frame any) uint64 {
+	var m *raft_serverpb.RaftMessage
+	switch f := frame.(type) {
+	case *tikvpb.BatchRaftMessage:
+		if len(f.Msgs) == 1 {
+			m = f.Msgs[0]
+		}
+	case *raft_serverpb.SnapshotChunk:
+		m = f.Message
+	}
+	if m == nil || m.ToPeer != nil {
+		return 0
+	}
+	return kind.InForce(m.XXX_unrecognized)
+}

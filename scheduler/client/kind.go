@@ -1,0 +1,45 @@
+package client
+
+import (
+	"context"
+
+	"github.com/pingcap/kvproto/pkg/pdpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/proto/kind"
+)
+
+// DecideKind returns the kind of data that the cluster holds from now on: the wanted one if
+// it was undecided. The kind is empty when the scheduler's release has no kinds.
+func (c *Client) DecideKind(ctx context.Context, wanted kind.Kind) (kind.Kind, error) {
+	fields, err := c.agree(ctx, kind.DecideKind, kind.Append(nil, wanted))
+	return kind.Of(fields), err
+}
+
+// RaiseLevel returns the feature level in force: at least the wanted one if every store has it.
+// The level is 0 when the scheduler's release cannot raise it.
+func (c *Client) RaiseLevel(ctx context.Context, wanted uint64) (inForce uint64, err error) {
+	fields, err := c.agree(ctx, kind.RaiseLevel, kind.AppendLevel(nil, wanted))
+	return kind.InForce(fields), err
+}
+
+// agree calls a method of package kind. It returns the unknown fields of the cluster's
+// configuration, and none if the scheduler does not have the method.
+func (c *Client) agree(ctx context.Context, method string, wanted []byte) ([]byte, error) {
+	resp := new(pdpb.GetClusterConfigResponse)
+	err := c.callMember(ctx, func(ctx context.Context, m *member) error {
+		err := m.conn.Invoke(ctx, method, &pdpb.GetClusterConfigRequest{Header: c.header(), XXX_unrecognized: wanted}, resp)
+		if status.Code(err) == codes.Unimplemented {
+			return nil
+		}
+		return err
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case resp.Cluster == nil:
+		return nil, headerError(resp.Header)
+	}
+	return resp.Cluster.XXX_unrecognized, nil
+}

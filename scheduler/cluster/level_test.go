@@ -1,0 +1,124 @@
+package cluster_test
+
+import (
+	"errors"
+	"sync"
+	"testing"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/pingcap/kvproto/pkg/pdpb"
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/storage"
+)
+
+// leveled returns a raw store whose release has one level, and that knows another to be in force.
+func leveled(id, release, inForce uint64) *metapb.Store {
+	s := store(id)
+	s.XXX_unrecognized = kind.AppendInForce(kind.Append(kind.AppendLevel(nil, release), kind.Raw), inForce)
+	return s
+}
+
+// raise asks for this release's level, and returns the level in force.
+func raise(t *testing.T, c *cluster.Cluster) uint64 {
+	t.Helper()
+	require.NoError(t, c.RaiseLevel(t.Context(), kind.Level))
+	return kind.InForce(c.Meta().XXX_unrecognized)
+}
+
+func TestLevelRisesWhenEveryStoreHasIt(t *testing.T) {
+	kv := storage.NewMemory()
+	require.ErrorIs(t, load(t, kv).RaiseLevel(t.Context(), kind.Level), cluster.ErrNotBootstrapped)
+	c := bootstrapped(t, kv)
+	for _, s := range []*metapb.Store{leveled(1, 2, 0), leveled(2, 2, 0), leveled(3, 1, 0), store(4), leveled(3, 2, 0)} {
+		require.NoError(t, c.PutStore(t.Context(), s))
+		require.Zero(t, raise(t, c))
+	}
+	require.NoError(t, c.RemoveStore(t.Context(), 4))
+	require.Zero(t, raise(t, c), "a store that is leaving still runs")
+	_, err := c.FinishRemovals(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, c.RaiseLevel(t.Context(), kind.Level+1))
+	require.Zero(t, c.Level(), "nobody has asked for a level that the stores have")
+	require.EqualValues(t, 2, raise(t, c))
+
+	for _, c := range []*cluster.Cluster{c, load(t, kv)} {
+		require.EqualValues(t, 2, c.Level())
+		for _, older := range []*metapb.Store{store(1), leveled(1, 1, 0), leveled(5, 1, 0)} {
+			require.ErrorContains(t, c.PutStore(t.Context(), older), "start it with the release of the other stores")
+		}
+		require.ErrorContains(t, c.PutStore(t.Context(), leveled(5, 3, 3)), "upgrade the scheduler")
+		require.NoError(t, c.PutStore(t.Context(), leveled(6, 2, 0)))
+		require.NoError(t, c.PutStore(t.Context(), leveled(7, 3, 2)))
+	}
+}
+
+func TestLevelRisesOrAnOlderStoreRegisters(t *testing.T) {
+	for range 100 {
+		c := made(t, storage.NewMemory(), kind.Raw, kind.Raw, kind.Raw)
+		var asking sync.WaitGroup
+		var failed error
+		asking.Go(func() { failed = c.RaiseLevel(t.Context(), kind.Level) })
+		refused := c.PutStore(t.Context(), store(2))
+		asking.Wait()
+		require.NoError(t, failed)
+		require.Equal(t, refused != nil, c.Level() == kind.Level)
+	}
+}
+
+func TestLevelWhoseAnswerWasLostHolds(t *testing.T) {
+	kv := &lossy{KV: storage.NewMemory()}
+	c := made(t, kv, kind.Raw, kind.Raw, kind.Raw)
+	kv.lose = true
+	require.Error(t, c.RaiseLevel(t.Context(), kind.Level))
+	require.ErrorAs(t, c.PutStore(t.Context(), store(2)), new(*cluster.BadStore))
+	require.EqualValues(t, kind.Level, c.Level())
+}
+
+func TestLevelDoesNotRiseWithoutTheDirectory(t *testing.T) {
+	kv := storage.NewMemory()
+	made(t, kv, kind.Raw, kind.Raw, kind.Raw)
+	o, full := options(kv, env.NewVirtual(start, 1)), errors.New("disk full")
+	o.Upgraded = func() error { return full }
+	c, err := cluster.Load(t.Context(), o)
+	require.NoError(t, err)
+	require.ErrorIs(t, c.RaiseLevel(t.Context(), kind.Level), full)
+	require.NoError(t, c.PutStore(t.Context(), store(2)))
+	require.Zero(t, load(t, kv).Level())
+}
+
+func TestLevelOfARecoveredScheduler(t *testing.T) {
+	recovered := func() (*cluster.Cluster, storage.KV) {
+		kv := storage.NewMemory()
+		lost := storage.Put(storage.BootstrapPath, storage.EncodeNumber(cluster.FirstRegionLost))
+		_, err := kv.Commit(t.Context(), storage.Txn{Then: []storage.Op{lost}})
+		require.NoError(t, err)
+		return load(t, kv), kv
+	}
+	t.Run("a store knows it", func(t *testing.T) {
+		c, kv := recovered()
+		require.NoError(t, c.PutStore(t.Context(), leveled(1, 2, 2)))
+		require.ErrorAs(t, c.PutStore(t.Context(), store(2)), new(*cluster.BadStore))
+		require.EqualValues(t, 2, load(t, kv).Level())
+	})
+	t.Run("stores that have not registered hold it back", func(t *testing.T) {
+		c, _ := recovered()
+		report := func(id uint64, from, to string, stores int) {
+			r := &metapb.Region{Id: id, StartKey: []byte(from), EndKey: []byte(to), RegionEpoch: firstRegion().RegionEpoch, Peers: peers(id)[:stores]}
+			require.NoError(t, c.RegionHeartbeat(&pdpb.RegionHeartbeatRequest{Region: r, Leader: r.Peers[0]}))
+		}
+		require.NoError(t, c.PutStore(t.Context(), leveled(1, 2, 0)))
+		require.Zero(t, raise(t, c), "no region is known")
+		report(10, "", "g", 1)
+		require.Zero(t, raise(t, c), "the last region is not known")
+		report(12, "p", "", 1)
+		require.Zero(t, raise(t, c), "a region in the middle is not known")
+		report(11, "g", "p", 2)
+		require.Zero(t, raise(t, c), "store 2 may be of any release")
+		require.NoError(t, c.PutStore(t.Context(), leveled(2, 2, 0)))
+		require.EqualValues(t, 2, raise(t, c))
+	})
+}

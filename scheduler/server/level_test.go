@@ -1,0 +1,29 @@
+package server_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/proto/kind"
+)
+
+func TestEveryMemberNotesTheLevel(t *testing.T) {
+	const marked = "flotilla scheduler, format 3\n"
+	var endpoints []string
+	members := three(t)
+	for _, m := range members {
+		endpoints = append(endpoints, start(t, m).Addr())
+	}
+	c := undecided(t, endpoints...)
+	got, err := c.RaiseLevel(t.Context(), kind.Level)
+	require.NoError(t, err)
+	require.EqualValues(t, kind.Level, got)
+	for _, m := range members {
+		require.Eventually(t, func() bool { return ident(t, m.DataDir) == marked }, time.Minute, time.Millisecond)
+	}
+	_, err = newStore(t, c, "")
+	require.ErrorContains(t, err, "its release has feature level 0")
+	require.Equal(t, kind.Undecided, kindOf(t, c), "a store that is refused decides nothing")
+}
