@@ -117,7 +117,8 @@ func (s *Store) demote(d *pdpb.DemoteFailedVoters) {
 		func(_ *raft_cmdpb.AdminResponse, err error) { reply.Answer(err) })
 }
 
-// createEmpty creates an empty region in place of one that has lost all replicas.
+// createEmpty creates an empty region in place of one that has lost all replicas. Its floor
+// is 0: it has no rows, so no read can see a part of a history.
 func (s *Store) createEmpty(r *metapb.Region) error {
 	if err := region.Validate(r); err != nil {
 		return err

@@ -71,6 +71,7 @@ func tellMerge(t *testing.T, crashing uint64, at place, seed uint64, lagging boo
 		m.mustWrite(source, fmt.Sprintf("a%d", i), "1")
 		m.mustWrite(target, fmt.Sprintf("z%d", i), "1")
 	}
+	m.raise("b", 70)
 	before := n.disk.Changes()
 	cut.count = 0
 	if at.changes > 0 {
@@ -133,6 +134,7 @@ func tellMerge(t *testing.T, crashing uint64, at place, seed uint64, lagging boo
 		require.Equal(t, "2", engineGet(t, n.engine, "a9"), "%s: store %d", what, n.id)
 		requireRowsCovered(t, n)
 	}
+	m.requireFloor("z", 70)
 	m.close()
 	return places
 }

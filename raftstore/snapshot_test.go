@@ -207,6 +207,8 @@ func (m *manual) behind() *manualNode {
 	m.nodes[0].submit(put("old", "1"))
 	m.tick(3)
 	m.nodes[0].submit(&raftstore.Write{Ranges: []engine.Range{{CF: engine.Raw, From: []byte("old"), To: []byte("ole")}}})
+	m.cut[3] = true
+	m.raise("gone", 70)
 	m.missMuch(installWrites, installBytes)
 	require.NoError(m.t, m.nodes[2].engine.Flush(context.Background()))
 	return m.nodes[2]
@@ -215,6 +217,8 @@ func (m *manual) behind() *manualNode {
 // newReplica is a store that has nothing, and will have its first region; cut off.
 func (m *manual) newReplica() *manualNode {
 	m.bootOn(2)
+	m.cut[3] = true
+	m.raise("gone", 70)
 	m.missMuch(installWrites, installBytes)
 	m.change(m.nodes[0], addLearner, 33, 3)
 	return m.nodes[2]
@@ -260,6 +264,9 @@ func tellInstall(t *testing.T, begin func(*manual) *manualNode, at place, seed u
 	e.limit = 0
 	m.run()
 	require.NoError(t, m.open(n), what)
+	if s := n.statusOf(1); s != nil && s.Applied == m.nodes[0].status().Applied {
+		require.EqualValues(t, 70, s.Floor, what)
+	}
 	// Once more, before anything is done: what was repaired must stay so.
 	require.NoError(t, n.store.Close(context.Background()))
 	require.NoError(t, n.snapshots.Close())
@@ -271,6 +278,7 @@ func tellInstall(t *testing.T, begin func(*manual) *manualNode, at place, seed u
 	require.True(t, m.caughtUp(), what)
 	require.Equal(t, dumpRegion(t, m.nodes[0].engine), dumpRegion(t, n.engine), what)
 	require.Empty(t, n.status().Quarantined, what)
+	m.requireFloor("gone", 70)
 
 	a := m.nodes[0].submit(put("after", "1"))
 	m.tick(3)

@@ -24,6 +24,7 @@ import (
 //	region [version=3] [applied=5]   a region [b, y), and a fresh round
 //	entry index=6 term=6 [version=3] one entry; each line of the input is a command:
 //	                                 put CF KEY VALUE, delete CF KEY, range CF FROM TO,
+//	                                 unchanged CF KEY PREFIX, floor NUMBER,
 //	                                 several joined by ";"; no input is an empty entry;
 //	                                 "compact INDEX" and "split KEY=ID/PEER/PEER ..." are
 //	                                 administrative commands, [left] keeps the id there,
@@ -256,31 +257,34 @@ func encodeLines(t *testing.T, out *strings.Builder, version uint64, input strin
 	var commands []byte
 	count, total := 0, 0
 	for line := range strings.Lines(input) {
-		var ops []engine.Op
-		var ranges []engine.Range
+		c := &Command{Version: version}
 		for part := range strings.SplitSeq(strings.TrimSpace(line), ";") {
 			f := strings.Fields(part)
 			cf := map[string]engine.CF{"raw": engine.Raw, "lock": engine.Lock, "local": engine.Local}[f[1]]
 			switch f[0] {
 			case "put":
-				ops = append(ops, engine.Op{CF: cf, Key: []byte(f[2]), Value: []byte(strings.Join(f[3:], " "))})
+				c.Ops = append(c.Ops, engine.Op{CF: cf, Key: []byte(f[2]), Value: []byte(strings.Join(f[3:], " "))})
 			case "delete":
-				ops = append(ops, engine.Op{CF: cf, Key: []byte(f[2]), Delete: true})
+				c.Ops = append(c.Ops, engine.Op{CF: cf, Key: []byte(f[2]), Delete: true})
+			case "unchanged":
+				c.Unchanged = append(c.Unchanged, engine.Op{CF: cf, Key: []byte(f[2]), Value: []byte(f[3])})
+			case "floor":
+				_, err := fmt.Sscan(f[1], &c.Floor)
+				require.NoError(t, err)
 			case "range":
 				to := ""
 				if len(f) > 3 {
 					to = f[3]
 				}
-				ranges = append(ranges, engine.Range{CF: cf, From: []byte(f[2]), To: []byte(to)})
+				c.Ranges = append(c.Ranges, engine.Range{CF: cf, From: []byte(f[2]), To: []byte(to)})
 			default:
 				t.Fatalf("unknown operation %s", f[0])
 			}
 		}
 		before := len(commands)
-		c := &Command{Version: version, Ops: ops, Ranges: ranges}
 		commands = AppendJoined(commands, AppendWrite(nil, c), c.Len())
 		require.Equal(t, c.Size(), len(commands)-before)
-		count, total = count+1, total+len(ops)+len(ranges)
+		count, total = count+1, total+c.Len()
 		replies = append(replies, printedReply{out, strings.TrimSpace(line)})
 	}
 	return append(AppendWrites(nil, count, total), commands...), replies
@@ -335,7 +339,7 @@ func TestStateBytes(t *testing.T) {
 func FuzzEntry(f *testing.F) {
 	var out strings.Builder
 	t := &testing.T{}
-	for _, lines := range []string{"put raw b 1", "delete raw b\nput raw c ", "range raw b x", "put raw b 1;put lock c 2\nput raw d 3"} {
+	for _, lines := range []string{"put raw b 1", "delete raw b\nput raw c ", "range raw b x", "floor 300", "put raw b 12\nunchanged raw b 1;floor 1", "put raw b 1;put lock c 2\nput raw d 3"} {
 		data, _ := encodeLines(t, &out, 3, lines)
 		f.Add(data)
 		f.Add(data[:len(data)-1])
@@ -343,6 +347,7 @@ func FuzzEntry(f *testing.F) {
 	admin, _ := EncodeAdmin(region.Epoch{ConfVer: 1, Version: 3}, &raft_cmdpb.AdminRequest{CmdType: raft_cmdpb.AdminCmdType_CompactLog})
 	f.Add(admin)
 	f.Add([]byte{1, 2, 0xff})
+	f.Add([]byte{1, 1, 1, 1, 3, 3, 0x54, 7}) // a floor with a family
 	f.Add([]byte{1, 1, 0xff, 0xff, 0xff, 0xff, 0x0f, 0})
 	f.Fuzz(func(t *testing.T, data []byte) {
 		r := &metapb.Region{Id: 10, RegionEpoch: &metapb.RegionEpoch{ConfVer: 1, Version: 3}}
@@ -360,7 +365,7 @@ func FuzzEntry(f *testing.F) {
 
 func TestEveryTruncationIsRefused(t *testing.T) {
 	var out strings.Builder
-	data, _ := encodeLines(t, &out, 3, "put raw key value ; delete lock k\nput raw a z")
+	data, _ := encodeLines(t, &out, 3, "put raw key value ; delete lock k\nput raw a z\nunchanged raw a z\nfloor 300")
 	for n := 1; n < len(data); n++ {
 		r := &metapb.Region{Id: 10, RegionEpoch: &metapb.RegionEpoch{ConfVer: 1, Version: 3}}
 		_, state := InitialState(r, 5, 5)

@@ -16,6 +16,8 @@
 //     not on a clock or on configuration that may differ between stores.
 //   - A command proposed for another epoch of the region changes nothing and is
 //     answered with region.EpochNotMatch.
+//   - A region's floor only grows. It is part of the apply state, and Round.OnFloor
+//     receives it before the batch is written.
 //   - A range deletion is not atomic in the engine, so it is alone in its entry.
 //     Earlier entries are written first, and the index moves past it only in a later
 //     batch. A crash therefore repeats it, which is harmless.

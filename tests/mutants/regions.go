@@ -9,7 +9,7 @@ var regionsElsewhere = []struct{ Name, Why string }{
 // merge. The list was written before there was anything to plant them in, and
 // before any rig ran on one of them; a bug whose place is empty waits for its code.
 // S1 to S16 are bugs that real systems had.
-var Regions = []Mutant{
+var Regions = append([]Mutant{
 	// Snapshots.
 	{"S1-no-room", "a replica that a merge has left behind stays in the way of a snapshot of its successor", "raftstore/stale_replicas.go",
 		"\tif m := s.router.find(source.Id); m != nil {\n\t\ts.destroySource(m)\n\t}\n", ""},
@@ -129,4 +129,4 @@ var Regions = []Mutant{
 	// The log.
 	{"gc-not-durable", "the log is cut up to what is applied and not yet durable", "raftstore/peer/log_gc.go",
 		"cut := min(p.gc.replicas, p.gc.durable, p.appliedIndex)", "cut := min(p.gc.replicas, p.appliedIndex)"},
-}
+}, floors...)
