@@ -59,10 +59,15 @@ func (b *admitted) admitFirst(ctx context.Context, ref region.Ref, w *backend.Wr
 // kindOf returns the kind of data that a write changes. One write has one kind.
 func kindOf(w *backend.Write) kind.Kind {
 	cf := engine.Raw
-	if ops := w.Batch.Ops(); len(ops) > 0 {
+	switch ops := w.Batch.Ops(); {
+	case len(ops) > 0:
 		cf = ops[0].CF
-	} else if len(w.Ranges) > 0 {
+	case len(w.Ranges) > 0:
 		cf = w.Ranges[0].CF
+	case len(w.Unchanged) > 0:
+		cf = w.Unchanged[0].CF
+	case w.Floor != 0:
+		return kind.Transactional
 	}
 	if cf == engine.Raw {
 		return kind.Raw

@@ -59,7 +59,9 @@ func TestWritesHaveTheKindOfTheirFamily(t *testing.T) {
 	} {
 		require.Equal(t, want, kindOf(put(cf, "k")))
 		require.Equal(t, want, kindOf(&backend.Write{Ranges: []engine.Range{{CF: cf}}}))
+		require.Equal(t, want, kindOf(&backend.Write{Unchanged: []engine.Op{{CF: cf}}}))
 	}
+	require.Equal(t, kind.Transactional, kindOf(&backend.Write{Floor: 1}))
 }
 
 // Submit must not block, but the first write needs the scheduler.
