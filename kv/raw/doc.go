@@ -8,7 +8,7 @@
 // Invariants:
 //
 //   - An expired value is absent everywhere: in reads, scans, checksums and
-//     compare-and-swap.
+//     compare-and-swap. A Sweeper later deletes it, unless a write has replaced it by then.
 //   - A scan returns fewer rows than its limit only at the end of the range or region.
 //     Clients rely on that, so any other truncation would silently hide data. An oversized
 //     response is an error.

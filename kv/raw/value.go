@@ -1,6 +1,7 @@
 package raw
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"time"
@@ -15,6 +16,9 @@ const (
 	flagExpiry   = 0x01
 )
 
+// expiringHead is the length of the first byte and the expiry.
+const expiringHead = 9
+
 // encodeValue wraps a user's value, in memory from the slab. An expiry of 0 is
 // none.
 func encodeValue(memory *request.Slab, value []byte, expiry uint64) []byte {
@@ -24,10 +28,10 @@ func encodeValue(memory *request.Slab, value []byte, expiry uint64) []byte {
 		copy(stored[1:], value)
 		return stored
 	}
-	stored := memory.Take(9 + len(value))
+	stored := memory.Take(expiringHead + len(value))
 	stored[0] = valueVersion | flagExpiry
 	binary.BigEndian.PutUint64(stored[1:], expiry)
-	copy(stored[9:], value)
+	copy(stored[expiringHead:], value)
 	return stored
 }
 
@@ -36,14 +40,23 @@ func decodeValue(stored []byte) (value []byte, expiry uint64, err error) {
 	switch {
 	case len(stored) >= 1 && stored[0] == valueVersion:
 		return stored[1:], 0, nil
-	case len(stored) >= 9 && stored[0] == valueVersion|flagExpiry:
-		return stored[9:], binary.BigEndian.Uint64(stored[1:]), nil
+	case len(stored) >= expiringHead && stored[0] == valueVersion|flagExpiry:
+		return stored[expiringHead:], binary.BigEndian.Uint64(stored[1:]), nil
 	}
 	what := "raw value is empty"
 	if len(stored) > 0 {
 		what = fmt.Sprintf("raw value of %d bytes has the unknown head %#02x", len(stored), stored[0])
 	}
 	return nil, 0, &engine.Corrupt{Where: engine.Raw.String(), What: what}
+}
+
+// expiryOf returns the expiry of a stored value. It returns never for a value without one, and
+// for one that it cannot decode.
+func expiryOf(stored []byte) uint64 {
+	if len(stored) < expiringHead || stored[0] != valueVersion|flagExpiry {
+		return never
+	}
+	return cmp.Or(binary.BigEndian.Uint64(stored[1:]), never)
 }
 
 // clock is the Unix second at which a request is served. It is fixed for the request, so
