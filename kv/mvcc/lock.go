@@ -30,10 +30,17 @@ type Lock struct {
 	MinCommit uint64 // the commit time is at least this
 	Long      bool   // the value has a row of its own
 	Value     []byte // of a Put that is not Long
+
+	// Async means that the transaction is committed once all of its keys are locked, at
+	// the largest MinCommit. Its primary lock lists the other user keys in Secondaries.
+	Async       bool
+	Secondaries [][]byte
 }
 
-// flagLong means that the value has a row of its own.
-const flagLong = 1
+const (
+	flagLong  = 1 // the value has a row of its own
+	flagAsync = 2 // locks only: a list of secondaries follows the primary
+)
 
 func flags(long bool) byte {
 	if long {
@@ -51,6 +58,13 @@ func (l *Lock) encode(key []byte) []byte {
 	b = binary.AppendUvarint(b, l.MinCommit)
 	b = binary.AppendUvarint(b, uint64(len(l.Primary)))
 	b = append(b, l.Primary...)
+	if l.Async {
+		b[2] |= flagAsync
+		b = binary.AppendUvarint(b, uint64(len(l.Secondaries)))
+		for _, other := range l.Secondaries {
+			b = append(binary.AppendUvarint(b, uint64(len(other))), other...)
+		}
+	}
 	return seal(key, append(b, l.Value...))
 }
 
@@ -62,10 +76,15 @@ func DecodeLock(key, stored []byte) (l Lock, err error) {
 	}
 	l.Kind = Kind(f.byte())
 	flags := f.byte()
-	l.Long = flags&flagLong != 0
+	l.Long, l.Async = flags&flagLong != 0, flags&flagAsync != 0
 	l.Start, l.TTL, l.TxnSize, l.MinCommit, l.Primary = f.number(), f.number(), f.number(), f.number(), f.bytes()
+	if l.Async {
+		for n := f.number(); n > 0 && !f.bad; n-- {
+			l.Secondaries = append(l.Secondaries, f.bytes())
+		}
+	}
 	if len(f.rest) > 0 {
 		l.Value = f.rest
 	}
-	return l, f.end(engine.Lock, l.Kind >= Put && l.Kind <= LockOnly && flags <= flagLong)
+	return l, f.end(engine.Lock, l.Kind >= Put && l.Kind <= LockOnly && flags <= flagLong|flagAsync)
 }

@@ -15,6 +15,10 @@ type Reader struct {
 
 	// Unlocked, if not nil, reports whether a key is known to have no lock.
 	Unlocked func(key []byte) bool
+
+	// Floor is the region's floor of time. The records of transactions that began at or
+	// before it may have been collected.
+	Floor uint64
 }
 
 // NewReader returns a reader for keys from first to last, both included.

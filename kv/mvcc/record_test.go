@@ -2,7 +2,9 @@ package mvcc_test
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"testing"
@@ -25,6 +27,8 @@ func TestRecordsStayAsTheyAre(t *testing.T) {
 	w.Commit(key, mvcc.Lock{Kind: mvcc.Delete, Start: 300}, mvcc.Front{}, 302)
 	w.Commit(key, mvcc.Lock{Kind: mvcc.LockOnly, Start: 300}, mvcc.Front{RolledBack: 200}, 302)
 	w.Rollback(key, 300, mvcc.Front{Locked: 100}, true)
+	w.Lock(key, asyncLock)
+	w.CommitUnlocked(key, mvcc.Lock{Kind: mvcc.Put, Start: 300, Value: []byte("v")}, mvcc.Front{}, 302)
 	var got []string
 	for _, op := range w.Ops() {
 		value := op.Value
@@ -34,6 +38,10 @@ func TestRecordsStayAsTheyAre(t *testing.T) {
 		got = append(got, fmt.Sprintf("%s %x = %x", op.CF, op.Key[9:], value))
 	}
 	require.Equal(t, strings.TrimPrefix(rows, "\n"), strings.Join(got, "\n")+"\n")
+}
+
+var asyncLock = mvcc.Lock{
+	Kind: mvcc.Put, Start: 300, Primary: []byte("key"), TTL: 1, MinCommit: 301, Value: []byte("v"), Async: true, Secondaries: [][]byte{{'s'}, {'t', 'u'}},
 }
 
 const rows = `
@@ -50,6 +58,8 @@ lock  =
 default fffffffffffffed3 = 0102039cce31
 write 0000000000000000 = 01ac0264b9107bf7
 lock  = 
+lock  = 010102ac020100ad02036b657902017302747576f477f249
+write fffffffffffffed1 = 010100ac02762eac5d8e
 `
 
 // TestCursorsAndReadersFindTheSameVersions compares both with a plain search.
@@ -121,8 +131,13 @@ func FuzzDecodeLock(f *testing.F) {
 	key := mvcc.EncodeKey([]byte("k"))
 	var w mvcc.Writes
 	w.Lock(key, mvcc.Lock{Kind: mvcc.Put, Start: 300, Primary: []byte("p"), TTL: 3000, Value: []byte("v")})
-	f.Add(w.Ops()[0].Value)
-	f.Fuzz(func(t *testing.T, stored []byte) {
+	w.Lock(key, asyncLock)
+	for _, op := range w.Ops() {
+		f.Add(op.Value[:len(op.Value)-4])
+	}
+	table := crc32.MakeTable(crc32.Castagnoli)
+	f.Fuzz(func(t *testing.T, record []byte) {
+		stored := binary.BigEndian.AppendUint32(slices.Clone(record), crc32.Checksum(slices.Concat(key, record), table))
 		if _, err := mvcc.DecodeLock(key, stored); err != nil {
 			require.ErrorAs(t, err, new(*engine.Corrupt))
 		}

@@ -5,18 +5,30 @@ import "github.com/flotillakv/flotilla/engine"
 // Writes collects the rows that one step of a transaction writes. Keys are encoded.
 type Writes struct {
 	engine.Batch
-	Locks bool // there are new locks; otherwise the rows end or push old ones
+	Adds  bool   // a transaction begins to write; otherwise the rows end, push or remove older ones
+	Floor uint64 // if not 0, the write raises the region's floor to it
 }
 
-// Lock locks a key. A value that is too long for the lock gets its own row.
+// Lock locks a key.
 func (w *Writes) Lock(key []byte, l Lock) {
+	w.add(key, &l)
+	w.Put(engine.Lock, key, l.encode(key))
+}
+
+// CommitUnlocked is like Lock followed by Commit, but writes no lock.
+func (w *Writes) CommitUnlocked(key []byte, l Lock, front Front, commit uint64) {
+	w.add(key, &l)
+	w.version(key, &l, front, commit)
+}
+
+// add gives a value that is too long for the lock its own row.
+func (w *Writes) add(key []byte, l *Lock) {
+	w.Adds = true
 	if l.Kind == Put && len(l.Value) > ValueInline {
 		row := versionKey(key, l.Start)
 		w.Put(engine.Default, row, encodeOwn(row, ownLong, l.Value))
 		l.Long, l.Value = true, nil
 	}
-	w.Put(engine.Lock, key, l.encode(key))
-	w.Locks = true
 }
 
 // Relock replaces the lock of a key by one that differs in its times only.
@@ -24,6 +36,11 @@ func (w *Writes) Relock(key []byte, l Lock) { w.Put(engine.Lock, key, l.encode(k
 
 // Commit turns the lock of a key into its newest version. front must be the key's front row.
 func (w *Writes) Commit(key []byte, l Lock, front Front, commit uint64) {
+	w.version(key, &l, front, commit)
+	w.Delete(engine.Lock, key)
+}
+
+func (w *Writes) version(key []byte, l *Lock, front Front, commit uint64) {
 	if l.Kind == LockOnly {
 		row := versionKey(key, l.Start)
 		w.Put(engine.Default, row, encodeOwn(row, ownLocked, commitTime(commit)))
@@ -34,7 +51,6 @@ func (w *Writes) Commit(key []byte, l Lock, front Front, commit uint64) {
 		v := Version{Kind: l.Kind, Start: l.Start, Long: l.Long, Value: l.Value}
 		w.Put(engine.Write, row, v.encode(row))
 	}
-	w.Delete(engine.Lock, key)
 }
 
 // Rollback marks a transaction as rolled back on a key, and removes its lock if it has

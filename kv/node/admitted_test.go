@@ -46,9 +46,9 @@ func TestRefusedWritesDecideNothing(t *testing.T) {
 	require.Zero(t, s.questions)
 	require.Equal(t, kind.Undecided, noted(t, b.admission))
 
-	require.NoError(t, txnKV.Prewrite(t.Context(), wholeRange, txn.Prewrite{
+	require.NoError(t, errOf(txnKV.Prewrite(t.Context(), wholeRange, txn.Prewrite{
 		Start: 1, Primary: []byte("k"), TTL: 1, Mutations: []txn.Mutation{{Key: []byte("k")}},
-	}))
+	})))
 	require.Equal(t, kind.Transactional, noted(t, b.admission))
 	require.ErrorAs(t, write(wholeRange, "k"), new(*request.WrongKind))
 }
@@ -87,3 +87,6 @@ func TestSubmitLeavesTheQuestionToATask(t *testing.T) {
 	require.ErrorAs(t, b.Write(context.Background(), wholeRange, put(engine.Raw, "k")), new(*request.WrongKind))
 	require.Equal(t, 1, s.questions)
 }
+
+// errOf drops the commit time of a prewrite.
+func errOf(_ uint64, err error) error { return err }

@@ -39,11 +39,11 @@ func TestRowsOfARegion(t *testing.T) {
 			for i := range rows {
 				p.Mutations, keys = append(p.Mutations, txn.Mutation{Key: keyOf(i), Value: keyOf(i)}), append(keys, keyOf(i))
 			}
-			require.NoError(t, kv.Prewrite(t.Context(), ref, p))
+			require.NoError(t, errOf(kv.Prewrite(t.Context(), ref, p)))
 			_, err := kv.Commit(t.Context(), ref, 5, 6, keys)
 			require.NoError(t, err)
 			p = txn.Prewrite{Start: 7, Primary: keyOf(20), TTL: 1000, Mutations: []txn.Mutation{{Key: keyOf(20), Value: []byte("not committed")}}}
-			require.NoError(t, kv.Prewrite(t.Context(), ref, p))
+			require.NoError(t, errOf(kv.Prewrite(t.Context(), ref, p)))
 		}
 		at := 10
 		require.NoError(t, visitRows(t.Context(), e, r, k, func(key, value []byte) error {

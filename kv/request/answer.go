@@ -40,6 +40,9 @@ func (a *Answer) Add(key, value []byte) error {
 	return nil
 }
 
+// Grow counts bytes that belong to the next row.
+func (a *Answer) Grow(bytes int) { a.bytes += bytes }
+
 // Done releases the reserved memory.
 func (a *Answer) Done() {
 	if a.taken > 0 {

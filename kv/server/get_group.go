@@ -26,6 +26,12 @@ func (g *getGroup) add(id uint64, c *incoming) {
 
 func (g *getGroup) txn() bool { return g.commands[0].kind == singleTxnGet }
 
+// takes reports whether c may share the group's view. A view at txn.Newest records no read time.
+func (g *getGroup) takes(c *incoming) bool {
+	first := g.commands[0]
+	return len(g.ids) < groupGets && c.kind == first.kind && (c.single.at == txn.Newest) == (first.single.at == txn.Newest)
+}
+
 func (g *getGroup) serve() {
 	start := time.Now()
 	ctx, cancel := g.call.limit(g.stream.ctx)
@@ -93,7 +99,11 @@ func (g *getGroup) serveRaw(ctx context.Context, start time.Time) {
 // get takes its own view, so that the other gets succeed.
 func (g *getGroup) serveTxn(ctx context.Context, start time.Time) {
 	s, messages := g.stream.server, make([]txnGetAnswer, len(g.ids))
-	view, failed := s.o.Txn.View(ctx, g.call.ref, g.latest())
+	keys := make([][]byte, len(g.commands))
+	for i, c := range g.commands {
+		keys[i] = c.single.entry.Key
+	}
+	view, failed := s.o.Txn.View(ctx, g.call.ref, g.latest(), keys)
 	if failed == nil {
 		defer view.Close()
 	}
@@ -117,13 +127,10 @@ func (g *getGroup) serveTxn(ctx context.Context, start time.Time) {
 	})
 }
 
-// latest returns the largest timestamp of the gets, ignoring txn.Newest unless all have it.
-func (g *getGroup) latest() uint64 {
-	at := txn.Newest
+// latest returns the largest timestamp of the gets.
+func (g *getGroup) latest() (at uint64) {
 	for _, c := range g.commands {
-		if t := c.single.at; t != txn.Newest && (at == txn.Newest || t > at) {
-			at = t
-		}
+		at = max(at, c.single.at)
 	}
 	return at
 }

@@ -48,7 +48,7 @@ func (g *groups) add(id uint64, c *incoming) {
 	case g.err != nil:
 		g.stream.answer(g.in, answer{id: id, response: c.kind.refuse(s.refuse(g.err))})
 	case c.kind == singleGet, txn:
-		g.get(txn).add(id, c)
+		g.get(c).add(id, c)
 	default:
 		g.write().add(id, c)
 	}
@@ -56,9 +56,9 @@ func (g *groups) add(id uint64, c *incoming) {
 
 // get returns the group of gets for the current call that has room. A frame names few
 // regions.
-func (g *groups) get(txn bool) *getGroup {
+func (g *groups) get(c *incoming) *getGroup {
 	for _, group := range g.gets {
-		if group.call == g.call && group.txn() == txn && len(group.ids) < groupGets {
+		if group.call == g.call && group.takes(c) {
 			return group
 		}
 	}

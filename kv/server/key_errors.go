@@ -51,7 +51,7 @@ func keyError(err error) (_ *kvrpcpb.KeyError, known bool) {
 		}}, true
 	case *txn.PrimaryMismatch:
 		return &kvrpcpb.KeyError{PrimaryMismatch: &kvrpcpb.PrimaryMismatch{LockInfo: lockInfo(&txn.Locked{Key: e.Key, Lock: e.Lock})}}, true
-	case *txn.Committed, *txn.FutureTime:
+	case *txn.Committed, *txn.FutureTime, *txn.TooOld:
 		return &kvrpcpb.KeyError{Abort: err.Error()}, true
 	}
 	return &kvrpcpb.KeyError{Abort: err.Error()}, false

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/flotillakv/flotilla/kv/txn"
 )
 
 // Metrics holds the metrics of a server. A family has TiKV's name if it has the same meaning.
@@ -15,6 +17,9 @@ type Metrics struct {
 	rawGet    groupMetric
 	txnGet    groupMetric
 	rawWrite  groupMetric
+
+	prewrites [txn.OnePhase + 1]prometheus.Counter // by protocol
+	fallbacks prometheus.Counter
 }
 
 // NewMetrics makes and registers the metrics; r may be nil.
@@ -43,8 +48,16 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	m.rawGet = groupMetric{commands: grouped.WithLabelValues("raw_get"), duration: m.duration("raw_get_group")}
 	m.txnGet = groupMetric{commands: grouped.WithLabelValues("kv_get"), duration: m.duration("kv_get_group")}
 	m.rawWrite = groupMetric{commands: grouped.WithLabelValues("raw_write"), duration: m.duration("raw_write_group")}
+	prewrites := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "flotilla_txn_prewrites_total",
+		Help: "Successful prewrites, by protocol. A fallback asked for async commit or one phase, and goes on in two phases.",
+	}, []string{"protocol"})
+	for protocol, name := range [...]string{txn.TwoPhase: "two_phase", txn.Async: "async", txn.OnePhase: "one_phase"} {
+		m.prewrites[protocol] = prewrites.WithLabelValues(name)
+	}
+	m.fallbacks = prewrites.WithLabelValues("fallback")
 	if r != nil {
-		r.MustRegister(m.durations, m.refusals, m.streams, m.frames, grouped)
+		r.MustRegister(m.durations, m.refusals, m.streams, m.frames, grouped, prewrites)
 	}
 	return m
 }

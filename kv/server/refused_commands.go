@@ -33,17 +33,6 @@ var _ = register(&command[*kvrpcpb.PessimisticRollbackRequest, *kvrpcpb.Pessimis
 	},
 })
 
-var _ = register(&command[*kvrpcpb.CheckSecondaryLocksRequest, *kvrpcpb.CheckSecondaryLocksResponse]{
-	method: "KvCheckSecondaryLocks", access: security.Client,
-	unwrap: (*fromClient).GetCheckSecondaryLocks,
-	refuse: func(r refusal) *kvrpcpb.CheckSecondaryLocksResponse {
-		return &kvrpcpb.CheckSecondaryLocksResponse{RegionError: r.region, Error: r.key()}
-	},
-	wrap: func(a *kvrpcpb.CheckSecondaryLocksResponse) *toClient {
-		return &toClient{Cmd: &tikvpb.BatchCommandsResponse_Response_CheckSecondaryLocks{CheckSecondaryLocks: a}}
-	},
-})
-
 var _ = register(&command[*kvrpcpb.GCRequest, *kvrpcpb.GCResponse]{
 	method: "KvGC", access: security.Client,
 	unwrap: (*fromClient).GetGC,

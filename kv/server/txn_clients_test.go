@@ -9,21 +9,6 @@ import (
 	"github.com/flotillakv/flotilla/kv/request"
 )
 
-// client-rust sets no max_commit_ts and has no fallback: it takes a min_commit_ts of 0 for
-// the time of an async commit, and reports success for writes that are rolled back later.
-func TestPrewriteWithoutFallbackIsRefused(t *testing.T) {
-	eachDoor(t, nil, func(t *testing.T, call caller) {
-		for _, c := range []struct{ async, onePhase bool }{{true, false}, {false, true}, {true, true}} {
-			req := prewrite(ms(1), "a", "1")
-			req.UseAsyncCommit, req.TryOnePc = c.async, c.onePhase
-			errs := ask[kvrpcpb.PrewriteResponse](t, call, req).Errors
-			require.Len(t, errs, 1, "%+v", c)
-			require.Contains(t, errs[0].Abort, "turn both off")
-			require.True(t, ask[kvrpcpb.GetResponse](t, call, get(ms(2), "a")).NotFound, "no lock stays")
-		}
-	})
-}
-
 // client-rust looks for errors in the pairs only. Without one there, it takes a refused
 // read for an empty result.
 func TestRefusedReadsHaveTheirErrorInAPair(t *testing.T) {

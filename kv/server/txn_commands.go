@@ -81,7 +81,11 @@ var kvPrewrite = register(&command[*kvrpcpb.PrewriteRequest, *kvrpcpb.PrewriteRe
 		if err != nil {
 			return nil, err
 		}
-		return &kvrpcpb.PrewriteResponse{}, s.o.Txn.Prewrite(ctx, ref, p)
+		commit, err := s.o.Txn.Prewrite(ctx, ref, p)
+		if err != nil {
+			return nil, err
+		}
+		return s.prewritten(p.Protocol, commit), nil
 	},
 	refuse: func(r refusal) *kvrpcpb.PrewriteResponse {
 		return &kvrpcpb.PrewriteResponse{RegionError: r.region, Errors: r.keys}
@@ -161,6 +165,7 @@ var kvCheckTxnStatus = register(&command[*kvrpcpb.CheckTxnStatusRequest, *kvrpcp
 		status, err := s.o.Txn.CheckStatus(ctx, ref, txn.CheckStatus{
 			Primary: req.PrimaryKey, Start: req.LockTs, Caller: req.CallerStartTs, Now: req.CurrentTs,
 			RollbackIfNotExist: req.RollbackIfNotExist, Pessimistic: req.ResolvingPessimisticLock, VerifyPrimary: req.VerifyIsPrimary,
+			TwoPhase: req.ForceSyncCommit,
 		})
 		return &kvrpcpb.CheckTxnStatusResponse{
 			LockTtl: status.TTL, CommitVersion: status.Commit, Action: kvrpcpb.Action(status.Action), LockInfo: lockInfo(status.Lock),
@@ -176,6 +181,25 @@ var kvCheckTxnStatus = register(&command[*kvrpcpb.CheckTxnStatusRequest, *kvrpcp
 
 func (s *Server) KvCheckTxnStatus(ctx context.Context, req *kvrpcpb.CheckTxnStatusRequest) (*kvrpcpb.CheckTxnStatusResponse, error) {
 	return unary(ctx, s, kvCheckTxnStatus, req)
+}
+
+var kvCheckSecondaryLocks = register(&command[*kvrpcpb.CheckSecondaryLocksRequest, *kvrpcpb.CheckSecondaryLocksResponse]{
+	method: "KvCheckSecondaryLocks", name: "kv_check_secondary_locks", access: security.Client, txn: true,
+	unwrap: (*fromClient).GetCheckSecondaryLocks,
+	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.CheckSecondaryLocksRequest) (*kvrpcpb.CheckSecondaryLocksResponse, error) {
+		found, err := s.o.Txn.CheckSecondaries(ctx, ref, req.StartVersion, req.Keys)
+		return &kvrpcpb.CheckSecondaryLocksResponse{Locks: lockInfos(found.Locks), CommitTs: found.Commit}, err
+	},
+	refuse: func(r refusal) *kvrpcpb.CheckSecondaryLocksResponse {
+		return &kvrpcpb.CheckSecondaryLocksResponse{RegionError: r.region, Error: r.key()}
+	},
+	wrap: func(a *kvrpcpb.CheckSecondaryLocksResponse) *toClient {
+		return &toClient{Cmd: &tikvpb.BatchCommandsResponse_Response_CheckSecondaryLocks{CheckSecondaryLocks: a}}
+	},
+})
+
+func (s *Server) KvCheckSecondaryLocks(ctx context.Context, req *kvrpcpb.CheckSecondaryLocksRequest) (*kvrpcpb.CheckSecondaryLocksResponse, error) {
+	return unary(ctx, s, kvCheckSecondaryLocks, req)
 }
 
 var kvTxnHeartBeat = register(&command[*kvrpcpb.TxnHeartBeatRequest, *kvrpcpb.TxnHeartBeatResponse]{
@@ -227,11 +251,7 @@ var kvScanLock = register(&command[*kvrpcpb.ScanLockRequest, *kvrpcpb.ScanLockRe
 	unwrap: (*fromClient).GetScanLock,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ScanLockRequest) (*kvrpcpb.ScanLockResponse, error) {
 		locks, err := s.o.Txn.ScanLocks(ctx, ref, req.MaxVersion, req.StartKey, req.EndKey, req.Limit)
-		answer := &kvrpcpb.ScanLockResponse{Locks: make([]*kvrpcpb.LockInfo, len(locks))}
-		for i := range locks {
-			answer.Locks[i] = lockInfo(&locks[i])
-		}
-		return answer, err
+		return &kvrpcpb.ScanLockResponse{Locks: lockInfos(locks)}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.ScanLockResponse {
 		return &kvrpcpb.ScanLockResponse{RegionError: r.region, Error: r.key()}

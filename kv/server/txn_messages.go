@@ -18,24 +18,23 @@ func readOf(c *kvrpcpb.Context, at uint64) txn.Read {
 	}
 }
 
-// prewriteOf returns the prewrite of a request. A client that asks for async commit or for
-// one phase gets an answer without their times, which means two phases. Only a client that
-// sets max_commit_ts expects that answer; client-rust does not, and would report a commit
-// that never happens.
+// prewriteOf returns the prewrite of a request.
 func prewriteOf(req *kvrpcpb.PrewriteRequest) (p txn.Prewrite, err error) {
 	switch {
 	case req.ForUpdateTs != 0 || slices.ContainsFunc(req.PessimisticActions, checksPessimistic):
 		return p, &unsupported{what: "a pessimistic transaction"}
 	case len(req.TxnFileChunks) > 0:
 		return p, &unsupported{what: "a transaction in files"}
-	case (req.UseAsyncCommit || req.TryOnePc) && req.MaxCommitTs == 0:
-		return p, request.Invalidf("async commit and one-phase commit are not offered, and a prewrite without max_commit_ts " +
-			"cannot fall back to two phases: turn both off in the client")
 	}
 	p = txn.Prewrite{
 		Start: req.StartVersion, Primary: req.PrimaryLock, TTL: req.LockTtl, TxnSize: req.TxnSize, MinCommit: req.MinCommitTs,
 		Assert: req.AssertionLevel != kvrpcpb.AssertionLevel_Off, Unchecked: req.SkipConstraintCheck,
-		Mutations: make([]txn.Mutation, len(req.Mutations)),
+		Mutations: make([]txn.Mutation, len(req.Mutations)), MaxCommit: req.MaxCommitTs,
+	}
+	if req.TryOnePc {
+		p.Protocol = txn.OnePhase
+	} else if req.UseAsyncCommit {
+		p.Protocol, p.Secondaries = txn.Async, req.Secondaries
 	}
 	for i, m := range req.Mutations {
 		op, known := ops[m.GetOp()]
@@ -45,6 +44,20 @@ func prewriteOf(req *kvrpcpb.PrewriteRequest) (p txn.Prewrite, err error) {
 		p.Mutations[i] = txn.Mutation{Op: op, Key: m.GetKey(), Value: m.GetValue(), Assertion: txn.Assertion(m.GetAssertion())}
 	}
 	return p, nil
+}
+
+// prewritten answers a prewrite with the commit time that the store has calculated. Without
+// one, both fields are 0, which tells the client to go on in two phases.
+func (s *Server) prewritten(asked txn.Protocol, commit uint64) *kvrpcpb.PrewriteResponse {
+	if asked != txn.TwoPhase && commit == 0 {
+		s.metrics.fallbacks.Inc()
+	} else {
+		s.metrics.prewrites[asked].Inc()
+	}
+	if asked == txn.OnePhase {
+		return &kvrpcpb.PrewriteResponse{OnePcCommitTs: commit}
+	}
+	return &kvrpcpb.PrewriteResponse{MinCommitTs: commit}
 }
 
 // checksPessimistic reports whether an action is one of pessimistic transactions. The
@@ -93,8 +106,16 @@ func lockInfo(l *txn.Locked) *kvrpcpb.LockInfo {
 	}
 	return &kvrpcpb.LockInfo{
 		Key: l.Key, PrimaryLock: l.Lock.Primary, LockVersion: l.Lock.Start, LockTtl: l.Lock.TTL, TxnSize: l.Lock.TxnSize,
-		LockType: opOf(l.Lock.Kind), MinCommitTs: l.Lock.MinCommit,
+		LockType: opOf(l.Lock.Kind), MinCommitTs: l.Lock.MinCommit, UseAsyncCommit: l.Lock.Async, Secondaries: l.Lock.Secondaries,
 	}
+}
+
+func lockInfos(locks []txn.Locked) []*kvrpcpb.LockInfo {
+	infos := make([]*kvrpcpb.LockInfo, len(locks))
+	for i := range locks {
+		infos[i] = lockInfo(&locks[i])
+	}
+	return infos
 }
 
 func opOf(k mvcc.Kind) kvrpcpb.Op {
@@ -114,6 +135,7 @@ func mvccInfo(h txn.History) *kvrpcpb.MvccInfo {
 	if l := h.Lock; l != nil {
 		info.Lock = &kvrpcpb.MvccLock{
 			Type: opOf(l.Kind), StartTs: l.Start, Primary: l.Primary, ShortValue: l.Value, Ttl: l.TTL, TxnSize: l.TxnSize,
+			UseAsyncCommit: l.Async, Secondaries: l.Secondaries,
 		}
 	}
 	for _, v := range h.Versions {

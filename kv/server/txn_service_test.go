@@ -115,25 +115,6 @@ func TestLocksAreToldInFull(t *testing.T) {
 	})
 }
 
-// Clients that ask for one phase, or to commit asynchronously, are sent the way of two
-// phases. Both times must be 0: one alone would mean another protocol.
-func TestPrewriteFallsBackToTwoPhases(t *testing.T) {
-	eachDoor(t, nil, func(t *testing.T, call caller) {
-		req := prewrite(ms(1), "a", "1")
-		req.UseAsyncCommit, req.TryOnePc, req.MaxCommitTs = true, true, ms(9)
-		req.PessimisticActions = []kvrpcpb.PrewriteRequest_PessimisticAction{kvrpcpb.PrewriteRequest_SKIP_PESSIMISTIC_CHECK}
-		for range 2 { // and again when it is repeated
-			got := ask[kvrpcpb.PrewriteResponse](t, call, req)
-			require.Empty(t, got.Errors)
-			require.Zero(t, got.MinCommitTs)
-			require.Zero(t, got.OnePcCommitTs)
-		}
-		locked := ask[kvrpcpb.GetResponse](t, call, get(ms(2), "a")).Error.GetLocked()
-		require.NotNil(t, locked)
-		require.False(t, locked.UseAsyncCommit)
-	})
-}
-
 func TestMutationsAndTheirErrors(t *testing.T) {
 	eachDoor(t, nil, func(t *testing.T, call caller) {
 		write(t, call, ms(10), ms(20), "a", "1", "b", "2")
@@ -459,7 +440,7 @@ func TestGetsOfAFrameShareAView(t *testing.T) {
 	write(t, streamDoor(l), ms(1), ms(2), "a", "1", "b", "2")
 	asked = nil
 	got := l.collectAll(wrap(t, get(ms(3), "a")), wrap(t, get(math.MaxUint64, "b")), wrap(t, get(ms(1), "a")), wrap(t, get(ms(3), "")), getCmd("a"))
-	require.Len(t, asked, 1)
+	require.Len(t, asked, 2, "one for the gets at a time, one for that of the newest version")
 	require.Equal(t, "1", string(got[0].GetGet().Value))
 	require.Equal(t, "2", string(got[1].GetGet().Value))
 	require.True(t, got[2].GetGet().NotFound)

@@ -231,7 +231,7 @@ func (b *bank) transfer() {
 func (b *bank) write(p txn.Prewrite, finish bool) {
 	locked := true
 	b.each(keysOf(p), func(ref region.Ref, keys [][]byte) {
-		locked = locked && b.kv.Prewrite(context.Background(), ref, only(p, keys)) == nil
+		locked = locked && errOf(b.kv.Prewrite(context.Background(), ref, only(p, keys))) == nil
 	})
 	if !locked {
 		return // others clean up

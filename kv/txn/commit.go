@@ -42,7 +42,7 @@ func (kv *KV) checkCommit(ctx context.Context, start, commit uint64) error {
 }
 
 // Rollback ends a transaction on keys, so that it can never write them. It fails with
-// Committed if the transaction has committed.
+// Committed if the transaction has committed, and with TooOld if no key can tell any more.
 func (kv *KV) Rollback(ctx context.Context, ref region.Ref, start uint64, users [][]byte) error {
 	if err := checkStart(start); err != nil {
 		return err
@@ -52,8 +52,15 @@ func (kv *KV) Rollback(ctx context.Context, ref region.Ref, start uint64, users 
 		return err
 	}
 	return kv.change(ctx, ref, keys, func(r *mvcc.Reader, w *mvcc.Writes) error {
+		tooOld := 0
 		for _, k := range keys {
-			if err := percolator.Rollback(r, w, k, start); err != nil {
+			err := percolator.Rollback(r, w, k, start)
+			if _, old := err.(*TooOld); old {
+				if tooOld++; tooOld < len(keys) {
+					continue
+				}
+			}
+			if err != nil {
 				return err
 			}
 		}

@@ -20,7 +20,7 @@ func TestReadsDoNotPassDeletedLocks(t *testing.T) {
 	kv, ref := txn.New(s, txn.Options{Locks: s.locks}), s.one([]byte("a"))
 	for i := range uint64(100) {
 		key := fmt.Sprint(i % 10)
-		require.NoError(t, kv.Prewrite(ctx, ref, write(10+2*i, key)))
+		require.NoError(t, errOf(kv.Prewrite(ctx, ref, write(10+2*i, key))))
 		_, err := kv.Commit(ctx, ref, 10+2*i, 11+2*i, [][]byte{[]byte(key)})
 		require.NoError(t, err)
 	}

@@ -18,6 +18,8 @@ type (
 	CommitExpired   = percolator.CommitExpired
 	PrimaryMismatch = percolator.PrimaryMismatch
 	Committed       = percolator.Committed
+	TooOld          = percolator.TooOld
+	KeyErrors       = percolator.KeyErrors
 )
 
 // FutureTime means that a request has a timestamp that the scheduler has not allocated yet.
@@ -25,14 +27,4 @@ type FutureTime struct{ Asked, Newest uint64 }
 
 func (e *FutureTime) Error() string {
 	return fmt.Sprintf("invalid max_ts update: time %d is too far ahead of the newest timestamp %d", e.Asked, e.Newest)
-}
-
-// KeyErrors lists the errors of a prewrite's keys. The prewrite has written nothing.
-type KeyErrors []error
-
-func (e KeyErrors) Error() string {
-	if len(e) == 1 {
-		return e[0].Error()
-	}
-	return fmt.Sprintf("%d keys cannot be written: %v", len(e), e[0])
 }

@@ -48,9 +48,9 @@ func TestSecondPrewriteSeesTheFirst(t *testing.T) {
 		b := newBoth(t)
 		b.hold = true
 		var first, second error
-		go func() { first = b.kv.Prewrite(t.Context(), b.ref, write(10, "a", "k")) }()
+		go func() { first = errOf(b.kv.Prewrite(t.Context(), b.ref, write(10, "a", "k"))) }()
 		synctest.Wait()
-		go func() { second = b.kv.Prewrite(t.Context(), b.ref, write(11, "k", "z")) }()
+		go func() { second = errOf(b.kv.Prewrite(t.Context(), b.ref, write(11, "k", "z"))) }()
 		synctest.Wait()
 		require.Len(t, b.held, 1, "the second one waits")
 		b.held[0]()
@@ -69,7 +69,7 @@ func TestPrewriteEndsWithItsTerm(t *testing.T) {
 		b := newBoth(t)
 		b.hold = true
 		var err error
-		go func() { err = b.kv.Prewrite(t.Context(), b.ref, write(10, "k")) }()
+		go func() { err = errOf(b.kv.Prewrite(t.Context(), b.ref, write(10, "k"))) }()
 		synctest.Wait()
 		b.local[b.ref.Region].Change(b.regions[0], 2)
 		b.held[0]()
@@ -87,13 +87,13 @@ func TestAbandonedPrewriteStillLocks(t *testing.T) {
 		b.hold = true
 		ctx, cancel := context.WithCancel(t.Context())
 		var first, second error
-		go func() { first = b.kv.Prewrite(ctx, b.ref, write(10, "k")) }()
+		go func() { first = errOf(b.kv.Prewrite(ctx, b.ref, write(10, "k"))) }()
 		synctest.Wait()
 		cancel()
 		synctest.Wait()
 		require.ErrorAs(t, first, new(*region.Undetermined))
 
-		go func() { second = b.kv.Prewrite(t.Context(), b.ref, write(11, "k")) }()
+		go func() { second = errOf(b.kv.Prewrite(t.Context(), b.ref, write(11, "k"))) }()
 		synctest.Wait()
 		require.Len(t, b.held, 1, "the second one waits")
 		b.held[0]()
@@ -101,7 +101,7 @@ func TestAbandonedPrewriteStillLocks(t *testing.T) {
 		require.ErrorAs(t, second, new(txn.KeyErrors))
 		_, _, err := b.kv.Get(t.Context(), b.ref, txn.Read{At: 20}, []byte("k"))
 		require.ErrorAs(t, err, new(*txn.Locked))
-		require.NoError(t, b.kv.Prewrite(t.Context(), b.ref, write(10, "k")), "it has succeeded before")
+		require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, write(10, "k"))), "it has succeeded before")
 	})
 }
 
@@ -113,12 +113,12 @@ func TestLockIsMetAtEveryPosition(t *testing.T) {
 	}
 	for set := range 1 << len(keys) { // of locked keys
 		b := newBoth(t)
-		require.NoError(t, b.kv.Prewrite(t.Context(), b.ref, write(10, keys...)))
+		require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, write(10, keys...))))
 		_, err := b.kv.Commit(t.Context(), b.ref, 10, 11, all)
 		require.NoError(t, err)
 		for i, key := range keys {
 			if set>>i&1 == 1 {
-				require.NoError(t, b.kv.Prewrite(t.Context(), b.ref, write(20, key)))
+				require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, write(20, key))))
 			}
 		}
 
@@ -147,7 +147,7 @@ func TestManyLocksAreResolvedAtOnce(t *testing.T) {
 		for i := range keys {
 			keys[i] = fmt.Sprintf("%06d", n+i)
 		}
-		require.NoError(t, b.kv.Prewrite(t.Context(), b.ref, write(10, keys...)))
+		require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, write(10, keys...))))
 	}
 	require.NoError(t, b.kv.ResolveLocks(t.Context(), b.ref, []txn.Resolution{{Start: 10, Commit: 11}}, nil))
 	locks, err := b.kv.ScanLocks(t.Context(), b.ref, txn.Newest, nil, nil, 0)
@@ -173,13 +173,13 @@ func TestLocksAreScannedUnderWrites(t *testing.T) {
 	for i := range 50 {
 		stay = append(stay, fmt.Sprintf("%02d", i))
 	}
-	require.NoError(t, b.kv.Prewrite(t.Context(), b.ref, write(10, stay...)))
+	require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, write(10, stay...))))
 	ctx, stop := context.WithCancel(t.Context())
 	var writer sync.WaitGroup
 	writer.Go(func() {
 		for start := uint64(11); ctx.Err() == nil; start++ {
 			keys := []string{fmt.Sprintf("%02d+", start%50), fmt.Sprintf("%02d+", (start+25)%50)}
-			if err := b.kv.Prewrite(t.Context(), b.ref, write(start, keys...)); err != nil {
+			if err := errOf(b.kv.Prewrite(t.Context(), b.ref, write(start, keys...))); err != nil {
 				t.Error(err)
 			}
 			if err := b.kv.ResolveLocks(t.Context(), b.ref, []txn.Resolution{{Start: start}}, nil); err != nil {
@@ -251,7 +251,7 @@ func TestCommandsEndAtEveryStep(t *testing.T) {
 			return err
 		},
 		"prewrite": func(ctx context.Context, kv *txn.KV, ref region.Ref) error {
-			return kv.Prewrite(ctx, ref, write(20, "k", "new"))
+			return errOf(kv.Prewrite(ctx, ref, write(20, "k", "new")))
 		},
 		"commit": func(ctx context.Context, kv *txn.KV, ref region.Ref) error {
 			_, err := kv.Commit(ctx, ref, 20, 21, [][]byte{key})
@@ -296,10 +296,10 @@ func TestCommandsEndAtEveryStep(t *testing.T) {
 						b.kv = txn.New(b, txn.Options{Locks: b.locks, Room: r})
 						big := write(10, "large")
 						big.Mutations[0].Value = make([]byte, 2<<20)
-						require.NoError(t, b.kv.Prewrite(t.Context(), b.ref, big))
+						require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, big)))
 						_, err := b.kv.Commit(t.Context(), b.ref, 10, 11, [][]byte{large})
 						require.NoError(t, err)
-						require.NoError(t, b.kv.Prewrite(t.Context(), b.ref, write(20, "k")))
+						require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, write(20, "k"))))
 						if name == "get" || name == "batch get" || name == "scan" {
 							require.NoError(t, b.kv.Rollback(t.Context(), b.ref, 20, [][]byte{key}))
 						}
@@ -314,7 +314,7 @@ func TestCommandsEndAtEveryStep(t *testing.T) {
 						require.Less(t, n, 100)
 						require.Zero(t, r.taken)
 						require.NoError(t, command(t.Context(), b.kv, b.ref), "again after %v", err)
-						require.NoError(t, b.kv.Prewrite(t.Context(), b.ref, write(10, "large")), "no key is held")
+						require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, write(10, "large"))), "no key is held")
 						require.NoError(t, b.engine.Close(), "no view is open")
 					}
 				}
@@ -330,7 +330,7 @@ func TestSenselessRequestsAreRefused(t *testing.T) {
 		return func(b *both) error {
 			p := write(10, "k")
 			change(&p)
-			return b.kv.Prewrite(b.t.Context(), b.ref, p)
+			return errOf(b.kv.Prewrite(b.t.Context(), b.ref, p))
 		}
 	}
 	commit := func(start, at uint64) func(*both) error {
@@ -391,12 +391,12 @@ func TestRequestOfAnOldRegionWritesNothing(t *testing.T) {
 	b := newBoth(t)
 	b.split([]byte("m"))
 	before := b.engine.LastSeq()
-	require.ErrorAs(t, b.kv.Prewrite(t.Context(), b.ref, write(10, "a")), new(*region.EpochNotMatch))
+	require.ErrorAs(t, errOf(b.kv.Prewrite(t.Context(), b.ref, write(10, "a"))), new(*region.EpochNotMatch))
 	left := refOf(b.regions[0])
-	require.ErrorAs(t, b.kv.Prewrite(t.Context(), left, write(10, "a", "m")), new(*region.KeyNotInRegion))
+	require.ErrorAs(t, errOf(b.kv.Prewrite(t.Context(), left, write(10, "a", "m"))), new(*region.KeyNotInRegion))
 	require.ErrorAs(t, b.kv.Rollback(t.Context(), left, 10, [][]byte{[]byte("a"), []byte("m")}), new(*region.KeyNotInRegion))
 	_, err := b.kv.BatchGet(t.Context(), left, txn.Read{At: 20}, [][]byte{[]byte("a"), []byte("m")})
 	require.ErrorAs(t, err, new(*region.KeyNotInRegion))
 	require.Equal(t, before, b.engine.LastSeq())
-	require.NoError(t, b.kv.Prewrite(t.Context(), left, write(10, "a")), "no key is held")
+	require.NoError(t, errOf(b.kv.Prewrite(t.Context(), left, write(10, "a"))), "no key is held")
 }

@@ -27,6 +27,7 @@ type history struct {
 	ends     map[uint64]uint64
 	// ends has the commit time of each transaction that has ended here, 0 for those
 	// that were rolled back.
+	floor uint64
 }
 
 func newModel() *model { return &model{keys: map[string]*history{}} }
@@ -84,14 +85,99 @@ func (h *history) version(at uint64) txn.Pair {
 	return txn.Pair{}
 }
 
-func (m *model) prewrite(p txn.Prewrite) error {
-	var met, assertions txn.KeyErrors
-	for _, u := range p.Mutations {
+func (m *model) prewrite(p txn.Prewrite) (uint64, error) {
+	var writes, fresh []txn.Mutation
+	var committed, promised uint64
+	calculated := p.Protocol != txn.TwoPhase
+	for _, u := range slices.SortedFunc(slices.Values(p.Mutations), func(a, b txn.Mutation) int { return bytes.Compare(a.Key, b.Key) }) {
 		if u.Op == txn.Insert || u.Op == txn.CheckNotExists {
 			m.raise(p.Start) // the answer tells what was there at Start
 		}
-		switch err := m.mayLock(&p, &u); err.(type) {
+		h := m.at(u.Key)
+		l := h.locked(p.Start)
+		committed = cmp.Or(committed, h.ends[p.Start])
+		calculated = calculated && (l == nil || l.Async && p.Protocol == txn.Async)
+		switch {
+		case u.Op == txn.CheckNotExists:
+			continue
+		case l == nil:
+			fresh = append(fresh, u)
+		default:
+			promised = max(promised, l.MinCommit)
+		}
+		writes = append(writes, u)
+	}
+	commit := max(p.Start+1, p.MinCommit)
+	switch {
+	case committed != 0: // the request has come before, and so has the commit
+		commit, calculated = committed, p.Protocol != txn.TwoPhase
+	case len(writes) > 0 && len(fresh) == 0: // the request has come before
+		commit = promised
+	default:
+		if err := m.obstacles(&p); err != nil {
+			return 0, err
+		}
+		if len(fresh) > 0 {
+			commit = m.calculate(&p, fresh)
+			calculated = calculated && (p.MaxCommit == 0 || commit <= p.MaxCommit)
+		}
+		for _, u := range fresh {
+			m.lock(&p, u, commit, calculated)
+		}
+	}
+	if !calculated {
+		return 0, nil
+	}
+	return commit, nil
+}
+
+// calculate returns a time after the transaction's own, after every read, and after every
+// commit of the keys that it writes.
+func (m *model) calculate(p *txn.Prewrite, fresh []txn.Mutation) uint64 {
+	commit := max(p.Start+1, p.MinCommit, m.largest+1)
+	for _, u := range p.Mutations {
+		if l := m.at(u.Key).locked(p.Start); l != nil {
+			commit = max(commit, l.MinCommit)
+		}
+	}
+	for _, u := range fresh {
+		for _, other := range m.at(u.Key).ends {
+			commit = max(commit, other+1)
+		}
+	}
+	return commit
+}
+
+func (m *model) lock(p *txn.Prewrite, u txn.Mutation, commit uint64, calculated bool) {
+	h := m.at(u.Key)
+	h.lock = &mvcc.Lock{Kind: mvcc.Put, Start: p.Start, Primary: p.Primary, TTL: p.TTL, TxnSize: p.TxnSize, MinCommit: p.MinCommit}
+	switch u.Op {
+	case txn.Delete:
+		h.lock.Kind = mvcc.Delete
+	case txn.LockOnly:
+		h.lock.Kind = mvcc.LockOnly
+	default:
+		h.lock.Value = append([]byte{}, u.Value...)
+	}
+	switch {
+	case !calculated:
+	case p.Protocol == txn.OnePhase:
+		h.end(p.Start, commit)
+	default:
+		if h.lock.Async, h.lock.MinCommit = true, commit; bytes.Equal(u.Key, p.Primary) {
+			h.lock.Secondaries = p.Secondaries
+		}
+	}
+}
+
+// obstacles returns what is in the way of a prewrite.
+func (m *model) obstacles(p *txn.Prewrite) error {
+	var met, assertions txn.KeyErrors
+	for _, u := range p.Mutations {
+		switch err := m.mayLock(p, &u); err.(type) {
 		case nil:
+		case *txn.TooOld:
+			return err
 		case *txn.AssertionFailed:
 			assertions = append(assertions, err)
 		default:
@@ -104,23 +190,13 @@ func (m *model) prewrite(p txn.Prewrite) error {
 	if len(assertions) > 0 {
 		return assertions
 	}
-	for _, u := range p.Mutations {
-		h := m.at(u.Key)
-		if _, ended := h.ends[p.Start]; ended || h.lock != nil || u.Op == txn.CheckNotExists {
-			continue
-		}
-		l := &mvcc.Lock{Kind: mvcc.Put, Start: p.Start, Primary: p.Primary, TTL: p.TTL, TxnSize: p.TxnSize, MinCommit: p.MinCommit}
-		switch u.Op {
-		case txn.Delete:
-			l.Kind = mvcc.Delete
-		case txn.LockOnly:
-			l.Kind = mvcc.LockOnly
-		default:
-			l.Value = append([]byte{}, u.Value...)
-		}
-		h.lock = l
-	}
 	return nil
+}
+
+// forgotten reports whether the key may have lost the record of a transaction.
+func (h *history) forgotten(start uint64) bool {
+	_, ended := h.ends[start]
+	return !ended && h.locked(start) == nil && start <= h.floor
 }
 
 // mayLock returns what is in the way of one mutation.
@@ -129,10 +205,11 @@ func (m *model) mayLock(p *txn.Prewrite, u *txn.Mutation) error {
 	if h.locked(p.Start) != nil {
 		return nil // the request has come before
 	}
-	if commit, ended := h.ends[p.Start]; ended && commit == 0 {
+	if _, ended := h.ends[p.Start]; ended {
 		return &txn.WriteConflict{RolledBack: true}
-	} else if ended {
-		return nil
+	}
+	if h.forgotten(p.Start) {
+		return &txn.TooOld{Asked: p.Start, Floor: h.floor}
 	}
 	if h.lock != nil {
 		return &txn.Locked{Key: u.Key, Lock: *h.lock}
@@ -166,7 +243,11 @@ func (m *model) commit(start, commit uint64, keys [][]byte) (uint64, error) {
 			if commit < l.MinCommit {
 				return 0, &txn.CommitExpired{Start: start, Commit: commit, MinCommit: l.MinCommit, Key: key}
 			}
+			at = commit
 			continue
+		}
+		if h.forgotten(start) {
+			return 0, &txn.TooOld{Asked: start, Floor: h.floor}
 		}
 		if h.ends[start] == 0 { // rolled back, or never here
 			return 0, &txn.LockNotFound{Start: start, Commit: commit, Key: key}
@@ -187,10 +268,42 @@ func (m *model) rollback(start uint64, keys [][]byte) error {
 			return &txn.Committed{Start: start, Commit: commit}
 		}
 	}
+	var err error = &txn.TooOld{Asked: start, Floor: m.at(keys[0]).floor}
 	for _, key := range keys {
-		m.at(key).end(start, 0)
+		if h := m.at(key); !h.forgotten(start) {
+			h.end(start, 0)
+			err = nil
+		}
+	}
+	return err
+}
+
+// rollbackMet is a rollback by a client that has met the transaction's lock.
+func (m *model) rollbackMet(start uint64, keys [][]byte) error {
+	if err := m.rollback(start, keys); !errors.As(err, new(*txn.TooOld)) {
+		return err
 	}
 	return nil
+}
+
+func (m *model) checkSecondaries(start uint64, keys [][]byte) (s txn.Secondaries) {
+	m.raise(start)
+	var missing [][]byte
+	for _, key := range inOrder(keys) {
+		h := m.at(key)
+		if l := h.locked(start); l != nil {
+			s.Locks = append(s.Locks, txn.Locked{Key: key, Lock: *l})
+		} else if commit := h.ends[start]; commit != 0 {
+			return txn.Secondaries{Commit: commit}
+		} else {
+			missing = append(missing, key)
+		}
+	}
+	if len(missing) > 0 {
+		_ = m.rollback(start, missing[:1]) // one is enough to stop the transaction
+		return txn.Secondaries{}
+	}
+	return s
 }
 
 // expired compares times only: no store's clock matters.
@@ -200,10 +313,10 @@ func expired(l *mvcc.Lock, now uint64) bool {
 }
 
 func (m *model) cleanup(start uint64, key []byte, now uint64) error {
-	if l := m.at(key).locked(start); l != nil && now != 0 && !expired(l, now) {
+	if l := m.at(key).locked(start); l != nil && (l.Async || now != 0 && !expired(l, now)) {
 		return &txn.Locked{Key: key, Lock: *l}
 	}
-	return m.rollback(start, [][]byte{key})
+	return m.rollbackMet(start, [][]byte{key})
 }
 
 func (m *model) checkStatus(c txn.CheckStatus) (txn.Status, error) {
@@ -215,6 +328,8 @@ func (m *model) checkStatus(c txn.CheckStatus) (txn.Status, error) {
 		switch {
 		case c.VerifyPrimary && !bytes.Equal(l.Primary, c.Primary):
 			return txn.Status{}, &txn.PrimaryMismatch{Key: c.Primary, Lock: *l}
+		case l.Async && !c.TwoPhase:
+			return txn.Status{TTL: l.TTL, Lock: &txn.Locked{Key: c.Primary, Lock: *l}}, nil
 		case expired(l, c.Now):
 			h.end(c.Start, 0)
 			return txn.Status{Action: txn.TTLExpireRollback}, nil
@@ -232,7 +347,7 @@ func (m *model) checkStatus(c txn.CheckStatus) (txn.Status, error) {
 	}
 	commit, ended := h.ends[c.Start]
 	switch {
-	case ended:
+	case ended, h.forgotten(c.Start):
 		return txn.Status{Commit: commit}, nil
 	case !c.RollbackIfNotExist:
 		return txn.Status{}, &txn.NotFound{Start: c.Start, Primary: c.Primary}
@@ -248,7 +363,9 @@ func (m *model) heartbeat(start uint64, key []byte, ttl, minCommit uint64) (uint
 	if l == nil {
 		return 0, &txn.NotFound{Start: start, Primary: key}
 	}
-	l.TTL, l.MinCommit = max(l.TTL, ttl), max(l.MinCommit, minCommit)
+	if l.TTL = max(l.TTL, ttl); !l.Async {
+		l.MinCommit = max(l.MinCommit, minCommit)
+	}
 	return l.TTL, nil
 }
 
@@ -256,7 +373,7 @@ func (m *model) heartbeat(start uint64, key []byte, ttl, minCommit uint64) (uint
 // commit passes keys that the transaction has never reached.
 func (m *model) resolve(e txn.Resolution, keys [][]byte) error {
 	if e.Commit == 0 {
-		return m.rollback(e.Start, keys)
+		return m.rollbackMet(e.Start, keys)
 	}
 	_, err := m.commit(e.Start, e.Commit, slices.DeleteFunc(slices.Clone(keys), func(key []byte) bool {
 		_, ended := m.at(key).ends[e.Start]
@@ -291,7 +408,7 @@ func (m *model) get(r txn.Read, key []byte) (p txn.Pair, found bool) {
 		case contains(r.Committed, l):
 			p.Value = l.Value
 			return p, l.Kind == mvcc.Put
-		case r.At == txn.Newest && bytes.Equal(key, l.Primary):
+		case r.At == txn.Newest && !l.Async && bytes.Equal(key, l.Primary):
 		default:
 			p.Locked = &txn.Locked{Key: key, Lock: *l}
 			return p, true
@@ -364,7 +481,11 @@ func show(answer any) string {
 			return "no lock"
 		}
 		l := a.Lock
-		return fmt.Sprintf("%q locked by %d at %q, kind %d, ttl %d, size %d, min %d", a.Key, l.Start, l.Primary, l.Kind, l.TTL, l.TxnSize, l.MinCommit)
+		text := fmt.Sprintf("%q locked by %d at %q, kind %d, ttl %d, size %d, min %d", a.Key, l.Start, l.Primary, l.Kind, l.TTL, l.TxnSize, l.MinCommit)
+		if l.Async {
+			text += fmt.Sprintf(", async with %q", l.Secondaries)
+		}
+		return text
 	case txn.Locked:
 		return show(&a)
 	case *txn.WriteConflict:
@@ -377,6 +498,8 @@ func show(answer any) string {
 		return fmt.Sprintf("%T %v", a, a)
 	case txn.Status:
 		return fmt.Sprintf("ttl %d, commit %d, action %d, %s", a.TTL, a.Commit, a.Action, show(a.Lock))
+	case txn.Secondaries:
+		return fmt.Sprintf("commit %d, %s", a.Commit, show(a.Locks))
 	case txn.Pair:
 		if a.Locked != nil {
 			return show(a.Locked)

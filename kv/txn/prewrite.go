@@ -2,10 +2,12 @@ package txn
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"slices"
+	"time"
 
-	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -17,10 +19,15 @@ type (
 	Mutation  = percolator.Mutation
 	Op        = percolator.Op
 	Assertion = percolator.Assertion
+	Protocol  = percolator.Protocol
 )
 
-// The operations and assertions of a mutation.
+// The protocols of a prewrite, and the operations and assertions of a mutation.
 const (
+	TwoPhase = percolator.TwoPhase
+	Async    = percolator.Async
+	OnePhase = percolator.OnePhase
+
 	Put            = percolator.Put
 	Delete         = percolator.Delete
 	LockOnly       = percolator.LockOnly
@@ -32,78 +39,160 @@ const (
 	NotExists   = percolator.NotExists
 )
 
-// Prewrite locks all keys of the request, or none. It fails with KeyErrors or a store error.
-func (kv *KV) Prewrite(ctx context.Context, ref region.Ref, p Prewrite) error {
-	keys, order, err := kv.checkPrewrite(&p)
+// Prewrite locks all keys of the request, or none. For OnePhase it commits them instead, and
+// returns the commit time; for Async it returns the smallest commit time that these keys
+// allow. It returns 0 if the transaction must go on in two phases. It fails with KeyErrors,
+// TooOld or a store error.
+func (kv *KV) Prewrite(ctx context.Context, ref region.Ref, p Prewrite) (commit uint64, err error) {
+	c, err := kv.newPrewrite(ctx, &p)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	if err := kv.times.check(ctx, p.Start); err != nil {
-		return err
+	for {
+		err := kv.execute(ctx, ref, &c.command)
+		if err == nil {
+			return c.commit, nil
+		}
+		if err != errUnsettled {
+			return 0, err
+		}
+		if err := c.awaitCalculation(ctx); err != nil {
+			return 0, err
+		}
 	}
-	if slices.ContainsFunc(p.Mutations, func(m Mutation) bool { return m.Op == Insert || m.Op == CheckNotExists }) {
-		// An existence check is a read at the start timestamp.
-		if err := kv.noteRead(ctx, p.Start); err != nil {
+}
+
+// prewrite is a checked Prewrite.
+type prewrite struct {
+	command
+	kv      *KV
+	request *Prewrite // its mutations are in the order of the keys
+	commit  uint64    // the answer
+	waits   int
+}
+
+// newPrewrite checks a request and its times.
+func (kv *KV) newPrewrite(ctx context.Context, p *Prewrite) (*prewrite, error) {
+	if err := kv.checkPrewrite(p); err != nil {
+		return nil, err
+	}
+	byKey := func(a, b Mutation) int { return bytes.Compare(a.Key, b.Key) }
+	if !slices.IsSortedFunc(p.Mutations, byKey) {
+		p.Mutations = slices.SortedFunc(slices.Values(p.Mutations), byKey)
+	}
+	c := &prewrite{kv: kv, request: p}
+	c.keys, c.decide = make([]percolator.Key, len(p.Mutations)), c.plan
+	reads := false
+	for i := range p.Mutations {
+		m := &p.Mutations[i]
+		if i > 0 && bytes.Equal(m.Key, p.Mutations[i-1].Key) {
+			return nil, request.Invalidf("a key occurs more than once")
+		}
+		c.keys[i] = percolator.KeyOf(m.Key)
+		reads = reads || m.Op == Insert || m.Op == CheckNotExists
+	}
+	latest := p.Start
+	if p.Protocol != TwoPhase && p.MinCommit > 0 {
+		latest = max(latest, p.MinCommit-1) // clients send a timestamp plus one
+	}
+	if err := kv.times.check(ctx, latest); err != nil {
+		return nil, err
+	}
+	if reads { // an existence check is a read at the start timestamp
+		kv.locks.RaiseRead(p.Start)
+	}
+	return c, nil
+}
+
+func (c *prewrite) plan(d *draft) error {
+	plan, err := c.request.Plan(d.reader, c.keys)
+	switch {
+	case err != nil:
+		return err
+	case plan.Protocol == TwoPhase:
+		c.commit = 0
+	case plan.Done():
+		c.commit = plan.Least
+	default:
+		if c.commit, err = c.calculate(d, plan.Least); err != nil {
 			return err
 		}
 	}
-	return kv.change(ctx, ref, keys, func(r *mvcc.Reader, w *mvcc.Writes) error {
-		var met, assertions KeyErrors
-		for i, k := range keys {
-			err := p.Key(r, w, k, &p.Mutations[order[i]])
-			_, assertion := err.(*AssertionFailed)
-			switch {
-			case assertion:
-				assertions = append(assertions, err)
-			case percolator.OfKey(err):
-				met = append(met, err)
-			case err != nil:
-				return err
-			}
-		}
-		switch {
-		case len(met) > 0: // an assertion may have failed for the same reason
-			return met
-		case len(assertions) > 0:
-			return assertions
-		}
-		return nil
-	})
+	plan.Write(&d.writes, c.commit)
+	return nil
 }
 
-// checkPrewrite returns the keys in order, and the mutation of each.
-func (kv *KV) checkPrewrite(p *Prewrite) (keys []percolator.Key, order []int, err error) {
+// errUnsettled means that a prewrite can neither get a commit time now nor fall back.
+var errUnsettled = errors.New("the largest read time is not settled")
+
+// calculate returns a commit time above every read that the region has served, or 0 if
+// the transaction must fall back. From now on, later reads of the keys wait for the write.
+func (c *prewrite) calculate(d *draft, least uint64) (uint64, error) {
+	kv, most := c.kv, c.request.MaxCommit
+	settled := kv.settler.settled(d.view.Region(), d.view.Term())
+	if !kv.upgraded() || !settled {
+		if most == 0 {
+			return 0, errUnsettled
+		}
+		return 0, nil
+	}
+	c.flight = kv.flights.begin(d.view.Region().Id, c.keys, least)
+	if most != 0 && c.flight.commit > most {
+		c.endFlight()
+		return 0, nil
+	}
+	return c.flight.commit, nil
+}
+
+// A prewrite that cannot fall back tries again after settlePause, which doubles, up to
+// settleTries times: one second in all.
+const (
+	settlePause = time.Millisecond
+	settleTries = 10
+)
+
+func (c *prewrite) awaitCalculation(ctx context.Context) error {
+	if c.waits++; c.waits <= settleTries {
+		return c.kv.env.Sleep(ctx, settlePause<<(c.waits-1))
+	}
+	if !c.kv.upgraded() {
+		return &region.Busy{Reason: "async commit and one-phase commit need the scheduler, and this release on every store"}
+	}
+	return &region.Busy{Reason: "cannot get a timestamp from the scheduler to calculate the commit time"}
+}
+
+func (kv *KV) checkPrewrite(p *Prewrite) error {
 	if err := checkStart(p.Start); err != nil {
-		return nil, nil, err
+		return err
+	}
+	if p.Protocol != TwoPhase && len(p.Mutations) == 0 {
+		return request.Invalidf("a prewrite without mutations has no commit time")
 	}
 	if err := kv.limits.CheckKey(p.Primary); err != nil {
-		return nil, nil, request.Invalidf("primary lock: %v", err)
+		return request.Invalidf("primary lock: %v", err)
 	}
-	users, bytesOfAll := make([][]byte, len(p.Mutations)), 0
+	if err := kv.limits.CheckKeys(p.Secondaries); err != nil {
+		return request.Invalidf("secondaries: %v", err)
+	}
+	if err := kv.checkKeyCount(len(p.Mutations)); err != nil {
+		return err
+	}
+	size := 0
+	for _, other := range p.Secondaries {
+		size += len(other)
+	}
 	for i := range p.Mutations {
 		m := &p.Mutations[i]
 		if m.Op > CheckNotExists {
-			return nil, nil, request.Invalidf("unknown mutation %d", m.Op)
+			return request.Invalidf("unknown mutation %d", m.Op)
 		}
-		if err := kv.limits.CheckValue(m.Value); err != nil {
-			return nil, nil, err
+		if err := cmp.Or(kv.limits.CheckValue(m.Value), kv.limits.CheckKey(m.Key)); err != nil {
+			return err
 		}
-		users[i] = m.Key
-		bytesOfAll += len(m.Key) + len(m.Value) + len(p.Primary)
+		size += len(m.Key) + len(m.Value) + len(p.Primary)
 	}
-	if bytesOfAll > kv.limits.BatchBytes {
-		return nil, nil, request.Invalidf("prewrite of %d bytes is larger than %d", bytesOfAll, kv.limits.BatchBytes)
+	if size > kv.limits.BatchBytes {
+		return request.Invalidf("prewrite of %d bytes is larger than %d", size, kv.limits.BatchBytes)
 	}
-	if keys, err = kv.keysOf(users); err != nil {
-		return nil, nil, err
-	}
-	if len(keys) != len(users) {
-		return nil, nil, request.Invalidf("a key occurs more than once")
-	}
-	order = make([]int, len(users))
-	for i := range order {
-		order[i] = i
-	}
-	slices.SortFunc(order, func(a, b int) int { return bytes.Compare(users[a], users[b]) })
-	return keys, order, nil
+	return nil
 }

@@ -57,23 +57,24 @@ func TestTransactionsAgreeWithModel(t *testing.T) {
 		}
 		m.now(rt)
 		rt.Repeat(map[string]func(*rapid.T){
-			"begin":     func(rt *rapid.T) { m.begun = append(m.begun, m.now(rt)) },
-			"split":     func(rt *rapid.T) { m.split(oneKey.Draw(rt, "at")) },
-			"again":     m.again,
-			"prewrite":  m.prewrite,
-			"prewrite ": m.prewrite, // twice as often
-			"commit":    m.commit,
-			"commit ":   m.commit,
-			"rollback":  m.rollback,
-			"cleanup":   m.cleanup,
-			"status":    m.status,
-			"heartbeat": m.heartbeat,
-			"overwrite": m.overwrite,
-			"resolve":   m.resolve,
-			"read":      m.read,
-			"locks":     m.scanLocks,
-			"find":      m.findStart,
-			"":          m.check,
+			"begin":       func(rt *rapid.T) { m.begun = append(m.begun, m.now(rt)) },
+			"split":       func(rt *rapid.T) { m.split(oneKey.Draw(rt, "at")) },
+			"again":       m.again,
+			"prewrite":    m.prewrite,
+			"prewrite ":   m.prewrite, // twice as often
+			"commit":      m.commit,
+			"commit ":     m.commit,
+			"rollback":    m.rollback,
+			"cleanup":     m.cleanup,
+			"status":      m.status,
+			"secondaries": m.secondaries,
+			"heartbeat":   m.heartbeat,
+			"overwrite":   m.overwrite,
+			"resolve":     m.resolve,
+			"read":        m.read,
+			"locks":       m.scanLocks,
+			"find":        m.findStart,
+			"":            m.check,
 		})
 		for _, at := range append(m.times, txn.Newest) {
 			for _, key := range userKeys {
@@ -83,9 +84,12 @@ func TestTransactionsAgreeWithModel(t *testing.T) {
 	})
 }
 
+// tick leaves room between timestamps, so that no calculated commit time is also allocated.
+const tick = 1 << 10
+
 // now returns a new timestamp. It is some milliseconds after the last, or in the same one.
 func (m *machine) now(rt *rapid.T) uint64 {
-	m.clock += 1 + rapid.Uint64Range(0, 3).Draw(rt, "ms")<<18
+	m.clock += tick + rapid.Uint64Range(0, 3).Draw(rt, "ms")<<18
 	m.times = append(m.times, m.clock)
 	return m.clock
 }
@@ -144,6 +148,11 @@ func (m *machine) prewrite(rt *rapid.T) {
 	}
 	keys := someKeys.Draw(rt, "keys")
 	p.Primary = keys[0]
+	if p.Protocol = rapid.SampledFrom([]txn.Protocol{txn.TwoPhase, txn.Async, txn.OnePhase}).Draw(rt, "protocol"); p.Protocol != txn.TwoPhase {
+		p.MinCommit = rapid.SampledFrom([]uint64{0, m.clock + 1}).Draw(rt, "min commit")
+		p.MaxCommit = rapid.SampledFrom([]uint64{0, m.clock, m.clock + 1, m.clock + 9<<18}).Draw(rt, "max commit")
+		p.Secondaries = keys[1:]
+	}
 	for _, key := range keys {
 		u := txn.Mutation{
 			Key:       key,
@@ -158,11 +167,15 @@ func (m *machine) prewrite(rt *rapid.T) {
 	m.send(rt, func(rt *rapid.T) {
 		m.each(keys, func(ref region.Ref, keys [][]byte) {
 			part := only(p, keys)
-			err := m.kv.Prewrite(context.Background(), ref, part)
-			same(rt, nil, m.model.prewrite(part), nil, err)
+			got, err := m.kv.Prewrite(context.Background(), ref, part)
+			want, wantErr := m.model.prewrite(part)
+			same(rt, want, wantErr, got, err)
+			if got != 0 {
+				m.times = append(m.times, got-1, got)
+			}
 			for _, key := range keys {
 				if fate, known := m.told[fmt.Sprintf("%d on %q", p.Start, key)]; known && fate == 0 {
-					require.Error(rt, err, "transaction %d was rolled back on %q", p.Start, key)
+					require.Nil(rt, m.model.at(key).locked(p.Start), "transaction %d was rolled back on %q", p.Start, key)
 				}
 			}
 		})
@@ -190,10 +203,8 @@ func (m *machine) commit(rt *rapid.T) {
 			got, err := m.kv.Commit(context.Background(), ref, start, at, keys)
 			want, wantErr := m.model.commit(start, at, keys)
 			same(rt, want, wantErr, got, err)
-			for _, key := range keys {
-				if err == nil {
-					m.tell(rt, start, key, outcome(got))
-				}
+			if err == nil { // the answer is about the last key
+				m.tell(rt, start, slices.MaxFunc(keys, bytes.Compare), outcome(got))
 			}
 		})
 	})
@@ -234,6 +245,7 @@ func (m *machine) status(rt *rapid.T) {
 		RollbackIfNotExist: rapid.Bool().Draw(rt, "rollback if not exist"),
 		Pessimistic:        rapid.Bool().Draw(rt, "pessimistic"),
 		VerifyPrimary:      rapid.Bool().Draw(rt, "verify primary"),
+		TwoPhase:           rapid.Bool().Draw(rt, "two phases"),
 	}
 	switch commit, chosen := m.ends[c.Start]; rapid.IntRange(0, 3).Draw(rt, "caller") {
 	case 0:
@@ -253,13 +265,23 @@ func (m *machine) status(rt *rapid.T) {
 	})
 }
 
+func (m *machine) secondaries(rt *rapid.T) {
+	start, keys := m.aStart(rt), someKeys.Draw(rt, "keys")
+	m.send(rt, func(rt *rapid.T) {
+		m.each(keys, func(ref region.Ref, keys [][]byte) {
+			got, err := m.kv.CheckSecondaries(context.Background(), ref, start, keys)
+			same(rt, m.model.checkSecondaries(start, keys), nil, got, err)
+		})
+	})
+}
+
 // overwrite sends short transactions to one key. After many of them, scans have to seek.
 func (m *machine) overwrite(rt *rapid.T) {
 	u := txn.Mutation{Key: oneKey.Draw(rt, "key"), Op: rapid.SampledFrom([]txn.Op{txn.Put, txn.Delete, txn.LockOnly}).Draw(rt, "op")}
 	for range rapid.SampledFrom([]int{1, 1, 2, 20}).Draw(rt, "transactions") {
 		p := txn.Prewrite{Start: m.now(rt), Primary: u.Key, TTL: 1, Mutations: []txn.Mutation{u}}
-		err := m.kv.Prewrite(context.Background(), m.one(u.Key), p)
-		same(rt, nil, m.model.prewrite(p), nil, err)
+		err := errOf(m.kv.Prewrite(context.Background(), m.one(u.Key), p))
+		same(rt, nil, errOf(m.model.prewrite(p)), nil, err)
 		if err != nil {
 			return
 		}
@@ -289,7 +311,7 @@ func (m *machine) fate(start uint64, rolledBack bool) (commit uint64) {
 		commit = max(commit, m.model.at(key).ends[start])
 	}
 	for _, key := range userKeys {
-		if l := m.model.at(key).locked(start); l != nil && l.MinCommit > commit {
+		if l := m.model.at(key).locked(start); l != nil && (l.MinCommit > commit || commit%tick != 0) {
 			return 0
 		}
 	}

@@ -48,7 +48,7 @@ func (r *Read) meets(key []byte, l *mvcc.Lock) lockEffect {
 		return ignored
 	case slices.Contains(r.Committed, l.Start):
 		return through
-	case r.At == Newest && bytes.Equal(l.Primary, key):
+	case r.At == Newest && !l.Async && bytes.Equal(l.Primary, key):
 		// The transaction has not committed at its primary key, so this key's old value is
 		// still the newest. Clients read only single keys at Newest, because several would
 		// not form a consistent snapshot.
@@ -66,13 +66,40 @@ type View struct {
 	reader *mvcc.Reader
 }
 
-// View returns a view for reads at timestamps up to at, and at Newest. Safety depends on
-// the order. First it records the timestamp, so that commit timestamps that the store
-// computes from now on are later. Then, once the region has applied all acknowledged
-// writes, it reads the in-memory locks. It takes the engine's view last.
-func (kv *KV) View(ctx context.Context, ref region.Ref, at uint64) (*View, error) {
+// View returns a view for reads of some user keys at timestamps up to at.
+// A view at Newest is only for reads at Newest.
+//
+// Safety depends on the order. First it records the timestamp, so that commit timestamps
+// that the store calculates from now on are later. It waits for the writes of these keys
+// whose timestamps were calculated before. Then, once the region has applied all
+// acknowledged writes, it reads the in-memory locks. It takes the engine's view last.
+func (kv *KV) View(ctx context.Context, ref region.Ref, at uint64, keys [][]byte) (*View, error) {
 	if err := kv.noteRead(ctx, at); err != nil {
 		return nil, err
+	}
+	return kv.viewAfter(ctx, ref, kv.flights.ofKeys(keys, at))
+}
+
+// viewOfRange is View for the user keys in [lower, upper); an empty upper is the end.
+func (kv *KV) viewOfRange(ctx context.Context, ref region.Ref, at uint64, lower, upper []byte) (*View, error) {
+	if err := kv.noteRead(ctx, at); err != nil {
+		return nil, err
+	}
+	return kv.viewAfter(ctx, ref, kv.flights.ofRange(ref.Region, lower, upper, at))
+}
+
+// viewAfter takes a view when the flights have ended.
+func (kv *KV) viewAfter(ctx context.Context, ref region.Ref, flights []*flight) (*View, error) {
+	if len(flights) > 0 {
+		// On a store that has lost leadership, a flight may last for a long time.
+		if err := kv.refusal(ctx, ref); err != nil {
+			return nil, err
+		}
+		for _, f := range flights {
+			if err := f.wait(ctx); err != nil {
+				return nil, err
+			}
+		}
 	}
 	v := &View{kv: kv}
 	var err error
@@ -91,6 +118,14 @@ func (kv *KV) noteRead(ctx context.Context, at uint64) error {
 		return err
 	}
 	kv.locks.RaiseRead(at)
+	return nil
+}
+
+// reaches returns TooOld if garbage collection may have deleted versions that a read needs.
+func (v *View) reaches(at uint64) error {
+	if floor := v.view.Floor(); at < floor {
+		return &TooOld{Asked: at, Floor: floor}
+	}
 	return nil
 }
 
@@ -129,6 +164,9 @@ func (v *View) Get(r Read, key []byte) (p Pair, found bool, err error) {
 }
 
 func (v *View) get(r *Read, k percolator.Key) (p Pair, found bool, err error) {
+	if err := v.reaches(r.At); err != nil {
+		return p, false, err
+	}
 	reader := v.over()
 	if lock, locked, err := v.lock(r, k); err != nil {
 		return p, false, err
@@ -170,7 +208,7 @@ func (v *View) lock(r *Read, k percolator.Key) (l mvcc.Lock, found bool, err err
 
 // Get returns the value of key from a view of its own.
 func (kv *KV) Get(ctx context.Context, ref region.Ref, r Read, key []byte) (p Pair, found bool, err error) {
-	v, err := kv.View(ctx, ref, r.At)
+	v, err := kv.View(ctx, ref, r.At, [][]byte{key})
 	if err != nil {
 		return p, false, err
 	}
@@ -183,7 +221,7 @@ func (kv *KV) BatchGet(ctx context.Context, ref region.Ref, r Read, keys [][]byt
 	if err := kv.limits.CheckKeys(keys); err != nil {
 		return nil, err
 	}
-	v, err := kv.View(ctx, ref, r.At)
+	v, err := kv.View(ctx, ref, r.At, keys)
 	if err != nil {
 		return nil, err
 	}
@@ -210,7 +248,7 @@ func (kv *KV) BatchGet(ctx context.Context, ref region.Ref, r Read, keys [][]byt
 		if !found {
 			continue
 		}
-		if err := size.Add(user, p.Value); err != nil {
+		if err := addPair(&size, &p); err != nil {
 			return nil, err
 		}
 		pairs = append(pairs, p)

@@ -86,22 +86,14 @@ func (kv *KV) locksOf(ctx context.Context, ref region.Ref, start uint64, from []
 
 // view is View for requests that read no versions.
 func (kv *KV) view(ctx context.Context, ref region.Ref) (*View, error) {
-	return kv.View(ctx, ref, Newest)
+	return kv.View(ctx, ref, Newest, nil)
 }
 
 // resolve resolves locks of one transaction. A lock that is already resolved is not an error.
 func (kv *KV) resolve(ctx context.Context, ref region.Ref, e Resolution, keys []percolator.Key) error {
 	return kv.change(ctx, ref, keys, func(r *mvcc.Reader, w *mvcc.Writes) error {
 		for _, k := range keys {
-			err := error(nil)
-			if e.Commit == 0 {
-				err = percolator.Rollback(r, w, k, e.Start)
-			} else if _, err = percolator.Commit(r, w, k, e.Start, e.Commit); err != nil {
-				if missing, ok := err.(*LockNotFound); ok && !missing.RolledBack {
-					err = nil
-				}
-			}
-			if err != nil {
+			if err := percolator.Resolve(r, w, k, e.Start, e.Commit); err != nil {
 				return err
 			}
 		}
@@ -112,10 +104,7 @@ func (kv *KV) resolve(ctx context.Context, ref region.Ref, e Resolution, keys []
 // ScanLocks returns up to limit locks (0: all) that begin at or before upTo, in the order of
 // their keys. Empty bounds are those of the region.
 func (kv *KV) ScanLocks(ctx context.Context, ref region.Ref, upTo uint64, start, end []byte, limit uint32) ([]Locked, error) {
-	if err := kv.noteRead(ctx, upTo); err != nil {
-		return nil, err
-	}
-	v, err := kv.view(ctx, ref)
+	v, err := kv.viewOfRange(ctx, ref, upTo, start, end)
 	if err != nil {
 		return nil, err
 	}
@@ -138,7 +127,7 @@ func (kv *KV) ScanLocks(ctx context.Context, ref region.Ref, upTo uint64, start,
 		if !ok || l.Start > upTo {
 			return true
 		}
-		if full = size.Add(user, l.Primary); full != nil {
+		if full = addLock(&size, user, &l); full != nil {
 			return false
 		}
 		l.Value = nil // the response has no values
@@ -149,4 +138,20 @@ func (kv *KV) ScanLocks(ctx context.Context, ref region.Ref, upTo uint64, start,
 		err = full
 	}
 	return locks, err
+}
+
+// addLock counts a lock as a row of an answer.
+func addLock(size *request.Answer, user []byte, l *mvcc.Lock) error {
+	for _, other := range l.Secondaries {
+		size.Grow(len(other))
+	}
+	return size.Add(user, l.Primary)
+}
+
+// addPair counts a row of an answer.
+func addPair(size *request.Answer, p *Pair) error {
+	if p.Locked != nil {
+		return addLock(size, p.Key, &p.Locked.Lock)
+	}
+	return size.Add(p.Key, p.Value)
 }

@@ -27,17 +27,20 @@ func (kv *KV) Scan(ctx context.Context, ref region.Ref, r Read, s Scan) ([]Pair,
 	if err := kv.limits.CheckScan(s.Limit); err != nil {
 		return nil, err
 	}
-	v, err := kv.View(ctx, ref, r.At)
+	lower, upper := s.Start, s.End
+	if s.Reverse {
+		lower, upper = upper, lower
+	}
+	v, err := kv.viewOfRange(ctx, ref, r.At, lower, upper)
 	if err != nil {
 		return nil, err
 	}
 	defer v.Close()
-	if err := request.CheckBegin(v.view.Region(), encodeBound(s.Start), s.Reverse); err != nil {
+	if err := v.reaches(r.At); err != nil {
 		return nil, err
 	}
-	lower, upper := s.Start, s.End
-	if s.Reverse {
-		lower, upper = upper, lower
+	if err := request.CheckBegin(v.view.Region(), encodeBound(s.Start), s.Reverse); err != nil {
+		return nil, err
 	}
 	from, to, empty := v.clip(lower, upper)
 	if empty || s.Limit == 0 {
@@ -182,7 +185,7 @@ func (w *scanner) addVersion(stored []byte, v mvcc.Version) error {
 }
 
 func (w *scanner) add(p Pair) error {
-	if err := w.size.Add(p.Key, p.Value); err != nil {
+	if err := addPair(&w.size, &p); err != nil {
 		return err
 	}
 	w.pairs = append(w.pairs, p)

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -13,6 +14,7 @@ type (
 	CheckStatus = percolator.CheckStatus
 	Status      = percolator.Status
 	Action      = percolator.Action
+	Secondaries = percolator.Secondaries
 )
 
 // The actions that a CheckStatus reports.
@@ -39,6 +41,32 @@ func (kv *KV) CheckStatus(ctx context.Context, ref region.Ref, c CheckStatus) (s
 	})
 	if err != nil {
 		return Status{}, err
+	}
+	return s, nil
+}
+
+// CheckSecondaries returns the state of an async commit on keys, and rolls the transaction
+// back if it has not reached one of them.
+func (kv *KV) CheckSecondaries(ctx context.Context, ref region.Ref, start uint64, users [][]byte) (s Secondaries, err error) {
+	if err := checkStart(start); err != nil {
+		return s, err
+	}
+	keys, err := kv.keysOf(users)
+	if err != nil {
+		return s, err
+	}
+	if len(keys) != len(users) { // the client would take fewer locks than keys for a rollback
+		return s, request.Invalidf("a key occurs more than once")
+	}
+	if err := kv.noteRead(ctx, start); err != nil {
+		return s, err
+	}
+	err = kv.change(ctx, ref, keys, func(r *mvcc.Reader, w *mvcc.Writes) error {
+		s, err = percolator.CheckSecondaries(r, w, keys, start)
+		return err
+	})
+	if err != nil {
+		return Secondaries{}, err
 	}
 	return s, nil
 }

@@ -33,8 +33,8 @@ func newBoth(t *testing.T) *both {
 }
 
 func (b *both) write(p txn.Prewrite) {
-	err := b.kv.Prewrite(b.t.Context(), b.ref, p)
-	same(b.t, nil, b.model.prewrite(p), nil, err)
+	err := errOf(b.kv.Prewrite(b.t.Context(), b.ref, p))
+	same(b.t, nil, errOf(b.model.prewrite(p)), nil, err)
 }
 
 // prewrite locks "k" for the transaction.

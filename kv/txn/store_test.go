@@ -185,3 +185,6 @@ func holds(t require.TestingT, m *model, kv *txn.KV, ref region.Ref, key []byte,
 	}
 	require.Equal(t, want.ends, ends, what...)
 }
+
+// errOf drops the commit time of a prewrite.
+func errOf(_ uint64, err error) error { return err }

@@ -42,7 +42,7 @@ func (o *one) lock(start uint64, keys ...string) {
 	for _, k := range keys {
 		p.Mutations = append(p.Mutations, txn.Mutation{Key: []byte(k), Value: fmt.Appendf(nil, "%s%d", k, start)})
 	}
-	require.NoError(o.t, o.Prewrite(context.Background(), o.ref, p))
+	require.NoError(o.t, errOf(o.Prewrite(context.Background(), o.ref, p)))
 }
 
 func (o *one) commit(start, at uint64, keys ...string) {
@@ -96,7 +96,7 @@ func TestARolledBackTransactionStaysSo(t *testing.T) {
 	o.lock(10, "a")
 	require.NoError(t, o.Rollback(t.Context(), o.ref, 10, [][]byte{[]byte("a"), []byte("b")}))
 	for _, key := range []string{"a", "b"} {
-		err := o.Prewrite(t.Context(), o.ref, txn.Prewrite{Start: 10, Primary: []byte("a"), Mutations: []txn.Mutation{{Key: []byte(key)}}})
+		err := errOf(o.Prewrite(t.Context(), o.ref, txn.Prewrite{Start: 10, Primary: []byte("a"), Mutations: []txn.Mutation{{Key: []byte(key)}}}))
 		var met txn.KeyErrors
 		require.ErrorAs(t, err, &met)
 		require.True(t, met[0].(*txn.WriteConflict).RolledBack)
@@ -113,7 +113,7 @@ func TestLongValuesAreReadBack(t *testing.T) {
 	o := newOne(t, txn.Options{})
 	long := bytes.Repeat([]byte("x"), 100*mvcc.ValueInline)
 	write := txn.Prewrite{Start: 10, Primary: []byte("a"), Mutations: []txn.Mutation{{Key: []byte("a"), Value: long}}}
-	require.NoError(t, o.Prewrite(t.Context(), o.ref, write))
+	require.NoError(t, errOf(o.Prewrite(t.Context(), o.ref, write)))
 	p, found, err := o.Get(t.Context(), o.ref, txn.Read{At: 11, Committed: []uint64{10}}, []byte("a"))
 	require.NoError(t, err)
 	require.True(t, found)
@@ -150,7 +150,7 @@ func TestTimesOfTheFutureAreRefused(t *testing.T) {
 
 	o.lock(newest, "a")
 	future := newest + (24*3600*1000)<<18
-	require.ErrorAs(t, o.Prewrite(t.Context(), o.ref, txn.Prewrite{Start: future, Primary: []byte("b")}), new(*txn.FutureTime))
+	require.ErrorAs(t, errOf(o.Prewrite(t.Context(), o.ref, txn.Prewrite{Start: future, Primary: []byte("b")})), new(*txn.FutureTime))
 	_, err := o.Commit(t.Context(), o.ref, newest, future, [][]byte{[]byte("a")})
 	require.ErrorAs(t, err, new(*txn.FutureTime), "no reader would see it, and no writer could follow")
 	require.ErrorAs(t, get(newest+18446744073710<<18), new(*txn.FutureTime), "its distance in nanoseconds is more than 64 bits")
@@ -170,7 +170,7 @@ func TestRequestsAsLargeAsClientsMakeThem(t *testing.T) {
 			for _, k := range some {
 				p.Mutations = append(p.Mutations, txn.Mutation{Key: k, Value: value})
 			}
-			require.NoError(t, o.Prewrite(t.Context(), o.ref, p))
+			require.NoError(t, errOf(o.Prewrite(t.Context(), o.ref, p)))
 		}
 		_, err := o.Commit(t.Context(), o.ref, start, start+1, keys)
 		require.NoError(t, err)

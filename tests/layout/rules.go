@@ -77,7 +77,7 @@ var layers = []layer{
 	{"kv/request", []string{"env", "kv/backend", "raftstore/region"}},
 	{"kv/mvcc", []string{"engine"}},
 	{"kv/txn/memlock", []string{"engine", "kv/mvcc"}},
-	{"kv/txn/percolator", []string{"kv/mvcc"}},
+	{"kv/txn/percolator", []string{"kv/mvcc", "kv/request"}},
 	{"kv/txn", []string{"engine", "env", "kv/backend", "raftstore/region", "kv/request", "kv/mvcc", "kv/txn/percolator", "kv/txn/memlock", "kv/latch"}},
 	{"kv/raw", []string{"engine", "env", "kv/backend", "kv/latch", "kv/request", "raftstore/region"}},
 	{"kv/server", []string{"probe", "proto/reflection", "kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/transport",

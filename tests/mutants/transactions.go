@@ -6,7 +6,7 @@ package mutants
 var Transactions = []Mutant{
 	// Phases of a transaction.
 	{"T3-forgets-rollback", "a rollback leaves no mark on a key without a lock", "kv/txn/percolator/commit.go",
-		"\tcase !end.RolledBack:\n\t\tw.Rollback(k.Stored, start, front, false)\n", ""},
+		"\tw.Rollback(k.Stored, start, front, false)\n", ""},
 	{"T4-expires-early", "a lock expires a millisecond too early", "kv/txn/percolator/status.go",
 		"LogicalBits > l.TTL", "LogicalBits >= l.TTL"},
 	{"T6-own-lock", "a repeated prewrite takes its own lock for that of another transaction", "kv/txn/percolator/prewrite.go",
@@ -16,7 +16,7 @@ var Transactions = []Mutant{
 	{"T10-lost-update", "a prewrite ignores newer versions", "kv/txn/percolator/prewrite.go",
 		"case found && newest.Commit > p.Start:", "case false:"},
 	{"T17-no-own-end", "a prewrite that is repeated after its commit reports a conflict", "kv/txn/percolator/prewrite.go",
-		"\tcase end.Commit != 0:\n\t\treturn nil\n", ""},
+		"\tcase end.Commit != 0:\n\t\ts.committed = end.Commit\n", ""},
 	{"T18-newer-rollback", "a prewrite takes the newer rollback of another transaction for its own", "kv/mvcc/reader.go",
 		"\t\tif exists {\n", "\t\tif !exists && front.RolledBack > start {\n\t\t\treturn End{RolledBack: true}, nil\n\t\t}\n\t\tif exists {\n"},
 	{"T19-secondary", "CheckTxnStatus takes a secondary lock for the primary one", "kv/txn/percolator/status.go",
@@ -37,16 +37,15 @@ var Transactions = []Mutant{
 	// One command at a time on a key.
 	{"T5-told-as-failed", "a write without an outcome is reported as failed", "kv/request/write.go",
 		"if err := known.Wait(ctx); err != nil {\n\t\treturn undetermined(ref, err)", "if err := known.Wait(ctx); err != nil {\n\t\treturn err"},
-	{"T12-view-before-latch", "a command takes its view before its latches", "kv/txn/txn.go",
-		"\tguard, free := kv.latches.TryAcquire(latched...)\n\tif !free {\n\t\t// On a store that has lost leadership, a write may hold the latches for a long\n\t\t// time, until its outcome is known.\n" +
-			"\t\terr := kv.refusal(ctx, ref)\n\t\tif err != nil {\n\t\t\treturn err\n\t\t}\n\t\tif guard, err = kv.latches.Acquire(ctx, latched...); err != nil {\n\t\t\treturn err\n\t\t}\n\t}\n\tchange, err := kv.decide(ctx, ref, keys, decide)\n",
-		"\tchange, refused := kv.decide(ctx, ref, keys, decide)\n\tguard, err := kv.latches.Acquire(ctx, latched...)\n\tif err != nil {\n\t\treturn err\n\t}\n\terr = refused\n"},
-	{"T12-any-term", "a write is applied in a later term than its view was taken in", "kv/txn/txn.go",
-		"Batch: w.Batch, Term: view.Term(), ", "Batch: w.Batch, "},
+	{"T12-view-before-latch", "a command takes its view before its latches", "kv/txn/command.go",
+		"\tif err := kv.latch(ctx, ref, c); err != nil {\n\t\treturn err\n\t}\n\tchange, err := kv.decide(ctx, ref, c)\n",
+		"\tchange, err := kv.decide(ctx, ref, c)\n\tif err := kv.latch(ctx, ref, c); err != nil {\n\t\treturn err\n\t}\n"},
+	{"T12-any-term", "a write is applied in a later term than its view was taken in", "kv/txn/command.go",
+		"Term: d.view.Term(), ", ""},
 	{"T13-latch-dropped", "a client that leaves releases the latches of its open write", "kv/request/write.go",
 		"if err := known.Wait(ctx); err != nil {\n", "if err := known.Wait(ctx); err != nil {\n\t\tguard.Release()\n"},
-	{"T27-refused-keeps", "a rejected command keeps its latches", "kv/txn/txn.go",
-		"\t\tguard.Release()\n\t\treturn err\n", "\t\tif err == nil {\n\t\t\tguard.Release()\n\t\t}\n\t\treturn err\n"},
+	{"T27-refused-keeps", "a rejected command keeps its latches", "kv/txn/command.go",
+		"\t\tc.Release()\n\t\treturn err\n", "\t\tif err == nil {\n\t\t\tc.Release()\n\t\t}\n\t\treturn err\n"},
 	{"T27-waiter-keeps", "a command that stops waiting keeps its place in the queues", "kv/latch/latch.go",
 		"\t\tg.Release()\n\t\treturn nil, err\n", "\t\treturn nil, err\n"},
 	{"latch-passes-on", "a command that stops waiting lets the next one in beside the holder", "kv/latch/latch.go",
@@ -54,7 +53,7 @@ var Transactions = []Mutant{
 
 	// Reads.
 	{"T2-lock-scan", "a scan of locks does not raise the largest read time", "kv/txn/resolve.go",
-		"\tif err := kv.noteRead(ctx, upTo); err != nil {\n\t\treturn nil, err\n\t}\n", ""},
+		"kv.viewOfRange(ctx, ref, upTo,", "kv.viewOfRange(ctx, ref, Newest,"},
 	{"T9-cursor-stays", "a backward scan that sought a version does not leave the key", "kv/mvcc/cursor.go",
 		"\tc.valid = c.it.Seek(c.key) // no row has exactly this key, so this lands on the previous key\n", ""},
 	{"T14-newest", "a read of the newest versions ignores all locks", "kv/txn/read.go",
@@ -69,7 +68,7 @@ var Transactions = []Mutant{
 		"if at > newest {", "if false {"},
 
 	// Locks in memory.
-	{"T13-prewrite-early", "a prewrite looks at the locks in memory before the region has caught up", "kv/txn/txn.go",
+	{"T13-prewrite-early", "a prewrite looks at the locks in memory before the region has caught up", "kv/txn/command.go",
 		"\tvar locks memlock.View\n\tview, err := kv.backend.Snapshot(ctx, ref, backend.Read{Fresh: func() { locks = kv.locks.View() }})",
 		"\tlocks := kv.locks.View()\n\tview, err := kv.backend.Snapshot(ctx, ref, backend.Read{})"},
 	{"T13-read-early", "a read looks at the locks in memory before the region has caught up", "kv/txn/read.go",

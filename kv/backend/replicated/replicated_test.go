@@ -145,9 +145,10 @@ func TestLocksEndOnAnAlmostFullDisk(t *testing.T) {
 	kv := txn.New(replicated.New(store, env.Real()), txn.Options{Locks: locks})
 	ctx, ref := t.Context(), region.Ref{Region: 1, Epoch: region.EpochOf(backendtest.Region())}
 	lock := func(key string) error {
-		return kv.Prewrite(ctx, ref, txn.Prewrite{
+		_, err := kv.Prewrite(ctx, ref, txn.Prewrite{
 			Start: 10, Primary: []byte(key), TTL: 1, Mutations: []txn.Mutation{{Key: []byte(key), Value: []byte("v")}},
 		})
+		return err
 	}
 	const later = 1 << 30 // the locks have expired
 	requests := map[string]func(key []byte) error{

@@ -23,13 +23,17 @@ func Commit(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64) (uint64
 		return commit, nil
 	}
 	end, err := r.End(k.Stored, start)
-	if err == nil && end.Commit == 0 {
-		err = &LockNotFound{Start: start, Commit: commit, Key: k.User, RolledBack: end.RolledBack}
+	switch {
+	case err != nil || end.Commit != 0:
+		return end.Commit, err
+	case !end.RolledBack && start <= r.Floor:
+		return 0, &TooOld{Asked: start, Floor: r.Floor}
 	}
-	return end.Commit, err
+	return 0, &LockNotFound{Start: start, Commit: commit, Key: k.User, RolledBack: end.RolledBack}
 }
 
 // Rollback ends a transaction on a key permanently: a prewrite that comes later will fail.
+// It returns TooOld if the key may have been committed and collected; a prewrite fails then too.
 func Rollback(r *mvcc.Reader, w *mvcc.Writes, k Key, start uint64) error {
 	lock, locked, err := r.Lock(k.Stored)
 	if err != nil {
@@ -61,22 +65,46 @@ func rollBackMissing(r *mvcc.Reader, w *mvcc.Writes, k Key, start uint64) error 
 		return err
 	case end.Commit != 0:
 		return &Committed{Start: start, Commit: end.Commit}
-	case !end.RolledBack:
-		w.Rollback(k.Stored, start, front, false)
+	case end.RolledBack:
+		return nil
+	case start <= r.Floor:
+		return &TooOld{Asked: start, Floor: r.Floor}
 	}
+	w.Rollback(k.Stored, start, front, false)
 	return nil
 }
 
-// Cleanup is like Rollback, but only if the lock has expired at now, or now is 0.
+// Cleanup is like Rollback, but only if the lock has expired at now, or now is 0. It leaves
+// a lock of async commit alone, because that transaction may be committed.
 func Cleanup(r *mvcc.Reader, w *mvcc.Writes, k Key, start, now uint64) error {
 	lock, locked, err := r.Lock(k.Stored)
 	switch {
 	case err != nil:
 		return err
 	case !locked || lock.Start != start:
-		return rollBackMissing(r, w, k, start)
-	case now != 0 && !expired(&lock, now):
+		return unlessTooOld(rollBackMissing(r, w, k, start))
+	case lock.Async, now != 0 && !expired(&lock, now):
 		return &Locked{Key: k.User, Lock: lock}
 	}
 	return rollBackLock(r, w, k, start)
+}
+
+// Resolve ends a transaction on a key for a client that has met its lock: at commit, or by
+// a rollback if that is 0. A lock that is gone is not an error.
+func Resolve(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64) error {
+	if commit == 0 {
+		return unlessTooOld(Rollback(r, w, k, start))
+	}
+	_, err := Commit(r, w, k, start, commit)
+	if missing, ok := err.(*LockNotFound); ok && !missing.RolledBack {
+		return nil
+	}
+	return unlessTooOld(err)
+}
+
+func unlessTooOld(err error) error {
+	if _, old := err.(*TooOld); old {
+		return nil
+	}
+	return err
 }

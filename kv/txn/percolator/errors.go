@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/kv/request"
 )
 
 // The errors here are about keys and transactions. Clients act on each of them, so every
@@ -93,12 +94,15 @@ func (e *Committed) Error() string {
 	return fmt.Sprintf("transaction %d is already committed at %d", e.Start, e.Commit)
 }
 
-// OfKey reports whether an error concerns only one key of a prewrite. The other keys are
-// still checked, so that the client learns of all locks at once.
-func OfKey(err error) bool {
-	switch err.(type) {
-	case *Locked, *WriteConflict, *AlreadyExists, *AssertionFailed:
-		return true
+// TooOld means that garbage collection may have deleted what a request needs.
+type TooOld = request.TooOld
+
+// KeyErrors lists the errors of a prewrite's keys. The prewrite has written nothing.
+type KeyErrors []error
+
+func (e KeyErrors) Error() string {
+	if len(e) == 1 {
+		return e[0].Error()
 	}
-	return false
+	return fmt.Sprintf("%d keys cannot be written: %v", len(e), e[0])
 }

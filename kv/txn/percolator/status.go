@@ -28,6 +28,7 @@ type CheckStatus struct {
 	RollbackIfNotExist bool
 	Pessimistic        bool // it is about a pessimistic lock
 	VerifyPrimary      bool
+	TwoPhase           bool // the caller has found that an async commit fell back on another key
 }
 
 // Action is the effect or finding of a CheckStatus.
@@ -61,6 +62,8 @@ func (c *CheckStatus) Key(r *mvcc.Reader, w *mvcc.Writes, k Key) (Status, error)
 		return c.missing(r, w, k)
 	case c.VerifyPrimary && !bytes.Equal(lock.Primary, k.User):
 		return Status{}, &PrimaryMismatch{Key: k.User, Lock: lock}
+	case lock.Async && !c.TwoPhase: // only all of its keys together tell its status
+		return Status{TTL: lock.TTL, Lock: &Locked{Key: k.User, Lock: lock}}, nil
 	case expired(&lock, c.Now):
 		return Status{Action: TTLExpireRollback}, rollBackLock(r, w, k, c.Start)
 	}
@@ -94,6 +97,10 @@ func (c *CheckStatus) missing(r *mvcc.Reader, w *mvcc.Writes, k Key) (Status, er
 		return Status{}, err
 	case end.Known():
 		return Status{Commit: end.Commit}, nil
+	case c.Start <= r.Floor:
+		// It can lock this key no more. Had it committed and been collected, none of its
+		// locks would be left for the caller to end.
+		return Status{}, nil
 	case !c.RollbackIfNotExist:
 		return Status{}, &NotFound{Start: c.Start, Primary: k.User}
 	case c.Pessimistic:
@@ -111,6 +118,9 @@ func Heartbeat(r *mvcc.Reader, w *mvcc.Writes, k Key, start, ttl, minCommit uint
 	}
 	if !locked || lock.Start != start {
 		return 0, &NotFound{Start: start, Primary: k.User}
+	}
+	if lock.Async { // its client has calculated the commit time from the minimum
+		minCommit = 0
 	}
 	if ttl > lock.TTL || minCommit > lock.MinCommit {
 		lock.TTL, lock.MinCommit = max(ttl, lock.TTL), max(minCommit, lock.MinCommit)

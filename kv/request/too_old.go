@@ -1,0 +1,14 @@
+package request
+
+import "fmt"
+
+// TooOldText is in the text of every TooOld. The wire has no other form for this error.
+const TooOldText = "is older than the GC safe point"
+
+// TooOld means that garbage collection may have deleted what a request needs.
+type TooOld struct{ Asked, Floor uint64 }
+
+func (e *TooOld) Error() string {
+	return fmt.Sprintf("time %d %s %d: begin a new transaction, or hold the safe point with `flotilla gc hold` before a long one",
+		e.Asked, TooOldText, e.Floor)
+}

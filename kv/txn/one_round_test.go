@@ -1,0 +1,223 @@
+package txn_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/raftstore/region"
+)
+
+// oneRound returns a prewrite whose client can fall back to two phases.
+func oneRound(protocol txn.Protocol, start uint64, keys ...string) txn.Prewrite {
+	p := write(start, keys...)
+	p.Protocol, p.MaxCommit = protocol, 1<<40
+	return p
+}
+
+// readers are all ways to look at the key "k". Each reports whether it met the transaction.
+var readers = map[string]func(ctx context.Context, b *both, at uint64) (bool, error){
+	"get": func(ctx context.Context, b *both, at uint64) (bool, error) {
+		_, found, err := b.kv.Get(ctx, b.ref, txn.Read{At: at}, []byte("k"))
+		if errors.As(err, new(*txn.Locked)) {
+			return true, nil
+		}
+		return found, err
+	},
+	"batch": func(ctx context.Context, b *both, at uint64) (bool, error) {
+		pairs, err := b.kv.BatchGet(ctx, b.ref, txn.Read{At: at}, [][]byte{[]byte("j"), []byte("k"), []byte("l")})
+		return len(pairs) > 0, err
+	},
+	"scan": func(ctx context.Context, b *both, at uint64) (bool, error) {
+		pairs, err := b.kv.Scan(ctx, b.ref, txn.Read{At: at}, txn.Scan{Start: []byte("k"), End: []byte("l"), Limit: 9})
+		return len(pairs) > 0, err
+	},
+	"reverse scan": func(ctx context.Context, b *both, at uint64) (bool, error) {
+		pairs, err := b.kv.Scan(ctx, b.ref, txn.Read{At: at}, txn.Scan{Start: []byte("l"), End: []byte("b"), Reverse: true, Limit: 9})
+		return len(pairs) > 0, err
+	},
+	"lock scan": func(ctx context.Context, b *both, at uint64) (bool, error) {
+		_, err := b.kv.ScanLocks(ctx, b.ref, at, []byte("b"), []byte("l"), 0)
+		return len(b.held) > 0 && b.engine.LastSeq() > 0, err // it has returned after the write
+	},
+}
+
+// A write whose commit time is calculated cannot be seen until it is applied. Reads at or
+// above that time wait for it, even if its client has left.
+func TestReadsWaitForCalculatedWrites(t *testing.T) {
+	for name, read := range readers {
+		for _, protocol := range []txn.Protocol{txn.Async, txn.OnePhase} {
+			for _, keys := range [][]string{{"k"}, {"a", "k"}, {"k", "z"}, {"z", "k", "a"}} {
+				t.Run(fmt.Sprint(name, protocol, keys), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
+						b := newBoth(t)
+						b.hold = true
+						client, leave := context.WithCancel(t.Context())
+						go b.kv.Prewrite(client, b.ref, oneRound(protocol, 10, keys...))
+						synctest.Wait()
+						leave()
+						met, err := read(t.Context(), b, 10)
+						require.NoError(t, err)
+						require.False(t, met, "a read below the commit time does not wait")
+
+						results := make(chan bool, 2)
+						for _, at := range []uint64{11, txn.Newest} {
+							go func() {
+								met, err := read(t.Context(), b, at)
+								results <- met && err == nil
+							}()
+						}
+						synctest.Wait()
+						require.Empty(t, results)
+						b.held[0]()
+						require.True(t, <-results)
+						require.True(t, <-results)
+					})
+				})
+			}
+		}
+	}
+}
+
+// Reads wait neither for other keys, nor for writes that have failed or fallen back, nor
+// beyond their deadline.
+func TestReadsWaitNoLongerThanNeeded(t *testing.T) {
+	for name, read := range readers {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := newBoth(t)
+				b.hold = true
+				late := oneRound(txn.OnePhase, 10, "k")
+				late.MaxCommit = 10
+				for _, p := range []txn.Prewrite{oneRound(txn.OnePhase, 10, "a", "m"), late} {
+					go b.kv.Prewrite(t.Context(), b.ref, p)
+					synctest.Wait()
+				}
+				_, err := read(t.Context(), b, 20)
+				require.NoError(t, err)
+				b.failing, b.failure = 1, &region.StaleCommand{}
+				b.held[1]()
+
+				go b.kv.Prewrite(t.Context(), b.ref, oneRound(txn.OnePhase, 30, "k"))
+				synctest.Wait()
+				short, cancel := context.WithTimeout(t.Context(), 1)
+				defer cancel()
+				_, err = read(short, b, 40)
+				require.ErrorIs(t, err, context.DeadlineExceeded)
+				b.failing = 1
+				b.held[2]()
+				met, err := read(t.Context(), b, 40)
+				require.NoError(t, err)
+				require.False(t, met)
+				b.held[0]()
+			})
+		})
+	}
+}
+
+// oracle is a scheduler whose answers a test releases one by one.
+type oracle struct {
+	now     uint64
+	pending []chan error
+}
+
+func (o *oracle) timestamp(context.Context) (uint64, error) {
+	if o.pending == nil { // the check of the first request's time
+		o.pending = []chan error{}
+		return o.now, nil
+	}
+	now, answer := o.now, make(chan error)
+	o.pending = append(o.pending, answer)
+	return now, <-answer
+}
+
+func (o *oracle) answer(err error) {
+	o.pending[0] <- err
+	o.pending = o.pending[1:]
+	synctest.Wait()
+}
+
+// Another store may have served any timestamp that was allocated before this store saw the
+// region's term and version.
+func TestCommitTimesWaitForANewTimestamp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, o := newStore(t, 1000), &oracle{now: 100}
+		kv := txn.New(s, txn.Options{Locks: s.locks, Now: o.timestamp})
+		n := 0
+		commit := func(prefix string) uint64 {
+			n++
+			key := fmt.Sprint(prefix, n)
+			at, err := kv.Prewrite(t.Context(), s.one([]byte(key)), oneRound(txn.OnePhase, 10, key))
+			require.NoError(t, err)
+			synctest.Wait()
+			return at
+		}
+		require.Zero(t, commit("a"))
+		o.answer(errors.New("the scheduler is down"))
+		require.Zero(t, commit("a"))
+		require.Zero(t, commit("a"))
+		require.Len(t, o.pending, 1, "prewrites share a request")
+		o.answer(nil)
+		require.EqualValues(t, 101, commit("a"))
+
+		o.now = 200
+		s.local[1].Change(s.regions[0], 7)
+		require.Zero(t, commit("a"), "a new term")
+		o.answer(nil)
+		require.EqualValues(t, 201, commit("a"))
+
+		o.now = 300
+		s.split([]byte("m"))
+		s.local[1].Change(s.regions[0], 7)
+		require.Zero(t, commit("a"), "a new version")
+		o.now = 400
+		require.Zero(t, commit("z"), "a new region")
+		o.answer(nil)
+		require.EqualValues(t, 301, commit("a"))
+		require.Zero(t, commit("z"), "the request was sent before the region was seen")
+		o.answer(nil)
+		require.EqualValues(t, 401, commit("z"))
+		require.Empty(t, o.pending)
+	})
+}
+
+// client-rust sets no MaxCommit. It takes a commit time of 0 for success, and reports writes
+// as committed that are rolled back later.
+func TestPrewriteThatCannotFallBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, upgraded := newStore(t, 1000), false
+		kv := txn.New(s, txn.Options{
+			Locks: s.locks, Upgraded: func() bool { return upgraded }, Now: func(context.Context) (uint64, error) { return 100, nil },
+		})
+		p := oneRound(txn.Async, 10, "k")
+		p.MaxCommit = 0
+		_, err := kv.Prewrite(t.Context(), s.one(p.Primary), p)
+		require.ErrorAs(t, err, new(*region.Busy))
+		require.ErrorContains(t, err, "this release on every store")
+		require.Zero(t, s.engine.LastSeq())
+
+		at, err := kv.Prewrite(t.Context(), s.one(p.Primary), oneRound(txn.Async, 10, "other"))
+		require.NoError(t, err)
+		require.Zero(t, at, "older stores cannot read the lock of an async commit")
+
+		upgraded = true
+		s.local[1].Change(s.regions[0], 7)
+		at, err = kv.Prewrite(t.Context(), s.one(p.Primary), p)
+		require.NoError(t, err)
+		require.EqualValues(t, 101, at)
+	})
+}
+
+func TestMinCommitOfTheFutureIsRefused(t *testing.T) {
+	s := newStore(t, 1000)
+	kv := txn.New(s, txn.Options{Locks: s.locks, Now: func(context.Context) (uint64, error) { return 100, nil }})
+	p := oneRound(txn.OnePhase, 10, "k")
+	p.MinCommit = 1 << 39
+	_, err := kv.Prewrite(t.Context(), s.one(p.Primary), p)
+	require.ErrorAs(t, err, new(*txn.FutureTime))
+}

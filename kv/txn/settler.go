@@ -1,0 +1,85 @@
+package txn
+
+import (
+	"context"
+	"sync"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/kv/txn/memlock"
+)
+
+// settler knows the regions for which the store's largest read time is settled.
+//
+// After a change of leader, a split or a merge, other stores may have served reads of a
+// region's keys. Their timestamps are older than any that is requested after this store has
+// seen the region's term and version, so the settler raises the largest read time to such a
+// timestamp. One request serves all regions that were seen before it was sent.
+type settler struct {
+	env   env.Env
+	now   func(context.Context) (uint64, error) // nil: every region is settled
+	reads *memlock.Table
+
+	mu      sync.Mutex
+	regions map[uint64]reign
+	asking  bool // a task makes requests
+	// Requests are numbered. These are the latest that was sent, answered, and waited for.
+	sent, answered, wanted uint64
+}
+
+// reign is a region as the store has seen it last, and the request that settles it.
+type reign struct{ version, term, request uint64 }
+
+func newSettler(e env.Env, now func(context.Context) (uint64, error), reads *memlock.Table) *settler {
+	return &settler{env: e, now: now, reads: reads, regions: map[uint64]reign{}}
+}
+
+// settled reports whether the largest read time covers all reads of a region that this store
+// leads in a term. If not, it has a timestamp requested in the background.
+func (s *settler) settled(r *metapb.Region, term uint64) bool {
+	if s.now == nil {
+		return true
+	}
+	s.mu.Lock()
+	seen, known := s.regions[r.Id]
+	if version := r.RegionEpoch.GetVersion(); !known || seen.version != version || seen.term != term {
+		seen = reign{version: version, term: term, request: s.sent + 1}
+		s.regions[r.Id], s.wanted = seen, seen.request
+	}
+	settled := seen.request <= s.answered
+	ask := !settled && !s.asking
+	s.asking = s.asking || ask
+	s.mu.Unlock()
+	if ask {
+		s.env.Go(s.ask)
+	}
+	return settled
+}
+
+// ask requests timestamps until no region waits, or until a request fails.
+func (s *settler) ask() {
+	for more := true; more; {
+		s.mu.Lock()
+		s.sent++
+		s.mu.Unlock()
+		now, err := s.now(context.Background())
+		s.mu.Lock()
+		if err == nil {
+			s.reads.RaiseRead(now)
+			s.answered = s.sent
+		}
+		more = err == nil && s.wanted > s.answered
+		s.asking = more
+		s.mu.Unlock()
+	}
+}
+
+// forget drops a region that the store has stopped leading.
+func (s *settler) forget(region, term uint64) {
+	if term == 0 {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.regions, region)
+	}
+}
