@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -43,6 +44,14 @@ func (b *Batch) Len() int { return len(b.ops) }
 
 // Bytes returns the sum of key and value lengths.
 func (b *Batch) Bytes() int { return b.bytes }
+
+// Truncate keeps the first n operations.
+func (b *Batch) Truncate(n int) {
+	for _, op := range b.ops[n:] {
+		b.bytes -= len(op.Key) + len(op.Value)
+	}
+	b.ops = slices.Delete(b.ops, n, len(b.ops))
+}
 
 // Reset empties the batch and keeps its memory.
 func (b *Batch) Reset() {

@@ -100,7 +100,7 @@ func (f *frame) checkIDs() error {
 	return nil
 }
 
-// dispatch starts all commands of a frame: singles in groups, every other command by itself. If
+// dispatch starts all commands of a frame: small ones in groups, every other one by itself. If
 // the frame is rejected, it answers them with the error.
 func (st *stream) dispatch(f *frame, in *admitted) {
 	if st.overloaded(len(f.commands)) && in.refused == nil {
@@ -113,7 +113,7 @@ func (st *stream) dispatch(f *frame, in *admitted) {
 	groups := newGroups(st, in)
 	for i := range f.commands {
 		if c := &f.commands[i]; c.kind == notSingle {
-			st.serve(in, f.ids[i], c.other)
+			groups.addOther(f.ids[i], c.other)
 		} else {
 			groups.add(f.ids[i], c)
 		}

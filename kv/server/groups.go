@@ -10,14 +10,15 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// groups gather the singles of one frame by the region they are for. A group of
-// gets shares a view; a group of writes is one write. Commands of one frame are
-// concurrent, so any of them may come first; each is answered by itself.
+// groups gather the small commands of one frame by the region they are for. A group of
+// gets shares a view; a group of writes is one write; prewrites and commits share both.
+// Commands of one frame are concurrent, so any of them may come first; each is answered by itself.
 type groups struct {
-	stream *stream
-	in     *admitted
-	gets   []*getGroup
-	writes []*writeGroup
+	stream  *stream
+	in      *admitted
+	gets    []*getGroup
+	writes  []*writeGroup
+	changes []*txnGroup
 
 	context *kvrpcpb.Context // of the single before
 	txn     bool             // that one is transactional
@@ -54,6 +55,30 @@ func (g *groups) add(id uint64, c *incoming) {
 	}
 }
 
+// addOther puts a small prewrite or commit into its group, and starts any other command.
+func (g *groups) addOther(id uint64, r *fromClient) {
+	if c := smallChange(r); c != nil {
+		if call, err := g.stream.server.open(c, true); err == nil && g.stream.server.admit(true) == nil {
+			group := g.change(call, r.GetCommit() != nil)
+			group.members = append(group.members, member{id: id, request: r})
+			return
+		}
+	}
+	g.stream.serve(g.in, id, r)
+}
+
+// change returns the group of prewrites or commits for a call that has room.
+func (g *groups) change(c call, commits bool) *txnGroup {
+	for _, group := range g.changes {
+		if group.call == c && group.commits == commits && len(group.members) < groupCommands {
+			return group
+		}
+	}
+	group := &txnGroup{stream: g.stream, in: g.in, call: c, commits: commits}
+	g.changes = append(g.changes, group)
+	return group
+}
+
 // get returns the group of gets for the current call that has room. A frame names few
 // regions.
 func (g *groups) get(c *incoming) *getGroup {
@@ -85,6 +110,9 @@ func (g *groups) start() {
 		g.stream.server.workers.run(group.serve)
 	}
 	for _, group := range g.writes {
+		g.stream.server.workers.run(group.serve)
+	}
+	for _, group := range g.changes {
 		g.stream.server.workers.run(group.serve)
 	}
 }

@@ -17,6 +17,8 @@ type Metrics struct {
 	rawGet    groupMetric
 	txnGet    groupMetric
 	rawWrite  groupMetric
+	prewrite  groupMetric
+	commit    groupMetric
 
 	prewrites [txn.OnePhase + 1]prometheus.Counter // by protocol
 	fallbacks prometheus.Counter
@@ -27,7 +29,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	m := &Metrics{
 		durations: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "tikv_grpc_msg_duration_seconds",
-			Help:    "Time to serve a request, by kind. Single gets and writes of one frame are served together and counted once here.",
+			Help:    "Time to serve a request, by kind. Small commands of one frame are served together and counted once here.",
 			Buckets: prometheus.ExponentialBuckets(0.00005, 2, 20),
 		}, []string{"type"}),
 		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -43,11 +45,13 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	}
 	grouped := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "flotilla_server_grouped_commands_total",
-		Help: "Single gets and writes of streams, by kind.",
+		Help: "Commands of streams that were served in groups, by kind.",
 	}, []string{"type"})
 	m.rawGet = groupMetric{commands: grouped.WithLabelValues("raw_get"), duration: m.duration("raw_get_group")}
 	m.txnGet = groupMetric{commands: grouped.WithLabelValues("kv_get"), duration: m.duration("kv_get_group")}
 	m.rawWrite = groupMetric{commands: grouped.WithLabelValues("raw_write"), duration: m.duration("raw_write_group")}
+	m.prewrite = groupMetric{commands: grouped.WithLabelValues("kv_prewrite"), duration: m.duration("kv_prewrite_group")}
+	m.commit = groupMetric{commands: grouped.WithLabelValues("kv_commit"), duration: m.duration("kv_commit_group")}
 	prewrites := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "flotilla_txn_prewrites_total",
 		Help: "Successful prewrites, by protocol. A fallback asked for async commit or one phase, and goes on in two phases.",

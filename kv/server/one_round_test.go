@@ -5,6 +5,11 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/kv/server"
+	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
 func TestOnePhaseCommit(t *testing.T) {
@@ -66,4 +71,42 @@ func TestPrewriteFallsBackToTwoPhases(t *testing.T) {
 		require.NotNil(t, locked)
 		require.False(t, locked.UseAsyncCommit)
 	})
+}
+
+// The prewrites of one frame share a view and a write, and each has its own outcome.
+func TestPrewritesOfAFrameShareAView(t *testing.T) {
+	var asked []region.Ref
+	r := start(t, func(o *server.Options) {
+		o.Txn = txn.New(&watched{Backend: o.Backend, asked: &asked}, txn.Options{Locks: memlock.NewTable(0)})
+	})
+	l := r.open(t)
+	call := streamDoor(l)
+	write(t, call, ms(1), ms(5), "old", "1")
+	onePhase := prewrite(ms(3), "z", "1")
+	onePhase.TryOnePc = true
+	asked = nil
+	got := l.collectAll(wrap(t, onePhase), wrap(t, prewrite(ms(2), "a", "1", "old", "2")), wrap(t, prewrite(ms(4), "b", "1")), wrap(t, prewrite(0, "c", "1")))
+	require.Len(t, asked, 1)
+	require.Equal(t, ms(3)+1, got[0].GetPrewrite().OnePcCommitTs)
+	require.NotNil(t, got[1].GetPrewrite().Errors[0].Conflict)
+	require.Empty(t, got[2].GetPrewrite().Errors)
+	require.Contains(t, got[3].GetPrewrite().Errors[0].Abort, "not the start time")
+
+	commit := func(of ...string) *kvrpcpb.CommitRequest {
+		return &kvrpcpb.CommitRequest{Context: kctx(), StartVersion: ms(4), CommitVersion: ms(6), Keys: keys(of...)}
+	}
+	require.Empty(t, ask[kvrpcpb.PrewriteResponse](t, call, prewrite(ms(4), "d", "1")).Errors)
+	got = l.collectAll(wrap(t, commit("b")), wrap(t, commit("d", "never locked")))
+	require.Equal(t, ms(6), got[0].GetCommit().CommitVersion)
+	require.NotNil(t, got[1].GetCommit().Error)
+	require.True(t, ask[kvrpcpb.GetResponse](t, call, get(ms(7), "a")).NotFound)
+	require.Equal(t, "1", string(ask[kvrpcpb.GetResponse](t, call, get(ms(7), "b")).Value))
+	require.NotNil(t, ask[kvrpcpb.GetResponse](t, call, get(ms(7), "d")).Error.GetLocked(), "a failed command writes none of its keys")
+}
+
+// Of two prewrites of a key in one frame, the second sees the first.
+func TestPrewritesOfAFrameExcludeEachOther(t *testing.T) {
+	got := start(t, nil).open(t).collectAll(wrap(t, prewrite(ms(1), "k", "1")), wrap(t, prewrite(ms(2), "k", "2")))
+	require.Empty(t, got[0].GetPrewrite().Errors)
+	require.Equal(t, ms(1), got[1].GetPrewrite().Errors[0].GetLocked().GetLockVersion())
 }

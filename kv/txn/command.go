@@ -1,6 +1,8 @@
 package txn
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 
 	"github.com/flotillakv/flotilla/kv/backend"
@@ -19,7 +21,18 @@ type command struct {
 
 	guard  *latch.Guard
 	flight *flight // nil unless the store has calculated a commit time
+
+	Outcome
 }
+
+// Outcome is the answer to a prewrite or a commit.
+type Outcome struct {
+	Commit uint64 // as KV.Prewrite and KV.Commit return it
+	Err    error
+}
+
+// commands have different keys of one region.
+type commands []*command
 
 // draft is the view that a command decides from, and the rows that it wants to write.
 type draft struct {
@@ -38,8 +51,7 @@ func (kv *KV) change(ctx context.Context, ref region.Ref, keys []percolator.Key,
 	return kv.execute(ctx, ref, &command{keys: keys, decide: func(d *draft) error { return decide(d.reader, &d.writes) }})
 }
 
-// execute latches the keys, reads, decides, and writes in the term of the read. It holds
-// the latches until the write's outcome is known. Without keys it only checks the region.
+// execute latches the keys of a command and runs it. Without keys it only checks the region.
 func (kv *KV) execute(ctx context.Context, ref region.Ref, c *command) error {
 	if len(c.keys) == 0 {
 		return kv.refusal(ctx, ref)
@@ -47,17 +59,35 @@ func (kv *KV) execute(ctx context.Context, ref region.Ref, c *command) error {
 	if err := kv.latch(ctx, ref, c); err != nil {
 		return err
 	}
-	change, err := kv.decide(ctx, ref, c)
-	if err != nil || change.Batch.Len() == 0 {
-		c.Release()
-		return err
+	kv.run(ctx, ref, commands{c})
+	return c.Err
+}
+
+// run lets commands decide from one view, and writes their rows at once, in the term of that
+// view. A command keeps its latches until the outcome of its write is known.
+// REQUIRES: the commands hold their latches, and are in the order of their first keys.
+func (kv *KV) run(ctx context.Context, ref region.Ref, all commands) {
+	d, err := kv.newDraft(ctx, ref, all)
+	if err != nil {
+		all.Release()
+		all.fail(err)
+		return
 	}
-	return request.Write(ctx, kv.backend, kv.env, ref, change, c)
+	writing := make(commands, 0, len(all))
+	for _, c := range all {
+		if d.add(c) {
+			writing = append(writing, c)
+		} else {
+			c.release()
+		}
+	}
+	if change := d.finish(); len(writing) > 0 {
+		writing.fail(request.Write(ctx, kv.backend, kv.env, ref, change, writing))
+	}
 }
 
 func (kv *KV) latch(ctx context.Context, ref region.Ref, c *command) (err error) {
-	keys, free := c.stored(), false
-	if c.guard, free = kv.latches.TryAcquire(keys...); free {
+	if kv.tryLatch(c) {
 		return nil
 	}
 	// On a store that has lost leadership, a write may hold the latches for a long time,
@@ -65,8 +95,14 @@ func (kv *KV) latch(ctx context.Context, ref region.Ref, c *command) (err error)
 	if err := kv.refusal(ctx, ref); err != nil {
 		return err
 	}
-	c.guard, err = kv.latches.Acquire(ctx, keys...)
+	c.guard, err = kv.latches.Acquire(ctx, c.stored()...)
 	return err
+}
+
+// tryLatch reports whether the command has got its latches without waiting.
+func (kv *KV) tryLatch(c *command) (free bool) {
+	c.guard, free = kv.latches.TryAcquire(c.stored()...)
+	return free
 }
 
 func (c *command) stored() [][]byte {
@@ -77,8 +113,21 @@ func (c *command) stored() [][]byte {
 	return keys
 }
 
-// Release lets the readers and the writers go on that wait for the command.
-func (c *command) Release() {
+func (all commands) fail(err error) {
+	for _, c := range all {
+		c.Err = err
+	}
+}
+
+// Release implements request.Guard.
+func (all commands) Release() {
+	for _, c := range all {
+		c.release()
+	}
+}
+
+// release lets the readers and the writers go on that wait for the command.
+func (c *command) release() {
 	c.endFlight()
 	c.guard.Release()
 }
@@ -99,47 +148,42 @@ func (kv *KV) refusal(ctx context.Context, ref region.Ref) error {
 	return err
 }
 
-func (kv *KV) decide(ctx context.Context, ref region.Ref, c *command) (*backend.Write, error) {
-	d, err := kv.newDraft(ctx, ref, c.keys[0].Stored, c.keys[len(c.keys)-1].Stored)
-	if err != nil {
-		return nil, err
-	}
-	defer d.close()
-	if err := d.add(c); err != nil {
-		return nil, err
-	}
-	return d.write(), nil
-}
-
-// newDraft returns a draft for keys from first to last. REQUIRES: the keys are latched.
-func (kv *KV) newDraft(ctx context.Context, ref region.Ref, first, last []byte) (*draft, error) {
+// newDraft returns an empty draft for the keys of some commands.
+func (kv *KV) newDraft(ctx context.Context, ref region.Ref, all commands) (*draft, error) {
 	var locks memlock.View
 	view, err := kv.backend.Snapshot(ctx, ref, backend.Read{Fresh: func() { locks = kv.locks.View() }})
 	if err != nil {
 		return nil, err
 	}
-	r := mvcc.NewReader(view, first, last)
+	var last []byte
+	for _, c := range all {
+		if k := c.keys[len(c.keys)-1].Stored; bytes.Compare(k, last) > 0 {
+			last = k
+		}
+	}
+	r := mvcc.NewReader(view, all[0].keys[0].Stored, last)
 	r.Unlocked, r.Floor = unlocked(locks), view.Floor()
 	return &draft{view: view, reader: r}, nil
 }
 
-// add lets a command decide.
-func (d *draft) add(c *command) error {
-	for _, k := range c.keys {
-		if err := inRegion(d.view, k); err != nil {
-			return err
-		}
+// add lets a command decide, and reports whether it has added rows.
+func (d *draft) add(c *command) bool {
+	before := d.writes.Len()
+	c.Err = cmp.Or(inRegion(d.view, c.keys[0]), inRegion(d.view, c.keys[len(c.keys)-1]))
+	if c.Err == nil {
+		c.Err = c.decide(d)
 	}
-	return c.decide(d)
+	if c.Err != nil {
+		d.writes.Truncate(before)
+	}
+	return d.writes.Len() > before
 }
 
-func (d *draft) write() *backend.Write {
-	return &backend.Write{Batch: d.writes.Batch, Floor: d.writes.Floor, Term: d.view.Term(), Needed: !d.writes.Adds}
-}
-
-func (d *draft) close() {
+// finish closes the view and returns the write.
+func (d *draft) finish() *backend.Write {
+	defer d.view.Close()
 	_ = d.reader.Close() // the reads have reported their errors
-	d.view.Close()
+	return &backend.Write{Batch: d.writes.Batch, Floor: d.writes.Floor, Term: d.view.Term(), Needed: !d.writes.Adds}
 }
 
 // unlocked returns a test for keys that certainly have no lock. No other request changes

@@ -12,33 +12,45 @@ import (
 // Commit is the second phase: it atomically commits some keys of a transaction. It returns
 // the commit timestamp, which for a repeated request is the original one.
 func (kv *KV) Commit(ctx context.Context, ref region.Ref, start, commit uint64, users [][]byte) (uint64, error) {
-	if err := kv.checkCommit(ctx, start, commit); err != nil {
-		return 0, err
-	}
-	keys, err := kv.keysOf(users)
+	c, err := kv.newCommit(start, commit, users)
 	if err != nil {
 		return 0, err
 	}
-	at := commit
-	err = kv.change(ctx, ref, keys, func(r *mvcc.Reader, w *mvcc.Writes) (err error) {
+	if err := kv.times.check(ctx, commit); err != nil {
+		return 0, err
+	}
+	if err := kv.execute(ctx, ref, c); err != nil {
+		return 0, err
+	}
+	return c.Commit, nil
+}
+
+// newCommit checks a request, except that its time has come.
+func (kv *KV) newCommit(start, commit uint64, users [][]byte) (*command, error) {
+	if err := checkCommit(start, commit); err != nil {
+		return nil, err
+	}
+	keys, err := kv.keysOf(users)
+	c := &command{keys: keys, Outcome: Outcome{Commit: commit}}
+	c.decide = func(d *draft) (err error) {
 		for _, k := range keys {
-			if at, err = percolator.Commit(r, w, k, start, commit); err != nil {
+			if c.Commit, err = percolator.Commit(d.reader, &d.writes, k, start, commit); err != nil {
 				return err
 			}
 		}
 		return nil
-	})
-	return at, err
+	}
+	return c, err
 }
 
-func (kv *KV) checkCommit(ctx context.Context, start, commit uint64) error {
+func checkCommit(start, commit uint64) error {
 	if err := checkStart(start); err != nil {
 		return err
 	}
 	if commit <= start || commit == Newest {
 		return request.Invalidf("commit time %d does not follow the start time %d", commit, start)
 	}
-	return kv.times.check(ctx, commit)
+	return nil
 }
 
 // Rollback ends a transaction on keys, so that it can never write them. It fails with

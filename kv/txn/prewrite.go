@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -44,14 +44,17 @@ const (
 // allow. It returns 0 if the transaction must go on in two phases. It fails with KeyErrors,
 // TooOld or a store error.
 func (kv *KV) Prewrite(ctx context.Context, ref region.Ref, p Prewrite) (commit uint64, err error) {
-	c, err := kv.newPrewrite(ctx, &p)
+	c, err := kv.newPrewrite(p)
 	if err != nil {
+		return 0, err
+	}
+	if err := kv.times.check(ctx, c.latest()); err != nil {
 		return 0, err
 	}
 	for {
 		err := kv.execute(ctx, ref, &c.command)
 		if err == nil {
-			return c.commit, nil
+			return c.Commit, nil
 		}
 		if err != errUnsettled {
 			return 0, err
@@ -66,14 +69,13 @@ func (kv *KV) Prewrite(ctx context.Context, ref region.Ref, p Prewrite) (commit 
 type prewrite struct {
 	command
 	kv      *KV
-	request *Prewrite // its mutations are in the order of the keys
-	commit  uint64    // the answer
+	request Prewrite // its mutations are in the order of the keys
 	waits   int
 }
 
-// newPrewrite checks a request and its times.
-func (kv *KV) newPrewrite(ctx context.Context, p *Prewrite) (*prewrite, error) {
-	if err := kv.checkPrewrite(p); err != nil {
+// newPrewrite checks a request, except for its times.
+func (kv *KV) newPrewrite(p Prewrite) (*prewrite, error) {
+	if err := kv.checkPrewrite(&p); err != nil {
 		return nil, err
 	}
 	byKey := func(a, b Mutation) int { return bytes.Compare(a.Key, b.Key) }
@@ -82,48 +84,48 @@ func (kv *KV) newPrewrite(ctx context.Context, p *Prewrite) (*prewrite, error) {
 	}
 	c := &prewrite{kv: kv, request: p}
 	c.keys, c.decide = make([]percolator.Key, len(p.Mutations)), c.plan
-	reads := false
 	for i := range p.Mutations {
 		m := &p.Mutations[i]
 		if i > 0 && bytes.Equal(m.Key, p.Mutations[i-1].Key) {
 			return nil, request.Invalidf("a key occurs more than once")
 		}
 		c.keys[i] = percolator.KeyOf(m.Key)
-		reads = reads || m.Op == Insert || m.Op == CheckNotExists
-	}
-	latest := p.Start
-	if p.Protocol != TwoPhase && p.MinCommit > 0 {
-		latest = max(latest, p.MinCommit-1) // clients send a timestamp plus one
-	}
-	if err := kv.times.check(ctx, latest); err != nil {
-		return nil, err
-	}
-	if reads { // an existence check is a read at the start timestamp
-		kv.locks.RaiseRead(p.Start)
 	}
 	return c, nil
 }
 
+// latest returns the largest timestamp that the request could make a commit time follow.
+func (c *prewrite) latest() uint64 {
+	p := &c.request
+	if p.Protocol == TwoPhase || p.MinCommit == 0 {
+		return p.Start
+	}
+	return max(p.Start, p.MinCommit-1) // clients send a timestamp plus one
+}
+
 func (c *prewrite) plan(d *draft) error {
+	if slices.ContainsFunc(c.request.Mutations, func(m Mutation) bool { return m.Op == Insert || m.Op == CheckNotExists }) {
+		c.kv.locks.RaiseRead(c.request.Start) // an existence check is a read
+	}
 	plan, err := c.request.Plan(d.reader, c.keys)
 	switch {
 	case err != nil:
 		return err
 	case plan.Protocol == TwoPhase:
-		c.commit = 0
+		c.Commit = 0
 	case plan.Done():
-		c.commit = plan.Least
+		c.Commit = plan.Least
 	default:
-		if c.commit, err = c.calculate(d, plan.Least); err != nil {
+		if c.Commit, err = c.calculate(d, plan.Least); err != nil {
 			return err
 		}
 	}
-	plan.Write(&d.writes, c.commit)
+	plan.Write(&d.writes, c.Commit)
 	return nil
 }
 
 // errUnsettled means that a prewrite can neither get a commit time now nor fall back.
-var errUnsettled = errors.New("the largest read time is not settled")
+var errUnsettled = fmt.Errorf("the largest read time is not settled: %w", ErrApart)
 
 // calculate returns a commit time above every read that the region has served, or 0 if
 // the transaction must fall back. From now on, later reads of the keys wait for the write.

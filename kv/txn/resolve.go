@@ -26,7 +26,10 @@ func (kv *KV) ResolveLocks(ctx context.Context, ref region.Ref, ended []Resoluti
 			return err
 		}
 		if e.Commit != 0 {
-			if err := kv.checkCommit(ctx, e.Start, e.Commit); err != nil {
+			if err := checkCommit(e.Start, e.Commit); err != nil {
+				return err
+			}
+			if err := kv.times.check(ctx, e.Commit); err != nil {
 				return err
 			}
 		}

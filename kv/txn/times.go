@@ -33,7 +33,7 @@ const allowance = time.Second
 // store's clock suffices to accept them. check rejects one only after comparing it with a
 // timestamp allocated after the request arrived.
 func (t *times) check(ctx context.Context, at uint64) error {
-	if t.now == nil || at == Newest || t.plausible(at) {
+	if t.plausible(at) {
 		return nil
 	}
 	began := t.env.Now()
@@ -51,7 +51,11 @@ func (t *times) check(ctx context.Context, at uint64) error {
 	return nil
 }
 
+// plausible reports whether check accepts a timestamp without asking the scheduler.
 func (t *times) plausible(at uint64) bool {
+	if t.now == nil || at == Newest {
+		return true
+	}
 	known := t.known.Load()
 	if known == nil {
 		return false

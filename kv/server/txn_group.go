@@ -1,0 +1,111 @@
+package server
+
+import (
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/kv/txn"
+)
+
+// Limits of one txnGroup. Requests of more keys gain little from sharing.
+const (
+	groupCommands = 128
+	memberKeys    = 16
+	memberBytes   = 16 << 10
+)
+
+// txnGroup is prewrites of one region, or commits. They share a view and a write.
+type txnGroup struct {
+	stream  *stream
+	in      *admitted
+	call    call
+	commits bool
+	members []member
+}
+
+// member is a request of a txnGroup.
+type member struct {
+	id       uint64
+	request  *fromClient
+	protocol txn.Protocol // of a prewrite
+	outcome  *txn.Outcome // nil: it is served apart
+}
+
+// smallChange returns the context of a prewrite or a commit that is small enough for a
+// group, and nil for any other request.
+func smallChange(r *fromClient) *kvrpcpb.Context {
+	if c := r.GetCommit(); c != nil && len(c.Keys) <= memberKeys {
+		return c.Context
+	}
+	p := r.GetPrewrite()
+	if p == nil || len(p.Mutations) > memberKeys {
+		return nil
+	}
+	bytes := 0
+	for _, m := range p.Mutations {
+		bytes += len(m.GetValue())
+	}
+	if bytes > memberBytes {
+		return nil
+	}
+	return p.Context
+}
+
+func (g *txnGroup) serve() {
+	s, start := g.stream.server, time.Now()
+	ctx, cancel := g.call.limit(g.stream.ctx)
+	defer cancel()
+	group := s.o.Txn.Group()
+	for i := range g.members {
+		m := &g.members[i]
+		if m.join(group); m.outcome == nil {
+			g.stream.serve(g.in, m.id, m.request)
+		}
+	}
+	group.Execute(ctx, g.call.ref)
+	answers := make([]answer, 0, len(g.members))
+	for i := range g.members {
+		switch m := &g.members[i]; {
+		case m.outcome == nil:
+		case errors.Is(m.outcome.Err, txn.ErrApart):
+			g.stream.serve(g.in, m.id, m.request)
+		default:
+			response := g.response(m)
+			answers = append(answers, answer{id: m.id, response: response, bytes: response.Size()})
+		}
+	}
+	if len(answers) > 0 {
+		g.metric().add(len(answers), time.Since(start))
+		g.stream.answer(g.in, answers...)
+	}
+}
+
+func (m *member) join(group *txn.Group) {
+	if c := m.request.GetCommit(); c != nil {
+		m.outcome = group.Commit(c.StartVersion, c.CommitVersion, c.Keys)
+	} else if p, err := prewriteOf(m.request.GetPrewrite()); err == nil {
+		m.outcome, m.protocol = group.Prewrite(p), p.Protocol
+	}
+}
+
+func (g *txnGroup) response(m *member) *toClient {
+	s, err := g.stream.server, m.outcome.Err
+	switch {
+	case g.commits && err != nil:
+		return kvCommit.refusal(s.refuse(err))
+	case g.commits:
+		return kvCommit.wrap(&kvrpcpb.CommitResponse{CommitVersion: m.outcome.Commit})
+	case err != nil:
+		return kvPrewrite.refusal(s.refuse(err))
+	}
+	return kvPrewrite.wrap(s.prewritten(m.protocol, m.outcome.Commit))
+}
+
+func (g *txnGroup) metric() *groupMetric {
+	if g.commits {
+		return &g.stream.server.metrics.commit
+	}
+	return &g.stream.server.metrics.prewrite
+}

@@ -1,0 +1,69 @@
+package txn
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/flotillakv/flotilla/raftstore/region"
+)
+
+// Group is concurrent requests for one region that share a view, an iterator and a write.
+// Each succeeds or fails by itself. A group belongs to one goroutine.
+//
+// A request that would have to wait, or that is invalid, does not join: the caller passes it
+// to KV.Prewrite or KV.Commit. A group should hold only prewrites or only commits, because a
+// store that is short of space still takes commits.
+type Group struct {
+	kv  *KV
+	all commands
+}
+
+// ErrApart is in the Outcome of a request that the group could not serve. Nothing was written,
+// and the caller serves the request by itself.
+var ErrApart = errors.New("the request cannot be served in a group")
+
+// Group returns an empty group. Once a request has joined, the caller must call Execute.
+func (kv *KV) Group() *Group { return &Group{kv: kv} }
+
+// Prewrite adds a request, and returns where Execute will leave its outcome. It returns nil
+// if the request does not join.
+func (g *Group) Prewrite(p Prewrite) *Outcome {
+	c, err := g.kv.newPrewrite(p)
+	if err != nil {
+		return nil
+	}
+	return g.join(&c.command, c.latest())
+}
+
+// Commit is like Prewrite for a commit.
+func (g *Group) Commit(start, commit uint64, users [][]byte) *Outcome {
+	c, err := g.kv.newCommit(start, commit, users)
+	if err != nil {
+		return nil
+	}
+	return g.join(c, commit)
+}
+
+func (g *Group) join(c *command, latest uint64) *Outcome {
+	if len(c.keys) == 0 || !g.kv.times.plausible(latest) || !g.kv.tryLatch(c) {
+		return nil
+	}
+	g.all = append(g.all, c)
+	return &c.Outcome
+}
+
+// Execute serves the requests that have joined.
+func (g *Group) Execute(ctx context.Context, ref region.Ref) {
+	if len(g.all) == 0 {
+		return
+	}
+	slices.SortFunc(g.all, func(a, b *command) int { return bytes.Compare(a.keys[0].Stored, b.keys[0].Stored) })
+	g.kv.run(ctx, ref, g.all)
+	for _, c := range g.all {
+		if c.Err != nil && errors.As(c.Err, new(*region.EntryTooLarge)) {
+			c.Err = ErrApart
+		}
+	}
+}
