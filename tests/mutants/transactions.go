@@ -3,7 +3,7 @@ package mutants
 // Transactions are the mutants of transactions, from the latch to the locks in memory. The
 // list was written before any rig ran on one of them. T2 to T34 are bugs that real systems
 // had.
-var Transactions = []Mutant{
+var Transactions = append([]Mutant{
 	// Phases of a transaction.
 	{"T3-forgets-rollback", "a rollback leaves no mark on a key without a lock", "kv/txn/percolator/commit.go",
 		"\tw.Rollback(k.Stored, start, front, false)\n", ""},
@@ -121,4 +121,4 @@ var Transactions = []Mutant{
 		"resolve(ctx, start, status.commit,", "resolve(ctx, start, min(status.commit, 1)*now,"},
 	{"reads-the-future", "ViewAt reads at a time that the scheduler has not reached", "kv/client/timestamp.go",
 		"if err != nil || now >= at {", "if err != nil || now >= at || at.Time().Sub(now.Time()) < maxAhead {"},
-}
+}, collection...)

@@ -1,0 +1,150 @@
+package txn
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/kv/request"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
+	"github.com/flotillakv/flotilla/raftstore/region"
+)
+
+// orphanRows is how many own rows one write deletes. So many of the longest keys fit a log entry.
+const orphanRows = 512
+
+// DeleteRange removes the locks, versions and marks of the keys in [start, end); an empty bound is
+// unbounded. Both bounds must be in the region. It is neither atomic nor a transaction: readers at
+// any time lose the keys, and after an error the caller must repeat it.
+//
+// It runs beside other writes, and may be cut short anywhere. So its steps never leave a lock or a
+// version without its long value:
+//
+//  1. It deletes the locks, under their latches. Their transactions can no longer commit here.
+//  2. It deletes the versions and front rows, as one range.
+//  3. It deletes the own rows that nothing leads to any more, under their latches. The long value
+//     of a transaction that came meanwhile stays.
+func (kv *KV) DeleteRange(ctx context.Context, ref region.Ref, start, end []byte) error {
+	from, to, empty, err := kv.boundsIn(ctx, ref, start, end)
+	if empty || err != nil {
+		return err
+	}
+	if err := kv.deleteLocks(ctx, ref, from, to); err != nil {
+		return err
+	}
+	if err := kv.deleteVersions(ctx, ref, from, to); err != nil {
+		return err
+	}
+	return kv.deleteOrphans(ctx, ref, from, to)
+}
+
+// CheckRange returns the error with which DeleteRange would refuse a range, and changes nothing.
+func (kv *KV) CheckRange(ctx context.Context, ref region.Ref, start, end []byte) error {
+	_, _, _, err := kv.boundsIn(ctx, ref, start, end)
+	return err
+}
+
+// CheckBounds returns an error if no region would accept the bounds of a range.
+func (kv *KV) CheckBounds(start, end []byte) error {
+	if longest := max(len(start), len(end)); longest > kv.limits.KeyBytes+1 { // a key's successor is one byte longer
+		return request.Invalidf("bound of %d bytes is longer than %d", longest, kv.limits.KeyBytes+1)
+	}
+	if len(end) > 0 && bytes.Compare(start, end) > 0 {
+		return request.Invalidf("the range ends before its start key")
+	}
+	return nil
+}
+
+// boundsIn encodes the bounds of a range. It refuses one that leaves the region, so that the caller
+// cannot mistake a partial deletion for a complete one.
+func (kv *KV) boundsIn(ctx context.Context, ref region.Ref, start, end []byte) (from, to []byte, empty bool, err error) {
+	if err := kv.CheckBounds(start, end); err != nil {
+		return nil, nil, false, err
+	}
+	view, err := kv.backend.Snapshot(ctx, ref, backend.Read{})
+	if err != nil {
+		return nil, nil, false, err
+	}
+	defer view.Close()
+	r, from, to := view.Region(), encodeBound(start), encodeBound(end)
+	if err := request.CheckBegin(r, from, false); err != nil {
+		return nil, nil, false, err
+	}
+	if !region.ContainsEnd(r, to) {
+		return nil, nil, false, &region.KeyNotInRegion{Key: end, Region: r}
+	}
+	from, to, empty = request.Clip(r, from, to)
+	return from, to, empty, nil
+}
+
+func (kv *KV) deleteLocks(ctx context.Context, ref region.Ref, from, to []byte) error {
+	inside := engine.Range{From: from, To: to}
+	for {
+		keys, err := kv.locksOf(ctx, ref, 0, from)
+		keys = slices.DeleteFunc(keys, func(k percolator.Key) bool { return !inside.Contains(k.Stored) })
+		if err != nil || len(keys) == 0 {
+			return err
+		}
+		err = kv.change(ctx, ref, keys, func(_ *mvcc.Reader, w *mvcc.Writes) error {
+			for _, k := range keys {
+				w.Delete(engine.Lock, k.Stored)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		from = mvcc.After(keys[len(keys)-1].Stored)
+	}
+}
+
+// deleteVersions writes nothing if the range has none: every store of a region asks for the same
+// range to be destroyed.
+func (kv *KV) deleteVersions(ctx context.Context, ref region.Ref, from, to []byte) error {
+	view, err := kv.backend.Snapshot(ctx, ref, backend.Read{})
+	if err != nil {
+		return err
+	}
+	it := view.Iterator(engine.Write, engine.IterOptions{Lower: from, Upper: to, KeyOnly: true})
+	found, err := it.First(), it.Err()
+	_ = it.Close() // Err has reported any failure
+	view.Close()
+	if !found {
+		return err
+	}
+	change := &backend.Write{Ranges: []engine.Range{{CF: engine.Write, From: from, To: to}}}
+	return request.Write(ctx, kv.backend, kv.env, ref, change, nil)
+}
+
+func (kv *KV) deleteOrphans(ctx context.Context, ref region.Ref, from, to []byte) error {
+	for {
+		view, err := kv.backend.Snapshot(ctx, ref, backend.Read{})
+		if err != nil {
+			return err
+		}
+		rows, next, err := mvcc.ListOwn(view, from, to, orphanRows)
+		view.Close()
+		if err != nil || len(rows) == 0 {
+			return err
+		}
+		keys := make([]percolator.Key, len(rows))
+		for i := range rows {
+			keys[i] = storedKey(rows[i].Key)
+		}
+		err = kv.change(ctx, ref, keys, func(r *mvcc.Reader, w *mvcc.Writes) error {
+			for _, of := range rows {
+				if err := r.DeleteOrphans(w, of); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		from = next
+	}
+}
