@@ -67,6 +67,7 @@ func (c *Cluster) adjustStore(i int, o *node.Options) {
 	o.Config.RaftStore.TickInterval /= 2
 	o.Config.RaftStore.Lease /= 2
 	o.Config.Storage.ReserveSpace = 0
+	o.Config.GC.Poll = 200 * quantity.Millisecond
 	if c.memory != nil {
 		o.Host.FS = c.memory
 		o.Config.RaftLog.TargetFileSize = 4 << 20 // segments are filled in advance, and recycled

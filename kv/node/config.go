@@ -15,6 +15,7 @@ type Config struct {
 	RaftStore raftstore.Config `toml:"raftstore"`
 	Regions   RegionConfig     `toml:"coprocessor"`
 	Split     SplitConfig      `toml:"split"`
+	GC        GCConfig         `toml:"gc"`
 	RaftLog   RaftLogConfig    `toml:"raft-engine"`
 	Log       logging.Config   `toml:"log"`
 	Security  security.TLS     `toml:"security"`
@@ -98,6 +99,7 @@ func DefaultConfig() Config {
 		RaftStore: defaultRaftStore(),
 		Regions:   defaultRegions(),
 		Split:     defaultSplit(),
+		GC:        defaultGC(),
 		RaftLog:   RaftLogConfig{TargetFileSize: 64 << 20},
 		Log:       logging.DefaultConfig(),
 	}

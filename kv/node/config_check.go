@@ -21,6 +21,7 @@ func (c *Config) Validate() error {
 	c.checkServer(&bad)
 	c.checkStorage(&bad)
 	c.checkMemory(&bad)
+	c.GC.check(&bad)
 	c.Log.Check(bad.Add)
 	c.Security.Check(bad.Add)
 	c.checkRaftStore(&bad)

@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/server"
+	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/raftstore"
@@ -80,6 +81,7 @@ type Node struct {
 	level     *level
 	store     *raftstore.Store
 	reports   *reporter
+	txn       *txn.KV
 	server    *server.Server
 	grpc      *grpc.Server
 	status    *probe.Port
@@ -174,6 +176,7 @@ func (n *Node) start(ctx context.Context, gitHash string) (err error) {
 	n.log.Info("store started", "cluster", n.ident.cluster, "addr", n.Addr(), "status", n.StatusAddr(),
 		"engine", n.ident.engine, "took", time.Since(n.started))
 	n.tasks.Go(n.noteTimestamps)
+	n.tasks.Go(n.collect)
 	n.tasks.Go(func() { n.level.run(n.ctx) })
 	n.tasks.Go(func() {
 		if n.registerLate(self) {
@@ -270,17 +273,19 @@ func (n *Node) serve() error {
 	regions := &admitted{replicated.New(n.store, env.Real()), n.admission, n.tasks.Go}
 	limits := n.memory.server(n.config.Storage.MemoryLimit)
 	room := server.NewRoom(limits.AnswerBytes)
+	n.txn = n.transactions(regions, room)
 	n.server = server.New(server.Options{
 		StoreID:     n.ident.store,
 		ClusterID:   n.ident.cluster,
 		Incarnation: n.incarnation(),
 		Backend:     regions,
-		Txn:         n.transactions(regions, room),
+		Txn:         n.txn,
 		Room:        room,
 		Raft:        n.store,
 		Snapshots:   n.store,
 		Admit:       n.admission.admitRequest,
 		Split:       n.splitRegion,
+		Destroy:     n.destroyRange,
 		SlowScore:   n.store.SlowScore,
 		Limits:      limits,
 		Env:         n.host.Clock,

@@ -23,6 +23,7 @@ type Scheduler interface {
 	DecideKind(ctx context.Context, wanted kind.Kind) (kind.Kind, error)
 	RaiseLevel(ctx context.Context, wanted uint64) (inForce uint64, err error)
 	GetTS(ctx context.Context) (physical, logical int64, err error)
+	CollectPoint(ctx context.Context) (uint64, error)
 	GetRegion(ctx context.Context, key []byte) (*client.Region, error)
 	AskBatchSplit(ctx context.Context, region *metapb.Region, count uint32) ([]*pdpb.SplitID, error)
 	ReportBatchSplit(ctx context.Context, parts []*metapb.Region) error

@@ -21,6 +21,7 @@ var changeable = []string{
 	"server.concurrent-send-snap-limit",
 	"server.concurrent-recv-snap-limit",
 	"server.snap-io-max-bytes-per-sec",
+	"gc.rows-per-sec",
 	logLevel,
 }
 

@@ -17,7 +17,7 @@ func methods() map[string]security.Access {
 			"GetLockWaitInfo", "GetLockWaitHistory",
 		},
 		security.Client: {
-			"BatchCommands", "GetStoreSafeTS", "UnsafeDestroyRange", "MvccGetByKey", "MvccGetByStartTs",
+			"BatchCommands", "GetStoreSafeTS", "MvccGetByKey", "MvccGetByStartTs",
 			"CoprocessorStream", "BatchCoprocessor",
 			"DispatchMPPTask", "CancelMPPTask", "EstablishMPPConnection", "IsAlive", "ReportMPPTaskStatus",
 			"GetTiFlashSystemTable",

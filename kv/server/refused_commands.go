@@ -44,17 +44,6 @@ var _ = register(&command[*kvrpcpb.GCRequest, *kvrpcpb.GCResponse]{
 	},
 })
 
-var _ = register(&command[*kvrpcpb.DeleteRangeRequest, *kvrpcpb.DeleteRangeResponse]{
-	method: "KvDeleteRange", access: security.Client,
-	unwrap: (*fromClient).GetDeleteRange,
-	refuse: func(r refusal) *kvrpcpb.DeleteRangeResponse {
-		return &kvrpcpb.DeleteRangeResponse{RegionError: r.region, Error: r.text}
-	},
-	wrap: func(a *kvrpcpb.DeleteRangeResponse) *toClient {
-		return &toClient{Cmd: &tikvpb.BatchCommandsResponse_Response_DeleteRange{DeleteRange: a}}
-	},
-})
-
 var _ = register(&command[*kvrpcpb.FlushRequest, *kvrpcpb.FlushResponse]{
 	method: "KvFlush", access: security.Client,
 	unwrap: (*fromClient).GetFlush,

@@ -93,6 +93,7 @@ type Options struct {
 	Raft      transport.Handler // nil: no Raft messages are taken
 	Snapshots transport.SnapshotHandler
 	Split     SplitFunc     // nil: no region is split by request
+	Destroy   DestroyFunc   // nil: UnsafeDestroyRange is not served
 	SlowScore func() uint64 // of the store, from 1 to 100; nil: always 1
 	Limits    Limits
 	Env       env.Env // nil: the real one

@@ -80,6 +80,7 @@ var layers = []layer{
 	{"kv/txn/percolator", []string{"kv/mvcc", "kv/request"}},
 	{"kv/txn", []string{"engine", "env", "kv/backend", "raftstore/region", "kv/request", "kv/mvcc", "kv/txn/percolator", "kv/txn/memlock", "kv/latch"}},
 	{"kv/raw", []string{"engine", "env", "kv/backend", "kv/latch", "kv/request", "raftstore/region"}},
+	{"kv/gc", []string{"engine", "env", "kv/txn", "raftstore/region"}},
 	{"kv/server", []string{"probe", "proto/reflection", "kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/transport",
 		"env", "security", "proto/codec", "proto/unknown"}},
 	{"kv/client", []string{"kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/unknown"}},

@@ -1,0 +1,141 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"github.com/pkg/errors"
+	"google.golang.org/grpc"
+
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/kv/request"
+	"github.com/flotillakv/flotilla/network"
+)
+
+const (
+	// destroyTimeout bounds one UnsafeDestroyRange. client-go waits for five minutes.
+	destroyTimeout = 4 * time.Minute
+
+	// destroyAttempt bounds the wait for one leader, which may be cut off. The next attempt
+	// continues its work.
+	destroyAttempt = 30 * time.Second
+
+	destroyPauseFirst, destroyPauseLast = 10 * time.Millisecond, time.Second
+)
+
+// destroyRange implements server.DestroyFunc. Replicas must stay equal, so the store deletes nothing
+// by itself: it sends KvDeleteRange to the leaders of the keys that it holds. It follows keys and
+// not regions, so splits, merges and a replica that lags here change nothing.
+func (n *Node) destroyRange(ctx context.Context, start, end []byte) error {
+	timeout := destroyTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = min(timeout, time.Until(deadline)/10*9) // the caller should learn the reason
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	d := &destroyer{node: n, conns: map[uint64]*grpc.ClientConn{}}
+	defer d.close()
+	lower, upper := mvcc.EncodeKey(start), mvcc.EncodeKey(end)
+	for _, r := range n.store.Regions() {
+		if from, to, empty := request.Clip(r, lower, upper); !empty {
+			if err := d.destroy(ctx, from, to); err != nil {
+				return errors.Errorf("the range is only partly destroyed: region %d is not done (limit %v): %v; repeat the call to continue",
+					r.Id, timeout.Round(time.Millisecond), err)
+			}
+		}
+	}
+	return nil
+}
+
+// destroyer is one call of destroyRange.
+type destroyer struct {
+	node  *Node
+	conns map[uint64]*grpc.ClientConn // by store
+}
+
+// destroy deletes the encoded range [from, to). It retries until ctx ends, and then returns the last
+// reason.
+func (d *destroyer) destroy(ctx context.Context, from, to []byte) (reason error) {
+	for pause := destroyPauseFirst; bytes.Compare(from, to) < 0; {
+		next, err := d.deleteFirst(ctx, from, to)
+		if err == nil {
+			from, pause, reason = next, destroyPauseFirst, nil
+			continue
+		}
+		if reason == nil || ctx.Err() == nil {
+			reason = err
+		}
+		if d.node.stopping.Load() {
+			return errors.New("the store is stopping")
+		}
+		if env.Real().Sleep(ctx, pause) != nil {
+			return reason
+		}
+		pause = min(2*pause, destroyPauseLast)
+	}
+	return nil
+}
+
+// deleteFirst deletes the part of [from, to) that is in the region of from, and returns its end.
+func (d *destroyer) deleteFirst(ctx context.Context, from, to []byte) (next []byte, err error) {
+	ctx, cancel := context.WithTimeout(ctx, destroyAttempt)
+	defer cancel()
+	r, err := d.node.scheduler.GetRegion(ctx, from)
+	if err != nil {
+		return nil, errors.WithMessage(err, "ask the scheduler for the leader")
+	}
+	if r == nil || r.Leader == nil {
+		return nil, errors.New("the scheduler knows no leader")
+	}
+	_, to, empty := request.Clip(r.Meta, from, to)
+	start, startOK := mvcc.DecodeKey(from)
+	end, endOK := mvcc.DecodeKey(to)
+	if empty || !startOK || !endOK {
+		return nil, errors.Errorf("the bounds of region %d are not transactional keys around the range", r.Meta.Id)
+	}
+	leader, err := d.dial(ctx, r.Leader.StoreId)
+	if err != nil {
+		return nil, err
+	}
+	answer, err := leader.KvDeleteRange(ctx, &kvrpcpb.DeleteRangeRequest{
+		Context:  &kvrpcpb.Context{ClusterId: d.node.ident.cluster, RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader},
+		StartKey: start, EndKey: end,
+	})
+	switch {
+	case err != nil:
+	case answer.RegionError != nil:
+		err = errors.New(answer.RegionError.Message)
+	case answer.Error != "":
+		err = errors.New(answer.Error)
+	}
+	return to, errors.WithMessagef(err, "leader on store %d", r.Leader.StoreId)
+}
+
+func (d *destroyer) dial(ctx context.Context, store uint64) (tikvpb.TikvClient, error) {
+	if n := d.node; d.conns[store] == nil {
+		addr, err := n.resolve(ctx, store)
+		if err != nil {
+			return nil, err
+		}
+		creds, err := n.config.Security.Credentials(n.log)
+		if err != nil {
+			return nil, err
+		}
+		conn, err := network.Dial(addr, append(n.host.dialOptions(), grpc.WithTransportCredentials(creds))...)
+		if err != nil {
+			return nil, err
+		}
+		d.conns[store] = conn
+	}
+	return tikvpb.NewTikvClient(d.conns[store]), nil
+}
+
+func (d *destroyer) close() {
+	for _, conn := range d.conns {
+		_ = conn.Close() // all calls have returned
+	}
+}

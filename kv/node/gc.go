@@ -1,0 +1,65 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/kv/gc"
+	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/raftstore/region"
+)
+
+// GCConfig holds a store's settings of garbage collection. The scheduler decides what is garbage.
+type GCConfig struct {
+	// Rate is how many rows the store deletes per second in the regions that it leads; ten rows
+	// read count as one. It grows up to 16 times while garbage comes faster. 0 means no limit.
+	Rate int `toml:"rows-per-sec"`
+	// Poll is how often the store asks the scheduler for the safe point.
+	Poll quantity.Duration `toml:"poll-interval"`
+}
+
+func defaultGC() GCConfig {
+	return GCConfig{Rate: gc.DefaultRate, Poll: quantity.Duration(gc.DefaultPoll)}
+}
+
+func (c *GCConfig) check(bad *complaint.List) {
+	const mostRate, leastPoll = 10_000_000, 10 * time.Millisecond
+	bad.When(c.Rate < 0 || c.Rate > mostRate, "gc.rows-per-sec", "%d is not between 0 (no limit) and %d", c.Rate, mostRate)
+	bad.When(time.Duration(c.Poll) < leastPoll, "gc.poll-interval", "%v is shorter than %v", time.Duration(c.Poll), leastPoll)
+}
+
+// collect runs garbage collection until the store ends.
+func (n *Node) collect() {
+	gc.New(gc.Options{
+		Env: n.host.Clock,
+		Sweepers: []gc.Sweeper{
+			gc.Versions{KV: n.txn, Engine: n.engine, CollectPoint: n.collectPoint, Timestamp: n.timestamp},
+		},
+		Regions:  n.replicas,
+		Upgraded: n.upgraded,
+		Rate:     func() int { return n.settings.inForce().GC.Rate },
+		Poll:     time.Duration(n.config.GC.Poll),
+		Logger:   n.log,
+		Metrics:  n.registry,
+	}).Run(n.ctx)
+}
+
+// collectPoint returns the time up to which versions may be deleted; 0 in a cluster without any.
+func (n *Node) collectPoint(ctx context.Context) (uint64, error) {
+	if n.admission.check(kind.Transactional) != nil {
+		return 0, nil
+	}
+	return n.scheduler.CollectPoint(ctx)
+}
+
+// replicas lists the store's regions for the collector.
+func (n *Node) replicas() []gc.Region {
+	all := n.store.Status().Regions
+	regions := make([]gc.Region, len(all))
+	for i, r := range all {
+		regions[i] = gc.Region{Ref: region.Ref{Region: r.ID, Epoch: r.Epoch}, Leads: r.Leads, Applied: r.Applied}
+	}
+	return regions
+}
