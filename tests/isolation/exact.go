@@ -14,7 +14,8 @@ import (
 //   - A read returns the transaction's own write, or else the newest commit at or before
 //     its start. A range is a read of every key that it covers, in order.
 //   - Committed writers of a key do not overlap.
-//   - A commit timestamp is after its start timestamp, and timestamps follow real time.
+//   - A commit timestamp is after its start timestamp, and timestamps follow real time. Starts are
+//     unique. A commit may equal another commit, or the start of a transaction that sees it.
 //   - One commit time explains all that was and was not seen of an unknown outcome.
 //
 // The check takes O(n log n) for n reads and writes.

@@ -21,25 +21,26 @@ func (e *exact) checkTimestamps() {
 	}
 }
 
-// checkRealTime checks that a transaction starts after all timestamps of those that ended
-// before it began. Equal real times order only the transactions of one client.
+// checkRealTime checks that a transaction starts after those that ended before it began, and
+// sees their commits. A commit timestamp that a store has calculated may equal that start.
+// Equal real times order only the transactions of one client.
 func (e *exact) checkRealTime() {
 	counts := func(t *Txn) bool { return t.Outcome != Unknown && !t.Past }
-	last := func(i int) uint64 { return max(e.h[i].Start, e.h[i].Commit) }
+	next := func(i int) uint64 { return max(e.h[i].Start+1, e.h[i].Commit) } // the least start of a successor
 	ended := e.h.byEnd(counts)
 	greatest := slices.Clone(ended) // the transaction with the greatest timestamp in each prefix of ended
 	for n := 1; n < len(greatest); n++ {
-		if last(greatest[n-1]) > last(greatest[n]) {
+		if next(greatest[n-1]) > next(greatest[n]) {
 			greatest[n] = greatest[n-1]
 		}
 	}
 	for i, before := range e.h.predecessors(counts) {
 		t := &e.h[i]
 		n := e.h.endedBefore(ended, i)
-		if n > 0 && (before < 0 || last(greatest[n-1]) > last(before)) {
+		if n > 0 && (before < 0 || next(greatest[n-1]) > next(before)) {
 			before = greatest[n-1]
 		}
-		if !t.Past && before >= 0 && last(before) >= t.Start {
+		if !t.Past && before >= 0 && next(before) > t.Start {
 			e.add(RealTime, "%s ended at %v, but %s began at %v and got the start %d", e.describe(before), e.h[before].Ended, Name(i), t.Began, t.Start)
 		}
 	}

@@ -176,11 +176,13 @@ func (m *model) commit(o *openTxn, losesKey bool) uint64 {
 			return 0
 		}
 	}
-	if m.clock++; losesKey {
+	commit := m.clock + 1
+	m.clock += m.rand.Uint64N(2) // a calculated timestamp is not taken from the clock
+	if losesKey {
 		keys = keys[1:]
 	}
 	for _, key := range keys {
-		m.versions[key] = append(m.versions[key], stored{m.clock, o.writes[key]})
+		m.versions[key] = append(m.versions[key], stored{commit, o.writes[key]})
 	}
-	return m.clock
+	return commit
 }
