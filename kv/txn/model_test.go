@@ -395,6 +395,34 @@ func (m *model) resolveLocks(e txn.Resolution, keys [][]byte) error {
 	return nil
 }
 
+// collect deletes what no read at or above safe can see, from the keys of one region. It raises
+// their floor if it has deleted anything.
+func (m *model) collect(safe uint64, keys [][]byte) {
+	deleted := false
+	for _, key := range keys {
+		h := m.at(key)
+		visible, before := h.version(safe), len(h.ends)
+		needed := func(commit uint64) bool { return commit > safe || commit == visible.Commit && visible.Value != nil }
+		h.versions = slices.DeleteFunc(h.versions, func(v txn.Pair) bool { return !needed(v.Commit) })
+		maps.DeleteFunc(h.ends, func(start, commit uint64) bool { return start <= safe && !needed(commit) })
+		deleted = deleted || len(h.ends) < before
+	}
+	for _, key := range keys {
+		if h := m.at(key); deleted {
+			h.floor = max(h.floor, safe)
+		}
+	}
+}
+
+// tooOld returns the error of a read below a key's floor.
+func (m *model) tooOld(at uint64, key []byte) error {
+	m.raise(at)
+	if floor := m.at(key).floor; at < floor {
+		return &txn.TooOld{Asked: at, Floor: floor}
+	}
+	return nil
+}
+
 func contains(starts []uint64, l *mvcc.Lock) bool { return slices.Contains(starts, l.Start) }
 
 // get returns what a read sees of a key: found, also when that is a lock.

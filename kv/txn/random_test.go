@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 
+	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
@@ -28,7 +30,13 @@ type machine struct {
 	begun []uint64           // start times of transactions
 	ends  map[uint64]uint64  // commit times that their clients have chosen
 	sent  []func(*rapid.T)   // commands, to come again
-	told  map[string]outcome // what clients know about the fate of transactions
+	told  map[fateOf]outcome // what clients know about the fate of transactions
+}
+
+// fateOf is a transaction on one key.
+type fateOf struct {
+	start uint64
+	key   string
 }
 
 // outcome is a commit time, or 0 for a rollback.
@@ -49,32 +57,35 @@ var (
 func TestTransactionsAgreeWithModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		limit := rapid.SampledFrom([]int{0, 2, 1000}).Draw(rt, "locks in memory")
-		m := &machine{store: newStore(rt, limit), model: newModel(), ends: map[uint64]uint64{}, told: map[string]outcome{}}
+		m := &machine{store: newStore(rt, limit), model: newModel(), ends: map[uint64]uint64{}, told: map[fateOf]outcome{}}
 		m.kv = m.store.kv()
 		defer func() { require.NoError(rt, m.engine.Close()) }()
 		for _, key := range userKeys {
 			m.model.at(key)
 		}
+		m.model.at([]byte("0")) // so that the first region has a key
 		m.now(rt)
 		rt.Repeat(map[string]func(*rapid.T){
-			"begin":       func(rt *rapid.T) { m.begun = append(m.begun, m.now(rt)) },
-			"split":       func(rt *rapid.T) { m.split(oneKey.Draw(rt, "at")) },
-			"again":       m.again,
-			"prewrite":    m.prewrite,
-			"prewrite ":   m.prewrite, // twice as often
-			"commit":      m.commit,
-			"commit ":     m.commit,
-			"rollback":    m.rollback,
-			"cleanup":     m.cleanup,
-			"status":      m.status,
-			"secondaries": m.secondaries,
-			"heartbeat":   m.heartbeat,
-			"overwrite":   m.overwrite,
-			"resolve":     m.resolve,
-			"read":        m.read,
-			"locks":       m.scanLocks,
-			"find":        m.findStart,
-			"":            m.check,
+			"begin":        func(rt *rapid.T) { m.begun = append(m.begun, m.now(rt)) },
+			"split":        func(rt *rapid.T) { m.split(oneKey.Draw(rt, "at")) },
+			"again":        m.again,
+			"prewrite":     m.prewrite,
+			"prewrite ":    m.prewrite, // twice as often
+			"commit":       m.commit,
+			"commit ":      m.commit,
+			"rollback":     m.rollback,
+			"cleanup":      m.cleanup,
+			"status":       m.status,
+			"secondaries":  m.secondaries,
+			"collect":      m.collect,
+			"delete range": m.deleteRange,
+			"heartbeat":    m.heartbeat,
+			"overwrite":    m.overwrite,
+			"resolve":      m.resolve,
+			"read":         m.read,
+			"locks":        m.scanLocks,
+			"find":         m.findStart,
+			"":             m.check,
 		})
 		for _, at := range append(m.times, txn.Newest) {
 			for _, key := range userKeys {
@@ -130,10 +141,13 @@ func (m *machine) again(rt *rapid.T) {
 // tell notes what a client now knows about the fate of a transaction on a key. It never
 // hears anything else.
 func (m *machine) tell(rt *rapid.T, start uint64, key []byte, fate outcome) {
-	what := fmt.Sprintf("%d on %q", start, key)
+	if m.model.at(key).forgotten(start) {
+		return
+	}
+	what := fateOf{start, string(key)}
 	before, known := m.told[what]
 	if known {
-		require.Equal(rt, before, fate, what)
+		require.Equal(rt, before, fate, "%+v", what)
 	}
 	m.told[what] = fate
 }
@@ -174,7 +188,7 @@ func (m *machine) prewrite(rt *rapid.T) {
 				m.times = append(m.times, got-1, got)
 			}
 			for _, key := range keys {
-				if fate, known := m.told[fmt.Sprintf("%d on %q", p.Start, key)]; known && fate == 0 {
+				if fate, known := m.told[fateOf{p.Start, string(key)}]; known && fate == 0 {
 					require.Nil(rt, m.model.at(key).locked(p.Start), "transaction %d was rolled back on %q", p.Start, key)
 				}
 			}
@@ -275,6 +289,27 @@ func (m *machine) secondaries(rt *rapid.T) {
 	})
 }
 
+// collect runs garbage collection on one region, at any time and whatever is locked.
+func (m *machine) collect(rt *rapid.T) {
+	safe, batch := rapid.SampledFrom(m.times).Draw(rt, "safe point"), rapid.IntRange(1, 5).Draw(rt, "batch")
+	g := rapid.SampledFrom(m.regions).Draw(rt, "region")
+	_, err := m.kv.Collect(context.Background(), refOf(g), safe, txn.CollectOptions{Batch: func() int { return batch }})
+	require.NoError(rt, err)
+	m.model.collect(safe, m.model.within(clip(g.StartKey, g.EndKey, nil, nil)))
+	maps.DeleteFunc(m.told, func(of fateOf, _ outcome) bool { return m.model.at([]byte(of.key)).forgotten(of.start) })
+}
+
+// deleteRange removes all that is known of one key.
+func (m *machine) deleteRange(rt *rapid.T) {
+	key := oneKey.Draw(rt, "key")
+	if rapid.IntRange(0, 3).Draw(rt, "seldom") > 0 {
+		return
+	}
+	require.NoError(rt, m.kv.DeleteRange(context.Background(), m.one(key), key, append(slices.Clone(key), 0)))
+	m.model.keys[string(key)] = &history{ends: map[uint64]uint64{}, floor: m.model.at(key).floor}
+	maps.DeleteFunc(m.told, func(of fateOf, _ outcome) bool { return of.key == string(key) })
+}
+
 // overwrite sends short transactions to one key. After many of them, scans have to seek.
 func (m *machine) overwrite(rt *rapid.T) {
 	u := txn.Mutation{Key: oneKey.Draw(rt, "key"), Op: rapid.SampledFrom([]txn.Op{txn.Put, txn.Delete, txn.LockOnly}).Draw(rt, "op")}
@@ -346,6 +381,10 @@ func (m *machine) resolve(rt *rapid.T) {
 
 func (m *machine) get(rt *rapid.T, r txn.Read, key []byte) {
 	p, found, err := m.kv.Get(context.Background(), m.one(key), r, key)
+	if old := m.model.tooOld(r.At, key); old != nil {
+		same(rt, nil, old, nil, err)
+		return
+	}
 	want, wantFound := m.model.get(r, key)
 	if want.Locked != nil {
 		same(rt, nil, want.Locked, nil, err)
@@ -371,14 +410,13 @@ func (m *machine) read(rt *rapid.T) {
 
 	m.each(someKeys.Draw(rt, "keys"), func(ref region.Ref, keys [][]byte) {
 		got, err := m.kv.BatchGet(context.Background(), ref, r, keys)
-		require.NoError(rt, err)
 		var want []txn.Pair
 		for _, key := range keys {
 			if p, found := m.model.get(r, key); found {
 				want = append(want, p)
 			}
 		}
-		same(rt, want, nil, got, nil)
+		same(rt, want, m.model.tooOld(r.At, keys[0]), got, err)
 	})
 
 	s := txn.Scan{Limit: rapid.Uint32Range(1, 6).Draw(rt, "limit"), Reverse: rapid.Bool().Draw(rt, "reverse"), KeyOnly: rapid.Bool().Draw(rt, "key only")}
@@ -389,6 +427,10 @@ func (m *machine) read(rt *rapid.T) {
 	}
 	for _, g := range m.regions {
 		got, err := m.kv.Scan(context.Background(), refOf(g), r, s)
+		if old := m.model.tooOld(r.At, m.anyKeyOf(g)); old != nil {
+			same(rt, nil, old, nil, err)
+			continue
+		}
 		if !begins(g.StartKey, g.EndKey, s) {
 			require.ErrorAs(rt, err, new(*region.KeyNotInRegion))
 			continue
@@ -397,6 +439,11 @@ func (m *machine) read(rt *rapid.T) {
 		from, to := clip(g.StartKey, g.EndKey, lower, upper)
 		same(rt, m.model.scan(r, s, from, to), nil, got, nil)
 	}
+}
+
+// anyKeyOf returns a key that has the floor of a region.
+func (m *machine) anyKeyOf(g *metapb.Region) []byte {
+	return m.model.within(clip(g.StartKey, g.EndKey, nil, nil))[0]
 }
 
 // bounds returns two bounds in order; either may be empty.

@@ -61,6 +61,9 @@ func (s *store) split(key []byte) {
 		s.regions[i] = left
 		s.local[r.Id].Change(left, version)
 		s.add(right)
+		view, _ := s.local[r.Id].Snapshot(context.Background(), refOf(left), backend.Read{})
+		defer view.Close()
+		_ = s.local[right.Id].Write(context.Background(), refOf(right), &backend.Write{Floor: view.Floor()}) // in memory, with the right epoch
 		return
 	}
 }
@@ -163,7 +166,7 @@ func holds(t require.TestingT, m *model, kv *txn.KV, ref region.Ref, key []byte,
 	require.Equal(t, want.lock != nil, got.Lock != nil, what...)
 	if want.lock != nil {
 		require.Equal(t, show(txn.Locked{Key: key, Lock: *want.lock}), show(txn.Locked{Key: key, Lock: *got.Lock}), what...)
-		through := txn.Read{At: max(want.lock.Start, want.lock.MinCommit), Committed: []uint64{want.lock.Start}}
+		through := txn.Read{At: max(want.lock.Start, want.lock.MinCommit, want.floor), Committed: []uint64{want.lock.Start}}
 		p, found, err := kv.Get(context.Background(), ref, through, key)
 		require.NoError(t, err, what...)
 		wantP, wantFound := m.get(through, key)
