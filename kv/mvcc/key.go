@@ -68,22 +68,28 @@ const timeBytes = 8
 // DecodeKey returns the user key that an encoded one, or the key of a version, stands
 // for; ok is false when it is neither.
 func DecodeKey(row []byte) (key []byte, ok bool) {
+	return AppendDecoded(make([]byte, 0, encodedLen(row)), row)
+}
+
+// AppendDecoded is like DecodeKey, but appends the user key to dst. It needs less room than row.
+func AppendDecoded(dst, row []byte) (_ []byte, ok bool) {
 	n := encodedLen(row)
 	if n == 0 {
 		return nil, false
 	}
-	groups := n / (groupBytes + 1)
-	key = make([]byte, 0, groups*groupBytes)
 	for at := 0; at < n; at += groupBytes + 1 {
-		key = append(key, row[at:at+groupBytes]...)
+		dst = append(dst, row[at:at+groupBytes]...)
 	}
-	return key[:len(key)-int(moreGroups-row[n-1])], true
+	return dst[:len(dst)-int(moreGroups-row[n-1])], true
 }
 
 // versionKey returns the row key of an encoded key at a time. Later times sort first.
 func versionKey(key []byte, at uint64) []byte {
-	row := make([]byte, 0, len(key)+timeBytes)
-	return binary.BigEndian.AppendUint64(append(row, key...), ^at)
+	return appendVersionKey(make([]byte, 0, len(key)+timeBytes), key, at)
+}
+
+func appendVersionKey(dst, key []byte, at uint64) []byte {
+	return binary.BigEndian.AppendUint64(append(dst, key...), ^at)
 }
 
 // splitVersion splits a version's row key into the encoded key and the timestamp.

@@ -12,6 +12,7 @@ type Reader struct {
 	view         engine.Snapshot
 	lower, upper []byte          // of the keys that will be asked for
 	versions     engine.Iterator // nil until it is needed
+	sought       []byte          // memory for seeks
 
 	// Unlocked, if not nil, reports whether a key is known to have no lock.
 	Unlocked func(key []byte) bool
@@ -62,7 +63,8 @@ func (r *Reader) Lock(key []byte) (l Lock, found bool, err error) {
 // Version returns the newest version of a key that was committed at or before a time. It
 // is valid until the next call.
 func (r *Reader) Version(key []byte, at uint64) (v Version, found bool, err error) {
-	return r.versionHere(key, r.iterator().Seek(versionKey(key, min(at, frontTime-1))))
+	r.sought = appendVersionKey(r.sought[:0], key, min(at, frontTime-1))
+	return r.versionHere(key, r.iterator().Seek(r.sought))
 }
 
 // versionHere returns the version at the iterator, if it belongs to the key.

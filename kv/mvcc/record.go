@@ -38,17 +38,17 @@ type fields struct {
 }
 
 // open checks a row and returns its fields.
-func open(cf engine.CF, key, stored []byte) (*fields, error) {
+func open(cf engine.CF, key, stored []byte) (fields, error) {
 	n := len(stored) - sumBytes
 	switch {
 	case n < 1:
-		return nil, corrupt(cf, "a transaction's row of %d bytes is too short", len(stored))
+		return fields{}, corrupt(cf, "a transaction's row of %d bytes is too short", len(stored))
 	case stored[0] != recordVersion:
-		return nil, corrupt(cf, "a transaction's row has the unknown version %d", stored[0])
+		return fields{}, corrupt(cf, "a transaction's row has the unknown version %d", stored[0])
 	case binary.BigEndian.Uint32(stored[n:]) != checksum(key, stored[:n]):
-		return nil, corrupt(cf, "the checksum of a transaction's row is wrong")
+		return fields{}, corrupt(cf, "the checksum of a transaction's row is wrong")
 	}
-	return &fields{rest: stored[1:n]}, nil
+	return fields{rest: stored[1:n]}, nil
 }
 
 func (f *fields) byte() byte {

@@ -162,7 +162,8 @@ func (kv *KV) newDraft(ctx context.Context, ref region.Ref, all commands) (*draf
 		}
 	}
 	r := mvcc.NewReader(view, all[0].keys[0].Stored, last)
-	r.Unlocked, r.Floor = unlocked(locks), view.Floor()
+	// No other request changes the lock of a latched key, so memory agrees with the later view.
+	r.Unlocked, r.Floor = locks.Unlocked, view.Floor()
 	return &draft{view: view, reader: r}, nil
 }
 
@@ -184,15 +185,6 @@ func (d *draft) finish() *backend.Write {
 	defer d.view.Close()
 	_ = d.reader.Close() // the reads have reported their errors
 	return &backend.Write{Batch: d.writes.Batch, Floor: d.writes.Floor, Term: d.view.Term(), Needed: !d.writes.Adds}
-}
-
-// unlocked returns a test for keys that certainly have no lock. No other request changes
-// the lock of a latched key, so the in-memory locks agree with the later engine view.
-func unlocked(locks memlock.View) func(key []byte) bool {
-	return func(key []byte) bool {
-		_, held := locks.Get(key)
-		return !held && locks.Complete(key, mvcc.After(key))
-	}
 }
 
 func inRegion(view backend.Snapshot, k percolator.Key) error {

@@ -198,8 +198,11 @@ func (v *View) lock(r *Read, k percolator.Key) (l mvcc.Lock, found bool, err err
 	if r.ReadCommitted {
 		return l, false, nil
 	}
-	if r.At != Newest && v.locks.Complete(k.Stored, mvcc.After(k.Stored)) {
-		if held, locked := v.locks.Get(k.Stored); !locked || held.Start > r.At {
+	if r.At != Newest {
+		if v.locks.Unlocked(k.Stored) {
+			return l, false, nil
+		}
+		if held, _ := v.locks.Get(k.Stored); held.Start > r.At {
 			return l, false, nil
 		}
 	}

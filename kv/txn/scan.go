@@ -3,6 +3,7 @@ package txn
 import (
 	"bytes"
 	"context"
+	"slices"
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/kv/mvcc"
@@ -166,7 +167,7 @@ func (w *scanner) addVersion(stored []byte, v mvcc.Version) error {
 			return nil
 		}
 	}
-	user, ok := mvcc.DecodeKey(stored)
+	user, ok := mvcc.AppendDecoded(w.slab.Take(len(stored))[:0], stored)
 	if !ok {
 		return &engine.Corrupt{Where: engine.Write.String(), What: "a version's key is not encoded"}
 	}
@@ -187,6 +188,9 @@ func (w *scanner) addVersion(stored []byte, v mvcc.Version) error {
 func (w *scanner) add(p Pair) error {
 	if err := addPair(&w.size, &p); err != nil {
 		return err
+	}
+	if n := len(w.pairs); n == cap(w.pairs) { // append alone would copy a long answer a dozen times
+		w.pairs = slices.Grow(w.pairs, min(3*n+16, int(w.scan.Limit)-n))
 	}
 	w.pairs = append(w.pairs, p)
 	return nil

@@ -13,8 +13,17 @@ func (v View) Complete(from, to []byte) bool {
 	return gap == nil || !before(from, gap.to) || !before(gap.from, to)
 }
 
+// Unlocked reports whether the view knows that a key has no lock.
+func (v View) Unlocked(key []byte) bool {
+	_, held := v.Get(key)
+	return !held && !v.locks.gap.has(key)
+}
+
 // Get returns the lock of a key.
 func (v View) Get(key []byte) (l Lock, found bool) {
+	if v.Len() == 0 { // usual, and saves an allocation
+		return l, false
+	}
 	held, found := v.locks.byKey.Get(&Lock{Key: key})
 	if !found {
 		return l, false
