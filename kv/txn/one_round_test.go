@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -220,4 +221,23 @@ func TestMinCommitOfTheFutureIsRefused(t *testing.T) {
 	p.MinCommit = 1 << 39
 	_, err := kv.Prewrite(t.Context(), s.one(p.Primary), p)
 	require.ErrorAs(t, err, new(*txn.FutureTime))
+}
+
+// A read at a time of the future would lift the commit times of other clients above their next
+// timestamps: they would not see their own writes.
+func TestClockThatIsSlightlyAheadLiftsNoCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, behind := newStore(t, 1000), time.Duration(0)
+		now := func(ahead time.Duration) uint64 { return txn.Timestamp(time.Now().Add(ahead-behind).UnixMilli(), 0) }
+		kv := txn.New(s, txn.Options{Locks: s.locks, Now: func(context.Context) (uint64, error) { return now(0), nil }})
+		read := func(ahead time.Duration) error {
+			_, _, err := kv.Get(t.Context(), s.one([]byte("k")), txn.Read{At: now(ahead)}, []byte("k"))
+			return err
+		}
+		require.NoError(t, read(0))
+		require.ErrorAs(t, read(10*time.Millisecond), new(*txn.FutureTime))
+		time.Sleep(time.Hour) // of the test's own clock
+		behind = time.Second  // the clocks have drifted apart
+		require.ErrorAs(t, read(10*time.Millisecond), new(*txn.FutureTime))
+	})
 }

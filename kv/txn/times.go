@@ -25,9 +25,13 @@ type knownTime struct {
 	at     time.Time
 }
 
-// allowance is how far the clocks of scheduler and store may drift apart before the
-// scheduler is asked again.
-const allowance = time.Second
+// The store's clock estimates the scheduler's time for up to trusted after the last request.
+// allowance covers the rounding to milliseconds. A read that passes although its time has not
+// come lifts the commit times of others by as much, so both are small.
+const (
+	trusted   = time.Minute
+	allowance = 2 * time.Millisecond
+)
 
 // check returns an error for a future timestamp. Most timestamps are recent, and the
 // store's clock suffices to accept them. check rejects one only after comparing it with a
@@ -64,7 +68,8 @@ func (t *times) plausible(at uint64) bool {
 		return true
 	}
 	ahead := at>>percolator.LogicalBits - known.newest>>percolator.LogicalBits // milliseconds
-	return ahead <= uint64((t.env.Now().Sub(known.at) + allowance).Milliseconds())
+	age := t.env.Now().Sub(known.at)
+	return age >= 0 && age < trusted && ahead <= uint64((age + allowance).Milliseconds())
 }
 
 // Timestamp combines the physical and logical parts of a timestamp.
