@@ -1,10 +1,11 @@
 // Package txn serves the transactional requests of TiKV's clients: reads at a timestamp,
-// the two phases of a commit, and the resolution of abandoned locks.
+// commits in one round or in two, the resolution of abandoned locks, and the deletion of
+// old versions.
 //
 // Start with KV. Every request names a region (region.Ref). A read takes a View. A write
-// (KV.change) latches its keys, takes a view, lets package percolator decide for each key,
+// (command.go) latches its keys, takes a view, lets package percolator decide for each key,
 // and writes once, in the term of that view. The keys stay latched until the write's
-// outcome is known, even if the caller has left.
+// outcome is known, even if the caller has left. The writes of a Group share these steps.
 //
 // Invariants:
 //
@@ -13,6 +14,9 @@
 //     back on a key never writes that key, and a commit timestamp never changes.
 //   - A read sees every transaction committed at or before its timestamp, or returns the
 //     lock that blocks it. KV.View documents the order of steps that ensures this.
+//   - A commit time that the store calculates is above every read that any store has served
+//     of its keys. flights.go ensures that for this store, and settler.go for the others.
+//   - No read below the region's floor is served, and no lock at or below it is written.
 //   - A scan's answer is shorter than its limit only when the region has no more rows.
 //
 // Errors are request.Invalid for requests that can never succeed, the types in errors.go,

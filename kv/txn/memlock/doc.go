@@ -20,7 +20,8 @@
 // if that time is at most R, then R was allocated later, and step 2 covers the prewrite.
 // So the View has the lock, unless a commit or a rollback has removed it; that was in the
 // engine before it was in the table, and step 4 comes last, so the reader sees the result.
-// If the store calculates the commit time itself, step 1 keeps that time above R.
+// If the store calculates the commit time itself, step 1 keeps that time above R, or the reader
+// waits for the write before step 2 (see package txn).
 //
 // Such a read may meet a lock that has ended: the table can be older than the engine's
 // view, never newer. So the reader looks for the lock in its engine view before it answers
