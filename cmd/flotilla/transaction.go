@@ -65,13 +65,17 @@ func transact(ctx context.Context, c *client.Client, patience time.Duration, fn 
 	case errors.As(err, &unknown):
 		return t.settle(ctx, c, patience, unknown)
 	case gaveUp(err):
-		return 0, &advised{fmt.Errorf("nothing was written: %w", err), blockedAdvice}
+		return 0, nothingWritten(err)
 	}
 	return 0, err
 }
 
 // blockedAdvice is for a transaction that gave up, because a lock may be the cause.
 const blockedAdvice = "a longer --timeout, flotilla txn locks, or flotilla status"
+
+func nothingWritten(gaveUp error) error {
+	return &advised{fmt.Errorf("nothing was written: %w", gaveUp), blockedAdvice}
+}
 
 func gaveUp(err error) bool {
 	return errors.As(err, new(*client.Unavailable)) || errors.As(err, new(*client.Canceled))
@@ -85,7 +89,7 @@ func (t *transaction) settle(ctx context.Context, c *client.Client, patience tim
 		defer cancel()
 		switch at, err := c.Settle(ctx, unknown); {
 		case err == nil && at == 0:
-			return 0, fmt.Errorf("nothing was written: the transaction was rolled back: %w", unknown.Cause)
+			return 0, nothingWritten(&client.Canceled{Op: "the commit was rolled back", Cause: unknown.Cause})
 		case err == nil:
 			return at, nil
 		}

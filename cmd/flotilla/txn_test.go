@@ -73,7 +73,7 @@ func runTapped(ctx context.Context, t *testing.T, cluster *testcluster.Cluster, 
 		}
 		return tappedStream{s, tap.sent, tap.received}, nil
 	}
-	c, err := client.Dial(ctx, []string{cluster.Endpoint()}, nil, client.Options{DialOptions: []grpc.DialOption{grpc.WithStreamInterceptor(intercept)}})
+	c, err := client.Dial(ctx, []string{cluster.Endpoint()}, nil, client.Options{Protocol: client.TwoPhases, DialOptions: []grpc.DialOption{grpc.WithStreamInterceptor(intercept)}})
 	require.NoError(t, err)
 	defer c.Close()
 	script, err := readScript(strings.NewReader(text))

@@ -84,6 +84,7 @@ func (c *Client) attempt(ctx context.Context, t target, p *retrier) (answer, *re
 	if err != nil {
 		return nil, nil, c.afterFailure(ctx, p, r, cmd, err)
 	}
+	p.reached = true
 	if e := a.GetRegionError(); e != nil {
 		return nil, nil, c.afterRegionError(ctx, p, r, cmd, e)
 	}
@@ -111,7 +112,7 @@ func (c *Client) afterFailure(ctx context.Context, p *retrier, r *region, cmd co
 		c.moveOn(r, p)
 	}
 	if arrived(err) {
-		p.unanswered = true
+		p.reached, p.unanswered = true, true
 		if cmd.writes() {
 			return &OutcomeUnknown{Op: p.op, Cause: err}
 		}

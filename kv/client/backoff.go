@@ -59,6 +59,7 @@ type retrier struct {
 	// unanswered reports whether a store may have received an attempt without answering
 	// it. It matters for commands that are retried anyway.
 	unanswered bool
+	reached    bool // a store may have received an attempt, whatever it answered
 }
 
 // maxHops limits consecutive retries without a pause, so that two stores that name each

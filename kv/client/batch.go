@@ -103,6 +103,7 @@ type item struct {
 	key, value []byte
 	place      []byte // the key in the form of region bounds: encoded in a transaction
 	sent       bool   // a prewrite has carried the key
+	reached    bool   // a store may have received such a prewrite
 	locked     bool   // a prewrite may have locked the key
 }
 

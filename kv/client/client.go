@@ -11,13 +11,14 @@ import (
 // transactions; the other operations work on raw keys. A Client is safe for concurrent
 // use. The package comment explains its errors.
 type Client struct {
-	options   Options
-	locator   closing
-	regions   *regions
-	stores    *stores
-	tickets   atomic.Uint64 // spreads requests over connections
-	followUps followUps
-	starved   atomic.Pointer[time.Time] // when readers last kept a transaction from committing
+	options    Options
+	locator    closing
+	regions    *regions
+	stores     *stores
+	tickets    atomic.Uint64 // spreads requests over connections
+	followUps  followUps
+	heartbeats heartbeats
+	starved    atomic.Pointer[time.Time] // when readers last kept a transaction from committing
 
 	ctx    context.Context // of streams, look-ups and pauses; ends with Close
 	cancel context.CancelFunc

@@ -25,18 +25,27 @@
 //
 // # Transactions
 //
-// Transactions follow Percolator, as in TiKV. A [Tx] buffers its writes. The commit locks all keys
-// and then commits the smallest, the primary key, which decides the transaction. A client that
-// meets a lock learns the state of its transaction from that primary key. All transactional
-// commands are safe to repeat, so only the commit of the primary key can have an unknown outcome,
-// which [Client.Settle] turns into a definite one.
+// Transactions follow Percolator, as in TiKV. A [Tx] buffers its writes, and the commit uses the
+// fastest [Protocol] that fits them:
+//   - In one phase, a single request writes all versions.
+//   - With async commit, the transaction has committed once all keys are locked. The lock of the
+//     smallest key, the primary key, lists the others, so any client can find that out.
+//   - In two phases, the client locks all keys and then commits the primary key, which decides.
+//
+// A client that meets a lock learns the state of its transaction from the primary key. All
+// transactional commands are safe to repeat, so the outcome is unknown only if the client gives up
+// after it has sent the deciding requests. [Client.Settle] turns it into a definite one.
 //
 // A transaction holds locks only while it commits. The client renews them every second, and removes
 // them afterwards, whatever the outcome. If it cannot, because it dies, is closed or does not reach
 // a store, the locks expire after three seconds (up to ten for a large transaction), and the next
-// client that meets one ends the transaction. Until then a writer waits. A reader usually passes the
-// lock, by making the transaction commit later; it waits if the primary key is not locked yet, or if
-// readers have recently kept the lock's client from committing.
+// client that meets one ends the transaction. Until then a writer waits. A reader usually passes a
+// lock of two phases, by making the transaction commit later. It waits for a lock of async commit,
+// if the primary key is not locked yet, and if readers have recently kept the lock's client from
+// committing.
+//
+// Stores delete the versions that are older than the GC safe point. A transaction that started
+// before that point fails with [ErrTooOld].
 //
 // # The path of a request
 //

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/flotillakv/flotilla/kv/request"
 )
 
 // ErrClosed is returned by operations on a closed client. The request had no effect.
@@ -19,9 +21,7 @@ var ErrConflict = errors.New("write conflict")
 
 // ErrTooOld matches the [*Refused] of a read or commit whose transaction started before the GC
 // safe point. The stores may have deleted the versions that it needs. A new transaction can succeed.
-var ErrTooOld = errors.New("the transaction " + tooOldText)
-
-const tooOldText = "is older than the GC safe point"
+var ErrTooOld = errors.New("the transaction " + request.TooOldText)
 
 // OutcomeUnknown means that a write was sent but its result is unknown. The write may have
 // taken effect, may do so later, or may never. For a transaction, [Client.Settle] finds out.
@@ -76,7 +76,7 @@ func (e *Refused) Error() string { return e.Op + ": refused: " + e.Reason }
 
 // Is reports whether target is [ErrTooOld] and that is the reason.
 func (e *Refused) Is(target error) bool {
-	return target == ErrTooOld && strings.Contains(e.Reason, tooOldText)
+	return target == ErrTooOld && strings.Contains(e.Reason, request.TooOldText)
 }
 
 // IsOutcomeUnknown reports whether err is or wraps an [*OutcomeUnknown].

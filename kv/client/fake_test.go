@@ -43,6 +43,8 @@ type fakeCluster struct {
 	// first. after may keep it from being answered.
 	before func(command any) *errorpb.Error
 	after  func(command any) (swallow bool)
+	// fallsBack may answer a prewrite with locks that need two phases.
+	fallsBack func(*kvrpcpb.PrewriteRequest) bool
 
 	// mishap may answer a request with a region error, before anything is done.
 	mishap func(store uint64, ctx *kvrpcpb.Context, write bool) *errorpb.Error

@@ -218,26 +218,62 @@ func (s *fakeStore) prewrite(q *kvrpcpb.PrewriteRequest) *kvrpcpb.PrewriteRespon
 	if a.RegionError = s.admitTx(q.Context, q, keys...); a.RegionError != nil {
 		return a
 	}
+	if q.StartVersion <= s.cluster.floor {
+		a.Errors = append(a.Errors, tooOld)
+		return a
+	}
 	for _, k := range keys {
 		r := s.cluster.row(string(k))
 		newer := len(r.versions) > 0 && r.versions[len(r.versions)-1].commit > q.StartVersion
 		switch {
-		case r.holds(q.StartVersion) || r.committed(q.StartVersion) > 0:
+		case r.committed(q.StartVersion) > 0 && q.TryOnePc:
+			return &kvrpcpb.PrewriteResponse{OnePcCommitTs: r.committed(q.StartVersion)}
+		case r.committed(q.StartVersion) > 0:
+			return &kvrpcpb.PrewriteResponse{MinCommitTs: r.committed(q.StartVersion)}
+		case r.holds(q.StartVersion):
 		case r.lock != nil:
 			a.Errors = append(a.Errors, r.lock.told(string(k)))
 		case newer || r.rolledBack[q.StartVersion]:
 			a.Errors = append(a.Errors, &kvrpcpb.KeyError{Conflict: &kvrpcpb.WriteConflict{StartTs: q.StartVersion}})
 		}
 	}
-	if len(a.Errors) > 0 {
-		return a
-	}
-	for _, m := range q.Mutations {
-		if r := s.cluster.row(string(m.Key)); !r.holds(q.StartVersion) && r.committed(q.StartVersion) == 0 {
-			r.lock = &fakeLock{start: q.StartVersion, ttl: q.LockTtl, minCommit: q.MinCommitTs, primary: string(q.PrimaryLock), value: m.Value, deletes: m.Op == kvrpcpb.Op_Del}
-		}
+	if len(a.Errors) == 0 {
+		a.MinCommitTs, a.OnePcCommitTs = s.lock(q)
 	}
 	return a
+}
+
+// lock carries out a prewrite that has met no obstacle.
+func (s *fakeStore) lock(q *kvrpcpb.PrewriteRequest) (minCommit, committed uint64) {
+	f := s.cluster
+	at := max(f.maxRead+1, q.StartVersion+1, q.MinCommitTs)
+	calculates := at <= q.MaxCommitTs && (f.fallsBack == nil || !f.fallsBack(q))
+	onePhase, async := q.TryOnePc && calculates, true
+	for _, m := range q.Mutations {
+		r := f.row(string(m.Key))
+		if r.holds(q.StartVersion) {
+			onePhase = false
+		} else {
+			r.lock = &fakeLock{start: q.StartVersion, ttl: q.LockTtl, minCommit: q.MinCommitTs, primary: string(q.PrimaryLock), value: m.Value, deletes: m.Op == kvrpcpb.Op_Del}
+			if q.UseAsyncCommit && calculates {
+				r.lock.async, r.lock.minCommit = true, at
+			}
+			if r.lock.async && r.lock.primary == string(m.Key) {
+				r.lock.secondaries = q.Secondaries
+			}
+		}
+		async, minCommit = async && r.lock.async, max(minCommit, r.lock.minCommit)
+	}
+	switch {
+	case onePhase:
+		for _, m := range q.Mutations {
+			f.row(string(m.Key)).commit(at)
+		}
+		return 0, at
+	case async:
+		return minCommit, 0
+	}
+	return 0, 0
 }
 
 func (s *fakeStore) commit(q *kvrpcpb.CommitRequest) *kvrpcpb.CommitResponse {
@@ -248,6 +284,10 @@ func (s *fakeStore) commit(q *kvrpcpb.CommitRequest) *kvrpcpb.CommitResponse {
 	for _, k := range q.Keys {
 		switch r := s.cluster.row(string(k)); {
 		case r.committed(q.StartVersion) > 0:
+			a.CommitVersion = r.committed(q.StartVersion)
+		case !r.holds(q.StartVersion) && q.StartVersion <= s.cluster.floor:
+			a.Error = tooOld
+			return a
 		case !r.holds(q.StartVersion):
 			a.Error = &kvrpcpb.KeyError{Retryable: "TxnLockNotFound"}
 			return a
@@ -285,6 +325,8 @@ func (s *fakeStore) resolve(q *kvrpcpb.ResolveLockRequest) *kvrpcpb.ResolveLockR
 	}
 	for _, k := range q.Keys {
 		switch r := s.cluster.row(string(k)); {
+		case r.committed(q.StartVersion) > 0 && r.committed(q.StartVersion) != q.CommitVersion, r.rolledBack[q.StartVersion] && q.CommitVersion != 0:
+			s.cluster.t.Errorf("%q is resolved at %d against its outcome", k, q.CommitVersion)
 		case !r.holds(q.StartVersion):
 		case q.CommitVersion == 0:
 			r.rollBack(q.StartVersion)

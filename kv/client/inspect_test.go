@@ -34,7 +34,7 @@ func holdLocks(t *testing.T, cluster *testcluster.Cluster, keys ...string) (star
 	s, err := scheduler.New(t.Context(), []string{cluster.Endpoint()}, scheduler.Options{})
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
-	c := client.New(&oneTimestamp{Locator: client.Scheduler(s)}, client.Options{})
+	c := client.New(&oneTimestamp{Locator: client.Scheduler(s)}, client.Options{Protocol: client.TwoPhases})
 	t.Cleanup(c.Close)
 	tx, err := c.Begin(t.Context())
 	require.NoError(t, err)

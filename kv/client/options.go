@@ -31,6 +31,9 @@ type Options struct {
 	// Patience limits how long one attempt waits for its response. The default is 30 seconds.
 	Patience time.Duration
 
+	// Protocol is the fastest protocol that a commit may use. The default, [OnePhase], allows all.
+	Protocol Protocol
+
 	DialOptions []grpc.DialOption // for connections to stores; plaintext unless they or Dial set credentials
 	Logger      *slog.Logger
 	Env         env.Env   // clock, tasks and randomness; nil means the real ones

@@ -36,6 +36,10 @@ func physical(timestamp uint64) uint64 { return timestamp >> logicalBits }
 // Now returns a new timestamp. It is later than the commit of every transaction that
 // succeeded before the call.
 func (c *Client) Now(ctx context.Context) (Timestamp, error) {
+	// A commit timestamp that a store has calculated may equal the scheduler's next one.
+	if _, err := c.timestamp(ctx); err != nil {
+		return 0, err
+	}
 	now, err := c.timestamp(ctx)
 	return Timestamp(now), err
 }
@@ -66,7 +70,8 @@ const maxAhead = time.Second
 func (c *Client) reach(ctx context.Context, at Timestamp) error {
 	p := c.newRetrier("view")
 	for {
-		now, err := c.Now(ctx)
+		next, err := c.timestamp(ctx)
+		now := Timestamp(next)
 		if err != nil || now >= at {
 			return err
 		}

@@ -98,6 +98,10 @@ func (tx *Tx) StartTS() Timestamp { return Timestamp(tx.start) }
 // CommitTS returns the timestamp from which the transaction's writes are visible. It returns 0
 // unless the commit has succeeded and has written something. It may be called after
 // [Client.Update] has returned.
+//
+// It is later than the start of every transaction that began before the commit did, and not
+// earlier than any commit that had succeeded by then. It is not unique: it may equal another
+// commit, or the start of a transaction that sees the writes.
 func (tx *Tx) CommitTS() Timestamp { return Timestamp(tx.committed) }
 
 // Commit atomically commits the writes of a transaction from [Client.Begin]. After

@@ -73,13 +73,16 @@ func passing(ctx *kvrpcpb.Context, transactions []uint64) *kvrpcpb.Context {
 }
 
 type prewriteCommand struct {
-	items    []item
-	size     int
-	primary  []byte
-	start    uint64
-	ttl      time.Duration
-	again    bool // a store may have received it before
-	pushable bool // readers may push the commit timestamp
+	items   []item
+	size    int
+	primary []byte
+	start   uint64
+	ttl     time.Duration
+	again   bool // a store may have received it before
+
+	onePhase, async      bool
+	secondaries          [][]byte
+	minCommit, maxCommit uint64
 }
 
 func (*prewriteCommand) name() string { return "prewrite" }
@@ -92,27 +95,39 @@ func (c *prewriteCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsReq
 		changed.IsRetryRequest = true
 		ctx = &changed
 	}
-	body := &kvrpcpb.PrewriteRequest{
-		Context:      ctx,
-		Mutations:    make([]*kvrpcpb.Mutation, len(c.items)),
-		PrimaryLock:  c.primary,
-		StartVersion: c.start,
-		LockTtl:      uint64(c.ttl.Milliseconds()),
-		TxnSize:      uint64(len(c.items)),
+	m := new(struct { // see commands.go
+		wrapper tikvpb.BatchCommandsRequest_Request
+		kind    tikvpb.BatchCommandsRequest_Request_Prewrite
+		body    kvrpcpb.PrewriteRequest
+	})
+	m.body = kvrpcpb.PrewriteRequest{
+		Context:        ctx,
+		Mutations:      mutationsOf(c.items),
+		PrimaryLock:    c.primary,
+		StartVersion:   c.start,
+		LockTtl:        uint64(c.ttl.Milliseconds()),
+		TxnSize:        uint64(len(c.items)),
+		TryOnePc:       c.onePhase,
+		UseAsyncCommit: c.async,
+		Secondaries:    c.secondaries,
+		MinCommitTs:    c.minCommit,
+		MaxCommitTs:    c.maxCommit,
 	}
-	if c.pushable {
-		body.MinCommitTs = c.start + 1
-	}
-	mutations := make([]kvrpcpb.Mutation, len(c.items))
-	for i, it := range c.items {
-		m := &mutations[i]
-		m.Key, m.Value = it.key, it.value
+	m.kind.Prewrite = &m.body
+	m.wrapper.Cmd = &m.kind
+	return &m.wrapper
+}
+
+func mutationsOf(items []item) []*kvrpcpb.Mutation {
+	mutations, all := make([]*kvrpcpb.Mutation, len(items)), make([]kvrpcpb.Mutation, len(items))
+	for i, it := range items {
+		all[i].Key, all[i].Value = it.key, it.value
 		if it.value == nil {
-			m.Op = kvrpcpb.Op_Del
+			all[i].Op = kvrpcpb.Op_Del
 		}
-		body.Mutations[i] = m
+		mutations[i] = &all[i]
 	}
-	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_Prewrite{Prewrite: body}}
+	return mutations
 }
 
 type commitCommand struct {

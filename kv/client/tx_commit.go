@@ -1,10 +1,10 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -12,98 +12,102 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
-// commit writes the transaction in two phases. First it locks every key. Then it commits
-// the primary key, the smallest one, which decides the transaction. Every lock names the
-// primary key, so the remaining keys are committed in the background.
+// committer is a commit in progress. Its batch holds the writes in key order, and later the
+// keys whose locks remain to be removed. The primary key is the smallest one.
+type committer struct {
+	batch
+	tx      *Tx
+	ttl     time.Duration
+	plan    plan
+	got     prewritten
+	renewal renewal
+}
+
+// commit decides the transaction, and then removes its locks, usually in the background.
 func (tx *Tx) commit(ctx context.Context) error {
-	b := tx.end()
-	if len(b.items) == 0 {
+	k := tx.end()
+	if k == nil {
 		return nil
 	}
-	committed, version, err := tx.decide(ctx, b)
+	version, err := k.decide(ctx)
 	c := tx.client
 	switch {
 	case err == nil:
 		tx.committed = version
-		if b.items = b.items[committed:]; len(b.items) > 0 {
-			c.followUps.run(ctx, func(ctx context.Context) { _ = tx.unlock(ctx, b, version) })
+		if len(k.items) > 0 {
+			c.followUps.run(ctx, func(ctx context.Context) { _ = k.unlock(ctx, version) })
 		}
 	case IsOutcomeUnknown(err):
 		c.followUps.run(ctx, func(ctx context.Context) {
-			version, err := c.settle(ctx, tx.start, b.primary)
+			version, err := c.settle(ctx, tx.start, k.primary)
 			if tx.logRemains(err) == nil {
-				_ = tx.unlock(ctx, b, version)
+				_ = k.unlock(ctx, version)
 			}
 		})
-	case errors.Is(err, ErrConflict) && tx.unlock(ctx, b, 0) == nil: // before the next try meets these locks
+	case errors.Is(err, ErrConflict) && k.unlock(ctx, 0) == nil: // before the next try meets these locks
 	default:
-		c.followUps.run(ctx, func(ctx context.Context) { _ = tx.unlock(ctx, b, 0) })
+		c.followUps.run(ctx, func(ctx context.Context) { _ = k.unlock(ctx, 0) })
 	}
 	return err
 }
 
-// end returns the writes in key order and makes further writes fail.
-func (tx *Tx) end() *batch {
+// end makes further writes fail. It returns nil if the transaction has written nothing.
+func (tx *Tx) end() *committer {
 	tx.writable = false
 	if tx.writes == nil {
-		return &batch{}
+		return nil
 	}
-	b := &batch{items: make([]item, 0, tx.writes.Len())}
+	k := &committer{tx: tx, batch: batch{items: make([]item, 0, tx.writes.Len())}}
 	tx.writes.Ascend(func(p Pair) bool {
-		b.items = append(b.items, item{key: p.Key, value: p.Value, place: mvcc.EncodeKey(p.Key)})
+		k.items = append(k.items, item{key: p.Key, value: p.Value, place: mvcc.EncodeKey(p.Key)})
 		return true
 	})
-	b.primary = b.items[0].key
-	return b
+	k.primary, k.ttl = k.items[0].key, timeToLive(k.items)
+	return k
 }
 
-// decide runs both phases up to the commit of the primary key, and keeps the locks alive
-// meanwhile. It returns the results of commitPrimary.
-func (tx *Tx) decide(ctx context.Context, b *batch) (taken int, version uint64, err error) {
-	ctx, end := context.WithCancel(ctx)
-	defer end()
-	ttl := timeToLive(b)
-	tx.keepAlive(ctx, b.primary, ttl)
-	if err := tx.prewrite(ctx, end, b, ttl); err != nil {
-		return 0, 0, err
+// decide returns the commit timestamp as soon as the transaction has committed, and keeps its
+// locks alive until then.
+func (k *committer) decide(ctx context.Context) (version uint64, err error) {
+	k.tx.client.heartbeats.add(k)
+	defer k.tx.client.heartbeats.remove(k)
+	switch err := k.prewrite(ctx); {
+	case err != nil && k.mayCommit():
+		return k.afterDoubt(ctx, err)
+	case err != nil:
+		return 0, err
+	case k.got.committed != 0:
+		k.items = nil
+		return k.got.committed, nil
+	case k.plan.async && !k.got.fellBack:
+		return k.got.minCommit, nil
 	}
-	return tx.commitPrimary(ctx, b)
+	return k.commitPrimary(ctx)
 }
 
-// prewrite locks all keys, in all regions concurrently. It is idempotent. At the first error it
-// calls abort, which ends ctx, so that a doomed transaction does not wait for other locks.
-func (tx *Tx) prewrite(ctx context.Context, abort func(), b *batch, ttl time.Duration) error {
-	var first error
-	var failure sync.Once
-	pushable := tx.client.pushable()
-	_ = tx.client.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) { // its error may be a later one
-		var taken int
-		p := tx.client.newRetrier("prewrite")
-		_, _, err := tx.send(ctx, tx.client.group(b, p.op, from, to, &taken, func(items []item, size int) command {
-			age := tx.client.options.Env.Now().Sub(tx.began) // a lock's time counts from the start
-			cmd := &prewriteCommand{items: items, size: size, primary: b.primary, start: tx.start, ttl: age + ttl, pushable: pushable}
-			for i := range items {
-				cmd.again = cmd.again || items[i].sent
-				items[i].sent = true
-			}
-			return cmd
-		}), &p, 0)
-		for i := from; i < to; i++ {
-			it := &b.items[i]
-			it.locked = it.locked || it.sent && p.unanswered || err == nil && i < from+taken
-		}
-		if err != nil {
-			failure.Do(func() { first = err })
-			abort()
-		}
-		return taken, err
-	})
-	return first
+// afterDoubt handles the error of prewrites that may commit the transaction nevertheless. The
+// client must not just roll their locks back, because a resolver may be committing them. If only
+// another lock was in the way, the stores are answering, and the caller gets a definite outcome.
+func (k *committer) afterDoubt(ctx context.Context, cause error) (version uint64, err error) {
+	if !k.got.blocked || ctx.Err() != nil {
+		return 0, k.unknown(cause)
+	}
+	switch version, err = k.tx.client.settle(ctx, k.tx.start, k.primary); {
+	case err != nil:
+		return 0, k.unknown(err)
+	case version == 0:
+		return 0, cause
+	}
+	return version, nil
+}
+
+func (k *committer) unknown(cause error) error {
+	return &OutcomeUnknown{Op: "commit", Cause: &undecided{cause: cause, start: k.tx.start, primary: k.primary}}
 }
 
 // A reader pushes the commit timestamp of a lock that it meets, and the writer must then get a
 // later one. A steady stream of readers can always be faster. So after maxPushes a transaction
-// gives up, and for starvedFor the client writes locks that readers have to wait for.
+// gives up, and for starvedFor the client commits in two phases, with locks that readers have to wait for.
 const (
 	maxPushes  = 8
 	starvedFor = time.Minute
@@ -114,36 +118,41 @@ func (c *Client) pushable() bool {
 	return starved == nil || c.options.Env.Now().Sub(*starved) > starvedFor
 }
 
-// commitPrimary commits the primary key and the other keys of its group, and returns their
-// number and the commit timestamp. It retries unanswered attempts, which is safe because a
+// commitPrimary is the second of two phases. It commits the primary key and the other keys of its
+// group, and returns the commit timestamp. It retries unanswered attempts, which is safe because a
 // store commits a transaction only once.
-//
-// Once a request has left, only the state of the primary lock gives a definite answer. A region
-// error does not: a proxy may have repeated the request, and the copy may still arrive.
-func (tx *Tx) commitPrimary(ctx context.Context, b *batch) (taken int, version uint64, err error) {
-	c := tx.client
+func (k *committer) commitPrimary(ctx context.Context) (version uint64, err error) {
+	c := k.tx.client
 	p := c.newRetrier("commit")
 	for range maxPushes {
-		if version, err = c.timestamp(ctx); err != nil {
-			return 0, 0, err
+		var taken int
+		var a answer
+		if version, err = c.timestamp(ctx); err == nil {
+			version = max(version, k.got.minCommit)
+			a, _, err = c.retry(ctx, c.group(&k.batch, p.op, 0, c.cut(&k.batch, 0), &taken, k.tx.committing(version)), &p)
 		}
-		taken = 0 // until a request is made
-		a, _, err := c.retry(ctx, c.group(b, p.op, 0, c.cut(b, 0), &taken, tx.committing(version)), &p)
+		response, _ := a.(*kvrpcpb.CommitResponse)
+		if response.GetError().GetCommitTsExpired() != nil {
+			continue // a reader has pushed the lock, so no attempt with this version can succeed
+		}
 		if err == nil {
-			e := a.(*kvrpcpb.CommitResponse).Error
-			if e.GetCommitTsExpired() != nil {
-				continue // a reader has pushed the lock, so no attempt with this version can succeed
-			}
-			_, err = blockingLocks(p.op, e)
+			_, err = blockingLocks(p.op, response.Error)
 		}
-		if err != nil && taken > 0 && !errors.Is(err, ErrConflict) {
-			err = &OutcomeUnknown{Op: p.op, Cause: &undecided{cause: err, start: tx.start, primary: b.primary}}
+		// Once a request has left, only the state of the primary lock gives a definite answer. A
+		// region error does not: a proxy may have repeated the request, and the copy may still arrive.
+		doubt := taken > 0 && (p.unanswered || !errors.Is(err, ErrTooOld))
+		switch {
+		case err == nil:
+			k.items = k.items[taken:]
+			return cmp.Or(response.CommitVersion, version), nil // they differ after a lost one-phase commit
+		case !errors.Is(err, ErrConflict) && (doubt || k.mayCommit()):
+			return 0, k.unknown(err)
 		}
-		return taken, version, err
+		return 0, err
 	}
 	now := c.options.Env.Now()
 	c.starved.Store(&now)
-	return 0, 0, ErrConflict
+	return 0, ErrConflict
 }
 
 func (tx *Tx) committing(version uint64) func([]item, int) command {
@@ -154,7 +163,8 @@ func (tx *Tx) committing(version uint64) func([]item, int) command {
 
 // unlock commits the transaction's locks at version. If version is 0, it rolls them back, which
 // also prevents late ones. After an error, other clients resolve the locks that remain.
-func (tx *Tx) unlock(ctx context.Context, b *batch, version uint64) error {
+func (k *committer) unlock(ctx context.Context, version uint64) error {
+	tx, b := k.tx, &k.batch
 	b.items = slices.DeleteFunc(b.items, func(it item) bool { return !it.locked })
 	name, ask := "commit", tx.committing(version)
 	if version == 0 {

@@ -18,7 +18,7 @@ func (tx *Tx) read(ctx context.Context, t target) (answer, *region, error) {
 }
 
 // send repeats a command until no lock blocks it. reader is the timestamp of a read, 0 for
-// a write.
+// a write. If a key error or a lock causes the error, send returns that response too.
 func (tx *Tx) send(ctx context.Context, t target, p *retrier, reader uint64) (answer, *region, error) {
 	var previous *kvrpcpb.LockInfo
 	for {
@@ -41,7 +41,7 @@ func (tx *Tx) send(ctx context.Context, t target, p *retrier, reader uint64) (an
 			previous = first
 		}
 		if err != nil {
-			return nil, nil, err
+			return a, r, err
 		}
 	}
 }

@@ -46,7 +46,7 @@ func TestSettle(t *testing.T) {
 				}
 				return lost
 			}
-			first := f.client(client.Options{Patience: 100 * time.Millisecond, Budget: 100 * time.Millisecond})
+			first := f.client(client.Options{Protocol: client.TwoPhases, Patience: 100 * time.Millisecond, Budget: 100 * time.Millisecond})
 			unknown := first.Update(ctx, putBoth)
 			require.True(t, client.IsOutcomeUnknown(unknown), "%v", unknown)
 			_, unknown = first.Settle(ctx, unknown)
@@ -55,7 +55,7 @@ func TestSettle(t *testing.T) {
 			first.Close()
 
 			f.setHooks(nil, nil)
-			second := f.client(client.Options{})
+			second := f.client(client.Options{Protocol: client.TwoPhases})
 			commit, err := second.Settle(ctx, unknown)
 			require.NoError(t, err)
 			require.Equal(t, arrives, commit != 0)
@@ -88,7 +88,7 @@ func TestLocksGoAfterTheCallerHasLeft(t *testing.T) {
 				}
 				return lost
 			}
-			kv := f.client(client.Options{})
+			kv := f.client(client.Options{Protocol: client.TwoPhases})
 			require.ErrorIs(t, kv.Update(caller, putBoth), context.Canceled)
 			f.awaitNoLocks(ctx)
 			require.Equal(t, c.want, values(ctx, t, kv, "a", "z"))
@@ -115,7 +115,7 @@ func TestHeartbeatsKeepACommitAlive(t *testing.T) {
 		}
 		return nil
 	}
-	put(ctx, t, f.client(client.Options{Env: hasty{env.Real()}}), "a", "1")
+	put(ctx, t, f.client(client.Options{Protocol: client.TwoPhases, Env: hasty{env.Real()}}), "a", "1")
 }
 
 // So many transactions fail that their rollbacks run on the callers. No caller waits past its context.
@@ -151,6 +151,7 @@ func TestReadersDoNotStarveAWriter(t *testing.T) {
 		}
 		return nil
 	}
+	f.fallsBack = always
 	c := f.client(client.Options{Budget: 5 * time.Second})
 	put(ctx, t, c, "a", "1")
 	require.Equal(t, []string{"1"}, values(ctx, t, c, "a"))
@@ -219,7 +220,7 @@ func TestARejectedCommitMayStillArrive(t *testing.T) {
 		}
 		return nil
 	}
-	c := f.client(client.Options{Budget: 100 * time.Millisecond})
+	c := f.client(client.Options{Protocol: client.TwoPhases, Budget: 100 * time.Millisecond})
 	err := c.Update(ctx, putBoth)
 	require.True(t, client.IsOutcomeUnknown(err), "%v", err)
 	f.awaitNoLocks(ctx)

@@ -11,14 +11,16 @@ type undecided struct {
 	cause   error
 	start   uint64
 	primary []byte
+	final   bool // Settle has found that the stores no longer know the outcome
 }
 
 func (e *undecided) Error() string { return fmt.Sprintf("transaction %d: %v", e.start, e.cause) }
 
-// Is reports whether the context's error is target. The other causes stay hidden, because they
-// promise that a request had no effect.
+// Is reports whether target is the context's error, or the ErrTooOld of Settle. The other causes
+// stay hidden, because they promise that a request had no effect.
 func (e *undecided) Is(target error) bool {
-	return (target == context.Canceled || target == context.DeadlineExceeded) && errors.Is(e.cause, target)
+	shown := target == context.Canceled || target == context.DeadlineExceeded || target == ErrTooOld && e.final
+	return shown && errors.Is(e.cause, target)
 }
 
 // Settle turns the [*OutcomeUnknown] of a transaction into a definite answer. It returns the
@@ -27,6 +29,9 @@ func (e *undecided) Is(target error) bool {
 //
 // If the cluster gives no answer, the error is again an *OutcomeUnknown, and Settle may be
 // called again, also on another client of the cluster. The outcome of a raw write cannot be settled.
+//
+// Once the GC safe point has passed the transaction's start, the stores may have deleted its traces.
+// Unless they still have its commit, the *OutcomeUnknown then matches [ErrTooOld], and is final.
 func (c *Client) Settle(ctx context.Context, unknown error) (commit Timestamp, err error) {
 	var tx *undecided
 	if !errors.As(unknown, &tx) {
@@ -34,7 +39,7 @@ func (c *Client) Settle(ctx context.Context, unknown error) (commit Timestamp, e
 	}
 	version, err := c.settle(ctx, tx.start, tx.primary)
 	if err != nil {
-		return 0, &OutcomeUnknown{Op: "settle", Cause: &undecided{cause: err, start: tx.start, primary: tx.primary}}
+		return 0, &OutcomeUnknown{Op: "settle", Cause: &undecided{cause: err, start: tx.start, primary: tx.primary, final: errors.Is(err, ErrTooOld)}}
 	}
 	return Timestamp(version), nil
 }
@@ -43,8 +48,23 @@ func (c *Client) Settle(ctx context.Context, unknown error) (commit Timestamp, e
 // to expire. It returns the commit timestamp, or 0 for a rollback.
 func (c *Client) settle(ctx context.Context, start uint64, primary []byte) (commit uint64, err error) {
 	status, err := c.txStatus(ctx, checkCommand{primary: primary, start: start, now: endOfTime, expired: true})
-	if err == nil && status.live {
-		err = errors.New("the store has not ended the transaction")
+	switch {
+	case err != nil:
+		return 0, err
+	case status.live:
+		return 0, errors.New("the store has not ended the transaction")
+	case status.commit != 0:
+		return status.commit, nil
 	}
-	return status.commit, err
+	return 0, c.checkNotCollected(ctx, start, primary)
+}
+
+// checkNotCollected returns ErrTooOld if a store may have deleted the commit of a transaction's
+// primary key. Such a store reports a rollback, but also refuses reads at the transaction's start.
+func (c *Client) checkNotCollected(ctx context.Context, start uint64, primary []byte) error {
+	a, _, err := c.do(ctx, c.atKey(primary, &txGetCommand{key: primary, at: start}))
+	if err == nil {
+		_, err = blockingLocks("settle", keyErrors(a)...) // a store reports a lock only to a read that it accepts
+	}
+	return err
 }

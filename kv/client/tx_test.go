@@ -174,7 +174,7 @@ func TestUnansweredPhasesAreRepeated(t *testing.T) {
 			ctx := withTimeout(t)
 			f := newFake(t, 1)
 			f.after = after
-			c := f.client(client.Options{Patience: 20 * time.Millisecond})
+			c := f.client(client.Options{Protocol: client.TwoPhases, Patience: 20 * time.Millisecond})
 			tries := 0
 			require.NoError(t, c.Update(ctx, func(tx *client.Tx) error {
 				tries++
@@ -186,7 +186,7 @@ func TestUnansweredPhasesAreRepeated(t *testing.T) {
 	}
 }
 
-// Only a commit of the primary key can leave the outcome open. It stays open until a store
+// In two phases, only a commit of the primary key can leave the outcome open. It stays open until a store
 // gives a definite answer, whatever else the stores say.
 func TestOutcomeOfATransaction(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -205,7 +205,7 @@ func TestOutcomeOfATransaction(t *testing.T) {
 				}
 				return lost
 			}
-			kv := f.client(client.Options{Patience: 20 * time.Millisecond, Budget: 300 * time.Millisecond})
+			kv := f.client(client.Options{Protocol: client.TwoPhases, Patience: 20 * time.Millisecond, Budget: 300 * time.Millisecond})
 			err := kv.Update(withTimeout(t), func(tx *client.Tx) error { return tx.Put([]byte("a"), []byte("1")) })
 			require.Error(t, err)
 			require.Equal(t, c.unknown, client.IsOutcomeUnknown(err), "%v", err)
@@ -228,7 +228,7 @@ func TestRolledBackTransactionRunsAgain(t *testing.T) {
 		return nil
 	}
 	f.after = swallowing[*kvrpcpb.CommitRequest](1)
-	c := f.client(client.Options{Patience: 20 * time.Millisecond})
+	c := f.client(client.Options{Protocol: client.TwoPhases, Patience: 20 * time.Millisecond})
 	tries := 0
 	require.NoError(t, c.Update(ctx, func(tx *client.Tx) error {
 		tries++
@@ -287,7 +287,7 @@ func TestReadersWaitForLocksThatTheyCannotPush(t *testing.T) {
 func TestPushedTransactionCommitsLater(t *testing.T) {
 	ctx := withTimeout(t)
 	f := newFake(t, 1)
-	c := f.client(client.Options{})
+	c := f.client(client.Options{Protocol: client.TwoPhases})
 	pushed := uint64(0)
 	f.before = func(command any) *errorpb.Error {
 		if _, ok := command.(*kvrpcpb.CommitRequest); ok && pushed == 0 {
@@ -355,6 +355,13 @@ func TestLocksOfDeadTransactions(t *testing.T) {
 // away and answers are lost: the total is the same at every time, and every transfer that
 // was acknowledged happened once.
 func TestTransfersKeepTheTotal(t *testing.T) {
+	for _, protocol := range protocols {
+		t.Run(protocol.String(), func(t *testing.T) { transfer(t, protocol) })
+	}
+}
+
+func transfer(t *testing.T, protocol client.Protocol) {
+	t.Parallel()
 	ctx := withTimeout(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -362,7 +369,7 @@ func TestTransfersKeepTheTotal(t *testing.T) {
 	const accounts, workers, transfers, initial = 12, 6, 40, 100
 	account := func(i int) []byte { return fmt.Appendf(nil, "account/%02d", i) }
 	f := newFake(t, 3, encoded("account/04"), encoded("account/08"))
-	c := f.client(client.Options{Patience: 30 * time.Millisecond})
+	c := f.client(client.Options{Protocol: protocol, Patience: 30 * time.Millisecond})
 	number := binary.BigEndian.Uint64
 	encode := func(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 	require.NoError(t, c.Update(ctx, func(tx *client.Tx) error {
@@ -386,6 +393,7 @@ func TestTransfersKeepTheTotal(t *testing.T) {
 		return nil
 	}
 	f.after = func(any) bool { return rnd.IntN(60) == 0 }
+	f.fallsBack = func(*kvrpcpb.PrewriteRequest) bool { return rnd.IntN(10) == 0 }
 	f.mu.Unlock()
 
 	var wg sync.WaitGroup

@@ -79,7 +79,7 @@ func (m *machines) transact(t *testing.T) *gate {
 }
 
 func (m *machines) connect(g *gate) {
-	kv := client.New(g, client.Options{})
+	kv := client.New(g, client.Options{Protocol: client.TwoPhases})
 	m.kv, m.close = &threefold{kv: kv}, kv.Close
 }
 

@@ -1,9 +1,11 @@
 package mutants
 
+import "slices"
+
 // Transactions are the mutants of transactions, from the latch to the locks in memory. The
 // list was written before any rig ran on one of them. T2 to T34 are bugs that real systems
 // had.
-var Transactions = append([]Mutant{
+var Transactions = slices.Concat([]Mutant{
 	// Phases of a transaction.
 	{"T3-forgets-rollback", "a rollback leaves no mark on a key without a lock", "kv/txn/percolator/commit.go",
 		"\tw.Rollback(k.Stored, start, front, false)\n", ""},
@@ -96,29 +98,29 @@ var Transactions = append([]Mutant{
 	{"T4-ends-by-force", "a client ends every transaction whose lock it meets", "kv/client/tx_status.go",
 		"reader: reader, now: now,", "reader: reader, now: ^uint64(0),"},
 	{"T5-forgets-unanswered", "a commit whose answer was lost is reported as failed", "kv/client/tx_commit.go",
-		"err != nil && taken > 0 && ", "false && "},
+		"doubt := taken > 0 && ", "doubt := false && "},
 	{"T5-trusts-rejections", "a commit is reported as failed while a copy of its request is on its way", "kv/client/tx_commit.go",
-		"err != nil && taken > 0 && ", "err != nil && p.unanswered && "},
+		"doubt := taken > 0 && ", "doubt := p.unanswered && "},
 	{"T5-rolls-back-unknown", "a client rolls its locks back after an unknown outcome", "kv/client/tx_commit.go",
-		"version, err := c.settle(ctx, tx.start, b.primary)", "version, err := uint64(0), error(nil)"},
+		"version, err := c.settle(ctx, tx.start, k.primary)", "version, err := uint64(0), error(nil)"},
 	{"T5-settles-alive", "Settle reports a rollback and leaves the transaction alive", "kv/client/tx_settle.go",
-		"now: endOfTime, expired: true})\n\tif err == nil && status.live {", "now: start})\n\tif false {"},
+		"now: endOfTime, expired: true})\n", "now: start})\n\tstatus.live = false\n"},
 	{"T10-keeps-snapshot", "Update commits the old writes at a new start time after a conflict", "kv/client/tx.go",
 		"\t\tif err := tx.commit(ctx); !errors.Is(err, ErrConflict) {", "\t\ttx.start, _ = c.timestamp(ctx)\n\t\tif err := tx.commit(ctx); !errors.Is(err, ErrConflict) {"},
 	{"T30-skips-rest", "an iterator leaves a region after its first page", "kv/client/scan.go",
 		"if len(kvs) >= limit {", "if len(kvs) >= limit && p.tx == nil {"},
 	{"T30-encoded-bound", "an iterator takes a region's encoded bound for a key", "kv/client/scan.go",
 		"\tif p.tx == nil {\n\t\treturn r.meta.StartKey", "\tif true {\n\t\treturn r.meta.StartKey"},
-	{"T33-no-heartbeat", "a commit that takes long does not renew its primary lock", "kv/client/tx_commit.go",
-		"\ttx.keepAlive(ctx, b.primary, ttl)\n", ""},
-	{"T34-unanswered-lock", "a failed transaction leaves the locks of its unanswered prewrites", "kv/client/tx_commit.go",
+	{"T33-no-heartbeat", "a commit that takes long does not renew its primary lock", "kv/client/tx_heartbeat.go",
+		"k.keepAlive(ctx) })", "_ = ctx })"},
+	{"T34-unanswered-lock", "a failed transaction leaves the locks of its unanswered prewrites", "kv/client/tx_prewrite.go",
 		"it.sent && p.unanswered || ", ""},
 	{"T34-leaves-secondaries", "a committed transaction leaves its secondary locks", "kv/client/tx_commit.go",
-		"b.items = b.items[committed:]; len(b.items) > 0", "b.items = b.items[committed:]; false"},
+		"if len(k.items) > 0 {", "if false {"},
 	{"passes-any-lock", "a reader ignores a live transaction that it has not pushed", "kv/client/tx_locks.go",
 		"case status.later && reader > 0:", "case status.live && reader > 0:"},
 	{"resolves-at-now", "a client commits the lock of another transaction at the present time", "kv/client/tx_locks.go",
 		"resolve(ctx, start, status.commit,", "resolve(ctx, start, min(status.commit, 1)*now,"},
 	{"reads-the-future", "ViewAt reads at a time that the scheduler has not reached", "kv/client/timestamp.go",
 		"if err != nil || now >= at {", "if err != nil || now >= at || at.Time().Sub(now.Time()) < maxAhead {"},
-}, collection...)
+}, collection, clientCommits)

@@ -30,7 +30,7 @@ func (t *transactions) newProcess() *txnProcess {
 	p.tasks = sim.NewTasks(t.world, &p.clock, t.rand.Uint64())
 	p.tasks.Paused = func() bool { return p.pauses > 0 }
 	p.client = kv.New(p, kv.Options{
-		Env: p.tasks, Transport: p, Budget: t.options.budget, Logger: slog.New(excuses{protocol: t.protocol}),
+		Protocol: kv.TwoPhases, Env: p.tasks, Transport: p, Budget: t.options.budget, Logger: slog.New(excuses{protocol: t.protocol}),
 	})
 	t.processes = append(t.processes, p)
 	return p

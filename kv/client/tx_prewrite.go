@@ -1,0 +1,174 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+)
+
+// commitWindow is how far a store may place a commit after the timestamp that the client fetched
+// for it. Beyond that the store falls back to two phases. It is less than lockTTL, so a lock
+// outlives the latest time at which its transaction can commit.
+const commitWindow = 2 * time.Second
+
+// plan is what the prewrites of a transaction ask for.
+type plan struct {
+	onePhase, async bool
+	minCommit       uint64        // 0 for locks that readers cannot push
+	maxCommit       uint64        // 0 for two phases
+	age             time.Duration // of the transaction by the scheduler's clock, if known
+}
+
+// makePlan chooses the protocols to try.
+//
+// A store calculates a commit timestamp from the reads that it has served itself. Without a new
+// timestamp as the minimum, that could be below a commit that has already succeeded on another
+// store, or below the start of a transaction that began before Commit was called.
+func (k *committer) makePlan(ctx context.Context, oneGroup bool) error {
+	c := k.tx.client
+	if !c.pushable() {
+		return nil // after a fallback, readers could push the locks
+	}
+	k.plan = plan{
+		onePhase:  c.options.Protocol == OnePhase && oneGroup,
+		async:     c.options.Protocol <= AsyncCommit && fitsAsyncCommit(k.items),
+		minCommit: k.tx.start + 1,
+	}
+	if !k.plan.onePhase && !k.plan.async {
+		return nil
+	}
+	now, err := c.timestamp(ctx)
+	if err != nil {
+		return err
+	}
+	k.plan.minCommit = now + 1
+	k.plan.maxCommit = now + uint64(commitWindow.Milliseconds())<<logicalBits
+	k.plan.age = Timestamp(now).Time().Sub(k.tx.StartTS().Time())
+	return nil
+}
+
+// prewritten is what the stores have answered to the prewrites.
+type prewritten struct {
+	mu        sync.Mutex
+	err       error  // the first one
+	blocked   bool   // the lock of another transaction caused err
+	rejected  bool   // a store will never lock one of the keys
+	fellBack  bool   // a store has written a lock that needs two phases
+	minCommit uint64 // the largest of the locks
+	committed uint64 // in one phase
+
+	// Only a group of all keys sets these, and it has no concurrent one.
+	triedOnePhase bool
+	divided       bool // a request had only some of the keys
+}
+
+// prewrite locks all keys, in all regions concurrently, or commits them in one phase. It is
+// idempotent. The first error ends all groups, so that a doomed transaction does not wait for
+// other locks.
+func (k *committer) prewrite(ctx context.Context) error {
+	c := k.tx.client
+	oneGroup := c.cut(&k.batch, 0) == len(k.items)
+	if err := k.makePlan(ctx, oneGroup); err != nil {
+		return err
+	}
+	abort := func() {}
+	if !oneGroup {
+		ctx, abort = context.WithCancel(ctx)
+		defer abort()
+	}
+	_ = c.inGroups(ctx, &k.batch, func(ctx context.Context, from, to int) (int, error) { // its error may be a later one
+		taken, err := k.prewriteGroup(ctx, from, to)
+		if err != nil {
+			abort()
+		}
+		return taken, err
+	})
+	return k.got.err
+}
+
+func (k *committer) prewriteGroup(ctx context.Context, from, to int) (taken int, err error) {
+	c := k.tx.client
+	p := c.newRetrier("prewrite")
+	var last *prewriteCommand
+	a, _, err := k.tx.send(ctx, c.group(&k.batch, p.op, from, to, &taken, func(items []item, size int) command {
+		last = k.prewriteOf(items, size, from == 0, to-from == len(k.items))
+		return last
+	}), &p, 0)
+	for i := from; i < to; i++ {
+		it := &k.items[i]
+		it.reached = it.reached || it.sent && p.reached
+		it.locked = it.locked || it.sent && p.unanswered || err == nil && i < from+taken
+	}
+	if err != nil {
+		k.got.fail(err, a, k.items[from].locked)
+	} else {
+		k.got.succeed(last, a.(*kvrpcpb.PrewriteResponse))
+	}
+	return taken, err
+}
+
+// prewriteOf returns the command for some items of a group. If the group has all keys and one
+// region still holds them, it asks for one phase.
+func (k *committer) prewriteOf(items []item, size int, hasPrimary, groupHasAll bool) *prewriteCommand {
+	age := max(k.plan.age, k.tx.client.options.Env.Now().Sub(k.tx.began)) // a lock's time counts from the start
+	cmd := &prewriteCommand{
+		items: items, size: size, primary: k.primary, start: k.tx.start, ttl: age + k.ttl,
+		minCommit: k.plan.minCommit, maxCommit: k.plan.maxCommit,
+	}
+	if groupHasAll && k.plan.onePhase {
+		k.got.divided = k.got.divided || len(items) < len(k.items)
+		cmd.onePhase = !k.got.divided
+		k.got.triedOnePhase = k.got.triedOnePhase || cmd.onePhase
+	}
+	if cmd.async = k.plan.async && !cmd.onePhase; cmd.async && hasPrimary {
+		cmd.secondaries = keysOf(k.items[1:])
+	}
+	for i := range items {
+		cmd.again = cmd.again || items[i].sent
+		items[i].sent = true
+	}
+	return cmd
+}
+
+func (g *prewritten) succeed(cmd *prewriteCommand, a *kvrpcpb.PrewriteResponse) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.minCommit = max(g.minCommit, a.MinCommitTs)
+	if cmd.onePhase {
+		g.committed = a.OnePcCommitTs
+	}
+	g.fellBack = g.fellBack || cmd.onePhase && a.OnePcCommitTs == 0 || cmd.async && a.MinCommitTs == 0
+}
+
+// fail records the error of a group. a is the response to its last attempt, if any, and lost
+// reports whether an earlier one may have taken effect.
+//
+// A store looks for the transaction's own lock and commit before it reports a conflict, so that
+// is final. Any other refusal says nothing about a lost attempt.
+func (g *prewritten) fail(err error, a answer, lost bool) {
+	locks, _ := blockingLocks("prewrite", keyErrors(a)...) // err has the reason
+	blocked := len(locks) > 0
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.err == nil {
+		g.err, g.blocked = err, blocked
+	}
+	if !blocked && (errors.Is(err, ErrConflict) || !lost && errors.As(err, new(*Refused))) {
+		g.rejected = true
+	}
+}
+
+// mayCommit reports whether the prewrites alone may have committed the transaction, or may still
+// do so. Neither a region error nor another transaction's lock rules that out: a proxy may have
+// repeated the request, and the copy may still arrive.
+func (k *committer) mayCommit() bool {
+	for i := range k.items {
+		if !k.items[i].reached {
+			return false
+		}
+	}
+	return (k.plan.async || k.got.triedOnePhase) && !k.got.fellBack && !k.got.rejected
+}
