@@ -45,6 +45,8 @@ type clusterStatus struct {
 	Starting  bool            `json:"starting"`
 	Counts    health.Counts   `json:"counts"`
 	Marked    []health.Region `json:"marked_regions"`
+	Level     uint64          `json:"feature_level"` // in force
+	Older     []uint64        `json:"older_stores"`  // their release has a lower level than this one
 }
 
 type storeStatus struct {
@@ -124,7 +126,14 @@ func (f *clusterFlags) inspect(ctx context.Context, s *scheduler.Client) (*clust
 	if err != nil && !errors.As(err, new(*scheduler.NotBootstrapped)) {
 		return nil, err
 	}
-	return newStatus(s.ClusterID(), kind.Of(cluster.XXX_unrecognized), report, regions), nil
+	stores, err := s.GetAllStores(ctx)
+	if err != nil && !errors.As(err, new(*scheduler.NotBootstrapped)) {
+		return nil, err
+	}
+	status := newStatus(s.ClusterID(), kind.Of(cluster.XXX_unrecognized), report, regions)
+	status.Level = kind.InForce(cluster.XXX_unrecognized)
+	status.Older = append([]uint64{}, kind.Below(kind.Level, stores)...)
+	return status, nil
 }
 
 func newStatus(id uint64, k kind.Kind, report *health.Report, regions []*scheduler.Region) *clusterStatus {
@@ -188,6 +197,11 @@ func (s *clusterStatus) print(w io.Writer) error {
 		stores.AppendRow(table.Row{x.ID, x.Addr, x.StatusAddr, x.describe(), x.HeardAgo, x.Regions, x.Leaders, x.Version})
 	}
 	stores.Render()
+	fmt.Fprintf(w, "feature level %d is in force", s.Level)
+	if len(s.Older) > 0 {
+		fmt.Fprintf(w, "; level %d needs an upgrade of these stores: %s", kind.Level, ids(s.Older))
+	}
+	fmt.Fprintln(w, ".")
 	switch {
 	case len(s.Marked) > 0:
 		fmt.Fprintln(w)
