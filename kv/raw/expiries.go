@@ -45,9 +45,12 @@ func NewExpiries(e engine.Engine) *Expiries {
 	return &Expiries{spans: []span{all}}
 }
 
-// Applied implements engine.Follower.
+// Applied implements engine.Follower. It ignores operations of other families.
 func (x *Expiries) Applied(ops []engine.Op) {
 	for i := range ops {
+		if ops[i].CF != engine.Raw {
+			continue
+		}
 		if expiry := expiryOf(ops[i].Value); expiry != never {
 			x.mu.Lock()
 			s := &x.spans[x.at(ops[i].Key)]

@@ -66,15 +66,16 @@ func (s *Sweeper) Point(ctx context.Context, regions []*metapb.Region) (uint64, 
 	return uint64(min(own, clockAt(agreed))), nil
 }
 
-// Sweep deletes the values of region r that have expired at a result of Point. It reads nothing if
-// there can be none, and writes nothing if there is none. After an error a later call deletes the rest.
-func (s *Sweeper) Sweep(ctx context.Context, ref region.Ref, r *metapb.Region, point uint64, p Pace) error {
+// Sweep deletes the values of region r that have expired at a result of Point, and returns their
+// number. It reads nothing if there can be none, and writes nothing if there is none. After an error
+// a later call deletes the rest.
+func (s *Sweeper) Sweep(ctx context.Context, ref region.Ref, r *metapb.Region, point uint64, p Pace) (deleted int, err error) {
 	if !s.Expiries.due(r.StartKey, r.EndKey, point) {
-		return nil
+		return 0, nil
 	}
 	s.Expiries.forget(r.StartKey, r.EndKey)
 	w := &sweep{Sweeper: s, point: clock(point), from: r.StartKey, to: r.EndKey, earliest: never}
-	err := w.run(ctx, ref, p)
+	err = w.run(ctx, ref, p)
 	switch {
 	case err == nil:
 		s.Expiries.lower(r.StartKey, r.EndKey, w.earliest, point+min(w.kept/restRows, longestRest))
@@ -83,7 +84,7 @@ func (s *Sweeper) Sweep(ctx context.Context, ref region.Ref, r *metapb.Region, p
 	default:
 		s.Expiries.lower(r.StartKey, r.EndKey, unknown, 0)
 	}
-	return err
+	return w.deleted, err
 }
 
 // sweep is one call of Sweep.
@@ -92,6 +93,7 @@ type sweep struct {
 	point    clock
 	from, to []byte // the keys that are still to be read
 	ended    bool
+	deleted  int // rows, including those that a write has replaced just in time
 
 	earliest uint64 // expiry among the rows that remain
 	kept     uint64 // their number, counted as for Pace
@@ -109,6 +111,7 @@ func (w *sweep) run(ctx context.Context, ref region.Ref, p Pace) error {
 		if err != nil {
 			return err
 		}
+		w.deleted += len(expired)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func newSwept(t require.TestingT) *swept {
 
 func (s *swept) restart() {
 	expiries := raw.NewExpiries(s.engine)
-	b := local.New(engine.Follow(s.engine, engine.Raw, expiries), local.WholeRange(7, 8, 1), 1)
+	b := local.New(expiries.Follow(s.engine), local.WholeRange(7, 8, 1), 1)
 	s.kv = raw.New(b, raw.Options{Env: &s.clock})
 	s.sweeper = &raw.Sweeper{Backend: b, Engine: s.engine, Expiries: expiries, Env: &s.clock,
 		ClusterTime: func(context.Context) (time.Time, error) {
@@ -63,8 +63,8 @@ func (s *swept) restart() {
 
 func (s *swept) Batch() int { return s.batch }
 
-func (s *swept) Wait(_ context.Context, read, deleting int) error {
-	s.read, s.deleted = s.read+read, s.deleted+deleting
+func (s *swept) Wait(_ context.Context, read, _ int) error {
+	s.read += read
 	if s.waiting == nil {
 		return nil
 	}
@@ -86,7 +86,9 @@ func (s *swept) sweep(from, to string) error {
 	if point == 0 {
 		return err
 	}
-	return s.sweeper.Sweep(context.Background(), ref, r, point, s)
+	deleted, err := s.sweeper.Sweep(context.Background(), ref, r, point, s)
+	s.deleted += deleted
+	return err
 }
 
 // stored returns the keys in the engine.
@@ -205,6 +207,31 @@ func TestSweepCostsNothingWithoutExpiredValues(t *testing.T) {
 
 	require.NoError(t, s.sweeper.Expiries.Replaced([]byte("c"), []byte("m")))
 	require.Equal(t, []int{1, 2, 0}, cost(), "a snapshot may bring any rows")
+}
+
+// ingesting is an engine with the optional interfaces, which change nothing.
+type ingesting struct{ engine.Engine }
+
+func (ingesting) DiscardRange(engine.CF, []byte, []byte) error { return nil }
+
+func (ingesting) IngestRange(context.Context, engine.CF, []byte, []byte, func() (key, value []byte, err error)) (uint64, error) {
+	return 0, nil
+}
+
+func TestSweepFollowsIngestedRanges(t *testing.T) {
+	s := newSwept(t)
+	e := s.sweeper.Expiries.Follow(ingesting{s.engine})
+	var b engine.Batch
+	b.Put(engine.Default, []byte("k"), []byte{0x11, 0, 0, 0, 0, 0, 0, 0, 1})
+	_, err := e.Write(&b)
+	require.NoError(t, err)
+	s.sweepAll()
+	require.Zero(t, s.asked, "the value only looks like one that has expired")
+
+	_, err = e.(engine.RangeIngester).IngestRange(t.Context(), engine.Raw, []byte("a"), []byte("b"), nil)
+	require.NoError(t, err)
+	s.sweepAll()
+	require.Equal(t, 1, s.asked)
 }
 
 func TestLargeRegionRestsBetweenSweeps(t *testing.T) {
