@@ -36,6 +36,7 @@ func (n *Node) collect() {
 		Env: n.host.Clock,
 		Sweepers: []gc.Sweeper{
 			gc.Versions{KV: n.txn, Engine: n.engine, CollectPoint: n.collectPoint, Timestamp: n.timestamp},
+			n.expiredValues(),
 		},
 		Regions:  n.replicas,
 		Upgraded: n.upgraded,

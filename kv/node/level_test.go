@@ -27,6 +27,7 @@ func marked(t *testing.T, dir string) bool {
 }
 
 func TestLevelComesIntoForceWhenAStoreNeedsIt(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.awaitReady()
 	require.NoError(t, c.client().Put(t.Context(), []byte("k"), []byte("1")))

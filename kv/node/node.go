@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
@@ -72,6 +73,7 @@ type Node struct {
 	ident     ident
 	engine    engine.Engine
 	locks     *memlock.Table // of transactions, in the engine
+	expiries  *raw.Expiries  // of raw values, in the engine
 	raftLog   *logstore.Store
 	offset    uint64 // position.offset; began is the position at the start (oldcopy.go)
 	began     uint64
@@ -228,7 +230,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		StoreID:   n.ident.store,
 		ClusterID: n.ident.cluster,
 		Config:    n.config.raftstore(n.memory),
-		Engine:    n.engine,
+		Engine:    n.followExpiries(),
 		Log:       n.raftLog,
 		Transport: n.transport,
 		NewRaft:   n.newRaft,

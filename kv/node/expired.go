@@ -1,0 +1,74 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+
+	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/kv/backend/replicated"
+	"github.com/flotillakv/flotilla/kv/gc"
+	"github.com/flotillakv/flotilla/kv/raw"
+	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/raftstore/region"
+)
+
+// followExpiries returns the engine for raftstore, whose writes keep n.expiries up to date.
+func (n *Node) followExpiries() engine.Engine {
+	n.expiries = raw.NewExpiries(n.engine)
+	return n.expiries.Follow(n.engine)
+}
+
+// expiredValues is the gc.Sweeper of expired raw values. Its times are Unix seconds. raw.Expiries
+// knows better than the collector's notes which regions are due, so it leaves those notes empty.
+type expiredValues struct {
+	node    *Node
+	sweeper raw.Sweeper
+	led     map[uint64]*metapb.Region // as of the last Point
+}
+
+func (n *Node) expiredValues() *expiredValues {
+	return &expiredValues{node: n, sweeper: raw.Sweeper{
+		Backend: replicated.New(n.store, env.Real()), Engine: n.engine, Expiries: n.expiries, Env: cmp.Or(n.host.Clock, env.Real()),
+		ClusterTime: func(ctx context.Context) (time.Time, error) {
+			physical, _, err := n.scheduler.GetTS(ctx)
+			return time.UnixMilli(physical), err
+		},
+	}}
+}
+
+// Name implements gc.Sweeper.
+func (*expiredValues) Name() string { return "expired" }
+
+// Point implements gc.Sweeper.
+func (e *expiredValues) Point(ctx context.Context) (uint64, error) {
+	if e.node.admission.check(kind.Transactional) == nil {
+		return 0, nil
+	}
+	leads := make(map[uint64]bool)
+	for _, r := range e.node.replicas() {
+		leads[r.Ref.Region] = r.Leads
+	}
+	e.led = make(map[uint64]*metapb.Region)
+	var led []*metapb.Region
+	for _, r := range e.node.store.Regions() {
+		if leads[r.Id] {
+			e.led[r.Id], led = r, append(led, r)
+		}
+	}
+	return e.sweeper.Point(ctx, led)
+}
+
+// Now implements gc.Sweeper.
+func (*expiredValues) Now(context.Context) (uint64, error) { return 0, nil }
+
+// Sweep implements gc.Sweeper. A region that has changed since Point waits for the next pass.
+func (e *expiredValues) Sweep(ctx context.Context, ref region.Ref, point uint64, p gc.Pace) (swept gc.Swept, err error) {
+	if r := e.led[ref.Region]; r != nil && region.EpochOf(r).Version == ref.Epoch.Version {
+		swept.Deleted, err = e.sweeper.Sweep(ctx, ref, r, point, p)
+	}
+	return swept, err
+}
