@@ -2,9 +2,11 @@
 //
 // The released binary is built from the repository's history. Its scheduler and three
 // stores serve a steady load while they are upgraded one at a time. No acknowledged write
-// may be lost, and clients that retry must see no error. Afterwards the cluster is still
-// raw, and the released binary can still open its directories. A transactional cluster
-// must reject that binary, as a store and as a scheduler.
+// may be lost, and clients that retry must see no error. Some values expire meanwhile. Until
+// the last process is upgraded, no directory changes its format and a store can go back.
+// Then the expired values leave the disks, and the cluster rejects the released binary, as
+// a store and as a scheduler. So does a transactional cluster. A raw cluster without expired
+// values can still go back.
 //
 // It runs only when FLOTILLA_BIN names the binary (`make upgrade` does that).
 package upgrade

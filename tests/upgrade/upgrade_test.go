@@ -4,12 +4,10 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -64,95 +62,41 @@ func start(t *testing.T, binary string, stores int) (*process.Cluster, *schedule
 	return c, s, dir
 }
 
-// load reads and writes until its test ends. It keeps the first error that a client shows
-// which tries again for as long as a user would wait.
-type load struct {
-	*client.Client
-	ledger *cluster.Ledger
-	once   sync.Once
-	failed error
-}
-
-func (l *load) note(err error) {
-	if err != nil {
-		l.once.Do(func() { l.failed = err })
-	}
-}
-
-// Put implements cluster.KV.
-func (l *load) Put(ctx context.Context, key, value []byte) error {
-	err := l.Client.Put(ctx, key, value)
-	l.note(err)
-	return err
-}
-
-// startLoad returns the load and what ends it.
-func startLoad(t *testing.T, endpoint string) (l *load, stop func()) {
-	t.Helper()
-	kv, err := client.Dial(within(t, time.Minute), []string{endpoint}, nil, client.Options{Budget: 20 * time.Second})
-	require.NoError(t, err)
-	t.Cleanup(kv.Close)
-	l = &load{Client: kv, ledger: cluster.NewLedger()}
-	ctx, cancel := context.WithCancel(context.Background())
-	var clients sync.WaitGroup
-	for id := range 4 {
-		clients.Go(func() { l.ledger.Writer(ctx, l, id, 50, rand.New(rand.NewPCG(1, uint64(id)))) })
-		clients.Go(func() {
-			for n := 0; ctx.Err() == nil; n++ {
-				_, _, err := l.Get(context.WithoutCancel(ctx), fmt.Appendf(nil, "ledger/%02d/%03d", id, n%50))
-				l.note(err)
-			}
-		})
-	}
-	stop = sync.OnceFunc(func() {
-		cancel()
-		clients.Wait()
-	})
-	t.Cleanup(stop)
-	return l, stop
-}
-
-func identity(t *testing.T, dir, role, file string) string {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(dir, role, file))
-	require.NoError(t, err)
-	return string(text)
-}
-
 func TestRollingUpgrade(t *testing.T) {
-	for _, name := range []string{"scheduler first", "scheduler last"} {
+	// Each step gives a role the other binary: 0 is the scheduler, and the others are stores.
+	for name, steps := range map[string][]int{"scheduler first": {0, 1, 2, 3}, "scheduler last": {1, 2, 3, 1, 1, 0}} {
 		t.Run(name, func(t *testing.T) {
-			binary, err := process.Binary()
-			require.NoError(t, err)
 			c, s, dir := start(t, *released, 3)
-			l, stop := startLoad(t, c.Scheduler.Address)
+			l, stop := startLoad(t, c)
+			require.NoError(t, l.PutTTL(within(t, time.Minute), []byte("for a day"), []byte("v"), 24*time.Hour))
 			orders, err := cluster.StartOrders(within(t, time.Minute), c, 1) // splits, merges and leaders that move
 			require.NoError(t, err)
 			t.Cleanup(orders.End)
-			before := identity(t, dir, "store-1", "STORE")
+			before := identities(t, c, dir)
 
-			order := append([]*process.Role{c.Scheduler}, c.Stores...)
-			if name == "scheduler last" { // and one store goes back and forth
-				order = append([]*process.Role{c.Stores[0], c.Stores[0]}, append(c.Stores[:3:3], c.Scheduler)...)
-			}
-			for i, role := range order {
+			for i, step := range steps {
 				require.NoError(t, l.ledger.WaitFor(within(t, time.Minute), 300))
 				require.NoError(t, orders.Wait(within(t, time.Minute), int64(3*i+3)))
-				require.NoError(t, role.Stop(30*time.Second))
-				if role.Path == binary {
-					role.Path = *released
-				} else {
-					role.Path = binary
+				if i == 3 { // one process of the release is left
+					requireHeldBack(t, c)
 				}
-				require.NoError(t, role.Restart())
-				require.NoError(t, role.WaitReady(within(t, time.Minute)))
-				require.NoError(t, c.WaitCaughtUp(within(t, time.Minute)))
+				require.Equal(t, before, identities(t, c, dir), "no byte has changed")
+				role, binary := c.Roles()[step], current(t)
+				if role.Path == binary {
+					binary = *released
+				}
+				replace(t, c, role, binary)
 			}
+			require.Eventually(t, func() bool {
+				return !slices.ContainsFunc(identities(t, c, dir), func(text string) bool { return !strings.Contains(text, "format 3") })
+			}, time.Minute, poll)
 			require.NoError(t, l.ledger.WaitFor(within(t, time.Minute), 300))
-			require.NoError(t, orders.Stop(within(t, time.Minute)))
 			stop()
+			require.NoError(t, orders.Stop(within(t, time.Minute)))
 			require.NoError(t, l.failed)
+			live := l.settled(t)
 			require.NoError(t, l.ledger.Check(within(t, time.Minute), l))
+			requireValue(t, l.Client, "for a day", "v")
 			t.Logf("%d acknowledged writes, orders ended as %v", l.ledger.Acknowledged(), orders.Ended)
 
 			k, err := s.DecideKind(within(t, time.Minute), kind.Transactional)
@@ -160,38 +104,61 @@ func TestRollingUpgrade(t *testing.T) {
 			require.Equal(t, kind.Raw, k)
 			err = l.Update(within(t, time.Minute), func(tx *client.Tx) error { return tx.Put([]byte("k"), []byte("v")) })
 			require.ErrorContains(t, err, "this cluster holds raw keys")
-			require.Equal(t, before, identity(t, dir, "store-1", "STORE"), "no byte has changed")
-			require.Equal(t, "flotilla scheduler, format 1\n", identity(t, dir, "scheduler", "SCHEDULER"))
-			require.NoError(t, c.WaitCaughtUp(within(t, time.Minute)), "replicas are compared")
-			require.NoError(t, c.Stop(30*time.Second))
-			var replicas []cluster.Replica
-			for _, store := range c.Stores {
-				held, err := cluster.ReadReplicas(dir, "", store.Name)
-				require.NoError(t, err)
-				replicas = append(replicas, held...)
-			}
-			compared, err := cluster.CompareReplicas(replicas)
-			require.NoError(t, err)
-			require.NotZero(t, compared)
+			require.Contains(t, status(t, c), "feature level 2 is in force.")
+			ends(t, startReleasedStore(t, c, dir), "this cluster writes data of level 2")
+
+			requireSwept(t, c, dir, live)
+			requireRefusedDirectories(t, c, "format 3 is newer than 1")
 		})
+	}
+}
+
+// requireHeldBack waits until a store wants to delete expired values, and requires that it may not.
+func requireHeldBack(t *testing.T, c *process.Cluster) {
+	t.Helper()
+	awaitLog(t, c.Stores, "feature level is not in force")
+	want := "feature level 0 is in force."
+	if last := c.Stores[2]; last.Path == *released {
+		s, err := last.StoreStatus(within(t, time.Minute))
+		require.NoError(t, err)
+		want = fmt.Sprintf("feature level 0 is in force; level 2 needs an upgrade of these stores: %d.", s.StoreID)
+	}
+	require.Contains(t, status(t, c), want)
+}
+
+// requireSwept stops the cluster, and requires that only the live rows are on its disks. Only a
+// stopped store shows them, so the cluster runs again if it was stopped before the last sweep.
+func requireSwept(t *testing.T, c *process.Cluster, dir string, live int) {
+	t.Helper()
+	deadline := time.Now().Add(time.Minute)
+	for rows := rowsOnDisk(t, c, dir); rows != live; rows = rowsOnDisk(t, c, dir) {
+		require.True(t, rows > live && time.Now().Before(deadline), "a store has %d rows, and %d are live", rows, live)
+		t.Logf("%d expired values are left", rows-live)
+		for _, role := range c.Roles() {
+			require.NoError(t, role.Restart())
+		}
+		for _, role := range c.Roles() {
+			require.NoError(t, role.WaitReady(within(t, time.Minute)))
+		}
+	}
+}
+
+// requireRefusedDirectories starts the release in the directories of a stopped cluster.
+func requireRefusedDirectories(t *testing.T, c *process.Cluster, why string) {
+	t.Helper()
+	for _, role := range c.Roles() {
+		run(t, c, role, *released)
+		ends(t, role.Process, why)
 	}
 }
 
 // The command judges by itself what a released scheduler lists.
 func TestStatusOfAReleasedScheduler(t *testing.T) {
-	binary, err := process.Binary()
-	require.NoError(t, err)
+	t.Parallel()
 	c, _, _ := start(t, *released, 3)
-	status := func(args ...string) string {
-		out, err := exec.CommandContext(within(t, time.Minute), binary, append([]string{"status", "--scheduler", c.Scheduler.Address}, args...)...).CombinedOutput()
-		if err != nil {
-			return fmt.Sprintf("%v: %s", err, out)
-		}
-		return string(out)
-	}
 	require.Eventually(t, func() bool {
-		return strings.Contains(status("--check"), "(raw) is healthy: 3 stores up, 1 region, each with 3 replicas and a leader.")
-	}, time.Minute, 100*time.Millisecond, "%s", status())
+		return strings.Contains(status(t, c, "--check"), "(raw) is healthy: 3 stores up, 1 region, each with 3 replicas and a leader.")
+	}, time.Minute, 100*time.Millisecond, "%s", status(t, c))
 }
 
 // A store that asks a released scheduler hears that it has no kinds.
@@ -214,16 +181,14 @@ func startReleasedStore(t *testing.T, c *process.Cluster, dir string) *process.P
 }
 
 func TestReleasedStoreMakesAnUndecidedClusterRaw(t *testing.T) {
-	binary, err := process.Binary()
-	require.NoError(t, err)
-	c, s, dir := start(t, binary, 1)
+	c, s, dir := start(t, current(t), 1)
 	require.Contains(t, identity(t, dir, "store-1", "STORE"), "kind undecided")
 	startReleasedStore(t, c, dir)
 	require.Eventually(t, func() bool {
 		m, err := s.GetClusterConfig(within(t, time.Minute))
 		return err == nil && kind.Of(m.XXX_unrecognized) == kind.Raw
 	}, time.Minute, 10*time.Millisecond)
-	l, stop := startLoad(t, c.Scheduler.Address)
+	l, stop := startLoad(t, c)
 	require.NoError(t, l.ledger.WaitFor(within(t, time.Minute), 1))
 	stop()
 	require.NoError(t, l.failed)
@@ -231,29 +196,13 @@ func TestReleasedStoreMakesAnUndecidedClusterRaw(t *testing.T) {
 }
 
 func TestTransactionalClusterRefusesTheRelease(t *testing.T) {
-	binary, err := process.Binary()
-	require.NoError(t, err)
-	c, s, dir := start(t, binary, 1)
+	c, s, dir := start(t, current(t), 1)
 	k, err := s.DecideKind(within(t, time.Minute), kind.Transactional)
 	require.NoError(t, err)
 	require.Equal(t, kind.Transactional, k)
 
-	ends := func(want string, p *process.Process) {
-		t.Helper()
-		select {
-		case <-p.Ended():
-		case <-time.After(time.Minute):
-			t.Fatalf("it goes on: %s", p.Tail(20))
-		}
-		require.NotZero(t, p.ExitCode())
-		require.Contains(t, string(p.Tail(20)), want)
-	}
-	ends("this cluster is transactional", startReleasedStore(t, c, dir))
+	ends(t, startReleasedStore(t, c, dir), "this cluster is transactional")
 
 	require.NoError(t, c.Stop(30*time.Second))
-	for _, role := range c.Roles() {
-		role.Path = *released
-		require.NoError(t, role.Restart())
-		ends("format 2 is newer than 1", role.Process)
-	}
+	requireRefusedDirectories(t, c, "format 2 is newer than 1")
 }

@@ -1,0 +1,107 @@
+package upgrade_test
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/tests/process"
+)
+
+// A raw cluster in which no value has expired can go back after a complete upgrade.
+func TestWayBackStaysOpenWithoutExpiredValues(t *testing.T) {
+	t.Parallel()
+	c, _, dir := start(t, *released, 1)
+	kv := dial(t, c)
+	require.NoError(t, kv.Put(within(t, time.Minute), []byte("forever"), []byte("1")))
+	require.NoError(t, kv.PutTTL(within(t, time.Minute), []byte("for a day"), []byte("2"), 24*time.Hour))
+	before := identities(t, c, dir)
+	for _, role := range c.Roles() {
+		replace(t, c, role, current(t))
+	}
+	awaitLog(t, c.Stores, "garbage collection pass finished")
+	require.Contains(t, status(t, c), "feature level 0 is in force.")
+	for _, role := range c.Roles() {
+		replace(t, c, role, *released)
+	}
+	require.Equal(t, before, identities(t, c, dir))
+	requireValue(t, kv, "forever", "1")
+	requireValue(t, kv, "for a day", "2")
+}
+
+// A store that was down when the level rose still has a directory that the release opens. That
+// release must get no new entry, even if no scheduler is there to reject it.
+func TestReleaseGetsNothingInAStoreThatWasDown(t *testing.T) {
+	t.Parallel()
+	c, _, dir := start(t, *released, 3)
+	require.NoError(t, c.WaitCaughtUp(within(t, time.Minute)))
+	for _, role := range c.Roles() {
+		replace(t, c, role, current(t))
+	}
+	late, others := c.Stores[2], c.Stores[:2]
+	require.NoError(t, late.Stop(30*time.Second))
+	kv := dial(t, c)
+	require.NoError(t, kv.PutTTL(within(t, time.Minute), []byte("brief"), []byte("1"), time.Second))
+	require.NoError(t, kv.Put(within(t, time.Minute), []byte("forever"), []byte("2")))
+	awaitLog(t, others, "[deleted=1]")
+
+	require.NoError(t, c.Scheduler.Stop(30*time.Second))
+	run(t, c, late, *released)
+	require.Eventually(t, func() bool { return counter(late, "flotilla_transport_receive_dropped_total") > 0 }, time.Minute, poll)
+	require.NoError(t, kv.Put(within(t, time.Minute), []byte("forever"), []byte("3")))
+	require.Zero(t, counter(late, "flotilla_transport_received_messages_total"))
+	require.NoError(t, late.Stop(30*time.Second))
+	require.Contains(t, identity(t, dir, late.Name, "STORE"), "format 1")
+
+	require.NoError(t, c.Scheduler.Restart())
+	require.NoError(t, c.Scheduler.WaitReady(within(t, time.Minute)))
+	run(t, c, late, *released)
+	ends(t, late.Process, "start it with the release of the other stores")
+
+	run(t, c, late, current(t))
+	require.NoError(t, late.WaitReady(within(t, time.Minute)))
+	requireValue(t, kv, "forever", "3")
+	require.Equal(t, 1, rowsOnDisk(t, c, dir))
+	require.Contains(t, identity(t, dir, late.Name, "STORE"), "format 3")
+}
+
+func requireValue(t *testing.T, kv *client.Client, key, want string) {
+	t.Helper()
+	value, _, err := kv.Get(within(t, time.Minute), []byte(key))
+	require.NoError(t, err)
+	require.Equal(t, want, string(value), key)
+}
+
+// counter returns a metric of a store, or -1 if the store does not show it.
+func counter(store *process.Role, name string) (value float64) {
+	answer, err := http.Get("http://" + store.Status + "/metrics")
+	if err != nil {
+		return -1
+	}
+	defer func() { _ = answer.Body.Close() }() // only read
+	text, _ := io.ReadAll(answer.Body)
+	_, rest, _ := strings.Cut(string(text), "\n"+name+" ")
+	if _, err := fmt.Sscan(rest, &value); err != nil {
+		return -1
+	}
+	return value
+}
+
+// awaitLog waits until the log of one of the roles has a text.
+func awaitLog(t *testing.T, roles []*process.Role, text string) {
+	t.Helper()
+	require.Eventually(t, func() bool {
+		for _, role := range roles {
+			if strings.Contains(string(role.Tail(1<<20)), text) {
+				return true
+			}
+		}
+		return false
+	}, time.Minute, poll, "no log has %q", text)
+}

@@ -1,0 +1,83 @@
+package upgrade_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/tests/cluster"
+	"github.com/flotillakv/flotilla/tests/process"
+)
+
+// load reads and writes until its test ends. It keeps the first error that a client shows
+// which tries again for as long as a user would wait.
+type load struct {
+	*client.Client
+	ledger *cluster.Ledger
+	once   sync.Once
+	failed error
+}
+
+func (l *load) note(err error) {
+	if err != nil {
+		l.once.Do(func() { l.failed = err })
+	}
+}
+
+// Put implements cluster.KV.
+func (l *load) Put(ctx context.Context, key, value []byte) error {
+	err := l.Client.Put(ctx, key, value)
+	l.note(err)
+	return err
+}
+
+// startLoad returns the load and what ends it.
+func startLoad(t *testing.T, c *process.Cluster) (l *load, stop func()) {
+	t.Helper()
+	l = &load{Client: dial(t, c), ledger: cluster.NewLedger()}
+	ctx, cancel := context.WithCancel(context.Background())
+	var clients sync.WaitGroup
+	clients.Go(func() { l.expire(ctx) })
+	for id := range 4 {
+		clients.Go(func() { l.ledger.Writer(ctx, l, id, 50, rand.New(rand.NewPCG(1, uint64(id)))) })
+		clients.Go(func() {
+			for n := 0; ctx.Err() == nil; n++ {
+				_, _, err := l.Get(context.WithoutCancel(ctx), fmt.Appendf(nil, "ledger/%02d/%03d", id, n%50))
+				l.note(err)
+			}
+		})
+	}
+	stop = sync.OnceFunc(func() {
+		cancel()
+		clients.Wait()
+	})
+	t.Cleanup(stop)
+	return l, stop
+}
+
+// expire writes values that live for a second, among the keys of the ledger.
+func (l *load) expire(ctx context.Context) {
+	for n := 0; ctx.Err() == nil; n++ {
+		key := fmt.Appendf(nil, "ledger/%02d/%03d/brief/%d", n%4, n%50, n%1000)
+		l.note(l.PutTTL(context.WithoutCancel(ctx), key, []byte("v"), time.Second))
+	}
+}
+
+// settled waits until the values of expire have expired, and returns the number of the others.
+func (l *load) settled(t *testing.T) (live int) {
+	t.Helper()
+	require.Eventually(t, func() bool {
+		rows, err := l.Scan(within(t, time.Minute), client.Scan{KeyOnly: true})
+		live = len(rows)
+		return err == nil && !slices.ContainsFunc(rows, func(p client.Pair) bool { return bytes.Contains(p.Key, []byte("brief")) })
+	}, time.Minute, poll)
+	return live
+}
