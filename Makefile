@@ -71,6 +71,10 @@ region-mutants: ## the same for stores full of regions
 txn-mutants: ## the same for transactions (under 40 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 120m -v -run TestTransactionMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: level-mutants
+level-mutants: ## the same for feature levels and expired values (a few minutes)
+	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestLevelMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: compat
 compat: build ## real clients of several releases, and go-ycsb, against the built binary (COMPAT_FLAGS=-short for less)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -v ./tests/compat $(COMPAT_FLAGS)

@@ -26,6 +26,9 @@ func TestWhatProofNamesExists(t *testing.T) {
 	for _, m := range mutants.Regions {
 		planted[m.Name] = true
 	}
+	for _, m := range mutants.Levels {
+		planted[m.Name] = true
+	}
 	var rows []string
 	for _, m := range mutants.Transactions {
 		planted[m.Name] = true
@@ -40,7 +43,7 @@ func TestWhatProofNamesExists(t *testing.T) {
 }
 
 var (
-	proofRow    = regexp.MustCompile(`^\| ([RST]\d+) \|`)
+	proofRow    = regexp.MustCompile(`^\| ([LRST]\d+) \|`)
 	proofTest   = regexp.MustCompile("`([a-z][a-z0-9/]*) (Test\\w+)(/[\\w/]+)?`")
 	proofMutant = regexp.MustCompile("`((?:[A-Z]\\d+-)?[a-z]+(?:-[a-z]+)*)`")
 )

@@ -33,6 +33,9 @@ func TestRegionsFitTheSource(t *testing.T) {
 // TestTransactionsFitTheSource: every mutant of transactions can be planted.
 func TestTransactionsFitTheSource(t *testing.T) { requireFits(t, Transactions) }
 
+// TestLevelsFitTheSource: every mutant of feature levels can be planted.
+func TestLevelsFitTheSource(t *testing.T) { requireFits(t, Levels) }
+
 // requireFits plants every mutant of a list that has its code, and returns the bugs that
 // their names begin with.
 func requireFits(t *testing.T, list []Mutant) (bugs map[string]bool) {

@@ -127,6 +127,15 @@ func TestTransactionMutants(t *testing.T) {
 	(&suite{"transactions", "txn-mutants", "transactions.go", Transactions, nil, transactionRigs}).run(t)
 }
 
+// TestLevelMutants does the same for the bugs of feature levels and expired values.
+func TestLevelMutants(t *testing.T) {
+	(&suite{"feature levels", "level-mutants", "levels.go", Levels, nil, []rig{
+		{name: "raw", pkg: "./kv/raw", run: "Sweep", args: briefRapid},
+		{name: "scheduler", pkg: "./scheduler/cluster", run: "Level", args: brief},
+		{name: "store", pkg: "./kv/node", run: "Level|IsMarked", args: brief},
+	}}).run(t)
+}
+
 func (s *suite) run(t *testing.T) {
 	t.Helper()
 	repository, err := filepath.Abs(root)
