@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"net/http"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 // rawKeys returns the raw keys in the engine of each store.
@@ -45,4 +47,31 @@ func TestExpiredValuesLeaveEveryReplica(t *testing.T) {
 	for _, config := range c.configs {
 		require.True(t, marked(t, config.Storage.DataDir))
 	}
+}
+
+// The snapshot follows an announcement of the level, and its receiver has seen no put of the value.
+func TestExpiredValueThatCameInASnapshot(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.awaitReady()
+	require.NoError(t, c.client().PutTTL(t.Context(), []byte("brief"), []byte("v"), time.Second))
+	for _, n := range c.nodes {
+		require.Eventually(t, n.upgraded, patience, time.Millisecond)
+	}
+	config := newConfig(t, c.server.Addr())
+	config.GC.Poll = quantity.Duration(20 * time.Millisecond) // the others look much later
+	fresh, err := Start(t.Context(), Options{Config: config})
+	require.NoError(t, err)
+	c.nodes = append(c.nodes, fresh)
+
+	operators, region := admin.NewClient("http://"+c.server.Addr(), http.DefaultClient.Do), c.nodes[0].Store().Regions()[0].Id
+	order := func(r admin.OperatorRequest) {
+		require.Eventually(t, func() bool {
+			_, _, err := operators.AddOperator(t.Context(), r)
+			return err == nil
+		}, patience, 20*time.Millisecond, r.Name)
+	}
+	order(admin.OperatorRequest{Name: "transfer-peer", Region: region, FromStore: c.nodes[0].StoreID(), ToStore: fresh.StoreID()})
+	order(admin.OperatorRequest{Name: "transfer-leader", Region: region, ToStore: fresh.StoreID()})
+	require.Eventually(t, func() bool { return fmt.Sprint(c.rawKeys()[1:]) == "[[] [] []]" }, patience, 5*time.Millisecond)
 }
