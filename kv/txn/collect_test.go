@@ -151,3 +151,25 @@ func TestRolledBackTransactionStaysDeadAfterCollection(t *testing.T) {
 	require.Zero(t, h.rows(engine.Write, engine.Default))
 	require.ErrorAs(t, h.prewrite(late), new(*txn.TooOld))
 }
+
+// A resolver meets a lock and stalls. Meanwhile the transaction commits, and collection takes its
+// version of the primary key, so the resolver is told that it was rolled back.
+func TestLateResolverOfACollectedTransaction(t *testing.T) {
+	o := newOne(t, txn.Options{})
+	o.lock(10, "a", "b")
+	o.commit(10, 11, "a", "b")
+	o.lock(20, "a")
+	o.commit(20, 21, "a")
+	_, err := o.Collect(t.Context(), o.ref, 25, txn.CollectOptions{})
+	require.NoError(t, err)
+	status, err := o.CheckStatus(t.Context(), o.ref, txn.CheckStatus{Primary: []byte("a"), Start: 10, Now: 30})
+	require.NoError(t, err)
+	require.NoError(t, o.ResolveLocks(t.Context(), o.ref, []txn.Resolution{{Start: 10, Commit: status.Commit}}, [][]byte{[]byte("a"), []byte("b")}))
+	require.Equal(t, "a20 b10", o.scan(txn.Read{At: 30}, false))
+
+	// Half of a committed transaction is still not undone.
+	o.lock(40, "a", "b")
+	o.commit(40, 41, "a")
+	require.ErrorAs(t, o.ResolveLocks(t.Context(), o.ref, []txn.Resolution{{Start: 40}}, [][]byte{[]byte("a"), []byte("b")}), new(*txn.Committed))
+	require.Equal(t, "a40 b!40", o.scan(txn.Read{At: 50}, false))
+}

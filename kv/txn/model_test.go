@@ -373,6 +373,12 @@ func (m *model) heartbeat(start uint64, key []byte, ttl, minCommit uint64) (uint
 // commit passes keys that the transaction has never reached.
 func (m *model) resolve(e txn.Resolution, keys [][]byte) error {
 	if e.Commit == 0 {
+		if !slices.ContainsFunc(keys, func(key []byte) bool {
+			_, ended := m.at(key).ends[e.Start]
+			return !ended && !m.at(key).forgotten(e.Start)
+		}) {
+			return nil // the resolver is late
+		}
 		return m.rollbackMet(e.Start, keys)
 	}
 	_, err := m.commit(e.Start, e.Commit, slices.DeleteFunc(slices.Clone(keys), func(key []byte) bool {

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/flotillakv/flotilla/kv/mvcc"
@@ -93,12 +94,23 @@ func (kv *KV) view(ctx context.Context, ref region.Ref) (*View, error) {
 }
 
 // resolve resolves locks of one transaction. A lock that is already resolved is not an error.
+//
+// A slow resolver takes a committed transaction for rolled back once collection has deleted the
+// version that it asks for. No lock is left by then, so a rollback that meets a commit fails only
+// if it would also write.
 func (kv *KV) resolve(ctx context.Context, ref region.Ref, e Resolution, keys []percolator.Key) error {
 	return kv.change(ctx, ref, keys, func(r *mvcc.Reader, w *mvcc.Writes) error {
+		var committed error
 		for _, k := range keys {
-			if err := percolator.Resolve(r, w, k, e.Start, e.Commit); err != nil {
+			err := percolator.Resolve(r, w, k, e.Start, e.Commit)
+			if _, late := err.(*Committed); late {
+				committed = cmp.Or(committed, err)
+			} else if err != nil {
 				return err
 			}
+		}
+		if w.Len() > 0 {
+			return committed
 		}
 		return nil
 	})
