@@ -29,7 +29,7 @@ type applyWorker struct {
 	taken    []apply.Task
 }
 
-func newApplyWorker(s *Store) *applyWorker {
+func newApplyWorker(s *Store, number int) *applyWorker {
 	w := &applyWorker{
 		store:    s,
 		tasks:    loop.NewQueue[apply.Task](),
@@ -37,7 +37,7 @@ func newApplyWorker(s *Store) *applyWorker {
 		parked:   map[uint64][]apply.Task{},
 		round:    apply.NewRound(s.options.Engine, s.onApplied),
 	}
-	w.round.Store = s.options.StoreID
+	w.round.Store, w.round.Worker = s.options.StoreID, uint32(number)
 	w.round.OnBatch = s.options.Events.OnBatch
 	w.round.OnHash = s.consistency.offerHash
 	w.round.OnFloor = s.onFloor
@@ -177,6 +177,12 @@ func (w *applyWorker) Stop() {
 	for _, id := range slices.Sorted(maps.Keys(w.parked)) {
 		w.abortAll(w.parked[id])
 	}
+	if w.store.Failure() != nil {
+		return
+	}
+	if err := w.round.Close(); err != nil {
+		w.store.logger.Warn("cannot write the apply states; the next start writes them", "err", err)
+	}
 }
 
 func (w *applyWorker) abortAll(tasks []apply.Task) {
@@ -222,9 +228,9 @@ func (w *applyWorker) apply(t *apply.Entries) error {
 	return nil
 }
 
-// release writes the staged batch, and then gives the applier of a merge's source to the target.
+// release takes the applier of a merge's source out of the round, and gives it to the target.
 func (w *applyWorker) release(t *apply.Release) error {
-	if err := w.round.Write(); err != nil {
+	if err := w.round.Checkpoint(); err != nil {
 		return err
 	}
 	a := w.appliers[t.Region]

@@ -67,10 +67,15 @@
 //	  3 log: entries and hard state, one group,   the entry is there; no client got a
 //	    one sync                                  reply unless a quorum has it
 //	  4 votes and acknowledgements                the leader may count this replica
-//	  5 engine: data and apply state, one batch   the batch is there whole or not at all, and
+//	  5 engine: data and applied index, one batch the batch is there whole or not at all, and
 //	    (not synced)                              not after one that is missing; Raft delivers
 //	                                              the missing entries again
 //	  6 reply                                     a quorum has the entry durable
+//	checkpoint (apply/progress.go)
+//	  K1 engine: apply states that progress rows  the rows stand for the remaining states
+//	    stand for, in several batches
+//	  K2 engine: the rows are overwritten, or     rows that remain have no effect
+//	    deleted at a stop or a start
 //	range deletion
 //	  7 engine: delete in chunks, not atomic      repeated: the apply index is still before it
 //	  8 engine: apply state past the entry        complete

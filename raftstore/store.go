@@ -102,8 +102,8 @@ func Open(o Options) (*Store, error) {
 	for range workers(o.Config.RaftWorkers) {
 		s.raftWorkers = append(s.raftWorkers, newRaftWorker(s))
 	}
-	for range workers(o.Config.ApplyWorkers) {
-		s.applyWorkers = append(s.applyWorkers, newApplyWorker(s))
+	for i := range workers(o.Config.ApplyWorkers) {
+		s.applyWorkers = append(s.applyWorkers, newApplyWorker(s, i))
 	}
 	keeper := worker.LogKeeperOptions{
 		Log: o.Log, Engine: o.Engine, Logger: s.logger, Fatal: s.fail, Wanted: s.wantsFlush,

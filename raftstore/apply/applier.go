@@ -32,6 +32,10 @@ type Applier struct {
 		since   uint64
 	}
 
+	recorded     uint64 // the index in the engine's apply state; see progress.go
+	stateChanged bool   // since then, in more than its index
+	listed       bool   // among its round's outdated appliers
+
 	// State of the current round:
 	touched bool
 	written Written
@@ -40,7 +44,7 @@ type Applier struct {
 
 // NewApplier returns an applier that resumes from the recorded state.
 func NewApplier(r *metapb.Region, s *State) *Applier {
-	return &Applier{region: r, index: s.AppliedIndex, term: s.CommitTerm, floor: s.Floor, log: s.TruncatedState, key: keys.ApplyStateKey(r.Id)}
+	return &Applier{region: r, index: s.AppliedIndex, recorded: s.AppliedIndex, term: s.CommitTerm, floor: s.Floor, log: s.TruncatedState, key: keys.ApplyStateKey(r.Id)}
 }
 
 // MarkRemoved marks a new applier as that of a peer which was removed from its region, and returns a.
@@ -65,7 +69,7 @@ func (a *Applier) check(e *eraftpb.Entry) {
 	}
 }
 
-// recordState adds the apply state to the batch that holds the entries' data.
+// recordState adds the apply state to a batch.
 func (a *Applier) recordState(batch *engine.Batch) error {
 	value, err := EncodeApplyState(&State{
 		RaftApplyState: raft_serverpb.RaftApplyState{AppliedIndex: a.index, CommitTerm: a.term, TruncatedState: a.log},
@@ -75,6 +79,7 @@ func (a *Applier) recordState(batch *engine.Batch) error {
 		return errors.Wrapf(err, "region %d: encode apply state", a.region.Id)
 	}
 	batch.Put(engine.Local, a.key, value)
+	a.recorded, a.stateChanged = a.index, false
 	return nil
 }
 

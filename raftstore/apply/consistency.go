@@ -29,13 +29,13 @@ type HashVerified struct {
 
 func (*HashVerified) applyChange() {}
 
-// computeHash takes the view. It writes the staged batch first, so the view shows all
-// entries before e and none after it.
+// computeHash takes the view. It writes a checkpoint first, so the view shows all
+// entries before e and none after it, and the same apply state on every replica.
 func (r *Round) computeHash(a *Applier, e *eraftpb.Entry) error {
 	if r.OnHash == nil {
 		return nil
 	}
-	if err := r.Write(); err != nil {
+	if err := r.Checkpoint(); err != nil {
 		return err
 	}
 	r.OnHash(Hashing{Region: a.region, Index: e.Index, View: r.engine.Snapshot()})

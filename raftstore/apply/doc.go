@@ -11,7 +11,8 @@
 // Invariants:
 //
 //   - Data and its applied index are in the same batch, so a restart sees both or
-//     neither. A batch ends between entries, never inside one.
+//     neither. A batch ends between entries, never inside one. The index is in the
+//     region's apply state, or in a row that several regions share (progress.go).
 //   - Applying is deterministic: it depends only on the entry and the region's state,
 //     not on a clock or on configuration that may differ between stores.
 //   - A command proposed for another epoch of the region changes nothing and is

@@ -179,7 +179,7 @@ func (r *Round) Finish(a *Applier, s Snapshot) error {
 		return err
 	}
 	r.raiseFloor(a, s.Floor)
-	a.region, a.merging = s.Region, nil
+	a.region, a.merging, a.stateChanged = s.Region, nil, true
 	a.index, a.term = s.Manifest.Index, s.Manifest.Term
 	a.log = &raft_serverpb.RaftTruncatedState{Index: a.index, Term: a.term}
 	a.changes = append(a.changes, &Installed{Region: s.Region, Index: a.index})

@@ -36,14 +36,16 @@ type Round struct {
 	maxBytes int
 
 	batch   engine.Batch
-	touched []*Applier // whose state the batch must carry, in the order of their entries
+	touched []*Applier // whose index the batch must carry, in the order of their entries
 	answers []answer   // owed once the batch is written
 
 	before rowsBefore
 
-	applied func(Result)
+	progress progress
+	applied  func(Result)
 
 	Store    uint64 // this store's id
+	Worker   uint32 // distinguishes the progress rows of a store's rounds
 	Counters Counters
 	OnBatch  func(*engine.Batch) // for traces; may be nil
 	OnHash   func(Hashing)       // receives and owns the views to hash; may be nil
@@ -221,7 +223,7 @@ func (r *Round) raiseFloor(a *Applier, floor uint64) {
 	if floor <= a.floor {
 		return
 	}
-	a.floor = floor
+	a.floor, a.stateChanged = floor, true
 	if r.OnFloor != nil {
 		r.OnFloor(a.region.Id, floor)
 	}
@@ -229,6 +231,7 @@ func (r *Round) raiseFloor(a *Applier, floor uint64) {
 
 // advance moves the applier past e; the current batch will record that.
 func (r *Round) advance(a *Applier, e *eraftpb.Entry) {
+	a.stateChanged = a.stateChanged || e.Term != a.term || !OnlyWrites(e)
 	a.index, a.term = e.Index, e.Term
 	if !a.touched {
 		a.touched = true
@@ -252,17 +255,15 @@ func (r *Round) makeRoom(ops, bytes int) error {
 	return nil
 }
 
-// Write writes the staged batch, with the state of every region in it, reports how far
+// Write writes the staged batch, with the index of every region in it, reports how far
 // the regions are applied, and then answers the proposals: a client that reads after
 // its answer must find its write applied. It must be called at the end of a round.
 func (r *Round) Write() error {
 	if len(r.touched) == 0 {
 		return nil
 	}
-	for _, a := range r.touched {
-		if err := a.recordState(&r.batch); err != nil {
-			return err
-		}
+	if err := r.stageIndexes(); err != nil {
+		return err
 	}
 	if r.OnBatch != nil {
 		r.OnBatch(&r.batch)
@@ -276,7 +277,7 @@ func (r *Round) Write() error {
 	r.batch.Reset()
 	r.before.forgetBatch()
 	for _, a := range r.touched {
-		r.applied(Result{Region: a.region.Id, Index: a.index, Term: a.term, Sequence: sequence, Written: a.written, Changes: a.changes})
+		r.applied(Result{Region: a.region.Id, Index: a.index, Term: a.term, Recorded: a.recorded, Sequence: sequence, Written: a.written, Changes: a.changes})
 		a.touched, a.written, a.changes = false, Written{}, nil
 	}
 	clear(r.touched)
@@ -286,6 +287,9 @@ func (r *Round) Write() error {
 	}
 	clear(r.answers)
 	r.answers = r.answers[:0]
+	if r.progress.full() {
+		return r.Checkpoint()
+	}
 	return nil
 }
 

@@ -130,13 +130,17 @@ func (c *checker) readStates() {
 	}
 	view := c.Engine.Snapshot()
 	defer view.Close()
+	progress, err := apply.ReadProgress(view)
+	if err != nil {
+		c.report.Damaged(Finding{Where: "engine, family local", What: err.Error(), Do: doKeep})
+	}
 	it := view.Iterator(engine.Local, engine.IterOptions{})
 	defer it.Close()
 	for ok := it.First(); ok; ok = it.Next() {
 		id, kind, known := keys.ParseRegion(it.Key())
 		value, err := it.Value()
 		if err == nil && known {
-			err = c.readState(id, kind, value)
+			err = c.readState(id, kind, value, progress)
 		}
 		if err != nil {
 			c.report.Damaged(Finding{Region: id, Where: "engine, family local", What: err.Error(), Do: doKeep})
@@ -147,7 +151,7 @@ func (c *checker) readStates() {
 	}
 }
 
-func (c *checker) readState(id uint64, kind keys.Kind, value []byte) (err error) {
+func (c *checker) readState(id uint64, kind keys.Kind, value []byte, progress apply.Progress) (err error) {
 	s := c.engine[id]
 	if s == nil {
 		s = &state{}
@@ -157,7 +161,9 @@ func (c *checker) readState(id uint64, kind keys.Kind, value []byte) (err error)
 	case keys.RegionState:
 		s.local, err = apply.DecodeRegionState(value)
 	case keys.ApplyState:
-		s.applied, err = apply.DecodeApplyState(value)
+		if s.applied, err = apply.DecodeApplyState(value); err == nil {
+			progress.Advance(id, s.applied)
+		}
 	}
 	return err
 }

@@ -109,10 +109,12 @@ func TestFindings(t *testing.T) {
 		damage bool
 		what   string
 	}{
-		"applied beyond the log": {func(s *store, _ *fsck.Input) { s.applied(3, 9, 6) }, true, "applied up to 9, but its log ends at 8"},
-		"another history":        {func(s *store, _ *fsck.Input) { s.applied(3, 7, 7) }, true, "applied 7/7, but its log has term 6 there"},
-		"half a state":           {func(s *store, _ *fsck.Input) { s.batch.Delete(engine.Local, keys.ApplyStateKey(3)) }, true, "only one of its region state and its apply state"},
-		"a state that is noise":  {func(s *store, _ *fsck.Input) { s.batch.Put(engine.Local, keys.RegionStateKey(3), []byte{9}) }, true, "version 9 is not known"},
+		"applied beyond the log":  {func(s *store, _ *fsck.Input) { s.applied(3, 9, 6) }, true, "applied up to 9, but its log ends at 8"},
+		"a progress row":          {func(s *store, _ *fsck.Input) { s.batch.Put(engine.Local, keys.ProgressKey(0, 0), []byte{1, 3, 7, 2}) }, true, "applied up to 9, but its log ends at 8"},
+		"a progress row of noise": {func(s *store, _ *fsck.Input) { s.batch.Put(engine.Local, keys.ProgressKey(0, 0), []byte{1, 3}) }, true, "progress row 030000000000"},
+		"another history":         {func(s *store, _ *fsck.Input) { s.applied(3, 7, 7) }, true, "applied 7/7, but its log has term 6 there"},
+		"half a state":            {func(s *store, _ *fsck.Input) { s.batch.Delete(engine.Local, keys.ApplyStateKey(3)) }, true, "only one of its region state and its apply state"},
+		"a state that is noise":   {func(s *store, _ *fsck.Input) { s.batch.Put(engine.Local, keys.RegionStateKey(3), []byte{9}) }, true, "version 9 is not known"},
 		"shared keys": {func(s *store, _ *fsck.Input) {
 			s.state(&raft_serverpb.RegionLocalState{Region: region(3, "k", "")})
 		}, true, "overlaps region 2"},

@@ -12,8 +12,9 @@ const (
 
 // The first byte of a key is its scope.
 const (
-	storePrefix  byte = 0x01
-	regionPrefix byte = 0x02
+	storePrefix    byte = 0x01
+	regionPrefix   byte = 0x02
+	progressPrefix byte = 0x03
 )
 
 // The last byte of a key is the kind of state.
@@ -63,6 +64,14 @@ func Regions() (from, to []byte) { return []byte{regionPrefix}, []byte{regionPre
 func Region(region uint64) (from, to []byte) {
 	return regionKey(region, 0), regionKey(region, 0xff)
 }
+
+// ProgressKey returns the key of one of an apply worker's progress rows.
+func ProgressKey(worker uint32, slot byte) []byte {
+	return append(binary.BigEndian.AppendUint32([]byte{progressPrefix}, worker), slot)
+}
+
+// Progress returns the range [from, to) of all progress rows.
+func Progress() (from, to []byte) { return []byte{progressPrefix}, []byte{progressPrefix + 1} }
 
 // ParseRegion decodes a key of Regions; ok is false for any other key.
 func ParseRegion(key []byte) (region uint64, kind Kind, ok bool) {

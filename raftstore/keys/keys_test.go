@@ -25,6 +25,8 @@ func TestKeysKeepTheirBytes(t *testing.T) {
 	fmt.Fprintf(&out, "store ident %x\n", keys.StoreIdentKey())
 	from, to := keys.Regions()
 	fmt.Fprintf(&out, "regions [%x, %x)\n", from, to)
+	from, to = keys.Progress()
+	fmt.Fprintf(&out, "progress %x in [%x, %x)\n", keys.ProgressKey(0x0102, 7), from, to)
 	for _, id := range []uint64{1, 0x0102030405060708, math.MaxUint64} {
 		fmt.Fprintf(&out, "region %d\n", id)
 		fmt.Fprintf(&out, "  region state %x\n", keys.RegionStateKey(id))

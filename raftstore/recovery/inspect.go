@@ -30,6 +30,7 @@ type inventory struct {
 	logged     []recovered // regions whose logs have begun
 	unlogged   []recovered // regions that were split off, and whose logs have not begun
 	tombstones map[uint64]tombstone
+	progress   apply.Progress
 }
 
 // Examine returns every error for which Recover would reject the disk. It writes nothing, and
@@ -47,11 +48,14 @@ func (d *Disk) takeInventory() (in inventory, errs []error) {
 	if in.tombstones, err = readTombstones(view); err != nil {
 		return in, []error{err}
 	}
+	if in.progress, err = apply.ReadProgress(view); err != nil {
+		return in, []error{err}
+	}
 	for _, id := range d.Log.Regions() {
 		var r recovered
 		retired, err := d.isRetired(id, in.tombstones)
 		if err == nil && !retired {
-			r, err = d.inspect(view, id)
+			r, err = d.inspect(view, id, in.progress)
 		}
 		if err != nil {
 			errs = append(errs, err)
@@ -70,9 +74,10 @@ func (d *Disk) takeInventory() (in inventory, errs []error) {
 
 // recovered is a region's state in log and engine.
 type recovered struct {
-	region  *metapb.Region
-	applied *apply.State
-	rewrite bool // the engine lacks its initial state
+	region   *metapb.Region
+	applied  *apply.State
+	rewrite  bool // the engine lacks its initial state
+	outdated bool // a progress row has advanced applied
 
 	merging *raft_serverpb.MergeState // not nil for the source of a merge
 	left    *metapb.Peer              // this store's peer, if it is no longer a member
@@ -97,7 +102,7 @@ func (r *recovered) appliedIndex() uint64 {
 	return r.applied.AppliedIndex
 }
 
-func (d *Disk) inspect(view engine.Snapshot, id uint64) (recovered, error) {
+func (d *Disk) inspect(view engine.Snapshot, id uint64, progress apply.Progress) (recovered, error) {
 	log, ok := d.Log.Region(id)
 	if !ok {
 		return recovered{}, &Corrupt{id, "it has no log"}
@@ -106,8 +111,11 @@ func (d *Disk) inspect(view engine.Snapshot, id uint64) (recovered, error) {
 	if err != nil {
 		return recovered{}, err
 	}
+	outdated := applied != nil && progress.Advance(id, applied)
 	if mark := log.State(peer.IntentMark); mark != nil {
-		return d.inspectInstall(log, id, mark, local, applied)
+		r, err := d.inspectInstall(log, id, mark, local, applied)
+		r.outdated = outdated
+		return r, err
 	}
 	if hasBegun := log.TruncatedIndex() >= keys.InitialIndex; !hasBegun || local == nil && isAhead(log) {
 		return recovered{}, nil
@@ -121,7 +129,7 @@ func (d *Disk) inspect(view engine.Snapshot, id uint64) (recovered, error) {
 	if err := d.checkStates(log, id, local, applied); err != nil {
 		return recovered{}, err
 	}
-	return recovered{region: local.Region, applied: applied, rewrite: rewrite, merging: local.MergeState, left: apply.RemovedPeer(local, d.StoreID)}, nil
+	return recovered{region: local.Region, applied: applied, rewrite: rewrite, outdated: outdated, merging: local.MergeState, left: apply.RemovedPeer(local, d.StoreID)}, nil
 }
 
 func (d *Disk) checkStates(log *logstore.Region, id uint64, local *raft_serverpb.RegionLocalState, applied *apply.State) error {

@@ -43,6 +43,9 @@ func (d *Disk) Recover(start func(Replica) error, retire func(region, sequence u
 	if len(errs) > 0 {
 		return errs[0]
 	}
+	if err := d.checkpoint(in); err != nil {
+		return err
+	}
 	if err := d.finishDestroys(in.tombstones, retire); err != nil {
 		return err
 	}

@@ -52,6 +52,30 @@ func (d *Disk) writeInitialState(r *metapb.Region) error {
 	return errors.Wrapf(err, "region %d: write its initial state", r.Id)
 }
 
+// checkpoint writes the apply states for which progress rows stand, and then deletes the rows.
+func (d *Disk) checkpoint(in inventory) error {
+	if len(in.progress) == 0 {
+		return nil
+	}
+	for _, r := range in.logged {
+		if !r.outdated {
+			continue
+		}
+		value, err := apply.EncodeApplyState(r.applied)
+		if err == nil {
+			batch := &engine.Batch{}
+			batch.Put(engine.Local, keys.ApplyStateKey(r.region.Id), value)
+			_, err = d.Engine.Write(batch)
+		}
+		if err != nil {
+			return errors.Wrapf(err, "region %d: write its apply state", r.region.Id)
+		}
+	}
+	from, to := keys.Progress()
+	_, err := d.Engine.DeleteRange(engine.Local, from, to)
+	return errors.Wrap(err, "delete progress rows")
+}
+
 // BeginLog adds the start of a split-off region's log to g. It leaves a log that has begun
 // alone, because that may hold acknowledged entries. It keeps the term and vote of a peer
 // that was here before the split. It reports whether the log store knew the region.

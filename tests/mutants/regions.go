@@ -1,5 +1,7 @@
 package mutants
 
+import "slices"
+
 // regionsElsewhere are the bugs of the list S1 to S16 that stores cannot have.
 var regionsElsewhere = []struct{ Name, Why string }{
 	{"S15", "nothing is applied before this store's own log has it: R6-apply-early plants that in the core."},
@@ -122,11 +124,11 @@ var Regions = append([]Mutant{
 	{"check-no-mark", "a replica whose rows are wrong is in service again after a restart", "raftstore/peer/consistency.go",
 		"out.Group.SetState(p.region.Id, DamageMark, []byte(p.damaged))", ""},
 	{"check-unwritten", "rows are hashed before what is staged is written", "raftstore/apply/consistency.go",
-		"\tif err := r.Write(); err != nil {\n\t\treturn err\n\t}\n", ""},
+		"\tif err := r.Checkpoint(); err != nil {\n\t\treturn err\n\t}\n", ""},
 	{"apply-differs", "one store now and then does not write a row that the others write", "raftstore/apply/round.go",
 		"\t\t\tr.batch.Put(op.cf, op.key, op.arg)\n", "\t\t\tif r.Store != 2 || r.Counters.Ops%50 != 0 {\n\t\t\t\tr.batch.Put(op.cf, op.key, op.arg)\n\t\t\t}\n"},
 
 	// The log.
 	{"gc-not-durable", "the log is cut up to what is applied and not yet durable", "raftstore/peer/log_gc.go",
 		"cut := min(p.gc.replicas, p.gc.durable, p.appliedIndex)", "cut := min(p.gc.replicas, p.appliedIndex)"},
-}, floors...)
+}, slices.Concat(floors, progress)...)

@@ -154,6 +154,11 @@ func (p *process) forget() error {
 	if err != nil {
 		return err
 	}
+	progress, err := apply.ReadProgress(view)
+	if err != nil {
+		return err
+	}
+	progress.Advance(id, applied)
 	last := max(applied.AppliedIndex, log.HardState().Commit, log.FirstIndex())
 	if last >= log.LastIndex() {
 		return nil
