@@ -37,6 +37,11 @@ const (
 	StorePrefix  = root + "store/"
 	RegionPrefix = root + "region/"
 
+	// GCPointsPath holds the safe points of garbage collection. GCHoldPrefix begins the paths of
+	// its holds. No other key lies between the two, so one read returns all.
+	GCHoldPrefix = root + "gc/hold/"
+	GCPointsPath = root + "gc/points"
+
 	// SafePointPath is where clients of TiKV look for the transaction safe point.
 	SafePointPath = "/tidb/store/gcworker/saved_safe_point"
 )

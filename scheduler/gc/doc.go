@@ -1,0 +1,20 @@
+// Package gc runs the scheduler's half of garbage collection: it keeps the state of package
+// safepoint durable, and moves it in rounds. Stores poll the collect point and delete.
+//
+// A round has these steps:
+//
+//  1. It takes the cluster's time minus the life of versions, but no time after a hold.
+//  2. It looks for live transactions before that time, and stops at the oldest. This pass over
+//     the locks ends only those of dead transactions, which any reader may do.
+//  3. It publishes the transaction safe point. The same write checks the holds again, so a hold
+//     that was set meanwhile is honoured, and a later one for an earlier time is refused.
+//  4. It ends all locks before the published time.
+//  5. It moves the GC safe point, and with it the collect point.
+//
+// When a client moves the GC safe point, a round of step 4 alone follows.
+//
+// No step waits for clients to learn the new safe point, which they cache for ten seconds. A store
+// refuses reads before the time up to which it has deleted.
+//
+// A Collector blocks only through its Options, so it runs in every [env.Env].
+package gc
