@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/quantity"
@@ -29,6 +30,10 @@ type Options struct {
 	// Engine is "badger" or "pebble". The default is the engine that Dir was created with, or a
 	// store's default for a new cluster.
 	Engine string
+
+	// GCLifeTime is how long a version stays readable after a transaction has replaced or deleted
+	// it. The default is three hours, and the minimum 100 milliseconds.
+	GCLifeTime time.Duration
 
 	// FixedPorts selects the standard ports plus PortOffset: 2379 and 2381 (status) for the
 	// scheduler, and consecutive ports from 20160 and 20180 (status) for the stores. By default
@@ -58,7 +63,7 @@ type Options struct {
 
 // BadOption is returned for an option with an invalid value.
 type BadOption struct {
-	Option  string // "stores", "port-offset" or "engine"
+	Option  string // "stores", "port-offset", "gc-life-time" or "engine"
 	Problem string
 }
 
@@ -75,6 +80,8 @@ func (o Options) Validate() error {
 		return &BadOption{"port-offset", fmt.Sprintf("%d is not between 0 and %d", o.PortOffset, maxPortOffset)}
 	case o.PortOffset != 0 && !o.FixedPorts:
 		return &BadOption{"port-offset", "requires FixedPorts"}
+	case o.GCLifeTime != 0 && (o.GCLifeTime < server.MinGCLifeTime || o.GCLifeTime > server.MaxGCLifeTime):
+		return &BadOption{"gc-life-time", fmt.Sprintf("%v is not between %v and %v", o.GCLifeTime, server.MinGCLifeTime, server.MaxGCLifeTime)}
 	case o.Engine != "" && o.Engine != node.Badger && o.Engine != node.Pebble:
 		return &BadOption{"engine", fmt.Sprintf("%q is not %s or %s", o.Engine, node.Badger, node.Pebble)}
 	case o.Dir == "":
@@ -102,6 +109,9 @@ func (o Options) scheduler(addr string) server.Options {
 	c.ClientURLs = "http://" + addr
 	c.StatusAddr = o.addr(schedulerStatusPort)
 	c.Replication.MaxReplicas = uint64(min(3, o.Stores))
+	if o.GCLifeTime != 0 {
+		c.GC.SetLifeTime(o.GCLifeTime)
+	}
 	s := server.Options{Config: c, Logger: o.Logger, LogLevel: o.LogLevel}
 	if o.AdjustScheduler != nil {
 		o.AdjustScheduler(&s)
@@ -118,6 +128,9 @@ func (o Options) store(i int) node.Options {
 	c.Server.Addr = o.addr(storePort + i)
 	c.Server.StatusAddr = o.addr(storeStatusPort + i)
 	c.Storage.MemoryLimit = node.DefaultMemoryLimit(&c, o.Stores)
+	if o.GCLifeTime != 0 {
+		c.GC.Poll = min(c.GC.Poll, quantity.Duration(o.GCLifeTime/2))
+	}
 	s := node.Options{Config: c, Logger: o.Logger, LogLevel: o.LogLevel, GitHash: o.GitHash, NewRaft: o.NewRaft}
 	if o.AdjustStore != nil {
 		o.AdjustStore(i, &s)

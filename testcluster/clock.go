@@ -26,7 +26,8 @@ func (c *clock) Now() time.Time { return c.Env.Now().Add(time.Duration(c.ahead.L
 func (c *Cluster) Now() time.Time { return c.clock.Now() }
 
 // Advance moves the cluster's time forward by d, from where it keeps running. Timestamps jump by d,
-// raw values whose TTL has passed are gone, and locks whose TTL has passed can be resolved.
+// raw values whose TTL has passed are gone, and locks whose TTL has passed can be resolved. Garbage
+// collection follows within a second: it removes the versions that have outlived [GCLifeTime].
 //
 // Elections, leases and the liveness of stores follow the real time, so Advance disturbs none of
 // them. Clients keep the real time too: the locks of a transaction that began before Advance may

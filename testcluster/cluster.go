@@ -55,7 +55,7 @@ func Start(t testing.TB, opts ...Option) *Cluster {
 	t.Cleanup(c.Close)
 	c.control("Start", func(ctx context.Context) error {
 		return c.start(ctx, embedded.Options{Dir: dir, Stores: o.stores, Engine: string(o.engine), Logger: c.log, LogLevel: level,
-			AdjustScheduler: c.adjustScheduler, AdjustStore: c.adjustStore})
+			GCLifeTime: o.life, AdjustScheduler: c.adjustScheduler, AdjustStore: c.adjustStore})
 	})
 	return c
 }

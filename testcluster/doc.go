@@ -25,6 +25,11 @@
 // [Cluster.Advance] moves the clock. To aim a fault, [Cluster.SplitTxn] and [Cluster.SplitRaw]
 // put keys into different regions, and [Cluster.Leader] finds the store that serves a key.
 //
+// # Garbage collection
+//
+// Old versions are collected as in production, three hours after they were replaced. To see a
+// reader refused, call Advance or set [GCLifeTime]. [Cluster.RunGC] runs a round at once.
+//
 // # Storage
 //
 // By default the stores keep their Raft logs, snapshots and data (pebble) in memory, where
@@ -35,7 +40,7 @@
 //
 // Raft's time-outs are halved, so an election takes 0.5 to 1 second. The scheduler reserves
 // timestamps for 0.1 seconds, not 3, so they do not jump when it restarts. Stores keep no disk
-// space in reserve.
+// space in reserve, and ask for the safe point every 0.2 seconds.
 //
 // # Failures
 //

@@ -3,6 +3,7 @@ package testcluster
 import (
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -20,6 +21,7 @@ type options struct {
 	onDisk bool
 	engine Engine
 	logs   io.Writer
+	life   time.Duration
 }
 
 // Stores sets the number of stores; the default is 3. Regions have three replicas, or one on each
@@ -42,6 +44,10 @@ func OnDisk(engine Engine) Option { return func(o *options) { o.onDisk, o.engine
 // written after the cluster is closed.
 func Logs(w io.Writer) Option { return func(o *options) { o.logs = w } }
 
+// GCLifeTime sets how long a version stays readable after a transaction has replaced or deleted it,
+// in the cluster's time. The default is three hours, which [Cluster.Advance] can skip.
+func GCLifeTime(life time.Duration) Option { return func(o *options) { o.life = life } }
+
 func newOptions(given []Option) (options, error) {
 	o := options{stores: 3, engine: Pebble}
 	for _, set := range given {
@@ -55,7 +61,7 @@ func newOptions(given []Option) (options, error) {
 
 // adjustScheduler puts the scheduler on the test's network and clock.
 func (c *Cluster) adjustScheduler(o *server.Options) {
-	o.Host = server.Host{Listen: c.network.ports[Scheduler].listen, Clock: c.clock, NoSync: c.memory != nil}
+	o.Host = server.Host{Listen: c.network.ports[Scheduler].listen, Dial: c.network.dialer(Scheduler), Clock: c.clock, NoSync: c.memory != nil}
 	// After a restart timestamps stand still for this long, and Advance would move them by less.
 	o.Config.TSOSaveInterval = 100 * quantity.Millisecond
 }
@@ -67,6 +73,7 @@ func (c *Cluster) adjustStore(i int, o *node.Options) {
 	o.Config.RaftStore.TickInterval /= 2
 	o.Config.RaftStore.Lease /= 2
 	o.Config.Storage.ReserveSpace = 0
+	o.Config.GC.Poll = min(o.Config.GC.Poll, 200*quantity.Millisecond)
 	o.Config.GC.Poll = 200 * quantity.Millisecond
 	if c.memory != nil {
 		o.Host.FS = c.memory

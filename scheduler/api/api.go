@@ -12,6 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
+	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/health"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -22,6 +23,7 @@ type Options struct {
 	Members     func() (*pdpb.GetMembersResponse, error)
 	Cluster     func() *cluster.Cluster         // nil when this member does not lead
 	Coordinator func() *coordinator.Coordinator // nil when this member does not lead
+	GC          func() *gc.Collector            // nil when this member does not lead
 	Health      func() *health.Report           // nil when this member does not lead
 	Checks      func() []probe.Check
 	Config      func() any
@@ -47,6 +49,10 @@ func New(o Options) http.Handler {
 	mux.HandleFunc("GET /pd/api/v1/members", h.members)
 	mux.HandleFunc("GET /pd/api/v1/health", h.health)
 	mux.HandleFunc("GET /pd/api/v1/flotilla/health", h.clusterHealth)
+	mux.HandleFunc("GET /pd/api/v1/flotilla/gc", h.withGC(showGC))
+	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/run", h.changing(h.withGC(runGC)))
+	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/holds", h.changing(h.withGC(setHold)))
+	mux.HandleFunc("DELETE /pd/api/v1/flotilla/gc/holds", h.changing(h.withGC(releaseHold)))
 	mux.HandleFunc("GET /pd/api/v1/stores", h.stores)
 	mux.HandleFunc("GET /pd/api/v1/stores/check", h.storesByName)
 	mux.HandleFunc("DELETE /pd/api/v1/stores/remove-tombstone", h.changing(h.forgetStores))

@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
+	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/placement"
 	"github.com/flotillakv/flotilla/scheduler/recovery"
@@ -203,14 +204,15 @@ func statusOf(err error) int {
 		badStore   *cluster.BadStore
 		removed    *cluster.StoreRemoved
 		refused    *recovery.Refused
+		notSafe    *safepoint.Refused
 	)
 	switch {
-	case errors.As(err, &unread):
+	case errors.As(err, &unread), errors.As(err, &notSafe) && notSafe.Cause == safepoint.Invalid:
 		return http.StatusBadRequest
 	case errors.As(err, &noRegion), errors.As(err, &noOperator), errors.As(err, &noStore), errors.As(err, &nothing):
 		return http.StatusNotFound
 	case errors.As(err, &impossible), errors.As(err, &busy), errors.As(err, &limited), errors.As(err, &notFit),
-		errors.As(err, &badStore), errors.As(err, &removed), errors.As(err, &refused):
+		errors.As(err, &badStore), errors.As(err, &removed), errors.As(err, &refused), notSafe != nil:
 		return http.StatusConflict
 	}
 	return http.StatusServiceUnavailable

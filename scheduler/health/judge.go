@@ -20,6 +20,7 @@ type State struct {
 	Replicas     int
 	Stores       []*cluster.Store          // by id
 	Regions      iter.Seq[*cluster.Region] // in the order of their keys
+	GCFailure    string                    // why the last round of garbage collection failed
 }
 
 // Judge returns the health report for a state.
@@ -40,6 +41,9 @@ func Judge(s State) *Report {
 		j.region(r)
 	}
 	j.finish()
+	if j.report.GCFailure = s.GCFailure; s.GCFailure != "" {
+		j.report.Summary += "; garbage collection fails: see flotilla gc show"
+	}
 	return &j.report
 }
 

@@ -14,6 +14,10 @@ type Report struct {
 	Counts   Counts   `json:"counts"`
 	Stores   []Store  `json:"stores"`         // by id, without removed ones
 	Marked   []Region `json:"marked_regions"` // regions that need attention, worst first; at most MaxMarked
+
+	// GCFailure is why the last round of garbage collection failed. It does not affect Healthy,
+	// because the cluster still serves all requests.
+	GCFailure string `json:"gc_failure,omitempty"`
 }
 
 // Counts holds totals over all stores and regions.

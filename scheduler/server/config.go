@@ -63,6 +63,7 @@ type Config struct {
 
 	Replication ReplicationConfig `toml:"replication"`
 	Schedule    ScheduleConfig    `toml:"schedule"`
+	GC          GCConfig          `toml:"gc"`
 	Log         logging.Config    `toml:"log"`
 	Security    security.TLS      `toml:"security"`
 }
@@ -87,6 +88,31 @@ type ScheduleConfig struct {
 	PatrolRegionInterval quantity.Duration `toml:"patrol-region-interval"`
 }
 
+// GCConfig configures the collection of old versions in a transactional cluster.
+type GCConfig struct {
+	// Enable makes the scheduler run rounds by its own clock. Without it, the safe point moves only
+	// when a client or an administrator moves it.
+	Enable bool `toml:"enable"`
+
+	// LifeTime is how long a version stays readable after it was replaced or deleted. It limits
+	// how long a transaction can read, unless a barrier holds the safe point.
+	LifeTime quantity.Duration `toml:"life-time"`
+
+	// RunInterval is the time between two rounds.
+	RunInterval quantity.Duration `toml:"run-interval"`
+}
+
+// SetLifeTime sets the life of versions, and shortens the interval to at most half of it.
+func (c *GCConfig) SetLifeTime(life time.Duration) {
+	c.LifeTime, c.RunInterval = quantity.Duration(life), min(c.RunInterval, quantity.Duration(life/2))
+}
+
+// The limits of GCConfig.LifeTime.
+const (
+	MinGCLifeTime = 100 * time.Millisecond
+	MaxGCLifeTime = 10 * 365 * 24 * time.Hour
+)
+
 // DefaultConfig returns the configuration of a single member on the loopback interface.
 func DefaultConfig() Config {
 	return Config{
@@ -103,6 +129,7 @@ func DefaultConfig() Config {
 		Schedule: ScheduleConfig{
 			EnableReplicaChecker: true, MaxStoreDownTime: quantity.Duration(30 * time.Minute), PatrolRegionInterval: quantity.Duration(100 * time.Millisecond),
 		},
+		GC:  GCConfig{Enable: true, LifeTime: quantity.Duration(3 * time.Hour), RunInterval: quantity.Duration(10 * time.Minute)},
 		Log: logging.DefaultConfig(),
 	}
 }

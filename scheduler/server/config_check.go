@@ -170,6 +170,9 @@ func (c *Config) checkTimes(bad *complaint.List) {
 		"%s is shorter than a second", time.Duration(c.Schedule.MaxStoreDownTime))
 	bad.When(c.Schedule.PatrolRegionInterval < quantity.Duration(time.Millisecond) || c.Schedule.PatrolRegionInterval > quantity.Duration(time.Minute),
 		"schedule.patrol-region-interval", "%s is not between 1ms and 1m", time.Duration(c.Schedule.PatrolRegionInterval))
+	life, interval := time.Duration(c.GC.LifeTime), time.Duration(c.GC.RunInterval)
+	bad.When(life < MinGCLifeTime || life > MaxGCLifeTime, "gc.life-time", "%s is not between 100ms and 87600h", life)
+	bad.When(interval < 10*time.Millisecond || interval > 7*24*time.Hour, "gc.run-interval", "%s is not between 10ms and 168h", interval)
 }
 
 func (c *Config) checkSizes(bad *complaint.List) {

@@ -2,12 +2,12 @@
 // PD's protocol on one gRPC port.
 //
 // Start with Config and Start. A Server listens, opens its data directory, runs its etcd member
-// and campaigns. While it leads it has a term: ids, timestamps and the cluster model, created
-// and discarded together. Calls that need the leader find the term through one pointer, which is
-// nil on a follower.
+// and campaigns. While it leads it has a term: ids, timestamps, the cluster model and the
+// garbage collector, created and discarded together. Calls that need the leader find the term
+// through one pointer, which is nil on a follower.
 //
 //	listen ─ etcd member ─ elector ─┬─ not leading: "not leader"
-//	                                └─ term{ids, oracle, cluster} ─ handlers
+//	                                └─ term{ids, oracle, cluster, gc} ─ handlers
 //
 // The port serves pdpb.PD, the two etcd calls that TiKV's clients make (KV over
 // the safe point's key, Cluster.MemberList), an empty meta_storagepb, health and

@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
+	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/scheduler/id"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/placement"
@@ -46,6 +47,7 @@ func headerError(err error) *pdpb.Error {
 		impossible *operator.Impossible
 		busy       *operator.Busy
 		notFit     *placement.NotFit
+		refused    *safepoint.Refused
 	)
 	kind := pdpb.ErrorType_UNKNOWN
 	switch {
@@ -58,7 +60,7 @@ func headerError(err error) *pdpb.Error {
 	case errors.As(err, &noRegion), errors.As(err, &noOperator):
 		kind = pdpb.ErrorType_REGION_NOT_FOUND
 	case errors.As(err, &notFound), errors.As(err, &badStore), errors.As(err, &badRegion), errors.As(err, &stale),
-		errors.As(err, &impossible), errors.As(err, &busy), errors.As(err, &notFit):
+		errors.As(err, &impossible), errors.As(err, &busy), errors.As(err, &notFit), errors.As(err, &refused):
 	default:
 		return nil
 	}
@@ -68,15 +70,16 @@ func headerError(err error) *pdpb.Error {
 // callError returns a failure as a gRPC status.
 func callError(err error) error {
 	var (
-		count *tso.BadCount
-		kind  *cluster.BadKind
+		count   *tso.BadCount
+		kind    *cluster.BadKind
+		refused *safepoint.Refused
 	)
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, storage.ErrGuardLost), errors.Is(err, tso.ErrNotLeader):
 		return errNotLeader
-	case errors.As(err, &count), errors.Is(err, id.ErrNoCount), errors.As(err, &kind):
+	case errors.As(err, &count), errors.Is(err, id.ErrNoCount), errors.As(err, &kind), errors.As(err, &refused):
 		return status.Error(codes.InvalidArgument, err.Error())
 	case errors.Is(err, id.ErrExhausted), errors.Is(err, tso.ErrClockTooFar):
 		return status.Error(codes.ResourceExhausted, err.Error())

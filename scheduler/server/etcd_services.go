@@ -16,9 +16,6 @@ import (
 // Clients may read TiDB's part of etcd's key space, and write only the safe point.
 const readablePrefix = "/tidb/"
 
-// safePointBytes is the longest safe point that is stored; a timestamp has 20 digits.
-const safePointBytes = 64
-
 // etcdKV is the part of etcd's KV service that TiKV's clients use.
 type etcdKV struct {
 	etcdserverpb.UnimplementedKVServer
@@ -45,10 +42,7 @@ func (s *etcdKV) Put(ctx context.Context, req *etcdserverpb.PutRequest) (*etcdse
 	if string(req.GetKey()) != storage.SafePointPath {
 		return nil, status.Error(codes.PermissionDenied, "only "+storage.SafePointPath+" is writable here")
 	}
-	if len(req.GetValue()) > safePointBytes {
-		return nil, status.Errorf(codes.InvalidArgument, "a safe point of %d bytes is not a timestamp", len(req.GetValue()))
-	}
-	return v3rpc.NewQuotaKVServer(m.Server).Put(ctx, req)
+	return s.putSafePoint(ctx, m, req)
 }
 
 // etcdCluster is the part of etcd's Cluster service that TiKV's clients use.

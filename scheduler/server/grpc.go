@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/proto/codec"
+	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/proto/reflection"
 	"github.com/flotillakv/flotilla/security"
@@ -30,7 +31,10 @@ const maxMessageBytes = 64 << 20
 func (s *Server) newGRPC() (*grpc.Server, error) {
 	// Methods that are not offered answer Unimplemented to every caller.
 	policy := security.NewPolicy(&s.config.Security, notOffered(), security.CommonMethods(), offered())
-	g := grpc.NewServer(
+	calls := withNewerMethods(s.gcMethods(),
+		[]grpc.UnaryServerInterceptor{s.countUnary, policy.Unary(), s.refuseForwardedUnary},
+		[]grpc.StreamServerInterceptor{s.countStream, policy.Stream(), s.refuseForwardedStream})
+	g := grpc.NewServer(append(calls,
 		grpc.Creds(security.Handshaken()), // the listener made the handshake
 		codec.ServerOption(),
 		grpc.MaxRecvMsgSize(maxMessageBytes),
@@ -40,9 +44,7 @@ func (s *Server) newGRPC() (*grpc.Server, error) {
 		// close their connections for it.
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 30 * time.Second, Timeout: 10 * time.Second}),
-		grpc.ChainUnaryInterceptor(s.countUnary, policy.Unary(), s.refuseForwardedUnary),
-		grpc.ChainStreamInterceptor(s.countStream, policy.Stream(), s.refuseForwardedStream),
-	)
+	)...)
 	pdpb.RegisterPDServer(g, &pdService{Server: s})
 	g.RegisterService(&kindService, s)
 	meta_storagepb.RegisterMetaStorageServer(g, &metaStorage{Server: s})
@@ -65,6 +67,9 @@ func offered() map[string]security.Access {
 			"/pdpb.PD/GetStore", "/pdpb.PD/GetAllStores", "/pdpb.PD/GetClusterConfig",
 			"/pdpb.PD/GetRegion", "/pdpb.PD/GetPrevRegion", "/pdpb.PD/GetRegionByID", "/pdpb.PD/QueryRegion",
 			"/pdpb.PD/ScanRegions", "/pdpb.PD/BatchScanRegions", "/pdpb.PD/GetGCSafePoint",
+			"/pdpb.PD/UpdateGCSafePoint", "/pdpb.PD/UpdateServiceGCSafePoint",
+			gcpb.GetGCState, gcpb.GetAllKeyspacesGCStates, gcpb.AdvanceTxnSafePoint, gcpb.AdvanceGCSafePoint,
+			gcpb.SetGCBarrier, gcpb.DeleteGCBarrier, gcpb.SetGlobalGCBarrier, gcpb.DeleteGlobalGCBarrier,
 			"/pdpb.PD/GetOperator", "/pdpb.PD/ScatterRegion", "/pdpb.PD/SplitRegions", "/pdpb.PD/SplitAndScatterRegions",
 			"/meta_storagepb.MetaStorage/Get",
 			"/etcdserverpb.KV/Range", "/etcdserverpb.KV/Put", "/etcdserverpb.Cluster/MemberList",

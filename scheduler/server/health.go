@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
@@ -19,6 +20,7 @@ const (
 // healthCache computes the cluster's health on demand, during one term.
 type healthCache struct {
 	cluster *cluster.Cluster
+	rounds  func() gc.Progress
 	began   time.Time // after the cluster was loaded
 	now     func() time.Time
 
@@ -33,7 +35,7 @@ func (c *healthCache) report() *health.Report {
 	if v := c.cluster.View(); c.latest == nil || !v.Now.Before(c.until) {
 		c.latest = health.Judge(health.State{
 			Now: v.Now, Began: c.began, Bootstrapped: c.cluster.Bootstrapped(), Replicas: v.Replicas,
-			Stores: v.Stores, Regions: c.cluster.Regions(),
+			Stores: v.Stores, Regions: c.cluster.Regions(), GCFailure: c.rounds().Failure,
 		})
 		now := c.now()
 		c.until = now.Add(min(cacheFactor*now.Sub(v.Now), maxCacheAge))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -23,7 +24,7 @@ func TestAJudgmentDoesNotStayForLong(t *testing.T) {
 	c := &clock{env.Real(), time.Unix(1_700_000_000, 0)}
 	model, err := cluster.Load(t.Context(), cluster.Options{ID: 7, KV: storage.NewMemory(), Env: c})
 	require.NoError(t, err)
-	j := &healthCache{cluster: model, began: c.now, now: func() time.Time {
+	j := &healthCache{rounds: func() gc.Progress { return gc.Progress{} }, cluster: model, began: c.now, now: func() time.Time {
 		c.now = c.now.Add(time.Minute)
 		return c.now
 	}}

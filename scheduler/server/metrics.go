@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/flotillakv/flotilla/scheduler/api"
+	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/health"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 )
@@ -15,9 +16,10 @@ type metrics struct {
 	timestamps  prometheus.Counter
 	heartbeats  *prometheus.CounterVec
 	operators   *prometheus.CounterVec
+	gcRounds    *prometheus.CounterVec
 }
 
-func newMetrics(reg prometheus.Registerer, judged func() *health.Report) *metrics {
+func newMetrics(reg prometheus.Registerer, judged func() *health.Report, collector func() *gc.Collector) *metrics {
 	m := &metrics{
 		leader: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "flotilla_scheduler_leader", Help: "1 while this member leads."}),
@@ -33,12 +35,23 @@ func newMetrics(reg prometheus.Registerer, judged func() *health.Report) *metric
 	}
 	m.operators = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "flotilla_scheduler_operators_total", Help: "Operators that have ended."}, []string{"operator", "status"})
+	m.gcRounds = prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "flotilla_scheduler_gc_rounds_total", Help: "Rounds of garbage collection that have ended."}, []string{"result"})
+	reg.MustRegister(m.gcRounds, api.GCMetrics(collector))
 	reg.MustRegister(m.leader, m.calls, m.callSeconds, m.timestamps, m.heartbeats, m.operators, api.HealthMetrics(judged))
 	return m
 }
 
 func (m *metrics) operatorEnded(r operator.Record) {
 	m.operators.WithLabelValues(r.Name, r.Status.String()).Inc()
+}
+
+func (m *metrics) gcRoundEnded(err error) {
+	result := "ok"
+	if err != nil {
+		result = "failed"
+	}
+	m.gcRounds.WithLabelValues(result).Inc()
 }
 
 func (m *metrics) heartbeat(of string, err error) {

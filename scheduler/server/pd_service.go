@@ -9,7 +9,6 @@ import (
 
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/proto/unknown"
-	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
 // pdService implements pdpb.PD. Methods that it does not define answer Unimplemented.
@@ -171,17 +170,4 @@ func (s *pdService) StoreHeartbeat(ctx context.Context, req *pdpb.StoreHeartbeat
 		Header: s.header(), ClusterVersion: Version, State: store.Meta.NodeState,
 		RecoveryPlan: t.coordinator.HandleStoreReport(ctx, store.Meta.Id, req.StoreReport),
 	}, nil
-}
-
-// GetGCSafePoint returns 0: nothing may be collected, see scheduler/safepoint.
-func (s *pdService) GetGCSafePoint(_ context.Context, req *pdpb.GetGCSafePointRequest) (*pdpb.GetGCSafePointResponse, error) {
-	t, err := s.leading(req.Header)
-	if err != nil {
-		return nil, err
-	}
-	if !t.cluster.Bootstrapped() {
-		header, err := s.refusal(cluster.ErrNotBootstrapped)
-		return &pdpb.GetGCSafePointResponse{Header: header}, err
-	}
-	return &pdpb.GetGCSafePointResponse{Header: s.header()}, nil
 }

@@ -518,10 +518,9 @@ func TestWhatIsNotOfferedSaysSo(t *testing.T) {
 	r := newRig(t, config(t.TempDir()))
 	conn := dial(t, r.Addr(), grpc.WithDefaultCallOptions(codec.CallOption()))
 	for _, name := range []string{
-		"PutClusterConfig", "UpdateGCSafePoint",
-		"UpdateServiceGCSafePoint", "GetMinTS", "LoadGlobalConfig",
+		"PutClusterConfig", "UpdateGCSafePointV2", "GetMinTS", "LoadGlobalConfig",
 		"StoreGlobalConfig", "GetExternalTimestamp", "SetExternalTimestamp", "ReportMinResolvedTS", "IsSnapshotRecovering",
-		"GetDCLocationInfo", "SyncMaxTS", "GetGCState",
+		"GetDCLocationInfo", "SyncMaxTS", "NoSuchMethod",
 	} {
 		err := conn.Invoke(t.Context(), "/pdpb.PD/"+name, &pdpb.GetMembersRequest{}, &pdpb.GetMembersResponse{})
 		require.Equal(t, codes.Unimplemented, status.Code(err), "%s: %v", name, err)

@@ -71,6 +71,6 @@ func TestSafePointIsATimestamp(t *testing.T) {
 		_, err := kv.Put(t.Context(), &etcdserverpb.PutRequest{Key: []byte(storage.SafePointPath), Value: []byte(value)})
 		return err
 	}
-	require.NoError(t, put("466666666666666666"))
+	require.NoError(t, put("400000000000000000"))
 	require.Equal(t, codes.InvalidArgument, status.Code(put(strings.Repeat("4", 65))))
 }

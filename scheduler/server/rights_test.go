@@ -22,11 +22,20 @@ var openToClients = map[string]string{
 	"/pdpb.PD/GetRegion": "", "/pdpb.PD/GetPrevRegion": "", "/pdpb.PD/GetRegionByID": "", "/pdpb.PD/QueryRegion": "",
 	"/pdpb.PD/ScanRegions": "", "/pdpb.PD/BatchScanRegions": "", "/pdpb.PD/GetGCSafePoint": "", "/pdpb.PD/GetOperator": "",
 	"/meta_storagepb.MetaStorage/Get": "", "/etcdserverpb.KV/Range": "", "/etcdserverpb.Cluster/MemberList": "",
+	"/pdpb.PD/GetGCState": "", "/pdpb.PD/GetAllKeyspacesGCStates": "",
 
-	"/pdpb.PD/ScatterRegion":          "client-go, after it has split regions before a bulk load",
-	"/pdpb.PD/SplitRegions":           "the same",
-	"/pdpb.PD/SplitAndScatterRegions": "the same",
-	"/etcdserverpb.KV/Put":            "client-go's safe point, and nothing else",
+	"/pdpb.PD/UpdateGCSafePoint":        "client-go's GC(), and JuiceFS",
+	"/pdpb.PD/AdvanceTxnSafePoint":      "the same, in newer versions",
+	"/pdpb.PD/AdvanceGCSafePoint":       "the same",
+	"/pdpb.PD/UpdateServiceGCSafePoint": "a program that keeps a snapshot readable",
+	"/pdpb.PD/SetGCBarrier":             "the same",
+	"/pdpb.PD/DeleteGCBarrier":          "the same",
+	"/pdpb.PD/SetGlobalGCBarrier":       "the same",
+	"/pdpb.PD/DeleteGlobalGCBarrier":    "the same",
+	"/pdpb.PD/ScatterRegion":            "client-go, after it has split regions before a bulk load",
+	"/pdpb.PD/SplitRegions":             "the same",
+	"/pdpb.PD/SplitAndScatterRegions":   "the same",
+	"/etcdserverpb.KV/Put":              "client-go's safe point, and nothing else",
 }
 
 // A method that is new here is open to nobody, or somebody has decided who may call it.

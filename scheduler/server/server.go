@@ -15,6 +15,7 @@ import (
 	"github.com/pkg/errors"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 
 	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/env"
@@ -45,8 +46,11 @@ type Host struct {
 	// Listen opens the client port.
 	Listen func(addr string) (net.Listener, error)
 
-	// Clock is the time that timestamps follow. The leader's lease and the liveness of stores
-	// follow Options.Env.
+	// Dial connects to the stores.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
+
+	// Clock is the time that timestamps and garbage collection follow. The leader's lease and the
+	// liveness of stores follow Options.Env.
 	Clock env.Env
 
 	// NoSync keeps etcd from syncing its files, so that a power cut may damage them.
@@ -70,6 +74,7 @@ type Server struct {
 	web       *http.Server // on the clients' port
 	clientURL string
 	grpc      *grpc.Server
+	dialing   credentials.TransportCredentials // of connections to stores and to the leader
 	health    *healthState
 	etcd      atomic.Pointer[etcdMember]
 	kv        storage.KV
@@ -129,7 +134,7 @@ func newServer(o Options) *Server {
 		s.host.Listen = func(addr string) (net.Listener, error) { return network.Listen(addr, s.log) }
 	}
 	s.started = s.env.Now()
-	s.metrics = newMetrics(s.reg, s.Health)
+	s.metrics = newMetrics(s.reg, s.Health, s.collector)
 	s.reg.MustRegister(s.config.Security.Metrics())
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
@@ -149,6 +154,9 @@ func (s *Server) start(ctx context.Context) error {
 		s.clientURL = u.Scheme + "://" + s.Addr()
 	}
 	if s.dir, err = openDataDir(s.config.DataDir); err != nil {
+		return err
+	}
+	if s.dialing, err = s.config.Security.Credentials(s.log); err != nil {
 		return err
 	}
 	if s.grpc, err = s.newGRPC(); err != nil {

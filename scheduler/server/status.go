@@ -46,6 +46,7 @@ func (s *Server) statusHandler() http.Handler {
 			}
 			return nil
 		},
+		GC:      s.collector,
 		Health:  s.Health,
 		Checks:  s.checks,
 		Config:  s.configPage,

@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/election"
+	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/id"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -26,6 +27,7 @@ type term struct {
 	oracle      *tso.Oracle
 	cluster     *cluster.Cluster
 	coordinator *coordinator.Coordinator
+	gc          *gc.Collector
 	health      *healthCache
 }
 
@@ -45,6 +47,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	s.ready.Do(func() { close(s.led) })
 	var loops sync.WaitGroup
 	loops.Go(func() { t.coordinator.Run(ctx) })
+	loops.Go(func() { t.gc.Run(ctx) })
 	t.cluster.Run(ctx)
 	loops.Wait()
 	s.term.Store(nil)
@@ -72,10 +75,15 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	if err != nil {
 		return nil, err
 	}
-	return &term{
+	t := &term{
 		ctx: ctx, valid: l.Valid, ids: ids, oracle: oracle, cluster: model,
-		coordinator: s.newCoordinator(model, ids), health: &healthCache{cluster: model, began: s.env.Now(), now: s.env.Now},
-	}, nil
+		coordinator: s.newCoordinator(model, ids),
+	}
+	if t.gc, err = s.openGC(ctx, t, kv); err != nil {
+		return nil, err
+	}
+	t.health = &healthCache{cluster: model, rounds: t.gc.Progress, began: s.env.Now(), now: s.env.Now}
+	return t, nil
 }
 
 func (s *Server) newCoordinator(model *cluster.Cluster, ids *id.Allocator) *coordinator.Coordinator {

@@ -9,8 +9,8 @@ type layer struct {
 }
 
 // layers is the design. Imports point down; the two towers (kv with raftstore,
-// and scheduler) meet only on the wire, in embedded, cmd and tests. The one bridge is
-// scheduler/client, which knows the wire and nothing of the scheduler.
+// and scheduler) meet only on the wire, in embedded, cmd and tests. The bridges are
+// scheduler/client and kv/client, which know the wire and nothing of their servers.
 var layers = []layer{
 	// The ground floor.
 	{"env", nil},
@@ -102,9 +102,12 @@ var layers = []layer{
 	{"scheduler/recovery", []string{"proto/oldcopy", "scheduler/cluster"}},
 	{"scheduler/coordinator", []string{"scheduler/cluster", "scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers",
 		"scheduler/recovery", "env"}},
+	{"scheduler/gc/safepoint", nil},
+	{"scheduler/gc", []string{"scheduler/gc/safepoint", "scheduler/storage", "env"}},
+	{"scheduler/locks", []string{"scheduler/cluster", "kv/client", "env", "security"}},
 	{"scheduler/admin", nil},
 	{"scheduler/api", []string{"probe", "scheduler/...", "security"}},
-	{"scheduler/server", []string{"datadir", "probe", "proto/reflection", "proto/kind", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
+	{"scheduler/server", []string{"datadir", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
 	{"scheduler/client", []string{"env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind"}},
 
 	// Where everything meets.
@@ -127,7 +130,7 @@ var fences = []fence{
 	{"go.etcd.io/etcd/...", nil, []string{"scheduler/storage", "scheduler/server", "tests/..."}},
 	{"go.etcd.io/raft/...", nil, nil},
 	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/client", "kv/node",
-		"scheduler/server", "scheduler/client", "cmd/...", "tests/..."}},
+		"scheduler/server", "scheduler/client", "scheduler/locks", "cmd/...", "tests/..."}},
 	{"github.com/tikv/...", nil, nil}, // real clients live in tests/compat, in modules of their own
 	{"github.com/spf13/cobra/...", nil, []string{"cmd/..."}},
 	{"github.com/spf13/pflag/...", nil, nil},
@@ -153,6 +156,7 @@ var dialers = []string{"network", "testcluster", "tests/..."}
 var deterministic = []string{
 	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "tests/sim", "tests/sim/groups", "tests/isolation",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
+	"scheduler/gc/safepoint",
 }
 
 // Deterministic reports whether a package, by its import path, is one of them.

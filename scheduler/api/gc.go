@@ -1,0 +1,104 @@
+package api
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/gc"
+	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
+)
+
+func showMoment(ts uint64) admin.Moment {
+	if ts == 0 {
+		return admin.Moment{}
+	}
+	return admin.Moment{Timestamp: ts, Time: safepoint.Time(ts)}
+}
+
+func showHold(h *safepoint.Hold) *admin.Hold {
+	if h == nil {
+		return nil
+	}
+	x := &admin.Hold{Kind: string(h.Kind), Name: h.Name, From: h.From, At: showMoment(h.At), Since: safepoint.Time(h.Since)}
+	if h.Expires != safepoint.Never {
+		x.Expires = safepoint.Time(h.Expires)
+	}
+	return x
+}
+
+func showGC(r *http.Request, c *gc.Collector) (any, error) {
+	s, err := c.Status(r.Context())
+	x := &admin.GC{
+		Enabled: s.Enabled, Transactional: s.Transactional, LifeTime: s.Life.String(), RunInterval: s.Interval.String(),
+		Now: showMoment(s.Now), TxnSafePoint: showMoment(s.Txn), GCSafePoint: showMoment(s.GC), CollectPoint: showMoment(s.CollectPoint()),
+		HeldBy: showHold((*safepoint.Hold)(s.Blocker)), Holds: []admin.Hold{},
+		Running: s.Running, Failures: s.Failures, Failure: s.Failure, FailingSince: s.FailingSince.UTC(),
+	}
+	for _, h := range s.Holds {
+		x.Holds = append(x.Holds, *showHold(&h))
+	}
+	return x, err
+}
+
+// runGC runs a round. If the round itself fails, the response is the state, which says why.
+func runGC(r *http.Request, c *gc.Collector) (any, error) {
+	err := c.RunRound(r.Context())
+	if err != nil && c.Progress().Failure != err.Error() {
+		return nil, err
+	}
+	return showGC(r, c)
+}
+
+func setHold(r *http.Request, c *gc.Collector) (any, error) {
+	d := json.NewDecoder(http.MaxBytesReader(nil, r.Body, maxBodyBytes))
+	d.DisallowUnknownFields()
+	var req admin.HoldRequest
+	if err := d.Decode(&req); err != nil {
+		return nil, badRequest("the body is not a hold: %v", err)
+	}
+	ttl, err := time.ParseDuration(req.TTL)
+	if req.TTL == "forever" {
+		ttl = safepoint.Forever
+	} else if err != nil {
+		return nil, badRequest("ttl %q is not a duration such as 24h, or forever", req.TTL)
+	}
+	from, _, _ := net.SplitHostPort(r.RemoteAddr) // empty if the address has another form
+	var h safepoint.Hold
+	_, err = c.Change(r.Context(), func(s *safepoint.State, now uint64) (err error) {
+		h, err = s.SetHold(now, safepoint.Hold{Kind: safepoint.Barrier, Name: req.Name, From: from, At: cmp.Or(req.At, now)}, ttl)
+		return err
+	})
+	return showHold(&h), err
+}
+
+func releaseHold(r *http.Request, c *gc.Collector) (any, error) {
+	name := r.URL.Query().Get("name")
+	var h *safepoint.Hold
+	_, err := c.Change(r.Context(), func(s *safepoint.State, _ uint64) (err error) {
+		if h, err = s.Release(safepoint.Barrier, name); h == nil && err == nil {
+			h, err = s.Release(safepoint.GlobalBarrier, name)
+		}
+		return err
+	})
+	if h == nil && err == nil {
+		err = &absent{fmt.Sprintf("hold %q", name)}
+	}
+	return showHold(h), err
+}
+
+// withGC returns a route that responds with the result of do, or with 503 if this member does not lead.
+func (h *handler) withGC(do func(*http.Request, *gc.Collector) (any, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		c := h.GC()
+		if c == nil {
+			refuse(w, errNotLeading)
+			return
+		}
+		answer(w, func(c *gc.Collector) (any, error) { return do(r, c) }, c)
+	}
+}

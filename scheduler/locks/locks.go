@@ -1,0 +1,85 @@
+package locks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/security"
+)
+
+// Ender ends the locks of one cluster.
+type Ender struct {
+	Cluster     *cluster.Cluster
+	Timestamp   func(context.Context) (uint64, error)
+	Credentials credentials.TransportCredentials
+	DialOptions []grpc.DialOption
+	Logger      *slog.Logger
+}
+
+// EndLocks is [client.Client.EndLocks]. It keeps no connection or cache between calls, which are
+// minutes apart.
+func (e *Ender) EndLocks(ctx context.Context, upTo, spareAfter uint64) (oldestSpared uint64, err error) {
+	creds := e.Credentials.Clone()
+	c := client.New(locator{e}, client.Options{
+		ClusterID: e.Cluster.ID(), Logger: e.Logger,
+		DialOptions: append([]grpc.DialOption{grpc.WithTransportCredentials(creds)}, e.DialOptions...),
+	})
+	defer c.Close()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go watchHandshakes(ctx, creds, cancel)
+	spared, err := c.EndLocks(ctx, client.Timestamp(upTo), client.Timestamp(spareAfter))
+	if err != nil {
+		return 0, cmp.Or(context.Cause(ctx), err)
+	}
+	return uint64(spared), nil
+}
+
+// watchHandshakes calls fail with the reason when a TLS handshake has failed. The client would
+// retry for its whole budget, and then report only that a region is unavailable.
+func watchHandshakes(ctx context.Context, creds credentials.TransportCredentials, fail func(error)) {
+	for env.Real().Sleep(ctx, 500*time.Millisecond) == nil {
+		if why := security.Failure(creds); why != nil {
+			fail(fmt.Errorf("connect to store %w", why))
+		}
+	}
+}
+
+// locator implements client.Locator and client.Timestamps.
+type locator struct{ e *Ender }
+
+func (l locator) Region(_ context.Context, key []byte) (*metapb.Region, *metapb.Peer, error) {
+	return place(l.e.Cluster.RegionAt(key))
+}
+
+func (l locator) RegionBefore(_ context.Context, key []byte) (*metapb.Region, *metapb.Peer, error) {
+	return place(l.e.Cluster.RegionBefore(key))
+}
+
+func place(r *cluster.Region) (*metapb.Region, *metapb.Peer, error) {
+	if r == nil {
+		return nil, nil, errors.New("the scheduler knows no region for a range of keys")
+	}
+	return r.Meta, r.Leader, nil
+}
+
+func (l locator) Store(_ context.Context, id uint64) (*metapb.Store, error) {
+	s, err := l.e.Cluster.Locate(id)
+	if err != nil {
+		return nil, err
+	}
+	return s.Meta, nil
+}
+
+func (l locator) Timestamp(ctx context.Context) (uint64, error) { return l.e.Timestamp(ctx) }

@@ -1,0 +1,60 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/gc"
+	"github.com/flotillakv/flotilla/scheduler/locks"
+	"github.com/flotillakv/flotilla/scheduler/storage"
+)
+
+// openGC returns the garbage collector of a term.
+func (s *Server) openGC(ctx context.Context, t *term, kv storage.KV) (*gc.Collector, error) {
+	ender := &locks.Ender{Cluster: t.cluster, Timestamp: t.timestamp, Credentials: s.dialing, DialOptions: s.host.dialOptions(), Logger: s.log}
+	settings := s.config.GC
+	return gc.Open(ctx, gc.Options{
+		Settings: gc.Settings{Enabled: settings.Enable, Life: time.Duration(settings.LifeTime), Interval: time.Duration(settings.RunInterval)},
+		KV:       kv, Timestamp: t.timestamp, EndLocks: ender.EndLocks,
+		Transactional: func() bool { return t.cluster.Kind() == kind.Transactional },
+		Ended:         s.metrics.gcRoundEnded, Env: s.host.Clock, Logger: s.log,
+	})
+}
+
+func (h Host) dialOptions() []grpc.DialOption {
+	if h.Dial == nil {
+		return nil
+	}
+	return []grpc.DialOption{grpc.WithContextDialer(h.Dial)}
+}
+
+// timestamp returns a new timestamp.
+func (t *term) timestamp(ctx context.Context) (uint64, error) {
+	if t.cluster.AwaitsStores() {
+		return 0, errNoStore
+	}
+	ts, err := t.oracle.Get(ctx, 1)
+	return ts.Uint64(), err
+}
+
+// collector returns the garbage collector, nil if this member does not lead.
+func (s *Server) collector() *gc.Collector {
+	if t := s.term.Load(); t != nil && t.valid() {
+		return t.gc
+	}
+	return nil
+}
+
+// RunGC runs a round of garbage collection, and returns the time up to which stores may delete
+// from now on.
+func (s *Server) RunGC(ctx context.Context) (collectPoint uint64, err error) {
+	c := s.collector()
+	if c == nil {
+		return 0, errNotLeader
+	}
+	err = c.RunRound(ctx)
+	return c.Points().CollectPoint(), err
+}

@@ -1,0 +1,190 @@
+package testcluster_test
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+	"github.com/flotillakv/flotilla/testcluster"
+)
+
+// collected is a cluster whose garbage a test watches.
+type collected struct {
+	*testcluster.Cluster
+	t   *testing.T
+	api *admin.Client
+}
+
+func startCollected(t *testing.T, opts ...testcluster.Option) *collected {
+	t.Parallel()
+	c := testcluster.Start(t, opts...)
+	web := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	return &collected{c, t, admin.NewClient("http://"+c.Endpoint(), web.Do)}
+}
+
+// write commits a value, and returns a time at which it is the newest.
+func (c *collected) write(key, value string) client.Timestamp {
+	ctx := c.t.Context()
+	require.NoError(c.t, c.Client().Update(ctx, func(tx *client.Tx) error { return tx.Put([]byte(key), []byte(value)) }))
+	now, err := c.Client().Now(ctx)
+	require.NoError(c.t, err)
+	return now
+}
+
+func (c *collected) readAt(at client.Timestamp, key string) (text string, err error) {
+	err = c.Client().ViewAt(c.t.Context(), at, func(tx *client.Tx) error {
+		value, _, err := tx.Get(c.t.Context(), []byte(key))
+		text = string(value)
+		return err
+	})
+	return text, err
+}
+
+// awaitRefusal reads until the stores refuse. Until then they must return the value.
+func (c *collected) awaitRefusal(at client.Timestamp, key, want string) {
+	c.t.Helper()
+	var got string
+	var err error
+	require.Eventually(c.t, func() bool {
+		got, err = c.readAt(at, key)
+		return err != nil || got != want
+	}, time.Minute, 5*time.Millisecond)
+	require.ErrorIs(c.t, err, client.ErrTooOld, "read %q", got)
+}
+
+func (c *collected) state() *admin.GC {
+	state, _, err := c.api.GC(c.t.Context())
+	require.NoError(c.t, err)
+	return state
+}
+
+// lock prewrites keys of one region, and returns a function that commits the first one only.
+func (c *collected) lock(ttl time.Duration, keys ...string) (start client.Timestamp, commitPrimary func()) {
+	t, ctx := c.t, c.t.Context()
+	s, err := scheduler.New(ctx, []string{c.Endpoint()}, scheduler.Options{})
+	require.NoError(t, err)
+	defer s.Close()
+	r, err := s.GetRegion(ctx, mvcc.EncodeKey([]byte(keys[0])))
+	require.NoError(t, err)
+	store, err := s.GetStore(ctx, r.Leader.StoreId)
+	require.NoError(t, err)
+	conn, err := grpc.NewClient("passthrough:///"+store.Address, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	start, err = c.Client().Now(ctx)
+	require.NoError(t, err)
+	req := &kvrpcpb.PrewriteRequest{
+		Context:     &kvrpcpb.Context{RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader},
+		PrimaryLock: []byte(keys[0]), StartVersion: uint64(start), LockTtl: uint64(ttl.Milliseconds()),
+	}
+	for _, key := range keys {
+		req.Mutations = append(req.Mutations, &kvrpcpb.Mutation{Key: []byte(key), Value: []byte("locked")})
+	}
+	resp, err := tikvpb.NewTikvClient(conn).KvPrewrite(ctx, req)
+	require.NoError(t, err)
+	require.True(t, resp.RegionError == nil && len(resp.Errors) == 0, "%v", resp)
+	return start, func() {
+		now, err := c.Client().Now(ctx)
+		require.NoError(t, err)
+		resp, err := tikvpb.NewTikvClient(conn).KvCommit(ctx, &kvrpcpb.CommitRequest{
+			Context: req.Context, Keys: [][]byte{req.PrimaryLock}, StartVersion: req.StartVersion, CommitVersion: uint64(now),
+		})
+		require.NoError(t, err)
+		require.True(t, resp.RegionError == nil && resp.Error == nil, "%v", resp)
+	}
+}
+
+func TestGCFollowsTheClock(t *testing.T) {
+	c := startCollected(t)
+	old := c.write("a", "1")
+	c.SplitTxn([]byte("b"))
+	c.write("a", "2")
+	held := c.write("a", "3")
+	c.write("a", "4")
+	_, _, err := c.api.Hold(t.Context(), admin.HoldRequest{Name: "backup", At: uint64(held), TTL: "5h"})
+	require.NoError(t, err)
+	c.Advance(3*time.Hour - time.Minute)
+	require.Less(t, c.RunGC(), old)
+
+	c.Kill(testcluster.Scheduler)
+	c.Restart(testcluster.Scheduler)
+	c.Advance(time.Hour)
+	c.awaitRefusal(old, "a", "1")
+	require.Equal(t, held-1, c.RunGC())
+	got, err := c.readAt(held, "a")
+	require.NoError(t, err)
+	require.Equal(t, "3", got)
+
+	c.Advance(2 * time.Hour)
+	c.awaitRefusal(held, "a", "3")
+}
+
+// The version that decides a dead client's transaction goes only after its other locks.
+func TestGCEndsLocksFirst(t *testing.T) {
+	c := startCollected(t, testcluster.Stores(1))
+	c.write("primary", "old")
+	start, commitPrimary := c.lock(time.Second, "primary", "secondary")
+	commitPrimary()
+	c.write("primary", "new")
+	alive, commit := c.lock(24*time.Hour, "alive")
+	overdue, _ := c.lock(24*time.Hour, "overdue")
+
+	c.Advance(3*time.Hour + 30*time.Minute)
+	require.Equal(t, alive-1, c.RunGC())
+	require.EqualValues(t, alive, c.state().HeldBy.At.Timestamp)
+	c.awaitRefusal(start, "primary", "old")
+	commit()
+	require.Equal(t, overdue-1, c.RunGC())
+	c.Advance(31 * time.Minute)
+	require.Greater(t, c.RunGC(), overdue)
+
+	now := c.write("other", "")
+	for key, want := range map[string]string{"primary": "new", "secondary": "locked", "alive": "locked", "overdue": ""} {
+		got, err := c.readAt(now, key)
+		require.NoError(t, err)
+		require.Equal(t, want, got, key)
+	}
+}
+
+func TestGCWithAShortLife(t *testing.T) {
+	c := startCollected(t, testcluster.Stores(1), testcluster.GCLifeTime(time.Second))
+	old := c.write("a", "1")
+	c.write("a", "2")
+	c.awaitRefusal(old, "a", "1")
+}
+
+func TestGCLeavesAnUndecidedClusterAlone(t *testing.T) {
+	c := startCollected(t, testcluster.Stores(1))
+	c.Advance(4 * time.Hour)
+	_, _, err := c.api.RunGC(t.Context())
+	require.ErrorContains(t, err, "holds no transactions")
+	require.NoError(t, c.Client().Put(t.Context(), []byte("raw"), nil))
+	require.Zero(t, c.state().TxnSafePoint)
+}
+
+func TestGCWaitsForAPartition(t *testing.T) {
+	c := startCollected(t, testcluster.Stores(1))
+	old := c.write("a", "1")
+	c.write("a", "2")
+	c.Partition(testcluster.Scheduler)
+	c.Advance(4 * time.Hour)
+	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	defer cancel()
+	_, _, err := c.api.RunGC(ctx)
+	require.True(t, errors.Is(err, context.DeadlineExceeded), "%v", err)
+	require.Zero(t, c.state().CollectPoint)
+	c.Heal()
+	c.awaitRefusal(old, "a", "1")
+}
