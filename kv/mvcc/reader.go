@@ -17,6 +17,10 @@ type Reader struct {
 	// Unlocked, if not nil, reports whether a key is known to have no lock.
 	Unlocked func(key []byte) bool
 
+	// Quiet, if not nil, reports whether all commits and rollbacks of a key are known to be
+	// older than start.
+	Quiet func(key []byte, start uint64) bool
+
 	// Floor is the region's floor of time. The records of transactions that began at or
 	// before it may have been collected.
 	Floor uint64

@@ -7,6 +7,8 @@ type Writes struct {
 	engine.Batch
 	Adds  bool   // a transaction begins to write; otherwise the rows end, push or remove older ones
 	Floor uint64 // if not 0, the write raises the region's floor to it
+
+	Newest uint64 // the largest commit time, or start of a rollback, in the rows
 }
 
 // Lock locks a key.
@@ -41,6 +43,7 @@ func (w *Writes) Commit(key []byte, l Lock, front Front, commit uint64) {
 }
 
 func (w *Writes) version(key []byte, l *Lock, front Front, commit uint64) {
+	w.Newest = max(w.Newest, commit)
 	if l.Kind == LockOnly {
 		row := versionKey(key, l.Start)
 		w.Put(engine.Default, row, encodeOwn(row, ownLocked, commitTime(commit)))
@@ -56,6 +59,7 @@ func (w *Writes) version(key []byte, l *Lock, front Front, commit uint64) {
 // Rollback marks a transaction as rolled back on a key, and removes its lock if it has
 // one. The mark replaces a long value.
 func (w *Writes) Rollback(key []byte, start uint64, front Front, locked bool) {
+	w.Newest = max(w.Newest, start)
 	row := versionKey(key, start)
 	w.Put(engine.Default, row, encodeOwn(row, ownRolledBack, nil))
 	if start > front.RolledBack {

@@ -39,6 +39,9 @@ type draft struct {
 	view   backend.Snapshot
 	reader *mvcc.Reader
 	writes mvcc.Writes
+
+	recent  *recent
+	settled uint64 // what the settler has returned, if a prewrite has asked
 }
 
 // step decides how some keys change. It reads from r and adds rows to w. After an error
@@ -164,18 +167,24 @@ func (kv *KV) newDraft(ctx context.Context, ref region.Ref, all commands) (*draf
 	r := mvcc.NewReader(view, all[0].keys[0].Stored, last)
 	// No other request changes the lock of a latched key, so memory agrees with the later view.
 	r.Unlocked, r.Floor = locks.Unlocked, view.Floor()
-	return &draft{view: view, reader: r}, nil
+	return &draft{view: view, reader: r, recent: &kv.recent}, nil
 }
 
 // add lets a command decide, and reports whether it has added rows.
 func (d *draft) add(c *command) bool {
 	before := d.writes.Len()
+	d.writes.Newest = 0
 	c.Err = cmp.Or(inRegion(d.view, c.keys[0]), inRegion(d.view, c.keys[len(c.keys)-1]))
 	if c.Err == nil {
 		c.Err = c.decide(d)
 	}
 	if c.Err != nil {
 		d.writes.Truncate(before)
+	}
+	if d.writes.Newest != 0 {
+		for _, k := range c.keys {
+			d.recent.note(k.Stored, d.writes.Newest)
+		}
 	}
 	return d.writes.Len() > before
 }

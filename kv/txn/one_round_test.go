@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -240,4 +241,23 @@ func TestClockThatIsSlightlyAheadLiftsNoCommit(t *testing.T) {
 		behind = time.Second  // the clocks have drifted apart
 		require.ErrorAs(t, read(10*time.Millisecond), new(*txn.FutureTime))
 	})
+}
+
+// A prewrite skips the engine only if neither this store nor an earlier leader can have ended a
+// transaction on its key since it began.
+func TestPrewriteSeesWhatEarlierLeadersWrote(t *testing.T) {
+	s, now := newStore(t, 1000), txn.Timestamp(1000, 0)
+	o := txn.Options{Env: atOnce{env.Real()}, Locks: s.locks, Now: func(context.Context) (uint64, error) { return now, nil }}
+	kv, other, ref := txn.New(s, o), txn.New(s, o), s.one([]byte("k"))
+	require.NoError(t, errOf(kv.Prewrite(t.Context(), ref, write(now, "settles the region"))))
+
+	start := txn.Timestamp(2000, 0)
+	now = txn.Timestamp(3000, 0)
+	s.local[1].Change(s.regions[0], 7)
+	require.NoError(t, errOf(other.Prewrite(t.Context(), ref, write(start+1, "k"))))
+	require.NoError(t, errOf(other.Commit(t.Context(), ref, start+1, start+2, [][]byte{[]byte("k")})))
+	s.local[1].Change(s.regions[0], 8)
+	for range 2 { // before the region is settled, and after
+		require.ErrorContains(t, errOf(kv.Prewrite(t.Context(), ref, write(start, "k"))), "write conflict")
+	}
 }

@@ -107,6 +107,10 @@ func (c *prewrite) plan(d *draft) error {
 	if slices.ContainsFunc(c.request.Mutations, func(m Mutation) bool { return m.Op == Insert || m.Op == CheckNotExists }) {
 		c.kv.locks.RaiseRead(c.request.Start) // an existence check is a read
 	}
+	if d.reader.Quiet == nil { // the first prewrite of the draft
+		d.settled = c.kv.settler.settled(d.view.Region(), d.view.Term())
+		d.reader.Quiet = d.quiet
+	}
 	plan, err := c.request.Plan(d.reader, c.keys)
 	switch {
 	case err != nil:
@@ -124,6 +128,15 @@ func (c *prewrite) plan(d *draft) error {
 	return nil
 }
 
+// settleMargin covers commit times that an earlier leader has accepted or calculated slightly
+// ahead of the scheduler (see times).
+const settleMargin = 100 << percolator.LogicalBits
+
+// quiet implements mvcc.Reader.Quiet.
+func (d *draft) quiet(key []byte, start uint64) bool {
+	return d.settled != 0 && start > d.settled && start-d.settled > settleMargin && d.recent.before(key, start)
+}
+
 // errUnsettled means that a prewrite can neither get a commit time now nor fall back.
 var errUnsettled = fmt.Errorf("the largest read time is not settled: %w", ErrApart)
 
@@ -131,8 +144,7 @@ var errUnsettled = fmt.Errorf("the largest read time is not settled: %w", ErrApa
 // the transaction must fall back. From now on, later reads of the keys wait for the write.
 func (c *prewrite) calculate(d *draft, least uint64) (uint64, error) {
 	kv, most := c.kv, c.request.MaxCommit
-	settled := kv.settler.settled(d.view.Region(), d.view.Term())
-	if !kv.upgraded() || !settled {
+	if !kv.upgraded() || d.settled == 0 {
 		if most == 0 {
 			return 0, errUnsettled
 		}

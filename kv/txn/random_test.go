@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
@@ -58,16 +59,17 @@ func TestTransactionsAgreeWithModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		limit := rapid.SampledFrom([]int{0, 2, 1000}).Draw(rt, "locks in memory")
 		m := &machine{store: newStore(rt, limit), model: newModel(), ends: map[uint64]uint64{}, told: map[fateOf]outcome{}}
-		m.kv = m.store.kv()
+		m.kv = txn.New(m.store, txn.Options{Env: atOnce{env.Real()}, Locks: m.locks, Now: m.scheduler})
 		defer func() { require.NoError(rt, m.engine.Close()) }()
 		for _, key := range userKeys {
 			m.model.at(key)
 		}
 		m.model.at([]byte("0")) // so that the first region has a key
 		m.now(rt)
+		m.settle()
 		rt.Repeat(map[string]func(*rapid.T){
 			"begin":        func(rt *rapid.T) { m.begun = append(m.begun, m.now(rt)) },
-			"split":        func(rt *rapid.T) { m.split(oneKey.Draw(rt, "at")) },
+			"split":        func(rt *rapid.T) { m.split(oneKey.Draw(rt, "at")); m.settle() },
 			"again":        m.again,
 			"prewrite":     m.prewrite,
 			"prewrite ":    m.prewrite, // twice as often
@@ -95,12 +97,31 @@ func TestTransactionsAgreeWithModel(t *testing.T) {
 	})
 }
 
+// atOnce runs a task before Go returns.
+type atOnce struct{ env.Env }
+
+func (atOnce) Go(f func()) { f() }
+
+// scheduler gives the store a timestamp between those of the clients.
+func (m *machine) scheduler(context.Context) (uint64, error) { return m.clock + tick/2, nil }
+
+// settle makes the store get a timestamp for each new region, by a prewrite that writes nothing.
+func (m *machine) settle() {
+	for _, g := range m.regions {
+		key, before := m.anyKeyOf(g), m.locks.LargestRead()
+		_, _ = m.kv.Prewrite(context.Background(), refOf(g), txn.Prewrite{Start: 1, Primary: key, Mutations: []txn.Mutation{{Op: txn.CheckNotExists, Key: key}}})
+		if m.locks.LargestRead() != before {
+			m.model.raise(m.clock + tick/2)
+		}
+	}
+}
+
 // tick leaves room between timestamps, so that no calculated commit time is also allocated.
 const tick = 1 << 10
 
 // now returns a new timestamp. It is some milliseconds after the last, or in the same one.
 func (m *machine) now(rt *rapid.T) uint64 {
-	m.clock += tick + rapid.Uint64Range(0, 3).Draw(rt, "ms")<<18
+	m.clock += tick + rapid.SampledFrom([]uint64{0, 1, 2, 3, 200}).Draw(rt, "ms")<<18
 	m.times = append(m.times, m.clock)
 	return m.clock
 }

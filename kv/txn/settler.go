@@ -15,7 +15,8 @@ import (
 // After a change of leader, a split or a merge, other stores may have served reads of a
 // region's keys. Their timestamps are older than any that is requested after this store has
 // seen the region's term and version, so the settler raises the largest read time to such a
-// timestamp. One request serves all regions that were seen before it was sent.
+// timestamp. One request serves all regions that were seen before it was sent. The same
+// timestamp bounds the commits and rollbacks that other stores have written.
 type settler struct {
 	env   env.Env
 	now   func(context.Context) (uint64, error) // nil: every region is settled
@@ -26,20 +27,24 @@ type settler struct {
 	asking  bool // a task makes requests
 	// Requests are numbered. These are the latest that was sent, answered, and waited for.
 	sent, answered, wanted uint64
+	newest                 uint64 // the timestamp of the answer
 }
 
 // reign is a region as the store has seen it last, and the request that settles it.
-type reign struct{ version, term, request uint64 }
+type reign struct {
+	version, term, request uint64
+	settled                uint64 // a timestamp of that request or a later one; 0 until then
+}
 
 func newSettler(e env.Env, now func(context.Context) (uint64, error), reads *memlock.Table) *settler {
 	return &settler{env: e, now: now, reads: reads, regions: map[uint64]reign{}}
 }
 
-// settled reports whether the largest read time covers all reads of a region that this store
-// leads in a term. If not, it has a timestamp requested in the background.
-func (s *settler) settled(r *metapb.Region, term uint64) bool {
+// settled returns the timestamp that has settled a region that this store leads in a term. If
+// there is none yet, it returns 0 and has one requested in the background.
+func (s *settler) settled(r *metapb.Region, term uint64) uint64 {
 	if s.now == nil {
-		return true
+		return Newest
 	}
 	s.mu.Lock()
 	seen, known := s.regions[r.Id]
@@ -47,14 +52,17 @@ func (s *settler) settled(r *metapb.Region, term uint64) bool {
 		seen = reign{version: version, term: term, request: s.sent + 1}
 		s.regions[r.Id], s.wanted = seen, seen.request
 	}
-	settled := seen.request <= s.answered
-	ask := !settled && !s.asking
+	if seen.settled == 0 && seen.request <= s.answered {
+		seen.settled = s.newest
+		s.regions[r.Id] = seen
+	}
+	ask := seen.settled == 0 && !s.asking
 	s.asking = s.asking || ask
 	s.mu.Unlock()
 	if ask {
 		s.env.Go(s.ask)
 	}
-	return settled
+	return seen.settled
 }
 
 // ask requests timestamps until no region waits, or until a request fails.
@@ -67,7 +75,7 @@ func (s *settler) ask() {
 		s.mu.Lock()
 		if err == nil {
 			s.reads.RaiseRead(now)
-			s.answered = s.sent
+			s.answered, s.newest = s.sent, now
 		}
 		more = err == nil && s.wanted > s.answered
 		s.asking = more

@@ -69,7 +69,7 @@ func (t *times) plausible(at uint64) bool {
 	}
 	ahead := at>>percolator.LogicalBits - known.newest>>percolator.LogicalBits // milliseconds
 	age := t.env.Now().Sub(known.at)
-	return age >= 0 && age < trusted && ahead <= uint64((age + allowance).Milliseconds())
+	return age >= 0 && age < trusted && ahead <= uint64((age+allowance).Milliseconds())
 }
 
 // Timestamp combines the physical and logical parts of a timestamp.

@@ -42,6 +42,7 @@ type KV struct {
 	times   times
 	flights *flights
 	settler *settler
+	recent  recent
 
 	upgraded func() bool
 }

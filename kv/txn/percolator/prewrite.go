@@ -111,6 +111,9 @@ func (p *Prewrite) look(r *mvcc.Reader, k Key, m *Mutation) (s state, err error)
 	if err != nil || locked && lock.Start == p.Start {
 		return state{held: true, async: lock.Async, least: lock.MinCommit}, err
 	}
+	if !locked && p.Start > r.Floor && p.blind(m) && r.Quiet != nil && r.Quiet(k.Stored, p.Start) {
+		return s, nil
+	}
 	front, newest, found, err := r.Latest(k.Stored)
 	if err != nil {
 		return s, err
@@ -134,6 +137,11 @@ func (p *Prewrite) look(r *mvcc.Reader, k Key, m *Mutation) (s state, err error)
 		s.least = max(newest.Commit, front.Locked) + 1
 	}
 	return s, nil
+}
+
+// blind reports whether a mutation needs nothing of the key's older rows.
+func (p *Prewrite) blind(m *Mutation) bool {
+	return (m.Op == Put || m.Op == Delete) && (!p.Assert || m.Assertion == NoAssertion)
 }
 
 // obstacles collects the errors of a prewrite's keys.
