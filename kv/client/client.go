@@ -31,7 +31,7 @@ type Client struct {
 func New(l Locator, o Options) *Client {
 	c := &Client{options: o.withDefaults(), owned: func() {}}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
-	c.locator = closing{l, c.ctx}
+	c.locator = closing{Locator: l, client: c.ctx}
 	c.followUps.env, c.followUps.client = c.options.Env, c.ctx
 	c.regions = newRegions(c.locator, c.options.ClusterID, c.options.Env)
 	c.stores = newStores(c)

@@ -33,7 +33,7 @@ func Dial(ctx context.Context, endpoints []string, tls *security.TLS, o Options)
 	}
 	o.DialOptions = append([]grpc.DialOption{grpc.WithTransportCredentials(creds)}, o.DialOptions...)
 	c := New(Scheduler(s), withCluster(o, s.ClusterID()))
-	c.owned = s.Close
+	c.owned, c.locator.owned = s.Close, true
 	return c, nil
 }
 
@@ -76,14 +76,15 @@ func (l locator) Store(ctx context.Context, id uint64) (*metapb.Store, error) {
 }
 
 func (l locator) Timestamp(ctx context.Context) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
-	defer cancel()
-	milliseconds, counter, err := l.scheduler.GetTS(ctx)
+	milliseconds, counter, err := l.scheduler.TryTS(ctx)
 	return uint64(milliseconds)<<logicalBits | uint64(counter), lookupError(err)
 }
 
 // lookupError converts errors that a retry cannot fix to *Refused.
 func lookupError(err error) error {
+	if err == nil {
+		return nil
+	}
 	var mismatch *scheduler.ClusterMismatch
 	var refused *scheduler.Refused
 	if errors.As(err, &mismatch) || errors.As(err, &refused) {

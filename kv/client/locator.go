@@ -30,6 +30,7 @@ type Timestamps interface {
 type closing struct {
 	Locator
 	client context.Context
+	owned  bool // Close closes the Locator too, which ends its calls
 }
 
 func (l closing) Region(ctx context.Context, key []byte) (*metapb.Region, *metapb.Peer, error) {
@@ -59,8 +60,11 @@ func (l closing) Timestamp(ctx context.Context) (uint64, error) {
 	if !ok {
 		return 0, &Refused{Op: "timestamp", Reason: "the client's Locator does not implement Timestamps"}
 	}
-	ctx, cancel := either(ctx, l.client)
-	defer cancel()
+	if !l.owned {
+		var cancel context.CancelFunc
+		ctx, cancel = either(ctx, l.client)
+		defer cancel()
+	}
 	now, err := source.Timestamp(ctx)
 	return now, closedError(l.client, err)
 }

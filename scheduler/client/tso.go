@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"fmt"
+	"runtime"
+	"strings"
 	"sync"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
@@ -18,9 +20,13 @@ const logicalBits = 18
 // timestamps shares one stream among all callers. Calls that arrive during a request are
 // batched into the next one.
 type timestamps struct {
-	c       *Client
-	start   sync.Once
-	waiting chan *timestampCall
+	c     *Client
+	start sync.Once
+	wake  chan struct{}
+
+	mu      sync.Mutex
+	waiting []*timestampBatch // not requested yet; calls join the last
+	closed  bool
 
 	stream pdpb.PD_TsoClient
 	end    context.CancelFunc // of the stream
@@ -28,21 +34,31 @@ type timestamps struct {
 	last   uint64 // the largest timestamp received; later ones must be greater
 }
 
-type timestampCall struct {
-	count    int64
-	physical int64
-	logical  int64 // of the last timestamp
-	err      error
-	done     chan struct{}
+// timestampBatch is the calls that one request serves.
+type timestampBatch struct {
+	count int64
+	done  chan struct{}
+	last  *pdpb.Timestamp
+	err   error
 }
 
-func newTimestamps(c *Client) *timestamps {
-	return &timestamps{c: c, waiting: make(chan *timestampCall, maxBatch)}
-}
+func newTimestamps(c *Client) *timestamps { return &timestamps{c: c, wake: make(chan struct{}, 1)} }
 
 // GetTS returns a new timestamp.
 func (c *Client) GetTS(ctx context.Context) (physical, logical int64, err error) {
 	return c.GetTSBatch(ctx, 1)
+}
+
+// TryTS is like GetTS, but makes one attempt, which ends within seconds. A caller that retries
+// by itself needs no deadline, which would cost more than the timestamp.
+func (c *Client) TryTS(ctx context.Context) (physical, logical int64, err error) {
+	if physical, logical, err = c.tso.ask(ctx, 1); err == nil {
+		return physical, logical, nil
+	}
+	if typed, again := callError(err); !again {
+		return 0, 0, typed
+	}
+	return 0, 0, errors.WithMessagef(err, "no timestamp from the scheduler at %s", strings.Join(c.members.endpoints(), ", "))
 }
 
 // GetTSBatch allocates count consecutive timestamps with the same physical time, and
@@ -51,7 +67,6 @@ func (c *Client) GetTSBatch(ctx context.Context, count uint32) (physical, logica
 	if count == 0 || count > maxBatch {
 		return 0, 0, errors.Errorf("scheduler: %d timestamps requested, must be 1 to %d", count, maxBatch)
 	}
-	c.tso.start.Do(func() { c.task(c.tso.run) })
 	try := func(ctx context.Context) error {
 		physical, logical, err = c.tso.ask(ctx, int64(count))
 		return err
@@ -64,64 +79,65 @@ func (c *Client) GetTSBatch(ctx context.Context, count uint32) (physical, logica
 
 // ask waits for a request that serves count timestamps.
 func (t *timestamps) ask(ctx context.Context, count int64) (physical, logical int64, err error) {
-	call := &timestampCall{count: count, done: make(chan struct{})}
-	select {
-	case t.waiting <- call:
-	case <-ctx.Done():
-		return 0, 0, ctx.Err()
-	case <-t.c.ctx.Done():
+	t.start.Do(func() { t.c.task(t.run) })
+	b, upTo := t.join(count)
+	if b == nil {
 		return 0, 0, t.c.ctx.Err()
 	}
 	select {
-	case <-call.done:
-		return call.physical, call.logical, call.err
+	case <-b.done:
 	case <-ctx.Done():
 		return 0, 0, ctx.Err()
-	case <-t.c.ctx.Done():
-		return 0, 0, t.c.ctx.Err()
 	}
+	if b.err != nil {
+		return 0, 0, b.err
+	}
+	return b.last.Physical, b.last.Logical - b.count + upTo, nil
 }
 
+// join adds a call to a batch that has not been requested, and returns how many timestamps the
+// batch then has. After Close it returns nil.
+func (t *timestamps) join(count int64) (b *timestampBatch, upTo int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.closed {
+		return nil, 0
+	}
+	if n := len(t.waiting); n == 0 || t.waiting[n-1].count+count > maxBatch {
+		t.waiting = append(t.waiting, &timestampBatch{done: make(chan struct{})})
+		select {
+		case t.wake <- struct{}{}:
+		default:
+		}
+	}
+	b = t.waiting[len(t.waiting)-1]
+	b.count += count
+	return b, b.count
+}
+
+// run serves the batches until the client is closed. A failure ends all that waited with it.
 func (t *timestamps) run() {
 	defer t.drop()
-	var next *timestampCall // did not fit into the batch before
-	for {
-		if next == nil {
-			select {
-			case next = <-t.waiting:
-			case <-t.c.ctx.Done():
-				return
-			}
+	for !t.closed {
+		select {
+		case <-t.wake:
+		case <-t.c.ctx.Done():
 		}
-		batch, count := []*timestampCall{next}, next.count
-		next = nil
-		for more := true; more && next == nil; {
-			select {
-			case call := <-t.waiting:
-				if count+call.count > maxBatch {
-					next = call
-					break
+		runtime.Gosched() // callers that are about to ask join this request
+		err := t.c.ctx.Err()
+		t.mu.Lock()
+		batches := t.waiting
+		t.waiting, t.closed = nil, err != nil
+		t.mu.Unlock()
+		for _, b := range batches {
+			if err == nil {
+				if b.last, err = t.draw(uint32(b.count)); err != nil {
+					t.drop()
 				}
-				batch, count = append(batch, call), count+call.count
-			default:
-				more = false
 			}
+			b.err = err
+			close(b.done)
 		}
-		t.serve(batch, count)
-	}
-}
-
-// serve requests the timestamps of a batch and distributes them in order of arrival.
-func (t *timestamps) serve(batch []*timestampCall, count int64) {
-	ts, err := t.draw(uint32(count))
-	if err != nil {
-		t.drop()
-	}
-	logical := ts.GetLogical() - count
-	for _, call := range batch {
-		logical += call.count
-		call.physical, call.logical, call.err = ts.GetPhysical(), logical, err
-		close(call.done)
 	}
 }
 
