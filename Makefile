@@ -107,6 +107,10 @@ crash: ## power cuts on a file system that forgets what was not synced (needs /d
 bench: build ## our cluster against a three-process etcd in the same run (about 5 minutes)
 	$(GO) run ./tests/bench -flotilla $(BIN) $(BENCH_FLAGS)
 
+.PHONY: bench-txn
+bench-txn: build ## transactions, their reads and their collection, against raw keys and etcd (35 minutes; BENCH_FLAGS="-only scan")
+	$(GO) run ./tests/bench -flotilla $(BIN) -ops txn $(BENCH_FLAGS)
+
 .PHONY: bench-sustained
 bench-sustained: build ## the same sides filled for hours, minute by minute (2.7 hours; BENCH_FLAGS="-sides pebble,etcd -duration 1m")
 	$(GO) run ./tests/bench sustained -flotilla $(BIN) $(BENCH_FLAGS)

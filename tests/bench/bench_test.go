@@ -69,12 +69,12 @@ func TestLoadMeasuresAndReadsBack(t *testing.T) {
 	if err := testLoad("put").fill(t.Context(), s); err != nil || len(s.values) != 100 {
 		t.Fatalf("fill: %d values, %v", len(s.values), err)
 	}
-	for _, op := range []string{"put", "get", "txn", "scan"} {
+	for _, op := range []string{"put", "get", "txn", "scan", "insert"} {
 		r, err := testLoad(op).measure(t.Context(), s)
 		if err != nil || r.Ops == 0 || r.Rate <= 0 || r.P99 < r.P50 {
 			t.Errorf("%s: %+v, %v", op, r, err)
 		}
-		if (op == "put" || op == "txn") != (r.Checked > 0) {
+		if (op != "get" && op != "scan") != (r.Checked > 0) {
 			t.Errorf("%s: %d read back", op, r.Checked)
 		}
 	}

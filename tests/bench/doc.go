@@ -9,10 +9,10 @@
 // of 1, 4 and 16 connections. After each run of puts, the acknowledged writes are read
 // back.
 //
-// With -ops txn, a second Flotilla cluster runs transactions of three keys, snapshot
-// reads and snapshot scans. The raw cluster puts the same three keys at once, so ratios
-// are per key; etcd compares and puts them in a Txn. The cost of a read excludes its
-// timestamp.
+// With -ops txn it measures the figures of transactions instead, each against the raw
+// cluster, etcd or another load of transactions. Commits include their timestamps; reads
+// and scans share one. Scans count per key, and so does a transaction of three keys against
+// raw puts. etcd compares and puts the three keys in a Txn.
 //
 // CPU is the user and system time of all processes, including the load, per answered
 // operation. The result is a table of medians and, with -o, JSON.

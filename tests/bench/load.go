@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
@@ -19,11 +20,16 @@ import (
 // load is one kind of work, closed loop: each worker sends its next request when
 // the last one was answered.
 type load struct {
-	op        string // put, get, txn or scan
+	op        string // put, insert, get, txn or scan
 	inFlight  int    // workers
+	first     int    // the number of the first key
 	keys      int
 	valueSize int
 	duration  time.Duration
+	perKey    bool // each key of a txn counts as an operation; those of a scan always do
+
+	rate  float64      // if not 0, requests are due at this rate, and latencies count from then
+	until *atomic.Bool // if not nil, it ends the run before its duration
 }
 
 // result of one run.
@@ -83,28 +89,41 @@ func newWorker(id int) *worker {
 func (w *worker) own(l load, part, parts int) int {
 	keys := l.keys / parts
 	share := max(1, keys/l.inFlight)
-	return part*keys + (w.id*share+w.rand.IntN(share))%keys
+	return l.first + part*keys + (w.id*share+w.rand.IntN(share))%keys
 }
 
-func (w *worker) once(ctx context.Context, l load, s side, get reader, stamp uint64) error {
+// inserted is the number of the last key that an insert has used. They lie above all others.
+var inserted atomic.Int64
+
+const firstInserted = 10_000_000
+
+// once makes one request, and returns how many operations it counts for.
+func (w *worker) once(ctx context.Context, l load, s side, get reader, stamp uint64) (int, error) {
 	switch l.op {
 	case "get":
-		return w.read(ctx, l, get)
+		return 1, w.read(ctx, l, get)
 	case "scan":
-		k := w.rand.IntN(l.keys)
-		n, err := s.scan(ctx, w.id, key(k), scanRows)
-		if err == nil && n == 0 {
-			err = fmt.Errorf("a scan from %s finds nothing", key(k))
+		rows := min(scanRows, l.keys)
+		k := l.first + w.rand.IntN(l.keys-rows+1)
+		n, err := s.scan(ctx, w.id, key(k), rows)
+		if err == nil && n != rows {
+			err = fmt.Errorf("a scan from %s finds %d rows of %d", key(k), n, rows)
 		}
-		return err
+		return n, err
+	case "insert":
+		return 1, w.write(ctx, l, s, stamp, firstInserted+int(inserted.Add(1)))
 	case "txn":
-		return w.write(ctx, l, s, txnKeys, stamp)
+		err := w.write(ctx, l, s, stamp, w.own(l, 0, txnKeys), w.own(l, 1, txnKeys), w.own(l, 2, txnKeys))
+		if l.perKey {
+			return txnKeys, err
+		}
+		return 1, err
 	}
-	return w.write(ctx, l, s, 1, stamp)
+	return 1, w.write(ctx, l, s, stamp, w.own(l, 0, 1))
 }
 
 func (w *worker) read(ctx context.Context, l load, get reader) error {
-	k := w.rand.IntN(l.keys)
+	k := l.first + w.rand.IntN(l.keys)
 	v, err := get(ctx, w.id, key(k))
 	if err == nil && (len(v) != l.valueSize || binary.BigEndian.Uint64(v) != uint64(k)) {
 		err = fmt.Errorf("%s holds a value of another key", key(k))
@@ -112,14 +131,13 @@ func (w *worker) read(ctx context.Context, l load, get reader) error {
 	return err
 }
 
-// write writes some keys that lie far from each other.
-func (w *worker) write(ctx context.Context, l load, s side, keys int, stamp uint64) (err error) {
-	pairs, numbers := make([]client.Pair, keys), make([]int, keys)
-	for i := range pairs {
-		k := w.own(l, i, keys)
-		numbers[i], pairs[i] = k, client.Pair{Key: key(k), Value: value(l.valueSize, k, stamp, w.rand)}
+// write writes the keys with some numbers.
+func (w *worker) write(ctx context.Context, l load, s side, stamp uint64, numbers ...int) (err error) {
+	pairs := make([]client.Pair, len(numbers))
+	for i, k := range numbers {
+		pairs[i] = client.Pair{Key: key(k), Value: value(l.valueSize, k, stamp, w.rand)}
 	}
-	if keys == 1 {
+	if len(pairs) == 1 {
 		err = s.put(ctx, w.id, pairs[0].Key, pairs[0].Value)
 	} else {
 		err = s.commit(ctx, w.id, pairs)
@@ -133,23 +151,24 @@ func (w *worker) write(ctx context.Context, l load, s side, keys int, stamp uint
 	return nil
 }
 
-func (w *worker) run(ctx context.Context, l load, s side, end time.Time) error {
+func (w *worker) run(ctx context.Context, l load, s side, p *pace) error {
 	if v, ok := s.(viewer); ok && l.op == "get" {
-		return v.view(ctx, func(get reader) error { return w.repeat(ctx, l, s, get, end) })
+		return v.view(ctx, func(get reader) error { return w.repeat(ctx, l, s, get, p) })
 	}
-	return w.repeat(ctx, l, s, s.get, end)
+	return w.repeat(ctx, l, s, s.get, p)
 }
 
-func (w *worker) repeat(ctx context.Context, l load, s side, get reader, end time.Time) error {
+func (w *worker) repeat(ctx context.Context, l load, s side, get reader, p *pace) error {
 	for stamp := uint64(time.Now().UnixNano()); ; stamp++ {
-		begin := time.Now()
-		if begin.After(end) {
+		begin, ok := p.next()
+		if !ok || l.until != nil && l.until.Load() {
 			return nil
 		}
-		if err := w.once(ctx, l, s, get, stamp); err != nil {
+		ops, err := w.once(ctx, l, s, get, stamp)
+		if err != nil {
 			return err
 		}
-		w.ops++
+		w.ops += int64(ops)
 		_ = w.latency.RecordValue(max(1, time.Since(begin).Microseconds())) // beyond a minute the run has failed anyway
 	}
 }
@@ -166,7 +185,8 @@ func (l load) measure(ctx context.Context, s side) (r result, err error) {
 	if err != nil {
 		return r, err
 	}
-	if err := each(workers, func(w *worker) error { return w.run(ctx, l, s, before.at.Add(l.duration)) }); err != nil {
+	p := &pace{begin: before.at, end: before.at.Add(l.duration), rate: l.rate}
+	if err := each(workers, func(w *worker) error { return w.run(ctx, l, s, p) }); err != nil {
 		return r, err
 	}
 	after, err := takeMeter(ctx, s)
@@ -252,7 +272,7 @@ func (l load) fill(ctx context.Context, s side) error {
 		workers[i] = newWorker(i)
 	}
 	return each(workers, func(w *worker) error {
-		for k := w.id; k < l.keys; k += len(workers) {
+		for k := l.first + w.id; k < l.first+l.keys; k += len(workers) {
 			if err := s.put(ctx, w.id, key(k), value(l.valueSize, k, 0, w.rand)); err != nil {
 				return err
 			}

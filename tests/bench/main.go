@@ -9,7 +9,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -24,6 +23,7 @@ type plan struct {
 	dir       string
 	engines   []string
 	ops       []string
+	only      string
 	inFlight  []int
 	pairs     int
 	duration  time.Duration
@@ -31,6 +31,7 @@ type plan struct {
 	regions   int
 	valueSize int
 	output    string
+	env       []string // of our processes
 }
 
 func main() {
@@ -64,12 +65,13 @@ func readPlan() (p plan, err error) {
 	flag.StringVar(&p.binary, "flotilla", "bin/flotilla", "the binary to measure")
 	flag.StringVar(&p.dir, "dir", "", "where both clusters keep their data; a temporary directory if empty")
 	engines := flag.String("engines", "badger,pebble", "engines of the stores")
-	ops := flag.String("ops", "put,get", "kinds of load: put, get, and txn for transactions and their reads")
+	ops := flag.String("ops", "put,get", "kinds of load: put and get, or txn for the figures of transactions")
+	flag.StringVar(&p.only, "only", "", "with -ops txn: only the figures whose name contains this")
 	inFlight := flag.String("inflight", "1,64,256", "requests under way at once")
 	flag.IntVar(&p.pairs, "pairs", 3, "runs of each side for each load")
 	flag.DurationVar(&p.duration, "duration", 3*time.Second, "of each run")
 	flag.IntVar(&p.keys, "keys", 10_000, "distinct keys")
-	flag.IntVar(&p.regions, "regions", 1, "of our clusters; with 3, each key of a transaction is in another one")
+	flag.IntVar(&p.regions, "regions", 1, "of our cluster, for put and get")
 	flag.IntVar(&p.valueSize, "value-size", 128, "bytes of a value")
 	flag.StringVar(&p.output, "o", "", "file for the result as JSON")
 	flag.Parse()
@@ -83,8 +85,8 @@ func readPlan() (p plan, err error) {
 		p.inFlight = append(p.inFlight, n)
 	}
 	for _, op := range p.ops {
-		if op != "put" && op != "get" && op != "txn" {
-			return p, fmt.Errorf("-ops %q: want put, get or txn", op)
+		if op != "put" && op != "get" && *ops != "txn" {
+			return p, fmt.Errorf("-ops %q: want put and get, or txn alone", op)
 		}
 	}
 	if p.pairs < 1 || p.keys < txnKeys || p.regions < 1 || p.valueSize < minValueSize || p.valueSize > maxValueSize || flag.NArg() > 0 {
@@ -103,8 +105,12 @@ func run(ctx context.Context, p plan) (err error) {
 	defer func() { err = errors.Join(err, remove()) }()
 	p.dir = dir
 	r := report{Machine: machine(), GOMAXPROCS: runtime.GOMAXPROCS(0), ValueSize: p.valueSize, Keys: p.keys, Pairs: p.pairs, Seconds: p.duration.Seconds()}
+	measure := measureRaw
+	if p.ops[0] == "txn" {
+		measure = measureTransactions
+	}
 	for _, engine := range p.engines {
-		rows, err := measureEngine(ctx, p, engine)
+		rows, err := measure(ctx, p, engine)
 		if err != nil {
 			return fmt.Errorf("engine %s: %w", engine, err)
 		}
@@ -117,80 +123,35 @@ func run(ctx context.Context, p plan) (err error) {
 	return writeJSON(p.output, r)
 }
 
-// measureEngine starts the clusters and alternates between them.
-func measureEngine(ctx context.Context, p plan, engine string) (rows []row, err error) {
-	c, err := startClusters(ctx, p, engine)
+// measureRaw starts a raw cluster and etcd, and alternates between them.
+func measureRaw(ctx context.Context, p plan, engine string) (rows []row, err error) {
+	c := clusters{plan: p, engine: engine}
 	defer func() { err = errors.Join(err, c.close()) }()
+	raw, err := c.raw(ctx)
+	if err != nil {
+		return nil, err
+	}
+	etcd, err := c.etcd(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, op := range p.ops {
-		kinds, ours, theirs := []string{op}, c.raw, []side{c.etcd}
-		if op == "txn" {
-			kinds, ours, theirs = []string{"txn", "get", "scan"}, c.txn, []side{c.raw, c.etcd}
-		}
-		for _, kind := range kinds {
-			for _, n := range p.inFlight {
-				l := load{op: kind, inFlight: n, keys: p.keys, valueSize: p.valueSize, duration: p.duration}
-				measured, err := measureLoad(ctx, l, p.pairs, ours, theirs...)
-				if err != nil {
-					return nil, fmt.Errorf("%s, %d in flight: %w", kind, n, err)
-				}
-				for _, row := range measured {
-					row.Engine = engine
-					if kind != op {
-						row.Op = op + " " + kind
-					}
-					fmt.Fprintln(os.Stderr, row)
-					rows = append(rows, row)
-				}
+		for _, n := range p.inFlight {
+			l := p.load(op, n)
+			r, err := compare(ctx, p.pairs, entrant{raw, l}, entrant{etcd, l})
+			if err != nil {
+				return nil, fmt.Errorf("%s, %d in flight: %w", op, n, err)
 			}
+			r.Engine = engine
+			fmt.Fprintln(os.Stderr, r)
+			rows = append(rows, r)
 		}
 	}
 	return rows, nil
 }
 
-// clusters are what is compared. The first write decides whether a cluster of ours holds
-// raw keys or those of transactions, so there is one for each.
-type clusters struct{ raw, txn, etcd side }
-
-// startClusters starts and fills the clusters that the plan needs. Those that have been
-// started are returned with an error, too.
-func startClusters(ctx context.Context, p plan, engine string) (c clusters, err error) {
-	raw, err := startFlotilla(ctx, p, engine, "raw")
-	if err != nil {
-		return c, err
-	}
-	c.raw = raw
-	if slices.Contains(p.ops, "txn") {
-		txn, err := startFlotilla(ctx, p, engine, "txn")
-		if err != nil {
-			return c, err
-		}
-		c.txn = transactions{txn}
-	}
-	etcd, err := startEtcd(ctx, filepath.Join(p.dir, engine, "etcd"), 0)
-	if err != nil {
-		return c, err
-	}
-	c.etcd = etcd
-	for _, s := range c.all() {
-		if err := (load{keys: p.keys, valueSize: p.valueSize}).fill(ctx, s); err != nil {
-			return c, fmt.Errorf("%s: fill: %w", s.name(), err)
-		}
-	}
-	return c, nil
-}
-
-func (c clusters) all() []side {
-	return slices.DeleteFunc([]side{c.raw, c.txn, c.etcd}, func(s side) bool { return s == nil })
-}
-
-func (c clusters) close() (err error) {
-	for _, s := range c.all() {
-		err = errors.Join(err, s.close())
-	}
-	return err
+func (p plan) load(op string, inFlight int) load {
+	return load{op: op, inFlight: inFlight, keys: p.keys, valueSize: p.valueSize, duration: p.duration}
 }
 
 // borders are where the regions of a cluster for raw or txn keys begin, but for the first.
@@ -205,29 +166,29 @@ func (p plan) borders(keys string) (borders [][]byte) {
 	return borders
 }
 
-// measureLoad lets all sides find their best, then runs them in turn. It returns a row for
-// each of theirs.
-func measureLoad(ctx context.Context, l load, pairs int, ours side, theirs ...side) ([]row, error) {
-	sides := append([]side{ours}, theirs...)
-	runs := make([][]result, len(sides))
-	for _, s := range sides {
-		if err := s.tune(ctx, l); err != nil {
-			return nil, fmt.Errorf("%s: tune: %w", s.name(), err)
+// entrant is a side and its load.
+type entrant struct {
+	side
+	load
+}
+
+// compare lets both sides find their best, then runs them in turn.
+func compare(ctx context.Context, pairs int, ours, theirs entrant) (row, error) {
+	both := [2]entrant{ours, theirs}
+	var runs [2][]result
+	for _, e := range both {
+		if err := e.tune(ctx, e.load); err != nil {
+			return row{}, fmt.Errorf("%s: tune: %w", e.name(), err)
 		}
 	}
 	for range pairs {
-		for i, s := range sides {
-			r, err := l.measure(ctx, s)
+		for i, e := range both {
+			r, err := e.measure(ctx, e.side)
 			if err != nil {
-				return nil, fmt.Errorf("%s: %w", s.name(), err)
+				return row{}, fmt.Errorf("%s: %w", e.name(), err)
 			}
 			runs[i] = append(runs[i], r)
 		}
 	}
-	var rows []row
-	for i, s := range theirs {
-		rows = append(rows, row{Op: l.op, InFlight: l.inFlight, Ours: runs[0],
-			Against: s.name(), Connections: s.connections(), Theirs: runs[i+1]})
-	}
-	return rows, nil
+	return row{Op: ours.op, InFlight: ours.inFlight, Ours: runs[0], Against: theirs.name(), Connections: theirs.connections(), Theirs: runs[1]}, nil
 }

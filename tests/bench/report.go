@@ -29,7 +29,7 @@ type report struct {
 // row is one kind of load: the runs of two sides, in the order they were made.
 type row struct {
 	Engine      string   `json:"engine"`
-	Op          string   `json:"op"` // "txn get" is the get of a transaction
+	Op          string   `json:"op"`
 	InFlight    int      `json:"in_flight"`
 	Ours        []result `json:"runs"`
 	Against     string   `json:"against"`
@@ -83,12 +83,13 @@ func (r row) String() string {
 func (r report) print(w io.Writer) {
 	fmt.Fprintf(w, "%s, GOMAXPROCS %d, %d-byte values, %d keys, %d pairs of %.0f s; medians, ratios as median [low, high]\n",
 		r.Machine, r.GOMAXPROCS, r.ValueSize, r.Keys, r.Pairs, r.Seconds)
-	t := newTable(w, "engine", "op", "in flight", "ops/s", "p50", "p99", "CPU µs/op", "against", "ops/s", "p50", "p99", "CPU µs/op", "conns", "rate x", "CPU x")
+	t := newTable(w, "engine", "op", "in flight", "ops/s", "p50", "p99", "CPU µs/op", "against", "ops/s", "p50", "p99", "CPU µs/op", "conns", "rate x", "CPU x", "p50 x", "p99 x")
 	for _, row := range r.Rows {
 		t.AppendRow(table.Row{row.Engine, row.Op, row.InFlight,
-			fmt.Sprintf("%.0f", median(row.Ours, rate)), median(row.Ours, p50), median(row.Ours, p99), fmt.Sprintf("%.1f", median(row.Ours, cpu)/1000),
-			row.Against, fmt.Sprintf("%.0f", median(row.Theirs, rate)), median(row.Theirs, p50), median(row.Theirs, p99), fmt.Sprintf("%.1f", median(row.Theirs, cpu)/1000),
-			row.Connections, row.ratio(rate), row.ratio(cpu)})
+			fmt.Sprintf("%.0f", median(row.Ours, rate)), median(row.Ours, p50), median(row.Ours, p99), fmt.Sprintf("%.2f", median(row.Ours, cpu)/1000),
+			row.Against, fmt.Sprintf("%.0f", median(row.Theirs, rate)), median(row.Theirs, p50), median(row.Theirs, p99), fmt.Sprintf("%.2f", median(row.Theirs, cpu)/1000),
+			row.Connections, row.ratio(rate), row.ratio(cpu),
+			row.ratio(func(r result) float64 { return float64(r.P50) }), row.ratio(func(r result) float64 { return float64(r.P99) })})
 	}
 	t.Render()
 	r.printCounters(w)
@@ -97,10 +98,7 @@ func (r report) print(w io.Writer) {
 // printCounters shows what one operation costs without a clock.
 func (r report) printCounters(w io.Writer) {
 	fmt.Fprintln(w, "\ncounts for one operation, over all stores:")
-	for i, row := range r.Rows {
-		if i > 0 && &row.Ours[0] == &r.Rows[i-1].Ours[0] {
-			continue // the same runs, against another side
-		}
+	for _, row := range r.Rows {
 		counters := row.Ours[len(row.Ours)-1].Counters
 		var names []string
 		for name := range counters {

@@ -51,7 +51,9 @@ type flotilla struct {
 func startFlotilla(ctx context.Context, p plan, engine, keys string) (f *flotilla, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	cluster, err := process.StartCluster(ctx, process.ClusterOptions{Binary: p.binary, Dir: filepath.Join(p.dir, engine, keys), Stores: 3, Engine: engine})
+	cluster, err := process.StartCluster(ctx, process.ClusterOptions{
+		Binary: p.binary, Dir: filepath.Join(p.dir, engine, fmt.Sprint(keys, p.regions)), Stores: 3, Engine: engine, Env: p.env,
+	})
 	if err != nil {
 		return nil, err
 	}

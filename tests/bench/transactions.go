@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"math"
 
 	"github.com/pingcap/kvproto/pkg/errorpb"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -14,7 +13,18 @@ import (
 )
 
 // transactions is a cluster of its own that holds transactional keys.
-type transactions struct{ *flotilla }
+type transactions struct {
+	*flotilla
+	scanAt client.Timestamp
+}
+
+// with returns the same cluster with a client of its own, which the caller closes.
+func (t transactions) with(ctx context.Context, p client.Protocol) (transactions, error) {
+	f := *t.flotilla
+	var err error
+	f.client, err = client.Dial(ctx, []string{f.cluster.Scheduler.Address}, nil, client.Options{Protocol: p})
+	return transactions{flotilla: &f}, err
+}
 
 func (t transactions) name() string { return "txn" }
 
@@ -57,7 +67,7 @@ func (t transactions) view(ctx context.Context, read func(reader) error) error {
 
 func (t transactions) scan(ctx context.Context, _ int, from []byte, limit int) (rows int, err error) {
 	err = t.direct.call(ctx, mvcc.EncodeKey(from), func(store tikvpb.TikvClient, at *kvrpcpb.Context) (*errorpb.Error, error) {
-		answer, err := store.KvScan(ctx, &kvrpcpb.ScanRequest{Context: at, StartKey: from, Limit: uint32(limit), Version: math.MaxUint64})
+		answer, err := store.KvScan(ctx, &kvrpcpb.ScanRequest{Context: at, StartKey: from, Limit: uint32(limit), Version: uint64(t.scanAt)})
 		for _, p := range answer.GetPairs() {
 			if p.Error != nil {
 				return nil, fmt.Errorf("scan: %v", p.Error)

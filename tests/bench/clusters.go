@@ -1,0 +1,59 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+)
+
+// clusters starts and fills the sides of one engine, and closes them. The first write decides
+// whether a cluster of ours holds raw keys or those of transactions, so there is one for each.
+type clusters struct {
+	plan    plan
+	engine  string
+	started []side
+}
+
+func (c *clusters) raw(ctx context.Context) (side, error) {
+	f, err := startFlotilla(ctx, c.plan, c.engine, "raw")
+	if err != nil {
+		return nil, err
+	}
+	return f, c.fill(ctx, f)
+}
+
+func (c *clusters) etcd(ctx context.Context) (side, error) {
+	e, err := startEtcd(ctx, filepath.Join(c.plan.dir, c.engine, "etcd"), 0)
+	if err != nil {
+		return nil, err
+	}
+	return e, c.fill(ctx, e)
+}
+
+func (c *clusters) txn(ctx context.Context, regions int) (transactions, error) {
+	p := c.plan
+	p.regions = regions
+	f, err := startFlotilla(ctx, p, c.engine, "txn")
+	if err != nil {
+		return transactions{}, err
+	}
+	t := transactions{flotilla: f}
+	return t, c.fill(ctx, t)
+}
+
+func (c *clusters) fill(ctx context.Context, s side) error {
+	c.started = append(c.started, s)
+	if err := c.plan.load("put", 0).fill(ctx, s); err != nil {
+		return fmt.Errorf("%s: fill: %w", s.name(), err)
+	}
+	return nil
+}
+
+func (c *clusters) close() (err error) {
+	for _, s := range c.started {
+		err = errors.Join(err, s.close())
+	}
+	c.started = nil
+	return err
+}
