@@ -18,7 +18,8 @@
 // runner kills and restarts at the suite's request.
 //
 // The flag -short leaves out cgv201 and ycsb, and makes the large scans, the large
-// transactions and the load of JuiceFS smaller.
+// transactions and the load of JuiceFS smaller. It runs the transactions of each client-go
+// either in two phases or in one round, not both.
 //
 // The clients run only when FLOTILLA_BIN names the binary (`make compat` does that): they
 // are downloaded from the module proxy, which ordinary tests should not need.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
+	"slices"
 	"testing"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 // TestTransactions makes every call of the older transactional clients.
 func TestTransactions(t *testing.T) {
 	eachModule(t, []string{"cgv201", "cgv204", "cgv207"}, func(t *testing.T, module string) {
-		job{module: module, flags: []string{"-v", "-run=^TestTxnClient$"}}.runOnDev(t)
+		inBothModes(t, job{module: module, flags: []string{"-v", "-run=^TestTxnClient$"}}, job.runOnDev)
 	})
 }
 
@@ -24,7 +25,24 @@ func TestTransactions(t *testing.T) {
 func TestNewestClient(t *testing.T) {
 	requireBinary(t)
 	t.Parallel()
-	job{module: "cgv208", packages: ".", flags: []string{"-v", "-tags=cgv208"}}.test(t)
+	inBothModes(t, job{module: "cgv208", packages: ".", flags: []string{"-v", "-tags=cgv208"}}, func(j job, t *testing.T) { j.test(t) })
+}
+
+// inBothModes runs a job of txnsuite with two phases, and with async commit and one phase. With
+// -short, only cgv204 runs the first mode, and only the others run the second.
+func inBothModes(t *testing.T, j job, run func(job, *testing.T)) {
+	for i, name := range []string{"TwoPhases", "OneRound"} {
+		oneRound := i == 1
+		if testing.Short() && oneRound == (j.module == "cgv204") {
+			continue
+		}
+		j := j
+		if !oneRound {
+			j.flags = append(slices.Clip(j.flags), "-run=^TestTxnClient$") // the other tests have one mode
+		}
+		j.env = []string{fmt.Sprint("FLOTILLA_ONE_ROUND=", oneRound)}
+		t.Run(name, func(t *testing.T) { run(j, t) })
+	}
 }
 
 func TestPatternOfJuiceFS(t *testing.T) {

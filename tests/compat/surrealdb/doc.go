@@ -9,11 +9,12 @@
 //   - Locks are resolved for a whole region, never by key.
 //   - The status of a transaction must have one of three shapes; another one is a panic.
 //   - A busy server and an entry that is too large are errors for the application.
-//   - There is no fallback from async commit or one-phase commit. SurrealDB asks for both
-//     unless SURREAL_TIKV_ASYNC_COMMIT and SURREAL_TIKV_ONE_PHASE_COMMIT are false.
+//   - A prewrite has neither min_commit_ts nor max_commit_ts, and there is no fallback from
+//     async commit or one-phase commit. SurrealDB asks for both unless
+//     SURREAL_TIKV_ASYNC_COMMIT and SURREAL_TIKV_ONE_PHASE_COMMIT are false.
 //
-// One rule differs on purpose: region errors are retried until the test's deadline, not ten
-// times, so that a slow machine passes.
+// Two rules differ on purpose, so that a slow machine passes: region errors are retried until
+// the test's deadline, not ten times, and a commit removes its locks before it returns.
 //
 // The environment names the cluster; the runner in tests/compat starts it.
 package surrealdb

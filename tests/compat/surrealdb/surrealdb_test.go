@@ -32,6 +32,7 @@ func TestReadsAgreeWithAModel(t *testing.T) {
 			split(t, anyKey())
 		}
 		tx := begin(ctx, t, c)
+		tx.twoPhases = round%4 == 3
 		for range 20 {
 			if key := anyKey(); r.IntN(4) == 0 {
 				tx.delete(key)
@@ -168,14 +169,16 @@ func checkIndex(ctx context.Context, tx *txn, reverse bool) error {
 }
 
 // twoRegions commits "old" under two keys in two regions, and returns a transaction that
-// puts "new".
+// puts "new" in two phases.
 func twoRegions(t *testing.T, prefix string) (context.Context, *txn) {
 	t.Parallel()
 	ctx, c := connect(t)
 	a, b := prefix+"a", prefix+"b"
 	split(t, b)
 	check(t, begin(ctx, t, c, a, "old", b, "old").commit(ctx))
-	return ctx, begin(ctx, t, c, a, "new", b, "new")
+	tx := begin(ctx, t, c, a, "new", b, "new")
+	tx.twoPhases = true
+	return ctx, tx
 }
 
 // wantBoth expects a value under both keys, once their locks are gone.
@@ -232,14 +235,38 @@ func TestClientDiesAfterCommittingThePrimary(t *testing.T) {
 	}
 }
 
-// After an accepted prewrite the client would report a commit, and the locks would expire.
-func TestDefaultsOfSurrealDBAreRefused(t *testing.T) {
-	ctx, tx := twoRegions(t, "fast/")
-	tx.fast = true
-	if err := tx.prewrite(ctx, tx.keys...); err == nil || !strings.Contains(err.Error(), "turn both off") {
-		t.Errorf("async commit: %v", err)
+// An async commit has happened once its keys are locked, above every earlier read. Until the
+// locks go, readers wait.
+func TestAsyncCommit(t *testing.T) {
+	ctx, tx := twoRegions(t, "async/")
+	tx.twoPhases = false
+	earlier := begin(ctx, t, tx.client)
+	old := []pair{{tx.keys[0], "old"}, {tx.keys[1], "old"}}
+	got, err := earlier.batchGet(ctx, tx.keys[1])
+	wantPairs(t, "before the commit", got, err, old[1:])
+	check(t, tx.prewrite(ctx, tx.keys...))
+	if _, _, err := begin(ctx, t, tx.client).get(ctx, tx.keys[1]); !errors.Is(err, errLocked) {
+		t.Errorf("a read of a lock: %v", err)
 	}
-	wantBoth(ctx, t, tx, "old")
+	check(t, tx.commitKeys(ctx, tx.committed, tx.keys...))
+	wantBoth(ctx, t, tx, "new")
+	got, err = earlier.batchGet(ctx, tx.keys...)
+	wantPairs(t, "the earlier reader", got, err, old)
+}
+
+// A store commits in one phase right after a split, when it must first fetch a timestamp.
+func TestOnePhaseAfterASplit(t *testing.T) {
+	t.Parallel()
+	ctx, c := connect(t)
+	for i := range 5 {
+		a, b := fmt.Sprint("instant/", i, "a"), fmt.Sprint("instant/", i, "b")
+		split(t, a)
+		tx := begin(ctx, t, c, a, "new", b, "new")
+		if check(t, tx.commit(ctx)); !tx.onePhase {
+			t.Error("keys of one region were not committed in one phase")
+		}
+		wantBoth(ctx, t, tx, "new")
+	}
 }
 
 func TestRefusedScanIsNoEmptyResult(t *testing.T) {

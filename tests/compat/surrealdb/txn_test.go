@@ -3,6 +3,7 @@ package surrealdb
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -14,9 +15,12 @@ import (
 // txn is an optimistic transaction. Its reads do not see its own writes.
 type txn struct {
 	*client
-	start uint64
-	began time.Time
-	fast  bool // asks for async commit and for one phase
+	start     uint64
+	began     time.Time
+	twoPhases bool // asks neither for async commit nor for one phase
+
+	committed uint64 // by the prewrites
+	onePhase  bool   // has left no locks
 
 	keys      []string // in the order of their writes; the first is the primary
 	mutations map[string]*kvrpcpb.Mutation
@@ -96,15 +100,19 @@ func sortedPairs(responses []response, err error) (pairs []pair, _ error) {
 	return pairs, err
 }
 
-// commit runs both phases. After a failure it rolls back, as SurrealDB does.
+// commit ends the transaction. After a failure it rolls back, as SurrealDB does.
 func (t *txn) commit(ctx context.Context) error {
-	var commit uint64
 	err := t.prewrite(ctx, t.keys...)
-	if err == nil {
+	commit, rest := t.committed, t.keys
+	if err == nil && t.twoPhases {
 		commit, err = t.commitPrimary(ctx)
+		rest = rest[1:]
 	}
-	if err == nil {
-		return t.commitKeys(ctx, commit, t.keys[1:]...)
+	switch {
+	case err == nil && t.onePhase:
+		return nil
+	case err == nil:
+		return t.commitKeys(ctx, commit, rest...)
 	}
 	if failed := t.rollback(ctx); failed != nil {
 		return errors.New("rollback: " + failed.Error()) // not to be retried
@@ -116,10 +124,10 @@ func (t *txn) commit(ctx context.Context) error {
 // the largest size.
 func (t *txn) prewrite(ctx context.Context, keys ...string) error {
 	ttl := 3000 + uint64(time.Since(t.began).Milliseconds())
-	_, err := t.eachKey(ctx, keys, func(r *region, keys [][]byte) (response, error) {
+	responses, err := t.eachKey(ctx, keys, func(r *region, keys [][]byte) (response, error) {
 		req := &kvrpcpb.PrewriteRequest{
 			Context: r.context, PrimaryLock: []byte(t.keys[0]), StartVersion: t.start, LockTtl: ttl, TxnSize: math.MaxUint64,
-			UseAsyncCommit: t.fast, TryOnePc: t.fast && len(keys) == len(t.keys),
+			UseAsyncCommit: !t.twoPhases, TryOnePc: !t.twoPhases && len(keys) == len(t.keys),
 		}
 		for _, key := range keys {
 			req.Mutations = append(req.Mutations, t.mutations[string(key)])
@@ -129,7 +137,22 @@ func (t *txn) prewrite(ctx context.Context, keys ...string) error {
 		}
 		return t.unlocked(ctx, func() (response, error) { return r.KvPrewrite(ctx, req) })
 	})
-	return err
+	if err != nil || t.twoPhases {
+		return err
+	}
+	t.onePhase = len(responses) == 1 && len(keys) == len(t.keys)
+	for _, r := range responses {
+		answer := r.(*kvrpcpb.PrewriteResponse)
+		commit := answer.MinCommitTs
+		if t.onePhase {
+			commit = answer.OnePcCommitTs
+		}
+		if commit <= t.start || !t.onePhase && answer.OnePcCommitTs != 0 {
+			return fmt.Errorf("the client cannot fall back to two phases: %v", answer)
+		}
+		t.committed = max(t.committed, commit)
+	}
+	return nil
 }
 
 func (t *txn) commitPrimary(ctx context.Context) (uint64, error) {

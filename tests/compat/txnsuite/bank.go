@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -56,7 +57,7 @@ const (
 
 // Bank transfers money while regions split. With an operator, leaders move, regions merge,
 // and processes are killed and started again. The total is the same at every read, and at
-// the end the accounts hold what the receipts say.
+// the end the accounts hold what the receipts say. Half of the tellers commit in one round.
 func Bank(t *testing.T) {
 	b := &bank{suite: open(t, read(t)), receipts: map[string]fate{}}
 	var pairs []string
@@ -84,8 +85,10 @@ func Bank(t *testing.T) {
 			}
 		})
 	}
+	var links [tellers]*Link
 	for id := range tellers {
 		run("teller", func(s *suite, r *rand.Rand, n int) error {
+			s.oneRound, links[id] = id%2 == 0, s.link
 			return b.transfer(s, r, fmt.Sprintf("%s%d/%06d", receiptPrefix, id, n))
 		})
 	}
@@ -107,6 +110,9 @@ func Bank(t *testing.T) {
 		t.Errorf("%+v", err)
 	}
 	b.balance(t)
+	if !slices.ContainsFunc(links[:], func(l *Link) bool { return l != nil && l.Prewrites().Async > 0 }) {
+		t.Error("no transfer has used async commit")
+	}
 	t.Logf("%d transfers, %d conflicts, %d outcomes unknown, %d reads of all accounts, %d leaders moved, %d merges begun, %d processes killed",
 		b.transfers.Load(), b.conflicts.Load(), b.unknown.Load(), b.reads.Load(), b.moves.Load(), b.merges.Load(), b.kills.Load())
 	if b.transfers.Load() < 50 || b.reads.Load() < 20 {

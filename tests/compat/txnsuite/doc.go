@@ -4,6 +4,9 @@
 // commit transactions over several regions and check at every read that no transaction is
 // seen in part, also while regions split, leaders move and stores are killed.
 //
+// With FLOTILLA_ONE_ROUND=true, transactions ask for async commit and for one phase, except those
+// that a test stops between two phases. Run then checks that the stores have granted both.
+//
 // The environment names the cluster; the runner in tests/compat starts one. A Link is a
 // proxy between a client and the stores. It can delay requests, and cut a client off
 // between two of them.

@@ -23,6 +23,7 @@ type settings struct {
 	keys      int           // of the transaction with many keys
 	megabytes int           // of the transaction with many bytes
 	seed      uint64
+	oneRound  bool // transactions ask for async commit and for one phase
 }
 
 func read(t *testing.T) settings {
@@ -35,6 +36,7 @@ func read(t *testing.T) settings {
 	if v := os.Getenv("FLOTILLA_LASTS"); v != "" {
 		s.lasts = must(time.ParseDuration(v))
 	}
+	s.oneRound = os.Getenv("FLOTILLA_ONE_ROUND") == "true"
 	if testing.Short() {
 		s.keys, s.megabytes = s.keys/10, s.megabytes/10
 	}

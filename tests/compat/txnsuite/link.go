@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/tikv/client-go/v2/tikv"
 	"github.com/tikv/client-go/v2/tikvrpc"
 )
@@ -15,11 +16,27 @@ import (
 type Link struct {
 	tikv.Client
 
-	mu      sync.Mutex
-	cut     bool
-	held    *Held
-	leaders map[uint64]string // region to the address that answered last
-	sent    map[tikvrpc.CmdType]int
+	mu        sync.Mutex
+	cut       bool
+	held      *Held
+	leaders   map[uint64]string // region to the address that answered last
+	sent      map[tikvrpc.CmdType]int
+	prewrites Prewrites
+}
+
+// Prewrites counts the successful prewrites that asked for async commit or one phase, by their answers.
+type Prewrites struct{ OnePhase, Async, FellBack int }
+
+func (p *Prewrites) count(q *kvrpcpb.PrewriteRequest, a *kvrpcpb.PrewriteResponse) {
+	switch {
+	case len(a.Errors) > 0 || !q.TryOnePc && !q.UseAsyncCommit:
+	case a.OnePcCommitTs != 0:
+		p.OnePhase++
+	case a.MinCommitTs != 0:
+		p.Async++
+	default:
+		p.FellBack++
+	}
 }
 
 // Held is requests of one kind that wait on a Link, or will.
@@ -69,6 +86,13 @@ func (l *Link) Sent(kind tikvrpc.CmdType) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.sent[kind]
+}
+
+// Prewrites returns the counts so far.
+func (l *Link) Prewrites() Prewrites {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.prewrites
 }
 
 // Leader returns the address of the store that answered last for a region.
@@ -125,6 +149,9 @@ func (l *Link) note(address string, req *tikvrpc.Request, resp *tikvrpc.Response
 		l.sent = map[tikvrpc.CmdType]int{}
 	}
 	l.sent[req.Type]++
+	if a, ok := resp.Resp.(*kvrpcpb.PrewriteResponse); ok {
+		l.prewrites.count(req.Prewrite(), a)
+	}
 	if req.RegionId != 0 {
 		l.leaders[req.RegionId] = address
 	}

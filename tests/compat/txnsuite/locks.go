@@ -61,7 +61,7 @@ func (s *suite) longTransaction(t *testing.T) {
 	long := strings.Repeat("2", 20<<10) // small transactions live for 3 s at least
 	s.put(t, "long/a", "1", "long/b", "1")
 	s.split(t, "long/b")
-	old, txn := s.now(t), s.begin(t)
+	old, txn := s.now(t), s.beginTwoPhases(t)
 	set(t, txn, "long/a", long, "long/b", "2")
 	held := s.link.Hold(tikvrpc.CmdCommit, 0)
 	outcome := goCommit(t, txn)
@@ -118,7 +118,7 @@ func (s *suite) deadBeforeCommit(t *testing.T) {
 func (s *suite) abandon(t *testing.T, commits int, pairs ...string) uint64 {
 	t.Helper()
 	dying := open(t, s.settings)
-	txn := dying.begin(t)
+	txn := dying.beginTwoPhases(t)
 	set(t, txn, pairs...)
 	held := dying.link.Hold(tikvrpc.CmdCommit, commits)
 	outcome := goCommit(t, txn)

@@ -34,7 +34,7 @@ func Pairs(t *testing.T) {
 	readers := startPairReaders(t, s.settings, keys)
 	killed, unknown := 0, 0
 	for round := 1; round <= rounds; round++ {
-		txn := s.begin(t)
+		txn := s.beginTwoPhases(t)
 		set(t, txn, keys[0], strconv.Itoa(round), keys[1], strconv.Itoa(round))
 		held := s.link.Hold(tikvrpc.CmdCommit, 0)
 		outcome := goCommit(t, txn)

@@ -37,7 +37,8 @@ func Run(t *testing.T) {
 		{"Assertions", (*suite).assertions},
 		{"Options", (*suite).options},
 		{"ReadsFromReplicas", (*suite).replicaReads},
-		{"FasterCommitsWorkOrFallBack", (*suite).fasterCommits},
+		{"FasterCommits", (*suite).fasterCommits},
+		{"AsyncCommitsAreRecovered", (*suite).asyncRecovery},
 		{"LargeValues", (*suite).largeValues},
 		{"ReadersPassALongTransaction", (*suite).longTransaction},
 		{"Timestamps", (*suite).timestamps},
@@ -54,6 +55,9 @@ func Run(t *testing.T) {
 		{"ManyBytesInOneTransaction", (*suite).manyBytes},
 	} {
 		t.Run(part.name, func(t *testing.T) { part.run(s, t) })
+	}
+	if s.oneRound {
+		t.Run("BothProtocolsWereUsed", s.usedOneRound)
 	}
 }
 
@@ -142,7 +146,7 @@ func (s *suite) conflicts(t *testing.T) {
 	}
 
 	// Rolled back by another client between its two phases. The commit comes late.
-	txn := s.begin(t)
+	txn := s.beginTwoPhases(t)
 	set(t, txn, "conflict/a", "3")
 	held := s.link.Hold(tikvrpc.CmdCommit, 0)
 	outcome := goCommit(t, txn)
@@ -377,9 +381,9 @@ func (f filter) IsUnnecessaryKeyValue(key, _ []byte, _ kv.KeyFlags) (bool, error
 	return string(key) == string(f), nil
 }
 
-// fasterCommits asks for one phase, or for a commit that ends in the background. A store
-// that does neither says so, and the client commits in two phases.
+// fasterCommits asks for one phase, or for a commit that ends in the background, and gets it.
 func (s *suite) fasterCommits(t *testing.T) {
+	s.awaitOnePhase(t, "fast/a")
 	for i, c := range []struct{ onePhase, async, causal bool }{
 		{true, false, false}, {false, true, false}, {true, true, false}, {true, true, true}, {false, false, true},
 	} {
@@ -401,8 +405,7 @@ func (s *suite) fasterCommits(t *testing.T) {
 		switch {
 		case info.Commit <= txn.StartTS():
 			t.Errorf("%+v: committed at %d, begun at %d", c, info.Commit, txn.StartTS())
-		case info.Mode == "1pc" && !c.onePhase, info.Mode == "async_commit" && !c.async,
-			info.Mode == "2pc" && (info.AsyncFellBack != c.async || info.OneFellBack != c.onePhase):
+		case (info.Mode == "1pc") != c.onePhase, (info.Mode == "async_commit") != (c.async && !c.onePhase), info.AsyncFellBack, info.OneFellBack:
 			t.Errorf("%+v: committed as %+v", c, info)
 		}
 		want(t, open(t, s.settings).begin(t), "fast/a", value, "fast/b", value)

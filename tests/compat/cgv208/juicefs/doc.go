@@ -1,8 +1,7 @@
 // Package juicefs uses a running cluster the way JuiceFS keeps its metadata in TiKV, with
 // 64 writers in shared directories. It contains no code of JuiceFS. It follows these facts:
 //
-//   - Every commit asks for one phase and for async commit. The stores answer so that the
-//     client commits in two phases.
+//   - Every commit asks for one phase and for async commit.
 //   - A transaction is tried up to 50 times, and again only if its error has the text "write
 //     conflict" or "TxnLockNotFound". Any other error reaches the application.
 //   - A single key is read at the largest timestamp, without a call to the scheduler.

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -77,6 +78,14 @@ func TestTxnSharedDirectories(t *testing.T) {
 		}
 	}
 	t.Logf("%d writers: %d transactions in %v, %d retries, at most %d tries", len(writers), transactions, time.Since(began), retries, most)
+	var onePhase, async, twoPhases int64
+	for mount := range slices.Chunk(writers, writersOfAMount) {
+		m := &mount[0].modes
+		onePhase, async, twoPhases = onePhase+m.onePhase.Load(), async+m.async.Load(), twoPhases+m.twoPhases.Load()
+	}
+	if t.Logf("%d commits in one phase, %d async, %d in two phases", onePhase, async, twoPhases); onePhase == 0 || async <= twoPhases {
+		t.Error("too few transactions have committed in one round")
+	}
 	if retries == 0 {
 		t.Error("the writers never conflicted")
 	}

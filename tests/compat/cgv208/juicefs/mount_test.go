@@ -23,6 +23,22 @@ type mount struct {
 	*txnkv.Client
 	turns [directories + 1]sync.Mutex // by inode; 0 is for the counters
 	tries *[maxTries + 1]atomic.Int64 // transactions, by the tries that they needed
+	modes modes
+}
+
+// modes counts commits by the protocol that the client reports.
+type modes struct{ onePhase, async, twoPhases atomic.Int64 }
+
+func (m *modes) count(report string, err error) {
+	switch {
+	case err != nil:
+	case strings.Contains(report, `"1pc"`):
+		m.onePhase.Add(1)
+	case strings.Contains(report, `"async_commit"`):
+		m.async.Add(1)
+	default:
+		m.twoPhases.Add(1)
+	}
 }
 
 // tx is a transaction whose values are numbers. It keeps its first error; later calls do nothing.
@@ -58,6 +74,7 @@ func (m *mount) once(ctx context.Context, body func(*tx), options ...tikv.TxnOpt
 	}
 	txn.SetEnable1PC(true)
 	txn.SetEnableAsyncCommit(true)
+	txn.SetCommitCallback(m.modes.count)
 	return txn.Commit(ctx)
 }
 
