@@ -12,8 +12,9 @@ import (
 
 // Anomalies that the workloads report, besides those of package isolation.
 const (
-	WrongTotal isolation.Anomaly = "wrong-total" // the balances of an audit do not add up to 0
-	Fork       isolation.Anomaly = "long-fork"   // two readers saw two writes in opposite orders
+	WrongTotal  isolation.Anomaly = "wrong-total"  // the balances of an audit do not add up to 0
+	Fork        isolation.Anomaly = "long-fork"    // two readers saw two writes in opposite orders
+	EarlyCommit isolation.Anomaly = "early-commit" // a commit precedes a start or commit from before its call
 )
 
 // A Report is the result of all checks of a history.

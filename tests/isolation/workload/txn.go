@@ -19,12 +19,13 @@ type plan struct {
 // A txn runs operations and records those that succeed. After an error it does nothing more,
 // and its reads return empty values.
 type txn struct {
-	ctx    context.Context
-	w      *Workload
-	tx     *client.Tx
-	index  int // in the history
-	writes int
-	err    error
+	ctx      context.Context
+	w        *Workload
+	tx       *client.Tx
+	index    int // in the history
+	writes   int
+	earliest uint64 // that its commit may have
+	err      error
 }
 
 // run runs a plan in a new transaction, or at the timestamp at unless that is 0.
@@ -36,6 +37,9 @@ func (w *Workload) run(ctx context.Context, c *client.Client, number int, p plan
 		record.Start, record.Ended = uint64(tx.StartTS()), w.now()
 		w.mu.Lock()
 		t.tx, t.index, w.history = tx, len(w.history), append(w.history, record)
+		if !record.Past {
+			w.earliest = max(w.earliest, record.Start+1)
+		}
 		w.mu.Unlock()
 		p.body(t)
 		return t.err
@@ -60,7 +64,7 @@ func (t *txn) commit(c *client.Client, body func(*client.Tx) error) error {
 	if err := body(tx); err != nil {
 		return err
 	}
-	t.w.update(t.index, func(r *isolation.Txn) { r.Outcome = isolation.Unknown })
+	t.w.update(t.index, func(r *isolation.Txn) { r.Outcome, t.earliest = isolation.Unknown, t.w.earliest })
 	return tx.Commit(t.ctx)
 }
 
@@ -72,12 +76,23 @@ func (t *txn) end(err error) {
 		switch {
 		case err == nil:
 			r.Outcome, r.Commit = isolation.Committed, commit
+			t.checkOrder(commit)
 		case r.Outcome == isolation.Unknown && client.IsOutcomeUnknown(err):
 			r.Error, t.w.unsettled = err.Error(), append(t.w.unsettled, unsettled{t.index, err})
 		default:
 			r.Outcome, r.Error = isolation.Failed, err.Error()
 		}
 	})
+}
+
+// checkOrder checks a commit against the timestamps that were known when Commit was called. A history
+// does not show that moment. REQUIRES: the workload's lock is held.
+func (t *txn) checkOrder(commit uint64) {
+	if commit != 0 && commit < t.earliest {
+		t.w.early = append(t.w.early, isolation.Finding{Anomaly: EarlyCommit, Text: fmt.Sprintf(
+			"%s committed at %d, but earlier starts and commits allow only %d or later", isolation.Name(t.index), commit, t.earliest)})
+	}
+	t.w.earliest = max(t.w.earliest, commit)
 }
 
 func (t *txn) record(op isolation.Op) {

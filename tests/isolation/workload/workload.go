@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -50,7 +51,9 @@ type Workload struct {
 	mu        sync.Mutex
 	history   isolation.History
 	unsettled []unsettled
-	retired   []int // for each key of Lists, the number of its full lists
+	earliest  uint64              // that a commit may have if it begins now
+	early     []isolation.Finding // commits that were earlier
+	retired   []int               // for each key of Lists, the number of its full lists
 }
 
 // unsettled is a transaction whose commit returned an unknown outcome.
@@ -97,33 +100,41 @@ func (w *Workload) Step(ctx context.Context, c *client.Client, number int, r *ra
 	return w.run(ctx, c, number, p, at)
 }
 
-// earlier returns a timestamp at or just before a recent start or commit, or 0.
+// earlier returns a timestamp at or just before a start or commit, or 0. Most are recent; garbage
+// collection may have passed the others.
 func (w *Workload) earlier(r *rand.Rand) uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.history) == 0 {
 		return 0
 	}
-	t := &w.history[len(w.history)-1-r.IntN(min(len(w.history), 64))]
+	back := min(len(w.history), 64)
+	if r.IntN(4) == 0 {
+		back = 1 + r.IntN(len(w.history))
+	}
+	t := &w.history[len(w.history)-1-r.IntN(back)]
 	return max(t.Start, t.Commit) - r.Uint64N(2)
 }
 
 // Settle asks for the outcomes that commits have returned as unknown so far, and records the
 // answers. It stops at the first error and may be called again. Calling it is optional:
-// definite outcomes make the checks sharper, but they accept unknown ones.
+// definite outcomes make the checks sharper, but they accept unknown ones. An outcome that garbage
+// collection has passed may stay unknown, which is no error.
 func (w *Workload) Settle(ctx context.Context, c *client.Client) error {
 	w.mu.Lock()
 	open := slices.Clone(w.unsettled)
 	w.mu.Unlock()
 	for _, u := range open {
 		commit, err := c.Settle(ctx, u.err)
-		if err != nil {
+		if err != nil && !errors.Is(err, client.ErrTooOld) {
 			return fmt.Errorf("settle %s: %w", isolation.Name(u.txn), err)
 		}
 		w.update(u.txn, func(t *isolation.Txn) {
-			t.Outcome, t.Commit, t.Ended = isolation.Committed, uint64(commit), w.now()
-			if commit == 0 {
-				t.Outcome = isolation.Failed
+			switch {
+			case commit != 0:
+				t.Outcome, t.Commit, t.Ended = isolation.Committed, uint64(commit), w.now()
+			case err == nil:
+				t.Outcome, t.Ended = isolation.Failed, w.now()
 			}
 			w.unsettled = slices.DeleteFunc(w.unsettled, func(other unsettled) bool { return other.txn == u.txn })
 		})
@@ -151,7 +162,13 @@ func (w *Workload) History() isolation.History {
 }
 
 // Check runs all checks on the history so far.
-func (w *Workload) Check() Report { return Check(w.History()) }
+func (w *Workload) Check() Report {
+	r := Check(w.History())
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	r.Findings = append(r.Findings, w.early...)
+	return r
+}
 
 // update changes the record of a transaction under the lock.
 func (w *Workload) update(i int, change func(*isolation.Txn)) {
