@@ -62,20 +62,19 @@ func (c *collection) juiceFS(t *testing.T) {
 	}
 	c.awaitRefusal(t, old, "jfs/", "1")
 	want(t, c.GetSnapshot(safe), "jfs/000", "2", "jfs/b", "", "jfs/d", "replaced", "jfs/e", "committed", "jfs/f", "")
-	_, err := c.GC(within(t, time.Minute), oracle.GoTimeToTS(oracle.GetTimeFromTS(c.now(t)).Add(time.Hour)))
+	_, err := c.GetPDClient().UpdateGCSafePoint(within(t, time.Minute), oracle.GoTimeToTS(oracle.GetTimeFromTS(c.now(t)).Add(time.Hour)))
 	wantError(t, err, "future")
 }
 
-// published checks what the client makes of the safe point that it polls: it reads exactly there,
-// and refuses by itself just before.
+// published checks what the client makes of the safe point that it polls every ten seconds: it
+// reads exactly there, and refuses by itself just before.
 func (c *collection) published(t *testing.T) {
 	c.put(t, "published", "1")
 	safe := c.now(t)
 	_, err := c.GetPDClient().UpdateGCSafePoint(within(t, time.Minute), safe)
 	check(t, err)
-	fresh := open(t, c.settings) // it polls when it starts, and then every ten seconds
-	waitFor(t, "the client knows the safe point", func() bool { return errors.As(fresh.CheckVisibility(safe-1), new(*tikverr.ErrGCTooEarly)) })
-	want(t, fresh.GetSnapshot(safe), "published", "1")
+	waitFor(t, "the client knows the safe point", func() bool { return errors.As(c.CheckVisibility(safe-1), new(*tikverr.ErrGCTooEarly)) })
+	want(t, c.GetSnapshot(safe), "published", "1")
 }
 
 // longReader holds a snapshot while its rows are replaced and older ones are collected.
