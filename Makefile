@@ -75,6 +75,10 @@ txn-mutants: ## the same for transactions (under 40 minutes)
 level-mutants: ## the same for feature levels and expired values (a few minutes)
 	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestLevelMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: gc-mutants
+gc-mutants: ## the same for the safe points of garbage collection (a minute)
+	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestSafePointMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: compat
 compat: build ## real clients of several releases, and go-ycsb, against the built binary (COMPAT_FLAGS=-short for less)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -v ./tests/compat $(COMPAT_FLAGS)

@@ -36,6 +36,9 @@ func TestTransactionsFitTheSource(t *testing.T) { requireFits(t, Transactions) }
 // TestLevelsFitTheSource: every mutant of feature levels can be planted.
 func TestLevelsFitTheSource(t *testing.T) { requireFits(t, Levels) }
 
+// TestSafePointsFitTheSource: every mutant of the safe points can be planted.
+func TestSafePointsFitTheSource(t *testing.T) { requireFits(t, SafePoints) }
+
 // requireFits plants every mutant of a list that has its code, and returns the bugs that
 // their names begin with.
 func requireFits(t *testing.T, list []Mutant) (bugs map[string]bool) {

@@ -136,6 +136,14 @@ func TestLevelMutants(t *testing.T) {
 	}}).run(t)
 }
 
+// TestSafePointMutants does the same for the scheduler's half of garbage collection.
+func TestSafePointMutants(t *testing.T) {
+	(&suite{"the safe points", "gc-mutants", "safe_points.go", SafePoints, nil, []rig{
+		{name: "unit", pkg: "./scheduler/gc", run: ".", skipTests: "Model", args: brief},
+		{name: "model", pkg: "./scheduler/gc", run: "Model", args: brief, long: []string{"-seeds=1000"}},
+	}}).run(t)
+}
+
 func (s *suite) run(t *testing.T) {
 	t.Helper()
 	repository, err := filepath.Abs(root)
