@@ -97,6 +97,17 @@ const (
 	RepeatedRequests
 	DeadClients
 	ClockSteps
+	OnePhaseCommits
+	AsyncCommits
+	Fallbacks
+	AsyncRecoveries
+	WaitingReads
+	Upsets
+	CollectedRows
+	SparedTransactions
+	HeldReads
+	OldReads
+	OldWrites // the last count of transactions
 	counts
 )
 
@@ -105,7 +116,9 @@ var countNames = [counts]string{"seeds", "events", "simulated seconds", "message
 	"ops unknown", "snapshots installed", "compactions", "configuration changes", "transfers", "log writes", "log writes cut off", "splits", "merges",
 	"replicas compared", "damage healed", "quarantined replicas",
 	"transactions committed", "transactions failed", "transactions unknown", "write skews", "heartbeats", "commits pushed",
-	"transactions expired", "locks resolved", "requests repeated", "clients killed", "clock steps"}
+	"transactions expired", "locks resolved", "requests repeated", "clients killed", "clock steps",
+	"one-phase commits", "async commits", "fallbacks", "async recoveries", "reads that waited", "leaders changed before a commit",
+	"rows collected", "live transactions spared", "old reads under a barrier", "reads too old", "writes too old"}
 
 func (c Count) String() string { return countNames[c] }
 

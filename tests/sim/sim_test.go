@@ -56,7 +56,7 @@ var tenants = []struct {
 }
 
 func withoutTransactions(lacks ...sim.Count) []sim.Count {
-	for count := sim.Transactions; count <= sim.ClockSteps; count++ {
+	for count := sim.Transactions; count <= sim.OldWrites; count++ {
 		lacks = append(lacks, count)
 	}
 	return lacks
@@ -144,10 +144,15 @@ func TestSeeds(t *testing.T) {
 			if thin > sum.Counts[sim.Seeds] {
 				t.Errorf("%d seeds were thin, of %d", thin, thin+sum.Counts[sim.Seeds])
 			}
+			// What never happened is not proved.
+			for _, count := range []sim.Count{sim.OnePhaseCommits, sim.AsyncCommits, sim.Fallbacks, sim.Upsets, sim.CollectedRows} {
+				if wanted >= 10 && sum.Counts[count] == 0 && !slices.Contains(tenant.lacks, count) {
+					t.Errorf("%v: none", count)
+				}
+			}
 			if *seedsFlag < 1000 {
 				return
 			}
-			// What never happened is not proved.
 			least := 5 * tenant.share
 			for count := range sum.Counts {
 				if sum.Counts[count] < least && !slices.Contains(tenant.lacks, sim.Count(count)) {

@@ -27,5 +27,5 @@
 // data on all of them. No machine may keep any other peer, log or row.
 //
 // [Transactions] is a second tenant on the same stores. It has the product's transactional
-// client and executor in place of the registers.
+// client, executor and garbage collection in place of the registers.
 package stores

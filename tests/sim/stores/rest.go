@@ -150,6 +150,8 @@ func (c *cluster) same(r *metapb.Region) error {
 			return errors.Errorf("region %d: machine %d has applied %d of %d", r.Id, peer.StoreId, s.Applied, s.Last)
 		case i > 0 && (s.Term != first.Term || s.Applied != first.Applied):
 			return errors.Errorf("region %d: machines %d and %d differ: %+v and %+v", r.Id, r.Peers[0].StoreId, peer.StoreId, first, s)
+		case i > 0 && s.Floor != first.Floor:
+			c.World.Fail("region %d: machines %d and %d have the floors %d and %d", r.Id, r.Peers[0].StoreId, peer.StoreId, first.Floor, s.Floor)
 		}
 		if s.Leads {
 			leaders++

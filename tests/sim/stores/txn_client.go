@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
@@ -18,19 +19,24 @@ import (
 // client's Locator and Transport.
 type txnProcess struct {
 	*transactions
-	clock  sim.Clock
-	tasks  *sim.Tasks
-	client *kv.Client
-	pauses int
-	dead   bool
+	clock   sim.Clock
+	tasks   *sim.Tasks
+	client  *kv.Client
+	dialect dialect
+	pauses  int
+	dead    bool
+
+	isScheduler bool // it ends locks for garbage collection
 }
 
 func (t *transactions) newProcess() *txnProcess {
 	p := &txnProcess{transactions: t, clock: sim.DrawClock(t.world, t.rand)}
 	p.tasks = sim.NewTasks(t.world, &p.clock, t.rand.Uint64())
 	p.tasks.Paused = func() bool { return p.pauses > 0 }
+	p.dialect = t.options.dialects[t.rand.IntN(len(t.options.dialects))]
 	p.client = kv.New(p, kv.Options{
-		Protocol: kv.TwoPhases, Env: p.tasks, Transport: p, Budget: t.options.budget, Logger: slog.New(excuses{protocol: t.protocol}),
+		Env: p.tasks, Transport: p, Budget: t.options.budget, Protocol: p.dialect.protocol,
+		Logger: slog.New(excuses{protocol: t.protocol}),
 	})
 	t.processes = append(t.processes, p)
 	return p
@@ -66,14 +72,19 @@ func (p *txnProcess) step(number int, r *rand.Rand) {
 	if p.world.Traced() {
 		p.world.Sayf("client %d: %v", number, err)
 	}
-	if refused := new(*kv.Refused); errors.As(err, refused) {
-		p.world.Fail("client %d: %v", number, err)
-	}
+	p.requireNoRefusal("a client", err)
 	if kv.IsOutcomeUnknown(err) {
 		p.cluster.tally.Counts[sim.UnknownTransactions]++
 		if p.options.settles {
 			_ = p.workload.Settle(context.WithValue(context.Background(), settling{}, true), p.client) // the outcome stays unknown
 		}
+	}
+}
+
+// requireNoRefusal fails the run if a request was refused for another reason than its age.
+func (t *transactions) requireNoRefusal(who string, err error) {
+	if errors.As(err, new(*kv.Refused)) && !errors.Is(err, kv.ErrTooOld) {
+		t.world.Fail("%s: %v", who, err)
 	}
 }
 
@@ -113,16 +124,42 @@ func (p *txnProcess) disturb() {
 
 // Call implements client.Transport.
 func (p *txnProcess) Call(ctx context.Context, store uint64, r *tikvpb.BatchCommandsRequest_Request) (*tikvpb.BatchCommandsResponse_Response, error) {
+	prewrite := r.GetPrewrite()
+	if prewrite != nil {
+		p.dialect.translate(prewrite)
+	}
 	p.protocol.onRequest(ctx, p, r)
-	if p.ambushed && (r.GetPrewrite() != nil || r.GetCommit() != nil) && p.rand.IntN(2) == 0 {
+	if prewrite != nil {
+		p.beforePrewrite(ctx, int(store), prewrite)
+	}
+	if p.ambushed && (prewrite != nil || r.GetCommit() != nil) && p.rand.IntN(2) == 0 {
 		p.ambushed = false
 		p.world.After(p.upTo(10*time.Millisecond), p.disturb)
 	}
-	return p.callStore(ctx, p.tasks, int(store), r)
+	a, err := p.callStore(ctx, p.tasks, int(store), r)
+	if a.GetPrewrite() != nil && a.GetPrewrite().RegionError == nil {
+		p.afterPrewrite(ctx, int(store), prewrite)
+	}
+	return a, err
+}
+
+// translate changes a prewrite of the product's client into one of the dialect.
+func (d dialect) translate(q *kvrpcpb.PrewriteRequest) {
+	if d.causal {
+		q.MinCommitTs = min(q.MinCommitTs, q.StartVersion+1)
+	}
+	if d.adamant {
+		q.MaxCommitTs = 0
+	}
 }
 
 // Timestamp implements client.Timestamps.
-func (p *txnProcess) Timestamp(ctx context.Context) (uint64, error) { return p.timestamp(ctx, p.tasks) }
+func (p *txnProcess) Timestamp(ctx context.Context) (uint64, error) {
+	if err := p.awaitCalm(ctx); err != nil {
+		return 0, err
+	}
+	return p.timestamp(ctx, p.tasks, 0)
+}
 
 // Region implements client.Locator.
 func (p *txnProcess) Region(ctx context.Context, key []byte) (*metapb.Region, *metapb.Peer, error) {
@@ -145,12 +182,11 @@ func (p *txnProcess) RegionBefore(ctx context.Context, key []byte) (*metapb.Regi
 }
 
 func (p *txnProcess) locate(ctx context.Context, find func() *knownRegion) (*metapb.Region, *metapb.Peer, error) {
-	var k *knownRegion
-	err := p.askScheduler(ctx, p.tasks, func() error {
-		if k = find(); k == nil {
-			return errors.New("the scheduler knows no such region")
+	k, err := ask(ctx, p.transactions, p.tasks, 0, func() (*knownRegion, error) {
+		if k := find(); k != nil {
+			return k, nil
 		}
-		return nil
+		return nil, errors.New("the scheduler knows no such region")
 	})
 	if err != nil {
 		return nil, nil, err

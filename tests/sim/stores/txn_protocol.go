@@ -4,36 +4,30 @@ import (
 	"context"
 	"log/slog"
 	"math"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/errorpb"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 
+	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
+	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/tests/sim"
 )
 
 // protocol judges the messages of transactions, which show what a history cannot:
 //
-//   - All responses agree on the outcome of a transaction, and no request presumes an outcome
-//     that the primary key does not have.
-//   - No other client ends a transaction before its locks expire.
+//   - All responses agree with the ledger, and no request presumes an outcome that it does not have.
+//   - No other client ends a transaction before its locks expire, and the scheduler none before its
+//     grace has passed.
 //   - A client removes its own locks, unless it dies or reports that it could not.
+//   - A store refuses a time as too old only if the scheduler has let it delete up to there.
 type protocol struct {
-	world *sim.World
-	tally *sim.Tally
-	known map[uint64]*seen // by start timestamp
-}
-
-// seen is what the messages have shown of one transaction.
-type seen struct {
-	primary string
-	owner   *txnProcess
-	ttl     uint64 // the least that a prewrite asked for
-	renewed uint64 // the most that a store has confirmed for the primary lock
-	commit  uint64 // the outcome once decided is set; 0 is a rollback
-	decided bool
-	excused bool // its locks may remain
+	*ledger
+	oracle *oracle
 }
 
 // settling is the key of a context value. It marks calls by which a user settles a transaction.
@@ -42,11 +36,7 @@ type settling struct{}
 // onRequest sees a request when a client sends it.
 func (p *protocol) onRequest(ctx context.Context, from *txnProcess, r *tikvpb.BatchCommandsRequest_Request) {
 	if q := r.GetPrewrite(); q != nil {
-		if p.known[q.StartVersion] == nil {
-			p.known[q.StartVersion] = &seen{primary: string(q.PrimaryLock), owner: from, ttl: math.MaxUint64}
-		}
-		s := p.known[q.StartVersion]
-		s.ttl = min(s.ttl, q.LockTtl)
+		p.enter(from, q)
 	}
 	if q := r.GetCommit(); q != nil && string(q.Keys[0]) != p.known[q.StartVersion].primary {
 		p.presume(q.StartVersion, q.CommitVersion)
@@ -55,19 +45,34 @@ func (p *protocol) onRequest(ctx context.Context, from *txnProcess, r *tikvpb.Ba
 		p.presume(q.StartVersion, q.CommitVersion)
 	}
 	if q := r.GetBatchRollback(); q != nil {
-		p.requireOwner(from, q.StartVersion)
+		p.requireRight(ctx, from, q.StartVersion, math.MaxInt64)
 		p.decide(q.StartVersion, 0) // its own client says that it will never commit
 	}
-	if q := r.GetCheckTxnStatus(); q.GetCurrentTs() == math.MaxUint64 && ctx.Value(settling{}) == nil {
-		p.requireOwner(from, q.LockTs)
+	if q := r.GetCheckTxnStatus(); q.GetCurrentTs() == math.MaxUint64 {
+		least := time.Duration(math.MaxInt64)
+		if from.isScheduler {
+			least = safepoint.Grace
+		}
+		p.requireRight(ctx, from, q.LockTs, least)
+	}
+	if q := r.GetCheckSecondaryLocks(); q != nil {
+		p.requireRight(ctx, from, q.StartVersion, time.Duration(p.known[q.StartVersion].ttl)*time.Millisecond)
 	}
 }
 
-// requireOwner checks a request that ends a transaction whether its locks have expired or not.
-func (p *protocol) requireOwner(from *txnProcess, start uint64) {
-	if p.known[start].owner != from {
-		p.world.Fail("transaction %d is ended by force by another client", start)
+// requireRight checks a request that may end a transaction whether its locks have expired or not.
+// The transaction's own client and a user who settles it may always send one, and others only if it
+// has the least age.
+func (p *protocol) requireRight(ctx context.Context, from *txnProcess, start uint64, least time.Duration) {
+	age := time.Duration(milliseconds(start, p.oracle.last)) * time.Millisecond
+	if p.known[start].owner != from && ctx.Value(settling{}) == nil && age < least {
+		p.world.Fail("transaction %d is ended by force by another client after %v", start, age)
 	}
+}
+
+// milliseconds returns the time between two timestamps.
+func milliseconds(from, to uint64) uint64 {
+	return to>>percolator.LogicalBits - from>>percolator.LogicalBits
 }
 
 // onRepeat sees a request that the network repeats. The copy of a rejected prewrite may
@@ -79,13 +84,24 @@ func (p *protocol) onRepeat(r *tikvpb.BatchCommandsRequest_Request) {
 }
 
 // onResponse sees a response when a store sends it.
-func (p *protocol) onResponse(machine int, r *tikvpb.BatchCommandsRequest_Request, a *tikvpb.BatchCommandsResponse_Response) {
+func (p *protocol) onResponse(in *arrival, a *tikvpb.BatchCommandsResponse_Response) {
+	r := in.request
 	if p.world.Traced() {
-		p.world.Sayf("machine %d answers %.400s with %.400s", machine, r.String(), a.String())
+		p.world.Sayf("machine %d answers %.600s with %.600s", in.machine, r.String(), a.String())
 	}
 	switch {
+	case succeeded(a.GetGet()):
+		p.onGet(in, r.GetGet(), a.GetGet())
+	case succeeded(a.GetBatchGet()):
+		p.onBatchGet(in, r.GetBatchGet(), a.GetBatchGet().Pairs)
+	case succeeded(a.GetScan()):
+		p.onScan(in, r.GetScan(), a.GetScan().Pairs)
+	case succeeded(a.GetScanLock()):
+		p.onScanLock(in, r.GetScanLock(), a.GetScanLock().Locks)
+	case a.GetPrewrite() != nil && a.GetPrewrite().RegionError == nil:
+		p.onPrewrite(r.GetPrewrite(), a.GetPrewrite())
 	case succeeded(a.GetCommit()):
-		p.decide(r.GetCommit().StartVersion, a.GetCommit().CommitVersion)
+		p.decide(in.at, a.GetCommit().CommitVersion)
 	case succeeded(a.GetResolveLock()):
 		p.tally.Counts[sim.ResolvedLocks]++
 	case succeeded(a.GetTxnHeartBeat()):
@@ -94,7 +110,13 @@ func (p *protocol) onResponse(machine int, r *tikvpb.BatchCommandsRequest_Reques
 		s.renewed = max(s.renewed, r.GetTxnHeartBeat().AdviseLockTtl)
 	case succeeded(a.GetCheckTxnStatus()):
 		p.onStatus(r.GetCheckTxnStatus(), a.GetCheckTxnStatus())
+	case succeeded(a.GetCheckSecondaryLocks()):
+		p.tally.Counts[sim.AsyncRecoveries]++
+		if found := a.GetCheckSecondaryLocks(); len(found.Locks) == 0 {
+			p.onEnded(r.GetCheckSecondaryLocks().StartVersion, found.CommitTs)
+		}
 	}
+	p.onRefusal(in, a)
 }
 
 // succeeded reports whether there is a response, and it has no error.
@@ -107,9 +129,37 @@ func succeeded[A interface {
 	return a != none && a.GetError() == nil && a.GetRegionError() == nil
 }
 
+// onPrewrite checks that every copy of a prewrite gets the answer that its rows give.
+func (p *protocol) onPrewrite(q *kvrpcpb.PrewriteRequest, a *kvrpcpb.PrewriteResponse) {
+	s, got := p.known[q.StartVersion], max(a.OnePcCommitTs, a.MinCommitTs)
+	if s.commit != 0 && slices.ContainsFunc(a.Errors, func(e *kvrpcpb.KeyError) bool { return e.Conflict != nil }) {
+		p.world.Fail("transaction %d has committed at %d, and its prewrite conflicts", s.start, s.commit)
+	}
+	if len(a.Errors) > 0 || !q.TryOnePc && !q.UseAsyncCommit || got != 0 && got == s.commit {
+		return
+	}
+	want := uint64(0)
+	for _, m := range q.Mutations {
+		w := s.write(m.Key)
+		if !w.locked {
+			p.world.Fail("transaction %d has not locked %q, and its prewrite gets the time %d", s.start, m.Key, got)
+		}
+		if want = max(want, w.minCommit); !w.async {
+			want = 0
+			break
+		}
+	}
+	if got != want {
+		p.world.Fail("a prewrite of transaction %d gets the time %d, and its locks have %d (0 is a fallback)", s.start, got, want)
+	}
+	if got == 0 {
+		p.tally.Counts[sim.Fallbacks]++
+	}
+}
+
 func (p *protocol) onStatus(q *kvrpcpb.CheckTxnStatusRequest, a *kvrpcpb.CheckTxnStatusResponse) {
 	if a.LockTtl == 0 {
-		p.decide(q.LockTs, a.CommitVersion)
+		p.onEnded(q.LockTs, a.CommitVersion)
 	}
 	switch a.Action {
 	case kvrpcpb.Action_MinCommitTSPushed:
@@ -119,7 +169,7 @@ func (p *protocol) onStatus(q *kvrpcpb.CheckTxnStatusRequest, a *kvrpcpb.CheckTx
 			return
 		}
 		p.tally.Counts[sim.ExpiredLocks]++
-		s, age := p.known[q.LockTs], q.CurrentTs>>percolator.LogicalBits-q.LockTs>>percolator.LogicalBits
+		s, age := p.known[q.LockTs], milliseconds(q.LockTs, q.CurrentTs)
 		if ttl := max(s.ttl, s.renewed); age <= ttl {
 			p.world.Fail("transaction %d is rolled back after %d ms, and its locks live for %d", q.LockTs, age, ttl)
 		}
@@ -127,13 +177,27 @@ func (p *protocol) onStatus(q *kvrpcpb.CheckTxnStatusRequest, a *kvrpcpb.CheckTx
 	}
 }
 
-// decide records an outcome, which must never change.
-func (p *protocol) decide(start, commit uint64) {
-	s := p.known[start]
-	if s.decided && s.commit != commit {
-		p.world.Fail("transaction %d has the outcomes %d and %d (0 is a rollback)", start, s.commit, commit)
+// onRefusal checks a response that may refuse a time as too old.
+func (p *protocol) onRefusal(in *arrival, a *tikvpb.BatchCommandsResponse_Response) {
+	reads := []*kvrpcpb.KeyError{a.GetGet().GetError(), a.GetBatchGet().GetError(), a.GetScan().GetError()}
+	writes := append([]*kvrpcpb.KeyError{a.GetCommit().GetError(), a.GetBatchRollback().GetError()}, a.GetPrewrite().GetErrors()...)
+	tooOld := func(e *kvrpcpb.KeyError) bool { return strings.Contains(e.GetAbort(), request.TooOldText) }
+	switch read := slices.ContainsFunc(reads, tooOld); {
+	case !read && !slices.ContainsFunc(writes, tooOld):
+	case in.at > p.collectPoint || read && in.at == p.collectPoint:
+		p.world.Fail("machine %d refuses the time %d as too old, and may delete only up to %d", in.machine, in.at, p.collectPoint)
+	case read:
+		p.tally.Counts[sim.OldReads]++
+	default:
+		p.tally.Counts[sim.OldWrites]++
 	}
-	s.decided, s.commit = true, commit
+}
+
+// onEnded checks the outcome that a resolver is told.
+func (p *protocol) onEnded(start, commit uint64) {
+	if commit != 0 || !p.mayBeCollected(start) {
+		p.decide(start, commit)
+	}
 }
 
 // presume checks a request that relies on an outcome.
@@ -141,7 +205,7 @@ func (p *protocol) presume(start, commit uint64) {
 	if !p.known[start].decided {
 		p.world.Fail("a client ends a lock of transaction %d at %d, which no store has decided", start, commit)
 	}
-	p.decide(start, commit)
+	p.onEnded(start, commit)
 }
 
 // mayRemain reports whether a transaction may have left a lock for other clients to resolve.

@@ -4,16 +4,19 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/tests/sim"
 )
 
@@ -25,6 +28,8 @@ type service struct {
 	tasks   *sim.Tasks
 	server  *server.Server
 	open    []*served
+
+	sweeping bool // garbage collection may be waiting for the store
 }
 
 // served is a request in service.
@@ -39,19 +44,52 @@ func newService(p *process) *service {
 
 // start begins to serve. REQUIRES: the store is open.
 func (s *service) start() {
-	p := s.process
+	p, t := s.process, s.process.cluster.txns
 	s.tasks = sim.NewTasks(p.cluster.World, &p.machine.Clock, p.rand.Uint64())
 	s.tasks.Paused, s.tasks.Stepped = p.machine.Paused, p.wake
 	b := replicated.New(p.store, s.tasks)
-	kv := txn.New(b, txn.Options{Env: s.tasks, Locks: s.locks, Now: func(ctx context.Context) (uint64, error) {
-		return p.cluster.txns.timestamp(ctx, s.tasks)
-	}})
+	kv := txn.New(watchedBackend{b, &p.cluster.tally}, txn.Options{Env: s.tasks, Locks: s.locks, Now: s.timestamp, Upgraded: t.upgraded})
 	s.server = server.New(server.Options{StoreID: uint64(p.machine.ID), Backend: b, Txn: kv, Env: s.tasks})
+	if t.options.life > 0 {
+		s.tasks.Start(func() { s.collect(kv) })
+	}
+}
+
+// timestamp returns a new timestamp for the executor. It may be old by the time it arrives, most
+// often if it is to settle a region, which the executor asks for outside of any request. An upset then
+// gives the store another region, which this timestamp must not settle.
+func (s *service) timestamp(ctx context.Context) (uint64, error) {
+	t, linger := s.process.cluster.txns, time.Duration(0)
+	if settles := ctx.Done() == nil; t.happens(t.options.lingerPerMille) && (settles || t.happens(100)) {
+		linger = t.upTo(t.options.linger)
+		if settles && t.options.upsetGap > 0 {
+			t.upset = upset{due: true, toward: uint64(s.process.machine.ID)}
+		}
+	}
+	return t.timestamp(ctx, s.tasks, linger)
+}
+
+// reading is the key of a context value. It marks the requests that read versions.
+type reading struct{}
+
+// watchedBackend counts the reads that wait for a write in flight. Only those ask for a view
+// without the locks in memory: they check the region before they wait.
+type watchedBackend struct {
+	backend.Backend
+	tally *sim.Tally
+}
+
+func (b watchedBackend) Snapshot(ctx context.Context, ref region.Ref, o backend.Read) (backend.Snapshot, error) {
+	view, err := b.Backend.Snapshot(ctx, ref, o)
+	if err == nil && o.Fresh == nil && ctx.Value(reading{}) != nil {
+		b.tally.Counts[sim.WaitingReads]++
+	}
+	return view, err
 }
 
 // wake lets requests go on that the store may have answered.
 func (s *service) wake() {
-	if len(s.open) > 0 {
+	if len(s.open) > 0 || s.sweeping {
 		s.tasks.Wake()
 	}
 }
@@ -65,13 +103,16 @@ func (s *service) serve(k *call) {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	this := &served{k, cancel}
+	if request.GetGet() != nil || request.GetBatchGet() != nil || request.GetScan() != nil {
+		ctx = context.WithValue(ctx, reading{}, true)
+	}
+	this, in := &served{k, cancel}, t.protocol.onArrival(s.process, request)
 	s.open = append(s.open, this)
 	s.tasks.Start(func() {
 		response := s.server.Serve(ctx, request)
 		cancel()
 		s.open = slices.DeleteFunc(s.open, func(o *served) bool { return o == this })
-		t.protocol.onResponse(k.machine, request, response)
+		t.protocol.onResponse(in, response)
 		t.answer(k, response)
 	})
 }

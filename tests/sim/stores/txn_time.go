@@ -42,6 +42,12 @@ func (t *transactions) disturbScheduler() {
 		default:
 			t.oracle.downUntil = t.world.Now() + t.upTo(3*time.Second)
 			t.world.Sayf("the scheduler is down until %v", t.oracle.downUntil)
+			t.collection.endTerm()
+			t.world.At(t.oracle.downUntil, func() {
+				if !t.cluster.resting {
+					t.collection.beginTerm()
+				}
+			})
 		}
 		if step != 0 {
 			t.oracle.offset += step
@@ -52,23 +58,29 @@ func (t *transactions) disturbScheduler() {
 	})
 }
 
-// askScheduler calls answer at the scheduler, between a task's request and the response.
-func (t *transactions) askScheduler(ctx context.Context, tasks *sim.Tasks, answer func() error) error {
+// ask calls answer at the scheduler, between a task's request and the response. The response
+// lingers for a while before it leaves.
+func ask[T any](ctx context.Context, t *transactions, tasks *sim.Tasks, linger time.Duration, answer func() (T, error)) (T, error) {
 	k := &call{tasks: tasks, done: tasks.NewEvent()}
+	var result, none T
 	t.carry(func() {
 		err := errDeaf
 		if t.world.Now() >= t.oracle.downUntil {
-			err = answer()
+			result, err = answer()
 		}
-		t.carry(func() { k.end(nil, err) })
+		respond := func() { t.carry(func() { k.end(nil, err) }) }
+		if linger > 0 {
+			t.travel(linger, respond)
+		} else {
+			respond()
+		}
 	})
-	return t.wait(ctx, k)
+	if err := t.wait(ctx, k); err != nil {
+		return none, err
+	}
+	return result, nil
 }
 
-func (t *transactions) timestamp(ctx context.Context, tasks *sim.Tasks) (uint64, error) {
-	var now uint64
-	if err := t.askScheduler(ctx, tasks, func() error { now = t.oracle.next(); return nil }); err != nil {
-		return 0, err
-	}
-	return now, nil
+func (t *transactions) timestamp(ctx context.Context, tasks *sim.Tasks, linger time.Duration) (uint64, error) {
+	return ask(ctx, t, tasks, linger, func() (uint64, error) { return t.oracle.next(), nil })
 }

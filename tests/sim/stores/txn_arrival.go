@@ -1,0 +1,57 @@
+package stores
+
+import (
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/pingcap/kvproto/pkg/tikvpb"
+)
+
+// arrival is the state that a request finds when it reaches a store.
+type arrival struct {
+	machine int
+	request *tikvpb.BatchCommandsRequest_Request
+	at      uint64         // the time of a read, or the start of the transaction to change
+	floor   uint64         // of the region; 0 unless it may matter
+	region  *metapb.Region // of a range; nil unless the store has the version that the request names
+	commits int            // of the key of a get
+}
+
+func (p *protocol) onArrival(store *process, r *tikvpb.BatchCommandsRequest_Request) *arrival {
+	in := &arrival{machine: store.machine.ID, request: r}
+	var c *kvrpcpb.Context
+	switch q := r.Cmd.(type) {
+	case *tikvpb.BatchCommandsRequest_Request_Get:
+		c, in.at, in.commits = q.Get.Context, q.Get.Version, len(p.key(string(q.Get.Key)).commits)
+	case *tikvpb.BatchCommandsRequest_Request_BatchGet:
+		c, in.at = q.BatchGet.Context, q.BatchGet.Version
+	case *tikvpb.BatchCommandsRequest_Request_Scan:
+		c, in.at, in.region = q.Scan.Context, q.Scan.Version, store.regionOf(q.Scan.Context)
+	case *tikvpb.BatchCommandsRequest_Request_ScanLock:
+		in.region = store.regionOf(q.ScanLock.Context)
+	case *tikvpb.BatchCommandsRequest_Request_Prewrite:
+		c, in.at = q.Prewrite.Context, q.Prewrite.StartVersion
+	case *tikvpb.BatchCommandsRequest_Request_Commit:
+		in.at = q.Commit.StartVersion
+	case *tikvpb.BatchCommandsRequest_Request_BatchRollback:
+		in.at = q.BatchRollback.StartVersion
+	}
+	if c != nil && in.at <= p.collectPoint {
+		status, _ := store.regionStatus(c.RegionId)
+		in.floor = status.Floor
+	}
+	for _, m := range r.GetPrewrite().GetMutations() {
+		w := p.known[in.at].write(m.Key)
+		w.admitted = w.admitted || in.at > in.floor
+	}
+	return in
+}
+
+// regionOf returns the region that a request names, or nil if the store has none of that version.
+func (p *process) regionOf(c *kvrpcpb.Context) *metapb.Region {
+	for _, r := range p.store.Regions() {
+		if r.Id == c.RegionId && r.RegionEpoch.Version == c.RegionEpoch.Version {
+			return r
+		}
+	}
+	return nil
+}

@@ -1,0 +1,104 @@
+package stores
+
+import (
+	"bytes"
+	"slices"
+	"sort"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/pingcap/kvproto/pkg/metapb"
+
+	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/raftstore/region"
+)
+
+// The ledger judges each read when a store answers it. The answer must show the newest commit at or
+// before the read's time, and that time must not be below the region's floor. ledger.decide rules
+// out that another commit follows below it.
+
+func (l *ledger) onGet(in *arrival, q *kvrpcpb.GetRequest, a *kvrpcpb.GetResponse) {
+	if q.Version != txn.Newest {
+		l.onValue(in, string(q.Key), q.Version, a.Value)
+		return
+	}
+	// A read of the newest version shows the last commit before its arrival, or a later one.
+	commits := l.key(string(q.Key)).commits[max(in.commits-1, 0):]
+	if (in.commits > 0 || !a.NotFound) && !slices.ContainsFunc(commits, func(w *write) bool { return bytes.Equal(w.value, a.Value) }) {
+		l.world.Fail("a read of the newest version of %q returns %.20q, which is not the last of %d commits", q.Key, a.Value, in.commits)
+	}
+}
+
+func (l *ledger) onBatchGet(in *arrival, q *kvrpcpb.BatchGetRequest, pairs []*kvrpcpb.KvPair) {
+	keys := make([]string, len(q.Keys))
+	for i, key := range q.Keys {
+		keys[i] = string(key)
+	}
+	l.onPairs(in, keys, q.Version, pairs)
+}
+
+func (l *ledger) onScan(in *arrival, q *kvrpcpb.ScanRequest, pairs []*kvrpcpb.KvPair) {
+	from, to := string(q.StartKey), string(q.EndKey)
+	if q.Reverse {
+		from, to = to, from
+	}
+	if n := len(pairs); n > 0 && n == int(q.Limit) {
+		if last := string(pairs[n-1].Key); q.Reverse {
+			from = last
+		} else {
+			to = last + "\x00"
+		}
+	}
+	l.onPairs(in, l.keysIn(in.region, from, to), q.Version, pairs)
+}
+
+// onScanLock counts a scan of locks as a read of the keys that have none. The keys of a run are too
+// few to fill a page.
+func (l *ledger) onScanLock(in *arrival, q *kvrpcpb.ScanLockRequest, locks []*kvrpcpb.LockInfo) {
+	for _, key := range l.keysIn(in.region, string(q.StartKey), string(q.EndKey)) {
+		if !slices.ContainsFunc(locks, func(held *kvrpcpb.LockInfo) bool { return string(held.Key) == key }) {
+			l.keys[key].read = max(l.keys[key].read, q.MaxVersion)
+		}
+	}
+}
+
+// keysIn returns the known keys of a region in [from, to); an empty to is the end. It returns none
+// if the region is nil.
+func (l *ledger) keysIn(r *metapb.Region, from, to string) (keys []string) {
+	first, _ := slices.BinarySearch(l.sorted, from)
+	for _, key := range l.sorted[first:] {
+		if r != nil && (to == "" || key < to) && region.Contains(r, mvcc.EncodeKey([]byte(key))) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// onPairs judges the answer to a read of some keys. The client repeats a read that has met a lock.
+func (l *ledger) onPairs(in *arrival, keys []string, at uint64, pairs []*kvrpcpb.KvPair) {
+	values := make(map[string][]byte, len(pairs))
+	for _, p := range pairs {
+		if p.Error != nil {
+			return
+		}
+		values[string(p.Key)] = p.Value
+	}
+	for _, key := range keys {
+		l.onValue(in, key, at, values[key])
+	}
+}
+
+// onValue judges the read of one key. An empty value means that the key is absent.
+func (l *ledger) onValue(in *arrival, key string, at uint64, value []byte) {
+	if at < in.floor {
+		l.world.Fail("a read of %q at %d is served below the region's floor %d", key, at, in.floor)
+	}
+	k, want := l.key(key), []byte(nil)
+	if n := sort.Search(len(k.commits), func(i int) bool { return k.commits[i].txn.commit > at }); n > 0 {
+		want = k.commits[n-1].value
+	}
+	if !bytes.Equal(value, want) {
+		l.world.Fail("a read of %q at %d returns %.20q, and not %.20q", key, at, value, want)
+	}
+	k.read = max(k.read, at)
+}

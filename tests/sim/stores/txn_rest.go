@@ -1,0 +1,167 @@
+package stores
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/tests/isolation"
+	"github.com/flotillakv/flotilla/tests/isolation/workload"
+	"github.com/flotillakv/flotilla/tests/sim"
+)
+
+// rest waits until the clients have ended, lets garbage collection finish, lets a new client read
+// everything, and judges the run. REQUIRES: the faults have ended.
+func (t *transactions) rest() error {
+	c := t.cluster
+	t.collection.endTerm()
+	if err := c.await("no rest", func() error { return cmp.Or(t.idle(), c.level()) }); err != nil {
+		return err
+	}
+	t.requireLocks(t.protocol.mayRemain, "its client has not removed")
+	t.oracle.offset += 2 * time.Minute // all locks and barriers expire
+	none := func(uint64) bool { return false }
+	if t.options.life > 0 {
+		end := t.oracle.next()
+		t.collection.beginTerm()
+		if err := c.await("no end of collection", func() error { return t.collected(end) }); err != nil {
+			return err
+		}
+		t.requireLocks(none, "garbage collection has not ended")
+		t.collection.endTerm()
+	}
+	read := errors.New("the last read does not end")
+	p := t.newProcess()
+	p.tasks.Start(func() {
+		for read != nil {
+			read = t.workload.Finish(context.Background(), p.client)
+		}
+	})
+	if err := c.await("no last read", func() error { return cmp.Or(read, c.level()) }); err != nil {
+		return err
+	}
+	t.requireLocks(none, "the last read has not resolved")
+	for _, p := range c.running[1:] {
+		if _, err := scrub(p); err != nil {
+			t.world.Fail("machine %d: %v", p.machine.ID, err)
+		}
+		p.count()
+	}
+	t.checkHistory()
+	return t.world.Err()
+}
+
+// idle returns an error while a task of a client or a store runs, or a message is on its way.
+func (t *transactions) idle() error {
+	for _, p := range t.processes {
+		if n := p.tasks.Len(); n > 0 {
+			return errors.Errorf("a client has %d tasks", n)
+		}
+	}
+	for _, p := range t.cluster.running[1:] {
+		if p != nil && (len(p.service.open) > 0 || p.service.sweeping) {
+			return errors.Errorf("machine %d collects, or serves %d requests", p.machine.ID, len(p.service.open))
+		}
+	}
+	if t.underWay > 0 {
+		return errors.Errorf("%d messages are on their way", t.underWay)
+	}
+	return nil
+}
+
+// collected returns an error until collection has passed the end of all transactions, and no store has garbage.
+func (t *transactions) collected(end uint64) error {
+	if point := t.protocol.collectPoint; point < end {
+		return errors.Errorf("stores may delete up to %d, and not yet up to %d", point, end)
+	}
+	if err := t.cluster.level(); err != nil {
+		return err
+	}
+	for _, p := range t.cluster.running[1:] {
+		if garbage, err := scrub(p); err != nil || garbage > 0 {
+			return errors.Errorf("machine %d has %d rows of garbage, or damage: %v", p.machine.ID, garbage, err)
+		}
+	}
+	return nil
+}
+
+// scrub checks that the long values of a machine without locks are exactly those that its versions
+// point to. It returns the number of rows that a read of the present does not need.
+func scrub(p *process) (garbage int, err error) {
+	rows, err := rowsIn(p, &metapb.Region{})
+	if err != nil {
+		return 0, err
+	}
+	garbage, values, pointers := len(rows), 0, 0
+	err = withReader(p.engine, func(r *mvcc.Reader) error {
+		previous := ""
+		for _, row := range rows {
+			if row.CF == engine.Default && len(row.Value) > mvcc.ValueInline {
+				values++
+			}
+			stored, commit := splitRow(row.Key)
+			if row.CF != engine.Write || commit == frontRow {
+				continue
+			}
+			v, _, err := r.Version(stored, commit)
+			if err != nil {
+				return err
+			}
+			needed := 1
+			if v.Long {
+				if _, err := r.Value(stored, v); err != nil {
+					return err
+				}
+				pointers, needed = pointers+1, 2
+			}
+			if string(stored) != previous && v.Kind == mvcc.Put {
+				garbage -= needed
+			}
+			previous = string(stored)
+		}
+		return nil
+	})
+	if err == nil && values != pointers {
+		err = errors.Errorf("there are %d long values, and %d versions point to one", values, pointers)
+	}
+	return garbage, err
+}
+
+// requireLocks fails the run if a store has a lock of a transaction that is not allowed one.
+func (t *transactions) requireLocks(allowed func(start uint64) bool, complaint string) {
+	for _, p := range t.cluster.running[1:] {
+		if err := eachLock(p, func(key []byte, l mvcc.Lock) error {
+			if !allowed(l.Start) {
+				return fmt.Errorf("transaction %d has a lock on %q that %s", l.Start, key, complaint)
+			}
+			return nil
+		}); err != nil {
+			t.world.Fail("machine %d: %v", p.machine.ID, err)
+		}
+	}
+}
+
+// checkHistory checks what the clients have seen, and compares the outcomes that they were told with the ledger.
+func (t *transactions) checkHistory() {
+	for _, told := range t.workload.History() {
+		if s := t.protocol.known[told.Start]; s != nil && !told.Past && told.Outcome != isolation.Unknown && told.Commit != s.commit {
+			t.world.Fail("transaction %d has the outcome %d, and its client was told %d (0 is a rollback): %s", s.start, s.commit, told.Commit, told.Error)
+		}
+	}
+	report, counts := t.workload.Check(), &t.cluster.tally.Counts
+	if slices.ContainsFunc(t.options.dialects, func(d dialect) bool { return d.causal }) { // which gives up that order
+		report.Findings = slices.DeleteFunc(report.Findings, func(f isolation.Finding) bool { return f.Anomaly == workload.EarlyCommit })
+	}
+	if len(report.Findings) > 0 {
+		t.world.Fail("%d anomalies; the first: %v", len(report.Findings), report.Findings[0])
+	}
+	counts[sim.Transactions], counts[sim.FailedTransactions] = uint64(report.Committed), uint64(report.Failed)
+	counts[sim.WriteSkews] = uint64(report.WriteSkews)
+}
