@@ -95,6 +95,14 @@ chaos: build ## processes under sixteen writers: 30 times kill -9; five stores k
 txn-chaos: build ## 30 histories of at least 5,000 transactions under the faults of chaos, checked for snapshot isolation (15 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/cluster -run TestTransactionsUnderChaos -histories 30 $(CHAOS_FLAGS)
 
+.PHONY: gc-disk
+gc-disk: build ## both engines under steady updates of 100,000 keys: the disk stays within twice its size (20 minutes; GC_DISK_FLAGS="-duration 3m")
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 0 -parallel 2 -v ./tests/collection -run TestDisk -duration 20m $(GC_DISK_FLAGS)
+
+.PHONY: gc-latency
+gc-latency: build ## the p99 of a load at half capacity while 1,000,000 old versions are collected (5 minutes for each engine)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/collection -run TestLatency -latency
+
 .PHONY: upgrade
 upgrade: build ## clusters of the released binary are upgraded under load (builds that binary from git's history)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/upgrade $(UPGRADE_FLAGS)

@@ -139,6 +139,7 @@ func TestCollectionStepsOverDeletedRowsOnce(t *testing.T) {
 	require.Equal(t, rows, c.Deleted)
 	require.Zero(t, h.rows(engine.Write, engine.Default))
 	require.Less(t, h.steps, 3*rows)
+	require.GreaterOrEqual(t, h.steps, rows, "rows are read from the engine, where they are no load of the region")
 }
 
 func TestRolledBackTransactionStaysDeadAfterCollection(t *testing.T) {
