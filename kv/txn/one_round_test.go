@@ -237,7 +237,7 @@ func TestClockThatIsSlightlyAheadLiftsNoCommit(t *testing.T) {
 		}
 		require.NoError(t, read(0))
 		require.ErrorAs(t, read(10*time.Millisecond), new(*txn.FutureTime))
-		time.Sleep(time.Hour) // of the test's own clock
+		time.Sleep(time.Hour) //sleep: moves the clock of synctest
 		behind = time.Second  // the clocks have drifted apart
 		require.ErrorAs(t, read(10*time.Millisecond), new(*txn.FutureTime))
 	})
