@@ -67,25 +67,26 @@ func (t transactions) overwrite(ctx context.Context, valueSize, versions int) er
 	return nil
 }
 
-// measureCollection starts a collection, and runs the load from its first deletion to its last.
+// measureCollection starts a collection, and runs the load until it has ended.
 func (t transactions) measureCollection(ctx context.Context, l load) (r result, took time.Duration, err error) {
 	l.duration, l.until = 10*time.Minute, new(atomic.Bool)
 	ctx, cancel := context.WithTimeout(ctx, l.duration)
 	defer cancel()
-	before, err := t.cluster.Metric(ctx, deletedRows)
-	if err != nil {
+	read, readErr := t.cluster.Metric(ctx, readRows)
+	deleted, err := t.cluster.Metric(ctx, deletedRows)
+	if err = errors.Join(readErr, err); err != nil {
 		return r, 0, err
 	}
 	time.Sleep(gcLifeTime) // until the last versions are old
 	if _, _, err := admin.NewClient("http://"+t.cluster.Scheduler.Status, http.DefaultClient.Do).RunGC(ctx); err != nil {
 		return r, 0, err
 	}
-	if err := t.awaitDeleted(ctx, before+1); err != nil {
+	if err := t.await(ctx, readRows, read+1); err != nil {
 		return r, 0, err
 	}
 	begin, ended := time.Now(), make(chan error, 1)
 	go func() {
-		err := t.awaitDeleted(ctx, before+oldVersions)
+		err := t.await(ctx, deletedRows, deleted+oldVersions)
 		took = time.Since(begin)
 		l.until.Store(true)
 		ended <- err
@@ -97,15 +98,19 @@ func (t transactions) measureCollection(ctx context.Context, l load) (r result, 
 	return r, took, err
 }
 
-const deletedRows = "flotilla_gc_deleted_rows_total"
+const (
+	readRows    = "flotilla_gc_read_rows_total"
+	deletedRows = "flotilla_gc_deleted_rows_total"
+)
 
-func (t transactions) awaitDeleted(ctx context.Context, rows float64) error {
+// await waits until the stores' counters have reached a sum.
+func (t transactions) await(ctx context.Context, counter string, sum float64) error {
 	for {
-		deleted, err := t.cluster.Metric(ctx, deletedRows)
+		now, err := t.cluster.Metric(ctx, counter)
 		if err != nil {
 			return fmt.Errorf("wait for the collection: %w", err)
 		}
-		if deleted >= rows {
+		if now >= sum {
 			return nil
 		}
 		time.Sleep(time.Second)
