@@ -135,6 +135,9 @@ func (e *Engine) DeleteRange(cf engine.CF, from, to []byte) (uint64, error) {
 	if !cf.Valid() {
 		return 0, engine.ErrUnknownCF
 	}
+	if cf == engine.Local { // few rows, which are written again: the list is for ranges that scans cross
+		return engine.DeleteByKey(e, cf, from, to)
+	}
 	e.writing.Lock()
 	before := e.last.Load()
 	id := e.emptied.begin(cf, from, to)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
 // The defaults of a store's settings.
@@ -149,6 +150,9 @@ func (p *pass) sweep(ctx context.Context, r Region, now uint64) error {
 	swept, err := p.sweeper.Sweep(ctx, r.Ref, point, p)
 	p.deleted += swept.Deleted
 	p.metrics.deleted.WithLabelValues(p.sweeper.Name()).Add(float64(swept.Deleted))
+	if errors.As(err, new(*region.EntryTooLarge)) {
+		p.pace.shrink()
+	}
 	if errors.As(err, new(*engine.Corrupt)) {
 		p.o.Logger.Error("garbage collection met a damaged row and skips the rest of the region; run a consistency check", "region", r.Ref.Region, "err", err)
 		swept.Next = 0 // a scan at every poll would not get further

@@ -27,6 +27,7 @@ type world struct {
 	upgraded         bool
 	sweeps, upgrades int // calls
 	largest          int // write
+	fits             int // rows of a log entry; 0 means any number
 }
 
 func (w *world) Sleep(_ context.Context, d time.Duration) error { w.clock = w.clock.Add(d); return nil }
@@ -45,6 +46,9 @@ func (s sweeper) Sweep(ctx context.Context, _ region.Ref, _ uint64, p gc.Pace) (
 	s.sweeps++
 	for err = s.failure; err == nil && s.rows > 0; {
 		n := min(p.Batch(), s.rows)
+		if s.fits > 0 && n > s.fits {
+			return swept, &region.EntryTooLarge{}
+		}
 		if err = p.Wait(ctx, 0, n); err == nil {
 			s.rows, s.largest = s.rows-n, max(s.largest, n)
 		}
@@ -158,4 +162,13 @@ func TestRateFollowsTheBacklog(t *testing.T) {
 	}
 	w.at(2000)
 	require.InEpsilon(t, 100, pass(100*gc.DefaultRate).Seconds(), 0.01, "the rate returns to the setting")
+}
+
+func TestWritesShrinkUntilTheyFitAnEntry(t *testing.T) {
+	w, collector := newWorld()
+	w.rows, w.fits = 1000, 7
+	for range 10 {
+		collector.Poll(t.Context())
+	}
+	require.Zero(t, w.rows)
 }

@@ -27,6 +27,7 @@ const (
 type pace struct {
 	pacer *env.Pacer // counts rows read
 	boost int
+	most  int // rows of a write
 	rate  int // rows deleted per second, with the boost; 0 means no limit
 
 	since time.Time // when the pass began or the boost last grew
@@ -34,7 +35,7 @@ type pace struct {
 	late  bool      // the boost has grown in this pass, or would have
 }
 
-func newPace(e env.Env) *pace { return &pace{pacer: env.NewPacer(e, 0), boost: 1} }
+func newPace(e env.Env) *pace { return &pace{pacer: env.NewPacer(e, 0), boost: 1, most: mostBatch} }
 
 // begin starts a pass.
 func (p *pace) begin(now time.Time, point uint64) { p.since, p.point, p.late = now, point, false }
@@ -64,10 +65,13 @@ func (p *pace) follow(setting int) {
 
 func (p *pace) batch() int {
 	if p.rate == 0 {
-		return mostBatch
+		return p.most
 	}
-	return min(max(p.rate/writesPerSecond, leastBatch), mostBatch)
+	return min(max(p.rate/writesPerSecond, leastBatch), p.most)
 }
+
+// shrink halves the writes after one did not fit a log entry.
+func (p *pace) shrink() { p.most = max(p.batch()/2, 1) }
 
 func (p *pace) wait(ctx context.Context, read, deleting int) error {
 	return p.pacer.Wait(ctx, read+deleting*readsPerDelete)

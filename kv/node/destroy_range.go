@@ -61,6 +61,9 @@ type destroyer struct {
 // reason.
 func (d *destroyer) destroy(ctx context.Context, from, to []byte) (reason error) {
 	for pause := destroyPauseFirst; bytes.Compare(from, to) < 0; {
+		if d.node.stopping.Load() {
+			return errors.New("the store is stopping")
+		}
 		next, err := d.deleteFirst(ctx, from, to)
 		if err == nil {
 			from, pause, reason = next, destroyPauseFirst, nil
@@ -68,9 +71,6 @@ func (d *destroyer) destroy(ctx context.Context, from, to []byte) (reason error)
 		}
 		if reason == nil || ctx.Err() == nil {
 			reason = err
-		}
-		if d.node.stopping.Load() {
-			return errors.New("the store is stopping")
 		}
 		if env.Real().Sleep(ctx, pause) != nil {
 			return reason

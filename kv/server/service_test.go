@@ -407,6 +407,7 @@ func TestRegionsAreSplitByRequest(t *testing.T) {
 	require.Equal(t, asked{[][]byte{[]byte("k")}, false}, got)
 
 	require.ErrorContains(t, errors.New(split(&kvrpcpb.SplitRegionRequest{}).RegionError.GetMessage()), "needs a key")
+	require.Contains(t, split(&kvrpcpb.SplitRegionRequest{SplitKeys: keys("k", "")}).RegionError.GetMessage(), "empty")
 	refused = &region.KeyNotInRegion{Key: []byte("z"), Region: parts[0]}
 	require.NotNil(t, split(&kvrpcpb.SplitRegionRequest{SplitKeys: [][]byte{[]byte("z")}}).RegionError.KeyNotInRegion)
 

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -32,6 +33,9 @@ var splitRegion = register(&command[*kvrpcpb.SplitRegionRequest, *kvrpcpb.SplitR
 		}
 		if len(keys) == 0 {
 			return nil, &request.Invalid{What: "a split needs a key"}
+		}
+		if !req.IsRawKv && slices.ContainsFunc(keys, func(key []byte) bool { return len(key) == 0 }) {
+			return nil, &request.Invalid{What: "a split key is empty"}
 		}
 		parts, err := s.o.Split(ctx, ref, keys, req.IsRawKv)
 		if err != nil {

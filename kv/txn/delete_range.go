@@ -49,8 +49,9 @@ func (kv *KV) CheckRange(ctx context.Context, ref region.Ref, start, end []byte)
 
 // CheckBounds returns an error if no region would accept the bounds of a range.
 func (kv *KV) CheckBounds(start, end []byte) error {
-	if longest := max(len(start), len(end)); longest > kv.limits.KeyBytes+1 { // a key's successor is one byte longer
-		return request.Invalidf("bound of %d bytes is longer than %d", longest, kv.limits.KeyBytes+1)
+	// Callers pass the bounds of regions, and a split may have named a key that is too long to be written.
+	if longest, most := max(len(start), len(end)), 2*kv.limits.KeyBytes; longest > most {
+		return request.Invalidf("bound of %d bytes is longer than %d", longest, most)
 	}
 	if len(end) > 0 && bytes.Compare(start, end) > 0 {
 		return request.Invalidf("the range ends before its start key")

@@ -134,7 +134,8 @@ func TestDeleteRangeRefusesBadBounds(t *testing.T) {
 		require.ErrorAs(t, h.kv.DeleteRange(t.Context(), ref, []byte(outside[0]), []byte(outside[1])), new(*region.KeyNotInRegion), outside)
 	}
 	require.ErrorContains(t, h.kv.DeleteRange(t.Context(), ref, []byte("cc"), []byte("c")), "ends before")
-	require.ErrorContains(t, h.kv.DeleteRange(t.Context(), ref, []byte("c"), bytes.Repeat([]byte("c"), 9000)), "longer than")
+	require.ErrorContains(t, h.kv.DeleteRange(t.Context(), ref, []byte("c"), bytes.Repeat([]byte("c"), 17_000)), "longer than")
+	require.NoError(t, h.kv.CheckRange(t.Context(), ref, []byte("c"), bytes.Repeat([]byte("c"), 14_000)), "a region may end at such a key")
 	require.NoError(t, h.kv.DeleteRange(t.Context(), ref, []byte("c"), []byte("c")))
 	require.NoError(t, h.kv.CheckRange(t.Context(), ref, []byte("b"), []byte("d")))
 	h.check("c")
