@@ -19,7 +19,7 @@ const (
 // lockEnds says what ends the locks of a transaction in each state.
 var lockEnds = map[string]string{
 	txnAlive:      "its client commits or rolls back, and may extend the time until then; writers of its keys wait",
-	txnExpired:    "the next client that meets one of its locks rolls the transaction back",
+	txnExpired:    "the next client that meets one of its locks completes an async commit that has locked all keys, or else rolls the transaction back",
 	txnCommitted:  "the next client that meets one of its locks commits that key",
 	txnRolledBack: "the next client that meets one of its locks removes that lock",
 }
