@@ -169,6 +169,7 @@ func TestOnePhaseMeetsASplit(t *testing.T) {
 			f.before = on(func(q *kvrpcpb.PrewriteRequest) {
 				if requests++; requests == 1 && !applied || requests == 2 && applied {
 					f.cut(encoded("m"))
+					f.clock += 10
 				}
 				if q.TryOnePc && len(q.Mutations) < len(keys) {
 					t.Errorf("one phase for %d of %d keys", len(q.Mutations), len(keys))
