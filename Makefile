@@ -92,7 +92,7 @@ chaos: build ## processes under sixteen writers: 30 times kill -9; five stores k
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -cycles 30 -chaos 60s -histories 1 -strangers cgv207 $(CHAOS_FLAGS)
 
 .PHONY: txn-chaos
-txn-chaos: build ## 30 histories of at least 5,000 transactions under the faults of chaos, checked for snapshot isolation (15 minutes)
+txn-chaos: build ## 30 histories of at least 5,000 transactions under the faults of chaos, in three commit protocols, half of them with collection, checked for snapshot isolation (15 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/cluster -run TestTransactionsUnderChaos -histories 30 $(CHAOS_FLAGS)
 
 .PHONY: gc-disk

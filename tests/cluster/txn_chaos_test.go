@@ -19,6 +19,7 @@ import (
 
 var (
 	histories    = flag.Int("histories", 0, "of TestTransactionsUnderChaos, each on a new cluster; 30 is the long form")
+	firstMode    = flag.Uint("mode", 0, "of the first history, as an index of txnModes")
 	transactions = flag.Int("transactions", 5000, "how many must commit in each history")
 )
 
@@ -40,14 +41,15 @@ type txnTotals struct {
 // TestTransactionsUnderChaos runs 24 workers over about sixteen regions, under the faults
 // and orders of TestChaos. Every history also has a kill of a client, of the scheduler and of a
 // store. It must pass all checks of package workload and show write skew. At the end no lock
-// may be left, and the replicas must be equal.
+// may be left, and the replicas must be equal. The histories take turns in txnModes.
 func TestTransactionsUnderChaos(t *testing.T) {
 	if *histories == 0 {
 		t.Skip("needs -histories; make chaos and make txn-chaos set it")
 	}
 	sum := &txnTotals{operators: map[string]map[string]int{}}
 	for n := uint64(0); sum.histories < *histories && !t.Failed(); n++ {
-		t.Run(fmt.Sprint(n+1), func(t *testing.T) { runHistory(t, *seed+n, sum) })
+		mode := txnModes[(int(*firstMode)+sum.histories)%len(txnModes)]
+		t.Run(fmt.Sprintf("%d-%v", n+1, mode), func(t *testing.T) { runHistory(t, *seed+n, mode, sum) })
 		if sum.void > 2+sum.histories/5 {
 			t.Errorf("%d histories were void, and %d were not", sum.void, sum.histories)
 		}
@@ -57,9 +59,9 @@ func TestTransactionsUnderChaos(t *testing.T) {
 		sum.histories, sum.void, sum.faults, sum.transactions, sum.committed, sum.unknown, sum.settled, sum.skews)
 }
 
-func runHistory(t *testing.T, seed uint64, sum *txnTotals) {
+func runHistory(t *testing.T, seed uint64, mode txnMode, sum *txnTotals) {
 	o := chaosCluster()
-	o.Dir = historyDir(t)
+	o.Dir, o.Env = historyDir(t), mode.env()
 	s := newStage(t, o, seed)
 	var keys, first [][]byte
 	layout := Layout{Fewest: 12, Most: 20}
@@ -71,7 +73,7 @@ func runHistory(t *testing.T, seed uint64, sum *txnTotals) {
 	}
 	check(t, s.Split(within(t, 30*time.Second), first...))
 	kv := dial(t, s.Cluster, client.Options{})
-	clients := startTxnClients(t, s, keys)
+	clients := startTxnClients(t, s, mode, keys)
 	changed := false                                   // the regions have, often enough
 	defer func() { judge(t, clients, changed, sum) }() // also after a failure, which an anomaly may explain
 	orders, err := layout.StartOrders(within(t, 30*time.Second), s.Cluster, seed)
@@ -91,7 +93,11 @@ func runHistory(t *testing.T, seed uint64, sum *txnTotals) {
 		}
 	}
 	s.requireLinks(t)
+	mode.requireUsed(t, clients)
 	readUntilUnlocked(t, clients, kv)
+	if mode.collects {
+		awaitCollection(t, clients, kv)
+	}
 	check(t, s.WaitCaughtUp(within(t, 30*time.Second)))
 	check(t, s.Stop(20*time.Second))
 	regions := map[uint64]bool{}
@@ -136,7 +142,11 @@ func runFaults(t *testing.T, clients *txnClients, kv *client.Client) (faults int
 func readUntilUnlocked(t *testing.T, clients *txnClients, kv *client.Client) {
 	ctx := within(t, 15*time.Second)
 	for locked := true; locked; {
-		check(t, clients.Finish(ctx, kv))
+		err := clients.Finish(ctx, kv)
+		if errors.Is(err, client.ErrTooOld) && clients.mode.collects { // it has waited for a lock
+			continue
+		}
+		check(t, err)
 		now, err := kv.Now(ctx)
 		check(t, err)
 		locked = false

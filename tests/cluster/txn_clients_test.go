@@ -29,14 +29,15 @@ type txnClients struct {
 	*workload.Workload
 	t     *testing.T
 	stage *stage
+	mode  txnMode
 	stops [programs]func(kill bool)
 
-	committed, unknown, unexplained atomic.Int64
+	committed, unknown, tooOld, unexplained atomic.Int64
 }
 
-func startTxnClients(t *testing.T, s *stage, keys [][]byte) *txnClients {
+func startTxnClients(t *testing.T, s *stage, mode txnMode, keys [][]byte) *txnClients {
 	began := time.Now()
-	c := &txnClients{t: t, stage: s, Workload: workload.New(workload.Options{
+	c := &txnClients{t: t, stage: s, mode: mode, Workload: workload.New(workload.Options{
 		Keys:  keys,
 		Now:   func() time.Duration { return time.Since(began) },
 		Kinds: []workload.Kind{workload.Bank, workload.Lists, workload.LongFork, workload.Skew, workload.Lists, workload.Mixed},
@@ -60,7 +61,8 @@ func (c *txnClients) start(program int) error {
 		context.AfterFunc(life, func() { _ = conn.Close() }) // gRPC may have closed it
 		return stalling{conn}, nil
 	})
-	kv, err := client.Dial(within(c.t, 10*time.Second), []string{c.stage.Scheduler.Address}, nil, client.Options{DialOptions: []grpc.DialOption{dial}})
+	kv, err := client.Dial(within(c.t, 10*time.Second), []string{c.stage.Scheduler.Address}, nil,
+		client.Options{Protocol: c.mode.protocol, DialOptions: []grpc.DialOption{dial}})
 	if err != nil {
 		kill()
 		return err
@@ -107,6 +109,8 @@ func (c *txnClients) step(ctx context.Context, kv *client.Client, number int, ra
 		c.committed.Add(1)
 	case client.IsOutcomeUnknown(err):
 		c.unknown.Add(1)
+	case errors.Is(err, client.ErrTooOld) && c.mode.collects:
+		c.tooOld.Add(1)
 	case errors.Is(err, client.ErrConflict), errors.As(err, new(*client.Canceled)), errors.As(err, new(*client.Unavailable)):
 	case c.unexplained.Add(1) <= 5:
 		c.t.Errorf("no fault explains this error: %v", err)
