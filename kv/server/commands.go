@@ -23,6 +23,10 @@ type command[Q message, A any] struct {
 	txn     bool            // it is a transactional command, not a raw one
 	anyKind bool            // clusters of both kinds serve it
 
+	// decides means that the command may commit a transaction. Its unknown outcome then fails the
+	// call, as if the answer were lost: client-go takes every region error for "no effect".
+	decides bool
+
 	// unwrap returns nil for requests of other kinds. The field is nil for a command that streams do
 	// not carry.
 	unwrap func(*fromClient) Q
@@ -92,7 +96,12 @@ func (c *command[Q, A]) answer(ctx context.Context, s *Server, r *fromClient) *t
 	return c.wrap(answer)
 }
 
-func (c *command[Q, A]) refusal(r refusal) *toClient { return c.wrap(c.refuse(r)) }
+func (c *command[Q, A]) refusal(r refusal) *toClient {
+	if c.decides && r.undetermined() {
+		return new(toClient)
+	}
+	return c.wrap(c.refuse(r))
+}
 
 // Serve answers one command of a stream with a response of its kind. A kind that
 // this version does not know gets an empty response, which clients take for an error.
@@ -141,7 +150,11 @@ func unary[Q message, A any](ctx context.Context, s *Server, c *command[Q, A], r
 	if ctx.Err() != nil { // the caller has left, or its own deadline is over
 		return none, status.FromContextError(ctx.Err()).Err()
 	}
-	return c.refuse(s.refuse(err)), nil
+	refused := s.refuse(err)
+	if c.decides && refused.undetermined() {
+		return none, status.Error(codes.Unavailable, err.Error())
+	}
+	return c.refuse(refused), nil
 }
 
 func (c *command[Q, A]) run(ctx context.Context, s *Server, req Q) (none A, _ error) {

@@ -1,11 +1,15 @@
 package server_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
@@ -109,4 +113,30 @@ func TestPrewritesOfAFrameExcludeEachOther(t *testing.T) {
 	got := start(t, nil).open(t).collectAll(wrap(t, prewrite(ms(1), "k", "1")), wrap(t, prewrite(ms(2), "k", "2")))
 	require.Empty(t, got[0].GetPrewrite().Errors)
 	require.Equal(t, ms(1), got[1].GetPrewrite().Errors[0].GetLocked().GetLockVersion())
+}
+
+// unsure is a backend that cannot tell whether its writes are applied.
+type unsure struct{ backend.Backend }
+
+func (u unsure) Submit(ref region.Ref, w *backend.Write, done func(error)) {
+	u.Backend.Submit(ref, w, func(error) { done(&region.Undetermined{Region: ref.Region, Why: "leader lost"}) })
+}
+
+// client-go takes every region error for proof that a request had no effect. It reports an
+// unknown outcome only after a failed call.
+func TestUnknownOutcomeOfACommitFailsTheCall(t *testing.T) {
+	r := start(t, func(o *server.Options) { o.Txn = txn.New(unsure{o.Backend}, txn.Options{Locks: memlock.NewTable(0)}) })
+	commit := func(key string) *kvrpcpb.CommitRequest {
+		return &kvrpcpb.CommitRequest{Context: kctx(), StartVersion: ms(1), CommitVersion: ms(2), Keys: keys(key)}
+	}
+	_, err := r.KvPrewrite(t.Context(), prewrite(ms(1), "a", "1"))
+	require.Equal(t, codes.Unavailable, status.Code(err))
+	_, err = r.KvCommit(t.Context(), commit("a"))
+	require.Equal(t, codes.Unavailable, status.Code(err))
+
+	l := r.open(t)
+	large := prewrite(ms(1), "c", strings.Repeat("v", 1<<20)) // joins no group
+	for _, req := range []any{prewrite(ms(1), "b", "1"), large, commit("b")} {
+		require.Nil(t, l.collectAll(wrap(t, req))[0].Cmd)
+	}
 }

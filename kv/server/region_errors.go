@@ -150,10 +150,13 @@ func (r refusal) hard() *errorpb.Error {
 	return &errorpb.Error{Message: r.text, RaftEntryTooLarge: &errorpb.RaftEntryTooLarge{}}
 }
 
+// undetermined reports whether the request may still take effect.
+func (r refusal) undetermined() bool { return r.region != nil && len(r.region.XXX_unrecognized) > 0 }
+
 // final returns the refusal of a request that must not be repeated by itself: an
 // unknown outcome becomes a text, which clients hand to the user.
 func (r refusal) final() refusal {
-	if r.region != nil && len(r.region.XXX_unrecognized) > 0 {
+	if r.undetermined() {
 		return refusal{text: r.region.Message}
 	}
 	return r

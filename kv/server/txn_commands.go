@@ -74,7 +74,7 @@ func (s *Server) KvScan(ctx context.Context, req *kvrpcpb.ScanRequest) (*kvrpcpb
 }
 
 var kvPrewrite = register(&command[*kvrpcpb.PrewriteRequest, *kvrpcpb.PrewriteResponse]{
-	method: "KvPrewrite", name: "kv_prewrite", access: security.Client, txn: true,
+	method: "KvPrewrite", name: "kv_prewrite", access: security.Client, txn: true, decides: true,
 	unwrap: (*fromClient).GetPrewrite,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.PrewriteRequest) (*kvrpcpb.PrewriteResponse, error) {
 		p, err := prewriteOf(req)
@@ -100,7 +100,7 @@ func (s *Server) KvPrewrite(ctx context.Context, req *kvrpcpb.PrewriteRequest) (
 }
 
 var kvCommit = register(&command[*kvrpcpb.CommitRequest, *kvrpcpb.CommitResponse]{
-	method: "KvCommit", name: "kv_commit", access: security.Client, txn: true,
+	method: "KvCommit", name: "kv_commit", access: security.Client, txn: true, decides: true,
 	unwrap: (*fromClient).GetCommit,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.CommitRequest) (*kvrpcpb.CommitResponse, error) {
 		at, err := s.o.Txn.Commit(ctx, ref, req.StartVersion, req.CommitVersion, req.Keys)
