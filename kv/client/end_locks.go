@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"sync"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -113,10 +112,8 @@ func (s *sweep) endTransaction(ctx context.Context, held []*kvrpcpb.LockInfo) (e
 	switch {
 	case err != nil:
 		return err
-	case !status.live:
+	case !status.live, now == endOfTime: // it is still live only if its primary key names another
 		return c.resolve(ctx, start, status.commit, lockedKeys(held))
-	case now == endOfTime:
-		return &Refused{Op: "end locks", Reason: fmt.Sprintf("the locks of transaction %d name different primary keys", start)}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

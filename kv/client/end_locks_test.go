@@ -159,3 +159,13 @@ func TestReadsBelowTheSafePointAreTooOld(t *testing.T) {
 	require.Equal(t, 1, requests, "fewer keys do not help")
 	require.NotErrorIs(t, &client.Refused{Reason: "another reason"}, client.ErrTooOld)
 }
+
+// A client that breaks the protocol must not stop garbage collection.
+func TestEndLocksThatNameDifferentPrimaries(t *testing.T) {
+	f := newFake(t, 1)
+	start := f.abandon("b", "a", "b")
+	f.row("b").lock.primary = "c"
+	_, err := f.client(client.Options{}).EndLocks(withTimeout(t), client.Timestamp(start), client.Timestamp(start))
+	require.NoError(t, err)
+	require.Zero(t, f.locks())
+}

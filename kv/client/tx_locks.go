@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -77,14 +76,17 @@ func (tx *Tx) handleLocks(ctx context.Context, locks []*kvrpcpb.LockInfo, reader
 	return 0, nil
 }
 
-// byTransaction groups locks by their transactions, the oldest first.
+// byTransaction groups locks by their transactions, the oldest first. Locks that name different
+// primary keys do not share a fate.
 func byTransaction(locks []*kvrpcpb.LockInfo) (groups [][]*kvrpcpb.LockInfo) {
-	byStart := map[uint64][]*kvrpcpb.LockInfo{}
-	for _, l := range locks {
-		byStart[l.LockVersion] = append(byStart[l.LockVersion], l)
+	compare := func(a, b *kvrpcpb.LockInfo) int {
+		return cmp.Or(cmp.Compare(a.LockVersion, b.LockVersion), bytes.Compare(a.PrimaryLock, b.PrimaryLock))
 	}
-	for _, start := range slices.Sorted(maps.Keys(byStart)) {
-		groups = append(groups, byStart[start])
+	for _, l := range slices.SortedStableFunc(slices.Values(locks), compare) {
+		if n := len(groups); n == 0 || compare(groups[n-1][0], l) != 0 {
+			groups = append(groups, nil)
+		}
+		groups[len(groups)-1] = append(groups[len(groups)-1], l)
 	}
 	return groups
 }

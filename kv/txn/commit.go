@@ -53,10 +53,18 @@ func checkCommit(start, commit uint64) error {
 	return nil
 }
 
+// checkBegun also refuses a start in the future, whose rollback would never be collected.
+func (kv *KV) checkBegun(ctx context.Context, start uint64) error {
+	if err := checkStart(start); err != nil {
+		return err
+	}
+	return kv.times.check(ctx, start)
+}
+
 // Rollback ends a transaction on keys, so that it can never write them. It fails with
 // Committed if the transaction has committed, and with TooOld if no key can tell any more.
 func (kv *KV) Rollback(ctx context.Context, ref region.Ref, start uint64, users [][]byte) error {
-	if err := checkStart(start); err != nil {
+	if err := kv.checkBegun(ctx, start); err != nil {
 		return err
 	}
 	keys, err := kv.keysOf(users)
@@ -91,7 +99,7 @@ func (kv *KV) Cleanup(ctx context.Context, ref region.Ref, start uint64, user []
 // changeOne is change for a request about one key.
 func (kv *KV) changeOne(ctx context.Context, ref region.Ref, start uint64, user []byte,
 	decide func(*mvcc.Reader, *mvcc.Writes, percolator.Key) error) error {
-	if err := checkStart(start); err != nil {
+	if err := kv.checkBegun(ctx, start); err != nil {
 		return err
 	}
 	keys, err := kv.keysOf([][]byte{user})

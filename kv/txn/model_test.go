@@ -240,7 +240,7 @@ func (m *model) commit(start, commit uint64, keys [][]byte) (uint64, error) {
 	for _, key := range inOrder(keys) {
 		h := m.at(key)
 		if l := h.locked(start); l != nil {
-			if commit < l.MinCommit {
+			if commit < l.MinCommit && bytes.Equal(key, l.Primary) { // which decides for all keys
 				return 0, &txn.CommitExpired{Start: start, Commit: commit, MinCommit: l.MinCommit, Key: key}
 			}
 			at = commit
@@ -381,6 +381,12 @@ func (m *model) resolve(e txn.Resolution, keys [][]byte) error {
 		}
 		return m.rollbackMet(e.Start, keys)
 	}
+	for _, key := range keys {
+		if l := m.at(key).locked(e.Start); l != nil { // the transaction is decided, whatever its locks have promised
+			defer func(was uint64) { l.MinCommit = was }(l.MinCommit)
+			l.MinCommit = 0
+		}
+	}
 	_, err := m.commit(e.Start, e.Commit, slices.DeleteFunc(slices.Clone(keys), func(key []byte) bool {
 		_, ended := m.at(key).ends[e.Start]
 		return !ended && m.at(key).locked(e.Start) == nil
@@ -492,6 +498,7 @@ func (m *model) scanLocks(upTo uint64, limit uint32, from, to []byte) (found []t
 	for _, key := range m.within(from, to) {
 		if l := m.at(key).lock; l != nil && l.Start <= upTo && (limit == 0 || len(found) < int(limit)) {
 			found = append(found, txn.Locked{Key: key, Lock: *l})
+			found[len(found)-1].Lock.Secondaries = nil
 		}
 	}
 	return found

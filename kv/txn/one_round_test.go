@@ -261,3 +261,40 @@ func TestPrewriteSeesWhatEarlierLeadersWrote(t *testing.T) {
 		require.ErrorContains(t, errOf(kv.Prewrite(t.Context(), ref, write(start, "k"))), "write conflict")
 	}
 }
+
+// After a restart the scheduler's time stands still for seconds, and the store's estimate runs on.
+// A read of that future passes, but no commit time follows it.
+func TestReadOfTheFutureLiftsNoCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, now := newStore(t, 1000), txn.Timestamp(5000, 0)
+		kv := txn.New(s, txn.Options{Locks: s.locks, Now: func(context.Context) (uint64, error) { return now, nil }})
+		ref := s.one([]byte("k"))
+		commit := func(start uint64, key string) uint64 {
+			at, err := kv.Prewrite(t.Context(), ref, oneRound(txn.OnePhase, start, key))
+			require.NoError(t, err)
+			synctest.Wait()
+			return at
+		}
+		read := func(at uint64) {
+			_, _, err := kv.Get(t.Context(), ref, txn.Read{At: at}, []byte("other"))
+			require.NoError(t, err)
+		}
+		start := now
+		commit(start, "settles the region")
+		time.Sleep(3 * time.Second) //sleep: moves the clock of synctest
+		now = txn.Timestamp(6000, 0)
+		read(now)
+		require.Equal(t, now+1, commit(start, "a"), "a slow transaction follows a true read")
+		read(txn.Timestamp(7500, 0))
+		require.Zero(t, commit(now, "b"))
+	})
+}
+
+func TestRollbackOfTheFutureIsRefused(t *testing.T) {
+	o := newOne(t, txn.Options{Now: func(context.Context) (uint64, error) { return 100, nil }})
+	const future = 1 << 62 // its mark would never be collected
+	key := []byte("k")
+	require.ErrorAs(t, o.Rollback(t.Context(), o.ref, future, [][]byte{key}), new(*txn.FutureTime))
+	require.ErrorAs(t, o.Cleanup(t.Context(), o.ref, future, key, 0), new(*txn.FutureTime))
+	require.ErrorAs(t, o.ResolveLocks(t.Context(), o.ref, []txn.Resolution{{Start: future}}, [][]byte{key}), new(*txn.FutureTime))
+}

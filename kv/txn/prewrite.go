@@ -128,16 +128,15 @@ func (c *prewrite) plan(d *draft) error {
 	return nil
 }
 
-// settleMargin covers commit times that an earlier leader has accepted or calculated slightly
-// ahead of the scheduler (see times).
-const settleMargin = 100 << percolator.LogicalBits
+// settleMargin covers commit times that an earlier leader has calculated ahead of the scheduler.
+const settleMargin = 2 * mostLift
 
 // quiet implements mvcc.Reader.Quiet.
 func (d *draft) quiet(key []byte, start uint64) bool {
 	return d.settled != 0 && start > d.settled && start-d.settled > settleMargin && d.recent.before(key, start)
 }
 
-// errUnsettled means that a prewrite can neither get a commit time now nor fall back.
+// errUnsettled means that a prewrite must wait for a timestamp, and try again.
 var errUnsettled = fmt.Errorf("the largest read time is not settled: %w", ErrApart)
 
 // calculate returns a commit time above every read that the region has served, or 0 if
@@ -151,14 +150,28 @@ func (c *prewrite) calculate(d *draft, least uint64) (uint64, error) {
 		return 0, nil
 	}
 	c.flight = kv.flights.begin(d.view.Region().Id, c.keys, least)
-	if most != 0 && c.flight.commit > most {
+	commit := c.flight.commit
+	switch {
+	case most != 0 && commit > most:
+	case commit <= c.latest()+mostLift || kv.settler.reached(commit-mostLift):
+		return commit, nil
+	case most == 0 || c.waits < confirmTries:
 		c.endFlight()
-		return 0, nil
+		return 0, errUnsettled
 	}
-	return c.flight.commit, nil
+	c.endFlight()
+	return 0, nil
 }
 
-// A prewrite that cannot fall back tries again after settlePause, which doubles, up to
+// The store's clock may have let a read of the future pass (see times). A commit that followed it
+// would be invisible to its own client. So a commit time is at most mostLift after a timestamp
+// that the scheduler has allocated. A slow request waits confirmTries times for a newer one.
+const (
+	mostLift     = 50 << percolator.LogicalBits
+	confirmTries = 3
+)
+
+// A prewrite that waits for a timestamp tries again after settlePause, which doubles, up to
 // settleTries times: one second in all.
 const (
 	settlePause = time.Millisecond

@@ -30,9 +30,9 @@ func (kv *KV) ResolveLocks(ctx context.Context, ref region.Ref, ended []Resoluti
 			if err := checkCommit(e.Start, e.Commit); err != nil {
 				return err
 			}
-			if err := kv.times.check(ctx, e.Commit); err != nil {
-				return err
-			}
+		}
+		if err := kv.times.check(ctx, max(e.Start, e.Commit)); err != nil {
+			return err
 		}
 	}
 	if len(users) > 0 {
@@ -142,10 +142,10 @@ func (kv *KV) ScanLocks(ctx context.Context, ref region.Ref, upTo uint64, start,
 		if !ok || l.Start > upTo {
 			return true
 		}
-		if full = addLock(&size, user, &l); full != nil {
+		if full = size.Add(user, l.Primary); full != nil {
 			return false
 		}
-		l.Value = nil // the response has no values
+		l.Value, l.Secondaries = nil, nil // a page must stay small; CheckStatus returns the secondaries
 		locks = append(locks, Locked{Key: user, Lock: l})
 		return limit == 0 || len(locks) < int(limit)
 	})
@@ -155,18 +155,12 @@ func (kv *KV) ScanLocks(ctx context.Context, ref region.Ref, upTo uint64, start,
 	return locks, err
 }
 
-// addLock counts a lock as a row of an answer.
-func addLock(size *request.Answer, user []byte, l *mvcc.Lock) error {
-	for _, other := range l.Secondaries {
-		size.Grow(len(other))
-	}
-	return size.Add(user, l.Primary)
-}
-
 // addPair counts a row of an answer.
 func addPair(size *request.Answer, p *Pair) error {
 	if p.Locked != nil {
-		return addLock(size, p.Key, &p.Locked.Lock)
+		for _, other := range p.Locked.Lock.Secondaries {
+			size.Grow(len(other))
+		}
 	}
 	return size.Add(p.Key, p.Value)
 }

@@ -55,14 +55,29 @@ func (s *settler) settled(r *metapb.Region, term uint64) uint64 {
 	if seen.settled == 0 && seen.request <= s.answered {
 		seen.settled = s.newest
 		s.regions[r.Id] = seen
+		s.reads.RaiseRead(seen.settled)
 	}
-	ask := seen.settled == 0 && !s.asking
+	s.unlock(seen.settled == 0)
+	return seen.settled
+}
+
+// reached reports whether the scheduler is known to have reached a time. If not, it has a
+// timestamp requested in the background.
+func (s *settler) reached(at uint64) bool {
+	s.mu.Lock()
+	reached := s.now == nil || at <= s.newest
+	s.unlock(!reached)
+	return reached
+}
+
+// unlock releases s.mu, and makes sure that a task requests timestamps if one is needed.
+func (s *settler) unlock(needed bool) {
+	ask := needed && !s.asking
 	s.asking = s.asking || ask
 	s.mu.Unlock()
 	if ask {
 		s.env.Go(s.ask)
 	}
-	return seen.settled
 }
 
 // ask requests timestamps until no region waits, or until a request fails.
@@ -74,7 +89,6 @@ func (s *settler) ask() {
 		now, err := s.now(context.Background())
 		s.mu.Lock()
 		if err == nil {
-			s.reads.RaiseRead(now)
 			s.answered, s.newest = s.sent, now
 		}
 		more = err == nil && s.wanted > s.answered

@@ -14,7 +14,7 @@ var Transactions = slices.Concat([]Mutant{
 	{"T6-own-lock", "a repeated prewrite takes its own lock for that of another transaction", "kv/txn/percolator/prewrite.go",
 		"if err != nil || locked && lock.Start == p.Start {", "if err != nil {"},
 	{"T8-commits-any-lock", "a commit takes the lock of another transaction", "kv/txn/percolator/commit.go",
-		"if locked && lock.Start == start {\n\t\tif commit < lock.MinCommit {", "if locked {\n\t\tif commit < lock.MinCommit {"},
+		"if locked && lock.Start == start {\n\t\tif commit <", "if locked {\n\t\tif commit <"},
 	{"T10-lost-update", "a prewrite ignores newer versions", "kv/txn/percolator/prewrite.go",
 		"case found && newest.Commit > p.Start:", "case false:"},
 	{"T17-no-own-end", "a prewrite that is repeated after its commit reports a conflict", "kv/txn/percolator/prewrite.go",
@@ -32,7 +32,7 @@ var Transactions = slices.Concat([]Mutant{
 	{"lock-only-forgotten", "a prewrite ignores newer transactions that only locked the key", "kv/txn/percolator/prewrite.go",
 		"case front.Locked > p.Start:", "case false:"},
 	{"min-commit-ignored", "a transaction commits before the time that readers were promised", "kv/txn/percolator/commit.go",
-		"if commit < lock.MinCommit {", "if false {"},
+		"if commit < lock.MinCommit &&", "if false &&"},
 	{"pushed-to-reader", "a transaction may commit at the time of the reader that has pushed it", "kv/txn/percolator/status.go",
 		"max(c.Caller+1, c.Now)", "max(c.Caller, c.Now)"},
 

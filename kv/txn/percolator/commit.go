@@ -1,16 +1,25 @@
 package percolator
 
-import "github.com/flotillakv/flotilla/kv/mvcc"
+import (
+	"bytes"
+
+	"github.com/flotillakv/flotilla/kv/mvcc"
+)
 
 // Commit turns a transaction's lock into a version. If the key is already committed, it
 // writes nothing and returns the original commit timestamp.
+// Only the primary lock can reject the time: it has decided for the other keys.
 func Commit(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64) (uint64, error) {
+	return commitKey(r, w, k, start, commit, false)
+}
+
+func commitKey(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64, decided bool) (uint64, error) {
 	lock, locked, err := r.Lock(k.Stored)
 	if err != nil {
 		return 0, err
 	}
 	if locked && lock.Start == start {
-		if commit < lock.MinCommit {
+		if commit < lock.MinCommit && !decided && bytes.Equal(lock.Primary, k.User) {
 			return 0, &CommitExpired{Start: start, Commit: commit, MinCommit: lock.MinCommit, Key: k.User}
 		}
 		var front mvcc.Front
@@ -95,7 +104,7 @@ func Resolve(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64) error 
 	if commit == 0 {
 		return unlessTooOld(Rollback(r, w, k, start))
 	}
-	_, err := Commit(r, w, k, start, commit)
+	_, err := commitKey(r, w, k, start, commit, true)
 	if missing, ok := err.(*LockNotFound); ok && !missing.RolledBack {
 		return nil
 	}
