@@ -21,6 +21,8 @@ import (
 )
 
 // This file serves the calls of garbage collection that clients made before PD had barriers.
+// A refusal fails the whole call: clients of 2022 ignore an error in the header of these responses,
+// and would rely on a service safe point that was never stored.
 
 // GetGCSafePoint also tells stores the collect point.
 func (s *pdService) GetGCSafePoint(_ context.Context, req *pdpb.GetGCSafePointRequest) (*pdpb.GetGCSafePointResponse, error) {
@@ -38,22 +40,20 @@ func (s *pdService) GetGCSafePoint(_ context.Context, req *pdpb.GetGCSafePointRe
 
 // UpdateGCSafePoint moves both safe points as far as the holds allow.
 func (s *pdService) UpdateGCSafePoint(ctx context.Context, req *pdpb.UpdateGCSafePointRequest) (*pdpb.UpdateGCSafePointResponse, error) {
-	resp := new(pdpb.UpdateGCSafePointResponse)
-	var err error
-	resp.Header, err = s.outcome(s.changeGC(ctx, req.Header, nil, func(state *safepoint.State, now uint64) error {
+	resp := &pdpb.UpdateGCSafePointResponse{Header: s.header()}
+	err := s.changeGC(ctx, req.Header, nil, func(state *safepoint.State, now uint64) error {
 		err := state.AdvanceBoth(now, req.SafePoint)
 		resp.NewSafePoint = state.GC
 		return err
-	}))
-	return resp, err
+	})
+	return resp, callError(err)
 }
 
 // UpdateServiceGCSafePoint answers with the transaction safe point, which is the minimum of all
 // services. As in PD, a safe point before it is not stored, and is no error: callers compare.
 func (s *pdService) UpdateServiceGCSafePoint(ctx context.Context, req *pdpb.UpdateServiceGCSafePointRequest) (*pdpb.UpdateServiceGCSafePointResponse, error) {
-	resp := new(pdpb.UpdateServiceGCSafePointResponse)
-	var err error
-	resp.Header, err = s.outcome(s.changeGC(ctx, req.Header, nil, func(state *safepoint.State, now uint64) error {
+	resp := &pdpb.UpdateServiceGCSafePointResponse{Header: s.header()}
+	err := s.changeGC(ctx, req.Header, nil, func(state *safepoint.State, now uint64) error {
 		if err := updateService(state, now, req, callerHost(ctx)); err != nil {
 			return err
 		}
@@ -64,8 +64,8 @@ func (s *pdService) UpdateServiceGCSafePoint(ctx context.Context, req *pdpb.Upda
 			}
 		}
 		return nil
-	}))
-	return resp, err
+	})
+	return resp, callError(err)
 }
 
 func updateService(state *safepoint.State, now uint64, req *pdpb.UpdateServiceGCSafePointRequest, from string) (err error) {

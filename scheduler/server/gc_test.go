@@ -60,10 +60,10 @@ func (r *gcRig) advance(method string, target uint64) (*gcpb.AdvanceResponse, st
 	return resp, resp.Header.GetError().GetMessage()
 }
 
-func (r *gcRig) service(name string, at uint64, ttl int64) (min, refusal string) {
+func (r *gcRig) service(name string, at uint64, ttl int64) (lowest, refusal string) {
 	resp, err := r.pd.UpdateServiceGCSafePoint(r.t.Context(), &pdpb.UpdateServiceGCSafePointRequest{Header: r.header, ServiceId: []byte(name), SafePoint: at, TTL: ttl})
-	require.NoError(r.t, err)
-	return fmt.Sprintf("%s %d", resp.ServiceId, resp.MinSafePoint), resp.Header.GetError().GetMessage()
+	require.Nil(r.t, resp.GetHeader().GetError(), "clients of 2022 do not read it")
+	return fmt.Sprintf("%s %d", resp.GetServiceId(), resp.GetMinSafePoint()), status.Convert(err).Message()
 }
 
 func putSafePoint(t *testing.T, conn *grpc.ClientConn, value uint64) error {

@@ -103,6 +103,8 @@ func (c *collection) service(t *testing.T) {
 		check(t, err)
 		return lowest
 	}
+	_, err := c.GetPDClient().UpdateServiceGCSafePoint(within(t, time.Minute), strings.Repeat("n", 257), 60, c.now(t))
+	wantError(t, err, "256 bytes")
 	older := c.rewrite(t, "service/", "older")
 	mine := c.rewrite(t, "service/", "mine")
 	if lowest := update(mine, 10*time.Hour); lowest > mine {
