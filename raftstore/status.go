@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -76,6 +77,7 @@ type Member struct {
 }
 
 func membersOf(r *metapb.Region) (members []Member) {
+	members = slices.Grow(members, len(r.GetPeers()))
 	for _, p := range r.GetPeers() {
 		members = append(members, Member{p.Id, p.StoreId, strings.ToLower(p.Role.String())})
 	}
@@ -155,7 +157,9 @@ func (s *Store) Status() Status {
 	if s.options.Snapshots != nil {
 		status.Snapshots = s.options.Snapshots.Status()
 	}
-	for _, m := range s.sortedMembers() {
+	members := s.sortedMembers()
+	status.Regions = slices.Grow(status.Regions, len(members))
+	for _, m := range members {
 		r := statusOf(m, now)
 		if log, ok := s.options.Log.Region(m.region); ok {
 			r.First = log.FirstIndex()
