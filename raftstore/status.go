@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"iter"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -201,6 +202,18 @@ func (s *Store) countRegions() {
 
 // Regions returns the descriptors of this store's regions in key order.
 func (s *Store) Regions() []*metapb.Region { return s.index.All() }
+
+// Led yields the descriptor and the applied index of each region that this store leads, in no
+// particular order. Unlike Status, it allocates nothing for a region, so it suits polling.
+func (s *Store) Led() iter.Seq2[*metapb.Region, uint64] {
+	return func(yield func(*metapb.Region, uint64) bool) {
+		for m := range s.router.all() {
+			if v := m.published.View(); v.Role == raft.Leader && !yield(v.Region, m.published.Applied()) {
+				return
+			}
+		}
+	}
+}
 
 // RegionFor returns the region that contains key, or nil if this store has none.
 func (s *Store) RegionFor(key []byte) *metapb.Region { return s.index.ByKey(key) }

@@ -61,3 +61,15 @@ func TestChangesOfRoleAndLeaderAreTold(t *testing.T) {
 	m.run()
 	require.Contains(t, said.String(), `msg="role changed" store=3 region=1 peer=103 role=leader`)
 }
+
+func TestLedYieldsOnlyTheRegionsThatAStoreLeads(t *testing.T) {
+	m := newManual(t, 3).bootPair(2)
+	for i, want := range [][]uint64{{source}, {target}, nil} {
+		var led []uint64
+		for r, applied := range m.nodes[i].store.Led() {
+			led = append(led, r.Id)
+			require.Equal(t, m.nodes[i].statusOf(r.Id).Applied, applied)
+		}
+		require.Equal(t, want, led)
+	}
+}
