@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -26,7 +27,7 @@ func TestWhatProofNamesExists(t *testing.T) {
 	for _, m := range mutants.Regions {
 		planted[m.Name] = true
 	}
-	for _, m := range mutants.Levels {
+	for _, m := range slices.Concat(mutants.Levels, mutants.SafePoints) {
 		planted[m.Name] = true
 	}
 	var rows []string
