@@ -24,6 +24,7 @@ import (
 
 var (
 	only = flag.String("only", "", "plant these mutants only, by name, separated by commas")
+	with = flag.String("rigs", "", "run these rigs only, by name, separated by commas")
 	long = flag.Bool("long", false, "run the long form of every rig")
 	out  = flag.String("out", "", "write the table to this file")
 	keep = flag.String("keep", "", "file of verdicts: those in it are not sought again unless -only names the mutant, new ones are added")
@@ -151,6 +152,12 @@ func (s *suite) run(t *testing.T) {
 		t.Fatal(err)
 	}
 	chosen := s.chosenOnes(t)
+	if *with != "" {
+		s.rigs = slices.DeleteFunc(slices.Clone(s.rigs), func(r rig) bool { return !slices.Contains(strings.Split(*with, ","), r.name) })
+		if len(s.rigs) == 0 {
+			t.Fatalf("no rig is called %s", *with)
+		}
+	}
 	known, err := readVerdicts(*keep)
 	if err != nil {
 		t.Fatal(err)
@@ -192,7 +199,7 @@ func (s *suite) run(t *testing.T) {
 	if *long {
 		need = 95
 	}
-	if *only == "" && 100*dead < need*len(chosen) {
+	if *only == "" && *with == "" && 100*dead < need*len(chosen) {
 		t.Errorf("%d of %d mutants are seen, want %d %%", dead, len(chosen), need)
 	}
 }
@@ -368,7 +375,7 @@ func contains(repository, pkg, other string) (bool, error) {
 
 func build(repository, dir, overlay, pkg string) (string, error) {
 	binary := filepath.Join(dir, strings.ReplaceAll(pkg[2:], "/", "-")+".test")
-	args := []string{"test", "-c", "-vet=off", "-o", binary}
+	args := []string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-o", binary}
 	if overlay != "" {
 		args = append(args, "-overlay", overlay)
 	}
