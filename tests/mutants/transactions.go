@@ -123,4 +123,4 @@ var Transactions = slices.Concat([]Mutant{
 		"resolve(ctx, start, status.commit,", "resolve(ctx, start, min(status.commit, 1)*now,"},
 	{"reads-the-future", "ViewAt reads at a time that the scheduler has not reached", "kv/client/timestamp.go",
 		"if err != nil || now >= at {", "if err != nil || now >= at || at.Time().Sub(now.Time()) < maxAhead {"},
-}, collection, clientCommits)
+}, collection, clientCommits, oneRound)

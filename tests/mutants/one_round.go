@@ -1,0 +1,63 @@
+package mutants
+
+// oneRound are the bugs of a store that calculates commit times and keeps to a region's floor. They
+// are part of Transactions.
+var oneRound = []Mutant{
+	// The largest read time.
+	{"T1-new-leader", "a new leader calculates commit times without a new timestamp", "kv/txn/settler.go",
+		"\t\ts.regions[r.Id], s.wanted =", "\t\tif !known {\n\t\t\tseen.request = 1\n\t\t}\n\t\ts.regions[r.Id], s.wanted ="},
+	{"T1-merged", "a leader calculates commit times for the keys of a merge without a new timestamp", "kv/txn/settler.go",
+		" || seen.version != version", ""},
+	{"T1-joins-request", "a region is settled by a timestamp that was requested before it changed", "kv/txn/settler.go",
+		"request: s.sent + 1}", "request: s.answered + 1}"},
+	{"T1-equals-read", "a calculated commit time may equal a read", "kv/txn/flights.go",
+		"t.reads.LargestRead()+1", "t.reads.LargestRead()"},
+	{"T2-range-read", "a read of a range does not raise the largest read time", "kv/txn/read.go",
+		"upper []byte) (*View, error) {\n\tif err := kv.noteRead(ctx, at);", "upper []byte) (*View, error) {\n\tif err := kv.times.check(ctx, at);"},
+	{"T2-existence", "a check of existence does not raise the largest read time", "kv/txn/prewrite.go",
+		"c.kv.locks.RaiseRead(c.request.Start)", "c.kv.locks.RaiseRead(0)"},
+	{"T4-past-max-commit", "a store calculates a commit time after the largest that the client allows", "kv/txn/prewrite.go",
+		"if most != 0 && c.flight.commit > most {", "if false {"},
+
+	// Repeated prewrites.
+	{"T6-another-time", "a repeated prewrite of an async commit gets another time than its locks have", "kv/txn/prewrite.go",
+		"\tcase plan.Done():\n\t\tc.Commit = plan.Least\n", "\tcase plan.Done():\n\t\tc.Commit = plan.Least\n\t\tif c.request.Protocol == Async {\n\t\t\tc.Commit = max(c.Commit, c.kv.locks.LargestRead()+1)\n\t\t}\n"},
+	{"T6-forgets-fallback", "a repeated prewrite forgets that the first one fell back", "kv/txn/percolator/prewrite.go",
+		"if !s.async || p.Protocol != Async {", "if p.Protocol != Async {"},
+	{"T17-commit-forgotten", "a prewrite that is repeated after its commit is told to go on in two phases", "kv/txn/percolator/prewrite.go",
+		"return Plan{Protocol: p.Protocol, Least: s.committed}, nil", "return Plan{}, nil"},
+
+	// Writes in flight.
+	{"T13-flight-abandoned", "a write in flight stops holding readers back when its caller leaves", "kv/txn/command.go",
+		"ref, change, writing))\n", "ref, change, writing))\n\t\tfor _, c := range writing {\n\t\t\tc.endFlight()\n\t\t}\n"},
+	{"T14-newest-async", "a read of the newest version ignores the primary lock of an async commit", "kv/txn/read.go",
+		" && !l.Async", ""},
+	{"T14-newest-flight", "a read of the newest version does not wait for a write in flight", "kv/txn/flights.go",
+		"f != nil && f.commit <= at {", "f != nil && f.commit <= at && at != Newest {"},
+	{"T15-batch-flight", "a batch waits for the first write in flight only", "kv/txn/flights.go",
+		"f != nil && f.commit <= at {", "f != nil && f.commit <= at && found == nil {"},
+	{"T15-scan-flight", "a scan waits for the first write in flight only", "kv/txn/flights.go",
+		"if f.commit <= at && i <", "if found == nil && f.commit <= at && i <"},
+	{"T24-misses-flights", "a scan of locks does not wait for writes in flight", "kv/txn/resolve.go",
+		"kv.viewOfRange(ctx, ref, upTo, start, end)", "kv.View(ctx, ref, upTo, nil)"},
+
+	// Resolvers.
+	{"T4-expires-async", "CheckTxnStatus rolls back the expired lock of an async commit", "kv/txn/percolator/status.go",
+		"case lock.Async && !c.TwoPhase:", "case lock.Async && !c.TwoPhase && !expired(&lock, c.Now):"},
+	{"T33-pushes-async", "CheckTxnStatus pushes the lock of an async commit", "kv/txn/percolator/status.go",
+		"return Status{TTL: lock.TTL, Lock: &Locked{Key: k.User, Lock: lock}}, nil", "return c.alive(w, k, lock), nil"},
+	{"T3-secondary-unmarked", "CheckSecondaryLocks reports a rollback and leaves no mark", "kv/txn/percolator/secondaries.go",
+		"unlessTooOld(rollBackMissing(r, w, *missing, start))", "nil"},
+	{"T21-late-resolver", "a slow resolver of a collected transaction gets an error", "kv/txn/resolve.go",
+		"if w.Len() > 0 {", "if true {"},
+
+	// The floor.
+	{"T23-read-below-floor", "a read below the floor is served", "kv/txn/read.go",
+		"at < floor {", "at < min(floor, 0) {"},
+	{"T23-refuses-at-floor", "a read at the floor is refused", "kv/txn/read.go",
+		"at < floor {", "at <= floor {"},
+	{"T3-locks-below-floor", "a transaction that began before the floor locks a key", "kv/txn/percolator/prewrite.go",
+		"case p.Start <= r.Floor:", "case false:"},
+	{"T3-locks-at-floor", "a transaction that began at the floor locks a key", "kv/txn/percolator/prewrite.go",
+		"case p.Start <= r.Floor:", "case p.Start < r.Floor:"},
+}
