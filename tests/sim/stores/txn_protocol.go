@@ -193,8 +193,11 @@ func (p *protocol) onRefusal(in *arrival, a *tikvpb.BatchCommandsResponse_Respon
 	}
 }
 
-// onEnded checks the outcome that a resolver is told.
+// onEnded checks the outcome that a resolver is told. A row must make it permanent, or else the floor.
 func (p *protocol) onEnded(start, commit uint64) {
+	if !p.known[start].decided && (commit != 0 || start > p.collectPoint) {
+		p.world.Fail("a store reports the outcome %d of transaction %d (0 is a rollback), and no row records it", commit, start)
+	}
 	if commit != 0 || !p.mayBeCollected(start) {
 		p.decide(start, commit)
 	}
