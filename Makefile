@@ -52,7 +52,7 @@ sim: ## clusters in a simulated world, whole stores by hand, Raft on random sche
 	$(GO) test -count=1 -timeout 20m -v ./tests/sim -seeds $$(($(SEEDS) * 50))
 
 .PHONY: txn-sim
-txn-sim: ## 10,000 seeds of transactions in the simulated world (50 minutes of CPU)
+txn-sim: ## 10,000 seeds of transactions in the simulated world (40 minutes of CPU)
 	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestSeeds$$/transactions' -seeds 33334 $(SIM_FLAGS)
 
 .PHONY: small-world

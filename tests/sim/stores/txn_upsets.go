@@ -84,9 +84,9 @@ func (p *txnProcess) beforePrewrite(ctx context.Context, store int, q *kvrpcpb.P
 func (t *transactions) displace(k *knownRegion, toward uint64) bool {
 	s := t.cluster.scheduler
 	var command *pdpb.RegionHeartbeatResponse
-	switch roll, heir := t.rand.IntN(10), region.PeerOn(k.region, toward); {
-	case heir != nil && heir.Id != k.leader.Id:
-		command = transferTo(heir)
+	switch roll, next := t.rand.IntN(10), region.PeerOn(k.region, toward); {
+	case next != nil && next.Id != k.leader.Id:
+		command = transferTo(next)
 	case roll == 0:
 		t.cluster.Schedule(sim.Plan{{Kind: sim.KillProcess, At: t.world.Now(), For: t.upTo(time.Second), Machine: int(k.leader.StoreId)}})
 		return true
