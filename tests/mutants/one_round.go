@@ -17,7 +17,7 @@ var oneRound = []Mutant{
 	{"T2-existence", "a check of existence does not raise the largest read time", "kv/txn/prewrite.go",
 		"c.kv.locks.RaiseRead(c.request.Start)", "c.kv.locks.RaiseRead(0)"},
 	{"T4-past-max-commit", "a store calculates a commit time after the largest that the client allows", "kv/txn/prewrite.go",
-		"if most != 0 && c.flight.commit > most {", "if false {"},
+		"case most != 0 && commit > most:", "case false:"},
 
 	// Repeated prewrites.
 	{"T6-another-time", "a repeated prewrite of an async commit gets another time than its locks have", "kv/txn/prewrite.go",
