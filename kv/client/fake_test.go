@@ -37,6 +37,7 @@ type fakeCluster struct {
 
 	rows    map[string]*fakeRow // of transactions
 	clock   uint64              // the last timestamp
+	swept   uint64              // the start of a committed transaction that some keys no longer know
 	floor   uint64              // versions up to this time may have been collected
 	maxRead uint64
 	// before may answer a transaction's command with a region error, or do something else

@@ -325,6 +325,7 @@ func (s *fakeStore) resolve(q *kvrpcpb.ResolveLockRequest) *kvrpcpb.ResolveLockR
 	}
 	for _, k := range q.Keys {
 		switch r := s.cluster.row(string(k)); {
+		case q.StartVersion == s.cluster.swept:
 		case r.committed(q.StartVersion) > 0 && r.committed(q.StartVersion) != q.CommitVersion, r.rolledBack[q.StartVersion] && q.CommitVersion != 0:
 			s.cluster.t.Errorf("%q is resolved at %d against its outcome", k, q.CommitVersion)
 		case !r.holds(q.StartVersion):

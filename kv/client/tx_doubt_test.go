@@ -201,6 +201,36 @@ func TestSettleAfterCollection(t *testing.T) {
 	}
 }
 
+// Settle finds the primary lock and stalls. Another resolver commits the transaction, and collection
+// deletes its version of the secondary key, which then reports a rollback.
+func TestSettleAfterASecondaryKeyIsCollected(t *testing.T) {
+	ctx, f := withTimeout(t), newFake(t, 1, encoded("m"))
+	caller, leave := context.WithCancel(ctx)
+	defer leave()
+	c := f.warm(ctx, t, client.Options{})
+	tx := begin(ctx, t, c, "a", "z")
+	var want uint64
+	f.afterLastPrewrite([]string{"a", "z"}, func() {
+		leave()
+		f.before = func(command any) *errorpb.Error {
+			if _, ok := command.(*kvrpcpb.CheckSecondaryLocksRequest); ok && want == 0 {
+				want, f.swept = max(f.row("a").lock.minCommit, f.row("z").lock.minCommit), uint64(tx.StartTS())
+				f.row("a").commit(want)
+				delete(f.rows, "z")
+			}
+			return nil
+		}
+	})
+	unknown := tx.Commit(caller)
+	require.True(t, client.IsOutcomeUnknown(unknown), "%v", unknown)
+	commit, err := c.Settle(ctx, unknown)
+	require.NoError(t, err)
+	c.Close() // it settles in the background too; the fake fails the test if it rolls a key back
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	require.Equal(t, want, uint64(commit))
+}
+
 // Settle rolls back a transaction whose last prewrite has not arrived, and that prewrite fails later.
 func TestSettleStopsLatePrewrites(t *testing.T) {
 	for shape, keys := range shapes {

@@ -47,7 +47,13 @@ func (c *Client) Settle(ctx context.Context, unknown error) (commit Timestamp, e
 // settle decides a transaction that its own client has given up, without waiting for its locks
 // to expire. It returns the commit timestamp, or 0 for a rollback.
 func (c *Client) settle(ctx context.Context, start uint64, primary []byte) (commit uint64, err error) {
-	status, err := c.txStatus(ctx, checkCommand{primary: primary, start: start, now: endOfTime, expired: true})
+	check := checkCommand{primary: primary, start: start, now: endOfTime, expired: true}
+	status, err := c.txStatus(ctx, check)
+	if err == nil && status.bySecondaries && status.commit == 0 {
+		// A secondary key also reports a rollback if its commit has been collected. The primary
+		// lock is gone now, so that key has the outcome.
+		status, err = c.txStatus(ctx, check)
+	}
 	switch {
 	case err != nil:
 		return 0, err

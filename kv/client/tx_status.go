@@ -27,6 +27,8 @@ type txStatus struct {
 	live   bool
 	later  bool   // it can commit only after the reader's timestamp
 	commit uint64 // the time of the commit; 0 if it is live or was rolled back
+
+	bySecondaries bool // the secondary keys of an async commit gave the answer
 }
 
 // txStatus reads a transaction's state at its primary key, and ends the transaction if that
@@ -72,7 +74,7 @@ func (c *Client) endAsyncCommit(ctx context.Context, check checkCommand, primary
 		found.commit = max(found.minCommit, primary.MinCommitTs)
 	}
 	keys := append(slices.Clip(primary.Secondaries), check.primary)
-	return txStatus{commit: found.commit}, c.resolve(ctx, check.start, found.commit, keys)
+	return txStatus{commit: found.commit, bySecondaries: true}, c.resolve(ctx, check.start, found.commit, keys)
 }
 
 // secondaries sums up the keys of an async commit other than the primary.

@@ -50,6 +50,8 @@ var oneRound = []Mutant{
 		"unlessTooOld(rollBackMissing(r, w, *missing, start))", "nil"},
 	{"T21-late-resolver", "a slow resolver of a collected transaction gets an error", "kv/txn/resolve.go",
 		"if w.Len() > 0 {", "if true {"},
+	{"T5-trusts-secondary", "Settle reports a rollback because the commit of a secondary key was collected", "kv/client/tx_settle.go",
+		"status.bySecondaries && status.commit == 0", "false"},
 
 	// The floor.
 	{"T23-read-below-floor", "a read below the floor is served", "kv/txn/read.go",

@@ -104,7 +104,7 @@ var Transactions = slices.Concat([]Mutant{
 	{"T5-rolls-back-unknown", "a client rolls its locks back after an unknown outcome", "kv/client/tx_commit.go",
 		"version, err := c.settle(ctx, tx.start, k.primary)", "version, err := uint64(0), error(nil)"},
 	{"T5-settles-alive", "Settle reports a rollback and leaves the transaction alive", "kv/client/tx_settle.go",
-		"now: endOfTime, expired: true})\n", "now: start})\n\tstatus.live = false\n"},
+		"now: endOfTime, expired: true}\n\tstatus, err := c.txStatus(ctx, check)\n", "now: start}\n\tstatus, err := c.txStatus(ctx, check)\n\tstatus.live = false\n"},
 	{"T10-keeps-snapshot", "Update commits the old writes at a new start time after a conflict", "kv/client/tx.go",
 		"\t\tif err := tx.commit(ctx); !errors.Is(err, ErrConflict) {", "\t\ttx.start, _ = c.timestamp(ctx)\n\t\tif err := tx.commit(ctx); !errors.Is(err, ErrConflict) {"},
 	{"T30-skips-rest", "an iterator leaves a region after its first page", "kv/client/scan.go",
