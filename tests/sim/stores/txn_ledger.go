@@ -45,6 +45,8 @@ type seen struct {
 	ttl         uint64 // the least that a prewrite asked for
 	renewed     uint64 // the most that a store has confirmed for the primary lock
 
+	fellBack bool // a lock is not async, so readers may push the primary lock even if that is
+
 	commit  uint64 // the outcome once decided is set; 0 is a rollback
 	decided bool
 	excused bool // its locks may remain
@@ -138,13 +140,14 @@ func (l *ledger) onLock(op engine.Op) error {
 	s := l.known[lock.Start]
 	w := s.write(key)
 	if w.locked {
-		if lock.Async != w.async || w.async && lock.MinCommit != w.minCommit {
+		if lock.Async != w.async || w.async && lock.MinCommit != w.minCommit && !s.fellBack {
 			l.world.Fail("transaction %d changes the protocol or the calculated time of its lock on %q", s.start, key)
 		}
 		return nil
 	}
 	l.requireAdmitted(w, key)
 	if w.locked, w.async = true, lock.Async; !w.async {
+		s.fellBack = true
 		return nil
 	}
 	w.minCommit = lock.MinCommit

@@ -149,7 +149,7 @@ func (p *protocol) onPrewrite(q *kvrpcpb.PrewriteRequest, a *kvrpcpb.PrewriteRes
 			break
 		}
 	}
-	if got != want {
+	if pushed := s.fellBack && want != 0 && got > want; got != want && !pushed {
 		p.world.Fail("a prewrite of transaction %d gets the time %d, and its locks have %d (0 is a fallback)", s.start, got, want)
 	}
 	if got == 0 {
