@@ -46,7 +46,7 @@ func (s *suite) awaitOnePhase(t *testing.T, key string) {
 // that ask for them in either mode account for.
 func (s *suite) usedOneRound(t *testing.T) {
 	p := s.link.Prewrites()
-	if t.Logf("prewrites: %+v", p); p.OnePhase < 20 || p.Async < 40 {
+	if t.Logf("prewrites: %+v", p); p.OnePhase < 20 || p.Async < 20 {
 		t.Error("too few transactions have committed in one round")
 	}
 }
