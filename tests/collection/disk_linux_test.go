@@ -71,7 +71,7 @@ func start(t *testing.T, dir, engine string, variables ...string) (*process.Clus
 func steadyUpdates(t *testing.T, engine string) {
 	dir := t.TempDir()
 	c, db := start(t, dir, engine, fmt.Sprint("FLOTILLA_GC_LIFE_TIME=", *life), fmt.Sprint("FLOTILLA_GC_RUN_INTERVAL=", *life/3))
-	w := newWriter(db, *valueBytes)
+	w := newWriter(db, *valueBytes, transactionKeys)
 	for w.written < *keyCount {
 		require.NoError(t, w.next(t.Context()))
 	}
@@ -114,16 +114,17 @@ type writer struct {
 	db      *client.Client
 	random  *rand.ChaCha8
 	size    int // of a value
+	keys    int // of a transaction
 	written int
 }
 
-func newWriter(db *client.Client, size int) *writer {
-	return &writer{db: db, random: rand.NewChaCha8([32]byte{}), size: size}
+func newWriter(db *client.Client, size, keys int) *writer {
+	return &writer{db: db, random: rand.NewChaCha8([32]byte{}), size: size, keys: keys}
 }
 
 func (w *writer) next(ctx context.Context) error {
 	err := w.db.Update(ctx, func(tx *client.Tx) error {
-		for i := range transactionKeys {
+		for i := range w.keys {
 			value := make([]byte, w.size)
 			_, _ = w.random.Read(value) // never fails
 			if err := tx.Put(key((w.written+i)*stride%*keyCount), value); err != nil {
@@ -132,7 +133,7 @@ func (w *writer) next(ctx context.Context) error {
 		}
 		return nil
 	})
-	w.written += transactionKeys
+	w.written += w.keys
 	return err
 }
 

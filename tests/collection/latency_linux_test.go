@@ -17,13 +17,15 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-var latency = flag.Bool("latency", false, "run TestLatencyDuringCollection")
+var (
+	latency     = flag.Bool("latency", false, "run TestLatencyDuringCollection")
+	oldVersions = flag.Int("versions", 1_000_000, "old ones that it collects")
+	window      = flag.Duration("window", 5*time.Second, "of which it takes one p99")
+)
 
 const (
-	oldVersions = 1_000_000
-	inFlight    = 256 // at most
-	window      = 5 * time.Second
-	quiet       = 6 // windows before the collection, and after it
+	inFlight = 256 // at most
+	quiet    = 6   // windows before the collection, and after it
 )
 
 // The load updates the keys that are being collected. The test compares the medians of the p99 of
@@ -40,11 +42,12 @@ func TestLatencyDuringCollection(t *testing.T) {
 func latencyDuringCollection(t *testing.T, engine string) {
 	c, db := start(t, t.TempDir(), engine, "FLOTILLA_GC_ENABLE=false", "FLOTILLA_GC_LIFE_TIME=1s", "FLOTILLA_GC_RUN_INTERVAL=500ms", "FLOTILLA_GC_POLL_INTERVAL=1s")
 	api := admin.NewClient("http://"+c.Scheduler.Status, http.DefaultClient.Do)
-	for w := newWriter(db, 100); w.written < *keyCount+oldVersions; {
+	for w := newWriter(db, 100, 1000); w.written < *keyCount+*oldVersions; {
 		require.NoError(t, w.next(t.Context()))
 	}
 	l := &load{t: t, db: db}
 	capacity := float64(len(l.run(0))) / window.Seconds()
+	t.Logf("%s: capacity %.0f updates a second", engine, capacity)
 	var without, during []time.Duration
 	measure := func(p99s *[]time.Duration) {
 		took := l.run(capacity / 2)
@@ -67,7 +70,7 @@ func latencyDuringCollection(t *testing.T, engine string) {
 	for range quiet {
 		measure(&without)
 	}
-	t.Logf("%s: capacity %.0f updates a second; p99 without collection %v, during its %v %v", engine, capacity, without, took.Round(time.Second), during)
+	t.Logf("%s: p99 without collection %v, during its %v %v", engine, without, took.Round(time.Second), during)
 	ratio := float64(median(during)) / float64(median(without))
 	t.Logf("%s: median p99 %v without, %v during: ratio %.2f", engine, median(without), median(during), ratio)
 	assert.LessOrEqual(t, ratio, 1.3)
@@ -78,9 +81,9 @@ func latencyDuringCollection(t *testing.T, engine string) {
 	for _, r := range regions.Regions {
 		reported += int(r.ApproximateKeys)
 	}
-	written := *keyCount + oldVersions + int(l.updates.Load())
+	written := *keyCount + *oldVersions + int(l.updates.Load())
 	t.Logf("%s: %d versions were written, and the regions report %d rows", engine, written, reported)
-	assert.Less(t, reported, written-oldVersions/2)
+	assert.Less(t, reported, written-*oldVersions/2)
 }
 
 func median(d []time.Duration) time.Duration { return slices.Sorted(slices.Values(d))[len(d)/2] }
@@ -108,7 +111,7 @@ func (l *load) run(rate float64) []time.Duration {
 				if rate > 0 {
 					due = began.Add(time.Duration(float64(sent.Add(1)) / rate * float64(time.Second)))
 				}
-				if due.Sub(began) > window || env.Real().Sleep(ctx, time.Until(due)) != nil {
+				if due.Sub(began) > *window || env.Real().Sleep(ctx, time.Until(due)) != nil {
 					return
 				}
 				k := key(int(l.updates.Add(1)) * stride % *keyCount)
