@@ -62,4 +62,16 @@ var oneRound = []Mutant{
 		"case p.Start <= r.Floor:", "case false:"},
 	{"T3-locks-at-floor", "a transaction that began at the floor locks a key", "kv/txn/percolator/prewrite.go",
 		"case p.Start <= r.Floor:", "case p.Start < r.Floor:"},
+
+	// Prewrites that skip the engine, and wrong times.
+	{"T10-earlier-leader", "a prewrite skips the engine although an earlier leader may have written its key", "kv/txn/prewrite.go",
+		"start > d.settled && start-d.settled > settleMargin && ", ""},
+	{"T10-recent-commit", "a prewrite skips the engine after a newer commit", "kv/mvcc/writes.go",
+		"\tw.Newest = max(w.Newest, commit)\n", ""},
+	{"T3-recent-rollback", "a prewrite skips the engine after its own rollback", "kv/txn/recent.go",
+		"Load() < start", "Load() <= start"},
+	{"T32-lifts-commits", "a commit time follows a read of the future", "kv/txn/prewrite.go",
+		"kv.settler.reached(commit-mostLift)", "true"},
+	{"T5-region-error", "an unknown outcome of a commit is a region error", "kv/server/commands.go",
+		"if c.decides && r.undetermined() {", "if false {"},
 }
