@@ -48,16 +48,10 @@ func (e *expiredValues) Point(ctx context.Context) (uint64, error) {
 	if e.node.admission.check(kind.Transactional) == nil {
 		return 0, nil
 	}
-	leads := make(map[uint64]bool)
-	for _, r := range e.node.replicas() {
-		leads[r.Ref.Region] = r.Leads
-	}
 	e.led = make(map[uint64]*metapb.Region)
 	var led []*metapb.Region
-	for _, r := range e.node.store.Regions() {
-		if leads[r.Id] {
-			e.led[r.Id], led = r, append(led, r)
-		}
+	for r := range e.node.store.Led() {
+		e.led[r.Id], led = r, append(led, r)
 	}
 	return e.sweeper.Point(ctx, led)
 }
