@@ -140,3 +140,14 @@ func TestUnknownOutcomeOfACommitFailsTheCall(t *testing.T) {
 		require.Nil(t, l.collectAll(wrap(t, req))[0].Cmd)
 	}
 }
+
+func TestReadOfCommitTimesMeetsCommittedLocks(t *testing.T) {
+	eachDoor(t, nil, func(t *testing.T, call caller) {
+		require.Empty(t, ask[kvrpcpb.PrewriteResponse](t, call, prewrite(ms(1), "a", "1")).Errors)
+		read := get(ms(5), "a")
+		read.Context.CommittedLocks = []uint64{ms(1)}
+		require.Equal(t, "1", string(ask[kvrpcpb.GetResponse](t, call, read).Value))
+		read.NeedCommitTs = true
+		require.NotNil(t, ask[kvrpcpb.GetResponse](t, call, read).Error.GetLocked())
+	})
+}

@@ -16,7 +16,7 @@ var kvGet = register(&command[*kvrpcpb.GetRequest, *kvrpcpb.GetResponse]{
 	method: "KvGet", name: "kv_get", access: security.Client, txn: true,
 	unwrap: (*fromClient).GetGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.GetRequest) (*kvrpcpb.GetResponse, error) {
-		p, found, err := s.o.Txn.Get(ctx, ref, readOf(req.Context, req.Version), req.Key)
+		p, found, err := s.o.Txn.Get(ctx, ref, readOf(req.Context, req.Version, req.NeedCommitTs), req.Key)
 		answer := new(kvrpcpb.GetResponse)
 		fillGet(answer, p, found, req.NeedCommitTs)
 		return answer, err
@@ -37,7 +37,7 @@ var kvBatchGet = register(&command[*kvrpcpb.BatchGetRequest, *kvrpcpb.BatchGetRe
 	method: "KvBatchGet", name: "kv_batch_get", access: security.Client, txn: true,
 	unwrap: (*fromClient).GetBatchGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.BatchGetRequest) (*kvrpcpb.BatchGetResponse, error) {
-		pairs, err := s.o.Txn.BatchGet(ctx, ref, readOf(req.Context, req.Version), req.Keys)
+		pairs, err := s.o.Txn.BatchGet(ctx, ref, readOf(req.Context, req.Version, req.NeedCommitTs), req.Keys)
 		return &kvrpcpb.BatchGetResponse{Pairs: txnRows(pairs, req.NeedCommitTs)}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.BatchGetResponse {
@@ -56,7 +56,7 @@ var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
 	method: "KvScan", name: "kv_scan", access: security.Client, txn: true,
 	unwrap: (*fromClient).GetScan,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ScanRequest) (*kvrpcpb.ScanResponse, error) {
-		pairs, err := s.o.Txn.Scan(ctx, ref, readOf(req.Context, req.Version), txn.Scan{
+		pairs, err := s.o.Txn.Scan(ctx, ref, readOf(req.Context, req.Version, false), txn.Scan{
 			Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly, Step: req.SampleStep,
 		})
 		return &kvrpcpb.ScanResponse{Pairs: txnRows(pairs, false)}, err

@@ -12,10 +12,13 @@ import (
 )
 
 // readOf returns the parameters of a read at a timestamp, with the locks that its client has resolved.
-func readOf(c *kvrpcpb.Context, at uint64) txn.Read {
-	return txn.Read{
-		At: at, Resolved: c.GetResolvedLocks(), Committed: c.GetCommittedLocks(), ReadCommitted: c.GetIsolationLevel() == kvrpcpb.IsolationLevel_RC,
+// A lock has no commit time, so a read that wants those does not read through locks.
+func readOf(c *kvrpcpb.Context, at uint64, commits bool) txn.Read {
+	r := txn.Read{At: at, Resolved: c.GetResolvedLocks(), ReadCommitted: c.GetIsolationLevel() == kvrpcpb.IsolationLevel_RC}
+	if !commits {
+		r.Committed = c.GetCommittedLocks()
 	}
+	return r
 }
 
 // prewriteOf returns the prewrite of a request.

@@ -114,36 +114,16 @@ func (r *Role) count(ctx context.Context, total map[string]uint64) error {
 		total[name] += n
 	}
 	total["log_bytes"] += status.Log.Bytes
-	allocated, err := r.metric(ctx, "go_memstats_mallocs_total")
-	total["allocations"] += uint64(allocated)
-	return err
-}
-
-// Metric returns the sum of a family's samples on all stores.
-func (c *Cluster) Metric(ctx context.Context, family string) (sum float64, err error) {
-	for _, s := range c.Stores {
-		n, err := s.metric(ctx, family)
-		if err != nil {
-			return 0, err
-		}
-		sum += n
-	}
-	return sum, nil
-}
-
-func (r *Role) metric(ctx context.Context, family string) (sum float64, err error) {
 	var metrics string
 	if err := r.get(ctx, "/metrics", &metrics); err != nil {
-		return 0, err
+		return err
 	}
-	for line := range strings.Lines(metrics) {
-		if fields := strings.Fields(line); strings.HasPrefix(line, family+" ") || strings.HasPrefix(line, family+"{") {
-			n, err := strconv.ParseFloat(fields[len(fields)-1], 64)
-			if err != nil {
-				return 0, fmt.Errorf("GET /metrics: %w", err)
-			}
-			sum += n
-		}
+	_, after, found := strings.Cut(metrics, "\ngo_memstats_mallocs_total ")
+	line, _, _ := strings.Cut(after, "\n")
+	allocated, err := strconv.ParseFloat(line, 64)
+	if !found || err != nil {
+		return fmt.Errorf("GET /metrics: go_memstats_mallocs_total is %q", line)
 	}
-	return sum, nil
+	total["allocations"] += uint64(allocated)
+	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"github.com/tikv/client-go/v2/kv"
 	"github.com/tikv/client-go/v2/tikv"
 	"github.com/tikv/client-go/v2/tikvrpc"
 	"github.com/tikv/client-go/v2/txnkv"
@@ -82,7 +83,7 @@ func TestClientsRecoverEachOthersAsyncCommits(t *testing.T) {
 
 	reader, err := theirs.Begin()
 	check(t, err)
-	if e, err := reader.Get(ctx, ourKeys[1]); err != nil || string(e.Value) != "1" {
+	if e, err := reader.Get(ctx, ourKeys[1], kv.WithReturnCommitTS()); err != nil || string(e.Value) != "1" || e.CommitTS != uint64(ourTx.CommitTS()) {
 		t.Errorf("client-go reads %q, %v", e.Value, err)
 	}
 	check(t, c.Client().View(ctx, func(tx *client.Tx) error {
