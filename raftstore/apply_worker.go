@@ -37,7 +37,7 @@ func newApplyWorker(s *Store, number int) *applyWorker {
 		parked:   map[uint64][]apply.Task{},
 		round:    apply.NewRound(s.options.Engine, s.onApplied),
 	}
-	w.round.Store, w.round.Worker = s.options.StoreID, uint32(number)
+	w.round.Store, w.round.Worker, w.round.MayShare = s.options.StoreID, uint32(number), s.options.Upgraded
 	w.round.OnBatch = s.options.Events.OnBatch
 	w.round.OnHash = s.consistency.offerHash
 	w.round.OnFloor = s.onFloor

@@ -41,6 +41,10 @@ type Options struct {
 	// forgotten replicas that voted, so it takes new ones from leaders only.
 	Restored bool
 
+	// Upgraded reports whether older releases refuse the store's directory. Until then the store
+	// writes no progress rows, which they would ignore. nil means that they do.
+	Upgraded func() bool
+
 	// Follow, if set, reports the changes of one column family to a follower in memory. The
 	// follower must know the family's content when Open is called. It then receives every
 	// change, including recovery and snapshots, before a reader can find the region fresh and

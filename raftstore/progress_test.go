@@ -6,10 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/apply"
-	"github.com/flotillakv/flotilla/raftstore/keys"
 )
 
 // newSharing returns a pair of regions that each store applies through one worker.
@@ -58,8 +56,8 @@ func TestAStoreResumesAtTheIndexOfItsData(t *testing.T) {
 	}
 }
 
-// The log is compacted only as far as the durable apply state, and not as far as a progress row.
-func TestAReleaseWithoutProgressRowsStartsAfterACrash(t *testing.T) {
+// The log may be compacted beyond the durable apply state, as far as a progress row.
+func TestAStoreStartsAfterItsLogHasPassedTheApplyState(t *testing.T) {
 	m := newSharing(t)
 	n := m.nodes[0]
 	m.writeBoth(40, "v")
@@ -68,10 +66,6 @@ func TestAReleaseWithoutProgressRowsStartsAfterACrash(t *testing.T) {
 	require.Positive(t, n.store.Status().Counters.Compactions)
 	m.stop(n) // the engine loses the batch of the CompactLog entry
 	require.NotEmpty(t, n.progress(t))
-	from, to := keys.Progress()
-	_, err := n.engine.DeleteRange(engine.Local, from, to)
-	require.NoError(t, err)
-
 	require.NoError(t, m.open(n))
 	m.await("a leader", func() bool { return m.leader(source) != nil })
 	m.tick(10)

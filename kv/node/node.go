@@ -236,6 +236,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		NewRaft:   n.newRaft,
 		Scheduler: reports,
 		Follow:    locks,
+		Upgraded:  n.level.inForce.Load, // not n.upgraded: the gain is too small to end the way back
 		OldCopy:   oldCopy,
 		Restored:  oldCopy != nil || n.offset > 0,
 

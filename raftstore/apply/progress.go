@@ -17,10 +17,6 @@ import (
 // has no effect once its M is outdated. The engine loses only its newest batches, so after
 // any crash the states and the rows together give the exact index of the data, and no entry
 // is applied twice.
-//
-// A release without progress rows ignores them, and applies the entries after M again. They
-// are plain writes of one term, so that leads to the same data. The log keeps them for that
-// purpose (Result.Recorded), and a store that stops cleanly leaves no rows.
 
 const (
 	progressVersion = 1
@@ -46,6 +42,9 @@ func (r *Round) stageIndexes() error {
 		if !a.stateChanged {
 			sharing++
 		}
+	}
+	if r.MayShare != nil && !r.MayShare() {
+		sharing = 0
 	}
 	p := &r.progress
 	p.row = append(p.row[:0], progressVersion)

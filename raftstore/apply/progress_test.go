@@ -150,3 +150,14 @@ func FuzzProgress(f *testing.F) {
 		}
 	})
 }
+
+func TestNoProgressRowsBeforeTheUpgrade(t *testing.T) {
+	c := newCrowd(t, 3)
+	c.round.MayShare = func() bool { return false }
+	for _, a := range c.appliers {
+		c.put(a, 6, 0)
+	}
+	require.NoError(t, c.round.Write())
+	progress, _ := c.requireExact(c.appliers)
+	require.Empty(t, progress)
+}

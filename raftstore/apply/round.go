@@ -47,6 +47,7 @@ type Round struct {
 	Store    uint64 // this store's id
 	Worker   uint32 // distinguishes the progress rows of a store's rounds
 	Counters Counters
+	MayShare func() bool         // reports whether progress rows may be written; nil means yes
 	OnBatch  func(*engine.Batch) // for traces; may be nil
 	OnHash   func(Hashing)       // receives and owns the views to hash; may be nil
 
@@ -277,7 +278,7 @@ func (r *Round) Write() error {
 	r.batch.Reset()
 	r.before.forgetBatch()
 	for _, a := range r.touched {
-		r.applied(Result{Region: a.region.Id, Index: a.index, Term: a.term, Recorded: a.recorded, Sequence: sequence, Written: a.written, Changes: a.changes})
+		r.applied(Result{Region: a.region.Id, Index: a.index, Term: a.term, Sequence: sequence, Written: a.written, Changes: a.changes})
 		a.touched, a.written, a.changes = false, Written{}, nil
 	}
 	clear(r.touched)

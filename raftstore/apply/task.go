@@ -82,7 +82,6 @@ func answerAll(replies []Reply, err error) {
 type Result struct {
 	Region      uint64
 	Index, Term uint64
-	Recorded    uint64 // the index in the region's apply state; the log must keep the later entries
 	Sequence    uint64
 	Written     Written
 	Changes     []Change

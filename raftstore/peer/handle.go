@@ -208,7 +208,7 @@ func (p *Peer) onApplied(r *apply.Result, out *Output) {
 		p.setMergeBarrier()
 	}
 	p.appliedIndex, p.appliedTerm = r.Index, r.Term
-	p.gc.onApplied(r.Recorded, r.Sequence)
+	p.gc.onApplied(r.Index, r.Sequence)
 	p.estimate.add(r.Written)
 	p.reports.written.Add(r.Written)
 	for _, c := range r.Changes {

@@ -22,9 +22,6 @@ type sample struct{ sequence, index uint64 }
 const maxSamples = 32
 
 func (g *logGC) onApplied(index, sequence uint64) {
-	if n := len(g.samples); n > 0 && g.samples[n-1].index == index {
-		return
-	}
 	if len(g.samples) == maxSamples {
 		kept := g.samples[:0]
 		for i := 0; i < maxSamples; i += 2 {

@@ -131,7 +131,7 @@ func TestS8AnInstallWaitsForItsIntentAndReplacesTheLog(t *testing.T) {
 	// A second one has to wait until the first is done for good.
 	out = f.hear(f.snapshot(7, 30))
 	require.Empty(t, out.Tasks)
-	applied := &peer.Applied{Result: apply.Result{Region: 10, Index: 20, Term: 7, Recorded: 20, Sequence: 8,
+	applied := &peer.Applied{Result: apply.Result{Region: 10, Index: 20, Term: 7, Sequence: 8,
 		Changes: []apply.Change{&apply.Installed{Region: f.region, Index: 20}}}}
 	f.hear(applied)
 	require.False(t, f.peer.Published().View().Installing)
@@ -159,10 +159,10 @@ func TestASnapshotWaitsForWhatIsApplied(t *testing.T) {
 	f.wrote, f.marks = nil, nil
 	f.hear(f.snapshot(6, 20))
 	require.Empty(t, f.marks, "entries are being applied")
-	f.hear(&peer.Applied{Result: apply.Result{Region: 10, Index: 8, Term: 6, Recorded: 8, Sequence: 3,
+	f.hear(&peer.Applied{Result: apply.Result{Region: 10, Index: 8, Term: 6, Sequence: 3,
 		Changes: []apply.Change{&apply.MergeRolledBack{Region: f.region}}}})
 	require.Empty(t, f.marks)
-	f.hear(&peer.Applied{Result: apply.Result{Region: 10, Index: 9, Term: 6, Recorded: 9, Sequence: 4}})
+	f.hear(&peer.Applied{Result: apply.Result{Region: 10, Index: 9, Term: 6, Sequence: 4}})
 	require.Empty(t, f.marks, "a crash could undo what changed the shape of regions")
 	f.hear(peer.Tick{Durable: 2})
 	require.Empty(t, f.marks)

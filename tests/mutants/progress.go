@@ -12,6 +12,6 @@ var progress = []Mutant{
 		"r.Checkpoint()", "r.Write()"},
 	{"progress-ignored", "a start deletes the progress rows and leaves the states outdated", "raftstore/recovery/states.go",
 		"if !r.outdated {", "if true {"},
-	{"progress-log-cut", "the log is compacted beyond the durable apply state", "raftstore/peer/handle.go",
-		"p.gc.onApplied(r.Recorded,", "p.gc.onApplied(r.Index,"},
+	{"progress-ungated", "progress rows are written while an older release can open the directory", "raftstore/apply/progress.go",
+		"r.MayShare != nil && !r.MayShare()", "false"},
 }
