@@ -120,7 +120,7 @@ bench: build ## our cluster against a three-process etcd in the same run (about 
 	$(GO) run ./tests/bench -flotilla $(BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-txn
-bench-txn: build ## transactions, their reads and their collection, against raw keys and etcd (35 minutes; BENCH_FLAGS="-only scan")
+bench-txn: build ## transactions and their reads, against raw keys and etcd (10 minutes; BENCH_FLAGS="-only scan")
 	$(GO) run ./tests/bench -flotilla $(BIN) -ops txn $(BENCH_FLAGS)
 
 .PHONY: bench-sustained

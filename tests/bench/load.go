@@ -27,9 +27,6 @@ type load struct {
 	valueSize int
 	duration  time.Duration
 	perKey    bool // each key of a txn counts as an operation; those of a scan always do
-
-	rate  float64      // if not 0, requests are due at this rate, and latencies count from then
-	until *atomic.Bool // if not nil, it ends the run before its duration
 }
 
 // result of one run.
@@ -161,7 +158,7 @@ func (w *worker) run(ctx context.Context, l load, s side, p *pace) error {
 func (w *worker) repeat(ctx context.Context, l load, s side, get reader, p *pace) error {
 	for stamp := uint64(time.Now().UnixNano()); ; stamp++ {
 		begin, ok := p.next()
-		if !ok || l.until != nil && l.until.Load() {
+		if !ok {
 			return nil
 		}
 		ops, err := w.once(ctx, l, s, get, stamp)
@@ -185,7 +182,7 @@ func (l load) measure(ctx context.Context, s side) (r result, err error) {
 	if err != nil {
 		return r, err
 	}
-	p := &pace{begin: before.at, end: before.at.Add(l.duration), rate: l.rate}
+	p := &pace{end: before.at.Add(l.duration)}
 	if err := each(workers, func(w *worker) error { return w.run(ctx, l, s, p) }); err != nil {
 		return r, err
 	}

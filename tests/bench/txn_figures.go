@@ -56,7 +56,6 @@ func (s *txnSides) figures() []txnFigure {
 		{"async commit, a key of 3 in three regions", against(s.three, "txn", s.raw, "put", busy)},
 		{"one phase, 3 keys", against(s.one, "txn", s.etcd, "txn", busy)},
 		{"one phase, insert", against(s.one, "insert", s.raw, "insert", busy)},
-		{"inserts during a collection", s.whileCollecting},
 	}
 }
 
@@ -111,8 +110,7 @@ func (s *txnSides) start(ctx context.Context, c *clusters) (err error) {
 // measureTransactions measures the figures of transactions on one engine.
 func measureTransactions(ctx context.Context, p plan, engine string) (rows []row, err error) {
 	p.regions = 1
-	// Regions stay as they are, and old versions are collected only on request.
-	p.env = []string{"FLOTILLA_SPLIT_QPS_THRESHOLD=0", "FLOTILLA_GC_ENABLE=false", "FLOTILLA_GC_LIFE_TIME=" + gcLifeTime.String()}
+	p.env = []string{"FLOTILLA_SPLIT_QPS_THRESHOLD=0"} // the regions stay as they are
 	c, s := clusters{plan: p, engine: engine}, txnSides{plan: p}
 	defer func() { err = errors.Join(err, c.close()) }()
 	if err := s.start(ctx, &c); err != nil {
