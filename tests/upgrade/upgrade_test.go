@@ -131,7 +131,7 @@ func requireHeldBack(t *testing.T, c *process.Cluster) {
 func requireSwept(t *testing.T, c *process.Cluster, dir string, live int) {
 	t.Helper()
 	deadline := time.Now().Add(time.Minute)
-	for rows := rowsOnDisk(t, c, dir); rows != live; rows = rowsOnDisk(t, c, dir) {
+	for rows := rowsOnDisk(t, c, dir, live); rows != live; rows = rowsOnDisk(t, c, dir, live) {
 		require.True(t, rows > live && time.Now().Before(deadline), "a store has %d rows, and %d are live", rows, live)
 		t.Logf("%d expired values are left", rows-live)
 		for _, role := range c.Roles() {

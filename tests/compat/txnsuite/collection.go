@@ -136,6 +136,7 @@ func (c *collection) rewrite(t *testing.T, prefix, value string) uint64 {
 		set(t, txn, rowKey(prefix, i), value)
 	}
 	commit(t, txn)
+	c.now(t) // a calculated commit time may equal the next timestamp
 	at := c.now(t)
 	if value != "" {
 		check(t, c.readAll(t, at, prefix, value))

@@ -182,9 +182,9 @@ func (s *suite) garbage(t *testing.T) {
 	s.abandon(t, 0, "gc/b", "2", "gc/c", "2")
 	s.split(t, "gc/e")
 	s.abandon(t, 1, "gc/d", "2", "gc/e", "2")
-	safe, began := s.now(t), time.Now()
+	safe := s.now(t)
 	reached, err := s.GC(within(t, 60*time.Second), safe)
-	if offered(t, began, err) && reached != safe {
+	if check(t, err); reached != safe {
 		t.Errorf("the safe point is %d, want %d", reached, safe)
 	}
 	want(t, s.begin(t), "gc/a", "2", "gc/b", "", "gc/c", "", "gc/d", "2", "gc/e", "2")

@@ -476,36 +476,17 @@ func (s *suite) splitRegions(t *testing.T) {
 func (s *suite) deleteRange(t *testing.T) {
 	s.put(t, "range/a", "1", "range/b", "1", "range/c", "1")
 	s.split(t, "range/b")
-	began := time.Now()
 	regions, err := s.DeleteRange(within(t, 60*time.Second), []byte("range/a"), []byte("range/c"), 2)
-	if offered(t, began, err) {
-		if regions != 2 {
-			t.Errorf("deleted in %d regions", regions)
-		}
-		want(t, s.begin(t), "range/a", "", "range/b", "", "range/c", "1")
+	if check(t, err); regions != 2 {
+		t.Errorf("deleted in %d regions", regions)
 	}
-	began = time.Now()
-	if offered(t, began, s.UnsafeDestroyRange(within(t, 60*time.Second), []byte("range/"), []byte("range0"))) {
-		want(t, s.begin(t), "range/a", "", "range/b", "", "range/c", "")
-	}
+	want(t, s.begin(t), "range/a", "", "range/b", "", "range/c", "1")
+	check(t, s.UnsafeDestroyRange(within(t, 60*time.Second), []byte("range/"), []byte("range0")))
+	want(t, s.begin(t), "range/a", "", "range/b", "", "range/c", "")
 }
 
 // soon is how long a refusal may take. The client's own budgets of pauses are 20 s.
 const soon = 5 * time.Second
-
-// offered reports whether the cluster has a call. One that it does not have fails at once.
-func offered(t *testing.T, began time.Time, err error) bool {
-	t.Helper()
-	if err == nil {
-		return true
-	}
-	took := time.Since(began)
-	if text := err.Error(); took > soon || !strings.Contains(text, "not offered") && !strings.Contains(text, "Unimplemented") {
-		t.Fatalf("after %v: %v", took, err)
-	}
-	t.Logf("not offered: %v", err)
-	return false
-}
 
 func (s *suite) pessimistic(t *testing.T) {
 	txn := s.begin(t)
