@@ -168,8 +168,8 @@ func (c *Client) group(b *batch, name string, from, to int, taken *int, ask func
 
 func keysOf(items []item) [][]byte {
 	keys := make([][]byte, len(items))
-	for i, it := range items {
-		keys[i] = it.key
+	for i := range items { // without a copy: other groups change their items meanwhile
+		keys[i] = items[i].key
 	}
 	return keys
 }

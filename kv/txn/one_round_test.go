@@ -139,8 +139,9 @@ func (o *oracle) timestamp(context.Context) (uint64, error) {
 }
 
 func (o *oracle) answer(err error) {
-	o.pending[0] <- err
+	first := o.pending[0]
 	o.pending = o.pending[1:]
+	first <- err
 	synctest.Wait()
 }
 

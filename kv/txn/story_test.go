@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine/memdb"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
@@ -133,7 +134,7 @@ func TestLongValuesAreReadBack(t *testing.T) {
 // came.
 func TestTimesOfTheFutureAreRefused(t *testing.T) {
 	newest, asked := uint64(1000)<<18, 0
-	o := newOne(t, txn.Options{Now: func(context.Context) (uint64, error) { asked++; return newest, nil }})
+	o := newOne(t, txn.Options{Env: atOnce{env.Real()}, Now: func(context.Context) (uint64, error) { asked++; return newest, nil }})
 	get := func(at uint64) error {
 		_, _, err := o.Get(t.Context(), o.ref, txn.Read{At: at}, []byte("a"))
 		return err
