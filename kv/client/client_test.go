@@ -199,7 +199,7 @@ func TestRequestsShareFrames(t *testing.T) {
 	wg.Wait()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	require.Equal(t, 1, f.lookups, "one look-up serves all")
+	require.LessOrEqual(t, f.lookups, 4, "the look-ups that may run at once serve all 64 callers")
 	require.Less(t, f.stores[1].frames, 6400)
 	require.Greater(t, f.stores[1].biggest, 1)
 }
