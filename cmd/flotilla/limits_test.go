@@ -114,6 +114,8 @@ var storeLimits = map[string]limits{
 	"coprocessor.region-split-keys": countsFrom0,
 	"coprocessor.region-max-keys":   {least: "10", most: counts.most, bad: bad("-1", "9"), with: "coprocessor.region-split-keys = 10"},
 	"coprocessor.batch-split-limit": counts,
+	"gc.rows-per-sec":               {least: "0", most: "10000000", bad: bad("-1", "10000001")},
+	"gc.poll-interval":              {least: "'10ms'", most: endless, bad: bad("'9ms'", "'-1s'")},
 	"split.qps-threshold":           countsFrom0,
 
 	"raft-engine.target-file-size": {least: "'1MiB'", most: "'1GiB'", bad: bad("'1023KiB'", "'1025MiB'")},
@@ -137,6 +139,9 @@ var schedulerLimits = map[string]limits{
 	"lease":                 {least: "1", most: "60", bad: bad("0", "61")},
 	"tick-interval":         {least: "'1ms'", most: "'400ms'", bad: bad("'999µs'", "'-1s'", "'1m1s'", "'401ms'"), alone: true},
 	"election-interval":     {least: "'50ms'", most: "'2s'", bad: bad("'49ms'", "'2.001s'", "'-1s'"), alone: true},
+	"gc.enable":             truths,
+	"gc.life-time":          {least: "'100ms'", most: "'87600h0m0s'", bad: bad("'99ms'", "'87601h'")},
+	"gc.run-interval":       {least: "'10ms'", most: "'168h0m0s'", bad: bad("'9ms'", "'169h'")},
 	"tso-save-interval":     {least: "'100ms'", most: "'1m0s'", bad: bad("'99ms'", "'1m1s'")},
 	"quota-backend-bytes":   {least: "'16MiB'", most: "'64GiB'", bad: bad("'15MiB'", "'65GiB'")},
 
