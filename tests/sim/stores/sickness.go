@@ -80,6 +80,9 @@ func (c *cluster) mayFallIll(k *knownRegion, who *metapb.Peer) bool {
 		}
 		if other := c.running[p.StoreId]; other != nil {
 			s, _ := other.regionStatus(k.region.Id)
+			if s.MergesInto != 0 { // a known limit: the merge waits if the target's leader is on the same machine
+				return false
+			}
 			if s.Epoch != region.EpochOf(k.region) || s.Leads && s.Last != s.Applied || p.Id != who.Id && !other.knowsMembers(k.region.Id) {
 				return false
 			}
