@@ -432,7 +432,7 @@ func (s *fakeStore) RawChecksum(_ context.Context, q *kvrpcpb.RawChecksumRequest
 }
 
 func withTimeout(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }

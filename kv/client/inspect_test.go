@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,14 +14,12 @@ import (
 	"github.com/flotillakv/flotilla/testcluster"
 )
 
-// oneTimestamp lets a transaction begin, and never gives it a commit timestamp.
-type oneTimestamp struct {
-	client.Locator
-	given atomic.Bool
-}
+// noCommitTime never gives a timestamp to a context that is marked with it. A transaction
+// that commits with such a context keeps its locks, and its heartbeats go on.
+type noCommitTime struct{ client.Locator }
 
-func (l *oneTimestamp) Timestamp(ctx context.Context) (uint64, error) {
-	if l.given.Swap(true) {
+func (l noCommitTime) Timestamp(ctx context.Context) (uint64, error) {
+	if ctx.Value(noCommitTime{}) != nil {
 		<-ctx.Done()
 		return 0, ctx.Err()
 	}
@@ -34,7 +31,7 @@ func holdLocks(t *testing.T, cluster *testcluster.Cluster, keys ...string) (star
 	s, err := scheduler.New(t.Context(), []string{cluster.Endpoint()}, scheduler.Options{})
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
-	c := client.New(&oneTimestamp{Locator: client.Scheduler(s)}, client.Options{Protocol: client.TwoPhases})
+	c := client.New(noCommitTime{client.Scheduler(s)}, client.Options{Protocol: client.TwoPhases})
 	t.Cleanup(c.Close)
 	tx, err := c.Begin(t.Context())
 	require.NoError(t, err)
@@ -42,7 +39,7 @@ func holdLocks(t *testing.T, cluster *testcluster.Cluster, keys ...string) (star
 		require.NoError(t, tx.Delete([]byte(key)))
 	}
 	ctx, abort := context.WithCancel(t.Context())
-	go func() { _ = tx.Commit(ctx) }() // ends with ctx
+	go func() { _ = tx.Commit(context.WithValue(ctx, noCommitTime{}, true)) }() // ends with ctx
 	require.Eventually(t, func() bool {
 		held := 0
 		for l, err := range cluster.Client().Locks(ctx, nil, nil, tx.StartTS()) {

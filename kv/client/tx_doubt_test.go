@@ -236,17 +236,22 @@ func TestSettleStopsLatePrewrites(t *testing.T) {
 	for shape, keys := range shapes {
 		t.Run(shape, func(t *testing.T) {
 			ctx, f := withTimeout(t), newFake(t, 1, encoded("m"))
-			c := f.warm(ctx, t, client.Options{Budget: 100 * time.Millisecond})
+			c := f.warm(ctx, t, client.Options{})
+			caller, leave := context.WithCancel(ctx)
+			defer leave()
 			var late *kvrpcpb.PrewriteRequest
 			f.setHooks(func(command any) *errorpb.Error {
 				if q, ok := command.(*kvrpcpb.PrewriteRequest); ok && q.Mutations[len(q.Mutations)-1].Key[0] == keys[1][0] {
+					if late != nil && (q.TryOnePc || f.row(keys[0]).lock != nil) { // every key has reached a store
+						leave()
+					}
 					late = q
 					return busy(command)
 				}
 				return nil
 			}, nil)
 			tx := begin(ctx, t, c, keys...)
-			commit, err := f.client(client.Options{}).Settle(ctx, tx.Commit(ctx))
+			commit, err := f.client(client.Options{}).Settle(ctx, tx.Commit(caller))
 			require.NoError(t, err)
 			require.Zero(t, commit)
 			f.setHooks(nil, nil)

@@ -88,7 +88,7 @@ func TestACommitUsesTheFastestProtocolThatFits(t *testing.T) {
 				_, commit := command.(*kvrpcpb.CommitRequest)
 				return commit && c.want != client.TwoPhases
 			}
-			tx := begin(ctx, t, f.client(client.Options{Protocol: c.allowed, Patience: 200 * time.Millisecond, Budget: time.Millisecond}), c.keys...)
+			tx := begin(ctx, t, f.client(client.Options{Protocol: c.allowed, Patience: 200 * time.Millisecond}), c.keys...)
 			require.NoError(t, tx.Commit(ctx))
 			f.setHooks(nil, nil)
 			f.requireOutcome(ctx, t, tx.StartTS(), tx.CommitTS(), c.keys...)

@@ -321,12 +321,12 @@ func TestLocksOfDeadTransactions(t *testing.T) {
 			put(ctx, t, kv, "a", "1", "z", "2")
 			f.awaitNoLocks(ctx)
 			start := f.abandon("a", c.locked...)
+			f.mu.Lock()
 			if c.commits {
 				f.row("a").commit(start + 1)
 				f.clock += 2
 			}
 			checks := 0
-			f.mu.Lock()
 			f.before = func(command any) *errorpb.Error {
 				if _, ok := command.(*kvrpcpb.CheckTxnStatusRequest); ok {
 					if checks++; checks == 5 {
@@ -369,7 +369,7 @@ func transfer(t *testing.T, protocol client.Protocol) {
 	const accounts, workers, transfers, initial = 12, 6, 40, 100
 	account := func(i int) []byte { return fmt.Appendf(nil, "account/%02d", i) }
 	f := newFake(t, 3, encoded("account/04"), encoded("account/08"))
-	c := f.client(client.Options{Protocol: protocol, Patience: 30 * time.Millisecond})
+	c := f.client(client.Options{Protocol: protocol, Patience: 30 * time.Millisecond, Budget: time.Minute})
 	number := binary.BigEndian.Uint64
 	encode := func(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 	require.NoError(t, c.Update(ctx, func(tx *client.Tx) error {

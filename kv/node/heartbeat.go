@@ -41,8 +41,6 @@ type reporter struct {
 	follow     func(task func()) // starts that task
 	ctx        context.Context   // of that task
 
-	last time.Time // of the last store heartbeat; raftstore sends one after the other
-
 	latest   atomic.Pointer[pdpb.StoreStats] // the last that the scheduler accepted
 	stopping atomic.Bool
 }
@@ -81,9 +79,6 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 	} else {
 		r.logger.Warn("disk usage is not known", "err", err)
 	}
-	if r.last.IsZero() {
-		r.last = r.started
-	}
 	if stats.RegionCount > 0 {
 		if err := r.noteRegions(r.hasRegions); err != nil {
 			r.logger.Warn("REGIONS file could not be written; the next heartbeat retries", "err", err)
@@ -93,12 +88,14 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 		}
 	}
 	stats.StartTime = uint32(r.started.Unix())
-	stats.Interval = &pdpb.TimeInterval{StartTimestamp: uint64(r.last.Unix()), EndTimestamp: uint64(now.Unix())}
+	stats.Interval = &pdpb.TimeInterval{StartTimestamp: uint64(r.started.Unix()), EndTimestamp: uint64(now.Unix())}
+	if latest := r.latest.Load(); latest != nil {
+		stats.Interval.StartTimestamp = latest.Interval.EndTimestamp
+	}
 	stats.IsStopping = r.stopping.Load()
 	stats.XXX_unrecognized = oldcopy.WithPosition(nil, r.reportedPosition())
 	resp, err := r.scheduler.StoreHeartbeat(ctx, stats, nil)
 	if err == nil {
-		r.last = now
 		r.latest.Store(stats)
 		r.recover(stats, resp.RecoveryPlan)
 	}

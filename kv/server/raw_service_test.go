@@ -6,6 +6,7 @@ import (
 	"hash/crc64"
 	"reflect"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/pingcap/kvproto/pkg/errorpb"
@@ -329,9 +330,12 @@ func TestContextSaysWhoMayRead(t *testing.T) {
 type watched struct {
 	backend.Backend
 	asked *[]region.Ref
+	mu    sync.Mutex // the commands of a frame are served concurrently
 }
 
 func (w *watched) Snapshot(ctx context.Context, ref region.Ref, o backend.Read) (backend.Snapshot, error) {
+	w.mu.Lock()
 	*w.asked = append(*w.asked, ref)
+	w.mu.Unlock()
 	return w.Backend.Snapshot(ctx, ref, o)
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
@@ -59,7 +60,7 @@ func TestTransactionsAgreeWithModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		limit := rapid.SampledFrom([]int{0, 2, 1000}).Draw(rt, "locks in memory")
 		m := &machine{store: newStore(rt, limit), model: newModel(), ends: map[uint64]uint64{}, told: map[fateOf]outcome{}}
-		m.kv = txn.New(m.store, txn.Options{Env: atOnce{env.Real()}, Locks: m.locks, Now: m.scheduler})
+		m.kv = txn.New(m.store, txn.Options{Env: atOnce{clockOf{env.Real(), m}}, Locks: m.locks, Now: m.scheduler})
 		defer func() { require.NoError(rt, m.engine.Close()) }()
 		for _, key := range userKeys {
 			m.model.at(key)
@@ -101,6 +102,14 @@ func TestTransactionsAgreeWithModel(t *testing.T) {
 type atOnce struct{ env.Env }
 
 func (atOnce) Go(f func()) { f() }
+
+// clockOf shows the store the time of the machine's newest timestamp.
+type clockOf struct {
+	env.Env
+	m *machine
+}
+
+func (c clockOf) Now() time.Time { return time.UnixMilli(int64(c.m.clock >> 18)) }
 
 // scheduler gives the store a timestamp between those of the clients.
 func (m *machine) scheduler(context.Context) (uint64, error) { return m.clock + tick/2, nil }

@@ -62,6 +62,19 @@ func TestALiveTransactionHoldsTheSafePointForAnHour(t *testing.T) {
 	})
 }
 
+// A region without garbage has no floor, so it takes locks that are older than the safe point.
+func TestAnOverdueLockBelowTheSafePointIsEnded(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		w.lead()
+		w.pass(3 * interval)
+		w.locks[w.ago(life+2*time.Hour)] = true
+		w.step += interval
+		require.NoError(t, w.c.RunRound(background))
+		require.Empty(t, w.locks)
+		require.Greater(t, w.durable.CollectPoint(), w.ago(life+time.Minute))
+	})
+}
+
 func TestAClientsSafePointWaitsForOurPass(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		w.settings.Enabled, w.storesDown = false, true

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -71,8 +72,12 @@ func putSafePoint(t *testing.T, conn *grpc.ClientConn, value uint64) error {
 }
 
 func publishedSafePoint(t *testing.T, conn *grpc.ClientConn) uint64 {
-	resp, err := etcdserverpb.NewKVClient(conn).Range(t.Context(), &etcdserverpb.RangeRequest{Key: []byte(storage.SafePointPath)})
-	require.NoError(t, err)
+	var resp *etcdserverpb.RangeResponse
+	require.EventuallyWithT(t, func(c *assert.CollectT) { // a read fails during an election
+		var err error
+		resp, err = etcdserverpb.NewKVClient(conn).Range(t.Context(), &etcdserverpb.RangeRequest{Key: []byte(storage.SafePointPath)})
+		require.NoError(c, err)
+	}, time.Minute, 10*time.Millisecond)
 	n, err := strconv.ParseUint(string(resp.Kvs[0].Value), 10, 64)
 	require.NoError(t, err)
 	return n

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -24,8 +26,12 @@ func three(t *testing.T) (cs []server.Config) {
 	t.Helper()
 	var names []string
 	var ports []net.Listener
+	host := "127.0.0.1"
+	if runtime.GOOS == "linux" { // no other listener takes a port of this address before its member starts
+		host = fmt.Sprintf("127.1.%d.%d", rand.IntN(255), 1+rand.IntN(254))
+	}
 	for i := range 3 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := net.Listen("tcp", host+":0")
 		require.NoError(t, err)
 		ports = append(ports, l)
 		c := config(t.TempDir())
