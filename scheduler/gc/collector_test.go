@@ -67,7 +67,8 @@ func TestAnOverdueLockBelowTheSafePointIsEnded(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		w.lead()
 		w.pass(3 * interval)
-		w.locks[w.ago(life+2*time.Hour)] = true
+		w.belated = w.ago(life + 2*time.Hour)
+		w.locks[w.belated] = true
 		w.step += interval
 		require.NoError(t, w.c.RunRound(background))
 		require.Empty(t, w.locks)

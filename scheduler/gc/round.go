@@ -17,7 +17,7 @@ func (c *Collector) round(ctx context.Context, full bool) error {
 	}
 	r := safepoint.NewRound(now, c.o.Life)
 	if !full {
-		return c.endLocks(ctx, r, func(s *safepoint.State, spared uint64) { s.Spare(r, spared) })
+		return c.endLocks(ctx, r, false, func(s *safepoint.State, spared uint64) { s.Spare(r, spared) })
 	}
 	// A transaction that has used up its grace hides younger ones. The first turn ends it.
 	for range 2 {
@@ -25,7 +25,7 @@ func (c *Collector) round(ctx context.Context, full bool) error {
 		if err != nil {
 			return err
 		}
-		err = c.endLocks(ctx, r, func(s *safepoint.State, spared uint64) {
+		err = c.endLocks(ctx, r, overdue, func(s *safepoint.State, spared uint64) {
 			s.Spare(r, cmp.Or(spared, alive))
 			s.Finish(r)
 		})
@@ -64,10 +64,13 @@ func (c *Collector) publish(ctx context.Context, r safepoint.Round) (alive uint6
 
 // endLocks ends the locks before the published safe point. It stores that together with the
 // changes of then, which receives the start of the oldest transaction that was spared.
-func (c *Collector) endLocks(ctx context.Context, r safepoint.Round, then func(s *safepoint.State, spared uint64)) (err error) {
+//
+// With again it repeats a pass that an earlier round has made: a region without garbage has no
+// floor, so a transaction may have written its locks there since.
+func (c *Collector) endLocks(ctx context.Context, r safepoint.Round, again bool, then func(s *safepoint.State, spared uint64)) (err error) {
 	published := c.current()
 	upTo, spared := max(published.Txn, 1)-1, uint64(0)
-	if upTo > published.LocksEnded {
+	if again || upTo > published.LocksEnded {
 		if spared, err = c.o.EndLocks(ctx, upTo, published.Overdue(r)); err != nil {
 			return fmt.Errorf("end old locks: %w", err)
 		}

@@ -48,6 +48,7 @@ type world struct {
 	passes     int
 
 	locks   map[uint64]bool           // by start: whether the transaction is alive
+	belated uint64                    // the start of one that has written its lock after the collect point had passed it
 	holds   map[string]safepoint.Hold // those that their owners may rely on
 	asked   uint64                    // the largest safe point that a client has asked for
 	durable safepoint.Points
@@ -146,7 +147,7 @@ func (w *world) check() {
 		require.True(t, h.Expires <= w.last || p.Txn <= h.At, "the safe point %d has passed %v", p.Txn, &h)
 	}
 	for start, alive := range w.locks {
-		require.Greater(t, start, p.CollectPoint(), "stores may delete under a lock")
+		require.True(t, start > p.CollectPoint() || start == w.belated, "stores may delete under a lock")
 		require.False(t, alive && !w.overdue(start) && p.Txn > max(start, w.asked), "the safe point has passed a live transaction")
 	}
 	w.durable = p
