@@ -83,10 +83,13 @@ func (c *Collector) Poll(ctx context.Context) {
 			return
 		}
 		point, err := s.Point(ctx)
-		if err != nil || point == 0 {
+		if err != nil {
 			continue // the store reports a missing scheduler elsewhere
 		}
-		due := c.notes[i].due(c.o.Regions(), point)
+		var due []Region
+		if point != 0 {
+			due = c.notes[i].due(c.o.Regions(), point)
+		}
 		c.metrics.waiting.WithLabelValues(s.Name()).Set(float64(len(due)))
 		if len(due) > 0 {
 			p := &pass{Collector: c, sweeper: s, notes: c.notes[i], point: point}
@@ -105,6 +108,7 @@ type pass struct {
 	notes   notes
 	point   uint64 // the newest
 	polled  time.Time
+	swept   []Region
 
 	read, deleted int
 }
@@ -117,7 +121,7 @@ func (p *pass) run(ctx context.Context, due []Region) {
 	}
 	p.polled = began
 	p.pace.begin(began, p.point)
-	swept, failure := 0, error(nil)
+	var failure error
 	for _, r := range due {
 		err := p.sweep(ctx, r, now)
 		if p.blocked = errors.Is(err, errNotUpgraded); p.blocked {
@@ -131,15 +135,15 @@ func (p *pass) run(ctx context.Context, due []Region) {
 			p.metrics.sweeps.WithLabelValues(name, "failed").Inc()
 			continue
 		}
-		swept++
+		p.swept = append(p.swept, r)
 		p.metrics.waiting.WithLabelValues(name).Dec()
 		p.metrics.sweeps.WithLabelValues(name, "ok").Inc()
 	}
 	ended := p.o.Env.Now()
 	p.pace.end(ended)
-	line := []any{"garbage", name, "point", p.point, "regions", swept, "read", p.read, "deleted", p.deleted, "took", ended.Sub(began)}
+	line := []any{"garbage", name, "point", p.point, "regions", len(p.swept), "read", p.read, "deleted", p.deleted, "took", ended.Sub(began)}
 	if failure != nil {
-		line = append(line, "postponed", len(due)-swept, "err", failure)
+		line = append(line, "postponed", len(due)-len(p.swept), "err", failure)
 	}
 	p.o.Logger.Info("garbage collection pass finished", line...)
 }
@@ -180,7 +184,7 @@ func (p *pass) Wait(ctx context.Context, read, deleting int) error {
 			p.point = max(p.point, point)
 		}
 		p.polled = p.o.Env.Now()
-		p.pace.polled(now, p.point)
+		p.pace.polled(now, p.point, func(since uint64) bool { return p.sweeper.Grown(p.swept, since, p.point) })
 	}
 	p.read += read
 	p.metrics.read.WithLabelValues(p.sweeper.Name()).Add(float64(read))

@@ -25,9 +25,10 @@ type world struct {
 	rows             int // of garbage
 	failure          error
 	upgraded         bool
-	sweeps, upgrades int // calls
-	largest          int // write
-	fits             int // rows of a log entry; 0 means any number
+	fixed            bool // no garbage appears when the point moves
+	sweeps, upgrades int  // calls
+	largest          int  // write
+	fits             int  // rows of a log entry; 0 means any number
 }
 
 func (w *world) Sleep(_ context.Context, d time.Duration) error { w.clock = w.clock.Add(d); return nil }
@@ -41,6 +42,8 @@ type sweeper struct{ *world }
 func (s sweeper) Name() string                          { return "test" }
 func (s sweeper) Point(context.Context) (uint64, error) { return s.point(), nil }
 func (s sweeper) Now(context.Context) (uint64, error)   { return s.now, nil }
+
+func (s sweeper) Grown(_ []gc.Region, since, point uint64) bool { return !s.fixed && point > since }
 
 func (s sweeper) Sweep(ctx context.Context, _ region.Ref, _ uint64, p gc.Pace) (swept gc.Swept, err error) {
 	s.sweeps++
@@ -144,6 +147,10 @@ func TestRateFollowsTheBacklog(t *testing.T) {
 	require.InEpsilon(t, 500, pass(500*gc.DefaultRate).Seconds(), 0.01, "a backlog that does not grow")
 	require.LessOrEqual(t, w.largest, 256)
 
+	w.fixed, w.point = true, func() uint64 { return uint64(w.clock.Unix()) }
+	require.InEpsilon(t, 500, pass(500*gc.DefaultRate).Seconds(), 0.01, "the same while the point follows the clock")
+
+	w, collector = newWorld()
 	// A round every ten minutes finds the garbage of five times the default rate.
 	w.point = func() uint64 { return 11 + uint64(w.clock.Sub(began)/(10*time.Minute)) }
 	for round, done := 0, w.point()-1; round < 12; round++ {

@@ -17,7 +17,7 @@ const (
 	leastBatch, mostBatch = 16, 4096
 
 	// The rate doubles, up to mostBoost times the setting, whenever a pass has run for another
-	// patience and the point has moved meanwhile: garbage then comes faster than it goes. It
+	// patience and new garbage has appeared meanwhile: it then comes faster than it goes. The rate
 	// halves after a pass that was shorter than patience.
 	patience  = 2 * time.Minute
 	mostBoost = 16
@@ -40,9 +40,10 @@ func newPace(e env.Env) *pace { return &pace{pacer: env.NewPacer(e, 0), boost: 1
 // begin starts a pass.
 func (p *pace) begin(now time.Time, point uint64) { p.since, p.point, p.late = now, point, false }
 
-// polled takes the newest point during a pass.
-func (p *pace) polled(now time.Time, point uint64) {
-	if point > p.point && now.Sub(p.since) >= patience {
+// polled takes the newest point during a pass. grown reports whether there is new garbage since
+// an earlier point.
+func (p *pace) polled(now time.Time, point uint64, grown func(since uint64) bool) {
+	if now.Sub(p.since) >= patience && grown(p.point) {
 		p.boost = min(2*p.boost, mostBoost)
 		p.since, p.point, p.late = now, point, true
 	}

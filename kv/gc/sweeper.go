@@ -14,12 +14,16 @@ type Sweeper interface {
 	Name() string
 
 	// Point returns the time up to which garbage may be deleted, or 0 for none. A region is
-	// scanned at most once for each point, so the point should move in steps of minutes.
+	// scanned at most once for each point.
 	Point(ctx context.Context) (uint64, error)
 
 	// Now returns the present time. Rows that are written later are assumed to leave no garbage
 	// before the point has reached it; if they do, that garbage waits until then.
 	Now(ctx context.Context) (uint64, error)
+
+	// Grown reports whether some regions that were swept up to one point may have new garbage at
+	// a later one.
+	Grown(swept []Region, since, point uint64) bool
 
 	// Sweep deletes a region's garbage at a point, and writes nothing if there is none.
 	Sweep(ctx context.Context, ref region.Ref, point uint64, p Pace) (Swept, error)
@@ -61,6 +65,9 @@ func (v Versions) Point(ctx context.Context) (uint64, error) { return v.CollectP
 
 // Now implements Sweeper.
 func (v Versions) Now(ctx context.Context) (uint64, error) { return v.Timestamp(ctx) }
+
+// Grown implements Sweeper. The point moves once in a round.
+func (v Versions) Grown(_ []Region, since, point uint64) bool { return point > since }
 
 // Sweep implements Sweeper.
 func (v Versions) Sweep(ctx context.Context, ref region.Ref, point uint64, p Pace) (Swept, error) {

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -58,6 +59,14 @@ func (e *expiredValues) Point(ctx context.Context) (uint64, error) {
 
 // Now implements gc.Sweeper.
 func (*expiredValues) Now(context.Context) (uint64, error) { return 0, nil }
+
+// Grown implements gc.Sweeper. The point is the present second, so its movement says nothing.
+func (e *expiredValues) Grown(swept []gc.Region, _, point uint64) bool {
+	return slices.ContainsFunc(swept, func(s gc.Region) bool {
+		r := e.led[s.Ref.Region]
+		return r != nil && e.sweeper.Expiries.Due(r.StartKey, r.EndKey, point)
+	})
+}
 
 // Sweep implements gc.Sweeper. A region that has changed since Point waits for the next pass.
 func (e *expiredValues) Sweep(ctx context.Context, ref region.Ref, point uint64, p gc.Pace) (swept gc.Swept, err error) {

@@ -66,8 +66,8 @@ func (x *Expiries) Replaced(from, to []byte) error {
 	return nil
 }
 
-// due reports whether [from, to) should be swept at a time.
-func (x *Expiries) due(from, to []byte, now uint64) bool {
+// Due reports whether [from, to) should be swept at a time.
+func (x *Expiries) Due(from, to []byte, now uint64) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return slices.ContainsFunc(x.over(from, to), func(s span) bool { return max(s.earliest, s.rested) <= now })

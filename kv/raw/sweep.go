@@ -56,7 +56,7 @@ const (
 // a clock that is ahead hides values for a while, but must not destroy them.
 func (s *Sweeper) Point(ctx context.Context, regions []*metapb.Region) (uint64, error) {
 	own := clockAt(s.Env.Now())
-	if !slices.ContainsFunc(regions, func(r *metapb.Region) bool { return s.Expiries.due(r.StartKey, r.EndKey, uint64(own)) }) {
+	if !slices.ContainsFunc(regions, func(r *metapb.Region) bool { return s.Expiries.Due(r.StartKey, r.EndKey, uint64(own)) }) {
 		return 0, nil
 	}
 	agreed, err := s.ClusterTime(ctx)
@@ -70,7 +70,7 @@ func (s *Sweeper) Point(ctx context.Context, regions []*metapb.Region) (uint64, 
 // number. It reads nothing if there can be none, and writes nothing if there is none. After an error
 // a later call deletes the rest.
 func (s *Sweeper) Sweep(ctx context.Context, ref region.Ref, r *metapb.Region, point uint64, p Pace) (deleted int, err error) {
-	if !s.Expiries.due(r.StartKey, r.EndKey, point) {
+	if !s.Expiries.Due(r.StartKey, r.EndKey, point) {
 		return 0, nil
 	}
 	s.Expiries.forget(r.StartKey, r.EndKey)
