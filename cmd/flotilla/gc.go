@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 )
 
 func (a *app) gc() *cobra.Command {
@@ -99,8 +100,8 @@ func (a *app) gcHold(f *regionFlags) *cobra.Command {
 // heldAt returns the time of the named hold, or the present if there is none.
 func heldAt(state *admin.GC, name string) uint64 {
 	for _, h := range state.Holds {
-		if h.Name == name {
-			return h.At.Timestamp
+		if h.Name == name && h.Kind != string(safepoint.GlobalBarrier) { // that has its own names
+			return max(h.At.Timestamp, 1) // in a request 0 is the present
 		}
 	}
 	return state.Now.Timestamp
