@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -187,4 +188,45 @@ func TestGCWaitsForAPartition(t *testing.T) {
 	require.Zero(t, c.state().CollectPoint)
 	c.Heal()
 	c.awaitRefusal(old, "a", "1")
+}
+
+// A round reads every region twice for locks, and its leader once for garbage.
+func TestCollectionLeavesCleanRegionsAsleep(t *testing.T) {
+	t.Parallel()
+	const regions = 8
+	c := testcluster.Start(t)
+	for i := 1; i < regions; i++ {
+		c.SplitTxn([]byte{byte(i)})
+	}
+	look := func() (awake int, applied, reads uint64) {
+		for i := range 3 {
+			s := c.Status(i)
+			reads += s.Counters.LeaseReads + s.Counters.PeerReads
+			for _, r := range s.Regions {
+				if applied += r.Applied; !r.Asleep {
+					awake++
+				}
+			}
+		}
+		return awake, applied, reads
+	}
+	staysAsleep := func(attempt byte) (asleep bool) {
+		for i := range byte(regions) { // a new key leaves no garbage, but makes the leader look
+			require.NoError(t, c.Client().Update(t.Context(), func(tx *client.Tx) error { return tx.Put([]byte{i, attempt}, []byte("v")) }))
+		}
+		require.Eventually(t, func() bool { awake, _, _ := look(); return awake == 0 }, time.Minute, 5*time.Millisecond)
+		_, before, earlier := look()
+		c.Advance(4 * time.Hour)
+		c.RunGC()
+		asleep = true
+		for deadline, reads := time.Now().Add(time.Minute), earlier; asleep && reads < earlier+3*regions; {
+			var awake int
+			var applied uint64
+			awake, applied, reads = look()
+			asleep = awake == 0 && applied == before && env.Real().Sleep(t.Context(), time.Millisecond) == nil && time.Now().Before(deadline)
+		}
+		return asleep
+	}
+	// A stall of the process ends leases, and a read must then wake its region.
+	require.True(t, staysAsleep(0) || staysAsleep(1) || staysAsleep(2) || staysAsleep(3))
 }

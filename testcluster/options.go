@@ -73,7 +73,6 @@ func (c *Cluster) adjustStore(i int, o *node.Options) {
 	o.Config.RaftStore.TickInterval /= 2
 	o.Config.RaftStore.Lease /= 2
 	o.Config.Storage.ReserveSpace = 0
-	o.Config.GC.Poll = min(o.Config.GC.Poll, 200*quantity.Millisecond)
 	o.Config.GC.Poll = 200 * quantity.Millisecond
 	if c.memory != nil {
 		o.Host.FS = c.memory
