@@ -123,7 +123,7 @@ func (t *timestamps) run() {
 		case <-t.wake:
 		case <-t.c.ctx.Done():
 		}
-		runtime.Gosched() // callers that are about to ask join this request
+		t.gather()
 		err := t.c.ctx.Err()
 		t.mu.Lock()
 		batches := t.waiting
@@ -138,6 +138,20 @@ func (t *timestamps) run() {
 			b.err = err
 			close(b.done)
 		}
+	}
+}
+
+// gather yields to other goroutines while they keep joining the next request. Callers that get
+// their timestamps together also send their next commands together.
+func (t *timestamps) gather() {
+	for before, waiting := int64(0), int64(1); before < waiting; {
+		before = waiting
+		runtime.Gosched()
+		t.mu.Lock()
+		if len(t.waiting) == 1 {
+			waiting = t.waiting[0].count
+		}
+		t.mu.Unlock()
 	}
 }
 
