@@ -6,8 +6,9 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// nearSteps is how many rows a cursor passes one by one before it seeks.
-const nearSteps = 8
+// nearSteps is how many rows a cursor passes one by one before it seeks. A seek visits every
+// table of the engine, and costs as much as 15 to 30 steps.
+const nearSteps = 16
 
 // Cursor iterates over the keys of a range and finds each key's newest version as of a
 // timestamp. Keys are encoded.

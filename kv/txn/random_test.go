@@ -345,7 +345,7 @@ func (m *machine) deleteRange(rt *rapid.T) {
 // overwrite sends short transactions to one key. After many of them, scans have to seek.
 func (m *machine) overwrite(rt *rapid.T) {
 	u := txn.Mutation{Key: oneKey.Draw(rt, "key"), Op: rapid.SampledFrom([]txn.Op{txn.Put, txn.Delete, txn.LockOnly}).Draw(rt, "op")}
-	for range rapid.SampledFrom([]int{1, 1, 2, 20}).Draw(rt, "transactions") {
+	for range rapid.SampledFrom([]int{1, 1, 2, 36}).Draw(rt, "transactions") {
 		p := txn.Prewrite{Start: m.now(rt), Primary: u.Key, TTL: 1, Mutations: []txn.Mutation{u}}
 		err := errOf(m.kv.Prewrite(context.Background(), m.one(u.Key), p))
 		same(rt, nil, errOf(m.model.prewrite(p)), nil, err)

@@ -182,3 +182,17 @@ func TestRequestsAsLargeAsClientsMakeThem(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, rows, 5120)
 }
+
+// A scan steps over a few versions of a key, and seeks past many.
+func TestScansFindEachOfManyVersions(t *testing.T) {
+	const versions = 50
+	o := newOne(t, txn.Options{})
+	for start := uint64(10); start <= 10*versions; start += 10 {
+		o.lock(start, "a", "b")
+		o.commit(start, start+1, "a", "b")
+	}
+	for start := uint64(10); start <= 10*versions; start += 10 {
+		require.Equal(t, fmt.Sprintf("a%d b%[1]d", start), o.scan(txn.Read{At: start + 1}, false))
+		require.Equal(t, fmt.Sprintf("b%d a%[1]d", start), o.scan(txn.Read{At: start + 1}, true))
+	}
+}
