@@ -14,8 +14,8 @@ type Reader struct {
 	versions     engine.Iterator // nil until it is needed
 	sought       []byte          // memory for seeks
 
-	// Unlocked, if not nil, reports whether a key is known to have no lock.
-	Unlocked func(key []byte) bool
+	// LockRow, if not nil, may know a key's row in the lock family. The row is nil if there is none.
+	LockRow func(key []byte) (row []byte, known bool)
 
 	// Quiet, if not nil, reports whether all commits and rollbacks of a key are known to be
 	// older than start.
@@ -53,15 +53,21 @@ func (r *Reader) iterator() engine.Iterator {
 
 // Lock returns the lock of a key.
 func (r *Reader) Lock(key []byte) (l Lock, found bool, err error) {
-	if r.Unlocked != nil && r.Unlocked(key) {
-		return l, false, nil
-	}
-	stored, found, err := r.view.Get(engine.Lock, key)
+	stored, found, err := r.lockRow(key)
 	if err != nil || !found {
 		return l, false, err
 	}
 	l, err = DecodeLock(key, stored)
 	return l, err == nil, err
+}
+
+func (r *Reader) lockRow(key []byte) (row []byte, found bool, err error) {
+	if r.LockRow != nil {
+		if row, known := r.LockRow(key); known {
+			return row, row != nil, nil
+		}
+	}
+	return r.view.Get(engine.Lock, key)
 }
 
 // Version returns the newest version of a key that was committed at or before a time. It

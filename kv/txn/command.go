@@ -166,7 +166,7 @@ func (kv *KV) newDraft(ctx context.Context, ref region.Ref, all commands) (*draf
 	}
 	r := mvcc.NewReader(view, all[0].keys[0].Stored, last)
 	// No other request changes the lock of a latched key, so memory agrees with the later view.
-	r.Unlocked, r.Floor = locks.Unlocked, view.Floor()
+	r.LockRow, r.Floor = locks.Row, view.Floor()
 	return &draft{view: view, reader: r, recent: &kv.recent}, nil
 }
 

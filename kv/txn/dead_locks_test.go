@@ -24,8 +24,7 @@ func TestReadsDoNotPassDeletedLocks(t *testing.T) {
 		_, err := kv.Commit(ctx, ref, 10+2*i, 11+2*i, [][]byte{[]byte(key)})
 		require.NoError(t, err)
 	}
-	require.NotZero(t, s.looks, "commits read their locks")
-	s.looks = 0
+	require.Zero(t, s.looks, "commits find their locks in memory")
 	for _, reverse := range []bool{false, true} {
 		pairs, err := kv.Scan(ctx, ref, txn.Read{At: 1000}, txn.Scan{Limit: 100, Reverse: reverse})
 		require.NoError(t, err)
@@ -35,6 +34,9 @@ func TestReadsDoNotPassDeletedLocks(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, found)
 	require.Zero(t, s.looks)
+	_, err = kv.History(ctx, ref, []byte("7"))
+	require.NoError(t, err)
+	require.NotZero(t, s.looks, "the counter works")
 }
 
 // lockCounter counts how often the views of a store are asked for the lock family.

@@ -1,5 +1,4 @@
-// Package memlock keeps the locks of a store in memory, without their values, and the
-// largest timestamp of any read.
+// Package memlock keeps the locks of a store in memory, and the largest timestamp of any read.
 //
 // The lock family of an engine is nearly empty of live rows and full of deleted ones, so
 // readers ask the table which locks exist. One table serves all regions of a store: their
@@ -25,7 +24,8 @@
 //
 // Such a read may meet a lock that has ended: the table can be older than the engine's
 // view, never newer. So the reader looks for the lock in its engine view before it answers
-// "locked".
+// "locked". A command that has latched a key may rely on the table's row, because no other
+// command changes that key meanwhile.
 //
 // # Limit
 //

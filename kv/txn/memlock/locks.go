@@ -2,7 +2,6 @@ package memlock
 
 import (
 	"bytes"
-	"cmp"
 
 	"github.com/google/btree"
 )
@@ -20,7 +19,7 @@ func newLocks(gap *span) locks {
 	return locks{
 		byKey: btree.NewG(treeDegree, func(a, b *Lock) bool { return bytes.Compare(a.Key, b.Key) < 0 }),
 		byStart: btree.NewG(treeDegree, func(a, b *Lock) bool {
-			return cmp.Or(cmp.Compare(a.Start, b.Start), bytes.Compare(a.Key, b.Key)) < 0
+			return a.Start < b.Start || a.Start == b.Start && bytes.Compare(a.Key, b.Key) < 0
 		}),
 		gap: gap,
 	}

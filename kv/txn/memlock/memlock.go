@@ -2,6 +2,7 @@ package memlock
 
 import (
 	"bytes"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -16,7 +17,16 @@ type Lock struct {
 	Start     uint64
 	MinCommit uint64
 	Kind      mvcc.Kind
+
+	row []byte // as the engine holds it, or nil
 }
+
+// The table keeps the whole row of a short lock while it holds few, so that a commit need not
+// read the engine. That takes up to 4 MiB.
+const (
+	rowBytes = 1 << 10
+	mostRows = 4 << 10
+)
 
 // Table holds the locks of all replicas of a store. Its methods may be called from any
 // goroutine.
@@ -112,9 +122,15 @@ func (t *Table) publish() {
 	t.published.Store(&now)
 }
 
-// put records a lock. It copies the key, because the row may be part of a large log entry.
+// put records a lock. It makes copies, because the row may be part of a large log entry.
 func (t *Table) put(key, value []byte) {
-	l := &Lock{Key: bytes.Clone(key)}
+	l := new(Lock)
+	if n := len(key); 0 < len(value) && len(value) <= rowBytes && t.locks.byKey.Len() < mostRows {
+		both := slices.Concat(key, value)
+		l.Key, l.row = both[:n:n], both[n:]
+	} else {
+		l.Key = bytes.Clone(key)
+	}
 	if row, err := mvcc.DecodeLock(key, value); err == nil {
 		l.Start, l.MinCommit, l.Kind = row.Start, row.MinCommit, row.Kind
 	}

@@ -27,7 +27,7 @@ func stored(t require.TestingT, e engine.Engine, from, to []byte) []Lock {
 		require.NoError(t, err)
 		row, err := mvcc.DecodeLock(it.Key(), value)
 		require.NoError(t, err)
-		found = append(found, Lock{Key: bytes.Clone(it.Key()), Start: row.Start, MinCommit: row.MinCommit, Kind: row.Kind})
+		found = append(found, Lock{Key: bytes.Clone(it.Key()), Start: row.Start, MinCommit: row.MinCommit, Kind: row.Kind, row: bytes.Clone(value)})
 	}
 	require.NoError(t, it.Err())
 	return found
@@ -247,7 +247,23 @@ func TestUnreadableRowIsALock(t *testing.T) {
 	require.NoError(t, table.Load(e))
 	l, found := table.View().Get([]byte("k"))
 	require.True(t, found)
-	require.Equal(t, Lock{Key: []byte("k")}, l)
+	require.Equal(t, Lock{Key: []byte("k"), row: []byte("rubbish")}, l)
+}
+
+func TestRowsOfLongOrManyLocksAreLeftToTheEngine(t *testing.T) {
+	table := NewTable(2 * mostRows)
+	require.NoError(t, table.Load(memdb.New(memdb.Options{})))
+	known := func(key string, bytes int) bool {
+		table.Applied([]engine.Op{{CF: engine.Lock, Key: []byte(key), Value: make([]byte, bytes)}})
+		_, known := table.View().Row([]byte(key))
+		require.False(t, table.View().Unlocked([]byte(key)))
+		return known
+	}
+	require.False(t, known("long", rowBytes+1))
+	for i := 1; i < mostRows; i++ {
+		require.True(t, known(fmt.Sprint(i), rowBytes))
+	}
+	require.False(t, known("one more", 1))
 }
 
 // When the engine fails, the table knows nothing any more.

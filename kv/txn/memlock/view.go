@@ -15,8 +15,17 @@ func (v View) Complete(from, to []byte) bool {
 
 // Unlocked reports whether the view knows that a key has no lock.
 func (v View) Unlocked(key []byte) bool {
-	_, held := v.Get(key)
-	return !held && !v.locks.gap.has(key)
+	row, known := v.Row(key)
+	return known && row == nil
+}
+
+// Row returns the row of a key in the lock family, which is nil if the key has no lock. If known is
+// false, the engine must be asked.
+func (v View) Row(key []byte) (row []byte, known bool) {
+	if l, held := v.Get(key); held {
+		return l.row, l.row != nil
+	}
+	return nil, !v.locks.gap.has(key)
 }
 
 // Get returns the lock of a key.
