@@ -100,7 +100,7 @@ gc-disk: build ## both engines under steady updates of 100,000 keys: the disk st
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 0 -parallel 2 -v ./tests/collection -run TestDisk -duration 20m $(GC_DISK_FLAGS)
 
 .PHONY: gc-latency
-gc-latency: build ## the p99 of a load at half capacity while 1,000,000 old versions are collected (8 minutes for each engine)
+gc-latency: build ## the p99 of a load at half capacity while 1,000,000 old versions are collected (4 minutes for each engine)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/collection -run TestLatency -latency
 
 .PHONY: upgrade

@@ -1,9 +1,13 @@
 package collection_test
 
 import (
+	"cmp"
 	"flag"
+	"fmt"
 	"net/http"
 	"slices"
+	"sort"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -14,22 +18,27 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/gc"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 var (
 	latency     = flag.Bool("latency", false, "run TestLatencyDuringCollection")
 	oldVersions = flag.Int("versions", 1_000_000, "old ones that it collects")
-	window      = flag.Duration("window", 5*time.Second, "of which it takes one p99")
+	window      = flag.Duration("window", 3*time.Second, "of which it takes one p99")
+	pairs       = flag.Int("pairs", 25, "of windows")
 )
 
 const (
 	inFlight = 256 // at most
-	quiet    = 6   // windows before the collection, and after it
+
+	// The stores delete this many rows per second in the windows that count as without collection.
+	// At a lower rate they would be slow to notice the next change.
+	pausedRate = gc.DefaultRate / 50
 )
 
-// The load updates the keys that are being collected. The test compares the medians of the p99 of
-// its windows, with and without collection.
+// The load updates the keys that are being collected. Windows with and without collection take
+// turns, which cancels the host's changes of speed. The result is the median ratio of their p99.
 func TestLatencyDuringCollection(t *testing.T) {
 	if !*latency {
 		t.Skip("`make gc-latency` runs this")
@@ -42,50 +51,60 @@ func TestLatencyDuringCollection(t *testing.T) {
 func latencyDuringCollection(t *testing.T, engine string) {
 	c, db := start(t, t.TempDir(), engine, "FLOTILLA_GC_ENABLE=false", "FLOTILLA_GC_LIFE_TIME=1s", "FLOTILLA_GC_RUN_INTERVAL=500ms", "FLOTILLA_GC_POLL_INTERVAL=1s")
 	api := admin.NewClient("http://"+c.Scheduler.Status, http.DefaultClient.Do)
-	for w := newWriter(db, 100, 1000); w.written < *keyCount+*oldVersions; {
-		require.NoError(t, w.next(t.Context()))
+	w := newWriter(db, 100, 1000)
+	writeUntil := func(versions int) client.Timestamp {
+		for w.written < versions {
+			require.NoError(t, w.next(t.Context()))
+		}
+		now, err := db.Now(t.Context())
+		require.NoError(t, err)
+		return now
 	}
+	writtenOnce := writeUntil(*keyCount)
+	writeUntil(*keyCount + *oldVersions)
 	l := &load{t: t, db: db}
-	capacity := float64(len(l.run(0))) / window.Seconds()
-	t.Logf("%s: capacity %.0f updates a second", engine, capacity)
-	var without, during []time.Duration
-	measure := func(p99s *[]time.Duration) {
+	var rates []float64
+	for range 5 {
+		rates = append(rates, float64(len(l.run(0)))/window.Seconds())
+	}
+	capacity := median(rates)
+	t.Logf("%s: capacity %.0f updates a second, the median of %.0f", engine, capacity, rates)
+	setRate := func(rate int) {
+		for _, s := range c.Stores {
+			answer, err := http.Post("http://"+s.Status+"/config", "application/json", strings.NewReader(fmt.Sprintf(`{"gc.rows-per-sec": %d}`, rate)))
+			require.NoError(t, err)
+			require.NoError(t, answer.Body.Close())
+			require.Equal(t, http.StatusOK, answer.StatusCode)
+		}
+	}
+	p99 := func(rate int) time.Duration {
+		setRate(rate)
 		took := l.run(capacity / 2)
-		*p99s = append(*p99s, took[len(took)*99/100])
+		return took[len(took)*99/100]
 	}
-	// Keys are collected in order, so the last key's history shows the end.
-	records := func() int { return records(t.Context(), t, db, *keyCount-1, *keyCount) }
-	for range quiet {
-		measure(&without)
+	waits := func(i int) bool { // keys are collected in order
+		h, err := db.History(t.Context(), key(i))
+		return assert.NoError(t, err) && h.Records[len(h.Records)-1].Start < writtenOnce
 	}
-	before, began := records(), time.Now()
+	setRate(pausedRate)
 	_, _, err := api.RunGC(t.Context())
 	require.NoError(t, err)
-	for now := before; now >= before; now = records() {
-		require.Less(t, time.Since(began), 10*time.Minute, "collection does not end")
-		before = now
-		measure(&during)
+	require.Eventually(t, func() bool { return !waits(0) }, patience, 50*time.Millisecond, "collection does not begin")
+	var without, during []time.Duration
+	var ratios []float64
+	for i := 0; i < *pairs && waits(*keyCount-1); i++ {
+		without, during = append(without, p99(pausedRate)), append(during, p99(gc.DefaultRate))
+		ratios = append(ratios, float64(during[i])/float64(without[i]))
 	}
-	took := time.Since(began)
-	for range quiet {
-		measure(&without)
-	}
-	t.Logf("%s: p99 without collection %v, during its %v %v", engine, without, took.Round(time.Second), during)
-	ratio := float64(median(during)) / float64(median(without))
-	t.Logf("%s: median p99 %v without, %v during: ratio %.2f", engine, median(without), median(during), ratio)
+	t.Logf("%s: p99 without collection %v, with it %v", engine, without, during)
+	t.Logf("%s: median p99 %v without, %v with; ratio %.2f [%.2f, %.2f]", engine, median(without), median(during), median(ratios), slices.Min(ratios), slices.Max(ratios))
+	t.Logf("%s: %d of %d keys were collected meanwhile", engine, sort.Search(*keyCount, waits), *keyCount)
 
-	regions, _, err := api.Regions(t.Context(), nil, 100)
-	require.NoError(t, err)
-	reported := 0
-	for _, r := range regions.Regions {
-		reported += int(r.ApproximateKeys)
-	}
-	written := *keyCount + *oldVersions + int(l.updates.Load())
-	t.Logf("%s: %d versions were written, and the regions report %d rows", engine, written, reported)
-	assert.Less(t, reported, written-*oldVersions/2)
+	setRate(0)
+	require.Eventually(t, func() bool { return !waits(*keyCount - 1) }, 10*time.Minute, 50*time.Millisecond, "collection does not end")
 }
 
-func median(d []time.Duration) time.Duration { return slices.Sorted(slices.Values(d))[len(d)/2] }
+func median[T cmp.Ordered](all []T) T { return slices.Sorted(slices.Values(all))[len(all)/2] }
 
 // load updates one key in each transaction.
 type load struct {
