@@ -14,6 +14,8 @@ var SafePoints = []Mutant{
 		"if alive != 0 {", "if false {"},
 	{"T23-held-forever", "a live transaction holds the safe point without a limit", "scheduler/gc/safepoint/round.go",
 		"max(alive, s.Overdue(r)+1)", "alive"},
+	{"T23-overdue-stays", "an overdue lock stays if the safe point had passed it before it was written", "scheduler/gc/round.go",
+		"if again || upTo > published.LocksEnded {", "if upTo > published.LocksEnded {"},
 	{"T21-before-locks", "stores delete up to a client's safe point before the scheduler has ended the locks", "scheduler/gc/safepoint/state.go",
 		"return min(p.GC, p.LocksEnded)", "return p.GC"},
 	{"T21-spared-counts-as-ended", "stores delete past the locks that a pass has spared", "scheduler/gc/safepoint/round.go",

@@ -80,6 +80,8 @@ var Transactions = slices.Concat([]Mutant{
 	{"T13-read-late", "a read looks at the locks in memory after it has taken its view of the engine", "kv/txn/read.go",
 		"backend.Read{Fresh: func() { v.locks = kv.locks.View() }}); err != nil {\n\t\treturn nil, err\n\t}\n",
 		"backend.Read{}); err != nil {\n\t\treturn nil, err\n\t}\n\tv.locks = kv.locks.View()\n"},
+	{"T24-long-row", "a lock whose row is not kept in memory counts as absent", "kv/txn/memlock/view.go",
+		"return l.row, l.row != nil", "return l.row, true"},
 	{"T24-incomplete", "a scan of locks trusts the table where it is incomplete", "kv/txn/locks.go",
 		"if !v.locks.Complete(from, to) {", "if false {"},
 	{"T26-first-change", "of several changes of a lock in one batch, the table keeps the first", "engine/follow.go",
