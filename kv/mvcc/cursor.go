@@ -7,7 +7,7 @@ import (
 )
 
 // nearSteps is how many rows a cursor passes one by one before it seeks. A seek visits every
-// table of the engine, and costs as much as 15 to 30 steps.
+// table of the engine, and costs about ten steps.
 const nearSteps = 16
 
 // Cursor iterates over the keys of a range and finds each key's newest version as of a
