@@ -235,7 +235,7 @@ func TestLargeMessages(t *testing.T) {
 
 // A caller who leaves gets his own status, and the work for him ends.
 func TestCancelledCalls(t *testing.T) {
-	begun, ended := make(chan struct{}, 1), make(chan struct{}, 1)
+	begun, ended := make(chan struct{}, 32), make(chan struct{}, 32) // late calls of earlier tries must not block
 	f := &faulty{}
 	r := start(t, func(o *server.Options) {
 		f.wrap(o)
@@ -246,10 +246,12 @@ func TestCancelledCalls(t *testing.T) {
 			return ctx.Err()
 		}
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-	defer cancel()
-	_, err := r.RawGet(ctx, &kvrpcpb.RawGetRequest{Context: kctx(), Key: []byte("k")})
-	require.Equal(t, codes.DeadlineExceeded, status.Code(err))
+	for limit := 20 * time.Millisecond; len(begun) == 0; limit *= 2 { // a call may end before it reaches the backend
+		ctx, cancel := context.WithTimeout(t.Context(), limit)
+		_, err := r.RawGet(ctx, &kvrpcpb.RawGetRequest{Context: kctx(), Key: []byte("k")})
+		cancel()
+		require.Equal(t, codes.DeadlineExceeded, status.Code(err))
+	}
 	<-begun
 	<-ended
 	streamCtx, leave := context.WithCancel(t.Context())
