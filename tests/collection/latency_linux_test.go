@@ -99,9 +99,20 @@ func latencyDuringCollection(t *testing.T, engine string) {
 	t.Logf("%s: p99 without collection %v, with it %v", engine, without, during)
 	t.Logf("%s: median p99 %v without, %v with; ratio %.2f [%.2f, %.2f]", engine, median(without), median(during), median(ratios), slices.Min(ratios), slices.Max(ratios))
 	t.Logf("%s: %d of %d keys were collected meanwhile", engine, sort.Search(*keyCount, waits), *keyCount)
+	assert.LessOrEqual(t, median(ratios), 1.3)
 
 	setRate(0)
 	require.Eventually(t, func() bool { return !waits(*keyCount - 1) }, 10*time.Minute, 50*time.Millisecond, "collection does not end")
+	written := w.written + int(l.updates.Load())
+	require.EventuallyWithT(t, func(e *assert.CollectT) {
+		regions, _, err := api.Regions(t.Context(), nil, 100)
+		require.NoError(e, err)
+		reported := 0
+		for _, r := range regions.Regions {
+			reported += int(r.ApproximateKeys)
+		}
+		assert.Less(e, reported, written-*oldVersions/2, "the regions still count the collected rows")
+	}, patience, 100*time.Millisecond)
 }
 
 func median[T cmp.Ordered](all []T) T { return slices.Sorted(slices.Values(all))[len(all)/2] }
