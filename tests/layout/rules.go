@@ -29,6 +29,7 @@ var layers = []layer{
 	{"proto/refusal", []string{"proto/unknown"}},
 	{"proto/kind", []string{"proto/unknown"}},
 	{"proto/oldcopy", []string{"proto/unknown"}},
+	{"proto/storefacts", []string{"proto/unknown"}},
 	{"proto/gcpb", []string{"proto/unknown"}},
 
 	// Consensus.
@@ -61,7 +62,7 @@ var layers = []layer{
 	{"raftstore/worker", []string{"raftstore/loop", "raftstore/peer", "raftstore/apply", "raftstore/logstore", "raftstore/keys", "engine", "snap"}},
 	{"raftstore/recovery", []string{"engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore", "raftstore/apply", "raftstore/peer", "raftstore/worker"}},
 	{"raftstore/admission", []string{"raft", "raftstore/region", "raftstore/apply", "raftstore/peer"}},
-	{"raftstore", []string{"env", "quantity", "complaint", "proto/oldcopy", "proto/refusal", "raft", "engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore",
+	{"raftstore", []string{"env", "quantity", "complaint", "proto/oldcopy", "proto/refusal", "proto/storefacts", "raft", "engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore",
 		"raftstore/apply", "raftstore/peer", "raftstore/worker",
 		"raftstore/loop", "raftstore/slowscore", "raftstore/logwriter", "raftstore/liveness", "raftstore/readload", "raftstore/recovery", "raftstore/admission"}},
 	{"raftstore/fsck", []string{"raftstore/recovery", "engine", "snap", "security", "raftstore/region", "raftstore/keys", "raftstore/logstore",
@@ -84,7 +85,7 @@ var layers = []layer{
 	{"kv/server", []string{"probe", "proto/reflection", "kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/transport",
 		"env", "security", "proto/codec", "proto/unknown"}},
 	{"kv/client", []string{"kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/unknown"}},
-	{"kv/node", []string{"datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "scheduler/client"}},
+	{"kv/node", []string{"datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
 
 	// Where data should live.
 	{"scheduler/storage", nil},
