@@ -15,7 +15,7 @@ import (
 // sleeps; the seed draws which one goes on. The clock moves only when no task can run. So
 // the same seed gives the same run, as long as no context ends by the real clock.
 //
-// A task may hold a mutex only while it runs. Nothing here is safe for use by several
+// A task may hold a sync.Mutex only while it runs. Nothing here is safe for use by several
 // goroutines; callbacks from outside, such as an event's Wake, come between two steps.
 type Coroutines struct {
 	now     time.Time

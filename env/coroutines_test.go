@@ -127,3 +127,21 @@ func TestCoroutinesAreSteppedByHand(t *testing.T) {
 	require.Equal(t, []string{"answered", "awake"}, steps)
 	require.False(t, w.Step())
 }
+
+func TestAMutexIsHeldUntilATimeoutOfTheWorld(t *testing.T) {
+	w := env.NewCoroutines(time.Unix(0, 0), 1)
+	defer w.Close()
+	mu := env.NewMutex(w)
+	require.NoError(t, w.Run(func() {
+		ctx, cancel := env.WithTimeout(t.Context(), w, time.Hour)
+		defer cancel()
+		mu.Lock()
+		w.Go(func() {
+			defer mu.Unlock()
+			_ = w.NewEvent().Wait(ctx)
+		})
+		mu.Lock()
+		require.Equal(t, time.Unix(3600, 0), w.Now())
+		require.ErrorIs(t, context.Cause(ctx), context.DeadlineExceeded)
+	}))
+}

@@ -21,6 +21,20 @@ type Env interface {
 	Rand() *rand.Rand
 }
 
+// WithTimeout is context.WithTimeout for tasks of e. In a world that runs its tasks by itself,
+// the time-out follows that world's clock, and is the context's cause instead of its error.
+func WithTimeout(ctx context.Context, e Env, d time.Duration) (context.Context, context.CancelFunc) {
+	if _, simulated := e.(eventMaker); !simulated {
+		return context.WithTimeout(ctx, d)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	e.Go(func() {
+		_ = e.Sleep(ctx, d) // after an error, ctx has its cause already
+		cancel(context.DeadlineExceeded)
+	})
+	return ctx, func() { cancel(nil) }
+}
+
 // Real returns the Env of the system clock and ordinary goroutines.
 func Real() Env { return realWorld{} }
 

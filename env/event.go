@@ -20,11 +20,14 @@ type Event interface {
 // NewEvent returns an event for tasks of e. A world that runs its tasks by itself makes
 // its own events; in all others tasks are goroutines.
 func NewEvent(e Env) Event {
-	if maker, ok := e.(interface{ NewEvent() Event }); ok {
+	if maker, ok := e.(eventMaker); ok {
 		return maker.NewEvent()
 	}
 	return &event{happened: make(chan struct{})}
 }
+
+// eventMaker is a world that runs its tasks by itself.
+type eventMaker interface{ NewEvent() Event }
 
 type event struct {
 	once     sync.Once

@@ -55,3 +55,15 @@ func (s *Slots) Release() {
 	s.waiting.Remove(next).(Event).Wake()
 	next.Value = nil
 }
+
+// Mutex is a lock that a task may hold while it waits, in every Env.
+type Mutex struct{ slot *Slots }
+
+// NewMutex returns an unlocked Mutex for tasks of e.
+func NewMutex(e Env) Mutex { return Mutex{NewSlots(e, 1)} }
+
+// Lock waits until m is unlocked, and locks it.
+func (m Mutex) Lock() { _ = m.slot.Acquire(context.Background()) } // that context never ends
+
+// Unlock unlocks m.
+func (m Mutex) Unlock() { m.slot.Release() }

@@ -42,8 +42,8 @@ type Cluster struct {
 	o     Options
 	saver *saver
 
-	changing sync.Mutex // serializes store changes and bootstrap; held during their writes
-	raising  uint64     // the highest level whose write has begun; guarded by changing
+	changing env.Mutex // serializes store changes and bootstrap; held during their writes
+	raising  uint64    // the highest level whose write has begun; guarded by changing
 
 	mu           sync.RWMutex // guards the fields below; never held during IO
 	bootstrapped bool
@@ -58,7 +58,7 @@ type Cluster struct {
 // Load reads the model from storage. Run must be called for regions to be written.
 func Load(ctx context.Context, o Options) (*Cluster, error) {
 	c := &Cluster{o: o, stores: make(map[uint64]*Store), forgotten: make(map[uint64]bool), regions: newRegionTree()}
-	c.saver = newSaver(o)
+	c.saver, c.changing = newSaver(o), env.NewMutex(o.Env)
 	mark, err := o.KV.Get(ctx, storage.BootstrapPath)
 	if err != nil {
 		return nil, err
@@ -129,7 +129,7 @@ func (c *Cluster) loadRegion(it storage.Item) error {
 // times of the stores' last heartbeats.
 func (c *Cluster) Run(ctx context.Context) {
 	c.saver.run(ctx)
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), savePatience)
+	last, cancel := env.WithTimeout(context.WithoutCancel(ctx), c.o.Env, savePatience)
 	defer cancel()
 	if err := c.saveHeartbeats(last, func(*Store, time.Duration) bool { return true }); err != nil && !errors.Is(err, storage.ErrGuardLost) {
 		c.o.Logger.Warn("cannot save the times of the stores' last heartbeats", "err", err)

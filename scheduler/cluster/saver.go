@@ -28,13 +28,13 @@ type saver struct {
 	env env.Env
 	log *slog.Logger
 
-	mu    sync.Mutex
-	dirty map[uint64]*metapb.Region // nil: forgotten
-	wake  chan struct{}             // capacity one
+	mu     sync.Mutex
+	dirty  map[uint64]*metapb.Region // nil: forgotten
+	marked env.Event                 // wakes run
 }
 
 func newSaver(o Options) *saver {
-	return &saver{kv: o.KV, env: o.Env, log: o.Logger, dirty: make(map[uint64]*metapb.Region), wake: make(chan struct{}, 1)}
+	return &saver{kv: o.KV, env: o.Env, log: o.Logger, dirty: make(map[uint64]*metapb.Region), marked: env.NewEvent(o.Env)}
 }
 
 func (s *saver) save(r *metapb.Region) { s.mark(r.Id, r) }
@@ -43,30 +43,28 @@ func (s *saver) forget(id uint64) { s.mark(id, nil) }
 
 func (s *saver) mark(id uint64, r *metapb.Region) {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.dirty[id] = r
-	s.mu.Unlock()
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	s.marked.Wake()
 }
 
 func (s *saver) run(ctx context.Context) {
-	for {
-		select {
-		case <-s.wake:
-			if err := s.flush(ctx); err != nil && ctx.Err() == nil {
-				s.log.Warn("regions not written, trying again", "err", err)
-				_ = s.env.Sleep(ctx, savePatience)
-			}
-		case <-ctx.Done():
-			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), savePatience)
-			defer cancel()
-			if err := s.flush(last); err != nil && !errors.Is(err, storage.ErrGuardLost) {
-				s.log.Warn("last regions not written", "err", err)
-			}
-			return
+	for ctx.Err() == nil {
+		marked := env.NewEvent(s.env)
+		s.mu.Lock()
+		s.marked = marked
+		s.mu.Unlock()
+		if err := s.flush(ctx); err == nil {
+			_ = marked.Wait(ctx)
+		} else if ctx.Err() == nil {
+			s.log.Warn("regions not written, trying again", "err", err)
+			_ = s.env.Sleep(ctx, savePatience)
 		}
+	}
+	last, cancel := env.WithTimeout(context.WithoutCancel(ctx), s.env, savePatience)
+	defer cancel()
+	if err := s.flush(last); err != nil && !errors.Is(err, storage.ErrGuardLost) {
+		s.log.Warn("last regions not written", "err", err)
 	}
 }
 
@@ -116,10 +114,6 @@ func (s *saver) putBack(batch map[uint64]*metapb.Region) {
 		if _, newer := s.dirty[id]; !newer {
 			s.dirty[id] = r
 		}
-	}
-	select {
-	case s.wake <- struct{}{}:
-	default:
 	}
 }
 

@@ -131,11 +131,12 @@ func (e *Elector) dropKey(ctx context.Context, revision int64) error {
 // serve runs one term to its end.
 func (e *Elector) serve(ctx context.Context, term *Leadership, lead func(context.Context, *Leadership) error) error {
 	leaderCtx, resign := context.WithCancel(ctx)
-	var tasks sync.WaitGroup
+	var tasks []env.Event
 	for _, keep := range []func(context.Context) error{e.renewer(term), e.watcher(term)} {
-		tasks.Add(1)
+		done := env.NewEvent(e.o.Env)
+		tasks = append(tasks, done)
 		e.o.Env.Go(func() {
-			defer tasks.Done()
+			defer done.Wake()
 			err := keep(leaderCtx)
 			if leaderCtx.Err() == nil {
 				e.o.Logger.Warn("leadership lost", "err", err)
@@ -148,7 +149,9 @@ func (e *Elector) serve(ctx context.Context, term *Leadership, lead func(context
 	err := lead(leaderCtx, term)
 	term.end()
 	resign()
-	tasks.Wait()
+	for _, done := range tasks {
+		_ = done.Wait(context.WithoutCancel(ctx)) // only Wake ends the wait
+	}
 	e.observe(nil)
 	e.revoke(ctx, term.lease) // deletes only this term's key
 	return err
@@ -164,7 +167,7 @@ func (e *Elector) renewer(term *Leadership) func(context.Context) error {
 				return err
 			}
 			sent := e.o.Env.Now()
-			limited, cancel := context.WithTimeout(ctx, pause)
+			limited, cancel := env.WithTimeout(ctx, e.o.Env, pause)
 			err := term.lease.Renew(limited)
 			cancel()
 			switch {
@@ -189,7 +192,7 @@ func (e *Elector) watcher(term *Leadership) func(context.Context) error {
 
 // revoke lets the next leader start at once. If it fails, the lease expires.
 func (e *Elector) revoke(ctx context.Context, lease storage.Lease) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	ctx, cancel := env.WithTimeout(context.WithoutCancel(ctx), e.o.Env, time.Second)
 	defer cancel()
 	if err := lease.Revoke(ctx); err != nil {
 		e.o.Logger.Warn("leader lease not revoked, it will expire", "err", err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"sync"
+	"sync/atomic"
 
 	"github.com/pkg/errors"
 
@@ -21,8 +22,9 @@ var (
 
 // Allocator allocates ids for one term.
 type Allocator struct {
-	mu    sync.Mutex
-	next  uint64         // the next id to allocate
+	last atomic.Uint64 // the last id that may have been allocated
+
+	mu    sync.Mutex     // serializes allocations; held during their writes
 	bound *storage.Bound // the last id of the durable block
 }
 
@@ -33,7 +35,9 @@ func New(ctx context.Context, kv storage.KV) (*Allocator, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Allocator{next: bound.Value() + 1, bound: bound}, nil
+	a := &Allocator{bound: bound}
+	a.last.Store(bound.Value())
+	return a, nil
 }
 
 // Alloc allocates count consecutive ids and returns the first.
@@ -43,22 +47,19 @@ func (a *Allocator) Alloc(ctx context.Context, count uint32) (uint64, error) {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.next > math.MaxUint64-block-uint64(count) {
+	if a.last.Load() >= math.MaxUint64-block-uint64(count) {
 		return 0, ErrExhausted
 	}
-	first, last := a.next, a.next+uint64(count)-1
+	first, last := a.last.Load()+1, a.last.Load()+uint64(count)
 	if last > a.bound.Value() {
 		if err := a.bound.Raise(ctx, max(last, a.bound.Value()+block)); err != nil {
 			return 0, errors.Wrap(err, "id: extend block")
 		}
 	}
-	a.next = last + 1
+	a.last.Store(last)
 	return first, nil
 }
 
-// Issued reports whether an id may have been allocated by this or an earlier term.
-func (a *Allocator) Issued(id uint64) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return id != 0 && id < a.next
-}
+// Issued reports whether an id may have been allocated by this or an earlier term. It does
+// not wait for a write.
+func (a *Allocator) Issued(id uint64) bool { return id != 0 && id <= a.last.Load() }

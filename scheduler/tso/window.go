@@ -2,11 +2,11 @@ package tso
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -17,7 +17,7 @@ type window struct {
 	bound  atomic.Int64 // durable; only grows
 	ahead  atomic.Bool  // an early write is in progress
 
-	writing sync.Mutex // one write at a time
+	writing env.Mutex // one write at a time
 	durable *storage.Bound
 }
 
@@ -29,7 +29,7 @@ func openWindow(ctx context.Context, o Options) (*window, error) {
 	if durable.Value() > maxPhysical {
 		return nil, ErrClockTooFar
 	}
-	w := &window{o: o, length: o.Window.Milliseconds(), durable: durable}
+	w := &window{o: o, length: o.Window.Milliseconds(), writing: env.NewMutex(o.Env), durable: durable}
 	w.bound.Store(int64(durable.Value()))
 	return w, nil
 }
@@ -44,7 +44,7 @@ func (w *window) cover(ctx context.Context, physical int64) error {
 	if bound-physical < w.length/2 && w.ahead.CompareAndSwap(false, true) {
 		w.o.Env.Go(func() {
 			defer w.ahead.Store(false)
-			ctx, cancel := context.WithTimeout(context.Background(), w.o.Window)
+			ctx, cancel := env.WithTimeout(context.Background(), w.o.Env, w.o.Window)
 			defer cancel()
 			if err := w.raise(ctx, bound, physical+w.length); err != nil {
 				w.o.Logger.Warn("timestamp window not moved ahead, trying again", "err", err)
