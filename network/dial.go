@@ -2,6 +2,7 @@ package network
 
 import (
 	"crypto/tls"
+	"net"
 	"net/http"
 
 	"google.golang.org/grpc"
@@ -15,5 +16,5 @@ func Dial(addr string, options ...grpc.DialOption) (*grpc.ClientConn, error) {
 
 // HTTPClient returns a client for the HTTP ports of members; secure is nil for plaintext.
 func HTTPClient(secure *tls.Config) *http.Client {
-	return &http.Client{Transport: &http.Transport{TLSClientConfig: secure}} // without Proxy there is none
+	return &http.Client{Transport: &http.Transport{DialContext: new(net.Dialer).DialContext, TLSClientConfig: secure}} // without Proxy there is none
 }

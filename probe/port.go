@@ -17,7 +17,8 @@ type Port struct {
 	server   *http.Server
 }
 
-// Listen opens a status port, with TLS if that is enabled.
+// Listen opens a status port, with TLS if that is enabled. Only administrators may change
+// something through it.
 func Listen(addr string, tls *security.TLS, h http.Handler, log *slog.Logger) (*Port, error) {
 	l, err := network.Listen(addr, log)
 	if err != nil {
@@ -28,7 +29,7 @@ func Listen(addr string, tls *security.TLS, h http.Handler, log *slog.Logger) (*
 		_ = l.Close() // nothing was served
 		return nil, err
 	}
-	return &Port{secure, &http.Server{Handler: h, ConnContext: security.ConnContext, ReadHeaderTimeout: 10 * time.Second}}, nil
+	return &Port{secure, &http.Server{Handler: tls.Guard(h), ConnContext: security.ConnContext, ReadHeaderTimeout: 10 * time.Second}}, nil
 }
 
 // Serve serves requests until the listener fails. After Close it returns nil.

@@ -25,6 +25,11 @@ type TLS struct {
 	// administrator; empty means every certificate that may connect.
 	PeerCN  []string `toml:"cert-peer-cn"`
 	AdminCN []string `toml:"cert-admin-cn"`
+
+	// SchedulerCN are the common names of the scheduler's members. Only they pass its peer port.
+	// They hold the cluster's metadata, so they have every right. Empty gives no name more rights
+	// (see PeerPort).
+	SchedulerCN []string `toml:"cert-scheduler-cn"`
 }
 
 // Enabled reports whether connections are encrypted.
@@ -38,7 +43,7 @@ func (t *TLS) Validate() error {
 		for _, list := range []struct {
 			key   string
 			names []string
-		}{{"cert-allowed-cn", t.AllowedCN}, {"cert-peer-cn", t.PeerCN}, {"cert-admin-cn", t.AdminCN}} {
+		}{{"cert-allowed-cn", t.AllowedCN}, {"cert-peer-cn", t.PeerCN}, {"cert-admin-cn", t.AdminCN}, {"cert-scheduler-cn", t.SchedulerCN}} {
 			if len(list.names) > 0 {
 				bad = append(bad, &BadFile{Key: list.key, Why: "names certificates, and there are none: set ca-path, cert-path and key-path"})
 			}
@@ -51,6 +56,9 @@ func (t *TLS) Validate() error {
 
 // allows reports whether an identity that may connect is of the wanted class.
 func (t *TLS) allows(name string, wanted Access) bool {
+	if slices.Contains(t.SchedulerCN, name) {
+		return true
+	}
 	switch wanted {
 	case Peer:
 		return len(t.PeerCN) == 0 || slices.Contains(t.PeerCN, name)

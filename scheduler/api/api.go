@@ -72,7 +72,7 @@ func New(o Options) http.Handler {
 	mux.HandleFunc("GET /pd/api/v1/version", func(w http.ResponseWriter, _ *http.Request) {
 		reply(w, http.StatusOK, map[string]string{"version": o.Version})
 	})
-	return mux
+	return o.TLS.Guard(mux)
 }
 
 // changing restricts a route to administrators.
