@@ -34,6 +34,7 @@ func NewClient(url string, send func(*http.Request) (*http.Response, error)) *Cl
 type Error struct {
 	StatusCode int    `json:"-"`
 	Message    string `json:"error"`
+	NoRoute    bool   `json:"no_route,omitempty"` // the route is missing, not the object that it names
 }
 
 func (e *Error) Error() string { return e.Message }
@@ -80,7 +81,7 @@ func (c *Client) Do(ctx context.Context, method, path string, body, result any) 
 func errorOf(resp *http.Response, body []byte) error {
 	rejected := &Error{StatusCode: resp.StatusCode}
 	switch {
-	case json.Unmarshal(body, rejected) == nil && rejected.Message != "":
+	case json.Unmarshal(body, rejected) == nil && rejected.Message != "" && !rejected.NoRoute:
 		return rejected
 	case resp.StatusCode == http.StatusNotFound:
 		return &NoRoute{resp.Status}

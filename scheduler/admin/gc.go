@@ -53,6 +53,20 @@ type HoldRequest struct {
 	TTL  string `json:"ttl"`                 // a duration such as "24h", or "forever"
 }
 
+// ServiceSafePoints is PD's view of the holds.
+type ServiceSafePoints struct {
+	Services    []ServiceSafePoint `json:"service_gc_safe_points"`
+	Min         uint64             `json:"min_service_gc_safe_point"`
+	GCSafePoint uint64             `json:"gc_safe_point"`
+}
+
+// ServiceSafePoint is a hold, or the transaction safe point under the name gc_worker.
+type ServiceSafePoint struct {
+	Service   string `json:"service_id"`
+	ExpiredAt int64  `json:"expired_at"` // Unix seconds; the largest number means never
+	SafePoint uint64 `json:"safe_point"`
+}
+
 const gcRoute = "flotilla/gc"
 
 // GC returns the state of garbage collection.

@@ -30,9 +30,11 @@ type Region struct {
 
 // Peer is a replica of a region.
 type Peer struct {
-	ID       uint64 `json:"id"`
-	StoreID  uint64 `json:"store_id"`
-	RoleName string `json:"role_name"`
+	ID        uint64 `json:"id"`
+	StoreID   uint64 `json:"store_id"`
+	Role      int32  `json:"role,omitempty"` // metapb.PeerRole
+	RoleName  string `json:"role_name"`
+	IsLearner bool   `json:"is_learner,omitempty"`
 }
 
 // DownPeer is a replica that does not respond.
@@ -41,13 +43,29 @@ type DownPeer struct {
 	Peer    *Peer  `json:"peer"`
 }
 
-// Regions is one page of regions. Count is the number of regions in the whole cluster.
+// Regions is a list of regions. For a page, Count is the number of regions in the whole cluster.
 type Regions struct {
 	Count   int       `json:"count"`
 	Regions []*Region `json:"regions"`
 }
 
-// MaxRegions is the largest number of regions in one response.
+// RegionStats sums up the regions of a key range. Sizes are in MiB, and the maps are by store.
+type RegionStats struct {
+	Count      int    `json:"count"`
+	EmptyCount int    `json:"empty_count"`
+	Size       uint64 `json:"storage_size"`
+	Keys       uint64 `json:"storage_keys"`
+
+	LeaderCount map[uint64]uint64 `json:"store_leader_count"`
+	LeaderSize  map[uint64]uint64 `json:"store_leader_size"`
+	LeaderKeys  map[uint64]uint64 `json:"store_leader_keys"`
+	PeerCount   map[uint64]uint64 `json:"store_peer_count"`
+	PeerSize    map[uint64]uint64 `json:"store_peer_size"`
+	PeerKeys    map[uint64]uint64 `json:"store_peer_keys"`
+	Engine      map[uint64]string `json:"store_engine"` // always tikv
+}
+
+// MaxRegions is the largest number of regions in one page.
 const MaxRegions = 1000
 
 // Regions returns up to limit regions in key order, starting with the region that holds from.

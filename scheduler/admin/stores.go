@@ -5,21 +5,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"time"
 )
 
 // Store is a store's registration and its latest statistics.
 type Store struct {
-	Store struct {
-		ID            uint64            `json:"id"`
-		Address       string            `json:"address"` // empty until the store has registered
-		StatusAddress string            `json:"status_address,omitempty"`
-		Version       string            `json:"version"`
-		Labels        map[string]string `json:"labels,omitempty"`
-		StateName     string            `json:"state_name"`
-		NodeStateName string            `json:"node_state_name"`
-		StartedAt     int64             `json:"start_timestamp,omitempty"`
-		LastHeartbeat int64             `json:"last_heartbeat,omitempty"` // Unix nanoseconds; 0: never
-	} `json:"store"`
+	Store  StoreMeta `json:"store"`
 	Status struct {
 		Capacity      string `json:"capacity"`
 		Available     string `json:"available"`
@@ -29,8 +20,29 @@ type Store struct {
 		LastHeartbeat string `json:"last_heartbeat_ts,omitempty"`
 		IsBusy        bool   `json:"is_busy,omitempty"`
 		SlowScore     uint64 `json:"slow_score,omitempty"`
+
+		Started            time.Time `json:"start_ts,omitzero"`
+		Uptime             string    `json:"uptime,omitempty"` // at the last heartbeat
+		SendingSnapshots   uint32    `json:"sending_snap_count,omitempty"`
+		ReceivingSnapshots uint32    `json:"receiving_snap_count,omitempty"`
 	} `json:"status"`
 	Leaving *Leaving `json:"leaving,omitempty"` // nil unless the store is being removed
+}
+
+// StoreMeta is a store's registration.
+type StoreMeta struct {
+	ID            uint64            `json:"id"`
+	Address       string            `json:"address"` // empty until the store has registered
+	PeerAddress   string            `json:"peer_address,omitempty"`
+	StatusAddress string            `json:"status_address,omitempty"`
+	Version       string            `json:"version"`
+	Labels        map[string]string `json:"labels,omitempty"` // PD's clients get a list of keys and values
+	State         int32             `json:"state"`            // 0 up, 1 leaving, 2 removed
+	StateName     string            `json:"state_name"`
+	NodeState     int32             `json:"node_state"`
+	NodeStateName string            `json:"node_state_name"`
+	StartedAt     int64             `json:"start_timestamp,omitempty"`
+	LastHeartbeat int64             `json:"last_heartbeat,omitempty"` // Unix nanoseconds; 0: never
 }
 
 // Leaving is the progress of a store's removal.

@@ -1,9 +1,9 @@
 package api
 
 import (
+	"context"
 	"encoding/json"
 	"net/http"
-	"strconv"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/prometheus/client_golang/prometheus"
@@ -25,6 +25,7 @@ type Options struct {
 	Coordinator func() *coordinator.Coordinator // nil when this member does not lead
 	GC          func() *gc.Collector            // nil when this member does not lead
 	Health      func() *health.Report           // nil when this member does not lead
+	SplitAt     func(ctx context.Context, keys [][]byte) (percent uint64, regions []uint64, err error)
 	Checks      func() []probe.Check
 	Config      func() any
 	Change      func(settings map[string]json.RawMessage) error // applies all settings or none
@@ -69,6 +70,7 @@ func New(o Options) http.Handler {
 	mux.HandleFunc("DELETE /pd/api/v1/operators/{id}", h.changing(h.cancelOperator))
 	mux.HandleFunc("POST /pd/api/v1/admin/unsafe/remove-failed-stores", h.changing(h.removeFailedStores))
 	mux.HandleFunc("GET /pd/api/v1/admin/unsafe/remove-failed-stores/show", h.recovery)
+	h.pdRoutes(mux)
 	mux.HandleFunc("GET /pd/api/v1/version", func(w http.ResponseWriter, _ *http.Request) {
 		reply(w, http.StatusOK, map[string]string{"version": o.Version})
 	})
@@ -86,15 +88,6 @@ func (h *handler) changing(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// pathID returns the id in a request's path.
-func pathID(r *http.Request) (uint64, error) {
-	id, err := strconv.ParseUint(r.PathValue("id"), 10, 64)
-	if err != nil || id == 0 {
-		return 0, badRequest("%q is not an id", r.PathValue("id"))
-	}
-	return id, nil
-}
-
 func formatCheck(c probe.Check) string {
 	if c.OK {
 		return " " + c.Name + " ok"
@@ -109,16 +102,4 @@ func (h *handler) clusterInfo() string {
 		return "[i] cluster " + report.Summary + "\n"
 	}
 	return ""
-}
-
-func reply(w http.ResponseWriter, code int, v any) {
-	w.Header().Set("Content-Type", "application/json; charset=utf-8")
-	w.WriteHeader(code)
-	enc := json.NewEncoder(w)
-	enc.SetIndent("", "  ")
-	_ = enc.Encode(v) // fails only if the client has disconnected
-}
-
-func refuse(w http.ResponseWriter, err error) {
-	reply(w, http.StatusServiceUnavailable, admin.Error{Message: err.Error()})
 }

@@ -2,8 +2,8 @@ package api
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
+	"math"
 	"net"
 	"net/http"
 	"time"
@@ -55,11 +55,9 @@ func runGC(r *http.Request, c *gc.Collector) (any, error) {
 }
 
 func setHold(r *http.Request, c *gc.Collector) (any, error) {
-	d := json.NewDecoder(http.MaxBytesReader(nil, r.Body, maxBodyBytes))
-	d.DisallowUnknownFields()
 	var req admin.HoldRequest
-	if err := d.Decode(&req); err != nil {
-		return nil, badRequest("the body is not a hold: %v", err)
+	if err := readBody(r, "a hold", &req); err != nil {
+		return nil, err
 	}
 	ttl, err := time.ParseDuration(req.TTL)
 	if req.TTL == "forever" {
@@ -77,7 +75,11 @@ func setHold(r *http.Request, c *gc.Collector) (any, error) {
 }
 
 func releaseHold(r *http.Request, c *gc.Collector) (any, error) {
-	name := r.URL.Query().Get("name")
+	return release(r, c, r.URL.Query().Get("name"))
+}
+
+// release removes a barrier or service safe point, or else a global barrier.
+func release(r *http.Request, c *gc.Collector, name string) (*admin.Hold, error) {
 	var h *safepoint.Hold
 	_, err := c.Change(r.Context(), func(s *safepoint.State, _ uint64) (err error) {
 		if h, err = s.Release(safepoint.Barrier, name); h == nil && err == nil {
@@ -89,6 +91,25 @@ func releaseHold(r *http.Request, c *gc.Collector) (any, error) {
 		err = &absent{fmt.Sprintf("hold %q", name)}
 	}
 	return showHold(h), err
+}
+
+// serviceSafePoints lists the holds as PD does, with the transaction safe point as that of gc_worker.
+func serviceSafePoints(r *http.Request, c *gc.Collector) (any, error) {
+	s, err := c.Status(r.Context())
+	list := []admin.ServiceSafePoint{{Service: safepoint.Worker, ExpiredAt: math.MaxInt64, SafePoint: s.Txn}}
+	for _, h := range s.Holds {
+		x := admin.ServiceSafePoint{Service: h.Name, ExpiredAt: math.MaxInt64, SafePoint: h.At}
+		if h.Expires != safepoint.Never {
+			x.ExpiredAt = safepoint.Time(h.Expires).Unix()
+		}
+		list = append(list, x)
+	}
+	return admin.ServiceSafePoints{Services: list, Min: s.Txn, GCSafePoint: s.GC}, err
+}
+
+func deleteServiceSafePoint(r *http.Request, c *gc.Collector) (any, error) {
+	_, err := release(r, c, r.PathValue("name"))
+	return "The service safe point is deleted.", err
 }
 
 // withGC returns a route that responds with the result of do, or with 503 if this member does not lead.

@@ -2,26 +2,16 @@ package api
 
 import (
 	"context"
-	"encoding/hex"
-	"encoding/json"
-	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
-	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
-	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
-	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/scheduler/operator"
-	"github.com/flotillakv/flotilla/scheduler/placement"
-	"github.com/flotillakv/flotilla/scheduler/recovery"
 )
-
-// maxBodyBytes limits a request.
-const maxBodyBytes = 1 << 20
 
 func showOperator(r operator.Record) *admin.Operator {
 	x := &admin.Operator{
@@ -46,14 +36,45 @@ func showOperators(list []operator.Record) []*admin.Operator {
 	return shown
 }
 
-// operators lists the running operators.
-func (h *handler) operators(w http.ResponseWriter, _ *http.Request) {
-	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) { return showOperators(c.Running()), nil })
+// operatorKinds holds the values of ?kind=, which are PD's.
+var operatorKinds = map[string]func(operator.Record) bool{
+	"admin":   func(o operator.Record) bool { return o.Origin == operator.User },
+	"leader":  func(o operator.Record) bool { return strings.HasSuffix(o.Name, "leader") },
+	"region":  func(o operator.Record) bool { return !strings.HasSuffix(o.Name, "leader") },
+	"waiting": func(operator.Record) bool { return false }, // an operator starts at once or is rejected
 }
 
-// operatorRecords lists the ended operators, the newest last.
-func (h *handler) operatorRecords(w http.ResponseWriter, _ *http.Request) {
-	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) { return showOperators(c.Ended()), nil })
+// operators lists the running operators, or those of the kinds that ?kind= names.
+func (h *handler) operators(w http.ResponseWriter, r *http.Request) {
+	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) {
+		kinds := r.URL.Query()["kind"]
+		for _, kind := range kinds {
+			if operatorKinds[kind] == nil {
+				return nil, badRequest("kind %q is not one of %s", kind, namesOf(operatorKinds))
+			}
+		}
+		return showOperators(slices.DeleteFunc(c.Running(), func(o operator.Record) bool {
+			return len(kinds) > 0 && !slices.ContainsFunc(kinds, func(kind string) bool { return operatorKinds[kind](o) })
+		})), nil
+	})
+}
+
+// operatorRecords lists the operators that ended at or after ?from=<Unix seconds>, the newest last.
+func (h *handler) operatorRecords(w http.ResponseWriter, r *http.Request) {
+	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) {
+		from, err := queryNumber(r, "from", 0)
+		return showOperators(slices.DeleteFunc(c.Ended(), func(o operator.Record) bool { return o.Ended.Unix() < int64(from) })), err
+	})
+}
+
+// cancelOperators cancels all running operators.
+func (h *handler) cancelOperators(w http.ResponseWriter, _ *http.Request) {
+	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) {
+		for _, o := range c.Running() {
+			_ = c.Cancel(o.Region) // fails only if the operator has ended meanwhile
+		}
+		return "All operators are canceled.", nil
+	})
 }
 
 // operatorOf shows a region's newest operator.
@@ -86,11 +107,9 @@ func (h *handler) cancelOperator(w http.ResponseWriter, r *http.Request) {
 // addOperator starts the requested operator.
 func (h *handler) addOperator(w http.ResponseWriter, r *http.Request) {
 	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) {
-		d := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBodyBytes))
-		d.DisallowUnknownFields()
 		var req admin.OperatorRequest
-		if err := d.Decode(&req); err != nil {
-			return nil, badRequest("the body is not an operator: %v", err)
+		if err := readBody(r, "an operator", &req); err != nil {
+			return nil, err
 		}
 		made, err := startOperator(r.Context(), c, &req)
 		if err != nil {
@@ -133,7 +152,8 @@ func startOperator(ctx context.Context, c *coordinator.Coordinator, req *admin.O
 		}
 		return c.Split(req.Region, policy, keys)
 	}
-	return operator.Record{}, badRequest("unknown operator %q", req.Name)
+	return operator.Record{}, badRequest("unknown operator %q: the operators are transfer-leader, add-peer, remove-peer, "+
+		"transfer-peer, transfer-region, merge-region, scatter-region and split-region", req.Name)
 }
 
 func parseSplit(req *admin.OperatorRequest) (policy pdpb.CheckPolicy, keys [][]byte, err error) {
@@ -148,72 +168,6 @@ func parseSplit(req *admin.OperatorRequest) (policy pdpb.CheckPolicy, keys [][]b
 	if !ok {
 		return 0, nil, badRequest("policy %q is not scan, approximate or usekey", req.Policy)
 	}
-	for _, k := range req.Keys {
-		key, err := hex.DecodeString(k)
-		if err != nil {
-			return 0, nil, badRequest("a key is not hexadecimal")
-		}
-		keys = append(keys, key)
-	}
-	return pdpb.CheckPolicy(value), keys, nil
-}
-
-// withCoordinator responds with the result of do, or with 503 if this member does not lead.
-func (h *handler) withCoordinator(w http.ResponseWriter, do func(*coordinator.Coordinator) (any, error)) {
-	c := h.Coordinator()
-	if c == nil {
-		refuse(w, errNotLeading)
-		return
-	}
-	answer(w, do, c)
-}
-
-func answer[C any](w http.ResponseWriter, do func(C) (any, error), c C) {
-	shown, err := do(c)
-	if err != nil {
-		reply(w, statusOf(err), admin.Error{Message: err.Error()})
-		return
-	}
-	reply(w, http.StatusOK, shown)
-}
-
-// bad is a malformed request.
-type bad struct{ why string }
-
-func (e *bad) Error() string { return e.why }
-
-// absent means that the requested object does not exist.
-type absent struct{ what string }
-
-func (e *absent) Error() string { return e.what + ": not found" }
-
-func badRequest(format string, args ...any) error { return &bad{fmt.Sprintf(format, args...)} }
-
-// statusOf returns the HTTP status for an error.
-func statusOf(err error) int {
-	var (
-		unread     *bad
-		nothing    *absent
-		noRegion   *coordinator.RegionNotFound
-		noOperator *operator.NotFound
-		noStore    *cluster.StoreNotFound
-		impossible *operator.Impossible
-		busy       *operator.Busy
-		limited    *operator.Limited
-		notFit     *placement.NotFit
-		badStore   *cluster.BadStore
-		removed    *cluster.StoreRemoved
-		refused    *recovery.Refused
-		notSafe    *safepoint.Refused
-	)
-	switch {
-	case errors.As(err, &unread), errors.As(err, &notSafe) && notSafe.Cause == safepoint.Invalid:
-		return http.StatusBadRequest
-	case errors.As(err, &noRegion), errors.As(err, &noOperator), errors.As(err, &noStore), errors.As(err, &nothing):
-		return http.StatusNotFound
-	case errors.As(err, &impossible), errors.As(err, &busy), errors.As(err, &limited), errors.As(err, &notFit),
-		errors.As(err, &badStore), errors.As(err, &removed), errors.As(err, &refused), notSafe != nil:
-		return http.StatusConflict
-	}
-	return http.StatusServiceUnavailable
+	keys, err = hexKeys(req.Keys...)
+	return pdpb.CheckPolicy(value), keys, err
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/hex"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -17,14 +16,11 @@ import (
 // regionByID shows one region.
 func (h *handler) regionByID(w http.ResponseWriter, r *http.Request) {
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
-		id, err := pathID(r)
+		found, err := pathRegion(r, c)
 		if err != nil {
 			return nil, err
 		}
-		if found := c.Region(id); found != nil {
-			return showRegion(c, found), nil
-		}
-		return nil, &coordinator.RegionNotFound{Region: id}
+		return showRegion(c, found), nil
 	})
 }
 
@@ -60,42 +56,33 @@ func pathKey(r *http.Request) ([]byte, error) {
 	return []byte(text), nil
 }
 
-// fromFirstRelease reports whether a request may come from the first release's flotilla, whose
-// region show --key sends hexadecimal without ?format=hex. That command has Go's default user
-// agent, whereas PD's clients identify themselves in a header.
-func fromFirstRelease(r *http.Request) bool {
-	return r.UserAgent() == "Go-http-client/1.1" && r.Header.Get("X-Caller-ID") == "" && r.Header.Get("Component") == ""
-}
-
-// withCluster responds with the result of do, or with 503 if this member does not lead.
-func (h *handler) withCluster(w http.ResponseWriter, do func(*cluster.Cluster) (any, error)) {
-	c := h.Cluster()
-	if c == nil {
-		refuse(w, errNotLeading)
-		return
-	}
-	answer(w, do, c)
-}
-
-// regions lists up to ?limit= regions in key order, starting at ?key=<hex>.
-func (h *handler) regions(w http.ResponseWriter, r *http.Request) {
+// siblings lists the regions before and after one. As in PD, a missing neighbour is null.
+func (h *handler) siblings(w http.ResponseWriter, r *http.Request) {
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
-		from, err := hex.DecodeString(r.URL.Query().Get("key"))
+		found, err := pathRegion(r, c)
 		if err != nil {
-			return nil, badRequest("key is not hexadecimal")
+			return nil, err
 		}
-		limit := 16
-		if text := r.URL.Query().Get("limit"); text != "" {
-			if limit, err = strconv.Atoi(text); err != nil || limit < 1 {
-				return nil, badRequest("limit is not a positive number")
-			}
+		shown := admin.Regions{Count: 2, Regions: make([]*admin.Region, 2)}
+		if left := c.RegionBefore(found.Meta.StartKey); left != nil {
+			shown.Regions[0] = showRegion(c, left)
 		}
-		shown := admin.Regions{Count: c.RegionCount(), Regions: []*admin.Region{}}
-		for _, x := range c.Scan(from, nil, min(limit, admin.MaxRegions)) {
-			shown.Regions = append(shown.Regions, showRegion(c, x))
+		if right := c.RegionAt(found.Meta.EndKey); right != nil && len(found.Meta.EndKey) > 0 {
+			shown.Regions[1] = showRegion(c, right)
 		}
 		return shown, nil
 	})
+}
+
+func pathRegion(r *http.Request, c *cluster.Cluster) (*cluster.Region, error) {
+	id, err := pathID(r)
+	if err != nil {
+		return nil, err
+	}
+	if found := c.Region(id); found != nil {
+		return found, nil
+	}
+	return nil, &coordinator.RegionNotFound{Region: id}
 }
 
 func showRegion(c *cluster.Cluster, r *cluster.Region) *admin.Region {
@@ -103,7 +90,7 @@ func showRegion(c *cluster.Cluster, r *cluster.Region) *admin.Region {
 		ID: r.ID(), StartKey: key(r.Meta.StartKey), EndKey: key(r.Meta.EndKey),
 		Peers: peers(r.Meta.Peers), PendingPeers: peers(r.PendingPeers),
 		WrittenBytes: r.Flow.BytesWritten, WrittenKeys: r.Flow.KeysWritten, ReadBytes: r.Flow.BytesRead, ReadKeys: r.Flow.KeysRead,
-		ApproximateSize: (r.ApproximateSize + 1<<20 - 1) >> 20, ApproximateKeys: r.ApproximateKeys,
+		ApproximateSize: mib(r.ApproximateSize), ApproximateKeys: r.ApproximateKeys,
 	}
 	for _, d := range c.DownPeers(r) {
 		x.DownPeers = append(x.DownPeers, &admin.DownPeer{Seconds: d.DownSeconds, Peer: peers([]*metapb.Peer{d.Peer})[0]})
@@ -115,11 +102,16 @@ func showRegion(c *cluster.Cluster, r *cluster.Region) *admin.Region {
 	return x
 }
 
+// mib returns a size in PD's unit, rounded up.
+func mib(bytes uint64) uint64 { return (bytes + 1<<20 - 1) >> 20 }
+
 func key(k []byte) string { return strings.ToUpper(hex.EncodeToString(k)) }
 
 func peers(ps []*metapb.Peer) (shown []*admin.Peer) {
 	for _, p := range ps {
-		shown = append(shown, &admin.Peer{ID: p.Id, StoreID: p.StoreId, RoleName: p.Role.String()})
+		shown = append(shown, &admin.Peer{
+			ID: p.Id, StoreID: p.StoreId, Role: int32(p.Role), RoleName: p.Role.String(), IsLearner: p.Role == metapb.PeerRole_Learner,
+		})
 	}
 	return shown
 }

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -16,8 +15,6 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
-var errNotLeading = errors.New("not leader")
-
 // stores lists the stores that are not removed. The repeatable ?state= selects stores that are up
 // (0), leaving (1) or removed (2). The first release's flotilla store list gets all stores, because
 // scripts poll it until a store appears as removed.
@@ -29,7 +26,7 @@ func (h *handler) stores(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	h.listStores(w, func(s *admin.Store, m *metapb.Store) bool {
+	h.listStores(w, r, func(s *admin.Store, m *metapb.Store) bool {
 		if len(wanted) == 0 {
 			return m.State != metapb.StoreState_Tombstone || fromFirstRelease(r)
 		}
@@ -48,22 +45,21 @@ func (h *handler) storesByName(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	h.listStores(w, func(s *admin.Store, _ *metapb.Store) bool {
+	h.listStores(w, r, func(s *admin.Store, _ *metapb.Store) bool {
 		return len(wanted) == 0 || slices.ContainsFunc(wanted, same(s.Store.StateName))
 	})
 }
 
-func (h *handler) listStores(w http.ResponseWriter, wanted func(*admin.Store, *metapb.Store) bool) {
+func (h *handler) listStores(w http.ResponseWriter, r *http.Request, wanted func(*admin.Store, *metapb.Store) bool) {
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
-		shown := admin.Stores{Stores: []*admin.Store{}}
+		shown := []any{}
 		v := c.View()
 		for _, s := range v.Stores {
 			if x := h.showStore(v, s); wanted(x, s.Meta) {
-				shown.Stores = append(shown.Stores, x)
+				shown = append(shown, forCaller(r, x, s.Meta))
 			}
 		}
-		shown.Count = len(shown.Stores)
-		return shown, nil
+		return map[string]any{"count": len(shown), "stores": shown}, nil
 	})
 }
 
@@ -107,7 +103,7 @@ func (h *handler) withStore(w http.ResponseWriter, r *http.Request, do func(*clu
 		}
 		v := c.View()
 		if s := v.Store(id); s != nil {
-			return h.showStore(v, s), nil
+			return forCaller(r, h.showStore(v, s), s.Meta), nil
 		}
 		return nil, &cluster.StoreNotFound{Store: id}
 	})
@@ -121,6 +117,8 @@ func (h *handler) showStore(v *cluster.View, s *cluster.Store) *admin.Store {
 	}
 	x.Status.LeaderCount, x.Status.RegionCount = v.Tally(m.Id).Leaders, v.Tally(m.Id).Regions
 	x.Status.SlowScore = s.Stats.GetSlowScore()
+	x.Status.SendingSnapshots, x.Status.ReceivingSnapshots = s.Stats.GetSendingSnapCount(), s.Stats.GetReceivingSnapCount()
+	x.Store.State, x.Store.NodeState, x.Store.PeerAddress = int32(m.State), int32(m.NodeState), m.PeerAddress
 	x.Store.ID, x.Store.Address, x.Store.StatusAddress = m.Id, m.Address, m.StatusAddress
 	x.Store.Version, x.Store.StartedAt, x.Store.LastHeartbeat = m.Version, m.StartTimestamp, m.LastHeartbeat
 	x.Store.StateName, x.Store.NodeStateName = stateName(v, s), m.NodeState.String()
@@ -136,7 +134,30 @@ func (h *handler) showStore(v *cluster.View, s *cluster.Store) *admin.Store {
 	if m.LastHeartbeat != 0 {
 		x.Status.LastHeartbeat = time.Unix(0, m.LastHeartbeat).UTC().Format(time.RFC3339Nano)
 	}
+	if m.StartTimestamp != 0 {
+		x.Status.Started = time.Unix(m.StartTimestamp, 0).UTC()
+		if up := time.Unix(0, m.LastHeartbeat).Sub(x.Status.Started); up > 0 {
+			x.Status.Uptime = up.Round(time.Second).String()
+		}
+	}
 	return x
+}
+
+// forCaller returns a store with its labels as a list, which PD's clients expect, or as the object
+// that Flotilla's first release serves.
+func forCaller(r *http.Request, s *admin.Store, m *metapb.Store) any {
+	if !fromPDClient(r) {
+		return s
+	}
+	type rest = admin.Store
+	type meta struct {
+		admin.StoreMeta
+		Labels []*metapb.StoreLabel `json:"labels,omitempty"`
+	}
+	return struct {
+		Store meta `json:"store"`
+		*rest
+	}{meta{s.Store, m.Labels}, s}
 }
 
 // stateName returns PD's name for a store's state. A leaving store is Offline as long as it sends

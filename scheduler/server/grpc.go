@@ -64,7 +64,7 @@ func offered() map[string]security.Access {
 	for access, methods := range map[security.Access][]string{
 		security.Client: {
 			"/pdpb.PD/GetClusterInfo", "/pdpb.PD/GetMembers", "/pdpb.PD/Tso", "/pdpb.PD/IsBootstrapped",
-			"/pdpb.PD/GetStore", "/pdpb.PD/GetAllStores", "/pdpb.PD/GetClusterConfig",
+			"/pdpb.PD/GetStore", "/pdpb.PD/GetAllStores", "/pdpb.PD/GetClusterConfig", "/pdpb.PD/GetMinTS",
 			"/pdpb.PD/GetRegion", "/pdpb.PD/GetPrevRegion", "/pdpb.PD/GetRegionByID", "/pdpb.PD/QueryRegion",
 			"/pdpb.PD/ScanRegions", "/pdpb.PD/BatchScanRegions", "/pdpb.PD/GetGCSafePoint",
 			"/pdpb.PD/UpdateGCSafePoint", "/pdpb.PD/UpdateServiceGCSafePoint",

@@ -32,7 +32,7 @@ var operatorStatus = map[operator.Status]pdpb.OperatorStatus{
 }
 
 // operating returns the term for a client's call, once the cluster is bootstrapped.
-func (s *pdService) operating(h *pdpb.RequestHeader) (*term, error) {
+func (s *Server) operating(h *pdpb.RequestHeader) (*term, error) {
 	t, err := s.leading(h)
 	if err != nil {
 		return nil, err
@@ -122,7 +122,7 @@ func (s *pdService) SplitAndScatterRegions(ctx context.Context, req *pdpb.SplitA
 
 // splitAt splits regions at keys. It returns the percentage of keys at which a region begins,
 // and those regions. It does not wait for a rejected split.
-func (s *pdService) splitAt(ctx context.Context, h *pdpb.RequestHeader, keys [][]byte) (done uint64, regions []uint64, err error) {
+func (s *Server) splitAt(ctx context.Context, h *pdpb.RequestHeader, keys [][]byte) (done uint64, regions []uint64, err error) {
 	t, err := s.operating(h)
 	switch {
 	case err != nil:

@@ -1,9 +1,11 @@
 package server
 
 import (
+	"context"
 	"net/http"
 	"strings"
 
+	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
@@ -45,6 +47,9 @@ func (s *Server) statusHandler() http.Handler {
 				return t.coordinator
 			}
 			return nil
+		},
+		SplitAt: func(ctx context.Context, keys [][]byte) (uint64, []uint64, error) {
+			return s.splitAt(ctx, &pdpb.RequestHeader{ClusterId: s.ClusterID()}, keys)
 		},
 		GC:      s.collector,
 		Health:  s.Health,
