@@ -37,9 +37,9 @@ type StoreMeta struct {
 	StatusAddress string            `json:"status_address,omitempty"`
 	Version       string            `json:"version"`
 	Labels        map[string]string `json:"labels,omitempty"` // PD's clients get a list of keys and values
-	State         int32             `json:"state"`            // 0 up, 1 leaving, 2 removed
-	StateName     string            `json:"state_name"`
 	NodeState     int32             `json:"node_state"`
+	State         int32             `json:"state"` // 0 up, 1 leaving, 2 removed
+	StateName     string            `json:"state_name"`
 	NodeStateName string            `json:"node_state_name"`
 	StartedAt     int64             `json:"start_timestamp,omitempty"`
 	LastHeartbeat int64             `json:"last_heartbeat,omitempty"` // Unix nanoseconds; 0: never
