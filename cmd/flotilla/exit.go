@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -192,7 +193,7 @@ func judgeOwn(err error) verdict {
 		return verdict{code: exitUsage}
 	case errors.As(err, &missing):
 		return verdict{code: exitNotFound}
-	case errors.As(err, &unmet), errors.As(err, &dir):
+	case errors.As(err, &unmet), errors.As(err, &dir), errors.As(err, new(*server.NotMember)):
 		return verdict{code: exitPrecondition}
 	case errors.As(err, &port):
 		return verdict{exitFailed, "stop the process that uses it, or --port-offset 100, which moves every port"}

@@ -43,7 +43,7 @@ func (r *roleFlags) add(c *cobra.Command, keys map[string][2]string) {
 // may already be set for another purpose, and must not prevent a start after an upgrade.
 var newerKeys = []string{
 	"storage.memory-limit", "log.file.max-size", "log.file.max-days", "log.file.max-backups", "gc.rows-per-sec", "gc.poll-interval",
-	"gc.enable", "gc.life-time", "gc.run-interval",
+	"join", "gc.enable", "gc.life-time", "gc.run-interval",
 }
 
 // roleConfig is the configuration of a role.

@@ -42,6 +42,7 @@ func (a *app) scheduler() *cobra.Command {
 		"peer-urls":             {"peer-urls", "URL to listen on for other members"},
 		"advertise-peer-urls":   {"advertise-peer-urls", "URL that other members connect to"},
 		"initial-cluster":       {"initial-cluster", "all members of a new cluster, name=peer-url,..."},
+		"join":                  {"join", "client URLs of a running cluster to join, URL,...; ignored once this member has data"},
 		"status-addr":           {"status-addr", "address for metrics, health checks and profiles"},
 		"recover-cluster-id":    {"recover-cluster-id", "id of the cluster to take over after its scheduler's data is lost; needs an empty data directory"},
 		"log-level":             {"log.level", "debug, info, warn or error; POST /config on the status port changes it while the process runs"},

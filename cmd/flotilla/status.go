@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/health"
@@ -47,6 +48,7 @@ type clusterStatus struct {
 	Marked    []health.Region `json:"marked_regions"`
 	Level     uint64          `json:"feature_level"` // in force
 	Older     []uint64        `json:"older_stores"`  // their release has a lower level than this one
+	Members   []memberStatus  `json:"members"`
 }
 
 type storeStatus struct {
@@ -133,7 +135,15 @@ func (f *clusterFlags) inspect(ctx context.Context, s *scheduler.Client) (*clust
 	status := newStatus(s.ClusterID(), kind.Of(cluster.XXX_unrecognized), report, regions)
 	status.Level = kind.InForce(cluster.XXX_unrecognized)
 	status.Older = append([]uint64{}, kind.Below(kind.Level, stores)...)
-	return status, nil
+	addr, err := s.LeaderAddr(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return status, f.withAPIAt(addr, func(api *admin.Client) error {
+		members, err := fetchMembers(ctx, api)
+		status.addMembers(members)
+		return err
+	})
 }
 
 func newStatus(id uint64, k kind.Kind, report *health.Report, regions []*scheduler.Region) *clusterStatus {
@@ -190,6 +200,10 @@ func count(n int, what string) string {
 func (s *clusterStatus) print(w io.Writer) error {
 	if _, err := fmt.Fprintf(w, "cluster %d (%s) is %s.\n\n", s.ClusterID, s.Kind, s.Summary); err != nil {
 		return err
+	}
+	if len(s.Members) > 1 {
+		printMembers(w, s.Members)
+		fmt.Fprintln(w)
 	}
 	stores := newTable(w, "store", "address", "status", "state", "heard", "regions", "leaders", "version")
 	for i := range s.Stores {

@@ -14,8 +14,8 @@ const (
 	maxResponseBytes = 64 << 20
 )
 
-// Client calls the HTTP API of one scheduler. It neither retries nor finds the leader: a member
-// that does not lead rejects most requests with status 503.
+// Client calls the HTTP API of one scheduler. It does not retry. A follower forwards requests
+// to the leader, and rejects them with status 503 while there is none.
 //
 // Methods return the decoded response and its JSON as received, which includes any fields that
 // a newer scheduler has added.

@@ -21,6 +21,7 @@ import (
 type Options struct {
 	Gatherer    prometheus.Gatherer
 	Members     func() (*pdpb.GetMembersResponse, error)
+	Roster      Roster
 	Cluster     func() *cluster.Cluster         // nil when this member does not lead
 	Coordinator func() *coordinator.Coordinator // nil when this member does not lead
 	GC          func() *gc.Collector            // nil when this member does not lead
@@ -47,8 +48,15 @@ func New(o Options) http.Handler {
 	mux.HandleFunc("GET /pd/api/v1/config", h.settings)
 	mux.HandleFunc("POST /pd/api/v1/config", h.changing(h.changeSettings))
 	mux.HandleFunc("POST /pd/api/v1/admin/log", h.changing(h.setLogLevel))
-	mux.HandleFunc("GET /pd/api/v1/members", h.members)
-	mux.HandleFunc("GET /pd/api/v1/health", h.health)
+	mux.HandleFunc("GET /pd/api/v1/members", h.withMembers(h.members))
+	mux.HandleFunc("POST /pd/api/v1/flotilla/members", h.withMembers(h.addMember))
+	mux.HandleFunc("POST /pd/api/v1/members/name/{name}", h.withMembers(h.setPriority))
+	mux.HandleFunc("DELETE /pd/api/v1/members/name/{name}", h.withMembers(h.removeMember))
+	mux.HandleFunc("DELETE /pd/api/v1/members/id/{id}", h.withMembers(h.removeMember))
+	mux.HandleFunc("GET /pd/api/v1/leader", h.withMembers(h.leader))
+	mux.HandleFunc("POST /pd/api/v1/leader/resign", h.withMembers(h.resign))
+	mux.HandleFunc("POST /pd/api/v1/leader/transfer/{name}", h.withMembers(h.transferLeader))
+	mux.HandleFunc("GET /pd/api/v1/health", h.withMembers(h.health))
 	mux.HandleFunc("GET /pd/api/v1/flotilla/health", h.clusterHealth)
 	mux.HandleFunc("GET /pd/api/v1/flotilla/gc", h.withGC(showGC))
 	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/run", h.changing(h.withGC(runGC)))

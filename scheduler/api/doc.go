@@ -5,7 +5,10 @@
 //	/metrics                   Prometheus, etcd's own metrics included
 //	/config                    the configuration in use; POST changes the log level
 //	/debug/pprof/              Go's profiles
-//	/pd/api/v1/{members,health,version}
+//	/pd/api/v1/{members,leader,health,version}
+//	/pd/api/v1/members/name/{name}            POST sets its priority; DELETE, also of members/id/{id}, removes it
+//	/pd/api/v1/leader/resign, leader/transfer/{name}   POST returns when the new leader serves
+//	/pd/api/v1/flotilla/members               POST is sent by a scheduler that joins
 //	/pd/api/v1/flotilla/health                the cluster's health (package health)
 //	/pd/api/v1/stores[?state=2], stores/check[?state=Down]
 //	                                          stores omits removed stores unless ?state=2 is given;

@@ -21,14 +21,31 @@ type Options struct {
 	// because this process holds its data directory, so its lease need not expire first.
 	Own func(value []byte) bool
 
+	// Turn, if set, restricts when this member campaigns and leads.
+	Turn Turn
+
+	// Pulse makes a leader write each renewal, so that the others can depose it one Lease after
+	// the last. A member that is alone needs none.
+	Pulse bool
+
 	Lease  time.Duration
 	Env    env.Env
 	Logger *slog.Logger
 }
 
+// Turn says whether a member should lead. Safety does not depend on it.
+type Turn interface {
+	Ours() bool
+
+	// Await returns nil once Ours returns that value.
+	Await(ctx context.Context, ours bool) error
+}
+
 // Elector campaigns for one member.
 type Elector struct {
-	o      Options
+	o    Options
+	seen sighting // used only by Run
+
 	mu     sync.Mutex
 	leader []byte
 }
@@ -73,6 +90,12 @@ func (e *Elector) campaign(ctx context.Context) (*Leadership, error) {
 			return nil, err
 		}
 		switch {
+		case item == nil && e.o.Turn != nil && !e.o.Turn.Ours():
+			e.observe(nil)
+			turn := func(ctx context.Context) error { return e.o.Turn.Await(ctx, true) }
+			if err := e.first(ctx, turn, e.change(storage.LeaderPath, 0)); err != nil {
+				return nil, err
+			}
 		case item == nil:
 			e.observe(nil)
 			term, err := e.claim(ctx)
@@ -85,7 +108,7 @@ func (e *Elector) campaign(ctx context.Context) (*Leadership, error) {
 			}
 		default:
 			e.observe(item.Value)
-			if err := e.o.KV.AwaitChange(ctx, storage.LeaderPath, item.Revision); err != nil {
+			if err := e.follow(ctx, item); err != nil {
 				return nil, err
 			}
 		}
@@ -94,6 +117,8 @@ func (e *Elector) campaign(ctx context.Context) (*Leadership, error) {
 
 // claim writes the leader key if it is still absent.
 func (e *Elector) claim(ctx context.Context) (*Leadership, error) {
+	ctx, cancel := env.WithTimeout(ctx, e.o.Env, e.patience())
+	defer cancel()
 	sent := e.o.Env.Now()
 	lease, err := e.o.KV.Grant(ctx, e.o.Lease)
 	if err != nil {
@@ -101,7 +126,7 @@ func (e *Elector) claim(ctx context.Context) (*Leadership, error) {
 	}
 	revision, err := e.o.KV.Commit(ctx, storage.Txn{
 		If:   []storage.Cond{{Key: storage.LeaderPath}},
-		Then: []storage.Op{{Key: storage.LeaderPath, Value: e.o.Value, Lease: lease.ID()}},
+		Then: append(e.pulse(), storage.Op{Key: storage.LeaderPath, Value: e.o.Value, Lease: lease.ID()}),
 	})
 	if err != nil {
 		e.revoke(ctx, lease)
@@ -116,10 +141,15 @@ func (e *Elector) claim(ctx context.Context) (*Leadership, error) {
 	return term, nil
 }
 
-// dropKey deletes the leader key if it is still at the given revision.
-func (e *Elector) dropKey(ctx context.Context, revision int64) error {
+// patience limits a write. etcd loses one that meets a change of its leader, and says so late.
+func (e *Elector) patience() time.Duration { return e.o.Lease - e.o.Lease/3 }
+
+// dropKey deletes the leader key if it is still at the given revision, and the conditions hold.
+func (e *Elector) dropKey(ctx context.Context, revision int64, also ...storage.Cond) error {
+	ctx, cancel := env.WithTimeout(ctx, e.o.Env, e.patience())
+	defer cancel()
 	_, err := e.o.KV.Commit(ctx, storage.Txn{
-		If:   []storage.Cond{{Key: storage.LeaderPath, Revision: revision}},
+		If:   append(also, storage.Cond{Key: storage.LeaderPath, Revision: revision}),
 		Then: []storage.Op{storage.Delete(storage.LeaderPath)},
 	})
 	if errors.Is(err, storage.ErrConflict) {
@@ -132,16 +162,24 @@ func (e *Elector) dropKey(ctx context.Context, revision int64) error {
 func (e *Elector) serve(ctx context.Context, term *Leadership, lead func(context.Context, *Leadership) error) error {
 	leaderCtx, resign := context.WithCancel(ctx)
 	var tasks []env.Event
-	for _, keep := range []func(context.Context) error{e.renewer(term), e.watcher(term)} {
+	keepers := []func(context.Context) error{e.renewer(term), e.watcher(term)}
+	if e.o.Turn != nil {
+		keepers = append(keepers, func(ctx context.Context) error { return e.o.Turn.Await(ctx, false) })
+	}
+	for _, keep := range keepers {
 		done := env.NewEvent(e.o.Env)
 		tasks = append(tasks, done)
 		e.o.Env.Go(func() {
 			defer done.Wake()
 			err := keep(leaderCtx)
-			if leaderCtx.Err() == nil {
+			term.end()
+			switch {
+			case leaderCtx.Err() != nil:
+			case err == nil:
+				e.o.Logger.Info("another scheduler takes over")
+			default:
 				e.o.Logger.Warn("leadership lost", "err", err)
 			}
-			term.end()
 			resign()
 		})
 	}
@@ -167,13 +205,13 @@ func (e *Elector) renewer(term *Leadership) func(context.Context) error {
 				return err
 			}
 			sent := e.o.Env.Now()
-			limited, cancel := env.WithTimeout(ctx, e.o.Env, pause)
-			err := term.lease.Renew(limited)
+			limited, cancel := env.WithTimeout(ctx, e.o.Env, e.patience())
+			err := e.renew(limited, term)
 			cancel()
 			switch {
 			case err == nil:
 				term.extend(sent)
-			case errors.Is(err, storage.ErrLeaseGone) || !term.Valid():
+			case errors.Is(err, storage.ErrLeaseGone) || errors.Is(err, storage.ErrGuardLost) || !term.Valid():
 				return err
 			}
 		}

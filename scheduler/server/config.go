@@ -1,6 +1,8 @@
 package server
 
 import (
+	"cmp"
+	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/logging"
@@ -38,6 +40,10 @@ type Config struct {
 	InitialCluster      string `toml:"initial-cluster"`
 	InitialClusterState string `toml:"initial-cluster-state"`
 	InitialClusterToken string `toml:"initial-cluster-token"`
+
+	// Join lists client URLs of a running cluster, comma separated. A member without data asks
+	// them to add it, and ignores InitialCluster. Ignored once the member has data.
+	Join string `toml:"join"`
 
 	// StatusAddr serves metrics, health and the HTTP API; empty switches it off.
 	// PD has these on its client port.
@@ -136,6 +142,14 @@ func DefaultConfig() Config {
 
 // single reports whether this member has no peer port, and so is the only one.
 func (c *Config) single() bool { return c.PeerURLs == "" }
+
+// peerURL returns the URL at which the other members reach this one.
+func (c *Config) peerURL() string {
+	if c.single() {
+		return alonePeerURL
+	}
+	return strings.TrimSuffix(cmp.Or(c.AdvertisePeerURLs, c.PeerURLs), "/")
+}
 
 func (c *Config) timing() (tick, election time.Duration) {
 	tick, election = time.Duration(c.TickInterval), time.Duration(c.ElectionInterval)

@@ -12,8 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"go.etcd.io/etcd/server/v3/storage/wal"
-
 	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/quantity"
@@ -58,7 +56,7 @@ func (c *Config) CheckFiles() error {
 }
 
 func (c *Config) checkIdentity(bad *complaint.List) {
-	bad.When(c.Name == "" || strings.ContainsAny(c.Name, "=, \t\n"), "name", "%q must not be empty or contain '=', ',' or spaces", c.Name)
+	bad.When(wrongName(c.Name) != "", "name", "%s", wrongName(c.Name))
 	bad.When(c.DataDir == "", "data-dir", "must not be empty")
 	c.Log.Check(bad.Add)
 }
@@ -105,13 +103,18 @@ func (c *Config) checkBinding(bad *complaint.List, key, addr string) {
 
 func (c *Config) checkMembers(bad *complaint.List) {
 	bad.When(!slices.Contains([]string{"new", "existing", "join"}, c.InitialClusterState), "initial-cluster-state", "%q is not new or existing", c.InitialClusterState)
-	if c.InitialCluster == "" {
+	if c.Join != "" {
+		bad.Clash(c.single(), "peer-urls", []string{"join"}, "must be set, because join names other members")
+		for u := range strings.SplitSeq(c.Join, ",") {
+			bad.When(c.wrongURL(u) != "", "join", "%s", c.wrongURL(u))
+		}
+	}
+	if c.InitialCluster == "" || c.Join != "" {
 		return
 	}
 	bad.Clash(c.PeerURLs == "", "peer-urls", []string{"initial-cluster"}, "must be set, because initial-cluster names members")
-	// A member with data ignores the URLs.
-	hasData := wal.Exist(dataDirAt(c.DataDir).etcdLog())
-	members := make(map[string]string) // URLs by name
+	hasData := dataDirAt(c.DataDir).hasData() // then it ignores the URLs
+	members := make(map[string]string)        // URLs by name
 	for entry := range strings.SplitSeq(c.InitialCluster, ",") {
 		name, u, ok := strings.Cut(entry, "=")
 		if !ok || name == "" {
@@ -124,6 +127,7 @@ func (c *Config) checkMembers(bad *complaint.List) {
 		}
 		members[name] = u
 	}
+	bad.When(len(members) > MaxMembers && !hasData, "initial-cluster", "names %d members, and %d are allowed", len(members), MaxMembers)
 	own, listed := members[c.Name]
 	switch others := cmp.Or(c.AdvertisePeerURLs, c.PeerURLs); {
 	case !listed:
@@ -144,6 +148,9 @@ func elsewhere(a, b string) bool {
 // checkEtcd runs etcd's own validation on the URLs of the members.
 func (c Config) checkEtcd(bad *complaint.List) {
 	c.TickInterval, c.ElectionInterval = 0, 0 // checkTimes validates them
+	if c.Join != "" {
+		c.InitialCluster = ""
+	}
 	cfg, err := etcdConfig(&c, c.DataDir, cmp.Or(c.AdvertiseClientURLs, c.ClientURLs), slog.New(slog.DiscardHandler))
 	if err == nil {
 		err = cfg.Validate()
@@ -178,6 +185,14 @@ func (c *Config) checkTimes(bad *complaint.List) {
 func (c *Config) checkSizes(bad *complaint.List) {
 	bad.When(c.Replication.MaxReplicas < 1 || c.Replication.MaxReplicas > 15, "replication.max-replicas", "%d is not between 1 and 15", c.Replication.MaxReplicas)
 	bad.When(c.QuotaBackendBytes < 16<<20 || c.QuotaBackendBytes > 64<<30, "quota-backend-bytes", "%v is not between 16MiB and 64GiB", c.QuotaBackendBytes)
+}
+
+// wrongName returns why a member's name is invalid, empty if it is valid.
+func wrongName(name string) string {
+	if name == "" || strings.ContainsAny(name, "=, \t\n") {
+		return fmt.Sprintf("%q must not be empty or contain '=', ',' or spaces", name)
+	}
+	return ""
 }
 
 // wrongURL returns why a URL is invalid, empty if it is valid.

@@ -42,6 +42,8 @@ func dataDirAt(path string) *dataDir { return &dataDir{Dir: datadir.At(datadir.S
 func (d *dataDir) etcd() string    { return d.Join(etcdDir) }
 func (d *dataDir) etcdLog() string { return filepath.Join(d.etcd(), "member", "wal") }
 
+func (d *dataDir) hasData() bool { return wal.Exist(d.etcdLog()) }
+
 // openDataDir locks a directory. A new one is created and marked; a rejected one stays as it was.
 func openDataDir(path string) (*dataDir, error) {
 	d := dataDirAt(path)
@@ -85,11 +87,17 @@ func (d *dataDir) examine() error {
 // start another cluster, with the same addresses and none of the ids, timestamps and regions.
 func (d *dataDir) examineJoined() error {
 	joined, err := d.Has(joinedFile)
-	if joined && !wal.Exist(d.etcdLog()) {
+	if joined && !d.hasData() {
 		return d.Damagedf("this member has been in its cluster, but its log %s is gone; "+
 			"bring the directory %s back from a copy of this member's disk", d.etcdLog(), etcdDir)
 	}
 	return err
+}
+
+func (d *dataDir) currentFormat() int {
+	d.marking.Lock()
+	defer d.marking.Unlock()
+	return d.format
 }
 
 // raiseFormat records a format durably, unless the directory has that or a newer one.

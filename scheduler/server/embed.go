@@ -139,16 +139,11 @@ func etcdConfig(c *Config, dir, clientURL string, log *slog.Logger) (*embed.Conf
 	cfg.QuotaBackendBytes = int64(c.QuotaBackendBytes)
 	cfg.MaxRequestBytes = 8 << 20
 	cfg.EnableGRPCGateway = false
+	cfg.StrictReconfigCheck = false // it refuses changes for five seconds after any other; see checkRemoval
 
 	// No client port: the services that clients need are on ours.
 	cfg.ListenClientUrls, cfg.ListenClientHttpUrls = nil, nil
-	peer := alonePeerURL
-	if c.PeerURLs != "" {
-		peer = c.PeerURLs
-		if c.AdvertisePeerURLs != "" {
-			peer = c.AdvertisePeerURLs
-		}
-	}
+	peer := c.peerURL()
 	var err error
 	if cfg.ListenPeerUrls, err = urls(c.PeerURLs); err != nil {
 		return nil, err
@@ -188,13 +183,13 @@ func urls(text string) ([]url.URL, error) {
 	return []url.URL{*u}, nil
 }
 
+func (m *etcdMember) id() uint64 { return uint64(m.Server.MemberID()) }
+
 // awaitReady returns when the member has joined and applied its log.
 func (m *etcdMember) awaitReady(ctx context.Context) error {
 	select {
 	case <-m.Server.ReadyNotify():
 		return nil
-	case <-m.Server.StopNotify():
-		return errors.New("etcd stopped while it started")
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -202,5 +197,9 @@ func (m *etcdMember) awaitReady(ctx context.Context) error {
 
 func (m *etcdMember) close() {
 	_ = m.client.Close() // direct calls hold nothing
+	m.Server.HardStop()  // Close would wait seconds for a transfer to a member that stops too
+	for _, p := range m.Peers {
+		_ = p.Listener.Close() // or Close waits a second for it
+	}
 	m.Etcd.Close()
 }

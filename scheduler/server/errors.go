@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
@@ -25,8 +26,18 @@ var (
 	errNoLeader   = status.Error(codes.Unavailable, "no leader")
 	errNoStore    = status.Error(codes.Unavailable, "no timestamps after a recovery before the first store has registered")
 	errNoHeader   = status.Error(codes.InvalidArgument, "request header is missing")
-	errForwarded  = status.Error(codes.Unimplemented, "forwarding to another member is not offered")
+
+	errTooManyForwarded = status.Error(codes.Unavailable, "not leader, and too many calls are being forwarded")
 )
+
+func errNoSuchMember(addr string) error {
+	return status.Errorf(codes.Unavailable, "not leader: cannot forward to %.100q, which is no member", addr)
+}
+
+// final reports whether another attempt would meet the same error.
+func final(err error) bool {
+	return errors.As(err, new(*NotMember)) || errors.As(err, new(*storage.Corrupt)) || errors.As(err, new(*complaint.Bad))
+}
 
 func errClusterMismatch(need, got uint64) error {
 	return status.Errorf(codes.FailedPrecondition, "mismatch cluster id, need %d but got %d", need, got)

@@ -9,14 +9,16 @@ import (
 	"go.uber.org/zap"
 )
 
-// joinedFile exists once the etcd member was ready for the first time.
-const joinedFile = "JOINED"
+const (
+	joinedFile  = "JOINED"  // exists once the etcd member was ready for the first time
+	joiningFile = "JOINING" // exists from a request to join until then
+)
 
 // removeUnusedEtcd removes an etcd member whose first start was interrupted before it wrote a vote, an
 // entry or a snapshot. etcd would take it for an existing member, find it in no cluster, and
-// wait forever.
+// wait forever. It also removes a learner whose join was interrupted.
 func (d *dataDir) removeUnusedEtcd() error {
-	if joined, _ := d.Has(joinedFile); joined || !isUnusedLog(d.etcdLog()) {
+	if joined, _ := d.Has(joinedFile); joined || !d.joining() && !isUnusedLog(d.etcdLog()) {
 		return nil
 	}
 	return errors.Wrapf(os.RemoveAll(d.etcd()), "data directory %s: clean up an interrupted first start", d.Path())
@@ -45,5 +47,13 @@ func (d *dataDir) markJoined() error {
 	if joined, _ := d.Has(joinedFile); joined {
 		return nil
 	}
-	return d.Write(joinedFile, nil)
+	if err := d.Write(joinedFile, nil); err != nil || !d.joining() {
+		return err
+	}
+	return d.Remove(joiningFile)
+}
+
+func (d *dataDir) joining() bool {
+	joining, _ := d.Has(joiningFile)
+	return joining
 }

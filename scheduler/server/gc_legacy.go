@@ -9,12 +9,10 @@ import (
 	"github.com/pkg/errors"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3rpc"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
@@ -130,10 +128,6 @@ func (s *Server) putAtLeader(ctx context.Context, req *etcdserverpb.PutRequest) 
 	if len(urls) == 0 || len(metadata.ValueFromIncomingContext(ctx, passedOn)) > 0 {
 		return nil, errNotLeader
 	}
-	conn, err := network.Dial(authority(urls[0]), append(s.host.dialOptions(), grpc.WithTransportCredentials(s.dialing))...)
-	if err != nil {
-		return nil, callError(err)
-	}
-	defer func() { _ = conn.Close() }() // the call has ended
-	return etcdserverpb.NewKVClient(conn).Put(metadata.AppendToOutgoingContext(ctx, passedOn, "1"), req)
+	resp := new(etcdserverpb.PutResponse)
+	return resp, s.invoke(metadata.AppendToOutgoingContext(ctx, passedOn, "1"), authority(urls[0]), etcdserverpb.KV_Put_FullMethodName, req, resp)
 }

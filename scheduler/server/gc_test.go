@@ -172,7 +172,7 @@ func TestGCRefusals(t *testing.T) {
 	}
 	require.Equal(t, codes.InvalidArgument, ask(nil))
 	require.Equal(t, codes.FailedPrecondition, ask(&pdpb.RequestHeader{ClusterId: 1}))
-	require.Equal(t, codes.Unimplemented, ask(r.header, "pd-forwarded-host", "http://127.0.0.1:1"), "the interceptors apply")
+	require.Equal(t, codes.Unavailable, ask(r.header, "pd-forwarded-host", "http://127.0.0.1:1"), "the interceptors apply")
 }
 
 func TestEveryMemberAcceptsTheSafePoint(t *testing.T) {

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"math"
-	"strings"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/meta_storagepb"
@@ -15,7 +14,6 @@ import (
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/proto/codec"
@@ -32,8 +30,8 @@ func (s *Server) newGRPC() (*grpc.Server, error) {
 	// Methods that are not offered answer Unimplemented to every caller.
 	policy := security.NewPolicy(&s.config.Security, notOffered(), security.CommonMethods(), offered())
 	calls := withNewerMethods(s.gcMethods(),
-		[]grpc.UnaryServerInterceptor{s.countUnary, policy.Unary(), s.refuseForwardedUnary},
-		[]grpc.StreamServerInterceptor{s.countStream, policy.Stream(), s.refuseForwardedStream})
+		[]grpc.UnaryServerInterceptor{s.countUnary, policy.Unary(), s.forwardUnary},
+		[]grpc.StreamServerInterceptor{s.countStream, policy.Stream(), s.forwardStream})
 	g := grpc.NewServer(append(calls,
 		grpc.Creds(security.Handshaken()), // the listener made the handshake
 		codec.ServerOption(),
@@ -104,39 +102,6 @@ func notOffered() map[string]security.Access {
 	return table
 }
 
-// refuseForwarded rejects a call that the client wants forwarded to another member; serving it
-// here would give a wrong answer. Clients of 2022 and 2023 name a member in every call, even the
-// one they are connected to.
-func (s *Server) refuseForwarded(ctx context.Context) error {
-	host := metadata.ValueFromIncomingContext(ctx, "pd-forwarded-host")
-	if len(host) == 0 || host[0] == "" || authority(host[0]) == authority(s.clientURL) {
-		return nil
-	}
-	return errForwarded
-}
-
-// authority returns the host and port of a URL, whose scheme is optional.
-func authority(url string) string {
-	if _, rest, ok := strings.Cut(url, "://"); ok {
-		url = rest
-	}
-	return strings.TrimSuffix(url, "/")
-}
-
-func (s *Server) refuseForwardedUnary(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
-	if err := s.refuseForwarded(ctx); err != nil {
-		return nil, err
-	}
-	return next(ctx, req)
-}
-
-func (s *Server) refuseForwardedStream(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
-	if err := s.refuseForwarded(stream.Context()); err != nil {
-		return err
-	}
-	return next(srv, stream)
-}
-
 func (s *Server) countUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	if !s.calls.enter() {
 		return nil, errNotLeader
@@ -155,8 +120,8 @@ func (s *Server) countStream(srv any, stream grpc.ServerStream, info *grpc.Strea
 	return err
 }
 
-// healthState is SERVING while this member leads: clients ask it where to send
-// their calls.
+// healthState is SERVING from when this member has joined until it closes, also on a follower:
+// clients forward their calls only through one that says so.
 type healthState struct{ server *health.Server }
 
 func newHealthState() *healthState {

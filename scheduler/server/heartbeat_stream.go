@@ -50,6 +50,9 @@ func (s *pdService) RegionHeartbeat(stream pdpb.PD_RegionHeartbeatServer) error 
 				err = s.report(t, stream, commands, req)
 			}
 		case command := <-commands:
+			if !t.valid() { // after a pause, the term's context ends a moment later
+				return errNotLeader
+			}
 			command.Header = s.header()
 			err = stream.Send(command)
 		case <-keepAlive.C:

@@ -1,10 +1,19 @@
 package server
 
 import (
+	"context"
 	"slices"
+	"strconv"
+	"sync"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/scheduler/api"
+	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
 // members lists the members; followers answer too. The leader is the holder of the leader key,
@@ -22,8 +31,8 @@ func (s *Server) members() (*pdpb.GetMembersResponse, error) {
 	if err != nil {
 		return nil, callError(err)
 	}
-	if leader.MemberId == uint64(m.Server.MemberID()) && s.term.Load() == nil {
-		return nil, errNoLeader // elected, and not ready to serve yet
+	if leader.MemberId == m.id() && !s.Leading() {
+		return nil, errNoLeader // not ready to serve yet, or its lease may have ended
 	}
 	resp := &pdpb.GetMembersResponse{Header: s.header(), Leader: leader}
 	etcdLeader := uint64(m.Server.Leader())
@@ -49,4 +58,54 @@ func (s *Server) members() (*pdpb.GetMembersResponse, error) {
 func decodeMember(value []byte) (*pdpb.Member, error) {
 	m := new(pdpb.Member)
 	return m, errors.Wrap(m.Unmarshal(value), "decode leader key")
+}
+
+// probeTimeout is how long a member may take to show that it is healthy.
+const probeTimeout = time.Second
+
+// Seats lists the members from this one's copy of the database. With probe it asks each for the
+// leader: a member that knows one is healthy.
+func (s roster) Seats(ctx context.Context, probe bool) []api.Seat {
+	m := s.etcd.Load()
+	members := m.Server.Cluster().Members()
+	seats := make([]api.Seat, len(members))
+	var probes sync.WaitGroup
+	for i, x := range members {
+		seat := &seats[i]
+		*seat = api.Seat{ID: uint64(x.ID), Name: x.Name, Learner: x.IsLearner}
+		if stored, err := m.client.Get(ctx, storage.PriorityPath(seat.ID), clientv3.WithSerializable()); err == nil && len(stored.Kvs) > 0 {
+			priority, _ := strconv.ParseInt(string(stored.Kvs[0].Value), 10, 32) // 0 if it is damaged
+			seat.Priority = int32(priority)
+		}
+		if len(x.ClientURLs) > 0 {
+			seat.URL = x.ClientURLs[0]
+		}
+		switch {
+		case !probe:
+		case seat.ID == m.id():
+			_, err := s.members()
+			seat.Healthy = err == nil
+		case seat.URL != "":
+			probes.Go(func() { seat.Healthy = s.leaderKnownTo(ctx, seat.URL) != 0 })
+		}
+	}
+	probes.Wait()
+	return seats
+}
+
+// leaderKnownTo returns the id of this cluster's leader according to the member at a client URL,
+// or 0. It makes a new connection, because a kept one may be pausing after a failure.
+func (s *Server) leaderKnownTo(ctx context.Context, url string) uint64 {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	conn, err := network.Dial(authority(url), s.peers.options...)
+	if err != nil {
+		return 0
+	}
+	defer func() { _ = conn.Close() }() // the call has ended
+	resp, err := pdpb.NewPDClient(conn).GetMembers(ctx, &pdpb.GetMembersRequest{})
+	if err != nil || resp.GetHeader().GetClusterId() != s.ClusterID() {
+		return 0
+	}
+	return resp.GetLeader().GetMemberId()
 }

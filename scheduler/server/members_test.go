@@ -21,28 +21,34 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
-// three configurations of one cluster.
-func three(t *testing.T) (cs []server.Config) {
+// several returns the configurations of n members that do not know each other.
+func several(t *testing.T, n int) (cs []server.Config) {
 	t.Helper()
-	var names []string
-	var ports []net.Listener
 	host := "127.0.0.1"
 	if runtime.GOOS == "linux" { // no other listener takes a port of this address before its member starts
 		host = fmt.Sprintf("127.1.%d.%d", rand.IntN(255), 1+rand.IntN(254))
 	}
-	for i := range 3 {
+	for i := range n {
 		l, err := net.Listen("tcp", host+":0")
 		require.NoError(t, err)
-		ports = append(ports, l)
+		defer l.Close()
 		c := config(t.TempDir())
 		c.Name, c.PeerURLs, c.Lease = fmt.Sprintf("s%d", i), "http://"+l.Addr().String(), 1
 		c.TickInterval, c.ElectionInterval = quantity.Duration(20*time.Millisecond), quantity.Duration(200*time.Millisecond)
-		names = append(names, c.Name+"="+c.PeerURLs)
 		cs = append(cs, c)
+	}
+	return cs
+}
+
+// three configurations of one cluster.
+func three(t *testing.T) []server.Config {
+	t.Helper()
+	cs, names := several(t, 3), []string(nil)
+	for _, c := range cs {
+		names = append(names, c.Name+"="+c.PeerURLs)
 	}
 	for i := range cs {
 		cs[i].InitialCluster = strings.Join(names, ",")
-		require.NoError(t, ports[i].Close())
 	}
 	return cs
 }

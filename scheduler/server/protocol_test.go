@@ -179,11 +179,11 @@ func TestEveryCallWantsItsCluster(t *testing.T) {
 			}
 			forwarded := metadata.AppendToOutgoingContext(ctx, "pd-forwarded-host", "127.0.0.1:1")
 			_, err = call(forwarded, r.header)
-			require.Equal(t, codes.Unimplemented, status.Code(err), err)
+			require.ErrorContains(t, err, "is no member")
 			for _, own := range []string{r.Addr(), "http://" + r.Addr(), ""} {
 				named := metadata.AppendToOutgoingContext(ctx, "pd-forwarded-host", own)
 				_, err = call(named, r.header)
-				require.NotEqual(t, codes.Unimplemented, status.Code(err), "a client named the very member it talks to: %q", own)
+				require.NotContains(t, status.Convert(err).Message(), "is no member", "a client named the very member it talks to: %q", own)
 			}
 		})
 	}

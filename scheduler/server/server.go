@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -11,18 +10,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
-	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/probe"
-	"github.com/flotillakv/flotilla/proto/kind"
-	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/election"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -83,6 +78,12 @@ type Server struct {
 	term      atomic.Pointer[term]
 	streams   *streams
 
+	peers      *peers
+	forwarded  atomic.Int64                        // calls and requests in flight
+	leadership atomic.Pointer[election.Leadership] // nil on a follower
+	changing   chan struct{}                       // holds a token while the members or the leader change
+	preference preference                          // used by one term at a time
+
 	foreignCluster atomic.Uint64 // the cluster id that logForeignStore logged last
 
 	ready sync.Once
@@ -117,6 +118,8 @@ func newServer(o Options) *Server {
 		config: o.Config, log: o.Logger, level: o.LogLevel, reg: o.Registry, env: o.Env, host: o.Host,
 		health: newHealthState(), calls: newGate(), streams: newStreams(), led: make(chan struct{}), done: make(chan error, 1),
 	}
+	s.changing = make(chan struct{}, 1)
+	s.preference = preference{wait: s.config.leaseTime(), yielded: make(map[uint64]yield)}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
@@ -159,6 +162,9 @@ func (s *Server) start(ctx context.Context) error {
 	if s.dialing, err = s.config.Security.Credentials(s.log); err != nil {
 		return err
 	}
+	if s.peers, err = s.newPeers(); err != nil {
+		return err
+	}
 	if s.grpc, err = s.newGRPC(); err != nil {
 		return err
 	}
@@ -169,17 +175,11 @@ func (s *Server) start(ctx context.Context) error {
 	if err := s.dir.removeUnusedEtcd(); err != nil {
 		return err
 	}
-	member, err := startEtcd(&s.config, s.dir, s.clientURL, s.host.NoSync, s.log)
-	if err != nil {
+	if err := s.enter(); err != nil {
 		return err
 	}
-	s.kv = storage.NewEtcd(member.client)
-	s.etcd.Store(member)
 	s.task(s.serve)
 	s.task(func() { s.config.Security.Watch(s.ctx, s.config.certificateUse(), s.log) })
-	s.task(s.watchEtcd)
-	s.task(s.watchQuota)
-	s.task(s.run)
 	if !s.config.single() {
 		return nil
 	}
@@ -233,103 +233,6 @@ func (s *Server) serve() {
 	}
 }
 
-// watchEtcd ends the member when etcd ends inside it.
-func (s *Server) watchEtcd() {
-	m := s.etcd.Load()
-	select {
-	case err := <-m.Err():
-		s.fail(errors.Wrap(err, "etcd failed"))
-	case <-m.Server.StopNotify():
-		s.fail(errors.New("etcd stopped by itself"))
-	case <-s.ctx.Done():
-	}
-}
-
-// run joins the cluster and campaigns until the server closes.
-func (s *Server) run() {
-	m := s.etcd.Load()
-	if err := m.awaitReady(s.ctx); err != nil {
-		s.fail(err)
-		return
-	}
-	if err := s.dir.markJoined(); err != nil {
-		s.fail(err)
-		return
-	}
-	id, err := s.joinCluster()
-	if err != nil {
-		s.fail(err)
-		return
-	}
-	self := &pdpb.Member{Name: s.config.Name, MemberId: uint64(m.Server.MemberID()), ClientUrls: []string{s.clientURL}}
-	value, err := self.Marshal()
-	if err != nil {
-		s.fail(err)
-		return
-	}
-	elector := election.New(election.Options{
-		KV: s.kv, Value: value, Lease: s.config.leaseTime(), Env: s.env, Logger: s.log,
-		Own: func(value []byte) bool {
-			m, err := decodeMember(value)
-			return err == nil && m.MemberId == self.MemberId
-		},
-	})
-	s.elector.Store(elector)
-	s.clusterID.Store(id)
-	s.log.Info("scheduler joined its cluster", "cluster", id, "clients", s.clientURL)
-	s.task(func() { s.follow(storage.KindPath, s.noteKind) })
-	s.task(func() { s.follow(storage.LevelPath, s.noteLevel) })
-	elector.Run(s.ctx, s.lead)
-}
-
-// joinCluster reads the cluster's identity, or makes it.
-func (s *Server) joinCluster() (uint64, error) {
-	for {
-		item, err := s.kv.Get(s.ctx, storage.ClusterIDPath)
-		if err != nil {
-			return 0, err
-		}
-		if item != nil {
-			id, err := storage.DecodeNumber(item)
-			if err == nil && id == 0 {
-				err = &storage.Corrupt{Key: item.Key, What: "is 0"}
-			}
-			if wanted := s.config.RecoverClusterID; err == nil && wanted != 0 && wanted != id {
-				err = &complaint.Bad{Of: "scheduler", Key: "recover-cluster-id", Why: fmt.Sprintf("the data directory is of cluster %d already: give an empty one", id)}
-			}
-			return id, err
-		}
-		// Seconds in the high half and random bits in the low one, as in PD: ids of successive clusters
-		// are far apart, and positive as signed integers.
-		id := uint64(s.env.Now().Unix())&(1<<31-1)<<32 | uint64(s.env.Rand().Uint32()) | 1
-		var past []storage.Op
-		if s.config.RecoverClusterID != 0 {
-			id, past = s.config.RecoverClusterID, recoveredPast(s.env.Now())
-		}
-		_, err = s.kv.Commit(s.ctx, storage.Txn{
-			If:   []storage.Cond{{Key: storage.ClusterIDPath}},
-			Then: append(past, storage.Put(storage.ClusterIDPath, storage.EncodeNumber(id))),
-		})
-		if err != nil && !errors.Is(err, storage.ErrConflict) {
-			return 0, err
-		}
-	}
-}
-
-// recoveredPast returns the initial state for a cluster whose scheduler was lost.
-//
-// The last allocated id is unknown. But ids count from 1, and a cluster allocates fewer than one
-// per millisecond, so the time exceeds them all, even after an earlier recovery.
-func recoveredPast(now time.Time) []storage.Op {
-	const clocksDiffer = 10 * time.Second // and timestamps were made durable ahead of the clock
-	return []storage.Op{
-		storage.Put(storage.BootstrapPath, storage.EncodeNumber(cluster.FirstRegionLost)),
-		storage.Put(storage.KindPath, []byte(kind.Undecided)), // the first store that registers knows it
-		storage.Put(storage.IDPath, storage.EncodeNumber(uint64(now.UnixMilli()))),
-		storage.Put(storage.TimestampPath, storage.EncodeNumber(uint64(now.Add(clocksDiffer).UnixMilli()))),
-	}
-}
-
 // fail reports the first failure that ends the member.
 func (s *Server) fail(err error) {
 	if s.ctx.Err() != nil {
@@ -368,15 +271,16 @@ func (s *Server) AwaitLeading(ctx context.Context) error {
 
 func (s *Server) window() time.Duration { return time.Duration(s.config.TSOSaveInterval) }
 
-// Close resigns the leadership, waits for unary calls in flight until ctx ends, and stops everything.
+// Close hands the leadership over, waits for unary calls in flight until ctx ends, and stops everything.
 func (s *Server) Close(ctx context.Context) error {
 	s.closing.Do(func() { s.closed = s.close(ctx) })
 	return s.closed
 }
 
 func (s *Server) close(ctx context.Context) (err error) {
-	s.health.serve(false)
+	roster{s}.handOver(ctx)
 	s.cancel()
+	s.health.server.Shutdown()
 	err = s.calls.close(ctx)
 	if s.grpc != nil {
 		s.grpc.Stop() // streams have no end of their own
@@ -389,6 +293,9 @@ func (s *Server) close(ctx context.Context) (err error) {
 	}
 	s.status.Close()
 	s.tasks.Wait()
+	if s.peers != nil {
+		s.peers.close()
+	}
 	if m := s.etcd.Load(); m != nil {
 		m.close()
 	}

@@ -33,9 +33,10 @@ func (s *Server) serveStatus() (err error) {
 }
 
 func (s *Server) statusHandler() http.Handler {
-	return api.New(api.Options{
+	return s.forwarding(api.New(api.Options{
 		Gatherer: prometheus.Gatherers{s.reg, prometheus.GathererFunc(gatherProcess)},
 		Members:  s.members,
+		Roster:   roster{s},
 		Cluster: func() *cluster.Cluster {
 			if t := s.term.Load(); t != nil {
 				return t.cluster
@@ -58,7 +59,7 @@ func (s *Server) statusHandler() http.Handler {
 		Change:  s.changeSettings,
 		Version: Version,
 		TLS:     &s.config.Security,
-	})
+	}))
 }
 
 // checks returns the conditions of readiness: the member has joined, a leader is known, and the

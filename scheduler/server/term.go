@@ -42,7 +42,6 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 		return err
 	}
 	s.term.Store(t)
-	s.health.serve(true)
 	s.metrics.leader.Set(1)
 	s.ready.Do(func() { close(s.led) })
 	var loops sync.WaitGroup
@@ -51,7 +50,6 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	t.cluster.Run(ctx)
 	loops.Wait()
 	s.term.Store(nil)
-	s.health.serve(false)
 	s.metrics.leader.Set(0)
 	return nil
 }
@@ -63,7 +61,7 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 		return nil, err
 	}
 	oracle, err := tso.New(ctx, tso.Options{
-		KV: kv, Valid: l.Valid, Window: s.window(), Env: s.host.Clock, Logger: s.log,
+		KV: termKV{kv, ctx}, Valid: l.Valid, Window: s.window(), Env: s.host.Clock, Logger: s.log,
 	})
 	if err != nil {
 		return nil, err

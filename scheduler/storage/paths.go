@@ -17,6 +17,9 @@ const (
 	// LeaderPath holds the leading member, under its lease.
 	LeaderPath = root + "leader"
 
+	// PulsePath is written with each renewal of the leader's lease, and holds its length.
+	PulsePath = root + "pulse"
+
 	// IDPath holds the end of the newest block of ids.
 	IDPath = root + "id"
 
@@ -51,6 +54,9 @@ func StorePath(id uint64) string { return fmt.Sprintf("%s%020d", StorePrefix, id
 
 // RegionPath returns the key of a region's descriptor.
 func RegionPath(id uint64) string { return fmt.Sprintf("%s%020d", RegionPrefix, id) }
+
+// PriorityPath returns the key of a member's priority in elections.
+func PriorityPath(member uint64) string { return fmt.Sprintf("%spriority/%020d", root, member) }
 
 // ParseID reads the number back from a path with that prefix.
 func ParseID(path, prefix string) (uint64, error) {

@@ -1,0 +1,142 @@
+package server
+
+import (
+	"context"
+	"io"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pkg/errors"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+)
+
+// A client that cannot reach the leader sends its calls to a follower, and names the leader in
+// their metadata. The follower checks the caller's role, and passes the call on without that
+// metadata, so it travels one hop.
+
+const (
+	forwardedHost = "pd-forwarded-host"
+
+	maxForwarded     = 1024        // calls, streams and HTTP requests at a time
+	forwardTimeout   = time.Minute // of all but streams
+	maxResponseBytes = math.MaxInt32
+)
+
+// forwardTo returns the member's address that a call names, or "" if this member serves the call.
+// Clients of 2022 and 2023 name a member in every call, even the one they are connected to.
+func (s *Server) forwardTo(ctx context.Context, method string) string {
+	host := metadata.ValueFromIncomingContext(ctx, forwardedHost)
+	if len(host) == 0 || authority(host[0]) == authority(s.clientURL) || !strings.HasPrefix(method, "/pdpb.PD/") {
+		return ""
+	}
+	return authority(host[0])
+}
+
+// authority returns the host and port of a URL, whose scheme is optional.
+func authority(url string) string {
+	if _, rest, ok := strings.Cut(url, "://"); ok {
+		url = rest
+	}
+	return strings.TrimSuffix(url, "/")
+}
+
+// forward runs do, unless too many run already. Its context ends when this member closes.
+func (s *Server) forward(ctx context.Context, do func(context.Context) error) error {
+	defer s.forwarded.Add(-1)
+	if s.forwarded.Add(1) > maxForwarded {
+		return errTooManyForwarded
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.ctx, cancel)()
+	err := do(ctx)
+	if err != nil && s.ctx.Err() != nil {
+		return errNotLeader
+	}
+	return err
+}
+
+// memberConn returns the connection to a current member.
+func (s *Server) memberConn(addr string) (*grpc.ClientConn, error) {
+	m, err := s.member()
+	if err != nil {
+		return nil, err
+	}
+	var addrs []string
+	for _, url := range m.Server.Cluster().ClientURLs() {
+		addrs = append(addrs, authority(url))
+	}
+	return s.peers.conn(addr, addrs)
+}
+
+// invoke makes a unary call at a member.
+func (s *Server) invoke(ctx context.Context, addr, method string, req, resp any) error {
+	conn, err := s.memberConn(addr)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
+	defer cancel()
+	return s.forward(ctx, func(ctx context.Context) error { return conn.Invoke(ctx, method, req, resp) })
+}
+
+func (s *Server) forwardUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+	addr := s.forwardTo(ctx, info.FullMethod)
+	if addr == "" {
+		return next(ctx, req)
+	}
+	resp := new(frame)
+	return resp, s.invoke(ctx, addr, info.FullMethod, req, resp)
+}
+
+func (s *Server) forwardStream(srv any, caller grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+	addr := s.forwardTo(caller.Context(), info.FullMethod)
+	if addr == "" {
+		return next(srv, caller)
+	}
+	conn, err := s.memberConn(addr)
+	if err != nil {
+		return err
+	}
+	return s.forward(caller.Context(), func(ctx context.Context) error {
+		member, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, info.FullMethod)
+		if err != nil {
+			return err
+		}
+		go func() { // ends with the caller's stream
+			_ = relay(caller, member) // the other direction reports a failure
+			_ = member.CloseSend()
+		}()
+		return relay(member, caller)
+	})
+}
+
+// relay copies messages until a stream ends.
+func relay(from interface{ RecvMsg(any) error }, to interface{ SendMsg(any) error }) error {
+	for {
+		f := new(frame)
+		if err := from.RecvMsg(f); errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if err := to.SendMsg(f); err != nil {
+			return err
+		}
+	}
+}
+
+// frame is a message that stays encoded. It has the methods that package codec calls.
+type frame struct{ data []byte }
+
+func (f *frame) Reset()                                     { f.data = nil }
+func (f *frame) Size() int                                  { return len(f.data) }
+func (f *frame) MarshalToSizedBuffer(b []byte) (int, error) { return copy(b, f.data), nil }
+
+func (f *frame) Unmarshal(b []byte) error {
+	f.data = slices.Clone(b)
+	return nil
+}

@@ -1,0 +1,92 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pkg/errors"
+	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+const (
+	// redirector names the member that has forwarded a request, as in PD.
+	redirector = "PD-Redirector"
+
+	// leaderPatience is how long a request waits for a leader. It covers a transfer.
+	leaderPatience = time.Second
+)
+
+// ownRoutes are the routes of PD's API that every member answers itself.
+var ownRoutes = []string{"members", "leader", "health", "version", "ping", "admin/log"}
+
+// forwarding passes the requests for PD's API to the leader, and all others to local. The leader
+// sees this member's certificate, so this member checks the caller's.
+func (s *Server) forwarding(local http.Handler) http.Handler {
+	return s.config.Security.Guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if s.config.single() || !strings.HasPrefix(r.URL.Path, "/pd/api/") || slices.Contains(ownRoutes, strings.TrimPrefix(r.URL.Path, "/pd/api/v1/")) {
+			local.ServeHTTP(w, r)
+			return
+		}
+		leader, err := s.awaitLeader(r)
+		switch {
+		case err == nil && leader == nil:
+			local.ServeHTTP(w, r)
+		case err == nil:
+			err = s.forward(r.Context(), func(ctx context.Context) error { return s.proxy(ctx, leader, w, r) })
+		}
+		if err != nil {
+			w.Header().Set("Content-Type", "application/json; charset=utf-8")
+			w.WriteHeader(http.StatusServiceUnavailable)
+			_ = json.NewEncoder(w).Encode(admin.Error{Message: status.Convert(err).Message()}) // or the caller has gone
+		}
+	}))
+}
+
+// awaitLeader returns the URL to which a request goes, or nil if this member leads.
+func (s *Server) awaitLeader(r *http.Request) (*url.URL, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), leaderPatience)
+	defer cancel()
+	for !s.Leading() {
+		members, err := s.members()
+		switch {
+		case err != nil:
+		case members.Leader.MemberId == s.etcd.Load().id():
+			return nil, nil
+		case r.Header.Get(redirector) != "":
+			return nil, errors.Errorf("member %s does not lead, and the request was forwarded once already", s.config.Name)
+		default:
+			return url.Parse(members.Leader.ClientUrls[0])
+		}
+		if s.env.Sleep(ctx, 10*time.Millisecond) != nil {
+			return nil, errors.Errorf("member %s knows no leader: a majority of the members must run", s.config.Name)
+		}
+	}
+	return nil, nil
+}
+
+// proxy relays a request. It has written nothing if it returns an error.
+func (s *Server) proxy(ctx context.Context, leader *url.URL, w http.ResponseWriter, r *http.Request) (failed error) {
+	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
+	defer cancel()
+	(&httputil.ReverseProxy{
+		Transport: s.peers.web.Transport,
+		Rewrite: func(p *httputil.ProxyRequest) {
+			p.SetURL(leader)
+			p.Out.Header.Set(redirector, s.config.Name)
+		},
+		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
+			failed = errors.Wrapf(err, "the leader at %s does not answer", leader.Host)
+		},
+		ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
+	}).ServeHTTP(w, r.WithContext(ctx))
+	return failed
+}

@@ -1,0 +1,143 @@
+package server
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pkg/errors"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
+
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/probe"
+)
+
+// A member that has lost its directory looks like one that starts for the first time. etcd would
+// let it vote under its old id without its log, or found a second cluster. So a member without
+// data first makes sure that its cluster is new.
+
+const (
+	// waitingHeader marks the responses of a member that has no data and has not started etcd.
+	waitingHeader = "Flotilla-Waiting"
+
+	foundingPoll = 50 * time.Millisecond
+)
+
+// waitingPort holds the peer port until etcd starts.
+type waitingPort struct {
+	*probe.Port
+	called env.Event // a running etcd has taken this member for its peer
+}
+
+func (s *Server) openWaitingPort() (p *waitingPort, err error) {
+	p = &waitingPort{called: env.NewEvent(s.env)}
+	if p.Port, err = probe.Listen(hostOf(s.config.PeerURLs), &s.config.Security, p, s.log); err != nil {
+		return nil, errors.Wrap(err, "peer-urls")
+	}
+	s.task(func() { _ = p.Serve() }) // etcd reports a port that does not work
+	return p, nil
+}
+
+func (p *waitingPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if strings.HasPrefix(r.URL.Path, "/raft") {
+		p.called.Wake()
+	}
+	w.Header().Set(waitingHeader, "1")
+	w.WriteHeader(http.StatusServiceUnavailable)
+}
+
+// found starts etcd as a member of a new cluster.
+func (s *Server) found(port *waitingPort) error {
+	c, others := s.config, make(map[string]string)
+	for entry := range strings.SplitSeq(c.InitialCluster, ",") {
+		if name, url, ok := strings.Cut(entry, "="); ok && name != c.Name {
+			others[name] = url
+		}
+	}
+	var err error
+	if len(others) > 0 {
+		err = s.awaitFounders(others)
+	} else {
+		// Members that joined this one in an earlier life are known only by their calls. If they
+		// are down now, the new token keeps their messages out later.
+		c.InitialClusterToken += "-" + rand.Text()
+		_, election := c.timing()
+		listening, cancel := context.WithTimeout(s.ctx, election)
+		defer cancel()
+		called := port.called.Wait(listening) == nil
+		if err = s.ctx.Err(); called {
+			err = s.lostData("other members call its peer port")
+		}
+	}
+	port.Close()
+	if err != nil {
+		return err
+	}
+	return s.openEtcd(&c)
+}
+
+// awaitFounders returns when every other member has confirmed that this one has never run. A
+// majority is not enough: the member that is down may be the only one that remembers.
+func (s *Server) awaitFounders(others map[string]string) error {
+	for told := s.env.Now(); ; {
+		var last error
+		for _, name := range slices.Sorted(maps.Keys(others)) {
+			isNew, err := s.newTo(others[name])
+			switch {
+			case err != nil:
+				last = err
+			case !isNew:
+				return s.lostData("member " + name + " belongs to a cluster that has begun already")
+			default:
+				delete(others, name)
+			}
+		}
+		if len(others) == 0 {
+			return nil
+		}
+		if now := s.env.Now(); now.Sub(told) > remindEvery {
+			told = now
+			s.log.Warn("a new cluster waits for all members of initial-cluster", "missing", slices.Sorted(maps.Keys(others)), "err", last)
+		}
+		if err := s.env.Sleep(s.ctx, foundingPoll); err != nil {
+			return err
+		}
+	}
+}
+
+// newTo reports whether the member at a peer URL has no data, or still expects this one's first start.
+func (s *Server) newTo(url string) (bool, error) {
+	ctx, cancel := context.WithTimeout(s.ctx, probeTimeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(url, "/")+"/members", nil)
+	if err != nil {
+		return false, err
+	}
+	req.Close = true // the port changes hands
+	resp, err := s.peers.web.Do(req)
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = resp.Body.Close() }() // it has been read
+	if resp.Header.Get(waitingHeader) != "" {
+		return true, nil
+	}
+	var members []*membership.Member
+	if err := json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&members); err != nil || len(members) == 0 {
+		return false, errors.Errorf("%s lists no members (%s): is it a peer port?", url, resp.Status)
+	}
+	return slices.ContainsFunc(members, func(m *membership.Member) bool {
+		return m != nil && m.Name == s.config.Name && len(m.ClientURLs) == 0 && !m.IsLearner
+	}), nil
+}
+
+func (s *Server) lostData(evidence string) error {
+	return notMember("data directory %s holds no data, but %s: if this member has lost its disk, run flotilla member remove %s, and start it with --join",
+		s.config.DataDir, evidence, s.config.Name)
+}
