@@ -8,6 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/proto/refusal"
+	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -89,6 +90,9 @@ func (p *Peer) unhealthy(stores *Stores) (u unhealthy) {
 
 // heartbeat reports the region to the scheduler.
 func (p *Peer) heartbeat(out *Output) {
+	if p.raft.Status().Role != raft.Leader {
+		return // it has stepped down in this round, and would report every replica as healthy
+	}
 	u, written, refused := p.unhealthy(out.Stores), p.reports.written, p.reports.refusal
 	p.reports = reports{}
 	if !u.none() {
