@@ -46,8 +46,7 @@ func (c *Cluster) writeStore(ctx context.Context, m *metapb.Store) error {
 			return c.writeKind(ctx, k, op)
 		}
 	}
-	_, err = c.o.KV.Commit(ctx, storage.Txn{Then: []storage.Op{op}})
-	return err
+	return storage.Replace(ctx, c.o.KV, op)
 }
 
 // register validates a registration and returns the resulting Store. REQUIRES: c.changing.

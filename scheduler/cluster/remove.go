@@ -39,13 +39,18 @@ func (c *Cluster) FinishRemovals(ctx context.Context) (removed []uint64, err err
 		if !s.Leaving() || c.holds(s.Meta.Id) {
 			continue
 		}
+		kept := false
 		if err := c.changeStore(ctx, s.Meta.Id, func(s *Store) error {
-			s.Meta.State, s.Meta.NodeState = metapb.StoreState_Tombstone, metapb.NodeState_Removed
+			if kept = !s.Leaving(); !kept { // KeepStore may have come first
+				s.Meta.State, s.Meta.NodeState = metapb.StoreState_Tombstone, metapb.NodeState_Removed
+			}
 			return nil
 		}); err != nil {
 			return removed, err
 		}
-		removed = append(removed, s.Meta.Id)
+		if !kept {
+			removed = append(removed, s.Meta.Id)
+		}
 	}
 	return removed, nil
 }
@@ -116,7 +121,7 @@ func (c *Cluster) forget(ctx context.Context, id uint64) error {
 	if err != nil {
 		return err
 	}
-	if _, err := c.o.KV.Commit(ctx, storage.Txn{Then: []storage.Op{op}}); err != nil {
+	if err := storage.Replace(ctx, c.o.KV, op); err != nil {
 		return err
 	}
 	c.mu.Lock()
@@ -167,7 +172,7 @@ func (c *Cluster) changeStore(ctx context.Context, id uint64, change func(*Store
 	if err != nil {
 		return err
 	}
-	if _, err := c.o.KV.Commit(ctx, storage.Txn{Then: []storage.Op{op}}); err != nil {
+	if err := storage.Replace(ctx, c.o.KV, op); err != nil {
 		return err
 	}
 	c.mu.Lock()

@@ -192,3 +192,37 @@ func TestDamageIsThePeersAndNotItsSuccessors(t *testing.T) {
 	say(successor)
 	require.True(t, c.View().Damaged(successor))
 }
+
+func TestALateWriteDoesNotUndoAKeptStore(t *testing.T) {
+	kv := storage.NewMemory()
+	c, ctx := bootstrapped(t, kv), t.Context()
+	require.NoError(t, c.PutStore(ctx, store(4)))
+	var abandoned storage.Txn
+	kv.BeforeCommit(func(txn storage.Txn) error {
+		abandoned = txn
+		return errors.New("no answer")
+	})
+	require.Error(t, c.RemoveStore(ctx, 4))
+	kv.BeforeCommit(nil)
+	require.NoError(t, c.KeepStore(ctx, 4))
+	_, err := kv.Commit(ctx, abandoned)
+	require.ErrorIs(t, err, storage.ErrConflict)
+}
+
+func TestAStoreThatIsKeptDuringItsRemovalStays(t *testing.T) {
+	kv, world, ctx := storage.NewMemory(), env.NewCoroutines(start, 1), t.Context()
+	defer world.Close()
+	require.NoError(t, bootstrapped(t, kv).PutStore(ctx, store(4)))
+	c, err := cluster.Load(ctx, options(kv, world))
+	require.NoError(t, err)
+	require.NoError(t, c.RegionHeartbeat(report(func(*pdpb.RegionHeartbeatRequest) {})))
+	require.NoError(t, c.RemoveStore(ctx, 4))
+	kv.BeforeCommit(func(storage.Txn) error { return world.Sleep(ctx, time.Second) })
+	require.NoError(t, world.Run(func() {
+		world.Go(func() { require.NoError(t, c.KeepStore(ctx, 4)) })
+		require.NoError(t, world.Sleep(ctx, time.Millisecond))
+		removed, err := c.FinishRemovals(ctx)
+		require.NoError(t, err)
+		require.Empty(t, removed)
+	}))
+}

@@ -9,7 +9,7 @@
 // leader cannot change anything, however late its write arrives.
 //
 // A Commit that returns ErrConflict or ErrGuardLost had no effect. After any other error
-// its outcome is unknown.
+// its outcome is unknown, and it may still take effect later: see Replace and Bound.
 //
 // The package handles only keys and bytes. paths.go names the keys, and FORMAT.md
 // describes their values.

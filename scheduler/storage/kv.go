@@ -97,6 +97,24 @@ func (g *guarded) Commit(ctx context.Context, txn Txn) (int64, error) {
 	return g.KV.Commit(ctx, txn)
 }
 
+// Replace commits one operation on a key with a single writer. The write is conditional on the
+// revision that it replaces, so an abandoned Replace that arrives late cannot undo a later one.
+func Replace(ctx context.Context, kv KV, op Op) error {
+	for {
+		item, err := kv.Get(ctx, op.Key)
+		if err != nil {
+			return err
+		}
+		unchanged := Cond{Key: op.Key}
+		if item != nil {
+			unchanged.Revision = item.Revision
+		}
+		if _, err := kv.Commit(ctx, Txn{If: []Cond{unchanged}, Then: []Op{op}}); !errors.Is(err, ErrConflict) {
+			return err
+		}
+	}
+}
+
 // Scan calls f for every key with the prefix, in order, a page at a time. Each page is
 // consistent, but the whole scan is not atomic.
 func Scan(ctx context.Context, kv KV, prefix string, f func(Item) error) error {
