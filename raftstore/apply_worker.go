@@ -104,6 +104,9 @@ func (w *applyWorker) Step() bool {
 func (s *Store) onApplied(r apply.Result) {
 	if m := s.router.find(r.Region); m != nil {
 		m.published.ShowApplied(r.Index)
+		if w := r.Written; w.Bytes > 0 {
+			m.meter().Applied(w.Keys+w.Deletes, w.Bytes)
+		}
 		m.send(&peer.Applied{Result: r})
 	}
 }

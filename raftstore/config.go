@@ -108,7 +108,7 @@ type Config struct {
 	RegionSplitKeys  uint64 `toml:"-" key:"coprocessor.region-split-keys"`
 	RegionMaxKeys    uint64 `toml:"-" key:"coprocessor.region-max-keys"`
 	SplitBatchKeys   int    `toml:"-" key:"coprocessor.batch-split-limit"`
-	// LoadSplitReads is the number of reads per second, measured over LoadSplitWindow, at
+	// LoadSplitReads is the number of reads, or of requests that write, per second, measured over LoadSplitWindow, at
 	// which a region is split by load. 0 turns such splits off.
 	LoadSplitReads  int               `toml:"-" key:"split.qps-threshold"`
 	LoadSplitWindow quantity.Duration `toml:"-"`

@@ -31,7 +31,7 @@
 //	liveness    heartbeats between stores
 //	loop        queues, wake-ups and workers
 //	worker      background work: reports, snapshots, scans, log space
-//	readload    counts and samples reads, for splits by load
+//	traffic     counts and samples reads and writes, for heartbeats and splits by load
 //	slowscore   rates how slow a disk or an engine is
 //
 // # The path of a proposal

@@ -42,6 +42,7 @@ func (s *Store) onRole(r peer.RoleChange) {
 	}
 	switch {
 	case r.Role == raft.Leader:
+		s.reporter.onLeading(r.Region)
 		s.leading.notify(r.Region, r.Term)
 	case r.Before == raft.Leader:
 		s.leading.notify(r.Region, 0)

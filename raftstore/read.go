@@ -21,6 +21,9 @@ type Read struct {
 	// and before the view is taken. It may be called several times; the last call is the one
 	// that belongs to the view. It must not block. May be nil.
 	Fresh func()
+
+	// ForWrite means that the view prepares a write. Its rows do not count as read.
+	ForWrite bool
 }
 
 // ReadByLease returns a view if this store holds the region's lease and has applied all
@@ -102,7 +105,7 @@ func (s *Store) readByLease(m *member, v *peer.View, o Read) (snapshot *Snapshot
 	if s.stillLeased(m, v) {
 		s.counters.leaseReads.Add(1)
 		s.metrics.leaseReads.Inc()
-		return s.newSnapshot(m, v, view), 0
+		return s.newSnapshot(m, v, view, o), 0
 	}
 	view.Close()
 	return nil, 0
@@ -140,7 +143,7 @@ func (s *Store) finishRead(call *readCall, as *peer.View) *Snapshot {
 	}
 	path.Add(1)
 	seen.Inc()
-	return s.newSnapshot(call.member, as, view)
+	return s.newSnapshot(call.member, as, view, call.read)
 }
 
 // readCall is a read that goes through the peer.

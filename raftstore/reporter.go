@@ -7,8 +7,10 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
+	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/traffic"
 	"github.com/flotillakv/flotilla/raftstore/worker"
 	"github.com/flotillakv/flotilla/snap"
 )
@@ -16,10 +18,10 @@ import (
 // reporter assembles the store's heartbeats and queues them for the scheduler.
 type reporter struct {
 	store   *Store
-	queue   *loop.Worker[worker.Report]  // nil without a scheduler
-	written struct{ bytes, keys uint64 } // at the last store heartbeat; owned by the ticker
-	wanted  atomic.Bool                  // a store heartbeat is due at the next tick
-	slow    atomic.Uint64                // the score of the last store heartbeat; 0 before the first
+	queue   *loop.Worker[worker.Report] // nil without a scheduler
+	counted time.Duration               // when the last store heartbeat was made, since the origin; owned by the ticker
+	wanted  atomic.Bool                 // a store heartbeat is due at the next tick
+	slow    atomic.Uint64               // the score of the last store heartbeat; 0 before the first
 }
 
 func newReporter(s *Store) *reporter {
@@ -53,7 +55,15 @@ func (rp *reporter) offer(r worker.Report) {
 	}
 }
 
-// reportRegion adds the interval and the read load to a region heartbeat, and queues it.
+// onLeading begins the interval of a new leader's first heartbeat.
+func (rp *reporter) onLeading(region uint64) {
+	if m := rp.store.router.find(region); m != nil {
+		m.reported = rp.store.options.Now().Unix()
+		m.sinceRegionReport()
+	}
+}
+
+// reportRegion adds the interval and its traffic to a region heartbeat, and queues it.
 func (rp *reporter) reportRegion(r *pdpb.RegionHeartbeatRequest) {
 	if rp.queue == nil {
 		return
@@ -64,15 +74,14 @@ func (rp *reporter) reportRegion(r *pdpb.RegionHeartbeatRequest) {
 			r.Interval = &pdpb.TimeInterval{StartTimestamp: uint64(m.reported), EndTimestamp: uint64(now)}
 		}
 		m.reported = now
-		if load := m.load.Load(); load != nil {
-			load.Report(r)
-		}
+		counts := m.sinceRegionReport()
+		counts.FillRegion(r)
 	}
 	rp.offer(worker.RegionReport{Request: r})
 }
 
 // reportStore queues a store heartbeat with the store's size and its traffic since the last
-// one. Only the ticker calls it.
+// one. A heartbeat that is lost takes its interval along, so rates stay true. Only the ticker calls it.
 func (rp *reporter) reportStore() {
 	slow, longest := rp.store.logWriter.SlowScore(rp.store.config.StoreHeartbeatInterval.Std())
 	slow = max(slow, rp.store.engine.slowScore(rp.store.config.StoreHeartbeatInterval.Std()))
@@ -86,22 +95,31 @@ func (rp *reporter) reportStore() {
 		IsBusy:    longest >= time.Duration(rp.store.config.ElectionTicks)*rp.store.config.TickInterval.Std(),
 		SlowScore: slow,
 	}
-	written, ops := rp.store.counters.engineBytes.Load(), rp.store.counters.ops.Load()
-	stats.BytesWritten, stats.KeysWritten = written-rp.written.bytes, ops-rp.written.keys
-	rp.written.bytes, rp.written.keys = written, ops
+	rp.endInterval(stats)
+	var report traffic.Report
 	for m := range rp.store.router.all() {
 		if v := m.published.View(); v.Quarantined != "" {
 			stats.DamagedRegionsId = append(stats.DamagedRegionsId, m.region)
 		}
-		if load := m.load.Load(); load != nil {
-			keys, bytes := load.SinceStoreReport()
-			stats.KeysRead, stats.BytesRead = stats.KeysRead+keys, stats.BytesRead+bytes
+		if l := m.load.Load(); l != nil {
+			report.Add(m.region, l.inStoreReports.Advance(l.Counts()))
 		}
 	}
+	report.FillStore(stats)
 	slices.Sort(stats.DamagedRegionsId)
 	if m := rp.store.options.Snapshots; m != nil {
 		stats.SendingSnapCount, stats.ReceivingSnapCount = uint32(m.Active(snap.Sending)), uint32(m.Active(snap.Receiving))
 		stats.ApplyingSnapCount = uint32(m.Active(snap.Ingesting))
 	}
 	rp.offer(worker.StoreReport{Stats: stats})
+}
+
+// endInterval writes the time since the last store heartbeat to stats, with the store's facts.
+func (rp *reporter) endInterval(stats *pdpb.StoreStats) {
+	s, from := rp.store, rp.counted
+	rp.counted = s.now()
+	stats.Interval = &pdpb.TimeInterval{StartTimestamp: uint64(s.origin.Add(from).Unix()), EndTimestamp: uint64(s.origin.Add(rp.counted).Unix())}
+	stats.XXX_unrecognized = storefacts.Append(nil, storefacts.Facts{
+		Interval: rp.counted - from, SplitBytes: s.config.RegionSplitBytes, SplitKeys: s.config.RegionSplitKeys, MaxBytes: s.config.RegionMaxBytes,
+	})
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
 	"github.com/flotillakv/flotilla/raftstore/peer"
-	"github.com/flotillakv/flotilla/raftstore/readload"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -21,8 +20,8 @@ type member struct {
 	worker    *raftWorker
 	mailbox   mailbox
 	pending   pending
-	load      atomic.Pointer[readload.Load] // nil until the first read
-	checked   atomic.Int64                  // when the last check of its replicas ended, since the store's origin
+	load      atomic.Pointer[load] // nil until the first read or write
+	checked   atomic.Int64         // when the last check of its replicas ended, since the store's origin
 
 	floor atomic.Uint64 // the region's floor; see floor.go
 
@@ -30,7 +29,7 @@ type member struct {
 
 	declined atomic.Uint64 // first index of the last append that met a critical disk
 
-	reported int64 // Unix time of the last heartbeat, or 0; owned by the worker
+	reported int64 // Unix time of the last heartbeat or election, or 0; owned by the worker
 
 	peer       *peer.Peer // owned by the worker
 	registered bool       // in the worker's list; owned by the worker
@@ -38,15 +37,6 @@ type member struct {
 	awake bool // gets the next tick; owned by the worker
 
 	gone atomic.Bool // has left the router; the worker removes it in its next round
-}
-
-// readLoad returns the region's read counters, which it creates on first use.
-func (m *member) readLoad() *readload.Load {
-	if l := m.load.Load(); l != nil {
-		return l
-	}
-	m.load.CompareAndSwap(nil, new(readload.Load))
-	return m.load.Load()
 }
 
 // send puts a message into the peer's mailbox, and reports whether the mailbox was open.

@@ -13,17 +13,15 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
-	"github.com/flotillakv/flotilla/raftstore/readload"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/worker"
 )
 
 // splitter decides where to split the regions that this store leads, and proposes the splits: by
-// size, by read load, or on the scheduler's command. peer/split.go describes the protocol.
+// size, by load, or on the scheduler's command. peer/split.go describes the protocol.
 type splitter struct {
 	store   *Store
 	checks  *loop.Worker[sizeCheck] // regions that may be too large
@@ -290,27 +288,4 @@ func (sp *splitter) beginCommand(ref region.Ref, command *pdpb.SplitRegion, mark
 
 func refOf(r *metapb.Region) region.Ref {
 	return region.Ref{Region: r.Id, Epoch: region.EpochOf(r)}
-}
-
-// checkLoad ends a window of read samples, and queues splits of the busy regions that this
-// store leads.
-func (sp *splitter) checkLoad(window time.Duration) {
-	least := uint64(float64(sp.store.config.LoadSplitReads) * window.Seconds())
-	read := func(yield func(*member) bool) {
-		for m := range sp.store.router.all() {
-			if m.load.Load() != nil && !yield(m) {
-				return
-			}
-		}
-	}
-	for _, m := range slices.SortedFunc(read, byRegion) {
-		samples := m.load.Load().EndWindow(least)
-		view := m.published.View()
-		if samples == nil || view.Role != raft.Leader {
-			continue
-		}
-		if key := readload.SplitKey(view.Region, samples); key != nil {
-			sp.splits.Offer(splitTask{region: view.Region, keys: [][]byte{key}, why: "load"})
-		}
-	}
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/raftstore/peer"
-	"github.com/flotillakv/flotilla/raftstore/readload"
 	"github.com/flotillakv/flotilla/raftstore/region"
+	"github.com/flotillakv/flotilla/raftstore/traffic"
 )
 
 // Snapshot is a linearizable view of a region. The engine's view covers the whole store, so
@@ -18,7 +18,7 @@ type Snapshot struct {
 	engine.Snapshot
 	store *Store
 	view  *peer.View
-	load  *readload.Load
+	meter *traffic.Meter // nil: the rows do not count
 	floor uint64
 
 	// Context, if not nil, stops iterators when it ends.
@@ -26,8 +26,12 @@ type Snapshot struct {
 }
 
 // newSnapshot returns the view of m's region in rows, which were taken under v.
-func (s *Store) newSnapshot(m *member, v *peer.View, rows engine.Snapshot) *Snapshot {
-	return &Snapshot{Snapshot: rows, store: s, view: v, load: m.readLoad(), floor: m.floor.Load()}
+func (s *Store) newSnapshot(m *member, v *peer.View, rows engine.Snapshot, o Read) *Snapshot {
+	view := &Snapshot{Snapshot: rows, store: s, view: v, floor: m.floor.Load()}
+	if !o.ForWrite {
+		view.meter = m.meter()
+	}
+	return view
 }
 
 // Region returns the descriptor as of the view.
@@ -49,19 +53,21 @@ func (s *Snapshot) unreadable(err error) error {
 // Get reads one key and counts it.
 func (s *Snapshot) Get(cf engine.CF, key []byte) (value []byte, found bool, err error) {
 	value, found, err = s.Snapshot.Get(cf, key)
-	if s.load.Count() && region.Contains(s.view.Region, key) {
+	s.notePoint(cf, key)
+	s.meter.Read(1, len(key)+len(value))
+	return value, found, s.unreadable(err)
+}
+
+// notePoint counts a read of one key toward a split by load.
+func (s *Snapshot) notePoint(cf engine.CF, key []byte) {
+	if s.meter.NextRead() && region.Contains(s.view.Region, key) {
 		s.sample(cf, key, key)
 	}
-	s.load.Add(1, len(key)+len(value))
-	return value, found, s.unreadable(err)
 }
 
 // sample adds a read to the region's sample. Its first key is a candidate for a split.
 func (s *Snapshot) sample(cf engine.CF, first, last []byte) {
-	if cf != engine.Raw {
-		first = s.store.splitter.align(first)
-	}
-	s.load.Sample(readload.Read{First: first, Last: last})
+	s.meter.SampleRead(traffic.Span{First: s.store.splitter.boundary(cf, first), Last: last})
 }
 
 // Iterator returns an iterator that counts its rows as read load.
@@ -69,7 +75,7 @@ func (s *Snapshot) Iterator(cf engine.CF, o engine.IterOptions) engine.Iterator 
 	if s.Context != nil {
 		o.Stop = s.Context.Err
 	}
-	return &countedIterator{Iterator: s.Snapshot.Iterator(cf, o), of: s, cf: cf, load: s.load, reverse: o.Reverse, sampled: s.load.Count()}
+	return &countedIterator{Iterator: s.Snapshot.Iterator(cf, o), of: s, cf: cf, reverse: o.Reverse}
 }
 
 // countedIterator counts the rows that it visits.
@@ -77,16 +83,25 @@ type countedIterator struct {
 	engine.Iterator
 	of          *Snapshot
 	cf          engine.CF
-	load        *readload.Load
 	reverse     bool
+	scans       bool // First was called
 	sampled     bool
 	from, to    []byte // the first and the current key of a sampled scan
 	keys, bytes int
 }
 
-func (it *countedIterator) First() bool { return it.count(it.Iterator.First()) }
+func (it *countedIterator) First() bool {
+	it.scans, it.sampled = true, it.of.meter.NextRead()
+	return it.count(it.Iterator.First())
+}
 
-func (it *countedIterator) Seek(key []byte) bool { return it.count(it.Iterator.Seek(key)) }
+// Seek is a read of its own outside a scan: the gets of transactions share an iterator.
+func (it *countedIterator) Seek(key []byte) bool {
+	if !it.scans {
+		it.of.notePoint(it.cf, key)
+	}
+	return it.count(it.Iterator.Seek(key))
+}
 
 func (it *countedIterator) Next() bool { return it.count(it.Iterator.Next()) }
 
@@ -114,7 +129,7 @@ func (it *countedIterator) Value() ([]byte, error) {
 func (it *countedIterator) Err() error { return it.of.unreadable(it.Iterator.Err()) }
 
 func (it *countedIterator) Close() error {
-	it.load.Add(it.keys, it.bytes)
+	it.of.meter.Read(it.keys, it.bytes)
 	if it.from != nil {
 		first, last := it.from, it.to
 		if it.reverse {

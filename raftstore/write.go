@@ -75,6 +75,7 @@ func (s *Store) propose(ref region.Ref, w *Write, call *writeCall) (taken bool, 
 		Alone: len(w.Ranges) > 0,
 		Reply: call,
 	}
+	s.splitter.sampleWrite(m, w.Ops)
 	s.throttle.propose(call, w.Needed)
 	return true, nil
 }

@@ -41,6 +41,9 @@ type Read struct {
 	// than the call and no newer than the view. If it is called several times, the last
 	// call belongs to the view. It must not block.
 	Fresh func()
+
+	// ForWrite means that the view prepares a write. Its rows do not count as read load.
+	ForWrite bool
 }
 
 // Snapshot is a view of one region. It exposes the whole engine, so the caller must keep

@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/proto/oldcopy"
+	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -25,7 +26,6 @@ type reporter struct {
 	usage     func() (vfs.DiskUsage, error)
 	reserve   uint64 // of the disk, which is not for data: storage.reserve-space
 	started   time.Time
-	now       func() time.Time
 	logger    *slog.Logger
 
 	fail             func(error)                   // ends the store
@@ -41,7 +41,7 @@ type reporter struct {
 	follow     func(task func()) // starts that task
 	ctx        context.Context   // of that task
 
-	latest   atomic.Pointer[pdpb.StoreStats] // the last that the scheduler accepted
+	latest   atomic.Pointer[pdpb.StoreStats] // the last that the scheduler accepted, without traffic
 	stopping atomic.Bool
 }
 
@@ -72,7 +72,6 @@ func (r *reporter) GetRegionByID(ctx context.Context, id uint64) (*metapb.Region
 
 // StoreHeartbeat implements worker.Scheduler.
 func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) error {
-	now := r.now()
 	if usage, err := r.usage(); err == nil {
 		// Other programs fill the disk, too. A store that rejects writes has nothing available.
 		stats.Capacity, stats.Available = usage.TotalBytes, usage.AvailBytes-min(usage.AvailBytes, r.reserve)
@@ -88,16 +87,12 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 		}
 	}
 	stats.StartTime = uint32(r.started.Unix())
-	stats.Interval = &pdpb.TimeInterval{StartTimestamp: uint64(r.started.Unix()), EndTimestamp: uint64(now.Unix())}
-	if latest := r.latest.Load(); latest != nil {
-		stats.Interval.StartTimestamp = latest.Interval.EndTimestamp
-	}
 	stats.IsStopping = r.stopping.Load()
-	stats.XXX_unrecognized = oldcopy.WithPosition(nil, r.reportedPosition())
+	stats.XXX_unrecognized = oldcopy.WithPosition(stats.XXX_unrecognized, r.reportedPosition())
 	resp, err := r.scheduler.StoreHeartbeat(ctx, stats, nil)
 	if err == nil {
-		r.latest.Store(stats)
-		r.recover(stats, resp.RecoveryPlan)
+		r.latest.Store(withoutTraffic(*stats))
+		r.recover(r.latest.Load(), resp.RecoveryPlan)
 	}
 	if errors.As(err, new(*client.StoreRemoved)) && stats.RegionCount > 0 {
 		// The store was declared lost while it was cut off, and its regions run without it. It must not
@@ -111,6 +106,16 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 		return nil // the first stores start before the cluster is bootstrapped
 	}
 	return err
+}
+
+// withoutTraffic returns a heartbeat that may be repeated: it counts nothing, in an empty interval.
+func withoutTraffic(s pdpb.StoreStats) *pdpb.StoreStats {
+	s.BytesWritten, s.KeysWritten, s.BytesRead, s.KeysRead, s.QueryStats, s.PeerStats = 0, 0, 0, 0, nil, nil
+	s.Interval = &pdpb.TimeInterval{StartTimestamp: s.Interval.GetEndTimestamp(), EndTimestamp: s.Interval.GetEndTimestamp()}
+	facts := storefacts.Of(s.XXX_unrecognized)
+	facts.Interval = 0
+	s.XXX_unrecognized = oldcopy.WithPosition(storefacts.Append(nil, facts), oldcopy.Position(s.XXX_unrecognized))
+	return &s
 }
 
 // registerAgain registers the store and reports its regions to a scheduler that replaces a lost one.
@@ -139,8 +144,7 @@ func (r *reporter) reportStopping(ctx context.Context) {
 	}
 	stats := *latest
 	stats.IsStopping = true
-	stats.XXX_unrecognized = oldcopy.WithPosition(nil, r.reportedPosition())
-	stats.BytesWritten, stats.KeysWritten, stats.BytesRead, stats.KeysRead = 0, 0, 0, 0 // already reported
+	stats.XXX_unrecognized = oldcopy.WithPosition(stats.XXX_unrecognized, r.reportedPosition())
 	ctx, cancel := context.WithTimeout(ctx, stoppingTimeout)
 	defer cancel()
 	if _, err := r.scheduler.StoreHeartbeat(ctx, &stats, nil); err != nil {

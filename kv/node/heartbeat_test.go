@@ -7,12 +7,14 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/proto/storefacts"
 )
 
 // What else is on the disk is not what the store uses, also while that is nothing.
 func TestAStoreReportsItsOwnUseOfTheDisk(t *testing.T) {
 	s := &fakeScheduler{}
-	r := &reporter{scheduler: s, usage: (&Node{dir: dataDirAt(t.TempDir())}).diskUsage, started: time.Now(), now: time.Now, reportedPosition: func() uint64 { return 5 }, logger: slog.New(slog.DiscardHandler)}
+	r := &reporter{scheduler: s, usage: (&Node{dir: dataDirAt(t.TempDir())}).diskUsage, started: time.Now(), reportedPosition: func() uint64 { return 5 }, logger: slog.New(slog.DiscardHandler)}
 	for _, used := range []uint64{0, 4711} {
 		require.NoError(t, r.StoreHeartbeat(t.Context(), &pdpb.StoreStats{StoreId: 1, UsedSize: used}))
 		beat := s.beats[len(s.beats)-1]
@@ -27,12 +29,16 @@ func TestAStoreReportsItsOwnUseOfTheDisk(t *testing.T) {
 // The scheduler hears at once that a store stops, and every later report says so too.
 func TestAStoreThatStopsSaysSo(t *testing.T) {
 	s := &fakeScheduler{}
-	r := &reporter{scheduler: s, usage: (&Node{dir: dataDirAt(t.TempDir())}).diskUsage, started: time.Now(), now: time.Now, reportedPosition: func() uint64 { return 5 }, logger: slog.New(slog.DiscardHandler)}
+	r := &reporter{scheduler: s, usage: (&Node{dir: dataDirAt(t.TempDir())}).diskUsage, started: time.Now(), reportedPosition: func() uint64 { return 5 }, logger: slog.New(slog.DiscardHandler)}
 	r.reportStopping(t.Context())
 	require.Empty(t, s.beats, "it was never heard of")
 	r.stopping.Store(false)
 
-	require.NoError(t, r.StoreHeartbeat(t.Context(), &pdpb.StoreStats{StoreId: 7, KeysWritten: 5}))
+	facts := storefacts.Facts{Interval: time.Second, MaxBytes: 9}
+	require.NoError(t, r.StoreHeartbeat(t.Context(), &pdpb.StoreStats{
+		StoreId: 7, KeysWritten: 5, PeerStats: []*pdpb.PeerStat{{RegionId: 1}}, XXX_unrecognized: storefacts.Append(nil, facts),
+	}))
+	require.Equal(t, facts, storefacts.Of(s.beats[0].XXX_unrecognized))
 	r.reportStopping(t.Context())
 	require.NoError(t, r.StoreHeartbeat(t.Context(), &pdpb.StoreStats{StoreId: 7}))
 	require.Len(t, s.beats, 3)
@@ -42,5 +48,7 @@ func TestAStoreThatStopsSaysSo(t *testing.T) {
 	require.EqualValues(t, 7, told.StoreId)
 	require.Equal(t, s.beats[0].Capacity, told.Capacity)
 	require.Zero(t, told.KeysWritten, "counted once")
+	require.Empty(t, told.PeerStats)
+	require.Equal(t, storefacts.Facts{MaxBytes: 9}, storefacts.Of(told.XXX_unrecognized), "no time has passed for the counts")
 	require.True(t, s.beats[2].IsStopping)
 }

@@ -217,7 +217,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		Logger:      n.base,
 		Metrics:     n.registry,
 	})
-	reports := &reporter{scheduler: n.scheduler, usage: n.diskUsage, reserve: uint64(n.config.Storage.ReserveSpace), started: n.started, now: time.Now, logger: n.log,
+	reports := &reporter{scheduler: n.scheduler, usage: n.diskUsage, reserve: uint64(n.config.Storage.ReserveSpace), started: n.started, logger: n.log,
 		noteRegions: n.dir.noteRegions, learnKind: n.admission.learn, fail: n.fail, follow: n.tasks.Go, ctx: n.ctx,
 		reportedPosition: n.reportedPosition, register: func(ctx context.Context) error { return n.register(ctx, self) }}
 	n.reports = reports
@@ -290,6 +290,7 @@ func (n *Node) serve() error {
 		Split:       n.splitRegion,
 		Destroy:     n.destroyRange,
 		SlowScore:   n.store.SlowScore,
+		Served:      n.store.Served,
 		Limits:      limits,
 		Env:         n.host.Clock,
 		Logger:      n.log,

@@ -22,9 +22,9 @@ type RegionConfig struct {
 	SplitLimit int           `toml:"batch-split-limit"`
 }
 
-// SplitConfig says when a region is split for the reads it gets.
+// SplitConfig says when a region is split for the requests it gets.
 type SplitConfig struct {
-	// QPSThreshold is how many reads a second make a region worth splitting; 0: none.
+	// QPSThreshold is how many reads a second, or requests that write, make a region worth splitting; 0: none.
 	QPSThreshold int `toml:"qps-threshold"`
 }
 

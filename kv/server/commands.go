@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/raftstore/region"
+	"github.com/flotillakv/flotilla/raftstore/traffic"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -20,6 +21,7 @@ type command[Q message, A any] struct {
 	method  string          // of tikvpb.Tikv
 	name    string          // in metrics
 	access  security.Access // the class of callers
+	query   traffic.Query   // in heartbeats
 	txn     bool            // it is a transactional command, not a raw one
 	anyKind bool            // clusters of both kinds serve it
 
@@ -173,7 +175,17 @@ func (c *command[Q, A]) run(ctx context.Context, s *Server, req Q) (none A, _ er
 	defer cancel()
 	answer, err := c.serve(ctx, s, opened.ref, req)
 	s.metrics.duration(c.name).Observe(time.Since(start).Seconds())
+	if err == nil {
+		s.served(opened.ref, c.query, 1)
+	}
 	return answer, err
+}
+
+// served counts n requests toward the load of their region.
+func (s *Server) served(ref region.Ref, q traffic.Query, n int) {
+	if s.o.Served != nil && q != traffic.NoQuery && n > 0 {
+		s.o.Served(ref.Region, q, n)
+	}
 }
 
 // admit returns an error if the cluster holds the other kind of data.

@@ -9,6 +9,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/raftstore/traffic"
 )
 
 // getGroup is gets of one region, raw or transactional ones. They share a view.
@@ -78,6 +79,7 @@ func (g *getGroup) serveRaw(ctx context.Context, start time.Time) {
 	s, messages := g.stream.server, make([]rawGetAnswer, len(g.ids))
 	view, failed := s.raw.View(ctx, g.call.ref)
 	if failed == nil {
+		s.served(g.call.ref, traffic.Get, len(g.ids))
 		defer view.Close()
 	}
 	g.answer(start, &s.metrics.rawGet, func(i int) (*toClient, int) {
@@ -105,6 +107,7 @@ func (g *getGroup) serveTxn(ctx context.Context, start time.Time) {
 	}
 	view, failed := s.o.Txn.View(ctx, g.call.ref, g.latest(), keys)
 	if failed == nil {
+		s.served(g.call.ref, traffic.Get, len(g.ids))
 		defer view.Close()
 	}
 	apart := len(g.ids) > 1 && errors.As(failed, new(*txn.FutureTime))

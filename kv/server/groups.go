@@ -8,6 +8,7 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/raftstore/region"
+	"github.com/flotillakv/flotilla/raftstore/traffic"
 )
 
 // groups gather the small commands of one frame by the region they are for. A group of
@@ -172,8 +173,14 @@ func (g *writeGroup) serve() {
 		responses = responsesOf(s.refuse(err))
 	}
 	answers := make([]answer, len(g.ids))
+	var kinds [singleDelete + 1]int
 	for i, id := range g.ids {
 		answers[i] = answer{id: id, response: responses[g.commands[i].kind], bytes: 8}
+		kinds[g.commands[i].kind]++
+	}
+	if err == nil {
+		s.served(g.call.ref, traffic.Put, kinds[singlePut])
+		s.served(g.call.ref, traffic.Delete, kinds[singleDelete])
 	}
 	s.metrics.rawWrite.add(len(g.ids), time.Since(start))
 	g.stream.answer(g.in, answers...)

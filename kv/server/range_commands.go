@@ -9,11 +9,12 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
+	"github.com/flotillakv/flotilla/raftstore/traffic"
 	"github.com/flotillakv/flotilla/security"
 )
 
 var kvDeleteRange = register(&command[*kvrpcpb.DeleteRangeRequest, *kvrpcpb.DeleteRangeResponse]{
-	method: "KvDeleteRange", name: "kv_delete_range", access: security.Client, txn: true,
+	method: "KvDeleteRange", name: "kv_delete_range", query: traffic.DeleteRange, access: security.Client, txn: true,
 	unwrap: (*fromClient).GetDeleteRange,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.DeleteRangeRequest) (*kvrpcpb.DeleteRangeResponse, error) {
 		do := s.o.Txn.DeleteRange

@@ -9,11 +9,12 @@ import (
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
+	"github.com/flotillakv/flotilla/raftstore/traffic"
 	"github.com/flotillakv/flotilla/security"
 )
 
 var rawGet = register(&command[*kvrpcpb.RawGetRequest, *kvrpcpb.RawGetResponse]{
-	method: "RawGet", name: "raw_get", access: security.Client,
+	method: "RawGet", name: "raw_get", query: traffic.Get, access: security.Client,
 	unwrap: (*fromClient).GetRawGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawGetRequest) (*kvrpcpb.RawGetResponse, error) {
 		value, found, err := s.raw.Get(ctx, ref, req.Cf, req.Key)
@@ -32,7 +33,7 @@ func (s *Server) RawGet(ctx context.Context, req *kvrpcpb.RawGetRequest) (*kvrpc
 }
 
 var rawBatchGet = register(&command[*kvrpcpb.RawBatchGetRequest, *kvrpcpb.RawBatchGetResponse]{
-	method: "RawBatchGet", name: "raw_batch_get", access: security.Client,
+	method: "RawBatchGet", name: "raw_batch_get", query: traffic.Get, access: security.Client,
 	unwrap: (*fromClient).GetRawBatchGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawBatchGetRequest) (*kvrpcpb.RawBatchGetResponse, error) {
 		pairs, err := s.raw.BatchGet(ctx, ref, req.Cf, req.Keys)
@@ -51,7 +52,7 @@ func (s *Server) RawBatchGet(ctx context.Context, req *kvrpcpb.RawBatchGetReques
 }
 
 var rawPut = register(&command[*kvrpcpb.RawPutRequest, *kvrpcpb.RawPutResponse]{
-	method: "RawPut", name: "raw_put", access: security.Client,
+	method: "RawPut", name: "raw_put", query: traffic.Put, access: security.Client,
 	unwrap: (*fromClient).GetRawPut,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawPutRequest) (*kvrpcpb.RawPutResponse, error) {
 		return &kvrpcpb.RawPutResponse{}, s.raw.Write(ctx, ref, raw.Write{
@@ -71,7 +72,7 @@ func (s *Server) RawPut(ctx context.Context, req *kvrpcpb.RawPutRequest) (*kvrpc
 }
 
 var rawBatchPut = register(&command[*kvrpcpb.RawBatchPutRequest, *kvrpcpb.RawBatchPutResponse]{
-	method: "RawBatchPut", name: "raw_batch_put", access: security.Client,
+	method: "RawBatchPut", name: "raw_batch_put", query: traffic.Put, access: security.Client,
 	unwrap: (*fromClient).GetRawBatchPut,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawBatchPutRequest) (*kvrpcpb.RawBatchPutResponse, error) {
 		ttl, err := ttls(req)
@@ -111,7 +112,7 @@ func ttls(req *kvrpcpb.RawBatchPutRequest) (of func(i int) uint64, _ error) {
 }
 
 var rawDelete = register(&command[*kvrpcpb.RawDeleteRequest, *kvrpcpb.RawDeleteResponse]{
-	method: "RawDelete", name: "raw_delete", access: security.Client,
+	method: "RawDelete", name: "raw_delete", query: traffic.Delete, access: security.Client,
 	unwrap: (*fromClient).GetRawDelete,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawDeleteRequest) (*kvrpcpb.RawDeleteResponse, error) {
 		return &kvrpcpb.RawDeleteResponse{}, s.raw.Write(ctx, ref, raw.Write{
@@ -131,7 +132,7 @@ func (s *Server) RawDelete(ctx context.Context, req *kvrpcpb.RawDeleteRequest) (
 }
 
 var rawBatchDelete = register(&command[*kvrpcpb.RawBatchDeleteRequest, *kvrpcpb.RawBatchDeleteResponse]{
-	method: "RawBatchDelete", name: "raw_batch_delete", access: security.Client,
+	method: "RawBatchDelete", name: "raw_batch_delete", query: traffic.Delete, access: security.Client,
 	unwrap: (*fromClient).GetRawBatchDelete,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawBatchDeleteRequest) (*kvrpcpb.RawBatchDeleteResponse, error) {
 		w := raw.Write{CF: req.Cf, Atomic: req.ForCas, Entries: make([]raw.Entry, len(req.Keys))}
@@ -153,7 +154,7 @@ func (s *Server) RawBatchDelete(ctx context.Context, req *kvrpcpb.RawBatchDelete
 }
 
 var rawScan = register(&command[*kvrpcpb.RawScanRequest, *kvrpcpb.RawScanResponse]{
-	method: "RawScan", name: "raw_scan", access: security.Client,
+	method: "RawScan", name: "raw_scan", query: traffic.Scan, access: security.Client,
 	unwrap: (*fromClient).GetRawScan,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawScanRequest) (*kvrpcpb.RawScanResponse, error) {
 		pairs, err := s.raw.Scan(ctx, ref, raw.Scan{
@@ -174,7 +175,7 @@ func (s *Server) RawScan(ctx context.Context, req *kvrpcpb.RawScanRequest) (*kvr
 }
 
 var rawBatchScan = register(&command[*kvrpcpb.RawBatchScanRequest, *kvrpcpb.RawBatchScanResponse]{
-	method: "RawBatchScan", name: "raw_batch_scan", access: security.Client,
+	method: "RawBatchScan", name: "raw_batch_scan", query: traffic.Scan, access: security.Client,
 	unwrap: (*fromClient).GetRawBatchScan,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawBatchScanRequest) (*kvrpcpb.RawBatchScanResponse, error) {
 		scans := make([]raw.Scan, len(req.Ranges))
@@ -202,7 +203,7 @@ func (s *Server) RawBatchScan(ctx context.Context, req *kvrpcpb.RawBatchScanRequ
 }
 
 var rawDeleteRange = register(&command[*kvrpcpb.RawDeleteRangeRequest, *kvrpcpb.RawDeleteRangeResponse]{
-	method: "RawDeleteRange", name: "raw_delete_range", access: security.Client,
+	method: "RawDeleteRange", name: "raw_delete_range", query: traffic.DeleteRange, access: security.Client,
 	unwrap: (*fromClient).GetRawDeleteRange,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawDeleteRangeRequest) (*kvrpcpb.RawDeleteRangeResponse, error) {
 		return &kvrpcpb.RawDeleteRangeResponse{}, s.raw.DeleteRange(ctx, ref, req.Cf, req.StartKey, req.EndKey)
@@ -220,7 +221,7 @@ func (s *Server) RawDeleteRange(ctx context.Context, req *kvrpcpb.RawDeleteRange
 }
 
 var rawGetKeyTTL = register(&command[*kvrpcpb.RawGetKeyTTLRequest, *kvrpcpb.RawGetKeyTTLResponse]{
-	method: "RawGetKeyTTL", name: "raw_get_key_ttl", access: security.Client,
+	method: "RawGetKeyTTL", name: "raw_get_key_ttl", query: traffic.Get, access: security.Client,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawGetKeyTTLRequest) (*kvrpcpb.RawGetKeyTTLResponse, error) {
 		ttl, found, err := s.raw.TTL(ctx, ref, req.Cf, req.Key)
 		return &kvrpcpb.RawGetKeyTTLResponse{Ttl: ttl, NotFound: !found}, err
@@ -237,7 +238,7 @@ func (s *Server) RawGetKeyTTL(ctx context.Context, req *kvrpcpb.RawGetKeyTTLRequ
 // A swap whose outcome is unknown must not be sent again by the client's
 // library: the second would find the first's value and report a failure.
 var rawCompareAndSwap = register(&command[*kvrpcpb.RawCASRequest, *kvrpcpb.RawCASResponse]{
-	method: "RawCompareAndSwap", name: "raw_compare_and_swap", access: security.Client,
+	method: "RawCompareAndSwap", name: "raw_compare_and_swap", query: traffic.Put, access: security.Client,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawCASRequest) (*kvrpcpb.RawCASResponse, error) {
 		swapped, err := s.raw.CompareAndSwap(ctx, ref, raw.Swap{
 			CF: req.Cf, Key: req.Key, Value: req.Value, TTL: req.Ttl, Delete: deletes(req),
@@ -258,7 +259,7 @@ func (s *Server) RawCompareAndSwap(ctx context.Context, req *kvrpcpb.RawCASReque
 }
 
 var rawChecksum = register(&command[*kvrpcpb.RawChecksumRequest, *kvrpcpb.RawChecksumResponse]{
-	method: "RawChecksum", name: "raw_checksum", access: security.Client,
+	method: "RawChecksum", name: "raw_checksum", query: traffic.Scan, access: security.Client,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawChecksumRequest) (*kvrpcpb.RawChecksumResponse, error) {
 		if req.Algorithm != kvrpcpb.ChecksumAlgorithm_Crc64_Xor {
 			return nil, &unsupported{what: "checksum algorithm " + req.Algorithm.String()}

@@ -20,6 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/reflection"
+	"github.com/flotillakv/flotilla/raftstore/traffic"
 	"github.com/flotillakv/flotilla/raftstore/transport"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -89,6 +90,10 @@ type Options struct {
 	// Admit returns an error if the cluster is known to hold the other kind of data. It must
 	// be cheap: every request asks. Nil admits both kinds.
 	Admit func(transactional bool) error
+
+	// Served counts n requests of one kind that have succeeded in a region. It must be cheap: every
+	// request or group calls it. May be nil.
+	Served func(region uint64, q traffic.Query, n int)
 
 	Raft      transport.Handler // nil: no Raft messages are taken
 	Snapshots transport.SnapshotHandler

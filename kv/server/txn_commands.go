@@ -9,11 +9,12 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/raftstore/region"
+	"github.com/flotillakv/flotilla/raftstore/traffic"
 	"github.com/flotillakv/flotilla/security"
 )
 
 var kvGet = register(&command[*kvrpcpb.GetRequest, *kvrpcpb.GetResponse]{
-	method: "KvGet", name: "kv_get", access: security.Client, txn: true,
+	method: "KvGet", name: "kv_get", query: traffic.Get, access: security.Client, txn: true,
 	unwrap: (*fromClient).GetGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.GetRequest) (*kvrpcpb.GetResponse, error) {
 		p, found, err := s.o.Txn.Get(ctx, ref, readOf(req.Context, req.Version, req.NeedCommitTs), req.Key)
@@ -34,7 +35,7 @@ func (s *Server) KvGet(ctx context.Context, req *kvrpcpb.GetRequest) (*kvrpcpb.G
 }
 
 var kvBatchGet = register(&command[*kvrpcpb.BatchGetRequest, *kvrpcpb.BatchGetResponse]{
-	method: "KvBatchGet", name: "kv_batch_get", access: security.Client, txn: true,
+	method: "KvBatchGet", name: "kv_batch_get", query: traffic.Get, access: security.Client, txn: true,
 	unwrap: (*fromClient).GetBatchGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.BatchGetRequest) (*kvrpcpb.BatchGetResponse, error) {
 		pairs, err := s.o.Txn.BatchGet(ctx, ref, readOf(req.Context, req.Version, req.NeedCommitTs), req.Keys)
@@ -53,7 +54,7 @@ func (s *Server) KvBatchGet(ctx context.Context, req *kvrpcpb.BatchGetRequest) (
 }
 
 var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
-	method: "KvScan", name: "kv_scan", access: security.Client, txn: true,
+	method: "KvScan", name: "kv_scan", query: traffic.Scan, access: security.Client, txn: true,
 	unwrap: (*fromClient).GetScan,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ScanRequest) (*kvrpcpb.ScanResponse, error) {
 		pairs, err := s.o.Txn.Scan(ctx, ref, readOf(req.Context, req.Version, false), txn.Scan{
@@ -74,7 +75,7 @@ func (s *Server) KvScan(ctx context.Context, req *kvrpcpb.ScanRequest) (*kvrpcpb
 }
 
 var kvPrewrite = register(&command[*kvrpcpb.PrewriteRequest, *kvrpcpb.PrewriteResponse]{
-	method: "KvPrewrite", name: "kv_prewrite", access: security.Client, txn: true, decides: true,
+	method: "KvPrewrite", name: "kv_prewrite", query: traffic.Prewrite, access: security.Client, txn: true, decides: true,
 	unwrap: (*fromClient).GetPrewrite,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.PrewriteRequest) (*kvrpcpb.PrewriteResponse, error) {
 		p, err := prewriteOf(req)
@@ -100,7 +101,7 @@ func (s *Server) KvPrewrite(ctx context.Context, req *kvrpcpb.PrewriteRequest) (
 }
 
 var kvCommit = register(&command[*kvrpcpb.CommitRequest, *kvrpcpb.CommitResponse]{
-	method: "KvCommit", name: "kv_commit", access: security.Client, txn: true, decides: true,
+	method: "KvCommit", name: "kv_commit", query: traffic.Commit, access: security.Client, txn: true, decides: true,
 	unwrap: (*fromClient).GetCommit,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.CommitRequest) (*kvrpcpb.CommitResponse, error) {
 		at, err := s.o.Txn.Commit(ctx, ref, req.StartVersion, req.CommitVersion, req.Keys)
@@ -119,7 +120,7 @@ func (s *Server) KvCommit(ctx context.Context, req *kvrpcpb.CommitRequest) (*kvr
 }
 
 var kvBatchRollback = register(&command[*kvrpcpb.BatchRollbackRequest, *kvrpcpb.BatchRollbackResponse]{
-	method: "KvBatchRollback", name: "kv_batch_rollback", access: security.Client, txn: true,
+	method: "KvBatchRollback", name: "kv_batch_rollback", query: traffic.Rollback, access: security.Client, txn: true,
 	unwrap: (*fromClient).GetBatchRollback,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.BatchRollbackRequest) (*kvrpcpb.BatchRollbackResponse, error) {
 		return &kvrpcpb.BatchRollbackResponse{}, s.o.Txn.Rollback(ctx, ref, req.StartVersion, req.Keys)
@@ -137,7 +138,7 @@ func (s *Server) KvBatchRollback(ctx context.Context, req *kvrpcpb.BatchRollback
 }
 
 var kvCleanup = register(&command[*kvrpcpb.CleanupRequest, *kvrpcpb.CleanupResponse]{
-	method: "KvCleanup", name: "kv_cleanup", access: security.Client, txn: true,
+	method: "KvCleanup", name: "kv_cleanup", query: traffic.Rollback, access: security.Client, txn: true,
 	unwrap: (*fromClient).GetCleanup,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.CleanupRequest) (*kvrpcpb.CleanupResponse, error) {
 		err := s.o.Txn.Cleanup(ctx, ref, req.StartVersion, req.Key, req.CurrentTs)

@@ -7,6 +7,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/raftstore/traffic"
 )
 
 // Limits of one txnGroup. Requests of more keys gain little from sharing.
@@ -65,7 +66,7 @@ func (g *txnGroup) serve() {
 		}
 	}
 	group.Execute(ctx, g.call.ref)
-	answers := make([]answer, 0, len(g.members))
+	answers, succeeded := make([]answer, 0, len(g.members)), 0
 	for i := range g.members {
 		switch m := &g.members[i]; {
 		case m.outcome == nil:
@@ -74,8 +75,12 @@ func (g *txnGroup) serve() {
 		default:
 			response := g.response(m)
 			answers = append(answers, answer{id: m.id, response: response, bytes: response.Size()})
+			if m.outcome.Err == nil {
+				succeeded++
+			}
 		}
 	}
+	s.served(g.call.ref, g.query(), succeeded)
 	if len(answers) > 0 {
 		g.metric().add(len(answers), time.Since(start))
 		g.stream.answer(g.in, answers...)
@@ -108,4 +113,11 @@ func (g *txnGroup) metric() *groupMetric {
 		return &g.stream.server.metrics.commit
 	}
 	return &g.stream.server.metrics.prewrite
+}
+
+func (g *txnGroup) query() traffic.Query {
+	if g.commits {
+		return traffic.Commit
+	}
+	return traffic.Prewrite
 }

@@ -154,7 +154,7 @@ func (kv *KV) refusal(ctx context.Context, ref region.Ref) error {
 // newDraft returns an empty draft for the keys of some commands.
 func (kv *KV) newDraft(ctx context.Context, ref region.Ref, all commands) (*draft, error) {
 	var locks memlock.View
-	view, err := kv.backend.Snapshot(ctx, ref, backend.Read{Fresh: func() { locks = kv.locks.View() }})
+	view, err := kv.backend.Snapshot(ctx, ref, backend.Read{Fresh: func() { locks = kv.locks.View() }, ForWrite: true})
 	if err != nil {
 		return nil, err
 	}

@@ -139,6 +139,8 @@ func (t *Finish) RegionID() uint64 { return t.Region }
 type Installed struct {
 	Region *metapb.Region
 	Index  uint64
+
+	Bytes, Rows uint64 // of the snapshot
 }
 
 func (*Installed) applyChange() {}
@@ -182,7 +184,7 @@ func (r *Round) Finish(a *Applier, s Snapshot) error {
 	a.region, a.merging, a.stateChanged = s.Region, nil, true
 	a.index, a.term = s.Manifest.Index, s.Manifest.Term
 	a.log = &raft_serverpb.RaftTruncatedState{Index: a.index, Term: a.term}
-	a.changes = append(a.changes, &Installed{Region: s.Region, Index: a.index})
+	a.changes = append(a.changes, &Installed{Region: s.Region, Index: a.index, Bytes: s.Manifest.DataBytes(), Rows: s.Manifest.Rows()})
 	if !a.touched {
 		a.touched = true
 		r.touched = append(r.touched, a)

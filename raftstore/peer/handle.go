@@ -210,7 +210,6 @@ func (p *Peer) onApplied(r *apply.Result, out *Output) {
 	p.appliedIndex, p.appliedTerm = r.Index, r.Term
 	p.gc.onApplied(r.Index, r.Sequence)
 	p.estimate.add(r.Written)
-	p.reports.written.Add(r.Written)
 	for _, c := range r.Changes {
 		switch c := c.(type) {
 		case *apply.Compacted:
@@ -218,7 +217,7 @@ func (p *Peer) onApplied(r *apply.Result, out *Output) {
 		case *apply.ConfChanged:
 			p.onConfChanged(c, out)
 		case *apply.Installed:
-			p.estimate.forget()
+			p.estimate.replace(Size{c.Bytes, c.Rows})
 			p.onInstalled(c, r.Sequence, out)
 		case *apply.Split:
 			p.onSplit(c, out)

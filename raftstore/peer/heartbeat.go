@@ -9,7 +9,6 @@ import (
 
 	"github.com/flotillakv/flotilla/proto/refusal"
 	"github.com/flotillakv/flotilla/raft"
-	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -23,7 +22,7 @@ type reports struct {
 
 	refusal *refusal.Refusal // of a scheduler command, not yet reported; may be nil
 
-	written apply.Written // since the last report
+	size Size // as last reported
 }
 
 // CommandRejected reports why this store rejected a scheduler command.
@@ -88,20 +87,24 @@ func (p *Peer) unhealthy(stores *Stores) (u unhealthy) {
 	return u
 }
 
+// reportSize makes a leader report in this round if the scheduler does not have the present size.
+func (p *Peer) reportSize() {
+	p.reports.now = p.reports.now || p.leads() && p.reports.size != p.estimate.size
+}
+
 // heartbeat reports the region to the scheduler.
 func (p *Peer) heartbeat(out *Output) {
 	if p.raft.Status().Role != raft.Leader {
 		return // it has stepped down in this round, and would report every replica as healthy
 	}
-	u, written, refused := p.unhealthy(out.Stores), p.reports.written, p.reports.refusal
-	p.reports = reports{}
+	u, refused := p.unhealthy(out.Stores), p.reports.refusal
+	p.reports = reports{size: p.estimate.size}
 	if !u.none() {
 		p.reports.unhealthy = &u
 	}
 	report := &pdpb.RegionHeartbeatRequest{
 		Region: p.region, Leader: p.self, Term: p.role.Term, PendingPeers: u.pending, DownPeers: u.down,
 		ApproximateSize: p.estimate.size.Bytes, ApproximateKeys: p.estimate.size.Keys,
-		BytesWritten: written.Bytes, KeysWritten: written.Keys + written.Deletes,
 	}
 	if refused != nil {
 		refused.Attach(report)

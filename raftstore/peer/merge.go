@@ -488,7 +488,6 @@ func (p *Peer) maybeRelease(out *Output) {
 // onMerged takes the source's range.
 func (p *Peer) onMerged(c *apply.Merged, sequence uint64, out *Output) {
 	out.Lifecycle = append(out.Lifecycle, &Merged{Was: p.region, Now: c.Region, Source: c.Source, Sequence: sequence})
-	p.estimate = estimate{}
 	p.takeRegion(c.Region)
 	if c.Damaged != "" {
 		p.markDamaged(fmt.Sprintf("region %d, which it has taken over: %s", c.Source.Id, c.Damaged), c.Region.Peers, out)

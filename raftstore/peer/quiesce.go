@@ -109,6 +109,7 @@ func (p *Peer) maybeSleep(out *Output) {
 		p.raft.Wake() // a round that began in another trust does not count
 		p.sleep.members, p.sleep.trusts = p.region, trusts
 	}
+	p.reportSize() // the next report may be minutes away
 	p.raft.Quiesce(down...)
 }
 

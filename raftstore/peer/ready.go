@@ -238,8 +238,9 @@ func (p *Peer) onRole(r *raft.RoleState, out *Output) {
 	}
 	if p.leads() && before.Role != r.Role {
 		p.notices.onLeading(p.raft.Status().LastIndex)
+		p.estimate.onLeading(p.config)
 	}
-	p.reports.asked, p.reports.written = true, apply.Written{}
+	p.reports.asked = true
 	if r.Role == before.Role && r.Term == before.Term && r.Leader == before.Leader {
 		return // only Transferee or Forced has changed
 	}

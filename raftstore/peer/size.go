@@ -71,17 +71,35 @@ func (e *estimate) onMeasured(m Measured, c *Config) {
 // forget drops the estimate after a change of the region. The next tick requests a scan.
 func (e *estimate) forget() { *e = estimate{ticks: e.ticks, hurry: true} }
 
+// replace follows a change of all rows, whose size is known.
+func (e *estimate) replace(s Size) {
+	e.during = apply.Written{}
+	e.set(s)
+}
+
+// onLeading makes a new leader scan at the next tick if it has to: as a follower it never did. The
+// last leader's report is better than an estimate that waits for a survey, so that becomes unknown.
+func (e *estimate) onLeading(c *Config) {
+	switch e.needs(c) {
+	case survey:
+		e.size, e.hurry = Size{}, true
+	case check:
+		e.hurry = true
+	case noScan:
+	}
+}
+
 // share follows a split into parts of about the same size.
 func (e *estimate) share(parts uint64) {
 	if e.size.Known() {
-		e.during = apply.Written{}
-		e.set(Size{e.size.Bytes / parts, e.size.Keys / parts})
+		e.replace(Size{e.size.Bytes / parts, e.size.Keys / parts})
 	}
 }
 
 // A region that may be too large is scanned again after writes of 1/freshPart of the size
 // limit or, if it cannot be split, of its measured size. A region is also scanned after
-// 1/deletedPart of its keys, and at least someDeletion, were deleted.
+// 1/deletedPart of its keys, and at least someDeletion, were deleted, and after writes of its
+// measured size, and at least someBytes: the scheduler balances by the estimate.
 //
 // Overwritten rows count as growth, so each check that finds the region small enough doubles the
 // first part, up to overwrittenPart.
@@ -90,6 +108,7 @@ const (
 	freshPart       = 16
 	deletedPart     = 2
 	someDeletion    = 1000
+	someBytes       = 64 << 10
 )
 
 // due counts a tick and returns the scan to request now.
@@ -113,7 +132,8 @@ func (e *estimate) needs(c *Config) scan {
 	switch {
 	case e.cut, grown && mayBeLarge:
 		return check
-	case !e.size.Known(), e.fresh.Ranges > 0, e.fresh.Deletes >= max(someDeletion, e.measured.Keys/deletedPart):
+	case !e.size.Known(), e.fresh.Ranges > 0, e.fresh.Deletes >= max(someDeletion, e.measured.Keys/deletedPart),
+		e.fresh.Bytes >= max(someBytes, e.measured.Bytes):
 		return survey
 	}
 	return noScan

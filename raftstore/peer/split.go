@@ -7,7 +7,7 @@ import (
 
 // A split:
 //
-//  1. Split keys come from a scan of a grown region (checkSplit), from its read load,
+//  1. Split keys come from a scan of a grown region (checkSplit), from its load,
 //     from the scheduler or from a client. The scheduler allocates the ids of the new
 //     regions and peers.
 //  2. The leader proposes them (proposeSplit). From there on it has no lease: once
@@ -79,5 +79,6 @@ func (p *Peer) onMeasured(m Measured) {
 	p.estimate.asked = noScan
 	if m.Version == region.EpochOf(p.region).Version {
 		p.estimate.onMeasured(m, p.config)
+		p.reportSize()
 	}
 }

@@ -71,6 +71,7 @@ type story struct {
 	lost   string   // type of the messages that are lost
 	lines  []string // said during the command under way
 	sent   []sentSnapshot
+	sizes  bool // the story tells of scans
 }
 
 // sentSnapshot is a snapshot on its way.
@@ -255,7 +256,7 @@ func (s *story) group(ids []uint64, d *datadriven.TestData) {
 		LogGCTicks: 5, LogGCEntries: 2, LogGCMaxEntries: 8, LogGCMaxBytes: 1 << 20, RegionHeartbeatTicks: 100, DownPeerTicks: 30, NewcomerTicks: 200, StaleTicks: 600, TickInterval: 100 * time.Millisecond,
 		MaxUncommittedBytes: 2000, SplitCheckTicks: 1 << 30, CheckTicks: 30, RegionMaxBytes: 1000, RegionMaxKeys: 1000,
 	}
-	d.MaybeScanArgs(s.t, "split-check", &config.SplitCheckTicks)
+	s.sizes = d.MaybeScanArgs(s.t, "split-check", &config.SplitCheckTicks)
 	var kind string
 	d.MaybeScanArgs(s.t, "raft", &kind)
 	for _, id := range ids {
@@ -423,7 +424,9 @@ func (s *story) describe(st *store, out *peer.Output) {
 	for _, t := range out.Tasks {
 		switch t := t.(type) {
 		case *peer.CheckSplit:
-			s.say("store %d: asks for a walk over region %d, version %d, and has time: %v", st.id, t.Region.Id, t.Region.RegionEpoch.Version, t.Survey)
+			if s.sizes {
+				s.say("store %d: asks for a walk over region %d, version %d, and has time: %v", st.id, t.Region.Id, t.Region.RegionEpoch.Version, t.Survey)
+			}
 		case *peer.ReportSplit:
 			s.say("store %d: reports %d parts", st.id, len(t.Regions))
 		case *peer.Heartbeat:

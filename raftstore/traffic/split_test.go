@@ -1,4 +1,4 @@
-package readload_test
+package traffic_test
 
 import (
 	"fmt"
@@ -8,33 +8,33 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/raftstore/readload"
+	"github.com/flotillakv/flotilla/raftstore/traffic"
 )
 
 var whole = &metapb.Region{Id: 1}
 
-func reads(n int, of func(i int) readload.Read) []readload.Read {
-	s := readload.Samples{Rand: rand.New(rand.NewPCG(1, 2))}
+func reads(n int, of func(i int) traffic.Span) []traffic.Span {
+	s := traffic.Samples{Rand: rand.New(rand.NewPCG(1, 2))}
 	for i := range n {
 		s.Add(of(i))
 	}
 	return s.Take()
 }
 
-func point(format string, i int) readload.Read {
+func point(format string, i int) traffic.Span {
 	k := fmt.Appendf(nil, format, i)
-	return readload.Read{First: k, Last: k}
+	return traffic.Span{First: k, Last: k}
 }
 
 func TestLoadIsPartedInTheMiddle(t *testing.T) {
-	key := readload.SplitKey(whole, reads(10_000, func(i int) readload.Read { return point("k%04d", i%1000) }))
+	key := traffic.SplitKey(whole, reads(10_000, func(i int) traffic.Span { return point("k%04d", i%1000) }))
 	var at int
 	_, err := fmt.Sscanf(string(key), "k%d", &at)
 	require.NoError(t, err)
 	require.InDelta(t, 500, at, 200)
 
 	// Nine reads of ten are of the last tenth: that is where to cut.
-	key = readload.SplitKey(whole, reads(10_000, func(i int) readload.Read {
+	key = traffic.SplitKey(whole, reads(10_000, func(i int) traffic.Span {
 		if i%10 == 0 {
 			return point("a%04d", i%1000)
 		}
@@ -44,19 +44,19 @@ func TestLoadIsPartedInTheMiddle(t *testing.T) {
 }
 
 func TestLoadThatCannotBePartedIsLeft(t *testing.T) {
-	for name, of := range map[string]func(i int) readload.Read{
-		"one key":        func(int) readload.Read { return point("k%d", 1) },
-		"whole scans":    func(int) readload.Read { return readload.Read{First: []byte("a"), Last: []byte("z")} },
-		"another region": func(i int) readload.Read { return point("a%04d", i) },
+	for name, of := range map[string]func(i int) traffic.Span{
+		"one key":        func(int) traffic.Span { return point("k%d", 1) },
+		"whole scans":    func(int) traffic.Span { return traffic.Span{First: []byte("a"), Last: []byte("z")} },
+		"another region": func(i int) traffic.Span { return point("a%04d", i) },
 	} {
 		r := &metapb.Region{Id: 1, StartKey: []byte("k"), EndKey: []byte("l")}
-		require.Nil(t, readload.SplitKey(r, reads(1000, of)), name)
+		require.Nil(t, traffic.SplitKey(r, reads(1000, of)), name)
 	}
-	require.Nil(t, readload.SplitKey(whole, reads(10, func(i int) readload.Read { return point("k%d", i) })), "too few to tell")
+	require.Nil(t, traffic.SplitKey(whole, reads(10, func(i int) traffic.Span { return point("k%d", i) })), "too few to tell")
 }
 
 func TestSamplesAreFewAndFair(t *testing.T) {
-	s := readload.Samples{Rand: rand.New(rand.NewPCG(3, 4))}
+	s := traffic.Samples{Rand: rand.New(rand.NewPCG(3, 4))}
 	late := 0
 	for range 50 {
 		for i := range 1000 {

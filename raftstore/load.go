@@ -1,0 +1,80 @@
+package raftstore
+
+import (
+	"slices"
+	"time"
+
+	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/raft"
+	"github.com/flotillakv/flotilla/raftstore/traffic"
+)
+
+// load is the traffic of a replica, and how much of it was reported.
+type load struct {
+	traffic.Meter
+	inRegionReports traffic.Counts // owned by the raft worker
+	inStoreReports  traffic.Counts // owned by the ticker
+}
+
+// meter returns the replica's meter, which it creates on first use.
+func (m *member) meter() *traffic.Meter {
+	if m.load.Load() == nil {
+		m.load.CompareAndSwap(nil, new(load))
+	}
+	return &m.load.Load().Meter
+}
+
+// sinceRegionReport returns the traffic since its last call. Only the raft worker calls it.
+func (m *member) sinceRegionReport() (c traffic.Counts) {
+	if l := m.load.Load(); l != nil {
+		c = l.inRegionReports.Advance(l.Counts())
+	}
+	return c
+}
+
+// Served counts n requests of one kind that this store has served for a region. Only the caller
+// can count them, because many requests may share a view or a write.
+func (s *Store) Served(region uint64, q traffic.Query, n int) {
+	if m := s.router.find(region); m != nil {
+		m.meter().Served(q, n)
+	}
+}
+
+// sampleWrite offers the key of one operation to the region's sample.
+func (sp *splitter) sampleWrite(m *member, ops []engine.Op) {
+	if i, sampled := m.meter().NextWrite(len(ops)); sampled {
+		m.meter().SampleWrite(sp.boundary(ops[i].CF, ops[i].Key))
+	}
+}
+
+// boundary returns the last key up to a row's at which a region may begin.
+func (sp *splitter) boundary(cf engine.CF, key []byte) []byte {
+	if cf == engine.Raw {
+		return key
+	}
+	return sp.align(key)
+}
+
+// checkLoad ends a window of samples, and queues splits of the busy regions that this store leads.
+func (sp *splitter) checkLoad(window time.Duration) {
+	least := uint64(float64(sp.store.config.LoadSplitReads) * window.Seconds())
+	used := func(yield func(*member) bool) {
+		for m := range sp.store.router.all() {
+			if m.load.Load() != nil && !yield(m) {
+				return
+			}
+		}
+	}
+	for _, m := range slices.SortedFunc(used, byRegion) {
+		reads, writes := m.meter().EndWindow(least)
+		view := m.published.View()
+		if view.Role != raft.Leader {
+			continue
+		}
+		if key := traffic.SplitKey(view.Region, reads); key != nil {
+			sp.splits.Offer(splitTask{region: view.Region, keys: [][]byte{key}, why: "load"})
+		} else if key := traffic.SplitKey(view.Region, writes); key != nil && traffic.Lasts(key, writes) {
+			sp.splits.Offer(splitTask{region: view.Region, keys: [][]byte{key}, why: "write load"})
+		}
+	}
+}
