@@ -13,14 +13,8 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// The timing of retries.
-const (
-	firstPause = 10 * time.Millisecond
-	lastPause  = time.Second
-
-	// tryTimeout limits one attempt, so that the client moves on from a hung member.
-	tryTimeout = 3 * time.Second
-)
+// tryTimeout limits one attempt.
+const tryTimeout = 3 * time.Second
 
 // Options configures a Client. The zero value selects the defaults.
 type Options struct {
@@ -45,6 +39,7 @@ type Options struct {
 type Client struct {
 	o       Options
 	members *members
+	tracker *tracker
 	tso     *timestamps
 
 	ctx    context.Context // ends with Close
@@ -60,7 +55,7 @@ func New(ctx context.Context, endpoints []string, o Options) (*Client, error) {
 		return nil, err
 	}
 	if err := c.retry(ctx, func(ctx context.Context) error {
-		_, err := c.members.leader(ctx)
+		_, err := c.tracker.leader(ctx)
 		return err
 	}); err != nil {
 		c.Close()
@@ -86,7 +81,7 @@ func Open(endpoints []string, o Options) (*Client, error) {
 	}
 	c := &Client{o: o, members: m}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
-	c.tso = newTimestamps(c)
+	c.tracker, c.tso = newTracker(c), newTimestamps(c)
 	return c, nil
 }
 
@@ -96,7 +91,7 @@ func (c *Client) ClusterID() uint64 { return c.members.cluster() }
 // LeaderAddr returns the leader's host:port, which also serves its HTTP API.
 func (c *Client) LeaderAddr(ctx context.Context) (addr string, err error) {
 	err = c.retry(ctx, func(ctx context.Context) error {
-		m, err := c.members.leader(ctx)
+		m, err := c.tracker.leader(ctx)
 		if err == nil {
 			addr = m.addr
 		}
@@ -112,9 +107,7 @@ func (c *Client) Close() {
 	c.members.close()
 }
 
-func (c *Client) header() *pdpb.RequestHeader {
-	return &pdpb.RequestHeader{ClusterId: c.ClusterID()}
-}
+func (c *Client) header() *pdpb.RequestHeader { return c.members.header() }
 
 // task runs f until Close; f must end with c.ctx.
 func (c *Client) task(f func()) {
@@ -132,14 +125,17 @@ func (c *Client) call(ctx context.Context, f func(ctx context.Context, pd pdpb.P
 
 // callMember is like call, for RPCs outside PD's service.
 func (c *Client) callMember(ctx context.Context, f func(context.Context, *member) error) error {
-	return c.retry(ctx, func(ctx context.Context) error {
-		m, err := c.members.leader(ctx)
+	return c.retry(ctx, func(try context.Context) error {
+		l, err := c.tracker.leader(try)
 		if err != nil {
 			return err
 		}
-		err = f(ctx, m)
-		if _, again := callError(err); again {
-			c.members.suspect(m)
+		try, cancel := context.WithCancel(try)
+		defer cancel()
+		defer context.AfterFunc(l.ctx, cancel)()
+		err = f(try, l.member)
+		if _, again := callError(err); again && ctx.Err() == nil {
+			c.tracker.suspect(l)
 		}
 		return err
 	})
@@ -149,7 +145,7 @@ func (c *Client) callMember(ctx context.Context, f func(context.Context, *member
 func (c *Client) retry(ctx context.Context, try func(context.Context) error) error {
 	ctx, cancel := c.limit(ctx)
 	defer cancel()
-	pause := firstPause
+	pauses := backOff{env: c.o.Env}
 	for {
 		limited, cancel := context.WithTimeout(ctx, tryTimeout)
 		err := try(limited)
@@ -161,10 +157,9 @@ func (c *Client) retry(ctx context.Context, try func(context.Context) error) err
 		if c.o.FailFast && isHandshake(err) {
 			return &Unavailable{Endpoints: c.members.endpoints(), Cause: err}
 		}
-		if end := c.o.Env.Sleep(ctx, pause); end != nil {
+		if end := pauses.sleep(ctx); end != nil {
 			return &Unavailable{Endpoints: c.members.endpoints(), Cause: err, End: end}
 		}
-		pause = min(2*pause, lastPause)
 	}
 }
 

@@ -1,8 +1,13 @@
 // Package client connects stores and clients to the scheduler.
 //
-// New finds the leader among the given endpoints and remembers the addresses that the members
-// advertise. Every call goes to the leader at once. If the leader does not respond, the call finds
-// the new one and retries until its context ends or a time limit passes.
+// New finds the leader among the given endpoints. Every call goes to the leader at once. If it
+// fails, the call waits for a leader and retries, with jittered pauses, until its context ends or a
+// time limit passes.
+//
+// The client asks the leader for the members about once a second, so it learns of those that join
+// and forgets those that are removed. If the leader does not respond, the client asks all members
+// concurrently until one proves to lead. Calls and streams then leave the former leader at once,
+// even if its connection looks healthy. A leader that is only slow keeps them.
 //
 // GetTS allocates timestamps; concurrent callers share one request on one stream. Heartbeats opens
 // the stream for region reports. Its Send never blocks and keeps only the newest report of each

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 )
@@ -82,39 +83,37 @@ func (h *HeartbeatStream) next() *pdpb.RegionHeartbeatRequest {
 
 func (h *HeartbeatStream) run() {
 	defer h.cancel()
-	pause, again := firstPause, false
-	for h.ctx.Err() == nil {
-		healthy, err := h.session(again)
+	env := h.c.o.Env
+	pauses := backOff{env: env}
+	for again := false; ; again = true {
+		opened, err := h.session(again)
 		if h.ctx.Err() != nil {
 			return
 		}
-		if healthy {
-			pause = firstPause
-		}
-		if healthy || !again { // do not log every retry during an outage
+		// A leader that ends every stream at once must not get all reports again and again.
+		if !again || !opened.IsZero() && env.Now().Sub(opened) > lastPause {
 			h.c.o.Logger.Warn("heartbeat stream lost, opening another", "err", err)
+			pauses = backOff{env: env}
 		}
-		_ = h.c.o.Env.Sleep(h.ctx, pause)
-		pause, again = min(2*pause, lastPause), true
+		_ = pauses.sleep(h.ctx)
 	}
 }
 
-// session runs one stream until it ends. healthy reports whether it sent a report.
-func (h *HeartbeatStream) session(again bool) (healthy bool, err error) {
-	limited, cancel := context.WithTimeout(h.ctx, tryTimeout)
-	m, err := h.c.members.leader(limited)
-	cancel()
+// session runs one stream until it ends. opened is zero if there was no stream.
+func (h *HeartbeatStream) session(again bool) (opened time.Time, err error) {
+	l, err := h.c.tracker.leader(h.ctx)
 	if err != nil {
-		return false, err
+		return opened, err
 	}
+	defer h.c.tracker.suspect(l) // the leader may have changed
 	ctx, end := context.WithCancel(h.ctx)
 	defer end()
-	stream, err := m.pd.RegionHeartbeat(ctx)
+	defer context.AfterFunc(l.ctx, end)()
+	stream, err := l.pd.RegionHeartbeat(ctx)
 	if err != nil {
-		h.c.members.suspect(m)
-		return false, err
+		return opened, err
 	}
-	defer h.c.members.suspect(m) // the leader may have changed
+	opened = h.c.o.Env.Now()
 	h.mu.Lock()
 	onReconnect := h.onReconnect
 	h.mu.Unlock()
@@ -128,14 +127,13 @@ func (h *HeartbeatStream) session(again bool) (healthy bool, err error) {
 			report.Header = h.c.header()
 			if err := stream.Send(report); err != nil {
 				end()
-				return healthy, <-lost // the stream's own error
+				return opened, <-lost // the stream's own error
 			}
-			healthy = true
 		}
 		select {
 		case <-h.wake:
 		case err := <-lost:
-			return healthy, err
+			return opened, err
 		}
 	}
 }

@@ -30,7 +30,7 @@ type timestamps struct {
 
 	stream pdpb.PD_TsoClient
 	end    context.CancelFunc // of the stream
-	member *member
+	leader *leader
 	last   uint64 // the largest timestamp received; later ones must be greater
 }
 
@@ -184,32 +184,33 @@ func (t *timestamps) draw(count uint32) (*pdpb.Timestamp, error) {
 }
 
 func (t *timestamps) connect() error {
-	if t.stream != nil {
+	if t.stream != nil && t.leader.ctx.Err() == nil {
 		return nil
 	}
+	t.drop()
 	limited, cancel := context.WithTimeout(t.c.ctx, tryTimeout)
 	defer cancel()
-	m, err := t.c.members.leader(limited)
+	l, err := t.c.tracker.leader(limited)
 	if err != nil {
 		return err
 	}
-	ctx, end := context.WithCancel(t.c.ctx)
-	stream, err := m.pd.Tso(ctx)
+	ctx, end := context.WithCancel(l.ctx)
+	stream, err := l.pd.Tso(ctx)
 	if err != nil {
 		end()
-		t.c.members.suspect(m)
+		t.c.tracker.suspect(l)
 		return err
 	}
-	t.stream, t.end, t.member = stream, end, m
+	t.stream, t.end, t.leader = stream, end, l
 	return nil
 }
 
-// drop closes the stream and forgets the leader, which may have changed.
+// drop closes the stream and suspects the leader, which may have changed.
 func (t *timestamps) drop() {
 	if t.stream == nil {
 		return
 	}
 	t.end()
-	t.c.members.suspect(t.member)
-	t.stream, t.end, t.member = nil, nil, nil
+	t.c.tracker.suspect(t.leader)
+	t.stream, t.end, t.leader = nil, nil, nil
 }

@@ -1,0 +1,208 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/pingcap/kvproto/pkg/pdpb"
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/test/bufconn"
+
+	"github.com/flotillakv/flotilla/proto/codec"
+	"github.com/flotillakv/flotilla/scheduler/client"
+)
+
+// group is fake members on a network in memory, for tests on the virtual clock of synctest.
+type group struct {
+	t *testing.T
+
+	mu      sync.Mutex
+	members map[string]*fakeMember
+	listed  []string // the members that GetMembers lists
+	leader  string   // the member that GetMembers names; it serves unless it is deposed
+	counter int64    // of timestamps
+}
+
+type fakeMember struct {
+	pdpb.UnimplementedPDServer
+	*group
+	addr     string
+	listener *bufconn.Listener
+	server   *grpc.Server
+
+	// Guarded by group.mu.
+	frozen      bool // no byte passes
+	deposed     bool
+	cluster     uint64
+	connections int
+	reports     int
+	before      func() // runs before each GetMembers; may be nil
+}
+
+// newGroup starts members, of which the first one leads.
+func newGroup(t *testing.T, addrs ...string) *group {
+	g := &group{t: t, members: map[string]*fakeMember{}, leader: addrs[0]}
+	for _, addr := range addrs {
+		g.join(addr)
+	}
+	return g
+}
+
+func (g *group) with(f func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	f()
+}
+
+func (g *group) join(addr string) {
+	m := &fakeMember{group: g, addr: addr, cluster: 7, listener: bufconn.Listen(1 << 16)}
+	m.server = grpc.NewServer(codec.ServerOption(), grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 1, PermitWithoutStream: true}))
+	pdpb.RegisterPDServer(m.server, m)
+	go m.server.Serve(m.listener)
+	g.t.Cleanup(m.server.Stop)
+	g.with(func() {
+		g.members[addr] = m
+		if !slices.Contains(g.listed, addr) {
+			g.listed = append(g.listed, addr)
+		}
+	})
+}
+
+func (g *group) member(addr string) (m *fakeMember) {
+	g.with(func() { m = g.members[addr] })
+	return m
+}
+
+func (g *group) elect(addr string) { g.with(func() { g.leader = addr }) }
+
+func (m *fakeMember) kill() { m.server.Stop() }
+
+func (m *fakeMember) freeze() { m.with(func() { m.frozen = true }) }
+
+func (m *fakeMember) depose() { m.with(func() { m.deposed = true }) }
+
+func (g *group) connect(endpoints ...string) *client.Client {
+	c, err := client.New(g.t.Context(), endpoints, client.Options{DialOptions: []grpc.DialOption{grpc.WithContextDialer(g.dial)}})
+	require.NoError(g.t, err)
+	g.t.Cleanup(c.Close)
+	return c
+}
+
+func (g *group) dial(ctx context.Context, addr string) (net.Conn, error) {
+	m := g.member(addr)
+	if m == nil {
+		return nil, errors.New("connection refused")
+	}
+	conn, err := m.listener.DialContext(ctx)
+	if err != nil {
+		return nil, err
+	}
+	g.with(func() { m.connections++ })
+	return &freezing{Conn: conn, to: m}, nil
+}
+
+// freezing is a connection that loses what is sent to a frozen member, or comes from it.
+type freezing struct {
+	net.Conn
+	to     *fakeMember
+	closed sync.Once
+}
+
+func (c *freezing) frozen() (yes bool) {
+	c.to.with(func() { yes = c.to.frozen })
+	return yes
+}
+
+func (c *freezing) Write(p []byte) (int, error) {
+	if c.frozen() {
+		return len(p), nil
+	}
+	return c.Conn.Write(p)
+}
+
+func (c *freezing) Read(p []byte) (int, error) {
+	for {
+		if n, err := c.Conn.Read(p); err != nil || !c.frozen() {
+			return n, err
+		}
+	}
+}
+
+func (c *freezing) Close() error {
+	c.closed.Do(func() { c.to.with(func() { c.to.connections-- }) })
+	return c.Conn.Close()
+}
+
+func (m *fakeMember) GetMembers(context.Context, *pdpb.GetMembersRequest) (*pdpb.GetMembersResponse, error) {
+	var before func()
+	if m.with(func() { before = m.before }); before != nil {
+		before()
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.leader == "" {
+		return nil, status.Error(codes.Unavailable, "no leader")
+	}
+	resp := &pdpb.GetMembersResponse{Header: &pdpb.ResponseHeader{ClusterId: m.cluster}, Leader: &pdpb.Member{ClientUrls: []string{"http://" + m.leader}}}
+	for _, addr := range m.listed {
+		resp.Members = append(resp.Members, &pdpb.Member{ClientUrls: []string{"http://" + addr}})
+	}
+	return resp, nil
+}
+
+// serve runs f if the member leads.
+func (m *fakeMember) serve(f func()) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.leader != m.addr || m.deposed {
+		return status.Error(codes.Unavailable, "not leader")
+	}
+	f()
+	return nil
+}
+
+func (m *fakeMember) IsBootstrapped(context.Context, *pdpb.IsBootstrappedRequest) (*pdpb.IsBootstrappedResponse, error) {
+	return &pdpb.IsBootstrappedResponse{}, m.serve(func() {})
+}
+
+func (m *fakeMember) AllocID(context.Context, *pdpb.AllocIDRequest) (*pdpb.AllocIDResponse, error) {
+	return &pdpb.AllocIDResponse{Id: 1}, m.serve(func() {})
+}
+
+func (m *fakeMember) Tso(stream pdpb.PD_TsoServer) error {
+	for {
+		req, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		resp := &pdpb.TsoResponse{Count: req.Count}
+		if err := m.serve(func() {
+			m.counter++
+			resp.Timestamp = &pdpb.Timestamp{Physical: m.counter, Logical: int64(req.Count)}
+		}); err != nil {
+			return err
+		}
+		if err := stream.Send(resp); err != nil {
+			return err
+		}
+	}
+}
+
+func (m *fakeMember) RegionHeartbeat(stream pdpb.PD_RegionHeartbeatServer) error {
+	for {
+		if _, err := stream.Recv(); err != nil {
+			return err
+		}
+		if err := m.serve(func() { m.reports++ }); err != nil {
+			return err
+		}
+	}
+}
