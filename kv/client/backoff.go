@@ -27,12 +27,13 @@ const (
 
 // pauses holds the first and the longest pause for each obstacle. The values follow
 // TiKV's, with two exceptions. A busy store is retried much sooner, because it is busy for
-// milliseconds or reports how long to wait. Pauses during an election are short, so that
-// requests resume soon after it. Such retries are cheap: NotLeader costs a store little,
-// gRPC fails calls to a lost store at once, and the other peers are tried in between.
+// milliseconds or reports how long to wait. Pauses during an election, in a region or in the
+// scheduler, are short, so that requests resume soon after it. Such retries are cheap: NotLeader
+// costs a store little, gRPC fails calls to a lost store at once, the other peers are tried in
+// between, and all calls share one search for the scheduler's leader.
 var pauses = [obstacles]struct{ first, longest time.Duration }{
 	connection:   {20 * time.Millisecond, 300 * time.Millisecond},
-	lookup:       {100 * time.Millisecond, 3 * time.Second},
+	lookup:       {100 * time.Millisecond, 400 * time.Millisecond},
 	regionMiss:   {2 * time.Millisecond, 500 * time.Millisecond},
 	scheduling:   {2 * time.Millisecond, 200 * time.Millisecond},
 	busy:         {50 * time.Millisecond, 10 * time.Second},
