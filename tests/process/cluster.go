@@ -10,12 +10,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 )
 
 // Cluster is a scheduler and stores, one process each.
 type Cluster struct {
-	Scheduler *Role
+	Scheduler *Role     // the first member, if there are several
+	Members   []*Member // nil with one scheduler
 	Stores    []*Role
 	Network   *Network // nil if the stores talk to each other directly
 }
@@ -38,6 +41,10 @@ type ClusterOptions struct {
 	Links    bool   // between the stores, see Network
 	Env      []string
 
+	// Schedulers is the number of the scheduler's members, see Member. 0 is one without a peer port,
+	// which Links needs.
+	Schedulers int
+
 	// RaftStore is what the section [raftstore] of each store says, in TOML.
 	RaftStore string
 }
@@ -52,11 +59,9 @@ func StartCluster(ctx context.Context, o ClusterOptions) (*Cluster, error) {
 		o.Replicas = o.Stores
 	}
 	c := &Cluster{}
-	scheduler := &Role{Address: Loopback(SchedulerPort + offset), Status: Loopback(SchedulerPort + 2 + offset)}
-	if err := c.start(o, "scheduler", scheduler, "scheduler", fmt.Sprintf(schedulerConfig, o.Dir, scheduler.Address, scheduler.Status, o.Replicas)); err != nil {
-		return nil, err
+	if err := c.startScheduler(o, offset); err != nil {
+		return nil, errors.Join(err, c.Kill())
 	}
-	c.Scheduler = scheduler
 	if err := c.startStores(o, offset); err != nil {
 		return nil, errors.Join(err, c.Kill())
 	}
@@ -66,6 +71,26 @@ func StartCluster(ctx context.Context, o ClusterOptions) (*Cluster, error) {
 		}
 	}
 	return c, nil
+}
+
+func (c *Cluster) startScheduler(o ClusterOptions, offset int) error {
+	if o.Schedulers > 0 {
+		return c.startMembers(o, offset)
+	}
+	c.Scheduler = &Role{Address: Loopback(SchedulerPort + offset), Status: Loopback(SchedulerPort + 2 + offset)}
+	config := fmt.Sprintf(schedulerConfig, o.Dir, "scheduler", c.Scheduler.Address, c.Scheduler.Status, o.Replicas)
+	return c.start(o, "scheduler", c.Scheduler, "scheduler", config)
+}
+
+// Endpoints returns the addresses at which clients reach the scheduler.
+func (c *Cluster) Endpoints() (addresses []string) {
+	if c.Members == nil {
+		return []string{c.Scheduler.Address}
+	}
+	for _, m := range c.Members {
+		addresses = append(addresses, m.Advertised())
+	}
+	return addresses
 }
 
 func (c *Cluster) startStores(o ClusterOptions, offset int) error {
@@ -87,7 +112,7 @@ func (c *Cluster) startStores(o ClusterOptions, offset int) error {
 		c.Network = network
 	}
 	for i, store := range roles {
-		scheduler := c.Scheduler.Address
+		scheduler := strings.Join(c.Endpoints(), `", "`)
 		if c.Network != nil {
 			scheduler = c.Network.views[i].address()
 		}
@@ -100,7 +125,7 @@ func (c *Cluster) startStores(o ClusterOptions, offset int) error {
 	return nil
 }
 
-const schedulerConfig = `data-dir = "%s/scheduler"
+const schedulerConfig = `data-dir = "%s/%s"
 client-urls = "http://%s"
 status-addr = "%s"
 
@@ -172,11 +197,15 @@ func (c *Cluster) Split(ctx context.Context, keys ...[]byte) error {
 
 // Roles are all processes, the scheduler first.
 func (c *Cluster) Roles() []*Role {
-	var all []*Role
-	if c.Scheduler != nil {
-		all = append(all, c.Scheduler)
+	return append(c.schedulers(), c.Stores...)
+}
+
+func (c *Cluster) schedulers() []*Role {
+	all := []*Role{c.Scheduler}
+	for _, m := range c.Members {
+		all = append(all, m.Role)
 	}
-	return append(all, c.Stores...)
+	return slices.DeleteFunc(slices.Compact(all), func(r *Role) bool { return r == nil || r.Process == nil })
 }
 
 // Kill ends all processes without warning.
@@ -187,15 +216,18 @@ func (c *Cluster) Kill() (err error) {
 	if c.Network != nil {
 		c.Network.close()
 	}
+	for _, m := range c.Members {
+		m.close()
+	}
 	return err
 }
 
 // Stop ends all processes politely, stores first, each within the limit.
 func (c *Cluster) Stop(limit time.Duration) (err error) {
-	for _, s := range c.Stores {
-		err = errors.Join(err, s.Stop(limit))
+	for _, r := range slices.Concat(c.Stores, c.schedulers()) {
+		err = errors.Join(err, r.Stop(limit))
 	}
-	return errors.Join(err, c.Scheduler.Stop(limit))
+	return err
 }
 
 // CPU is what all processes have used so far.

@@ -6,7 +6,8 @@
 // Its output goes to a file, and every error includes the end of that file.
 //
 // A Network puts a Link on the path from each store to each other store, so that each
-// direction can fail separately. It needs no privileges.
+// direction can fail separately. It needs no privileges. With several schedulers, each
+// Member can be cut off from the other members, or from everyone (Linux only).
 //
 // The package does not use testing.T: callers decide what a failure means. It chooses
 // ports below the system's ephemeral range, so that a restarted process finds its port

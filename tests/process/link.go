@@ -28,10 +28,17 @@ func NewLink(to string) (*Link, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Link{to: to, listener: listener, open: make(chan struct{}), conns: map[net.Conn]bool{}}
-	close(l.open)
+	l := newLink(to)
+	l.listener = listener
 	l.running.Go(l.accept)
 	return l, nil
+}
+
+// newLink returns a link without a port; it gets its connections through carry.
+func newLink(to string) *Link {
+	l := &Link{to: to, open: make(chan struct{}), conns: map[net.Conn]bool{}}
+	close(l.open)
+	return l
 }
 
 // Address is what callers are told.
@@ -71,7 +78,9 @@ func (l *Link) Heal() {
 
 // Close ends the link permanently.
 func (l *Link) Close() {
-	_ = l.listener.Close() // nothing listens then, which is what we want
+	if l.listener != nil {
+		_ = l.listener.Close() // nothing listens then, which is what we want
+	}
 	l.Break()
 	l.running.Wait()
 }
@@ -105,9 +114,13 @@ func (l *Link) accept() {
 		if err != nil {
 			return
 		}
-		if l.adopt(conn) {
-			l.running.Go(func() { l.serve(conn) })
-		}
+		l.carry(conn)
+	}
+}
+
+func (l *Link) carry(conn net.Conn) {
+	if l.adopt(conn) {
+		l.running.Go(func() { l.serve(conn) })
 	}
 }
 

@@ -48,7 +48,10 @@ func FreeOffset(stores int) (int, error) {
 }
 
 func free(offset, stores int) bool {
-	ports := []int{SchedulerPort + offset, SchedulerPort + 1 + offset, SchedulerPort + 2 + offset}
+	var ports []int
+	for i := range maxMembers * memberPorts {
+		ports = append(ports, SchedulerPort+offset+i)
+	}
 	for i := range stores {
 		ports = append(ports, StorePort+offset+i, StatusPort+offset+i)
 	}

@@ -114,16 +114,22 @@ func (r *Role) count(ctx context.Context, total map[string]uint64) error {
 		total[name] += n
 	}
 	total["log_bytes"] += status.Log.Bytes
+	allocated, err := r.Metric(ctx, "go_memstats_mallocs_total")
+	total["allocations"] += uint64(allocated)
+	return err
+}
+
+// Metric returns the value of a series, which is a name with its labels as /metrics prints them.
+func (r *Role) Metric(ctx context.Context, series string) (float64, error) {
 	var metrics string
 	if err := r.get(ctx, "/metrics", &metrics); err != nil {
-		return err
+		return 0, err
 	}
-	_, after, found := strings.Cut(metrics, "\ngo_memstats_mallocs_total ")
+	_, after, _ := strings.Cut(metrics, "\n"+series+" ")
 	line, _, _ := strings.Cut(after, "\n")
-	allocated, err := strconv.ParseFloat(line, 64)
-	if !found || err != nil {
-		return fmt.Errorf("GET /metrics: go_memstats_mallocs_total is %q", line)
+	value, err := strconv.ParseFloat(line, 64)
+	if err != nil {
+		return 0, fmt.Errorf("GET /metrics: %s is %q", series, line)
 	}
-	total["allocations"] += uint64(allocated)
-	return nil
+	return value, nil
 }
