@@ -91,6 +91,10 @@ readme: build ## every command of README.md and docs/operating.md
 chaos: build ## processes under sixteen writers: 30 times kill -9; five stores killed, stopped and cut off for 60 s; one history of transactions
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -cycles 30 -chaos 60s -histories 1 -strangers cgv207 $(CHAOS_FLAGS)
 
+.PHONY: failover
+failover: build ## the leader of three schedulers is killed, paused and cut off 200 times under load; a member loses its disk (15 minutes)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/failover -faults 200 -gap 6s $(FAILOVER_FLAGS)
+
 .PHONY: txn-chaos
 txn-chaos: build ## 30 histories of at least 5,000 transactions under the faults of chaos, in three commit protocols, half of them with collection, checked for snapshot isolation (15 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/cluster -run TestTransactionsUnderChaos -histories 30 $(CHAOS_FLAGS)

@@ -14,3 +14,5 @@ func TestTxnBank(t *testing.T) { txnsuite.Bank(t) }
 
 // TestNoTransactionAmongRawKeys runs after the raw suite, on its cluster.
 func TestNoTransactionAmongRawKeys(t *testing.T) { txnsuite.OnRawKeys(t) }
+
+func TestTxnSteps(t *testing.T) { txnsuite.Steps(t) }

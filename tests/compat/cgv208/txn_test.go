@@ -13,3 +13,5 @@ func TestTxnClient(t *testing.T) {
 	t.Setenv("FLOTILLA_SCHEDULER", testcluster.Start(t).Endpoint())
 	txnsuite.Run(t)
 }
+
+func TestTxnSteps(t *testing.T) { txnsuite.Steps(t) }
