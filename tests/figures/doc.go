@@ -2,7 +2,8 @@
 // acknowledged three-replica put, the idle memory of three stores and a scheduler in one
 // process, and the size of the stripped binary. A flag selects another figure instead:
 // the cost of many idle regions (-regions), the restart time of a full store (-restarts),
-// or the cost of many active regions (-active).
+// the cost of many active regions (-active), the scheduler's cost of many regions
+// (-heartbeats), or its rate of timestamps (-timestamps).
 //
 // It prints a table with the goals, and exits with 1 if one is missed. The current
 // results are in docs/figures.md.

@@ -35,6 +35,8 @@ func main() {
 	heap := flag.String("heap", "", "with -regions: a file for the heap profile of the cluster with its idle regions")
 	restarts := flag.Int("restarts", 0, "measure nothing but so many restarts of a store with 1 GiB in 1,000 regions, of each kind")
 	active := flag.Int("active", 0, "measure nothing but what a put costs with 256 active regions against one, in so many pairs of runs")
+	heartbeats := flag.Int("heartbeats", 0, "measure nothing but a scheduler with so many regions at 100,000 heartbeats a minute; the figure is for 100000")
+	timestamps := flag.Duration("timestamps", 0, "measure nothing but the rate of timestamps, so long for each load")
 	flag.Parse()
 	engines := []string{*engine}
 	if *engine == "" {
@@ -48,6 +50,10 @@ func main() {
 		err = measureRestarts(*binary, engines, *restarts)
 	case *active > 0:
 		err = measureActive(*binary, engines, *active)
+	case *heartbeats > 0:
+		err = measureHeartbeats(*binary, *heartbeats)
+	case *timestamps > 0:
+		err = measureTimestamps(*binary, *timestamps)
 	default:
 		err = measure(*binary, *starts, *settle, *engine)
 	}
