@@ -66,6 +66,7 @@ var storeLimits = map[string]limits{
 	"server.advertise-addr":             {least: "''", most: "'localhost:65535'", bad: bad("'nowhere'", "'0.0.0.0:20160'")},
 	"server.status-addr":                {least: "''", most: "'127.0.0.1:0'", bad: bad("'nowhere'", "'127.0.0.1:20160'", "'0.0.0.0:20180'")},
 	"server.advertise-status-addr":      {least: "''", most: "'localhost:65535'", bad: bad("'nowhere'")},
+	"server.labels":                     {least: "{}", most: "{zone = 'eu-1', host = ''}", bad: bad("'zone=a'", "1")},
 	"server.insecure":                   truths,
 	"server.graceful-shutdown-timeout":  periodsFrom0,
 	"server.concurrent-send-snap-limit": countsFrom0,
@@ -207,7 +208,7 @@ func keysIn(t *testing.T, file []byte) (keys []string) {
 	var walk func(prefix string, values map[string]any)
 	walk = func(prefix string, values map[string]any) {
 		for name, value := range values {
-			if section, ok := value.(map[string]any); ok {
+			if section, ok := value.(map[string]any); ok && len(section) > 0 {
 				walk(prefix+name+".", section)
 			} else {
 				keys = append(keys, prefix+name)

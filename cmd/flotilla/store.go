@@ -36,6 +36,7 @@ func (a *app) store() *cobra.Command {
 		"addr":           {"server.addr", "address to listen on"},
 		"advertise-addr": {"server.advertise-addr", "address that clients and other stores connect to"},
 		"status-addr":    {"server.status-addr", "address for metrics, health checks and profiles"},
+		"labels":         {"server.labels", "where the store is, as zone=a,rack=b"},
 		"data-dir":       {"storage.data-dir", "data directory, used only by this store"},
 		"engine":         {"storage.engine", "badger or pebble; defaults to the engine of an existing directory"},
 		"scheduler":      {"pd.endpoints", "scheduler addresses, host:port[,...]"},

@@ -31,6 +31,8 @@ type ServerConfig struct {
 	StatusAddr string `toml:"status-addr"`
 	// AdvertiseStatusAddr is the status address that the scheduler publishes; empty means StatusAddr.
 	AdvertiseStatusAddr string `toml:"advertise-status-addr"`
+	// Labels say where the store is, such as its zone. The scheduler spreads replicas by them.
+	Labels map[string]string `toml:"labels,inline"`
 	// Insecure allows plaintext on addresses that other machines reach.
 	Insecure bool `toml:"insecure"`
 	// DrainTimeout is how long a stop waits for requests in flight.
@@ -89,6 +91,7 @@ func DefaultConfig() Config {
 		Server: ServerConfig{
 			Addr:         "127.0.0.1:20160",
 			StatusAddr:   "127.0.0.1:20180",
+			Labels:       map[string]string{},
 			DrainTimeout: quantity.Duration(defaultDrain),
 			SnapSend:     defaultSnaps,
 			SnapReceive:  defaultSnaps,

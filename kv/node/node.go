@@ -319,6 +319,7 @@ func (n *Node) describe(gitHash string) *metapb.Store {
 		Id:             n.ident.store,
 		Address:        n.Addr(),
 		StatusAddress:  n.advertisedStatus(),
+		Labels:         n.config.Server.labels(),
 		Version:        TiKVVersion,
 		StartTimestamp: n.started.Unix(),
 		GitHash:        gitHash,

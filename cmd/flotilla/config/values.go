@@ -46,6 +46,8 @@ func set(field reflect.Value, text string) error {
 		field.SetFloat(v)
 	case reflect.Slice:
 		return setList(field, text)
+	case reflect.Map:
+		return setPairs(field, text)
 	default:
 		return errors.New("cannot be set here, only in a file")
 	}
@@ -67,8 +69,51 @@ func setList(field reflect.Value, text string) error {
 	return nil
 }
 
+// setPairs parses comma-separated pairs of strings into a table, the only supported kind of map.
+func setPairs(field reflect.Value, text string) error {
+	table := map[string]string{}
+	for part := range strings.SplitSeq(text, ",") {
+		name, value, found := strings.Cut(part, "=")
+		name = strings.TrimSpace(name)
+		switch _, twice := table[name]; {
+		case twice:
+			return fmt.Errorf("%q is given twice", name)
+		case found:
+			table[name] = strings.TrimSpace(value)
+		case name != "":
+			return fmt.Errorf("%q is not name=value", name)
+		}
+	}
+	field.Set(reflect.ValueOf(table))
+	return nil
+}
+
+// setTable assigns a decoded TOML table of strings.
+func setTable(field reflect.Value, value any) error {
+	values, ok := value.(map[string]any)
+	if !ok {
+		return fmt.Errorf(`%v is not a table, such as { name = "value" }`, value)
+	}
+	table := map[string]string{}
+	for _, name := range sortedKeys(values) {
+		switch v := values[name].(type) {
+		case string:
+			table[name] = v
+		case map[string]any:
+			return fmt.Errorf("%s: a name with a dot must be in quotes", name)
+		default:
+			return fmt.Errorf("%s: %v must be in quotes", name, v)
+		}
+	}
+	field.Set(reflect.ValueOf(table))
+	return nil
+}
+
 // setValue assigns a decoded TOML value to a field.
 func setValue(field reflect.Value, value any) error {
+	if field.Kind() == reflect.Map {
+		return setTable(field, value)
+	}
 	_, parses := field.Addr().Interface().(encoding.TextUnmarshaler)
 	wantsText := parses || field.Kind() == reflect.String
 	switch v := value.(type) {
