@@ -60,6 +60,9 @@ func (s Size) String() string {
 	return strconv.FormatInt(int64(s), 10) + "B"
 }
 
+// Rounded returns the size with four digits, for people to read.
+func (s Size) Rounded() string { return units.BytesSize(float64(s)) }
+
 // MarshalText implements encoding.TextMarshaler.
 func (s Size) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 

@@ -38,6 +38,7 @@ var (
 	counts       = limits{least: "1", most: "9223372036854775807", bad: bad("0", "-1", "'many'")}
 	countsFrom0  = limits{least: "0", most: "9223372036854775807", bad: bad("-1", "1.5")}
 	workers      = limits{least: "0", most: "1024", bad: bad("-1", "1025")}
+	operators    = limits{least: "0", most: "4096", bad: bad("-1", "4097")}
 	sizes        = limits{least: "'1B'", most: much, bad: bad("'0B'", "'-1B'", "'1e9PiB'", "'big'")}
 	sizesFrom0   = limits{least: "'0B'", most: much, bad: bad("'-1B'", "'1e9PiB'", "'8 apples'")}
 	periods      = limits{least: "'100ms'", most: endless, bad: bad("'99ms'", "'-1s'", "'2562048h'", "5")} // from a tick
@@ -148,10 +149,21 @@ var schedulerLimits = map[string]limits{
 	"tso-save-interval":   {least: "'100ms'", most: "'1m0s'", bad: bad("'99ms'", "'1m1s'")},
 	"quota-backend-bytes": {least: "'16MiB'", most: "'64GiB'", bad: bad("'15MiB'", "'65GiB'")},
 
-	"replication.max-replicas":        {least: "1", most: "15", bad: bad("0", "16")},
-	"schedule.enable-replica-checker": truths,
-	"schedule.max-store-down-time":    {least: "'1s'", most: endless, bad: bad("'999ms'")},
-	"schedule.patrol-region-interval": {least: "'1ms'", most: "'1m0s'", bad: bad("'999µs'", "'1m1s'")},
+	"replication.max-replicas":           {least: "1", most: "15", bad: bad("0", "16")},
+	"replication.location-labels":        {least: "[]", most: "['zone', 'rack', 'host']", bad: bad("'zone'", "['zone,host']", "['a', 'A']", "['']")},
+	"schedule.enable-replica-checker":    truths,
+	"schedule.replica-schedule-limit":    operators,
+	"schedule.leader-schedule-limit":     operators,
+	"schedule.region-schedule-limit":     operators,
+	"schedule.hot-region-schedule-limit": operators,
+	"schedule.merge-schedule-limit":      operators,
+	"schedule.max-snapshot-count":        {least: "1", most: "4096", bad: bad("0", "4097")},
+	"schedule.max-merge-region-size":     {least: "0", most: "1048576", bad: bad("-1", "1048577", "'54MiB'")},
+	"schedule.max-merge-region-keys":     {least: "0", most: "1099511627776", bad: bad("-1", "1099511627777")},
+	"schedule.split-merge-interval":      {least: "'0s'", most: "'8760h0m0s'", bad: bad("'-1s'", "'8761h'")},
+	"schedule.region-rest-time":          {least: "'0s'", most: "'24h0m0s'", bad: bad("'-1s'", "'25h'")},
+	"schedule.max-store-down-time":       {least: "'1s'", most: endless, bad: bad("'999ms'")},
+	"schedule.patrol-region-interval":    {least: "'1ms'", most: "'1m0s'", bad: bad("'999µs'", "'1m1s'")},
 }
 
 // Every key has a row, and whatever is beyond its limits is refused with its line and its value.

@@ -29,7 +29,7 @@ type Options struct {
 	SplitAt     func(ctx context.Context, keys [][]byte) (percent uint64, regions []uint64, err error)
 	Checks      func() []probe.Check
 	Config      func() any
-	Change      func(settings map[string]json.RawMessage) error // applies all settings or none
+	Change      func(context.Context, map[string]json.RawMessage) error // applies all settings or none
 	Version     string
 	TLS         *security.TLS // identifies administrators
 }

@@ -2,9 +2,11 @@ package api
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/settings"
 )
 
 // maxSettingsBytes exceeds the size of all settings together.
@@ -16,12 +18,12 @@ func (h *handler) settings(w http.ResponseWriter, _ *http.Request) {
 
 // changeSettings takes {"section.key": value, ...}, as PD does.
 func (h *handler) changeSettings(w http.ResponseWriter, r *http.Request) {
-	var settings map[string]json.RawMessage
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSettingsBytes)).Decode(&settings); err != nil {
+	var values map[string]json.RawMessage
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSettingsBytes)).Decode(&values); err != nil {
 		reply(w, http.StatusBadRequest, admin.Error{Message: `the body must have the form {"section.key": value}: ` + err.Error()})
 		return
 	}
-	h.change(w, settings, "The config is updated.")
+	h.change(w, r, values, "The config is updated.")
 }
 
 // setLogLevel takes a level as a JSON string, as PD does.
@@ -31,13 +33,16 @@ func (h *handler) setLogLevel(w http.ResponseWriter, r *http.Request) {
 		reply(w, http.StatusBadRequest, admin.Error{Message: `the body must have the form "info": ` + err.Error()})
 		return
 	}
-	h.change(w, map[string]json.RawMessage{"log.level": level}, "The log level is updated.")
+	h.change(w, r, map[string]json.RawMessage{"log.level": level}, "The log level is updated.")
 }
 
-func (h *handler) change(w http.ResponseWriter, settings map[string]json.RawMessage, done string) {
-	if err := h.Change(settings); err != nil {
+func (h *handler) change(w http.ResponseWriter, r *http.Request, values map[string]json.RawMessage, done string) {
+	switch err := h.Change(r.Context(), values); {
+	case errors.As(err, new(*settings.Invalid)):
 		reply(w, http.StatusBadRequest, admin.Error{Message: err.Error()})
-		return
+	case err != nil:
+		refuse(w, err)
+	default:
+		reply(w, http.StatusOK, done)
 	}
-	reply(w, http.StatusOK, done)
 }

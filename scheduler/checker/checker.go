@@ -2,121 +2,143 @@ package checker
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/placement"
+	"github.com/flotillakv/flotilla/scheduler/verdict"
 )
 
-// Checker finds the repairs that regions need.
-type Checker struct {
-	// DownAfter is how long a replica may be unreachable before it is replaced.
-	DownAfter time.Duration
+// Name is the author of the checker's operators and verdicts.
+const Name = "replica-checker"
 
-	// OnTheWay returns the number of replicas that operators are adding to a store.
-	OnTheWay func(store uint64) int
-
-	// NewID yields ids for new peers.
-	NewID func() (uint64, error)
-}
-
-// Check returns the operator that a region needs, or nil if the region is healthy or
-// cannot be repaired now.
-func (c *Checker) Check(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
-	if r.Leader == nil {
+// Check returns the operator that a region needs, or nil if the region is healthy or cannot be
+// repaired now. In that case it adds the reasons to why. newID yields ids for new peers.
+func Check(f *placement.Forecast, r *cluster.Region, newID func() (uint64, error), why *verdict.List) (o *operator.Operator, err error) {
+	e := &examination{Forecast: f, r: r, goal: operator.GoalOf(r), why: why}
+	switch {
+	case r.Leader == nil:
+		e.say("region %d has no leader that has reported", r.ID())
 		return nil, nil
+	case r.Joint():
+		e.because("a change of its members was left unfinished")
+		o = operator.NewLeaveJoint(f.View, r)
+	default:
+		name := e.examine()
+		if name == "" || e.throttled() {
+			return nil, nil
+		}
+		if !slices.Contains(e.goal.Voters, r.Leader.StoreId) {
+			e.goal.Leader = f.NextLeader(r, slices.DeleteFunc(slices.Clone(e.goal.Voters), func(s uint64) bool { return r.Peer(s) == nil }), nil)
+		}
+		if o, err = operator.Build(f.View, name, r, e.goal, newID); err != nil {
+			return nil, err
+		}
 	}
-	if r.Joint() {
-		o := operator.NewLeaveJoint(v, r)
-		o.Origin = operator.Repair
-		return o, nil
-	}
-	e := &examination{Checker: c, v: v, r: r, goal: operator.GoalOf(r)}
-	name := e.examine()
-	if name == "" {
-		return nil, nil
-	}
-	o, err := operator.Build(v, name, r, e.goal, c.NewID)
-	if err != nil {
-		return nil, err
-	}
-	o.Origin = operator.Repair
+	o.Origin, o.By, o.Why = operator.Repair, Name, e.reason
 	return o, nil
 }
 
 // examination is one check of one region. Its methods edit goal and return the operator's
 // name, or "" for no change.
 type examination struct {
-	*Checker
-	v    *cluster.View
-	r    *cluster.Region
-	goal operator.Goal
+	*placement.Forecast
+	r      *cluster.Region
+	goal   operator.Goal
+	reason string // for the change
+	why    *verdict.List
+}
+
+func (e *examination) because(format string, args ...any) { e.reason = fmt.Sprintf(format, args...) }
+
+func (e *examination) say(format string, args ...any) { e.why.Add(e.r.ID(), 0, format, args...) }
+
+// throttled reports whether a store that would lose its replica has reached its limit.
+func (e *examination) throttled() bool {
+	for _, p := range e.r.Meta.Peers {
+		if text := e.Room.NoRemove(p.StoreId); text != "" && !slices.Contains(e.goal.Placement(e.r).Stores, p.StoreId) {
+			e.say("region %d waits for store %d, which %s", e.r.ID(), p.StoreId, text)
+			return true
+		}
+	}
+	return false
 }
 
 func (e *examination) examine() (name string) {
 	for _, p := range e.r.Meta.Peers {
-		if fault := e.fault(p); fault != "" {
+		if fault := fault(e.Forecast, e.r, p); fault != "" {
 			if name := e.repair(p, fault); name != "" {
+				e.because("its replica on store %d is %s", p.StoreId, fault)
 				return name
 			}
 		}
 	}
-	switch voters := len(e.goal.Voters); {
-	case voters < e.v.Replicas:
-		return e.addVoter()
-	case voters > e.v.Replicas:
+	if voters := len(e.goal.Voters); voters != e.Replicas {
+		e.because("it has %d voters, and replication.max-replicas is %d", voters, e.Replicas)
+		if voters < e.Replicas {
+			return e.addVoter()
+		}
 		return e.removeVoter()
 	}
 	if len(e.goal.Learners) > 0 {
 		e.goal.Learners = e.goal.Learners[1:]
+		e.because("it has a learner that no operator needs")
 		return "remove-extra-learner"
 	}
-	return e.evictSlowLeader()
+	if name := e.evictSlowLeader(); name != "" {
+		return name
+	}
+	return e.improveLocation()
 }
 
 // evictSlowLeader transfers leadership away from a store with a slow disk, because every
 // write waits for the leader's disk. If another store is slow too, the cause is elsewhere
 // and transfers would only go in circles.
 func (e *examination) evictSlowLeader() (name string) {
-	if !e.v.Slow(e.r.Leader.StoreId) {
+	if !e.Slow(e.r.Leader.StoreId) {
 		return ""
 	}
-	for _, s := range e.v.Stores {
-		if s.Meta.Id != e.r.Leader.StoreId && e.v.Slow(s.Meta.Id) {
+	for _, s := range e.Stores {
+		if s.Meta.Id != e.r.Leader.StoreId && e.Slow(s.Meta.Id) {
 			return ""
 		}
 	}
-	least := 0
-	for _, store := range e.goal.Voters {
-		if store == e.r.Leader.StoreId || e.v.Stopping(store) || e.healthy([]uint64{store}) == 0 {
-			continue
-		}
-		if n := e.v.Tally(store).Leaders; e.goal.Leader == 0 || n < least {
-			e.goal.Leader, least = store, n
-		}
-	}
-	if e.goal.Leader == 0 {
+	if e.goal.Leader = e.NextLeader(e.r, without(e.goal.Voters, e.r.Leader.StoreId), e.why); e.goal.Leader == 0 {
 		return ""
 	}
+	e.because("store %d has a slow disk", e.r.Leader.StoreId)
 	return "evict-slow-store"
 }
 
-// fault returns why a replica must be replaced, or "" if it need not be.
-func (e *examination) fault(p *metapb.Peer) string {
-	s := e.v.Store(p.StoreId)
+// Fault returns why all replicas on a store must be replaced, or "" if they need not be.
+func Fault(f *placement.Forecast, s *cluster.Store) string {
 	switch {
-	case e.v.Damaged(p):
-		return "damaged"
-	case s == nil || s.Removed() || e.v.Now.Sub(s.Seen) >= e.DownAfter || e.r.DownFor(p) >= e.DownAfter:
+	case s == nil || s.Removed() || f.Now.Sub(s.Seen) >= f.Settings.Schedule.MaxStoreDownTime.Std():
 		return "down"
 	case s.Leaving():
 		return "offline"
 	}
 	return ""
+}
+
+// fault returns why a replica must be replaced, or "" if it need not be.
+func fault(f *placement.Forecast, r *cluster.Region, p *metapb.Peer) string {
+	switch {
+	case f.Damaged(p):
+		return "damaged"
+	case r.DownFor(p) >= f.Settings.Schedule.MaxStoreDownTime.Std():
+		return "down"
+	}
+	return Fault(f, f.Store(p.StoreId))
+}
+
+// Faulty reports whether a replica of a region must be replaced.
+func Faulty(f *placement.Forecast, r *cluster.Region) bool {
+	return slices.ContainsFunc(r.Meta.Peers, func(p *metapb.Peer) bool { return fault(f, r, p) != "" })
 }
 
 // repair replaces a replica, or removes it if enough others remain. A change of voters
@@ -126,18 +148,19 @@ func (e *examination) repair(p *metapb.Peer, fault string) (name string) {
 		e.goal.Learners = without(e.goal.Learners, p.StoreId)
 		return "remove-" + fault + "-learner"
 	}
-	if e.healthy(e.goal.Voters) <= len(e.goal.Voters)/2 {
+	if Stuck(e.View, e.r) {
+		e.say("region %d has no majority of replicas that answer and are up to date", e.r.ID())
 		return ""
 	}
 	others := without(e.goal.Voters, p.StoreId)
-	if len(e.goal.Voters) > e.v.Replicas {
+	if len(e.goal.Voters) > e.Replicas {
 		if e.healthy(others) <= len(others)/2 {
 			return "" // it is needed until another replica is removed
 		}
 		e.goal.Voters = others
 		return "remove-" + fault + "-replica"
 	}
-	if store := placement.Best(e.v, e.r, e.OnTheWay); store != 0 {
+	if store := e.Best(e.r, others, e.why); store != 0 {
 		e.goal.Voters = append(others, store)
 		return "replace-" + fault + "-replica"
 	}
@@ -149,16 +172,7 @@ func (e *examination) repair(p *metapb.Peer, fault string) (name string) {
 	return ""
 }
 
-// healthy counts the stores whose replica responds, is undamaged and does not lag.
-func (e *examination) healthy(stores []uint64) (n int) {
-	for _, s := range stores {
-		p := e.r.Peer(s)
-		if e.v.Health(s) == cluster.Up && e.r.DownFor(p) == 0 && !e.r.Pending(p) && !e.v.Damaged(p) {
-			n++
-		}
-	}
-	return n
-}
+func (e *examination) healthy(stores []uint64) int { return healthy(e.View, e.r, stores) }
 
 // addVoter promotes a learner that has caught up, or adds a new replica.
 func (e *examination) addVoter() (name string) {
@@ -168,10 +182,11 @@ func (e *examination) addVoter() (name string) {
 			return "promote-learner"
 		}
 	}
-	if len(e.goal.Voters)+len(e.goal.Learners) >= e.v.Replicas {
-		return "" // learners are catching up
+	if len(e.goal.Voters)+len(e.goal.Learners) >= e.Replicas {
+		e.say("region %d waits for its learners to catch up", e.r.ID())
+		return ""
 	}
-	store := placement.Best(e.v, e.r, e.OnTheWay)
+	store := e.Best(e.r, e.goal.Voters, e.why)
 	if store == 0 {
 		return ""
 	}
@@ -179,27 +194,15 @@ func (e *examination) addVoter() (name string) {
 	return "make-up-replica"
 }
 
-// removeVoter removes a surplus voter: an unhealthy one, or else the one on the store with
-// the most regions. The newest replica stays if it is healthy, because it was added on
-// purpose. The leader is the last choice.
+// removeVoter removes a surplus voter: an unhealthy one, or else the least useful. The newest
+// replica stays if it is healthy, because it was added on purpose.
 func (e *examination) removeVoter() (name string) {
-	worst, weight := uint64(0), -1
-	newest := slices.MaxFunc(e.r.Meta.Peers, func(a, b *metapb.Peer) int { return cmp.Compare(a.Id, b.Id) })
-	for _, store := range e.goal.Voters {
-		w := 1 + e.v.Tally(store).Regions
-		switch {
-		case store == e.r.Leader.StoreId:
-			w = 0
-		case e.healthy([]uint64{store}) == 0:
-			w += 1 << 32
-		case store == newest.StoreId:
-			continue
-		}
-		if w >= weight {
-			worst, weight = store, w
-		}
+	candidates := slices.DeleteFunc(without(e.goal.Voters, e.r.Leader.StoreId), func(s uint64) bool { return e.healthy([]uint64{s}) == 1 })
+	if len(candidates) == 0 {
+		newest := slices.MaxFunc(e.r.Meta.Peers, func(a, b *metapb.Peer) int { return cmp.Compare(a.Id, b.Id) })
+		candidates = without(e.goal.Voters, newest.StoreId)
 	}
-	e.goal.Voters = without(e.goal.Voters, worst)
+	e.goal.Voters = without(e.goal.Voters, e.leastUseful(candidates))
 	return "remove-extra-replica"
 }
 

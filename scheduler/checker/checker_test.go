@@ -1,6 +1,7 @@
 package checker_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -12,11 +13,12 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/checker"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator"
+	"github.com/flotillakv/flotilla/scheduler/placement"
+	"github.com/flotillakv/flotilla/scheduler/settings"
+	"github.com/flotillakv/flotilla/scheduler/verdict"
 )
 
 var now = time.Unix(1_700_000_000, 0)
-
-const downAfter = 30 * time.Minute
 
 // A region is written "1 2 3L", stores with the role of their peer; the first one
 // leads. Behind a store: L learner, I incoming voter, D demoting voter, p pending,
@@ -79,19 +81,26 @@ func stores(words string) (list []*cluster.Store) {
 
 func check(t *testing.T, replicas int, storesText, regionText string) *operator.Operator {
 	t.Helper()
-	v, err := cluster.NewView(now, replicas, stores(storesText), region(regionText))
+	o, _ := checkRegion(t, replicas, stores(storesText), region(regionText))
+	return o
+}
+
+func checkRegion(t *testing.T, replicas int, stores []*cluster.Store, r *cluster.Region) (*operator.Operator, []string) {
+	t.Helper()
+	v, err := cluster.NewView(now, replicas, stores, r)
 	require.NoError(t, err)
-	next := uint64(100)
-	c := &checker.Checker{
-		DownAfter: downAfter, OnTheWay: func(uint64) int { return 0 },
-		NewID: func() (uint64, error) { next++; return next, nil },
-	}
-	o, err := c.Check(v, v.Region(7))
+	config := settings.Default()
+	config.Replication.LocationLabels = []string{"zone", "rack"}
+	set := config.With(settings.Changes{})
+	f := placement.NewForecast(v, set, operator.NewController(operator.LimitsOf(set)).Room(v, operator.Repair))
+	next, why := uint64(100), new(verdict.List)
+	o, err := checker.Check(f, r, func() (uint64, error) { next++; return next, nil }, why)
 	require.NoError(t, err)
 	if o != nil {
 		require.Equal(t, operator.Repair, o.Origin)
+		require.NotEmpty(t, o.Why)
 	}
-	return o
+	return o, why.Texts()
 }
 
 func TestWhatARegionNeeds(t *testing.T) {
@@ -173,9 +182,37 @@ func TestALeavingStoreIsEmptied(t *testing.T) {
 func TestARegionThatNobodyReportsIsLeftAlone(t *testing.T) {
 	r := region("1 2")
 	r.Leader = nil
-	v, err := cluster.NewView(now, 3, stores("1 2 3"), r)
-	require.NoError(t, err)
-	o, err := new(checker.Checker).Check(v, r)
-	require.NoError(t, err)
+	o, why := checkRegion(t, 3, stores("1 2 3"), r)
 	require.Nil(t, o)
+	require.Equal(t, []string{"region 7 has no leader that has reported"}, why)
+}
+
+// Places are written "a1 a2 b1": the zone and the rack of stores 1, 2 and 3.
+func TestReplicasAreSpreadOverLabels(t *testing.T) {
+	for _, c := range []struct{ name, stores, places, region, want string }{
+		{"spread", "1 2 3 4", "a1 b1 c1 d1", "1 2 3", ""},
+		{"a third zone", "1 2 3 4 5", "a1 a2 b1 b2 c1", "1 2 3", "move-to-better-location to [1 3 5]"},
+		{"two zones: another rack", "1 2 3 4 5", "a1 a1 b1 b1 b2", "1 2 3", "move-to-better-location to [1 3 5]"},
+		{"as far as there are places", "1 2 3 4", "a1 a2 b1 b2", "1 2 3", "region 7 has replicas that share a location, and no store is farther from them"},
+		{"the better place is busy", "1 2 3 4 5b", "a1 a2 b1 b2 c1", "1 2 3", "region 7 would be spread better with a replica on store 5, which cannot take one now"},
+		{"not while a replica is behind", "1 2 3 4", "a1 a2 b1 c1", "1 2 3p", ""},
+		{"a store without labels is no place", "1 2 3 4", "a1 b1 -- c1", "1 2 3", "move-to-better-location to [1 2 4]"},
+		{"a lost replica returns to its zone", "1 2 3x 4 5", "a1 b1 c1 a2 c2", "1 2 3", "replace-down-replica to [1 2 5]"},
+		{"a lost zone is made up elsewhere", "1 2 3x 4 5", "a1 b1 c1 a1 a2", "1 2 3", "replace-down-replica to [1 2 5]"},
+		{"a missing replica", "1 2 3 4", "a1 b1 b2 c1", "1 2", "make-up-replica to [1 2 4]"},
+		{"the surplus replica shares a zone", "1 2 3 4", "a1 a2 b1 c1", "1 2 3 4", "remove-extra-replica to [1 3 4]"},
+	} {
+		list, r := stores(c.stores), region(c.region)
+		for i, place := range strings.Fields(c.places) {
+			if place != "--" {
+				list[i].Meta.Labels = []*metapb.StoreLabel{{Key: "Zone", Value: place[:1]}, {Key: "rack", Value: place[1:]}}
+			}
+		}
+		o, why := checkRegion(t, 3, list, r)
+		got := strings.Join(why, "; ")
+		if o != nil {
+			got = fmt.Sprint(o.Name, " to ", o.Outcome(r).Stores)
+		}
+		require.Equal(t, c.want, got, c.name)
+	}
 }

@@ -6,7 +6,8 @@
 //  3. Add a missing replica.
 //  4. Remove a surplus replica.
 //  5. Transfer leadership away from a slow disk.
+//  6. Move a replica to a store whose labels are farther from those of the other replicas.
 //
-// The goal is the configured number of voters, on different stores, and no learners. Check
-// depends only on its inputs and does not modify them.
+// The goal is the configured number of voters, spread over the labels, and no learners. Check
+// depends only on its inputs, and says why it leaves a region that needs repair.
 package checker

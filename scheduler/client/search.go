@@ -27,10 +27,10 @@ type answer struct {
 
 // The weights of errors.
 const (
-	_ = iota // the address is unreachable
-	handshake   // the user can fix it
-	rejected    // a retry does not help
-	electing    // a member of the cluster, which may soon know a leader
+	_         = iota // the address is unreachable
+	handshake        // the user can fix it
+	rejected         // a retry does not help
+	electing         // a member of the cluster, which may soon know a leader
 )
 
 // search asks every member again and again until one proves to lead. Each has its own goroutine,

@@ -37,8 +37,8 @@ func (c *Cluster) Bootstrap(ctx context.Context, sent *metapb.Store, first *meta
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.bootstrapped = true
-	c.stores[s.Meta.Id] = s
-	_, err = c.regions.put(&Region{Meta: first})
+	c.stores = c.stores.with(s)
+	_, err = c.regions.put(&Region{Meta: first, Cut: c.o.Env.Now()})
 	return err
 }
 
@@ -97,8 +97,8 @@ func (c *Cluster) checkFirst(asking *Store, r *metapb.Region) error {
 		return bad("the first region must hold all keys")
 	case r.RegionEpoch.Version != 1 || r.RegionEpoch.ConfVer != 1:
 		return bad("the first region must have epoch 1/1")
-	case len(r.Peers) != int(c.o.MaxReplicas):
-		return bad("has %d peers, %d replicas are configured", len(r.Peers), c.o.MaxReplicas)
+	case len(r.Peers) != c.Replicas():
+		return bad("has %d peers, %d replicas are configured", len(r.Peers), c.Replicas())
 	case !c.o.Issued(r.Id):
 		return bad("this id was not allocated by this cluster")
 	}

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -42,6 +42,8 @@ type Cluster struct {
 	o     Options
 	saver *saver
 
+	replicas atomic.Uint32
+
 	changing env.Mutex // serializes store changes and bootstrap; held during their writes
 	raising  uint64    // the highest level whose write has begun; guarded by changing
 
@@ -50,15 +52,16 @@ type Cluster struct {
 	recovered    bool // the scheduler's data was lost and rebuilt
 	kind         kindMark
 	level        uint64 // in force, as it is in storage
-	stores       map[uint64]*Store
+	stores       storeList
 	forgotten    map[uint64]bool // removed stores; only the id is kept, to reject it
 	regions      *regionTree
 }
 
 // Load reads the model from storage. Run must be called for regions to be written.
 func Load(ctx context.Context, o Options) (*Cluster, error) {
-	c := &Cluster{o: o, stores: make(map[uint64]*Store), forgotten: make(map[uint64]bool), regions: newRegionTree()}
+	c := &Cluster{o: o, forgotten: make(map[uint64]bool), regions: newRegionTree()}
 	c.saver, c.changing = newSaver(o), env.NewMutex(o.Env)
+	c.replicas.Store(o.MaxReplicas)
 	mark, err := o.KV.Get(ctx, storage.BootstrapPath)
 	if err != nil {
 		return nil, err
@@ -97,7 +100,7 @@ func (c *Cluster) loadStore(it storage.Item) error {
 		c.forgotten[m.Id] = true
 		return nil
 	}
-	c.stores[m.Id] = &Store{Meta: m, Seen: c.o.Env.Now(), written: m.LastHeartbeat}
+	c.stores = append(c.stores, &Store{Meta: m, Seen: c.o.Env.Now(), written: m.LastHeartbeat}) // in the order of ids
 	return nil
 }
 
@@ -114,7 +117,7 @@ func (c *Cluster) loadRegion(it storage.Item) error {
 	if err := checkDescriptor(m); err != nil {
 		return &storage.Corrupt{Key: it.Key, What: err.Error()}
 	}
-	gone, err := c.regions.put(&Region{Meta: m})
+	gone, err := c.regions.put(&Region{Meta: m, Cut: c.o.Env.Now()})
 	if err != nil {
 		c.saver.forget(m.Id)
 		return nil
@@ -142,8 +145,14 @@ func (c *Cluster) ID() uint64 { return c.o.ID }
 // Meta returns the cluster's configuration as stores see it, with its kind and level.
 func (c *Cluster) Meta() *metapb.Cluster {
 	own := kind.AppendInForce(kind.Append(nil, c.Kind()), c.Level())
-	return &metapb.Cluster{Id: c.o.ID, MaxPeerCount: c.o.MaxReplicas, XXX_unrecognized: own}
+	return &metapb.Cluster{Id: c.o.ID, MaxPeerCount: c.replicas.Load(), XXX_unrecognized: own}
 }
+
+// Replicas returns the configured number of voters of a region.
+func (c *Cluster) Replicas() int { return int(c.replicas.Load()) }
+
+// SetReplicas changes the configured number of voters of a region.
+func (c *Cluster) SetReplicas(n uint32) { c.replicas.Store(n) }
 
 // Bootstrapped reports whether the cluster has its first region.
 func (c *Cluster) Bootstrapped() bool {
@@ -157,7 +166,7 @@ func (c *Cluster) Bootstrapped() bool {
 func (c *Cluster) Registered(id uint64) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	s := c.stores[id]
+	s := c.stores.get(id)
 	return s != nil && s.Registered()
 }
 
@@ -165,7 +174,7 @@ func (c *Cluster) Registered(id uint64) bool {
 func (c *Cluster) Locate(id uint64) (*Store, error) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	switch s := c.stores[id]; {
+	switch s := c.stores.get(id); {
 	case s != nil && (s.Registered() || s.Removed()):
 		return s, nil
 	case c.recovered && c.o.Issued(id) && !c.forgotten[id]:
@@ -182,7 +191,7 @@ func (c *Cluster) DownPeers(r *Region) []*pdpb.PeerStats {
 	defer c.mu.RUnlock()
 	down := slices.Clip(r.DownPeers)
 	for _, p := range r.Meta.Peers {
-		s := c.stores[p.StoreId]
+		s := c.stores.get(p.StoreId)
 		missing := c.recovered && (s == nil || !s.Registered())
 		if !missing && (s == nil || !slices.Contains(s.Damaged, p.Id)) {
 			continue
@@ -206,7 +215,7 @@ func (c *Cluster) AwaitsStores() bool {
 func (c *Cluster) Store(id uint64) (*Store, error) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	switch s := c.stores[id]; {
+	switch s := c.stores.get(id); {
 	case s != nil:
 		return s, nil
 	case c.forgotten[id]:
@@ -215,23 +224,18 @@ func (c *Cluster) Store(id uint64) (*Store, error) {
 	return nil, &StoreNotFound{Store: id}
 }
 
-// Stores lists all stores by id.
+// Stores lists all stores by id. The caller must not change the list.
 func (c *Cluster) Stores() []*Store {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return slices.SortedFunc(maps.Values(c.stores), func(a, b *Store) int {
-		if a.Meta.Id < b.Meta.Id {
-			return -1
-		}
-		return 1
-	})
+	return c.stores
 }
 
 // Region finds a region by its id, nil if it is unknown.
 func (c *Cluster) Region(id uint64) *Region {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return c.regions.byID[id]
+	return c.regions.get(id)
 }
 
 // RegionAt returns the region that holds a key, nil in a gap.
@@ -256,29 +260,12 @@ func (c *Cluster) Scan(start, end []byte, limit int) []*Region {
 	return c.regions.scan(start, end, limit)
 }
 
-// regionsAtOnce is how many regions are read under one lock.
-const regionsAtOnce = 1000
-
-// Regions yields all regions in the order of their keys. The model may change meanwhile: a
-// region that merges may then be yielded again as a part of its successor.
-func (c *Cluster) Regions() iter.Seq[*Region] {
-	return func(yield func(*Region) bool) {
-		for from, more := []byte(nil), true; more; {
-			page := c.Scan(from, nil, regionsAtOnce)
-			for _, r := range page {
-				if !yield(r) {
-					return
-				}
-				from = r.Meta.EndKey
-			}
-			more = len(page) == regionsAtOnce && len(from) > 0
-		}
-	}
-}
+// Regions yields all regions of the current model, in the order of their keys.
+func (c *Cluster) Regions() iter.Seq[*Region] { return c.View().Regions() }
 
 // RegionCount returns the number of known regions.
 func (c *Cluster) RegionCount() int {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return len(c.regions.byID)
+	return c.regions.total.Regions
 }

@@ -3,7 +3,8 @@
 //
 // A Cluster belongs to one term of one leader. Load reads it from storage; registrations,
 // removals, Bootstrap and the stores' reports change it. Store and Region values are
-// immutable. A change replaces the value, so callers may keep the old one.
+// immutable. A change replaces the value, so callers may keep the old one. A View is
+// the whole model at one moment.
 //
 // The stores are the authority on regions, and the scheduler only records their reports.
 // The model has two invariants: no two regions overlap, and no region returns to an older

@@ -21,7 +21,7 @@ func (c *Cluster) RegionHeartbeat(req *pdpb.RegionHeartbeatRequest) error {
 	if err := c.checkStores(req.Region); err != nil {
 		return err
 	}
-	if id := req.Leader.StoreId; c.forgotten[id] || c.stores[id].Removed() {
+	if id := req.Leader.StoreId; c.forgotten[id] || c.stores.get(id).Removed() {
 		return &StoreRemoved{Store: id}
 	}
 	_, err := c.put(reported(req, c.o.Env.Now()))
@@ -33,11 +33,11 @@ func (c *Cluster) RegionHeartbeat(req *pdpb.RegionHeartbeatRequest) error {
 func (c *Cluster) checkStores(r *metapb.Region) error {
 	for _, p := range r.Peers {
 		switch {
-		case c.stores[p.StoreId] != nil, c.forgotten[p.StoreId]:
+		case c.stores.get(p.StoreId) != nil, c.forgotten[p.StoreId]:
 		case c.recovered && c.o.Issued(p.StoreId):
-			c.stores[p.StoreId] = &Store{Seen: c.o.Env.Now(), Meta: &metapb.Store{
+			c.stores = c.stores.with(&Store{Seen: c.o.Env.Now(), Meta: &metapb.Store{
 				Id: p.StoreId, Version: DefaultVersion, NodeState: metapb.NodeState_Serving,
-			}}
+			}})
 		default:
 			return &BadRegion{Region: r.Id, Why: fmt.Sprintf("peer %d is on store %d, which is not registered", p.Id, p.StoreId)}
 		}
@@ -48,7 +48,8 @@ func (c *Cluster) checkStores(r *metapb.Region) error {
 // put adds a region to the model, queues it for saving and returns the outdated regions
 // that it replaced. REQUIRES: c.mu.
 func (c *Cluster) put(r *Region) (gone []*Region, err error) {
-	old := c.regions.byID[r.ID()]
+	old := c.regions.get(r.ID())
+	r.inherit(old)
 	if gone, err = c.regions.put(r); err != nil {
 		return nil, err
 	}
@@ -67,7 +68,7 @@ func (c *Cluster) Forget(ids []uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, id := range ids {
-		if r := c.regions.byID[id]; r != nil {
+		if r := c.regions.get(id); r != nil {
 			c.regions.remove(r)
 			c.saver.forget(id)
 		}
@@ -104,7 +105,7 @@ func (c *Cluster) StoreHeartbeat(stats *pdpb.StoreStats) (*Store, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := c.stores[stats.StoreId]
+	s := c.stores.get(stats.StoreId)
 	switch {
 	case !c.bootstrapped:
 		return nil, ErrNotBootstrapped
@@ -120,7 +121,8 @@ func (c *Cluster) StoreHeartbeat(stats *pdpb.StoreStats) (*Store, error) {
 	meta.LastHeartbeat = now.UnixNano()
 	meta.XXX_unrecognized = withPosition(s.Meta, stats.XXX_unrecognized)
 	s = &Store{Meta: &meta, Stats: stats, Seen: now, Damaged: c.damaged(s, stats), written: s.written}
-	c.stores[stats.StoreId] = s
+	s.Led = c.regions.byStore.tally(meta.Id).Leaders
+	c.stores = c.stores.with(s)
 	return s, nil
 }
 
@@ -130,7 +132,7 @@ func (c *Cluster) StoreHeartbeat(stats *pdpb.StoreStats) (*Store, error) {
 func (c *Cluster) damaged(was *Store, stats *pdpb.StoreStats) (ids []uint64) {
 	forgotten := false // a region that Forget has dropped keeps its damaged peers
 	for _, id := range stats.DamagedRegionsId {
-		r := c.regions.byID[id]
+		r := c.regions.get(id)
 		if r == nil {
 			forgotten = true
 			continue

@@ -39,7 +39,9 @@ func TestLevelRisesWhenEveryStoreHasIt(t *testing.T) {
 	}
 	require.NoError(t, c.RemoveStore(t.Context(), 4))
 	require.Zero(t, raise(t, c), "a store that is leaving still runs")
-	_, err := c.FinishRemovals(t.Context())
+	_, err := c.StoreHeartbeat(&pdpb.StoreStats{StoreId: 4})
+	require.NoError(t, err)
+	_, err = c.FinishRemovals(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, c.RaiseLevel(t.Context(), kind.Level+1))
 	require.Zero(t, c.Level(), "nobody has asked for a level that the stores have")

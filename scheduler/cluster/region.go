@@ -19,11 +19,14 @@ type Region struct {
 	DownPeers    []*pdpb.PeerStats
 	PendingPeers []*metapb.Peer
 
-	ApproximateSize, ApproximateKeys uint64 // bytes and keys
+	ApproximateSize, ApproximateKeys uint64 // bytes and keys; a size of 0 is unknown
 
 	// Seen is the time of the last report or, before the first, of the split that created
 	// the region. It is zero for a region that was only loaded from storage.
 	Seen time.Time
+
+	// Cut is when the region was created or last split, as far as this term knows.
+	Cut time.Time
 
 	// Refusal is why the leader rejected the scheduler's command, or nil.
 	Refusal *refusal.Refusal
@@ -38,12 +41,15 @@ type Flow struct {
 	BytesWritten, KeysWritten, BytesRead, KeysRead uint64
 }
 
+// maxRegionBytes caps a reported size, so that sums of sizes cannot overflow.
+const maxRegionBytes = 1 << 42
+
 // reported converts a heartbeat to a Region.
 func reported(req *pdpb.RegionHeartbeatRequest, now time.Time) *Region {
 	return &Region{
 		Meta: req.Region, Leader: req.Leader, Term: req.Term, Seen: now,
 		DownPeers: req.DownPeers, PendingPeers: req.PendingPeers,
-		ApproximateSize: req.ApproximateSize, ApproximateKeys: req.ApproximateKeys, Refusal: refusal.Of(req),
+		ApproximateSize: min(req.ApproximateSize, maxRegionBytes), ApproximateKeys: req.ApproximateKeys, Refusal: refusal.Of(req),
 		Flow: Flow{
 			BytesWritten: req.BytesWritten, KeysWritten: req.KeysWritten,
 			BytesRead: req.BytesRead, KeysRead: req.KeysRead,
@@ -52,8 +58,24 @@ func reported(req *pdpb.RegionHeartbeatRequest, now time.Time) *Region {
 	}
 }
 
+// inherit completes a new report with what the model knew of the region before, if anything.
+func (r *Region) inherit(old *Region) {
+	r.Cut = r.Seen
+	if old == nil || bytes.Compare(r.Meta.StartKey, old.Meta.StartKey) > 0 ||
+		len(r.Meta.EndKey) > 0 && !old.endsBefore(r.Meta.EndKey) {
+		return
+	}
+	r.Cut = old.Cut
+	if r.ApproximateSize == 0 && r.version() == old.version() { // a new leader has not scanned it yet
+		r.ApproximateSize, r.ApproximateKeys = old.ApproximateSize, old.ApproximateKeys
+	}
+}
+
 // ID returns the region's id.
 func (r *Region) ID() uint64 { return r.Meta.GetId() }
+
+// LeadsOn reports whether the region's leader is on a store.
+func (r *Region) LeadsOn(store uint64) bool { return r.Leader != nil && r.Leader.StoreId == store }
 
 // Peer returns the region's peer on a store, nil if there is none.
 func (r *Region) Peer(store uint64) *metapb.Peer {

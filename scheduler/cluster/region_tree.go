@@ -3,29 +3,62 @@ package cluster
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/google/btree"
 	"github.com/pingcap/kvproto/pkg/metapb"
 )
 
-// regionTree holds regions that do not overlap, by id and in the order of keys, and counts
-// the replicas and leaders of each store. It is not safe for concurrent use.
+// degree is that of all B-trees. The first write after a snapshot copies a node of each level.
+const degree = 16
+
+// regionTree holds regions that do not overlap: by id, in the order of keys, and by store. It is
+// not safe for concurrent use, but its snapshots are.
 type regionTree struct {
-	byID  map[uint64]*Region
-	byKey *btree.BTreeG[*Region]
-	tally map[uint64]*Tally // by store
+	byID    *btree.BTreeG[numbered]
+	byKey   *btree.BTreeG[*Region]
+	byStore storeIndex
+	total   Tally // counts each region once
+
+	frozen *regionTree // the newest snapshot, if nothing has changed since
+}
+
+type numbered struct {
+	id     uint64
+	region *Region
 }
 
 func newRegionTree() *regionTree {
-	less := func(a, b *Region) bool { return bytes.Compare(a.Meta.StartKey, b.Meta.StartKey) < 0 }
-	return &regionTree{byID: make(map[uint64]*Region), byKey: btree.NewG(32, less), tally: make(map[uint64]*Tally)}
+	return &regionTree{
+		byID:    btree.NewG(degree, func(a, b numbered) bool { return a.id < b.id }),
+		byKey:   btree.NewG(degree, func(a, b *Region) bool { return bytes.Compare(a.Meta.StartKey, b.Meta.StartKey) < 0 }),
+		byStore: newStoreIndex(),
+	}
+}
+
+// snapshot returns a copy that must only be read. It shares all nodes with t until t changes them.
+func (t *regionTree) snapshot() *regionTree {
+	if t.frozen == nil {
+		t.frozen = &regionTree{byID: t.byID.Clone(), byKey: t.byKey.Clone(), byStore: t.byStore.clone(), total: t.total}
+	}
+	return t.frozen
+}
+
+func (t *regionTree) get(id uint64) *Region {
+	found, _ := t.byID.Get(numbered{id: id})
+	return found.region
 }
 
 // put inserts a region and returns the outdated regions that it replaced. It fails if the
 // region is older than the tree's contents.
 func (t *regionTree) put(r *Region) (gone []*Region, err error) {
-	if err := t.checkOwn(r); err != nil {
+	old := t.get(r.ID())
+	if err := checkSuccessor(old, r); err != nil {
 		return nil, err
+	}
+	if old != nil && sameDescriptor(old.Meta, r.Meta) && old.Leader.GetStoreId() == r.Leader.GetStoreId() {
+		t.refresh(old, r)
+		return nil, nil
 	}
 	overlapped := t.overlapping(r)
 	for _, o := range overlapped {
@@ -40,18 +73,33 @@ func (t *regionTree) put(r *Region) (gone []*Region, err error) {
 			gone = append(gone, o)
 		}
 	}
-	if old := t.byID[r.ID()]; old != nil {
-		t.remove(old) // its old range does not overlap the new one
+	if old != nil && !slices.Contains(overlapped, old) {
+		t.remove(old)
 	}
-	t.byID[r.ID()] = r
-	t.byKey.ReplaceOrInsert(r)
-	t.count(r, 1)
+	t.insert(r)
+	t.byStore.add(r, 1)
 	return gone, nil
 }
 
-// checkOwn compares a report with the tree's entry for the same region.
-func (t *regionTree) checkOwn(r *Region) error {
-	old := t.byID[r.ID()]
+// refresh replaces a region by a report that changes no index, as nearly all reports do.
+func (t *regionTree) refresh(old, r *Region) {
+	t.total.Add(old, old.Leader != nil, -1)
+	t.insert(r)
+	if old.ApproximateSize != r.ApproximateSize {
+		t.byStore.count(old, -1)
+		t.byStore.count(r, 1)
+	}
+}
+
+func (t *regionTree) insert(r *Region) {
+	t.frozen = nil
+	t.byID.ReplaceOrInsert(numbered{r.ID(), r})
+	t.byKey.ReplaceOrInsert(r)
+	t.total.Add(r, r.Leader != nil, 1)
+}
+
+// checkSuccessor compares a report with the earlier one of the same region, if there is one.
+func checkSuccessor(old, r *Region) error {
 	stale := func(format string, args ...any) error {
 		return &StaleRegion{Region: r.ID(), Why: fmt.Sprintf(format, args...)}
 	}
@@ -71,23 +119,11 @@ func (t *regionTree) checkOwn(r *Region) error {
 }
 
 func (t *regionTree) remove(r *Region) {
+	t.frozen = nil
 	t.byKey.Delete(r)
-	delete(t.byID, r.ID())
-	t.count(r, -1)
-}
-
-func (t *regionTree) count(r *Region, by int) {
-	for _, p := range r.Meta.Peers {
-		l := t.tally[p.StoreId]
-		if l == nil {
-			l = new(Tally)
-			t.tally[p.StoreId] = l
-		}
-		l.Regions += by
-		if p.StoreId == r.Leader.GetStoreId() {
-			l.Leaders += by
-		}
-	}
+	t.byID.Delete(numbered{id: r.ID()})
+	t.byStore.add(r, -1)
+	t.total.Add(r, r.Leader != nil, -1)
 }
 
 // at returns the region that holds key, nil in a gap.

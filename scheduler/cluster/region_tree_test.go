@@ -41,11 +41,8 @@ func (n naive) tallyOf(store uint64) (l Tally) {
 	for _, r := range n {
 		for _, p := range r.Meta.Peers {
 			if p.StoreId == store {
-				l.Regions++
+				l.Add(r, r.Leader.GetStoreId() == store, 1)
 			}
-		}
-		if r.Leader.GetStoreId() == store {
-			l.Leaders++
 		}
 	}
 	return l
@@ -82,8 +79,26 @@ func (n naive) scan(start, end []byte, limit int) (found []*Region) {
 	return found
 }
 
+// requireShown checks every index of a view.
+func (n naive) requireShown(t *rapid.T, v *View) {
+	require.Equal(t, []*Region(n), append([]*Region(n[:0:0]), slices.Collect(v.Regions())...))
+	require.Equal(t, len(n), v.Total().Regions)
+	for _, r := range n {
+		require.Same(t, r, v.Region(r.ID()))
+	}
+	after := rapid.Uint64Range(0, 7).Draw(t, "after")
+	for store := uint64(1); store <= 2; store++ {
+		require.Equal(t, n.tallyOf(store), v.Tally(store))
+		others := func(leads bool) func(*Region) bool {
+			return func(r *Region) bool { return r.Peer(store) == nil || r.LeadsOn(store) != leads }
+		}
+		require.ElementsMatch(t, slices.DeleteFunc(slices.Clone(n), others(true)), slices.Collect(v.Leaders(store, after)))
+		require.ElementsMatch(t, slices.DeleteFunc(slices.Clone(n), others(false)), slices.Collect(v.Followers(store, after)))
+	}
+}
+
 // Whatever is reported in whatever order, the tree accepts and answers what a
-// plain list does, and holds no two regions that overlap.
+// plain list does, and holds no two regions that overlap. An earlier view stays as it was.
 func TestTreeMatchesNaiveList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		tree, list := newRegionTree(), naive{}
@@ -91,6 +106,7 @@ func TestTreeMatchesNaiveList(t *testing.T) {
 		for range rapid.IntRange(1, 60).Draw(t, "reports") {
 			r := drawRegion(t, keys)
 			before := slices.Clone(list)
+			earlier := &View{regions: tree.snapshot()}
 			wantErr := list.put(r)
 			gone, err := tree.put(r)
 			require.Equal(t, wantErr == nil, err == nil, "%v: %v", r.Meta, err)
@@ -99,8 +115,8 @@ func TestTreeMatchesNaiveList(t *testing.T) {
 				require.NotContains(t, list, g)
 			}
 			require.ElementsMatch(t, list, tree.scan(nil, nil, 0))
-			require.Len(t, tree.byID, len(list))
-			require.Equal(t, list.tallyOf(1), *tree.tally[1])
+			before.requireShown(t, earlier)
+			list.requireShown(t, &View{regions: tree.snapshot()})
 
 			key, end := keys.Draw(t, "key"), keys.Draw(t, "end")
 			limit := rapid.IntRange(0, 3).Draw(t, "limit")
@@ -118,17 +134,18 @@ func drawRegion(t *rapid.T, keys *rapid.Generator[[]byte]) *Region {
 	}
 	id := rapid.Uint64Range(1, 6).Draw(t, "id")
 	conf := rapid.Uint64Range(1, 3).Draw(t, "conf")
+	store := rapid.Uint64Range(1, 2).Draw(t, "store")
 	var leader *metapb.Peer
 	if rapid.Bool().Draw(t, "led") {
-		leader = &metapb.Peer{Id: id * 10, StoreId: 1}
+		leader = &metapb.Peer{Id: id * 10, StoreId: store}
 	}
 	return &Region{
-		Leader: leader,
-		Term:   rapid.Uint64Range(5, 7).Draw(t, "term"),
+		Leader: leader, ApproximateSize: rapid.Uint64Range(0, 3).Draw(t, "size"),
+		Term: rapid.Uint64Range(5, 7).Draw(t, "term"),
 		Meta: &metapb.Region{
 			Id: id, StartKey: start, EndKey: end,
 			RegionEpoch: &metapb.RegionEpoch{ConfVer: conf, Version: rapid.Uint64Range(1, 8).Draw(t, "version")},
-			Peers:       []*metapb.Peer{{Id: id*10 + rapid.Uint64Range(0, 1).Draw(t, "peer"), StoreId: 1}},
+			Peers:       []*metapb.Peer{{Id: id*10 + rapid.Uint64Range(0, 1).Draw(t, "peer"), StoreId: store}},
 		},
 	}
 }

@@ -23,7 +23,7 @@ func (c *Cluster) PutStore(ctx context.Context, sent *metapb.Store) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.stores[s.Meta.Id] = s
+	c.stores = c.stores.with(s)
 	return nil
 }
 
@@ -53,7 +53,7 @@ func (c *Cluster) writeStore(ctx context.Context, m *metapb.Store) error {
 func (c *Cluster) register(sent *metapb.Store) (*Store, error) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	known := c.stores[sent.GetId()]
+	known := c.stores.get(sent.GetId())
 	meta, err := registered(sent, known)
 	switch {
 	case err != nil:
@@ -70,7 +70,7 @@ func (c *Cluster) register(sent *metapb.Store) (*Store, error) {
 	}
 	s := &Store{Meta: meta, Seen: c.o.Env.Now(), written: meta.LastHeartbeat}
 	if known != nil {
-		s.Stats, s.Damaged = known.Stats, known.Damaged
+		s.Stats, s.Damaged, s.Led = known.Stats, known.Damaged, known.Led
 	}
 	return s, nil
 }
@@ -81,10 +81,10 @@ func (c *Cluster) register(sent *metapb.Store) (*Store, error) {
 // Known stores are not checked, because they may swap addresses on restart. Until both have
 // registered they share an address, and each rejects requests for the other. REQUIRES: c.mu.
 func (c *Cluster) storeAt(fresh *metapb.Store) uint64 {
-	for id, other := range c.stores {
+	for _, other := range c.stores {
 		gone := other.Removed() || other.Leaving() && other.Health(c.o.Env.Now()) != Up
 		if !gone && sharesAddress(fresh, other.Meta) {
-			return id
+			return other.Meta.Id
 		}
 	}
 	return 0

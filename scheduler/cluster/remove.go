@@ -16,9 +16,9 @@ import (
 // A silent store may always leave, so that its replacement can reuse its address.
 func (c *Cluster) RemoveStore(ctx context.Context, id uint64) error {
 	return c.changeStore(ctx, id, func(s *Store) error {
-		if others := c.staying(id); others < int(c.o.MaxReplicas) && s.Health(c.o.Env.Now()) == Up && !s.Leaving() {
+		if others := c.staying(id); others < c.Replicas() && s.Health(c.o.Env.Now()) == Up && !s.Leaving() {
 			return &BadStore{Store: id, Why: fmt.Sprintf("cannot be removed: the number of replicas is %d, and only %d of the other stores would remain up; "+
-				"add a store first, or, if this one is dead, wait until it has been silent for %v", c.o.MaxReplicas, others, DisconnectedAfter)}
+				"add a store first, or, if this one is dead, wait until it has been silent for %v", c.Replicas(), others, DisconnectedAfter)}
 		}
 		s.Meta.State, s.Meta.NodeState = metapb.StoreState_Offline, metapb.NodeState_Removing
 		return nil
@@ -36,7 +36,7 @@ func (c *Cluster) KeepStore(ctx context.Context, id uint64) error {
 // FinishRemovals turns the leaving stores that hold no replicas into tombstones, and returns their ids.
 func (c *Cluster) FinishRemovals(ctx context.Context) (removed []uint64, err error) {
 	for _, s := range c.Stores() {
-		if !s.Leaving() || c.holds(s.Meta.Id) {
+		if !s.Leaving() || !c.emptied(s) {
 			continue
 		}
 		kept := false
@@ -126,7 +126,7 @@ func (c *Cluster) forget(ctx context.Context, id uint64) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.stores, id)
+	c.stores = c.stores.without(id)
 	c.forgotten[id] = true
 	return nil
 }
@@ -139,8 +139,16 @@ func isForgotten(m *metapb.Store) bool {
 func (c *Cluster) holds(store uint64) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	t := c.regions.tally[store]
-	return t != nil && t.Regions > 0
+	return c.regions.byStore.tally(store).Regions > 0
+}
+
+// emptied reports whether a store is known to hold no replica. The regions that a term loads may
+// lack the newest replicas, so their word counts only once leaders have reported them, or have had
+// the time in which a store turns silent.
+func (c *Cluster) emptied(s *Store) bool {
+	v := c.View()
+	sure := v.Total().Leaders == v.Total().Regions || s.Health(v.Now) != Up || s.Stats != nil && s.Stats.RegionCount == 0
+	return sure && v.Tally(s.Meta.Id).Regions == 0
 }
 
 // staying counts the other stores that are up and not leaving. REQUIRES: c.changing.
@@ -177,9 +185,9 @@ func (c *Cluster) changeStore(ctx context.Context, id uint64, change func(*Store
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	changed := *c.stores[id] // a heartbeat may have come meanwhile
+	changed := *c.stores.get(id) // a heartbeat may have come meanwhile
 	meta.LastHeartbeat, meta.XXX_unrecognized = changed.Meta.LastHeartbeat, changed.Meta.XXX_unrecognized
 	changed.Meta, changed.written = &meta, known.Meta.LastHeartbeat
-	c.stores[id] = &changed
+	c.stores = c.stores.with(&changed)
 	return nil
 }

@@ -90,6 +90,22 @@ func TestADeadStoreIsReplacedAtItsAddress(t *testing.T) {
 	require.NoError(t, c.PutStore(ctx, successor))
 }
 
+// The stored regions of a new term may lack a replica that was added just before.
+func TestAStoreIsNotRemovedOnTheWordOfLoadedRegions(t *testing.T) {
+	kv := storage.NewMemory()
+	c, ctx := bootstrapped(t, kv), t.Context()
+	require.NoError(t, c.PutStore(ctx, store(4)))
+	require.NoError(t, c.RemoveStore(ctx, 4))
+	c = load(t, kv)
+	for _, stats := range []*pdpb.StoreStats{{StoreId: 1}, {StoreId: 4, RegionCount: 1}, {StoreId: 4}} {
+		_, err := c.StoreHeartbeat(stats)
+		require.NoError(t, err)
+		removed, err := c.FinishRemovals(ctx)
+		require.NoError(t, err)
+		require.Equal(t, stats.StoreId == 4 && stats.RegionCount == 0, len(removed) == 1, "after %v", stats)
+	}
+}
+
 // Of a forgotten store nothing is left but that its id is refused, in later terms too.
 func TestAForgottenStoreStaysRefused(t *testing.T) {
 	kv := storage.NewMemory()
@@ -99,6 +115,8 @@ func TestAForgottenStoreStaysRefused(t *testing.T) {
 	forgotten, named, err := c.ForgetRemoved(ctx)
 	require.NoError(t, err)
 	require.Empty(t, append(forgotten, named...), "it leaves, and is not removed yet")
+	_, err = c.StoreHeartbeat(&pdpb.StoreStats{StoreId: 4})
+	require.NoError(t, err)
 	_, err = c.FinishRemovals(ctx)
 	require.NoError(t, err)
 	require.NoError(t, c.Destroy(ctx, []uint64{3}))

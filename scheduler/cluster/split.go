@@ -24,7 +24,7 @@ func (c *Cluster) CheckSplit(r *metapb.Region, count uint32) error {
 	if !c.bootstrapped {
 		return ErrNotBootstrapped
 	}
-	known := c.regions.byID[r.Id]
+	known := c.regions.get(r.Id)
 	if known == nil {
 		known = c.regions.at(r.StartKey)
 	}
@@ -68,7 +68,7 @@ func (c *Cluster) ReportSplit(parts []*metapb.Region) error {
 func (c *Cluster) changedParts(parts []*metapb.Region) (changed []*Region) {
 	for _, m := range parts {
 		r := &Region{Meta: m, Seen: c.o.Env.Now()}
-		if old := c.regions.byID[m.Id]; old != nil {
+		if old := c.regions.get(m.Id); old != nil {
 			if sameDescriptor(old.Meta, m) {
 				continue
 			}

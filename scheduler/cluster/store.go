@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,8 @@ import (
 	"github.com/coreos/go-semver/semver"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
+
+	"github.com/flotillakv/flotilla/proto/storefacts"
 )
 
 // DefaultVersion is assumed for a store that reports no version. Clients choose their
@@ -42,6 +43,10 @@ type Store struct {
 	// Damaged holds the ids of the current peers that the store reported as damaged.
 	Damaged []uint64
 
+	// Led is how many regions the store led at its last heartbeat. If it leads fewer now, it may
+	// have died since.
+	Led int
+
 	written int64 // Meta.LastHeartbeat as it is in storage
 }
 
@@ -56,6 +61,14 @@ func (s *Store) Health(now time.Time) Health {
 		return Disconnected
 	}
 	return Up
+}
+
+// Facts returns what the store's last heartbeat said about its configuration.
+func (s *Store) Facts() storefacts.Facts {
+	if s.Stats == nil {
+		return storefacts.Facts{}
+	}
+	return storefacts.Of(s.Stats.XXX_unrecognized)
 }
 
 // Registered reports whether the store has registered an address.
@@ -116,28 +129,7 @@ func checkRegistration(s *metapb.Store) error {
 			return bad("version %q is not of the form 8.1.0", s.Version)
 		}
 	}
-	for _, l := range s.Labels {
-		if !labelKey.MatchString(l.Key) || !labelValue.MatchString(l.Value) {
-			return bad("label %q=%q is not made of letters, digits and -_./", l.Key, l.Value)
-		}
-	}
-	return nil
-}
-
-var (
-	labelKey   = regexp.MustCompile(`^[A-Za-z0-9$]([-A-Za-z0-9_./]{0,126}[A-Za-z0-9])?$`)
-	labelValue = regexp.MustCompile(`^([-A-Za-z0-9_./]{1,256})?$`)
-)
-
-// mergeLabels overrides known labels with new ones. Keys are case-insensitive.
-func mergeLabels(known, sent []*metapb.StoreLabel) []*metapb.StoreLabel {
-	merged := slices.Clone(sent)
-	for _, l := range known {
-		if !slices.ContainsFunc(sent, func(s *metapb.StoreLabel) bool { return strings.EqualFold(s.Key, l.Key) }) {
-			merged = append(merged, l)
-		}
-	}
-	return merged
+	return checkLabels(s.Id, s.Labels)
 }
 
 // addresses returns the store's client and peer addresses.

@@ -1,83 +1,47 @@
 package cluster
 
 import (
+	"iter"
 	"slices"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 )
 
-// View is the input of a scheduling decision. Its stores and tallies are fixed at
-// creation; its regions are read from the live model.
+// View is the model at one moment, and the input of a scheduling decision. It never changes. Making
+// one costs the same in any cluster, because the model copies on write.
 type View struct {
 	Now      time.Time
 	Replicas int      // the configured number of voters of a region
 	Stores   []*Store // sorted by id, removed ones included
 
-	tally   map[uint64]Tally
-	regions interface {
-		Region(id uint64) *Region
-		RegionAt(key []byte) *Region
-	}
-}
-
-// Tally counts a store's replicas and leaders.
-type Tally struct {
-	Regions, Leaders int
+	regions *regionTree
 }
 
 // View returns a view of the current model.
 func (c *Cluster) View() *View {
-	v := &View{Now: c.o.Env.Now(), Replicas: int(c.o.MaxReplicas), Stores: c.Stores(), tally: make(map[uint64]Tally), regions: c}
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	for id, l := range c.regions.tally {
-		v.tally[id] = *l
-	}
-	return v
+	c.mu.Lock() // a snapshot changes who owns the tree's nodes
+	defer c.mu.Unlock()
+	return &View{Now: c.o.Env.Now(), Replicas: c.Replicas(), Stores: c.stores, regions: c.regions.snapshot()}
 }
 
 // NewView returns a view of the given stores and non-overlapping regions, for tests.
 // REQUIRES: stores is sorted by id.
 func NewView(now time.Time, replicas int, stores []*Store, regions ...*Region) (*View, error) {
-	fixed := &fixedRegions{newRegionTree()}
-	v := &View{Now: now, Replicas: replicas, Stores: stores, tally: make(map[uint64]Tally), regions: fixed}
+	v := &View{Now: now, Replicas: replicas, Stores: stores, regions: newRegionTree()}
 	for _, r := range regions {
 		if err := checkDescriptor(r.Meta); err != nil {
 			return nil, err
 		}
-		if _, err := fixed.put(r); err != nil {
+		if _, err := v.regions.put(r); err != nil {
 			return nil, err
 		}
-	}
-	for id, l := range fixed.tally {
-		v.tally[id] = *l
 	}
 	return v, nil
 }
 
-// fixedRegions is a set of regions that never changes.
-type fixedRegions struct{ *regionTree }
-
-func (s *fixedRegions) Region(id uint64) *Region    { return s.byID[id] }
-func (s *fixedRegions) RegionAt(key []byte) *Region { return s.at(key) }
-
 // Store returns a store, nil if it is unknown.
-func (v *View) Store(id uint64) *Store {
-	i, found := slices.BinarySearchFunc(v.Stores, id, func(s *Store, id uint64) int {
-		switch {
-		case s.Meta.Id < id:
-			return -1
-		case s.Meta.Id > id:
-			return 1
-		}
-		return 0
-	})
-	if !found {
-		return nil
-	}
-	return v.Stores[i]
-}
+func (v *View) Store(id uint64) *Store { return storeList(v.Stores).get(id) }
 
 // Health returns a store's health, or Tombstone if the store is unknown.
 func (v *View) Health(id uint64) Health {
@@ -102,17 +66,62 @@ func (v *View) Slow(id uint64) bool {
 	return s != nil && s.Stats.GetSlowScore() >= slowScore
 }
 
-// Tally returns a store's counts.
-func (v *View) Tally(store uint64) Tally { return v.tally[store] }
-
-// Region finds a region by its id, nil if it is unknown.
-func (v *View) Region(id uint64) *Region { return v.regions.Region(id) }
-
-// RegionAt returns the region that holds a key, nil in a gap.
-func (v *View) RegionAt(key []byte) *Region { return v.regions.RegionAt(key) }
-
 // Damaged reports whether a store has reported a replica as damaged.
 func (v *View) Damaged(p *metapb.Peer) bool {
 	s := v.Store(p.GetStoreId())
 	return s != nil && slices.Contains(s.Damaged, p.GetId())
+}
+
+// Tally returns a store's counts.
+func (v *View) Tally(store uint64) Tally { return v.regions.byStore.tally(store) }
+
+// Total returns the counts of all regions, each taken once. Its Leaders are the regions that a
+// leader has reported in this term.
+func (v *View) Total() Tally { return v.regions.total }
+
+// Region finds a region by its id, nil if it is unknown.
+func (v *View) Region(id uint64) *Region { return v.regions.get(id) }
+
+// RegionAt returns the region that holds a key, nil in a gap.
+func (v *View) RegionAt(key []byte) *Region { return v.regions.at(key) }
+
+// RegionBefore returns the region before the one that holds a key, nil if either is unknown.
+func (v *View) RegionBefore(key []byte) *Region { return v.regions.before(key) }
+
+// Scan is like Cluster.Scan.
+func (v *View) Scan(start, end []byte, limit int) []*Region { return v.regions.scan(start, end, limit) }
+
+// Regions yields all regions in the order of their keys.
+func (v *View) Regions() iter.Seq[*Region] {
+	return func(yield func(*Region) bool) { v.regions.byKey.Ascend(yield) }
+}
+
+// Leaders yields the regions that a store leads, once each. The order is fixed, but unrelated to
+// keys. It begins after the region with the id after, which need not exist, and wraps around.
+func (v *View) Leaders(store, after uint64) iter.Seq[*Region] { return v.on(store, true, after) }
+
+// Followers is like Leaders for the store's other replicas.
+func (v *View) Followers(store, after uint64) iter.Seq[*Region] { return v.on(store, false, after) }
+
+// RegionsOn yields the regions with a replica on a store.
+func (v *View) RegionsOn(store uint64) iter.Seq[*Region] {
+	return func(yield func(*Region) bool) {
+		for _, leads := range []bool{true, false} {
+			for r := range v.on(store, leads, 0) {
+				if !yield(r) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (v *View) on(store uint64, leads bool, after uint64) iter.Seq[*Region] {
+	return func(yield func(*Region) bool) {
+		for id := range v.regions.byStore.around(store, leads, after) {
+			if !yield(v.Region(id)) {
+				return
+			}
+		}
+	}
 }

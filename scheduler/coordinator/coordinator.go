@@ -4,28 +4,31 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/scheduler/checker"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/load"
 	"github.com/flotillakv/flotilla/scheduler/operator"
+	"github.com/flotillakv/flotilla/scheduler/placement"
 	"github.com/flotillakv/flotilla/scheduler/recovery"
+	"github.com/flotillakv/flotilla/scheduler/schedulers"
+	"github.com/flotillakv/flotilla/scheduler/settings"
+	"github.com/flotillakv/flotilla/scheduler/storage"
+	"github.com/flotillakv/flotilla/scheduler/verdict"
 )
 
-const (
-	// patrolRegions is the number of regions that one patrol checks.
-	patrolRegions = 128
-
-	// tickEvery is how often operators of silent regions are checked.
-	tickEvery = time.Second
-)
+// tickEvery is how often operators of silent regions are checked, and idle schedulers get a turn.
+const tickEvery = time.Second
 
 // Options configures a Coordinator.
 type Options struct {
 	Cluster *cluster.Cluster
+	KV      storage.KV      // guarded by the term's leader key
+	Config  settings.Config // of this member; stored changes override it
 
 	// NewID yields an id for a peer.
 	NewID func(context.Context) (uint64, error)
@@ -37,11 +40,6 @@ type Options struct {
 	// Ended, if not nil, is called for every operator that ends. It must not block.
 	Ended func(operator.Record)
 
-	Repair      bool          // whether replicas are repaired automatically
-	DownAfter   time.Duration // how long a replica may be unreachable
-	PatrolEvery time.Duration // the pause between patrols
-	Limits      operator.Limits
-
 	Env    env.Env
 	Logger *slog.Logger
 }
@@ -50,68 +48,81 @@ type Options struct {
 type Coordinator struct {
 	o Options
 
+	settings atomic.Pointer[settings.Settings]
+	unsure   atomic.Bool // a write of the settings had an unknown outcome, and may still take effect
+
+	// Views for the controller are made under mu, so that it never sees an older one after a newer one.
 	mu       sync.Mutex
 	ctl      *operator.Controller
 	recovery recovery.Controller
+	journal  verdict.Journal
+	drains   map[uint64]drainStart // by store
+	placed   []uint64              // the regions that users have placed since the last step
+	revision int64                 // of the stored settings that are in force
 
-	// Used only by Run.
-	at     []byte // the start key of the next patrol
-	ticked time.Time
+	tracking sync.Mutex
+	tracker  load.Tracker
+
+	// Used only by Step.
+	ticked     time.Time
+	patroller  patroller
+	schedulers []schedulers.Scheduler
+	eager      map[string]bool // by scheduler: its last turn began an operator
+	moves      schedulers.Moves
+	loads      *load.Loads // as of the last tick, with the moves since
+	gate       gate
+	unknown    string // why the gate was closed at the last tick
 }
 
-// New returns a Coordinator. Patrols and time-outs require Run.
-func New(o Options) *Coordinator {
-	return &Coordinator{o: o, ctl: operator.NewController(o.Limits)}
+// Open returns a Coordinator with the stored settings in force. Patrols and time-outs require Run.
+func Open(ctx context.Context, o Options) (*Coordinator, error) {
+	c := &Coordinator{
+		o: o, ctl: operator.NewController(operator.Limits{}), drains: make(map[uint64]drainStart),
+		patroller:  patroller{leaders: make(map[uint64]uint64), followers: make(map[uint64]uint64)},
+		schedulers: schedulers.All(), eager: make(map[string]bool), gate: gate{began: o.Env.Now()},
+	}
+	if err := c.reload(ctx); err != nil {
+		return nil, err
+	}
+	return c, nil
 }
 
-// Run patrols until ctx ends.
+// Run calls Step at schedule.patrol-region-interval until ctx ends.
 func (c *Coordinator) Run(ctx context.Context) {
-	for c.o.Env.Sleep(ctx, c.o.PatrolEvery) == nil {
-		if c.o.Repair {
-			c.patrol(ctx)
-		}
-		if now := c.o.Env.Now(); now.Sub(c.ticked) >= tickEvery {
-			c.ticked = now
-			c.tick(ctx)
-		}
+	for c.o.Env.Sleep(ctx, c.Settings().Schedule.PatrolRegionInterval.Std()) == nil {
+		c.Step(ctx)
 	}
 }
 
-// patrol asks the checker about the next regions.
-func (c *Coordinator) patrol(ctx context.Context) {
-	v := c.o.Cluster.View()
-	check := &checker.Checker{
-		DownAfter: c.o.DownAfter,
-		OnTheWay:  c.incoming,
-		NewID:     func() (uint64, error) { return c.o.NewID(ctx) },
+// Step patrols once, and gives the schedulers their turns. Calls must not overlap.
+func (c *Coordinator) Step(ctx context.Context) {
+	now := c.o.Env.Now()
+	tick := now.Sub(c.ticked) >= tickEvery
+	c.noteDrains(c.o.Cluster.View())
+	if c.Settings().Schedule.EnableReplicaChecker {
+		c.patrol(ctx)
 	}
-	regions := c.o.Cluster.Scan(c.at, nil, patrolRegions)
-	c.at = nil
-	if len(regions) == patrolRegions {
-		c.at = regions[len(regions)-1].Meta.EndKey
+	if tick {
+		c.ticked = now
+		c.tick(ctx)
 	}
-	for _, r := range regions {
-		if c.held(r.ID()) {
-			continue
-		}
-		o, err := check.Check(v, r)
-		switch {
-		case err != nil && ctx.Err() == nil:
-			c.o.Logger.Warn("region not repaired", "region", r.ID(), "err", err)
-		case o != nil:
-			if _, err := c.add(o); err != nil {
-				c.o.Logger.Debug("operator not admitted", "region", r.ID(), "operator", o.Name, "err", err)
-			}
-			v = c.o.Cluster.View() // the next choice counts this one
-		}
-	}
+	c.turns(ctx, tick)
+}
+
+// forecast returns the present view with the running operators, and the room for those of an origin.
+func (c *Coordinator) forecast(origin operator.Origin) *placement.Forecast {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	v := c.o.Cluster.View() // under the lock, so that an operator is either running or shown as done
+	f := placement.NewForecast(v, c.Settings(), c.ctl.Room(v, origin))
+	c.ctl.Outcomes(v, f.Expect)
+	return f
 }
 
 // tick advances the operators of silent regions, removes drained stores and saves heartbeat times.
 func (c *Coordinator) tick(ctx context.Context) {
-	v := c.o.Cluster.View()
 	c.mu.Lock()
-	commands := c.ctl.Tick(v)
+	commands := c.ctl.Tick(c.o.Cluster.View())
 	ended := c.ctl.News()
 	c.mu.Unlock()
 	c.reportEnded(ended)
@@ -125,6 +136,9 @@ func (c *Coordinator) tick(ctx context.Context) {
 	if err != nil && ctx.Err() == nil {
 		c.o.Logger.Warn("store not removed, trying again", "err", err)
 	}
+	if c.unsure.Load() {
+		_ = c.reload(ctx) // the next tick tries again
+	}
 	if err := c.o.Cluster.SaveHeartbeats(ctx); err != nil && ctx.Err() == nil {
 		c.o.Logger.Warn("cannot save the time of a store's last heartbeat, trying again", "err", err)
 	}
@@ -136,9 +150,8 @@ func (c *Coordinator) Observe(region uint64) {
 	if !c.held(region) {
 		return
 	}
-	v := c.o.Cluster.View()
 	c.mu.Lock()
-	command := c.ctl.Observe(v, region)
+	command := c.ctl.Observe(c.o.Cluster.View(), region)
 	ended := c.ctl.News()
 	c.mu.Unlock()
 	c.reportEnded(ended)
@@ -149,9 +162,8 @@ func (c *Coordinator) Observe(region uint64) {
 
 // add admits an operator and sends its first command.
 func (c *Coordinator) add(o *operator.Operator) (operator.Record, error) {
-	v := c.o.Cluster.View()
 	c.mu.Lock()
-	command, err := c.ctl.Add(v, o)
+	command, err := c.ctl.Add(c.o.Cluster.View(), o)
 	ended := c.ctl.News()
 	var record operator.Record
 	if err == nil {
@@ -162,7 +174,7 @@ func (c *Coordinator) add(o *operator.Operator) (operator.Record, error) {
 	if err != nil {
 		return operator.Record{}, err
 	}
-	c.o.Logger.Info("operator begins", "operator", record.Name, "region", record.Region, "origin", record.Origin.String(), "steps", record.Steps)
+	c.o.Logger.Info("operator begins", "operator", record.Name, "region", record.Region, "origin", record.Origin.String(), "why", record.Why, "steps", record.Steps)
 	if command != nil {
 		c.o.Send(command)
 	}
@@ -185,10 +197,10 @@ func (c *Coordinator) held(region uint64) bool {
 	return c.ctl.Held(region)
 }
 
-func (c *Coordinator) incoming(store uint64) int {
+func (c *Coordinator) count(by string) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.ctl.Incoming(store)
+	return c.ctl.Count(by)
 }
 
 // Merging reports whether a region is in a merge, as source or target: it must not split

@@ -15,11 +15,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/operator/operatortest"
 	"github.com/flotillakv/flotilla/scheduler/placement"
+	"github.com/flotillakv/flotilla/scheduler/settings"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -36,6 +38,9 @@ type fleet struct {
 	c     *coordinator.Coordinator
 	rand  *rand.Rand
 
+	kv      *storage.Memory
+	options coordinator.Options
+
 	mu    sync.Mutex
 	next  uint64
 	loses int // of ten commands, so many are lost
@@ -50,11 +55,11 @@ func newFleet(t *testing.T, stores int, repair bool) *fleet {
 		number = rand.Uint64()
 	}
 	t.Logf("-seed=%d", number)
-	f := &fleet{t: t, world: env.NewVirtual(time.Unix(1_700_000_000, 0), 1), rand: rand.New(rand.NewPCG(number, 0)), next: 1000, away: make(map[uint64]bool)}
+	f := &fleet{t: t, kv: storage.NewMemory(), world: env.NewVirtual(time.Unix(1_700_000_000, 0), 1), rand: rand.New(rand.NewPCG(number, 0)), next: 1000, away: make(map[uint64]bool)}
 	quiet := slog.New(slog.DiscardHandler)
 	var err error
 	f.model, err = cluster.Load(t.Context(), cluster.Options{
-		ID: 7, MaxReplicas: 3, KV: storage.NewMemory(), Issued: func(uint64) bool { return true }, Env: f.world, Logger: quiet,
+		ID: 7, MaxReplicas: 3, KV: f.kv, Issued: func(uint64) bool { return true }, Env: f.world, Logger: quiet,
 	})
 	require.NoError(t, err)
 	for id := range uint64(stores) {
@@ -65,12 +70,15 @@ func newFleet(t *testing.T, stores int, repair bool) *fleet {
 		first.Peers = append(first.Peers, &metapb.Peer{Id: 11 + id, StoreId: 1 + id})
 	}
 	require.NoError(t, f.model.Bootstrap(t.Context(), f.store(1), first))
-	f.c = coordinator.New(coordinator.Options{
-		Cluster: f.model, NewID: func(context.Context) (uint64, error) { return f.newID(), nil },
-		Send: f.obey, Ended: func(r operator.Record) { f.ended = append(f.ended, r) },
-		Repair: repair, DownAfter: downAfter, PatrolEvery: 100 * time.Millisecond, Limits: operator.DefaultLimits(),
-		Env: f.world, Logger: quiet,
-	})
+	config := settings.Default()
+	config.Schedule.EnableReplicaChecker, config.Schedule.MaxStoreDownTime = repair, quantity.Duration(downAfter)
+	config.Schedule.RegionScheduleLimit, config.Schedule.LeaderScheduleLimit = 0, 0 // tests/placement tests balancing
+	f.options = coordinator.Options{
+		Cluster: f.model, KV: f.kv, Config: config, NewID: func(context.Context) (uint64, error) { return f.newID(), nil },
+		Send: f.obey, Ended: func(r operator.Record) { f.ended = append(f.ended, r) }, Env: f.world, Logger: quiet,
+	}
+	f.c, err = coordinator.Open(t.Context(), f.options)
+	require.NoError(t, err)
 	f.report(&cluster.Region{Meta: first, Leader: first.Peers[0], Term: 6})
 	return f
 }
@@ -116,11 +124,7 @@ func (f *fleet) obey(command *pdpb.RegionHeartbeatResponse) {
 // not away report themselves.
 func (f *fleet) pass(span time.Duration) {
 	f.t.Helper()
-	ctx, cancel := context.WithCancel(f.t.Context())
-	done := make(chan struct{})
-	go func() { defer close(done); f.c.Run(ctx) }()
 	for range span / (100 * time.Millisecond) {
-		require.NoError(f.t, f.world.AwaitSleepers(f.t.Context(), 1))
 		for _, s := range f.model.Stores() {
 			if !f.away[s.Meta.Id] && !s.Removed() {
 				_, err := f.model.StoreHeartbeat(&pdpb.StoreStats{StoreId: s.Meta.Id, Capacity: 1 << 30, Available: 1 << 29})
@@ -128,10 +132,8 @@ func (f *fleet) pass(span time.Duration) {
 			}
 		}
 		f.world.Advance(100 * time.Millisecond)
+		f.c.Step(f.t.Context())
 	}
-	require.NoError(f.t, f.world.AwaitSleepers(f.t.Context(), 1))
-	cancel()
-	<-done
 }
 
 // whole wants every region to have three voters on stores that are there.
@@ -293,9 +295,12 @@ func TestADrainSaysWhatItWaitsFor(t *testing.T) {
 	require.NoError(t, f.c.Cancel(10))
 
 	require.NoError(t, f.model.Destroy(t.Context(), []uint64{4}))
+	f.pass(time.Second)
 	require.Equal(t, "every store already holds a replica of region 10: add a store", drain().WaitsFor)
 	require.NoError(t, f.model.PutStore(t.Context(), f.store(5)))
-	require.Equal(t, "no other store can take region 10: store 5 has not sent a heartbeat yet", drain().WaitsFor)
+	f.away[5] = true
+	f.pass(time.Second)
+	require.Equal(t, "region 10 cannot get a replica: store 5 has not sent a heartbeat yet", drain().WaitsFor)
 
 	off := newFleet(t, 4, false)
 	require.NoError(t, off.model.PutStore(t.Context(), off.store(4)))

@@ -1,11 +1,14 @@
 // Package coordinator drives the scheduler's operators. It patrols the regions with the
-// checker, accepts users' requests, passes the resulting operators to the controller, and
-// sends the controller's commands.
+// checker, gives the schedulers their turns, accepts users' requests, passes the resulting
+// operators to the controller, and sends the controller's commands.
 //
 //	patrol ─► checker ──┐
+//	turns ─► schedulers ┤
 //	user requests ──────┼─► operator.Controller ─► commands ─► Send
 //	region reports ─────┘        ▲
 //	                         Tick, every second
+//
+// It also keeps the settings that administrators change, and the verdicts that explain decisions.
 //
 // A Coordinator belongs to one term. It is safe for concurrent use, and never holds its
 // lock during a write or a send. It leaves all decisions to the packages that it calls.

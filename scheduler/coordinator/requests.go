@@ -98,13 +98,15 @@ func (c *Coordinator) Merge(ctx context.Context, source, target uint64) (operato
 // Scatter spreads a group of regions over the stores. It returns the regions that failed
 // and the first error.
 func (c *Coordinator) Scatter(ctx context.Context, regions []uint64) (failed []uint64, first error) {
-	group := schedulers.NewScatter(c.o.Cluster.View())
+	var group schedulers.Scatter
+	f := c.forecast(operator.User)
 	for _, id := range regions {
 		_, err := c.submit(id, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
-			goal, change := group.Goal(r)
+			goal, change := group.Goal(f, r)
 			if !change {
 				return nil, nil
 			}
+			f.Expect(r, goal.Placement(r))
 			return c.build(ctx, v, "scatter-region", r, goal)
 		})
 		if err != nil {
@@ -130,7 +132,13 @@ func (c *Coordinator) submit(region uint64, plan func(*cluster.View, *cluster.Re
 		return operator.Record{}, err
 	}
 	o.Origin = operator.User
-	return c.add(o)
+	record, err := c.add(o)
+	if err == nil && !slices.Contains([]string{"split-region", "merge-region", "scatter-region"}, o.Name) {
+		c.mu.Lock()
+		c.placed = append(c.placed, region)
+		c.mu.Unlock()
+	}
+	return record, err
 }
 
 func (c *Coordinator) build(ctx context.Context, v *cluster.View, name string, r *cluster.Region, goal operator.Goal) (*operator.Operator, error) {
@@ -150,7 +158,7 @@ func (c *Coordinator) then(wanted, has int) string {
 	switch {
 	case has == wanted:
 		return ""
-	case !c.o.Repair:
+	case !c.Settings().Schedule.EnableReplicaChecker:
 		return text + ": it stays so, because schedule.enable-replica-checker is off"
 	case has == wanted+1:
 		return text + ": the scheduler then removes one of the others"

@@ -27,6 +27,16 @@ func GoalOf(r *cluster.Region) Goal {
 	return goal
 }
 
+// Placement returns the place of a region that has reached the goal. Its leader is unknown if the
+// goal names none and removes the present one.
+func (g Goal) Placement(r *cluster.Region) cluster.Placement {
+	p := cluster.Placement{Stores: slices.Concat(g.Voters, g.Learners), Leader: g.Leader}
+	if p.Leader == 0 && slices.Contains(g.Voters, r.Leader.GetStoreId()) {
+		p.Leader = r.Leader.StoreId
+	}
+	return p
+}
+
 // Build returns an operator that changes a region to match a goal, in this order:
 //
 //  1. New peers are added as learners and catch up.

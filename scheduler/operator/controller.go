@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/proto/refusal"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/settings"
 )
 
 // The controller's intervals.
@@ -24,20 +25,28 @@ const (
 	// rejection. Without it, the checker would create the same operator again at once.
 	restAfterRefusal = time.Minute
 
+	// optionalPatience is how long a balancing operator retries its first step. Another region will
+	// do as well, and the operator counts against a limit.
+	optionalPatience = 3 * time.Second
+
 	// missingFor is how long a region may be missing from the model, as it briefly is
 	// between the reports of a split's parts.
 	missingFor = 10 * time.Second
 )
 
-// Limits bounds the concurrent operators. Users' operators are admitted regardless.
+// Limits bounds what operators ask of one store. Users' operators are admitted regardless.
 type Limits struct {
-	Operators int // in all
-	Incoming  int // replicas copied to one store
-	History   int // operators that have ended and are remembered
+	Incoming  int // replicas copied to one store at once
+	PerMinute func(store uint64) settings.StoreLimit
 }
 
-// DefaultLimits returns limits that keep repairs from overloading the cluster.
-func DefaultLimits() Limits { return Limits{Operators: 64, Incoming: 4, History: 512} }
+// LimitsOf returns the limits that settings give.
+func LimitsOf(s *settings.Settings) Limits {
+	return Limits{Incoming: int(s.Schedule.MaxSnapshotCount), PerMinute: s.StoreLimit}
+}
+
+// remembered is how many ended operators a controller keeps.
+const remembered = 4096
 
 // Controller admits and advances operators. It is not safe for concurrent use.
 type Controller struct {
@@ -47,12 +56,19 @@ type Controller struct {
 	history []*Operator          // the newest last
 	news    int                  // entries of history that News has not returned
 	mark    uint64               // the newest mark given to a command
+
+	added, removed map[uint64]time.Time // by store: when it last gained and lost a replica
+	refused        map[uint64]time.Time // by region: when its newest operator failed, if that is in history
 }
 
 // NewController returns a Controller without operators.
 func NewController(l Limits) *Controller {
-	return &Controller{limits: l, holds: make(map[uint64]*Operator)}
+	return &Controller{limits: l, holds: make(map[uint64]*Operator),
+		added: make(map[uint64]time.Time), removed: make(map[uint64]time.Time), refused: make(map[uint64]time.Time)}
 }
+
+// SetLimits changes the limits for new operators.
+func (c *Controller) SetLimits(l Limits) { c.limits = l }
 
 // Add admits an operator and returns its first command, which the caller must send. The
 // command is nil if the operator can only wait.
@@ -71,7 +87,7 @@ func (c *Controller) Add(v *cluster.View, o *Operator) (*pdpb.RegionHeartbeatRes
 	if err := o.Steps[o.at].possible(v, r); err != nil {
 		return nil, err
 	}
-	if err := c.admit(o, v.Now); err != nil {
+	if err := c.admit(v, o); err != nil {
 		return nil, err
 	}
 	for _, id := range o.regions() {
@@ -80,6 +96,7 @@ func (c *Controller) Add(v *cluster.View, o *Operator) (*pdpb.RegionHeartbeatRes
 		}
 	}
 	o.began, o.stepBegan = v.Now, v.Now
+	c.charge(o, v.Now)
 	at, _ := c.find(o.Region)
 	c.running = slices.Insert(c.running, at, o)
 	for _, id := range o.regions() {
@@ -89,7 +106,7 @@ func (c *Controller) Add(v *cluster.View, o *Operator) (*pdpb.RegionHeartbeatRes
 }
 
 // admit checks an operator against the running ones and the limits.
-func (c *Controller) admit(o *Operator, now time.Time) error {
+func (c *Controller) admit(v *cluster.View, o *Operator) error {
 	for _, id := range o.regions() {
 		if old := c.holds[id]; old != nil && old.Origin >= o.Origin {
 			return &Busy{Region: id, Name: old.Name}
@@ -98,50 +115,32 @@ func (c *Controller) admit(o *Operator, now time.Time) error {
 	if o.Origin == User {
 		return nil
 	}
-	if c.refusedLately(o.Region, now) {
+	if at, ok := c.refused[o.Region]; ok && v.Now.Sub(at) < restAfterRefusal {
 		return &Limited{Why: "the region's store recently rejected an operator"}
 	}
-	if len(c.running) >= c.limits.Operators {
-		return &Limited{Why: "the limit of running operators is reached"}
+	room := c.Room(v, o.Origin)
+	adds, removes := o.stores()
+	for _, store := range adds {
+		if why := room.NoAdd(store); why != "" {
+			return &Limited{Why: fmt.Sprintf("store %d %s", store, why)}
+		}
 	}
-	for _, store := range incoming(o) {
-		if c.Incoming(store) >= c.limits.Incoming {
-			return &Limited{Why: "the store's limit of incoming replicas is reached"}
+	for _, store := range removes {
+		if why := room.NoRemove(store); why != "" {
+			return &Limited{Why: fmt.Sprintf("store %d %s", store, why)}
 		}
 	}
 	return nil
 }
 
-func (c *Controller) refusedLately(region uint64, now time.Time) bool {
-	for _, old := range slices.Backward(c.history) {
-		switch {
-		case now.Sub(old.ended) >= restAfterRefusal:
-			return false
-		case old.Region == region:
-			return old.status == Failed
-		}
-	}
-	return false
-}
-
-// Incoming returns the number of replicas that operators are adding, or will add, to a store.
-func (c *Controller) Incoming(store uint64) (n int) {
+// Count returns the number of running operators that the checker or a scheduler has made.
+func (c *Controller) Count(by string) (n int) {
 	for _, o := range c.running {
-		if slices.Contains(incoming(o), store) {
+		if o.By == by {
 			n++
 		}
 	}
 	return n
-}
-
-// incoming returns the stores to which an operator still has to copy the region.
-func incoming(o *Operator) (stores []uint64) {
-	for _, s := range o.Steps[o.at:] {
-		if add, ok := s.(*AddLearner); ok {
-			stores = append(stores, add.Peer.StoreId)
-		}
-	}
-	return stores
 }
 
 // Observe advances a region's operator after a report, and returns the next command for
@@ -167,6 +166,8 @@ func (c *Controller) Observe(v *cluster.View, region uint64) *pdpb.RegionHeartbe
 func (c *Controller) handleRefusal(o *Operator, r *cluster.Region, now time.Time) {
 	o.hitch = fmt.Sprintf("store %d refuses to %s: %s", r.Leader.GetStoreId(), o.Steps[o.at], r.Refusal.Why)
 	if r.Refusal.Final {
+		c.finish(o, Failed, o.hitch, now)
+	} else if o.Origin == Balance && o.at == 0 && now.Sub(o.began) >= optionalPatience {
 		c.finish(o, Failed, o.hitch, now)
 	}
 }
@@ -207,6 +208,9 @@ func (c *Controller) checkKnown(v *cluster.View, o *Operator, r *cluster.Region)
 	err := o.overtaken(r)
 	if err == nil {
 		err = step.possible(v, r)
+	}
+	if err == nil && o.Origin != User { // another store will do as well
+		err = o.targetsAnswer(v)
 	}
 	switch limit := step.limit(r); {
 	case err != nil:
@@ -279,8 +283,14 @@ func (c *Controller) finish(o *Operator, s Status, why string, now time.Time) {
 	}
 	c.history = append(c.history, o)
 	c.news++
-	if over := len(c.history) - c.limits.History; over > 0 {
-		c.history = slices.Delete(c.history, 0, over)
+	if delete(c.refused, o.Region); s == Failed {
+		c.refused[o.Region] = now
+	}
+	if len(c.history) > remembered {
+		if oldest := c.history[0]; c.refused[oldest.Region].Equal(oldest.ended) {
+			delete(c.refused, oldest.Region)
+		}
+		c.history = c.history[1:]
 		c.news = min(c.news, len(c.history))
 	}
 }

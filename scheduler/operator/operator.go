@@ -48,12 +48,13 @@ func (s Status) String() string {
 
 // Operator is the list of steps that changes one region.
 type Operator struct {
-	Name   string // for example add-peer or merge-region
-	Then   string // an optional note on how the scheduler treats the region afterwards
-	Origin Origin
-	Region uint64
-	Also   uint64 // a second region that the operator holds, or 0
-	Steps  []Step
+	Name    string // for example add-peer or merge-region
+	Then    string // an optional note on how the scheduler treats the region afterwards
+	Origin  Origin
+	By, Why string // the checker or scheduler that made it, and its reason
+	Region  uint64
+	Also    uint64 // a second region that the operator holds, or 0
+	Steps   []Step
 
 	confVer uint64 // of the region when it was made
 
@@ -115,6 +116,17 @@ func (o *Operator) overtaken(r *cluster.Region) error {
 	return nil
 }
 
+// targetsAnswer returns an error if a store that still has to receive the region is silent.
+func (o *Operator) targetsAnswer(v *cluster.View) error {
+	adds, _ := o.stores()
+	for _, store := range adds {
+		if h := v.Health(store); h != cluster.Up {
+			return impossible("store %d is %s", store, h)
+		}
+	}
+	return nil
+}
+
 // refused reports whether a report rejects the current step.
 func (o *Operator) refused(r *cluster.Region) bool {
 	return r.Refusal != nil && r.Refusal.Mark == o.mark
@@ -133,6 +145,7 @@ func (o *Operator) merged(v *cluster.View) bool {
 // Record is a copy of an operator's state, for display.
 type Record struct {
 	Name, Then   string
+	By, Why      string
 	Origin       Origin
 	Region, Also uint64
 	Steps        []string
@@ -145,7 +158,7 @@ type Record struct {
 
 func (o *Operator) record() Record {
 	r := Record{
-		Name: o.Name, Then: o.Then, Origin: o.Origin, Region: o.Region, Also: o.Also,
+		Name: o.Name, Then: o.Then, By: o.By, Why: o.Why, Origin: o.Origin, Region: o.Region, Also: o.Also,
 		At: o.at, Status: o.status, Began: o.began, Ended: o.ended, End: o.end, Hitch: o.hitch,
 	}
 	for _, s := range o.Steps {

@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/operator/operatortest"
+	"github.com/flotillakv/flotilla/scheduler/settings"
 )
 
 // Each page is a story: a small cluster, an operator, and what its commands come
@@ -51,8 +52,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T) *world {
-	limits := operator.DefaultLimits()
-	limits.Operators, limits.Incoming = 3, 1
+	limits := operator.Limits{Incoming: 1, PerMinute: new(settings.Changes).StoreLimit}
 	return &world{t: t, now: time.Unix(1_700_000_000, 0), ctl: operator.NewController(limits), next: 100}
 }
 

@@ -1,8 +1,9 @@
-// Package placement decides which stores may hold a replica.
+// Package placement decides which stores may hold a replica or lead.
 //
-// Fit returns the reason that a store cannot take a replica of a region, worded for users.
-// Best picks one of the stores that can, preferring free space. The only placement rule is
-// that a region's replicas are on different stores; labels are ignored.
+// A Forecast is a view of the cluster with the effect of the running operators. Fit and FitToLead
+// return the reason that a store cannot take a replica or a leadership, worded for users.
+// Isolation rates how well stores are spread over their labels. Best picks the store for a new
+// replica: by isolation, then by free space, then by bytes.
 //
-// Both are pure functions of a view of the cluster.
+// All are pure functions of their arguments.
 package placement

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/pingcap/kvproto/pkg/metapb"
+
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
@@ -24,23 +26,15 @@ func Fit(v *cluster.View, r *cluster.Region, store uint64) error {
 		return &NotFit{Store: store, Why: fmt.Sprintf(format, args...)}
 	}
 	s := v.Store(store)
-	switch {
+	switch why := Unavailable(v, s); {
 	case s == nil:
 		return &cluster.StoreNotFound{Store: store}
-	case s.Health(v.Now) != cluster.Up:
-		return not("is %s", s.Health(v.Now))
-	case s.Leaving():
-		return not("is being removed")
 	case r.Peer(store) != nil:
 		return not("holds a replica of region %d already", r.ID())
-	case s.Stats == nil:
-		return not("has not sent a heartbeat yet")
+	case why != "":
+		return &NotFit{Store: store, Why: why}
 	case slices.Contains(s.Stats.DamagedRegionsId, r.ID()):
 		return not("has a quarantined replica of region %d", r.ID())
-	case s.Stats.IsBusy:
-		return not("is busy")
-	case s.Stats.IsStopping:
-		return not("is stopping")
 	case full(s, r):
 		return not("is full: %d of %d bytes are free", s.Stats.Available, s.Stats.Capacity)
 	}
@@ -53,30 +47,54 @@ func full(s *cluster.Store, r *cluster.Region) bool {
 	return s.Stats.Available < s.Stats.Capacity/100*fullPercent+r.ApproximateSize || s.Stats.Capacity == 0
 }
 
-// lowPercent is the part of its disk below which a store is low on space.
-const lowPercent = 20
-
-// low reports whether a store should get a replica only when the others are low as well.
-func low(s *cluster.Store) bool { return s.Stats.Available < s.Stats.Capacity/100*lowPercent }
-
-// Best returns the store for a new replica of a region, or 0 if there is none. Among the stores
-// that fit and are not excluded, it prefers one that is not low on space, and then the one with
-// the fewest replicas. more returns a store's incoming replicas, which count too.
-func Best(v *cluster.View, r *cluster.Region, more func(store uint64) int, excluded ...uint64) uint64 {
-	var best *cluster.Store
-	least := 0
-	for _, s := range v.Stores {
-		id := s.Meta.Id
-		if slices.Contains(excluded, id) || Fit(v, r, id) != nil {
-			continue
-		}
-		n := v.Tally(id).Regions + more(id)
-		if best == nil || low(best) && !low(s) || low(best) == low(s) && n < least {
-			best, least = s, n
-		}
+// FitToLead returns an error if a store cannot take over the leadership of a region. A store
+// without a replica is judged as if it had received one.
+func (f *Forecast) FitToLead(r *cluster.Region, store uint64) error {
+	why := f.CannotLead(store)
+	switch p := r.Peer(store); {
+	case why != "", p == nil:
+	case p.Role != metapb.PeerRole_Voter:
+		why = "has a replica that does not vote"
+	case f.Damaged(p):
+		why = "has a quarantined replica"
+	case r.DownFor(p) > 0 || r.Pending(p):
+		why = "has a replica that is behind"
 	}
-	if best == nil {
-		return 0
+	if why == "" {
+		return nil
 	}
-	return best.Meta.Id
+	return &NotFit{Store: store, Why: why}
+}
+
+// CannotLead returns why a store should get no leaders, or "" if it may.
+func (f *Forecast) CannotLead(store uint64) string {
+	s := f.Store(store)
+	switch why := Unavailable(f.View, s); {
+	case why != "":
+		return why
+	case f.Slow(store):
+		return "has a slow disk"
+	case f.Settings.Evicts(store):
+		return "has its leaders evicted"
+	}
+	return ""
+}
+
+// Unavailable returns why a store should get neither replicas nor leaders, or "" if it may.
+func Unavailable(v *cluster.View, s *cluster.Store) string {
+	switch {
+	case s == nil:
+		return "is not known"
+	case s.Health(v.Now) != cluster.Up:
+		return "is " + string(s.Health(v.Now))
+	case s.Leaving():
+		return "is being removed"
+	case s.Stats == nil:
+		return "has not sent a heartbeat yet"
+	case s.Stats.IsBusy:
+		return "is busy"
+	case s.Stats.IsStopping:
+		return "is stopping"
+	}
+	return ""
 }

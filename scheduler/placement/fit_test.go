@@ -1,6 +1,7 @@
 package placement_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/placement"
+	"github.com/flotillakv/flotilla/scheduler/settings"
 )
 
 var now = time.Unix(1_700_000_000, 0)
@@ -73,11 +75,29 @@ func TestBestIsTheEmptiestThatMay(t *testing.T) {
 	stores := []*cluster.Store{store(1, nil), store(2, nil), store(3, nil), store(4, nil),
 		store(5, func(s *cluster.Store) { s.Stats.IsBusy = true })}
 	v := view(t, stores, append(others, r)...)
-	none := func(uint64) int { return 0 }
-	require.Equal(t, uint64(3), placement.Best(v, r, none), "as empty as 4, and first")
-	require.Equal(t, uint64(4), placement.Best(v, r, func(s uint64) int { return map[uint64]int{3: 1}[s] }))
-	require.Equal(t, uint64(4), placement.Best(v, r, none, 3))
-	require.Zero(t, placement.Best(view(t, stores[:1], r), r, none))
+	require.Equal(t, uint64(3), forecast(v).Best(r, nil, nil), "as empty as 4, and first")
+	f := forecast(v)
+	f.Expect(others[0], cluster.Placement{Stores: []uint64{2, 3}})
+	require.Equal(t, uint64(4), f.Best(r, nil, nil), "a replica is on its way to 3")
+	require.Equal(t, uint64(4), forecast(v, 3).Best(r, nil, nil), "3 is at its limit")
+	require.Zero(t, forecast(v, 2, 3, 4).Best(r, nil, nil))
+	require.Zero(t, forecast(view(t, stores[:1], r)).Best(r, nil, nil))
+}
+
+// atLimit is the Room of a cluster in which some stores take no replicas now.
+type atLimit []uint64
+
+func (atLimit) NoRemove(uint64) string { return "" }
+
+func (l atLimit) NoAdd(store uint64) string {
+	if slices.Contains(l, store) {
+		return "is at its limit"
+	}
+	return ""
+}
+
+func forecast(v *cluster.View, limited ...uint64) *placement.Forecast {
+	return placement.NewForecast(v, settings.Default().With(settings.Changes{}), atLimit(limited))
 }
 
 // Whoever is low on space gets a replica when nobody else can, and who is full never.
@@ -87,13 +107,12 @@ func TestStoresWithRoomComeFirst(t *testing.T) {
 	free := func(id, percent uint64) *cluster.Store {
 		return store(id, func(s *cluster.Store) { s.Stats.Available = s.Stats.Capacity / 100 * percent })
 	}
-	none := func(uint64) int { return 0 }
 	for want, stores := range map[uint64][]*cluster.Store{
 		2: {free(2, 21), free(3, 19), free(4, 6)},  // the only one with room, though it has the most regions
 		3: {free(2, 90), free(3, 21), free(4, 19)}, // more room is no reason
 		4: {free(2, 19), free(3, 4), free(4, 6)},   // all are low
 		0: {free(2, 4), free(3, 0)},
 	} {
-		require.Equal(t, want, placement.Best(view(t, append([]*cluster.Store{store(1, nil)}, stores...), append(others, r)...), r, none))
+		require.Equal(t, want, forecast(view(t, append([]*cluster.Store{store(1, nil)}, stores...), append(others, r)...)).Best(r, nil, nil))
 	}
 }

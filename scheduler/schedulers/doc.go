@@ -1,7 +1,22 @@
-// Package schedulers spreads regions evenly over the stores.
+// Package schedulers spreads leaders, bytes and traffic evenly over the stores.
 //
-// Scatter spreads a group of newly split regions, which would otherwise all stay on the stores of
-// their parent. There is no continuous balancing by leaders, regions or load yet.
+// A Scheduler looks at one State and proposes one change. The caller builds the operator, counts it
+// in the next State, and asks again. Each scheduler has a file:
 //
-// The package computes goals from views. It does not build operators or decide when to run.
+//	evict_leader.go    takes all leaders from a store
+//	grant_leader.go    gives a store all leaders that it can have
+//	balance_hot.go     relieves the store with the most traffic
+//	balance_region.go  evens out bytes, and relieves full disks
+//	balance_leader.go  evens out the number of leaders
+//	merge_region.go    merges small and idle neighbours
+//
+// Scatter is no Scheduler: it places a group of new regions once, on request.
+//
+// Four rules keep the schedulers from undoing their own work or each other's:
+//   - A move must narrow a gap, and the gap must exceed a tolerance.
+//   - Running operators count as done.
+//   - No move for bytes or leaders takes a store's traffic near the level at which it is relieved.
+//   - Nothing returns to a store that it left within schedule.region-rest-time.
+//
+// The package reads no clock and draws no random numbers.
 package schedulers

@@ -1,6 +1,7 @@
 package schedulers
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
@@ -8,66 +9,56 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/placement"
 )
 
-// worthwhile is the smallest difference in regions between two stores that justifies a
-// move. With less, the stores would only swap their counts.
-const worthwhile = 2
-
-// Scatter spreads a group of regions. It gives each store an equal share of the group's
-// leaders, and moves replicas to stores with fewer regions. It counts from its initial
-// view plus its own moves.
+// Scatter spreads a group of regions, which will get their data and traffic together. It gives each
+// store an equal share of the group's replicas and leaders, as far as the labels allow. The zero value
+// is an empty group.
 type Scatter struct {
-	v       *cluster.View
-	leaders map[uint64]int // of the group, by store
-	moved   map[uint64]int // the group's net change of replicas, by store
-}
-
-// NewScatter begins a group.
-func NewScatter(v *cluster.View) *Scatter {
-	return &Scatter{v: v, leaders: make(map[uint64]int), moved: make(map[uint64]int)}
+	replicas, leaders map[uint64]int // of the regions placed so far, by store
 }
 
 // Goal returns the placement of the group's next region, and reports whether that is a change.
-func (s *Scatter) Goal(r *cluster.Region) (goal operator.Goal, change bool) {
+func (g *Scatter) Goal(f *placement.Forecast, r *cluster.Region) (goal operator.Goal, change bool) {
 	goal = operator.GoalOf(r)
 	if r.Leader == nil || r.Joint() {
 		return goal, false
 	}
-	for range len(goal.Voters) {
-		from, to := s.fullest(goal.Voters), placement.Best(s.v, r, s.more, goal.Voters...)
-		if to == 0 || s.weight(from)-s.weight(to) < worthwhile {
-			break
-		}
-		goal.Voters[slices.Index(goal.Voters, from)] = to
-		s.moved[from]--
-		s.moved[to]++
-		change = true
+	if g.replicas == nil {
+		g.replicas, g.leaders = make(map[uint64]int), make(map[uint64]int)
 	}
-	goal.Leader = s.leader(r, goal.Voters)
-	s.leaders[goal.Leader]++
-	return goal, change || goal.Leader != r.Leader.StoreId
+	for i, from := range goal.Voters {
+		goal.Voters[i] = g.store(f, r, from, without(goal.Voters, from))
+		g.replicas[goal.Voters[i]]++
+		change = change || goal.Voters[i] != from
+	}
+	goal.Leader = g.leader(f, r, goal.Voters)
+	g.leaders[goal.Leader]++
+	return goal, change || goal.Leader != 0 && !r.LeadsOn(goal.Leader)
 }
 
-func (s *Scatter) weight(store uint64) int { return s.v.Tally(store).Regions + s.more(store) }
-
-func (s *Scatter) more(store uint64) int { return s.moved[store] }
-
-func (s *Scatter) fullest(stores []uint64) (fullest uint64) {
-	for _, store := range stores {
-		if fullest == 0 || s.weight(store) > s.weight(fullest) {
-			fullest = store
+// store returns the store with the fewest of the group's replicas that can replace one. The replica
+// stays in a tie.
+func (g *Scatter) store(f *placement.Forecast, r *cluster.Region, from uint64, others []uint64) uint64 {
+	best, apart := from, f.Apart(f.Store(from), others)
+	for _, s := range f.Stores {
+		id := s.Meta.Id
+		order := cmp.Compare(g.replicas[id], g.replicas[best])
+		if order == 0 && best != from {
+			order = cmp.Compare(f.ExpectedBytes(id), f.ExpectedBytes(best))
+		}
+		if order < 0 && !slices.Contains(others, id) && placement.Fit(f.View, r, id) == nil && f.Apart(s, others) >= apart &&
+			f.Free(s, 0) >= min(placement.LowSpace, f.Free(cmp.Or(f.Store(from), s), 0)-alike) {
+			best = id
 		}
 	}
-	return fullest
+	return best
 }
 
-// leader returns the store with the fewest of the group's leaders. The current leader wins a tie.
-func (s *Scatter) leader(r *cluster.Region, stores []uint64) (best uint64) {
-	if slices.Contains(stores, r.Leader.StoreId) {
-		best = r.Leader.StoreId
-	}
-	for _, store := range stores {
-		if s.v.Health(store) == cluster.Up && (best == 0 || s.leaders[store] < s.leaders[best]) {
-			best = store
+// leader returns the store with the fewest of the group's leaders, or 0. The leader stays in a tie.
+func (g *Scatter) leader(f *placement.Forecast, r *cluster.Region, stores []uint64) (best uint64) {
+	for _, id := range stores {
+		fit := f.FitToLead(r, id) == nil || r.Pending(r.Peer(id)) && f.CannotLead(id) == "" // new parts catch up at once
+		if fit && (best == 0 || g.leaders[id] < g.leaders[best] || g.leaders[id] == g.leaders[best] && r.LeadsOn(id)) {
+			best = id
 		}
 	}
 	return best

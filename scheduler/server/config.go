@@ -7,6 +7,7 @@ import (
 
 	"github.com/flotillakv/flotilla/logging"
 	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/scheduler/settings"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -67,31 +68,11 @@ type Config struct {
 	// QuotaBackendBytes limits etcd's database.
 	QuotaBackendBytes quantity.Size `toml:"quota-backend-bytes"`
 
-	Replication ReplicationConfig `toml:"replication"`
-	Schedule    ScheduleConfig    `toml:"schedule"`
-	GC          GCConfig          `toml:"gc"`
-	Log         logging.Config    `toml:"log"`
-	Security    security.TLS      `toml:"security"`
-}
-
-// ReplicationConfig says how data is replicated.
-type ReplicationConfig struct {
-	// MaxReplicas is how many copies of every region there are. The first region
-	// is made when as many stores have registered.
-	MaxReplicas uint64 `toml:"max-replicas"`
-}
-
-// ScheduleConfig configures automatic scheduling.
-type ScheduleConfig struct {
-	// EnableReplicaChecker turns repair on. The scheduler adds missing replicas, removes surplus
-	// ones, and replaces replicas that are damaged, down for too long, or on a leaving store.
-	EnableReplicaChecker bool `toml:"enable-replica-checker"`
-
-	// MaxStoreDownTime is how long a store may be down before its replicas are replaced.
-	MaxStoreDownTime quantity.Duration `toml:"max-store-down-time"`
-
-	// PatrolRegionInterval is the pause between two checks of 128 regions.
-	PatrolRegionInterval quantity.Duration `toml:"patrol-region-interval"`
+	Replication settings.Replication `toml:"replication"`
+	Schedule    settings.Schedule    `toml:"schedule"`
+	GC          GCConfig             `toml:"gc"`
+	Log         logging.Config       `toml:"log"`
+	Security    security.TLS         `toml:"security"`
 }
 
 // GCConfig configures the collection of old versions in a transactional cluster.
@@ -131,13 +112,16 @@ func DefaultConfig() Config {
 		Lease:               3,
 		TSOSaveInterval:     quantity.Duration(3 * time.Second),
 		QuotaBackendBytes:   2 << 30,
-		Replication:         ReplicationConfig{MaxReplicas: 3},
-		Schedule: ScheduleConfig{
-			EnableReplicaChecker: true, MaxStoreDownTime: quantity.Duration(30 * time.Minute), PatrolRegionInterval: quantity.Duration(100 * time.Millisecond),
-		},
-		GC:  GCConfig{Enable: true, LifeTime: quantity.Duration(3 * time.Hour), RunInterval: quantity.Duration(10 * time.Minute)},
-		Log: logging.DefaultConfig(),
+		Replication:         settings.Default().Replication,
+		Schedule:            settings.Default().Schedule,
+		GC:                  GCConfig{Enable: true, LifeTime: quantity.Duration(3 * time.Hour), RunInterval: quantity.Duration(10 * time.Minute)},
+		Log:                 logging.DefaultConfig(),
 	}
+}
+
+// scheduling returns the keys that stored settings can override.
+func (c *Config) scheduling() settings.Config {
+	return settings.Config{Replication: c.Replication, Schedule: c.Schedule}
 }
 
 // single reports whether this member has no peer port, and so is the only one.

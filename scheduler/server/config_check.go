@@ -32,6 +32,7 @@ func (c *Config) Validate() error {
 		c.checkEtcd(&bad)
 	}
 	c.checkTimes(&bad)
+	c.scheduling().Check(&bad)
 	c.checkSizes(&bad)
 	return bad.Err()
 }
@@ -173,17 +174,12 @@ func (c *Config) checkTimes(bad *complaint.List) {
 	}
 	bad.When(c.TSOSaveInterval < quantity.Duration(100*time.Millisecond) || c.TSOSaveInterval > quantity.Duration(time.Minute), "tso-save-interval",
 		"%s is not between 100ms and 1m", time.Duration(c.TSOSaveInterval))
-	bad.When(c.Schedule.MaxStoreDownTime < quantity.Duration(time.Second), "schedule.max-store-down-time",
-		"%s is shorter than a second", time.Duration(c.Schedule.MaxStoreDownTime))
-	bad.When(c.Schedule.PatrolRegionInterval < quantity.Duration(time.Millisecond) || c.Schedule.PatrolRegionInterval > quantity.Duration(time.Minute),
-		"schedule.patrol-region-interval", "%s is not between 1ms and 1m", time.Duration(c.Schedule.PatrolRegionInterval))
 	life, interval := time.Duration(c.GC.LifeTime), time.Duration(c.GC.RunInterval)
 	bad.When(life < MinGCLifeTime || life > MaxGCLifeTime, "gc.life-time", "%s is not between 100ms and 87600h", life)
 	bad.When(interval < 10*time.Millisecond || interval > 7*24*time.Hour, "gc.run-interval", "%s is not between 10ms and 168h", interval)
 }
 
 func (c *Config) checkSizes(bad *complaint.List) {
-	bad.When(c.Replication.MaxReplicas < 1 || c.Replication.MaxReplicas > 15, "replication.max-replicas", "%d is not between 1 and 15", c.Replication.MaxReplicas)
 	bad.When(c.QuotaBackendBytes < 16<<20 || c.QuotaBackendBytes > 64<<30, "quota-backend-bytes", "%v is not between 16MiB and 64GiB", c.QuotaBackendBytes)
 }
 

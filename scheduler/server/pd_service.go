@@ -166,6 +166,7 @@ func (s *pdService) StoreHeartbeat(ctx context.Context, req *pdpb.StoreHeartbeat
 		header, err := s.refusal(err)
 		return &pdpb.StoreHeartbeatResponse{Header: header}, err
 	}
+	t.coordinator.ObserveStore(req.Stats)
 	return &pdpb.StoreHeartbeatResponse{
 		Header: s.header(), ClusterVersion: Version, State: store.Meta.NodeState,
 		RecoveryPlan: t.coordinator.HandleStoreReport(ctx, store.Meta.Id, req.StoreReport),

@@ -1,7 +1,9 @@
 package server
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 
@@ -9,11 +11,16 @@ import (
 
 	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/logging"
+	"github.com/flotillakv/flotilla/scheduler/settings"
 )
 
 // configPage returns the configuration in force under the names of its file.
 func (s *Server) configPage() any {
 	config, names := s.config, make(map[string]any)
+	if t := s.term.Load(); t != nil {
+		set := t.coordinator.Settings()
+		config.Replication, config.Schedule = set.Replication, set.Schedule
+	}
 	if s.level != nil {
 		config.Log.Level = logging.LevelName(s.level.Level())
 	}
@@ -27,27 +34,31 @@ func (s *Server) configPage() any {
 	return names
 }
 
-// changeSettings changes settings of this member while it runs: all of them or, when one is
-// wrong, none. Changes end with the process.
-func (s *Server) changeSettings(values map[string]json.RawMessage) error {
-	bad := complaint.List{Of: "scheduler"}
-	changed := s.config.Log
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		var level *string // nil for null
-		if key != "log.level" || s.level == nil {
-			bad.Add(key, "cannot be changed while the scheduler runs; changeable keys: log.level")
-		} else if err := json.Unmarshal(values[key], &level); err != nil || level == nil {
-			bad.Add(key, "%s is not a string", values[key])
-		} else {
-			changed.Level = *level
+// changeSettings changes settings while the scheduler runs: all of them or, when one is wrong, none.
+// The log level is this member's, and ends with the process. The others are stored for all members.
+func (s *Server) changeSettings(ctx context.Context, values map[string]json.RawMessage) error {
+	log, stored := s.config.Log, maps.Clone(values)
+	level, setsLevel := values["log.level"]
+	if setsLevel = setsLevel && s.level != nil; setsLevel {
+		delete(stored, "log.level")
+		bad := complaint.List{Of: "scheduler"}
+		bad.When(string(level) == "null" || json.Unmarshal(level, &log.Level) != nil, "log.level", "%s is not a string", level)
+		if log.Check(bad.Add); bad.Len() > 0 {
+			return &settings.Invalid{Why: bad.Err().Error()}
 		}
 	}
-	changed.Check(bad.Add)
-	if bad.Len() > 0 {
-		return bad.Err()
+	if len(stored) > 0 {
+		t := s.term.Load()
+		if t == nil {
+			return errors.New("not leader")
+		}
+		if err := t.coordinator.Change(ctx, func(c *settings.Changes) error { return c.Set(stored) }); err != nil {
+			return err
+		}
+		s.log.Info("settings changed", "keys", slices.Sorted(maps.Keys(stored)))
 	}
-	if len(values) > 0 {
-		_ = s.level.UnmarshalText([]byte(changed.Level)) // validated above
+	if setsLevel {
+		_ = s.level.UnmarshalText([]byte(log.Level)) // validated above
 	}
 	return nil
 }

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"sync"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
@@ -13,7 +12,6 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/election"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/id"
-	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 	"github.com/flotillakv/flotilla/scheduler/tso"
 )
@@ -73,9 +71,9 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	if err != nil {
 		return nil, err
 	}
-	t := &term{
-		ctx: ctx, valid: l.Valid, ids: ids, oracle: oracle, cluster: model,
-		coordinator: s.newCoordinator(model, ids),
+	t := &term{ctx: ctx, valid: l.Valid, ids: ids, oracle: oracle, cluster: model}
+	if t.coordinator, err = s.openCoordinator(ctx, t, kv); err != nil {
+		return nil, err
 	}
 	if t.gc, err = s.openGC(ctx, t, kv); err != nil {
 		return nil, err
@@ -84,17 +82,12 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	return t, nil
 }
 
-func (s *Server) newCoordinator(model *cluster.Cluster, ids *id.Allocator) *coordinator.Coordinator {
-	return coordinator.New(coordinator.Options{
-		Cluster:     model,
-		NewID:       func(ctx context.Context) (uint64, error) { return ids.Alloc(ctx, 1) },
-		Send:        s.streams.send,
-		Ended:       s.metrics.operatorEnded,
-		Repair:      s.config.Schedule.EnableReplicaChecker,
-		DownAfter:   time.Duration(s.config.Schedule.MaxStoreDownTime),
-		PatrolEvery: time.Duration(s.config.Schedule.PatrolRegionInterval),
-		Limits:      operator.DefaultLimits(),
-		Env:         s.env, Logger: s.log,
+func (s *Server) openCoordinator(ctx context.Context, t *term, kv storage.KV) (*coordinator.Coordinator, error) {
+	return coordinator.Open(ctx, coordinator.Options{
+		Cluster: t.cluster, KV: kv, Config: s.config.scheduling(),
+		NewID: func(ctx context.Context) (uint64, error) { return t.ids.Alloc(ctx, 1) },
+		Send:  s.streams.send, Ended: s.metrics.operatorEnded,
+		Env: s.env, Logger: s.log,
 	})
 }
 

@@ -36,6 +36,9 @@ const (
 	// LevelPath holds the feature level in force, once that is above 1.
 	LevelPath = root + "level"
 
+	// SettingsPath holds the settings that administrators have changed while the cluster ran.
+	SettingsPath = root + "settings"
+
 	// StorePrefix and RegionPrefix begin the paths of all stores and regions.
 	StorePrefix  = root + "store/"
 	RegionPrefix = root + "region/"

@@ -1,0 +1,42 @@
+package checker
+
+import "slices"
+
+// improveLocation moves the replica that is closest to the others, if a store is farther from them.
+func (e *examination) improveLocation() (name string) {
+	voters := e.goal.Voters
+	if e.Isolation(voters) == e.Farthest(len(voters)*(len(voters)-1)/2) || e.healthy(voters) < len(voters) {
+		return ""
+	}
+	worst := e.leastUseful(voters)
+	others := without(voters, worst)
+	now := e.Apart(e.Store(worst), others)
+	for _, s := range e.Stores {
+		if s.Removed() || s.Leaving() || slices.Contains(voters, s.Meta.Id) || e.Apart(s, others) <= now {
+			continue
+		}
+		best := e.Best(e.r, others, e.why)
+		if best != 0 && e.Apart(e.Store(best), others) > now {
+			e.goal.Voters = append(others, best)
+			e.because("its replica on store %d is closer to the others than one on store %d", worst, best)
+			return "move-to-better-location"
+		}
+		e.say("region %d would be spread better with a replica on store %d, which cannot take one now", e.r.ID(), s.Meta.Id)
+		return ""
+	}
+	e.say("region %d has replicas that share a location, and no store is farther from them", e.r.ID())
+	return ""
+}
+
+// leastUseful returns the store whose replica adds least to the isolation of the voters. Among equals it
+// prefers a follower, and then the store with the most bytes.
+func (e *examination) leastUseful(candidates []uint64) uint64 {
+	rank := func(store uint64) []int64 {
+		r := []int64{e.Apart(e.Store(store), without(e.goal.Voters, store)), 0, -e.ExpectedBytes(store), -int64(store)}
+		if e.r.LeadsOn(store) {
+			r[1] = 1
+		}
+		return r
+	}
+	return slices.MinFunc(candidates, func(a, b uint64) int { return slices.Compare(rank(a), rank(b)) })
+}

@@ -1,0 +1,64 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+)
+
+var (
+	labelKey   = regexp.MustCompile(`^[A-Za-z0-9$]([-A-Za-z0-9_./]{0,126}[A-Za-z0-9])?$`)
+	labelValue = regexp.MustCompile(`^([-A-Za-z0-9_./]{1,256})?$`)
+)
+
+// Label returns the value of a label, or "" if the store has none. Keys are case-insensitive.
+func (s *Store) Label(key string) string {
+	for _, l := range s.Meta.Labels {
+		if strings.EqualFold(l.Key, key) {
+			return l.Value
+		}
+	}
+	return ""
+}
+
+// SetLabels gives a store labels, and deletes those whose value is empty. With replace it also
+// deletes all others. The labels in the store's configuration override these when it starts.
+func (c *Cluster) SetLabels(ctx context.Context, id uint64, labels []*metapb.StoreLabel, replace bool) error {
+	if err := checkLabels(id, labels); err != nil {
+		return err
+	}
+	return c.changeStore(ctx, id, func(s *Store) error {
+		if replace {
+			s.Meta.Labels = nil
+		}
+		s.Meta.Labels = slices.DeleteFunc(mergeLabels(s.Meta.Labels, labels), func(l *metapb.StoreLabel) bool { return l.Value == "" })
+		if s.Meta.Size() > maxDescriptorBytes {
+			return &BadStore{Store: id, Why: "has too many labels"}
+		}
+		return nil
+	})
+}
+
+func checkLabels(store uint64, labels []*metapb.StoreLabel) error {
+	for _, l := range labels {
+		if !labelKey.MatchString(l.Key) || !labelValue.MatchString(l.Value) {
+			return &BadStore{Store: store, Why: fmt.Sprintf("label %q=%q is not made of letters, digits and -_./", l.Key, l.Value)}
+		}
+	}
+	return nil
+}
+
+// mergeLabels overrides known labels with new ones.
+func mergeLabels(known, sent []*metapb.StoreLabel) []*metapb.StoreLabel {
+	merged := slices.Clone(sent)
+	for _, l := range known {
+		if !slices.ContainsFunc(sent, func(s *metapb.StoreLabel) bool { return strings.EqualFold(s.Key, l.Key) }) {
+			merged = append(merged, l)
+		}
+	}
+	return merged
+}

@@ -1,0 +1,117 @@
+package coordinator
+
+import (
+	"context"
+	"time"
+
+	"github.com/flotillakv/flotilla/scheduler/operator"
+	"github.com/flotillakv/flotilla/scheduler/recovery"
+	"github.com/flotillakv/flotilla/scheduler/schedulers"
+	"github.com/flotillakv/flotilla/scheduler/settings"
+	"github.com/flotillakv/flotilla/scheduler/verdict"
+)
+
+// turns gives each scheduler its turn. A scheduler without operators has one only on a tick. Verdicts
+// are recorded only then, because wording them costs more than deciding.
+func (c *Coordinator) turns(ctx context.Context, tick bool) {
+	c.mu.Lock()
+	for _, region := range c.placed {
+		c.moves.Pin(region, c.o.Env.Now())
+	}
+	c.placed = nil
+	c.mu.Unlock()
+	if tick {
+		c.moves.Forget(c.o.Env.Now().Add(-c.Settings().Schedule.RegionRestTime.Std()))
+		c.loads, c.unknown = c.Loads(), c.gate.closed(c.o.Cluster.View())
+	}
+	for _, s := range c.schedulers {
+		if !tick {
+			if c.count(s.Name()) > 0 || c.eager[s.Name()] {
+				c.turn(ctx, s, nil)
+			}
+			continue
+		}
+		why := new(verdict.List)
+		c.turn(ctx, s, why)
+		c.mu.Lock()
+		c.journal.Record(s.Name(), c.o.Env.Now(), why)
+		c.mu.Unlock()
+	}
+}
+
+// turn begins the operators that a scheduler proposes, up to its limit.
+func (c *Coordinator) turn(ctx context.Context, s schedulers.Scheduler, why *verdict.List) {
+	c.eager[s.Name()] = false
+	if text := c.idle(s.Name()); text != "" {
+		why.Add(0, 0, "%s", text)
+		return
+	}
+	limit, key := s.Limit(&c.Settings().Schedule)
+	running := uint64(c.count(s.Name()))
+	if running >= limit {
+		why.Add(0, 0, "%d of its operators are running, and %s is %d", running, key, limit)
+	}
+	for ; running < limit && ctx.Err() == nil; running++ {
+		state := &schedulers.State{Forecast: c.forecast(operator.Balance), Loads: c.loads, Moves: &c.moves}
+		p := s.Propose(state, why)
+		if p == nil {
+			return
+		}
+		if err := c.begin(ctx, s.Name(), state, p); err != nil {
+			why.Add(p.Region.ID(), 0, "region %d was chosen for %s, but: %v", p.Region.ID(), p.Name, err)
+			return
+		}
+		c.eager[s.Name()], why = true, nil
+	}
+}
+
+func (c *Coordinator) begin(ctx context.Context, by string, s *schedulers.State, p *schedulers.Proposal) (err error) {
+	var o *operator.Operator
+	if p.Into != nil {
+		o, err = operator.NewMerge(s.View, p.Region, p.Into, c.newID(ctx))
+	} else {
+		o, err = operator.Build(s.View, p.Name, p.Region, p.Goal, c.newID(ctx))
+	}
+	if err != nil {
+		return err
+	}
+	o.Origin, o.By, o.Why = operator.Balance, by, p.Why
+	to := o.Outcome(p.Region) // before the controller owns o
+	if _, err := c.add(o); err != nil {
+		return err
+	}
+	c.loads.Move(p.Region, to)
+	if !settings.ForStores(by) { // leaders return as soon as the order is withdrawn
+		c.moves.Add(p.Region, to, s.Now)
+	}
+	return nil
+}
+
+// idle returns why a scheduler gets no turn, or "" if it gets one.
+func (c *Coordinator) idle(name string) string {
+	set, now := c.Settings(), c.o.Env.Now()
+	switch until := set.Schedulers[name].PausedUntil; {
+	case !set.Exists(name) && settings.ForStores(name):
+		return "it has no stores"
+	case !set.Exists(name):
+		return "it was removed"
+	case until.Equal(settings.Forever):
+		return "it is paused"
+	case set.Paused(name, now):
+		return "it is paused until " + until.Format(time.RFC3339)
+	case c.recovering(now):
+		return "a recovery from a lost majority is in progress"
+	case settings.ForStores(name):
+		return ""
+	case !set.Schedule.EnableReplicaChecker:
+		return "schedule.enable-replica-checker is off"
+	}
+	return c.unknown
+}
+
+func (c *Coordinator) recovering(now time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	stage := c.recovery.Status(now).Stage
+	return stage != recovery.Idle && stage != recovery.Finished && stage != recovery.Failed
+}

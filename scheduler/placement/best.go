@@ -1,0 +1,71 @@
+package placement
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/verdict"
+)
+
+// LowSpace is the free part of its disk below which a store is low on space.
+const LowSpace = 0.20
+
+// Best returns the store for a new replica of a region beside replicas on others, or 0 if there is
+// none now. Of the stores that fit it prefers, in this order, one that is far from the others, is not
+// low on space, has room in its limits, and has the fewest bytes. If the best store has no room, the
+// region waits for it: a second move would cost more.
+func (f *Forecast) Best(r *cluster.Region, others []uint64, why *verdict.List) uint64 {
+	var best uint64
+	var least [4]int64
+	for _, s := range f.Stores {
+		id := s.Meta.Id
+		if s.Removed() || r.Peer(id) != nil || slices.Contains(others, id) || Fit(f.View, r, id) != nil {
+			continue
+		}
+		rank := [4]int64{-f.Apart(s, others), one(f.Free(s, 0) < LowSpace), one(f.Room.NoAdd(id) != ""), f.ExpectedBytes(id)}
+		if best == 0 || slices.CompareFunc(rank[:], least[:], cmp.Compare) < 0 {
+			best, least = id, rank
+		}
+	}
+	if best == 0 {
+		f.explainNone(r, why)
+	} else if text := f.Room.NoAdd(best); text != "" {
+		why.Add(r.ID(), best, "region %d waits for store %d, which %s", r.ID(), best, text)
+		return 0
+	}
+	return best
+}
+
+func (f *Forecast) explainNone(r *cluster.Region, why *verdict.List) {
+	tried := false
+	for _, s := range f.Stores {
+		if id := s.Meta.Id; !s.Removed() && r.Peer(id) == nil {
+			why.Add(r.ID(), id, "region %d cannot get a replica: %v", r.ID(), Fit(f.View, r, id))
+			tried = true
+		}
+	}
+	if !tried {
+		why.Add(r.ID(), 0, "every store already holds a replica of region %d: add a store", r.ID())
+	}
+}
+
+func one(b bool) int64 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// NextLeader returns the store that should lead a region out of some stores, or 0 if none can:
+// the fit one with the fewest leaders.
+func (f *Forecast) NextLeader(r *cluster.Region, stores []uint64, why *verdict.List) (best uint64) {
+	for _, id := range stores {
+		if err := f.FitToLead(r, id); err != nil {
+			why.Add(r.ID(), id, "region %d keeps its leader: %v", r.ID(), err)
+		} else if best == 0 || f.ExpectedLeaders(id) < f.ExpectedLeaders(best) {
+			best = id
+		}
+	}
+	return best
+}

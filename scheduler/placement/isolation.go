@@ -1,0 +1,50 @@
+package placement
+
+import (
+	"strings"
+
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+)
+
+// levelBits is how far the levels of labels are apart in an isolation. Fifteen replicas form 105
+// pairs, so no number of pairs in different racks outweighs one pair in different zones.
+const levelBits = 7
+
+// Isolation rates how well replicas on these stores are spread over replication.location-labels.
+// More is better. Each pair counts by the widest label in which its stores differ.
+func (f *Forecast) Isolation(stores []uint64) (sum int64) {
+	for i, id := range stores {
+		sum += f.Apart(f.Store(id), stores[:i])
+	}
+	return sum
+}
+
+// Apart returns what a replica on s adds to the isolation of replicas on others.
+func (f *Forecast) Apart(s *cluster.Store, others []uint64) (sum int64) {
+	if len(f.Settings.Replication.LocationLabels) == 0 {
+		return 0
+	}
+	for _, id := range others {
+		sum += f.distance(s, f.Store(id))
+	}
+	return sum
+}
+
+// Farthest returns the most that Apart can return for a number of other replicas.
+func (f *Forecast) Farthest(others int) int64 {
+	return int64(others) << (levelBits * len(f.Settings.Replication.LocationLabels)) >> levelBits
+}
+
+// distance counts a missing label as equal to any other: nothing shows that the stores are apart.
+func (f *Forecast) distance(a, b *cluster.Store) int64 {
+	if a == nil || b == nil {
+		return 0
+	}
+	labels := f.Settings.Replication.LocationLabels
+	for i, key := range labels {
+		if x, y := a.Label(key), b.Label(key); x != "" && y != "" && !strings.EqualFold(x, y) {
+			return 1 << (levelBits * (len(labels) - 1 - i))
+		}
+	}
+	return 0
+}

@@ -1,0 +1,112 @@
+package schedulers
+
+import (
+	"fmt"
+	"iter"
+	"math"
+	"slices"
+
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/load"
+	"github.com/flotillakv/flotilla/scheduler/settings"
+	"github.com/flotillakv/flotilla/scheduler/verdict"
+)
+
+// leaderTolerance is the part of the mean by which the leaders of two stores may differ.
+const leaderTolerance = 0.03
+
+// balanceLeader evens out the number of leaders. It searches from both ends, because in a large
+// cluster the store with the most leaders may share no region with the store with the fewest.
+type balanceLeader struct {
+	leaderLimit
+	giving, taking sampler
+}
+
+func (*balanceLeader) Name() string { return settings.BalanceLeader }
+
+func (b *balanceLeader) Propose(s *State, why *verdict.List) *Proposal {
+	stores, mean := s.rank(func(store *cluster.Store) (float64, bool) {
+		id := store.Meta.Id
+		if text := s.CannotLead(id); text != "" {
+			why.Add(0, id, "store %d gets no leaders, because it %s", id, text)
+			return 0, false
+		}
+		return float64(s.ExpectedLeaders(id)), !s.Settings.Grants(id)
+	})
+	if len(stores) == 0 {
+		return nil
+	}
+	// With a gap of 1 the stores would only swap their counts.
+	gap := max(2, math.Ceil(leaderTolerance*mean))
+	least, most := stores[0], stores[len(stores)-1]
+	why.Add(0, 0, "stores lead %.0f to %.0f regions; a difference of %.0f is worth a transfer", least.score, most.score, gap)
+	if why != nil {
+		for _, store := range stores {
+			why.Add(0, store.id, "store %d leads %.0f regions; the mean is %.1f", store.id, store.score, mean)
+		}
+	}
+	takers := stores[:slices.IndexFunc(stores, func(x scored) bool { return most.score-x.score < gap })]
+	givers := slices.DeleteFunc(slices.Clone(stores), func(x scored) bool { return x.score-least.score < gap })
+	slices.Reverse(givers)
+	take := func() *Proposal {
+		return b.taking.search(s.Now, takers, func(to scored) (*Proposal, bool) {
+			return widest(s, b.taking.followersOf(s.View, to.id), int(gap), why), false
+		})
+	}
+	give := func() *Proposal {
+		return b.giving.search(s.Now, givers, func(from scored) (*Proposal, bool) {
+			return widest(s, b.giving.leadersOf(s.View, from.id), int(gap), why), false
+		})
+	}
+	if mean-least.score > most.score-mean {
+		give, take = take, give
+	}
+	if p := give(); p != nil {
+		return p
+	}
+	return take()
+}
+
+// widest returns the transfer in one of the regions that narrows the widest gap.
+func widest(s *State, regions iter.Seq[*cluster.Region], gap int, why *verdict.List) (best *Proposal) {
+	widest := 0
+	for r := range regions {
+		if text := s.leaderFixed(r); text != "" {
+			why.Add(r.ID(), 0, "region %d %s", r.ID(), text)
+			continue
+		}
+		from := r.Leader.StoreId
+		has := s.ExpectedLeaders(from)
+		for _, p := range r.Meta.Peers {
+			to := p.StoreId
+			if to == from {
+				continue
+			}
+			if text := refusesLead(s, r, to, has-gap); text != "" {
+				why.Add(r.ID(), to, "the leader of region %d does not move to store %d, which %s", r.ID(), to, text)
+			} else if n := s.ExpectedLeaders(to); has-n > widest {
+				widest = has - n
+				best = &Proposal{Name: "balance-leader", Region: r, Goal: transfer(r, to),
+					Why: fmt.Sprintf("store %d led %d regions, and store %d led %d", from, has, to, n)}
+			}
+		}
+	}
+	return best
+}
+
+// refusesLead filters the stores that should not take a leader. A store may lead at most so many.
+func refusesLead(s *State, r *cluster.Region, to uint64, most int) string {
+	if s.ExpectedLeaders(to) > most {
+		return "leads about as many regions, or more"
+	}
+	if text := s.cannotTakeLead(r, to); text != "" {
+		return text
+	}
+	if s.Store(to).Led > most {
+		return "has lost leaders since its last heartbeat, and may be dead"
+	}
+	if store, by := s.heats(r, transfer(r, to), load.Rates{}); store != 0 {
+		return "would have too many " + by.String()
+	}
+	return ""
+}

@@ -1,0 +1,187 @@
+package schedulers
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/load"
+	"github.com/flotillakv/flotilla/scheduler/operator"
+	"github.com/flotillakv/flotilla/scheduler/placement"
+	"github.com/flotillakv/flotilla/scheduler/settings"
+	"github.com/flotillakv/flotilla/scheduler/verdict"
+)
+
+// bytesTolerance is the part of the mean by which the bytes of two stores may differ.
+const bytesTolerance = 0.05
+
+// balanceRegion evens out the bytes of the stores, as far as their disks allow. A store that is low on
+// space gives replicas to stores with room, however many bytes those have.
+type balanceRegion struct{ sampler }
+
+func (*balanceRegion) Name() string { return settings.BalanceRegion }
+
+func (*balanceRegion) Limit(c *settings.Schedule) (uint64, string) {
+	return c.RegionScheduleLimit, "schedule.region-schedule-limit"
+}
+
+// regionTurn is one turn of balanceRegion.
+type regionTurn struct {
+	*State
+	stores []scored // the fewest bytes first
+	mean   float64
+	why    *verdict.List
+}
+
+func (b *balanceRegion) Propose(s *State, why *verdict.List) *Proposal {
+	t := &regionTurn{State: s, why: why}
+	t.stores, t.mean = s.rank(func(store *cluster.Store) (float64, bool) {
+		text := placement.Unavailable(s.View, store)
+		if text != "" {
+			why.Add(0, store.Meta.Id, "store %d is left out, because it %s", store.Meta.Id, text)
+		}
+		return float64(s.ExpectedBytes(store.Meta.Id)), text == ""
+	})
+	if len(t.stores) == 0 {
+		return nil
+	}
+	t.describe()
+	return b.search(s.Now, t.sources(), func(from scored) (*Proposal, bool) {
+		if text := s.Room.NoRemove(from.id); text != "" {
+			why.Add(0, from.id, "store %d %s", from.id, text)
+			return nil, true
+		}
+		return t.relieve(from, b.followersOf(s.View, from.id), b.leadersOf(s.View, from.id))
+	})
+}
+
+func (t *regionTurn) describe() {
+	if t.why == nil {
+		return
+	}
+	t.why.Add(0, 0, "stores hold %s to %s; a difference of %s, and of twice the region, is worth a move",
+		size(t.stores[0].score), size(t.stores[len(t.stores)-1].score), size(bytesTolerance*t.mean))
+	for _, s := range t.stores {
+		t.why.Add(0, s.id, "store %d holds %s, and %.0f %% of its disk is free; the mean is %s", s.id, size(s.score), 100*t.Free(s.Store, 0), size(t.mean))
+	}
+}
+
+func size(bytes float64) string { return quantity.Size(bytes).Rounded() }
+
+// sources returns the stores that should give replicas away, the most urgent first.
+func (t *regionTurn) sources() []scored {
+	room := slices.ContainsFunc(t.stores, func(s scored) bool { return t.Free(s.Store, 0) >= roomy })
+	var low, large []scored
+	for _, s := range slices.Backward(t.stores) {
+		switch {
+		case room && t.low(s):
+			low = append(low, s)
+		case s.score-t.stores[0].score > bytesTolerance*t.mean:
+			large = append(large, s)
+		}
+	}
+	return append(low, large...)
+}
+
+func (t *regionTurn) low(s scored) bool { return t.Free(s.Store, 0) < placement.LowSpace }
+
+// relieve proposes to move one of the regions off a store. It takes a region that has been copied
+// lately only if no other will do.
+func (t *regionTurn) relieve(from scored, samples ...iter.Seq[*cluster.Region]) (again *Proposal, waits bool) {
+	for _, regions := range samples {
+		for r := range regions {
+			if text := t.replicasFixed(r); text != "" {
+				t.why.Add(r.ID(), from.id, "region %d %s", r.ID(), text)
+				continue
+			}
+			p, throttled := t.plan(r, from)
+			switch {
+			case throttled:
+				return nil, true
+			case p != nil && !t.Moves.copied(r):
+				return p, false
+			}
+			again = cmp.Or(again, p)
+		}
+	}
+	return again, false
+}
+
+// plan moves a region's replica off a store. If the next fullest replicas should move as well, they go
+// in the same operator, so that the region is disturbed once. One replica always stays.
+func (t *regionTurn) plan(r *cluster.Region, first scored) (p *Proposal, waits bool) {
+	goal := operator.GoalOf(r)
+	to, waits := t.target(r, goal, first, t.stores)
+	if to.id == 0 || waits {
+		return nil, waits
+	}
+	p = &Proposal{Name: "balance-region", Region: r,
+		Why: fmt.Sprintf("store %d held %s, and store %d held %s", first.id, size(first.score), to.id, size(to.score))}
+	if t.low(first) && t.Free(to.Store, 0) >= roomy {
+		p.Why = fmt.Sprintf("store %d was low on space", first.id)
+	}
+	staying := without(goal.Voters, first.id)
+	goal.Voters = append(slices.Clone(staying), to.id)
+	belowMean := t.stores[:max(0, slices.IndexFunc(t.stores, func(s scored) bool { return s.score >= t.mean }))]
+	for len(staying) > 1 {
+		id := slices.MaxFunc(staying, func(a, b uint64) int { return cmp.Compare(t.ExpectedBytes(a), t.ExpectedBytes(b)) })
+		next := scored{t.Store(id), id, float64(t.ExpectedBytes(id))}
+		if next.score <= t.mean || t.Room.NoRemove(id) != "" {
+			break
+		}
+		to, waits := t.target(r, goal, next, belowMean)
+		if waits && t.Settings.StoreLimit(to.id).Add == 0 { // a copy ends soon, but a rate may be very low
+			return nil, true
+		}
+		if waits || to.id == 0 {
+			break
+		}
+		staying, goal.Voters = without(staying, id), append(without(goal.Voters, id), to.id)
+	}
+	if !slices.Contains(staying, r.Leader.StoreId) {
+		if goal.Leader = cmp.Or(t.NextLeader(r, staying, nil), t.NextLeader(r, goal.Voters, t.why)); goal.Leader == 0 {
+			return nil, false
+		}
+	}
+	if store, by := t.heats(r, goal, load.Rates{}); store != 0 {
+		t.why.Add(r.ID(), store, "region %d does not move, because store %d would have too many %s", r.ID(), store, by)
+		return nil, false
+	}
+	p.Goal = goal
+	return p, false
+}
+
+// target returns the store that should take over a replica, or the store to wait for. It passes over a
+// store at its limit only for one that is nearly as empty: otherwise replicas would move twice.
+func (t *regionTurn) target(r *cluster.Region, goal operator.Goal, from scored, stores []scored) (best scored, waits bool) {
+	weight, low := t.Weight(r), t.low(from)
+	reject := func(to scored, text string) {
+		t.why.Add(r.ID(), to.id, "the replica of region %d on store %d does not move to store %d, which %s", r.ID(), from.id, to.id, text)
+	}
+	for _, to := range stores {
+		worth := from.score-to.score > max(2*float64(weight), bytesTolerance*t.mean)
+		switch {
+		case slices.Contains(goal.Voters, to.id):
+			continue
+		case waits && !low && to.score > (best.score+from.score)/2:
+			return best, true
+		case !worth && !low:
+			reject(to, "holds about as much, or more")
+			return best, waits
+		case !worth && t.Free(to.Store, weight) < roomy:
+			reject(to, "has too little free space")
+			continue
+		}
+		if text := t.cannotReplace(r, goal, from.Store, to.Store); text != "" {
+			reject(to, text)
+		} else if text := t.Room.NoAdd(to.id); text == "" {
+			return to, false
+		} else if reject(to, text); !waits {
+			best, waits = to, true
+		}
+	}
+	return best, waits
+}

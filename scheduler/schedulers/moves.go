@@ -1,0 +1,100 @@
+package schedulers
+
+import (
+	"slices"
+	"time"
+
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+)
+
+// maxMoves limits the moves that are remembered. Beyond it the oldest regions rest for less time.
+const maxMoves = 200_000
+
+// Moves remembers the recent moves of regions. The zero value is ready. It is not safe for
+// concurrent use.
+type Moves struct {
+	regions map[uint64]*moved
+	order   []entry // oldest first
+}
+
+type moved struct {
+	entries           int      // in Moves.order; the region is forgotten with its last one
+	pinned            int      // entries that an administrator caused
+	replicas, leaders []uint64 // the stores that gave up a replica, and the leadership
+	leader            uint64   // where the last move put the leadership
+}
+
+type entry struct {
+	region uint64
+	at     time.Time
+	pin    bool
+}
+
+func (m *Moves) add(e entry) *moved {
+	if m.regions == nil {
+		m.regions = make(map[uint64]*moved)
+	}
+	if m.regions[e.region] == nil {
+		m.regions[e.region] = new(moved)
+	}
+	m.order = append(m.order, e)
+	m.regions[e.region].entries++
+	return m.regions[e.region]
+}
+
+// Pin records that an administrator has placed a region.
+func (m *Moves) Pin(region uint64, now time.Time) { m.add(entry{region, now, true}).pinned++ }
+
+// Add records that a region begins to move.
+func (m *Moves) Add(r *cluster.Region, to cluster.Placement, now time.Time) {
+	x := m.add(entry{region: r.ID(), at: now})
+	for _, p := range r.Meta.Peers {
+		if !slices.Contains(to.Stores, p.StoreId) && !slices.Contains(x.replicas, p.StoreId) {
+			x.replicas = append(x.replicas, p.StoreId)
+		}
+	}
+	if !r.LeadsOn(x.leader) {
+		x.leaders = nil
+	}
+	if !r.LeadsOn(to.Leader) && !slices.Contains(x.leaders, r.Leader.StoreId) {
+		x.leaders = append(x.leaders, r.Leader.StoreId)
+	}
+	x.leader = to.Leader
+}
+
+// Forget drops the moves that began until a time.
+func (m *Moves) Forget(until time.Time) {
+	for len(m.order) > maxMoves || len(m.order) > 0 && !m.order[0].at.After(until) {
+		e := m.order[0]
+		m.order = m.order[1:]
+		x := m.regions[e.region]
+		if e.pin {
+			x.pinned--
+		}
+		if x.entries--; x.entries == 0 {
+			delete(m.regions, e.region)
+		}
+	}
+}
+
+func (m *Moves) of(r *cluster.Region) moved {
+	if x := m.regions[r.ID()]; x != nil {
+		return *x
+	}
+	return moved{}
+}
+
+func (m *Moves) pinned(r *cluster.Region) bool { return m.of(r).pinned > 0 }
+
+func (m *Moves) copied(r *cluster.Region) bool { return len(m.of(r).replicas) > 0 }
+
+func (m *Moves) replicaLeft(r *cluster.Region, store uint64) bool {
+	return slices.Contains(m.of(r).replicas, store)
+}
+
+// leaderLeft reports whether the leadership would return to a store. It would not if an election or
+// an eviction has moved it since, as in a rolling restart.
+func (m *Moves) leaderLeft(r *cluster.Region, store uint64) bool {
+	x := m.of(r)
+	return r.LeadsOn(x.leader) && slices.Contains(x.leaders, store)
+}

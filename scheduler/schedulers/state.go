@@ -1,0 +1,155 @@
+package schedulers
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/load"
+	"github.com/flotillakv/flotilla/scheduler/operator"
+	"github.com/flotillakv/flotilla/scheduler/placement"
+)
+
+// State is all that a scheduler may know.
+type State struct {
+	*placement.Forecast
+	Loads *load.Loads
+	Moves *Moves
+}
+
+// scored is a store with the number by which a scheduler compares it.
+type scored struct {
+	*cluster.Store
+	id    uint64
+	score float64
+}
+
+// rank returns the stores that are not removed and that score accepts, the lowest score first, and
+// their mean.
+func (s *State) rank(score func(*cluster.Store) (n float64, ok bool)) (stores []scored, mean float64) {
+	stores = make([]scored, 0, len(s.Stores))
+	for _, store := range s.Stores {
+		if store.Removed() {
+			continue
+		}
+		if n, ok := score(store); ok {
+			stores, mean = append(stores, scored{store, store.Meta.Id, n}), mean+n
+		}
+	}
+	slices.SortFunc(stores, func(a, b scored) int { return cmp.Or(cmp.Compare(a.score, b.score), cmp.Compare(a.id, b.id)) })
+	return stores, mean / float64(max(1, len(stores)))
+}
+
+// The filters below return why a region or a store is left out, or "" if it is not. The words
+// continue "region 7" or "store 4".
+
+// engaged filters the regions that no scheduler may touch.
+func (s *State) engaged(r *cluster.Region) string {
+	switch {
+	case s.Held(r.ID()):
+		return "has an operator"
+	case r.Leader == nil:
+		return "has no leader that has reported"
+	case r.Joint():
+		return "is changing its members"
+	}
+	return ""
+}
+
+// leaderFixed filters the regions whose leader is not balanced.
+func (s *State) leaderFixed(r *cluster.Region) string {
+	switch why := s.engaged(r); {
+	case why != "":
+		return why
+	case s.Moves.pinned(r):
+		return "was placed by an administrator within schedule.region-rest-time"
+	case s.Settings.Grants(r.Leader.StoreId):
+		return "is led by a store that is granted its leaders"
+	}
+	return ""
+}
+
+// replicasFixed filters the regions whose replicas are not balanced. Repair comes first.
+func (s *State) replicasFixed(r *cluster.Region) string {
+	if why := s.leaderFixed(r); why != "" {
+		return why
+	}
+	if len(r.Meta.Peers) != s.Replicas || len(operator.GoalOf(r).Learners) > 0 {
+		return "does not have exactly its number of voters"
+	}
+	for _, p := range r.Meta.Peers {
+		if s.Health(p.StoreId) != cluster.Up || s.Store(p.StoreId).Leaving() || r.DownFor(p) > 0 || r.Pending(p) || s.Damaged(p) {
+			return "has a replica that is down, behind, quarantined or leaving"
+		}
+	}
+	return ""
+}
+
+// roomy is the free part of its disk that a store keeps when it takes replicas from a store with more
+// room. The distance to placement.LowSpace keeps it from giving them away again.
+const roomy = 0.25
+
+// alike is more than the free parts of two stores differ by when they share a disk.
+const alike = 0.01
+
+// cannotReplace filters the stores that may not take over a replica, which goal has on the store from.
+func (s *State) cannotReplace(r *cluster.Region, goal operator.Goal, from, to *cluster.Store) string {
+	if err, not := placement.Fit(s.View, r, to.Meta.Id).(*placement.NotFit); not {
+		return err.Why
+	}
+	others := without(goal.Voters, from.Meta.Id)
+	switch {
+	case s.Apart(to, others) < s.Apart(from, others):
+		return "is closer to the other replicas, by its labels"
+	case s.Free(to, s.Weight(r)) < min(roomy, s.Free(from, 0)-alike):
+		return "has too little free space"
+	case s.Moves.replicaLeft(r, to.Meta.Id):
+		return "gave up its replica within schedule.region-rest-time"
+	}
+	return ""
+}
+
+// cannotTakeLead filters the stores that balancing may not make a region's leader.
+func (s *State) cannotTakeLead(r *cluster.Region, store uint64) string {
+	if err, not := s.FitToLead(r, store).(*placement.NotFit); not {
+		return err.Why
+	}
+	if s.Moves.leaderLeft(r, store) {
+		return "gave up the leadership within schedule.region-rest-time"
+	}
+	return ""
+}
+
+// The traffic of a store, as a multiple of the mean.
+const (
+	warm = 1.1  // balancing bytes and leaders stops here
+	hot  = 1.15 // the store is relieved
+)
+
+// heats returns a store that a move would take above warm, and above what allowed gives for the
+// measure. It returns 0 if there is none.
+func (s *State) heats(r *cluster.Region, goal operator.Goal, allowed load.Rates) (store uint64, by load.Dim) {
+	traffic, busy := s.Loads.Region(r.ID())
+	if !busy {
+		return 0, 0
+	}
+	to := goal.Placement(r)
+	for _, store := range to.Stores {
+		var before load.Rates
+		if r.Peer(store) != nil {
+			before = traffic.Rates.Borne(r.LeadsOn(store))
+		}
+		after := traffic.Rates.Borne(store == to.Leader)
+		for d := range load.Dims {
+			gain := after[d] - before[d]
+			if gain > 0 && s.Loads.Store(store)[d]+gain > max(d.Floor(), warm*s.Loads.Mean[d], allowed[d]) {
+				return store, d
+			}
+		}
+	}
+	return 0, 0
+}
+
+func without(list []uint64, x uint64) []uint64 {
+	return slices.DeleteFunc(slices.Clone(list), func(y uint64) bool { return x == y })
+}
