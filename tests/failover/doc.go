@@ -11,6 +11,8 @@
 //
 // The gap of a fault is the longest time that any client went without a timestamp.
 //
+// With -strangers, a real client-go runs transactions too. The test counts how often it gives up.
+//
 // The tests with processes need Linux, and run only when FLOTILLA_BIN names the binary
 // (`make failover` does that).
 package failover

@@ -26,7 +26,7 @@ import (
 
 var logs = flag.String("logs", "", "an empty directory that keeps the data and the logs of the processes")
 
-// patience limits every wait. It is half the interval at which regions are reported anyway.
+// patience limits every wait. It is much shorter than the interval at which hibernating regions report.
 const patience = 30 * time.Second
 
 // scene is a cluster under load.
