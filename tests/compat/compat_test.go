@@ -25,8 +25,8 @@ var (
 // costly lists the modules that -short leaves out, because they take long to compile.
 var costly = []string{"cgv201", "ycsb"}
 
-// rawTests are all but those of transactions, which need a cluster without raw keys.
-var rawTests = []string{"-skip=^TestTxn"}
+// rawTests are all but those of transactions and of PD's surface, which need their own clusters.
+var rawTests = []string{"-skip=^(TestTxn|TestSurface)"}
 
 func requireBinary(t *testing.T) {
 	t.Helper()

@@ -13,11 +13,11 @@ import (
 
 func release(queryRegion bool) pdsuite.Release {
 	return pdsuite.Release{
-		Open: func(ctx context.Context, scheduler []string, opts ...opt.ClientOption) (pdsuite.Client, error) {
+		Open: func(ctx context.Context, scheduler []string, opts ...opt.ClientOption) (pd.Client, error) {
 			return pd.NewClientWithContext(ctx, scheduler, pd.SecurityOption{}, append(opts, opt.WithEnableRouterClient(queryRegion))...)
 		},
-		GetStore: func(ctx context.Context, c pdsuite.Client, id uint64) (*metapb.Store, error) {
-			return c.(pd.Client).GetStore(ctx, id)
+		GetStore: func(ctx context.Context, c pd.Client, id uint64) (*metapb.Store, error) {
+			return c.GetStore(ctx, id)
 		},
 		QueryRegion: queryRegion,
 	}

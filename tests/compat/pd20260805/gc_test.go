@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -19,8 +20,10 @@ import (
 func TestGC(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
+	checked := make(map[string]bool)
 	expect := func(ok bool, what string, got any, err error) {
 		t.Helper()
+		checked[what] = true
 		if !ok || err != nil {
 			t.Fatalf("%s: %+v, %v", what, got, err)
 		}
@@ -71,4 +74,10 @@ func TestGC(t *testing.T) {
 	expect(g != nil && g.BarrierTS == 200, "DeleteGlobalGCBarrier", g, err)
 	reached, err = c.UpdateServiceGCSafePoint(ctx, "gc_worker", math.MaxInt64, 300) //lint:ignore SA1019 tools call it
 	expect(reached == 300, "UpdateServiceGCSafePoint", reached, err)
+
+	for _, client := range []reflect.Type{reflect.TypeFor[gc.GCStatesClient](), reflect.TypeFor[gc.InternalController]()} {
+		for method := range client.Methods() {
+			expect(checked[method.Name], "a check of the method", method.Name, nil)
+		}
+	}
 }

@@ -12,14 +12,14 @@ import (
 	"github.com/flotillakv/flotilla/tests/compat/pdsuite"
 )
 
-func TestScheduler(t *testing.T) {
-	pdsuite.Run(t, pdsuite.Release{
-		Open: func(ctx context.Context, scheduler []string, opts ...opt.ClientOption) (pdsuite.Client, error) {
-			return pd.NewClientWithContext(ctx, caller.TestComponent, scheduler, pd.SecurityOption{}, opts...)
-		},
-		GetStore: func(ctx context.Context, c pdsuite.Client, id uint64) (*metapb.Store, error) {
-			return c.(pd.Client).GetStore(ctx, id)
-		},
-		QueryRegion: true,
-	})
+var release = pdsuite.Release{
+	Open: func(ctx context.Context, scheduler []string, opts ...opt.ClientOption) (pd.Client, error) {
+		return pd.NewClientWithContext(ctx, caller.TestComponent, scheduler, pd.SecurityOption{}, opts...)
+	},
+	GetStore: func(ctx context.Context, c pd.Client, id uint64) (*metapb.Store, error) {
+		return c.GetStore(ctx, id)
+	},
+	QueryRegion: true,
 }
+
+func TestScheduler(t *testing.T) { pdsuite.Run(t, release) }

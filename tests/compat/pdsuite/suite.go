@@ -10,31 +10,22 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
+	pd "github.com/tikv/pd/client"
 	"github.com/tikv/pd/client/clients/router"
 	"github.com/tikv/pd/client/opt"
 	"google.golang.org/grpc"
 )
 
-// Client is what the releases of the PD client have in common.
-type Client interface {
-	router.Client
-	GetTS(ctx context.Context) (physical, logical int64, err error)
-	GetAllStores(ctx context.Context, opts ...opt.GetStoreOption) ([]*metapb.Store, error)
-	GetClusterID(ctx context.Context) uint64
-	GetLeaderURL() string
-	Close()
-}
-
 // Release is one release of the PD client.
 type Release struct {
-	Open        func(ctx context.Context, scheduler []string, opts ...opt.ClientOption) (Client, error)
-	GetStore    func(ctx context.Context, c Client, id uint64) (*metapb.Store, error)
+	Open        func(ctx context.Context, scheduler []string, opts ...opt.ClientOption) (pd.Client, error)
+	GetStore    func(ctx context.Context, c pd.Client, id uint64) (*metapb.Store, error)
 	QueryRegion bool // look-ups must go through the QueryRegion stream
 }
 
 type suite struct {
 	Release
-	client Client
+	client pd.Client
 	calls  *calls
 }
 
