@@ -21,6 +21,14 @@ type Store struct {
 		IsBusy        bool   `json:"is_busy,omitempty"`
 		SlowScore     uint64 `json:"slow_score,omitempty"`
 
+		// Sizes are in MiB, rounded up. The schedulers even out the scores. Weights are always 1.
+		LeaderSize   uint64  `json:"leader_size"`
+		LeaderScore  float64 `json:"leader_score"`
+		LeaderWeight float64 `json:"leader_weight"`
+		RegionSize   uint64  `json:"region_size"`
+		RegionScore  float64 `json:"region_score"`
+		RegionWeight float64 `json:"region_weight"`
+
 		Started            time.Time `json:"start_ts,omitzero"`
 		Uptime             string    `json:"uptime,omitempty"` // at the last heartbeat
 		SendingSnapshots   uint32    `json:"sending_snap_count,omitempty"`

@@ -28,7 +28,7 @@ type Options struct {
 	Health      func() *health.Report           // nil when this member does not lead
 	SplitAt     func(ctx context.Context, keys [][]byte) (percent uint64, regions []uint64, err error)
 	Checks      func() []probe.Check
-	Config      func() any
+	Config      func() map[string]any
 	Change      func(context.Context, map[string]json.RawMessage) error // applies all settings or none
 	Version     string
 	TLS         *security.TLS // identifies administrators
@@ -45,7 +45,7 @@ func New(o Options) http.Handler {
 	})
 	mux.HandleFunc("GET /config", h.settings)
 	mux.HandleFunc("POST /config", h.changing(h.changeSettings))
-	mux.HandleFunc("GET /pd/api/v1/config", h.settings)
+	mux.HandleFunc("GET /pd/api/v1/config", h.pdSettings)
 	mux.HandleFunc("POST /pd/api/v1/config", h.changing(h.changeSettings))
 	mux.HandleFunc("POST /pd/api/v1/admin/log", h.changing(h.setLogLevel))
 	mux.HandleFunc("GET /pd/api/v1/members", h.withMembers(h.members))

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -42,5 +44,33 @@ func (h *handler) storesByLabel(w http.ResponseWriter, r *http.Request) {
 		return m.State != metapb.StoreState_Tombstone && slices.ContainsFunc(m.Labels, func(l *metapb.StoreLabel) bool {
 			return patterns[0].MatchString(l.Key) && patterns[1].MatchString(l.Value)
 		})
+	})
+}
+
+// setLabels gives a store labels. With ?force=true it deletes all others.
+func (h *handler) setLabels(w http.ResponseWriter, r *http.Request) {
+	h.withStore(w, r, func(c *cluster.Cluster, id uint64) error {
+		var values map[string]string
+		if err := readBody(r, `{"key": "value"}`, &values); err != nil {
+			return err
+		}
+		var labels []*metapb.StoreLabel
+		for _, key := range slices.Sorted(maps.Keys(values)) {
+			labels = append(labels, &metapb.StoreLabel{Key: key, Value: values[key]})
+		}
+		return c.SetLabels(r.Context(), id, labels, r.URL.Query().Get("force") == "true")
+	})
+}
+
+func (h *handler) deleteLabel(w http.ResponseWriter, r *http.Request) {
+	h.withStore(w, r, func(c *cluster.Cluster, id uint64) error {
+		var key string
+		if err := readBody(r, `"key"`, &key); err != nil {
+			return err
+		}
+		if s := c.View().Store(id); s != nil && s.Label(key) == "" {
+			return &absent{fmt.Sprintf("label %q of store %d", key, id)}
+		}
+		return c.SetLabels(r.Context(), id, []*metapb.StoreLabel{{Key: key}}, false)
 	})
 }

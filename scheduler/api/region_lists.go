@@ -2,6 +2,7 @@ package api
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -49,7 +50,7 @@ func (h *handler) regions(w http.ResponseWriter, r *http.Request) {
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
 		query := r.URL.Query()
 		if !query.Has("key") && !query.Has("limit") {
-			return listOf(c, c.Scan(nil, nil, 0)), nil
+			return listOf(c, c.View().Scan(nil, nil, 0)), nil
 		}
 		from, err := hexKeys(query.Get("key"))
 		if err != nil {
@@ -59,7 +60,7 @@ func (h *handler) regions(w http.ResponseWriter, r *http.Request) {
 		if err != nil || limit < 1 {
 			return nil, badRequest("limit is not a positive number")
 		}
-		return regionList{c, c.RegionCount(), c.Scan(from[0], nil, min(limit, admin.MaxRegions))}, nil
+		return regionList{c, c.RegionCount(), c.View().Scan(from[0], nil, min(limit, admin.MaxRegions))}, nil
 	})
 }
 
@@ -78,7 +79,7 @@ func (h *handler) regionsInRange(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return nil, err
 		}
-		return listOf(c, c.Scan(keys[0], keys[1], max(limit, 0))), nil
+		return listOf(c, c.View().Scan(keys[0], keys[1], max(limit, 0))), nil
 	})
 }
 
@@ -89,15 +90,12 @@ func (h *handler) regionsOfStore(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return nil, err
 		}
-		if c.View().Store(id) == nil {
+		v := c.View()
+		if v.Store(id) == nil {
 			return nil, &cluster.StoreNotFound{Store: id}
 		}
-		return matching(c, func(x *cluster.Region) bool { return x.Peer(id) != nil }), nil
+		return listOf(c, slices.SortedFunc(v.RegionsOn(id), func(a, b *cluster.Region) int { return bytes.Compare(a.Meta.StartKey, b.Meta.StartKey) })), nil
 	})
-}
-
-func matching(c *cluster.Cluster, wanted func(*cluster.Region) bool) regionList {
-	return listOf(c, slices.DeleteFunc(c.Scan(nil, nil, 0), func(r *cluster.Region) bool { return !wanted(r) }))
 }
 
 // regionMeasures holds the measures by which regions are ranked, under PD's names.
@@ -122,7 +120,7 @@ func (h *handler) topRegions(w http.ResponseWriter, r *http.Request) {
 		if err != nil || limit < 1 {
 			return nil, badRequest("limit is not a positive number")
 		}
-		all := c.Scan(nil, nil, 0)
+		all := c.View().Scan(nil, nil, 0)
 		slices.SortFunc(all, func(a, b *cluster.Region) int {
 			return cmp.Or(cmp.Compare(measure(b), measure(a)), cmp.Compare(a.ID(), b.ID()))
 		})
@@ -147,15 +145,15 @@ func regionChecks(c *cluster.Cluster) map[string]func(*cluster.Region) bool {
 	}
 }
 
-// isEmpty reports whether a region is empty in PD's sense: its leader has reported at most 1 MiB.
-func isEmpty(r *cluster.Region) bool { return r.Leader != nil && mib(r.ApproximateSize) <= 1 }
+// isEmpty reports whether a region is empty in PD's sense: its size is known, and at most 1 MiB.
+func isEmpty(r *cluster.Region) bool { return mib(r.ApproximateSize) == 1 }
 
 // checkRegions lists the regions that meet a condition.
 func (h *handler) checkRegions(w http.ResponseWriter, r *http.Request) {
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
 		checks := regionChecks(c)
 		if check := checks[r.PathValue("check")]; check != nil {
-			return matching(c, check), nil
+			return listOf(c, slices.DeleteFunc(c.View().Scan(nil, nil, 0), func(x *cluster.Region) bool { return !check(x) })), nil
 		}
 		return nil, badRequest("check %q is not one of %s, hist-keys, hist-size", r.PathValue("check"), namesOf(checks))
 	})

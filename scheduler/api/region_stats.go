@@ -22,7 +22,7 @@ func (h *handler) regionStats(w http.ResponseWriter, r *http.Request) {
 		if engine := r.URL.Query().Get("engine"); engine != "" && engine != "tikv" {
 			return nil, badRequest("engine %q is not tikv", engine)
 		}
-		regions := c.Scan(keys[0], keys[1], 0)
+		regions := c.View().Scan(keys[0], keys[1], 0)
 		if r.URL.Query().Has("count") {
 			return admin.RegionStats{Count: len(regions)}, nil
 		}
@@ -71,7 +71,7 @@ func (h *handler) histogram(measure func(*cluster.Region) uint64, defaultBound i
 				return nil, badRequest("bound is not a positive number")
 			}
 			width, counts := uint64(bound), make(map[uint64]uint64)
-			for _, x := range c.Scan(nil, nil, 0) {
+			for _, x := range c.View().Scan(nil, nil, 0) {
 				counts[measure(x)/width*width]++
 			}
 			shown := []class{}
@@ -86,7 +86,7 @@ func (h *handler) histogram(measure func(*cluster.Region) uint64, defaultBound i
 // rangeHoles lists the key ranges for which no region is known.
 func (h *handler) rangeHoles(w http.ResponseWriter, _ *http.Request) {
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
-		holes, all := [][2]string{}, c.Scan(nil, nil, 0)
+		holes, all := [][2]string{}, c.View().Scan(nil, nil, 0)
 		var end []byte
 		for _, r := range all {
 			if !bytes.Equal(end, r.Meta.StartKey) {
@@ -110,7 +110,7 @@ func (h *handler) replicated(w http.ResponseWriter, r *http.Request) {
 			return nil, err
 		}
 		state, replicas := "REPLICATED", c.View().Replicas
-		for _, x := range c.Scan(keys[0], keys[1], 0) {
+		for _, x := range c.View().Scan(keys[0], keys[1], 0) {
 			if goal := operator.GoalOf(x); len(goal.Voters) == replicas && len(goal.Learners) == 0 {
 				continue
 			}

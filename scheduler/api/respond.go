@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/placement"
 	"github.com/flotillakv/flotilla/scheduler/recovery"
+	"github.com/flotillakv/flotilla/scheduler/settings"
 )
 
 const jsonType = "application/json; charset=utf-8"
@@ -102,10 +103,12 @@ func statusOf(err error) int {
 		badRegion  *cluster.BadRegion
 		removed    *cluster.StoreRemoved
 		refused    *recovery.Refused
+		invalid    *settings.Invalid
 		notSafe    *safepoint.Refused
 	)
 	switch {
-	case errors.As(err, &unread), errors.As(err, &badRegion), errors.As(err, &notSafe) && notSafe.Cause == safepoint.Invalid:
+	case errors.As(err, &unread), errors.As(err, &badRegion), errors.As(err, &invalid),
+		errors.As(err, &notSafe) && notSafe.Cause == safepoint.Invalid:
 		return http.StatusBadRequest
 	case errors.As(err, &noRegion), errors.As(err, &noOperator), errors.As(err, &noStore), errors.As(err, &nothing):
 		return http.StatusNotFound

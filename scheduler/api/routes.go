@@ -18,6 +18,31 @@ func (h *handler) pdRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/cluster", h.cluster)
 	mux.HandleFunc("GET /pd/api/v1/cluster/status", h.clusterStatus)
 
+	mux.HandleFunc("GET /pd/api/v1/config/schedule", h.section("schedule"))
+	mux.HandleFunc("POST /pd/api/v1/config/schedule", h.changeSection("schedule"))
+	mux.HandleFunc("GET /pd/api/v1/config/replicate", h.section("replication"))
+	mux.HandleFunc("POST /pd/api/v1/config/replicate", h.changeSection("replication"))
+
+	mux.HandleFunc("GET /pd/api/v1/schedulers", h.schedulers)
+	mux.HandleFunc("POST /pd/api/v1/schedulers", h.addScheduler)
+	mux.HandleFunc("POST /pd/api/v1/schedulers/{name}", h.pauseScheduler)
+	mux.HandleFunc("DELETE /pd/api/v1/schedulers/{name}", h.removeScheduler)
+	mux.HandleFunc("GET /pd/api/v1/schedulers/diagnostic", h.diagnose)
+	mux.HandleFunc("GET /pd/api/v1/schedulers/diagnostic/{name}", h.diagnose)
+	mux.HandleFunc("GET /pd/api/v1/scheduler-config/{name}/list", h.schedulerConfig)
+	mux.HandleFunc("POST /pd/api/v1/scheduler-config/{name}/config", h.configureScheduler)
+	mux.HandleFunc("DELETE /pd/api/v1/scheduler-config/{name}/delete/{id}", h.removeScheduler)
+
+	mux.HandleFunc("GET /pd/api/v1/hotspot/regions/read", h.hotRegions(reads))
+	mux.HandleFunc("GET /pd/api/v1/hotspot/regions/write", h.hotRegions(writes))
+	mux.HandleFunc("GET /pd/api/v1/hotspot/stores", h.storeLoads)
+
+	mux.HandleFunc("GET /pd/api/v1/stores/progress", h.progress)
+	mux.HandleFunc("GET /pd/api/v1/stores/limit", h.storeLimits)
+	mux.HandleFunc("POST /pd/api/v1/stores/limit", h.limitStores)
+	mux.HandleFunc("POST /pd/api/v1/store/{id}/limit", h.limitStores)
+	mux.HandleFunc("POST /pd/api/v1/store/{id}/label", h.setLabels)
+	mux.HandleFunc("DELETE /pd/api/v1/store/{id}/label", h.deleteLabel)
 	mux.HandleFunc("GET /pd/api/v1/labels", h.labels)
 	mux.HandleFunc("GET /pd/api/v1/labels/stores", h.storesByLabel)
 

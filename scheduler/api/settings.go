@@ -2,11 +2,9 @@ package api
 
 import (
 	"encoding/json"
-	"errors"
 	"net/http"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
-	"github.com/flotillakv/flotilla/scheduler/settings"
 )
 
 // maxSettingsBytes exceeds the size of all settings together.
@@ -37,12 +35,13 @@ func (h *handler) setLogLevel(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h *handler) change(w http.ResponseWriter, r *http.Request, values map[string]json.RawMessage, done string) {
-	switch err := h.Change(r.Context(), values); {
-	case errors.As(err, new(*settings.Invalid)):
-		reply(w, http.StatusBadRequest, admin.Error{Message: err.Error()})
-	case err != nil:
-		refuse(w, err)
-	default:
-		reply(w, http.StatusOK, done)
+	err := checkPermanent(r)
+	if err == nil {
+		err = h.Change(r.Context(), values)
 	}
+	if err != nil {
+		reply(w, statusOf(err), admin.Error{Message: err.Error()})
+		return
+	}
+	reply(w, http.StatusOK, done)
 }

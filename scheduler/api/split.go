@@ -48,7 +48,7 @@ func (h *handler) scatterRegions(w http.ResponseWriter, r *http.Request) {
 				return nil, err
 			}
 			req.IDs = nil
-			for _, x := range c.Scan(keys[0], keys[1], maxScattered+1) {
+			for _, x := range c.View().Scan(keys[0], keys[1], maxScattered+1) {
 				req.IDs = append(req.IDs, x.ID())
 			}
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/placement"
 )
 
 // stores lists the stores that are not removed. The repeatable ?state= selects stores that are up
@@ -115,7 +116,11 @@ func (h *handler) showStore(v *cluster.View, s *cluster.Store) *admin.Store {
 		d := c.Drain(v, m.Id)
 		x.Leaving = &admin.Leaving{Left: d.Left, Moving: d.Moving, Stuck: d.Stuck, WaitsFor: d.WaitsFor, Off: d.Off}
 	}
-	x.Status.LeaderCount, x.Status.RegionCount = v.Tally(m.Id).Leaders, v.Tally(m.Id).Regions
+	tally := v.Tally(m.Id)
+	x.Status.LeaderCount, x.Status.RegionCount = tally.Leaders, tally.Regions
+	x.Status.LeaderSize, x.Status.RegionSize = mib(uint64(tally.LeaderBytes)), mib(uint64(tally.Bytes))
+	x.Status.LeaderScore, x.Status.RegionScore = float64(tally.Leaders), float64(placement.NewForecast(v, nil, nil).Weigh(tally))/(1<<20)
+	x.Status.LeaderWeight, x.Status.RegionWeight = 1, 1
 	x.Status.SlowScore = s.Stats.GetSlowScore()
 	x.Status.SendingSnapshots, x.Status.ReceivingSnapshots = s.Stats.GetSendingSnapCount(), s.Stats.GetReceivingSnapCount()
 	x.Store.State, x.Store.NodeState, x.Store.PeerAddress = int32(m.State), int32(m.NodeState), m.PeerAddress
@@ -158,6 +163,27 @@ func forCaller(r *http.Request, s *admin.Store, m *metapb.Store) any {
 		Store meta `json:"store"`
 		*rest
 	}{meta{s.Store, m.Labels}, s}
+}
+
+// storeIDs returns the stores that are not removed.
+func storeIDs(v *cluster.View) (ids []uint64) {
+	for _, s := range v.Stores {
+		if !s.Removed() {
+			ids = append(ids, s.Meta.Id)
+		}
+	}
+	return ids
+}
+
+// checkStore returns an error if a store is unknown or removed.
+func checkStore(v *cluster.View, id uint64) error {
+	switch s := v.Store(id); {
+	case s == nil:
+		return &cluster.StoreNotFound{Store: id}
+	case s.Removed():
+		return &cluster.StoreRemoved{Store: id}
+	}
+	return nil
 }
 
 // stateName returns PD's name for a store's state. A leaving store is Offline as long as it sends

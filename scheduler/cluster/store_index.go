@@ -11,6 +11,7 @@ type Tally struct {
 	Regions, Leaders int
 	Unsized          int   // replicas whose region has not reported a size
 	Bytes            int64 // of the other replicas
+	LeaderBytes      int64
 }
 
 // Add counts a replica of r, or with by = -1 stops counting it.
@@ -19,6 +20,7 @@ func (t *Tally) Add(r *Region, leads bool, by int) {
 	t.Bytes += int64(by) * int64(r.ApproximateSize)
 	if leads {
 		t.Leaders += by
+		t.LeaderBytes += int64(by) * int64(r.ApproximateSize)
 	}
 	if r.ApproximateSize == 0 {
 		t.Unsized += by

@@ -13,6 +13,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -57,7 +58,7 @@ func newPDTool(t *testing.T) *pdTool {
 		for i, store := range p.stores[:stores] {
 			r.Peers = append(r.Peers, &metapb.Peer{Id: 110 + id%100*4 + uint64(i), StoreId: store})
 		}
-		return &pdpb.RegionHeartbeatRequest{Header: p.header, Region: r, Leader: r.Peers[0], Term: 6, ApproximateSize: mib << 20, ApproximateKeys: mib * 1000}
+		return &pdpb.RegionHeartbeatRequest{Header: p.header, Region: r, Leader: r.Peers[0], Term: 6, ApproximateSize: max(mib<<20, 1), ApproximateKeys: mib * 1000}
 	}
 	written, read := report(102, "a", "b", 30, 4), report(103, "b", "c", 12, 2)
 	written.Region.Peers[3].Role = metapb.PeerRole_Learner
@@ -152,7 +153,7 @@ func TestRegionRoutesOfPD(t *testing.T) {
 		"regions/check/hist-keys":                  `{"start":30000,"end":39999,"count":1}]`,
 		"regions/replicated?startKey=&endKey=61":   `"REPLICATED"`,
 		"regions/replicated?startKey=62&endKey=63": `"PENDING"`,
-		"stats/region":                             `{"count":4,"empty_count":1,"storage_size":44,"storage_keys":44000,`,
+		"stats/region":                             `{"count":4,"empty_count":1,"storage_size":45,"storage_keys":44000,`,
 		"stats/region?start_key=a&end_key=c":       fmt.Sprintf(`"store_leader_size":{"%d":42}`, p.stores[0]),
 		"stats/region?start_key=b&count":           `{"count":2,"empty_count":0,"storage_size":0,`,
 	} {
@@ -194,7 +195,19 @@ func TestStoreRoutesOfPD(t *testing.T) {
 	require.Equal(t, `[{"key":"zone","value":"east"}]`, p.ok("GET labels", ""))
 	require.Contains(t, p.ok("GET labels/stores?name=ZONE&value=^e", ""), `{"count":1,`)
 	require.Contains(t, p.ok("GET labels/stores?name=zone&value=west", ""), `{"count":0,`)
-	require.Contains(t, p.ok("DELETE "+fourth, ""), `"state":1,"state_name":"Offline"`)
+	require.Contains(t, p.ok(fmt.Sprint("GET store/", p.stores[0]), ""), `"leader_size":45,"leader_score":4,"leader_weight":1,"region_size":45,"region_score":44.0`)
+	require.Contains(t, p.ok("GET "+fourth, ""), `"leader_size":0,"leader_score":0,"leader_weight":1,"region_size":30,`)
+
+	require.Contains(t, p.ok("POST "+fourth+"/label", `{"rack": "r1"}`), `"labels":[{"key":"rack","value":"r1"},{"key":"zone","value":"east"}]`)
+	require.Contains(t, p.ok("DELETE "+fourth+"/label", `"zone"`), `"labels":[{"key":"rack","value":"r1"}]`)
+	p.rejects("DELETE "+fourth+"/label", `"zone"`, http.StatusNotFound, "zone")
+	p.rejects("POST "+fourth+"/label", `{"a b": "c"}`, http.StatusConflict, "letters, digits")
+	require.Contains(t, p.ok("POST "+fourth+"/label?force=true", `{"zone": "east"}`), `"labels":[{"key":"zone","value":"east"}]`)
+
+	p.rejects("GET stores/progress", "", http.StatusBadRequest, "?id=")
+	p.rejects("GET stores/progress?action=removing", "", http.StatusNotFound, "being removed")
+	require.Contains(t, p.ok("DELETE "+fourth, ""), `"node_state":2,"state":1,"state_name":"Offline"`)
+	require.Contains(t, p.ok(fmt.Sprint("GET stores/progress?id=", p.stores[3]), ""), `"progress":0,"current_speed":0,"left_seconds":1.7`)
 	require.Contains(t, p.ok("GET regions/check/offline-peer", ""), `{"count":1,"regions":[{"id":102,`)
 
 	p.caller = "" // a script that was written for the first release
@@ -215,4 +228,98 @@ func TestGetMinTS(t *testing.T) {
 		require.Greater(t, ts, last)
 		last = ts
 	}
+}
+
+func TestSettingRoutesOfPD(t *testing.T) {
+	p := newPDTool(t)
+	p.ok("POST config/replicate", `{"location-labels": "zone,host"}`)
+	p.ok("POST config/schedule", `{"leader-schedule-limit": 5}`)
+	require.Equal(t, `{"location-labels":"zone,host","max-replicas":3}`, p.ok("GET config/replicate", ""))
+	require.Contains(t, p.ok("GET config", ""), `"location-labels":"zone,host"`)
+	require.Contains(t, p.ok("GET config/schedule", ""), `"max-store-down-time":"30m0s"`)
+	p.rejects("POST config/schedule", `{"max-replicas": 5}`, http.StatusBadRequest, "schedule.max-replicas")
+	p.rejects("POST config?ttlSecond=5", `{"leader-schedule-limit": 0}`, http.StatusBadRequest, "ttlSecond")
+	require.Equal(t, `{"leader-schedule-limit":5}`, p.ok("GET scheduler-config/balance-leader-scheduler/list", ""))
+
+	a, b := p.stores[0], p.stores[3]
+	p.ok(fmt.Sprintf("POST store/%d/limit", a), `{"rate": 7}`)
+	p.ok("POST stores/limit", `{"rate": 20, "type": "add-peer"}`)
+	p.ok("POST stores/limit", `{"rate": 30, "type": "remove-peer", "labels": {"zone": "east"}}`)
+	limits, _, err := admin.NewClient("http://"+p.Addr(), http.DefaultClient.Do).StoreLimits(t.Context())
+	require.NoError(t, err)
+	others := admin.StoreLimit{Add: 20, Remove: admin.Unlimited}
+	require.Equal(t, map[uint64]admin.StoreLimit{a: {Add: 20, Remove: 7}, p.stores[1]: others, p.stores[2]: others, b: {Add: 20, Remove: 30}}, limits)
+	p.rejects("POST stores/limit", `{"rate": 0}`, http.StatusBadRequest, "positive")
+	p.rejects("POST stores/limit", `{"rate": 1, "type": "both"}`, http.StatusBadRequest, "add-peer")
+	p.rejects("POST store/999/limit", `{"rate": 1}`, http.StatusNotFound, "999")
+}
+
+func TestSchedulerRoutesOfPD(t *testing.T) {
+	p := newPDTool(t)
+	ctx, c := t.Context(), admin.NewClient("http://"+p.Addr(), http.DefaultClient.Do)
+	done := func(_ json.RawMessage, err error) { t.Helper(); require.NoError(t, err) }
+	const evict = "evict-leader-scheduler"
+	a, b := p.stores[1], p.stores[2]
+
+	p.rejects("GET scheduler-config/"+evict+"/list", "", http.StatusNotFound, evict)
+	p.rejects("POST schedulers/"+evict, `{"delay": 5}`, http.StatusNotFound, evict)
+	p.rejects("POST schedulers", `{"name": "`+evict+`"}`, http.StatusBadRequest, "needs a store")
+	p.rejects("POST schedulers", `{"name": "`+evict+`", "store_id": 999}`, http.StatusNotFound, "999")
+	p.rejects("POST schedulers", `{"name": "shuffle-leader-scheduler"}`, http.StatusBadRequest, "there are "+evict)
+	done(c.AddScheduler(ctx, evict, a))
+	p.ok("POST scheduler-config/"+evict+"/config", fmt.Sprintf(`{"name": %q, "store_id": %d}`, evict, b))
+	p.rejects("DELETE schedulers/"+evict+"-0", "", http.StatusBadRequest, "not an id")
+	p.ok(fmt.Sprintf("DELETE schedulers/%s-%d", evict, a), "")
+	require.Equal(t, fmt.Sprintf(`{"store-id-ranges":{"%d":[{"end-key":"","start-key":""}]}}`, b), p.ok("GET scheduler-config/"+evict+"/list", ""))
+	done(c.RemoveScheduler(ctx, evict, b))
+	done(c.RemoveScheduler(ctx, "merge-region", 0))
+	require.Equal(t, `["balance-hot-region-scheduler","balance-region-scheduler","balance-leader-scheduler"]`, p.ok("GET schedulers", ""))
+	require.Contains(t, p.ok("GET schedulers?status=disabled", ""), "merge-region-scheduler")
+
+	p.rejects("POST schedulers/all", `{}`, http.StatusBadRequest, "delay")
+	p.ok("POST schedulers/all", `{"delay": 9223372036854775807}`)
+	done(c.PauseScheduler(ctx, "balance-leader", 0))
+	done(c.PauseScheduler(ctx, "balance-region", time.Hour))
+	require.Equal(t, `["balance-hot-region-scheduler","balance-region-scheduler"]`, p.ok("GET schedulers?status=paused", ""))
+	all, _, err := c.Schedulers(ctx)
+	require.NoError(t, err)
+	require.Equal(t, 9999, all[2].ResumeAt.Year())
+	require.WithinDuration(t, time.Now().Add(time.Hour), all[3].ResumeAt, 10*time.Minute)
+	require.Contains(t, p.ok("GET schedulers/diagnostic/balance-leader-scheduler", ""), `"status":"pending"`)
+
+	p.ok("POST scheduler-config/balance-region-scheduler/config", `{"region-schedule-limit": 2}`)
+	require.Contains(t, p.ok("GET config/schedule", ""), `"region-schedule-limit":2,`)
+	p.rejects("POST scheduler-config/balance-region-scheduler/config", `{"batch": 2}`, http.StatusBadRequest, "has one setting, region-schedule-limit")
+}
+
+func TestHotRoutesOfPD(t *testing.T) {
+	p := newPDTool(t)
+	leader, follower := p.stores[0], p.stores[1]
+	_, err := p.pd.StoreHeartbeat(t.Context(), &pdpb.StoreHeartbeatRequest{Header: p.header, Stats: &pdpb.StoreStats{
+		StoreId: leader, Capacity: 1 << 40, Available: 1 << 39, XXX_unrecognized: storefacts.Append(nil, storefacts.Facts{Interval: 10 * time.Second}),
+		BytesWritten: 5e7, BytesRead: 3e7, QueryStats: &pdpb.QueryStats{Put: 900, Get: 400},
+		PeerStats: []*pdpb.PeerStat{
+			{RegionId: 102, WrittenBytes: 5e7, QueryStats: &pdpb.QueryStats{Put: 900}},
+			{RegionId: 104, ReadBytes: 3e7, QueryStats: &pdpb.QueryStats{Get: 400}},
+		},
+	}})
+	require.NoError(t, err)
+	ctx, c := t.Context(), admin.NewClient("http://"+p.Addr(), http.DefaultClient.Do)
+
+	written, _, err := c.HotRegions(ctx, "write")
+	require.NoError(t, err)
+	hot := admin.HotPeer{RegionID: 102, StoreID: leader, Stores: p.stores, IsLeader: true, Degree: 1, Bytes: 5e6, Queries: 90}
+	require.Equal(t, &admin.HotStore{StoreBytes: 5e6, StoreQueries: 90, Bytes: 5e6, Queries: 90, Count: 1, Regions: []admin.HotPeer{hot}}, written.AsLeader[leader])
+	require.Equal(t, 5e6, written.AsPeer[follower].Bytes)
+	require.Zero(t, written.AsLeader[follower].Count)
+	require.True(t, written.AsPeer[p.stores[3]].Regions[0].IsLearner)
+
+	read, _, err := c.HotRegions(ctx, fmt.Sprint("read?store_id=", leader))
+	require.NoError(t, err)
+	require.Len(t, read.AsLeader, 1)
+	require.EqualValues(t, 104, read.AsLeader[leader].Regions[0].RegionID)
+
+	loads, _, err := c.StoreLoads(ctx)
+	require.NoError(t, err)
+	require.Equal(t, []float64{3e6, 0, 40, 5e6}, []float64{loads.BytesRead[leader], loads.BytesRead[follower], loads.Reads[leader], loads.BytesWritten[follower]})
 }

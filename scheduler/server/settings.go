@@ -15,7 +15,7 @@ import (
 )
 
 // configPage returns the configuration in force under the names of its file.
-func (s *Server) configPage() any {
+func (s *Server) configPage() map[string]any {
 	config, names := s.config, make(map[string]any)
 	if t := s.term.Load(); t != nil {
 		set := t.coordinator.Settings()

@@ -170,7 +170,9 @@ func (p *pdCtl) regions(t *testing.T) {
 
 // places returns the stores of a region's followers, and the store without a replica.
 func (p *pdCtl) places(t *testing.T, r admin.Region) (followers []uint64, spare uint64) {
-	for _, s := range decode[struct{ Stores []struct{ Store struct{ ID uint64 } } }](t, p, "store").Stores {
+	for _, s := range decode[struct {
+		Stores []struct{ Store struct{ ID uint64 } }
+	}](t, p, "store").Stores {
 		switch id := s.Store.ID; {
 		case !slices.ContainsFunc(r.Peers, func(p *admin.Peer) bool { return p.StoreID == id }):
 			spare = id
@@ -229,10 +231,10 @@ func (p *pdCtl) labels(t *testing.T) {
 
 func (p *pdCtl) hot(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	kv, err := client.Open(ctx, p.Endpoints())
+	kv, err := client.Dial(ctx, p.Endpoints(), nil, client.Options{})
 	require.NoError(t, err)
 	done := make(chan struct{})
-	defer func() { cancel(); <-done; _ = kv.Close() }()
+	defer func() { cancel(); <-done; kv.Close() }()
 	go func() {
 		defer close(done)
 		for ; ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
