@@ -32,8 +32,19 @@ var dialFuncs = map[string][]string{
 
 // checkDials finds connections that are opened without package network.
 func checkDials(name string, fset *token.FileSet, file *ast.File) (findings []string) {
+	held := make(map[ast.Expr]bool) // the types *http.Client and *http.Transport, which make none
+	ast.Inspect(file, func(n ast.Node) bool {
+		if star, ok := n.(*ast.StarExpr); ok {
+			sel, ok := star.X.(*ast.SelectorExpr)
+			held[star.X] = ok && (sel.Sel.Name == "Client" || sel.Sel.Name == "Transport")
+		}
+		return true
+	})
 	for _, pkg := range slices.Sorted(maps.Keys(dialFuncs)) {
 		findings = append(findings, selectors(file, pkg, dialFuncs[pkg], func(sel *ast.SelectorExpr) string {
+			if held[sel] {
+				return ""
+			}
 			return fmt.Sprintf("%s: %s uses %s.%s, which may go through a proxy; package network connects to members", fset.Position(sel.Pos()), name, pkg, sel.Sel.Name)
 		})...)
 	}

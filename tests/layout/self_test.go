@@ -74,6 +74,9 @@ func TestSourceOffendersAreFound(t *testing.T) {
 	check(`import "google.golang.org/grpc"; var _, _ = grpc.NewClient("x")`, dials, "grpc.NewClient")
 	check(`import "net/http"; var _, _ = http.Get("x")`, dials, "net/http.Get")
 	check(`import "net/http"; var s http.Server`, dials, "")
+	check(`import "net/http"; var c *http.Client`, dials, "")
+	check(`import "net/http"; var c = &http.Client{}`, dials, "net/http.Client")
+	check(`import "net/http"; var c = *http.DefaultClient`, dials, "net/http.DefaultClient")
 	stdout := func(fset *token.FileSet, f *ast.File) []string { return checkStdout("kv/raw", fset, f) }
 	check(`import "fmt"; func f() { fmt.Println() }`, stdout, "prints")
 	check(`import "fmt"; var s = fmt.Sprint()`, stdout, "")
