@@ -17,12 +17,17 @@ import (
 
 // BadFile describes a fault of a file that the configuration names.
 type BadFile struct {
-	Key  string // of the section security
+	Key  string // of the section security; empty for another file
 	Path string
 	Why  string // the fault and its remedy
 }
 
-func (e *BadFile) Error() string { return e.Key + ": " + e.What() }
+func (e *BadFile) Error() string {
+	if e.Key == "" {
+		return e.What()
+	}
+	return e.Key + ": " + e.What()
+}
 
 // What returns the error without its key.
 func (e *BadFile) What() string {
@@ -53,7 +58,7 @@ func (t *TLS) load() (*material, error) {
 		}
 	}
 	certificates, badCert := readCertificates("cert-path", t.CertPath)
-	key, badKey := readKey(t.KeyPath)
+	key, badKey := readKey("key-path", t.KeyPath)
 	if badCert == nil && badKey == nil {
 		badKey = t.match(key, certificates)
 	}
@@ -83,6 +88,12 @@ func (t *TLS) complete() error {
 	}
 	return &BadFile{Key: given[0], Why: "needs " + strings.Join(missing, " and ") + " as well"}
 }
+
+// ReadCertificates returns the certificates in a PEM file, at least one.
+func ReadCertificates(path string) ([]*x509.Certificate, error) { return readCertificates("", path) }
+
+// ReadKey returns the first private key in a PEM file.
+func ReadKey(path string) (crypto.Signer, error) { return readKey("", path) }
 
 // readText reads a file of PEM blocks. Such files may begin with a byte order mark and have
 // lines that end as on Windows, and text between the blocks.
@@ -136,11 +147,11 @@ func readCertificates(key, path string) (all []*x509.Certificate, err error) {
 }
 
 // readKey reads the first private key of a file, which must not be open to every user.
-func readKey(path string) (crypto.Signer, error) {
+func readKey(setting, path string) (crypto.Signer, error) {
 	bad := func(format string, args ...any) error {
-		return &BadFile{"key-path", path, fmt.Sprintf(format, args...)}
+		return &BadFile{setting, path, fmt.Sprintf(format, args...)}
 	}
-	text, err := readText("key-path", path)
+	text, err := readText(setting, path)
 	if err != nil {
 		return nil, err
 	}

@@ -55,13 +55,13 @@ func TestFilesAsUsersHaveThem(t *testing.T) {
 				change(t, path, described)
 			}
 		},
-		"PKCS#8": func(c security.TLS) {
+		"SEC 1": func(c security.TLS) {
 			change(t, c.KeyPath, func(text []byte) []byte {
 				old, _ := pem.Decode(text)
-				key, err := x509.ParseECPrivateKey(old.Bytes)
+				key, err := x509.ParsePKCS8PrivateKey(old.Bytes)
 				require.NoError(t, err)
-				der, err := x509.MarshalPKCS8PrivateKey(key)
-				return block("PRIVATE KEY", der, err)
+				der, err := x509.MarshalECPrivateKey(key.(*ecdsa.PrivateKey))
+				return block("EC PRIVATE KEY", der, err)
 			})
 		},
 		"parameters before the key": func(c security.TLS) {

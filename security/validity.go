@@ -113,12 +113,18 @@ func whyNot(err error, c *x509.Certificate, now time.Time, authorities string) s
 	return "is refused: " + strings.TrimPrefix(err.Error(), "x509: ")
 }
 
-// names returns the hosts that a certificate is for.
-func names(c *x509.Certificate) string {
+// Hosts returns the names and addresses that a certificate is for.
+func Hosts(c *x509.Certificate) []string {
 	all := slices.Clone(c.DNSNames)
 	for _, ip := range c.IPAddresses {
 		all = append(all, ip.String())
 	}
+	return all
+}
+
+// names returns Hosts, for messages.
+func names(c *x509.Certificate) string {
+	all := Hosts(c)
 	if len(all) == 0 {
 		return "no host (it has no subjectAltName)"
 	}

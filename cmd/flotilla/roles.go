@@ -42,6 +42,7 @@ func (r *roleFlags) add(c *cobra.Command, keys map[string][2]string) {
 // newerKeys were added after the first release. A similar variable, such as FLOTILLA_MEMORY_LIMIT,
 // may already be set for another purpose, and must not prevent a start after an upgrade.
 var newerKeys = []string{
+	"security.cert-scheduler-cn",
 	"server.labels", "storage.memory-limit", "log.file.max-size", "log.file.max-days", "log.file.max-backups", "gc.rows-per-sec", "gc.poll-interval",
 	"join", "gc.enable", "gc.life-time", "gc.run-interval",
 }

@@ -22,7 +22,8 @@ var layers = []layer{
 	{"datadir", nil},
 	{"probe", []string{"network", "security"}},
 	{"proto/reflection", nil},
-	{"security/securitytest", []string{"security"}},
+	{"security/authority", []string{"security"}},
+	{"security/securitytest", []string{"security", "security/authority"}},
 	{"proto", nil},
 	{"proto/codec", nil},
 	{"proto/unknown", nil},
@@ -147,7 +148,7 @@ var fences = []fence{
 // fileAccess lists who may open, create, rename or remove files through package
 // os. Everybody else is given a vfs.FS, a reader, or bytes.
 var fileAccess = []string{
-	"cmd/...", "tests/...", "embedded", "datadir", "kv/node", "scheduler/server", "scheduler/storage", "security", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
+	"cmd/...", "tests/...", "embedded", "datadir", "kv/node", "scheduler/server", "scheduler/storage", "security", "security/authority", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
 	"engine/enginetest", // a suite: it makes the directories its engines live in
 }
 

@@ -1,0 +1,235 @@
+package authority
+
+import (
+	"crypto/rand"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/flotillakv/flotilla/security"
+)
+
+const (
+	authorityFile = "authority.key"
+
+	// MaxLife is the validity of an authority. No certificate outlives its authority.
+	MaxLife = 3650 * 24 * time.Hour
+
+	// clocksDiffer is how long before its issue a certificate is valid.
+	clocksDiffer = time.Hour
+)
+
+// Dir is the path of a directory with an authority and its certificates.
+type Dir string
+
+// Refused means that the directory's contents do not allow a change. Nothing was changed.
+type Refused struct{ Why string }
+
+func (e *Refused) Error() string { return e.Why }
+
+func refuse(format string, args ...any) error { return &Refused{fmt.Sprintf(format, args...)} }
+
+func (d Dir) join(name string) string { return filepath.Join(string(d), name) }
+
+// KeyPath returns the path of the authority's key.
+func (d Dir) KeyPath() string { return d.join(authorityFile) }
+
+// Init makes an authority and one certificate for each role, named after it, in a new or empty
+// directory. hosts are those of the scheduler and the stores.
+func (d Dir) Init(hosts []string, life time.Duration) error {
+	if _, err := request(string(Store), Store, hosts); err != nil {
+		return err
+	}
+	if entries, _ := os.ReadDir(string(d)); len(entries) > 0 { // the next steps report other faults
+		return refuse("%s is not empty: choose another directory, or add a certificate to its authority", d)
+	}
+	if err := os.MkdirAll(string(d), 0o700); err != nil {
+		return err
+	}
+	a, err := newAuthority()
+	if err != nil {
+		return err
+	}
+	if err := write(d.KeyPath(), a.key, a.trusted...); err != nil {
+		return err
+	}
+	for _, role := range Roles {
+		own := hosts
+		if !role.Serves() {
+			own = nil
+		}
+		if err := d.Add(string(role), role, own, life); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// newAuthority makes one with a name of its own, by which TLS tells it from its predecessor.
+func newAuthority() (*Authority, error) {
+	now := time.Now()
+	return New("Flotilla authority "+rand.Text()[:8], now.Add(-clocksDiffer), now.Add(MaxLife))
+}
+
+// Add issues a certificate under a new name.
+func (d Dir) Add(name string, role Role, hosts []string, life time.Duration) error {
+	r, err := request(name, role, hosts)
+	if err != nil {
+		return err
+	}
+	a, err := d.signer()
+	if err != nil {
+		return err
+	}
+	if err := os.Mkdir(d.join(name), 0o700); errors.Is(err, fs.ErrExist) {
+		return refuse("%s exists: renew it, or choose another name", d.join(name))
+	} else if err != nil {
+		return err
+	}
+	return d.issue(a, name, r, life)
+}
+
+// Renew replaces the named certificates and their keys. Each keeps its role and hosts.
+func (d Dir) Renew(names []string, life time.Duration) error {
+	a, err := d.signer()
+	if err != nil {
+		return err
+	}
+	requests := make([]Request, len(names))
+	for i, name := range names {
+		c, err := d.Certificate(name)
+		if err != nil {
+			return err
+		}
+		requests[i] = Request{Subject: c.Subject, Hosts: security.Hosts(c)}
+	}
+	for i, name := range names {
+		if err := d.issue(a, name, requests[i], life); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d Dir) issue(a *Authority, name string, r Request, life time.Duration) error {
+	now := time.Now()
+	r.From, r.To = now.Add(-clocksDiffer), now.Add(life)
+	if end := a.trusted[0].NotAfter; r.To.After(end) {
+		r.To = end
+	}
+	return a.Issue(d.join(name), r)
+}
+
+// Rotate makes a new authority, which signs from now on. Every ca.pem trusts it and the old one.
+func (d Dir) Rotate() error {
+	old, err := d.Load()
+	if err != nil {
+		return err
+	}
+	if len(old.trusted) > 1 {
+		return refuse("the last rotation has not ended: renew the certificates, then retire the old authority")
+	}
+	a, err := newAuthority()
+	if err != nil {
+		return err
+	}
+	a.trusted = append(a.trusted, old.trusted...)
+	return d.save(a)
+}
+
+// Retire removes the old authority from every ca.pem, once no certificate depends on it.
+func (d Dir) Retire() error {
+	a, err := d.Load()
+	if err != nil {
+		return err
+	}
+	if len(a.trusted) == 1 {
+		return refuse("%s has no old authority: rotate first", d)
+	}
+	names, err := d.Names()
+	if err != nil {
+		return err
+	}
+	var old []string
+	for _, name := range names {
+		c, err := d.Certificate(name)
+		if err != nil {
+			return err
+		}
+		if c.CheckSignatureFrom(a.trusted[0]) != nil {
+			old = append(old, name)
+		}
+	}
+	if len(old) > 0 {
+		return refuse("the old authority has signed %s: renew them first, or delete their directories", strings.Join(old, ", "))
+	}
+	a.trusted = a.trusted[:1]
+	return d.save(a)
+}
+
+// Names returns the sorted names of the certificates.
+func (d Dir) Names() (names []string, err error) {
+	if _, err := d.Load(); err != nil {
+		return nil, err
+	}
+	entries, err := os.ReadDir(string(d))
+	for _, e := range entries {
+		if _, err := os.Stat(d.Config(e.Name()).CertPath); e.IsDir() && !errors.Is(err, fs.ErrNotExist) && checkName(e.Name()) == nil {
+			names = append(names, e.Name())
+		}
+	}
+	return names, err
+}
+
+// Certificate returns the named certificate.
+func (d Dir) Certificate(name string) (*x509.Certificate, error) {
+	if err := checkName(name); err != nil {
+		return nil, err
+	}
+	all, err := security.ReadCertificates(d.Config(name).CertPath)
+	if err != nil {
+		return nil, err
+	}
+	return all[0], nil
+}
+
+// Load returns the authority.
+func (d Dir) Load() (*Authority, error) {
+	if _, err := os.Stat(d.KeyPath()); errors.Is(err, fs.ErrNotExist) {
+		return nil, refuse("%s does not exist: name the directory of an authority, or make one with flotilla cert init", d.KeyPath())
+	}
+	key, err := security.ReadKey(d.KeyPath())
+	if err != nil {
+		return nil, err
+	}
+	trusted, err := security.ReadCertificates(d.KeyPath())
+	return &Authority{key, trusted}, err
+}
+
+// signer returns the authority if it can still sign.
+func (d Dir) signer() (*Authority, error) {
+	a, err := d.Load()
+	if err == nil && time.Now().After(a.trusted[0].NotAfter) {
+		return nil, refuse("the authority has expired on %s: rotate it", a.trusted[0].NotAfter.Format(time.DateOnly))
+	}
+	return a, err
+}
+
+// save writes every ca.pem, and the authority last: until then the change can be repeated.
+func (d Dir) save(a *Authority) error {
+	names, err := d.Names()
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if err := write(d.Config(name).CAPath, nil, a.trusted...); err != nil {
+			return err
+		}
+	}
+	return write(d.KeyPath(), a.key, a.trusted...)
+}

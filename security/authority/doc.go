@@ -1,0 +1,12 @@
+// Package authority issues the certificates of a test or a small cluster.
+//
+// An Authority signs. A Dir keeps one authority and its certificates in files:
+//
+//	authority.key                     the signing key, and the authorities that are trusted
+//	NAME/{ca.pem,cert.pem,key.pem}    all that one process needs
+//
+// The common name of a certificate in a Dir is its Role, so a new certificate needs no change
+// to any configuration. Every file is replaced by a rename, and only its owner may read a key.
+// A change that was interrupted can be repeated. There is no revocation: Rotate, Renew and
+// Retire replace the authority.
+package authority
