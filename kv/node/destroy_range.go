@@ -121,11 +121,7 @@ func (d *destroyer) dial(ctx context.Context, store uint64) (tikvpb.TikvClient, 
 		if err != nil {
 			return nil, err
 		}
-		creds, err := n.config.Security.Credentials(n.log)
-		if err != nil {
-			return nil, err
-		}
-		conn, err := network.Dial(addr, append(n.host.dialOptions(), grpc.WithTransportCredentials(creds))...)
+		conn, err := network.Dial(addr, append(n.host.dialOptions(), grpc.WithTransportCredentials(n.dialing))...)
 		if err != nil {
 			return nil, err
 		}

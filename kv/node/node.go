@@ -12,6 +12,7 @@ import (
 	"github.com/pkg/errors"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
@@ -78,6 +79,7 @@ type Node struct {
 	offset    uint64 // position.offset; began is the position at the start (oldcopy.go)
 	began     uint64
 	snapshots *snap.Manager
+	dialing   credentials.TransportCredentials // of connections to other stores
 	transport *transport.Transport
 	admission *admission
 	level     *level
@@ -202,8 +204,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 	if err := n.openSnapshots(); err != nil {
 		return err
 	}
-	creds, err := n.config.Security.Credentials(n.log)
-	if err != nil {
+	if n.dialing, err = n.config.Security.Credentials(n.log); err != nil {
 		return err
 	}
 	n.transport = transport.New(transport.Options{
@@ -212,7 +213,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		Incarnation: n.incarnation(),
 		Resolve:     n.resolve,
 		Unreachable: func(store uint64) { n.store.ReportUnreachable(store) },
-		DialOptions: append(n.host.dialOptions(), grpc.WithTransportCredentials(creds), grpc.WithChainStreamInterceptor(n.level.announce)),
+		DialOptions: append(n.host.dialOptions(), grpc.WithTransportCredentials(n.dialing), grpc.WithChainStreamInterceptor(n.level.announce)),
 		QueueBytes:  min(n.memory.messages, 64*mib),
 		Logger:      n.base,
 		Metrics:     n.registry,
