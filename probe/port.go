@@ -29,7 +29,12 @@ func Listen(addr string, tls *security.TLS, h http.Handler, log *slog.Logger) (*
 		_ = l.Close() // nothing was served
 		return nil, err
 	}
-	return &Port{secure, &http.Server{Handler: tls.Guard(h), ConnContext: security.ConnContext, ReadHeaderTimeout: 10 * time.Second}}, nil
+	return NewPort(secure, tls.Guard(h)), nil
+}
+
+// NewPort returns a port that passes every request on l to h.
+func NewPort(l net.Listener, h http.Handler) *Port {
+	return &Port{l, &http.Server{Handler: h, ConnContext: security.ConnContext, ReadHeaderTimeout: 10 * time.Second}}
 }
 
 // Serve serves requests until the listener fails. After Close it returns nil.

@@ -37,7 +37,7 @@ func TestProbeListsFailedChecks(t *testing.T) {
 
 // The shared routes do not check for an administrator.
 func TestSharedRoutesOnlyRead(t *testing.T) {
-	for _, route := range securitytest.Routes(t) {
+	for _, route := range securitytest.Routes(t, ".") {
 		require.Regexp(t, "^GET ", route)
 	}
 }

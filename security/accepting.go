@@ -22,15 +22,20 @@ func (t *TLS) Listener(l net.Listener, log *slog.Logger, protocols ...string) (n
 	if err != nil {
 		return nil, err
 	}
+	return s.listen(l, func(c *tls.Config, _ net.Addr) { c.NextProtos = protocols }), nil
+}
+
+// listen wraps l in TLS. adjust changes the configuration for one client.
+func (s *source) listen(l net.Listener, adjust func(c *tls.Config, client net.Addr)) net.Listener {
 	config := &tls.Config{
 		MinVersion: tls.VersionTLS12,
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-			c := t.server(s.current())
-			c.NextProtos = protocols
+		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			c := s.tls.server(s.current())
+			adjust(c, hello.Conn.RemoteAddr())
 			return c, nil
 		},
 	}
-	return &listener{l, config, s}, nil
+	return &listener{l, config, s}
 }
 
 type listener struct {
@@ -135,7 +140,7 @@ func (t *TLS) reason(ours *material, err error) (certificate, why string) {
 		theirs := unverified.UnverifiedCertificates[0]
 		return nameOf(theirs), whyNot(err, theirs, time.Now(), "an authority in ca-path "+t.CAPath)
 	case errors.As(err, &unnamed):
-		return nameOf(unnamed.certificate), "security.cert-allowed-cn does not name it"
+		return nameOf(unnamed.certificate), unnamed.why
 	case errors.As(err, &remote) && remote.Op == "remote error":
 		return "none", "the client does not accept our " + nameOf(ours.certificate.Leaf) + ", which is for " + names(ours.certificate.Leaf) + " (" + strings.TrimPrefix(remote.Err.Error(), "tls: ") + ")"
 	case errors.As(err, &noTLS):

@@ -9,6 +9,8 @@
 //     client, a line in the log for the server. Check finds such causes before, and
 //     Watch warns in time.
 //   - Policy authorizes RPCs. It rejects a method that it does not list.
+//   - Guard authorizes HTTP: every request but GET and HEAD needs an administrator.
+//   - PeerPort admits only the scheduler's members to each other's etcd.
 //   - CheckBinding refuses a plaintext port on a public address, unless insecure is set.
 //
 // The package does not know which RPCs exist: each server writes its own table.

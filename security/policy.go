@@ -68,18 +68,20 @@ func CommonMethods() map[string]Access {
 	}
 }
 
-// Missing returns the sorted registered methods without an entry. A server with any must not start.
-func (p *Policy) Missing(services map[string]grpc.ServiceInfo) []string {
-	var missing []string
+// Methods returns the sorted full names of the services' methods.
+func Methods(services map[string]grpc.ServiceInfo) (names []string) {
 	for service, info := range services {
 		for _, m := range info.Methods {
-			if name := "/" + service + "/" + m.Name; p.methods[name] == Nobody {
-				missing = append(missing, name)
-			}
+			names = append(names, "/"+service+"/"+m.Name)
 		}
 	}
-	slices.Sort(missing)
-	return missing
+	slices.Sort(names)
+	return names
+}
+
+// Missing returns the sorted registered methods without an entry. A server with any must not start.
+func (p *Policy) Missing(services map[string]grpc.ServiceInfo) []string {
+	return slices.DeleteFunc(Methods(services), func(name string) bool { return p.methods[name] != Nobody })
 }
 
 // Unary returns the interceptor for unary calls.

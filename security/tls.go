@@ -76,10 +76,7 @@ func (t *TLS) server(m *material) *tls.Config {
 		ClientAuth:   tls.RequireAndVerifyClientCert,
 		ClientCAs:    m.authorities,
 		VerifyConnection: func(state tls.ConnectionState) error {
-			if theirs := state.PeerCertificates[0]; len(t.AllowedCN) > 0 && !slices.Contains(t.AllowedCN, theirs.Subject.CommonName) {
-				return &notAllowed{theirs}
-			}
-			return nil
+			return checkListed(state.PeerCertificates[0], "cert-allowed-cn", t.AllowedCN)
 		},
 	}
 }
@@ -93,9 +90,20 @@ func (t *TLS) client(m *material) *tls.Config {
 	}
 }
 
+// checkListed rejects a certificate that the list under a key does not name. An empty list names all.
+func checkListed(c *x509.Certificate, key string, names []string) error {
+	if len(names) == 0 || slices.Contains(names, c.Subject.CommonName) {
+		return nil
+	}
+	return &notAllowed{c, "security." + key + " does not name it"}
+}
+
 // notAllowed is a good certificate that may not connect.
-type notAllowed struct{ certificate *x509.Certificate }
+type notAllowed struct {
+	certificate *x509.Certificate
+	why         string
+}
 
 func (e *notAllowed) Error() string {
-	return fmt.Sprintf("security: common name %q is not allowed", e.certificate.Subject.CommonName)
+	return fmt.Sprintf("security: common name %q is not allowed: %s", e.certificate.Subject.CommonName, e.why)
 }

@@ -6,6 +6,9 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
+// Methods returns the sorted gRPC methods of the store, for a check of their rights.
+func (n *Node) Methods() []string { return security.Methods(n.grpc.GetServiceInfo()) }
+
 // certificateUse describes a store: it dials the scheduler and other stores, and is dialled.
 func (c *Config) certificateUse() security.Use {
 	addr := c.Server.AdvertiseAddr

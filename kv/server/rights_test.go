@@ -23,7 +23,7 @@ func TestOnlyAdministratorsChangeSomething(t *testing.T) {
 		MayChange: func(*http.Request) bool { return false },
 	})
 	changing := 0
-	for _, route := range securitytest.Routes(t) {
+	for _, route := range securitytest.Routes(t, ".") {
 		method, path, _ := strings.Cut(route, " ")
 		if method == http.MethodGet {
 			continue

@@ -18,7 +18,7 @@ import (
 func TestOnlyAdministratorsChangeSomething(t *testing.T) {
 	h := api.New(api.Options{TLS: &security.TLS{CAPath: "ca.pem", AdminCN: []string{"admin"}}})
 	changing := 0
-	for _, route := range securitytest.Routes(t) {
+	for _, route := range securitytest.Routes(t, ".") {
 		method, path, _ := strings.Cut(route, " ")
 		if method == http.MethodGet {
 			continue

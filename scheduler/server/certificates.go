@@ -2,8 +2,10 @@ package server
 
 import (
 	"bytes"
+	"maps"
 	"net"
 	"os"
+	"slices"
 
 	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/network"
@@ -20,6 +22,13 @@ func (c *Config) checkPeerFiles(bad *complaint.List) {
 		bad.When(err == nil && bytes.HasPrefix(text, []byte("\xef\xbb\xbf-----BEGIN")), "security."+f[0],
 			"%s begins with a byte order mark, which etcd does not read: with peer-urls save the file without it", f[1])
 	}
+}
+
+// Methods returns the sorted gRPC methods of the client port, for a check of their rights.
+func (s *Server) Methods() []string {
+	all := slices.AppendSeq(security.Methods(s.grpc.GetServiceInfo()), maps.Keys(offered())) // newer ones are not registered
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // certificateUse describes a scheduler: it is dialled, and dials the other members.

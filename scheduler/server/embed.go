@@ -31,6 +31,7 @@ const alonePeerURL = "http://127.0.0.1:2380"
 type etcdMember struct {
 	*embed.Etcd
 	client *clientv3.Client // direct calls, no socket
+	peers  *peerPort
 }
 
 // startEtcd starts the member, which publishes clientURL. It serves once awaitReady returns.
@@ -49,11 +50,24 @@ func startEtcd(c *Config, dir *dataDir, clientURL string, noSync bool, log *slog
 		return nil, err
 	}
 	cfg.UnsafeNoFsync = noSync
+	peers, err := takePeerPort(c, cfg, log)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if m == nil {
+			peers.close()
+		}
+	}()
 	e, err := embed.StartEtcd(cfg)
 	if err != nil {
 		return nil, errors.Wrapf(err, "data directory %s: start etcd", c.DataDir)
 	}
-	return &etcdMember{Etcd: e, client: v3client.New(e.Server)}, nil
+	if err := peers.serve(e, log); err != nil {
+		e.Close()
+		return nil, err
+	}
+	return &etcdMember{Etcd: e, client: v3client.New(e.Server), peers: peers}, nil
 }
 
 // checkDatabase reads etcd's database before etcd does, which panics on damage, also on
@@ -163,10 +177,9 @@ func etcdConfig(c *Config, dir, clientURL string, log *slog.Logger) (*embed.Conf
 	if c.InitialClusterState != "new" {
 		cfg.ClusterState = embed.ClusterStateFlagExisting
 	}
-	if c.Security.Enabled() {
+	if c.Security.Enabled() { // for the connections that etcd makes before peerPort takes over
 		cfg.PeerTLSInfo.TrustedCAFile = c.Security.CAPath
 		cfg.PeerTLSInfo.CertFile, cfg.PeerTLSInfo.KeyFile = c.Security.CertPath, c.Security.KeyPath
-		cfg.PeerTLSInfo.ClientCertAuth = true
 	}
 	return cfg, nil
 }
@@ -202,4 +215,5 @@ func (m *etcdMember) close() {
 		_ = p.Listener.Close() // or Close waits a second for it
 	}
 	m.Etcd.Close()
+	m.peers.close()
 }

@@ -35,11 +35,13 @@ type waitingPort struct {
 	called env.Event // a running etcd has taken this member for its peer
 }
 
-func (s *Server) openWaitingPort() (p *waitingPort, err error) {
-	p = &waitingPort{called: env.NewEvent(s.env)}
-	if p.Port, err = probe.Listen(hostOf(s.config.PeerURLs), &s.config.Security, p, s.log); err != nil {
-		return nil, errors.Wrap(err, "peer-urls")
+func (s *Server) openWaitingPort() (*waitingPort, error) {
+	l, _, err := listenToPeers(&s.config, s.log)
+	if err != nil {
+		return nil, err
 	}
+	p := &waitingPort{called: env.NewEvent(s.env)}
+	p.Port = probe.NewPort(l, p)
 	s.task(func() { _ = p.Serve() }) // etcd reports a port that does not work
 	return p, nil
 }

@@ -197,12 +197,12 @@ func (s *Server) newWeb() *http.Server {
 	return &http.Server{
 		ReadHeaderTimeout: sniffTimeout, ConnContext: security.ConnContext,
 		BaseContext: func(net.Listener) context.Context { return s.ctx },
-		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		Handler: s.config.Security.Guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if !strings.HasPrefix(r.URL.Path, "/pd/api/") {
 				http.NotFound(w, r)
 				return
 			}
 			api.ServeHTTP(w, r)
-		}),
+		})),
 	}
 }

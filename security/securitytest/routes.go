@@ -5,6 +5,7 @@ import (
 	"go/parser"
 	"go/token"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -12,17 +13,25 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Routes returns the patterns with which the package under test registers HTTP handlers, as
-// its source has them. Each must begin with a method.
-func Routes(t *testing.T) (patterns []string) {
+// Routes returns the patterns with which the packages in dirs register HTTP handlers, as their
+// source has them. Each must begin with a method.
+func Routes(t *testing.T, dirs ...string) (patterns []string) {
 	t.Helper()
-	entries, err := os.ReadDir(".")
+	for _, dir := range dirs {
+		patterns = append(patterns, routesIn(t, dir)...)
+	}
+	require.NotEmpty(t, patterns)
+	return patterns
+}
+
+func routesIn(t *testing.T, dir string) (patterns []string) {
+	entries, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	for _, e := range entries {
 		if !strings.HasSuffix(e.Name(), ".go") || strings.HasSuffix(e.Name(), "_test.go") {
 			continue
 		}
-		file, err := parser.ParseFile(token.NewFileSet(), e.Name(), nil, 0)
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, e.Name()), nil, 0)
 		require.NoError(t, err)
 		ast.Inspect(file, func(n ast.Node) bool {
 			call, ok := n.(*ast.CallExpr)

@@ -1,0 +1,123 @@
+package server
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"reflect"
+	"strings"
+	"time"
+
+	"github.com/pkg/errors"
+	"go.etcd.io/etcd/server/v3/embed"
+	"go.etcd.io/etcd/server/v3/etcdserver"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/etcdhttp"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
+
+	"github.com/flotillakv/flotilla/security"
+)
+
+// peerPort replaces etcd's TLS between members with that of package security. etcd's own reads
+// the authorities only at startup, and fails every handshake while a certificate and its key do
+// not match. The protocol stays etcd's. A nil peerPort leaves the port to etcd.
+type peerPort struct {
+	tls        *security.PeerPort
+	listener   net.Listener
+	server     *http.Server
+	transports []*http.Transport
+}
+
+// takePeerPort opens the peer port in the place of etcd, if it uses TLS.
+func takePeerPort(c *Config, cfg *embed.Config, log *slog.Logger) (*peerPort, error) {
+	if c.single() || !c.Security.Enabled() {
+		return nil, nil
+	}
+	if len(c.Security.SchedulerCN) == 0 {
+		log.Warn("stores' certificates may pass the peer port, and control the cluster: name the members in security.cert-scheduler-cn")
+	}
+	l, tls, err := listenToPeers(c, log)
+	if err != nil {
+		return nil, err
+	}
+	cfg.ListenPeerUrls = nil
+	return &peerPort{tls: tls, listener: l, server: &http.Server{
+		ReadHeaderTimeout: sniffTimeout, ReadTimeout: 5 * time.Minute, // for a snapshot, as in etcd
+		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
+	}}, nil
+}
+
+// listenToPeers listens on the peer port, with etcd's time-outs. With TLS it admits only members.
+func listenToPeers(c *Config, log *slog.Logger) (l net.Listener, tls *security.PeerPort, err error) {
+	if c.Security.Enabled() {
+		if tls, err = c.Security.PeerPort(log); err != nil {
+			return nil, nil, err
+		}
+	}
+	if l, err = rafthttp.NewListener(url.URL{Scheme: "http", Host: hostOf(c.PeerURLs)}, nil); err != nil {
+		return nil, nil, errors.Wrap(err, "peer-urls")
+	}
+	if tls != nil {
+		l = tls.Listener(l)
+	}
+	return l, tls, nil
+}
+
+// serve connects the port to a started etcd.
+func (p *peerPort) serve(e *embed.Etcd, log *slog.Logger) error {
+	if p == nil {
+		return nil
+	}
+	for _, path := range []string{"peerRt", "r.transport.streamRt", "r.transport.pipelineRt"} {
+		theirs := etcdTransport(e.Server, path)
+		if theirs == nil {
+			return errors.Errorf("this version of etcd has no HTTP transport %s", path)
+		}
+		ours := theirs.Clone()
+		ours.Proxy = nil
+		p.tls.Secure(ours)
+		theirs.RegisterProtocol("https", ours) // safe while theirs is in use
+		p.transports = append(p.transports, ours)
+	}
+	p.server.Handler = etcdhttp.NewPeerHandler(e.GetLogger(), e.Server)
+	go func() {
+		if err := p.server.Serve(p.listener); !errors.Is(err, http.ErrServerClosed) {
+			log.Error("the peer port accepts no more connections", "err", err)
+		}
+	}()
+	return nil
+}
+
+// etcdTransport returns the transport in a private field of etcd, nil if there is none. etcd has
+// no option for its dialer. It sets these fields once, before it returns the server.
+func etcdTransport(s *etcdserver.EtcdServer, path string) *http.Transport {
+	v := reflect.ValueOf(s)
+	for field := range strings.SplitSeq(path, ".") {
+		if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
+			return nil
+		}
+		if v = v.FieldByName(field); v.Kind() == reflect.Interface {
+			v = v.Elem()
+		}
+	}
+	if !v.IsValid() || v.Type() != reflect.TypeFor[*http.Transport]() {
+		return nil
+	}
+	return (*http.Transport)(v.UnsafePointer())
+}
+
+// close closes the port. etcd must have stopped, so that its requests end.
+func (p *peerPort) close() {
+	if p == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_ = p.server.Shutdown(ctx) // Close ends what is left
+	_ = p.server.Close()
+	_ = p.listener.Close() // in case Serve has not begun
+	for _, t := range p.transports {
+		t.CloseIdleConnections()
+	}
+}
