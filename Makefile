@@ -111,6 +111,10 @@ gc-latency: build ## the p99 of a load at half capacity while 1,000,000 old vers
 upgrade: build ## clusters of the released binary are upgraded under load (builds that binary from git's history)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/upgrade $(UPGRADE_FLAGS)
 
+.PHONY: certificates
+certificates: ## every role tries every call; 100 changes of all certificates and one of the authority under load (a minute)
+	$(GO) test -count=1 -timeout 20m -v ./tests/roles -swaps 100
+
 .PHONY: chaos-long
 chaos-long: build ## five stores killed, stopped and cut off for 10 minutes
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -run TestChaos -chaos 10m -strangers cgv207 $(CHAOS_FLAGS)

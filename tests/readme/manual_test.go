@@ -221,7 +221,7 @@ var places = regexp.MustCompile(`/(?:var/lib|etc)/flotilla\b`)
 
 // typed is the script of a step as it is typed on a machine.
 func (o *operator) typed(s step, machine string) string {
-	for tool, there := range map[string]string{"curl": "curl --version", "openssl": "openssl version | grep '^OpenSSL [3-9]'"} {
+	for tool, there := range map[string]string{"curl": "curl --version"} {
 		if strings.Contains(s.script, tool+" ") && exec.Command("sh", "-c", there).Run() != nil {
 			o.Skipf("SKIPPED: docs/operating.md:%d needs %s, and this fails: %s", s.line, tool, there)
 		}

@@ -1,0 +1,7 @@
+// Package roles tests a cluster of three scheduler members and three stores under mutual TLS,
+// with the certificates of `flotilla cert`.
+//
+// Every role tries every RPC and HTTP route on every port, and the result must be the table of
+// roles in docs/operating.md. Certificates and the authority are replaced under load, and no
+// client may see an error; `make certificates` runs the long form.
+package roles

@@ -1,0 +1,245 @@
+package roles
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509/pkix"
+	"fmt"
+	"io"
+	"net/http"
+	"path"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/authority"
+	"github.com/flotillakv/flotilla/security/securitytest"
+)
+
+// The outcomes of a request. One that passes may still fail, because it is empty or malformed.
+const (
+	passes       = "passes"
+	denied       = "is denied"
+	noConnection = "cannot connect"
+)
+
+// caller is one role. A nil configuration is plaintext.
+type caller struct {
+	name, column string
+	tls          *tls.Config
+}
+
+func (c *cluster) callers() []caller {
+	t := c.t
+	config := func(files security.TLS) *tls.Config {
+		config, err := files.HTTPClientConfig()
+		require.NoError(t, err)
+		return config
+	}
+	signer, err := c.certs.Load()
+	require.NoError(t, err)
+	issued := func(name string, to time.Duration) *tls.Config {
+		dir, now := t.TempDir(), time.Now()
+		require.NoError(t, signer.Issue(dir, authority.Request{
+			Subject: pkix.Name{CommonName: name}, Hosts: []string{"127.0.0.1"}, From: now.Add(-time.Hour), To: now.Add(to),
+		}))
+		return config(authority.Files(dir))
+	}
+	bare := config(c.certs.Config("client"))
+	bare.Certificates = nil
+	foreign, theirs := bare.Clone(), config(securitytest.New(t).Write(t, t.TempDir(), "scheduler", -time.Hour, time.Hour))
+	foreign.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &theirs.Certificates[0], nil }
+	all := []caller{
+		{"plaintext", "others", nil}, {"no certificate", "others", bare}, {"foreign authority", "others", foreign},
+		{"unlisted name", "others", issued("stranger", time.Hour)}, {"expired", "others", issued("scheduler", -time.Minute)},
+	}
+	for _, role := range authority.Roles {
+		all = append(all, caller{string(role), string(role), config(c.certs.Config(string(role)))})
+	}
+	return all
+}
+
+// wants returns the outcome that the table promises.
+func (who caller) wants(t *testing.T, r *row) string {
+	allowed, listed := r.allows[who.column]
+	require.True(t, listed, "the table has no column %s", who.column)
+	switch {
+	case allowed:
+		return passes
+	case who.column == "others" || r.port == "peer":
+		return noConnection
+	}
+	return denied
+}
+
+func (who caller) dial(t *testing.T, addr string) *grpc.ClientConn {
+	creds := insecure.NewCredentials()
+	if who.tls != nil {
+		creds = credentials.NewTLS(who.tls)
+	}
+	conn, err := network.Dial(addr, grpc.WithTransportCredentials(creds))
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+// call sends an empty message to a method of any kind.
+func call(ctx context.Context, conn *grpc.ClientConn, method string) (outcome string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
+	if err != nil {
+		return noConnection, err
+	}
+	_ = stream.SendMsg(new(emptypb.Empty)) // RecvMsg has the status
+	_ = stream.CloseSend()
+	err = stream.RecvMsg(new(emptypb.Empty))
+	switch s := status.Convert(err); {
+	case ctx.Err() != nil:
+		return "hangs", err
+	case s.Code() == codes.Unauthenticated, s.Code() == codes.PermissionDenied && strings.HasPrefix(s.Message(), "method "): // not a denied key
+		return denied, err
+	}
+	return passes, err
+}
+
+var wildcard = regexp.MustCompile(`\{.*?\}`)
+
+// request sends a malformed body to a route, for an object that does not exist.
+func (who caller) request(ctx context.Context, web *http.Client, addr, route string) (outcome string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	method, target, _ := strings.Cut(wildcard.ReplaceAllString(route, "999999"), " ")
+	scheme := "https://"
+	if who.tls == nil {
+		scheme = "http://"
+	}
+	if strings.HasPrefix(target, "/debug/pprof/") {
+		target += "?seconds=1"
+	}
+	req, err := http.NewRequestWithContext(ctx, method, scheme+addr+target, strings.NewReader("!"))
+	if err != nil {
+		return "is malformed", err
+	}
+	resp, err := web.Do(req)
+	if ctx.Err() != nil {
+		return "hangs", err
+	} else if err != nil {
+		return noConnection, err
+	}
+	defer resp.Body.Close()
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, 200))
+	err = fmt.Errorf("%s: %q", resp.Status, body)
+	switch {
+	case strings.Contains(string(body), "HTTP request to an HTTPS server"):
+		return noConnection, err
+	case resp.StatusCode == http.StatusForbidden:
+		return denied, err
+	}
+	return passes, err
+}
+
+// etcdRoutes are the handlers of etcd's peer port. One TLS handshake guards them all.
+var etcdRoutes = []string{
+	"POST /raft", "GET /raft/probing", "GET /raft/stream/message/1", "POST /raft/snapshot", "POST /leases", "POST /leases/internal",
+	"GET /members", "POST /members/promote/1", "GET /members/hashkv", "GET /downgrade/enabled", "GET /version",
+}
+
+func TestEveryRoleTriesEverything(t *testing.T) {
+	t.Parallel()
+	c, rows := startCluster(t), readTable(t)
+	storeRoutes, memberRoutes := securitytest.Routes(t, "../../probe", "../../kv/server"), securitytest.Routes(t, "../../probe", "../../scheduler/api")
+	ports := []struct {
+		kind, of        int    // how many of them are tried
+		name            string // in the table, for gRPC
+		methods, routes []string
+	}{
+		{storePort, 1, "store", c.stores[0].Methods(), nil},
+		{storeStatus, 1, "", nil, storeRoutes},
+		{memberPort, size, "scheduler", c.members[0].Methods(), memberRoutes}, // the leader's and the followers'
+		{memberStatus, size, "", nil, memberRoutes},
+		{peerPort, size, "peer", nil, etcdRoutes},
+	}
+	tried := 0
+	var profiles sync.WaitGroup
+	defer profiles.Wait()
+	for _, who := range c.callers() {
+		web := network.HTTPClient(who.tls)
+		t.Cleanup(web.CloseIdleConnections)
+		for _, p := range ports {
+			for i := range p.of {
+				if i > 0 && who.column == "others" {
+					break // each request costs a handshake, which is the same on leader and followers
+				}
+				addr := c.addr(p.kind, i)
+				conn := who.dial(t, addr)
+				for _, method := range p.methods {
+					got, err := call(t.Context(), conn, method)
+					assert.Equal(t, who.wants(t, rows.find(t, p.name, path.Base(method))), got, "%s calls %s on %s: %v", who.name, method, holder(p.kind, i), err)
+				}
+				for _, route := range p.routes {
+					port, method := "HTTP", strings.Fields(route)[0]
+					if p.kind == peerPort {
+						port = p.name
+					}
+					want := who.wants(t, rows.find(t, port, method))
+					try := func() {
+						got, err := who.request(t.Context(), web, addr, route)
+						assert.Equal(t, want, got, "%s requests %s on %s (%s): %v", who.name, route, holder(p.kind, i), addr, err)
+					}
+					if strings.Contains(route, "/debug/pprof/") {
+						profiles.Go(try) // some take a second
+					} else {
+						try()
+					}
+				}
+				if p.kind == peerPort { // it has no gRPC, for any role
+					got, err := call(t.Context(), conn, "/etcdserverpb.KV/Range")
+					assert.Equal(t, noConnection, got, "%s calls etcd on the peer port: %v", who.name, err)
+				}
+				tried += len(p.methods) + len(p.routes)
+			}
+		}
+	}
+	require.Empty(t, rows.untried(), "the table lists methods that do not exist")
+	t.Logf("%d requests", tried)
+}
+
+// A store that is asked to destroy a range calls the leader's store, with the certificate that it
+// read last.
+func TestStoresDestroyARangeWhileTheirKeysAreBroken(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	kv, err := c.dial(t.Context())
+	require.NoError(t, err)
+	defer kv.Close()
+	files := c.certs.Config("client")
+	config, err := files.HTTPClientConfig()
+	require.NoError(t, err)
+	for i := range size {
+		require.NoError(t, put(t.Context(), kv, fmt.Sprint("key", i)))
+		c.breakPair(storeName(i), 0)
+	}
+	for i := range size { // two of them do not lead
+		store := tikvpb.NewTikvClient(caller{tls: config}.dial(t, c.addr(storePort, i)))
+		answer, err := store.UnsafeDestroyRange(c.context(), &kvrpcpb.UnsafeDestroyRangeRequest{StartKey: fmt.Append(nil, "key", i), EndKey: fmt.Append(nil, "key", i+1)})
+		require.NoError(t, err)
+		require.Empty(t, answer.Error)
+		require.Equal(t, size-1-i, keys(t, kv, "key", "kez"))
+	}
+}
