@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -15,14 +16,14 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
-// Cluster is a running scheduler and its stores. Its methods are safe for concurrent use.
+// Cluster is running schedulers and their stores. Its methods are safe for concurrent use.
 type Cluster struct {
-	options  Options
-	endpoint string
+	options   Options
+	endpoints []string
 
-	changing  sync.Mutex                    // held while a member starts or stops
-	scheduler atomic.Pointer[server.Server] // nil while it is stopped
-	stores    []atomic.Pointer[node.Node]   // likewise
+	changing   sync.Mutex                       // held while a member starts or stops
+	schedulers atomic.Pointer[[]*server.Server] // nil while they are stopped
+	stores     []atomic.Pointer[node.Node]      // likewise
 
 	failed       chan error
 	watching     context.Context // ends with Close
@@ -36,7 +37,7 @@ func Start(ctx context.Context, o Options) (_ *Cluster, err error) {
 	if err := o.prepare(); err != nil {
 		return nil, err
 	}
-	c := &Cluster{options: o, stores: make([]atomic.Pointer[node.Node], o.Stores), failed: make(chan error, 1+o.Stores)}
+	c := &Cluster{options: o, stores: make([]atomic.Pointer[node.Node], o.Stores), failed: make(chan error, o.Schedulers+o.Stores)}
 	c.watching, c.stopWatching = context.WithCancel(context.Background())
 	defer func() {
 		if err != nil {
@@ -46,7 +47,9 @@ func Start(ctx context.Context, o Options) (_ *Cluster, err error) {
 	if err := c.StartScheduler(ctx); err != nil {
 		return nil, err
 	}
-	c.endpoint = c.Scheduler().Addr()
+	for _, s := range c.Schedulers() {
+		c.endpoints = append(c.endpoints, s.Addr())
+	}
 	for i := range o.Stores { // one at a time, so that ids follow the order of the directories
 		if err := c.StartStore(ctx, i); err != nil {
 			return nil, err
@@ -69,19 +72,22 @@ func (o Options) prepare() error {
 	if err := o.checkPorts(); err != nil {
 		return err
 	}
-	return o.checkSpace(vfs.Default.GetDiskUsage)
+	if err := o.checkSpace(vfs.Default.GetDiskUsage); err != nil {
+		return err
+	}
+	return o.recordOffset()
 }
 
-// Endpoint returns the scheduler's host:port, which TiKV's clients call the PD address.
-func (c *Cluster) Endpoint() string { return c.endpoint }
+// Endpoint returns the first scheduler's host:port, which TiKV's clients call the PD address.
+func (c *Cluster) Endpoint() string { return c.endpoints[0] }
+
+// Endpoints returns the host:port of every scheduler.
+func (c *Cluster) Endpoints() []string { return slices.Clone(c.endpoints) }
 
 // Client returns a new client of the cluster. The caller must close it.
 func (c *Cluster) Client(ctx context.Context) (*client.Client, error) {
-	return client.Dial(ctx, []string{c.Endpoint()}, nil, client.Options{Logger: c.options.Logger})
+	return client.Dial(ctx, c.Endpoints(), nil, client.Options{Logger: c.options.Logger})
 }
-
-// Scheduler returns the scheduler, or nil while it is stopped.
-func (c *Cluster) Scheduler() *server.Server { return c.scheduler.Load() }
 
 // Stores returns the running stores in the order of their directories.
 func (c *Cluster) Stores() (running []*node.Node) {
@@ -115,8 +121,5 @@ func (c *Cluster) Close(ctx context.Context) error {
 		level.Set(max(level.Level(), slog.LevelError))
 	}
 	err := node.CloseAll(ctx, c.Stores()...)
-	if s := c.Scheduler(); s != nil {
-		err = errors.Join(err, s.Close(ctx))
-	}
-	return err
+	return errors.Join(err, closeSchedulers(ctx, c.Schedulers()))
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/docker/go-units"
+
+	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
 // BadDir is returned when the cluster cannot start in its directory.
@@ -21,14 +23,24 @@ func missingDir(dir, evidence string) error {
 	return &BadDir{dir, "is missing, but " + evidence + ": restore it, or start a new cluster in another directory"}
 }
 
-func schedulerDir(dir string) string { return filepath.Join(dir, "scheduler") }
+func schedulerName(i int) string {
+	if i == 0 {
+		return "scheduler"
+	}
+	return fmt.Sprintf("scheduler-%d", i+1)
+}
+
+func schedulerDir(dir string, i int) string { return filepath.Join(dir, schedulerName(i)) }
 
 func storeDir(dir string, i int) string { return filepath.Join(dir, fmt.Sprintf("store-%d", i+1)) }
 
-// storesIn returns the highest number of a store in dir, or 0 if it has none.
-func storesIn(dir string) int {
-	for n := MaxStores; n > 0; n-- {
-		if _, err := os.Stat(storeDir(dir, n-1)); err == nil {
+// storesIn and schedulersIn return the highest number of a store or scheduler in dir, or 0.
+func storesIn(dir string) int     { return highest(dir, storeDir, MaxStores) }
+func schedulersIn(dir string) int { return highest(dir, schedulerDir, server.MaxMembers) }
+
+func highest(dir string, sub func(dir string, i int) string, limit int) int {
+	for n := limit; n > 0 && dir != ""; n-- {
+		if _, err := os.Stat(sub(dir, n-1)); err == nil {
 			return n
 		}
 	}
@@ -40,10 +52,13 @@ func (o Options) checkDir() error {
 	if _, err := os.Stat(storeDir(o.Dir, o.Stores)); err == nil {
 		return &BadDir{o.Dir, fmt.Sprintf("holds a cluster of more than %d stores: start at least as many as it holds", o.Stores)}
 	}
-	if _, err := os.Stat(schedulerDir(o.Dir)); os.IsNotExist(err) && storesIn(o.Dir) > 0 {
-		return missingDir(schedulerDir(o.Dir), "the stores beside it belong to its cluster")
+	if n := schedulersIn(o.Dir); n > o.Schedulers {
+		return &BadDir{o.Dir, fmt.Sprintf("holds a cluster of %d schedulers: start at least as many", n)}
 	}
-	return nil
+	if _, err := os.Stat(schedulerDir(o.Dir, 0)); os.IsNotExist(err) && storesIn(o.Dir) > 0 {
+		return missingDir(schedulerDir(o.Dir, 0), "the stores beside it belong to its cluster")
+	}
+	return o.checkOffset()
 }
 
 // checkSpace rejects a new cluster that could not accept its first write. An existing cluster

@@ -1,43 +1,14 @@
 package embedded
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
 	"github.com/flotillakv/flotilla/kv/node"
-	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
 var errClosed = errors.New("the cluster is closed")
-
-// StartScheduler starts the scheduler again after StopScheduler, at the same address.
-func (c *Cluster) StartScheduler(ctx context.Context) error {
-	return c.change(func() error {
-		if c.Scheduler() != nil {
-			return errors.New("the scheduler runs already")
-		}
-		s, err := server.Start(ctx, c.options.scheduler(cmp.Or(c.endpoint, c.options.addr(schedulerPort))))
-		if err != nil {
-			return err
-		}
-		c.scheduler.Store(s)
-		go c.watch(s.Done())
-		return nil
-	})
-}
-
-// StopScheduler closes the scheduler and leaves the stores running.
-func (c *Cluster) StopScheduler(ctx context.Context) error {
-	return c.change(func() error {
-		s := c.scheduler.Swap(nil)
-		if s == nil {
-			return errors.New("the scheduler does not run")
-		}
-		return s.Close(ctx)
-	})
-}
 
 // StartStore starts store i, counted from 0, again after KillStore.
 func (c *Cluster) StartStore(ctx context.Context, i int) error {
@@ -46,7 +17,7 @@ func (c *Cluster) StartStore(ctx context.Context, i int) error {
 			return fmt.Errorf("the cluster has no stopped store at index %d", i)
 		}
 		o := c.options.store(i)
-		o.Config.PD.Endpoints = []string{c.endpoint}
+		o.Config.PD.Endpoints = c.Endpoints()
 		s, err := node.Start(ctx, o)
 		var taken *node.AddressTaken
 		if errors.As(err, &taken) && taken.Ours == 0 { // an empty directory at a known store's address

@@ -15,7 +15,7 @@ import (
 // MaxStores is the largest number of stores. With more, their fixed ports would overlap.
 const MaxStores = storeStatusPort - storePort
 
-// schedulerMemory is the scheduler's share of the process's memory.
+// schedulerMemory is one scheduler's share of the process's memory.
 const schedulerMemory = 128 << 20
 
 // Options configures a cluster. Only Dir is required.
@@ -27,6 +27,10 @@ type Options struct {
 	// cluster. Regions have three replicas, or one on each store if there are fewer stores.
 	Stores int
 
+	// Schedulers is the number of schedulers, at most seven. The default is the number that Dir
+	// holds, or 1. Several require FixedPorts, and keep the PortOffset of their first start.
+	Schedulers int
+
 	// Engine is "badger" or "pebble". The default is the engine that Dir was created with, or a
 	// store's default for a new cluster.
 	Engine string
@@ -36,7 +40,8 @@ type Options struct {
 	GCLifeTime time.Duration
 
 	// FixedPorts selects the standard ports plus PortOffset: 2379 and 2381 (status) for the
-	// scheduler, and consecutive ports from 20160 and 20180 (status) for the stores. By default
+	// scheduler, and consecutive ports from 20160 and 20180 (status) for the stores. Several
+	// schedulers take three consecutive ports each, from 2379. By default
 	// the operating system chooses free ports at each start. Prefer fixed ports for a cluster
 	// that is reopened: Start recognizes a store whose directory is missing only by its address.
 	FixedPorts bool
@@ -55,7 +60,7 @@ type Options struct {
 	// NewRaft creates the Raft of each replica; nil means raft.New.
 	NewRaft peer.NewRaft
 
-	// AdjustScheduler and AdjustStore, if set, change the options of the scheduler and of store i,
+	// AdjustScheduler and AdjustStore, if set, change the options of each scheduler and of store i,
 	// counted from 0. They may be called several times for one start, and must do nothing else.
 	AdjustScheduler func(*server.Options)
 	AdjustStore     func(i int, o *node.Options)
@@ -63,7 +68,7 @@ type Options struct {
 
 // BadOption is returned for an option with an invalid value.
 type BadOption struct {
-	Option  string // "stores", "port-offset", "gc-life-time" or "engine"
+	Option  string // "stores", "schedulers", "port-offset", "gc-life-time" or "engine"
 	Problem string
 }
 
@@ -76,6 +81,10 @@ func (o Options) Validate() error {
 	switch {
 	case o.Stores < 1 || o.Stores > MaxStores:
 		return &BadOption{"stores", fmt.Sprintf("%d is not between 1 and %d", o.Stores, MaxStores)}
+	case o.Schedulers < 1 || o.Schedulers > server.MaxMembers:
+		return &BadOption{"schedulers", fmt.Sprintf("%d is not between 1 and %d", o.Schedulers, server.MaxMembers)}
+	case o.Schedulers > 1 && !o.FixedPorts:
+		return &BadOption{"schedulers", "above 1 requires FixedPorts"}
 	case o.PortOffset < 0 || o.PortOffset > maxPortOffset:
 		return &BadOption{"port-offset", fmt.Sprintf("%d is not between 0 and %d", o.PortOffset, maxPortOffset)}
 	case o.PortOffset != 0 && !o.FixedPorts:
@@ -94,20 +103,27 @@ func (o Options) Validate() error {
 // else can pass it to debug.SetMemoryLimit.
 func (o Options) MemoryLimit() quantity.Size {
 	o = o.withDefaults()
-	return quantity.Size(o.Stores)*o.store(0).Config.Storage.MemoryLimit + schedulerMemory
+	return quantity.Size(o.Stores)*o.store(0).Config.Storage.MemoryLimit + quantity.Size(o.Schedulers)*schedulerMemory
 }
 
 func (o Options) withDefaults() Options {
 	o.Stores = cmp.Or(o.Stores, storesIn(o.Dir), 3)
+	o.Schedulers = cmp.Or(o.Schedulers, schedulersIn(o.Dir), 1)
 	return o
 }
 
-// scheduler returns the options of a scheduler that listens on addr.
-func (o Options) scheduler(addr string) server.Options {
+// scheduler returns the options of scheduler i, which listens on addr.
+func (o Options) scheduler(i int, addr string) server.Options {
 	c := server.DefaultConfig()
-	c.DataDir = schedulerDir(o.Dir)
+	c.Name, c.DataDir = schedulerName(i), schedulerDir(o.Dir, i)
 	c.ClientURLs = "http://" + addr
-	c.StatusAddr = o.addr(schedulerStatusPort)
+	c.StatusAddr = o.addr(schedulerStatusPort + i*schedulerPorts)
+	if o.Schedulers > 1 {
+		c.PeerURLs = "http://" + o.addr(schedulerPeerPort+i*schedulerPorts)
+	}
+	if i > 0 {
+		c.Join = "http://" + o.addr(schedulerPort)
+	}
 	c.Replication.MaxReplicas = uint64(min(3, o.Stores))
 	if o.GCLifeTime != 0 {
 		c.GC.SetLifeTime(o.GCLifeTime)

@@ -8,9 +8,12 @@ import (
 // The fixed ports, before the offset is added. The stores count up from theirs.
 const (
 	schedulerPort       = 2379
+	schedulerPeerPort   = 2380
 	schedulerStatusPort = 2381
 	storePort           = 20160
 	storeStatusPort     = 20180
+
+	schedulerPorts = 3 // from one scheduler's ports to the next one's
 
 	maxPortOffset = 65535 - storeStatusPort - MaxStores
 )
@@ -22,10 +25,14 @@ func (e *PortInUse) Error() string { return fmt.Sprintf("port %d is in use", e.P
 
 // FreePortOffset returns the first of 0, 100, ... 3900 at which the fixed ports for the given
 // number of stores are free now. If there is none it returns 0, and Start reports the port in use.
-func FreePortOffset(stores int) int {
-	for offset := 0; offset < 4000; offset += 100 {
-		if (Options{Stores: stores, FixedPorts: true, PortOffset: offset}).checkPorts() == nil {
-			return offset
+func FreePortOffset(stores int) int { return Options{Stores: stores}.FreePortOffset() }
+
+// FreePortOffset is like the function of that name, for these numbers of stores and schedulers.
+func (o Options) FreePortOffset() int {
+	o.FixedPorts = true
+	for o.PortOffset = 0; o.PortOffset < 4000; o.PortOffset += 100 {
+		if o.checkPorts() == nil {
+			return o.PortOffset
 		}
 	}
 	return 0
@@ -44,6 +51,9 @@ func (o Options) checkPorts() error {
 		return nil
 	}
 	ports := []int{schedulerPort, schedulerStatusPort}
+	for port := schedulerPort; o.Schedulers > 1 && port < schedulerPort+o.Schedulers*schedulerPorts; port++ {
+		ports = append(ports, port)
+	}
 	for i := range o.Stores {
 		ports = append(ports, storePort+i, storeStatusPort+i)
 	}

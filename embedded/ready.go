@@ -46,7 +46,7 @@ func poll(ctx context.Context, done func() bool) error {
 
 // readOnce reads one key, in a transaction if the cluster is transactional.
 func (c *Cluster) readOnce(ctx context.Context) error {
-	s, err := scheduler.New(ctx, []string{c.Endpoint()}, scheduler.Options{})
+	s, err := scheduler.New(ctx, c.Endpoints(), scheduler.Options{})
 	if err != nil {
 		return err
 	}

@@ -31,12 +31,16 @@ func (a *app) demo() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("port-offset") {
-				o.PortOffset = embedded.FreePortOffset(o.Stores)
+				o.PortOffset = o.FreePortOffset()
+			}
+			if o.Schedulers == 0 {
+				return errNoSchedulers
 			}
 			return a.runEmbedded(o, &logs, func(ctx context.Context, o embedded.Options) error { return a.runDemo(ctx, o, d) })
 		},
 	}
 	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "number to add to every port; if omitted, free ports are chosen")
+	c.Flags().IntVar(&o.Schedulers, "schedulers", 1, "number of schedulers; with several, the demonstration changes their leader")
 	c.Flags().StringVar(&o.Engine, "engine", "", "badger or pebble")
 	c.Flags().BoolVar(&d.once, "once", false, "exit after the demonstration")
 	c.Flags().BoolVar(&d.transactions, "txn", false, "show transactions; the cluster then rejects raw requests")
@@ -64,7 +68,11 @@ func (a *app) runDemo(ctx context.Context, o embedded.Options, d demonstration) 
 	if err != nil {
 		return interrupted(ctx, err)
 	}
-	a.printf("three stores and a scheduler are up after %s, data in %s (removed on exit)\n", sinceStart(), o.Dir)
+	schedulers := "a scheduler"
+	if o.Schedulers > 1 {
+		schedulers = count(o.Schedulers, "scheduler")
+	}
+	a.printf("three stores and %s are up after %s, data in %s (removed on exit)\n", schedulers, sinceStart(), o.Dir)
 	show := a.show
 	if d.transactions {
 		show = a.showTransactions
@@ -73,6 +81,11 @@ func (a *app) runDemo(ctx context.Context, o embedded.Options, d demonstration) 
 	defer cancel()
 	if err := show(limited, cluster); err != nil {
 		return abort(ctx, cluster, err)
+	}
+	if o.Schedulers > 1 {
+		if err := a.showMembers(limited, cluster); err != nil {
+			return abort(ctx, cluster, err)
+		}
 	}
 	if d.once {
 		return cluster.Close(ctx)
@@ -150,6 +163,9 @@ func (a *app) invite(cluster *embedded.Cluster, o embedded.Options, d demonstrat
 	kind, commands := "raw", []string{"kv put greeting hello", "kv get greeting", "kv scan", "status", "bench raw --duration 5s"}
 	if d.transactions {
 		kind, commands = "transactional", []string{"kv scan --txn", "kv put --txn account/ada 80", "txn key account/ada", "region list", "status", "bench txn --duration 5s"}
+	}
+	if o.Schedulers > 1 {
+		commands = append(commands, "member list", "member transfer", "member priority scheduler-2 1")
 	}
 	flag := ""
 	if o.PortOffset != 0 {

@@ -23,10 +23,16 @@ func (a *app) dev() *cobra.Command {
 			} else if o.Stores == 0 {
 				return &usageError{fmt.Errorf("--stores 0 is not between 1 and %d", embedded.MaxStores)}
 			}
+			if !c.Flags().Changed("schedulers") {
+				o.Schedulers = 0 // likewise
+			} else if o.Schedulers == 0 {
+				return errNoSchedulers
+			}
 			return a.runEmbedded(o, &logs, a.runDev)
 		},
 	}
 	c.Flags().IntVar(&o.Stores, "stores", 3, "number of stores; if omitted, an existing cluster keeps its number")
+	c.Flags().IntVar(&o.Schedulers, "schedulers", 1, "number of schedulers; if omitted, an existing cluster keeps its number")
 	c.Flags().StringVar(&o.Dir, "data-dir", "flotilla-data", "directory of the cluster; an existing cluster is reopened")
 	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "number to add to every port")
 	c.Flags().StringVar(&o.Engine, "engine", "", "badger or pebble; defaults to the engine of an existing directory")

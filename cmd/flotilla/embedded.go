@@ -8,10 +8,14 @@ import (
 
 	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/kv/node"
+	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
 // readyTimeout limits the start of the cluster of demo and dev.
 const readyTimeout = 60 * time.Second
+
+// errNoSchedulers rejects the value that package embedded takes for its default.
+var errNoSchedulers = &usageError{fmt.Errorf("--schedulers 0 is not between 1 and %d", server.MaxMembers)}
 
 // runEmbedded validates the flags of demo or dev, opens the log, and calls run with a context
 // that a signal ends.

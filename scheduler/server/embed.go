@@ -211,9 +211,6 @@ func (m *etcdMember) awaitReady(ctx context.Context) error {
 func (m *etcdMember) close() {
 	_ = m.client.Close() // direct calls hold nothing
 	m.Server.HardStop()  // Close would wait seconds for a transfer to a member that stops too
-	for _, p := range m.Peers {
-		_ = p.Listener.Close() // or Close waits a second for it
-	}
 	m.Etcd.Close()
 	m.peers.close()
 }
