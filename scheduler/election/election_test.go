@@ -29,13 +29,17 @@ type term struct {
 	resign context.CancelFunc
 }
 
-func campaign(t *testing.T, kv storage.KV, world env.Env, name string) *candidate {
+func campaign(t *testing.T, kv storage.KV, world env.Env, name string, adjust ...func(*election.Options)) *candidate {
 	t.Helper()
 	c := &candidate{terms: make(chan term, 10)}
-	c.Elector = election.New(election.Options{
+	o := election.Options{
 		KV: kv, Value: []byte(name), Own: func(v []byte) bool { return string(v) == name },
 		Lease: lease, Env: world, Logger: slog.New(slog.DiscardHandler),
-	})
+	}
+	for _, f := range adjust {
+		f(&o)
+	}
+	c.Elector = election.New(o)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() {

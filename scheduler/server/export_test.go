@@ -3,6 +3,7 @@ package server
 import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/flotillakv/flotilla/scheduler/storage"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -11,3 +12,9 @@ func Database(s *Server) *clientv3.Client { return s.etcd.Load().client }
 
 // Methods returns those that have been classified, and all that are registered.
 func Methods() (classified, all map[string]security.Access) { return offered(), notOffered() }
+
+// Wrapping returns a host whose member sees its database through wrap.
+func Wrapping(h Host, wrap func(storage.KV) storage.KV) Host {
+	h.wrap = wrap
+	return h
+}

@@ -27,9 +27,14 @@ func config(dir string) server.Config {
 
 func start(t *testing.T, c server.Config) *server.Server {
 	t.Helper()
+	return startOn(t, c, server.Host{})
+}
+
+func startOn(t *testing.T, c server.Config, host server.Host) *server.Server {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	s, err := server.Start(ctx, server.Options{Config: c})
+	s, err := server.Start(ctx, server.Options{Config: c, Host: host})
 	require.NoError(t, err)
 	t.Cleanup(func() { stop(t, s) })
 	return s
@@ -60,7 +65,11 @@ type rig struct {
 
 func newRig(t *testing.T, c server.Config) *rig {
 	t.Helper()
-	s := start(t, c)
+	return rigOf(t, start(t, c))
+}
+
+func rigOf(t *testing.T, s *server.Server) *rig {
+	t.Helper()
 	conn := dial(t, s.Addr(), grpc.WithDefaultCallOptions(codec.CallOption()))
 	return &rig{s, pdpb.NewPDClient(conn), &pdpb.RequestHeader{ClusterId: s.ClusterID()}}
 }

@@ -20,7 +20,7 @@ import (
 
 const (
 	retryPause  = 200 * time.Millisecond
-	remindEvery = 5 * time.Second // between two warnings of a member that waits
+	remindEvery = 4 * time.Second // a member that waits warns after each
 
 	// changeTimeout limits one change of the members or of the leader.
 	changeTimeout = 10 * time.Second
@@ -105,7 +105,7 @@ func (s *Server) askToJoin(ctx context.Context) (joined *admin.Joined, err error
 
 // retry calls do until it succeeds, the error is final, or the member closes.
 func (s *Server) retry(warning string, do func(context.Context) error) error {
-	for told := s.env.Now().Add(time.Second - remindEvery); ; {
+	for told := s.env.Now(); ; {
 		err := do(s.ctx)
 		if err == nil || final(err) {
 			return err

@@ -1,11 +1,13 @@
 package server_test
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -81,6 +83,15 @@ func ends(t *testing.T, s *server.Server, text string) {
 		t.Fatal("the member keeps running")
 	}
 	stop(t, s)
+}
+
+// stopAll closes members together, because each takes a second. Their clean-ups check the errors.
+func stopAll(servers ...*server.Server) {
+	var closing sync.WaitGroup
+	for _, s := range servers {
+		closing.Go(func() { _ = s.Close(context.Background()) })
+	}
+	closing.Wait()
 }
 
 func joining(c server.Config, through *server.Server) server.Config {
@@ -168,9 +179,7 @@ func TestLostDiskIsReplaced(t *testing.T) {
 	a, b, c := start(t, cs[0]), start(t, cs[1]), start(t, cs[2])
 	awaitMembers(t, a, "s0", "s1", "s2")
 	id := a.ClusterID()
-	stop(t, a)
-	stop(t, b)
-	stop(t, c)
+	stopAll(a, b, c)
 
 	// Two of three lose their disks while the third is down: they are a majority, and must not begin anew.
 	lost := []server.Config{emptied(t, cs[1]), emptied(t, cs[2])}
@@ -196,4 +205,5 @@ func TestLostDiskIsReplaced(t *testing.T) {
 	stop(t, a)
 	remove(t, c, "s0")
 	awaitMembers(t, b, "s1", "s2")
+	stopAll(b, c)
 }

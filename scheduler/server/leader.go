@@ -67,8 +67,7 @@ func (s roster) followPriorities(ctx context.Context) {
 // SetPriority stores a member's priority.
 func (s roster) SetPriority(ctx context.Context, id uint64, priority int32) error {
 	return s.change(ctx, func(ctx context.Context, _ *etcdMember, kv storage.KV) error {
-		_, err := kv.Commit(ctx, storage.Txn{Then: []storage.Op{storage.Put(storage.PriorityPath(id), []byte(strconv.Itoa(int(priority))))}})
-		return err
+		return storage.Replace(ctx, kv, storage.Put(storage.PriorityPath(id), []byte(strconv.Itoa(int(priority)))))
 	})
 }
 

@@ -50,7 +50,9 @@ func (s *Server) openEtcd(c *Config) error {
 	if err != nil {
 		return err
 	}
-	s.kv = storage.NewEtcd(m.client)
+	if s.kv = storage.NewEtcd(m.client); s.host.wrap != nil {
+		s.kv = s.host.wrap(s.kv)
+	}
 	s.etcd.Store(m)
 	votes := func(x *membership.Member) bool { return !x.IsLearner && uint64(x.ID) != m.id() }
 	switch {

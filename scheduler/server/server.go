@@ -50,6 +50,8 @@ type Host struct {
 
 	// NoSync keeps etcd from syncing its files, so that a power cut may damage them.
 	NoSync bool
+
+	wrap func(storage.KV) storage.KV // of the database
 }
 
 // Server is one running member.

@@ -2,8 +2,8 @@
 // of 18 bits. Every timestamp is larger than all earlier ones, across members and crashes.
 //
 // An Oracle belongs to one term of one leader and is discarded with it, so it never serves from an
-// earlier term's state. It returns only physical times below a durable bound, which it advances in
-// windows of three seconds. A new Oracle starts at or above that bound.
+// earlier term's state. It returns only physical times below a durable bound, which it keeps up to
+// three seconds ahead of the clock. A new Oracle starts at or above that bound.
 //
 // The physical part follows the wall clock, but never backwards. If the clock is set back,
 // the physical part stands still and the logical part counts. When the logical part

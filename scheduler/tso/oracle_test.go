@@ -260,3 +260,13 @@ func TestBadCountsAndBadBounds(t *testing.T) {
 	_, err = r.tryOpen(t.Context())
 	require.ErrorIs(t, err, tso.ErrClockTooFar)
 }
+
+// Locks expire by the physical part, which stands still while it is ahead of the clock.
+func TestQuickTermsStayNearTheClock(t *testing.T) {
+	r := newRig()
+	for range 10 {
+		ts, err := r.open(t).Get(t.Context(), 1)
+		require.NoError(t, err)
+		require.Less(t, ts.Physical, r.world.Now().Add(2*window).UnixMilli())
+	}
+}
