@@ -300,7 +300,8 @@ func judgeDataDir(err error) verdict {
 	case errors.As(err, &foreign):
 		return verdict{exitPrecondition, "an empty --data-dir, or the directory of a single " + string(foreign.Role)}
 	case errors.As(err, &damaged) && damaged.Role == datadir.Scheduler:
-		return verdict{exitFailed, "keep the directory as it is, and restore the disk, or take the cluster over with --recover-cluster-id and an empty --data-dir"}
+		return verdict{exitFailed, "keep the directory as it is, and restore the disk, or take the cluster over with --recover-cluster-id and an empty --data-dir; " +
+			"if other members serve, flotilla member remove this one instead, and start it with --join"}
 	case damaged != nil:
 		return verdict{exitFailed, "keep the directory as it is, restore the disk, or start a new store in an empty one"}
 	}

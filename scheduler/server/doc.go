@@ -14,6 +14,10 @@
 // reflection. etcd itself has no client port, and without other members no peer
 // port.
 //
+// A member without data joins a cluster (join.go), or makes sure that its own is new (founding.go).
+// The leader changes the members (membership.go) and hands over (leader.go), as seats.go decides.
+// Followers forward (forward.go, forward_http.go).
+//
 // Invariants: only errors.go makes protocol errors; a call of another
 // cluster is refused by its cluster id, but never before this member knows its
 // own, because clients end their process on that answer; calls that are not
