@@ -33,7 +33,7 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Turn says whether a member should lead. Safety does not depend on it.
+// Turn reports whether a member should lead. Safety does not depend on it.
 type Turn interface {
 	Ours() bool
 

@@ -16,7 +16,7 @@ import (
 
 // A member joins in three steps: the leader adds it as a learner, it receives the database, and
 // it promotes itself. It has no vote before its directory is marked as joined. So a start that
-// was interrupted earlier can begin anew, and the leader replaces the learner of that start.
+// was interrupted earlier can begin again, and the leader replaces the learner of that start.
 
 const (
 	retryPause  = 200 * time.Millisecond

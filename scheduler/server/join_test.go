@@ -181,7 +181,7 @@ func TestLostDiskIsReplaced(t *testing.T) {
 	id := a.ClusterID()
 	stopAll(a, b, c)
 
-	// Two of three lose their disks while the third is down: they are a majority, and must not begin anew.
+	// Two of three lose their disks while the third is down: they are a majority, and must not begin again.
 	lost := []server.Config{emptied(t, cs[1]), emptied(t, cs[2])}
 	b, c = start(t, lost[0]), start(t, lost[1])
 	require.Never(t, func() bool {
@@ -195,6 +195,11 @@ func TestLostDiskIsReplaced(t *testing.T) {
 	b = start(t, cs[1])
 	ends(t, start(t, joining(lost[1], a)), "flotilla member remove s2")
 	remove(t, b, "s2")
+	var writers sync.WaitGroup
+	for range 1000 { // more than etcd keeps of its log: the new member needs a snapshot
+		writers.Go(func() { _, _ = server.Database(a).Put(t.Context(), "/filler", "") })
+	}
+	writers.Wait()
 	c = start(t, joining(lost[1], a))
 	awaitMembers(t, c, "s0", "s1", "s2")
 	require.Equal(t, id, c.ClusterID())

@@ -1,8 +1,6 @@
 package server
 
 import (
-	"context"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -31,11 +29,6 @@ func (s *Server) newPeers() (*peers, error) {
 	web, err := s.config.Security.HTTPClient(s.log)
 	if err != nil {
 		return nil, err
-	}
-	transport := web.Transport.(*http.Transport)
-	transport.IdleConnTimeout = time.Minute
-	if s.host.Dial != nil {
-		transport.DialContext = func(ctx context.Context, _, addr string) (net.Conn, error) { return s.host.Dial(ctx, addr) }
 	}
 	return &peers{web: web, conns: make(map[string]*grpc.ClientConn), options: append(s.host.dialOptions(),
 		grpc.WithTransportCredentials(s.dialing),
