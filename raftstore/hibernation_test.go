@@ -94,6 +94,19 @@ func TestASleepingFollowerReads(t *testing.T) {
 	require.True(t, shown)
 }
 
+// A read that waits for a lost leader does not keep its follower asleep.
+func TestASleepingFollowerWithAReadElects(t *testing.T) {
+	m := sleepy(t)
+	m.lost = func(message *raft_serverpb.RaftMessage) bool {
+		return message.FromPeer.StoreId == 1 || message.ToPeer.StoreId == 1
+	}
+	var answer error
+	m.nodes[1].store.SubmitRead(replicaRef, raftstore.Read{}, func(_ *raftstore.Snapshot, err error) { answer = err })
+	m.tick(10 * m.config.ElectionTicksMax)
+	require.True(t, m.nodes[1].status().Leads || m.nodes[2].status().Leads)
+	require.Error(t, answer)
+}
+
 // The lease of a sleeping leader stands on the answers of a quorum of the stores:
 // it is over before the others elect, and they do within bounded time.
 func TestASleepingLeaderThatIsCutOffHasNoLease(t *testing.T) {

@@ -198,14 +198,15 @@ func (p *Peer) answerSleeping(now time.Duration, out *Output) {
 
 // noteTrust records the Trust in which a heartbeat put this follower to sleep (step 2).
 func (p *Peer) noteTrust(m *eraftpb.Message, stores *Stores) {
-	if m.MsgType == eraftpb.MessageType_MsgHeartbeat && m.Index != 0 && p.raft.Quiesced() {
+	if m.MsgType == eraftpb.MessageType_MsgHeartbeat && m.Index != 0 {
 		p.sleep.trusted = stores.Of(p.leaderStore()).Trusted
 	}
 }
 
-// watchLeader wakes a follower whose leader's store is not trusted as it was.
+// watchLeader wakes a follower whose leader's store is not trusted as it was. Neither it nor
+// noteTrust may ask Quiesced, which is false while a sleeping follower waits for a read index.
 func (p *Peer) watchLeader(stores *Stores) {
-	if p.raft.Role() == raft.Leader || !p.raft.Quiesced() {
+	if p.raft.Role() == raft.Leader {
 		return
 	}
 	if now := stores.Of(p.leaderStore()).Trusted; now == 0 || now != p.sleep.trusted {
