@@ -80,6 +80,9 @@ func refusesMerge(s *State, r, into *cluster.Region) string {
 	if text := unmergeable(s, into); text != "" {
 		return text
 	}
+	if s.Isolation(into.Placement().Stores) < s.Isolation(r.Placement().Stores) {
+		return "is spread less well over the labels"
+	}
 	for _, p := range into.Meta.Peers {
 		facts := s.Store(p.StoreId).Facts()
 		switch {
