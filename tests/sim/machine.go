@@ -38,6 +38,9 @@ type Machine struct {
 	// CatchesUp has ticks that were late be followed by others too soon.
 	CatchesUp bool
 
+	// Absent keeps Start from starting the machine: it has not arrived yet, or is gone permanently.
+	Absent bool
+
 	// Boot starts a program from what the disk holds. It returns nil when the
 	// machine died while it started.
 	Boot func(*Machine) Program
@@ -93,7 +96,7 @@ func (m *Machine) Life() uint64 { return m.life }
 
 // Start starts the process unless it runs.
 func (m *Machine) Start() {
-	if m.up {
+	if m.up || m.Absent {
 		return
 	}
 	m.life++

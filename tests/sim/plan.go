@@ -38,12 +38,20 @@ const (
 	Compact     // logs are cut as far as a replica may
 	Transfer    // leadership is transferred
 	Reconfigure // the membership changes
+
+	KillMember  // a member of the scheduler ends at once
+	PauseMember // it stands still
+	CutMember   // it does not reach the metadata store
+	Resign      // it ends its term
+	StepClock   // its wall clock steps
+	LoseAnswers // many requests to the metadata store are lost, unanswered or late
 	kinds
 )
 
 var kindNames = [kinds]string{"power cut", "kill", "power cut at effect", "kill at effect", "power cut at change",
 	"pause", "slow disk", "stuck disk", "skew", "late ticks", "isolate", "cut one way", "cut pair", "split", "clog", "storm",
-	"slow apply", "campaign", "compact", "transfer", "reconfigure"}
+	"slow apply", "campaign", "compact", "transfer", "reconfigure",
+	"kill member", "pause member", "cut member", "resign", "step clock", "lose answers"}
 
 func (k Kind) String() string { return kindNames[k] }
 
@@ -68,7 +76,7 @@ func (f Fault) String() string {
 		s += fmt.Sprintf(" to %d", f.Other)
 	case Split:
 		s = fmt.Sprintf("%v %v: machines %v from the others", f.At.Round(time.Microsecond), f.Kind, machinesOf(f.Set))
-	case Storm:
+	case Storm, KillMember, PauseMember, CutMember, Resign, StepClock, LoseAnswers:
 		s = fmt.Sprintf("%v %v", f.At.Round(time.Microsecond), f.Kind)
 	case PowerAtEffect, KillAtEffect, PowerAtChange, Skew:
 		s += fmt.Sprintf(" (%d)", f.Amount)

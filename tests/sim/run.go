@@ -108,6 +108,14 @@ const (
 	HeldReads
 	OldReads
 	OldWrites // the last count of transactions
+	Terms     // the first count of the product's scheduler
+	Timestamps
+	LostAnswers
+	LateRequests
+	Repairs
+	BalanceOperators
+	Settings
+	RemovedStores // the last count of the product's scheduler
 	counts
 )
 
@@ -118,7 +126,9 @@ var countNames = [counts]string{"seeds", "events", "simulated seconds", "message
 	"transactions committed", "transactions failed", "transactions unknown", "write skews", "heartbeats", "commits pushed",
 	"transactions expired", "locks resolved", "requests repeated", "clients killed", "clock steps",
 	"one-phase commits", "async commits", "fallbacks", "async recoveries", "reads that waited", "leaders changed before a commit",
-	"rows collected", "live transactions spared", "old reads under a barrier", "reads too old", "writes too old"}
+	"rows collected", "live transactions spared", "old reads under a barrier", "reads too old", "writes too old",
+	"scheduler terms", "timestamp requests", "metadata answers lost", "metadata requests late", "repairs", "balance operators",
+	"settings acknowledged", "stores removed"}
 
 func (c Count) String() string { return countNames[c] }
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,7 +24,7 @@ import (
 )
 
 var (
-	tenantFlag  = flag.String("tenant", "groups", "with -seed: who lives in the world, groups, stores or transactions")
+	tenantFlag  = flag.String("tenant", "groups", "with -seed: who lives in the world, groups, stores, transactions or scheduler")
 	seedFlag    = flag.Uint64("seed", 0, "play this seed and no other")
 	keepFlag    = flag.String("keep", "", "with -seed: places of the faults in the plan that happen (1,4,7); - for none, empty for all")
 	shrinkFlag  = flag.Int("shrink", 300, "how many runs may be spent on finding a smaller plan that fails")
@@ -49,14 +50,17 @@ var tenants = []struct {
 	lacks  []sim.Count           // what cannot happen in it
 	share  uint64                // percent of -seeds that it runs
 }{
-	{"groups", groups.Run, groups.Faults, (*sim.Tally).Enough, withoutTransactions(sim.Splits, sim.Merges, sim.Checks, sim.Healed, sim.Ill), 100},
-	{"stores", stores.Run, stores.Faults, stores.Enough, withoutTransactions(sim.TornWrites), 100},
+	{"groups", groups.Run, groups.Faults, (*sim.Tally).Enough, without(sim.Transactions, sim.RemovedStores, sim.Splits, sim.Merges, sim.Checks, sim.Healed, sim.Ill), 100},
+	{"stores", stores.Run, stores.Faults, stores.Enough, without(sim.Transactions, sim.RemovedStores, sim.TornWrites), 100},
 	{"transactions", stores.Transactions, stores.Faults, stores.EnoughTransactions,
-		[]sim.Count{sim.TornWrites, sim.Writes, sim.FollowerReads, sim.RefusedOps, sim.UnknownOps, sim.Healed}, 30},
+		without(sim.Terms, sim.RemovedStores, sim.TornWrites, sim.Writes, sim.FollowerReads, sim.RefusedOps, sim.UnknownOps, sim.Healed), 30},
+	{"scheduler", stores.Scheduled, stores.ScheduledFaults, stores.EnoughScheduled,
+		without(sim.Transactions, sim.OldWrites, sim.TornWrites, sim.Ill, sim.Healed), 6},
 }
 
-func withoutTransactions(lacks ...sim.Count) []sim.Count {
-	for count := sim.Transactions; count <= sim.OldWrites; count++ {
+// without returns the counts from first to last, and some others.
+func without(first, last sim.Count, lacks ...sim.Count) []sim.Count {
+	for count := first; count <= last; count++ {
 		lacks = append(lacks, count)
 	}
 	return lacks
@@ -168,14 +172,17 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// several runs n seeds on all cores.
+// several runs n seeds on all cores. It begins none after one has failed.
 func several(run sim.Tenant, first, n uint64) []sim.Report {
 	reports := make([]sim.Report, n)
 	var runs errgroup.Group
 	runs.SetLimit(runtime.NumCPU())
-	for i := range n {
+	var failed atomic.Bool
+	for i := uint64(0); i < n && !failed.Load(); i++ {
 		runs.Go(func() error {
-			reports[i] = run(runOf(first + i))
+			if reports[i] = run(runOf(first + i)); reports[i].Err != nil {
+				failed.Store(true)
+			}
 			return nil
 		})
 	}

@@ -182,7 +182,11 @@ func (cl *client) locate(key []byte) *cachedRegion {
 			return at
 		}
 	}
-	if k := cl.cluster.scheduler.find(key); k != nil {
+	if s := cl.cluster.scheduled; s != nil {
+		if r, machine := s.locate(key); r != nil {
+			return cl.remember(r, machine)
+		}
+	} else if k := cl.cluster.scheduler.find(key); k != nil {
 		return cl.remember(k.region, int(k.leader.GetStoreId()))
 	}
 	return nil

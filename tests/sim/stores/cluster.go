@@ -2,6 +2,7 @@ package stores
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -12,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/tests/sim"
+	"github.com/flotillakv/flotilla/tests/sim/members"
 )
 
 // Purposes of random streams.
@@ -31,6 +33,7 @@ const (
 	forSickness
 	forOldCopies
 	forTransactions
+	forScheduled
 )
 
 // cluster is a run under way.
@@ -46,6 +49,7 @@ type cluster struct {
 	judge     *judge
 	scheduler *scheduler
 	txns      *transactions // nil: the clients use registers
+	scheduled *scheduled    // nil: the model scheduler decides
 	tally     sim.Tally
 	quiet     bool
 
@@ -89,8 +93,16 @@ func drawAll(w *sim.World) options {
 
 // play runs a cluster under the faults of a run, and lets it come to rest.
 func play(run sim.Run, w *sim.World, o options) sim.Report {
-	draw := run.Draw(w, o.machines, Faults)
+	faults := Faults
+	if o.scheduled != nil {
+		faults = ScheduledFaults
+	}
+	draw := run.Draw(w, o.machines, faults)
 	c := newCluster(w, o, draw.Swarm)
+	if o.scheduled != nil {
+		c.scheduled = newScheduled(c, run.Length)
+		defer c.scheduled.group.End()
+	}
 	if c.txns != nil {
 		defer c.txns.end()
 	}
@@ -134,7 +146,9 @@ func newCluster(w *sim.World, o options, swarm sim.Swarm) *cluster {
 	if o.phase > 0 {
 		c.nextPhase(w.Rand(forPhase))
 	}
-	c.scheduler.begin()
+	if o.scheduled == nil {
+		c.scheduler.begin()
+	}
 	c.check(w.Rand(forChecks, 1))
 	c.fallIll(w.Rand(forSickness, 1))
 	return c
@@ -147,14 +161,18 @@ func (c *cluster) drawRegions(r *rand.Rand) (regions []*metapb.Region) {
 	for i := range starts {
 		starts[i] = c.bound(starts[i])
 	}
-	places := r.Perm(c.options.machines)
+	machines := c.options.machines
+	if c.options.scheduled != nil {
+		machines = c.options.scheduled.founders
+	}
+	places := r.Perm(machines)
 	for i, start := range starts {
 		g := &metapb.Region{Id: uint64(1 + i), StartKey: start, RegionEpoch: &metapb.RegionEpoch{ConfVer: 1, Version: 1}}
 		if i+1 < len(starts) {
 			g.EndKey = starts[i+1]
 		}
 		if c.options.apart {
-			places = r.Perm(c.options.machines)
+			places = r.Perm(machines)
 		}
 		for n, place := range places[:c.options.replicas] {
 			g.Peers = append(g.Peers, &metapb.Peer{Id: uint64(101 + 10*i + n), StoreId: uint64(1 + place)})
@@ -222,6 +240,9 @@ func (c *cluster) lost(from, to int, _ []byte) {
 }
 
 func (c *cluster) disturb(f sim.Fault, over bool) {
+	if slices.Contains(members.Faults, f.Kind) && !over {
+		c.scheduled.group.Disturb(f)
+	}
 	p := c.running[f.Machine]
 	if p == nil {
 		return

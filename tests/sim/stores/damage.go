@@ -63,7 +63,8 @@ func (c *cluster) damage(r *rand.Rand) {
 
 // damageIsGone reports whether nobody has the planted row any more.
 func (c *cluster) damageIsGone() error {
-	for _, p := range c.running[1:] {
+	for _, m := range c.present() {
+		p := c.running[m.ID]
 		if p == nil {
 			return errors.New("a machine is down")
 		}

@@ -27,5 +27,6 @@
 // data on all of them. No machine may keep any other peer, log or row.
 //
 // [Transactions] is a second tenant on the same stores. It has the product's transactional
-// client, executor and garbage collection in place of the registers.
+// client, executor and garbage collection in place of the registers. [Scheduled] is a third. It
+// has the product's scheduler in place of the model scheduler.
 package stores

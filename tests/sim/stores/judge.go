@@ -27,6 +27,7 @@ type judge struct {
 	epochs   map[uint64]region.Epoch
 	forms    map[regionEpoch]string // what a descriptor of that epoch looks like
 	merged   map[uint64]bool
+	filled   map[uint64]bool             // by peer id: its store has had the region, or a whole snapshot of it
 	addedTo  map[uint64]uint64           // by peer id: the configuration that it was to be added to
 	held     []map[uint64]*metapb.Region // by machine: what it is, as its engine shows
 	shapes   map[uint64][]*metapb.Region // the latest few, one for each configuration
@@ -56,7 +57,7 @@ func newJudge(c *cluster) *judge {
 	j := &judge{
 		cluster: c, logs: make([]*logstore.Store, c.options.machines+1),
 		leaders: map[regionTerm]uint64{}, commands: map[regionIndex]command{},
-		peers: map[uint64]owner{}, epochs: map[uint64]region.Epoch{}, forms: map[regionEpoch]string{}, addedTo: map[uint64]uint64{}, merged: map[uint64]bool{}, shapes: map[uint64][]*metapb.Region{},
+		peers: map[uint64]owner{}, epochs: map[uint64]region.Epoch{}, forms: map[regionEpoch]string{}, addedTo: map[uint64]uint64{}, merged: map[uint64]bool{}, filled: map[uint64]bool{}, shapes: map[uint64][]*metapb.Region{},
 		held: make([]map[uint64]*metapb.Region, c.options.machines+1),
 	}
 	for i := range j.history {
@@ -129,6 +130,7 @@ func (j *judge) onState(machine int, key, value []byte) bool {
 		return true
 	}
 	j.held[machine][id] = local.Region
+	j.filled[region.PeerOn(local.Region, uint64(machine)).GetId()] = true
 	j.onDescriptor(machine, local.Region)
 	return true
 }

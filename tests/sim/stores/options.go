@@ -35,7 +35,8 @@ type options struct {
 	damaged  bool          // a replica gets a row from nowhere at the end
 	sickGap  time.Duration // between two replicas that fall ill, on average; 0: none does
 
-	txn *txnOptions // nil: the clients use registers
+	txn       *txnOptions       // nil: the clients use registers
+	scheduled *scheduledOptions // nil: the model scheduler decides
 }
 
 func drawOptions(r *rand.Rand) options {
@@ -109,9 +110,12 @@ func (o *options) drawConfig(r *rand.Rand) {
 
 func (o options) String() string {
 	type plain options
-	txn := ""
+	more := ""
 	if o.txn != nil {
-		txn, o.txn = fmt.Sprintf(" %+v", *o.txn), nil
+		more, o.txn = fmt.Sprintf(" %+v", *o.txn), nil
 	}
-	return fmt.Sprintf("%+v%s", plain(o), txn)
+	if o.scheduled != nil {
+		more, o.scheduled = fmt.Sprintf(" %+v", *o.scheduled), nil
+	}
+	return fmt.Sprintf("%+v%s", plain(o), more)
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"maps"
+	"slices"
 	"strconv"
 	"time"
 
@@ -29,6 +30,9 @@ func (c *cluster) rest() error {
 	if c.txns != nil {
 		return c.txns.rest()
 	}
+	if c.scheduled != nil {
+		c.scheduled.group.Heal()
+	}
 	p := &prober{client: newClient(c, 1<<32)}
 	w.After(time.Second, p.next)
 	err := c.await("no rest", func() error {
@@ -51,23 +55,31 @@ func (c *cluster) rest() error {
 		c.tally.Counts[sim.Healed]++
 	}
 	c.checkHistory()
-	for _, p := range c.running[1:] {
-		p.count()
+	for _, m := range c.present() {
+		c.running[m.ID].count()
 	}
 	return w.Err()
 }
 
+// present returns the machines that are not gone permanently.
+func (c *cluster) present() []*sim.Machine {
+	return slices.DeleteFunc(slices.Clone(c.Machines), func(m *sim.Machine) bool { return m.Absent })
+}
+
 // await lets time pass until nothing is missing.
 func (c *cluster) await(what string, missing func() error) error {
-	w, why := c.World, errors.New("no time")
-	for until := w.Now() + restLimit; w.Now() < until && why != nil; {
+	w, why, limit := c.World, errors.New("no time"), restLimit
+	if c.scheduled != nil {
+		limit = scheduledRestLimit
+	}
+	for until := w.Now() + limit; w.Now() < until && why != nil; {
 		if err := w.Run(w.Now() + restLook); err != nil {
 			return err
 		}
 		why = missing()
 	}
 	if why != nil {
-		w.Fail("%s within %v: %v", what, restLimit, why)
+		w.Fail("%s within %v: %v", what, limit, why)
 	}
 	return w.Err()
 }
@@ -96,7 +108,12 @@ func (p *prober) next() {
 // the key space, each is what the scheduler wants and is the same on all of its
 // machines, and there is nothing else.
 func (c *cluster) level() error {
-	for _, m := range c.Machines {
+	if c.scheduled != nil {
+		if err := c.scheduled.settled(); err != nil {
+			return err
+		}
+	}
+	for _, m := range c.present() {
 		if n := len(c.open[m.ID]); n > 0 {
 			return errors.Errorf("%d operations are open on machine %d", n, m.ID)
 		}
@@ -121,8 +138,8 @@ func (c *cluster) level() error {
 	if len(regions) == 0 || len(end) > 0 {
 		return errors.Errorf("no region is known from %q", end)
 	}
-	for _, p := range c.running[1:] {
-		if err := c.noMore(p); err != nil {
+	for _, m := range c.present() {
+		if err := c.noMore(c.running[m.ID]); err != nil {
 			return err
 		}
 	}

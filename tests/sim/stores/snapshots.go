@@ -38,6 +38,7 @@ func (w snapshotWorld) Go(f func()) { w.p.machine.After(0, f) }
 // chunk may be the last one: either end may be gone, and so may the link.
 type snapshotStream struct {
 	from, to *process
+	peer     uint64 // that receives it
 	in       *raftstore.SnapshotInProgress
 }
 
@@ -49,7 +50,7 @@ func (p *process) openSnapshot(ctx context.Context, m *raft_serverpb.RaftMessage
 	if to < 1 || to > len(p.cluster.Machines) {
 		return nil, 0, errors.Errorf("there is no store %d", to)
 	}
-	s := &snapshotStream{from: p, to: p.cluster.running[to]}
+	s := &snapshotStream{from: p, to: p.cluster.running[to], peer: m.ToPeer.Id}
 	if !s.whole() {
 		return nil, 0, errBrokenStream
 	}
@@ -104,6 +105,7 @@ func (s *snapshotStream) CloseAndRecv() error {
 		s.from.cluster.World.Sayf("machine %d does not take the snapshot: %v", s.to.machine.ID, err)
 		return &snap.Refused{Err: err}
 	}
+	s.to.cluster.judge.filled[s.peer] = true
 	s.to.wake()
 	if !s.whole() {
 		return errBrokenStream // it has arrived, and the sender does not hear of it

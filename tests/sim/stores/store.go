@@ -20,6 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/keys"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
+	"github.com/flotillakv/flotilla/raftstore/worker"
 	"github.com/flotillakv/flotilla/snap"
 	"github.com/flotillakv/flotilla/tests/sim"
 	"github.com/flotillakv/flotilla/tests/sim/disk"
@@ -48,6 +49,7 @@ type process struct {
 	changed bool              // the family has, since the mirror was last compared
 
 	service *service // of transactions; nil without them
+	link    *link    // to the product's scheduler; nil without it
 }
 
 var _ sim.Program = (*process)(nil)
@@ -101,8 +103,8 @@ func (p *process) open() (err error) {
 	p.store, err = raftstore.Open(raftstore.Options{
 		Follow: p.follow, AlignSplitKey: mvcc.AlignSplitKey,
 		StoreID: uint64(m.ID), ClusterID: 7, Config: o.config, Engine: &watchedEngine{p.engine, p}, Log: p.log, Manual: true,
-		Transport: transport{p}, Scheduler: line{p}, Now: p.now, Rand: p.cluster.World.Rand(forStore, uint64(m.ID), m.Life()),
-		Logger: p.logger(), Snapshots: p.snapshots, OpenSnapshot: p.openSnapshot, NewRaft: o.newRaft,
+		Transport: transport{p}, Scheduler: p.scheduler(), Now: p.now, Rand: p.cluster.World.Rand(forStore, uint64(m.ID), m.Life()),
+		Logger: p.cluster.logger(), Snapshots: p.snapshots, OpenSnapshot: p.openSnapshot, NewRaft: o.newRaft,
 		Fatal: func(err error) { p.failed = err },
 		Events: raftstore.Events{
 			OnRole: func(r raftstore.RoleChange) { p.cluster.judge.onRole(m.ID, r) },
@@ -124,6 +126,15 @@ func (p *process) open() (err error) {
 	return nil
 }
 
+// scheduler connects the store to the scheduler of the run.
+func (p *process) scheduler() worker.Scheduler {
+	if p.cluster.scheduled == nil {
+		return line{p}
+	}
+	p.link = &link{scheduled: p.cluster.scheduled, from: p}
+	return p.link
+}
+
 // mirror loads the rows that the store also keeps in memory.
 func (p *process) mirror() error {
 	if p.cluster.txns != nil {
@@ -142,11 +153,11 @@ func (p *process) now() time.Time {
 }
 
 // logger writes to the time line, if that is recorded.
-func (p *process) logger() *slog.Logger {
-	if !p.cluster.World.Traced() {
+func (c *cluster) logger() *slog.Logger {
+	if !c.World.Traced() {
 		return nil
 	}
-	return slog.New(slog.NewTextHandler(timeLine{p.cluster.World}, &slog.HandlerOptions{
+	return slog.New(slog.NewTextHandler(timeLine{c.World}, &slog.HandlerOptions{
 		Level: slog.LevelDebug,
 		ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 			if a.Key == slog.TimeKey || a.Key == slog.LevelKey {
