@@ -110,6 +110,10 @@ var Regions = append([]Mutant{
 	{"view-old", "a peer serves the range that it had before a split", "raftstore/peer/split.go",
 		"p.takeRegion(c.Derived)", ""},
 
+	// Hibernation.
+	{"S20-read-keeps-asleep", "a follower that waits for a read index sleeps on when its leader's store is lost", "raftstore/peer/quiesce.go",
+		"if p.raft.Role() == raft.Leader {", "if p.raft.Role() == raft.Leader || !p.raft.Quiesced() {"},
+
 	// Comparing replicas.
 	{"check-same", "what a replica holds is always what the others hold", "raftstore/peer/consistency.go",
 		"same := bytes.Equal(c.own.Hash, c.verdict)", "same := true"},
