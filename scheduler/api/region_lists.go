@@ -112,7 +112,7 @@ var regionMeasures = map[string]func(*cluster.Region) uint64{
 func (h *handler) topRegions(w http.ResponseWriter, r *http.Request) {
 	measure := regionMeasures[r.PathValue("measure")]
 	if measure == nil {
-		noRoute(w, r)
+		noRoute(w, r, nil)
 		return
 	}
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {

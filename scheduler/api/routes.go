@@ -1,13 +1,8 @@
 package api
 
 import (
-	"cmp"
-	"fmt"
 	"net/http"
-	"strings"
 	"time"
-
-	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 // pdRoutes adds the routes that exist for pd-ctl and PD's HTTP client.
@@ -64,50 +59,15 @@ func (h *handler) pdRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/gc/safepoint", h.withGC(serviceSafePoints))
 	mux.HandleFunc("DELETE /pd/api/v1/gc/safepoint/{name}", h.withGC(deleteServiceSafePoint))
 
-	mux.HandleFunc("GET /pd/api/", noRoute)
-	mux.HandleFunc("POST /pd/api/", noRoute)
-	mux.HandleFunc("PUT /pd/api/", noRoute)
-	mux.HandleFunc("PATCH /pd/api/", noRoute)
-	mux.HandleFunc("DELETE /pd/api/", noRoute)
+	unserved := func(w http.ResponseWriter, r *http.Request) { noRoute(w, r, methodsOf(mux, r)) }
+	mux.HandleFunc("GET /pd/api/", unserved)
+	mux.HandleFunc("POST /pd/api/", unserved)
+	mux.HandleFunc("PUT /pd/api/", unserved)
+	mux.HandleFunc("PATCH /pd/api/", unserved)
+	mux.HandleFunc("DELETE /pd/api/", unserved)
 }
 
 // fixed returns a route that always responds with v.
 func fixed(v any) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, v) }
-}
-
-// missingFeatures names the features of PD that Flotilla lacks, by a part of their paths.
-var missingFeatures = []struct{ path, feature string }{
-	{"/keyspace", "keyspaces"},
-	{"/affinity-groups", "affinity groups"},
-	{"/v2/ms/", "microservices"},
-	{"/config/rule", "placement rules; use replication.max-replicas and replication.location-labels"},
-	{"/config/placement-rule", "placement rules; use replication.max-replicas and replication.location-labels"},
-	{"/config/region-label", "region labels"},
-	{"/config/label-property", "label properties; use evict-leader-scheduler"},
-	{"/config/replication-mode", "replication modes"},
-	{"/min-resolved-ts", "resolved timestamps"},
-	{"/hotspot/buckets", "buckets"},
-	{"/hotspot/regions/history", "history of hot regions"},
-	{"/accelerate-schedule", "priorities for key ranges"},
-	{"/admin/cluster/markers", "restore modes"},
-	{"/admin/reset-ts", "manual reset of timestamps; see recover-cluster-id"},
-	{"/admin/base-alloc-id", "manual reset of ids; see recover-cluster-id"},
-	{"/job", "scheduler jobs"},
-	{"/weight", "store weights"},
-}
-
-// noRoute answers the routes that are not served. The status is 404, because PD's client retries
-// most others.
-func noRoute(w http.ResponseWriter, r *http.Request) {
-	var feature string
-	for _, m := range missingFeatures {
-		if feature == "" && strings.Contains(r.URL.Path, m.path) {
-			feature = m.feature
-		}
-	}
-	reply(w, http.StatusNotFound, admin.Error{
-		Message: fmt.Sprintf("%s %s is not served: Flotilla has no %s", r.Method, r.URL.Path, cmp.Or(feature, "such route")),
-		NoRoute: true,
-	})
 }

@@ -94,6 +94,9 @@ func (s *Server) forwardUnary(ctx context.Context, req any, info *grpc.UnaryServ
 
 func (s *Server) forwardStream(srv any, caller grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
 	addr := s.forwardTo(caller.Context(), info.FullMethod)
+	if addr == "" && info.FullMethod == "/pdpb.PD/QueryRegion" {
+		addr = s.leaderForLookUps(caller.Context())
+	}
 	if addr == "" {
 		return next(srv, caller)
 	}
@@ -102,6 +105,7 @@ func (s *Server) forwardStream(srv any, caller grpc.ServerStream, info *grpc.Str
 		return err
 	}
 	return s.forward(caller.Context(), func(ctx context.Context) error {
+		ctx = metadata.AppendToOutgoingContext(ctx, passedOn, "1")
 		member, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, info.FullMethod)
 		if err != nil {
 			return err
@@ -112,6 +116,20 @@ func (s *Server) forwardStream(srv any, caller grpc.ServerStream, info *grpc.Str
 		}()
 		return relay(member, caller)
 	})
+}
+
+// leaderForLookUps returns the leader's address if this member should pass a stream of look-ups on.
+// A client that may read from followers opens such a stream to every member, without metadata, and
+// does not repeat a rejected look-up at the leader.
+func (s *Server) leaderForLookUps(ctx context.Context) string {
+	if s.Leading() || len(metadata.ValueFromIncomingContext(ctx, passedOn)) > 0 {
+		return ""
+	}
+	members, err := s.members()
+	if err != nil || len(members.Leader.ClientUrls) == 0 {
+		return ""
+	}
+	return authority(members.Leader.ClientUrls[0])
 }
 
 // relay copies messages until a stream ends.

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"testing"
@@ -60,11 +61,16 @@ func TestFollowersForward(t *testing.T) {
 	require.NoError(t, beats.Send(&pdpb.RegionHeartbeatRequest{Header: r.header, Region: region, Leader: region.Peers[1], Term: 6}))
 	require.NoError(t, beats.CloseSend())
 	require.EqualError(t, second(beats.Recv()), "EOF")
-	query, err := r.pd.QueryRegion(to)
+	for _, ctx := range []context.Context{to, t.Context()} { // a client that reads from followers names no member
+		query, err := r.pd.QueryRegion(ctx)
+		require.NoError(t, err)
+		found, err := exchange(query, &pdpb.QueryRegionRequest{Header: r.header, Ids: []uint64{region.Id}})
+		require.NoError(t, err)
+		require.Equal(t, region.Peers[1].Id, found.RegionsById[region.Id].Leader.Id)
+	}
+	query, err := r.pd.QueryRegion(toFollower)
 	require.NoError(t, err)
-	found, err := exchange(query, &pdpb.QueryRegionRequest{Header: r.header, Ids: []uint64{region.Id}})
-	require.NoError(t, err)
-	require.Equal(t, region.Peers[1].Id, found.RegionsById[region.Id].Leader.Id)
+	require.ErrorContains(t, second(exchange(query, &pdpb.QueryRegionRequest{Header: r.header})), "not leader", "a stream travels one hop")
 
 	web := network.HTTPClient(nil)
 	defer web.CloseIdleConnections()

@@ -69,7 +69,7 @@ func (p *pdCtl) shows(t *testing.T, command string, patterns ...string) {
 // awaits repeats a command until its output matches.
 func (p *pdCtl) awaits(t *testing.T, command, pattern string) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) { //sleep: polls the output
 		if regexp.MustCompile(space.ReplaceAllString(pattern, "")).MatchString(p.run(t, command)) {
 			return
 		}
@@ -237,7 +237,7 @@ func (p *pdCtl) hot(t *testing.T) {
 	defer func() { cancel(); <-done; kv.Close() }()
 	go func() {
 		defer close(done)
-		for ; ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
+		for ; ctx.Err() == nil; time.Sleep(5 * time.Millisecond) { //sleep: paces the load
 			_ = kv.Put(ctx, []byte("b"), make([]byte, 1000)) // a failure only lowers the load
 			_, _, _ = kv.Get(ctx, []byte("b"))
 		}
@@ -260,7 +260,7 @@ func (p *pdCtl) schedulers(t *testing.T) {
 	p.does(t, "scheduler resume balance-leader-scheduler")
 	p.shows(t, "scheduler show --status=paused", `^\[\]$`)
 	p.does(t, "scheduler remove balance-region-scheduler")
-	p.shows(t, "scheduler show --status=disabled", `^\["balance-region-scheduler"\]$`)
+	p.shows(t, "scheduler show --status=disabled", `^\["evict-leader-scheduler","grant-leader-scheduler","balance-region-scheduler"\]$`)
 	p.does(t, "scheduler add balance-region-scheduler")
 	p.shows(t, "scheduler config balance-leader-scheduler show", `"leader-schedule-limit":\d`)
 	p.does(t, "scheduler config balance-hot-region-scheduler set hot-region-schedule-limit 3")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"reflect"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 )
@@ -41,7 +42,9 @@ func walk[I any](t *testing.T, client I, checks Checks, reasons []absent) {
 	t.Logf("%d methods are checked, and %d do not apply", checked, rejected)
 }
 
-var clearRejection = regexp.MustCompile(`code = Unimplemented|WatchKeyspaces unimplemented|404 Not Found(?s:.*)Flotilla has no [^s]|Flotilla has no scheduler jobs`)
+// clearRejection matches the errors that name a missing feature. A client that sends on a rejected
+// stream gets only EOF from gRPC.
+var clearRejection = regexp.MustCompile(`code = Unimplemented|^EOF$|WatchKeyspaces unimplemented|404 Not Found(?s:.*)Flotilla has no `)
 
 // wantRejection calls a method, and expects an error that says that the feature is missing. A
 // method that watches may close its channel instead, which is how the client reports an error.
@@ -60,7 +63,7 @@ func wantRejection(t *testing.T, method reflect.Value, reason string) {
 			return
 		}
 	}
-	if err == nil || ctx.Err() == context.DeadlineExceeded || !clearRejection.MatchString(err.Error()) {
+	if err == nil || ctx.Err() == context.DeadlineExceeded || !clearRejection.MatchString(err.Error()) || strings.Contains(err.Error(), "no such route") {
 		t.Errorf("%s, but the call returned %v", reason, err)
 	}
 }
@@ -72,7 +75,9 @@ func sample(of reflect.Type) reflect.Value {
 	case of.Kind() == reflect.String:
 		v.SetString("x")
 	case of.Kind() == reflect.Pointer:
-		v.Set(reflect.New(of.Elem()))
+		v.Set(sample(of.Elem()).Addr())
+	case of.Kind() == reflect.Struct && of.NumField() > 0 && of.Field(0).Anonymous && of.Field(0).IsExported():
+		v.Field(0).Set(sample(of.Field(0).Type))
 	case of.Kind() == reflect.Slice:
 		v.Set(reflect.Append(v, sample(of.Elem())))
 	case v.CanUint():
