@@ -47,7 +47,11 @@ func (a *app) followDrain(ctx context.Context, s *admin.Store, poll func(context
 	for said := first; s.Store.StateName != "Tombstone"; {
 		if left := s.Status.RegionCount; left != said {
 			said = left
-			fmt.Fprintln(a.err, removalProgress(s)+timeLeft(time.Since(began), first-left, left))
+			text := removalProgress(s)
+			if s.Leaving == nil || s.Leaving.LeftSeconds == 0 { // the first release estimates nothing
+				text += timeLeft(time.Since(began), first-left, left)
+			}
+			fmt.Fprintln(a.err, text)
 		}
 		select {
 		case <-time.After(drainEvery):
@@ -80,5 +84,9 @@ func timeLeft(took time.Duration, moved, left int) string {
 	if moved <= 0 || left == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (about %v to go)", max(time.Second, time.Duration(float64(took)*float64(left)/float64(moved)).Round(time.Second)))
+	return toGo(took.Seconds() * float64(left) / float64(moved))
+}
+
+func toGo(seconds float64) string {
+	return fmt.Sprintf(" (about %v to go)", max(time.Second, time.Duration(seconds*float64(time.Second)).Round(time.Second)))
 }

@@ -83,6 +83,9 @@ func removalProgress(s *admin.Store) string {
 	if s.Leaving.Moving > 0 {
 		text += fmt.Sprintf(", %d in progress", s.Leaving.Moving)
 	}
+	if s.Leaving.LeftSeconds > 0 {
+		text += fmt.Sprintf(", %d %% done", int(100*s.Leaving.Progress)) + toGo(s.Leaving.LeftSeconds)
+	}
 	if s.Leaving.WaitsFor != "" {
 		text += "; " + s.Leaving.WaitsFor
 	}

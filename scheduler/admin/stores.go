@@ -60,6 +60,9 @@ type Leaving struct {
 	Stuck    int    `json:"replicas_stuck,omitempty"` // their regions may need this store
 	WaitsFor string `json:"waits_for,omitempty"`
 	Off      bool   `json:"replica_checker_off,omitempty"` // no replica will move
+
+	Progress    float64 `json:"progress,omitempty"`     // the part of the store's bytes that has moved, from 0 to 1
+	LeftSeconds float64 `json:"left_seconds,omitempty"` // at the rate so far; 0: unknown
 }
 
 // Stores is a list of stores.

@@ -114,7 +114,8 @@ func (h *handler) showStore(v *cluster.View, s *cluster.Store) *admin.Store {
 	x, m := new(admin.Store), s.Meta
 	if c := h.Coordinator(); c != nil && s.Leaving() && !s.Removed() {
 		d := c.Drain(v, m.Id)
-		x.Leaving = &admin.Leaving{Left: d.Left, Moving: d.Moving, Stuck: d.Stuck, WaitsFor: d.WaitsFor, Off: d.Off}
+		x.Leaving = &admin.Leaving{Left: d.Left, Moving: d.Moving, Stuck: d.Stuck, WaitsFor: d.WaitsFor, Off: d.Off,
+			Progress: d.Progress, LeftSeconds: d.Remaining.Seconds()}
 	}
 	tally := v.Tally(m.Id)
 	x.Status.LeaderCount, x.Status.RegionCount = tally.Leaders, tally.Regions
