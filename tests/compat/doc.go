@@ -10,12 +10,15 @@
 //	cgv208/juicefs          the requests of JuiceFS, from 64 writers
 //	surrealdb               the requests of SurrealDB and client-rust
 //	ycsb                    the command of go-ycsb, workloads A to F
-//	pd20260609, pd20260805  the scheduler's client
+//	pd20260609, pd20260805  the scheduler's gRPC and HTTP clients, every method
 //	plaingrpc               the .proto files alone
 //
 // The releases of a client share rawsuite, txnsuite or pdsuite. A cluster holds raw keys or
 // transactions, so the suites get separate clusters. One of them has processes that the
 // runner kills and restarts at the suite's request.
+//
+// TestPDCtl runs PD's command-line tool. That is no module here: the test runs only if the
+// variable PD_CTL names a pd-ctl.
 //
 // The flag -short leaves out cgv201 and ycsb, and makes the large scans, the large
 // transactions and the load of JuiceFS smaller. It runs the transactions of each client-go
