@@ -117,7 +117,7 @@ func (e *examination) evictSlowLeader() (name string) {
 // Fault returns why all replicas on a store must be replaced, or "" if they need not be.
 func Fault(f *placement.Forecast, s *cluster.Store) string {
 	switch {
-	case s == nil || s.Removed() || f.Now.Sub(s.Seen) >= f.Settings.Schedule.MaxStoreDownTime.Std():
+	case s == nil || s.Removed() || f.Lost(s):
 		return "down"
 	case s.Leaving():
 		return "offline"

@@ -28,7 +28,7 @@ func (c *Coordinator) TransferLeader(region, store uint64) (operator.Record, err
 // AddPeer gives a region one more replica.
 func (c *Coordinator) AddPeer(ctx context.Context, region, store uint64) (operator.Record, error) {
 	return c.submit(region, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
-		if err := placement.Fit(v, r, store); err != nil {
+		if err := c.fit(v, r, store); err != nil {
 			return nil, err
 		}
 		goal := operator.GoalOf(r)
@@ -53,7 +53,7 @@ func (c *Coordinator) TransferPeer(ctx context.Context, region, from, to uint64)
 		if r.Peer(from) == nil {
 			return nil, &placement.NotFit{Store: from, Why: "holds no replica of the region"}
 		}
-		if err := placement.Fit(v, r, to); err != nil {
+		if err := c.fit(v, r, to); err != nil {
 			return nil, err
 		}
 		goal := without(operator.GoalOf(r), from)
@@ -69,7 +69,7 @@ func (c *Coordinator) TransferRegion(ctx context.Context, region uint64, stores 
 			if r.Peer(s) != nil {
 				continue
 			}
-			if err := placement.Fit(v, r, s); err != nil {
+			if err := c.fit(v, r, s); err != nil {
 				return nil, err
 			}
 		}
@@ -168,6 +168,10 @@ func (c *Coordinator) then(wanted, has int) string {
 		return text + ": the scheduler then makes a new one on a store that can take it"
 	}
 	return text + fmt.Sprintf(": the scheduler then makes %d new ones on stores that can take them", wanted-has)
+}
+
+func (c *Coordinator) fit(v *cluster.View, r *cluster.Region, store uint64) error {
+	return placement.NewForecast(v, c.Settings(), nil).Fit(r, store)
 }
 
 func (c *Coordinator) newID(ctx context.Context) func() (uint64, error) {

@@ -1,8 +1,6 @@
 package coordinator
 
 import (
-	"slices"
-
 	"github.com/flotillakv/flotilla/scheduler/checker"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 	"github.com/flotillakv/flotilla/scheduler/verdict"
@@ -15,7 +13,7 @@ func Authors() []string { return append([]string{checker.Name}, settings.Names()
 func (c *Coordinator) Turn(by string) []verdict.Verdict {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.Clone(c.journal.Turn(by))
+	return c.journal.Turn(by)
 }
 
 // Verdicts returns each author's newest verdicts about a region.

@@ -20,7 +20,7 @@ func (f *Forecast) Best(r *cluster.Region, others []uint64, why *verdict.List) u
 	var least [4]int64
 	for _, s := range f.Stores {
 		id := s.Meta.Id
-		if s.Removed() || r.Peer(id) != nil || slices.Contains(others, id) || Fit(f.View, r, id) != nil {
+		if s.Removed() || r.Peer(id) != nil || slices.Contains(others, id) || f.Fit(r, id) != nil {
 			continue
 		}
 		rank := [4]int64{-f.Apart(s, others), one(f.Free(s, 0) < LowSpace), one(f.Room.NoAdd(id) != ""), f.ExpectedBytes(id)}
@@ -41,7 +41,7 @@ func (f *Forecast) explainNone(r *cluster.Region, why *verdict.List) {
 	tried := false
 	for _, s := range f.Stores {
 		if id := s.Meta.Id; !s.Removed() && r.Peer(id) == nil {
-			why.Add(r.ID(), id, "region %d cannot get a replica: %v", r.ID(), Fit(f.View, r, id))
+			why.Add(r.ID(), id, "region %d cannot get a replica: %v", r.ID(), f.Fit(r, id))
 			tried = true
 		}
 	}

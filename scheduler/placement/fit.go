@@ -21,12 +21,12 @@ func (e *NotFit) Error() string { return fmt.Sprintf("store %d %s", e.Store, e.W
 const fullPercent = 5
 
 // Fit returns an error if a store cannot take a replica of a region.
-func Fit(v *cluster.View, r *cluster.Region, store uint64) error {
+func (f *Forecast) Fit(r *cluster.Region, store uint64) error {
 	not := func(format string, args ...any) error {
 		return &NotFit{Store: store, Why: fmt.Sprintf(format, args...)}
 	}
-	s := v.Store(store)
-	switch why := Unavailable(v, s); {
+	s := f.Store(store)
+	switch why := f.Unavailable(s); {
 	case s == nil:
 		return &cluster.StoreNotFound{Store: store}
 	case r.Peer(store) != nil:
@@ -69,7 +69,7 @@ func (f *Forecast) FitToLead(r *cluster.Region, store uint64) error {
 // CannotLead returns why a store should get no leaders, or "" if it may.
 func (f *Forecast) CannotLead(store uint64) string {
 	s := f.Store(store)
-	switch why := Unavailable(f.View, s); {
+	switch why := f.Unavailable(s); {
 	case why != "":
 		return why
 	case f.Slow(store):
@@ -81,12 +81,14 @@ func (f *Forecast) CannotLead(store uint64) string {
 }
 
 // Unavailable returns why a store should get neither replicas nor leaders, or "" if it may.
-func Unavailable(v *cluster.View, s *cluster.Store) string {
+func (f *Forecast) Unavailable(s *cluster.Store) string {
 	switch {
 	case s == nil:
 		return "is not known"
-	case s.Health(v.Now) != cluster.Up:
-		return "is " + string(s.Health(v.Now))
+	case s.Health(f.Now) != cluster.Up:
+		return "is " + string(s.Health(f.Now))
+	case f.Lost(s):
+		return "has been silent for schedule.max-store-down-time"
 	case s.Leaving():
 		return "is being removed"
 	case s.Stats == nil:
@@ -97,4 +99,9 @@ func Unavailable(v *cluster.View, s *cluster.Store) string {
 		return "is stopping"
 	}
 	return ""
+}
+
+// Lost reports whether a store has been silent for so long that its replicas are replaced.
+func (f *Forecast) Lost(s *cluster.Store) bool {
+	return f.Now.Sub(s.Seen) >= f.Settings.Schedule.MaxStoreDownTime.Std()
 }

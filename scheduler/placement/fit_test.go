@@ -9,6 +9,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/placement"
 	"github.com/flotillakv/flotilla/scheduler/settings"
@@ -64,9 +65,13 @@ func TestWhoMayNotTakeAReplica(t *testing.T) {
 		if s.Meta.Id == 1 {
 			id = 1
 		}
-		require.EqualError(t, placement.Fit(view(t, []*cluster.Store{s}, r), r, id), why)
+		require.EqualError(t, forecast(view(t, []*cluster.Store{s}, r)).Fit(r, id), why)
 	}
-	require.NoError(t, placement.Fit(view(t, []*cluster.Store{store(2, nil)}, r), r, 2))
+	require.NoError(t, forecast(view(t, []*cluster.Store{store(2, nil)}, r)).Fit(r, 2))
+
+	f := forecast(view(t, []*cluster.Store{store(2, func(s *cluster.Store) { s.Seen = now.Add(-5 * time.Second) })}, r))
+	f.Settings.Schedule.MaxStoreDownTime = 5 * quantity.Second
+	require.EqualError(t, f.Fit(r, 2), "store 2 has been silent for schedule.max-store-down-time", "the checker would remove the replica at once")
 }
 
 func TestBestIsTheEmptiestThatMay(t *testing.T) {

@@ -45,7 +45,7 @@ func (b *balanceHot) Propose(s *State, why *verdict.List) *Proposal {
 		t.stores, _ = s.rank(func(store *cluster.Store) (float64, bool) { return s.Loads.Store(store.Meta.Id)[d], true })
 		sources := slices.DeleteFunc(slices.Clone(t.stores), func(x scored) bool { return x.score <= limit })
 		slices.Reverse(sources)
-		if p := b.samplers[d].search(s.Now, sources, t.relieve); p != nil {
+		if p := b.samplers[d].search(s.Now, sources, "has too many "+d.String(), why, t.relieve); p != nil {
 			return p
 		}
 	}
@@ -123,7 +123,7 @@ func (t *hotTurn) move(r *cluster.Region, rate float64, from scored, targets []s
 // verdict on the target.
 func (t *hotTurn) moveTo(r *cluster.Region, from, to scored) (p *Proposal, text string) {
 	if t.dim.LeaderOnly() && r.Peer(to.id) != nil {
-		return &Proposal{Name: "transfer-hot-leader", Region: r, Goal: transfer(r, to.id)}, t.cannotTakeLead(r, to.id)
+		return &Proposal{Name: "transfer-hot-leader", Region: r, Goal: transfer(r, to.id)}, t.cannotLeadAgain(r, to.id)
 	}
 	if text := t.replicasFixed(r); text != "" {
 		return nil, "needs a copy of a region that " + text
@@ -135,7 +135,7 @@ func (t *hotTurn) moveTo(r *cluster.Region, from, to scored) (p *Proposal, text 
 	text = cmp.Or(t.cannotReplace(r, goal, from.Store, to.Store), t.Room.NoAdd(to.id))
 	goal.Voters = append(without(goal.Voters, from.id), to.id)
 	if r.LeadsOn(from.id) { // the leader's traffic goes with the replica, so no third store gets any
-		goal.Leader, text = to.id, cmp.Or(text, t.cannotTakeLead(r, to.id))
+		goal.Leader, text = to.id, cmp.Or(text, t.cannotLeadAgain(r, to.id))
 	}
 	return &Proposal{Name: "move-hot-peer", Region: r, Goal: goal}, text
 }

@@ -36,8 +36,7 @@ func (b *balanceLeader) Propose(s *State, why *verdict.List) *Proposal {
 	if len(stores) == 0 {
 		return nil
 	}
-	// With a gap of 1 the stores would only swap their counts.
-	gap := max(2, math.Ceil(leaderTolerance*mean))
+	gap := max(2, math.Ceil(leaderTolerance*mean)) // with 1 the stores would only swap their counts
 	least, most := stores[0], stores[len(stores)-1]
 	why.Add(0, 0, "stores lead %.0f to %.0f regions; a difference of %.0f is worth a transfer", least.score, most.score, gap)
 	if why != nil {
@@ -49,12 +48,12 @@ func (b *balanceLeader) Propose(s *State, why *verdict.List) *Proposal {
 	givers := slices.DeleteFunc(slices.Clone(stores), func(x scored) bool { return x.score-least.score < gap })
 	slices.Reverse(givers)
 	take := func() *Proposal {
-		return b.taking.search(s.Now, takers, func(to scored) (*Proposal, bool) {
+		return b.taking.search(s.Now, takers, "leads too few regions", why, func(to scored) (*Proposal, bool) {
 			return widest(s, b.taking.followersOf(s.View, to.id), int(gap), why), false
 		})
 	}
 	give := func() *Proposal {
-		return b.giving.search(s.Now, givers, func(from scored) (*Proposal, bool) {
+		return b.giving.search(s.Now, givers, "leads too many regions", why, func(from scored) (*Proposal, bool) {
 			return widest(s, b.giving.leadersOf(s.View, from.id), int(gap), why), false
 		})
 	}
@@ -67,27 +66,29 @@ func (b *balanceLeader) Propose(s *State, why *verdict.List) *Proposal {
 	return take()
 }
 
-// widest returns the transfer in one of the regions that narrows the widest gap.
+// widest returns the transfer in one of the regions that narrows the widest gap. A leader returns
+// to a store that it has left lately only if no other transfer will do.
 func widest(s *State, regions iter.Seq[*cluster.Region], gap int, why *verdict.List) (best *Proposal) {
-	widest := 0
+	var rank []int // of best
 	for r := range regions {
 		if text := s.leaderFixed(r); text != "" {
 			why.Add(r.ID(), 0, "region %d %s", r.ID(), text)
 			continue
 		}
 		from := r.Leader.StoreId
-		has := s.ExpectedLeaders(from)
-		for _, p := range r.Meta.Peers {
-			to := p.StoreId
-			if to == from {
-				continue
-			}
+		for _, to := range without(r.Placement().Stores, from) {
+			has, gets := s.ExpectedLeaders(from), s.ExpectedLeaders(to)
 			if text := refusesLead(s, r, to, has-gap); text != "" {
 				why.Add(r.ID(), to, "the leader of region %d does not move to store %d, which %s", r.ID(), to, text)
-			} else if n := s.ExpectedLeaders(to); has-n > widest {
-				widest = has - n
-				best = &Proposal{Name: "balance-leader", Region: r, Goal: transfer(r, to),
-					Why: fmt.Sprintf("store %d led %d regions, and store %d led %d", from, has, to, n)}
+				continue
+			}
+			own := []int{1, has - gets}
+			if s.Moves.leaderLeft(r, to) {
+				own[0] = 0
+			}
+			if slices.Compare(own, rank) > 0 {
+				rank, best = own, &Proposal{Name: "balance-leader", Region: r, Goal: transfer(r, to),
+					Why: fmt.Sprintf("store %d led %d regions, and store %d led %d", from, has, to, gets)}
 			}
 		}
 	}
@@ -99,14 +100,8 @@ func refusesLead(s *State, r *cluster.Region, to uint64, most int) string {
 	if s.ExpectedLeaders(to) > most {
 		return "leads about as many regions, or more"
 	}
-	if text := s.cannotTakeLead(r, to); text != "" {
-		return text
-	}
-	if s.Store(to).Led > most {
-		return "has lost leaders since its last heartbeat, and may be dead"
-	}
 	if store, by := s.heats(r, transfer(r, to), load.Rates{}); store != 0 {
 		return "would have too many " + by.String()
 	}
-	return ""
+	return s.cannotTakeLead(r, to)
 }

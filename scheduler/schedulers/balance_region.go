@@ -39,7 +39,7 @@ type regionTurn struct {
 func (b *balanceRegion) Propose(s *State, why *verdict.List) *Proposal {
 	t := &regionTurn{State: s, why: why}
 	t.stores, t.mean = s.rank(func(store *cluster.Store) (float64, bool) {
-		text := placement.Unavailable(s.View, store)
+		text := s.Unavailable(store)
 		if text != "" {
 			why.Add(0, store.Meta.Id, "store %d is left out, because it %s", store.Meta.Id, text)
 		}
@@ -49,7 +49,7 @@ func (b *balanceRegion) Propose(s *State, why *verdict.List) *Proposal {
 		return nil
 	}
 	t.describe()
-	return b.search(s.Now, t.sources(), func(from scored) (*Proposal, bool) {
+	return b.search(s.Now, t.sources(), "holds more than others", why, func(from scored) (*Proposal, bool) {
 		if text := s.Room.NoRemove(from.id); text != "" {
 			why.Add(0, from.id, "store %d %s", from.id, text)
 			return nil, true
@@ -110,7 +110,7 @@ func (t *regionTurn) relieve(from scored, samples ...iter.Seq[*cluster.Region]) 
 	return again, false
 }
 
-// plan moves a region's replica off a store. If the next fullest replicas should move as well, they go
+// plan moves a region's replica off a store. If the next fullest followers should move as well, they go
 // in the same operator, so that the region is disturbed once. One replica always stays.
 func (t *regionTurn) plan(r *cluster.Region, first scored) (p *Proposal, waits bool) {
 	goal := operator.GoalOf(r)
@@ -127,7 +127,7 @@ func (t *regionTurn) plan(r *cluster.Region, first scored) (p *Proposal, waits b
 	goal.Voters = append(slices.Clone(staying), to.id)
 	belowMean := t.stores[:max(0, slices.IndexFunc(t.stores, func(s scored) bool { return s.score >= t.mean }))]
 	for len(staying) > 1 {
-		id := slices.MaxFunc(staying, func(a, b uint64) int { return cmp.Compare(t.ExpectedBytes(a), t.ExpectedBytes(b)) })
+		id := slices.MaxFunc(without(staying, r.Leader.StoreId), func(a, b uint64) int { return cmp.Compare(t.ExpectedBytes(a), t.ExpectedBytes(b)) })
 		next := scored{t.Store(id), id, float64(t.ExpectedBytes(id))}
 		if next.score <= t.mean || t.Room.NoRemove(id) != "" {
 			break
@@ -142,7 +142,8 @@ func (t *regionTurn) plan(r *cluster.Region, first scored) (p *Proposal, waits b
 		staying, goal.Voters = without(staying, id), append(without(goal.Voters, id), to.id)
 	}
 	if !slices.Contains(staying, r.Leader.StoreId) {
-		if goal.Leader = cmp.Or(t.NextLeader(r, staying, nil), t.NextLeader(r, goal.Voters, t.why)); goal.Leader == 0 {
+		heirs := slices.DeleteFunc(slices.Clone(goal.Voters), func(id uint64) bool { return t.Moves.leaderLeft(r, id) })
+		if goal.Leader = t.NextLeader(r, heirs, t.why); goal.Leader == 0 {
 			return nil, false
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
-	"github.com/flotillakv/flotilla/scheduler/placement"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 	"github.com/flotillakv/flotilla/scheduler/verdict"
 )
@@ -94,7 +93,7 @@ func refusesMerge(s *State, r, into *cluster.Region) string {
 		case s.Room.NoAdd(p.StoreId) != "":
 			return fmt.Sprintf("is on store %d, which %s", p.StoreId, s.Room.NoAdd(p.StoreId))
 		default:
-			if err := placement.Fit(s.View, r, p.StoreId); err != nil {
+			if err := s.Fit(r, p.StoreId); err != nil {
 				return fmt.Sprintf("is out of reach: %v", err)
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/verdict"
 )
 
 // A turn looks at sampleSize leaders or followers of at most maxStores stores, whatever the size of
@@ -17,9 +18,22 @@ const (
 // sampler walks through the regions of stores, a few at a time, and so reaches all of them. The zero
 // value is ready.
 type sampler struct {
-	leaders, followers map[uint64]uint64    // by store: the region that was looked at last
-	barren             map[uint64]time.Time // by store: until when it is skipped
+	leaders, followers map[uint64]uint64 // by store: the region that was looked at last
+	barren             map[uint64]barren // by store
+	found              time.Time         // the last proposal
 }
+
+// barren says when a store last yielded no proposal, and how long it is skipped for that.
+type barren struct {
+	at   time.Time
+	skip time.Duration
+}
+
+// The times for which a store is skipped. The longest grows with the number of stores.
+const (
+	minSkip = 100 * time.Millisecond
+	maxSkip = 8 * time.Second
+)
 
 func (p *sampler) leadersOf(v *cluster.View, store uint64) iter.Seq[*cluster.Region] {
 	return sample(&p.leaders, store, v.Leaders)
@@ -45,22 +59,34 @@ func sample(last *map[uint64]uint64, store uint64, from func(store, after uint64
 }
 
 // search returns the first proposal that try makes for one of the stores. A store without one is
-// skipped until the others have had their turn, unless try reports that it only waits for a limit.
-func (p *sampler) search(now time.Time, stores []scored, try func(scored) (found *Proposal, waits bool)) *Proposal {
+// skipped for a while, unless try reports that it only waits for a limit. That gives the other stores
+// their turn, and saves the effort where labels or disks keep stores unequal permanently. fault says what is
+// wrong with the stores.
+func (p *sampler) search(now time.Time, stores []scored, fault string, why *verdict.List, try func(scored) (found *Proposal, waits bool)) *Proposal {
 	if p.barren == nil {
-		p.barren = make(map[uint64]time.Time)
+		p.barren = make(map[uint64]barren)
 	}
-	tried := 0
+	tried, longest := 0, maxSkip+time.Duration(len(stores)/maxStores)*time.Second
 	for _, store := range stores {
-		if now.Before(p.barren[store.id]) {
+		b := p.barren[store.id]
+		if now.Before(b.at.Add(b.skip)) {
+			why.Add(0, store.id, "store %d %s, but no move was found %v ago", store.id, fault, now.Sub(b.at).Round(time.Second))
 			continue
 		}
 		found, waits := try(store)
-		if !waits && found == nil {
-			p.barren[store.id] = now.Add(time.Duration(len(stores)/maxStores) * time.Second)
-		}
-		if tried++; found != nil || tried == maxStores {
+		switch {
+		case found != nil:
+			if delete(p.barren, store.id); now.Sub(p.found) > longest { // something has changed for all stores
+				clear(p.barren)
+			}
+			p.found = now
 			return found
+		case !waits:
+			why.Add(0, store.id, "store %d %s, but no move was found", store.id, fault)
+			p.barren[store.id] = barren{now, min(2*b.skip+minSkip, longest)}
+		}
+		if tried++; tried == maxStores {
+			break
 		}
 	}
 	return nil

@@ -45,7 +45,7 @@ func (g *Scatter) store(f *placement.Forecast, r *cluster.Region, from uint64, o
 		if order == 0 && best != from {
 			order = cmp.Compare(f.ExpectedBytes(id), f.ExpectedBytes(best))
 		}
-		if order < 0 && !slices.Contains(others, id) && placement.Fit(f.View, r, id) == nil && f.Apart(s, others) >= apart &&
+		if order < 0 && !slices.Contains(others, id) && f.Fit(r, id) == nil && f.Apart(s, others) >= apart &&
 			f.Free(s, 0) >= min(placement.LowSpace, f.Free(cmp.Or(f.Store(from), s), 0)-alike) {
 			best = id
 		}

@@ -94,7 +94,7 @@ const alike = 0.01
 
 // cannotReplace filters the stores that may not take over a replica, which goal has on the store from.
 func (s *State) cannotReplace(r *cluster.Region, goal operator.Goal, from, to *cluster.Store) string {
-	if err, not := placement.Fit(s.View, r, to.Meta.Id).(*placement.NotFit); not {
+	if err, not := s.Fit(r, to.Meta.Id).(*placement.NotFit); not {
 		return err.Why
 	}
 	others := without(goal.Voters, from.Meta.Id)
@@ -114,10 +114,18 @@ func (s *State) cannotTakeLead(r *cluster.Region, store uint64) string {
 	if err, not := s.FitToLead(r, store).(*placement.NotFit); not {
 		return err.Why
 	}
+	if s.Tally(store).Leaders < s.Store(store).Led*3/4 {
+		return "has lost many leaders since its last heartbeat, and may be dead"
+	}
+	return ""
+}
+
+// cannotLeadAgain is cannotTakeLead for a move that must not undo another.
+func (s *State) cannotLeadAgain(r *cluster.Region, store uint64) string {
 	if s.Moves.leaderLeft(r, store) {
 		return "gave up the leadership within schedule.region-rest-time"
 	}
-	return ""
+	return s.cannotTakeLead(r, store)
 }
 
 // The traffic of a store, as a multiple of the mean.

@@ -1,0 +1,145 @@
+package placement_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/settings"
+)
+
+// three returns three stores with regions that the first one leads.
+func three(t *testing.T, regions int, labels ...string) *world {
+	w := newWorld(t, labels...)
+	w.addStores("a", "b", "c")
+	w.fill(regions, on(1, 2, 3))
+	return w
+}
+
+// balanced returns a cluster in which nothing moves any more.
+func balanced(t *testing.T, stores, regions int) *world {
+	w := three(t, regions)
+	w.addStores(zones(stores)[3:]...)
+	w.settle(time.Hour)
+	w.reset()
+	return w
+}
+
+func TestTwoStoresJoinThree(t *testing.T) {
+	w := balanced(t, 3, 500)
+	w.addStores("a", "b")
+	w.settle(20 * time.Minute)
+	w.requireBalanced()
+	require.Zero(t, w.movedTwice())
+	require.LessOrEqual(t, w.copies, 620, "600 are needed")
+	require.Contains(t, w.says(settings.BalanceRegion), "store 5 holds ")
+}
+
+func TestEmptyRegionsAreSpreadToo(t *testing.T) {
+	w := three(t, 200)
+	w.each(func(r *cluster.Region) { w.edit(r.ID(), func(r *cluster.Region) { r.ApproximateSize = 1 }) })
+	w.addStores("a")
+	w.settle(time.Minute)
+	require.InDelta(t, 150, w.store(4).replicas, 8)
+}
+
+func TestBalancingKeepsReplicasApart(t *testing.T) {
+	w := three(t, 300, "zone")
+	w.addStores("a", "a", "b")
+	w.settle(time.Hour)
+	w.requireSpread(3)
+	require.Zero(t, w.returns)
+	require.Zero(t, w.operators["move-to-better-location"])
+	for id, share := range map[uint64]float64{1: 1.0 / 3, 4: 1.0 / 3, 5: 1.0 / 3, 2: 0.5, 6: 0.5} {
+		require.InEpsilon(t, share*bytes(w.store(3)), bytes(w.store(id)), 0.1, "store %d", id)
+	}
+	require.Regexp(t, `on store \d does not move to store \d, which is closer to the other replicas, by its labels`, w.says(settings.BalanceRegion))
+}
+
+func TestAThirdZoneGetsAReplicaOfEveryRegion(t *testing.T) {
+	w := newWorld(t, "zone")
+	w.addStores("a", "a", "b", "b")
+	w.fill(200, on(1, 2, 3))
+	w.settle(time.Hour)
+	w.requireSpread(2)
+	w.reset()
+	w.addStores("c", "c")
+	w.settle(time.Hour)
+	w.requireSpread(3)
+	require.Zero(t, w.returns)
+}
+
+func TestASmallDiskIsNeitherFilledNorEmptied(t *testing.T) {
+	w := balanced(t, 4, 400)
+	small := w.store(1)
+	small.capacity = small.bytes * 10 / 9
+	w.addStores("a")
+	w.store(5).capacity = small.capacity / 4
+	w.settle(time.Hour)
+	require.Zero(t, w.returns)
+	require.InDelta(t, 0.25, 1-bytes(w.store(5))/float64(w.store(5).capacity), 0.05)
+	require.InDelta(t, 0.23, 1-bytes(small)/float64(small.capacity), 0.04)
+}
+
+func TestADeadStoreIsOfferedNoLeaders(t *testing.T) {
+	w := balanced(t, 5, 200)
+	w.kill(2)
+	w.pass(time.Minute)
+	require.Zero(t, w.toDead)
+	require.Zero(t, w.copies, "it may come back")
+	w.store(2).dead = false
+	w.until(time.Minute, "its leaders", func() bool { return w.deviation(leaders) <= 0.05 })
+}
+
+func TestAStoreDiesWhileItIsFilled(t *testing.T) {
+	w := balanced(t, 3, 100)
+	w.addStores("a")
+	w.until(time.Minute, "a copy", func() bool { return w.copies > 0 })
+	w.kill(4)
+	w.until(time.Minute, "the removal of its learners", func() bool { return w.store(4).replicas == 0 })
+	w.requireSpread(3)
+}
+
+// A new leader hears of one store's regions late, so that store looks as if it led none.
+func TestANewLeaderWaitsForTheRegions(t *testing.T) {
+	w := balanced(t, 5, 500)
+	w.elect()
+	reportFrom := func(late bool) {
+		w.each(func(r *cluster.Region) {
+			if r.LeadsOn(5) == late {
+				w.report(r)
+			}
+		})
+	}
+	reportFrom(false)
+	w.pass(2 * time.Minute)
+	require.Regexp(t, `only \d+ of about 500 regions have reported`, w.says(settings.BalanceLeader))
+	reportFrom(true)
+	w.pass(time.Minute)
+	require.Empty(t, w.operators)
+	require.Contains(t, w.says(settings.BalanceLeader), "stores lead ")
+}
+
+func TestSmallIdleNeighboursMerge(t *testing.T) {
+	w := balanced(t, 5, 100)
+	for _, id := range w.order[10:90] {
+		w.edit(id, func(r *cluster.Region) { r.ApproximateSize = 20 * mib })
+	}
+	busy, unsized := w.order[50], w.order[60]
+	w.traffic = []traffic{{region: busy, reads: 50}}
+	w.elect() // which forgets the sizes
+	w.edit(unsized, func(r *cluster.Region) { r.ApproximateSize = 0 })
+	w.each(w.report)
+	w.pass(59 * time.Minute)
+	require.Len(t, w.regions, 100, "within schedule.split-merge-interval")
+	w.settle(time.Hour)
+	w.requireSpread(1)
+	require.Less(t, len(w.regions), 50)
+	require.EqualValues(t, 20*mib, w.regions[busy].ApproximateSize)
+	require.Zero(t, w.regions[unsized].ApproximateSize)
+	w.each(func(r *cluster.Region) {
+		require.True(t, r.Meta.RegionEpoch.Version == 2 || r.ApproximateSize <= splitBytes, "a store would split %v again", r.Meta)
+	})
+}

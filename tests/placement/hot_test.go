@@ -1,0 +1,91 @@
+package placement_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/settings"
+)
+
+// even returns five balanced stores. The first hundred regions are on the first three, and the first one leads
+// them.
+func even(t *testing.T) *world {
+	w := newWorld(t)
+	w.addStores(zones(5)...)
+	w.fill(500, func(i int) []uint64 {
+		first := uint64(i / 100)
+		return []uint64{first + 1, (first+1)%5 + 1, (first+2)%5 + 1}
+	})
+	w.each(func(r *cluster.Region) { w.edit(r.ID(), func(r *cluster.Region) { r.ApproximateSize = 100 * mib }) })
+	w.pass(time.Minute)
+	require.Empty(t, w.operators)
+	w.reset()
+	return w
+}
+
+func TestAHotRangeIsSpread(t *testing.T) {
+	for name, load := range map[string]traffic{"reads": {reads: 20_000}, "writes": {writes: 5000}, "both": {reads: 20_000, writes: 5000}} {
+		t.Run(name, func(t *testing.T) {
+			w := even(t)
+			for i, id := range w.order {
+				share := 0.2 / 490
+				if i < 10 {
+					share = 0.8 / 10
+				}
+				w.traffic = append(w.traffic, traffic{id, share * load.reads, share * load.writes})
+			}
+			require.Greater(t, w.heat(), 4.0)
+			w.pass(time.Minute)
+			require.LessOrEqual(t, w.heat(), 1.3, w)
+			w.settle(5 * time.Minute)
+			require.LessOrEqual(t, w.heat(), 1.3)
+			w.requireBalanced()
+			require.Zero(t, w.leaderReturns)
+		})
+	}
+}
+
+func TestOneHotRegionDoesNotWander(t *testing.T) {
+	w := even(t)
+	w.traffic = []traffic{{w.order[0], 10_000, 1000}}
+	w.settle(0)
+	require.Empty(t, w.operators)
+	require.Contains(t, w.says(settings.BalanceHot), "only a split helps")
+}
+
+func TestNeitherABurstNorATrickleMovesAnything(t *testing.T) {
+	w := even(t)
+	for _, id := range w.order[:10] {
+		w.traffic = append(w.traffic, traffic{region: id, reads: 5})
+	}
+	w.pass(time.Minute)
+	w.until(time.Minute, "a heartbeat of the store", func() bool { return w.steps%heartbeatSteps < 10 })
+	for _, reads := range []float64{10_000, 5} {
+		for i := range w.traffic {
+			w.traffic[i].reads = reads
+		}
+		w.pass(5 * time.Second)
+	}
+	w.pass(time.Minute)
+	require.Empty(t, w.operators)
+}
+
+// The hot regions' leaders are spread, and the stores with few leaders have the most traffic.
+func TestBalancingLeadersDoesNotHeatAStore(t *testing.T) {
+	w := newWorld(t)
+	w.addStores("a", "b", "c")
+	w.fill(30, func(i int) []uint64 { return [][]uint64{{2, 1, 3}, {3, 1, 2}, {1, 2, 3}}[min(i, 2)] })
+	w.change(func(c *settings.Changes) error { return c.Pause("all", settings.Forever) })
+	for i, id := range w.order[:12] {
+		w.traffic = append(w.traffic, traffic{region: id, reads: map[bool]float64{true: 1000, false: 100}[i < 2]})
+	}
+	w.pass(time.Minute)
+	w.change(func(c *settings.Changes) error { return c.Pause("all", time.Time{}) })
+	w.settle(time.Minute)
+	w.requireBalanced()
+	require.Zero(t, w.operators["transfer-hot-leader"])
+	require.LessOrEqual(t, w.heat(), 1.15)
+}

@@ -1,0 +1,200 @@
+package placement_test
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/operator"
+)
+
+// returnsWithin is how soon a move back counts as oscillation.
+const returnsWithin = 10 * time.Minute
+
+// score is what has happened since the last reset.
+type score struct {
+	began, last   time.Time      // last: when the newest operator ended
+	operators     map[string]int // by name
+	unfinished    int            // operators that did not succeed
+	copiedBytes   int64
+	copies        int
+	movers        map[uint64]int // by region: the operators that have moved its replicas
+	transfers     int
+	returns       int // replicas that came back to a store
+	leaderReturns int
+	toDead        int // transfers that were asked for a dead store
+
+	left map[departure]time.Time
+}
+
+type departure struct {
+	region, store uint64
+	leader        bool
+}
+
+func (w *world) reset() {
+	now := w.clock.Now()
+	w.score = score{began: now, last: now, operators: make(map[string]int), movers: make(map[uint64]int), left: make(map[departure]time.Time)}
+}
+
+func (s *score) ended(o operator.Record, now time.Time) {
+	s.last = now
+	if s.operators[o.Name]++; o.Status != operator.Success {
+		s.unfinished++
+	}
+	if len(o.Steps) > 1 {
+		s.movers[o.Region]++
+	}
+}
+
+func (s *score) moved(old, r *cluster.Region, now time.Time) {
+	arrive := func(d departure) {
+		if at, ok := s.left[d]; ok && now.Sub(at) < returnsWithin {
+			s.returns, s.leaderReturns = s.returns+one(!d.leader), s.leaderReturns+one(d.leader)
+		}
+	}
+	for _, p := range r.Meta.Peers {
+		if old.Peer(p.StoreId) == nil {
+			s.copies, s.copiedBytes = s.copies+1, s.copiedBytes+int64(r.ApproximateSize)
+			arrive(departure{r.ID(), p.StoreId, false})
+		}
+	}
+	for _, p := range old.Meta.Peers {
+		if r.Peer(p.StoreId) == nil {
+			s.left[departure{r.ID(), p.StoreId, false}] = now
+		}
+	}
+	if !old.LeadsOn(r.Leader.StoreId) {
+		s.transfers++
+		if r.Term == old.Term { // not an election
+			s.left[departure{r.ID(), old.Leader.StoreId, true}] = now
+			arrive(departure{r.ID(), r.Leader.StoreId, true})
+		}
+	}
+}
+
+func one(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// movedTwice counts the regions whose replicas more than one operator has moved.
+func (s *score) movedTwice() (n int) {
+	for _, operators := range s.movers {
+		if operators > 1 {
+			n++
+		}
+	}
+	return n
+}
+
+func leaders(s *store) float64 { return float64(s.leaders) }
+func bytes(s *store) float64   { return float64(s.bytes) }
+
+// mean returns the mean of a measure over the living stores.
+func (w *world) mean(of func(*store) float64) float64 {
+	sum, n := 0.0, 0.0
+	for _, s := range w.stores {
+		if !s.dead {
+			sum, n = sum+of(s), n+1
+		}
+	}
+	return sum / n
+}
+
+// deviation returns how far the farthest living store is from the mean, as a part of the mean.
+func (w *world) deviation(of func(*store) float64) (most float64) {
+	mean := w.mean(of)
+	for _, s := range w.stores {
+		if !s.dead {
+			most = max(most, math.Abs(of(s)-mean)/mean)
+		}
+	}
+	return most
+}
+
+// bytesDeviation compares stores within their zones if there are labels: each of three zones holds all data.
+func (w *world) bytesDeviation() (most float64) {
+	if len(w.config.Replication.LocationLabels) == 0 {
+		return w.deviation(bytes)
+	}
+	for _, zone := range zones(3) {
+		part := world{stores: slices.DeleteFunc(slices.Clone(w.stores), func(s *store) bool { return s.zone != zone })}
+		most = max(most, part.deviation(bytes))
+	}
+	return most
+}
+
+// needed returns the bytes that an even spread would copy.
+func (w *world) needed() (sum float64) {
+	mean := w.mean(bytes)
+	for _, s := range w.stores {
+		if !s.dead {
+			sum += max(0, mean-bytes(s))
+		}
+	}
+	return sum
+}
+
+// heat returns the traffic of the busiest store as a multiple of the mean. It takes the highest of
+// reads, writes served, and writes applied.
+func (w *world) heat() (most float64) {
+	var loads [3][]float64
+	for i := range loads {
+		loads[i] = make([]float64, len(w.stores)+1)
+	}
+	for _, t := range w.traffic {
+		r := w.regions[t.region]
+		loads[0][r.Leader.StoreId] += t.reads
+		loads[1][r.Leader.StoreId] += t.writes
+		for _, store := range operator.GoalOf(r).Voters {
+			loads[2][store] += t.writes
+		}
+	}
+	for _, load := range loads {
+		if mean := w.mean(func(s *store) float64 { return load[s.id] }); mean > 0 {
+			most = max(most, slices.Max(load)/mean)
+		}
+	}
+	return most
+}
+
+// requireBalanced wants leaders within 5 % and bytes within 10 % of the mean, and nothing undone.
+func (w *world) requireBalanced() {
+	w.t.Helper()
+	require.LessOrEqual(w.t, w.deviation(leaders), 0.05, "leaders")
+	require.LessOrEqual(w.t, w.bytesDeviation(), 0.10, "bytes")
+	require.Zero(w.t, w.returns, "replicas that moved back")
+	require.LessOrEqual(w.t, w.leaderReturns, w.transfers/50, "leaders that moved back")
+}
+
+// requireSpread wants three voters for each region, on living stores in so many zones.
+func (w *world) requireSpread(zones int) {
+	w.t.Helper()
+	w.each(func(r *cluster.Region) {
+		var in []string
+		for _, id := range operator.GoalOf(r).Voters {
+			if s := w.store(id); !s.dead {
+				in = append(in, s.zone)
+			}
+		}
+		if slices.Sort(in); len(r.Meta.Peers) != 3 || len(in) != 3 || len(slices.Compact(in)) < zones {
+			w.t.Fatalf("region %v is not whole in %d zones", r.Meta, zones)
+		}
+	})
+}
+
+func (w *world) String() string {
+	text := fmt.Sprintf("last operator after %v; leaders ±%.1f %%, bytes ±%.1f %%; %d copies (%d back), %d regions moved twice, %d transfers (%d back); %d unfinished of %v",
+		w.last.Sub(w.began).Round(time.Second), 100*w.deviation(leaders), 100*w.bytesDeviation(), w.copies, w.returns, w.movedTwice(), w.transfers, w.leaderReturns, w.unfinished, w.operators)
+	if len(w.traffic) > 0 {
+		text += fmt.Sprintf("; busiest store %.2f times the mean", w.heat())
+	}
+	return text
+}

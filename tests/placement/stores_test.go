@@ -1,0 +1,184 @@
+package placement_test
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/eraftpb"
+	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/pingcap/kvproto/pkg/pdpb"
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/proto/storefacts"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/operator/operatortest"
+)
+
+const (
+	copyRate   = 100 * mib // bytes a second into one store, shared by its copies
+	lostOneIn  = 200       // commands
+	splitBytes = 256 * mib
+)
+
+type store struct {
+	id       uint64
+	zone     string
+	capacity int64
+	dead     bool
+
+	bytes             int64
+	replicas, leaders int
+	copiesUntil       time.Time
+	counts            map[uint64]*pdpb.PeerStat // by region, since the last heartbeat
+}
+
+func (s *store) meta() *metapb.Store {
+	return &metapb.Store{Id: s.id, Address: fmt.Sprintf("host:%d", s.id), Labels: []*metapb.StoreLabel{{Key: "zone", Value: s.zone}}}
+}
+
+// traffic is the requests a second to one region, each for one key of 100 bytes.
+type traffic struct {
+	region        uint64
+	reads, writes float64
+}
+
+// serve counts one second of traffic, which varies by a fifth.
+func (w *world) serve() {
+	for _, t := range w.traffic {
+		r, noise := w.regions[t.region], 0.8+0.4*w.rand.Float64()
+		reads, writes := uint64(t.reads*noise+w.rand.Float64()), uint64(t.writes*noise+w.rand.Float64())
+		for _, p := range r.Meta.Peers {
+			counts := w.store(p.StoreId).counts
+			if counts[t.region] == nil {
+				counts[t.region] = &pdpb.PeerStat{RegionId: t.region, QueryStats: new(pdpb.QueryStats)}
+			}
+			c := counts[t.region]
+			c.WrittenKeys, c.WrittenBytes = c.WrittenKeys+writes, c.WrittenBytes+100*writes
+			if r.LeadsOn(p.StoreId) {
+				c.ReadKeys, c.ReadBytes = c.ReadKeys+reads, c.ReadBytes+100*reads
+				c.QueryStats.Get, c.QueryStats.Put = c.QueryStats.Get+reads, c.QueryStats.Put+writes
+			}
+		}
+	}
+}
+
+func (w *world) heartbeat(s *store) {
+	stats := &pdpb.StoreStats{
+		StoreId: s.id, Capacity: uint64(s.capacity), Available: uint64(max(0, s.capacity-s.bytes)), RegionCount: uint32(s.replicas), QueryStats: new(pdpb.QueryStats),
+		XXX_unrecognized: storefacts.Append(nil, storefacts.Facts{Interval: heartbeatSteps * step, SplitBytes: splitBytes, SplitKeys: 1 << 30}),
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.counts)) {
+		c := s.counts[id]
+		stats.PeerStats = append(stats.PeerStats, c)
+		stats.BytesRead, stats.KeysRead = stats.BytesRead+c.ReadBytes, stats.KeysRead+c.ReadKeys
+		stats.BytesWritten, stats.KeysWritten = stats.BytesWritten+c.WrittenBytes, stats.KeysWritten+c.WrittenKeys
+		stats.QueryStats.Get, stats.QueryStats.Put = stats.QueryStats.Get+c.QueryStats.Get, stats.QueryStats.Put+c.QueryStats.Put
+	}
+	clear(s.counts)
+	if _, err := w.model.StoreHeartbeat(stats); err != nil {
+		require.ErrorAs(w.t, err, new(*cluster.StoreRemoved))
+		s.dead = true
+		return
+	}
+	w.c.ObserveStore(stats)
+}
+
+// become makes r the state of its region on the stores, and reports it.
+func (w *world) become(r *cluster.Region) {
+	if old := w.regions[r.ID()]; old != nil {
+		w.count(old, -1)
+		w.moved(old, r, w.clock.Now())
+	}
+	w.regions[r.ID()] = r
+	w.count(r, 1)
+	w.report(r)
+}
+
+func (w *world) count(r *cluster.Region, by int) {
+	for _, p := range r.Meta.Peers {
+		s := w.store(p.StoreId)
+		s.bytes, s.replicas = s.bytes+int64(by)*int64(r.ApproximateSize), s.replicas+by
+	}
+	w.store(r.Leader.StoreId).leaders += by
+}
+
+func (w *world) report(r *cluster.Region) {
+	if err := w.model.RegionHeartbeat(&pdpb.RegionHeartbeatRequest{
+		Region: r.Meta, Leader: r.Leader, Term: r.Term, PendingPeers: r.PendingPeers, ApproximateSize: r.ApproximateSize, ApproximateKeys: r.ApproximateKeys,
+	}); err != nil {
+		w.t.Fatal(err)
+	}
+	w.c.Observe(r.ID())
+}
+
+// each calls f for the regions in the order of their keys.
+func (w *world) each(f func(*cluster.Region)) {
+	for _, id := range w.order {
+		if r := w.regions[id]; r != nil {
+			f(r)
+		}
+	}
+}
+
+// edit changes a region without the scheduler.
+func (w *world) edit(id uint64, change func(*cluster.Region)) {
+	r := *w.regions[id]
+	change(&r)
+	w.become(&r)
+}
+
+// kill stops a store. Its regions elect other leaders.
+func (w *world) kill(id uint64) {
+	w.store(id).dead = true
+	w.each(func(r *cluster.Region) {
+		if r.LeadsOn(id) {
+			next := slices.IndexFunc(r.Meta.Peers, func(p *metapb.Peer) bool { return !w.store(p.StoreId).dead })
+			w.edit(r.ID(), func(r *cluster.Region) { r.Leader, r.Term = r.Meta.Peers[next], r.Term+1 })
+		}
+	})
+}
+
+func (w *world) send(c *pdpb.RegionHeartbeatResponse) {
+	if to := c.TransferLeader.GetPeer(); to != nil && w.store(to.StoreId).dead {
+		w.toDead++
+	} else if w.rand.IntN(lostOneIn) > 0 {
+		w.after(0, func() { w.obey(c) })
+	}
+}
+
+func (w *world) obey(c *pdpb.RegionHeartbeatResponse) {
+	same := func(r *cluster.Region, e *metapb.RegionEpoch) bool {
+		return r != nil && r.Meta.RegionEpoch.Version == e.Version && r.Meta.RegionEpoch.ConfVer == e.ConfVer
+	}
+	switch r := w.regions[c.RegionId]; {
+	case !same(r, c.RegionEpoch) || r.Leader.Id != c.TargetPeer.Id:
+	case c.Merge != nil:
+		if target := w.regions[c.Merge.Target.Id]; same(target, c.Merge.Target.RegionEpoch) {
+			merged := operatortest.Merge(r, target)
+			merged.ApproximateSize += r.ApproximateSize
+			w.count(r, -1)
+			delete(w.regions, r.ID())
+			w.become(merged)
+		}
+	case c.ChangePeer != nil && c.ChangePeer.ChangeType == eraftpb.ConfChangeType_AddLearnerNode:
+		w.copyTo(operatortest.Obey(r, c), c.ChangePeer.Peer)
+	default:
+		w.become(operatortest.Obey(r, c))
+	}
+}
+
+// copyTo keeps a new learner pending until its store has received the region.
+func (w *world) copyTo(r *cluster.Region, learner *metapb.Peer) {
+	r.PendingPeers = []*metapb.Peer{learner}
+	w.become(r)
+	s, now := w.store(learner.StoreId), w.clock.Now()
+	wait := max(0, s.copiesUntil.Sub(now)) + time.Duration(r.ApproximateSize)*time.Second/copyRate
+	s.copiesUntil = now.Add(wait)
+	w.after(wait, func() {
+		if !s.dead {
+			w.edit(r.ID(), func(r *cluster.Region) { r.PendingPeers = nil })
+		}
+	})
+}
