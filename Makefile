@@ -55,6 +55,10 @@ sim: ## clusters in a simulated world, whole stores by hand, Raft on random sche
 txn-sim: ## 10,000 seeds of transactions in the simulated world (40 minutes of CPU)
 	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestSeeds$$/transactions' -seeds 33334 $(SIM_FLAGS)
 
+.PHONY: placement
+placement: ## the schedulers in a model of 1,000 stores and 1,000,000 regions, on a virtual clock
+	$(GO) test -count=1 -timeout 2h -v ./tests/placement -run TestLargeCluster -stores 1000 -regions 1000000 $(PLACEMENT_FLAGS)
+
 .PHONY: small-world
 small-world: ## every interleaving of small Raft groups (16 seconds)
 	$(GO) test ./raft -count=1 -timeout 10m -v -run SmallWorld -world

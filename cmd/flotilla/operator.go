@@ -56,6 +56,9 @@ func operatorFailure(o *admin.Operator) error {
 
 func printOperator(w io.Writer, o *admin.Operator) {
 	fmt.Fprintf(w, "%s (requested by %s, started %s)\n", operatorLine(o), o.Origin, o.Began.Local().Format(time.DateTime))
+	if o.By != "" {
+		fmt.Fprintln(w, "  "+operatorReason(o))
+	}
 	for _, s := range o.Steps {
 		mark := " "
 		if s.Done {

@@ -32,7 +32,7 @@ func (a *app) region() *cobra.Command {
 	}
 	f.clusterFlags.add(c)
 	f.outputFlag.add(c)
-	c.AddCommand(a.regionList(f), a.regionShow(f), a.regionSplit(f), a.regionMerge(f), a.regionTransfer(f),
+	c.AddCommand(a.regionList(f), a.regionShow(f), a.regionSplit(f), a.regionPresplit(f), a.regionScatter(f), a.regionMerge(f), a.regionTransfer(f),
 		a.regionAddPeer(f), a.regionRemovePeer(f), a.regionMovePeer(f))
 	return c
 }

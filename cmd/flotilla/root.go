@@ -62,7 +62,7 @@ func (a *app) root() *cobra.Command {
 	for group, commands := range map[string][]*cobra.Command{
 		"try": {a.demo(), a.dev()},
 		"run": {a.store(), a.scheduler()},
-		"use": {a.kv(), a.txn(), a.gc(), a.status(), a.member(), a.region(), a.operator(), a.recover(), a.fsck(), a.cert(), a.bench(), a.version()},
+		"use": {a.kv(), a.txn(), a.gc(), a.status(), a.member(), a.region(), a.operator(), a.balance(), a.explain(), a.settings(), a.recover(), a.fsck(), a.cert(), a.bench(), a.version()},
 	} {
 		for _, c := range commands {
 			c.GroupID = group

@@ -86,7 +86,7 @@ func printRemoval(w io.Writer, s *admin.Store, now time.Time) {
 func (a *app) storeKeep() *cobra.Command {
 	f := &regionFlags{}
 	c := &cobra.Command{
-		Use: "keep ID", Short: "Cancel the removal of a store; replicas that have moved do not move back", Args: cobra.ExactArgs(1),
+		Use: "keep ID", Short: "Cancel the removal of a store; balancing fills it again", Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			id, err := parseIDs(args)
 			if err != nil {

@@ -14,6 +14,8 @@ type Operator struct {
 	WithID    uint64     `json:"with_region_id,omitempty"` // the target of a merge
 	Name      string     `json:"name"`
 	Origin    string     `json:"origin"`
+	By        string     `json:"by,omitempty"`  // the checker or scheduler that made it
+	Why       string     `json:"why,omitempty"` // its reason
 	Status    string     `json:"status"`
 	Steps     []Step     `json:"steps"`
 	Began     time.Time  `json:"began"`

@@ -86,3 +86,19 @@ func (c *Client) RegionByKey(ctx context.Context, key []byte) (*Region, json.Raw
 	}
 	return call[Region](ctx, c, http.MethodGet, fmt.Sprintf("region/key/%x?format=hex", key), nil)
 }
+
+// Processed is the response to a split or a scatter.
+type Processed struct {
+	Percent int      `json:"processed-percentage"`
+	Regions []uint64 `json:"regions-id"` // after a split: those that begin at its keys
+}
+
+// SplitRegions splits at hexadecimal keys, and waits some seconds for the result.
+func (c *Client) SplitRegions(ctx context.Context, keys []string) (*Processed, json.RawMessage, error) {
+	return call[Processed](ctx, c, http.MethodPost, "regions/split", map[string]any{"split_keys": keys})
+}
+
+// ScatterRegions begins to spread regions over the stores.
+func (c *Client) ScatterRegions(ctx context.Context, ids []uint64) (*Processed, json.RawMessage, error) {
+	return call[Processed](ctx, c, http.MethodPost, "regions/scatter", map[string]any{"regions_id": ids})
+}

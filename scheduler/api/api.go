@@ -78,6 +78,10 @@ func New(o Options) http.Handler {
 	mux.HandleFunc("DELETE /pd/api/v1/operators/{id}", h.changing(h.cancelOperator))
 	mux.HandleFunc("POST /pd/api/v1/admin/unsafe/remove-failed-stores", h.changing(h.removeFailedStores))
 	mux.HandleFunc("GET /pd/api/v1/admin/unsafe/remove-failed-stores/show", h.recovery)
+	mux.HandleFunc("GET /pd/api/v1/flotilla/settings", h.listSettings)
+	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/region/{id}", h.explain((*explainer).region))
+	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/store/{id}", h.explain((*explainer).store))
+	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/scheduler/{name}", h.explain((*explainer).scheduler))
 	h.pdRoutes(mux)
 	mux.HandleFunc("GET /pd/api/v1/version", func(w http.ResponseWriter, _ *http.Request) {
 		reply(w, http.StatusOK, map[string]string{"version": o.Version})

@@ -16,7 +16,7 @@ import (
 func showOperator(r operator.Record) *admin.Operator {
 	x := &admin.Operator{
 		RegionID: r.Region, WithID: r.Also, Name: r.Name, Origin: r.Origin.String(), Status: r.Status.String(),
-		Steps: []admin.Step{}, Began: r.Began.UTC(), EndReason: r.End, Hitch: r.Hitch, Then: r.Then,
+		Steps: []admin.Step{}, Began: r.Began.UTC(), EndReason: r.End, Hitch: r.Hitch, Then: r.Then, By: r.By, Why: r.Why,
 	}
 	for i, s := range r.Steps {
 		x.Steps = append(x.Steps, admin.Step{Step: s, Done: i < r.At})

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/coordinator"
 )
 
 // maxSettingsBytes exceeds the size of all settings together.
@@ -44,4 +45,16 @@ func (h *handler) change(w http.ResponseWriter, r *http.Request, values map[stri
 		return
 	}
 	reply(w, http.StatusOK, done)
+}
+
+// listSettings lists the keys that can be changed while the cluster runs.
+func (h *handler) listSettings(w http.ResponseWriter, _ *http.Request) {
+	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) {
+		var list []admin.Setting
+		set := c.Settings()
+		for key, value := range set.Keys() {
+			list = append(list, admin.Setting{Key: key, Value: value, Changed: set.Values[key] != nil})
+		}
+		return list, nil
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
@@ -98,12 +99,13 @@ func (c *Coordinator) Merge(ctx context.Context, source, target uint64) (operato
 // Scatter spreads a group of regions over the stores. It returns the regions that failed
 // and the first error.
 func (c *Coordinator) Scatter(ctx context.Context, regions []uint64) (failed []uint64, first error) {
+	c.awaitLeaders(ctx, regions)
 	var group schedulers.Scatter
 	f := c.forecast(operator.User)
 	for _, id := range regions {
 		_, err := c.submit(id, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
 			goal, change := group.Goal(f, r)
-			if !change {
+			if !change && r.Leader != nil && !r.Joint() { // otherwise build says what is wrong
 				return nil, nil
 			}
 			f.Expect(r, goal.Placement(r))
@@ -117,6 +119,24 @@ func (c *Coordinator) Scatter(ctx context.Context, regions []uint64) (failed []u
 		}
 	}
 	return failed, first
+}
+
+// Scatter waits up to electionPatience for the parts of a split to elect their leaders.
+const (
+	electionPatience = 3 * time.Second
+	electionPoll     = 20 * time.Millisecond
+)
+
+func (c *Coordinator) awaitLeaders(ctx context.Context, regions []uint64) {
+	electing := func(id uint64) bool {
+		r := c.o.Cluster.Region(id)
+		return r != nil && r.Leader == nil
+	}
+	for waited := time.Duration(0); waited < electionPatience && slices.ContainsFunc(regions, electing); waited += electionPoll {
+		if c.o.Env.Sleep(ctx, electionPoll) != nil {
+			return
+		}
+	}
 }
 
 // submit builds and admits an operator for a user's request. plan returns nil, nil if

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"slices"
 	"time"
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
@@ -56,7 +57,7 @@ type Operator struct {
 	Also    uint64 // a second region that the operator holds, or 0
 	Steps   []Step
 
-	confVer uint64 // of the region when it was made
+	confVer, leader uint64 // of the region when it was made; leader is a store
 
 	// The progress. Only the controller changes it.
 	at               int // the step in progress
@@ -73,7 +74,7 @@ type Operator struct {
 
 func newOperator(name string, r *cluster.Region, steps ...Step) *Operator {
 	return &Operator{Name: name, Region: r.ID(), Steps: steps,
-		confVer: r.Meta.RegionEpoch.ConfVer, start: r.Meta.StartKey}
+		confVer: r.Meta.RegionEpoch.ConfVer, leader: r.Leader.GetStoreId(), start: r.Meta.StartKey}
 }
 
 // regions returns the regions that the operator holds.
@@ -148,6 +149,7 @@ type Record struct {
 	By, Why      string
 	Origin       Origin
 	Region, Also uint64
+	Stores       []uint64 // that gain or lose a replica or the leadership
 	Steps        []string
 	At           int // steps done
 	Status       Status
@@ -161,8 +163,12 @@ func (o *Operator) record() Record {
 		Name: o.Name, Then: o.Then, By: o.By, Why: o.Why, Origin: o.Origin, Region: o.Region, Also: o.Also,
 		At: o.at, Status: o.status, Began: o.began, Ended: o.ended, End: o.end, Hitch: o.hitch,
 	}
+	r.Stores = slices.Concat(changedStores(o.Steps))
 	for _, s := range o.Steps {
 		r.Steps = append(r.Steps, s.String())
+		if transfer, ok := s.(*TransferLeader); ok {
+			r.Stores = append(r.Stores, o.leader, transfer.ToStore)
+		}
 	}
 	return r
 }

@@ -72,8 +72,10 @@ func (c *Controller) charge(o *Operator, now time.Time) {
 }
 
 // stores returns the stores that the remaining steps give a replica, and take one from.
-func (o *Operator) stores() (adds, removes []uint64) {
-	for _, s := range o.Steps[o.at:] {
+func (o *Operator) stores() (adds, removes []uint64) { return changedStores(o.Steps[o.at:]) }
+
+func changedStores(steps []Step) (adds, removes []uint64) {
+	for _, s := range steps {
 		if add, ok := s.(*AddLearner); ok {
 			adds = append(adds, add.Peer.StoreId)
 		} else if remove, ok := s.(*RemovePeer); ok {

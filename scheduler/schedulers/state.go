@@ -101,12 +101,22 @@ func (s *State) cannotReplace(r *cluster.Region, goal operator.Goal, from, to *c
 	switch {
 	case s.Apart(to, others) < s.Apart(from, others):
 		return "is closer to the other replicas, by its labels"
+	case s.Apart(to, others) == s.Apart(from, others) && s.repairsLocation(goal.Voters, to):
+		return "should replace another replica, by its labels"
 	case s.Free(to, s.Weight(r)) < min(roomy, s.Free(from, 0)-alike):
 		return "has too little free space"
 	case s.Moves.replicaLeft(r, to.Meta.Id):
 		return "gave up its replica within schedule.region-rest-time"
 	}
 	return ""
+}
+
+// repairsLocation reports whether a store would spread replicas better in the place of one of them.
+func (s *State) repairsLocation(voters []uint64, to *cluster.Store) bool {
+	return s.Farthest(1) > 0 && slices.ContainsFunc(voters, func(id uint64) bool {
+		others := without(voters, id)
+		return s.Apart(to, others) > s.Apart(s.Store(id), others)
+	})
 }
 
 // cannotTakeLead filters the stores that balancing may not make a region's leader.

@@ -35,12 +35,6 @@ func (c *Config) find(name string) (key string, value any) {
 	return "", nil
 }
 
-// IsKey reports whether name, with or without its section, is a key of Config.
-func IsKey(name string) bool {
-	_, value := new(Config).find(name)
-	return value != nil
-}
-
 // parse reads a JSON value into a field of Config. Like PD it also accepts each value as a string,
 // and lists as a string with commas.
 func parse(raw json.RawMessage, field any) (err error) {
