@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"errors"
+	"net/http"
 	"time"
 
 	"github.com/flotillakv/flotilla/network"
@@ -33,6 +35,15 @@ func (f *clusterFlags) withAPIAt(addr string, do func(*admin.Client) error) erro
 		scheme = "https"
 	}
 	return do(admin.NewClient(scheme+"://"+addr, client.Do))
+}
+
+// asUsage turns the scheduler's rejection of a malformed request into a usage error.
+func asUsage(err error) error {
+	var refused *admin.Error
+	if errors.As(err, &refused) && refused.StatusCode == http.StatusBadRequest {
+		return &usageError{errors.New(refused.Message)}
+	}
+	return err
 }
 
 // pause waits briefly before a retry.

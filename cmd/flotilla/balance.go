@@ -83,7 +83,7 @@ func (a *app) balanceLeaders(f *regionFlags, scheduler, use, short string) *cobr
 func (a *app) changeSchedulers(f *regionFlags, change func(context.Context, *admin.Client) (json.RawMessage, error)) error {
 	return f.withAPI(func(ctx context.Context, api *admin.Client) error {
 		if _, err := change(ctx, api); err != nil {
-			return err
+			return asUsage(err)
 		}
 		list, raw, err := api.Schedulers(ctx)
 		if err != nil {

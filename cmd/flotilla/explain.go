@@ -37,7 +37,7 @@ func (a *app) explain() *cobra.Command {
 			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
 				e, raw, err := api.Explain(ctx, c.Name(), oneOrAll(args))
 				if err != nil {
-					return err
+					return asUsage(err)
 				}
 				return a.printAnswer(f, raw, func() { printExplanation(a.out, e) })
 			})

@@ -39,7 +39,7 @@ func (a *app) settings() *cobra.Command {
 			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
 				if len(values) > 0 {
 					if _, err := api.ChangeSettings(ctx, values); err != nil {
-						return err
+						return asUsage(err)
 					}
 				}
 				list, raw, err := api.Settings(ctx)
