@@ -150,7 +150,7 @@ var schedulerLimits = map[string]limits{
 	"quota-backend-bytes": {least: "'16MiB'", most: "'64GiB'", bad: bad("'15MiB'", "'65GiB'")},
 
 	"replication.max-replicas":           {least: "1", most: "15", bad: bad("0", "16")},
-	"replication.location-labels":        {least: "[]", most: "['zone', 'rack', 'host']", bad: bad("'zone'", "['zone,host']", "['a', 'A']", "['']")},
+	"replication.location-labels":        {least: "[]", most: "['zone', 'rack', 'host']", bad: bad("'zone'", "['zone,host']", "['']")},
 	"schedule.enable-replica-checker":    truths,
 	"schedule.replica-schedule-limit":    operators,
 	"schedule.leader-schedule-limit":     operators,

@@ -142,8 +142,8 @@ func (t *regionTurn) plan(r *cluster.Region, first scored) (p *Proposal, waits b
 		staying, goal.Voters = without(staying, id), append(without(goal.Voters, id), to.id)
 	}
 	if !slices.Contains(staying, r.Leader.StoreId) {
-		heirs := slices.DeleteFunc(slices.Clone(goal.Voters), func(id uint64) bool { return t.Moves.leaderLeft(r, id) })
-		if goal.Leader = t.NextLeader(r, heirs, t.why); goal.Leader == 0 {
+		eligible := slices.DeleteFunc(slices.Clone(goal.Voters), func(id uint64) bool { return t.Moves.leaderLeft(r, id) })
+		if goal.Leader = t.NextLeader(r, eligible, t.why); goal.Leader == 0 {
 			return nil, false
 		}
 	}
