@@ -120,3 +120,34 @@ func TestCountsAtTheEdges(t *testing.T) {
 	_, err = open(t, kv).Alloc(t.Context(), 1)
 	require.ErrorIs(t, err, id.ErrExhausted)
 }
+
+// slowReads calls before at each read.
+type slowReads struct {
+	storage.KV
+	before func()
+}
+
+func (kv *slowReads) Get(ctx context.Context, key string) (*storage.Item, error) {
+	kv.before()
+	return kv.KV.Get(ctx, key)
+}
+
+// A write whose answer was lost makes the next one read the bound again. By then the bound may be
+// a successor's.
+func TestAllocatorDoesNotTakeItsSuccessorsBlockForItsOwn(t *testing.T) {
+	kv := storage.NewMemory()
+	put := func(path string, value []byte) int64 {
+		revision, err := kv.Commit(t.Context(), storage.Txn{Then: []storage.Op{storage.Put(path, value)}})
+		require.NoError(t, err)
+		return revision
+	}
+	slow := &slowReads{storage.Guarded(kv, storage.Cond{Key: storage.LeaderPath, Revision: put(storage.LeaderPath, nil)}), func() {}}
+	old := open(t, slow)
+	put(storage.IDPath, storage.EncodeNumber(1000)) // its unanswered write
+	slow.before = func() {
+		put(storage.LeaderPath, nil)
+		require.Equal(t, uint64(1001), next(t, open(t, kv)))
+	}
+	_, err := old.Alloc(t.Context(), 1001)
+	require.ErrorIs(t, err, storage.ErrGuardLost)
+}

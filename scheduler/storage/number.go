@@ -31,29 +31,33 @@ type Bound struct {
 }
 
 // OpenBound reads a bound; one that was never raised is 0.
-func OpenBound(ctx context.Context, kv KV, path string) (*Bound, error) {
-	b := &Bound{kv: kv, path: path}
-	return b, b.read(ctx)
+func OpenBound(ctx context.Context, kv KV, path string) (b *Bound, err error) {
+	b = &Bound{kv: kv, path: path}
+	b.value, b.revision, err = b.read(ctx)
+	return b, err
 }
 
-// Value returns the last known value. The durable value is at least as large.
+// Value returns the value that was opened, or last written. The durable value is at least as large.
 func (b *Bound) Value() uint64 { return b.value }
 
 // Raise raises the bound to at least to. Each write is conditional on the revision that it
 // replaces, so an abandoned write that arrives late cannot lower the bound.
 func (b *Bound) Raise(ctx context.Context, to uint64) error {
-	for b.value < to {
+	for replaced := b.revision; b.value < to; {
 		revision, err := b.kv.Commit(ctx, Txn{
-			If:   []Cond{{Key: b.path, Revision: b.revision}},
+			If:   []Cond{{Key: b.path, Revision: replaced}},
 			Then: []Op{Put(b.path, EncodeNumber(to))},
 		})
 		switch {
 		case err == nil:
 			b.value, b.revision = to, revision
 		case errors.Is(err, ErrConflict): // an earlier write of ours did arrive
-			if err := b.read(ctx); err != nil {
+			// Reads are not guarded, so this value may be a successor's. Only a write makes it ours.
+			var stored uint64
+			if stored, replaced, err = b.read(ctx); err != nil {
 				return err
 			}
+			to = max(to, stored)
 		default:
 			return err
 		}
@@ -61,18 +65,11 @@ func (b *Bound) Raise(ctx context.Context, to uint64) error {
 	return nil
 }
 
-func (b *Bound) read(ctx context.Context) error {
+func (b *Bound) read(ctx context.Context) (value uint64, revision int64, err error) {
 	item, err := b.kv.Get(ctx, b.path)
-	if err != nil {
-		return err
+	if err != nil || item == nil {
+		return 0, 0, err
 	}
-	value, err := DecodeNumber(item)
-	if err != nil {
-		return err
-	}
-	b.value, b.revision = value, 0
-	if item != nil {
-		b.revision = item.Revision
-	}
-	return nil
+	value, err = DecodeNumber(item)
+	return value, item.Revision, err
 }
