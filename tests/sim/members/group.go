@@ -54,6 +54,7 @@ type Group struct {
 	newest          uint64        // the largest timestamp that was returned
 	served          time.Duration // when a timestamp was last returned
 	busy            time.Duration // when an operator last ran
+	lateOperators   int           // that have ended since Heal
 }
 
 // New starts a Group. The caller must call End.

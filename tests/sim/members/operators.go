@@ -15,6 +15,9 @@ import (
 // Replicas is the lowest number of replicas that a run configures.
 const Replicas = 3
 
+// mostLateOperators is several times what the worst cluster needs to come to rest.
+const mostLateOperators = 500
+
 // beginning is what the scheduler knew of a region at an operator's first command.
 type beginning struct {
 	region  *metapb.Region
@@ -66,6 +69,11 @@ func (t *Term) checkOperator(o operator.Record) {
 	g.busy = g.World.Now()
 	delete(t.began, o.Region)
 	delete(t.began, o.Also)
+	if g.healed {
+		if g.lateOperators++; g.lateOperators > mostLateOperators {
+			t.fail("the scheduler oscillates: %d operators have run since the faults ended, the last being %+v", g.lateOperators, o)
+		}
+	}
 	if b == nil || o.Status != operator.Success || o.Origin == operator.User {
 		return
 	}

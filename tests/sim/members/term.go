@@ -120,6 +120,9 @@ func (t *Term) Call(handle func(context.Context) error, then func(error)) {
 	})
 }
 
+// Sleep lets a request's handler wait.
+func (t *Term) Sleep(d time.Duration) { _ = t.process.Sleep(context.Background(), d) } // that context never ends
+
 // RegionHeartbeat handles a leader's report. A rejected report is no error of the connection.
 func (t *Term) RegionHeartbeat(r *pdpb.RegionHeartbeatRequest) {
 	err := t.Cluster.RegionHeartbeat(r)

@@ -2,6 +2,7 @@ package stores
 
 import (
 	"context"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
@@ -50,7 +51,13 @@ func (a *administrator) request(ctx context.Context, t *members.Term) error {
 	case a.rand.IntN(4) == 0:
 		return a.operate(ctx, t)
 	}
-	return a.turn(ctx, t, a.knobs[a.rand.IntN(len(a.knobs))], a.rand.IntN(2) == 0)
+	k, on := a.knobs[a.rand.IntN(len(a.knobs))], a.rand.IntN(2) == 0
+	err := a.turn(ctx, t, k, on)
+	if err != nil || a.rand.IntN(4) == 0 { // it changes its mind while the first change may be under way
+		t.Sleep(a.upTo(2 * time.Second))
+		err = a.turn(ctx, t, k, !on)
+	}
+	return err
 }
 
 // inTheWay returns a knob that may keep the cluster from coming to rest, or nil.
