@@ -177,8 +177,9 @@ func TestGCRefusals(t *testing.T) {
 
 func TestEveryMemberAcceptsTheSafePoint(t *testing.T) {
 	var conns []*grpc.ClientConn
-	for _, c := range three(t) {
-		conns = append(conns, dial(t, start(t, c).Addr()))
+	_, endpoints := startAll(t, three(t))
+	for _, addr := range endpoints {
+		conns = append(conns, dial(t, addr))
 	}
 	for i, conn := range conns {
 		require.Eventually(t, func() bool { return putSafePoint(t, conn, uint64(10+i)) == nil }, time.Minute, 10*time.Millisecond)

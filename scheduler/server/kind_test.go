@@ -109,11 +109,8 @@ func TestKindIsDecidedOnceAndOverRestarts(t *testing.T) {
 
 // Members that do not lead have their directories refused by older releases, too.
 func TestEveryMemberNotesATransactionalCluster(t *testing.T) {
-	var endpoints []string
 	members := three(t)
-	for _, m := range members {
-		endpoints = append(endpoints, start(t, m).Addr())
-	}
+	_, endpoints := startAll(t, members)
 	got, err := undecided(t, endpoints...).DecideKind(t.Context(), kind.Transactional)
 	require.NoError(t, err)
 	require.Equal(t, kind.Transactional, got)

@@ -126,9 +126,7 @@ func TestLeadersChangeAndNothingGoesBack(t *testing.T) {
 
 func TestHighestPriorityLeads(t *testing.T) {
 	t.Parallel()
-	cs := three(t)
-	servers := []*server.Server{start(t, cs[0]), start(t, cs[1]), start(t, cs[2])}
-	defer stopAll(servers...)
+	servers, _ := startAll(t, three(t))
 	elect(t, servers)
 	eventually(t, func(c *assert.CollectT) {
 		_, err := apiOf(t, servers[1]).SetPriority(t.Context(), "s2", 7)

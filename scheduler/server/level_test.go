@@ -11,11 +11,8 @@ import (
 
 func TestEveryMemberNotesTheLevel(t *testing.T) {
 	const marked = "flotilla scheduler, format 3\n"
-	var endpoints []string
 	members := three(t)
-	for _, m := range members {
-		endpoints = append(endpoints, start(t, m).Addr())
-	}
+	_, endpoints := startAll(t, members)
 	c := undecided(t, endpoints...)
 	got, err := c.RaiseLevel(t.Context(), kind.Level)
 	require.NoError(t, err)

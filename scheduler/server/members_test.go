@@ -53,6 +53,17 @@ func three(t *testing.T) []server.Config {
 	return cs
 }
 
+// startAll starts members that stop together at the end of the test, and returns their addresses.
+func startAll(t *testing.T, cs []server.Config) (servers []*server.Server, endpoints []string) {
+	t.Helper()
+	for _, c := range cs {
+		s := start(t, c)
+		servers, endpoints = append(servers, s), append(endpoints, s.Addr())
+	}
+	t.Cleanup(func() { stopAll(servers...) })
+	return servers, endpoints
+}
+
 // Nothing in the log of a member looks like a failure when it stops in order.
 func TestACleanStopIsNoFailure(t *testing.T) {
 	c := three(t)[0]
@@ -71,13 +82,7 @@ func TestACleanStopIsNoFailure(t *testing.T) {
 // One of three leads, the others say so; when it goes another takes over, above
 // every id and timestamp that was given.
 func TestThreeMembers(t *testing.T) {
-	var servers []*server.Server
-	var endpoints []string
-	for _, c := range three(t) {
-		s := start(t, c)
-		servers = append(servers, s)
-		endpoints = append(endpoints, s.Addr())
-	}
+	servers, endpoints := startAll(t, three(t))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	c, err := client.New(ctx, endpoints, client.Options{})
