@@ -16,7 +16,8 @@ func (a *app) showMembers(ctx context.Context, cluster *embedded.Cluster) error 
 		return err
 	}
 	defer c.Close()
-	return new(clusterFlags).withAPIAt(cluster.Endpoint(), func(api *admin.Client) error {
+	var plain clusterFlags
+	return plain.atLeader(ctx, c, func(api *admin.Client) error {
 		physical, logical, err := c.GetTS(ctx)
 		if err != nil {
 			return err
@@ -30,7 +31,7 @@ func (a *app) showMembers(ctx context.Context, cluster *embedded.Cluster) error 
 			return err
 		}
 		a.printf("timestamp %d.%d comes from the next leader, %s later\n", physical, logical, time.Since(began).Round(time.Millisecond))
-		members, err := fetchMembers(ctx, api)
+		members, err := plain.fetchMembers(ctx, c)
 		if err == nil {
 			printMembers(a.out, members)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
 // memberStatus is a scheduler in the output of member list and status.
@@ -45,13 +46,14 @@ func (a *app) member() *cobra.Command {
 			if slices.Contains(args, "") {
 				return &usageError{errors.New("an argument is empty")}
 			}
-			if change != nil {
-				if err := f.withAPI(func(ctx context.Context, api *admin.Client) error { return change(ctx, api, args) }); err != nil {
-					return err
+			// One client serves both steps: it knows the other members if its endpoint is removed.
+			return f.withScheduler(func(ctx context.Context, s *scheduler.Client) error {
+				if change != nil {
+					if err := f.atLeader(ctx, s, func(api *admin.Client) error { return change(ctx, api, args) }); err != nil {
+						return err
+					}
 				}
-			}
-			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
-				members, err := fetchMembers(ctx, api)
+				members, err := f.fetchMembers(ctx, s)
 				if err != nil {
 					return err
 				}
@@ -104,17 +106,37 @@ func setPriority(ctx context.Context, api *admin.Client, args []string) error {
 	return err
 }
 
-// fetchMembers returns the members sorted by name. It waits while their leader changes.
-func fetchMembers(ctx context.Context, api *admin.Client) (members []memberStatus, err error) {
-	var health []admin.MemberHealth
+// atLeader calls do with an HTTP client of the member that leads now.
+func (f *clusterFlags) atLeader(ctx context.Context, s *scheduler.Client, do func(*admin.Client) error) error {
+	if _, err := s.IsBootstrapped(ctx); err != nil { // finds the new leader after a change
+		return err
+	}
+	addr, err := s.LeaderAddr(ctx)
+	if err != nil {
+		return err
+	}
+	return f.withAPIAt(addr, do)
+}
+
+// fetchMembers returns the members sorted by name. It retries if their leader changes.
+func (f *clusterFlags) fetchMembers(ctx context.Context, s *scheduler.Client) (members []memberStatus, err error) {
+	for {
+		err = f.atLeader(ctx, s, func(api *admin.Client) (err error) {
+			members, err = readMembers(ctx, api)
+			return err
+		})
+		if err == nil || !schedulerUnavailable(err) || pause(ctx) != nil {
+			return members, err
+		}
+	}
+}
+
+func readMembers(ctx context.Context, api *admin.Client) (members []memberStatus, err error) {
 	list, raw, err := api.Members(ctx)
-	if err == nil {
-		health, err = api.MemberHealth(ctx)
+	if err != nil {
+		return nil, err
 	}
-	var refused *admin.Error
-	if errors.As(err, &refused) && refused.StatusCode == http.StatusServiceUnavailable && pause(ctx) == nil {
-		return fetchMembers(ctx, api)
-	}
+	health, err := api.MemberHealth(ctx)
 	if err != nil {
 		return nil, err
 	}

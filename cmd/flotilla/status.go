@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/proto/kind"
-	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/health"
@@ -135,15 +134,9 @@ func (f *clusterFlags) inspect(ctx context.Context, s *scheduler.Client) (*clust
 	status := newStatus(s.ClusterID(), kind.Of(cluster.XXX_unrecognized), report, regions)
 	status.Level = kind.InForce(cluster.XXX_unrecognized)
 	status.Older = append([]uint64{}, kind.Below(kind.Level, stores)...)
-	addr, err := s.LeaderAddr(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return status, f.withAPIAt(addr, func(api *admin.Client) error {
-		members, err := fetchMembers(ctx, api)
-		status.addMembers(members)
-		return err
-	})
+	members, err := f.fetchMembers(ctx, s)
+	status.addMembers(members)
+	return status, err
 }
 
 func newStatus(id uint64, k kind.Kind, report *health.Report, regions []*scheduler.Region) *clusterStatus {

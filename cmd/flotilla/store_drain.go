@@ -27,14 +27,7 @@ const (
 func (f *clusterFlags) pollStore(ctx context.Context, c *scheduler.Client, id uint64) (s *admin.Store, raw json.RawMessage, err error) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	if _, err := c.IsBootstrapped(ctx); err != nil { // finds the new leader after a change
-		return nil, nil, err
-	}
-	addr, err := c.LeaderAddr(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	err = f.withAPIAt(addr, func(api *admin.Client) (err error) {
+	err = f.atLeader(ctx, c, func(api *admin.Client) (err error) {
 		s, raw, err = api.Store(ctx, id)
 		return err
 	})

@@ -29,9 +29,9 @@ const (
 var ownRoutes = []string{"members", "leader", "health", "version", "ping", "admin/log"}
 
 // forwarding passes the requests for PD's API to the leader, and all others to local. The leader
-// sees this member's certificate, so this member checks the caller's.
+// sees this member's certificate, so the port must have checked the caller's (security.TLS.Guard).
 func (s *Server) forwarding(local http.Handler) http.Handler {
-	return s.config.Security.Guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.config.single() || !strings.HasPrefix(r.URL.Path, "/pd/api/") || slices.Contains(ownRoutes, strings.TrimPrefix(r.URL.Path, "/pd/api/v1/")) {
 			local.ServeHTTP(w, r)
 			return
@@ -48,7 +48,7 @@ func (s *Server) forwarding(local http.Handler) http.Handler {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			_ = json.NewEncoder(w).Encode(admin.Error{Message: status.Convert(err).Message()}) // or the caller has gone
 		}
-	}))
+	})
 }
 
 // awaitLeader returns the URL to which a request goes, or nil if this member leads.
