@@ -103,6 +103,14 @@ failover: build ## the leader of three schedulers is killed, paused and cut off 
 txn-chaos: build ## 30 histories of at least 5,000 transactions under the faults of chaos, in three commit protocols, half of them with collection, checked for snapshot isolation (15 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/cluster -run TestTransactionsUnderChaos -histories 30 $(CHAOS_FLAGS)
 
+.PHONY: balance
+balance: build ## 500 regions spread over new stores, a store lost and one drained; hot ranges spread, and stay for 10 minutes; zones; merges (15 minutes)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -parallel 2 -v ./tests/balance -regions 500 -quiet 20s -drain 30s -hold 10m $(BALANCE_FLAGS)
+
+.PHONY: balance-short
+balance-short: build ## 60 regions spread over new stores, a store lost and one drained (30 seconds)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/balance -run TestStoresComeAndGo $(BALANCE_FLAGS)
+
 .PHONY: gc-disk
 gc-disk: build ## both engines under steady updates of 100,000 keys: the disk stays within twice its size (20 minutes; GC_DISK_FLAGS="-duration 3m")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 0 -parallel 2 -v ./tests/collection -run TestDisk -duration 20m $(GC_DISK_FLAGS)
