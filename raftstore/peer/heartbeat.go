@@ -89,7 +89,7 @@ func (p *Peer) unhealthy(stores *Stores) (u unhealthy) {
 
 // reportSize makes a leader report in this round if the scheduler does not have the present size.
 func (p *Peer) reportSize() {
-	p.reports.now = p.reports.now || p.leads() && p.reports.size != p.estimate.size
+	p.reports.now = p.reports.now || p.leads() && p.reports.size != p.estimate.likely()
 }
 
 // heartbeat reports the region to the scheduler.
@@ -98,13 +98,13 @@ func (p *Peer) heartbeat(out *Output) {
 		return // it has stepped down in this round, and would report every replica as healthy
 	}
 	u, refused := p.unhealthy(out.Stores), p.reports.refusal
-	p.reports = reports{size: p.estimate.size}
+	p.reports = reports{size: p.estimate.likely()}
 	if !u.none() {
 		p.reports.unhealthy = &u
 	}
 	report := &pdpb.RegionHeartbeatRequest{
 		Region: p.region, Leader: p.self, Term: p.role.Term, PendingPeers: u.pending, DownPeers: u.down,
-		ApproximateSize: p.estimate.size.Bytes, ApproximateKeys: p.estimate.size.Keys,
+		ApproximateSize: p.reports.size.Bytes, ApproximateKeys: p.reports.size.Keys,
 	}
 	if refused != nil {
 		refused.Attach(report)

@@ -16,16 +16,17 @@ func (s Size) tooLarge(c *Config) bool {
 // scans writes are added, so the estimate errs on the large side. Every replica adds;
 // only a leader requests scans.
 type estimate struct {
-	size     Size          // as measured, plus later writes
-	measured Size          // as measured
-	fresh    apply.Written // since then
-	during   apply.Written // since the current scan was requested
-	asked    scan          // the scan in progress
-	whole    Size          // as measured, when the region is too large and cannot be split
-	cut      bool          // the last scan found split keys, and no split has followed yet
-	misses   int           // checks in a row that found the region small enough
-	hurry    bool          // check at the next tick
-	ticks    int
+	size        Size          // as measured, plus later writes
+	measured    Size          // as measured
+	fresh       apply.Written // since then
+	during      apply.Written // since the current scan was requested
+	asked       scan          // the scan in progress
+	whole       Size          // as measured, when the region is too large and cannot be split
+	cut         bool          // the last scan found split keys, and no split has followed yet
+	misses      int           // checks in a row that found the region small enough
+	overwritten float64       // the part of the writes before the last scan by which the region did not grow
+	hurry       bool          // check at the next tick
+	ticks       int
 }
 
 // scan is the kind of a requested scan, in order of urgency.
@@ -58,14 +59,29 @@ func (e *estimate) set(measured Size) {
 // onMeasured takes the result of a scan.
 func (e *estimate) onMeasured(m Measured, c *Config) {
 	if m.Size.Known() {
-		misses, suspected := e.misses, e.size.tooLarge(c)
+		misses, suspected, overwritten := e.misses, e.size.tooLarge(c), e.overwritten
+		if written := e.fresh.Bytes - e.during.Bytes; e.measured.Known() && written > 0 {
+			grown := m.Size.Bytes - min(m.Size.Bytes, e.measured.Bytes)
+			overwritten = 1 - float64(min(grown, written))/float64(written)
+		}
 		if e.set(m.Size); suspected && !m.Size.tooLarge(c) {
 			e.misses = misses + 1
 		}
+		e.overwritten = overwritten
 	}
 	if e.cut = m.Cut; !m.Cut && m.Size.tooLarge(c) {
 		e.whole = m.Size
 	}
+}
+
+// likely returns the size for the scheduler. It expects as many overwrites as the last scan has found,
+// so that a region which is only overwritten does not swell between scans.
+func (e *estimate) likely() Size {
+	if !e.size.Known() {
+		return Size{}
+	}
+	less := func(now, measured uint64) uint64 { return now - uint64(e.overwritten*float64(now-measured)) }
+	return Size{less(e.size.Bytes, e.measured.Bytes), less(e.size.Keys, e.measured.Keys)}
 }
 
 // forget drops the estimate after a change of the region. The next tick requests a scan.
@@ -77,17 +93,19 @@ func (e *estimate) replace(s Size) {
 	e.set(s)
 }
 
-// onLeading makes a new leader scan at the next tick if it has to: as a follower it never did. The
-// last leader's report is better than an estimate that waits for a survey, so that becomes unknown.
+// onLeading makes a new leader scan at the next tick if it has to, or if its estimate is rough: as a
+// follower it never scanned. Until then the size is unknown, and the last leader's report stands.
 func (e *estimate) onLeading(c *Config) {
-	switch e.needs(c) {
-	case survey:
-		e.size, e.hurry = Size{}, true
-	case check:
+	switch needs := e.needs(c); {
+	case needs == check:
 		e.hurry = true
-	case noScan:
+	case needs == survey, e.fresh.Bytes >= max(someBytes, e.measured.Bytes)/roughPart:
+		e.size, e.hurry = Size{}, true
 	}
 }
+
+// roughPart is the part of a measured size after whose writing an estimate counts as rough.
+const roughPart = 8
 
 // share follows a split into parts of about the same size.
 func (e *estimate) share(parts uint64) {

@@ -31,3 +31,30 @@ func TestARegionThatIsOnlyOverwrittenIsCheckedLessAndLess(t *testing.T) {
 	e.share(2)
 	require.Equal(t, 100, untilCheck(1590), "the parts of a split begin again")
 }
+
+func TestTheReportedSizeExpectsTheOverwritesOfTheLastScan(t *testing.T) {
+	c := &Config{RegionMaxBytes: 1 << 30, RegionMaxKeys: 1 << 30}
+	for found, want := range map[uint64]uint64{500: 500, 1000: 1000, 1250: 1350, 2000: 2400, 3000: 3400} {
+		var e estimate
+		e.set(Size{1000, 1})
+		e.add(apply.Written{Bytes: 1000})
+		require.EqualValues(t, 2000, e.likely().Bytes, "nothing is known of overwrites")
+		e.ask(survey)
+		e.onMeasured(Measured{Size: Size{found, 1}}, c)
+		e.add(apply.Written{Bytes: 400})
+		require.Equal(t, want, e.likely().Bytes)
+		require.Equal(t, found+400, e.size.Bytes, "splits go by the upper bound")
+	}
+}
+
+func TestANewLeaderScansIfItsEstimateIsRough(t *testing.T) {
+	c := &Config{RegionMaxBytes: 1 << 30, RegionMaxKeys: 1 << 30, SplitCheckTicks: 100}
+	for written, want := range map[uint64]scan{100 << 10: noScan, 200 << 10: survey} {
+		var e estimate
+		e.set(Size{1 << 20, 1})
+		e.add(apply.Written{Bytes: written})
+		e.onLeading(c)
+		require.Equal(t, want == noScan, e.likely().Known())
+		require.Equal(t, want, e.due(c))
+	}
+}
