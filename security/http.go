@@ -13,11 +13,8 @@ import (
 )
 
 // Guard passes GET and HEAD to next, and other requests only if an administrator sends them. It
-// wraps a whole port, so that a new route cannot be open by accident. A nil t is plaintext.
+// wraps a whole port, so that a new route cannot be open by accident.
 func (t *TLS) Guard(next http.Handler) http.Handler {
-	if t == nil {
-		return next
-	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet || r.Method == http.MethodHead || t.HTTPAllowed(r, Admin) {
 			next.ServeHTTP(w, r)

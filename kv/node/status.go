@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"net/http"
 	"time"
 
 	"github.com/pelletier/go-toml/v2"
@@ -11,7 +10,6 @@ import (
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/raftstore"
-	"github.com/flotillakv/flotilla/security"
 )
 
 // serveStatus opens the status port. It serves before anything else, so that a liveness probe
@@ -28,7 +26,6 @@ func (n *Node) serveStatus() (err error) {
 		Config:   n.configPage,
 
 		Configure: n.settings.change,
-		MayChange: func(r *http.Request) bool { return n.config.Security.HTTPAllowed(r, security.Admin) },
 		Discard:   n.discard,
 
 		Logger: n.base,

@@ -10,10 +10,6 @@ import (
 // discard gives up the replica of the region that the path names.
 func discard(o StatusOptions) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if o.MayChange != nil && !o.MayChange(r) {
-			refuse(w, http.StatusForbidden, "only for administrators")
-			return
-		}
 		id, err := strconv.ParseUint(r.PathValue("id"), 10, 64)
 		if err != nil {
 			refuse(w, http.StatusBadRequest, "the path names no region")

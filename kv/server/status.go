@@ -22,7 +22,6 @@ type StatusOptions struct {
 	// Configure changes settings, all of them or none. They are named as in the
 	// configuration file, with a dot between section and key.
 	Configure func(map[string]json.RawMessage) error
-	MayChange func(*http.Request) bool // nil: every caller may
 
 	// Discard gives up a region's replica that waits for an operator.
 	Discard func(ctx context.Context, region uint64) error

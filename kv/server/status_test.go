@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -84,20 +83,9 @@ func TestPageThatCannotBeShown(t *testing.T) {
 	require.Equal(t, 404, code)
 }
 
-func TestWhoMayNotChangeSettings(t *testing.T) {
+func TestAReplicaIsDiscarded(t *testing.T) {
+	given := uint64(0)
 	h := server.NewStatus(server.StatusOptions{
-		Configure: func(map[string]json.RawMessage) error { t.Error("it was let in"); return nil },
-		MayChange: func(*http.Request) bool { return false },
-	})
-	w := httptest.NewRecorder()
-	h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/config", strings.NewReader("{}")))
-	require.Equal(t, http.StatusForbidden, w.Code)
-}
-
-func TestAReplicaIsDiscardedByAdministrators(t *testing.T) {
-	allowed, given := false, uint64(0)
-	h := server.NewStatus(server.StatusOptions{
-		MayChange: func(*http.Request) bool { return allowed },
 		Discard: func(_ context.Context, region uint64) error {
 			if region != 7 {
 				return errors.New("not here")
@@ -111,11 +99,7 @@ func TestAReplicaIsDiscardedByAdministrators(t *testing.T) {
 		h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, path, nil))
 		return w.Code, w.Body.String()
 	}
-	code, _ := post("/regions/7/discard")
-	require.Equal(t, 403, code)
-	require.Zero(t, given)
-	allowed = true
-	code, _ = post("/regions/seven/discard")
+	code, _ := post("/regions/seven/discard")
 	require.Equal(t, 400, code)
 	code, body := post("/regions/8/discard")
 	require.Equal(t, 409, code)

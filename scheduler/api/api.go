@@ -9,12 +9,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/flotillakv/flotilla/probe"
-	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/health"
-	"github.com/flotillakv/flotilla/security"
 )
 
 // Options connects the handler to a scheduler.
@@ -31,12 +29,12 @@ type Options struct {
 	Config      func() map[string]any
 	Change      func(context.Context, map[string]json.RawMessage) error // applies all settings or none
 	Version     string
-	TLS         *security.TLS // identifies administrators
 }
 
 type handler struct{ Options }
 
-// New returns the handler for all routes.
+// New returns the handler for all routes. A route that changes something must not be GET: the port
+// admits only administrators to the other methods (security.TLS.Guard).
 func New(o Options) http.Handler {
 	h := &handler{o}
 	mux := probe.NewMux(probe.Options{
@@ -44,10 +42,10 @@ func New(o Options) http.Handler {
 		Ready:    probe.Probe{Checks: o.Checks, Format: formatCheck, Info: h.clusterInfo},
 	})
 	mux.HandleFunc("GET /config", h.settings)
-	mux.HandleFunc("POST /config", h.changing(h.changeSettings))
+	mux.HandleFunc("POST /config", h.changeSettings)
 	mux.HandleFunc("GET /pd/api/v1/config", h.pdSettings)
-	mux.HandleFunc("POST /pd/api/v1/config", h.changing(h.changeSettings))
-	mux.HandleFunc("POST /pd/api/v1/admin/log", h.changing(h.setLogLevel))
+	mux.HandleFunc("POST /pd/api/v1/config", h.changeSettings)
+	mux.HandleFunc("POST /pd/api/v1/admin/log", h.setLogLevel)
 	mux.HandleFunc("GET /pd/api/v1/members", h.withMembers(h.members))
 	mux.HandleFunc("POST /pd/api/v1/flotilla/members", h.withMembers(h.addMember))
 	mux.HandleFunc("POST /pd/api/v1/members/name/{name}", h.withMembers(h.setPriority))
@@ -59,24 +57,24 @@ func New(o Options) http.Handler {
 	mux.HandleFunc("GET /pd/api/v1/health", h.withMembers(h.health))
 	mux.HandleFunc("GET /pd/api/v1/flotilla/health", h.clusterHealth)
 	mux.HandleFunc("GET /pd/api/v1/flotilla/gc", h.withGC(showGC))
-	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/run", h.changing(h.withGC(runGC)))
-	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/holds", h.changing(h.withGC(setHold)))
-	mux.HandleFunc("DELETE /pd/api/v1/flotilla/gc/holds", h.changing(h.withGC(releaseHold)))
+	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/run", h.withGC(runGC))
+	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/holds", h.withGC(setHold))
+	mux.HandleFunc("DELETE /pd/api/v1/flotilla/gc/holds", h.withGC(releaseHold))
 	mux.HandleFunc("GET /pd/api/v1/stores", h.stores)
 	mux.HandleFunc("GET /pd/api/v1/stores/check", h.storesByName)
-	mux.HandleFunc("DELETE /pd/api/v1/stores/remove-tombstone", h.changing(h.forgetStores))
+	mux.HandleFunc("DELETE /pd/api/v1/stores/remove-tombstone", h.forgetStores)
 	mux.HandleFunc("GET /pd/api/v1/store/{id}", h.store)
-	mux.HandleFunc("DELETE /pd/api/v1/store/{id}", h.changing(h.removeStore))
-	mux.HandleFunc("POST /pd/api/v1/store/{id}/state", h.changing(h.keepStore))
+	mux.HandleFunc("DELETE /pd/api/v1/store/{id}", h.removeStore)
+	mux.HandleFunc("POST /pd/api/v1/store/{id}/state", h.keepStore)
 	mux.HandleFunc("GET /pd/api/v1/regions", h.regions)
 	mux.HandleFunc("GET /pd/api/v1/region/id/{id}", h.regionByID)
 	mux.HandleFunc("GET /pd/api/v1/region/key/{key}", h.regionByKey)
 	mux.HandleFunc("GET /pd/api/v1/operators", h.operators)
 	mux.HandleFunc("GET /pd/api/v1/operators/records", h.operatorRecords)
 	mux.HandleFunc("GET /pd/api/v1/operators/{id}", h.operatorOf)
-	mux.HandleFunc("POST /pd/api/v1/operators", h.changing(h.addOperator))
-	mux.HandleFunc("DELETE /pd/api/v1/operators/{id}", h.changing(h.cancelOperator))
-	mux.HandleFunc("POST /pd/api/v1/admin/unsafe/remove-failed-stores", h.changing(h.removeFailedStores))
+	mux.HandleFunc("POST /pd/api/v1/operators", h.addOperator)
+	mux.HandleFunc("DELETE /pd/api/v1/operators/{id}", h.cancelOperator)
+	mux.HandleFunc("POST /pd/api/v1/admin/unsafe/remove-failed-stores", h.removeFailedStores)
 	mux.HandleFunc("GET /pd/api/v1/admin/unsafe/remove-failed-stores/show", h.recovery)
 	mux.HandleFunc("GET /pd/api/v1/flotilla/settings", h.listSettings)
 	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/region/{id}", h.explain((*explainer).region))
@@ -86,18 +84,7 @@ func New(o Options) http.Handler {
 	mux.HandleFunc("GET /pd/api/v1/version", func(w http.ResponseWriter, _ *http.Request) {
 		reply(w, http.StatusOK, map[string]string{"version": o.Version})
 	})
-	return o.TLS.Guard(mux)
-}
-
-// changing restricts a route to administrators.
-func (h *handler) changing(next http.HandlerFunc) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if h.TLS != nil && !h.TLS.HTTPAllowed(r, security.Admin) {
-			reply(w, http.StatusForbidden, admin.Error{Message: "only for administrators"})
-			return
-		}
-		next(w, r)
-	}
+	return mux
 }
 
 func formatCheck(c probe.Check) string {

@@ -58,7 +58,6 @@ func (s *Server) statusHandler() http.Handler {
 		Config:  s.configPage,
 		Change:  s.changeSettings,
 		Version: Version,
-		TLS:     &s.config.Security,
 	}))
 }
 

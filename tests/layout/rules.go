@@ -111,7 +111,7 @@ var layers = []layer{
 	{"scheduler/gc", []string{"scheduler/gc/safepoint", "scheduler/storage", "env"}},
 	{"scheduler/locks", []string{"scheduler/cluster", "kv/client", "env", "security"}},
 	{"scheduler/admin", nil},
-	{"scheduler/api", []string{"probe", "quantity", "scheduler/...", "security"}},
+	{"scheduler/api", []string{"probe", "quantity", "scheduler/..."}},
 	{"scheduler/server", []string{"datadir", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
 	{"scheduler/client", []string{"env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind"}},
 
