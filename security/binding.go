@@ -1,9 +1,12 @@
 package security
 
 import (
+	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 )
 
 // UnsafeBinding means that a plaintext port would be open to other machines although insecure is
@@ -28,4 +31,14 @@ func CheckBinding(addr string, tls, insecure bool) error {
 		return nil
 	}
 	return &UnsafeBinding{Addr: addr}
+}
+
+// WarnOfPlaintext logs the addresses that CheckBinding accepts only because insecure is set.
+func (t *TLS) WarnOfPlaintext(log *slog.Logger, addrs ...string) {
+	open := slices.DeleteFunc(slices.Clone(addrs), func(addr string) bool {
+		return !errors.As(CheckBinding(addr, t.Enabled(), false), new(*UnsafeBinding))
+	})
+	if len(open) > 0 {
+		log.Warn("insecure is set: every machine that reaches these addresses has all rights; flotilla cert makes certificates", "addrs", open)
+	}
 }

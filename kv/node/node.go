@@ -147,6 +147,7 @@ func (n *Node) start(ctx context.Context, gitHash string) (err error) {
 	if n.addresses, err = openAddresses(n.dir); err != nil {
 		n.base.Warn("saved store addresses are unreadable, waiting for the scheduler", "err", err)
 	}
+	n.config.Security.WarnOfPlaintext(n.base, n.config.Server.Addr, n.config.Server.StatusAddr)
 	n.tasks.Go(func() { n.config.Security.Watch(n.ctx, n.config.certificateUse(), n.base) })
 	n.base.Info("store starts", "addr", n.Addr(), "status", n.StatusAddr(), "scheduler", n.config.PD.Endpoints)
 	answered, err := n.askScheduler(ctx)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"reflect"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -17,4 +18,12 @@ func TestWhatClientsCallIsOpenToThem(t *testing.T) {
 	}
 	require.Equal(t, security.Peer, table["/tikvpb.Tikv/BatchRaft"])
 	require.Equal(t, security.Admin, table["/tikvpb.Tikv/KvImport"])
+}
+
+// A BatchCommands stream is open to clients, and nothing checks the commands in it.
+func TestOnlyClientsCommandsAreServed(t *testing.T) {
+	for _, c := range commands {
+		method, access := c.policy()
+		require.True(t, access == security.Client || reflect.ValueOf(c).Elem().FieldByName("serve").IsNil(), method)
+	}
 }

@@ -181,6 +181,7 @@ func (s *Server) start(ctx context.Context) error {
 		return err
 	}
 	s.task(s.serve)
+	s.config.Security.WarnOfPlaintext(s.log, hostOf(s.config.ClientURLs), hostOf(s.config.PeerURLs), s.config.StatusAddr)
 	s.task(func() { s.config.Security.Watch(s.ctx, s.config.certificateUse(), s.log) })
 	if !s.config.single() {
 		return nil

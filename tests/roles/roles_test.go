@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
@@ -189,8 +190,14 @@ func TestEveryRoleTriesEverything(t *testing.T) {
 				addr := c.addr(p.kind, i)
 				conn := who.dial(t, addr)
 				for _, method := range p.methods {
+					want := who.wants(t, rows.find(t, p.name, path.Base(method)))
 					got, err := call(t.Context(), conn, method)
-					assert.Equal(t, who.wants(t, rows.find(t, p.name, path.Base(method))), got, "%s calls %s on %s: %v", who.name, method, holder(p.kind, i), err)
+					assert.Equal(t, want, got, "%s calls %s on %s: %v", who.name, method, holder(p.kind, i), err)
+					if p.kind == memberPort { // the next member sees this one's certificate
+						got, err = call(metadata.AppendToOutgoingContext(t.Context(), "pd-forwarded-host", c.addr(memberPort, (i+1)%size)), conn, method)
+						assert.Equal(t, want, got, "%s has %s forward %s: %v", who.name, holder(p.kind, i), method, err)
+						tried++
+					}
 				}
 				for _, route := range p.routes {
 					port, method := "HTTP", strings.Fields(route)[0]
