@@ -13,7 +13,11 @@ import (
 
 // TestSurfaceOfPD calls every method of PD's clients, before and after a change of the scheduler's leader.
 func TestSurfaceOfPD(t *testing.T) {
-	eachModule(t, []string{"pd20260609", "pd20260805"}, func(t *testing.T, module string) {
+	modules := []string{"pd20260805", "pd20260609"}
+	if testing.Short() {
+		modules = modules[:1]
+	}
+	eachModule(t, modules, func(t *testing.T, module string) {
 		c := startMembers(t)
 		var stores []string
 		for _, s := range c.Stores {

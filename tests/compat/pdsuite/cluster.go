@@ -9,6 +9,7 @@ import (
 	"math"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -43,6 +44,7 @@ func RunSurface(t *testing.T, r Release, own func(*Cluster) (rpc, web Checks)) {
 
 	// Only the checks move regions.
 	check(t, c.HTTP.SetScheduleConfig(within(t, patience), map[string]any{"enable-replica-checker": "false", "leader-schedule-limit": 0}))
+	c.awaitReports(t)
 	first := must(c.RPC.GetAllStores(Context(t))).of(t)[0].Id
 	check(t, c.HTTP.SetStoreLabels(Context(t), int64(first), map[string]string{"disk": "ssd"}))
 	rpc, web := c.rpcChecks(r, members), c.httpChecks(members)
@@ -146,4 +148,13 @@ func (c *Cluster) transfer(t *testing.T, r *router.Region, store uint64) {
 	t.Helper()
 	c.awaitOperators(t, r.Meta.Id)
 	c.post(t, "operators", fmt.Sprintf(`{"name": "transfer-leader", "region_id": %d, "to_store_id": %d}`, r.Meta.Id, store))
+}
+
+// awaitReports waits until all stores and regions have reported to the scheduler's leader.
+func (c *Cluster) awaitReports(t *testing.T) {
+	ctx := Context(t)
+	eventually(t, "all stores and regions to report", func() bool {
+		return !slices.ContainsFunc(must(c.HTTP.GetStores(ctx)).of(t).Stores, func(s pdhttp.StoreInfo) bool { return s.Status.Capacity == "0B" }) &&
+			!slices.ContainsFunc(must(c.HTTP.GetRegions(ctx)).of(t).Regions, func(r pdhttp.RegionInfo) bool { return r.Leader.ID == 0 })
+	})
 }

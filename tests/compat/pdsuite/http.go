@@ -127,9 +127,6 @@ func (c *Cluster) transferLeader(t *testing.T) {
 		return noTime == nil && noRegion == nil && r.Leader.GetId() != 0 && c.RPC.GetLeaderURL() == next.ClientUrls[0]
 	})
 	want(t, c.Now(t) > before, "timestamps went back")
-	eventually(t, "all regions to report to the new leader", func() bool {
-		all := must(c.HTTP.GetRegions(ctx)).of(t).Regions
-		return !slices.ContainsFunc(all, func(r pdhttp.RegionInfo) bool { return r.Leader.ID == 0 })
-	})
+	c.awaitReports(t)
 	equal(t, "a setting of the old leader", must(c.HTTP.GetScheduleConfig(ctx)).of(t)["leader-schedule-limit"], any(0.0))
 }

@@ -65,7 +65,7 @@ func (c *Cluster) addRegionChecks(checks Checks) {
 			equal(t, "the number of stores with the region", holders, 3)
 		},
 		"GetEmptyRegions": func(t *testing.T, rs []*router.Region) {
-			want(t, has(must(c.HTTP.GetEmptyRegions(Context(t))).of(t), rs[0]), "a new region is not empty")
+			eventually(t, "a new region to be empty", func() bool { return has(must(c.HTTP.GetEmptyRegions(Context(t))).of(t), rs[0]) })
 		},
 		"GetRegionsReplicatedStateByKeyRange": func(t *testing.T, rs []*router.Region) {
 			state := func() string { return must(c.HTTP.GetRegionsReplicatedStateByKeyRange(Context(t), span(rs))).of(t) }
@@ -75,8 +75,12 @@ func (c *Cluster) addRegionChecks(checks Checks) {
 			eventually(t, "a missing replica to show", func() bool { return state() == "PENDING" })
 		},
 		"GetRegionStatusByKeyRange": func(t *testing.T, rs []*router.Region) {
-			s := must(c.HTTP.GetRegionStatusByKeyRange(Context(t), span(rs), false)).of(t)
-			want(t, s.Count == 3 && s.EmptyCount == 3 && s.StorePeerCount[Follower(rs[0])] == 3 && s.StoreLeaderCount[rs[0].Leader.StoreId] > 0, s)
+			var s *pdhttp.RegionStats
+			eventually(t, "the regions' sizes", func() bool {
+				s = must(c.HTTP.GetRegionStatusByKeyRange(Context(t), span(rs), false)).of(t)
+				return s.EmptyCount == 3
+			})
+			want(t, s.Count == 3 && s.StorePeerCount[Follower(rs[0])] == 3 && s.StoreLeaderCount[rs[0].Leader.StoreId] > 0, s)
 			equal(t, "the count", must(c.HTTP.GetRegionStatusByKeyRange(Context(t), span(rs), true)).of(t).Count, 3)
 		},
 		"GetRegionDistributionByKeyRange": func(t *testing.T, rs []*router.Region) {

@@ -31,7 +31,6 @@ func (c *Cluster) addStoreChecks(checks Checks) {
 	}
 	checks["GetStore"] = func(t *testing.T) {
 		id := int64(c.NewRegions(t, 1)[0].Leader.StoreId)
-		eventually(t, "a heartbeat", func() bool { return get(t, id).Status.Capacity != "0B" })
 		s := get(t, id)
 		want(t, s.Store.ID == id && s.Store.State == 0 && s.Store.StateName == "Up" && s.Store.Version != "" && s.Store.StatusAddress != "", s.Store)
 		want(t, strings.HasSuffix(s.Status.Capacity, "iB") && s.Status.LeaderCount > 0 && s.Status.RegionCount >= s.Status.LeaderCount, s.Status)
