@@ -20,9 +20,9 @@
 // TestPDCtl runs PD's command-line tool. That is no module here: the test runs only if the
 // variable PD_CTL names a pd-ctl.
 //
-// The flag -short leaves out cgv201, ycsb and the surface of pd20260609, and makes the large scans, the large
-// transactions and the load of JuiceFS smaller. It runs the transactions of each client-go
-// either in two phases or in one round, not both.
+// The flag -short leaves out cgv201, ycsb and the surface of pd20260609, and makes the
+// large scans, the large transactions and the load of JuiceFS smaller. It runs the transactions
+// of each client-go either in two phases or in one round, not both.
 //
 // The clients run only when FLOTILLA_BIN names the binary (`make compat` does that): they
 // are downloaded from the module proxy, which ordinary tests should not need.
