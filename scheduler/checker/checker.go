@@ -160,12 +160,13 @@ func (e *examination) repair(p *metapb.Peer, fault string) (name string) {
 		e.goal.Voters = others
 		return "remove-" + fault + "-replica"
 	}
-	if store := e.Best(e.r, others, e.why); store != 0 {
+	store, waits := e.Best(e.r, others, e.why)
+	if store != 0 {
 		e.goal.Voters = append(others, store)
 		return "replace-" + fault + "-replica"
 	}
 	// A damaged replica is useless, and its own store may be the only place for a new one.
-	if fault == "damaged" && e.healthy(others) == len(others) && len(others) > 0 {
+	if fault == "damaged" && !waits && e.healthy(others) == len(others) && len(others) > 0 {
 		e.goal.Voters = others
 		return "remove-damaged-replica"
 	}
@@ -186,7 +187,7 @@ func (e *examination) addVoter() (name string) {
 		e.say("region %d waits for its learners to catch up", e.r.ID())
 		return ""
 	}
-	store := e.Best(e.r, e.goal.Voters, e.why)
+	store, _ := e.Best(e.r, e.goal.Voters, e.why)
 	if store == 0 {
 		return ""
 	}

@@ -15,7 +15,7 @@ func (e *examination) improveLocation() (name string) {
 		if s.Removed() || s.Leaving() || slices.Contains(voters, s.Meta.Id) || e.Apart(s, others) <= now {
 			continue
 		}
-		best := e.Best(e.r, others, e.why)
+		best, _ := e.Best(e.r, others, e.why)
 		if best != 0 && e.Apart(e.Store(best), others) > now {
 			e.goal.Voters = append(others, best)
 			e.because("its replica on store %d is closer to the others than one on store %d", worst, best)

@@ -63,6 +63,10 @@ type Coordinator struct {
 	tracking sync.Mutex
 	tracker  load.Tracker
 
+	scattering env.Mutex // held while ids are allocated
+	group      schedulers.Scatter
+	groupUntil time.Time
+
 	// Used only by Step.
 	ticked     time.Time
 	patroller  patroller
@@ -79,7 +83,7 @@ func Open(ctx context.Context, o Options) (*Coordinator, error) {
 	c := &Coordinator{
 		o: o, ctl: operator.NewController(operator.Limits{}), drains: make(map[uint64]drainStart),
 		patroller:  patroller{leaders: make(map[uint64]uint64), followers: make(map[uint64]uint64)},
-		schedulers: schedulers.All(), eager: make(map[string]bool), gate: gate{began: o.Env.Now()},
+		schedulers: schedulers.All(), eager: make(map[string]bool), gate: gate{began: o.Env.Now()}, scattering: env.NewMutex(o.Env),
 	}
 	if err := c.reload(ctx); err != nil {
 		return nil, err

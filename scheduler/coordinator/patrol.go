@@ -42,6 +42,9 @@ func (p *patroller) next(v *cluster.View, failing func(*cluster.Store) bool) []*
 		take(p.leaders, v.Leaders, patrolRegions/2)
 		take(p.followers, v.Followers, patrolRegions)
 	}
+	if p.store != 0 && v.Health(p.store) == cluster.Up { // a drain endangers no data, so other repairs come first
+		return append(regions, urgent...)
+	}
 	return append(urgent, regions...)
 }
 
@@ -77,7 +80,10 @@ func (c *Coordinator) patrol(ctx context.Context) {
 		checked = append(checked, r.ID())
 		o, err := checker.Check(f, r, c.newID(ctx), why)
 		if o != nil {
-			_, err = c.add(o)
+			to := o.Outcome(r)
+			if _, err = c.add(o); err == nil && !checker.Faulty(f, r) { // a store that has recovered may get it back
+				c.moves.Add(r, to, f.Now)
+			}
 			f, running = c.forecast(operator.Repair), c.count(checker.Name) // the next choice counts this one
 		}
 		if err != nil {

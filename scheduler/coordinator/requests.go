@@ -100,11 +100,16 @@ func (c *Coordinator) Merge(ctx context.Context, source, target uint64) (operato
 // and the first error.
 func (c *Coordinator) Scatter(ctx context.Context, regions []uint64) (failed []uint64, first error) {
 	c.awaitLeaders(ctx, regions)
-	var group schedulers.Scatter
+	c.scattering.Lock()
+	defer c.scattering.Unlock()
+	if len(regions) > 1 || c.o.Env.Now().After(c.groupUntil) {
+		c.group = schedulers.Scatter{}
+	}
+	c.groupUntil = c.o.Env.Now().Add(groupFor)
 	f := c.forecast(operator.User)
 	for _, id := range regions {
 		_, err := c.submit(id, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
-			goal, change := group.Goal(f, r)
+			goal, change := c.group.Goal(f, r)
 			if !change && r.Leader != nil && !r.Joint() { // otherwise build says what is wrong
 				return nil, nil
 			}
@@ -120,6 +125,10 @@ func (c *Coordinator) Scatter(ctx context.Context, regions []uint64) (failed []u
 	}
 	return failed, first
 }
+
+// groupFor is how long calls for single regions continue a group: clients scatter the parts of a split
+// one by one.
+const groupFor = time.Minute
 
 // Scatter waits up to electionPatience for the parts of a split to elect their leaders.
 const (

@@ -2,14 +2,19 @@ package coordinator
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/recovery"
 	"github.com/flotillakv/flotilla/scheduler/schedulers"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 	"github.com/flotillakv/flotilla/scheduler/verdict"
 )
+
+// maxRejected is how many proposals of one turn may be rejected. The scheduler then proposes other regions.
+const maxRejected = 4
 
 // turns gives each scheduler its turn. A scheduler without operators has one only on a tick. Verdicts
 // are recorded only then, because wording them costs more than deciding.
@@ -51,17 +56,23 @@ func (c *Coordinator) turn(ctx context.Context, s schedulers.Scheduler, why *ver
 	if running >= limit {
 		why.Add(0, 0, "%d of its operators are running, and %s is %d", running, key, limit)
 	}
-	for ; running < limit && ctx.Err() == nil; running++ {
+	var rejected []*cluster.Region
+	for running < limit && len(rejected) < maxRejected && ctx.Err() == nil {
 		state := &schedulers.State{Forecast: c.forecast(operator.Balance), Loads: c.loads, Moves: &c.moves}
+		for _, r := range rejected {
+			state.Expect(r, r.Placement())
+		}
 		p := s.Propose(state, why)
 		if p == nil {
 			return
 		}
 		if err := c.begin(ctx, s.Name(), state, p); err != nil {
 			why.Add(p.Region.ID(), 0, "region %d was chosen for %s, but: %v", p.Region.ID(), p.Name, err)
-			return
+			rejected = append(rejected, p.Region)
+		} else {
+			c.eager[s.Name()], running = true, running+1
 		}
-		c.eager[s.Name()], why = true, nil
+		why = nil
 	}
 }
 
@@ -112,6 +123,6 @@ func (c *Coordinator) idle(name string) string {
 func (c *Coordinator) recovering(now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	stage := c.recovery.Status(now).Stage
-	return stage != recovery.Idle && stage != recovery.Finished && stage != recovery.Failed
+	// A plan may never be executed, and is confirmed again if it is.
+	return !slices.Contains([]recovery.Stage{recovery.Idle, recovery.Planned, recovery.Finished, recovery.Failed}, c.recovery.Status(now).Stage)
 }

@@ -13,21 +13,23 @@ type Region struct {
 
 // Loads is the traffic of stores and busy regions at one moment. The zero value is an idle cluster.
 type Loads struct {
-	Mean Rates // of the stores that are up and stay
+	Mean Rates // of the stores that are measured and stay
 
-	regions map[uint64]Region
-	stores  map[uint64]Rates
-	on      map[uint64][]uint64 // the ids of the busy regions, by the stores of their replicas
+	regions  map[uint64]Region
+	stores   map[uint64]Rates
+	measured map[uint64]bool
+	on       map[uint64][]uint64 // the ids of the busy regions, by the stores of their replicas
 }
 
 // Loads adds up the traffic by store. placed returns where a region is, or is going.
 func (t *Tracker) Loads(v *cluster.View, placed func(*cluster.Region) cluster.Placement) *Loads {
-	l := &Loads{regions: make(map[uint64]Region), stores: make(map[uint64]Rates), on: make(map[uint64][]uint64)}
+	l := &Loads{regions: make(map[uint64]Region), stores: make(map[uint64]Rates), measured: make(map[uint64]bool), on: make(map[uint64][]uint64)}
 	for _, s := range v.Stores {
 		store := t.stores[s.Meta.Id]
-		if store == nil || s.Health(v.Now) != cluster.Up {
+		if store == nil || len(store.rest) == 0 || s.Health(v.Now) != cluster.Up {
 			continue
 		}
+		l.measured[s.Meta.Id] = true
 		l.stores[s.Meta.Id] = l.stores[s.Meta.Id].plus(store.rest.rates(), 1)
 		for _, k := range store.tracks {
 			r := v.Region(k.region)
@@ -45,7 +47,7 @@ func (t *Tracker) Loads(v *cluster.View, placed func(*cluster.Region) cluster.Pl
 	}
 	serving := 0.0
 	for _, s := range v.Stores {
-		if s.Health(v.Now) == cluster.Up && !s.Leaving() {
+		if l.measured[s.Meta.Id] && !s.Leaving() {
 			l.Mean, serving = l.Mean.plus(l.stores[s.Meta.Id], 1), serving+1
 		}
 	}
@@ -71,6 +73,9 @@ func (l *Loads) Move(r *cluster.Region, to cluster.Placement) {
 
 // Store returns the traffic of a store.
 func (l *Loads) Store(id uint64) Rates { return l.stores[id] }
+
+// Measured reports whether a store is up and has reported its traffic. Older releases do not.
+func (l *Loads) Measured(store uint64) bool { return l.measured[store] }
 
 // Region returns the traffic of a region, and reports whether the region is busy.
 func (l *Loads) Region(id uint64) (r Region, busy bool) {

@@ -57,14 +57,14 @@ type Controller struct {
 	news    int                  // entries of history that News has not returned
 	mark    uint64               // the newest mark given to a command
 
-	added, removed map[uint64]time.Time // by store: when it last gained and lost a replica
-	refused        map[uint64]time.Time // by region: when its newest operator failed, if that is in history
+	charged map[account]time.Time // when it was used last
+	refused map[uint64]*Operator  // by region: its newest operator, if that failed and is in history
 }
 
 // NewController returns a Controller without operators.
 func NewController(l Limits) *Controller {
 	return &Controller{limits: l, holds: make(map[uint64]*Operator),
-		added: make(map[uint64]time.Time), removed: make(map[uint64]time.Time), refused: make(map[uint64]time.Time)}
+		charged: make(map[account]time.Time), refused: make(map[uint64]*Operator)}
 }
 
 // SetLimits changes the limits for new operators.
@@ -115,7 +115,7 @@ func (c *Controller) admit(v *cluster.View, o *Operator) error {
 	if o.Origin == User {
 		return nil
 	}
-	if at, ok := c.refused[o.Region]; ok && v.Now.Sub(at) < restAfterRefusal {
+	if old := c.refused[o.Region]; old != nil && o.Origin <= old.Origin && v.Now.Sub(old.ended) < restAfterRefusal {
 		return &Limited{Why: "the region's store recently rejected an operator"}
 	}
 	room := c.Room(v, o.Origin)
@@ -168,7 +168,7 @@ func (c *Controller) handleRefusal(o *Operator, r *cluster.Region, now time.Time
 	if r.Refusal.Final {
 		c.finish(o, Failed, o.hitch, now)
 	} else if o.Origin == Balance && o.at == 0 && now.Sub(o.began) >= optionalPatience {
-		c.finish(o, Failed, o.hitch, now)
+		c.finish(o, Canceled, o.hitch, now)
 	}
 }
 
@@ -284,10 +284,10 @@ func (c *Controller) finish(o *Operator, s Status, why string, now time.Time) {
 	c.history = append(c.history, o)
 	c.news++
 	if delete(c.refused, o.Region); s == Failed {
-		c.refused[o.Region] = now
+		c.refused[o.Region] = o
 	}
 	if len(c.history) > remembered {
-		if oldest := c.history[0]; c.refused[oldest.Region].Equal(oldest.ended) {
+		if oldest := c.history[0]; c.refused[oldest.Region] == oldest {
 			delete(c.refused, oldest.Region)
 		}
 		c.history = c.history[1:]

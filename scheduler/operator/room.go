@@ -10,15 +10,23 @@ import (
 
 // Room is what the limits of the stores allow at one moment. It does not change.
 type Room struct {
-	view           *cluster.View
-	limits         Limits
-	incoming       map[uint64]int
-	added, removed map[uint64]time.Time
+	view     *cluster.View
+	limits   Limits
+	incoming map[uint64]int
+	origin   Origin
+	charged  map[account]time.Time
+}
+
+// account is a store's limit of added or of removed replicas a minute, for operators of one origin.
+type account struct {
+	store  uint64
+	adds   bool
+	origin Origin
 }
 
 // Room returns the room for operators of an origin. Balancing takes no room from repairs.
 func (c *Controller) Room(v *cluster.View, origin Origin) *Room {
-	r := &Room{view: v, limits: c.limits, incoming: make(map[uint64]int), added: maps.Clone(c.added), removed: maps.Clone(c.removed)}
+	r := &Room{view: v, limits: c.limits, incoming: make(map[uint64]int), origin: origin, charged: maps.Clone(c.charged)}
 	for _, o := range c.running {
 		if o.Origin < origin {
 			continue
@@ -37,7 +45,7 @@ func (r *Room) NoAdd(store uint64) string {
 	switch {
 	case r.incoming[store] >= r.limits.Incoming:
 		return "has reached its limit of incoming replicas (schedule.max-snapshot-count)"
-	case r.early(r.added[store], r.limits.PerMinute(store).Add):
+	case r.early(r.charged[account{store, true, r.origin}], r.limits.PerMinute(store).Add):
 		return "has reached its limit of added replicas a minute"
 	}
 	return ""
@@ -46,7 +54,7 @@ func (r *Room) NoAdd(store uint64) string {
 // NoRemove returns why a store cannot lose a replica now, or "" if it can. A removal costs a silent
 // store nothing.
 func (r *Room) NoRemove(store uint64) string {
-	if r.early(r.removed[store], r.limits.PerMinute(store).Remove) && r.view.Health(store) == cluster.Up {
+	if r.early(r.charged[account{store, false, r.origin}], r.limits.PerMinute(store).Remove) && r.view.Health(store) == cluster.Up {
 		return "has reached its limit of removed replicas a minute"
 	}
 	return ""
@@ -59,14 +67,16 @@ func (r *Room) early(last time.Time, perMinute float64) bool {
 // charge notes when an operator added and removed replicas, for the stores that have a limit.
 func (c *Controller) charge(o *Operator, now time.Time) {
 	adds, removes := o.stores()
-	for _, store := range adds {
-		if c.limits.PerMinute(store).Add > 0 {
-			c.added[store] = now
+	for origin := range o.Origin + 1 {
+		for _, store := range adds {
+			if c.limits.PerMinute(store).Add > 0 {
+				c.charged[account{store, true, origin}] = now
+			}
 		}
-	}
-	for _, store := range removes {
-		if c.limits.PerMinute(store).Remove > 0 {
-			c.removed[store] = now
+		for _, store := range removes {
+			if c.limits.PerMinute(store).Remove > 0 {
+				c.charged[account{store, false, origin}] = now
+			}
 		}
 	}
 }

@@ -15,8 +15,7 @@ const LowSpace = 0.20
 // none now. Of the stores that fit it prefers, in this order, one that is far from the others, is not
 // low on space, has room in its limits, and has the fewest bytes. If the best store has no room, the
 // region waits for it: a second move would cost more.
-func (f *Forecast) Best(r *cluster.Region, others []uint64, why *verdict.List) uint64 {
-	var best uint64
+func (f *Forecast) Best(r *cluster.Region, others []uint64, why *verdict.List) (best uint64, waits bool) {
 	var least [4]int64
 	for _, s := range f.Stores {
 		id := s.Meta.Id
@@ -32,9 +31,9 @@ func (f *Forecast) Best(r *cluster.Region, others []uint64, why *verdict.List) u
 		f.explainNone(r, why)
 	} else if text := f.Room.NoAdd(best); text != "" {
 		why.Add(r.ID(), best, "region %d waits for store %d, which %s", r.ID(), best, text)
-		return 0
+		return 0, true
 	}
-	return best
+	return best, false
 }
 
 func (f *Forecast) explainNone(r *cluster.Region, why *verdict.List) {

@@ -80,13 +80,18 @@ func TestBestIsTheEmptiestThatMay(t *testing.T) {
 	stores := []*cluster.Store{store(1, nil), store(2, nil), store(3, nil), store(4, nil),
 		store(5, func(s *cluster.Store) { s.Stats.IsBusy = true })}
 	v := view(t, stores, append(others, r)...)
-	require.Equal(t, uint64(3), forecast(v).Best(r, nil, nil), "as empty as 4, and first")
+	require.Equal(t, uint64(3), best(forecast(v), r), "as empty as 4, and first")
 	f := forecast(v)
 	f.Expect(others[0], cluster.Placement{Stores: []uint64{2, 3}})
-	require.Equal(t, uint64(4), f.Best(r, nil, nil), "a replica is on its way to 3")
-	require.Equal(t, uint64(4), forecast(v, 3).Best(r, nil, nil), "3 is at its limit")
-	require.Zero(t, forecast(v, 2, 3, 4).Best(r, nil, nil))
-	require.Zero(t, forecast(view(t, stores[:1], r)).Best(r, nil, nil))
+	require.Equal(t, uint64(4), best(f, r), "a replica is on its way to 3")
+	require.Equal(t, uint64(4), best(forecast(v, 3), r), "3 is at its limit")
+	require.Zero(t, best(forecast(v, 2, 3, 4), r))
+	require.Zero(t, best(forecast(view(t, stores[:1], r)), r))
+}
+
+func best(f *placement.Forecast, r *cluster.Region) uint64 {
+	store, _ := f.Best(r, nil, nil)
+	return store
 }
 
 // atLimit is the Room of a cluster in which some stores take no replicas now.
@@ -118,6 +123,6 @@ func TestStoresWithRoomComeFirst(t *testing.T) {
 		4: {free(2, 19), free(3, 4), free(4, 6)},   // all are low
 		0: {free(2, 4), free(3, 0)},
 	} {
-		require.Equal(t, want, forecast(view(t, append([]*cluster.Store{store(1, nil)}, stores...), append(others, r)...)).Best(r, nil, nil))
+		require.Equal(t, want, best(forecast(view(t, append([]*cluster.Store{store(1, nil)}, stores...), append(others, r)...)), r))
 	}
 }

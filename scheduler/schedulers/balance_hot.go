@@ -42,7 +42,9 @@ func (b *balanceHot) Propose(s *State, why *verdict.List) *Proposal {
 		}
 		calm = false
 		t := &hotTurn{State: s, dim: d, why: why}
-		t.stores, _ = s.rank(func(store *cluster.Store) (float64, bool) { return s.Loads.Store(store.Meta.Id)[d], true })
+		t.stores, _ = s.rank(func(store *cluster.Store) (float64, bool) {
+			return s.Loads.Store(store.Meta.Id)[d], s.Loads.Measured(store.Meta.Id)
+		})
 		sources := slices.DeleteFunc(slices.Clone(t.stores), func(x scored) bool { return x.score <= limit })
 		slices.Reverse(sources)
 		if p := b.samplers[d].search(s.Now, sources, "has too many "+d.String(), why, t.relieve); p != nil {

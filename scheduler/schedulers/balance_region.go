@@ -93,7 +93,11 @@ func (t *regionTurn) low(s scored) bool { return t.Free(s.Store, 0) < placement.
 func (t *regionTurn) relieve(from scored, samples ...iter.Seq[*cluster.Region]) (again *Proposal, waits bool) {
 	for _, regions := range samples {
 		for r := range regions {
-			if text := t.replicasFixed(r); text != "" {
+			text := t.replicasFixed(r)
+			if r.LeadsOn(from.id) && t.Settings.Grants(from.id) && !t.low(from) {
+				text = leaderGranted
+			}
+			if text != "" {
 				t.why.Add(r.ID(), from.id, "region %d %s", r.ID(), text)
 				continue
 			}

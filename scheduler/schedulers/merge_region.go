@@ -90,6 +90,8 @@ func refusesMerge(s *State, r, into *cluster.Region) string {
 		case r.ApproximateSize+into.ApproximateSize > facts.SplitBytes || r.ApproximateKeys+into.ApproximateKeys > facts.SplitKeys:
 			return "would become larger than the parts of a split"
 		case r.Peer(p.StoreId) != nil:
+		case s.Moves.replicaLeft(r, p.StoreId):
+			return fmt.Sprintf("is on store %d, which %s", p.StoreId, replicaReturns)
 		case s.Room.NoAdd(p.StoreId) != "":
 			return fmt.Sprintf("is on store %d, which %s", p.StoreId, s.Room.NoAdd(p.StoreId))
 		default:

@@ -36,13 +36,13 @@ func (g *Scatter) Goal(f *placement.Forecast, r *cluster.Region) (goal operator.
 }
 
 // store returns the store with the fewest of the group's replicas that can replace one. The replica
-// stays in a tie.
+// stays in a tie, unless its store has clearly more bytes.
 func (g *Scatter) store(f *placement.Forecast, r *cluster.Region, from uint64, others []uint64) uint64 {
 	best, apart := from, f.Apart(f.Store(from), others)
 	for _, s := range f.Stores {
 		id := s.Meta.Id
 		order := cmp.Compare(g.replicas[id], g.replicas[best])
-		if order == 0 && best != from {
+		if order == 0 && (best != from || f.ExpectedBytes(from)-f.ExpectedBytes(id) > 2*f.Weight(r)) {
 			order = cmp.Compare(f.ExpectedBytes(id), f.ExpectedBytes(best))
 		}
 		if order < 0 && !slices.Contains(others, id) && f.Fit(r, id) == nil && f.Apart(s, others) >= apart &&

@@ -56,22 +56,27 @@ func (s *State) engaged(r *cluster.Region) string {
 	return ""
 }
 
+// fixed filters the regions that are not balanced.
+func (s *State) fixed(r *cluster.Region) string {
+	if s.Moves.pinned(r) {
+		return "was placed by an administrator within schedule.region-rest-time"
+	}
+	return s.engaged(r)
+}
+
+const leaderGranted = "is led by a store that is granted its leaders"
+
 // leaderFixed filters the regions whose leader is not balanced.
 func (s *State) leaderFixed(r *cluster.Region) string {
-	switch why := s.engaged(r); {
-	case why != "":
-		return why
-	case s.Moves.pinned(r):
-		return "was placed by an administrator within schedule.region-rest-time"
-	case s.Settings.Grants(r.Leader.StoreId):
-		return "is led by a store that is granted its leaders"
+	if s.Settings.Grants(r.Leader.GetStoreId()) {
+		return leaderGranted
 	}
-	return ""
+	return s.fixed(r)
 }
 
 // replicasFixed filters the regions whose replicas are not balanced. Repair comes first.
 func (s *State) replicasFixed(r *cluster.Region) string {
-	if why := s.leaderFixed(r); why != "" {
+	if why := s.fixed(r); why != "" {
 		return why
 	}
 	if len(r.Meta.Peers) != s.Replicas || len(operator.GoalOf(r).Learners) > 0 {
@@ -92,6 +97,8 @@ const roomy = 0.25
 // alike is more than the free parts of two stores differ by when they share a disk.
 const alike = 0.01
 
+const replicaReturns = "gave up its replica within schedule.region-rest-time"
+
 // cannotReplace filters the stores that may not take over a replica, which goal has on the store from.
 func (s *State) cannotReplace(r *cluster.Region, goal operator.Goal, from, to *cluster.Store) string {
 	if err, not := s.Fit(r, to.Meta.Id).(*placement.NotFit); not {
@@ -106,7 +113,9 @@ func (s *State) cannotReplace(r *cluster.Region, goal operator.Goal, from, to *c
 	case s.Free(to, s.Weight(r)) < min(roomy, s.Free(from, 0)-alike):
 		return "has too little free space"
 	case s.Moves.replicaLeft(r, to.Meta.Id):
-		return "gave up its replica within schedule.region-rest-time"
+		return replicaReturns
+	case len(others) == 0:
+		return s.CannotLead(to.Meta.Id)
 	}
 	return ""
 }

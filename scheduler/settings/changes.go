@@ -171,9 +171,12 @@ const maxRate = 1e8
 
 // Limit sets the limits of a store. Those for AllStores replace the limits of single stores.
 func (c *Changes) Limit(store uint64, l StoreLimit) error {
-	for _, rate := range []float64{l.Add, l.Remove} {
-		if !(rate >= 0 && rate <= maxRate) {
-			return invalid("%v replicas a minute is not between 0 (no limit) and %d", rate, int(maxRate))
+	for _, rate := range []*float64{&l.Add, &l.Remove} {
+		if !(*rate >= 0 && *rate <= maxRate) {
+			return invalid("%v replicas a minute is not between 0 (no limit) and %d", *rate, int(maxRate))
+		}
+		if *rate == maxRate {
+			*rate = 0
 		}
 	}
 	if store == AllStores {

@@ -89,3 +89,15 @@ func TestBalancingLeadersDoesNotHeatAStore(t *testing.T) {
 	require.Zero(t, w.operators["transfer-hot-leader"])
 	require.LessOrEqual(t, w.heat(), 1.15)
 }
+
+func TestAStoreOfAnOlderReleaseDoesNotLookIdle(t *testing.T) {
+	w := even(t)
+	w.store(5).older = true
+	w.elect()
+	w.each(w.report)
+	for _, id := range w.order {
+		w.traffic = append(w.traffic, traffic{region: id, reads: 50})
+	}
+	w.pass(2 * time.Minute)
+	require.Empty(t, w.operators)
+}

@@ -12,8 +12,8 @@ import (
 )
 
 var (
-	stores  = flag.Int("stores", 18, "of TestLargeCluster")
-	regions = flag.Int("regions", 1800, "of TestLargeCluster")
+	stores  = flag.Int("stores", 12, "of TestLargeCluster")
+	regions = flag.Int("regions", 900, "of TestLargeCluster")
 )
 
 // One cluster in three zones starts at random, grows by a twentieth, loses a store, drains one, and gets

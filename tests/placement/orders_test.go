@@ -2,9 +2,11 @@ package placement_test
 
 import (
 	"encoding/json"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/scheduler/settings"
@@ -31,6 +33,45 @@ func TestAStoreIsGrantedItsLeaders(t *testing.T) {
 	w.change(func(c *settings.Changes) error { return c.Add(settings.GrantLeader, 4) })
 	w.settle(time.Minute)
 	require.Equal(t, w.store(4).replicas, w.store(4).leaders)
+}
+
+func TestAGrantDoesNotKeepFollowersFromMoving(t *testing.T) {
+	w := three(t, 60)
+	w.change(func(c *settings.Changes) error { return c.Add(settings.GrantLeader, 1) })
+	w.addStores("a", "b")
+	w.settle(5 * time.Minute)
+	require.Equal(t, 60, w.store(1).leaders)
+	require.InDelta(t, 30, w.store(5).replicas, 5)
+}
+
+// client-go scatters the parts of a split in one call each.
+func TestRegionsAreScatteredOneByOne(t *testing.T) {
+	w := three(t, 30)
+	w.change(func(c *settings.Changes) error { return c.Pause("all", settings.Forever) })
+	w.addStores("a", "b")
+	w.pass(10 * time.Second)
+	for _, id := range w.order {
+		_, err := w.c.Scatter(t.Context(), []uint64{id})
+		require.NoError(t, err)
+	}
+	w.settle(5 * time.Minute)
+	for _, s := range w.stores {
+		require.InDelta(t, 18, s.replicas, 1)
+		require.InDelta(t, 6, s.leaders, 1)
+	}
+}
+
+func TestADrainDoesNotStarveRepairs(t *testing.T) {
+	w := balanced(t, 5, 600)
+	require.NoError(t, w.model.RemoveStore(t.Context(), 1))
+	w.pass(5 * time.Second)
+	id := w.order[slices.IndexFunc(w.order, func(id uint64) bool { return w.regions[id].Peer(1) == nil })]
+	follower := slices.IndexFunc(w.regions[id].Meta.Peers, func(p *metapb.Peer) bool { return p.Id != w.regions[id].Leader.Id })
+	_, err := w.c.RemovePeer(t.Context(), id, w.regions[id].Meta.Peers[follower].StoreId)
+	require.NoError(t, err)
+	w.pass(time.Second)
+	w.until(time.Hour, "the repair", func() bool { return len(w.regions[id].Meta.Peers) == 3 })
+	require.Greater(t, w.store(1).replicas, 100)
 }
 
 func TestAPauseOutlastsTheTerm(t *testing.T) {

@@ -27,6 +27,7 @@ type store struct {
 	zone     string
 	capacity int64
 	dead     bool
+	older    bool // of a release that does not list its replicas
 
 	bytes             int64
 	replicas, leaders int
@@ -76,7 +77,9 @@ func (w *world) heartbeat(s *store) {
 		stats.BytesWritten, stats.KeysWritten = stats.BytesWritten+c.WrittenBytes, stats.KeysWritten+c.WrittenKeys
 		stats.QueryStats.Get, stats.QueryStats.Put = stats.QueryStats.Get+c.QueryStats.Get, stats.QueryStats.Put+c.QueryStats.Put
 	}
-	clear(s.counts)
+	if clear(s.counts); s.older {
+		stats.PeerStats, stats.QueryStats, stats.XXX_unrecognized = nil, nil, nil
+	}
 	if _, err := w.model.StoreHeartbeat(stats); err != nil {
 		require.ErrorAs(w.t, err, new(*cluster.StoreRemoved))
 		s.dead = true
