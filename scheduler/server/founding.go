@@ -27,6 +27,9 @@ const (
 	waitingHeader = "Flotilla-Waiting"
 
 	foundingPoll = 50 * time.Millisecond
+
+	// foundingElections is how many election intervals a majority of new members waits for the others.
+	foundingElections = 5
 )
 
 // waitingPort holds the peer port until etcd starts.
@@ -85,9 +88,11 @@ func (s *Server) found(port *waitingPort) error {
 }
 
 // awaitFounders returns when every other member has confirmed that this one has never run. A
-// majority is not enough: the member that is down may be the only one that remembers.
+// member that is down may be the only one that remembers, so a majority is enough only after a wait.
 func (s *Server) awaitFounders(others map[string]string) error {
-	for told := s.env.Now(); ; {
+	_, election := s.config.timing()
+	all, began := len(others)+1, s.env.Now()
+	for told := began; ; {
 		var last error
 		for _, name := range slices.Sorted(maps.Keys(others)) {
 			isNew, err := s.newTo(others[name])
@@ -103,9 +108,13 @@ func (s *Server) awaitFounders(others map[string]string) error {
 		if len(others) == 0 {
 			return nil
 		}
+		if 2*len(others) < all && s.env.Now().Sub(began) >= foundingElections*election {
+			s.log.Warn("a new cluster begins without some members of initial-cluster", "missing", slices.Sorted(maps.Keys(others)), "err", last)
+			return nil
+		}
 		if now := s.env.Now(); now.Sub(told) > remindEvery {
 			told = now
-			s.log.Warn("a new cluster waits for all members of initial-cluster", "missing", slices.Sorted(maps.Keys(others)), "err", last)
+			s.log.Warn("a new cluster waits for members of initial-cluster", "missing", slices.Sorted(maps.Keys(others)), "err", last)
 		}
 		if err := s.env.Sleep(s.ctx, foundingPoll); err != nil {
 			return err

@@ -173,6 +173,17 @@ func TestOneMemberGrowsAndShrinks(t *testing.T) {
 	})
 }
 
+// The first release began with a majority of initial-cluster.
+func TestAMajorityBeginsWithoutTheOthers(t *testing.T) {
+	t.Parallel()
+	cs := three(t)
+	a, b := start(t, cs[0]), start(t, cs[1])
+	eventually(t, func(c *assert.CollectT) { require.True(c, a.Leading() || b.Leading()) })
+	c := start(t, cs[2])
+	awaitMembers(t, c, "s0", "s1", "s2")
+	stopAll(a, b, c)
+}
+
 func TestLostDiskIsReplaced(t *testing.T) {
 	t.Parallel()
 	cs := three(t)
@@ -181,9 +192,13 @@ func TestLostDiskIsReplaced(t *testing.T) {
 	id := a.ClusterID()
 	stopAll(a, b, c)
 
-	// Two of three lose their disks while the third is down: they are a majority, and must not begin again.
+	// Two of three lose their disks while the third is down: they are a majority, and wait for it.
 	lost := []server.Config{emptied(t, cs[1]), emptied(t, cs[2])}
-	b, c = start(t, lost[0]), start(t, lost[1])
+	patient := func(c server.Config) server.Config {
+		c.ElectionInterval, c.Lease = quantity.Duration(30*time.Second), 60
+		return c
+	}
+	b, c = start(t, patient(lost[0])), start(t, patient(lost[1]))
 	require.Never(t, func() bool {
 		_, err := os.Stat(filepath.Join(lost[0].DataDir, "etcd"))
 		return err == nil
