@@ -83,6 +83,10 @@ level-mutants: ## the same for feature levels and expired values (a few minutes)
 gc-mutants: ## the same for the safe points of garbage collection (a minute)
 	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestSafePointMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: scheduler-mutants
+scheduler-mutants: ## the same for the scheduler: election, timestamps, ids, the model, repair and balance (5 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestSchedulerMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: compat
 compat: build ## real clients of several releases, and go-ycsb, against the built binary (COMPAT_FLAGS=-short for less; PD_CTL=/path/to/pd-ctl for more)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -v ./tests/compat $(COMPAT_FLAGS)

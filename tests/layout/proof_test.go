@@ -27,7 +27,7 @@ func TestWhatProofNamesExists(t *testing.T) {
 	for _, m := range mutants.Regions {
 		planted[m.Name] = true
 	}
-	for _, m := range slices.Concat(mutants.Levels, mutants.SafePoints) {
+	for _, m := range slices.Concat(mutants.Levels, mutants.SafePoints, mutants.Scheduler) {
 		planted[m.Name] = true
 	}
 	var rows []string
@@ -40,11 +40,14 @@ func TestWhatProofNamesExists(t *testing.T) {
 	for i := 1; i <= 16; i++ {
 		rows = append(rows, "R"+strconv.Itoa(i), "S"+strconv.Itoa(i))
 	}
+	for i := 1; i <= 8; i++ {
+		rows = append(rows, "P"+strconv.Itoa(i))
+	}
 	reportAll(t, checkProof(string(page), rows, planted, hasTest))
 }
 
 var (
-	proofRow    = regexp.MustCompile(`^\| ([LRST]\d+) \|`)
+	proofRow    = regexp.MustCompile(`^\| ([LPRST]\d+) \|`)
 	proofTest   = regexp.MustCompile("`([a-z][a-z0-9/]*) (Test\\w+)(/[\\w/]+)?`")
 	proofMutant = regexp.MustCompile("`((?:[A-Z]\\d+-)?[a-z]+(?:-[a-z]+)*)`")
 )

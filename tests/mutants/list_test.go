@@ -39,6 +39,9 @@ func TestLevelsFitTheSource(t *testing.T) { requireFits(t, Levels) }
 // TestSafePointsFitTheSource: every mutant of the safe points can be planted.
 func TestSafePointsFitTheSource(t *testing.T) { requireFits(t, SafePoints) }
 
+// TestSchedulerFitsTheSource: every mutant of the scheduler can be planted.
+func TestSchedulerFitsTheSource(t *testing.T) { requireFits(t, Scheduler) }
+
 // requireFits plants every mutant of a list that has its code, and returns the bugs that
 // their names begin with.
 func requireFits(t *testing.T, list []Mutant) (bugs map[string]bool) {

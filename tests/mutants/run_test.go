@@ -41,6 +41,11 @@ type rig struct {
 	args      []string // in the form that CI runs
 	long      []string // in the long form
 	skipTests string
+	below     []string // it runs only on mutants whose files begin with one of these; nil: on all
+}
+
+func (r *rig) runsOn(m *Mutant) bool {
+	return r.below == nil || slices.ContainsFunc(r.below, func(dir string) bool { return strings.HasPrefix(m.File, dir) })
 }
 
 var rigs = []rig{
@@ -145,7 +150,28 @@ func TestSafePointMutants(t *testing.T) {
 	}}).run(t)
 }
 
-func (s *suite) run(t *testing.T) {
+// TestSchedulerMutants does the same for the scheduler. Every mutant must be seen.
+func TestSchedulerMutants(t *testing.T) {
+	unit := func(pkg string, also ...string) rig {
+		return rig{name: "unit", pkg: "./" + pkg, run: ".", args: brief, below: append(also, pkg)}
+	}
+	rigs := []rig{
+		unit("scheduler/election"), unit("scheduler/tso"), unit("scheduler/id", "scheduler/storage"),
+		unit("scheduler/cluster", "scheduler/storage"), unit("scheduler/checker", "scheduler/placement"),
+		unit("scheduler/operator"), unit("scheduler/coordinator"), unit("raftstore/peer"),
+		{name: "placement", pkg: "./tests/placement", run: ".", args: brief,
+			below: []string{"scheduler/placement", "scheduler/checker", "scheduler/schedulers", "scheduler/coordinator"}},
+		{name: "sim", pkg: "./tests/sim", run: "TestSeeds$/^scheduler$",
+			args: []string{"-seeds=999", "-shrink=0"}, long: []string{"-seeds=8000", "-shrink=0"}},
+	}
+	s := &suite{"the scheduler", "scheduler-mutants", "scheduler.go", Scheduler, schedulerElsewhere, rigs}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
+// run returns the number of mutants that no rig has seen.
+func (s *suite) run(t *testing.T) (survivors int) {
 	t.Helper()
 	repository, err := filepath.Abs(root)
 	if err != nil {
@@ -202,6 +228,7 @@ func (s *suite) run(t *testing.T) {
 	if *only == "" && *with == "" && 100*dead < need*len(chosen) {
 		t.Errorf("%d of %d mutants are seen, want %d %%", dead, len(chosen), need)
 	}
+	return len(chosen) - dead
 }
 
 func (s *suite) chosenOnes(t *testing.T) (chosen []Mutant) {
@@ -312,7 +339,7 @@ func (s *suite) judge(repository, dir, overlay string, m *Mutant) (verdict, erro
 			contains, err := contains(repository, r.pkg, path.Dir(m.File))
 			if err != nil {
 				return nil, err
-			} else if !contains {
+			} else if !contains || !r.runsOn(m) {
 				continue
 			}
 		}
