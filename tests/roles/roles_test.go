@@ -130,9 +130,7 @@ func (who caller) request(ctx context.Context, web *http.Client, addr, route str
 	if who.tls == nil {
 		scheme = "http://"
 	}
-	if strings.HasPrefix(target, "/debug/pprof/") {
-		target += "?seconds=1"
-	}
+	target += map[string]string{"/debug/pprof/profile": "?seconds=1", "/debug/pprof/trace": "?seconds=0.001"}[target] // the shortest
 	req, err := http.NewRequestWithContext(ctx, method, scheme+addr+target, strings.NewReader("!"))
 	if err != nil {
 		return "is malformed", err
@@ -209,8 +207,8 @@ func TestEveryRoleTriesEverything(t *testing.T) {
 						got, err := who.request(t.Context(), web, addr, route)
 						assert.Equal(t, want, got, "%s requests %s on %s (%s): %v", who.name, route, holder(p.kind, i), addr, err)
 					}
-					if strings.Contains(route, "/debug/pprof/") {
-						profiles.Go(try) // some take a second
+					if route == "GET /debug/pprof/profile" {
+						profiles.Go(try) // it takes a second
 					} else {
 						try()
 					}
