@@ -133,7 +133,7 @@ func (c *cluster) set(key string, value any) {
 // await polls until the condition returns nil, and returns how long that took.
 func (c *cluster) await(what string, condition func() error) time.Duration {
 	c.t.Helper()
-	for began := time.Now(); ; time.Sleep(lookEvery) {
+	for began := time.Now(); ; time.Sleep(lookEvery) { //sleep: polls the condition
 		err := condition()
 		if err == nil {
 			return time.Since(began)

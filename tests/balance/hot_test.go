@@ -138,7 +138,7 @@ func (c *cluster) requireSpread(meters map[string]meter, l *load) {
 	}
 	var uneven time.Duration // the end of the last window over the limit
 	for end := measureEach; end <= hotGoal+*hold; end += measureEach {
-		for ; time.Since(began) < end; time.Sleep(lookEvery) {
+		for ; time.Since(began) < end; time.Sleep(lookEvery) { //sleep: the load is measured over a time
 			c.regions()
 		}
 		for _, name := range slices.Sorted(maps.Keys(meters)) {
