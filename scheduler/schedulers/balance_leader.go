@@ -66,7 +66,7 @@ func (b *balanceLeader) Propose(s *State, why *verdict.List) *Proposal {
 	return take()
 }
 
-// widest returns the transfer in one of the regions that narrows the widest gap. A leader returns
+// widest returns the transfer in one of the regions that narrows the widest gap. An idle leader returns
 // to a store that it has left lately only if no other transfer will do.
 func widest(s *State, regions iter.Seq[*cluster.Region], gap int, why *verdict.List) (best *Proposal) {
 	var rank []int // of best
@@ -102,6 +102,9 @@ func refusesLead(s *State, r *cluster.Region, to uint64, most int) string {
 	}
 	if store, by := s.heats(r, transfer(r, to), load.Rates{}); store != 0 {
 		return "would have too many " + by.String()
+	}
+	if _, busy := s.Loads.Region(r.ID()); busy { // it may have left for its traffic
+		return s.cannotLeadAgain(r, to)
 	}
 	return s.cannotTakeLead(r, to)
 }

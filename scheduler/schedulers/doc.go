@@ -16,8 +16,8 @@
 //   - A move must narrow a gap, and the gap must exceed a tolerance.
 //   - Running operators count as done.
 //   - No move for bytes or leaders takes a store's traffic near the level at which it is relieved.
-//   - Nothing returns to a store that it left within schedule.region-rest-time. Only a leader may,
-//     as the last way to even out the numbers.
+//   - Nothing returns to a store that it left within schedule.region-rest-time. Only the leader of
+//     an idle region may, as the last way to even out the numbers.
 //
 // The package reads no clock and draws no random numbers.
 package schedulers
