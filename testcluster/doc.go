@@ -23,7 +23,8 @@
 // [Cluster.Kill] and [Cluster.Restart] stop and start a store or the scheduler.
 // [Cluster.Partition] and [Cluster.Heal] cut and restore the connections between them.
 // [Cluster.Advance] moves the clock. To aim a fault, [Cluster.SplitTxn] and [Cluster.SplitRaw]
-// put keys into different regions, and [Cluster.Leader] finds the store that serves a key.
+// put keys into different regions, and [Cluster.Leader] finds the store that serves a key. The
+// scheduler does not balance, so a leader changes only after a fault.
 //
 // # Garbage collection
 //

@@ -64,6 +64,7 @@ func (c *Cluster) adjustScheduler(o *server.Options) {
 	o.Host = server.Host{Listen: c.network.ports[Scheduler].listen, Dial: c.network.dialer(Scheduler), Clock: c.clock, NoSync: c.memory != nil}
 	// After a restart timestamps stand still for this long, and Advance would move them by less.
 	o.Config.TSOSaveInterval = 100 * quantity.Millisecond
+	o.Config.Schedule.NoBalancing()
 }
 
 // adjustStore puts a store on the test's network, clock and disk.

@@ -49,6 +49,7 @@ type cluster struct {
 
 func newCluster(t *testing.T) *cluster {
 	c := &cluster{t: t, dir: t.TempDir(), scheduler: server.DefaultConfig()}
+	c.scheduler.Schedule.NoBalancing()
 	host := ownHost()
 	c.scheduler.DataDir, c.scheduler.StatusAddr = filepath.Join(c.dir, "scheduler"), ""
 	c.scheduler.ClientURLs = "http://" + host + ":0"

@@ -72,7 +72,7 @@ func newFleet(t *testing.T, stores int, repair bool) *fleet {
 	require.NoError(t, f.model.Bootstrap(t.Context(), f.store(1), first))
 	config := settings.Default()
 	config.Schedule.EnableReplicaChecker, config.Schedule.MaxStoreDownTime = repair, quantity.Duration(downAfter)
-	config.Schedule.RegionScheduleLimit, config.Schedule.LeaderScheduleLimit = 0, 0 // tests/placement tests balancing
+	config.Schedule.NoBalancing() // tests/placement tests balancing
 	f.options = coordinator.Options{
 		Cluster: f.model, KV: f.kv, Config: config, NewID: func(context.Context) (uint64, error) { return f.newID(), nil },
 		Send: f.obey, Ended: func(r operator.Record) { f.ended = append(f.ended, r) }, Env: f.world, Logger: quiet,

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/load"
@@ -16,8 +17,18 @@ import (
 // lost in the noise of the rates, and a region that is all of a store's traffic would only wander.
 const relief = 0.9
 
+// Stores report at different moments, so a change of the whole cluster's traffic makes some look hot for
+// a heartbeat. A store below veryHot times the mean is relieved only after confirmAfter.
+const (
+	veryHot      = 2
+	confirmAfter = 15 * time.Second
+)
+
 // balanceHot moves busy regions off the stores with the most traffic, one measure after the other.
-type balanceHot struct{ samplers [load.Dims]sampler }
+type balanceHot struct {
+	samplers [load.Dims]sampler
+	since    [load.Dims]map[uint64]time.Time // by store: since when it has had too much
+}
 
 func (*balanceHot) Name() string { return settings.BalanceHot }
 
@@ -38,6 +49,7 @@ func (b *balanceHot) Propose(s *State, why *verdict.List) *Proposal {
 	for d := range load.Dims {
 		limit := max(d.Floor(), hot*s.Loads.Mean[d])
 		if !slices.ContainsFunc(s.Stores, func(store *cluster.Store) bool { return s.Loads.Store(store.Meta.Id)[d] > limit }) {
+			b.since[d] = nil
 			continue
 		}
 		calm = false
@@ -47,7 +59,7 @@ func (b *balanceHot) Propose(s *State, why *verdict.List) *Proposal {
 		})
 		sources := slices.DeleteFunc(slices.Clone(t.stores), func(x scored) bool { return x.score <= limit })
 		slices.Reverse(sources)
-		if p := b.samplers[d].search(s.Now, sources, "has too many "+d.String(), why, t.relieve); p != nil {
+		if p := b.samplers[d].search(s.Now, t.confirmed(sources, &b.since[d]), "has too many "+d.String(), why, t.relieve); p != nil {
 			return p
 		}
 	}
@@ -55,6 +67,24 @@ func (b *balanceHot) Propose(s *State, why *verdict.List) *Proposal {
 		why.Add(0, 0, "no store has notable traffic of more than %.2f times the mean", hot)
 	}
 	return nil
+}
+
+// confirmed returns the sources that have had too much for long enough, and updates since when they have.
+func (t *hotTurn) confirmed(sources []scored, since *map[uint64]time.Time) []scored {
+	before := *since
+	*since = make(map[uint64]time.Time, len(sources))
+	return slices.DeleteFunc(sources, func(s scored) bool {
+		began := cmp.Or(before[s.id], t.Now)
+		if s.score > veryHot*t.Loads.Mean[t.dim] {
+			began = t.Now.Add(-confirmAfter)
+		}
+		(*since)[s.id] = began
+		if t.Now.Sub(began) >= confirmAfter {
+			return false
+		}
+		t.why.Add(0, s.id, "store %d has had too many %s for less than %v", s.id, t.dim, confirmAfter)
+		return true
+	})
 }
 
 // relieve proposes to move the busiest region of a store that fits elsewhere.

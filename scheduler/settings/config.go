@@ -113,3 +113,8 @@ func (c Config) Check(bad *complaint.List) {
 	span("schedule.split-merge-interval", s.SplitMergeInterval, 0, maxInterval)
 	span("schedule.region-rest-time", s.RegionRestTime, 0, 24*time.Hour)
 }
+
+// NoBalancing turns off everything that moves or merges healthy regions.
+func (s *Schedule) NoBalancing() {
+	s.LeaderScheduleLimit, s.RegionScheduleLimit, s.HotRegionScheduleLimit, s.MergeScheduleLimit = 0, 0, 0, 0
+}

@@ -101,3 +101,16 @@ func TestAStoreOfAnOlderReleaseDoesNotLookIdle(t *testing.T) {
 	w.pass(2 * time.Minute)
 	require.Empty(t, w.operators)
 }
+
+// Stores report at different moments, so some show the change before the others.
+func TestAChangeOfAllTrafficMovesNothing(t *testing.T) {
+	w := even(t)
+	for _, reads := range []float64{20, 12, 20, 30, 20} {
+		w.traffic = nil
+		for _, id := range w.order {
+			w.traffic = append(w.traffic, traffic{region: id, reads: reads})
+		}
+		w.pass(43 * time.Second)
+	}
+	require.Empty(t, w.operators)
+}
