@@ -76,6 +76,10 @@ func (t *TLS) server(m *material) *tls.Config {
 		ClientAuth:   tls.RequireAndVerifyClientCert,
 		ClientCAs:    m.authorities,
 		VerifyConnection: func(state tls.ConnectionState) error {
+			// The scheduler's members call each other here, and need not be listed twice.
+			if name := state.PeerCertificates[0].Subject.CommonName; slices.Contains(t.SchedulerCN, name) {
+				return nil
+			}
 			return checkListed(state.PeerCertificates[0], "cert-allowed-cn", t.AllowedCN)
 		},
 	}

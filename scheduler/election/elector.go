@@ -200,11 +200,12 @@ func (e *Elector) serve(ctx context.Context, term *Leadership, lead func(context
 func (e *Elector) renewer(term *Leadership) func(context.Context) error {
 	pause := term.ttl / 3
 	return func(ctx context.Context) error {
-		for {
-			if err := e.o.Env.Sleep(ctx, pause); err != nil {
+		for sent := e.o.Env.Now(); ; {
+			// The term counts from the sending, so a slow renewal must not delay the next.
+			if err := e.o.Env.Sleep(ctx, min(pause, sent.Add(pause).Sub(e.o.Env.Now()))); err != nil {
 				return err
 			}
-			sent := e.o.Env.Now()
+			sent = e.o.Env.Now()
 			limited, cancel := env.WithTimeout(ctx, e.o.Env, e.patience())
 			err := e.renew(limited, term)
 			cancel()

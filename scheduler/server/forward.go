@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/pkg/errors"
@@ -20,7 +21,8 @@ import (
 const (
 	forwardedHost = "pd-forwarded-host"
 
-	maxForwarded     = 1024        // calls, streams and HTTP requests at a time
+	maxForwarded     = 1024        // calls and HTTP requests at a time
+	maxRelayed       = 16384       // streams, which are mostly idle
 	forwardTimeout   = time.Minute // of all but streams
 	maxResponseBytes = math.MaxInt32
 )
@@ -30,6 +32,9 @@ const (
 func (s *Server) forwardTo(ctx context.Context, method string) string {
 	host := metadata.ValueFromIncomingContext(ctx, forwardedHost)
 	if len(host) == 0 || authority(host[0]) == authority(s.clientURL) || !strings.HasPrefix(method, "/pdpb.PD/") {
+		return ""
+	}
+	if _, known := offered()[method]; !known { // this release does not know which role a later one demands
 		return ""
 	}
 	return authority(host[0])
@@ -44,9 +49,9 @@ func authority(url string) string {
 }
 
 // forward runs do, unless too many run already. Its context ends when this member closes.
-func (s *Server) forward(ctx context.Context, do func(context.Context) error) error {
-	defer s.forwarded.Add(-1)
-	if s.forwarded.Add(1) > maxForwarded {
+func (s *Server) forward(ctx context.Context, running *atomic.Int64, most int64, do func(context.Context) error) error {
+	defer running.Add(-1)
+	if running.Add(1) > most {
 		return errTooManyForwarded
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -80,7 +85,7 @@ func (s *Server) invoke(ctx context.Context, addr, method string, req, resp any)
 	}
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 	defer cancel()
-	return s.forward(ctx, func(ctx context.Context) error { return conn.Invoke(ctx, method, req, resp) })
+	return s.forward(ctx, &s.forwarded, maxForwarded, func(ctx context.Context) error { return conn.Invoke(ctx, method, req, resp) })
 }
 
 func (s *Server) forwardUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
@@ -104,7 +109,7 @@ func (s *Server) forwardStream(srv any, caller grpc.ServerStream, info *grpc.Str
 	if err != nil {
 		return err
 	}
-	return s.forward(caller.Context(), func(ctx context.Context) error {
+	return s.forward(caller.Context(), &s.relayed, maxRelayed, func(ctx context.Context) error {
 		ctx = metadata.AppendToOutgoingContext(ctx, passedOn, "1")
 		member, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, info.FullMethod)
 		if err != nil {

@@ -41,7 +41,7 @@ func (s *Server) forwarding(local http.Handler) http.Handler {
 		case err == nil && leader == nil:
 			local.ServeHTTP(w, r)
 		case err == nil:
-			err = s.forward(r.Context(), func(ctx context.Context) error { return s.proxy(ctx, leader, w, r) })
+			err = s.forward(r.Context(), &s.forwarded, maxForwarded, func(ctx context.Context) error { return s.proxy(ctx, leader, w, r) })
 		}
 		if err != nil {
 			w.Header().Set("Content-Type", "application/json; charset=utf-8")

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/pkg/errors"
@@ -36,6 +37,9 @@ const (
 type waitingPort struct {
 	*probe.Port
 	called env.Event // a running etcd has taken this member for its peer
+
+	founders string      // initial-cluster
+	stranger atomic.Bool // such an etcd is none of the founders
 }
 
 func (s *Server) openWaitingPort() (*waitingPort, error) {
@@ -43,7 +47,7 @@ func (s *Server) openWaitingPort() (*waitingPort, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &waitingPort{called: env.NewEvent(s.env)}
+	p := &waitingPort{called: env.NewEvent(s.env), founders: s.config.InitialCluster}
 	p.Port = probe.NewPort(l, p)
 	s.task(func() { _ = p.Serve() }) // etcd reports a port that does not work
 	return p, nil
@@ -51,6 +55,9 @@ func (s *Server) openWaitingPort() (*waitingPort, error) {
 
 func (p *waitingPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if strings.HasPrefix(r.URL.Path, "/raft") {
+		if !strings.Contains(p.founders, r.Header.Get("X-PeerURLs")) {
+			p.stranger.Store(true)
+		}
 		p.called.Wake()
 	}
 	w.Header().Set(waitingHeader, "1")
@@ -67,7 +74,7 @@ func (s *Server) found(port *waitingPort) error {
 	}
 	var err error
 	if len(others) > 0 {
-		err = s.awaitFounders(others)
+		err = s.awaitFounders(others, port)
 	} else {
 		// Members that joined this one in an earlier life are known only by their calls. If they
 		// are down now, the new token keeps their messages out later.
@@ -89,7 +96,7 @@ func (s *Server) found(port *waitingPort) error {
 
 // awaitFounders returns when every other member has confirmed that this one has never run. A
 // member that is down may be the only one that remembers, so a majority is enough only after a wait.
-func (s *Server) awaitFounders(others map[string]string) error {
+func (s *Server) awaitFounders(others map[string]string, port *waitingPort) error {
 	_, election := s.config.timing()
 	all, began := len(others)+1, s.env.Now()
 	for told := began; ; {
@@ -109,6 +116,9 @@ func (s *Server) awaitFounders(others map[string]string) error {
 			return nil
 		}
 		if 2*len(others) < all && s.env.Now().Sub(began) >= foundingElections*election {
+			if port.stranger.Load() {
+				return s.lostData("a member that joined later calls its peer port")
+			}
 			s.log.Warn("a new cluster begins without some members of initial-cluster", "missing", slices.Sorted(maps.Keys(others)), "err", last)
 			return nil
 		}

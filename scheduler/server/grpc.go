@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"math"
+	"sync"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/meta_storagepb"
@@ -57,7 +58,7 @@ func (s *Server) newGRPC() (*grpc.Server, error) {
 }
 
 // offered returns the methods that this package serves, with their access classes.
-func offered() map[string]security.Access {
+var offered = sync.OnceValue(func() map[string]security.Access {
 	table := make(map[string]security.Access)
 	for access, methods := range map[security.Access][]string{
 		security.Client: {
@@ -84,7 +85,7 @@ func offered() map[string]security.Access {
 		}
 	}
 	return table
-}
+})
 
 // notOffered returns all methods of the services; the entries of offered override them.
 func notOffered() map[string]security.Access {

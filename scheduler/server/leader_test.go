@@ -45,7 +45,7 @@ func steady(t *testing.T) []server.Config {
 	for i := range cs {
 		cs[i].Lease, cs[i].ElectionInterval = 60, quantity.Duration(30*time.Second)
 	}
-	cs[2].ElectionInterval = quantity.Duration(time.Second) // it wins the first election
+	cs[2].ElectionInterval = quantity.Duration(3 * time.Second) // it wins the first election
 	return cs
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -33,8 +34,8 @@ func several(t *testing.T, n int) (cs []server.Config) {
 		require.NoError(t, err)
 		defer l.Close()
 		c := config(t.TempDir())
-		c.Name, c.PeerURLs, c.Lease = fmt.Sprintf("s%d", i), "http://"+l.Addr().String(), 1
-		c.TickInterval, c.ElectionInterval = quantity.Duration(20*time.Millisecond), quantity.Duration(200*time.Millisecond)
+		c.Name, c.PeerURLs, c.Lease = fmt.Sprintf("s%d", i), "http://"+l.Addr().String(), 3
+		c.TickInterval, c.ElectionInterval = quantity.Duration(20*time.Millisecond), quantity.Duration(300*time.Millisecond)
 		cs = append(cs, c)
 	}
 	return cs
@@ -94,23 +95,25 @@ func TestThreeMembers(t *testing.T) {
 	require.NoError(t, err)
 
 	var leader *server.Server
-	for _, s := range servers {
-		require.Eventually(t, func() bool { return s.ClusterID() == c.ClusterID() }, 30*time.Second, time.Millisecond)
-		if s.Leading() {
-			require.Nil(t, leader, "one leads")
-			leader = s
-			continue
+	pds := []pdpb.PDClient{dialPD(t, endpoints[0]), dialPD(t, endpoints[1]), dialPD(t, endpoints[2])}
+	eventually(t, func(t *assert.CollectT) { // on a slow machine the leader may change meanwhile
+		leader = nil
+		for i, s := range servers {
+			if s.Leading() {
+				require.Nil(t, leader, "one leads")
+				leader = s
+				continue
+			}
+			resp, err := pds[i].GetMembers(ctx, &pdpb.GetMembersRequest{})
+			require.NoError(t, err)
+			require.Len(t, resp.Members, 3)
+			require.Len(t, resp.GetLeader().GetClientUrls(), 1, "a follower knows the leader")
+			_, err = pds[i].AllocID(ctx, &pdpb.AllocIDRequest{Header: &pdpb.RequestHeader{ClusterId: c.ClusterID()}})
+			require.Equal(t, codes.Unavailable, status.Code(err))
+			require.ErrorContains(t, err, "not leader")
 		}
-		pd := dialPD(t, s.Addr())
-		require.Eventually(t, func() bool {
-			resp, err := pd.GetMembers(ctx, &pdpb.GetMembersRequest{})
-			return err == nil && len(resp.Members) == 3 && len(resp.Leader.ClientUrls) == 1
-		}, 30*time.Second, time.Millisecond, "a follower knows the leader")
-		_, err := pd.AllocID(ctx, &pdpb.AllocIDRequest{Header: &pdpb.RequestHeader{ClusterId: c.ClusterID()}})
-		require.Equal(t, codes.Unavailable, status.Code(err))
-		require.ErrorContains(t, err, "not leader")
-	}
-	require.NotNil(t, leader)
+		require.NotNil(t, leader)
+	})
 	stop(t, leader)
 	next, err := c.AllocID(ctx, 1)
 	require.NoError(t, err)

@@ -82,6 +82,7 @@ type Server struct {
 
 	peers      *peers
 	forwarded  atomic.Int64                        // calls and requests in flight
+	relayed    atomic.Int64                        // forwarded streams
 	leadership atomic.Pointer[election.Leadership] // nil on a follower
 	changing   chan struct{}                       // holds a token while the members or the leader change
 	preference preference                          // used by one term at a time
