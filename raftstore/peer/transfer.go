@@ -27,6 +27,11 @@ func (p *Peer) beginTransfer(m *ProposeAdmin) error {
 	if to == 0 {
 		return &region.Refused{Region: p.region.Id, Why: "no transfer target is a live, up-to-date voter other than the leader"}
 	}
+	if p.transferring() && p.role.Transferee != to && region.Joint(p.region) {
+		// Raft hands over by itself when a change demotes the leader. Another transfer would void the
+		// successor's campaign, and leave the region without a leader for a time-out.
+		return &region.Refused{Region: p.region.Id, Why: "the leader is already handing over to another voter"}
+	}
 	if err := p.raft.TransferLeader(to); err != nil {
 		return p.refusal(err)
 	}

@@ -34,7 +34,7 @@ func (c *cluster) drain(store uint64, d *data) {
 		return float64(bytes[store])
 	}
 	all := left()
-	c.set("schedule.max-snapshot-count", 4) // the default: with more, a few dozen replicas would leave all at once
+	c.set("schedule.max-snapshot-count", 4)                                         // the default: with more, a few dozen replicas would leave all at once
 	c.limitSnapshots(int(2 * all / float64(len(c.stores)-1) / drainTime.Seconds())) // twice, because the stages of a snapshot wait in turn
 	m, began := c.watch(), time.Now()
 	command, err := process.Start(process.Command{

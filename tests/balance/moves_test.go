@@ -41,7 +41,7 @@ func (m *moves) note(regions []*admin.Region) {
 			m.regions[r.ID] = &history{peers: peers}
 		}
 		m.notePeers(r.ID, peers)
-		if r.Leader != nil {
+		if r.Leader != nil && len(r.Peers) <= 3 { // during a move, leadership may pass through any voter
 			m.noteLeader(r.ID, r.Leader.StoreID)
 		}
 	}
