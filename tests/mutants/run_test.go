@@ -162,7 +162,7 @@ func TestSchedulerMutants(t *testing.T) {
 		{name: "placement", pkg: "./tests/placement", run: ".", args: brief,
 			below: []string{"scheduler/placement", "scheduler/checker", "scheduler/schedulers", "scheduler/coordinator"}},
 		{name: "sim", pkg: "./tests/sim", run: "TestSeeds$/^scheduler$",
-			args: []string{"-seeds=999", "-shrink=0"}, long: []string{"-seeds=8000", "-shrink=0"}},
+			args: []string{"-seeds=1500", "-shrink=0"}, long: []string{"-seeds=12000", "-shrink=0"}},
 	}
 	s := &suite{"the scheduler", "scheduler-mutants", "scheduler.go", Scheduler, schedulerElsewhere, rigs}
 	if survivors := s.run(t); survivors > 0 && *with == "" {

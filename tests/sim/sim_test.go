@@ -55,7 +55,7 @@ var tenants = []struct {
 	{"transactions", stores.Transactions, stores.Faults, stores.EnoughTransactions,
 		without(sim.Terms, sim.RemovedStores, sim.TornWrites, sim.Writes, sim.FollowerReads, sim.RefusedOps, sim.UnknownOps, sim.Healed), 30},
 	{"scheduler", stores.Scheduled, stores.ScheduledFaults, stores.EnoughScheduled,
-		without(sim.Transactions, sim.OldWrites, sim.TornWrites, sim.Ill, sim.Healed), 6},
+		without(sim.Transactions, sim.OldWrites, sim.TornWrites, sim.Ill, sim.Healed), 4},
 }
 
 // without returns the counts from first to last, and some others.
