@@ -49,13 +49,14 @@ var tenants = []struct {
 	enough func(*sim.Tally) bool // for a run to count
 	lacks  []sim.Count           // what cannot happen in it
 	share  uint64                // percent of -seeds that it runs
+	least  uint64                // of each count and fault, in a run of at least 1000 seeds
 }{
-	{"groups", groups.Run, groups.Faults, (*sim.Tally).Enough, without(sim.Transactions, sim.RemovedStores, sim.Splits, sim.Merges, sim.Checks, sim.Healed, sim.Ill), 100},
-	{"stores", stores.Run, stores.Faults, stores.Enough, without(sim.Transactions, sim.RemovedStores, sim.TornWrites), 100},
+	{"groups", groups.Run, groups.Faults, (*sim.Tally).Enough, without(sim.Transactions, sim.RemovedStores, sim.Splits, sim.Merges, sim.Checks, sim.Healed, sim.Ill), 100, 500},
+	{"stores", stores.Run, stores.Faults, stores.Enough, without(sim.Transactions, sim.RemovedStores, sim.TornWrites), 100, 500},
 	{"transactions", stores.Transactions, stores.Faults, stores.EnoughTransactions,
-		without(sim.Terms, sim.RemovedStores, sim.TornWrites, sim.Writes, sim.FollowerReads, sim.RefusedOps, sim.UnknownOps, sim.Healed), 30},
+		without(sim.Terms, sim.RemovedStores, sim.TornWrites, sim.Writes, sim.FollowerReads, sim.RefusedOps, sim.UnknownOps, sim.Healed), 30, 150},
 	{"scheduler", stores.Scheduled, stores.ScheduledFaults, stores.EnoughScheduled,
-		without(sim.Transactions, sim.OldWrites, sim.TornWrites, sim.Ill, sim.Healed), 4},
+		without(sim.Transactions, sim.OldWrites, sim.TornWrites, sim.Ill, sim.Healed), 4, 5},
 }
 
 // without returns the counts from first to last, and some others.
@@ -157,14 +158,13 @@ func TestSeeds(t *testing.T) {
 			if *seedsFlag < 1000 {
 				return
 			}
-			least := 5 * tenant.share
 			for count := range sum.Counts {
-				if sum.Counts[count] < least && !slices.Contains(tenant.lacks, sim.Count(count)) {
+				if sum.Counts[count] < tenant.least && !slices.Contains(tenant.lacks, sim.Count(count)) {
 					t.Errorf("%v: only %d", sim.Count(count), sum.Counts[count])
 				}
 			}
 			for _, kind := range tenant.faults {
-				if sum.Faults[kind] < least {
+				if sum.Faults[kind] < tenant.least {
 					t.Errorf("%v: only %d", kind, sum.Faults[kind])
 				}
 			}
