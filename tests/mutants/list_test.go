@@ -17,7 +17,7 @@ func TestListFitsTheSource(t *testing.T) {
 	for _, e := range elsewhere {
 		bugs[e.Name] = true
 	}
-	requireBugs(t, "R", bugs)
+	requireBugs(t, "R", 16, bugs)
 }
 
 // TestRegionsFitTheSource: the same of the bugs of regions, but for those that wait
@@ -27,7 +27,7 @@ func TestRegionsFitTheSource(t *testing.T) {
 	for _, e := range regionsElsewhere {
 		bugs[e.Name] = true
 	}
-	requireBugs(t, "S", bugs)
+	requireBugs(t, "S", 16, bugs)
 }
 
 // TestTransactionsFitTheSource: every mutant of transactions can be planted.
@@ -39,8 +39,14 @@ func TestLevelsFitTheSource(t *testing.T) { requireFits(t, Levels) }
 // TestSafePointsFitTheSource: every mutant of the safe points can be planted.
 func TestSafePointsFitTheSource(t *testing.T) { requireFits(t, SafePoints) }
 
-// TestSchedulerFitsTheSource: every mutant of the scheduler can be planted.
-func TestSchedulerFitsTheSource(t *testing.T) { requireFits(t, Scheduler) }
+// TestSchedulerFitsTheSource: the same of the bugs of the scheduler, P1 to P8.
+func TestSchedulerFitsTheSource(t *testing.T) {
+	bugs := requireFits(t, Scheduler)
+	for _, e := range schedulerElsewhere {
+		bugs[e.Name] = true
+	}
+	requireBugs(t, "P", 8, bugs)
+}
 
 // requireFits plants every mutant of a list that has its code, and returns the bugs that
 // their names begin with.
@@ -65,9 +71,9 @@ func requireFits(t *testing.T, list []Mutant) (bugs map[string]bool) {
 	return bugs
 }
 
-func requireBugs(t *testing.T, letter string, bugs map[string]bool) {
+func requireBugs(t *testing.T, letter string, last int, bugs map[string]bool) {
 	t.Helper()
-	for i := 1; i <= 16; i++ {
+	for i := 1; i <= last; i++ {
 		if bug := letter + strconv.Itoa(i); !bugs[bug] {
 			t.Errorf("%s is neither planted nor accounted for", bug)
 		}
