@@ -75,10 +75,10 @@ func printRemoval(w io.Writer, s *admin.Store, now time.Time) {
 		fmt.Fprintf(w, "Last heartbeat: %s. Keep its disk, and restart it if at all possible: %s may need it, and cannot be moved without it (flotilla status).\n",
 			lastHeard(s, now), count(s.Leaving.Stuck, "region"))
 	case storeHealth(s, now) != stateUp:
-		fmt.Fprintf(w, "Last heartbeat: %s. The store need not come back: its replicas are rebuilt on other stores, up to four at a time on each.\n", lastHeard(s, now))
+		fmt.Fprintf(w, "Last heartbeat: %s. The store need not come back: its replicas are rebuilt on other stores, a few at a time on each.\n", lastHeard(s, now))
 		fmt.Fprintf(w, "To replace it, start a store in an empty directory, also at the same address (%s).\n", s.Store.Address)
 	default:
-		fmt.Fprintf(w, "It must keep running until it is removed: the others copy its %s, up to four replicas at a time to each.\n", s.Status.UsedSize)
+		fmt.Fprintf(w, "It must keep running until it is removed: the others copy its %s, a few replicas at a time to each.\n", s.Status.UsedSize)
 	}
 	fmt.Fprintf(w, "flotilla store list shows the progress; flotilla store keep %d cancels the removal.\n", id)
 }

@@ -30,7 +30,7 @@ func TestARemovalSaysWhatHappensNext(t *testing.T) {
 	}
 	asItIs := func(*admin.Store) {}
 	require.Equal(t, "store 3 is leaving: 2 replicas to move\n"+
-		"It must keep running until it is removed: the others copy its 3GiB, up to four replicas at a time to each.\n"+
+		"It must keep running until it is removed: the others copy its 3GiB, a few replicas at a time to each.\n"+
 		"flotilla store list shows the progress; flotilla store keep 3 cancels the removal.\n", removal("Offline", time.Second, asItIs))
 	for name, silent := range map[string]time.Duration{"Disconnected": time.Minute, "Down": time.Hour, "Offline": time.Minute} {
 		text := removal(name, silent, asItIs)

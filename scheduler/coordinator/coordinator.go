@@ -73,7 +73,8 @@ type Coordinator struct {
 	schedulers []schedulers.Scheduler
 	eager      map[string]bool // by scheduler: its last turn began an operator
 	moves      schedulers.Moves
-	loads      *load.Loads // as of the last tick, with the moves since
+	loads      *load.Loads // as of a recent tick, with the moves since
+	loadsLast  int         // for so many more ticks
 	gate       gate
 	unknown    string // why the gate was closed at the last tick
 }
@@ -162,6 +163,24 @@ func (c *Coordinator) Observe(region uint64) {
 	if command != nil {
 		c.o.Send(command)
 	}
+}
+
+// addTo admits an operator that was made from a forecast, and counts it there. It returns where the
+// region will be.
+func (c *Coordinator) addTo(f *placement.Forecast, o *operator.Operator) (cluster.Placement, error) {
+	r := f.Region(o.Region)
+	to := o.Outcome(r) // before the controller owns o
+	if _, err := c.add(o); err != nil {
+		return to, err
+	}
+	f.Expect(r, to)
+	if into := f.Region(o.Also); into != nil {
+		f.Expect(into, into.Placement())
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f.Room = c.ctl.Room(f.View, o.Origin)
+	return to, nil
 }
 
 // add admits an operator and sends its first command.

@@ -70,7 +70,7 @@ func (c *Coordinator) patrol(ctx context.Context) {
 	var checked []uint64
 	failing := func(s *cluster.Store) bool { return checker.Fault(f, s) != "" }
 	for _, r := range c.patroller.next(f.View, failing) {
-		if r = f.Region(r.ID()); r == nil || f.Held(r.ID()) && !(checker.Faulty(f, r) && c.balancing(r.ID())) {
+		if f.Held(r.ID()) && !(checker.Faulty(f, r) && c.balancing(r.ID())) {
 			continue
 		}
 		if uint64(running) >= limit {
@@ -80,11 +80,11 @@ func (c *Coordinator) patrol(ctx context.Context) {
 		checked = append(checked, r.ID())
 		o, err := checker.Check(f, r, c.newID(ctx), why)
 		if o != nil {
-			to := o.Outcome(r)
-			if _, err = c.add(o); err == nil && !checker.Faulty(f, r) { // a store that has recovered may get it back
+			var to cluster.Placement
+			if to, err = c.addTo(f, o); err == nil && !checker.Faulty(f, r) { // a store that has recovered may get it back
 				c.moves.Add(r, to, f.Now)
 			}
-			f, running = c.forecast(operator.Repair), c.count(checker.Name) // the next choice counts this one
+			running = c.count(checker.Name)
 		}
 		if err != nil {
 			why.Add(r.ID(), 0, "region %d is not repaired now: %v", r.ID(), err)

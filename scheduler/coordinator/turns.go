@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/recovery"
 	"github.com/flotillakv/flotilla/scheduler/schedulers"
@@ -13,69 +12,89 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/verdict"
 )
 
-// maxRejected is how many proposals of one turn may be rejected. The scheduler then proposes other regions.
-const maxRejected = 4
+const (
+	// maxRejected is how many proposals of one turn may be rejected. The scheduler then proposes other regions.
+	maxRejected = 4
+
+	// busyPerTick is how many busy regions are added up for each tick. With more, the loads are older.
+	busyPerTick = 10_000
+	maxLoadsAge = 10 // ticks
+)
 
 // turns gives each scheduler its turn. A scheduler without operators has one only on a tick. Verdicts
 // are recorded only then, because wording them costs more than deciding.
 func (c *Coordinator) turns(ctx context.Context, tick bool) {
-	c.mu.Lock()
-	for _, region := range c.placed {
-		c.moves.Pin(region, c.o.Env.Now())
-	}
-	c.placed = nil
-	c.mu.Unlock()
-	if tick {
-		c.moves.Forget(c.o.Env.Now().Add(-c.Settings().Schedule.RegionRestTime.Std()))
-		c.loads, c.unknown = c.Loads(), c.gate.closed(c.o.Cluster.View())
-	}
+	var active []schedulers.Scheduler
 	for _, s := range c.schedulers {
+		if tick || c.eager[s.Name()] || c.count(s.Name()) > 0 {
+			active = append(active, s)
+		}
+	}
+	if len(active) == 0 {
+		return
+	}
+	state := c.state(tick)
+	for _, s := range active {
 		if !tick {
-			if c.count(s.Name()) > 0 || c.eager[s.Name()] {
-				c.turn(ctx, s, nil)
-			}
+			c.turn(ctx, s, state, nil)
 			continue
 		}
 		why := new(verdict.List)
-		c.turn(ctx, s, why)
+		c.turn(ctx, s, state, why)
 		c.mu.Lock()
-		c.journal.Record(s.Name(), c.o.Env.Now(), why)
+		c.journal.Record(s.Name(), state.Now, why)
 		c.mu.Unlock()
 	}
 }
 
+// state returns what the schedulers look at in one step.
+func (c *Coordinator) state(tick bool) *schedulers.State {
+	f := c.forecast(operator.Balance)
+	c.mu.Lock()
+	for _, region := range c.placed {
+		c.moves.Pin(region, f.Now)
+	}
+	c.placed = nil
+	c.mu.Unlock()
+	if tick {
+		c.moves.Forget(f.Now.Add(-f.Settings.Schedule.RegionRestTime.Std()))
+		c.unknown = c.gate.closed(f.View)
+		if c.loadsLast--; c.loadsLast < 0 {
+			c.loads = c.Loads()
+			c.loadsLast = min(c.loads.Busy()/busyPerTick, maxLoadsAge)
+		}
+	}
+	return &schedulers.State{Forecast: f, Loads: c.loads, Moves: &c.moves}
+}
+
 // turn begins the operators that a scheduler proposes, up to its limit.
-func (c *Coordinator) turn(ctx context.Context, s schedulers.Scheduler, why *verdict.List) {
+func (c *Coordinator) turn(ctx context.Context, s schedulers.Scheduler, state *schedulers.State, why *verdict.List) {
 	c.eager[s.Name()] = false
 	if text := c.idle(s.Name()); text != "" {
 		why.Add(0, 0, "%s", text)
 		return
 	}
-	limit, key := s.Limit(&c.Settings().Schedule)
+	limit, key := s.Limit(&state.Settings.Schedule)
 	running := uint64(c.count(s.Name()))
 	if running >= limit {
 		why.Add(0, 0, "%d of its operators are running, and %s is %d", running, key, limit)
 	}
-	var rejected []*cluster.Region
-	for running < limit && len(rejected) < maxRejected && ctx.Err() == nil {
-		state := &schedulers.State{Forecast: c.forecast(operator.Balance), Loads: c.loads, Moves: &c.moves}
-		for _, r := range rejected {
-			state.Expect(r, r.Placement())
-		}
+	for rejected := 0; running < limit && rejected < maxRejected && ctx.Err() == nil; why = nil {
 		p := s.Propose(state, why)
 		if p == nil {
 			return
 		}
 		if err := c.begin(ctx, s.Name(), state, p); err != nil {
 			why.Add(p.Region.ID(), 0, "region %d was chosen for %s, but: %v", p.Region.ID(), p.Name, err)
-			rejected = append(rejected, p.Region)
+			state.Expect(p.Region, p.Region.Placement())
+			rejected++
 		} else {
 			c.eager[s.Name()], running = true, running+1
 		}
-		why = nil
 	}
 }
 
+// begin admits the operator for a proposal, and counts it in s.
 func (c *Coordinator) begin(ctx context.Context, by string, s *schedulers.State, p *schedulers.Proposal) (err error) {
 	var o *operator.Operator
 	if p.Into != nil {
@@ -87,13 +106,13 @@ func (c *Coordinator) begin(ctx context.Context, by string, s *schedulers.State,
 		return err
 	}
 	o.Origin, o.By, o.Why = operator.Balance, by, p.Why
-	to := o.Outcome(p.Region) // before the controller owns o
-	if _, err := c.add(o); err != nil {
+	to, err := c.addTo(s.Forecast, o)
+	if err != nil {
 		return err
 	}
-	c.loads.Move(p.Region, to)
+	s.Loads.Move(p.Region, to)
 	if !settings.ForStores(by) { // leaders return as soon as the order is withdrawn
-		c.moves.Add(p.Region, to, s.Now)
+		s.Moves.Add(p.Region, to, s.Now)
 	}
 	return nil
 }

@@ -74,6 +74,9 @@ func (l *Loads) Move(r *cluster.Region, to cluster.Placement) {
 // Store returns the traffic of a store.
 func (l *Loads) Store(id uint64) Rates { return l.stores[id] }
 
+// Busy returns the number of busy regions.
+func (l *Loads) Busy() int { return len(l.regions) }
+
 // Measured reports whether a store is up and has reported its traffic. Older releases do not.
 func (l *Loads) Measured(store uint64) bool { return l.measured[store] }
 

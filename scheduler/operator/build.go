@@ -42,7 +42,7 @@ func (g Goal) Placement(r *cluster.Region) cluster.Placement {
 //  1. New peers are added as learners and catch up.
 //  2. Voters change: one at a time if they are only added or only removed, and otherwise
 //     through a joint configuration. An outgoing leader transfers leadership first, or
-//     during the joint configuration if the goal's leader is new or no eligible voter remains.
+//     during the joint configuration if no eligible voter remains.
 //  3. Peers that are not in the goal are removed.
 //  4. Leadership is transferred to the goal's leader.
 //
@@ -155,8 +155,7 @@ func (p *planner) add() {
 func (p *planner) exchange() {
 	leaves := slices.ContainsFunc(p.demotes, func(d *metapb.Peer) bool { return d.StoreId == p.leader })
 	next := p.nextLeader()
-	promoted := slices.ContainsFunc(p.promotes, func(q *metapb.Peer) bool { return q.StoreId == p.goal.Leader })
-	if leaves && next != 0 && !promoted {
+	if leaves && next != 0 { // even if the goal's leader is new: a demoted leader hands over to a remaining voter by itself
 		p.transfer(next)
 		leaves = false
 	}

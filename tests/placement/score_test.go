@@ -1,6 +1,7 @@
 package placement_test
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -28,7 +29,8 @@ type score struct {
 	leaderReturns int
 	toDead        int // transfers that were asked for a dead store
 
-	left map[departure]time.Time
+	left      map[departure]time.Time
+	ledBefore map[uint64]uint64 // by region: the leader's store before its running operator
 }
 
 type departure struct {
@@ -38,10 +40,12 @@ type departure struct {
 
 func (w *world) reset() {
 	now := w.clock.Now()
-	w.score = score{began: now, last: now, operators: make(map[string]int), movers: make(map[uint64]int), left: make(map[departure]time.Time)}
+	w.score = score{began: now, last: now, operators: make(map[string]int), movers: make(map[uint64]int), left: make(map[departure]time.Time),
+		ledBefore: make(map[uint64]uint64)}
 }
 
-func (s *score) ended(o operator.Record, now time.Time) {
+// ended counts an operator. r is its region now, nil after a merge.
+func (s *score) ended(o operator.Record, r *cluster.Region, now time.Time) {
 	s.last = now
 	if s.operators[o.Name]++; o.Status != operator.Success {
 		s.unfinished++
@@ -49,18 +53,29 @@ func (s *score) ended(o operator.Record, now time.Time) {
 	if len(o.Steps) > 1 {
 		s.movers[o.Region]++
 	}
+	// A leader whose replica moves passes through a remaining voter for a moment, which is no return.
+	if from := s.ledBefore[o.Region]; from != 0 && r != nil && !r.LeadsOn(from) {
+		s.left[departure{o.Region, from, true}] = now
+		if s.leftLately(departure{o.Region, r.Leader.StoreId, true}, now) {
+			s.leaderReturns++
+		}
+	}
+	delete(s.ledBefore, o.Region)
+}
+
+func (s *score) leftLately(d departure, now time.Time) bool {
+	at, left := s.left[d]
+	return left && now.Sub(at) < returnsWithin
 }
 
 func (s *score) moved(old, r *cluster.Region, now time.Time) {
-	arrive := func(d departure) {
-		if at, ok := s.left[d]; ok && now.Sub(at) < returnsWithin {
-			s.returns, s.leaderReturns = s.returns+one(!d.leader), s.leaderReturns+one(d.leader)
-		}
-	}
 	for _, p := range r.Meta.Peers {
-		if old.Peer(p.StoreId) == nil {
-			s.copies, s.copiedBytes = s.copies+1, s.copiedBytes+int64(r.ApproximateSize)
-			arrive(departure{r.ID(), p.StoreId, false})
+		if old.Peer(p.StoreId) != nil {
+			continue
+		}
+		s.copies, s.copiedBytes = s.copies+1, s.copiedBytes+int64(r.ApproximateSize)
+		if s.leftLately(departure{r.ID(), p.StoreId, false}, now) {
+			s.returns++
 		}
 	}
 	for _, p := range old.Meta.Peers {
@@ -68,20 +83,10 @@ func (s *score) moved(old, r *cluster.Region, now time.Time) {
 			s.left[departure{r.ID(), p.StoreId, false}] = now
 		}
 	}
-	if !old.LeadsOn(r.Leader.StoreId) {
+	if !old.LeadsOn(r.Leader.StoreId) && r.Term == old.Term { // not an election
 		s.transfers++
-		if r.Term == old.Term { // not an election
-			s.left[departure{r.ID(), old.Leader.StoreId, true}] = now
-			arrive(departure{r.ID(), r.Leader.StoreId, true})
-		}
+		s.ledBefore[r.ID()] = cmp.Or(s.ledBefore[r.ID()], old.Leader.StoreId)
 	}
-}
-
-func one(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 // movedTwice counts the regions whose replicas more than one operator has moved.

@@ -76,7 +76,7 @@ func (w *world) elect() {
 	w.c, err = coordinator.Open(w.t.Context(), coordinator.Options{
 		Cluster: w.model, KV: w.kv, Config: w.config, Env: w.clock, Logger: quiet, Send: w.send,
 		NewID: func(context.Context) (uint64, error) { return w.newID(), nil },
-		Ended: func(o operator.Record) { w.ended(o, w.clock.Now()) },
+		Ended: func(o operator.Record) { w.ended(o, w.regions[o.Region], w.clock.Now()) },
 	})
 	require.NoError(w.t, err)
 }
