@@ -108,9 +108,10 @@ type Config struct {
 	RegionSplitKeys  uint64 `toml:"-" key:"coprocessor.region-split-keys"`
 	RegionMaxKeys    uint64 `toml:"-" key:"coprocessor.region-max-keys"`
 	SplitBatchKeys   int    `toml:"-" key:"coprocessor.batch-split-limit"`
-	// LoadSplitReads is the number of reads, or of requests that write, per second, measured over LoadSplitWindow, at
-	// which a region is split by load. 0 turns such splits off.
+	// LoadSplitReads and LoadSplitWrites are the requests per second, measured over
+	// LoadSplitWindow, at which a region is split by load. 0 turns such splits off.
 	LoadSplitReads  int               `toml:"-" key:"split.qps-threshold"`
+	LoadSplitWrites int               `toml:"-" key:"split.write-qps-threshold"`
 	LoadSplitWindow quantity.Duration `toml:"-"`
 }
 

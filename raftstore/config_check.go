@@ -110,6 +110,7 @@ func (c *Config) checkSplits(bad *complaint.List) {
 	bad.Clash(c.RegionMaxBytes < c.RegionSplitBytes, c.Key(&c.RegionMaxBytes), []string{c.Key(&c.RegionSplitBytes)}, "%v is less than the size of the parts of a split region (%v)",
 		quantity.Size(c.RegionMaxBytes), quantity.Size(c.RegionSplitBytes))
 	bad.Clash(c.RegionMaxKeys < c.RegionSplitKeys, c.Key(&c.RegionMaxKeys), []string{c.Key(&c.RegionSplitKeys)}, "%d is less than the keys of the parts of a split region (%d)", c.RegionMaxKeys, c.RegionSplitKeys)
+	bad.When(c.LoadSplitWrites < 0, c.Key(&c.LoadSplitWrites), "%d is negative", c.LoadSplitWrites)
 	bad.When(c.LoadSplitReads < 0, c.Key(&c.LoadSplitReads), "%d is negative", c.LoadSplitReads)
 }
 

@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -42,6 +43,9 @@ func (s *Store) Served(region uint64, q traffic.Query, n int) {
 
 // sampleWrite offers the key of one operation to the region's sample.
 func (sp *splitter) sampleWrite(m *member, ops []engine.Op) {
+	if sp.store.config.LoadSplitWrites == 0 {
+		return
+	}
 	if i, sampled := m.meter().NextWrite(len(ops)); sampled {
 		m.meter().SampleWrite(sp.boundary(ops[i].CF, ops[i].Key))
 	}
@@ -57,7 +61,12 @@ func (sp *splitter) boundary(cf engine.CF, key []byte) []byte {
 
 // checkLoad ends a window of samples, and queues splits of the busy regions that this store leads.
 func (sp *splitter) checkLoad(window time.Duration) {
-	least := uint64(float64(sp.store.config.LoadSplitReads) * window.Seconds())
+	least := func(perSecond int) uint64 {
+		if perSecond == 0 {
+			return math.MaxUint64
+		}
+		return uint64(float64(perSecond) * window.Seconds())
+	}
 	used := func(yield func(*member) bool) {
 		for m := range sp.store.router.all() {
 			if m.load.Load() != nil && !yield(m) {
@@ -66,7 +75,7 @@ func (sp *splitter) checkLoad(window time.Duration) {
 		}
 	}
 	for _, m := range slices.SortedFunc(used, byRegion) {
-		reads, writes := m.meter().EndWindow(least)
+		reads, writes := m.meter().EndWindow(least(sp.store.config.LoadSplitReads), least(sp.store.config.LoadSplitWrites))
 		view := m.published.View()
 		if view.Role != raft.Leader {
 			continue

@@ -141,7 +141,7 @@ func TestRegionsThatAreWrittenMuchAreSplit(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newSplitting(t, 1)
-			m.config.LoadSplitReads, m.config.LoadSplitWindow = 100, 20*m.config.TickInterval // 40 in a window
+			m.config.LoadSplitWrites, m.config.LoadSplitWindow = 100, 20*m.config.TickInterval // 40 in a window
 			m.boot()
 			n := m.nodes[0]
 			for i := 0; i < 2000; i += 8 {

@@ -212,7 +212,7 @@ func (s *Store) Tick() {
 		s.reporter.reportStore()
 	}
 	s.consistency.tick()
-	if s.config.LoadSplitReads > 0 && s.ticks%uint64(s.config.ticks(s.config.LoadSplitWindow)) == 0 {
+	if max(s.config.LoadSplitReads, s.config.LoadSplitWrites) > 0 && s.ticks%uint64(s.config.ticks(s.config.LoadSplitWindow)) == 0 {
 		s.splitter.checkLoad(s.config.LoadSplitWindow.Std())
 	}
 }

@@ -118,6 +118,7 @@ var storeLimits = map[string]limits{
 	"coprocessor.batch-split-limit": counts,
 	"gc.rows-per-sec":               {least: "0", most: "10000000", bad: bad("-1", "10000001")},
 	"gc.poll-interval":              {least: "'10ms'", most: endless, bad: bad("'9ms'", "'-1s'")},
+	"split.write-qps-threshold":     countsFrom0,
 	"split.qps-threshold":           countsFrom0,
 
 	"raft-engine.target-file-size": {least: "'1MiB'", most: "'1GiB'", bad: bad("'1023KiB'", "'1025MiB'")},

@@ -43,7 +43,7 @@ func (r *roleFlags) add(c *cobra.Command, keys map[string][2]string) {
 // may already be set for another purpose, and must not prevent a start after an upgrade.
 var newerKeys = []string{
 	"security.cert-scheduler-cn",
-	"server.labels", "storage.memory-limit", "log.file.max-size", "log.file.max-days", "log.file.max-backups", "gc.rows-per-sec", "gc.poll-interval",
+	"server.labels", "split.write-qps-threshold", "storage.memory-limit", "log.file.max-size", "log.file.max-days", "log.file.max-backups", "gc.rows-per-sec", "gc.poll-interval",
 	"join", "gc.enable", "gc.life-time", "gc.run-interval",
 	"replication.location-labels", "schedule.replica-schedule-limit", "schedule.leader-schedule-limit", "schedule.region-schedule-limit",
 	"schedule.hot-region-schedule-limit", "schedule.merge-schedule-limit", "schedule.max-snapshot-count", "schedule.max-merge-region-size",

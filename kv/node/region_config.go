@@ -24,8 +24,12 @@ type RegionConfig struct {
 
 // SplitConfig says when a region is split for the requests it gets.
 type SplitConfig struct {
-	// QPSThreshold is how many reads a second, or requests that write, make a region worth splitting; 0: none.
+	// QPSThreshold is how many reads a second make a region worth splitting; 0: none.
 	QPSThreshold int `toml:"qps-threshold"`
+
+	// WriteQPSThreshold is the same for requests that write. It is 0 by default, because writes to one
+	// region share their log entries, and cost less CPU than writes to several.
+	WriteQPSThreshold int `toml:"write-qps-threshold"`
 }
 
 // These limits of a write are not settings: they must be the same on all stores, and fit every
@@ -79,7 +83,7 @@ func (c *Config) raftstore(memory shares) raftstore.Config {
 	r.RegionSplitBytes, r.RegionMaxBytes = uint64(regions.SplitSize), uint64(regions.MaxSize)
 	r.RegionSplitKeys, r.RegionMaxKeys = regions.SplitKeys, regions.MaxKeys
 	r.SplitBatchKeys = regions.SplitLimit
-	r.LoadSplitReads = c.Split.QPSThreshold
+	r.LoadSplitReads, r.LoadSplitWrites = c.Split.QPSThreshold, c.Split.WriteQPSThreshold
 	return r
 }
 

@@ -60,11 +60,11 @@ func (m *Meter) SampleRead(s Span) { m.reads.sample(s) }
 // SampleWrite adds a written key to the sample.
 func (m *Meter) SampleWrite(key []byte) { m.writes.sample(Span{First: key, Last: key}) }
 
-// EndWindow ends a window and returns its samples. Each is nil if the window had fewer than least
+// EndWindow ends a window and returns its samples. Each is nil if the window had too few
 // reads, or requests that write. A transaction counts once, and so does a batch of any length.
-func (m *Meter) EndWindow(least uint64) (reads, writes []Span) {
+func (m *Meter) EndWindow(leastReads, leastWrites uint64) (reads, writes []Span) {
 	c := m.Counts()
-	return m.reads.end(m.reads.events.Load(), least), m.writes.end(c.of(Put)+c.of(Delete)+c.of(Prewrite), least)
+	return m.reads.end(m.reads.events.Load(), leastReads), m.writes.end(c.of(Put)+c.of(Delete)+c.of(Prewrite), leastWrites)
 }
 
 // window samples the keys of reads or writes.
