@@ -116,7 +116,7 @@ func readGrowth(args []string) (g growth, err error) {
 func (g growth) grow(ctx context.Context, engine string) (done []task, err error) {
 	dir := filepath.Join(g.dir, engine)
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	cluster, err := process.StartCluster(ctx, process.ClusterOptions{Binary: g.binary, Dir: dir, Stores: 2, Replicas: 1, Engine: engine, RaftStore: noChecks})
+	cluster, err := process.StartCluster(ctx, process.ClusterOptions{Binary: g.binary, Dir: dir, Stores: 2, Replicas: 1, Engine: engine, Still: true, RaftStore: noChecks})
 	if err != nil {
 		return nil, err
 	}

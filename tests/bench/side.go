@@ -52,7 +52,7 @@ func startFlotilla(ctx context.Context, p plan, engine, keys string) (f *flotill
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	cluster, err := process.StartCluster(ctx, process.ClusterOptions{
-		Binary: p.binary, Dir: filepath.Join(p.dir, engine, fmt.Sprint(keys, p.regions)), Stores: 3, Engine: engine, Env: p.env,
+		Binary: p.binary, Dir: filepath.Join(p.dir, engine, fmt.Sprint(keys, p.regions)), Stores: 3, Engine: engine, Still: true, Env: p.env,
 	})
 	if err != nil {
 		return nil, err

@@ -52,6 +52,8 @@ func TestChaos(t *testing.T) {
 	if err := others(); err != nil {
 		t.Error(err)
 	}
+	orders.End()
+	check(t, s.StopBalancing(within(t, 90*time.Second))) // moving replicas cannot be compared
 	check(t, orders.Stop(within(t, 90*time.Second)))
 	tellOrders(t, orders.Ended, *chaos >= 5*time.Minute)
 	s.verify(t)

@@ -199,4 +199,10 @@ func TestDifferingReplicasAreFound(t *testing.T) {
 	if n, err := compare("one", "three"); n != 2 || err == nil || !strings.Contains(err.Error(), "region 7 version 3") {
 		t.Errorf("different replicas: %d compared, %v", n, err)
 	}
+	at := func(members uint64, sum byte) Replica {
+		return Replica{Region: &metapb.Region{Id: 7, RegionEpoch: &metapb.RegionEpoch{ConfVer: members}}, Sum: [32]byte{sum}}
+	}
+	if n, err := CompareReplicas([]Replica{at(1, 'x'), at(5, 'y'), at(5, 'y')}); n != 1 || err != nil {
+		t.Errorf("a removed replica: %d compared, %v", n, err)
+	}
 }

@@ -21,7 +21,7 @@ func quietOn(t *testing.T, engine string, env ...string) (c *process.Cluster, di
 	binary, err := process.Binary()
 	check(t, err)
 	dir = t.TempDir()
-	c, err = process.StartCluster(within(t, time.Minute), process.ClusterOptions{Binary: binary, Dir: dir, Stores: 3, Engine: engine, Env: env})
+	c, err = process.StartCluster(within(t, time.Minute), process.ClusterOptions{Binary: binary, Dir: dir, Stores: 3, Engine: engine, Still: true, Env: env})
 	check(t, err)
 	t.Cleanup(func() { _ = c.Kill() }) // those that still run
 	return c, dir

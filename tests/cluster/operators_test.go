@@ -15,7 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
-// operated is a scene whose regions are changed with the commands of an operator.
+// operated is a scene whose regions are changed with the commands of an operator, and not by balancing.
 type operated struct {
 	*scene
 	t    *testing.T
@@ -50,6 +50,7 @@ func newOperated(t *testing.T, o process.ClusterOptions) *operated {
 	t.Helper()
 	path, err := process.Binary()
 	check(t, err)
+	o.Still = true
 	o.Env = append(o.Env, "FLOTILLA_RAFTSTORE_STALE_PEER_AFTER=2s", "FLOTILLA_RAFTSTORE_PD_STORE_HEARTBEAT_TICK_INTERVAL=1s")
 	return &operated{scene: newScene(t, o), t: t, path: path, done: map[string]int{}}
 }

@@ -155,9 +155,14 @@ func walk(view engine.Snapshot, cf engine.CF, from, to []byte, visit func(key, v
 }
 
 // CompareReplicas finds replicas of one region and version that differ, and says how
-// many there are that had another one to be compared with.
+// many there are that had another one to be compared with. It leaves out replicas
+// that have missed a change of members: they were removed, and may not know it yet.
 func CompareReplicas(all []Replica) (compared int, err error) {
-	all = slices.Clone(all)
+	newest := map[string]uint64{}
+	for _, r := range all {
+		newest[r.shape()] = max(newest[r.shape()], r.Region.GetRegionEpoch().GetConfVer())
+	}
+	all = slices.DeleteFunc(slices.Clone(all), func(r Replica) bool { return r.Region.GetRegionEpoch().GetConfVer() < newest[r.shape()] })
 	slices.SortFunc(all, func(a, b Replica) int {
 		return cmp.Or(cmp.Compare(a.shape(), b.shape()), cmp.Compare(a.Store, b.Store))
 	})

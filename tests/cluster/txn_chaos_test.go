@@ -83,6 +83,7 @@ func runHistory(t *testing.T, seed uint64, mode txnMode, sum *txnTotals) {
 	sum.faults += runFaults(t, clients, kv)
 	orders.End()
 	clients.stop()
+	check(t, s.StopBalancing(within(t, 90*time.Second))) // moving replicas cannot be compared
 	check(t, orders.Stop(within(t, 90*time.Second)))
 	for name, ended := range orders.Ended {
 		if sum.operators[name] == nil {

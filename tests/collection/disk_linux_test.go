@@ -59,7 +59,7 @@ func start(t *testing.T, dir, engine string, variables ...string) (*process.Clus
 	require.NoError(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	c, err := process.StartCluster(ctx, process.ClusterOptions{Binary: binary, Dir: dir, Stores: *stores, Engine: engine, Env: variables})
+	c, err := process.StartCluster(ctx, process.ClusterOptions{Binary: binary, Dir: dir, Stores: *stores, Engine: engine, Still: true, Env: variables})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Kill() }) // those that still run
 	db, err := client.Dial(ctx, []string{c.Scheduler.Address}, nil, client.Options{})

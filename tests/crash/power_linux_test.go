@@ -84,6 +84,8 @@ func TestPowerCutsWhileRegionsChange(t *testing.T) {
 				}
 				t.Logf("cycle %d: %d machines cut, %d writes acknowledged, orders carried out so far: %v", cycle, len(victims), m.ledger.Acknowledged(), ended)
 			}
+			require.NoError(t, m.cluster.StopBalancing(within(t, 2*time.Minute))) // moving replicas cannot be compared
+			m.verify(t)
 			m.compareReplicas(t)
 			require.NotZero(t, ended["split-region"], "the run is void")
 			require.NotZero(t, ended["merge-region"], "the run is void")

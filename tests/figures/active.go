@@ -53,7 +53,7 @@ func activeRows(binary, engine string, pairs int, row func(inflight int, one, ma
 	defer cancel()
 	var sides [2]*process.Cluster
 	for i := range sides {
-		sides[i], err = process.StartCluster(ctx, process.ClusterOptions{Binary: binary, Dir: filepath.Join(dir, strconv.Itoa(i)), Stores: 3, Engine: engine})
+		sides[i], err = process.StartCluster(ctx, process.ClusterOptions{Binary: binary, Dir: filepath.Join(dir, strconv.Itoa(i)), Stores: 3, Engine: engine, Still: true})
 		if err != nil {
 			return err
 		}

@@ -41,6 +41,9 @@ func sleepingRegions(binary string, regions int, settle time.Duration, engine, h
 		return a, err
 	}
 	defer func() { err = errors.Join(err, dev.Stop(time.Minute)) }()
+	if err := dev.StopBalancing(ctx); err != nil { // a transfer wakes its region
+		return a, err
+	}
 
 	emptyMemory, emptyCPU, err := usage(dev, settle, settle)
 	if err != nil {

@@ -69,7 +69,7 @@ func restarts(binary, engine string, times int, kinds []*comebacks) (err error) 
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Minute)
 	defer cancel()
-	c, err := process.StartCluster(ctx, process.ClusterOptions{Binary: binary, Dir: dir, Stores: 3, Engine: engine})
+	c, err := process.StartCluster(ctx, process.ClusterOptions{Binary: binary, Dir: dir, Stores: 3, Engine: engine, Still: true})
 	if err != nil {
 		return err
 	}

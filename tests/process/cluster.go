@@ -39,6 +39,7 @@ type ClusterOptions struct {
 	Replicas int    // of each region; 0 is one on every store
 	Engine   string // of the stores; empty is the default
 	Links    bool   // between the stores, see Network
+	Still    bool   // nothing is balanced, see Cluster.StopBalancing
 	Env      []string
 
 	// Schedulers is the number of the scheduler's members, see Member. 0 is one without a peer port,
@@ -67,6 +68,11 @@ func StartCluster(ctx context.Context, o ClusterOptions) (*Cluster, error) {
 	}
 	for _, store := range c.Stores {
 		if err := store.WaitReady(ctx); err != nil {
+			return nil, errors.Join(err, c.Kill())
+		}
+	}
+	if o.Still {
+		if err := c.StopBalancing(ctx); err != nil {
 			return nil, errors.Join(err, c.Kill())
 		}
 	}

@@ -75,7 +75,11 @@ func split(t *testing.T, keys ...string) {
 			if r.start == key {
 				return new(kvrpcpb.SplitRegionResponse), nil
 			}
-			return r.SplitRegion(ctx, &kvrpcpb.SplitRegionRequest{Context: r.context, SplitKeys: [][]byte{[]byte(key)}})
+			answer, err := r.SplitRegion(ctx, &kvrpcpb.SplitRegionRequest{Context: r.context, SplitKeys: [][]byte{[]byte(key)}})
+			if e := answer.GetRegionError(); e != nil {
+				e.ServerIsBusy = nil // a split is retried: a leader that is being transferred rejects it
+			}
+			return answer, err
 		})
 		check(t, err)
 	}

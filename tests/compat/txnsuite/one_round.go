@@ -66,14 +66,23 @@ func (s *suite) asyncRecovery(t *testing.T) {
 		{name: "PrimaryFellBack", fallsBack: keys[0]}, {name: "SecondaryFellBack", fallsBack: keys[2]},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s.put(t, keys[0], "old", keys[1], "old", keys[2], "old")
-			want(t, s.begin(t), keys[0], "old", keys[1], "old", keys[2], "old") // no lock remains
-			start, commit := s.now(t), uint64(0)
-			for _, key := range keys {
-				if key != c.missing {
-					commit = max(commit, s.lockAsync(t, start, key, keys, key == c.fallsBack))
+			var commit uint64
+			waitFor(t, "locks that do not fall back", func() bool { // balancing may have moved a leader
+				s.put(t, keys[0], "old", keys[1], "old", keys[2], "old")
+				want(t, s.begin(t), keys[0], "old", keys[1], "old", keys[2], "old") // no lock remains
+				start := s.now(t)
+				for _, key := range keys {
+					if key == c.missing {
+						continue
+					}
+					least := s.lockAsync(t, start, key, keys, key == c.fallsBack)
+					if least == 0 && key != c.fallsBack {
+						return false
+					}
+					commit = max(commit, least)
 				}
-			}
+				return true
+			})
 			value := "old"
 			if c.missing == "" && c.fallsBack == "" {
 				value = "new"
@@ -87,7 +96,7 @@ func (s *suite) asyncRecovery(t *testing.T) {
 }
 
 // lockAsync locks one of a transaction's keys for a millisecond, to set it to "new". It returns the
-// lock's minimum commit timestamp, which is later than that of all earlier locks.
+// lock's minimum commit timestamp, which is later than that of all earlier locks, or 0 if the store fell back.
 func (s *suite) lockAsync(t *testing.T, start uint64, key string, keys []string, fallBack bool) uint64 {
 	t.Helper()
 	prewrite := &kvrpcpb.PrewriteRequest{
@@ -112,7 +121,7 @@ func (s *suite) lockAsync(t *testing.T, start uint64, key string, keys []string,
 		answer = response.Resp.(*kvrpcpb.PrewriteResponse)
 		return answer.RegionError == nil
 	})
-	if len(answer.Errors) > 0 || fallBack != (answer.MinCommitTs == 0) {
+	if len(answer.Errors) > 0 || fallBack && answer.MinCommitTs != 0 {
 		t.Fatalf("prewrite of %s: %v", key, answer)
 	}
 	return answer.MinCommitTs

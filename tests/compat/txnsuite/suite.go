@@ -387,25 +387,29 @@ func (s *suite) fasterCommits(t *testing.T) {
 	for i, c := range []struct{ onePhase, async, causal bool }{
 		{true, false, false}, {false, true, false}, {true, true, false}, {true, true, true}, {false, false, true},
 	} {
-		txn := s.begin(t)
-		txn.SetEnable1PC(c.onePhase)
-		txn.SetEnableAsyncCommit(c.async)
-		txn.SetCausalConsistency(c.causal)
+		var txn *txnkv.KVTxn
 		var info struct {
 			Mode          string `json:"txn_commit_mode"`
 			Commit        uint64 `json:"commit_ts"`
 			AsyncFellBack bool   `json:"async_commit_fallback"`
 			OneFellBack   bool   `json:"one_pc_fallback"`
 		}
-		txn.SetCommitCallback(func(text string, _ error) { check(t, json.Unmarshal([]byte(text), &info)) })
 		value := fmt.Sprint(i)
-		set(t, txn, "fast/a", value, "fast/b", value)
-		commit(t, txn)
+		waitFor(t, "a commit that does not fall back", func() bool { // balancing may have moved the leader
+			txn = s.begin(t)
+			txn.SetEnable1PC(c.onePhase)
+			txn.SetEnableAsyncCommit(c.async)
+			txn.SetCausalConsistency(c.causal)
+			txn.SetCommitCallback(func(text string, _ error) { check(t, json.Unmarshal([]byte(text), &info)) })
+			set(t, txn, "fast/a", value, "fast/b", value)
+			commit(t, txn)
+			return !info.AsyncFellBack && !info.OneFellBack
+		})
 		t.Logf("%+v: %+v", c, info)
 		switch {
 		case info.Commit <= txn.StartTS():
 			t.Errorf("%+v: committed at %d, begun at %d", c, info.Commit, txn.StartTS())
-		case (info.Mode == "1pc") != c.onePhase, (info.Mode == "async_commit") != (c.async && !c.onePhase), info.AsyncFellBack, info.OneFellBack:
+		case (info.Mode == "1pc") != c.onePhase, (info.Mode == "async_commit") != (c.async && !c.onePhase):
 			t.Errorf("%+v: committed as %+v", c, info)
 		}
 		want(t, open(t, s.settings).begin(t), "fast/a", value, "fast/b", value)
