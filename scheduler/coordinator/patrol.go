@@ -81,7 +81,9 @@ func (c *Coordinator) patrol(ctx context.Context) {
 		o, err := checker.Check(f, r, c.newID(ctx), why)
 		if o != nil {
 			var to cluster.Placement
-			if to, err = c.addTo(f, o); err == nil && !checker.Faulty(f, r) { // a store that has recovered may get it back
+			if to, err = c.addTo(f, o); err == nil && checker.Faulty(f, r) {
+				c.moves.Repair(r.ID(), f.Now)
+			} else if err == nil {
 				c.moves.Add(r, to, f.Now)
 			}
 			running = c.count(checker.Name)

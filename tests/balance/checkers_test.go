@@ -70,6 +70,7 @@ func TestSmallNeighboursMerge(t *testing.T) {
 	c.awaitStillness()
 	require.Len(t, c.regions(), regions, "they have just been split")
 
+	c.set("schedule.region-rest-time", "1s") // a merge may have to undo a move
 	c.set("schedule.split-merge-interval", "1s")
 	took := c.await("only the large regions are left", func() error {
 		regions := c.regions()
