@@ -82,7 +82,7 @@ func (c *Coordinator) patrol(ctx context.Context) {
 		if o != nil {
 			var to cluster.Placement
 			if to, err = c.addTo(f, o); err == nil && checker.Faulty(f, r) {
-				c.moves.Repair(r.ID(), f.Now)
+				c.moves.Repair(r, to, f.Now)
 			} else if err == nil {
 				c.moves.Add(r, to, f.Now)
 			}

@@ -21,8 +21,8 @@ type moved struct {
 	entries           int      // in Moves.order; the region is forgotten with its last one
 	pinned            int      // entries that an administrator caused
 	replicas, leaders []uint64 // the stores that gave up a replica, and the leadership
-	repaired          bool
-	leader            uint64 // where the last move put the leadership
+	repaired          []uint64 // the stores that the last repair gave a replica
+	leader            uint64   // where the last move put the leadership
 }
 
 type entry struct {
@@ -46,9 +46,10 @@ func (m *Moves) add(e entry) *moved {
 // Pin records that an administrator has placed a region.
 func (m *Moves) Pin(region uint64, now time.Time) { m.add(entry{region, now, true}).pinned++ }
 
-// Repair records that a region gets a new replica for a faulty one. Its store may get it back.
-func (m *Moves) Repair(region uint64, now time.Time) {
-	m.add(entry{region: region, at: now}).repaired = true
+// Repair records that a region gets a new replica for a faulty one. The new one stays; the faulty one's
+// store may get another.
+func (m *Moves) Repair(r *cluster.Region, to cluster.Placement, now time.Time) {
+	m.add(entry{region: r.ID(), at: now}).repaired = slices.DeleteFunc(slices.Clone(to.Stores), func(s uint64) bool { return r.Peer(s) != nil })
 }
 
 // Add records that a region begins to move.
@@ -92,7 +93,11 @@ func (m *Moves) of(r *cluster.Region) moved {
 
 func (m *Moves) pinned(r *cluster.Region) bool { return m.of(r).pinned > 0 }
 
-func (m *Moves) copied(r *cluster.Region) bool { return len(m.of(r).replicas) > 0 || m.of(r).repaired }
+func (m *Moves) copied(r *cluster.Region) bool { return len(m.of(r).replicas) > 0 }
+
+func (m *Moves) repaired(r *cluster.Region, store uint64) bool {
+	return slices.Contains(m.of(r).repaired, store)
+}
 
 func (m *Moves) replicaLeft(r *cluster.Region, store uint64) bool {
 	return slices.Contains(m.of(r).replicas, store)

@@ -114,6 +114,8 @@ func (s *State) cannotReplace(r *cluster.Region, goal operator.Goal, from, to *c
 		return "has too little free space"
 	case s.Moves.replicaLeft(r, to.Meta.Id):
 		return replicaReturns
+	case s.Moves.repaired(r, from.Meta.Id):
+		return "would take a replica that a repair has made within schedule.region-rest-time"
 	case len(others) == 0:
 		return s.CannotLead(to.Meta.Id)
 	}

@@ -1,6 +1,7 @@
 package placement_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -142,4 +143,19 @@ func TestSmallIdleNeighboursMerge(t *testing.T) {
 	w.each(func(r *cluster.Region) {
 		require.True(t, r.Meta.RegionEpoch.Version == 2 || r.ApproximateSize <= splitBytes, "a store would split %v again", r.Meta)
 	})
+}
+
+func TestARepairedReplicaRests(t *testing.T) {
+	w := balanced(t, 4, 100)
+	require.NoError(t, w.model.RemoveStore(t.Context(), 4))
+	var had [][]uint64
+	w.each(func(r *cluster.Region) { had = append(had, r.Placement().Stores) })
+	w.until(5*time.Minute, "the drain", func() bool { return w.store(4).replicas == 0 })
+	w.addStores("a")
+	w.until(5*time.Minute, "the new store's share", func() bool { return w.store(5).replicas >= 70 })
+	for i, id := range w.order {
+		for store := uint64(1); store <= 3; store++ {
+			require.True(t, slices.Contains(had[i], store) || w.regions[id].Peer(store) != nil, "region %d left store %d", id, store)
+		}
+	}
 }
