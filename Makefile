@@ -56,7 +56,7 @@ txn-sim: ## 10,000 seeds of transactions in the simulated world (40 minutes of C
 	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestSeeds$$/transactions' -seeds 33334 $(SIM_FLAGS)
 
 .PHONY: placement
-placement: ## the schedulers in a model of 1,000 stores and 1,000,000 regions, on a virtual clock
+placement: ## the schedulers in a model of 1,000 stores and 1,000,000 regions, on a virtual clock (20 minutes)
 	$(GO) test -count=1 -timeout 2h -v ./tests/placement -run TestLargeCluster -stores 1000 -regions 1000000 $(PLACEMENT_FLAGS)
 
 .PHONY: small-world

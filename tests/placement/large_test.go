@@ -67,8 +67,13 @@ func TestLargeCluster(t *testing.T) {
 		w.heatUp(10*len(w.stores), 2000*float64(len(w.stores)), 500*float64(len(w.stores)))
 		t.Logf("the busiest store has %.2f times the mean", w.heat())
 		t.Log("at most 1.3 after", w.until(10*time.Minute, "relief", func() bool { return w.heat() <= 1.3 }))
-		w.settle(time.Hour)
-		require.LessOrEqual(t, w.heat(), 1.3)
+		// Among many stores, noise now and then takes one more over the threshold, so there is no last operator.
+		for range returnsWithin / time.Minute {
+			w.pass(time.Minute)
+			require.LessOrEqual(t, w.heat(), 1.3)
+		}
+		w.until(time.Minute, "a moment without operators", func() bool { return len(w.c.Running()) == 0 })
+		t.Log(w)
 	})
 }
 
