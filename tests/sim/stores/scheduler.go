@@ -26,7 +26,8 @@ type scheduler struct {
 	transferees map[uint64]uint64 // by region: the peer that it was last to be handed to
 	damaged     map[uint64]bool   // by peer: its store has said so
 
-	changing map[uint64]uint64 // by region: the last configuration of which a change of members was wanted
+	changing map[uint64]uint64       // by region: the last configuration of which a change of members was wanted
+	merging  map[uint64]region.Epoch // by region: the last epoch at which it was told to merge
 }
 
 // knownRegion is a region as its leader has reported it.
@@ -43,7 +44,7 @@ func newScheduler(c *cluster) *scheduler {
 	return &scheduler{
 		cluster: c, rand: c.World.Rand(forScheduler), commands: c.World.Rand(forOperators),
 		lastID: firstID, known: map[uint64]*knownRegion{}, transferees: map[uint64]uint64{}, damaged: map[uint64]bool{},
-		changing: map[uint64]uint64{},
+		changing: map[uint64]uint64{}, merging: map[uint64]region.Epoch{},
 	}
 }
 
@@ -174,6 +175,9 @@ func (s *scheduler) instruct(k *knownRegion, answer *pdpb.RegionHeartbeatRespons
 	}
 	if answer.ChangePeer != nil || answer.ChangePeerV2 != nil {
 		s.changing[k.region.Id] = k.region.RegionEpoch.ConfVer
+	}
+	if answer.Merge != nil {
+		s.merging[k.region.Id] = region.EpochOf(k.region)
 	}
 	answer.RegionId, answer.RegionEpoch, answer.TargetPeer = k.region.Id, k.region.RegionEpoch, k.leader
 	if p := answer.GetChangePeer().GetPeer(); p != nil && region.PeerByID(k.region, p.Id) == nil {

@@ -69,6 +69,9 @@ func (c *cluster) mayFallIll(k *knownRegion, who *metapb.Peer) bool {
 		c.scheduler.changing[k.region.Id] == k.region.RegionEpoch.ConfVer || c.judge.epochs[k.region.Id] != region.EpochOf(k.region) {
 		return false
 	}
+	if c.scheduler.merging[k.region.Id] == region.EpochOf(k.region) {
+		return false // the command may be on its way, and then meets the known limit below
+	}
 	for _, other := range c.scheduler.known { // the order does not matter
 		if c.sickIn(other.region) && (adjacent(other.region, k.region) || adjacent(k.region, other.region)) {
 			return false // they may be merging: then two of three would be lost
