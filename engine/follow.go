@@ -60,6 +60,9 @@ func (e *followed) DeleteRange(cf CF, from, to []byte) (seq uint64, err error) {
 	return seq, e.replaced(cf, from, to, err)
 }
 
+// Compact implements Compactor. It changes no rows.
+func (e *followed) Compact(ctx context.Context) error { return Compact(ctx, e.Engine) }
+
 // replaced notifies the follower after a range change, even a failed one, which may
 // have had some effect.
 func (e *followed) replaced(cf CF, from, to []byte, err error) error {

@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"context"
 	"errors"
 	"io"
 	"math/rand/v2"
@@ -107,4 +108,18 @@ func TestAFollowerKnowsFailedChanges(t *testing.T) {
 	_, err = engine.Follow(halfway{e, failure}, engine.Lock, mirror).DeleteRange(engine.Lock, nil, nil)
 	require.ErrorIs(t, err, failure)
 	require.NoError(t, mirror.Compare())
+}
+
+// compacting is an engine whose Compact returns err.
+type compacting struct {
+	engine.Engine
+	err error
+}
+
+func (e compacting) Compact(context.Context) error { return e.err }
+
+func TestAFollowerDoesNotHideCompact(t *testing.T) {
+	plain, full := memdb.New(memdb.Options{}), &engine.NoRoom{Err: io.ErrShortWrite}
+	require.Equal(t, full, engine.Compact(t.Context(), engine.Follow(compacting{plain, full}, engine.Lock, deafFollower{})))
+	require.Equal(t, errors.ErrUnsupported, engine.Compact(t.Context(), engine.Follow(halfway{Engine: plain}, engine.Lock, deafFollower{})))
 }

@@ -1,6 +1,10 @@
 package raw
 
-import "github.com/flotillakv/flotilla/engine"
+import (
+	"context"
+
+	"github.com/flotillakv/flotilla/engine"
+)
 
 // Follow returns an engine whose changes keep x up to date. It is engine.Follow without the copy
 // of each batch's operations, for which every put would pay.
@@ -16,7 +20,7 @@ func (x *Expiries) Follow(e engine.Engine) engine.Engine {
 	return f
 }
 
-// tables are the optional interfaces of an engine.
+// tables are the optional interfaces of an engine that change rows.
 type tables interface {
 	engine.RangeIngester
 	engine.RangeDiscarder
@@ -36,3 +40,6 @@ func (f *followed) Write(b *engine.Batch) (seq uint64, err error) {
 	}
 	return seq, err
 }
+
+// Compact implements engine.Compactor.
+func (f *followed) Compact(ctx context.Context) error { return engine.Compact(ctx, f.plain) }
