@@ -50,6 +50,8 @@ func TestStoreHeartbeatsListTheReplicasThatWereUsed(t *testing.T) {
 			require.True(t, it.Seek([]byte(key(3))))
 			_, err = it.Value()
 			require.NoError(t, err)
+			require.True(t, engine.SetBounds(it, []byte("a"), []byte("b")))
+			require.False(t, it.Seek([]byte("a")), "a read of an absent key counts too")
 			require.NoError(t, it.Close())
 		})
 	}
@@ -59,7 +61,7 @@ func TestStoreHeartbeatsListTheReplicasThatWereUsed(t *testing.T) {
 	for i, s := range m.storeReports() {
 		want := &pdpb.PeerStat{RegionId: used.Id, WrittenKeys: 20, WrittenBytes: 20 * row, QueryStats: &pdpb.QueryStats{}}
 		if i == 0 {
-			want.ReadKeys, want.ReadBytes, want.QueryStats = 1, row, &pdpb.QueryStats{Put: 20, Get: 1}
+			want.ReadKeys, want.ReadBytes, want.QueryStats = 2, row+1, &pdpb.QueryStats{Put: 20, Get: 1}
 		}
 		require.Equal(t, []*pdpb.PeerStat{want}, s.PeerStats, "store %d", s.StoreId)
 		require.Equal(t, want, &pdpb.PeerStat{

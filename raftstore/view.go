@@ -95,12 +95,23 @@ func (it *countedIterator) First() bool {
 	return it.count(it.Iterator.First())
 }
 
-// Seek is a read of its own outside a scan: the gets of transactions share an iterator.
+// Seek is a read of its own outside a scan: the gets of transactions share an iterator. Like Get,
+// it then counts even if it finds nothing.
 func (it *countedIterator) Seek(key []byte) bool {
+	found := it.count(it.Iterator.Seek(key))
 	if !it.scans {
 		it.of.notePoint(it.cf, key)
+		if !found {
+			it.keys++
+			it.bytes += len(key)
+		}
 	}
-	return it.count(it.Iterator.Seek(key))
+	return found
+}
+
+// SetBounds implements engine.BoundsSetter.
+func (it *countedIterator) SetBounds(lower, upper []byte) bool {
+	return engine.SetBounds(it.Iterator, lower, upper)
 }
 
 func (it *countedIterator) Next() bool { return it.count(it.Iterator.Next()) }

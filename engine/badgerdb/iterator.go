@@ -3,6 +3,7 @@ package badgerdb
 import (
 	"bytes"
 	"math"
+	"slices"
 
 	"github.com/dgraph-io/badger/v4"
 
@@ -39,7 +40,7 @@ func (s *snapshot) Iterator(cf engine.CF, o engine.IterOptions) engine.Iterator 
 	if err := s.check(cf); err != nil {
 		return engine.BrokenIterator(err)
 	}
-	o.Lower, o.Upper = bounds(cf, o)
+	o.Lower, o.Upper = bounds(nil, cf, o)
 	return &iterator{
 		snapshot: s,
 		opts:     o,
@@ -52,9 +53,9 @@ func (s *snapshot) Iterator(cf engine.CF, o engine.IterOptions) engine.Iterator 
 	}
 }
 
-// bounds returns the stored keys of o's bounds.
-func bounds(cf engine.CF, o engine.IterOptions) (lower, upper []byte) {
-	buf := make([]byte, 0, 2+len(o.Lower)+len(o.Upper))
+// bounds returns the stored keys of o's bounds. It reuses the memory of buf.
+func bounds(buf []byte, cf engine.CF, o engine.IterOptions) (lower, upper []byte) {
+	buf = slices.Grow(buf[:0], 2+len(o.Lower)+len(o.Upper))
 	lower = appendKey(buf, cf, o.Lower)
 	switch {
 	case len(o.Upper) > 0:
@@ -66,6 +67,16 @@ func bounds(cf engine.CF, o engine.IterOptions) (lower, upper []byte) {
 	default:
 		return lower, appendKey(lower[len(lower):], cf+1, nil)
 	}
+}
+
+var _ engine.BoundsSetter = (*iterator)(nil)
+
+// SetBounds implements engine.BoundsSetter. Badger's iterator knows only the family.
+func (it *iterator) SetBounds(lower, upper []byte) bool {
+	it.valid = false
+	o := engine.IterOptions{Lower: lower, Upper: upper, Reverse: it.opts.Reverse}
+	it.opts.Lower, it.opts.Upper = bounds(it.opts.Lower, engine.CF(it.opts.Lower[0]), o)
+	return true
 }
 
 func (it *iterator) First() bool {

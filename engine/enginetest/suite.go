@@ -45,6 +45,7 @@ func Run(t *testing.T, h Harness) {
 		{"a snapshot does not change", testSnapshotIsStable},
 		{"iterators walk both ways within bounds", testIteratorWalks},
 		{"iterators seek in their direction", testIteratorSeeks},
+		{"the bounds of an iterator can be changed", testSetBounds},
 		{"key-only iterators give the keys", testKeyOnly},
 		{"an iteration can be stopped", testIteratorStops},
 		{"long values come back whole", testLongValues},

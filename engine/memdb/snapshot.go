@@ -82,6 +82,12 @@ const (
 	after                 // after key
 )
 
+// SetBounds implements engine.BoundsSetter.
+func (it *iterator) SetBounds(lower, upper []byte) bool {
+	it.opts.Lower, it.opts.Upper, it.items = bytes.Clone(lower), bytes.Clone(upper), nil
+	return true
+}
+
 func (it *iterator) First() bool {
 	switch {
 	case !it.opts.Reverse:

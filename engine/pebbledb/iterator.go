@@ -12,7 +12,7 @@ type iterator struct {
 	it     *pebble.Iterator
 	opts   engine.IterOptions
 	pace   engine.Pace
-	buf    []byte // the key sought
+	buf    []byte // the key sought, or new bounds
 	err    error
 }
 
@@ -21,15 +21,31 @@ func (s *snapshot) Iterator(cf engine.CF, o engine.IterOptions) engine.Iterator 
 	if err := s.check(cf); err != nil {
 		return engine.BrokenIterator(err)
 	}
-	lower, upper := bounds(cf, o.Lower, o.Upper)
-	if string(lower) >= string(upper) {
-		upper = lower // pebble wants them in order
-	}
-	it, err := s.view.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
-	if err != nil {
+	it := &iterator{engine: s.engine, cf: cf, opts: o, pace: engine.PaceOf(o)}
+	lower, upper := it.stored(o.Lower, o.Upper)
+	var err error
+	if it.it, err = s.view.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper}); err != nil {
 		return engine.BrokenIterator(s.engine.failRead(cf, err))
 	}
-	return &iterator{engine: s.engine, cf: cf, it: it, opts: o, pace: engine.PaceOf(o)}
+	return it
+}
+
+var _ engine.BoundsSetter = (*iterator)(nil)
+
+// SetBounds implements engine.BoundsSetter.
+func (it *iterator) SetBounds(lower, upper []byte) bool {
+	it.it.SetBounds(it.stored(lower, upper))
+	return true
+}
+
+// stored returns bounds as pebble takes them, in it.buf. pebble copies them.
+func (it *iterator) stored(lower, upper []byte) (from, to []byte) {
+	from, to = appendBounds(it.buf[:0], it.cf, lower, upper)
+	it.buf = from
+	if string(from) >= string(to) {
+		to = from // pebble wants them in order
+	}
+	return from, to
 }
 
 func (it *iterator) First() bool {

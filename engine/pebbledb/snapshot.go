@@ -1,6 +1,7 @@
 package pebbledb
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -83,8 +84,12 @@ func (e *Engine) failRead(cf engine.CF, err error) error {
 
 // bounds returns the stored keys of [lower, upper); an empty upper is the family's end.
 func bounds(cf engine.CF, lower, upper []byte) (from, to []byte) {
-	buf := make([]byte, 0, 2+len(lower)+len(upper))
-	from = appendKey(buf, cf, lower)
+	return appendBounds(nil, cf, lower, upper)
+}
+
+// appendBounds is like bounds, but reuses the memory of the empty slice buf.
+func appendBounds(buf []byte, cf engine.CF, lower, upper []byte) (from, to []byte) {
+	from = appendKey(slices.Grow(buf, 2+len(lower)+len(upper)), cf, lower)
 	if len(upper) == 0 {
 		cf++
 	}

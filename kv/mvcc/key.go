@@ -104,7 +104,9 @@ func splitVersion(row []byte) (key []byte, at uint64, ok bool) {
 // After returns a key that follows all rows of an encoded key and precedes those of every
 // later one.
 func After(key []byte) []byte {
-	after := make([]byte, 0, len(key)+timeBytes+1)
-	after = append(after, key...)
-	return append(after, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff)
+	return appendAfter(make([]byte, 0, len(key)+timeBytes+1), key)
+}
+
+func appendAfter(dst, key []byte) []byte {
+	return append(append(dst, key...), 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff)
 }

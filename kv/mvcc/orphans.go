@@ -39,16 +39,14 @@ func (r *Reader) DeleteOrphans(w *Writes, rows OwnRows) error {
 	if err != nil {
 		return err
 	}
-	one := NewReader(r.view, rows.Key, rows.Key) // a seek must not walk the deleted rows of other keys
-	defer func() { _ = one.Close() }()           // the reads have reported their errors
-	front, _, found, err := one.Latest(rows.Key)
+	front, _, found, err := r.Latest(rows.Key)
 	if err != nil {
 		return err
 	}
 	for _, start := range rows.Starts {
 		var end End
 		if found || front != (Front{}) {
-			if end, err = one.End(rows.Key, start); err != nil {
+			if end, err = r.End(rows.Key, start); err != nil {
 				return err
 			}
 		}

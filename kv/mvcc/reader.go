@@ -2,17 +2,21 @@ package mvcc
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/flotillakv/flotilla/engine"
 )
 
 // Reader reads the rows of transactions from one view. It keeps an iterator between calls,
 // so it belongs to one goroutine, and must be closed before the view. Keys are encoded.
+//
+// A read of a key bounds the iterator by that key. With wider bounds, a seek that finds no row of
+// the key would step over all deleted rows of the following keys.
 type Reader struct {
 	view         engine.Snapshot
-	lower, upper []byte          // of the keys that will be asked for
+	lower, upper []byte          // of the keys that Garbage visits
 	versions     engine.Iterator // nil until it is needed
-	sought       []byte          // memory for seeks
+	sought       []byte          // memory for seeks and their bounds
 
 	// LockRow, if not nil, may know a key's row in the lock family. The row is nil if there is none.
 	LockRow func(key []byte) (row []byte, known bool)
@@ -44,11 +48,24 @@ func (r *Reader) Close() error {
 	return r.versions.Close()
 }
 
-func (r *Reader) iterator() engine.Iterator {
-	if r.versions == nil {
-		r.versions = r.view.Iterator(engine.Write, engine.IterOptions{Lower: r.lower, Upper: r.upper})
+// iterator returns the iterator, bounded by the reader's range.
+func (r *Reader) iterator() engine.Iterator { return r.within(r.lower, r.upper) }
+
+// within returns the iterator with new bounds. It replaces one whose bounds cannot be changed.
+func (r *Reader) within(lower, upper []byte) engine.Iterator {
+	if r.versions == nil || !engine.SetBounds(r.versions, lower, upper) {
+		_ = r.Close() // the reads have reported their errors
+		r.versions = r.view.Iterator(engine.Write, engine.IterOptions{Lower: lower, Upper: upper})
 	}
 	return r.versions
+}
+
+// seek goes to the newest row of a key at or before a time, and bounds the iterator by the key.
+func (r *Reader) seek(key []byte, at uint64) (valid bool) {
+	both := appendAfter(slices.Grow(r.sought[:0], 2*(len(key)+timeBytes)+1), key)
+	n := len(both)
+	r.sought = appendVersionKey(both, key, at)
+	return r.within(r.sought[:len(key)], r.sought[:n]).Seek(r.sought[n:])
 }
 
 // Lock returns the lock of a key.
@@ -73,8 +90,7 @@ func (r *Reader) lockRow(key []byte) (row []byte, found bool, err error) {
 // Version returns the newest version of a key that was committed at or before a time. It
 // is valid until the next call.
 func (r *Reader) Version(key []byte, at uint64) (v Version, found bool, err error) {
-	r.sought = appendVersionKey(r.sought[:0], key, min(at, frontTime-1))
-	return r.versionHere(key, r.iterator().Seek(r.sought))
+	return r.versionHere(key, r.seek(key, min(at, frontTime-1)))
 }
 
 // versionHere returns the version at the iterator, if it belongs to the key.
@@ -99,9 +115,8 @@ func (r *Reader) versionHere(key []byte, valid bool) (v Version, found bool, err
 // Latest returns the newest version of a key and the front row before it, by one seek.
 // They are valid until the next call.
 func (r *Reader) Latest(key []byte) (front Front, v Version, found bool, err error) {
-	it := r.iterator()
-	valid := it.Seek(key)
-	if valid {
+	valid := r.seek(key, frontTime)
+	if it := r.versions; valid {
 		if of, at, ok := splitVersion(it.Key()); ok && at == frontTime && bytes.Equal(of, key) {
 			stored, err := it.Value()
 			if err != nil {

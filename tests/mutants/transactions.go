@@ -65,6 +65,8 @@ var Transactions = slices.Concat([]Mutant{
 		"l.from = append(bytes.Clone(key), 0)", "l.none = true"},
 	{"T29-dead-locks", "a scan steps over the engine's deleted locks", "kv/txn/scan.go",
 		"(r.At == Newest || !v.locks.Complete(from, to))", "true"},
+	{"T29-dead-neighbours", "a read of one key steps over the deleted rows of the following keys", "kv/mvcc/reader.go",
+		"r.within(r.sought[:len(key)], r.sought[:n])", "r.within(r.sought[:len(key)], r.upper)"},
 	{"T30-past-region", "a scan without an upper bound reads past its region", "kv/request/clip.go",
 		"(len(to) == 0 || bytes.Compare(to, r.EndKey) > 0)", "bytes.Compare(to, r.EndKey) > 0"},
 	{"T32-future", "a read at a time in the future is served", "kv/txn/times.go",
