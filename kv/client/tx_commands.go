@@ -5,6 +5,8 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
+
+	"github.com/flotillakv/flotilla/proto/decided"
 )
 
 // Transactional commands are safe to repeat after an unknown outcome, so their writes
@@ -161,6 +163,7 @@ func (c *rollbackCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsReq
 type resolveCommand struct {
 	keys          [][]byte
 	start, commit uint64 // commit is 0 for a rollback
+	decided       bool   // a secondary key is committed at that time
 }
 
 func (*resolveCommand) name() string { return "resolve lock" }
@@ -169,6 +172,9 @@ func (c *resolveCommand) bytes() int { return sizeOf(c.keys) }
 
 func (c *resolveCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
 	body := &kvrpcpb.ResolveLockRequest{Context: ctx, Keys: c.keys, StartVersion: c.start, CommitVersion: c.commit}
+	if c.decided {
+		decided.Mark(body)
+	}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_ResolveLock{ResolveLock: body}}
 }
 

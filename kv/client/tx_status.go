@@ -61,8 +61,12 @@ func (c *Client) txStatus(ctx context.Context, check checkCommand) (txStatus, er
 // endAsyncCommit ends all locks of an async commit whose client has gone. The transaction has
 // committed if all of its keys are locked, at the largest of their minimum commit timestamps.
 // A store that finds a key unlocked rolls it back, so all resolvers come to the same result.
+//
+// If a secondary key is committed, its time holds for all keys. Another client may have chosen
+// that time below the minimum of the primary lock, which accepts it only from a marked request.
 func (c *Client) endAsyncCommit(ctx context.Context, check checkCommand, primary *kvrpcpb.LockInfo) (txStatus, error) {
 	found, err := c.checkSecondaries(ctx, primary)
+	decided := found.commit != 0
 	switch {
 	case err != nil:
 		return txStatus{}, err
@@ -74,7 +78,10 @@ func (c *Client) endAsyncCommit(ctx context.Context, check checkCommand, primary
 		found.commit = max(found.minCommit, primary.MinCommitTs)
 	}
 	keys := append(slices.Clip(primary.Secondaries), check.primary)
-	return txStatus{commit: found.commit, bySecondaries: true}, c.resolve(ctx, check.start, found.commit, keys)
+	err = c.sendAll(ctx, "resolve lock", newTxBatch(keys), func(items []item, _ int) command {
+		return &resolveCommand{keys: keysOf(items), start: check.start, commit: found.commit, decided: decided}
+	})
+	return txStatus{commit: found.commit, bySecondaries: true}, err
 }
 
 // secondaries sums up the keys of an async commit other than the primary.

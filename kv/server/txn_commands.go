@@ -8,6 +8,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/proto/decided"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
 	"github.com/flotillakv/flotilla/security"
@@ -232,6 +233,9 @@ var kvResolveLock = register(&command[*kvrpcpb.ResolveLockRequest, *kvrpcpb.Reso
 			for i, t := range req.TxnInfos {
 				ended[i] = txn.Resolution{Start: t.GetTxn(), Commit: t.GetStatus()}
 			}
+		}
+		if decided.Marked(req) {
+			return &kvrpcpb.ResolveLockResponse{}, s.o.Txn.ResolveDecided(ctx, ref, ended, req.Keys)
 		}
 		return &kvrpcpb.ResolveLockResponse{}, s.o.Txn.ResolveLocks(ctx, ref, ended, req.Keys)
 	},

@@ -84,7 +84,7 @@ func (kv *KV) boundsIn(ctx context.Context, ref region.Ref, start, end []byte) (
 func (kv *KV) deleteLocks(ctx context.Context, ref region.Ref, from, to []byte) error {
 	inside := engine.Range{From: from, To: to}
 	for {
-		keys, err := kv.locksOf(ctx, ref, 0, from)
+		keys, _, err := kv.locksOf(ctx, ref, 0, from)
 		keys = slices.DeleteFunc(keys, func(k percolator.Key) bool { return !inside.Contains(k.Stored) })
 		if err != nil || len(keys) == 0 {
 			return err

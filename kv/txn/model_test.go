@@ -370,8 +370,9 @@ func (m *model) heartbeat(start uint64, key []byte, ttl, minCommit uint64) (uint
 }
 
 // resolve ends a transaction on keys that the client names, as a commit or a rollback. A
-// commit passes keys that the transaction has never reached.
-func (m *model) resolve(e txn.Resolution, keys [][]byte) error {
+// commit passes keys that the transaction has never reached. The primary lock keeps its promise
+// to readers, unless the client has found the transaction decided by a secondary key.
+func (m *model) resolve(e txn.Resolution, keys [][]byte, decided bool) error {
 	if e.Commit == 0 {
 		if !slices.ContainsFunc(keys, func(key []byte) bool {
 			_, ended := m.at(key).ends[e.Start]
@@ -382,7 +383,7 @@ func (m *model) resolve(e txn.Resolution, keys [][]byte) error {
 		return m.rollbackMet(e.Start, keys)
 	}
 	for _, key := range keys {
-		if l := m.at(key).locked(e.Start); l != nil { // the transaction is decided, whatever its locks have promised
+		if l := m.at(key).locked(e.Start); l != nil && decided {
 			defer func(was uint64) { l.MinCommit = was }(l.MinCommit)
 			l.MinCommit = 0
 		}
@@ -395,16 +396,11 @@ func (m *model) resolve(e txn.Resolution, keys [][]byte) error {
 }
 
 // resolveLocks ends the locks that a transaction has on some of the keys.
-func (m *model) resolveLocks(e txn.Resolution, keys [][]byte) error {
+func (m *model) resolveLocks(e txn.Resolution, keys [][]byte, decided bool) error {
 	if e.Commit != 0 && e.Commit <= e.Start {
 		return errTime
 	}
-	for _, key := range keys {
-		if h := m.at(key); h.locked(e.Start) != nil {
-			h.end(e.Start, e.Commit)
-		}
-	}
-	return nil
+	return m.resolve(e, slices.DeleteFunc(slices.Clone(keys), func(key []byte) bool { return m.at(key).locked(e.Start) == nil }), decided)
 }
 
 // collect deletes what no read at or above safe can see, from the keys of one region. It raises

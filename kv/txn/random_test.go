@@ -396,18 +396,25 @@ func (m *machine) resolve(rt *rapid.T) {
 			ended = append(ended, txn.Resolution{Start: start, Commit: commit})
 		}
 	}
+	resolve, decided := m.kv.ResolveLocks, rapid.Bool().Draw(rt, "decided")
+	if decided {
+		resolve = m.kv.ResolveDecided
+	}
 	if rapid.Bool().Draw(rt, "whole regions") {
-		for _, r := range m.regions {
-			require.NoError(rt, m.kv.ResolveLocks(context.Background(), refOf(r), ended, nil))
-		}
-		for _, e := range ended {
-			require.NoError(rt, m.model.resolveLocks(e, userKeys))
-		}
+		m.each(userKeys, func(ref region.Ref, keys [][]byte) {
+			var want error
+			for _, e := range ended {
+				if want == nil {
+					want = m.model.resolveLocks(e, keys, decided)
+				}
+			}
+			same(rt, nil, want, nil, resolve(context.Background(), ref, ended, nil))
+		})
 		return
 	}
 	m.each(someKeys.Draw(rt, "keys"), func(ref region.Ref, keys [][]byte) {
-		err := m.kv.ResolveLocks(context.Background(), ref, ended[:1], keys)
-		same(rt, nil, m.model.resolve(ended[0], keys), nil, err)
+		err := resolve(context.Background(), ref, ended[:1], keys)
+		same(rt, nil, m.model.resolve(ended[0], keys, decided), nil, err)
 	})
 }
 

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 
@@ -17,8 +18,22 @@ type Resolution struct{ Start, Commit uint64 }
 const resolveKeys = 256
 
 // ResolveLocks commits or rolls back the locks of finished transactions, on the given keys
-// or, without keys, in the whole region.
+// or, without keys, in the whole region. It fails with CommitExpired, and commits no key of
+// that transaction, if a commit time is below the minimum of a primary lock among them.
 func (kv *KV) ResolveLocks(ctx context.Context, ref region.Ref, ended []Resolution, users [][]byte) error {
+	return kv.resolveLocks(ctx, ref, ended, users, kv.steps.Resolve)
+}
+
+// ResolveDecided is ResolveLocks for a caller that has found a secondary key committed. A primary
+// lock then accepts any commit time, because nothing else could end it.
+func (kv *KV) ResolveDecided(ctx context.Context, ref region.Ref, ended []Resolution, users [][]byte) error {
+	return kv.resolveLocks(ctx, ref, ended, users, percolator.ResolveDecided)
+}
+
+// resolveStep is the type of Steps.Resolve.
+type resolveStep = func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key, start, commit uint64) error
+
+func (kv *KV) resolveLocks(ctx context.Context, ref region.Ref, ended []Resolution, users [][]byte, step resolveStep) error {
 	if len(ended) > kv.limits.BatchKeys {
 		return request.Invalidf("batch of %d transactions is larger than %d", len(ended), kv.limits.BatchKeys)
 	}
@@ -43,10 +58,10 @@ func (kv *KV) ResolveLocks(ctx context.Context, ref region.Ref, ended []Resoluti
 		if err != nil {
 			return err
 		}
-		return kv.resolve(ctx, ref, ended[0], keys)
+		return kv.resolve(ctx, ref, ended[0], keys, step)
 	}
 	for _, e := range ended {
-		if err := kv.resolveRegion(ctx, ref, e); err != nil {
+		if err := kv.resolveRegion(ctx, ref, e, step); err != nil {
 			return err
 		}
 	}
@@ -55,37 +70,53 @@ func (kv *KV) ResolveLocks(ctx context.Context, ref region.Ref, ended []Resoluti
 
 // resolveRegion resolves all locks of a transaction in the region, in batches, until it
 // finds no more.
-func (kv *KV) resolveRegion(ctx context.Context, ref region.Ref, e Resolution) error {
+func (kv *KV) resolveRegion(ctx context.Context, ref region.Ref, e Resolution, step resolveStep) error {
 	for from := []byte(nil); ; {
-		keys, err := kv.locksOf(ctx, ref, e.Start, from)
+		keys, primary, err := kv.locksOf(ctx, ref, e.Start, from)
 		if err != nil || len(keys) == 0 {
 			return err
 		}
-		if err := kv.resolve(ctx, ref, e, keys); err != nil {
+		if from == nil && len(keys) == resolveKeys && bytes.Compare(primary, keys[len(keys)-1].User) > 0 {
+			if err := kv.resolvePrimary(ctx, ref, e, primary, step); err != nil {
+				return err
+			}
+		}
+		if err := kv.resolve(ctx, ref, e, keys, step); err != nil {
 			return err
 		}
 		from = mvcc.After(keys[len(keys)-1].Stored)
 	}
 }
 
-// locksOf returns up to resolveKeys keys, starting at from, that a transaction has locked.
-func (kv *KV) locksOf(ctx context.Context, ref region.Ref, start uint64, from []byte) (keys []percolator.Key, err error) {
+// resolvePrimary resolves the primary lock if the region has it. That lock may reject the commit
+// time, so it must not come in a later batch than other locks.
+func (kv *KV) resolvePrimary(ctx context.Context, ref region.Ref, e Resolution, primary []byte, step resolveStep) error {
+	keys, _, err := kv.locksOf(ctx, ref, e.Start, mvcc.EncodeKey(primary))
+	if err != nil || len(keys) == 0 || !bytes.Equal(keys[0].User, primary) {
+		return err
+	}
+	return kv.resolve(ctx, ref, e, keys[:1], step)
+}
+
+// locksOf returns up to resolveKeys keys, starting at from, that a transaction has locked, and
+// the primary key that their locks name.
+func (kv *KV) locksOf(ctx context.Context, ref region.Ref, start uint64, from []byte) (keys []percolator.Key, primary []byte, err error) {
 	v, err := kv.view(ctx, ref)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer v.Close()
 	from, to, empty := request.Clip(v.view.Region(), from, nil)
 	if empty {
-		return nil, nil
+		return nil, nil, nil
 	}
-	err = v.eachLock(ctx, start, from, to, func(stored []byte, _ mvcc.Lock) (more bool) {
+	err = v.eachLock(ctx, start, from, to, func(stored []byte, l mvcc.Lock) (more bool) {
 		if user, ok := mvcc.DecodeKey(stored); ok {
-			keys = append(keys, percolator.Key{User: user, Stored: stored})
+			keys, primary = append(keys, percolator.Key{User: user, Stored: stored}), l.Primary
 		}
 		return len(keys) < resolveKeys
 	})
-	return keys, err
+	return keys, bytes.Clone(primary), err
 }
 
 // view is View for requests that read no versions.
@@ -98,11 +129,11 @@ func (kv *KV) view(ctx context.Context, ref region.Ref) (*View, error) {
 // A slow resolver takes a committed transaction for rolled back once collection has deleted the
 // version that it asks for. No lock is left by then, so a rollback that meets a commit fails only
 // if it would also write.
-func (kv *KV) resolve(ctx context.Context, ref region.Ref, e Resolution, keys []percolator.Key) error {
+func (kv *KV) resolve(ctx context.Context, ref region.Ref, e Resolution, keys []percolator.Key, step resolveStep) error {
 	return kv.change(ctx, ref, keys, func(r *mvcc.Reader, w *mvcc.Writes) error {
 		var committed error
 		for _, k := range keys {
-			err := kv.steps.Resolve(r, w, k, e.Start, e.Commit)
+			err := step(r, w, k, e.Start, e.Commit)
 			if _, late := err.(*Committed); late {
 				committed = cmp.Or(committed, err)
 			} else if err != nil {

@@ -28,6 +28,7 @@ var layers = []layer{
 	{"proto/codec", nil},
 	{"proto/unknown", nil},
 	{"proto/refusal", []string{"proto/unknown"}},
+	{"proto/decided", []string{"proto/unknown"}},
 	{"proto/kind", []string{"proto/unknown"}},
 	{"proto/oldcopy", []string{"proto/unknown"}},
 	{"proto/storefacts", []string{"proto/unknown"}},
@@ -84,8 +85,8 @@ var layers = []layer{
 	{"kv/raw", []string{"engine", "env", "kv/backend", "kv/latch", "kv/request", "raftstore/region"}},
 	{"kv/gc", []string{"engine", "env", "kv/txn", "raftstore/region"}},
 	{"kv/server", []string{"probe", "proto/reflection", "kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/traffic", "raftstore/transport",
-		"env", "security", "proto/codec", "proto/unknown"}},
-	{"kv/client", []string{"kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/unknown"}},
+		"env", "security", "proto/codec", "proto/decided", "proto/unknown"}},
+	{"kv/client", []string{"kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/decided", "proto/unknown"}},
 	{"kv/node", []string{"datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
 
 	// Where data should live.

@@ -99,12 +99,23 @@ func Cleanup(r *mvcc.Reader, w *mvcc.Writes, k Key, start, now uint64) error {
 }
 
 // Resolve ends a transaction on a key for a client that has met its lock: at commit, or by
-// a rollback if that is 0. A lock that is gone is not an error.
+// a rollback if that is 0. A lock that is gone is not an error. As in Commit, only the primary
+// lock can reject the time.
 func Resolve(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64) error {
+	return resolve(r, w, k, start, commit, false)
+}
+
+// ResolveDecided is Resolve for a transaction that is committed on a secondary key. The other
+// keys must follow, so the primary lock accepts a time below its minimum.
+func ResolveDecided(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64) error {
+	return resolve(r, w, k, start, commit, true)
+}
+
+func resolve(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64, decided bool) error {
 	if commit == 0 {
 		return unlessTooOld(Rollback(r, w, k, start))
 	}
-	_, err := commitKey(r, w, k, start, commit, true)
+	_, err := commitKey(r, w, k, start, commit, decided)
 	if missing, ok := err.(*LockNotFound); ok && !missing.RolledBack {
 		return nil
 	}
