@@ -20,7 +20,9 @@ func (e *Engine) Stats() engine.Stats {
 	defer e.inUse.RUnlock()
 	if e.refusal() == nil {
 		m := e.db.Metrics()
-		s.DiskBytes, s.Compactions = m.DiskSpaceUsage(), uint64(m.Compact.Count)
+		// Pebble 2.1.7 starts its count of local value files at zero, whatever it finds on the disk.
+		s.DiskBytes = m.DiskSpaceUsage() - m.BlobFiles.Local.LiveSize + m.BlobFiles.LiveSize
+		s.Compactions = uint64(m.Compact.Count)
 		s.CacheHits, s.CacheMisses = uint64(m.BlockCache.Hits), uint64(m.BlockCache.Misses)
 		s.MemtableBytes, s.CacheBytes = m.MemTable.Size+m.MemTable.ZombieSize, uint64(m.BlockCache.Size)
 	}
