@@ -9,8 +9,8 @@ import (
 type Compactor interface {
 	// Compact gives back the space of the rows that were deleted before the call and that no
 	// open snapshot shows, also of those that are still in memtables, and returns when that is
-	// done. It starts no compaction whose output may not fit on the disk. If that left work
-	// undone, it returns a *NoRoom, and the engine stays usable.
+	// done. It never fills the disk: a compaction whose output does not fit is not started, or is
+	// given up in time. If that left work undone, it returns a *NoRoom, and the engine stays usable.
 	Compact(ctx context.Context) error
 }
 

@@ -47,7 +47,7 @@ func (e *Engine) Debt() float64 {
 	waiting := e.unflushed.settle(int64(m.MemTable.Size), e.opts.memtableSize())
 	memtables, layers := float64(waiting)/float64(e.opts.memtableSize()), float64(m.Levels[0].Sublevels)
 	// Pebble rewrites value files only when no other compaction is due.
-	garbage := float64(m.BlobFiles.ValueSize-m.BlobFiles.ReferencedValueSize) / float64(m.BlobFiles.ValueSize+1)
+	garbage := garbageOf(m)
 	e.flushBrake.Observe(e.last.Load(), engine.Slack(memtables, 1, 2.5))
 	e.compactionBrake.Observe(e.last.Load(), min(
 		engine.Slack(layers, level0Compact, 1.75*level0Compact),

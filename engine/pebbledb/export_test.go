@@ -2,11 +2,48 @@ package pebbledb
 
 import (
 	"fmt"
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"strings"
+	"time"
 
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/pkg/errors"
 )
+
+// OpenSmall opens an engine whose tables and levels are so small that a few MiB fill several
+// levels, and that looks for deletions at the given interval. Pebble's own search for tombstones is
+// off, so that it does not do the engine's work.
+func OpenSmall(dir string, o Options, look time.Duration) (*Engine, error) {
+	e := newEngine(dir, o)
+	e.lookEvery = look
+	return e, e.open(dir, func(p *pebble.Options) {
+		p.LBaseMaxBytes, p.L0CompactionThreshold = 512<<10, 8
+		p.Experimental.TombstoneDenseCompactionThreshold = -1
+		for i := range p.TargetFileSizes {
+			p.TargetFileSizes[i] = 256 << 10
+		}
+	})
+}
+
+// Steps returns how many stored entries a scan of everything visits, including deleted ones.
+func (e *Engine) Steps() (uint64, error) {
+	it, err := e.db.NewIter(nil)
+	if err != nil {
+		return 0, err
+	}
+	for ok := it.First(); ok; ok = it.Next() {
+	}
+	steps := it.Stats().InternalStats.PointCount
+	return steps, it.Close()
+}
+
+// Drop removes the wholly deleted tables, as on a nearly full disk, and returns their number.
+func (e *Engine) Drop() (int, error) {
+	if err := e.flushBeside(e.life); err != nil {
+		return 0, err
+	}
+	return e.dropDeleted(e.life)
+}
 
 // Break has the engine notice a storage failure.
 func (e *Engine) Break() { e.events().BackgroundError(errors.New("planted")) }

@@ -15,7 +15,9 @@ func (e *Engine) events() *pebble.EventListener {
 		DataCorruption: func(info pebble.DataCorruptionInfo) { // the read that met it returns an error
 			e.opts.Logger.Error("a table is damaged", "file", info.Path, "err", info.Details.Error())
 		},
-		WriteStallBegin: func(pebble.WriteStallBeginInfo) { e.stalls.Add(1) },
+		WriteStallBegin:    func(pebble.WriteStallBeginInfo) { e.stalls.Add(1) },
+		CompactionEnd:      func(pebble.CompactionInfo) { e.room.taken.Store(0) },
+		BlobFileRewriteEnd: func(pebble.BlobFileRewriteInfo) { e.rewrites.Add(1) },
 		FlushEnd: func(info pebble.FlushInfo) {
 			if info.Err == nil {
 				e.flushed.Store(true)
@@ -39,6 +41,7 @@ func (e *Engine) fail(err error) error {
 		e.failure = err
 		e.mu.Unlock()
 		close(e.failed)
+		e.end()
 		if e.opts.OnFatal != nil && e.opened.Load() {
 			e.opts.OnFatal(err)
 		}

@@ -28,11 +28,16 @@ func (f files) Unwrap() vfs.FS { return f.FS }
 
 // Create implements vfs.FS.
 func (f files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	isTable, isValues := strings.HasSuffix(name, ".sst"), strings.HasSuffix(name, valueFileSuffix)
+	if category == compactionOutput {
+		if err := f.admitOutput(isValues); err != nil {
+			return nil, err
+		}
+	}
 	file, err := f.FS.Create(name, category)
 	if err != nil {
 		return nil, err
 	}
-	isTable, isValues := strings.HasSuffix(name, ".sst"), strings.HasSuffix(name, valueFileSuffix)
 	if !isTable && !isValues {
 		return file, nil
 	}
@@ -43,10 +48,31 @@ func (f files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, er
 	switch category {
 	case "pebble-memtable-flush":
 		w.brake = &f.engine.flushBrake
-	case "pebble-compaction", "pebble-blob-file-rewrite":
+	case compactionOutput:
+		w.brake, w.room = &f.engine.compactionBrake, &f.engine.room
+	case "pebble-blob-file-rewrite":
 		w.brake = &f.engine.compactionBrake
 	}
 	return w, nil
+}
+
+const compactionOutput = "pebble-compaction"
+
+// admitOutput returns an error that cancels a compaction if it must not start a file. A value file
+// cannot be cancelled later (written.check), so all of it must fit.
+func (f files) admitOutput(isValues bool) error {
+	if isValues {
+		return f.engine.room.admit(tableSize)
+	}
+	if err := f.engine.room.await(f.engine.life); err != nil {
+		select {
+		case <-f.engine.failed:
+			select {} // pebble would start the compaction again for ever
+		default:
+			return err
+		}
+	}
+	return nil
 }
 
 // Open implements vfs.FS.
@@ -70,6 +96,7 @@ type written struct {
 
 	brake *engine.Brake // nil: a caller waits for this file
 	duty  engine.Duty
+	room  *room // nil unless a compaction writes this file
 
 	// engine is set for a value file, and nil for a table. A write error fails this engine
 	// and must not reach pebble, which would abort the file twice and panic.
@@ -111,8 +138,17 @@ func (w *written) flush() error {
 	if w.n == 0 {
 		return nil
 	}
-	_, err := w.File.Write(w.buf[:w.n])
+	n := w.n
 	w.n = 0
+	if w.room != nil {
+		if w.engine == nil {
+			if err := w.room.admit(int64(n)); err != nil {
+				return err
+			}
+		}
+		w.room.taken.Add(int64(n))
+	}
+	_, err := w.File.Write(w.buf[:n])
 	return w.check(err)
 }
 

@@ -60,6 +60,9 @@ func (e *Engine) IngestRange(ctx context.Context, cf engine.CF, from, to []byte,
 	if err := e.Flush(ctx); err != nil {
 		return 0, err
 	}
+	if occupied {
+		defer e.deletions.addRange(cf, from, to)
+	}
 	return e.ingest(ctx, t.paths)
 }
 

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -42,6 +43,17 @@ type Engine struct {
 
 	writes, written, flushes, stalls atomic.Uint64
 
+	deletions  deletions
+	room       room
+	compacting chan struct{} // holds a token while compactDeleted runs; before writing
+	thorough   atomic.Int32  // calls of Compact that wait for value files
+	rewrites   atomic.Int64  // of value files
+	lookEvery  time.Duration // of the reclaimer
+
+	life       context.Context // ends when the engine closes or fails
+	end        context.CancelFunc
+	background sync.WaitGroup
+
 	ingestDir    string
 	ingests      atomic.Uint64
 	tableBytes   int
@@ -59,14 +71,25 @@ var _ engine.Engine = (*Engine)(nil)
 // *engine.Locked when dir is in use and *engine.Foreign when dir holds files that are
 // not pebble's.
 func Open(dir string, o Options) (engine.Engine, error) {
-	e := &Engine{opts: o.withDefaults(), failed: make(chan struct{}), tableBytes: defaultTableBytes}
-	if err := e.open(dir); err != nil {
+	e := newEngine(dir, o)
+	if err := e.open(dir, func(*pebble.Options) {}); err != nil {
 		return nil, err
 	}
 	return e, nil
 }
 
-func (e *Engine) open(dir string) (err error) {
+func newEngine(dir string, o Options) *Engine {
+	e := &Engine{
+		opts: o.withDefaults(), failed: make(chan struct{}), tableBytes: defaultTableBytes,
+		compacting: make(chan struct{}, 1), lookEvery: lookInterval,
+	}
+	e.room.fs, e.room.dir = e.opts.FS, dir
+	e.life, e.end = context.WithCancel(context.Background())
+	return e
+}
+
+// open opens the database. Tests make its levels small with adjust.
+func (e *Engine) open(dir string, adjust func(*pebble.Options)) (err error) {
 	if err := refuseForeign(e.opts, dir); err != nil {
 		return err
 	}
@@ -83,6 +106,8 @@ func (e *Engine) open(dir string) (err error) {
 	}
 	options := e.opts.pebble(e)
 	options.Lock = e.lock
+	adjust(options)
+	e.room.measure()
 	defer options.Cache.Unref()
 	if err := e.clearIngests(dir); err != nil {
 		return err
@@ -98,11 +123,15 @@ func (e *Engine) open(dir string) (err error) {
 		err = e.refusal()
 	}
 	if err != nil {
+		e.end()
 		_ = e.db.Close()
 		return errors.Wrapf(err, "open %s", dir)
 	}
 	e.last.Store(last)
 	e.durable.Store(last)
+	if !e.opts.ReadOnly {
+		e.background.Go(e.reclaim)
+	}
 	return nil
 }
 
@@ -218,6 +247,14 @@ func refuseForeign(o Options, dir string) error {
 
 // Close implements engine.Engine.
 func (e *Engine) Close() error {
+	err := e.close()
+	if err == nil {
+		e.background.Wait()
+	}
+	return err
+}
+
+func (e *Engine) close() error {
 	e.writing.Lock()
 	defer e.writing.Unlock()
 	if err := e.closable(); err != nil {
@@ -230,6 +267,7 @@ func (e *Engine) Close() error {
 	e.mu.Lock()
 	e.refused = engine.ErrClosed
 	e.mu.Unlock()
+	e.end()
 	if err != nil {
 		return err // and leave pebble alone: it would wait for the flush for ever
 	}

@@ -2,7 +2,6 @@ package pebbledb
 
 import (
 	"log/slog"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
@@ -109,7 +108,7 @@ func (o Options) pebble(e *Engine) *pebble.Options {
 	for i := range p.TargetFileSizes {
 		p.TargetFileSizes[i] = tableSize
 	}
-	p.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy { return apart(o.ApartBytes) }
+	p.Experimental.ValueSeparationPolicy = e.apart
 	return p
 }
 
@@ -131,19 +130,3 @@ const (
 // deletionRate is how many bytes of obsolete files pebble removes a second, unless they pile up or
 // the disk is low. A file system that discards freed blocks holds up every sync while it does.
 const deletionRate = 128 << 20
-
-// garbageRatio is the part of the value files that may be garbage.
-const garbageRatio = 0.5
-
-// apart returns the value separation policy. Values are rewritten when their files hold
-// too much garbage, but not because a table's values are spread over many files: each
-// value is read separately anyway.
-func apart(bytes int) pebble.ValueSeparationPolicy {
-	return pebble.ValueSeparationPolicy{
-		Enabled:               true,
-		MinimumSize:           bytes,
-		MaxBlobReferenceDepth: 10_000,
-		RewriteMinimumAge:     time.Minute,
-		TargetGarbageRatio:    garbageRatio,
-	}
-}

@@ -38,6 +38,7 @@ func (e *Engine) Write(b *engine.Batch) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
+	e.deletions.addBatch(b.Ops())
 	e.writes.Add(1)
 	e.written.Add(uint64(b.Bytes()))
 	e.unflushed.wrote(b.Bytes() + b.Len()*entryBytes)
@@ -68,9 +69,11 @@ func (e *Engine) DeleteRange(cf engine.CF, from, to []byte) (uint64, error) {
 	if string(lower) >= string(upper) {
 		return e.last.Load(), e.refusal()
 	}
-	return e.apply(len(lower)+len(upper), func(p *pebble.Batch) error {
+	seq, err := e.apply(len(lower)+len(upper), func(p *pebble.Batch) error {
 		return p.DeleteRange(lower, upper, nil)
 	})
+	e.deletions.addRange(cf, from, to)
+	return seq, err
 }
 
 // apply writes the batch that fill builds, together with its sequence number.

@@ -1,0 +1,108 @@
+package pebbledb
+
+import (
+	"context"
+	"math"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/flotillakv/flotilla/engine"
+)
+
+// room keeps compactions from filling the disk, which would fail the engine.
+//
+// The size of a compaction's output is unknown beforehand: that of deleted rows is nothing,
+// however large the input. So a compaction starts, and is cancelled before it has taken three
+// quarters of the free space. Pebble removes its output and starts it again at once. It then waits
+// until the disk has more room, or for cancelPause.
+type room struct {
+	fs  vfs.FS
+	dir string
+
+	taken       atomic.Int64 // bytes that compactions have written since the last one ended
+	noValueFile atomic.Bool  // the disk had no room for a value file at the last call of measure
+
+	mu      sync.Mutex
+	until   time.Time // the end of the pause
+	wanted  int64     // free bytes that end the pause sooner
+	watcher context.CancelCauseFunc
+}
+
+const (
+	// shortBytes is more than a compaction of level 0 writes.
+	shortBytes = 2 * baseLevelSize
+
+	cancelPause = time.Minute
+)
+
+// free returns the available bytes. A file system that cannot tell has room.
+func (r *room) free() int64 {
+	usage, err := r.fs.GetDiskUsage(r.dir)
+	if err != nil {
+		return math.MaxInt64
+	}
+	return int64(min(usage.AvailBytes, math.MaxInt64))
+}
+
+// short reports whether a compaction may not fit.
+func (r *room) short() bool { return r.free() < shortBytes }
+
+// measure updates noValueFile, which pebble reads too often to ask the disk each time.
+func (r *room) measure() { r.noValueFile.Store(r.free() < tableSize) }
+
+func (r *room) full() error { return &engine.NoRoom{Dir: r.dir, Err: syscall.ENOSPC} }
+
+// fits returns *engine.NoRoom unless twice the given bytes are free.
+func (r *room) fits(bytes int64) error {
+	if r.free()/2 < bytes {
+		return r.full()
+	}
+	return nil
+}
+
+// admit returns an error that cancels a compaction if it must not write so many more bytes.
+func (r *room) admit(bytes int64) error {
+	free, taken := r.free(), r.taken.Load()
+	if free-bytes >= (taken+bytes)/3 {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.until, r.wanted = time.Now().Add(cancelPause), (free+taken+bytes)/2*3
+	if r.watcher != nil {
+		r.watcher(r.full())
+	}
+	return pebble.ErrCancelledCompaction
+}
+
+func (r *room) paused() bool {
+	r.mu.Lock()
+	until, wanted := r.until, r.wanted
+	r.mu.Unlock()
+	return time.Now().Before(until) && r.free() < wanted
+}
+
+// await waits for the end of the pause. It cancels the compaction if ctx ends first.
+func (r *room) await(ctx context.Context) error {
+	for r.paused() {
+		if !sleep(ctx, 100*time.Millisecond) {
+			return pebble.ErrCancelledCompaction
+		}
+	}
+	return nil
+}
+
+// watch ends the pause, because rows were deleted. It returns a context that the next cancellation
+// ends with *engine.NoRoom. There is one watcher at a time.
+func (r *room) watch(ctx context.Context) (_ context.Context, done func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.until, r.watcher = time.Time{}, cancel
+	return ctx, func() { cancel(nil) }
+}
