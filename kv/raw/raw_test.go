@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -39,7 +40,7 @@ func put(key, value string) raw.Write {
 func TestRequestsThatCanNeverSucceed(t *testing.T) {
 	limits := request.DefaultLimits()
 	kv, ctx := raw.New(newBackend(t), raw.Options{}), t.Context()
-	long, many := make([]byte, limits.KeyBytes+1), make([][]byte, limits.BatchKeys+1)
+	long, many := make([]byte, limits.KeyBytes+1), slices.Repeat([][]byte{make([]byte, 200)}, limits.BatchKeys+1)
 	write := func(e ...raw.Entry) func() error {
 		return func() error { return kv.Write(ctx, ref, raw.Write{Entries: e}) }
 	}
@@ -74,6 +75,15 @@ func TestRequestsThatCanNeverSucceed(t *testing.T) {
 	exact := raw.Entry{Key: make([]byte, limits.KeyBytes), Value: make([]byte, limits.ValueBytes), TTL: raw.MaxTTL}
 	require.NoError(t, write(exact)())
 	require.NoError(t, write(entries(limits.WriteKeys)...)())
+}
+
+// client-rust asks for all keys of a region at once.
+func TestBatchGetOfManyShortKeys(t *testing.T) {
+	kv := raw.New(newBackend(t), raw.Options{})
+	require.NoError(t, kv.Write(t.Context(), ref, raw.Write{Entries: entries(1)}))
+	pairs, err := kv.BatchGet(t.Context(), ref, "", slices.Repeat([][]byte{[]byte("k")}, 100_000))
+	require.NoError(t, err)
+	require.Equal(t, 100_000, len(pairs))
 }
 
 func entries(n int) []raw.Entry {

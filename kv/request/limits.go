@@ -9,7 +9,7 @@ type Limits struct {
 	ValueBytes  int    // of one value
 	BatchBytes  int    // keys and values of one write: it must fit one log entry
 	WriteKeys   int    // keys of one write: it must fit one log entry
-	BatchKeys   int    // keys of one batch get, ranges of one scan
+	BatchKeys   int    // ranges of one scan; keys of one batch get, unless they fit BatchBytes
 	ScanLimit   uint32 // rows of one scan
 	AnswerBytes int    // keys and values of one answer: it must fit one message
 }
@@ -48,15 +48,21 @@ func (l Limits) CheckKey(key []byte) error {
 	return nil
 }
 
-// CheckKeys checks the keys of a batch that reads.
+// listedKeyBytes is what a key takes in a message besides its own bytes.
+const listedKeyBytes = 2
+
+// CheckKeys checks the keys of a batch that reads. It accepts more than BatchKeys keys if they
+// fit BatchBytes, because client-rust sends all keys of a region at once.
 func (l Limits) CheckKeys(keys [][]byte) error {
-	if len(keys) > l.BatchKeys {
-		return Invalidf("batch of %d keys is larger than %d", len(keys), l.BatchKeys)
-	}
+	bytes := 0
 	for _, k := range keys {
 		if err := l.CheckKey(k); err != nil {
 			return err
 		}
+		bytes += len(k) + listedKeyBytes
+	}
+	if len(keys) > l.BatchKeys && bytes > l.BatchBytes {
+		return Invalidf("batch of %d keys and %d bytes is larger than both %d keys and %d bytes", len(keys), bytes, l.BatchKeys, l.BatchBytes)
 	}
 	return nil
 }

@@ -151,3 +151,10 @@ func TestReadOfCommitTimesMeetsCommittedLocks(t *testing.T) {
 		require.NotNil(t, ask[kvrpcpb.GetResponse](t, call, read).Error.GetLocked())
 	})
 }
+
+// client-rust's cleanup sends this if it has resolved all transactions of a page before.
+func TestResolveLockWithoutTransactions(t *testing.T) {
+	eachDoor(t, nil, func(t *testing.T, call caller) {
+		require.Equal(t, new(kvrpcpb.ResolveLockResponse), ask[kvrpcpb.ResolveLockResponse](t, call, &kvrpcpb.ResolveLockRequest{Context: kctx()}))
+	})
+}

@@ -227,13 +227,7 @@ var kvResolveLock = register(&command[*kvrpcpb.ResolveLockRequest, *kvrpcpb.Reso
 	method: "KvResolveLock", name: "kv_resolve_lock", access: security.Client, txn: true,
 	unwrap: (*fromClient).GetResolveLock,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ResolveLockRequest) (*kvrpcpb.ResolveLockResponse, error) {
-		ended := []txn.Resolution{{Start: req.StartVersion, Commit: req.CommitVersion}}
-		if len(req.TxnInfos) > 0 {
-			ended = make([]txn.Resolution, len(req.TxnInfos))
-			for i, t := range req.TxnInfos {
-				ended[i] = txn.Resolution{Start: t.GetTxn(), Commit: t.GetStatus()}
-			}
-		}
+		ended := resolutionsOf(req)
 		if decided.Marked(req) {
 			return &kvrpcpb.ResolveLockResponse{}, s.o.Txn.ResolveDecided(ctx, ref, ended, req.Keys)
 		}

@@ -63,6 +63,18 @@ func (s *Server) prewritten(asked txn.Protocol, commit uint64) *kvrpcpb.Prewrite
 	return &kvrpcpb.PrewriteResponse{MinCommitTs: commit}
 }
 
+// resolutionsOf returns the outcomes that a request names. client-rust's cleanup may name none.
+func resolutionsOf(req *kvrpcpb.ResolveLockRequest) []txn.Resolution {
+	if one := (txn.Resolution{Start: req.StartVersion, Commit: req.CommitVersion}); len(req.TxnInfos) == 0 && one != (txn.Resolution{}) {
+		return []txn.Resolution{one}
+	}
+	ended := make([]txn.Resolution, len(req.TxnInfos))
+	for i, t := range req.TxnInfos {
+		ended[i] = txn.Resolution{Start: t.GetTxn(), Commit: t.GetStatus()}
+	}
+	return ended
+}
+
 // checksPessimistic reports whether an action is one of pessimistic transactions. The
 // others send it as well, for each key.
 func checksPessimistic(a kvrpcpb.PrewriteRequest_PessimisticAction) bool {

@@ -274,10 +274,7 @@ func TestLocksAreResolved(t *testing.T) {
 // Whatever is wrong with a request has a typed error, and nothing is written.
 func TestBadTransactionalRequests(t *testing.T) {
 	limits := request.DefaultLimits()
-	long, many := string(make([]byte, limits.KeyBytes+1)), make([][]byte, limits.WriteKeys)
-	for i := range many {
-		many[i] = fmt.Appendf(nil, "%06d", i)
-	}
+	long := string(make([]byte, limits.KeyBytes+1))
 	changed := func(change func(*kvrpcpb.PrewriteRequest)) *kvrpcpb.PrewriteRequest {
 		req := prewrite(ms(1), "k", "v")
 		change(req)
@@ -312,12 +309,11 @@ func TestBadTransactionalRequests(t *testing.T) {
 			"commit before start":     commit(ms(2), ms(1), []byte("k")),
 			"commit at start":         commit(ms(2), ms(2), []byte("k")),
 			"commit empty key":        commit(ms(1), ms(2), nil),
-			"commit many keys":        commit(ms(1), ms(2), many...),
 			"rollback start 0":        &kvrpcpb.BatchRollbackRequest{Context: kctx(), Keys: keys("k")},
 			"cleanup empty key":       &kvrpcpb.CleanupRequest{Context: kctx(), StartVersion: ms(1)},
 			"check empty key":         &kvrpcpb.CheckTxnStatusRequest{Context: kctx(), LockTs: ms(1), RollbackIfNotExist: true},
 			"heart beat start 0":      &kvrpcpb.TxnHeartBeatRequest{Context: kctx(), PrimaryLock: []byte("k")},
-			"resolve start 0":         &kvrpcpb.ResolveLockRequest{Context: kctx()},
+			"resolve start 0":         &kvrpcpb.ResolveLockRequest{Context: kctx(), CommitVersion: ms(1)},
 			"resolve before start":    &kvrpcpb.ResolveLockRequest{Context: kctx(), StartVersion: ms(2), CommitVersion: ms(1)},
 			"resolve keys of several": &kvrpcpb.ResolveLockRequest{Context: kctx(), Keys: keys("k"), TxnInfos: []*kvrpcpb.TxnInfo{{Txn: 1}, {Txn: 2}}},
 			"prewrite action": changed(func(r *kvrpcpb.PrewriteRequest) {

@@ -1,7 +1,9 @@
 package txn
 
 import (
+	"bytes"
 	"context"
+	"slices"
 
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
@@ -9,38 +11,40 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Commit is the second phase: it atomically commits some keys of a transaction. It returns
-// the commit timestamp, which for a repeated request is the original one.
+// Commit is the second phase: it commits some keys of a transaction. It returns the commit
+// timestamp, which for a repeated request is the original one.
 func (kv *KV) Commit(ctx context.Context, ref region.Ref, start, commit uint64, users [][]byte) (uint64, error) {
-	c, err := kv.newCommit(start, commit, users)
+	at := commit
+	e, err := kv.newCommit(start, commit, users, &at)
 	if err != nil {
 		return 0, err
 	}
 	if err := kv.times.check(ctx, commit); err != nil {
 		return 0, err
 	}
-	if err := kv.execute(ctx, ref, c); err != nil {
+	if err := kv.end(ctx, ref, e); err != nil {
 		return 0, err
 	}
-	return c.Commit, nil
+	return at, nil
 }
 
-// newCommit checks a request, except that its time has come.
-func (kv *KV) newCommit(start, commit uint64, users [][]byte) (*command, error) {
+// newCommit checks a request, except that its time has come. The ending leaves the commit
+// timestamp of its last key in at.
+func (kv *KV) newCommit(start, commit uint64, users [][]byte, at *uint64) (*ending, error) {
 	if err := checkCommit(start, commit); err != nil {
 		return nil, err
 	}
-	keys, err := kv.keysOf(users)
-	c := &command{keys: keys, Outcome: Outcome{Commit: commit}}
-	c.decide = func(d *draft) (err error) {
-		for _, k := range keys {
-			if c.Commit, err = kv.steps.Commit(d.reader, &d.writes, k, start, commit); err != nil {
-				return err
-			}
-		}
-		return nil
+	users, err := kv.sortedKeys(users)
+	if err != nil {
+		return nil, err
 	}
-	return c, err
+	return &ending{start: start, users: users, step: func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) error {
+		committed, err := kv.steps.Commit(r, w, k, start, commit)
+		if bytes.Equal(k.User, users[len(users)-1]) {
+			*at = committed
+		}
+		return err
+	}}, nil
 }
 
 func checkCommit(start, commit uint64) error {
@@ -67,25 +71,42 @@ func (kv *KV) Rollback(ctx context.Context, ref region.Ref, start uint64, users 
 	if err := kv.checkBegun(ctx, start); err != nil {
 		return err
 	}
-	keys, err := kv.keysOf(users)
+	users, err := kv.sortedKeys(kv.lockable(users))
 	if err != nil {
 		return err
 	}
-	return kv.change(ctx, ref, keys, func(r *mvcc.Reader, w *mvcc.Writes) error {
-		tooOld := 0
-		for _, k := range keys {
+	var tooOld error
+	known := false // a key can tell
+	return kv.end(ctx, ref, &ending{
+		start: start, users: users,
+		step: func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) error {
 			err := kv.steps.Rollback(r, w, k, start)
 			if _, old := err.(*TooOld); old {
-				if tooOld++; tooOld < len(keys) {
-					continue
-				}
+				tooOld = err
+				return nil
 			}
-			if err != nil {
-				return err
+			known = true
+			return err
+		},
+		verdict: func(bool) error {
+			if known {
+				return nil
 			}
-		}
-		return nil
+			return tooOld
+		},
 	})
+}
+
+// lockable returns the keys that a prewrite can have locked, or all keys if there is none. A client
+// whose prewrite was rejected for a key rolls that key back together with the others.
+func (kv *KV) lockable(users [][]byte) [][]byte {
+	invalid := func(user []byte) bool { return kv.limits.CheckKey(user) != nil }
+	if slices.ContainsFunc(users, invalid) {
+		if valid := slices.DeleteFunc(slices.Clone(users), invalid); len(valid) > 0 {
+			return valid
+		}
+	}
+	return users
 }
 
 // Cleanup rolls a transaction back on one key if its lock has expired at now, or always if
@@ -102,9 +123,9 @@ func (kv *KV) changeOne(ctx context.Context, ref region.Ref, start uint64, user 
 	if err := kv.checkBegun(ctx, start); err != nil {
 		return err
 	}
-	keys, err := kv.keysOf([][]byte{user})
-	if err != nil {
+	if err := kv.limits.CheckKey(user); err != nil {
 		return err
 	}
+	keys := []percolator.Key{percolator.KeyOf(user)}
 	return kv.change(ctx, ref, keys, func(r *mvcc.Reader, w *mvcc.Writes) error { return decide(r, w, keys[0]) })
 }

@@ -9,7 +9,8 @@
 //
 // Invariants:
 //
-//   - A request writes all of its keys or none.
+//   - A request writes all of its keys or none, unless it is too large for one log entry. Then
+//     all keys are checked first, and the primary key is written first (pieces.go).
 //   - Requests may be duplicated, delayed and reordered. A transaction that was rolled
 //     back on a key never writes that key, and a commit timestamp never changes.
 //   - A read sees every transaction committed at or before its timestamp, or returns the

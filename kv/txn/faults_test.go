@@ -351,10 +351,13 @@ func TestSenselessRequestsAreRefused(t *testing.T) {
 		"key twice":        prewrite(func(p *txn.Prewrite) { p.Mutations = append(p.Mutations, p.Mutations...) }),
 		"unknown mutation": prewrite(func(p *txn.Prewrite) { p.Mutations[0].Op = 9 }),
 		"large value":      prewrite(func(p *txn.Prewrite) { p.Mutations[0].Value = make([]byte, 7<<20) }),
-		"many keys": prewrite(func(p *txn.Prewrite) {
-			for i := range 10_000 {
-				p.Mutations = append(p.Mutations, txn.Mutation{Key: fmt.Append(nil, i)})
-			}
+		"many copies of the primary key": prewrite(func(p *txn.Prewrite) {
+			*p = numbered(10, 32<<10+1)
+			p.Primary = long[:8<<10]
+		}),
+		"large primary lock": prewrite(func(p *txn.Prewrite) {
+			p.Protocol, p.Secondaries = txn.Async, slices.Repeat([][]byte{long[:8<<10]}, 200)
+			p.Mutations[0].Value = make([]byte, 6<<20)
 		}),
 		"commit at start":       commit(10, 10),
 		"commit before start":   commit(10, 9),

@@ -12,9 +12,9 @@ import (
 // Group is concurrent requests for one region that share a view, an iterator and a write.
 // Each succeeds or fails by itself. A group belongs to one goroutine.
 //
-// A request that would have to wait, or that is invalid, does not join: the caller passes it
-// to KV.Prewrite or KV.Commit. A group should hold only prewrites or only commits, because a
-// store that is short of space still takes commits.
+// A request that would have to wait, or that is invalid or too large, does not join: the caller
+// passes it to KV.Prewrite or KV.Commit. A group should hold only prewrites or only commits,
+// because a store that is short of space still takes commits.
 type Group struct {
 	kv  *KV
 	all commands
@@ -30,19 +30,21 @@ func (kv *KV) Group() *Group { return &Group{kv: kv} }
 // Prewrite adds a request, and returns where Execute will leave its outcome. It returns nil
 // if the request does not join.
 func (g *Group) Prewrite(p Prewrite) *Outcome {
-	c, err := g.kv.newPrewrite(p)
-	if err != nil {
+	if g.kv.checkPrewrite(&p) != nil || !g.kv.mutationsFit(&p, p.Mutations) {
 		return nil
 	}
-	return g.join(&c.command, c.latest())
+	c := g.kv.newPrewrite(p)
+	return g.join(&c.command, latest(&p))
 }
 
 // Commit is like Prewrite for a commit.
 func (g *Group) Commit(start, commit uint64, users [][]byte) *Outcome {
-	c, err := g.kv.newCommit(start, commit, users)
-	if err != nil {
+	c := new(command)
+	e, err := g.kv.newCommit(start, commit, users, &c.Commit)
+	if err != nil || !g.kv.keysFit(e.users) {
 		return nil
 	}
+	c.keys, c.decide = e.piece(e.users)
 	return g.join(c, commit)
 }
 
@@ -62,7 +64,7 @@ func (g *Group) Execute(ctx context.Context, ref region.Ref) {
 	slices.SortFunc(g.all, func(a, b *command) int { return bytes.Compare(a.keys[0].Stored, b.keys[0].Stored) })
 	g.kv.run(ctx, ref, g.all)
 	for _, c := range g.all {
-		if c.Err != nil && errors.As(c.Err, new(*region.EntryTooLarge)) {
+		if tooLarge(c.Err) {
 			c.Err = ErrApart
 		}
 	}

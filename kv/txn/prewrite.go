@@ -39,18 +39,28 @@ const (
 	NotExists   = percolator.NotExists
 )
 
-// Prewrite locks all keys of the request, or none. For OnePhase it commits them instead, and
-// returns the commit time; for Async it returns the smallest commit time that these keys
-// allow. It returns 0 if the transaction must go on in two phases. It fails with KeyErrors,
-// TooOld or a store error.
+// Prewrite locks the keys of the request, or none if one of them is in the way. For OnePhase it
+// commits them instead, and returns the commit time; for Async it returns the smallest commit
+// time that these keys allow. It returns 0 if the transaction must go on in two phases. It fails
+// with KeyErrors, TooOld or a store error.
 func (kv *KV) Prewrite(ctx context.Context, ref region.Ref, p Prewrite) (commit uint64, err error) {
-	c, err := kv.newPrewrite(p)
-	if err != nil {
+	if err := kv.checkPrewrite(&p); err != nil {
 		return 0, err
 	}
-	if err := kv.times.check(ctx, c.latest()); err != nil {
+	if err := kv.times.check(ctx, latest(&p)); err != nil {
 		return 0, err
 	}
+	if kv.mutationsFit(&p, p.Mutations) {
+		if commit, err := kv.prewriteAtOnce(ctx, ref, p); !tooLarge(err) || indivisible(&p) {
+			return commit, err
+		}
+	}
+	return kv.prewriteInPieces(ctx, ref, p)
+}
+
+// prewriteAtOnce serves a checked request in one write.
+func (kv *KV) prewriteAtOnce(ctx context.Context, ref region.Ref, p Prewrite) (commit uint64, err error) {
+	c := kv.newPrewrite(p)
 	for {
 		err := kv.execute(ctx, ref, &c.command)
 		if err == nil {
@@ -65,7 +75,46 @@ func (kv *KV) Prewrite(ctx context.Context, ref region.Ref, p Prewrite) (commit 
 	}
 }
 
-// prewrite is a checked Prewrite.
+// prewriteInPieces serves a checked request that is too large for one write. One phase needs one
+// write, so it falls back. A failure may leave locks, which end like those in other regions.
+func (kv *KV) prewriteInPieces(ctx context.Context, ref region.Ref, p Prewrite) (commit uint64, err error) {
+	all, fits := p.Mutations, func(some []Mutation) bool { return kv.mutationsFit(&p, some) }
+	if p.Protocol == OnePhase {
+		p.Protocol = TwoPhase
+	}
+	err = inPieces(all, noPrimary, fits, func(some []Mutation) error {
+		piece := p
+		piece.Mutations, piece.Protocol = some, TwoPhase // which calculates no commit time
+		_, err := kv.rehearse(ctx, ref, &kv.newPrewrite(piece).command)
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	err = inPieces(all, primaryIndex(&p), fits, func(some []Mutation) error {
+		p.Mutations = some
+		least, err := kv.prewriteAtOnce(ctx, ref, p)
+		if commit = max(commit, least); err == nil && least == 0 {
+			p.Protocol = TwoPhase
+		}
+		return err
+	})
+	if err != nil || p.Protocol == TwoPhase {
+		return 0, err
+	}
+	return commit, nil
+}
+
+// primaryIndex returns the index of the primary key among sorted mutations, or noPrimary.
+func primaryIndex(p *Prewrite) int {
+	i, found := slices.BinarySearchFunc(p.Mutations, p.Primary, func(m Mutation, key []byte) int { return bytes.Compare(m.Key, key) })
+	if !found {
+		return noPrimary
+	}
+	return i
+}
+
+// prewrite is the command of a checked Prewrite.
 type prewrite struct {
 	command
 	kv      *KV
@@ -73,33 +122,20 @@ type prewrite struct {
 	waits   int
 }
 
-// newPrewrite checks a request, except for its times.
-func (kv *KV) newPrewrite(p Prewrite) (*prewrite, error) {
-	if err := kv.checkPrewrite(&p); err != nil {
-		return nil, err
-	}
-	byKey := func(a, b Mutation) int { return bytes.Compare(a.Key, b.Key) }
-	if !slices.IsSortedFunc(p.Mutations, byKey) {
-		p.Mutations = slices.SortedFunc(slices.Values(p.Mutations), byKey)
-	}
+func (kv *KV) newPrewrite(p Prewrite) *prewrite {
 	c := &prewrite{kv: kv, request: p}
 	c.keys, c.decide = make([]percolator.Key, len(p.Mutations)), c.plan
 	if kv.steps.Prewrite != nil {
 		c.decide = c.keyByKey
 	}
 	for i := range p.Mutations {
-		m := &p.Mutations[i]
-		if i > 0 && bytes.Equal(m.Key, p.Mutations[i-1].Key) {
-			return nil, request.Invalidf("a key occurs more than once")
-		}
-		c.keys[i] = percolator.KeyOf(m.Key)
+		c.keys[i] = percolator.KeyOf(p.Mutations[i].Key)
 	}
-	return c, nil
+	return c
 }
 
-// latest returns the largest timestamp that the request could make a commit time follow.
-func (c *prewrite) latest() uint64 {
-	p := &c.request
+// latest returns the largest timestamp that a request could make a commit time follow.
+func latest(p *Prewrite) uint64 {
 	if p.Protocol == TwoPhase || p.MinCommit == 0 {
 		return p.Start
 	}
@@ -156,7 +192,7 @@ func (c *prewrite) calculate(d *draft, least uint64) (uint64, error) {
 	commit := c.flight.commit
 	switch {
 	case most != 0 && commit > most:
-	case commit <= c.latest()+mostLift || kv.settler.reached(commit-mostLift):
+	case commit <= latest(&c.request)+mostLift || kv.settler.reached(commit-mostLift):
 		return commit, nil
 	case most == 0 || c.waits < confirmTries:
 		c.endFlight()
@@ -191,6 +227,7 @@ func (c *prewrite) awaitCalculation(ctx context.Context) error {
 	return &region.Busy{Reason: "cannot get a timestamp from the scheduler to calculate the commit time"}
 }
 
+// checkPrewrite checks a request, except for its times, and sorts its mutations.
 func (kv *KV) checkPrewrite(p *Prewrite) error {
 	if err := checkStart(p.Start); err != nil {
 		return err
@@ -204,13 +241,6 @@ func (kv *KV) checkPrewrite(p *Prewrite) error {
 	if err := kv.limits.CheckKeys(p.Secondaries); err != nil {
 		return request.Invalidf("secondaries: %v", err)
 	}
-	if err := kv.checkKeyCount(len(p.Mutations)); err != nil {
-		return err
-	}
-	size := 0
-	for _, other := range p.Secondaries {
-		size += len(other)
-	}
 	for i := range p.Mutations {
 		m := &p.Mutations[i]
 		if m.Op > CheckNotExists {
@@ -219,10 +249,48 @@ func (kv *KV) checkPrewrite(p *Prewrite) error {
 		if err := cmp.Or(kv.limits.CheckValue(m.Value), kv.limits.CheckKey(m.Key)); err != nil {
 			return err
 		}
-		size += len(m.Key) + len(m.Value) + len(p.Primary)
 	}
-	if size > kv.limits.BatchBytes {
-		return request.Invalidf("prewrite of %d bytes is larger than %d", size, kv.limits.BatchBytes)
+	if err := kv.checkPrewriteSize(p); err != nil {
+		return err
+	}
+	byKey := func(a, b Mutation) int { return bytes.Compare(a.Key, b.Key) }
+	if !slices.IsSortedFunc(p.Mutations, byKey) {
+		p.Mutations = slices.SortedFunc(slices.Values(p.Mutations), byKey)
+	}
+	for i := 1; i < len(p.Mutations); i++ {
+		if bytes.Equal(p.Mutations[i].Key, p.Mutations[i-1].Key) {
+			return request.Invalidf("a key occurs more than once")
+		}
+	}
+	return nil
+}
+
+// primaryCopyBytes limits the copies of the primary key in the locks of one prewrite. It admits
+// the longest primary key with the 32,768 keys that client-java sends at once.
+const primaryCopyBytes = 256 << 20
+
+func (kv *KV) checkPrewriteSize(p *Prewrite) error {
+	size, primaryLock := 0, 0
+	for _, other := range p.Secondaries {
+		primaryLock += len(other)
+	}
+	for i := range p.Mutations {
+		m := &p.Mutations[i]
+		size += len(m.Key) + len(m.Value)
+		if len(p.Secondaries) > 0 && bytes.Equal(m.Key, p.Primary) {
+			primaryLock += len(m.Key) + len(m.Value)
+		}
+	}
+	switch most := kv.limits.BatchBytes; {
+	case size > most:
+		return request.Invalidf("prewrite of %d bytes is larger than %d", size, most)
+	case primaryLock > most:
+		return request.Invalidf("primary lock of %d bytes with its secondaries is larger than %d: commit in two phases", primaryLock, most)
+	case len(p.Mutations) > primaryCopyBytes/len(p.Primary):
+		return request.Invalidf("%d copies of a primary key of %d bytes are larger than %d: send fewer keys at once",
+			len(p.Mutations), len(p.Primary), primaryCopyBytes)
+	case indivisible(p) && !kv.mutationsFit(p, p.Mutations):
+		return request.Invalidf("one-phase commit of %d keys is larger than %d: commit in two phases", len(p.Mutations), kv.limits.WriteKeys/rowsOfKey)
 	}
 	return nil
 }

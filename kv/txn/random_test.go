@@ -164,6 +164,13 @@ func (m *machine) send(rt *rapid.T, command func(*rapid.T)) {
 	command(rt)
 }
 
+// inPieces lets a write take the rows of one key until the returned function is called, in half
+// of all calls. The answers to the ending of locks must not depend on that.
+func (m *machine) inPieces(rt *rapid.T) (end func()) {
+	m.mostRows = rapid.SampledFrom([]int{0, 3}).Draw(rt, "rows of a write")
+	return func() { m.mostRows = 0 }
+}
+
 func (m *machine) again(rt *rapid.T) {
 	if len(m.sent) > 0 {
 		rapid.SampledFrom(m.sent).Draw(rt, "command")(rt)
@@ -245,6 +252,7 @@ func (m *machine) commit(rt *rapid.T) {
 		}
 	}
 	m.send(rt, func(rt *rapid.T) {
+		defer m.inPieces(rt)()
 		m.each(keys, func(ref region.Ref, keys [][]byte) {
 			got, err := m.kv.Commit(context.Background(), ref, start, at, keys)
 			want, wantErr := m.model.commit(start, at, keys)
@@ -259,6 +267,7 @@ func (m *machine) commit(rt *rapid.T) {
 func (m *machine) rollback(rt *rapid.T) {
 	start, keys := m.aStart(rt), someKeys.Draw(rt, "keys")
 	m.send(rt, func(rt *rapid.T) {
+		defer m.inPieces(rt)()
 		m.each(keys, func(ref region.Ref, keys [][]byte) {
 			err := m.kv.Rollback(context.Background(), ref, start, keys)
 			same(rt, nil, m.model.rollback(start, keys), nil, err)
@@ -396,6 +405,7 @@ func (m *machine) resolve(rt *rapid.T) {
 			ended = append(ended, txn.Resolution{Start: start, Commit: commit})
 		}
 	}
+	defer m.inPieces(rt)()
 	resolve, decided := m.kv.ResolveLocks, rapid.Bool().Draw(rt, "decided")
 	if decided {
 		resolve = m.kv.ResolveDecided

@@ -54,11 +54,14 @@ func (kv *KV) resolveLocks(ctx context.Context, ref region.Ref, ended []Resoluti
 		if len(ended) != 1 {
 			return request.Invalidf("keys of %d transactions cannot be resolved at once", len(ended))
 		}
-		keys, err := kv.keysOf(users)
+		users, err := kv.sortedKeys(users)
 		if err != nil {
 			return err
 		}
-		return kv.resolve(ctx, ref, ended[0], keys, step)
+		return kv.resolve(ctx, ref, ended[0], users, step)
+	}
+	if len(ended) == 0 {
+		return kv.refusal(ctx, ref)
 	}
 	for _, e := range ended {
 		if err := kv.resolveRegion(ctx, ref, e, step); err != nil {
@@ -81,7 +84,11 @@ func (kv *KV) resolveRegion(ctx context.Context, ref region.Ref, e Resolution, s
 				return err
 			}
 		}
-		if err := kv.resolve(ctx, ref, e, keys, step); err != nil {
+		users := make([][]byte, len(keys))
+		for i, k := range keys {
+			users[i] = k.User
+		}
+		if err := kv.resolve(ctx, ref, e, users, step); err != nil {
 			return err
 		}
 		from = mvcc.After(keys[len(keys)-1].Stored)
@@ -95,7 +102,7 @@ func (kv *KV) resolvePrimary(ctx context.Context, ref region.Ref, e Resolution, 
 	if err != nil || len(keys) == 0 || !bytes.Equal(keys[0].User, primary) {
 		return err
 	}
-	return kv.resolve(ctx, ref, e, keys[:1], step)
+	return kv.resolve(ctx, ref, e, [][]byte{primary}, step)
 }
 
 // locksOf returns up to resolveKeys keys, starting at from, that a transaction has locked, and
@@ -129,21 +136,24 @@ func (kv *KV) view(ctx context.Context, ref region.Ref) (*View, error) {
 // A slow resolver takes a committed transaction for rolled back once collection has deleted the
 // version that it asks for. No lock is left by then, so a rollback that meets a commit fails only
 // if it would also write.
-func (kv *KV) resolve(ctx context.Context, ref region.Ref, e Resolution, keys []percolator.Key, step resolveStep) error {
-	return kv.change(ctx, ref, keys, func(r *mvcc.Reader, w *mvcc.Writes) error {
-		var committed error
-		for _, k := range keys {
+func (kv *KV) resolve(ctx context.Context, ref region.Ref, e Resolution, users [][]byte, step resolveStep) error {
+	var committed error
+	return kv.end(ctx, ref, &ending{
+		start: e.Start, users: users,
+		step: func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) error {
 			err := step(r, w, k, e.Start, e.Commit)
 			if _, late := err.(*Committed); late {
 				committed = cmp.Or(committed, err)
-			} else if err != nil {
-				return err
+				return nil
 			}
-		}
-		if w.Len() > 0 {
-			return committed
-		}
-		return nil
+			return err
+		},
+		verdict: func(writes bool) error {
+			if writes {
+				return committed
+			}
+			return nil
+		},
 	})
 }
 

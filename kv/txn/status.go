@@ -51,24 +51,50 @@ func (kv *KV) CheckSecondaries(ctx context.Context, ref region.Ref, start uint64
 	if err := checkStart(start); err != nil {
 		return s, err
 	}
-	keys, err := kv.keysOf(users)
+	if err := kv.limits.CheckKeys(users); err != nil {
+		return s, err
+	}
+	sorted, err := kv.sortedKeys(users)
 	if err != nil {
 		return s, err
 	}
-	if len(keys) != len(users) { // the client would take fewer locks than keys for a rollback
+	if len(sorted) != len(users) { // the client would take fewer locks than keys for a rollback
 		return s, request.Invalidf("a key occurs more than once")
 	}
 	if err := kv.noteRead(ctx, start); err != nil {
+		return s, err
+	}
+	size := request.NewAnswer(kv.limits.AnswerBytes, kv.room)
+	defer size.Done()
+	err = inPieces(sorted, noPrimary, kv.keysFit, func(users [][]byte) error {
+		if s.Commit != 0 {
+			return nil
+		}
+		found, err := kv.checkSecondaries(ctx, ref, start, encodeKeys(users))
+		for i := 0; i < len(found.Locks) && err == nil; i++ {
+			err = size.Add(found.Locks[i].Key, found.Locks[i].Lock.Primary)
+		}
+		s.Locks, s.Commit = append(s.Locks, found.Locks...), found.Commit
+		return err
+	})
+	switch {
+	case err != nil:
+		return Secondaries{}, err
+	case len(s.Locks) < len(users): // one piece has found the outcome
+		s.Locks = nil
+	}
+	return s, nil
+}
+
+func (kv *KV) checkSecondaries(ctx context.Context, ref region.Ref, start uint64, keys []percolator.Key) (s Secondaries, err error) {
+	if err := ctx.Err(); err != nil {
 		return s, err
 	}
 	err = kv.change(ctx, ref, keys, func(r *mvcc.Reader, w *mvcc.Writes) error {
 		s, err = percolator.CheckSecondaries(r, w, keys, start)
 		return err
 	})
-	if err != nil {
-		return Secondaries{}, err
-	}
-	return s, nil
+	return s, err
 }
 
 // Heartbeat extends the time to live of a transaction's primary lock to at least ttl

@@ -31,6 +31,8 @@ type store struct {
 
 	failing int   // the call of the backend that fails, counted from now on; 0: none
 	failure error // its answer
+
+	mostRows int // of one write; 0: any number
 }
 
 func newStore(t require.TestingT, limit int) *store {
@@ -126,6 +128,9 @@ func (s *store) Snapshot(ctx context.Context, ref region.Ref, o backend.Read) (b
 func (s *store) Write(ctx context.Context, ref region.Ref, w *backend.Write) error {
 	if err := s.fails(); err != nil {
 		return err
+	}
+	if s.mostRows > 0 && w.Batch.Len() > s.mostRows {
+		return &region.EntryTooLarge{Region: ref.Region, Size: uint64(w.Batch.Len()), Max: uint64(s.mostRows)}
 	}
 	err := s.local[ref.Region].Write(ctx, ref, w)
 	if err == nil {

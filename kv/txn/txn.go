@@ -79,34 +79,31 @@ func New(b backend.Backend, o Options) *KV {
 	return kv
 }
 
-// rowsOfKey is how many operations one key can take in a write: a LockOnly commit has its
-// own row, the front row and the removed lock.
-const rowsOfKey = 3
-
-func (kv *KV) checkKeyCount(keys int) error {
-	if most := kv.limits.WriteKeys / rowsOfKey; keys > most {
-		return request.Invalidf("write of %d keys is larger than %d", keys, most)
-	}
-	return nil
-}
-
-// keysOf checks and encodes the keys of a write, and returns them in order.
-func (kv *KV) keysOf(users [][]byte) ([]percolator.Key, error) {
-	if err := kv.checkKeyCount(len(users)); err != nil {
-		return nil, err
-	}
-	keys := make([]percolator.Key, len(users))
+// sortedKeys checks the keys of a write, and returns them in order and without duplicates.
+// Encoding preserves that order.
+func (kv *KV) sortedKeys(users [][]byte) ([][]byte, error) {
+	sorted := true
 	for i, user := range users {
 		if err := kv.limits.CheckKey(user); err != nil {
 			return nil, err
 		}
-		keys[i] = percolator.KeyOf(user)
+		sorted = sorted && (i == 0 || bytes.Compare(users[i-1], user) < 0)
 	}
-	slices.SortFunc(keys, byStored)
-	return slices.CompactFunc(keys, func(a, b percolator.Key) bool { return bytes.Equal(a.Stored, b.Stored) }), nil
+	if sorted {
+		return users, nil
+	}
+	users = slices.Clone(users)
+	slices.SortFunc(users, bytes.Compare)
+	return slices.CompactFunc(users, bytes.Equal), nil
 }
 
-func byStored(a, b percolator.Key) int { return bytes.Compare(a.Stored, b.Stored) }
+func encodeKeys(users [][]byte) []percolator.Key {
+	keys := make([]percolator.Key, len(users))
+	for i, user := range users {
+		keys[i] = percolator.KeyOf(user)
+	}
+	return keys
+}
 
 // checkStart refuses a start time that no transaction can have.
 func checkStart(start uint64) error {

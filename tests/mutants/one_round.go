@@ -52,8 +52,12 @@ var oneRound = []Mutant{
 		"return resolve(r, w, k, start, commit, false)", "return resolve(r, w, k, start, commit, true)"},
 	{"T36-primary-last", "a resolver of a region commits other locks before the primary lock rejects the time", "kv/txn/resolve.go",
 		"if from == nil && len(keys) == resolveKeys &&", "if false &&"},
+	{"T37-primary-piece-last", "a large request ends other locks before the primary lock", "kv/txn/pieces.go",
+		"if primary >= half {", "if false {"},
+	{"T37-half-done-refused", "a large commit reports a region error after it has committed the primary key", "kv/txn/ending.go",
+		"if err != nil && begun && primary != noPrimary {", "if false {"},
 	{"T21-late-resolver", "a slow resolver of a collected transaction gets an error", "kv/txn/resolve.go",
-		"if w.Len() > 0 {", "if true {"},
+		"if writes {", "if true {"},
 	{"T5-trusts-secondary", "Settle reports a rollback because the commit of a secondary key was collected", "kv/client/tx_settle.go",
 		"status.bySecondaries && status.commit == 0", "false"},
 
