@@ -87,7 +87,7 @@ func (h *history) version(at uint64) txn.Pair {
 
 func (m *model) prewrite(p txn.Prewrite) (uint64, error) {
 	var writes, fresh []txn.Mutation
-	var committed, promised uint64
+	var committed, promised, own uint64
 	calculated := p.Protocol != txn.TwoPhase
 	for _, u := range slices.SortedFunc(slices.Values(p.Mutations), func(a, b txn.Mutation) int { return bytes.Compare(a.Key, b.Key) }) {
 		if u.Op == txn.Insert || u.Op == txn.CheckNotExists {
@@ -97,6 +97,9 @@ func (m *model) prewrite(p txn.Prewrite) (uint64, error) {
 		l := h.locked(p.Start)
 		committed = cmp.Or(committed, h.ends[p.Start])
 		calculated = calculated && (l == nil || l.Async && p.Protocol == txn.Async)
+		if l != nil {
+			own = max(own, l.MinCommit)
+		}
 		switch {
 		case u.Op == txn.CheckNotExists:
 			continue
@@ -107,7 +110,7 @@ func (m *model) prewrite(p txn.Prewrite) (uint64, error) {
 		}
 		writes = append(writes, u)
 	}
-	commit := max(p.Start+1, p.MinCommit)
+	commit := max(p.Start+1, p.MinCommit, own)
 	switch {
 	case committed != 0: // the request has come before, and so has the commit
 		commit, calculated = committed, p.Protocol != txn.TwoPhase
@@ -118,7 +121,7 @@ func (m *model) prewrite(p txn.Prewrite) (uint64, error) {
 			return 0, err
 		}
 		if len(fresh) > 0 {
-			commit = m.calculate(&p, fresh)
+			commit = max(commit, m.calculate(fresh))
 			calculated = calculated && (p.MaxCommit == 0 || commit <= p.MaxCommit)
 		}
 		for _, u := range fresh {
@@ -131,15 +134,9 @@ func (m *model) prewrite(p txn.Prewrite) (uint64, error) {
 	return commit, nil
 }
 
-// calculate returns a time after the transaction's own, after every read, and after every
-// commit of the keys that it writes.
-func (m *model) calculate(p *txn.Prewrite, fresh []txn.Mutation) uint64 {
-	commit := max(p.Start+1, p.MinCommit, m.largest+1)
-	for _, u := range p.Mutations {
-		if l := m.at(u.Key).locked(p.Start); l != nil {
-			commit = max(commit, l.MinCommit)
-		}
-	}
+// calculate returns a time after every read, and after every commit of the keys.
+func (m *model) calculate(fresh []txn.Mutation) uint64 {
+	commit := m.largest + 1
 	for _, u := range fresh {
 		for _, other := range m.at(u.Key).ends {
 			commit = max(commit, other+1)
