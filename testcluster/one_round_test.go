@@ -88,3 +88,23 @@ func TestPrimaryLockEndsAfterASecondaryCommittedTooEarly(t *testing.T) {
 		require.Equal(t, early, a.CommitTs)
 	}
 }
+
+// The first commit of a cluster needs the feature level and a timestamp of the scheduler.
+func TestFirstCommitTakesOneRound(t *testing.T) {
+	for name, onePhase := range map[string]bool{"one phase": true, "async": false} {
+		t.Run(name, func(t *testing.T) {
+			c := startCollected(t)
+			ctx, key := t.Context(), []byte("k")
+			start, err := c.Client().Now(ctx)
+			require.NoError(t, err)
+			a := sendTo(c, key, func(store tikvpb.TikvClient, to *kvrpcpb.Context) (*kvrpcpb.PrewriteResponse, error) {
+				return store.KvPrewrite(ctx, &kvrpcpb.PrewriteRequest{
+					Context: to, Mutations: []*kvrpcpb.Mutation{{Key: key}}, PrimaryLock: key, StartVersion: uint64(start),
+					LockTtl: 3000, UseAsyncCommit: true, TryOnePc: onePhase, MaxCommitTs: 1 << 62,
+				})
+			})
+			require.Empty(t, a.Errors)
+			require.Greater(t, a.OnePcCommitTs+a.MinCommitTs, uint64(start))
+		})
+	}
+}

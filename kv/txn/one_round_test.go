@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -213,6 +214,52 @@ func TestPrewriteThatCannotFallBack(t *testing.T) {
 		at, err = kv.Prewrite(t.Context(), s.one(p.Primary), p)
 		require.NoError(t, err)
 		require.EqualValues(t, 101, at)
+	})
+}
+
+// A prewrite that could fall back waits for the feature level and for the timestamp that settles
+// its region. After one has waited in vain, the others fall back at once.
+func TestPrewriteWaitsBeforeItFallsBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var level, scheduler atomic.Bool
+		s, n := newStore(t, 1000), 0
+		kv := txn.New(s, txn.Options{Locks: s.locks, Upgraded: level.Load, Now: func(context.Context) (uint64, error) {
+			if !scheduler.Load() {
+				return 0, errors.New("the scheduler is down")
+			}
+			return 100, nil
+		}})
+		commit := func() (at uint64, waited time.Duration) {
+			n++
+			began := time.Now()
+			at, err := kv.Prewrite(t.Context(), s.one([]byte("k")), oneRound(txn.OnePhase, 10, fmt.Sprint(n)))
+			require.NoError(t, err)
+			synctest.Wait()
+			return at, time.Since(began)
+		}
+		waitsFor := func(needed *atomic.Bool) {
+			needed.Store(false)
+			time.AfterFunc(300*time.Millisecond, func() { needed.Store(true) })
+			at, _ := commit()
+			require.EqualValues(t, 101, at)
+		}
+		givesUp := func(needed *atomic.Bool) {
+			needed.Store(false)
+			for _, want := range []time.Duration{1023 * time.Millisecond, 0} {
+				at, waited := commit()
+				require.Zero(t, at)
+				require.Equal(t, want, waited)
+			}
+			needed.Store(true)
+			commit()
+		}
+		scheduler.Store(true)
+		waitsFor(&level)
+		givesUp(&level)
+		s.local[1].Change(s.regions[0], 7)
+		givesUp(&scheduler)
+		s.local[1].Change(s.regions[0], 8)
+		waitsFor(&scheduler)
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/flotillakv/flotilla/kv/request"
@@ -119,7 +120,9 @@ type prewrite struct {
 	command
 	kv      *KV
 	request Prewrite // its mutations are in the order of the keys
-	waits   int
+
+	waits    int // pauses so far
+	confirms int // those for a timestamp that confirms a commit time
 }
 
 func (kv *KV) newPrewrite(p Prewrite) *prewrite {
@@ -182,11 +185,11 @@ var errUnsettled = fmt.Errorf("the largest read time is not settled: %w", ErrApa
 // the transaction must fall back. From now on, later reads of the keys wait for the write.
 func (c *prewrite) calculate(d *draft, least uint64) (uint64, error) {
 	kv, most := c.kv, c.request.MaxCommit
-	if !kv.upgraded() || d.settled == 0 {
-		if most == 0 {
-			return 0, errUnsettled
-		}
-		return 0, nil
+	switch {
+	case !kv.upgraded():
+		return 0, c.waitOrFallBack(&kv.levelLate)
+	case d.settled == 0:
+		return 0, c.waitOrFallBack(&kv.settler.late)
 	}
 	c.flight = kv.flights.begin(d.view.Region().Id, c.keys, least)
 	commit := c.flight.commit
@@ -194,12 +197,23 @@ func (c *prewrite) calculate(d *draft, least uint64) (uint64, error) {
 	case most != 0 && commit > most:
 	case commit <= latest(&c.request)+mostLift || kv.settler.reached(commit-mostLift):
 		return commit, nil
-	case most == 0 || c.waits < confirmTries:
+	case most == 0 || c.confirms < confirmTries && c.waits < settleTries:
+		c.confirms++
 		c.endFlight()
 		return 0, errUnsettled
 	}
 	c.endFlight()
 	return 0, nil
+}
+
+// waitOrFallBack returns errUnsettled if the prewrite should wait for the scheduler, and nil if it
+// should fall back. The first prewrite that has waited in vain sets late, which spares the others.
+func (c *prewrite) waitOrFallBack(late *atomic.Bool) error {
+	if c.request.MaxCommit == 0 || c.waits < settleTries && !late.Load() {
+		return errUnsettled
+	}
+	late.Store(true)
+	return nil
 }
 
 // The store's clock may have let a read of the future pass (see times). A commit that followed it

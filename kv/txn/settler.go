@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
@@ -21,6 +22,7 @@ type settler struct {
 	env   env.Env
 	now   func(context.Context) (uint64, error) // nil: every region is settled
 	reads *memlock.Table
+	late  atomic.Bool // a prewrite has waited in vain since the last answer
 
 	mu      sync.Mutex
 	regions map[uint64]reign
@@ -90,6 +92,7 @@ func (s *settler) ask() {
 		s.mu.Lock()
 		if err == nil {
 			s.answered, s.newest = s.sent, now
+			s.late.Store(false)
 		}
 		more = err == nil && s.wanted > s.answered
 		s.asking = more

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/backend"
@@ -26,7 +27,8 @@ type Options struct {
 	Now func(context.Context) (uint64, error)
 
 	// Upgraded reports whether every store understands the locks of async commit. Until
-	// then transactions fall back to two phases. nil means that they do.
+	// then transactions fall back to two phases; the first ones wait for up to a second. nil
+	// means that they do.
 	Upgraded func() bool
 
 	Steps Steps // the zero value is package percolator
@@ -47,7 +49,8 @@ type KV struct {
 	recent  recent
 	steps   Steps
 
-	upgraded func() bool
+	upgraded  func() bool
+	levelLate atomic.Bool // a prewrite has waited in vain for upgraded
 }
 
 // answerBytes is the largest answer. Clients ask for 5,120 keys at once, whatever their

@@ -110,8 +110,8 @@ func wantCommitted(ctx context.Context, t *testing.T, c *client.Client, keys [][
 	}
 }
 
-// awaitOnePhase returns when the regions of the prefixes no longer fall back, which they do for a
-// moment after the first transaction and after a split. The client cannot commit in two phases.
+// awaitOnePhase returns when the regions of the prefixes no longer fall back, which they do if the
+// scheduler is slow after the first transaction or a split. The client cannot commit in two phases.
 func awaitOnePhase(ctx context.Context, t *testing.T, c *txnkv.Client, prefixes ...string) {
 	for _, prefix := range prefixes {
 		for committed := false; !committed; {

@@ -28,8 +28,8 @@ func (s *suite) beginTwoPhases(t *testing.T) *txnkv.KVTxn {
 	return txn
 }
 
-// awaitOnePhase returns when the region of a key commits in one phase. A store falls back for a
-// moment after the cluster's first transaction, an election or a split.
+// awaitOnePhase returns when the region of a key commits in one phase. A store falls back if the
+// scheduler is slow to answer after the cluster's first transaction, an election or a split.
 func (s *suite) awaitOnePhase(t *testing.T, key string) {
 	t.Helper()
 	before := s.link.Prewrites().OnePhase
