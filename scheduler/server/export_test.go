@@ -1,7 +1,10 @@
 package server
 
 import (
+	"context"
+
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/server/v3/etcdserver"
 
 	"github.com/flotillakv/flotilla/scheduler/storage"
 	"github.com/flotillakv/flotilla/security"
@@ -9,6 +12,12 @@ import (
 
 // Database is the client of the etcd inside s, with which a test writes what no caller can.
 func Database(s *Server) *clientv3.Client { return s.etcd.Load().client }
+
+// Etcd is the etcd inside s.
+func Etcd(s *Server) *etcdserver.EtcdServer { return s.etcd.Load().Server }
+
+// Compact compacts the database of s and rewrites its file.
+func Compact(ctx context.Context, s *Server) error { return s.etcd.Load().compact(ctx) }
 
 // Methods returns those that have been classified, and all that are registered.
 func Methods() (classified, all map[string]security.Access) { return offered(), notOffered() }

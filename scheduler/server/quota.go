@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/docker/go-units"
@@ -16,10 +17,18 @@ import (
 // quota, etcd raises an alarm, refuses writes, and never clears the alarm: no scheduler can
 // lead from then on. watchQuota removes old revisions and rewrites the file before that, and
 // clears an alarm that was raised all the same.
+//
+// An alarm belongs to one member, and stops the writes of all. A member that is lost or removed
+// never clears its own, so every member that has room clears an alarm that lasts. If the owner runs
+// and is still full, it raises the alarm again at the next write. The members hold the same data,
+// so that data stays within the largest of their quotas.
 
 const (
 	quotaInterval = time.Second // between two checks
-	quotaPause    = time.Minute // after a failure
+	quotaPause    = time.Minute // after a compaction has failed
+
+	// alarmChecks is the number of checks for which another member's alarm is left to that member.
+	alarmChecks = 5
 )
 
 // room describes the space of the database.
@@ -27,14 +36,34 @@ type room struct {
 	quota int64
 	size  int64 // of the file
 	least int64 // size that the last compaction left; 0: there was none
-	full  bool  // the alarm is raised
+	full  bool  // an alarm is raised
+
+	waited int // checks since an alarm was raised, or since those of all members were cleared
 }
 
-// tight reports whether to compact: half of the room that the last compaction left is used.
-func (r room) tight() bool { return r.size > r.least+max(0, r.quota-r.least)/2 }
+// tight reports whether to compact: half of the room that the last compaction left is used, or a
+// new alarm cannot be cleared otherwise.
+func (r *room) tight() bool {
+	return r.size > r.least+max(0, r.quota-r.least)/2 || r.full && r.waited == 0 && !r.enough()
+}
 
 // enough reports whether an alarm can be cleared without being raised again at once.
-func (r room) enough() bool { return r.size < r.quota-r.quota/16 }
+func (r *room) enough() bool { return r.size < r.quota-r.quota/16 }
+
+// disarms counts a check, and returns those of the alarmed members whose alarm to clear now.
+func (r *room) disarms(alarmed []uint64, self uint64) []uint64 {
+	switch r.waited++; {
+	case !r.full:
+		r.waited = 0
+	case !r.enough():
+	case r.waited > alarmChecks:
+		r.waited = 0
+		return alarmed
+	case slices.Contains(alarmed, self):
+		return []uint64{self}
+	}
+	return nil
+}
 
 // databaseFull is the error while the alarm is raised.
 type databaseFull struct{ size, quota int64 }
@@ -44,59 +73,67 @@ func (e *databaseFull) Error() string {
 		units.BytesSize(float64(e.size)), units.BytesSize(float64(e.quota)))
 }
 
-// room returns the state of the database.
-func (m *etcdMember) room(quota int64) room {
-	r := room{quota: quota, size: m.Server.Backend().Size()}
+// alarmed returns the members whose alarm is raised.
+func (m *etcdMember) alarmed() (ids []uint64) {
 	for _, a := range m.Server.Alarms() {
-		r.full = r.full || a.Alarm == etcdserverpb.AlarmType_NOSPACE
+		if a.Alarm == etcdserverpb.AlarmType_NOSPACE {
+			ids = append(ids, a.MemberID)
+		}
 	}
-	return r
+	return ids
 }
+
+// size returns the size of the file. It waits while the file is rewritten.
+func (m *etcdMember) size() int64 { return m.Server.Backend().Size() }
 
 // watchQuota runs until the server closes.
 func (s *Server) watchQuota() {
-	m, least, told, pause := s.etcd.Load(), int64(0), false, quotaInterval
-	for s.env.Sleep(s.ctx, pause) == nil {
-		r := m.room(int64(s.config.QuotaBackendBytes))
-		r.least, pause = least, quotaInterval
-		if r.full && !told {
+	m, r := s.etcd.Load(), room{quota: int64(s.config.QuotaBackendBytes)}
+	for pause := quotaInterval; s.env.Sleep(s.ctx, pause) == nil; {
+		before := r
+		r.size, r.full, pause = m.size(), len(m.alarmed()) > 0, quotaInterval
+		if r.full && !before.full {
 			s.log.Error((&databaseFull{r.size, r.quota}).Error())
 		}
-		told = r.full
-		err := m.makeRoom(s.ctx, &r)
-		if err != nil && s.ctx.Err() == nil {
-			s.log.Warn("the database cannot be compacted, trying again", "err", err, "pause", quotaPause)
-			pause = quotaPause
+		if r.tight() {
+			if err := m.compact(s.ctx); err != nil {
+				s.warnUnlessClosed("the database cannot be compacted, trying again", "err", err, "pause", quotaPause)
+				pause = quotaPause
+				continue
+			}
+			r.size = m.size()
+			r.least = r.size
 		}
-		if r.least != least {
+		if r.least != before.least {
 			s.log.Info("database compacted", "bytes", r.least, "quota", r.quota)
 		}
-		least = r.least
+		if err := m.clearAlarms(s.ctx, r.disarms(m.alarmed(), m.id())); err != nil {
+			s.warnUnlessClosed("the alarm of the database cannot be cleared, trying again", "err", err)
+		}
 	}
 }
 
-// makeRoom compacts the database if that is due, and clears the alarm if it can be.
-func (m *etcdMember) makeRoom(ctx context.Context, r *room) error {
-	if r.tight() {
-		if err := m.compact(ctx); err != nil {
+func (s *Server) warnUnlessClosed(message string, args ...any) {
+	if s.ctx.Err() == nil {
+		s.log.Warn(message, args...)
+	}
+}
+
+func (m *etcdMember) clearAlarms(ctx context.Context, members []uint64) error {
+	for _, id := range members {
+		if _, err := m.client.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: id, Alarm: etcdserverpb.AlarmType_NOSPACE}); err != nil {
 			return err
 		}
-		r.size = m.Server.Backend().Size()
-		r.least = r.size
 	}
-	if !r.full || !r.enough() {
-		return nil
-	}
-	_, err := m.client.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: uint64(m.Server.MemberID()), Alarm: etcdserverpb.AlarmType_NOSPACE})
-	return errors.Wrap(err, "clear the alarm")
+	return nil
 }
 
 // compact removes all revisions but the newest of each key, and rewrites the file without
-// them.
+// them. Defragment takes the lock that keeps etcd from installing a snapshot meanwhile.
 func (m *etcdMember) compact(ctx context.Context) error {
 	_, err := m.client.Compact(ctx, m.Server.KV().Rev(), clientv3.WithCompactPhysical())
 	if err != nil && !errors.Is(err, rpctypes.ErrCompacted) {
 		return errors.Wrap(err, "compact")
 	}
-	return errors.Wrap(m.Server.Backend().Defrag(), "rewrite the database")
+	return errors.Wrap(m.Server.Defragment(), "rewrite the database")
 }

@@ -1,14 +1,17 @@
 package server_test
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
+	"runtime/pprof"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
@@ -71,6 +74,54 @@ func TestQuotaTooSmallIsTold(t *testing.T) {
 	stop(t, r.Server)
 	c.QuotaBackendBytes = 64 << 20
 	require.NotZero(t, newRig(t, c).allocID(t))
+}
+
+// A member that is lost or removed never clears its alarm, and any alarm stops all writes.
+func TestTheAlarmOfALostMemberIsCleared(t *testing.T) {
+	t.Parallel()
+	servers, _ := startAll(t, three(t))
+	eventually(t, func(c *assert.CollectT) {
+		for _, s := range servers {
+			require.NotZero(c, s.ClusterID())
+		}
+	})
+	put := func(c *assert.CollectT) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second) // a change of leader loses it
+		defer cancel()
+		_, err := server.Database(servers[0]).Put(ctx, "/test", "")
+		require.NoError(c, err)
+	}
+	const removed = 42
+	lost := uint64(server.Etcd(servers[2]).MemberID())
+	stop(t, servers[2])
+	for _, member := range []uint64{lost, removed} {
+		eventually(t, func(c *assert.CollectT) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			_, err := server.Etcd(servers[0]).Alarm(ctx, &etcdserverpb.AlarmRequest{
+				Action: etcdserverpb.AlarmRequest_ACTIVATE, MemberID: member, Alarm: etcdserverpb.AlarmType_NOSPACE,
+			})
+			require.NoError(c, err)
+		})
+	}
+	eventually(t, put)
+	require.Empty(t, server.Etcd(servers[0]).Alarms())
+}
+
+// Without its lock, etcd may install a snapshot meanwhile, and the old file then replaces the new one.
+func TestTheDatabaseIsRewrittenUnderEtcdsLock(t *testing.T) {
+	r := newRig(t, config(t.TempDir()))
+	reader := server.Etcd(r.Server).Backend().Snapshot() // the old file stays open until it ends
+	done := make(chan error, 1)
+	go func() { done <- server.Compact(t.Context(), r.Server) }()
+	var stacks strings.Builder
+	assert.Eventually(t, func() bool {
+		stacks.Reset()
+		return pprof.Lookup("goroutine").WriteTo(&stacks, 1) == nil && strings.Contains(stacks.String(), "(*backend).Defrag")
+	}, time.Minute, 5*time.Millisecond)
+	require.NoError(t, reader.Close())
+	require.NoError(t, <-done)
+	require.True(t, strings.Contains(stacks.String(), "(*EtcdServer).Defragment"))
 }
 
 func TestSafePointIsATimestamp(t *testing.T) {

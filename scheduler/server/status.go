@@ -66,10 +66,8 @@ func (s *Server) statusHandler() http.Handler {
 func (s *Server) checks() []probe.Check {
 	_, err := s.members()
 	database := probe.Check{Name: "database", OK: true}
-	if m := s.etcd.Load(); m != nil {
-		if r := m.room(int64(s.config.QuotaBackendBytes)); r.full {
-			database.OK, database.What = false, (&databaseFull{r.size, r.quota}).Error()
-		}
+	if m := s.etcd.Load(); m != nil && len(m.alarmed()) > 0 {
+		database.OK, database.What = false, (&databaseFull{m.size(), int64(s.config.QuotaBackendBytes)}).Error()
 	}
 	return []probe.Check{
 		{Name: "etcd", OK: s.ClusterID() != 0, What: "member has not joined its cluster"},
