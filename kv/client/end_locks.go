@@ -3,6 +3,8 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"sync"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -24,6 +26,7 @@ const (
 // The locks of a committed transaction are committed. A transaction that started after
 // spareAfter and is still alive keeps its locks, and EndLocks returns the start of the oldest
 // one, or 0. All others are rolled back. After an error, any of the locks may remain.
+// If the stores refuse to end one transaction, EndLocks ends the others before it reports that.
 func (c *Client) EndLocks(ctx context.Context, upTo, spareAfter Timestamp) (oldestSpared Timestamp, err error) {
 	s := &sweep{client: c, upTo: upTo, spareAfter: uint64(spareAfter)}
 	ranges := newTasks(c.options.Env, sweepRegions)
@@ -38,6 +41,9 @@ func (c *Client) EndLocks(ctx context.Context, upTo, spareAfter Timestamp) (olde
 	}
 	if err := ranges.wait(); err != nil {
 		return 0, err
+	}
+	if s.refusal != nil {
+		return 0, s.refusal
 	}
 	return Timestamp(s.oldestSpared), nil
 }
@@ -80,6 +86,7 @@ type sweep struct {
 
 	mu           sync.Mutex
 	oldestSpared uint64
+	refusal      error // the first one; may be nil
 }
 
 // endRange ends the locks in [from, to), page by page.
@@ -90,11 +97,25 @@ func (s *sweep) endRange(ctx context.Context, from, to []byte) error {
 		}
 		transactions := newTasks(s.client.options.Env, sweepTransactions)
 		for _, held := range byTransaction(page) {
-			transactions.start(func() error { return s.endTransaction(ctx, held) })
+			transactions.start(func() error { return s.postpone(held[0].LockVersion, s.endTransaction(ctx, held)) })
 		}
 		if err := transactions.wait(); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// postpone keeps an error that concerns only one transaction for the end of the sweep, and returns
+// any other.
+func (s *sweep) postpone(start uint64, err error) error {
+	if !errors.Is(err, ErrConflict) && !errors.As(err, new(*Refused)) {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.refusal == nil {
+		s.refusal = fmt.Errorf("the stores refuse to end the locks of transaction %d: %w", start, err)
 	}
 	return nil
 }
