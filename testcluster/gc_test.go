@@ -3,6 +3,7 @@ package testcluster_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"testing"
 	"time"
@@ -71,36 +72,56 @@ func (c *collected) state() *admin.GC {
 	return state
 }
 
-// lock prewrites keys of one region, and returns a function that commits the first one only.
-func (c *collected) lock(ttl time.Duration, keys ...string) (start client.Timestamp, commitPrimary func()) {
+// leaderOf connects to the store that leads the region of a key.
+func (c *collected) leaderOf(key string) (tikvpb.TikvClient, *kvrpcpb.Context) {
 	t, ctx := c.t, c.t.Context()
 	s, err := scheduler.New(ctx, []string{c.Endpoint()}, scheduler.Options{})
 	require.NoError(t, err)
 	defer s.Close()
-	r, err := s.GetRegion(ctx, mvcc.EncodeKey([]byte(keys[0])))
+	r, err := s.GetRegion(ctx, mvcc.EncodeKey([]byte(key)))
 	require.NoError(t, err)
 	store, err := s.GetStore(ctx, r.Leader.StoreId)
 	require.NoError(t, err)
 	conn, err := grpc.NewClient("passthrough:///"+store.Address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	start, err = c.Client().Now(ctx)
+	return tikvpb.NewTikvClient(conn), &kvrpcpb.Context{RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader}
+}
+
+// locked returns the keys that are locked.
+func (c *collected) locked() (keys []string) {
+	now, err := c.Client().Now(c.t.Context())
+	require.NoError(c.t, err)
+	for l, err := range c.Client().Locks(c.t.Context(), nil, nil, now) {
+		require.NoError(c.t, err)
+		keys = append(keys, string(l.Key))
+	}
+	return keys
+}
+
+// lock prewrites keys of one region, and returns a function that commits the first one only. The
+// commit has the earliest time that the prewrite allows, so it fails if the lock was pushed.
+func (c *collected) lock(ttl time.Duration, keys ...string) (start client.Timestamp, commitPrimary func()) {
+	t, ctx := c.t, c.t.Context()
+	store, region := c.leaderOf(keys[0])
+	start, err := c.Client().Now(ctx)
+	require.NoError(t, err)
+	commit, err := c.Client().Now(ctx)
 	require.NoError(t, err)
 	req := &kvrpcpb.PrewriteRequest{
-		Context:     &kvrpcpb.Context{RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader},
+		Context:     region,
 		PrimaryLock: []byte(keys[0]), StartVersion: uint64(start), LockTtl: uint64(ttl.Milliseconds()),
+		MinCommitTs: uint64(commit),
 	}
 	for _, key := range keys {
 		req.Mutations = append(req.Mutations, &kvrpcpb.Mutation{Key: []byte(key), Value: []byte("locked")})
 	}
-	resp, err := tikvpb.NewTikvClient(conn).KvPrewrite(ctx, req)
+	resp, err := store.KvPrewrite(ctx, req)
 	require.NoError(t, err)
 	require.True(t, resp.RegionError == nil && len(resp.Errors) == 0, "%v", resp)
 	return start, func() {
-		now, err := c.Client().Now(ctx)
-		require.NoError(t, err)
-		resp, err := tikvpb.NewTikvClient(conn).KvCommit(ctx, &kvrpcpb.CommitRequest{
-			Context: req.Context, Keys: [][]byte{req.PrimaryLock}, StartVersion: req.StartVersion, CommitVersion: uint64(now),
+		resp, err := store.KvCommit(ctx, &kvrpcpb.CommitRequest{
+			Context: req.Context, Keys: [][]byte{req.PrimaryLock}, StartVersion: req.StartVersion, CommitVersion: uint64(commit),
 		})
 		require.NoError(t, err)
 		require.True(t, resp.RegionError == nil && resp.Error == nil, "%v", resp)
@@ -159,6 +180,64 @@ func TestGCEndsLocksFirst(t *testing.T) {
 	}
 }
 
+func TestGCEndsYoungLocksOfDeadTransactionsOnly(t *testing.T) {
+	c := startCollected(t, testcluster.Stores(1))
+	c.write("other", "")
+	expired, _ := c.lock(time.Second, "expired 1", "expired 2")
+	_, commitDecided := c.lock(time.Hour, "decided 1", "decided 2")
+	commitDecided()
+	_, commitAlive := c.lock(time.Hour, "alive 1", "alive 2")
+
+	c.Advance(time.Minute)
+	require.Less(t, c.RunGC(), expired)
+	require.Nil(t, c.state().HeldBy)
+	now := c.write("other", "")
+	require.Equal(t, []string{"alive 1", "alive 2"}, c.locked())
+	commitAlive()
+	for key, want := range map[string]string{"expired 2": "", "decided 2": "locked", "alive 2": "locked"} {
+		got, err := c.readAt(now, key)
+		require.NoError(t, err)
+		require.Equal(t, want, got, key)
+	}
+}
+
+// A faulty client commits one key of an async commit and rolls back another.
+func TestGCGoesOnAfterLocksThatCannotBeEnded(t *testing.T) {
+	c, ctx := startCollected(t, testcluster.Stores(1)), t.Context()
+	c.write("other", "")
+	store, region := c.leaderOf("a")
+	keys := [][]byte{[]byte("a"), []byte("b"), []byte("c")}
+	var start, commit uint64
+	require.Eventually(t, func() bool { // a new cluster may be busy until it has raised its level
+		now, _ := c.Client().Now(ctx) // the store rejects a start of 0
+		prewritten, _ := store.KvPrewrite(ctx, &kvrpcpb.PrewriteRequest{
+			Context: region, Mutations: []*kvrpcpb.Mutation{{Key: keys[0]}, {Key: keys[1]}, {Key: keys[2]}},
+			PrimaryLock: keys[0], StartVersion: uint64(now), UseAsyncCommit: true, Secondaries: keys[1:],
+		})
+		start, commit = uint64(now), prewritten.GetMinCommitTs()
+		return commit != 0
+	}, time.Minute, 5*time.Millisecond)
+	_, err := store.KvCommit(ctx, &kvrpcpb.CommitRequest{Context: region, Keys: keys[1:2], StartVersion: start, CommitVersion: commit})
+	require.NoError(t, err)
+	_, err = store.KvBatchRollback(ctx, &kvrpcpb.BatchRollbackRequest{Context: region, Keys: keys[2:], StartVersion: start})
+	require.NoError(t, err)
+	var pages []string
+	for i := range 600 {
+		pages = append(pages, fmt.Sprint("dead ", i))
+	}
+	c.lock(time.Second, pages...)
+
+	c.Advance(time.Minute)
+	c.RunGC()
+	require.Equal(t, []string{"a"}, c.locked())
+
+	c.Advance(4 * time.Hour)
+	state, _, err := c.api.RunGC(ctx)
+	require.NoError(t, err)
+	require.Contains(t, state.Failure, fmt.Sprint("transaction ", start))
+	require.Less(t, state.CollectPoint.Timestamp, start)
+}
+
 func TestGCWithAShortLife(t *testing.T) {
 	c := startCollected(t, testcluster.Stores(1), testcluster.GCLifeTime(time.Second))
 	old := c.write("a", "1")
@@ -190,7 +269,7 @@ func TestGCWaitsForAPartition(t *testing.T) {
 	c.awaitRefusal(old, "a", "1")
 }
 
-// A round reads every region twice for locks, and its leader once for garbage.
+// A round reads every region three times for locks, and its leader once for garbage.
 func TestCollectionLeavesCleanRegionsAsleep(t *testing.T) {
 	t.Parallel()
 	const regions = 8
@@ -219,7 +298,7 @@ func TestCollectionLeavesCleanRegionsAsleep(t *testing.T) {
 		c.Advance(4 * time.Hour)
 		c.RunGC()
 		asleep = true
-		for deadline, reads := time.Now().Add(time.Minute), earlier; asleep && reads < earlier+3*regions; {
+		for deadline, reads := time.Now().Add(time.Minute), earlier; asleep && reads < earlier+4*regions; {
 			var awake int
 			var applied uint64
 			awake, applied, reads = look()

@@ -2,6 +2,7 @@ package gc_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -28,11 +29,11 @@ func TestABarrierDuringARoundIsHonouredOrRefused(t *testing.T) {
 		}
 		require.NoError(t, w.c.RunRound(background))
 		s := w.status()
-		require.Equal(t, []uint64{2, first, first, first - 1}, []uint64{uint64(w.passes), s.Txn, s.GC, s.CollectPoint()})
+		require.Equal(t, []uint64{3, first, first, first - 1}, []uint64{uint64(w.passes), s.Txn, s.GC, s.CollectPoint()})
 		require.Equal(t, "before publication", s.Blocker.Name)
 
 		require.NoError(t, w.c.RunRound(background))
-		require.Equal(t, 2, w.passes, "a round that cannot move asks no store")
+		require.Equal(t, 4, w.passes, "a round that cannot move looks only for dead locks")
 
 		w.duringPass = func() {}
 		w.step += time.Hour
@@ -60,6 +61,42 @@ func TestALiveTransactionHoldsTheSafePointForAnHour(t *testing.T) {
 		require.Equal(t, map[uint64]bool{young: true}, w.locks)
 		require.Equal(t, young, w.durable.Txn)
 	})
+}
+
+func TestARoundEndsYoungLocksOfDeadTransactions(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		w.lead()
+		require.NoError(t, w.hold("backup", w.ago(2*life), safepoint.Forever))
+		w.lock(false)
+		alive := w.lock(true)
+		w.pass(interval + 2*time.Second)
+		require.Equal(t, map[uint64]bool{alive: true}, w.locks, "a barrier keeps no lock")
+
+		require.NoError(t, w.release("backup"))
+		require.NoError(t, w.c.RunRound(background))
+		s := w.status()
+		require.WithinDuration(t, w.Now().Add(-life), safepoint.Time(s.CollectPoint()), time.Second)
+		require.Less(t, s.LocksEnded, s.Txn, "the pass does not count for the collect point")
+		require.Nil(t, s.Blocker)
+	})
+}
+
+func TestCollectionDoesNotDependOnThePassOverYoungLocks(t *testing.T) {
+	for name, hangs := range map[string]time.Duration{"it fails": 0, "it hangs": 24 * time.Hour} {
+		inWorld(t, 1, func(w *world) {
+			tried := 0
+			w.stuck = func(ctx context.Context) error {
+				tried++
+				return errors.Join(errFault, w.Sleep(ctx, hangs))
+			}
+			w.lead()
+			w.pass(3*interval + 2*time.Minute)
+			s := w.status()
+			require.Equal(t, 3, tried, name)
+			require.Equal(t, gc.Progress{}, s.Progress, name)
+			require.Greater(t, s.CollectPoint(), w.ago(life+interval), name)
+		})
+	}
 }
 
 // A region without garbage has no floor, so it takes locks that are older than the safe point.
@@ -123,7 +160,7 @@ func TestRoundsFollowTheInterval(t *testing.T) {
 			w.lead()
 			w.pass(interval/10 + time.Second)
 		}
-		require.Equal(t, 2*3, w.passes)
+		require.Equal(t, 3*3, w.passes)
 	})
 }
 

@@ -10,6 +10,9 @@
 //     that was set meanwhile is honoured, and a later one for an earlier time is refused.
 //  4. It ends all locks before the published time.
 //  5. It moves the GC safe point, and with it the collect point.
+//  6. It ends the younger locks of transactions that have expired or are decided, because readers
+//     pay for each of them. It does not change a live transaction. This pass neither moves nor
+//     holds a safe point: the round succeeds even if the pass fails or is cut off after a minute.
 //
 // When a client moves the GC safe point, a round of step 4 alone follows.
 //

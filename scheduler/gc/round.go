@@ -4,9 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 )
+
+// deadLocksLimit is the longest time for which the pass over young locks delays the next round.
+const deadLocksLimit = time.Minute
 
 // round runs the steps of the package comment. Unless it is full, it only ends the locks before a
 // safe point that a client has chosen.
@@ -19,6 +24,15 @@ func (c *Collector) round(ctx context.Context, full bool) error {
 	if !full {
 		return c.endLocks(ctx, r, false, func(s *safepoint.State, spared uint64) { s.Spare(r, spared) })
 	}
+	if err := c.advance(ctx, r); err != nil {
+		return err
+	}
+	c.endDeadLocks(ctx, r)
+	return nil
+}
+
+// advance moves the safe points.
+func (c *Collector) advance(ctx context.Context, r safepoint.Round) error {
 	// A transaction that has used up its grace hides younger ones. The first turn ends it.
 	for range 2 {
 		alive, overdue, err := c.publish(ctx, r)
@@ -84,4 +98,14 @@ func (c *Collector) endLocks(ctx context.Context, r safepoint.Round, again bool,
 		return fmt.Errorf("store the collect point: %w", err)
 	}
 	return nil
+}
+
+// endDeadLocks ends the locks of expired and decided transactions of any age. Collection does not
+// depend on that, so it stores nothing, and leaves to the next round what it cannot do.
+func (c *Collector) endDeadLocks(ctx context.Context, r safepoint.Round) {
+	limited, cancel := env.WithTimeout(ctx, c.o.Env, deadLocksLimit)
+	defer cancel()
+	if _, err := c.o.EndLocks(limited, r.Now, 0); err != nil && ctx.Err() == nil {
+		c.o.Logger.Warn("some locks of dead transactions may remain until the next round of garbage collection", "err", err)
+	}
 }

@@ -45,6 +45,7 @@ type world struct {
 	storesDown bool
 	late       []storage.Txn // abandoned writes that may still arrive
 	duringPass func()
+	stuck      func(context.Context) error // replaces a pass over young locks; may be nil
 	passes     int
 
 	locks   map[uint64]bool           // by start: whether the transaction is alive
@@ -158,9 +159,12 @@ func (w *world) overdue(start uint64) bool {
 	return !safepoint.Time(start).After(limit)
 }
 
-func (w *world) endLocks(_ context.Context, upTo, spareAfter uint64) (spared uint64, err error) {
+func (w *world) endLocks(ctx context.Context, upTo, spareAfter uint64) (spared uint64, err error) {
 	w.passes++
 	w.duringPass()
+	if w.stuck != nil && upTo > w.ago(life/2) {
+		return 0, w.stuck(ctx)
+	}
 	for _, start := range slices.Sorted(maps.Keys(w.locks)) {
 		w.pass(100 * time.Millisecond)
 		switch alive := w.locks[start]; {

@@ -24,4 +24,10 @@ var SafePoints = []Mutant{
 		"s.EndedLocks(upTo, spared)", "s.EndedLocks(max(s.Txn, 1)-1, spared)"},
 	{"T21-alive-not-spared", "the pass after a client's safe point rolls live transactions back", "scheduler/gc/round.go",
 		"EndLocks(ctx, upTo, published.Overdue(r))", "EndLocks(ctx, upTo, upTo)"},
+	{"dead-locks-stay", "the locks of a dead client stay until the safe point reaches them", "scheduler/gc/round.go",
+		"\tc.endDeadLocks(ctx, r)\n", ""},
+	{"dead-locks-and-live", "the pass over young locks rolls live transactions back", "scheduler/gc/round.go",
+		"EndLocks(limited, r.Now, 0)", "EndLocks(limited, r.Now, r.Now)"},
+	{"dead-locks-endless", "a pass over young locks that hangs stops the rounds", "scheduler/gc/round.go",
+		"c.o.Env, deadLocksLimit)", "c.o.Env, 1000*deadLocksLimit)"},
 }

@@ -19,9 +19,9 @@ const (
 // lockEnds says what ends the locks of a transaction in each state.
 var lockEnds = map[string]string{
 	txnAlive:      "its client commits or rolls back, and may extend the time until then; writers of its keys wait",
-	txnExpired:    "the next client that meets one of its locks completes an async commit that has locked all keys, or else rolls the transaction back",
-	txnCommitted:  "the next client that meets one of its locks commits that key",
-	txnRolledBack: "the next client that meets one of its locks removes that lock",
+	txnExpired:    "the next client that meets one of its locks, or the next round of garbage collection, completes an async commit that has locked all keys, or else rolls the transaction back",
+	txnCommitted:  "the next client that meets one of its locks commits that key, and the next round of garbage collection commits all",
+	txnRolledBack: "the next client that meets one of its locks removes that lock, and the next round of garbage collection removes all",
 }
 
 // lockHolder is a transaction that holds locks.
