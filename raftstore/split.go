@@ -25,7 +25,7 @@ import (
 type splitter struct {
 	store   *Store
 	checks  *loop.Worker[sizeCheck] // regions that may be too large
-	surveys *loop.Worker[sizeCheck] // regions of unknown size; rate limited
+	surveys *loop.Worker[sizeCheck] // regions of unknown or outdated size; rate limited
 	splits  *loop.Worker[splitTask]
 	pacer   *env.Pacer // of surveys
 }
@@ -103,7 +103,7 @@ func (sp *splitter) measure(ctx context.Context, c sizeCheck) (scanned uint64) {
 	sp.store.metrics.checks.Observe((sp.store.now() - began).Seconds())
 	result := peer.Measured{Cut: len(m.SplitKeys) > 0}
 	if !m.Partial {
-		result.Size = peer.Size{Bytes: max(1, m.Bytes), Keys: max(1, m.Keys)}
+		result.Size, result.HeavyKeys = peer.Size{Bytes: max(1, m.Bytes), Keys: max(1, m.Keys)}, m.HeavyKeys
 	}
 	sp.sendSize(c.region, result)
 	switch {

@@ -68,6 +68,8 @@ type Measured struct {
 	Version uint64
 	Size    Size
 	Cut     bool
+
+	HeavyKeys uint64 // no fewer rows hold half of the region's bytes; 0 if that is unknown
 }
 
 // Campaign asks the peer to stand for election now.

@@ -122,7 +122,7 @@ func New(o Options) (*Peer, error) {
 		p.become(quarantined)
 	}
 	if o.Size.Known() {
-		p.estimate.set(o.Size)
+		p.estimate.guess(o.Size)
 	}
 	p.origin, p.merge.state = o.Origin, o.Merging
 	p.role = raft.RoleState{Role: p.raft.Role(), Term: p.raft.Term(), Leader: p.raft.Leader()}

@@ -31,7 +31,8 @@ import (
 //     member there wake, and start again at step 1.
 //  5. A read at a sleeping leader renews the lease from the stores' responses without
 //     waking the group. Any other request wakes it.
-//  6. An occasional Nap lets a sleeping peer report to the scheduler and compact its log.
+//  6. An occasional Nap lets a sleeping peer report to the scheduler, compact its log and
+//     correct its size.
 
 // sleep is a peer's hibernation state.
 type sleep struct {
@@ -77,6 +78,7 @@ func (p *Peer) needsTicks() bool {
 func (p *Peer) onNap(m Nap, out *Output) {
 	p.gc.onTick(m.Durable)
 	p.collectLog(out)
+	p.surveyAsleep(out)
 	p.reports.now = p.reports.now || p.leads()
 }
 

@@ -25,6 +25,10 @@ type estimate struct {
 	cut         bool          // the last scan found split keys, and no split has followed yet
 	misses      int           // checks in a row that found the region small enough
 	overwritten float64       // the part of the writes before the last scan by which the region did not grow
+	heavy       uint64        // no fewer rows hold half of the measured bytes; 0 if that is unknown
+	inVain      bool          // the last scan followed so many deletions, and found most bytes still there
+	guessed     bool          // the size is a share of a split, and was not measured
+	age         int           // checks since the last scan was requested
 	hurry       bool          // check at the next tick
 	ticks       int
 }
@@ -60,14 +64,16 @@ func (e *estimate) set(measured Size) {
 func (e *estimate) onMeasured(m Measured, c *Config) {
 	if m.Size.Known() {
 		misses, suspected, overwritten := e.misses, e.size.tooLarge(c), e.overwritten
-		if written := e.fresh.Bytes - e.during.Bytes; e.measured.Known() && written > 0 {
+		compared := e.measured.Known() && !e.guessed
+		inVain := compared && e.mayHalve(e.fresh.Deletes) && m.Size.Bytes > e.measured.Bytes-e.measured.Bytes/4
+		if written := e.fresh.Bytes - e.during.Bytes; compared && written > 0 {
 			grown := m.Size.Bytes - min(m.Size.Bytes, e.measured.Bytes)
 			overwritten = 1 - float64(min(grown, written))/float64(written)
 		}
 		if e.set(m.Size); suspected && !m.Size.tooLarge(c) {
 			e.misses = misses + 1
 		}
-		e.overwritten = overwritten
+		e.overwritten, e.heavy, e.inVain = overwritten, m.HeavyKeys, inVain
 	}
 	if e.cut = m.Cut; !m.Cut && m.Size.tooLarge(c) {
 		e.whole = m.Size
@@ -97,9 +103,9 @@ func (e *estimate) replace(s Size) {
 // follower it never scanned. Until then the size is unknown, and the last leader's report stands.
 func (e *estimate) onLeading(c *Config) {
 	switch needs := e.needs(c); {
-	case needs == check:
+	case needs == check, e.guessed: // no leader has reported a part of a split
 		e.hurry = true
-	case needs == survey, e.fresh.Bytes >= max(someBytes, e.measured.Bytes)/roughPart:
+	case needs == survey, e.doubtful(), e.fresh.Bytes >= max(someBytes, e.measured.Bytes)/roughPart:
 		e.size, e.hurry = Size{}, true
 	}
 }
@@ -107,17 +113,47 @@ func (e *estimate) onLeading(c *Config) {
 // roughPart is the part of a measured size after whose writing an estimate counts as rough.
 const roughPart = 8
 
-// share follows a split into parts of about the same size.
+// share follows a split into parts that are meant to have about the same size.
 func (e *estimate) share(parts uint64) {
 	if e.size.Known() {
-		e.replace(Size{e.size.Bytes / parts, e.size.Keys / parts})
+		e.guess(Size{e.size.Bytes / parts, e.size.Keys / parts})
+	} else {
+		e.forget()
 	}
+}
+
+// guess sets a size that stands only until a scan, which the next tick requests.
+func (e *estimate) guess(s Size) {
+	e.replace(s)
+	e.guessed, e.hurry = true, true
+}
+
+// mayHalve reports whether the loss of so many rows can take half of the measured bytes. Apply does
+// not read a row that it deletes or overwrites, so nothing tells how large the row was.
+func (e *estimate) mayHalve(rows uint64) bool {
+	return e.size.Bytes >= someBytes && rows >= max(1, e.heavy)
+}
+
+// doubtful reports whether the region may have shrunk to half of its measured size.
+func (e *estimate) doubtful() bool { return e.mayHalve(e.fresh.Deletes + e.fresh.Keys) }
+
+// shrunk reports whether deletions call for a scan now.
+func (e *estimate) shrunk() bool {
+	deletes := e.fresh.Deletes
+	many := deletes >= e.measured.Keys/deletedPart
+	return e.fresh.Ranges > 0 || many && deletes >= someDeletion || e.mayHalve(deletes) && (many || !e.inVain)
 }
 
 // A region that may be too large is scanned again after writes of 1/freshPart of the size
 // limit or, if it cannot be split, of its measured size. A region is also scanned after
-// 1/deletedPart of its keys, and at least someDeletion, were deleted, and after writes of its
-// measured size, and at least someBytes: the scheduler balances by the estimate.
+// 1/deletedPart of its keys were deleted, and after writes of its measured size, and at least
+// someBytes: the scheduler balances and merges by the estimate. Below someBytes, it takes at
+// least someDeletion keys.
+//
+// A few rows may hold most of the bytes, so fewer deletions also cause a scan. If that scan was in
+// vain, or if rows were only overwritten, the region waits until lateChecks checks after its last
+// scan, or for a Nap, and may sleep meanwhile. Otherwise the small rows beside a few large ones
+// would have the whole region scanned at every check.
 //
 // Overwritten rows count as growth, so each check that finds the region small enough doubles the
 // first part, up to overwrittenPart.
@@ -127,6 +163,7 @@ const (
 	deletedPart     = 2
 	someDeletion    = 1000
 	someBytes       = 64 << 10
+	lateChecks      = 30
 )
 
 // due counts a tick and returns the scan to request now.
@@ -134,7 +171,7 @@ func (e *estimate) due(c *Config) scan {
 	if e.ticks++; e.ticks < c.SplitCheckTicks && !e.hurry {
 		return noScan
 	}
-	e.ticks, e.hurry = 0, false
+	e.ticks, e.hurry, e.age = 0, false, e.age+1
 	if w := e.needs(c); w > e.asked {
 		return w
 	}
@@ -150,7 +187,7 @@ func (e *estimate) needs(c *Config) scan {
 	switch {
 	case e.cut, grown && mayBeLarge:
 		return check
-	case !e.size.Known(), e.fresh.Ranges > 0, e.fresh.Deletes >= max(someDeletion, e.measured.Keys/deletedPart),
+	case !e.size.Known(), e.guessed, e.shrunk(), e.age >= lateChecks && e.doubtful(),
 		e.fresh.Bytes >= max(someBytes, e.measured.Bytes):
 		return survey
 	}
@@ -158,4 +195,4 @@ func (e *estimate) needs(c *Config) scan {
 }
 
 // ask records that a scan was requested.
-func (e *estimate) ask(w scan) { e.asked, e.during = w, apply.Written{} }
+func (e *estimate) ask(w scan) { e.asked, e.during, e.age = w, apply.Written{}, 0 }

@@ -58,3 +58,33 @@ func TestANewLeaderScansIfItsEstimateIsRough(t *testing.T) {
 		require.Equal(t, want, e.due(c))
 	}
 }
+
+// The region has a million small rows, and ten that hold most of its bytes.
+func TestSmallRowsBesideLargeOnesCauseFewScans(t *testing.T) {
+	c := &Config{RegionMaxBytes: 1 << 30, RegionMaxKeys: 1 << 30, SplitCheckTicks: 1}
+	found := Measured{Size: Size{100 << 20, 1 << 20}, HeavyKeys: 10}
+	for name, test := range map[string]struct {
+		each apply.Written
+		want []int
+	}{
+		"idle":       {},
+		"deletes":    {apply.Written{Deletes: 10}, []int{1, 1 + lateChecks, 1 + 2*lateChecks}},
+		"overwrites": {apply.Written{Keys: 10}, []int{lateChecks, 2 * lateChecks}},
+	} {
+		var e estimate
+		e.onMeasured(found, c)
+		var scans []int
+		for check := 1; check < 3*lateChecks; check++ {
+			e.add(test.each)
+			if w := e.due(c); w != noScan {
+				require.Equal(t, survey, w, "only surveys keep to the rate limit")
+				e.ask(w)
+				e.onMeasured(found, c)
+				scans = append(scans, check)
+			}
+		}
+		require.Equal(t, test.want, scans, name)
+		e.add(apply.Written{Deletes: found.Size.Keys})
+		require.Equal(t, survey, e.needs(c), "%s: an emptied region does not wait", name)
+	}
+}

@@ -47,7 +47,7 @@ func (p *Peer) proposeSplit(m *ProposeAdmin) error {
 
 // onSplit takes the part of the region that is left to this peer.
 func (p *Peer) onSplit(c *apply.Split, out *Output) {
-	if c.Shared {
+	if c.Shared && p.leads() { // a follower does not scan, so it could not correct a share
 		p.estimate.share(uint64(len(c.Regions)))
 	} else {
 		p.estimate.forget()
@@ -69,9 +69,20 @@ func (p *Peer) checkSplit(out *Output) {
 		return
 	}
 	if w := p.estimate.due(p.config); w != noScan {
-		p.estimate.ask(w)
-		out.Tasks = append(out.Tasks, &CheckSplit{Region: p.region, Survey: w == survey})
+		p.requestScan(w, out)
 	}
+}
+
+// surveyAsleep requests a scan if a sleeping region may have shrunk. The region stays asleep.
+func (p *Peer) surveyAsleep(out *Output) {
+	if p.leads() && p.estimate.asked == noScan && p.estimate.doubtful() {
+		p.requestScan(survey, out)
+	}
+}
+
+func (p *Peer) requestScan(w scan, out *Output) {
+	p.estimate.ask(w)
+	out.Tasks = append(out.Tasks, &CheckSplit{Region: p.region, Survey: w == survey})
 }
 
 // onMeasured handles the result of a scan.

@@ -31,6 +31,7 @@ type Measured struct {
 	Bytes, Keys uint64   // of the rows seen: all of the region's unless Partial
 	Partial     bool     // the scan ended early: the size is a lower bound
 	SplitKeys   [][]byte // empty if the region needs no split
+	HeavyKeys   uint64   // no fewer of the rows seen hold half of their bytes
 }
 
 // Measure scans a region and returns its size and split keys. The scan ends early if the
@@ -46,6 +47,7 @@ func Measure(stop func() error, view engine.Snapshot, r *metapb.Region, l SplitL
 		f = &halfFinder{start: r.StartKey, step: 1}
 	}
 	m := Measured{}
+	var sizes rowSizes
 	for w.next() {
 		key, size, err := w.row()
 		if err != nil {
@@ -59,11 +61,12 @@ func Measure(stop func() error, view engine.Snapshot, r *metapb.Region, l SplitL
 			break
 		}
 		m.Bytes, m.Keys = m.Bytes+size, m.Keys+1
+		sizes.add(size)
 	}
 	if err := w.err(); err != nil {
 		return Measured{}, errors.Wrapf(err, "region %d: measure it", r.Id)
 	}
-	m.SplitKeys = f.found(m)
+	m.SplitKeys, m.HeavyKeys = f.found(m), sizes.fewestFor(m.Bytes/2)
 	return m, nil
 }
 

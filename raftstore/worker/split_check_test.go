@@ -124,3 +124,16 @@ func TestAWalkEndsWithItsContext(t *testing.T) {
 	_, err := worker.Measure(ctx.Err, view, whole, worker.SplitLimits{}, worker.SplitInHalf, nil)
 	require.ErrorIs(t, err, context.Canceled)
 }
+
+func TestAScanCountsTheRowsThatHoldHalfOfTheBytes(t *testing.T) {
+	limits := worker.SplitLimits{SplitBytes: 1 << 40, MaxBytes: 1 << 40, SplitKeys: 1 << 40, MaxKeys: 1 << 40}
+	require.Zero(t, measure(t, filled(t, 0), whole, limits, worker.SplitWhenTooLarge).HeavyKeys)
+	e := filled(t, 1000)
+	for i, want := range []uint64{500, 301, 102, 3, 4, 4, 5} { // with so many rows of 40,000 bytes
+		require.Equal(t, want, measure(t, e, whole, limits, worker.SplitWhenTooLarge).HeavyKeys, "%d large rows", i)
+		b := &engine.Batch{}
+		b.Put(engine.Default, fmt.Appendf(nil, "l%04d", i), make([]byte, 39_995))
+		_, err := e.Write(b)
+		require.NoError(t, err)
+	}
+}

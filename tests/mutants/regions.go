@@ -109,6 +109,14 @@ var Regions = append([]Mutant{
 		"if round.index <= applied {", "if true {"},
 	{"view-old", "a peer serves the range that it had before a split", "raftstore/peer/split.go",
 		"p.takeRegion(c.Derived)", ""},
+	{"S21-share-stays", "the parts of a split keep equal shares of its size", "raftstore/peer/size.go",
+		"e.guessed, e.hurry = true, true", "e.hurry = true"},
+	{"S21-counts-rows", "a scan does not tell that a few rows hold most of the bytes", "raftstore/split.go",
+		", m.HeavyKeys\n", ", m.Keys\n"},
+	{"S21-scans-always", "deletions of small rows beside large ones cause a scan at every check", "raftstore/peer/size.go",
+		"(many || !e.inVain)", "(many || true)"},
+	{"S21-asleep", "a sleeping region keeps its size after its values were overwritten", "raftstore/peer/quiesce.go",
+		"\tp.surveyAsleep(out)\n", ""},
 
 	// Hibernation.
 	{"S20-read-keeps-asleep", "a follower that waits for a read index sleeps on when its leader's store is lost", "raftstore/peer/quiesce.go",
