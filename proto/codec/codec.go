@@ -7,7 +7,6 @@ import (
 
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/mem"
 )
@@ -15,7 +14,6 @@ import (
 // Codec implements encoding.CodecV2. The zero value is not usable: see New.
 type Codec struct {
 	pool     mem.BufferPool
-	fallback encoding.CodecV2
 	aliasing sync.Map // reflect.Type -> bool, see alias.go
 	unsent   atomic.Int64
 }
@@ -35,7 +33,7 @@ var pool = func() mem.BufferPool {
 
 // New makes a codec.
 func New() *Codec {
-	return &Codec{pool: pool, fallback: encoding.GetCodecV2(proto.Name)}
+	return &Codec{pool: pool}
 }
 
 // ServerOption makes a server use the codec on all its connections.
@@ -59,7 +57,7 @@ func (c *Codec) Name() string { return proto.Name }
 func (c *Codec) Marshal(v any) (mem.BufferSlice, error) {
 	m, ok := v.(message)
 	if !ok {
-		return c.fallback.Marshal(v)
+		return marshalOther(v)
 	}
 	size := m.Size()
 	if size == 0 {
@@ -127,7 +125,7 @@ func marshal(m message, data []byte) error {
 func (c *Codec) Unmarshal(data mem.BufferSlice, v any) error {
 	m, ok := v.(message)
 	if !ok {
-		return c.fallback.Unmarshal(data, v)
+		return c.unmarshalOther(data, v)
 	}
 	m.Reset()
 	if c.aliases(m) {

@@ -283,3 +283,23 @@ func TestUnsent(t *testing.T) {
 	require.Zero(t, c.Unsent())
 	small.Free()
 }
+
+// oldCodec is a codec of gRPC's first interface.
+type oldCodec struct{ encoding.Codec }
+
+func (oldCodec) Name() string { return proto.Name }
+
+// A program may replace gRPC's codec for protobuf, also by one that GetCodecV2 does not return.
+func TestCodecDoesNotNeedTheRegisteredOne(t *testing.T) {
+	defer encoding.RegisterCodecV2(encoding.GetCodecV2(proto.Name))
+	encoding.RegisterCodec(oldCodec{})
+	c := New()
+	data, err := c.Marshal(&grpc_health_v1.HealthCheckRequest{Service: "s"})
+	require.NoError(t, err)
+	var got grpc_health_v1.HealthCheckRequest
+	require.NoError(t, c.Unmarshal(data, &got))
+	require.Equal(t, "s", got.Service)
+	_, err = c.Marshal("text")
+	require.ErrorContains(t, err, "string is not a protobuf message")
+	require.ErrorContains(t, c.Unmarshal(data, new(string)), "*string is not a protobuf message")
+}

@@ -1,0 +1,43 @@
+package codec
+
+import (
+	"github.com/pkg/errors"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/protoadapt"
+)
+
+// Messages without kvproto's generated methods go to the protobuf library. The codec that is
+// registered with gRPC would not do: a program may replace it by one of another interface.
+
+func marshalOther(v any) (mem.BufferSlice, error) {
+	m, err := protobufOf(v)
+	if err != nil {
+		return nil, err
+	}
+	data, err := proto.Marshal(m)
+	if err != nil {
+		return nil, errors.Wrapf(err, "encode %T", v)
+	}
+	return mem.BufferSlice{mem.SliceBuffer(data)}, nil
+}
+
+func (c *Codec) unmarshalOther(data mem.BufferSlice, v any) error {
+	m, err := protobufOf(v)
+	if err != nil {
+		return err
+	}
+	buf := data.MaterializeToBuffer(c.pool)
+	defer buf.Free()
+	return errors.Wrapf(proto.Unmarshal(buf.ReadOnlyData(), m), "decode %T", v)
+}
+
+func protobufOf(v any) (proto.Message, error) {
+	switch m := v.(type) {
+	case proto.Message:
+		return m, nil
+	case protoadapt.MessageV1:
+		return protoadapt.MessageV2Of(m), nil
+	}
+	return nil, errors.Errorf("%T is not a protobuf message", v)
+}
