@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 )
@@ -48,11 +49,15 @@ func (n *network) dialer(from Member) func(context.Context, string) (net.Conn, e
 		if to < 0 {
 			return nil, fmt.Errorf("%s is no member of the test cluster", addr)
 		}
-		tcp, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+		target, err := netip.ParseAddrPort(addr)
 		if err != nil {
 			return nil, err
 		}
-		return n.admit(tcp.(*net.TCPConn), route{from, Member(to)})
+		tcp, err := new(net.Dialer).DialTCP(ctx, "tcp", netip.AddrPort{}, target)
+		if err != nil {
+			return nil, err
+		}
+		return n.admit(tcp, route{from, Member(to)})
 	}
 }
 
