@@ -42,8 +42,12 @@ func (h *storeHealth) feedback() *kvrpcpb.HealthFeedback {
 	return &kvrpcpb.HealthFeedback{StoreId: h.store, FeedbackSeqNo: h.sequence.Add(1), SlowScore: int32(h.slow())}
 }
 
-// feedbackForFrame returns a feedback if it is time for one.
-func (h *storeHealth) feedbackForFrame() *kvrpcpb.HealthFeedback {
+// feedbackForFrame returns a feedback if it is time for one, or if the frame answers
+// GetHealthFeedback: client-go reads the feedback of the frame, not that of the response.
+func (h *storeHealth) feedbackForFrame(asked bool) *kvrpcpb.HealthFeedback {
+	if asked {
+		return h.feedback()
+	}
 	now, last := h.env.Now().UnixMilli(), h.last.Load()
 	if now-last < feedbackEvery.Milliseconds() || !h.last.CompareAndSwap(last, now) {
 		return nil

@@ -177,14 +177,15 @@ func (w *frameWriter) send(answers []answer) error {
 	limit := w.stream.server.limits.FrameBytes
 	for len(answers) > 0 {
 		w.frame.Responses, w.frame.RequestIds = w.frame.Responses[:0], w.frame.RequestIds[:0]
-		bytes := 0
+		bytes, asked := 0, false
 		for len(answers) > 0 && (bytes == 0 || bytes+answers[0].bytes <= limit) {
 			w.frame.RequestIds = append(w.frame.RequestIds, answers[0].id)
 			w.frame.Responses = append(w.frame.Responses, answers[0].response)
 			bytes += answers[0].bytes + 1 // an empty response counts too
+			asked = asked || answers[0].response.GetGetHealthFeedback() != nil
 			answers = answers[1:]
 		}
-		w.frame.HealthFeedback = w.stream.server.health.feedbackForFrame()
+		w.frame.HealthFeedback = w.stream.server.health.feedbackForFrame(asked)
 		if err := w.stream.rpc.Send(&w.frame); err != nil {
 			return err
 		}
