@@ -79,7 +79,11 @@ func Methods(services map[string]grpc.ServiceInfo) (names []string) {
 	return names
 }
 
-// Missing returns the sorted registered methods without an entry. A server with any must not start.
+// UnknownMethods is the warning of a server for which Missing returns any method.
+const UnknownMethods = "the libraries of this program define methods that have no access policy: calls of them are rejected"
+
+// Missing returns the sorted registered methods without an entry. A program that embeds a server
+// has some if its gRPC, kvproto or etcd is newer than the one in go.mod.
 func (p *Policy) Missing(services map[string]grpc.ServiceInfo) []string {
 	return slices.DeleteFunc(Methods(services), func(name string) bool { return p.methods[name] != Nobody })
 }

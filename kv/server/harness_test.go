@@ -47,7 +47,7 @@ type rig struct {
 
 // start serves one region over all keys from memory; change may alter the
 // options, for instance wrap the backend.
-func start(t testing.TB, change func(*server.Options)) *rig {
+func start(t testing.TB, change func(*server.Options), more ...grpc.ServerOption) *rig {
 	t.Helper()
 	engine := memdb.New(memdb.Options{})
 	r := &rig{local: local.New(engine, local.WholeRange(regionID, peerID, storeID), storeID), registry: prometheus.NewRegistry()}
@@ -62,7 +62,7 @@ func start(t testing.TB, change func(*server.Options)) *rig {
 	r.server = server.New(o)
 	options, err := r.server.GRPCOptions(nil, nil)
 	require.NoError(t, err)
-	r.grpc = grpc.NewServer(options...)
+	r.grpc = grpc.NewServer(append(options, more...)...)
 	r.server.Register(r.grpc)
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

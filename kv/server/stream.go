@@ -38,7 +38,7 @@ type answer struct {
 }
 
 func newStream(ctx context.Context, s *Server, rpc tikvpb.Tikv_BatchCommandsServer) *stream {
-	st := &stream{server: s, rpc: rpc, wire: wireOf(ctx), ctx: ctx, wake: make(chan struct{}, 1)}
+	st := &stream{server: s, rpc: rpc, wire: s.wireOf(rpc), ctx: ctx, wake: make(chan struct{}, 1)}
 	st.room = sync.NewCond(&st.mu)
 	return st
 }

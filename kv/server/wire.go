@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"encoding/binary"
 	"io"
 
@@ -22,10 +21,17 @@ type wire interface {
 	RecvCompress() string
 }
 
-// wireOf returns the stream that a handler's context belongs to. gRPC promises the context, and
-// not these methods: a release without them fails every test of this package.
-func wireOf(ctx context.Context) wire {
-	return grpc.ServerTransportStreamFromContext(ctx).(wire)
+// wireOf returns the wire under a stream. gRPC does not promise these methods, and a program that
+// embeds a store chooses its own version of gRPC.
+func (s *Server) wireOf(rpc grpc.ServerStream) wire {
+	if w, ok := grpc.ServerTransportStreamFromContext(rpc.Context()).(wire); ok {
+		return w
+	}
+	s.wireWarning.Do(func() {
+		s.log.Warn("this version of gRPC delivers only whole messages, so large frames of commands may exceed the memory limit: "+
+			"build with the version in Flotilla's go.mod", "grpc", grpc.Version)
+	})
+	return &wholeMessages{rpc: rpc}
 }
 
 // arrival is a message that has begun. It is read to its end before the next one.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/meta_storagepb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
-	"github.com/pkg/errors"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	_ "google.golang.org/grpc/encoding/gzip" // clients may ask for it
@@ -27,7 +26,7 @@ import (
 // maxMessageBytes limits the size of a request.
 const maxMessageBytes = 64 << 20
 
-func (s *Server) newGRPC() (*grpc.Server, error) {
+func (s *Server) newGRPC() *grpc.Server {
 	// Methods that are not offered answer Unimplemented to every caller.
 	policy := security.NewPolicy(&s.config.Security, notOffered(), security.CommonMethods(), offered())
 	calls := withNewerMethods(s.gcMethods(),
@@ -52,9 +51,9 @@ func (s *Server) newGRPC() (*grpc.Server, error) {
 	healthpb.RegisterHealthServer(g, s.health.server)
 	reflection.Register(g)
 	if missing := policy.Missing(g.GetServiceInfo()); len(missing) > 0 {
-		return nil, errors.Errorf("methods without a policy: %v", missing)
+		s.log.Warn(security.UnknownMethods, "methods", missing)
 	}
-	return g, nil
+	return g
 }
 
 // offered returns the methods that this package serves, with their access classes.

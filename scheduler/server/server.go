@@ -168,9 +168,7 @@ func (s *Server) start(ctx context.Context) error {
 	if s.peers, err = s.newPeers(); err != nil {
 		return err
 	}
-	if s.grpc, err = s.newGRPC(); err != nil {
-		return err
-	}
+	s.grpc = s.newGRPC()
 	s.web = s.newWeb()
 	if err := s.serveStatus(); err != nil {
 		return err
