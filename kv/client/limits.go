@@ -14,7 +14,7 @@ const (
 	groupBytes = 1 << 20
 	groupPairs = 1024
 
-	// scanPage is the most pairs that one request of a scan asks for. Stores serve
+	// scanPage is the most pairs that one request of a scan asks for. Stores of earlier releases serve
 	// up to 10,240.
 	scanPage = 1024
 

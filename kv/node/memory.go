@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"math"
 	"runtime"
 	"strings"
 	"sync"
@@ -9,6 +10,7 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/quantity"
 )
@@ -122,6 +124,24 @@ func (c *Config) settle() shares {
 func (c *Config) shares() shares {
 	s, _ := divide(int64(c.Storage.MemoryLimit), c.engine(), c)
 	return s
+}
+
+// largestAnswer returns the size that a single answer may have. It may exceed the share of all
+// answers, and take a quarter of the memory that minimums and configured sizes leave. That is half
+// while it is being encoded.
+func (c *Config) largestAnswer() int {
+	minimums, least := divide(0, c.engine(), c)
+	return int(min(minimums.answers+max(0, int64(c.Storage.MemoryLimit)-least)/4, math.MaxInt32))
+}
+
+// rawAnswerBytes is the largest raw answer. kv/client accepts messages of up to 256 MiB.
+const rawAnswerBytes = 192 * mib
+
+// rawLimits returns the limits of raw requests.
+func (c *Config) rawLimits() request.Limits {
+	l := request.DefaultLimits()
+	l.AnswerBytes = min(c.largestAnswer(), rawAnswerBytes)
+	return l
 }
 
 func (c *Config) checkMemory(bad *complaint.List) {

@@ -62,6 +62,18 @@ func TestSharesFitTheLimit(t *testing.T) {
 	}
 }
 
+// client-go's iterator asks for 256 rows at once.
+func TestLargestAnswerGrowsWithTheLimit(t *testing.T) {
+	for limit, value := range map[quantity.Size]int{512 * mib: 256 << 10, 4 << 30: 3 * mib, 8 << 30: 6 * mib} {
+		c := DefaultConfig()
+		c.Storage.Engine, c.Storage.DataDir, c.Storage.MemoryLimit = Badger, t.TempDir(), limit
+		c = c.InForce()
+		require.GreaterOrEqual(t, c.largestAnswer(), 256*(value+8<<10), limit)
+		require.LessOrEqual(t, 2*c.largestAnswer(), int(limit)/2, limit)
+		require.Equal(t, min(c.largestAnswer(), 192*mib), c.rawLimits().AnswerBytes, limit)
+	}
+}
+
 func TestTooSmallALimitNamesItsKeys(t *testing.T) {
 	c := DefaultConfig()
 	c.Storage.Engine, c.Storage.MemoryLimit = Pebble, 100*mib

@@ -284,6 +284,7 @@ func (n *Node) serve() error {
 		ClusterID:   n.ident.cluster,
 		Incarnation: n.incarnation(),
 		Backend:     regions,
+		Raw:         raw.New(regions, raw.Options{Env: n.host.Clock, Room: room, Limits: n.config.rawLimits()}),
 		Txn:         n.txn,
 		Room:        room,
 		Raft:        n.store,

@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/raw"
+	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -182,18 +183,22 @@ func TestRawAgreesWithModel(t *testing.T) {
 			"scan": func(rt *rapid.T) {
 				var scans []raw.Scan
 				var want []raw.Pair
-				outside := false
+				var refusal any // of the first scan that begins outside of the region
 				for range rapid.IntRange(1, 3).Draw(rt, "n") {
 					s := raw.Scan{
 						Start: []byte(bounds.Draw(rt, "start")), End: []byte(bounds.Draw(rt, "end")), Limit: rapid.Uint32Range(0, 8).Draw(rt, "limit"),
 						Reverse: rapid.Bool().Draw(rt, "reverse"), KeyOnly: rapid.Bool().Draw(rt, "key only"),
 					}
 					scans, want = append(scans, s), append(want, m.scan(s, r)...)
-					outside = outside || refused(s, r)
+					if refusal == nil && refused(s, r) {
+						if refusal = new(*region.KeyNotInRegion); s.Reverse && len(s.Start) == 0 {
+							refusal = new(*request.Invalid)
+						}
+					}
 				}
 				got, err := kv.BatchScan(ctx, ref, scans)
-				if outside {
-					require.ErrorAs(rt, err, new(*region.KeyNotInRegion))
+				if refusal != nil {
+					require.ErrorAs(rt, err, refusal)
 					return
 				}
 				require.NoError(rt, err)

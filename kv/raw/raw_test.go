@@ -58,7 +58,6 @@ func TestRequestsThatCanNeverSucceed(t *testing.T) {
 		"get long key":     func() error { _, _, err := kv.Get(ctx, ref, "", long); return err },
 		"get family":       func() error { _, _, err := kv.Get(ctx, ref, "write", []byte("k")); return err },
 		"batch get":        func() error { _, err := kv.BatchGet(ctx, ref, "", many); return err },
-		"scan limit":       func() error { _, err := kv.Scan(ctx, ref, raw.Scan{Limit: limits.ScanLimit + 1}); return err },
 		"scan family":      func() error { _, err := kv.Scan(ctx, ref, raw.Scan{CF: "x"}); return err },
 		"batch scan":       func() error { _, err := kv.BatchScan(ctx, ref, make([]raw.Scan, limits.BatchKeys+1)); return err },
 		"delete range":     func() error { return kv.DeleteRange(ctx, ref, "lock", nil, nil) },
@@ -156,12 +155,13 @@ func TestRangedCallsOverABorderAreRefused(t *testing.T) {
 	}
 	for name, err := range map[string]error{
 		"scan from below": scan("a", "c", false), "scan from the start of all keys": scan("", "c", false), "scan from above": scan("e", "", false),
-		"reverse from above": scan("e", "b", true), "reverse from the end of all keys": scan("", "b", true), "reverse from below": scan("a", "", true),
+		"reverse from above": scan("e", "b", true), "reverse from below": scan("a", "", true),
 		"delete from below": clear("a", "c"), "delete to above": clear("b", "e"), "delete to the end of all keys": clear("b", ""),
 		"checksum from below": sum("a", "c"), "checksum from above": sum("e", ""),
 	} {
 		require.ErrorAs(t, err, new(*region.KeyNotInRegion), name)
 	}
+	require.ErrorAs(t, scan("", "b", true), new(*request.Invalid), "reverse from the end of all keys")
 	for name, err := range map[string]error{
 		"scan": scan("b", "z", false), "scan at the end": scan("d", "z", false), "reverse": scan("d", "a", true), "reverse at the start": scan("b", "a", true), "checksum": sum("b", ""),
 	} {

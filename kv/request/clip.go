@@ -11,7 +11,13 @@ import (
 // CheckBegin returns an error if a range read begins outside the region. The client's
 // region cache is then stale, and it would miss the rows in between. A reverse read begins
 // at its upper bound. An empty bound is unbounded.
+//
+// client-go sends a reverse read without an upper bound to the first region, whatever its cache
+// holds. That error is Invalid, because the client would repeat the read after a region error.
 func CheckBegin(r *metapb.Region, begin []byte, reverse bool) error {
+	if reverse && len(begin) == 0 && len(r.EndKey) > 0 {
+		return Invalidf("reverse scan has no upper bound, and region %d is not the last region: give an upper bound above all keys", r.Id)
+	}
 	inside := region.ContainsEnd(r, begin) // a read from the region's other end finds nothing
 	if len(begin) == 0 && !reverse {
 		inside = len(r.StartKey) == 0

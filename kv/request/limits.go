@@ -1,6 +1,9 @@
 package request
 
-import "fmt"
+import (
+	"fmt"
+	"math"
+)
 
 // Limits bounds the size of requests. All stores of a cluster must use the same limits, or
 // a change of leader could make a valid request fail.
@@ -22,7 +25,7 @@ func DefaultLimits() Limits {
 		BatchBytes:  7 << 20,
 		WriteKeys:   30_000, // an engine takes 32 Ki operations at once
 		BatchKeys:   1 << 16,
-		ScanLimit:   10240,
+		ScanLimit:   math.MaxUint32, // AnswerBytes limits the result
 		AnswerBytes: 48 << 20,
 	}
 }

@@ -123,6 +123,26 @@ func TestAnswersTakeRoomAndGiveItBack(t *testing.T) {
 	require.Equal(t, request.TooLarge{Rows: 2, Limit: 8}, *tooLarge)
 }
 
+type sizedRoom struct{ room }
+
+func (r *sizedRoom) Size() int { return r.limit }
+
+func TestOneAnswerMayBeLargerThanTheRoom(t *testing.T) {
+	r, value := &sizedRoom{room{limit: 8 << 20}}, make([]byte, 3<<19)
+	a, b := request.NewAnswer(100<<20, r), request.NewAnswer(100<<20, r)
+	for range 20 {
+		require.NoError(t, a.Add(nil, value))
+	}
+	require.NoError(t, b.Add(nil, value), "a quarter is left for others")
+	require.ErrorContains(t, b.Add(nil, value), "full")
+	b.Done()
+
+	r.taken += 20 << 20 // an earlier answer turns out to be still unsent
+	require.ErrorContains(t, a.Add(nil, value), "full")
+	a.Done()
+	require.Equal(t, 20<<20, r.taken)
+}
+
 func TestSlicesOfASlabAreApart(t *testing.T) {
 	var s request.Slab
 	a := s.Copy([]byte("aaa"))

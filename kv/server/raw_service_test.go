@@ -257,10 +257,8 @@ func TestBadRequests(t *testing.T) {
 			"batch put many":      &kvrpcpb.RawBatchPutRequest{Context: kctx(), Pairs: make([]*kvrpcpb.KvPair, 0, 1), Ttls: []uint64{1, 2}},
 			"batch delete":        &kvrpcpb.RawBatchDeleteRequest{Context: kctx(), Keys: keys("a", "")},
 			"batch get":           &kvrpcpb.RawBatchGetRequest{Context: kctx(), Keys: keys("a", "")},
-			"scan limit":          &kvrpcpb.RawScanRequest{Context: kctx(), Limit: limits.ScanLimit + 1},
-			"scan limit max":      &kvrpcpb.RawScanRequest{Context: kctx(), Limit: 1<<32 - 1},
 			"scan family":         &kvrpcpb.RawScanRequest{Context: kctx(), Limit: 1, Cf: "write"},
-			"batch scan limit":    &kvrpcpb.RawBatchScanRequest{Context: kctx(), EachLimit: 1 << 30, Ranges: []*kvrpcpb.KeyRange{{}}},
+			"batch scan family":   &kvrpcpb.RawBatchScanRequest{Context: kctx(), Cf: "write", Ranges: []*kvrpcpb.KeyRange{{}}},
 			"delete range family": &kvrpcpb.RawDeleteRangeRequest{Context: kctx(), Cf: "x"},
 			"api version":         &kvrpcpb.RawGetRequest{Context: &kvrpcpb.Context{ApiVersion: kvrpcpb.APIVersion_V2}, Key: []byte("k")},
 			"keyspace":            &kvrpcpb.RawGetRequest{Context: &kvrpcpb.Context{XXX_unrecognized: []byte{0xb2, 2, 0}}, Key: []byte("k")}, // field 38

@@ -1,13 +1,14 @@
 package server
 
 import (
+	"math"
 	"sync/atomic"
 
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
 // Room is the memory budget of a store's large answers, from when they are built until they are
-// sent. It implements request.Room.
+// sent. It implements request.SizedRoom.
 type Room struct {
 	limit  int64
 	unsent func() int64 // encoded, and not on the wire
@@ -18,7 +19,7 @@ type Room struct {
 // NewRoom returns room for so many bytes.
 func NewRoom(bytes int64) *Room { return &Room{limit: bytes, unsent: func() int64 { return 0 }} }
 
-// Take reserves bytes, or returns a *region.Busy above the limit. A single answer always fits.
+// Take reserves bytes, or returns a *region.Busy above the limit.
 func (r *Room) Take(bytes int) error {
 	for {
 		making := r.making.Load()
@@ -30,6 +31,9 @@ func (r *Room) Take(bytes int) error {
 		}
 	}
 }
+
+// Size returns the limit.
+func (r *Room) Size() int { return int(min(r.limit, math.MaxInt)) }
 
 // Give releases the bytes of a successful Take.
 func (r *Room) Give(bytes int) { r.making.Add(-int64(bytes)) }

@@ -5,15 +5,15 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/stretchr/testify/require"
-
-	"github.com/flotillakv/flotilla/kv/request"
 )
 
 // client-rust looks for errors in the pairs only. Without one there, it takes a refused
 // read for an empty result.
 func TestRefusedReadsHaveTheirErrorInAPair(t *testing.T) {
 	eachDoor(t, nil, func(t *testing.T, call caller) {
-		scan := ask[kvrpcpb.ScanResponse](t, call, &kvrpcpb.ScanRequest{Context: kctx(), Limit: request.DefaultLimits().ScanLimit + 1})
+		unsupported := kctx()
+		unsupported.IsolationLevel = kvrpcpb.IsolationLevel_RCCheckTS
+		scan := ask[kvrpcpb.ScanResponse](t, call, &kvrpcpb.ScanRequest{Context: unsupported, Limit: 1})
 		require.NotNil(t, scan.Error)
 		require.Equal(t, []*kvrpcpb.KvPair{{Error: scan.Error}}, scan.Pairs)
 		batch := ask[kvrpcpb.BatchGetResponse](t, call, &kvrpcpb.BatchGetRequest{Context: kctx(), Keys: keys("a", "")})

@@ -292,7 +292,7 @@ func TestBadTransactionalRequests(t *testing.T) {
 			"get api version":         &kvrpcpb.GetRequest{Context: v2, Key: []byte("k")},
 			"get isolation":           &kvrpcpb.GetRequest{Context: check, Key: []byte("k")},
 			"batch get empty key":     &kvrpcpb.BatchGetRequest{Context: kctx(), Keys: keys("a", "")},
-			"scan limit":              &kvrpcpb.ScanRequest{Context: kctx(), Limit: limits.ScanLimit + 1},
+			"scan isolation":          &kvrpcpb.ScanRequest{Context: check, Limit: 1},
 			"prewrite empty key":      prewrite(ms(1), "k", "v", "", "v"),
 			"prewrite long key":       prewrite(ms(1), "k", "v", long, "v"),
 			"prewrite key twice":      prewrite(ms(1), "k", "v", "k", "w"),

@@ -481,7 +481,11 @@ func (m *machine) read(rt *rapid.T) {
 			continue
 		}
 		if !begins(g.StartKey, g.EndKey, s) {
-			require.ErrorAs(rt, err, new(*region.KeyNotInRegion))
+			if s.Reverse && len(s.Start) == 0 {
+				require.ErrorContains(rt, err, "reverse scan has no upper bound")
+			} else {
+				require.ErrorAs(rt, err, new(*region.KeyNotInRegion))
+			}
 			continue
 		}
 		require.NoError(rt, err)

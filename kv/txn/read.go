@@ -23,6 +23,7 @@ type Read struct {
 	Resolved      []uint64 // transactions whose locks the read ignores
 	Committed     []uint64 // transactions whose locks the client knows to be committed before At
 	ReadCommitted bool     // locks are ignored
+	AnySize       bool     // the client accepts a message of any size; see Options.AnswerBytes
 }
 
 // Pair is a row of an answer.
@@ -219,6 +220,14 @@ func (kv *KV) Get(ctx context.Context, ref region.Ref, r Read, key []byte) (p Pa
 	return v.Get(r, key)
 }
 
+// answer returns the size counter for the rows of a read. The caller must call Done.
+func (kv *KV) answer(r *Read) request.Answer {
+	if r.AnySize {
+		return request.NewAnswer(kv.largestAnswer, kv.room)
+	}
+	return request.NewAnswer(kv.limits.AnswerBytes, kv.room)
+}
+
 // BatchGet returns the rows that exist or are locked, in the order of keys.
 func (kv *KV) BatchGet(ctx context.Context, ref region.Ref, r Read, keys [][]byte) ([]Pair, error) {
 	if err := kv.limits.CheckKeys(keys); err != nil {
@@ -231,7 +240,7 @@ func (kv *KV) BatchGet(ctx context.Context, ref region.Ref, r Read, keys [][]byt
 	defer v.Close()
 
 	pairs := make([]Pair, 0, len(keys))
-	size := request.NewAnswer(kv.limits.AnswerBytes, kv.room)
+	size := kv.answer(&r)
 	defer size.Done()
 	for _, user := range keys {
 		if err := ctx.Err(); err != nil {

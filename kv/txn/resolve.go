@@ -188,7 +188,7 @@ func (kv *KV) ScanLocks(ctx context.Context, ref region.Ref, upTo uint64, start,
 		}
 		l.Value, l.Secondaries = nil, nil // a page must stay small; CheckStatus returns the secondaries
 		locks = append(locks, Locked{Key: user, Lock: l})
-		return limit == 0 || len(locks) < int(limit)
+		return limit == 0 || uint32(len(locks)) < limit
 	})
 	if err == nil {
 		err = full
@@ -199,6 +199,7 @@ func (kv *KV) ScanLocks(ctx context.Context, ref region.Ref, upTo uint64, start,
 // addPair counts a row of an answer.
 func addPair(size *request.Answer, p *Pair) error {
 	if p.Locked != nil {
+		size.Grow(len(p.Key) + len(p.Locked.Lock.Primary))
 		for _, other := range p.Locked.Lock.Secondaries {
 			size.Grow(len(other))
 		}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/pkg/errors"
+
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
@@ -47,12 +49,16 @@ func (kv *KV) Scan(ctx context.Context, ref region.Ref, r Read, s Scan) ([]Pair,
 	if empty || s.Limit == 0 {
 		return nil, nil
 	}
-	w := scanner{view: v, read: r, scan: s, size: request.NewAnswer(kv.limits.AnswerBytes, kv.room)}
+	w := scanner{view: v, read: r, scan: s, size: kv.answer(&r)}
 	if s.Step > 1 {
 		w.read.ReadCommitted = true
 	}
 	defer w.size.Done()
-	return w.run(from, to)
+	pairs, err := w.run(from, to)
+	if _, large := err.(*request.TooLarge); large {
+		err = errors.WithMessagef(err, "scan with a batch size of %d (SetScanBatchSize in client-go)", s.Limit)
+	}
+	return pairs, err
 }
 
 // clip encodes bounds that users gave and cuts them to the region.
@@ -120,7 +126,7 @@ func (w *scanner) run(from, to []byte) ([]Pair, error) {
 	return w.pairs, nil
 }
 
-func (w *scanner) full() bool { return len(w.pairs) >= int(w.scan.Limit) }
+func (w *scanner) full() bool { return uint32(len(w.pairs)) >= w.scan.Limit }
 
 // before reports whether a comes before b in the order of the scan.
 func (w *scanner) before(a, b []byte) bool {
@@ -185,12 +191,16 @@ func (w *scanner) addVersion(stored []byte, v mvcc.Version) error {
 	return w.add(p)
 }
 
+// quickRows is the length up to which an answer quadruples its capacity; append alone would copy it
+// a dozen times. Beyond it, unused capacity would take too much memory.
+const quickRows = 16 << 10
+
 func (w *scanner) add(p Pair) error {
 	if err := addPair(&w.size, &p); err != nil {
 		return err
 	}
-	if n := len(w.pairs); n == cap(w.pairs) { // append alone would copy a long answer a dozen times
-		w.pairs = slices.Grow(w.pairs, min(3*n+16, int(w.scan.Limit)-n))
+	if n := uint32(len(w.pairs)); len(w.pairs) == cap(w.pairs) && n < quickRows {
+		w.pairs = slices.Grow(w.pairs, int(min(3*n+16, w.scan.Limit-n)))
 	}
 	w.pairs = append(w.pairs, p)
 	return nil

@@ -19,7 +19,8 @@ type Options struct {
 	Env    env.Env // nil: the real one
 	Limits request.Limits
 	Room   request.Room // memory for large responses; nil means unlimited
-	// AnswerBytes limits the size of a response. The default and maximum is 192 MiB.
+	// AnswerBytes limits the size of a response. The default is 192 MiB, and so is the maximum,
+	// except for a Read with AnySize: its maximum is 1,792 MiB.
 	AnswerBytes int
 	Locks       *memlock.Table // follows the lock family of the backend's engine
 
@@ -49,13 +50,18 @@ type KV struct {
 	recent  recent
 	steps   Steps
 
+	largestAnswer int // for a Read with AnySize
+
 	upgraded  func() bool
 	levelLate atomic.Bool // a prewrite has waited in vain for upgraded
 }
 
-// answerBytes is the largest answer. Clients ask for 5,120 keys at once, whatever their
-// values are, and cannot be told to ask for fewer. Room bounds the sum of all answers.
-const answerBytes = 192 << 20
+// Clients ask for 5,120 keys or 256 rows at once, whatever their values are, and cannot be told to
+// ask for fewer. Room bounds the sum of all answers.
+const (
+	answerBytes        = 192 << 20  // kv/client accepts messages of up to 256 MiB
+	largestAnswerBytes = 1792 << 20 // 256 of the longest values fit, and a message stays below 2 GiB
+)
 
 // New returns a KV over a backend.
 func New(b backend.Backend, o Options) *KV {
@@ -77,6 +83,7 @@ func New(b backend.Backend, o Options) *KV {
 		latches: latch.New(o.Env), times: times{now: o.Now, env: o.Env},
 		flights: newFlights(o.Env, o.Locks), settler: newSettler(o.Env, o.Now, o.Locks),
 		upgraded: o.Upgraded, steps: o.Steps.withDefaults(),
+		largestAnswer: max(o.Limits.AnswerBytes, min(o.AnswerBytes, largestAnswerBytes)),
 	}
 	b.OnLead(kv.settler.forget)
 	return kv

@@ -67,6 +67,8 @@ var Transactions = slices.Concat([]Mutant{
 		"(r.At == Newest || !v.locks.Complete(from, to))", "true"},
 	{"T29-dead-neighbours", "a read of one key steps over the deleted rows of the following keys", "kv/mvcc/reader.go",
 		"r.within(r.sought[:len(key)], r.sought[:n])", "r.within(r.sought[:len(key)], r.upper)"},
+	{"two-huge-answers", "an answer that is larger than the room grows beside another one", "kv/request/answer.go",
+		"sized.Size()/4*3", "sized.Size()/4"},
 	{"T30-past-region", "a scan without an upper bound reads past its region", "kv/request/clip.go",
 		"(len(to) == 0 || bytes.Compare(to, r.EndKey) > 0)", "bytes.Compare(to, r.EndKey) > 0"},
 	{"T32-future", "a read at a time in the future is served", "kv/txn/times.go",

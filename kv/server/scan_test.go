@@ -1,0 +1,132 @@
+package server_test
+
+import (
+	"fmt"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/kv/backend/local"
+	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/kv/raw"
+	"github.com/flotillakv/flotilla/kv/request"
+	"github.com/flotillakv/flotilla/kv/server"
+	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/memlock"
+)
+
+// numbered returns the keys from first on, each followed by the value.
+func numbered(first, n int, value string) (keysAndValues []string) {
+	for i := range n {
+		keysAndValues = append(keysAndValues, fmt.Sprintf("%05d", first+i), value)
+	}
+	return keysAndValues
+}
+
+// client-rust passes its caller's limit on, and callers who want all rows pass the largest one.
+// Short rows take far more memory than they have bytes, so their number counts too.
+func TestScansTakeAnyLimit(t *testing.T) {
+	const part = 6000
+	call := unaryDoor(start(t, func(o *server.Options) {
+		limits := request.DefaultLimits()
+		limits.AnswerBytes = 512 << 10
+		o.Raw = raw.New(o.Backend, raw.Options{Limits: limits})
+		o.Txn = txn.New(o.Backend, txn.Options{Locks: memlock.NewTable(0), Limits: limits})
+	}))
+	add := func(i int) {
+		rows := numbered(i*part, part, "v")
+		write(t, call, ms(uint64(1+2*i)), ms(uint64(2+2*i)), rows...)
+		require.Empty(t, ask[kvrpcpb.PrewriteResponse](t, call, prewrite(ms(100), rows...)).Errors)
+		require.Empty(t, ask[kvrpcpb.RawBatchPutResponse](t, call, &kvrpcpb.RawBatchPutRequest{Context: kctx(), Pairs: pairs(rows...)}).Error)
+	}
+	scan := &kvrpcpb.ScanRequest{Context: kctx(), Version: ms(50), Limit: math.MaxUint32}
+	locks := &kvrpcpb.ScanLockRequest{Context: kctx(), MaxVersion: ms(100), Limit: math.MaxUint32}
+	rawScan := &kvrpcpb.RawScanRequest{Context: kctx(), Limit: math.MaxUint32}
+	batchScan := &kvrpcpb.RawBatchScanRequest{Context: kctx(), EachLimit: math.MaxUint32, Ranges: []*kvrpcpb.KeyRange{{}}}
+
+	add(0)
+	add(1)
+	require.Equal(t, 2*part, len(ask[kvrpcpb.ScanResponse](t, call, scan).Pairs))
+	require.Equal(t, 2*part, len(ask[kvrpcpb.ScanLockResponse](t, call, locks).Locks))
+	require.Equal(t, 2*part, len(ask[kvrpcpb.RawScanResponse](t, call, rawScan).Kvs))
+	require.Equal(t, 2*part, len(ask[kvrpcpb.RawBatchScanResponse](t, call, batchScan).Kvs))
+
+	add(2)
+	require.Contains(t, ask[kvrpcpb.ScanResponse](t, call, scan).Error.GetAbort(), "answer is larger")
+	require.Contains(t, ask[kvrpcpb.ScanLockResponse](t, call, locks).Error.GetAbort(), "answer is larger")
+	for _, req := range []any{rawScan, batchScan} {
+		response := emptyResponse(req)
+		call(t, req, response)
+		require.Contains(t, regionErrorOf(response).GetMessage(), "answer is larger")
+	}
+}
+
+// A locked row carries the primary key, which may be much longer than its own.
+func TestPrimaryKeysCountInAnAnswer(t *testing.T) {
+	call := unaryDoor(start(t, func(o *server.Options) {
+		o.Txn = txn.New(o.Backend, txn.Options{Locks: memlock.NewTable(0), AnswerBytes: 100 << 10})
+	}))
+	locks := prewrite(ms(1), numbered(0, 100, "v")...)
+	locks.PrimaryLock = make([]byte, 2<<10)
+	require.Empty(t, ask[kvrpcpb.PrewriteResponse](t, call, locks).Errors)
+	got := ask[kvrpcpb.ScanResponse](t, call, &kvrpcpb.ScanRequest{Context: kctx(), Version: ms(2), Limit: 100})
+	require.Contains(t, got.Error.GetAbort(), "answer is larger")
+}
+
+// client-go cannot be told to ask for fewer rows, and takes a short answer for the end of the region.
+func TestLargeAnswersForClientGo(t *testing.T) {
+	eachDoor(t, func(o *server.Options) {
+		limits := request.DefaultLimits()
+		limits.AnswerBytes = 2 << 20
+		o.Room = server.NewRoom(4 << 20)
+		o.Txn = txn.New(o.Backend, txn.Options{Locks: memlock.NewTable(0), Limits: limits, Room: o.Room, AnswerBytes: 10 << 20})
+	}, func(t *testing.T, call caller) {
+		for i := range 3 {
+			write(t, call, ms(1), ms(2), numbered(128*i, 128, string(make([]byte, 32<<10)))...)
+		}
+		clientGo := kctx()
+		clientGo.MaxExecutionDurationMs = 60_000
+		scan := func(c *kvrpcpb.Context, limit uint32) (got *kvrpcpb.ScanResponse) {
+			require.Eventually(t, func() bool { // gRPC may not have released the previous answer
+				got = new(kvrpcpb.ScanResponse)
+				call(t, &kvrpcpb.ScanRequest{Context: c, Version: ms(3), Limit: limit}, got)
+				return got.RegionError == nil
+			}, patience, time.Millisecond)
+			return got
+		}
+		require.Equal(t, 256, len(scan(clientGo, 256).Pairs), "one answer may be larger than the room")
+
+		refused := scan(clientGo, 384)
+		require.Len(t, refused.Pairs, 1, "only the error")
+		for _, text := range []string{"batch size of 384", "SetScanBatchSize", "storage.memory-limit"} {
+			require.Contains(t, refused.Error.GetAbort(), text)
+		}
+		require.Contains(t, scan(kctx(), 256).Error.GetAbort(), "answer is larger", "other clients limit the size of a message")
+	})
+}
+
+// client-go sends such a scan to the first region, and would repeat it after any region error.
+func TestReverseScanFromTheEndNeedsTheLastRegion(t *testing.T) {
+	r := start(t, nil)
+	call := unaryDoor(r)
+	scan := &kvrpcpb.ScanRequest{Context: kctx(), Version: ms(1), Limit: 1, Reverse: true}
+	rawScan := &kvrpcpb.RawScanRequest{Context: kctx(), Limit: 1, Reverse: true}
+
+	last := local.WholeRange(regionID, peerID, storeID)
+	last.StartKey = mvcc.EncodeKey([]byte("m"))
+	r.local.Change(last, 1)
+	require.Nil(t, ask[kvrpcpb.ScanResponse](t, call, scan).Error)
+	ask[kvrpcpb.RawScanResponse](t, call, rawScan)
+
+	first := local.WholeRange(regionID, peerID, storeID)
+	first.EndKey = last.StartKey
+	r.local.Change(first, 1)
+	require.Contains(t, ask[kvrpcpb.ScanResponse](t, call, scan).Error.GetAbort(), "reverse scan has no upper bound")
+	var refused kvrpcpb.RawScanResponse
+	call(t, rawScan, &refused)
+	require.NotNil(t, refused.RegionError.GetRaftEntryTooLarge(), "the region error that no client repeats")
+	require.Contains(t, refused.RegionError.Message, "reverse scan has no upper bound")
+}
