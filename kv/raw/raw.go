@@ -65,7 +65,7 @@ func (kv *KV) BatchGet(ctx context.Context, ref region.Ref, cf string, keys [][]
 	}
 	defer view.Close()
 
-	pairs := make([]Pair, 0, len(keys))
+	pairs := make([]Pair, 0, min(len(keys), kv.limits.BatchKeys))
 	size := kv.answer()
 	defer size.Done()
 	for _, k := range keys {

@@ -239,7 +239,7 @@ func (kv *KV) BatchGet(ctx context.Context, ref region.Ref, r Read, keys [][]byt
 	}
 	defer v.Close()
 
-	pairs := make([]Pair, 0, len(keys))
+	pairs := make([]Pair, 0, min(len(keys), kv.limits.BatchKeys))
 	size := kv.answer(&r)
 	defer size.Done()
 	for _, user := range keys {
