@@ -269,9 +269,19 @@ func TestOnePhaseAfterASplit(t *testing.T) {
 	}
 }
 
-func TestRefusedScanIsNoEmptyResult(t *testing.T) {
+func TestScanTakesAnyLimit(t *testing.T) {
 	ctx, tx := twoRegions(t, "limit/")
-	if got, err := tx.scan(ctx, scan{span: span{"limit/", "limit0"}, limit: 1 << 30}); err == nil || !strings.Contains(err.Error(), "scan limit") {
-		t.Errorf("a scan beyond the limit: %v, %v", got, err)
+	got, err := []pair(nil), errLocked
+	for errors.Is(err, errLocked) {
+		got, err = tx.scan(ctx, scan{span: span{"limit/", "limit0"}, limit: 1 << 30})
+	}
+	wantPairs(t, "both keys", got, err, []pair{{tx.keys[0], "old"}, {tx.keys[1], "old"}})
+}
+
+func TestRefusedScanIsNoEmptyResult(t *testing.T) {
+	ctx, tx := twoRegions(t, "refused/")
+	tx.start *= 2
+	if got, err := tx.scan(ctx, scan{span: span{"refused/", "refused0"}, limit: 10}); err == nil || !strings.Contains(err.Error(), "too far ahead") {
+		t.Errorf("a scan in the far future: %v, %v", got, err)
 	}
 }
