@@ -95,6 +95,7 @@ type IterOptions struct {
 	Upper   []byte // exclusive; empty is the end of the family
 	Reverse bool   // from Upper down to Lower
 	KeyOnly bool   // Value is not asked for
+	Verify  bool   // Close reports damage that may hide rows within the bounds; see Verify
 
 	// Stop, if not nil, is called at the first step and every few hundred steps; its error
 	// ends the iteration. A step is a returned row or, if the engine exposes it, a deleted

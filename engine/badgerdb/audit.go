@@ -37,8 +37,14 @@ const (
 	msgCompacted = "[Compactor: %d] Compaction for level: %d DONE"
 	msgStalled   = "L0 was stalled for %s\n" // logged for stalls of a second or more
 	msgRotated   = "Flushing memtable, mt.size=%d size of flushChan: %d\n"
+	msgDropping  = "Dropping prefix at level %d (%d tableGroups)"
 	msgDropped   = "DropPrefix done"
+	msgFlatten   = "\n" // before each compaction of Flatten, in the caller's goroutine
 )
+
+// dropCompactor is the number under which DropPrefix compacts level 0. Before that it rewrites
+// tables of the deeper levels under the number 0, and logs no end of those compactions.
+const dropCompactor = 174
 
 // begin accounts for the tables that are there when the engine opens.
 func (a *audit) begin(tables func() []badger.TableInfo) {
@@ -78,16 +84,6 @@ func (a *audit) tableAnnounced(compactor, keys int) {
 	}
 }
 
-// forget resets the audit after a prefix was dropped, because those compactions may not
-// log their end. No compactor runs at that moment.
-func (a *audit) forget() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.tables != nil {
-		a.settle()
-	}
-}
-
 // compacted accounts for the tables a compactor has announced.
 func (a *audit) compacted(compactor int) error {
 	a.mu.Lock()
@@ -122,14 +118,32 @@ func (a *audit) unaccounted(keys int) (id uint64, found bool) {
 	return 0, false
 }
 
-// onCompacted fails the engine if the compaction has lost a table. The engine cannot
-// recover the rows, so the directory must not be opened again.
+// onAnnounced is called when a compaction has merged the rows of a table, which has so many keys.
+func (e *Engine) onAnnounced(compactor, keys int) {
+	e.audit.tableAnnounced(compactor, keys)
+	e.condemn(e.inputs.note(compactor, true))
+	if keys > 0 {
+		e.beforeTable()
+	}
+}
+
+// onCompacted fails the engine if the compaction has lost a table, or has read a damaged one.
 func (e *Engine) onCompacted(compactor int) {
 	e.compactions.Add(1)
-	if err := e.audit.compacted(compactor); err != nil {
+	e.condemn(e.audit.compacted(compactor))
+	e.condemn(e.inputs.note(compactor, false))
+	e.noteAnchor()
+}
+
+// condemn fails the engine, unless err is nil. If a compaction has lost rows, the engine cannot
+// recover them, so the directory must not be opened again.
+func (e *Engine) condemn(err error) {
+	if errors.As(err, new(*engine.Corrupt)) {
 		if markErr := markDamaged(e.dir, err); markErr != nil {
 			err = errors.Wrapf(err, "not marked: %v", markErr)
 		}
+	}
+	if err != nil {
 		_ = e.fail(err)
 	}
 }

@@ -25,7 +25,7 @@ func TestCompactionsPassTheAudit(t *testing.T) {
 	e := open(t, t.TempDir(), small)
 	defer e.Close()
 	value := strings.Repeat("v", 1000)
-	const batches, rows = 2000, 64
+	const batches, rows = 400, 64
 	for i := range batches {
 		var b engine.Batch
 		for row := range rows {

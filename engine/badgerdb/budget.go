@@ -5,13 +5,33 @@ import "time"
 // budget is the disk space that the value files may use.
 type budget struct{ live, garbage int64 }
 
-// budgetOf allows garbage of 1.5 times the live bytes, limited by the free disk space,
-// but never less than least.
-func budgetOf(used map[uint32]int64, least, free int64) (b budget) {
+// tolerance is how much garbage the value files may hold.
+type tolerance struct {
+	least   int64 // is always allowed
+	perLive float64
+}
+
+// tolerance returns what is allowed at present. Writers gain most from collecting late. But a round
+// reads all tables, so it must free a good part of their size unless the disk is nearly full.
+func (e *Engine) tolerance() tolerance {
+	busy := 4 * e.opts.MemtableBytes
+	switch {
+	case e.pressure.tight.Load():
+		return tolerance{least: e.opts.MemtableBytes / 8, perLive: 0.125}
+	case e.isQuiet():
+		return tolerance{least: min(max(e.opts.MemtableBytes/2, e.pressure.tables.Load()/4), busy), perLive: 0.5}
+	default:
+		return tolerance{least: busy, perLive: 1.5}
+	}
+}
+
+// budget allows garbage in proportion to the live bytes, limited by the free disk space, but never
+// less than least.
+func (t tolerance) budget(used map[uint32]int64, free int64) (b budget) {
 	for _, bytes := range used {
 		b.live += bytes
 	}
-	b.garbage = max(min(b.live+b.live/2, free), least)
+	b.garbage = max(min(int64(float64(b.live)*t.perLive), free), t.least)
 	return b
 }
 

@@ -2,9 +2,11 @@ package badgerdb
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"math"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -29,14 +31,16 @@ type collector struct {
 	usage   usage               // written under Engine.writing
 	written map[string]struct{} // likewise: the stored keys written during a step; nil: there is none
 	leaving leaving
+	running sync.Mutex   // held during a round
 	budget  budget       // of the round under way
 	removed atomic.Int64 // files
 }
 
 // leaving are files that no row points to as of a sequence number.
 type leaving struct {
-	files []uint32
-	since uint64
+	files    []uint32
+	since    uint64
+	flushing bool // that batch is on its way to a table
 }
 
 const (
@@ -61,7 +65,9 @@ func (e *Engine) collect() {
 	var err error
 	for err == nil {
 		if err = e.rest(collectInterval); err == nil {
-			err = e.collectOnce()
+			e.collector.running.Lock()
+			err = e.collectOnce(e.tolerance())
+			e.collector.running.Unlock()
 		}
 	}
 	switch {
@@ -109,19 +115,67 @@ func (e *Engine) rest(d time.Duration) error {
 	return errStopped
 }
 
+// stopped returns errStopped once the engine is closed or has failed.
+func (e *Engine) stopped() error {
+	if e.refusal() != nil {
+		return errStopped
+	}
+	return nil
+}
+
 // yield rests between two steps of a round.
 func (e *Engine) yield(pause time.Duration) error {
 	return e.rest(e.collector.budget.shorten(pause, e.blobs.Bytes()))
 }
 
-func (e *Engine) collectOnce() error {
-	if err := e.removeFiles(); err != nil || len(e.collector.leaving.files) > 0 || e.blobs.Bytes() < e.leastGarbage() {
-		return err
+// mostRounds bounds collectAll. A round copies only what fits on the disk, and writers add garbage.
+const mostRounds = 4
+
+// collectAll removes all garbage that is worth its copying, and waits until the files are gone,
+// unless an open view needs them.
+func (e *Engine) collectAll(ctx context.Context) error {
+	if e.blobs == nil {
+		return nil
+	}
+	e.collector.running.Lock()
+	defer e.collector.running.Unlock()
+	for round := 0; ; round++ {
+		if _, err := e.writeMemtables(ctx); err != nil {
+			return err
+		}
+		if err := e.removeFiles(); err != nil {
+			return e.fail(errors.Wrap(err, "reclaim the space of old values"))
+		}
+		if len(e.collector.leaving.files) > 0 || round == mostRounds {
+			return nil
+		}
+		before := e.blobs.Bytes()
+		if err := e.collectOnce(tolerance{least: max(1, before/16)}); err != nil {
+			if err == errStopped {
+				return err
+			}
+			return e.failRead(errors.Wrap(err, "reclaim the space of old values"))
+		}
+		if len(e.collector.leaving.files) == 0 {
+			return nil
+		}
+	}
+}
+
+func (e *Engine) collectOnce(t tolerance) error {
+	if err := e.removeFiles(); err != nil || len(e.collector.leaving.files) > 0 {
+		return cmp.Or(err, e.flushLeaving())
+	}
+	if e.blobs.Bytes() < t.least {
+		return nil
 	}
 	if err := e.learnUsage(); err != nil {
 		return err
 	}
-	leave := e.emptiest()
+	leave, err := e.emptiest(t)
+	if err != nil {
+		return err
+	}
 	if len(leave) == 0 {
 		return nil
 	}
@@ -136,34 +190,54 @@ func (e *Engine) collectOnce() error {
 	if err := e.eachApart(leaves, moveBytes, e.move); err != nil {
 		return err
 	}
-	e.writing.Lock()
-	defer e.writing.Unlock()
-	if e.refusal() != nil {
-		return errStopped
-	}
+	e.writing.Lock() // a batch under way may have deleted rows that the scan has skipped
 	e.collector.leaving = leaving{files: leave, since: e.last.Load()}
-	if e.last.Load() <= e.durable.Load() {
-		return nil
-	}
-	return e.rotate() // otherwise the files would stay until later writes cause a flush
+	e.writing.Unlock()
+	return e.flushLeaving()
 }
 
-// leastGarbage returns the least amount of garbage that is worth collecting.
-func (e *Engine) leastGarbage() int64 { return 4 * e.opts.MemtableBytes }
+// flushLeaving starts a flush. Otherwise the collected files would stay until later writes cause one.
+func (e *Engine) flushLeaving() error {
+	l := &e.collector.leaving
+	if l.flushing || e.stopped() != nil {
+		return nil
+	}
+	_, err := e.startFlush()
+	if l.flushing = err == nil; errors.As(err, new(*engine.NoRoom)) {
+		return nil // the next round tries again
+	}
+	return err
+}
 
 // emptiest returns the value files to collect, if there is too much garbage.
-func (e *Engine) emptiest() []uint32 {
+func (e *Engine) emptiest(t tolerance) ([]uint32, error) {
 	full, used := e.useOfFiles()
 	garbage := e.blobs.Bytes()
 	for _, bytes := range used {
 		garbage -= bytes
 	}
-	if garbage < e.leastGarbage() {
-		return nil
+	if garbage < t.least {
+		return nil, nil
+	}
+	if number, size := e.blobs.Newest(); size-used[number] >= max(t.least/2, size/4, 1) {
+		if err := e.sealFile(); err != nil {
+			return nil, err
+		}
+		full, used = e.useOfFiles()
 	}
 	free := e.freeBytes()
-	e.collector.budget = budgetOf(used, e.leastGarbage(), free)
-	return emptiest(full, used, e.collector.budget.garbage, free)
+	e.collector.budget = t.budget(used, free)
+	return emptiest(full, used, e.collector.budget.garbage, free), nil
+}
+
+// sealFile ends the newest value file, so that it can be collected.
+func (e *Engine) sealFile() error {
+	e.writing.Lock()
+	defer e.writing.Unlock()
+	if err := e.stopped(); err != nil {
+		return err
+	}
+	return e.blobs.Seal()
 }
 
 // useOfFiles returns the sizes of the full value files, and how much of each file is in
@@ -172,15 +246,6 @@ func (e *Engine) useOfFiles() (full, used map[uint32]int64) {
 	e.writing.Lock() // a batch under way may fill one, and go on in the next
 	defer e.writing.Unlock()
 	return e.blobs.Full(), e.collector.usage.files()
-}
-
-// freeBytes returns the free disk space, or math.MaxInt64 if it is unknown.
-func (e *Engine) freeBytes() int64 {
-	usage, err := e.opts.values.GetDiskUsage(e.dir)
-	if err != nil {
-		return math.MaxInt64
-	}
-	return int64(min(usage.AvailBytes, math.MaxInt64))
 }
 
 // emptiest selects the full files to collect. Once the garbage has reached most, it
@@ -305,6 +370,11 @@ func (e *Engine) move(rows []apartRow) error {
 		if _, written := e.collector.written[string(row.key)]; written || values[i] == nil {
 			continue
 		}
+		if w.logBytes == logSlack && e.memtable.needsAnchor() {
+			if err := w.putAnchor(); err != nil {
+				return cause(err)
+			}
+		}
 		if err := w.moveApart(row.key, func(buf []byte) []byte { return append(buf, values[i]...) }); err != nil {
 			return cause(err)
 		}
@@ -322,11 +392,8 @@ func (e *Engine) move(rows []apartRow) error {
 // removeFiles removes the collected files once neither a reader nor the engine after a
 // power cut can refer to them.
 func (e *Engine) removeFiles() error {
-	e.mu.Lock()
-	floor := min(e.views.floor(e.last.Load()), e.durable.Load())
-	e.mu.Unlock()
 	l := &e.collector.leaving
-	if l.since > floor {
+	if l.since > min(e.floor(), e.durable.Load()) {
 		return nil
 	}
 	if err := e.blobs.Remove(l.files, func() { _ = e.yield(removeRest) }); err != nil {

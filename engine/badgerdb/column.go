@@ -13,9 +13,8 @@ const (
 )
 
 var (
-	// markerKey is put by a batch that would store no value, so that its sequence number is
-	// found again.
-	markerKey = []byte{ownSpace, 1}
+	// anchorKey is greater than all other keys; see anchor.go.
+	anchorKey = []byte{0xff}
 	// scratchKey is the key that Flush writes and drops.
 	scratchKey = []byte{ownSpace, 2}
 )

@@ -55,12 +55,12 @@ const (
 	urgentDebt = 0.48
 )
 
-// Under the full brake, compactions build one table for each tableShare bytes that writers add to
-// memtables, which spreads one round of compactions over the time until the next. With few writes
-// they build one in each tablePause.
+// Under the full brake, compactions build tablesPerWritten bytes of tables for each byte that
+// writers add to memtables, which spreads one round of compactions over the time until the next.
+// With few writes they build one table in each tablePause.
 const (
-	tableShare = tableSize / 3
-	tablePause = time.Second
+	tablesPerWritten = 3
+	tablePause       = time.Second
 )
 
 // pauseCompaction is called after a compaction has built a table. Badger builds up to five at a
@@ -70,9 +70,10 @@ func (e *Engine) pauseCompaction() {
 	defer e.braking.Unlock()
 	began, before := time.Now(), e.inserted.Load()
 	paused := func() float64 {
-		return max(float64(e.inserted.Load()-before)/tableShare, float64(time.Since(began))/float64(tablePause))
+		earned := float64(e.inserted.Load()-before) * tablesPerWritten / float64(e.opts.tableSize())
+		return max(earned, float64(time.Since(began))/float64(tablePause))
 	}
-	for paused() < e.brake.Force() {
+	for paused() < e.brake.Force() && !e.reclaimer.active.Load() {
 		time.Sleep(tablePause / 100)
 	}
 }

@@ -12,6 +12,8 @@
 //     DurableSeq is the highest version in the tables.
 //   - Old versions below the oldest open view are dropped. Otherwise every version of
 //     every row would stay for ever.
+//   - Badger may drop a tombstone while an older table of level 0 still holds its row. One row in
+//     every memtable makes that impossible (anchor.go).
 //   - Values of 1 KiB or more are separated ("apart") into value files (package blob),
 //     so compactions move only pointers. A memtable's values are synced before Badger
 //     can flush it (apart.go, memtable.go). Badger's value log is not used: it does not
@@ -19,8 +21,12 @@
 //   - Unreferenced values are collected file by file (collect.go). The files take at
 //     most 2.5 times the live bytes, plus four memtables, plus the bytes written during
 //     a collection. The larger the excess, the less the collector pauses (budget.go).
-//     With less free disk space, less garbage is allowed.
-//   - Every stored value carries a checksum that is tied to its key.
+//     With few writes or less free disk space, less garbage is allowed.
+//   - Badger compacts only levels that grow. So the engine estimates the bytes of deleted rows
+//     (deleted.go), and reclaims them itself (reclaim.go).
+//   - Every stored value carries a checksum that is tied to its key. Damage outside values may
+//     hide rows without an error, because Badger does not check its blocks. The engine does
+//     (table_file.go): on request (verify.go), and for the input of every compaction (inputs.go).
 //   - Badger only logs its background errors. Its logger recognizes them and stops the
 //     engine (logger.go). One error is not even logged: a compaction omits a table that
 //     it could not write. So compactions are audited (audit.go).
@@ -29,7 +35,7 @@
 //     for it (room.go).
 //   - Badger skips the tombstones of deleted rows one by one. So iterators check their
 //     bounds and Stop as they pass them (iterator.go), and jump over ranges that
-//     DeleteRange has emptied (emptied.go).
+//     are known to be empty (emptied.go).
 //   - Unsynced files can keep Badger from opening after a power cut, and look durable
 //     after a killed process. Open repairs both first (leftovers.go, manifest.go). File
 //     names must become durable in order, as on journaling file systems: Badger's flush

@@ -1,6 +1,7 @@
 package badgerdb
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -13,10 +14,12 @@ import (
 const watchInterval = 100 * time.Millisecond
 
 // watch notices that Badger has written a memtable, which it does silently. It checks
-// only when enough was written to fill a good part of one.
+// only when enough was written to fill a good part of one. It also samples the pressure.
 func (e *Engine) watch() {
 	ticker := time.NewTicker(watchInterval)
 	defer ticker.Stop()
+	samples := time.NewTicker(e.opts.interval)
+	defer samples.Stop()
 	for {
 		select {
 		case <-e.stop:
@@ -24,6 +27,8 @@ func (e *Engine) watch() {
 		case <-e.failed:
 			return
 		case <-ticker.C:
+		case <-samples.C:
+			e.samplePressure()
 		}
 		if e.unflushed.Load() >= e.memtable.size/4 {
 			if err := e.observe(); err != nil {
@@ -72,6 +77,16 @@ func (e *Engine) Flush(ctx context.Context) error {
 			return err
 		}
 	}
+	if e.refusal() == nil && e.durable.Load() == e.last.Load() {
+		return ctx.Err()
+	}
+	e.flushing.Add(1)
+	err := e.steer(ctx)
+	e.flushing.Add(-1)
+	if err != nil {
+		return err
+	}
+	defer e.endSteering()
 	e.writing.Lock()
 	defer e.writing.Unlock()
 	if err := e.refusal(); err != nil {
@@ -92,35 +107,38 @@ func (e *Engine) Flush(ctx context.Context) error {
 	return e.refusal()
 }
 
-func (e *Engine) flush() error {
-	e.brake.Observe(e.last.Load(), 0) // writers wait until compactions have ended
-	if err := e.syncApart(); err != nil {
-		return err
-	}
+// flush writes all memtables as tables, and compacts level 0.
+// REQUIRES: as of dropPrefixes.
+func (e *Engine) flush() error { return e.dropPrefixes(nil) }
+
+// startFlush has Badger write the current memtable as a table, unless all batches are durable. It
+// returns the last batch in it. Unlike Flush it blocks no reader, and writers only for the padding.
+func (e *Engine) startFlush() (uint64, error) {
+	e.writing.Lock()
+	defer e.writing.Unlock()
 	last := e.last.Load()
-	txn := e.db.NewTransactionAt(last, true)
-	if err := txn.Set(scratchKey, nil); err != nil {
-		return err
+	if err := e.stopped(); err != nil || last <= e.durable.Load() {
+		return last, err
 	}
-	if err := e.room.ahead(logSlack); err != nil {
-		return err
+	if err := e.mustFit(2 * e.memtable.size); err != nil { // the padding is reserved twice (room.go)
+		return last, err
 	}
-	if err := txn.CommitAt(last, nil); err != nil {
-		return err
+	if err := e.rotate(); err != nil {
+		return last, e.fail(errors.Wrap(cause(err), "flush"))
 	}
-	e.wrote(filling{}, 0)
-	if err := e.room.wrote(logSlack); err != nil {
-		return err
+	return last, nil
+}
+
+// writeMemtables is like startFlush, but waits for the table.
+func (e *Engine) writeMemtables(ctx context.Context) (uint64, error) {
+	last, err := e.startFlush()
+	for err == nil && e.durable.Load() < last {
+		if err = e.observe(); err != nil {
+			return last, e.fail(err)
+		}
+		err = cmp.Or(ctx.Err(), e.rest(watchInterval/20))
 	}
-	e.room.free() // for the table that is written now
-	if err := e.db.DropPrefix(scratchKey); err != nil {
-		return err
-	}
-	e.memtable.held, e.memtable.apart = filling{}, 0
-	if err := e.room.wrote(0); err != nil {
-		return err
-	}
-	return e.observe()
+	return last, err
 }
 
 func syncDir(dir string) error {

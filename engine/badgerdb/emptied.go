@@ -9,12 +9,13 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-// emptied remembers the ranges that DeleteRange has emptied. Badger keeps a tombstone
-// for every deleted row until a compaction happens to drop it, and iterations would
-// pass them one by one. The ranges are lost at a restart.
+// emptied remembers ranges in which all rows are deleted: those that DeleteRange has emptied, and
+// those that an iteration has come across (runs.go). Badger keeps a tombstone for every deleted
+// row until a compaction drops it, and iterations would pass them one by one. The ranges are lost
+// at a restart.
 //
 // The list is replaced and never changed, so iterators read it without a lock.
-// REQUIRES of all methods but beyond: Engine.writing.
+// REQUIRES of the methods that change it: Engine.writing.
 type emptied struct {
 	list atomic.Pointer[[]emptiedRange]
 	made uint64 // calls of begin
@@ -47,15 +48,34 @@ func (e *emptied) begin(cf engine.CF, from, to []byte) (id uint64) {
 	return e.made
 }
 
-// end activates the remainder of a range as of since. If since is 0, it drops the range.
+// end activates the remainder of a range as of since, in place of the ranges within it. If since
+// is 0, it drops the range.
 func (e *emptied) end(id, since uint64) {
-	list := slices.Clone(e.all())
-	for i := range list {
-		if list[i].id == id {
-			list[i].since = since
+	var ended, list []emptiedRange
+	for _, r := range e.all() {
+		if r.id == id && since != 0 {
+			r.since = since
+			ended = append(ended, r)
 		}
 	}
-	list = slices.DeleteFunc(list, func(r emptiedRange) bool { return r.since == 0 })
+	for _, r := range e.all() {
+		within := func(o emptiedRange) bool { return r.since != underway && o.covers(r.cf, r.from, r.to) }
+		if r.id != id && !slices.ContainsFunc(ended, within) {
+			list = append(list, r)
+		}
+	}
+	list = append(list, ended...)
+	e.list.Store(&list)
+}
+
+// covers reports whether [from, to) of a family is known to be empty for the views as of seq.
+func (e *emptied) covers(cf engine.CF, from, to []byte, seq uint64) bool {
+	return slices.ContainsFunc(e.all(), func(r emptiedRange) bool { return r.since <= seq && r.covers(cf, from, to) })
+}
+
+// prune forgets the ranges that were emptied by seq, whose tombstones are gone.
+func (e *emptied) prune(seq uint64) {
+	list := slices.DeleteFunc(slices.Clone(e.all()), func(r emptiedRange) bool { return r.since <= seq })
 	e.list.Store(&list)
 }
 
@@ -79,6 +99,7 @@ func (e *emptied) put(b *engine.Batch) {
 		}
 	}
 	if list != nil {
+		list = slices.DeleteFunc(list, func(r emptiedRange) bool { return !r.contains(r.cf, r.from) })
 		e.list.Store(&list)
 	}
 }
@@ -128,6 +149,10 @@ func (e *emptied) beyond(stored []byte, seq uint64, reverse bool) []byte {
 
 func (r *emptiedRange) contains(cf engine.CF, key []byte) bool {
 	return cf == r.cf && bytes.Compare(r.from, key) <= 0 && (len(r.to) == 0 || bytes.Compare(key, r.to) < 0)
+}
+
+func (r *emptiedRange) covers(cf engine.CF, from, to []byte) bool {
+	return r.contains(cf, from) && (len(r.to) == 0 || len(to) > 0 && bytes.Compare(to, r.to) <= 0)
 }
 
 // DeleteRange implements engine.Engine.

@@ -1,6 +1,8 @@
 package badgerdb
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"log/slog"
 	"os"
@@ -17,6 +19,12 @@ import (
 // WithValues returns options with another file system for value files.
 func (o Options) WithValues(fs vfs.FS) Options {
 	o.values = fs
+	return o
+}
+
+// WithInterval returns options with another time between two rounds of the reclaimer.
+func (o Options) WithInterval(d time.Duration) Options {
+	o.interval = d
 	return o
 }
 
@@ -41,7 +49,7 @@ func MakeOlder(dir string) error { return os.Remove(filepath.Join(dir, apartFile
 func (e *Engine) ValueFilesRemoved() int { return int(e.collector.removed.Load()) }
 
 // Break takes Badger away from under the engine.
-func (e *Engine) Break() error { return e.db.Close() }
+func (e *Engine) Break() error { return e.closeBadger() }
 
 // Dump prints every stored entry, the newest version of each key.
 func (e *Engine) Dump() string {
@@ -74,7 +82,7 @@ var IsFailedCompaction = isFailedCompaction
 // Release gives up the files of an engine that has failed, or not.
 func (e *Engine) Release() {
 	if e.Close() != nil {
-		_ = e.db.Close()
+		_ = e.closeBadger()
 		_ = e.lock.Close()
 		if e.blobs != nil {
 			_ = e.blobs.Close()
@@ -91,8 +99,7 @@ func NewAudited(tables func() []badger.TableInfo, failed func(error)) *Audited {
 	a.begin(tables)
 	return &Audited{log: &logger{
 		log:         slog.New(slog.DiscardHandler),
-		audit:       a,
-		beforeTable: func() {},
+		onAnnounced: a.tableAnnounced,
 		onCompacted: func(compactor int) {
 			if err := a.compacted(compactor); err != nil {
 				failed(err)
@@ -116,11 +123,7 @@ var DebtOf = debtOf
 func (e *Engine) FullMemtables() int { return len(e.full.lasts) }
 
 // OldestView is the sequence number that nobody reads below.
-func (e *Engine) OldestView() uint64 {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.views.floor(e.last.Load())
-}
+func (e *Engine) OldestView() uint64 { return e.floor() }
 
 // MaxBatchCount is how many entries Badger takes in a transaction, exclusive.
 func (e *Engine) MaxBatchCount() int { return int(e.db.MaxBatchCount()) }
@@ -162,4 +165,37 @@ func (e *Engine) LooksAtRows() (looks bool) {
 func (e *Engine) FullFiles() map[uint32]int64 {
 	full, _ := e.useOfFiles()
 	return full
+}
+
+// Tables lists the tables, by level.
+func (e *Engine) Tables() []badger.TableInfo { return e.db.Tables() }
+
+// DropsVersions reports whether compactions may drop tombstones and hidden versions.
+func (e *Engine) DropsVersions() bool { return e.anchored.Load() }
+
+// DropDeadTables removes the tables without a live row, and nothing else.
+func (e *Engine) DropDeadTables(ctx context.Context) error {
+	_, err := e.dropTables(ctx, 1)
+	return err
+}
+
+// DeletedBytes returns the estimate of the bytes that deleted rows take in the tables.
+func (e *Engine) DeletedBytes() int64 { return e.deleted.bytes.Load() }
+
+// WriteMemtables makes all batches durable without a compaction.
+func (e *Engine) WriteMemtables(ctx context.Context) error {
+	_, err := e.writeMemtables(ctx)
+	return err
+}
+
+// FlattenAll moves all rows into one level.
+func (e *Engine) FlattenAll(ctx context.Context) error {
+	if err := cmp.Or(e.WriteMemtables(ctx), e.steer(ctx)); err != nil {
+		return err
+	}
+	defer e.endSteering()
+	return e.flattenWhile(func() (bool, error) {
+		tables := e.db.Tables()
+		return tables[0].Level < tables[len(tables)-1].Level, nil
+	})
 }

@@ -2,7 +2,10 @@ package badgerdb
 
 import (
 	"bytes"
+	"encoding/binary"
 	"testing"
+
+	"github.com/dgraph-io/badger/v4/y"
 
 	"github.com/flotillakv/flotilla/engine"
 )
@@ -23,6 +26,20 @@ func FuzzOpenEnvelope(f *testing.F) {
 		if p, err := parsePieces(key, payload); err == nil && (p.count <= 0 || p.bytes < p.count || p.bytes > maxValueBytes) {
 			t.Fatalf("%x is described as %+v", payload, p)
 		}
+	})
+}
+
+func FuzzBlock(f *testing.F) {
+	key := y.KeyWithTs([]byte("\x04key"), 1)
+	block := binary.NativeEndian.AppendUint16(make([]byte, 2), uint16(len(key)))
+	block = appendEnvelope(append(append(block, key...), 0, 0, 0), kindWhole, y.ParseKey(key), []byte("value"))
+	f.Add(append(block, 0, 0, 0, 0, 0, 0, 0, 1), uint32(1))
+	f.Fuzz(func(t *testing.T, data []byte, mismatch uint32) {
+		_, _, intact := cutChecksum(data)
+		if hidesNothing(data) && !intact {
+			t.Fatalf("%x passes without a checksum", data)
+		}
+		explainedByValue(data, mismatch) // must not panic
 	})
 }
 

@@ -145,7 +145,7 @@ func (it *iterator) findForward() bool {
 			continue
 		}
 		it.row.key, it.older = append(it.row.key[:0], key...), 0
-		if !item.IsDeletedOrExpired() {
+		if !isDeleted(item) {
 			it.deleted = 0
 			return true
 		}
@@ -204,17 +204,25 @@ func (it *iterator) findBackward() bool {
 	return found && !it.row.deleted
 }
 
-// jumpAfter is how many deleted rows are passed between two checks of the emptied ranges.
-const jumpAfter = 64
+const (
+	// jumpAfter is how many deleted rows are passed between two checks of the emptied ranges.
+	jumpAfter = 64
+
+	// longRun is after how many deleted rows in a row their range is worth remembering.
+	longRun = 512
+)
 
 // jump is called after a deleted row. It leaves a range that is known to be empty, if
 // key, where the iteration is, lies in one.
 func (it *iterator) jump(key []byte) bool {
 	it.deleted++
+	s := it.snapshot
+	if it.deleted == longRun && s.view.seq != newestRows {
+		s.engine.reclaimer.noteCrossed(key)
+	}
 	if it.deleted%jumpAfter != 1 {
 		return false
 	}
-	s := it.snapshot
 	end := s.engine.emptied.beyond(key, s.view.seq, it.opts.Reverse)
 	if end != nil {
 		it.it.Seek(end)
@@ -231,7 +239,7 @@ func (it *iterator) stopped() bool {
 // copy copies a version into it.row.
 func (it *iterator) copy(item *badger.Item) (err error) {
 	r := &it.row
-	r.key, r.version, r.deleted = append(r.key[:0], item.Key()...), item.Version(), item.IsDeletedOrExpired()
+	r.key, r.version, r.deleted = append(r.key[:0], item.Key()...), item.Version(), isDeleted(item)
 	if !r.deleted && !it.opts.KeyOnly {
 		r.stored, err = item.ValueCopy(r.stored)
 	}
@@ -284,5 +292,8 @@ func (it *iterator) Err() error { return it.err }
 func (it *iterator) Close() error {
 	it.valid = false
 	it.it.Close()
+	if it.opts.Verify {
+		return it.snapshot.engine.verifyRange(it.opts.Lower, it.opts.Upper)
+	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/pkg/errors"
@@ -15,12 +16,14 @@ import (
 // at debug level, with keys redacted.
 type logger struct {
 	log         *slog.Logger
-	audit       *audit
 	onFailure   func(error)
 	onCompacted func(compactor int)
 	onStalled   func()
-	beforeTable func() // a compaction is about to write one
-	onRotated   func() // a memtable is full, and another one begins
+	onAnnounced func(compactor, keys int) // a compaction is about to write a table, unless keys is 0
+	onRotated   func()                    // a memtable is full, and another one begins
+	onFlatten   func()                    // Flatten is about to choose its next compaction
+
+	dropping atomic.Bool // DropPrefix compacts, and has not logged an end since
 }
 
 func (l *logger) Errorf(format string, args ...any) {
@@ -39,8 +42,14 @@ func (l *logger) Warningf(format string, args ...any) {
 
 func (l *logger) Infof(format string, args ...any) {
 	switch format {
+	case msgDropping:
+		l.dropping.Store(true)
 	case msgDropped:
-		l.audit.forget()
+		if l.dropping.Swap(false) { // level 0 was empty
+			l.onCompacted(dropCompactor)
+		}
+	case msgFlatten:
+		l.onFlatten()
 	case msgStalled:
 		l.onStalled()
 	}
@@ -56,14 +65,15 @@ func (l *logger) Debugf(format string, args ...any) {
 	case msgTable:
 		compactor, _ := args[0].(int)
 		keys, _ := args[1].(uint64)
-		l.audit.tableAnnounced(compactor, int(keys))
-		if keys > 0 {
-			l.beforeTable()
+		if l.dropping.Load() { // the compactors have stopped
+			compactor = dropCompactor
 		}
+		l.onAnnounced(compactor, int(keys))
 	case msgRotated:
 		l.onRotated()
 	case msgCompacted:
 		compactor, _ := args[0].(int)
+		l.dropping.Store(false)
 		l.onCompacted(compactor)
 	}
 }

@@ -20,6 +20,8 @@ type memtable struct {
 	apart   int64   // bytes of the values that it points to
 	synced  bool    // these are durable
 	rotated bool    // Badger has begun another one, with the transaction under way
+
+	anchored bool // the transaction under way puts the anchor
 }
 
 // filling is how far entries fill a memtable and its log.
@@ -79,7 +81,7 @@ func (m *memtable) wrote(f filling, apart int64) {
 	m.held.rows += f.rows
 	m.held.log += f.log
 	m.apart += apart
-	m.synced, m.rotated = false, false
+	m.synced, m.rotated, m.anchored = false, false, false
 }
 
 // checkRotation is called when Badger queues a full memtable for flushing.
@@ -87,6 +89,8 @@ func (e *Engine) checkRotation() {
 	m := &e.memtable
 	m.rotated = true
 	switch {
+	case !m.anchored:
+		_ = e.fail(errors.New("badger rotated a memtable too early: the next one would lack the anchor"))
 	case e.blobs == nil:
 	case !m.synced:
 		_ = e.fail(errors.New("badger rotated a memtable too early: it may point to values that are not durable"))
@@ -108,6 +112,7 @@ func (e *Engine) makeRoom(b *engine.Batch) error {
 		}
 	}
 	need := m.held
+	need.add(len(anchorKey), anchorBytes)
 	for _, op := range b.Ops() {
 		need.add(1+len(op.Key), envelopeBytes+e.tableBytes(op.Value))
 	}
@@ -141,27 +146,9 @@ func (e *Engine) rotate() error {
 	}
 }
 
-// fill pads the memtable with up to the given bytes, and reports whether Badger has
-// rotated it. The padding overwrites one row, so it takes almost no space in the table.
+// fill pads the memtable with up to the given bytes, and reports whether Badger has rotated it.
+// The padding overwrites an old version of the anchor, so it takes almost no space in the table,
+// and does not widen its range of keys.
 func (e *Engine) fill(bytes int64) (rotated bool, err error) {
-	txn := e.db.NewTransactionAt(fillVersion, true)
-	value := make([]byte, min(bytes, badgerMaxInline/2, maxBatchBytes(e.memtable.size)/2))
-	if err := txn.Set(scratchKey, value); err != nil {
-		return false, err
-	}
-	var f filling
-	f.add(len(scratchKey), len(value))
-	f.end(fillVersion)
-	if err := e.room.ahead(f.log + logSlack); err != nil {
-		return false, err
-	}
-	if err := e.syncBeforeTable(); err != nil {
-		return false, err
-	}
-	if err := txn.CommitAt(fillVersion, nil); err != nil {
-		return false, err
-	}
-	rotated = e.memtable.rotated
-	e.wrote(f, 0)
-	return rotated, e.room.wrote(f.log + logSlack)
+	return e.writeOwn(fillVersion, make([]byte, min(bytes, badgerMaxInline/2, maxBatchBytes(e.memtable.size)/2)))
 }

@@ -3,6 +3,7 @@ package badgerdb
 import (
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -25,6 +26,14 @@ type Engine struct {
 	lock   io.Closer // nil when read only
 	limits limits
 	audit  audit
+	inputs inputs
+
+	// steering is held, by sending to it, during DropPrefix and Flatten, which stop and restart
+	// Badger's compactors. It is taken before writing.
+	steering  chan struct{}
+	flushing  atomic.Int32 // callers of Flush that wait for steering
+	reclaimer reclaimer
+	pressure  pressure
 
 	// writing is held during every change of the database. It is locked before mu.
 	writing   sync.Mutex
@@ -33,6 +42,7 @@ type Engine struct {
 	memtable  memtable    // likewise
 	blobs     *blob.Files // separated values; nil: they are in the tables
 	emptied   emptied
+	deleted   deletions
 	full      fullMemtables
 	collector collector
 	probing   sync.Mutex
@@ -54,6 +64,7 @@ type Engine struct {
 	unflushed     atomic.Int64  // bytes in memtables since durable last moved
 	inserted      atomic.Uint64 // bytes in memtables since the start
 	longValues    atomic.Bool   // some value is, or was, in pieces
+	anchored      atomic.Bool   // compactions may drop versions
 
 	writes, written, flushes, compactions, stalls atomic.Uint64
 
@@ -65,7 +76,10 @@ type Engine struct {
 	watched sync.WaitGroup
 }
 
-var _ engine.Engine = (*Engine)(nil)
+var (
+	_ engine.Engine    = (*Engine)(nil)
+	_ engine.Compactor = (*Engine)(nil)
+)
 
 // Open opens the database in dir, which is made if it does not exist. It returns
 // *engine.Locked when dir is in use and *engine.Foreign when dir holds files that are
@@ -76,7 +90,11 @@ func Open(dir string, o Options) (engine.Engine, error) {
 		dir:    dir,
 		failed: make(chan struct{}),
 		stop:   make(chan struct{}),
+
+		steering:  make(chan struct{}, 1),
+		reclaimer: reclaimer{crossed: make(chan []byte, 1)},
 	}
+	e.pressure.rate.Store(math.MaxInt64) // until it is known
 	if err := e.open(); err != nil {
 		return nil, err
 	}
@@ -108,12 +126,12 @@ func (e *Engine) open() (err error) {
 	}
 	log := &logger{
 		log:         e.opts.Logger,
-		audit:       &e.audit,
 		onFailure:   func(err error) { _ = e.fail(err) },
 		onCompacted: e.onCompacted,
 		onStalled:   func() { e.stalls.Add(1) },
-		beforeTable: e.beforeTable,
+		onAnnounced: e.onAnnounced,
 		onRotated:   e.onRotated,
+		onFlatten:   e.onFlatten,
 	}
 	defer func() {
 		if err != nil && e.blobs != nil {
@@ -128,9 +146,10 @@ func (e *Engine) open() (err error) {
 		return openError(e.dir, err)
 	}
 	e.audit.begin(e.db.Tables)
+	e.inputs.begin(e.dir, e.db)
 	e.opened.Store(true)
 	if err := e.refusal(); err != nil { // Badger would have gone on without a damaged table
-		_ = e.db.Close()
+		_ = e.closeBadger()
 		return errors.Wrapf(err, "open %s", e.dir)
 	}
 
@@ -140,13 +159,16 @@ func (e *Engine) open() (err error) {
 	e.last.Store(newest)
 	e.durable.Store(newest)
 	e.longValues.Store(e.findLongValues())
-	e.db.SetDiscardTs(newest)
+	e.loadDeletions()
+	e.noteAnchor()
+	e.discardUpTo(newest)
 	if !e.opts.ReadOnly {
 		if err := e.room.begin(e.dir, e.opts.MemtableBytes/16); err != nil {
-			_ = e.db.Close()
+			_ = e.closeBadger()
 			return err
 		}
 		e.watched.Go(e.watch)
+		e.watched.Go(e.reclaim)
 		if e.blobs != nil {
 			e.watched.Go(e.collect)
 		}
@@ -254,7 +276,9 @@ func (e *Engine) Close() error {
 	}
 
 	close(e.stop)
-	e.watched.Wait()
+	if err := e.unlessFailed(func() error { e.watched.Wait(); return nil }); err != nil {
+		return err
+	}
 	e.writing.Lock()
 	defer e.writing.Unlock()
 	e.inUse.Lock()
@@ -263,15 +287,8 @@ func (e *Engine) Close() error {
 		return e.fail(err)
 	}
 	e.room.close()
-	closed := make(chan error, 1)
-	go func() { closed <- e.db.Close() }()
-	select {
-	case err := <-closed:
-		if err != nil {
-			return e.fail(errors.Wrap(cause(err), "close the engine"))
-		}
-	case <-e.failed:
-		return e.failure
+	if err := e.unlessFailed(e.closeBadger); err != nil {
+		return e.fail(errors.Wrap(cause(err), "close the engine"))
 	}
 	e.durable.Store(e.last.Load())
 	if e.blobs != nil {
@@ -287,6 +304,28 @@ func (e *Engine) Close() error {
 		return nil
 	}
 	return errors.Wrap(e.lock.Close(), "unlock the engine's directory")
+}
+
+// closeBadger waits for the compactions under way, and closes the database.
+func (e *Engine) closeBadger() error {
+	if e.db.IsClosed() {
+		return nil
+	}
+	e.condemn(e.inputs.freeze())
+	defer e.inputs.thaw()
+	return e.db.Close()
+}
+
+// unlessFailed waits for f, but only until the engine fails: f may then never return.
+func (e *Engine) unlessFailed(f func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- f() }()
+	select {
+	case err := <-done:
+		return err
+	case <-e.failed:
+		return e.failure
+	}
 }
 
 // refuse makes the engine reject further calls, unless snapshots are open. It returns

@@ -126,13 +126,13 @@ func TestDurableSeqMovesByItself(t *testing.T) {
 	defer e.Close()
 	value := strings.Repeat("v", 9000)
 	deadline := time.Now().Add(20 * time.Second)
-	for e.DurableSeq() == 0 {
+	for e.DurableSeq() <= 1 { // the first batch is flushed at once
 		require.True(t, time.Now().Before(deadline), "nothing became durable")
 		put(t, e, "k", value)
 		runtime.Gosched()
 	}
 	require.LessOrEqual(t, e.DurableSeq(), e.LastSeq())
-	require.NotZero(t, e.Stats().Flushes)
+	require.Greater(t, e.Stats().Flushes, uint64(1))
 	put(t, e, "k", value)
 	require.NotZero(t, e.Stats().MemtableBytes)
 	require.NotZero(t, e.Stats().DiskBytes)

@@ -2,6 +2,7 @@ package badgerdb
 
 import (
 	"log/slog"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/dgraph-io/badger/v4"
@@ -25,7 +26,8 @@ type Options struct {
 	// fail the engine.
 	ReadOnly bool
 
-	values vfs.FS // for value files; set by tests
+	values   vfs.FS        // for value files and free disk space; set by tests
+	interval time.Duration // between two rounds of the reclaimer; likewise
 
 	// OnFatal is called once, with the first storage failure, wherever it was noticed: in
 	// the background, by a write or by a read. The engine rejects everything from then on.
@@ -50,6 +52,9 @@ func (o Options) withDefaults() Options {
 	if o.values == nil {
 		o.values = vfs.Default
 	}
+	if o.interval == 0 {
+		o.interval = time.Second
+	}
 	o.MemtableBytes = max(o.MemtableBytes, minMemtableBytes)
 	return o
 }
@@ -68,10 +73,11 @@ func (o Options) memtableSize(apart bool) int64 {
 // tableSize is the size of tables on the level that level 0 is compacted into, and doubles with
 // each level below. Tables are small because a compaction can pause only between them. It also
 // builds up to 13 at a time, each in memory of twice its size, which Badger keeps for the next ones.
-const (
-	tableSize     = 2 << 20
-	baseLevelSize = 64 << 20
-)
+// With very small memtables the whole tree is smaller, so that it keeps its shape.
+func (o Options) tableSize() int64 { return min(2<<20, o.MemtableBytes/16) }
+
+// baseLevelSize is the size of the level that level 0 is compacted into.
+func (o Options) baseLevelSize() int64 { return min(64<<20, 4*o.MemtableBytes) }
 
 // badger returns Badger's options; doc.go gives the reasons.
 func (o Options) badger(dir string, memtableSize int64, l *logger) badger.Options {
@@ -89,8 +95,8 @@ func (o Options) badger(dir string, memtableSize int64, l *logger) badger.Option
 		WithNumVersionsToKeep(1).
 		WithValueThreshold(min(badgerMaxInline, maxBatchBytes(memtableSize))).
 		WithValueLogFileSize(badgerMaxInline).
-		WithBaseTableSize(tableSize).
-		WithBaseLevelSize(baseLevelSize)
+		WithBaseTableSize(o.tableSize()).
+		WithBaseLevelSize(o.baseLevelSize())
 	if memtableSize < o.MemtableBytes {
 		b.NumLevelZeroTables, b.NumLevelZeroTablesStall = 2*b.NumLevelZeroTables, 2*b.NumLevelZeroTablesStall
 	}

@@ -205,13 +205,22 @@ const startBytes = 1 << 20
 // roomInterval is how often a full disk is checked again.
 const roomInterval = time.Second
 
+// probeRoom returns *engine.NoRoom unless the disk has room for so many bytes.
+func (e *Engine) probeRoom(bytes int64) error {
+	e.probing.Lock()
+	defer e.probing.Unlock()
+	return probe(e.dir, bytes)
+}
+
 // awaitRoom waits until the disk has room for one step of a compaction. It returns an
 // error if ctx or the engine ends first.
 func (e *Engine) awaitRoom(ctx context.Context) error {
 	for told := false; ; told = true {
-		e.probing.Lock()
-		err := probe(e.dir, e.opts.MemtableBytes)
-		e.probing.Unlock()
+		need := e.opts.MemtableBytes
+		if e.reclaimer.fits.Load() {
+			need = e.spareBytes() / 2
+		}
+		err := e.probeRoom(need)
 		if !errors.As(err, new(*engine.NoRoom)) {
 			return err
 		}

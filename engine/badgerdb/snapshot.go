@@ -50,8 +50,8 @@ func (s *snapshot) Get(cf engine.CF, key []byte) ([]byte, bool, error) {
 func (v *view) get(stored []byte) (value []byte, err error) {
 	defer notePanic(&err)
 	item, err := v.txn.Get(stored)
-	if err == badger.ErrKeyNotFound {
-		return nil, err
+	if err == badger.ErrKeyNotFound || err == nil && isDeleted(item) {
+		return nil, badger.ErrKeyNotFound
 	} else if err != nil {
 		return nil, errors.Wrap(cause(err), "read")
 	}

@@ -75,3 +75,10 @@ func (v *views) unlink(w *view) {
 		v.newest = w.prev
 	}
 }
+
+// floor returns the lowest sequence number that a reader may use now.
+func (e *Engine) floor() uint64 {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.views.floor(e.last.Load())
+}

@@ -22,13 +22,28 @@ func (e *Engine) Write(b *engine.Batch) (uint64, error) {
 	if err := e.limits.Check(b); err != nil {
 		return 0, err
 	}
+	seq, err := e.write(b)
+	if err != nil {
+		return 0, err
+	}
+	e.writes.Add(1)
+	e.written.Add(uint64(b.Bytes()))
+	if seq == 1 {
+		if err := e.lowerAnchor(); err != nil {
+			return 0, e.fail(errors.Wrap(cause(err), "flush the first batch"))
+		}
+	}
+	return seq, nil
+}
+
+// write commits a batch at the next sequence number, and makes it visible.
+// REQUIRES: writing is held, the batch is within the limits.
+func (e *Engine) write(b *engine.Batch) (uint64, error) {
 	seq := e.last.Load() + 1
 	if err := e.commit(b, seq); err != nil {
 		return 0, e.fail(errors.Wrapf(cause(err), "write batch %d", seq))
 	}
 	e.advance(seq)
-	e.writes.Add(1)
-	e.written.Add(uint64(b.Bytes()))
 	return seq, nil
 }
 
@@ -39,7 +54,7 @@ func (e *Engine) advance(seq uint64) {
 	e.views.advance()
 	floor := e.views.floor(seq)
 	e.mu.Unlock()
-	e.db.SetDiscardTs(floor)
+	e.discardUpTo(floor)
 }
 
 // commit puts the batch into one transaction at version seq.
@@ -51,15 +66,17 @@ func (e *Engine) commit(b *engine.Batch, seq uint64) error {
 	e.emptied.put(b)
 	w := &e.writer
 	w.begin(e, b, seq)
-	for _, op := range b.Ops() {
-		if err := w.op(op); err != nil {
+	// Without a value at this version nothing would remember it once the tombstones are
+	// compacted away.
+	ops := b.Ops()
+	noValue := len(ops) == 0 || ops[len(ops)-1].Delete
+	if e.countDeletions(b) || noValue || e.memtable.needsAnchor() {
+		if err := w.putAnchor(); err != nil {
 			return err
 		}
 	}
-	if ops := b.Ops(); len(ops) == 0 || ops[len(ops)-1].Delete {
-		// Without a value at this version nothing would remember it once the
-		// tombstones are compacted away.
-		if err := w.putWhole(markerKey, nil); err != nil {
+	for _, op := range ops {
+		if err := w.op(op); err != nil {
 			return err
 		}
 	}
@@ -99,7 +116,7 @@ func (w *writer) begin(e *Engine, b *engine.Batch, seq uint64) {
 	}
 	// Room for all of it, so that growing never moves the bytes that entries point to;
 	// pieces that need more get memory of their own.
-	n := (b.Len()+1)*(1+envelopeBytes) + 2*len(markerKey)
+	n := b.Len()*(1+envelopeBytes) + anchorBytes
 	for _, op := range b.Ops() {
 		n += len(op.Key) + e.tableBytes(op.Value)
 	}

@@ -195,6 +195,25 @@ func (f *Files) newest() (newest uint32) {
 	return newest
 }
 
+// Newest returns the number and the size of the file that Full leaves out.
+func (f *Files) Newest() (number uint32, bytes int64) {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	number = f.newest()
+	if file := f.files[number]; file != nil {
+		bytes = file.bytes
+	}
+	return number, bytes
+}
+
+// Seal begins a new file, so that all existing ones are full. Nothing may be staged.
+func (f *Files) Seal() error {
+	if err := f.create(); err != nil {
+		return err
+	}
+	return f.Sync() // before the previous file may go, or its number could be used again
+}
+
 // Bytes returns the total size of the files.
 func (f *Files) Bytes() (sum int64) {
 	f.mu.RLock()

@@ -1,0 +1,231 @@
+package badgerdb
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"sort"
+	"sync"
+
+	"github.com/dgraph-io/badger/v4/fb"
+	"github.com/dgraph-io/badger/v4/pb"
+	"github.com/dgraph-io/badger/v4/table"
+	"github.com/dgraph-io/badger/v4/y"
+	"github.com/pkg/errors"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/flotillakv/flotilla/engine"
+)
+
+// Badger writes a checksum after every block of a table, but does not compare it when it reads.
+// It can be told to, but its iterators then take a mismatch for the end of the table. So this file
+// reads tables itself:
+//
+//	table    = block... index indexLength(4) checksum checksumLength(4)
+//	block    = entry... entryOffset(4)... entries(4) checksum checksumLength(4)
+//	entry    = sharedKeyLength(2) ownKeyLength(2) ownKey meta(2) expiry(uvarint) value
+//
+// Offsets and key lengths are in the machine's byte order, the other numbers big endian. An entry
+// shares the beginning of its key with the first entry of its block.
+
+// tableFile is a table that is open for checking.
+type tableFile struct {
+	*os.File
+	size    int64
+	buffers *tableBuffers
+}
+
+type tableBuffers struct{ index, blocks []byte }
+
+var tableBufferPool = sync.Pool{New: func() any { return new(tableBuffers) }}
+
+// readAtOnce is how many bytes of blocks are read with one call.
+const readAtOnce = 256 << 10
+
+// checkTable returns *engine.Corrupt if damage may hide rows or tombstones of a table from an
+// iteration over the stored keys in [from, to). Nil bounds are open. A table that was deleted
+// meanwhile has no damage.
+func checkTable(dir string, id uint64, from, to []byte) error {
+	file, err := os.Open(table.NewFilename(id, dir))
+	if os.IsNotExist(err) {
+		return nil
+	} else if err != nil {
+		return errors.Wrap(err, "check a table")
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return errors.Wrap(err, "check a table")
+	}
+	t := tableFile{File: file, size: info.Size(), buffers: tableBufferPool.Get().(*tableBuffers)}
+	defer tableBufferPool.Put(t.buffers)
+	if err = t.check(from, to); err == nil {
+		return nil
+	}
+	if info, statErr := file.Stat(); statErr == nil && info.Size() == 0 { // Badger truncates before it removes
+		return nil
+	}
+	return err
+}
+
+func (t tableFile) check(from, to []byte) error {
+	index, err := t.readIndex()
+	if err != nil {
+		return err
+	}
+	var b fb.BlockOffset
+	firstAfter := func(key []byte) int {
+		key = y.KeyWithTs(key, math.MaxUint64)
+		return sort.Search(index.OffsetsLength(), func(i int) bool {
+			index.Offsets(&b, i)
+			return y.CompareKeys(b.KeyBytes(), key) > 0
+		})
+	}
+	first, last := 0, index.OffsetsLength()-1
+	if from != nil {
+		first = max(first, firstAfter(from)-1)
+	}
+	if to != nil {
+		last = min(last, firstAfter(to)) // an iteration learns of its end in that block
+	}
+	index.Offsets(&b, last)
+	end := int64(b.Offset()) + int64(b.Len())
+	var read []byte // the blocks from the current one on
+	for i := first; i <= last; i++ {
+		index.Offsets(&b, i)
+		at, n := int64(b.Offset()), int64(b.Len())
+		if int64(len(read)) < n {
+			if read, err = t.read(&t.buffers.blocks, at, max(n, min(readAtOnce, end-at))); err != nil {
+				return err
+			}
+		}
+		if !hidesNothing(read[:n]) {
+			return t.corrupt("the checksum of a block does not match")
+		}
+		read = read[n:]
+	}
+	return nil
+}
+
+// mostChecksumBytes is more than the length of an encoded checksum.
+const mostChecksumBytes = 32
+
+func (t tableFile) readIndex() (*fb.TableIndex, error) {
+	n := min(t.size, 4+mostChecksumBytes+4)
+	footer, err := t.read(&t.buffers.index, t.size-n, n)
+	if err != nil {
+		return nil, err
+	}
+	rest, sum, ok := cutChecksum(footer)
+	if !ok || len(rest) < 4 {
+		return nil, t.corrupt("the footer is invalid")
+	}
+	end, length := t.size-int64(len(footer)-len(rest))-4, int64(binary.BigEndian.Uint32(rest[len(rest)-4:]))
+	if length == 0 || length > end {
+		return nil, t.corrupt("the footer is invalid")
+	}
+	index, err := t.read(&t.buffers.index, end-length, length)
+	if err != nil {
+		return nil, err
+	}
+	if crc32.Checksum(index, castagnoli) != sum {
+		return nil, t.corrupt("the checksum of the index does not match")
+	}
+	return fb.GetRootAsTableIndex(index, 0), nil
+}
+
+func (t tableFile) read(buf *[]byte, at, n int64) ([]byte, error) {
+	*buf = slices.Grow((*buf)[:0], int(n))[:n]
+	_, err := t.ReadAt(*buf, at)
+	return *buf, errors.Wrap(err, "check a table")
+}
+
+func (t tableFile) corrupt(what string) error {
+	return &engine.Corrupt{Where: "table " + filepath.Base(t.Name()), What: what}
+}
+
+// cutChecksum splits the checksum and its length off the end of data.
+func cutChecksum(data []byte) (rest []byte, sum uint32, ok bool) {
+	end := len(data) - 4
+	if end < 0 || int64(binary.BigEndian.Uint32(data[end:])) > int64(end) {
+		return nil, 0, false
+	}
+	start := end - int(binary.BigEndian.Uint32(data[end:]))
+	var checksum pb.Checksum
+	if proto.Unmarshal(data[start:end], &checksum) != nil || checksum.Algo != pb.Checksum_CRC32C {
+		return nil, 0, false
+	}
+	return data[:start], uint32(checksum.Sum), true
+}
+
+// hidesNothing reports whether a block is intact, or damaged only within one value. Such a row
+// stays where it is, and every read of it fails, also after a compaction has copied it.
+func hidesNothing(block []byte) bool {
+	data, sum, ok := cutChecksum(block)
+	if !ok {
+		return false
+	}
+	mismatch := crc32.Checksum(data, castagnoli) ^ sum
+	return mismatch == 0 || explainedByValue(data, mismatch)
+}
+
+// explainedByValue reports whether the damage of one value accounts for the whole mismatch of a
+// block's checksum.
+//
+// A CRC is linear: wrong bits change it by an amount that depends only on those bits and on their
+// distance from the end. If all of them are in a payload, the block's mismatch therefore equals
+// the mismatch of that value's own checksum, carried over the rest of the block. Wrong bits in a
+// key change both checksums too, but from different distances.
+func explainedByValue(data []byte, mismatch uint32) bool {
+	if len(data) < 4 {
+		return false
+	}
+	entries := int64(binary.BigEndian.Uint32(data[len(data)-4:]))
+	offsets := int64(len(data)) - 4 - 4*entries
+	if offsets < 0 {
+		return false
+	}
+	var base []byte
+	for i := range entries {
+		start, end := int64(binary.NativeEndian.Uint32(data[offsets+4*i:])), offsets
+		if i+1 < entries {
+			end = int64(binary.NativeEndian.Uint32(data[offsets+4*(i+1):]))
+		}
+		if start > end || end > offsets {
+			return false
+		}
+		key, stored, ok := parseEntry(data[start:end], base)
+		if !ok {
+			return false
+		}
+		if i == 0 {
+			base = key
+		}
+		if len(stored) < envelopeBytes {
+			continue
+		}
+		own := binary.BigEndian.Uint32(stored[1:]) ^ checksum(stored[0], y.ParseKey(key), stored[envelopeBytes:])
+		if ^crc32.Update(^own, castagnoli, make([]byte, int64(len(data))-end)) == mismatch {
+			return true
+		}
+	}
+	return false
+}
+
+// parseEntry returns the key, with its version, and the stored value of a block's entry.
+func parseEntry(entry, base []byte) (key, stored []byte, ok bool) {
+	const header, meta = 4, 2
+	if len(entry) < header {
+		return nil, nil, false
+	}
+	shared, own := int(binary.NativeEndian.Uint16(entry)), int(binary.NativeEndian.Uint16(entry[2:]))
+	if shared > len(base) || shared+own <= versionBytes || header+own+meta > len(entry) {
+		return nil, nil, false
+	}
+	rest := entry[header+own+meta:]
+	_, n := binary.Uvarint(rest)
+	return slices.Concat(base[:shared], entry[header:header+own]), rest[max(n, 0):], n > 0
+}
