@@ -148,5 +148,5 @@ func (it *countedIterator) Close() error {
 		}
 		it.of.sample(it.cf, first, last)
 	}
-	return it.Iterator.Close()
+	return it.of.unreadable(it.Iterator.Close())
 }

@@ -167,7 +167,10 @@ func writeRange(w *writer, view engine.Snapshot, r engine.Range) (err error) {
 			return err
 		}
 	}
-	return errors.Wrapf(it.Err(), "read %s", r.CF)
+	if err = it.Err(); err == nil { // the receiver would lack the rows that damage has hidden
+		err = engine.Verify(view, r.CF, r.From, r.To)
+	}
+	return errors.Wrapf(err, "read %s", r.CF)
 }
 
 // countedWriter bounds a file and reports each write.

@@ -32,6 +32,9 @@ type Garbage struct {
 	safe   uint64
 	limit  int
 
+	// first and last are the keys whose deletion marker or front row has been deleted.
+	first, last []byte
+
 	Read int    // rows visited
 	Next uint64 // no kept row of the finished keys is garbage at an earlier safe point
 }
@@ -101,7 +104,7 @@ func (g *Garbage) Collect(w *Writes, p *Progress) (done bool, err error) {
 	if newest := max(front.RolledBack, front.Locked); newest > g.safe {
 		g.later(newest)
 	} else {
-		g.delete(w, engine.Write, p.Key, frontTime)
+		g.deleteTop(w, p.Key, frontTime)
 	}
 	return true, nil
 }
@@ -132,7 +135,7 @@ func (g *Garbage) versions(w *Writes, p *Progress) (done bool, err error) {
 		p.last = v.Commit
 	}
 	if visible.Kind == Delete {
-		g.delete(w, engine.Write, p.Key, visible.Commit)
+		g.deleteTop(w, p.Key, visible.Commit)
 	}
 	return true, nil
 }
@@ -223,6 +226,25 @@ func (g *Garbage) Full(w *Writes) bool { return w.Len() >= g.limit || w.Bytes() 
 func (g *Garbage) delete(w *Writes, cf engine.CF, key []byte, at uint64) {
 	w.Delete(cf, versionKey(key, at))
 	w.Floor = g.safe
+}
+
+// deleteTop deletes a row that is garbage only because no other row needs it: see Verify.
+func (g *Garbage) deleteTop(w *Writes, key []byte, at uint64) {
+	if g.last = key; g.first == nil {
+		g.first = key
+	}
+	g.delete(w, engine.Write, key, at)
+}
+
+// Verify must succeed before the deletions are written. Damage of this replica may hide rows
+// without an error. If it hid an old version, all replicas would delete the marker above it, and the
+// key would come back on the healthy ones. If it hid the present front row, they would delete that
+// in place of an earlier one. The other deletions are right whatever was hidden.
+func (g *Garbage) Verify() error {
+	if g.first == nil {
+		return nil
+	}
+	return engine.Verify(g.reader.view, engine.Write, g.first, After(g.last))
 }
 
 // row returns the time of the iterator's row, if the row belongs to the key.

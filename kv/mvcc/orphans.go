@@ -32,6 +32,15 @@ func ListOwn(view engine.Snapshot, from, to []byte, limit int) (rows []OwnRows, 
 	return rows, next, it.Err()
 }
 
+// VerifyOrphans must succeed before the deletions of DeleteOrphans for the keys from first to last
+// are written. Damage of this replica may have hidden a lock or a version that needs such a row.
+func (r *Reader) VerifyOrphans(first, last []byte) error {
+	if err := engine.Verify(r.view, engine.Lock, first, After(last)); err != nil {
+		return err
+	}
+	return engine.Verify(r.view, engine.Write, first, After(last))
+}
+
 // DeleteOrphans deletes those of the rows that neither the key's lock, nor a version, nor its front
 // row leads to. Only the deletion of a range leaves such rows.
 func (r *Reader) DeleteOrphans(w *Writes, rows OwnRows) error {

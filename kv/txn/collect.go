@@ -149,7 +149,7 @@ func (c *collection) delete(ctx context.Context, limit int) error {
 			}
 		}
 		rows = w.Len()
-		return nil
+		return g.Verify()
 	})
 	if err == nil {
 		c.total.Deleted += rows

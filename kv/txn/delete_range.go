@@ -141,7 +141,7 @@ func (kv *KV) deleteOrphans(ctx context.Context, ref region.Ref, from, to []byte
 					return err
 				}
 			}
-			return nil
+			return r.VerifyOrphans(rows[0].Key, rows[len(rows)-1].Key)
 		})
 		if err != nil {
 			return err

@@ -87,7 +87,12 @@ func (w *hasher) rows(cf engine.CF, o engine.IterOptions) error {
 			w.read = 0
 		}
 	}
-	return it.Err()
+	if err := it.Err(); err != nil {
+		return err
+	}
+	// Damage that has hidden no row yet still keeps the replica from collecting and from
+	// building snapshots.
+	return engine.Verify(w.view, cf, o.Lower, o.Upper)
 }
 
 // bytes hashes b and its length.

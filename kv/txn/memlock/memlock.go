@@ -176,5 +176,8 @@ func (t *Table) read(from, to []byte, visit func(key, value []byte) (more bool))
 			return nil
 		}
 	}
-	return it.Err()
+	if err := it.Err(); err != nil {
+		return err
+	}
+	return engine.Verify(view, engine.Lock, from, to) // a lock that damage hides would be missing here
 }
