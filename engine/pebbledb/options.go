@@ -94,7 +94,7 @@ func (o Options) pebble(e *Engine) *pebble.Options {
 		MemTableStopWritesThreshold: memtableStop,
 		L0CompactionThreshold:       2 * level0Compact, // pebble counts each layer twice
 		L0StopWritesThreshold:       level0Stop,
-		LBaseMaxBytes:               baseLevelSize,
+		LBaseMaxBytes:               baseLevelSize / o.shrink(),
 		TargetByteDeletionRate:      deletionRate,
 		FormatMajorVersion:          formatVersion,
 		CompactionConcurrencyRange:  e.compactionSlots,
@@ -106,7 +106,7 @@ func (o Options) pebble(e *Engine) *pebble.Options {
 		p.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 	}
 	for i := range p.TargetFileSizes {
-		p.TargetFileSizes[i] = tableSize
+		p.TargetFileSizes[i] = tableSize / o.shrink()
 	}
 	p.Experimental.ValueSeparationPolicy = e.apart
 	return p
@@ -121,6 +121,15 @@ const (
 	tableSize     = 64 << 20
 	baseLevelSize = 512 << 20
 )
+
+// shrink returns by how much tables and levels are smaller than usual. With the smallest memtables,
+// which suit only little data, the tree still gets several levels of many tables.
+func (o Options) shrink() int64 {
+	if o.memtableSize() == minMemtableBytes {
+		return tableSize / minMemtableBytes
+	}
+	return 1
+}
 
 const (
 	leastOpenFiles = 1000     // pebble's default
