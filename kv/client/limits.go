@@ -14,8 +14,8 @@ const (
 	groupBytes = 1 << 20
 	groupPairs = 1024
 
-	// scanPage is the most pairs that one request of a scan asks for. Stores of earlier releases serve
-	// up to 10,240.
+	// scanPage is the most pairs that one request of a scan asks for. Stores of earlier
+	// releases serve up to 10,240.
 	scanPage = 1024
 
 	// An iterator's first page is short, because callers often stop early. Later pages

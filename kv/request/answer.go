@@ -85,8 +85,8 @@ func CheckRoom(room Room, value []byte) error {
 	return a.Add(nil, value)
 }
 
-// TooLarge means that a response does not fit a message, or the memory. No rows are returned, because a
-// partial response would look complete.
+// TooLarge means that a response does not fit a message, or the memory. No rows are returned,
+// because a partial response would look complete.
 type TooLarge struct{ Rows, Limit int }
 
 func (e *TooLarge) Error() string {
