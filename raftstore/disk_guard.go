@@ -25,6 +25,8 @@ import (
 //     replica, and could not even commit a deletion without it.
 //   - Below an eighth the store also rejects deletions, which take space before they free any.
 //
+// Below the reserve the Raft log also gives back what it can (worker.LogKeeper, logNaps).
+//
 // The guard is a loop of its own, because a failing disk may be slow to report its free
 // space, and the ticker must not wait.
 type diskGuard struct {
@@ -93,6 +95,28 @@ func diskLevel(free, reserve uint64) int32 {
 		return diskLow
 	}
 	return diskHasRoom
+}
+
+// scarce reports whether the disk is below the reserve, and whether it has room for a flush.
+func (g *diskGuard) scarce() (scarce, fits bool) {
+	level := g.level.Load()
+	return level >= diskLow, level < diskFull
+}
+
+// logNaps returns the members that must compact their logs at this tick, even if they hibernate.
+// Their usual turn may be minutes away. The disk of another store counts too, because a follower
+// compacts only what its leader has proposed.
+func (w *raftWorker) logNaps() (due []*member) {
+	s := w.store
+	if w.naps%s.config.ticks(s.config.LogGCInterval) != 0 || max(s.disk.level.Load(), w.out.Stores.Disk) < diskLow {
+		return nil
+	}
+	for _, m := range w.members {
+		if log, ok := s.options.Log.Region(m.region); ok && log.Bytes() >= peer.CutBytes {
+			due = append(due, m)
+		}
+	}
+	return due
 }
 
 // admit returns DiskFull if this store or the region's majority has no room for w.

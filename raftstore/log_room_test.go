@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/raftstore"
 )
 
 // flood writes 16 MiB to the target and says how large the log of store 1 is then.
@@ -47,4 +50,34 @@ func TestWhatIsKeptForADownReplicaDoesNotPinTheLog(t *testing.T) {
 		m.mustWrite(source, "a", strings.Repeat("a", 4<<10)) // 400 KiB, below the limit
 	}
 	require.Less(t, m.flood(), int64(8<<20))
+}
+
+// On a nearly full disk the log shrinks within seconds, although the engine has no reason to flush
+// and the region hibernates. It is enough that a follower's disk is full.
+func TestTheLogGivesSpaceBackOnANearlyFullDisk(t *testing.T) {
+	m := newManual(t, 3).withSnapshots()
+	m.config.DiskReserve, m.config.HibernateAfter = 1000, m.config.TickInterval
+	m.config.LogGCInterval, m.config.LogFlushAfter, m.config.LogFlushBytes = 3*quantity.Second, 30*quantity.Second, 256<<20 // the defaults
+	free := map[uint64]uint64{1: 5000, 2: 5000, 3: 5000}
+	adjust := m.adjust
+	m.adjust = func(o *raftstore.Options) {
+		if adjust != nil {
+			adjust(o)
+		}
+		id := o.StoreID
+		o.FreeSpace = func() (uint64, error) { return free[id], nil }
+	}
+	m.boot()
+	for i := range 250 {
+		m.nodes[0].submit(put(fmt.Sprint("k", i%10), strings.Repeat("z", 4<<10)))
+		m.run()
+	}
+	second, follower := int(1e9/m.config.TickInterval.Std()), m.nodes[1]
+	m.tick(10 * second)
+	require.True(t, follower.status().Asleep)
+	require.Greater(t, follower.log.Stats().DiskBytes, int64(1<<20))
+
+	free[follower.id] = 999
+	m.tick(20 * second)
+	require.LessOrEqual(t, follower.log.Stats().DiskBytes, int64(64<<10), "one segment")
 }

@@ -110,7 +110,7 @@ func (w *raftWorker) passTick() bool {
 		}
 	}
 	nap := peer.Msg(peer.Nap{Durable: durable})
-	for _, m := range w.nextNaps() {
+	for _, m := range append(w.logNaps(), w.nextNaps()...) {
 		if !m.awake && !m.gone.Load() {
 			w.wake(m)
 			m.peer.Handle(nap, &w.out)

@@ -106,7 +106,7 @@ func Open(o Options) (*Store, error) {
 		s.applyWorkers = append(s.applyWorkers, newApplyWorker(s, i))
 	}
 	keeper := worker.LogKeeperOptions{
-		Log: o.Log, Engine: o.Engine, Logger: s.logger, Fatal: s.fail, Wanted: s.wantsFlush,
+		Log: o.Log, Engine: o.Engine, Logger: s.logger, Fatal: s.fail, Wanted: s.wantsFlush, Scarce: s.disk.scarce,
 		FlushBytes: int64(o.Config.LogFlushBytes), FlushAfter: o.Config.LogFlushAfter.Std(),
 	}
 	if o.Snapshots != nil {

@@ -53,10 +53,14 @@ func (s *Store) moveCold() error {
 	s.writer.Lock()
 	active := s.active.number
 	s.writer.Unlock()
-	if active < s.firstSegment()+coldSegments {
+	age := uint64(coldSegments)
+	if s.files.scarce.Load() {
+		age = 1
+	}
+	if active < s.firstSegment()+age {
 		return nil
 	}
-	old := active - coldSegments
+	old := active - age
 	moved := int64(0)
 	var batch []coldLog
 	for _, id := range s.Regions() {

@@ -210,6 +210,9 @@ func (s *Store) makeRoom(bytes int64) error {
 // of the given bytes.
 func (s *Store) prepare(bytes int64) {
 	size := min(2*s.active.size, s.options.SegmentBytes)
+	if s.files.scarce.Load() {
+		size = min(size, max(s.options.SegmentBytes/scarceShare, minSegmentBytes))
+	}
 	header := s.newHeader(s.active.number+1, max(size, blockBytes+bytes))
 	p := &preparation{done: make(chan struct{})}
 	s.next = p

@@ -36,6 +36,22 @@ func (s *Store) Purge() error {
 	return nil
 }
 
+// scarceShare is how many times smaller new segments are while space is scarce.
+const scarceShare = 8
+
+// SetScarce tells the log whether its disk is short of space. While it is, the log keeps no spare
+// segments, makes small new ones, and frees all but the active one as soon as it can. Syncs then
+// cost more. An error means that a spare could not be removed.
+func (s *Store) SetScarce(scarce bool) error {
+	s.purging.Lock()
+	defer s.purging.Unlock()
+	if s.files.scarce.Swap(scarce) || !scarce {
+		return nil
+	}
+	s.settled = 0 // more entries are cold now
+	return s.files.removeSpares()
+}
+
 func (s *Store) failure() error {
 	s.writer.Lock()
 	defer s.writer.Unlock()

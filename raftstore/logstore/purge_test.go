@@ -261,3 +261,45 @@ func TestMetricsAreSharedByReopenedStores(t *testing.T) {
 	require.EqualValues(t, 5, counted["flotilla_logstore_entries_total"])
 	require.EqualValues(t, 1, s.Stats().Groups)
 }
+
+// While space is scarce the log keeps one small segment, even if an idle region has entries.
+func TestAScarceDiskGetsTheLogsSpaceBack(t *testing.T) {
+	d, o := disk.New(1), small(1)
+	o.SegmentBytes = 256 << 10
+	s := open(t, d, o)
+	next := uint64(1)
+	write := func(n int) {
+		for range n {
+			var g logstore.Group
+			g.Append(2, entries(6, next, strings.Repeat("x", 3000)))
+			g.Compact(2, next, 6)
+			require.NoError(t, s.Write(&g))
+			next++
+		}
+		require.NoError(t, s.Purge())
+		require.NoError(t, s.Purge())
+	}
+	write(400)
+	var g logstore.Group
+	g.Append(1, entries(6, 1, "idle"))
+	require.NoError(t, s.Write(&g))
+	write(64)
+	require.Greater(t, s.Stats().DiskBytes, 4*o.SegmentBytes)
+
+	require.NoError(t, s.SetScarce(true))
+	write(0)
+	require.Equal(t, o.SegmentBytes, s.Stats().DiskBytes)
+	write(400)
+	require.Equal(t, o.SegmentBytes/8, s.Stats().DiskBytes)
+	names, err := d.List("store/log")
+	require.NoError(t, err)
+	require.LessOrEqual(t, len(names), 2, "%v", names)
+
+	require.NoError(t, s.SetScarce(false))
+	write(400)
+	require.Greater(t, s.Stats().DiskBytes, 4*o.SegmentBytes)
+	require.NoError(t, s.Close())
+	idle, ok := open(t, d, o).Region(1)
+	require.True(t, ok)
+	require.EqualValues(t, 1, idle.LastIndex())
+}

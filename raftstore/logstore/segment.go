@@ -54,6 +54,8 @@ type files struct {
 	keep     int   // spares at most
 	fullSize int64 // spares of another size are not worth keeping
 
+	scarce atomic.Bool // the disk is short of space: no spares are kept
+
 	mu     sync.Mutex
 	spares []spare
 
@@ -178,7 +180,7 @@ func (f *files) retire(segments []*segment) error {
 		if err := s.file.Close(); err != nil {
 			return errors.Wrapf(err, "raft log: close segment %d", s.number)
 		}
-		if s.size != f.fullSize || f.spareRoom() <= len(spares) {
+		if s.size != f.fullSize || f.scarce.Load() || f.spareRoom() <= len(spares) {
 			if err := f.fs.Remove(f.path(s.name)); err != nil {
 				return errors.Wrapf(err, "raft log: remove segment %d", s.number)
 			}
@@ -201,6 +203,20 @@ func (f *files) retire(segments []*segment) error {
 		f.addSpare(kept)
 	}
 	return nil
+}
+
+// removeSpares removes all spares. One that a crash brings back is a spare again.
+func (f *files) removeSpares() error {
+	for {
+		old, ok := f.takeSpare(0)
+		if !ok {
+			return nil
+		}
+		if err := f.fs.Remove(f.path(old.name)); err != nil {
+			return errors.Wrapf(err, "raft log: remove %s", old.name)
+		}
+		f.removed.Add(1)
+	}
 }
 
 func (f *files) spareRoom() int {

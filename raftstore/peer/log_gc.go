@@ -54,13 +54,13 @@ func (g *logGC) due(every int) bool {
 	return true
 }
 
-// cutBytes is the size from which a log is compacted however few entries it has. A few
+// CutBytes is the size from which a log is compacted however few entries it has. A few
 // large entries of an idle region would otherwise pin all later writes of other regions.
-const cutBytes = 128 << 10
+const CutBytes = 128 << 10
 
 // worthCutting reports whether so many of the first entries are worth a cut.
 func (p *Peer) worthCutting(entries uint64) bool {
-	return entries >= p.config.LogGCEntries || entries > 0 && p.log.Bytes() >= cutBytes
+	return entries >= p.config.LogGCEntries || entries > 0 && p.log.Bytes() >= CutBytes
 }
 
 // collectLog proposes a compaction when that is worth it, and cuts this store's

@@ -28,6 +28,10 @@ type LogKeeperOptions struct {
 	Wanted     func() bool // reports whether the store waits for a flush; may be nil
 	FlushBytes int64
 	FlushAfter time.Duration
+
+	// Scarce reports whether the disk is short of space, and whether a flush still fits on it. Nil
+	// means that it has room.
+	Scarce func() (scarce, fits bool)
 }
 
 // LogKeeper frees log space each time it is offered the store's current time.
@@ -36,11 +40,18 @@ type LogKeeper = loop.Worker[time.Duration]
 // NewLogKeeper returns a worker that purges the segments that no region needs. It flushes
 // the engine on request, or when the log is large and the engine has not flushed for long.
 // The log can be compacted only up to the engine's durable state, and an engine with few
-// writes may not flush for days.
+// writes may not flush for days. On a nearly full disk, any log of several segments is large.
 func NewLogKeeper(o LogKeeperOptions) *LogKeeper {
 	k := &logKeeper{LogKeeperOptions: o}
 	return loop.NewWorker(1, k.look)
 }
+
+const (
+	// scarceHaste is how many times sooner the engine is flushed on a nearly full disk.
+	scarceHaste = 6
+
+	scarceFlushTimeout = 10 * time.Second
+)
 
 type logKeeper struct {
 	LogKeeperOptions
@@ -52,7 +63,11 @@ func (k *logKeeper) look(ctx context.Context, now time.Duration) {
 	if k.Snapshots != nil {
 		k.Snapshots.Collect()
 	}
-	if err := k.Log.Purge(); err != nil {
+	scarce, fits := false, true
+	if k.Scarce != nil {
+		scarce, fits = k.Scarce()
+	}
+	if err := k.purge(scarce); err != nil {
 		k.Fatal(errors.Wrap(err, "purge raft log"))
 		return
 	}
@@ -61,12 +76,27 @@ func (k *logKeeper) look(ctx context.Context, now time.Duration) {
 	}
 	wanted := k.Wanted != nil && k.Wanted()
 	large := now-k.movedAt >= k.FlushAfter && k.Log.Stats().DiskBytes >= k.FlushBytes
-	if k.Engine.LastSeq() == k.durable || !wanted && !large {
+	pressing := scarce && fits && now-k.movedAt >= k.FlushAfter/scarceHaste && k.Log.Stats().Segments > 1
+	if k.Engine.LastSeq() == k.durable || !wanted && !large && !pressing {
 		return
+	}
+	if scarce && !wanted { // an engine may wait for room, which only a later purge can make
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, scarceFlushTimeout)
+		defer cancel()
 	}
 	k.Logger.Info("flushing the engine, so that the raft log can be compacted", "bytes", k.Log.Stats().DiskBytes)
 	k.movedAt = now
 	if err := k.Engine.Flush(ctx); err != nil && ctx.Err() == nil {
 		k.Fatal(errors.Wrap(err, "flush engine"))
 	}
+}
+
+func (k *logKeeper) purge(scarce bool) error {
+	if log, ok := k.Log.(interface{ SetScarce(bool) error }); ok {
+		if err := log.SetScarce(scarce); err != nil {
+			return err
+		}
+	}
+	return k.Log.Purge()
 }
