@@ -130,7 +130,9 @@ func (n *Node) closeResources() (first error) {
 		first = cmp.Or(first, n.snapshots.Close())
 	}
 	if n.engine != nil {
+		n.compacting.Lock() // a requested compaction ends with n.ctx
 		first = cmp.Or(first, n.engine.Close())
+		n.compacting.Unlock()
 	}
 	if n.raftLog != nil {
 		first = cmp.Or(first, n.raftLog.Close())

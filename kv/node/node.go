@@ -96,6 +96,8 @@ type Node struct {
 
 	readiness readiness
 
+	compacting sync.Mutex // held during a compaction on request
+
 	ctx     context.Context // of background tasks; ends with Close
 	cancel  context.CancelFunc
 	tasks   sync.WaitGroup

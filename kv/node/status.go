@@ -27,6 +27,7 @@ func (n *Node) serveStatus() (err error) {
 
 		Configure: n.settings.change,
 		Discard:   n.discard,
+		Compact:   n.compact,
 
 		Logger: n.base,
 	})

@@ -26,6 +26,9 @@ type StatusOptions struct {
 	// Discard gives up a region's replica that waits for an operator.
 	Discard func(ctx context.Context, region uint64) error
 
+	// Compact gives back the disk space of deleted rows, if this is the named store.
+	Compact func(ctx context.Context, store uint64) (Compacted, error)
+
 	Logger *slog.Logger
 }
 
@@ -48,6 +51,9 @@ func NewStatus(o StatusOptions) http.Handler {
 	}
 	if o.Discard != nil {
 		mux.HandleFunc("POST /regions/{id}/discard", discard(o))
+	}
+	if o.Compact != nil {
+		mux.HandleFunc("POST /stores/{id}/compact", compact(o))
 	}
 	return mux
 }

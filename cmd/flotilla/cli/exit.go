@@ -72,6 +72,11 @@ type notMet struct{ what string }
 
 func (e *notMet) Error() string { return e.what }
 
+// outOfTime means that the time limit has ended the command and its operation.
+type outOfTime struct{ what string }
+
+func (e *outOfTime) Error() string { return e.what }
+
 // advised replaces the advice for an error. The exit code stays the same.
 type advised struct {
 	cause error
@@ -199,6 +204,8 @@ func judgeOwn(err error) verdict {
 		return verdict{exitFailed, "stop the process that uses it, or --port-offset 100, which moves every port"}
 	case errors.As(err, &left):
 		return left.verdict()
+	case errors.As(err, new(*outOfTime)):
+		return verdict{exitTimeout, "a longer --timeout"}
 	case errors.As(err, &signal):
 		return verdict{code: signal.code}
 	case errors.As(err, &refused):

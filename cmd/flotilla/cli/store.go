@@ -43,6 +43,6 @@ func (a *app) store() *cobra.Command {
 		"log-level":      {"log.level", "debug, info, warn or error; POST /config on the status port changes it while the process runs"},
 		"log-file":       {"log.file.filename", "log to this file instead of standard error"},
 	})
-	c.AddCommand(a.storeList(), a.storeRemove(), a.storeKeep(), a.storeLabel(), a.storeForget())
+	c.AddCommand(a.storeList(), a.storeRemove(), a.storeKeep(), a.storeLabel(), a.storeForget(), a.storeCompact())
 	return c
 }

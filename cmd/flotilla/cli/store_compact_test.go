@@ -1,0 +1,40 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/kv/server"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+func TestACompactionThatFailsSaysWhatToDo(t *testing.T) {
+	full := func(context.Context, uint64) (server.Compacted, error) {
+		return server.Compacted{}, fmt.Errorf("store 3: %w", server.ErrDiskTooFull)
+	}
+	sendTo := func(o server.StatusOptions) func(*http.Request) (*http.Response, error) {
+		return func(r *http.Request) (*http.Response, error) {
+			w := httptest.NewRecorder()
+			server.NewStatus(o).ServeHTTP(w, r)
+			return w.Result(), nil
+		}
+	}
+	for _, c := range []struct {
+		send func(*http.Request) (*http.Response, error)
+		code int
+		text string
+	}{
+		{sendTo(server.StatusOptions{}), exitPrecondition, "store 3 runs a release that cannot compact on request. Try: upgrade"},
+		{sendTo(server.StatusOptions{Compact: full}), exitPrecondition, "no room for the output of a compaction. Try: delete a range"},
+		{func(*http.Request) (*http.Response, error) { return nil, context.DeadlineExceeded }, exitTimeout, "keeps what it has gained. Try: a longer --timeout"},
+	} {
+		err := new(app).compact(t.Context(), &regionFlags{}, admin.NewClient("http://store", c.send), 3)
+		require.Equal(t, c.code, exitCode(err))
+		require.Contains(t, describe(err, "flotilla store compact"), c.text)
+	}
+}
