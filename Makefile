@@ -127,6 +127,14 @@ gc-disk: build ## both engines under steady updates of 100,000 keys: the disk st
 gc-latency: build ## the p99 of a load at half capacity while 1,000,000 old versions are collected (4 minutes for each engine)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/collection -run TestLatency -latency
 
+.PHONY: queue
+queue: build ## both engines under a queue that is appended to, consumed and collected: CPU per message and disk stay flat (20 minutes; QUEUE_FLAGS="-queue 2m")
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 0 -parallel 2 -v ./tests/collection -run TestQueue -queue 20m -stores 1 $(QUEUE_FLAGS)
+
+.PHONY: aging
+aging: ## both engines against a model, through thousands of compactions (an hour)
+	$(GO) test -count=1 -timeout 0 -v ./tests/aging -duration 1h $(AGING_FLAGS)
+
 .PHONY: upgrade
 upgrade: build ## clusters of the released binary are upgraded under load (builds that binary from git's history)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/upgrade $(UPGRADE_FLAGS)
