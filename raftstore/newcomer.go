@@ -110,11 +110,15 @@ func (s *Store) replaceNewcomer(id uint64) bool {
 	return true
 }
 
-// dropNewcomer removes a newcomer that has timed out.
+// dropNewcomer removes a newcomer that has timed out, unless it has accepted a snapshot later in
+// the same round: its log then begins, and needs the peer and the file.
 // REQUIRES: s.lifecycle is held.
 func (s *Store) dropNewcomer(e *peer.Unwanted) {
 	m := s.router.find(e.Region)
-	if m != nil && m.published.View().Self.Id == e.Peer && s.replaceNewcomer(e.Region) {
+	if m == nil {
+		return
+	}
+	if v := m.published.View(); v.Self.Id == e.Peer && !v.Installing && s.replaceNewcomer(e.Region) {
 		s.dropSnapshots(e.Region)
 		s.logger.Info("uninitialised peer removed; no leader contacts it", "region", e.Region, "peer", e.Peer)
 	}

@@ -116,6 +116,20 @@ func (m *manual) caughtUp() bool {
 	return third != nil && third.Applied == m.nodes[0].status().Applied
 }
 
+// A newcomer is told to go, and accepts its snapshot in the same round. Without its peer the new
+// log would keep every replica of the region off the store.
+func TestANewcomerThatHasAcceptedASnapshotIsNotDropped(t *testing.T) {
+	m := newManual(t, 4).withSnapshots().bootOn(3)
+	fourth := m.nodes[3]
+	m.onOffer = func(r *raft_serverpb.RaftMessage) error {
+		m.onOffer = nil
+		return fourth.store.HandleRaftMessage(&raft_serverpb.RaftMessage{RegionId: 1, FromPeer: r.FromPeer, ToPeer: r.ToPeer, IsTombstone: true})
+	}
+	m.change(m.nodes[0], addLearner, 44, 4)
+	m.await("its replica", func() bool { return fourth.regionOf(1) != nil })
+	require.Nil(t, m.onOffer)
+}
+
 // The files of a region go with its replica, and not only when their time is over.
 func TestARegionThatLeavesTakesItsSnapshotsAlong(t *testing.T) {
 	m := newManual(t, 3).withSnapshots().boot()

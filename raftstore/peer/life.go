@@ -76,7 +76,7 @@ func (p *Peer) drop(m Msg, out *Output) {
 		out.Counters.Refused++
 	}
 	received, ok := m.(RaftMessage)
-	if !ok || p.state == merged {
+	if !ok {
 		return
 	}
 	if p.state == quarantined {

@@ -3,7 +3,9 @@ package peer
 import (
 	"testing"
 
+	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -45,5 +47,14 @@ func TestAMergedOrRemovedPeerNeverReturns(t *testing.T) {
 		for _, to := range []state{active, quarantined, merged, removed} {
 			require.Panics(t, func() { peerIn(from).become(to) }, "%v to %v", from, to)
 		}
+	}
+}
+
+func TestAnInactivePeerReleasesTheSnapshotThatItDrops(t *testing.T) {
+	snapshot := RaftMessage{Message: &raft_serverpb.RaftMessage{Message: &eraftpb.Message{MsgType: eraftpb.MessageType_MsgSnapshot}}}
+	for _, s := range []state{quarantined, merged, removed, destroying} {
+		out := &Output{}
+		peerIn(s).Handle(snapshot, out)
+		require.Equal(t, []Task{&ReleaseSnapshot{Region: 10}}, out.Tasks, s.String())
 	}
 }

@@ -481,6 +481,7 @@ func (p *Peer) maybeRelease(out *Output) {
 		p.become(merged)
 	}
 	p.leaveGroup(out)
+	p.releaseArrived(out)
 	p.Stop(&region.Merging{Region: p.region.Id}, "the region was merged into another")
 	out.Apply = append(out.Apply, &apply.Release{Region: p.region.Id, Target: claim.Target, Origin: p.origin, Damaged: p.damaged})
 }
