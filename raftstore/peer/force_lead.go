@@ -29,13 +29,10 @@ type ForceLead struct {
 
 func (*ForceLead) peerMsg() {}
 
-func (p *Peer) onForceLead(m *ForceLead, out *Output) {
+func (p *Peer) onForceLead(m *ForceLead) {
 	if !p.can.force {
-		m.Reply.Answer(errUnsupported) // and an old copy stays quarantined
+		m.Reply.Answer(errUnsupported)
 		return
-	}
-	if p.state == quarantined {
-		p.acceptOldCopy(out)
 	}
 	var lost []uint64
 	for _, other := range p.region.Peers {
@@ -50,7 +47,11 @@ func (p *Peer) onForceLead(m *ForceLead, out *Output) {
 		return
 	}
 	p.raft.Wake()
-	m.Reply.Answer(p.raft.ForceLead(lost))
+	err := p.raft.ForceLead(lost)
+	if p.state == quarantined {
+		err = p.beginCandidacy(err)
+	}
+	m.Reply.Answer(err)
 }
 
 // changesMembers reports whether a command is one that a forced leader takes.

@@ -66,7 +66,7 @@ func (p *Peer) Handle(m Msg, out *Output) {
 	case Campaign:
 		p.raft.Campaign()
 	case *ForceLead:
-		p.onForceLead(m, out)
+		p.onForceLead(m)
 	case *Discard:
 		p.onDiscard(m, out)
 	case Nap:

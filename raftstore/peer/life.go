@@ -56,13 +56,15 @@ func (p *Peer) handles(m Msg) bool {
 	case Tombstone, *Discard, *Claim, *SourceLost:
 		in = row{yes, yes, no, no, no}
 	case *ForceLead:
-		in = row{yes, p.fault.oldCopy, no, no, no}
+		in = row{yes, p.mayAcceptOldCopy(), no, no, no}
+	case RaftMessage:
+		in = row{yes, p.campaigns() && isVoteResponse(m.Message.GetMessage()), no, no, no}
 	case MergeAnswer:
 		// A quarantined source still has a valid PrepareMerge, and the target's
 		// leader may have no other replica to learn it from.
 		in = row{yes, m.Verdict == MergeLeads, no, no, no}
 	case *Propose, *ProposeAdmin, *Read,
-		RaftMessage, Campaign, Unreachable, Stranger, Nap, StoreChanged,
+		Campaign, Unreachable, Stranger, Nap, StoreChanged,
 		*SnapshotBuilt, *SnapshotSent, *MergeOffer, *CommitMerge, WantRollback,
 		Report, *CommandRejected, Measured, CheckConsistency, *Hashed, *HashReport:
 		in = row{yes, no, no, no, no}

@@ -39,6 +39,8 @@ type fault struct {
 	halted  bool // the peer can apply no more entries
 	kept    bool // the replica stays until an operator discards it
 	oldCopy bool // the store's disk is an older copy
+
+	candidacy candidacy // of an older copy
 }
 
 // quarantine takes this peer out of its group and suppresses its unsent Raft messages.
@@ -140,7 +142,8 @@ func (p *Peer) halt(why error, out *Output) {
 	}
 }
 
-// outputQuarantined writes the log and applies committed entries, but sends nothing.
+// outputQuarantined writes the log and applies committed entries. It sends nothing but the vote
+// requests of an old copy that campaigns.
 func (p *Peer) outputQuarantined(out *Output) {
 	for !p.fault.halted && out.Err == nil && p.raft.HasReady() {
 		rd := p.raft.Ready()
@@ -149,6 +152,10 @@ func (p *Peer) outputQuarantined(out *Output) {
 			return
 		}
 		p.write(&rd, out)
+		if p.campaigns() {
+			out.Messages = p.envelop(out.Messages, rd.Messages, out)
+			out.AfterSync = p.envelop(out.AfterSync, rd.MessagesAfterSync, out)
+		}
 		if len(rd.Committed) > 0 {
 			p.handToApply(rd.Committed, out)
 		}
@@ -162,6 +169,7 @@ func (p *Peer) tickQuarantined(m Tick, out *Output) {
 	if !p.fault.kept {
 		p.tickSilence(out)
 	}
+	p.tickCandidacy()
 	p.gc.onTick(m.Durable)
 	p.forgetIntent(m.Durable, out)
 	p.tickMerge(out)

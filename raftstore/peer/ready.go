@@ -17,6 +17,9 @@ import (
 // Output passes waiting proposals and reads to Raft, and adds all of Raft's pending work
 // to out. now must not be later than the moment the messages are sent.
 func (p *Peer) Output(now time.Duration, out *Output) {
+	if p.mayAcceptOldCopy() && p.raft.Role() == raft.Leader {
+		p.acceptOldCopy(out)
+	}
 	switch p.state {
 	case active:
 		p.outputActive(now, out)
