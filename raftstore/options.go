@@ -41,6 +41,11 @@ type Options struct {
 	// forgotten replicas that voted, so it takes new ones from leaders only.
 	Restored bool
 
+	// Compared reports whether the disk has been compared with the scheduler's record of it. Until
+	// then it may be an older copy, so replicas come only from leaders here too. nil means that it
+	// has.
+	Compared func() bool
+
 	// Upgraded reports whether older releases refuse the store's directory. Until then the store
 	// writes no progress rows, which they would ignore. nil means that they do.
 	Upgraded func() bool

@@ -54,6 +54,7 @@ func (w *raftWorker) Step() bool {
 	// Read the clock before anything is sent: leases count from this time.
 	now := w.store.now()
 	w.out.Group = w.store.logWriter.Group()
+	w.out.Uncompared = w.store.options.Compared != nil && !w.store.options.Compared()
 	ticked := false
 	for _, m := range ready {
 		if m.gone.Load() {

@@ -243,6 +243,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		Upgraded:  n.level.inForce.Load, // not n.upgraded: the gain is too small to end the way back
 		OldCopy:   oldCopy,
 		Restored:  oldCopy != nil || n.offset > 0,
+		Compared:  n.registered.Load,
 
 		Snapshots:    n.snapshots,
 		OpenSnapshot: n.transport.OpenSnapshot,

@@ -10,26 +10,28 @@ import (
 )
 
 // A store misses a split if a snapshot skips the entry, or if its replica is removed first. The
-// new region's leader then creates the replica there. But a region cannot elect its first leader
-// while most of its replicas are missing or down, so a candidate supplies the missing ones:
+// new region's leader then creates the replica there. But a region cannot elect a leader while
+// most of its replicas are missing or down, so a candidate supplies the missing ones:
 //
-//  1. A peer whose log is still as the split began it, and that has known no leader for
-//     strandedTimeouts, adds the region's range to its requests for pre-votes (CreatesPeer).
+//  1. A peer that has known no leader for strandedTimeouts adds the region's range to its
+//     requests for pre-votes (CreatesPeer).
 //  2. The store creates a newcomer, which rejects the request without a term (missingReplica).
-//  3. The candidate sends it a snapshot in the split's term. That is the state that the split
-//     would have given the replica, and needs no leader: it is committed by definition.
-//  4. The replica takes part in the next election.
+//  3. The candidate sends it a snapshot, in the term of the snapshot's last entry. That needs no
+//     leader, because applied entries are committed.
+//  4. The replica takes part in the next election, like any replica that lags.
 //
-// A replica that has ever voted has a log or a tombstone, and the store creates no newcomer in
-// its place. A restored disk may lack both, so its newcomers do not respond.
+// This is safe only for a peer that has never voted or acknowledged an entry. Any other has a log
+// or a tombstone, and the store creates no newcomer in its place. A disk that is or may be an
+// older copy may lack both, so its newcomers do not respond.
+// docs/adr/0009-replicas-come-and-go.md has the whole argument.
 
-// strandedTimeouts is how many election time-outs a new region gets to elect a leader without help.
+// strandedTimeouts is how many election time-outs a region gets to elect a leader without help.
 const strandedTimeouts = 2
 
-// tickStranded counts the ticks for which a new region has had no leader. Two replicas that the
+// tickStranded counts the ticks for which the region has had no leader. Two replicas that the
 // region has removed hear each other, so silence alone would never make them ask for its leader.
 func (p *Peer) tickStranded(out *Output) {
-	if p.leaderless++; p.role.Leader != 0 || p.lastIndex != keys.InitialIndex {
+	if p.leaderless++; p.role.Leader != 0 || !p.initialised() {
 		p.leaderless = 0
 	}
 	if p.stranded() && uint64(p.leaderless)%p.config.StaleTicks == 0 {
@@ -39,12 +41,13 @@ func (p *Peer) tickStranded(out *Output) {
 
 // stranded reports whether this peer supplies missing replicas.
 func (p *Peer) stranded() bool {
-	return p.leaderless >= strandedTimeouts*p.config.ElectionTicksMax && p.role.Leader == 0 && p.lastIndex == keys.InitialIndex
+	return p.leaderless >= strandedTimeouts*p.config.ElectionTicksMax && p.role.Leader == 0
 }
 
-// offersReplica reports whether m is the request of step 1. A region that was split off has an end key.
+// offersReplica reports whether m is the request of step 1. The range of a region that holds all
+// keys cannot be told from no range, so such a region makes no offers.
 func offersReplica(m *raft_serverpb.RaftMessage) bool {
-	return m.Message.GetMsgType() == eraftpb.MessageType_MsgRequestPreVote && len(m.EndKey) > 0
+	return m.Message.GetMsgType() == eraftpb.MessageType_MsgRequestPreVote && len(m.StartKey)+len(m.EndKey) > 0
 }
 
 // missingReplica reports whether m is the response of step 2.
@@ -52,14 +55,19 @@ func missingReplica(m *raft_serverpb.RaftMessage) bool {
 	return m.Message.GetMsgType() == eraftpb.MessageType_MsgRequestPreVoteResponse && m.Message.Term == 0
 }
 
-// onMissedSplit handles the messages of steps 1 and 2, and reports whether m was one. Raft
-// must not see those.
+// mayHaveForgotten reports whether this newcomer may stand in for a replica that its disk has lost.
+func (p *Peer) mayHaveForgotten(out *Output) bool {
+	return !p.promises() && (p.config.Restored || out.Uncompared)
+}
+
+// onMissedSplit handles the messages of steps 1 and 2, and a snapshot of step 3 that this peer must
+// not take. It reports whether m was one of these. Raft must not see them.
 func (p *Peer) onMissedSplit(m *raft_serverpb.RaftMessage, out *Output) bool {
 	switch {
 	case offersReplica(m) && !p.promises():
-		// A newcomer that has heard a leader would reject the split's term. It expires instead,
-		// and a later request creates it again.
-		if p.config.Restored || p.raft.Term() > keys.InitialTerm {
+		// A newcomer that has heard a leader would reject the candidate's snapshot. It expires
+		// instead, and a later request creates it again.
+		if p.mayHaveForgotten(out) || p.raft.Term() > keys.InitialTerm {
 			return true
 		}
 		p.silence = 0
@@ -70,19 +78,23 @@ func (p *Peer) onMissedSplit(m *raft_serverpb.RaftMessage, out *Output) bool {
 	case missingReplica(m):
 		p.supply(m, out)
 		return true
+	case m.Message.GetMsgType() == eraftpb.MessageType_MsgSnapshot:
+		// The store may have asked for it before it was restored.
+		return p.mayHaveForgotten(out) && m.Message.From != p.raft.Leader()
 	}
 	return false
 }
 
-// supply sends the snapshot of step 3. If none is built yet, the next response finds one.
+// supply sends the snapshot of step 3. If none is built yet, the next response finds one. An
+// older copy must not gain a voter this way, because it may lack entries that it has acknowledged.
 func (p *Peer) supply(m *raft_serverpb.RaftMessage, out *Output) {
 	to := m.FromPeer
-	if !p.stranded() || slices.ContainsFunc(p.snapshots.sending, func(s sentSnapshot) bool { return s.to == to.Id }) {
+	if !p.stranded() || out.Uncompared || slices.ContainsFunc(p.snapshots.sending, func(s sentSnapshot) bool { return s.to == to.Id }) {
 		return
 	}
 	if built, err := p.snapshots.give(keys.InitialIndex, to.Id); err == nil {
 		offer := p.address(to)
-		offer.Message = &eraftpb.Message{MsgType: eraftpb.MessageType_MsgSnapshot, From: p.self.Id, To: to.Id, Term: keys.InitialTerm, Snapshot: built}
+		offer.Message = &eraftpb.Message{MsgType: eraftpb.MessageType_MsgSnapshot, From: p.self.Id, To: to.Id, Term: built.Metadata.Term, Snapshot: built}
 		p.sendSnapshot(offer, out)
 	}
 }

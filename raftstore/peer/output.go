@@ -15,6 +15,7 @@ import (
 type Output struct {
 	Group      *logstore.Group              // log writes; the worker provides it
 	Stores     *Stores                      // as of when the peer's messages were taken; the worker provides it
+	Uncompared bool                         // the store's disk may yet turn out to be an older copy; the worker provides it
 	Messages   []*raft_serverpb.RaftMessage // may leave now
 	AfterSync  []*raft_serverpb.RaftMessage // only after Group, and all earlier groups, are durable
 	Persisted  []Mark                       // to report to the peers at that point

@@ -49,7 +49,7 @@ type Peer struct {
 
 	contacts   contacts     // senders that are not members, as far as this peer knows
 	silence    uint64       // ticks since this peer heard another one, while it does not lead
-	leaderless int          // ticks for which a region that was split off has had no first leader
+	leaderless int          // ticks for which this peer has known no leader
 	origin     region.Epoch // as in Options
 
 	notices      notices

@@ -208,6 +208,30 @@ func TestOldCopies(t *testing.T) {
 	t.Logf("%d replicas were kept", kept)
 }
 
+// TestMissedSplits lets every majority depend on a machine that has missed splits.
+func TestMissedSplits(t *testing.T) {
+	t.Parallel()
+	missed, first, last := 0, *firstFlag, *firstFlag+max(1, *seedsFlag/12)
+	if *seedFlag != 0 {
+		first, last = *seedFlag, *seedFlag+1
+	}
+	for seed := first; seed < last; seed++ {
+		r := sim.Run{Seed: seed, Length: 5 * time.Second}
+		report, n := stores.MissedSplits(r)
+		if report.Err != nil {
+			tail := sim.NewTail(80)
+			r.Line = tail
+			stores.MissedSplits(r)
+			t.Fatalf("%v\nthe time line ends so:\n%sagain: go test ./tests/sim -run TestMissedSplits -seed %d", report.Err, tail, seed)
+		}
+		missed += n
+	}
+	t.Logf("%d replicas were missing", missed)
+	if missed == 0 && last-first >= 5 {
+		t.Error("no machine missed a split")
+	}
+}
+
 // TestSameSeedSameRun: everything that was noted in a run is the same in the next.
 func TestSameSeedSameRun(t *testing.T) {
 	t.Parallel()

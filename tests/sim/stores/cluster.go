@@ -33,6 +33,7 @@ const (
 	forOldCopies
 	forTransactions
 	forScheduled
+	forMissedSplits
 )
 
 // cluster is a run under way.
@@ -54,6 +55,8 @@ type cluster struct {
 
 	sick    map[uint64]bool   // by peer: it is quarantined
 	forgets map[uint64]uint64 // by machine: the region whose log has lost its end at the next start
+
+	withholds bool // no peer gets its first snapshot
 
 	resting bool
 	later   time.Duration // than machines believe by themselves

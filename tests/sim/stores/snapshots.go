@@ -51,7 +51,7 @@ func (p *process) openSnapshot(ctx context.Context, m *raft_serverpb.RaftMessage
 		return nil, 0, errors.Errorf("there is no store %d", to)
 	}
 	s := &snapshotStream{from: p, to: p.cluster.running[to], peer: m.ToPeer.Id}
-	if !s.whole() {
+	if !s.whole() || p.cluster.withholds && !p.cluster.judge.filled[s.peer] {
 		return nil, 0, errBrokenStream
 	}
 	data, err := m.Marshal()
