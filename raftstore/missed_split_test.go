@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -117,7 +118,10 @@ func TestARegionWithWritesElectsALeaderAlthoughAStoreMissedTheSplit(t *testing.T
 			m := newSplitting(t, stores).withSnapshots().boot()
 			id := m.missWrites()
 			m.cut[5] = true
+			failed := m.now
 			m.await("a leader of the new region", func() bool { return m.nodes[1].leads("a") || stores == 5 && m.nodes[3].leads("a") })
+			timeout := time.Duration(m.config.ElectionTicksMax) * m.config.TickInterval.Std()
+			require.Less(t, m.now.Sub(failed), 10*timeout, "the newcomer of the failed leader does not wait to expire")
 			require.Equal(t, answer{given: true}, *m.putTo("d", "after"))
 			m.requireWrites(m.nodes[2])
 

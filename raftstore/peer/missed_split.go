@@ -65,15 +65,7 @@ func (p *Peer) mayHaveForgotten(out *Output) bool {
 func (p *Peer) onMissedSplit(m *raft_serverpb.RaftMessage, out *Output) bool {
 	switch {
 	case offersReplica(m) && !p.promises():
-		// A newcomer that has heard a leader would reject the candidate's snapshot. It expires
-		// instead, and a later request creates it again.
-		if p.mayHaveForgotten(out) || p.raft.Term() > keys.InitialTerm {
-			return true
-		}
-		p.silence = 0
-		response := p.address(m.FromPeer)
-		response.Message = &eraftpb.Message{MsgType: eraftpb.MessageType_MsgRequestPreVoteResponse, From: p.self.Id, To: m.FromPeer.Id, Reject: true}
-		out.Messages = append(out.Messages, response)
+		p.answerOffer(m, out)
 		return true
 	case missingReplica(m):
 		p.supply(m, out)
@@ -83,6 +75,22 @@ func (p *Peer) onMissedSplit(m *raft_serverpb.RaftMessage, out *Output) bool {
 		return p.mayHaveForgotten(out) && m.Message.From != p.raft.Leader()
 	}
 	return false
+}
+
+// answerOffer is step 2.
+func (p *Peer) answerOffer(m *raft_serverpb.RaftMessage, out *Output) {
+	switch {
+	case p.mayHaveForgotten(out):
+	case p.raft.Term() <= keys.InitialTerm:
+		p.silence = 0
+		response := p.address(m.FromPeer)
+		response.Message = &eraftpb.Message{MsgType: eraftpb.MessageType_MsgRequestPreVoteResponse, From: p.self.Id, To: m.FromPeer.Id, Reject: true}
+		out.Messages = append(out.Messages, response)
+	case p.silence >= uint64(p.config.ElectionTicksMax):
+		// This newcomer has heard a leader, so its Raft would reject the candidate's snapshot. That
+		// leader is silent now, and the next request creates another newcomer.
+		out.Lifecycle = append(out.Lifecycle, &Unwanted{Region: p.region.Id, Peer: p.self.Id})
+	}
 }
 
 // supply sends the snapshot of step 3. If none is built yet, the next response finds one. An

@@ -26,7 +26,8 @@
 // a leader, accept writes, have the members that the scheduler requested, and hold equal
 // data on all of them. No machine may keep any other peer, log or row.
 //
-// [RunOn] runs the stores on another Raft, and limits what happens to their regions.
+// [RunOn] runs the stores on another Raft, and limits what happens to their regions. [OldCopies] and
+// [MissedSplits] add one scripted event to such a run.
 //
 // [Transactions] is a second tenant on the same stores. It has the product's transactional
 // client, executor and garbage collection in place of the registers. [Scheduled] is a third. It
