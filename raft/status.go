@@ -1,6 +1,8 @@
 package raft
 
 import (
+	"slices"
+
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 
 	"github.com/flotillakv/flotilla/raft/tracker"
@@ -19,6 +21,9 @@ type Status struct {
 	Durable    uint64 // the last index known to be on this disk
 	FirstIndex uint64
 	LastIndex  uint64
+
+	// Lost is the members that a forced node does not wait for (ForceLead); nil on any other.
+	Lost []uint64
 
 	// Progress is every member by id; on a leader only.
 	Progress []MemberStatus
@@ -44,7 +49,7 @@ func (n *Node) Status() Status {
 	s := Status{
 		ID: n.id, Term: n.term, Vote: n.vote, Role: n.role, Leader: n.leader,
 		Committed: n.log.committed, Applied: n.log.applied, Durable: n.log.durable(),
-		FirstIndex: n.log.firstIndex(), LastIndex: n.log.lastIndex(),
+		FirstIndex: n.log.firstIndex(), LastIndex: n.log.lastIndex(), Lost: slices.Clone(n.tracker.Lost()),
 	}
 	if n.role != Leader {
 		return s

@@ -21,36 +21,51 @@ import (
 // all regions have recovered. A store rejects a step that no longer applies, and its next
 // report shows that.
 
-// PeerReports describes the initialised replicas of this store. The term in a report's hard
+// PeerReports describes the replicas of this store that have a log. The term in a report's hard
 // state is that of the last log entry, so that the scheduler can find the most complete
-// log.
+// log. A recovery goes on without a replica that is not reported, so none may be skipped.
 func (s *Store) PeerReports() []*pdpb.PeerReport {
 	var reports []*pdpb.PeerReport
 	for _, m := range s.sortedMembers() {
-		v := m.published.View()
-		log, ok := s.options.Log.Region(m.region)
-		if !ok || !v.Initialised() {
-			continue // the peer has no data and has acknowledged none
+		if report := s.peerReport(m); report != nil {
+			reports = append(reports, report)
 		}
-		last := log.LastIndex()
-		term, err := log.Term(last)
-		if err != nil {
-			continue // the log was just truncated or replaced; the next report includes it
-		}
-		report := &pdpb.PeerReport{
-			RaftState: &raft_serverpb.RaftLocalState{
-				HardState: &eraftpb.HardState{Term: term, Commit: m.published.Committed()}, LastIndex: last,
-			},
-			RegionState:   reportedState(v),
-			IsForceLeader: v.Forced,
-			AppliedIndex:  m.published.Applied(),
-		}
-		if v.OldCopy {
-			report.XXX_unrecognized = oldcopy.Mark()
-		}
-		reports = append(reports, report)
 	}
 	return reports
+}
+
+// peerReport returns nil for a peer that has no data and has acknowledged none.
+func (s *Store) peerReport(m *member) *pdpb.PeerReport {
+	log, ok := s.options.Log.Region(m.region)
+	arrived := s.arrivals.find(m.region) // before the view: it is held until the view has the region
+	v := m.published.View()
+	if !ok || !v.Initialised() && arrived == nil {
+		return nil
+	}
+	last := log.LastIndex()
+	term, err := log.Term(last)
+	for err != nil && log.LastIndex() != last { // the log was just truncated or replaced
+		last = log.LastIndex()
+		term, err = log.Term(last)
+	}
+	report := &pdpb.PeerReport{
+		RaftState: &raft_serverpb.RaftLocalState{
+			HardState: &eraftpb.HardState{Term: term, Commit: m.published.Committed()}, LastIndex: last,
+		},
+		RegionState:   reportedState(v),
+		IsForceLeader: v.Forced,
+		AppliedIndex:  m.published.Applied(),
+	}
+	if !v.Initialised() {
+		report.RegionState.Region = arrived.snapshot.Region
+	}
+	switch {
+	case v.OldCopy:
+		report.XXX_unrecognized = oldcopy.Mark()
+	case v.Silent:
+		report.XXX_unrecognized = oldcopy.MarkSilent()
+	}
+	return report
 }
 
 func reportedState(v *peer.View) *raft_serverpb.RegionLocalState {
@@ -92,16 +107,24 @@ func (s *Store) logStep(id uint64, step string) replyFunc {
 	}
 }
 
-// demote proposes to turn lost voters into learners.
+// demote proposes to turn lost voters into learners. A forced leader demotes the voters that it
+// leads without, whichever the plan names. It serves nothing until they are all demoted, and the
+// scheduler no longer counts one as lost whose store has received its missing replica.
 func (s *Store) demote(d *pdpb.DemoteFailedVoters) {
 	m := s.router.find(d.GetRegionId())
 	if m == nil {
 		return
 	}
-	now := m.published.View().Region
+	view := m.published.View()
+	now, lost := view.Region, view.Lost
+	if lost == nil {
+		for _, p := range d.FailedVoters {
+			lost = append(lost, p.GetId())
+		}
+	}
 	changes := &raft_cmdpb.ChangePeerV2Request{}
-	for _, lost := range d.FailedVoters {
-		if p := region.PeerByID(now, lost.GetId()); p != nil && p.Role != metapb.PeerRole_Learner {
+	for _, id := range lost {
+		if p := region.PeerByID(now, id); p != nil && p.Role != metapb.PeerRole_Learner {
 			changes.Changes = append(changes.Changes, &raft_cmdpb.ChangePeerRequest{
 				ChangeType: eraftpb.ConfChangeType_AddLearnerNode,
 				Peer:       &metapb.Peer{Id: p.Id, StoreId: p.StoreId, Role: metapb.PeerRole_Learner},

@@ -3,10 +3,15 @@ package raftstore_test
 import (
 	"testing"
 
+	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
+	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/proto/oldcopy"
+	"github.com/flotillakv/flotilla/raft"
+	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -54,6 +59,61 @@ func TestARegionRecoversFromTheLossOfItsMajority(t *testing.T) {
 	c := first.submit(put("k3", "after"))
 	m.run()
 	require.Equal(t, answer{given: true}, *c)
+}
+
+// Store 3 missed the split, and takes no replica from a candidate because it was once restored. It
+// gets one from the forced leader before the scheduler asks for the demotion, which then names only
+// store 1.
+func TestARegionRecoversWithoutAReplicaThatIsMissing(t *testing.T) {
+	m := newSplitting(t, 3).withSnapshots()
+	m.adjust = func(o *raftstore.Options) { o.Restored = o.StoreID == 3 }
+	id := m.boot().missWrites()
+	second, third := m.nodes[1], m.nodes[2]
+	m.tick(400)
+	require.False(t, second.leads("a"))
+	require.Nil(t, third.reportOf(id))
+
+	m.force(second, id, 1, 3)
+	require.True(t, second.reportOf(id).IsForceLeader)
+	m.requireWrites(third)
+	lost := []*metapb.Peer{region.PeerOn(second.regionOf(id), 1)}
+	second.store.Recover(&pdpb.RecoveryPlan{Demotes: []*pdpb.DemoteFailedVoters{{RegionId: id, FailedVoters: lost}}})
+	m.run()
+	require.Equal(t, answer{given: true}, *m.putTo("d", "after"))
+}
+
+func (n *manualNode) reportOf(id uint64) *pdpb.PeerReport {
+	for _, r := range n.store.PeerReports() {
+		if r.RegionState.Region.Id == id {
+			return r
+		}
+	}
+	return nil
+}
+
+// A replica that installs its first snapshot has acknowledged it, so a recovery must count it.
+func TestAReplicaIsReportedDuringItsFirstInstall(t *testing.T) {
+	m := newManual(t, 4).withSnapshots().bootOn(3)
+	fourth := m.nodes[3]
+	fourth.lags = true
+	m.change(m.nodes[0], addLearner, 44, 4)
+	m.await("its log", func() bool { return len(fourth.log.Regions()) == 1 })
+	require.Nil(t, fourth.regionOf(1))
+	report := fourth.reportOf(1)
+	require.Equal(t, m.nodes[0].region(), report.GetRegionState().GetRegion())
+	require.False(t, oldcopy.IsSilent(report.XXX_unrecognized))
+}
+
+func TestAQuarantinedReplicaIsReportedAsSilent(t *testing.T) {
+	m := newManual(t, 3).boot()
+	third, peers := m.nodes[2], firstRegion(3).Peers
+	require.False(t, oldcopy.IsSilent(third.reportOf(1).XXX_unrecognized))
+	require.NoError(t, third.store.HandleRaftMessage(&raft_serverpb.RaftMessage{
+		RegionId: 1, FromPeer: peers[0], ToPeer: peers[2],
+		Message: &eraftpb.Message{MsgType: eraftpb.MessageType_MsgHeartbeat, From: 101, To: 103, Term: 6, Commit: 1000, Context: raft.EncodeRound(1)},
+	}))
+	m.run()
+	require.True(t, oldcopy.IsSilent(third.reportOf(1).XXX_unrecognized))
 }
 
 // A region without any replica begins again, empty, where nothing is in its way.

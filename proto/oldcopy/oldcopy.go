@@ -10,6 +10,7 @@ import (
 const (
 	positionField protowire.Number = iota + 50_005
 	markField
+	silentField
 )
 
 // WithPosition returns the unknown fields of a pdpb.StoreStats or a metapb.Store with the
@@ -41,6 +42,17 @@ func Mark() []byte { return appendNumber(nil, markField, 1) }
 // IsMarked reports whether a pdpb.PeerReport has the Mark.
 func IsMarked(fields []byte) bool {
 	mark, _, _ := unknown.Find(fields, markField)
+	return mark != 0
+}
+
+// MarkSilent returns the unknown fields of a pdpb.PeerReport about a replica that is quarantined for
+// another reason, and so does not vote. The report's state cannot tell: a replica that installs a
+// snapshot or has damaged rows is unavailable too, but votes.
+func MarkSilent() []byte { return appendNumber(nil, silentField, 1) }
+
+// IsSilent reports whether a pdpb.PeerReport has the fields of MarkSilent.
+func IsSilent(fields []byte) bool {
+	mark, _, _ := unknown.Find(fields, silentField)
 	return mark != 0
 }
 

@@ -21,4 +21,6 @@ func TestFieldsArePinned(t *testing.T) {
 
 	require.False(t, oldcopy.IsMarked(fields))
 	require.True(t, oldcopy.IsMarked(oldcopy.Mark()))
+	require.Equal(t, "\xb8\xb5\x18\x01", string(oldcopy.MarkSilent()))
+	require.False(t, oldcopy.IsMarked(oldcopy.MarkSilent()) || oldcopy.IsSilent(oldcopy.Mark()))
 }

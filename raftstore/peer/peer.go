@@ -159,6 +159,10 @@ func (p *Peer) replaceView() {
 		Quarantined: cmp.Or(p.fault.reason, p.damaged),
 		Kept:        p.fault.kept,
 		OldCopy:     p.fault.oldCopy,
+		Silent:      p.fault.reason != "",
+	}
+	if p.role.Forced {
+		p.view.Lost = p.raft.Status().Lost
 	}
 	p.published.view.Store(p.view)
 }

@@ -29,13 +29,16 @@ type View struct {
 	Closed bool
 	Into   uint64
 
-	// Forced is true while the peer leads without a majority, to demote the lost voters.
+	// Forced is true while the peer leads without a majority, to demote the lost voters. Lost
+	// holds their peer ids, if its Raft reports them.
 	Forced bool
+	Lost   []uint64
 
 	// Quarantined is the reason why the peer is quarantined or its rows are damaged; empty
 	// for a healthy peer.
 	Quarantined string
 	OldCopy     bool // the reason is that the store's disk is an older copy
+	Silent      bool // the peer is quarantined; one with only damaged rows still votes
 
 	// Kept is true if the peer is quarantined and stays until an operator discards it.
 	Kept bool

@@ -13,6 +13,9 @@
 //	Running      each round collects reports and derives the next commands
 //	Finished, Failed
 //
+// A voter counts toward a majority only if its store reports a replica that can vote. So a store
+// that missed a split counts as lost for that region, and so does one whose replica is quarantined.
+//
 // A round's commands follow from its reports, regardless of earlier rounds. A region without a
 // leader gets a forced one, the replica with the best log. A forced leader demotes the lost
 // voters. A range without replicas gets an empty region. So lost messages, restarts and a new

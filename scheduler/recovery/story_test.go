@@ -26,7 +26,8 @@ import (
 //
 //	stores 1 2 3=away                       which stores there are; those that are away are silent
 //	known 7 a-m 1/2 1 2 3                   a region as the scheduler has it: range, epoch, stores
-//	replica 1 7 a-m 1/2 1 2 3L log=6/10 commit=9 [state=Merging] [old]   what store 1 has of region 7;
+//	replica 1 7 a-m 1/2 1 2 3L log=6/10 commit=9 [state=Merging] [old|silent] [forced]
+//	                                        what store 1 has of region 7;
 //	                                        L learns, I enters, D is demoted
 //	begin lost=(3,4) [auto]                 some stores are given up
 //	beat                                    every store reports once, hears what is wanted and does it
@@ -139,7 +140,7 @@ func (w *world) region(words []string) *metapb.Region {
 	_, err := fmt.Sscanf(words[2], "%d/%d", &r.RegionEpoch.ConfVer, &r.RegionEpoch.Version)
 	require.NoError(w.t, err)
 	for _, word := range words[3:] {
-		if word == "old" {
+		if word == "old" || word == "silent" || word == "forced" {
 			continue
 		}
 		role := map[byte]metapb.PeerRole{'L': metapb.PeerRole_Learner, 'I': metapb.PeerRole_IncomingVoter, 'D': metapb.PeerRole_DemotingVoter}[word[len(word)-1]]
@@ -164,6 +165,10 @@ func (w *world) replica(d *datadriven.TestData, words []string) {
 	if d.HasArg("old") {
 		p.XXX_unrecognized = oldcopy.Mark()
 	}
+	if d.HasArg("silent") {
+		p.XXX_unrecognized = oldcopy.MarkSilent()
+	}
+	p.IsForceLeader = d.HasArg("forced")
 	store := w.number(words[0])
 	w.replicas[store] = append(w.replicas[store], p)
 }

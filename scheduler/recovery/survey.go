@@ -35,7 +35,7 @@ type Region struct {
 	Term, Last, Commit uint64 // the leader's term, last index and commit index
 
 	Left []uint64       // stores with a replica
-	Lost []*metapb.Peer // voters that are gone, or older copies
+	Lost []*metapb.Peer // voters that are gone, quarantined or without a replica
 	Old  []uint64       // stores whose replica is an older copy; that of the leader is accepted
 
 	// Ahead is a store whose replica has a longer log but no vote. Its extra entries are
@@ -59,6 +59,23 @@ func (r *replica) meta() *metapb.Region { return r.report.GetRegionState().GetRe
 
 func (r *replica) isOld() bool { return oldcopy.IsMarked(r.report.XXX_unrecognized) }
 
+// isSilent reports whether the replica is quarantined, so that it does not vote.
+func (r *replica) isSilent() bool { return r.isOld() || oldcopy.IsSilent(r.report.XXX_unrecognized) }
+
+func (r *replica) isForced() bool { return r.report.IsForceLeader }
+
+// rank orders replicas with equal logs: a forced leader goes on leading, and one that is
+// unavailable leads only if it must.
+func (r *replica) rank() int {
+	switch {
+	case r.isForced():
+		return 0
+	case r.report.GetRegionState().GetState() != raft_serverpb.PeerState_Unavailable:
+		return 1
+	}
+	return 2
+}
+
 func (r *replica) self() *metapb.Peer {
 	for _, p := range r.meta().GetPeers() {
 		if p.StoreId == r.store {
@@ -77,12 +94,17 @@ func (r *Region) without() (stores []uint64) {
 	return stores
 }
 
-// better orders replicas by their logs, best first. The replica with the later last entry
+// byLog orders replicas by their logs, best first. The replica with the later last entry
 // has every entry that the other saw committed.
-func better(a, b *replica) int {
+func byLog(a, b *replica) int {
 	x, y := a.report.RaftState, b.report.RaftState
-	return cmp.Or(cmp.Compare(y.GetHardState().GetTerm(), x.GetHardState().GetTerm()), cmp.Compare(y.GetLastIndex(), x.GetLastIndex()),
-		cmp.Compare(y.GetHardState().GetCommit(), x.GetHardState().GetCommit()), cmp.Compare(a.store, b.store))
+	return cmp.Or(cmp.Compare(y.GetHardState().GetTerm(), x.GetHardState().GetTerm()), cmp.Compare(y.GetLastIndex(), x.GetLastIndex()))
+}
+
+// better orders replicas as future leaders, best first.
+func better(a, b *replica) int {
+	x, y := a.report.RaftState.GetHardState(), b.report.RaftState.GetHardState()
+	return cmp.Or(byLog(a, b), cmp.Compare(a.rank(), b.rank()), cmp.Compare(y.GetCommit(), x.GetCommit()), cmp.Compare(a.store, b.store))
 }
 
 // Take builds a survey from the reports of the remaining stores and the scheduler's known regions.
@@ -101,12 +123,18 @@ func Take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, known []*metapb.
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(byRegion)) {
-		s.judge(lost, byRegion[id], all, known)
+		s.judge(lost, reports, byRegion[id], all, known)
 	}
 	slices.SortStableFunc(s.Regions, func(a, b Region) int { return bytes.Compare(a.Meta.StartKey, b.Meta.StartKey) })
 	for _, r := range known {
-		left := slices.ContainsFunc(r.Peers, func(p *metapb.Peer) bool { return !slices.Contains(lost, p.StoreId) })
-		if !left && !slices.ContainsFunc(all, func(other *metapb.Region) bool { return overlap(r, other) }) {
+		if s.reported[r.Id] {
+			continue
+		}
+		unheard := slices.ContainsFunc(r.Peers, func(p *metapb.Peer) bool {
+			_, heard := reports[p.StoreId]
+			return !heard && !slices.Contains(lost, p.StoreId)
+		})
+		if !unheard && !slices.ContainsFunc(all, func(other *metapb.Region) bool { return overlap(r, other) }) {
 			s.Gone = append(s.Gone, r)
 		}
 	}
@@ -114,18 +142,23 @@ func Take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, known []*metapb.
 }
 
 // judge classifies one region by its remaining replicas.
-func (s *Survey) judge(lost []uint64, left []*replica, all, known []*metapb.Region) {
+func (s *Survey) judge(lost []uint64, reports map[uint64][]*pdpb.PeerReport, left []*replica, all, known []*metapb.Region) {
 	slices.SortFunc(left, better)
 	meta := left[0].meta()
-	var old []uint64
+	var old, silent []uint64
 	for _, r := range left {
 		if r.isOld() {
 			old = append(old, r.store)
 		}
+		if r.isSilent() {
+			silent = append(silent, r.store)
+		}
 	}
 	slices.Sort(old)
-	lost = slices.Concat(lost, old)
-	if hasMajority(meta, lost) {
+	missing := missingOn(meta, reports, left)
+	lost = slices.Concat(lost, silent, missing)
+	forced := slices.ContainsFunc(left, (*replica).isForced)
+	if hasMajority(meta, lost) && !forced {
 		s.Healthy++
 		return
 	}
@@ -160,6 +193,10 @@ func (s *Survey) judge(lost []uint64, left []*replica, all, known []*metapb.Regi
 		stuck("its replica on store %d is quarantined", best.store)
 		return
 	}
+	if late := mayGetReplica(meta, reports, missing); !forced && couldElectAnother(meta, lost, late) {
+		stuck("stores %v have no replica of it yet, and could elect a second leader once they do; wait for them, or stop one and name it as lost", late)
+		return
+	}
 	r := Region{Meta: best.meta(), Leader: best.self(), Forced: best.report.IsForceLeader, Left: storesOf(left), Old: old,
 		Term: best.report.RaftState.GetHardState().GetTerm(), Last: best.report.RaftState.GetLastIndex(), Commit: best.report.RaftState.GetHardState().GetCommit()}
 	for _, p := range r.Meta.Peers {
@@ -167,7 +204,7 @@ func (s *Survey) judge(lost []uint64, left []*replica, all, known []*metapb.Regi
 			r.Lost = append(r.Lost, p)
 		}
 	}
-	if i > 0 && better(&replica{0, left[0].report}, &replica{0, best.report}) < 0 {
+	if byLog(left[0], best) < 0 {
 		r.Ahead = left[0].store
 	}
 	s.Regions = append(s.Regions, r)
@@ -193,28 +230,6 @@ func storesOf(replicas []*replica) (stores []uint64) {
 	}
 	slices.Sort(stores)
 	return stores
-}
-
-// hasMajority reports whether a region can elect a leader without the lost stores. A joint
-// configuration needs a majority of both sets of voters.
-func hasMajority(r *metapb.Region, lost []uint64) bool {
-	for _, half := range [][]metapb.PeerRole{
-		{metapb.PeerRole_Voter, metapb.PeerRole_IncomingVoter}, {metapb.PeerRole_Voter, metapb.PeerRole_DemotingVoter},
-	} {
-		voters, left := 0, 0
-		for _, p := range r.Peers {
-			if slices.Contains(half, p.Role) {
-				voters++
-				if !slices.Contains(lost, p.StoreId) {
-					left++
-				}
-			}
-		}
-		if voters > 0 && left <= voters/2 {
-			return false
-		}
-	}
-	return true
 }
 
 func overlap(a, b *metapb.Region) bool {

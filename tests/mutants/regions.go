@@ -63,12 +63,18 @@ var Regions = append([]Mutant{
 		"next.RegionEpoch.ConfVer += uint64(len(changes))\n", ""},
 	{"tombstone-revived", "a message of an old configuration brings a removed peer back", "raftstore/apply/destroy.go",
 		"return p.Id <= last.GetId()", "return p.Id < last.GetId()"},
+	{"old-copy-unelected", "an older copy leaves its quarantine without being elected", "raftstore/peer/ready.go",
+		"p.mayAcceptOldCopy() && p.raft.Role() == raft.Leader", "p.campaigns()"},
 
 	// Split.
 	{"S4-hard-state", "the log of a child forgets the vote that its uninitialised twin gave", "raftstore/recovery/states.go",
 		"\tg.SetHardState(id, &hard)\n", ""},
 	{"S4-stranded", "a new region waits forever for replicas that missed the split", "raftstore/peer/handle.go",
 		"\tp.tickStranded(out)\n", ""},
+	{"S4-supply-restored", "a restored store takes a replica from a candidate", "raftstore/peer/missed_split.go",
+		"(p.config.Restored || out.Uncompared)", "out.Uncompared"},
+	{"S4-supply-uncompared", "a store that may be an older copy takes a replica from a candidate", "raftstore/peer/missed_split.go",
+		"(p.config.Restored || out.Uncompared)", "p.config.Restored"},
 	{"S4-pending-split", "a removed peer goes without the split that it has acknowledged", "raftstore/peer/destroy.go",
 		"case !m.TakenOver && !p.fault.halted && p.awaitsSplit(m, out):", "case false:"},
 	{"S4-no-log", "a child whose log was lost in a crash is not given one", "raftstore/recovery/inspect.go",

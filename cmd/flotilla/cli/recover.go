@@ -49,7 +49,8 @@ Use --old-copies if no store is lost, but some disks were restored from older co
 region without a majority of other replicas continues from the replica with the most
 up-to-date log. If that replica is an older copy, writes made since the copy are lost.
 
-Regions that still have a majority are not changed.`,
+Regions that still have a majority are not changed. A replica that is quarantined, or that
+its store has never received, does not count toward a majority.`,
 		Args: cobra.NoArgs,
 	}
 	c.Flags().UintSliceVar(&lost, "lost-stores", nil, "ids of the permanently lost stores")
@@ -219,7 +220,7 @@ func printRecovery(w io.Writer, r *admin.Recovery) {
 	for _, s := range r.Plan.Stuck {
 		fmt.Fprintf(w, "region %d cannot be recovered in this way: %s\n", s.ID, s.Why)
 	}
-	if len(r.Plan.Regions)+len(r.Plan.Gone) == 0 {
+	if len(r.Plan.Regions)+len(r.Plan.Gone)+len(r.Plan.Stuck) == 0 {
 		fmt.Fprintln(w, "There is nothing to recover: lost replicas are replaced automatically after schedule.max-store-down-time.")
 	}
 	fmt.Fprintf(w, "Not changed, because a majority remains: %s.\n", count(r.Plan.Healthy, "region"))
