@@ -21,7 +21,8 @@ import (
 //     lost replicas are removed and replaced as learners always are.
 
 // ForceLead asks the peer to lead although the replicas on the lost stores, and with them
-// a majority, are gone permanently. Reply gets nil once the election has begun.
+// a majority, are gone permanently. Reply gets nil once the election has begun or, for an
+// old copy that completes a majority, is due.
 type ForceLead struct {
 	Lost  []uint64 // stores
 	Reply apply.Reply

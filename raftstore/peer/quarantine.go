@@ -24,9 +24,9 @@ import (
 //   - It cannot apply the next entry (halt): its snapshot file is damaged, or the source
 //     of its merge is missing.
 //
-// A quarantined peer exchanges no Raft messages. Other regions are not affected. The
-// store reports the replica and the scheduler replaces it; it is then removed like any
-// other (destroy.go).
+// A quarantined peer exchanges no Raft messages, unless it is an old copy that campaigns
+// (old_copy.go). Other regions are not affected. The store reports the replica and the
+// scheduler replaces it; it is then removed like any other (destroy.go).
 //
 // A kept replica ignores its removal until an operator discards it (Discard). It keeps
 // its log, its rows and its key range: the store accepts no overlapping replica, and no
