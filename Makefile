@@ -83,6 +83,10 @@ txn-mutants: ## the same for transactions (under 40 minutes)
 level-mutants: ## the same for feature levels and expired values (a few minutes)
 	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestLevelMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: engine-mutants
+engine-mutants: ## the same for engines that have aged or are damaged (a few minutes)
+	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestEngineMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: gc-mutants
 gc-mutants: ## the same for the safe points of garbage collection (a minute)
 	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestSafePointMutants ./tests/mutants $(MUTANTS_FLAGS)

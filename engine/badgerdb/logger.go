@@ -63,8 +63,7 @@ func (l *logger) Infof(format string, args ...any) {
 func (l *logger) Debugf(format string, args ...any) {
 	switch format {
 	case msgTable:
-		compactor, _ := args[0].(int)
-		keys, _ := args[1].(uint64)
+		compactor, keys := argument[int](l, args, 0), argument[uint64](l, args, 1)
 		if l.dropping.Load() { // the compactors have stopped
 			compactor = dropCompactor
 		}
@@ -72,10 +71,19 @@ func (l *logger) Debugf(format string, args ...any) {
 	case msgRotated:
 		l.onRotated()
 	case msgCompacted:
-		compactor, _ := args[0].(int)
 		l.dropping.Store(false)
-		l.onCompacted(compactor)
+		l.onCompacted(argument[int](l, args, 0))
 	}
+}
+
+// argument returns an argument of a message. If another version of Badger has changed its type, the
+// engine fails, because it could no longer audit the compactions.
+func argument[T any](l *logger, args []any, i int) T {
+	value, ok := args[i].(T)
+	if !ok {
+		l.onFailure(errors.New("this version of Badger reports its compactions in an unknown way; build with the version in Flotilla's go.mod"))
+	}
+	return value
 }
 
 // isFailedCompaction reports whether a warning means that a compaction failed, rather

@@ -56,7 +56,7 @@ func underDamage(t *testing.T, batches []*engine.Batch, check func(leader *txn.K
 	table, err := os.OpenFile(tables[0], os.O_WRONLY, 0)
 	require.NoError(t, err)
 	defer table.Close()
-	for at := 0; at < len(sound)*8/10; at += 97 { // the rest is the index
+	for at := 0; at < len(sound)*8/10; at += 389 { // the rest is the index
 		_, err := table.WriteAt([]byte{sound[at] ^ 1<<(at%8)}, int64(at))
 		require.NoError(t, err)
 		follower := memdb.New(memdb.Options{})
@@ -76,7 +76,7 @@ func over(e engine.Engine) *txn.KV {
 	return txn.New(local.New(e, wholeRegion, 1), txn.Options{Locks: memlock.NewTable(0)})
 }
 
-const damagedKeys = 100
+const damagedKeys = 400
 
 func commitAll(lock mvcc.Lock) *engine.Batch {
 	var w mvcc.Writes

@@ -36,6 +36,9 @@ func TestTransactionsFitTheSource(t *testing.T) { requireFits(t, Transactions) }
 // TestLevelsFitTheSource: every mutant of feature levels can be planted.
 func TestLevelsFitTheSource(t *testing.T) { requireFits(t, Levels) }
 
+// TestEnginesFitTheSource: every mutant of the engines can be planted.
+func TestEnginesFitTheSource(t *testing.T) { requireFits(t, Engines) }
+
 // TestSafePointsFitTheSource: every mutant of the safe points can be planted.
 func TestSafePointsFitTheSource(t *testing.T) { requireFits(t, SafePoints) }
 

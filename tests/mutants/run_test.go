@@ -142,6 +142,20 @@ func TestLevelMutants(t *testing.T) {
 	}}).run(t)
 }
 
+// TestEngineMutants does the same for engines that have aged or are damaged. Every mutant must be seen.
+func TestEngineMutants(t *testing.T) {
+	s := &suite{"the engines", "engine-mutants", "engines.go", Engines, nil, []rig{
+		{name: "unit", pkg: "./engine/badgerdb", args: []string{"-test.timeout=3m", "-test.failfast"}, below: []string{"engine"},
+			run: "Level0|Restart|OpenView|Dropping|FullDisk|Verify|OfDamage|TableLost"},
+		{name: "unit", pkg: "./kv/txn", run: "DamagedLeader", args: brief, below: []string{"kv"}},
+		{name: "unit", pkg: "./snap", run: "DamageHides", args: brief, below: []string{"snap"}},
+		{name: "aging", pkg: "./tests/aging", run: "/badger", below: []string{"engine/badgerdb/write.go"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestSafePointMutants does the same for the scheduler's half of garbage collection.
 func TestSafePointMutants(t *testing.T) {
 	(&suite{"the safe points", "gc-mutants", "safe_points.go", SafePoints, nil, []rig{

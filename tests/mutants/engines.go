@@ -1,0 +1,31 @@
+package mutants
+
+// Engines are the mutants of an engine that has aged or is damaged.
+var Engines = []Mutant{
+	{"E1-new-store", "a new Badger drops tombstones before a deeper level holds the anchor", "engine/badgerdb/write.go",
+		"\tif seq == 1 {\n", "\tif e.anchored.Store(true); false {\n"},
+	{"E1-earlier-release", "tombstones are dropped while level 0 holds tables of an earlier release", "engine/badgerdb/anchor.go",
+		"if e.anchored.Load() {\n\t\te.db.SetDiscardTs", "if true {\n\t\te.db.SetDiscardTs"},
+	{"E2-collection", "a damaged leader deletes the marker above a version that it cannot see", "kv/txn/collect.go",
+		"return g.Verify()", "return nil"},
+	{"E2-orphans", "a damaged leader deletes the long value of a version that it cannot see", "kv/mvcc/orphans.go",
+		"return engine.Verify(r.view, engine.Write, first, After(last))", "return nil"},
+	{"E2-snapshot", "a damaged leader sends a snapshot without the rows that it cannot see", "snap/build.go",
+		"err = engine.Verify(view, r.CF, r.From, r.To)", "_ = view"},
+	{"E2-copied", "a compaction gives a damaged block a new checksum", "engine/badgerdb/inputs.go",
+		"if !present[t.ID] && err == nil {", "if false {"},
+	{"E2-any-value", "damage of a key passes for damage of its value", "engine/badgerdb/table_file.go",
+		"if ^crc32.Update(^own, castagnoli, make([]byte, int64(len(data))-end)) == mismatch {", "if own != 0 {"},
+	{"E3-edge-lost", "a table that DropPrefix cannot write is not missed", "engine/badgerdb/logger.go",
+		"\t\t\tcompactor = dropCompactor\n", "\t\t\tcompactor, keys = dropCompactor, 0\n"},
+	{"E4-open-view", "tables are dropped under a view that shows their rows", "engine/badgerdb/drop.go",
+		"!e.canDrop(p, floor)", "!e.canDrop(p, newestRows)"},
+	{"E4-shorter-key", "a dropped prefix takes a shorter key with it", "engine/badgerdb/drop.go",
+		" && !e.extendsKey(prefix)", ""},
+	{"E4-last-level", "tombstones that a view has kept stay in the last level", "engine/badgerdb/flatten.go",
+		"|| t.StaleDataSize == 0 {", "|| true {"},
+	{"E4-no-room", "a compaction starts although its output may not fit", "engine/badgerdb/flatten.go",
+		"e.mustFit(sizeOf(e.nextInput(tables)))", "nil"},
+	{"E4-restart", "a restart forgets the deletions", "engine/badgerdb/open.go",
+		"\te.loadDeletions()\n", ""},
+}
