@@ -30,14 +30,13 @@ func (l leading) Write(b *engine.Batch) (uint64, error) { return l.follower.Writ
 // DeleteRange deletes nothing, as if new versions had been committed right after it.
 func (l leading) DeleteRange(engine.CF, []byte, []byte) (uint64, error) { return l.LastSeq(), nil }
 
-// underDamage writes batches to a leader on Badger, the first of them to a table. It changes bytes
-// all over that table, one at a time, and calls check with the leader and a healthy follower. It
+// underDamage writes batches to a leader on Badger, each to a table. It changes bytes
+// all over the first table, one at a time, and calls check with the leader and a healthy follower. It
 // returns how often check has reported an error.
 func underDamage(t *testing.T, batches []*engine.Batch, check func(leader *txn.KV, follower engine.Engine) error) (refused int) {
 	dir := t.TempDir()
 	leader, err := badgerdb.Open(dir, badgerdb.Options{})
 	require.NoError(t, err)
-	defer func() { require.NoError(t, leader.Close()) }()
 	write := func(e engine.Engine) {
 		for i, b := range batches {
 			_, err := e.Write(b)
@@ -48,9 +47,13 @@ func underDamage(t *testing.T, batches []*engine.Batch, check func(leader *txn.K
 		}
 	}
 	write(leader)
+	require.NoError(t, leader.Close())
+	leader, err = badgerdb.Open(dir, badgerdb.Options{ReadOnly: true}) // so that no damage ends it
+	require.NoError(t, err)
+	defer func() { require.NoError(t, leader.Close()) }()
 	tables, err := filepath.Glob(filepath.Join(dir, "*.sst"))
 	require.NoError(t, err)
-	require.Len(t, tables, 1)
+	require.Len(t, tables, len(batches))
 	sound, err := os.ReadFile(tables[0])
 	require.NoError(t, err)
 	table, err := os.OpenFile(tables[0], os.O_WRONLY, 0)
