@@ -51,20 +51,21 @@ func TestRequestsForKeysDoNotPassDeletedNeighbours(t *testing.T) {
 				e = fixedBounds{e}
 			}
 			ctx := &askedContext{Context: t.Context()}
-			testDeletedNeighbours(ctx, t, e, func() uint64 { return ctx.asked })
+			// Badger remembers a run of deleted rows, so only the first request that passes it is slow.
+			testDeletedNeighbours(ctx, t, e, 1, func() uint64 { return ctx.asked })
 		})
 	}
 	t.Run("pebble", func(t *testing.T) {
 		e, err := pebbledb.Open(t.TempDir(), pebbledb.Options{})
 		require.NoError(t, err)
-		testDeletedNeighbours(t.Context(), t, e, func() uint64 {
+		testDeletedNeighbours(t.Context(), t, e, 3, func() uint64 {
 			s := e.Stats()
 			return s.CacheHits + s.CacheMisses // blocks read
 		})
 	})
 }
 
-func testDeletedNeighbours(ctx context.Context, t *testing.T, e engine.Engine, work func() uint64) {
+func testDeletedNeighbours(ctx context.Context, t *testing.T, e engine.Engine, attempts int, work func() uint64) {
 	defer func() { require.NoError(t, e.Close()) }()
 	const deleted = 30_000
 	name := func(i int) string { return fmt.Sprintf("queue/%08d", i) }
@@ -88,13 +89,13 @@ func testDeletedNeighbours(ctx context.Context, t *testing.T, e engine.Engine, w
 	kv, ref := txn.New(local.New(engine.Follow(e, engine.Lock, locks), r, 3), txn.Options{Locks: locks}), refOf(r)
 
 	// Every attempt has a new transaction, and new keys at both ends of the deleted rows. The
-	// least of three attempts leaves out what a compaction reads meanwhile.
+	// least of several attempts leaves out what a compaction reads meanwhile.
 	var start uint64
 	var keys [][]byte
 	var p txn.Prewrite
 	cost := func(prepare, request func() error) uint64 {
 		least := uint64(math.MaxUint64)
-		for range 3 {
+		for range attempts {
 			start += 10
 			p = write(start, name(int(start)), name(deleted-int(start)))
 			keys = keysOf(p)
@@ -107,13 +108,9 @@ func testDeletedNeighbours(ctx context.Context, t *testing.T, e engine.Engine, w
 		}
 		return least
 	}
-	scan := cost(nil, func() error {
-		_, err := kv.Scan(ctx, ref, txn.Read{At: start}, txn.Scan{Limit: 1})
-		return err
-	})
-	require.Greater(t, scan, uint64(100), "a scan passes all deleted rows, and the counter shows it")
 
 	prewrite := func() error { return errOf(kv.Prewrite(ctx, ref, p)) }
+	costs := map[string]uint64{}
 	for _, c := range []struct {
 		name             string
 		prepare, request func() error
@@ -144,8 +141,16 @@ func testDeletedNeighbours(ctx context.Context, t *testing.T, e engine.Engine, w
 		}, func() error { return errOf(kv.Commit(ctx, ref, start, start+1, keys)) }},
 		{"resolution", prewrite, func() error { return kv.ResolveLocks(ctx, ref, []txn.Resolution{{Start: start}}, nil) }},
 	} {
-		if got := cost(c.prepare, c.request); got > scan/5 {
-			t.Errorf("%s: %d units of work, and a scan over all deleted rows takes %d", c.name, got, scan)
+		costs[c.name] = cost(c.prepare, c.request)
+	}
+	scan := cost(nil, func() error {
+		_, err := kv.Scan(ctx, ref, txn.Read{At: start}, txn.Scan{Limit: 1})
+		return err
+	})
+	require.Greater(t, scan, uint64(100), "a scan passes all deleted rows, and the counter shows it")
+	for name, got := range costs {
+		if got > scan/5 {
+			t.Errorf("%s: %d units of work, and a scan over all deleted rows takes %d", name, got, scan)
 		}
 	}
 }
