@@ -35,7 +35,7 @@ const (
 
 // Both remedies of the manual make a full store accept writes again, without a restart of the store.
 func TestAFullStoreComesBack(t *testing.T) {
-	for _, kind := range []string{"pebble"} {
+	for _, kind := range []string{"badger", "pebble"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			if !apart(t) {
@@ -101,9 +101,9 @@ func startSmallStore(t *testing.T, kind string) *smallStore {
 	defer cancel()
 	s.Cluster, err = process.StartCluster(ctx, process.ClusterOptions{
 		Binary: binary, Dir: dir, Stores: 1, Engine: kind,
-		RaftStore: "raft-log-gc-tick-interval = '200ms'\nraft-log-flush-interval = '3s'\n",
+		RaftStore: "raft-entry-max-size = '1MiB'\nraft-log-gc-tick-interval = '200ms'\nraft-log-flush-interval = '3s'\n",
 		Env: []string{
-			fmt.Sprintf("FLOTILLA_STORAGE_RESERVE_SPACE=%dB", reserve), "FLOTILLA_STORAGE_MEMTABLE_SIZE=16MiB",
+			fmt.Sprintf("FLOTILLA_STORAGE_RESERVE_SPACE=%dB", reserve), "FLOTILLA_STORAGE_MEMTABLE_SIZE=40MiB",
 			fmt.Sprintf("FLOTILLA_RAFT_ENGINE_TARGET_FILE_SIZE=%dB", segmentBytes),
 			"FLOTILLA_GC_RUN_INTERVAL=500ms", "FLOTILLA_GC_POLL_INTERVAL=500ms",
 		},
@@ -117,7 +117,7 @@ func startSmallStore(t *testing.T, kind string) *smallStore {
 }
 
 func (s *smallStore) write(prefix string, rows, size int) {
-	for from, step := 0, (512<<10)/size; from < rows; from += step {
+	for from, step := 0, (256<<10)/size; from < rows; from += step {
 		require.NoError(s.t, s.db.Update(s.t.Context(), func(tx *client.Tx) error {
 			for i := from; i < min(from+step, rows); i++ {
 				value := make([]byte, size)
