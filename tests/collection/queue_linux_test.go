@@ -50,7 +50,8 @@ func TestQueue(t *testing.T) {
 
 func runQueue(t *testing.T, engine string) {
 	dir := t.TempDir()
-	c, db := start(t, dir, engine, "FLOTILLA_GC_LIFE_TIME=10s", "FLOTILLA_GC_RUN_INTERVAL=5s", "FLOTILLA_GC_POLL_INTERVAL=5s")
+	c, db := start(t, dir, engine, "FLOTILLA_GC_LIFE_TIME=10s", "FLOTILLA_GC_RUN_INTERVAL=5s", "FLOTILLA_GC_POLL_INTERVAL=5s",
+		"FLOTILLA_RAFT_ENGINE_TARGET_FILE_SIZE=8MiB") // steps of 64 MiB would hide the engine's growth, or look like it
 	q := &queue{db: db, random: rand.NewChaCha8([32]byte{})}
 	for q.tail < backlog {
 		require.NoError(t, q.append(t.Context()))
