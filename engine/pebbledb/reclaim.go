@@ -12,7 +12,8 @@ const (
 	// lookInterval is the time between two looks at the deletions and the disk.
 	lookInterval = time.Second
 
-	// gatherLooks is how many looks deletions gather before they are compacted.
+	// gatherLooks is how many looks deletions gather before they are compacted. On a nearly
+	// full disk a pause of the writers ends that time.
 	gatherLooks = 10
 
 	// restShare is how many times its own duration the engine rests after compacting deletions,
@@ -24,7 +25,7 @@ const (
 // push old ones down, so a store that deletes and then writes little would keep the space.
 type reclaimer struct {
 	*Engine
-	looks   int       // since deletions were first seen
+	looks   int       // since deletions were first seen; negative after a lack of room
 	owed    bool      // tables may hold tombstones that deletions does not count
 	rested  time.Time // the end of the rest
 	lastSeq uint64    // at the last look
@@ -57,7 +58,7 @@ func (r *reclaimer) look() error {
 	if !some {
 		return nil
 	}
-	if r.looks++; r.looks <= 0 || r.looks%gatherLooks != 0 {
+	if r.looks++; r.looks <= 0 || r.looks%gatherLooks != 0 && (writing || !short) {
 		return nil
 	}
 	if writing && !short && time.Now().Before(r.rested) {
