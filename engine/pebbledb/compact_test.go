@@ -59,10 +59,11 @@ type heap struct {
 	t           *testing.T
 	disk        *sizedDisk
 	rows, value int
+	memtables   int64 // bytes
 }
 
 func newHeap(t *testing.T, value int, look time.Duration) *heap {
-	h := &heap{t: t, disk: &sizedDisk{MemFS: vfs.NewCrashableMem()}, rows: heapBytes / value, value: value}
+	h := &heap{t: t, disk: &sizedDisk{MemFS: vfs.NewCrashableMem()}, rows: heapBytes / value, value: value, memtables: 256 << 10}
 	h.disk.leave(1 << 40)
 	h.open(look)
 	t.Cleanup(func() { require.NoError(t, h.Close()) })
@@ -73,7 +74,7 @@ func newHeap(t *testing.T, value int, look time.Duration) *heap {
 
 func (h *heap) open(look time.Duration) {
 	var err error
-	h.Engine, err = pebbledb.OpenSmall("db", pebbledb.Options{FS: h.disk, MemtableBytes: 256 << 10}, look)
+	h.Engine, err = pebbledb.OpenSmall("db", pebbledb.Options{FS: h.disk, MemtableBytes: h.memtables}, look)
 	require.NoError(h.t, err)
 }
 
@@ -267,6 +268,23 @@ func TestNoTableIsDroppedThatASnapshotShows(t *testing.T) {
 	require.NoError(t, err)
 	h.requireRows(view, all)
 	require.Zero(t, dropped)
+}
+
+func TestNoRangeIsDroppedThatHasRowsAgain(t *testing.T) {
+	t.Parallel()
+	h := newHeap(t, 16<<10, never)
+	require.NoError(t, h.DropFamily(engine.Raw))
+	h.requireRows(h.Snapshot(), all)
+}
+
+// The value files are too young when the deletions are compacted, and nothing happens afterwards.
+func TestAnIdleEngineRewritesValueFilesOnceTheyAreOld(t *testing.T) {
+	t.Parallel()
+	h := newHeap(t, 16<<10, never)
+	h.memtables = 3 << 20 // the files must be three seconds old
+	h.restart(often)
+	h.keep(func(i int) bool { return i%10 == 0 })
+	require.Eventually(t, func() bool { return h.disk.used() < heapBytes/2 }, time.Minute, often)
 }
 
 // Rows return to ranges that were just found empty, while tables are dropped and value files are

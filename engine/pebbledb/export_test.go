@@ -8,6 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/engine"
 )
 
 // OpenSmall opens an engine whose tables and levels are so small that a few MiB fill several
@@ -43,6 +45,13 @@ func (e *Engine) Drop() (int, error) {
 		return 0, err
 	}
 	return e.dropDeleted(e.life)
+}
+
+// DropFamily drops a family as if it had just been found empty.
+func (e *Engine) DropFamily(cf engine.CF) error {
+	lower, upper := bounds(cf, nil, nil)
+	_, _, err := e.dropSome(e.life, []span{{lower, upper}})
+	return err
 }
 
 // Break has the engine notice a storage failure.
