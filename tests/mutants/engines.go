@@ -28,4 +28,12 @@ var Engines = []Mutant{
 		"e.mustFit(sizeOf(e.nextInput(tables)))", "nil"},
 	{"E4-restart", "a restart forgets the deletions", "engine/badgerdb/open.go",
 		"\te.loadDeletions()\n", ""},
+	{"E5-open-snapshot", "pebble's tables are dropped under a snapshot that shows their rows", "engine/pebbledb/drop.go",
+		"err != nil || shown {", "err != nil {"},
+	{"E5-written-since", "a range is dropped that has rows again", "engine/pebbledb/drop.go",
+		"} else if !empty {", "} else if !empty && false {"},
+	{"E5-no-room", "a compaction of pebble fills the disk", "engine/pebbledb/room.go",
+		"if free-bytes >= (taken+bytes)/3 {", "if true {"},
+	{"E5-last-level", "tombstones that a snapshot has kept stay in pebble's last level", "engine/pebbledb/compact.go",
+		"e.rewrite(ctx, last)", "nil"},
 }
