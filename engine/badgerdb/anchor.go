@@ -69,6 +69,6 @@ func (e *Engine) lowerAnchor() error {
 	if e.probeRoom(e.opts.MemtableBytes) != nil {
 		return nil // the flush would wait for disk space
 	}
-	defer e.compactions.Store(0) // it has merged nothing
+	defer e.compactions.Store(0) // Stats counts those that merge tables
 	return e.flush()
 }

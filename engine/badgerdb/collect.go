@@ -28,12 +28,13 @@ import (
 // rows again, above the tombstones of rows that were deleted since, and compactions
 // that drop the tombstones bring those rows back (4.9.6).
 type collector struct {
-	usage   usage               // written under Engine.writing
-	written map[string]struct{} // likewise: the stored keys written during a step; nil: there is none
-	leaving leaving
-	running sync.Mutex   // held during a round
-	budget  budget       // of the round under way
-	removed atomic.Int64 // files
+	usage     usage               // written under Engine.writing
+	written   map[string]struct{} // likewise: the stored keys written during a step; nil: there is none
+	leaving   leaving
+	running   sync.Mutex   // held during a round
+	budget    budget       // of the round under way
+	notBefore time.Time    // of the next round, while the engine is quiet
+	removed   atomic.Int64 // files
 }
 
 // leaving are files that no row points to as of a sequence number.
@@ -48,6 +49,9 @@ const (
 
 	// collectRest is how much longer the collector rests than it works, within its budget.
 	collectRest = 3
+
+	// futileRest is the same after a round that has freed next to nothing.
+	futileRest = 100
 
 	// removeRest leaves the disk to others between two steps of removing a file.
 	removeRest = 15 * time.Millisecond
@@ -65,9 +69,7 @@ func (e *Engine) collect() {
 	var err error
 	for err == nil {
 		if err = e.rest(collectInterval); err == nil {
-			e.collector.running.Lock()
-			err = e.collectOnce(e.tolerance())
-			e.collector.running.Unlock()
+			err = e.collectDue()
 		}
 	}
 	switch {
@@ -77,6 +79,29 @@ func (e *Engine) collect() {
 	default:
 		_ = e.fail(errors.Wrap(err, "reclaim the space of old values"))
 	}
+}
+
+// collectDue runs a round. The sample may miss a few large
+// values, which then look like garbage wherever they are moved. So a quiet engine rests for long
+// after a round that has copied nearly all that it meant to free.
+func (e *Engine) collectDue() error {
+	e.collector.running.Lock()
+	defer e.collector.running.Unlock()
+	began, before := time.Now(), e.blobs.Bytes()
+	if began.Before(e.collector.notBefore) && e.isQuiet() {
+		return cmp.Or(e.removeFiles(), e.flushLeaving())
+	}
+	err := e.collectOnce(e.tolerance())
+	if copied := e.blobs.Bytes() - before; copied > 0 && len(e.collector.leaving.files) > 0 && e.isQuiet() {
+		full, leaving := e.blobs.Full(), int64(0)
+		for _, number := range e.collector.leaving.files {
+			leaving += full[number]
+		}
+		if copied > leaving/10*9 {
+			e.collector.notBefore = time.Now().Add(futileRest * time.Since(began))
+		}
+	}
+	return err
 }
 
 // learnUsage scans all rows, unless the sample is already representative.
@@ -199,7 +224,7 @@ func (e *Engine) collectOnce(t tolerance) error {
 // flushLeaving starts a flush. Otherwise the collected files would stay until later writes cause one.
 func (e *Engine) flushLeaving() error {
 	l := &e.collector.leaving
-	if l.flushing || e.stopped() != nil {
+	if len(l.files) == 0 || l.flushing || e.stopped() != nil {
 		return nil
 	}
 	_, err := e.startFlush()

@@ -27,8 +27,10 @@ const mostPrefixes = 32
 // deadPrefixes returns stored prefixes without a live row that hold whole tables, and the size of
 // those tables.
 func (e *Engine) deadPrefixes() (prefixes [][]byte, size int64, err error) {
-	sizes := map[string]int64{}
-	for _, t := range e.db.Tables() {
+	sizes, tables := map[string]int64{}, e.db.Tables()
+	slices.SortFunc(tables, func(a, b badger.TableInfo) int { return y.CompareKeys(a.Left, b.Left) })
+	var runs []engine.Range
+	for _, t := range tables {
 		left, right := y.ParseKey(t.Left), y.ParseKey(t.Right)
 		cf := engine.CF(left[0])
 		if left[0] != right[0] || !cf.Valid() || t.Level == 0 {
@@ -38,8 +40,17 @@ func (e *Engine) deadPrefixes() (prefixes [][]byte, size int64, err error) {
 		if err != nil {
 			return nil, 0, err
 		}
-		if prefix := shortestPrefix(left, run); ok && prefix != nil && bytes.HasPrefix(right, prefix) {
+		if !ok {
+			continue
+		}
+		if prefix := shortestPrefix(left, run); prefix != nil && bytes.HasPrefix(right, prefix) {
 			sizes[string(prefix)] += int64(t.OnDiskSize)
+		}
+		if !slices.ContainsFunc(runs, run.Equal) {
+			runs = append(runs, run)
+		}
+		if len(runs) == mostEmptied { // the next run would displace the first
+			break
 		}
 	}
 	largest := slices.SortedFunc(maps.Keys(sizes), func(a, b string) int { return cmp.Compare(sizes[b], sizes[a]) })
@@ -71,6 +82,9 @@ func prefixEnd(prefix []byte) []byte {
 	return nil
 }
 
+// drainTime is for how long new iterators may be held back.
+const drainTime = 500 * time.Millisecond
+
 // dropDead removes the tables within those of the prefixes that are empty for every view.
 func (e *Engine) dropDead(ctx context.Context, prefixes [][]byte) error {
 	for _, prefix := range prefixes {
@@ -78,6 +92,12 @@ func (e *Engine) dropDead(ctx context.Context, prefixes [][]byte) error {
 			return err
 		}
 	}
+	if err := e.checkDropInput(prefixes); err != nil { // found later, damage would fail the engine
+		return err
+	}
+	e.reclaimer.dropping.Store(true)
+	defer e.reclaimer.dropping.Store(false)
+
 	// DropPrefix would wait for the memtables and the compactors while it blocks everybody.
 	if _, err := e.writeMemtables(ctx); err != nil && !errors.As(err, new(*engine.NoRoom)) {
 		return err
@@ -86,7 +106,7 @@ func (e *Engine) dropDead(ctx context.Context, prefixes [][]byte) error {
 		return err
 	}
 	defer e.endSteering()
-	if err := e.flattenWhile(func() (bool, error) { return false, nil }); err != nil {
+	if err := e.awaitCompactions(); err != nil {
 		return err
 	}
 
@@ -100,19 +120,35 @@ func (e *Engine) dropDead(ctx context.Context, prefixes [][]byte) error {
 	if len(prefixes) == 0 {
 		return nil
 	}
-	dropped, edges, top := e.planDrop(prefixes)
-	// The deeper levels come first, so their tables are gone when level 0 is compacted.
-	if err := e.mustFit(sizeOf(edges) + max(0, sizeOf(top)-sizeOf(dropped))); err != nil {
-		return err
+	if dropped, edges, top := e.planDrop(prefixes); e.mustFit(sizeOf(edges)+sizeOf(top)) != nil {
+		// The deeper levels come first, so level 0 can use the space of their dropped tables,
+		// unless an iterator keeps the files. Its reader could not go on to close it.
+		if err := e.mustFit(sizeOf(edges) + max(0, sizeOf(top)-sizeOf(dropped))); err != nil {
+			return err
+		}
+		reopen, drained := e.iterators.drain(drainTime)
+		defer reopen()
+		if !drained {
+			return e.noRoom()
+		}
 	}
-	e.reclaimer.fits.Store(true)
-	defer e.reclaimer.fits.Store(false)
 	e.discardUpTo(floor)
 	before := sizeOf(e.db.Tables())
 	if err := e.dropPrefixes(prefixes); err != nil {
 		return e.fail(cause(err))
 	}
 	e.deleted.forget(before - sizeOf(e.db.Tables()))
+	return nil
+}
+
+// checkDropInput checks the tables that DropPrefix may rewrite.
+func (e *Engine) checkDropInput(prefixes [][]byte) error {
+	_, edges, top := e.planDrop(prefixes)
+	for _, t := range append(edges, top...) {
+		if err := checkTable(e.dir, t.ID, nil, nil); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -175,11 +211,8 @@ func (e *Engine) dropPrefixes(prefixes [][]byte) error {
 	}
 	defer e.inputs.thaw()
 	all := append(slices.Clone(prefixes), scratchKey)
-	_, edges, top := e.planDrop(all)
-	for _, t := range append(edges, top...) {
-		if err := checkTable(e.dir, t.ID, nil, nil); err != nil {
-			return err
-		}
+	if err := e.checkDropInput(all); err != nil {
+		return err
 	}
 	if err := e.syncApart(); err != nil {
 		return err

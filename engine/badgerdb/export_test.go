@@ -199,3 +199,6 @@ func (e *Engine) FlattenAll(ctx context.Context) error {
 		return tables[0].Level < tables[len(tables)-1].Level, nil
 	})
 }
+
+// WaitsForRoom reports whether a compaction is paused for lack of disk space.
+func (e *Engine) WaitsForRoom() bool { return e.starved.Load() > 0 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/y"
@@ -33,18 +34,23 @@ func (e *Engine) flatten(ctx context.Context, mostTables int) (seq uint64, err e
 	if err := e.anchor(); err != nil {
 		return 0, err
 	}
-	if err := e.touchStale(); err != nil {
+	// Without room, each attempt would only add a table to level 0.
+	if err := e.mustFitCompaction(e.level0Input(e.db.Tables())); err != nil {
 		return 0, err
+	}
+	e.discardHidden()
+	if err := e.awaitCompactions(); err != nil { // they may have begun under an older view
+		return 0, err
+	}
+	staleErr := e.touchStale()
+	if staleErr != nil && !errors.As(staleErr, new(*engine.NoRoom)) {
+		return 0, staleErr
 	}
 	if seq, err = e.writeMemtables(ctx); err != nil {
 		return 0, err
 	}
-	e.writing.Lock()
-	floor := e.floor()
-	e.discardUpTo(floor)
-	e.writing.Unlock()
+	floor := e.discardHidden()
 
-	defer e.reclaimer.fits.Store(false)
 	level0 := 0 // compactions of it
 	err = e.flattenWhile(func() (bool, error) {
 		tables := e.db.Tables()
@@ -67,11 +73,25 @@ func (e *Engine) flatten(ctx context.Context, mostTables int) (seq uint64, err e
 		case level0 > 1+mostTables:
 			return false, errOutrun
 		}
-		err := cmp.Or(ctx.Err(), e.stopped(), e.mustFit(sizeOf(e.nextInput(tables))))
-		e.reclaimer.fits.Store(err == nil)
-		return true, err
+		return true, cmp.Or(ctx.Err(), e.stopped(), e.mustFitCompaction(e.nextInput(tables)))
 	})
-	return min(seq, floor), err
+	return min(seq, floor), cmp.Or(err, staleErr)
+}
+
+// discardHidden lets compactions drop all that no view shows, and returns the oldest view. Writes
+// do the same, but a view may have been closed since the last one.
+func (e *Engine) discardHidden() (floor uint64) {
+	e.writing.Lock()
+	defer e.writing.Unlock()
+	floor = e.floor()
+	e.discardUpTo(floor)
+	return floor
+}
+
+// mustFitCompaction returns *engine.NoRoom unless a compaction can copy all of its input without
+// waiting for room (awaitRoom).
+func (e *Engine) mustFitCompaction(input []badger.TableInfo) error {
+	return e.mustFit(sizeOf(input) + e.opts.MemtableBytes)
 }
 
 // anchor lets the compactions in a directory of an earlier release drop versions.
@@ -82,7 +102,7 @@ func (e *Engine) anchor() error {
 	}
 	e.writing.Lock()
 	defer e.writing.Unlock()
-	if err := cmp.Or(e.stopped(), e.mustFit(sizeOf(e.level0Input(e.db.Tables()))+e.opts.MemtableBytes)); err != nil {
+	if err := cmp.Or(e.stopped(), e.mustFitCompaction(e.level0Input(e.db.Tables()))); err != nil {
 		return err
 	}
 	if err := e.flush(); err != nil {
@@ -93,32 +113,45 @@ func (e *Engine) anchor() error {
 
 // touchStale makes Flatten rewrite the tables of the last level that hold tombstones, which an
 // open view has kept from being dropped. For each it writes an entry that hides nothing.
-func (e *Engine) touchStale() error {
+func (e *Engine) touchStale() (err error) {
+	tables := e.db.Tables()
+	var stale [][]byte
+	for _, t := range tables {
+		if t.Level == tables[len(tables)-1].Level && t.StaleDataSize > 0 {
+			stale = append(stale, bytes.Clone(y.ParseKey(t.Left)))
+		}
+	}
+	if len(stale) == 0 {
+		return nil
+	}
+	// These entries and the anchor may share a table, which then overlaps all that lies between.
+	first := slices.MinFunc(stale, bytes.Compare)
+	before := func(t badger.TableInfo) bool { return bytes.Compare(y.ParseKey(t.Right), first) < 0 }
+	if err := e.mustFitCompaction(slices.DeleteFunc(tables, before)); err != nil {
+		return err
+	}
+
 	e.writing.Lock()
 	defer e.writing.Unlock()
 	if err := e.stopped(); err != nil {
 		return err
 	}
-	tables, touched := e.db.Tables(), false
-	first := e.db.NewTransactionAt(fillVersion, false)
-	for _, t := range tables {
-		if t.Level < tables[len(tables)-1].Level || t.StaleDataSize == 0 {
-			continue
-		}
-		key := bytes.Clone(y.ParseKey(t.Left))
-		for _, err := first.Get(key); err == nil; _, err = first.Get(key) { // a row of that very version
+	defer notePanic(&err)
+	oldest := e.db.NewTransactionAt(fillVersion, false)
+	for _, key := range stale {
+		_, err := oldest.Get(key)
+		for ; err == nil; _, err = oldest.Get(key) { // the entry would replace a row of its own version
 			key = append(key, 0)
 		}
-		if _, err := e.writeOwn(fillVersion, nil, &badger.Entry{Key: key, ExpiresAt: 1}); err != nil {
+		if err == badger.ErrKeyNotFound {
+			_, err = e.writeOwn(fillVersion, nil, &badger.Entry{Key: key, ExpiresAt: 1})
+		}
+		if err != nil {
 			return e.fail(errors.Wrap(cause(err), "mark a table for compaction"))
 		}
-		touched = true
-	}
-	if !touched {
-		return nil
 	}
 	// A memtable is known to have become a table only by the batches in it.
-	_, err := e.write(&engine.Batch{})
+	_, err = e.write(&engine.Batch{})
 	return err
 }
 
@@ -187,6 +220,15 @@ type flattenEnd struct{ err error }
 // which is called before each of its compactions, returns true and no error.
 // REQUIRES: steering is held.
 func (e *Engine) flattenWhile(proceed func() (bool, error)) (err error) {
+	// A compaction that waits for disk space cannot be ended, and Flatten would wait with it.
+	for began := time.Now(); e.starved.Load() > 0; {
+		if time.Since(began) > 2*roomInterval {
+			return e.noRoom()
+		}
+		if err := e.rest(watchInterval); err != nil {
+			return err
+		}
+	}
 	e.reclaimer.proceed = proceed
 	e.reclaimer.active.Store(true)
 	defer e.reclaimer.active.Store(false)
@@ -202,6 +244,12 @@ func (e *Engine) flattenWhile(proceed func() (bool, error)) (err error) {
 		return e.fail(errors.Wrap(cause(err), "compact"))
 	}
 	return nil
+}
+
+// awaitCompactions waits for the compactions under way. The next ones begin 50 ms later at the earliest.
+// REQUIRES: steering is held.
+func (e *Engine) awaitCompactions() error {
+	return e.flattenWhile(func() (bool, error) { return false, nil })
 }
 
 func (e *Engine) onFlatten() {

@@ -13,13 +13,15 @@ import (
 //
 // Badger does not say which tables a compaction reads, and deletes them when it ends. An open
 // iterator keeps all tables on the disk. So one is held while compactions run, and the tables that
-// have left the database are checked before it is closed.
+// have left the database are checked before it is closed. If the process dies in the moment between
+// the end of a compaction and that check, its input stays unchecked.
 type inputs struct {
 	mu      sync.Mutex
 	dir     string
 	db      *badger.DB // nil until the engine is open
 	running map[int]bool
-	frozen  bool // Badger cannot open an iterator now
+	damage  error // the first error of a check
+	frozen  bool  // Badger cannot open an iterator now
 
 	pin    *badger.Iterator // nil: no compaction runs
 	pinned []badger.TableInfo
@@ -56,7 +58,7 @@ func (in *inputs) catchUp() error {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if in.pin == nil {
-		return nil
+		return in.damage
 	}
 	return in.renew()
 }
@@ -96,15 +98,15 @@ func (in *inputs) newPin() *badger.Iterator {
 }
 
 // replace checks the tables that only the present iterator keeps, and goes on with another one.
-func (in *inputs) replace(pin *badger.Iterator) (err error) {
+func (in *inputs) replace(pin *badger.Iterator) error {
 	tables := in.db.Tables()
 	present := make(map[uint64]bool, len(tables))
 	for _, t := range tables {
 		present[t.ID] = true
 	}
 	for _, t := range in.pinned {
-		if !present[t.ID] && err == nil {
-			err = checkTable(in.dir, t.ID, nil, nil)
+		if !present[t.ID] && in.damage == nil {
+			in.damage = checkTable(in.dir, t.ID, nil, nil)
 		}
 	}
 	if pin != in.pin {
@@ -113,7 +115,7 @@ func (in *inputs) replace(pin *badger.Iterator) (err error) {
 	if in.pin = pin; pin != nil {
 		in.pinned = tables
 	}
-	return err
+	return in.damage
 }
 
 func (in *inputs) release() {

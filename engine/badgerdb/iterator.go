@@ -22,6 +22,7 @@ type iterator struct {
 	deleted  int  // rows passed since the last live one
 	older    int  // versions of row passed
 	valid    bool // the iterator is positioned at row
+	closed   bool
 	err      error
 }
 
@@ -41,6 +42,7 @@ func (s *snapshot) Iterator(cf engine.CF, o engine.IterOptions) engine.Iterator 
 		return engine.BrokenIterator(err)
 	}
 	o.Lower, o.Upper = bounds(nil, cf, o)
+	s.engine.iterators.enter()
 	return &iterator{
 		snapshot: s,
 		opts:     o,
@@ -290,8 +292,12 @@ func (it *iterator) ValueLen() (n int, err error) {
 func (it *iterator) Err() error { return it.err }
 
 func (it *iterator) Close() error {
-	it.valid = false
+	if it.closed {
+		return nil
+	}
+	it.valid, it.closed = false, true
 	it.it.Close()
+	it.snapshot.engine.iterators.leave()
 	if it.opts.Verify {
 		return it.snapshot.engine.verifyRange(it.opts.Lower, it.opts.Upper)
 	}

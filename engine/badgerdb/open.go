@@ -34,6 +34,8 @@ type Engine struct {
 	flushing  atomic.Int32 // callers of Flush that wait for steering
 	reclaimer reclaimer
 	pressure  pressure
+	iterators gate
+	starved   atomic.Int32 // callers that wait for disk space
 
 	// writing is held during every change of the database. It is locked before mu.
 	writing   sync.Mutex

@@ -60,12 +60,14 @@ func (e *Engine) freeBytes() int64 {
 }
 
 // spareBytes is the disk space that the engine's own compactions leave to writers.
-func (e *Engine) spareBytes() int64 { return e.opts.MemtableBytes / 4 }
+func (e *Engine) spareBytes() int64 { return e.opts.MemtableBytes / 2 }
 
 // mustFit returns *engine.NoRoom unless so many bytes can be written.
 func (e *Engine) mustFit(bytes int64) error {
 	if bytes+e.spareBytes() > e.freeBytes() {
-		return &engine.NoRoom{Dir: e.dir, Err: syscall.ENOSPC}
+		return e.noRoom()
 	}
 	return nil
 }
+
+func (e *Engine) noRoom() error { return &engine.NoRoom{Dir: e.dir, Err: syscall.ENOSPC} }

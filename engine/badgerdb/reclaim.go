@@ -18,13 +18,14 @@ import (
 type reclaimer struct {
 	crossed chan []byte // a stored key in a long run of deleted rows
 
-	running  sync.Mutex // held during a round, and guards the next two fields
+	running  sync.Mutex // held during a round, and guards the next three fields
 	settled  deletedAt  // as of the previous round
-	searched int64      // the estimate of deleted bytes when a search last found no dead tables
+	wasTight bool       // likewise
+	searched int64      // the estimate of deleted bytes when a search last found too few dead tables
 
-	proceed func() (bool, error) // under Engine.steering; see flattenWhile
-	active  atomic.Bool          // Flatten runs
-	fits    atomic.Bool          // the disk has room for the compaction under way
+	proceed  func() (bool, error) // under Engine.steering; see flattenWhile
+	active   atomic.Bool          // Flatten runs
+	dropping atomic.Bool          // tables are about to be dropped
 }
 
 // deletedAt is the estimate of deleted bytes as of a sequence number.
@@ -105,24 +106,35 @@ func (e *Engine) reclaimDue() error {
 	deleted := min(r.settled.bytes, now.bytes)
 	r.settled, r.searched = now, min(r.searched, deleted)
 
+	// Nothing is done for less than least bytes, and the tree is flattened when one in share
+	// bytes is deleted.
 	least, share, tight := e.opts.MemtableBytes/2, int64(3), e.pressure.tight.Load()
 	if tight {
-		least, share = least/4, 16
+		least, share = e.opts.MemtableBytes/8, 16
 	}
 	if deleted < least {
 		return nil
 	}
-	size := sizeOf(e.db.Tables())
+	tables := e.db.Tables()
+	size := sizeOf(tables)
 	takes := time.Duration(float64(size+e.opts.MemtableBytes) / flattenSpeed * float64(time.Second))
 	flattens := deleted*share >= size && e.pressure.writesAtMost(e.memtable.size, takes)
 	var err error
+	if tight != r.wasTight {
+		r.searched, r.wasTight = 0, tight
+	}
 	if (tight || !flattens) && deleted-r.searched >= least {
+		// Requests wait while a drop compacts level 0. Unless the disk is tight, it must free
+		// more than it rewrites, and with busy writers a tenth of all tables.
 		worth := least
+		if !tight {
+			worth = max(worth, sizeOf(e.level0Input(tables)))
+		}
 		if !tight && !e.isQuiet() {
-			worth = max(4*least, size/10)
+			worth = max(worth, size/10)
 		}
 		var found int64
-		if found, err = e.dropTables(context.Background(), worth); err == nil && found < least {
+		if found, err = e.dropTables(context.Background(), worth); err == nil && found < worth && (found < least || e.isQuiet()) {
 			r.searched = deleted
 		}
 	}
@@ -149,8 +161,8 @@ func (e *Engine) dropTables(ctx context.Context, worth int64) (found int64, err 
 	return found, e.dropDead(ctx, prefixes)
 }
 
-// flattenTables flattens the tree. settled is the part of the deleted bytes that no view shows.
-func (e *Engine) flattenTables(ctx context.Context, mostTables int, settled int64) error {
+// flattenTables flattens the tree. unseen is the part of the deleted bytes that no view shows.
+func (e *Engine) flattenTables(ctx context.Context, mostTables int, unseen int64) error {
 	defer e.logReclaimed("compacted tables with deleted rows")()
 	began, before := e.deletedNow(), sizeOf(e.db.Tables())
 	seq, err := e.flatten(ctx, mostTables)
@@ -160,9 +172,9 @@ func (e *Engine) flattenTables(ctx context.Context, mostTables int, settled int6
 		return err
 	}
 	if seq >= began.seq {
-		settled = began.bytes
+		unseen = began.bytes
 	}
-	e.deleted.forget(settled)
+	e.deleted.forget(unseen)
 	e.writing.Lock()
 	defer e.writing.Unlock()
 	e.emptied.prune(seq)
@@ -219,6 +231,9 @@ func (e *Engine) compact(ctx context.Context) error {
 	err := errFlushWaits
 	for err == errFlushWaits {
 		err = e.flattenTables(ctx, mostNewTables, 0)
+	}
+	if errors.As(valuesErr, new(*engine.NoRoom)) {
+		valuesErr = e.collectAll(ctx)
 	}
 	return cmp.Or(err, valuesErr)
 }

@@ -206,7 +206,7 @@ func TestAFullDiskStartsNoCompactionButDropsDeletedTables(t *testing.T) {
 	maps.Copy(rows, fill(t, e, "m", filledRows, shortValue))
 	settle(t, e)
 
-	disk.size.Store(tableBytes(dir) + 1<<20)
+	disk.size.Store(tableBytes(dir) + 2<<20)
 	for _, key := range []string{"a00000", "m07999"} { // their table overlaps all others
 		var b engine.Batch
 		b.Delete(engine.Raw, []byte(key))
@@ -215,12 +215,67 @@ func TestAFullDiskStartsNoCompactionButDropsDeletedTables(t *testing.T) {
 	}
 	require.ErrorAs(t, engine.Compact(t.Context(), e), new(*engine.NoRoom))
 
-	disk.size.Add(1 << 20) // for the tombstones
 	deletePrefix(t, e, "a", rows)
 	before := tableBytes(dir)
 	require.NoError(t, engine.Compact(t.Context(), e))
 	require.Less(t, tableBytes(dir), before*6/10)
 	require.Equal(t, rows, contents(t, e))
+}
+
+// nearlyFull returns an engine with a deleted range, on a disk that has so much room left.
+func nearlyFull(t *testing.T, liveRows int, room int64) (e *badgerdb.Engine, dir string) {
+	dir, disk := t.TempDir(), &limited{FS: vfs.Default}
+	disk.size.Store(1 << 40)
+	e = open(t, dir, lazy.WithValues(disk)).(*badgerdb.Engine)
+	t.Cleanup(func() { require.NoError(t, e.Close()) })
+	fill(t, e, "a", liveRows, shortValue)
+	rows := fill(t, e, "m", filledRows/2, shortValue)
+	settle(t, e)
+	deletePrefix(t, e, "m", rows)
+	require.NoError(t, e.WriteMemtables(t.Context()))
+	disk.size.Store(tableBytes(dir) + room)
+	return e, dir
+}
+
+// The drop would wait for the space of the tables, and the reader that keeps them for the drop.
+func TestAFullDiskDropsNoTablesThatAnIteratorKeeps(t *testing.T) {
+	e, dir := nearlyFull(t, filledRows/4, 1<<20)
+	before, view := tableBytes(dir), e.Snapshot()
+	it := view.Iterator(engine.Raw, engine.IterOptions{})
+	require.ErrorAs(t, e.DropDeadTables(t.Context()), new(*engine.NoRoom))
+	require.NoError(t, it.Close())
+	view.Close()
+	require.NoError(t, e.DropDeadTables(t.Context()))
+	require.Less(t, tableBytes(dir), before/2)
+}
+
+func TestAFullDiskDropsTablesAlthoughACompactionWaitsForRoom(t *testing.T) {
+	e, dir := nearlyFull(t, 100, 900<<10)
+	before := tableBytes(dir)
+	for range 10 { // tables of level 0
+		put(t, e, "b", "v")
+		require.NoError(t, e.Rotate())
+	}
+	require.Eventually(t, e.WaitsForRoom, time.Minute, time.Millisecond)
+	require.NoError(t, engine.Compact(t.Context(), e))
+	require.Less(t, tableBytes(dir), before/2)
+}
+
+// Ten more tables would make Badger start the compaction that does not fit.
+func TestAFullDiskGetsNoTablesFromAttemptsToCompact(t *testing.T) {
+	dir, disk := t.TempDir(), &limited{FS: vfs.Default}
+	disk.size.Store(1 << 40)
+	e := open(t, dir, lazy.WithValues(disk))
+	defer func() { require.NoError(t, e.Close()) }()
+	rows := fill(t, e, "k", filledRows/2, shortValue)
+	view := e.Snapshot()
+	thin(t, e, rows)
+	settle(t, e)
+	view.Close()
+	disk.size.Store(tableBytes(dir) + 2<<20)
+	before := e.(*badgerdb.Engine).Tables()
+	require.ErrorAs(t, engine.Compact(t.Context(), e), new(*engine.NoRoom))
+	require.Equal(t, before, e.(*badgerdb.Engine).Tables())
 }
 
 // steps returns how many hundred steps a scan of all rows takes.

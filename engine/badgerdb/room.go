@@ -209,6 +209,9 @@ const roomInterval = time.Second
 func (e *Engine) probeRoom(bytes int64) error {
 	e.probing.Lock()
 	defer e.probing.Unlock()
+	if e.freeBytes() < bytes {
+		return e.noRoom()
+	}
 	return probe(e.dir, bytes)
 }
 
@@ -217,7 +220,7 @@ func (e *Engine) probeRoom(bytes int64) error {
 func (e *Engine) awaitRoom(ctx context.Context) error {
 	for told := false; ; told = true {
 		need := e.opts.MemtableBytes
-		if e.reclaimer.fits.Load() {
+		if e.reclaimer.dropping.Load() { // space is about to be freed, but only after this compaction
 			need = e.spareBytes() / 2
 		}
 		err := e.probeRoom(need)
@@ -225,6 +228,8 @@ func (e *Engine) awaitRoom(ctx context.Context) error {
 			return err
 		}
 		if !told {
+			e.starved.Add(1)
+			defer e.starved.Add(-1)
 			e.opts.Logger.Warn("compaction paused: the disk is full; free some space", "dir", e.dir)
 		}
 		select {

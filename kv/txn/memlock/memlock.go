@@ -147,21 +147,27 @@ const fillRows = 256
 // that from the engine.
 func (t *Table) fill() {
 	gap, room := t.locks.gap, min(fillRows, t.limit-t.locks.byKey.Len())
+	var rows []engine.Op
 	err := t.read(gap.from, gap.to, func(key, value []byte) (more bool) {
-		if room == 0 {
-			return false
+		if more = len(rows) < room; more {
+			rows = append(rows, engine.Op{Key: bytes.Clone(key), Value: bytes.Clone(value)})
 		}
-		room--
-		t.locks.gap = &span{after(key), gap.to}
-		t.put(key, value)
-		return true
+		return more
 	})
-	if err == nil && room > 0 {
+	if err != nil {
+		return
+	}
+	for _, row := range rows {
+		t.locks.gap = &span{after(row.Key), gap.to}
+		t.put(row.Key, row.Value)
+	}
+	if len(rows) < room {
 		t.locks.gap = nil
 	}
 }
 
-// read calls visit with the rows of [from, to) until it returns false.
+// read calls visit with the rows of [from, to) until it returns false. After an error the visited
+// rows may not be all that their range holds.
 func (t *Table) read(from, to []byte, visit func(key, value []byte) (more bool)) error {
 	view := t.engine.Snapshot()
 	defer view.Close()
@@ -173,7 +179,8 @@ func (t *Table) read(from, to []byte, visit func(key, value []byte) (more bool))
 			return err
 		}
 		if !visit(it.Key(), value) {
-			return nil
+			to = after(it.Key())
+			break
 		}
 	}
 	if err := it.Err(); err != nil {
