@@ -19,6 +19,10 @@ const (
 	sweepTransactions = 8
 )
 
+// primaryDelay is how long after a lock has expired EndLocks still expects the primary lock. A busy
+// store or an election may delay it, and until it is written no heartbeat can extend its life.
+const primaryDelay = 60_000 // milliseconds
+
 // EndLocks ends every lock of the transactions that started at or before upTo, as garbage
 // collection requires. It asks the leaders of the whole key space, which counts as a read at
 // upTo: a transaction that locks a key afterwards commits later than upTo.
@@ -27,6 +31,9 @@ const (
 // spareAfter and is still alive keeps its locks, and EndLocks returns the start of the oldest
 // one, or 0. All others are rolled back. After an error, any of the locks may remain.
 // If the stores refuse to end one transaction, EndLocks ends the others before it reports that.
+//
+// A transaction is alive until its primary lock expires. If it has not written that lock yet, it
+// is alive until a minute after another of its locks has expired.
 func (c *Client) EndLocks(ctx context.Context, upTo, spareAfter Timestamp) (oldestSpared Timestamp, err error) {
 	s := &sweep{client: c, upTo: upTo, spareAfter: uint64(spareAfter)}
 	ranges := newTasks(c.options.Env, sweepRegions)
@@ -129,7 +136,11 @@ func (s *sweep) endTransaction(ctx context.Context, held []*kvrpcpb.LockInfo) (e
 			return err
 		}
 	}
-	status, err := c.txStatus(ctx, checkOf(held[0], 0, now))
+	check := checkOf(held[0], 0, now)
+	if check.expired && now != endOfTime {
+		check.expired = physical(now)-physical(start)-held[0].LockTtl > primaryDelay
+	}
+	status, err := c.txStatus(ctx, check)
 	switch {
 	case err != nil:
 		return err

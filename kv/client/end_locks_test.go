@@ -90,7 +90,7 @@ func TestEndLocksSparesOnlyYoungLiveTransactions(t *testing.T) {
 	old := f.abandon("c", "c", "p")
 	early := f.abandon("d", "q") // its primary lock is on its way
 	young := f.abandon("e", "e", "r")
-	f.row("e").lock.ttl = 10 * ttl // a heartbeat
+	f.row("e").lock.ttl = 30 * ttl // a heartbeat
 	end := func() uint64 {
 		spared, err := c.EndLocks(ctx, client.Timestamp(young), client.Timestamp(old))
 		require.NoError(t, err)
@@ -100,10 +100,13 @@ func TestEndLocksSparesOnlyYoungLiveTransactions(t *testing.T) {
 	require.Equal(t, 3, f.locks())
 	require.Equal(t, []uint64{commit, commit}, []uint64{f.row("a").committed(whole), f.row("n").committed(whole)})
 	require.Equal(t, []string{"-", "-", "-", "-"}, values(ctx, t, c, "b", "o", "c", "p"))
-	f.clock += (ttl + 1) << 18
+	f.clock += (ttl + 59_000) << 18
+	require.Equal(t, early, end(), "a busy store or an election may delay the primary lock")
+	require.Equal(t, 3, f.locks())
+	f.clock += 2000 << 18
 	require.Equal(t, young, end())
 	require.Equal(t, 2, f.locks())
-	f.clock += 10 * ttl << 18
+	f.clock += 30 * ttl << 18
 	require.Zero(t, end())
 	require.Zero(t, f.locks())
 }

@@ -5,14 +5,19 @@
 //
 //  1. It takes the cluster's time minus the life of versions, but no time after a hold.
 //  2. It looks for live transactions before that time, and stops at the oldest. This pass over
-//     the locks ends only those of dead transactions, which any reader may do.
+//     the locks ends only those of dead transactions.
 //  3. It publishes the transaction safe point. The same write checks the holds again, so a hold
 //     that was set meanwhile is honoured, and a later one for an earlier time is refused.
 //  4. It ends all locks before the published time.
 //  5. It moves the GC safe point, and with it the collect point.
-//  6. It ends the younger locks of transactions that have expired or are decided, because readers
-//     pay for each of them. It does not change a live transaction. This pass neither moves nor
-//     holds a safe point: the round succeeds even if the pass fails or is cut off after a minute.
+//  6. It ends the younger locks of dead transactions, because readers pay for each of them. This
+//     pass neither moves nor holds a safe point: the round succeeds even if the pass fails or is
+//     cut off after a minute.
+//
+// A transaction is dead if it is decided, if its primary lock has expired, or if that lock is
+// missing and another of its locks expired more than a minute ago. Any reader may end such a
+// transaction. Its client may still be running, if it has sent no heartbeat in time or needs that
+// long for the primary lock; the commit then fails. Steps 2 and 6 change no other transaction.
 //
 // When a client moves the GC safe point, a round of step 4 alone follows.
 //

@@ -100,8 +100,8 @@ func (c *Collector) endLocks(ctx context.Context, r safepoint.Round, again bool,
 	return nil
 }
 
-// endDeadLocks ends the locks of expired and decided transactions of any age. Collection does not
-// depend on that, so it stores nothing, and leaves to the next round what it cannot do.
+// endDeadLocks ends the locks of dead transactions of any age. Collection does not depend on that,
+// so it stores nothing, and leaves to the next round what it cannot do.
 func (c *Collector) endDeadLocks(ctx context.Context, r safepoint.Round) {
 	limited, cancel := env.WithTimeout(ctx, c.o.Env, deadLocksLimit)
 	defer cancel()

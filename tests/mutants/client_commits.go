@@ -39,4 +39,6 @@ var clientCommits = []Mutant{
 		"len(page) >= lockPage {", "len(page) > lockPage {"},
 	{"T24-spares-old", "EndLocks spares a live transaction of any age", "kv/client/end_locks.go",
 		"if start > s.spareAfter {", "if start >= s.spareAfter {"},
+	{"T23-late-primary", "EndLocks rolls back a transaction whose primary lock is a few seconds late", "kv/client/end_locks.go",
+		"LockTtl > primaryDelay", "LockTtl > 0"},
 }
