@@ -102,7 +102,8 @@ func (kv *KV) Rollback(ctx context.Context, ref region.Ref, start uint64, users 
 func (kv *KV) lockable(users [][]byte) [][]byte {
 	invalid := func(user []byte) bool { return kv.limits.CheckKey(user) != nil }
 	if slices.ContainsFunc(users, invalid) {
-		if valid := slices.DeleteFunc(slices.Clone(users), invalid); len(valid) > 0 {
+		valid := moveToFront(kv.reorderable(users), func(user []byte) bool { return !invalid(user) })
+		if len(valid) > 0 {
 			return valid
 		}
 	}

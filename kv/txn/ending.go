@@ -58,13 +58,16 @@ func (kv *KV) end(ctx context.Context, ref region.Ref, e *ending) error {
 			return err
 		}
 	}
-	primary, writes, err := kv.checkEnding(ctx, ref, e)
+	done := map[string]bool{}
+	primary, writes, err := kv.checkEnding(ctx, ref, e, done)
 	if err != nil || !writes {
 		return err
 	}
 	begun := false
-	err = inPieces(e.users, primary, kv.keysFit, func(users [][]byte) error {
-		err := kv.endPiece(ctx, ref, e, users)
+	err = inPieces(e.users, primary, kv.keysFit, func(users [][]byte) (err error) {
+		if !done[string(users[0])] { // or each repetition after a time-out would get less far
+			err = kv.endPiece(ctx, ref, e, users)
+		}
 		begun = begun || err == nil
 		return err
 	})
@@ -80,8 +83,9 @@ func (kv *KV) endPiece(ctx context.Context, ref region.Ref, e *ending, users [][
 }
 
 // checkEnding decides all keys of an ending without writing. It returns the index of the key that
-// the transaction's locks name as their primary key, and whether anything is left to write.
-func (kv *KV) checkEnding(ctx context.Context, ref region.Ref, e *ending) (primary int, writes bool, err error) {
+// the transaction's locks name as their primary key, and whether anything is left to write. It
+// marks in done the first key of each piece that has nothing to write.
+func (kv *KV) checkEnding(ctx context.Context, ref region.Ref, e *ending, done map[string]bool) (primary int, writes bool, err error) {
 	var named []byte
 	err = inPieces(e.users, noPrimary, kv.keysFit, func(users [][]byte) error {
 		keys := encodeKeys(users)
@@ -93,7 +97,7 @@ func (kv *KV) checkEnding(ctx context.Context, ref region.Ref, e *ending) (prima
 			}
 			return e.steps(d, keys)
 		}})
-		writes = writes || pieceWrites
+		writes, done[string(users[0])] = writes || pieceWrites, !pieceWrites
 		return err
 	})
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 //
 //  1. Each piece decides under its latches, and writes nothing. An error ends the request.
 //  2. Each piece decides again and writes, one after the other. The piece of the primary key is
-//     the first, because that key decides the transaction.
+//     the first, because that key decides the transaction. Keys that a prewrite only checks are
+//     left out, and so are the pieces of a commit or rollback that had nothing to write.
 //
 // Other requests may come between the pieces. The protocol allows that: the pieces are like the
 // requests of one transaction to several regions.

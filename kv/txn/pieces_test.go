@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -217,6 +218,89 @@ func TestOneRoundInPieces(t *testing.T) {
 	b := newSmall(t)
 	require.ErrorAs(t, errOf(prewrite(b, txn.OnePhase, 0)), new(*request.Invalid), "its client cannot fall back")
 	require.Empty(t, b.locked())
+}
+
+// checking returns an async prewrite that locks its first four keys, and only checks the other four.
+func checking() txn.Prewrite {
+	p := numbered(10, 8)
+	p.Protocol, p.MaxCommit, p.Secondaries = txn.Async, 1000, keysOf(p)[1:4]
+	for i := 4; i < 8; i++ {
+		p.Mutations[i].Op, p.Mutations[i].Value = txn.CheckNotExists, nil
+	}
+	return p
+}
+
+// An async commit has committed with its last lock, so no check may fail after that.
+func TestChecksComeBeforeTheLastLock(t *testing.T) {
+	insert := func(b *both) {
+		other := write(20, "00007")
+		require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, other)))
+		require.NoError(t, errOf(b.kv.Commit(t.Context(), b.ref, 20, 30, keysOf(other))))
+	}
+	for name, b := range map[string]*both{"one write": newBoth(t), "pieces": newSmall(t)} {
+		first, err := b.kv.Prewrite(t.Context(), b.ref, checking())
+		require.NoError(t, err, name)
+		insert(b)
+		again, err := b.kv.Prewrite(t.Context(), b.ref, checking())
+		require.NoError(t, err, name)
+		require.Equal(t, first, again, name)
+
+		require.NoError(t, errOf(b.kv.Commit(t.Context(), b.ref, 10, 40, keysOf(checking())[:4])))
+		again, err = b.kv.Prewrite(t.Context(), b.ref, checking())
+		require.NoError(t, err, name)
+		require.EqualValues(t, 40, again, name)
+	}
+
+	b := newSmall(t)
+	insert(b)
+	require.ErrorAs(t, errOf(b.kv.Prewrite(t.Context(), b.ref, checking())), new(txn.KeyErrors))
+	require.Empty(t, b.locked())
+
+	for call := 1; ; call++ {
+		b := newSmall(t)
+		b.failing, b.failure = call, &region.NotLeader{}
+		if errOf(b.kv.Prewrite(t.Context(), b.ref, checking())) == nil {
+			break
+		}
+		require.Empty(t, b.locked(), "call %d of the backend follows the last lock", call)
+	}
+}
+
+// A client repeats a request that has timed out. Each attempt has time to check all keys, and to
+// write one piece.
+func TestRepeatedEndingMakesProgress(t *testing.T) {
+	const pieces = 8
+	for name, end := range endings {
+		b, p := newSmall(t), numbered(10, 4*pieces)
+		p.Primary = p.Mutations[13].Key
+		require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, p)))
+		for left := pieces - 1; left >= 0; left-- {
+			b.failing, b.failure = pieces+3, context.DeadlineExceeded
+			err := end(t.Context(), b, keysOf(p))
+			b.failing = 0
+			require.Len(t, b.locked(), 4*left, name)
+			require.Equal(t, left == 0, err == nil, "%s: %v", name, err)
+		}
+	}
+}
+
+// A copy of the list would take 24 bytes for each key, which has three in the message.
+func TestLongListsOfKeysAreNotCopied(t *testing.T) {
+	for name, end := range endings {
+		b, keys := newBoth(t), slices.Repeat([][]byte{[]byte("b"), []byte("a")}, 1<<17)
+		if name == "rollback" {
+			keys[7] = nil // cannot be locked
+		}
+		require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, write(10, "a", "b"))))
+		for range 2 { // the list still has all keys
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			require.NoError(t, end(t.Context(), b, keys), name)
+			runtime.ReadMemStats(&after)
+			require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(12*len(keys)), name)
+			require.Empty(t, b.locked(), name)
+		}
+	}
 }
 
 // A commit in one phase writes no lock, and so no copy of the primary key.

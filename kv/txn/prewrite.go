@@ -40,10 +40,12 @@ const (
 	NotExists   = percolator.NotExists
 )
 
-// Prewrite locks the keys of the request, or none if one of them is in the way. For OnePhase it
-// commits them instead, and returns the commit time; for Async it returns the smallest commit
-// time that these keys allow. It returns 0 if the transaction must go on in two phases. It fails
-// with KeyErrors, TooOld or a store error.
+// Prewrite locks the keys of the request. For OnePhase it commits them instead, and returns the
+// commit time; for Async it returns the smallest commit time that these keys allow. It returns 0
+// if the transaction must go on in two phases. It fails with KeyErrors, TooOld or a store error.
+//
+// It checks all keys before it locks any. A request that exceeds one write is written in pieces,
+// so a store error, or a transaction that comes between two pieces, may leave some keys locked.
 func (kv *KV) Prewrite(ctx context.Context, ref region.Ref, p Prewrite) (commit uint64, err error) {
 	if err := kv.checkPrewrite(&p); err != nil {
 		return 0, err
@@ -79,20 +81,20 @@ func (kv *KV) prewriteAtOnce(ctx context.Context, ref region.Ref, p Prewrite) (c
 // prewriteInPieces serves a checked request that is too large for one write. One phase needs one
 // write, so it falls back. A failure may leave locks, which end like those in other regions.
 func (kv *KV) prewriteInPieces(ctx context.Context, ref region.Ref, p Prewrite) (commit uint64, err error) {
-	all, fits := p.Mutations, func(some []Mutation) bool { return kv.mutationsFit(&p, some) }
 	if p.Protocol == OnePhase {
 		p.Protocol = TwoPhase
 	}
-	err = inPieces(all, noPrimary, fits, func(some []Mutation) error {
-		piece := p
-		piece.Mutations, piece.Protocol = some, TwoPhase // which calculates no commit time
-		_, err := kv.rehearse(ctx, ref, &kv.newPrewrite(piece).command)
-		return err
-	})
-	if err != nil {
-		return 0, err
+	// An async commit has committed with its last lock. So keys that get no lock are checked only
+	// before the first, and their errors do not count if an earlier copy has written all locks.
+	var checks []Mutation
+	p.Mutations, checks = separateChecks(p.Mutations)
+	_, failed := kv.rehearsePrewrite(ctx, ref, p, checks)
+	writes, err := kv.rehearsePrewrite(ctx, ref, p, p.Mutations)
+	if err != nil || writes && failed != nil {
+		return 0, cmp.Or(err, failed)
 	}
-	err = inPieces(all, primaryIndex(&p), fits, func(some []Mutation) error {
+	fits := func(some []Mutation) bool { return kv.mutationsFit(&p, some) }
+	err = inPieces(p.Mutations, primaryIndex(&p), fits, func(some []Mutation) error {
 		p.Mutations = some
 		least, err := kv.prewriteAtOnce(ctx, ref, p)
 		if commit = max(commit, least); err == nil && least == 0 {
@@ -104,6 +106,33 @@ func (kv *KV) prewriteInPieces(ctx context.Context, ref region.Ref, p Prewrite) 
 		return 0, err
 	}
 	return commit, nil
+}
+
+// separateChecks takes out the mutations that lock nothing, unless no other would be left.
+func separateChecks(all []Mutation) (rest, checks []Mutation) {
+	isCheck := func(m Mutation) bool { return m.Op == CheckNotExists }
+	locks := func(m Mutation) bool { return !isCheck(m) }
+	if !slices.ContainsFunc(all, isCheck) || !slices.ContainsFunc(all, locks) {
+		return all, nil
+	}
+	return slices.DeleteFunc(slices.Clone(all), isCheck), slices.DeleteFunc(slices.Clone(all), locks)
+}
+
+// rehearsePrewrite decides some mutations of a prewrite without writing, and reports whether any
+// of them would write.
+func (kv *KV) rehearsePrewrite(ctx context.Context, ref region.Ref, p Prewrite, all []Mutation) (writes bool, err error) {
+	if len(all) == 0 {
+		return false, nil
+	}
+	p.Protocol = TwoPhase // which calculates no commit time
+	fits := func(some []Mutation) bool { return kv.mutationsFit(&p, some) }
+	err = inPieces(all, noPrimary, fits, func(some []Mutation) error {
+		p.Mutations = some
+		pieceWrites, err := kv.rehearse(ctx, ref, &kv.newPrewrite(p).command)
+		writes = writes || pieceWrites
+		return err
+	})
+	return writes, err
 }
 
 // primaryIndex returns the index of the primary key among sorted mutations, or noPrimary.

@@ -36,7 +36,8 @@ type Options struct {
 }
 
 // KV serves transactional requests. Its methods may be called from any goroutine. Keys in
-// requests and answers are user keys, never encoded.
+// requests and answers are user keys, never encoded. A method may reorder a list of keys that is
+// too long for one write.
 type KV struct {
 	backend backend.Backend
 	env     env.Env
@@ -102,9 +103,36 @@ func (kv *KV) sortedKeys(users [][]byte) ([][]byte, error) {
 	if sorted {
 		return users, nil
 	}
-	users = slices.Clone(users)
+	users = kv.reorderable(users)
 	slices.SortFunc(users, bytes.Compare)
-	return slices.CompactFunc(users, bytes.Equal), nil
+	var last []byte
+	return moveToFront(users, func(user []byte) bool {
+		repeated := bytes.Equal(user, last)
+		last = user
+		return !repeated
+	}), nil
+}
+
+// reorderable returns a copy of a short list of keys, and a long one itself. Only the size of a
+// message limits that list, and its copy can be eight times as large as the message.
+func (kv *KV) reorderable(users [][]byte) [][]byte {
+	if len(users) > kv.limits.WriteKeys/rowsOfKey {
+		return users
+	}
+	return slices.Clone(users)
+}
+
+// moveToFront moves the wanted keys to the front, in their order, and returns them. The other keys
+// stay in the list, so that its owner can repeat the request.
+func moveToFront(users [][]byte, wanted func(user []byte) bool) [][]byte {
+	n := 0
+	for i, user := range users {
+		if wanted(user) {
+			users[n], users[i] = user, users[n]
+			n++
+		}
+	}
+	return users[:n]
 }
 
 func encodeKeys(users [][]byte) []percolator.Key {

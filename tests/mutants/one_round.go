@@ -54,6 +54,8 @@ var oneRound = []Mutant{
 		"if from == nil && len(keys) == resolveKeys &&", "if false &&"},
 	{"T37-primary-piece-last", "a large request ends other locks before the primary lock", "kv/txn/pieces.go",
 		"if primary >= half {", "if false {"},
+	{"T37-late-check", "a repeated prewrite in pieces reports a conflict after its last lock", "kv/txn/prewrite.go",
+		"writes && failed != nil", "failed != nil || writes && false"},
 	{"T37-half-done-refused", "a large commit reports a region error after it has committed the primary key", "kv/txn/ending.go",
 		"if err != nil && begun && primary != noPrimary {", "if false {"},
 	{"T21-late-resolver", "a slow resolver of a collected transaction gets an error", "kv/txn/resolve.go",
