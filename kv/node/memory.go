@@ -26,6 +26,7 @@ type shares struct {
 	requests int64 // that are received or in service
 	answers  int64 // large ones that are being made or sent
 	locks    int64 // of transactions
+	spare    int64 // what all of them leave
 }
 
 const mib = 1 << 20
@@ -63,10 +64,12 @@ func divide(limit int64, engine string, c *Config) (s shares, least int64) {
 		}
 		least += o.times * *o.share
 	}
+	s.spare = limit - processBytes
 	for _, o := range owners {
 		if left := limit - least; o.set == 0 && left > 0 {
 			*o.share = max(o.need, min(o.most, o.need+left*o.part/100/o.times)/mib*mib)
 		}
+		s.spare -= o.times * *o.share
 	}
 	if s.peer = int64(c.RaftStore.PeerPendingBytes); s.peer == 0 {
 		s.peer = min(s.writes, max(entries, 64*mib))
@@ -126,21 +129,26 @@ func (c *Config) shares() shares {
 	return s
 }
 
-// largestAnswer returns the size that a single answer may have. It may exceed the share of all
-// answers, and take a quarter of the memory that minimums and configured sizes leave. That is half
-// while it is being encoded.
-func (c *Config) largestAnswer() int {
-	minimums, least := divide(0, c.engine(), c)
-	return int(min(minimums.answers+max(0, int64(c.Storage.MemoryLimit)-least)/4, math.MaxInt32))
+// iteratorBytes is the answer to client-go's iterator over values of 256 KiB, with the longest keys.
+const iteratorBytes = 66 * mib
+
+// largestAnswer returns the size that a single answer may have. Its memory is three quarters of the
+// share of answers, and what all shares leave. It is there twice while it is being encoded, so it
+// gets half of that. Under a small limit half is too little for clients, and the answer counts only
+// once, like the others in the share.
+func (s shares) largestAnswer() int {
+	reserved := s.answers / 4 * 3
+	memory := reserved + max(0, s.spare)
+	return int(min(max(memory/2, reserved, min(memory, iteratorBytes)), math.MaxInt32))
 }
 
 // rawAnswerBytes is the largest raw answer. kv/client accepts messages of up to 256 MiB.
 const rawAnswerBytes = 192 * mib
 
 // rawLimits returns the limits of raw requests.
-func (c *Config) rawLimits() request.Limits {
+func (s shares) rawLimits() request.Limits {
 	l := request.DefaultLimits()
-	l.AnswerBytes = min(c.largestAnswer(), rawAnswerBytes)
+	l.AnswerBytes = min(s.largestAnswer(), rawAnswerBytes)
 	return l
 }
 

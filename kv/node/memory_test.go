@@ -40,6 +40,7 @@ func TestMemoryIsDivided(t *testing.T) {
 				require.Zero(t, *share%mib)
 				*share /= mib
 			}
+			got.spare = 0
 			require.Equal(t, c.want, got)
 			require.Equal(t, c.least, least/mib)
 		})
@@ -57,7 +58,14 @@ func TestSharesFitTheLimit(t *testing.T) {
 			if engine == Badger {
 				memtables = 4 * s.memtable
 			}
-			require.LessOrEqual(t, processBytes+memtables+s.cache+s.logCache+2*(s.writes+s.messages+s.requests)+s.answers+s.locks, limit)
+			sum := processBytes + memtables + s.cache + s.logCache + 2*(s.writes+s.messages+s.requests) + s.answers + s.locks
+			require.LessOrEqual(t, sum, limit)
+
+			others, largest := sum-s.answers/4*3, int64(s.largestAnswer())
+			require.LessOrEqual(t, others+largest, limit)
+			if limit >= 1<<30 || largest > max(iteratorBytes, s.answers/4*3) {
+				require.LessOrEqual(t, others+2*largest, limit, "while the largest answer is encoded")
+			}
 		}
 	}
 }
@@ -67,10 +75,9 @@ func TestLargestAnswerGrowsWithTheLimit(t *testing.T) {
 	for limit, value := range map[quantity.Size]int{512 * mib: 256 << 10, 4 << 30: 3 * mib, 8 << 30: 6 * mib} {
 		c := DefaultConfig()
 		c.Storage.Engine, c.Storage.DataDir, c.Storage.MemoryLimit = Badger, t.TempDir(), limit
-		c = c.InForce()
-		require.GreaterOrEqual(t, c.largestAnswer(), 256*(value+8<<10), limit)
-		require.LessOrEqual(t, 2*c.largestAnswer(), int(limit)/2, limit)
-		require.Equal(t, min(c.largestAnswer(), 192*mib), c.rawLimits().AnswerBytes, limit)
+		s := c.settle()
+		require.GreaterOrEqual(t, s.largestAnswer(), 256*(value+8<<10), limit)
+		require.Equal(t, min(s.largestAnswer(), 192*mib), s.rawLimits().AnswerBytes, limit)
 	}
 }
 

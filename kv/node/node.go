@@ -287,7 +287,7 @@ func (n *Node) serve() error {
 		ClusterID:   n.ident.cluster,
 		Incarnation: n.incarnation(),
 		Backend:     regions,
-		Raw:         raw.New(regions, raw.Options{Env: n.host.Clock, Room: room, Limits: n.config.rawLimits()}),
+		Raw:         raw.New(regions, raw.Options{Env: n.host.Clock, Room: room, Limits: n.memory.rawLimits()}),
 		Txn:         n.txn,
 		Room:        room,
 		Raft:        n.store,

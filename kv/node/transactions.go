@@ -34,7 +34,7 @@ func (n *Node) followLocks() (raftstore.Follow, error) {
 // transactions returns the transaction layer over b. Its large answers share room with raw ones.
 func (n *Node) transactions(b backend.Backend, room request.Room) *txn.KV {
 	return txn.New(b, txn.Options{
-		Env: n.host.Clock, Locks: n.locks, Now: n.timestamp, Upgraded: n.upgraded, Room: room, AnswerBytes: n.config.largestAnswer(),
+		Env: n.host.Clock, Locks: n.locks, Now: n.timestamp, Upgraded: n.upgraded, Room: room, AnswerBytes: n.memory.largestAnswer(),
 	})
 }
 

@@ -35,6 +35,10 @@ func (r *Room) Take(bytes int) error {
 // Size returns the limit.
 func (r *Room) Size() int { return int(min(r.limit, math.MaxInt)) }
 
+// mostOfOne returns the most that one answer counts for, as in request.SizedRoom. A client that
+// reads a larger one slowly thus leaves a quarter of the room to others.
+func (r *Room) mostOfOne() int { return r.Size() / 4 * 3 }
+
 // Give releases the bytes of a successful Take.
 func (r *Room) Give(bytes int) { r.making.Add(-int64(bytes)) }
 

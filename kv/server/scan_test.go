@@ -108,6 +108,36 @@ func TestLargeAnswersForClientGo(t *testing.T) {
 	})
 }
 
+// An answer that is larger than the room leaves a quarter of it to others, also until it is read.
+func TestUnreadAnswerLeavesRoom(t *testing.T) {
+	room := server.NewRoom(8 << 20)
+	r := start(t, func(o *server.Options) {
+		o.Room = room
+		o.Txn = txn.New(o.Backend, txn.Options{Locks: memlock.NewTable(0), Room: room})
+	})
+	call := unaryDoor(r)
+	for i := range 16 {
+		write(t, call, ms(1), ms(2), numbered(2*i, 2, string(make([]byte, 3<<18)))...)
+	}
+	scan := func(limit uint32) *kvrpcpb.ScanRequest {
+		return &kvrpcpb.ScanRequest{Context: kctx(), Version: ms(3), Limit: limit}
+	}
+	l := r.open(t)
+	id := l.send(wrap(t, scan(32)))
+	_, err := l.Header() // the answer is encoded
+	require.NoError(t, err)
+	require.Eventually(t, func() bool {
+		got := new(kvrpcpb.ScanResponse)
+		call(t, scan(2), got)
+		return len(got.Pairs) == 2
+	}, patience, time.Millisecond)
+	second := new(kvrpcpb.ScanResponse)
+	call(t, scan(32), second)
+	require.NotNil(t, second.RegionError.GetServerIsBusy(), "only one answer may exceed the room")
+	require.Equal(t, 32, len(l.collect(1)[id].GetScan().GetPairs()))
+	require.Eventually(t, func() bool { return room.Bytes() == 0 }, patience, time.Millisecond)
+}
+
 // client-go sends such a scan to the first region, and would repeat it after any region error.
 func TestReverseScanFromTheEndNeedsTheLastRegion(t *testing.T) {
 	r := start(t, nil)

@@ -148,7 +148,7 @@ func New(o Options) *Server {
 	if s.room == nil {
 		s.room = NewRoom(o.Limits.AnswerBytes)
 	}
-	s.room.unsent = s.codec.Unsent
+	s.room.unsent, s.codec.MostCounted = s.codec.Unsent, s.room.mostOfOne()
 	s.raftStreams, s.endRaftStreams = context.WithCancelCause(context.Background())
 	if s.raw == nil {
 		s.raw = raw.New(o.Backend, raw.Options{Env: o.Env, Room: s.room})

@@ -34,7 +34,7 @@ type stream struct {
 type answer struct {
 	id       uint64
 	response *tikvpb.BatchCommandsResponse_Response
-	bytes    int // about its size on the wire
+	bytes    int // about its size on the wire; in the queue, at most Room.mostOfOne
 }
 
 func newStream(ctx context.Context, s *Server, rpc tikvpb.Tikv_BatchCommandsServer) *stream {
@@ -82,6 +82,7 @@ func (st *stream) answer(in *admitted, answers ...answer) {
 	in.done(len(answers))
 	bytes := 0
 	for i := range answers {
+		answers[i].bytes = min(answers[i].bytes, st.server.room.mostOfOne())
 		bytes += answers[i].bytes
 	}
 	queued := &st.server.room.queued

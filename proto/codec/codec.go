@@ -16,6 +16,10 @@ type Codec struct {
 	pool     mem.BufferPool
 	aliasing sync.Map // reflect.Type -> bool, see alias.go
 	unsent   atomic.Int64
+
+	// MostCounted, unless it is 0, is the most that one message adds to Unsent. It must be set
+	// before the codec is used.
+	MostCounted int
 }
 
 // largeMessage is the size from which on a message counts as unsent.
@@ -88,12 +92,16 @@ func (c *Codec) Unsent() int64 { return c.unsent.Load() }
 // loan counts one large message until gRPC gives its memory back.
 type loan struct {
 	codec *Codec
+	size  int64           // as it is counted
 	lost  runtime.Cleanup // gRPC does not free the buffers of a broken connection
 }
 
 func (c *Codec) lend(size int) *loan {
+	if c.MostCounted > 0 {
+		size = min(size, c.MostCounted)
+	}
 	c.unsent.Add(int64(size))
-	l := &loan{codec: c}
+	l := &loan{codec: c, size: int64(size)}
 	l.lost = runtime.AddCleanup(l, func(n int64) { c.unsent.Add(-n) }, int64(size))
 	return l
 }
@@ -104,7 +112,7 @@ func (l *loan) Get(size int) *[]byte { return l.codec.pool.Get(size) }
 func (l *loan) Put(data *[]byte) {
 	l.lost.Stop()
 	runtime.KeepAlive(l)
-	l.codec.unsent.Add(-int64(len(*data)))
+	l.codec.unsent.Add(-l.size)
 	l.codec.pool.Put(data)
 }
 
