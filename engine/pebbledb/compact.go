@@ -115,6 +115,7 @@ func (e *Engine) turnMemtable(ctx context.Context) error {
 	if err := e.room.fits(min(e.unflushed.bytes.Load(), e.opts.memtableSize())); err != nil {
 		return err
 	}
+	flushed := e.unflushed.turn()
 	var done <-chan struct{}
 	err := e.use(ctx, "flush", func() (err error) {
 		done, err = e.db.AsyncFlush()
@@ -125,6 +126,7 @@ func (e *Engine) turnMemtable(ctx context.Context) error {
 	}
 	select {
 	case <-done:
+		flushed()
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)

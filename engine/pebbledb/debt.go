@@ -1,13 +1,14 @@
 package pebbledb
 
 import (
+	"context"
 	"sync/atomic"
 
 	"github.com/flotillakv/flotilla/engine"
 )
 
 // memtableStop and level0Stop are how many full memtables, and layers of tables in level 0,
-// make pebble stop writers. From level0Compact layers on it compacts them. Each such compaction
+// stop writers. From level0Compact layers on, pebble compacts them. Each such compaction
 // rewrites the whole level below, so the more layers share one, the less a row costs.
 const (
 	memtableStop  = 12
@@ -20,9 +21,19 @@ const entryBytes = 100
 
 // unflushed estimates how many bytes the memtables hold. Pebble reports how large they
 // are, but not how full the newest one is.
-type unflushed struct{ bytes atomic.Int64 }
+type unflushed struct{ bytes, total atomic.Int64 }
 
-func (u *unflushed) wrote(bytes int) { u.bytes.Add(int64(bytes)) }
+func (u *unflushed) wrote(bytes int) {
+	u.total.Add(int64(bytes))
+	u.bytes.Add(int64(bytes))
+}
+
+// turn is called before a flush of all memtables, and its result after that flush. It removes the
+// error that the estimate has gathered: only what was written in between can be unflushed.
+func (u *unflushed) turn() (flushed func()) {
+	before := u.total.Load()
+	return func() { u.bytes.Store(u.total.Load() - before) }
+}
 
 // flushed accounts for a flush of the given bytes.
 func (u *unflushed) flushed(bytes uint64) { u.bytes.Add(-int64(bytes)) }
@@ -46,6 +57,7 @@ func (e *Engine) Debt() float64 {
 	m := e.db.Metrics()
 	waiting := e.unflushed.settle(int64(m.MemTable.Size), e.opts.memtableSize())
 	memtables, layers := float64(waiting)/float64(e.opts.memtableSize()), float64(m.Levels[0].Sublevels)
+	e.level0Full.Store(layers >= level0Stop)
 	// Pebble rewrites value files only when no other compaction is due.
 	garbage := garbageOf(m)
 	e.flushBrake.Observe(e.last.Load(), engine.Slack(memtables, 1, 2.5))
@@ -53,6 +65,28 @@ func (e *Engine) Debt() float64 {
 		engine.Slack(layers, level0Compact, 1.75*level0Compact),
 		engine.Slack(garbage, garbageRatio, 1.2*garbageRatio)))
 	return min(1, max(memtables/memtableStop, layers/level0Stop))
+}
+
+// awaitLevel0 stops a writer while level 0 is full, unless the disk is short of space. Then the
+// compaction may not fit, and only further writes can delete rows and make room for it. Pebble's own
+// limit knows no such exception.
+func (e *Engine) awaitLevel0() error {
+	if !e.level0Full.Load() || e.opts.ReadOnly {
+		return nil
+	}
+	stalled := false
+	return e.until(context.Background(), "wait for level 0", func() (bool, error) {
+		if e.room.short() || e.room.paused() {
+			return true, nil
+		}
+		full := e.db.Metrics().Levels[0].Sublevels >= level0Stop
+		e.level0Full.Store(full)
+		if full && !stalled {
+			stalled = true
+			e.stalls.Add(1)
+		}
+		return !full, nil
+	})
 }
 
 // compactionSlots returns how many compactions may run at once, usually and at most. Each pauses

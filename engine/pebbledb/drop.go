@@ -11,6 +11,9 @@ import (
 // dropTurn is about how long dropDeleted blocks writers at a time.
 const dropTurn = 200 * time.Millisecond
 
+// releaseWait is how long dropDeleted waits for the readers of dropped files.
+const releaseWait = 2 * time.Second
+
 // dropDeleted removes the tables in whose range no row is left, and with them the value files that
 // only they refer to. It writes no table, so it works when no compaction fits on the disk. It
 // returns the number of tables.
@@ -37,15 +40,34 @@ func (e *Engine) dropDeleted(ctx context.Context) (dropped int, err error) {
 	if dropped == 0 {
 		return 0, nil
 	}
-	return dropped, e.awaitRemovals(ctx)
+	return dropped, e.awaitRelease(ctx)
+}
+
+// awaitRelease waits until the dropped files are removed. It cancels the paused compactions, which
+// hold them. An iterator may hold them too, so it waits for releaseWait at most.
+func (e *Engine) awaitRelease(ctx context.Context) error {
+	began := time.Now()
+	err := e.until(ctx, "release files", func() (bool, error) {
+		e.room.cancelWaiting()
+		m := e.db.Metrics()
+		return m.Table.ZombieCount == 0 && m.BlobFiles.ZombieCount == 0 || time.Since(began) > releaseWait, nil
+	})
+	if err != nil {
+		return err
+	}
+	return e.awaitRemovals(ctx)
 }
 
 // dropSome cuts the first spans out of the tables, and returns the others. A cut is durable at once
 // and affects open snapshots. So it needs a span that is empty now, after a crash, and in every
 // snapshot.
 func (e *Engine) dropSome(ctx context.Context, spans []span) (rest []span, dropped int, err error) {
+	if err := e.flushBeside(ctx); err != nil { // so that little is left to flush while writers wait
+		return nil, 0, err
+	}
 	e.writing.Lock()
 	defer e.writing.Unlock()
+	e.flushBrake.Observe(e.last.Load(), 0)
 	if err := e.flushBeside(ctx); err != nil {
 		return nil, 0, err
 	}

@@ -86,12 +86,14 @@ func (e *Engine) Flush(ctx context.Context) error {
 // flush writes the memtables. REQUIRES: writing is held.
 func (e *Engine) flush(ctx context.Context) error {
 	e.flushBrake.Observe(e.last.Load(), 0) // writers wait for this flush
+	flushed := e.unflushed.turn()
 	done, err := e.db.AsyncFlush()
 	if err != nil {
 		return e.fail(errors.Wrap(err, "flush"))
 	}
 	select {
 	case <-done:
+		flushed()
 	case <-e.failed:
 		return e.failure
 	case <-ctx.Done():

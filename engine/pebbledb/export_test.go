@@ -95,3 +95,20 @@ func (e *Engine) MostCompactions() int {
 	_, most := options.CompactionConcurrencyRange()
 	return most
 }
+
+// CompactAll moves all rows into the last level, and waits until the old tables are removed.
+func (e *Engine) CompactAll() error {
+	if err := e.db.Compact(e.life, []byte{0}, []byte{255}, false); err != nil {
+		return err
+	}
+	return e.awaitRemovals(e.life)
+}
+
+// Paused reports whether compactions wait for room.
+func (e *Engine) Paused() bool { return e.room.paused() }
+
+// Reclaimer returns a function that takes one look at the deletions.
+func (e *Engine) Reclaimer() func() error { return (&reclaimer{Engine: e, owed: true}).look }
+
+// RewritesValueFiles reports whether pebble may rewrite a value file.
+func (e *Engine) RewritesValueFiles() bool { return e.apart().TargetGarbageRatio < 1 }

@@ -15,10 +15,17 @@ func (e *Engine) events() *pebble.EventListener {
 		DataCorruption: func(info pebble.DataCorruptionInfo) { // the read that met it returns an error
 			e.opts.Logger.Error("a table is damaged", "file", info.Path, "err", info.Details.Error())
 		},
-		WriteStallBegin:    func(pebble.WriteStallBeginInfo) { e.stalls.Add(1) },
-		CompactionEnd:      func(pebble.CompactionInfo) { e.room.taken.Store(0) },
-		BlobFileRewriteEnd: func(pebble.BlobFileRewriteInfo) { e.rewrites.Add(1) },
+		WriteStallBegin: func(pebble.WriteStallBeginInfo) { e.stalls.Add(1) },
+		CompactionEnd: func(pebble.CompactionInfo) {
+			e.room.taken.Store(0)
+			e.room.measure()
+		},
+		BlobFileRewriteEnd: func(pebble.BlobFileRewriteInfo) {
+			e.rewrites.Add(1)
+			e.room.measure()
+		},
 		FlushEnd: func(info pebble.FlushInfo) {
+			e.room.measure()
 			if info.Err == nil {
 				e.flushed.Store(true)
 				e.unflushed.flushed(info.InputBytes)

@@ -38,6 +38,7 @@ type Engine struct {
 	last, durable atomic.Uint64
 	flushed       atomic.Bool // a memtable became a table since durable was looked up
 	unflushed     unflushed
+	level0Full    atomic.Bool // level 0 had level0Stop layers at the last look
 
 	flushBrake, compactionBrake engine.Brake
 
@@ -83,7 +84,7 @@ func newEngine(dir string, o Options) *Engine {
 		opts: o.withDefaults(), failed: make(chan struct{}), tableBytes: defaultTableBytes,
 		compacting: make(chan struct{}, 1), lookEvery: lookInterval,
 	}
-	e.room.fs, e.room.dir = e.opts.FS, dir
+	e.room.fs, e.room.dir, e.room.floor = e.opts.FS, dir, 2*e.opts.memtableSize()
 	e.life, e.end = context.WithCancel(context.Background())
 	return e
 }

@@ -2,6 +2,7 @@ package pebbledb
 
 import (
 	"log/slog"
+	"math"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
@@ -93,7 +94,7 @@ func (o Options) pebble(e *Engine) *pebble.Options {
 		MemTableSize:                uint64(o.memtableSize()),
 		MemTableStopWritesThreshold: memtableStop,
 		L0CompactionThreshold:       2 * level0Compact, // pebble counts each layer twice
-		L0StopWritesThreshold:       level0Stop,
+		L0StopWritesThreshold:       math.MaxInt32,     // awaitLevel0 stops writers instead
 		LBaseMaxBytes:               baseLevelSize / o.shrink(),
 		TargetByteDeletionRate:      deletionRate,
 		FormatMajorVersion:          formatVersion,

@@ -19,6 +19,10 @@ const (
 	// restShare is how many times its own duration the engine rests after compacting deletions,
 	// while writes arrive and the disk has room.
 	restShare = 20
+
+	// stuckPause is how long a compaction that did not fit is not repeated, unless rows are deleted
+	// or the disk gets more room. A snapshot that has closed meanwhile may make it fit.
+	stuckPause = 10 * time.Minute
 )
 
 // reclaimer compacts where deletions have gathered. Pebble alone compacts only when new tables
@@ -29,6 +33,9 @@ type reclaimer struct {
 	owed    bool      // tables may hold tombstones that deletions does not count
 	rested  time.Time // the end of the rest
 	lastSeq uint64    // at the last look
+
+	stuckUntil time.Time // the end of the pause after a lack of room
+	stuckFree  int64     // free bytes before the compaction that did not fit
 }
 
 // reclaim runs until the engine closes or fails.
@@ -36,7 +43,6 @@ func (e *Engine) reclaim() {
 	r := &reclaimer{Engine: e, owed: e.last.Load() > 0}
 	for sleep(e.life, e.lookEvery) {
 		if err := r.look(); errors.As(err, new(*engine.NoRoom)) {
-			r.looks = -2 * gatherLooks
 			e.opts.Logger.Warn("deleted rows cannot be compacted: the disk is too full; free some space or delete a range", "dir", e.room.dir)
 		} // any other error has ended the engine
 	}
@@ -51,11 +57,11 @@ func (r *reclaimer) look() error {
 	writing := seq != r.lastSeq
 	r.lastSeq = seq
 	all := r.deletions.summary()
-	some := r.owed
+	some := false
 	for i := range all {
 		some = some || all[i].points+all[i].ranges > 0
 	}
-	if !some {
+	if !some && !r.owed {
 		return nil
 	}
 	if r.looks++; r.looks <= 0 || r.looks%gatherLooks != 0 && (writing || !short) {
@@ -63,6 +69,9 @@ func (r *reclaimer) look() error {
 	}
 	if writing && !short && time.Now().Before(r.rested) {
 		return nil
+	}
+	if !some && time.Now().Before(r.stuckUntil) && r.room.free()-r.stuckFree <= r.stuckFree/4 {
+		return r.dropOnly()
 	}
 	ls, err := r.levels(r.life)
 	if err != nil {
@@ -80,14 +89,28 @@ func (r *reclaimer) look() error {
 	return nil
 }
 
+// dropOnly removes the wholly deleted tables that a snapshot has kept at the last attempt.
+func (r *reclaimer) dropOnly() error {
+	r.looks = -2 * gatherLooks
+	dropped, err := r.dropDeleted(r.life)
+	if dropped > 0 {
+		r.looks, r.stuckUntil = 0, time.Time{}
+	}
+	return err
+}
+
 func (r *reclaimer) compact(short bool) error {
 	r.deletions.reset()
-	began, before := time.Now(), r.Stats().DiskBytes
+	began, before, free := time.Now(), r.Stats().DiskBytes, r.room.free()
 	steps, err := r.compactDeleted(r.life, func(ls levels, level int, t table) bool {
 		return short && t.cut || ls.worthCompacting(level, t)
 	})
 	took := time.Since(began)
 	r.looks, r.owed, r.rested = 0, err != nil, time.Now().Add(restShare*took)
+	r.stuckUntil = time.Time{}
+	if errors.As(err, new(*engine.NoRoom)) {
+		r.looks, r.stuckUntil, r.stuckFree = -2*gatherLooks, time.Now().Add(stuckPause), free
+	}
 	if err != nil || steps == 0 {
 		return err
 	}

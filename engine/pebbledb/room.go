@@ -18,13 +18,15 @@ import (
 //
 // The size of a compaction's output is unknown beforehand: that of deleted rows is nothing,
 // however large the input. So a compaction starts, and is cancelled before it has taken three
-// quarters of the free space. Pebble removes its output and starts it again at once. It then waits
-// until the disk has more room, or for cancelPause.
+// quarters of the free space, or the room for a flush. Pebble removes its output and starts it again
+// at once. It then waits until the disk has more room, or for cancelPause.
 type room struct {
-	fs  vfs.FS
-	dir string
+	fs    vfs.FS
+	dir   string
+	floor int64 // free bytes that compactions leave for flushes and the Raft log
 
 	taken       atomic.Int64 // bytes that compactions have written since the last one ended
+	cancels     atomic.Int64 // calls of cancelWaiting
 	noValueFile atomic.Bool  // the disk had no room for a value file at the last call of measure
 
 	mu      sync.Mutex
@@ -38,6 +40,10 @@ const (
 	shortBytes = 2 * baseLevelSize
 
 	cancelPause = time.Minute
+
+	// floorShare lets a small output pass below the floor, if it leaves this many times its size.
+	// Otherwise a disk that is below the floor could not compact even wholly deleted rows.
+	floorShare = 8
 )
 
 // free returns the available bytes. A file system that cannot tell has room.
@@ -68,7 +74,7 @@ func (r *room) fits(bytes int64) error {
 // admit returns an error that cancels a compaction if it must not write so many more bytes.
 func (r *room) admit(bytes int64) error {
 	free, taken := r.free(), r.taken.Load()
-	if free-bytes >= (taken+bytes)/3 {
+	if output := taken + bytes; free-bytes >= max(output/3, min(r.floor, floorShare*output)) {
 		return nil
 	}
 	r.mu.Lock()
@@ -87,15 +93,19 @@ func (r *room) paused() bool {
 	return time.Now().Before(until) && r.free() < wanted
 }
 
-// await waits for the end of the pause. It cancels the compaction if ctx ends first.
+// await waits for the end of the pause. It cancels the compaction if ctx ends first, or at a
+// call of cancelWaiting.
 func (r *room) await(ctx context.Context) error {
-	for r.paused() {
-		if !sleep(ctx, 100*time.Millisecond) {
+	for cancels := r.cancels.Load(); r.paused(); {
+		if !sleep(ctx, 100*time.Millisecond) || r.cancels.Load() != cancels {
 			return pebble.ErrCancelledCompaction
 		}
 	}
 	return nil
 }
+
+// cancelWaiting cancels the compactions that wait in await, so that pebble chooses their input anew.
+func (r *room) cancelWaiting() { r.cancels.Add(1) }
 
 // watch ends the pause, because rows were deleted. It returns a context that the next cancellation
 // ends with *engine.NoRoom. There is one watcher at a time.
@@ -103,6 +113,7 @@ func (r *room) watch(ctx context.Context) (_ context.Context, done func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.cancelWaiting() // their input lacks the deletions
 	r.until, r.watcher = time.Time{}, cancel
 	return ctx, func() { cancel(nil) }
 }

@@ -27,6 +27,9 @@ func (e *Engine) Write(b *engine.Batch) (uint64, error) {
 		}
 		return 0, err
 	}
+	if err := e.awaitLevel0(); err != nil {
+		return 0, err
+	}
 	seq, err := e.apply(b.Bytes()+b.Len()*opBytes, func(p *pebble.Batch) error {
 		for _, op := range b.Ops() {
 			if err := appendOp(p, op); err != nil {

@@ -35,7 +35,7 @@ var Engines = []Mutant{
 	{"E5-written-since", "a range is dropped that has rows again", "engine/pebbledb/drop.go",
 		"} else if !empty {", "} else if !empty && false {"},
 	{"E5-no-room", "a compaction of pebble fills the disk", "engine/pebbledb/room.go",
-		"if free-bytes >= (taken+bytes)/3 {", "if true {"},
+		"free-bytes >= max(output/3, min(r.floor, floorShare*output)) {", "output >= 0 {"},
 	{"E5-last-level", "tombstones that a snapshot has kept stay in pebble's last level", "engine/pebbledb/compact.go",
 		"e.rewrite(ctx, last)", "nil"},
 }
