@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"time"
 
@@ -45,7 +46,10 @@ func (a *app) compact(ctx context.Context, f *regionFlags, api *admin.Client, st
 		After  float64 `json:"bytes_after"`
 	}
 	raw, err := api.Do(ctx, http.MethodPost, fmt.Sprintf("/stores/%d/compact", store), nil, &done)
-	var refused *admin.Error
+	var (
+		refused *admin.Error
+		broken  *net.OpError
+	)
 	switch {
 	case errors.As(err, new(*admin.NoRoute)):
 		return &advised{&notMet{fmt.Sprintf("store %d runs a release that cannot compact on request", store)}, "upgrade the store first"}
@@ -55,6 +59,8 @@ func (a *app) compact(ctx context.Context, f *regionFlags, api *admin.Client, st
 		return &advised{err, "a certificate whose name is in security.cert-admin-cn of the store"}
 	case errors.Is(err, context.DeadlineExceeded):
 		return &outOfTime{fmt.Sprintf("store %d was still compacting after %v; it stops, and keeps what it has gained", store, f.timeout)}
+	case errors.As(err, &broken) && broken.Op == "dial":
+		return &admin.Error{StatusCode: http.StatusServiceUnavailable, Message: fmt.Sprintf("the status port of store %d is unreachable: %v", store, broken)}
 	case err != nil:
 		return err
 	}

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -32,6 +33,7 @@ func TestACompactionThatFailsSaysWhatToDo(t *testing.T) {
 		{sendTo(server.StatusOptions{}), exitPrecondition, "store 3 runs a release that cannot compact on request. Try: upgrade"},
 		{sendTo(server.StatusOptions{Compact: full}), exitPrecondition, "no room for the output of a compaction. Try: delete a range"},
 		{func(*http.Request) (*http.Response, error) { return nil, context.DeadlineExceeded }, exitTimeout, "keeps what it has gained. Try: a longer --timeout"},
+		{func(*http.Request) (*http.Response, error) { return nil, &net.OpError{Op: "dial", Err: net.ErrClosed} }, exitUnreachable, "store 3 is unreachable"},
 	} {
 		err := new(app).compact(t.Context(), &regionFlags{}, admin.NewClient("http://store", c.send), 3)
 		require.Equal(t, c.code, exitCode(err))
