@@ -6,9 +6,15 @@ import (
 	"github.com/flotillakv/flotilla/raft/confchange"
 )
 
-// stepFollower handles a message that only a leader sends, and follows the sender.
+// stepFollower handles a message that only a leader sends, and follows the sender. The exception
+// is a snapshot with Reject set, which a member that does not lead has made of its applied state.
 func (n *Node) stepFollower(m *eraftpb.Message) error {
 	switch {
+	case m.MsgType == eraftpb.MessageType_MsgSnapshot && m.Reject:
+		if n.role != Follower || n.leader != 0 {
+			return nil // it is meant for a node that has neither a log nor a leader
+		}
+		return n.onSnapshot(m)
 	case n.role == Leader, n.leader != 0 && n.leader != m.From:
 		return n.refuse(m, "a second leader of term %d beside %d", n.term, n.leader)
 	case n.role != Follower:

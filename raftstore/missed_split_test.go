@@ -12,6 +12,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/tests/sim/disk"
@@ -223,4 +224,52 @@ func TestALateSnapshotOfACandidateIsNotTaken(t *testing.T) {
 	m.await("the snapshot", func() bool { return !compared })
 	require.Nil(t, m.nodes[2].regionOf(id))
 	require.False(t, m.nodes[2].store.Reserves(id))
+}
+
+// A store of an earlier release responds although its disk may be an older copy. Its response has
+// no context.
+func TestAStoreOfAnEarlierReleaseGetsOnlyTheStateOfTheSplit(t *testing.T) {
+	earlier := func(r *raft_serverpb.RaftMessage) bool {
+		if r.FromPeer.StoreId == 3 && r.Message.GetMsgType() == eraftpb.MessageType_MsgRequestPreVoteResponse {
+			r.Message.Context = nil
+		}
+		return false
+	}
+	t.Run("the region has writes", func(t *testing.T) {
+		m := newSplitting(t, 3).withSnapshots().boot()
+		id := m.missWrites()
+		m.lost = earlier
+		m.tick(400)
+		require.Nil(t, m.nodes[2].regionOf(id))
+	})
+	t.Run("the region never had a leader", func(t *testing.T) {
+		m := newSplitting(t, 3).withSnapshots().boot()
+		m.lost = func(r *raft_serverpb.RaftMessage) bool { return r.RegionId > 1 }
+		m.missSplit()
+		m.cut[1], m.lost = true, earlier
+		m.await("a leader of the new region", func() bool { return m.nodes[1].leads("a") || m.nodes[2].leads("a") })
+	})
+}
+
+// Store 1 still leads the term of the candidate's snapshot, and reaches store 3 right after it.
+func TestACandidatesSnapshotDoesNotMakeItTheLeader(t *testing.T) {
+	m := newSplitting(t, 3).withSnapshots().boot()
+	id, third := m.missWrites(), m.nodes[2]
+	var term uint64
+	m.onOffer = func(r *raft_serverpb.RaftMessage) error {
+		if r.RegionId == id {
+			term, m.lost = r.Message.Term, func(*raft_serverpb.RaftMessage) bool { return true }
+		}
+		return nil
+	}
+	m.await("the replica", func() bool { return third.regionOf(id) != nil })
+	require.Zero(t, third.statusOf(id).Leader)
+
+	from, to := region.PeerOn(third.regionOf(id), 1), region.PeerOn(third.regionOf(id), 3)
+	require.NoError(t, third.store.HandleRaftMessage(&raft_serverpb.RaftMessage{
+		RegionId: id, FromPeer: from, ToPeer: to, RegionEpoch: third.regionOf(id).RegionEpoch,
+		Message: &eraftpb.Message{MsgType: eraftpb.MessageType_MsgHeartbeat, From: from.Id, To: to.Id, Term: term, Context: raft.EncodeRound(1)},
+	}))
+	m.run()
+	require.Equal(t, from.Id, third.statusOf(id).Leader)
 }

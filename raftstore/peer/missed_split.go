@@ -17,16 +17,21 @@ import (
 //     requests for pre-votes (CreatesPeer).
 //  2. The store creates a newcomer, which rejects the request without a term (missingReplica).
 //  3. The candidate sends it a snapshot, in the term of the snapshot's last entry. That needs no
-//     leader, because applied entries are committed.
+//     leader, because applied entries are committed. The message says that its sender does not lead.
 //  4. The replica takes part in the next election, like any replica that lags.
 //
 // This is safe only for a peer that has never voted or acknowledged an entry. Any other has a log
 // or a tombstone, and the store creates no newcomer in its place. A disk that is or may be an
-// older copy may lack both, so its newcomers do not respond.
+// older copy may lack both, so its newcomers do not respond. Those of earlier releases do unless
+// the disk is known to be one, so they get only the state of a region that has never had an entry.
 // docs/adr/0009-replicas-come-and-go.md has the whole argument.
 
 // strandedTimeouts is how many election time-outs a region gets to elect a leader without help.
 const strandedTimeouts = 2
+
+// diskCompared is the context of a response of step 2 from a store that has ruled out an older
+// copy. Earlier releases send none.
+const diskCompared = "compared"
 
 // tickStranded counts the ticks for which the region has had no leader. Two replicas that the
 // region has removed hear each other, so silence alone would never make them ask for its leader.
@@ -84,7 +89,10 @@ func (p *Peer) answerOffer(m *raft_serverpb.RaftMessage, out *Output) {
 	case p.raft.Term() <= keys.InitialTerm:
 		p.silence = 0
 		response := p.address(m.FromPeer)
-		response.Message = &eraftpb.Message{MsgType: eraftpb.MessageType_MsgRequestPreVoteResponse, From: p.self.Id, To: m.FromPeer.Id, Reject: true}
+		response.Message = &eraftpb.Message{
+			MsgType: eraftpb.MessageType_MsgRequestPreVoteResponse, From: p.self.Id, To: m.FromPeer.Id,
+			Reject: true, Context: []byte(diskCompared),
+		}
 		out.Messages = append(out.Messages, response)
 	case p.silence >= uint64(p.config.ElectionTicksMax):
 		// This newcomer has heard a leader, so its Raft would reject the candidate's snapshot. That
@@ -97,12 +105,18 @@ func (p *Peer) answerOffer(m *raft_serverpb.RaftMessage, out *Output) {
 // older copy must not gain a voter this way, because it may lack entries that it has acknowledged.
 func (p *Peer) supply(m *raft_serverpb.RaftMessage, out *Output) {
 	to := m.FromPeer
+	if string(m.Message.Context) != diskCompared && p.lastIndex != keys.InitialIndex {
+		return
+	}
 	if !p.stranded() || out.Uncompared || slices.ContainsFunc(p.snapshots.sending, func(s sentSnapshot) bool { return s.to == to.Id }) {
 		return
 	}
 	if built, err := p.snapshots.give(keys.InitialIndex, to.Id); err == nil {
 		offer := p.address(to)
-		offer.Message = &eraftpb.Message{MsgType: eraftpb.MessageType_MsgSnapshot, From: p.self.Id, To: to.Id, Term: built.Metadata.Term, Snapshot: built}
+		offer.Message = &eraftpb.Message{
+			MsgType: eraftpb.MessageType_MsgSnapshot, From: p.self.Id, To: to.Id, Term: built.Metadata.Term, Snapshot: built,
+			Reject: true, // the term may have another leader
+		}
 		p.sendSnapshot(offer, out)
 	}
 }
