@@ -17,9 +17,14 @@ import (
 )
 
 // When regions have lost their majorities permanently, the scheduler collects the state of
-// the remaining stores (PeerReports) and sends them a plan (Recover). It repeats this until
+// the remaining stores (StoreReport) and sends them a plan (Recover). It repeats this until
 // all regions have recovered. A store rejects a step that no longer applies, and its next
 // report shows that.
+
+// StoreReport returns this store's report for a step of a recovery.
+func (s *Store) StoreReport(step uint64) *pdpb.StoreReport {
+	return &pdpb.StoreReport{PeerReports: s.PeerReports(), Step: step, XXX_unrecognized: oldcopy.MarkReport(s.options.Restored)}
+}
 
 // PeerReports describes the replicas of this store that have a log. The term in a report's hard
 // state is that of the last log entry, so that the scheduler can find the most complete

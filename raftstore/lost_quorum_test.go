@@ -1,6 +1,9 @@
 package raftstore_test
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
@@ -62,8 +65,7 @@ func TestARegionRecoversFromTheLossOfItsMajority(t *testing.T) {
 }
 
 // Store 3 missed the split, and takes no replica from a candidate because it was once restored. It
-// gets one from the forced leader before the scheduler asks for the demotion, which then names only
-// store 1.
+// gets one from the forced leader only as a learner, even if the demotion names only store 1.
 func TestARegionRecoversWithoutAReplicaThatIsMissing(t *testing.T) {
 	m := newSplitting(t, 3).withSnapshots()
 	m.adjust = func(o *raftstore.Options) { o.Restored = o.StoreID == 3 }
@@ -72,14 +74,48 @@ func TestARegionRecoversWithoutAReplicaThatIsMissing(t *testing.T) {
 	m.tick(400)
 	require.False(t, second.leads("a"))
 	require.Nil(t, third.reportOf(id))
+	require.Equal(t, oldcopy.MarkReport(false), second.store.StoreReport(1).XXX_unrecognized)
+	require.Equal(t, oldcopy.MarkReport(true), third.store.StoreReport(1).XXX_unrecognized)
 
 	m.force(second, id, 1, 3)
 	require.True(t, second.reportOf(id).IsForceLeader)
-	m.requireWrites(third)
+	require.Nil(t, third.reportOf(id), "with a vote, it could help to elect a second leader")
 	lost := []*metapb.Peer{region.PeerOn(second.regionOf(id), 1)}
 	second.store.Recover(&pdpb.RecoveryPlan{Demotes: []*pdpb.DemoteFailedVoters{{RegionId: id, FailedVoters: lost}}})
 	m.run()
 	require.Equal(t, answer{given: true}, *m.putTo("d", "after"))
+	m.requireWrites(third)
+}
+
+// The forced leader has built a snapshot for store 4, in which store 3 still has its vote.
+func TestALostVoterGetsNoSnapshotFromBeforeItsDemotion(t *testing.T) {
+	m := newSplitting(t, 5).withSnapshots()
+	m.adjust = func(o *raftstore.Options) { o.Restored = o.StoreID == 3 }
+	id := m.boot().missWrites()
+	second := m.nodes[1]
+	m.cut[1], m.cut[3], m.cut[4] = false, true, true
+	for i := range 64 {
+		require.Equal(t, answer{given: true}, *m.putTo(fmt.Sprintf("e%02d", i), strings.Repeat("e", 300)))
+		if i%8 == 7 {
+			require.NoError(t, m.nodes[0].engine.Flush(t.Context()))
+			require.NoError(t, second.engine.Flush(t.Context()))
+			m.tick(10)
+		}
+	}
+	m.cut[1], m.cut[3], m.cut[4], m.cut[5] = true, false, false, true
+	offered := map[uint64]bool{}
+	m.onOffer = func(r *raft_serverpb.RaftMessage) error {
+		if r.RegionId == id {
+			offered[r.ToPeer.StoreId] = true
+			learns := slices.Contains(r.Message.Snapshot.Metadata.ConfState.Learners, r.ToPeer.Id)
+			require.Equal(t, r.ToPeer.StoreId == 3, learns)
+		}
+		return nil
+	}
+	m.force(second, id, 1, 3, 5)
+	require.Equal(t, map[uint64]bool{4: true}, offered)
+	second.store.Recover(&pdpb.RecoveryPlan{Demotes: []*pdpb.DemoteFailedVoters{{RegionId: id}}})
+	m.requireWrites(m.nodes[2])
 }
 
 func (n *manualNode) reportOf(id uint64) *pdpb.PeerReport {

@@ -34,7 +34,7 @@ func (r *reporter) recover(stats *pdpb.StoreStats, plan *pdpb.RecoveryPlan) {
 				return
 			}
 			ctx, cancel := context.WithTimeout(r.ctx, recoveryTimeout)
-			resp, err := r.scheduler.StoreHeartbeat(ctx, stats, &pdpb.StoreReport{PeerReports: store.PeerReports(), Step: plan.Step})
+			resp, err := r.scheduler.StoreHeartbeat(ctx, stats, store.StoreReport(plan.Step))
 			cancel()
 			if err != nil {
 				r.logger.Warn("recovery report failed; the next heartbeat retries", "err", err)

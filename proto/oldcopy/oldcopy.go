@@ -11,6 +11,8 @@ const (
 	positionField protowire.Number = iota + 50_005
 	markField
 	silentField
+	completeField
+	restoredField
 )
 
 // WithPosition returns the unknown fields of a pdpb.StoreStats or a metapb.Store with the
@@ -54,6 +56,24 @@ func MarkSilent() []byte { return appendNumber(nil, silentField, 1) }
 func IsSilent(fields []byte) bool {
 	mark, _, _ := unknown.Find(fields, silentField)
 	return mark != 0
+}
+
+// MarkReport returns the unknown fields of a pdpb.StoreReport that lists every replica with a log.
+// restored says that the store's disk was once restored from an older copy.
+func MarkReport(restored bool) []byte {
+	fields := appendNumber(nil, completeField, 1)
+	if restored {
+		fields = appendNumber(fields, restoredField, 1)
+	}
+	return fields
+}
+
+// ReportMarks reads the fields of MarkReport. The reports of earlier releases are not complete: they
+// omit a replica that installs its first snapshot, or whose log was just replaced.
+func ReportMarks(fields []byte) (complete, restored bool) {
+	c, _, _ := unknown.Find(fields, completeField)
+	r, _, _ := unknown.Find(fields, restoredField)
+	return c != 0, r != 0
 }
 
 func appendNumber(fields []byte, field protowire.Number, value uint64) []byte {

@@ -22,5 +22,6 @@ func TestFieldsArePinned(t *testing.T) {
 	require.False(t, oldcopy.IsMarked(fields))
 	require.True(t, oldcopy.IsMarked(oldcopy.Mark()))
 	require.Equal(t, "\xb8\xb5\x18\x01", string(oldcopy.MarkSilent()))
+	require.Equal(t, "\xc0\xb5\x18\x01"+"\xc8\xb5\x18\x01", string(oldcopy.MarkReport(true)))
 	require.False(t, oldcopy.IsMarked(oldcopy.MarkSilent()) || oldcopy.IsSilent(oldcopy.Mark()))
 }

@@ -19,6 +19,9 @@ import (
 //  3. The scheduler has the lost voters demoted, by an ordinary membership change.
 //  4. When that is applied the peer is an ordinary leader and reports the region; the
 //     lost replicas are removed and replaced as learners always are.
+//
+// A voter that counts as lost may be alive without a replica. It gets no snapshot from before its
+// demotion, with which such voters could elect a second leader.
 
 // ForceLead asks the peer to lead although the replicas on the lost stores, and with them
 // a majority, are gone permanently. Reply gets nil once the election has begun or, for an

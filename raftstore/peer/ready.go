@@ -221,6 +221,9 @@ func (p *Peer) handToApply(entries []*eraftpb.Entry, out *Output) {
 func (p *Peer) onRole(r *raft.RoleState, out *Output) {
 	before := p.role
 	p.role = *r
+	if before.Forced {
+		p.snapshots.forcedUntil = p.appliedIndex
+	}
 	p.successor = p.successorAfter(before)
 	p.lease.withdraw()
 	if !p.leads() {

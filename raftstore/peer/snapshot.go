@@ -45,6 +45,8 @@ type snapshots struct {
 	version  uint64            // of the region's epoch now
 	sending  []sentSnapshot
 
+	forcedUntil uint64 // the applied index when this peer last stopped being a forced leader
+
 	arrived *arrivedSnapshot // waits for its turn (4), or Raft has just been shown it
 	install *install
 }

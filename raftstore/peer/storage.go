@@ -1,8 +1,12 @@
 package peer
 
 import (
+	"slices"
+
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
+
+	"github.com/flotillakv/flotilla/raft"
 )
 
 // Log is the durable log of one region; *logstore.Region is one.
@@ -35,7 +39,10 @@ func (s *storage) Entries(lo, hi, maxBytes uint64) ([]*eraftpb.Entry, error) {
 }
 
 func (s *storage) Snapshot(minIndex, to uint64) (*eraftpb.Snapshot, error) {
-	return s.snapshots.give(minIndex, to)
+	if s.role.Forced && slices.Contains(s.view.Lost, to) {
+		return nil, raft.ErrSnapshotTemporarilyUnavailable // see force_lead.go
+	}
+	return s.snapshots.give(max(minIndex, s.snapshots.forcedUntil), to)
 }
 
 // membersOf returns the Raft configuration that a descriptor describes.
