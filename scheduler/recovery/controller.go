@@ -49,11 +49,16 @@ type Controller struct {
 	step    uint64
 	heard   map[uint64][]*pdpb.PeerReport // of this step, by store
 	wants   map[uint64]*pdpb.RecoveryPlan // of this step, by store
+	marks   storeMarks                    // of this step
 	plan    *Survey
 	id      string
 	survey  *Survey          // the newest
 	created []*metapb.Region // empty regions in the place of lost ones
 	rounds  int              // of Running
+
+	// without holds the voters that each peer was last told to lead without. A forced leader of an
+	// earlier release demotes only the voters that it is told to, and must demote exactly these.
+	without map[uint64][]*metapb.Peer
 
 	open  string    // the commands of the newest round of Running
 	since time.Time // when these commands last changed
@@ -116,7 +121,7 @@ func (c *Controller) Begin(v *cluster.View, lost []uint64, auto bool) error {
 	case c.stage == Confirming, c.stage == Preparing, c.stage == Running:
 		return &Refused{fmt.Sprintf("another recovery is in progress for stores %v", c.lost)}
 	}
-	*c = Controller{stage: Collecting, auto: auto, lost: lost, left: left, began: v.Now, step: c.step}
+	*c = Controller{stage: Collecting, auto: auto, lost: lost, left: left, began: v.Now, step: c.step, without: map[uint64][]*metapb.Peer{}}
 	c.round(v.Now, nil)
 	return nil
 }
@@ -141,7 +146,7 @@ func (c *Controller) Carry(v *cluster.View, plan string) error {
 // round starts a step, in which every store executes its commands and reports.
 func (c *Controller) round(now time.Time, wants map[uint64]*pdpb.RecoveryPlan) {
 	c.step++
-	c.progress, c.wants, c.heard = now, wants, map[uint64][]*pdpb.PeerReport{}
+	c.progress, c.wants, c.heard, c.marks = now, wants, map[uint64][]*pdpb.PeerReport{}, storeMarks{}
 }
 
 func (c *Controller) asks() bool {
@@ -157,8 +162,9 @@ func (c *Controller) Hear(now time.Time, store uint64, report *pdpb.StoreReport,
 	}
 	if c.asks() && report.GetStep() == c.step && report != nil {
 		c.heard[store] = report.PeerReports
+		c.marks.note(store, report)
 		if len(c.heard) == len(c.left) {
-			c.survey = Take(c.lost, c.heard, known())
+			c.survey = take(c.lost, c.heard, c.marks, known())
 			c.decide(now)
 		}
 	}
@@ -197,9 +203,12 @@ func (c *Controller) decide(now time.Time) {
 		if open := fmt.Sprint(wants); open != c.open {
 			c.open, c.since = open, now
 		}
+		stuck := c.stuckSincePlan()
 		switch {
-		case len(wants) == 0:
+		case len(wants) == 0 && stuck == nil:
 			c.stage = Finished
+		case len(wants) == 0 && now.Sub(c.since) > roundTimeout:
+			c.fail("region %d cannot be recovered any more: %s", stuck.Region, stuck.Why)
 		case now.Sub(c.since) > roundTimeout:
 			c.fail("%d regions make no progress; see the stores' logs", len(c.survey.Regions))
 		default:
@@ -207,6 +216,16 @@ func (c *Controller) decide(now time.Time) {
 		}
 	case Idle, Planned, Preparing, Finished, Failed: // these stages collect no reports
 	}
+}
+
+// stuckSincePlan returns a region that the plan recovers and that is stuck now, or nil.
+func (c *Controller) stuckSincePlan() *Stuck {
+	for _, s := range c.survey.Stuck {
+		if slices.ContainsFunc(c.plan.Regions, func(r Region) bool { return r.Meta.Id == s.Region }) {
+			return &s
+		}
+	}
+	return nil
 }
 
 // Due returns the caller's tasks before the first step: the stores to remove permanently
@@ -263,7 +282,11 @@ func (c *Controller) steps() map[uint64]*pdpb.RecoveryPlan {
 	for _, r := range c.survey.Regions {
 		w := of(r.Leader.StoreId)
 		if r.Forced {
-			w.Demotes = append(w.Demotes, &pdpb.DemoteFailedVoters{RegionId: r.Meta.Id, FailedVoters: r.Lost})
+			lost, told := c.without[r.Leader.Id]
+			if !told {
+				lost = r.Lost
+			}
+			w.Demotes = append(w.Demotes, &pdpb.DemoteFailedVoters{RegionId: r.Meta.Id, FailedVoters: lost})
 			continue
 		}
 		if w.ForceLeader == nil {
@@ -271,6 +294,7 @@ func (c *Controller) steps() map[uint64]*pdpb.RecoveryPlan {
 		}
 		if slices.Equal(w.ForceLeader.FailedStores, r.without()) { // others have their turn in a later round
 			w.ForceLeader.EnterForceLeaders = append(w.ForceLeader.EnterForceLeaders, r.Meta.Id)
+			c.without[r.Leader.Id] = r.Lost
 		}
 	}
 	for _, r := range c.created {

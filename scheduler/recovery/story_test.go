@@ -25,6 +25,8 @@ import (
 // regions. The peer of region R on store S is R0S.
 //
 //	stores 1 2 3=away                       which stores there are; those that are away are silent
+//	earlier 2 / restored 2                  store 2 runs an earlier release / was once restored
+//	drop 1 7                                store 1 no longer reports region 7
 //	known 7 a-m 1/2 1 2 3                   a region as the scheduler has it: range, epoch, stores
 //	replica 1 7 a-m 1/2 1 2 3L log=6/10 commit=9 [state=Merging] [old|silent] [forced]
 //	                                        what store 1 has of region 7;
@@ -59,6 +61,8 @@ type world struct {
 	known    []*metapb.Region
 	replicas map[uint64][]*pdpb.PeerReport // by store
 	steps    map[uint64]uint64             // that each store has done
+
+	earlier, restored []uint64 // stores
 }
 
 func (w *world) sayf(format string, args ...any) { fmt.Fprintf(&w.out, format+"\n", args...) }
@@ -86,6 +90,13 @@ func (w *world) run(d *datadriven.TestData) {
 			}
 			w.stores = append(w.stores, s)
 		}
+	case "earlier":
+		w.earlier = append(w.earlier, w.number(words[0]))
+	case "restored":
+		w.restored = append(w.restored, w.number(words[0]))
+	case "drop":
+		store := w.number(words[0])
+		w.replicas[store] = slices.DeleteFunc(w.replicas[store], func(p *pdpb.PeerReport) bool { return p.RegionState.Region.Id == w.number(words[1]) })
 	case "known":
 		w.known = append(w.known, w.region(words))
 	case "replica":
@@ -181,6 +192,9 @@ func (w *world) beat(deaf uint64) {
 			continue
 		}
 		report := &pdpb.StoreReport{Step: w.steps[id]}
+		if !slices.Contains(w.earlier, id) {
+			report.XXX_unrecognized = oldcopy.MarkReport(slices.Contains(w.restored, id))
+		}
 		for _, p := range w.replicas[id] {
 			clone := *p
 			report.PeerReports = append(report.PeerReports, &clone)
@@ -200,6 +214,7 @@ func (w *world) obey(store uint64, plan *pdpb.RecoveryPlan) {
 		if slices.Contains(plan.GetForceLeader().GetEnterForceLeaders(), r.Id) {
 			w.sayf("store %d: region %d leads without %v", store, r.Id, plan.ForceLeader.FailedStores)
 			p.IsForceLeader, p.XXX_unrecognized = true, nil
+			p.RegionState = &raft_serverpb.RegionLocalState{Region: r} // an older copy leaves its quarantine
 		}
 		for _, d := range plan.Demotes {
 			if d.RegionId != r.Id {

@@ -108,7 +108,12 @@ func better(a, b *replica) int {
 }
 
 // Take builds a survey from the reports of the remaining stores and the scheduler's known regions.
+// The reports must list every replica that has a log.
 func Take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, known []*metapb.Region) *Survey {
+	return take(lost, reports, storeMarks{}, known)
+}
+
+func take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, marks storeMarks, known []*metapb.Region) *Survey {
 	s := &Survey{reported: map[uint64]bool{}}
 	byRegion := map[uint64][]*replica{}
 	var all []*metapb.Region
@@ -123,7 +128,7 @@ func Take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, known []*metapb.
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(byRegion)) {
-		s.judge(lost, reports, byRegion[id], all, known)
+		s.judge(lost, reports, marks, byRegion[id], all, known)
 	}
 	slices.SortStableFunc(s.Regions, func(a, b Region) int { return bytes.Compare(a.Meta.StartKey, b.Meta.StartKey) })
 	for _, r := range known {
@@ -134,7 +139,12 @@ func Take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, known []*metapb.
 			_, heard := reports[p.StoreId]
 			return !heard && !slices.Contains(lost, p.StoreId)
 		})
-		if !unheard && !slices.ContainsFunc(all, func(other *metapb.Region) bool { return overlap(r, other) }) {
+		if unheard || slices.ContainsFunc(all, func(other *metapb.Region) bool { return overlap(r, other) }) {
+			continue
+		}
+		if unsure := marks.mayOmit(r, missingOn(r, reports, nil)); len(unsure) > 0 {
+			s.Stuck = append(s.Stuck, Stuck{r.Id, fmt.Sprintf(omitted, unsure)})
+		} else {
 			s.Gone = append(s.Gone, r)
 		}
 	}
@@ -142,7 +152,7 @@ func Take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, known []*metapb.
 }
 
 // judge classifies one region by its remaining replicas.
-func (s *Survey) judge(lost []uint64, reports map[uint64][]*pdpb.PeerReport, left []*replica, all, known []*metapb.Region) {
+func (s *Survey) judge(lost []uint64, reports map[uint64][]*pdpb.PeerReport, marks storeMarks, left []*replica, all, known []*metapb.Region) {
 	slices.SortFunc(left, better)
 	meta := left[0].meta()
 	var old, silent []uint64
@@ -193,8 +203,13 @@ func (s *Survey) judge(lost []uint64, reports map[uint64][]*pdpb.PeerReport, lef
 		stuck("its replica on store %d is quarantined", best.store)
 		return
 	}
-	if late := mayGetReplica(meta, reports, missing); !forced && couldElectAnother(meta, lost, late) {
-		stuck("stores %v have no replica of it yet, and could elect a second leader once they do; wait for them, or stop one and name it as lost", late)
+	if unsure := marks.mayOmit(meta, missing); !forced && len(unsure) > 0 {
+		stuck(omitted, unsure)
+		return
+	}
+	if late := marks.mayGetReplica(best, left, reports, missing); !forced && couldElectAnother(meta, lost, late) {
+		stuck("stores %v have no replica of it, and could elect a second leader if they get one; "+
+			"if it still has no leader after a few minutes, stop one of them and name it as lost too", late)
 		return
 	}
 	r := Region{Meta: best.meta(), Leader: best.self(), Forced: best.report.IsForceLeader, Left: storesOf(left), Old: old,

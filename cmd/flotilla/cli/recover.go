@@ -168,7 +168,11 @@ func recoveryLine(r *admin.Recovery) string {
 		if r.Short > 0 {
 			return fmt.Sprintf("serving again: %s; %d still getting their replicas", recovered, r.Short)
 		}
-		return fmt.Sprintf("done: %s recovered%s", recovered, withoutStores(r))
+		line := fmt.Sprintf("done: %s recovered%s", recovered, withoutStores(r))
+		if n := len(r.Plan.Stuck); n > 0 {
+			line += fmt.Sprintf("; %s not recovered (flotilla recover show says why)", count(n, "region"))
+		}
+		return line
 	}
 	return "the recovery failed: " + r.Why
 }
