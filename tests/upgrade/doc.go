@@ -9,5 +9,8 @@
 // a store and as a scheduler. So does a transactional cluster. A raw cluster without expired
 // values can still go back.
 //
+// That is the first release. A transactional cluster of the second is upgraded while it deletes
+// and collects, on both engines. Its stores compact, and then all processes go back.
+//
 // It runs only when FLOTILLA_BIN names the binary (`make upgrade` does that).
 package upgrade

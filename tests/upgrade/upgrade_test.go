@@ -19,7 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/tests/upgrade"
 )
 
-var released = flag.String("released", "", "binary of the release to upgrade from; built from the repository's history if not given")
+var released = flag.String("released", "", "binary of the first release; built from the repository's history if not given")
 
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 	}
 	dir, err := os.MkdirTemp("", "flotilla-released-")
 	if err == nil && *released == "" {
-		*released, err = upgrade.BuildReleased(dir)
+		*released, err = upgrade.Build(dir, upgrade.First)
 	}
 	code := 1
 	if err != nil {
