@@ -104,7 +104,7 @@ func (r *room) await(ctx context.Context) error {
 	return nil
 }
 
-// cancelWaiting cancels the compactions that wait in await, so that pebble chooses their input anew.
+// cancelWaiting cancels the compactions that wait in await, so that pebble chooses their input again.
 func (r *room) cancelWaiting() { r.cancels.Add(1) }
 
 // watch ends the pause, because rows were deleted. It returns a context that the next cancellation
