@@ -8,8 +8,8 @@ import (
 )
 
 // memtableStop and level0Stop are how many full memtables, and layers of tables in level 0,
-// stop writers. From level0Compact layers on, pebble compacts them. Each such compaction
-// rewrites the whole level below, so the more layers share one, the less a row costs.
+// stop writers. From level0Compact layers on, pebble compacts them. Each such compaction rewrites
+// the whole level below, so the more layers share one, the less a row costs.
 const (
 	memtableStop  = 12
 	level0Compact = 16

@@ -76,7 +76,7 @@ func (k *logKeeper) look(ctx context.Context, now time.Duration) {
 	}
 	wanted := k.Wanted != nil && k.Wanted()
 	large := now-k.movedAt >= k.FlushAfter && k.Log.Stats().DiskBytes >= k.FlushBytes
-	pressing := scarce && fits && now-k.movedAt >= k.FlushAfter/scarceHaste && k.Log.Stats().Segments > 1
+	pressing := scarce && fits && k.Log.Stats().Segments > 1 && now-k.movedAt >= k.scarceFlushAfter()
 	if k.Engine.LastSeq() == k.durable || !wanted && !large && !pressing {
 		return
 	}
@@ -90,6 +90,15 @@ func (k *logKeeper) look(ctx context.Context, now time.Duration) {
 	if err := k.Engine.Flush(ctx); err != nil && ctx.Err() == nil {
 		k.Fatal(errors.Wrap(err, "flush engine"))
 	}
+}
+
+// scarceFlushAfter replaces FlushAfter on a nearly full disk. An engine with much debt is not
+// hurried: its compactions may not fit, and each flush leaves one more table for reads to search.
+func (k *logKeeper) scarceFlushAfter() time.Duration {
+	if e, ok := k.Engine.(interface{ Debt() float64 }); ok && e.Debt() >= throttleFrom {
+		return k.FlushAfter
+	}
+	return k.FlushAfter / scarceHaste
 }
 
 func (k *logKeeper) purge(scarce bool) error {

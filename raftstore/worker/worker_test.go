@@ -105,3 +105,29 @@ func TestLogKeeperFlushesOnlyAQuietEngineBehindALargeLog(t *testing.T) {
 	look(21 * time.Minute)
 	require.ErrorIs(t, fatal, f.purgeErr)
 }
+
+// indebtedStore has a log of several segments, and an engine that reports its debt.
+type indebtedStore struct {
+	fakeStore
+	debt float64
+}
+
+func (s *indebtedStore) Stats() logstore.Stats { return logstore.Stats{Segments: 2} }
+func (s *indebtedStore) Debt() float64         { return s.debt }
+
+func TestLogKeeperDoesNotHurryAnEngineThatCannotCompact(t *testing.T) {
+	s := &indebtedStore{fakeStore: fakeStore{last: 10}}
+	k := worker.NewLogKeeper(worker.LogKeeperOptions{
+		Log: s, Engine: s, Logger: slog.New(slog.DiscardHandler), FlushBytes: 500, FlushAfter: time.Minute,
+		Scarce: func() (scarce, fits bool) { return true, true },
+	})
+	look := func(now time.Duration) int {
+		require.True(t, k.Offer(now))
+		require.True(t, k.Step(t.Context()))
+		return s.flushes
+	}
+	require.Equal(t, 1, look(10*time.Second))
+	s.debt = 0.5
+	require.Equal(t, 1, look(69*time.Second))
+	require.Equal(t, 2, look(70*time.Second))
+}
