@@ -235,6 +235,7 @@ func TestACompactionDoesNotFillTheDisk(t *testing.T) {
 	kept := func(i int) bool { return i%10 != 0 }
 	h.keep(kept)
 	require.NoError(t, h.Flush(t.Context()))
+	require.NoError(t, h.Settle())
 	h.disk.leave(200 << 10)
 	require.ErrorAs(t, h.Compact(t.Context()), new(*engine.NoRoom))
 	require.Positive(t, h.disk.least.Load())
@@ -252,6 +253,7 @@ func TestWhollyDeletedTablesMakeRoomForTheRest(t *testing.T) {
 	kept := func(i int) bool { return i < h.rows/4 && i%10 != 0 }
 	h.keep(kept)
 	require.NoError(t, h.Flush(t.Context()))
+	require.NoError(t, h.Settle())
 	h.disk.leave(100 << 10)
 	require.NoError(t, h.Compact(t.Context()))
 	require.Less(t, h.disk.used(), int64(heapBytes/4+slack))

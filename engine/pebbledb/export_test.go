@@ -104,6 +104,14 @@ func (e *Engine) CompactAll() error {
 	return e.awaitRemovals(e.life)
 }
 
+// Settle waits until no compaction runs and no file awaits its removal.
+func (e *Engine) Settle() error {
+	return e.until(e.life, "settle", func() (bool, error) {
+		m := e.db.Metrics()
+		return m.Compact.NumInProgress == 0 && m.Table.ZombieCount == 0 && m.Table.ObsoleteCount == 0, nil
+	})
+}
+
 // Paused reports whether compactions wait for room.
 func (e *Engine) Paused() bool { return e.room.paused() }
 
