@@ -186,7 +186,7 @@ func (e *Engine) logReclaimed(message string) func() {
 	began, before := time.Now(), sizeOf(e.db.Tables())
 	return func() {
 		if after := sizeOf(e.db.Tables()); after < before {
-			e.opts.Logger.Info(message, "dir", e.dir, "bytes-before", before, "bytes-after", after, "took", time.Since(began))
+			e.opts.Logger.Info(message, "dir", e.dir, "bytes_before", before, "bytes_after", after, "took", time.Since(began))
 		}
 	}
 }
