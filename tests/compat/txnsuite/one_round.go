@@ -69,7 +69,7 @@ func (s *suite) asyncRecovery(t *testing.T) {
 			var commit uint64
 			waitFor(t, "locks that do not fall back", func() bool { // balancing may have moved a leader
 				s.put(t, keys[0], "old", keys[1], "old", keys[2], "old")
-				want(t, s.begin(t), keys[0], "old", keys[1], "old", keys[2], "old") // no lock remains
+				want(t, s.begin(t), keys[0], "old", keys[1], "old", keys[2], "old")
 				start := s.now(t)
 				for _, key := range keys {
 					if key == c.missing {
@@ -112,14 +112,15 @@ func (s *suite) lockAsync(t *testing.T, start uint64, key string, keys []string,
 		}
 	}
 	var answer *kvrpcpb.PrewriteResponse
-	waitFor(t, "a prewrite without a region error", func() bool {
+	// The client ends the locks of its last async commit in the background, and reads pass them.
+	waitFor(t, "a prewrite without a region error or an earlier lock", func() bool {
 		ctx := within(t, 30*time.Second)
 		at, err := s.locate(ctx, []byte(key))
 		check(t, err)
 		response, err := s.SendReq(tikv.NewBackoffer(ctx, 20_000), tikvrpc.NewRequest(tikvrpc.CmdPrewrite, prewrite), at.Region, 10*time.Second)
 		check(t, err)
 		answer = response.Resp.(*kvrpcpb.PrewriteResponse)
-		return answer.RegionError == nil
+		return answer.RegionError == nil && (len(answer.Errors) == 0 || answer.Errors[0].Locked == nil)
 	})
 	if len(answer.Errors) > 0 || fallBack && answer.MinCommitTs != 0 {
 		t.Fatalf("prewrite of %s: %v", key, answer)
