@@ -174,6 +174,7 @@ func (e *Engine) DeleteRange(cf engine.CF, from, to []byte) (uint64, error) {
 	defer e.writing.Unlock()
 	if since := e.last.Load(); err == nil && since > before {
 		e.emptied.end(id, since)
+		e.cleared.add(cf, from, to, before)
 	} else {
 		e.emptied.end(id, 0) // or there was nothing to delete
 	}

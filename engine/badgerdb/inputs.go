@@ -17,7 +17,7 @@ import (
 // the end of a compaction and that check, its input stays unchecked.
 type inputs struct {
 	mu      sync.Mutex
-	dir     string
+	check   func(table uint64, from, to []byte) error
 	db      *badger.DB // nil until the engine is open
 	running map[int]bool
 	damage  error // the first error of a check
@@ -27,10 +27,10 @@ type inputs struct {
 	pinned []badger.TableInfo
 }
 
-func (in *inputs) begin(dir string, db *badger.DB) {
+func (in *inputs) begin(db *badger.DB, check func(table uint64, from, to []byte) error) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.dir, in.db, in.running = dir, db, map[int]bool{}
+	in.check, in.db, in.running = check, db, map[int]bool{}
 }
 
 // note records whether a compactor is at work, and checks the tables that have left.
@@ -106,7 +106,7 @@ func (in *inputs) replace(pin *badger.Iterator) error {
 	}
 	for _, t := range in.pinned {
 		if !present[t.ID] && in.damage == nil {
-			in.damage = checkTable(in.dir, t.ID, nil, nil)
+			in.damage = in.check(t.ID, nil, nil)
 		}
 	}
 	if pin != in.pin {

@@ -44,6 +44,7 @@ type Engine struct {
 	memtable  memtable    // likewise
 	blobs     *blob.Files // separated values; nil: they are in the tables
 	emptied   emptied
+	cleared   cleared
 	deleted   deletions
 	full      fullMemtables
 	collector collector
@@ -148,7 +149,7 @@ func (e *Engine) open() (err error) {
 		return openError(e.dir, err)
 	}
 	e.audit.begin(e.db.Tables)
-	e.inputs.begin(e.dir, e.db)
+	e.inputs.begin(e.db, e.checkTable)
 	e.opened.Store(true)
 	if err := e.refusal(); err != nil { // Badger would have gone on without a damaged table
 		_ = e.closeBadger()

@@ -35,6 +35,7 @@ import (
 type tableFile struct {
 	*os.File
 	size    int64
+	cleared *cleared
 	buffers *tableBuffers
 }
 
@@ -48,8 +49,8 @@ const readAtOnce = 256 << 10
 // checkTable returns *engine.Corrupt if damage may hide rows or tombstones of a table from an
 // iteration over the stored keys in [from, to). Nil bounds are open. A table that was deleted
 // meanwhile has no damage.
-func checkTable(dir string, id uint64, from, to []byte) error {
-	file, err := os.Open(table.NewFilename(id, dir))
+func (e *Engine) checkTable(id uint64, from, to []byte) error {
+	file, err := os.Open(table.NewFilename(id, e.dir))
 	if os.IsNotExist(err) {
 		return nil
 	} else if err != nil {
@@ -60,7 +61,7 @@ func checkTable(dir string, id uint64, from, to []byte) error {
 	if err != nil {
 		return errors.Wrap(err, "check a table")
 	}
-	t := tableFile{File: file, size: info.Size(), buffers: tableBufferPool.Get().(*tableBuffers)}
+	t := tableFile{File: file, size: info.Size(), cleared: &e.cleared, buffers: tableBufferPool.Get().(*tableBuffers)}
 	defer tableBufferPool.Put(t.buffers)
 	if err = t.check(from, to); err == nil {
 		return nil
@@ -102,12 +103,32 @@ func (t tableFile) check(from, to []byte) error {
 				return err
 			}
 		}
-		if !hidesNothing(read[:n]) {
+		if !hidesNothing(read[:n]) && !t.isCleared(index, i, read[:n]) {
 			return t.corrupt("the checksum of a block does not match")
 		}
 		read = read[n:]
 	}
 	return nil
+}
+
+// isCleared reports whether a damaged block lies in a range whose rows have all been deleted since.
+// That must hold for the keys that it had, which the index bounds, and for those that it has now.
+func (t tableFile) isCleared(index *fb.TableIndex, number int, block []byte) bool {
+	data, _, _ := cutChecksum(block)
+	entries, ok := parseEntries(data)
+	if !ok || number+1 == index.OffsetsLength() {
+		return false
+	}
+	var keys [][]byte
+	for _, i := range []int{number, number + 1} {
+		var b fb.BlockOffset
+		index.Offsets(&b, i)
+		keys = append(keys, y.ParseKey(b.KeyBytes()))
+	}
+	for _, entry := range entries {
+		keys = append(keys, y.ParseKey(entry.key))
+	}
+	return t.cleared.holds(keys, index.MaxVersion())
 }
 
 // mostChecksumBytes is more than the length of an encoded checksum.
@@ -180,39 +201,51 @@ func hidesNothing(block []byte) bool {
 // the mismatch of that value's own checksum, carried over the rest of the block. Wrong bits in a
 // key change both checksums too, but from different distances.
 func explainedByValue(data []byte, mismatch uint32) bool {
+	entries, _ := parseEntries(data)
+	return slices.ContainsFunc(entries, func(e blockEntry) bool {
+		if len(e.stored) < envelopeBytes {
+			return false
+		}
+		own := binary.BigEndian.Uint32(e.stored[1:]) ^ checksum(e.stored[0], y.ParseKey(e.key), e.stored[envelopeBytes:])
+		return ^crc32.Update(^own, castagnoli, make([]byte, len(data)-e.end)) == mismatch
+	})
+}
+
+// blockEntry is an entry of a block. Its key ends in its version.
+type blockEntry struct {
+	key, stored []byte
+	end         int // in the block
+}
+
+// parseEntries returns the entries of a block without its checksum.
+func parseEntries(data []byte) (entries []blockEntry, ok bool) {
 	if len(data) < 4 {
-		return false
+		return nil, false
 	}
-	entries := int64(binary.BigEndian.Uint32(data[len(data)-4:]))
-	offsets := int64(len(data)) - 4 - 4*entries
+	count := int64(binary.BigEndian.Uint32(data[len(data)-4:]))
+	offsets := int64(len(data)) - 4 - 4*count
 	if offsets < 0 {
-		return false
+		return nil, false
 	}
 	var base []byte
-	for i := range entries {
+	for i := range count {
 		start, end := int64(binary.NativeEndian.Uint32(data[offsets+4*i:])), offsets
-		if i+1 < entries {
+		if i+1 < count {
 			end = int64(binary.NativeEndian.Uint32(data[offsets+4*(i+1):]))
 		}
 		if start > end || end > offsets {
-			return false
+			return nil, false
 		}
 		key, stored, ok := parseEntry(data[start:end], base)
 		if !ok {
-			return false
+			return nil, false
 		}
 		if i == 0 {
 			base = key
 		}
-		if len(stored) < envelopeBytes {
-			continue
-		}
-		own := binary.BigEndian.Uint32(stored[1:]) ^ checksum(stored[0], y.ParseKey(key), stored[envelopeBytes:])
-		if ^crc32.Update(^own, castagnoli, make([]byte, int64(len(data))-end)) == mismatch {
-			return true
-		}
+		entries = append(entries, blockEntry{key, stored, int(end)})
 	}
-	return false
+	return entries, count > 0
 }
 
 // parseEntry returns the key, with its version, and the stored value of a block's entry.

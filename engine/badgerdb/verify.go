@@ -38,7 +38,7 @@ func (e *Engine) verifyRange(from, to []byte) error {
 		if !overlaps(t, from, to) {
 			continue
 		}
-		if err := checkTable(e.dir, t.ID, from, to); err != nil {
+		if err := e.checkTable(t.ID, from, to); err != nil {
 			return err
 		}
 	}

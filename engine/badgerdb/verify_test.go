@@ -54,6 +54,9 @@ func verify(e engine.Engine, from, to string) error {
 // Every byte of a table's first blocks is changed in turn, under an open engine. Whenever Verify
 // finds nothing, all rows are there, and only the one with a damaged value fails.
 func TestVerifyFindsAllDamageThatHidesRows(t *testing.T) {
+	if testing.Short() {
+		t.Skip("thousands of scans from one goroutine")
+	}
 	dir := t.TempDir()
 	e := open(t, dir, lazy)
 	defer e.(*badgerdb.Engine).Release()
@@ -133,6 +136,24 @@ func TestACompactionOfDamageIsNoticed(t *testing.T) {
 			})
 		}
 	}
+}
+
+// That is how a damaged replica is replaced.
+func TestDamageOfRowsThatWereDeletedAsARangeIsHarmless(t *testing.T) {
+	dir := t.TempDir()
+	e := open(t, dir, lazy)
+	defer e.(*badgerdb.Engine).Release()
+	rows := fill(t, e, "key", 40, shortValue)
+	change(t, dir, e.(*badgerdb.Engine).Tables()[0].ID, "key00020", len("key0002"), 1)
+	_, err := e.DeleteRange(engine.Raw, []byte("key00010"), []byte("key00022"))
+	require.NoError(t, err)
+	require.ErrorAs(t, verify(e, "", ""), new(*engine.Corrupt), "a part of the block is still needed")
+	_, err = e.DeleteRange(engine.Raw, []byte("key00010"), []byte("key00030"))
+	require.NoError(t, err)
+	fill(t, e, "key", 40, shortValue)
+	require.NoError(t, verify(e, "", ""))
+	require.NoError(t, e.Flush(t.Context()))
+	require.Equal(t, rows, visible(e))
 }
 
 // DropPrefix rewrites tables below level 0 without logging the end of those compactions.

@@ -15,7 +15,7 @@ var Engines = []Mutant{
 	{"E2-copied", "a compaction gives a damaged block a new checksum", "engine/badgerdb/inputs.go",
 		"if !present[t.ID] && in.damage == nil {", "if false {"},
 	{"E2-any-value", "damage of a key passes for damage of its value", "engine/badgerdb/table_file.go",
-		"if ^crc32.Update(^own, castagnoli, make([]byte, int64(len(data))-end)) == mismatch {", "if own != 0 {"},
+		"return ^crc32.Update(^own, castagnoli, make([]byte, len(data)-e.end)) == mismatch", "return own != 0"},
 	{"E3-edge-lost", "a table that DropPrefix cannot write is not missed", "engine/badgerdb/logger.go",
 		"\t\t\tcompactor = dropCompactor\n", "\t\t\tcompactor, keys = dropCompactor, 0\n"},
 	{"E4-open-view", "tables are dropped under a view that shows their rows", "engine/badgerdb/drop.go",
