@@ -121,7 +121,7 @@ func (s *Store) demote(d *pdpb.DemoteFailedVoters) {
 		return
 	}
 	view := m.published.View()
-	now, lost := view.Region, view.Lost
+	now, lost := view.Region, view.Lost()
 	if lost == nil {
 		for _, p := range d.FailedVoters {
 			lost = append(lost, p.GetId())

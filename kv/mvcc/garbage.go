@@ -33,7 +33,7 @@ type Garbage struct {
 	limit  int
 
 	// first and last are the keys whose deletion marker or front row has been deleted.
-	first, last []byte
+	first, last string
 
 	Read int    // rows visited
 	Next uint64 // no kept row of the finished keys is garbage at an earlier safe point
@@ -230,8 +230,8 @@ func (g *Garbage) delete(w *Writes, cf engine.CF, key []byte, at uint64) {
 
 // deleteTop deletes a row that is garbage only because no other row needs it: see Verify.
 func (g *Garbage) deleteTop(w *Writes, key []byte, at uint64) {
-	if g.last = key; g.first == nil {
-		g.first = key
+	if g.last = string(key); g.first == "" {
+		g.first = g.last
 	}
 	g.delete(w, engine.Write, key, at)
 }
@@ -241,10 +241,10 @@ func (g *Garbage) deleteTop(w *Writes, key []byte, at uint64) {
 // key would come back on the healthy ones. If it hid the present front row, they would delete that
 // in place of an earlier one. The other deletions are right whatever was hidden.
 func (g *Garbage) Verify() error {
-	if g.first == nil {
+	if g.first == "" {
 		return nil
 	}
-	return engine.Verify(g.reader.view, engine.Write, g.first, After(g.last))
+	return engine.Verify(g.reader.view, engine.Write, []byte(g.first), After([]byte(g.last)))
 }
 
 // row returns the time of the iterator's row, if the row belongs to the key.

@@ -162,7 +162,8 @@ func (p *Peer) replaceView() {
 		Silent:      p.fault.reason != "",
 	}
 	if p.role.Forced {
-		p.view.Lost = p.raft.Status().Lost
+		lost := p.raft.Status().Lost
+		p.view.lost = &lost
 	}
 	p.published.view.Store(p.view)
 }

@@ -39,7 +39,7 @@ func (s *storage) Entries(lo, hi, maxBytes uint64) ([]*eraftpb.Entry, error) {
 }
 
 func (s *storage) Snapshot(minIndex, to uint64) (*eraftpb.Snapshot, error) {
-	if s.role.Forced && slices.Contains(s.view.Lost, to) {
+	if s.role.Forced && slices.Contains(s.view.Lost(), to) {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable // see force_lead.go
 	}
 	return s.snapshots.give(max(minIndex, s.snapshots.forcedUntil), to)

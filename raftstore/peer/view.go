@@ -29,10 +29,9 @@ type View struct {
 	Closed bool
 	Into   uint64
 
-	// Forced is true while the peer leads without a majority, to demote the lost voters. Lost
-	// holds their peer ids, if its Raft reports them.
+	// Forced is true while the peer leads without a majority, to demote the lost voters.
 	Forced bool
-	Lost   []uint64
+	lost   *[]uint64 // a pointer, so that views stay comparable
 
 	// Quarantined is the reason why the peer is quarantined or its rows are damaged; empty
 	// for a healthy peer.
@@ -136,3 +135,11 @@ func (p *Published) Inconsistent() bool { return p.inconsistent.Load() }
 
 // Last returns the last index of the log.
 func (p *Published) Last() uint64 { return p.last.Load() }
+
+// Lost returns the peer ids of the voters that a forced leader leads without, if its Raft reports them.
+func (v *View) Lost() []uint64 {
+	if v.lost == nil {
+		return nil
+	}
+	return *v.lost
+}
