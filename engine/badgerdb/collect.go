@@ -176,9 +176,6 @@ func (e *Engine) collectAll(ctx context.Context) error {
 		}
 		before := e.blobs.Bytes()
 		if err := e.collectOnce(tolerance{least: max(1, before/16)}); err != nil {
-			if err == errStopped {
-				return err
-			}
 			return e.failRead(errors.Wrap(err, "reclaim the space of old values"))
 		}
 		if len(e.collector.leaving.files) == 0 {

@@ -202,3 +202,6 @@ func (e *Engine) FlattenAll(ctx context.Context) error {
 
 // WaitsForRoom reports whether a compaction is paused for lack of disk space.
 func (e *Engine) WaitsForRoom() bool { return e.starved.Load() > 0 }
+
+// Stopping is closed once Close has begun.
+func (e *Engine) Stopping() <-chan struct{} { return e.stop }

@@ -8,8 +8,12 @@ import (
 )
 
 // fail records err as the engine's permanent failure, unless it has one, and returns
-// that failure. A read-only engine has nothing to lose and keeps running.
+// that failure. A read-only engine has nothing to lose and keeps running. Work that Close has
+// interrupted is no failure.
 func (e *Engine) fail(err error) error {
+	if refused := e.refusal(); refused != nil && (errors.Is(err, errStopped) || errors.Is(err, refused)) {
+		return refused
+	}
 	if e.opts.ReadOnly && e.opened.Load() {
 		return err
 	}

@@ -278,9 +278,8 @@ func TestAFullDiskGetsNoTablesFromAttemptsToCompact(t *testing.T) {
 	require.Equal(t, before, e.(*badgerdb.Engine).Tables())
 }
 
-// steps returns how many hundred steps a scan of all rows takes.
-func steps(t *testing.T, e engine.Engine, reverse bool) (asked int) {
-	view := e.Snapshot()
+// steps returns how many hundred steps a scan of all rows takes, and closes the view.
+func steps(t *testing.T, view engine.Snapshot, reverse bool) (asked int) {
 	defer view.Close()
 	it := view.Iterator(engine.Raw, engine.IterOptions{Reverse: reverse, Stop: func() error { asked++; return nil }})
 	defer func() { require.NoError(t, it.Close()) }()
@@ -294,8 +293,10 @@ func steps(t *testing.T, e engine.Engine, reverse bool) (asked int) {
 func TestOnlyTheFirstScansPassDeletedRows(t *testing.T) {
 	for _, reverse := range []bool{false, true} {
 		e := deletedRows(t, 10_000)
-		require.Greater(t, steps(t, e, reverse), 30)
-		require.Eventually(t, func() bool { return steps(t, e, reverse) == 1 }, time.Minute, time.Millisecond)
+		older := e.Snapshot()
+		put(t, e, "a", "first") // what the engine learns from now on does not hold for the older view
+		require.Greater(t, steps(t, older, reverse), 30)
+		require.Eventually(t, func() bool { return steps(t, e.Snapshot(), reverse) == 1 }, time.Minute, time.Millisecond)
 		put(t, e, "m005000", "back")
 		require.Equal(t, map[string]string{"a": "first", "m005000": "back", "z": "last"}, contents(t, e))
 	}
@@ -322,4 +323,46 @@ func TestCompactBesideWritesFlushesAndClose(t *testing.T) {
 	e = open(t, dir, lazy)
 	require.Equal(t, rows, contents(t, e))
 	require.NoError(t, e.Close())
+}
+
+// watchedDisk calls a function whenever the engine asks for the free space.
+type watchedDisk struct {
+	vfs.FS
+	asked atomic.Pointer[func()]
+}
+
+func (w *watchedDisk) GetDiskUsage(dir string) (vfs.DiskUsage, error) {
+	if asked := w.asked.Load(); asked != nil {
+		(*asked)()
+	}
+	return w.FS.GetDiskUsage(dir)
+}
+
+// Each step of Compact begins with a look at the free space.
+func TestCloseAtEachStepOfCompact(t *testing.T) {
+	for step, reached := int32(1), true; reached; step++ {
+		disk := &watchedDisk{FS: vfs.Default}
+		e := open(t, t.TempDir(), lazy.WithValues(disk))
+		thin(t, e, fill(t, e, "k", 200, 4*shortValue))
+		var steps atomic.Int32
+		closed := make(chan error, 1)
+		closeAtStep := func() {
+			if steps.Add(1) != step {
+				return
+			}
+			go func() { closed <- e.Close() }()
+			select {
+			case <-e.(*badgerdb.Engine).Stopping():
+			case <-time.After(20 * time.Millisecond): // Close waits for a lock that the caller holds
+			}
+		}
+		disk.asked.Store(&closeAtStep)
+		if err := engine.Compact(t.Context(), e); err != nil {
+			require.Equal(t, engine.ErrClosed, err)
+		}
+		if reached = steps.Add(1<<20)-1<<20 >= step; !reached {
+			closed <- e.Close()
+		}
+		require.NoError(t, <-closed, "step %d", step)
+	}
 }
