@@ -27,7 +27,9 @@ func (c *Cluster) Now() time.Time { return c.clock.Now() }
 
 // Advance moves the cluster's time forward by d, from where it keeps running. Timestamps jump by d,
 // raw values whose TTL has passed are gone, and locks whose TTL has passed can be resolved. Garbage
-// collection follows within a second: it removes the versions that have outlived [GCLifeTime].
+// collection follows within a second if a round is due, which is the case every ten minutes or half
+// of [GCLifeTime], whichever is less. It removes the versions that have outlived [GCLifeTime], and
+// ends the locks that have expired.
 //
 // Elections, leases and the liveness of stores follow the real time, so Advance disturbs none of
 // them. Clients keep the real time too: the locks of a transaction that began before Advance may

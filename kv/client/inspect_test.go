@@ -100,7 +100,7 @@ func TestHistoryShowsEveryRecordAndChangesNothing(t *testing.T) {
 		want = append([]client.Record{{Effect: effect, Start: tx.StartTS(), Commit: tx.CommitTS(), Value: value}}, want...)
 	}
 	start, abort := holdLocks(t, cluster, "first", "key")
-	cluster.Advance(time.Hour)
+	cluster.Advance(5 * time.Minute) // no round of garbage collection is due, which would end the lock
 	for range 2 {
 		h, err := c.History(t.Context(), key)
 		require.NoError(t, err)

@@ -217,9 +217,9 @@ func TestManyLocksAreCountedAndResolved(t *testing.T) {
 	_, stdout, _ := command(cluster, "txn", "locks", "-o", "json")
 	require.Regexp(t, fmt.Sprintf(`^{"start_ts":"%d",.*"locks":1500,"state":"alive",.*}\n$`, start), stdout)
 	requireOutput(t, cluster, "no locks older than 1h0m0s\n", "txn", "locks", "--older-than", "1h")
-	cluster.Advance(2 * time.Hour)
+	cluster.Advance(5 * time.Minute) // no round of garbage collection is due, which would end the locks
 	require.Eventually(t, func() bool {
-		_, stdout, _ = command(cluster, "txn", "locks", "--older-than", "1h")
+		_, stdout, _ = command(cluster, "txn", "locks", "--older-than", "3m")
 		return strings.Contains(stdout, "expired")
 	}, time.Minute, 10*time.Millisecond)
 	code, _, stderr := command(cluster, "txn", "locks", "--resolve")
