@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+
+	"github.com/flotillakv/flotilla/kv/client"
 )
 
 // clusters starts and fills the sides of one engine, and closes them. The first write decides
@@ -13,6 +15,7 @@ type clusters struct {
 	plan    plan
 	engine  string
 	started []side
+	clients []*client.Client // besides those of the sides
 }
 
 func (c *clusters) raw(ctx context.Context) (side, error) {
@@ -42,6 +45,17 @@ func (c *clusters) txn(ctx context.Context, regions int) (transactions, error) {
 	return t, c.fill(ctx, t)
 }
 
+// twoPhases returns a cluster with a client that never commits in one round.
+func (c *clusters) twoPhases(ctx context.Context, t transactions) (transactions, error) {
+	f := *t.flotilla
+	var err error
+	f.client, err = client.Dial(ctx, []string{f.cluster.Scheduler.Address}, nil, client.Options{Protocol: client.TwoPhases})
+	if err == nil {
+		c.clients = append(c.clients, f.client)
+	}
+	return transactions{flotilla: &f}, err
+}
+
 func (c *clusters) fill(ctx context.Context, s side) error {
 	c.started = append(c.started, s)
 	if err := c.plan.load("put", 0).fill(ctx, s); err != nil {
@@ -51,9 +65,12 @@ func (c *clusters) fill(ctx context.Context, s side) error {
 }
 
 func (c *clusters) close() (err error) {
+	for _, other := range c.clients {
+		other.Close()
+	}
 	for _, s := range c.started {
 		err = errors.Join(err, s.close())
 	}
-	c.started = nil
+	c.started, c.clients = nil, nil
 	return err
 }

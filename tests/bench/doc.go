@@ -14,6 +14,10 @@
 // and scans share one. Scans count per key, and so does a transaction of three keys against
 // raw puts. etcd compares and puts the three keys in a Txn.
 //
+// With -against, the other side is a cluster of another binary, such as that of the last release,
+// and both get the same loads. This shows smaller changes than two runs against etcd do. What a
+// cluster does in the background during the other's turn does not count as its CPU.
+//
 // CPU is the user and system time of all processes, including the load, per answered
 // operation. The result is a table of medians and, with -o, JSON.
 //

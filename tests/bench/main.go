@@ -20,6 +20,7 @@ import (
 // plan is what to measure.
 type plan struct {
 	binary    string
+	against   string // another binary, or empty for etcd
 	dir       string
 	engines   []string
 	ops       []string
@@ -63,6 +64,7 @@ func exit(err error) {
 
 func readPlan() (p plan, err error) {
 	flag.StringVar(&p.binary, "flotilla", "bin/flotilla", "the binary to measure")
+	flag.StringVar(&p.against, "against", "", "another binary, such as that of a release, which gets the same loads and replaces etcd")
 	flag.StringVar(&p.dir, "dir", "", "where both clusters keep their data; a temporary directory if empty")
 	engines := flag.String("engines", "badger,pebble", "engines of the stores")
 	ops := flag.String("ops", "put,get", "kinds of load: put and get, or txn for the figures of transactions")
@@ -92,6 +94,11 @@ func readPlan() (p plan, err error) {
 	if p.pairs < 1 || p.keys < txnKeys || p.regions < 1 || p.valueSize < minValueSize || p.valueSize > maxValueSize || flag.NArg() > 0 {
 		return p, fmt.Errorf("want at least one pair and %d keys, %d to %d bytes of value, and no arguments", txnKeys, minValueSize, maxValueSize)
 	}
+	if p.against != "" {
+		if p.against, err = filepath.Abs(p.against); err != nil {
+			return p, err
+		}
+	}
 	p.binary, err = filepath.Abs(p.binary)
 	return p, err
 }
@@ -106,7 +113,10 @@ func run(ctx context.Context, p plan) (err error) {
 	p.dir = dir
 	r := report{Machine: machine(), GOMAXPROCS: runtime.GOMAXPROCS(0), ValueSize: p.valueSize, Keys: p.keys, Pairs: p.pairs, Seconds: p.duration.Seconds()}
 	measure := measureRaw
-	if p.ops[0] == "txn" {
+	switch {
+	case p.against != "":
+		measure = measureAgainst
+	case p.ops[0] == "txn":
 		measure = measureTransactions
 	}
 	for _, engine := range p.engines {

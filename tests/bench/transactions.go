@@ -18,14 +18,6 @@ type transactions struct {
 	scanAt client.Timestamp
 }
 
-// with returns the same cluster with a client of its own, which the caller closes.
-func (t transactions) with(ctx context.Context, p client.Protocol) (transactions, error) {
-	f := *t.flotilla
-	var err error
-	f.client, err = client.Dial(ctx, []string{f.cluster.Scheduler.Address}, nil, client.Options{Protocol: p})
-	return transactions{flotilla: &f}, err
-}
-
 func (t transactions) name() string { return "txn" }
 
 func (t transactions) put(ctx context.Context, worker int, key, value []byte) error {

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"os"
 	"strings"
-
-	"github.com/flotillakv/flotilla/kv/client"
 )
 
 // Where the keys begin that are scanned besides those of the plan.
@@ -100,10 +98,10 @@ func (s *txnSides) start(ctx context.Context, c *clusters) (err error) {
 	if s.three, err = c.txn(ctx, txnKeys); err != nil {
 		return err
 	}
-	if s.oneSlow, err = s.one.with(ctx, client.TwoPhases); err != nil {
+	if s.oneSlow, err = c.twoPhases(ctx, s.one); err != nil {
 		return err
 	}
-	s.threeSlow, err = s.three.with(ctx, client.TwoPhases)
+	s.threeSlow, err = c.twoPhases(ctx, s.three)
 	return err
 }
 
@@ -116,8 +114,6 @@ func measureTransactions(ctx context.Context, p plan, engine string) (rows []row
 	if err := s.start(ctx, &c); err != nil {
 		return nil, err
 	}
-	defer s.oneSlow.client.Close()
-	defer s.threeSlow.client.Close()
 	for _, f := range s.figures() {
 		if !strings.Contains(f.name, p.only) {
 			continue
