@@ -40,6 +40,20 @@ func (v fixedView) Iterator(cf engine.CF, o engine.IterOptions) engine.Iterator 
 	return struct{ engine.Iterator }{v.Snapshot.Iterator(cf, o)}
 }
 
+// overtaken is an engine that writes a batch after it has taken a view. An empty range that Badger
+// learns during a scan then does not hold for the view of that scan.
+type overtaken struct {
+	engine.Engine
+	t *testing.T
+}
+
+func (e overtaken) Snapshot() engine.Snapshot {
+	view := e.Engine.Snapshot()
+	_, err := e.Write(&engine.Batch{})
+	require.NoError(e.t, err)
+	return view
+}
+
 // An engine keeps deleted rows until it compacts them, and a seek steps over them until it finds
 // a live row or reaches its bound.
 func TestRequestsForKeysDoNotPassDeletedNeighbours(t *testing.T) {
@@ -143,8 +157,9 @@ func testDeletedNeighbours(ctx context.Context, t *testing.T, e engine.Engine, a
 	} {
 		costs[c.name] = cost(c.prepare, c.request)
 	}
+	scanner := txn.New(local.New(overtaken{e, t}, r, 3), txn.Options{Locks: locks})
 	scan := cost(nil, func() error {
-		_, err := kv.Scan(ctx, ref, txn.Read{At: start}, txn.Scan{Limit: 1})
+		_, err := scanner.Scan(ctx, ref, txn.Read{At: start}, txn.Scan{Limit: 1})
 		return err
 	})
 	require.Greater(t, scan, uint64(100), "a scan passes all deleted rows, and the counter shows it")
