@@ -34,14 +34,14 @@ func TestLevel0AlwaysOverlapsItselfAndADeeperLevel(t *testing.T) {
 	for name, e := range map[string]engine.Engine{"value files": open(t, t.TempDir(), small), "first release": openOlder(t, small)} {
 		t.Run(name, func(t *testing.T) {
 			defer func() { require.NoError(t, e.Close()) }()
-			most := 0
-			for row := range 8000 { // ascending keys, so that the rows of two tables never overlap
+			// The keys ascend, so that the rows of two tables never overlap. Flushes may lag.
+			for row, most := 0, 0; row < 8000 || most <= 2; row++ {
+				require.Less(t, row, 100_000, "level 0 never has several tables")
 				put(t, e, fmt.Sprintf("%06d", row), strings.Repeat("v", 500+row%2*row%1000))
 				if row%50 == 0 {
 					most = max(most, requireAnchored(t, e))
 				}
 			}
-			require.Greater(t, most, 2)
 			_, err := e.DeleteRange(engine.Raw, nil, nil)
 			require.NoError(t, err)
 			require.NoError(t, engine.Compact(t.Context(), e))

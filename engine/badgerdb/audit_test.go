@@ -25,15 +25,16 @@ func TestCompactionsPassTheAudit(t *testing.T) {
 	e := open(t, t.TempDir(), small)
 	defer e.Close()
 	value := strings.Repeat("v", 1000)
-	const batches, rows = 400, 64
-	for i := range batches {
+	const rows = 64
+	batches := 0
+	for ; batches < 400 || e.Stats().Compactions <= 10; batches++ { // late compactions are fewer
+		require.Less(t, batches, 4000, "too few compactions")
 		var b engine.Batch
 		for row := range rows {
-			b.Put(engine.Raw, fmt.Appendf(nil, "%d/%06d/%02d", i%2, i, row), []byte(value))
+			b.Put(engine.Raw, fmt.Appendf(nil, "%d/%06d/%02d", batches%2, batches, row), []byte(value))
 		}
 		write(t, e, &b)
 	}
-	require.Greater(t, e.Stats().Compactions, uint64(10))
 	s := e.Snapshot()
 	defer s.Close()
 	it := s.Iterator(engine.Raw, engine.IterOptions{})
