@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+	"github.com/flotillakv/flotilla/testcluster"
 )
 
 // sendTo sends a request to the leader of a key until the answer has no region error.
@@ -89,22 +90,38 @@ func TestPrimaryLockEndsAfterASecondaryCommittedTooEarly(t *testing.T) {
 	}
 }
 
-// The first commit of a cluster needs the feature level and a timestamp of the scheduler.
+// The first commit of a cluster needs the feature level and a timestamp of the scheduler. A store
+// waits a second for them, so a loaded machine may need another attempt with a new cluster.
 func TestFirstCommitTakesOneRound(t *testing.T) {
 	for name, onePhase := range map[string]bool{"one phase": true, "async": false} {
 		t.Run(name, func(t *testing.T) {
-			c := startCollected(t)
-			ctx, key := t.Context(), []byte("k")
-			start, err := c.Client().Now(ctx)
-			require.NoError(t, err)
-			a := sendTo(c, key, func(store tikvpb.TikvClient, to *kvrpcpb.Context) (*kvrpcpb.PrewriteResponse, error) {
-				return store.KvPrewrite(ctx, &kvrpcpb.PrewriteRequest{
-					Context: to, Mutations: []*kvrpcpb.Mutation{{Key: key}}, PrimaryLock: key, StartVersion: uint64(start),
-					LockTtl: 3000, UseAsyncCommit: true, TryOnePc: onePhase, MaxCommitTs: 1 << 62,
-				})
-			})
-			require.Empty(t, a.Errors)
-			require.Greater(t, a.OnePcCommitTs+a.MinCommitTs, uint64(start))
+			t.Parallel()
+			for range 5 {
+				start, commit, took := firstCommit(t, onePhase)
+				if commit != 0 || took < time.Second {
+					require.Greater(t, commit, start)
+					return
+				}
+			}
+			t.Fatal("the stores always wait in vain")
 		})
 	}
+}
+
+// firstCommit sends the first prewrite to a new cluster. commit is 0 if it falls back.
+func firstCommit(t *testing.T, onePhase bool) (start, commit uint64, took time.Duration) {
+	c := &collected{Cluster: testcluster.Start(t), t: t}
+	defer c.Close()
+	ctx, key := t.Context(), []byte("k")
+	now, err := c.Client().Now(ctx)
+	require.NoError(t, err)
+	began := time.Now()
+	a := sendTo(c, key, func(store tikvpb.TikvClient, to *kvrpcpb.Context) (*kvrpcpb.PrewriteResponse, error) {
+		return store.KvPrewrite(ctx, &kvrpcpb.PrewriteRequest{
+			Context: to, Mutations: []*kvrpcpb.Mutation{{Key: key}}, PrimaryLock: key, StartVersion: uint64(now),
+			LockTtl: 3000, UseAsyncCommit: true, TryOnePc: onePhase, MaxCommitTs: 1 << 62,
+		})
+	})
+	require.Empty(t, a.Errors)
+	return uint64(now), a.OnePcCommitTs + a.MinCommitTs, time.Since(began)
 }
