@@ -14,6 +14,9 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
+// findStoreTimeout limits the wait for the scheduler, because the command's own time-out is long.
+const findStoreTimeout = 10 * time.Second
+
 func (a *app) storeCompact() *cobra.Command {
 	f := &regionFlags{}
 	c := &cobra.Command{
@@ -30,7 +33,7 @@ stops compacting and keeps what it has gained.`,
 			if err != nil {
 				return err
 			}
-			return f.withStore(id[0], func(ctx context.Context, api *admin.Client) error { return a.compact(ctx, f, api, id[0]) })
+			return a.findAndCompact(f, id[0], findStoreTimeout)
 		},
 	}
 	f.clusterFlags.add(c)
@@ -38,6 +41,16 @@ stops compacting and keeps what it has gained.`,
 	f.timeout = time.Hour
 	c.PersistentFlags().Lookup("timeout").DefValue = f.timeout.String()
 	return c
+}
+
+// findAndCompact compacts a store, unless the scheduler fails to name it within findTimeout.
+func (a *app) findAndCompact(f *regionFlags, store uint64, findTimeout time.Duration) error {
+	find := f.clusterFlags
+	find.timeout = min(f.timeout, findTimeout)
+	if err := find.withStore(store, func(context.Context, *admin.Client) error { return nil }); err != nil {
+		return err
+	}
+	return f.withStore(store, func(ctx context.Context, api *admin.Client) error { return a.compact(ctx, f, api, store) })
 }
 
 func (a *app) compact(ctx context.Context, f *regionFlags, api *admin.Client, store uint64) error {

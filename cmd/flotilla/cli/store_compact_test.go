@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -39,4 +40,12 @@ func TestACompactionThatFailsSaysWhatToDo(t *testing.T) {
 		require.Equal(t, c.code, exitCode(err))
 		require.Contains(t, describe(err, "flotilla store compact"), c.text)
 	}
+}
+
+func TestACompactionDoesNotWaitLongForTheScheduler(t *testing.T) {
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer silent.Close()
+	f := &regionFlags{clusterFlags: clusterFlags{scheduler: silent.Addr().String(), timeout: time.Hour}}
+	require.Equal(t, exitUnreachable, exitCode(new(app).findAndCompact(f, 3, time.Millisecond)))
 }
