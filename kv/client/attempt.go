@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/errorpb"
@@ -165,7 +167,8 @@ func refusal(err error) (reason string, refused bool) {
 // afterRegionError updates the cache and backs off as the region error requires. Every
 // error except an undetermined result proves that the command had no effect.
 func (c *Client) afterRegionError(ctx context.Context, p *retrier, r *region, cmd command, e *errorpb.Error) error {
-	cause := errors.Errorf("store %d: %s", r.peer.StoreId, e.GetMessage())
+	from := fmt.Sprintf("store %d: ", r.peer.StoreId)
+	cause := errors.New(from + strings.TrimPrefix(e.GetMessage(), from))
 	switch {
 	case undetermined(e):
 		p.unanswered = true

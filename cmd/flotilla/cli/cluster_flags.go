@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,18 @@ func environmentScheduler() string { return os.Getenv(schedulerVariable) }
 type clusterFlags struct {
 	scheduler string
 	timeout   time.Duration
+	connect   time.Duration // if not 0, a shorter time-out for reaching the scheduler
 	tls       security.TLS
+}
+
+// defaultTimeout is the time-out of the commands that do not wait for long operations.
+const defaultTimeout = 10 * time.Second
+
+// waitLong raises the time-out unless the user has set one. Reaching the scheduler keeps the default.
+func (f *clusterFlags) waitLong(c *cobra.Command, timeout time.Duration) {
+	if !c.Flags().Changed("timeout") {
+		f.timeout, f.connect = timeout, defaultTimeout
+	}
 }
 
 func (f *clusterFlags) add(c *cobra.Command) {
@@ -38,7 +50,7 @@ func (f *clusterFlags) add(c *cobra.Command) {
 	}
 	flags := c.PersistentFlags()
 	flags.StringVar(&f.scheduler, "scheduler", endpoint, "scheduler addresses, host:port[,...] ("+schedulerVariable+")")
-	flags.DurationVar(&f.timeout, "timeout", 10*time.Second, "time limit for the command")
+	flags.DurationVar(&f.timeout, "timeout", defaultTimeout, "time limit for the command")
 	for _, file := range []struct {
 		path       *string
 		name, what string
@@ -111,7 +123,9 @@ func (f *clusterFlags) withScheduler(do func(context.Context, *scheduler.Client)
 	defer stop()
 	limited, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
-	c, err := scheduler.New(limited, endpoints, scheduler.Options{TLS: &f.tls, FailFast: true})
+	dialling, dialled := context.WithTimeout(limited, cmp.Or(f.connect, f.timeout))
+	c, err := scheduler.New(dialling, endpoints, scheduler.Options{TLS: &f.tls, FailFast: true})
+	dialled()
 	if err != nil {
 		return interrupted(ctx, err)
 	}

@@ -144,6 +144,8 @@ func describe(err error, command string) string {
 		better *advised
 	)
 	switch {
+	case diskWasFull(err):
+		try = "flotilla status to see the full stores; then free space on their disks, delete data, or add a store"
 	case errors.As(err, &better):
 		try = better.try
 	case wrongKind(err):
@@ -161,6 +163,12 @@ func describe(err error, command string) string {
 		text += ". Try: " + try
 	}
 	return text
+}
+
+// diskWasFull reports whether a write was given up because a store's disk is almost full. The
+// client keeps only the text of the last error.
+func diskWasFull(err error) bool {
+	return gaveUp(err) && !errors.As(err, new(*client.OutcomeUnknown)) && strings.Contains(err.Error(), "disk is almost full")
 }
 
 func judge(err error) verdict {

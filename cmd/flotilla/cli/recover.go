@@ -61,9 +61,7 @@ its store has never received, does not count toward a majority.`,
 		if (len(lost) == 0 && !old) == (plan == "") {
 			return &usageError{errors.New("give --lost-stores or --old-copies, or the --plan that was made for them")}
 		}
-		if !c.Flags().Changed("timeout") {
-			f.timeout = 10 * time.Minute
-		}
+		f.waitLong(c, 10*time.Minute)
 		return f.withAPI(func(ctx context.Context, api *admin.Client) error { return a.recoverFrom(ctx, api, f, lost, plan, yes) })
 	}
 	return c

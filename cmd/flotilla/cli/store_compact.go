@@ -14,9 +14,6 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// findStoreTimeout limits the wait for the scheduler, because the command's own time-out is long.
-const findStoreTimeout = 10 * time.Second
-
 func (a *app) storeCompact() *cobra.Command {
 	f := &regionFlags{}
 	c := &cobra.Command{
@@ -33,24 +30,14 @@ stops compacting and keeps what it has gained.`,
 			if err != nil {
 				return err
 			}
-			return a.findAndCompact(f, id[0], findStoreTimeout)
+			return f.withStore(id[0], func(ctx context.Context, api *admin.Client) error { return a.compact(ctx, f, api, id[0]) })
 		},
 	}
 	f.clusterFlags.add(c)
 	f.outputFlag.add(c)
-	f.timeout = time.Hour
+	f.timeout, f.connect = time.Hour, defaultTimeout
 	c.PersistentFlags().Lookup("timeout").DefValue = f.timeout.String()
 	return c
-}
-
-// findAndCompact compacts a store, unless the scheduler fails to name it within findTimeout.
-func (a *app) findAndCompact(f *regionFlags, store uint64, findTimeout time.Duration) error {
-	find := f.clusterFlags
-	find.timeout = min(f.timeout, findTimeout)
-	if err := find.withStore(store, func(context.Context, *admin.Client) error { return nil }); err != nil {
-		return err
-	}
-	return f.withStore(store, func(ctx context.Context, api *admin.Client) error { return a.compact(ctx, f, api, store) })
 }
 
 func (a *app) compact(ctx context.Context, f *regionFlags, api *admin.Client, store uint64) error {

@@ -11,7 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/server"
+	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -42,10 +44,17 @@ func TestACompactionThatFailsSaysWhatToDo(t *testing.T) {
 	}
 }
 
-func TestACompactionDoesNotWaitLongForTheScheduler(t *testing.T) {
+func TestALongCommandDoesNotWaitLongForTheScheduler(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer silent.Close()
-	f := &regionFlags{clusterFlags: clusterFlags{scheduler: silent.Addr().String(), timeout: time.Hour}}
-	require.Equal(t, exitUnreachable, exitCode(new(app).findAndCompact(f, 3, time.Millisecond)))
+	f := &clusterFlags{scheduler: silent.Addr().String(), timeout: time.Hour, connect: time.Millisecond}
+	require.Equal(t, exitUnreachable, exitCode(f.withStore(3, nil)))
+}
+
+func TestAWriteToAFullDiskGetsAdviceThatHelps(t *testing.T) {
+	full := &client.Canceled{Op: "put", Cause: context.DeadlineExceeded, Last: &region.DiskFull{Store: 1}}
+	for _, err := range []error{full, nothingWritten(full)} {
+		require.Contains(t, describe(err, "flotilla kv put"), "Try: flotilla status to see the full stores")
+	}
 }

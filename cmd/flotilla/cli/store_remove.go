@@ -42,9 +42,7 @@ store with an empty directory may then start at the same address.`,
 		if !wait {
 			return a.printAnswer(f, raw, func() { printRemoval(a.out, s, time.Now()) })
 		}
-		if !c.Flags().Changed("timeout") {
-			f.timeout = drainTimeout
-		}
+		f.waitLong(c, drainTimeout)
 		return f.withScheduler(func(ctx context.Context, c *scheduler.Client) error {
 			printRemoval(a.err, s, time.Now())
 			raw, err := a.followDrain(ctx, s, func(ctx context.Context) (*admin.Store, json.RawMessage, error) { return f.pollStore(ctx, c, id[0]) })
