@@ -273,3 +273,21 @@ func TestACandidatesSnapshotDoesNotMakeItTheLeader(t *testing.T) {
 	m.run()
 	require.Equal(t, from.Id, third.statusOf(id).Leader)
 }
+
+// The snapshot arrives again after it was installed, as it does if two candidates supply a replica.
+func TestACandidatesLateSnapshotDoesNotMakeItTheLeader(t *testing.T) {
+	m := newSplitting(t, 3).withSnapshots().boot()
+	id, third := m.missWrites(), m.nodes[2]
+	var offer *raft_serverpb.RaftMessage
+	m.onOffer = func(r *raft_serverpb.RaftMessage) error {
+		if r.RegionId == id {
+			offer, m.lost = clone(r), func(*raft_serverpb.RaftMessage) bool { return true }
+		}
+		return nil
+	}
+	m.await("the replica", func() bool { return third.regionOf(id) != nil })
+	_, err := third.store.AcceptSnapshot(t.Context(), offer)
+	require.ErrorAs(t, err, new(*raftstore.SnapshotRefused))
+	m.run()
+	require.Zero(t, third.statusOf(id).Leader)
+}

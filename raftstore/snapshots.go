@@ -178,7 +178,9 @@ func (a *arrivals) admit(m *raft_serverpb.RaftMessage, decoded apply.Snapshot) e
 		return &SnapshotRefused{m.RegionId, fmt.Sprintf("its epoch is older than ours, %d/%d", now.ConfVer, now.Version)}
 	}
 	if decoded.Manifest.Index <= to.published.Committed() {
-		to.deliver(peer.RaftMessage{Message: appendInPlaceOf(m)}, true)
+		if !m.Message.Reject { // a candidate has sent it, and an append would make it pass for the leader
+			to.deliver(peer.RaftMessage{Message: appendInPlaceOf(m)}, true)
+		}
 		return &SnapshotRefused{m.RegionId, fmt.Sprintf("it is at %d, and %d is committed here", decoded.Manifest.Index, to.published.Committed())}
 	}
 	if held := a.find(m.RegionId); held != nil && held.snapshot.Manifest.Key != decoded.Manifest.Key {
