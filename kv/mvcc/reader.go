@@ -170,6 +170,17 @@ func (r *Reader) EndBelow(key []byte, start uint64, front Front, v Version, foun
 	return e, nil
 }
 
+// VerifyMissing must succeed before a transaction counts as rolled back because a key has neither its
+// lock nor its end. Damage of this replica may have hidden them, and a resolver would then roll back
+// the other keys on all replicas.
+func (r *Reader) VerifyMissing(key []byte, start uint64) error {
+	if err := r.VerifyOrphans(key, key); err != nil {
+		return err
+	}
+	own := versionKey(key, start)
+	return engine.Verify(r.view, engine.Default, own, append(slices.Clip(own), 0))
+}
+
 // Value returns a copy of a version's value.
 func (r *Reader) Value(key []byte, v Version) ([]byte, error) {
 	return r.value(key, v.Start, v.Long, v.Value)

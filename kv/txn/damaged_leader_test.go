@@ -117,3 +117,33 @@ func TestRangeDeletionOnADamagedLeaderLeavesNoVersionWithoutItsValue(t *testing.
 	})
 	require.Positive(t, refused)
 }
+
+// The scheduler ends the locks of dead clients by these answers. If a hidden commit counted as a
+// rollback, the healthy replicas would lose the other keys of that transaction.
+func TestADamagedLeaderTakesNoCommitForARollback(t *testing.T) {
+	for name, commitOf := range map[string]func(leader *txn.KV, key []byte) (uint64, error){
+		"primary key": func(leader *txn.KV, key []byte) (uint64, error) {
+			s, err := leader.CheckStatus(t.Context(), refOf(wholeRegion), txn.CheckStatus{Primary: key, Start: 10, Now: 20, RollbackIfNotExist: true})
+			return s.Commit, err
+		},
+		"secondary key": func(leader *txn.KV, key []byte) (uint64, error) {
+			s, err := leader.CheckSecondaries(t.Context(), refOf(wholeRegion), 10, [][]byte{key})
+			return s.Commit, err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			commits := commitAll(mvcc.Lock{Kind: mvcc.Delete, Start: 10})
+			refused := underDamage(t, []*engine.Batch{commits}, func(leader *txn.KV, _ engine.Engine) error {
+				for i := range damagedKeys {
+					commit, err := commitOf(leader, fmt.Appendf(nil, "key%05d", i))
+					if err != nil {
+						return err
+					}
+					require.NotZero(t, commit, "key %d counts as rolled back", i)
+				}
+				return nil
+			})
+			require.Positive(t, refused)
+		})
+	}
+}

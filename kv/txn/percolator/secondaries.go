@@ -33,6 +33,9 @@ func CheckSecondaries(r *mvcc.Reader, w *mvcc.Writes, keys []Key, start uint64) 
 		}
 	}
 	if missing != nil {
+		if err := r.VerifyMissing(missing.Stored, start); err != nil {
+			return Secondaries{}, err
+		}
 		return Secondaries{}, unlessTooOld(rollBackMissing(r, w, *missing, start))
 	}
 	return Secondaries{Locks: locks}, nil

@@ -100,14 +100,14 @@ func (c *CheckStatus) missing(r *mvcc.Reader, w *mvcc.Writes, k Key) (Status, er
 	case c.Start <= r.Floor:
 		// It can lock this key no more. Had it committed and been collected, none of its
 		// locks would be left for the caller to end.
-		return Status{}, nil
+		return Status{}, r.VerifyMissing(k.Stored, c.Start)
 	case !c.RollbackIfNotExist:
 		return Status{}, &NotFound{Start: c.Start, Primary: k.User}
 	case c.Pessimistic:
 		return Status{Action: LockNotExistDoNothing}, nil
 	}
 	w.Rollback(k.Stored, c.Start, front, false)
-	return Status{Action: LockNotExistRollback}, nil
+	return Status{Action: LockNotExistRollback}, r.VerifyMissing(k.Stored, c.Start)
 }
 
 // Heartbeat extends a lock's time to live and returns the result.
