@@ -87,9 +87,12 @@ func (e *Engine) collect() {
 func (e *Engine) collectDue() error {
 	e.collector.running.Lock()
 	defer e.collector.running.Unlock()
+	if err := e.removeFiles(); err != nil || len(e.collector.leaving.files) > 0 {
+		return cmp.Or(err, e.flushLeaving())
+	}
 	began, before := time.Now(), e.blobs.Bytes()
 	if began.Before(e.collector.notBefore) && e.isQuiet() {
-		return cmp.Or(e.removeFiles(), e.flushLeaving())
+		return nil
 	}
 	err := e.collectOnce(e.tolerance())
 	if copied := e.blobs.Bytes() - before; copied > 0 && len(e.collector.leaving.files) > 0 && e.isQuiet() {
@@ -184,10 +187,9 @@ func (e *Engine) collectAll(ctx context.Context) error {
 	}
 }
 
+// collectOnce moves the values out of the emptiest files.
+// REQUIRES: the files of the previous round are removed.
 func (e *Engine) collectOnce(t tolerance) error {
-	if err := e.removeFiles(); err != nil || len(e.collector.leaving.files) > 0 {
-		return cmp.Or(err, e.flushLeaving())
-	}
 	if e.blobs.Bytes() < t.least {
 		return nil
 	}

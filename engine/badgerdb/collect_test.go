@@ -248,3 +248,16 @@ func TestRowsWithLongKeysAreMoved(t *testing.T) {
 		}
 	}
 }
+
+// Values that the sample has missed look like garbage wherever they are moved. The first round frees
+// real garbage, so each later one follows the removal of files.
+func TestAnIdleEngineDoesNotMoveTheSameValuesAgainAndAgain(t *testing.T) {
+	t.Parallel()
+	e := open(t, t.TempDir(), eager).(*badgerdb.Engine)
+	defer func() { require.NoError(t, e.Close()) }()
+	fill(t, e, "k", 10, 100_000)
+	rows := fill(t, e, "k", 10, 100_000)
+	e.FollowNone()
+	require.Eventually(t, e.CollectorHasRested, time.Minute, time.Millisecond)
+	require.Equal(t, rows, contents(t, e))
+}

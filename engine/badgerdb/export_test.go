@@ -205,3 +205,22 @@ func (e *Engine) WaitsForRoom() bool { return e.starved.Load() > 0 }
 
 // Stopping is closed once Close has begun.
 func (e *Engine) Stopping() <-chan struct{} { return e.stop }
+
+// FollowNone makes the sample miss every row, while it still counts as representative.
+func (e *Engine) FollowNone() {
+	e.Hold(func() {
+		u := &e.collector.usage
+		u.begin(true)
+		u.mask.Store(1<<62 - 1)
+		for hash := range uint64(leastFollowed) {
+			u.rows[hash+1] = followed{}
+		}
+	})
+}
+
+// CollectorHasRested reports whether a round was followed by the long rest for futile ones.
+func (e *Engine) CollectorHasRested() bool {
+	e.collector.running.Lock()
+	defer e.collector.running.Unlock()
+	return !e.collector.notBefore.IsZero()
+}
