@@ -1,6 +1,7 @@
 package badgerdb
 
 import (
+	"bytes"
 	"encoding/binary"
 	"hash/crc32"
 	"math"
@@ -113,6 +114,8 @@ func (t tableFile) check(from, to []byte) error {
 
 // isCleared reports whether a damaged block lies in a range whose rows have all been deleted since.
 // That must hold for the keys that it had, which the index bounds, and for those that it has now.
+// The deletion misses a row whose version is too high, and in a compaction its tombstones miss the
+// rows that are out of order, so the block must have neither.
 func (t tableFile) isCleared(index *fb.TableIndex, number int, block []byte) bool {
 	data, _, _ := cutChecksum(block)
 	entries, ok := parseEntries(data)
@@ -120,15 +123,41 @@ func (t tableFile) isCleared(index *fb.TableIndex, number int, block []byte) boo
 		return false
 	}
 	var keys [][]byte
-	for _, i := range []int{number, number + 1} {
-		var b fb.BlockOffset
-		index.Offsets(&b, i)
-		keys = append(keys, y.ParseKey(b.KeyBytes()))
-	}
 	for _, entry := range entries {
+		if y.ParseTs(entry.key) > index.MaxVersion() {
+			return false
+		}
 		keys = append(keys, y.ParseKey(entry.key))
 	}
-	return t.cleared.holds(keys, index.MaxVersion())
+	keys = append(keys, firstKey(index, number+1))
+	previous, ok := t.keyBefore(index, number)
+	if !ok || bytes.Compare(previous, keys[0]) > 0 || !slices.IsSortedFunc(keys, bytes.Compare) {
+		return false
+	}
+	return t.cleared.holds(append(keys, firstKey(index, number)), index.MaxVersion())
+}
+
+// firstKey returns the key with which a block began when it was written.
+func firstKey(index *fb.TableIndex, number int) []byte {
+	var b fb.BlockOffset
+	index.Offsets(&b, number)
+	return y.ParseKey(b.KeyBytes())
+}
+
+// keyBefore returns the last key before a block, or the table's first key for its first block.
+func (t tableFile) keyBefore(index *fb.TableIndex, number int) (key []byte, ok bool) {
+	if number == 0 {
+		return firstKey(index, 0), true
+	}
+	var b fb.BlockOffset
+	index.Offsets(&b, number-1)
+	block, err := t.read(new([]byte), int64(b.Offset()), int64(b.Len()))
+	data, _, _ := cutChecksum(block)
+	entries, ok := parseEntries(data)
+	if err != nil || !ok {
+		return nil, false
+	}
+	return y.ParseKey(entries[len(entries)-1].key), true
 }
 
 // mostChecksumBytes is more than the length of an encoded checksum.

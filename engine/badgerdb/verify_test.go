@@ -171,3 +171,32 @@ func TestTableLostAtTheEdgeOfAPrefixIsNoticed(t *testing.T) {
 	require.NoError(t, os.WriteFile(blocker, nil, 0o600))
 	require.ErrorContains(t, e.(*badgerdb.Engine).DropDeadTables(t.Context()), "compaction lost a table with 11 keys") // and the anchor
 }
+
+// A range deletion misses a row whose version is too high, and its tombstones miss the rows that
+// follow a key that is out of order. A compaction would give both a correct checksum.
+func TestDamageThatOutlivesARangeDeletionIsNoticed(t *testing.T) {
+	for name, damage := range map[string]struct {
+		near   string
+		offset int
+		bits   byte
+	}{
+		"higher version": {"key00020", len("key00020") + 3, 1},
+		"higher key":     {"key00020", len("key0002"), 8},
+		"lower keys":     {"key00020", len("key000"), 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			e := open(t, dir, lazy)
+			defer e.(*badgerdb.Engine).Release()
+			fill(t, e, "key", 40, shortValue)
+			change(t, dir, e.(*badgerdb.Engine).Tables()[0].ID, damage.near, damage.offset, damage.bits)
+			_, err := e.DeleteRange(engine.Raw, nil, nil)
+			require.NoError(t, err)
+			put(t, e, "a", "the tombstones may be dropped from now on")
+			err = e.Flush(t.Context())
+			require.ErrorAs(t, err, new(*engine.Corrupt), "%d rows are there; batch %d of %d is durable",
+				len(visible(e)), e.DurableSeq(), e.LastSeq())
+		})
+	}
+}
