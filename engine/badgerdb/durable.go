@@ -42,6 +42,11 @@ func (e *Engine) watch() {
 // written in order and batches never span two, so everything before it is in a
 // table as well.
 func (e *Engine) observe() error {
+	e.inUse.RLock()
+	defer e.inUse.RUnlock()
+	if e.refusal() != nil {
+		return nil
+	}
 	e.observing.Lock()
 	defer e.observing.Unlock()
 	before := e.unflushed.Load()
@@ -73,8 +78,8 @@ func newestVersion(tables []badger.TableInfo) (newest uint64) {
 // compacts level zero: some ten milliseconds in a small engine.
 func (e *Engine) Flush(ctx context.Context) error {
 	if e.refusal() == nil && !e.opts.ReadOnly && e.durable.Load() < e.last.Load() {
-		if err := e.awaitRoom(ctx); err != nil {
-			return err
+		if done, err := e.flushIfCrowded(ctx); done || err != nil {
+			return cmp.Or(e.refusal(), err)
 		}
 	}
 	if e.refusal() == nil && e.durable.Load() == e.last.Load() {
@@ -105,6 +110,29 @@ func (e *Engine) Flush(ctx context.Context) error {
 		return e.fail(errors.Errorf("flush: tables end at %d, but the last batch is %d", durable, last))
 	}
 	return e.refusal()
+}
+
+// flushIfCrowded waits until the disk has room for a flush. If the compaction of level 0 may not
+// fit, it writes the memtables without one, and returns true. Within DropPrefix that compaction
+// would wait for room while it blocks all reads and writes, also those that could make room.
+func (e *Engine) flushIfCrowded(ctx context.Context) (done bool, err error) {
+	err = e.awaitRoom(ctx, func() error {
+		if err := e.probeRoom(e.opts.MemtableBytes); err != nil || e.fitsFlush() {
+			return err
+		}
+		_, err := e.writeMemtables(ctx)
+		done = err == nil
+		return err
+	})
+	return done, err
+}
+
+// fitsFlush reports whether the compaction in a flush can end without waiting for room.
+func (e *Engine) fitsFlush() bool {
+	e.inUse.RLock()
+	defer e.inUse.RUnlock()
+	return e.refusal() == nil &&
+		e.mustFit(sizeOf(e.level0Input(e.db.Tables()))+e.unflushed.Load()+e.opts.MemtableBytes) == nil
 }
 
 // flush writes all memtables as tables, and compacts level 0.

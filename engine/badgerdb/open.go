@@ -35,7 +35,7 @@ type Engine struct {
 	reclaimer reclaimer
 	pressure  pressure
 	iterators gate
-	starved   atomic.Int32 // callers that wait for disk space
+	starved   atomic.Int32 // compactions that wait for disk space
 
 	// writing is held during every change of the database. It is locked before mu.
 	writing   sync.Mutex

@@ -215,21 +215,23 @@ func (e *Engine) probeRoom(bytes int64) error {
 	return probe(e.dir, bytes)
 }
 
-// awaitRoom waits until the disk has room for one step of a compaction. It returns an
-// error if ctx or the engine ends first.
-func (e *Engine) awaitRoom(ctx context.Context) error {
+// probeStep returns *engine.NoRoom unless the disk has room for one step of a compaction.
+func (e *Engine) probeStep() error {
+	if e.reclaimer.dropping.Load() { // space is about to be freed, but only after this compaction
+		return e.probeRoom(e.spareBytes() / 2)
+	}
+	return e.probeRoom(e.opts.MemtableBytes)
+}
+
+// awaitRoom calls try until it no longer returns *engine.NoRoom. It returns an error if ctx or the
+// engine ends first.
+func (e *Engine) awaitRoom(ctx context.Context, try func() error) error {
 	for told := false; ; told = true {
-		need := e.opts.MemtableBytes
-		if e.reclaimer.dropping.Load() { // space is about to be freed, but only after this compaction
-			need = e.spareBytes() / 2
-		}
-		err := e.probeRoom(need)
+		err := try()
 		if !errors.As(err, new(*engine.NoRoom)) {
 			return err
 		}
 		if !told {
-			e.starved.Add(1)
-			defer e.starved.Add(-1)
 			e.opts.Logger.Warn("compaction paused: the disk is full; free some space", "dir", e.dir)
 		}
 		select {
@@ -248,7 +250,13 @@ func (e *Engine) awaitRoom(ctx context.Context) error {
 // engine and blocks the compaction permanently.
 func (e *Engine) beforeTable() {
 	e.pauseCompaction()
-	if err := e.awaitRoom(context.Background()); err != nil {
+	err := e.probeStep()
+	if errors.As(err, new(*engine.NoRoom)) {
+		e.starved.Add(1)
+		err = e.awaitRoom(context.Background(), e.probeStep)
+		e.starved.Add(-1)
+	}
+	if err != nil {
 		_ = e.fail(err)
 		select {}
 	}
