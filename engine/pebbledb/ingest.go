@@ -96,7 +96,8 @@ func (e *Engine) ingest(ctx context.Context, paths []string) (uint64, error) {
 			return 0, err
 		}
 	}
-	if err := e.db.Ingest(ctx, paths); err != nil {
+	// Pebble may return the error of an ended context, which is no failure of storage.
+	if err := e.db.Ingest(context.WithoutCancel(ctx), paths); err != nil {
 		return 0, e.fail(errors.Wrap(err, "ingest tables"))
 	}
 	seq := e.last.Load() + 1
