@@ -120,3 +120,9 @@ func (e *Engine) Reclaimer() func() error { return (&reclaimer{Engine: e, owed: 
 
 // RewritesValueFiles reports whether pebble may rewrite a value file.
 func (e *Engine) RewritesValueFiles() bool { return e.apart().TargetGarbageRatio < 1 }
+
+// Cut removes a range of a family from the tables, as dropping a table does with those that it overlaps.
+func (e *Engine) Cut(cf engine.CF, from, to []byte) error {
+	lower, upper := bounds(cf, from, to)
+	return e.db.Excise(e.life, pebble.KeyRange{Start: lower, End: upper})
+}

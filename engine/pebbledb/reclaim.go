@@ -84,7 +84,7 @@ func (r *reclaimer) look() error {
 		}
 	}
 	if r.owed || short && gain >= leastGain || ls.due(gain, time.Duration(r.looks)*lookInterval) {
-		return r.compact(short)
+		return r.compact()
 	}
 	return nil
 }
@@ -99,11 +99,12 @@ func (r *reclaimer) dropOnly() error {
 	return err
 }
 
-func (r *reclaimer) compact(short bool) error {
+func (r *reclaimer) compact() error {
 	r.deletions.reset()
 	began, before, free := time.Now(), r.Stats().DiskBytes, r.room.free()
 	steps, err := r.compactDeleted(r.life, func(ls levels, level int, t table) bool {
-		return short && t.cut || ls.worthCompacting(level, t)
+		// Pebble takes some values of a cut table for garbage, and would rewrite their files in vain.
+		return t.cut || ls.worthCompacting(level, t)
 	})
 	took := time.Since(began)
 	r.looks, r.owed, r.rested = 0, err != nil, time.Now().Add(restShare*took)

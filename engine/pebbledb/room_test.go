@@ -164,3 +164,17 @@ func TestAFlushThatTakesTheRoomStopsRewritesOfValueFiles(t *testing.T) {
 	h.addLayer()
 	require.False(t, h.RewritesValueFiles())
 }
+
+// A table that was cut keeps all its values, but pebble counts a part of them as garbage, and would
+// rewrite their files for ever. The drop that has cut it may have ended the lack of space.
+func TestTablesThatWereCutAreRewrittenOnADiskWithRoom(t *testing.T) {
+	t.Parallel()
+	h := newHeap(t, 16<<10, never)
+	require.NoError(t, h.CompactAll())
+	for i := 0; i < h.rows; i += 10 {
+		require.NoError(t, h.Cut(engine.Raw, rowKey(i+1), rowKey(i+10)))
+	}
+	h.restart(often)
+	require.Eventually(t, func() bool { return h.disk.used() < heapBytes/2 }, time.Minute, often)
+	h.requireRows(h.Snapshot(), func(i int) bool { return i%10 == 0 })
+}
