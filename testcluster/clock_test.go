@@ -52,12 +52,12 @@ func TestTimestampsFollowTheClockAcrossARestart(t *testing.T) {
 func TestAdvanceExpiresLocks(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Stores(1))
-	abandonLock(t, c, time.Hour)
+	abandonLock(t, c, 5*time.Minute) // no round of garbage collection is due when it expires
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
 	require.Error(t, txn.write(ctx, c.Client(), key, []byte("blocked")))
 
-	c.Advance(time.Hour + time.Second)
+	c.Advance(5*time.Minute + time.Second)
 	txn.put(t, c, key, "free")
 }
 

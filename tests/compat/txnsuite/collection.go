@@ -47,9 +47,6 @@ func AdvanceByOperator(t *testing.T) func(time.Duration) {
 func (c *collection) juiceFS(t *testing.T) {
 	c.split(t, "jfs/c", "jfs/e")
 	old := c.rewrite(t, "jfs/", "1")
-	c.abandon(t, 1, "jfs/d", "committed", "jfs/e", "committed")
-	c.abandon(t, 0, "jfs/b", "lost", "jfs/f", "lost")
-	c.put(t, "jfs/d", "replaced")
 	c.rewrite(t, "jfs/", "2")
 	c.advance(90 * time.Minute)
 
@@ -61,8 +58,17 @@ func (c *collection) juiceFS(t *testing.T) {
 		}
 	}
 	c.awaitRefusal(t, old, "jfs/", "1")
-	want(t, c.GetSnapshot(safe), "jfs/000", "2", "jfs/b", "", "jfs/d", "replaced", "jfs/e", "committed", "jfs/f", "")
-	_, err := c.GetPDClient().UpdateGCSafePoint(within(t, time.Minute), oracle.GoTimeToTS(oracle.GetTimeFromTS(c.now(t)).Add(time.Hour)))
+	want(t, c.GetSnapshot(safe), "jfs/000", "2")
+
+	// These locks come after the scheduler's round, which would have ended them.
+	c.abandon(t, 1, "jfs/d", "committed", "jfs/e", "committed")
+	c.abandon(t, 0, "jfs/b", "lost", "jfs/f", "lost")
+	c.put(t, "jfs/d", "replaced")
+	safe = c.now(t)
+	_, err := c.GC(within(t, time.Minute), safe)
+	check(t, err)
+	want(t, c.GetSnapshot(c.now(t)), "jfs/b", "", "jfs/d", "replaced", "jfs/e", "committed", "jfs/f", "")
+	_, err = c.GetPDClient().UpdateGCSafePoint(within(t, time.Minute), oracle.GoTimeToTS(oracle.GetTimeFromTS(c.now(t)).Add(time.Hour)))
 	wantError(t, err, "future")
 }
 
