@@ -63,21 +63,26 @@ const (
 
 var errStopped = errors.New("the engine stops")
 
-// collect runs until the engine stops, or finds a damaged table: it may hide rows, so
-// garbage can no longer be identified.
+// collect runs until the engine stops. A damaged table may hide rows, so no garbage can be
+// identified until that table is gone. It fails only the reads that meet it.
 func (e *Engine) collect() {
-	var err error
-	for err == nil {
-		if err = e.rest(collectInterval); err == nil {
-			err = e.collectDue()
+	for pause, told := collectInterval, false; e.rest(pause) == nil; {
+		began := time.Now()
+		err := e.collectDue()
+		pause = collectInterval
+		switch {
+		case err == nil:
+		case e.refusal() != nil:
+			return
+		case errors.As(err, new(*engine.Corrupt)):
+			if !told {
+				e.opts.Logger.Error("the space of old values is not reclaimed while a table is damaged", "dir", e.dir, "err", err)
+			}
+			pause, told = max(pause, futileRest*time.Since(began)), true
+		default:
+			_ = e.fail(errors.Wrap(err, "reclaim the space of old values"))
+			return
 		}
-	}
-	switch {
-	case e.refusal() != nil || err == errStopped:
-	case errors.As(err, new(*engine.Corrupt)): // it fails only the reads that meet it
-		e.opts.Logger.Error("a table is damaged, so the space of old values is no longer reclaimed", "dir", e.dir, "err", err)
-	default:
-		_ = e.fail(errors.Wrap(err, "reclaim the space of old values"))
 	}
 }
 

@@ -190,6 +190,26 @@ func TestDamagedTablesCostNoOtherValues(t *testing.T) {
 	require.Zero(t, e.(*badgerdb.Engine).ValueFilesRemoved())
 }
 
+// The damaged table may be gone later, along with the replica that it belonged to.
+func TestValuesAreCollectedAgainAfterDamage(t *testing.T) {
+	dir, noticed := t.TempDir(), make(told, 100)
+	o := lazy
+	o.Logger = slog.New(slog.NewTextHandler(noticed, &slog.HandlerOptions{Level: slog.LevelError}))
+	e := open(t, dir, o)
+	defer func() { require.NoError(t, e.Close()) }()
+	fill(t, e, "key", 40, shortValue)
+	table := e.(*badgerdb.Engine).Tables()[0].ID
+	flip := func() { change(t, dir, table, "key00020", 20, 1) }
+	flip()
+	for range 8 { // enough for a collection, and too little for a compaction
+		fill(t, e, "long", 40, 20_000)
+	}
+	require.Eventually(t, func() bool { return len(noticed) > 0 }, time.Minute, time.Millisecond)
+	require.Zero(t, e.(*badgerdb.Engine).ValueFilesRemoved())
+	flip()
+	require.Eventually(t, func() bool { return e.(*badgerdb.Engine).ValueFilesRemoved() > 0 }, time.Minute, time.Millisecond)
+}
+
 // onWrite calls do at every write to a value file.
 type onWrite struct {
 	vfs.FS
