@@ -144,6 +144,7 @@ func (e *Engine) levels(ctx context.Context) (ls levels, err error) {
 				if !t.measured {
 					return false, nil
 				}
+				_, t.moved = e.moved.Load(uint64(infos[level][i].FileNum))
 				t.lower, t.upper = bytes.Clone(t.lower), bytes.Clone(t.upper)
 				ls[level] = append(ls[level], t)
 			}

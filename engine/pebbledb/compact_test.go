@@ -30,6 +30,17 @@ type sizedDisk struct {
 	*vfs.MemFS
 	size  atomic.Int64
 	least atomic.Int64 // of the free bytes that it has reported
+
+	compaction atomic.Pointer[func()] // is called once, when a compaction creates a file
+}
+
+func (d *sizedDisk) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if category == "pebble-compaction" {
+		if f := d.compaction.Swap(nil); f != nil {
+			(*f)()
+		}
+	}
+	return d.MemFS.Create(name, category)
 }
 
 func (d *sizedDisk) used() (bytes int64) {
@@ -190,6 +201,34 @@ func TestDeletionsAreCompactedWithoutFurtherWrites(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Pebble estimates once what a range tombstone covers, and overlooks the rows in level 0. Here they
+// are just leaving that level, and the tombstone's table follows them without being rewritten.
+func TestARangeIsCompactedThatWasDeletedWhileItsRowsLeftLevel0(t *testing.T) {
+	t.Parallel()
+	h := newHeap(t, 800, never)
+	h.keep(none)
+	require.NoError(t, h.Compact(t.Context()))
+	h.memtables = 64 << 20
+	h.restart(never)
+	h.change(func(b *engine.Batch, i int) { b.Put(engine.Raw, rowKey(i), h.valueOf(i)) })
+	require.NoError(t, h.Flush(t.Context()))
+	remove := func() {
+		_, err := h.DeleteRange(engine.Raw, rowKey(0), []byte("z"))
+		assert.NoError(t, err)
+		assert.NoError(t, h.FlushAndMeasure())
+	}
+	h.disk.compaction.Store(&remove)
+	require.NoError(t, h.CompactAll())
+	require.NoError(t, h.CompactAt(engine.Raw, []byte("y"))) // no rows lie there, so this only moves a table
+	require.Greater(t, h.disk.used(), int64(heapBytes))
+
+	look := h.Reclaimer()
+	for range 10 {
+		require.NoError(t, look())
+	}
+	require.Less(t, h.disk.used(), int64(100<<10))
 }
 
 // A snapshot carries the tombstones into the last level, where they are too few for pebble.

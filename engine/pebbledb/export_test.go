@@ -126,3 +126,17 @@ func (e *Engine) Cut(cf engine.CF, from, to []byte) error {
 	lower, upper := bounds(cf, from, to)
 	return e.db.Excise(e.life, pebble.KeyRange{Start: lower, End: upper})
 }
+
+// CompactAt compacts the tables that hold a key, down to the deepest level that has such a table now.
+func (e *Engine) CompactAt(cf engine.CF, key []byte) error {
+	return e.compactAt(e.life, appendKey(nil, cf, key))
+}
+
+// FlushAndMeasure writes the memtables as tables, and waits until pebble has measured those.
+func (e *Engine) FlushAndMeasure() error {
+	if err := e.flushBeside(e.life); err != nil {
+		return err
+	}
+	_, err := e.levels(e.life)
+	return err
+}

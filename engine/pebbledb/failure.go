@@ -16,6 +16,12 @@ func (e *Engine) events() *pebble.EventListener {
 			e.opts.Logger.Error("a table is damaged", "file", info.Path, "err", info.Details.Error())
 		},
 		WriteStallBegin: func(pebble.WriteStallBeginInfo) { e.stalls.Add(1) },
+		CompactionBegin: func(info pebble.CompactionInfo) {
+			if info.Reason == "move" && info.Input[0].Level == 0 {
+				e.moved.Store(uint64(info.Input[0].Tables[0].FileNum), nil)
+			}
+		},
+		TableDeleted: func(info pebble.TableDeleteInfo) { e.moved.Delete(uint64(info.FileNum)) },
 		CompactionEnd: func(pebble.CompactionInfo) {
 			e.room.taken.Store(0)
 			e.room.measure()

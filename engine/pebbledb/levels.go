@@ -28,6 +28,7 @@ type table struct {
 	tombstones     uint64
 	denseBytes     uint64 // of the blocks that consist mostly of tombstones
 	coveredBytes   uint64 // of deeper tables, under this one's range tombstones
+	moved          bool   // it left level 0 unchanged, and coveredBytes omits the rows that were there
 	cut            bool   // a part was cut out, and its file is still whole
 	measured       bool   // pebble reads the counts in the background
 }
@@ -134,13 +135,13 @@ func (ls levels) due(gain uint64, waited time.Duration) bool {
 }
 
 // worthCompacting reports whether the tombstones of a table should move down a level now. All of
-// those in level 0 do, because due has judged them. Pebble itself rewrites a table of the last
-// level if a tenth of it is deleted.
+// those in level 0 do, because due has judged them, and so do those that pebble has moved from there.
+// Pebble itself rewrites a table of the last level if a tenth of it is deleted.
 func (ls levels) worthCompacting(level int, t table) bool {
 	switch {
 	case t.tombstones == 0 || level == lastLevel:
 		return false
-	case level == 0 || t.denseBytes >= gatheredBytes:
+	case level == 0 || t.moved || t.denseBytes >= gatheredBytes:
 		return true
 	}
 	below := ls[level+1:].within(t.span)

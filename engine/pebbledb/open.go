@@ -45,6 +45,7 @@ type Engine struct {
 	writes, written, flushes, stalls atomic.Uint64
 
 	deletions  deletions
+	moved      sync.Map // the numbers of the tables that left level 0 unchanged
 	room       room
 	compacting chan struct{} // holds a token while compactDeleted runs; before writing
 	thorough   atomic.Int32  // calls of Compact that wait for value files
