@@ -47,8 +47,8 @@ func TestAFullStoreComesBack(t *testing.T) {
 				s.write("versions", heapBytes/12/(16<<10), 16<<10)
 			}
 
-			s.leaveTooLittle()
 			require.EventuallyWithT(t, func(e *assert.CollectT) {
+				s.leaveTooLittle() // again and again: once the disk has room, the log keeps what is left
 				assert.LessOrEqual(e, allocated(filepath.Join(s.disk, "log")), int64(2*segmentBytes+1<<20), "the Raft log")
 			}, patience, poll)
 
