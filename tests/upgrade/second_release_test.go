@@ -2,14 +2,18 @@ package upgrade_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os/exec"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/kv/client"
@@ -50,18 +54,23 @@ func TestRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 				replace(t, c, role, current(t))
 				serve()
 			}
-			awaitLog(t, c.Stores, "garbage collection pass finished")
+			awaitDeletions(t, c)
 			stores, err := s.GetAllStores(within(t, time.Minute))
 			require.NoError(t, err)
+			var compactions sync.WaitGroup // together, because each may wait a minute for pebble's value files
 			for _, store := range stores {
-				compact := exec.CommandContext(within(t, time.Minute), current(t), "store", "compact", fmt.Sprint(store.Id), "--scheduler", c.Scheduler.Address)
-				out, err := compact.CombinedOutput()
-				require.NoError(t, err, "%s", out)
+				compact := exec.CommandContext(within(t, 2*time.Minute), current(t), "store", "compact", fmt.Sprint(store.Id), "--scheduler", c.Scheduler.Address)
+				compactions.Go(func() {
+					out, err := compact.CombinedOutput()
+					assert.NoError(t, err, "%s", out)
+				})
 			}
+			compactions.Wait()
 			for _, role := range c.Roles() {
 				replace(t, c, role, second)
 				serve()
 			}
+			endCollection(t, c)
 			stop()
 			requireQueues(t, kv, written)
 
@@ -79,6 +88,25 @@ func TestRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 	}
 }
 
+// awaitDeletions waits until a store has collected some rows.
+func awaitDeletions(t *testing.T, c *process.Cluster) {
+	deleted := regexp.MustCompile(`garbage collection pass finished.*deleted"?[=:][1-9]`)
+	require.Eventually(t, func() bool {
+		return slices.ContainsFunc(c.Stores, func(store *process.Role) bool { return deleted.Match(store.Tail(1 << 20)) })
+	}, time.Minute, poll, "no store has collected a row")
+}
+
+// endCollection restarts the stores so that they collect nothing. Otherwise they would go on
+// deleting while they are stopped one by one, and their replicas could not be compared.
+func endCollection(t *testing.T, c *process.Cluster) {
+	for _, store := range c.Stores {
+		require.NoError(t, store.Stop(30*time.Second))
+		store.Args = append(slices.Clone(store.Args), "--set=gc.poll-interval=1h")
+		require.NoError(t, store.Restart())
+		require.NoError(t, store.WaitReady(within(t, time.Minute)))
+	}
+}
+
 // startQueues starts the writers. It returns how many messages each has committed, and what ends them.
 func startQueues(t *testing.T, kv *client.Client) (written []atomic.Int64, stop func()) {
 	written = make([]atomic.Int64, writers)
@@ -86,14 +114,17 @@ func startQueues(t *testing.T, kv *client.Client) (written []atomic.Int64, stop 
 	var all sync.WaitGroup
 	for w := range written {
 		all.Go(func() {
-			for n := int64(0); ctx.Err() == nil; n++ {
+			for ctx.Err() == nil {
+				n := written[w].Load()
 				err := kv.Update(context.WithoutCancel(ctx), func(tx *client.Tx) error {
 					if err := tx.Put(messageKey(w, n), []byte(strings.Repeat("m", 100<<(n%5)))); err != nil || n < keptMessages {
 						return err
 					}
 					return tx.Delete(messageKey(w, n-keptMessages))
 				})
-				if err != nil {
+				if errors.Is(err, client.ErrTooOld) {
+					continue // a restarted scheduler begins further ahead than versions live here
+				} else if err != nil {
 					t.Errorf("writer %d: %v", w, err)
 					return
 				}
