@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
@@ -76,9 +77,10 @@ func (d *disk) crash(t testing.TB, e engine.Engine, from, to string, rng *rand.R
 }
 
 // TestPowerCutsWhileValuesMove writes long values to few rows, so that value files empty all
-// the time, cuts the power and holds what comes back against what was written.
+// the time, cuts the power and holds what comes back against what was written. Half of the cuts come
+// at a random moment, and the others right after a value file was removed.
 func TestPowerCutsWhileValuesMove(t *testing.T) {
-	const rows, cuts = 300, 6
+	const rows, cuts, mostWrites = 300, 8, 4000
 	rng := rand.New(rand.NewPCG(enginetest.Seed(t), 0))
 	d := newDisk()
 	o := small.WithValues(d)
@@ -91,11 +93,14 @@ func TestPowerCutsWhileValuesMove(t *testing.T) {
 		value string // empty: deleted
 	}
 	var history []written
-	removed := 0
+	removed := func() bool { return e.(*badgerdb.Engine).ValueFilesRemoved() > 0 }
 	for cut := range cuts {
-		before := e.(*badgerdb.Engine).ValueFilesRemoved()
-		for range 100 + rng.IntN(4000) {
-			if cut%3 > 0 && e.(*badgerdb.Engine).ValueFilesRemoved() > before {
+		writes, afterRemoval := 100+rng.IntN(mostWrites-100), cut%4 >= 2
+		if afterRemoval {
+			writes = mostWrites
+		}
+		for range writes {
+			if afterRemoval && removed() {
 				break // what was moved may be no older than this moment
 			}
 			w := written{row: rng.IntN(rows)}
@@ -112,10 +117,12 @@ func TestPowerCutsWhileValuesMove(t *testing.T) {
 			w.seq = write(t, e, &b)
 			history = append(history, w)
 		}
+		if afterRemoval {
+			require.Eventually(t, removed, time.Minute, time.Millisecond, "cut %d: no value file is removed", cut)
+		}
 		durable := e.DurableSeq()
 		next := filepath.Join(t.TempDir(), "next")
 		d.crash(t, e, dir, next, rng)
-		removed += e.(*badgerdb.Engine).ValueFilesRemoved()
 		require.NoError(t, e.Close())
 		require.NoError(t, os.RemoveAll(dir))
 		dir, e = next, open(t, next, o)
@@ -139,7 +146,6 @@ func TestPowerCutsWhileValuesMove(t *testing.T) {
 		}
 	}
 	require.NoError(t, e.Close())
-	require.Greater(t, removed, 5, "no value file was ever given up: the test shows nothing")
 }
 
 func longValue(rng *rand.Rand, length int) string {
