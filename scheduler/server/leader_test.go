@@ -49,16 +49,19 @@ func steady(t *testing.T) []server.Config {
 	return cs
 }
 
-// elect makes the first member lead.
+// elect makes the first member lead, and waits until all members know that.
 func elect(t *testing.T, servers []*server.Server) {
 	t.Helper()
 	require.Eventually(t, func() bool { return slices.ContainsFunc(servers, (*server.Server).Leading) }, 2*time.Minute, time.Millisecond)
 	lead(t, servers[0], "s0")
-	eventually(t, func(c *assert.CollectT) {
-		for _, s := range servers {
-			require.NotZero(c, s.ClusterID())
-		}
-	})
+	for _, s := range servers {
+		pd := pdpb.NewPDClient(dial(t, s.Addr()))
+		eventually(t, func(c *assert.CollectT) {
+			members, err := pd.GetMembers(t.Context(), &pdpb.GetMembersRequest{})
+			require.NoError(c, err)
+			require.Equal(c, "s0", members.GetLeader().GetName())
+		})
+	}
 }
 
 func lead(t *testing.T, s *server.Server, name string) {
