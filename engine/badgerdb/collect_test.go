@@ -148,6 +148,36 @@ func TestCrowdedDiskGetsSpaceBack(t *testing.T) {
 	require.Equal(t, want, contents(t, e))
 }
 
+// tooFull has room for the values that are moved, but not for the flush that makes the move durable.
+type tooFull struct{ *disk }
+
+func (tooFull) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	return vfs.DiskUsage{AvailBytes: 1 << 20}, nil
+}
+
+func TestAValueFileStaysUntilTheMoveOfItsValuesIsDurable(t *testing.T) {
+	dir, d := t.TempDir(), newDisk()
+	e := open(t, dir, small.WithValues(tooFull{d})).(*badgerdb.Engine)
+	defer func() { require.NoError(t, e.Close()) }()
+	e.HoldCollector(func(round func() error) {
+		for range 4 {
+			fill(t, e, "k", 10, 10_000)
+		}
+		want := contents(t, e)
+		require.NoError(t, e.Rotate())
+		require.Eventually(t, func() bool { return e.ObserveDurable() == e.LastSeq() }, time.Minute, time.Millisecond)
+		require.NoError(t, round())
+		require.Greater(t, e.LastSeq(), e.DurableSeq(), "the values were moved")
+		require.NoError(t, round())
+
+		next := filepath.Join(t.TempDir(), "next")
+		d.crash(t, e, dir, next, rand.New(rand.NewPCG(1, 2)))
+		after := open(t, next, small)
+		defer func() { require.NoError(t, after.Close()) }()
+		require.Equal(t, want, contents(t, after))
+	})
+}
+
 // told is somebody who waits for a message.
 type told chan struct{}
 

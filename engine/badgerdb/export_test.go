@@ -48,6 +48,26 @@ func MakeOlder(dir string) error { return os.Remove(filepath.Join(dir, apartFile
 // ValueFilesRemoved is how many files with old values are gone.
 func (e *Engine) ValueFilesRemoved() int { return int(e.collector.removed.Load()) }
 
+// HoldCollector calls do while the collector runs only the rounds that do asks for. They tolerate no garbage.
+func (e *Engine) HoldCollector(do func(round func() error)) {
+	e.collector.running.Lock()
+	defer e.collector.running.Unlock()
+	do(func() error {
+		if len(e.collector.leaving.files) > 0 {
+			return e.removeFiles()
+		}
+		return e.collectOnce(tolerance{least: 1})
+	})
+}
+
+// ObserveDurable looks for new tables, and returns the last durable batch.
+func (e *Engine) ObserveDurable() uint64 {
+	if err := e.observe(); err != nil {
+		_ = e.fail(err)
+	}
+	return e.DurableSeq()
+}
+
 // Break takes Badger away from under the engine.
 func (e *Engine) Break() error { return e.closeBadger() }
 
