@@ -28,7 +28,7 @@ func (e *Engine) Compact(ctx context.Context) error {
 		err = e.rewriteValueFiles(ctx)
 	}
 	if err == nil {
-		err = e.awaitRemovals(ctx)
+		err = e.awaitRelease(ctx)
 	}
 	if refused := e.refusal(); refused != nil {
 		return refused
@@ -53,7 +53,15 @@ func (e *Engine) compactDeleted(ctx context.Context, wanted func(levels, int, ta
 			return steps, err
 		}
 	}
-	ctx, done := e.room.watch(ctx)
+	var running int64
+	err = e.use(ctx, "count compactions", func() error {
+		running = e.db.Metrics().Compact.NumInProgress
+		return nil
+	})
+	if err != nil {
+		return steps, err
+	}
+	ctx, done := e.room.watch(ctx, running)
 	defer done()
 	ls, err := e.levels(ctx)
 	if err != nil {

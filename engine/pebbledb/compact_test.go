@@ -231,6 +231,30 @@ func TestARangeIsCompactedThatWasDeletedWhileItsRowsLeftLevel0(t *testing.T) {
 	require.Less(t, h.disk.used(), int64(100<<10))
 }
 
+// Pebble may have compacted the deleted rows by itself, while another compaction still holds their files.
+func TestFilesThatPebbleStillHoldsAreWaitedFor(t *testing.T) {
+	t.Parallel()
+	for name, reclaim := range map[string]func(*heap) error{
+		"compact": func(h *heap) error { return h.Compact(h.t.Context()) },
+		"drop":    func(h *heap) error { _, err := h.Drop(); return err },
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHeap(t, 800, never)
+			release, err := h.HoldFiles()
+			require.NoError(t, err)
+			_, err = h.DeleteRange(engine.Raw, nil, nil)
+			require.NoError(t, err)
+			require.NoError(t, h.CompactAll())
+
+			released := make(chan error, 1)
+			time.AfterFunc(50*time.Millisecond, func() { released <- release() })
+			defer func() { require.NoError(t, <-released) }()
+			require.NoError(t, reclaim(h))
+			require.Less(t, h.disk.used(), int64(slack))
+		})
+	}
+}
+
 // A snapshot carries the tombstones into the last level, where they are too few for pebble.
 func TestCompactAfterASnapshotHasClosed(t *testing.T) {
 	t.Parallel()

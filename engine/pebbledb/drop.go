@@ -11,7 +11,7 @@ import (
 // dropTurn is about how long dropDeleted blocks writers at a time.
 const dropTurn = 200 * time.Millisecond
 
-// releaseWait is how long dropDeleted waits for the readers of dropped files.
+// releaseWait is how long awaitRelease waits for the readers of unused files.
 const releaseWait = 2 * time.Second
 
 // dropDeleted removes the tables in whose range no row is left, and with them the value files that
@@ -37,13 +37,10 @@ func (e *Engine) dropDeleted(ctx context.Context) (dropped int, err error) {
 		}
 		dropped += n
 	}
-	if dropped == 0 {
-		return 0, nil
-	}
-	return dropped, e.awaitRelease(ctx)
+	return dropped, e.awaitRelease(ctx) // pebble may have dropped tables too
 }
 
-// awaitRelease waits until the dropped files are removed. It cancels the paused compactions, which
+// awaitRelease waits until the unused files are removed. It cancels the paused compactions, which
 // hold them. An iterator may hold them too, so it waits for releaseWait at most.
 func (e *Engine) awaitRelease(ctx context.Context) error {
 	began := time.Now()

@@ -54,6 +54,12 @@ func (e *Engine) DropFamily(cf engine.CF) error {
 	return err
 }
 
+// HoldFiles keeps the present files on the disk, as a running compaction does, until release is called.
+func (e *Engine) HoldFiles() (release func() error, err error) {
+	it, err := e.db.NewIter(nil)
+	return it.Close, err
+}
+
 // Break has the engine notice a storage failure.
 func (e *Engine) Break() { e.events().BackgroundError(errors.New("planted")) }
 
@@ -114,6 +120,13 @@ func (e *Engine) Settle() error {
 
 // Paused reports whether compactions wait for room.
 func (e *Engine) Paused() bool { return e.room.paused() }
+
+// Watched reports whether somebody has begun to compact deleted rows.
+func (e *Engine) Watched() bool {
+	e.room.mu.Lock()
+	defer e.room.mu.Unlock()
+	return e.room.watcher != nil
+}
 
 // Reclaimer returns a function that takes one look at the deletions.
 func (e *Engine) Reclaimer() func() error { return (&reclaimer{Engine: e, owed: true}).look }

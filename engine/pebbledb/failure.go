@@ -21,11 +21,8 @@ func (e *Engine) events() *pebble.EventListener {
 				e.moved.Store(uint64(info.Input[0].Tables[0].FileNum), nil)
 			}
 		},
-		TableDeleted: func(info pebble.TableDeleteInfo) { e.moved.Delete(uint64(info.FileNum)) },
-		CompactionEnd: func(pebble.CompactionInfo) {
-			e.room.taken.Store(0)
-			e.room.measure()
-		},
+		TableDeleted:  func(info pebble.TableDeleteInfo) { e.moved.Delete(uint64(info.FileNum)) },
+		CompactionEnd: func(pebble.CompactionInfo) { e.room.ended() },
 		BlobFileRewriteEnd: func(pebble.BlobFileRewriteInfo) {
 			e.rewrites.Add(1)
 			e.room.measure()

@@ -33,6 +33,7 @@ type room struct {
 	until   time.Time // the end of the pause
 	wanted  int64     // free bytes that end the pause sooner
 	watcher context.CancelCauseFunc
+	earlier int64 // compactions that began before the watcher came, and have not ended
 }
 
 const (
@@ -79,11 +80,23 @@ func (r *room) admit(bytes int64) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.earlier > 0 { // its input may lack the deletions, so the next one may fit
+		return pebble.ErrCancelledCompaction
+	}
 	r.until, r.wanted = time.Now().Add(cancelPause), (free+taken+bytes)/2*3
 	if r.watcher != nil {
 		r.watcher(r.full())
 	}
 	return pebble.ErrCancelledCompaction
+}
+
+// ended is called at the end of each compaction.
+func (r *room) ended() {
+	r.taken.Store(0)
+	r.measure()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.earlier = max(r.earlier-1, 0)
 }
 
 func (r *room) paused() bool {
@@ -108,12 +121,12 @@ func (r *room) await(ctx context.Context) error {
 func (r *room) cancelWaiting() { r.cancels.Add(1) }
 
 // watch ends the pause, because rows were deleted. It returns a context that the next cancellation
-// ends with *engine.NoRoom. There is one watcher at a time.
-func (r *room) watch(ctx context.Context) (_ context.Context, done func()) {
+// ends with *engine.NoRoom, once the running compactions have ended. There is one watcher at a time.
+func (r *room) watch(ctx context.Context, running int64) (_ context.Context, done func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.cancelWaiting() // their input lacks the deletions
-	r.until, r.watcher = time.Time{}, cancel
+	r.until, r.watcher, r.earlier = time.Time{}, cancel, running
 	return ctx, func() { cancel(nil) }
 }

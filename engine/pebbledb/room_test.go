@@ -121,6 +121,31 @@ func TestDeletingEverythingFreesTheDiskUnderAPausedCompaction(t *testing.T) {
 	require.Less(t, h.disk.used(), int64(slack))
 }
 
+// A compaction that began before the deletion does not fit. The next one has next to nothing to write.
+func TestAnEarlierCompactionDoesNotFailThatOfDeletedRows(t *testing.T) {
+	t.Parallel()
+	h := newWideHeap(t)
+	began, resume := make(chan struct{}), make(chan struct{})
+	hold := func() {
+		close(began)
+		<-resume
+	}
+	h.disk.compaction.Store(&hold)
+	for range 40 {
+		h.addLayer()
+	}
+	require.Eventually(t, func() bool { return isClosed(began) }, time.Minute, often)
+	h.disk.leave(200 << 10)
+	_, err := h.DeleteRange(engine.Raw, nil, nil)
+	assert.NoError(t, err)
+	compacted := make(chan error, 1)
+	go func() { compacted <- h.Compact(t.Context()) }()
+	assert.Eventually(t, h.Watched, time.Minute, often)
+	close(resume)
+	require.NoError(t, <-compacted)
+	require.Less(t, h.disk.used(), int64(slack))
+}
+
 func TestACompactionLeavesRoomForAFlush(t *testing.T) {
 	t.Parallel()
 	h := newWideHeap(t)
