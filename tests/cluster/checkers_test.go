@@ -205,4 +205,9 @@ func TestDifferingReplicasAreFound(t *testing.T) {
 	if n, err := CompareReplicas([]Replica{at(1, 'x'), at(5, 'y'), at(5, 'y')}); n != 1 || err != nil {
 		t.Errorf("a removed replica: %d compared, %v", n, err)
 	}
+	waiting := at(5, 'x')
+	waiting.Removed = true
+	if n, err := CompareReplicas([]Replica{waiting, at(5, 'y'), at(5, 'y')}); n != 1 || err != nil {
+		t.Errorf("a replica that has applied its removal: %d compared, %v", n, err)
+	}
 }

@@ -23,11 +23,12 @@ import (
 
 // A Replica is what a stopped store has of one region.
 type Replica struct {
-	Store  string
-	Region *metapb.Region
-	Rows   int
-	Locks  int               // the rows that are locks of transactions
-	Sum    [sha256.Size]byte // over all rows of all families
+	Store   string
+	Region  *metapb.Region
+	Removed bool // it has applied its own removal, and gets no more writes
+	Rows    int
+	Locks   int               // the rows that are locks of transactions
+	Sum     [sha256.Size]byte // over all rows of all families
 }
 
 // shape tells replicas apart that need not be equal: one has seen a split or a merge
@@ -46,13 +47,13 @@ func ReadReplicas(dir, kind, store string) (replicas []Replica, err error) {
 	defer func() { err = errors.Join(err, e.Close()) }()
 	view := e.Snapshot()
 	defer view.Close()
-	regions, err := liveRegions(view)
+	regions, removed, err := liveRegions(view)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", store, err)
 	}
 	replicas, err = readRows(view, regions)
 	for i := range replicas {
-		replicas[i].Store = store
+		replicas[i].Store, replicas[i].Removed = store, removed[replicas[i].Region.Id]
 	}
 	if err != nil {
 		err = fmt.Errorf("%s: %w", store, err)
@@ -67,8 +68,10 @@ func openStopped(dir, kind string) (engine.Engine, error) {
 	return badgerdb.Open(dir, badgerdb.Options{})
 }
 
-// liveRegions are the regions with data here, in the order of their keys.
-func liveRegions(view engine.Snapshot) (regions []*metapb.Region, err error) {
+// liveRegions are the regions with data here, in the order of their keys, and the ids of
+// those whose replica waits to be destroyed.
+func liveRegions(view engine.Snapshot) (regions []*metapb.Region, removed map[uint64]bool, err error) {
+	removed = map[uint64]bool{}
 	from, to := keys.Regions()
 	err = walk(view, engine.Local, from, to, func(key, value []byte) error {
 		id, kind, ok := keys.ParseRegion(key)
@@ -80,7 +83,7 @@ func liveRegions(view engine.Snapshot) (regions []*metapb.Region, err error) {
 			return fmt.Errorf("region %d: %w", id, err)
 		}
 		if state.State != raft_serverpb.PeerState_Tombstone {
-			regions = append(regions, state.Region)
+			regions, removed[id] = append(regions, state.Region), len(state.RemovedRecords) > 0
 		}
 		return nil
 	})
@@ -90,7 +93,7 @@ func liveRegions(view engine.Snapshot) (regions []*metapb.Region, err error) {
 			err = errors.Join(err, fmt.Errorf("region %d reaches into region %d", regions[i-1].Id, regions[i].Id))
 		}
 	}
-	return regions, err
+	return regions, removed, err
 }
 
 // readRows adds up the rows of each region, and finds those that belong to none.
@@ -156,13 +159,15 @@ func walk(view engine.Snapshot, cf engine.CF, from, to []byte, visit func(key, v
 
 // CompareReplicas finds replicas of one region and version that differ, and says how
 // many there are that had another one to be compared with. It leaves out replicas
-// that have missed a change of members: they were removed, and may not know it yet.
+// that were removed: those that know it, and those that have missed a change of members.
 func CompareReplicas(all []Replica) (compared int, err error) {
 	newest := map[string]uint64{}
 	for _, r := range all {
 		newest[r.shape()] = max(newest[r.shape()], r.Region.GetRegionEpoch().GetConfVer())
 	}
-	all = slices.DeleteFunc(slices.Clone(all), func(r Replica) bool { return r.Region.GetRegionEpoch().GetConfVer() < newest[r.shape()] })
+	all = slices.DeleteFunc(slices.Clone(all), func(r Replica) bool {
+		return r.Removed || r.Region.GetRegionEpoch().GetConfVer() < newest[r.shape()]
+	})
 	slices.SortFunc(all, func(a, b Replica) int {
 		return cmp.Or(cmp.Compare(a.shape(), b.shape()), cmp.Compare(a.Store, b.Store))
 	})
@@ -173,7 +178,8 @@ func CompareReplicas(all []Replica) (compared int, err error) {
 		}
 		compared++
 		if a.Sum != b.Sum {
-			err = errors.Join(err, fmt.Errorf("%s: %s has %d rows, %s %d, and they differ", a.shape(), a.Store, a.Rows, b.Store, b.Rows))
+			err = errors.Join(err, fmt.Errorf("%s: %s has %d rows, %s %d, and they differ (members: %v)",
+				a.shape(), a.Store, a.Rows, b.Store, b.Rows, a.Region.Peers))
 		}
 	}
 	return compared, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -22,6 +23,18 @@ type Region struct {
 	First     uint64 `json:"first"` // of the log
 
 	Quarantined string `json:"quarantined"` // why the replica is quarantined
+
+	Members []Peer `json:"members"` // empty if the release does not tell them
+}
+
+// Peer is a replica in a region's descriptor.
+type Peer struct {
+	ID uint64 `json:"peer"`
+}
+
+// removed reports whether the replica has applied its own removal.
+func (r Region) removed() bool {
+	return len(r.Members) > 0 && !slices.Contains(r.Members, Peer{r.Peer})
 }
 
 // StoreStatus is what a store tells of itself at /status.
@@ -60,7 +73,7 @@ func (c *Cluster) WaitCaughtUp(ctx context.Context) error {
 	return c.Stores[0].wait(ctx, "in a cluster that has caught up", func() error {
 		done, replicas := map[uint64]int{}, map[uint64]int{}
 		err := c.lookAtRegions(ctx, func(r Region) {
-			if r.Applied >= goals[r.ID] {
+			if r.Applied >= goals[r.ID] && !r.removed() {
 				done[r.ID]++
 			}
 			if replicas[r.ID] == 0 || r.Leads {
