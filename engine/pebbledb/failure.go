@@ -22,7 +22,7 @@ func (e *Engine) events() *pebble.EventListener {
 			}
 		},
 		TableDeleted:  func(info pebble.TableDeleteInfo) { e.moved.Delete(uint64(info.FileNum)) },
-		CompactionEnd: func(pebble.CompactionInfo) { e.room.ended() },
+		CompactionEnd: func(info pebble.CompactionInfo) { e.room.ended(info.Err != nil) },
 		BlobFileRewriteEnd: func(pebble.BlobFileRewriteInfo) {
 			e.rewrites.Add(1)
 			e.room.measure()

@@ -33,7 +33,7 @@ type room struct {
 	until   time.Time // the end of the pause
 	wanted  int64     // free bytes that end the pause sooner
 	watcher context.CancelCauseFunc
-	earlier int64 // compactions that began before the watcher came, and have not ended
+	earlier int64 // cancellations that may be those of compactions which began before the watcher came
 }
 
 const (
@@ -91,12 +91,14 @@ func (r *room) admit(bytes int64) error {
 }
 
 // ended is called at the end of each compaction.
-func (r *room) ended() {
+func (r *room) ended(cancelled bool) {
 	r.taken.Store(0)
 	r.measure()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.earlier = max(r.earlier-1, 0)
+	if cancelled && r.earlier > 0 {
+		r.earlier--
+	}
 }
 
 func (r *room) paused() bool {
@@ -120,8 +122,8 @@ func (r *room) await(ctx context.Context) error {
 // cancelWaiting cancels the compactions that wait in await, so that pebble chooses their input again.
 func (r *room) cancelWaiting() { r.cancels.Add(1) }
 
-// watch ends the pause, because rows were deleted. It returns a context that the next cancellation
-// ends with *engine.NoRoom, once the running compactions have ended. There is one watcher at a time.
+// watch ends the pause, because rows were deleted. It returns a context that a cancellation ends with
+// *engine.NoRoom, after one for each running compaction has passed. There is one watcher at a time.
 func (r *room) watch(ctx context.Context, running int64) (_ context.Context, done func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	r.mu.Lock()

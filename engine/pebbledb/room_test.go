@@ -131,7 +131,7 @@ func TestAnEarlierCompactionDoesNotFailThatOfDeletedRows(t *testing.T) {
 		<-resume
 	}
 	h.disk.compaction.Store(&hold)
-	for range 40 {
+	for range 20 { // enough for one compaction, and too few for a second
 		h.addLayer()
 	}
 	require.Eventually(t, func() bool { return isClosed(began) }, time.Minute, often)
