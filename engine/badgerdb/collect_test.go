@@ -152,7 +152,7 @@ func TestCrowdedDiskGetsSpaceBack(t *testing.T) {
 type tooFull struct{ *disk }
 
 func (tooFull) GetDiskUsage(string) (vfs.DiskUsage, error) {
-	return vfs.DiskUsage{AvailBytes: 1 << 20}, nil
+	return vfs.DiskUsage{AvailBytes: 400 << 10}, nil
 }
 
 func TestAValueFileStaysUntilTheMoveOfItsValuesIsDurable(t *testing.T) {
