@@ -120,7 +120,7 @@ func (c *Cluster) StoreHeartbeat(stats *pdpb.StoreStats) (*Store, error) {
 	meta := *s.Meta
 	meta.LastHeartbeat = now.UnixNano()
 	meta.XXX_unrecognized = withPosition(s.Meta, stats.XXX_unrecognized)
-	s = &Store{Meta: &meta, Stats: stats, Seen: now, Damaged: c.damaged(s, stats), written: s.written}
+	s = &Store{Meta: &meta, Stats: stats, Seen: now, Silent: s.silentAfterHeartbeat(now), Damaged: c.damaged(s, stats), written: s.written}
 	s.Led = c.regions.byStore.tally(meta.Id).Leaders
 	c.stores = c.stores.with(s)
 	return s, nil

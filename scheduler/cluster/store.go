@@ -40,6 +40,9 @@ type Store struct {
 	Stats *pdpb.StoreStats // nil before the first heartbeat
 	Seen  time.Time        // registration, newest heartbeat, or the beginning of this term
 
+	// Silent is when the store failed to answer a probe, if it has shown no sign of life since.
+	Silent time.Time
+
 	// Damaged holds the ids of the current peers that the store reported as damaged.
 	Damaged []uint64
 
