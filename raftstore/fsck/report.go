@@ -44,6 +44,10 @@ type Region struct {
 	Epoch region.Epoch `json:"epoch"`
 	Peers []Peer       `json:"peers"`
 
+	// From and To are the bounds as the application's keys. Check leaves them to its caller.
+	From string `json:"from,omitempty"`
+	To   string `json:"to,omitempty"`
+
 	HasLog   bool   `json:"has_log"`
 	First    uint64 `json:"first_index"` // of the log; beyond Last when it is empty
 	Last     uint64 `json:"last_index"`

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/kv/node"
+	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/raftstore/fsck"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -33,7 +34,7 @@ func (f *fsckFlags) add(c *cobra.Command) {
 	flags.StringVar(&f.Dir, "data-dir", "", "the directory of the stopped store")
 	flags.Uint64Var(&f.Region, "region", 0, "show only this region, with the end of its log")
 	flags.IntVar(&f.Tail, "tail", 20, "with --region: number of log entries to show")
-	flags.BoolVar(&f.show, "show-user-data", false, "show user keys, in hexadecimal")
+	flags.BoolVar(&f.show, "show-user-data", false, "show the keys that bound the regions")
 }
 
 func (a *app) fsck() *cobra.Command {
@@ -97,6 +98,9 @@ func (a *app) runFsck(f *fsckFlags) error {
 	}
 	if f.Region != 0 && !r.keep(f.Region) {
 		return &notFound{fmt.Sprintf("region %d in %s", f.Region, f.Dir)}
+	}
+	if f.show {
+		r.showKeys()
 	}
 	if f.json() {
 		err = a.printJSON(r.Report)
@@ -183,6 +187,20 @@ func (r *fsckReport) keep(id uint64) (found bool) {
 	return found
 }
 
+// showKeys adds the application's keys to the regions. REQUIRES: their bounds are not redacted.
+func (r *fsckReport) showKeys() {
+	keys := regionKeysOf(kind.Kind(r.Kind))
+	for i := range r.Regions {
+		region := &r.Regions[i]
+		if region.Start != noLowerBound {
+			region.From = keys.showHex(region.Start)
+		}
+		if region.End != noUpperBound {
+			region.To = keys.showHex(region.End)
+		}
+	}
+}
+
 func (r *fsckReport) damages() (n int) {
 	for _, f := range r.Findings {
 		if f.Damage {
@@ -206,7 +224,7 @@ func (r *fsckReport) print(w io.Writer, detail bool) {
 		if region.HasLog {
 			log = fmt.Sprintf("%d to %d/%d", region.First, region.LastTerm, region.Last)
 		}
-		t.AppendRow(table.Row{region.ID, strings.Join(append([]string{region.State}, region.Marks...), ", "), region.Start, region.End,
+		t.AppendRow(table.Row{region.ID, strings.Join(append([]string{region.State}, region.Marks...), ", "), cmp.Or(region.From, region.Start), cmp.Or(region.To, region.End),
 			fmt.Sprintf("%d/%d", region.Epoch.ConfVer, region.Epoch.Version), peersOn(region.Peers), log, region.Term, region.Commit,
 			region.Applied, region.Rows, units.BytesSize(float64(region.Bytes))})
 	}

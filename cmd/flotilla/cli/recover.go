@@ -62,7 +62,9 @@ its store has never received, does not count toward a majority.`,
 			return &usageError{errors.New("give --lost-stores or --old-copies, or the --plan that was made for them")}
 		}
 		f.waitLong(c, 10*time.Minute)
-		return f.withAPI(func(ctx context.Context, api *admin.Client) error { return a.recoverFrom(ctx, api, f, lost, plan, yes) })
+		return f.withRegions(func(ctx context.Context, api *admin.Client, keys regionKeys) error {
+			return a.recoverFrom(ctx, api, keys, f, lost, plan, yes)
+		})
 	}
 	return c
 }
@@ -71,19 +73,19 @@ func (a *app) recoverShow(f *regionFlags) *cobra.Command {
 	return &cobra.Command{
 		Use: "show", Short: "Show the progress of the latest recovery", Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
+			return f.withRegions(func(ctx context.Context, api *admin.Client, keys regionKeys) error {
 				r, raw, err := api.Recovery(ctx)
 				if err != nil {
 					return err
 				}
-				return a.printAnswer(f, raw, func() { printRecovery(a.out, r) })
+				return a.printRegionAnswer(f, keys, raw, func() { printRecovery(a.out, keys, r) })
 			})
 		},
 	}
 }
 
 // recoverFrom makes and shows a plan unless one is given, and executes it if the user has confirmed.
-func (a *app) recoverFrom(ctx context.Context, api *admin.Client, f *regionFlags, lost []uint, plan string, yes bool) error {
+func (a *app) recoverFrom(ctx context.Context, api *admin.Client, keys regionKeys, f *regionFlags, lost []uint, plan string, yes bool) error {
 	if plan == "" {
 		req := admin.RecoveryRequest{OldCopies: len(lost) == 0, PlanOnly: true}
 		for _, id := range lost {
@@ -95,12 +97,12 @@ func (a *app) recoverFrom(ctx context.Context, api *admin.Client, f *regionFlags
 		}
 		empty := len(r.Plan.Regions)+len(r.Plan.Gone) == 0
 		if yes && len(r.Plan.Gone) > 0 {
-			printRecovery(a.err, r)
+			printRecovery(a.err, keys, r)
 			return &notMet{fmt.Sprintf("%s would lose all data and start empty: to confirm, name the plan (--plan %s)", count(len(r.Plan.Gone), "region"), r.Plan.ID)}
 		}
 		if !yes || empty {
-			return a.printAnswer(f, raw, func() {
-				printRecovery(a.out, r)
+			return a.printRegionAnswer(f, keys, raw, func() {
+				printRecovery(a.out, keys, r)
 				if !empty {
 					fmt.Fprintf(a.out, "\nNothing was done yet. To execute the plan: flotilla recover quorum --plan %s\n", r.Plan.ID)
 				}
@@ -108,7 +110,7 @@ func (a *app) recoverFrom(ctx context.Context, api *admin.Client, f *regionFlags
 		}
 		plan = r.Plan.ID
 		if !f.json() {
-			printRecovery(a.out, r)
+			printRecovery(a.out, keys, r)
 			fmt.Fprintln(a.out)
 		}
 	}
@@ -116,7 +118,7 @@ func (a *app) recoverFrom(ctx context.Context, api *admin.Client, f *regionFlags
 	if err != nil {
 		return err
 	}
-	return a.printAnswer(f, raw, func() { fmt.Fprintln(a.out, recoveryLine(r)) })
+	return a.printRegionAnswer(f, keys, raw, func() { fmt.Fprintln(a.out, recoveryLine(r)) })
 }
 
 // runRecovery sends a request and reports the progress until done returns true.
@@ -186,7 +188,7 @@ func storeList(list []uint64) string {
 	return strings.Trim(strings.ReplaceAll(fmt.Sprint(list), " ", ", "), "[]")
 }
 
-func printRecovery(w io.Writer, r *admin.Recovery) {
+func printRecovery(w io.Writer, keys regionKeys, r *admin.Recovery) {
 	fmt.Fprintln(w, recoveryLine(r))
 	if r.Plan.ID == "" {
 		return
@@ -199,7 +201,7 @@ func printRecovery(w io.Writer, r *admin.Recovery) {
 			for i, peer := range p.Lost {
 				lost[i] = peer.StoreID
 			}
-			t.AppendRow(table.Row{p.ID, lowerBound(fromHex(p.StartKey)), upperBound(fromHex(p.EndKey)), p.Leader.StoreID,
+			t.AppendRow(table.Row{p.ID, keys.from(p.StartKey), keys.to(p.EndKey), p.Leader.StoreID,
 				fmt.Sprintf("%d/%d", p.LastTerm, p.Last), p.Commit, storeList(p.Left), storeList(lost)})
 		}
 		t.Render()
@@ -217,7 +219,7 @@ func printRecovery(w io.Writer, r *admin.Recovery) {
 	}
 	for _, g := range r.Plan.Gone {
 		fmt.Fprintf(w, "region %d, from %s to %s: no replica is left, ALL ITS DATA IS LOST; an empty region takes its place\n",
-			g.ID, lowerBound(fromHex(g.StartKey)), upperBound(fromHex(g.EndKey)))
+			g.ID, keys.from(g.StartKey), keys.to(g.EndKey))
 	}
 	for _, s := range r.Plan.Stuck {
 		fmt.Fprintf(w, "region %d cannot be recovered in this way: %s\n", s.ID, s.Why)

@@ -59,16 +59,16 @@ func describePeer(r *admin.Region, p *admin.Peer) string {
 	return text
 }
 
-func printRegions(w io.Writer, list []*admin.Region) {
+func printRegions(w io.Writer, keys regionKeys, list []*admin.Region) {
 	t := newTable(w, "region", "from", "to", "epoch", "stores", "size", "keys")
 	for _, r := range list {
 		places := make([]string, len(r.Peers))
 		for i, p := range r.Peers {
 			places[i] = describePeer(r, p)
 		}
-		size, keys := regionSize(r)
-		t.AppendRow(table.Row{r.ID, lowerBound(fromHex(r.StartKey)), upperBound(fromHex(r.EndKey)),
-			fmt.Sprintf("%d/%d", r.Epoch.ConfVer, r.Epoch.Version), strings.Join(places, ", "), size, keys})
+		size, rows := regionSize(r)
+		t.AppendRow(table.Row{r.ID, keys.from(r.StartKey), keys.to(r.EndKey),
+			fmt.Sprintf("%d/%d", r.Epoch.ConfVer, r.Epoch.Version), strings.Join(places, ", "), size, rows})
 	}
 	t.Render()
 }

@@ -19,18 +19,17 @@ func (a *app) regionList(f *regionFlags) *cobra.Command {
 			if limit < 1 || limit > admin.MaxRegions {
 				return &usageError{fmt.Errorf("--limit %d is not between 1 and %d", limit, admin.MaxRegions)}
 			}
-			from, err := parseAll(args)
+			from, err := parseRegionKey(append(args, "")[0]) // without FROM, the first region
 			if err != nil {
 				return err
 			}
-			from = append(from, nil) // without FROM, the first region
-			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
-				shown, raw, err := api.Regions(ctx, from[0], limit)
+			return f.withRegions(func(ctx context.Context, api *admin.Client, keys regionKeys) error {
+				shown, raw, err := api.Regions(ctx, keys.stored(from), limit)
 				if err != nil {
 					return err
 				}
-				return a.printAnswer(f, raw, func() {
-					printRegions(a.out, shown.Regions)
+				return a.printRegionAnswer(f, keys, raw, func() {
+					printRegions(a.out, keys, shown.Regions)
 					if shown.Count > len(shown.Regions) {
 						fmt.Fprintf(a.out, "(%d of %d regions)\n", len(shown.Regions), shown.Count)
 					}

@@ -26,11 +26,8 @@ func (a *app) regionRemovePeer(f *regionFlags) *cobra.Command {
 // confirmRemoval warns before a region is left with one replica, and asks an interactive user to
 // confirm. Scripts continue, even if they run at a terminal.
 func (a *app) confirmRemoval(f *regionFlags, region, store uint64) error {
-	var r *admin.Region
-	if err := f.withAPI(func(ctx context.Context, api *admin.Client) (err error) {
-		r, _, err = api.Region(ctx, region)
-		return err
-	}); err != nil {
+	r, err := f.fetchRegion(region)
+	if err != nil {
 		return err
 	}
 	var left []uint64
@@ -48,15 +45,30 @@ func (a *app) confirmRemoval(f *regionFlags, region, store uint64) error {
 		return nil
 	}
 	fmt.Fprintf(a.err, "flotilla: region %d will be left with 1 replica, on store %d: until it has another, losing that disk loses its data\n", region, left[0])
-	if !atTerminal() || !typed() {
-		return nil
-	}
-	fmt.Fprint(a.err, "Remove the replica? [y/N] ")
-	line, _ := bufio.NewReader(os.Stdin).ReadString('\n') // end of input means no
-	if answer := strings.ToLower(strings.TrimSpace(line)); answer != "y" && answer != "yes" {
+	if !a.mayGoOn("Remove the replica?") {
 		return &notMet{fmt.Sprintf("region %d: nothing was done", region)}
 	}
 	return nil
+}
+
+func (f *clusterFlags) fetchRegion(id uint64) (r *admin.Region, err error) {
+	err = f.withAPI(func(ctx context.Context, api *admin.Client) (err error) {
+		r, _, err = api.Region(ctx, id)
+		return err
+	})
+	return r, err
+}
+
+// mayGoOn asks an interactive user a question, and reports whether the answer is yes. It does not
+// ask a script.
+func (a *app) mayGoOn(question string) bool {
+	if !atTerminal() || !typed() {
+		return true
+	}
+	fmt.Fprint(a.err, question+" [y/N] ")
+	line, _ := bufio.NewReader(os.Stdin).ReadString('\n') // end of input means no
+	answer := strings.ToLower(strings.TrimSpace(line))
+	return answer == "y" || answer == "yes"
 }
 
 // atTerminal reports whether standard input is a terminal.

@@ -9,10 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
-	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
 // maxParts limits one pre-split.
@@ -33,14 +31,16 @@ func (a *app) regionPresplit(f *regionFlags) *cobra.Command {
 				return &usageError{fmt.Errorf("%q is not a number of parts between 2 and %d", args[0], maxParts)}
 			case !known:
 				return &usageError{fmt.Errorf("--alphabet %q is not bytes, digits, hex or letters", alphabet)}
-			case !slices.Contains([]kind.Kind{"", kind.Raw, kind.Transactional}, kind.Kind(wanted)):
-				return &usageError{fmt.Errorf("--kind %q is not raw or transactional", wanted)}
+			}
+			is, err := parseSplitKind(wanted)
+			if err != nil {
+				return err
 			}
 			start, err := parseBytes(prefix)
 			if err != nil {
 				return err
 			}
-			return a.presplit(f, kind.Kind(wanted), append([][]byte{start}, cutsAfter(start, letters, parts)...))
+			return a.presplit(f, is, append([][]byte{start}, cutsAfter(start, letters, parts)...))
 		},
 	}
 	c.Flags().StringVar(&prefix, "prefix", "", "the common beginning of the keys")
@@ -72,28 +72,15 @@ func cutsAfter(prefix []byte, letters string, parts int) (cuts [][]byte) {
 
 // presplit makes a region begin at each key, and scatters those regions.
 func (a *app) presplit(f *regionFlags, wanted kind.Kind, starts [][]byte) error {
-	var is kind.Kind
-	if err := f.withScheduler(func(ctx context.Context, s *scheduler.Client) error {
-		cluster, err := s.GetClusterConfig(ctx)
-		if err == nil {
-			is = kind.Of(cluster.XXX_unrecognized)
-		}
-		return err
-	}); err != nil {
-		return err
-	}
+	is, err := f.splitKind(wanted)
 	switch {
-	case is == kind.Undecided && wanted == "":
-		return &usageError{errors.New("the cluster holds no data yet, and its kinds of keys are split differently: add --kind raw or --kind transactional")}
+	case err != nil:
+		return err
 	case is == kind.Undecided:
-		is = wanted
-	case wanted != "" && (wanted == kind.Transactional) != (is == kind.Transactional):
-		return &notMet{fmt.Sprintf("the cluster is not %s: drop --kind", wanted)}
+		return &usageError{errors.New("the cluster holds no data yet, and its kinds of keys are split differently: add --kind raw or --kind transactional")}
 	}
 	for i, key := range starts {
-		if is == kind.Transactional && len(key) > 0 {
-			starts[i] = mvcc.EncodeKey(key)
-		}
+		starts[i] = regionKeysOf(is).stored(regionKey{key: key})
 	}
 	return f.withAPI(func(ctx context.Context, api *admin.Client) error {
 		split, _, err := api.SplitRegions(ctx, hexAll(starts))

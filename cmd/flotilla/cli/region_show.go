@@ -28,22 +28,22 @@ func (a *app) regionShow(f *regionFlags) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		parsed, err := parseBytes(key)
+		parsed, err := parseRegionKey(key)
 		if err != nil {
 			return err
 		}
-		return f.withAPI(func(ctx context.Context, api *admin.Client) (err error) {
+		return f.withRegions(func(ctx context.Context, api *admin.Client, keys regionKeys) (err error) {
 			var raw json.RawMessage
 			var shown *admin.Region
 			if len(id) > 0 {
 				shown, raw, err = api.Region(ctx, id[0])
 			} else {
-				shown, raw, err = api.RegionByKey(ctx, parsed)
+				shown, raw, err = api.RegionByKey(ctx, keys.stored(parsed))
 			}
 			if err != nil {
 				return err
 			}
-			return a.printAnswer(f, raw, func() { printRegions(a.out, []*admin.Region{shown}) })
+			return a.printRegionAnswer(f, keys, raw, func() { printRegions(a.out, keys, []*admin.Region{shown}) })
 		})
 	}
 	return c

@@ -7,11 +7,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 func (a *app) regionSplit(f *regionFlags) *cobra.Command {
-	policy := "approximate"
+	policy, wanted := "approximate", ""
 	w := operatorFlags{}
 	c := &cobra.Command{
 		Use:   "split ID [KEY...]",
@@ -26,27 +27,96 @@ func (a *app) regionSplit(f *regionFlags) *cobra.Command {
 				return &usageError{fmt.Errorf("--policy %q is not approximate or scan", policy)}
 			}
 			req := admin.OperatorRequest{Name: "split-region", Region: id[0], Policy: policy}
-			keys, err := parseAll(args[1:])
+			is, err := parseSplitKind(wanted)
 			if err != nil {
 				return err
 			}
-			if len(keys) > 0 {
+			if len(args) > 1 {
+				keys, err := a.splitKeys(f, id[0], is, args[1:])
+				if err != nil {
+					return err
+				}
 				req.Policy, req.Keys = "usekey", hexAll(keys)
 			}
 			return a.operate(f, w, id[0], req)
 		},
 	}
 	c.Flags().StringVar(&policy, "policy", policy, "how the middle is found: approximate or scan")
+	c.Flags().StringVar(&wanted, "kind", "", "raw or transactional; for keys before the cluster's first write")
 	w.add(c)
 	return c
 }
 
-// hexAll returns the keys sorted and in hexadecimal, as the scheduler requires.
+// splitKeys returns the stored keys at which a region is to split.
+func (a *app) splitKeys(f *regionFlags, region uint64, wanted kind.Kind, args []string) ([][]byte, error) {
+	given := make([]regionKey, len(args))
+	for i, arg := range args {
+		var err error
+		if given[i], err = parseRegionKey(arg); err != nil {
+			return nil, err
+		}
+	}
+	is, err := f.splitKind(wanted)
+	if err == nil && is == kind.Undecided && slices.ContainsFunc(given, func(k regionKey) bool { return !k.stored }) {
+		is, err = a.assumeKind(f, region)
+	}
+	if err != nil {
+		return nil, err
+	}
+	keys := make([][]byte, len(given))
+	for i, key := range given {
+		keys[i] = regionKeysOf(is).stored(key)
+	}
+	return keys, nil
+}
+
+// parseSplitKind reads the flag --kind, which may be empty.
+func parseSplitKind(text string) (kind.Kind, error) {
+	switch k := kind.Kind(text); k {
+	case "", kind.Raw, kind.Transactional:
+		return k, nil
+	case "txn":
+		return kind.Transactional, nil
+	}
+	return "", &usageError{fmt.Errorf("--kind %q is not raw or transactional", text)}
+}
+
+// splitKind returns the kind of keys for a split: the cluster's or, before its first write, the one
+// that --kind names.
+func (f *clusterFlags) splitKind(wanted kind.Kind) (kind.Kind, error) {
+	is, err := f.clusterKind()
+	switch {
+	case err != nil || wanted == "":
+		return is, err
+	case is != kind.Undecided && (wanted == kind.Transactional) != (is == kind.Transactional):
+		return "", &notMet{fmt.Sprintf("the cluster is not %s: drop --kind", wanted)}
+	}
+	return wanted, nil
+}
+
+// assumeKind chooses the kind of keys for a split of an undecided cluster without --kind. Earlier
+// splits were for transactions. The first split is for raw keys, which cannot be undone.
+func (a *app) assumeKind(f *regionFlags, region uint64) (kind.Kind, error) {
+	r, err := f.fetchRegion(region)
+	switch {
+	case err != nil:
+		return "", err
+	case r.StartKey != "" || r.EndKey != "":
+		return kind.Transactional, nil
+	}
+	a.notef("the cluster holds no data yet, and this split makes it a cluster of raw keys permanently; --kind transactional splits for transactions")
+	if !a.mayGoOn("Split for raw keys?") {
+		return "", &notMet{fmt.Sprintf("region %d: nothing was done", region)}
+	}
+	return kind.Raw, nil
+}
+
+// hexAll returns the keys sorted, once each and in hexadecimal, as the scheduler requires.
 func hexAll(keys [][]byte) []string {
 	list := make([]string, len(keys))
 	for i, k := range keys {
 		list[i] = hex.EncodeToString(k)
 	}
 	slices.Sort(list)
-	return list
+	return slices.Compact(list)
 }
