@@ -33,7 +33,7 @@ func openLog(w io.Writer, c logging.Config) (*processLog, error) {
 		if err != nil {
 			return nil, &config.Error{Where: "log.file.filename", What: err.Error()}
 		}
-		w = file
+		w = &escaper{to: file}
 		l.reopen = func() {
 			file.Reopen()
 			l.Info("log file reopened")
