@@ -29,6 +29,7 @@ var layers = []layer{
 	{"proto/unknown", nil},
 	{"proto/refusal", []string{"proto/unknown"}},
 	{"proto/decided", []string{"proto/unknown"}},
+	{"proto/scanttl", []string{"proto/unknown"}},
 	{"proto/kind", []string{"proto/unknown"}},
 	{"proto/oldcopy", []string{"proto/unknown"}},
 	{"proto/storefacts", []string{"proto/unknown"}},
@@ -85,8 +86,8 @@ var layers = []layer{
 	{"kv/raw", []string{"engine", "env", "kv/backend", "kv/latch", "kv/request", "raftstore/region"}},
 	{"kv/gc", []string{"engine", "env", "kv/txn", "raftstore/region"}},
 	{"kv/server", []string{"probe", "proto/reflection", "kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/traffic", "raftstore/transport",
-		"env", "security", "proto/codec", "proto/decided", "proto/unknown"}},
-	{"kv/client", []string{"kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/decided", "proto/unknown"}},
+		"env", "security", "proto/codec", "proto/decided", "proto/scanttl", "proto/unknown"}},
+	{"kv/client", []string{"kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/decided", "proto/scanttl", "proto/unknown"}},
 	{"kv/node", []string{"datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
 
 	// Where data should live.
@@ -139,7 +140,7 @@ var fences = []fence{
 		"scheduler/server", "scheduler/client", "scheduler/locks", "cmd/...", "tests/..."}},
 	{"github.com/tikv/...", nil, nil}, // real clients live in tests/compat, in modules of their own
 	{"github.com/spf13/cobra/...", nil, []string{"cmd/..."}},
-	{"github.com/spf13/pflag/...", nil, nil},
+	{"github.com/spf13/pflag/...", nil, []string{"cmd/..."}},
 	{"github.com/pelletier/go-toml/...", nil, []string{"cmd/...", "kv/node", "scheduler/server"}},
 	{"go.uber.org/zap/...", nil, []string{"scheduler/server", "tests/..."}}, // etcd's logger, bridged to slog
 	{"log", nil, nil},
