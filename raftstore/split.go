@@ -103,7 +103,7 @@ func (sp *splitter) measure(ctx context.Context, c sizeCheck) (scanned uint64) {
 	sp.store.metrics.checks.Observe((sp.store.now() - began).Seconds())
 	result := peer.Measured{Cut: len(m.SplitKeys) > 0}
 	if !m.Partial {
-		result.Size, result.HeavyKeys = peer.Size{Bytes: max(1, m.Bytes), Keys: max(1, m.Keys)}, m.HeavyKeys
+		result.Size, result.HeavyKeys = peer.Size{Bytes: max(1, m.Bytes), Keys: m.Keys}, m.HeavyKeys
 	}
 	sp.sendSize(c.region, result)
 	switch {

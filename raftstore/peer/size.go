@@ -5,7 +5,7 @@ import "github.com/flotillakv/flotilla/raftstore/apply"
 // Size is a region's approximate size. The zero value means unknown.
 type Size struct{ Bytes, Keys uint64 }
 
-// Known reports whether the size is known. A region that holds nothing has a size of 1.
+// Known reports whether the size is known. A region that holds nothing has one byte and no keys.
 func (s Size) Known() bool { return s != Size{} }
 
 func (s Size) tooLarge(c *Config) bool {
@@ -54,7 +54,7 @@ func (e *estimate) add(w apply.Written) {
 // set records a measurement. Writes between the request and the scan count twice until
 // the next scan.
 func (e *estimate) set(measured Size) {
-	measured = Size{max(1, measured.Bytes), max(1, measured.Keys)}
+	measured = Size{max(1, measured.Bytes), measured.Keys}
 	during := e.during
 	*e = estimate{size: measured, measured: measured}
 	e.add(during)

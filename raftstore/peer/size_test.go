@@ -88,3 +88,11 @@ func TestSmallRowsBesideLargeOnesCauseFewScans(t *testing.T) {
 		require.Equal(t, survey, e.needs(c), "%s: an emptied region does not wait", name)
 	}
 }
+
+func TestAnEmptyRegionCountsOnlyTheKeysThatAreWritten(t *testing.T) {
+	var e estimate
+	e.set(Size{})
+	require.Equal(t, Size{Bytes: 1}, e.likely())
+	e.add(apply.Written{Bytes: 30, Keys: 3})
+	require.EqualValues(t, 3, e.likely().Keys)
+}

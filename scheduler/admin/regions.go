@@ -24,8 +24,12 @@ type Region struct {
 	ReadBytes       uint64      `json:"read_bytes"`
 	WrittenKeys     uint64      `json:"written_keys"`
 	ReadKeys        uint64      `json:"read_keys"`
-	ApproximateSize uint64      `json:"approximate_size"` // MiB, as in PD; rounded up
+	ApproximateSize uint64      `json:"approximate_size"` // MiB, as in PD: rounded up, 1 if empty, 0 if unknown
 	ApproximateKeys uint64      `json:"approximate_keys"`
+
+	// ApproximateBytes is the size without rounding, and 0 for an empty region. It is nil until the
+	// region has reported its size, and from a scheduler of an earlier release.
+	ApproximateBytes *uint64 `json:"approximate_bytes,omitempty"`
 }
 
 // Peer is a replica of a region.

@@ -105,7 +105,12 @@ var regionMeasures = map[string]func(*cluster.Region) uint64{
 	"confver":   func(r *cluster.Region) uint64 { return r.Meta.RegionEpoch.ConfVer },
 	"version":   func(r *cluster.Region) uint64 { return r.Meta.RegionEpoch.Version },
 	"size":      func(r *cluster.Region) uint64 { return mib(r.ApproximateSize) },
-	"keys":      func(r *cluster.Region) uint64 { return r.ApproximateKeys },
+	"keys":      keysIn,
+}
+
+func keysIn(r *cluster.Region) uint64 {
+	_, keys := r.Contents()
+	return keys
 }
 
 // topRegions lists the ?limit= regions with the highest values of a measure.

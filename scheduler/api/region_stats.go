@@ -37,7 +37,7 @@ func sumUp(regions []*cluster.Region) admin.RegionStats {
 		LeaderCount: byStore{}, LeaderSize: byStore{}, LeaderKeys: byStore{}, PeerCount: byStore{}, PeerSize: byStore{}, PeerKeys: byStore{},
 	}
 	for _, r := range regions {
-		size, keys := mib(r.ApproximateSize), r.ApproximateKeys
+		size, keys := mib(r.ApproximateSize), keysIn(r)
 		s.Size, s.Keys = s.Size+size, s.Keys+keys
 		if isEmpty(r) {
 			s.EmptyCount++

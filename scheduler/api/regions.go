@@ -86,11 +86,15 @@ func pathRegion(r *http.Request, c *cluster.Cluster) (*cluster.Region, error) {
 }
 
 func showRegion(c *cluster.Cluster, r *cluster.Region) *admin.Region {
+	bytes, keys := r.Contents()
 	x := &admin.Region{
 		ID: r.ID(), StartKey: key(r.Meta.StartKey), EndKey: key(r.Meta.EndKey),
 		Peers: peers(r.Meta.Peers), PendingPeers: peers(r.PendingPeers),
 		WrittenBytes: r.Flow.BytesWritten, WrittenKeys: r.Flow.KeysWritten, ReadBytes: r.Flow.BytesRead, ReadKeys: r.Flow.KeysRead,
-		ApproximateSize: mib(r.ApproximateSize), ApproximateKeys: r.ApproximateKeys,
+		ApproximateSize: mib(r.ApproximateSize), ApproximateKeys: keys,
+	}
+	if r.ApproximateSize > 0 {
+		x.ApproximateBytes = &bytes
 	}
 	for _, d := range c.DownPeers(r) {
 		x.DownPeers = append(x.DownPeers, &admin.DownPeer{Seconds: d.DownSeconds, Peer: peers([]*metapb.Peer{d.Peer})[0]})

@@ -35,8 +35,11 @@ func (m *mergeRegion) Propose(s *State, why *verdict.List) *Proposal {
 			continue
 		}
 		if into := partner(s, r, why); into != nil {
-			return &Proposal{Name: "merge-region", Region: r, Into: into,
-				Why: fmt.Sprintf("it held only %s, and was idle", size(float64(r.ApproximateSize)))}
+			p := &Proposal{Name: "merge-region", Region: r, Into: into, Why: "it was empty and idle"}
+			if !r.Empty() {
+				p.Why = fmt.Sprintf("it held only %s, and was idle", size(float64(r.ApproximateSize)))
+			}
+			return p
 		}
 	}
 	return nil

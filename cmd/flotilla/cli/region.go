@@ -73,13 +73,19 @@ func printRegions(w io.Writer, keys regionKeys, list []*admin.Region) {
 	t.Render()
 }
 
-// regionSize formats a region's size and number of keys. The scheduler reports 0 for both until the
-// leader has measured the region.
+// regionSize formats a region's size and number of keys, which are unknown until its leader has
+// measured it. Earlier releases round the size up to MiB, and count one key in an empty region.
 func regionSize(r *admin.Region) (size, keys string) {
-	if r.ApproximateSize == 0 && r.ApproximateKeys == 0 {
+	keys = strconv.FormatUint(r.ApproximateKeys, 10)
+	switch {
+	case r.ApproximateBytes != nil:
+		return units.BytesSize(float64(*r.ApproximateBytes)), keys
+	case r.ApproximateSize == 0:
 		return "-", "-"
+	case r.ApproximateSize == 1:
+		return "≤1MiB", "≤" + keys
 	}
-	return units.BytesSize(float64(r.ApproximateSize << 20)), strconv.FormatUint(r.ApproximateKeys, 10)
+	return units.BytesSize(float64(r.ApproximateSize << 20)), keys
 }
 
 // fromHex converts a key from the API to the notation of the command line.
