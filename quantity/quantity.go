@@ -9,7 +9,8 @@ import (
 	"github.com/pkg/errors"
 )
 
-// Duration is written like "1m30s".
+// Duration is written like "1m30s" or "7d". It is printed without days, which earlier releases
+// cannot read.
 type Duration time.Duration
 
 // The units of package time, as Durations.
@@ -31,9 +32,9 @@ func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (d *Duration) UnmarshalText(text []byte) error {
-	v, err := time.ParseDuration(string(text))
+	v, err := ParseDuration(string(text))
 	if err != nil {
-		return errors.New("not a duration like \"500ms\" or \"1m30s\"")
+		return err
 	}
 	*d = Duration(v)
 	return nil
