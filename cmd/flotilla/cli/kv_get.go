@@ -67,7 +67,7 @@ func (a *app) printValue(f *kvFlags, p pairJSON, value []byte, raw bool) (err er
 	case f.json():
 		return a.printJSON(p)
 	case raw:
-		_, err = a.out.Write(value)
+		_, err = a.verbatim.Write(value)
 	case p.TTL > 0:
 		_, err = fmt.Fprintf(a.out, "%s\t%v s\n", text, p.TTL)
 	default:

@@ -11,8 +11,9 @@ import (
 
 // run executes one command line and returns the exit code.
 func (o Options) run(args []string, stdout, stderr io.Writer) int {
-	out := &output{to: stdout}
-	a := &app{options: o, out: out, err: stderr}
+	out := &output{to: &escaper{to: stdout}}
+	stderr = &escaper{to: stderr}
+	a := &app{options: o, out: out, err: stderr, verbatim: stdout}
 	root := a.root()
 	root.SetArgs(args)
 	root.SetOut(out)
@@ -34,7 +35,8 @@ func (o Options) run(args []string, stdout, stderr io.Writer) int {
 type app struct {
 	options  Options
 	out, err io.Writer
-	running  bool // the command line is valid and the command has started
+	verbatim io.Writer // standard output without an escaper, for bytes that the user has asked for
+	running  bool      // the command line is valid and the command has started
 }
 
 func (a *app) root() *cobra.Command {
