@@ -80,9 +80,12 @@ func (e *explainer) region(req *http.Request) error {
 	if r == nil {
 		return &coordinator.RegionNotFound{Region: id}
 	}
-	if r.ApproximateSize == 0 {
+	switch {
+	case r.ApproximateSize == 0:
 		e.state("region %d has not reported its size", id)
-	} else {
+	case r.Empty():
+		e.state("region %d is empty", id)
+	default:
 		e.state("region %d holds about %s in %d keys", id, quantity.Size(r.ApproximateSize).Rounded(), r.ApproximateKeys)
 	}
 	if traffic, busy := e.Loads().Region(id); busy {

@@ -68,8 +68,10 @@ type storeStatus struct {
 
 type regionStatus struct {
 	ID      uint64   `json:"id"`
-	Start   string   `json:"start"`
+	Start   string   `json:"start"` // as stored
 	End     string   `json:"end"`
+	From    string   `json:"from"` // as the application's key
+	To      string   `json:"to"`
 	Epoch   string   `json:"epoch"`
 	Leader  uint64   `json:"leader_store"` // 0 when unknown, or when that store is silent
 	Stores  []uint64 `json:"stores"`
@@ -91,7 +93,7 @@ func (a *app) status() *cobra.Command {
 				}
 				show := func() error { return status.print(a.out) }
 				if output.json() {
-					show = func() error { return a.printJSON(status) }
+					show = func() error { return a.printWithKeys(status.keys(), status) }
 				}
 				if err := show(); err != nil || !check {
 					return err
@@ -159,7 +161,7 @@ func newStatus(id uint64, k kind.Kind, report *health.Report, regions []*schedul
 		status.Stores = append(status.Stores, line)
 	}
 	for _, r := range regions {
-		line := describeRegion(r)
+		line := describeRegion(status.keys(), r)
 		if down[line.Leader] {
 			line.Leader = 0
 		}
@@ -168,9 +170,12 @@ func newStatus(id uint64, k kind.Kind, report *health.Report, regions []*schedul
 	return status
 }
 
-func describeRegion(r *scheduler.Region) regionStatus {
+func (s *clusterStatus) keys() regionKeys { return regionKeysOf(kind.Kind(s.Kind)) }
+
+func describeRegion(keys regionKeys, r *scheduler.Region) regionStatus {
 	return regionStatus{
 		ID: r.Meta.Id, Start: printable(r.Meta.StartKey), End: printable(r.Meta.EndKey), Leader: r.Leader.GetStoreId(),
+		From: keys.show(r.Meta.StartKey), To: keys.show(r.Meta.EndKey),
 		Epoch:  fmt.Sprintf("%d/%d", r.Meta.GetRegionEpoch().GetConfVer(), r.Meta.GetRegionEpoch().GetVersion()),
 		Stores: storesOf(r.Meta.Peers), Down: storesOf(r.DownPeers), Pending: storesOf(r.PendingPeers),
 	}
@@ -239,7 +244,7 @@ func (s *clusterStatus) printMarked(w io.Writer) {
 	t := newTable(w, "region", "from", "to", "problem", "leader", "stores", "why")
 	for i := range s.Marked {
 		r := &s.Marked[i]
-		t.AppendRow(table.Row{r.ID, lowerBound(fromHex(r.StartKey)), upperBound(fromHex(r.EndKey)), r.Problem, r.Leader, ids(r.Stores), r.Why})
+		t.AppendRow(table.Row{r.ID, s.keys().from(r.StartKey), s.keys().to(r.EndKey), r.Problem, r.Leader, ids(r.Stores), r.Why})
 	}
 	t.Render()
 	if len(s.Marked) == health.MaxMarked {
@@ -252,27 +257,12 @@ func (s *clusterStatus) printRegions(w io.Writer) {
 	t := newTable(w, "region", "from", "to", "epoch", "leader", "stores", "down", "pending")
 	for i := range s.Regions {
 		r := &s.Regions[i]
-		t.AppendRow(table.Row{r.ID, lowerBound(r.Start), upperBound(r.End), r.Epoch, r.Leader, ids(r.Stores), ids(r.Down), ids(r.Pending)})
+		t.AppendRow(table.Row{r.ID, cmp.Or(r.From, noLowerBound), cmp.Or(r.To, noUpperBound), r.Epoch, r.Leader, ids(r.Stores), ids(r.Down), ids(r.Pending)})
 	}
 	t.Render()
 	if len(s.Regions) < s.Counts.Regions {
 		fmt.Fprintf(w, "(the first %d of %d regions)\n", len(s.Regions), s.Counts.Regions)
 	}
-}
-
-// lowerBound and upperBound format a region's bounds. The empty key means unbounded.
-func lowerBound(key string) string { return bound(key, "-∞") }
-
-func upperBound(key string) string { return bound(key, "+∞") }
-
-func bound(key, end string) string {
-	if key == "" {
-		return end
-	}
-	if len(key) > 24 {
-		return key[:24] + "…"
-	}
-	return key
 }
 
 func ids(list []uint64) string {
