@@ -371,12 +371,17 @@ func TestARemovedReplicaCarriesOutTheSplitItHasAcknowledged(t *testing.T) {
 			m.tick(3)
 			leader, removed := m.nodes[0], m.nodes[1]
 			m.cut[3] = true // the only store that is ever lost
+			removal := changePeer(eraftpb.ConfChangeType_RemoveNode, region.PeerOn(leader.region(), 2).Id, 2)
+			m.refuseChange(leader, removal, "store 3 does not answer")
 			known := leader.status().Committed
 			m.lost = func(r *raft_serverpb.RaftMessage) bool { // it acknowledges both, and never hears that they are committed
-				return r.RegionId == 1 && r.ToPeer.StoreId == 2 && r.Message.GetCommit() > known
+				if r.RegionId == 1 && r.ToPeer.StoreId == 2 && r.Message.GetCommit() > known {
+					r.Message.Commit = known
+				}
+				return false
 			}
 			split := m.split(leader, leader.region(), "h")
-			gone := leader.admin(changePeer(eraftpb.ConfChangeType_RemoveNode, region.PeerOn(leader.region(), 2).Id, 2))
+			gone := leader.admin(removal)
 			m.run()
 			require.Equal(t, answer{given: true}, *split)
 			require.True(t, gone.given)

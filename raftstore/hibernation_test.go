@@ -456,3 +456,30 @@ func TestASleepingRegionIsReportedSeldom(t *testing.T) {
 	m.tick(int(m.config.SleepHeartbeatInterval.Std() / m.config.TickInterval.Std()))
 	require.LessOrEqual(t, len(m.ids.regions)-before, 2)
 }
+
+// The leader of a sleeping region has heard nobody for long, and misses nobody.
+func TestASleepingRegionKeepsAMajorityThatAnswers(t *testing.T) {
+	for name, ticks := range map[string]int{"at once": 0, "after it has fallen asleep again": 60} {
+		t.Run(name, func(t *testing.T) {
+			m := sleepy(t)
+			leader := m.nodes[0]
+			m.cut[3] = true
+			m.tick(ticks)
+			require.True(t, leader.status().Asleep)
+			for range 2 {
+				m.refuseChange(leader, changePeer(removePeer, 102, 2), "only 1 of 2 voters would answer")
+			}
+			m.change(leader, removePeer, 103, 3)
+			m.write(leader, "k", "v")
+		})
+	}
+}
+
+func TestALearnerThatHasJustDiedGetsNoVote(t *testing.T) {
+	m := newManual(t, 2).withSnapshots().bootOn(1)
+	leader := m.nodes[0]
+	m.change(leader, addLearner, 22, 2)
+	m.cut[2] = true
+	m.refuseChange(leader, changePeer(addVoter, 22, 2), "only 1 of 2 voters would answer")
+	m.write(leader, "k", "v")
+}

@@ -160,6 +160,21 @@ func (m *manual) change(leader *manualNode, kind eraftpb.ConfChangeType, id, sto
 	require.NoError(m.t, a.err)
 }
 
+// changeWithout completes a change of voters while one of them is silent. The leader rejects the
+// first request, and reports the silent one.
+func (m *manual) changeWithout(leader *manualNode, kind eraftpb.ConfChangeType, id, store uint64) {
+	m.t.Helper()
+	m.refuseChange(leader, changePeer(kind, id, store), "does not answer")
+	m.change(leader, kind, id, store)
+}
+
+func (m *manual) refuseChange(leader *manualNode, r *raft_cmdpb.AdminRequest, why string) {
+	m.t.Helper()
+	a := leader.admin(r)
+	m.await("an answer", func() bool { return a.given })
+	require.ErrorContains(m.t, a.err, why)
+}
+
 func (m *manual) write(n *manualNode, key, value string) {
 	m.t.Helper()
 	a := n.submit(put(key, value))

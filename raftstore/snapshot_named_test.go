@@ -221,7 +221,7 @@ func TestS9TheConfigurationOfASnapshotIsThatOfTheEntries(t *testing.T) {
 	first, third := m.nodes[0], m.nodes[2]
 	m.cut[3] = true
 	m.change(first, addLearner, 44, 4)
-	m.change(first, addVoter, 44, 4)
+	m.changeWithout(first, addVoter, 44, 4)
 	m.change(first, removePeer, 102, 2)
 	m.missMuch(64, 300)
 	m.cut[3] = false

@@ -28,7 +28,7 @@ func (p *Peer) beginAdmin(m *ProposeAdmin, out *Output) error {
 	case raft_cmdpb.AdminCmdType_TransferLeader:
 		return p.beginTransfer(m)
 	case raft_cmdpb.AdminCmdType_ChangePeer, raft_cmdpb.AdminCmdType_ChangePeerV2:
-		return p.proposeChange(m)
+		return p.beginChange(m)
 	case raft_cmdpb.AdminCmdType_BatchSplit:
 		return p.proposeSplit(m)
 	case raft_cmdpb.AdminCmdType_PrepareMerge:

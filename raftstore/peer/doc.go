@@ -15,7 +15,7 @@
 // View (leader, term, range, lease) and a few indexes.
 //
 // Each protocol is described at the top of its file: split.go, merge.go, membership.go,
-// newcomer.go, destroy.go (removal), snapshot.go, quiesce.go (hibernation),
+// roll_call.go, newcomer.go, destroy.go (removal), snapshot.go, quiesce.go (hibernation),
 // follower_read.go, consistency.go, quarantine.go and force_lead.go.
 //
 // Invariants:

@@ -177,6 +177,9 @@ func (p *Peer) onTick(m Tick, out *Output) {
 func (p *Peer) tickActive(m Tick, out *Output) {
 	if !p.awaitsElection() {
 		p.raft.Tick()
+		if call := p.proposals.rollCall; call != nil {
+			call.ticks++
+		}
 	}
 	if p.unwanted() {
 		out.Lifecycle = append(out.Lifecycle, &Unwanted{Region: p.region.Id, Peer: p.self.Id})

@@ -18,6 +18,7 @@ type reports struct {
 	ticks     int
 	asked     bool       // at the next tick
 	now       bool       // in this round
+	allSilent bool       // the next report names every silent replica as down (roll_call.go)
 	unhealthy *unhealthy // as last reported; nil if all were healthy
 
 	refusal *refusal.Refusal // of a scheduler command, not yet reported; may be nil
@@ -78,13 +79,32 @@ func (p *Peer) unhealthy(stores *Stores) (u unhealthy) {
 		if m.Match+1 < first {
 			u.pending = append(u.pending, other)
 		}
-		silent := time.Duration(m.Silent) * p.config.TickInterval
-		silent = max(silent, stores.Of(other.StoreId).Silent) // while the group slept
-		if silent >= time.Duration(p.config.DownPeerTicks)*p.config.TickInterval {
-			u.down = append(u.down, &pdpb.PeerStats{Peer: other, DownSeconds: uint64(silent / time.Second)})
+		patience := time.Duration(p.config.DownPeerTicks) * p.config.TickInterval
+		if p.reports.allSilent || p.reports.saidDown(m.ID) {
+			patience = min(patience, p.electionTimeout())
+		}
+		if silent := p.silenceOf(m, stores); silent >= patience {
+			// To the scheduler 0 seconds mean that the replica is not down.
+			u.down = append(u.down, &pdpb.PeerStats{Peer: other, DownSeconds: max(1, uint64(silent/time.Second))})
 		}
 	}
 	return u
+}
+
+// saidDown reports whether the last report named a member as down.
+func (r *reports) saidDown(id uint64) bool {
+	return r.unhealthy != nil && slices.ContainsFunc(r.unhealthy.down, func(d *pdpb.PeerStats) bool { return d.Peer.Id == id })
+}
+
+// silenceOf returns for how long a member has not answered. Raft does not count the time in which
+// the group slept, but the heartbeats between stores do.
+func (p *Peer) silenceOf(m raft.MemberStatus, stores *Stores) time.Duration {
+	store := region.PeerByID(p.region, m.ID).GetStoreId()
+	return max(time.Duration(m.Silent)*p.config.TickInterval, stores.Of(store).Silent)
+}
+
+func (p *Peer) electionTimeout() time.Duration {
+	return time.Duration(p.config.ElectionTicks) * p.config.TickInterval
 }
 
 // reportSize makes a leader report in this round if the scheduler does not have the present size.

@@ -13,6 +13,8 @@ type proposals struct {
 	region  uint64
 	waiting []*Propose
 	placed  []placed
+
+	rollCall *rollCall // a change of voters that waits; nil if none
 }
 
 // placed is an entry of ours in the log, with a reply for every command in it.
@@ -83,6 +85,10 @@ func (p *proposals) refuseWaiting(err error) {
 		c.Reply.Answer(err)
 	}
 	p.waiting = nil
+	if call := p.rollCall; call != nil {
+		p.rollCall = nil
+		call.request.Reply.Answer(err)
+	}
 }
 
 // abandon answers the commands whose outcome will not be known here.

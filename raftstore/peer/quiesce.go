@@ -118,7 +118,7 @@ func (p *Peer) maybeSleep(out *Output) {
 // busy reports whether there is something to do, or was since the last tick.
 func (p *Peer) busy() bool {
 	return p.lastIndex != p.sleep.last || p.appliedIndex != p.sleep.applied || p.appliedIndex != p.lastIndex ||
-		len(p.proposals.waiting)+len(p.proposals.placed) > 0 || p.reads.any() ||
+		len(p.proposals.waiting)+len(p.proposals.placed) > 0 || p.proposals.rollCall != nil || p.reads.any() ||
 		p.transferring() || p.checks() || p.lease.held != 0 || p.needsTicks() || p.estimate.asked != noScan || p.estimate.needs(p.config) != noScan
 }
 

@@ -34,6 +34,7 @@ func (p *Peer) outputActive(now time.Duration, out *Output) {
 	for out.Err == nil {
 		// Again after every Ready: it may have made room for waiting requests, and nothing else
 		// may come that would wake this peer.
+		p.finishRollCall(out)
 		p.proposeWaiting(out)
 		p.askReadIndex(out)
 		if !p.raft.HasReady() {
