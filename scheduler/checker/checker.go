@@ -173,6 +173,9 @@ func (e *examination) repair(p *metapb.Peer, fault string) (name string) {
 		if e.healthy(others) <= len(others)/2 {
 			return "" // it is needed until another replica is removed
 		}
+		if fault != "damaged" && answers(e.View, e.r, p.StoreId) && len(e.silent()) > 0 {
+			return "" // a silent replica goes first
+		}
 		e.goal.Voters = others
 		return "remove-" + fault + "-replica"
 	}
@@ -190,6 +193,11 @@ func (e *examination) repair(p *metapb.Peer, fault string) (name string) {
 }
 
 func (e *examination) healthy(stores []uint64) int { return healthy(e.View, e.r, stores) }
+
+// silent returns the stores of the followers that vote and do not answer.
+func (e *examination) silent() []uint64 {
+	return slices.DeleteFunc(slices.Clone(e.goal.Voters), func(s uint64) bool { return e.r.LeadsOn(s) || answers(e.View, e.r, s) })
+}
 
 // addVoter promotes a learner that has caught up, or adds a new replica.
 func (e *examination) addVoter() (name string) {
@@ -211,10 +219,13 @@ func (e *examination) addVoter() (name string) {
 	return "make-up-replica"
 }
 
-// removeVoter removes a surplus voter: an unhealthy one, or else the least useful. The newest
-// replica stays if it is healthy, because it was added on purpose.
+// removeVoter removes a surplus voter: a silent one, an unhealthy one, or else the least useful.
+// The newest replica stays if it is healthy, because it was added on purpose.
 func (e *examination) removeVoter() (name string) {
-	candidates := slices.DeleteFunc(placement.Without(e.goal.Voters, e.r.Leader.StoreId), func(s uint64) bool { return e.healthy([]uint64{s}) == 1 })
+	candidates := e.silent()
+	if len(candidates) == 0 {
+		candidates = slices.DeleteFunc(placement.Without(e.goal.Voters, e.r.Leader.StoreId), func(s uint64) bool { return e.healthy([]uint64{s}) == 1 })
+	}
 	if len(candidates) == 0 {
 		newest := slices.MaxFunc(e.r.Meta.Peers, func(a, b *metapb.Peer) int { return cmp.Compare(a.Id, b.Id) })
 		candidates = placement.Without(e.goal.Voters, newest.StoreId)

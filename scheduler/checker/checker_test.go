@@ -49,7 +49,7 @@ func region(words string) *cluster.Region {
 }
 
 // stores are written "1 2 3x": x away for an hour, a for a minute, o offline, b busy,
-// g its replica is damaged, s slow, e about to stop.
+// g its replica is damaged, s slow, e about to stop, q it has just failed a probe.
 func stores(words string) (list []*cluster.Store) {
 	for word := range strings.FieldsSeq(words) {
 		s := &cluster.Store{
@@ -62,6 +62,8 @@ func stores(words string) (list []*cluster.Store) {
 				s.Seen = now.Add(-time.Hour)
 			case 'a':
 				s.Seen = now.Add(-time.Minute)
+			case 'q':
+				s.Silent = now
 			case 'o':
 				s.Meta.State = metapb.StoreState_Offline
 			case 'b':
@@ -133,6 +135,10 @@ func TestWhatARegionNeeds(t *testing.T) {
 		{"too many, and the newest leads", "1 2 3 4", "4 1 2 3", "remove-extra-replica: remove peer 73 on store 3"},
 		{"too many, and one is away", "1 2a 3 4", "1 2 3 4", "remove-extra-replica: remove peer 72 on store 2"},
 		{"too many, and one is down", "1 2x 3 4", "1 2 3 4", "remove-down-replica: remove peer 72 on store 2"},
+		{"too many, and one has just died", "1 2q 3 4", "1 2 3 4", "remove-extra-replica: remove peer 72 on store 2"},
+		{"too many: the silent one goes before one that is behind", "1 2q 3 4 5", "1 2 3 4p 5", "remove-extra-replica: remove peer 72 on store 2"},
+		{"too many: the silent one goes before one that is to go", "1 2q 3o 4 5", "1 2 3 4 5", "remove-extra-replica: remove peer 72 on store 2"},
+		{"the only place has just died", "1 2 3x 4q", "1 2 3", ""},
 		{"a learner is left over", "1 2 3 4", "1 2 3 4L", "remove-extra-learner: remove peer 74 on store 4"},
 		{"half-way", "1 2 3 4", "1 2 3D 4I", "leave-joint-state: leave joint"},
 		{"half-way, the leader goes", "1 2 3 4", "1D 2 3 4I", "leave-joint-state: transfer leader to store 2; leave joint"},

@@ -4,7 +4,7 @@
 //  1. Leave an unfinished joint configuration.
 //  2. Replace a replica that is damaged, down for too long or on an offline store.
 //  3. Add a missing replica.
-//  4. Remove a surplus replica.
+//  4. Remove a surplus replica, a silent one first.
 //  5. Transfer leadership away from the quarantined replica of a neighbour, or from a slow disk.
 //  6. Move a replica to a store whose labels are farther from those of the other replicas.
 //

@@ -17,9 +17,15 @@ func Stuck(v *cluster.View, r *cluster.Region) bool {
 func healthy(v *cluster.View, r *cluster.Region, stores []uint64) (n int) {
 	for _, s := range stores {
 		p := r.Peer(s)
-		if v.Health(s) == cluster.Up && r.DownFor(p) == 0 && !r.Pending(p) && !v.Damaged(p) {
+		if answers(v, r, s) && !r.Pending(p) && !v.Damaged(p) {
 			n++
 		}
 	}
 	return n
+}
+
+// answers reports whether a store answers, and the leader does not report its replica as down.
+func answers(v *cluster.View, r *cluster.Region, store uint64) bool {
+	s := v.Store(store)
+	return s != nil && s.Answers(v.Now) && r.DownFor(r.Peer(store)) == 0
 }

@@ -303,9 +303,20 @@ func inService(v *cluster.View, regions ...*cluster.Region) error {
 	return nil
 }
 
-// answers reports whether a replica's store is up and its leader does not report it as down.
+// answers reports whether a replica's store answers and its leader does not report it as down.
 func answers(v *cluster.View, r *cluster.Region, p *metapb.Peer) bool {
-	return v.Health(p.StoreId) == cluster.Up && r.DownFor(p) == 0
+	return storeAnswers(v, p.StoreId) == nil && r.DownFor(p) == 0
+}
+
+// storeAnswers returns an error unless a store answers.
+func storeAnswers(v *cluster.View, store uint64) error {
+	switch h := v.Health(store); {
+	case h != cluster.Up:
+		return impossible("store %d is %s", store, h)
+	case !v.Store(store).Answers(v.Now):
+		return impossible("store %d does not answer", store)
+	}
+	return nil
 }
 
 // mergeable requires adjacent regions with voters on the same stores and no other peers.

@@ -210,7 +210,7 @@ func (c *Controller) checkKnown(v *cluster.View, o *Operator, r *cluster.Region)
 		err = step.possible(v, r)
 	}
 	if err == nil && o.Origin != User { // another store will do as well
-		err = o.targetsAnswer(v)
+		err = cmp.Or(o.targetsAnswer(v), o.silentFirst(v, r))
 	}
 	switch limit := step.limit(r); {
 	case err != nil:

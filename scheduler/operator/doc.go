@@ -18,6 +18,8 @@
 //   - A region has at most one operator.
 //   - Replicas are added before others are removed.
 //   - A peer becomes a voter only after it has caught up.
+//   - No voter is removed unless a majority of the others answers. Only a user removes a sound
+//     voter while another is silent. The leader checks again, and reports what it finds.
 //   - Leadership is transferred before the leader's peer is removed.
 //   - While voters are exchanged, decisions need both the old and the new majority.
 //

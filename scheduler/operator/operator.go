@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/metapb"
+
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
@@ -121,8 +123,22 @@ func (o *Operator) overtaken(r *cluster.Region) error {
 func (o *Operator) targetsAnswer(v *cluster.View) error {
 	adds, _ := o.stores()
 	for _, store := range adds {
-		if h := v.Health(store); h != cluster.Up {
-			return impossible("store %d is %s", store, h)
+		if err := storeAnswers(v, store); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// silentFirst returns an error if the current step removes a sound voter while another is silent.
+func (o *Operator) silentFirst(v *cluster.View, r *cluster.Region) error {
+	s, removes := o.Steps[o.at].(*RemovePeer)
+	if !removes || r.PeerByID(s.Peer.Id).GetRole() == metapb.PeerRole_Learner || v.Damaged(s.Peer) || !answers(v, r, s.Peer) {
+		return nil
+	}
+	for _, store := range voters(r) {
+		if !r.LeadsOn(store) && !answers(v, r, r.Peer(store)) {
+			return impossible("the replica on store %d does not answer, and must be removed first", store)
 		}
 	}
 	return nil

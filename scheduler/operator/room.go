@@ -54,7 +54,7 @@ func (r *Room) NoAdd(store uint64) string {
 // NoRemove returns why a store cannot lose a replica now, or "" if it can. A removal costs a silent
 // store nothing.
 func (r *Room) NoRemove(store uint64) string {
-	if r.early(r.charged[account{store, false, r.origin}], r.limits.PerMinute(store).Remove) && r.view.Health(store) == cluster.Up {
+	if r.early(r.charged[account{store, false, r.origin}], r.limits.PerMinute(store).Remove) && storeAnswers(r.view, store) == nil {
 		return "has reached its limit of removed replicas a minute"
 	}
 	return ""

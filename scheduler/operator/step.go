@@ -261,12 +261,10 @@ func (s *TransferLeader) possible(v *cluster.View, r *cluster.Region) error {
 		return impossible("store %d holds no peer", s.ToStore)
 	case p.Role != metapb.PeerRole_Voter && p.Role != metapb.PeerRole_IncomingVoter:
 		return impossible("peer %d on store %d does not vote", p.Id, p.StoreId)
-	case v.Health(s.ToStore) != cluster.Up:
-		return impossible("store %d is %s", s.ToStore, v.Health(s.ToStore))
-	case v.Stopping(s.ToStore):
+	case v.Health(s.ToStore) == cluster.Up && v.Stopping(s.ToStore):
 		return impossible("store %d is stopping", s.ToStore)
 	}
-	return nil
+	return storeAnswers(v, s.ToStore)
 }
 
 func (s *TransferLeader) command(_ *cluster.View, r *cluster.Region, resp *pdpb.RegionHeartbeatResponse) bool {

@@ -142,6 +142,9 @@ func (w *world) addStore(id uint64, health string) {
 	default:
 		s.Seen = w.now.Add(24 * time.Hour) // stays up as time passes
 		s.Stats = &pdpb.StoreStats{IsStopping: health == "Stopping"}
+		if health == "Silent" {
+			s.Silent = w.now
+		}
 	}
 	w.stores = append(w.stores, s)
 	slices.SortFunc(w.stores, func(a, b *cluster.Store) int { return cmp.Compare(a.Meta.Id, b.Meta.Id) })

@@ -99,6 +99,8 @@ func (f *Forecast) Unavailable(s *cluster.Store) string {
 		return "is not known"
 	case s.Health(f.Now) != cluster.Up:
 		return "is " + string(s.Health(f.Now))
+	case !s.Answers(f.Now):
+		return "does not answer"
 	case f.Lost(s):
 		return "has been silent for schedule.max-store-down-time"
 	case s.Leaving():
