@@ -12,6 +12,7 @@ type Tally struct {
 	Unsized          int   // replicas whose region has not reported a size
 	Bytes            int64 // of the other replicas
 	LeaderBytes      int64
+	Tiny             int // replicas whose region holds nothing, or next to nothing
 }
 
 // Add counts a replica of r, or with by = -1 stops counting it.
@@ -24,6 +25,9 @@ func (t *Tally) Add(r *Region, leads bool, by int) {
 	}
 	if r.ApproximateSize == 0 {
 		t.Unsized += by
+	}
+	if r.Tiny() {
+		t.Tiny += by
 	}
 }
 
