@@ -65,6 +65,9 @@ func (f *Forecast) ExpectedLeaders(store uint64) int {
 	return f.Tally(store).Leaders + f.changes[store].Leaders
 }
 
+// ExpectedTiny returns how many replicas of tiny regions a store will hold.
+func (f *Forecast) ExpectedTiny(store uint64) int { return f.Tally(store).Tiny + f.changes[store].Tiny }
+
 // ExpectedBytes returns the weight of the replicas that a store will hold.
 func (f *Forecast) ExpectedBytes(store uint64) int64 {
 	return f.Weigh(f.Tally(store)) + f.Weigh(f.changes[store])
