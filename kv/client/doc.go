@@ -44,6 +44,8 @@
 // if the primary key is not locked yet, and if readers have recently kept the lock's client from
 // committing.
 //
+// A client that breaks the protocol can leave locks that never end. [Client.ForceEnd] ends them.
+//
 // Stores delete the versions that are older than the GC safe point. A transaction that started
 // before that point fails with [ErrTooOld].
 //

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -19,6 +20,9 @@ const (
 	sweepTransactions = 8
 )
 
+// maxStuck limits the transactions in LocksLeft.
+const maxStuck = 10
+
 // primaryDelay is how long after a lock has expired EndLocks still expects the primary lock. A busy
 // store or an election may delay it, and until it is written no heartbeat can extend its life.
 const primaryDelay = 60_000 // milliseconds
@@ -30,11 +34,42 @@ const primaryDelay = 60_000 // milliseconds
 // The locks of a committed transaction are committed. A transaction that started after
 // spareAfter and is still alive keeps its locks, and EndLocks returns the start of the oldest
 // one, or 0. All others are rolled back. After an error, any of the locks may remain.
-// If the stores refuse to end one transaction, EndLocks ends the others before it reports that.
+// If the stores refuse to end one transaction, EndLocks ends the others before it returns [*Stuck].
 //
 // A transaction is alive until its primary lock expires. If it has not written that lock yet, it
 // is alive until a minute after another of its locks has expired.
 func (c *Client) EndLocks(ctx context.Context, upTo, spareAfter Timestamp) (oldestSpared Timestamp, err error) {
+	left, err := c.SweepLocks(ctx, upTo, spareAfter)
+	switch {
+	case err != nil:
+		return 0, err
+	case len(left.Stuck) > 0:
+		return 0, &left.Stuck[0]
+	}
+	return left.Spared.Start, nil
+}
+
+// LocksLeft describes the transactions whose locks remain after [Client.SweepLocks].
+type LocksLeft struct {
+	Spared Lock    // a lock of the oldest live transaction; zero if none was spared
+	Stuck  []Stuck // the oldest first, and at most ten
+}
+
+// Stuck means that the stores refuse to end the locks of a transaction. Its text has no key.
+type Stuck struct {
+	Lock  Lock // one of the locks
+	Cause error
+}
+
+func (e *Stuck) Error() string {
+	return fmt.Sprintf("the stores refuse to end the locks of transaction %d: %v", e.Lock.Start, e.Cause)
+}
+
+func (e *Stuck) Unwrap() error { return e.Cause }
+
+// SweepLocks is like [Client.EndLocks], but describes the locks that remain. A transaction that the
+// stores refuse to end is no error.
+func (c *Client) SweepLocks(ctx context.Context, upTo, spareAfter Timestamp) (LocksLeft, error) {
 	s := &sweep{client: c, upTo: upTo, spareAfter: uint64(spareAfter)}
 	ranges := newTasks(c.options.Env, sweepRegions)
 	// The cached regions only divide the work. The ranges cover all keys even if they are stale.
@@ -47,12 +82,9 @@ func (c *Client) EndLocks(ctx context.Context, upTo, spareAfter Timestamp) (olde
 		next = to
 	}
 	if err := ranges.wait(); err != nil {
-		return 0, err
+		return LocksLeft{}, err
 	}
-	if s.refusal != nil {
-		return 0, s.refusal
-	}
-	return Timestamp(s.oldestSpared), nil
+	return s.left, nil
 }
 
 // endOfRegion returns the end of the region that holds a transaction's key.
@@ -85,15 +117,14 @@ func txEnd(op string, r *region) ([]byte, error) {
 	return end, nil
 }
 
-// sweep is a call of EndLocks in progress.
+// sweep is a call of SweepLocks in progress.
 type sweep struct {
 	client     *Client
 	upTo       Timestamp
 	spareAfter uint64
 
-	mu           sync.Mutex
-	oldestSpared uint64
-	refusal      error // the first one; may be nil
+	mu   sync.Mutex
+	left LocksLeft
 }
 
 // endRange ends the locks in [from, to), page by page.
@@ -104,7 +135,7 @@ func (s *sweep) endRange(ctx context.Context, from, to []byte) error {
 		}
 		transactions := newTasks(s.client.options.Env, sweepTransactions)
 		for _, held := range byTransaction(page) {
-			transactions.start(func() error { return s.postpone(held[0].LockVersion, s.endTransaction(ctx, held)) })
+			transactions.start(func() error { return s.postpone(held[0], s.endTransaction(ctx, held)) })
 		}
 		if err := transactions.wait(); err != nil {
 			return err
@@ -115,14 +146,17 @@ func (s *sweep) endRange(ctx context.Context, from, to []byte) error {
 
 // postpone keeps an error that concerns only one transaction for the end of the sweep, and returns
 // any other.
-func (s *sweep) postpone(start uint64, err error) error {
+func (s *sweep) postpone(l *kvrpcpb.LockInfo, err error) error {
 	if !errors.Is(err, ErrConflict) && !errors.As(err, new(*Refused)) {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.refusal == nil {
-		s.refusal = fmt.Errorf("the stores refuse to end the locks of transaction %d: %w", start, err)
+	stuck := Stuck{Lock: lockOf(l), Cause: err}
+	i, known := slices.BinarySearchFunc(s.left.Stuck, stuck, func(a, b Stuck) int { return cmp.Compare(a.Lock.Start, b.Lock.Start) })
+	if !known {
+		s.left.Stuck = slices.Insert(s.left.Stuck, i, stuck)
+		s.left.Stuck = s.left.Stuck[:min(len(s.left.Stuck), maxStuck)]
 	}
 	return nil
 }
@@ -144,11 +178,15 @@ func (s *sweep) endTransaction(ctx context.Context, held []*kvrpcpb.LockInfo) (e
 	switch {
 	case err != nil:
 		return err
-	case !status.live, now == endOfTime: // it is still live only if its primary key names another
+	case !status.live:
 		return c.resolve(ctx, start, status.commit, lockedKeys(held))
+	case now == endOfTime:
+		return errNotEnded
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.oldestSpared = min(cmp.Or(s.oldestSpared, start), start)
+	if oldest := s.left.Spared.Start; oldest == 0 || Timestamp(start) < oldest {
+		s.left.Spared = lockOf(held[0])
+	}
 	return nil
 }

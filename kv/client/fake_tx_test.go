@@ -346,7 +346,7 @@ func (s *fakeStore) check(q *kvrpcpb.CheckTxnStatusRequest) *kvrpcpb.CheckTxnSta
 	r := s.cluster.row(string(q.PrimaryKey))
 	switch {
 	case r.holds(q.LockTs) && r.lock.primary != string(q.PrimaryKey):
-		a.Error = &kvrpcpb.KeyError{PrimaryMismatch: &kvrpcpb.PrimaryMismatch{}}
+		a.Error = &kvrpcpb.KeyError{PrimaryMismatch: &kvrpcpb.PrimaryMismatch{LockInfo: r.lock.told(string(q.PrimaryKey)).Locked}}
 	case r.holds(q.LockTs) && r.lock.async && !q.ForceSyncCommit:
 		a.LockTtl, a.LockInfo = r.lock.ttl, r.lock.told(string(q.PrimaryKey)).Locked
 	case r.holds(q.LockTs) && r.lock.start>>18+r.lock.ttl < q.CurrentTs>>18:

@@ -58,7 +58,7 @@ func (c *Client) settle(ctx context.Context, start uint64, primary []byte) (comm
 	case err != nil:
 		return 0, err
 	case status.live:
-		return 0, errors.New("the store has not ended the transaction")
+		return 0, errNotEnded
 	case status.commit != 0:
 		return status.commit, nil
 	}

@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"sync"
@@ -11,6 +13,9 @@ import (
 
 // endOfTime is the timestamp at which every lock has expired.
 const endOfTime = math.MaxUint64
+
+// errNotEnded means that a store reports a live transaction at endOfTime.
+var errNotEnded = errors.New("the store has not ended the transaction")
 
 // expired reports whether a lock's time to live has passed.
 func expired(l *kvrpcpb.LockInfo, now uint64) bool {
@@ -39,8 +44,11 @@ func (c *Client) txStatus(ctx context.Context, check checkCommand) (txStatus, er
 		return txStatus{}, err
 	}
 	status := a.(*kvrpcpb.CheckTxnStatusResponse)
-	if e := status.Error; e.GetTxnNotFound() != nil || e.GetPrimaryMismatch() != nil {
+	if status.Error.GetTxnNotFound() != nil {
 		return txStatus{live: true}, nil // the lock on the primary key may still be on its way
+	}
+	if status.Error.GetPrimaryMismatch() != nil {
+		return c.followPrimaries(ctx, check)
 	}
 	if _, err := blockingLocks(check.name(), status.Error); err != nil {
 		return txStatus{}, err
@@ -81,6 +89,10 @@ func (c *Client) endAsyncCommit(ctx context.Context, check checkCommand, primary
 	err = c.sendAll(ctx, "resolve lock", newTxBatch(keys), func(items []item, _ int) command {
 		return &resolveCommand{keys: keysOf(items), start: check.start, commit: found.commit, decided: decided}
 	})
+	if decided && errors.Is(err, ErrConflict) {
+		reason := fmt.Sprintf("transaction %d is committed on one key and rolled back on another, so only flotilla txn end can end it", check.start)
+		err = &Refused{Op: "resolve lock", Reason: reason}
+	}
 	return txStatus{commit: found.commit, bySecondaries: true}, err
 }
 

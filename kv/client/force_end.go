@@ -1,0 +1,279 @@
+package client
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+)
+
+// The limits of an Ending.
+const (
+	endingParts      = 256
+	endingKeys       = 20
+	brokenEndingKeys = 1 << 17 // more than the secondary keys that clients list
+)
+
+// Finding is the state in which [Client.PlanEnd] has found a transaction.
+type Finding string
+
+// The findings, and what [Client.ForceEnd] does with the locks.
+const (
+	// FoundCommitted means that the transaction has committed. Its locks are committed.
+	FoundCommitted Finding = "committed"
+	// FoundPrewritten means that an async commit has locked all keys. Its locks are committed.
+	FoundPrewritten Finding = "prewritten"
+	// FoundRolledBack means that the transaction cannot commit any more. Its locks are rolled back.
+	FoundRolledBack Finding = "rolled back"
+	// FoundUndecided means that its client may still commit. Unless it does, the locks are rolled back.
+	FoundUndecided Finding = "undecided"
+	// FoundCycle means that locks name each other as the primary key. They are rolled back.
+	FoundCycle Finding = "cycle"
+	// FoundBroken means that an async commit is committed on one key and not written on another.
+	// Readers may have seen the commit, so the locks are committed, and the result is not atomic.
+	FoundBroken Finding = "broken"
+)
+
+// Ending describes the forced end of a transaction.
+type Ending struct {
+	Start Timestamp
+
+	// Parts has one element for each primary key that the locks name: none if there are no locks,
+	// and several only if a client has broken the protocol.
+	Parts []EndingPart
+
+	// Omitted counts the locks of further primary keys. They remain for another call.
+	Omitted int
+
+	// Consent identifies what a broken transaction loses. It is empty if no part is broken.
+	Consent string
+}
+
+// EndingPart describes the end of the locks that name one primary key.
+type EndingPart struct {
+	Primary []byte
+	Found   Finding
+	Commit  Timestamp // the locks are committed at this time; 0 means that they are rolled back
+	Locks   int
+	Keys    [][]byte // of the first locks; of all locks of a broken async commit
+
+	// Committed and Lost are the other keys of a broken async commit: those that have their new
+	// values already, and those that will not get them.
+	Committed, Lost [][]byte
+
+	decider []byte // the last key of the chain
+}
+
+// PlanEnd returns what [Client.ForceEnd] would do with the transaction that started at start. It
+// changes nothing. It asks every region for its locks.
+func (c *Client) PlanEnd(ctx context.Context, start Timestamp) (*Ending, error) {
+	e := &Ending{Start: start}
+	if now, err := c.Now(ctx); err != nil || start > now {
+		return e, err
+	}
+	for held, err := range c.locksOf(ctx, start) {
+		if err != nil {
+			return nil, err
+		}
+		part := e.partOf(held[0])
+		if part == nil && len(e.Parts) == endingParts {
+			e.Omitted += len(held)
+			continue
+		}
+		if part == nil {
+			e.Parts = append(e.Parts, EndingPart{Primary: held[0].PrimaryLock})
+			part = &e.Parts[len(e.Parts)-1]
+			if err := c.examine(ctx, uint64(start), part); err != nil {
+				return nil, err
+			}
+		}
+		part.add(held)
+	}
+	e.Consent = e.consent()
+	return e, nil
+}
+
+// ForceEnd ends the transaction that started at start, even if its locks have not expired, and
+// returns what it has done. It is for the locks of a faulty client, which nothing else ends.
+//
+// A transaction that keeps to the protocol stays atomic: it is committed if it has committed, also
+// during the call, and otherwise its client gets a conflict. A broken async commit cannot stay atomic.
+// ForceEnd refuses to end it unless consent is the [Ending.Consent] of a plan that still holds.
+//
+// After an error any of the locks may remain, and another call continues the work.
+func (c *Client) ForceEnd(ctx context.Context, start Timestamp, consent string) (*Ending, error) {
+	e, err := c.PlanEnd(ctx, start)
+	if err != nil || len(e.Parts) == 0 {
+		return e, err
+	}
+	if e.Consent != "" && e.Consent != consent {
+		reason := fmt.Sprintf("transaction %d would be committed only in part, and not as in the confirmed plan; nothing was done", start)
+		return nil, &Refused{Op: "end transaction", Reason: reason}
+	}
+	for i := range e.Parts {
+		if err := c.decidePart(ctx, uint64(start), &e.Parts[i]); err != nil {
+			return nil, err
+		}
+	}
+	for held, err := range c.locksOf(ctx, start) {
+		if err != nil {
+			return nil, err
+		}
+		if part := e.partOf(held[0]); part != nil {
+			if err := c.resolve(ctx, uint64(start), uint64(part.Commit), lockedKeys(held)); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return e, nil
+}
+
+// decidePart makes the outcome of a part final, and stores it in the part. The plan may be stale,
+// so the outcome comes from the primary key, as for any resolver. Only a commit that a secondary key
+// has already is taken from the plan.
+func (c *Client) decidePart(ctx context.Context, start uint64, part *EndingPart) error {
+	if part.Found == FoundBroken {
+		if err := c.sendAll(ctx, "resolve lock", newTxBatch([][]byte{part.decider}), func(items []item, _ int) command {
+			return &resolveCommand{keys: keysOf(items), start: start, commit: uint64(part.Commit), decided: true}
+		}); err != nil {
+			return err
+		}
+	}
+	status, err := c.followPrimaries(ctx, checkCommand{primary: part.Primary, start: start, now: endOfTime, expired: true})
+	if err == nil && status.live {
+		err = errNotEnded
+	}
+	part.Commit = Timestamp(status.commit)
+	return err
+}
+
+// locksOf returns the locks of a transaction, in groups that name the same primary key.
+func (c *Client) locksOf(ctx context.Context, start Timestamp) iter.Seq2[[]*kvrpcpb.LockInfo, error] {
+	return func(yield func([]*kvrpcpb.LockInfo, error) bool) {
+		for page, err := range c.pagesOfLocks(ctx, nil, nil, start) {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			for _, held := range byTransaction(page) {
+				if held[0].LockVersion == uint64(start) && !yield(held, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// examine finds the state of a part, and the outcome that follows from it.
+func (c *Client) examine(ctx context.Context, start uint64, part *EndingPart) error {
+	ch, err := c.chainFrom(ctx, start, part.Primary)
+	part.decider = ch.last
+	switch s := ch.state; {
+	case err != nil:
+		return err
+	case len(ch.cycle) > 0:
+		part.Found = FoundCycle
+	case s.commit != 0:
+		part.Found, part.Commit = FoundCommitted, Timestamp(s.commit)
+	case s.rolledBack:
+		part.Found = FoundRolledBack
+	case s.lock.GetUseAsyncCommit():
+		return c.examineAsync(ctx, s.lock, part)
+	default:
+		part.Found = FoundUndecided
+	}
+	return nil
+}
+
+// statesOfSecondaries reads the secondary keys of an async commit. It cannot use checkSecondaries,
+// which rolls back a key that is not locked yet.
+//
+// A healthy transaction may lock one key just after it was read, and commit another just before. So
+// if a key is committed, the keys without a trace of the transaction are read again.
+func (c *Client) statesOfSecondaries(ctx context.Context, primary *kvrpcpb.LockInfo) ([]keyState, error) {
+	states := make([]keyState, len(primary.Secondaries))
+	read := func() error {
+		requests := newTasks(c.options.Env, maxGroups)
+		for i, key := range primary.Secondaries {
+			if states[i] == (keyState{}) {
+				requests.start(func() (err error) {
+					states[i], err = c.stateAt(ctx, primary.LockVersion, key)
+					return err
+				})
+			}
+		}
+		return requests.wait()
+	}
+	err := read()
+	if err == nil && slices.ContainsFunc(states, func(s keyState) bool { return s.commit != 0 }) {
+		err = read()
+	}
+	return states, err
+}
+
+// examineAsync predicts the result of endAsyncCommit.
+func (c *Client) examineAsync(ctx context.Context, primary *kvrpcpb.LockInfo, part *EndingPart) error {
+	states, err := c.statesOfSecondaries(ctx, primary)
+	if err != nil {
+		return err
+	}
+	var committed, lost [][]byte
+	commit, minCommit := uint64(0), primary.MinCommitTs
+	for i, s := range states {
+		commit, minCommit = max(commit, s.commit), max(minCommit, s.lock.GetMinCommitTs())
+		if s.commit != 0 {
+			committed = append(committed, primary.Secondaries[i])
+		} else if s.lock == nil {
+			lost = append(lost, primary.Secondaries[i])
+		}
+	}
+	switch {
+	case commit != 0 && len(lost) > 0:
+		part.Found, part.Commit, part.Committed, part.Lost = FoundBroken, Timestamp(commit), committed, lost
+	case commit != 0:
+		part.Found, part.Commit = FoundCommitted, Timestamp(commit)
+	case slices.ContainsFunc(states, func(s keyState) bool { return s.rolledBack }):
+		part.Found = FoundRolledBack
+	case slices.ContainsFunc(states, func(s keyState) bool { return !s.lock.GetUseAsyncCommit() }):
+		part.Found = FoundUndecided
+	default:
+		part.Found, part.Commit = FoundPrewritten, Timestamp(minCommit)
+	}
+	return nil
+}
+
+// partOf returns the part that a lock belongs to, or nil.
+func (e *Ending) partOf(l *kvrpcpb.LockInfo) *EndingPart {
+	i := slices.IndexFunc(e.Parts, func(p EndingPart) bool { return slices.Equal(p.Primary, l.PrimaryLock) })
+	if i < 0 {
+		return nil
+	}
+	return &e.Parts[i]
+}
+
+func (p *EndingPart) add(held []*kvrpcpb.LockInfo) {
+	limit := endingKeys
+	if p.Found == FoundBroken {
+		limit = brokenEndingKeys
+	}
+	p.Locks += len(held)
+	p.Keys = append(p.Keys, lockedKeys(held[:min(len(held), limit-len(p.Keys))])...)
+}
+
+func (e *Ending) consent() string {
+	sum, broken := sha256.New(), false
+	for _, p := range e.Parts {
+		if p.Found == FoundBroken {
+			broken = true
+			fmt.Fprintf(sum, "%d %d %q %q\n", e.Start, p.Commit, p.decider, p.Lost)
+		}
+	}
+	if !broken {
+		return ""
+	}
+	return hex.EncodeToString(sum.Sum(nil)[:8])
+}

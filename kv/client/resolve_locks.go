@@ -1,0 +1,44 @@
+package client
+
+import (
+	"context"
+	"slices"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+)
+
+// ResolveLocks ends locks that [Client.Locks] has returned, as a reader would that met them: it
+// commits those of committed transactions, and ends the transactions that have expired. It does not
+// wait for live transactions, and returns the number of locks that it has left to them.
+//
+// A [*Refused] means that only [Client.ForceEnd] may be able to end a transaction. After an error,
+// any of the locks may remain.
+func (c *Client) ResolveLocks(ctx context.Context, locks []Lock) (alive int, err error) {
+	infos := make([]*kvrpcpb.LockInfo, len(locks))
+	for i, l := range locks {
+		infos[i] = &kvrpcpb.LockInfo{
+			Key: slices.Clone(l.Key), PrimaryLock: slices.Clone(l.Primary), LockVersion: uint64(l.Start),
+			LockTtl: uint64(max(0, l.Expires.Sub(l.Start.Time()).Milliseconds())),
+		}
+	}
+	for _, held := range byTransaction(infos) {
+		now, err := c.timestamp(ctx)
+		if err != nil {
+			return 0, err
+		}
+		// Stores call ResolveLocks when they are asked about an expired lock that is not a primary
+		// lock. Unlike txStatus, followPrimaries does not cause that again.
+		status, err := c.followPrimaries(ctx, checkOf(held[0], 0, now))
+		switch {
+		case err != nil:
+			return 0, err
+		case status.live:
+			alive += len(held)
+		default:
+			if err := c.resolve(ctx, held[0].LockVersion, status.commit, lockedKeys(held)); err != nil {
+				return 0, err
+			}
+		}
+	}
+	return alive, nil
+}
