@@ -164,7 +164,7 @@ var kvCheckTxnStatus = register(&command[*kvrpcpb.CheckTxnStatusRequest, *kvrpcp
 	method: "KvCheckTxnStatus", name: "kv_check_txn_status", access: security.Client, txn: true,
 	unwrap: (*fromClient).GetCheckTxnStatus,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.CheckTxnStatusRequest) (*kvrpcpb.CheckTxnStatusResponse, error) {
-		status, err := s.o.Txn.CheckStatus(ctx, ref, txn.CheckStatus{
+		status, err := s.checkStatus(ctx, ref, txn.CheckStatus{
 			Primary: req.PrimaryKey, Start: req.LockTs, Caller: req.CallerStartTs, Now: req.CurrentTs,
 			RollbackIfNotExist: req.RollbackIfNotExist, Pessimistic: req.ResolvingPessimisticLock, VerifyPrimary: req.VerifyIsPrimary,
 			TwoPhase: req.ForceSyncCommit,

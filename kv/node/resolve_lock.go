@@ -1,0 +1,77 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/pingcap/kvproto/pkg/metapb"
+	"google.golang.org/grpc"
+
+	"github.com/flotillakv/flotilla/env"
+	kv "github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/server"
+)
+
+const (
+	// maxResolvers limits the locks that a store resolves at once. Each has its own connections.
+	maxResolvers = 4
+
+	// resolveTimeout bounds the resolution of one lock, with the wait for its turn. client-go waits
+	// for 30 seconds.
+	resolveTimeout = 10 * time.Second
+)
+
+// lockResolver returns the store's server.ResolveFunc, which is a client of the cluster. Only the
+// locks of a faulty client need it, so it keeps no connection or cache between calls.
+func (n *Node) lockResolver() server.ResolveFunc {
+	turns := env.NewSlots(env.Real(), maxResolvers)
+	return func(ctx context.Context, l *kvrpcpb.LockInfo, now uint64) (ended bool) {
+		start := kv.Timestamp(l.LockVersion)
+		ttl := time.Duration(min(l.LockTtl, uint64(math.MaxInt64/time.Millisecond))) * time.Millisecond
+		lock := kv.Lock{Key: l.Key, Primary: l.PrimaryLock, Start: start, Expires: start.Time().Add(ttl)}
+		if !kv.Timestamp(now).Time().After(lock.Expires) {
+			return false
+		}
+		ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+		defer cancel()
+		if turns.Acquire(ctx) != nil {
+			return false
+		}
+		defer turns.Release()
+		c := kv.New(locator{n}, kv.Options{
+			ClusterID: n.ident.cluster, Logger: n.log,
+			DialOptions: append(n.host.dialOptions(), grpc.WithTransportCredentials(n.dialing)),
+		})
+		defer c.Close()
+		alive, err := c.ResolveLocks(ctx, []kv.Lock{lock})
+		if err != nil {
+			n.log.Debug("an expired lock that another names as its primary lock remains", "start", l.LockVersion, "err", err)
+		}
+		return err == nil && alive == 0
+	}
+}
+
+// locator implements kv.Locator and kv.Timestamps for the resolution of locks.
+type locator struct{ n *Node }
+
+func (l locator) Region(ctx context.Context, key []byte) (*metapb.Region, *metapb.Peer, error) {
+	r, err := l.n.scheduler.GetRegion(ctx, key)
+	if err != nil || r == nil {
+		return nil, nil, cmp.Or(err, errors.New("the scheduler knows no region for a key"))
+	}
+	return r.Meta, r.Leader, nil
+}
+
+func (locator) RegionBefore(context.Context, []byte) (*metapb.Region, *metapb.Peer, error) {
+	return nil, nil, errors.ErrUnsupported // only reverse scans need it
+}
+
+func (l locator) Store(ctx context.Context, id uint64) (*metapb.Store, error) {
+	return l.n.scheduler.GetStore(ctx, id)
+}
+
+func (l locator) Timestamp(ctx context.Context) (uint64, error) { return l.n.timestamp(ctx) }
