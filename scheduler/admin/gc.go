@@ -27,6 +27,17 @@ type GC struct {
 	Failures     int       `json:"failures"`          // rounds that have failed since the last success
 	Failure      string    `json:"failure,omitempty"` // why the last of them failed
 	FailingSince time.Time `json:"failing_since,omitzero"`
+
+	HeldKey TxnKey             `json:"held_key,omitempty"` // a locked key, if HeldBy is a transaction
+	Stuck   []StuckTransaction `json:"stuck,omitempty"`    // the oldest first, and at most ten
+}
+
+// StuckTransaction is a transaction whose locks a round could not end. Rounds fail once the safe
+// point has reached it.
+type StuckTransaction struct {
+	Start  Moment `json:"start"`
+	Key    TxnKey `json:"key"` // one of its locked keys
+	Reason string `json:"reason"`
 }
 
 // Moment is a timestamp with its wall time. The timestamp is a string in JSON, because JavaScript

@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/locks"
 )
 
 // Options connects the handler to a scheduler.
@@ -23,6 +24,7 @@ type Options struct {
 	Cluster     func() *cluster.Cluster         // nil when this member does not lead
 	Coordinator func() *coordinator.Coordinator // nil when this member does not lead
 	GC          func() *gc.Collector            // nil when this member does not lead
+	Locks       func() *locks.Ender             // nil when this member does not lead; may be nil
 	Health      func() *health.Report           // nil when this member does not lead
 	SplitAt     func(ctx context.Context, keys [][]byte) (percent uint64, regions []uint64, err error)
 	Checks      func() []probe.Check

@@ -31,7 +31,7 @@ func showHold(h *safepoint.Hold) *admin.Hold {
 	return x
 }
 
-func showGC(r *http.Request, c *gc.Collector) (any, error) {
+func (h *handler) showGC(r *http.Request, c *gc.Collector) (any, error) {
 	s, err := c.Status(r.Context())
 	x := &admin.GC{
 		Enabled: s.Enabled, Transactional: s.Transactional, LifeTime: s.Life.String(), RunInterval: s.Interval.String(),
@@ -39,19 +39,20 @@ func showGC(r *http.Request, c *gc.Collector) (any, error) {
 		HeldBy: showHold((*safepoint.Hold)(s.Blocker)), Holds: []admin.Hold{},
 		Running: s.Running, Failures: s.Failures, Failure: s.Failure, FailingSince: s.FailingSince.UTC(),
 	}
-	for _, h := range s.Holds {
-		x.Holds = append(x.Holds, *showHold(&h))
+	for _, hold := range s.Holds {
+		x.Holds = append(x.Holds, *showHold(&hold))
 	}
+	h.addLocksLeft(x)
 	return x, err
 }
 
 // runGC runs a round. If the round itself fails, the response is the state, which says why.
-func runGC(r *http.Request, c *gc.Collector) (any, error) {
+func (h *handler) runGC(r *http.Request, c *gc.Collector) (any, error) {
 	err := c.RunRound(r.Context())
 	if err != nil && c.Progress().Failure != err.Error() {
 		return nil, err
 	}
-	return showGC(r, c)
+	return h.showGC(r, c)
 }
 
 func setHold(r *http.Request, c *gc.Collector) (any, error) {

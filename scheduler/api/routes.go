@@ -91,12 +91,13 @@ func (h *handler) addRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/hotspot/regions/write", h.hotRegions(writes))
 	mux.HandleFunc("GET /pd/api/v1/hotspot/stores", h.storeLoads)
 
-	mux.HandleFunc("GET /pd/api/v1/flotilla/gc", h.withGC(showGC))
-	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/run", h.withGC(runGC))
+	mux.HandleFunc("GET /pd/api/v1/flotilla/gc", h.withGC(h.showGC))
+	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/run", h.withGC(h.runGC))
 	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/holds", h.withGC(setHold))
 	mux.HandleFunc("DELETE /pd/api/v1/flotilla/gc/holds", h.withGC(releaseHold))
 	mux.HandleFunc("GET /pd/api/v1/gc/safepoint", h.withGC(serviceSafePoints))
 	mux.HandleFunc("DELETE /pd/api/v1/gc/safepoint/{name}", h.withGC(deleteServiceSafePoint))
+	mux.HandleFunc("POST /pd/api/v1/flotilla/transactions/{start}/end", h.endTransaction)
 
 	mux.HandleFunc("POST /pd/api/v1/admin/unsafe/remove-failed-stores", h.removeFailedStores)
 	mux.HandleFunc("GET /pd/api/v1/admin/unsafe/remove-failed-stores/show", h.recovery)

@@ -12,7 +12,8 @@
 //  5. It moves the GC safe point, and with it the collect point.
 //  6. It ends the younger locks of dead transactions, because readers pay for each of them. This
 //     pass neither moves nor holds a safe point: the round succeeds even if the pass fails or is
-//     cut off after a minute.
+//     cut off after a minute. It also runs if an earlier step has failed because the stores refuse
+//     to end one transaction.
 //
 // A transaction is dead if it is decided, if its primary lock has expired, or if that lock is
 // missing and another of its locks expired more than a minute ago. Any reader may end such a

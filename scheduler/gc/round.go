@@ -3,6 +3,7 @@ package gc
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -24,12 +25,16 @@ func (c *Collector) round(ctx context.Context, full bool) error {
 	if !full {
 		return c.endLocks(ctx, r, false, func(s *safepoint.State, spared uint64) { s.Spare(r, spared) })
 	}
-	if err := c.advance(ctx, r); err != nil {
-		return err
+	err = c.advance(ctx, r)
+	if err == nil || errors.As(err, new(stuck)) {
+		c.endDeadLocks(ctx, r)
 	}
-	c.endDeadLocks(ctx, r)
-	return nil
+	return err
 }
+
+// stuck is an error of Options.EndLocks that concerns single transactions, so that a pass over
+// younger locks can still end those.
+type stuck interface{ OthersEnded() }
 
 // advance moves the safe points.
 func (c *Collector) advance(ctx context.Context, r safepoint.Round) error {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -18,18 +19,44 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// Ender ends the locks of one cluster.
+// Ender ends the locks of one cluster. It is safe for concurrent use.
 type Ender struct {
 	Cluster     *cluster.Cluster
 	Timestamp   func(context.Context) (uint64, error)
 	Credentials credentials.TransportCredentials
 	DialOptions []grpc.DialOption
 	Logger      *slog.Logger
+
+	mu   sync.Mutex
+	left client.LocksLeft
 }
 
-// EndLocks is [client.Client.EndLocks]. It keeps no connection or cache between calls, which are
-// minutes apart.
+// EndLocks is [client.Client.EndLocks], and remembers the locks that remain.
 func (e *Ender) EndLocks(ctx context.Context, upTo, spareAfter uint64) (oldestSpared uint64, err error) {
+	var left client.LocksLeft
+	if err := e.withClient(ctx, func(ctx context.Context, c *client.Client) (err error) {
+		left, err = c.SweepLocks(ctx, client.Timestamp(upTo), client.Timestamp(spareAfter))
+		return err
+	}); err != nil {
+		return 0, err
+	}
+	e.remember(client.Timestamp(upTo), left)
+	if len(left.Stuck) > 0 {
+		return 0, stuck{&left.Stuck[0]}
+	}
+	return uint64(left.Spared.Start), nil
+}
+
+// stuck tells the collector that a pass has failed only for some transactions.
+type stuck struct{ error }
+
+func (stuck) OthersEnded() {}
+
+func (e stuck) Unwrap() error { return e.error }
+
+// withClient calls do with a new client. It keeps no connection or cache between calls, which are
+// minutes apart.
+func (e *Ender) withClient(ctx context.Context, do func(context.Context, *client.Client) error) error {
 	creds := e.Credentials.Clone()
 	c := client.New(locator{e}, client.Options{
 		ClusterID: e.Cluster.ID(), Logger: e.Logger,
@@ -39,11 +66,10 @@ func (e *Ender) EndLocks(ctx context.Context, upTo, spareAfter uint64) (oldestSp
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go watchHandshakes(ctx, creds, cancel)
-	spared, err := c.EndLocks(ctx, client.Timestamp(upTo), client.Timestamp(spareAfter))
-	if err != nil {
-		return 0, cmp.Or(context.Cause(ctx), err)
+	if err := do(ctx, c); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
 	}
-	return uint64(spared), nil
+	return nil
 }
 
 // watchHandshakes calls fail with the reason when a TLS handshake has failed. The client would

@@ -15,6 +15,7 @@ import (
 // openGC returns the garbage collector of a term.
 func (s *Server) openGC(ctx context.Context, t *term, kv storage.KV) (*gc.Collector, error) {
 	ender := &locks.Ender{Cluster: t.cluster, Timestamp: t.timestamp, Credentials: s.dialing, DialOptions: s.host.dialOptions(), Logger: s.log}
+	s.locks.Store(ender)
 	settings := s.config.GC
 	return gc.Open(ctx, gc.Options{
 		Settings: gc.Settings{Enabled: settings.Enable, Life: time.Duration(settings.LifeTime), Interval: time.Duration(settings.RunInterval)},
@@ -46,6 +47,14 @@ func (s *Server) collector() *gc.Collector {
 		return t.gc
 	}
 	return nil
+}
+
+// ender returns the Ender of the term, nil if this member does not lead.
+func (s *Server) ender() *locks.Ender {
+	if s.collector() == nil {
+		return nil
+	}
+	return s.locks.Load()
 }
 
 // RunGC runs a round of garbage collection, and returns the time up to which stores may delete

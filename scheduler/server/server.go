@@ -19,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/election"
+	"github.com/flotillakv/flotilla/scheduler/locks"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -78,6 +79,7 @@ type Server struct {
 	elector   atomic.Pointer[election.Elector]
 	clusterID atomic.Uint64
 	term      atomic.Pointer[term]
+	locks     atomic.Pointer[locks.Ender] // of the last term
 	streams   *streams
 
 	peers      *peers
