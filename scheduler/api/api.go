@@ -31,6 +31,9 @@ type Options struct {
 	Config      func() map[string]any
 	Change      func(context.Context, map[string]json.RawMessage) error // applies all settings or none
 	Version     string
+
+	// Places says where keys of the member's configuration were set, as in server.Options.
+	Places map[string]string
 }
 
 type handler struct{ Options }

@@ -33,6 +33,11 @@ type Options struct {
 	LogLevel *slog.LevelVar       // of Logger; nil: it cannot be changed at run time
 	Registry *prometheus.Registry // nil: a new one
 	Env      env.Env              // nil: the real world
+	Release  string               // of Flotilla, shown in the list of members
+
+	// Places says where keys of Config were set: "file:line", "flag --name" or
+	// "environment variable NAME". It may be nil.
+	Places map[string]string
 
 	Host Host
 }
@@ -58,6 +63,8 @@ type Host struct {
 // Server is one running member.
 type Server struct {
 	config  Config
+	places  map[string]string // as in Options
+	release string
 	log     *slog.Logger
 	level   *slog.LevelVar // of the log; nil: not known
 	env     env.Env
@@ -120,7 +127,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 
 func newServer(o Options) *Server {
 	s := &Server{
-		config: o.Config, log: o.Logger, level: o.LogLevel, reg: o.Registry, env: o.Env, host: o.Host,
+		config: o.Config, places: o.Places, release: o.Release, log: o.Logger, level: o.LogLevel, reg: o.Registry, env: o.Env, host: o.Host,
 		health: newHealthState(), calls: newGate(), streams: newStreams(), led: make(chan struct{}), done: make(chan error, 1),
 	}
 	s.changing = make(chan struct{}, 1)
