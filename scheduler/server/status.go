@@ -53,6 +53,7 @@ func (s *Server) statusHandler() http.Handler {
 			return s.splitAt(ctx, &pdpb.RequestHeader{ClusterId: s.ClusterID()}, keys)
 		},
 		GC:      s.collector,
+		Locks:   s.ender,
 		Health:  s.Health,
 		Checks:  s.checks,
 		Config:  s.configPage,
