@@ -6,6 +6,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"google.golang.org/grpc"
+
+	"github.com/flotillakv/flotilla/proto/scanttl"
 )
 
 // overhead is the approximate size of a request without its keys and values.
@@ -115,6 +117,7 @@ type scanCommand struct {
 	limit      uint32
 	reverse    bool
 	keyOnly    bool
+	askTTL     bool
 }
 
 func (*scanCommand) name() string { return "scan" }
@@ -124,6 +127,9 @@ func (c *scanCommand) bytes() int { return overhead + len(c.start) + len(c.end) 
 func (c *scanCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
 	body := &kvrpcpb.RawScanRequest{Context: ctx, StartKey: c.start, EndKey: c.end,
 		Limit: c.limit, Reverse: c.reverse, KeyOnly: c.keyOnly}
+	if c.askTTL {
+		scanttl.Ask(body)
+	}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_RawScan{RawScan: body}}
 }
 

@@ -35,7 +35,7 @@ func ttlSeconds(op string, ttl time.Duration) (uint64, error) {
 	if ttl < 0 {
 		return 0, &Refused{Op: op, Reason: fmt.Sprintf("time to live of %v is negative", ttl)}
 	}
-	return uint64((ttl + time.Second - 1) / time.Second), nil
+	return (uint64(ttl) + uint64(time.Second) - 1) / uint64(time.Second), nil
 }
 
 // clonePair copies key and value into one allocation.

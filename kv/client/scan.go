@@ -23,12 +23,18 @@ type Scan struct {
 // Scan returns the pairs that s selects, in order. It is not atomic: it reads one page at
 // a time, so later pages may show later writes.
 func (c *Client) Scan(ctx context.Context, s Scan) (pairs []Pair, err error) {
-	for p := newPager(c, nil, s); !p.done() && (s.Limit <= 0 || len(pairs) < s.Limit); {
+	p := newPager(c, nil, s)
+	return allPages(p, func(limit int) ([]Pair, error) { return p.next(ctx, limit) })
+}
+
+// allPages joins the pages that next reads from p, up to the scan's limit.
+func allPages[T any](p *pager, next func(limit int) ([]T, error)) (pairs []T, err error) {
+	for s := p.scan; !p.done() && (s.Limit <= 0 || len(pairs) < s.Limit); {
 		limit := scanPage
 		if s.Limit > 0 {
 			limit = s.Limit - len(pairs)
 		}
-		page, err := p.next(ctx, limit)
+		page, err := next(limit)
 		if err != nil {
 			return nil, err
 		}
@@ -45,6 +51,9 @@ type pager struct {
 	from, to []byte
 	most     int // pairs in one request
 	atEnd    bool
+
+	askTTL    bool
+	rawAnswer *kvrpcpb.RawScanResponse // of the last page
 }
 
 func newPager(c *Client, tx *Tx, s Scan) *pager {
@@ -92,7 +101,8 @@ func (p *pager) read(ctx context.Context, limit int) ([]*kvrpcpb.KvPair, *region
 	if err != nil {
 		return nil, nil, err
 	}
-	kvs := a.(*kvrpcpb.RawScanResponse).Kvs
+	p.rawAnswer = a.(*kvrpcpb.RawScanResponse)
+	kvs := p.rawAnswer.Kvs
 	for _, kv := range kvs {
 		if kv.Error != nil {
 			return nil, nil, &Refused{Op: "scan", Reason: kv.Error.GetAbort()}
@@ -145,7 +155,7 @@ func (p *pager) bounds(r *region) (low, high []byte, ok bool) {
 
 func (p *pager) command(r *region, limit int) command {
 	low, high, _ := p.bounds(r) // find has checked them
-	cmd := scanCommand{start: maxKey(p.from, low), end: minEnd(p.to, high), limit: uint32(limit), reverse: p.scan.Reverse, keyOnly: p.scan.KeyOnly}
+	cmd := scanCommand{start: maxKey(p.from, low), end: minEnd(p.to, high), limit: uint32(limit), reverse: p.scan.Reverse, keyOnly: p.scan.KeyOnly, askTTL: p.askTTL}
 	if cmd.reverse {
 		cmd.start, cmd.end = cmd.end, cmd.start
 	}

@@ -33,7 +33,7 @@ func (kv *KV) Checksum(ctx context.Context, ref region.Ref, ranges []Range) (Che
 	var c Checksum
 	table := crc64.MakeTable(crc64.ECMA)
 	for _, r := range ranges {
-		err := view.eachRow(r.Start, r.End, false, func(key, value []byte) (bool, error) {
+		err := view.eachRow(r.Start, r.End, false, func(key, value []byte, _ uint64) (bool, error) {
 			c.Sum ^= crc64.Update(crc64.Update(0, table, key), table, value)
 			c.Rows++
 			c.Bytes += uint64(len(key) + len(value))

@@ -95,10 +95,7 @@ func (kv *KV) TTL(ctx context.Context, ref region.Ref, cf string, key []byte) (s
 	}
 	defer view.Close()
 	_, expiry, found, err := view.get(cf, key)
-	if err != nil || !found || expiry == 0 {
-		return 0, found, err
-	}
-	return expiry - uint64(view.clock), true, nil
+	return view.clock.left(expiry), found, err
 }
 
 // View answers several reads of one region from one state. It must be closed.

@@ -25,31 +25,48 @@ func (kv *KV) Scan(ctx context.Context, ref region.Ref, s Scan) ([]Pair, error) 
 	return kv.BatchScan(ctx, ref, []Scan{s})
 }
 
+// ScanTTL is like Scan, and also returns how many seconds each row has left, as TTL does.
+func (kv *KV) ScanTTL(ctx context.Context, ref region.Ref, s Scan) (pairs []Pair, seconds []uint64, err error) {
+	c := collector{withTTL: true}
+	if err := kv.collect(ctx, ref, []Scan{s}, &c); err != nil {
+		return nil, nil, err
+	}
+	return c.pairs, c.ttls, nil
+}
+
 // BatchScan returns the rows of several scans, one after the other. All see the
 // same state.
 func (kv *KV) BatchScan(ctx context.Context, ref region.Ref, scans []Scan) ([]Pair, error) {
+	var c collector
+	if err := kv.collect(ctx, ref, scans, &c); err != nil {
+		return nil, err
+	}
+	return c.pairs, nil
+}
+
+func (kv *KV) collect(ctx context.Context, ref region.Ref, scans []Scan, c *collector) error {
 	if len(scans) > kv.limits.BatchKeys {
-		return nil, request.Invalidf("batch of %d scans is larger than %d", len(scans), kv.limits.BatchKeys)
+		return request.Invalidf("batch of %d scans is larger than %d", len(scans), kv.limits.BatchKeys)
 	}
 	for i := range scans {
 		if err := kv.checkScan(&scans[i]); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	view, err := kv.View(ctx, ref)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer view.Close()
 
-	c := collector{size: kv.answer()}
+	c.size = kv.answer()
 	defer c.size.Done()
 	for i := range scans {
-		if err := view.scan(&scans[i], &c); err != nil {
-			return nil, err
+		if err := view.scan(&scans[i], c); err != nil {
+			return err
 		}
 	}
-	return c.pairs, nil
+	return nil
 }
 
 func (kv *KV) checkScan(s *Scan) error {
@@ -64,19 +81,19 @@ func (v *View) scan(s *Scan, c *collector) error {
 		return nil
 	}
 	left := s.Limit
-	return v.eachRow(s.Start, s.End, s.Reverse, func(key, value []byte) (bool, error) {
+	return v.eachRow(s.Start, s.End, s.Reverse, func(key, value []byte, ttl uint64) (bool, error) {
 		if s.KeyOnly {
 			value = nil
 		}
 		left--
-		return left > 0, c.add(key, value)
+		return left > 0, c.add(key, value, ttl)
 	})
 }
 
 // eachRow calls visit for each unexpired row between the bounds of a Scan, until visit
 // returns false. Key and value are valid only during the call. Values are always read,
 // because they hold the expiry.
-func (v *View) eachRow(start, end []byte, reverse bool, visit func(key, value []byte) (more bool, err error)) error {
+func (v *View) eachRow(start, end []byte, reverse bool, visit func(key, value []byte, ttl uint64) (more bool, err error)) error {
 	if err := request.CheckBegin(v.snapshot.Region(), start, reverse); err != nil {
 		return err
 	}
@@ -95,7 +112,7 @@ func (v *View) eachRow(start, end []byte, reverse bool, visit func(key, value []
 	return err
 }
 
-func (v *View) visitAll(it engine.Iterator, visit func(key, value []byte) (bool, error)) error {
+func (v *View) visitAll(it engine.Iterator, visit func(key, value []byte, ttl uint64) (bool, error)) error {
 	for ok := it.First(); ok; ok = it.Next() {
 		stored, err := it.Value()
 		if err != nil {
@@ -108,7 +125,7 @@ func (v *View) visitAll(it engine.Iterator, visit func(key, value []byte) (bool,
 		if v.clock.expired(expiry) {
 			continue
 		}
-		if more, err := visit(it.Key(), value); err != nil || !more {
+		if more, err := visit(it.Key(), value, v.clock.left(expiry)); err != nil || !more {
 			return err
 		}
 	}
@@ -120,12 +137,18 @@ type collector struct {
 	pairs []Pair
 	size  request.Answer
 	slab  request.Slab
+
+	withTTL bool
+	ttls    []uint64 // of the pairs
 }
 
-func (c *collector) add(key, value []byte) error {
+func (c *collector) add(key, value []byte, ttl uint64) error {
 	if err := c.size.Add(key, value); err != nil {
 		return err
 	}
 	c.pairs = append(c.pairs, Pair{Key: c.slab.Copy(key), Value: c.slab.Copy(value)})
+	if c.withTTL {
+		c.ttls = append(c.ttls, ttl)
+	}
 	return nil
 }

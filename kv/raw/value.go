@@ -68,6 +68,14 @@ func clockAt(t time.Time) clock { return clock(max(t.Unix(), 0)) }
 // expired reports whether a value with this expiry has expired.
 func (c clock) expired(expiry uint64) bool { return expiry != 0 && expiry <= uint64(c) }
 
+// left returns the seconds until an expiry that has not passed, or 0 for none.
+func (c clock) left(expiry uint64) uint64 {
+	if expiry == 0 {
+		return 0
+	}
+	return expiry - uint64(c)
+}
+
 // expiry returns the expiry time for a ttl in seconds, or 0 (never) for a ttl of 0.
 func (c clock) expiry(ttl uint64) uint64 {
 	if ttl == 0 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/request"
+	"github.com/flotillakv/flotilla/proto/scanttl"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
 	"github.com/flotillakv/flotilla/security"
@@ -157,10 +158,15 @@ var rawScan = register(&command[*kvrpcpb.RawScanRequest, *kvrpcpb.RawScanRespons
 	method: "RawScan", name: "raw_scan", query: traffic.Scan, access: security.Client,
 	unwrap: (*fromClient).GetRawScan,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawScanRequest) (*kvrpcpb.RawScanResponse, error) {
-		pairs, err := s.raw.Scan(ctx, ref, raw.Scan{
-			CF: req.Cf, Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly,
-		})
-		return &kvrpcpb.RawScanResponse{Kvs: rows(pairs)}, err
+		scan := raw.Scan{CF: req.Cf, Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly}
+		if !scanttl.Asked(req) {
+			pairs, err := s.raw.Scan(ctx, ref, scan)
+			return &kvrpcpb.RawScanResponse{Kvs: rows(pairs)}, err
+		}
+		pairs, seconds, err := s.raw.ScanTTL(ctx, ref, scan)
+		answer := &kvrpcpb.RawScanResponse{Kvs: rows(pairs)}
+		scanttl.Set(answer, seconds)
+		return answer, err
 	},
 	refuse: func(r refusal) *kvrpcpb.RawScanResponse {
 		return &kvrpcpb.RawScanResponse{RegionError: r.hard()}

@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/server"
+	"github.com/flotillakv/flotilla/proto/scanttl"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -213,6 +214,17 @@ func TestUnaryOnlyCommands(t *testing.T) {
 		require.Equal(t, c.missing, resp.NotFound)
 		require.InDelta(t, c.ttl, resp.Ttl, 5)
 	}
+
+	req := &kvrpcpb.RawScanRequest{Context: kctx(), StartKey: []byte("k"), Limit: 10}
+	scan, err := r.RawScan(ctx, req)
+	require.NoError(t, err)
+	require.Empty(t, scan.XXX_unrecognized, "other clients get TiKV's answer")
+	scanttl.Ask(req)
+	scan, err = r.RawScan(ctx, req)
+	require.NoError(t, err)
+	seconds, ok := scanttl.Of(scan)
+	require.True(t, ok)
+	require.InDeltaSlice(t, []uint64{0, 1000}, seconds, 100)
 
 	sum, err := r.RawChecksum(ctx, &kvrpcpb.RawChecksumRequest{Context: kctx(), Ranges: []*kvrpcpb.KeyRange{{}}})
 	require.NoError(t, err)
