@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/quantity"
 )
 
 // The names of the schedulers, which are PD's where PD has one.
@@ -81,6 +82,9 @@ func (c *Changes) Set(values map[string]json.RawMessage) error {
 		default:
 			if err := parse(raw, field); err != nil {
 				return invalid("scheduler config: %s: %.100s is %v", key, raw, err)
+			}
+			if d, ok := field.(*quantity.Duration); ok { // earlier releases read it too, and know no days
+				raw = json.RawMessage(`"` + d.String() + `"`)
 			}
 			c.Values[key] = raw
 		}

@@ -108,3 +108,10 @@ func TestStoredChangesKeepTheirMeaning(t *testing.T) {
 	require.NoError(t, err)
 	require.JSONEq(t, stored, string(again))
 }
+
+// Members of earlier releases read what is stored, and know no days.
+func TestDaysAreStoredAsHours(t *testing.T) {
+	c := decode(t, "")
+	require.NoError(t, set(c, "max-store-down-time", `"1d12h"`))
+	require.JSONEq(t, `"36h0m0s"`, string(c.Values["schedule.max-store-down-time"]))
+}
