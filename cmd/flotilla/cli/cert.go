@@ -14,6 +14,7 @@ const day = 24 * time.Hour
 
 // certFlags are the flags of the commands under cert.
 type certFlags struct {
+	outputFlag
 	dir   string
 	hosts string
 	days  int
@@ -28,6 +29,7 @@ func (a *app) cert() *cobra.Command {
 		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.PersistentFlags().StringVar(&f.dir, "dir", "certs", "directory of the authority and its certificates")
+	f.outputFlag.add(c)
 	c.AddCommand(a.certInit(f), a.certAdd(f), a.certRenew(f), a.certShow(f), &cobra.Command{
 		Use:   "rotate",
 		Short: "Replace the authority with a new one; every ca.pem trusts both",
@@ -36,9 +38,9 @@ func (a *app) cert() *cobra.Command {
 			if err := d.Rotate(); err != nil {
 				return err
 			}
-			fmt.Fprintf(a.out, "%s holds a new authority, and every ca.pem trusts the old and the new one.\n"+
+			fmt.Fprintf(a.certAdvice(f), "%s holds a new authority, and every ca.pem trusts the old and the new one.\n"+
 				"Copy ca.pem to every process. Only then: flotilla cert renew\n", d.KeyPath())
-			return nil
+			return a.printAuthorities(f, d)
 		}),
 	}, &cobra.Command{
 		Use:   "retire",
@@ -48,8 +50,8 @@ func (a *app) cert() *cobra.Command {
 			if err := d.Retire(); err != nil {
 				return err
 			}
-			fmt.Fprintln(a.out, "Every ca.pem trusts only the new authority. Copy ca.pem to every process.")
-			return nil
+			fmt.Fprintln(a.certAdvice(f), "Every ca.pem trusts only the new authority. Copy ca.pem to every process.")
+			return a.printAuthorities(f, d)
 		}),
 	})
 	return c
@@ -64,12 +66,12 @@ func (a *app) certInit(f *certFlags) *cobra.Command {
 			if err := d.Init(splitList(f.hosts), f.life()); err != nil {
 				return err
 			}
-			if err := a.printIssued(d, "admin", "client", "scheduler", "store"); err != nil {
+			if err := a.printIssued(f, d, "admin", "client", "scheduler", "store"); err != nil {
 				return err
 			}
-			fmt.Fprintf(a.out, "\nKeep %s secret, and off the cluster's machines: it can issue every role.\n", d.KeyPath())
+			fmt.Fprintf(a.certAdvice(f), "\nKeep %s secret, and off the cluster's machines: it can issue every role.\n", d.KeyPath())
 			for _, role := range authority.Roles {
-				printUse(a.out, d, string(role), role)
+				printUse(a.certAdvice(f), d, string(role), role)
 			}
 			return nil
 		}),
@@ -86,10 +88,10 @@ func (a *app) certAdd(f *certFlags) *cobra.Command {
 			if err := d.Add(args[0], authority.Role(role), splitList(f.hosts), f.life()); err != nil {
 				return err
 			}
-			if err := a.printIssued(d, args[0]); err != nil {
+			if err := a.printIssued(f, d, args[0]); err != nil {
 				return err
 			}
-			printUse(a.out, d, args[0], authority.Role(role))
+			printUse(a.certAdvice(f), d, args[0], authority.Role(role))
 			return nil
 		}),
 	}))
@@ -110,10 +112,10 @@ func (a *app) certRenew(f *certFlags) *cobra.Command {
 			if err := d.Renew(names, f.life()); err != nil {
 				return err
 			}
-			if err := a.printIssued(d, names...); err != nil {
+			if err := a.printIssued(f, d, names...); err != nil {
 				return err
 			}
-			fmt.Fprintln(a.out, "\nCopy cert.pem and key.pem to the processes that use them. They need no restart.")
+			fmt.Fprintln(a.certAdvice(f), "\nCopy cert.pem and key.pem to the processes that use them. They need no restart.")
 			return nil
 		}),
 	})
@@ -125,13 +127,13 @@ func (a *app) certShow(f *certFlags) *cobra.Command {
 		Short: "Show the role, hosts and expiry of the certificates in PEM files, by default of all in --dir",
 		RunE: f.run(func(d authority.Dir, files []string) error {
 			if len(files) > 0 {
-				return a.printCertificates(files)
+				return a.printCertificates(f, files)
 			}
 			names, err := d.Names()
 			if err != nil {
 				return err
 			}
-			return a.printCertificates(append(certPaths(d, names), d.KeyPath()))
+			return a.printCertificates(f, append(certPaths(d, names), d.KeyPath()))
 		}),
 	}
 }

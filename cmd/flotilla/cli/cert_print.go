@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -21,35 +22,79 @@ func certPaths(d authority.Dir, names []string) (paths []string) {
 	return paths
 }
 
-func (a *app) printIssued(d authority.Dir, names ...string) error {
-	return a.printCertificates(certPaths(d, names))
+// certificateJSON is a certificate in the output of the cert commands.
+type certificateJSON struct {
+	File       string    `json:"file"`
+	Role       string    `json:"role"` // empty if the common name is not that of a role
+	CommonName string    `json:"common_name"`
+	Expires    time.Time `json:"expires"`
+	Issuer     string    `json:"issuer"`
+	Hosts      []string  `json:"hosts"`
 }
 
-// printCertificates prints a row for each certificate in the files.
-func (a *app) printCertificates(files []string) error {
+// certAdvice returns where to print the next steps, which must not be mixed with JSON.
+func (a *app) certAdvice(f *certFlags) io.Writer {
+	if f.json() {
+		return a.err
+	}
+	return a.out
+}
+
+func (a *app) printIssued(f *certFlags, d authority.Dir, names ...string) error {
+	return a.printCertificates(f, certPaths(d, names))
+}
+
+// printAuthorities prints the trusted authorities as JSON. The text has only the next steps.
+func (a *app) printAuthorities(f *certFlags, d authority.Dir) error {
+	if !f.json() {
+		return nil
+	}
+	return a.printCertificates(f, []string{d.KeyPath()})
+}
+
+// printCertificates prints each certificate in the files.
+func (a *app) printCertificates(f *certFlags, files []string) error {
+	list, err := readCertificates(files)
+	if err != nil {
+		return err
+	}
+	if f.json() {
+		return a.printJSON(list)
+	}
 	t := newTable(a.out, "file", "role", "expires", "issuer", "hosts")
-	for _, file := range files {
-		all, err := security.ReadCertificates(file)
-		if err != nil {
-			return err
+	for _, c := range list {
+		left := "expired"
+		if until := time.Until(c.Expires); until > 0 {
+			left = "in " + count(int(until.Round(day)/day), "day")
 		}
-		for _, c := range all {
-			role := c.Subject.CommonName
-			if c.IsCA {
-				role = "authority"
-			} else if !slices.Contains(authority.Roles, authority.Role(role)) {
-				role = fmt.Sprintf("as configured for %q", role)
-			}
-			left := "expired"
-			if until := time.Until(c.NotAfter); until > 0 {
-				left = "in " + count(int(until.Round(day)/day), "day")
-			}
-			expires := fmt.Sprintf("%s (%s)", c.NotAfter.UTC().Format(time.DateOnly), left)
-			t.AppendRow(table.Row{file, role, expires, c.Issuer.CommonName, strings.Join(security.Hosts(c), ",")})
-		}
+		role := cmp.Or(c.Role, fmt.Sprintf("as configured for %q", c.CommonName))
+		t.AppendRow(table.Row{c.File, role, fmt.Sprintf("%s (%s)", c.Expires.Format(time.DateOnly), left), c.Issuer, strings.Join(c.Hosts, ",")})
 	}
 	t.Render()
 	return nil
+}
+
+func readCertificates(files []string) ([]certificateJSON, error) {
+	list := []certificateJSON{}
+	for _, file := range files {
+		all, err := security.ReadCertificates(file)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range all {
+			one := certificateJSON{
+				File: file, CommonName: c.Subject.CommonName, Expires: c.NotAfter.UTC(), Issuer: c.Issuer.CommonName,
+				Hosts: append([]string{}, security.Hosts(c)...),
+			}
+			if c.IsCA {
+				one.Role = "authority"
+			} else if slices.Contains(authority.Roles, authority.Role(one.CommonName)) {
+				one.Role = one.CommonName
+			}
+			list = append(list, one)
+		}
+	}
+	return list, nil
 }
 
 // printUse prints the configuration or the flags with which a process uses a certificate.

@@ -37,6 +37,7 @@ func (a *app) dev() *cobra.Command {
 	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "number to add to every port")
 	c.Flags().StringVar(&o.Engine, "engine", "", "badger or pebble; defaults to the engine of an existing directory")
 	c.Flags().DurationVar(&o.GCLifeTime, "gc-life-time", 0, "how long a replaced version stays readable (default 3h)")
+	new(outputFlag).addLocal(c, "accepted as by other commands; the line is always JSON")
 	logs.add(c)
 	return c
 }

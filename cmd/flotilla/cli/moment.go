@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/quantity"
 )
 
 const momentHelp = "read as of a timestamp, a time (2026-01-31T09:30:00Z; local without a zone) or a time ago (5m)"
@@ -44,7 +45,7 @@ func parseMoment(text string, local *time.Location) (moment, error) {
 		}
 		return moment{text: text, timestamp: client.Timestamp(n)}, nil
 	}
-	if d, err := time.ParseDuration(strings.TrimSuffix(text, " ago")); err == nil {
+	if d, err := quantity.ParseDuration(strings.TrimSuffix(text, " ago")); err == nil {
 		if text[0] == '+' {
 			return moment{}, errors.New("the time is in the future")
 		}
@@ -74,7 +75,7 @@ func parseTime(text string, local *time.Location) (time.Time, error) {
 		}
 		return t, checkEpoch(t)
 	}
-	return time.Time{}, errors.New("not a timestamp, a time like 2026-01-31T09:30:00Z, or a time ago like 5m or 36h")
+	return time.Time{}, errors.New("not a timestamp, a time like 2026-01-31T09:30:00Z, or a time ago like 5m or 2d")
 }
 
 func checkEpoch(t time.Time) error {

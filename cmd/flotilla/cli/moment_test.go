@@ -28,6 +28,7 @@ func TestTheFormsOfAt(t *testing.T) {
 		fmt.Sprint(now - 1):                   now - 1,
 		"0s":                                  now,
 		"5m":                                  ago(5 * time.Minute),
+		"1d12h ago":                           ago(36 * time.Hour),
 		"-5m":                                 ago(5 * time.Minute),
 		"1h30m ago":                           ago(90 * time.Minute),
 		"2026-12-01T11:00:00Z":                ago(time.Hour),

@@ -43,6 +43,12 @@ func (o *outputFlag) add(c *cobra.Command) {
 	c.PersistentFlags().VarP(o, "output", "o", "table or json")
 }
 
+// addLocal adds the flag to c, but not to its subcommands.
+func (o *outputFlag) addLocal(c *cobra.Command, usage string) {
+	o.format = "table"
+	c.Flags().VarP(o, "output", "o", usage)
+}
+
 func (o *outputFlag) json() bool { return o.format == "json" }
 
 // String, Set and Type implement pflag.Value, so that an unknown format is a usage error.

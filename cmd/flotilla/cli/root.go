@@ -40,7 +40,7 @@ type app struct {
 }
 
 func (a *app) root() *cobra.Command {
-	version := false
+	version, format := false, outputFlag{}
 	root := &cobra.Command{
 		Use:           "flotilla",
 		Short:         "A replicated, range-sharded key-value cluster that speaks TiKV's protocol",
@@ -49,7 +49,7 @@ func (a *app) root() *cobra.Command {
 		Args:          subcommand,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if version {
-				return a.printVersion(false)
+				return a.printVersion(format.json())
 			}
 			return c.Help()
 		},
@@ -58,6 +58,7 @@ func (a *app) root() *cobra.Command {
 		},
 	}
 	root.Flags().BoolVar(&version, "version", false, "print version information")
+	format.addLocal(root, "for --version: table or json")
 	root.AddGroup(
 		&cobra.Group{ID: "try", Title: "Try it out:"},
 		&cobra.Group{ID: "run", Title: "Run one role per process:"},
@@ -73,6 +74,7 @@ func (a *app) root() *cobra.Command {
 		}
 	}
 	root.AddCommand(a.fsckWorker())
+	acceptDays(root)
 	return root
 }
 
