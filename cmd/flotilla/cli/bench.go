@@ -21,6 +21,7 @@ const maxBenchKeys = 100_000_000
 type benchOptions struct {
 	op          string
 	inflight    int
+	rate        int64
 	connections int
 	valueSize   int
 	keys        int
@@ -50,6 +51,8 @@ type benchResult struct {
 	Conflicts  *int64  `json:"conflicts,omitempty"`
 	Verified   *int    `json:"verified,omitempty"`
 	FirstErr   string  `json:"first_error,omitempty"`
+	Rate       int64   `json:"rate,omitempty"`
+	NotStarted *int64  `json:"not_started,omitempty"` // with a rate
 }
 
 func (a *app) bench() *cobra.Command {
@@ -72,7 +75,8 @@ func (a *app) benchCommand(c *cobra.Command, o *benchOptions, check func() error
 			return &usageError{err}
 		}
 		var result *benchResult
-		err := f.withClientFor(o.duration+benchExtra, client.Options{Connections: o.connections}, func(ctx context.Context, c *client.Client) (err error) {
+		limit := max(o.duration, o.duration+benchExtra) // the sum may overflow
+		err := f.withClientFor(limit, client.Options{Connections: o.connections}, func(ctx context.Context, c *client.Client) (err error) {
 			r := newBenchRun(o, c)
 			result, err = r.run(ctx, newWorkload(r))
 			return err
@@ -84,6 +88,7 @@ func (a *app) benchCommand(c *cobra.Command, o *benchOptions, check func() error
 			err = a.printJSON(result)
 		} else {
 			a.printBench(result)
+			a.printRate(result)
 		}
 		if err == nil && result.Errors > 0 {
 			return fmt.Errorf("%d operations failed, the first with: %s", result.Errors, result.FirstErr)
@@ -94,6 +99,7 @@ func (a *app) benchCommand(c *cobra.Command, o *benchOptions, check func() error
 	output.add(c)
 	flags := c.Flags()
 	flags.IntVar(&o.inflight, "inflight", 64, "number of concurrent operations")
+	flags.Int64Var(&o.rate, "rate", 0, "operations a second, each measured from the time at which it was due (default: as many as possible)")
 	flags.IntVar(&o.connections, "connections", 1, "connections to each store")
 	flags.IntVar(&o.valueSize, "value-size", 128, "size of a value in bytes")
 	flags.IntVar(&o.keys, "keys", 100_000, "number of distinct keys")
@@ -108,6 +114,8 @@ func (o *benchOptions) check() error {
 	switch {
 	case o.inflight < 1 || o.inflight > 100_000:
 		return fmt.Errorf("--inflight %d is not between 1 and 100000", o.inflight)
+	case o.rate < 0 || o.rate > maxBenchRate:
+		return fmt.Errorf("--rate %d is not between 0 (no limit) and %d", o.rate, maxBenchRate)
 	case o.connections < 1 || o.connections > 1000:
 		return fmt.Errorf("--connections %d is not between 1 and 1000", o.connections)
 	case o.valueSize < 8 || o.valueSize > 4<<20:
@@ -128,6 +136,16 @@ func (a *app) printBench(r *benchResult) {
 	a.printf("%d operations, %d failed, %d of them with an unknown outcome\n", r.Ops, r.Errors, r.Unknown)
 	if r.Verified != nil {
 		a.printf("%d keys read back as they were written\n", *r.Verified)
+	}
+}
+
+func (a *app) printRate(r *benchResult) {
+	if r.NotStarted == nil {
+		return
+	}
+	a.printf("%d a second were due, and latencies count from the time at which each was due\n", r.Rate)
+	if *r.NotStarted > 0 {
+		a.printf("%d were still waiting at the end, and are not in the latencies: lower --rate, or raise --inflight\n", *r.NotStarted)
 	}
 }
 

@@ -32,6 +32,7 @@ type benchRun struct {
 	client *client.Client
 	filler []byte
 
+	latencies            []sharedHistogram
 	ops, errors, unknown atomic.Int64
 	firstErr             atomic.Pointer[string]
 }
@@ -41,6 +42,10 @@ func newBenchRun(o *benchOptions, c *client.Client) *benchRun {
 	for i := range r.filler {
 		r.filler[i] = byte(rand.Uint32())
 	}
+	r.latencies = make([]sharedHistogram, min(o.inflight, maxHistograms))
+	for i := range r.latencies {
+		r.latencies[i].Histogram = newHistogram()
+	}
 	return r
 }
 
@@ -48,7 +53,11 @@ func (r *benchRun) run(ctx context.Context, load workload) (*benchResult, error)
 	if err := load.prepare(ctx); err != nil {
 		return nil, err
 	}
-	result := r.result(r.measure(ctx, load))
+	p := newPace(r.rate, r.duration)
+	result := r.result(r.measure(ctx, load, p))
+	if r.rate > 0 {
+		result.Rate, result.NotStarted = r.rate, new(p.notStarted())
+	}
 	if err := context.Cause(ctx); err != nil {
 		return nil, err
 	}
@@ -64,42 +73,53 @@ func (r *benchRun) value(version uint64) []byte {
 	return v
 }
 
+// longestLatency is the range of a histogram. Behind a rate, operations may wait for most of a run.
+const longestLatency = 24 * time.Hour
+
+// maxHistograms limits the memory of a run, because a histogram takes over 200 KiB. More workers
+// share them.
+const maxHistograms = 256
+
+// sharedHistogram holds latencies in microseconds.
+type sharedHistogram struct {
+	mu sync.Mutex
+	*hdrhistogram.Histogram
+}
+
+func (h *sharedHistogram) record(latency time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	_ = h.RecordValue(min(latency.Microseconds()+1, longestLatency.Microseconds())) // within its range
+}
+
 // measure runs the workers and merges their latencies.
-func (r *benchRun) measure(ctx context.Context, load workload) (*hdrhistogram.Histogram, time.Duration) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	all := newHistogram()
-	var (
-		mu   sync.Mutex
-		wg   sync.WaitGroup
-		stop atomic.Bool
-	)
-	begin := time.Now()
-	timer := time.AfterFunc(r.duration, func() { stop.Store(true) })
-	defer timer.Stop()
+func (r *benchRun) measure(ctx context.Context, load workload, p *pace) (*hdrhistogram.Histogram, time.Duration) {
+	var wg sync.WaitGroup
 	for w := range r.inflight {
 		wg.Go(func() {
-			h := newHistogram()
+			h := &r.latencies[w%len(r.latencies)]
 			rnd := rand.New(rand.NewPCG(rand.Uint64(), uint64(w)))
-			for !stop.Load() && ctx.Err() == nil {
-				begin := time.Now()
+			for due, ok := p.next(ctx); ok; due, ok = p.next(ctx) {
 				if err := load.operate(ctx, w, rnd); err == nil {
 					r.ops.Add(1)
-					_ = h.RecordValue(min(time.Since(begin).Microseconds()+1, 120_000_000)) // within its range
+					h.record(time.Since(due))
 				} else if ctx.Err() == nil {
 					r.failed(err)
 				}
 			}
-			mu.Lock()
-			defer mu.Unlock()
-			all.Merge(h)
 		})
 	}
 	wg.Wait()
-	return all, time.Since(begin)
+	took, all := time.Since(p.begin), newHistogram()
+	for i := range r.latencies {
+		all.Merge(r.latencies[i].Histogram)
+	}
+	return all, took
 }
 
-func newHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(1, 120_000_000, 3) }
+func newHistogram() *hdrhistogram.Histogram {
+	return hdrhistogram.New(1, longestLatency.Microseconds(), 3)
+}
 
 func (r *benchRun) failed(err error) {
 	text := err.Error()
