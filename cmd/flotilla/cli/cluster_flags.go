@@ -85,6 +85,11 @@ func (f *clusterFlags) withClient(o client.Options, do func(context.Context, *cl
 
 // withClientFor is like withClient with its own time limit. The time-out applies only to connecting.
 func (f *clusterFlags) withClientFor(limit time.Duration, o client.Options, do func(context.Context, *client.Client) error) error {
+	return f.withClients(limit, o, func(ctx context.Context, _ *scheduler.Client, c *client.Client) error { return do(ctx, c) })
+}
+
+// withClients is like withClientFor, and also passes the client of the scheduler.
+func (f *clusterFlags) withClients(limit time.Duration, o client.Options, do func(context.Context, *scheduler.Client, *client.Client) error) error {
 	endpoints, err := f.endpoints()
 	if err != nil {
 		return err
@@ -93,7 +98,7 @@ func (f *clusterFlags) withClientFor(limit time.Duration, o client.Options, do f
 	defer stop()
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	dialling, dialled := context.WithTimeout(limited, f.timeout)
+	dialling, dialled := context.WithTimeout(limited, cmp.Or(f.connect, f.timeout))
 	s, err := scheduler.New(dialling, endpoints, scheduler.Options{TLS: &f.tls, FailFast: true})
 	dialled()
 	if err != nil {
@@ -107,7 +112,7 @@ func (f *clusterFlags) withClientFor(limit time.Duration, o client.Options, do f
 	o.ClusterID, o.DialOptions = s.ClusterID(), append(o.DialOptions, grpc.WithTransportCredentials(creds))
 	c := client.New(client.Scheduler(s), o)
 	defer c.Close()
-	if err := do(limited, c); err != nil {
+	if err := do(limited, s, c); err != nil {
 		return interrupted(ctx, err)
 	}
 	return nil

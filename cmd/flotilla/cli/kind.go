@@ -31,7 +31,7 @@ func otherKind(err error, command string) string {
 		return "flotilla kv, without --txn"
 	case refusedAs(err, true):
 		return "add --txn"
-	case command == "flotilla kv get", command == "flotilla kv scan":
+	case command == "flotilla kv get", command == "flotilla kv scan", command == "flotilla kv count":
 		return "drop --txn and --at"
 	}
 	return "drop --txn"

@@ -1,11 +1,16 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/kind"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
 // kvFlags are shared by the kv commands.
@@ -20,13 +25,31 @@ type kvFlags struct {
 // transactional reports whether the command runs in a transaction.
 func (f *kvFlags) transactional() bool { return f.txn || f.at.given() }
 
+// withKeys is like withClient, but first sets f.txn if the cluster is transactional. A cluster that
+// has no kind yet counts as raw, so that only an explicit --txn can make it transactional.
+func (f *kvFlags) withKeys(do func(context.Context, *client.Client) error) error {
+	return f.withClients(f.timeout, client.Options{}, func(ctx context.Context, s *scheduler.Client, c *client.Client) error {
+		if !f.transactional() {
+			cluster, err := s.GetClusterConfig(ctx)
+			if err != nil && !errors.As(err, new(*scheduler.NotBootstrapped)) {
+				return err
+			}
+			f.txn = err == nil && cluster != nil && kind.Of(cluster.XXX_unrecognized) == kind.Transactional
+		}
+		if f.printCommit && !f.txn {
+			return &usageError{errors.New("--print-commit needs --txn or a transactional cluster: a raw write has no timestamp")}
+		}
+		return do(ctx, c)
+	})
+}
+
+// errNoExpiry is for a --ttl without --txn, if the cluster turns out to be transactional.
+var errNoExpiry = &advised{&notMet{"this cluster is transactional, and the keys of transactions do not expire"}, "drop --ttl"}
+
 // checkWrite rejects the flags that do not fit a write.
 func (f *kvFlags) checkWrite(c *cobra.Command) error {
-	switch {
-	case f.at.given():
-		return &usageError{errors.New("--at is only for get and scan: a write always commits at the present time")}
-	case f.printCommit && !f.txn:
-		return &usageError{errors.New("--print-commit needs --txn: a raw write has no timestamp")}
+	if f.at.given() {
+		return &usageError{errors.New("--at is only for get, scan and count: a write always commits at the present time")}
 	}
 	return f.checkTTL(c)
 }
@@ -53,20 +76,24 @@ func (a *app) kv() *cobra.Command {
 		Short: "Read and write keys, raw or in a transaction",
 		Long: "Read and write keys, raw or in a transaction.\n\n" +
 			"A cluster holds either raw keys or transactions, and its first write decides permanently.\n" +
-			"On a transactional cluster, give every command --txn.\n\n" + notationHelp,
+			"That write is raw unless it has --txn. On a transactional cluster each command is one\n" +
+			"transaction, and only the removal of a range needs --txn.\n\n" + notationHelp,
 		Example: `  flotilla kv put greeting hello
+  flotilla kv put photo/ada --value-file ada.jpg
+  flotilla kv scan --prefix photo/ --keys-only
+
   flotilla kv put --txn greeting hello
-  flotilla kv scan --txn --at 5m
-  at=$(flotilla kv put --txn --print-commit greeting bye)
-  flotilla kv get --txn --at $at greeting`,
+  flotilla kv scan --at 5m
+  at=$(flotilla kv put --print-commit greeting bye)
+  flotilla kv get --at $at greeting`,
 		Args: subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	f.clusterFlags.add(c)
 	f.outputFlag.add(c)
 	c.PersistentFlags().BoolVar(&f.txn, "txn", false, "run the command as one transaction")
-	c.PersistentFlags().Var(&f.at, "at", "for get and scan, and implies --txn: "+momentHelp)
-	c.AddCommand(a.kvPut(f), a.kvGet(f), a.kvRemove(f), a.kvScan(f), a.kvSwap(f))
+	c.PersistentFlags().Var(&f.at, "at", "for get, scan and count, and implies --txn: "+momentHelp)
+	c.AddCommand(a.kvPut(f), a.kvGet(f), a.kvRemove(f), a.kvScan(f), a.kvCount(f), a.kvSwap(f))
 	return c
 }
 
@@ -100,7 +127,7 @@ func (t *ttl) Set(text string) error {
 	d, err := time.ParseDuration(text)
 	switch {
 	case err != nil:
-		return errors.New("not a duration like 90s or 1h")
+		return err
 	case d < 0:
 		return errors.New("a time to live must not be negative")
 	}

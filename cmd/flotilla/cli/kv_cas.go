@@ -23,23 +23,18 @@ func (a *app) kvSwap(f *kvFlags) *cobra.Command {
 		Short: "Set the value of a key if it is OLD now, or if the key is absent",
 	}
 	c.Flags().BoolVar(&absent, "absent", false, "the key must not exist")
-	ttl := ttlFlag(c)
+	ttl, file := ttlFlag(c), valueFileFlag(c, "NEW")
 	c.Args = func(_ *cobra.Command, args []string) error {
 		switch {
 		case f.transactional():
 			return errors.New("cas is only for raw keys: in a transaction, give flotilla txn run the lines \"expect KEY OLD\" and \"put KEY NEW\"")
-		case absent && len(args) != 2:
-			return errors.New("with --absent give KEY and NEW")
-		case !absent && len(args) != 3:
-			return errors.New("give KEY, OLD and NEW")
+		case absent:
+			return file.checkArgs(args, 2, "KEY and NEW with --absent")
 		}
-		return nil
+		return file.checkArgs(args, 3, "KEY, OLD and NEW")
 	}
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		if _, err := parseKeys(args[0]); err != nil {
-			return err
-		}
-		parsed, err := parseAll(args)
+		parsed, err := a.parseWrite(args, file)
 		if err != nil {
 			return err
 		}

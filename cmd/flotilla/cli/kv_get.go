@@ -24,7 +24,10 @@ func (a *app) kvGet(f *kvFlags) *cobra.Command {
 				return err
 			}
 			key := keys[0]
-			return f.withClient(client.Options{}, func(ctx context.Context, c *client.Client) error {
+			return f.withKeys(func(ctx context.Context, c *client.Client) error {
+				if withTTL && f.txn {
+					return errNoExpiry
+				}
 				value, found, err := f.get(ctx, c, key)
 				if err != nil {
 					return err

@@ -11,24 +11,25 @@ import (
 
 func (a *app) kvPut(f *kvFlags) *cobra.Command {
 	c := &cobra.Command{
-		Use:   "put KEY VALUE",
-		Short: "Set the value of a key",
-		Args:  cobra.ExactArgs(2),
+		Use:     "put KEY VALUE | put KEY --value-file FILE",
+		Aliases: []string{"set"},
+		Short:   "Set the value of a key",
 	}
-	ttl := ttlFlag(c)
+	ttl, file := ttlFlag(c), valueFileFlag(c, "VALUE")
 	f.addPrintCommit(c)
+	c.Args = func(_ *cobra.Command, args []string) error { return file.checkArgs(args, 2, "KEY and VALUE") }
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		if err := f.checkWrite(c); err != nil {
 			return err
 		}
-		if _, err := parseKeys(args[0]); err != nil {
-			return err
-		}
-		pair, err := parseAll(args)
+		pair, err := a.parseWrite(args, file)
 		if err != nil {
 			return err
 		}
-		return f.withClient(client.Options{}, func(ctx context.Context, c *client.Client) error {
+		return f.withKeys(func(ctx context.Context, c *client.Client) error {
+			if f.txn && *ttl != 0 {
+				return errNoExpiry
+			}
 			if f.txn {
 				return a.write(ctx, c, f, func(t *transaction) error { return t.put(pair[0], pair[1]) })
 			}

@@ -14,37 +14,38 @@ import (
 func (a *app) kvScan(f *kvFlags) *cobra.Command {
 	s := client.Scan{}
 	c := &cobra.Command{
-		Use:   "scan [FROM [TO]]",
-		Short: "Print the keys from FROM up to TO, with their values",
-		Args:  cobra.MaximumNArgs(2),
-		RunE: func(c *cobra.Command, args []string) error {
-			bounds, err := parseAll(args)
-			if err != nil {
-				return err
-			}
-			if err := checkLimit(s.Limit); err != nil {
-				return err
-			}
-			bounds = append(bounds, nil, nil)
-			s.From, s.To = bounds[0], bounds[1]
-			// With the default limit, fetch one extra key to detect a truncated result.
-			limited := !c.Flags().Changed("limit")
+		Use:        "scan [FROM [TO]]",
+		Aliases:    []string{"ls"},
+		SuggestFor: []string{"list"},
+		Short:      "Print the keys from FROM up to TO, or with a prefix, and their values",
+		Long:       "Print the keys from FROM up to TO, or with a prefix, and their values.\n\nWith -o json, ttl_seconds is the time that a key has left, if it expires.",
+		Args:       cobra.MaximumNArgs(2),
+	}
+	prefix := prefixFlag(c)
+	c.RunE = func(_ *cobra.Command, args []string) (err error) {
+		if s.From, s.To, err = parseRange(*prefix, args...); err != nil {
+			return err
+		}
+		if err := checkLimit(s.Limit); err != nil {
+			return err
+		}
+		// With the default limit, fetch one extra key to detect a truncated result.
+		limited := !c.Flags().Changed("limit")
+		if limited {
+			s.Limit++
+		}
+		show := func(pairs iter.Seq2[client.PairTTL, error]) error {
 			if limited {
-				s.Limit++
+				pairs = a.firstPairs(pairs, s.Limit-1)
 			}
-			show := func(pairs iter.Seq2[client.Pair, error]) error {
-				if limited {
-					pairs = a.firstPairs(pairs, s.Limit-1)
-				}
-				return a.buffered(func(a *app) error { return a.printPairs(f, pairs, s.KeyOnly, printable) })
+			return a.buffered(func(a *app) error { return a.printLines(f, pairs, s.KeyOnly, printable) })
+		}
+		return f.withKeys(func(ctx context.Context, c *client.Client) error {
+			if !f.transactional() {
+				return show(rawRange(ctx, c, s, f.json()))
 			}
-			return f.withClient(client.Options{}, func(ctx context.Context, c *client.Client) error {
-				if !f.transactional() {
-					return show(rawRange(ctx, c, s))
-				}
-				return f.at.view(ctx, c, func(tx *client.Tx) error { return show(tx.Range(ctx, s)) })
-			})
-		},
+			return f.at.view(ctx, c, func(tx *client.Tx) error { return show(withoutExpiry(tx.Range(ctx, s))) })
+		})
 	}
 	c.Flags().IntVar(&s.Limit, "limit", 100, "maximum number of keys to print; 0 prints all")
 	c.Flags().BoolVar(&s.Reverse, "reverse", false, "scan in descending order")
@@ -53,16 +54,16 @@ func (a *app) kvScan(f *kvFlags) *cobra.Command {
 }
 
 // rawRange returns the raw pairs that s selects, and holds one page of them at a time.
-func rawRange(ctx context.Context, c *client.Client, s client.Scan) iter.Seq2[client.Pair, error] {
+func rawRange(ctx context.Context, c *client.Client, s client.Scan, withTTL bool) iter.Seq2[client.PairTTL, error] {
 	const pageSize = 1024
-	return func(yield func(client.Pair, error) bool) {
+	return func(yield func(client.PairTTL, error) bool) {
 		for page, read := s, 0; s.Limit == 0 || read < s.Limit; read += pageSize {
 			if page.Limit = pageSize; s.Limit > 0 {
 				page.Limit = min(pageSize, s.Limit-read)
 			}
-			pairs, err := c.Scan(ctx, page)
+			pairs, err := rawPage(ctx, c, page, withTTL)
 			if err != nil {
-				yield(client.Pair{}, err)
+				yield(client.PairTTL{}, err)
 				return
 			}
 			for _, p := range pairs {
@@ -82,9 +83,28 @@ func rawRange(ctx context.Context, c *client.Client, s client.Scan) iter.Seq2[cl
 	}
 }
 
+func rawPage(ctx context.Context, c *client.Client, s client.Scan, withTTL bool) ([]client.PairTTL, error) {
+	if withTTL {
+		return c.ScanTTL(ctx, s)
+	}
+	pairs, err := c.Scan(ctx, s)
+	page := make([]client.PairTTL, len(pairs))
+	for i, p := range pairs {
+		page[i].Pair = p
+	}
+	return page, err
+}
+
+// withoutExpiry converts the pairs of a transaction, which do not expire.
+func withoutExpiry(pairs iter.Seq2[client.Pair, error]) iter.Seq2[client.PairTTL, error] {
+	return func(yield func(client.PairTTL, error) bool) {
+		pairs(func(p client.Pair, err error) bool { return yield(client.PairTTL{Pair: p}, err) })
+	}
+}
+
 // firstPairs ends pairs after n of them, and tells the user if there are more.
-func (a *app) firstPairs(pairs iter.Seq2[client.Pair, error], n int) iter.Seq2[client.Pair, error] {
-	return func(yield func(client.Pair, error) bool) {
+func (a *app) firstPairs(pairs iter.Seq2[client.PairTTL, error], n int) iter.Seq2[client.PairTTL, error] {
+	return func(yield func(client.PairTTL, error) bool) {
 		seen := 0
 		for p, err := range pairs {
 			if seen++; seen > n && err == nil {
@@ -98,11 +118,21 @@ func (a *app) firstPairs(pairs iter.Seq2[client.Pair, error], n int) iter.Seq2[c
 	}
 }
 
-// printPairs prints each pair as it arrives.
+// printPairs prints the pairs of a transaction.
 func (a *app) printPairs(f *kvFlags, pairs iter.Seq2[client.Pair, error], keyOnly bool, word func([]byte) string) error {
+	return a.printLines(f, withoutExpiry(pairs), keyOnly, word)
+}
+
+// printPair prints one pair of a transaction.
+func (a *app) printPair(f *kvFlags, p client.Pair, keyOnly bool, word func([]byte) string) error {
+	return a.printLine(f, client.PairTTL{Pair: p}, keyOnly, word)
+}
+
+// printLines prints each pair as it arrives.
+func (a *app) printLines(f *kvFlags, pairs iter.Seq2[client.PairTTL, error], keyOnly bool, word func([]byte) string) error {
 	for p, err := range pairs {
 		if err == nil {
-			err = a.printPair(f, p, keyOnly, word)
+			err = a.printLine(f, p, keyOnly, word)
 		}
 		if err != nil {
 			return err
@@ -111,13 +141,13 @@ func (a *app) printPairs(f *kvFlags, pairs iter.Seq2[client.Pair, error], keyOnl
 	return nil
 }
 
-// printPair prints one line: a JSON object, or two words with a tab between them.
-func (a *app) printPair(f *kvFlags, p client.Pair, keyOnly bool, word func([]byte) string) (err error) {
+// printLine prints a JSON object, or two words with a tab between them.
+func (a *app) printLine(f *kvFlags, p client.PairTTL, keyOnly bool, word func([]byte) string) (err error) {
 	switch {
 	case f.json() && keyOnly:
-		return a.printJSON(pairJSON{Key: printable(p.Key)})
+		return a.printJSON(pairJSON{Key: printable(p.Key), TTL: p.TTL.Seconds()})
 	case f.json():
-		return a.printJSON(pairJSON{Key: printable(p.Key), Value: new(printable(p.Value))})
+		return a.printJSON(pairJSON{Key: printable(p.Key), Value: new(printable(p.Value)), TTL: p.TTL.Seconds()})
 	case keyOnly:
 		_, err = fmt.Fprintln(a.out, word(p.Key))
 	default:
