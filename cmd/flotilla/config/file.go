@@ -31,6 +31,8 @@ func (a *application) file(path string) {
 		what := strings.TrimPrefix(broken.Error(), "toml: ")
 		if char := charAt(text, line, column); char > unicode.MaxASCII {
 			what = fmt.Sprintf("%q (%U) is not allowed here: use an ASCII space or quote, or put it in quotes", char, char)
+		} else if strings.Contains(what, "escape") {
+			what += "; " + backslashAdvice
 		}
 		a.refuse(fmt.Sprintf("%s:%d", path, line), what)
 		return
