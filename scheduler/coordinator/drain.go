@@ -94,8 +94,17 @@ func (c *Coordinator) progress(v *cluster.View, store uint64) (part float64, rem
 	case left >= all:
 		return 0, 0
 	}
-	const endless = float64(1 << 62)
-	return 1 - left/all, time.Duration(min(endless, float64(v.Now.Sub(start.at))*left/(all-left)))
+	part = 1 - left/all
+	return part, estimate(v.Now.Sub(start.at), part)
+}
+
+// estimate returns the time that the rest of a drain will take, or 0 while too little has moved to
+// tell. Small replicas arrive first, and say nothing about the large ones that are still on their way.
+func estimate(took time.Duration, part float64) time.Duration {
+	if (took < 5*time.Second || part < 0.1) && (took < time.Minute || part < 0.01) {
+		return 0
+	}
+	return time.Duration(float64(took) * (1 - part) / part)
 }
 
 // obstacle returns what the checker has recorded about a region that it could not repair.

@@ -41,7 +41,7 @@ func (a *app) followDrain(ctx context.Context, s *admin.Store, poll func(context
 		if left := s.Status.RegionCount; left != said {
 			said = left
 			text := removalProgress(s)
-			if s.Leaving == nil || s.Leaving.LeftSeconds == 0 { // the first release estimates nothing
+			if s.Leaving == nil || s.Leaving.Progress == 0 { // the first release estimates nothing
 				text += timeLeft(time.Since(began), first-left, left)
 			}
 			fmt.Fprintln(a.err, text)
@@ -72,9 +72,10 @@ func schedulerUnavailable(err error) bool {
 	return exitCode(err) == exitUnreachable || errors.As(err, new(*url.Error))
 }
 
-// timeLeft estimates the remaining time from the rate so far. It returns "" if there is no estimate.
+// timeLeft estimates the remaining time from the rate so far. It returns "" until a tenth of the
+// replicas has moved and five seconds have passed.
 func timeLeft(took time.Duration, moved, left int) string {
-	if moved <= 0 || left == 0 {
+	if took < 5*time.Second || 9*moved < left || left == 0 {
 		return ""
 	}
 	return toGo(took.Seconds() * float64(left) / float64(moved))
