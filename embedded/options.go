@@ -57,6 +57,9 @@ type Options struct {
 	// GitHash is the revision that the stores report to the scheduler.
 	GitHash string
 
+	// Release is the release of Flotilla that the stores and schedulers report.
+	Release string
+
 	// NewRaft creates the Raft of each replica; nil means raft.New.
 	NewRaft peer.NewRaft
 
@@ -128,7 +131,7 @@ func (o Options) scheduler(i int, addr string) server.Options {
 	if o.GCLifeTime != 0 {
 		c.GC.SetLifeTime(o.GCLifeTime)
 	}
-	s := server.Options{Config: c, Logger: o.Logger, LogLevel: o.LogLevel}
+	s := server.Options{Config: c, Logger: o.Logger, LogLevel: o.LogLevel, Release: o.Release}
 	if o.AdjustScheduler != nil {
 		o.AdjustScheduler(&s)
 	}
@@ -147,7 +150,7 @@ func (o Options) store(i int) node.Options {
 	if o.GCLifeTime != 0 {
 		c.GC.Poll = min(c.GC.Poll, quantity.Duration(o.GCLifeTime/2))
 	}
-	s := node.Options{Config: c, Logger: o.Logger, LogLevel: o.LogLevel, GitHash: o.GitHash, NewRaft: o.NewRaft}
+	s := node.Options{Config: c, Logger: o.Logger, LogLevel: o.LogLevel, GitHash: o.GitHash, Release: o.Release, NewRaft: o.NewRaft}
 	if o.AdjustStore != nil {
 		o.AdjustStore(i, &s)
 	}

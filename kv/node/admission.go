@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -147,6 +148,6 @@ func (a *admission) note(k kind.Kind) error {
 func (a *admission) describe(self *metapb.Store) (*metapb.Store, error) {
 	k, err := a.learn()
 	described := *self
-	described.XXX_unrecognized = kind.Append(kind.AppendLevel(nil, kind.Level), k)
+	described.XXX_unrecognized = kind.Append(kind.AppendLevel(slices.Clone(self.XXX_unrecognized), kind.Level), k)
 	return &described, err
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
 	"github.com/flotillakv/flotilla/probe"
+	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/peer"
@@ -45,6 +46,7 @@ type Options struct {
 	Logger   *slog.Logger         // nil: silent
 	Registry *prometheus.Registry // nil: a new one, with the metrics of the process
 	GitHash  string               // shown to the scheduler
+	Release  string               // of Flotilla; shown to the scheduler
 
 	// LogLevel is the level of Logger; nil means that it cannot be changed at run time.
 	LogLevel *slog.LevelVar
@@ -103,6 +105,8 @@ type Node struct {
 	tasks   sync.WaitGroup
 	failing sync.Once
 	done    chan error
+	leaving sync.Once
+	left    chan struct{} // closed when the store is drained and removed
 
 	draining, closing sync.Once // one after the other
 	drained, closed   error     // their results
@@ -116,6 +120,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{config: o.Config, newRaft: o.NewRaft, host: o.Host, base: o.Logger, registry: o.Registry, started: time.Now(), done: make(chan error, 1)}
+	n.left = make(chan struct{})
 	if n.base == nil {
 		n.base = slog.New(slog.DiscardHandler)
 	}
@@ -125,7 +130,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	n.registry.MustRegister(n.config.Security.Metrics())
 	n.settings.config, n.settings.level = n.config, o.LogLevel
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	if err := n.start(ctx, o.GitHash); err != nil {
+	if err := n.start(ctx, o.GitHash, o.Release); err != nil {
 		_ = n.Close(ctx) // the first error is returned
 		return nil, err
 	}
@@ -133,7 +138,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 }
 
 // start opens the components in order. After an error the caller must call Close.
-func (n *Node) start(ctx context.Context, gitHash string) (err error) {
+func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 	if n.dir, err = openDataDir(n.config.Storage.DataDir, n.config.Storage.Engine); err != nil {
 		return err
 	}
@@ -157,7 +162,7 @@ func (n *Node) start(ctx context.Context, gitHash string) (err error) {
 		return err
 	}
 	n.log = n.base.With("store", n.ident.store)
-	self := n.describe(gitHash)
+	self := n.describe(gitHash, release)
 	if err := n.openStore(ctx, self, answered); err != nil {
 		return err
 	}
@@ -222,7 +227,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		Metrics:     n.registry,
 	})
 	reports := &reporter{scheduler: n.scheduler, usage: n.diskUsage, reserve: uint64(n.config.Storage.ReserveSpace), started: n.started, logger: n.log,
-		noteRegions: n.dir.noteRegions, learnKind: n.admission.learn, fail: n.fail, follow: n.tasks.Go, ctx: n.ctx,
+		noteRegions: n.dir.noteRegions, learnKind: n.admission.learn, fail: n.end, follow: n.tasks.Go, ctx: n.ctx,
 		reportedPosition: n.reportedPosition, register: func(ctx context.Context) error { return n.register(ctx, self) }}
 	n.reports = reports
 	reports.stream = n.scheduler.Heartbeats(n.ctx, reports.onOperator)
@@ -295,6 +300,7 @@ func (n *Node) serve() error {
 		Admit:       n.admission.admitRequest,
 		Split:       n.splitRegion,
 		Destroy:     n.destroyRange,
+		Resolve:     n.lockResolver(),
 		SlowScore:   n.store.SlowScore,
 		Served:      n.store.Served,
 		Limits:      limits,
@@ -320,7 +326,7 @@ func (n *Node) serve() error {
 }
 
 // describe returns the description with which this store registers.
-func (n *Node) describe(gitHash string) *metapb.Store {
+func (n *Node) describe(gitHash, release string) *metapb.Store {
 	return &metapb.Store{
 		Id:             n.ident.store,
 		Address:        n.Addr(),
@@ -330,6 +336,8 @@ func (n *Node) describe(gitHash string) *metapb.Store {
 		StartTimestamp: n.started.Unix(),
 		GitHash:        gitHash,
 		DeployPath:     n.dir.Path(),
+
+		XXX_unrecognized: storefacts.AppendRelease(nil, release),
 	}
 }
 

@@ -2,5 +2,5 @@
 // field for: the exact interval of its counts, and the sizes at which it splits regions.
 //
 // The facts travel in the unknown fields of pdpb.StoreStats, which other programs ignore. A store
-// of an older release sends none.
+// of an older release sends none. A store's release travels in the same way in its registration.
 package storefacts
