@@ -35,6 +35,13 @@ type Store struct {
 		ReceivingSnapshots uint32    `json:"receiving_snap_count,omitempty"`
 	} `json:"status"`
 	Leaving *Leaving `json:"leaving,omitempty"` // nil unless the store is being removed
+	Silence *Silence `json:"silence,omitempty"` // nil unless the store does not answer
+}
+
+// Silence describes a store that does not answer. Its fields are empty if it has no replicas.
+type Silence struct {
+	RepairIn string `json:"repair_in,omitempty"` // until its replicas are replaced; empty if repair is off
+	Repair   string `json:"repair,omitempty"`    // the same as a sentence, with any obstacle
 }
 
 // StoreMeta is a store's registration.
@@ -43,7 +50,9 @@ type StoreMeta struct {
 	Address       string            `json:"address"` // empty until the store has registered
 	PeerAddress   string            `json:"peer_address,omitempty"`
 	StatusAddress string            `json:"status_address,omitempty"`
-	Version       string            `json:"version"`
+	Version       string            `json:"version"`           // of TiKV, whose protocol the store speaks
+	Release       string            `json:"release,omitempty"` // of Flotilla; earlier releases report none
+	GitHash       string            `json:"git_hash,omitempty"`
 	Labels        map[string]string `json:"labels,omitempty"` // PD's clients get a list of keys and values
 	NodeState     int32             `json:"node_state"`
 	State         int32             `json:"state"` // 0 up, 1 leaving, 2 removed

@@ -117,6 +117,9 @@ func (h *handler) showStore(v *cluster.View, s *cluster.Store) *admin.Store {
 		x.Leaving = &admin.Leaving{Left: d.Left, Moving: d.Moving, Stuck: d.Stuck, WaitsFor: d.WaitsFor, Off: d.Off,
 			Progress: d.Progress, LeftSeconds: d.Remaining.Seconds()}
 	}
+	if !s.Removed() && !s.Answers(v.Now) {
+		x.Silence = new(admin.Silence)
+	}
 	tally := v.Tally(m.Id)
 	x.Status.LeaderCount, x.Status.RegionCount = tally.Leaders, tally.Regions
 	x.Status.LeaderSize, x.Status.RegionSize = mib(uint64(tally.LeaderBytes)), mib(uint64(tally.Bytes))
@@ -127,6 +130,7 @@ func (h *handler) showStore(v *cluster.View, s *cluster.Store) *admin.Store {
 	x.Store.State, x.Store.NodeState, x.Store.PeerAddress = int32(m.State), int32(m.NodeState), m.PeerAddress
 	x.Store.ID, x.Store.Address, x.Store.StatusAddress = m.Id, m.Address, m.StatusAddress
 	x.Store.Version, x.Store.StartedAt, x.Store.LastHeartbeat = m.Version, m.StartTimestamp, m.LastHeartbeat
+	x.Store.Release, x.Store.GitHash = s.Release(), m.GitHash
 	x.Store.StateName, x.Store.NodeStateName = stateName(v, s), m.NodeState.String()
 	for _, l := range m.Labels {
 		if x.Store.Labels == nil {

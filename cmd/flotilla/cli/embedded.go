@@ -30,6 +30,7 @@ func (a *app) runEmbedded(o embedded.Options, logs *logFlags, run func(context.C
 		return err
 	}
 	o.Logger, o.LogLevel, o.GitHash, o.NewRaft = log.Logger, log.level, commit(), a.options.NewRaft
+	o.Release = a.release()
 	ctx, stop := untilSignal(context.Background(), log.reopen)
 	defer stop()
 	return log.logExit(run(ctx, o))

@@ -24,6 +24,7 @@ type roleFlags struct {
 	sets         []string
 	keys         map[string]string // flag to key
 	aliases      map[string]string // variable to key, in addition to the variables named after keys
+	places       config.Places     // set by load
 }
 
 func (r *roleFlags) add(c *cobra.Command, keys map[string][2]string) {
@@ -84,6 +85,7 @@ func (r *roleFlags) load(c *cobra.Command, out *app, target roleConfig) (done bo
 		layers.Sets = append(layers.Sets, config.Flag{Name: "set", Key: key, Value: value})
 	}
 	places, err := layers.Apply(target)
+	r.places = places
 	var wrong config.Errors
 	errors.As(err, &wrong)
 	if places != nil {
@@ -138,12 +140,17 @@ func runRole(drain time.Duration, reopen func(), start func(context.Context) (ro
 	return serve(ctx, r, drain)
 }
 
-// serve waits until ctx ends, then drains the role. After a failure it returns at once, because
-// a failed disk may block an orderly shutdown.
+// serve waits until ctx ends or a store is removed, then drains the role. After a failure it
+// returns at once, because a failed disk may block an orderly shutdown.
 func serve(ctx context.Context, r role, drain time.Duration) error {
+	var removed <-chan struct{}
+	if store, ok := r.(*node.Node); ok {
+		removed = store.Drained()
+	}
 	select {
 	case err := <-r.Done():
 		return err
+	case <-removed:
 	case <-ctx.Done():
 	}
 	limited, cancel := context.WithTimeout(context.Background(), drain)

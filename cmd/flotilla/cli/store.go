@@ -28,7 +28,9 @@ func (a *app) store() *cobra.Command {
 			}
 			limitMemory(cfg.InForce().Storage.MemoryLimit)
 			return log.logExit(runRole(time.Duration(cfg.Server.DrainTimeout), log.reopen, func(ctx context.Context) (role, error) {
-				return node.Start(ctx, node.Options{Config: cfg, Logger: log.Logger, LogLevel: log.level, GitHash: commit(), NewRaft: a.options.NewRaft})
+				return node.Start(ctx, node.Options{
+					Config: cfg, Logger: log.Logger, LogLevel: log.level, GitHash: commit(), Release: a.release(), NewRaft: a.options.NewRaft,
+				})
 			}))
 		},
 	}
@@ -43,6 +45,6 @@ func (a *app) store() *cobra.Command {
 		"log-level":      {"log.level", "debug, info, warn or error; POST /config on the status port changes it while the process runs"},
 		"log-file":       {"log.file.filename", "log to this file instead of standard error"},
 	})
-	c.AddCommand(a.storeList(), a.storeRemove(), a.storeKeep(), a.storeLabel(), a.storeForget(), a.storeCompact())
+	c.AddCommand(a.storeList(), a.storeShow(), a.storeRemove(), a.storeKeep(), a.storeLabel(), a.storeForget(), a.storeCompact())
 	return c
 }

@@ -18,7 +18,7 @@ func (a *app) storeList() *cobra.Command {
 	f, removed := &regionFlags{}, false
 	c := &cobra.Command{
 		Use:   "list",
-		Short: "List the stores with their state, usage and removal progress",
+		Short: "List the stores with their state, usage, release and removal progress",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
@@ -57,6 +57,9 @@ func storeHealth(s *admin.Store, now time.Time) string {
 	if state == stateUp && now.Sub(time.Unix(0, s.Store.LastHeartbeat)) > upFor {
 		state = stateDisconnected // the scheduler has just started and still waits for this store
 	}
+	if state == stateUp && s.Silence != nil {
+		state = "does not answer"
+	}
 	return state
 }
 
@@ -84,8 +87,11 @@ func removalProgress(s *admin.Store) string {
 	if s.Leaving.Moving > 0 {
 		text += fmt.Sprintf(", %d in progress", s.Leaving.Moving)
 	}
+	if done := int(100 * s.Leaving.Progress); done > 0 {
+		text += fmt.Sprintf(", %d %% done", done)
+	}
 	if s.Leaving.LeftSeconds > 0 {
-		text += fmt.Sprintf(", %d %% done", int(100*s.Leaving.Progress)) + toGo(s.Leaving.LeftSeconds)
+		text += toGo(s.Leaving.LeftSeconds)
 	}
 	if s.Leaving.WaitsFor != "" {
 		text += "; " + s.Leaving.WaitsFor
@@ -117,23 +123,54 @@ func withoutRemoved(w io.Writer, list []*admin.Store) (there []*admin.Store) {
 }
 
 func printStores(w io.Writer, list []*admin.Store, now time.Time) {
-	columns := []any{"store", "address", "state", "regions", "leaders", "size", "room left", "heard"}
+	columns := []any{"store", "address", "state", "regions", "leaders", "size", "room left", "heard", "release"}
 	if slices.ContainsFunc(list, func(s *admin.Store) bool { return len(s.Store.Labels) > 0 }) {
 		columns = append(columns, "labels")
 	}
 	t := newTable(w, columns...)
 	for _, s := range list {
-		size, room := s.Status.UsedSize, s.Status.Available+" of "+s.Status.Capacity
-		if s.Status.Capacity == "0B" { // not reported since the scheduler started
-			size, room = "-", "-"
-		}
-		row := table.Row{s.Store.ID, s.Store.Address, storeState(s, now), s.Status.RegionCount, s.Status.LeaderCount, size, room, lastHeard(s, now), describeLabels(s.Store.Labels)}
+		size, room := diskUsage(s)
+		row := table.Row{s.Store.ID, s.Store.Address, storeState(s, now), s.Status.RegionCount, s.Status.LeaderCount, size, room,
+			lastHeard(s, now), storeRelease(s), describeLabels(s.Store.Labels)}
 		t.AppendRow(row[:len(columns)])
 	}
 	t.Render()
 	for _, s := range list {
-		if isLeaving(s) {
-			fmt.Fprintln(w, removalProgress(s))
-		}
+		printStoreNotes(w, s)
 	}
+	if slices.ContainsFunc(list, func(s *admin.Store) bool { return s.Store.Release == "" }) {
+		fmt.Fprintln(w, unknownRelease)
+	}
+}
+
+// printStoreNotes says what is happening to the replicas of a store that is leaving or silent.
+func printStoreNotes(w io.Writer, s *admin.Store) {
+	if s.Silence != nil && s.Silence.Repair != "" {
+		fmt.Fprintf(w, "store %d does not answer: %s\n", s.Store.ID, s.Silence.Repair)
+	}
+	if isLeaving(s) {
+		fmt.Fprintln(w, removalProgress(s))
+	}
+}
+
+// diskUsage returns the space that a store uses, and the space that it has left.
+func diskUsage(s *admin.Store) (size, room string) {
+	if s.Status.Capacity == "0B" { // not reported since the scheduler started
+		return "-", "-"
+	}
+	return s.Status.UsedSize, s.Status.Available + " of " + s.Status.Capacity
+}
+
+// unknownRelease explains a missing release.
+const unknownRelease = "A release is unknown if the process, or the scheduler that leads, is too old to report it."
+
+// storeRelease returns a store's release. Earlier releases report only their commit.
+func storeRelease(s *admin.Store) string {
+	switch {
+	case s.Store.Release != "":
+		return s.Store.Release
+	case s.Store.GitHash != "" && s.Store.GitHash != "unknown":
+		return "unknown (commit " + shortCommit(s.Store.GitHash) + ")"
+	}
+	return "unknown"
 }

@@ -47,6 +47,8 @@ func TestARemovalSaysWhatHappensNext(t *testing.T) {
 		"2 replicas to move, 99 % done (about 1m30s to go)")
 	require.Equal(t, " (about 30s to go)", timeLeft(time.Minute, 20, 10))
 	require.Empty(t, timeLeft(time.Minute, -1, 10))
+	require.Empty(t, timeLeft(time.Second, 20, 10))
+	require.Empty(t, timeLeft(time.Minute, 1, 400))
 	require.Contains(t, removal("Up", 0, func(s *admin.Store) { s.Status.RegionCount = 0 }), "holds nothing and is removed now")
 }
 
@@ -76,11 +78,26 @@ func TestAWaitOutlivesARestartOfTheScheduler(t *testing.T) {
 			store("Offline", "Removing", 1), away, store("Tombstone", "Removed", 0))
 		require.NoError(t, err)
 		require.Equal(t, "scheduler a:1: unavailable: connection refused; still waiting\n"+
-			"store 3 is leaving: 1 replica to move (about 4s to go)\n"+
+			"store 3 is leaving: 1 replica to move\n"+
 			"scheduler a:1: unavailable: connection refused; still waiting\n", said)
 		_, err = follow(store("Up", "Serving", 2))
 		require.ErrorContains(t, err, "its removal was canceled")
 		_, err = follow(&admin.Error{StatusCode: http.StatusForbidden, Message: "not allowed"})
 		require.ErrorContains(t, err, "not allowed")
 	})
+}
+
+func TestTheListOfStoresShowsReleasesAndSilence(t *testing.T) {
+	now := time.Unix(1_700_000_000, 0)
+	store := func(id uint64, release, commit string) *admin.Store {
+		s := &admin.Store{}
+		s.Store.ID, s.Store.StateName, s.Store.LastHeartbeat, s.Store.Release, s.Store.GitHash = id, "Up", now.UnixNano(), release, commit
+		return s
+	}
+	list := []*admin.Store{store(1, "v2", "0123456789"), store(2, "", "28a925c0123-dirty"), store(3, "", "unknown")}
+	list[2].Silence = &admin.Silence{Repair: "the replacement of its replicas begins in 29m"}
+	var out strings.Builder
+	printStores(&out, list, now)
+	require.Regexp(t, `(?m)^ +1 +up .* v2 *\n +2 +up .* unknown \(commit 28a925c-dirty\) *\n +3 +does not answer .* unknown *$`, out.String())
+	require.Contains(t, out.String(), "store 3 does not answer: the replacement of its replicas begins in 29m\n"+unknownRelease)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/mod/module"
@@ -43,7 +44,7 @@ func (a *app) printVersion(asJSON bool) error {
 	if asJSON {
 		return json.NewEncoder(a.out).Encode(b)
 	}
-	_, err := fmt.Fprintf(a.out, "flotilla %s\ncommit   %s\ngo       %s %s\nengines  %s, %s\nkvproto  %s\ntikv     compatible with %s (raw keys)\n",
+	_, err := fmt.Fprintf(a.out, "flotilla %s\ncommit   %s\ngo       %s %s\nengines  %s, %s\nkvproto  %s\ntikv     compatible with %s (raw keys, optimistic transactions)\n",
 		b.Version, b.Commit, b.Go, b.Target, b.Engines[0], b.Engines[1], b.Kvproto, b.TiKV)
 	return err
 }
@@ -54,6 +55,22 @@ func describeBuild(version string) build {
 		Version: cmp.Or(version, releaseOf(info)), Commit: commitOf(info), Go: runtime.Version(), Target: runtime.GOOS + "/" + runtime.GOARCH,
 		Engines: []string{node.Badger, node.Pebble}, Kvproto: moduleVersion("github.com/pingcap/kvproto"), TiKV: node.TiKVVersion,
 	}
+}
+
+// release returns the name under which stores and schedulers report this binary. Builds without a
+// version differ by their commits.
+func (a *app) release() string {
+	b := describeBuild(a.options.Version)
+	if b.Version == "dev" && b.Commit != "unknown" {
+		return "dev-" + shortCommit(b.Commit)
+	}
+	return b.Version
+}
+
+// shortCommit abbreviates a revision as git does.
+func shortCommit(commit string) string {
+	revision, _, _ := strings.Cut(commit, "-")
+	return revision[:min(7, len(revision))] + commit[len(revision):]
 }
 
 // commit returns the revision that the binary was built from.
