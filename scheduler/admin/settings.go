@@ -11,6 +11,14 @@ type Setting struct {
 	Key     string `json:"key"`
 	Value   any    `json:"value"`
 	Changed bool   `json:"changed"` // a stored value overrides the members' configuration
+
+	// Configured is the value in the leader's own configuration, to which a reset returns. Source says
+	// where it comes from: "default", "file", "flag", "environment variable", or "program" if one embeds
+	// the scheduler. Place is the file and line, or the name of the flag or variable. Earlier releases
+	// report none of the three.
+	Configured any    `json:"configured,omitempty"`
+	Source     string `json:"source,omitempty"`
+	Place      string `json:"place,omitempty"`
 }
 
 // Settings returns the keys that can be changed while the cluster runs.

@@ -2,10 +2,14 @@ package api
 
 import (
 	"encoding/json"
+	"maps"
 	"net/http"
+	"reflect"
+	"strings"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
+	"github.com/flotillakv/flotilla/scheduler/settings"
 )
 
 // maxSettingsBytes exceeds the size of all settings together.
@@ -51,10 +55,29 @@ func (h *handler) change(w http.ResponseWriter, r *http.Request, values map[stri
 func (h *handler) listSettings(w http.ResponseWriter, _ *http.Request) {
 	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) {
 		var list []admin.Setting
-		set := c.Settings()
+		set, own, defaults := c.Settings(), c.Configured(), settings.Default()
+		configured, byDefault := maps.Collect(own.Keys()), maps.Collect(defaults.Keys())
 		for key, value := range set.Keys() {
-			list = append(list, admin.Setting{Key: key, Value: value, Changed: set.Values[key] != nil})
+			s := admin.Setting{Key: key, Value: value, Changed: set.Values[key] != nil, Configured: configured[key]}
+			s.Source, s.Place = source(h.Places[key], reflect.DeepEqual(configured[key], byDefault[key]))
+			list = append(list, s)
 		}
 		return list, nil
 	})
+}
+
+// source splits the place where a key was set into its kind and its name.
+func source(place string, isDefault bool) (kind, name string) {
+	for _, kind := range []string{"flag", "environment variable"} {
+		if name, found := strings.CutPrefix(place, kind+" "); found {
+			return kind, name
+		}
+	}
+	switch {
+	case place != "":
+		return "file", place
+	case isDefault:
+		return "default", ""
+	}
+	return "program", ""
 }

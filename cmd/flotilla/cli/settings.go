@@ -15,7 +15,7 @@ import (
 )
 
 func (a *app) settings() *cobra.Command {
-	f := &regionFlags{}
+	f, yes := &regionFlags{}, false
 	c := &cobra.Command{
 		Use:   "config",
 		Short: "Show and change the scheduler's replication and schedule keys while it runs",
@@ -40,6 +40,11 @@ func (a *app) settings() *cobra.Command {
 				}
 				values[key] = value
 			}
+			if !yes {
+				if err := a.confirmFewerReplicas(f, values); err != nil {
+					return err
+				}
+			}
 			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
 				if len(values) > 0 {
 					if _, err := api.ChangeSettings(ctx, values); err != nil {
@@ -54,12 +59,15 @@ func (a *app) settings() *cobra.Command {
 			})
 		}}
 	}
-	show := command("show", "Show the values in force", cobra.NoArgs, nil)
+	show := command("show", "Show the values in force, and where they come from", cobra.NoArgs, nil)
 	show.SuggestFor = []string{"get", "list"}
-	c.AddCommand(show,
-		command("set KEY=VALUE...", "Change keys, all or none; write a list as zone,host", cobra.MinimumNArgs(1), parseSetting),
-		command("reset KEY...", "Return keys to the schedulers' own configuration", cobra.MinimumNArgs(1),
-			func(key string) (string, any, error) { return key, nil, nil }))
+	set := command("set KEY=VALUE...", "Change keys, all or none; write a list as zone,host", cobra.MinimumNArgs(1), parseSetting)
+	reset := command("reset KEY...", "Return keys to the schedulers' own configuration", cobra.MinimumNArgs(1),
+		func(key string) (string, any, error) { return key, nil, nil })
+	for _, change := range []*cobra.Command{set, reset} {
+		change.Flags().BoolVar(&yes, "yes", false, "do not ask or warn if replicas would be deleted")
+	}
+	c.AddCommand(show, set, reset)
 	return c
 }
 
@@ -78,11 +86,21 @@ func printSettings(w io.Writer, list []admin.Setting) {
 	t := newTable(w, "key", "value", "from")
 	for _, s := range list {
 		value, _ := json.Marshal(s.Value) // it was decoded from JSON
-		from := "configuration"
-		if s.Changed {
-			from = "config set"
-		}
-		t.AppendRow(table.Row{s.Key, strings.Trim(string(value), `"`), from})
+		t.AppendRow(table.Row{s.Key, strings.Trim(string(value), `"`), origin(s)})
 	}
 	t.Render()
+}
+
+// origin says where the value in force comes from.
+func origin(s admin.Setting) string {
+	if s.Changed {
+		return "config set"
+	}
+	switch s.Source {
+	case "default":
+		return s.Source
+	case "file", "flag", "environment variable":
+		return s.Source + " " + s.Place
+	}
+	return "configuration"
 }
