@@ -55,6 +55,7 @@ type Cluster struct {
 	stores       storeList
 	forgotten    map[uint64]bool // removed stores; only the id is kept, to reject it
 	regions      *regionTree
+	splits       []Split // oldest first
 }
 
 // Load reads the model from storage. Run must be called for regions to be written.

@@ -24,7 +24,9 @@ func (c *Cluster) RegionHeartbeat(req *pdpb.RegionHeartbeatRequest) error {
 	if id := req.Leader.StoreId; c.forgotten[id] || c.stores.get(id).Removed() {
 		return &StoreRemoved{Store: id}
 	}
-	_, err := c.put(reported(req, c.o.Env.Now()))
+	r := reported(req, c.o.Env.Now())
+	r.noteUnconfirmed(c.regions.get(r.ID()))
+	_, err := c.put(r)
 	return err
 }
 
@@ -56,7 +58,9 @@ func (c *Cluster) put(r *Region) (gone []*Region, err error) {
 	if old == nil || !sameDescriptor(old.Meta, r.Meta) {
 		c.saver.save(r.Meta)
 	}
+	c.noteSplit(old, r)
 	for _, g := range gone {
+		c.noteSplit(g, r)
 		c.saver.forget(g.ID())
 	}
 	return gone, nil

@@ -34,6 +34,8 @@ type Region struct {
 	// The traffic in the interval before the report.
 	Flow     Flow
 	Interval *pdpb.TimeInterval
+
+	unconfirmed []unconfirmed // among PendingPeers
 }
 
 // Flow counts a region's reads and writes.
@@ -61,8 +63,7 @@ func reported(req *pdpb.RegionHeartbeatRequest, now time.Time) *Region {
 // inherit completes a new report with what the model knew of the region before, if anything.
 func (r *Region) inherit(old *Region) {
 	r.Cut = r.Seen
-	if old == nil || bytes.Compare(r.Meta.StartKey, old.Meta.StartKey) > 0 ||
-		len(r.Meta.EndKey) > 0 && !old.endsBefore(r.Meta.EndKey) {
+	if old == nil || !r.covers(old) {
 		return
 	}
 	r.Cut = old.Cut

@@ -64,7 +64,7 @@ func (c *Cluster) ReportSplit(parts []*metapb.Region) error {
 }
 
 // changedParts returns the parts that differ from the model. The part with the old id
-// keeps its leader. REQUIRES: c.mu.
+// keeps its leader, and what that leader has reported of its peers. REQUIRES: c.mu.
 func (c *Cluster) changedParts(parts []*metapb.Region) (changed []*Region) {
 	for _, m := range parts {
 		r := &Region{Meta: m, Seen: c.o.Env.Now()}
@@ -73,6 +73,9 @@ func (c *Cluster) changedParts(parts []*metapb.Region) (changed []*Region) {
 				continue
 			}
 			r.Leader, r.Term = peer(m, old.Leader), old.Term
+			if samePeers(old.Meta, m) {
+				r.PendingPeers, r.DownPeers, r.unconfirmed = old.PendingPeers, old.DownPeers, old.unconfirmed
+			}
 		}
 		changed = append(changed, r)
 	}

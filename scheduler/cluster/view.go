@@ -14,6 +14,7 @@ type View struct {
 	Now      time.Time
 	Replicas int      // the configured number of voters of a region
 	Stores   []*Store // sorted by id, removed ones included
+	Splits   []Split  // recent ones that may have left a gap
 
 	regions *regionTree
 }
@@ -22,7 +23,7 @@ type View struct {
 func (c *Cluster) View() *View {
 	c.mu.Lock() // a snapshot changes who owns the tree's nodes
 	defer c.mu.Unlock()
-	return &View{Now: c.o.Env.Now(), Replicas: c.Replicas(), Stores: c.stores, regions: c.regions.snapshot()}
+	return &View{Now: c.o.Env.Now(), Replicas: c.Replicas(), Stores: c.stores, Splits: c.splits, regions: c.regions.snapshot()}
 }
 
 // NewView returns a view of the given stores and non-overlapping regions, for tests.
