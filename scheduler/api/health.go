@@ -44,13 +44,14 @@ var healthGauges = []struct {
 		return 0
 	}},
 	{gauge("stores", "Stores of the cluster."), func(r *health.Report) int { return r.Counts.Stores }},
-	{gauge("stores_down", "Stores that are silent or have stopped."), func(r *health.Report) int { return r.Counts.StoresDown }},
+	{gauge("stores_down", "Stores that do not answer or have stopped."), func(r *health.Report) int { return r.Counts.StoresDown }},
 	{gauge("stores_leaving", "Stores that are being removed."), func(r *health.Report) int { return r.Counts.StoresLeaving }},
 	{gauge("stores_disk_full", "Stores that reject writes because their disk is full."), func(r *health.Report) int { return r.Counts.StoresFull }},
 	{gauge("regions", "Regions of the cluster."), func(r *health.Report) int { return r.Counts.Regions }},
 	{gauge("regions_without_majority", "Regions that cannot write: too few replicas are up and complete."), func(r *health.Report) int { return r.Counts.WithoutMajority }},
 	{gauge("regions_without_leader", "Regions that have no leader and cannot serve requests."), func(r *health.Report) int { return r.Counts.WithoutLeader }},
 	{gauge("regions_short_of_replicas", "Regions that have a majority, and fewer replicas than configured."), func(r *health.Report) int { return r.Counts.Short }},
+	{gauge("regions_sharing_a_location", "Regions with several replicas in one zone, or whatever the widest location label is."), func(r *health.Report) int { return r.Counts.SharingLocation }},
 	{gauge("unknown_ranges", "Ranges of keys for which no region is known."), func(r *health.Report) int { return r.Counts.Gaps }},
 }
 

@@ -7,7 +7,12 @@
 //
 // A replica counts if its store is up, its leader hears from it, and it is neither damaged
 // nor waiting for a snapshot. Learners do not count. The replicas of a leaving store count
-// until they have moved.
+// until they have moved. A store is down as soon as it fails the scheduler's probe.
+//
+// Elections and splits are reported in pieces. A new leader lists each follower as pending until
+// it has answered, and one part of a split may report before the others. Neither is a problem
+// unless it lasts for cluster.SettledWithin. What a leader has found out counts at once: a replica
+// that fell behind, or that was behind before the election.
 //
 // A leader counts while its store sends heartbeats, a majority could elect it, and it has
 // reported recently. The last condition is needed because stores that reach the scheduler

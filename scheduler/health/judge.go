@@ -21,11 +21,17 @@ type State struct {
 	Stores       []*cluster.Store          // by id
 	Regions      iter.Seq[*cluster.Region] // in the order of their keys
 	GCFailure    string                    // why the last round of garbage collection failed
+
+	Splits         []cluster.Split // recent ones that may have left a gap
+	LocationLabels []string        // replication.location-labels
+	RepairAfter    time.Duration   // schedule.max-store-down-time; 0 if the settings are unknown
+	RepairOff      string          // why no replica is replaced, if so
 }
 
 // Judge returns the health report for a state.
 func Judge(s State) *Report {
 	j := &judgment{state: &s, stores: make(map[uint64]*Store), damaged: make(map[uint64][]uint64)}
+	j.locations = newLocations(&s)
 	j.early = s.Now.Sub(s.Began) <= cluster.DisconnectedAfter
 	j.report = Report{Replicas: s.Replicas, Stores: []Store{}, Marked: []Region{}}
 	for _, store := range s.Stores {
@@ -41,26 +47,29 @@ func Judge(s State) *Report {
 		j.region(r)
 	}
 	j.finish()
+	for _, store := range s.Stores {
+		j.planRepair(store)
+	}
+	if s.RepairAfter > 0 {
+		j.report.Warnings = j.locations.warnings(s.Replicas)
+	}
 	if j.report.GCFailure = s.GCFailure; s.GCFailure != "" {
 		j.report.Summary += "; garbage collection fails: see flotilla gc show"
 	}
 	return &j.report
 }
 
-const (
-	// electedWithin is how long a region that a split has made may be without a leader.
-	electedWithin = 10 * time.Second
-
-	// reportedWithin is how long a leader may be silent: three report intervals of a hibernating
-	// region. A leader that has lost its majority stops reporting, although its store may be up.
-	reportedWithin = 15 * time.Minute
-)
+// reportedWithin is how long a leader may be silent: three report intervals of a hibernating
+// region. A leader that has lost its majority stops reporting, although its store may be up.
+const reportedWithin = 15 * time.Minute
 
 type judgment struct {
 	state   *State
 	report  Report
 	stores  map[uint64]*Store   // in the report
 	damaged map[uint64][]uint64 // peers, by store
+
+	locations *locations
 
 	early         bool // stores and regions have not had the time to report
 	silentRegions int  // without a report since the scheduler began
@@ -83,12 +92,14 @@ func (j *judgment) describe(s *cluster.Store) Store {
 	}
 	heard := s.Registered() && s.Seen.After(j.state.Began)
 	switch {
-	case !j.state.Bootstrapped, !heard && j.early: // before the first region, reports of stores are rejected
+	case !j.state.Bootstrapped, !heard && j.early && s.Silent.IsZero(): // before the first region, reports of stores are rejected
 		d.State = Unknown
-	case !heard, s.Health(j.state.Now) != cluster.Up:
+	case !heard && !j.early, s.Health(j.state.Now) != cluster.Up:
 		d.State = Disconnected
 	case s.Stats.GetIsStopping():
 		d.State = Stopping
+	case !s.Answers(j.state.Now):
+		d.State = Silent
 	}
 	return d
 }
@@ -97,11 +108,12 @@ func (j *judgment) describe(s *cluster.Store) Store {
 // majority of both.
 func (j *judgment) region(r *cluster.Region) {
 	if bytes.Compare(r.Meta.StartKey, j.end) > 0 {
-		j.report.Counts.Gaps++
+		j.gap(j.end, r.Meta.StartKey)
 	}
 	j.end, j.ended = r.Meta.EndKey, len(r.Meta.EndKey) == 0
 
 	j.report.Counts.Regions++
+	j.locations.region(r)
 	var outgoing, incoming voters
 	for _, p := range r.Meta.Peers {
 		if s := j.stores[p.StoreId]; s != nil {
@@ -117,14 +129,14 @@ func (j *judgment) region(r *cluster.Region) {
 	}
 	silent := j.state.Now.Sub(r.Seen)
 	switch {
-	case r.Leader == nil && silent < electedWithin:
+	case r.Leader == nil && silent < cluster.SettledWithin: // a split has just made it
 		return
 	case r.Leader == nil && j.early:
 		j.silentRegions++
 		return
 	}
 	leader := j.stores[r.Leader.GetStoreId()]
-	if leader != nil && (leader.State == Disconnected || silent > reportedWithin || !outgoing.elect() || !incoming.elect()) {
+	if leader != nil && (leader.State == Disconnected || leader.State == Silent || silent > reportedWithin || !outgoing.elect() || !incoming.elect()) {
 		leader = nil // a stopping store still leads the regions that it has not transferred
 	}
 	if leader != nil {
@@ -177,15 +189,20 @@ type condition int
 
 const (
 	well condition = iota
+	unconfirmed
 	behind
 	damaged
 	silent
+	unreachable
 	down
 	gone
 )
 
 func (c condition) String() string {
-	return [...]string{"is well", "waits for a snapshot", "has a damaged replica", "does not answer the leader", "is down", "was removed"}[c]
+	return [...]string{
+		"is well", "has not caught up with the new leader", "waits for a snapshot", "has a damaged replica",
+		"does not answer the leader", "does not answer", "is down", "was removed",
+	}[c]
 }
 
 // alive reports whether the replica votes.
@@ -195,14 +212,19 @@ func (j *judgment) condition(r *cluster.Region, p *metapb.Peer) condition {
 	switch s := j.stores[p.StoreId]; {
 	case s == nil:
 		return gone
+	case s.State == Silent:
+		return unreachable
 	case s.Down():
 		return down
 	case slices.Contains(j.damaged[p.StoreId], p.Id):
 		return damaged
 	case slices.ContainsFunc(r.DownPeers, func(d *pdpb.PeerStats) bool { return d.GetPeer().GetId() == p.Id }):
 		return silent
-	case r.Pending(p):
+	case !r.Pending(p):
+	case r.Unconfirmed(p).IsZero():
 		return behind
+	case j.state.Now.Sub(r.Unconfirmed(p)) >= cluster.SettledWithin:
+		return unconfirmed
 	}
 	return well
 }
@@ -212,8 +234,9 @@ func (j *judgment) finish() {
 	r := &j.report
 	c := &r.Counts
 	if !j.ended && j.state.Bootstrapped {
-		c.Gaps++
+		j.gap(j.end, nil)
 	}
+	c.SharingLocation = j.locations.sharing
 	silentStores := 0
 	for i := range r.Stores {
 		s := &r.Stores[i]

@@ -18,6 +18,9 @@ type Report struct {
 	// GCFailure is why the last round of garbage collection failed. It does not affect Healthy,
 	// because the cluster still serves all requests.
 	GCFailure string `json:"gc_failure,omitempty"`
+
+	// Warnings are sentences about what an administrator should change. They do not affect Healthy.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Counts holds totals over all stores and regions.
@@ -29,8 +32,9 @@ type Counts struct {
 	Regions         int `json:"regions"`
 	WithoutMajority int `json:"regions_without_majority"`
 	WithoutLeader   int `json:"regions_without_leader"`
-	Short           int `json:"regions_short_of_replicas"` // and with a majority
-	Gaps            int `json:"unknown_ranges"`            // ranges of keys for which no region is known
+	Short           int `json:"regions_short_of_replicas"`  // and with a majority
+	Gaps            int `json:"unknown_ranges"`             // ranges of keys for which no region is known
+	SharingLocation int `json:"regions_sharing_a_location"` // several voters have one value of the widest location label
 }
 
 // Store describes one store's health.
@@ -46,6 +50,11 @@ type Store struct {
 	Regions    int        `json:"regions"`
 	Leaders    int        `json:"leaders"`
 	HeardAgo   string     `json:"heard_ago"`
+
+	// For a store that is down and has replicas: the time until their replacement is due, which is
+	// empty while repair is turned off, and a sentence that also names any obstacle.
+	RepairIn string `json:"repair_in,omitempty"`
+	Repair   string `json:"repair,omitempty"`
 }
 
 // StoreState is a store's availability.
@@ -54,13 +63,16 @@ type StoreState string
 // The states of a store.
 const (
 	Up           StoreState = "up"
-	Disconnected StoreState = "disconnected" // silent for cluster.DisconnectedAfter
+	Silent       StoreState = "silent"       // it does not answer the scheduler, and is not yet disconnected
+	Disconnected StoreState = "disconnected" // no heartbeat for cluster.DisconnectedAfter
 	Stopping     StoreState = "stopping"     // its last heartbeat announced a shutdown
 	Unknown      StoreState = "unknown"      // it has not reported yet to a scheduler that has just begun
 )
 
 // Down reports whether the replicas of the store do not count.
-func (s *Store) Down() bool { return s.State == Disconnected || s.State == Stopping }
+func (s *Store) Down() bool {
+	return s.State == Silent || s.State == Disconnected || s.State == Stopping
+}
 
 func (c *Counts) well() bool {
 	return c.StoresDown+c.StoresFull+c.WithoutMajority+c.WithoutLeader+c.Short+c.Gaps == 0
@@ -77,7 +89,7 @@ func (r *Report) sumUp(bootstrapped bool, silentStores, silentRegions int) {
 		r.Summary = "waiting for stores: none has registered since the scheduler took the cluster over"
 	case r.Starting:
 		r.Summary = fmt.Sprintf("waiting for reports: the scheduler has just begun to lead; %d of %s and %d of %s have reported",
-			c.Stores-silentStores, stores, c.Regions-silentRegions, regions)
+			c.Stores-silentStores-r.countSilent(), stores, c.Regions-silentRegions, regions) + r.noAnswer()
 	case c.well():
 		r.Healthy = true
 		r.Summary = fmt.Sprintf("healthy: %s up, %s, each with %s and a leader%s", stores, regions, count(r.Replicas, "replica"), r.leaving())
@@ -87,8 +99,29 @@ func (r *Report) sumUp(bootstrapped bool, silentStores, silentRegions int) {
 	}
 }
 
+func (r *Report) countSilent() (n int) {
+	for i := range r.Stores {
+		if r.Stores[i].State == Silent {
+			n++
+		}
+	}
+	return n
+}
+
+// noAnswer names the stores that do not answer and are not yet disconnected.
+func (r *Report) noAnswer() string {
+	silent := r.named(func(s *Store) bool { return s.State == Silent })
+	switch r.countSilent() {
+	case 0:
+		return ""
+	case 1:
+		return "; " + silent + " does not answer"
+	}
+	return "; " + silent + " do not answer"
+}
+
 func (r *Report) alsoWrong() string {
-	text := ""
+	text := r.noAnswer()
 	if r.Counts.StoresFull > 0 {
 		text += "; writes rejected, disk full: " + r.named(func(s *Store) bool { return s.DiskFull && s.State == Up })
 	}
@@ -122,7 +155,13 @@ func (r *Report) named(is func(*Store) bool) string {
 			ids = append(ids, fmt.Sprint(r.Stores[i].ID))
 		}
 	}
+	return nameStores(ids)
+}
+
+func nameStores(ids []string) string {
 	switch n := len(ids); {
+	case n == 0:
+		return ""
 	case n == 1:
 		return "store " + ids[0]
 	case n > maxNamed:

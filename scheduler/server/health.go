@@ -9,6 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/settings"
 )
 
 // A health report is cached for cacheFactor times as long as it took to compute, so scanning the
@@ -29,15 +30,28 @@ type healthCache struct {
 	mu     sync.Mutex // one computation at a time
 	latest *health.Report
 	until  time.Time // when latest is too old to show
+
+	// What latest was computed from. A change of either is shown at once.
+	under  *settings.Settings
+	silent int // stores
 }
 
-func (c *healthCache) report() *health.Report {
+func (c *healthCache) report(set *settings.Settings) *health.Report {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if v := c.cluster.View(); c.latest == nil || !v.Now.Before(c.until) {
+	v, silent := c.cluster.View(), 0
+	for _, s := range v.Stores {
+		if !s.Answers(v.Now) {
+			silent++
+		}
+	}
+	if c.latest == nil || !v.Now.Before(c.until) || set != c.under || silent != c.silent {
+		c.under, c.silent = set, silent
 		c.latest = health.Judge(health.State{
 			Now: v.Now, Began: c.began, Bootstrapped: c.cluster.Bootstrapped(), Replicas: v.Replicas,
-			Stores: v.Stores, Regions: c.cluster.Regions(), GCFailure: c.rounds().Failure,
+			Stores: v.Stores, Regions: v.Regions(), Splits: v.Splits, GCFailure: c.rounds().Failure,
+			LocationLabels: set.Replication.LocationLabels,
+			RepairAfter:    set.Schedule.MaxStoreDownTime.Std(), RepairOff: repairOff(&set.Schedule),
 		})
 		now := c.now()
 		c.until = now.Add(min(cacheFactor*now.Sub(v.Now), maxCacheAge))
@@ -45,10 +59,21 @@ func (c *healthCache) report() *health.Report {
 	return c.latest
 }
 
+// repairOff names the setting that turns repair off, if one does.
+func repairOff(s *settings.Schedule) string {
+	switch {
+	case !s.EnableReplicaChecker:
+		return "schedule.enable-replica-checker is off"
+	case s.ReplicaScheduleLimit == 0:
+		return "schedule.replica-schedule-limit is 0"
+	}
+	return ""
+}
+
 // Health returns the health of the cluster, nil if this member does not lead.
 func (s *Server) Health() *health.Report {
 	if t := s.term.Load(); t != nil && t.valid() {
-		return t.health.report()
+		return t.health.report(t.coordinator.Settings())
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/gc"
+	"github.com/flotillakv/flotilla/scheduler/settings"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -24,12 +25,16 @@ func TestAJudgmentDoesNotStayForLong(t *testing.T) {
 	c := &clock{env.Real(), time.Unix(1_700_000_000, 0)}
 	model, err := cluster.Load(t.Context(), cluster.Options{ID: 7, KV: storage.NewMemory(), Env: c})
 	require.NoError(t, err)
+	set := new(settings.Settings)
 	j := &healthCache{rounds: func() gc.Progress { return gc.Progress{} }, cluster: model, began: c.now, now: func() time.Time {
 		c.now = c.now.Add(time.Minute)
 		return c.now
 	}}
-	first := j.report()
-	require.Same(t, first, j.report(), "whoever asks at once gets the same")
+	first := j.report(set)
+	require.Same(t, first, j.report(set), "whoever asks at once gets the same")
 	c.now = c.now.Add(maxCacheAge)
-	require.NotSame(t, first, j.report())
+	second := j.report(set)
+	require.NotSame(t, first, second)
+	set = new(settings.Settings)
+	require.NotSame(t, second, j.report(set), "a change of the settings is shown at once")
 }

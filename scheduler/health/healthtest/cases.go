@@ -39,8 +39,8 @@ func early(s health.State) health.State {
 	return s
 }
 
-// parseStores reads "1 2x 3": x silent for an hour, e stopping, o leaving, f disk full, r removed,
-// n not heard since the scheduler began, g peer 10*id+7 is damaged.
+// parseStores reads "1 2x 3": x silent for an hour, s failed a probe, e stopping, o leaving,
+// f disk full, r removed, n not heard since the scheduler began, g peer 10*id+7 is damaged.
 func parseStores(words string) (list []*cluster.Store) {
 	for word := range strings.FieldsSeq(words) {
 		id := uint64(word[0] - '0')
@@ -54,6 +54,8 @@ func parseStores(words string) (list []*cluster.Store) {
 			case 'x':
 				s.Seen = now.Add(-time.Hour)
 				s.Meta.LastHeartbeat = s.Seen.UnixNano()
+			case 's':
+				s.Silent = now
 			case 'e':
 				s.Stats.IsStopping = true
 			case 'o':
@@ -163,6 +165,21 @@ func Cases() []Case {
 			"9 no majority, led by 0: 1 of 3 replicas well, store 4 is down, store 5 is down",
 			"8 no leader, led by 0: 2 of 3 replicas well, store 4 is down",
 		},
+	}, {
+		Name:    "a store has just died",
+		State:   with3("1 2 3s", region(7, "", "m", "1 2 3p"), region(8, "m", "", "3 1 2")),
+		Summary: "not well: 2 of 3 stores up; of 2 regions 1 without a leader, 2 short of replicas, 0 without a majority; store 3 does not answer",
+		Counts:  health.Counts{Stores: 3, StoresDown: 1, Regions: 2, WithoutLeader: 1, Short: 2},
+		Marked: []string{
+			"8 no leader, led by 0: 2 of 3 replicas well, store 3 does not answer",
+			"7 short of replicas, led by 1: 2 of 3 replicas well, store 3 does not answer",
+		},
+	}, {
+		Name:    "a store has died together with the scheduler's leader",
+		State:   early(with3("1 2 3ns", region(7, "", "", "1 2 3"))),
+		Summary: "not well: 2 of 3 stores up; of 1 region 0 without a leader, 1 short of replicas, 0 without a majority; store 3 does not answer",
+		Counts:  health.Counts{Stores: 3, StoresDown: 1, Regions: 1, Short: 1},
+		Marked:  []string{"7 short of replicas, led by 1: 2 of 3 replicas well, store 3 does not answer"},
 	}, {
 		Name:    "full disks",
 		State:   with3("1f 2f 3f", region(7, "", "", "1 2 3")),

@@ -1,0 +1,138 @@
+package server
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+)
+
+// Heartbeats are too rare to show that a store has just died, so the leader probes every store with
+// gRPC's health check, which stores of all releases serve.
+const (
+	probeEvery = 500 * time.Millisecond
+
+	// maxProbePause limits the pause between the probes of a store that the scheduler cannot reach.
+	maxProbePause = 8 * time.Second
+
+	// foundWithin is how long running stores take to find a new leader and send it a heartbeat.
+	foundWithin = 3 * time.Second
+)
+
+// probeWaits are the time-outs of the calls of one probe. The first is long, for a busy store. The
+// second call covers a broken connection, and a time-out that was the scheduler's own pause.
+var probeWaits = []time.Duration{2500 * time.Millisecond, time.Second}
+
+// storeProber probes the stores during one term.
+type storeProber struct {
+	cluster *cluster.Cluster
+	options []grpc.DialOption
+	waits   []time.Duration // probeWaits, except in tests
+	env     env.Env
+	log     *slog.Logger
+
+	reaches atomic.Bool // a store has answered
+}
+
+func (s *Server) probeStores(ctx context.Context, c *cluster.Cluster) {
+	options := append(s.host.dialOptions(), grpc.WithTransportCredentials(s.dialing.Clone()))
+	(&storeProber{cluster: c, options: options, waits: probeWaits, env: s.env, log: s.log}).run(ctx)
+}
+
+// run follows each store from its first heartbeat until it is removed, or ctx ends. A store may have
+// died together with the previous leader: if others answer, it is followed without a heartbeat.
+func (p *storeProber) run(ctx context.Context) {
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	began, followed := p.env.Now(), make(map[uint64]bool)
+	for p.env.Sleep(ctx, probeEvery/5) == nil {
+		late := p.reaches.Load() && p.env.Now().Sub(began) > foundWithin
+		for _, s := range p.cluster.Stores() {
+			missing := late && s.Stats == nil && s.Registered() && !s.Seen.After(began)
+			if id := s.Meta.Id; !followed[id] && (s.Stats != nil || missing) {
+				followed[id] = true
+				tasks.Go(func() { p.follow(ctx, id, missing) })
+			}
+		}
+	}
+}
+
+// follow probes one store. A failure counts only if an answer is expected, normally because the last
+// probe had one. A firewall or a certificate may keep the scheduler from reaching a store that works,
+// and then its heartbeats decide.
+func (p *storeProber) follow(ctx context.Context, id uint64, expected bool) {
+	var link storeLink
+	defer link.close()
+	for pause := time.Duration(0); p.env.Sleep(ctx, pause) == nil; {
+		s, err := p.cluster.Store(id)
+		if err != nil || s.Removed() {
+			return
+		}
+		if s.Health(p.env.Now()) != cluster.Up {
+			expected, pause = false, probeEvery // its next heartbeat shows that it is back
+			continue
+		}
+		err = link.probe(ctx, p, s.Meta.Address)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err == nil:
+			p.cluster.SetAnswering(id, true)
+			p.reaches.Store(true)
+			pause = probeEvery
+		case expected:
+			p.cluster.SetAnswering(id, false)
+			if !s.Stats.GetIsStopping() && !s.Leaving() {
+				p.log.Warn("store does not answer", "store", id, "address", s.Meta.Address, "err", err)
+			}
+		case s.Silent.IsZero():
+			pause = min(max(2*pause, probeEvery), maxProbePause)
+		}
+		expected = err == nil
+	}
+}
+
+// storeLink is the connection for the probes of one store.
+type storeLink struct {
+	addr string
+	conn *grpc.ClientConn
+}
+
+// probe returns an error if the store does not answer. After that it drops the connection, so that
+// neither gRPC's nor TCP's back-off delays the next answer.
+func (l *storeLink) probe(ctx context.Context, p *storeProber, addr string) (err error) {
+	if l.conn == nil || l.addr != addr {
+		l.close()
+		if l.conn, err = network.Dial(addr, p.options...); err != nil {
+			return err
+		}
+		l.addr = addr
+	}
+	for _, wait := range p.waits {
+		call, cancel := env.WithTimeout(ctx, p.env, wait)
+		_, err = healthpb.NewHealthClient(l.conn).Check(call, new(healthpb.HealthCheckRequest))
+		cancel()
+		if c := status.Code(err); c != codes.Unavailable && c != codes.DeadlineExceeded && c != codes.Canceled {
+			return nil // a rejection is an answer, too
+		}
+	}
+	l.close()
+	return err
+}
+
+func (l *storeLink) close() {
+	if l.conn != nil {
+		_ = l.conn.Close() // fails only if it is closed
+		l.conn = nil
+	}
+}
