@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/checker"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
+	"github.com/flotillakv/flotilla/scheduler/health"
 	"github.com/flotillakv/flotilla/scheduler/load"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/settings"
@@ -23,14 +24,15 @@ const explainedOperators = 5
 // explainer collects an explanation from the coordinator's records.
 type explainer struct {
 	*coordinator.Coordinator
-	v     *cluster.View
-	shown admin.Explanation
+	v      *cluster.View
+	health func() *health.Report
+	shown  admin.Explanation
 }
 
 func (h *handler) explain(fill func(*explainer, *http.Request) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		h.withBoth(w, func(c *cluster.Cluster, coord *coordinator.Coordinator) (any, error) {
-			e := &explainer{Coordinator: coord, v: c.View()}
+			e := &explainer{Coordinator: coord, v: c.View(), health: h.Health}
 			e.shown = admin.Explanation{State: []string{}, Operators: []*admin.Operator{}, Verdicts: []admin.Verdict{}, Now: e.v.Now.UTC()}
 			err := fill(e, r)
 			return e.shown, err
@@ -92,11 +94,11 @@ func (e *explainer) region(req *http.Request) error {
 		e.state("it has %s", describeRates(traffic.Rates))
 	}
 	for _, p := range r.Meta.Peers {
-		role := strings.ToLower(p.Role.String())
+		s, role := e.v.Store(p.StoreId), strings.ToLower(p.Role.String())
 		if r.LeadsOn(p.StoreId) {
 			role = "leader"
 		}
-		e.state("store %d%s is %s, and has a %s", p.StoreId, describeLabels(e.v.Store(p.StoreId)), e.v.Health(p.StoreId), role)
+		e.state("store %d%s %s, and has a %s", p.StoreId, describeLabels(s), e.condition(s, string(e.v.Health(p.StoreId))), role)
 	}
 	e.noteChecker()
 	e.operators(func(o operator.Record) bool { return o.Region == id || o.Also == id })
@@ -119,8 +121,12 @@ func (e *explainer) store(req *http.Request) error {
 		return &cluster.StoreNotFound{Store: id}
 	}
 	t := e.v.Tally(id)
-	e.state("store %d%s is %s, with %d replicas of %s, of which it leads %d", id, describeLabels(s), stateName(e.v, s), t.Regions, quantity.Size(t.Bytes).Rounded(), t.Leaders)
+	e.state("store %d%s %s, with %d replicas of regions, of which it leads %d", id, describeLabels(s), e.condition(s, stateName(e.v, s)), t.Regions, t.Leaders)
+	e.storeSize(s)
 	e.state("it has %s", describeRates(e.Loads().Store(id)))
+	if !s.Answers(e.v.Now) {
+		e.repair(id)
+	}
 	if s.Leaving() && !s.Removed() {
 		d := e.Drain(e.v, id)
 		e.state("it is being removed: %.0f %% of its bytes have left, and %d replicas are moving", 100*d.Progress, d.Moving)
@@ -134,6 +140,48 @@ func (e *explainer) store(req *http.Request) error {
 		})
 	}
 	return nil
+}
+
+// condition returns what a store is, given PD's name for its state.
+func (e *explainer) condition(s *cluster.Store, name string) string {
+	if s != nil && s.Health(e.v.Now) == cluster.Up && !s.Answers(e.v.Now) {
+		return "does not answer"
+	}
+	return "is " + name
+}
+
+// repair shows when the replicas of a store that is down will be replaced.
+func (e *explainer) repair(id uint64) {
+	report := e.health()
+	if report == nil {
+		return
+	}
+	for i := range report.Stores {
+		if s := &report.Stores[i]; s.ID == id && s.Repair != "" {
+			e.state("%s", s.Repair)
+		}
+	}
+}
+
+// storeSize shows the size of a store's files, as the list of stores does, and that of the keys and
+// values, by which it is balanced.
+func (e *explainer) storeSize(s *cluster.Store) {
+	if s.Stats != nil {
+		e.state("its files take %s", quantity.Size(s.Stats.UsedSize).Rounded())
+	}
+	var data uint64
+	for r := range e.v.RegionsOn(s.Meta.Id) {
+		bytes, _ := r.Contents()
+		data += bytes
+	}
+	text := "its regions have reported no data"
+	if data > 0 {
+		text = fmt.Sprintf("its regions have reported about %s of keys and values", quantity.Size(data).Rounded())
+	}
+	if n := e.v.Tally(s.Meta.Id).Unsized; n > 0 {
+		text += fmt.Sprintf("; %d have not reported a size", n)
+	}
+	e.state("%s", text)
 }
 
 // scheduler shows the last turn of a scheduler, or without regions and stores that of all.

@@ -18,15 +18,20 @@ type Loads struct {
 	regions  map[uint64]Region
 	stores   map[uint64]Rates
 	measured map[uint64]bool
+	down     map[uint64]bool     // stores that do not answer; they bear no part of their regions' traffic
 	on       map[uint64][]uint64 // the ids of the busy regions, by the stores of their replicas
 }
 
 // Loads adds up the traffic by store. placed returns where a region is, or is going.
 func (t *Tracker) Loads(v *cluster.View, placed func(*cluster.Region) cluster.Placement) *Loads {
 	l := &Loads{regions: make(map[uint64]Region), stores: make(map[uint64]Rates), measured: make(map[uint64]bool), on: make(map[uint64][]uint64)}
+	l.down = make(map[uint64]bool)
+	for _, s := range v.Stores {
+		l.down[s.Meta.Id] = !s.Answers(v.Now)
+	}
 	for _, s := range v.Stores {
 		store := t.stores[s.Meta.Id]
-		if store == nil || len(store.rest) == 0 || s.Health(v.Now) != cluster.Up {
+		if store == nil || len(store.rest) == 0 || l.down[s.Meta.Id] {
 			continue
 		}
 		l.measured[s.Meta.Id] = true
@@ -61,7 +66,9 @@ func (l *Loads) add(region uint64, at cluster.Placement, by float64) {
 		return
 	}
 	for _, store := range at.Stores {
-		l.stores[store] = l.stores[store].plus(r.Rates.Borne(store == at.Leader), by)
+		if !l.down[store] {
+			l.stores[store] = l.stores[store].plus(r.Rates.Borne(store == at.Leader), by)
+		}
 	}
 }
 

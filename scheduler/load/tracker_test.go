@@ -79,3 +79,23 @@ func TestTrafficFollowsItsRegion(t *testing.T) {
 	p.beat(2, period, 0)
 	p.want(1000, 1000, false)
 }
+
+func TestADeadStoreHasNoTraffic(t *testing.T) {
+	p := &pair{t: t, now: time.Unix(1_700_000_000, 0), leader: 1, version: 1}
+	p.beat(2, 10*time.Second, 0)
+	p.tracker.Report(p.view(), &pdpb.StoreStats{
+		StoreId: 1, BytesWritten: 1 << 30, PeerStats: []*pdpb.PeerStat{{RegionId: 7, WrittenBytes: 1 << 30}},
+		XXX_unrecognized: storefacts.Append(nil, storefacts.Facts{Interval: 10 * time.Second}),
+	})
+	require.NotZero(t, p.tracker.Loads(p.view(), (*cluster.Region).Placement).Store(2))
+	for name, die := range map[string]func(*cluster.Store){
+		"does not answer": func(s *cluster.Store) { s.Silent = p.now },
+		"disconnected":    func(s *cluster.Store) { s.Seen = p.now.Add(-time.Minute) },
+	} {
+		v := p.view()
+		die(v.Store(2))
+		l := p.tracker.Loads(v, (*cluster.Region).Placement)
+		require.Zero(t, l.Store(2), name)
+		require.NotZero(t, l.Store(1), name)
+	}
+}
