@@ -8,6 +8,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -28,7 +29,7 @@ const (
 	upFor = cluster.DisconnectedAfter
 )
 
-// shownRegions is how many regions the command lists.
+// shownRegions is how many regions the JSON lists. The text has only those that need attention.
 const shownRegions = 1000
 
 // clusterStatus is the output of status. Health covers all regions; Regions holds only the first
@@ -48,13 +49,14 @@ type clusterStatus struct {
 	Level     uint64          `json:"feature_level"` // in force
 	Older     []uint64        `json:"older_stores"`  // their release has a lower level than this one
 	Members   []memberStatus  `json:"members"`
+	Warnings  []string        `json:"warnings"` // they do not affect Healthy
 }
 
 type storeStatus struct {
 	ID         uint64 `json:"id"`
 	Addr       string `json:"addr"`
 	StatusAddr string `json:"status_addr"`
-	State      string `json:"state"` // up, disconnected, stopping, unknown, or offline (PD's word for leaving)
+	State      string `json:"state"` // up, silent, disconnected, stopping, unknown, or offline (PD's word for leaving)
 	Version    string `json:"version"`
 	Regions    int    `json:"regions"`
 	Leaders    int    `json:"leaders"`
@@ -62,6 +64,8 @@ type storeStatus struct {
 	Leaving    bool   `json:"leaving"`
 	DiskFull   bool   `json:"disk_full"`
 	Busy       bool   `json:"busy"`
+	RepairIn   string `json:"repair_in,omitempty"` // as in health.Store
+	Repair     string `json:"repair,omitempty"`
 
 	judged health.StoreState // the state regardless of Leaving
 }
@@ -79,33 +83,59 @@ type regionStatus struct {
 	Pending []uint64 `json:"pending_stores,omitempty"`
 }
 
+// statusFlags are the flags of status.
+type statusFlags struct {
+	clusterFlags
+	outputFlag
+	check, watch bool
+	interval     time.Duration
+}
+
 func (a *app) status() *cobra.Command {
-	f, output, check := clusterFlags{}, outputFlag{}, false
+	f := &statusFlags{}
 	c := &cobra.Command{
 		Use:   "status",
-		Short: "Show whether the cluster is healthy, and its stores and regions",
+		Short: "Show whether the cluster is healthy, its stores, and the regions that need attention",
 		Args:  cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
-			return f.withScheduler(func(ctx context.Context, s *scheduler.Client) error {
-				status, err := f.inspect(ctx, s)
-				if err != nil {
-					return err
-				}
-				show := func() error { return status.print(a.out) }
-				if output.json() {
-					show = func() error { return a.printWithKeys(status.keys(), status) }
-				}
-				if err := show(); err != nil || !check {
-					return err
-				}
-				return status.check()
-			})
+		RunE: func(c *cobra.Command, _ []string) error {
+			switch {
+			case c.Flags().Changed("interval") && !f.watch:
+				return &usageError{errors.New("--interval needs --watch")}
+			case f.interval < minWatchInterval:
+				return &usageError{fmt.Errorf("--interval %v is shorter than %v", f.interval, minWatchInterval)}
+			case f.watch:
+				return a.watchStatus(f)
+			}
+			status, err := f.fetch()
+			if err != nil {
+				return err
+			}
+			if f.json() {
+				err = a.printWithKeys(status.keys(), status)
+			} else {
+				err = status.print(a.out)
+			}
+			if err != nil || !f.check {
+				return err
+			}
+			return status.check()
 		},
 	}
-	f.add(c)
-	output.add(c)
-	c.Flags().BoolVar(&check, "check", false, "exit with 4 unless the cluster is healthy")
+	f.clusterFlags.add(c)
+	f.outputFlag.add(c)
+	c.Flags().BoolVar(&f.check, "check", false, "exit with 4 unless the cluster is healthy; with --watch, as soon as it is not")
+	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "keep showing the status until Ctrl-C; into a file or as JSON, only when it changes")
+	c.Flags().DurationVar(&f.interval, "interval", time.Second, "pause between the updates of --watch")
 	return c
+}
+
+// fetch connects to the scheduler, and returns the status.
+func (f *statusFlags) fetch() (status *clusterStatus, err error) {
+	err = f.withScheduler(func(ctx context.Context, s *scheduler.Client) error {
+		status, err = f.inspect(ctx, s)
+		return err
+	})
+	return status, err
 }
 
 // check returns an error unless the cluster is healthy.
@@ -116,7 +146,7 @@ func (s *clusterStatus) check() error {
 	return &notMet{fmt.Sprintf("cluster %d is %s", s.ClusterID, s.Summary)}
 }
 
-func (f *clusterFlags) inspect(ctx context.Context, s *scheduler.Client) (*clusterStatus, error) {
+func (f *statusFlags) inspect(ctx context.Context, s *scheduler.Client) (*clusterStatus, error) {
 	report, err := f.fetchHealth(ctx, s)
 	if err != nil {
 		return nil, err
@@ -125,7 +155,10 @@ func (f *clusterFlags) inspect(ctx context.Context, s *scheduler.Client) (*clust
 	if err != nil {
 		return nil, err
 	}
-	regions, err := s.ScanRegions(ctx, nil, nil, shownRegions)
+	var regions []*scheduler.Region
+	if f.json() {
+		regions, err = s.ScanRegions(ctx, nil, nil, shownRegions)
+	}
 	if err != nil && !errors.As(err, new(*scheduler.NotBootstrapped)) {
 		return nil, err
 	}
@@ -146,14 +179,15 @@ func newStatus(id uint64, k kind.Kind, report *health.Report, regions []*schedul
 		ClusterID: id, Healthy: report.Healthy, Summary: report.Summary, Replicas: report.Replicas,
 		Stores: []storeStatus{}, Regions: []regionStatus{}, Kind: string(cmp.Or(k, kind.Raw)),
 		IDText: strconv.FormatUint(id, 10), Starting: report.Starting, Counts: report.Counts, Marked: report.Marked,
+		Warnings: append([]string{}, report.Warnings...),
 	}
 	down := make(map[uint64]bool)
 	for i := range report.Stores {
 		x := &report.Stores[i]
-		down[x.ID] = x.State == health.Disconnected
+		down[x.ID] = x.State == health.Disconnected || x.State == health.Silent
 		line := storeStatus{
 			ID: x.ID, Addr: x.Addr, StatusAddr: x.StatusAddr, State: string(x.State), Version: x.Version, Regions: x.Regions, Leaders: x.Leaders,
-			HeardAgo: x.HeardAgo, Leaving: x.Leaving, DiskFull: x.DiskFull, Busy: x.Busy, judged: x.State,
+			HeardAgo: x.HeardAgo, Leaving: x.Leaving, DiskFull: x.DiskFull, Busy: x.Busy, RepairIn: x.RepairIn, Repair: x.Repair, judged: x.State,
 		}
 		if x.Leaving {
 			line.State = "offline"
@@ -214,15 +248,24 @@ func (s *clusterStatus) print(w io.Writer) error {
 		fmt.Fprintf(w, "; level %d needs an upgrade of these stores: %s", kind.Level, ids(s.Older))
 	}
 	fmt.Fprintln(w, ".")
-	switch {
-	case len(s.Marked) > 0:
+	for i := range s.Stores {
+		if x := &s.Stores[i]; x.Repair != "" {
+			fmt.Fprintf(w, "store %d %s: %s.\n", x.ID, downWords[x.judged], x.Repair)
+		}
+	}
+	for _, text := range s.Warnings {
+		fmt.Fprintf(w, "warning: %s\n", text)
+	}
+	if len(s.Marked) > 0 {
 		fmt.Fprintln(w)
 		s.printMarked(w)
-	case len(s.Regions) > 0:
-		fmt.Fprintln(w)
-		s.printRegions(w)
 	}
 	return nil
+}
+
+// downWords completes a sentence about a store that is down.
+var downWords = map[health.StoreState]string{
+	health.Silent: "does not answer", health.Disconnected: "does not answer", health.Stopping: "has stopped",
 }
 
 // describe returns the store's state for the table.
@@ -247,22 +290,10 @@ func (s *clusterStatus) printMarked(w io.Writer) {
 		t.AppendRow(table.Row{r.ID, s.keys().from(r.StartKey), s.keys().to(r.EndKey), r.Problem, r.Leader, ids(r.Stores), r.Why})
 	}
 	t.Render()
-	if len(s.Marked) == health.MaxMarked {
-		fmt.Fprintf(w, "(the worst %d regions)\n", health.MaxMarked)
+	if c := s.Counts; len(s.Marked) == health.MaxMarked || len(s.Marked) < max(c.Short+c.WithoutMajority, c.WithoutLeader) {
+		fmt.Fprintf(w, "(the worst %d regions)\n", len(s.Marked))
 	}
 	fmt.Fprintln(w, "flotilla region list shows all regions.")
-}
-
-func (s *clusterStatus) printRegions(w io.Writer) {
-	t := newTable(w, "region", "from", "to", "epoch", "leader", "stores", "down", "pending")
-	for i := range s.Regions {
-		r := &s.Regions[i]
-		t.AppendRow(table.Row{r.ID, cmp.Or(r.From, noLowerBound), cmp.Or(r.To, noUpperBound), r.Epoch, r.Leader, ids(r.Stores), ids(r.Down), ids(r.Pending)})
-	}
-	t.Render()
-	if len(s.Regions) < s.Counts.Regions {
-		fmt.Fprintf(w, "(the first %d of %d regions)\n", len(s.Regions), s.Counts.Regions)
-	}
 }
 
 func ids(list []uint64) string {

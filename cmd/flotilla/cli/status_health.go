@@ -45,6 +45,17 @@ func (f *clusterFlags) fetchHealth(ctx context.Context, s *scheduler.Client) (*h
 	}
 }
 
+// warnOfLocations prints the scheduler's warnings after a change of location labels. The change has
+// succeeded, so a failure to fetch them is no error.
+func (a *app) warnOfLocations(ctx context.Context, api *admin.Client) {
+	var report health.Report
+	if _, err := api.Health(ctx, &report); err == nil {
+		for _, text := range report.Warnings {
+			a.notef("warning: %s", text)
+		}
+	}
+}
+
 // computeHealth computes the health report for a scheduler that is too old to serve one. Such a
 // scheduler reports neither full disks nor whether it has just started.
 func computeHealth(ctx context.Context, s *scheduler.Client, bootstrapped bool, now time.Time) (*health.Report, error) {
