@@ -94,10 +94,9 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 		r.latest.Store(withoutTraffic(*stats))
 		r.recover(r.latest.Load(), resp.RecoveryPlan)
 	}
-	if errors.As(err, new(*client.StoreRemoved)) && stats.RegionCount > 0 {
-		// The store was declared lost while it was cut off, and its regions run without it. It must not
-		// serve clients that still reach it.
-		r.fail(&Removed{Store: stats.StoreId})
+	if errors.As(err, new(*client.StoreRemoved)) {
+		r.onRemoved(ctx, stats)
+		return nil
 	}
 	if errors.As(err, new(*client.StoreNotFound)) {
 		return r.registerAgain(ctx)
