@@ -21,6 +21,7 @@ import (
 type roleFlags struct {
 	file         string
 	print, check bool
+	output       outputFlag
 	sets         []string
 	keys         map[string]string // flag to key
 	aliases      map[string]string // variable to key, in addition to the variables named after keys
@@ -32,6 +33,7 @@ func (r *roleFlags) add(c *cobra.Command, keys map[string][2]string) {
 	f.StringVarP(&r.file, "config", "C", "", "configuration file, TOML")
 	f.BoolVar(&r.print, "print-config", false, "print the effective configuration and exit")
 	f.BoolVar(&r.check, "check-config", false, "validate the configuration and exit")
+	r.output.addLocal(c, "for --print-config and --check-config: table or json")
 	f.StringArrayVar(&r.sets, "set", nil, "set any key, as section.key=value; can be repeated")
 	r.keys = make(map[string]string)
 	for flag, key := range keys {
@@ -71,6 +73,9 @@ type roleConfig interface {
 // load fills target, which holds the defaults, and validates it. done reports whether the flags
 // asked only to print or validate the configuration.
 func (r *roleFlags) load(c *cobra.Command, out *app, target roleConfig) (done bool, err error) {
+	if c.Flags().Changed("output") && !r.print && !r.check {
+		return true, &usageError{errors.New("--output is only for --print-config and --check-config; the key log.format sets the format of the log")}
+	}
 	layers := config.Layers{File: r.file, Environ: os.Environ(), Aliases: r.aliases, Newer: newerKeys}
 	for _, flag := range slices.Sorted(maps.Keys(r.keys)) { // for a stable order of errors
 		if c.Flags().Changed(flag) {
@@ -91,26 +96,14 @@ func (r *roleFlags) load(c *cobra.Command, out *app, target roleConfig) (done bo
 	if places != nil {
 		wrong = append(wrong, locate(target.Validate(), places, wrong)...)
 	}
-	if len(wrong) > 0 {
-		sortByLine(wrong)
-		return r.print || r.check, &badConfig{wrong}
-	}
+	sortByLine(wrong)
 	switch {
+	case r.check && !r.print:
+		return true, out.checkConfig(target, places, wrong, r.output.json())
+	case len(wrong) > 0:
+		return r.print, &badConfig{wrong}
 	case r.print:
-		text, err := config.Print(inForce(target))
-		if err == nil {
-			_, err = out.out.Write(text)
-		}
-		return true, err
-	case r.check:
-		if err := target.CheckFiles(); err != nil {
-			if wrong := locate(err, places, nil); len(wrong) > 0 {
-				err = &badConfig{wrong}
-			}
-			return true, err
-		}
-		_, err := fmt.Fprintln(out.err, "the configuration is valid")
-		return true, err
+		return true, out.printConfig(inForce(target), r.output.json())
 	}
 	return false, nil
 }
