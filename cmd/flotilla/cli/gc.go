@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -54,7 +55,11 @@ func (a *app) gcRun(f *regionFlags) *cobra.Command {
 				if err := a.printAnswer(f, raw, func() { printGC(a.out, state) }); err != nil || state.Failure == "" {
 					return err
 				}
-				return &advised{errors.New("the round failed, and the scheduler will retry it"), "flotilla status"}
+				try := "flotilla status"
+				if len(state.Stuck) > 0 && strings.Contains(state.Failure, fmt.Sprint(state.Stuck[0].Start.Timestamp)) {
+					try = fmt.Sprintf("flotilla txn end %d --dry-run", state.Stuck[0].Start.Timestamp)
+				}
+				return &advised{errors.New("the round failed, and the scheduler will retry it"), try}
 			})
 		},
 	}

@@ -24,9 +24,15 @@ func printGC(w io.Writer, s *admin.GC) {
 	fmt.Fprintf(w, "safe point:       %s\nstores delete to: %s\n", momentText(s.TxnSafePoint), momentText(s.CollectPoint))
 	if h := s.HeldBy; h != nil {
 		fmt.Fprintf(w, "held by:          %s\nheld since:       %s; expires: %s\n", holdLine(h), wallTime(h.Since), expiry(h))
+		if len(s.HeldKey) > 0 {
+			fmt.Fprintf(w, "live transaction: %s\n", lockedKeyText(h.At, s.HeldKey))
+		}
 	}
 	if s.Failure != "" {
 		fmt.Fprintf(w, "failing since:    %s (%s): %s\n", wallTime(s.FailingSince), count(s.Failures, "round"), s.Failure)
+	}
+	for _, t := range s.Stuck {
+		fmt.Fprintf(w, "cannot be ended:  transaction %s\n", lockedKeyText(t.Start, t.Key))
 	}
 	if len(s.Holds) == 0 {
 		return
@@ -37,6 +43,10 @@ func printGC(w io.Writer, s *admin.GC) {
 		t.AppendRow(table.Row{h.Name, h.Kind, wallTime(h.At.Time), wallTime(h.Since), h.From, expiry(&h)})
 	}
 	t.Render()
+}
+
+func lockedKeyText(start admin.Moment, key []byte) string {
+	return fmt.Sprintf("%d locks key %s; see flotilla txn end %[1]d --dry-run", start.Timestamp, printable(key))
 }
 
 func momentText(m admin.Moment) string {

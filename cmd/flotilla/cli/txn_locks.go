@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -32,8 +31,9 @@ func (a *app) txnLocks(f *kvFlags) *cobra.Command {
 		Short: "List the transactions that hold locks, and what ends them",
 		Long: `List the transactions that hold locks on the keys from FROM up to TO, the oldest first.
 
-Without --resolve this changes nothing. --resolve reads the locked keys of the listed transactions
-that are no longer alive, which ends their locks as any reader would. Live transactions continue.
+Without --resolve this changes nothing. --resolve ends the locks of the listed transactions that are
+no longer alive, as any reader would. Live transactions continue. It goes on after a transaction that
+it cannot end, names it, and exits with 4; flotilla txn end forces the end of such a transaction.
 After a time-out, run it again: it continues with the locks that remain.`,
 		Example: "  flotilla txn locks --older-than 1m\n  flotilla txn locks --older-than 1m --resolve",
 		Args:    cobra.MaximumNArgs(2),
@@ -75,16 +75,20 @@ func (a *app) listLocks(ctx context.Context, c *client.Client, f *kvFlags, q loc
 		}
 		holders[i].Locks = g.count
 	}
+	ended, failed := 0, error(nil)
+	if q.resolve {
+		ended, failed = resolveLocks(ctx, c, locks, holders)
+	}
 	if err := a.printHolders(f, holders, q); err != nil {
 		return err
 	}
 	if omitted > 0 {
 		a.notef("newer transactions hold %s more; --limit 0 lists all", count(omitted, "lock"))
 	}
-	if q.resolve {
-		return a.resolveLocks(ctx, c, locks, holders)
+	if failed != nil || !q.resolve {
+		return failed
 	}
-	return nil
+	return a.reportResolved(ended, holders)
 }
 
 // lockGroup summarizes the locks of one transaction.
@@ -161,60 +165,4 @@ func (a *app) printHolders(f *kvFlags, holders []lockHolder, q lockQuery) error 
 		a.printf("--resolve ends the locks of the transactions that are no longer alive.\n")
 	}
 	return nil
-}
-
-// resolveLocks reads the keys that the holders have locked, unless a holder is alive. Then it
-// counts the locks that remain.
-func (a *app) resolveLocks(ctx context.Context, c *client.Client, locks iter.Seq2[client.Lock, error], holders []lockHolder) error {
-	const batch = 256
-	ended, before := map[client.Timestamp]bool{}, 0
-	for _, h := range holders {
-		if h.State != txnAlive {
-			ended[client.Timestamp(h.Start)] = true
-			before += h.Locks
-		}
-	}
-	var keys [][]byte
-	for l, err := range locks {
-		if err == nil && ended[l.Start] {
-			if keys = append(keys, l.Key); len(keys) == batch {
-				keys, err = nil, readKeys(ctx, c, keys)
-			}
-		}
-		if err != nil {
-			return err
-		}
-	}
-	if err := readKeys(ctx, c, keys); err != nil {
-		return err
-	}
-	left := 0
-	for l, err := range locks {
-		if err != nil {
-			return err
-		}
-		if ended[l.Start] {
-			left++
-		}
-	}
-	a.notef("resolved %s", count(max(0, before-left), "lock"))
-	if left > 0 {
-		return &advised{&notMet{"reading did not end " + count(left, "lock")},
-			"flotilla txn locks again; a lock that changes no value does not block readers, and the next writer of its key ends it"}
-	}
-	return nil
-}
-
-// readKeys reads keys and drops their values. It divides keys whose values exceed one response.
-func readKeys(ctx context.Context, c *client.Client, keys [][]byte) error {
-	err := c.View(ctx, func(tx *client.Tx) error {
-		_, err := tx.BatchGet(ctx, keys)
-		return err
-	})
-	if half := len(keys) / 2; half > 0 && errors.As(err, new(*client.Refused)) {
-		if err = readKeys(ctx, c, keys[:half]); err == nil {
-			err = readKeys(ctx, c, keys[half:])
-		}
-	}
-	return err
 }

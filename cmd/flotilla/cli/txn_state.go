@@ -18,7 +18,7 @@ const (
 
 // lockEnds says what ends the locks of a transaction in each state.
 var lockEnds = map[string]string{
-	txnAlive:      "its client commits or rolls back, and may extend the time until then; writers of its keys wait",
+	txnAlive:      "its client commits or rolls back, and may extend the time until then; writers of its keys wait; flotilla txn end forces its end",
 	txnExpired:    "the next client that meets one of its locks, or the next round of garbage collection, completes an async commit that has locked all keys, or else rolls the transaction back",
 	txnCommitted:  "the next client that meets one of its locks commits that key, and the next round of garbage collection commits all",
 	txnRolledBack: "the next client that meets one of its locks removes that lock, and the next round of garbage collection removes all",
@@ -35,6 +35,10 @@ type lockHolder struct {
 	Expires string  `json:"expires,omitempty"`
 	Commit  uint64  `json:"commit_ts,string,omitempty"`
 	EndedBy string  `json:"ended_by"`
+
+	// Remaining counts the locks that --resolve could not end, and Unresolved says why.
+	Remaining  int    `json:"remaining_locks,omitempty"`
+	Unresolved string `json:"unresolved,omitempty"`
 }
 
 // holderOf returns the transaction of a lock. It reads the primary key's history, because asking
