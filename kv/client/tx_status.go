@@ -90,7 +90,7 @@ func (c *Client) endAsyncCommit(ctx context.Context, check checkCommand, primary
 		return &resolveCommand{keys: keysOf(items), start: check.start, commit: found.commit, decided: decided}
 	})
 	if decided && errors.Is(err, ErrConflict) {
-		reason := fmt.Sprintf("transaction %d is committed on one key and rolled back on another, so only flotilla txn end can end it", check.start)
+		reason := fmt.Sprintf("transaction %d is committed on one key and rolled back on another; see flotilla txn end", check.start)
 		err = &Refused{Op: "resolve lock", Reason: reason}
 	}
 	return txStatus{commit: found.commit, bySecondaries: true}, err

@@ -26,6 +26,8 @@ var SafePoints = []Mutant{
 		"EndLocks(ctx, upTo, published.Overdue(r))", "EndLocks(ctx, upTo, upTo)"},
 	{"dead-locks-stay", "the locks of a dead client stay until the safe point reaches them", "scheduler/gc/round.go",
 		"\tc.endDeadLocks(ctx, r)\n", ""},
+	{"dead-locks-behind-stuck", "one stuck transaction keeps a round from the younger locks", "scheduler/gc/round.go",
+		"err == nil || errors.As(err, new(stuck))", "err == nil || errors.Is(err, context.Canceled)"},
 	{"dead-locks-and-live", "the pass over young locks rolls live transactions back", "scheduler/gc/round.go",
 		"EndLocks(limited, r.Now, 0)", "EndLocks(limited, r.Now, r.Now)"},
 	{"dead-locks-endless", "a pass over young locks that hangs stops the rounds", "scheduler/gc/round.go",
