@@ -6,8 +6,8 @@ import (
 	"math"
 	"net"
 	"net/http"
-	"time"
 
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
@@ -60,11 +60,11 @@ func setHold(r *http.Request, c *gc.Collector) (any, error) {
 	if err := readBody(r, "a hold", &req); err != nil {
 		return nil, err
 	}
-	ttl, err := time.ParseDuration(req.TTL)
+	ttl, err := quantity.ParseDuration(req.TTL)
 	if req.TTL == "forever" {
 		ttl = safepoint.Forever
 	} else if err != nil {
-		return nil, badRequest("ttl %q is not a duration such as 24h, or forever", req.TTL)
+		return nil, badRequest("ttl %q is not a duration such as 24h or 7d, or forever", req.TTL)
 	}
 	from, _, _ := net.SplitHostPort(r.RemoteAddr) // empty if the address has another form
 	var h safepoint.Hold

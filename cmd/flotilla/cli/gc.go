@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 )
@@ -73,8 +73,10 @@ func (a *app) gcHold(f *regionFlags) *cobra.Command {
 		Short: "Set, move or renew a barrier, which keeps a time and all later ones readable",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			if ttl, err := time.ParseDuration(req.TTL); req.TTL != "forever" && (err != nil || ttl <= 0) {
-				return &usageError{fmt.Errorf("--ttl %q is not a positive duration such as 24h, or forever", req.TTL)}
+			if ttl, err := quantity.ParseDuration(req.TTL); err == nil && ttl > 0 {
+				req.TTL = ttl.String() // schedulers of earlier releases know no days
+			} else if req.TTL != "forever" {
+				return &usageError{fmt.Errorf("--ttl %q is not a positive duration such as 24h or 7d, or forever", req.TTL)}
 			}
 			return f.withAPI(func(ctx context.Context, api *admin.Client) error {
 				state, _, err := api.GC(ctx)
