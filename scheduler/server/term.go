@@ -45,6 +45,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	var loops sync.WaitGroup
 	loops.Go(func() { t.coordinator.Run(ctx) })
 	loops.Go(func() { t.gc.Run(ctx) })
+	loops.Go(func() { s.probeStores(ctx, t.cluster) })
 	t.cluster.Run(ctx)
 	loops.Wait()
 	s.term.Store(nil)
