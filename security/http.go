@@ -13,17 +13,22 @@ import (
 )
 
 // Guard passes GET and HEAD to next, and other requests only if an administrator sends them. It
-// wraps a whole port, so that a new route cannot be open by accident.
+// wraps a whole port, so that a new route cannot be open by accident. It includes GuardOrigin.
 func (t *TLS) Guard(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return GuardOrigin(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet || r.Method == http.MethodHead || t.HTTPAllowed(r, Admin) {
 			next.ServeHTTP(w, r)
 			return
 		}
-		w.Header().Set("Content-Type", "application/json; charset=utf-8")
-		w.WriteHeader(http.StatusForbidden)
-		_, _ = io.WriteString(w, `{"error": "only for administrators"}`+"\n") // or the caller has gone
-	})
+		forbid(w, "only for administrators")
+	}))
+}
+
+// forbid rejects a request. why needs no escaping in JSON.
+func forbid(w http.ResponseWriter, why string) {
+	w.Header().Set("Content-Type", "application/json; charset=utf-8")
+	w.WriteHeader(http.StatusForbidden)
+	_, _ = io.WriteString(w, `{"error": "`+why+`"}`+"\n") // or the caller has gone
 }
 
 type stateKey struct{}
