@@ -57,6 +57,7 @@ func (c *Client) Do(ctx context.Context, method, path string, body, result any) 
 	if err != nil {
 		return nil, err
 	}
+	req.Header.Set("User-Agent", "flotilla") // a scheduler takes Go's default for the first release
 	resp, err := c.send(req)
 	if err != nil {
 		return nil, err

@@ -80,8 +80,9 @@ func fromPDClient(r *http.Request) bool {
 	return r.Header.Get("X-Caller-ID") != "" || r.Header.Get("Component") != ""
 }
 
-// fromFirstRelease reports whether a request may come from the first release's flotilla, which has
-// Go's default user agent. Its region show --key sends hexadecimal without ?format=hex.
+// fromFirstRelease reports whether a request for a key may come from the first release's flotilla,
+// or from a program in Go that was written for that release. They send hexadecimal digits, with
+// Go's default user agent and no ?format. Nothing else distinguishes them from later programs.
 func fromFirstRelease(r *http.Request) bool {
-	return r.UserAgent() == "Go-http-client/1.1" && !fromPDClient(r)
+	return r.UserAgent() == "Go-http-client/1.1" && !fromPDClient(r) && !r.URL.Query().Has("format") && !strings.Contains(r.URL.EscapedPath(), "%")
 }

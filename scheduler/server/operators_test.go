@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/proto/refusal"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator/operatortest"
 )
@@ -199,10 +200,14 @@ func TestOperatorsByHTTP(t *testing.T) {
 	}{
 		{w, "m", id}, {w, "%6d+%2F%00", id}, {w, "l%2F..%2Fm", left}, {w, "6d", left}, {w, "6d?format=hex", id}, {w, "6d?format=raw", left},
 		{released, "6d", id}, {released, "6c", left}, {released, "zz", id}, {released, "6c?format=hex", left},
+		{released, "6D", id}, {released, "6d?format=raw", left}, {released, "%36d", left},
 	} {
 		x.by.call("GET", "/pd/api/v1/region/key/"+x.key, nil, 200, &region)
 		require.Equal(t, x.want, region.ID, x.key)
 	}
+	_, err := admin.NewClient(w.base, http.DefaultClient.Do).Do(t.Context(), "GET", "/pd/api/v1/region/key/6d", nil, &region)
+	require.NoError(t, err)
+	require.Equal(t, left, region.ID, "our own client is not taken for the first release")
 	w.call("GET", "/pd/api/v1/region/key/m", nil, 200, &region)
 	require.Equal(t, id, region.ID)
 	require.Equal(t, "6D", region.StartKey)
