@@ -83,6 +83,8 @@ func (s *State) SetHold(now uint64, h Hold, ttl time.Duration) (Hold, error) {
 	}
 	i, found := slices.BinarySearchFunc(s.Holds, h, compareHolds)
 	switch {
+	case !found && strings.ContainsFunc(h.Name, func(r rune) bool { return unicode.Is(unicode.Cf, r) }): // earlier releases stored such names
+		return Hold{}, Refuse(Invalid, "the name %q has an invisible character", h.Name)
 	case ttl < time.Millisecond:
 		return Hold{}, Refuse(Invalid, "%s %q needs a positive time to live", h.Kind, h.Name)
 	case h.At > after(now, maxAhead):
