@@ -46,6 +46,10 @@ type Config struct {
 	// them to add it, and ignores InitialCluster. Ignored once the member has data.
 	Join string `toml:"join"`
 
+	// MovedMembers lists the members' new addresses as name=peer-url, comma separated. It is needed
+	// when they all move at once. Ignored once the cluster has recorded this member's peer URL.
+	MovedMembers string `toml:"moved-members"`
+
 	// StatusAddr serves metrics, health and the HTTP API; empty switches it off.
 	// PD has these on its client port.
 	StatusAddr string `toml:"status-addr"`
@@ -133,6 +137,14 @@ func (c *Config) peerURL() string {
 		return alonePeerURL
 	}
 	return strings.TrimSuffix(cmp.Or(c.AdvertisePeerURLs, c.PeerURLs), "/")
+}
+
+// scheme returns the scheme of all URLs of members.
+func (c *Config) scheme() string {
+	if c.Security.Enabled() {
+		return "https"
+	}
+	return "http"
 }
 
 func (c *Config) timing() (tick, election time.Duration) {

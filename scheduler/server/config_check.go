@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -28,6 +30,7 @@ func (c *Config) Validate() error {
 	before := bad.Len()
 	c.checkURLs(&bad)
 	c.checkMembers(&bad)
+	c.checkMovedMembers(&bad)
 	if bad.Len() == before {
 		c.checkEtcd(&bad)
 	}
@@ -57,7 +60,11 @@ func (c *Config) CheckFiles() error {
 }
 
 func (c *Config) checkIdentity(bad *complaint.List) {
-	bad.When(wrongName(c.Name) != "", "name", "%s", wrongName(c.Name))
+	wrong := wrongNewName(c.Name)
+	if dataDirAt(c.DataDir).hasData() { // startEtcd checks whether the name is new
+		wrong = wrongName(c.Name)
+	}
+	bad.When(wrong != "", "name", "%s", wrong)
 	bad.When(c.DataDir == "", "data-dir", "must not be empty")
 	c.Log.Check(bad.Add)
 }
@@ -122,6 +129,8 @@ func (c *Config) checkMembers(bad *complaint.List) {
 			bad.Add("initial-cluster", "%q is not name=url", entry)
 		} else if why := c.wrongURL(u); why != "" {
 			bad.Add("initial-cluster", "%s", why)
+		} else if why := wrongNewName(name); why != "" && !hasData && name != c.Name && c.InitialClusterState == "new" {
+			bad.Add("initial-cluster", "%s", why)
 		}
 		for other, known := range members {
 			bad.When(known == u && !hasData, "initial-cluster", "%s=%s,%s=%s are two members at one URL", other, known, name, u)
@@ -136,6 +145,42 @@ func (c *Config) checkMembers(bad *complaint.List) {
 	case bad.Len() == 0 && !hasData && c.InitialClusterState == "new" && elsewhere(own, others):
 		bad.Clash(true, "initial-cluster", []string{"advertise-peer-urls", "peer-urls"}, "%s=%s is this member, which the others reach at %s (advertise-peer-urls, else peer-urls)", c.Name, own, others)
 	}
+}
+
+func (c *Config) checkMovedMembers(bad *complaint.List) {
+	switch moved, err := c.movedMembers(); {
+	case err != nil:
+		bad.Add("moved-members", "%v", err)
+	case len(moved) == 0:
+	case c.single() || moved[c.Name] != c.peerURL():
+		bad.Clash(true, "moved-members", []string{"name", "advertise-peer-urls", "peer-urls"},
+			"must list this member, %q, with its peer URL (advertise-peer-urls, else peer-urls); leave it out once the members have moved", c.Name)
+	case c.Join == "" && c.RecoverClusterID == 0 && !dataDirAt(c.DataDir).hasData():
+		bad.Add("moved-members", "data directory %s holds no data: give this member's directory, or start it with --join", c.DataDir)
+	}
+}
+
+// movedMembers returns the peer URLs of MovedMembers by name.
+func (c *Config) movedMembers() (map[string]string, error) {
+	moved := make(map[string]string)
+	if c.MovedMembers == "" {
+		return moved, nil
+	}
+	for entry := range strings.SplitSeq(c.MovedMembers, ",") {
+		name, u, ok := strings.Cut(strings.TrimSuffix(entry, "/"), "=")
+		switch {
+		case !ok || name == "":
+			return nil, fmt.Errorf("%q is not name=url", entry)
+		case c.wrongURL(u) != "":
+			return nil, errors.New(c.wrongURL(u))
+		case moved[name] != "":
+			return nil, fmt.Errorf("names %q twice", name)
+		case slices.Contains(slices.Collect(maps.Values(moved)), u):
+			return nil, fmt.Errorf("has two members at one URL, %s", u)
+		}
+		moved[name] = u
+	}
+	return moved, nil
 }
 
 // elsewhere reports whether two URLs cannot lead to the same port. It resolves no names.
@@ -183,7 +228,18 @@ func (c *Config) checkSizes(bad *complaint.List) {
 	bad.When(c.QuotaBackendBytes < 16<<20 || c.QuotaBackendBytes > 64<<30, "quota-backend-bytes", "%v is not between 16MiB and 64GiB", c.QuotaBackendBytes)
 }
 
-// wrongName returns why a member's name is invalid, empty if it is valid.
+// plainName matches the names that need no quoting in a shell, and are no flag or special path.
+var plainName = regexp.MustCompile(`^[\pL\pN_][\pL\pM\pN_.:/@+-]{0,254}$`)
+
+// wrongNewName returns why a member cannot take a name, empty if it can.
+func wrongNewName(name string) string {
+	if wrongName(name) == "" && !plainName.MatchString(name) {
+		return fmt.Sprintf("%q is not a member's name: use up to 255 letters, digits and _-.:/@+, and begin with a letter or digit", name)
+	}
+	return wrongName(name)
+}
+
+// wrongName is like wrongNewName for a name that an earlier release may have accepted.
 func wrongName(name string) string {
 	if name == "" || strings.ContainsAny(name, "=, \t\n") {
 		return fmt.Sprintf("%q must not be empty or contain '=', ',' or spaces", name)
@@ -194,10 +250,7 @@ func wrongName(name string) string {
 // wrongURL returns why a URL is invalid, empty if it is valid.
 func (c *Config) wrongURL(text string) string {
 	u, err := url.Parse(text)
-	scheme := "http"
-	if c.Security.Enabled() {
-		scheme = "https"
-	}
+	scheme := c.scheme()
 	switch {
 	case strings.Contains(text, ","):
 		return "more than one URL is not offered"

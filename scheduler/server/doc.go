@@ -16,6 +16,7 @@
 //
 // A member without data joins a cluster (join.go), or makes sure that its own is new (founding.go).
 // The leader changes the members (membership.go) and hands over (leader.go), as seats.go decides.
+// A member with a new peer URL has it recorded before it serves (member_move.go).
 // Followers forward (forward.go, forward_http.go).
 //
 // Invariants: only errors.go makes protocol errors; a call of another

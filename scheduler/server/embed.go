@@ -3,21 +3,25 @@ package server
 import (
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"log/slog"
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/pkg/errors"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3client"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -34,22 +38,27 @@ type etcdMember struct {
 	peers  *peerPort
 }
 
-// startEtcd starts the member, which publishes clientURL. It serves once awaitReady returns.
-func startEtcd(c *Config, dir *dataDir, clientURL string, noSync bool, log *slog.Logger) (m *etcdMember, err error) {
+// startEtcd starts the member, which publishes its client URL. It serves once awaitReady returns.
+func (s *Server) startEtcd(c *Config) (m *etcdMember, err error) {
+	dir, log := s.dir, s.log
 	defer func() {
 		// etcd panics on files it cannot read.
 		if why := recover(); why != nil {
 			m, err = nil, dir.Damagedf("%v", why)
 		}
 	}()
-	if err := checkDatabase(dir.etcd()); err != nil {
+	var names []string
+	if err := checkDatabase(dir.etcd(), func(name string) { names = append(names, name) }); err != nil {
 		return nil, dir.Damagedf("%v", err)
 	}
-	cfg, err := etcdConfig(c, dir.etcd(), clientURL, log)
+	if why := wrongNewName(c.Name); why != "" && len(names) > 0 && !slices.Contains(names, c.Name) {
+		return nil, &complaint.Bad{Of: "scheduler", Key: "name", Why: why}
+	}
+	cfg, err := etcdConfig(c, dir.etcd(), s.clientURL, log)
 	if err != nil {
 		return nil, err
 	}
-	cfg.UnsafeNoFsync = noSync
+	cfg.UnsafeNoFsync = s.host.NoSync
 	peers, err := takePeerPort(c, cfg, log)
 	if err != nil {
 		return nil, err
@@ -63,16 +72,18 @@ func startEtcd(c *Config, dir *dataDir, clientURL string, noSync bool, log *slog
 	if err != nil {
 		return nil, errors.Wrapf(err, "data directory %s: start etcd", c.DataDir)
 	}
-	if err := peers.serve(e, log); err != nil {
+	started := &etcdMember{Etcd: e, peers: peers}
+	if err := peers.serve(e, mover{s, started}.routes, log); err != nil {
 		e.Close()
 		return nil, err
 	}
-	return &etcdMember{Etcd: e, client: v3client.New(e.Server), peers: peers}, nil
+	started.client = v3client.New(e.Server)
+	return started, nil
 }
 
 // checkDatabase reads etcd's database before etcd does, which panics on damage, also on
-// goroutines of its own.
-func checkDatabase(dir string) error {
+// goroutines of its own. It passes the name of each member to found.
+func checkDatabase(dir string, found func(name string)) error {
 	path, log := filepath.Join(dir, "member", "snap", "db"), filepath.Join(dir, "member", "wal")
 	file, err := os.Open(path)
 	if os.IsNotExist(err) {
@@ -94,6 +105,12 @@ func checkDatabase(dir string) error {
 		switch {
 		case bucket == "meta" && string(key) == "consistent_index" && len(value) == 8:
 			applied = binary.BigEndian.Uint64(value)
+		case bucket == "members":
+			var member membership.Member
+			if err := json.Unmarshal(value, &member); err != nil {
+				return errors.Wrapf(err, "member %q", key)
+			}
+			found(member.Name)
 		case bucket == "key":
 			return checkRevision(key, value)
 		}

@@ -44,11 +44,15 @@ func (s *Server) forwarding(local http.Handler) http.Handler {
 			err = s.forward(r.Context(), &s.forwarded, maxForwarded, func(ctx context.Context) error { return s.proxy(ctx, leader, w, r) })
 		}
 		if err != nil {
-			w.Header().Set("Content-Type", "application/json; charset=utf-8")
-			w.WriteHeader(http.StatusServiceUnavailable)
-			_ = json.NewEncoder(w).Encode(admin.Error{Message: status.Convert(err).Message()}) // or the caller has gone
+			replyJSON(w, http.StatusServiceUnavailable, admin.Error{Message: status.Convert(err).Message()})
 		}
 	})
+}
+
+func replyJSON(w http.ResponseWriter, code int, v any) {
+	w.Header().Set("Content-Type", "application/json; charset=utf-8")
+	w.WriteHeader(code)
+	_ = json.NewEncoder(w).Encode(v) // or the caller has gone
 }
 
 // awaitLeader returns the URL to which a request goes, or nil if this member leads.
@@ -67,7 +71,7 @@ func (s *Server) awaitLeader(r *http.Request) (*url.URL, error) {
 			return url.Parse(members.Leader.ClientUrls[0])
 		}
 		if s.env.Sleep(ctx, 10*time.Millisecond) != nil {
-			return nil, errors.Errorf("member %s knows no leader: a majority of the members must run", s.config.Name)
+			return nil, s.noMajority()
 		}
 	}
 	return nil, nil

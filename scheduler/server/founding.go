@@ -17,6 +17,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/probe"
+	"github.com/flotillakv/flotilla/security"
 )
 
 // A member that has lost its directory looks like one that starts for the first time. etcd would
@@ -48,7 +49,7 @@ func (s *Server) openWaitingPort() (*waitingPort, error) {
 		return nil, err
 	}
 	p := &waitingPort{called: env.NewEvent(s.env), founders: s.config.InitialCluster}
-	p.Port = probe.NewPort(l, p)
+	p.Port = probe.NewPort(l, security.GuardOrigin(p))
 	s.task(func() { _ = p.Serve() }) // etcd reports a port that does not work
 	return p, nil
 }

@@ -120,7 +120,8 @@ func (s *Server) retry(warning string, do func(context.Context) error) error {
 	}
 }
 
-// takeSeat makes a learner a voter, and records the peer URL of a member that was alone without one.
+// takeSeat makes a learner a voter, and records the peer URL of a sole voter. For any other member
+// it fails until the recorded URL is right (keepPeerURL).
 func (s *Server) takeSeat(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
@@ -128,9 +129,11 @@ func (s *Server) takeSeat(ctx context.Context) (err error) {
 	switch self := m.Server.Cluster().Member(m.Server.MemberID()); {
 	case self == nil:
 		return errors.New("this member is not in the list of members")
+	case len(m.otherVoters()) > 0 && !(mover{s, m}).leadsHere(ctx, self.PeerURLs[0]):
+		return errors.Errorf("the other members know it at %s, not at %s", self.PeerURLs[0], s.config.peerURL())
 	case self.IsLearner:
 		_, err = m.Server.PromoteMember(ctx, uint64(self.ID))
-	case len(m.Server.Cluster().Members()) == 1 && !s.config.single() && self.PeerURLs[0] != s.config.peerURL():
+	case len(m.otherVoters()) == 0 && !s.config.single() && self.PeerURLs[0] != s.config.peerURL():
 		self.PeerURLs = []string{s.config.peerURL()}
 		_, err = m.Server.UpdateMember(ctx, *self)
 	}

@@ -31,11 +31,15 @@ func (s *Server) members() (*pdpb.GetMembersResponse, error) {
 	if err != nil {
 		return nil, callError(err)
 	}
-	if leader.MemberId == m.id() && !s.Leading() {
+	etcdLeader := uint64(m.Server.Leader())
+	switch {
+	case s.Leading():
+	case leader.MemberId == m.id():
 		return nil, errNoLeader // not ready to serve yet, or its lease may have ended
+	case etcdLeader == 0:
+		return nil, errNoLeader // without a majority the key of a lost leader may stay
 	}
 	resp := &pdpb.GetMembersResponse{Header: s.header(), Leader: leader}
-	etcdLeader := uint64(m.Server.Leader())
 	for _, x := range m.Server.Cluster().Members() {
 		member := &pdpb.Member{
 			Name: x.Name, MemberId: uint64(x.ID), PeerUrls: x.PeerURLs, ClientUrls: x.ClientURLs, BinaryVersion: Version,
@@ -53,6 +57,20 @@ func (s *Server) members() (*pdpb.GetMembersResponse, error) {
 		return nil, errNoLeader // it has just left the cluster
 	}
 	return resp, nil
+}
+
+// noMajority is errNoLeader and errNotStarted for people. gRPC keeps the texts that clients match.
+func (s *Server) noMajority() error {
+	return errors.Errorf("member %s knows no leader: a majority of the members must run", s.config.Name)
+}
+
+// membersForHTTP is like members, with noMajority as its error.
+func (s *Server) membersForHTTP() (*pdpb.GetMembersResponse, error) {
+	list, err := s.members()
+	if !s.config.single() && (errors.Is(err, errNoLeader) || errors.Is(err, errNotStarted)) {
+		err = s.noMajority()
+	}
+	return list, err
 }
 
 func decodeMember(value []byte) (*pdpb.Member, error) {

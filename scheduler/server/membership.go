@@ -71,8 +71,8 @@ func (s roster) Add(ctx context.Context, req admin.JoinRequest) (joined *admin.J
 // admit checks a request to join. It returns the learner that an earlier attempt has left.
 func (s roster) admit(req admin.JoinRequest, members []*membership.Member) (earlier *membership.Member, err error) {
 	switch why := s.config.wrongURL(req.PeerURL); {
-	case wrongName(req.Name) != "":
-		return nil, refuse(http.StatusBadRequest, "name: %s", wrongName(req.Name))
+	case wrongNewName(req.Name) != "":
+		return nil, refuse(http.StatusBadRequest, "name: %s", wrongNewName(req.Name))
 	case why != "":
 		return nil, refuse(http.StatusBadRequest, "peer_url: %s", why)
 	case req.Format < s.dir.currentFormat():

@@ -19,22 +19,23 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// peerPort replaces etcd's TLS between members with that of package security. etcd's own reads
-// the authorities only at startup, and fails every handshake while a certificate and its key do
-// not match. The protocol stays etcd's. A nil peerPort leaves the port to etcd.
+// peerPort serves etcd's protocol between members, behind the TLS and the guard of package security.
+// etcd's own TLS reads the authorities only at startup, and fails every handshake while a
+// certificate and its key do not match. A single member has a nil peerPort.
 type peerPort struct {
-	tls        *security.PeerPort
+	tls        *security.PeerPort  // nil for plaintext
+	raft       *rafthttp.Transport // etcd's connections to the other members
 	listener   net.Listener
 	server     *http.Server
 	transports []*http.Transport
 }
 
-// takePeerPort opens the peer port in the place of etcd, if it uses TLS.
+// takePeerPort opens the peer port in the place of etcd.
 func takePeerPort(c *Config, cfg *embed.Config, log *slog.Logger) (*peerPort, error) {
-	if c.single() || !c.Security.Enabled() {
+	if c.single() {
 		return nil, nil
 	}
-	if len(c.Security.SchedulerCN) == 0 {
+	if c.Security.Enabled() && len(c.Security.SchedulerCN) == 0 {
 		log.Warn("stores' certificates may pass the peer port, and control the cluster: name the members in security.cert-scheduler-cn")
 	}
 	l, tls, err := listenToPeers(c, log)
@@ -43,6 +44,7 @@ func takePeerPort(c *Config, cfg *embed.Config, log *slog.Logger) (*peerPort, er
 	}
 	cfg.ListenPeerUrls = nil
 	return &peerPort{tls: tls, listener: l, server: &http.Server{
+		ConnContext:       security.ConnContext,
 		ReadHeaderTimeout: sniffTimeout, ReadTimeout: 5 * time.Minute, // for a snapshot, as in etcd
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}}, nil
@@ -64,13 +66,33 @@ func listenToPeers(c *Config, log *slog.Logger) (l net.Listener, tls *security.P
 	return l, tls, nil
 }
 
-// serve connects the port to a started etcd.
-func (p *peerPort) serve(e *embed.Etcd, log *slog.Logger) error {
+// serve connects the port to a started etcd. extend adds routes to etcd's.
+func (p *peerPort) serve(e *embed.Etcd, extend func(http.Handler) http.Handler, log *slog.Logger) error {
 	if p == nil {
 		return nil
 	}
+	if p.raft = etcdField[rafthttp.Transport](e.Server, "r.transport"); p.raft == nil {
+		return errors.New("this version of etcd has no transport for Raft")
+	}
+	if err := p.secure(e.Server); err != nil {
+		return err
+	}
+	p.server.Handler = security.GuardOrigin(extend(etcdhttp.NewPeerHandler(e.GetLogger(), e.Server)))
+	go func() {
+		if err := p.server.Serve(p.listener); !errors.Is(err, http.ErrServerClosed) {
+			log.Error("the peer port accepts no more connections", "err", err)
+		}
+	}()
+	return nil
+}
+
+// secure makes etcd dial with the port's TLS, if it has any.
+func (p *peerPort) secure(s *etcdserver.EtcdServer) error {
+	if p.tls == nil {
+		return nil
+	}
 	for _, path := range []string{"peerRt", "r.transport.streamRt", "r.transport.pipelineRt"} {
-		theirs := etcdTransport(e.Server, path)
+		theirs := etcdField[http.Transport](s, path)
 		if theirs == nil {
 			return errors.Errorf("this version of etcd has no HTTP transport %s", path)
 		}
@@ -80,18 +102,12 @@ func (p *peerPort) serve(e *embed.Etcd, log *slog.Logger) error {
 		theirs.RegisterProtocol("https", ours) // safe while theirs is in use
 		p.transports = append(p.transports, ours)
 	}
-	p.server.Handler = etcdhttp.NewPeerHandler(e.GetLogger(), e.Server)
-	go func() {
-		if err := p.server.Serve(p.listener); !errors.Is(err, http.ErrServerClosed) {
-			log.Error("the peer port accepts no more connections", "err", err)
-		}
-	}()
 	return nil
 }
 
-// etcdTransport returns the transport in a private field of etcd, nil if there is none. etcd has
-// no option for its dialer. It sets these fields once, before it returns the server.
-func etcdTransport(s *etcdserver.EtcdServer, path string) *http.Transport {
+// etcdField returns the pointer in a private field of etcd, nil if there is none. etcd has no
+// option for how or where it dials. It sets these fields once, before it returns the server.
+func etcdField[T any](s *etcdserver.EtcdServer, path string) *T {
 	v := reflect.ValueOf(s)
 	for field := range strings.SplitSeq(path, ".") {
 		if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
@@ -101,10 +117,10 @@ func etcdTransport(s *etcdserver.EtcdServer, path string) *http.Transport {
 			v = v.Elem()
 		}
 	}
-	if !v.IsValid() || v.Type() != reflect.TypeFor[*http.Transport]() {
+	if !v.IsValid() || v.Type() != reflect.TypeFor[*T]() {
 		return nil
 	}
-	return (*http.Transport)(v.UnsafePointer())
+	return (*T)(v.UnsafePointer())
 }
 
 // close closes the port. etcd must have stopped, so that its requests end.

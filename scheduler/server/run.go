@@ -3,12 +3,10 @@ package server
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 
 	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -47,7 +45,7 @@ func (s *Server) enter() error {
 
 // openEtcd starts etcd and the tasks that need it.
 func (s *Server) openEtcd(c *Config) error {
-	m, err := startEtcd(c, s.dir, s.clientURL, s.host.NoSync, s.log)
+	m, err := s.startEtcd(c)
 	if err != nil {
 		return err
 	}
@@ -55,15 +53,21 @@ func (s *Server) openEtcd(c *Config) error {
 		s.kv = s.host.wrap(s.kv)
 	}
 	s.etcd.Store(m)
-	votes := func(x *membership.Member) bool { return !x.IsLearner && uint64(x.ID) != m.id() }
 	switch {
 	case m.Server.IsIDRemoved(m.id()):
 		return s.removed()
-	case c.single() && slices.ContainsFunc(m.Server.Cluster().Members(), votes):
+	case c.single() && len(m.otherVoters()) > 0:
 		return &complaint.Bad{Of: "scheduler", Key: "peer-urls", Why: "must be set, because this member's cluster has other members"}
 	}
 	s.task(s.watchEtcd)
 	s.task(s.watchQuota)
+	if !c.single() {
+		s.task(func() {
+			if err := (mover{s, m}).keepPeerURL(); err != nil {
+				s.fail(err)
+			}
+		})
+	}
 	s.task(func() {
 		if err := s.run(m); err != nil {
 			s.fail(err)

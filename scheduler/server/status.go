@@ -35,7 +35,7 @@ func (s *Server) serveStatus() (err error) {
 func (s *Server) statusHandler() http.Handler {
 	return s.forwarding(api.New(api.Options{
 		Gatherer: prometheus.Gatherers{s.reg, prometheus.GathererFunc(gatherProcess)},
-		Members:  s.members,
+		Members:  s.membersForHTTP,
 		Roster:   roster{s},
 		Cluster: func() *cluster.Cluster {
 			if t := s.term.Load(); t != nil {

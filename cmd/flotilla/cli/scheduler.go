@@ -43,6 +43,7 @@ func (a *app) scheduler() *cobra.Command {
 		"advertise-peer-urls":   {"advertise-peer-urls", "URL that other members connect to"},
 		"initial-cluster":       {"initial-cluster", "all members of a new cluster, name=peer-url,..."},
 		"join":                  {"join", "client URLs of a running cluster to join, URL,...; ignored once this member has data"},
+		"moved-members":         {"moved-members", "new addresses of members that have all moved at once, name=peer-url,..."},
 		"status-addr":           {"status-addr", "address for metrics, health checks and profiles"},
 		"recover-cluster-id":    {"recover-cluster-id", "id of the cluster to take over after its scheduler's data is lost; needs an empty data directory"},
 		"log-level":             {"log.level", "debug, info, warn or error; POST /config on the status port changes it while the process runs"},

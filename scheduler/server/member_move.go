@@ -1,0 +1,219 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/pkg/errors"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
+
+	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+// Two members of etcd work together while either knows the other's peer URL. So a member with a
+// new URL still takes part, and nothing would show the mistake until the last one has moved.
+//
+// Such a member asks another to record its URL, and is not ready before. The other one first calls
+// it there. If all have moved, moved-members tells each where to find the others meanwhile.
+
+const (
+	// The routes that the peer port serves beside etcd's.
+	whoRoute  = "/flotilla/member"
+	moveRoute = "/flotilla/move"
+
+	// moveElections is how many election intervals a member tries to record its peer URL.
+	moveElections = 15
+)
+
+// whereabouts identifies a running member of etcd, and the peer URL with which it was started.
+type whereabouts struct {
+	Cluster uint64 `json:"cluster,string"`
+	Member  uint64 `json:"member,string"`
+	PeerURL string `json:"peer_url"`
+}
+
+// mover keeps the recorded peer URLs true.
+type mover struct {
+	*Server
+	m *etcdMember
+}
+
+func (s mover) self() whereabouts {
+	return whereabouts{uint64(s.m.Server.Cluster().ID()), s.m.id(), s.config.peerURL()}
+}
+
+// whoIsAt returns the member that answers at a peer URL.
+func (s mover) whoIsAt(ctx context.Context, url string) (w whereabouts, err error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	_, err = s.peers.api(url).Do(ctx, http.MethodGet, whoRoute, nil, &w)
+	return w, err
+}
+
+// leadsHere reports whether a peer URL is this member's, perhaps under another name.
+func (s mover) leadsHere(ctx context.Context, url string) bool {
+	if url == s.config.peerURL() {
+		return true
+	}
+	w, _ := s.whoIsAt(ctx, url)
+	return w == s.self()
+}
+
+// otherVoters returns the members that can record this one's peer URL.
+func (m *etcdMember) otherVoters() []*membership.Member {
+	return slices.DeleteFunc(m.Server.Cluster().Members(), func(x *membership.Member) bool { return x.IsLearner || uint64(x.ID) == m.id() })
+}
+
+// keepPeerURL has this member's peer URL recorded whenever another one is, until the member closes
+// or must refuse to run. One check at the start is not enough: etcd replays earlier changes from
+// its log, and a change that was given up may still be committed.
+func (s mover) keepPeerURL() error {
+	_, election := s.config.timing()
+	moved, _ := s.config.movedMembers() // Validate has passed
+	settled, told := s.env.Now(), s.env.Now()
+	for pause := time.Duration(0); s.env.Sleep(s.ctx, pause) == nil; {
+		pause = retryPause
+		self, others := s.m.Server.Cluster().Member(s.m.Server.MemberID()), s.m.otherVoters()
+		if self == nil || len(others) == 0 || self.PeerURLs[0] == s.config.peerURL() { // for a sole voter see takeSeat
+			settled = s.env.Now()
+			continue
+		}
+		if err := s.redirect(others, moved); err != nil {
+			return err
+		}
+		err, stored := s.askToMove(others), self.PeerURLs[0]
+		switch now := s.env.Now(); {
+		case err == nil:
+			settled = now
+		case s.leadsHere(s.ctx, stored):
+			settled, pause = now, remindEvery
+		case len(moved) == 0 && now.Sub(settled) > moveElections*election:
+			return notMember("member %s was started with the peer URL %s, but its cluster knows it at %s, and cannot record the change: %v; "+
+				"start it at %[3]s again, or, if the others have moved too, give each the new peer URLs with --moved-members",
+				s.config.Name, s.config.peerURL(), stored, err)
+		case now.Sub(told) > remindEvery:
+			told = now
+			s.log.Warn("the new peer URL is not recorded yet, trying again", "recorded", stored, "new", s.config.peerURL(), "err", err)
+		}
+	}
+	return nil
+}
+
+// redirect makes etcd, and the given copies of the members, use the peer URLs of moved-members.
+func (s mover) redirect(others []*membership.Member, moved map[string]string) error {
+	var names []string
+	for _, x := range s.m.Server.Cluster().Members() {
+		names = append(names, x.Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(moved)) {
+		if name != s.config.Name && !slices.Contains(names, name) {
+			return &complaint.Bad{Of: "scheduler", Key: "moved-members", Why: fmt.Sprintf("the cluster has no member %q: its members are %q", name, names)}
+		}
+	}
+	for _, x := range others {
+		if url := moved[x.Name]; url != "" && url != x.PeerURLs[0] {
+			x.PeerURLs = []string{url}
+			s.m.peers.raft.UpdatePeer(x.ID, x.PeerURLs)
+		}
+	}
+	return nil
+}
+
+// askToMove asks one member after the other to record this one's peer URL.
+func (s mover) askToMove(others []*membership.Member) error {
+	var refusal, silence error
+	for _, x := range others {
+		ctx, cancel := context.WithTimeout(s.ctx, changeTimeout/2)
+		_, err := s.peers.api(x.PeerURLs[0]).Do(ctx, http.MethodPost, moveRoute, s.self(), nil)
+		if errors.As(err, new(*admin.NoRoute)) { // an earlier release, so only this member can check the URL
+			err = s.record(ctx, s.self())
+		}
+		cancel()
+		switch {
+		case err == nil:
+			return nil
+		case errors.As(err, new(*admin.Error)):
+			refusal = err
+		default:
+			silence = errors.Wrap(err, "no other member answers")
+		}
+	}
+	return cmp.Or(refusal, silence)
+}
+
+// record stores the peer URL of a member, if that member answers there.
+func (s mover) record(ctx context.Context, w whereabouts) error {
+	members := s.m.Server.Cluster().Members()
+	i := slices.IndexFunc(members, func(x *membership.Member) bool { return uint64(x.ID) == w.Member })
+	switch why := s.config.wrongURL(w.PeerURL); {
+	case w.Cluster != s.self().Cluster || i < 0:
+		return refuse(http.StatusConflict, "member %s does not know it as a member", s.config.Name)
+	case why != "":
+		return refuse(http.StatusBadRequest, "%s", why)
+	case network.IsWildcard(hostOf(w.PeerURL)):
+		return refuse(http.StatusBadRequest, "other members cannot dial %s: set advertise-peer-urls", w.PeerURL)
+	case members[i].PeerURLs[0] == w.PeerURL:
+		return nil
+	}
+	if there, err := s.whoIsAt(ctx, w.PeerURL); there != w {
+		return refuse(http.StatusConflict, "member %s does not reach it at the new URL: %v", s.config.Name, cmp.Or(err, errors.New("another member answers")))
+	}
+	if there, _ := s.whoIsAt(ctx, members[i].PeerURLs[0]); there.Cluster == w.Cluster && there.Member == w.Member && there != w {
+		return refuse(http.StatusConflict, "a copy of it still runs at the old URL")
+	}
+	// etcd gives no two members one URL. Whoever had this one is elsewhere, and will say where.
+	// Until then it gets a URL with port 0, which leads nowhere.
+	for _, x := range members {
+		if x.PeerURLs[0] == w.PeerURL {
+			if err := s.setPeerURL(ctx, x, fmt.Sprintf("%s://moved-%s@127.0.0.1:0", s.config.scheme(), x.ID)); err != nil {
+				return err
+			}
+		}
+	}
+	return s.setPeerURL(ctx, members[i], w.PeerURL)
+}
+
+func (s mover) setPeerURL(ctx context.Context, x *membership.Member, url string) error {
+	if s.m.Server.Leader() == 0 {
+		return refuse(http.StatusServiceUnavailable, "%v", s.noMajority())
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*probeTimeout) // Raft drops a change silently while another is in progress
+	defer cancel()
+	from := x.PeerURLs[0]
+	x.PeerURLs = []string{url}
+	if _, err := s.m.Server.UpdateMember(ctx, *x); err != nil {
+		return refuse(http.StatusServiceUnavailable, "no majority has confirmed it to member %s: %v", s.config.Name, err)
+	}
+	s.log.Info("member has another peer URL", "name", x.Name, "from", from, "to", url)
+	return nil
+}
+
+// routes adds whoRoute and moveRoute to etcd's handler of the peer port.
+func (s mover) routes(etcd http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("/", etcd)
+	mux.HandleFunc("GET "+whoRoute, func(w http.ResponseWriter, _ *http.Request) { replyJSON(w, http.StatusOK, s.self()) })
+	mux.HandleFunc("POST "+moveRoute, func(w http.ResponseWriter, r *http.Request) {
+		var asking whereabouts
+		err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 1<<12)).Decode(&asking)
+		if err == nil {
+			err = s.record(r.Context(), asking)
+		}
+		if err == nil {
+			replyJSON(w, http.StatusOK, "The peer URL is recorded.")
+			return
+		}
+		refused := &admin.Error{StatusCode: http.StatusBadRequest, Message: "the body does not describe a member: " + err.Error()}
+		errors.As(err, &refused)
+		replyJSON(w, refused.StatusCode, refused)
+	})
+	return mux
+}
