@@ -146,6 +146,8 @@ func describe(err error, command string) string {
 	switch {
 	case diskWasFull(err):
 		try = "flotilla status to see the full stores; then free space on their disks, delete data, or add a store"
+	case leaderless(err) && !errors.As(err, new(*client.OutcomeUnknown)):
+		try = "start the scheduler's members that are down: one answers, but a leader needs a majority of them"
 	case errors.As(err, &better):
 		try = better.try
 	case wrongKind(err):
@@ -163,6 +165,16 @@ func describe(err error, command string) string {
 		text += ". Try: " + try
 	}
 	return text
+}
+
+// leaderless reports whether a member of the scheduler has answered, but no leader has. The member
+// has just started, knows no leader, or still names a lost one. kv/client keeps only the text of
+// the last error.
+func leaderless(err error) bool {
+	return slices.ContainsFunc([]string{
+		"desc = server not started", "desc = no leader", "desc = not leader", "unavailable: no leader", // gRPC
+		"knows no leader: a majority", // HTTP
+	}, func(answer string) bool { return strings.Contains(err.Error(), answer) })
 }
 
 // diskWasFull reports whether a write was given up because a store's disk is almost full. The
@@ -264,8 +276,6 @@ func judgeClient(err error) verdict {
 		return verdict{code: exitUnreachable}
 	case errors.As(err, &nowhere):
 		return verdict{exitUsage, "--scheduler " + defaultScheduler}
-	case errors.As(err, &away) && strings.HasSuffix(fmt.Sprint(away.Cause), "no leader"):
-		return verdict{exitUnreachable, "start the scheduler's members that are down: one answers, but a leader needs a majority of them"}
 	case errors.As(err, &refused) && strings.HasPrefix(refused.Why, "unknown service"):
 		return verdict{exitFailed, "--scheduler with a scheduler's client port; another server listens there, perhaps a store"}
 	case errors.As(err, &away):
