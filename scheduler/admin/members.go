@@ -37,6 +37,7 @@ type MemberHealth struct {
 	MemberID   uint64   `json:"member_id"`
 	ClientURLs []string `json:"client_urls"`
 	Health     bool     `json:"health"`
+	Release    string   `json:"release,omitempty"` // of Flotilla; empty if the member is down or reports none
 }
 
 // PriorityRequest sets a member's priority. The healthy member with the highest one leads.

@@ -19,8 +19,9 @@ type Seat struct {
 	Name     string
 	URL      string // for clients; empty until the member has started
 	Priority int32
-	Learner  bool // it is joining, and has no vote
-	Healthy  bool // false unless it was probed
+	Learner  bool   // it is joining, and has no vote
+	Healthy  bool   // false unless it was probed
+	Release  string // empty unless it has reported one to a probe
 }
 
 // Roster changes the members and their leader. A refusal is an *admin.Error.
@@ -85,7 +86,8 @@ func (h *handler) health(r *http.Request, list *pdpb.GetMembersResponse) (any, e
 	seats := h.Roster.Seats(r.Context(), true)
 	shown := make([]admin.MemberHealth, 0, len(list.Members))
 	for _, m := range list.Members {
-		shown = append(shown, admin.MemberHealth{Name: m.Name, MemberID: m.MemberId, ClientURLs: m.ClientUrls, Health: seatOf(seats, m).Healthy})
+		seat := seatOf(seats, m)
+		shown = append(shown, admin.MemberHealth{Name: m.Name, MemberID: m.MemberId, ClientURLs: m.ClientUrls, Health: seat.Healthy, Release: seat.Release})
 	}
 	return shown, nil
 }

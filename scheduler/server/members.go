@@ -56,6 +56,7 @@ func (s *Server) members() (*pdpb.GetMembersResponse, error) {
 	if !slices.Contains(resp.Members, resp.Leader) {
 		return nil, errNoLeader // it has just left the cluster
 	}
+	resp.XXX_unrecognized = releaseFields(s.release)
 	return resp, nil
 }
 
@@ -102,9 +103,12 @@ func (s roster) Seats(ctx context.Context, probe bool) []api.Seat {
 		case !probe:
 		case seat.ID == m.id():
 			_, err := s.members()
-			seat.Healthy = err == nil
+			seat.Healthy, seat.Release = err == nil, s.release
 		case seat.URL != "":
-			probes.Go(func() { seat.Healthy = s.leaderKnownTo(ctx, seat.URL) != 0 })
+			probes.Go(func() {
+				list := s.membersKnownTo(ctx, seat.URL)
+				seat.Healthy, seat.Release = list.GetLeader().GetMemberId() != 0, releaseOf(list)
+			})
 		}
 	}
 	probes.Wait()
@@ -112,18 +116,24 @@ func (s roster) Seats(ctx context.Context, probe bool) []api.Seat {
 }
 
 // leaderKnownTo returns the id of this cluster's leader according to the member at a client URL,
-// or 0. It makes a new connection, because a kept one may be pausing after a failure.
+// or 0.
 func (s *Server) leaderKnownTo(ctx context.Context, url string) uint64 {
+	return s.membersKnownTo(ctx, url).GetLeader().GetMemberId()
+}
+
+// membersKnownTo returns this cluster's members according to the member at a client URL, or nil. It
+// makes a new connection, because a kept one may be pausing after a failure.
+func (s *Server) membersKnownTo(ctx context.Context, url string) *pdpb.GetMembersResponse {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	conn, err := network.Dial(authority(url), s.peers.options...)
 	if err != nil {
-		return 0
+		return nil
 	}
 	defer func() { _ = conn.Close() }() // the call has ended
 	resp, err := pdpb.NewPDClient(conn).GetMembers(ctx, &pdpb.GetMembersRequest{})
 	if err != nil || resp.GetHeader().GetClusterId() != s.ClusterID() {
-		return 0
+		return nil
 	}
-	return resp.GetLeader().GetMemberId()
+	return resp
 }

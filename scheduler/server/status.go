@@ -59,6 +59,7 @@ func (s *Server) statusHandler() http.Handler {
 		Config:  s.configPage,
 		Change:  s.changeSettings,
 		Version: Version,
+		Places:  s.places,
 	}))
 }
 

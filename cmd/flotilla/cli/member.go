@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,7 @@ type memberStatus struct {
 	Leader    bool   `json:"leader"`
 	State     string `json:"state"` // up, down, joining, or unknown if the leader's release cannot tell
 	Priority  int32  `json:"priority"`
+	Release   string `json:"release,omitempty"` // empty if it is down, or if it or the leader is too old to tell
 }
 
 func (a *app) member() *cobra.Command {
@@ -145,6 +147,11 @@ func readMembers(ctx context.Context, api *admin.Client) (members []memberStatus
 			Name: m.Name, ID: m.MemberID, ClientURL: strings.Join(m.ClientURLs, ","), PeerURL: strings.Join(m.PeerURLs, ","),
 			Leader: m.MemberID == list.Leader.MemberID, State: "down", Priority: m.LeaderPriority,
 		}
+		for _, h := range health {
+			if h.MemberID == m.MemberID {
+				line.Release = h.Release
+			}
+		}
 		switch {
 		case m.Learner:
 			line.State = "joining"
@@ -160,12 +167,12 @@ func readMembers(ctx context.Context, api *admin.Client) (members []memberStatus
 }
 
 func printMembers(w io.Writer, members []memberStatus) {
-	t := newTable(w, "scheduler", "address", "state", "priority", "id")
+	t := newTable(w, "scheduler", "address", "state", "priority", "id", "release")
 	for _, m := range members {
 		if m.Leader {
 			m.State += ", leader"
 		}
-		t.AppendRow(table.Row{m.Name, m.ClientURL, m.State, m.Priority, m.ID})
+		t.AppendRow(table.Row{m.Name, m.ClientURL, m.State, m.Priority, m.ID, cmp.Or(m.Release, "unknown")})
 	}
 	t.Render()
 }

@@ -30,7 +30,7 @@ func (a *app) scheduler() *cobra.Command {
 				return err
 			}
 			return log.logExit(runRole(schedulerDrain, log.reopen, func(ctx context.Context) (role, error) {
-				return server.Start(ctx, server.Options{Config: cfg, Logger: log.Logger, LogLevel: log.level})
+				return server.Start(ctx, server.Options{Config: cfg, Logger: log.Logger, LogLevel: log.level, Release: a.release(), Places: flags.places})
 			}))
 		},
 	}
