@@ -169,8 +169,8 @@ func (s mover) record(ctx context.Context, w whereabouts) error {
 	if there, _ := s.whoIsAt(ctx, members[i].PeerURLs[0]); there.Cluster == w.Cluster && there.Member == w.Member && there != w {
 		return refuse(http.StatusConflict, "a copy of it still runs at the old URL")
 	}
-	// etcd gives no two members one URL. Whoever had this one is elsewhere, and will say where.
-	// Until then it gets a URL with port 0, which leads nowhere.
+	// etcd gives no two members one URL. A member that had this one has moved too. Until it says
+	// where, it gets a URL with port 0, which leads nowhere.
 	for _, x := range members {
 		if x.PeerURLs[0] == w.PeerURL {
 			if err := s.setPeerURL(ctx, x, fmt.Sprintf("%s://moved-%s@127.0.0.1:0", s.config.scheme(), x.ID)); err != nil {

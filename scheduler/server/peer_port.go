@@ -71,7 +71,7 @@ func (p *peerPort) serve(e *embed.Etcd, extend func(http.Handler) http.Handler, 
 	if p == nil {
 		return nil
 	}
-	if p.raft = etcdField[rafthttp.Transport](e.Server, "r.transport"); p.raft == nil {
+	if p.raft = etcdField[*rafthttp.Transport](e.Server, "r.transport"); p.raft == nil {
 		return errors.New("this version of etcd has no transport for Raft")
 	}
 	if err := p.secure(e.Server); err != nil {
@@ -92,7 +92,7 @@ func (p *peerPort) secure(s *etcdserver.EtcdServer) error {
 		return nil
 	}
 	for _, path := range []string{"peerRt", "r.transport.streamRt", "r.transport.pipelineRt"} {
-		theirs := etcdField[http.Transport](s, path)
+		theirs := etcdField[*http.Transport](s, path)
 		if theirs == nil {
 			return errors.Errorf("this version of etcd has no HTTP transport %s", path)
 		}
@@ -107,20 +107,20 @@ func (p *peerPort) secure(s *etcdserver.EtcdServer) error {
 
 // etcdField returns the pointer in a private field of etcd, nil if there is none. etcd has no
 // option for how or where it dials. It sets these fields once, before it returns the server.
-func etcdField[T any](s *etcdserver.EtcdServer, path string) *T {
+func etcdField[P any](s *etcdserver.EtcdServer, path string) (pointer P) {
 	v := reflect.ValueOf(s)
 	for field := range strings.SplitSeq(path, ".") {
 		if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
-			return nil
+			return pointer
 		}
 		if v = v.FieldByName(field); v.Kind() == reflect.Interface {
 			v = v.Elem()
 		}
 	}
-	if !v.IsValid() || v.Type() != reflect.TypeFor[*T]() {
-		return nil
+	if !v.IsValid() || v.Type() != reflect.TypeFor[P]() {
+		return pointer
 	}
-	return (*T)(v.UnsafePointer())
+	return reflect.NewAt(v.Type().Elem(), v.UnsafePointer()).Interface().(P)
 }
 
 // close closes the port. etcd must have stopped, so that its requests end.

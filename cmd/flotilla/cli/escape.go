@@ -11,8 +11,8 @@ import (
 // escaper keeps text from controlling a terminal. All output and all logs pass through one, also
 // into files and pipes, because those are often shown on a terminal later.
 //
-// It writes control characters other than newline and tab, and those that reorder text, as \uXXXX.
-// Inside a JSON or TOML string that stands for the same character.
+// It writes control characters other than newline and tab, and those that reorder text, in the
+// form \u001b. Inside a JSON or TOML string that stands for the same character.
 type escaper struct {
 	to io.Writer
 
