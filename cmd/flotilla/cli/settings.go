@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/jedib0t/go-pretty/v6/table"
@@ -50,6 +51,9 @@ func (a *app) settings() *cobra.Command {
 					if _, err := api.ChangeSettings(ctx, values); err != nil {
 						return asUsage(err)
 					}
+				}
+				if slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, "location-labels") }) {
+					defer a.warnOfLocations(ctx, api)
 				}
 				list, raw, err := api.Settings(ctx)
 				if err != nil {
