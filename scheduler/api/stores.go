@@ -118,7 +118,7 @@ func (h *handler) showStore(v *cluster.View, s *cluster.Store) *admin.Store {
 			Progress: d.Progress, LeftSeconds: d.Remaining.Seconds()}
 	}
 	if !s.Removed() && !s.Answers(v.Now) {
-		x.Silence = new(admin.Silence)
+		x.Silence = h.silence(m.Id)
 	}
 	tally := v.Tally(m.Id)
 	x.Status.LeaderCount, x.Status.RegionCount = tally.Leaders, tally.Regions
@@ -151,6 +151,18 @@ func (h *handler) showStore(v *cluster.View, s *cluster.Store) *admin.Store {
 		}
 	}
 	return x
+}
+
+// silence says what the health report says about the repair of a store that does not answer.
+func (h *handler) silence(store uint64) *admin.Silence {
+	if report := h.Health(); report != nil {
+		for i := range report.Stores {
+			if s := &report.Stores[i]; s.ID == store {
+				return &admin.Silence{RepairIn: s.RepairIn, Repair: s.Repair}
+			}
+		}
+	}
+	return new(admin.Silence)
 }
 
 // forCaller returns a store with its labels as a list, which PD's clients expect, or as the object
