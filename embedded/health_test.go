@@ -3,8 +3,11 @@ package embedded_test
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/http"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,19 +16,18 @@ import (
 
 	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/kv/node"
-	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/health"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
 // startHealthy starts a cluster that balances only when it is told to, and waits until it is healthy.
-func startHealthy(t *testing.T, stores int) (*embedded.Cluster, *admin.Client) {
+func startHealthy(t *testing.T, stores int, dial func(context.Context, string) (net.Conn, error)) (*embedded.Cluster, *admin.Client) {
 	t.Helper()
 	c, err := embedded.Start(t.Context(), embedded.Options{
 		Dir: t.TempDir(), Stores: stores, Engine: "pebble",
 		AdjustScheduler: func(o *server.Options) {
-			o.Host.NoSync = true
+			o.Host = server.Host{NoSync: true, Dial: dial}
 			o.Config.Schedule.NoBalancing()
 		},
 		AdjustStore: func(_ int, o *node.Options) { makeSmall(&o.Config) },
@@ -38,7 +40,6 @@ func startHealthy(t *testing.T, stores int) (*embedded.Cluster, *admin.Client) {
 
 func makeSmall(c *node.Config) {
 	c.Storage.ReserveSpace, c.RaftLog.TargetFileSize = 0, 4<<20
-	c.RaftStore.StoreHeartbeatInterval = quantity.Second
 }
 
 func awaitHealth(t *testing.T, c *embedded.Cluster, what string, is func(*health.Report) bool) {
@@ -52,7 +53,7 @@ func awaitHealth(t *testing.T, c *embedded.Cluster, what string, is func(*health
 // Some states last for one tick of a store, so the test polls more often than a monitor would.
 func TestOrdinaryChangesRaiseNoAlarm(t *testing.T) {
 	t.Parallel()
-	c, api := startHealthy(t, 3)
+	c, api := startHealthy(t, 3, nil)
 	ctx, stop := context.WithCancel(t.Context())
 	var polling sync.WaitGroup
 	defer polling.Wait()
@@ -113,4 +114,58 @@ func TestOrdinaryChangesRaiseNoAlarm(t *testing.T) {
 
 	set(map[string]any{"schedule.merge-schedule-limit": 8, "schedule.split-merge-interval": "0s", "schedule.region-rest-time": "0s"})
 	awaitHealth(t, c, "half of the regions have merged", func(r *health.Report) bool { return r.Counts.Regions <= parts/2 })
+}
+
+// A store is silent only until it counts as disconnected, so the probe has found it.
+func TestKilledStoresAreReportedEarly(t *testing.T) {
+	t.Parallel()
+	probed := make(map[string]*atomic.Int64)
+	var mu sync.Mutex
+	reads := func(addr string) *atomic.Int64 {
+		mu.Lock()
+		defer mu.Unlock()
+		if probed[addr] == nil {
+			probed[addr] = new(atomic.Int64)
+		}
+		return probed[addr]
+	}
+	c, api := startHealthy(t, 3, func(ctx context.Context, addr string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+		return &countedConn{conn, reads(addr)}, err
+	})
+	stores := c.Scheduler().Health().Stores
+	for _, s := range stores {
+		require.Eventually(t, func() bool { return reads(s.Addr).Load() > firstProbeReads }, time.Minute, 10*time.Millisecond)
+	}
+
+	require.NoError(t, c.KillStore(t.Context(), 2))
+	awaitHealth(t, c, "one store does not answer", func(r *health.Report) bool {
+		return r.Stores[2].State == health.Silent && r.Stores[2].RepairIn != "" && r.Counts.Short == 1
+	})
+	e, _, err := api.Explain(t.Context(), "store", fmt.Sprint(stores[2].ID))
+	require.NoError(t, err)
+	require.Regexp(t, "does not answer.*it has no traffic.*its repair is due in", strings.Join(e.State, ". "))
+
+	require.NoError(t, c.KillStore(t.Context(), 1))
+	awaitHealth(t, c, "the majority is lost", func(r *health.Report) bool {
+		return r.Stores[1].State == health.Silent && r.Counts.WithoutMajority == 1
+	})
+
+	require.NoError(t, c.StartStore(t.Context(), 1))
+	require.NoError(t, c.StartStore(t.Context(), 2))
+	awaitHealth(t, c, "both are back", func(r *health.Report) bool { return r.Healthy })
+}
+
+// firstProbeReads is more than a connection and its first probe take.
+const firstProbeReads = 8
+
+// countedConn counts its reads.
+type countedConn struct {
+	net.Conn
+	reads *atomic.Int64
+}
+
+func (c *countedConn) Read(p []byte) (int, error) {
+	c.reads.Add(1)
+	return c.Conn.Read(p)
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/proto/storefacts"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/health"
@@ -56,8 +58,8 @@ type storeStatus struct {
 	ID         uint64 `json:"id"`
 	Addr       string `json:"addr"`
 	StatusAddr string `json:"status_addr"`
-	State      string `json:"state"` // up, silent, disconnected, stopping, unknown, or offline (PD's word for leaving)
-	Version    string `json:"version"`
+	State      string `json:"state"`   // up, silent, disconnected, stopping, unknown, or offline (PD's word for leaving)
+	Version    string `json:"version"` // of TiKV's protocol
 	Regions    int    `json:"regions"`
 	Leaders    int    `json:"leaders"`
 	HeardAgo   string `json:"heard_ago"`
@@ -67,6 +69,9 @@ type storeStatus struct {
 	RepairIn   string `json:"repair_in,omitempty"` // as in health.Store
 	Repair     string `json:"repair,omitempty"`
 
+	Release string `json:"release,omitempty"` // of Flotilla; earlier releases report none
+
+	commit string            // all that an earlier release reports
 	judged health.StoreState // the state regardless of Leaving
 }
 
@@ -167,6 +172,7 @@ func (f *statusFlags) inspect(ctx context.Context, s *scheduler.Client) (*cluste
 		return nil, err
 	}
 	status := newStatus(s.ClusterID(), kind.Of(cluster.XXX_unrecognized), report, regions)
+	status.addReleases(stores)
 	status.Level = kind.InForce(cluster.XXX_unrecognized)
 	status.Older = append([]uint64{}, kind.Below(kind.Level, stores)...)
 	members, err := f.fetchMembers(ctx, s)
@@ -204,6 +210,19 @@ func newStatus(id uint64, k kind.Kind, report *health.Report, regions []*schedul
 	return status
 }
 
+// addReleases adds the releases with which the stores have registered.
+func (s *clusterStatus) addReleases(registered []*metapb.Store) {
+	byID := make(map[uint64]*metapb.Store)
+	for _, m := range registered {
+		byID[m.Id] = m
+	}
+	for i := range s.Stores {
+		if x, m := &s.Stores[i], byID[s.Stores[i].ID]; m != nil {
+			x.Release, x.commit = storefacts.Release(m.XXX_unrecognized), m.GitHash
+		}
+	}
+}
+
 func (s *clusterStatus) keys() regionKeys { return regionKeysOf(kind.Kind(s.Kind)) }
 
 func describeRegion(keys regionKeys, r *scheduler.Region) regionStatus {
@@ -237,10 +256,11 @@ func (s *clusterStatus) print(w io.Writer) error {
 		printMembers(w, s.Members)
 		fmt.Fprintln(w)
 	}
-	stores := newTable(w, "store", "address", "status", "state", "heard", "regions", "leaders", "version")
+	stores := newTable(w, "store", "address", "status", "state", "heard", "regions", "leaders", "release")
 	for i := range s.Stores {
 		x := &s.Stores[i]
-		stores.AppendRow(table.Row{x.ID, x.Addr, x.StatusAddr, x.describe(), x.HeardAgo, x.Regions, x.Leaders, x.Version})
+		release := storeRelease(&admin.Store{Store: admin.StoreMeta{Release: x.Release, GitHash: x.commit}})
+		stores.AppendRow(table.Row{x.ID, x.Addr, x.StatusAddr, x.describe(), x.HeardAgo, x.Regions, x.Leaders, release})
 	}
 	stores.Render()
 	fmt.Fprintf(w, "feature level %d is in force", s.Level)
