@@ -43,6 +43,8 @@ func TestToolsAndTheirCertificates(t *testing.T) {
 	require.Zero(t, code, text)
 	code, text = tool(good, "store", "remove", "7")
 	require.Equal(t, exitDenied, code, text)
+	code, text = tool(good, "txn", "end", "7", "--dry-run")
+	require.Equal(t, exitDenied, code, text)
 	code, text = tool(ca.Write(t, t.TempDir(), "admin", -hour, hour), "store", "remove", "7")
 	require.Equal(t, exitNotFound, code, text)
 
