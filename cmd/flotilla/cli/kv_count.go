@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -30,7 +29,7 @@ of transactions are counted as of one time, and raw keys one region after anothe
 		if err != nil {
 			return err
 		}
-		f.waitLong(c, time.Hour)
+		f.waitLong(c, readAllTimeout)
 		return f.withKeys(func(ctx context.Context, c *client.Client) error {
 			n, err := f.count(ctx, c, from, to)
 			switch {

@@ -5,10 +5,17 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// A scan of more than longScan keys, and a count, have readAllTimeout as their default time-out.
+const (
+	longScan       = 10_000
+	readAllTimeout = time.Hour
 )
 
 func (a *app) kvScan(f *kvFlags) *cobra.Command {
@@ -18,8 +25,11 @@ func (a *app) kvScan(f *kvFlags) *cobra.Command {
 		Aliases:    []string{"ls"},
 		SuggestFor: []string{"list"},
 		Short:      "Print the keys from FROM up to TO, or with a prefix, and their values",
-		Long:       "Print the keys from FROM up to TO, or with a prefix, and their values.\n\nWith -o json, ttl_seconds is the time that a key has left, if it expires.",
-		Args:       cobra.MaximumNArgs(2),
+		Long: `Print the keys from FROM up to TO, or with a prefix, and their values.
+
+With -o json, ttl_seconds is the time that a key has left, if it expires. With a --limit of 0 or
+above 10000 and without --timeout, the command waits for up to an hour.`,
+		Args: cobra.MaximumNArgs(2),
 	}
 	prefix := prefixFlag(c)
 	c.RunE = func(_ *cobra.Command, args []string) (err error) {
@@ -33,6 +43,9 @@ func (a *app) kvScan(f *kvFlags) *cobra.Command {
 		limited := !c.Flags().Changed("limit")
 		if limited {
 			s.Limit++
+		}
+		if s.Limit == 0 || s.Limit > longScan {
+			f.waitLong(c, readAllTimeout)
 		}
 		show := func(pairs iter.Seq2[client.PairTTL, error]) error {
 			if limited {
