@@ -143,7 +143,7 @@ func (a *app) printRate(r *benchResult) {
 	if r.NotStarted == nil {
 		return
 	}
-	a.printf("%d a second were due, and latencies count from the time at which each was due\n", r.Rate)
+	a.printf("%d a second were due. Latencies count from the due time, and include up to about 1 ms for a late timer\n", r.Rate)
 	if *r.NotStarted > 0 {
 		a.printf("%d were still waiting at the end, and are not in the latencies: lower --rate, or raise --inflight\n", *r.NotStarted)
 	}
