@@ -1,0 +1,50 @@
+package cli
+
+import (
+	"io"
+	"slices"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func allCommands() []*cobra.Command {
+	all := []*cobra.Command{(&app{out: io.Discard, err: io.Discard}).root()}
+	for i := 0; i < len(all); i++ {
+		all = append(all, all[i].Commands()...)
+	}
+	return all
+}
+
+func TestEveryCommandWithAResultAcceptsJSON(t *testing.T) {
+	without := []string{
+		"flotilla bench", // only prints its help
+		"flotilla demo",  // a guided tour
+	}
+	for _, c := range allCommands() {
+		if !c.Hidden && !slices.Contains(without, c.CommandPath()) {
+			assert.NoError(t, c.ParseFlags([]string{"-o", "json", "--output=json"}), c.CommandPath())
+		}
+	}
+}
+
+func TestEveryDurationFlagAcceptsDays(t *testing.T) {
+	found := 0
+	for _, c := range allCommands() {
+		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			if f.Value.Type() != "duration" {
+				return
+			}
+			found++
+			if assert.NoError(t, f.Value.Set("1d12h"), "%s --%s", c.CommandPath(), f.Name) {
+				assert.Equal(t, "36h0m0s", f.Value.String())
+				assert.ErrorContains(t, f.Value.Set("213504d"), "292 years")
+			}
+		})
+		assert.NotContains(t, c.UsageString(), "(default 0s)")
+	}
+	require.Greater(t, found, 10)
+}
