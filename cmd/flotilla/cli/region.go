@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"encoding/hex"
 	"fmt"
 	"io"
 	"strconv"
@@ -86,15 +85,6 @@ func regionSize(r *admin.Region) (size, keys string) {
 		return "≤1MiB", "≤" + keys
 	}
 	return units.BytesSize(float64(r.ApproximateSize << 20)), keys
-}
-
-// fromHex converts a key from the API to the notation of the command line.
-func fromHex(key string) string {
-	b, err := hex.DecodeString(key)
-	if err != nil {
-		return key
-	}
-	return printable(b)
 }
 
 // parseIDs reads ids of regions or stores.
