@@ -94,8 +94,9 @@ func (c *Client) RegionByKey(ctx context.Context, key []byte) (*Region, json.Raw
 // Processed is the response to a split or a scatter.
 type Processed struct {
 	Percent int      `json:"processed-percentage"`
-	Regions []uint64 `json:"regions-id"`    // after a split: those that begin at its keys
-	Why     string   `json:"why,omitempty"` // after a scatter: the first failure
+	Regions []uint64 `json:"regions-id"`        // after a split: those that begin at its keys
+	Why     string   `json:"why,omitempty"`     // the first failure
+	Pending bool     `json:"pending,omitempty"` // the split has not failed, and another call goes on with it
 }
 
 // SplitRegions splits at hexadecimal keys, and waits some seconds for the result.

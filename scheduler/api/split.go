@@ -1,7 +1,9 @@
 package api
 
 import (
+	"bytes"
 	"net/http"
+	"slices"
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
@@ -10,9 +12,9 @@ import (
 // maxScattered limits the regions of one request, as in the call ScatterRegion.
 const maxScattered = 10_000
 
-// splitRegions splits at hexadecimal keys and waits for the result.
+// splitRegions splits at hexadecimal keys and waits some seconds for the result.
 func (h *handler) splitRegions(w http.ResponseWriter, r *http.Request) {
-	h.withCluster(w, func(*cluster.Cluster) (any, error) {
+	h.withBoth(w, func(c *cluster.Cluster, coord *coordinator.Coordinator) (any, error) {
 		var req struct {
 			Keys    []string `json:"split_keys"`
 			Retries int      `json:"retry_limit"` // ignored: the scheduler retries until its time is up
@@ -24,8 +26,18 @@ func (h *handler) splitRegions(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return nil, err
 		}
+		began := c.View().Now
 		percent, regions, err := h.SplitAt(r.Context(), keys)
-		return map[string]any{"processed-percentage": percent, "regions-id": regions}, err
+		shown := map[string]any{"processed-percentage": percent, "regions-id": regions}
+		if err == nil && percent < 100 {
+			slices.SortFunc(keys, bytes.Compare)
+			if why := coord.SplitRejection(c.View(), slices.CompactFunc(keys, bytes.Equal), began); why != "" {
+				shown["why"] = why
+			} else {
+				shown["pending"] = true
+			}
+		}
+		return shown, err
 	})
 }
 

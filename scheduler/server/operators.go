@@ -12,7 +12,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
-	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 )
 
@@ -139,51 +138,25 @@ func (s *Server) splitAt(ctx context.Context, h *pdpb.RequestHeader, keys [][]by
 	defer cancel()
 	began := s.env.Now()
 	for {
-		regions = beginning(t.cluster, keys)
+		v := t.cluster.View() // one view for both questions: a split may end between them
+		regions = beginning(v, keys)
 		if len(regions) == len(keys) {
 			return 100, regions, nil
 		}
-		if !askSplits(t.coordinator, t.cluster, keys, began) || s.env.Sleep(ctx, splitPoll) != nil {
+		if !t.coordinator.AskSplits(v, keys, began) || s.env.Sleep(ctx, splitPoll) != nil {
 			return percentage(len(regions), len(keys)), regions, nil
 		}
 	}
 }
 
 // beginning lists the regions that begin at one of the keys.
-func beginning(c *cluster.Cluster, keys [][]byte) (ids []uint64) {
+func beginning(v *cluster.View, keys [][]byte) (ids []uint64) {
 	for _, key := range keys {
-		if r := c.RegionAt(key); r != nil && bytes.Equal(r.Meta.StartKey, key) {
+		if r := v.RegionAt(key); r != nil && bytes.Equal(r.Meta.StartKey, key) {
 			ids = append(ids, r.ID())
 		}
 	}
 	return ids
-}
-
-// askSplits creates an operator for every region with keys inside. A later call retries a busy
-// region, but not one whose store has rejected an operator begun at or after since. It reports
-// whether a split is still pending.
-func askSplits(coord *coordinator.Coordinator, c *cluster.Cluster, keys [][]byte, since time.Time) (pending bool) {
-	for at := 0; at < len(keys); {
-		r := c.RegionAt(keys[at])
-		if r == nil {
-			at++
-			pending = true
-			continue
-		}
-		var inside [][]byte
-		for ; at < len(keys) && (len(r.Meta.EndKey) == 0 || bytes.Compare(keys[at], r.Meta.EndKey) < 0); at++ {
-			if !bytes.Equal(keys[at], r.Meta.StartKey) {
-				inside = append(inside, keys[at])
-			}
-		}
-		last, err := coord.Find(r.ID())
-		refused := err == nil && last.Status == operator.Failed && !last.Began.Before(since)
-		if len(inside) > 0 && !refused {
-			_, _ = coord.Split(r.ID(), pdpb.CheckPolicy_USEKEY, inside) // refused: there is an operator, or no leader
-			pending = true
-		}
-	}
-	return pending
 }
 
 func percentage(part, whole int) uint64 { return uint64(part * 100 / whole) }

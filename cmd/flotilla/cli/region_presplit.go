@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -23,7 +25,7 @@ func (a *app) regionPresplit(f *regionFlags) *cobra.Command {
 	var prefix, alphabet, wanted string
 	c := &cobra.Command{
 		Use: "presplit PARTS", Short: "Split the keys with a prefix into equal parts, and scatter them, before a bulk load", Args: cobra.ExactArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(c *cobra.Command, args []string) error {
 			parts, err := strconv.Atoi(args[0])
 			letters, known := alphabets[alphabet]
 			switch {
@@ -40,6 +42,7 @@ func (a *app) regionPresplit(f *regionFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			f.waitLong(c, 2*time.Minute)
 			return a.presplit(f, is, append([][]byte{start}, cutsAfter(start, letters, parts)...))
 		},
 	}
@@ -83,15 +86,32 @@ func (a *app) presplit(f *regionFlags, wanted kind.Kind, starts [][]byte) error 
 		starts[i] = regionKeysOf(is).stored(regionKey{key: key})
 	}
 	return f.withAPI(func(ctx context.Context, api *admin.Client) error {
-		split, _, err := api.SplitRegions(ctx, hexAll(starts))
+		regions, err := splitRegions(ctx, api, hexAll(starts))
 		if err != nil {
 			return err
 		}
-		if split.Percent < 100 {
-			return &notMet{fmt.Sprintf("only %d of %d parts exist so far: run the command again; flotilla operator list --ended shows a rejection", len(split.Regions), len(starts))}
-		}
-		return a.scatter(ctx, f, api, split.Regions)
+		return a.scatter(ctx, f, api, regions)
 	})
+}
+
+// splitRegions waits until a region begins at each key, and returns those regions. The scheduler
+// waits only some seconds in one call. Earlier releases do not say whether a split is pending, so
+// the command also asks again after any progress.
+func splitRegions(ctx context.Context, api *admin.Client, keys []string) ([]uint64, error) {
+	for exist := 0; ; {
+		split, _, err := api.SplitRegions(ctx, keys)
+		if err != nil {
+			return nil, stoppedWaiting(ctx, err, fmt.Sprintf("the %d parts are not complete, and not scattered", len(keys)), "the same command again, with a longer --timeout")
+		}
+		switch {
+		case split.Percent == 100:
+			return split.Regions, nil
+		case split.Why != "", !split.Pending && len(split.Regions) <= exist:
+			why := cmp.Or(split.Why, "flotilla operator list --ended shows a rejection")
+			return nil, &notMet{fmt.Sprintf("only %d of %d parts exist: %s", len(split.Regions), len(keys), why)}
+		}
+		exist = len(split.Regions)
+	}
 }
 
 func (a *app) regionScatter(f *regionFlags) *cobra.Command {

@@ -2,9 +2,15 @@ package cli
 
 import (
 	"bytes"
+	"context"
+	"io"
+	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 func TestCutsAscendAndShareThePrefix(t *testing.T) {
@@ -19,5 +25,43 @@ func TestCutsAscendAndShareThePrefix(t *testing.T) {
 				last = cut
 			}
 		}
+	}
+}
+
+func TestPresplitWaitsForItsSplits(t *testing.T) {
+	const (
+		none    = `{"processed-percentage":0,"pending":true}`
+		half    = `{"processed-percentage":50,"regions-id":[7]}`
+		whole   = `{"processed-percentage":100,"regions-id":[7,8]}`
+		refused = `{"processed-percentage":50,"regions-id":[7],"why":"the key is too long"}`
+	)
+	for name, c := range map[string]struct {
+		answers []string
+		code    int
+		says    string
+	}{
+		"slow":                        {answers: []string{none, none, whole}},
+		"early answer of an old one":  {answers: []string{half, whole}},
+		"rejected":                    {[]string{refused}, exitPrecondition, "only 1 of 2 parts exist: the key is too long"},
+		"no progress with an old one": {[]string{half, half}, exitPrecondition, "only 1 of 2 parts exist: flotilla operator list"},
+		"out of time":                 {[]string{none}, exitTimeout, "not scattered"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			api := admin.NewClient("http://scheduler", func(*http.Request) (*http.Response, error) {
+				if len(c.answers) == 0 {
+					return nil, context.DeadlineExceeded
+				}
+				answer := c.answers[0]
+				c.answers = c.answers[1:]
+				return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(answer))}, nil
+			})
+			regions, err := splitRegions(t.Context(), api, []string{"61", "62"})
+			require.Equal(t, c.code, exitCode(err))
+			if c.code == exitOK {
+				require.Equal(t, []uint64{7, 8}, regions)
+			} else {
+				require.ErrorContains(t, err, c.says)
+			}
+		})
 	}
 }
