@@ -55,19 +55,21 @@ type Coordinator struct {
 	unsure   atomic.Bool // a write of the settings had an unknown outcome, and may still take effect
 
 	// Views for the controller are made under mu, so that it never sees an older one after a newer one.
-	mu       sync.Mutex
-	ctl      *operator.Controller
-	recovery recovery.Controller
-	journal  verdict.Journal
-	drains   map[uint64]drainStart // by store
-	placed   []uint64              // the regions that users have placed since the last step
-	revision int64                 // of the stored settings that are in force
+	mu        sync.Mutex
+	ctl       *operator.Controller
+	recovery  recovery.Controller
+	journal   verdict.Journal
+	drains    map[uint64]drainStart // by store
+	placed    []uint64              // the regions that users have placed since the last step
+	scattered []scattered           // and those that they have scattered
+	queue     scatterQueue
+	revision  int64 // of the stored settings that are in force
 
 	tracking sync.Mutex
 	tracker  load.Tracker
 
 	scattering env.Mutex // held while ids are allocated
-	group      schedulers.Scatter
+	group      *schedulers.Scatter
 	groupUntil time.Time
 
 	// Used only by Step.
@@ -116,6 +118,7 @@ func (c *Coordinator) Step(ctx context.Context) {
 		c.ticked = now
 		c.tick(ctx)
 	}
+	c.scatterQueued(ctx)
 	c.turns(ctx, tick)
 }
 
@@ -243,14 +246,23 @@ func (c *Coordinator) Merging(region uint64) bool {
 func (c *Coordinator) Find(region uint64) (operator.Record, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if o, waits := c.queue.record(region); waits && !c.ctl.Held(region) {
+		return o, nil
+	}
 	return c.ctl.Find(region)
 }
 
-// Running returns the running operators.
+// Running returns the running operators, and then the regions that wait to be scattered.
 func (c *Coordinator) Running() []operator.Record {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.ctl.Running()
+	running := c.ctl.Running()
+	for _, region := range c.queue.order {
+		if o, _ := c.queue.record(region); o.Status == operator.Running && !c.ctl.Held(region) {
+			running = append(running, o)
+		}
+	}
+	return running
 }
 
 // Ended returns the recently ended operators, oldest first.
@@ -260,10 +272,15 @@ func (c *Coordinator) Ended() []operator.Record {
 	return c.ctl.Ended()
 }
 
+const canceledByHand = "by hand"
+
 // Cancel ends a region's operator.
 func (c *Coordinator) Cancel(region uint64) error {
 	c.mu.Lock()
-	err := c.ctl.Cancel(region, "by hand", c.o.Env.Now())
+	err := c.ctl.Cancel(region, canceledByHand, c.o.Env.Now())
+	if c.queue.cancel(region, c.o.Env.Now()) {
+		err = nil
+	}
 	ended := c.ctl.News()
 	c.mu.Unlock()
 	c.reportEnded(ended)

@@ -8,7 +8,8 @@
 //	region reports ─────┘        ▲
 //	                         Tick, every second
 //
-// It also keeps the settings that administrators change, and the verdicts that explain decisions.
+// It also keeps the settings that administrators change, the verdicts that explain decisions, and the
+// queue of regions that wait to be scattered.
 //
 // A Coordinator belongs to one term. It is safe for concurrent use, and never holds its
 // lock during a write or a send. It leaves all decisions to the packages that it calls.

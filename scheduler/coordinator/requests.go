@@ -4,14 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/placement"
-	"github.com/flotillakv/flotilla/scheduler/schedulers"
 )
 
 // RegionNotFound means that no region has this id.
@@ -96,58 +94,6 @@ func (c *Coordinator) Merge(ctx context.Context, source, target uint64) (operato
 	})
 }
 
-// Scatter spreads a group of regions over the stores. It returns the regions that failed
-// and the first error.
-func (c *Coordinator) Scatter(ctx context.Context, regions []uint64) (failed []uint64, first error) {
-	c.awaitLeaders(ctx, regions)
-	c.scattering.Lock()
-	defer c.scattering.Unlock()
-	if len(regions) > 1 || c.o.Env.Now().After(c.groupUntil) {
-		c.group = schedulers.Scatter{}
-	}
-	c.groupUntil = c.o.Env.Now().Add(groupFor)
-	f := c.forecast(operator.User)
-	for _, id := range regions {
-		_, err := c.submit(id, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
-			goal, change := c.group.Goal(f, r)
-			if !change && r.Leader != nil && !r.Joint() { // otherwise build says what is wrong
-				return nil, nil
-			}
-			f.Expect(r, goal.Placement(r))
-			return c.build(ctx, v, "scatter-region", r, goal)
-		})
-		if err != nil {
-			failed = append(failed, id)
-			if first == nil {
-				first = err
-			}
-		}
-	}
-	return failed, first
-}
-
-// groupFor is how long calls for single regions continue a group: clients scatter the parts of a split
-// one by one.
-const groupFor = time.Minute
-
-// Scatter waits up to electionPatience for the parts of a split to elect their leaders.
-const (
-	electionPatience = 3 * time.Second
-	electionPoll     = 20 * time.Millisecond
-)
-
-func (c *Coordinator) awaitLeaders(ctx context.Context, regions []uint64) {
-	electing := func(id uint64) bool {
-		r := c.o.Cluster.Region(id)
-		return r != nil && r.Leader == nil
-	}
-	for waited := time.Duration(0); waited < electionPatience && slices.ContainsFunc(regions, electing); waited += electionPoll {
-		if c.o.Env.Sleep(ctx, electionPoll) != nil {
-			return
-		}
-	}
-}
-
 // submit builds and admits an operator for a user's request. plan returns nil, nil if
 // there is nothing to do.
 func (c *Coordinator) submit(region uint64, plan func(*cluster.View, *cluster.Region) (*operator.Operator, error)) (operator.Record, error) {
@@ -162,7 +108,7 @@ func (c *Coordinator) submit(region uint64, plan func(*cluster.View, *cluster.Re
 	}
 	o.Origin = operator.User
 	record, err := c.add(o)
-	if err == nil && !slices.Contains([]string{"split-region", "merge-region", "scatter-region"}, o.Name) {
+	if err == nil && !slices.Contains([]string{"split-region", "merge-region", scatterName}, o.Name) {
 		c.mu.Lock()
 		c.placed = append(c.placed, region)
 		c.mu.Unlock()

@@ -54,7 +54,10 @@ func (c *Coordinator) state(tick bool) *schedulers.State {
 	for _, region := range c.placed {
 		c.moves.Pin(region, f.Now)
 	}
-	c.placed = nil
+	for _, s := range c.scattered {
+		c.moves.Scatter(f.View, s.region, s.leader)
+	}
+	c.placed, c.scattered = nil, nil
 	c.mu.Unlock()
 	if tick {
 		c.moves.Forget(f.Now.Add(-f.Settings.Schedule.RegionRestTime.Std()))
@@ -135,6 +138,8 @@ func (c *Coordinator) idle(name string) string {
 		return ""
 	case !set.Schedule.EnableReplicaChecker:
 		return "schedule.enable-replica-checker is off"
+	case c.queued() > 0: // the forecast does not know where they will go
+		return "regions wait to be scattered"
 	}
 	return c.unknown
 }

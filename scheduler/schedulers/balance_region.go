@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
@@ -22,6 +23,10 @@ const (
 	// overfilled is the part of the mean that a store must hold too much before it passes on a replica
 	// that it has just received. Below it, the fuller stores close the gap with one copy instead of two.
 	overfilled = 0.075
+
+	// scatterWithin is how long a part of a split without data stays, because its client may be about
+	// to scatter it. A region cannot be scattered in the middle of a move.
+	scatterWithin = 10 * time.Second
 )
 
 // balanceRegion evens out the bytes of the stores, as far as their disks allow. A store that is low on
@@ -62,7 +67,11 @@ func (b *balanceRegion) Propose(s *State, why *verdict.List) *Proposal {
 			why.Add(0, from.id, "store %d %s", from.id, text)
 			return nil, true
 		}
-		return t.relieve(from, b.followersOf(s.View, from.id), b.leadersOf(s.View, from.id))
+		var useless func(*cluster.Region) bool
+		if !slices.ContainsFunc(t.stores, func(to scored) bool { return t.evensTiny(from, to) }) {
+			useless = (*cluster.Region).Tiny
+		}
+		return t.relieve(from, b.replicasOf(s.View, from.id, useless)...)
 	})
 }
 
@@ -72,6 +81,9 @@ func (t *regionTurn) describe() {
 	}
 	t.why.Add(0, 0, "stores hold %s to %s, counting %s more for each replica; a difference of %s, and of twice the region, is worth a move",
 		size(t.stores[0].score), size(t.stores[len(t.stores)-1].score), size(placement.ReplicaCost), size(bytesTolerance*t.mean))
+	if t.Total().Tiny > 0 {
+		t.why.Add(0, 0, "regions of less than %s move only to a store that has fewer such regions", size(cluster.TinyBytes))
+	}
 	for _, s := range t.stores {
 		t.why.Add(0, s.id, "store %d holds %s, and %.0f %% of its disk is free; the mean is %s", s.id, size(s.score), 100*t.Free(s.Store, 0), size(t.mean))
 	}
@@ -96,6 +108,13 @@ func (t *regionTurn) sources() []scored {
 // low reports whether a store is low on space, and another has the room to relieve it.
 func (t *regionTurn) low(s scored) bool { return t.room && t.Free(s.Store, 0) < placement.LowSpace }
 
+// evensTiny reports whether a store has so many more tiny regions than another that one should move.
+// Moving them for bytes would gather them on a few stores, which get all their data later.
+func (t *regionTurn) evensTiny(from, to scored) bool {
+	has := t.ExpectedTiny(from.id)
+	return float64(has-t.ExpectedTiny(to.id)) >= max(2, bytesTolerance*float64(has))
+}
+
 // relieve proposes to move one of the regions off a store. It takes a region that has been copied
 // lately only if no other will do.
 func (t *regionTurn) relieve(from scored, samples ...iter.Seq[*cluster.Region]) (again *Proposal, waits bool) {
@@ -107,6 +126,9 @@ func (t *regionTurn) relieve(from scored, samples ...iter.Seq[*cluster.Region]) 
 			}
 			if t.Moves.arrived(r, from.id) && !t.low(from) && from.score <= (1+overfilled)*t.mean {
 				text = "came to this store within schedule.region-rest-time, and the store is not far above the mean"
+			}
+			if r.ApproximateSize < cluster.TinyBytes && t.Now.Sub(r.Cut) < scatterWithin {
+				text = "has just been split, and may be about to be scattered"
 			}
 			if text != "" {
 				t.why.Add(r.ID(), from.id, "region %d %s", r.ID(), text)
@@ -189,6 +211,9 @@ func (t *regionTurn) target(r *cluster.Region, goal operator.Goal, from scored, 
 			return best, waits
 		case !worth && t.Free(to.Store, weight) < roomy:
 			reject(to, "has too little free space")
+			continue
+		case r.Tiny() && !t.evensTiny(from, to):
+			reject(to, "has about as many regions without data, or more")
 			continue
 		}
 		if text := t.cannotReplace(r, goal, from.Store, to.Store); text != "" {

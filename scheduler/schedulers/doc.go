@@ -12,13 +12,16 @@
 //
 // Scatter is no Scheduler: it places a group of new regions once, on request.
 //
-// Five rules keep the schedulers from undoing their own work or each other's:
+// Seven rules keep the schedulers from undoing their own work or each other's:
 //   - A move must narrow a gap, and the gap must exceed a tolerance.
 //   - Running operators count as done.
 //   - No move for bytes or leaders takes a store's traffic near the level at which it is relieved.
 //   - Nothing returns to a store that it left within schedule.region-rest-time. Only the leader of
 //     an idle region may, as the last way to even out the numbers.
 //   - Within that time, only a store far above the mean passes on a replica that it received.
+//   - Within that time, a scattered region goes only to a store that has joined since, or off a full
+//     disk. Its leader also moves if an election or an eviction has displaced it.
+//   - A region with next to no data moves only to even out the number of such regions.
 //
 // The package reads no clock and draws no random numbers.
 package schedulers

@@ -50,6 +50,8 @@ func unmergeable(s *State, r *cluster.Region) string {
 	switch _, busy := s.Loads.Region(r.ID()); {
 	case s.Now.Sub(r.Cut) < s.Settings.Schedule.SplitMergeInterval.Std():
 		return "was split, or the scheduler's leader changed, within schedule.split-merge-interval"
+	case s.Moves.scattered(r):
+		return "was scattered within schedule.region-rest-time"
 	case r.ApproximateSize == 0:
 		return "has not reported its size"
 	case busy:

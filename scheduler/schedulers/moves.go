@@ -24,12 +24,16 @@ type moved struct {
 	arrived           []uint64 // the stores that a move gave a replica
 	repaired          []uint64 // the stores that the last repair gave a replica
 	leader            uint64   // where the last move put the leadership
+
+	scatters      int    // entries that a scatter caused
+	scatterLeader uint64 // where the last of them put the leadership
+	newestStore   uint64 // at that time; stores with larger ids have joined since
 }
 
 type entry struct {
-	region uint64
-	at     time.Time
-	pin    bool
+	region       uint64
+	at           time.Time
+	pin, scatter bool
 }
 
 func (m *Moves) add(e entry) *moved {
@@ -45,7 +49,18 @@ func (m *Moves) add(e entry) *moved {
 }
 
 // Pin records that an administrator has placed a region.
-func (m *Moves) Pin(region uint64, now time.Time) { m.add(entry{region, now, true}).pinned++ }
+func (m *Moves) Pin(region uint64, now time.Time) {
+	m.add(entry{region: region, at: now, pin: true}).pinned++
+}
+
+// Scatter records that a region was scattered over the stores of a view, with its leader on one.
+func (m *Moves) Scatter(v *cluster.View, region, leader uint64) {
+	x := m.add(entry{region: region, at: v.Now, scatter: true})
+	x.scatters, x.scatterLeader = x.scatters+1, leader
+	if n := len(v.Stores); n > 0 {
+		x.newestStore = v.Stores[n-1].Meta.Id
+	}
+}
 
 // Repair records that a region gets a new replica for a faulty one. The new one stays; the faulty one's
 // store may get another.
@@ -84,6 +99,9 @@ func (m *Moves) Forget(until time.Time) {
 		if e.pin {
 			x.pinned--
 		}
+		if e.scatter {
+			x.scatters--
+		}
 		if x.entries--; x.entries == 0 {
 			delete(m.regions, e.region)
 		}
@@ -98,6 +116,16 @@ func (m *Moves) of(r *cluster.Region) moved {
 }
 
 func (m *Moves) pinned(r *cluster.Region) bool { return m.of(r).pinned > 0 }
+
+func (m *Moves) scattered(r *cluster.Region) bool { return m.of(r).scatters > 0 }
+
+// hadShare reports whether a store existed when a region was scattered.
+func (m *Moves) hadShare(r *cluster.Region, store uint64) bool {
+	return m.scattered(r) && store <= m.of(r).newestStore
+}
+
+// leadsAsScattered reports whether a region's leader is still where a scatter has put it.
+func (m *Moves) leadsAsScattered(r *cluster.Region) bool { return r.LeadsOn(m.of(r).scatterLeader) }
 
 func (m *Moves) copied(r *cluster.Region) bool { return len(m.of(r).replicas) > 0 }
 

@@ -15,6 +15,9 @@ const (
 	maxStores  = 8
 )
 
+// maxPassed is how many regions a sample passes over before they count towards its size.
+const maxPassed = 512
+
 // sampler walks through the regions of stores, a few at a time, and so reaches all of them. The zero
 // value is ready.
 type sampler struct {
@@ -36,21 +39,31 @@ const (
 )
 
 func (p *sampler) leadersOf(v *cluster.View, store uint64) iter.Seq[*cluster.Region] {
-	return sample(&p.leaders, store, v.Leaders)
+	return sample(&p.leaders, store, v.Leaders, nil)
 }
 
 func (p *sampler) followersOf(v *cluster.View, store uint64) iter.Seq[*cluster.Region] {
-	return sample(&p.followers, store, v.Followers)
+	return sample(&p.followers, store, v.Followers, nil)
 }
 
-func sample(last *map[uint64]uint64, store uint64, from func(store, after uint64) iter.Seq[*cluster.Region]) iter.Seq[*cluster.Region] {
+// replicasOf returns a sample of a store's followers, and one of its leaders. They pass over the
+// regions for which useless, if it is not nil, returns true.
+func (p *sampler) replicasOf(v *cluster.View, store uint64, useless func(*cluster.Region) bool) []iter.Seq[*cluster.Region] {
+	return []iter.Seq[*cluster.Region]{sample(&p.followers, store, v.Followers, useless), sample(&p.leaders, store, v.Leaders, useless)}
+}
+
+func sample(last *map[uint64]uint64, store uint64, from func(store, after uint64) iter.Seq[*cluster.Region], useless func(*cluster.Region) bool) iter.Seq[*cluster.Region] {
 	if *last == nil {
 		*last = make(map[uint64]uint64)
 	}
 	return func(yield func(*cluster.Region) bool) {
-		n := 0
+		n, passed := 0, 0
 		for r := range from(store, (*last)[store]) {
 			(*last)[store] = r.ID()
+			if useless != nil && passed < maxPassed && useless(r) {
+				passed++
+				continue
+			}
 			if n++; !yield(r) || n == sampleSize {
 				return
 			}

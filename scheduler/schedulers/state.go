@@ -99,6 +99,8 @@ const alike = 0.01
 
 const replicaReturns = "gave up its replica within schedule.region-rest-time"
 
+const hadShare = "got its share when the region was scattered, within schedule.region-rest-time"
+
 // cannotReplace filters the stores that may not take over a replica, which goal has on the store from.
 func (s *State) cannotReplace(r *cluster.Region, goal operator.Goal, from, to *cluster.Store) string {
 	if err, not := s.Fit(r, to.Meta.Id).(*placement.NotFit); not {
@@ -112,6 +114,8 @@ func (s *State) cannotReplace(r *cluster.Region, goal operator.Goal, from, to *c
 		return "should replace another replica, by its labels"
 	case s.Free(to, s.Weight(r)) < min(roomy, s.Free(from, 0)-alike):
 		return "has too little free space"
+	case s.Moves.hadShare(r, to.Meta.Id) && (s.Free(from, 0) >= placement.LowSpace || s.Free(to, 0) < roomy):
+		return hadShare
 	case s.Moves.replicaLeft(r, to.Meta.Id):
 		return replicaReturns
 	case s.Moves.repaired(r, from.Meta.Id):
@@ -134,6 +138,9 @@ func (s *State) repairsLocation(voters []uint64, to *cluster.Store) bool {
 func (s *State) cannotTakeLead(r *cluster.Region, store uint64) string {
 	if err, not := s.FitToLead(r, store).(*placement.NotFit); not {
 		return err.Why
+	}
+	if s.Moves.hadShare(r, store) && s.Moves.leadsAsScattered(r) {
+		return hadShare
 	}
 	if s.BlocksMerge(r, store) {
 		return "has a quarantined replica of a neighbour"
