@@ -78,7 +78,11 @@ const loopsTimeout = 10 * time.Second
 func (n *Node) drain(ctx context.Context, leaving []uint64) error {
 	n.stopping.Store(true)
 	if n.store != nil {
-		n.tasks.Go(func() { n.reports.reportStopping(context.WithoutCancel(ctx)) })
+		select {
+		case <-n.left: // the scheduler takes no more reports
+		default:
+			n.tasks.Go(func() { n.reports.reportStopping(context.WithoutCancel(ctx)) })
+		}
 		if left := n.store.TransferLeaders(ctx, leaving...); left > 0 {
 			n.log.Warn("leader transfer incomplete; the remaining regions will elect new leaders", "regions", left)
 		}
