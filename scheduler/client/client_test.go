@@ -37,7 +37,8 @@ func startAdvertising(t *testing.T, dir, addr, url string) *server.Server {
 	c.DataDir, c.ClientURLs, c.AdvertiseClientURLs, c.StatusAddr = dir, "http://"+addr, url, ""
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	s, err := server.Start(ctx, server.Options{Config: c, Host: server.Host{NoSync: true}})
+	noStore := func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed } // their addresses are invented
+	s, err := server.Start(ctx, server.Options{Config: c, Host: server.Host{NoSync: true, Dial: noStore}})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = s.Close(context.Background()) })
 	return s

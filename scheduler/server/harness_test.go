@@ -5,6 +5,8 @@ package server_test
 import (
 	"context"
 	"fmt"
+	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -43,10 +45,21 @@ func startOn(t *testing.T, c server.Config, host server.Host) *server.Server {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	host.NoSync = true // no test cuts the power
+	if host.Dial == nil {
+		host.Dial = dialNoStore
+	}
 	s, err := server.Start(ctx, server.Options{Config: c, Host: host})
 	require.NoError(t, err)
 	t.Cleanup(func() { stop(t, s) })
 	return s
+}
+
+// dialNoStore keeps the scheduler from probing the addresses of the tests' invented stores.
+func dialNoStore(ctx context.Context, addr string) (net.Conn, error) {
+	if strings.HasPrefix(addr, "store.invalid:") {
+		return nil, net.ErrClosed
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", addr)
 }
 
 func stop(t *testing.T, s *server.Server) {
@@ -94,7 +107,7 @@ func (r *rig) allocID(t *testing.T) uint64 {
 func (r *rig) putStore(t *testing.T) *metapb.Store {
 	t.Helper()
 	id := r.allocID(t)
-	s := &metapb.Store{Id: id, Address: fmt.Sprintf("127.0.0.1:%d", 20000+id)}
+	s := &metapb.Store{Id: id, Address: fmt.Sprintf("store.invalid:%d", 20000+id)}
 	resp, err := r.pd.PutStore(t.Context(), &pdpb.PutStoreRequest{Header: r.header, Store: s})
 	require.NoError(t, err)
 	require.Nil(t, resp.Header.Error)
