@@ -121,7 +121,11 @@ func (e *explainer) store(req *http.Request) error {
 		return &cluster.StoreNotFound{Store: id}
 	}
 	t := e.v.Tally(id)
-	e.state("store %d%s %s, with %d replicas of regions, of which it leads %d", id, describeLabels(s), e.condition(s, stateName(e.v, s)), t.Regions, t.Leaders)
+	replicas := fmt.Sprintf("%d replicas", t.Regions)
+	if t.Regions == 1 {
+		replicas = "1 replica"
+	}
+	e.state("store %d%s %s, with %s, of which it leads %d", id, describeLabels(s), e.condition(s, stateName(e.v, s)), replicas, t.Leaders)
 	e.storeSize(s)
 	e.state("it has %s", describeRates(e.Loads().Store(id)))
 	if !s.Answers(e.v.Now) {
