@@ -139,6 +139,8 @@ var schedulerLimits = map[string]limits{
 	"initial-cluster-token": {least: "''", most: "'x'", bad: bad("1")},
 	"join": {least: "''", most: "'http://127.0.0.1:2379,http://b:2379'", alone: true, with: "peer-urls = 'http://127.0.0.1:2380'",
 		bad: bad("'127.0.0.1:2379'", "'https://b:2379'")},
+	"moved-members": {least: "''", most: "'scheduler=http://127.0.0.1:2380,b=http://b:2380'", alone: true,
+		with: "peer-urls = 'http://127.0.0.1:2380'\njoin = 'http://b:2379'", bad: bad("'scheduler'")},
 	"status-addr":         {least: "''", most: "'127.0.0.1:0'", bad: bad("'nowhere'", "'127.0.0.1:2379'", "'0.0.0.0:2381'")},
 	"insecure":            truths,
 	"lease":               {least: "1", most: "60", bad: bad("0", "61")},

@@ -58,7 +58,7 @@ func (*joined) Type() string            { return "string" }
 var newerKeys = []string{
 	"security.cert-scheduler-cn",
 	"server.labels", "split.write-qps-threshold", "storage.memory-limit", "log.file.max-size", "log.file.max-days", "log.file.max-backups", "gc.rows-per-sec", "gc.poll-interval",
-	"join", "gc.enable", "gc.life-time", "gc.run-interval",
+	"join", "moved-members", "gc.enable", "gc.life-time", "gc.run-interval",
 	"replication.location-labels", "schedule.replica-schedule-limit", "schedule.leader-schedule-limit", "schedule.region-schedule-limit",
 	"schedule.hot-region-schedule-limit", "schedule.merge-schedule-limit", "schedule.max-snapshot-count", "schedule.max-merge-region-size",
 	"schedule.max-merge-region-keys", "schedule.split-merge-interval", "schedule.region-rest-time",
