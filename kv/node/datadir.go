@@ -20,6 +20,7 @@ const (
 	addressesFile = "ADDRESSES"
 	timestampFile = "TIMESTAMP"
 	positionFile  = "POSITION"
+	settingsFile  = "SETTINGS"
 	logDir        = "log"
 	engineDir     = "data"
 	snapDir       = "snap"
@@ -148,7 +149,7 @@ func (d *dataDir) examineNew() error {
 			if len(inside) > 0 {
 				return d.Damagedf("the file %s is missing, but %s holds data", identFile, name)
 			}
-		case regionsFile, addressesFile, timestampFile, positionFile:
+		case regionsFile, addressesFile, timestampFile, positionFile, settingsFile:
 			return d.Damagedf("the file %s is missing, but %s is there", identFile, name)
 		default:
 			return d.Foreignf("it holds %s", name)

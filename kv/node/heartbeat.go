@@ -11,6 +11,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/settingscopy"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/proto/oldcopy"
 	"github.com/flotillakv/flotilla/proto/storefacts"
@@ -27,6 +28,7 @@ type reporter struct {
 	reserve   uint64 // of the disk, which is not for data: storage.reserve-space
 	started   time.Time
 	logger    *slog.Logger
+	settings  *keptSettings
 
 	fail             func(error)                   // ends the store
 	noteRegions      func(still func() bool) error // marks that the store has regions, to detect an emptied log
@@ -89,8 +91,10 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 	stats.StartTime = uint32(r.started.Unix())
 	stats.IsStopping = r.stopping.Load()
 	stats.XXX_unrecognized = oldcopy.WithPosition(stats.XXX_unrecognized, r.reportedPosition())
+	stats.XXX_unrecognized = settingscopy.AppendStamp(stats.XXX_unrecognized, r.settings.stamp())
 	resp, err := r.scheduler.StoreHeartbeat(ctx, stats, nil)
 	if err == nil {
+		r.settings.receive(resp.XXX_unrecognized)
 		r.latest.Store(withoutTraffic(*stats))
 		r.recover(r.latest.Load(), resp.RecoveryPlan)
 	}
@@ -125,6 +129,7 @@ func (r *reporter) registerAgain(ctx context.Context) error {
 		r.fail(err)
 	}
 	if store := r.store.Load(); err == nil && store != nil {
+		store.ReportStore()
 		store.ReportRegions()
 	}
 	return err
@@ -158,10 +163,13 @@ func (r *reporter) hasRegions() bool {
 	return store != nil && len(store.Regions()) > 0
 }
 
-// onOperator handles a command of the scheduler, or its rejection of a report.
+// onOperator handles a command of the scheduler, a copy of its settings, or its rejection of a report.
 func (r *reporter) onOperator(resp *pdpb.RegionHeartbeatResponse) {
 	if e := resp.GetHeader().GetError(); e != nil {
 		r.logger.Warn("region heartbeat refused", "region", resp.RegionId, "err", e.GetMessage())
+		return
+	}
+	if r.settings.receive(resp.XXX_unrecognized) {
 		return
 	}
 	if store := r.store.Load(); store != nil {

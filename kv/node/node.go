@@ -189,6 +189,7 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 		"engine", n.ident.engine, "took", time.Since(n.started))
 	n.tasks.Go(n.noteTimestamps)
 	n.tasks.Go(n.collect)
+	n.tasks.Go(func() { n.reports.settings.run(n.ctx) })
 	n.tasks.Go(func() { n.level.run(n.ctx) })
 	n.tasks.Go(func() {
 		if n.registerLate(self) {
@@ -229,6 +230,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 	reports := &reporter{scheduler: n.scheduler, usage: n.diskUsage, reserve: uint64(n.config.Storage.ReserveSpace), started: n.started, logger: n.log,
 		noteRegions: n.dir.noteRegions, learnKind: n.admission.learn, fail: n.end, follow: n.tasks.Go, ctx: n.ctx,
 		reportedPosition: n.reportedPosition, register: func(ctx context.Context) error { return n.register(ctx, self) }}
+	reports.settings = openKeptSettings(n.dir, n.log)
 	n.reports = reports
 	reports.stream = n.scheduler.Heartbeats(n.ctx, reports.onOperator)
 	locks, err := n.followLocks()

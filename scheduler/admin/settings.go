@@ -27,6 +27,12 @@ func (c *Client) Settings(ctx context.Context) (list []Setting, raw json.RawMess
 	return list, raw, err
 }
 
+// ConfirmSettings accepts the settings in force on a scheduler that replaces a lost one. If they
+// are confirmed already, it does nothing.
+func (c *Client) ConfirmSettings(ctx context.Context) (json.RawMessage, error) {
+	return c.Do(ctx, http.MethodPost, prefix+"flotilla/settings/confirm", nil, nil)
+}
+
 // ChangeSettings changes all of the keys or none. A nil value returns a key to the configuration.
 func (c *Client) ChangeSettings(ctx context.Context, values map[string]any) (json.RawMessage, error) {
 	return c.Do(ctx, http.MethodPost, prefix+"config", values, nil)

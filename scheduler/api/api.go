@@ -30,6 +30,7 @@ type Options struct {
 	Checks      func() []probe.Check
 	Config      func() map[string]any
 	Change      func(context.Context, map[string]json.RawMessage) error // applies all settings or none
+	Confirm     func(context.Context) error                             // accepts the settings of a recovered scheduler
 	Version     string
 
 	// Places says where keys of the member's configuration were set, as in server.Options.

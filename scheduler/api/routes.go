@@ -20,6 +20,7 @@ func (h *handler) addRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /pd/api/v1/config", h.changeSettings)
 	mux.HandleFunc("POST /pd/api/v1/admin/log", h.setLogLevel)
 	mux.HandleFunc("GET /pd/api/v1/flotilla/settings", h.listSettings)
+	mux.HandleFunc("POST /pd/api/v1/flotilla/settings/confirm", h.confirmSettings)
 	mux.HandleFunc("GET /pd/api/v1/config/cluster-version", fixed(h.Version))
 	mux.HandleFunc("GET /pd/api/v1/config/schedule", h.section("schedule"))
 	mux.HandleFunc("POST /pd/api/v1/config/schedule", h.changeSection("schedule"))

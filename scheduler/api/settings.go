@@ -51,6 +51,13 @@ func (h *handler) change(w http.ResponseWriter, r *http.Request, values map[stri
 	reply(w, http.StatusOK, done)
 }
 
+// confirmSettings accepts the settings in force on a scheduler that replaces a lost one.
+func (h *handler) confirmSettings(w http.ResponseWriter, r *http.Request) {
+	h.withCoordinator(w, func(*coordinator.Coordinator) (any, error) {
+		return "The settings are confirmed.", h.Confirm(r.Context())
+	})
+}
+
 // listSettings lists the keys that can be changed while the cluster runs.
 func (h *handler) listSettings(w http.ResponseWriter, _ *http.Request) {
 	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) {

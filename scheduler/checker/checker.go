@@ -20,6 +20,9 @@ const Name = "replica-checker"
 // repaired now. In that case it adds the reasons to why. newID yields ids for new peers.
 func Check(f *placement.Forecast, r *cluster.Region, newID func() (uint64, error), why *verdict.List) (o *operator.Operator, err error) {
 	e := &examination{Forecast: f, r: r, goal: operator.GoalOf(r), why: why}
+	if e.Replicas = f.Replicas; f.Settings.Unconfirmed {
+		e.Replicas = max(e.Replicas, len(e.goal.Voters))
+	}
 	switch {
 	case r.Leader == nil:
 		e.say("region %d has no leader that has reported", r.ID())
@@ -51,6 +54,9 @@ type examination struct {
 	goal   operator.Goal
 	reason string // for the change
 	why    *verdict.List
+
+	// Replicas hides that of the view. Under unconfirmed settings, a region keeps the number it has.
+	Replicas int
 }
 
 func (e *examination) because(format string, args ...any) { e.reason = fmt.Sprintf(format, args...) }
@@ -185,7 +191,7 @@ func (e *examination) repair(p *metapb.Peer, fault string) (name string) {
 		return "replace-" + fault + "-replica"
 	}
 	// A damaged replica is useless, and its own store may be the only place for a new one.
-	if fault == "damaged" && !waits && e.healthy(others) == len(others) && len(others) > 0 {
+	if fault == "damaged" && !waits && len(others) < e.View.Replicas && e.healthy(others) == len(others) && len(others) > 0 {
 		e.goal.Voters = others
 		return "remove-damaged-replica"
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
+
+	"github.com/flotillakv/flotilla/internal/settingscopy"
 )
 
 // HeartbeatStream carries the reports of one store's leaders to the scheduler, and the
@@ -144,7 +146,7 @@ func (h *HeartbeatStream) receive(stream pdpb.PD_RegionHeartbeatClient) error {
 		if err != nil {
 			return err
 		}
-		if resp.RegionId != 0 {
+		if resp.RegionId != 0 || settingscopy.Of(resp.XXX_unrecognized).Revision != 0 {
 			h.handle(resp)
 		}
 	}

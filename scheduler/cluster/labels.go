@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -61,4 +62,27 @@ func mergeLabels(known, sent []*metapb.StoreLabel) []*metapb.StoreLabel {
 		}
 	}
 	return merged
+}
+
+// RestoreLabels gives a store the labels that a lost scheduler knew, except those that it has. A
+// store that is not known yet is added as silent since now, so that its labels wait for it. Labels
+// that are not valid, and those of a removed store, are ignored.
+func (c *Cluster) RestoreLabels(ctx context.Context, id uint64, labels []*metapb.StoreLabel) error {
+	if id == 0 || slices.Contains(labels, nil) || checkLabels(id, labels) != nil {
+		return nil
+	}
+	c.mu.Lock()
+	err := c.checkStores(&metapb.Region{Peers: []*metapb.Peer{{StoreId: id}}})
+	c.mu.Unlock()
+	if err != nil {
+		return nil
+	}
+	err = c.changeStore(ctx, id, func(s *Store) error {
+		s.Meta.Labels = mergeLabels(labels, s.Meta.Labels)
+		return nil
+	})
+	if errors.As(err, new(*StoreRemoved)) {
+		return nil
+	}
+	return err
 }

@@ -41,7 +41,7 @@ func (c *Cluster) RaiseLevel(ctx context.Context, wanted uint64) error {
 	switch {
 	case !c.Bootstrapped():
 		return ErrNotBootstrapped
-	case wanted <= max(c.Level(), 1) || wanted > kind.Level || !c.knowsAllStores():
+	case wanted <= max(c.Level(), 1) || wanted > kind.Level || !c.KnowsAllStores():
 		return nil
 	}
 	for _, s := range c.Stores() {
@@ -52,9 +52,9 @@ func (c *Cluster) RaiseLevel(ctx context.Context, wanted uint64) error {
 	return c.writeLevel(ctx, wanted)
 }
 
-// knowsAllStores reports whether the model has every store with a replica. A recovered scheduler
+// KnowsAllStores reports whether the model has every store with a replica. A recovered scheduler
 // has them when the reported regions cover all keys.
-func (c *Cluster) knowsAllStores() bool {
+func (c *Cluster) KnowsAllStores() bool {
 	if !c.recovered {
 		return true
 	}

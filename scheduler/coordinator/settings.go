@@ -16,6 +16,15 @@ const maxChangesBytes = 1 << 20
 // Settings returns the settings in force.
 func (c *Coordinator) Settings() *settings.Settings { return c.settings.Load() }
 
+// SetUnconfirmed sets Settings.Unconfirmed. It lasts through changes, and is not stored.
+func (c *Coordinator) SetUnconfirmed(unconfirmed bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	set := *c.Settings()
+	set.Unconfirmed = unconfirmed
+	c.settings.Store(&set)
+}
+
 // Change stores what edit does to the changes of administrators, and puts it in force. If edit fails,
 // nothing changes. edit may be called more than once.
 func (c *Coordinator) Change(ctx context.Context, edit func(*settings.Changes) error) error {
@@ -80,6 +89,9 @@ func (c *Coordinator) adopt(changes *settings.Changes, revision int64) {
 		return
 	}
 	set := c.o.Config.With(*changes)
+	if old := c.Settings(); old != nil {
+		set.Unconfirmed = old.Unconfirmed
+	}
 	c.revision = revision
 	c.settings.Store(set)
 	c.ctl.SetLimits(operator.LimitsOf(set))

@@ -73,7 +73,7 @@ func (c *Coordinator) state(tick bool) *schedulers.State {
 // turn begins the operators that a scheduler proposes, up to its limit.
 func (c *Coordinator) turn(ctx context.Context, s schedulers.Scheduler, state *schedulers.State, why *verdict.List) {
 	c.eager[s.Name()] = false
-	if text := c.idle(s.Name()); text != "" {
+	if text := c.idle(s.Name(), state.Settings); text != "" {
 		why.Add(0, 0, "%s", text)
 		return
 	}
@@ -121,8 +121,8 @@ func (c *Coordinator) begin(ctx context.Context, by string, s *schedulers.State,
 }
 
 // idle returns why a scheduler gets no turn, or "" if it gets one.
-func (c *Coordinator) idle(name string) string {
-	set, now := c.Settings(), c.o.Env.Now()
+func (c *Coordinator) idle(name string, set *settings.Settings) string {
+	now := c.o.Env.Now()
 	switch until := set.Schedulers[name].PausedUntil; {
 	case !set.Exists(name) && settings.ForStores(name):
 		return "it has no stores"
@@ -136,6 +136,8 @@ func (c *Coordinator) idle(name string) string {
 		return "a recovery from a lost majority is in progress"
 	case settings.ForStores(name):
 		return ""
+	case set.Unconfirmed:
+		return "the settings are not confirmed since the scheduler was recovered: see flotilla status"
 	case !set.Schedule.EnableReplicaChecker:
 		return "schedule.enable-replica-checker is off"
 	case c.queued() > 0: // the forecast does not know where they will go

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/flotillakv/flotilla/env"
@@ -51,6 +52,8 @@ type Collector struct {
 	o       Options
 	writing *env.Slots // one change at a time
 
+	unconfirmed atomic.Bool
+
 	mu       sync.Mutex // never held while blocking
 	stored   stored     // the durable state is this one or a later one
 	unsure   bool       // storage may differ from stored, until the next write succeeds
@@ -92,6 +95,13 @@ func (c *Collector) adoptPublished(ctx context.Context) error {
 	return nil
 }
 
+// SetUnconfirmed says whether the holds of a lost scheduler may still be missing. While they may,
+// no round runs, and a change that advances a safe point is refused.
+func (c *Collector) SetUnconfirmed(unconfirmed bool) { c.unconfirmed.Store(unconfirmed) }
+
+var errUnconfirmed = safepoint.Refuse(safepoint.Conflict,
+	"the safe point does not advance until the settings of the recovered scheduler are confirmed: see flotilla status")
+
 // Points returns the safe points. It does not block.
 func (c *Collector) Points() safepoint.Points { return c.current().Points }
 
@@ -121,6 +131,9 @@ func (c *Collector) Change(ctx context.Context, step func(s *safepoint.State, no
 		next.Expire(now)
 		if err := step(&next.State, now); err != nil {
 			return safepoint.State{}, err
+		}
+		if c.unconfirmed.Load() && (next.Txn > old.Txn || next.GC > old.GC) {
+			return safepoint.State{}, errUnconfirmed
 		}
 		next.revision, err = c.o.KV.Commit(ctx, old.replace(&next.State))
 		c.wrote(next, err)

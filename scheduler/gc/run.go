@@ -35,6 +35,9 @@ func (c *Collector) RunRound(ctx context.Context) error {
 	if !c.o.Transactional() {
 		return safepoint.Refuse(safepoint.Conflict, "the cluster holds no transactions, so it has no old versions to collect")
 	}
+	if c.unconfirmed.Load() {
+		return errUnconfirmed
+	}
 	r := &request{done: env.NewEvent(c.o.Env)}
 	if err := c.enqueue(r); err != nil {
 		return err
@@ -100,7 +103,7 @@ func (c *Collector) Run(ctx context.Context) {
 // step runs a round if one is requested or due.
 func (c *Collector) step(ctx context.Context, s *schedule, requested bool) error {
 	c.settle(ctx, s.last)
-	if !c.o.Transactional() {
+	if !c.o.Transactional() || c.unconfirmed.Load() {
 		return nil
 	}
 	// Distances are absolute, so that a clock that steps back does not stop the rounds.

@@ -21,6 +21,7 @@ type State struct {
 	Stores       []*cluster.Store          // by id
 	Regions      iter.Seq[*cluster.Region] // in the order of their keys
 	GCFailure    string                    // why the last round of garbage collection failed
+	Unconfirmed  string                    // why the settings of a recovered scheduler are not confirmed
 
 	Splits         []cluster.Split // recent ones that may have left a gap
 	LocationLabels []string        // replication.location-labels
@@ -33,7 +34,7 @@ func Judge(s State) *Report {
 	j := &judgment{state: &s, stores: make(map[uint64]*Store), damaged: make(map[uint64][]uint64)}
 	j.locations = newLocations(&s)
 	j.early = s.Now.Sub(s.Began) <= cluster.DisconnectedAfter
-	j.report = Report{Replicas: s.Replicas, Stores: []Store{}, Marked: []Region{}}
+	j.report = Report{Replicas: s.Replicas, Unconfirmed: s.Unconfirmed, Stores: []Store{}, Marked: []Region{}}
 	for _, store := range s.Stores {
 		if !store.Removed() {
 			j.report.Stores = append(j.report.Stores, j.describe(store))
@@ -55,6 +56,9 @@ func Judge(s State) *Report {
 	}
 	if j.report.GCFailure = s.GCFailure; s.GCFailure != "" {
 		j.report.Summary += "; garbage collection fails: see flotilla gc show"
+	}
+	if s.Unconfirmed != "" {
+		j.report.Summary += "; the settings are not confirmed since the scheduler was recovered, so nothing is balanced, merged or collected: " + s.Unconfirmed
 	}
 	return &j.report
 }

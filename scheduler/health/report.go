@@ -19,6 +19,10 @@ type Report struct {
 	// because the cluster still serves all requests.
 	GCFailure string `json:"gc_failure,omitempty"`
 
+	// Unconfirmed is why the settings of a recovered scheduler are not confirmed, with the remedy.
+	// It does not affect Healthy either.
+	Unconfirmed string `json:"settings_unconfirmed,omitempty"`
+
 	// Warnings are sentences about what an administrator should change. They do not affect Healthy.
 	Warnings []string `json:"warnings,omitempty"`
 }
@@ -92,7 +96,11 @@ func (r *Report) sumUp(bootstrapped bool, silentStores, silentRegions int) {
 			c.Stores-silentStores-r.countSilent(), stores, c.Regions-silentRegions, regions) + r.noAnswer()
 	case c.well():
 		r.Healthy = true
-		r.Summary = fmt.Sprintf("healthy: %s up, %s, each with %s and a leader%s", stores, regions, count(r.Replicas, "replica"), r.leaving())
+		replicas := count(r.Replicas, "replica")
+		if r.Unconfirmed != "" { // surplus replicas stay
+			replicas = "at least " + replicas
+		}
+		r.Summary = fmt.Sprintf("healthy: %s up, %s, each with %s and a leader%s", stores, regions, replicas, r.leaving())
 	default:
 		r.Summary = fmt.Sprintf("not well: %d of %s up; of %s %d without a leader, %d short of replicas, %d without a majority%s",
 			c.Stores-c.StoresDown, stores, regions, c.WithoutLeader, c.Short, c.WithoutMajority, r.alsoWrong()+r.leaving())

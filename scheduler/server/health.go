@@ -27,6 +27,8 @@ type healthCache struct {
 	began   time.Time // after the cluster was loaded
 	now     func() time.Time
 
+	unconfirmed func() string
+
 	mu     sync.Mutex // one computation at a time
 	latest *health.Report
 	until  time.Time // when latest is too old to show
@@ -52,6 +54,7 @@ func (c *healthCache) report(set *settings.Settings) *health.Report {
 			Stores: v.Stores, Regions: v.Regions(), Splits: v.Splits, GCFailure: c.rounds().Failure,
 			LocationLabels: set.Replication.LocationLabels,
 			RepairAfter:    set.Schedule.MaxStoreDownTime.Std(), RepairOff: repairOff(&set.Schedule),
+			Unconfirmed: c.unconfirmed(),
 		})
 		now := c.now()
 		c.until = now.Add(min(cacheFactor*now.Sub(v.Now), maxCacheAge))

@@ -26,7 +26,7 @@ func TestAJudgmentDoesNotStayForLong(t *testing.T) {
 	model, err := cluster.Load(t.Context(), cluster.Options{ID: 7, KV: storage.NewMemory(), Env: c})
 	require.NoError(t, err)
 	set := new(settings.Settings)
-	j := &healthCache{rounds: func() gc.Progress { return gc.Progress{} }, cluster: model, began: c.now, now: func() time.Time {
+	j := &healthCache{unconfirmed: func() string { return "" }, rounds: func() gc.Progress { return gc.Progress{} }, cluster: model, began: c.now, now: func() time.Time {
 		c.now = c.now.Add(time.Minute)
 		return c.now
 	}}

@@ -7,6 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/flotillakv/flotilla/internal/settingscopy"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/proto/unknown"
 )
@@ -95,7 +96,11 @@ func (s *pdService) GetClusterConfig(_ context.Context, req *pdpb.GetClusterConf
 	if err != nil {
 		return nil, err
 	}
-	return &pdpb.GetClusterConfigResponse{Header: s.header(), Cluster: t.cluster.Meta()}, nil
+	meta := t.cluster.Meta()
+	if t.takeover.unconfirmed() != "" {
+		meta.XXX_unrecognized = settingscopy.AppendWanted(meta.XXX_unrecognized)
+	}
+	return &pdpb.GetClusterConfigResponse{Header: s.header(), Cluster: meta}, nil
 }
 
 func (s *pdService) PutStore(ctx context.Context, req *pdpb.PutStoreRequest) (*pdpb.PutStoreResponse, error) {
@@ -104,6 +109,9 @@ func (s *pdService) PutStore(ctx context.Context, req *pdpb.PutStoreRequest) (*p
 		return nil, err
 	}
 	if err := t.passTimestamps(ctx, req.Store); err != nil {
+		return nil, callError(err)
+	}
+	if err := t.takeover.receive(ctx, req.Store); err != nil {
 		return nil, callError(err)
 	}
 	err = t.cluster.PutStore(ctx, req.Store)
@@ -170,5 +178,7 @@ func (s *pdService) StoreHeartbeat(ctx context.Context, req *pdpb.StoreHeartbeat
 	return &pdpb.StoreHeartbeatResponse{
 		Header: s.header(), ClusterVersion: Version, State: store.Meta.NodeState,
 		RecoveryPlan: t.coordinator.HandleStoreReport(ctx, store.Meta.Id, req.StoreReport),
+
+		XXX_unrecognized: t.copies.answer(req.Stats),
 	}, nil
 }

@@ -172,6 +172,7 @@ func recoveredPast(now time.Time) []storage.Op {
 	return []storage.Op{
 		storage.Put(storage.BootstrapPath, storage.EncodeNumber(cluster.FirstRegionLost)),
 		storage.Put(storage.KindPath, []byte(kind.Undecided)), // the first store that registers knows it
+		storage.Put(storage.TakeoverPath, []byte("{}")),
 		storage.Put(storage.IDPath, storage.EncodeNumber(uint64(now.UnixMilli()))),
 		storage.Put(storage.TimestampPath, storage.EncodeNumber(uint64(now.Add(clocksDiffer).UnixMilli()))),
 	}

@@ -58,6 +58,7 @@ func (s *Server) statusHandler() http.Handler {
 		Checks:  s.checks,
 		Config:  s.configPage,
 		Change:  s.changeSettings,
+		Confirm: s.confirmSettings,
 		Version: Version,
 		Places:  s.places,
 	}))

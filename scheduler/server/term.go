@@ -27,6 +27,8 @@ type term struct {
 	coordinator *coordinator.Coordinator
 	gc          *gc.Collector
 	health      *healthCache
+	takeover    *takeover
+	copies      *distributor
 }
 
 // lead serves one term.
@@ -46,6 +48,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	loops.Go(func() { t.coordinator.Run(ctx) })
 	loops.Go(func() { t.gc.Run(ctx) })
 	loops.Go(func() { s.probeStores(ctx, t.cluster) })
+	loops.Go(func() { t.copies.run(ctx, t.takeover.run(ctx)) })
 	t.cluster.Run(ctx)
 	loops.Wait()
 	s.term.Store(nil)
@@ -54,7 +57,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 }
 
 func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, error) {
-	kv := storage.Guarded(s.kv, l.Guard())
+	kv := watchedKV{storage.Guarded(s.kv, l.Guard()), make(chan struct{}, 1)}
 	ids, err := id.New(ctx, kv)
 	if err != nil {
 		return nil, err
@@ -79,7 +82,11 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	if t.gc, err = s.openGC(ctx, t, kv); err != nil {
 		return nil, err
 	}
-	t.health = &healthCache{cluster: model, rounds: t.gc.Progress, began: s.env.Now(), now: s.env.Now}
+	if t.takeover, err = s.openTakeover(ctx, t, termKV{kv, ctx}); err != nil {
+		return nil, err
+	}
+	t.copies = &distributor{kv: kv, config: &s.config, cluster: model, send: s.streams.send, env: s.env, log: s.log}
+	t.health = &healthCache{cluster: model, rounds: t.gc.Progress, began: s.env.Now(), now: s.env.Now, unconfirmed: t.takeover.unconfirmed}
 	return t, nil
 }
 

@@ -11,6 +11,10 @@ import (
 type Settings struct {
 	Config // with the values of Changes applied
 	Changes
+
+	// Unconfirmed means that the scheduler replaces a lost one, whose settings may have been others.
+	// Nothing may be done that depends on them and cannot be undone.
+	Unconfirmed bool
 }
 
 // With returns the settings that result from changes. It ignores values that only another release

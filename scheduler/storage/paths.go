@@ -39,6 +39,9 @@ const (
 	// SettingsPath holds the settings that administrators have changed while the cluster ran.
 	SettingsPath = root + "settings"
 
+	// TakeoverPath exists from the recovery of a lost scheduler until the settings are confirmed.
+	TakeoverPath = root + "takeover"
+
 	// StorePrefix and RegionPrefix begin the paths of all stores and regions.
 	StorePrefix  = root + "store/"
 	RegionPrefix = root + "region/"

@@ -33,6 +33,7 @@ var layers = []layer{
 	{"proto/kind", []string{"proto/unknown"}},
 	{"proto/oldcopy", []string{"proto/unknown"}},
 	{"proto/storefacts", []string{"proto/unknown"}},
+	{"internal/settingscopy", []string{"proto/unknown"}},
 	{"proto/gcpb", []string{"proto/unknown"}},
 
 	// Consensus.
@@ -88,7 +89,7 @@ var layers = []layer{
 	{"kv/server", []string{"probe", "proto/reflection", "kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/traffic", "raftstore/transport",
 		"env", "security", "proto/codec", "proto/decided", "proto/scanttl", "proto/unknown"}},
 	{"kv/client", []string{"kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/decided", "proto/scanttl", "proto/unknown"}},
-	{"kv/node", []string{"datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
+	{"kv/node", []string{"internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
 
 	// Where data should live.
 	{"scheduler/storage", nil},
@@ -114,8 +115,8 @@ var layers = []layer{
 	{"scheduler/locks", []string{"scheduler/cluster", "kv/client", "env", "security"}},
 	{"scheduler/admin", nil},
 	{"scheduler/api", []string{"probe", "quantity", "scheduler/..."}},
-	{"scheduler/server", []string{"datadir", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
-	{"scheduler/client", []string{"env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind"}},
+	{"scheduler/server", []string{"internal/settingscopy", "datadir", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
+	{"scheduler/client", []string{"internal/settingscopy", "env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind"}},
 
 	// Where everything meets.
 	{"embedded", []string{"raftstore/peer", "kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},

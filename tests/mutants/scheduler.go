@@ -55,6 +55,16 @@ var Scheduler = []Mutant{
 	{"P10-loaded-regions", "a store is removed because the regions that a new term has loaded do not name it", "scheduler/cluster/remove.go",
 		"return sure && ", "_ = sure\n\treturn "},
 
+	// The settings of a lost scheduler.
+	{"P14-forgets-replicas", "a recovered scheduler removes replicas before its settings are confirmed", "scheduler/checker/checker.go",
+		"e.Replicas = max(e.Replicas, len(e.goal.Voters))", "_ = e"},
+	{"P14-last-copy", "a recovered scheduler adopts the last copy instead of the newest", "scheduler/server/takeover.go",
+		"offered.Revision > o.record.Revision", "offered.Revision > 0"},
+	{"P14-passes-barrier", "a recovered scheduler advances the safe point before it knows the barriers", "scheduler/gc/collector.go",
+		"c.unconfirmed.Load() && (next.Txn", "false && (next.Txn"},
+	{"P14-revision-falls", "the copies of a recovered scheduler are older than those of the lost one", "scheduler/server/term.go",
+		"t.takeover.run(ctx))", "0*t.takeover.run(ctx))"},
+
 	// Repair and operators.
 	{"P11-empty-learner", "a learner is promoted before it has caught up", "scheduler/operator/step.go",
 		"return p != nil && !r.Pending(p)", "return p != nil"},

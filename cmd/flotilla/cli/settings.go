@@ -71,7 +71,7 @@ func (a *app) settings() *cobra.Command {
 	for _, change := range []*cobra.Command{set, reset} {
 		change.Flags().BoolVar(&yes, "yes", false, "do not ask or warn if replicas would be deleted")
 	}
-	c.AddCommand(show, set, reset)
+	c.AddCommand(show, set, reset, a.confirmSettings(f))
 	return c
 }
 

@@ -93,12 +93,19 @@ func replicasWarning(ctx context.Context, api *admin.Client, wanted int) (string
 // describeDeletion says what becomes of the replicas of a cluster if their number falls. It returns
 // "" if the regions have no more than they will keep.
 func describeDeletion(from, to, regions, replicas int) string {
+	if text := describeSurplus(to, regions, replicas); text != "" {
+		return fmt.Sprintf("%s falls from %d to %d: %s", replicasKey, from, to, text)
+	}
+	return ""
+}
+
+// describeSurplus is the part of describeDeletion that does not depend on the earlier number.
+func describeSurplus(to, regions, replicas int) string {
 	surplus := replicas - regions*to
 	if surplus <= 0 {
 		return ""
 	}
-	text := fmt.Sprintf("%s falls from %d to %d: the scheduler will delete %d of the %d replicas of %s",
-		replicasKey, from, to, surplus, replicas, count(regions, "region"))
+	text := fmt.Sprintf("the scheduler will delete %d of the %d replicas of %s", surplus, replicas, count(regions, "region"))
 	switch to {
 	case 1:
 		text += "; losing one disk then loses data"

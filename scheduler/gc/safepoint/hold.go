@@ -128,3 +128,14 @@ func checkName(name string) error {
 	}
 	return nil
 }
+
+// Restore adds the holds of a lost scheduler, except those that have expired, that the safe point
+// has passed, or that were set again. It may exceed MaxHolds rather than drop one.
+func (s *State) Restore(now uint64, lost []Hold) {
+	for _, h := range lost[:min(len(lost), MaxHolds)] {
+		i, found := slices.BinarySearchFunc(s.Holds, h, compareHolds)
+		if !found && h.Expires > now && h.At >= s.Txn {
+			s.Holds = slices.Concat(s.Holds[:i], []Hold{h}, s.Holds[i:])
+		}
+	}
+}

@@ -1,0 +1,198 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/pingcap/kvproto/pkg/pdpb"
+	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/settingscopy"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
+	"github.com/flotillakv/flotilla/scheduler/settings"
+	"github.com/flotillakv/flotilla/scheduler/storage"
+)
+
+// decisions is what administrators have told the scheduler, and no report of a store or region
+// repeats. Its JSON form is the body of the copy that stores keep.
+type decisions struct {
+	Changes *settings.Changes         `json:"changes"`
+	Labels  map[uint64]labelsOfAStore `json:"labels,omitempty"`
+	Holds   []safepoint.Hold          `json:"holds,omitempty"`
+
+	// These values in force may have come from a configuration file, which is not adopted. A
+	// replacement asks before it keeps less.
+	Replicas uint64        `json:"replicas"`
+	GCLife   time.Duration `json:"gc_life"` // safepoint.Forever if no round runs by the clock
+}
+
+type labelsOfAStore struct {
+	Started int64                `json:"started"` // when the store began to run, in Unix seconds
+	Labels  []*metapb.StoreLabel `json:"labels"`
+}
+
+// gcLife returns how long this member keeps old versions.
+func (c *Config) gcLife() time.Duration {
+	if !c.GC.Enable {
+		return safepoint.Forever
+	}
+	return time.Duration(c.GC.LifeTime)
+}
+
+// readDecisions reads them from storage rather than from the model, which follows a moment later.
+func readDecisions(ctx context.Context, kv storage.KV, config *Config) (d decisions, err error) {
+	var stored []byte
+	if item, err := kv.Get(ctx, storage.SettingsPath); err != nil {
+		return d, err
+	} else if item != nil {
+		stored = item.Value
+	}
+	if d.Changes, err = settings.Decode(stored); err != nil {
+		return d, err
+	}
+	d.Replicas, d.GCLife = config.scheduling().With(*d.Changes).Replication.MaxReplicas, config.gcLife()
+	if err := storage.Scan(ctx, kv, storage.GCHoldPrefix, func(it storage.Item) error {
+		d.Holds = append(d.Holds, safepoint.Hold{})
+		return json.Unmarshal(it.Value, &d.Holds[len(d.Holds)-1])
+	}); err != nil {
+		return d, err
+	}
+	d.Labels = make(map[uint64]labelsOfAStore)
+	return d, storage.Scan(ctx, kv, storage.StorePrefix, func(it storage.Item) error {
+		s := cluster.Store{Meta: new(metapb.Store)}
+		err := s.Meta.Unmarshal(it.Value)
+		if err == nil && !s.Removed() && len(s.Meta.Labels) > 0 {
+			d.Labels[s.Meta.Id] = labelsOfAStore{s.Meta.StartTimestamp, s.Meta.Labels}
+		}
+		return err
+	})
+}
+
+// watchedKV signals each write to a key that readDecisions reads, whatever its outcome.
+type watchedKV struct {
+	storage.KV
+	changed chan struct{} // capacity 1
+}
+
+func (kv watchedKV) Commit(ctx context.Context, txn storage.Txn) (int64, error) {
+	revision, err := kv.KV.Commit(ctx, txn)
+	if slices.ContainsFunc(txn.Then, func(op storage.Op) bool {
+		return op.Key == storage.SettingsPath || strings.HasPrefix(op.Key, storage.GCHoldPrefix) || strings.HasPrefix(op.Key, storage.StorePrefix)
+	}) {
+		select {
+		case kv.changed <- struct{}{}:
+		default:
+		}
+	}
+	return revision, err
+}
+
+const (
+	// After it has read the decisions, a distributor pauses for cacheFactor times as long as that
+	// took, within these limits. So a client that renews a barrier in a loop costs the stores little.
+	minCopyPause = 100 * time.Millisecond
+	maxCopyPause = time.Second
+
+	// recopyEvery covers a write that took effect after it had failed.
+	recopyEvery = time.Minute
+
+	// maxRevision leaves room to count on. No clock reaches it.
+	maxRevision = 1 << 62
+)
+
+// distributor keeps the stores' copies up to date during one term.
+//
+// A revision is the time in milliseconds, but above every revision that a store has reported. So it
+// grows across terms and recoveries without being stored, even if a clock is behind.
+type distributor struct {
+	kv      watchedKV
+	config  *Config
+	cluster *cluster.Cluster
+	send    func(*pdpb.RegionHeartbeatResponse)
+	env     env.Env
+	log     *slog.Logger
+
+	mu     sync.Mutex
+	newest settingscopy.Copy // none until run has read the decisions
+	stamp  settingscopy.Stamp
+	fields []byte // newest, encoded for a response
+}
+
+// run distributes each change until ctx ends. Its revisions are above the given one.
+func (d *distributor) run(ctx context.Context, above uint64) {
+	again := time.NewTicker(recopyEvery)
+	defer again.Stop()
+	for ctx.Err() == nil {
+		began := d.env.Now()
+		if err := d.refresh(ctx, above); err != nil && ctx.Err() == nil {
+			d.log.Warn("the stores' copy of the settings is not up to date, trying again", "err", err)
+		}
+		_ = d.env.Sleep(ctx, min(max(cacheFactor*d.env.Now().Sub(began), minCopyPause), maxCopyPause))
+		select {
+		case <-d.kv.changed:
+		case <-again.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// refresh makes a new revision if the decisions have changed, and sends it on the streams that
+// stores have open. A store without a leader has none, and gets the copy with its next heartbeat.
+func (d *distributor) refresh(ctx context.Context, above uint64) error {
+	decided, err := readDecisions(ctx, d.kv, d.config)
+	if err != nil {
+		return err
+	}
+	body, err := json.Marshal(decided)
+	if err != nil {
+		return err
+	}
+	if len(body) > settingscopy.MaxBytes {
+		return errors.Errorf("settings, labels and barriers have %d bytes, and the limit is %d: delete some labels", len(body), settingscopy.MaxBytes)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if bytes.Equal(body, d.newest.Body) {
+		return nil
+	}
+	d.revise(body, above)
+	for _, s := range d.cluster.Stores() {
+		if s.Stats == nil {
+			continue
+		}
+		if _, keeps := settingscopy.StampOf(s.Stats.XXX_unrecognized); keeps {
+			d.send(&pdpb.RegionHeartbeatResponse{TargetPeer: &metapb.Peer{StoreId: s.Meta.Id}, XXX_unrecognized: d.fields})
+		}
+	}
+	return nil
+}
+
+// revise gives body a new revision. REQUIRES: d.mu.
+func (d *distributor) revise(body []byte, above uint64) {
+	d.newest = settingscopy.Copy{Revision: max(uint64(max(d.env.Now().UnixMilli(), 0)), d.newest.Revision+1, above+1), Body: body}
+	d.stamp, d.fields = d.newest.Stamp(), settingscopy.Append(nil, d.newest)
+}
+
+// answer returns the unknown fields of the response to a store heartbeat: the newest copy, unless
+// the store has it or keeps none.
+func (d *distributor) answer(stats *pdpb.StoreStats) []byte {
+	has, keeps := settingscopy.StampOf(stats.XXX_unrecognized)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !keeps || d.newest.Revision == 0 || has == d.stamp || has.Revision > maxRevision {
+		return nil
+	}
+	if has.Revision >= d.newest.Revision {
+		d.revise(d.newest.Body, has.Revision)
+	}
+	return d.fields
+}

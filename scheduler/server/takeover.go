@@ -1,0 +1,289 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/settingscopy"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
+	"github.com/flotillakv/flotilla/scheduler/settings"
+	"github.com/flotillakv/flotilla/scheduler/storage"
+)
+
+// How a scheduler that replaces a lost one gets its settings back:
+//
+//  1. It starts with unconfirmed settings. It replaces lost replicas, but lowers no region's number
+//     of replicas, neither balances nor merges, and does not advance the safe points.
+//  2. Each store registers with its copy, and the scheduler stores the newest.
+//  3. When the reported regions cover all keys, it knows all stores with replicas. It waits for
+//     them to register, but at most for the time after which a store counts as down.
+//  4. It adopts the copy. What an administrator has set since the start stays.
+//  5. That confirms the settings, unless its own configuration would delete replicas or versions
+//     that the lost scheduler kept. Then, or without a copy, an administrator confirms them.
+//
+// Only then do the stores get new copies, so a second loss meanwhile costs nothing more.
+
+// takeoverEvery is the time between two checks of unconfirmed settings.
+const takeoverEvery = 200 * time.Millisecond
+
+// takeoverRecord is stored from the recovery until the settings are confirmed.
+type takeoverRecord struct {
+	Revision uint64     `json:"revision,omitempty"`
+	Copy     *decisions `json:"copy,omitempty"` // the newest that a store has offered
+	Adopted  bool       `json:"adopted,omitempty"`
+}
+
+// takeover is the part of those steps that one term takes.
+type takeover struct {
+	t      *term
+	kv     storage.KV
+	config *Config
+	env    env.Env
+	log    *slog.Logger
+
+	why atomic.Pointer[string] // the settings are not confirmed; nil once they are
+
+	mu      sync.Mutex // held during writes
+	record  takeoverRecord
+	covered time.Time // since when the regions have covered all keys
+	asks    bool      // only an administrator can confirm the settings
+}
+
+// openTakeover loads the record, and restricts the term if there is one.
+func (s *Server) openTakeover(ctx context.Context, t *term, kv storage.KV) (*takeover, error) {
+	o := &takeover{t: t, kv: kv, config: &s.config, env: s.host.Clock, log: s.log}
+	item, err := kv.Get(ctx, storage.TakeoverPath)
+	if err != nil || item == nil {
+		return o, err
+	}
+	if err := json.Unmarshal(item.Value, &o.record); err != nil {
+		return nil, &storage.Corrupt{Key: item.Key, What: err.Error()}
+	}
+	o.restrict(awaitsRegions)
+	return o, nil
+}
+
+const (
+	awaitsRegions = "the scheduler adopts the stores' copy once all regions have reported"
+	awaitsStores  = "the scheduler adopts the stores' copy once the other stores have registered or count as down"
+	noCopy        = "no store has a copy of them: check flotilla config show, then run flotilla config confirm"
+)
+
+// unconfirmed returns why the settings are not confirmed, or "" if they are. It does not block.
+func (o *takeover) unconfirmed() string {
+	if why := o.why.Load(); why != nil {
+		return *why
+	}
+	return ""
+}
+
+func (o *takeover) restrict(why string) {
+	if o.why.Swap(&why) == nil {
+		o.t.coordinator.SetUnconfirmed(true)
+		o.t.gc.SetUnconfirmed(true)
+	}
+}
+
+// receive takes the copy out of a registration, and stores it if it is the newest so far.
+func (o *takeover) receive(ctx context.Context, s *metapb.Store) error {
+	if s == nil {
+		return nil
+	}
+	offered := settingscopy.Of(s.XXX_unrecognized)
+	s.XXX_unrecognized = settingscopy.Without(s.XXX_unrecognized)
+	if o.unconfirmed() == "" {
+		return nil
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.unconfirmed() != "" && !o.record.Adopted && offered.Revision > o.record.Revision {
+		next := takeoverRecord{Revision: offered.Revision}
+		if err := json.Unmarshal(offered.Body, &next.Copy); err != nil || next.Copy == nil || next.Copy.Changes == nil || next.Revision > maxRevision {
+			o.log.Warn("a store's copy of the settings is not valid, and is ignored", "store", s.Id, "err", err)
+		} else if err := o.write(ctx, next); err != nil {
+			return err
+		}
+	}
+	// The labels in a store's configuration override the others when it starts, and this one has not.
+	if o.record.Copy != nil && s.StartTimestamp != 0 && !o.t.cluster.Registered(s.Id) {
+		if had := o.record.Copy.Labels[s.Id]; had.Started == s.StartTimestamp {
+			s.Labels = had.Labels
+		}
+	}
+	return nil
+}
+
+// write replaces the record. REQUIRES: o.mu.
+func (o *takeover) write(ctx context.Context, next takeoverRecord) error {
+	text, err := json.Marshal(next)
+	if err == nil {
+		err = storage.Replace(ctx, o.kv, storage.Put(storage.TakeoverPath, text))
+	}
+	if err == nil {
+		o.record = next
+	}
+	return err
+}
+
+// run returns when the settings are confirmed or ctx ends, with the newest revision that it saw.
+func (o *takeover) run(ctx context.Context) (revision uint64) {
+	for o.unconfirmed() != "" && ctx.Err() == nil {
+		if err := o.step(ctx); err != nil && ctx.Err() == nil {
+			o.log.Warn("the stores' copy of the settings is not adopted yet, trying again", "err", err)
+			_ = env.Real().Sleep(ctx, time.Second)
+		}
+		if o.unconfirmed() != "" {
+			_ = env.Real().Sleep(ctx, takeoverEvery)
+		}
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.record.Revision
+}
+
+func (o *takeover) step(ctx context.Context) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.advance(ctx)
+}
+
+// advance takes the steps that are possible now. REQUIRES: o.mu.
+func (o *takeover) advance(ctx context.Context) error {
+	if o.unconfirmed() == "" {
+		return nil
+	}
+	if why := o.awaits(); why != "" {
+		o.asks = false
+		o.restrict(why)
+		return nil
+	}
+	why := noCopy
+	if o.record.Copy != nil {
+		if err := o.adopt(ctx); err != nil {
+			return err
+		}
+		why = keepsLess(o.t.coordinator.Settings(), o.config.gcLife(), o.record.Copy)
+	}
+	if why == "" {
+		return o.finish(ctx)
+	}
+	if why != o.unconfirmed() {
+		o.log.Warn("the settings are not confirmed: " + why)
+	}
+	o.asks = true
+	o.restrict(why)
+	return nil
+}
+
+// awaits returns what must happen before the newest copy is known, or "". REQUIRES: o.mu.
+func (o *takeover) awaits() string {
+	if o.record.Adopted {
+		return ""
+	}
+	if o.covered.IsZero() {
+		if !o.t.cluster.KnowsAllStores() {
+			return awaitsRegions
+		}
+		o.covered = o.env.Now()
+	}
+	missing := slices.ContainsFunc(o.t.cluster.Stores(), func(s *cluster.Store) bool { return !s.Registered() && !s.Removed() })
+	if missing && o.env.Now().Sub(o.covered).Abs() < cluster.DisconnectedAfter {
+		return awaitsStores
+	}
+	return ""
+}
+
+// adopt adds the copy to what the scheduler has. After a failure it can be repeated. REQUIRES: o.mu.
+func (o *takeover) adopt(ctx context.Context) error {
+	if o.record.Adopted {
+		return nil
+	}
+	lost := o.record.Copy
+	for _, id := range slices.Sorted(maps.Keys(lost.Labels)) {
+		if err := o.t.cluster.RestoreLabels(ctx, id, lost.Labels[id].Labels); err != nil {
+			return err
+		}
+	}
+	if _, err := o.t.gc.Change(ctx, func(s *safepoint.State, now uint64) error {
+		s.Restore(now, lost.Holds)
+		return nil
+	}); err != nil {
+		return err
+	}
+	if err := o.t.coordinator.Change(ctx, func(c *settings.Changes) error {
+		c.Restore(lost.Changes)
+		return nil
+	}); err != nil {
+		return err
+	}
+	next := o.record
+	next.Adopted = true
+	if err := o.write(ctx, next); err != nil {
+		return err
+	}
+	o.log.Info("adopted the stores' copy of the settings", "revision", next.Revision,
+		"keys", slices.Sorted(maps.Keys(lost.Changes.Values)), "labelled_stores", len(lost.Labels), "barriers", len(lost.Holds))
+	return nil
+}
+
+// keepsLess says what a member's own configuration would delete that the lost scheduler kept, or
+// returns "" if there is nothing.
+func keepsLess(set *settings.Settings, gcLife time.Duration, lost *decisions) string {
+	const remedy = ", or accept that with flotilla config confirm"
+	switch replicas := set.Replication.MaxReplicas; {
+	case replicas < lost.Replicas && set.Values["replication.max-replicas"] == nil:
+		return fmt.Sprintf("the lost scheduler kept %d replicas, and this one is configured for %d: run flotilla config set max-replicas=%[1]d"+remedy, lost.Replicas, replicas)
+	case gcLife < lost.GCLife && lost.GCLife == safepoint.Forever:
+		return "the lost scheduler did not collect garbage by itself, and this one does: restart it with gc.enable=false" + remedy
+	case gcLife < lost.GCLife:
+		return fmt.Sprintf("the lost scheduler kept old versions for %v, and this one is configured for %v: restart it with gc.life-time=%[1]v"+remedy, lost.GCLife, gcLife)
+	}
+	return ""
+}
+
+// finish removes the record, and lifts the restrictions. REQUIRES: o.mu.
+func (o *takeover) finish(ctx context.Context) error {
+	if err := storage.Replace(ctx, o.kv, storage.Delete(storage.TakeoverPath)); err != nil {
+		return err
+	}
+	o.t.coordinator.SetUnconfirmed(false)
+	o.t.gc.SetUnconfirmed(false)
+	o.why.Store(nil)
+	o.log.Info("the settings are confirmed")
+	return nil
+}
+
+// confirm accepts the settings in force for an administrator. It refuses while a copy may still
+// replace them. For settings that are confirmed it does nothing.
+func (o *takeover) confirm(ctx context.Context) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	seen := o.unconfirmed()
+	if err := o.advance(ctx); err != nil || o.unconfirmed() == "" {
+		return err
+	}
+	if why := o.unconfirmed(); !o.asks || why != seen {
+		return &settings.Invalid{Why: "the settings cannot be confirmed yet: " + why}
+	}
+	return o.finish(ctx)
+}
+
+// confirmSettings serves an administrator's confirmation.
+func (s *Server) confirmSettings(ctx context.Context) error {
+	t := s.term.Load()
+	if t == nil {
+		return errNotLeader
+	}
+	return t.takeover.confirm(ctx)
+}
