@@ -221,3 +221,18 @@ func TestPrintedConfigurationCanBeReadBack(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, s, again)
 }
+
+func TestAListInAFlagMayBeWrittenAsInAFile(t *testing.T) {
+	for text, want := range map[string][]string{
+		`["a:1", 'b:2']`:  {"a:1", "b:2"},
+		`[a, b]`:          {"a", "b"}, // a shell has removed the quotes
+		`[]`:              {},
+		`[::1]:1,[::2]`:   {"[::1]:1", "[::2]"},
+		`[::1]`:           {"[::1]"},
+		`["[::1]:2379"] `: {"[::1]:2379"},
+	} {
+		s, err := apply(t, "", nil, config.Flag{Name: "set", Key: "pd.endpoints", Value: text})
+		require.NoError(t, err)
+		require.Equal(t, want, s.PD.Endpoints, text)
+	}
+}

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+
+	"github.com/pelletier/go-toml/v2"
 )
 
 // set reads text as a value of the field.
@@ -54,10 +56,20 @@ func set(field reflect.Value, text string) error {
 	return nil
 }
 
-// setList parses a comma-separated list of strings.
+// setList parses a comma-separated list of strings. It may be in brackets as in a file, also after a
+// shell has removed its quotes; brackets around a colon are those of an IPv6 address.
 func setList(field reflect.Value, text string) error {
 	if field.Type().Elem().Kind() != reflect.String {
 		return errors.New("cannot be set here, only in a file")
+	}
+	if text = strings.TrimSpace(text); strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]") {
+		var file struct{ List []any }
+		if toml.Unmarshal([]byte("List = "+text), &file) == nil {
+			return setTexts(field, file.List)
+		}
+		if !strings.Contains(text, ":") {
+			text = text[1 : len(text)-1]
+		}
 	}
 	list := []string{}
 	for part := range strings.SplitSeq(text, ",") {
