@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -166,7 +167,13 @@ func (r *reporter) hasRegions() bool {
 // onOperator handles a command of the scheduler, a copy of its settings, or its rejection of a report.
 func (r *reporter) onOperator(resp *pdpb.RegionHeartbeatResponse) {
 	if e := resp.GetHeader().GetError(); e != nil {
-		r.logger.Warn("region heartbeat refused", "region", resp.RegionId, "err", e.GetMessage())
+		// After a transfer or a split, another store's report may overtake ours. PD has no error type
+		// for that.
+		level := slog.LevelWarn
+		if strings.Contains(e.GetMessage(), "region is stale") {
+			level = slog.LevelDebug
+		}
+		r.logger.Log(context.Background(), level, "region heartbeat refused", "region", resp.RegionId, "err", e.GetMessage())
 		return
 	}
 	if r.settings.receive(resp.XXX_unrecognized) {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/proto/storefacts"
+	model "github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
 // What else is on the disk is not what the store uses, also while that is nothing.
@@ -51,4 +53,17 @@ func TestAStoreThatStopsSaysSo(t *testing.T) {
 	require.Empty(t, told.PeerStats)
 	require.Equal(t, storefacts.Facts{MaxBytes: 9}, storefacts.Of(told.XXX_unrecognized), "no time has passed for the counts")
 	require.True(t, s.beats[2].IsStopping)
+}
+
+// The last report of a leader may arrive after the first of its successor.
+func TestAStaleReportIsNoWarning(t *testing.T) {
+	var log strings.Builder
+	r := &reporter{logger: slog.New(slog.NewTextHandler(&log, nil))}
+	refuse := func(err error) {
+		r.onOperator(&pdpb.RegionHeartbeatResponse{RegionId: 4, Header: &pdpb.ResponseHeader{Error: &pdpb.Error{Message: err.Error()}}})
+	}
+	refuse(&model.StaleRegion{Region: 4, Why: "term 6 is behind 7"})
+	require.Empty(t, log.String())
+	refuse(&model.BadRegion{Region: 4, Why: "the leader is not one of its peers"})
+	require.Contains(t, log.String(), "level=WARN")
 }

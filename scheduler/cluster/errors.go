@@ -65,7 +65,7 @@ func about(what string, id uint64) string {
 	return fmt.Sprintf("%s %d: ", what, id)
 }
 
-// StaleRegion means that the report is older than the model.
+// StaleRegion means that the report is older than the model. Stores match its text.
 type StaleRegion struct {
 	Region uint64
 	Why    string
