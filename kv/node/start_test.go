@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -59,6 +60,35 @@ func TestWaitingForTheScheduler(t *testing.T) {
 	require.Equal(t, http.StatusOK, get(t, addr, "/status"))
 	cancel()
 	require.ErrorIs(t, <-ended, context.Canceled)
+}
+
+func TestTheStatusPortRejectsForeignWebPages(t *testing.T) {
+	mute, err := net.Listen("tcp", "127.0.0.1:0") // a scheduler that never answers
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = mute.Close() })
+	level := new(slog.LevelVar)
+	status, ended := make(chan string, 1), make(chan error, 1)
+	o := Options{Config: newConfig(t, mute.Addr().String()), Logger: slog.New(heard{slog.DiscardHandler, "status", status}), LogLevel: level}
+	go func() {
+		_, err := Start(t.Context(), o)
+		ended <- err
+	}()
+	t.Cleanup(func() { require.ErrorIs(t, <-ended, context.Canceled) })
+	own := "http://" + <-status
+	postFrom := func(origin string) int {
+		req, err := http.NewRequest(http.MethodPost, own+"/config", strings.NewReader(`{"log.level": "debug"}`))
+		require.NoError(t, err)
+		req.Header.Set("Origin", origin)
+		req.Close = true
+		resp, err := http.DefaultClient.Do(req)
+		require.NoError(t, err)
+		require.NoError(t, resp.Body.Close())
+		return resp.StatusCode
+	}
+	require.Equal(t, http.StatusForbidden, postFrom("http://localhost:1"))
+	require.Equal(t, slog.LevelInfo, level.Level())
+	require.Equal(t, http.StatusOK, postFrom(own))
+	require.Equal(t, slog.LevelDebug, level.Level())
 }
 
 func get(t *testing.T, addr, page string) int {
