@@ -53,8 +53,11 @@ func (c *Coordinator) noteDrains(v *cluster.View) {
 func (c *Coordinator) Drain(v *cluster.View, store uint64) Drain {
 	d := Drain{Left: v.Tally(store).Regions, Off: !c.Settings().Schedule.EnableReplicaChecker}
 	d.Progress, d.Remaining = c.progress(v, store)
+	c.mu.Lock()
+	running := c.ctl.Running() // a region that waits to be scattered does not move yet
+	c.mu.Unlock()
 	var oldest operator.Record
-	for _, o := range c.Running() {
+	for _, o := range running {
 		if r := v.Region(o.Region); r == nil || r.Peer(store) == nil {
 			continue
 		}

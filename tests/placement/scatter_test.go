@@ -133,6 +133,7 @@ func TestALargeScatterMovesAFewRegionsAtATime(t *testing.T) {
 	last, err := w.c.Find(group[499])
 	require.NoError(t, err)
 	require.Equal(t, operator.Running, last.Status, "its client goes on waiting")
+	require.LessOrEqual(t, w.c.Drain(w.model.View(), 1).Moving, 64, "a drain does not count the regions that wait")
 	require.NoError(t, w.c.Cancel(canceled))
 	w.model.Forget([]uint64{leaderless})
 	require.NoError(t, w.model.ReportSplit([]*metapb.Region{w.regions[leaderless].Meta, w.regions[w.order[401]].Meta}))
