@@ -167,12 +167,13 @@ func (c *Config) movedMembers() (map[string]string, error) {
 		return moved, nil
 	}
 	for entry := range strings.SplitSeq(c.MovedMembers, ",") {
-		name, u, ok := strings.Cut(strings.TrimSuffix(entry, "/"), "=")
-		switch {
+		name, u, ok := strings.Cut(entry, "=")
+		wrong := c.wrongURL(u)
+		switch u = strings.TrimSuffix(u, "/"); {
 		case !ok || name == "":
 			return nil, fmt.Errorf("%q is not name=url", entry)
-		case c.wrongURL(u) != "":
-			return nil, errors.New(c.wrongURL(u))
+		case wrong != "":
+			return nil, errors.New(wrong)
 		case moved[name] != "":
 			return nil, fmt.Errorf("names %q twice", name)
 		case slices.Contains(slices.Collect(maps.Values(moved)), u):

@@ -143,6 +143,7 @@ func TestMovedMembersIsChecked(t *testing.T) {
 		"a=http://127.0.0.1:1,b":                      "is not name=url",
 		"a=http://127.0.0.1:1,b=127.0.0.1:2":          "is not like http://host:port",
 		"a=http://127.0.0.1:1,b=http://127.0.0.1:1/":  "two members at one URL",
+		"a=http://127.0.0.1:1,b=http://127.0.0.1:2//": "is not like http://host:port",
 		"a=http://127.0.0.1:1,a=http://127.0.0.1:2":   "twice",
 		"b=http://127.0.0.1:2":                        "must list this member",
 		"a=http://127.0.0.1:3,b=http://127.0.0.1:2":   "must list this member",
