@@ -54,9 +54,12 @@ func startOn(t *testing.T, c server.Config, host server.Host) *server.Server {
 	return s
 }
 
+// inventedStore begins the address of each store that a test only pretends to run.
+const inventedStore = "127.2.0.1:"
+
 // dialNoStore keeps the scheduler from probing the addresses of the tests' invented stores.
 func dialNoStore(ctx context.Context, addr string) (net.Conn, error) {
-	if strings.HasPrefix(addr, "store.invalid:") {
+	if strings.HasPrefix(addr, inventedStore) {
 		return nil, net.ErrClosed
 	}
 	return new(net.Dialer).DialContext(ctx, "tcp", addr)
@@ -107,7 +110,7 @@ func (r *rig) allocID(t *testing.T) uint64 {
 func (r *rig) putStore(t *testing.T) *metapb.Store {
 	t.Helper()
 	id := r.allocID(t)
-	s := &metapb.Store{Id: id, Address: fmt.Sprintf("store.invalid:%d", 20000+id)}
+	s := &metapb.Store{Id: id, Address: fmt.Sprint(inventedStore, 20000+id)}
 	resp, err := r.pd.PutStore(t.Context(), &pdpb.PutStoreRequest{Header: r.header, Store: s})
 	require.NoError(t, err)
 	require.Nil(t, resp.Header.Error)

@@ -20,7 +20,7 @@ func newStore(t *testing.T, c *client.Client, k kind.Kind) (*metapb.Store, error
 	t.Helper()
 	id, err := c.AllocID(t.Context(), 1)
 	require.NoError(t, err)
-	s := &metapb.Store{Id: id, Address: fmt.Sprintf("store.invalid:%d", 20000+id)}
+	s := &metapb.Store{Id: id, Address: fmt.Sprint(inventedStore, 20000+id)}
 	if k != "" {
 		s.XXX_unrecognized = kind.Append(kind.AppendLevel(nil, kind.Level), k)
 	}

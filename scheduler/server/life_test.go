@@ -103,7 +103,7 @@ func TestRecoveredClusterGoesOn(t *testing.T) {
 	register := func(store, knows uint64) {
 		t.Helper()
 		put, err := r.pd.PutStore(t.Context(), &pdpb.PutStoreRequest{Header: r.header, Store: &metapb.Store{
-			Id: store, Address: fmt.Sprint("store.invalid:", store), XXX_unrecognized: kind.AppendTimestamp(nil, knows),
+			Id: store, Address: fmt.Sprint(inventedStore, store), XXX_unrecognized: kind.AppendTimestamp(nil, knows),
 		}})
 		require.NoError(t, err)
 		require.Nil(t, put.Header.Error)

@@ -59,7 +59,7 @@ func (r *rig) comeBack(t *testing.T, store uint64, started int64, has settingsco
 func (r *rig) register(t *testing.T, store uint64, started int64, fields []byte, labels ...*metapb.StoreLabel) {
 	t.Helper()
 	resp, err := r.pd.PutStore(t.Context(), &pdpb.PutStoreRequest{Header: r.header, Store: &metapb.Store{
-		Id: store, Address: fmt.Sprint("127.0.0.1:", 20000+store), StartTimestamp: started, Labels: labels, XXX_unrecognized: fields,
+		Id: store, Address: fmt.Sprint(inventedStore, 20000+store), StartTimestamp: started, Labels: labels, XXX_unrecognized: fields,
 	}})
 	require.NoError(t, err)
 	require.Nil(t, resp.Header.Error)
