@@ -144,11 +144,13 @@ func (c *Cluster) holds(store uint64) bool {
 
 // emptied reports whether a store is known to hold no replica. The regions that a term loads may
 // lack the newest replicas, so their word counts only once leaders have reported them, or have had
-// the time in which a store turns silent.
+// the time in which a store turns silent. A recovered scheduler may lack whole regions.
 func (c *Cluster) emptied(s *Store) bool {
 	v := c.View()
-	sure := v.Total().Leaders == v.Total().Regions || s.Health(v.Now) != Up || s.Stats != nil && s.Stats.RegionCount == 0
-	return sure && v.Tally(s.Meta.Id).Regions == 0
+	empty := v.Tally(s.Meta.Id).Regions == 0
+	reported := empty && v.Total().Leaders == v.Total().Regions && c.KnowsAllStores()
+	sure := reported || s.Health(v.Now) != Up || s.Stats != nil && s.Stats.RegionCount == 0
+	return sure && empty
 }
 
 // staying counts the other stores that are up and not leaving. REQUIRES: c.changing.

@@ -106,6 +106,27 @@ func TestAStoreIsNotRemovedOnTheWordOfLoadedRegions(t *testing.T) {
 	}
 }
 
+// A removed store tells its administrator that its directory can be deleted.
+func TestAStoreIsNotRemovedWhileItsRegionsMayBeUnknown(t *testing.T) {
+	kv, ctx := storage.NewMemory(), t.Context()
+	require.NoError(t, storage.Replace(ctx, kv, storage.Put(storage.BootstrapPath, storage.EncodeNumber(cluster.FirstRegionLost))))
+	c := load(t, kv)
+	for id := range uint64(4) {
+		require.NoError(t, c.PutStore(ctx, store(id+1)))
+	}
+	_, err := c.StoreHeartbeat(&pdpb.StoreStats{StoreId: 4, RegionCount: 1})
+	require.NoError(t, err)
+	require.NoError(t, c.RemoveStore(ctx, 4))
+	removed, err := c.FinishRemovals(ctx)
+	require.NoError(t, err)
+	require.Empty(t, removed, "no region has reported to the recovered scheduler")
+
+	require.NoError(t, c.RegionHeartbeat(report(func(*pdpb.RegionHeartbeatRequest) {})))
+	removed, err = c.FinishRemovals(ctx)
+	require.NoError(t, err)
+	require.Equal(t, []uint64{4}, removed)
+}
+
 // Of a forgotten store nothing is left but that its id is refused, in later terms too.
 func TestAForgottenStoreStaysRefused(t *testing.T) {
 	kv := storage.NewMemory()
