@@ -95,8 +95,8 @@ func (c *Collector) adoptPublished(ctx context.Context) error {
 	return nil
 }
 
-// SetUnconfirmed says whether the holds of a lost scheduler may still be missing. While they may,
-// no round runs, and a change that advances a safe point is refused.
+// SetUnconfirmed records whether the holds of a lost scheduler may still be missing. While they
+// may, no round runs, and a change that advances a safe point is refused.
 func (c *Collector) SetUnconfirmed(unconfirmed bool) { c.unconfirmed.Store(unconfirmed) }
 
 var errUnconfirmed = safepoint.Refuse(safepoint.Conflict,
