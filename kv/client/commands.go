@@ -7,7 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"google.golang.org/grpc"
 
-	"github.com/flotillakv/flotilla/proto/scanttl"
+	"github.com/flotillakv/flotilla/internal/scanttl"
 )
 
 // overhead is the approximate size of a request without its keys and values.

@@ -9,7 +9,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/proto/scanttl"
+	"github.com/flotillakv/flotilla/internal/scanttl"
 )
 
 // PairTTL is a pair and its remaining time to live, which is 0 if it does not expire.

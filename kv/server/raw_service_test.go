@@ -14,10 +14,10 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/scanttl"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/server"
-	"github.com/flotillakv/flotilla/proto/scanttl"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 

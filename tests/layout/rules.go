@@ -29,10 +29,10 @@ var layers = []layer{
 	{"proto/unknown", nil},
 	{"proto/refusal", []string{"proto/unknown"}},
 	{"proto/decided", []string{"proto/unknown"}},
-	{"proto/scanttl", []string{"proto/unknown"}},
 	{"proto/kind", []string{"proto/unknown"}},
 	{"proto/oldcopy", []string{"proto/unknown"}},
 	{"proto/storefacts", []string{"proto/unknown"}},
+	{"internal/scanttl", []string{"proto/unknown"}},
 	{"internal/settingscopy", []string{"proto/unknown"}},
 	{"proto/gcpb", []string{"proto/unknown"}},
 
@@ -87,8 +87,8 @@ var layers = []layer{
 	{"kv/raw", []string{"engine", "env", "kv/backend", "kv/latch", "kv/request", "raftstore/region"}},
 	{"kv/gc", []string{"engine", "env", "kv/txn", "raftstore/region"}},
 	{"kv/server", []string{"probe", "proto/reflection", "kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/traffic", "raftstore/transport",
-		"env", "security", "proto/codec", "proto/decided", "proto/scanttl", "proto/unknown"}},
-	{"kv/client", []string{"kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/decided", "proto/scanttl", "proto/unknown"}},
+		"env", "security", "proto/codec", "proto/decided", "internal/scanttl", "proto/unknown"}},
+	{"kv/client", []string{"kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/decided", "internal/scanttl", "proto/unknown"}},
 	{"kv/node", []string{"internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
 
 	// Where data should live.
