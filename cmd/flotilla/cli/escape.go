@@ -23,6 +23,9 @@ type escaper struct {
 func (e *escaper) Write(p []byte) (int, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if len(e.partial) == 0 && harmlessASCII(p) { // most of a large scan
+		return e.to.Write(p)
+	}
 	text := append(e.partial, p...)
 	safe := make([]byte, 0, len(text))
 	for utf8.FullRune(text) {
@@ -42,4 +45,14 @@ func (e *escaper) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	return len(p), nil
+}
+
+// harmlessASCII reports whether text consists of printable ASCII, newlines and tabs.
+func harmlessASCII(text []byte) bool {
+	for _, b := range text {
+		if (b < ' ' || b > '~') && b != '\n' && b != '\t' {
+			return false
+		}
+	}
+	return true
 }
