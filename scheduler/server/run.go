@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
@@ -30,6 +31,10 @@ func (s *Server) enter() error {
 		return s.openEtcd(&c)
 	case !fresh || c.single():
 		return s.openEtcd(&c)
+	}
+	if c.RecoverClusterID != 0 && (c.Join != "" || strings.Contains(c.InitialCluster, ",")) {
+		s.log.Warn("this member waits for other members; to recover the cluster with it alone, " +
+			"empty its data directory, and start it without join and initial-cluster")
 	}
 	port, err := s.openWaitingPort()
 	if err != nil {
