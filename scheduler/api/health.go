@@ -53,6 +53,12 @@ var healthGauges = []struct {
 	{gauge("regions_short_of_replicas", "Regions that have a majority, and fewer replicas than configured."), func(r *health.Report) int { return r.Counts.Short }},
 	{gauge("regions_sharing_a_location", "Regions with several replicas in one zone, or whatever the widest location label is."), func(r *health.Report) int { return r.Counts.SharingLocation }},
 	{gauge("unknown_ranges", "Ranges of keys for which no region is known."), func(r *health.Report) int { return r.Counts.Gaps }},
+	{gauge("settings_unconfirmed", "1 while a recovered scheduler neither balances nor collects garbage, because its settings are not confirmed."), func(r *health.Report) int {
+		if r.Unconfirmed != "" {
+			return 1
+		}
+		return 0
+	}},
 }
 
 func gauge(name, help string) *prometheus.Desc {

@@ -74,4 +74,8 @@ func TestHealthIsServed(t *testing.T) {
 			}
 		})
 	}
+
+	require.Contains(t, get("/metrics", http.StatusOK), "\nflotilla_scheduler_settings_unconfirmed 0\n")
+	report = &health.Report{Healthy: true, Unconfirmed: "no store has a copy"}
+	require.Contains(t, get("/metrics", http.StatusOK), "\nflotilla_scheduler_settings_unconfirmed 1\n")
 }
