@@ -171,7 +171,7 @@ func (e *explainer) repair(id uint64) {
 // values, by which it is balanced.
 func (e *explainer) storeSize(s *cluster.Store) {
 	if s.Stats != nil {
-		e.state("its files take %s", quantity.Size(s.Stats.UsedSize).Rounded())
+		e.state("its files take %s, not counting the Raft log, which has the latest writes", quantity.Size(s.Stats.UsedSize).Rounded())
 	}
 	var data uint64
 	for r := range e.v.RegionsOn(s.Meta.Id) {
