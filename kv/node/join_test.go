@@ -361,7 +361,7 @@ func newNode(t *testing.T, s Scheduler) *Node {
 	require.NoError(t, err)
 	silent := slog.New(slog.DiscardHandler)
 	n := &Node{ctx: t.Context(), scheduler: s, dir: d, ident: *d.ident, addresses: a, base: silent, log: silent, done: make(chan error, 1), started: time.Now()}
-	n.admission, n.level = newAdmission(n), newLevel(n)
+	n.admission, n.level, n.reports = newAdmission(n), newLevel(n), &reporter{settings: new(keptSettings)}
 	n.transport = transport.New(transport.Options{
 		ClusterID: sample.cluster, StoreID: sample.store, Incarnation: n.incarnation(), Resolve: n.resolve,
 		DialOptions: []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials())},
