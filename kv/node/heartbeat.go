@@ -45,6 +45,7 @@ type reporter struct {
 	ctx        context.Context   // of that task
 
 	latest   atomic.Pointer[pdpb.StoreStats] // the last that the scheduler accepted, without traffic
+	accepted atomic.Pointer[time.Time]       // when it did
 	stopping atomic.Bool
 }
 
@@ -97,6 +98,7 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 	if err == nil {
 		r.settings.receive(resp.XXX_unrecognized)
 		r.latest.Store(withoutTraffic(*stats))
+		r.accepted.Store(new(time.Now()))
 		r.recover(r.latest.Load(), resp.RecoveryPlan)
 	}
 	if errors.As(err, new(*client.StoreRemoved)) {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
@@ -11,6 +12,9 @@ import (
 
 // errDrained ends a store that was removed after its replicas had moved. It is no failure.
 var errDrained = errors.New("the store is drained")
+
+// lostAfter is how long a store must have been silent before it can be declared lost.
+const lostAfter = 20 * time.Second
 
 // onRemoved ends a store whose heartbeat the scheduler has rejected, because the store is removed.
 // A drained store may still hold replicas that their regions have removed.
@@ -27,10 +31,11 @@ func (r *reporter) onRemoved(ctx context.Context, stats *pdpb.StoreStats) {
 // mayBeLost reports whether a removed store was declared lost, or the scheduler cannot be asked.
 func (r *reporter) mayBeLost(ctx context.Context, store uint64) bool {
 	s, err := r.scheduler.GetStore(ctx, store)
-	if err != nil {
-		return !errors.As(err, new(*client.StoreNotFound)) // only its id is left after remove-tombstone
+	if errors.As(err, new(*client.StoreNotFound)) { // only its id is left after remove-tombstone
+		last := r.accepted.Load()
+		return last == nil || time.Since(*last) >= lostAfter
 	}
-	return s.PhysicallyDestroyed
+	return err != nil || s.PhysicallyDestroyed
 }
 
 // end passes the reason why the store must end to Drained or to Done.

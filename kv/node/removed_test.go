@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
@@ -28,11 +29,13 @@ func TestOnlyALostStoreFailsWhenItIsRemoved(t *testing.T) {
 	for name, c := range map[string]struct {
 		scheduler tombstones
 		regions   uint32
+		silent    time.Duration
 		fails     bool
 	}{
 		"drained and empty":               {},
 		"its last replica is still there": {regions: 1},
 		"and its record is dropped":       {scheduler: tombstones{err: &client.StoreNotFound{Store: 4}}, regions: 1},
+		"dropped while it was cut off":    {scheduler: tombstones{err: &client.StoreNotFound{Store: 4}}, regions: 1, silent: time.Minute, fails: true},
 		"declared lost":                   {scheduler: tombstones{lost: true}, regions: 1, fails: true},
 		"perhaps declared lost":           {scheduler: tombstones{err: errors.New("no leader")}, regions: 1, fails: true},
 	} {
@@ -40,6 +43,7 @@ func TestOnlyALostStoreFailsWhenItIsRemoved(t *testing.T) {
 			quiet := slog.New(slog.DiscardHandler)
 			n := &Node{base: quiet, log: quiet, done: make(chan error, 1), left: make(chan struct{})}
 			r := &reporter{scheduler: c.scheduler, fail: n.end}
+			r.accepted.Store(new(time.Now().Add(-c.silent)))
 			for range 2 { // heartbeats go on until the store is closed
 				r.onRemoved(t.Context(), &pdpb.StoreStats{StoreId: 4, RegionCount: c.regions})
 			}
