@@ -41,7 +41,7 @@ func (r *removalFlags) check(keys []string) error {
 		return errors.New("--prefix is empty; --all removes all keys")
 	case prefixed && (r.given("from") && empty(r.from) || r.given("to") && empty(r.to)):
 		return errors.New("--from or --to is empty; omit it to remove up to that end of the prefix")
-	case !prefixed && !r.all && (empty(r.from) || empty(r.to)):
+	case !prefixed && !r.all && (r.from == "" || r.to == ""): // "hex:" names an end of the key space
 		return errors.New("--from and --to must both be given and not be empty; --all removes up to the ends of the key space")
 	case !r.yes:
 		return errors.New("removing a range needs --yes")

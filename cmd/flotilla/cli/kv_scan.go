@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"time"
@@ -53,12 +54,17 @@ above 10000 and without --timeout, the command waits for up to an hour.`,
 			}
 			return a.buffered(func(a *app) error { return a.printLines(f, pairs, s.KeyOnly, printable) })
 		}
-		return f.withKeys(func(ctx context.Context, c *client.Client) error {
+		err = f.withKeys(func(ctx context.Context, c *client.Client) error {
 			if !f.transactional() {
 				return show(rawRange(ctx, c, s, f.json()))
 			}
 			return f.at.view(ctx, c, func(tx *client.Tx) error { return show(withoutExpiry(tx.Range(ctx, s))) })
 		})
+		if !c.Flags().Changed("timeout") && errors.As(err, new(*client.Unavailable)) {
+			// A region that does not answer ends a scan with the same exit code, whatever the limit.
+			return &advised{&outOfTime{err.Error()}, "flotilla status"}
+		}
+		return err
 	}
 	c.Flags().IntVar(&s.Limit, "limit", 100, "maximum number of keys to print; 0 prints all")
 	c.Flags().BoolVar(&s.Reverse, "reverse", false, "scan in descending order")
