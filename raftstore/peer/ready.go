@@ -2,6 +2,7 @@ package peer
 
 import (
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
@@ -74,6 +75,10 @@ func (p *Peer) proposeWaiting(out *Output) {
 			}
 		}
 		index, term, err := p.raft.Propose(data, nil)
+		if errors.As(err, new(*raft.Transferring)) { // since this round, so no Ready has said it yet
+			p.proposals.waiting = slices.Concat(commands, p.proposals.waiting)
+			return
+		}
 		if err != nil {
 			refused := p.refusal(err)
 			out.Counters.Refused += uint64(len(commands))
