@@ -28,7 +28,7 @@ func TestTransactionalStoresTellHowFarTimestampsGo(t *testing.T) {
 		addresses, err := openAddresses(a.dir)
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
-		n := &Node{ctx: ctx, dir: a.dir, admission: a, level: new(level), scheduler: timeOf{s}, addresses: addresses}
+		n := &Node{ctx: ctx, dir: a.dir, admission: a, level: new(level), scheduler: timeOf{s}, addresses: addresses, reports: &reporter{settings: new(keptSettings)}}
 		var notes sync.WaitGroup
 		notes.Go(n.noteTimestamps)
 		require.Eventually(t, func() bool {
