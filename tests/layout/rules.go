@@ -32,6 +32,7 @@ var layers = []layer{
 	{"proto/kind", []string{"proto/unknown"}},
 	{"proto/oldcopy", []string{"proto/unknown"}},
 	{"proto/storefacts", []string{"proto/unknown"}},
+	{"internal/testlength", nil},
 	{"internal/scanttl", []string{"proto/unknown"}},
 	{"internal/settingscopy", []string{"proto/unknown"}},
 	{"proto/gcpb", []string{"proto/unknown"}},
