@@ -23,59 +23,72 @@ type Config struct {
 
 // ServerConfig holds the network settings.
 type ServerConfig struct {
-	// Addr is where to listen for clients and other stores. Port 0 picks a free one.
+	// Addr is the address on which the store listens for clients and other stores. Port 0 picks a
+	// free port.
 	Addr string `toml:"addr"`
-	// AdvertiseAddr is the address that clients and stores dial; empty means Addr.
+	// AdvertiseAddr is the address to which clients and other stores connect. Empty means
+	// server.addr.
 	AdvertiseAddr string `toml:"advertise-addr"`
-	// StatusAddr serves metrics, health and profiles; empty switches it off.
+	// StatusAddr is the address of the status port, which serves metrics, health checks and
+	// profiles over HTTP. Empty disables the port.
 	StatusAddr string `toml:"status-addr"`
-	// AdvertiseStatusAddr is the status address that the scheduler publishes; empty means StatusAddr.
+	// AdvertiseStatusAddr is the address of the status port that the scheduler publishes. Empty
+	// means server.status-addr.
 	AdvertiseStatusAddr string `toml:"advertise-status-addr"`
-	// Labels say where the store is, such as its zone. The scheduler spreads replicas by them.
+	// Labels are names and values that describe where the store is, such as its zone and rack. The
+	// scheduler spreads replicas over the labels that replication.location-labels names.
 	Labels map[string]string `toml:"labels,inline"`
-	// Insecure allows plaintext on addresses that other machines reach.
+	// Insecure allows the store to listen without TLS on addresses that other machines can reach.
 	Insecure bool `toml:"insecure"`
-	// DrainTimeout is how long a stop waits for requests in flight.
+	// DrainTimeout is how long a shutdown waits for requests in progress.
 	DrainTimeout quantity.Duration `toml:"graceful-shutdown-timeout"`
-	// SnapSend and SnapReceive limit the snapshots that this store sends and receives at a time; 0
-	// pauses that direction.
-	SnapSend    int `toml:"concurrent-send-snap-limit"`
+	// SnapSend is the number of snapshots that the store may send at the same time. 0 pauses
+	// sending.
+	SnapSend int `toml:"concurrent-send-snap-limit"`
+	// SnapReceive is the number of snapshots that the store may receive at the same time. 0 pauses
+	// receiving.
 	SnapReceive int `toml:"concurrent-recv-snap-limit"`
-	// SnapRate limits the bytes per second in each direction; 0 means no limit.
+	// SnapRate limits the bytes per second of snapshots, separately for sending and for receiving.
+	// 0 means no limit.
 	SnapRate quantity.Size `toml:"snap-io-max-bytes-per-sec"`
 }
 
 // StorageConfig says where and how data is kept.
 type StorageConfig struct {
-	// DataDir belongs to this store alone. A store whose directory was lost is not
-	// taken back: a new one starts in an empty directory, at another address.
+	// DataDir is the data directory, which only this store may use. A store that has lost its
+	// directory cannot rejoin: start a new store in an empty directory, at another address.
 	DataDir string `toml:"data-dir"`
-	// Engine is badger or pebble. It cannot be changed once the store has data. Empty means the
-	// directory's engine; a new directory gets badger, or pebble on Windows.
+	// Engine is the storage engine: badger or pebble. It cannot be changed once the store has data.
+	// Empty means the engine of the existing directory; a new directory gets badger, or pebble on
+	// Windows.
 	Engine string `toml:"engine"`
-	// MemoryLimit applies to the whole store; 0 means a quarter of the memory of the machine or
-	// cgroup. Sizes of caches and queues that are 0 are derived from it (memory.go).
+	// MemoryLimit is the memory limit of the whole store. 0 means a quarter of the memory of the
+	// machine or cgroup, but at least what the engine needs. The sizes of caches and queues are
+	// derived from it unless they are set.
 	MemoryLimit quantity.Size `toml:"memory-limit"`
-	// MemtableSize is how much is collected in memory before it becomes a file. A
-	// restart replays up to that much of the Raft log.
+	// MemtableSize is how much data the engine collects in memory before it writes a file. A
+	// restart replays up to that much of the Raft log. 0 derives it from storage.memory-limit.
 	MemtableSize quantity.Size `toml:"memtable-size"`
-	// CacheSize is the engine's cache of blocks. Badger has none.
+	// CacheSize is the size of pebble's block cache; Badger has none. 0 derives it from
+	// storage.memory-limit.
 	CacheSize quantity.Size `toml:"cache-size"`
-	// ReserveSpace is kept free on the disk: with less, writes are refused and reads go
-	// on. 0 turns that off, and a full disk ends the store.
+	// ReserveSpace is the disk space that the store keeps free. With less free space it rejects
+	// writes and still serves reads. 0 disables the check, so that a full disk stops the store.
 	ReserveSpace quantity.Size `toml:"reserve-space"`
 }
 
 // PDConfig says where the scheduler is.
 type PDConfig struct {
+	// Endpoints are the client addresses of the schedulers, each as host:port.
 	Endpoints []string `toml:"endpoints"`
 }
 
 // RaftLogConfig holds the settings of the Raft log.
 type RaftLogConfig struct {
-	// TargetFileSize is the size a segment grows to.
+	// TargetFileSize is the size at which the Raft log starts a new segment file.
 	TargetFileSize quantity.Size `toml:"target-file-size"`
-	// CacheSize bounds the log entries that are kept in memory for slow followers.
+	// CacheSize limits the memory for log entries that are cached for slow followers. 0 derives it
+	// from storage.memory-limit.
 	CacheSize quantity.Size `toml:"cache-size"`
 }
 

@@ -13,10 +13,12 @@ import (
 
 // GCConfig holds a store's settings of garbage collection. The scheduler decides what is garbage.
 type GCConfig struct {
-	// Rate is how many rows the store deletes per second in the regions that it leads; ten rows
-	// read count as one. It grows up to 16 times while garbage comes faster. 0 means no limit.
+	// Rate is how many rows the store deletes per second in the regions that it leads. Reading ten
+	// rows counts as deleting one. The rate grows up to 16 times while garbage accumulates faster
+	// than it is deleted. 0 means no limit.
 	Rate int `toml:"rows-per-sec"`
-	// Poll is how often the store asks the scheduler for the safe point.
+	// Poll is how often the store asks the scheduler for the GC safe point, looks for expired raw
+	// values, and retries regions that failed.
 	Poll quantity.Duration `toml:"poll-interval"`
 }
 

@@ -15,10 +15,10 @@ type memoryMetrics struct {
 }
 
 var (
-	memoryHeld  = prometheus.NewDesc("tikv_server_mem_trace_sum", "Bytes of memory by owner, as the owners count them.", []string{"name"}, nil)
-	memoryShare = prometheus.NewDesc("flotilla_server_memory_share_bytes", "How much of storage.memory-limit an owner may hold.", []string{"name"}, nil)
-	memoryLimit = prometheus.NewDesc("flotilla_server_memory_limit_bytes", "The limit of the store's memory, storage.memory-limit.", nil, nil)
-	memoryUsed  = prometheus.NewDesc("tikv_server_memory_usage", "Memory of the process, which stores may share.", nil, nil)
+	memoryHeld  = prometheus.NewDesc("tikv_server_mem_trace_sum", "Bytes of memory that each component uses, by its own count.", []string{"name"}, nil)
+	memoryShare = prometheus.NewDesc("flotilla_server_memory_share_bytes", "Bytes of storage.memory-limit that each component may use.", []string{"name"}, nil)
+	memoryLimit = prometheus.NewDesc("flotilla_server_memory_limit_bytes", "The store's memory limit, storage.memory-limit.", nil, nil)
+	memoryUsed  = prometheus.NewDesc("tikv_server_memory_usage", "Bytes of memory that the process uses, which may run several stores.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.

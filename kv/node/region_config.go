@@ -13,22 +13,31 @@ import (
 
 // RegionConfig says how large regions are. Its section has TiKV's name.
 type RegionConfig struct {
-	// A region that holds MaxSize or MaxKeys is split into parts of about SplitSize or SplitKeys,
-	// into at most SplitLimit + 1 at a time. A value of 0 is derived from the other of its pair.
-	SplitSize  quantity.Size `toml:"region-split-size"`
-	MaxSize    quantity.Size `toml:"region-max-size"`
-	SplitKeys  uint64        `toml:"region-split-keys"`
-	MaxKeys    uint64        `toml:"region-max-keys"`
-	SplitLimit int           `toml:"batch-split-limit"`
+	// SplitSize is the approximate size of the parts into which a large region is split. If only
+	// coprocessor.region-max-size is set, it is two thirds of that.
+	SplitSize quantity.Size `toml:"region-split-size"`
+	// MaxSize is the size at which a region is split. Unless it is set, it is one and a half times
+	// coprocessor.region-split-size.
+	MaxSize quantity.Size `toml:"region-max-size"`
+	// SplitKeys is the approximate number of keys in the parts into which a large region is split.
+	// If only coprocessor.region-max-keys is set, it is two thirds of that.
+	SplitKeys uint64 `toml:"region-split-keys"`
+	// MaxKeys is the number of keys at which a region is split. Unless it is set, it is one and a
+	// half times coprocessor.region-split-keys.
+	MaxKeys uint64 `toml:"region-max-keys"`
+	// SplitLimit is the largest number of keys at which a large region is split in one step.
+	SplitLimit int `toml:"batch-split-limit"`
 }
 
 // SplitConfig says when a region is split for the requests it gets.
 type SplitConfig struct {
-	// QPSThreshold is how many reads a second make a region worth splitting; 0: none.
+	// QPSThreshold is the number of reads per second at which a region is split to spread its load.
+	// 0 disables such splits.
 	QPSThreshold int `toml:"qps-threshold"`
 
-	// WriteQPSThreshold is the same for requests that write. It is 0 by default, because writes to one
-	// region share their log entries, and cost less CPU than writes to several.
+	// WriteQPSThreshold is the number of writes per second at which a region is split to spread its
+	// load. 0 disables such splits. That is the default, because writes to one region share their
+	// log entries, and so cost less CPU than writes to several regions.
 	WriteQPSThreshold int `toml:"write-qps-threshold"`
 }
 
