@@ -1,5 +1,5 @@
 // Command bench measures a cluster against a three-process etcd in the same run. It only
-// reports; goals and results are in docs/figures.md.
+// reports; the results are in docs/performance.md.
 //
 // Both sides run as separate processes with their default settings: a scheduler and three
 // stores, and three members of embedded etcd (this command, as `bench etcdnode`). They
@@ -7,7 +7,8 @@
 // process sends to the leader. Runs alternate, A B A B, because absolute rates drift
 // while the ratio of adjacent runs is stable. For each kind of load, etcd gets the best
 // of 1, 4 and 16 connections. After each run of puts, the acknowledged writes are read
-// back.
+// back. By default our cluster has one region (see -regions), balancing is off, and a figure is
+// the median of three pairs of three seconds. A single pair can be a third above or below it.
 //
 // With -ops txn it measures the figures of transactions instead, each against the raw
 // cluster, etcd or another load of transactions. Commits include their timestamps; reads
@@ -43,5 +44,5 @@
 // measures a start after kill -9, a scan, a split, a snapshot and a consistency check.
 // The cost per byte should not grow with the store. Before each task the store's files
 // are dropped from the page cache, which would hold the small store but not the large
-// one.
+// one. The memory of a restarted store is sampled from the moment at which it serves.
 package main

@@ -6,5 +6,5 @@
 // (-heartbeats), or its rate of timestamps (-timestamps).
 //
 // It prints a table with the goals, and exits with 1 if one is missed. The current
-// results are in docs/figures.md.
+// results are in docs/performance.md and docs/performance-operations.md.
 package main
