@@ -1,0 +1,293 @@
+package readme
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/flotillakv/flotilla/tests/process"
+)
+
+const (
+	// patience is how long the reader repeats a block that does not yet show what it should.
+	patience = time.Minute
+	// longestCommand allows for a command that compiles a program first.
+	longestCommand = 3 * time.Minute
+)
+
+// A reader does what a recipe says. The machines are loopback addresses, each with a directory in
+// the place of its disk.
+type reader struct {
+	*testing.T
+	root    string                      // of the repository
+	bin     string                      // the directory of the binary
+	dir     string                      // of the disks, logs and tools
+	network string                      // in the place of 10.0.0.
+	offset  int                         // of the ports of 127.0.0.1, once dev or demo has started
+	running map[string]*process.Process // by role and machine
+	filled  []string                    // pairs of a text and what is typed in its place
+}
+
+func newReader(t *testing.T, root, binary string) *reader {
+	r := &reader{T: t, root: root, bin: filepath.Dir(binary), dir: t.TempDir(), running: make(map[string]*process.Process)}
+	check(t, os.Symlink(binary, filepath.Join(r.dir, "flotilla")))
+	check(t, os.WriteFile(filepath.Join(r.dir, "scp"), []byte(scp), 0o755))
+	t.Cleanup(func() {
+		for name, p := range r.running {
+			if t.Failed() {
+				t.Logf("the log of the %s ends with:\n%s", name, p.Tail(20))
+			}
+			end := p.Kill
+			if name == localCluster { // the demo removes its data
+				end = func() error { return p.Stop(patience) }
+			}
+			if err := end(); err != nil {
+				t.Error(err) // and end the others
+			}
+		}
+	})
+	return r
+}
+
+// scp copies to the disk of another machine: scp -r FILES root@MACHINE:PATH, where PATH is
+// typed as it is on this one.
+const scp = `#!/bin/sh
+set -eu
+machine=${3#*@} machine=${machine%%:*}
+to=$(echo "${3#*:}" | sed "s/disk-[0-9]*/disk-${machine##*.}/")
+mkdir -p "${to%/*}"
+cp -r "$2" "$to"
+`
+
+func (r *reader) do(s step, machine string) {
+	r.Helper()
+	r.Logf("%s, on %s: %s %s", s.place, machine, s.text, s.arg)
+	switch s.action {
+	case typeIn:
+		r.run(s, machine)
+	case launch:
+		r.start(s, machine)
+	case prepare:
+		if out := r.run(s, machine); s.arg != "" {
+			r.filled = append(r.filled, s.arg, strings.TrimSpace(out))
+		}
+	case need:
+		r.need(s.place, s.text)
+	case save:
+		file := r.translate(s.arg, machine)
+		if !filepath.IsAbs(file) {
+			file = filepath.Join(r.disk(machine), file)
+		} else if !strings.HasPrefix(file, r.dir) {
+			r.Fatalf("%s: %s is not on the disk of the machine", s.place, s.arg)
+		}
+		check(r.T, os.MkdirAll(filepath.Dir(file), 0o755))
+		check(r.T, os.WriteFile(file, []byte(r.translate(s.text, machine)), 0o644))
+	case byHand:
+		r.byHand(s, machine)
+	case compare, skip: // TestWhatTheManualLeavesOutIsTestedElsewhere checks them
+	}
+}
+
+func (r *reader) need(place, command string) {
+	r.Helper()
+	if exec.Command("sh", "-c", command).Run() != nil {
+		r.Skipf("SKIPPED: %s needs what this system lacks; this fails: %s", place, command)
+	}
+}
+
+// disk is the directory that a machine has in the place of its root. Commands are typed there.
+func (r *reader) disk(machine string) string {
+	dir := filepath.Join(r.dir, "disk-"+strings.TrimPrefix(machine, "10.0.0."))
+	if _, err := os.Stat(dir); err != nil {
+		check(r.T, os.Mkdir(dir, 0o755))
+		check(r.T, os.Symlink(r.bin, filepath.Join(dir, "bin")))
+	}
+	return dir
+}
+
+var (
+	places    = regexp.MustCompile(`/(?:var/lib|etc)/flotilla\b`)
+	localPort = regexp.MustCompile(`127\.0\.0\.1:\d+`)
+)
+
+// translate puts the test's addresses, ports and directories into a text of the manual.
+func (r *reader) translate(text, machine string) string {
+	if r.network == "" && strings.Contains(text, "10.0.0.") {
+		r.network = freeNetwork(r.T)
+	}
+	text = localPort.ReplaceAllStringFunc(text, func(address string) string {
+		port, err := strconv.Atoi(strings.TrimPrefix(address, "127.0.0.1:"))
+		check(r.T, err)
+		return process.Loopback(port + r.offset)
+	})
+	text = strings.ReplaceAll(text, "self="+firstMachine, "self="+machine)
+	text = strings.NewReplacer(append(r.filled, "10.0.0.", r.network)...).Replace(text)
+	return places.ReplaceAllString(text, r.disk(machine)+"$0")
+}
+
+// freeNetwork finds loopback addresses at which no program listens.
+func freeNetwork(t *testing.T) string {
+	var err error
+	for range 20 {
+		network := fmt.Sprintf("127.%d.%d.", 1+rand.IntN(250), rand.IntN(250))
+		var l net.Listener
+		if l, err = net.Listen("tcp", network+"254:20160"); err == nil {
+			t.Cleanup(func() { _ = l.Close() }) // until then no other recipe takes this network
+			return network
+		}
+	}
+	t.Skipf("SKIPPED: this system has one loopback address, and the manual's machines need three: %v", err)
+	return ""
+}
+
+// tools returns the paths of the programs that the module in tools pins, and builds them once.
+var tools = map[string]func() ([]byte, error){"grpcurl": buildTool("grpcurl"), "jq": buildTool("gojq")}
+
+func buildTool(name string) func() ([]byte, error) {
+	return sync.OnceValues(func() ([]byte, error) { return exec.Command("go", "-C", "tools", "tool", "-n", name).Output() })
+}
+
+// shell precedes every script. no_proxy keeps curl and grpcurl on loopback.
+const shell = `set -eu
+export no_proxy='*' PATH='%[1]s':"$PATH"
+go() (cd '%[2]s' && command go "$@")
+make() (cd '%[2]s' && command make "$@")
+cd '%[3]s'
+`
+
+// script returns the commands of a step as they are typed on a machine, and provides their tools.
+func (r *reader) script(s step, machine string) string {
+	r.Helper()
+	if regexp.MustCompile(`\bcurl `).MatchString(s.text) {
+		r.need(s.place, "curl --version")
+	}
+	for name, build := range tools {
+		link := filepath.Join(r.dir, name)
+		if _, err := os.Lstat(link); err != nil && strings.Contains(s.text, name+" ") {
+			built, err := build()
+			if err != nil {
+				r.Fatalf("build %s in tests/readme/tools: %v", name, err)
+			}
+			check(r.T, os.Symlink(strings.TrimSpace(string(built)), link))
+		}
+	}
+	return fmt.Sprintf(shell, r.dir, r.root, r.disk(machine)) + r.translate(s.text, machine)
+}
+
+// run types a block until it prints what the manual shows.
+func (r *reader) run(s step, machine string) string {
+	r.Helper()
+	s.text = "[ ! -e exported ] || . ./exported\n" + s.text + "\nexport -p >exported"
+	script, shows := r.script(s, machine), r.translate(s.shows, machine)
+	again := time.NewTicker(200 * time.Millisecond)
+	defer again.Stop()
+	for deadline := time.Now().Add(patience); ; <-again.C {
+		out, err := r.runOnce(script)
+		if err == nil && shownIn(out, shows) {
+			r.Log(out)
+			return out
+		}
+		if shows == "" && s.action != prepare || time.Now().After(deadline) {
+			r.Fatalf("%s: %v; it prints:\n%s\nand not:\n%s", s.place, err, out, shows)
+		}
+	}
+}
+
+func (r *reader) runOnce(script string) (string, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), longestCommand)
+	defer cancel()
+	typed := exec.CommandContext(ctx, "sh", "-c", script)
+	typed.WaitDelay = time.Second // for what the shell has started
+	if r.offset != 0 {
+		typed.Env = append(os.Environ(), "FLOTILLA_SCHEDULER="+process.Loopback(process.SchedulerPort+r.offset))
+	}
+	out, err := typed.CombinedOutput()
+	return string(out), err
+}
+
+// localCluster names the process of dev or demo.
+const localCluster = "local cluster"
+
+var server = regexp.MustCompile(`(?m)^(?:bin/)?flotilla (scheduler|store|dev|demo)\b`)
+
+// begun is what a process prints when the reader may go on. The ids of stores follow that order,
+// and what is typed after dev or demo must work at once.
+var begun = map[string]string{
+	"scheduler": "scheduler joined its cluster",
+	"store":     "store started",
+	"dev":       `{"ready":true`,
+	"demo":      "Ctrl-C stops the cluster",
+}
+
+// start types a block whose last command keeps running.
+func (r *reader) start(s step, machine string) {
+	r.Helper()
+	command := server.FindStringSubmatch(s.text)
+	if command == nil {
+		r.Fatalf("%s: the block in the background starts no server", s.place)
+	}
+	role := command[1]
+	name, typed := role+" on "+machine, "exec $0" // so that a signal reaches it
+	if role == "dev" || role == "demo" {
+		r.vacateLocalPorts()
+		name, typed = localCluster, fmt.Sprintf("exec $0 --port-offset %d", r.offset)
+	}
+	script := server.ReplaceAllString(r.script(s, machine), typed)
+	log := notInName.ReplaceAllString(s.place+" "+machine, "-") // not that of an earlier process
+	p, err := process.Start(process.Command{Name: log, Dir: r.dir, Path: "/bin/sh", Args: []string{"-c", script}})
+	check(r.T, err)
+	r.running[name] = p
+	shows := r.translate(s.shows, machine)
+	look, limit := time.NewTicker(20*time.Millisecond), time.After(longestCommand)
+	defer look.Stop()
+	for out := ""; !strings.Contains(out, begun[role]) || !shownIn(out, shows); out = string(p.Tail(1000)) {
+		select {
+		case <-look.C:
+		case <-p.Ended():
+			r.Fatalf("%s: the %s has ended", s.place, name)
+		case <-limit:
+			r.Fatalf("%s: the %s has not printed %q and:\n%s", s.place, name, begun[role], shows)
+		}
+	}
+}
+
+// vacateLocalPorts stops dev or demo, if one runs, and chooses the ports of the next.
+func (r *reader) vacateLocalPorts() {
+	if p := r.running[localCluster]; p != nil {
+		check(r.T, p.Stop(patience))
+	}
+	var err error
+	r.offset, err = process.FreeOffset(7)
+	check(r.T, err)
+}
+
+// byHand stops a process, starts it again as it was, or ends it together with its disk.
+func (r *reader) byHand(s step, machine string) {
+	r.Helper()
+	name := s.arg + " on " + machine
+	p := r.running[name]
+	if p == nil {
+		r.Fatalf("%s: no %s was started", s.place, name)
+	}
+	switch s.text {
+	case "stop":
+		check(r.T, p.Stop(patience))
+	case "start":
+		again, err := p.Again()
+		check(r.T, err)
+		r.running[name] = again
+	case "lose":
+		check(r.T, p.Kill())
+		check(r.T, os.RemoveAll(filepath.Join(r.disk(machine), "var/lib/flotilla", s.arg)))
+	}
+}
