@@ -124,6 +124,22 @@ var layers = []layer{
 	{"testcluster", []string{"embedded", "env", "kv/client", "kv/mvcc", "kv/node", "proto/kind", "quantity", "raftstore", "raftstore/region", "scheduler/client", "scheduler/server"}},
 	{"cmd/...", []string{"..."}},
 	{"tests/...", []string{"..."}},
+
+	// The commands. They share package command, and only cmd/flotilla/cli joins them.
+	{"cmd/flotilla/internal/command", []string{"cmd/flotilla/config", "complaint", "datadir", "embedded", "engine", "kv/client",
+		"kv/mvcc", "kv/node", "kv/request", "network", "proto/kind", "quantity", "scheduler/admin", "scheduler/client",
+		"scheduler/server", "security"}},
+	{"cmd/flotilla/internal/serve", []string{"cmd/flotilla/config", "cmd/flotilla/internal/command", "cmd/flotilla/unifiedlog",
+		"complaint", "embedded", "kv/backend/local", "kv/client", "kv/mvcc", "kv/node", "kv/raw", "logging", "quantity",
+		"raftstore/peer", "raftstore/region", "scheduler/admin", "scheduler/client", "scheduler/server"}},
+	{"cmd/flotilla/internal/data", []string{"cmd/flotilla/config", "cmd/flotilla/internal/command", "kv/client", "kv/request",
+		"proto/kind", "quantity", "scheduler/admin", "scheduler/client"}},
+	{"cmd/flotilla/internal/admin", []string{"cmd/flotilla/internal/command", "kv/client", "proto/kind", "proto/storefacts",
+		"quantity", "scheduler/admin", "scheduler/client", "scheduler/cluster", "scheduler/gc/safepoint", "scheduler/health",
+		"scheduler/settings"}},
+	{"cmd/flotilla/internal/offline", []string{"cmd/flotilla/internal/command", "kv/node", "proto/kind", "raftstore/fsck",
+		"security", "security/authority"}},
+	{"cmd/flotilla/internal/bench", []string{"cmd/flotilla/internal/command", "kv/client"}},
 }
 
 // A fence keeps an outside package inside a few of ours.

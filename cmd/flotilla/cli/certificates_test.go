@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/security/securitytest"
@@ -42,28 +43,28 @@ func TestToolsAndTheirCertificates(t *testing.T) {
 	code, text := tool(good, "store", "list")
 	require.Zero(t, code, text)
 	code, text = tool(good, "store", "remove", "7")
-	require.Equal(t, exitDenied, code, text)
+	require.Equal(t, command.ExitDenied, code, text)
 	code, text = tool(good, "txn", "end", "7", "--dry-run")
-	require.Equal(t, exitDenied, code, text)
+	require.Equal(t, command.ExitDenied, code, text)
 	code, text = tool(ca.Write(t, t.TempDir(), "admin", -hour, hour), "store", "remove", "7")
-	require.Equal(t, exitNotFound, code, text)
+	require.Equal(t, command.ExitNotFound, code, text)
 
 	expired := ca.Write(t, t.TempDir(), "app", -2*hour, -hour)
 	for _, args := range [][]string{{"store", "list"}, {"kv", "get", "a"}, {"status"}} {
 		code, text = tool(expired, args...)
-		require.Equal(t, exitDenied, code, text)
+		require.Equal(t, command.ExitDenied, code, text)
 		require.Contains(t, text, expired.CertPath+`: certificate "CN=app", serial `)
 		require.Contains(t, text, "has expired on")
 		require.NotContains(t, text, "is a scheduler running")
 	}
 	code, text = tool(securitytest.New(t).Write(t, t.TempDir(), "app", -hour, hour), "store", "list")
-	require.Equal(t, exitUnreachable, code, text)
+	require.Equal(t, command.ExitUnreachable, code, text)
 	require.Contains(t, text, "is not signed by an authority in our ca-path")
 	code, text = tool(security.TLS{}, "store", "list")
-	require.Equal(t, exitDenied, code, text)
+	require.Equal(t, command.ExitDenied, code, text)
 	require.Contains(t, text, "the server wants TLS")
 	code, text = tool(security.TLS{CAPath: good.CAPath, CertPath: good.CertPath}, "store", "list")
-	require.Equal(t, exitUsage, code, text)
+	require.Equal(t, command.ExitUsage, code, text)
 	require.Contains(t, text, "ca-path: needs key-path as well")
 	require.NoError(t, os.Remove(good.KeyPath))
 	_, text = tool(good, "store", "list")
@@ -87,7 +88,7 @@ func TestCheckConfigLooksAtCertificates(t *testing.T) {
 				"--set", "security.key-path="+files.KeyPath), &out, &failed)
 			require.Contains(t, failed.String(), want)
 			if want != "the configuration is valid" {
-				require.Equal(t, exitUsage, code)
+				require.Equal(t, command.ExitUsage, code)
 				require.Contains(t, failed.String(), "flag --set: security.cert-path: "+files.CertPath)
 			}
 		}

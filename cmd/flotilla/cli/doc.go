@@ -1,6 +1,13 @@
-// Package cli implements the flotilla command. Start with [Main].
+// Package cli is the flotilla command. Start with [Main].
 //
-// Each subcommand has its own file. Data goes to standard output and everything else to standard
-// error; exit.go defines the exit codes. Only this package reads flags (roles.go) and creates
-// loggers (logging.go).
+// It holds the tree of commands (root.go) and the version of the binary. The commands themselves
+// are in the packages under cmd/flotilla/internal:
+//   - serve runs stores, schedulers, and the clusters of demo and dev.
+//   - data reads and writes keys, and runs transactions.
+//   - admin shows and changes a running cluster.
+//   - offline works on files: data directories and certificates.
+//   - bench measures a cluster.
+//
+// These packages do not import each other. What they share is in package command, including the
+// exit codes. The scripts in testdata/script test them together, as a user types the commands.
 package cli

@@ -1,14 +1,13 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"io"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -34,7 +33,7 @@ func testOptions(t *testing.T, engine string) embedded.Options {
 
 func startWith(t *testing.T, o embedded.Options) (*embedded.Cluster, *client.Client) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), readyTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cluster, err := embedded.Start(ctx, o)
 	require.NoError(t, err)
@@ -44,16 +43,6 @@ func startWith(t *testing.T, o embedded.Options) (*embedded.Cluster, *client.Cli
 	t.Cleanup(c.Close)
 	require.NoError(t, cluster.WaitReady(ctx))
 	return cluster, c
-}
-
-// A demo that was started by a path proposes commands with that path.
-func TestProposedCommandsCanBeTyped(t *testing.T) {
-	cluster, o, _ := startTestCluster(t, node.Pebble)
-	defer func(program string) { os.Args[0] = program }(os.Args[0])
-	os.Args[0] = "bin/flotilla"
-	var out bytes.Buffer
-	(&app{out: &out}).invite(cluster, o, demonstration{})
-	require.Contains(t, out.String(), "\n  bin/flotilla kv put greeting hello --scheduler "+cluster.Endpoint()+"\n")
 }
 
 // The pages of a store's status port.

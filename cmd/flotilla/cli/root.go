@@ -1,92 +1,64 @@
 package cli
 
 import (
-	"errors"
-	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/admin"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/bench"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/data"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/offline"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/serve"
 )
 
 // run executes one command line and returns the exit code.
 func (o Options) run(args []string, stdout, stderr io.Writer) int {
-	out := &output{to: &escaper{to: stdout}}
-	stderr = &escaper{to: stderr}
-	a := &app{options: o, out: out, err: stderr, verbatim: stdout}
-	root := a.root()
-	root.SetArgs(args)
-	root.SetOut(out)
-	root.SetErr(stderr)
-	c, err := root.ExecuteC()
-	if err != nil && !a.running {
-		err = &usageError{err}
-	}
-	if err == nil && out.failed != nil {
-		err = fmt.Errorf("not all of the output was written: %w", out.failed)
-	}
-	if err != nil {
-		fmt.Fprintln(stderr, "flotilla: "+describe(err, c.CommandPath()))
-	}
-	return exitCode(err)
+	return command.Run(o.root, args, stdout, stderr)
 }
 
-// app holds the state that all commands share.
-type app struct {
-	options  Options
-	out, err io.Writer
-	verbatim io.Writer // standard output without an escaper, for bytes that the user has asked for
-	running  bool      // the command line is valid and the command has started
-}
-
-func (a *app) root() *cobra.Command {
-	version, format := false, outputFlag{}
+// root returns the tree of all commands.
+func (o Options) root(con *command.Console) *cobra.Command {
+	version, format := false, command.Format{}
 	root := &cobra.Command{
-		Use:           "flotilla",
-		Short:         "A replicated, range-sharded key-value cluster that speaks TiKV's protocol",
-		SilenceErrors: true,
-		SilenceUsage:  true,
-		Args:          subcommand,
+		Use:   "flotilla",
+		Short: "A replicated, range-sharded key-value cluster that speaks TiKV's protocol",
+		Args:  command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if version {
-				return a.printVersion(format.json())
+				return printVersion(con, o.Version, format.JSON())
 			}
 			return c.Help()
 		},
-		PersistentPreRun: func(*cobra.Command, []string) {
-			a.running = true
-		},
 	}
 	root.Flags().BoolVar(&version, "version", false, "print version information")
-	format.addLocal(root, "for --version: table or json")
-	root.AddGroup(
-		&cobra.Group{ID: "try", Title: "Try it out:"},
-		&cobra.Group{ID: "run", Title: "Run one role per process:"},
-		&cobra.Group{ID: "use", Title: "Use and manage a cluster:"})
-	for group, commands := range map[string][]*cobra.Command{
-		"try": {a.demo(), a.dev()},
-		"run": {a.store(), a.scheduler()},
-		"use": {a.kv(), a.txn(), a.gc(), a.status(), a.member(), a.region(), a.operator(), a.balance(), a.explain(), a.settings(), a.recover(), a.fsck(), a.cert(), a.bench(), a.version()},
-	} {
-		for _, c := range commands {
-			c.GroupID = group
-			root.AddCommand(c)
-		}
-	}
-	root.AddCommand(a.fsckWorker())
+	format.AddLocal(root, "for --version: table or json")
+
+	b := describeBuild(o.Version)
+	binary := serve.Build{Release: b.release(), Commit: b.Commit, NewRaft: o.NewRaft}
+	store := serve.Store(con, binary)
+	store.AddCommand(admin.StoreCommands(con)...)
+	recovery, recoveryFormat := admin.Recover(con)
+	recovery.AddCommand(offline.Rows(con, recoveryFormat))
+
+	addGroup(root, "try", "Try it out:", serve.Demo(con, binary), serve.Dev(con, binary))
+	addGroup(root, "run", "Run one role per process:", store, serve.Scheduler(con, binary))
+	addGroup(root, "use", "Use and manage a cluster:",
+		data.KV(con), data.Txn(con),
+		admin.Status(con), admin.Member(con), admin.Region(con), admin.Operator(con),
+		admin.Balance(con), admin.Explain(con), admin.Config(con), admin.GC(con), recovery,
+		offline.Fsck(con), offline.Cert(con), bench.Command(con), versionCommand(con, o.Version))
+	root.AddCommand(offline.FsckWorker(con))
 	acceptDays(root)
 	return root
 }
 
-// subcommand rejects arguments to a command group, and suggests the nearest subcommand.
-func subcommand(c *cobra.Command, args []string) error {
-	if len(args) == 0 {
-		return nil
+// addGroup adds commands that the help lists under one title.
+func addGroup(root *cobra.Command, id, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: id, Title: title})
+	for _, c := range commands {
+		c.GroupID = id
+		root.AddCommand(c)
 	}
-	text := fmt.Sprintf("unknown command %q for %q", args[0], c.CommandPath())
-	c.SuggestionsMinimumDistance = 2
-	if near := c.SuggestionsFor(args[0]); len(near) > 0 {
-		text += "; the nearest is " + strings.Join(near, " or ")
-	}
-	return errors.New(text)
 }

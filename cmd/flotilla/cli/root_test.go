@@ -9,10 +9,12 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 )
 
 func allCommands() []*cobra.Command {
-	all := []*cobra.Command{(&app{out: io.Discard, err: io.Discard}).root()}
+	all := []*cobra.Command{Options{}.root(&command.Console{Out: io.Discard, Err: io.Discard})}
 	for i := 0; i < len(all); i++ {
 		all = append(all, all[i].Commands()...)
 	}

@@ -26,7 +26,11 @@ import (
 var update = flag.Bool("update", false, "rewrite the golden files of the scripts")
 
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"flotilla": func() { Main(Options{}) }})
+	program := os.Args[0]
+	testscript.Main(m, map[string]func(){"flotilla": func() {
+		os.Args[0] = program // testscript has removed the directory, which the demo prints
+		Main(Options{})
+	}})
 }
 
 // Every page is a script of commands as a user types them, with the exit code of
@@ -58,6 +62,7 @@ func TestScripts(t *testing.T) {
 				e.Setenv(fmt.Sprintf("STATUS%d", i+1), process.Loopback(process.StatusPort+offset+i))
 			}
 			e.Setenv("FLOTILLA_SCHEDULER", process.Loopback(process.SchedulerPort+offset))
+			e.Setenv("UNUSED", process.Loopback(process.StorePort+offset+19)) // no script has that many stores
 			e.Setenv("GOLDEN", golden)
 			return nil
 		},

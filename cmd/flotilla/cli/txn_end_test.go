@@ -1,10 +1,11 @@
 package cli
 
 import (
+	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"math"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,9 +14,24 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/testcluster"
 )
+
+// execute runs a command line against a cluster.
+func execute(cluster *testcluster.Cluster, args ...string) (code int, stdout, stderr string) {
+	var out, failed bytes.Buffer
+	code = Options{}.run(append(args, "--scheduler", cluster.Endpoint(), "--timeout", "2m"), &out, &failed)
+	return code, out.String(), failed.String()
+}
+
+func requireOutput(t *testing.T, cluster *testcluster.Cluster, want string, args ...string) {
+	t.Helper()
+	code, stdout, stderr := execute(cluster, args...)
+	require.Zero(t, code, stderr)
+	require.Equal(t, want, stdout)
+}
 
 // faulty is a cluster with a client that breaks the protocol.
 type faulty struct {
@@ -92,7 +108,7 @@ func (f faulty) pass(d time.Duration) {
 
 func (f faulty) run(wantCode int, args ...string) (stdout, stderr string) {
 	f.t.Helper()
-	code, stdout, stderr := command(f.Cluster, args...)
+	code, stdout, stderr := execute(f.Cluster, args...)
 	require.Equal(f.t, wantCode, code, stdout+stderr)
 	return stdout, stderr
 }
@@ -128,11 +144,11 @@ func TestABrokenAsyncCommitIsReportedAndEnded(t *testing.T) {
 	name := fmt.Sprint(start)
 	f.link(f.now(), 100, "e", "e")
 	f.pass(time.Second)
-	stdout, stderr := f.run(exitPrecondition, "txn", "locks", "--resolve", "-o", "json")
+	stdout, stderr := f.run(command.ExitPrecondition, "txn", "locks", "--resolve", "-o", "json")
 	require.Contains(t, stderr, "resolved 1 lock\nflotilla: transaction "+name+" still holds 2 locks: ")
 	require.Contains(t, stderr, "Try: flotilla txn end "+name)
 	require.Regexp(t, `"start_ts":"`+name+`".*"remaining_locks":2,"unresolved":".*rolled back on another`, stdout)
-	_, stderr = f.run(exitFailed, "kv", "get", "--txn", "d")
+	_, stderr = f.run(command.ExitFailed, "kv", "get", "--txn", "d")
 	require.Contains(t, stderr, "transaction "+name+" is committed on one key and rolled back on another")
 
 	// Rounds name it before they fail, and go on ending younger locks when they do.
@@ -142,7 +158,7 @@ func TestABrokenAsyncCommitIsReportedAndEnded(t *testing.T) {
 	f.pass(4 * time.Hour)
 	f.link(f.now(), 100, "z", "z")
 	f.pass(time.Second)
-	stdout, stderr = f.run(exitFailed, "gc", "run")
+	stdout, stderr = f.run(command.ExitFailed, "gc", "run")
 	require.Contains(t, stdout, named)
 	require.Contains(t, stderr, "Try: flotilla txn end "+name)
 	require.Equal(t, []string{"a-secret", "d"}, f.locked())
@@ -161,12 +177,8 @@ func TestABrokenAsyncCommitIsReportedAndEnded(t *testing.T) {
 $`, stdout)
 	require.Len(t, f.locked(), 2)
 	stdout, _ = f.run(0, "txn", "end", name, "--yes", "-o", "json")
-	var done ending
-	require.NoError(t, json.Unmarshal([]byte(stdout), &done))
-	require.Equal(t, ending{Start: start, Ended: true, Parts: []endingPart{{
-		Primary: "a-secret", Found: "broken", Outcome: "committed", Commit: done.Parts[0].Commit,
-		Locks: 2, Keys: []string{"a-secret", "d"}, Committed: []string{"b"}, Lost: []string{"c"},
-	}}}, done)
+	require.Regexp(t, `^\{"start_ts":"`+name+`","ended":true,"parts":\[\{"primary":"a-secret","found":"broken","outcome":"committed",`+
+		`"commit_ts":"\d+","locks":2,"keys":\["a-secret","d"\],"committed_keys":\["b"\],"lost_keys":\["c"\]\}\]\}\n$`, stdout)
 	requireOutput(t, f.Cluster, "a\told\na-secret\tleft\nb\tleft\nd\tleft\n", "kv", "scan", "--txn")
 	stdout, _ = f.run(0, "gc", "run")
 	require.NotContains(t, stdout, "transaction")
@@ -215,4 +227,27 @@ func TestAStoreEndsASecondaryLockOnlyAsItsPrimaryKeyDecides(t *testing.T) {
 	f.finish(start, "a", true)
 	require.NotZero(t, f.checkAsTiKVClient(start, "z").CommitVersion)
 	requireOutput(t, f.Cluster, "a\tleft\nz\tleft\n", "kv", "scan", "--txn")
+}
+
+func TestManyLocksAreCountedAndResolved(t *testing.T) {
+	t.Parallel()
+	cluster := testcluster.Start(t, testcluster.Stores(1))
+	keys := make([]string, 1500)
+	for i := range keys {
+		keys[i] = fmt.Sprintf("k%06d", i)
+	}
+	start, err := deadClient(cluster.Endpoint()).prewrite(0, time.Minute, kvrpcpb.Op_Put, "k000000", keys...)
+	require.NoError(t, err)
+	_, stdout, _ := execute(cluster, "txn", "locks", "-o", "json")
+	require.Regexp(t, fmt.Sprintf(`^{"start_ts":"%d",.*"locks":1500,"state":"alive",.*}\n$`, start), stdout)
+	requireOutput(t, cluster, "no locks older than 1h0m0s\n", "txn", "locks", "--older-than", "1h")
+	cluster.Advance(5 * time.Minute) // no round of garbage collection is due, which would end the locks
+	require.Eventually(t, func() bool {
+		_, stdout, _ = execute(cluster, "txn", "locks", "--older-than", "3m")
+		return strings.Contains(stdout, "expired")
+	}, time.Minute, 10*time.Millisecond)
+	code, _, stderr := execute(cluster, "txn", "locks", "--resolve")
+	require.Zero(t, code)
+	require.Equal(t, "flotilla: resolved 1500 locks\n", stderr)
+	requireOutput(t, cluster, "no locks\n", "txn", "locks")
 }

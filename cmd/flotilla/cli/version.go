@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/mod/module"
 
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/kv/node"
 )
 
@@ -25,26 +25,26 @@ type build struct {
 	TiKV    string   `json:"compatible_with_tikv"`
 }
 
-func (a *app) version() *cobra.Command {
-	output := outputFlag{}
+func versionCommand(con *command.Console, version string) *cobra.Command {
+	output := command.Format{}
 	c := &cobra.Command{
 		Use:   "version",
 		Short: "Print version information",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return a.printVersion(output.json())
+			return printVersion(con, version, output.JSON())
 		},
 	}
-	output.add(c)
+	output.Add(c)
 	return c
 }
 
-func (a *app) printVersion(asJSON bool) error {
-	b := describeBuild(a.options.Version)
+func printVersion(con *command.Console, version string, asJSON bool) error {
+	b := describeBuild(version)
 	if asJSON {
-		return json.NewEncoder(a.out).Encode(b)
+		return json.NewEncoder(con.Out).Encode(b)
 	}
-	_, err := fmt.Fprintf(a.out, "flotilla %s\ncommit   %s\ngo       %s %s\nengines  %s, %s\nkvproto  %s\ntikv     compatible with %s (raw keys, optimistic transactions)\n",
+	_, err := fmt.Fprintf(con.Out, "flotilla %s\ncommit   %s\ngo       %s %s\nengines  %s, %s\nkvproto  %s\ntikv     compatible with %s (raw keys, optimistic transactions)\n",
 		b.Version, b.Commit, b.Go, b.Target, b.Engines[0], b.Engines[1], b.Kvproto, b.TiKV)
 	return err
 }
@@ -59,24 +59,11 @@ func describeBuild(version string) build {
 
 // release returns the name under which stores and schedulers report this binary. Builds without a
 // version differ by their commits.
-func (a *app) release() string {
-	b := describeBuild(a.options.Version)
+func (b build) release() string {
 	if b.Version == "dev" && b.Commit != "unknown" {
-		return "dev-" + shortCommit(b.Commit)
+		return "dev-" + command.ShortCommit(b.Commit)
 	}
 	return b.Version
-}
-
-// shortCommit abbreviates a revision as git does.
-func shortCommit(commit string) string {
-	revision, _, _ := strings.Cut(commit, "-")
-	return revision[:min(7, len(revision))] + commit[len(revision):]
-}
-
-// commit returns the revision that the binary was built from.
-func commit() string {
-	info, _ := debug.ReadBuildInfo()
-	return commitOf(info)
 }
 
 // releaseOf returns the version that Go recorded: a tag, or one made of the time and the

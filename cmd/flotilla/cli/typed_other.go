@@ -1,6 +1,0 @@
-//go:build !unix
-
-package cli
-
-// typed reports whether the command was typed at a shell. This platform cannot detect that.
-func typed() bool { return false }

@@ -1,0 +1,10 @@
+// Package admin implements the commands that show and change a running cluster: status, member,
+// region, operator, balance, explain, config, gc, recover, and the subcommands of store.
+//
+// Most of them send one request to the HTTP API of the leading scheduler. In this package the name
+// admin therefore stands for that API's client, package scheduler/admin. With -o json, a command
+// usually prints the response as it came, so that the fields of a newer scheduler are not lost.
+//
+// A command must also work against the schedulers and stores of earlier releases. If they lack a
+// route, it either computes the result itself (status_health.go) or says what to upgrade.
+package admin

@@ -1,0 +1,133 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
+)
+
+// GC returns the command gc.
+func GC(con *command.Console) *cobra.Command {
+	f := &clusterFlags{}
+	c := &cobra.Command{
+		Use:   "gc",
+		Short: "Show, run and hold back the garbage collection of old versions",
+		Args:  command.Subcommand,
+		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	f.Add(c)
+	c.AddCommand(&cobra.Command{
+		Use:   "show",
+		Short: "Show the safe point, and what holds it since when and for whom",
+		Args:  cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
+				state, raw, err := api.GC(ctx)
+				if err != nil {
+					return err
+				}
+				return con.PrintResult(&f.Format, raw, func() { printGC(con.Out, state) })
+			})
+		},
+	}, gcRun(con, f), gcHold(con, f), gcRelease(con, f))
+	return c
+}
+
+func gcRun(con *command.Console, f *clusterFlags) *cobra.Command {
+	return &cobra.Command{
+		Use:   "run",
+		Short: "Run a round now and wait for it; it keeps the versions within gc.life-time, like every round",
+		Args:  cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
+				state, raw, err := api.RunGC(ctx)
+				if err != nil {
+					return command.StoppedWaiting(ctx, err, "the round has not ended", "flotilla gc show")
+				}
+				if err := con.PrintResult(&f.Format, raw, func() { printGC(con.Out, state) }); err != nil || state.Failure == "" {
+					return err
+				}
+				try := "flotilla status"
+				if len(state.Stuck) > 0 && strings.Contains(state.Failure, fmt.Sprint(state.Stuck[0].Start.Timestamp)) {
+					try = fmt.Sprintf("flotilla txn end %d --dry-run", state.Stuck[0].Start.Timestamp)
+				}
+				return command.Advise(errors.New("the round failed, and the scheduler will retry it"), try)
+			})
+		},
+	}
+}
+
+func gcHold(con *command.Console, f *clusterFlags) *cobra.Command {
+	var at command.Moment
+	var req admin.HoldRequest
+	c := &cobra.Command{
+		Use:   "hold NAME",
+		Short: "Set, move or renew a barrier, which keeps a time and all later ones readable",
+		Args:  cobra.ExactArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			if ttl, err := quantity.ParseDuration(req.TTL); err == nil && ttl > 0 {
+				req.TTL = ttl.String() // schedulers of earlier releases know no days
+			} else if req.TTL != "forever" {
+				return command.Usage(fmt.Errorf("--ttl %q is not a positive duration such as 24h or 7d, or forever", req.TTL))
+			}
+			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
+				state, _, err := api.GC(ctx)
+				if err != nil {
+					return err
+				}
+				ts, err := at.Resolve(client.Timestamp(state.Now.Timestamp))
+				if err != nil {
+					return err
+				}
+				req.Name, req.At = args[0], uint64(ts)
+				if !at.Given() {
+					req.At = heldAt(state, req.Name)
+				}
+				h, raw, err := api.Hold(ctx, req)
+				if err != nil {
+					return err
+				}
+				return con.PrintResult(&f.Format, raw, func() { fmt.Fprintf(con.Out, "set %s; expires: %s\n", holdLine(h), expiry(h)) })
+			})
+		},
+	}
+	c.Flags().Var(&at, "at", "a timestamp, a time or a time ago (5m); by default an existing barrier keeps its time, and a new one takes the present")
+	c.Flags().StringVar(&req.TTL, "ttl", "24h", "how long the barrier lasts, or forever")
+	return c
+}
+
+// heldAt returns the time of the named hold, or the present if there is none.
+func heldAt(state *admin.GC, name string) uint64 {
+	for _, h := range state.Holds {
+		if h.Name == name && h.Kind != string(safepoint.GlobalBarrier) { // that has its own names
+			return max(h.At.Timestamp, 1) // in a request 0 is the present
+		}
+	}
+	return state.Now.Timestamp
+}
+
+func gcRelease(con *command.Console, f *clusterFlags) *cobra.Command {
+	return &cobra.Command{
+		Use:   "release NAME",
+		Short: "Remove a barrier or a service safe point",
+		Args:  cobra.ExactArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
+				h, raw, err := api.Release(ctx, args[0])
+				if err != nil {
+					return err
+				}
+				return con.PrintResult(&f.Format, raw, func() { fmt.Fprintf(con.Out, "released %s\n", holdLine(h)) })
+			})
+		},
+	}
+}

@@ -1,0 +1,232 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+// Recover returns the command recover, and its flag --output for further subcommands.
+func Recover(con *command.Console) (*cobra.Command, *command.Format) {
+	f := &clusterFlags{}
+	c := &cobra.Command{
+		Use:   "recover",
+		Short: "Restore service after a majority of replicas is lost; recent writes may be lost",
+		Args:  cobra.NoArgs,
+		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	f.Add(c)
+	c.AddCommand(recoverQuorum(con, f), recoverShow(con, f), recoverDiscard(con, f))
+	return c, &f.Format
+}
+
+func recoverQuorum(con *command.Console, f *clusterFlags) *cobra.Command {
+	var lost []uint
+	var plan string
+	yes, old := false, false
+	c := &cobra.Command{
+		Use:   "quorum {--lost-stores ID,... | --old-copies} [--yes] | --plan ID",
+		Short: "Restore regions that have permanently lost a majority of their replicas",
+		Long: `Restore regions that have permanently lost a majority of their replicas.
+
+Without --yes or --plan the command only shows the plan and the data that may be lost.
+
+The lost stores must be down and must never return: the scheduler rejects them from then on.
+Writes that only those stores held are lost. A region with no replica left is replaced by
+an empty region; this requires --plan, and --yes is not enough.
+
+Use --old-copies if no store is lost, but some disks were restored from older copies. A
+region without a majority of other replicas continues from the replica with the most
+up-to-date log. If that replica is an older copy, writes made since the copy are lost.
+
+Regions that still have a majority are not changed. A replica that is quarantined, or that
+its store has never received, does not count toward a majority.`,
+		Args: cobra.NoArgs,
+	}
+	c.Flags().UintSliceVar(&lost, "lost-stores", nil, "ids of the permanently lost stores")
+	c.Flags().BoolVar(&old, "old-copies", false, "no store is lost, but some disks were restored from older copies")
+	c.Flags().StringVar(&plan, "plan", "", "execute the plan with this id, shown by an earlier run")
+	c.Flags().BoolVar(&yes, "yes", false, "execute the plan immediately")
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		if (len(lost) == 0 && !old) == (plan == "") {
+			return command.Usage(errors.New("give --lost-stores or --old-copies, or the --plan that was made for them"))
+		}
+		f.WaitLong(c, 10*time.Minute)
+		return f.withRegions(func(ctx context.Context, api *admin.Client, keys command.RegionKeys) error {
+			return recoverFrom(ctx, con, api, keys, f, lost, plan, yes)
+		})
+	}
+	return c
+}
+
+func recoverShow(con *command.Console, f *clusterFlags) *cobra.Command {
+	return &cobra.Command{
+		Use: "show", Short: "Show the progress of the latest recovery", Args: cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			return f.withRegions(func(ctx context.Context, api *admin.Client, keys command.RegionKeys) error {
+				r, raw, err := api.Recovery(ctx)
+				if err != nil {
+					return err
+				}
+				return printRegionAnswer(con, f, keys, raw, func() { printRecovery(con.Out, keys, r) })
+			})
+		},
+	}
+}
+
+// recoverFrom makes and shows a plan unless one is given, and executes it if the user has confirmed.
+func recoverFrom(ctx context.Context, con *command.Console, api *admin.Client, keys command.RegionKeys, f *clusterFlags, lost []uint, plan string, yes bool) error {
+	if plan == "" {
+		req := admin.RecoveryRequest{OldCopies: len(lost) == 0, PlanOnly: true}
+		for _, id := range lost {
+			req.Stores = append(req.Stores, uint64(id))
+		}
+		r, raw, err := runRecovery(ctx, con, api, req, func(r *admin.Recovery) bool { return r.Stage == "planned" })
+		if err != nil {
+			return err
+		}
+		empty := len(r.Plan.Regions)+len(r.Plan.Gone) == 0
+		if yes && len(r.Plan.Gone) > 0 {
+			printRecovery(con.Err, keys, r)
+			return command.NotMet(fmt.Sprintf("%s would lose all data and start empty: to confirm, name the plan (--plan %s)", command.Count(len(r.Plan.Gone), "region"), r.Plan.ID))
+		}
+		if !yes || empty {
+			return printRegionAnswer(con, f, keys, raw, func() {
+				printRecovery(con.Out, keys, r)
+				if !empty {
+					fmt.Fprintf(con.Out, "\nNothing was done yet. To execute the plan: flotilla recover quorum --plan %s\n", r.Plan.ID)
+				}
+			})
+		}
+		plan = r.Plan.ID
+		if !f.JSON() {
+			printRecovery(con.Out, keys, r)
+			fmt.Fprintln(con.Out)
+		}
+	}
+	r, raw, err := runRecovery(ctx, con, api, admin.RecoveryRequest{Plan: plan}, func(r *admin.Recovery) bool { return r.Stage == "finished" && r.Short == 0 })
+	if err != nil {
+		return err
+	}
+	return printRegionAnswer(con, f, keys, raw, func() { fmt.Fprintln(con.Out, recoveryLine(r)) })
+}
+
+// runRecovery sends a request and reports the progress until done returns true.
+func runRecovery(ctx context.Context, con *command.Console, api *admin.Client, req admin.RecoveryRequest, done func(*admin.Recovery) bool) (*admin.Recovery, json.RawMessage, error) {
+	r, raw, err := api.Recover(ctx, req)
+	if err != nil {
+		return nil, nil, err
+	}
+	said := ""
+	for {
+		if r.Stage == "failed" {
+			return nil, nil, command.NotMet(recoveryLine(r))
+		}
+		if done(r) {
+			return r, raw, nil
+		}
+		if line := recoveryLine(r); line != said {
+			fmt.Fprintln(con.Err, line)
+			said = line
+		}
+		select {
+		case <-time.After(followEvery):
+		case <-ctx.Done():
+		}
+		if r, raw, err = api.Recovery(ctx); err != nil {
+			return nil, nil, command.StoppedWaiting(ctx, err, said, "flotilla recover show")
+		}
+	}
+}
+
+// recoveryLine returns a one-line summary of a recovery.
+func recoveryLine(r *admin.Recovery) string {
+	recovered := command.Count(len(r.Plan.Regions), "region")
+	if n := len(r.Plan.Gone); n > 0 {
+		recovered += fmt.Sprintf(" and %s", command.Count(n, "empty region"))
+	}
+	switch r.Stage {
+	case "idle":
+		return "no recovery was requested since this scheduler became the leader"
+	case "collecting", "confirming":
+		return fmt.Sprintf("collecting reports from the remaining stores; stores %s have not answered yet", commaList(r.WaitingFor))
+	case "planned":
+		return fmt.Sprintf("plan %s for %s%s", r.Plan.ID, recovered, withoutStores(r))
+	case "preparing", "running":
+		return fmt.Sprintf("recovering %s; %d to go", recovered, r.WithoutMajority)
+	case "finished":
+		if r.Short > 0 {
+			return fmt.Sprintf("serving again: %s; %d still getting their replicas", recovered, r.Short)
+		}
+		line := fmt.Sprintf("done: %s recovered%s", recovered, withoutStores(r))
+		if n := len(r.Plan.Stuck); n > 0 {
+			line += fmt.Sprintf("; %s not recovered (flotilla recover show says why)", command.Count(n, "region"))
+		}
+		return line
+	}
+	return "the recovery failed: " + r.Why
+}
+
+func withoutStores(r *admin.Recovery) string {
+	if len(r.LostStores) == 0 {
+		return ""
+	}
+	return " without stores " + commaList(r.LostStores)
+}
+
+func commaList(list []uint64) string {
+	return strings.Trim(strings.ReplaceAll(fmt.Sprint(list), " ", ", "), "[]")
+}
+
+func printRecovery(w io.Writer, keys command.RegionKeys, r *admin.Recovery) {
+	fmt.Fprintln(w, recoveryLine(r))
+	if r.Plan.ID == "" {
+		return
+	}
+	if len(r.Plan.Regions) > 0 {
+		fmt.Fprint(w, "\nThese regions have lost their majority. The replica with the most up-to-date log will lead; writes that only lost voters had are lost:\n")
+		t := command.NewTable(w, "region", "from", "to", "leader on", "log to", "committed", "replicas left on", "lost voters on")
+		for _, p := range r.Plan.Regions {
+			lost := make([]uint64, len(p.Lost))
+			for i, peer := range p.Lost {
+				lost[i] = peer.StoreID
+			}
+			t.AppendRow(table.Row{p.ID, keys.From(p.StartKey), keys.To(p.EndKey), p.Leader.StoreID,
+				fmt.Sprintf("%d/%d", p.LastTerm, p.Last), p.Commit, commaList(p.Left), commaList(lost)})
+		}
+		t.Render()
+	}
+	for _, p := range r.Plan.Regions {
+		if p.Ahead != 0 {
+			fmt.Fprintf(w, "region %d: the learner on store %d has log entries that the region will lose; if they were committed, the store keeps its replica until you decide (flotilla recover discard --store %d)\n",
+				p.ID, p.Ahead, p.Ahead)
+		}
+	}
+	for _, p := range r.Plan.Regions {
+		if slices.Contains(p.Old, p.Leader.StoreID) {
+			fmt.Fprintf(w, "region %d: the disk of store %d is an older copy; ALL WRITES SINCE THAT COPY ARE LOST\n", p.ID, p.Leader.StoreID)
+		}
+	}
+	for _, g := range r.Plan.Gone {
+		fmt.Fprintf(w, "region %d, from %s to %s: no replica is left, ALL ITS DATA IS LOST; an empty region takes its place\n",
+			g.ID, keys.From(g.StartKey), keys.To(g.EndKey))
+	}
+	for _, s := range r.Plan.Stuck {
+		fmt.Fprintf(w, "region %d cannot be recovered in this way: %s\n", s.ID, s.Why)
+	}
+	if len(r.Plan.Regions)+len(r.Plan.Gone)+len(r.Plan.Stuck) == 0 {
+		fmt.Fprintln(w, "There is nothing to recover: lost replicas are replaced automatically after schedule.max-store-down-time.")
+	}
+	fmt.Fprintf(w, "Not changed, because a majority remains: %s.\n", command.Count(r.Plan.Healthy, "region"))
+}

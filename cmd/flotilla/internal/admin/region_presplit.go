@@ -1,0 +1,144 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+// maxParts limits one pre-split.
+const maxParts = 4096
+
+// alphabets holds the characters that may follow a prefix, in ascending order. Empty means any byte.
+var alphabets = map[string]string{"bytes": "", "digits": "0123456789", "hex": "0123456789abcdef", "letters": "abcdefghijklmnopqrstuvwxyz"}
+
+func regionPresplit(con *command.Console, f *clusterFlags) *cobra.Command {
+	var prefix, alphabet, wanted string
+	c := &cobra.Command{
+		Use: "presplit PARTS", Short: "Split the keys with a prefix into equal parts, and scatter them, before a bulk load", Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			parts, err := strconv.Atoi(args[0])
+			letters, known := alphabets[alphabet]
+			switch {
+			case err != nil || parts < 2 || parts > maxParts:
+				return command.Usage(fmt.Errorf("%q is not a number of parts between 2 and %d", args[0], maxParts))
+			case !known:
+				return command.Usage(fmt.Errorf("--alphabet %q is not bytes, digits, hex or letters", alphabet))
+			}
+			is, err := parseSplitKind(wanted)
+			if err != nil {
+				return err
+			}
+			start, err := command.ParseBytes(prefix)
+			if err != nil {
+				return err
+			}
+			f.WaitLong(c, 2*time.Minute)
+			return presplit(con, f, is, append([][]byte{start}, cutsAfter(start, letters, parts)...))
+		},
+	}
+	c.Flags().StringVar(&prefix, "prefix", "", "the common beginning of the keys")
+	c.Flags().StringVar(&alphabet, "alphabet", "bytes", "what follows the prefix, evenly spread: bytes, digits, hex or letters")
+	c.Flags().StringVar(&wanted, "kind", "", "raw or transactional; needed before the cluster's first write")
+	return c
+}
+
+// cutsAfter returns the keys that divide the keys with a prefix into parts.
+func cutsAfter(prefix []byte, letters string, parts int) (cuts [][]byte) {
+	base := len(letters)
+	if base == 0 {
+		base = 256
+	}
+	for i := 1; i < parts; i++ {
+		key := slices.Clone(prefix)
+		// The digits of i/parts, until it is exact or a part is within a tenth of its share.
+		for rest, scale := i, 1; rest > 0 && scale < 10*parts; scale *= base {
+			digit := byte(rest * base / parts)
+			if rest = rest * base % parts; letters != "" {
+				digit = letters[digit]
+			}
+			key = append(key, digit)
+		}
+		cuts = append(cuts, key)
+	}
+	return cuts
+}
+
+// presplit makes a region begin at each key, and scatters those regions.
+func presplit(con *command.Console, f *clusterFlags, wanted kind.Kind, starts [][]byte) error {
+	is, err := f.splitKind(wanted)
+	switch {
+	case err != nil:
+		return err
+	case is == kind.Undecided:
+		return command.Usage(errors.New("the cluster holds no data yet, and its kinds of keys are split differently: add --kind raw or --kind transactional"))
+	}
+	for i, key := range starts {
+		starts[i] = command.RegionKeysOf(is).Stored(command.RegionKey{Key: key})
+	}
+	return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
+		regions, err := splitRegions(ctx, api, hexAll(starts))
+		if err != nil {
+			return err
+		}
+		return scatter(ctx, con, f, api, regions)
+	})
+}
+
+// splitRegions waits until a region begins at each key, and returns those regions. The scheduler
+// waits only some seconds in one call. Earlier releases do not say whether a split is pending, so
+// the command also asks again after any progress.
+func splitRegions(ctx context.Context, api *admin.Client, keys []string) ([]uint64, error) {
+	for exist := 0; ; {
+		split, _, err := api.SplitRegions(ctx, keys)
+		if err != nil {
+			return nil, command.StoppedWaiting(ctx, err, fmt.Sprintf("the %d parts are not complete, and not scattered", len(keys)), "the same command again, with a longer --timeout")
+		}
+		switch {
+		case split.Percent == 100:
+			return split.Regions, nil
+		case split.Why != "", !split.Pending && len(split.Regions) <= exist:
+			why := cmp.Or(split.Why, "flotilla operator list --ended shows a rejection")
+			return nil, command.NotMet(fmt.Sprintf("only %d of %d parts exist: %s", len(split.Regions), len(keys), why))
+		}
+		exist = len(split.Regions)
+	}
+}
+
+func regionScatter(con *command.Console, f *clusterFlags) *cobra.Command {
+	return &cobra.Command{
+		Use: "scatter ID...", Short: "Give each store an equal share of these regions' replicas and leaders", Args: cobra.MinimumNArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			regions, err := parseIDs(args)
+			if err != nil {
+				return err
+			}
+			regions = slices.Compact(slices.Sorted(slices.Values(regions)))
+			return f.WithAPI(func(ctx context.Context, api *admin.Client) error { return scatter(ctx, con, f, api, regions) })
+		},
+	}
+}
+
+func scatter(ctx context.Context, con *command.Console, f *clusterFlags, api *admin.Client, regions []uint64) error {
+	begun, _, err := api.ScatterRegions(ctx, regions)
+	if err != nil {
+		return err
+	}
+	begun.Regions = regions
+	if err := con.PrintResult(&f.Format, begun, func() {
+		fmt.Fprintf(con.Out, "scattering %s; flotilla operator list shows the moves\n", command.Count(len(regions), "region"))
+	}); err != nil || begun.Percent == 100 {
+		return err
+	}
+	return command.NotMet(fmt.Sprintf("only %d %% of the regions could be scattered now: %s; run the command again for the others", begun.Percent, begun.Why))
+}

@@ -1,0 +1,123 @@
+package admin
+
+import (
+	"encoding/hex"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+func regionSplit(con *command.Console, f *clusterFlags) *cobra.Command {
+	policy, wanted := "approximate", ""
+	w := operatorFlags{}
+	c := &cobra.Command{
+		Use:   "split ID [KEY...]",
+		Short: "Split a region at keys, or in the middle",
+		Args:  cobra.MinimumNArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			id, err := parseIDs(args[:1])
+			if err != nil {
+				return err
+			}
+			if !slices.Contains([]string{"approximate", "scan"}, policy) {
+				return command.Usage(fmt.Errorf("--policy %q is not approximate or scan", policy))
+			}
+			req := admin.OperatorRequest{Name: "split-region", Region: id[0], Policy: policy}
+			is, err := parseSplitKind(wanted)
+			if err != nil {
+				return err
+			}
+			if len(args) > 1 {
+				keys, err := splitKeys(con, f, id[0], is, args[1:])
+				if err != nil {
+					return err
+				}
+				req.Policy, req.Keys = "usekey", hexAll(keys)
+			}
+			return operate(con, f, w, id[0], req)
+		},
+	}
+	c.Flags().StringVar(&policy, "policy", policy, "how the middle is found: approximate or scan")
+	c.Flags().StringVar(&wanted, "kind", "", "raw or transactional; for keys before the cluster's first write")
+	w.add(c)
+	return c
+}
+
+// splitKeys returns the stored keys at which a region is to split.
+func splitKeys(con *command.Console, f *clusterFlags, region uint64, wanted kind.Kind, args []string) ([][]byte, error) {
+	given := make([]command.RegionKey, len(args))
+	for i, arg := range args {
+		var err error
+		if given[i], err = command.ParseRegionKey(arg); err != nil {
+			return nil, err
+		}
+	}
+	is, err := f.splitKind(wanted)
+	if err == nil && is == kind.Undecided && slices.ContainsFunc(given, func(k command.RegionKey) bool { return !k.Stored }) {
+		is, err = assumeKind(con, f, region)
+	}
+	if err != nil {
+		return nil, err
+	}
+	keys := make([][]byte, len(given))
+	for i, key := range given {
+		keys[i] = command.RegionKeysOf(is).Stored(key)
+	}
+	return keys, nil
+}
+
+// parseSplitKind reads the flag --kind, which may be empty.
+func parseSplitKind(text string) (kind.Kind, error) {
+	switch k := kind.Kind(text); k {
+	case "", kind.Raw, kind.Transactional:
+		return k, nil
+	case "txn":
+		return kind.Transactional, nil
+	}
+	return "", command.Usage(fmt.Errorf("--kind %q is not raw or transactional", text))
+}
+
+// splitKind returns the kind of keys for a split: the cluster's or, before its first write, the one
+// that --kind names.
+func (f *clusterFlags) splitKind(wanted kind.Kind) (kind.Kind, error) {
+	is, err := f.clusterKind()
+	switch {
+	case err != nil || wanted == "":
+		return is, err
+	case is != kind.Undecided && (wanted == kind.Transactional) != (is == kind.Transactional):
+		return "", command.NotMet(fmt.Sprintf("the cluster is not %s: drop --kind", wanted))
+	}
+	return wanted, nil
+}
+
+// assumeKind chooses the kind of keys for a split of an undecided cluster without --kind. Earlier
+// splits were for transactions. The first split is for raw keys, which cannot be undone.
+func assumeKind(con *command.Console, f *clusterFlags, region uint64) (kind.Kind, error) {
+	r, err := f.fetchRegion(region)
+	switch {
+	case err != nil:
+		return "", err
+	case r.StartKey != "" || r.EndKey != "":
+		return kind.Transactional, nil
+	}
+	con.Notef("the cluster holds no data yet, and this split makes it a cluster of raw keys permanently; --kind transactional splits for transactions")
+	if !con.Confirm("Split for raw keys?") {
+		return "", command.NotMet(fmt.Sprintf("region %d: nothing was done", region))
+	}
+	return kind.Raw, nil
+}
+
+// hexAll returns the keys sorted, once each and in hexadecimal, as the scheduler requires.
+func hexAll(keys [][]byte) []string {
+	list := make([]string, len(keys))
+	for i, k := range keys {
+		list[i] = hex.EncodeToString(k)
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
+}

@@ -1,0 +1,111 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+// Config returns the command config.
+func Config(con *command.Console) *cobra.Command {
+	f, yes := &clusterFlags{}, false
+	c := &cobra.Command{
+		Use:   "config",
+		Short: "Show and change the scheduler's replication and schedule keys while it runs",
+		Long: "Show and change the scheduler's replication and schedule keys while it runs.\n\n" +
+			"A change is stored for all schedulers, and overrides their files, variables and flags until it is reset.",
+		Args: command.Subcommand,
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	f.Add(c)
+	// Each subcommand makes its change, and then shows the keys.
+	sub := func(use, short string, args cobra.PositionalArgs, parse func(arg string) (key string, value any, err error)) *cobra.Command {
+		return &cobra.Command{Use: use, Short: short, Args: args, RunE: func(_ *cobra.Command, args []string) error {
+			values := make(map[string]any)
+			for _, arg := range args {
+				key, value, err := parse(arg)
+				if err != nil {
+					return err
+				}
+				if key == "log.level" {
+					return command.Usage(errors.New("log.level belongs to one process: send it to that process with POST /config"))
+				}
+				values[key] = value
+			}
+			if !yes {
+				if err := confirmFewerReplicas(con, f, values); err != nil {
+					return err
+				}
+			}
+			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
+				if len(values) > 0 {
+					if _, err := api.ChangeSettings(ctx, values); err != nil {
+						return asUsage(err)
+					}
+				}
+				if slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, "location-labels") }) {
+					defer warnOfLocations(ctx, con, api)
+				}
+				list, raw, err := api.Settings(ctx)
+				if err != nil {
+					return err
+				}
+				return con.PrintResult(&f.Format, raw, func() { printSettings(con.Out, list) })
+			})
+		}}
+	}
+	show := sub("show", "Show the values in force, and where they come from", cobra.NoArgs, nil)
+	show.SuggestFor = []string{"get", "list"}
+	set := sub("set KEY=VALUE...", "Change keys, all or none; write a list as zone,host", cobra.MinimumNArgs(1), parseSetting)
+	reset := sub("reset KEY...", "Return keys to the schedulers' own configuration", cobra.MinimumNArgs(1),
+		func(key string) (string, any, error) { return key, nil, nil })
+	for _, change := range []*cobra.Command{set, reset} {
+		change.Flags().BoolVar(&yes, "yes", false, "do not ask or warn if replicas would be deleted")
+	}
+	c.AddCommand(show, set, reset, confirmSettings(con, f))
+	return c
+}
+
+func parseSetting(arg string) (key string, value any, err error) {
+	key, text, found := strings.Cut(arg, "=")
+	switch {
+	case !found:
+		return "", nil, command.Usage(fmt.Errorf("%q is not KEY=VALUE", arg))
+	case json.Valid([]byte(text)): // as show prints it
+		return key, json.RawMessage(text), nil
+	}
+	return key, text, nil
+}
+
+func printSettings(w io.Writer, list []admin.Setting) {
+	t := command.NewTable(w, "key", "value", "from")
+	for _, s := range list {
+		value, _ := json.Marshal(s.Value) // it was decoded from JSON
+		t.AppendRow(table.Row{s.Key, strings.Trim(string(value), `"`), origin(s)})
+	}
+	t.Render()
+}
+
+// origin says where the value in force comes from.
+func origin(s admin.Setting) string {
+	if s.Changed {
+		return "config set"
+	}
+	switch s.Source {
+	case "default":
+		return s.Source
+	case "file", "flag", "environment variable":
+		return s.Source + " " + s.Place
+	}
+	return "configuration"
+}

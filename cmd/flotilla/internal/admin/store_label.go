@@ -1,0 +1,56 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+func storeLabel(con *command.Console) *cobra.Command {
+	f := &clusterFlags{}
+	c := &cobra.Command{
+		Use: "label ID KEY=VALUE...", Short: "Label a store; an empty value deletes a label, and the store's own labels win when it starts",
+		Args: cobra.MinimumNArgs(2),
+		RunE: func(_ *cobra.Command, args []string) error {
+			id, err := parseIDs(args[:1])
+			if err != nil {
+				return err
+			}
+			labels := make(map[string]string)
+			for _, arg := range command.SplitList(strings.Join(args[1:], ",")) {
+				key, value, found := strings.Cut(arg, "=")
+				if !found {
+					return command.Usage(fmt.Errorf("%q is not KEY=VALUE", arg))
+				}
+				labels[key] = value
+			}
+			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
+				s, raw, err := api.LabelStore(ctx, id[0], labels, false)
+				if err != nil {
+					return err
+				}
+				return con.PrintResult(&f.Format, raw, func() { fmt.Fprintf(con.Out, "store %d has %s\n", id[0], describeLabels(s.Store.Labels)) })
+			})
+		},
+	}
+	f.Add(c)
+	return c
+}
+
+func describeLabels(labels map[string]string) string {
+	if len(labels) == 0 {
+		return "no labels"
+	}
+	var texts []string
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		texts = append(texts, key+"="+labels[key])
+	}
+	return strings.Join(texts, ",")
+}

@@ -1,0 +1,65 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"time"
+
+	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+)
+
+// WithAPI calls do with a client of the leading scheduler. The time-out or a signal ends its context.
+func (f *Cluster) WithAPI(do func(context.Context, *admin.Client) error) error {
+	return f.WithScheduler(func(ctx context.Context, s *scheduler.Client) error {
+		addr, err := s.LeaderAddr(ctx)
+		if err != nil {
+			return err
+		}
+		return f.WithAPIAt(addr, func(api *admin.Client) error { return do(ctx, api) })
+	})
+}
+
+// WithAPIAt calls do with an HTTP client of the scheduler or store at addr.
+func (f *Cluster) WithAPIAt(addr string, do func(*admin.Client) error) error {
+	tls, err := f.tls.HTTPClientConfig()
+	if err != nil {
+		return err
+	}
+	client := network.HTTPClient(tls)
+	defer client.CloseIdleConnections()
+	scheme := "http"
+	if tls != nil {
+		scheme = "https"
+	}
+	return do(admin.NewClient(scheme+"://"+addr, client.Do))
+}
+
+// Pause waits briefly before a retry.
+func Pause(ctx context.Context) error {
+	select {
+	case <-time.After(2 * time.Millisecond):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// AtLeader calls do with an HTTP client of the member that leads now.
+func (f *Cluster) AtLeader(ctx context.Context, s *scheduler.Client, do func(*admin.Client) error) error {
+	if _, err := s.IsBootstrapped(ctx); err != nil { // finds the new leader after a change
+		return err
+	}
+	addr, err := s.LeaderAddr(ctx)
+	if err != nil {
+		return err
+	}
+	return f.WithAPIAt(addr, do)
+}
+
+// SchedulerUnavailable reports whether the request may succeed once a scheduler leads again.
+func SchedulerUnavailable(err error) bool {
+	return ExitCode(err) == ExitUnreachable || errors.As(err, new(*url.Error))
+}

@@ -1,0 +1,159 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/config"
+	"github.com/flotillakv/flotilla/kv/client"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+	"github.com/flotillakv/flotilla/security"
+)
+
+// SchedulerVariable names the scheduler for every command that talks to a cluster.
+const SchedulerVariable = "FLOTILLA_SCHEDULER"
+
+const defaultScheduler = "127.0.0.1:2379"
+
+func environmentScheduler() string { return os.Getenv(SchedulerVariable) }
+
+// Cluster holds the flags that select a cluster, the certificates and a timeout.
+type Cluster struct {
+	Scheduler string
+	Timeout   time.Duration
+	connect   time.Duration // if not 0, a shorter time-out for reaching the scheduler
+	tls       security.TLS
+}
+
+// defaultTimeout is the time-out of the commands that do not wait for long operations.
+const defaultTimeout = 10 * time.Second
+
+// WaitLong raises the time-out unless the user has set one. Reaching the scheduler keeps the default.
+func (f *Cluster) WaitLong(c *cobra.Command, timeout time.Duration) {
+	if !c.Flags().Changed("timeout") {
+		f.Timeout, f.connect = timeout, defaultTimeout
+	}
+}
+
+// SetDefaultTimeout is like WaitLong for a command that has the flags to itself, so that its help can
+// show the timeout. Call it after adding the flags to c.
+func (f *Cluster) SetDefaultTimeout(c *cobra.Command, timeout time.Duration) {
+	f.Timeout, f.connect = timeout, defaultTimeout
+	c.PersistentFlags().Lookup("timeout").DefValue = timeout.String()
+}
+
+func (f *Cluster) add(c *cobra.Command) {
+	endpoint := environmentScheduler()
+	if endpoint == "" {
+		endpoint = defaultScheduler
+	}
+	flags := c.PersistentFlags()
+	flags.StringVar(&f.Scheduler, "scheduler", endpoint, "scheduler addresses, host:port[,...] ("+SchedulerVariable+")")
+	flags.DurationVar(&f.Timeout, "timeout", defaultTimeout, "time limit for the command")
+	for _, file := range []struct {
+		path       *string
+		name, what string
+	}{
+		{&f.tls.CAPath, "ca-path", "CA certificate, PEM"},
+		{&f.tls.CertPath, "cert-path", "client certificate, PEM"},
+		{&f.tls.KeyPath, "key-path", "client private key, PEM"},
+	} {
+		variable := config.EnvName("security." + file.name) // as for the roles
+		flags.StringVar(file.path, file.name, os.Getenv(variable), file.what+" ("+variable+")")
+	}
+}
+
+func (f *Cluster) endpoints() ([]string, error) {
+	list := SplitList(f.Scheduler)
+	if len(list) == 0 {
+		return nil, Usage(errors.New("--scheduler is empty"))
+	}
+	if f.Timeout <= 0 {
+		return nil, Usage(fmt.Errorf("--timeout %v is not positive", f.Timeout))
+	}
+	if err := f.tls.Validate(); err != nil {
+		return nil, &badCertificate{err}
+	}
+	return list, nil
+}
+
+// WithClient calls do with a client. The time-out or a signal ends its context.
+func (f *Cluster) WithClient(o client.Options, do func(context.Context, *client.Client) error) error {
+	return f.WithClientFor(f.Timeout, o, do)
+}
+
+// WithClientFor is like WithClient with its own time limit. The time-out applies only to connecting.
+func (f *Cluster) WithClientFor(limit time.Duration, o client.Options, do func(context.Context, *client.Client) error) error {
+	return f.WithClients(limit, o, func(ctx context.Context, _ *scheduler.Client, c *client.Client) error { return do(ctx, c) })
+}
+
+// WithClients is like WithClientFor, and also passes the client of the scheduler.
+func (f *Cluster) WithClients(limit time.Duration, o client.Options, do func(context.Context, *scheduler.Client, *client.Client) error) error {
+	endpoints, err := f.endpoints()
+	if err != nil {
+		return err
+	}
+	ctx, stop := UntilSignal(context.Background(), nil)
+	defer stop()
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	dialling, dialled := context.WithTimeout(limited, cmp.Or(f.connect, f.Timeout))
+	s, err := scheduler.New(dialling, endpoints, scheduler.Options{TLS: &f.tls, FailFast: true})
+	dialled()
+	if err != nil {
+		return Interrupted(ctx, err)
+	}
+	defer s.Close()
+	creds, err := f.tls.Credentials(nil)
+	if err != nil {
+		return &badCertificate{err}
+	}
+	o.ClusterID, o.DialOptions = s.ClusterID(), append(o.DialOptions, grpc.WithTransportCredentials(creds))
+	c := client.New(client.Scheduler(s), o)
+	defer c.Close()
+	if err := do(limited, s, c); err != nil {
+		return Interrupted(ctx, err)
+	}
+	return nil
+}
+
+// WithScheduler is like WithClient for a client of the scheduler.
+func (f *Cluster) WithScheduler(do func(context.Context, *scheduler.Client) error) error {
+	endpoints, err := f.endpoints()
+	if err != nil {
+		return err
+	}
+	ctx, stop := UntilSignal(context.Background(), nil)
+	defer stop()
+	limited, cancel := context.WithTimeout(ctx, f.Timeout)
+	defer cancel()
+	dialling, dialled := context.WithTimeout(limited, cmp.Or(f.connect, f.Timeout))
+	c, err := scheduler.New(dialling, endpoints, scheduler.Options{TLS: &f.tls, FailFast: true})
+	dialled()
+	if err != nil {
+		return Interrupted(ctx, err)
+	}
+	defer c.Close()
+	if err := do(limited, c); err != nil {
+		return Interrupted(ctx, err)
+	}
+	return nil
+}
+
+// SplitList returns the non-empty elements of a comma-separated list.
+func SplitList(text string) (list []string) {
+	for part := range strings.SplitSeq(text, ",") {
+		if part = strings.TrimSpace(part); part != "" {
+			list = append(list, part)
+		}
+	}
+	return list
+}

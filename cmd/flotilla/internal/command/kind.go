@@ -1,0 +1,55 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/request"
+	"github.com/flotillakv/flotilla/proto/kind"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+)
+
+// KindOf asks the scheduler which kind of data the cluster holds, and which feature level is in force.
+func KindOf(ctx context.Context, s *scheduler.Client) (is kind.Kind, level uint64, err error) {
+	cluster, err := s.GetClusterConfig(ctx)
+	if err != nil || cluster == nil {
+		return "", 0, err
+	}
+	return kind.Of(cluster.XXX_unrecognized), kind.InForce(cluster.XXX_unrecognized), nil
+}
+
+// WrongKind reports whether a store rejected a request because the cluster holds the other kind
+// of data.
+func WrongKind(err error) bool { return refusedAs(err, true) || refusedAs(err, false) }
+
+// refusedAs reports whether err names the given kind of cluster. The protocol carries only the text.
+func refusedAs(err error, transactional bool) bool {
+	var refused *client.Refused
+	return errors.As(err, &refused) && strings.Contains(refused.Reason, (&request.WrongKind{Transactional: transactional}).Error())
+}
+
+// otherKind returns the advice for a command that failed with a WrongKind error.
+func otherKind(err error, command string) string {
+	switch {
+	case command == "flotilla bench raw":
+		return "flotilla bench txn"
+	case command == "flotilla bench txn":
+		return "flotilla bench raw"
+	case command == "flotilla kv cas":
+		return "flotilla txn run, with expect and put"
+	case !strings.HasPrefix(command, "flotilla kv "):
+		return "flotilla kv, without --txn"
+	case refusedAs(err, true):
+		return "add --txn"
+	case command == "flotilla kv get", command == "flotilla kv scan", command == "flotilla kv count":
+		return "drop --txn and --at"
+	}
+	return "drop --txn"
+}
+
+// GaveUp reports whether a client stopped retrying, because its time or its attempts ran out.
+func GaveUp(err error) bool {
+	return errors.As(err, new(*client.Unavailable)) || errors.As(err, new(*client.Canceled))
+}

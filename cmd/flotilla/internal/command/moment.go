@@ -1,0 +1,105 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/quantity"
+)
+
+// Moment is the value of --at. At most one of timestamp, time and ago is set.
+type Moment struct {
+	text      string // empty without the flag
+	timestamp client.Timestamp
+	time      time.Time
+	ago       time.Duration
+}
+
+// Given reports whether the flag was set.
+func (m *Moment) Given() bool { return m.text != "" }
+
+// String, Set and Type implement pflag.Value.
+func (m *Moment) String() string { return m.text }
+
+func (m *Moment) Type() string { return "time" }
+
+func (m *Moment) Set(text string) (err error) {
+	*m, err = parseMoment(strings.TrimSpace(text), time.Local)
+	return err
+}
+
+// earliestTimestamp lies in the year 2000. A smaller number is a Unix time, a date or a
+// duration without its unit, and a read at it would silently find nothing.
+const earliestTimestamp = 946_684_800_000 << 18
+
+func parseMoment(text string, local *time.Location) (Moment, error) {
+	if n, err := strconv.ParseUint(text, 10, 64); err == nil {
+		if n < earliestTimestamp {
+			return Moment{}, errors.New("the number is too small for a timestamp, which has 18 digits; a time looks like 2026-01-31T09:30:00Z, and a time ago like 5m")
+		}
+		return Moment{text: text, timestamp: client.Timestamp(n)}, nil
+	}
+	if d, err := quantity.ParseDuration(strings.TrimSuffix(text, " ago")); err == nil {
+		if text[0] == '+' {
+			return Moment{}, errors.New("the time is in the future")
+		}
+		return Moment{text: text, ago: d.Abs()}, nil
+	}
+	t, err := parseTime(text, local)
+	return Moment{text: text, time: t}, err
+}
+
+// parseTime accepts RFC 3339, also without the zone, the seconds or the time of day.
+func parseTime(text string, local *time.Location) (time.Time, error) {
+	text = strings.Replace(strings.ToUpper(text), " ", "T", 1)
+	for _, layout := range []string{"2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
+		for _, zone := range []string{"Z07:00", "Z0700"} {
+			if t, err := time.Parse(layout+zone, text); err == nil {
+				return t, checkEpoch(t)
+			}
+		}
+		written, err := time.Parse(layout, text)
+		if err != nil {
+			continue
+		}
+		t, _ := time.ParseInLocation(layout, text, local) // as above
+		same := func(t time.Time) bool { return t.Format(time.DateTime) == written.Format(time.DateTime) }
+		if !same(t) || same(t.Add(time.Hour)) || same(t.Add(-time.Hour)) {
+			return t, errors.New("local clocks skip or repeat this time; add its zone, such as +01:00")
+		}
+		return t, checkEpoch(t)
+	}
+	return time.Time{}, errors.New("not a timestamp, a time like 2026-01-31T09:30:00Z, or a time ago like 5m or 2d")
+}
+
+func checkEpoch(t time.Time) error {
+	if t.UnixMilli() <= 0 {
+		return errors.New("timestamps begin in 1970")
+	}
+	return nil
+}
+
+// Resolve returns the moment's timestamp. The scheduler's clock counts, not this machine's.
+func (m *Moment) Resolve(now client.Timestamp) (client.Timestamp, error) {
+	t := m.time
+	switch {
+	case m.timestamp > now || t.After(now.Time().Add(time.Second)): // ViewAt waits that long for a clock that lags
+		return 0, Usage(fmt.Errorf("--at %s is in the future: the cluster's time is %s", m.text, WallTime(now.Time())))
+	case m.timestamp != 0:
+		return m.timestamp, nil
+	case !t.IsZero():
+		return client.TimestampOf(t), nil
+	}
+	t = now.Time().Add(-m.ago)
+	if err := checkEpoch(t); err != nil {
+		return 0, Usage(fmt.Errorf("--at %s: %w", m.text, err))
+	}
+	return min(client.TimestampOf(t), now), nil
+}
+
+// WallTime formats a time so that --at accepts it.
+func WallTime(t time.Time) string { return t.Local().Format("2006-01-02T15:04:05.000Z07:00") }

@@ -1,0 +1,47 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// Run executes one command line on the commands that newRoot creates. It prints the error, if there
+// is one, and returns the exit code.
+func Run(newRoot func(*Console) *cobra.Command, args []string, stdout, stderr io.Writer) int {
+	out := &output{to: Escaped(stdout)}
+	con := &Console{Out: out, Err: Escaped(stderr), Verbatim: stdout}
+	root, started := newRoot(con), false
+	root.SilenceErrors, root.SilenceUsage = true, true
+	root.PersistentPreRun = func(*cobra.Command, []string) { started = true }
+	root.SetArgs(args)
+	root.SetOut(con.Out)
+	root.SetErr(con.Err)
+	c, err := root.ExecuteC()
+	if err != nil && !started { // cobra has rejected the command line
+		err = Usage(err)
+	}
+	if err == nil && out.failed != nil {
+		err = fmt.Errorf("not all of the output was written: %w", out.failed)
+	}
+	if err != nil {
+		fmt.Fprintln(con.Err, "flotilla: "+Describe(err, c.CommandPath()))
+	}
+	return ExitCode(err)
+}
+
+// Subcommand rejects arguments to a command group, and suggests the nearest subcommand.
+func Subcommand(c *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	text := fmt.Sprintf("unknown command %q for %q", args[0], c.CommandPath())
+	c.SuggestionsMinimumDistance = 2
+	if near := c.SuggestionsFor(args[0]); len(near) > 0 {
+		text += "; the nearest is " + strings.Join(near, " or ")
+	}
+	return errors.New(text)
+}

@@ -1,0 +1,67 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// signalCodes are the exit codes of a process that a signal ended.
+var signalCodes = map[os.Signal]int{syscall.SIGHUP: 129, os.Interrupt: 130, syscall.SIGTERM: 143}
+
+// UntilSignal returns a context that ends at the first SIGINT or SIGTERM, to start an orderly
+// shutdown. A second signal exits at once.
+//
+// SIGHUP calls reopen, for log rotation. If reopen is nil, SIGHUP means that the terminal has
+// closed and also starts a shutdown, unless the process was started to ignore it (nohup).
+//
+// Until the context ends, an idle process releases memory (trim.go).
+func UntilSignal(parent context.Context, reopen func()) (ctx context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(parent)
+	go trimWhenIdle(ctx)
+	signals := make(chan os.Signal, 2)
+	ends := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if reopen != nil || !signal.Ignored(syscall.SIGHUP) {
+		ends = append(ends, syscall.SIGHUP)
+	}
+	signal.Notify(signals, ends...)
+	finished := make(chan struct{})
+	go func() {
+		for {
+			select {
+			case s := <-signals:
+				switch {
+				case s == syscall.SIGHUP && reopen != nil:
+					reopen()
+				case ctx.Err() == nil:
+					cancel(&Signaled{Name: s.String(), Code: signalCodes[s]})
+				case s != syscall.SIGHUP: // a closing terminal sends several
+					os.Exit(signalCodes[s])
+				}
+			case <-finished:
+				return
+			}
+		}
+	}()
+	return ctx, func() {
+		signal.Stop(signals)
+		close(finished)
+		cancel(nil)
+	}
+}
+
+// Interrupted returns the signal that ended ctx, if any, in place of the error that it caused.
+func Interrupted(ctx context.Context, err error) error {
+	unsettled := errors.As(err, new(*advised)) && client.IsOutcomeUnknown(err) // the user needs the advice
+	if errors.As(err, new(*stillRunning)) || unsettled {
+		return err
+	}
+	if cause := context.Cause(ctx); cause != nil {
+		return cause
+	}
+	return err
+}

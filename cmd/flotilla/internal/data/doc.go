@@ -1,0 +1,6 @@
+// Package data implements the commands that read and write keys: kv and txn.
+//
+// Each subcommand has its own file. On a transactional cluster, every write goes through
+// transaction.go, which retries after a conflict and finds out the result of a commit whose outcome
+// is unknown. txn_script.go parses the scripts of txn run.
+package data

@@ -1,0 +1,124 @@
+package data
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/kind"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+)
+
+// kvFlags are shared by the kv commands.
+type kvFlags struct {
+	command.Flags
+	txn         bool
+	at          command.Moment
+	printCommit bool
+}
+
+// transactional reports whether the command runs in a transaction.
+func (f *kvFlags) transactional() bool { return f.txn || f.at.Given() }
+
+// withKeys is like WithClient, but first sets f.txn if the cluster is transactional. A cluster that
+// has no kind yet counts as raw, so that only an explicit --txn can make it transactional.
+func (f *kvFlags) withKeys(do func(context.Context, *client.Client) error) error {
+	return f.WithClients(f.Timeout, client.Options{}, func(ctx context.Context, s *scheduler.Client, c *client.Client) error {
+		if !f.transactional() {
+			is, _, err := command.KindOf(ctx, s)
+			if err != nil && !errors.As(err, new(*scheduler.NotBootstrapped)) {
+				return err
+			}
+			f.txn = is == kind.Transactional
+		}
+		if f.printCommit && !f.txn {
+			return command.Usage(errors.New("--print-commit needs --txn or a transactional cluster: a raw write has no timestamp"))
+		}
+		return do(ctx, c)
+	})
+}
+
+// errNoExpiry is for a --ttl without --txn, if the cluster turns out to be transactional.
+var errNoExpiry = command.Advise(command.NotMet("this cluster is transactional, and the keys of transactions do not expire"), "drop --ttl")
+
+// checkWrite rejects the flags that do not fit a write.
+func (f *kvFlags) checkWrite(c *cobra.Command) error {
+	if f.at.Given() {
+		return command.Usage(errors.New("--at is only for get, scan and count: a write always commits at the present time"))
+	}
+	return f.checkTTL(c)
+}
+
+func (f *kvFlags) checkTTL(c *cobra.Command) error {
+	if f.transactional() && c.Flags().Changed("ttl") {
+		return command.Usage(errors.New("--ttl is only for raw keys: the keys of transactions do not expire"))
+	}
+	return nil
+}
+
+// notationHelp describes how keys and values are written.
+const notationHelp = `Keys and values are taken as they are typed, or with a prefix:
+  text:hex:61   the text "hex:61"
+  hex:6b6579    bytes in hex
+  b64:a2V5      bytes in base64
+  esc:a\x00b    a Go string without its quotes
+Output uses the same notation.`
+
+// KV returns the command kv.
+func KV(con *command.Console) *cobra.Command {
+	f := &kvFlags{}
+	c := &cobra.Command{
+		Use:   "kv",
+		Short: "Read and write keys, raw or in a transaction",
+		Long: "Read and write keys, raw or in a transaction.\n\n" +
+			"A cluster holds either raw keys or transactions, and its first write decides permanently.\n" +
+			"That write is raw unless it has --txn. On a transactional cluster each command is one\n" +
+			"transaction, and only the removal of a range needs --txn.\n\n" + notationHelp,
+		Example: `  flotilla kv put greeting hello
+  flotilla kv put photo/ada --value-file ada.jpg
+  flotilla kv scan --prefix photo/ --keys-only
+
+  flotilla kv put --txn greeting hello
+  flotilla kv scan --at 5m
+  at=$(flotilla kv put --print-commit greeting bye)
+  flotilla kv get --at $at greeting`,
+		Args: command.Subcommand,
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	f.Add(c)
+	c.PersistentFlags().BoolVar(&f.txn, "txn", false, "run the command as one transaction")
+	c.PersistentFlags().Var(&f.at, "at", "for get, scan and count, and implies --txn: "+momentHelp)
+	c.AddCommand(kvPut(con, f), kvGet(con, f), kvRemove(con, f), kvScan(con, f), kvCount(con, f), kvSwap(con, f))
+	return c
+}
+
+func ttlFlag(c *cobra.Command) *ttl {
+	t := new(ttl)
+	c.Flags().Var(t, "ttl", "time to live, in whole seconds; 0 means no expiry")
+	return t
+}
+
+// ttl is a duration that is not negative.
+type ttl time.Duration
+
+func (t *ttl) String() string { return time.Duration(*t).String() }
+
+func (t *ttl) Type() string { return "duration" }
+
+func (t *ttl) Set(text string) error {
+	d, err := time.ParseDuration(text)
+	switch {
+	case err != nil:
+		return err
+	case d < 0:
+		return errors.New("a time to live must not be negative")
+	}
+	*t = ttl(d)
+	return nil
+}
+
+const momentHelp = "read as of a timestamp, a time (2026-01-31T09:30:00Z; local without a zone) or a time ago (5m)"

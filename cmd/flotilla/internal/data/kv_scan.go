@@ -1,0 +1,177 @@
+package data
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// A scan of more than longScan keys, and a count, have readAllTimeout as their default time-out.
+const (
+	longScan       = 10_000
+	readAllTimeout = time.Hour
+)
+
+func kvScan(con *command.Console, f *kvFlags) *cobra.Command {
+	s := client.Scan{}
+	c := &cobra.Command{
+		Use:        "scan [FROM [TO]]",
+		Aliases:    []string{"ls"},
+		SuggestFor: []string{"list"},
+		Short:      "Print the keys from FROM up to TO, or with a prefix, and their values",
+		Long: `Print the keys from FROM up to TO, or with a prefix, and their values.
+
+With -o json, ttl_seconds is the time that a key has left, if it expires. With a --limit of 0 or
+above 10000 and without --timeout, the command waits for up to an hour.`,
+		Args: cobra.MaximumNArgs(2),
+	}
+	prefix := prefixFlag(c)
+	c.RunE = func(_ *cobra.Command, args []string) (err error) {
+		if s.From, s.To, err = parseRange(*prefix, args...); err != nil {
+			return err
+		}
+		if err := checkLimit(s.Limit); err != nil {
+			return err
+		}
+		// With the default limit, fetch one extra key to detect a truncated result.
+		limited := !c.Flags().Changed("limit")
+		if limited {
+			s.Limit++
+		}
+		if s.Limit == 0 || s.Limit > longScan {
+			f.WaitLong(c, readAllTimeout)
+		}
+		show := func(pairs iter.Seq2[client.PairTTL, error]) error {
+			if limited {
+				pairs = firstPairs(con, pairs, s.Limit-1)
+			}
+			return con.Buffered(func(con *command.Console) error { return printLines(con, f, pairs, s.KeyOnly, command.Printable) })
+		}
+		err = f.withKeys(func(ctx context.Context, c *client.Client) error {
+			if !f.transactional() {
+				return show(rawRange(ctx, c, s, f.JSON()))
+			}
+			return f.view(ctx, c, func(tx *client.Tx) error { return show(withoutExpiry(tx.Range(ctx, s))) })
+		})
+		if !c.Flags().Changed("timeout") && errors.As(err, new(*client.Unavailable)) {
+			// A region that does not answer ends a scan with the same exit code, whatever the limit.
+			return command.Advise(command.OutOfTime(err.Error()), "flotilla status")
+		}
+		return err
+	}
+	c.Flags().IntVar(&s.Limit, "limit", 100, "maximum number of keys to print; 0 prints all")
+	c.Flags().BoolVar(&s.Reverse, "reverse", false, "scan in descending order")
+	c.Flags().BoolVar(&s.KeyOnly, "keys-only", false, "omit the values")
+	return c
+}
+
+// rawRange returns the raw pairs that s selects, and holds one page of them at a time.
+func rawRange(ctx context.Context, c *client.Client, s client.Scan, withTTL bool) iter.Seq2[client.PairTTL, error] {
+	const pageSize = 1024
+	return func(yield func(client.PairTTL, error) bool) {
+		for page, read := s, 0; s.Limit == 0 || read < s.Limit; read += pageSize {
+			if page.Limit = pageSize; s.Limit > 0 {
+				page.Limit = min(pageSize, s.Limit-read)
+			}
+			pairs, err := rawPage(ctx, c, page, withTTL)
+			if err != nil {
+				yield(client.PairTTL{}, err)
+				return
+			}
+			for _, p := range pairs {
+				if !yield(p, nil) {
+					return
+				}
+			}
+			if len(pairs) < pageSize {
+				return
+			}
+			if last := pairs[pageSize-1].Key; s.Reverse {
+				page.To = last
+			} else {
+				page.From = append(bytes.Clone(last), 0)
+			}
+		}
+	}
+}
+
+func rawPage(ctx context.Context, c *client.Client, s client.Scan, withTTL bool) ([]client.PairTTL, error) {
+	if withTTL {
+		return c.ScanTTL(ctx, s)
+	}
+	pairs, err := c.Scan(ctx, s)
+	page := make([]client.PairTTL, len(pairs))
+	for i, p := range pairs {
+		page[i].Pair = p
+	}
+	return page, err
+}
+
+// withoutExpiry converts the pairs of a transaction, which do not expire.
+func withoutExpiry(pairs iter.Seq2[client.Pair, error]) iter.Seq2[client.PairTTL, error] {
+	return func(yield func(client.PairTTL, error) bool) {
+		pairs(func(p client.Pair, err error) bool { return yield(client.PairTTL{Pair: p}, err) })
+	}
+}
+
+// firstPairs ends pairs after n of them, and tells the user if there are more.
+func firstPairs(con *command.Console, pairs iter.Seq2[client.PairTTL, error], n int) iter.Seq2[client.PairTTL, error] {
+	return func(yield func(client.PairTTL, error) bool) {
+		seen := 0
+		for p, err := range pairs {
+			if seen++; seen > n && err == nil {
+				con.Notef("there are more than these %d keys; --limit 0 prints all", n)
+				return
+			}
+			if !yield(p, err) {
+				return
+			}
+		}
+	}
+}
+
+// printPairs prints the pairs of a transaction.
+func printPairs(con *command.Console, f *kvFlags, pairs iter.Seq2[client.Pair, error], keyOnly bool, word func([]byte) string) error {
+	return printLines(con, f, withoutExpiry(pairs), keyOnly, word)
+}
+
+// printPair prints one pair of a transaction.
+func printPair(con *command.Console, f *kvFlags, p client.Pair, keyOnly bool, word func([]byte) string) error {
+	return printLine(con, f, client.PairTTL{Pair: p}, keyOnly, word)
+}
+
+// printLines prints each pair as it arrives.
+func printLines(con *command.Console, f *kvFlags, pairs iter.Seq2[client.PairTTL, error], keyOnly bool, word func([]byte) string) error {
+	for p, err := range pairs {
+		if err == nil {
+			err = printLine(con, f, p, keyOnly, word)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// printLine prints a JSON object, or two words with a tab between them.
+func printLine(con *command.Console, f *kvFlags, p client.PairTTL, keyOnly bool, word func([]byte) string) (err error) {
+	switch {
+	case f.JSON() && keyOnly:
+		return con.PrintJSON(command.Pair{Key: command.Printable(p.Key), TTL: p.TTL.Seconds()})
+	case f.JSON():
+		return con.PrintJSON(command.Pair{Key: command.Printable(p.Key), Value: new(command.Printable(p.Value)), TTL: p.TTL.Seconds()})
+	case keyOnly:
+		_, err = fmt.Fprintln(con.Out, word(p.Key))
+	default:
+		_, err = fmt.Fprintf(con.Out, "%s\t%s\n", word(p.Key), word(p.Value))
+	}
+	return err
+}

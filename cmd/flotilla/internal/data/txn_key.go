@@ -1,0 +1,132 @@
+package data
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// keyHistory is the output of txn key.
+type keyHistory struct {
+	Key     string      `json:"key"`
+	Lock    *keyLock    `json:"lock"`
+	Records []keyRecord `json:"records"`
+}
+
+type keyLock struct {
+	Effect client.Effect `json:"effect"`
+	lockHolder
+}
+
+type keyRecord struct {
+	Effect client.Effect `json:"effect"`
+	Time   string        `json:"time"` // of the commit, or of a rolled back transaction's start
+	Commit uint64        `json:"commit_ts,string,omitempty"`
+	Start  uint64        `json:"start_ts,string"`
+	Value  *string       `json:"value,omitempty"`
+}
+
+func txnKey(con *command.Console, f *kvFlags) *cobra.Command {
+	limit := 0
+	c := &cobra.Command{
+		Use:   "key KEY",
+		Short: "Show the lock and the versions of a key",
+		Long: `Show the lock, the versions and the rollbacks of a key, the newest first. This changes nothing.
+
+START identifies a transaction. The --at flag of flotilla kv accepts a COMMIT or a TIME.
+The table shortens long values; -o json has them whole. A store omits the oldest records of a key
+if all together exceed its limit for one response.`,
+		Example: "  flotilla txn key account/ada",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			keys, err := command.ParseKeys(args[0])
+			if err := cmp.Or(err, checkLimit(limit)); err != nil {
+				return err
+			}
+			return f.WithClient(client.Options{}, func(ctx context.Context, c *client.Client) error {
+				h, err := readHistory(ctx, con, c, keys[0], limit)
+				switch {
+				case err != nil:
+					return err
+				case h.Lock == nil && len(h.Records) == 0:
+					return command.NotFound("key " + command.AsTyped(args[0]))
+				case f.JSON():
+					return con.PrintJSON(h)
+				}
+				printHistory(con, h)
+				return nil
+			})
+		},
+	}
+	c.Flags().IntVar(&limit, "limit", 20, "maximum number of versions and rollbacks to print; 0 prints all")
+	return c
+}
+
+func checkLimit(limit int) error {
+	if limit < 0 {
+		return command.Usage(fmt.Errorf("--limit %d is negative", limit))
+	}
+	return nil
+}
+
+func readHistory(ctx context.Context, con *command.Console, c *client.Client, key []byte, limit int) (*keyHistory, error) {
+	stored, err := c.History(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	h := &keyHistory{Key: command.Printable(key), Records: []keyRecord{}}
+	if l := stored.Lock; l != nil {
+		now, err := c.Now(ctx)
+		if err != nil {
+			return nil, err
+		}
+		holder, err := holderOf(ctx, c, *l, now)
+		if err != nil {
+			return nil, err
+		}
+		h.Lock = &keyLock{l.Effect, holder}
+	}
+	if limit > 0 && len(stored.Records) > limit {
+		con.Notef("these are the newest %d of %d records; --limit 0 prints all", limit, len(stored.Records))
+		stored.Records = stored.Records[:limit]
+	}
+	for _, r := range stored.Records {
+		record := keyRecord{Effect: r.Effect, Time: command.WallTime(max(r.Commit, r.Start).Time()), Commit: uint64(r.Commit), Start: uint64(r.Start)}
+		if r.Effect == client.EffectPut {
+			record.Value = new(command.Printable(r.Value))
+		}
+		h.Records = append(h.Records, record)
+	}
+	return h, nil
+}
+
+func printHistory(con *command.Console, h *keyHistory) {
+	if l := h.Lock; l == nil {
+		con.Printf("key %s is not locked\n", h.Key)
+	} else {
+		con.Printf("key %s is locked (%s) by transaction %d\n", h.Key, l.Effect, l.Start)
+		con.Printf("  started:      %s, %v ago\n  primary key:  %s\n", l.Started, l.age(), l.Primary)
+		con.Printf("  state:        %s\n  what ends it: %s\n", l.describe(), l.EndedBy)
+	}
+	if len(h.Records) == 0 {
+		return
+	}
+	t := command.NewTable(con.Out, "time", "commit", "start", "effect", "value")
+	for _, r := range h.Records {
+		commit, value := "-", ""
+		if r.Commit != 0 {
+			commit = fmt.Sprint(r.Commit)
+		}
+		if r.Value != nil {
+			value = command.Abridged(*r.Value)
+		}
+		t.AppendRow(table.Row{r.Time, commit, fmt.Sprint(r.Start), r.Effect, value})
+	}
+	t.Render()
+}

@@ -1,0 +1,89 @@
+package data
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// The states of a transaction that holds locks.
+const (
+	txnAlive      = "alive"
+	txnExpired    = "expired"
+	txnCommitted  = "committed"
+	txnRolledBack = "rolled back"
+)
+
+// lockEnds says what ends the locks of a transaction in each state.
+var lockEnds = map[string]string{
+	txnAlive:      "its client commits or rolls back, and may extend the time until then; writers of its keys wait; flotilla txn end forces its end",
+	txnExpired:    "the next client that meets one of its locks, or the next round of garbage collection, completes an async commit that has locked all keys, or else rolls the transaction back",
+	txnCommitted:  "the next client that meets one of its locks commits that key, and the next round of garbage collection commits all",
+	txnRolledBack: "the next client that meets one of its locks removes that lock, and the next round of garbage collection removes all",
+}
+
+// lockHolder is a transaction that holds locks.
+type lockHolder struct {
+	Start   uint64  `json:"start_ts,string"`
+	Started string  `json:"started"`
+	Age     float64 `json:"age_seconds"`
+	Primary string  `json:"primary"`
+	Locks   int     `json:"locks,omitempty"`
+	State   string  `json:"state"`
+	Expires string  `json:"expires,omitempty"`
+	Commit  uint64  `json:"commit_ts,string,omitempty"`
+	EndedBy string  `json:"ended_by"`
+
+	// Remaining counts the locks that --resolve could not end, and Unresolved says why.
+	Remaining  int    `json:"remaining_locks,omitempty"`
+	Unresolved string `json:"unresolved,omitempty"`
+}
+
+// holderOf returns the transaction of a lock. It reads the primary key's history, because asking
+// for the status as a client does would roll back an expired transaction.
+func holderOf(ctx context.Context, c *client.Client, l client.Lock, now client.Timestamp) (lockHolder, error) {
+	if bytes.Equal(l.Key, l.Primary) { // the history of a hot key is long, and adds nothing here
+		return judgeHolder(l, client.History{Lock: &l}, now), nil
+	}
+	primary, err := c.History(ctx, l.Primary)
+	return judgeHolder(l, primary, now), err
+}
+
+func judgeHolder(l client.Lock, primary client.History, now client.Timestamp) lockHolder {
+	h := lockHolder{
+		Start: uint64(l.Start), Started: command.WallTime(l.Start.Time()), Primary: command.Printable(l.Primary),
+		Age: max(0, now.Time().Sub(l.Start.Time())).Seconds(),
+	}
+	expires := l.Expires // counts while the prewrite has not reached the primary key
+	if primary.Lock != nil && primary.Lock.Start == l.Start {
+		expires = primary.Lock.Expires
+	}
+	h.State, h.Expires = txnAlive, command.WallTime(expires)
+	if now.Time().After(expires) {
+		h.State = txnExpired
+	}
+	for _, r := range primary.Records {
+		if r.Start == l.Start {
+			h.State, h.Expires, h.Commit = txnCommitted, "", uint64(r.Commit)
+			if r.Effect == client.EffectRollback {
+				h.State = txnRolledBack
+			}
+		}
+	}
+	h.EndedBy = lockEnds[h.State]
+	return h
+}
+
+func (h *lockHolder) describe() string {
+	if h.State == txnAlive {
+		return "alive until " + h.Expires
+	}
+	return h.State
+}
+
+func (h *lockHolder) age() time.Duration {
+	return time.Duration(h.Age * float64(time.Second)).Round(100 * time.Millisecond)
+}

@@ -1,0 +1,173 @@
+package offline
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/security/authority"
+)
+
+const day = 24 * time.Hour
+
+// certFlags are the flags of the commands under cert.
+type certFlags struct {
+	command.Format
+	dir   string
+	hosts string
+	days  int
+}
+
+// Cert returns the command cert.
+func Cert(con *command.Console) *cobra.Command {
+	f := &certFlags{}
+	c := &cobra.Command{
+		Use:   "cert",
+		Short: "Make, renew and show the certificates of a test or a small cluster",
+		Args:  command.Subcommand,
+		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	c.PersistentFlags().StringVar(&f.dir, "dir", "certs", "directory of the authority and its certificates")
+	f.Format.Add(c)
+	c.AddCommand(certInit(con, f), certAdd(con, f), certRenew(con, f), certShow(con, f), &cobra.Command{
+		Use:   "rotate",
+		Short: "Replace the authority with a new one; every ca.pem trusts both",
+		Args:  cobra.NoArgs,
+		RunE: f.run(func(d authority.Dir, _ []string) error {
+			if err := d.Rotate(); err != nil {
+				return err
+			}
+			fmt.Fprintf(certAdvice(con, f), "%s holds a new authority, and every ca.pem trusts the old and the new one.\n"+
+				"Copy ca.pem to every process. Only then: flotilla cert renew\n", d.KeyPath())
+			return printAuthorities(con, f, d)
+		}),
+	}, &cobra.Command{
+		Use:   "retire",
+		Short: "End a rotation: remove the old authority from every ca.pem",
+		Args:  cobra.NoArgs,
+		RunE: f.run(func(d authority.Dir, _ []string) error {
+			if err := d.Retire(); err != nil {
+				return err
+			}
+			fmt.Fprintln(certAdvice(con, f), "Every ca.pem trusts only the new authority. Copy ca.pem to every process.")
+			return printAuthorities(con, f, d)
+		}),
+	})
+	return c
+}
+
+func certInit(con *command.Console, f *certFlags) *cobra.Command {
+	return f.withHosts(f.withDays(&cobra.Command{
+		Use:   "init",
+		Short: "Make an authority, and certificates for the roles scheduler, store, client and admin",
+		Args:  cobra.NoArgs,
+		RunE: f.run(func(d authority.Dir, _ []string) error {
+			if err := d.Init(command.SplitList(f.hosts), f.life()); err != nil {
+				return err
+			}
+			if err := printIssued(con, f, d, "admin", "client", "scheduler", "store"); err != nil {
+				return err
+			}
+			fmt.Fprintf(certAdvice(con, f), "\nKeep %s secret, and off the cluster's machines: it can issue every role.\n", d.KeyPath())
+			for _, role := range authority.Roles {
+				printUse(certAdvice(con, f), d, string(role), role)
+			}
+			return nil
+		}),
+	}))
+}
+
+func certAdd(con *command.Console, f *certFlags) *cobra.Command {
+	var role string
+	c := f.withHosts(f.withDays(&cobra.Command{
+		Use:   "add NAME --role ROLE",
+		Short: "Make one more certificate; the cluster accepts it without a change",
+		Args:  cobra.ExactArgs(1),
+		RunE: f.run(func(d authority.Dir, args []string) error {
+			if err := d.Add(args[0], authority.Role(role), command.SplitList(f.hosts), f.life()); err != nil {
+				return err
+			}
+			if err := printIssued(con, f, d, args[0]); err != nil {
+				return err
+			}
+			printUse(certAdvice(con, f), d, args[0], authority.Role(role))
+			return nil
+		}),
+	}))
+	c.Flags().StringVar(&role, "role", "", "scheduler, store, client or admin")
+	return c
+}
+
+func certRenew(con *command.Console, f *certFlags) *cobra.Command {
+	return f.withDays(&cobra.Command{
+		Use:   "renew [NAME...]",
+		Short: "Replace certificates and their keys, by default all; each keeps its role and hosts",
+		RunE: f.run(func(d authority.Dir, names []string) (err error) {
+			if len(names) == 0 {
+				if names, err = d.Names(); err != nil {
+					return err
+				}
+			}
+			if err := d.Renew(names, f.life()); err != nil {
+				return err
+			}
+			if err := printIssued(con, f, d, names...); err != nil {
+				return err
+			}
+			fmt.Fprintln(certAdvice(con, f), "\nCopy cert.pem and key.pem to the processes that use them. They need no restart.")
+			return nil
+		}),
+	})
+}
+
+func certShow(con *command.Console, f *certFlags) *cobra.Command {
+	return &cobra.Command{
+		Use:   "show [FILE...]",
+		Short: "Show the role, hosts and expiry of the certificates in PEM files, by default of all in --dir",
+		RunE: f.run(func(d authority.Dir, files []string) error {
+			if len(files) > 0 {
+				return printCertificates(con, f, files)
+			}
+			names, err := d.Names()
+			if err != nil {
+				return err
+			}
+			return printCertificates(con, f, append(certPaths(d, names), d.KeyPath()))
+		}),
+	}
+}
+
+func (f *certFlags) withDays(c *cobra.Command) *cobra.Command {
+	c.Flags().IntVar(&f.days, "days", 365, "days of validity")
+	return c
+}
+
+func (f *certFlags) withHosts(c *cobra.Command) *cobra.Command {
+	c.Flags().StringVar(&f.hosts, "hosts", "", "names and addresses at which schedulers and stores are reached, host[,...]; loopback is always included")
+	return c
+}
+
+func (f *certFlags) life() time.Duration { return time.Duration(f.days) * day }
+
+// run checks the flags, calls do, and gives its error an exit code.
+func (f *certFlags) run(do func(authority.Dir, []string) error) func(*cobra.Command, []string) error {
+	return func(_ *cobra.Command, args []string) error {
+		if most := int(authority.MaxLife / day); f.days < 1 || f.days > most {
+			return command.Usage(fmt.Errorf("--days %d is not between 1 and %d", f.days, most))
+		}
+		if f.dir == "" {
+			return command.Usage(errors.New("--dir is empty"))
+		}
+		err := do(authority.Dir(f.dir), args)
+		switch {
+		case errors.As(err, new(*authority.BadRequest)):
+			return command.Usage(err)
+		case errors.As(err, new(*authority.Refused)):
+			return command.NotMet(err.Error())
+		}
+		return err
+	}
+}

@@ -1,0 +1,183 @@
+package serve
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"time"
+
+	"github.com/pkg/errors"
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/embedded"
+	single "github.com/flotillakv/flotilla/kv/backend/local"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/node"
+	"github.com/flotillakv/flotilla/kv/raw"
+	"github.com/flotillakv/flotilla/raftstore/region"
+)
+
+// started approximates the start time of the process.
+var started = time.Now()
+
+// Demo returns the command demo.
+func Demo(con *command.Console, b Build) *cobra.Command {
+	o := embedded.Options{Stores: 3, FixedPorts: true}
+	logs := logFlags{}
+	d := demonstration{}
+	c := &cobra.Command{
+		Use:   "demo",
+		Short: "Run a temporary cluster of three stores in one process",
+		Args:  cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if !c.Flags().Changed("port-offset") {
+				o.PortOffset = o.FreePortOffset()
+			}
+			if o.Schedulers == 0 {
+				return errNoSchedulers
+			}
+			return runEmbedded(con, b, o, &logs, func(ctx context.Context, o embedded.Options) error { return runDemo(ctx, con, o, d) })
+		},
+	}
+	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "number to add to every port; if omitted, one at which the ports are free")
+	c.Flags().IntVar(&o.Schedulers, "schedulers", 1, "number of schedulers; with several, the demonstration changes their leader")
+	c.Flags().StringVar(&o.Engine, "engine", "", "badger or pebble")
+	c.Flags().BoolVar(&d.once, "once", false, "exit after the demonstration")
+	c.Flags().BoolVar(&d.transactions, "txn", false, "show transactions; the cluster then rejects raw requests")
+	logs.add(c)
+	return c
+}
+
+// demonstration holds the flags that select the demo's content.
+type demonstration struct {
+	once         bool
+	transactions bool
+}
+
+func runDemo(ctx context.Context, con *command.Console, o embedded.Options, d demonstration) (err error) {
+	if o.Dir, err = os.MkdirTemp("", "flotilla-demo-"); err != nil {
+		return err
+	}
+	defer func() {
+		if removeErr := os.RemoveAll(o.Dir); err == nil {
+			err = removeErr
+		}
+	}()
+	limitMemory(o.MemoryLimit())
+	cluster, err := embedded.Start(ctx, o)
+	if err != nil {
+		return command.Interrupted(ctx, err)
+	}
+	schedulers := "a scheduler"
+	if o.Schedulers > 1 {
+		schedulers = command.Count(o.Schedulers, "scheduler")
+	}
+	con.Printf("three stores and %s are up after %s, data in %s (removed on exit)\n", schedulers, sinceStart(), o.Dir)
+	show := showRaw
+	if d.transactions {
+		show = showTransactions
+	}
+	limited, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	if err := show(limited, con, cluster); err != nil {
+		return abort(ctx, cluster, err)
+	}
+	if o.Schedulers > 1 {
+		if err := showMembers(limited, con, cluster); err != nil {
+			return abort(ctx, cluster, err)
+		}
+	}
+	if d.once {
+		return cluster.Close(ctx)
+	}
+	if err := cluster.WaitReady(limited); err != nil {
+		return abort(ctx, cluster, err)
+	}
+	invite(con, cluster, o, d)
+	return serveEmbedded(ctx, cluster)
+}
+
+// showRaw writes and reads through the real client, and checks each store's engine.
+func showRaw(ctx context.Context, con *command.Console, cluster *embedded.Cluster) error {
+	c, err := cluster.Client(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	key, value := []byte("demo"), []byte("it works")
+	if err := c.Put(ctx, key, value); err != nil {
+		return err
+	}
+	con.Printf("put %s=%q acknowledged after %s\n", key, value, sinceStart())
+	for _, s := range cluster.Stores() {
+		if err := awaitReplica(ctx, s, key, value); err != nil {
+			return err
+		}
+		con.Printf("  store %d at %s holds %s=%q in its own engine\n", s.StoreID(), s.Addr(), key, value)
+	}
+	return showMore(ctx, con, c)
+}
+
+func showMore(ctx context.Context, con *command.Console, c *client.Client) error {
+	boats := []client.Pair{{Key: []byte("boat/ada"), Value: []byte("sails")}, {Key: []byte("boat/bob"), Value: []byte("rows")}, {Key: []byte("boat/cleo"), Value: []byte("drifts")}}
+	if err := c.BatchPut(ctx, boats, 0); err != nil {
+		return err
+	}
+	found, err := c.Scan(ctx, client.Scan{From: []byte("boat/"), To: []byte("boat0")})
+	if err != nil {
+		return err
+	}
+	con.Printf("scan of boat/:")
+	for _, p := range found {
+		con.Printf(" %s=%s", p.Key, p.Value)
+	}
+	swap, err := c.CompareAndSwap(ctx, []byte("boat/cleo"), []byte("drifts"), []byte("anchors"), 0)
+	if err != nil {
+		return err
+	}
+	con.Printf("\ncompare-and-swap of boat/cleo: %v\n", map[bool]string{true: "drifts became anchors", false: "refused"}[swap.Swapped])
+	return nil
+}
+
+// awaitReplica polls one store's engine until the store has applied the write.
+func awaitReplica(ctx context.Context, s *node.Node, key, value []byte) error {
+	alone := raw.New(single.New(s.Engine(), single.WholeRange(1, 1, s.StoreID()), s.StoreID()), raw.Options{})
+	ref := region.Ref{Region: 1, Epoch: region.Epoch{ConfVer: 1, Version: 1}}
+	for {
+		held, found, err := alone.Get(ctx, ref, "", key)
+		switch {
+		case err != nil:
+			return errors.WithMessagef(err, "store %d", s.StoreID())
+		case found && bytes.Equal(held, value):
+			return nil
+		}
+		select {
+		case <-time.After(time.Millisecond):
+		case <-ctx.Done():
+			return errors.Wrapf(ctx.Err(), "store %d has not applied the write", s.StoreID())
+		}
+	}
+}
+
+func invite(con *command.Console, cluster *embedded.Cluster, o embedded.Options, d demonstration) {
+	kind, commands := "raw", []string{"kv put greeting hello", "kv get greeting", "kv scan", "status", "bench raw --duration 5s"}
+	if d.transactions {
+		kind, commands = "transactional", []string{"kv scan --txn", "kv put --txn account/ada 80", "txn key account/ada", "region list", "status", "bench txn --duration 5s"}
+	}
+	if o.Schedulers > 1 {
+		commands = append(commands, "member list", "member transfer", "member priority scheduler-2 1")
+	}
+	flag := ""
+	if o.PortOffset != 0 {
+		flag = " --scheduler " + cluster.Endpoint()
+	}
+	con.Printf("\nconnect any TiKV %s client to %s, or try in another terminal:\n", kind, cluster.Endpoint())
+	for _, line := range commands {
+		con.Printf("  %s %s%s\n", os.Args[0], line, flag) // the path by which the user ran this program
+	}
+	con.Printf("metrics, health and profiles: http://%s/metrics, /readyz?verbose, /debug/pprof\n", cluster.Stores()[0].StatusAddr())
+	con.Printf("Ctrl-C stops the cluster and removes its data\n")
+}
+
+func sinceStart() time.Duration { return time.Since(started).Round(time.Millisecond) }

@@ -1,0 +1,86 @@
+package serve
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/embedded"
+)
+
+// Dev returns the command dev.
+func Dev(con *command.Console, b Build) *cobra.Command {
+	o := embedded.Options{FixedPorts: true}
+	logs := logFlags{}
+	c := &cobra.Command{
+		Use:   "dev",
+		Short: "Run a persistent cluster in one process; print one JSON line when it is ready",
+		Args:  cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if !c.Flags().Changed("stores") {
+				o.Stores = 0 // as many as the directory holds
+			} else if o.Stores == 0 {
+				return command.Usage(fmt.Errorf("--stores 0 is not between 1 and %d", embedded.MaxStores))
+			}
+			if !c.Flags().Changed("schedulers") {
+				o.Schedulers = 0 // likewise
+			} else if o.Schedulers == 0 {
+				return errNoSchedulers
+			}
+			return runEmbedded(con, b, o, &logs, func(ctx context.Context, o embedded.Options) error { return runDev(ctx, con, o) })
+		},
+	}
+	c.Flags().IntVar(&o.Stores, "stores", 3, "number of stores; if omitted, an existing cluster keeps its number")
+	c.Flags().IntVar(&o.Schedulers, "schedulers", 1, "number of schedulers; if omitted, an existing cluster keeps its number")
+	c.Flags().StringVar(&o.Dir, "data-dir", "flotilla-data", "directory of the cluster; an existing cluster is reopened")
+	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "number to add to every port")
+	c.Flags().StringVar(&o.Engine, "engine", "", "badger or pebble; defaults to the engine of an existing directory")
+	c.Flags().DurationVar(&o.GCLifeTime, "gc-life-time", 0, "how long a replaced version stays readable (default 3h)")
+	new(command.Format).AddLocal(c, "accepted as by other commands; the line is always JSON")
+	logs.add(c)
+	return c
+}
+
+func runDev(ctx context.Context, con *command.Console, o embedded.Options) error {
+	limited, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	limitMemory(o.MemoryLimit())
+	cluster, err := embedded.Start(limited, o)
+	if err != nil {
+		return command.Interrupted(ctx, err)
+	}
+	if err := cluster.WaitReady(limited); err != nil {
+		return abort(ctx, cluster, fmt.Errorf("the cluster is not ready: %w", err))
+	}
+	if err := json.NewEncoder(con.Out).Encode(newReadyLine(cluster)); err != nil {
+		return err
+	}
+	return serveEmbedded(ctx, cluster)
+}
+
+// readyLine is the output of dev. Scripts depend on its field names.
+type readyLine struct {
+	Ready         bool         `json:"ready"`
+	ClusterID     uint64       `json:"cluster_id"`
+	Scheduler     string       `json:"scheduler"`
+	Stores        []readyStore `json:"stores"`
+	ClusterIDText uint64       `json:"cluster_id_text,string"` // for programs that round the number
+}
+
+type readyStore struct {
+	ID         uint64 `json:"id"`
+	Addr       string `json:"addr"`
+	StatusAddr string `json:"status_addr"`
+}
+
+func newReadyLine(cluster *embedded.Cluster) readyLine {
+	id := cluster.Scheduler().ClusterID()
+	line := readyLine{Ready: true, ClusterID: id, ClusterIDText: id, Scheduler: cluster.Endpoint()}
+	for _, s := range cluster.Stores() {
+		line.Stores = append(line.Stores, readyStore{ID: s.StoreID(), Addr: s.Addr(), StatusAddr: s.StatusAddr()})
+	}
+	return line
+}

@@ -1,0 +1,153 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/config"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/kv/node"
+)
+
+// roleFlags are the flags of a store or a scheduler: the configuration file, the flags that print
+// or validate it, and short names for some keys.
+type roleFlags struct {
+	file         string
+	print, check bool
+	output       command.Format
+	sets         []string
+	keys         map[string]string // flag to key
+	aliases      map[string]string // variable to key, in addition to the variables named after keys
+	places       config.Places     // set by load
+}
+
+func (r *roleFlags) add(c *cobra.Command, keys map[string][2]string) {
+	f := c.Flags()
+	f.StringVarP(&r.file, "config", "C", "", "configuration file, TOML")
+	f.BoolVar(&r.print, "print-config", false, "print the effective configuration and exit")
+	f.BoolVar(&r.check, "check-config", false, "validate the configuration and exit")
+	r.output.AddLocal(c, "for --print-config and --check-config: table or json")
+	f.StringArrayVar(&r.sets, "set", nil, "set any key, as section.key=value; can be repeated")
+	r.keys = make(map[string]string)
+	for flag, key := range keys {
+		r.keys[flag] = key[0]
+		if usage := key[1] + " (" + key[0] + ")"; flag == "labels" {
+			f.Var(new(joined), flag, usage)
+		} else {
+			f.String(flag, "", usage)
+		}
+	}
+}
+
+// joined is a flag whose repetitions add up, as if they were separated by commas.
+type joined []string
+
+func (j *joined) Set(text string) error { *j = append(*j, text); return nil }
+func (j *joined) String() string        { return strings.Join(*j, ",") }
+func (*joined) Type() string            { return "string" }
+
+// newerKeys were added after the first release. A similar variable, such as FLOTILLA_MEMORY_LIMIT,
+// may already be set for another purpose, and must not prevent a start after an upgrade.
+var newerKeys = []string{
+	"security.cert-scheduler-cn",
+	"server.labels", "split.write-qps-threshold", "storage.memory-limit", "log.file.max-size", "log.file.max-days", "log.file.max-backups", "gc.rows-per-sec", "gc.poll-interval",
+	"join", "moved-members", "gc.enable", "gc.life-time", "gc.run-interval",
+	"replication.location-labels", "schedule.replica-schedule-limit", "schedule.leader-schedule-limit", "schedule.region-schedule-limit",
+	"schedule.hot-region-schedule-limit", "schedule.merge-schedule-limit", "schedule.max-snapshot-count", "schedule.max-merge-region-size",
+	"schedule.max-merge-region-keys", "schedule.split-merge-interval", "schedule.region-rest-time",
+}
+
+// roleConfig is the configuration of a role.
+type roleConfig interface {
+	Validate() error
+	CheckFiles() error
+}
+
+// load fills target, which holds the defaults, and validates it. done reports whether the flags
+// asked only to print or validate the configuration.
+func (r *roleFlags) load(c *cobra.Command, con *command.Console, target roleConfig) (done bool, err error) {
+	if c.Flags().Changed("output") && !r.print && !r.check {
+		return true, command.Usage(errors.New("--output is only for --print-config and --check-config; the key log.format sets the format of the log"))
+	}
+	layers := config.Layers{File: r.file, Environ: os.Environ(), Aliases: r.aliases, Newer: newerKeys}
+	for _, flag := range slices.Sorted(maps.Keys(r.keys)) { // for a stable order of errors
+		if c.Flags().Changed(flag) {
+			layers.Flags = append(layers.Flags, config.Flag{Name: flag, Key: r.keys[flag], Value: c.Flag(flag).Value.String()})
+		}
+	}
+	for _, text := range r.sets {
+		key, value, found := strings.Cut(text, "=")
+		if !found {
+			return false, command.Usage(fmt.Errorf("--set %q is not section.key=value", text))
+		}
+		layers.Sets = append(layers.Sets, config.Flag{Name: "set", Key: key, Value: value})
+	}
+	places, err := layers.Apply(target)
+	r.places = places
+	var wrong config.Errors
+	errors.As(err, &wrong)
+	if places != nil {
+		wrong = append(wrong, locate(target.Validate(), places, wrong)...)
+	}
+	sortByLine(wrong)
+	switch {
+	case r.check && !r.print:
+		return true, checkConfig(con, target, places, wrong, r.output.JSON())
+	case len(wrong) > 0:
+		return r.print, command.BadConfig(wrong)
+	case r.print:
+		return true, printConfig(con, inForce(target), r.output.JSON())
+	}
+	return false, nil
+}
+
+// inForce fills in the values that a store would choose at its start.
+func inForce(target any) any {
+	if store, ok := target.(*node.Config); ok {
+		return store.InForce()
+	}
+	return target
+}
+
+// role is a running store, scheduler or embedded cluster.
+type role interface {
+	Done() <-chan error
+	Close(context.Context) error
+}
+
+// runRole starts a role and serves until a signal or a failure.
+func runRole(drain time.Duration, reopen func(), start func(context.Context) (role, error)) error {
+	ctx, stop := command.UntilSignal(context.Background(), reopen)
+	defer stop()
+	r, err := start(ctx)
+	if err != nil {
+		return command.Interrupted(ctx, err)
+	}
+	return serve(ctx, r, drain)
+}
+
+// serve waits until ctx ends or a store is removed, then drains the role. After a failure it
+// returns at once, because a failed disk may block an orderly shutdown.
+func serve(ctx context.Context, r role, drain time.Duration) error {
+	var removed <-chan struct{}
+	if store, ok := r.(*node.Node); ok {
+		removed = store.Drained()
+	}
+	select {
+	case err := <-r.Done():
+		return err
+	case <-removed:
+	case <-ctx.Done():
+	}
+	limited, cancel := context.WithTimeout(context.Background(), drain)
+	defer cancel()
+	return r.Close(limited)
+}
