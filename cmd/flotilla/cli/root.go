@@ -23,8 +23,12 @@ func (o Options) root(con *command.Console) *cobra.Command {
 	version, format := false, command.Format{}
 	root := &cobra.Command{
 		Use:   "flotilla",
-		Short: "A replicated, range-sharded key-value cluster that speaks TiKV's protocol",
-		Args:  command.Subcommand,
+		Short: "Run and manage a Flotilla cluster",
+		Long: `Flotilla is a replicated, transactional key-value store that speaks the protocols of TiKV and
+PD. This command runs its servers, and is also the client for users and administrators.
+
+To see a cluster at work, run flotilla demo. The manual begins at docs/README.md.`,
+		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if version {
 				return printVersion(con, o.Version, format.JSON())
@@ -33,7 +37,7 @@ func (o Options) root(con *command.Console) *cobra.Command {
 		},
 	}
 	root.Flags().BoolVar(&version, "version", false, "print version information")
-	format.AddLocal(root, "for --version: table or json")
+	format.AddLocal(root, "output format of --version: table or json")
 
 	b := describeBuild(o.Version)
 	binary := serve.Build{Release: b.release(), Commit: b.Commit, NewRaft: o.NewRaft}

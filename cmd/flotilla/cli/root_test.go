@@ -3,6 +3,7 @@ package cli
 import (
 	"io"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -49,4 +50,18 @@ func TestEveryDurationFlagAcceptsDays(t *testing.T) {
 		assert.NotContains(t, c.UsageString(), "(default 0s)")
 	}
 	require.Greater(t, found, 10)
+}
+
+// The short help is one line in a list of commands. Details belong in the long help.
+func TestHelpIsShortAndFitsTheScreen(t *testing.T) {
+	for _, c := range allCommands() {
+		if c.Hidden {
+			continue
+		}
+		assert.Regexp(t, `^[A-Z][^;\n]*[^.]$`, c.Short, "%s: write one phrase without a period", c.CommandPath())
+		assert.LessOrEqual(t, len(c.Short), 60, "%s: %s", c.CommandPath(), c.Short)
+		for line := range strings.SplitSeq(c.Long, "\n") {
+			assert.LessOrEqual(t, len(line), 100, "%s: %s", c.CommandPath(), line)
+		}
+	}
 }

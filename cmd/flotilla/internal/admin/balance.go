@@ -21,31 +21,61 @@ func Balance(con *command.Console) *cobra.Command {
 	f := &clusterFlags{}
 	c := &cobra.Command{
 		Use:   "balance",
-		Short: "Watch, pause and direct the schedulers that spread leaders, bytes and traffic",
-		Long: "Watch, pause and direct the schedulers that spread leaders, bytes and traffic.\n\n" +
-			"Changes are stored, and outlast a restart. flotilla config tunes the schedulers; flotilla explain shows their reasons.",
+		Short: "Show and control load balancing",
+		Long: `Show and control the balancing of leaders, data and traffic across the stores.
+
+As in PD, each balancing task is called a scheduler and has a name, such as balance-leader.
+Changes are stored, and survive a restart. Use flotilla config to tune the schedulers, and
+flotilla explain to see the reasons for their decisions. See docs/operate/balance.md.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	f.Add(c)
-	list := &cobra.Command{Use: "list", Short: "Show the schedulers and their states", Args: cobra.NoArgs, RunE: func(*cobra.Command, []string) error {
-		return changeSchedulers(con, f, func(context.Context, *admin.Client) (json.RawMessage, error) { return nil, nil })
-	}}
-	resume := &cobra.Command{Use: "resume [NAME]", Short: "Resume a scheduler, or all", Args: cobra.MaximumNArgs(1), RunE: func(_ *cobra.Command, args []string) error {
-		return changeSchedulers(con, f, func(ctx context.Context, api *admin.Client) (json.RawMessage, error) {
-			return api.PauseScheduler(ctx, oneOrAll(args), 0)
-		})
-	}}
+	list := &cobra.Command{
+		Use:   "list",
+		Short: "List the balancing schedulers and their states",
+		Args:  cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			return changeSchedulers(con, f, func(context.Context, *admin.Client) (json.RawMessage, error) { return nil, nil })
+		},
+	}
+	resume := &cobra.Command{
+		Use:   "resume [NAME]",
+		Short: "Resume one or all balancing schedulers",
+		Args:  cobra.MaximumNArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			return changeSchedulers(con, f, func(ctx context.Context, api *admin.Client) (json.RawMessage, error) {
+				return api.PauseScheduler(ctx, oneOrAll(args), 0)
+			})
+		},
+	}
 	c.AddCommand(list, balancePause(con, f), resume, balanceHot(con, f), balanceLimit(con, f),
-		balanceLeaders(con, f, settings.EvictLeader, "evict STORE", "Take all leaders from a store, for example before it restarts"),
-		balanceLeaders(con, f, settings.GrantLeader, "grant STORE", "Let a store lead all regions of which it has a replica"))
+		balanceLeaders(con, f, settings.EvictLeader, &cobra.Command{
+			Use:   "evict STORE",
+			Short: "Move all leaders off a store",
+			Long: `Move all leaders off a store, for example before you restart it.
+
+The store gets no leaders until you run the command again with --stop.`,
+		}),
+		balanceLeaders(con, f, settings.GrantLeader, &cobra.Command{
+			Use:   "grant STORE",
+			Short: "Move leaders to a store",
+			Long: `Make a store the leader of every region of which it has a replica.
+
+This stays in effect until you run the command again with --stop.`,
+		}))
 	return c
 }
 
 func balancePause(con *command.Console, f *clusterFlags) *cobra.Command {
 	var span time.Duration
 	c := &cobra.Command{
-		Use: "pause [NAME]", Short: "Pause a scheduler, or all; repairs and running operators continue", Args: cobra.MaximumNArgs(1),
+		Use:   "pause [NAME]",
+		Short: "Pause one or all balancing schedulers",
+		Long: `Pause the named balancing scheduler. Without a name, pause all of them.
+
+Operators that are already running continue, and lost replicas are still replaced.`,
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if !c.Flags().Changed("for") {
 				span = admin.Forever
@@ -57,14 +87,15 @@ func balancePause(con *command.Console, f *clusterFlags) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().DurationVar(&span, "for", 0, "resume after this time (default: only on request)")
+	c.Flags().DurationVar(&span, "for", 0, "resume automatically after this duration (default: stay paused)")
 	return c
 }
 
-// balanceLeaders returns the command of a scheduler that works for a list of stores.
-func balanceLeaders(con *command.Console, f *clusterFlags, scheduler, use, short string) *cobra.Command {
+// balanceLeaders completes c as the command of a scheduler that works for a list of stores.
+func balanceLeaders(con *command.Console, f *clusterFlags, scheduler string, c *cobra.Command) *cobra.Command {
 	stop := false
-	c := &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(1), RunE: func(_ *cobra.Command, args []string) error {
+	c.Args = cobra.ExactArgs(1)
+	c.RunE = func(_ *cobra.Command, args []string) error {
 		id, err := parseIDs(args)
 		if err != nil {
 			return err
@@ -75,8 +106,8 @@ func balanceLeaders(con *command.Console, f *clusterFlags, scheduler, use, short
 			}
 			return api.AddScheduler(ctx, scheduler, id[0])
 		})
-	}}
-	c.Flags().BoolVar(&stop, "stop", false, "withdraw the order, so that the store's leaders are balanced again")
+	}
+	c.Flags().BoolVar(&stop, "stop", false, "undo this command, so that the store's leaders are balanced again")
 	return c
 }
 

@@ -27,25 +27,30 @@ type traffic struct {
 }
 
 func balanceHot(con *command.Console, f *clusterFlags) *cobra.Command {
-	return &cobra.Command{Use: "hot", Short: "Show the traffic of the stores, and the busiest regions", Args: cobra.NoArgs, RunE: func(*cobra.Command, []string) error {
-		return f.WithAPI(func(ctx context.Context, api *admin.Client) (err error) {
-			var t traffic
-			if t.Stores, _, err = api.StoreLoads(ctx); err != nil {
-				return err
-			}
-			if t.Read, _, err = api.HotRegions(ctx, "read"); err != nil {
-				return err
-			}
-			if t.Write, _, err = api.HotRegions(ctx, "write"); err != nil {
-				return err
-			}
-			return con.PrintResult(&f.Format, t, func() {
-				printStoreLoads(con.Out, t.Stores)
-				printHottest(con.Out, "reads/s", t.Read)
-				printHottest(con.Out, "writes/s", t.Write)
+	return &cobra.Command{
+		Use:   "hot",
+		Short: "Show store traffic and hot regions",
+		Args:  cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			return f.WithAPI(func(ctx context.Context, api *admin.Client) (err error) {
+				var t traffic
+				if t.Stores, _, err = api.StoreLoads(ctx); err != nil {
+					return err
+				}
+				if t.Read, _, err = api.HotRegions(ctx, "read"); err != nil {
+					return err
+				}
+				if t.Write, _, err = api.HotRegions(ctx, "write"); err != nil {
+					return err
+				}
+				return con.PrintResult(&f.Format, t, func() {
+					printStoreLoads(con.Out, t.Stores)
+					printHottest(con.Out, "reads/s", t.Read)
+					printHottest(con.Out, "writes/s", t.Write)
+				})
 			})
-		})
-	}}
+		},
+	}
 }
 
 func rate(n float64) string { return fmt.Sprintf("%.0f", n) }

@@ -17,7 +17,11 @@ import (
 
 func balanceLimit(con *command.Console, f *clusterFlags) *cobra.Command {
 	c := &cobra.Command{
-		Use: "limit [STORE]", Short: "Show or set how many replicas a minute a store, or every store, may gain and lose", Args: cobra.MaximumNArgs(1),
+		Use:   "limit [STORE]",
+		Short: "Show or set the store limits for moving replicas",
+		Long: `Show or set how many replicas per minute may be added to a store and removed from it. Without
+STORE, --add and --remove apply to every store.`,
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			store, err := parseIDs(args)
 			if err != nil {
@@ -45,8 +49,8 @@ func balanceLimit(con *command.Console, f *clusterFlags) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().Float64("add", 0, "replicas a minute that may be added; 0 is no limit")
-	c.Flags().Float64("remove", 0, "replicas a minute that may be removed; 0 is no limit")
+	c.Flags().Float64("add", 0, "replicas that may be added per minute; 0 means no limit")
+	c.Flags().Float64("remove", 0, "replicas that may be removed per minute; 0 means no limit")
 	return c
 }
 

@@ -21,15 +21,17 @@ func Explain(con *command.Console) *cobra.Command {
 	f := &clusterFlags{}
 	c := &cobra.Command{
 		Use:   "explain",
-		Short: "Show why the scheduler has moved something, or does not",
-		Long: "Show why the scheduler has moved something, or does not.\n\n" +
-			"The reasons are those that the checker and the schedulers recorded when they decided. A new leader starts without any.",
+		Short: "Explain scheduling decisions",
+		Long: `Explain why the scheduler has moved a replica or a leader, or why it does not move one.
+
+The replica checker and the balancing schedulers record their reasons when they decide. After a
+restart or a change of the scheduler's leader, the earlier reasons are gone.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	f.Add(c)
-	sub := func(use, short string, args cobra.PositionalArgs) *cobra.Command {
-		return &cobra.Command{Use: use, Short: short, Args: args, RunE: func(c *cobra.Command, args []string) error {
+	sub := func(c *cobra.Command) *cobra.Command {
+		c.RunE = func(c *cobra.Command, args []string) error {
 			if c.Name() != "scheduler" {
 				if _, err := parseIDs(args); err != nil {
 					return err
@@ -42,12 +44,31 @@ func Explain(con *command.Console) *cobra.Command {
 				}
 				return con.PrintResult(&f.Format, raw, func() { printExplanation(con.Out, e) })
 			})
-		}}
+		}
+		return c
 	}
 	c.AddCommand(
-		sub("region ID", "Show why a region is where it is, and why it does not move", cobra.ExactArgs(1)),
-		sub("store ID", "Show why a store gets or loses regions, and what its removal waits for", cobra.ExactArgs(1)),
-		sub("scheduler [NAME]", "Show what a scheduler or replica-checker found in its last turn", cobra.MaximumNArgs(1)))
+		sub(&cobra.Command{
+			Use:   "region ID",
+			Short: "Explain the placement of a region",
+			Args:  cobra.ExactArgs(1),
+		}),
+		sub(&cobra.Command{
+			Use:   "store ID",
+			Short: "Explain why a store gains or loses regions",
+			Long: `Explain why a store gains or loses regions. For a store that is being removed, also show what
+the removal is waiting for.`,
+			Args: cobra.ExactArgs(1),
+		}),
+		sub(&cobra.Command{
+			Use:   "scheduler [NAME]",
+			Short: "Explain the latest decisions of a balancing scheduler",
+			Long: `Show what a balancing scheduler found the last time it ran.
+
+NAME is replica-checker, or a name that flotilla balance list prints. Without a name, the
+command shows all of them.`,
+			Args: cobra.MaximumNArgs(1),
+		}))
 	return c
 }
 

@@ -20,14 +20,18 @@ func GC(con *command.Console) *cobra.Command {
 	f := &clusterFlags{}
 	c := &cobra.Command{
 		Use:   "gc",
-		Short: "Show, run and hold back the garbage collection of old versions",
-		Args:  command.Subcommand,
-		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
+		Short: "Manage the garbage collection of old versions",
+		Long: `Show, run and hold back the garbage collection (GC) of old versions.
+
+GC deletes the versions that were replaced before the GC safe point. It runs only on a
+transactional cluster. See docs/operate/gc.md.`,
+		Args: command.Subcommand,
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	f.Add(c)
 	c.AddCommand(&cobra.Command{
 		Use:   "show",
-		Short: "Show the safe point, and what holds it since when and for whom",
+		Short: "Show the GC safe point and what is blocking it",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
@@ -45,8 +49,11 @@ func GC(con *command.Console) *cobra.Command {
 func gcRun(con *command.Console, f *clusterFlags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "run",
-		Short: "Run a round now and wait for it; it keeps the versions within gc.life-time, like every round",
-		Args:  cobra.NoArgs,
+		Short: "Run a round of garbage collection now",
+		Long: `Run a round of garbage collection now, and wait until it ends.
+
+Like every round, it keeps the versions that are needed to read within gc.life-time.`,
+		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
 				state, raw, err := api.RunGC(ctx)
@@ -71,8 +78,13 @@ func gcHold(con *command.Console, f *clusterFlags) *cobra.Command {
 	var req admin.HoldRequest
 	c := &cobra.Command{
 		Use:   "hold NAME",
-		Short: "Set, move or renew a barrier, which keeps a time and all later ones readable",
-		Args:  cobra.ExactArgs(1),
+		Short: "Set or renew a GC barrier",
+		Long: `Set, move or renew a GC barrier.
+
+The safe point does not pass a barrier, so the data stays readable at the barrier's time and at
+all later times. Without --at, a new barrier is set at the current time, and an existing barrier
+keeps its time.`,
+		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if ttl, err := quantity.ParseDuration(req.TTL); err == nil && ttl > 0 {
 				req.TTL = ttl.String() // schedulers of earlier releases know no days
@@ -100,8 +112,8 @@ func gcHold(con *command.Console, f *clusterFlags) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().Var(&at, "at", "a timestamp, a time or a time ago (5m); by default an existing barrier keeps its time, and a new one takes the present")
-	c.Flags().StringVar(&req.TTL, "ttl", "24h", "how long the barrier lasts, or forever")
+	c.Flags().Var(&at, "at", "time of the barrier: a timestamp, a time or a duration ago (5m)")
+	c.Flags().StringVar(&req.TTL, "ttl", "24h", "time to live of the barrier: a duration, or forever")
 	return c
 }
 
@@ -118,7 +130,7 @@ func heldAt(state *admin.GC, name string) uint64 {
 func gcRelease(con *command.Console, f *clusterFlags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "release NAME",
-		Short: "Remove a barrier or a service safe point",
+		Short: "Remove a GC barrier or a service safe point",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {

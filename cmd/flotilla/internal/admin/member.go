@@ -21,15 +21,17 @@ func Member(con *command.Console) *cobra.Command {
 	f := &clusterFlags{}
 	c := &cobra.Command{
 		Use:   "member",
-		Short: "List and remove schedulers, and choose their leader",
-		Long:  "List and remove schedulers, and choose their leader.\n\nTo add one, start it with flotilla scheduler --join.",
-		Args:  command.Subcommand,
-		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
+		Short: "Manage the members of the scheduler cluster",
+		Long: `List and remove the members of the scheduler cluster, and choose their leader.
+
+To add a member, start it with flotilla scheduler --join. See docs/operate/schedulers.md.`,
+		Args: command.Subcommand,
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	f.Add(c)
 	// Each subcommand makes its change, and then shows the members.
-	sub := func(use, short string, args cobra.PositionalArgs, change func(context.Context, *admin.Client, []string) error) *cobra.Command {
-		return &cobra.Command{Use: use, Short: short, Args: args, RunE: func(_ *cobra.Command, args []string) error {
+	sub := func(c *cobra.Command, change func(context.Context, *admin.Client, []string) error) *cobra.Command {
+		c.RunE = func(_ *cobra.Command, args []string) error {
 			if slices.Contains(args, "") {
 				return command.Usage(errors.New("an argument is empty"))
 			}
@@ -46,17 +48,40 @@ func Member(con *command.Console) *cobra.Command {
 				}
 				return con.PrintResult(&f.Format, members, func() { command.PrintMembers(con.Out, members) })
 			})
-		}}
+		}
+		return c
 	}
 	c.AddCommand(
-		sub("list", "Show the schedulers, their health and their leader", cobra.NoArgs, nil),
-		sub("remove NAME|ID", "Remove a scheduler permanently; it ends if it runs", cobra.ExactArgs(1), removeMember),
-		sub("transfer [NAME]", "Let that scheduler lead, or any other than the present leader", cobra.MaximumNArgs(1),
+		sub(&cobra.Command{
+			Use:   "list",
+			Short: "List the members, their health and their leader",
+			Args:  cobra.NoArgs,
+		}, nil),
+		sub(&cobra.Command{
+			Use:   "remove NAME|ID",
+			Short: "Remove a member permanently",
+			Long:  `Remove a member permanently. If its process is running, it exits.`,
+			Args:  cobra.ExactArgs(1),
+		}, removeMember),
+		sub(&cobra.Command{
+			Use:   "transfer [NAME]",
+			Short: "Transfer the leadership to another member",
+			Long: `Transfer the leadership to the named member. Without a name, transfer it to any member other
+than the current leader.`,
+			Args: cobra.MaximumNArgs(1),
+		},
 			func(ctx context.Context, api *admin.Client, args []string) error {
 				return transferLeader(ctx, con, api, args)
 			}),
-		sub("priority NAME N", "Set a priority: the healthy scheduler with the highest leads; put -- before a negative N",
-			cobra.MatchAll(cobra.ExactArgs(2), checkPriority), setPriority))
+		sub(&cobra.Command{
+			Use:   "priority NAME N",
+			Short: "Set the leader priority of a member",
+			Long: `Set the leader priority of a member. The healthy member with the highest priority becomes the
+leader.
+
+Put -- before a negative priority, so that it is not taken for a flag.`,
+			Args: cobra.MatchAll(cobra.ExactArgs(2), checkPriority),
+		}, setPriority))
 	return c
 }
 

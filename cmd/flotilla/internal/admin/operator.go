@@ -20,9 +20,14 @@ func Operator(con *command.Console) *cobra.Command {
 	f := &clusterFlags{}
 	c := &cobra.Command{
 		Use:   "operator",
-		Short: "List, add and cancel operators, the scheduler's changes to regions",
-		Args:  command.Subcommand,
-		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
+		Short: "List, add and cancel operators",
+		Long: `List, add and cancel operators.
+
+As in PD, an operator is a list of steps with which the scheduler changes one region, for
+example to move a replica. A region has at most one running operator. See
+docs/operate/operators.md.`,
+		Args: command.Subcommand,
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	f.Add(c)
 	c.AddCommand(operatorList(con, f), operatorShow(con, f), operatorAdd(con, f), operatorCancel(con, f))
@@ -108,7 +113,7 @@ func (w *operatorFlags) add(c *cobra.Command) {
 }
 
 func (w *operatorFlags) addYes(c *cobra.Command) {
-	c.Flags().BoolVar(&w.yes, "yes", false, "do not ask or warn if only one replica would remain")
+	c.Flags().BoolVar(&w.yes, "yes", false, "skip the warning and the confirmation if only one replica would remain")
 }
 
 // operate starts an operator and, unless --no-wait is set, waits until it ends.

@@ -29,7 +29,7 @@ func operatorAdd(con *command.Console, f *clusterFlags) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "add NAME ID...",
 		Short: "Start an operator on a region",
-		Long: `Start an operator on a region:
+		Long: `Start an operator on a region. The names of the operators are those of pd-ctl:
 
   add-peer REGION STORE             add a replica; a surplus replica is then removed
   remove-peer REGION STORE          remove a replica; it is replaced if too few remain

@@ -13,8 +13,11 @@ func operatorList(con *command.Console, f *clusterFlags) *cobra.Command {
 	ended := false
 	c := &cobra.Command{
 		Use:   "list",
-		Short: "List running or ended operators",
-		Args:  cobra.NoArgs,
+		Short: "List running or finished operators",
+		Long: `List the running operators, or with --ended the finished ones, newest last.
+
+The list of finished operators is cleared when the scheduler restarts or its leader changes.`,
+		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
 				fetch := api.Operators
@@ -29,6 +32,6 @@ func operatorList(con *command.Console, f *clusterFlags) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().BoolVar(&ended, "ended", false, "list ended operators, newest last; a scheduler restart or leader change clears the list")
+	c.Flags().BoolVar(&ended, "ended", false, "list finished operators instead of running ones")
 	return c
 }

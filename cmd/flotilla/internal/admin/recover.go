@@ -22,9 +22,13 @@ func Recover(con *command.Console) (*cobra.Command, *command.Format) {
 	f := &clusterFlags{}
 	c := &cobra.Command{
 		Use:   "recover",
-		Short: "Restore service after a majority of replicas is lost; recent writes may be lost",
-		Args:  cobra.NoArgs,
-		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
+		Short: "Recover regions that have lost their quorum",
+		Long: `Restore service after regions have lost a majority of their replicas. PD calls this unsafe
+recovery, because recent writes may be lost.
+
+Read docs/operate/lost-majority.md first.`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	f.Add(c)
 	c.AddCommand(recoverQuorum(con, f), recoverShow(con, f), recoverDiscard(con, f))
@@ -37,26 +41,28 @@ func recoverQuorum(con *command.Console, f *clusterFlags) *cobra.Command {
 	yes, old := false, false
 	c := &cobra.Command{
 		Use:   "quorum {--lost-stores ID,... | --old-copies} [--yes] | --plan ID",
-		Short: "Restore regions that have permanently lost a majority of their replicas",
-		Long: `Restore regions that have permanently lost a majority of their replicas.
+		Short: "Plan or run the recovery of a lost quorum",
+		Long: `Recover the regions that have permanently lost a majority of their replicas.
 
-Without --yes or --plan the command only shows the plan and the data that may be lost.
+Without --yes or --plan, the command only shows the plan and the data that may be lost.
 
 The lost stores must be down and must never return: the scheduler rejects them from then on.
-Writes that only those stores held are lost. A region with no replica left is replaced by
-an empty region; this requires --plan, and --yes is not enough.
+Writes that only those stores held are lost. A region that has no replica left is replaced by an
+empty region. That requires --plan, and --yes is not enough.
 
-Use --old-copies if no store is lost, but some disks were restored from older copies. A
-region without a majority of other replicas continues from the replica with the most
-up-to-date log. If that replica is an older copy, writes made since the copy are lost.
+Use --old-copies if no store is lost, but some disks were restored from older copies. A region
+without a majority of other replicas then continues from the replica with the most up-to-date
+log. If that replica is an older copy, the writes made since the copy are lost.
 
-Regions that still have a majority are not changed. A replica that is quarantined, or that
-its store has never received, does not count toward a majority.`,
+Regions that still have a majority are not changed. A replica does not count toward a majority
+if it is quarantined, or if its store has never received it.
+
+See docs/operate/lost-majority.md.`,
 		Args: cobra.NoArgs,
 	}
-	c.Flags().UintSliceVar(&lost, "lost-stores", nil, "ids of the permanently lost stores")
-	c.Flags().BoolVar(&old, "old-copies", false, "no store is lost, but some disks were restored from older copies")
-	c.Flags().StringVar(&plan, "plan", "", "execute the plan with this id, shown by an earlier run")
+	c.Flags().UintSliceVar(&lost, "lost-stores", nil, "IDs of the permanently lost stores")
+	c.Flags().BoolVar(&old, "old-copies", false, "recover from disks that were restored from older copies, when no store is lost")
+	c.Flags().StringVar(&plan, "plan", "", "execute the plan with this ID, which an earlier run has printed")
 	c.Flags().BoolVar(&yes, "yes", false, "execute the plan immediately")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if (len(lost) == 0 && !old) == (plan == "") {

@@ -20,19 +20,19 @@ func recoverDiscard(con *command.Console, f *clusterFlags) *cobra.Command {
 	yes := false
 	c := &cobra.Command{
 		Use:   "discard --store ID [--region ID [--yes]]",
-		Short: "Discard a replica that a store keeps because it may hold the only copy of writes",
-		Long: `Discard a replica that a store keeps because it may hold the only copy of writes.
+		Short: "Discard a replica that a store has kept for inspection",
+		Long: `Discard a replica that a store keeps because it may hold the only copy of some writes.
 
 If a majority of a region's stores were restored from older copies of their disks, another
-replica may hold committed writes that the region has lost. Its store keeps that replica
-and accepts no other replica of the same keys. First check whether you need its data: see
-"A replica is kept" in docs/operating.md.
+replica may hold committed writes that the region has lost. Its store keeps that replica, and
+accepts no other replica of the same keys. First check whether you need its data: see
+docs/operate/kept-replica.md.
 
-Without --region the command lists the kept replicas. Without --yes it changes nothing.`,
+Without --region, the command lists the kept replicas. Without --yes, it changes nothing.`,
 		Args: cobra.NoArgs,
 	}
-	c.Flags().Uint64Var(&store, "store", 0, "id of the store that keeps the replica")
-	c.Flags().Uint64Var(&region, "region", 0, "id of the replica's region")
+	c.Flags().Uint64Var(&store, "store", 0, "ID of the store that keeps the replica")
+	c.Flags().Uint64Var(&region, "region", 0, "ID of the replica's region")
 	c.Flags().BoolVar(&yes, "yes", false, "discard the replica, and lose the writes that only it holds")
 	c.RunE = func(*cobra.Command, []string) error {
 		if store == 0 || yes && region == 0 {

@@ -20,8 +20,11 @@ func Region(con *command.Console) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "region",
 		Short: "Inspect, split, merge and move regions",
-		Long: "Inspect, split, merge and move regions.\n\nEach change runs as an operator: a list of steps for the region's stores. The commands\n" +
-			"wait until the operator ends; with --no-wait they return as soon as it has started.",
+		Long: `Inspect, split, merge and move regions.
+
+Each change runs as an operator, which is a list of steps for the region's stores. A command
+waits until its operator ends. With --no-wait, it returns as soon as the operator has started.
+See docs/operate/regions.md.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}

@@ -14,7 +14,8 @@ func regionList(con *command.Console, f *clusterFlags) *cobra.Command {
 	limit := 0
 	c := &cobra.Command{
 		Use:   "list [FROM]",
-		Short: "List regions in key order, starting with the region that holds FROM",
+		Short: "List regions in key order",
+		Long:  `List regions in key order, starting with the region that holds the key FROM.`,
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if limit < 1 || limit > admin.MaxRegions {

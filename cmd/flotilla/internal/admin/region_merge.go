@@ -7,5 +7,8 @@ import (
 )
 
 func regionMerge(con *command.Console, f *clusterFlags) *cobra.Command {
-	return regionVerb(con, f, &operatorFlags{}, "merge SOURCE TARGET", "Merge region SOURCE into its neighbour TARGET", "merge-region")
+	return regionVerb(con, f, &operatorFlags{}, "merge-region", &cobra.Command{
+		Use:   "merge SOURCE TARGET",
+		Short: "Merge a region into an adjacent region",
+	})
 }

@@ -12,12 +12,26 @@ import (
 )
 
 func regionAddPeer(con *command.Console, f *clusterFlags) *cobra.Command {
-	return regionVerb(con, f, &operatorFlags{}, "add-peer ID STORE", "Add a replica on a store; the scheduler removes another if the region then has too many", "add-peer")
+	return regionVerb(con, f, &operatorFlags{}, "add-peer", &cobra.Command{
+		Use:   "add-peer ID STORE",
+		Short: "Add a replica of a region on a store",
+		Long: `Add a replica of a region on a store.
+
+If the region then has more replicas than replication.max-replicas, the scheduler removes
+another one.`,
+	})
 }
 
 func regionRemovePeer(con *command.Console, f *clusterFlags) *cobra.Command {
 	w := &operatorFlags{}
-	c := regionVerb(con, f, w, "remove-peer ID STORE", "Remove a replica from a store; the scheduler adds another if too few remain", "remove-peer")
+	c := regionVerb(con, f, w, "remove-peer", &cobra.Command{
+		Use:   "remove-peer ID STORE",
+		Short: "Remove a replica of a region from a store",
+		Long: `Remove a replica of a region from a store.
+
+If the region then has fewer replicas than replication.max-replicas, the scheduler adds another
+one.`,
+	})
 	w.addYes(c)
 	return c
 }
@@ -59,20 +73,22 @@ func (f *clusterFlags) fetchRegion(id uint64) (r *admin.Region, err error) {
 }
 
 func regionMovePeer(con *command.Console, f *clusterFlags) *cobra.Command {
-	return regionVerb(con, f, &operatorFlags{}, "move-peer ID FROM TO", "Move the replica of a region from one store to another", "transfer-peer")
+	return regionVerb(con, f, &operatorFlags{}, "transfer-peer", &cobra.Command{
+		Use:   "move-peer ID FROM TO",
+		Short: "Move a replica of a region from one store to another",
+	})
 }
 
-// regionVerb returns a command that starts the named operator. Its arguments are ids, the region's first.
-func regionVerb(con *command.Console, f *clusterFlags, w *operatorFlags, use, short, operator string) *cobra.Command {
-	c := &cobra.Command{
-		Use: use, Short: short, Args: cobra.ExactArgs(strings.Count(use, " ")),
-		RunE: func(_ *cobra.Command, args []string) error {
-			id, err := parseIDs(args)
-			if err != nil {
-				return err
-			}
-			return operate(con, f, *w, id[0], operatorRequest(operator, id))
-		},
+// regionVerb completes c as a command that starts the named operator. Its arguments are IDs, and
+// the first one is the region's.
+func regionVerb(con *command.Console, f *clusterFlags, w *operatorFlags, operator string, c *cobra.Command) *cobra.Command {
+	c.Args = cobra.ExactArgs(strings.Count(c.Use, " "))
+	c.RunE = func(_ *cobra.Command, args []string) error {
+		id, err := parseIDs(args)
+		if err != nil {
+			return err
+		}
+		return operate(con, f, *w, id[0], operatorRequest(operator, id))
 	}
 	w.add(c)
 	return c

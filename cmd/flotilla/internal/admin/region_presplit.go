@@ -25,7 +25,14 @@ var alphabets = map[string]string{"bytes": "", "digits": "0123456789", "hex": "0
 func regionPresplit(con *command.Console, f *clusterFlags) *cobra.Command {
 	var prefix, alphabet, wanted string
 	c := &cobra.Command{
-		Use: "presplit PARTS", Short: "Split the keys with a prefix into equal parts, and scatter them, before a bulk load", Args: cobra.ExactArgs(1),
+		Use:   "presplit PARTS",
+		Short: "Split and scatter a key range before a bulk load",
+		Long: `Split the range of keys that have a prefix into PARTS regions of equal width, and scatter these
+regions across the stores. Do this before a bulk load, so that all stores share the writes.
+
+Set --alphabet to the characters that follow the prefix in your keys. The default timeout is two
+minutes.`,
+		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			parts, err := strconv.Atoi(args[0])
 			letters, known := alphabets[alphabet]
@@ -47,9 +54,9 @@ func regionPresplit(con *command.Console, f *clusterFlags) *cobra.Command {
 			return presplit(con, f, is, append([][]byte{start}, cutsAfter(start, letters, parts)...))
 		},
 	}
-	c.Flags().StringVar(&prefix, "prefix", "", "the common beginning of the keys")
-	c.Flags().StringVar(&alphabet, "alphabet", "bytes", "what follows the prefix, evenly spread: bytes, digits, hex or letters")
-	c.Flags().StringVar(&wanted, "kind", "", "raw or transactional; needed before the cluster's first write")
+	c.Flags().StringVar(&prefix, "prefix", "", "common prefix of the keys")
+	c.Flags().StringVar(&alphabet, "alphabet", "bytes", "characters that follow the prefix: bytes, digits, hex or letters")
+	c.Flags().StringVar(&wanted, "kind", "", "kind of the keys: raw or transactional; required before the cluster's first write")
 	return c
 }
 
@@ -117,7 +124,11 @@ func splitRegions(ctx context.Context, api *admin.Client, keys []string) ([]uint
 
 func regionScatter(con *command.Console, f *clusterFlags) *cobra.Command {
 	return &cobra.Command{
-		Use: "scatter ID...", Short: "Give each store an equal share of these regions' replicas and leaders", Args: cobra.MinimumNArgs(1),
+		Use:   "scatter ID...",
+		Short: "Spread regions evenly across the stores",
+		Long: `Move the replicas and leaders of the given regions, so that each store has an equal share of
+them.`,
+		Args: cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			regions, err := parseIDs(args)
 			if err != nil {

@@ -17,7 +17,8 @@ func regionSplit(con *command.Console, f *clusterFlags) *cobra.Command {
 	w := operatorFlags{}
 	c := &cobra.Command{
 		Use:   "split ID [KEY...]",
-		Short: "Split a region at keys, or in the middle",
+		Short: "Split a region",
+		Long:  `Split a region at the given keys. Without a key, split it in the middle.`,
 		Args:  cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			id, err := parseIDs(args[:1])
@@ -42,8 +43,8 @@ func regionSplit(con *command.Console, f *clusterFlags) *cobra.Command {
 			return operate(con, f, w, id[0], req)
 		},
 	}
-	c.Flags().StringVar(&policy, "policy", policy, "how the middle is found: approximate or scan")
-	c.Flags().StringVar(&wanted, "kind", "", "raw or transactional; for keys before the cluster's first write")
+	c.Flags().StringVar(&policy, "policy", policy, "method for finding the middle: approximate or scan")
+	c.Flags().StringVar(&wanted, "kind", "", "kind of the keys: raw or transactional; needed only before the cluster's first write")
 	w.add(c)
 	return c
 }

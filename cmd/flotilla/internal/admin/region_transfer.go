@@ -7,5 +7,8 @@ import (
 )
 
 func regionTransfer(con *command.Console, f *clusterFlags) *cobra.Command {
-	return regionVerb(con, f, &operatorFlags{}, "transfer ID STORE", "Transfer the leadership of a region to the replica on a store", "transfer-leader")
+	return regionVerb(con, f, &operatorFlags{}, "transfer-leader", &cobra.Command{
+		Use:   "transfer ID STORE",
+		Short: "Transfer the leadership of a region to a store",
+	})
 }

@@ -21,16 +21,18 @@ func Config(con *command.Console) *cobra.Command {
 	f, yes := &clusterFlags{}, false
 	c := &cobra.Command{
 		Use:   "config",
-		Short: "Show and change the scheduler's replication and schedule keys while it runs",
-		Long: "Show and change the scheduler's replication and schedule keys while it runs.\n\n" +
-			"A change is stored for all schedulers, and overrides their files, variables and flags until it is reset.",
+		Short: "Show and change scheduling settings at run time",
+		Long: `Show and change the keys of the replication and schedule sections while the scheduler runs.
+
+A change is stored for all members of the scheduler cluster. It overrides their configuration
+files, environment variables and flags until you reset it. See docs/operate/configure.md.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	f.Add(c)
 	// Each subcommand makes its change, and then shows the keys.
-	sub := func(use, short string, args cobra.PositionalArgs, parse func(arg string) (key string, value any, err error)) *cobra.Command {
-		return &cobra.Command{Use: use, Short: short, Args: args, RunE: func(_ *cobra.Command, args []string) error {
+	sub := func(c *cobra.Command, parse func(arg string) (key string, value any, err error)) *cobra.Command {
+		c.RunE = func(_ *cobra.Command, args []string) error {
 			values := make(map[string]any)
 			for _, arg := range args {
 				key, value, err := parse(arg)
@@ -62,15 +64,33 @@ func Config(con *command.Console) *cobra.Command {
 				}
 				return con.PrintResult(&f.Format, raw, func() { printSettings(con.Out, list) })
 			})
-		}}
+		}
+		return c
 	}
-	show := sub("show", "Show the values in force, and where they come from", cobra.NoArgs, nil)
+	show := sub(&cobra.Command{
+		Use:   "show",
+		Short: "Show the current settings and their sources",
+		Args:  cobra.NoArgs,
+	}, nil)
 	show.SuggestFor = []string{"get", "list"}
-	set := sub("set KEY=VALUE...", "Change keys, all or none; write a list as zone,host", cobra.MinimumNArgs(1), parseSetting)
-	reset := sub("reset KEY...", "Return keys to the schedulers' own configuration", cobra.MinimumNArgs(1),
+	set := sub(&cobra.Command{
+		Use:   "set KEY=VALUE...",
+		Short: "Change settings",
+		Long: `Change one or more settings. If any value is invalid, nothing is changed.
+
+Separate the elements of a list with commas, as in location-labels=zone,host.`,
+		Args: cobra.MinimumNArgs(1),
+	}, parseSetting)
+	reset := sub(&cobra.Command{
+		Use:   "reset KEY...",
+		Short: "Reset settings to their configured values",
+		Long: `Undo flotilla config set for the given keys. Each scheduler then uses the value from its own
+configuration again.`,
+		Args: cobra.MinimumNArgs(1),
+	},
 		func(key string) (string, any, error) { return key, nil, nil })
 	for _, change := range []*cobra.Command{set, reset} {
-		change.Flags().BoolVar(&yes, "yes", false, "do not ask or warn if replicas would be deleted")
+		change.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation if replicas would be deleted")
 	}
 	c.AddCommand(show, set, reset, confirmSettings(con, f))
 	return c

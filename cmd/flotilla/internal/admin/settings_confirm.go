@@ -16,10 +16,12 @@ func confirmSettings(con *command.Console, f *clusterFlags) *cobra.Command {
 	yes := false
 	c := &cobra.Command{
 		Use:   "confirm",
-		Short: "Accept the settings of a scheduler that replaces a lost one",
-		Long: "Accept the settings of a scheduler that replaces a lost one.\n\n" +
-			"Such a scheduler deletes neither surplus replicas nor old versions until its settings are confirmed. It normally confirms\n" +
-			"them itself, from the copy that the stores keep. If it cannot, flotilla status says why.",
+		Short: "Confirm the settings of a recovered scheduler",
+		Long: `Confirm the settings of a scheduler that replaces a lost one.
+
+Such a scheduler deletes neither surplus replicas nor old versions until its settings are
+confirmed. It normally confirms them itself, from the copy that the stores keep. If it cannot,
+flotilla status shows the reason. See docs/operate/lost-scheduler.md.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			report := new(health.Report)
@@ -47,7 +49,7 @@ func confirmSettings(con *command.Console, f *clusterFlags) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask or warn")
+	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
 	return c
 }
 

@@ -101,8 +101,13 @@ func Status(con *command.Console) *cobra.Command {
 	f := &statusFlags{}
 	c := &cobra.Command{
 		Use:   "status",
-		Short: "Show whether the cluster is healthy, its stores, and the regions that need attention",
-		Args:  cobra.NoArgs,
+		Short: "Show the health of the cluster",
+		Long: `Show whether the cluster is healthy, list its stores, and list the regions that need attention.
+
+With --watch, the command redraws the status on a terminal. If the output is JSON, or goes to a
+file or a pipe, it prints the status only when it changes. With both --watch and --check, it
+exits as soon as the cluster is not healthy. See docs/operate/monitor.md.`,
+		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			switch {
 			case c.Flags().Changed("interval") && !f.watch:
@@ -128,9 +133,9 @@ func Status(con *command.Console) *cobra.Command {
 		},
 	}
 	f.Add(c)
-	c.Flags().BoolVar(&f.check, "check", false, "exit with 4 unless the cluster is healthy; with --watch, as soon as it is not")
-	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "keep showing the status until Ctrl-C; into a file or as JSON, only when it changes")
-	c.Flags().DurationVar(&f.interval, "interval", time.Second, "pause between the updates of --watch")
+	c.Flags().BoolVar(&f.check, "check", false, "exit with code 4 if the cluster is not healthy")
+	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "keep showing the status until Ctrl-C")
+	c.Flags().DurationVar(&f.interval, "interval", time.Second, "time between updates with --watch")
 	return c
 }
 

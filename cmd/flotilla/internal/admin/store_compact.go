@@ -18,13 +18,17 @@ import (
 func storeCompact(con *command.Console) *cobra.Command {
 	f := &clusterFlags{}
 	c := &cobra.Command{
-		Use: "compact ID", Short: "Make a store give back the disk space of deleted rows now",
-		Long: `Make a store give back the disk space of deleted rows now, and wait until it has.
+		Use:   "compact ID",
+		Short: "Compact a store to reclaim disk space",
+		Long: `Compact a store's engine to reclaim the disk space of deleted rows, and wait until it is done.
 
-Stores do this by themselves where many rows were deleted. This command also finds the rest. It
-may rewrite all of the store's files, which slows requests down: compact one store at a time.
-It deletes no old versions; garbage collection does that. If the command ends early, the store
-stops compacting and keeps what it has gained.`,
+A store automatically compacts the ranges in which many rows were deleted. This command also
+reclaims the rest. It may rewrite all of the store's files, which slows requests down, so
+compact one store at a time.
+
+Compaction does not delete old versions; garbage collection does that. If the command is
+interrupted, the store stops compacting, and the space reclaimed so far stays free. See
+docs/operate/reclaim.md.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			id, err := parseIDs(args)

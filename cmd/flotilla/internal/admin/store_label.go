@@ -16,7 +16,11 @@ import (
 func storeLabel(con *command.Console) *cobra.Command {
 	f := &clusterFlags{}
 	c := &cobra.Command{
-		Use: "label ID KEY=VALUE...", Short: "Label a store; an empty value deletes a label, and the store's own labels win when it starts",
+		Use:   "label ID KEY=VALUE...",
+		Short: "Set the labels of a store",
+		Long: `Set the labels of a store. An empty value deletes a label.
+
+When the store restarts, the labels in its own configuration override those that were set here.`,
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(_ *cobra.Command, args []string) error {
 			id, err := parseIDs(args[:1])

@@ -19,7 +19,8 @@ func storeList(con *command.Console) *cobra.Command {
 	f, removed := &clusterFlags{}, false
 	c := &cobra.Command{
 		Use:   "list",
-		Short: "List the stores with their state, usage, release and removal progress",
+		Short: "List the stores",
+		Long:  `List the stores with their state, disk usage and release, and the progress of any removal.`,
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {

@@ -18,12 +18,14 @@ func storeRemove(con *command.Console) *cobra.Command {
 	f, wait := &clusterFlags{}, false
 	c := &cobra.Command{
 		Use:   "remove ID",
-		Short: "Move a store's replicas to other stores, then remove it permanently",
-		Long: `Move a store's replicas to other stores, then remove it permanently.
+		Short: "Drain a store and remove it permanently",
+		Long: `Move a store's replicas to other stores, and then remove the store permanently.
 
-A store that is up must keep running until it is removed. A store that lost its disk need not
-return if its regions have a majority without it: its replicas are rebuilt from the others. A new
-store with an empty directory may then start at the same address.`,
+A store that is up must keep running until it is removed. See docs/operate/scale.md.
+
+A store that has lost its disk need not return if its regions have a majority without it,
+because its replicas are rebuilt from the others. A new store with an empty directory may then
+start at the same address. See docs/operate/lost-disk.md.`,
 		Args: cobra.ExactArgs(1),
 	}
 	c.RunE = func(_ *cobra.Command, args []string) error {
@@ -84,7 +86,10 @@ func printRemoval(w io.Writer, s *admin.Store, now time.Time) {
 func storeKeep(con *command.Console) *cobra.Command {
 	f := &clusterFlags{}
 	c := &cobra.Command{
-		Use: "keep ID", Short: "Cancel the removal of a store; balancing fills it again", Args: cobra.ExactArgs(1),
+		Use:   "keep ID",
+		Short: "Cancel the removal of a store",
+		Long:  `Cancel the removal of a store. Balancing then moves replicas back to it.`,
+		Args:  cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			id, err := parseIDs(args)
 			if err != nil {
@@ -107,7 +112,11 @@ func storeKeep(con *command.Console) *cobra.Command {
 func storeForget(con *command.Console) *cobra.Command {
 	f := &clusterFlags{}
 	c := &cobra.Command{
-		Use: "remove-tombstone", Short: "Drop removed stores from the list (store list --removed); their ids are still rejected", Args: cobra.NoArgs,
+		Use:   "remove-tombstone",
+		Short: "Delete the records of removed stores",
+		Long: `Delete the records of removed (tombstone) stores, so that flotilla store list --removed no
+longer shows them. The scheduler still rejects their IDs.`,
+		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
 				done, raw, err := api.RemoveTombstones(ctx)

@@ -16,7 +16,10 @@ import (
 func storeShow(con *command.Console) *cobra.Command {
 	f := &clusterFlags{}
 	c := &cobra.Command{
-		Use: "show ID", Short: "Show one store: its state, release, labels, replicas and disk", Args: cobra.ExactArgs(1),
+		Use:        "show ID",
+		Short:      "Show the details of a store",
+		Long:       `Show the state, release, labels, replicas and disk usage of a store.`,
+		Args:       cobra.ExactArgs(1),
 		SuggestFor: []string{"get", "describe"},
 		RunE: func(_ *cobra.Command, args []string) error {
 			id, err := parseIDs(args)

@@ -60,7 +60,7 @@ type report struct {
 func Command(con *command.Console) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "bench",
-		Short: "Measure a cluster",
+		Short: "Benchmark a cluster",
 		Args:  command.Subcommand,
 		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
@@ -100,8 +100,8 @@ func newCommand(con *command.Console, c *cobra.Command, o *options, check func()
 	f.Add(c)
 	flags := c.Flags()
 	flags.IntVar(&o.inflight, "inflight", 64, "number of concurrent operations")
-	flags.Int64Var(&o.rate, "rate", 0, "operations a second, each measured from the time at which it was due (default: as many as possible)")
-	flags.IntVar(&o.connections, "connections", 1, "connections to each store")
+	flags.Int64Var(&o.rate, "rate", 0, "operations per second; latency then counts from the scheduled start (default: no limit)")
+	flags.IntVar(&o.connections, "connections", 1, "number of connections to each store")
 	flags.IntVar(&o.valueSize, "value-size", 128, "size of a value in bytes")
 	flags.IntVar(&o.keys, "keys", 100_000, "number of distinct keys")
 	flags.DurationVar(&o.duration, "duration", 10*time.Second, "length of the measurement")

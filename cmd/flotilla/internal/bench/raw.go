@@ -13,8 +13,8 @@ import (
 
 func rawCommand(con *command.Console) *cobra.Command {
 	o := &options{}
-	c := &cobra.Command{Use: "raw", Short: "Measure the throughput and latency of raw puts and gets"}
-	c.Flags().StringVar(&o.op, "op", "put", "put, get or mixed (half of each)")
+	c := &cobra.Command{Use: "raw", Short: "Benchmark raw puts and gets"}
+	c.Flags().StringVar(&o.op, "op", "put", "operation: put, get or mixed (half of each)")
 	return newCommand(con, c, o, o.checkRaw, func(r *run) workload { return &rawLoad{r, make([]uint64, o.keys)} })
 }
 

@@ -21,16 +21,17 @@ func txnCommand(con *command.Console) *cobra.Command {
 	o := &options{}
 	c := &cobra.Command{
 		Use:   "txn",
-		Short: "Measure the throughput, latency and conflicts of transactions",
+		Short: "Benchmark transactions",
 		Long: `Measure the throughput, latency and conflicts of transactions.
 
-Each transaction takes random keys, so fewer --keys cause more conflicts. After a conflict the
-transaction runs again, and its latency includes all attempts. The keys stay in the cluster.`,
+Each transaction chooses its keys at random, so a lower --keys causes more conflicts. After a
+conflict the transaction is retried, and its latency includes all attempts. The keys stay in the
+cluster after the run.`,
 		Example: `  flotilla bench txn --verify
   flotilla bench txn --keys 10 --inflight 8
   flotilla bench txn --op put --keys-per-txn 100 -o json`,
 	}
-	c.Flags().StringVar(&o.op, "op", "update", "update (read each key and add 1 to it), put or get")
+	c.Flags().StringVar(&o.op, "op", "update", "operation: update (read each key and add 1 to it), put or get")
 	c.Flags().IntVar(&o.keysPerTxn, "keys-per-txn", 2, "number of keys in a transaction")
 	return newCommand(con, c, o, o.checkTxn, func(r *run) workload { return &txnLoad{run: r} })
 }

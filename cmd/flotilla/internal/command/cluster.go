@@ -56,15 +56,15 @@ func (f *Cluster) add(c *cobra.Command) {
 		endpoint = defaultScheduler
 	}
 	flags := c.PersistentFlags()
-	flags.StringVar(&f.Scheduler, "scheduler", endpoint, "scheduler addresses, host:port[,...] ("+SchedulerVariable+")")
+	flags.StringVar(&f.Scheduler, "scheduler", endpoint, "scheduler addresses, as host:port[,...] ("+SchedulerVariable+")")
 	flags.DurationVar(&f.Timeout, "timeout", defaultTimeout, "time limit for the command")
 	for _, file := range []struct {
 		path       *string
 		name, what string
 	}{
-		{&f.tls.CAPath, "ca-path", "CA certificate, PEM"},
-		{&f.tls.CertPath, "cert-path", "client certificate, PEM"},
-		{&f.tls.KeyPath, "key-path", "client private key, PEM"},
+		{&f.tls.CAPath, "ca-path", "path of the CA certificate in PEM format"},
+		{&f.tls.CertPath, "cert-path", "path of the client certificate in PEM format"},
+		{&f.tls.KeyPath, "key-path", "path of the client's private key in PEM format"},
 	} {
 		variable := config.EnvName("security." + file.name) // as for the roles
 		flags.StringVar(file.path, file.name, os.Getenv(variable), file.what+" ("+variable+")")

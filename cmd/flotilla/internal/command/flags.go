@@ -24,7 +24,7 @@ type Format struct{ name string }
 // Add adds the flag --output to c and its subcommands.
 func (o *Format) Add(c *cobra.Command) {
 	o.name = "table"
-	c.PersistentFlags().VarP(o, "output", "o", "table or json")
+	c.PersistentFlags().VarP(o, "output", "o", "output format: table or json")
 }
 
 // AddLocal adds the flag to c, but not to its subcommands.

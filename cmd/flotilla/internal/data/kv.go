@@ -61,7 +61,7 @@ func (f *kvFlags) checkTTL(c *cobra.Command) error {
 }
 
 // notationHelp describes how keys and values are written.
-const notationHelp = `Keys and values are taken as they are typed, or with a prefix:
+const notationHelp = `Keys and values are plain text, unless a prefix selects another notation:
   text:hex:61   the text "hex:61"
   hex:6b6579    bytes in hex
   b64:a2V5      bytes in base64
@@ -73,11 +73,14 @@ func KV(con *command.Console) *cobra.Command {
 	f := &kvFlags{}
 	c := &cobra.Command{
 		Use:   "kv",
-		Short: "Read and write keys, raw or in a transaction",
-		Long: "Read and write keys, raw or in a transaction.\n\n" +
-			"A cluster holds either raw keys or transactions, and its first write decides permanently.\n" +
-			"That write is raw unless it has --txn. On a transactional cluster each command is one\n" +
-			"transaction, and only the removal of a range needs --txn.\n\n" + notationHelp,
+		Short: "Read and write keys",
+		Long: `Read and write raw keys, or keys in transactions.
+
+A cluster holds either raw keys or transactional keys, and its first write decides which,
+permanently. That write is raw unless you give --txn. On a transactional cluster, each command
+runs as one transaction, and only the removal of a range needs --txn. See docs/use/shell.md.
+
+` + notationHelp,
 		Example: `  flotilla kv put greeting hello
   flotilla kv put photo/ada --value-file ada.jpg
   flotilla kv scan --prefix photo/ --keys-only
@@ -91,7 +94,7 @@ func KV(con *command.Console) *cobra.Command {
 	}
 	f.Add(c)
 	c.PersistentFlags().BoolVar(&f.txn, "txn", false, "run the command as one transaction")
-	c.PersistentFlags().Var(&f.at, "at", "for get, scan and count, and implies --txn: "+momentHelp)
+	c.PersistentFlags().Var(&f.at, "at", momentHelp+"; only for get, scan and count; implies --txn")
 	c.AddCommand(kvPut(con, f), kvGet(con, f), kvRemove(con, f), kvScan(con, f), kvCount(con, f), kvSwap(con, f))
 	return c
 }
@@ -121,4 +124,4 @@ func (t *ttl) Set(text string) error {
 	return nil
 }
 
-const momentHelp = "read as of a timestamp, a time (2026-01-31T09:30:00Z; local without a zone) or a time ago (5m)"
+const momentHelp = "read the data as of a timestamp, a time (2026-01-31T09:30:00Z; local time if it has no zone) or a duration ago (5m)"

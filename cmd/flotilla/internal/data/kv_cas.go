@@ -21,9 +21,14 @@ func kvSwap(con *command.Console, f *kvFlags) *cobra.Command {
 	absent := false
 	c := &cobra.Command{
 		Use:   "cas KEY OLD NEW | cas --absent KEY NEW",
-		Short: "Set the value of a key if it is OLD now, or if the key is absent",
+		Short: "Compare and swap the value of a raw key",
+		Long: `Set a raw key to NEW if its current value is OLD. With --absent, set it only if it does not
+exist.
+
+If the condition does not hold, nothing is written and the exit code is 4. On a transactional
+cluster, use flotilla txn run with expect and put.`,
 	}
-	c.Flags().BoolVar(&absent, "absent", false, "the key must not exist")
+	c.Flags().BoolVar(&absent, "absent", false, "set the key only if it does not exist")
 	ttl, file := ttlFlag(c), valueFileFlag(c, "NEW")
 	c.Args = func(_ *cobra.Command, args []string) error {
 		switch {

@@ -17,11 +17,11 @@ type countJSON struct {
 func kvCount(con *command.Console, f *kvFlags) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "count [FROM [TO]]",
-		Short: "Print the number of keys from FROM up to TO, or with a prefix",
-		Long: `Print the number of keys from FROM up to TO, or with a prefix.
+		Short: "Count the keys in a range",
+		Long: `Count the keys from FROM up to, but not including, TO, or the keys that have a prefix.
 
-The stores read the whole range, so without --timeout the command waits for up to an hour. The keys
-of transactions are counted as of one time, and raw keys one region after another.`,
+The stores read the whole range, so the default timeout is one hour. Transactional keys are
+counted in one snapshot. Raw keys are counted one region after another.`,
 		Args: cobra.MaximumNArgs(2),
 	}
 	prefix := prefixFlag(c)

@@ -48,8 +48,8 @@ func kvGet(con *command.Console, f *kvFlags) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().BoolVar(&withTTL, "ttl", false, "also print how many seconds the key has left")
-	c.Flags().BoolVar(&raw, "raw", false, "print the bytes of the value and nothing else, not even a newline")
+	c.Flags().BoolVar(&withTTL, "ttl", false, "also print the remaining time to live, in seconds")
+	c.Flags().BoolVar(&raw, "raw", false, "print only the bytes of the value, without a newline")
 	return c
 }
 

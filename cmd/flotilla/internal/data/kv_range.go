@@ -11,7 +11,7 @@ import (
 )
 
 func prefixFlag(c *cobra.Command) *string {
-	return c.Flags().String("prefix", "", "only the keys that begin with this; bounds must begin with it too")
+	return c.Flags().String("prefix", "", "select only keys with this prefix; the bounds of the range must also have it")
 }
 
 // parseRange returns the range [from, to) of the keys that have a prefix and lie within up to two

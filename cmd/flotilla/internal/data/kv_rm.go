@@ -55,14 +55,17 @@ func kvRemove(con *command.Console, f *kvFlags) *cobra.Command {
 		Use:        "rm KEY... | rm --prefix PREFIX | rm --from KEY --to KEY | rm --all",
 		Aliases:    []string{"del"},
 		SuggestFor: []string{"delete", "remove"},
-		Short:      "Remove keys, or a range of them",
-		Long: "Remove keys, or a range of them.\n\nOn a transactional cluster, all keys are removed in one commit. A range then needs --txn and may\nhold up to " +
-			txnLimits("keys") + ", and keys that other transactions add in the meantime stay.",
+		Short:      "Remove keys or a range of keys",
+		Long: `Remove keys or a range of keys. Removing a range requires --yes.
+
+On a transactional cluster, all keys are removed in one transaction. A range then also requires
+--txn, and may hold at most ` + txnLimits("keys") + `. Keys that other transactions add in the
+meantime are not removed.`,
 	}
 	r := &removalFlags{prefix: prefixFlag(c), given: c.Flags().Changed}
-	c.Flags().StringVar(&r.from, "from", "", "first key of a range")
+	c.Flags().StringVar(&r.from, "from", "", "first key of the range")
 	c.Flags().StringVar(&r.to, "to", "", "end of the range (exclusive)")
-	c.Flags().BoolVar(&r.all, "all", false, "let a missing --from or --to mean the start or the end of the key space")
+	c.Flags().BoolVar(&r.all, "all", false, "remove all keys, or all keys from --from or up to --to")
 	c.Flags().BoolVar(&r.yes, "yes", false, "confirm the removal of a range")
 	f.addPrintCommit(c)
 	c.Args = func(_ *cobra.Command, args []string) error { return r.check(args) }

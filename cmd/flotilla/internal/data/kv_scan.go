@@ -26,11 +26,12 @@ func kvScan(con *command.Console, f *kvFlags) *cobra.Command {
 		Use:        "scan [FROM [TO]]",
 		Aliases:    []string{"ls"},
 		SuggestFor: []string{"list"},
-		Short:      "Print the keys from FROM up to TO, or with a prefix, and their values",
-		Long: `Print the keys from FROM up to TO, or with a prefix, and their values.
+		Short:      "Print the keys and values in a range",
+		Long: `Print the keys from FROM up to, but not including, TO, or the keys that have a prefix. Each key
+is followed by its value.
 
-With -o json, ttl_seconds is the time that a key has left, if it expires. With a --limit of 0 or
-above 10000 and without --timeout, the command waits for up to an hour.`,
+With -o json, a key that expires has its remaining time to live in the field ttl_seconds. If
+--limit is 0 or above 10000, the default timeout is one hour.`,
 		Args: cobra.MaximumNArgs(2),
 	}
 	prefix := prefixFlag(c)

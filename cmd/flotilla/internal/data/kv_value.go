@@ -20,7 +20,7 @@ type valueFile struct {
 
 func valueFileFlag(c *cobra.Command, argument string) *valueFile {
 	v := &valueFile{command: c}
-	c.Flags().StringVar(&v.path, "value-file", "", "take the exact bytes of this file in place of "+argument+"; - is standard input")
+	c.Flags().StringVar(&v.path, "value-file", "", "read "+argument+" from this file, byte for byte; use - for standard input")
 	return v
 }
 

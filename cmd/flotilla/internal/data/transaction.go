@@ -106,7 +106,7 @@ func commitWrite(ctx context.Context, con *command.Console, c *client.Client, f 
 }
 
 func (f *kvFlags) addPrintCommit(c *cobra.Command) {
-	c.Flags().BoolVar(&f.printCommit, "print-commit", false, "print the transaction's commit timestamp, which --at accepts")
+	c.Flags().BoolVar(&f.printCommit, "print-commit", false, "print the commit timestamp, for later use with --at")
 }
 
 // commitJSON is a commit timestamp. Timestamps are strings in JSON, because jq rounds large numbers.

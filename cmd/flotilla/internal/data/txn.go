@@ -11,10 +11,15 @@ func Txn(con *command.Console) *cobra.Command {
 	f := &kvFlags{}
 	c := &cobra.Command{
 		Use:   "txn",
-		Short: "Run a transaction, inspect versions and locks, and end locks",
-		Long:  "Run a transaction, inspect versions and locks, and end locks.\n\nFor a single read or write, use flotilla kv with --txn.\n\n" + notationHelp,
-		Args:  command.Subcommand,
-		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
+		Short: "Run transactions, and inspect and resolve locks",
+		Long: `Run transactions, inspect the versions of a key, and list and resolve locks.
+
+For a single read or write, use flotilla kv with --txn. See docs/use/shell.md for transactions,
+and docs/use/locks.md for locks.
+
+` + notationHelp,
+		Args: command.Subcommand,
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	f.Add(c)
 	c.AddCommand(txnRun(con, f), txnKey(con, f), txnLocks(con, f), txnEnd(con, f))

@@ -33,16 +33,20 @@ func txnEnd(con *command.Console, f *kvFlags) *cobra.Command {
 	var yes, dryRun bool
 	c := &cobra.Command{
 		Use:   "end START",
-		Short: "Force the end of a transaction whose locks do not end by themselves",
-		Long: `Force the end of the transaction that started at the timestamp START, even if its locks have not
-expired. flotilla txn locks and flotilla gc show print that timestamp. This needs an administrator.
+		Short: "Force a stuck transaction to commit or roll back",
+		Long: `Force the transaction with the start timestamp START to end, even if its locks have not expired.
+To find the timestamp, run flotilla txn locks or flotilla gc show. This command requires the
+administrator role.
 
-The command first says what it will commit or roll back. At a terminal it then asks; a script goes on.
-A transaction that has committed is completed, and any other is rolled back. Only an async commit that
-a faulty client has committed on one key and rolled back on another cannot stay atomic: its locks are
-committed, and the command lists the keys that lose their writes.
+The command first prints what it will commit or roll back. At a terminal it then asks for
+confirmation. In a script it continues without asking.
 
-The time-out is five minutes unless --timeout is given. After an error, run the command again.`,
+If the transaction has committed, its remaining locks are committed. Otherwise it is rolled
+back. There is one case in which the result is not atomic: a faulty client has committed one key
+of an async commit and rolled back another. The remaining locks are then committed, and the
+command lists the keys whose writes are lost.
+
+The default timeout is five minutes. After an error, run the command again.`,
 		Example: "  flotilla txn end 468290731528601603 --dry-run\n  flotilla txn end 468290731528601603",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -72,8 +76,8 @@ The time-out is five minutes unless --timeout is given. After an error, run the 
 			return printEnded(con, f, done)
 		},
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask or warn")
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "only say what would be committed or rolled back")
+	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "only print what would be committed or rolled back")
 	return c
 }
 

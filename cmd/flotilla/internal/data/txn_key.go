@@ -37,11 +37,12 @@ func txnKey(con *command.Console, f *kvFlags) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "key KEY",
 		Short: "Show the lock and the versions of a key",
-		Long: `Show the lock, the versions and the rollbacks of a key, the newest first. This changes nothing.
+		Long: `Show the lock, the versions and the rollback records of a key, newest first. The command changes
+nothing.
 
-START identifies a transaction. The --at flag of flotilla kv accepts a COMMIT or a TIME.
-The table shortens long values; -o json has them whole. A store omits the oldest records of a key
-if all together exceed its limit for one response.`,
+The START column identifies the transaction. You can pass a value of the COMMIT or TIME column
+to flotilla kv get --at. The table shortens long values, and -o json prints them in full. If the
+records exceed the size limit of one response, the store omits the oldest ones.`,
 		Example: "  flotilla txn key account/ada",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {

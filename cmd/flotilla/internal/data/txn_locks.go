@@ -29,13 +29,17 @@ func txnLocks(con *command.Console, f *kvFlags) *cobra.Command {
 	q := lockQuery{}
 	c := &cobra.Command{
 		Use:   "locks [FROM [TO]]",
-		Short: "List the transactions that hold locks, and what ends them",
-		Long: `List the transactions that hold locks on the keys from FROM up to TO, the oldest first.
+		Short: "List the transactions that hold locks",
+		Long: `List the transactions that hold locks on the keys from FROM up to TO, oldest first, and explain
+what will release their locks.
 
-Without --resolve this changes nothing. --resolve ends the locks of the listed transactions that are
-no longer alive, as any reader would. Live transactions continue. It goes on after a transaction that
-it cannot end, names it, and exits with 4; flotilla txn end forces the end of such a transaction.
-After a time-out, run it again: it continues with the locks that remain.`,
+The command changes nothing unless you give --resolve. That flag resolves the locks of the
+listed transactions that are no longer alive, as any reader would. Live transactions are not
+affected.
+
+If a transaction cannot be resolved, the command names it, continues with the others, and exits
+with code 4. Use flotilla txn end to force such a transaction to end. After a timeout, run the
+command again to resolve the remaining locks.`,
 		Example: "  flotilla txn locks --older-than 1m\n  flotilla txn locks --older-than 1m --resolve",
 		Args:    cobra.MaximumNArgs(2),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -55,7 +59,7 @@ After a time-out, run it again: it continues with the locks that remain.`,
 	}
 	c.Flags().DurationVar(&q.olderThan, "older-than", 0, "list only transactions that started at least this long ago")
 	c.Flags().IntVar(&q.limit, "limit", 100, "maximum number of transactions to list; 0 lists all")
-	c.Flags().BoolVar(&q.resolve, "resolve", false, "end the locks of the listed transactions that are no longer alive")
+	c.Flags().BoolVar(&q.resolve, "resolve", false, "resolve the locks of the listed transactions that are no longer alive")
 	return c
 }
 

@@ -25,24 +25,26 @@ Each line holds one command:
   expect KEY VALUE          stop with exit code 4 unless the key holds the value
   absent KEY                stop with exit code 4 if the key exists
 
-Reads see one moment of the cluster, and the script's earlier writes. All writes commit together
-after the last line. After a mistake or a failed condition, nothing is written.
+Reads see one snapshot of the cluster, and the script's own earlier writes. All writes commit
+together after the last line. If a line is invalid or a condition fails, nothing is written.
 
-After a conflict the script runs again, and prints only the output of the run that commits. In a
-script that writes, expect and absent also write their key, unchanged, so that they still hold at
-the commit. Keys that the script only reads may change before it commits.
+After a write conflict the script runs again, and only the output of the attempt that commits is
+printed. In a script that writes, expect and absent also rewrite their key unchanged, so that
+the condition still holds at the commit. Keys that the script only reads may change before it
+commits.
 
-A word that begins with # starts a comment. Quote a word that is empty or has spaces: '...' is
-taken as it is, and "..." has Go's escapes, such as \" \\ \n \x00. The prefixes hex:, b64:, esc:
-and text: work as in flotilla kv. A pair in the output is valid after put or expect.
+A word that begins with # starts a comment. Quote a word that is empty or contains spaces. Text
+in single quotes is taken literally. Text in double quotes may use Go's escapes, such as \" \\
+\n and \x00. The prefixes hex:, b64:, esc: and text: work as in flotilla kv. A line of output is
+valid as the arguments of put or expect.
 
-A script is UTF-8, or UTF-16 with a byte order mark.`
+A script is encoded in UTF-8, or in UTF-16 with a byte order mark.`
 
 func txnRun(con *command.Console, f *kvFlags) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run [FILE]",
-		Short: "Run commands from standard input as one transaction",
-		Long:  scriptHelp + " It may have " + txnLimits("commands") + ".",
+		Short: "Run a script as one transaction",
+		Long:  scriptHelp + "\nIt may have at most " + txnLimits("commands") + ".",
 		Example: `  flotilla txn run <<'END'
   expect account/ada 100
   put account/ada 70

@@ -26,16 +26,24 @@ func Cert(con *command.Console) *cobra.Command {
 	f := &certFlags{}
 	c := &cobra.Command{
 		Use:   "cert",
-		Short: "Make, renew and show the certificates of a test or a small cluster",
-		Args:  command.Subcommand,
-		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
+		Short: "Create, renew and show TLS certificates",
+		Long: `Create, renew and show the TLS certificates of a test cluster or a small production cluster.
+
+The commands keep a certificate authority (CA) and its certificates in one directory. They work
+on files only, and do not connect to a cluster. See docs/operate/certificates.md.`,
+		Args: command.Subcommand,
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	c.PersistentFlags().StringVar(&f.dir, "dir", "certs", "directory of the authority and its certificates")
+	c.PersistentFlags().StringVar(&f.dir, "dir", "certs", "directory of the CA and its certificates")
 	f.Format.Add(c)
 	c.AddCommand(certInit(con, f), certAdd(con, f), certRenew(con, f), certShow(con, f), &cobra.Command{
 		Use:   "rotate",
-		Short: "Replace the authority with a new one; every ca.pem trusts both",
-		Args:  cobra.NoArgs,
+		Short: "Replace the certificate authority with a new one",
+		Long: `Replace the certificate authority (CA) with a new one.
+
+Afterwards every ca.pem trusts both the old and the new CA. Copy ca.pem to every process, and
+only then run flotilla cert renew. To finish the rotation, run flotilla cert retire.`,
+		Args: cobra.NoArgs,
 		RunE: f.run(func(d authority.Dir, _ []string) error {
 			if err := d.Rotate(); err != nil {
 				return err
@@ -46,8 +54,12 @@ func Cert(con *command.Console) *cobra.Command {
 		}),
 	}, &cobra.Command{
 		Use:   "retire",
-		Short: "End a rotation: remove the old authority from every ca.pem",
-		Args:  cobra.NoArgs,
+		Short: "Stop trusting the old certificate authority",
+		Long: `Finish a rotation by removing the old certificate authority from every ca.pem.
+
+The command fails if the directory still holds certificates that the old authority has signed.
+Renew those first.`,
+		Args: cobra.NoArgs,
 		RunE: f.run(func(d authority.Dir, _ []string) error {
 			if err := d.Retire(); err != nil {
 				return err
@@ -62,8 +74,10 @@ func Cert(con *command.Console) *cobra.Command {
 func certInit(con *command.Console, f *certFlags) *cobra.Command {
 	return f.withHosts(f.withDays(&cobra.Command{
 		Use:   "init",
-		Short: "Make an authority, and certificates for the roles scheduler, store, client and admin",
-		Args:  cobra.NoArgs,
+		Short: "Create a certificate authority and the first certificates",
+		Long: `Create a certificate authority, and one certificate for each of the roles scheduler, store,
+client and admin.`,
+		Args: cobra.NoArgs,
 		RunE: f.run(func(d authority.Dir, _ []string) error {
 			if err := d.Init(command.SplitList(f.hosts), f.life()); err != nil {
 				return err
@@ -84,8 +98,10 @@ func certAdd(con *command.Console, f *certFlags) *cobra.Command {
 	var role string
 	c := f.withHosts(f.withDays(&cobra.Command{
 		Use:   "add NAME --role ROLE",
-		Short: "Make one more certificate; the cluster accepts it without a change",
-		Args:  cobra.ExactArgs(1),
+		Short: "Create an additional certificate",
+		Long: `Create an additional certificate for a role. The cluster accepts it without any change to its
+configuration.`,
+		Args: cobra.ExactArgs(1),
 		RunE: f.run(func(d authority.Dir, args []string) error {
 			if err := d.Add(args[0], authority.Role(role), command.SplitList(f.hosts), f.life()); err != nil {
 				return err
@@ -97,14 +113,16 @@ func certAdd(con *command.Console, f *certFlags) *cobra.Command {
 			return nil
 		}),
 	}))
-	c.Flags().StringVar(&role, "role", "", "scheduler, store, client or admin")
+	c.Flags().StringVar(&role, "role", "", "role of the certificate: scheduler, store, client or admin")
 	return c
 }
 
 func certRenew(con *command.Console, f *certFlags) *cobra.Command {
 	return f.withDays(&cobra.Command{
 		Use:   "renew [NAME...]",
-		Short: "Replace certificates and their keys, by default all; each keeps its role and hosts",
+		Short: "Renew certificates",
+		Long: `Replace the named certificates and their private keys. Without a name, renew all certificates.
+Each certificate keeps its role and its hosts.`,
 		RunE: f.run(func(d authority.Dir, names []string) (err error) {
 			if len(names) == 0 {
 				if names, err = d.Names(); err != nil {
@@ -126,7 +144,9 @@ func certRenew(con *command.Console, f *certFlags) *cobra.Command {
 func certShow(con *command.Console, f *certFlags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "show [FILE...]",
-		Short: "Show the role, hosts and expiry of the certificates in PEM files, by default of all in --dir",
+		Short: "Show the role, hosts and expiry of certificates",
+		Long: `Show the role, hosts and expiry of the certificates in the given PEM files. Without a file, show
+all certificates in --dir.`,
 		RunE: f.run(func(d authority.Dir, files []string) error {
 			if len(files) > 0 {
 				return printCertificates(con, f, files)
@@ -141,12 +161,12 @@ func certShow(con *command.Console, f *certFlags) *cobra.Command {
 }
 
 func (f *certFlags) withDays(c *cobra.Command) *cobra.Command {
-	c.Flags().IntVar(&f.days, "days", 365, "days of validity")
+	c.Flags().IntVar(&f.days, "days", 365, "number of days for which the certificates are valid")
 	return c
 }
 
 func (f *certFlags) withHosts(c *cobra.Command) *cobra.Command {
-	c.Flags().StringVar(&f.hosts, "hosts", "", "names and addresses at which schedulers and stores are reached, host[,...]; loopback is always included")
+	c.Flags().StringVar(&f.hosts, "hosts", "", "comma-separated host names and IP addresses of the servers; loopback is always included")
 	return c
 }
 

@@ -32,10 +32,10 @@ type fsckFlags struct {
 
 func (f *fsckFlags) add(c *cobra.Command) {
 	flags := c.Flags()
-	flags.StringVar(&f.Dir, "data-dir", "", "the directory of the stopped store")
-	flags.Uint64Var(&f.Region, "region", 0, "show only this region, with the end of its log")
-	flags.IntVar(&f.Tail, "tail", 20, "with --region: number of log entries to show")
-	flags.BoolVar(&f.show, "show-user-data", false, "show the keys that bound the regions")
+	flags.StringVar(&f.Dir, "data-dir", "", "data directory of the stopped store")
+	flags.Uint64Var(&f.Region, "region", 0, "show only this region, and the last entries of its Raft log")
+	flags.IntVar(&f.Tail, "tail", 20, "number of log entries to show with --region")
+	flags.BoolVar(&f.show, "show-user-data", false, "show the start and end keys of the regions")
 }
 
 // Fsck returns the command fsck.
@@ -43,14 +43,14 @@ func Fsck(con *command.Console) *cobra.Command {
 	f := &fsckFlags{}
 	c := &cobra.Command{
 		Use:   "fsck --data-dir DIR",
-		Short: "Check the directory of a stopped store for damage (read-only)",
-		Long: `Check the directory of a stopped store for damage (read-only).
+		Short: "Check the data directory of a stopped store",
+		Long: `Check the data directory of a stopped store for damage. The command changes nothing.
 
-The command checks the store's identity, Raft log and engine, and that they are consistent.
-It reads every record and every row.
+It reads the store's identity, every record of the Raft log and every row of the engine, and
+checks that they are consistent with each other.
 
-The exit code is 0 when the store can start and nothing is lost, 4 when there is damage or
-a store runs in the directory.`,
+The exit code is 0 if the store can start and nothing is lost. It is 4 if the directory is
+damaged, or if a running store uses it. See docs/operate/damage.md.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error { return runFsck(con, f) },
 	}

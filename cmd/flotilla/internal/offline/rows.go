@@ -18,15 +18,15 @@ func Rows(con *command.Console, f *command.Format) *cobra.Command {
 	var o node.FsckOptions
 	c := &cobra.Command{
 		Use:   "rows --data-dir DIR --region ID",
-		Short: "Print the keys and values of a replica on a stopped store (read-only)",
-		Long: `Print the keys and values of a replica on a stopped store (read-only).
+		Short: "Print the keys and values of a stopped store's replica",
+		Long: `Print the keys and values of a replica on a stopped store. The command changes nothing.
 
-The format is the same as for flotilla kv scan. The store must have shut down cleanly:
-if it was killed, start it and stop it again.`,
+The output has the same format as that of flotilla kv scan. The store must have shut down
+cleanly. If it was killed, start it and stop it again first.`,
 		Args: cobra.NoArgs,
 	}
-	c.Flags().StringVar(&o.Dir, "data-dir", "", "the directory of the stopped store")
-	c.Flags().Uint64Var(&o.Region, "region", 0, "id of the region")
+	c.Flags().StringVar(&o.Dir, "data-dir", "", "data directory of the stopped store")
+	c.Flags().Uint64Var(&o.Region, "region", 0, "ID of the region")
 	c.RunE = func(*cobra.Command, []string) error {
 		if o.Dir == "" || o.Region == 0 {
 			return command.Usage(errors.New("give --data-dir and --region"))

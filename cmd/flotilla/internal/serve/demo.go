@@ -28,8 +28,12 @@ func Demo(con *command.Console, b Build) *cobra.Command {
 	d := demonstration{}
 	c := &cobra.Command{
 		Use:   "demo",
-		Short: "Run a temporary cluster of three stores in one process",
-		Args:  cobra.NoArgs,
+		Short: "Run a temporary three-store cluster in one process",
+		Long: `Run a temporary cluster of three stores and a scheduler in one process.
+
+The command writes and reads a few keys, and prints commands that you can try in another
+terminal. Ctrl-C stops the cluster and removes its data. To keep the data, use flotilla dev.`,
+		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("port-offset") {
 				o.PortOffset = o.FreePortOffset()
@@ -40,11 +44,11 @@ func Demo(con *command.Console, b Build) *cobra.Command {
 			return runEmbedded(con, b, o, &logs, func(ctx context.Context, o embedded.Options) error { return runDemo(ctx, con, o, d) })
 		},
 	}
-	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "number to add to every port; if omitted, one at which the ports are free")
-	c.Flags().IntVar(&o.Schedulers, "schedulers", 1, "number of schedulers; with several, the demonstration changes their leader")
-	c.Flags().StringVar(&o.Engine, "engine", "", "badger or pebble")
+	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "number to add to every port (default: an offset at which all ports are free)")
+	c.Flags().IntVar(&o.Schedulers, "schedulers", 1, "number of schedulers; with more than one, the demo also changes their leader")
+	c.Flags().StringVar(&o.Engine, "engine", "", "storage engine: badger or pebble")
 	c.Flags().BoolVar(&d.once, "once", false, "exit after the demonstration")
-	c.Flags().BoolVar(&d.transactions, "txn", false, "show transactions; the cluster then rejects raw requests")
+	c.Flags().BoolVar(&d.transactions, "txn", false, "demonstrate transactions; the cluster then rejects raw requests")
 	logs.add(c)
 	return c
 }

@@ -17,8 +17,12 @@ func Dev(con *command.Console, b Build) *cobra.Command {
 	logs := logFlags{}
 	c := &cobra.Command{
 		Use:   "dev",
-		Short: "Run a persistent cluster in one process; print one JSON line when it is ready",
-		Args:  cobra.NoArgs,
+		Short: "Run a persistent development cluster in one process",
+		Long: `Run a cluster for development and tests in one process, and keep its data in a directory.
+
+When the cluster is ready, the command prints one line of JSON with the addresses of the
+scheduler and the stores. A script can wait for that line.`,
+		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("stores") {
 				o.Stores = 0 // as many as the directory holds
@@ -37,9 +41,9 @@ func Dev(con *command.Console, b Build) *cobra.Command {
 	c.Flags().IntVar(&o.Schedulers, "schedulers", 1, "number of schedulers; if omitted, an existing cluster keeps its number")
 	c.Flags().StringVar(&o.Dir, "data-dir", "flotilla-data", "directory of the cluster; an existing cluster is reopened")
 	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "number to add to every port")
-	c.Flags().StringVar(&o.Engine, "engine", "", "badger or pebble; defaults to the engine of an existing directory")
-	c.Flags().DurationVar(&o.GCLifeTime, "gc-life-time", 0, "how long a replaced version stays readable (default 3h)")
-	new(command.Format).AddLocal(c, "accepted as by other commands; the line is always JSON")
+	c.Flags().StringVar(&o.Engine, "engine", "", "storage engine: badger or pebble; an existing directory keeps its engine")
+	c.Flags().DurationVar(&o.GCLifeTime, "gc-life-time", 0, "how long old versions stay readable before GC deletes them (default 3h)")
+	new(command.Format).AddLocal(c, "ignored, because the output is always JSON")
 	logs.add(c)
 	return c
 }

@@ -21,8 +21,8 @@ type logFlags struct {
 
 func (l *logFlags) add(c *cobra.Command) {
 	l.command, l.config = c, logging.DefaultConfig()
-	c.Flags().StringVar(&l.config.Level, "log-level", "warn", "debug, info, warn or error")
-	c.Flags().StringVar(&l.config.Format, "log-format", "text", "text or json")
+	c.Flags().StringVar(&l.config.Level, "log-level", "warn", "log level: debug, info, warn or error")
+	c.Flags().StringVar(&l.config.Format, "log-format", "text", "log format: text or json")
 	c.Flags().StringVar(&l.config.File.Filename, "log-file", "", "log to this file instead of standard error")
 }
 

@@ -31,11 +31,11 @@ type roleFlags struct {
 
 func (r *roleFlags) add(c *cobra.Command, keys map[string][2]string) {
 	f := c.Flags()
-	f.StringVarP(&r.file, "config", "C", "", "configuration file, TOML")
+	f.StringVarP(&r.file, "config", "C", "", "path of the configuration file (TOML)")
 	f.BoolVar(&r.print, "print-config", false, "print the effective configuration and exit")
 	f.BoolVar(&r.check, "check-config", false, "validate the configuration and exit")
-	r.output.AddLocal(c, "for --print-config and --check-config: table or json")
-	f.StringArrayVar(&r.sets, "set", nil, "set any key, as section.key=value; can be repeated")
+	r.output.AddLocal(c, "output format of --print-config and --check-config: table or json")
+	f.StringArrayVar(&r.sets, "set", nil, "set a configuration key, as section.key=value; can be repeated")
 	r.keys = make(map[string]string)
 	for flag, key := range keys {
 		r.keys[flag] = key[0]

@@ -19,7 +19,14 @@ func Scheduler(con *command.Console, b Build) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "scheduler",
 		Short: "Run a scheduler",
-		Args:  cobra.NoArgs,
+		Long: `Run a scheduler. The scheduler takes the place of TiKV's Placement Driver (PD): it tracks the
+regions and stores, allocates timestamps, and repairs and balances the cluster.
+
+A flag overrides an environment variable, and a variable overrides the configuration file. To
+change the log level of a running process, send POST /config to its status port.
+
+See docs/operate/deploy.md for the setup, and docs/reference/configuration.md for all keys.`,
+		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg := server.DefaultConfig()
 			if done, err := flags.load(c, con, &cfg); done {
@@ -43,12 +50,12 @@ func Scheduler(con *command.Console, b Build) *cobra.Command {
 		"advertise-client-urls": {"advertise-client-urls", "URL that clients and stores connect to"},
 		"peer-urls":             {"peer-urls", "URL to listen on for other members"},
 		"advertise-peer-urls":   {"advertise-peer-urls", "URL that other members connect to"},
-		"initial-cluster":       {"initial-cluster", "all members of a new cluster, name=peer-url,..."},
-		"join":                  {"join", "client URLs of a running cluster to join, URL,...; ignored once this member has data"},
-		"moved-members":         {"moved-members", "new addresses of members that have all moved at once, name=peer-url,..."},
+		"initial-cluster":       {"initial-cluster", "all members of a new cluster, as name=peer-url,..."},
+		"join":                  {"join", "comma-separated client URLs of the cluster to join; ignored once this member has data"},
+		"moved-members":         {"moved-members", "new peer URLs after all members have changed their addresses, as name=peer-url,..."},
 		"status-addr":           {"status-addr", "address for metrics, health checks and profiles"},
-		"recover-cluster-id":    {"recover-cluster-id", "id of the cluster to take over after its scheduler's data is lost; needs an empty data directory"},
-		"log-level":             {"log.level", "debug, info, warn or error; POST /config on the status port changes it while the process runs"},
+		"recover-cluster-id":    {"recover-cluster-id", "ID of a cluster that has lost its scheduler's data; needs an empty data directory"},
+		"log-level":             {"log.level", "log level: debug, info, warn or error"},
 		"log-file":              {"log.file.filename", "log to this file instead of standard error"},
 	})
 	return c

@@ -16,7 +16,14 @@ func Store(con *command.Console, b Build) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "store",
 		Short: "Run a store, or manage the cluster's stores",
-		Args:  command.Subcommand,
+		Long: `Without a subcommand, run a store. A store holds replicas of regions and serves the requests of
+clients, like a TiKV server. The subcommands manage the stores of a running cluster.
+
+A flag overrides an environment variable, and a variable overrides the configuration file. To
+change the log level of a running process, send POST /config to its status port.
+
+See docs/operate/deploy.md for the setup, and docs/reference/configuration.md for all keys.`,
+		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg := node.DefaultConfig()
 			if done, err := flags.load(c, con, &cfg); done {
@@ -40,11 +47,11 @@ func Store(con *command.Console, b Build) *cobra.Command {
 		"addr":           {"server.addr", "address to listen on"},
 		"advertise-addr": {"server.advertise-addr", "address that clients and other stores connect to"},
 		"status-addr":    {"server.status-addr", "address for metrics, health checks and profiles"},
-		"labels":         {"server.labels", "where the store is, as zone=a,rack=b"},
+		"labels":         {"server.labels", "location labels of the store, such as zone=a,rack=b"},
 		"data-dir":       {"storage.data-dir", "data directory, used only by this store"},
-		"engine":         {"storage.engine", "badger or pebble; defaults to the engine of an existing directory"},
-		"scheduler":      {"pd.endpoints", "scheduler addresses, host:port[,...]"},
-		"log-level":      {"log.level", "debug, info, warn or error; POST /config on the status port changes it while the process runs"},
+		"engine":         {"storage.engine", "storage engine: badger or pebble; an existing directory keeps its engine"},
+		"scheduler":      {"pd.endpoints", "scheduler addresses, as host:port[,...]"},
+		"log-level":      {"log.level", "log level: debug, info, warn or error"},
 		"log-file":       {"log.file.filename", "log to this file instead of standard error"},
 	})
 	return c
