@@ -3,6 +3,8 @@ package complaint
 import (
 	"errors"
 	"fmt"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
 )
 
 // Bad describes an invalid setting.
@@ -13,6 +15,9 @@ type Bad struct {
 }
 
 func (e *Bad) Error() string { return e.Of + " config: " + e.Key + ": " + e.Why }
+
+// Code returns "invalid_config".
+func (e *Bad) Code() string { return errcode.InvalidConfig }
 
 // List collects invalid settings.
 type List struct {

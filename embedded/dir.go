@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/docker/go-units"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
@@ -18,6 +19,9 @@ type BadDir struct {
 }
 
 func (e *BadDir) Error() string { return e.Dir + " " + e.Problem }
+
+// Code returns "wrong_data_dir".
+func (e *BadDir) Code() string { return errcode.WrongDataDir }
 
 func missingDir(dir, evidence string) error {
 	return &BadDir{dir, "is missing, but " + evidence + ": restore it, or start a new cluster in another directory"}

@@ -3,6 +3,8 @@ package embedded
 import (
 	"fmt"
 	"net"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
 )
 
 // The fixed ports, before the offset is added. The stores count up from theirs.
@@ -22,6 +24,9 @@ const (
 type PortInUse struct{ Port int }
 
 func (e *PortInUse) Error() string { return fmt.Sprintf("port %d is in use", e.Port) }
+
+// Code returns "port_in_use".
+func (e *PortInUse) Code() string { return errcode.PortInUse }
 
 // FreePortOffset returns the first of 0, 100, ... 3900 at which the fixed ports for the given
 // number of stores are free now. If there is none it returns 0, and Start reports the port in use.

@@ -2,6 +2,8 @@ package engine
 
 import (
 	"errors"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
 )
 
 var (
@@ -30,6 +32,9 @@ type Corrupt struct {
 
 func (e *Corrupt) Error() string { return "engine: corrupt data in " + e.Where + ": " + e.What }
 
+// Code returns "data_damaged".
+func (e *Corrupt) Code() string { return errcode.DataDamaged }
+
 // Locked reports that another process, or this one, already has the directory open.
 type Locked struct {
 	Dir string
@@ -48,6 +53,14 @@ type NoRoom struct {
 }
 
 func (e *NoRoom) Error() string { return "engine: the disk of " + e.Dir + " is full: " + e.Err.Error() }
+
+// Code returns "disk_full".
+func (e *NoRoom) Code() string { return errcode.DiskFull }
+
+// Advice returns what the operator can try.
+func (e *NoRoom) Advice() string {
+	return "free space on that disk or enlarge it, then restart: no acknowledged write is lost"
+}
 
 func (e *NoRoom) Unwrap() error { return e.Err }
 

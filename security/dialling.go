@@ -12,6 +12,8 @@ import (
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
 )
 
 // HandshakeError explains a failed connection to a server: one end rejects the other's
@@ -23,6 +25,14 @@ type HandshakeError struct {
 }
 
 func (e *HandshakeError) Error() string { return e.Server + ": " + e.Why }
+
+// Code returns "certificate_rejected" if Ours is set, and "handshake_failed" otherwise.
+func (e *HandshakeError) Code() string {
+	if e.Ours {
+		return errcode.CertificateRejected
+	}
+	return errcode.HandshakeFailed
+}
 
 // explain returns why a handshake failed, nil if its error says nothing of certificates.
 func (t *TLS) explain(server net.Addr, ours *material, err error) *HandshakeError {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/network"
 )
 
@@ -27,6 +28,7 @@ func (t *TLS) Guard(next http.Handler) http.Handler {
 // forbid rejects a request. why needs no escaping in JSON.
 func forbid(w http.ResponseWriter, why string) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
+	w.Header().Set(errcode.Header, errcode.PermissionDenied)
 	w.WriteHeader(http.StatusForbidden)
 	_, _ = io.WriteString(w, `{"error": "`+why+`"}`+"\n") // or the caller has gone
 }

@@ -23,6 +23,9 @@
 // only if the previous attempt certainly had no effect. After an unknown outcome, the
 // caller decides whether repeating the write is safe.
 //
+// These error types, [ErrClosed], [ErrConflict] and [ErrTooOld] have a method Code() string. It
+// returns a stable name for logs and metrics, which docs/reference/errors.md explains.
+//
 // # Transactions
 //
 // Transactions follow Percolator, as in TiKV. A [Tx] buffers its writes, and the commit uses the

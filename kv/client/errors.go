@@ -3,25 +3,25 @@ package client
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/kv/request"
 )
 
 // ErrClosed is returned by operations on a closed client. The request had no effect.
-var ErrClosed = errors.New("client: closed")
+var ErrClosed = errcode.New(errcode.Canceled, "client: closed")
 
 // ErrConflict means that a transaction could not commit because another one wrote one of
 // its keys, rolled it back after its locks had expired, or kept pushing its commit timestamp.
 // The transaction had no effect.
 // [Client.Update] retries after a conflict, and returns [*Unavailable] with this
 // cause only when its budget is spent.
-var ErrConflict = errors.New("write conflict")
+var ErrConflict = errcode.New(errcode.WriteConflict, "write conflict")
 
 // ErrTooOld matches the [*Refused] of a read or commit whose transaction started before the GC
 // safe point. The stores may have deleted the versions that it needs. A new transaction can succeed.
-var ErrTooOld = errors.New("the transaction " + request.TooOldText)
+var ErrTooOld = errcode.New(errcode.TooOld, "the transaction "+request.TooOldText)
 
 // OutcomeUnknown means that a write was sent but its result is unknown. The write may have
 // taken effect, may do so later, or may never. For a transaction, [Client.Settle] finds out.
@@ -33,6 +33,9 @@ type OutcomeUnknown struct {
 func (e *OutcomeUnknown) Error() string {
 	return fmt.Sprintf("%s: outcome unknown: %v", e.Op, e.Cause)
 }
+
+// Code returns "outcome_unknown".
+func (e *OutcomeUnknown) Code() string { return errcode.OutcomeUnknown }
 
 func (e *OutcomeUnknown) Unwrap() error { return e.Cause }
 
@@ -46,6 +49,9 @@ type Unavailable struct {
 func (e *Unavailable) Error() string {
 	return fmt.Sprintf("%s: not served within %v: %v", e.Op, e.Took.Round(time.Millisecond), e.Cause)
 }
+
+// Code returns "unavailable".
+func (e *Unavailable) Code() string { return errcode.Unavailable }
 
 func (e *Unavailable) Unwrap() error { return e.Cause }
 
@@ -63,6 +69,9 @@ func (e *Canceled) Error() string {
 	return fmt.Sprintf("%s: %v", e.Op, e.Cause)
 }
 
+// Code returns "timeout" if the context's deadline has passed, and "canceled" otherwise.
+func (e *Canceled) Code() string { return errcode.FromContext(e.Cause) }
+
 func (e *Canceled) Unwrap() error { return e.Cause }
 
 // Refused means that a store, the scheduler or the client itself rejected the request.
@@ -74,9 +83,12 @@ type Refused struct {
 
 func (e *Refused) Error() string { return e.Op + ": refused: " + e.Reason }
 
+// Code returns "wrong_data_kind", "too_old" or "rejected".
+func (e *Refused) Code() string { return errcode.FromStoreText(e.Reason) }
+
 // Is reports whether target is [ErrTooOld] and that is the reason.
 func (e *Refused) Is(target error) bool {
-	return target == ErrTooOld && strings.Contains(e.Reason, request.TooOldText)
+	return target == ErrTooOld && e.Code() == errcode.TooOld
 }
 
 // IsOutcomeUnknown reports whether err is or wraps an [*OutcomeUnknown].

@@ -5,6 +5,8 @@ import (
 	"io"
 	"maps"
 	"net/http"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
 )
 
 // ConfigPage returns config, which has the keys of the configuration file, with the keys that
@@ -34,13 +36,19 @@ func configure(o StatusOptions) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var settings map[string]json.RawMessage
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSettingsBytes)).Decode(&settings); err != nil {
-			http.Error(w, `the body must have the form {"section.key": value}: `+err.Error(), http.StatusBadRequest)
+			rejectSettings(w, `the body must have the form {"section.key": value}: `+err.Error())
 			return
 		}
 		if err := o.Configure(settings); err != nil {
-			http.Error(w, err.Error(), http.StatusBadRequest)
+			rejectSettings(w, err.Error())
 			return
 		}
 		_, _ = io.WriteString(w, "ok\n") // the caller has gone
 	}
+}
+
+// rejectSettings responds in plain text, as TiKV does.
+func rejectSettings(w http.ResponseWriter, why string) {
+	w.Header().Set(errcode.Header, errcode.InvalidRequest)
+	http.Error(w, why, http.StatusBadRequest)
 }

@@ -5,6 +5,8 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
 )
 
 // discard gives up the replica of the region that the path names.
@@ -26,6 +28,7 @@ func discard(o StatusOptions) http.HandlerFunc {
 // refuse answers as the scheduler's API does.
 func refuse(w http.ResponseWriter, code int, why string) {
 	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set(errcode.Header, errcode.FromHTTPStatus(code))
 	w.WriteHeader(code)
 	_ = json.NewEncoder(w).Encode(map[string]string{"error": why}) // the caller has gone
 }

@@ -43,7 +43,7 @@ func (h *handler) withMembers(do func(*http.Request, *pdpb.GetMembersResponse) (
 		}
 		shown, err := do(r, list)
 		if refused := new(*admin.Error); errors.As(err, refused) {
-			reply(w, (*refused).StatusCode, *refused)
+			reply(w, (*refused).StatusCode, **refused)
 			return
 		}
 		answer(w, func(any) (any, error) { return shown, err }, nil)

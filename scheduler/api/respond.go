@@ -6,26 +6,32 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
-	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
-	"github.com/flotillakv/flotilla/scheduler/operator"
-	"github.com/flotillakv/flotilla/scheduler/placement"
-	"github.com/flotillakv/flotilla/scheduler/recovery"
-	"github.com/flotillakv/flotilla/scheduler/settings"
 )
 
 const jsonType = "application/json; charset=utf-8"
 
 var errNotLeading = errors.New("not leader")
 
-func reply(w http.ResponseWriter, code int, v any) {
+// reply responds with v as JSON. An admin.Error also gets the header with its code.
+func reply(w http.ResponseWriter, status int, v any) {
+	if rejection, ok := v.(admin.Error); ok {
+		rejection.StatusCode = status
+		w.Header().Set(errcode.Header, rejection.Code())
+	}
 	w.Header().Set("Content-Type", jsonType)
-	w.WriteHeader(code)
+	w.WriteHeader(status)
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
 	_ = enc.Encode(v) // fails only if the client has disconnected
+}
+
+// fail responds with err and the status of its code.
+func fail(w http.ResponseWriter, err error) {
+	reply(w, errcode.HTTPStatus(err), admin.Error{Message: err.Error()})
 }
 
 func refuse(w http.ResponseWriter, err error) {
@@ -65,7 +71,7 @@ func (h *handler) withBoth(w http.ResponseWriter, do func(*cluster.Cluster, *coo
 func answer[C any](w http.ResponseWriter, do func(C) (any, error), c C) {
 	shown, err := do(c)
 	if err != nil {
-		reply(w, statusOf(err), admin.Error{Message: err.Error()})
+		fail(w, err)
 		return
 	}
 	if list, ok := shown.(regionList); ok {
@@ -80,41 +86,13 @@ type bad struct{ why string }
 
 func (e *bad) Error() string { return e.why }
 
+func (e *bad) Code() string { return errcode.InvalidRequest }
+
 // absent means that the requested object does not exist.
 type absent struct{ what string }
 
 func (e *absent) Error() string { return e.what + ": not found" }
 
-func badRequest(format string, args ...any) error { return &bad{fmt.Sprintf(format, args...)} }
+func (e *absent) Code() string { return errcode.NotFound }
 
-// statusOf returns the HTTP status for an error.
-func statusOf(err error) int {
-	var (
-		unread     *bad
-		nothing    *absent
-		noRegion   *coordinator.RegionNotFound
-		noOperator *operator.NotFound
-		noStore    *cluster.StoreNotFound
-		impossible *operator.Impossible
-		busy       *operator.Busy
-		limited    *operator.Limited
-		notFit     *placement.NotFit
-		badStore   *cluster.BadStore
-		badRegion  *cluster.BadRegion
-		removed    *cluster.StoreRemoved
-		refused    *recovery.Refused
-		invalid    *settings.Invalid
-		notSafe    *safepoint.Refused
-	)
-	switch {
-	case errors.As(err, &unread), errors.As(err, &badRegion), errors.As(err, &invalid),
-		errors.As(err, &notSafe) && notSafe.Cause == safepoint.Invalid:
-		return http.StatusBadRequest
-	case errors.As(err, &noRegion), errors.As(err, &noOperator), errors.As(err, &noStore), errors.As(err, &nothing):
-		return http.StatusNotFound
-	case errors.As(err, &impossible), errors.As(err, &busy), errors.As(err, &limited), errors.As(err, &notFit),
-		errors.As(err, &badStore), errors.As(err, &removed), errors.As(err, &refused), notSafe != nil:
-		return http.StatusConflict
-	}
-	return http.StatusServiceUnavailable
-}
+func badRequest(format string, args ...any) error { return &bad{fmt.Sprintf(format, args...)} }

@@ -73,3 +73,16 @@ func TestErrorsKeepTheirStatuses(t *testing.T) {
 		}
 	}
 }
+
+func TestTheCodeIsInAHeaderAndNotInTheBody(t *testing.T) {
+	w := responseTo(&absent{"region 7"})
+	require.Equal(t, "not_found", w.Header().Get("Flotilla-Error-Code"))
+	require.JSONEq(t, `{"error": "region 7: not found"}`, w.Body.String())
+	require.Equal(t, "unavailable", responseTo(&client.OutcomeUnknown{}).Header().Get("Flotilla-Error-Code"))
+
+	for _, allowed := range [][]string{nil, {"POST"}} {
+		w = httptest.NewRecorder()
+		noRoute(w, httptest.NewRequest("GET", "http://localhost/pd/api/v1/none", nil), allowed)
+		require.Equal(t, "no_route", w.Header().Get("Flotilla-Error-Code"))
+	}
+}

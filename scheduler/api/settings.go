@@ -45,7 +45,7 @@ func (h *handler) change(w http.ResponseWriter, r *http.Request, values map[stri
 		err = h.Change(r.Context(), values)
 	}
 	if err != nil {
-		reply(w, statusOf(err), admin.Error{Message: err.Error()})
+		fail(w, err)
 		return
 	}
 	reply(w, http.StatusOK, done)

@@ -7,6 +7,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
 )
 
 // NotBootstrapped means that the cluster has no first region yet, or a recovered one waits
@@ -28,6 +30,9 @@ type ClusterMismatch struct {
 
 func (e *ClusterMismatch) Error() string { return "scheduler: " + e.Why }
 
+// Code returns "cluster_mismatch".
+func (e *ClusterMismatch) Code() string { return errcode.ClusterMismatch }
+
 // StoreRemoved means that the store was removed permanently.
 type StoreRemoved struct{ Why string }
 
@@ -46,6 +51,9 @@ type Refused struct {
 
 func (e *Refused) Error() string { return "scheduler: refused: " + e.Why }
 
+// Code returns "not_a_scheduler" if the server lacks PD's service, and "rejected" otherwise.
+func (e *Refused) Code() string { return errcode.FromSchedulerText(e.Why) }
+
 // Unavailable means that no leader responded in time. Cause is the error of the last
 // attempt. End is the reason the retries stopped: the caller's context, the time limit or
 // Close. It is nil if FailFast stopped them.
@@ -60,6 +68,9 @@ func (e *Unavailable) Error() string {
 	}
 	return fmt.Sprintf("scheduler %s: unavailable: %v", strings.Join(e.Endpoints, ","), e.Cause)
 }
+
+// Code returns "scheduler_unreachable".
+func (e *Unavailable) Code() string { return errcode.SchedulerUnreachable }
 
 func (e *Unavailable) Unwrap() []error {
 	if e.End == nil {

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/security"
@@ -79,6 +80,9 @@ type BadEndpoint struct{ Endpoint string }
 func (e *BadEndpoint) Error() string {
 	return fmt.Sprintf("scheduler: endpoint %q is not host:port", e.Endpoint)
 }
+
+// Code returns "invalid_endpoint".
+func (e *BadEndpoint) Code() string { return errcode.InvalidEndpoint }
 
 // CheckEndpoint returns a *BadEndpoint if New would reject the endpoint.
 func CheckEndpoint(endpoint string) error {

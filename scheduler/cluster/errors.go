@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -21,6 +22,9 @@ func (e *StoreNotFound) Error() string {
 	return fmt.Sprintf("invalid store ID %d, not found", e.Store)
 }
 
+// Code returns "not_found".
+func (e *StoreNotFound) Code() string { return errcode.NotFound }
+
 // NotRegistered means that the store has not registered since the scheduler was recovered.
 // Clients must not treat it as removed.
 type NotRegistered struct{ Store uint64 }
@@ -34,6 +38,9 @@ type StoreRemoved struct{ Store uint64 }
 
 func (e *StoreRemoved) Error() string { return fmt.Sprintf("store %d: is removed", e.Store) }
 
+// Code returns "failed_precondition".
+func (e *StoreRemoved) Code() string { return errcode.FailedPrecondition }
+
 // BadStore means that a request about a store is invalid. Store is 0 if the request has no id.
 type BadStore struct {
 	Store uint64
@@ -41,6 +48,9 @@ type BadStore struct {
 }
 
 func (e *BadStore) Error() string { return about("store", e.Store) + e.Why }
+
+// Code returns "failed_precondition".
+func (e *BadStore) Code() string { return errcode.FailedPrecondition }
 
 // BadKind means that the requested kind of data is neither raw nor transactional.
 type BadKind struct{ Kind kind.Kind }
@@ -56,6 +66,9 @@ type BadRegion struct {
 }
 
 func (e *BadRegion) Error() string { return about("region", e.Region) + e.Why }
+
+// Code returns "invalid_request".
+func (e *BadRegion) Code() string { return errcode.InvalidRequest }
 
 // about returns the prefix of a message, omitting an id of 0.
 func about(what string, id uint64) string {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/placement"
@@ -16,6 +17,9 @@ import (
 type RegionNotFound struct{ Region uint64 }
 
 func (e *RegionNotFound) Error() string { return fmt.Sprintf("region %d: not found", e.Region) }
+
+// Code returns "not_found".
+func (e *RegionNotFound) Code() string { return errcode.NotFound }
 
 // TransferLeader transfers the leadership of a region to a store.
 func (c *Coordinator) TransferLeader(region, store uint64) (operator.Record, error) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
@@ -16,6 +17,9 @@ type NotFit struct {
 }
 
 func (e *NotFit) Error() string { return fmt.Sprintf("store %d %s", e.Store, e.Why) }
+
+// Code returns "failed_precondition".
+func (e *NotFit) Code() string { return errcode.FailedPrecondition }
 
 // fullPercent is the part of its disk that a store must keep free.
 const fullPercent = 5

@@ -9,6 +9,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
@@ -35,6 +36,9 @@ const roundTimeout = 2 * time.Minute
 type Refused struct{ Why string }
 
 func (e *Refused) Error() string { return "recovery refused: " + e.Why }
+
+// Code returns "failed_precondition".
+func (e *Refused) Code() string { return errcode.FailedPrecondition }
 
 // Controller runs one recovery at a time. It is not safe for concurrent use.
 type Controller struct {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/quantity"
 )
 
@@ -56,6 +57,9 @@ const AllStores = 0
 type Invalid struct{ Why string }
 
 func (e *Invalid) Error() string { return e.Why }
+
+// Code returns "invalid_request".
+func (e *Invalid) Code() string { return errcode.InvalidRequest }
 
 func invalid(format string, args ...any) error { return &Invalid{fmt.Sprintf(format, args...)} }
 

@@ -3,6 +3,8 @@ package safepoint
 import (
 	"fmt"
 	"slices"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
 )
 
 // State is all that garbage collection remembers. The zero value is that of a new cluster. The
@@ -34,6 +36,14 @@ type Refused struct {
 }
 
 func (e *Refused) Error() string { return e.Why }
+
+// Code returns "invalid_request" for the cause Invalid, and "failed_precondition" otherwise.
+func (e *Refused) Code() string {
+	if e.Cause == Invalid {
+		return errcode.InvalidRequest
+	}
+	return errcode.FailedPrecondition
+}
 
 // Cause classifies a refusal.
 type Cause uint8
