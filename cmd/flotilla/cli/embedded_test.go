@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/embedded"
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/tests/process"
@@ -47,6 +48,7 @@ func startWith(t *testing.T, o embedded.Options) (*embedded.Cluster, *client.Cli
 
 // The pages of a store's status port.
 func TestStatusPages(t *testing.T) {
+	testlength.SkipIfShort(t)
 	cluster, _, _ := startTestCluster(t, node.Badger)
 	get := func(path string) (int, string) {
 		response, err := http.Get("http://" + cluster.Stores()[0].StatusAddr() + path)

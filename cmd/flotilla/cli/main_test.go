@@ -9,11 +9,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 )
 
 func TestOptionsReachTheCommands(t *testing.T) {
+	testlength.SkipIfShort(t)
 	var created atomic.Int32
 	o := Options{Version: "v9.9.9", NewRaft: func(c raft.Config, s raft.Storage) (peer.Raft, error) {
 		created.Add(1)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -21,12 +22,14 @@ import (
 // directory of `flotilla dev`, made by the commit it is named after; "killed" ones were written
 // until kill -9.
 func TestWhatWasReleasedOpens(t *testing.T) {
+	testlength.SkipIfShort(t)
 	archives, err := filepath.Glob("testdata/released/*/*.tar.gz")
 	require.NoError(t, err)
 	require.Len(t, archives, 6)
 	for _, archive := range archives {
 		name := strings.TrimSuffix(archive, ".tar.gz")
 		t.Run(strings.TrimPrefix(name, "testdata/released/"), func(t *testing.T) {
+			t.Parallel()
 			engine, _, _ := strings.Cut(filepath.Base(archive), "-")
 			o := testOptions(t, engine)
 			require.NoError(t, unpack(archive, o.Dir))

@@ -19,18 +19,50 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files of the scripts")
 
 func TestMain(m *testing.M) {
+	if !testlength.Race {
+		// The scripts mostly wait for elections and heartbeats, so more of them than there are cores
+		// can run at once. The command line is read later, and overrides this.
+		_ = flag.Set("test.parallel", "5")
+	}
 	program := os.Args[0]
 	testscript.Main(m, map[string]func(){"flotilla": func() {
 		os.Args[0] = program // testscript has removed the directory, which the demo prints
 		Main(Options{})
 	}})
+}
+
+// quickScripts run with -short. With the race detector, racedScripts run too: between them they
+// start each kind of server, and end it with a signal.
+var (
+	quickScripts = []string{"compact", "json"}
+	racedScripts = []string{"demo_txn", "lost_scheduler", "region_split_raw", "status"}
+)
+
+// scripts returns the files of the scripts to run.
+func scripts(t *testing.T) (files []string) {
+	if !testing.Short() {
+		files, err := filepath.Glob("testdata/script/*.txtar")
+		require.NoError(t, err)
+		require.NotEmpty(t, files)
+		return files
+	}
+	names := quickScripts
+	if testlength.Race {
+		names = slices.Concat(quickScripts, racedScripts)
+	}
+	for _, name := range names {
+		files = append(files, "testdata/script/"+name+".txtar")
+	}
+	return files
 }
 
 // Every page is a script of commands as a user types them, with the exit code of
@@ -45,7 +77,7 @@ func TestScripts(t *testing.T) {
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
 	}
 	testscript.Run(t, testscript.Params{
-		Dir:                 "testdata/script",
+		Files:               scripts(t),
 		RequireExplicitExec: true,
 		Deadline:            time.Now().Add(8 * time.Minute),
 		UpdateScripts:       *update,
@@ -63,6 +95,9 @@ func TestScripts(t *testing.T) {
 			}
 			e.Setenv("FLOTILLA_SCHEDULER", process.Loopback(process.SchedulerPort+offset))
 			e.Setenv("UNUSED", process.Loopback(process.StorePort+offset+19)) // no script has that many stores
+			// A process under the race detector would otherwise sleep for a second before it exits, and
+			// report a race only if it exits by itself.
+			e.Setenv("GORACE", "atexit_sleep_ms=0 halt_on_error=1")
 			e.Setenv("GOLDEN", golden)
 			return nil
 		},

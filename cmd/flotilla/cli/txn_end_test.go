@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/testcluster"
 )
@@ -195,6 +196,7 @@ func (f faulty) checkAsTiKVClient(start uint64, primary string) *kvrpcpb.CheckTx
 }
 
 func TestExpiredLocksInACycleEnd(t *testing.T) {
+	testlength.SkipIfShort(t)
 	f := startFaulty(t)
 	for name, end := range map[string]func(start uint64){
 		"resolve": func(uint64) { f.run(0, "txn", "locks", "--resolve") },
@@ -230,6 +232,7 @@ func TestAStoreEndsASecondaryLockOnlyAsItsPrimaryKeyDecides(t *testing.T) {
 }
 
 func TestManyLocksAreCountedAndResolved(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	cluster := testcluster.Start(t, testcluster.Stores(1))
 	keys := make([]string, 1500)

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/testcluster"
@@ -122,6 +123,7 @@ func TestAScriptRunsAgainAfterAConflict(t *testing.T) {
 }
 
 func TestAnUnknownOutcomeIsSettled(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	cluster := testcluster.Start(t, testcluster.Stores(1))
 	loseRequest := func(cause error, alsoSettle bool) (context.Context, tappedStream) {
@@ -175,6 +177,7 @@ func numberedKeys(from, to int) (keys []string) {
 }
 
 func TestScansCrossPages(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	keys := numberedKeys(0, 2100)
 	raw, txn := testcluster.Start(t, testcluster.Stores(1)), testcluster.Start(t, testcluster.Stores(1))
@@ -204,6 +207,7 @@ func TestScansCrossPages(t *testing.T) {
 }
 
 func TestARangeBeyondTheLimitIsRemovedInParts(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	tx, err := testcluster.Start(t, testcluster.Stores(1)).Client().Begin(t.Context())
 	require.NoError(t, err)

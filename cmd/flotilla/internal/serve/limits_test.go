@@ -18,6 +18,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
@@ -260,6 +261,7 @@ func TestNewerKeysAreListed(t *testing.T) {
 
 // What --check-config calls good starts: with all keys at their least, and at their most.
 func TestRolesStartAtTheirLimits(t *testing.T) {
+	testlength.SkipIfShort(t)
 	for end, limit := range map[string]func(limits) string{"least": func(l limits) string { return l.least }, "most": func(l limits) string { return l.most }} {
 		var sched server.Config
 		t.Run("scheduler/"+end, func(t *testing.T) {
