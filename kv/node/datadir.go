@@ -11,6 +11,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/datadir"
+	"github.com/flotillakv/flotilla/internal/errcode"
 )
 
 // The names in a data directory.
@@ -36,12 +37,26 @@ func (e *OtherCluster) Error() string {
 	return fmt.Sprintf("data directory %s: belongs to cluster %d, the scheduler is of cluster %d", e.Dir, e.Ours, e.Scheduler)
 }
 
+// Code returns "cluster_mismatch".
+func (e *OtherCluster) Code() string { return errcode.ClusterMismatch }
+
+// Advice returns what the operator can try.
+func (e *OtherCluster) Advice() string {
+	return "check --scheduler, or choose another --data-dir"
+}
+
 // OtherEngine means that the directory was made with another engine.
 type OtherEngine struct{ Dir, Made, Asked string }
 
 func (e *OtherEngine) Error() string {
 	return fmt.Sprintf("data directory %s: made with engine %s, not %s", e.Dir, e.Made, e.Asked)
 }
+
+// Code returns "wrong_data_dir".
+func (e *OtherEngine) Code() string { return errcode.WrongDataDir }
+
+// Advice returns what the operator can try.
+func (e *OtherEngine) Advice() string { return "--engine " + e.Made }
 
 // dataDir is the data directory of a store.
 type dataDir struct {

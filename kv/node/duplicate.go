@@ -9,6 +9,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/errcode"
 )
 
 // A lock keeps a second process from a data directory, but not from a copy of it: two
@@ -24,6 +25,14 @@ type RunsAlready struct {
 
 func (e *RunsAlready) Error() string {
 	return fmt.Sprintf("data directory %s: store %d runs already, at %s; one of the two directories is a copy", e.Dir, e.Store, e.Addr)
+}
+
+// Code returns "already_in_use".
+func (e *RunsAlready) Code() string { return errcode.AlreadyInUse }
+
+// Advice returns what the operator can try.
+func (e *RunsAlready) Advice() string {
+	return "stop that process, or start a new store with an empty --data-dir"
 }
 
 const (

@@ -11,6 +11,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/scheduler/client"
@@ -46,12 +47,30 @@ func (e *AddressTaken) Error() string {
 	return fmt.Sprintf("address %s: store %d answers there, this is store %d", e.Addr, e.Store, e.Ours)
 }
 
+// Code returns "already_in_use".
+func (e *AddressTaken) Code() string { return errcode.AlreadyInUse }
+
+// Advice returns what the operator can try.
+func (e *AddressTaken) Advice() string {
+	if e.Ours != 0 {
+		return "an --addr or --advertise-addr that leads to this store"
+	}
+	return fmt.Sprintf("if the disk of store %d is lost, flotilla store remove %[1]d, and restart this store; "+
+		"otherwise restore its directory, or choose another --addr", e.Store)
+}
+
 // Removed means that the store was removed from its cluster.
 type Removed struct{ Store uint64 }
 
 func (e *Removed) Error() string {
 	return fmt.Sprintf("store %d: was removed from its cluster", e.Store)
 }
+
+// Code returns "not_a_member".
+func (e *Removed) Code() string { return errcode.NotAMember }
+
+// Advice returns what the operator can try.
+func (e *Removed) Advice() string { return "start a new store in an empty --data-dir" }
 
 const (
 	pollFirst       = 20 * time.Millisecond

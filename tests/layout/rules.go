@@ -91,7 +91,7 @@ var layers = []layer{
 	{"kv/server", []string{"internal/errcode", "probe", "proto/reflection", "kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/traffic", "raftstore/transport",
 		"env", "security", "proto/codec", "proto/decided", "internal/scanttl", "proto/unknown"}},
 	{"kv/client", []string{"internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/decided", "internal/scanttl", "proto/unknown"}},
-	{"kv/node", []string{"internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
+	{"kv/node", []string{"internal/errcode", "internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
 
 	// Where data should live.
 	{"scheduler/storage", []string{"internal/errcode"}},
