@@ -32,9 +32,6 @@ type Corrupt struct {
 
 func (e *Corrupt) Error() string { return "engine: corrupt data in " + e.Where + ": " + e.What }
 
-// Code returns "data_damaged".
-func (e *Corrupt) Code() string { return errcode.DataDamaged }
-
 // Locked reports that another process, or this one, already has the directory open.
 type Locked struct {
 	Dir string

@@ -94,7 +94,7 @@ var layers = []layer{
 	{"kv/node", []string{"internal/errcode", "internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
 
 	// Where data should live.
-	{"scheduler/storage", []string{"internal/errcode"}},
+	{"scheduler/storage", nil},
 	{"scheduler/election", []string{"scheduler/storage", "env"}},
 	{"scheduler/id", []string{"scheduler/storage"}},
 	{"scheduler/tso", []string{"scheduler/storage", "env"}},
