@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/pelletier/go-toml/v2"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
 )
 
 // Error is an invalid setting and its origin.
@@ -18,6 +20,9 @@ type Error struct {
 }
 
 func (e *Error) Error() string { return e.Where + ": " + e.What }
+
+// Code returns "invalid_config".
+func (e *Error) Code() string { return errcode.InvalidConfig }
 
 // Errors lists all errors in the order of the layers. It prints one per line.
 type Errors []error
