@@ -99,7 +99,7 @@ func (n *Node) drain(ctx context.Context, leaving []uint64) error {
 		if err := n.store.Drain(ctx); err != nil {
 			return fmt.Errorf("drain writes: %w", err)
 		}
-		if _, err := n.admission.learn(); err != nil { // the next start may be without a scheduler
+		if _, err := n.kind.Learn(); err != nil { // the next start may be without a scheduler
 			return err
 		}
 	}

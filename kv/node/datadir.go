@@ -12,6 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/feature"
 )
 
 // The names in a data directory.
@@ -130,7 +131,7 @@ func (d *dataDir) examine(engine string) error {
 	var newer newerFormat
 	switch {
 	case errors.As(err, &newer):
-		return &datadir.Newer{Dir: d.Path(), Format: int(newer), Known: formatVersion}
+		return &datadir.Newer{Dir: d.Path(), Format: int(newer), Known: feature.NewestFormat}
 	case err != nil:
 		return d.Damagedf("%s: %v", identFile, err)
 	case engine != "" && found.engine != engine:

@@ -33,8 +33,8 @@ func TestIdentIsPinned(t *testing.T) {
 
 func FuzzDecodeIdent(f *testing.F) {
 	f.Add(sample.encode())
-	f.Add(ident{1, 2, Pebble, kind.Undecided, false}.encode())
-	f.Add(ident{1, 2, Pebble, kind.Raw, true}.encode())
+	f.Add(ident{1, 2, Pebble, kind.Undecided, 0}.encode())
+	f.Add(ident{1, 2, Pebble, kind.Raw, 2}.encode())
 	f.Fuzz(func(t *testing.T, text []byte) {
 		if i, err := decodeIdent(text); err == nil {
 			require.Equal(t, string(text), string(i.encode()))
@@ -97,7 +97,7 @@ func TestRefusedDirectoryIsUntouched(t *testing.T) {
 	}{
 		"other engine": {func(t *testing.T, dir string) {
 			rewrite(t, dir, func(s string) string {
-				return string(ident{sample.cluster, sample.store, "pebble", kind.Raw, false}.encode())
+				return string(ident{sample.cluster, sample.store, "pebble", kind.Raw, 0}.encode())
 			})
 		}, new(*OtherEngine)},
 		"newer format": {func(t *testing.T, dir string) {

@@ -15,5 +15,8 @@
 // first storage failure ends the node: Done yields it at once, and nothing is
 // acknowledged after it.
 //
+// The protocols that a store follows with the scheduler and with other stores are packages below
+// kv/internal, which this one connects: firstregion, datakind, level, destroyrange and resolvelock.
+//
 // The package reads no flags and makes no logger; cmd does.
 package node

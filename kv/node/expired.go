@@ -12,8 +12,9 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/gc"
+	"github.com/flotillakv/flotilla/kv/internal/datakind"
 	"github.com/flotillakv/flotilla/kv/raw"
-	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -26,13 +27,14 @@ func (n *Node) followExpiries() engine.Engine {
 // expiredValues is the gc.Sweeper of expired raw values. Its times are Unix seconds. raw.Expiries
 // knows better than the collector's notes which regions are due, so it leaves those notes empty.
 type expiredValues struct {
-	node    *Node
+	kind    *datakind.Guard
+	store   *raftstore.Store
 	sweeper raw.Sweeper
 	led     map[uint64]*metapb.Region // as of the last Point
 }
 
 func (n *Node) expiredValues() *expiredValues {
-	return &expiredValues{node: n, sweeper: raw.Sweeper{
+	return &expiredValues{kind: n.kind, store: n.store, sweeper: raw.Sweeper{
 		Backend: replicated.New(n.store, env.Real()), Engine: n.engine, Expiries: n.expiries, Env: cmp.Or(n.host.Clock, env.Real()),
 		ClusterTime: func(ctx context.Context) (time.Time, error) {
 			physical, _, err := n.scheduler.GetTS(ctx)
@@ -46,12 +48,12 @@ func (*expiredValues) Name() string { return "expired" }
 
 // Point implements gc.Sweeper.
 func (e *expiredValues) Point(ctx context.Context) (uint64, error) {
-	if e.node.admission.check(kind.Transactional) == nil {
+	if e.kind.Transactional() {
 		return 0, nil
 	}
 	e.led = make(map[uint64]*metapb.Region)
 	var led []*metapb.Region
-	for r := range e.node.store.Led() {
+	for r := range e.store.Led() {
 		e.led[r.Id], led = r, append(led, r)
 	}
 	return e.sweeper.Point(ctx, led)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
@@ -29,7 +30,6 @@ func (c *cluster) rawKeys() (all [][]string) {
 }
 
 func TestExpiredValuesLeaveEveryReplica(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t)
 	c.awaitReady()
 	c.closeStores()
@@ -51,12 +51,11 @@ func TestExpiredValuesLeaveEveryReplica(t *testing.T) {
 
 // The snapshot follows an announcement of the level, and its receiver has seen no put of the value.
 func TestExpiredValueThatCameInASnapshot(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t)
 	c.awaitReady()
 	require.NoError(t, c.client().PutTTL(t.Context(), []byte("brief"), []byte("v"), time.Second))
 	for _, n := range c.nodes {
-		require.Eventually(t, n.upgraded, patience, time.Millisecond)
+		require.Eventually(t, n.needs(feature.GarbageCollection), patience, time.Millisecond)
 	}
 	config := newConfig(t, c.server.Addr())
 	config.GC.Poll = quantity.Duration(20 * time.Millisecond) // the others look much later

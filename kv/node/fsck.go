@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
 	"github.com/flotillakv/flotilla/engine/pebbledb"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/raftstore/fsck"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/snap"
@@ -105,7 +106,7 @@ func readIdentity(dir string, r *fsck.Report) error {
 	var newer newerFormat
 	switch {
 	case errors.As(err, &newer):
-		return &datadir.Newer{Dir: dir, Format: int(newer), Known: formatVersion}
+		return &datadir.Newer{Dir: dir, Format: int(newer), Known: feature.NewestFormat}
 	case err != nil:
 		r.Engine = guessEngine(filepath.Join(dir, engineDir))
 		r.Damaged(fsck.Finding{Where: identFile, What: err.Error(),

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/kv/gc"
-	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -41,7 +41,7 @@ func (n *Node) collect() {
 			n.expiredValues(),
 		},
 		Regions:  n.replicas,
-		Upgraded: n.upgraded,
+		Upgraded: n.needs(feature.GarbageCollection),
 		Rate:     func() int { return n.settings.inForce().GC.Rate },
 		Poll:     time.Duration(n.config.GC.Poll),
 		Logger:   n.log,
@@ -51,7 +51,7 @@ func (n *Node) collect() {
 
 // collectPoint returns the time up to which versions may be deleted; 0 in a cluster without any.
 func (n *Node) collectPoint(ctx context.Context) (uint64, error) {
-	if n.admission.check(kind.Transactional) != nil {
+	if !n.kind.Transactional() {
 		return 0, nil
 	}
 	return n.scheduler.CollectPoint(ctx)

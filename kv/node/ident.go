@@ -6,16 +6,15 @@ import (
 
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
-// The layouts of a data directory. A release refuses a directory that may hold data that it does
-// not know.
+// The formats of a data directory without a recorded feature level. The later ones follow from the
+// level. A release refuses a directory that may hold data that it does not know.
 const (
-	formatRaw      = 1
-	formatKinds    = 2              // transactions
-	formatUpgraded = 3              // feature level 2
-	formatVersion  = formatUpgraded // the newest
+	formatRaw   = 1
+	formatKinds = 2 // transactions
 )
 
 // ident identifies the owner of a data directory. FORMAT.md describes its file.
@@ -23,7 +22,7 @@ type ident struct {
 	cluster, store uint64
 	engine         string
 	kind           kind.Kind // of the data that may be here
-	upgraded       bool      // feature level 2 is in force
+	level          uint64    // the feature level in force; 0 below feature.FirstRecorded
 }
 
 const (
@@ -35,8 +34,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func (i ident) format() int {
 	switch {
-	case i.upgraded:
-		return formatUpgraded
+	case i.level != 0:
+		return feature.Format(i.level)
 	case i.kind == kind.Raw:
 		return formatRaw
 	}
@@ -61,10 +60,10 @@ func decodeIdent(text []byte) (i ident, err error) {
 	if _, err := fmt.Sscanf(string(text), identTitle, &format); err != nil || format < 1 {
 		return i, errors.New("its first line is not that of a store")
 	}
-	if format > formatVersion {
+	if format > feature.NewestFormat {
 		return i, newerFormat(format)
 	}
-	i.kind, i.upgraded = kind.Raw, format == formatUpgraded
+	i.kind, i.level = kind.Raw, feature.OfFormat(format)
 	layout, fields := identTitle+"cluster %d\nstore %d\nengine %s\n", []any{&format, &i.cluster, &i.store, &i.engine}
 	if format != formatRaw {
 		layout, fields = layout+identKind, append(fields, &i.kind)

@@ -1,35 +1,18 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/proto/kind"
-	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
-
-// How a store joins a cluster and the cluster gets its first region. There is no
-// time at which data has one copy:
-//
-//  1. A new store takes an id and writes it down durably (identify).
-//  2. It registers; the scheduler takes stores before there is any region.
-//  3. When as many stores have registered as a region has replicas, the one with
-//     the smallest id makes the first region, with a peer on each of them, and
-//     asks the scheduler to accept it. One such request wins.
-//  4. Each store that the accepted region names makes its peer of it, from the
-//     same initial state. The winner's peer stands for election at once.
-//
-// Any step may be repeated after a crash: ids are allocated again, registering and
-// making the peer are idempotent, and step 4 reads the region from the scheduler.
 
 // AddressTaken means that another store has this store's address. If the directory is empty,
 // that is most likely this store before it lost its directory, and must be removed first.
@@ -72,11 +55,8 @@ func (e *Removed) Code() string { return errcode.NotAMember }
 // Advice returns what the operator can try.
 func (e *Removed) Advice() string { return "start a new store in an empty --data-dir" }
 
-const (
-	pollFirst       = 20 * time.Millisecond
-	pollLast        = time.Second
-	waitLogInterval = 10 * time.Second // between two log lines of a waiting store
-)
+// retryPause separates two attempts to register or to join.
+const retryPause = time.Second
 
 // identify returns the store's identity. For a new store it allocates and persists one.
 func identify(ctx context.Context, s Scheduler, d *dataDir, engine, addr string) (ident, error) {
@@ -100,7 +80,10 @@ func identify(ctx context.Context, s Scheduler, d *dataDir, engine, addr string)
 	if err != nil {
 		return ident{}, errors.WithMessage(err, "allocate a store id")
 	}
-	fresh := ident{cluster: s.ClusterID(), store: id, engine: engine, kind: kind.Raw, upgraded: kind.InForce(cluster.XXX_unrecognized) >= kind.Level}
+	fresh := ident{cluster: s.ClusterID(), store: id, engine: engine, kind: kind.Raw}
+	if level := kind.InForce(cluster.XXX_unrecognized); level >= feature.FirstRecorded {
+		fresh.level = min(level, feature.Newest) // the scheduler will reject a store below the level
+	}
 	if k := kind.Of(cluster.XXX_unrecognized); k.Valid() { // older schedulers have raw clusters
 		fresh.kind = k
 	}
@@ -134,122 +117,4 @@ func register(ctx context.Context, s Scheduler, a *addresses, self *metapb.Store
 func mustNotRun(err error) bool {
 	return errors.As(err, new(*OtherCluster)) || errors.As(err, new(*AddressTaken)) || errors.As(err, new(*RunsAlready)) || errors.As(err, new(*Removed)) ||
 		errors.As(err, new(*OldDisk))
-}
-
-// joiner bootstraps the first region.
-type joiner struct {
-	scheduler Scheduler
-	self      *metapb.Store
-	bootstrap func(r *metapb.Region, campaign bool) error // of the store
-	sleep     func(context.Context, time.Duration) error
-	log       *slog.Logger // nil: silent
-
-	waiting string // the reason for waiting, as of the last try
-}
-
-// join returns when the cluster has its first region and this store has created its initial
-// replica, if it gets one.
-func (j *joiner) join(ctx context.Context) error {
-	silent := time.Duration(0)
-	for pause := pollFirst; ; pause = min(pause*5/4, pollLast) {
-		done, err := j.try(ctx)
-		if done || err != nil {
-			return err
-		}
-		if err := j.sleep(ctx, pause); err != nil {
-			return err
-		}
-		if silent += pause; silent >= waitLogInterval && j.log != nil {
-			j.log.Info("waiting for the first region", "waits_for", j.waiting)
-			silent = 0
-		}
-	}
-}
-
-func (j *joiner) try(ctx context.Context) (done bool, err error) {
-	bootstrapped, err := j.scheduler.IsBootstrapped(ctx)
-	if err != nil {
-		return false, err
-	}
-	won := false
-	if !bootstrapped {
-		if won, err = j.proposeRegion(ctx); err != nil || !won {
-			return false, err
-		}
-	}
-	return j.createPeer(ctx, won)
-}
-
-// proposeRegion proposes the first region if this store has the smallest id, and reports whether
-// the scheduler accepted it. Losing to another store is no error.
-func (j *joiner) proposeRegion(ctx context.Context) (won bool, err error) {
-	members, err := j.founders(ctx)
-	if err != nil || len(members) == 0 {
-		return false, err
-	}
-	if members[0] != j.self.Id {
-		j.waiting = fmt.Sprintf("store %d, which has the smallest id, to make the region", members[0])
-		return false, nil
-	}
-	first, err := j.scheduler.AllocID(ctx, uint32(len(members))+1)
-	if err != nil {
-		return false, err
-	}
-	r := &metapb.Region{Id: first, RegionEpoch: &metapb.RegionEpoch{ConfVer: 1, Version: 1}}
-	for i, store := range members {
-		r.Peers = append(r.Peers, &metapb.Peer{Id: first + 1 + uint64(i), StoreId: store})
-	}
-	err = j.scheduler.Bootstrap(ctx, j.self, r)
-	var already *client.AlreadyBootstrapped
-	if errors.As(err, &already) {
-		return false, nil
-	}
-	return err == nil, err
-}
-
-// founders returns the sorted ids of the stores for the first region, none while too few have
-// registered. The scheduler accepts heartbeats only after that region exists, so a founder may
-// be dead unnoticed. If it has the smallest id, the others wait and log it; otherwise the region
-// starts with a replica down.
-func (j *joiner) founders(ctx context.Context) ([]uint64, error) {
-	cluster, err := j.scheduler.GetClusterConfig(ctx)
-	if err != nil {
-		return nil, err
-	}
-	stores, err := j.scheduler.GetAllStores(ctx)
-	if err != nil {
-		return nil, err
-	}
-	replicas := max(1, int(cluster.GetMaxPeerCount()))
-	var ids []uint64
-	for _, s := range stores {
-		if s.State == metapb.StoreState_Up {
-			ids = append(ids, s.Id)
-		}
-	}
-	slices.SortFunc(ids, cmp.Compare)
-	if len(ids) < replicas {
-		j.waiting = fmt.Sprintf("%d stores to register; there are %d: %v", replicas, len(ids), ids)
-		return nil, nil
-	}
-	return ids[:replicas], nil
-}
-
-// createPeer creates this store's peer of the first region, if that still has its initial epoch.
-// Otherwise the peer is not created from the initial state: the region's leader sends the data.
-func (j *joiner) createPeer(ctx context.Context, campaign bool) (done bool, err error) {
-	found, err := j.scheduler.GetRegion(ctx, nil)
-	var not *client.NotBootstrapped
-	if errors.As(err, &not) || err == nil && found == nil {
-		j.waiting = "the scheduler to show the region it has accepted"
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	r := found.Meta
-	if region.EpochOf(r) != (region.Epoch{ConfVer: 1, Version: 1}) || region.PeerOn(r, j.self.Id) == nil {
-		return true, nil
-	}
-	return true, j.bootstrap(r, campaign)
 }

@@ -1,8 +1,9 @@
 package node
 
 import (
+	"bytes"
 	"context"
-	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/flotillakv/flotilla/engine/memdb"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/raftstore/transport"
@@ -29,20 +31,15 @@ import (
 type fakeScheduler struct {
 	Scheduler
 
-	mu       sync.Mutex
-	cluster  uint64
-	replicas uint32
-	nextID   uint64
-	stores   []*metapb.Store
-	beats    []*pdpb.StoreStats
-	first    *metapb.Region
-	asked    int   // Bootstrap calls
-	foreign  error // what a client says that has found another cluster's
-	lose     error // the next Bootstrap is done, but its answer is lost
+	mu      sync.Mutex
+	cluster uint64
+	nextID  uint64
+	stores  []*metapb.Store
+	beats   []*pdpb.StoreStats
+	foreign error // what a client says that has found another cluster's
 
-	kind      kind.Kind // of the cluster; empty: the scheduler's release has none
-	questions int       // DecideKind calls
-	away      error     // what they answer
+	kind  kind.Kind // of the cluster; empty: the scheduler's release has none
+	level uint64    // in force
 }
 
 func (s *fakeScheduler) ClusterID() uint64 { return s.cluster }
@@ -53,25 +50,6 @@ func (s *fakeScheduler) AllocID(_ context.Context, count uint32) (uint64, error)
 	first := s.nextID + 1
 	s.nextID += uint64(count)
 	return first, nil
-}
-
-func (s *fakeScheduler) IsBootstrapped(context.Context) (bool, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.first != nil, nil
-}
-
-func (s *fakeScheduler) Bootstrap(_ context.Context, _ *metapb.Store, r *metapb.Region) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.asked++
-	if s.first != nil {
-		return &client.AlreadyBootstrapped{}
-	}
-	s.first = r
-	lost := s.lose
-	s.lose = nil
-	return lost
 }
 
 func (s *fakeScheduler) PutStore(_ context.Context, m *metapb.Store) error {
@@ -106,17 +84,16 @@ func (s *fakeScheduler) GetAllStores(context.Context) ([]*metapb.Store, error) {
 }
 
 func (s *fakeScheduler) GetClusterConfig(context.Context) (*metapb.Cluster, error) {
-	return &metapb.Cluster{Id: s.cluster, MaxPeerCount: s.replicas, XXX_unrecognized: kind.Append(nil, s.kind)}, nil
+	return &metapb.Cluster{Id: s.cluster, XXX_unrecognized: kind.AppendInForce(kind.Append(nil, s.kind), s.level)}, nil
 }
 
 func (s *fakeScheduler) DecideKind(_ context.Context, wanted kind.Kind) (kind.Kind, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.questions++
-	if s.kind == kind.Undecided && s.away == nil {
+	if s.kind == kind.Undecided {
 		s.kind = wanted
 	}
-	return s.kind, s.away
+	return s.kind, nil
 }
 
 func (s *fakeScheduler) StoreHeartbeat(_ context.Context, stats *pdpb.StoreStats, _ *pdpb.StoreReport) (*pdpb.StoreHeartbeatResponse, error) {
@@ -124,127 +101,6 @@ func (s *fakeScheduler) StoreHeartbeat(_ context.Context, stats *pdpb.StoreStats
 	defer s.mu.Unlock()
 	s.beats = append(s.beats, stats)
 	return &pdpb.StoreHeartbeatResponse{}, nil
-}
-
-func (s *fakeScheduler) GetRegion(context.Context, []byte) (*client.Region, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.first == nil {
-		return nil, &client.NotBootstrapped{}
-	}
-	return &client.Region{Meta: s.first}, nil
-}
-
-// made records what a store was told to make.
-type made struct {
-	region   *metapb.Region
-	campaign bool
-	count    int
-}
-
-func newJoiner(s Scheduler, id uint64, m *made) *joiner {
-	return &joiner{
-		scheduler: s,
-		self:      &metapb.Store{Id: id},
-		bootstrap: func(r *metapb.Region, campaign bool) error {
-			m.region, m.campaign, m.count = r, campaign, m.count+1
-			return nil
-		},
-		sleep: func(ctx context.Context, _ time.Duration) error { return ctx.Err() },
-	}
-}
-
-func registered(s *fakeScheduler, ids ...uint64) {
-	for _, id := range ids {
-		s.stores = append(s.stores, &metapb.Store{Id: id, Address: "s"})
-	}
-}
-
-// Nobody asks for the first region before all its stores are there; then the one
-// with the smallest id does, every store it names makes it, and only the founder
-// campaigns.
-func TestFirstRegionIsBornWithAllItsReplicas(t *testing.T) {
-	ctx := t.Context()
-	s := &fakeScheduler{replicas: 3, nextID: 100}
-	makes := map[uint64]*made{4: {}, 2: {}, 9: {}, 7: {}}
-	registered(s, 9, 4)
-	for id, m := range makes {
-		done, err := newJoiner(s, id, m).try(ctx)
-		require.NoError(t, err)
-		require.False(t, done)
-	}
-	require.Zero(t, s.asked)
-
-	registered(s, 2, 7)
-	for _, id := range []uint64{9, 7, 4} { // not up to them
-		done, err := newJoiner(s, id, makes[id]).try(ctx)
-		require.NoError(t, err)
-		require.False(t, done)
-	}
-	require.Zero(t, s.asked)
-	for _, id := range []uint64{2, 9, 7, 4} {
-		done, err := newJoiner(s, id, makes[id]).try(ctx)
-		require.NoError(t, err)
-		require.True(t, done)
-	}
-	require.Equal(t, 1, s.asked)
-	require.Len(t, s.first.Peers, 3)
-	for _, id := range []uint64{2, 4, 7} {
-		require.Equal(t, s.first, makes[id].region)
-		require.Equal(t, id == 2, makes[id].campaign)
-	}
-	require.Zero(t, makes[9].count, "store 9 is not one of the three")
-	seen := map[uint64]bool{s.first.Id: true}
-	for _, p := range s.first.Peers {
-		require.False(t, seen[p.Id], "ids are not reused")
-		seen[p.Id] = true
-	}
-}
-
-// The founder crashes after its request, or loses the answer: the region is made
-// all the same, by everybody.
-func TestLostBootstrapAnswer(t *testing.T) {
-	s := &fakeScheduler{replicas: 1, lose: errors.New("connection lost")}
-	registered(s, 1)
-	m := &made{}
-	j := newJoiner(s, 1, m)
-	_, err := j.try(t.Context())
-	require.Error(t, err)
-	require.NoError(t, j.join(t.Context()))
-	require.Equal(t, s.first, m.region)
-	require.Equal(t, 1, s.asked)
-}
-
-func TestTwoFoundersOneRegion(t *testing.T) {
-	s := &fakeScheduler{replicas: 1}
-	registered(s, 1)
-	s.first = &metapb.Region{Id: 50, RegionEpoch: &metapb.RegionEpoch{ConfVer: 1, Version: 1}, Peers: []*metapb.Peer{{Id: 51, StoreId: 1}}}
-	m := &made{}
-	j := newJoiner(s, 1, m)
-	won, err := j.proposeRegion(t.Context())
-	require.NoError(t, err)
-	require.False(t, won)
-	require.NoError(t, j.join(t.Context()))
-	require.Equal(t, uint64(50), m.region.Id)
-	require.False(t, m.campaign)
-}
-
-// A region that has changed since it was born cannot be made from its initial
-// state.
-func TestChangedRegionIsNotMade(t *testing.T) {
-	s := &fakeScheduler{replicas: 1}
-	registered(s, 1)
-	s.first = &metapb.Region{Id: 50, RegionEpoch: &metapb.RegionEpoch{ConfVer: 1, Version: 2}, Peers: []*metapb.Peer{{Id: 51, StoreId: 1}}}
-	m := &made{}
-	require.NoError(t, newJoiner(s, 1, m).join(t.Context()))
-	require.Zero(t, m.count)
-}
-
-func TestJoinEndsWithItsContext(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	s := &fakeScheduler{replicas: 3}
-	require.ErrorIs(t, newJoiner(s, 1, &made{}).join(ctx), context.Canceled)
 }
 
 func openNew(t *testing.T) *dataDir {
@@ -265,6 +121,20 @@ func TestNewStoreGetsAnIDOnce(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, first, again)
 	require.Equal(t, uint64(4), s.nextID)
+}
+
+// A release without kinds, and one with them, made these clusters.
+func TestNewStoreTakesTheClustersKind(t *testing.T) {
+	for cluster, want := range map[kind.Kind]kind.Kind{
+		"": kind.Raw, kind.Raw: kind.Raw, kind.Undecided: kind.Undecided, kind.Transactional: kind.Transactional,
+	} {
+		t.Run(fmt.Sprintf("%q", cluster), func(t *testing.T) {
+			d := openNew(t)
+			i, err := identify(t.Context(), &fakeScheduler{cluster: 77, kind: cluster}, d, Badger, "here:1")
+			require.NoError(t, err)
+			require.Equal(t, want, i.kind)
+		})
+	}
 }
 
 func TestForeignSurroundingsAreRefused(t *testing.T) {
@@ -361,7 +231,8 @@ func newNode(t *testing.T, s Scheduler) *Node {
 	require.NoError(t, err)
 	silent := slog.New(slog.DiscardHandler)
 	n := &Node{ctx: t.Context(), scheduler: s, dir: d, ident: *d.ident, addresses: a, base: silent, log: silent, done: make(chan error, 1), started: time.Now()}
-	n.admission, n.level, n.reports = newAdmission(n), newLevel(n), &reporter{settings: new(keptSettings)}
+	n.engine, n.reports = memdb.New(memdb.Options{}), &reporter{settings: new(keptSettings)}
+	n.openGuards()
 	n.transport = transport.New(transport.Options{
 		ClusterID: sample.cluster, StoreID: sample.store, Incarnation: n.incarnation(), Resolve: n.resolve,
 		DialOptions: []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials())},
@@ -373,7 +244,7 @@ func newNode(t *testing.T, s Scheduler) *Node {
 // The directory knows where its store ran before it was copied, also when the scheduler
 // does not answer. A store that is registered goes on.
 func TestCopyIsRefusedWithoutTheScheduler(t *testing.T) {
-	n := newNode(t, nil)
+	n := newNode(t, &fakeScheduler{})
 	n.serving.Store(true) // it does not wait
 	addr, _ := serveAs(t, 4)
 	self := &metapb.Store{Id: 4, Address: addr}
@@ -384,19 +255,26 @@ func TestCopyIsRefusedWithoutTheScheduler(t *testing.T) {
 	require.NoError(t, n.checkDuplicate(t.Context(), self, nil))
 }
 
-type writerFunc func()
+// onText is a log that calls a function when a line has a text.
+type onText struct {
+	text string
+	call func()
+}
 
-func (f writerFunc) Write(text []byte) (int, error) {
-	f()
-	return len(text), nil
+func (o onText) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte(o.text)) {
+		o.call()
+	}
+	return len(line), nil
 }
 
 // The process before this one may still be draining when the store starts.
 func TestStoreWaitsForItsPredecessor(t *testing.T) {
-	n := newNode(t, nil)
+	t.Parallel()
+	n := newNode(t, &fakeScheduler{})
 	addr, end := serveAs(t, 4)
 	self := &metapb.Store{Id: 4, Address: addr}
 	require.NoError(t, n.addresses.note(self))
-	n.log = slog.New(slog.NewTextHandler(writerFunc(end), nil)) // it ends when the store says that it waits
+	n.log = slog.New(slog.NewTextHandler(onText{"waiting for it to exit", end}, nil))
 	require.NoError(t, n.checkDuplicate(t.Context(), self, nil))
 }

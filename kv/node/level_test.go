@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,11 +9,10 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
-	"github.com/pingcap/kvproto/pkg/raft_serverpb"
-	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/require"
-	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -27,7 +25,6 @@ func marked(t *testing.T, dir string) bool {
 }
 
 func TestLevelComesIntoForceWhenAStoreNeedsIt(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t)
 	c.awaitReady()
 	require.NoError(t, c.client().Put(t.Context(), []byte("k"), []byte("1")))
@@ -37,9 +34,7 @@ func TestLevelComesIntoForceWhenAStoreNeedsIt(t *testing.T) {
 	}
 
 	c.startSome(2) // the third store is down
-	began := time.Now()
-	require.Eventually(t, c.nodes[0].upgraded, patience, time.Millisecond)
-	t.Logf("in force after %v", time.Since(began))
+	require.Eventually(t, c.nodes[0].needs(feature.AsyncCommit), patience, time.Millisecond)
 	require.NoError(t, c.client().Put(t.Context(), []byte("k"), []byte("2")))
 	require.True(t, marked(t, c.configs[0].Storage.DataDir))
 	require.True(t, marked(t, c.configs[1].Storage.DataDir), "it has heard from the first store")
@@ -50,8 +45,8 @@ func TestLevelComesIntoForceWhenAStoreNeedsIt(t *testing.T) {
 	c.closeStores()
 	c.closeScheduler()
 	c.startStores()
-	require.True(t, c.nodes[0].level.inForce.Load())
-	require.Eventually(t, c.nodes[2].level.inForce.Load, patience, time.Millisecond)
+	require.True(t, c.nodes[0].level.Has(feature.AsyncCommit))
+	require.Eventually(t, c.nodes[2].has(feature.AsyncCommit), patience, time.Millisecond)
 	require.True(t, marked(t, c.configs[2].Storage.DataDir))
 
 	// A replacement scheduler learns the level, and tells a new store.
@@ -65,104 +60,71 @@ func TestLevelComesIntoForceWhenAStoreNeedsIt(t *testing.T) {
 	require.True(t, marked(t, config.Storage.DataDir))
 }
 
-type wireMessage interface {
-	Reset()
-	Marshal() ([]byte, error)
-	Unmarshal([]byte) error
-}
+// granting is a scheduler that puts every level in force.
+type granting struct{ *fakeScheduler }
 
-// sentFrames is the sending end of a stream, and receivedFrames the other.
-type (
-	sentFrames struct {
-		grpc.ClientStream
-		frames [][]byte
-	}
-	receivedFrames struct {
-		grpc.ServerStream
-		frames [][]byte
-	}
-)
+func (granting) RaiseLevel(_ context.Context, wanted uint64) (uint64, error) { return wanted, nil }
 
-func (s *sentFrames) SendMsg(m any) error {
-	data, err := m.(wireMessage).Marshal()
-	s.frames = append(s.frames, data)
-	return err
-}
-
-func (s *receivedFrames) RecvMsg(m any) error {
-	data := s.frames[0]
-	s.frames = s.frames[1:]
-	m.(wireMessage).Reset()
-	return m.(wireMessage).Unmarshal(data)
-}
-
-func levelIn(t *testing.T, path string) *level {
-	t.Helper()
-	dir, err := openDataDir(path, "")
-	require.NoError(t, err)
-	t.Cleanup(dir.Close)
-	return newLevel(&Node{dir: dir, ident: *dir.ident, log: slog.New(slog.DiscardHandler), done: make(chan error, 1), base: slog.New(slog.DiscardHandler)})
-}
-
-func TestDirectoryIsMarkedBeforeTheNextMessage(t *testing.T) {
-	m := &raft_serverpb.RaftMessage{RegionId: 7, ToPeer: &metapb.Peer{Id: 8, StoreId: 4}}
-	for method, c := range map[string]struct{ sent, got wireMessage }{
-		raftMethod:     {&tikvpb.BatchRaftMessage{Msgs: []*raft_serverpb.RaftMessage{m}}, new(tikvpb.BatchRaftMessage)},
-		snapshotMethod: {&raft_serverpb.SnapshotChunk{Message: m}, new(raft_serverpb.SnapshotChunk)},
-	} {
-		t.Run(method, func(t *testing.T) {
-			sender, wire := levelIn(t, claimed(t)), new(sentFrames)
-			stream, err := sender.announce(t.Context(), nil, nil, method,
-				func(context.Context, *grpc.StreamDesc, *grpc.ClientConn, string, ...grpc.CallOption) (grpc.ClientStream, error) {
-					return wire, nil
-				})
-			require.NoError(t, err)
-			require.NoError(t, stream.SendMsg(c.sent))
-			require.NoError(t, sender.note())
-			require.NoError(t, stream.SendMsg(c.sent))
-			require.NoError(t, stream.SendMsg(c.sent))
-			require.Len(t, wire.frames, 4, "one announcement")
-
-			receive := func(l *level, frames [][]byte, handle func(grpc.ServerStream)) {
-				require.NoError(t, l.listen(nil, &receivedFrames{frames: frames}, &grpc.StreamServerInfo{FullMethod: method},
-					func(_ any, s grpc.ServerStream) error { handle(s); return nil }))
-			}
-			dir := claimed(t)
-			receive(levelIn(t, dir), wire.frames, func(s grpc.ServerStream) {
-				for _, want := range []bool{false, true, true} {
-					require.NoError(t, s.RecvMsg(c.got))
-					require.Equal(t, c.sent, c.got)
-					require.Equal(t, want, marked(t, dir))
-				}
-			})
-
-			dir = claimed(t)
-			unwritable := levelIn(t, dir)
-			require.NoError(t, os.Mkdir(filepath.Join(dir, identFile+".tmp"), 0o700))
-			receive(unwritable, wire.frames[1:], func(s grpc.ServerStream) { require.ErrorContains(t, s.RecvMsg(c.got), "write STORE") })
-			require.False(t, unwritable.inForce.Load())
-		})
-	}
-}
-
-func TestStreamOfAHigherLevelEnds(t *testing.T) {
-	data, err := (&raft_serverpb.SnapshotChunk{Message: &raft_serverpb.RaftMessage{XXX_unrecognized: kind.AppendInForce(nil, kind.Level+1)}}).Marshal()
-	require.NoError(t, err)
-	dir := claimed(t)
-	err = listening{&receivedFrames{frames: [][]byte{data}}, levelIn(t, dir)}.RecvMsg(new(raft_serverpb.SnapshotChunk))
-	require.ErrorContains(t, err, "upgrade it")
-	require.False(t, marked(t, dir))
+// undecidedNode returns a store of a cluster that has no kind yet, and that requests levels.
+func undecidedNode(t *testing.T) (*Node, *fakeScheduler) {
+	s := &fakeScheduler{kind: kind.Undecided}
+	n := newNode(t, granting{s})
+	n.dir.ident.kind, n.ident.kind = kind.Undecided, kind.Undecided
+	n.openGuards()
+	n.tasks.Go(func() { n.level.Run(n.ctx) })
+	t.Cleanup(n.tasks.Wait)
+	return n, s
 }
 
 func TestKindAndLevelKeepEachOther(t *testing.T) {
-	dir := claimed(t)
-	l := levelIn(t, dir)
-	require.NoError(t, l.note())
-	require.NoError(t, l.dir.amend(func(i *ident) { i.kind = kind.Transactional }))
-	text, err := os.ReadFile(filepath.Join(dir, identFile))
+	n, s := undecidedNode(t)
+	require.Eventually(t, n.needs(feature.AsyncCommit), patience, time.Millisecond)
+	s.kind = kind.Transactional
+	require.ErrorAs(t, n.kind.AdmitSplit(t.Context(), [][]byte{[]byte("raw")}), new(*request.WrongKind))
+	text, err := os.ReadFile(n.dir.Join(identFile))
 	require.NoError(t, err)
 	require.Equal(t, "flotilla store, format 3\ncluster 7569012345678901234\nstore 4\nengine badger\nkind transactional\ncrc32c cc3e8433\n", string(text))
 	found, err := decodeIdent(text)
 	require.NoError(t, err)
-	require.Equal(t, ident{sample.cluster, sample.store, sample.engine, kind.Transactional, true}, found)
+	require.Equal(t, ident{sample.cluster, sample.store, sample.engine, kind.Transactional, 2}, found)
+
+	require.NoError(t, n.register(t.Context(), &metapb.Store{Id: sample.store, Address: "here:1"}))
+	fields := s.stores[0].XXX_unrecognized
+	require.Equal(t, kind.Transactional, kind.Of(fields))
+	require.EqualValues(t, feature.Newest, kind.LevelOf(fields))
+	require.EqualValues(t, 2, kind.InForce(fields))
+}
+
+func TestKindOrLevelThatCannotBePersistedEndsTheStore(t *testing.T) {
+	for name, change := range map[string]func(*Node) bool{
+		"kind":  func(n *Node) bool { return n.kind.AdmitSplit(n.ctx, [][]byte{[]byte("raw")}) == nil },
+		"level": func(n *Node) bool { return n.level.Need(feature.AsyncCommit) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			n, _ := undecidedNode(t)
+			require.NoError(t, os.Mkdir(n.dir.Join(identFile+".tmp"), 0o700))
+			require.False(t, change(n))
+			require.ErrorContains(t, <-n.Done(), "write STORE")
+			require.False(t, change(n))
+		})
+	}
+}
+
+// Level 1 is not recorded, and a level above this release's is recorded as this release's.
+func TestNewStoreTakesTheClustersLevel(t *testing.T) {
+	for inForce, format := range map[uint64]int{0: 2, 1: 2, 2: 3, feature.Newest + 1: feature.NewestFormat} {
+		i, err := identify(t.Context(), &fakeScheduler{kind: kind.Transactional, level: inForce}, openNew(t), Badger, "here:1")
+		require.NoError(t, err)
+		require.Equal(t, format, i.format(), "level %d", inForce)
+		read, err := decodeIdent(i.encode())
+		require.NoError(t, err)
+		require.Equal(t, i, read)
+	}
+}
+
+func TestDirectoryOfALaterLevelIsRejected(t *testing.T) {
+	later := sample
+	later.level = feature.Newest + 1
+	_, err := decodeIdent(later.encode())
+	require.Equal(t, newerFormat(feature.NewestFormat+1), err)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,7 +17,13 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
+	"github.com/flotillakv/flotilla/kv/internal/datakind"
+	"github.com/flotillakv/flotilla/kv/internal/destroyrange"
+	"github.com/flotillakv/flotilla/kv/internal/firstregion"
+	"github.com/flotillakv/flotilla/kv/internal/level"
+	"github.com/flotillakv/flotilla/kv/internal/resolvelock"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/server"
@@ -83,8 +90,8 @@ type Node struct {
 	snapshots *snap.Manager
 	dialing   credentials.TransportCredentials // of connections to other stores
 	transport *transport.Transport
-	admission *admission
-	level     *level
+	kind      *datakind.Guard
+	level     *level.Gate
 	store     *raftstore.Store
 	reports   *reporter
 	txn       *txn.KV
@@ -190,7 +197,7 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 	n.tasks.Go(n.noteTimestamps)
 	n.tasks.Go(n.collect)
 	n.tasks.Go(func() { n.reports.settings.run(n.ctx) })
-	n.tasks.Go(func() { n.level.run(n.ctx) })
+	n.tasks.Go(func() { n.level.Run(n.ctx) })
 	n.tasks.Go(func() {
 		if n.registerLate(self) {
 			n.join(self)
@@ -208,8 +215,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 	if err != nil {
 		return err
 	}
-	n.admission = newAdmission(n)
-	n.level = newLevel(n)
+	n.openGuards()
 	if err := n.openSnapshots(); err != nil {
 		return err
 	}
@@ -222,13 +228,13 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		Incarnation: n.incarnation(),
 		Resolve:     n.resolve,
 		Unreachable: func(store uint64) { n.store.ReportUnreachable(store) },
-		DialOptions: append(n.host.dialOptions(), grpc.WithTransportCredentials(n.dialing), grpc.WithChainStreamInterceptor(n.level.announce)),
+		DialOptions: append(n.storeDialOptions(), grpc.WithChainStreamInterceptor(n.level.Announce)),
 		QueueBytes:  min(n.memory.messages, 64*mib),
 		Logger:      n.base,
 		Metrics:     n.registry,
 	})
 	reports := &reporter{scheduler: n.scheduler, usage: n.diskUsage, reserve: uint64(n.config.Storage.ReserveSpace), started: n.started, logger: n.log,
-		noteRegions: n.dir.noteRegions, learnKind: n.admission.learn, fail: n.end, follow: n.tasks.Go, ctx: n.ctx,
+		noteRegions: n.dir.noteRegions, learnKind: n.kind.Learn, fail: n.end, follow: n.tasks.Go, ctx: n.ctx,
 		reportedPosition: n.reportedPosition, register: func(ctx context.Context) error { return n.register(ctx, self) }}
 	reports.settings = openKeptSettings(n.dir, n.log)
 	n.reports = reports
@@ -247,7 +253,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		NewRaft:   n.newRaft,
 		Scheduler: reports,
 		Follow:    locks,
-		Upgraded:  n.level.inForce.Load, // not n.upgraded: the gain is too small to end the way back
+		Upgraded:  n.has(feature.SharedProgress),
 		OldCopy:   oldCopy,
 		Restored:  oldCopy != nil || n.offset > 0,
 		Compared:  n.registered.Load,
@@ -263,7 +269,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		FreeSpace: n.freeSpace,
 
 		AlignSplitKey: mvcc.AlignSplitKey,
-		AdmitSplit:    n.admission.admitSplit,
+		AdmitSplit:    n.kind.AdmitSplit,
 	})
 	var corrupt *recovery.Corrupt
 	if errors.As(err, &corrupt) {
@@ -285,10 +291,17 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 
 // serve starts the gRPC server for clients and other stores.
 func (n *Node) serve() error {
-	regions := &admitted{replicated.New(n.store, env.Real()), n.admission, n.tasks.Go}
+	regions := n.kind.Backend(replicated.New(n.store, env.Real()), n.tasks.Go)
 	limits := n.memory.server(n.config.Storage.MemoryLimit)
 	room := server.NewRoom(limits.AnswerBytes)
 	n.txn = n.transactions(regions, room)
+	destroyer := &destroyrange.Destroyer{
+		ClusterID: n.ident.cluster, Regions: n.store.Regions, Stopping: n.stopping.Load,
+		Locate: n.scheduler.GetRegion, Resolve: n.resolve, DialOptions: n.storeDialOptions(),
+	}
+	resolveLock := resolvelock.New(resolvelock.Options{
+		ClusterID: n.ident.cluster, Scheduler: n.scheduler, Timestamp: n.timestamp, DialOptions: n.storeDialOptions(), Logger: n.log,
+	})
 	n.server = server.New(server.Options{
 		StoreID:     n.ident.store,
 		ClusterID:   n.ident.cluster,
@@ -299,10 +312,10 @@ func (n *Node) serve() error {
 		Room:        room,
 		Raft:        n.store,
 		Snapshots:   n.store,
-		Admit:       n.admission.admitRequest,
+		Admit:       n.kind.AdmitRequest,
 		Split:       n.splitRegion,
-		Destroy:     n.destroyRange,
-		Resolve:     n.lockResolver(),
+		Destroy:     destroyer.Destroy,
+		Resolve:     resolveLock,
 		SlowScore:   n.store.SlowScore,
 		Served:      n.store.Served,
 		Limits:      limits,
@@ -317,7 +330,7 @@ func (n *Node) serve() error {
 	if err != nil {
 		return err
 	}
-	n.grpc = grpc.NewServer(append(options, grpc.ChainStreamInterceptor(n.level.listen))...)
+	n.grpc = grpc.NewServer(append(options, grpc.ChainStreamInterceptor(n.level.Listen))...)
 	n.server.Register(n.grpc)
 	n.tasks.Go(func() {
 		if err := n.grpc.Serve(n.listener); err != nil && n.ctx.Err() == nil {
@@ -325,6 +338,12 @@ func (n *Node) serve() error {
 		}
 	})
 	return nil
+}
+
+// storeDialOptions returns the options of connections to other stores. The slice has no spare
+// capacity, so concurrent callers may append to it.
+func (n *Node) storeDialOptions() []grpc.DialOption {
+	return slices.Clip(append(n.host.dialOptions(), grpc.WithTransportCredentials(n.dialing)))
 }
 
 // describe returns the description with which this store registers.
@@ -346,13 +365,13 @@ func (n *Node) describe(gitHash, release string) *metapb.Store {
 // join runs until the store has joined the first region. It retries after errors of the
 // scheduler, and gives up when the store fails.
 func (n *Node) join(self *metapb.Store) {
-	self, err := n.admission.describe(self)
+	self, err := n.withKindAndLevel(self)
 	if err != nil {
 		return
 	}
-	j := &joiner{scheduler: n.scheduler, self: self, bootstrap: n.bootstrap, sleep: env.Real().Sleep, log: n.log}
+	j := &firstregion.Joiner{Scheduler: n.scheduler, Self: self, Bootstrap: n.bootstrap, Sleep: env.Real().Sleep, Logger: n.log}
 	for {
-		err := j.join(n.ctx)
+		err := j.Join(n.ctx)
 		switch {
 		case err == nil:
 			// Reports of stores are refused until the first region is there, and the next one
@@ -367,7 +386,7 @@ func (n *Node) join(self *metapb.Store) {
 			return
 		}
 		n.log.Warn("store cannot join the cluster yet, retrying", "err", err)
-		if env.Real().Sleep(n.ctx, pollLast) != nil {
+		if env.Real().Sleep(n.ctx, retryPause) != nil {
 			return
 		}
 	}

@@ -68,7 +68,7 @@ func (n *Node) canServeAlone() bool {
 
 // register reports the current description of this store to the scheduler.
 func (n *Node) register(ctx context.Context, self *metapb.Store) error {
-	self, err := n.admission.describe(self)
+	self, err := n.withKindAndLevel(self)
 	if err != nil {
 		return err
 	}
@@ -77,8 +77,8 @@ func (n *Node) register(ctx context.Context, self *metapb.Store) error {
 		n.log.Warn("the newest timestamp is not known, a recovered scheduler may repeat some", "err", err)
 	}
 	self.XXX_unrecognized = kind.AppendTimestamp(self.XXX_unrecognized, bound)
-	if n.level.inForce.Load() {
-		self.XXX_unrecognized = kind.AppendInForce(self.XXX_unrecognized, kind.Level)
+	if level := n.level.InForce(); level != 0 {
+		self.XXX_unrecognized = kind.AppendInForce(self.XXX_unrecognized, level)
 	}
 	stores, err := listStores(ctx, n.scheduler, n.dir)
 	if err != nil {
@@ -113,7 +113,7 @@ func (n *Node) registerLate(self *metapb.Store) bool {
 			return false
 		}
 		n.log.Warn("store registration failed, retrying", "err", err)
-		if env.Real().Sleep(n.ctx, pollLast) != nil {
+		if env.Real().Sleep(n.ctx, retryPause) != nil {
 			return false
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -20,7 +21,9 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	kv "github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
@@ -47,7 +50,19 @@ type cluster struct {
 	said      bytes.Buffer // by the stores
 }
 
+// TestMain runs six tests with a cluster at once, unless -parallel is given. They spend most of their
+// time waiting for the timeouts of elections, which a loaded machine needs at full length.
+func TestMain(m *testing.M) {
+	if err := flag.Set("test.parallel", "6"); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
+
+// newCluster makes its test parallel, and skips it in a short run.
 func newCluster(t *testing.T) *cluster {
+	testlength.SkipIfShort(t)
+	t.Parallel()
 	c := &cluster{t: t, dir: t.TempDir(), scheduler: server.DefaultConfig()}
 	c.scheduler.Schedule.NoBalancing()
 	host := ownHost()
@@ -58,6 +73,8 @@ func newCluster(t *testing.T) *cluster {
 	for i := range c.configs {
 		c.configs[i] = newConfig(t, c.server.Addr())
 		c.configs[i].Server.Addr = host + ":0"
+		// The scheduler replaces a replica only after the next heartbeats.
+		c.configs[i].RaftStore.StoreHeartbeatInterval, c.configs[i].RaftStore.RegionHeartbeatInterval = quantity.Second, quantity.Second
 	}
 	t.Cleanup(func() {
 		c.closeStores()
@@ -237,9 +254,10 @@ func TestCopyDoesNotRunBesideTheOriginal(t *testing.T) {
 	c.startStores()
 	c.awaitReady()
 
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second) // it would wait longer for the original to end
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	_, err := Start(ctx, Options{Config: copied})
+	log := slog.New(slog.NewTextHandler(onText{"waiting for it to exit", cancel}, nil))
+	_, err := Start(ctx, Options{Config: copied, Logger: log})
 	var runs *RunsAlready
 	require.ErrorAs(t, err, &runs)
 	require.Equal(t, c.nodes[2].Addr(), runs.Addr)

@@ -55,3 +55,6 @@ func TestRowsOfARegion(t *testing.T) {
 		require.Equal(t, rows-10, at, k)
 	}
 }
+
+// errOf drops the commit time of a prewrite.
+func errOf(_ uint64, err error) error { return err }

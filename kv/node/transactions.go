@@ -8,11 +8,11 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
-	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/raftstore"
 )
 
@@ -34,7 +34,8 @@ func (n *Node) followLocks() (raftstore.Follow, error) {
 // transactions returns the transaction layer over b. Its large answers share room with raw ones.
 func (n *Node) transactions(b backend.Backend, room request.Room) *txn.KV {
 	return txn.New(b, txn.Options{
-		Env: n.host.Clock, Locks: n.locks, Now: n.timestamp, Upgraded: n.upgraded, Room: room, AnswerBytes: n.memory.largestAnswer(),
+		Env: n.host.Clock, Locks: n.locks, Now: n.timestamp, Upgraded: n.needs(feature.AsyncCommit),
+		Room: room, AnswerBytes: n.memory.largestAnswer(),
 	})
 }
 
@@ -54,7 +55,7 @@ const (
 // noteTimestamps runs until the store ends.
 func (n *Node) noteTimestamps() {
 	for ; n.ctx.Err() == nil; _ = env.Real().Sleep(n.ctx, timestampPause) {
-		if n.admission.check(kind.Transactional) != nil {
+		if !n.kind.Transactional() {
 			continue
 		}
 		newest, err := n.timestamp(n.ctx)

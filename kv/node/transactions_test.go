@@ -23,16 +23,15 @@ func TestTransactionalStoresTellHowFarTimestampsGo(t *testing.T) {
 		kind.Raw: 0, kind.Transactional: txn.Timestamp(1_000_000+timestampAhead.Milliseconds(), 5),
 	} {
 		s := &fakeScheduler{}
-		a := newUndecided(t, s)
-		require.NoError(t, a.admitWrite(k))
-		addresses, err := openAddresses(a.dir)
-		require.NoError(t, err)
+		n := newNode(t, timeOf{s})
 		ctx, cancel := context.WithCancel(t.Context())
-		n := &Node{ctx: ctx, dir: a.dir, admission: a, level: new(level), scheduler: timeOf{s}, addresses: addresses, reports: &reporter{settings: new(keptSettings)}}
+		n.ctx, n.ident.kind = ctx, k
+		n.openGuards()
+		n.registered.Store(true)
 		var notes sync.WaitGroup
 		notes.Go(n.noteTimestamps)
 		require.Eventually(t, func() bool {
-			bound, err := a.dir.timestamp()
+			bound, err := n.dir.timestamp()
 			return err == nil && bound == want
 		}, 10*time.Second, time.Millisecond)
 		cancel()

@@ -4,16 +4,13 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/proto/unknown"
 )
 
 // Level is the feature level of this release. The scheduler allows no data that a registered
-// store does not understand.
-//
-//	0  releases that do not send a level: raw keys
-//	1  transactions
-//	2  floors of regions, conditional deletes, locks of async commit
-const Level = 2
+// store does not understand. A later release may raise it, so it does not name any feature.
+const Level = feature.Newest
 
 // AppendLevel adds the level of a release to the unknown fields of a metapb.Store or of a
 // request for RaiseLevel.

@@ -15,6 +15,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -30,8 +31,12 @@ type Options struct {
 	// older scheduler may run on the data directory. May be nil.
 	Transactional func() error
 
-	// Upgraded is called for the same purpose before the level in force rises. May be nil.
+	// Upgraded is called for the same purpose before the level in force rises to 2 or above. May
+	// be nil.
 	Upgraded func() error
+
+	// Raising is like Upgraded, but also receives the new level. May be nil.
+	Raising func(level uint64) error
 
 	Env    env.Env
 	Logger *slog.Logger
@@ -39,8 +44,9 @@ type Options struct {
 
 // Cluster is the model during one term.
 type Cluster struct {
-	o     Options
-	saver *saver
+	o      Options
+	saver  *saver
+	newest uint64 // feature.Newest, except in tests of a later release
 
 	replicas atomic.Uint32
 
@@ -60,7 +66,7 @@ type Cluster struct {
 
 // Load reads the model from storage. Run must be called for regions to be written.
 func Load(ctx context.Context, o Options) (*Cluster, error) {
-	c := &Cluster{o: o, forgotten: make(map[uint64]bool), regions: newRegionTree()}
+	c := &Cluster{o: o, newest: feature.Newest, forgotten: make(map[uint64]bool), regions: newRegionTree()}
 	c.saver, c.changing = newSaver(o), env.NewMutex(o.Env)
 	c.replicas.Store(o.MaxReplicas)
 	mark, err := o.KV.Get(ctx, storage.BootstrapPath)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -97,7 +98,7 @@ func (c *Cluster) writeKind(ctx context.Context, k kind.Kind, others ...storage.
 // kindOf returns the kind of data that a store can hold. A release without kinds holds raw
 // keys only.
 func kindOf(s *metapb.Store) kind.Kind {
-	if k := kind.Of(s.XXX_unrecognized); k.Valid() && kind.LevelOf(s.XXX_unrecognized) > 0 {
+	if k := kind.Of(s.XXX_unrecognized); k.Valid() && feature.Transactions.In(kind.LevelOf(s.XXX_unrecognized)) {
 		return k
 	}
 	return kind.Raw

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -28,7 +29,7 @@ func (c *Cluster) Level() uint64 {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	if c.kind.kind == kind.Transactional {
-		return max(c.level, 1)
+		return max(c.level, feature.Transactions.Level())
 	}
 	return c.level
 }
@@ -41,7 +42,7 @@ func (c *Cluster) RaiseLevel(ctx context.Context, wanted uint64) error {
 	switch {
 	case !c.Bootstrapped():
 		return ErrNotBootstrapped
-	case wanted <= max(c.Level(), 1) || wanted > kind.Level || !c.KnowsAllStores():
+	case wanted <= c.Level() || wanted < feature.FirstRecorded || wanted > c.newest || !c.KnowsAllStores():
 		return nil
 	}
 	for _, s := range c.Stores() {
@@ -83,9 +84,9 @@ func (c *Cluster) admitLevel(ctx context.Context, s *metapb.Store) error {
 			"start it with the release of the other stores, in the same data directory", own, c.level)}
 	case known <= c.level:
 		return nil
-	case known > min(own, kind.Level):
+	case known > min(own, c.newest):
 		return &BadStore{Store: s.Id, Why: fmt.Sprintf("its data has feature level %d, and this scheduler and store know level %d: "+
-			"upgrade the scheduler", known, min(own, kind.Level))}
+			"upgrade the scheduler", known, min(own, c.newest))}
 	}
 	return c.writeLevel(ctx, known)
 }
@@ -94,6 +95,11 @@ func (c *Cluster) admitLevel(ctx context.Context, s *metapb.Store) error {
 func (c *Cluster) writeLevel(ctx context.Context, level uint64) error {
 	if c.o.Upgraded != nil {
 		if err := c.o.Upgraded(); err != nil {
+			return err
+		}
+	}
+	if c.o.Raising != nil {
+		if err := c.o.Raising(level); err != nil {
 			return err
 		}
 	}

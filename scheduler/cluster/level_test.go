@@ -22,16 +22,16 @@ func leveled(id, release, inForce uint64) *metapb.Store {
 	return s
 }
 
-// raise asks for this release's level, and returns the level in force.
+// raise asks for level 2, and returns the level in force.
 func raise(t *testing.T, c *cluster.Cluster) uint64 {
 	t.Helper()
-	require.NoError(t, c.RaiseLevel(t.Context(), kind.Level))
+	require.NoError(t, c.RaiseLevel(t.Context(), 2))
 	return kind.InForce(c.Meta().XXX_unrecognized)
 }
 
 func TestLevelRisesWhenEveryStoreHasIt(t *testing.T) {
 	kv := storage.NewMemory()
-	require.ErrorIs(t, load(t, kv).RaiseLevel(t.Context(), kind.Level), cluster.ErrNotBootstrapped)
+	require.ErrorIs(t, load(t, kv).RaiseLevel(t.Context(), 2), cluster.ErrNotBootstrapped)
 	c := bootstrapped(t, kv)
 	for _, s := range []*metapb.Store{leveled(1, 2, 0), leveled(2, 2, 0), leveled(3, 1, 0), store(4), leveled(3, 2, 0)} {
 		require.NoError(t, c.PutStore(t.Context(), s))
@@ -63,11 +63,11 @@ func TestLevelRisesOrAnOlderStoreRegisters(t *testing.T) {
 		c := made(t, storage.NewMemory(), kind.Raw, kind.Raw, kind.Raw)
 		var asking sync.WaitGroup
 		var failed error
-		asking.Go(func() { failed = c.RaiseLevel(t.Context(), kind.Level) })
+		asking.Go(func() { failed = c.RaiseLevel(t.Context(), 2) })
 		refused := c.PutStore(t.Context(), store(2))
 		asking.Wait()
 		require.NoError(t, failed)
-		require.Equal(t, refused != nil, c.Level() == kind.Level)
+		require.Equal(t, refused != nil, c.Level() == 2)
 	}
 }
 
@@ -75,9 +75,9 @@ func TestLevelWhoseAnswerWasLostHolds(t *testing.T) {
 	kv := &lossy{KV: storage.NewMemory()}
 	c := made(t, kv, kind.Raw, kind.Raw, kind.Raw)
 	kv.lose = true
-	require.Error(t, c.RaiseLevel(t.Context(), kind.Level))
+	require.Error(t, c.RaiseLevel(t.Context(), 2))
 	require.ErrorAs(t, c.PutStore(t.Context(), store(2)), new(*cluster.BadStore))
-	require.EqualValues(t, kind.Level, c.Level())
+	require.EqualValues(t, 2, c.Level())
 }
 
 func TestLevelDoesNotRiseWithoutTheDirectory(t *testing.T) {
@@ -87,7 +87,7 @@ func TestLevelDoesNotRiseWithoutTheDirectory(t *testing.T) {
 	o.Upgraded = func() error { return full }
 	c, err := cluster.Load(t.Context(), o)
 	require.NoError(t, err)
-	require.ErrorIs(t, c.RaiseLevel(t.Context(), kind.Level), full)
+	require.ErrorIs(t, c.RaiseLevel(t.Context(), 2), full)
 	require.NoError(t, c.PutStore(t.Context(), store(2)))
 	require.Zero(t, load(t, kv).Level())
 }
@@ -123,4 +123,51 @@ func TestLevelOfARecoveredScheduler(t *testing.T) {
 		require.NoError(t, c.PutStore(t.Context(), leveled(2, 2, 0)))
 		require.EqualValues(t, 2, raise(t, c))
 	})
+}
+
+// loadRelease loads the model as a release of the given level does, and adds the levels with which
+// it marks its directory to marks.
+func loadRelease(t *testing.T, kv storage.KV, newest uint64, marks *[]uint64) *cluster.Cluster {
+	t.Helper()
+	o := options(kv, env.NewVirtual(start, 1))
+	o.Raising = func(level uint64) error { *marks = append(*marks, level); return nil }
+	c, err := cluster.Load(t.Context(), o)
+	require.NoError(t, err)
+	c.SetNewestLevel(newest)
+	return c
+}
+
+func TestLevelsOfALaterReleaseRiseOneByOne(t *testing.T) {
+	kv := storage.NewMemory()
+	made(t, kv, kind.Raw, kind.Raw, kind.Raw)
+	var marks []uint64
+	c := loadRelease(t, kv, 3, &marks)
+	ask := func(c *cluster.Cluster, wanted uint64) uint64 {
+		require.NoError(t, c.RaiseLevel(t.Context(), wanted))
+		return c.Level()
+	}
+	for _, s := range []*metapb.Store{leveled(1, 3, 0), leveled(2, 3, 0), leveled(3, 2, 0)} {
+		require.NoError(t, c.PutStore(t.Context(), s))
+	}
+	require.Zero(t, ask(c, 1), "level 1 comes with the first transaction")
+	require.Zero(t, ask(c, 3))
+	require.EqualValues(t, 2, ask(c, 2))
+	require.EqualValues(t, 2, ask(c, 3), "store 3 holds it back")
+	require.NoError(t, c.PutStore(t.Context(), leveled(3, 2, 2)))
+
+	require.NoError(t, c.PutStore(t.Context(), leveled(3, 3, 2)))
+	require.EqualValues(t, 2, c.Level(), "no store has asked since")
+	require.EqualValues(t, 2, ask(loadRelease(t, kv, 2, &marks), 3), "this scheduler holds it back")
+	require.EqualValues(t, 3, ask(c, 3))
+	require.Equal(t, []uint64{2, 3}, marks)
+
+	// A member of level 2 that still runs may lead next. It enforces the level, too.
+	for _, newest := range []uint64{3, 2} {
+		c := loadRelease(t, kv, newest, &marks)
+		require.EqualValues(t, 3, ask(c, 2))
+		require.ErrorContains(t, c.PutStore(t.Context(), leveled(3, 2, 2)), "this cluster writes data of level 3")
+		require.NoError(t, c.PutStore(t.Context(), leveled(3, 3, 2)))
+		require.NoError(t, c.PutStore(t.Context(), leveled(3, 3, 3)))
+		require.EqualValues(t, 3, c.Level())
+	}
 }

@@ -136,9 +136,10 @@ func TestTransactionMutants(t *testing.T) {
 // TestLevelMutants does the same for the bugs of feature levels and expired values.
 func TestLevelMutants(t *testing.T) {
 	(&suite{"feature levels", "level-mutants", "levels.go", Levels, nil, []rig{
-		{name: "raw", pkg: "./kv/raw", run: "Sweep", args: briefRapid},
-		{name: "scheduler", pkg: "./scheduler/cluster", run: "Level", args: brief},
-		{name: "store", pkg: "./kv/node", run: "Level|IsMarked", args: brief},
+		{name: "raw", pkg: "./kv/raw", run: "Sweep", args: briefRapid, below: []string{"kv/raw"}},
+		{name: "scheduler", pkg: "./scheduler/cluster", run: "Level", args: brief, below: []string{"scheduler"}},
+		{name: "store", pkg: "./kv/internal/level", run: ".", args: brief, below: []string{"kv/internal"}},
+		{name: "store", pkg: "./kv/node", run: "Level", args: brief, below: []string{"kv/node"}},
 	}}).run(t)
 }
 

@@ -1,4 +1,4 @@
-package node
+package destroyrange
 
 import (
 	"bytes"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
@@ -14,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/scheduler/client"
 )
 
 const (
@@ -27,22 +29,32 @@ const (
 	destroyPauseFirst, destroyPauseLast = 10 * time.Millisecond, time.Second
 )
 
-// destroyRange implements server.DestroyFunc. Replicas must stay equal, so the store deletes nothing
-// by itself: it sends KvDeleteRange to the leaders of the keys that it holds. It follows keys and
-// not regions, so splits, merges and a replica that lags here change nothing.
-func (n *Node) destroyRange(ctx context.Context, start, end []byte) error {
+// A Destroyer destroys ranges for one store. All its fields must be set.
+type Destroyer struct {
+	ClusterID uint64
+
+	Regions  func() []*metapb.Region // of this store
+	Stopping func() bool             // reports whether this store is stopping
+
+	Locate      func(ctx context.Context, key []byte) (*client.Region, error) // asks the scheduler
+	Resolve     func(ctx context.Context, store uint64) (addr string, err error)
+	DialOptions []grpc.DialOption
+}
+
+// Destroy implements server.DestroyFunc.
+func (d *Destroyer) Destroy(ctx context.Context, start, end []byte) error {
 	timeout := destroyTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline)/10*9) // the caller should learn the reason
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	d := &destroyer{node: n, conns: map[uint64]*grpc.ClientConn{}}
-	defer d.close()
+	c := &call{Destroyer: d, conns: map[uint64]*grpc.ClientConn{}}
+	defer c.close()
 	lower, upper := mvcc.EncodeKey(start), mvcc.EncodeKey(end)
-	for _, r := range n.store.Regions() {
+	for _, r := range d.Regions() {
 		if from, to, empty := request.Clip(r, lower, upper); !empty {
-			if err := d.destroy(ctx, from, to); err != nil {
+			if err := c.destroy(ctx, from, to); err != nil {
 				return errors.Errorf("the range is only partly destroyed: region %d is not done (limit %v): %v; repeat the call to continue",
 					r.Id, timeout.Round(time.Millisecond), err)
 			}
@@ -51,20 +63,20 @@ func (n *Node) destroyRange(ctx context.Context, start, end []byte) error {
 	return nil
 }
 
-// destroyer is one call of destroyRange.
-type destroyer struct {
-	node  *Node
+// call is one call of Destroy.
+type call struct {
+	*Destroyer
 	conns map[uint64]*grpc.ClientConn // by store
 }
 
 // destroy deletes the encoded range [from, to). It retries until ctx ends, and then returns the last
 // reason.
-func (d *destroyer) destroy(ctx context.Context, from, to []byte) (reason error) {
+func (c *call) destroy(ctx context.Context, from, to []byte) (reason error) {
 	for pause := destroyPauseFirst; bytes.Compare(from, to) < 0; {
-		if d.node.stopping.Load() {
+		if c.Stopping() {
 			return errors.New("the store is stopping")
 		}
-		next, err := d.deleteFirst(ctx, from, to)
+		next, err := c.deleteFirst(ctx, from, to)
 		if err == nil {
 			from, pause, reason = next, destroyPauseFirst, nil
 			continue
@@ -81,10 +93,10 @@ func (d *destroyer) destroy(ctx context.Context, from, to []byte) (reason error)
 }
 
 // deleteFirst deletes the part of [from, to) that is in the region of from, and returns its end.
-func (d *destroyer) deleteFirst(ctx context.Context, from, to []byte) (next []byte, err error) {
+func (c *call) deleteFirst(ctx context.Context, from, to []byte) (next []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, destroyAttempt)
 	defer cancel()
-	r, err := d.node.scheduler.GetRegion(ctx, from)
+	r, err := c.Locate(ctx, from)
 	if err != nil {
 		return nil, errors.WithMessage(err, "ask the scheduler for the leader")
 	}
@@ -97,12 +109,12 @@ func (d *destroyer) deleteFirst(ctx context.Context, from, to []byte) (next []by
 	if empty || !startOK || !endOK {
 		return nil, errors.Errorf("the bounds of region %d are not transactional keys around the range", r.Meta.Id)
 	}
-	leader, err := d.dial(ctx, r.Leader.StoreId)
+	leader, err := c.dial(ctx, r.Leader.StoreId)
 	if err != nil {
 		return nil, err
 	}
 	answer, err := leader.KvDeleteRange(ctx, &kvrpcpb.DeleteRangeRequest{
-		Context:  &kvrpcpb.Context{ClusterId: d.node.ident.cluster, RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader},
+		Context:  &kvrpcpb.Context{ClusterId: c.ClusterID, RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader},
 		StartKey: start, EndKey: end,
 	})
 	switch {
@@ -115,23 +127,23 @@ func (d *destroyer) deleteFirst(ctx context.Context, from, to []byte) (next []by
 	return to, errors.WithMessagef(err, "leader on store %d", r.Leader.StoreId)
 }
 
-func (d *destroyer) dial(ctx context.Context, store uint64) (tikvpb.TikvClient, error) {
-	if n := d.node; d.conns[store] == nil {
-		addr, err := n.resolve(ctx, store)
+func (c *call) dial(ctx context.Context, store uint64) (tikvpb.TikvClient, error) {
+	if c.conns[store] == nil {
+		addr, err := c.Resolve(ctx, store)
 		if err != nil {
 			return nil, err
 		}
-		conn, err := network.Dial(addr, append(n.host.dialOptions(), grpc.WithTransportCredentials(n.dialing))...)
+		conn, err := network.Dial(addr, c.DialOptions...)
 		if err != nil {
 			return nil, err
 		}
-		d.conns[store] = conn
+		c.conns[store] = conn
 	}
-	return tikvpb.NewTikvClient(d.conns[store]), nil
+	return tikvpb.NewTikvClient(c.conns[store]), nil
 }
 
-func (d *destroyer) close() {
-	for _, conn := range d.conns {
+func (c *call) close() {
+	for _, conn := range c.conns {
 		_ = conn.Close() // all calls have returned
 	}
 }

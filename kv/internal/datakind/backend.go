@@ -1,4 +1,4 @@
-package node
+package datakind
 
 import (
 	"context"
@@ -9,17 +9,22 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// admitted is a backend that accepts only writes of the cluster's kind. It checks just before a
-// write is proposed, so a request that was rejected earlier decides nothing.
-type admitted struct {
+// Backend returns a backend that passes only writes of the cluster's kind to b. It checks just
+// before a write is proposed, so a request that was rejected earlier decides nothing. task runs a
+// function in the background.
+func (g *Guard) Backend(b backend.Backend, task func(func())) backend.Backend {
+	return &guarded{b, g, task}
+}
+
+type guarded struct {
 	backend.Backend
-	admission *admission
-	task      func(func())
+	guard *Guard
+	task  func(func())
 }
 
 // Write implements backend.Backend.
-func (b *admitted) Write(ctx context.Context, ref region.Ref, w *backend.Write) error {
-	err := b.admission.check(kindOf(w))
+func (b *guarded) Write(ctx context.Context, ref region.Ref, w *backend.Write) error {
+	err := b.guard.check(kindOf(w))
 	if err == errUndecided {
 		err = b.admitFirst(ctx, ref, w)
 	}
@@ -30,7 +35,7 @@ func (b *admitted) Write(ctx context.Context, ref region.Ref, w *backend.Write) 
 }
 
 // Submit implements backend.Backend. A first write waits for the scheduler in a task.
-func (b *admitted) Submit(ref region.Ref, w *backend.Write, done func(error)) {
+func (b *guarded) Submit(ref region.Ref, w *backend.Write, done func(error)) {
 	submit := func(err error) {
 		if err != nil {
 			done(err)
@@ -38,22 +43,22 @@ func (b *admitted) Submit(ref region.Ref, w *backend.Write, done func(error)) {
 		}
 		b.Backend.Submit(ref, w, done)
 	}
-	err := b.admission.check(kindOf(w))
+	err := b.guard.check(kindOf(w))
 	if err == errUndecided {
-		b.task(func() { submit(b.admitFirst(b.admission.ctx, ref, w)) })
+		b.task(func() { submit(b.admitFirst(b.guard.ctx, ref, w)) })
 		return
 	}
 	submit(err)
 }
 
 // admitFirst admits a write that may decide the kind, unless the region would refuse it.
-func (b *admitted) admitFirst(ctx context.Context, ref region.Ref, w *backend.Write) error {
+func (b *guarded) admitFirst(ctx context.Context, ref region.Ref, w *backend.Write) error {
 	view, err := b.Snapshot(ctx, ref, backend.Read{})
 	if err != nil {
 		return err
 	}
 	view.Close()
-	return b.admission.admitWrite(kindOf(w))
+	return b.guard.admitWrite(kindOf(w))
 }
 
 // kindOf returns the kind of data that a write changes. One write has one kind.

@@ -1,9 +1,10 @@
-package node
+package resolvelock
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"math"
 	"time"
 
@@ -13,7 +14,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	kv "github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/kv/server"
+	"github.com/flotillakv/flotilla/scheduler/client"
 )
 
 const (
@@ -25,9 +26,23 @@ const (
 	resolveTimeout = 10 * time.Second
 )
 
-// lockResolver returns the store's server.ResolveFunc, which is a client of the cluster. Only the
-// locks of a faulty client need it, so it keeps no connection or cache between calls.
-func (n *Node) lockResolver() server.ResolveFunc {
+// Scheduler is the part of the scheduler's client that locates keys.
+type Scheduler interface {
+	GetRegion(ctx context.Context, key []byte) (*client.Region, error)
+	GetStore(ctx context.Context, id uint64) (*metapb.Store, error)
+}
+
+// Options configure New. All must be set.
+type Options struct {
+	ClusterID   uint64
+	Scheduler   Scheduler
+	Timestamp   func(context.Context) (uint64, error) // returns a new one from the scheduler
+	DialOptions []grpc.DialOption
+	Logger      *slog.Logger
+}
+
+// New returns a store's server.ResolveFunc.
+func New(o Options) func(ctx context.Context, l *kvrpcpb.LockInfo, now uint64) (ended bool) {
 	turns := env.NewSlots(env.Real(), maxResolvers)
 	return func(ctx context.Context, l *kvrpcpb.LockInfo, now uint64) (ended bool) {
 		start := kv.Timestamp(l.LockVersion)
@@ -42,24 +57,24 @@ func (n *Node) lockResolver() server.ResolveFunc {
 			return false
 		}
 		defer turns.Release()
-		c := kv.New(locator{n}, kv.Options{
-			ClusterID: n.ident.cluster, Logger: n.log,
-			DialOptions: append(n.host.dialOptions(), grpc.WithTransportCredentials(n.dialing)),
-		})
+		c := kv.New(locator{o.Scheduler, o.Timestamp}, kv.Options{ClusterID: o.ClusterID, Logger: o.Logger, DialOptions: o.DialOptions})
 		defer c.Close()
 		alive, err := c.ResolveLocks(ctx, []kv.Lock{lock})
 		if err != nil {
-			n.log.Debug("an expired lock that another names as its primary lock remains", "start", l.LockVersion, "err", err)
+			o.Logger.Debug("an expired lock that another names as its primary lock remains", "start", l.LockVersion, "err", err)
 		}
 		return err == nil && alive == 0
 	}
 }
 
 // locator implements kv.Locator and kv.Timestamps for the resolution of locks.
-type locator struct{ n *Node }
+type locator struct {
+	scheduler Scheduler
+	timestamp func(context.Context) (uint64, error)
+}
 
 func (l locator) Region(ctx context.Context, key []byte) (*metapb.Region, *metapb.Peer, error) {
-	r, err := l.n.scheduler.GetRegion(ctx, key)
+	r, err := l.scheduler.GetRegion(ctx, key)
 	if err != nil || r == nil {
 		return nil, nil, cmp.Or(err, errors.New("the scheduler knows no region for a key"))
 	}
@@ -71,7 +86,7 @@ func (locator) RegionBefore(context.Context, []byte) (*metapb.Region, *metapb.Pe
 }
 
 func (l locator) Store(ctx context.Context, id uint64) (*metapb.Store, error) {
-	return l.n.scheduler.GetStore(ctx, id)
+	return l.scheduler.GetStore(ctx, id)
 }
 
-func (l locator) Timestamp(ctx context.Context) (uint64, error) { return l.n.timestamp(ctx) }
+func (l locator) Timestamp(ctx context.Context) (uint64, error) { return l.timestamp(ctx) }

@@ -1,4 +1,4 @@
-package node
+package level
 
 import (
 	"context"
@@ -13,8 +13,9 @@ import (
 )
 
 // An announcement is a Raft message with the level in force and nothing else, alone in its frame
-// or chunk. It names no store, and every older release ends a stream at a message that is not for
-// its store. That keeps new data from an older release that serves without the scheduler.
+// or chunk. It names no store, and a release without levels ends a stream at a message that is not
+// for its store. Later releases end it if the level is above their own. That keeps new data from an
+// older release that serves without the scheduler.
 
 // The streams that carry entries and rows from store to store.
 const (
@@ -22,27 +23,27 @@ const (
 	snapshotMethod = "/tikvpb.Tikv/Snapshot"
 )
 
-// announce is the gRPC interceptor for the streams that this store opens to others.
-func (l *level) announce(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, o ...grpc.CallOption) (grpc.ClientStream, error) {
+// Announce is the gRPC interceptor for the streams that this store opens to others.
+func (g *Gate) Announce(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, o ...grpc.CallOption) (grpc.ClientStream, error) {
 	stream, err := open(ctx, desc, conn, method, o...)
 	if err != nil {
 		return nil, err
 	}
-	return &announcing{ClientStream: stream, level: l}, nil
+	return &announcing{ClientStream: stream, gate: g}, nil
 }
 
-// announcing sends an announcement before the first message that follows the rise of the level.
+// announcing sends an announcement before the first message that follows each rise of the level.
 type announcing struct {
 	grpc.ClientStream
-	level *level
-	done  bool
+	gate      *Gate
+	announced uint64
 }
 
 // SendMsg implements grpc.ClientStream.
 func (s *announcing) SendMsg(next any) error {
-	if !s.done && s.level.inForce.Load() {
-		s.done = true
-		m := &raft_serverpb.RaftMessage{XXX_unrecognized: kind.AppendInForce(nil, kind.Level)}
+	if level := s.gate.InForce(); level > s.announced {
+		s.announced = level
+		m := &raft_serverpb.RaftMessage{XXX_unrecognized: kind.AppendInForce(nil, level)}
 		var frame any = &tikvpb.BatchRaftMessage{Msgs: []*raft_serverpb.RaftMessage{m}}
 		if _, is := next.(*raft_serverpb.SnapshotChunk); is {
 			frame = &raft_serverpb.SnapshotChunk{Message: m}
@@ -54,11 +55,11 @@ func (s *announcing) SendMsg(next any) error {
 	return s.ClientStream.SendMsg(next)
 }
 
-// listen is the gRPC interceptor for the streams that this store serves. Their handlers check
+// Listen is the gRPC interceptor for the streams that this store serves. Their handlers check
 // the sender before they receive anything.
-func (l *level) listen(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, serve grpc.StreamHandler) error {
+func (g *Gate) Listen(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, serve grpc.StreamHandler) error {
 	if info.FullMethod == raftMethod || info.FullMethod == snapshotMethod {
-		stream = listening{stream, l}
+		stream = listening{stream, g}
 	}
 	return serve(server, stream)
 }
@@ -66,7 +67,7 @@ func (l *level) listen(server any, stream grpc.ServerStream, info *grpc.StreamSe
 // listening takes the announcements out of a stream.
 type listening struct {
 	grpc.ServerStream
-	level *level
+	gate *Gate
 }
 
 // RecvMsg implements grpc.ServerStream.
@@ -75,14 +76,15 @@ func (s listening) RecvMsg(frame any) error {
 		if err := s.ServerStream.RecvMsg(frame); err != nil {
 			return err
 		}
-		switch level := announced(frame); {
+		level := announced(frame)
+		switch {
 		case level == 0:
 			return nil
-		case level != kind.Level:
+		case level > s.gate.newest:
 			return status.Errorf(codes.FailedPrecondition, "raft stream: the sender writes data of feature level %d, "+
-				"and this store has level %d: upgrade it", level, kind.Level)
+				"and this store has level %d: upgrade it", level, s.gate.newest)
 		}
-		if err := s.level.note(); err != nil {
+		if err := s.gate.adopt(level); err != nil {
 			return status.Error(codes.Unavailable, err.Error())
 		}
 	}

@@ -1,4 +1,4 @@
-package node
+package datakind
 
 import (
 	"context"
@@ -21,9 +21,9 @@ import (
 
 var wholeRange = region.Ref{Region: 7, Peer: 8, Store: 1, Epoch: region.Epoch{ConfVer: 1, Version: 1}}
 
-func newAdmitted(t *testing.T, s *fakeScheduler, task func(func())) *admitted {
+func newGuarded(t *testing.T, s *surroundings, task func(func())) *guarded {
 	t.Helper()
-	return &admitted{local.New(memdb.New(memdb.Options{}), local.WholeRange(7, 8, 1), 1), newUndecided(t, s), task}
+	return &guarded{local.New(memdb.New(memdb.Options{}), local.WholeRange(7, 8, 1), 1), newUndecided(t, s), task}
 }
 
 func put(cf engine.CF, key string) *backend.Write {
@@ -33,8 +33,8 @@ func put(cf engine.CF, key string) *backend.Write {
 }
 
 func TestRefusedWritesDecideNothing(t *testing.T) {
-	s := &fakeScheduler{}
-	b := newAdmitted(t, s, func(f func()) { f() })
+	s := &surroundings{}
+	b := newGuarded(t, s, func(f func()) { f() })
 	rawKV, txnKV := raw.New(b, raw.Options{}), txn.New(b, txn.Options{Locks: memlock.NewTable(0)})
 	write := func(ref region.Ref, key string) error {
 		return rawKV.Write(t.Context(), ref, raw.Write{Entries: []raw.Entry{{Key: []byte(key)}}})
@@ -44,12 +44,12 @@ func TestRefusedWritesDecideNothing(t *testing.T) {
 	_, err := txnKV.Commit(t.Context(), wholeRange, 1, 2, [][]byte{[]byte("k")})
 	require.ErrorAs(t, err, new(*txn.LockNotFound))
 	require.Zero(t, s.questions)
-	require.Equal(t, kind.Undecided, noted(t, b.admission))
+	require.Equal(t, kind.Undecided, s.persisted)
 
 	require.NoError(t, errOf(txnKV.Prewrite(t.Context(), wholeRange, txn.Prewrite{
 		Start: 1, Primary: []byte("k"), TTL: 1, Mutations: []txn.Mutation{{Key: []byte("k")}},
 	})))
-	require.Equal(t, kind.Transactional, noted(t, b.admission))
+	require.Equal(t, kind.Transactional, s.persisted)
 	require.ErrorAs(t, write(wholeRange, "k"), new(*request.WrongKind))
 }
 
@@ -67,8 +67,8 @@ func TestWritesHaveTheKindOfTheirFamily(t *testing.T) {
 // Submit must not block, but the first write needs the scheduler.
 func TestSubmitLeavesTheQuestionToATask(t *testing.T) {
 	var tasks sync.WaitGroup
-	s := &fakeScheduler{}
-	b := newAdmitted(t, s, tasks.Go)
+	s := &surroundings{}
+	b := newGuarded(t, s, tasks.Go)
 	answers := make(chan error, 1)
 	submit := func(cf engine.CF) { b.Submit(wholeRange, put(cf, "k"), func(err error) { answers <- err }) }
 

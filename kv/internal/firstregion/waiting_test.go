@@ -1,4 +1,4 @@
-package node
+package firstregion
 
 import (
 	"bytes"
@@ -26,14 +26,14 @@ func TestWaitingForTheFirstRegionIsNotSilent(t *testing.T) {
 			var said bytes.Buffer
 			ctx, cancel := context.WithCancel(t.Context())
 			j, waited := newJoiner(s, 7, &made{}), time.Duration(0)
-			j.log = slog.New(slog.NewTextHandler(&said, nil))
-			j.sleep = func(ctx context.Context, d time.Duration) error {
+			j.Logger = slog.New(slog.NewTextHandler(&said, nil))
+			j.Sleep = func(ctx context.Context, d time.Duration) error {
 				if waited += d; waited > 35*time.Second {
 					cancel()
 				}
 				return ctx.Err()
 			}
-			require.ErrorIs(t, j.join(ctx), context.Canceled)
+			require.ErrorIs(t, j.Join(ctx), context.Canceled)
 			require.Equal(t, 3, strings.Count(said.String(), "waits_for="), said.String())
 			require.Equal(t, 3, strings.Count(said.String(), c.want), said.String())
 		})

@@ -1,0 +1,48 @@
+package feature
+
+// A Feature writes data that releases below its level cannot read.
+type Feature int
+
+// The features. Raw keys need none: they have level 0, as has a release that sends no level.
+const (
+	Transactions      Feature = iota // commits in two phases
+	AsyncCommit                      // locks of async commit, and commits in one phase
+	GarbageCollection                // floors of regions, and conditional deletes of expired values
+	SharedProgress                   // one row for the applied indexes of several regions
+)
+
+// levels is the table of features. The level of a released feature never changes.
+var levels = [...]uint64{
+	Transactions:      1,
+	AsyncCommit:       2,
+	GarbageCollection: 2,
+	SharedProgress:    2,
+}
+
+// Newest is the level of this release, which is the highest in the table.
+const Newest = 2
+
+// FirstRecorded is the lowest level that is stored and announced as a number. The levels below it
+// follow from the cluster's kind of data.
+const FirstRecorded = 2
+
+// Level returns the level that must be in force before f is used.
+func (f Feature) Level() uint64 { return levels[f] }
+
+// In reports whether a level includes f.
+func (f Feature) In(level uint64) bool { return level >= f.Level() }
+
+// NewestFormat is the highest format of a data directory that this release opens.
+const NewestFormat = Newest + 1
+
+// Format returns the format of a store's or scheduler's data directory in which a recorded level is
+// in force. Every release rejects the formats above that of its own level.
+func Format(level uint64) int { return int(level) + 1 }
+
+// OfFormat returns the level that a format records, or 0 if it records none.
+func OfFormat(format int) uint64 {
+	if format < Format(FirstRecorded) {
+		return 0
+	}
+	return uint64(format - 1)
+}
