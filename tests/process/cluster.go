@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"os"
 	"os/exec"
@@ -14,6 +15,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/flotillakv/flotilla/security"
 )
 
 // Cluster is a scheduler and stores, one process each.
@@ -22,6 +25,8 @@ type Cluster struct {
 	Members   []*Member // nil with one scheduler
 	Stores    []*Role
 	Network   *Network // nil if the stores talk to each other directly
+
+	TLS *security.TLS // an administrator's certificate; nil without TLS
 }
 
 // Role is one process of a cluster. The process changes when the role is started
@@ -30,6 +35,8 @@ type Role struct {
 	*Process
 	Address string // of its gRPC service
 	Status  string // address of its HTTP service
+
+	secure *http.Client // nil without TLS
 }
 
 // ClusterOptions say what to start.
@@ -49,6 +56,9 @@ type ClusterOptions struct {
 
 	// RaftStore is what the section [raftstore] of each store says, in TOML.
 	RaftStore string
+
+	// Certificates is nil for plaintext. Links and Still need plaintext.
+	Certificates *Certificates
 }
 
 // StartCluster starts the processes and waits until every store is ready.
@@ -61,6 +71,9 @@ func StartCluster(ctx context.Context, o ClusterOptions) (*Cluster, error) {
 		o.Replicas = o.Stores
 	}
 	c := &Cluster{}
+	if o.Certificates != nil {
+		c.TLS = &o.Certificates.Admin
+	}
 	if err := c.startScheduler(o, offset); err != nil {
 		return nil, errors.Join(err, c.Kill())
 	}
@@ -95,7 +108,7 @@ func (c *Cluster) startScheduler(o ClusterOptions, offset int) error {
 		return c.startMembers(o, offset)
 	}
 	c.Scheduler = &Role{Address: Loopback(SchedulerPort + offset), Status: Loopback(SchedulerPort + 2 + offset)}
-	config := fmt.Sprintf(schedulerConfig, o.Dir, "scheduler", c.Scheduler.Address, c.Scheduler.Status, o.Replicas)
+	config := fmt.Sprintf(schedulerConfig, o.Dir, "scheduler", o.scheme(), c.Scheduler.Address, c.Scheduler.Status, o.Replicas)
 	return c.start(o, "scheduler", c.Scheduler, "scheduler", config)
 }
 
@@ -143,7 +156,7 @@ func (c *Cluster) startStores(o ClusterOptions, offset int) error {
 }
 
 const schedulerConfig = `data-dir = "%s/%s"
-client-urls = "http://%s"
+client-urls = "%s://%s"
 status-addr = "%s"
 
 [replication]
@@ -169,8 +182,13 @@ func (c *Cluster) start(o ClusterOptions, name string, role *Role, command, conf
 		return err
 	}
 	file := filepath.Join(o.Dir, name+".toml")
-	if err := os.WriteFile(file, []byte(config), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte(config+o.securitySection(command)), 0o644); err != nil {
 		return err
+	}
+	if c.TLS != nil {
+		if role.secure, err = c.TLS.HTTPClient(slog.New(slog.DiscardHandler)); err != nil {
+			return err
+		}
 	}
 	role.Process, err = Start(Command{Name: name, Dir: o.Dir, Path: o.Binary, Args: []string{command, "--config", file}, Env: o.Env})
 	return err
@@ -202,7 +220,7 @@ func (c *Cluster) Split(ctx context.Context, keys ...[]byte) error {
 	if err != nil {
 		return err
 	}
-	args := []string{"region", "split", fmt.Sprint(id), "--scheduler", c.Scheduler.Address}
+	args := append([]string{"region", "split", fmt.Sprint(id)}, c.Flags()...)
 	for _, k := range keys {
 		args = append(args, fmt.Sprintf("hex:%x", k))
 	}
@@ -306,7 +324,7 @@ func (r *Role) get(ctx context.Context, path string, answer any) error {
 	if err != nil {
 		return err
 	}
-	response, err := http.DefaultClient.Do(request)
+	response, err := r.Do(request)
 	if err != nil {
 		return err
 	}

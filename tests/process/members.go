@@ -84,11 +84,11 @@ func (c *Cluster) eachMemberLink(visit func(from, to *Member, l *Link)) {
 	}
 }
 
-const memberConfig = `name = "%s"
-advertise-client-urls = "http://%s"
-peer-urls = "http://%s"
-advertise-peer-urls = "http://%s"
-initial-cluster = "%s"
+const memberConfig = `name = "%[2]s"
+advertise-client-urls = "%[1]s://%[3]s"
+peer-urls = "%[1]s://%[4]s"
+advertise-peer-urls = "%[1]s://%[5]s"
+initial-cluster = "%[6]s"
 `
 
 func (c *Cluster) startMembers(o ClusterOptions, offset int) error {
@@ -111,7 +111,7 @@ func (c *Cluster) startMembers(o ClusterOptions, offset int) error {
 			m.peers, err = newJunction(m, Loopback(port+1), c.Members)
 		}
 		if err == nil {
-			initial = append(initial, fmt.Sprintf("%s=http://%s", name(i), m.peers.listener.Addr()))
+			initial = append(initial, fmt.Sprintf("%s=%s://%s", name(i), o.scheme(), m.peers.listener.Addr()))
 		}
 	}
 	if err != nil {
@@ -119,8 +119,8 @@ func (c *Cluster) startMembers(o ClusterOptions, offset int) error {
 	}
 	c.Scheduler = c.Members[0].Role
 	for i, m := range c.Members {
-		config := fmt.Sprintf(memberConfig, name(i), m.Advertised(), m.peers.to, m.peers.listener.Addr(), strings.Join(initial, ",")) +
-			fmt.Sprintf(schedulerConfig, o.Dir, name(i), m.Address, m.Status, o.Replicas)
+		config := fmt.Sprintf(memberConfig, o.scheme(), name(i), m.Advertised(), m.peers.to, m.peers.listener.Addr(), strings.Join(initial, ",")) +
+			fmt.Sprintf(schedulerConfig, o.Dir, name(i), o.scheme(), m.Address, m.Status, o.Replicas)
 		if err := c.start(o, name(i), m.Role, "scheduler", config); err != nil {
 			return err
 		}
