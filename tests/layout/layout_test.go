@@ -128,7 +128,7 @@ func TestSourceRules(t *testing.T) {
 		if !matchesAny(dialers, pkg) {
 			reportAll(t, checkDials(pkg, fset, file))
 		}
-		if !matchesAny([]string{"cmd/...", "tests/..."}, pkg) {
+		if !matchesAny([]string{"cmd/...", "examples/...", "tests/..."}, pkg) {
 			reportAll(t, checkStdout(pkg, fset, file))
 		}
 	}

@@ -129,6 +129,7 @@ var layers = []layer{
 	// Where everything meets.
 	{"embedded", []string{"internal/errcode", "raftstore/peer", "kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},
 	{"testcluster", []string{"embedded", "env", "kv/client", "kv/mvcc", "kv/node", "proto/kind", "quantity", "raftstore", "raftstore/region", "scheduler/client", "scheduler/server"}},
+	{"examples/...", []string{"embedded", "kv/client"}},
 	{"cmd/...", []string{"..."}},
 	{"tests/...", []string{"..."}},
 
