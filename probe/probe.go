@@ -27,14 +27,24 @@ type Options struct {
 func NewMux(o Options) *http.ServeMux {
 	mux := http.NewServeMux()
 	if o.Gatherer != nil {
+		// Returns the metrics in Prometheus's format.
 		mux.Handle("GET /metrics", promhttp.HandlerFor(o.Gatherer, promhttp.HandlerOpts{}))
 	}
+	// Reports whether the process works at all, with status 200 or 503. It lists the failed checks,
+	// and with `?verbose` all checks.
 	mux.Handle("GET /livez", o.Live)
+	// Reports whether the process is ready for requests, with status 200 or 503. It lists the
+	// failed checks, and with `?verbose` all checks.
 	mux.Handle("GET /readyz", o.Ready)
+	// Lists Go's profiles. Append a name, such as `heap` or `goroutine`, to get one.
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
+	// Returns the command line of the process.
 	mux.HandleFunc("GET /debug/pprof/cmdline", pprof.Cmdline)
+	// Records a CPU profile for `?seconds=`.
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
+	// Looks up function names for `go tool pprof`.
 	mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
+	// Records an execution trace for `?seconds=`.
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	return mux
 }

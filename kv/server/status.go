@@ -44,15 +44,23 @@ func NewStatus(o StatusOptions) http.Handler {
 		Live:     probe.Probe{Checks: o.Live, Format: formatCheck},
 		Ready:    probe.Probe{Checks: o.Ready, Format: formatCheck},
 	})
+	// Returns the state of the store and of each of its replicas.
 	page(mux, "GET /status", o.Status, o.Logger)
+	// Returns the effective configuration of the store.
 	page(mux, "GET /config", o.Config, o.Logger)
 	if o.Configure != nil {
+		// Changes configuration keys until the store restarts. The body is
+		// `{"section.key": value}`. If one key is rejected, none is changed.
 		mux.HandleFunc("POST /config", configure(o))
 	}
 	if o.Discard != nil {
+		// Discards a quarantined replica that the store keeps because it may hold the only copy of
+		// writes. `flotilla recover discard` sends this request.
 		mux.HandleFunc("POST /regions/{id}/discard", discard(o))
 	}
 	if o.Compact != nil {
+		// Compacts the engine to free the disk space of deleted data, and then returns the size
+		// before and after. The id must be that of this store.
 		mux.HandleFunc("POST /stores/{id}/compact", compact(o))
 	}
 	return mux

@@ -73,16 +73,3 @@ func hexKeys(texts ...string) (keys [][]byte, err error) {
 func namesOf[V any](table map[string]V) string {
 	return strings.Join(slices.Sorted(maps.Keys(table)), ", ")
 }
-
-// fromPDClient reports whether the caller identifies itself in a header, as pd-ctl and PD's HTTP
-// client do.
-func fromPDClient(r *http.Request) bool {
-	return r.Header.Get("X-Caller-ID") != "" || r.Header.Get("Component") != ""
-}
-
-// fromFirstRelease reports whether a request for a key may come from the first release's flotilla,
-// or from a program in Go that was written for that release. They send hexadecimal digits, with
-// Go's default user agent and no ?format. Nothing else distinguishes them from later programs.
-func fromFirstRelease(r *http.Request) bool {
-	return r.UserAgent() == "Go-http-client/1.1" && !fromPDClient(r) && !r.URL.Query().Has("format") && !strings.Contains(r.URL.EscapedPath(), "%")
-}

@@ -6,102 +6,19 @@ import (
 )
 
 // addRoutes adds all routes but those of package probe.
+//
+// docs/reference/http.md is generated from this file. The comment above a route is its description,
+// and the comment of each function names a section.
 func (h *handler) addRoutes(mux *http.ServeMux) {
-	mux.HandleFunc("GET /pd/api/v1/flotilla/health", h.clusterHealth)
-	mux.HandleFunc("GET /pd/api/v1/version", fixed(map[string]string{"version": h.Version}))
-	mux.HandleFunc("GET /pd/api/v1/ping", fixed(nil))
-	mux.HandleFunc("GET /pd/api/v1/status", fixed(map[string]any{"version": h.Version, "start_timestamp": time.Now().Unix()}))
-	mux.HandleFunc("GET /pd/api/v1/cluster", h.cluster)
-	mux.HandleFunc("GET /pd/api/v1/cluster/status", h.clusterStatus)
-
-	mux.HandleFunc("GET /config", h.settings)
-	mux.HandleFunc("POST /config", h.changeSettings)
-	mux.HandleFunc("GET /pd/api/v1/config", h.pdSettings)
-	mux.HandleFunc("POST /pd/api/v1/config", h.changeSettings)
-	mux.HandleFunc("POST /pd/api/v1/admin/log", h.setLogLevel)
-	mux.HandleFunc("GET /pd/api/v1/flotilla/settings", h.listSettings)
-	mux.HandleFunc("POST /pd/api/v1/flotilla/settings/confirm", h.confirmSettings)
-	mux.HandleFunc("GET /pd/api/v1/config/cluster-version", fixed(h.Version))
-	mux.HandleFunc("GET /pd/api/v1/config/schedule", h.section("schedule"))
-	mux.HandleFunc("POST /pd/api/v1/config/schedule", h.changeSection("schedule"))
-	mux.HandleFunc("GET /pd/api/v1/config/replicate", h.section("replication"))
-	mux.HandleFunc("POST /pd/api/v1/config/replicate", h.changeSection("replication"))
-
-	mux.HandleFunc("GET /pd/api/v1/members", h.withMembers(h.members))
-	mux.HandleFunc("POST /pd/api/v1/flotilla/members", h.withMembers(h.addMember))
-	mux.HandleFunc("POST /pd/api/v1/members/name/{name}", h.withMembers(h.setPriority))
-	mux.HandleFunc("DELETE /pd/api/v1/members/name/{name}", h.withMembers(h.removeMember))
-	mux.HandleFunc("DELETE /pd/api/v1/members/id/{id}", h.withMembers(h.removeMember))
-	mux.HandleFunc("GET /pd/api/v1/leader", h.withMembers(h.leader))
-	mux.HandleFunc("POST /pd/api/v1/leader/resign", h.withMembers(h.resign))
-	mux.HandleFunc("POST /pd/api/v1/leader/transfer/{name}", h.withMembers(h.transferLeader))
-	mux.HandleFunc("GET /pd/api/v1/health", h.withMembers(h.health))
-
-	mux.HandleFunc("GET /pd/api/v1/stores", h.stores)
-	mux.HandleFunc("GET /pd/api/v1/stores/check", h.storesByName)
-	mux.HandleFunc("DELETE /pd/api/v1/stores/remove-tombstone", h.forgetStores)
-	mux.HandleFunc("GET /pd/api/v1/store/{id}", h.store)
-	mux.HandleFunc("DELETE /pd/api/v1/store/{id}", h.removeStore)
-	mux.HandleFunc("POST /pd/api/v1/store/{id}/state", h.keepStore)
-	mux.HandleFunc("GET /pd/api/v1/stores/progress", h.progress)
-	mux.HandleFunc("GET /pd/api/v1/stores/limit", h.storeLimits)
-	mux.HandleFunc("POST /pd/api/v1/stores/limit", h.limitStores)
-	mux.HandleFunc("POST /pd/api/v1/store/{id}/limit", h.limitStores)
-	mux.HandleFunc("POST /pd/api/v1/store/{id}/label", h.setLabels)
-	mux.HandleFunc("DELETE /pd/api/v1/store/{id}/label", h.deleteLabel)
-	mux.HandleFunc("GET /pd/api/v1/labels", h.labels)
-	mux.HandleFunc("GET /pd/api/v1/labels/stores", h.storesByLabel)
-
-	mux.HandleFunc("GET /pd/api/v1/regions", h.regions)
-	mux.HandleFunc("GET /pd/api/v1/region/id/{id}", h.regionByID)
-	mux.HandleFunc("GET /pd/api/v1/region/key/{key}", h.regionByKey)
-	mux.HandleFunc("GET /pd/api/v1/regions/count", h.regionCount)
-	mux.HandleFunc("GET /pd/api/v1/regions/key", h.regionsInRange)
-	mux.HandleFunc("GET /pd/api/v1/regions/store/{id}", h.regionsOfStore)
-	mux.HandleFunc("GET /pd/api/v1/regions/sibling/{id}", h.siblings)
-	mux.HandleFunc("GET /pd/api/v1/regions/{measure}", h.topRegions)
-	mux.HandleFunc("GET /pd/api/v1/regions/check/{check}", h.checkRegions)
-	mux.HandleFunc("GET /pd/api/v1/regions/check/hist-size", h.histogram(regionMeasures["size"], 10))
-	mux.HandleFunc("GET /pd/api/v1/regions/check/hist-keys", h.histogram(regionMeasures["keys"], 10_000))
-	mux.HandleFunc("GET /pd/api/v1/regions/range-holes", h.rangeHoles)
-	mux.HandleFunc("GET /pd/api/v1/regions/replicated", h.replicated)
-	mux.HandleFunc("GET /pd/api/v1/stats/region", h.regionStats)
-	mux.HandleFunc("POST /pd/api/v1/regions/split", h.splitRegions)
-	mux.HandleFunc("POST /pd/api/v1/regions/scatter", h.scatterRegions)
-
-	mux.HandleFunc("GET /pd/api/v1/operators", h.operators)
-	mux.HandleFunc("GET /pd/api/v1/operators/records", h.operatorRecords)
-	mux.HandleFunc("GET /pd/api/v1/operators/{id}", h.operatorOf)
-	mux.HandleFunc("POST /pd/api/v1/operators", h.addOperator)
-	mux.HandleFunc("DELETE /pd/api/v1/operators/{id}", h.cancelOperator)
-	mux.HandleFunc("DELETE /pd/api/v1/operators", h.cancelOperators)
-
-	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/region/{id}", h.explain((*explainer).region))
-	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/store/{id}", h.explain((*explainer).store))
-	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/scheduler/{name}", h.explain((*explainer).scheduler))
-	mux.HandleFunc("GET /pd/api/v1/schedulers", h.schedulers)
-	mux.HandleFunc("POST /pd/api/v1/schedulers", h.addScheduler)
-	mux.HandleFunc("POST /pd/api/v1/schedulers/{name}", h.pauseScheduler)
-	mux.HandleFunc("DELETE /pd/api/v1/schedulers/{name}", h.removeScheduler)
-	mux.HandleFunc("GET /pd/api/v1/schedulers/diagnostic", h.diagnose)
-	mux.HandleFunc("GET /pd/api/v1/schedulers/diagnostic/{name}", h.diagnose)
-	mux.HandleFunc("GET /pd/api/v1/scheduler-config/{name}/list", h.schedulerConfig)
-	mux.HandleFunc("POST /pd/api/v1/scheduler-config/{name}/config", h.configureScheduler)
-	mux.HandleFunc("DELETE /pd/api/v1/scheduler-config/{name}/delete/{id}", h.removeScheduler)
-	mux.HandleFunc("GET /pd/api/v1/hotspot/regions/read", h.hotRegions(reads))
-	mux.HandleFunc("GET /pd/api/v1/hotspot/regions/write", h.hotRegions(writes))
-	mux.HandleFunc("GET /pd/api/v1/hotspot/stores", h.storeLoads)
-
-	mux.HandleFunc("GET /pd/api/v1/flotilla/gc", h.withGC(h.showGC))
-	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/run", h.withGC(h.runGC))
-	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/holds", h.withGC(setHold))
-	mux.HandleFunc("DELETE /pd/api/v1/flotilla/gc/holds", h.withGC(releaseHold))
-	mux.HandleFunc("GET /pd/api/v1/gc/safepoint", h.withGC(serviceSafePoints))
-	mux.HandleFunc("DELETE /pd/api/v1/gc/safepoint/{name}", h.withGC(deleteServiceSafePoint))
-	mux.HandleFunc("POST /pd/api/v1/flotilla/transactions/{start}/end", h.endTransaction)
-
-	mux.HandleFunc("POST /pd/api/v1/admin/unsafe/remove-failed-stores", h.removeFailedStores)
-	mux.HandleFunc("GET /pd/api/v1/admin/unsafe/remove-failed-stores/show", h.recovery)
+	h.addClusterRoutes(mux)
+	h.addSettingsRoutes(mux)
+	h.addMemberRoutes(mux)
+	h.addStoreRoutes(mux)
+	h.addRegionRoutes(mux)
+	h.addOperatorRoutes(mux)
+	h.addBalanceRoutes(mux)
+	h.addGCRoutes(mux)
+	h.addRecoveryRoutes(mux)
 
 	unserved := func(w http.ResponseWriter, r *http.Request) { noRoute(w, r, methodsOf(mux, r)) }
 	mux.HandleFunc("GET /pd/api/", unserved)
@@ -109,6 +26,239 @@ func (h *handler) addRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("PUT /pd/api/", unserved)
 	mux.HandleFunc("PATCH /pd/api/", unserved)
 	mux.HandleFunc("DELETE /pd/api/", unserved)
+}
+
+// addClusterRoutes adds the routes for the cluster and its health.
+func (h *handler) addClusterRoutes(mux *http.ServeMux) {
+	// Returns the health of the cluster: its stores, and the regions that need attention.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/health", h.clusterHealth)
+	// Returns the version of PD with which the scheduler is compatible.
+	mux.HandleFunc("GET /pd/api/v1/version", fixed(map[string]string{"version": h.Version}))
+	// Responds with status 200 while the process runs.
+	mux.HandleFunc("GET /pd/api/v1/ping", fixed(nil))
+	// Returns the compatible version of PD and the time at which the leader's process started.
+	mux.HandleFunc("GET /pd/api/v1/status", fixed(map[string]any{"version": h.Version, "start_timestamp": time.Now().Unix()}))
+	// Returns the id of the cluster and its number of replicas per region.
+	mux.HandleFunc("GET /pd/api/v1/cluster", h.cluster)
+	// Reports whether the first region has been created.
+	mux.HandleFunc("GET /pd/api/v1/cluster/status", h.clusterStatus)
+}
+
+// addSettingsRoutes adds the routes for configuration.
+func (h *handler) addSettingsRoutes(mux *http.ServeMux) {
+	// Returns the effective configuration of this member.
+	mux.HandleFunc("GET /config", h.settings)
+	// Changes this member's `log.level`, or settings of the cluster if this member is the leader.
+	// The body is `{"section.key": value}`. If one key is rejected, none is changed.
+	mux.HandleFunc("POST /config", h.changeSettings)
+	// Returns the effective configuration of the leader, with values in PD's formats.
+	mux.HandleFunc("GET /pd/api/v1/config", h.pdSettings)
+	// Changes settings of the cluster, or the leader's `log.level`. The body is
+	// `{"section.key": value}`, and the value `null` resets a setting. If one key is rejected, none
+	// is changed.
+	mux.HandleFunc("POST /pd/api/v1/config", h.changeSettings)
+	// Changes this member's log level until it restarts. The body is a JSON string, such as `"debug"`.
+	mux.HandleFunc("POST /pd/api/v1/admin/log", h.setLogLevel)
+	// Lists the settings of the cluster, each with its value and where that comes from.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/settings", h.listSettings)
+	// Accepts the settings of a scheduler that has replaced a lost one.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/settings/confirm", h.confirmSettings)
+	// Returns the compatible version of PD as a JSON string.
+	mux.HandleFunc("GET /pd/api/v1/config/cluster-version", fixed(h.Version))
+	// Returns the settings of the section `schedule`.
+	mux.HandleFunc("GET /pd/api/v1/config/schedule", h.section("schedule"))
+	// Changes settings of the section `schedule`. The body is `{"key": value}`.
+	mux.HandleFunc("POST /pd/api/v1/config/schedule", h.changeSection("schedule"))
+	// Returns the settings of the section `replication`.
+	mux.HandleFunc("GET /pd/api/v1/config/replicate", h.section("replication"))
+	// Changes settings of the section `replication`. The body is `{"key": value}`.
+	mux.HandleFunc("POST /pd/api/v1/config/replicate", h.changeSection("replication"))
+}
+
+// addMemberRoutes adds the routes for members and their leader.
+func (h *handler) addMemberRoutes(mux *http.ServeMux) {
+	// Lists the members and names their leader.
+	mux.HandleFunc("GET /pd/api/v1/members", h.withMembers(h.members))
+	// Adds a member. A scheduler that is started with `--join` sends this request.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/members", h.withMembers(h.addMember))
+	// Sets a member's priority to become the leader. The body is `{"leader-priority": 1}`.
+	mux.HandleFunc("POST /pd/api/v1/members/name/{name}", h.withMembers(h.setPriority))
+	// Removes the member with this name.
+	mux.HandleFunc("DELETE /pd/api/v1/members/name/{name}", h.withMembers(h.removeMember))
+	// Removes the member with this id.
+	mux.HandleFunc("DELETE /pd/api/v1/members/id/{id}", h.withMembers(h.removeMember))
+	// Returns the leader.
+	mux.HandleFunc("GET /pd/api/v1/leader", h.withMembers(h.leader))
+	// Transfers the leadership to any other member, and responds when the new leader serves.
+	mux.HandleFunc("POST /pd/api/v1/leader/resign", h.withMembers(h.resign))
+	// Transfers the leadership to this member, and responds when the new leader serves.
+	mux.HandleFunc("POST /pd/api/v1/leader/transfer/{name}", h.withMembers(h.transferLeader))
+	// Probes every member, and reports whether it is healthy and which release it runs.
+	mux.HandleFunc("GET /pd/api/v1/health", h.withMembers(h.health))
+}
+
+// addStoreRoutes adds the routes for stores and labels.
+func (h *handler) addStoreRoutes(mux *http.ServeMux) {
+	// Lists the stores that are not removed. `?state=` selects stores that are up (0), being removed
+	// (1) or removed (2), and can be repeated.
+	mux.HandleFunc("GET /pd/api/v1/stores", byCaller(h.stores))
+	// Lists all stores, or those in the states that `?state=` names: `Up`, `Offline`, `Tombstone`,
+	// `Disconnected` or `Down`.
+	mux.HandleFunc("GET /pd/api/v1/stores/check", byCaller(h.storesByName))
+	// Drops the removed stores from all lists. Their ids are still rejected.
+	mux.HandleFunc("DELETE /pd/api/v1/stores/remove-tombstone", h.forgetStores)
+	// Returns one store.
+	mux.HandleFunc("GET /pd/api/v1/store/{id}", byCaller(h.store))
+	// Starts to remove a store. Its replicas move to other stores, and then it is removed permanently.
+	mux.HandleFunc("DELETE /pd/api/v1/store/{id}", byCaller(h.removeStore))
+	// Cancels the removal of a store. It needs `?state=Up`.
+	mux.HandleFunc("POST /pd/api/v1/store/{id}/state", byCaller(h.keepStore))
+	// Returns the progress of the removal of the store `?id=`, or of all with `?action=removing`.
+	mux.HandleFunc("GET /pd/api/v1/stores/progress", h.progress)
+	// Returns how many replicas per minute may be added to and removed from each store.
+	mux.HandleFunc("GET /pd/api/v1/stores/limit", h.storeLimits)
+	// Limits the replicas per minute for all stores. The body is `{"rate": 15}`. An optional `type`
+	// is `add-peer` or `remove-peer`, and optional `labels` select stores.
+	mux.HandleFunc("POST /pd/api/v1/stores/limit", h.limitStores)
+	// Limits the replicas per minute for one store. The body is `{"rate": 15}`, with an optional `type`.
+	mux.HandleFunc("POST /pd/api/v1/store/{id}/limit", h.limitStores)
+	// Sets labels of a store. The body is `{"zone": "a"}`. `?force=true` deletes all other labels.
+	mux.HandleFunc("POST /pd/api/v1/store/{id}/label", byCaller(h.setLabels))
+	// Deletes a label of a store. The body is its name as a JSON string, such as `"zone"`.
+	mux.HandleFunc("DELETE /pd/api/v1/store/{id}/label", byCaller(h.deleteLabel))
+	// Lists the distinct labels of the stores that are not removed.
+	mux.HandleFunc("GET /pd/api/v1/labels", h.labels)
+	// Lists the stores with a label that matches the regular expressions `?name=` and `?value=`.
+	mux.HandleFunc("GET /pd/api/v1/labels/stores", byCaller(h.storesByLabel))
+}
+
+// addRegionRoutes adds the routes for regions.
+func (h *handler) addRegionRoutes(mux *http.ServeMux) {
+	// Lists all regions in key order, or a page of `?limit=` regions that starts at the hexadecimal
+	// `?key=`.
+	mux.HandleFunc("GET /pd/api/v1/regions", h.regions)
+	// Returns one region.
+	mux.HandleFunc("GET /pd/api/v1/region/id/{id}", h.regionByID)
+	// Returns the region that holds a key. The key is URL-escaped, or hexadecimal with `?format=hex`.
+	mux.HandleFunc("GET /pd/api/v1/region/key/{key}", byCaller(h.regionByKey))
+	// Returns the number of regions.
+	mux.HandleFunc("GET /pd/api/v1/regions/count", h.regionCount)
+	// Lists up to `?limit=` regions from `?key=` to `?end_key=`; a limit of 0 means all. The keys are
+	// URL-escaped, or hexadecimal with `?format=hex`.
+	mux.HandleFunc("GET /pd/api/v1/regions/key", h.regionsInRange)
+	// Lists the regions that have a replica on a store.
+	mux.HandleFunc("GET /pd/api/v1/regions/store/{id}", h.regionsOfStore)
+	// Returns the regions before and after a region.
+	mux.HandleFunc("GET /pd/api/v1/regions/sibling/{id}", h.siblings)
+	// Lists the `?limit=` regions with the highest `writeflow`, `readflow`, `confver`, `version`,
+	// `size` or `keys`.
+	mux.HandleFunc("GET /pd/api/v1/regions/{measure}", h.topRegions)
+	// Lists the regions that meet a condition: `miss-peer`, `extra-peer`, `down-peer`,
+	// `pending-peer`, `learner-peer`, `offline-peer` or `empty-region`.
+	mux.HandleFunc("GET /pd/api/v1/regions/check/{check}", h.checkRegions)
+	// Returns a histogram of the sizes of regions, with buckets of `?bound=` MiB.
+	mux.HandleFunc("GET /pd/api/v1/regions/check/hist-size", h.histogram(regionMeasures["size"], 10))
+	// Returns a histogram of the numbers of keys in regions, with buckets of `?bound=` keys.
+	mux.HandleFunc("GET /pd/api/v1/regions/check/hist-keys", h.histogram(regionMeasures["keys"], 10_000))
+	// Lists the key ranges for which no region is known.
+	mux.HandleFunc("GET /pd/api/v1/regions/range-holes", h.rangeHoles)
+	// Reports whether the regions from the hexadecimal `?startKey=` to `?endKey=` have all their
+	// replicas: `REPLICATED`, `INPROGRESS` or `PENDING`.
+	mux.HandleFunc("GET /pd/api/v1/regions/replicated", h.replicated)
+	// Returns the number, size and keys of the regions from `?start_key=` to `?end_key=`, in total
+	// and by store. With `?count` it returns only their number.
+	mux.HandleFunc("GET /pd/api/v1/stats/region", h.regionStats)
+	// Splits regions at hexadecimal keys, and waits some seconds for the result. The body is
+	// `{"split_keys": ["6b"]}`.
+	mux.HandleFunc("POST /pd/api/v1/regions/split", h.splitRegions)
+	// Spreads regions evenly over the stores. The body has `regions_id`, or the hexadecimal
+	// `start_key` and `end_key`.
+	mux.HandleFunc("POST /pd/api/v1/regions/scatter", h.scatterRegions)
+}
+
+// addOperatorRoutes adds the routes for operators.
+func (h *handler) addOperatorRoutes(mux *http.ServeMux) {
+	// Lists the running operators. `?kind=` selects `admin`, `leader` or `region`.
+	mux.HandleFunc("GET /pd/api/v1/operators", h.operators)
+	// Lists the operators that have ended recently, or since the Unix time `?from=`.
+	mux.HandleFunc("GET /pd/api/v1/operators/records", h.operatorRecords)
+	// Returns the newest operator of the region with this id.
+	mux.HandleFunc("GET /pd/api/v1/operators/{id}", h.operatorOf)
+	// Starts an operator, as in `{"name": "add-peer", "region_id": 2, "store_id": 4}`. The names are
+	// `transfer-leader`, `add-peer`, `remove-peer`, `transfer-peer`, `transfer-region`,
+	// `merge-region`, `scatter-region` and `split-region`.
+	mux.HandleFunc("POST /pd/api/v1/operators", h.addOperator)
+	// Cancels the operator of the region with this id.
+	mux.HandleFunc("DELETE /pd/api/v1/operators/{id}", h.cancelOperator)
+	// Cancels all running operators.
+	mux.HandleFunc("DELETE /pd/api/v1/operators", h.cancelOperators)
+}
+
+// addBalanceRoutes adds the routes for balancing and hot regions.
+func (h *handler) addBalanceRoutes(mux *http.ServeMux) {
+	// Explains the scheduling decisions about a region.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/region/{id}", h.explain((*explainer).region))
+	// Explains the scheduling decisions about a store.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/store/{id}", h.explain((*explainer).store))
+	// Explains the last decisions of a scheduler, such as `balance-leader`.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/scheduler/{name}", h.explain((*explainer).scheduler))
+	// Lists the names of the schedulers, such as `balance-leader-scheduler`. `?status=` selects
+	// `paused` or `disabled` ones, and `?timestamp=true` returns their states too.
+	mux.HandleFunc("GET /pd/api/v1/schedulers", h.schedulers)
+	// Adds a scheduler, as in `{"name": "evict-leader-scheduler", "store_id": 4}`.
+	mux.HandleFunc("POST /pd/api/v1/schedulers", h.addScheduler)
+	// Pauses a scheduler, or `all`. The body is `{"delay": 60}`, in seconds; 0 resumes it.
+	mux.HandleFunc("POST /pd/api/v1/schedulers/{name}", h.pauseScheduler)
+	// Removes a scheduler. A name such as `evict-leader-scheduler-4` removes only that store from it.
+	mux.HandleFunc("DELETE /pd/api/v1/schedulers/{name}", h.removeScheduler)
+	// Returns the state and the last decisions of every scheduler.
+	mux.HandleFunc("GET /pd/api/v1/schedulers/diagnostic", h.diagnose)
+	// Returns the state and the last decisions of one scheduler.
+	mux.HandleFunc("GET /pd/api/v1/schedulers/diagnostic/{name}", h.diagnose)
+	// Returns a scheduler's limit, or the stores of `evict-leader-scheduler` or `grant-leader-scheduler`.
+	mux.HandleFunc("GET /pd/api/v1/scheduler-config/{name}/list", h.schedulerConfig)
+	// Sets a scheduler's limit, as in `{"leader-schedule-limit": 8}`, or adds a store to it, as in
+	// `{"store_id": 4}`.
+	mux.HandleFunc("POST /pd/api/v1/scheduler-config/{name}/config", h.configureScheduler)
+	// Removes a store from `evict-leader-scheduler` or `grant-leader-scheduler`.
+	mux.HandleFunc("DELETE /pd/api/v1/scheduler-config/{name}/delete/{id}", h.removeScheduler)
+	// Lists the regions with the most reads on every store, or on each `?store_id=`.
+	mux.HandleFunc("GET /pd/api/v1/hotspot/regions/read", h.hotRegions(reads))
+	// Lists the regions with the most writes on every store, or on each `?store_id=`.
+	mux.HandleFunc("GET /pd/api/v1/hotspot/regions/write", h.hotRegions(writes))
+	// Returns the bytes, keys and requests per second that each store reads and writes.
+	mux.HandleFunc("GET /pd/api/v1/hotspot/stores", h.storeLoads)
+}
+
+// addGCRoutes adds the routes for garbage collection and transactions.
+func (h *handler) addGCRoutes(mux *http.ServeMux) {
+	// Returns the GC safe point, what is blocking it, and all holds.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/gc", h.withGC(h.showGC))
+	// Runs a round of garbage collection, and returns the state after it.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/run", h.withGC(h.runGC))
+	// Sets or renews a hold on the safe point, as in `{"name": "backup", "ttl": "24h"}`. An optional
+	// `at` is a timestamp as a JSON string; the default is the present.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/holds", h.withGC(setHold))
+	// Releases the hold `?name=`.
+	mux.HandleFunc("DELETE /pd/api/v1/flotilla/gc/holds", h.withGC(releaseHold))
+	// Lists the holds as PD's service safe points.
+	mux.HandleFunc("GET /pd/api/v1/gc/safepoint", h.withGC(serviceSafePoints))
+	// Releases the hold or service safe point with this name.
+	mux.HandleFunc("DELETE /pd/api/v1/gc/safepoint/{name}", h.withGC(deleteServiceSafePoint))
+	// Ends the locks of the transaction with this start timestamp by force. The body
+	// `{"dry_run": true}` returns only the plan. If the plan has a `consent`, the request that
+	// executes it must repeat that value.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/transactions/{start}/end", h.endTransaction)
+}
+
+// addRecoveryRoutes adds the routes for recovery from a lost majority.
+func (h *handler) addRecoveryRoutes(mux *http.ServeMux) {
+	// Recovers the regions that have lost their majority with the stores in `{"stores": [4, 5]}`.
+	// Recent writes may be lost. With `"plan_only": true` it only makes a plan, which a second
+	// request with `{"plan": "ID"}` executes.
+	mux.HandleFunc("POST /pd/api/v1/admin/unsafe/remove-failed-stores", h.removeFailedStores)
+	// Returns the stage and the plan of the newest recovery.
+	mux.HandleFunc("GET /pd/api/v1/admin/unsafe/remove-failed-stores/show", h.recovery)
 }
 
 // fixed returns a route that always responds with v.
