@@ -15,20 +15,22 @@ const mostMiB = 4096
 
 // Config is the section log. The names, meanings and defaults are TiKV's.
 type Config struct {
-	Level  string     `toml:"level"`  // debug, info, warn, error
-	Format string     `toml:"format"` // text or json
+	// Level is the lowest level that is logged: debug, info, warn or error.
+	Level string `toml:"level"`
+	// Format is the format of the log: text or json.
+	Format string     `toml:"format"`
 	File   FileConfig `toml:"file"`
 }
 
 // FileConfig says where the log goes, and how many files it may take.
 type FileConfig struct {
-	// Filename is the file that is written; empty means standard error.
+	// Filename is the path of the log file. Empty means standard error.
 	Filename string `toml:"filename"`
-	// MaxSize is the size in MiB at which the file is rotated; 0 means no limit.
+	// MaxSize is the size in MiB at which the log file is rotated. 0 disables rotation.
 	MaxSize uint64 `toml:"max-size"`
-	// MaxDays is how long rotated files are kept; 0 means no limit.
+	// MaxDays is the number of days for which rotated files are kept. 0 means no limit.
 	MaxDays uint64 `toml:"max-days"`
-	// MaxBackups is how many of them are kept; 0 keeps all.
+	// MaxBackups is the number of rotated files that are kept. 0 keeps all.
 	MaxBackups uint64 `toml:"max-backups"`
 }
 

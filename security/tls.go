@@ -11,24 +11,33 @@ import (
 // TLS is the certificate configuration of one process, for both ends of its
 // connections. The zero value is plaintext.
 type TLS struct {
-	// CAPath, CertPath and KeyPath are PEM files: all three or none. A relative path begins
-	// where the process was started.
-	CAPath   string `toml:"ca-path"`
+	// CAPath is the PEM file with the certificate of the certificate authority. TLS needs this
+	// file, a certificate and its key: set all three paths or none. A relative path starts at the
+	// working directory of the process.
+	CAPath string `toml:"ca-path"`
+	// CertPath is the PEM file with the certificate of this process, which it uses both as a server
+	// and as a client.
 	CertPath string `toml:"cert-path"`
-	KeyPath  string `toml:"key-path"`
+	// KeyPath is the PEM file with the private key of that certificate.
+	KeyPath string `toml:"key-path"`
 
-	// AllowedCN are the common names of certificates that may connect at all;
-	// empty means every certificate of the authority.
+	// AllowedCN are the common names of the certificates that may connect. Empty means every
+	// certificate that the authority has signed.
 	AllowedCN []string `toml:"cert-allowed-cn"`
 
-	// PeerCN and AdminCN are the common names that may act as a cluster member and as an
-	// administrator; empty means every certificate that may connect.
-	PeerCN  []string `toml:"cert-peer-cn"`
+	// PeerCN are the common names that may act as a member of the cluster, such as a store. Empty
+	// means every certificate that may connect.
+	PeerCN []string `toml:"cert-peer-cn"`
+	// AdminCN are the common names that may act as an administrator. Empty means every certificate
+	// that may connect.
 	AdminCN []string `toml:"cert-admin-cn"`
 
-	// SchedulerCN are the common names of the scheduler's members. Only they pass its peer port.
-	// They hold the cluster's metadata, so they have every right. Empty gives no name more rights
-	// (see PeerPort).
+	// SchedulerCN are the common names of the schedulers. Only they may connect to a scheduler's
+	// peer port, and they have every other right too, because they hold the cluster's metadata. If
+	// the list is empty, a caller of the peer port must connect from a host that its certificate
+	// names.
+	//
+	// [PeerPort] has the exact rule.
 	SchedulerCN []string `toml:"cert-scheduler-cn"`
 }
 

@@ -20,15 +20,15 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 	m := &Metrics{
 		active: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "flotilla_snap_active",
-			Help: "Snapshots under way, by kind of work.",
+			Help: "Snapshots in progress, by work: building, sending, receiving or ingesting.",
 		}, []string{"work"}),
 		bytes: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "flotilla_snap_bytes_total",
-			Help: "Bytes of snapshots moved, by kind of work.",
+			Help: "Bytes of snapshots processed, by work: building, sending, receiving or ingesting.",
 		}, []string{"work"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "flotilla_snap_duration_seconds",
-			Help:    "How long work with a snapshot took, by kind of work and outcome.",
+			Help:    "Time to build, send, receive or ingest a snapshot, by work and outcome (ok or failed).",
 			Buckets: prometheus.ExponentialBuckets(0.005, 2, 18),
 		}, []string{"work", "outcome"}),
 	}

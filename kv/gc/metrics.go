@@ -14,9 +14,9 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
 	}
 	m := &metrics{
-		read:    counter("flotilla_gc_read_rows_total", "Rows that garbage collection has read.", "garbage"),
+		read:    counter("flotilla_gc_read_rows_total", "Rows that garbage collection has read, by kind of garbage: versions, or expired (raw values).", "garbage"),
 		deleted: counter("flotilla_gc_deleted_rows_total", "Rows that garbage collection has deleted in regions that this store leads.", "garbage"),
-		sweeps:  counter("flotilla_gc_sweeps_total", "Visits of garbage collection to a region, by result. A failed one is repeated.", "garbage", "result"),
+		sweeps:  counter("flotilla_gc_sweeps_total", "Visits of garbage collection to a region, by result: ok or failed. A failed visit is repeated.", "garbage", "result"),
 		waiting: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "flotilla_gc_waiting_regions", Help: "Regions that this store leads and that garbage collection has yet to visit.",
 		}, []string{"garbage"}),

@@ -29,23 +29,23 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	m := &Metrics{
 		durations: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "tikv_grpc_msg_duration_seconds",
-			Help:    "Time to serve a request, by kind. Small commands of one frame are served together and counted once here.",
+			Help:    "Time to serve a request, by type. Small commands of one batch that are served as a group count once.",
 			Buckets: prometheus.ExponentialBuckets(0.00005, 2, 20),
 		}, []string{"type"}),
 		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "flotilla_server_refusals_total",
-			Help: "Requests that were not carried out, by reason.",
+			Help: "Requests that were rejected or failed, by reason, such as not_leader, server_is_busy or key_error.",
 		}, []string{"reason"}),
 		streams: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "flotilla_server_batch_streams", Help: "Open BatchCommands streams.",
 		}),
 		frames: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "flotilla_server_batch_frames_total", Help: "BatchCommands frames sent.",
+			Name: "flotilla_server_batch_frames_total", Help: "Messages sent on BatchCommands streams. Each holds one or more responses.",
 		}),
 	}
 	grouped := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "flotilla_server_grouped_commands_total",
-		Help: "Commands of streams that were served in groups, by kind.",
+		Help: "Commands of BatchCommands streams that were served in groups, by type.",
 	}, []string{"type"})
 	m.rawGet = groupMetric{commands: grouped.WithLabelValues("raw_get"), duration: m.duration("raw_get_group")}
 	m.txnGet = groupMetric{commands: grouped.WithLabelValues("kv_get"), duration: m.duration("kv_get_group")}
@@ -54,7 +54,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	m.commit = groupMetric{commands: grouped.WithLabelValues("kv_commit"), duration: m.duration("kv_commit_group")}
 	prewrites := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "flotilla_txn_prewrites_total",
-		Help: "Successful prewrites, by protocol. A fallback asked for async commit or one phase, and goes on in two phases.",
+		Help: "Successful prewrites, by protocol: two_phase, async, one_phase, or fallback (to two phases from one of the others).",
 	}, []string{"protocol"})
 	for protocol, name := range [...]string{txn.TwoPhase: "two_phase", txn.Async: "async", txn.OnePhase: "one_phase"} {
 		m.prewrites[protocol] = prewrites.WithLabelValues(name)

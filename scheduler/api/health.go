@@ -44,15 +44,15 @@ var healthGauges = []struct {
 		return 0
 	}},
 	{gauge("stores", "Stores of the cluster."), func(r *health.Report) int { return r.Counts.Stores }},
-	{gauge("stores_down", "Stores that do not answer or have stopped."), func(r *health.Report) int { return r.Counts.StoresDown }},
+	{gauge("stores_down", "Stores that do not respond or have stopped."), func(r *health.Report) int { return r.Counts.StoresDown }},
 	{gauge("stores_leaving", "Stores that are being removed."), func(r *health.Report) int { return r.Counts.StoresLeaving }},
 	{gauge("stores_disk_full", "Stores that reject writes because their disk is full."), func(r *health.Report) int { return r.Counts.StoresFull }},
 	{gauge("regions", "Regions of the cluster."), func(r *health.Report) int { return r.Counts.Regions }},
-	{gauge("regions_without_majority", "Regions that cannot write: too few replicas are up and complete."), func(r *health.Report) int { return r.Counts.WithoutMajority }},
+	{gauge("regions_without_majority", "Regions that cannot accept writes, because too few replicas are up and complete."), func(r *health.Report) int { return r.Counts.WithoutMajority }},
 	{gauge("regions_without_leader", "Regions that have no leader and cannot serve requests."), func(r *health.Report) int { return r.Counts.WithoutLeader }},
-	{gauge("regions_short_of_replicas", "Regions that have a majority, and fewer replicas than configured."), func(r *health.Report) int { return r.Counts.Short }},
-	{gauge("regions_sharing_a_location", "Regions with several replicas in one zone, or whatever the widest location label is."), func(r *health.Report) int { return r.Counts.SharingLocation }},
-	{gauge("unknown_ranges", "Ranges of keys for which no region is known."), func(r *health.Report) int { return r.Counts.Gaps }},
+	{gauge("regions_short_of_replicas", "Regions that have a majority, but fewer replicas than configured."), func(r *health.Report) int { return r.Counts.Short }},
+	{gauge("regions_sharing_a_location", "Regions with several replicas that share the first location label, such as the zone."), func(r *health.Report) int { return r.Counts.SharingLocation }},
+	{gauge("unknown_ranges", "Key ranges for which no region is known."), func(r *health.Report) int { return r.Counts.Gaps }},
 	{gauge("settings_unconfirmed", "1 while a recovered scheduler neither balances nor collects garbage, because its settings are not confirmed."), func(r *health.Report) int {
 		if r.Unconfirmed != "" {
 			return 1

@@ -19,45 +19,60 @@ type Config struct {
 
 // Replication says how data is replicated.
 type Replication struct {
-	// MaxReplicas is how many copies of every region there are. The first region
-	// is made when as many stores have registered.
+	// MaxReplicas is the number of replicas of every region. A new cluster creates its first region
+	// when that many stores have registered.
 	MaxReplicas uint64 `toml:"max-replicas"`
 
-	// LocationLabels are the keys of the store labels over which the replicas of a region are
+	// LocationLabels are the names of the store labels over which the replicas of a region are
 	// spread, the widest first: for example zone, rack, host.
 	LocationLabels []string `toml:"location-labels"`
 }
 
 // Schedule configures automatic scheduling.
 type Schedule struct {
-	// EnableReplicaChecker turns repair on. The scheduler adds missing replicas, removes surplus
-	// ones, and replaces replicas that are damaged, down for too long, or on a leaving store.
-	// Without it the scheduler neither balances nor merges, because repair cleans up after both.
+	// EnableReplicaChecker enables repair. The scheduler adds missing replicas, removes extra ones,
+	// and replaces replicas that are damaged, down for too long, or on a store that is being
+	// removed. Without it the scheduler neither balances nor merges, because both rely on repair to
+	// clean up.
 	EnableReplicaChecker bool `toml:"enable-replica-checker"`
 
-	// MaxStoreDownTime is how long a store may be down before its replicas are replaced.
+	// MaxStoreDownTime is how long a store may be down before its replicas are replaced on other
+	// stores.
 	MaxStoreDownTime quantity.Duration `toml:"max-store-down-time"`
 
-	// PatrolRegionInterval is the pause between two checks of 128 regions.
+	// PatrolRegionInterval is the pause that the replica checker makes after every 128 regions.
 	PatrolRegionInterval quantity.Duration `toml:"patrol-region-interval"`
 
-	// How many operators of each kind may run at once. 0 turns the kind off.
-	ReplicaScheduleLimit   uint64 `toml:"replica-schedule-limit"`
-	LeaderScheduleLimit    uint64 `toml:"leader-schedule-limit"`
-	RegionScheduleLimit    uint64 `toml:"region-schedule-limit"`
+	// ReplicaScheduleLimit is the number of operators that may repair regions at the same time. 0
+	// stops repairs.
+	ReplicaScheduleLimit uint64 `toml:"replica-schedule-limit"`
+	// LeaderScheduleLimit is the number of operators that may move leaders at the same time. 0
+	// stops these moves.
+	LeaderScheduleLimit uint64 `toml:"leader-schedule-limit"`
+	// RegionScheduleLimit is the number of operators that may move replicas at the same time to
+	// balance the sizes of stores. 0 stops these moves.
+	RegionScheduleLimit uint64 `toml:"region-schedule-limit"`
+	// HotRegionScheduleLimit is the number of operators that may move hot regions at the same time.
+	// 0 stops these moves.
 	HotRegionScheduleLimit uint64 `toml:"hot-region-schedule-limit"`
-	MergeScheduleLimit     uint64 `toml:"merge-schedule-limit"`
+	// MergeScheduleLimit is the number of operators that may merge small regions at the same time.
+	// 0 stops merging.
+	MergeScheduleLimit uint64 `toml:"merge-schedule-limit"`
 
-	// MaxSnapshotCount is how many replicas may be copied to one store at once.
+	// MaxSnapshotCount is the number of replicas that may be copied to one store at the same time.
+	// Repairs may copy as many again.
 	MaxSnapshotCount uint64 `toml:"max-snapshot-count"`
 
-	// A region of at most MaxMergeRegionSize MiB and MaxMergeRegionKeys keys is merged into a
-	// neighbour, once neither has been split for SplitMergeInterval.
-	MaxMergeRegionSize uint64            `toml:"max-merge-region-size"`
-	MaxMergeRegionKeys uint64            `toml:"max-merge-region-keys"`
+	// MaxMergeRegionSize is the size in MiB up to which a region is merged into a neighbour. The
+	// region must also be within schedule.max-merge-region-keys.
+	MaxMergeRegionSize uint64 `toml:"max-merge-region-size"`
+	// MaxMergeRegionKeys is the number of keys up to which a region is merged into a neighbour. The
+	// region must also be within schedule.max-merge-region-size.
+	MaxMergeRegionKeys uint64 `toml:"max-merge-region-keys"`
+	// SplitMergeInterval is how long after a split a region is not merged.
 	SplitMergeInterval quantity.Duration `toml:"split-merge-interval"`
 
-	// RegionRestTime is how long the schedulers do not undo a move, and leave a region alone that
+	// RegionRestTime is how long balancing does not undo a move, and does not touch a region that
 	// an administrator has placed.
 	RegionRestTime quantity.Duration `toml:"region-rest-time"`
 }
