@@ -14,21 +14,25 @@ import (
 // Config is the section [raftstore] of a store's file. A field with a key tag is set from another
 // section, where TiKV has that setting. A field without either name is not configurable.
 type Config struct {
-	// TickInterval is the unit of all time-outs. A shorter one detects a lost leader sooner
-	// and costs more heartbeats.
+	// TickInterval is the length of a tick, the unit of Raft's timeouts. A shorter tick detects a
+	// lost leader sooner and causes more heartbeats.
 	TickInterval quantity.Duration `toml:"raft-base-tick-interval"`
-	// HeartbeatTicks is the interval of a leader's heartbeats.
+	// HeartbeatTicks is the number of ticks between a leader's heartbeats to its followers.
 	HeartbeatTicks int `toml:"raft-heartbeat-ticks"`
-	// ElectionTicks and ElectionTicksMax bound how long a follower waits for its leader before
-	// it starts an election. Low values cause needless elections on a busy machine.
-	ElectionTicks    int `toml:"raft-min-election-timeout-ticks"`
+	// ElectionTicks is the shortest time, in ticks, that a follower waits for its leader before it
+	// starts an election. Low values cause needless elections on a busy machine.
+	ElectionTicks int `toml:"raft-min-election-timeout-ticks"`
+	// ElectionTicksMax is the longest time, in ticks, that a follower waits for its leader before
+	// it starts an election. Each follower picks a random time between the two limits.
 	ElectionTicksMax int `toml:"raft-max-election-timeout-ticks"`
-	// Lease is how long after a confirmed heartbeat a leader answers reads alone.
-	// It must end before another leader can exist: see Validate. 0 turns it off, and
-	// every read then asks a quorum.
+	// Lease is how long after an acknowledged heartbeat a leader serves reads without asking its
+	// followers. It must end before another leader can be elected, so it must be shorter than the
+	// shortest election timeout. 0 disables leases, and every read then asks a quorum.
+	//
+	// Validate calculates the exact limit.
 	Lease quantity.Duration `toml:"raft-store-max-leader-lease"`
 
-	// EntryMaxBytes is the largest single write; a larger one is refused.
+	// EntryMaxBytes is the size of the largest single write. The store rejects a larger one.
 	EntryMaxBytes quantity.Size `toml:"raft-entry-max-size"`
 	// EntryMaxOps is the largest number of operations in a single write.
 	EntryMaxOps int `toml:"-"`
@@ -36,13 +40,20 @@ type Config struct {
 	// the limits of their engines.
 	KeyMaxBytes int `toml:"-"`
 
-	// PeerPendingWrites and PeerPendingBytes bound the writes that wait in one
-	// region; StorePendingWrites and StorePendingBytes those of the whole store.
-	// Beyond them the answer is "server is busy".
-	PeerPendingWrites  int           `toml:"peer-pending-writes"`
-	PeerPendingBytes   quantity.Size `toml:"peer-pending-size"`
-	StorePendingWrites int           `toml:"store-pending-writes"`
-	StorePendingBytes  quantity.Size `toml:"store-pending-size"`
+	// PeerPendingWrites is the number of writes that may wait in one region. Further writes are
+	// rejected with ServerIsBusy.
+	PeerPendingWrites int `toml:"peer-pending-writes"`
+	// PeerPendingBytes is the total size of the writes that may wait in one region. Further writes
+	// are rejected with ServerIsBusy. In a store's configuration, 0 derives it from
+	// storage.memory-limit.
+	PeerPendingBytes quantity.Size `toml:"peer-pending-size"`
+	// StorePendingWrites is the number of writes that may wait in the whole store. Further writes
+	// are rejected with ServerIsBusy.
+	StorePendingWrites int `toml:"store-pending-writes"`
+	// StorePendingBytes is the total size of the writes that may wait in the whole store. Further
+	// writes are rejected with ServerIsBusy. In a store's configuration, 0 derives it from
+	// storage.memory-limit.
+	StorePendingBytes quantity.Size `toml:"store-pending-size"`
 	// PeerPendingReads bounds the reads of one region that wait for a quorum.
 	PeerPendingReads int `toml:"-"`
 	// PeerPendingMessages bounds the Raft messages that wait for one peer. More are
@@ -52,25 +63,30 @@ type Config struct {
 	// the log's disk or for the engine. Messages whose entries exceed it are dropped.
 	StorePendingMessageBytes int64 `toml:"-"`
 
-	// RaftWorkers and ApplyWorkers are how many loops share the regions. 0 chooses
-	// by the number of processors.
-	RaftWorkers  int `toml:"store-pool-size"`
+	// RaftWorkers is the number of workers that run Raft for the store's regions. 0 means one for
+	// every four processors, at least one and at most four.
+	RaftWorkers int `toml:"store-pool-size"`
+	// ApplyWorkers is the number of workers that apply committed entries to the engine. 0 means one
+	// for every four processors, at least one and at most four.
 	ApplyWorkers int `toml:"apply-pool-size"`
 
-	// RegionHeartbeatInterval and StoreHeartbeatInterval are the intervals of reports to the
-	// scheduler. Changes are reported at once.
+	// RegionHeartbeatInterval is how often a leader reports its region to the scheduler. Changes
+	// are reported at once.
 	RegionHeartbeatInterval quantity.Duration `toml:"pd-heartbeat-tick-interval"`
-	StoreHeartbeatInterval  quantity.Duration `toml:"pd-store-heartbeat-tick-interval"`
-	// DownPeerAfter is the silence after which a replica is reported as down.
+	// StoreHeartbeatInterval is how often the store reports its own state to the scheduler.
+	StoreHeartbeatInterval quantity.Duration `toml:"pd-store-heartbeat-tick-interval"`
+	// DownPeerAfter is how long a replica may be silent before its leader reports it as down.
 	DownPeerAfter quantity.Duration `toml:"max-peer-down-duration"`
-	// StalePeerAfter is the silence after which a replica asks whether it still belongs to its
-	// region. A shorter time frees the space of removed replicas sooner.
+	// StalePeerAfter is how long a replica waits without hearing from a leader before it asks
+	// whether it still belongs to its region. A shorter time frees the space of removed replicas
+	// sooner.
 	StalePeerAfter quantity.Duration `toml:"stale-peer-after"`
 
-	// HibernateAfter is the idle time after which a region hibernates: it gets no ticks and
-	// sends no messages until a request wakes it. 0 turns hibernation off.
+	// HibernateAfter is how long a region must be idle before it hibernates. A hibernating region
+	// gets no ticks and sends no Raft messages until a request wakes it. 0 disables hibernation.
 	HibernateAfter quantity.Duration `toml:"hibernate-after"`
-	// SleepHeartbeatInterval replaces RegionHeartbeatInterval for a hibernating region.
+	// SleepHeartbeatInterval is how often the leader of a hibernating region reports it to the
+	// scheduler.
 	SleepHeartbeatInterval quantity.Duration `toml:"hibernated-heartbeat-interval"`
 
 	// SplitCheckInterval is how often a leader checks whether its region may have grown too large.
@@ -80,24 +96,31 @@ type Config struct {
 	// refused. 0 turns the guard off.
 	DiskReserve int64 `toml:"-" key:"storage.reserve-space"`
 
-	// ConsistencyCheckCycle is the time in which the replicas of every region are compared
-	// once. 0 turns periodic checks off. TiKV's consistency-check-interval has another
-	// meaning: the time between two checks of a store.
+	// ConsistencyCheckCycle is the period in which the replicas of every region are compared once.
+	// 0 disables periodic checks. TiKV's consistency-check-interval has another meaning: the time
+	// between two checks on a store.
 	ConsistencyCheckCycle quantity.Duration `toml:"consistency-check-cycle"`
-	// ConsistencyCheckBytes limits the bytes per second that a store reads for these checks.
+	// ConsistencyCheckBytes limits the bytes per second that the store reads for consistency
+	// checks.
 	ConsistencyCheckBytes quantity.Size `toml:"consistency-check-max-bytes-per-sec"`
 
-	// LogGCInterval is how often a region checks whether it can compact its log. LogGCEntries
-	// is the number of entries that are worth a compaction.
+	// LogGCInterval is how often a region checks whether it can compact its Raft log.
 	LogGCInterval quantity.Duration `toml:"raft-log-gc-tick-interval"`
-	LogGCEntries  uint64            `toml:"raft-log-gc-threshold"`
-	// LogGCMaxEntries and LogGCMaxBytes bound the log that a region keeps for a
-	// replica that is behind. One that is further behind needs a snapshot.
-	LogGCMaxEntries uint64        `toml:"raft-log-gc-count-limit"`
-	LogGCMaxBytes   quantity.Size `toml:"raft-log-gc-size-limit"`
-	// LogFlushBytes is the size of the log at which the store flushes an engine that has not
-	// flushed for LogFlushAfter. Otherwise a store with few writes would never free log space.
-	LogFlushBytes quantity.Size     `toml:"raft-log-flush-size"`
+	// LogGCEntries is the number of entries that must be removable before a region compacts its
+	// Raft log.
+	LogGCEntries uint64 `toml:"raft-log-gc-threshold"`
+	// LogGCMaxEntries is the largest number of log entries that a region keeps for a lagging
+	// replica. A replica that is further behind needs a snapshot.
+	LogGCMaxEntries uint64 `toml:"raft-log-gc-count-limit"`
+	// LogGCMaxBytes is the largest size of the log that a region keeps for a lagging replica. A
+	// replica that is further behind needs a snapshot.
+	LogGCMaxBytes quantity.Size `toml:"raft-log-gc-size-limit"`
+	// LogFlushBytes is the size of the Raft log above which the store flushes an engine that has
+	// not flushed for raftstore.raft-log-flush-interval. Without that, a store with few writes
+	// would never free the space of its log.
+	LogFlushBytes quantity.Size `toml:"raft-log-flush-size"`
+	// LogFlushAfter is how long the engine may go without a flush while the Raft log is larger than
+	// raftstore.raft-log-flush-size.
 	LogFlushAfter quantity.Duration `toml:"raft-log-flush-interval"`
 
 	// A region that holds RegionMaxBytes or RegionMaxKeys is split into parts of about

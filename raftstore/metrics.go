@@ -51,31 +51,31 @@ type metrics struct {
 
 func newMetrics(registerer prometheus.Registerer) (*metrics, error) {
 	m := &metrics{registerer: registerer}
-	m.appendLog = m.histogram("tikv_raftstore_append_log_duration_seconds", "Duration of one write and sync of the raft log.")
+	m.appendLog = m.histogram("tikv_raftstore_append_log_duration_seconds", "Duration of one write and sync of the Raft log.")
 	m.applyLog = m.histogram("tikv_raftstore_apply_log_duration_seconds", "Duration of one round of applying committed entries.")
-	m.rounds = m.histogram("flotilla_raftstore_round_duration_seconds", "Duration of one round of a raft worker.")
+	m.rounds = m.histogram("flotilla_raftstore_round_duration_seconds", "Duration of one round in which a Raft worker handles the messages of its regions.")
 
-	proposals := m.counters("tikv_raftstore_proposal_total", "Proposals by type.", "type")
+	proposals := m.counters("tikv_raftstore_proposal_total", "Raft proposals, by type: normal or compact_log.", "type")
 	m.proposals, m.compacts = proposals.WithLabelValues("normal"), proposals.WithLabelValues("compact_log")
 	m.entries = m.counter("flotilla_raftstore_entries_total", "Entries appended to the logs of regions.")
-	reads := m.counters("flotilla_raftstore_reads_total", "Views taken for reads, by path.", "path")
+	reads := m.counters("flotilla_raftstore_reads_total", "Engine snapshots taken for reads, by path: lease (the leader alone), quorum or replica (a follower).", "path")
 	m.leaseReads, m.quorumRead, m.replicaReads = reads.WithLabelValues("lease"), reads.WithLabelValues("quorum"), reads.WithLabelValues("replica")
-	regions := m.gauges("tikv_raftstore_region_count", "Regions of this store, and those it leads.", "type")
+	regions := m.gauges("tikv_raftstore_region_count", "Regions on this store, by type: region (all) or leader (those that it leads).", "type")
 	m.regions, m.leaders = regions.WithLabelValues("region"), regions.WithLabelValues("leader")
 	m.quarantined = m.counter("flotilla_raftstore_quarantined_total", "Replicas quarantined because their logs had lost entries or their rows were wrong.")
-	checked := m.counters("flotilla_raftstore_consistency_checks_total", "Consistency checks that ended on this store's replicas, by result.", "result")
+	checked := m.counters("flotilla_raftstore_consistency_checks_total", "Consistency checks of this store's replicas, by result: same, different, no_majority or undone (no verdict).", "result")
 	for verdict, name := range []string{"undone", "same", "different", "no_majority"} {
 		m.checked[verdict] = checked.WithLabelValues(name)
 	}
 	m.inconsistent = m.gauge("flotilla_raftstore_inconsistent_regions", "Regions on this store in which no majority of replicas has the same data.")
 	m.checks = m.histogram("flotilla_raftstore_check_split_duration_seconds", "Duration of one scan of a region that may be too large.")
-	m.splits = m.counter("flotilla_raftstore_splits_total", "Splits that this store's peers have applied.")
-	m.merges = m.counter("flotilla_raftstore_merges_total", "Merges that this store's peers have applied.")
-	m.diskFull = m.gauge("flotilla_raftstore_disk_full", "Disk level: 0 has room, 1 rejects writes, 2 also drops entries from other stores, 3 also rejects deletions.")
-	m.debt = m.gauge("flotilla_raftstore_engine_debt", "How near the engine is to stopping writers: 1 when the next write may wait for a flush or a compaction.")
-	m.heldBack = m.counter("flotilla_raftstore_write_throttle_seconds_total", "Total time that clients' writes were held back so that the engine could keep up.")
+	m.splits = m.counter("flotilla_raftstore_splits_total", "Splits that this store's replicas have applied.")
+	m.merges = m.counter("flotilla_raftstore_merges_total", "Merges that this store's replicas have applied.")
+	m.diskFull = m.gauge("flotilla_raftstore_disk_full", "How full the disk is: 0 has space, 1 rejects writes, 2 also rejects commits and drops entries from other stores, 3 also rejects deletions.")
+	m.debt = m.gauge("flotilla_raftstore_engine_debt", "How close the engine is to a write stall. At 1, the next write may wait for a flush or a compaction.")
+	m.heldBack = m.counter("flotilla_raftstore_write_throttle_seconds_total", "Total time that writes were delayed so that the engine could keep up.")
 	m.dropped = m.counters("tikv_raftstore_raft_dropped_message_total", "Raft messages received and dropped, by reason.", "type")
-	m.busy = m.counters("flotilla_raftstore_busy_total", "Requests refused because a limit was reached, by limit.", "limit")
+	m.busy = m.counters("flotilla_raftstore_busy_total", "Requests rejected because a limit was reached, by limit: region, store, reads, engine or disk.", "limit")
 
 	sent := m.counters("tikv_raftstore_raft_sent_message_total", "Raft messages sent, by type.", "type")
 	m.sent = make([]prometheus.Counter, len(eraftpb.MessageType_name))

@@ -70,14 +70,14 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
 	}
 	m := &metrics{
-		groupsTotal:  counter("flotilla_logstore_groups_total", "Record groups written to the raft log, each with one sync."),
-		entriesTotal: counter("flotilla_logstore_entries_total", "Entries written to the raft log."),
-		bytesTotal:   counter("flotilla_logstore_written_bytes_total", "Bytes written to the raft log, padding included."),
-		paddingTotal: counter("flotilla_logstore_padding_bytes_total", "Bytes written to the raft log only to fill blocks."),
-		tornTotal:    counter("flotilla_logstore_torn_tails_total", "Torn tails cut when the raft log was opened."),
+		groupsTotal:  counter("flotilla_logstore_groups_total", "Groups of records written to the Raft log, each with one sync."),
+		entriesTotal: counter("flotilla_logstore_entries_total", "Entries written to the Raft log."),
+		bytesTotal:   counter("flotilla_logstore_written_bytes_total", "Bytes written to the Raft log, including padding."),
+		paddingTotal: counter("flotilla_logstore_padding_bytes_total", "Bytes written to the Raft log only to fill blocks."),
+		tornTotal:    counter("flotilla_logstore_torn_tails_total", "Incomplete last writes that were discarded when the Raft log was opened."),
 		syncSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "raft_engine_sync_log_duration_seconds",
-			Help:    "Duration of one sync of the raft log.",
+			Help:    "Duration of one sync of the Raft log.",
 			Buckets: prometheus.ExponentialBuckets(0.00005, 2, 18),
 		}),
 	}

@@ -8,9 +8,9 @@ type senderMetrics struct {
 
 func newSenderMetrics(r prometheus.Registerer) *senderMetrics {
 	m := &senderMetrics{
-		messages: counter("flotilla_transport_sent_messages_total", "Raft messages handed to a stream."),
-		frames:   counter("flotilla_transport_sent_frames_total", "Frames handed to a stream."),
-		bytes:    counter("flotilla_transport_sent_bytes_total", "Bytes of Raft messages handed to a stream."),
+		messages: counter("flotilla_transport_sent_messages_total", "Raft messages sent to other stores."),
+		frames:   counter("flotilla_transport_sent_frames_total", "Batches of Raft messages sent to other stores."),
+		bytes:    counter("flotilla_transport_sent_bytes_total", "Bytes of Raft messages sent to other stores."),
 		dropped:  counter("flotilla_transport_send_dropped_total", "Raft messages dropped before they were sent."),
 		connects: counter("flotilla_transport_connects_total", "Streams to other stores that were opened."),
 	}
@@ -24,9 +24,9 @@ type receiverMetrics struct {
 
 func newReceiverMetrics(r prometheus.Registerer) *receiverMetrics {
 	m := &receiverMetrics{
-		received: counter("flotilla_transport_received_messages_total", "Raft messages that arrived."),
-		dropped:  counter("flotilla_transport_receive_dropped_total", "Raft messages that arrived and were dropped."),
-		refused:  counter("flotilla_transport_refused_streams_total", "Streams of other stores that were refused."),
+		received: counter("flotilla_transport_received_messages_total", "Raft messages received from other stores."),
+		dropped:  counter("flotilla_transport_receive_dropped_total", "Raft messages that were received and dropped."),
+		refused:  counter("flotilla_transport_refused_streams_total", "Streams from other stores that were rejected."),
 	}
 	register(r, m.received, m.dropped, m.refused)
 	return m

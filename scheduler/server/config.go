@@ -13,63 +13,76 @@ import (
 
 // Config holds the settings of a member. A key has PD's name if PD has one of the same meaning.
 type Config struct {
-	// Name of this member, unique in the scheduler's cluster.
+	// Name is the name of this member. It must be unique among the schedulers of a cluster.
 	Name string `toml:"name"`
 
-	// DataDir belongs to this member alone. Losing it loses the member.
+	// DataDir is the data directory, which only this member may use. A member that has lost its
+	// directory must be replaced.
 	DataDir string `toml:"data-dir"`
 
-	// RecoverClusterID makes a new data directory replace the lost scheduler of that cluster. Ids
-	// and timestamps continue above all that can have been allocated; heartbeats restore the stores
-	// and regions. It has no effect on a directory that already belongs to the cluster.
+	// RecoverClusterID is the id of a cluster whose schedulers are lost. A scheduler with a new
+	// data directory then takes over that cluster. Ids and timestamps continue above all that can
+	// have been allocated, and heartbeats restore the stores and regions. It has no effect on a
+	// directory that already belongs to the cluster.
 	RecoverClusterID uint64 `toml:"recover-cluster-id"`
 
-	// ClientURLs is where to listen, one URL. Port 0 picks a free one.
+	// ClientURLs is the URL on which the member listens for clients and stores. Only one URL is
+	// allowed. Port 0 picks a free port.
 	ClientURLs string `toml:"client-urls"`
 
-	// AdvertiseClientURLs is the URL that clients and stores dial. Flotilla's own keep their
-	// configured address if only that one answers. Empty means ClientURLs.
+	// AdvertiseClientURLs is the URL to which clients and stores connect. Empty means client-urls.
+	// If it is unreachable, Flotilla's own clients keep using the address that they were given.
 	AdvertiseClientURLs string `toml:"advertise-client-urls"`
 
-	// PeerURLs is where the other members reach this one. Empty means that there
-	// are no others, and no port is opened.
-	PeerURLs          string `toml:"peer-urls"`
+	// PeerURLs is the URL on which the member listens for the other schedulers. Empty means that
+	// there are no others, and no port is opened.
+	PeerURLs string `toml:"peer-urls"`
+	// AdvertisePeerURLs is the URL to which the other schedulers connect. Empty means peer-urls.
 	AdvertisePeerURLs string `toml:"advertise-peer-urls"`
 
-	// InitialCluster lists all members of a new cluster as name=peer-url, comma
-	// separated. Empty means this one alone. Ignored once the member has data.
-	InitialCluster      string `toml:"initial-cluster"`
+	// InitialCluster lists all members of a new cluster as name=peer-url, separated by commas.
+	// Empty means this member alone. It is ignored once the member has data.
+	InitialCluster string `toml:"initial-cluster"`
+	// InitialClusterState is "new" for a member that creates a cluster together with the others in
+	// initial-cluster, or "existing" for one that a running cluster has already added. To add a
+	// member, it is easier to use the key join.
 	InitialClusterState string `toml:"initial-cluster-state"`
+	// InitialClusterToken is a text that all members of a new cluster share. As in etcd, it keeps
+	// apart clusters that are created with the same initial-cluster.
 	InitialClusterToken string `toml:"initial-cluster-token"`
 
-	// Join lists client URLs of a running cluster, comma separated. A member without data asks
-	// them to add it, and ignores InitialCluster. Ignored once the member has data.
+	// Join lists client URLs of a running cluster, separated by commas. A member without data asks
+	// them to add it, and ignores initial-cluster. It is ignored once the member has data.
 	Join string `toml:"join"`
 
-	// MovedMembers lists the members' new addresses as name=peer-url, comma separated. It is needed
-	// when they all move at once. Ignored once the cluster has recorded this member's peer URL.
+	// MovedMembers lists the new addresses of the members as name=peer-url, separated by commas. It
+	// is needed when they all move at once. It is ignored once the cluster has recorded this
+	// member's peer URL.
 	MovedMembers string `toml:"moved-members"`
 
-	// StatusAddr serves metrics, health and the HTTP API; empty switches it off.
-	// PD has these on its client port.
+	// StatusAddr is the address of the status port, which serves metrics, health checks, profiles
+	// and the HTTP API. Empty disables the port. PD serves all of these on its client port.
 	StatusAddr string `toml:"status-addr"`
 
-	// Insecure allows plaintext on addresses that other machines reach.
+	// Insecure allows the member to listen without TLS on addresses that other machines can reach.
 	Insecure bool `toml:"insecure"`
 
-	// Lease is how long an unresponsive leader stays leader, in seconds.
+	// Lease is the leader's lease in seconds: how long a leader that has stopped responding remains
+	// the leader.
 	Lease int64 `toml:"lease"`
 
-	// TickInterval and ElectionInterval are etcd's heartbeat and election time. 0 means 100ms and
-	// 1s, or 10ms and 50ms for a member without a peer port.
-	TickInterval     quantity.Duration `toml:"tick-interval"`
+	// TickInterval is the heartbeat interval of the embedded etcd. 0 means 100ms, or 10ms for a
+	// member without peer-urls.
+	TickInterval quantity.Duration `toml:"tick-interval"`
+	// ElectionInterval is the election timeout of the embedded etcd. 0 means ten times
+	// tick-interval, or five times for a member without peer-urls.
 	ElectionInterval quantity.Duration `toml:"election-interval"`
 
-	// TSOSaveInterval is how far ahead timestamps are made durable. After a crash
-	// timestamps may be this much ahead of the clock.
+	// TSOSaveInterval is how far ahead of the clock the leader reserves timestamps on disk. After a
+	// crash, timestamps may be ahead of the clock by this much.
 	TSOSaveInterval quantity.Duration `toml:"tso-save-interval"`
 
-	// QuotaBackendBytes limits etcd's database.
+	// QuotaBackendBytes limits the size of the embedded etcd's database.
 	QuotaBackendBytes quantity.Size `toml:"quota-backend-bytes"`
 
 	Replication settings.Replication `toml:"replication"`
@@ -81,15 +94,15 @@ type Config struct {
 
 // GCConfig configures the collection of old versions in a transactional cluster.
 type GCConfig struct {
-	// Enable makes the scheduler run rounds by its own clock. Without it, the safe point moves only
-	// when a client or an administrator moves it.
+	// Enable makes the scheduler run garbage collection periodically. Without it, the GC safe point
+	// moves only when a client or an administrator moves it.
 	Enable bool `toml:"enable"`
 
-	// LifeTime is how long a version stays readable after it was replaced or deleted. It limits
-	// how long a transaction can read, unless a barrier holds the safe point.
+	// LifeTime is how long a version stays readable after it was overwritten or deleted. It limits
+	// how long a transaction can read, unless a hold keeps the GC safe point back.
 	LifeTime quantity.Duration `toml:"life-time"`
 
-	// RunInterval is the time between two rounds.
+	// RunInterval is the time between two rounds of garbage collection.
 	RunInterval quantity.Duration `toml:"run-interval"`
 }
 

@@ -22,21 +22,21 @@ type metrics struct {
 func newMetrics(reg prometheus.Registerer, judged func() *health.Report, collector func() *gc.Collector) *metrics {
 	m := &metrics{
 		leader: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "flotilla_scheduler_leader", Help: "1 while this member leads."}),
+			Name: "flotilla_scheduler_leader", Help: "1 while this member is the leader, otherwise 0."}),
 		calls: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "flotilla_scheduler_calls_total", Help: "RPCs by method and result."}, []string{"method", "code"}),
+			Name: "flotilla_scheduler_calls_total", Help: "RPCs that have ended, by method and gRPC status code."}, []string{"method", "code"}),
 		callSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "flotilla_scheduler_call_seconds", Help: "Time to answer a unary RPC.",
+			Name: "flotilla_scheduler_call_seconds", Help: "Time to serve a unary RPC, by method.",
 			Buckets: prometheus.ExponentialBuckets(0.0001, 4, 9)}, []string{"method"}),
 		timestamps: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "flotilla_scheduler_timestamps_total", Help: "Timestamps handed out."}),
+			Name: "flotilla_scheduler_timestamps_total", Help: "Timestamps allocated."}),
 		heartbeats: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "flotilla_scheduler_heartbeats_total", Help: "Reports of stores and regions."}, []string{"of", "result"}),
+			Name: "flotilla_scheduler_heartbeats_total", Help: "Heartbeats received, by sender (store or region) and result (ok or refused)."}, []string{"of", "result"}),
 	}
 	m.operators = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "flotilla_scheduler_operators_total", Help: "Operators that have ended."}, []string{"operator", "status"})
+		Name: "flotilla_scheduler_operators_total", Help: "Operators that have ended, by name and status: SUCCESS, TIMEOUT, FAILED, CANCEL or REPLACE."}, []string{"operator", "status"})
 	m.gcRounds = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "flotilla_scheduler_gc_rounds_total", Help: "Rounds of garbage collection that have ended."}, []string{"result"})
+		Name: "flotilla_scheduler_gc_rounds_total", Help: "Rounds of garbage collection that have ended, by result: ok or failed."}, []string{"result"})
 	reg.MustRegister(m.gcRounds, api.GCMetrics(collector))
 	reg.MustRegister(m.leader, m.calls, m.callSeconds, m.timestamps, m.heartbeats, m.operators, api.HealthMetrics(judged))
 	return m
