@@ -31,11 +31,12 @@
 //	for TEXT: COMMAND             like run, and its output replaces TEXT from here on
 //	needs: COMMAND                skip the rest of the recipe, and say so, if COMMAND fails
 //	stop the store on 10.0.0.2    send SIGTERM and expect exit code 0
-//	start the store on 10.0.0.2   restart it with the same command
+//	start the store on 10.0.0.2   restart it with the same command, and wait until it has begun
 //	lose the store on 10.0.0.2    kill it and delete its directory
 //
-// The last three also accept "the scheduler". A page whose first comment has the word "generated"
-// has no recipes, because the test of its generator compares it with the code.
+// The last three also accept "the scheduler". COMMAND finds the output of the machine's previous
+// block in the file `printed`. A page whose first comment has the word "generated" has no recipes,
+// because the test of its generator compares it with the code.
 //
 // # What the test changes
 //

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/flotillakv/flotilla/tests/process"
@@ -47,25 +48,46 @@ func check(t *testing.T, err error) {
 
 var notInName = regexp.MustCompile(`[^a-z0-9]+`)
 
+// recipesAtOnce is how many clusters run side by side. Recipes spend most of their time waiting.
+const recipesAtOnce = 6
+
 // TestManual does what the pages say, section by section.
 func TestManual(t *testing.T) {
 	binary := needBinary(t)
 	root, _, recipes := manual(t)
+	// The slowest recipes go first. t.Parallel would start them in any order.
+	slices.SortStableFunc(recipes, func(a, b *recipe) int { return b.lostStores() - a.lostStores() })
+	var running sync.WaitGroup
+	turns := make(chan struct{}, recipesAtOnce)
 	for _, r := range recipes {
 		if slices.ContainsFunc(recipes, func(next *recipe) bool { return next.page == r.page && next.continues(r) }) {
 			continue // it is done before that section
 		}
 		page := strings.TrimSuffix(strings.TrimPrefix(r.page, "docs/"), ".md")
-		t.Run(page+"/"+notInName.ReplaceAllString(strings.ToLower(r.heading), "-"), func(t *testing.T) {
-			t.Parallel()
-			reader := newReader(t, root, binary)
-			for _, s := range r.allSteps() {
-				for _, machine := range s.machines {
-					reader.do(s, machine)
+		turns <- struct{}{}
+		running.Go(func() {
+			defer func() { <-turns }()
+			t.Run(page+"/"+notInName.ReplaceAllString(strings.ToLower(r.heading), "-"), func(t *testing.T) {
+				reader := newReader(t, root, binary)
+				for _, s := range r.allSteps() {
+					for _, machine := range s.machines {
+						reader.do(s, machine)
+					}
 				}
-			}
+			})
 		})
 	}
+	running.Wait()
+}
+
+// lostStores counts the stores that a recipe loses. It must wait until they are disconnected.
+func (r *recipe) lostStores() (n int) {
+	for _, s := range r.allSteps() {
+		if s.action == byHand && s.text == "lose" && s.arg == "store" {
+			n++
+		}
+	}
+	return n
 }
 
 // A block that is not typed is a piece of a file, or says why not and names only tests that exist.

@@ -3,6 +3,7 @@ package readme
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -184,10 +185,16 @@ func (r *reader) script(s step, machine string) string {
 	return fmt.Sprintf(shell, r.dir, r.root, r.disk(machine)) + r.translate(s.text, machine)
 }
 
+// keepExports carries variables from block to block. A trap leaves the exit status to the block's
+// last command, which matters for `a && b`: there, set -e ignores a failure of a.
+const keepExports = `[ ! -e exported ] || . ./exported
+trap "export -p >'$PWD/exported'" EXIT
+`
+
 // run types a block until it prints what the manual shows.
 func (r *reader) run(s step, machine string) string {
 	r.Helper()
-	s.text = "[ ! -e exported ] || . ./exported\n" + s.text + "\nexport -p >exported"
+	s.text = keepExports + s.text
 	script, shows := r.script(s, machine), r.translate(s.shows, machine)
 	again := time.NewTicker(200 * time.Millisecond)
 	defer again.Stop()
@@ -195,6 +202,7 @@ func (r *reader) run(s step, machine string) string {
 		out, err := r.runOnce(script)
 		if err == nil && shownIn(out, shows) {
 			r.Log(out)
+			check(r.T, os.WriteFile(filepath.Join(r.disk(machine), "printed"), []byte(out), 0o644))
 			return out
 		}
 		if shows == "" && s.action != prepare || time.Now().After(deadline) {
@@ -247,16 +255,29 @@ func (r *reader) start(s step, machine string) {
 	p, err := process.Start(process.Command{Name: log, Dir: r.dir, Path: "/bin/sh", Args: []string{"-c", script}})
 	check(r.T, err)
 	r.running[name] = p
-	shows := r.translate(s.shows, machine)
+	if strings.Contains(s.text, "--moved-members") {
+		return // it waits for the members that the next block starts
+	}
+	r.await(s.place, name, 0, begun[role], r.translate(s.shows, machine))
+}
+
+// output returns all that a process has printed, also before it was restarted.
+func output(p *process.Process) string { return string(p.Tail(math.MaxInt)) }
+
+// await waits until a process has printed the sign that it has begun, and what the manual shows.
+// It ignores the first bytes of the output, which an earlier run has printed.
+func (r *reader) await(place, name string, earlier int, sign, shows string) {
+	r.Helper()
+	p := r.running[name]
 	look, limit := time.NewTicker(20*time.Millisecond), time.After(longestCommand)
 	defer look.Stop()
-	for out := ""; !strings.Contains(out, begun[role]) || !shownIn(out, shows); out = string(p.Tail(1000)) {
+	for out := ""; !strings.Contains(out, sign) || !shownIn(out, shows); out = output(p)[earlier:] {
 		select {
 		case <-look.C:
 		case <-p.Ended():
-			r.Fatalf("%s: the %s has ended", s.place, name)
+			r.Fatalf("%s: the %s has ended", place, name)
 		case <-limit:
-			r.Fatalf("%s: the %s has not printed %q and:\n%s", s.place, name, begun[role], shows)
+			r.Fatalf("%s: the %s has not printed %q and:\n%s", place, name, sign, shows)
 		}
 	}
 }
@@ -283,9 +304,11 @@ func (r *reader) byHand(s step, machine string) {
 	case "stop":
 		check(r.T, p.Stop(patience))
 	case "start":
+		earlier := len(output(p))
 		again, err := p.Again()
 		check(r.T, err)
 		r.running[name] = again
+		r.await(s.place, name, earlier, begun[s.arg], "")
 	case "lose":
 		check(r.T, p.Kill())
 		check(r.T, os.RemoveAll(filepath.Join(r.disk(machine), "var/lib/flotilla", s.arg)))
