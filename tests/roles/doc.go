@@ -2,6 +2,6 @@
 // with the certificates of `flotilla cert`.
 //
 // Every role tries every RPC and HTTP route on every port, and the result must be the table of
-// roles in docs/operating.md. Certificates and the authority are replaced under load, and no
+// roles in docs/operate/roles.md. Certificates and the authority are replaced under load, and no
 // client may see an error; `make certificates` runs the long form.
 package roles
