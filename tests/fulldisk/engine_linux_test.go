@@ -92,7 +92,7 @@ func TestLife(t *testing.T) {
 	for ; written < 75 || e.DurableSeq() == 0; written++ { // some memtables
 		require.NoError(t, write(written))
 	}
-	if os.Getenv("KIND") == "badger" { // a table that is being written has no blocks set aside: docs/status.md
+	if os.Getenv("KIND") == "badger" { // a table that is being written has no blocks set aside
 		require.Eventually(t, func() bool { return e.Stats().Compactions > 0 }, 20*time.Second, 10*time.Millisecond)
 	}
 	fill(t, disk)
