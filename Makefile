@@ -1,5 +1,6 @@
 # Flotilla. Only Go is needed; `make race` also needs a C compiler, because the race
-# detector does. CI (.ci/run) calls the same targets.
+# detector does. CI (.ci/run) calls the same targets. The targets for special questions and
+# long runs are in tests/long.mk.
 
 GO       ?= go
 BIN      ?= bin/flotilla
@@ -13,29 +14,35 @@ export CGO_ENABLED = 0
 # With one set of flags, builds and tests share the compiled packages.
 export GOFLAGS += -trimpath
 
-PLATFORMS := linux/amd64 linux/arm64 linux/riscv64 darwin/arm64 windows/amd64 freebsd/amd64
+# Many tests wait for elections and heartbeats, so more packages run at a time than there are cores.
+TEST_JOBS ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
+
+PRODUCT    = $(shell $(GO) list ./... | grep -vE '/(tests|examples)/')
+CHECK_PKGS = $(PRODUCT) ./tests/layout/... ./tests/mutants ./tests/reference
 # The Raft core has no goroutines, and so no races.
-RACE_PKGS ?= ./env/... ./security/... ./proto/... ./engine/... ./raftstore/... ./snap/... ./kv/... ./scheduler/...
-SEEDS     ?= 20
+RACE_PKGS ?= $(shell $(GO) list ./... | grep -vE '/(tests|examples|raft)(/|$$)')
+
+# list prints the targets of some makefiles with their descriptions.
+list = awk -F ':.*\#\# ' '/^[a-z-]+:.*\#\# / { printf "  make %-18s %s\n", $$1, $$2 }' $(1)
 
 .PHONY: help
-help: ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+help:
+	@$(call list,Makefile)
 
 .PHONY: build
-build: ## the binary, bin/flotilla
+build: ## build the binary, bin/flotilla
 	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/flotilla
 
-.PHONY: test
-test: ## every test of the module (under 10 minutes on two cores)
-	$(GO) test -timeout 10m ./...
+.PHONY: check
+check: lint ## run the linters and the short tests (90 seconds on two cores)
+	@$(GO) test -short -vet=off -p $(TEST_JOBS) -timeout 5m $(CHECK_PKGS)
 
-.PHONY: race
-race: ## the product's packages under the race detector (needs a C compiler)
-	CGO_ENABLED=1 $(GO) test -race -short -timeout 10m $(RACE_PKGS)
+.PHONY: test
+test: ## run every test of the module (5 minutes on two cores)
+	$(GO) test -p $(TEST_JOBS) -timeout 20m ./...
 
 .PHONY: lint
-lint: ## gofmt, go vet with our analyzers, staticcheck, exhaustive switches, module files
+lint: ## run gofmt, go vet, our analyzers and staticcheck, and check the module files
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "gofmt: $$out"; exit 1; fi
 	$(GO) vet ./...
 	$(GO) build -o bin/vet ./tests/layout/vet && $(GO) vet -vettool=bin/vet ./...
@@ -44,116 +51,17 @@ lint: ## gofmt, go vet with our analyzers, staticcheck, exhaustive switches, mod
 	$(GO) mod verify
 	$(GO) mod tidy -diff
 
-.PHONY: layout
-layout: ## the layering table, the deterministic core, package comments, links
-	$(GO) test -count=1 -v ./tests/layout
+.PHONY: race
+race: ## run the short tests under the race detector (needs a C compiler)
+	@CGO_ENABLED=1 $(GO) test -race -short -vet=off -p $(TEST_JOBS) -timeout 15m $(RACE_PKGS)
 
-.PHONY: sim
-sim: ## clusters in a simulated world, whole stores by hand, Raft on random schedules, power cuts (SEEDS=20)
-	$(GO) test -count=1 -timeout 20m ./raftstore -run Simulation -seeds $(SEEDS)
-	$(GO) test -count=1 -timeout 20m ./raft -run 'Random|Stories' -seeds $$(($(SEEDS) * 200))
-	$(GO) test -count=1 -timeout 20m ./raftstore/logstore ./tests/sim/disk -run 'Cut|Crash|Damage|Model'
-	$(GO) test -count=1 -timeout 20m -v ./tests/sim -skip 'SameSeed|Corpus' -seeds $$(($(SEEDS) * 50))
+.PHONY: reference
+reference: ## generate the pages in docs/reference from the code
+	$(GO) test -count=1 ./tests/reference -update
 
-.PHONY: txn-sim
-txn-sim: ## 10,000 seeds of transactions in the simulated world (40 minutes of CPU)
-	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestSeeds$$/transactions' -seeds 33334 $(SIM_FLAGS)
-
-.PHONY: placement
-placement: ## the schedulers in a model of 1,000 stores and 1,000,000 regions, on a virtual clock (25 minutes)
-	$(GO) test -count=1 -timeout 2h -v ./tests/placement -run TestLargeCluster -stores 1000 -regions 1000000 $(PLACEMENT_FLAGS)
-
-.PHONY: small-world
-small-world: ## every interleaving of small Raft groups (16 seconds)
-	$(GO) test ./raft -count=1 -timeout 10m -v -run SmallWorld -world
-
-.PHONY: mutants
-mutants: ## plants bugs in the Raft core, runs every rig on each, prints the table (15 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 120m -v -run 'TestMutants$$' ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: region-mutants
-region-mutants: ## the same for stores full of regions
-	$(GO) test -tags mutants -count=1 -timeout 240m -v -run TestRegionMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: txn-mutants
-txn-mutants: ## the same for transactions (under 40 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 120m -v -run TestTransactionMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: level-mutants
-level-mutants: ## the same for feature levels and expired values (a few minutes)
-	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestLevelMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: engine-mutants
-engine-mutants: ## the same for engines that have aged or are damaged (a few minutes)
-	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestEngineMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: gc-mutants
-gc-mutants: ## the same for the safe points of garbage collection (a minute)
-	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestSafePointMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: scheduler-mutants
-scheduler-mutants: ## the same for the scheduler: election, timestamps, ids, the model, repair and balance (15 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestSchedulerMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: compat
-compat: build ## real clients of several releases, and go-ycsb, against the built binary (COMPAT_FLAGS=-short for less; PD_CTL=/path/to/pd-ctl for more)
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -v ./tests/compat $(COMPAT_FLAGS)
-
-.PHONY: readme
-readme: build ## every command of README.md and docs/operating.md
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 5m -parallel 4 -v ./tests/readme
-
-.PHONY: chaos
-chaos: build ## processes under sixteen writers: 30 times kill -9; five stores killed, stopped and cut off for 60 s; one history of transactions
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -cycles 30 -chaos 60s -histories 1 -strangers cgv207 $(CHAOS_FLAGS)
-
-.PHONY: failover
-failover: build ## the leader of three schedulers is killed, paused and cut off 200 times under load; a member loses its disk (20 minutes)
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/failover -faults 200 -gap 6s -strangers cgv207 $(FAILOVER_FLAGS)
-
-.PHONY: txn-chaos
-txn-chaos: build ## 30 histories of at least 5,000 transactions under the faults of chaos, in three commit protocols, half of them with collection, checked for snapshot isolation (15 minutes)
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/cluster -run TestTransactionsUnderChaos -histories 30 $(CHAOS_FLAGS)
-
-.PHONY: balance
-balance: build ## 500 regions spread over new stores, a store lost and one drained; hot ranges spread, and stay for 10 minutes; zones; merges (15 minutes)
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -parallel 2 -v ./tests/balance -regions 500 -quiet 20s -drain 30s -hold 10m $(BALANCE_FLAGS)
-
-.PHONY: balance-short
-balance-short: build ## 60 regions spread over new stores, a store lost and one drained (30 seconds)
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/balance -run TestStoresComeAndGo $(BALANCE_FLAGS)
-
-.PHONY: gc-disk
-gc-disk: build ## both engines under steady updates of 100,000 keys: the disk stays within twice its size (20 minutes; GC_DISK_FLAGS="-duration 3m")
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 0 -parallel 2 -v ./tests/collection -run TestDisk -duration 20m $(GC_DISK_FLAGS)
-
-.PHONY: gc-latency
-gc-latency: build ## the p99 of a load at half capacity while 1,000,000 old versions are collected (4 minutes for each engine)
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/collection -run TestLatency -latency
-
-.PHONY: queue
-queue: build ## both engines under a queue that is appended to, consumed and collected: CPU per message and disk stay flat (20 minutes; QUEUE_FLAGS="-queue 2m")
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 0 -parallel 2 -v ./tests/collection -run TestQueue -queue 20m -stores 1 $(QUEUE_FLAGS)
-
-.PHONY: aging
-aging: ## both engines against a model, through thousands of compactions (an hour)
-	$(GO) test -count=1 -timeout 0 -v ./tests/aging -duration 1h $(AGING_FLAGS)
-
-.PHONY: upgrade
-upgrade: build ## clusters of the released binary are upgraded under load (builds that binary from git's history)
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/upgrade $(UPGRADE_FLAGS)
-
-.PHONY: certificates
-certificates: ## every role tries every call; 100 changes of all certificates and one of the authority under load (a minute)
-	$(GO) test -count=1 -timeout 20m -v ./tests/roles -swaps 100
-
-.PHONY: chaos-long
-chaos-long: build ## five stores killed, stopped and cut off for 10 minutes
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -run TestChaos -chaos 10m -strangers cgv207 $(CHAOS_FLAGS)
-
-.PHONY: crash
-crash: ## power cuts on a file system that forgets what was not synced (needs /dev/fuse)
-	$(GO) test -count=1 -timeout 30m -v ./tests/crashfs/... ./tests/crash/... $(CRASH_FLAGS)
+.PHONY: bench
+bench: build ## compare with a three-process etcd in the same run (about 5 minutes)
+	$(GO) run ./tests/bench -flotilla $(BIN) $(BENCH_FLAGS)
 
 # The course. Here the targets that grade take the product as the solution, or with
 # SOLUTION=solutions the plain solutions.
@@ -163,56 +71,15 @@ GRADE_FLAGS := -dir tests/labs/solutions -submission tests/labs/$(SOLUTION) -res
 include tests/labs/labs.mk
 
 .PHONY: starter
-starter: ## writes a student's module to a new directory (DIR=../my-course)
+starter: ## write a student's module for the course (DIR=../my-course)
 	@$(GO) run ./tests/labs/starter $(call option,solution,SOLUTION) "$$DIR"
 
-.PHONY: course
-course: ## makes a student's module from a packaged source: every step fails with the gaps, and passes with the reference
-	$(GO) test -count=1 -timeout 20m -v ./tests/labs/starter -run TestAsAStudent -student
+include tests/long.mk
 
-.PHONY: wrong-solutions
-wrong-solutions: grader ## grades each wrong solution with the step that must catch it, and prints the table (LABS="2b 5" for less)
-	$(GO) test -C tests/labs/wrong -count=1 -timeout 60m -run TestTable -grader $(abspath bin/grade) -labs '$(LABS)' $(call option,from,FIRST) $(WRONG_FLAGS)
-
-.PHONY: bench
-bench: build ## our cluster against a three-process etcd in the same run (about 5 minutes)
-	$(GO) run ./tests/bench -flotilla $(BIN) $(BENCH_FLAGS)
-
-.PHONY: bench-txn
-bench-txn: build ## transactions and their reads, against raw keys and etcd (10 minutes; BENCH_FLAGS="-only scan")
-	$(GO) run ./tests/bench -flotilla $(BIN) -ops txn $(BENCH_FLAGS)
-
-.PHONY: bench-sustained
-bench-sustained: build ## the same sides filled for hours, minute by minute (2.7 hours; BENCH_FLAGS="-sides pebble,etcd -duration 1m")
-	$(GO) run ./tests/bench sustained -flotilla $(BIN) $(BENCH_FLAGS)
-
-.PHONY: bench-large
-bench-large: build ## a store of 3 GB and of 30 GB: what a start, a scan, a split, a snapshot and a check cost (15 minutes, 40 GB of disk)
-	$(GO) run ./tests/bench large -flotilla $(BIN) $(BENCH_FLAGS)
-
-.PHONY: bench-snapshots
-bench-snapshots: ## a region of 256 MiB, per engine: built, sent and verified, installed and durable
-	$(GO) test ./snap -run '^$$' -bench Snapshot -benchtime 2x $(BENCH_FLAGS)
-
-.PHONY: bench-raft
-bench-raft: ## a proposal in our Raft core and in etcd's, one process, and what an idle group keeps
-	$(GO) test ./raft -run IdleGroups -v -bench Propose -benchtime 1s -count 3 $(BENCH_FLAGS)
-
-.PHONY: figures
-figures: build ## first put from exec, idle memory, size of the binary; FIGURES_FLAGS asks for others
-	$(GO) run ./tests/figures -flotilla $(BIN) $(FIGURES_FLAGS)
-
-.PHONY: cross
-cross: ## cgo-free builds for every platform we promise
-	@for p in $(PLATFORMS); do \
-		printf '  %-14s ' $$p; \
-		GOOS=$${p%/*} GOARCH=$${p#*/} $(GO) build -ldflags '$(LDFLAGS)' -o /dev/null ./cmd/flotilla && echo ok || exit 1; \
-	done
-
-.PHONY: cross-check
-cross-check: ## type-checks our code for the same platforms, which is much faster
-	$(GO) test -count=1 ./tests/layout -run PlatformsTypeCheck -platforms '$(PLATFORMS)'
+.PHONY: campaigns
+campaigns: ## list the other targets: simulations, faults, real clients, benchmarks
+	@$(call list,tests/long.mk tests/labs/labs.mk)
 
 .PHONY: clean
-clean: ## what the targets above left behind
+clean: ## remove what the other targets have built
 	rm -rf bin
