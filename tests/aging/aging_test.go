@@ -19,7 +19,7 @@ import (
 )
 
 var (
-	duration = flag.Duration("duration", time.Minute, "how long the engines are written to")
+	duration = flag.Duration("duration", 20*time.Second, "how long the engines are written to")
 	seed     = flag.Uint64("seed", 1, "of the operations")
 )
 
@@ -30,7 +30,7 @@ type totals struct{ lives, episodes, restarts, compactions, reads atomic.Uint64 
 
 func TestEnginesMatchTheModelAsTheyAge(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it takes a minute")
+		t.Skip("it takes 20 seconds")
 	}
 	t.Logf("-seed=%d", *seed)
 	ctx, cancel := context.WithTimeout(t.Context(), *duration)

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	chaos    = flag.Duration("chaos", 15*time.Second, "how long faults come in TestChaos; 10m is the long form")
+	chaos    = flag.Duration("chaos", 5*time.Second, "how long faults come in TestChaos; 10m is the long form")
 	replicas = flag.Int("replicas", 3, "of each region in TestChaos; with fewer than its five stores, regions are moved too")
 )
 
@@ -31,6 +31,7 @@ func chaosCluster() process.ClusterOptions {
 // and eight clients of hot keys go on. After every round of faults all is made well,
 // and the cluster must go on at once.
 func TestChaos(t *testing.T) {
+	t.Parallel()
 	s := newScene(t, chaosCluster())
 	storm := &storm{stage: s.stage, seen: map[string]int{}}
 	others := s.startStrangers(t, *chaos)

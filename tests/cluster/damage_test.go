@@ -19,6 +19,7 @@ import (
 // from the engine. The store goes on, its replica is found to be wrong and is replaced,
 // and afterwards this store, leading the region, has every row.
 func TestFlippedBitsAreFoundAndHealed(t *testing.T) {
+	t.Parallel()
 	for _, engine := range []string{"badger", "pebble"} {
 		t.Run(engine, func(t *testing.T) { tellFlippedBits(t, engine) })
 	}

@@ -30,6 +30,7 @@ func quietOn(t *testing.T, engine string, env ...string) (c *process.Cluster, di
 // A store whose files were emptied, and whose identity was kept, would vote and
 // acknowledge as one that has forgotten everything.
 func TestEmptiedStoreIsRefused(t *testing.T) {
+	t.Parallel()
 	c, dir := quiet(t)
 	store := c.Stores[0]
 	check(t, store.Stop(20*time.Second))

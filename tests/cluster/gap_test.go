@@ -27,6 +27,7 @@ const (
 // TestFailoverGap kills the store that leads, again and again, and measures from the
 // kill until a write that was asked for after it has been acknowledged.
 func TestFailoverGap(t *testing.T) {
+	t.Parallel()
 	c, _ := quiet(t)
 	kv := dial(t, c, client.Options{})
 	var measured []time.Duration
@@ -95,6 +96,7 @@ const secondWind = 1200 * time.Millisecond
 // while clients write. A store that stops hands its leaders on first: no write fails
 // or has an unknown outcome, and none waits for long.
 func TestPoliteRestartsGoUnnoticed(t *testing.T) {
+	t.Parallel()
 	c, _ := quiet(t)
 	kv := dial(t, c, client.Options{})
 	w := startWriters(t, kv, 8)

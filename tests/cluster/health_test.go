@@ -59,6 +59,7 @@ func (o *operated) healthy(limit time.Duration) {
 // While a store is emptied the others receive replicas, here without end: none may be
 // unready for that, neither one that runs nor one that starts.
 func TestRollingRestartDuringADrain(t *testing.T) {
+	t.Parallel()
 	began := time.Now()
 	o := newOperated(t, process.ClusterOptions{Stores: 5, Replicas: 3, Env: []string{"FLOTILLA_SERVER_CONCURRENT_RECV_SNAP_LIMIT=0"}})
 	check(t, o.ledger.WaitFor(within(t, 30*time.Second), 200))
@@ -123,6 +124,7 @@ func TestRollingRestartDuringADrain(t *testing.T) {
 // The scheduler tells what it knows: nothing yet when it has just begun, and later which
 // stores reject writes, and which are dead and lead nothing.
 func TestHealthIsToldTruly(t *testing.T) {
+	t.Parallel()
 	o := newOperated(t, process.ClusterOptions{Stores: 3})
 	check(t, o.ledger.WaitFor(within(t, 30*time.Second), 200))
 	check(t, o.stop())

@@ -170,6 +170,7 @@ func (s *stage) compareReplicas(t *testing.T) (all []Replica) {
 }
 
 func TestKilledStoresLoseNothing(t *testing.T) {
+	t.Parallel()
 	s := newScene(t, process.ClusterOptions{Stores: 3})
 	for cycle := range *cycles {
 		check(t, s.ledger.WaitFor(within(t, 30*time.Second), 500)) // traffic before the fault, or the run is void

@@ -23,6 +23,7 @@ import (
 // first region as soon as they have reported it, and also after restarts. The last restart is
 // without a scheduler.
 func TestClusterHoldsOneKindOfData(t *testing.T) {
+	t.Parallel()
 	put := func(kv *client.Client) error { return kv.Put(context.Background(), []byte("k"), []byte("v")) }
 	commit := func(kv *client.Client) error {
 		return kv.Update(context.Background(), func(tx *client.Tx) error { return tx.Put([]byte("k"), []byte("v")) })

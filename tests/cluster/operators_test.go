@@ -197,6 +197,7 @@ func (o *operated) finish(stores []*process.Role) {
 // command line, while clients write and read: each command comes to its end, and
 // nothing that was acknowledged is lost.
 func TestRegionsAreOperatedUnderLoad(t *testing.T) {
+	t.Parallel()
 	o := newOperated(t, process.ClusterOptions{Stores: 4, Replicas: 3})
 	enough := func() bool {
 		for _, verb := range []string{"split", "merge", "transfer", "move-peer"} {
@@ -219,6 +220,7 @@ func TestRegionsAreOperatedUnderLoad(t *testing.T) {
 
 // A store that does not come back is replaced by the others, without being asked.
 func TestALostStoreIsRepaired(t *testing.T) {
+	t.Parallel()
 	o := newOperated(t, process.ClusterOptions{Stores: 4, Replicas: 3, Env: []string{"FLOTILLA_SCHEDULE_MAX_STORE_DOWN_TIME=5s"}})
 	check(t, o.ledger.WaitFor(within(t, 30*time.Second), 500))
 	_, code := o.command("region", "split", fmt.Sprint(o.regions()[0].ID), "ledger/04", "ledger/08", "ledger/12")

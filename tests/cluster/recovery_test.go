@@ -17,6 +17,7 @@ import (
 // stores are refused when they come again. Method: the clients end and the replicas are
 // equal before, so nothing may be missing afterwards.
 func TestRegionsRecoverFromALostMajority(t *testing.T) {
+	t.Parallel()
 	o := newOperated(t, process.ClusterOptions{Stores: 5, Replicas: 3})
 	check(t, o.ledger.WaitFor(within(t, 30*time.Second), 1000))
 	if _, code := o.command("region", "split", fmt.Sprint(o.regions()[0].ID), "ledger/04", "ledger/08", "ledger/12"); code != 0 {

@@ -10,6 +10,7 @@ import (
 )
 
 func TestKilledSchedulerStopsNobody(t *testing.T) {
+	t.Parallel()
 	s := newScene(t, process.ClusterOptions{Stores: 3})
 	ids, err := scheduler.New(within(t, 10*time.Second), []string{s.Scheduler.Address}, scheduler.Options{})
 	check(t, err)

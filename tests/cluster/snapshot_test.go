@@ -12,6 +12,7 @@ import (
 // A store that was away for longer than the others keep the log comes back by a
 // snapshot, and has the same rows as they.
 func TestAStoreThatWasAwayForLongGetsASnapshot(t *testing.T) {
+	t.Parallel()
 	c, dir := quiet(t,
 		"FLOTILLA_RAFTSTORE_RAFT_LOG_GC_TICK_INTERVAL=100ms", "FLOTILLA_RAFTSTORE_RAFT_LOG_GC_THRESHOLD=8",
 		"FLOTILLA_RAFTSTORE_RAFT_LOG_GC_COUNT_LIMIT=64",

@@ -15,6 +15,7 @@ import (
 // that was acknowledged before they began, a killed store comes back with all its
 // regions, and at the end the replicas agree row by row.
 func TestOneRegionBecomesHundredsUnderLoad(t *testing.T) {
+	t.Parallel()
 	const rows, writers, atLeast = 10_000, 8, 150
 	c, dir := quiet(t,
 		"FLOTILLA_COPROCESSOR_REGION_SPLIT_SIZE=8KiB", "FLOTILLA_COPROCESSOR_REGION_MAX_SIZE=12KiB",

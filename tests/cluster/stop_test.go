@@ -11,6 +11,7 @@ import (
 // A store that is asked to stop has nothing to wait for when nobody asks anything,
 // be there a client with open connections, other stores or a scheduler or not.
 func TestIdleStoresStopInAMoment(t *testing.T) {
+	t.Parallel()
 	c, _ := quiet(t)
 	kv, err := client.Dial(within(t, 10*time.Second), []string{c.Scheduler.Address}, nil, client.Options{})
 	check(t, err)

@@ -36,6 +36,7 @@ const (
 // perhaps before it looks at a clock or hears of a later term. None may be answered
 // with the old value.
 func TestStoppedLeaderAnswersNothingOld(t *testing.T) {
+	t.Parallel()
 	c, _ := quiet(t)
 	kv := dial(t, c, client.Options{Patience: 500 * time.Millisecond})
 	ids, err := scheduler.New(within(t, 10*time.Second), []string{c.Scheduler.Address}, scheduler.Options{})

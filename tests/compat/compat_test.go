@@ -38,6 +38,7 @@ func requireBinary(t *testing.T) {
 // eachModule runs a test for each of the modules, side by side.
 func eachModule(t *testing.T, modules []string, test func(t *testing.T, module string)) {
 	requireBinary(t)
+	t.Parallel()
 	for _, module := range modules {
 		t.Run(module, func(t *testing.T) {
 			if testing.Short() && slices.Contains(costly, module) {

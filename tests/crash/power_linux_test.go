@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	cycles = flag.Int("cycles", 3, "power cuts of a whole cluster, for each engine; 15 is the long form")
+	cycles = flag.Int("cycles", 1, "power cuts in each test, for each engine; make crash has 3, and 15 is the long form")
 	seed   = flag.Uint64("seed", uint64(time.Now().UnixNano()), "of cuts and operations")
 )
 
@@ -23,6 +23,9 @@ func TestMain(m *testing.M) {
 	process.Forget()
 	os.Exit(code)
 }
+
+// kindsOfCut is how many cycles a test needs if every third cycle has a different cut.
+const kindsOfCut = 3
 
 // trafficBefore is how many writes must have been acknowledged before a cut, or
 // the cycle would prove nothing.
@@ -34,7 +37,7 @@ func TestPowerCutsLoseNoAcknowledgedWrite(t *testing.T) {
 	for _, engine := range []string{"badger", "pebble"} {
 		t.Run(engine, func(t *testing.T) {
 			m := start(t, engine, 3, *seed)
-			for cycle := range *cycles {
+			for cycle := range max(kindsOfCut, *cycles) {
 				stop := m.write(cycle)
 				require.NoError(t, m.ledger.WaitFor(within(t, 30*time.Second), trafficBefore))
 				victims := m.all
@@ -61,7 +64,9 @@ func TestPowerCutsWhileRegionsChange(t *testing.T) {
 		t.Run(engine, func(t *testing.T) {
 			m := start(t, engine, 4, *seed)
 			ended := map[string]int{}
-			for cycle := range *cycles {
+			// The orders are random, so the test continues until a split and a merge have succeeded.
+			for cycle := 0; cycle < *cycles || ended["split-region"] == 0 || ended["merge-region"] == 0; cycle++ {
+				require.Less(t, cycle, *cycles+10, "no split or no merge succeeds: %v", ended)
 				stop := m.write(cycle)
 				orders, err := cluster.StartOrders(within(t, 30*time.Second), m.cluster, m.seed+uint64(cycle))
 				require.NoError(t, err)
@@ -87,8 +92,6 @@ func TestPowerCutsWhileRegionsChange(t *testing.T) {
 			require.NoError(t, m.cluster.StopBalancing(within(t, 2*time.Minute))) // moving replicas cannot be compared
 			m.verify(t)
 			m.compareReplicas(t)
-			require.NotZero(t, ended["split-region"], "the run is void")
-			require.NotZero(t, ended["merge-region"], "the run is void")
 		})
 	}
 }

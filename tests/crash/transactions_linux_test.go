@@ -28,7 +28,7 @@ func TestPowerCutsDuringTransactions(t *testing.T) {
 		t.Run(engine, func(t *testing.T) {
 			m := start(t, engine, 3, *seed)
 			gate := m.transact(t)
-			for cycle := range *cycles {
+			for cycle := range max(kindsOfCut, *cycles) {
 				stop := m.write(cycle)
 				require.NoError(t, m.ledger.WaitFor(within(t, 30*time.Second), trafficBefore))
 				between, clientToo := writers, cycle%3 == 2

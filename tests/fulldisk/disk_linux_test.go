@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/tests/process"
 )
 
 // insideVariable names the test that runs in a mount name space of its own.
@@ -29,7 +31,9 @@ func apart(t *testing.T) bool {
 		t.Skip("no small disk can be mounted here: that needs root")
 	}
 	c := exec.Command(os.Args[0], "-test.v", "-test.run", "^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
-	c.Env = append(os.Environ(), insideVariable+"="+t.Name())
+	binary, err := process.Binary() // built once for all processes
+	require.NoError(t, err)
+	c.Env = append(os.Environ(), insideVariable+"="+t.Name(), process.BinaryVariable+"="+binary)
 	c.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
 	out, err := c.CombinedOutput()
 	switch {
@@ -74,4 +78,10 @@ func fill(t *testing.T, disk string) {
 		require.ErrorIs(t, err, syscall.ENOSPC)
 	}
 	require.NoError(t, f.Sync())
+}
+
+func TestMain(m *testing.M) {
+	code := m.Run()
+	process.Forget()
+	os.Exit(code)
 }

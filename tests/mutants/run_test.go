@@ -151,7 +151,7 @@ func TestEngineMutants(t *testing.T) {
 		{name: "unit", pkg: "./engine/pebbledb", run: "IsDropped|DoesNotFill|AfterASnapshot|LeftLevel0|EarlierCompaction", args: brief, below: []string{"engine/pebbledb"}},
 		{name: "unit", pkg: "./kv/txn", run: "DamagedLeader", args: brief, below: []string{"kv"}},
 		{name: "unit", pkg: "./snap", run: "DamageHides", args: brief, below: []string{"snap"}},
-		{name: "aging", pkg: "./tests/aging", run: "/badger", below: []string{"engine/badgerdb/write.go"}},
+		{name: "aging", pkg: "./tests/aging", run: "/badger", args: []string{"-duration=1m"}, below: []string{"engine/badgerdb/write.go"}},
 	}}
 	if survivors := s.run(t); survivors > 0 && *with == "" {
 		t.Errorf("%d mutants are not seen", survivors)

@@ -21,6 +21,9 @@ func Binary() (string, error) {
 	return built()
 }
 
+// builtIn is the directory that built has created, if it has run.
+var builtIn string
+
 var built = sync.OnceValues(func() (string, error) {
 	root, err := Root()
 	if err != nil {
@@ -30,8 +33,9 @@ var built = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
+	builtIn = dir
 	path := filepath.Join(dir, "flotilla")
-	build := exec.Command("go", "build", "-trimpath", "-o", path, "./cmd/flotilla")
+	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", path, "./cmd/flotilla")
 	build.Dir, build.Env = root, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		_ = os.RemoveAll(dir)
@@ -42,11 +46,8 @@ var built = sync.OnceValues(func() (string, error) {
 
 // Forget removes what Binary built. Test binaries call it at their end.
 func Forget() {
-	if os.Getenv(BinaryVariable) != "" {
-		return
-	}
-	if path, err := built(); err == nil {
-		_ = os.RemoveAll(filepath.Dir(path))
+	if builtIn != "" {
+		_ = os.RemoveAll(builtIn)
 	}
 }
 

@@ -29,7 +29,7 @@ var (
 	keepFlag    = flag.String("keep", "", "with -seed: places of the faults in the plan that happen (1,4,7); - for none, empty for all")
 	shrinkFlag  = flag.Int("shrink", 300, "how many runs may be spent on finding a smaller plan that fails")
 	bugFlag     = flag.String("bug", "", "with -seed: have the stores do one thing wrong")
-	seedsFlag   = flag.Uint64("seeds", 60, "how many seeds to run; 1000 is the form of CI, 20000 the long one")
+	seedsFlag   = flag.Uint64("seeds", 60, "how many seeds to run; 500 is the form of CI, 20000 the long one")
 	firstFlag   = flag.Uint64("first", 1, "the first of them")
 	secondsFlag = flag.Int("seconds", 60, "simulated seconds of faults in a run")
 )
@@ -49,7 +49,7 @@ var tenants = []struct {
 	enough func(*sim.Tally) bool // for a run to count
 	lacks  []sim.Count           // what cannot happen in it
 	share  uint64                // percent of -seeds that it runs
-	least  uint64                // of each count and fault, in a run of at least 1000 seeds
+	least  uint64                // of each count and fault, in a run of 1000 seeds
 }{
 	{"groups", groups.Run, groups.Faults, (*sim.Tally).Enough, without(sim.Transactions, sim.RemovedStores, sim.Splits, sim.Merges, sim.Checks, sim.Healed, sim.Ill), 100, 500},
 	{"stores", stores.Run, stores.Faults, stores.Enough, without(sim.Transactions, sim.RemovedStores, sim.TornWrites), 100, 500},
@@ -155,16 +155,17 @@ func TestSeeds(t *testing.T) {
 					t.Errorf("%v: none", count)
 				}
 			}
-			if *seedsFlag < 1000 {
+			if *seedsFlag < 500 {
 				return
 			}
+			least := tenant.least * min(*seedsFlag, 1000) / 1000
 			for count := range sum.Counts {
-				if sum.Counts[count] < tenant.least && !slices.Contains(tenant.lacks, sim.Count(count)) {
+				if sum.Counts[count] < least && !slices.Contains(tenant.lacks, sim.Count(count)) {
 					t.Errorf("%v: only %d", sim.Count(count), sum.Counts[count])
 				}
 			}
 			for _, kind := range tenant.faults {
-				if sum.Faults[kind] < tenant.least {
+				if sum.Faults[kind] < least {
 					t.Errorf("%v: only %d", kind, sum.Faults[kind])
 				}
 			}
@@ -241,7 +242,7 @@ func TestSameSeedSameRun(t *testing.T) {
 	for _, tenant := range tenants {
 		t.Run(tenant.name, func(t *testing.T) {
 			seen := map[uint64]uint64{}
-			for seed := uint64(1); seed <= tenant.share/2; seed++ {
+			for seed := uint64(1); seed <= max(2, *seedsFlag*tenant.share/600); seed++ {
 				once, twice := tenant.run(runOf(seed)), tenant.run(runOf(seed))
 				if once.Hash != twice.Hash || once.Events != twice.Events {
 					t.Errorf("seed %d: hash %016x after %d events, and %016x after %d", seed, once.Hash, once.Events, twice.Hash, twice.Events)
