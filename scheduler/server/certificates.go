@@ -1,28 +1,14 @@
 package server
 
 import (
-	"bytes"
 	"maps"
 	"net"
-	"os"
 	"slices"
 
-	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/security"
 )
-
-// checkPeerFiles rejects files that package security reads but etcd, which connects the members, cannot.
-func (c *Config) checkPeerFiles(bad *complaint.List) {
-	if c.single() || !c.Security.Enabled() {
-		return
-	}
-	for _, f := range [][2]string{{"ca-path", c.Security.CAPath}, {"cert-path", c.Security.CertPath}, {"key-path", c.Security.KeyPath}} {
-		text, err := os.ReadFile(f[1])
-		bad.When(err == nil && bytes.HasPrefix(text, []byte("\xef\xbb\xbf-----BEGIN")), "security."+f[0],
-			"%s begins with a byte order mark, which etcd does not read: with peer-urls save the file without it", f[1])
-	}
-}
 
 // Methods returns the sorted gRPC methods of the client port, for a check of their rights.
 func (s *Server) Methods() []string {
@@ -39,7 +25,7 @@ func (c *Config) certificateUse() security.Use {
 		if text == "" {
 			text = url[1]
 		}
-		if host, _, err := net.SplitHostPort(hostOf(text)); err == nil && !network.IsWildcard(hostOf(text)) {
+		if host, _, err := net.SplitHostPort(member.HostOf(text)); err == nil && !network.IsWildcard(member.HostOf(text)) {
 			use.Hosts = append(use.Hosts, host)
 		}
 	}

@@ -1,12 +1,11 @@
 package server
 
 import (
-	"cmp"
-	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/logging"
 	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -117,6 +116,9 @@ const (
 	MaxGCLifeTime = 10 * 365 * 24 * time.Hour
 )
 
+// MaxMembers is the largest number of members.
+const MaxMembers = member.MaxMembers
+
 // DefaultConfig returns the configuration of a single member on the loopback interface.
 func DefaultConfig() Config {
 	return Config{
@@ -141,40 +143,18 @@ func (c *Config) scheduling() settings.Config {
 	return settings.Config{Replication: c.Replication, Schedule: c.Schedule}
 }
 
+// member returns the keys that concern the etcd member.
+func (c *Config) member() *member.Config {
+	return &member.Config{
+		Name: c.Name, DataDir: c.DataDir, PeerURLs: c.PeerURLs, AdvertisePeerURLs: c.AdvertisePeerURLs,
+		InitialCluster: c.InitialCluster, InitialClusterState: c.InitialClusterState, InitialClusterToken: c.InitialClusterToken,
+		Join: c.Join, MovedMembers: c.MovedMembers, RecoverClusterID: c.RecoverClusterID,
+		TickInterval: c.TickInterval.Std(), ElectionInterval: c.ElectionInterval.Std(), QuotaBackendBytes: int64(c.QuotaBackendBytes),
+		Security: &c.Security,
+	}
+}
+
 // single reports whether this member has no peer port, and so is the only one.
 func (c *Config) single() bool { return c.PeerURLs == "" }
-
-// peerURL returns the URL at which the other members reach this one.
-func (c *Config) peerURL() string {
-	if c.single() {
-		return alonePeerURL
-	}
-	return strings.TrimSuffix(cmp.Or(c.AdvertisePeerURLs, c.PeerURLs), "/")
-}
-
-// scheme returns the scheme of all URLs of members.
-func (c *Config) scheme() string {
-	if c.Security.Enabled() {
-		return "https"
-	}
-	return "http"
-}
-
-func (c *Config) timing() (tick, election time.Duration) {
-	tick, election = time.Duration(c.TickInterval), time.Duration(c.ElectionInterval)
-	if tick == 0 {
-		tick = 100 * time.Millisecond
-		if c.single() {
-			tick = 10 * time.Millisecond
-		}
-	}
-	if election == 0 {
-		election = 10 * tick
-		if c.single() {
-			election = 5 * tick
-		}
-	}
-	return tick, election
-}
 
 func (c *Config) leaseTime() time.Duration { return time.Duration(c.Lease) * time.Second }

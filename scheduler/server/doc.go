@@ -14,15 +14,13 @@
 // reflection. etcd itself has no client port, and without other members no peer
 // port.
 //
-// A member without data joins a cluster (join.go), or makes sure that its own is new (founding.go).
-// The leader changes the members (membership.go) and hands over (leader.go), as seats.go decides.
-// A member with a new peer URL has it recorded before it serves (member_move.go).
-// Followers forward (forward.go, forward_http.go).
+// Package scheduler/internal/member runs etcd, owns the data directory, and adds and removes
+// members; run.go connects it to the server. Followers forward (forward.go, forward_http.go).
 //
 // Invariants: only errors.go makes protocol errors; a call of another
 // cluster is refused by its cluster id, but never before this member knows its
 // own, because clients end their process on that answer; calls that are not
 // offered say Unimplemented.
 //
-// The data directory belongs to one process (datadir.go). Package scheduler/api serves HTTP.
+// Package scheduler/api serves HTTP.
 package server

@@ -8,11 +8,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/scheduler/id"
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/placement"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -34,9 +34,19 @@ func errNoSuchMember(addr string) error {
 	return status.Errorf(codes.Unavailable, "not leader: cannot forward to %.100q, which is no member", addr)
 }
 
-// final reports whether another attempt would meet the same error.
-func final(err error) bool {
-	return errors.As(err, new(*NotMember)) || errors.As(err, new(*storage.Corrupt)) || errors.As(err, new(*complaint.Bad))
+// NotMember means that a scheduler cannot be a member of its cluster: it was removed, it has lost
+// its data, or the cluster refuses it.
+type NotMember struct{ Why string }
+
+func (e *NotMember) Error() string { return e.Why }
+
+// exported returns an error of the etcd member with the type that callers of this package know.
+func exported(err error) error {
+	var excluded *member.Excluded
+	if errors.As(err, &excluded) {
+		return &NotMember{Why: excluded.Why}
+	}
+	return err
 }
 
 func errClusterMismatch(need, got uint64) error {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/meta_storagepb"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3rpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -23,26 +22,24 @@ type etcdKV struct {
 }
 
 func (s *etcdKV) Range(ctx context.Context, req *etcdserverpb.RangeRequest) (*etcdserverpb.RangeResponse, error) {
-	m, err := s.member()
-	if err != nil {
-		return nil, err
+	if s.ClusterID() == 0 {
+		return nil, errNotStarted
 	}
 	key, end := string(req.GetKey()), string(req.GetRangeEnd())
 	if !strings.HasPrefix(key, readablePrefix) || end != "" && !strings.HasPrefix(end, readablePrefix) && end != "/tidb0" {
 		return nil, status.Error(codes.PermissionDenied, "only keys under "+readablePrefix+" are readable here")
 	}
-	return v3rpc.NewQuotaKVServer(m.Server).Range(ctx, req)
+	return s.member.KVService().Range(ctx, req)
 }
 
 func (s *etcdKV) Put(ctx context.Context, req *etcdserverpb.PutRequest) (*etcdserverpb.PutResponse, error) {
-	m, err := s.member()
-	if err != nil {
-		return nil, err
+	if s.ClusterID() == 0 {
+		return nil, errNotStarted
 	}
 	if string(req.GetKey()) != storage.SafePointPath {
 		return nil, status.Error(codes.PermissionDenied, "only "+storage.SafePointPath+" is writable here")
 	}
-	return s.putSafePoint(ctx, m, req)
+	return s.putSafePoint(ctx, req)
 }
 
 // etcdCluster is the part of etcd's Cluster service that TiKV's clients use.
@@ -52,11 +49,10 @@ type etcdCluster struct {
 }
 
 func (s *etcdCluster) MemberList(ctx context.Context, req *etcdserverpb.MemberListRequest) (*etcdserverpb.MemberListResponse, error) {
-	m, err := s.member()
-	if err != nil {
-		return nil, err
+	if s.ClusterID() == 0 {
+		return nil, errNotStarted
 	}
-	return v3rpc.NewClusterServer(m.Server).MemberList(ctx, req)
+	return s.member.ClusterService().MemberList(ctx, req)
 }
 
 // metaStorage is empty: there is nothing to discover beside the scheduler.
@@ -70,12 +66,4 @@ func (s *metaStorage) Get(context.Context, *meta_storagepb.GetRequest) (*meta_st
 		return nil, errNotStarted
 	}
 	return &meta_storagepb.GetResponse{Header: &meta_storagepb.ResponseHeader{ClusterId: s.ClusterID()}}, nil
-}
-
-// member returns the etcd member, or errNotStarted until it has joined.
-func (s *Server) member() (*etcdMember, error) {
-	if s.ClusterID() == 0 {
-		return nil, errNotStarted
-	}
-	return s.etcd.Load(), nil
 }

@@ -11,13 +11,19 @@ import (
 )
 
 // Database is the client of the etcd inside s, with which a test writes what no caller can.
-func Database(s *Server) *clientv3.Client { return s.etcd.Load().client }
+func Database(s *Server) *clientv3.Client {
+	_, client := s.member.Etcd()
+	return client
+}
 
 // Etcd is the etcd inside s.
-func Etcd(s *Server) *etcdserver.EtcdServer { return s.etcd.Load().Server }
+func Etcd(s *Server) *etcdserver.EtcdServer {
+	etcd, _ := s.member.Etcd()
+	return etcd
+}
 
 // Compact compacts the database of s and rewrites its file.
-func Compact(ctx context.Context, s *Server) error { return s.etcd.Load().compact(ctx) }
+func Compact(ctx context.Context, s *Server) error { return s.member.Compact(ctx) }
 
 // Methods returns those that have been classified, and all that are registered.
 func Methods() (classified, all map[string]security.Access) { return offered(), notOffered() }

@@ -12,6 +12,8 @@ import (
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
 )
 
 // A client that cannot reach the leader sends its calls to a follower, and names the leader in
@@ -31,21 +33,13 @@ const (
 // Clients of 2022 and 2023 name a member in every call, even the one they are connected to.
 func (s *Server) forwardTo(ctx context.Context, method string) string {
 	host := metadata.ValueFromIncomingContext(ctx, forwardedHost)
-	if len(host) == 0 || authority(host[0]) == authority(s.clientURL) || !strings.HasPrefix(method, "/pdpb.PD/") {
+	if len(host) == 0 || member.Authority(host[0]) == member.Authority(s.clientURL) || !strings.HasPrefix(method, "/pdpb.PD/") {
 		return ""
 	}
 	if _, known := offered()[method]; !known { // this release does not know which role a later one demands
 		return ""
 	}
-	return authority(host[0])
-}
-
-// authority returns the host and port of a URL, whose scheme is optional.
-func authority(url string) string {
-	if _, rest, ok := strings.Cut(url, "://"); ok {
-		url = rest
-	}
-	return strings.TrimSuffix(url, "/")
+	return member.Authority(host[0])
 }
 
 // forward runs do, unless too many run already. Its context ends when this member closes.
@@ -66,13 +60,12 @@ func (s *Server) forward(ctx context.Context, running *atomic.Int64, most int64,
 
 // memberConn returns the connection to a current member.
 func (s *Server) memberConn(addr string) (*grpc.ClientConn, error) {
-	m, err := s.member()
-	if err != nil {
-		return nil, err
+	if s.ClusterID() == 0 {
+		return nil, errNotStarted
 	}
 	var addrs []string
-	for _, url := range m.Server.Cluster().ClientURLs() {
-		addrs = append(addrs, authority(url))
+	for _, url := range s.member.ClientURLs() {
+		addrs = append(addrs, member.Authority(url))
 	}
 	return s.peers.conn(addr, addrs)
 }
@@ -111,15 +104,15 @@ func (s *Server) forwardStream(srv any, caller grpc.ServerStream, info *grpc.Str
 	}
 	return s.forward(caller.Context(), &s.relayed, maxRelayed, func(ctx context.Context) error {
 		ctx = metadata.AppendToOutgoingContext(ctx, passedOn, "1")
-		member, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, info.FullMethod)
+		target, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, info.FullMethod)
 		if err != nil {
 			return err
 		}
 		go func() { // ends with the caller's stream
-			_ = relay(caller, member) // the other direction reports a failure
-			_ = member.CloseSend()
+			_ = relay(caller, target) // the other direction reports a failure
+			_ = target.CloseSend()
 		}()
-		return relay(member, caller)
+		return relay(target, caller)
 	})
 }
 
@@ -134,7 +127,7 @@ func (s *Server) leaderForLookUps(ctx context.Context) string {
 	if err != nil || len(members.Leader.ClientUrls) == 0 {
 		return ""
 	}
-	return authority(members.Leader.ClientUrls[0])
+	return member.Authority(members.Leader.ClientUrls[0])
 }
 
 // relay copies messages until a stream ends.

@@ -63,7 +63,7 @@ func (s *Server) awaitLeader(r *http.Request) (*url.URL, error) {
 		members, err := s.members()
 		switch {
 		case err != nil:
-		case members.Leader.MemberId == s.etcd.Load().id():
+		case members.Leader.MemberId == s.member.ID():
 			return nil, nil
 		case r.Header.Get(redirector) != "":
 			return nil, errors.Errorf("member %s does not lead, and the request was forwarded once already", s.config.Name)
@@ -71,7 +71,7 @@ func (s *Server) awaitLeader(r *http.Request) (*url.URL, error) {
 			return url.Parse(members.Leader.ClientUrls[0])
 		}
 		if s.env.Sleep(ctx, 10*time.Millisecond) != nil {
-			return nil, s.noMajority()
+			return nil, s.member.NoMajority()
 		}
 	}
 	return nil, nil

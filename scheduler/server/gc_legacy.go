@@ -8,7 +8,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3rpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -16,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
 )
 
 // This file serves the calls of garbage collection that clients made before PD had barriers.
@@ -84,7 +84,7 @@ func updateService(state *safepoint.State, now uint64, req *pdpb.UpdateServiceGC
 }
 
 // putSafePoint serves a write to the key of the transaction safe point.
-func (s *Server) putSafePoint(ctx context.Context, m *etcdMember, req *etcdserverpb.PutRequest) (*etcdserverpb.PutResponse, error) {
+func (s *Server) putSafePoint(ctx context.Context, req *etcdserverpb.PutRequest) (*etcdserverpb.PutResponse, error) {
 	target, err := strconv.ParseUint(string(req.Value), 10, 64)
 	switch {
 	case err != nil:
@@ -96,7 +96,7 @@ func (s *Server) putSafePoint(ctx context.Context, m *etcdMember, req *etcdserve
 	if c == nil {
 		return s.putAtLeader(ctx, req)
 	}
-	kv, key := v3rpc.NewQuotaKVServer(m.Server), &etcdserverpb.RangeRequest{Key: req.Key}
+	kv, key := s.member.KVService(), &etcdserverpb.RangeRequest{Key: req.Key}
 	old, err := kv.Range(ctx, key)
 	if err != nil {
 		return nil, err
@@ -129,5 +129,5 @@ func (s *Server) putAtLeader(ctx context.Context, req *etcdserverpb.PutRequest) 
 		return nil, errNotLeader
 	}
 	resp := new(etcdserverpb.PutResponse)
-	return resp, s.invoke(metadata.AppendToOutgoingContext(ctx, passedOn, "1"), authority(urls[0]), etcdserverpb.KV_Put_FullMethodName, req, resp)
+	return resp, s.invoke(metadata.AppendToOutgoingContext(ctx, passedOn, "1"), member.Authority(urls[0]), etcdserverpb.KV_Put_FullMethodName, req, resp)
 }

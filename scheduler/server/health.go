@@ -82,13 +82,13 @@ func (s *Server) Health() *health.Report {
 }
 
 // healthWithMembers returns Health for the metrics. As in `flotilla status`, a cluster is not
-// healthy while a member is down. Asking the members may take probeTimeout.
+// healthy while a member is down. Asking the members may take member.ProbeTimeout.
 func (s *Server) healthWithMembers() *health.Report {
 	report := s.Health()
 	if report == nil || !report.Healthy || s.config.single() {
 		return report
 	}
 	own := *report // the cache keeps the original
-	own.Healthy = !slices.ContainsFunc(roster{s}.Seats(s.ctx, true), func(x api.Seat) bool { return !x.Healthy && !x.Learner })
+	own.Healthy = !slices.ContainsFunc(s.roster.Seats(s.ctx, true), func(x api.Seat) bool { return !x.Healthy && !x.Learner })
 	return &own
 }

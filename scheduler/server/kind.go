@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -53,11 +54,11 @@ func (s *Server) decideKind(ctx context.Context, req *pdpb.GetClusterConfigReque
 }
 
 // becomeTransactional makes releases without transactions refuse the data directory.
-func (s *Server) becomeTransactional() error { return s.raiseFormat(formatTransactional) }
+func (s *Server) becomeTransactional() error { return s.raiseFormat(member.FormatTransactional) }
 
 // raiseFormat raises the format of the data directory. A failure ends the member.
 func (s *Server) raiseFormat(to int) error {
-	err := s.dir.raiseFormat(to)
+	err := s.dir.RaiseFormat(to)
 	if err != nil {
 		s.fail(err)
 	}
@@ -91,7 +92,7 @@ func (s *Server) follow(key string, note func(*storage.Item) (final bool, err er
 
 func (s *Server) awaitFinal(key string, note func(*storage.Item) (final bool, err error)) error {
 	for {
-		item, err := s.kv.Get(s.ctx, key)
+		item, err := s.member.KV().Get(s.ctx, key)
 		if err != nil {
 			return err
 		}
@@ -102,7 +103,7 @@ func (s *Server) awaitFinal(key string, note func(*storage.Item) (final bool, er
 				return err
 			}
 		}
-		if err := s.kv.AwaitChange(s.ctx, key, revision); err != nil {
+		if err := s.member.KV().AwaitChange(s.ctx, key, revision); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -32,17 +33,16 @@ func (s *Server) raiseLevel(ctx context.Context, req *pdpb.GetClusterConfigReque
 // olderMemberRuns reports whether a member answers that it knows no levels. It may lead next, and
 // would admit any store. A member that is down holds nothing back.
 func (s *Server) olderMemberRuns(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, member.ProbeTimeout)
 	defer cancel()
 	var older atomic.Bool
 	var probes sync.WaitGroup
-	m := s.etcd.Load()
-	for _, x := range m.Server.Cluster().Members() {
-		if uint64(x.ID) == m.id() || len(x.ClientURLs) == 0 {
+	for _, x := range s.member.List() {
+		if x.ID == s.member.ID() || len(x.ClientURLs) == 0 {
 			continue
 		}
 		probes.Go(func() { // a newer member rejects the request, which has no header
-			err := s.invoke(ctx, authority(x.ClientURLs[0]), kind.RaiseLevel, new(pdpb.GetClusterConfigRequest), new(frame))
+			err := s.invoke(ctx, member.Authority(x.ClientURLs[0]), kind.RaiseLevel, new(pdpb.GetClusterConfigRequest), new(frame))
 			if status.Code(err) == codes.Unimplemented {
 				older.Store(true)
 			}
@@ -53,7 +53,7 @@ func (s *Server) olderMemberRuns(ctx context.Context) bool {
 }
 
 // becomeUpgraded makes releases below feature level 2 refuse the data directory.
-func (s *Server) becomeUpgraded() error { return s.raiseFormat(formatUpgraded) }
+func (s *Server) becomeUpgraded() error { return s.raiseFormat(member.FormatUpgraded) }
 
 // noteLevel marks the directory of a member that need not lead. Every stored level is at least 2.
 func (s *Server) noteLevel(*storage.Item) (final bool, err error) { return true, s.becomeUpgraded() }

@@ -3,7 +3,6 @@ package server
 import (
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/codec"
-	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 // peers holds a member's connections to the client ports of the others.
@@ -38,11 +36,6 @@ func (s *Server) newPeers() (*peers, error) {
 			Backoff: backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 2, Jitter: 0.2, MaxDelay: time.Second}, MinConnectTimeout: 3 * time.Second,
 		}),
 	)}, nil
-}
-
-// api returns a client of the HTTP API at a client URL.
-func (p *peers) api(url string) *admin.Client {
-	return admin.NewClient(strings.TrimSuffix(url, "/"), p.web.Do)
 }
 
 // conn returns the connection to addr, which must be one of the members' addresses. It closes

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
@@ -13,112 +12,38 @@ import (
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/election"
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-// enter starts etcd. A member with a peer port and without data must ask the others first, and
-// does so in the background.
-func (s *Server) enter() error {
-	c, begin := s.config, s.found
-	switch fresh := !s.dir.hasData(); {
-	case fresh && c.Join != "":
-		begin = s.join
-	case fresh && s.dir.joining():
-		return notMember("data directory %s has begun to join a cluster: start it with --join again, or empty it", c.DataDir)
-	case c.Join != "":
-		s.log.Info("join is ignored: this member stays in the cluster of its data directory", "dir", c.DataDir)
-		c.InitialCluster = ""
-		return s.openEtcd(&c)
-	case !fresh || c.single():
-		return s.openEtcd(&c)
-	}
-	if c.RecoverClusterID != 0 && (c.Join != "" || strings.Contains(c.InitialCluster, ",")) {
-		s.log.Warn("this member waits for other members; to recover the cluster with it alone, " +
-			"empty its data directory, and start it without join and initial-cluster")
-	}
-	port, err := s.openWaitingPort()
-	if err != nil {
-		return err
-	}
-	s.task(func() {
-		if err := begin(port); err != nil {
-			s.fail(err)
-		}
+// newMember prepares the etcd member, which calls run once it is ready.
+func (s *Server) newMember() {
+	s.member = member.New(s.ctx, member.Options{
+		Config: *s.config.member(), Dir: s.dir, ClientURL: s.clientURL, ClientAddr: s.Addr(), HTTP: s.peers.web,
+		Env: s.env, Logger: s.log, Go: s.task, Fail: s.fail, Run: s.run, NoSync: s.host.NoSync, WrapKV: s.host.wrap,
 	})
-	return nil
-}
-
-// openEtcd starts etcd and the tasks that need it.
-func (s *Server) openEtcd(c *Config) error {
-	m, err := s.startEtcd(c)
-	if err != nil {
-		return err
-	}
-	if s.kv = storage.NewEtcd(m.client); s.host.wrap != nil {
-		s.kv = s.host.wrap(s.kv)
-	}
-	s.etcd.Store(m)
-	switch {
-	case m.Server.IsIDRemoved(m.id()):
-		return s.removed()
-	case c.single() && len(m.otherVoters()) > 0:
-		return &complaint.Bad{Of: "scheduler", Key: "peer-urls", Why: "must be set, because this member's cluster has other members"}
-	}
-	s.task(s.watchEtcd)
-	s.task(s.watchQuota)
-	if !c.single() {
-		s.task(func() {
-			if err := (mover{s, m}).keepPeerURL(); err != nil {
-				s.fail(err)
-			}
-		})
-	}
-	s.task(func() {
-		if err := s.run(m); err != nil {
-			s.fail(err)
-		}
-	})
-	return nil
-}
-
-// watchEtcd ends the member when etcd ends inside it.
-func (s *Server) watchEtcd() {
-	m := s.etcd.Load()
-	select {
-	case err := <-m.Err():
-		s.fail(errors.Wrap(err, "etcd failed"))
-	case <-m.Server.StopNotify(): // it has no other reason to stop by itself
-		_ = s.env.Sleep(s.ctx, time.Second) // the response to the removal may pass through this member
-		s.fail(s.removed())
-	case <-s.ctx.Done():
-	}
+	s.roster = member.NewRoster(s.member, member.RosterOptions{Lease: s.config.leaseTime(), Self: s.ownReport, Ask: s.reportOf})
 }
 
 // run joins the cluster and campaigns until the server closes.
-func (s *Server) run(m *etcdMember) error {
-	if err := m.awaitReady(s.ctx); err != nil {
-		return err
-	}
-	if err := s.dir.markJoined(); err != nil {
-		return err
-	}
+func (s *Server) run() error {
 	var id uint64
-	err := s.retry("this member has not joined its cluster", func(ctx context.Context) (err error) {
+	err := s.member.Retry("this member has not joined its cluster", func(ctx context.Context) (err error) {
 		if id, err = s.joinCluster(); err != nil {
 			return err
 		}
-		return s.takeSeat(ctx)
+		return s.member.TakeSeat(ctx)
 	})
 	if err != nil {
 		return err
 	}
-	self := &pdpb.Member{Name: s.config.Name, MemberId: m.id(), ClientUrls: []string{s.clientURL}}
+	self := &pdpb.Member{Name: s.config.Name, MemberId: s.member.ID(), ClientUrls: []string{s.clientURL}}
 	value, err := self.Marshal()
 	if err != nil {
 		return err
 	}
 	elector := election.New(election.Options{
-		KV: s.kv, Value: value, Turn: m, Pulse: !s.config.single(), Lease: s.config.leaseTime(), Env: s.env, Logger: s.log,
+		KV: s.member.KV(), Value: value, Turn: s.member, Pulse: !s.config.single(), Lease: s.config.leaseTime(), Env: s.env, Logger: s.log,
 		Own: func(value []byte) bool {
 			m, err := decodeMember(value)
 			return err == nil && m.MemberId == self.MemberId
@@ -130,14 +55,14 @@ func (s *Server) run(m *etcdMember) error {
 	s.log.Info("scheduler joined its cluster", "cluster", id, "clients", s.clientURL)
 	s.task(func() { s.follow(storage.KindPath, s.noteKind) })
 	s.task(func() { s.follow(storage.LevelPath, s.noteLevel) })
-	elector.Run(s.ctx, s.holdOffice)
+	elector.Run(s.ctx, func(ctx context.Context, l *election.Leadership) error { return s.roster.HoldOffice(ctx, l, s.lead) })
 	return nil
 }
 
 // joinCluster reads the cluster's identity, or makes it.
 func (s *Server) joinCluster() (uint64, error) {
 	for {
-		item, err := s.kv.Get(s.ctx, storage.ClusterIDPath)
+		item, err := s.member.KV().Get(s.ctx, storage.ClusterIDPath)
 		if err != nil {
 			return 0, err
 		}
@@ -158,7 +83,7 @@ func (s *Server) joinCluster() (uint64, error) {
 		if s.config.RecoverClusterID != 0 {
 			id, past = s.config.RecoverClusterID, recoveredPast(s.env.Now())
 		}
-		_, err = s.kv.Commit(s.ctx, storage.Txn{
+		_, err = s.member.KV().Commit(s.ctx, storage.Txn{
 			If:   []storage.Cond{{Key: storage.ClusterIDPath}},
 			Then: append(past, storage.Put(storage.ClusterIDPath, storage.EncodeNumber(id))),
 		})

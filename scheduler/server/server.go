@@ -19,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/election"
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/locks"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -73,7 +74,10 @@ type Server struct {
 	metrics *metrics
 	started time.Time
 
-	dir       *dataDir
+	dir    *member.Dir
+	member *member.Member // etcd
+	roster *member.Roster
+
 	mux       *portMux
 	status    *probe.Port
 	web       *http.Server // on the clients' port
@@ -81,20 +85,15 @@ type Server struct {
 	grpc      *grpc.Server
 	dialing   credentials.TransportCredentials // of connections to stores and to the leader
 	health    *healthState
-	etcd      atomic.Pointer[etcdMember]
-	kv        storage.KV
 	elector   atomic.Pointer[election.Elector]
 	clusterID atomic.Uint64
 	term      atomic.Pointer[term]
 	locks     atomic.Pointer[locks.Ender] // of the last term
 	streams   *streams
 
-	peers      *peers
-	forwarded  atomic.Int64                        // calls and requests in flight
-	relayed    atomic.Int64                        // forwarded streams
-	leadership atomic.Pointer[election.Leadership] // nil on a follower
-	changing   chan struct{}                       // holds a token while the members or the leader change
-	preference preference                          // used by one term at a time
+	peers     *peers
+	forwarded atomic.Int64 // calls and requests in flight
+	relayed   atomic.Int64 // forwarded streams
 
 	foreignCluster atomic.Uint64 // the cluster id that logForeignStore logged last
 
@@ -130,8 +129,6 @@ func newServer(o Options) *Server {
 		config: o.Config, places: o.Places, release: o.Release, log: o.Logger, level: o.LogLevel, reg: o.Registry, env: o.Env, host: o.Host,
 		health: newHealthState(), calls: newGate(), streams: newStreams(), led: make(chan struct{}), done: make(chan error, 1),
 	}
-	s.changing = make(chan struct{}, 1)
-	s.preference = preference{wait: s.config.leaseTime(), yielded: make(map[uint64]yield)}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
@@ -168,7 +165,7 @@ func (s *Server) start(ctx context.Context) error {
 		}
 		s.clientURL = u.Scheme + "://" + s.Addr()
 	}
-	if s.dir, err = openDataDir(s.config.DataDir); err != nil {
+	if s.dir, err = member.OpenDir(s.config.DataDir); err != nil {
 		return err
 	}
 	if s.dialing, err = s.config.Security.Credentials(s.log); err != nil {
@@ -177,19 +174,17 @@ func (s *Server) start(ctx context.Context) error {
 	if s.peers, err = s.newPeers(); err != nil {
 		return err
 	}
+	s.newMember()
 	s.grpc = s.newGRPC()
 	s.web = s.newWeb()
 	if err := s.serveStatus(); err != nil {
 		return err
 	}
-	if err := s.dir.removeUnusedEtcd(); err != nil {
-		return err
-	}
-	if err := s.enter(); err != nil {
-		return err
+	if err := s.member.Start(); err != nil {
+		return exported(err)
 	}
 	s.task(s.serve)
-	s.config.Security.WarnOfPlaintext(s.log, hostOf(s.config.ClientURLs), hostOf(s.config.PeerURLs), s.config.StatusAddr)
+	s.config.Security.WarnOfPlaintext(s.log, member.HostOf(s.config.ClientURLs), member.HostOf(s.config.PeerURLs), s.config.StatusAddr)
 	s.task(func() { s.config.Security.Watch(s.ctx, s.config.certificateUse(), s.log) })
 	if !s.config.single() {
 		return nil
@@ -206,7 +201,7 @@ func (s *Server) start(ctx context.Context) error {
 
 // listen opens the client port. Connections wait until serve runs.
 func (s *Server) listen() error {
-	l, err := s.host.Listen(hostOf(s.config.ClientURLs))
+	l, err := s.host.Listen(member.HostOf(s.config.ClientURLs))
 	if err != nil {
 		return errors.Wrap(err, "client-urls")
 	}
@@ -249,7 +244,7 @@ func (s *Server) fail(err error) {
 	if s.ctx.Err() != nil {
 		return // closing
 	}
-	s.failure.Do(func() { s.done <- err })
+	s.failure.Do(func() { s.done <- exported(err) })
 }
 
 // Done yields the member's fatal error. The program must then call Close.
@@ -289,7 +284,9 @@ func (s *Server) Close(ctx context.Context) error {
 }
 
 func (s *Server) close(ctx context.Context) (err error) {
-	roster{s}.handOver(ctx)
+	if s.Leading() {
+		s.roster.HandOver(ctx)
+	}
 	s.cancel()
 	s.health.server.Shutdown()
 	err = s.calls.close(ctx)
@@ -307,8 +304,8 @@ func (s *Server) close(ctx context.Context) (err error) {
 	if s.peers != nil {
 		s.peers.close()
 	}
-	if m := s.etcd.Load(); m != nil {
-		m.close()
+	if s.member != nil {
+		s.member.Close()
 	}
 	if s.dir != nil {
 		s.dir.Close()

@@ -36,7 +36,7 @@ func (s *Server) statusHandler() http.Handler {
 	return s.forwarding(api.New(api.Options{
 		Gatherer: prometheus.Gatherers{s.reg, prometheus.GathererFunc(gatherProcess)},
 		Members:  s.membersForHTTP,
-		Roster:   roster{s},
+		Roster:   s.roster,
 		Cluster: func() *cluster.Cluster {
 			if t := s.term.Load(); t != nil {
 				return t.cluster
@@ -69,8 +69,8 @@ func (s *Server) statusHandler() http.Handler {
 func (s *Server) checks() []probe.Check {
 	_, err := s.members()
 	database := probe.Check{Name: "database", OK: true}
-	if m := s.etcd.Load(); m != nil && len(m.alarmed()) > 0 {
-		database.OK, database.What = false, (&databaseFull{m.size(), int64(s.config.QuotaBackendBytes)}).Error()
+	if full := s.member.DatabaseFull(); full != nil {
+		database.OK, database.What = false, full.Error()
 	}
 	return []probe.Check{
 		{Name: "etcd", OK: s.ClusterID() != 0, What: "member has not joined its cluster"},

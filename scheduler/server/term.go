@@ -57,7 +57,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 }
 
 func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, error) {
-	kv := watchedKV{storage.Guarded(s.kv, l.Guard()), make(chan struct{}, 1)}
+	kv := watchedKV{storage.Guarded(s.member.KV(), l.Guard()), make(chan struct{}, 1)}
 	ids, err := id.New(ctx, kv)
 	if err != nil {
 		return nil, err
@@ -135,4 +135,22 @@ func (s *Server) outcome(err error) (*pdpb.ResponseHeader, error) {
 		return s.header(), nil
 	}
 	return s.refusal(err)
+}
+
+// termKV ends writes with their term. A leader that is cut off would otherwise keep its callers
+// waiting for etcd's time-out, while another member serves.
+type termKV struct {
+	storage.KV
+	term context.Context
+}
+
+func (kv termKV) Commit(ctx context.Context, txn storage.Txn) (int64, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(kv.term, cancel)()
+	revision, err := kv.KV.Commit(ctx, txn)
+	if err != nil && kv.term.Err() != nil {
+		err = errNotLeader
+	}
+	return revision, err
 }

@@ -123,7 +123,9 @@ var layers = []layer{
 	{"scheduler/locks", []string{"scheduler/cluster", "kv/client", "env", "security"}},
 	{"scheduler/admin", []string{"internal/errcode"}},
 	{"scheduler/api", []string{"internal/errcode", "probe", "quantity", "scheduler/..."}},
-	{"scheduler/server", []string{"internal/settingscopy", "datadir", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
+	{"scheduler/internal/member", []string{"internal/feature", "scheduler/admin", "scheduler/api", "scheduler/election", "scheduler/storage",
+		"complaint", "datadir", "env", "network", "probe", "security"}},
+	{"scheduler/server", []string{"internal/errcode", "internal/feature", "internal/settingscopy", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
 	{"scheduler/client", []string{"internal/errcode", "internal/settingscopy", "env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind"}},
 
 	// Where everything meets.
@@ -160,7 +162,8 @@ type fence struct {
 var fences = []fence{
 	{"github.com/dgraph-io/badger/...", nil, []string{"engine/badgerdb"}},
 	{"github.com/cockroachdb/pebble/...", []string{"github.com/cockroachdb/pebble/v2/vfs/..."}, []string{"engine/pebbledb"}},
-	{"go.etcd.io/etcd/...", nil, []string{"scheduler/storage", "scheduler/server", "tests/..."}},
+	{"go.etcd.io/etcd/...", []string{"go.etcd.io/etcd/api/..."}, []string{"scheduler/storage", "scheduler/internal/member", "tests/..."}},
+	{"go.etcd.io/etcd/api/...", nil, []string{"scheduler/storage", "scheduler/internal/member", "scheduler/server", "tests/..."}}, // messages only
 	{"go.etcd.io/raft/...", nil, nil},
 	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/client", "kv/node",
 		"kv/internal/level", "kv/internal/destroyrange", "kv/internal/resolvelock",
@@ -169,7 +172,7 @@ var fences = []fence{
 	{"github.com/spf13/cobra/...", nil, []string{"cmd/..."}},
 	{"github.com/spf13/pflag/...", nil, []string{"cmd/..."}},
 	{"github.com/pelletier/go-toml/...", nil, []string{"cmd/...", "kv/node", "scheduler/server"}},
-	{"go.uber.org/zap/...", nil, []string{"scheduler/server", "tests/..."}}, // etcd's logger, bridged to slog
+	{"go.uber.org/zap/...", nil, []string{"scheduler/internal/member", "tests/..."}}, // etcd's logger, bridged to slog
 	{"log", nil, nil},
 	{"C", nil, nil},
 }
@@ -177,7 +180,7 @@ var fences = []fence{
 // fileAccess lists who may open, create, rename or remove files through package
 // os. Everybody else is given a vfs.FS, a reader, or bytes.
 var fileAccess = []string{
-	"cmd/...", "tests/...", "embedded", "datadir", "kv/node", "scheduler/server", "scheduler/storage", "security", "security/authority", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
+	"cmd/...", "tests/...", "embedded", "datadir", "kv/node", "scheduler/internal/member", "scheduler/storage", "security", "security/authority", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
 	"engine/enginetest", // a suite: it makes the directories its engines live in
 }
 

@@ -1,4 +1,4 @@
-package server
+package member
 
 import (
 	"cmp"
@@ -42,99 +42,99 @@ type whereabouts struct {
 
 // mover keeps the recorded peer URLs true.
 type mover struct {
-	*Server
-	m *etcdMember
+	*Member
+	local *localEtcd // Member.etcd, which is set only after the peer port has begun to serve
 }
 
-func (s mover) self() whereabouts {
-	return whereabouts{uint64(s.m.Server.Cluster().ID()), s.m.id(), s.config.peerURL()}
+func (m mover) self() whereabouts {
+	return whereabouts{uint64(m.local.Server.Cluster().ID()), m.local.id(), m.config.peerURL()}
 }
 
 // whoIsAt returns the member that answers at a peer URL.
-func (s mover) whoIsAt(ctx context.Context, url string) (w whereabouts, err error) {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+func (m mover) whoIsAt(ctx context.Context, url string) (w whereabouts, err error) {
+	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
 	defer cancel()
-	_, err = s.peers.api(url).Do(ctx, http.MethodGet, whoRoute, nil, &w)
+	_, err = m.api(url).Do(ctx, http.MethodGet, whoRoute, nil, &w)
 	return w, err
 }
 
 // leadsHere reports whether a peer URL is this member's, perhaps under another name.
-func (s mover) leadsHere(ctx context.Context, url string) bool {
-	if url == s.config.peerURL() {
+func (m mover) leadsHere(ctx context.Context, url string) bool {
+	if url == m.config.peerURL() {
 		return true
 	}
-	w, _ := s.whoIsAt(ctx, url)
-	return w == s.self()
+	w, _ := m.whoIsAt(ctx, url)
+	return w == m.self()
 }
 
 // otherVoters returns the members that can record this one's peer URL.
-func (m *etcdMember) otherVoters() []*membership.Member {
-	return slices.DeleteFunc(m.Server.Cluster().Members(), func(x *membership.Member) bool { return x.IsLearner || uint64(x.ID) == m.id() })
+func (e *localEtcd) otherVoters() []*membership.Member {
+	return slices.DeleteFunc(e.Server.Cluster().Members(), func(x *membership.Member) bool { return x.IsLearner || uint64(x.ID) == e.id() })
 }
 
 // keepPeerURL has this member's peer URL recorded whenever another one is, until the member closes
 // or must refuse to run. One check at the start is not enough: etcd replays earlier changes from
 // its log, and a change that was given up may still be committed.
-func (s mover) keepPeerURL() error {
-	_, election := s.config.timing()
-	moved, _ := s.config.movedMembers() // Validate has passed
-	settled, told := s.env.Now(), s.env.Now()
-	for pause := time.Duration(0); s.env.Sleep(s.ctx, pause) == nil; {
+func (m mover) keepPeerURL() error {
+	_, election := m.config.Timing()
+	moved, _ := m.config.movedMembers() // Validate has passed
+	settled, told := m.env.Now(), m.env.Now()
+	for pause := time.Duration(0); m.env.Sleep(m.ctx, pause) == nil; {
 		pause = retryPause
-		self, others := s.m.Server.Cluster().Member(s.m.Server.MemberID()), s.m.otherVoters()
-		if self == nil || len(others) == 0 || self.PeerURLs[0] == s.config.peerURL() { // for a sole voter see takeSeat
-			settled = s.env.Now()
+		self, others := m.local.Server.Cluster().Member(m.local.Server.MemberID()), m.local.otherVoters()
+		if self == nil || len(others) == 0 || self.PeerURLs[0] == m.config.peerURL() { // for a sole voter see TakeSeat
+			settled = m.env.Now()
 			continue
 		}
-		if err := s.redirect(others, moved); err != nil {
+		if err := m.redirect(others, moved); err != nil {
 			return err
 		}
-		err, stored := s.askToMove(others), self.PeerURLs[0]
-		switch now := s.env.Now(); {
+		err, stored := m.askToMove(others), self.PeerURLs[0]
+		switch now := m.env.Now(); {
 		case err == nil:
 			settled = now
-		case s.leadsHere(s.ctx, stored):
+		case m.leadsHere(m.ctx, stored):
 			settled, pause = now, remindEvery
 		case len(moved) == 0 && now.Sub(settled) > moveElections*election:
 			return notMember("member %s was started with the peer URL %s, but its cluster knows it at %s, and cannot record the change: %v; "+
 				"start it at %[3]s again, or, if the others have moved too, give each the new peer URLs with --moved-members",
-				s.config.Name, s.config.peerURL(), stored, err)
+				m.config.Name, m.config.peerURL(), stored, err)
 		case now.Sub(told) > remindEvery:
 			told = now
-			s.log.Warn("the new peer URL is not recorded yet, trying again", "recorded", stored, "new", s.config.peerURL(), "err", err)
+			m.log.Warn("the new peer URL is not recorded yet, trying again", "recorded", stored, "new", m.config.peerURL(), "err", err)
 		}
 	}
 	return nil
 }
 
 // redirect makes etcd, and the given copies of the members, use the peer URLs of moved-members.
-func (s mover) redirect(others []*membership.Member, moved map[string]string) error {
+func (m mover) redirect(others []*membership.Member, moved map[string]string) error {
 	var names []string
-	for _, x := range s.m.Server.Cluster().Members() {
+	for _, x := range m.local.Server.Cluster().Members() {
 		names = append(names, x.Name)
 	}
 	for _, name := range slices.Sorted(maps.Keys(moved)) {
-		if name != s.config.Name && !slices.Contains(names, name) {
+		if name != m.config.Name && !slices.Contains(names, name) {
 			return &complaint.Bad{Of: "scheduler", Key: "moved-members", Why: fmt.Sprintf("the cluster has no member %q: its members are %q", name, names)}
 		}
 	}
 	for _, x := range others {
 		if url := moved[x.Name]; url != "" && url != x.PeerURLs[0] {
 			x.PeerURLs = []string{url}
-			s.m.peers.raft.UpdatePeer(x.ID, x.PeerURLs)
+			m.local.peers.raft.UpdatePeer(x.ID, x.PeerURLs)
 		}
 	}
 	return nil
 }
 
 // askToMove asks one member after the other to record this one's peer URL.
-func (s mover) askToMove(others []*membership.Member) error {
+func (m mover) askToMove(others []*membership.Member) error {
 	var refusal, silence error
 	for _, x := range others {
-		ctx, cancel := context.WithTimeout(s.ctx, changeTimeout/2)
-		_, err := s.peers.api(x.PeerURLs[0]).Do(ctx, http.MethodPost, moveRoute, s.self(), nil)
+		ctx, cancel := context.WithTimeout(m.ctx, changeTimeout/2)
+		_, err := m.api(x.PeerURLs[0]).Do(ctx, http.MethodPost, moveRoute, m.self(), nil)
 		if errors.As(err, new(*admin.NoRoute)) { // an earlier release, so only this member can check the URL
-			err = s.record(ctx, s.self())
+			err = m.record(ctx, m.self())
 		}
 		cancel()
 		switch {
@@ -150,62 +150,62 @@ func (s mover) askToMove(others []*membership.Member) error {
 }
 
 // record stores the peer URL of a member, if that member answers there.
-func (s mover) record(ctx context.Context, w whereabouts) error {
-	members := s.m.Server.Cluster().Members()
+func (m mover) record(ctx context.Context, w whereabouts) error {
+	members := m.local.Server.Cluster().Members()
 	i := slices.IndexFunc(members, func(x *membership.Member) bool { return uint64(x.ID) == w.Member })
-	switch why := s.config.wrongURL(w.PeerURL); {
-	case w.Cluster != s.self().Cluster || i < 0:
-		return refuse(http.StatusConflict, "member %s does not know it as a member", s.config.Name)
+	switch why := m.config.WrongURL(w.PeerURL); {
+	case w.Cluster != m.self().Cluster || i < 0:
+		return refuse(http.StatusConflict, "member %s does not know it as a member", m.config.Name)
 	case why != "":
 		return refuse(http.StatusBadRequest, "%s", why)
-	case network.IsWildcard(hostOf(w.PeerURL)):
+	case network.IsWildcard(HostOf(w.PeerURL)):
 		return refuse(http.StatusBadRequest, "other members cannot dial %s: set advertise-peer-urls", w.PeerURL)
 	case members[i].PeerURLs[0] == w.PeerURL:
 		return nil
 	}
-	if there, err := s.whoIsAt(ctx, w.PeerURL); there != w {
-		return refuse(http.StatusConflict, "member %s does not reach it at the new URL: %v", s.config.Name, cmp.Or(err, errors.New("another member answers")))
+	if there, err := m.whoIsAt(ctx, w.PeerURL); there != w {
+		return refuse(http.StatusConflict, "member %s does not reach it at the new URL: %v", m.config.Name, cmp.Or(err, errors.New("another member answers")))
 	}
-	if there, _ := s.whoIsAt(ctx, members[i].PeerURLs[0]); there.Cluster == w.Cluster && there.Member == w.Member && there != w {
+	if there, _ := m.whoIsAt(ctx, members[i].PeerURLs[0]); there.Cluster == w.Cluster && there.Member == w.Member && there != w {
 		return refuse(http.StatusConflict, "a copy of it still runs at the old URL")
 	}
 	// etcd gives no two members one URL. A member that had this one has moved too. Until it says
 	// where, it gets a URL with port 0, which leads nowhere.
 	for _, x := range members {
 		if x.PeerURLs[0] == w.PeerURL {
-			if err := s.setPeerURL(ctx, x, fmt.Sprintf("%s://moved-%s@127.0.0.1:0", s.config.scheme(), x.ID)); err != nil {
+			if err := m.setPeerURL(ctx, x, fmt.Sprintf("%s://moved-%s@127.0.0.1:0", m.config.scheme(), x.ID)); err != nil {
 				return err
 			}
 		}
 	}
-	return s.setPeerURL(ctx, members[i], w.PeerURL)
+	return m.setPeerURL(ctx, members[i], w.PeerURL)
 }
 
-func (s mover) setPeerURL(ctx context.Context, x *membership.Member, url string) error {
-	if s.m.Server.Leader() == 0 {
-		return refuse(http.StatusServiceUnavailable, "%v", s.noMajority())
+func (m mover) setPeerURL(ctx context.Context, x *membership.Member, url string) error {
+	if m.local.Server.Leader() == 0 {
+		return refuse(http.StatusServiceUnavailable, "%v", m.NoMajority())
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*probeTimeout) // Raft drops a change silently while another is in progress
+	ctx, cancel := context.WithTimeout(ctx, 2*ProbeTimeout) // Raft drops a change silently while another is in progress
 	defer cancel()
 	from := x.PeerURLs[0]
 	x.PeerURLs = []string{url}
-	if _, err := s.m.Server.UpdateMember(ctx, *x); err != nil {
-		return refuse(http.StatusServiceUnavailable, "no majority has confirmed it to member %s: %v", s.config.Name, err)
+	if _, err := m.local.Server.UpdateMember(ctx, *x); err != nil {
+		return refuse(http.StatusServiceUnavailable, "no majority has confirmed it to member %s: %v", m.config.Name, err)
 	}
-	s.log.Info("member has another peer URL", "name", x.Name, "from", from, "to", url)
+	m.log.Info("member has another peer URL", "name", x.Name, "from", from, "to", url)
 	return nil
 }
 
 // routes adds whoRoute and moveRoute to etcd's handler of the peer port.
-func (s mover) routes(etcd http.Handler) http.Handler {
+func (m mover) routes(etcd http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", etcd)
-	mux.HandleFunc("GET "+whoRoute, func(w http.ResponseWriter, _ *http.Request) { replyJSON(w, http.StatusOK, s.self()) })
+	mux.HandleFunc("GET "+whoRoute, func(w http.ResponseWriter, _ *http.Request) { replyJSON(w, http.StatusOK, m.self()) })
 	mux.HandleFunc("POST "+moveRoute, func(w http.ResponseWriter, r *http.Request) {
 		var asking whereabouts
 		err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 1<<12)).Decode(&asking)
 		if err == nil {
-			err = s.record(r.Context(), asking)
+			err = m.record(r.Context(), asking)
 		}
 		if err == nil {
 			replyJSON(w, http.StatusOK, "The peer URL is recorded.")
@@ -216,4 +216,10 @@ func (s mover) routes(etcd http.Handler) http.Handler {
 		replyJSON(w, refused.StatusCode, refused)
 	})
 	return mux
+}
+
+func replyJSON(w http.ResponseWriter, code int, v any) {
+	w.Header().Set("Content-Type", "application/json; charset=utf-8")
+	w.WriteHeader(code)
+	_ = json.NewEncoder(w).Encode(v) // or the caller has gone
 }

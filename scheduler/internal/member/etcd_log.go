@@ -1,4 +1,4 @@
-package server
+package member
 
 import (
 	"context"
@@ -23,7 +23,7 @@ var expected = map[string]bool{
 	"simple token is not cryptographically signed":                                         true,
 	"Failed to detect schema version":                                                      true,
 	"failed to update storage version":                                                     true,
-	"leadership transfer failed":                                                           true, // at a close; handOver has tried already
+	"leadership transfer failed":                                                           true, // at a close; HandOver has tried already
 	// etcd also logs this on a normal close. watchEtcd reports a real failure of the port.
 	"setting up serving from embedded etcd failed.": true,
 }

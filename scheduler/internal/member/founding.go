@@ -1,4 +1,4 @@
-package server
+package member
 
 import (
 	"context"
@@ -43,14 +43,14 @@ type waitingPort struct {
 	stranger atomic.Bool // such an etcd is none of the founders
 }
 
-func (s *Server) openWaitingPort() (*waitingPort, error) {
-	l, _, err := listenToPeers(&s.config, s.log)
+func (m *Member) openWaitingPort() (*waitingPort, error) {
+	l, _, err := listenToPeers(&m.config, m.log)
 	if err != nil {
 		return nil, err
 	}
-	p := &waitingPort{called: env.NewEvent(s.env), founders: s.config.InitialCluster}
+	p := &waitingPort{called: env.NewEvent(m.env), founders: m.config.InitialCluster}
 	p.Port = probe.NewPort(l, security.GuardOrigin(p))
-	s.task(func() { _ = p.Serve() }) // etcd reports a port that does not work
+	m.options.Go(func() { _ = p.Serve() }) // etcd reports a port that does not work
 	return p, nil
 }
 
@@ -66,8 +66,8 @@ func (p *waitingPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // found starts etcd as a member of a new cluster.
-func (s *Server) found(port *waitingPort) error {
-	c, others := s.config, make(map[string]string)
+func (m *Member) found(port *waitingPort) error {
+	c, others := m.config, make(map[string]string)
 	for entry := range strings.SplitSeq(c.InitialCluster, ",") {
 		if name, url, ok := strings.Cut(entry, "="); ok && name != c.Name {
 			others[name] = url
@@ -75,40 +75,40 @@ func (s *Server) found(port *waitingPort) error {
 	}
 	var err error
 	if len(others) > 0 {
-		err = s.awaitFounders(others, port)
+		err = m.awaitFounders(others, port)
 	} else {
 		// Members that joined this one in an earlier life are known only by their calls. If they
 		// are down now, the new token keeps their messages out later.
 		c.InitialClusterToken += "-" + rand.Text()
-		_, election := c.timing()
-		listening, cancel := context.WithTimeout(s.ctx, election)
+		_, election := c.Timing()
+		listening, cancel := context.WithTimeout(m.ctx, election)
 		defer cancel()
 		called := port.called.Wait(listening) == nil
-		if err = s.ctx.Err(); called {
-			err = s.lostData("other members call its peer port")
+		if err = m.ctx.Err(); called {
+			err = m.lostData("other members call its peer port")
 		}
 	}
 	port.Close()
 	if err != nil {
 		return err
 	}
-	return s.openEtcd(&c)
+	return m.openEtcd(&c)
 }
 
 // awaitFounders returns when every other member has confirmed that this one has never run. A
 // member that is down may be the only one that remembers, so a majority is enough only after a wait.
-func (s *Server) awaitFounders(others map[string]string, port *waitingPort) error {
-	_, election := s.config.timing()
-	all, began := len(others)+1, s.env.Now()
+func (m *Member) awaitFounders(others map[string]string, port *waitingPort) error {
+	_, election := m.config.Timing()
+	all, began := len(others)+1, m.env.Now()
 	for told := began; ; {
 		var last error
 		for _, name := range slices.Sorted(maps.Keys(others)) {
-			isNew, err := s.newTo(others[name])
+			isNew, err := m.newTo(others[name])
 			switch {
 			case err != nil:
 				last = err
 			case !isNew:
-				return s.lostData("member " + name + " belongs to a cluster that has begun already")
+				return m.lostData("member " + name + " belongs to a cluster that has begun already")
 			default:
 				delete(others, name)
 			}
@@ -116,33 +116,33 @@ func (s *Server) awaitFounders(others map[string]string, port *waitingPort) erro
 		if len(others) == 0 {
 			return nil
 		}
-		if 2*len(others) < all && s.env.Now().Sub(began) >= foundingElections*election {
+		if 2*len(others) < all && m.env.Now().Sub(began) >= foundingElections*election {
 			if port.stranger.Load() {
-				return s.lostData("a member that joined later calls its peer port")
+				return m.lostData("a member that joined later calls its peer port")
 			}
-			s.log.Warn("a new cluster begins without some members of initial-cluster", "missing", slices.Sorted(maps.Keys(others)), "err", last)
+			m.log.Warn("a new cluster begins without some members of initial-cluster", "missing", slices.Sorted(maps.Keys(others)), "err", last)
 			return nil
 		}
-		if now := s.env.Now(); now.Sub(told) > remindEvery {
+		if now := m.env.Now(); now.Sub(told) > remindEvery {
 			told = now
-			s.log.Warn("a new cluster waits for members of initial-cluster", "missing", slices.Sorted(maps.Keys(others)), "err", last)
+			m.log.Warn("a new cluster waits for members of initial-cluster", "missing", slices.Sorted(maps.Keys(others)), "err", last)
 		}
-		if err := s.env.Sleep(s.ctx, foundingPoll); err != nil {
+		if err := m.env.Sleep(m.ctx, foundingPoll); err != nil {
 			return err
 		}
 	}
 }
 
 // newTo reports whether the member at a peer URL has no data, or still expects this one's first start.
-func (s *Server) newTo(url string) (bool, error) {
-	ctx, cancel := context.WithTimeout(s.ctx, probeTimeout)
+func (m *Member) newTo(url string) (bool, error) {
+	ctx, cancel := context.WithTimeout(m.ctx, ProbeTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(url, "/")+"/members", nil)
 	if err != nil {
 		return false, err
 	}
 	req.Close = true // the port changes hands
-	resp, err := s.peers.web.Do(req)
+	resp, err := m.options.HTTP.Do(req)
 	if err != nil {
 		return false, err
 	}
@@ -154,12 +154,12 @@ func (s *Server) newTo(url string) (bool, error) {
 	if err := json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&members); err != nil || len(members) == 0 {
 		return false, errors.Errorf("%s lists no members (%s): is it a peer port?", url, resp.Status)
 	}
-	return slices.ContainsFunc(members, func(m *membership.Member) bool {
-		return m != nil && m.Name == s.config.Name && len(m.ClientURLs) == 0 && !m.IsLearner
+	return slices.ContainsFunc(members, func(x *membership.Member) bool {
+		return x != nil && x.Name == m.config.Name && len(x.ClientURLs) == 0 && !x.IsLearner
 	}), nil
 }
 
-func (s *Server) lostData(evidence string) error {
+func (m *Member) lostData(evidence string) error {
 	return notMember("data directory %s holds no data, but %s: if this member has lost its disk, run flotilla member remove %s, and start it with --join",
-		s.config.DataDir, evidence, s.config.Name)
+		m.config.DataDir, evidence, m.config.Name)
 }

@@ -1,4 +1,4 @@
-package server
+package member
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/api"
+	"github.com/flotillakv/flotilla/security"
 )
 
 // seatsOf reads a letter for each member, from id 1: up, down, or a learner.
@@ -69,7 +70,7 @@ func TestPreferredMemberDoesNotFlap(t *testing.T) {
 }
 
 func TestAdmission(t *testing.T) {
-	s := roster{&Server{config: Config{PeerURLs: "http://m0:2380"}, dir: &dataDir{format: 1}}}
+	member := &Member{config: Config{PeerURLs: "http://m0:2380", Security: new(security.TLS)}, dir: &Dir{format: 1}}
 	var members []*membership.Member
 	for i := range MaxMembers {
 		m := membership.NewMember(fmt.Sprint("m", i), nil, "", nil)
@@ -80,11 +81,11 @@ func TestAdmission(t *testing.T) {
 		"is the limit": {"new", "http://new:2380"}, "has a member m1": {"m1", "http://new:2380"}, "URL of member m2": {"new", "http://m2:2380/"},
 		"name:": {"a=b", "http://new:2380"}, "peer_url:": {"new", "new"},
 	} {
-		_, err := s.admit(admin.JoinRequest{Name: req[0], PeerURL: req[1], Format: 1}, members)
+		_, err := member.admit(admin.JoinRequest{Name: req[0], PeerURL: req[1], Format: 1}, members)
 		require.ErrorContains(t, err, why)
 	}
 	members[6].IsLearner = true
-	earlier, err := s.admit(admin.JoinRequest{Name: "m6", PeerURL: "http://new:2380", Format: 1}, members)
+	earlier, err := member.admit(admin.JoinRequest{Name: "m6", PeerURL: "http://new:2380", Format: 1}, members)
 	require.NoError(t, err)
 	require.Same(t, members[6], earlier)
 }

@@ -1,4 +1,4 @@
-package server
+package member
 
 import (
 	"fmt"
@@ -23,45 +23,48 @@ const (
 // The formats of a data directory. They differ only in the number, which keeps out the releases
 // that would register stores that cannot hold the cluster's data.
 const (
-	formatRaw           = 1
-	formatTransactional = 2
-	formatUpgraded      = 3              // feature level 2 is in force
-	formatVersion       = formatUpgraded // the newest
+	FormatRaw           = 1
+	FormatTransactional = 2
+	FormatUpgraded      = 3              // feature level 2 is in force
+	formatVersion       = FormatUpgraded // the newest
 )
 
-// dataDir is the data directory of a member.
-type dataDir struct {
+// Dir is the data directory of a member.
+type Dir struct {
 	*datadir.Dir
 
 	marking sync.Mutex // held while format changes
 	format  int        // 0 for a new directory
 }
 
-func dataDirAt(path string) *dataDir { return &dataDir{Dir: datadir.At(datadir.Scheduler, path)} }
+func dirAt(path string) *Dir { return &Dir{Dir: datadir.At(datadir.Scheduler, path)} }
 
-func (d *dataDir) etcd() string    { return d.Join(etcdDir) }
-func (d *dataDir) etcdLog() string { return filepath.Join(d.etcd(), "member", "wal") }
+func (d *Dir) etcd() string    { return d.Join(etcdDir) }
+func (d *Dir) etcdLog() string { return filepath.Join(d.etcd(), "member", "wal") }
 
-func (d *dataDir) hasData() bool { return wal.Exist(d.etcdLog()) }
+func (d *Dir) hasData() bool { return wal.Exist(d.etcdLog()) }
 
-// openDataDir locks a directory. A new one is created and marked; a rejected one stays as it was.
-func openDataDir(path string) (*dataDir, error) {
-	d := dataDirAt(path)
+// OpenDir locks a directory. A new one is created and marked; a rejected one stays as it was.
+func OpenDir(path string) (*Dir, error) {
+	d := dirAt(path)
 	if err := d.examine(); err != nil {
 		return nil, err
 	}
 	if err := d.Lock(); err != nil {
 		return nil, err
 	}
-	if err := d.raiseFormat(formatRaw); err != nil {
+	if err := d.RaiseFormat(FormatRaw); err != nil {
 		d.Close()
 		return nil, err
 	}
 	return d, nil
 }
 
+// CheckDir returns the error with which OpenDir would reject a directory. It changes nothing.
+func CheckDir(path string) error { return dirAt(path).examine() }
+
 // examine reads the format, and rejects a directory that this member cannot use.
-func (d *dataDir) examine() error {
+func (d *Dir) examine() error {
 	ident, exists, err := d.Read(identFile)
 	if err != nil {
 		return err
@@ -85,7 +88,7 @@ func (d *dataDir) examine() error {
 
 // examineJoined rejects a member that has joined its cluster and lost its etcd log. It would
 // start another cluster, with the same addresses and none of the ids, timestamps and regions.
-func (d *dataDir) examineJoined() error {
+func (d *Dir) examineJoined() error {
 	joined, err := d.Has(joinedFile)
 	if joined && !d.hasData() {
 		return d.Damagedf("this member has been in its cluster, but its log %s is gone; "+
@@ -94,14 +97,14 @@ func (d *dataDir) examineJoined() error {
 	return err
 }
 
-func (d *dataDir) currentFormat() int {
+func (d *Dir) currentFormat() int {
 	d.marking.Lock()
 	defer d.marking.Unlock()
 	return d.format
 }
 
-// raiseFormat records a format durably, unless the directory has that or a newer one.
-func (d *dataDir) raiseFormat(to int) error {
+// RaiseFormat records a format durably, unless the directory has that or a newer one.
+func (d *Dir) RaiseFormat(to int) error {
 	d.marking.Lock()
 	defer d.marking.Unlock()
 	if d.format >= to {

@@ -1,4 +1,4 @@
-package server
+package member
 
 import (
 	"context"
@@ -31,20 +31,21 @@ func init() { wal.SegmentSizeBytes = 16 << 20 }
 // alonePeerURL is the peer URL of a member without a peer port. It is never dialled.
 const alonePeerURL = "http://127.0.0.1:2380"
 
-// etcdMember is the etcd inside this process.
-type etcdMember struct {
+// localEtcd is the etcd inside this process.
+type localEtcd struct {
 	*embed.Etcd
 	client *clientv3.Client // direct calls, no socket
+	kv     storage.KV       // through client
 	peers  *peerPort
 }
 
 // startEtcd starts the member, which publishes its client URL. It serves once awaitReady returns.
-func (s *Server) startEtcd(c *Config) (m *etcdMember, err error) {
-	dir, log := s.dir, s.log
+func (m *Member) startEtcd(c *Config) (e *localEtcd, err error) {
+	dir, log := m.dir, m.log
 	defer func() {
 		// etcd panics on files it cannot read.
 		if why := recover(); why != nil {
-			m, err = nil, dir.Damagedf("%v", why)
+			e, err = nil, dir.Damagedf("%v", why)
 		}
 	}()
 	var names []string
@@ -54,31 +55,31 @@ func (s *Server) startEtcd(c *Config) (m *etcdMember, err error) {
 	if why := wrongNewName(c.Name); why != "" && len(names) > 0 && !slices.Contains(names, c.Name) {
 		return nil, &complaint.Bad{Of: "scheduler", Key: "name", Why: why}
 	}
-	cfg, err := etcdConfig(c, dir.etcd(), s.clientURL, log)
+	cfg, err := etcdConfig(c, dir.etcd(), m.options.ClientURL, log)
 	if err != nil {
 		return nil, err
 	}
-	cfg.UnsafeNoFsync = s.host.NoSync
+	cfg.UnsafeNoFsync = m.options.NoSync
 	peers, err := takePeerPort(c, cfg, log)
 	if err != nil {
 		return nil, err
 	}
 	defer func() {
-		if m == nil {
+		if e == nil {
 			peers.close()
 		}
 	}()
-	e, err := embed.StartEtcd(cfg)
+	started, err := embed.StartEtcd(cfg)
 	if err != nil {
 		return nil, errors.Wrapf(err, "data directory %s: start etcd", c.DataDir)
 	}
-	started := &etcdMember{Etcd: e, peers: peers}
-	if err := peers.serve(e, mover{s, started}.routes, log); err != nil {
-		e.Close()
+	running := &localEtcd{Etcd: started, peers: peers}
+	if err := peers.serve(started, mover{m, running}.routes, log); err != nil {
+		started.Close()
 		return nil, err
 	}
-	started.client = v3client.New(e.Server)
-	return started, nil
+	running.client = v3client.New(started.Server)
+	return running, nil
 }
 
 // checkDatabase reads etcd's database before etcd does, which panics on damage, also on
@@ -161,13 +162,13 @@ func etcdConfig(c *Config, dir, clientURL string, log *slog.Logger) (*embed.Conf
 	cfg.Name, cfg.Dir = c.Name, dir
 	cfg.ZapLoggerBuilder = embed.NewZapLoggerBuilder(newZap(log))
 
-	tick, election := c.timing()
+	tick, election := c.Timing()
 	cfg.TickMs, cfg.ElectionMs = uint(tick/time.Millisecond), uint(election/time.Millisecond)
 
 	// The writes are few and small: keep little of the past, in memory and on disk.
 	cfg.SnapshotCount, cfg.SnapshotCatchUpEntries = 2000, 500
 	cfg.AutoCompactionMode, cfg.AutoCompactionRetention = embed.CompactorModeRevision, "1000"
-	cfg.QuotaBackendBytes = int64(c.QuotaBackendBytes)
+	cfg.QuotaBackendBytes = c.QuotaBackendBytes
 	cfg.MaxRequestBytes = 8 << 20
 	cfg.EnableGRPCGateway = false
 	cfg.StrictReconfigCheck = false // it refuses changes for five seconds after any other; see checkRemoval
@@ -213,21 +214,21 @@ func urls(text string) ([]url.URL, error) {
 	return []url.URL{*u}, nil
 }
 
-func (m *etcdMember) id() uint64 { return uint64(m.Server.MemberID()) }
+func (e *localEtcd) id() uint64 { return uint64(e.Server.MemberID()) }
 
 // awaitReady returns when the member has joined and applied its log.
-func (m *etcdMember) awaitReady(ctx context.Context) error {
+func (e *localEtcd) awaitReady(ctx context.Context) error {
 	select {
-	case <-m.Server.ReadyNotify():
+	case <-e.Server.ReadyNotify():
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-func (m *etcdMember) close() {
-	_ = m.client.Close() // direct calls hold nothing
-	m.Server.HardStop()  // Close would wait seconds for a transfer to a member that stops too
-	m.Etcd.Close()
-	m.peers.close()
+func (e *localEtcd) close() {
+	_ = e.client.Close() // direct calls hold nothing
+	e.Server.HardStop()  // Close would wait seconds for a transfer to a member that stops too
+	e.Etcd.Close()
+	e.peers.close()
 }

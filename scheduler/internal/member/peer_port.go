@@ -1,4 +1,4 @@
-package server
+package member
 
 import (
 	"context"
@@ -45,7 +45,7 @@ func takePeerPort(c *Config, cfg *embed.Config, log *slog.Logger) (*peerPort, er
 	cfg.ListenPeerUrls = nil
 	return &peerPort{tls: tls, listener: l, server: &http.Server{
 		ConnContext:       security.ConnContext,
-		ReadHeaderTimeout: sniffTimeout, ReadTimeout: 5 * time.Minute, // for a snapshot, as in etcd
+		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: 5 * time.Minute, // for a snapshot, as in etcd
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}}, nil
 }
@@ -57,7 +57,7 @@ func listenToPeers(c *Config, log *slog.Logger) (l net.Listener, tls *security.P
 			return nil, nil, err
 		}
 	}
-	if l, err = rafthttp.NewListener(url.URL{Scheme: "http", Host: hostOf(c.PeerURLs)}, nil); err != nil {
+	if l, err = rafthttp.NewListener(url.URL{Scheme: "http", Host: HostOf(c.PeerURLs)}, nil); err != nil {
 		return nil, nil, errors.Wrap(err, "peer-urls")
 	}
 	if tls != nil {

@@ -1,4 +1,4 @@
-package server
+package member
 
 import (
 	"os"
@@ -17,7 +17,7 @@ const (
 // removeUnusedEtcd removes an etcd member whose first start was interrupted before it wrote a vote, an
 // entry or a snapshot. etcd would take it for an existing member, find it in no cluster, and
 // wait forever. It also removes a learner whose join was interrupted.
-func (d *dataDir) removeUnusedEtcd() error {
+func (d *Dir) removeUnusedEtcd() error {
 	if joined, _ := d.Has(joinedFile); joined || !d.joining() && !isUnusedLog(d.etcdLog()) {
 		return nil
 	}
@@ -43,7 +43,7 @@ func isUnusedLog(dir string) bool {
 }
 
 // markJoined remembers that the member is in its cluster.
-func (d *dataDir) markJoined() error {
+func (d *Dir) markJoined() error {
 	if joined, _ := d.Has(joinedFile); joined {
 		return nil
 	}
@@ -53,7 +53,7 @@ func (d *dataDir) markJoined() error {
 	return d.Remove(joiningFile)
 }
 
-func (d *dataDir) joining() bool {
+func (d *Dir) joining() bool {
 	joining, _ := d.Has(joiningFile)
 	return joining
 }

@@ -1,4 +1,4 @@
-package server
+package member
 
 import (
 	"context"
@@ -73,9 +73,17 @@ func (e *databaseFull) Error() string {
 		units.BytesSize(float64(e.size)), units.BytesSize(float64(e.quota)))
 }
 
+// DatabaseFull returns an error while the database accepts no writes because of its quota.
+func (m *Member) DatabaseFull() error {
+	if e := m.etcd.Load(); e != nil && len(e.alarmed()) > 0 {
+		return &databaseFull{e.size(), m.config.QuotaBackendBytes}
+	}
+	return nil
+}
+
 // alarmed returns the members whose alarm is raised.
-func (m *etcdMember) alarmed() (ids []uint64) {
-	for _, a := range m.Server.Alarms() {
+func (e *localEtcd) alarmed() (ids []uint64) {
+	for _, a := range e.Server.Alarms() {
 		if a.Alarm == etcdserverpb.AlarmType_NOSPACE {
 			ids = append(ids, a.MemberID)
 		}
@@ -84,56 +92,57 @@ func (m *etcdMember) alarmed() (ids []uint64) {
 }
 
 // size returns the size of the file. It waits while the file is rewritten.
-func (m *etcdMember) size() int64 { return m.Server.Backend().Size() }
+func (e *localEtcd) size() int64 { return e.Server.Backend().Size() }
 
-// watchQuota runs until the server closes.
-func (s *Server) watchQuota() {
-	m, r := s.etcd.Load(), room{quota: int64(s.config.QuotaBackendBytes)}
-	for pause := quotaInterval; s.env.Sleep(s.ctx, pause) == nil; {
+// watchQuota runs until the member closes.
+func (m *Member) watchQuota() {
+	e, r := m.etcd.Load(), room{quota: m.config.QuotaBackendBytes}
+	for pause := quotaInterval; m.env.Sleep(m.ctx, pause) == nil; {
 		before := r
-		r.size, r.full, pause = m.size(), len(m.alarmed()) > 0, quotaInterval
+		r.size, r.full, pause = e.size(), len(e.alarmed()) > 0, quotaInterval
 		if r.full && !before.full {
-			s.log.Error((&databaseFull{r.size, r.quota}).Error())
+			m.log.Error((&databaseFull{r.size, r.quota}).Error())
 		}
 		if r.tight() {
-			if err := m.compact(s.ctx); err != nil {
-				s.warnUnlessClosed("the database cannot be compacted, trying again", "err", err, "pause", quotaPause)
+			if err := m.Compact(m.ctx); err != nil {
+				m.warnUnlessClosed("the database cannot be compacted, trying again", "err", err, "pause", quotaPause)
 				pause = quotaPause
 				continue
 			}
-			r.size = m.size()
+			r.size = e.size()
 			r.least = r.size
 		}
 		if r.least != before.least {
-			s.log.Info("database compacted", "bytes", r.least, "quota", r.quota)
+			m.log.Info("database compacted", "bytes", r.least, "quota", r.quota)
 		}
-		if err := m.clearAlarms(s.ctx, r.disarms(m.alarmed(), m.id())); err != nil {
-			s.warnUnlessClosed("the alarm of the database cannot be cleared, trying again", "err", err)
+		if err := e.clearAlarms(m.ctx, r.disarms(e.alarmed(), e.id())); err != nil {
+			m.warnUnlessClosed("the alarm of the database cannot be cleared, trying again", "err", err)
 		}
 	}
 }
 
-func (s *Server) warnUnlessClosed(message string, args ...any) {
-	if s.ctx.Err() == nil {
-		s.log.Warn(message, args...)
+func (m *Member) warnUnlessClosed(message string, args ...any) {
+	if m.ctx.Err() == nil {
+		m.log.Warn(message, args...)
 	}
 }
 
-func (m *etcdMember) clearAlarms(ctx context.Context, members []uint64) error {
+func (e *localEtcd) clearAlarms(ctx context.Context, members []uint64) error {
 	for _, id := range members {
-		if _, err := m.client.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: id, Alarm: etcdserverpb.AlarmType_NOSPACE}); err != nil {
+		if _, err := e.client.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: id, Alarm: etcdserverpb.AlarmType_NOSPACE}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// compact removes all revisions but the newest of each key, and rewrites the file without
+// Compact removes all revisions but the newest of each key, and rewrites the file without
 // them. Defragment takes the lock that keeps etcd from installing a snapshot meanwhile.
-func (m *etcdMember) compact(ctx context.Context) error {
-	_, err := m.client.Compact(ctx, m.Server.KV().Rev(), clientv3.WithCompactPhysical())
+func (m *Member) Compact(ctx context.Context) error {
+	e := m.etcd.Load()
+	_, err := e.client.Compact(ctx, e.Server.KV().Rev(), clientv3.WithCompactPhysical())
 	if err != nil && !errors.Is(err, rpctypes.ErrCompacted) {
 		return errors.Wrap(err, "compact")
 	}
-	return errors.Wrap(m.Server.Defragment(), "rewrite the database")
+	return errors.Wrap(e.Server.Defragment(), "rewrite the database")
 }

@@ -1,0 +1,128 @@
+package member
+
+import (
+	"context"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+// A member joins in three steps: the leader adds it as a learner, it receives the database, and
+// it promotes itself. It has no vote before its directory is marked as joined. So a start that
+// was interrupted earlier can begin again, and the leader replaces the learner of that start.
+
+const (
+	retryPause  = 200 * time.Millisecond
+	remindEvery = 4 * time.Second // a member that waits warns after each
+
+	// changeTimeout limits one change of the members or of the leader.
+	changeTimeout = 10 * time.Second
+)
+
+// joinURLs returns the URLs of join, except this member's own.
+func (m *Member) joinURLs() []string {
+	return slices.DeleteFunc(strings.Split(m.config.Join, ","), func(url string) bool {
+		return Authority(url) == Authority(m.options.ClientURL) || Authority(url) == m.options.ClientAddr
+	})
+}
+
+// join starts etcd as a learner of a running cluster.
+func (m *Member) join(port *waitingPort) error {
+	defer port.Close()
+	if len(m.joinURLs()) == 0 {
+		return notMember("join names only this member: give the client URL of a member that runs")
+	}
+	if err := m.dir.Write(joiningFile, nil); err != nil {
+		return err
+	}
+	var joined *admin.Joined
+	err := m.Retry("this member cannot join yet", func(ctx context.Context) (err error) {
+		joined, err = m.askToJoin(ctx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if joined.Format > formatVersion {
+		return notMember("the cluster's data has format %d, and this release knows formats up to %d: run the newer release", joined.Format, formatVersion)
+	}
+	if err := m.dir.RaiseFormat(joined.Format); err != nil { // before any of that data arrives
+		return err
+	}
+	port.Close()
+	c := m.config
+	c.InitialCluster, c.InitialClusterState = joined.InitialCluster, "existing"
+	for tries := 25; ; tries-- { // etcd asks any member, which may not know of the learner yet
+		if err = m.openEtcd(&c); err == nil || tries == 0 || m.env.Sleep(m.ctx, retryPause) != nil {
+			return err
+		}
+		if err := os.RemoveAll(m.dir.etcd()); err != nil {
+			return err
+		}
+	}
+}
+
+// askToJoin asks one member after the other. Each forwards the request to the leader.
+func (m *Member) askToJoin(ctx context.Context) (joined *admin.Joined, err error) {
+	req := admin.JoinRequest{Name: m.config.Name, PeerURL: m.config.peerURL(), Format: formatVersion}
+	for _, url := range m.joinURLs() {
+		limited, cancel := context.WithTimeout(ctx, changeTimeout/2)
+		joined, err = m.api(url).Join(limited, req)
+		cancel()
+		var refused *admin.Error
+		switch {
+		case err == nil:
+			return joined, nil
+		case errors.As(err, new(*admin.NoRoute)):
+			return nil, notMember("%s accepts no new members: give the client URL of a scheduler, and upgrade the schedulers first", url)
+		case errors.As(err, &refused) && refused.StatusCode == http.StatusForbidden:
+			return nil, notMember("%s refuses this member's certificate: add its name to security.cert-scheduler-cn of all members", url)
+		case refused != nil && refused.StatusCode != http.StatusServiceUnavailable:
+			return nil, notMember("%s refuses this member: %v", url, err)
+		}
+	}
+	return nil, err
+}
+
+// Retry calls do until it succeeds, the error is final, or the member closes.
+func (m *Member) Retry(warning string, do func(context.Context) error) error {
+	for told := m.env.Now(); ; {
+		err := do(m.ctx)
+		if err == nil || final(err) {
+			return err
+		}
+		if now := m.env.Now(); now.Sub(told) > remindEvery {
+			told = now
+			m.log.Warn(warning+", trying again", "err", err)
+		}
+		if err := m.env.Sleep(m.ctx, retryPause); err != nil {
+			return err
+		}
+	}
+}
+
+// TakeSeat makes a learner a voter, and records the peer URL of a sole voter. For any other member
+// it fails until the recorded URL is right (keepPeerURL).
+func (m *Member) TakeSeat(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	e := m.etcd.Load()
+	switch self := e.Server.Cluster().Member(e.Server.MemberID()); {
+	case self == nil:
+		return errors.New("this member is not in the list of members")
+	case len(e.otherVoters()) > 0 && !(mover{m, e}).leadsHere(ctx, self.PeerURLs[0]):
+		return errors.Errorf("the other members know it at %s, not at %s", self.PeerURLs[0], m.config.peerURL())
+	case self.IsLearner:
+		_, err = e.Server.PromoteMember(ctx, uint64(self.ID))
+	case len(e.otherVoters()) == 0 && !m.config.single() && self.PeerURLs[0] != m.config.peerURL():
+		self.PeerURLs = []string{m.config.peerURL()}
+		_, err = e.Server.UpdateMember(ctx, *self)
+	}
+	return err
+}
