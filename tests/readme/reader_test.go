@@ -194,6 +194,9 @@ trap "export -p >'$PWD/exported'" EXIT
 // run types a block until it prints what the manual shows.
 func (r *reader) run(s step, machine string) string {
 	r.Helper()
+	if r.offset != 0 { // in every block, because a restarted local cluster has other ports
+		s.text = fmt.Sprintf("export FLOTILLA_SCHEDULER=127.0.0.1:%d\n%s", process.SchedulerPort, s.text)
+	}
 	s.text = keepExports + s.text
 	script, shows := r.script(s, machine), r.translate(s.shows, machine)
 	again := time.NewTicker(200 * time.Millisecond)
@@ -216,9 +219,6 @@ func (r *reader) runOnce(script string) (string, error) {
 	defer cancel()
 	typed := exec.CommandContext(ctx, "sh", "-c", script)
 	typed.WaitDelay = time.Second // for what the shell has started
-	if r.offset != 0 {
-		typed.Env = append(os.Environ(), "FLOTILLA_SCHEDULER="+process.Loopback(process.SchedulerPort+r.offset))
-	}
 	out, err := typed.CombinedOutput()
 	return string(out), err
 }
