@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
@@ -39,6 +40,9 @@ func errNoSuchMember(addr string) error {
 type NotMember struct{ Why string }
 
 func (e *NotMember) Error() string { return e.Why }
+
+// Code returns "not_a_member".
+func (e *NotMember) Code() string { return errcode.NotAMember }
 
 // exported returns an error of the etcd member with the type that callers of this package know.
 func exported(err error) error {

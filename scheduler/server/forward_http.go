@@ -14,6 +14,7 @@ import (
 	"github.com/pkg/errors"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -51,6 +52,9 @@ func (s *Server) forwarding(local http.Handler) http.Handler {
 
 func replyJSON(w http.ResponseWriter, code int, v any) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
+	if code != http.StatusOK {
+		w.Header().Set(errcode.Header, errcode.FromHTTPStatus(code))
+	}
 	w.WriteHeader(code)
 	_ = json.NewEncoder(w).Encode(v) // or the caller has gone
 }

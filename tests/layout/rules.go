@@ -136,9 +136,8 @@ var layers = []layer{
 	{"tests/...", []string{"..."}},
 
 	// The commands. They share package command, and only cmd/flotilla/cli joins them.
-	{"cmd/flotilla/internal/command", []string{"cmd/flotilla/config", "complaint", "datadir", "embedded", "engine", "kv/client",
-		"kv/mvcc", "kv/node", "kv/request", "network", "proto/kind", "quantity", "scheduler/admin", "scheduler/client",
-		"scheduler/server", "security"}},
+	{"cmd/flotilla/internal/command", []string{"cmd/flotilla/config", "internal/errcode", "kv/client",
+		"kv/mvcc", "network", "proto/kind", "quantity", "scheduler/admin", "scheduler/client", "security"}},
 	{"cmd/flotilla/internal/serve", []string{"cmd/flotilla/config", "cmd/flotilla/internal/command", "cmd/flotilla/unifiedlog",
 		"complaint", "embedded", "kv/backend/local", "kv/client", "kv/mvcc", "kv/node", "kv/raw", "logging", "quantity",
 		"raftstore/peer", "raftstore/region", "scheduler/admin", "scheduler/client", "scheduler/server"}},

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -22,12 +22,9 @@ func KindOf(ctx context.Context, s *scheduler.Client) (is kind.Kind, level uint6
 
 // WrongKind reports whether a store rejected a request because the cluster holds the other kind
 // of data.
-func WrongKind(err error) bool { return refusedAs(err, true) || refusedAs(err, false) }
-
-// refusedAs reports whether err names the given kind of cluster. The protocol carries only the text.
-func refusedAs(err error, transactional bool) bool {
+func WrongKind(err error) bool {
 	var refused *client.Refused
-	return errors.As(err, &refused) && strings.Contains(refused.Reason, (&request.WrongKind{Transactional: transactional}).Error())
+	return errors.As(err, &refused) && refused.Code() == errcode.WrongDataKind
 }
 
 // otherKind returns the advice for a command that failed with a WrongKind error.
@@ -41,7 +38,7 @@ func otherKind(err error, command string) string {
 		return "flotilla txn run, with expect and put"
 	case !strings.HasPrefix(command, "flotilla kv "):
 		return "flotilla kv, without --txn"
-	case refusedAs(err, true):
+	case errcode.SaysTransactional(err.Error()):
 		return "add --txn"
 	case command == "flotilla kv get", command == "flotilla kv scan", command == "flotilla kv count":
 		return "drop --txn and --at"

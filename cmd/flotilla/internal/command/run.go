@@ -28,7 +28,7 @@ func Run(newRoot func(*Console) *cobra.Command, args []string, stdout, stderr io
 		err = fmt.Errorf("not all of the output was written: %w", out.failed)
 	}
 	if err != nil {
-		fmt.Fprintln(con.Err, "flotilla: "+Describe(err, c.CommandPath()))
+		printError(con.Err, err, c.CommandPath())
 	}
 	return ExitCode(err)
 }

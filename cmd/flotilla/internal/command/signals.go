@@ -38,7 +38,7 @@ func UntilSignal(parent context.Context, reopen func()) (ctx context.Context, st
 				case s == syscall.SIGHUP && reopen != nil:
 					reopen()
 				case ctx.Err() == nil:
-					cancel(&Signaled{Name: s.String(), Code: signalCodes[s]})
+					cancel(&Signaled{Name: s.String(), Exit: signalCodes[s]})
 				case s != syscall.SIGHUP: // a closing terminal sends several
 					os.Exit(signalCodes[s])
 				}

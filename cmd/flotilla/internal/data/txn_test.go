@@ -155,7 +155,7 @@ func TestAnUnknownOutcomeIsSettled(t *testing.T) {
 	require.Empty(t, out)
 	requireOutput(t, cluster, "1\n", "kv", "get", "--txn", "a")
 
-	for key, cause := range map[string]error{"silent": nil, "interrupted": &command.Signaled{Name: "interrupt", Code: 130}} {
+	for key, cause := range map[string]error{"silent": nil, "interrupted": &command.Signaled{Name: "interrupt", Exit: 130}} {
 		t.Run(key, func(t *testing.T) {
 			t.Parallel() // each client waits in Close
 			ctx, tap := loseRequest(cause, true)
