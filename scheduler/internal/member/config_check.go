@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/network"
@@ -114,11 +115,13 @@ func (c *Config) CheckPeerFiles(bad *complaint.List) {
 }
 
 // plainName matches the names that need no quoting in a shell, and are no flag or special path.
-var plainName = regexp.MustCompile(`^[\pL\pN_][\pL\pM\pN_.:/@+-]{0,254}$`)
+// It does not limit the length, because a counted repetition of these classes takes 10 MB to
+// compile, at the start of every command.
+var plainName = regexp.MustCompile(`^[\pL\pN_][\pL\pM\pN_.:/@+-]*$`)
 
 // wrongNewName returns why a member cannot take a name, empty if it can.
 func wrongNewName(name string) string {
-	if wrongName(name) == "" && !plainName.MatchString(name) {
+	if wrongName(name) == "" && (!plainName.MatchString(name) || utf8.RuneCountInString(name) > 255) {
 		return fmt.Sprintf("%q is not a member's name: use up to 255 letters, digits and _-.:/@+, and begin with a letter or digit", name)
 	}
 	return wrongName(name)
