@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -52,8 +53,15 @@ func (s *Server) olderMemberRuns(ctx context.Context) bool {
 	return older.Load()
 }
 
-// becomeUpgraded makes releases below feature level 2 refuse the data directory.
-func (s *Server) becomeUpgraded() error { return s.raiseFormat(member.FormatUpgraded) }
+// markLevel makes the releases below a feature level refuse the data directory.
+func (s *Server) markLevel(level uint64) error { return s.raiseFormat(feature.Format(level)) }
 
-// noteLevel marks the directory of a member that need not lead. Every stored level is at least 2.
-func (s *Server) noteLevel(*storage.Item) (final bool, err error) { return true, s.becomeUpgraded() }
+// noteLevel marks the directory of a member that need not lead, as far as this release knows the
+// level. It reports whether the mark can rise no further.
+func (s *Server) noteLevel(item *storage.Item) (final bool, err error) {
+	level, err := storage.DecodeNumber(item)
+	if err != nil {
+		return false, err
+	}
+	return level >= feature.Newest, s.markLevel(min(level, feature.Newest))
+}

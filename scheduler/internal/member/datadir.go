@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal"
 
 	"github.com/flotillakv/flotilla/datadir"
+	"github.com/flotillakv/flotilla/internal/feature"
 )
 
 // The files of a data directory; see scheduler/storage/FORMAT.md.
@@ -21,12 +22,12 @@ const (
 )
 
 // The formats of a data directory. They differ only in the number, which keeps out the releases
-// that would register stores that cannot hold the cluster's data.
+// that would register stores that cannot hold the cluster's data. The later ones follow from the
+// feature level.
 const (
 	FormatRaw           = 1
 	FormatTransactional = 2
-	FormatUpgraded      = 3              // feature level 2 is in force
-	formatVersion       = FormatUpgraded // the newest
+	formatVersion       = feature.NewestFormat
 )
 
 // Dir is the data directory of a member.
