@@ -246,7 +246,7 @@ func (o *Orders) ask(ctx context.Context, method, path string, body, answer any)
 	if err != nil {
 		return err
 	}
-	response, err := http.DefaultClient.Do(request)
+	response, err := o.cluster.Scheduler.Do(request)
 	if err != nil {
 		return err
 	}

@@ -1,16 +1,24 @@
-// Package upgrade runs the released binary and this one in the same cluster.
+// Package upgrade runs released binaries and this one in the same cluster.
 //
-// The released binary is built from the repository's history. One or three schedulers and three
-// stores serve a steady load while they are upgraded one at a time. No acknowledged write
-// may be lost, no timestamp may go back, and clients that retry must see no error. Among
-// three schedulers, each release leads the other. Some values expire meanwhile. Until
-// the last process is upgraded, no directory changes its format and a store can go back.
-// Then the expired values leave the disks, and the cluster rejects the released binary, as
-// a store and as a scheduler. So does a transactional cluster. A raw cluster without expired
-// values can still go back.
+// The released binaries are built from the repository's history. Three stores and one or three
+// schedulers, with or without TLS, serve a steady load while they are upgraded one at a time.
+// Regions split and merge meanwhile. No acknowledged write may be lost, and clients that retry must
+// see no error.
 //
-// That is the first release. A transactional cluster of the second is upgraded while it deletes
-// and collects, on both engines. Its stores compact, and then all processes go back.
+// A cluster of the first release holds raw keys, some of which expire. No timestamp may go back,
+// and among three schedulers each release leads the other. Until the last process is upgraded, no
+// directory changes its format and a store can go back. Then the expired values leave the disks,
+// and the cluster rejects the first release, as a store and as a scheduler. So does a transactional
+// cluster. A raw cluster without expired values can still go back.
 //
-// It runs only when FLOTILLA_BIN names the binary (`make upgrade` does that).
+// A cluster of the second release has the same raw load, or runs a bank and queues in transactions
+// while it collects garbage. The bank's sum must hold, the safe point must advance, and in the end
+// the disks must hold only live rows. All processes can go back after the upgrade.
+//
+// One test upgrades this checkout to a release of the next feature level, which it derives from the
+// source ([BuildLater]). The cluster must keep its features while one store holds that level back.
+//
+// The tests run only when FLOTILLA_BIN names the binary, as in `make upgrade`. With -short, they
+// roll once from each release. The roll from the second release has transactions, TLS and three
+// schedulers.
 package upgrade

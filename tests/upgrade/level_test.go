@@ -1,9 +1,7 @@
 package upgrade_test
 
 import (
-	"fmt"
-	"io"
-	"net/http"
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +14,7 @@ import (
 
 // A raw cluster in which no value has expired can go back after a complete upgrade.
 func TestWayBackStaysOpenWithoutExpiredValues(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	c, _, dir := start(t, *released, 1)
 	kv := dial(t, c)
@@ -38,6 +37,7 @@ func TestWayBackStaysOpenWithoutExpiredValues(t *testing.T) {
 // A store that was down when the level rose still has a directory that the release opens. That
 // release must get no new entry, even if no scheduler is there to reject it.
 func TestReleaseGetsNothingInAStoreThatWasDown(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	c, _, dir := start(t, *released, 3)
 	require.NoError(t, c.WaitCaughtUp(within(t, time.Minute)))
@@ -67,7 +67,7 @@ func TestReleaseGetsNothingInAStoreThatWasDown(t *testing.T) {
 	run(t, c, late, current(t))
 	require.NoError(t, late.WaitReady(within(t, time.Minute)))
 	requireValue(t, kv, "forever", "3")
-	require.Equal(t, 1, rowsOnDisk(t, c, dir, 1))
+	require.Equal(t, 1, rowsOnDisk(t, c, dir, "", 1))
 	require.Contains(t, identity(t, dir, late.Name, "STORE"), "format 3")
 }
 
@@ -79,15 +79,9 @@ func requireValue(t *testing.T, kv *client.Client, key, want string) {
 }
 
 // counter returns a metric of a role, or -1 if the role does not show it.
-func counter(role *process.Role, name string) (value float64) {
-	answer, err := http.Get("http://" + role.Status + "/metrics")
+func counter(role *process.Role, name string) float64 {
+	value, err := role.Metric(context.Background(), name)
 	if err != nil {
-		return -1
-	}
-	defer func() { _ = answer.Body.Close() }() // only read
-	text, _ := io.ReadAll(answer.Body)
-	_, rest, _ := strings.Cut(string(text), "\n"+name+" ")
-	if _, err := fmt.Sscan(rest, &value); err != nil {
 		return -1
 	}
 	return value

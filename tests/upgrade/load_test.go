@@ -2,8 +2,10 @@ package upgrade_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -14,12 +16,12 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/network"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/tests/cluster"
 	"github.com/flotillakv/flotilla/tests/failover"
 	"github.com/flotillakv/flotilla/tests/process"
@@ -62,7 +64,7 @@ func startLoad(t *testing.T, c *process.Cluster) (l *load, stop func()) {
 	t.Cleanup(cancel)
 	var clients sync.WaitGroup
 	clients.Go(func() { l.expire(ctx) })
-	s, err := scheduler.New(within(t, time.Minute), c.Endpoints(), scheduler.Options{})
+	s, err := scheduler.New(within(t, time.Minute), c.Endpoints(), scheduler.Options{TLS: c.TLS})
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
 	clients.Go(func() {
@@ -70,8 +72,10 @@ func startLoad(t *testing.T, c *process.Cluster) (l *load, stop func()) {
 			l.note(l.timestamp(s))
 		}
 	})
+	secured, err := cmp.Or(c.TLS, new(security.TLS)).Credentials(slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
 	for _, addr := range c.Endpoints() {
-		clients.Go(func() { l.stayWith(ctx, addr, s.ClusterID()) })
+		clients.Go(func() { l.stayWith(ctx, addr, s.ClusterID(), grpc.WithTransportCredentials(secured)) })
 	}
 	for id := range 4 {
 		clients.Go(func() { l.ledger.Writer(ctx, l, id, 50, rand.New(rand.NewPCG(1, uint64(id)))) })
@@ -104,9 +108,9 @@ func (l *load) timestamp(s *scheduler.Client) error {
 }
 
 // stayWith checks the timestamps of one scheduler. Package client would hide those that go back.
-func (l *load) stayWith(ctx context.Context, addr string, clusterID uint64) {
+func (l *load) stayWith(ctx context.Context, addr string, clusterID uint64, credentials grpc.DialOption) {
 	stream := func() error {
-		conn, err := network.Dial(addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
+		conn, err := network.Dial(addr, credentials)
 		if err != nil {
 			return err
 		}

@@ -15,7 +15,8 @@ const (
 	Second = "28a925c"
 )
 
-// Build builds the binary of a release below dir, from the repository's history.
+// Build builds the binary of a release below dir, from the repository's history. The build
+// leaves out the paths, so that it finds its packages in the build cache next time.
 func Build(dir, commit string) (string, error) {
 	root, err := process.Root()
 	if err != nil {
@@ -25,14 +26,14 @@ func Build(dir, commit string) (string, error) {
 		return "", fmt.Errorf("commit %s is not in this repository's history (a shallow clone?): fetch it: %w: %s", commit, err, out)
 	}
 	source, binary := filepath.Join(dir, "source"), filepath.Join(dir, "flotilla-"+commit)
-	if err := os.Mkdir(source, 0o755); err != nil {
+	if err := os.MkdirAll(source, 0o755); err != nil {
 		return "", err
 	}
 	archive := source + ".tar"
 	for _, c := range []*exec.Cmd{
 		exec.Command("git", "-C", root, "archive", "-o", archive, commit),
 		exec.Command("tar", "-xf", archive, "-C", source),
-		exec.Command("go", "-C", source, "build", "-o", binary, "./cmd/flotilla"),
+		exec.Command("go", "-C", source, "build", "-trimpath", "-o", binary, "./cmd/flotilla"),
 	} {
 		c.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off")
 		if out, err := c.CombinedOutput(); err != nil {

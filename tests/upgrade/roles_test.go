@@ -30,23 +30,19 @@ func current(t *testing.T) string {
 
 func dial(t *testing.T, c *process.Cluster) *client.Client {
 	t.Helper()
-	kv, err := client.Dial(within(t, time.Minute), c.Endpoints(), nil, client.Options{Budget: 20 * time.Second})
+	kv, err := client.Dial(within(t, time.Minute), c.Endpoints(), c.TLS, client.Options{Budget: 20 * time.Second})
 	require.NoError(t, err)
 	t.Cleanup(kv.Close)
 	return kv
 }
 
-// run starts a role that has ended with a binary. A store of this checkout looks for garbage often.
-// The successor of a scheduler must begin far ahead of the clock, which could otherwise hide a mistake.
+// run starts a role that has ended with a binary. A store that collects garbage looks for it often.
 func run(t *testing.T, c *process.Cluster, role *process.Role, binary string) {
 	t.Helper()
 	const often = "--set=gc.poll-interval=200ms"
 	role.Path, role.Args = binary, slices.DeleteFunc(slices.Clone(role.Args), func(arg string) bool { return arg == often })
 	if binary != *released && slices.Contains(c.Stores, role) {
 		role.Args = append(role.Args, often)
-	}
-	if ahead := "--set=tso-save-interval=20s"; !slices.Contains(c.Stores, role) && !slices.Contains(role.Args, ahead) {
-		role.Args = append(role.Args, ahead)
 	}
 	require.NoError(t, role.Restart())
 }
@@ -74,7 +70,7 @@ func ends(t *testing.T, p *process.Process, why string) {
 
 // status returns the output of this checkout's command.
 func status(t *testing.T, c *process.Cluster, args ...string) string {
-	args = append([]string{"status", "--scheduler", c.Scheduler.Address}, args...)
+	args = slices.Concat([]string{"status"}, c.Flags(), args)
 	out, err := exec.CommandContext(within(t, time.Minute), current(t), args...).CombinedOutput()
 	if err != nil {
 		return fmt.Sprintf("%v: %s", err, out)
@@ -102,13 +98,13 @@ func identities(t *testing.T, c *process.Cluster, dir string) []string {
 
 // rowsOnDisk stops the cluster, and returns the most rows that a store holds. It requires equal
 // replicas, unless a store has more than the live rows: the stop may have cut a sweep short.
-func rowsOnDisk(t *testing.T, c *process.Cluster, dir string, live int) (most int) {
+func rowsOnDisk(t *testing.T, c *process.Cluster, dir, engine string, live int) (most int) {
 	t.Helper()
 	require.NoError(t, c.WaitCaughtUp(within(t, time.Minute)))
 	require.NoError(t, c.Stop(30*time.Second))
 	var replicas []cluster.Replica
 	for _, store := range c.Stores {
-		held, err := cluster.ReadReplicas(dir, "", store.Name)
+		held, err := cluster.ReadReplicas(dir, engine, store.Name)
 		require.NoError(t, err)
 		rows := 0
 		for _, r := range held {

@@ -2,7 +2,6 @@ package upgrade_test
 
 import (
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -12,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -21,7 +19,8 @@ import (
 )
 
 func TestRollingUpgradeWithTheSchedulerFirst(t *testing.T) {
-	r := startRolling(t, 0)
+	t.Parallel()
+	r := startRolling(t, *released, shape{})
 	for range 2 { // the second run begins far ahead of the clock
 		replace(t, r.Cluster, r.Scheduler, *released)
 		require.NoError(t, r.load.timestamp(r.scheduler))
@@ -37,10 +36,17 @@ func TestRollingUpgradeWithTheSchedulerFirst(t *testing.T) {
 
 // Each release leads members and stores of the other.
 func TestRollingUpgradeWithOneOfThreeSchedulersLast(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("SKIPPED: the links between members need Linux")
+	skipIfShort(t)
+	t.Parallel()
+	for _, s := range []shape{{members: 3}, {members: 3, tls: true}} {
+		t.Run(s.String(), func(t *testing.T) {
+			t.Parallel()
+			rollWithOneSchedulerLast(startRolling(t, *released, s))
+		})
 	}
-	r := startRolling(t, 3)
+}
+
+func rollWithOneSchedulerLast(r *rolling) {
 	last := r.Members[2].Role
 	r.swap(r.Members[0].Role) // it forwards the orders from now on
 	r.swap(r.Members[1].Role)
@@ -59,11 +65,13 @@ func TestRollingUpgradeWithOneOfThreeSchedulersLast(t *testing.T) {
 	r.finish()
 }
 
-// rolling is a cluster of the release with three stores, under load.
+// rolling is a cluster of a release with three stores, under raw load.
 type rolling struct {
 	*process.Cluster
 	t         *testing.T
 	scheduler *scheduler.Client
+	release   string // the binary that it began with
+	engine    string
 	dir       string
 	load      *load
 	stopLoad  func()
@@ -72,9 +80,18 @@ type rolling struct {
 	before    []string // the identity files
 }
 
-func startRolling(t *testing.T, members int) *rolling {
-	r := &rolling{t: t}
-	r.Cluster, r.scheduler, r.dir = startWith(t, process.ClusterOptions{Binary: *released, Schedulers: members, Stores: 3})
+func startRolling(t *testing.T, release string, s shape) *rolling {
+	r := &rolling{t: t, release: release, engine: s.engine}
+	o := s.options(t, release)
+	if release != *released {
+		o.Env = collecting
+	}
+	r.Cluster, r.scheduler, r.dir = startWith(t, o)
+	for _, role := range r.Roles() {
+		if !slices.Contains(r.Stores, role) { // its successor begins far ahead of the clock, which could otherwise hide a mistake
+			role.Args = append(role.Args, "--set=tso-save-interval=20s")
+		}
+	}
 	r.load, r.stopLoad = startLoad(t, r.Cluster)
 	require.NoError(t, r.load.PutTTL(within(t, time.Minute), []byte("for a day"), []byte("v"), 24*time.Hour))
 	var err error
@@ -102,7 +119,7 @@ func (r *rolling) swap(role *process.Role) {
 	require.Equal(r.t, r.before, identities(r.t, r.Cluster, r.dir), "no byte has changed")
 	binary := current(r.t)
 	if role.Path == binary {
-		binary = *released
+		binary = r.release
 	}
 	replace(r.t, r.Cluster, role, binary)
 	r.serve()
@@ -113,11 +130,9 @@ func leads(member *process.Role) bool { return counter(member, "flotilla_schedul
 // lead makes the only member of the release lead.
 func (r *rolling) lead(member *process.Role) {
 	r.t.Helper()
-	web := network.HTTPClient(nil)
-	defer web.CloseIdleConnections()
 	require.EventuallyWithT(r.t, func(t *assert.CollectT) {
 		if !leads(member) {
-			_, err := admin.NewClient("http://"+r.Scheduler.Address, web.Do).TransferLeader(r.t.Context(), member.Name)
+			_, err := admin.NewClient("http://"+r.Scheduler.Address, r.Scheduler.Do).TransferLeader(r.t.Context(), member.Name)
 			require.NoError(t, err)
 			require.True(t, leads(member))
 		}
@@ -135,32 +150,48 @@ func (r *rolling) depose(member *process.Role) {
 	require.NoError(r.t, member.WaitReady(within(r.t, time.Minute)))
 }
 
-// finish checks a cluster whose last process has been upgraded.
-func (r *rolling) finish() {
-	t, c, l := r.t, r.Cluster, r.load
-	require.Eventually(t, func() bool {
-		return !slices.ContainsFunc(identities(t, c, r.dir), func(text string) bool { return !strings.Contains(text, "format 3") })
-	}, time.Minute, poll)
+// awaitFormat waits until all directories have a format, and know their kind of data.
+func awaitFormat(t *testing.T, c *process.Cluster, dir string, format int) {
+	t.Helper()
+	other := func(text string) bool {
+		return !strings.Contains(text, fmt.Sprintf("format %d\n", format)) || strings.Contains(text, string(kind.Undecided))
+	}
+	require.Eventually(t, func() bool { return !slices.ContainsFunc(identities(t, c, dir), other) }, time.Minute, poll, "format %d", format)
+}
+
+// endLoad ends the load, checks what it has written, and returns the number of live rows.
+func (r *rolling) endLoad() (live int) {
+	t, l := r.t, r.load
 	require.NoError(t, l.ledger.WaitFor(within(t, time.Minute), 300))
 	r.stopLoad()
 	require.NoError(t, r.orders.Stop(within(t, time.Minute)))
 	require.NoError(t, l.failure())
-	live := l.settled(t)
+	live = l.settled(t)
 	require.NoError(t, l.ledger.Check(within(t, time.Minute), l))
 	requireValue(t, l.Client, "for a day", "v")
 	timestamps, _ := l.order.Count()
 	t.Logf("%d acknowledged writes, %d timestamps, orders ended as %v", l.ledger.Acknowledged(), timestamps, r.orders.Ended)
+	return live
+}
 
-	k, err := r.scheduler.DecideKind(within(t, time.Minute), kind.Transactional)
-	require.NoError(t, err)
-	require.Equal(t, kind.Raw, k)
-	err = l.Update(within(t, time.Minute), func(tx *client.Tx) error { return tx.Put([]byte("k"), []byte("v")) })
+// finish checks a cluster of the first release whose last process has been upgraded.
+func (r *rolling) finish() {
+	t, c, l := r.t, r.Cluster, r.load
+	awaitFormat(t, c, r.dir, 3)
+	live := r.endLoad()
+
+	if c.TLS == nil { // otherwise only stores may ask
+		k, err := r.scheduler.DecideKind(within(t, time.Minute), kind.Transactional)
+		require.NoError(t, err)
+		require.Equal(t, kind.Raw, k)
+	}
+	err := l.Update(within(t, time.Minute), func(tx *client.Tx) error { return tx.Put([]byte("k"), []byte("v")) })
 	require.ErrorContains(t, err, "this cluster holds raw keys")
 	require.Contains(t, status(t, c), "feature level 2 is in force.")
-	ends(t, startReleasedStore(t, c, r.dir), "this cluster writes data of level 2")
+	ends(t, startNewStore(t, c, *released, r.dir), "this cluster writes data of level 2")
 
-	requireSwept(t, c, r.dir, live)
-	requireRefusedDirectories(t, c, "format 3 is newer than 1")
+	requireSwept(t, c, r.dir, r.engine, live)
+	requireRefusedDirectories(t, c, *released, "format 3 is newer than 1")
 }
 
 // requireHeldBack waits until a store wants to delete expired values, and requires that it may not.
@@ -179,12 +210,12 @@ func (r *rolling) requireHeldBack() {
 
 // requireSwept stops the cluster, and requires that only the live rows are on its disks. Only a
 // stopped store shows them, so the cluster runs again if it was stopped before the last sweep.
-func requireSwept(t *testing.T, c *process.Cluster, dir string, live int) {
+func requireSwept(t *testing.T, c *process.Cluster, dir, engine string, live int) {
 	t.Helper()
 	deadline := time.Now().Add(time.Minute)
-	for rows := rowsOnDisk(t, c, dir, live); rows != live; rows = rowsOnDisk(t, c, dir, live) {
+	for rows := rowsOnDisk(t, c, dir, engine, live); rows != live; rows = rowsOnDisk(t, c, dir, engine, live) {
 		require.True(t, rows > live && time.Now().Before(deadline), "a store has %d rows, and %d are live", rows, live)
-		t.Logf("%d expired values are left", rows-live)
+		t.Logf("%d rows of garbage are left", rows-live)
 		for _, role := range c.Roles() {
 			require.NoError(t, role.Restart())
 		}
@@ -194,11 +225,11 @@ func requireSwept(t *testing.T, c *process.Cluster, dir string, live int) {
 	}
 }
 
-// requireRefusedDirectories starts the release in the directories of a stopped cluster.
-func requireRefusedDirectories(t *testing.T, c *process.Cluster, why string) {
+// requireRefusedDirectories starts an older binary in the directories of a stopped cluster.
+func requireRefusedDirectories(t *testing.T, c *process.Cluster, binary, why string) {
 	t.Helper()
 	for _, role := range c.Roles() {
-		run(t, c, role, *released)
+		run(t, c, role, binary)
 		ends(t, role.Process, why)
 	}
 }

@@ -1,11 +1,13 @@
 package upgrade_test
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -14,12 +16,18 @@ import (
 
 	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/authority"
 	"github.com/flotillakv/flotilla/tests/cluster"
 	"github.com/flotillakv/flotilla/tests/process"
 	"github.com/flotillakv/flotilla/tests/upgrade"
 )
 
-var released = flag.String("released", "", "binary of the first release; built from the repository's history if not given")
+var (
+	released = flag.String("released", "", "binary of the first release; built from the repository's history if not given")
+	second   = flag.String("second", "", "binary of the second release; built in the same way if not given")
+	later    = flag.String("later", "", "binary of a release of the next feature level; built from this checkout if not given")
+)
 
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -28,8 +36,10 @@ func TestMain(m *testing.M) {
 		os.Exit(0)
 	}
 	dir, err := os.MkdirTemp("", "flotilla-released-")
-	if err == nil && *released == "" {
-		*released, err = upgrade.Build(dir, upgrade.First)
+	for commit, binary := range map[string]*string{upgrade.First: released, upgrade.Second: second} {
+		if err == nil && *binary == "" {
+			*binary, err = upgrade.Build(filepath.Join(dir, commit), commit)
+		}
 	}
 	code := 1
 	if err != nil {
@@ -39,6 +49,53 @@ func TestMain(m *testing.M) {
 	}
 	_ = os.RemoveAll(dir)
 	os.Exit(code)
+}
+
+// skipIfShort leaves a test to the whole matrix.
+func skipIfShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("only `make upgrade` without -short runs it")
+	}
+}
+
+// A shape is a way to deploy three stores.
+type shape struct {
+	members int // 0 is one scheduler without a peer port
+	tls     bool
+	engine  string
+}
+
+func (s shape) String() string {
+	name := fmt.Sprintf("%s-schedulers-%d", cmp.Or(s.engine, "badger"), max(1, s.members))
+	if s.tls {
+		name += "-tls"
+	}
+	return name
+}
+
+// options returns the options of a cluster of a binary. With TLS, each role has its own certificate
+// and only the rights that it needs.
+func (s shape) options(t *testing.T, binary string) process.ClusterOptions {
+	if s.members > 0 && runtime.GOOS != "linux" {
+		t.Skip("SKIPPED: the links between members need Linux")
+	}
+	o := process.ClusterOptions{Binary: binary, Stores: 3, Schedulers: s.members, Engine: s.engine}
+	if !s.tls {
+		return o
+	}
+	dir := authority.Dir(t.TempDir())
+	require.NoError(t, dir.Init(nil, 24*time.Hour))
+	issue := func(role authority.Role) security.TLS {
+		name := string(role) + "-1"
+		require.NoError(t, dir.Add(name, role, nil, 24*time.Hour))
+		c := dir.Config(name)
+		if binary == *released { // it has no list for schedulers
+			c.PeerCN, c.AdminCN, c.SchedulerCN = append(c.PeerCN, c.SchedulerCN...), append(c.AdminCN, c.SchedulerCN...), nil
+		}
+		return c
+	}
+	o.Certificates = &process.Certificates{Scheduler: issue(authority.Scheduler), Store: issue(authority.Store), Admin: issue(authority.Admin)}
+	return o
 }
 
 func within(t *testing.T, limit time.Duration) context.Context {
@@ -59,7 +116,7 @@ func startWith(t *testing.T, o process.ClusterOptions) (*process.Cluster, *sched
 	c, err := process.StartCluster(within(t, time.Minute), o)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Kill() }) // those that still run
-	s, err := scheduler.New(within(t, time.Minute), c.Endpoints(), scheduler.Options{})
+	s, err := scheduler.New(within(t, time.Minute), c.Endpoints(), scheduler.Options{TLS: c.TLS})
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
 	return c, s, o.Dir
@@ -83,11 +140,12 @@ func TestReleasedSchedulerHasNoKinds(t *testing.T) {
 	require.Empty(t, k)
 }
 
-// startReleasedStore runs a store of the released binary that is new to the cluster.
-func startReleasedStore(t *testing.T, c *process.Cluster, dir string) *process.Process {
+// startNewStore runs a store that is new to the cluster.
+func startNewStore(t *testing.T, c *process.Cluster, binary, dir string) *process.Process {
 	t.Helper()
-	store, err := process.Start(process.Command{Name: "old", Dir: dir, Path: *released, Args: []string{
-		"store", "--data-dir", filepath.Join(dir, "old"), "--scheduler", strings.Join(c.Endpoints(), ","), "--addr", "127.0.0.1:0", "--status-addr", "127.0.0.1:0",
+	store, err := process.Start(process.Command{Name: "old", Dir: dir, Path: binary, Args: []string{
+		"store", "--config", filepath.Join(dir, "store-1.toml"), // for its certificate
+		"--data-dir", filepath.Join(dir, "old"), "--scheduler", strings.Join(c.Endpoints(), ","), "--addr", "127.0.0.1:0", "--status-addr", "127.0.0.1:0",
 	}})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = store.Kill() }) // if it still runs
@@ -98,7 +156,7 @@ func TestReleasedStoreMakesAnUndecidedClusterRaw(t *testing.T) {
 	t.Parallel()
 	c, s, dir := start(t, current(t), 1)
 	require.Contains(t, identity(t, dir, "store-1", "STORE"), "kind undecided")
-	startReleasedStore(t, c, dir)
+	startNewStore(t, c, *released, dir)
 	require.Eventually(t, func() bool {
 		m, err := s.GetClusterConfig(within(t, time.Minute))
 		return err == nil && kind.Of(m.XXX_unrecognized) == kind.Raw
@@ -117,8 +175,8 @@ func TestTransactionalClusterRefusesTheRelease(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, kind.Transactional, k)
 
-	ends(t, startReleasedStore(t, c, dir), "this cluster is transactional")
+	ends(t, startNewStore(t, c, *released, dir), "this cluster is transactional")
 
 	require.NoError(t, c.Stop(30*time.Second))
-	requireRefusedDirectories(t, c, "format 2 is newer than 1")
+	requireRefusedDirectories(t, c, *released, "format 2 is newer than 1")
 }
