@@ -71,6 +71,13 @@ func (c *adminCall) AnswerAdmin(r *raft_cmdpb.AdminResponse) {
 	c.Answer(nil)
 }
 
+// Split splits a region at keys and returns the parts in key order, once this store has
+// applied the split. The keys may be unsorted and may repeat; the region's start key is
+// ignored. Errors are as for Admin, and *region.KeyNotInRegion.
+func (s *Store) Split(ctx context.Context, ref region.Ref, keys [][]byte) (parts []*metapb.Region, err error) {
+	return s.splitter.Split(ctx, ref, keys)
+}
+
 // Instruct carries out the command with which the scheduler answered a region heartbeat. A
 // command for a stale epoch is dropped; later heartbeats show the scheduler the region's
 // state. If the region rejects a current command, its next heartbeat reports why.
@@ -78,7 +85,7 @@ func (s *Store) Instruct(r *pdpb.RegionHeartbeatResponse) {
 	ref := region.Ref{Region: r.GetRegionId(), Epoch: epochOf(r.GetRegionEpoch()), Peer: r.GetTargetPeer().GetId()}
 	mark := refusal.MarkOf(r)
 	if command := r.GetSplitRegion(); command != nil {
-		s.splitter.onCommand(ref, command, mark)
+		s.splitter.OnCommand(ref, command, mark)
 		return
 	}
 	command := instruction(r)

@@ -1,12 +1,8 @@
 package raftstore
 
 import (
-	"time"
-
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
-	"github.com/flotillakv/flotilla/raftstore/logstore"
-	"github.com/flotillakv/flotilla/raftstore/logwriter"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 )
 
@@ -22,24 +18,6 @@ func (a *afterSync) empty() bool {
 	return len(a.messages)+len(a.persisted)+len(a.children)+len(a.deleted) == 0
 }
 
-func newLogWriter(s *Store) *logwriter.Writer[afterSync] {
-	return logwriter.New(logwriter.Options[afterSync]{
-		Now: s.now, Durable: s.onDurable, Fail: s.fail,
-		Write: func(groups ...*logstore.Group) error {
-			if trace := s.options.Events.OnGroup; trace != nil {
-				for _, g := range groups {
-					trace(g)
-				}
-			}
-			return s.options.Log.Write(groups...)
-		},
-		Synced: func(took time.Duration) {
-			s.counters.logWrites.Add(1)
-			s.metrics.appendLog.Observe(took.Seconds())
-		},
-	})
-}
-
 // onDurable completes a round. It runs on the log writer's goroutine.
 func (s *Store) onDurable(a *afterSync) {
 	s.sendAll(a.messages)
@@ -47,7 +25,7 @@ func (s *Store) onDurable(a *afterSync) {
 		s.createChild(b)
 	}
 	for _, mark := range a.persisted {
-		s.sendToPeer(mark.Region, peer.Persisted{Number: mark.Number})
+		s.router.send(mark.Region, peer.Persisted{Number: mark.Number})
 	}
 	s.retiredLogs.done(a.deleted)
 }

@@ -1,12 +1,18 @@
 package raftstore
 
 import (
+	"log/slog"
 	"maps"
 	"slices"
 	"sync/atomic"
+	"time"
 
+	"github.com/pingcap/kvproto/pkg/eraftpb"
+	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
+	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
@@ -15,34 +21,48 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/worker"
 )
 
+// applyWorkerOptions connect an applyWorker to its store.
+type applyWorkerOptions struct {
+	round     *apply.Round // the worker's own
+	engine    engine.Engine
+	router    *router
+	snapshots *worker.Snapshots // nil without Options.Snapshots
+	arrivals  *arrivals
+
+	workerOf    func(region uint64) *applyWorker
+	claim       func(*apply.Claim) error
+	onDestroyed func(region uint64, self *metapb.Peer, sequence uint64)
+	onEntries   func(region uint64, entries []*eraftpb.Entry) // may be nil; see Events
+
+	failStore    func(error)
+	storeFailure func() error
+
+	now      func() time.Duration
+	logger   *slog.Logger
+	counters *counters
+	rounds   prometheus.Observer // the duration of each round
+}
+
 // applyWorker owns the appliers whose region ids hash to it. A round turns
 // everything queued into as few engine batches as possible.
 type applyWorker struct {
-	store   *Store
+	applyWorkerOptions
 	tasks   loop.Queue[apply.Task]
 	waiting atomic.Int64 // bytes of entries in tasks, and in those of the present round
 
 	appliers map[uint64]*apply.Applier // by region
 	parked   map[uint64][]apply.Task   // by region: tasks that wait for an install or a merge's source
-	round    *apply.Round
-	counted  apply.Counters // the round's counters at the last publish
+	counted  apply.Counters            // the round's counters at the last publish
 	taken    []apply.Task
 }
 
-func newApplyWorker(s *Store, number int) *applyWorker {
-	w := &applyWorker{
-		store:    s,
-		tasks:    loop.NewQueue[apply.Task](),
-		appliers: map[uint64]*apply.Applier{},
-		parked:   map[uint64][]apply.Task{},
-		round:    apply.NewRound(s.options.Engine, s.onApplied),
+func newApplyWorker(o applyWorkerOptions) *applyWorker {
+	return &applyWorker{
+		applyWorkerOptions: o,
+		tasks:              loop.NewQueue[apply.Task](),
+		appliers:           map[uint64]*apply.Applier{},
+		parked:             map[uint64][]apply.Task{},
 	}
-	w.round.Store, w.round.Worker, w.round.MayShare = s.options.StoreID, uint32(number), s.options.Upgraded
-	w.round.OnBatch = s.options.Events.OnBatch
-	w.round.OnHash = s.consistency.offerHash
-	w.round.OnFloor = s.onFloor
-	w.round.OnDamage = func(id uint64, err error) { s.consistency.suspect(id, err) }
-	return w
 }
 
 func (w *applyWorker) Woken() <-chan struct{} { return w.tasks.Woken() }
@@ -80,7 +100,7 @@ func (w *applyWorker) Step() bool {
 	if len(w.taken) == 0 {
 		return false
 	}
-	began, bytes := w.store.now(), int64(0)
+	began, bytes := w.now(), int64(0)
 	for _, task := range w.taken {
 		bytes += bytesOf(task)
 	}
@@ -96,7 +116,7 @@ func (w *applyWorker) Step() bool {
 		return true
 	}
 	w.publish()
-	w.store.metrics.applyLog.Observe((w.store.now() - began).Seconds())
+	w.rounds.Observe((w.now() - began).Seconds())
 	return true
 }
 
@@ -124,8 +144,8 @@ func (w *applyWorker) do(t apply.Task) error {
 	case *apply.Open:
 		w.appliers[t.Applier.Region().Id] = t.Applier
 	case *apply.Entries:
-		if seen := w.store.options.Events.OnEntries; seen != nil {
-			seen(t.Region, t.Entries)
+		if w.onEntries != nil {
+			w.onEntries(t.Region, t.Entries)
 		}
 		return w.apply(t)
 	case *apply.Capture:
@@ -153,7 +173,7 @@ func unparks(t apply.Task) bool {
 
 // fail stops the store. Staged and queued entries may still be applied after a restart.
 func (w *applyWorker) fail(err error, rest []apply.Task) {
-	w.store.fail(err)
+	w.failStore(err)
 	w.round.Abort(w.undetermined(0))
 	for _, task := range rest {
 		w.abort(task)
@@ -180,11 +200,11 @@ func (w *applyWorker) Stop() {
 	for _, id := range slices.Sorted(maps.Keys(w.parked)) {
 		w.abortAll(w.parked[id])
 	}
-	if w.store.Failure() != nil {
+	if w.storeFailure() != nil {
 		return
 	}
 	if err := w.round.Close(); err != nil {
-		w.store.logger.Warn("cannot write the apply states; the next start writes them", "err", err)
+		w.logger.Warn("cannot write the apply states; the next start writes them", "err", err)
 	}
 }
 
@@ -209,7 +229,7 @@ func (w *applyWorker) doAll(tasks []apply.Task) error {
 func (w *applyWorker) publish() {
 	now, before := w.round.Counters, w.counted
 	w.counted = now
-	c := &w.store.counters
+	c := w.counters
 	c.applied.Add(now.Entries - before.Entries)
 	c.commands.Add(now.Commands - before.Commands)
 	c.ops.Add(now.Ops - before.Ops)
@@ -226,7 +246,7 @@ func (w *applyWorker) apply(t *apply.Entries) error {
 	}
 	if c := a.Awaits(); c != nil {
 		w.parked[t.Region] = []apply.Task{t}
-		return w.store.claim(c)
+		return w.claim(c)
 	}
 	return nil
 }
@@ -238,7 +258,7 @@ func (w *applyWorker) release(t *apply.Release) error {
 	}
 	a := w.appliers[t.Region]
 	delete(w.appliers, t.Region)
-	w.store.applyWorker(t.Target).submit(&apply.TakeOver{Region: t.Target, Source: a, Origin: t.Origin, Damaged: t.Damaged})
+	w.workerOf(t.Target).submit(&apply.TakeOver{Region: t.Target, Source: a, Origin: t.Origin, Damaged: t.Damaged})
 	return nil
 }
 
@@ -267,7 +287,7 @@ func (w *applyWorker) capture(t *apply.Capture) error {
 	id, a := t.Region, w.appliers[t.Region]
 	if a.Merging() != nil {
 		// A snapshot cannot carry the merge state that has closed the region.
-		w.store.sendToPeer(id, &peer.SnapshotBuilt{Err: &region.Merging{Region: id}})
+		w.router.send(id, &peer.SnapshotBuilt{Err: &region.Merging{Region: id}})
 		return nil
 	}
 	source, err := a.Source(peer.MembersOf(a.Region()))
@@ -275,8 +295,8 @@ func (w *applyWorker) capture(t *apply.Capture) error {
 		return err
 	}
 	source.EstimatedBytes = int64(t.Bytes)
-	source.View = w.store.options.Engine.Snapshot()
-	w.store.snapshots.Build(worker.Build{Source: source, Snapshot: apply.Snapshot{Region: a.Region(), Floor: a.Floor()}})
+	source.View = w.engine.Snapshot()
+	w.snapshots.Build(worker.Build{Source: source, Snapshot: apply.Snapshot{Region: a.Region(), Floor: a.Floor()}})
 	return nil
 }
 
@@ -286,12 +306,12 @@ func (w *applyWorker) install(t *apply.Install) error {
 	if err := w.round.Write(); err != nil {
 		return err
 	}
-	arrived := w.store.arrivals.find(t.Region)
+	arrived := w.arrivals.find(t.Region)
 	if arrived == nil || arrived.snapshot.Manifest.Key != t.Snapshot.Manifest.Key {
 		panic(errors.Errorf("region %d: snapshot file was released before its install", t.Region))
 	}
 	w.parked[t.Region] = nil
-	w.store.snapshots.Install(worker.Installation{
+	w.snapshots.Install(worker.Installation{
 		Snapshot: t.Snapshot, Handle: arrived.handle, Clear: recovery.Ranges(w.appliers[t.Region].Region()),
 	})
 	return nil
@@ -342,6 +362,6 @@ func (w *applyWorker) destroy(t *apply.Destroy) error {
 		return nil
 	}
 	delete(w.appliers, t.Region)
-	w.store.onDestroyed(t.Region, t.Self, sequence)
+	w.onDestroyed(t.Region, t.Self, sequence)
 	return nil
 }

@@ -89,7 +89,7 @@ func (s *Store) claim(c *apply.Claim) error {
 // deliverClaim sends a pending claim to the source's peer, if that exists.
 func (s *Store) deliverClaim(source uint64) {
 	if c := s.claims.find(source); c != nil {
-		s.sendToPeer(source, &peer.Claim{Claim: c})
+		s.router.send(source, &peer.Claim{Claim: c})
 	}
 }
 
@@ -98,7 +98,7 @@ func (s *Store) deliverClaim(source uint64) {
 // tombstone.
 func (s *Store) forward(t *peer.Tell) {
 	if s.router.find(t.Region) != nil {
-		s.sendToPeer(t.Region, t.Msg)
+		s.router.send(t.Region, t.Msg)
 		return
 	}
 	offer, ok := t.Msg.(*peer.MergeOffer)
@@ -112,6 +112,6 @@ func (s *Store) forward(t *peer.Tell) {
 	}
 	origin, ended := apply.TakenOver(local)
 	if ended && offer.Never(region.PeerOn(local.Region, s.options.StoreID).GetId(), local.Region, origin, true) {
-		s.sendToPeer(offer.Source.Id, peer.MergeAnswer{Commit: offer.State.Commit, Verdict: peer.MergeNever})
+		s.router.send(offer.Source.Id, peer.MergeAnswer{Commit: offer.State.Commit, Verdict: peer.MergeNever})
 	}
 }

@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/pkg/errors"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
@@ -32,14 +34,28 @@ const maxSuspects = 1024
 // suspectPause is the least time between two checks that damage in one region triggers.
 const suspectPause = time.Minute
 
+// consistencyOptions connect a consistencyChecker to its store.
+type consistencyOptions struct {
+	cycle  time.Duration // Config.ConsistencyCheckCycle
+	pacer  *env.Pacer    // of hashing
+	router *router
+	send   func([]*raft_serverpb.RaftMessage)
+
+	origin time.Time            // when the store was opened
+	now    func() time.Duration // since origin
+
+	logger   *slog.Logger
+	verdicts []prometheus.Counter // checks that have ended, by verdict
+	finished *atomic.Uint64       // checks that were not undone
+}
+
 // consistencyChecker schedules the checks of the regions that this store leads, and hashes
 // replicas. It checks one region at a time, the least recently checked, at a pace that
-// covers all within Config.ConsistencyCheckCycle.Std(). A region with an unreadable row comes
+// covers all within Config.ConsistencyCheckCycle. A region with an unreadable row comes
 // first. peer/consistency.go describes the protocol.
 type consistencyChecker struct {
-	store  *Store
+	consistencyOptions
 	hashes *loop.Worker[apply.Hashing]
-	pacer  *env.Pacer
 
 	began   time.Duration // start of the last periodic check; owned by the ticker
 	leaders int           // recent number of leaders here; owned by the ticker
@@ -50,8 +66,8 @@ type consistencyChecker struct {
 	wanted   []uint64                 // regions to check out of turn
 }
 
-func newConsistencyChecker(s *Store) *consistencyChecker {
-	c := &consistencyChecker{store: s, pacer: s.newPacer(int64(s.config.ConsistencyCheckBytes))}
+func newConsistencyChecker(o consistencyOptions) *consistencyChecker {
+	c := &consistencyChecker{consistencyOptions: o}
 	c.hashes = loop.NewDiscardingWorker(queuedHashes, c.hash, func(h apply.Hashing) { h.View.Close() })
 	return c
 }
@@ -61,20 +77,20 @@ func (s *Store) CheckConsistency(id uint64) { s.consistency.want(id) }
 
 // tick starts the checks that are due. Only the ticker calls it.
 func (c *consistencyChecker) tick() {
-	now := c.store.now()
+	now := c.now()
 	if id := c.nextWanted(); id != 0 {
-		c.store.sendToPeer(id, peer.CheckConsistency{})
+		c.router.send(id, peer.CheckConsistency{})
 	}
-	if c.store.config.ConsistencyCheckCycle == 0 || c.leaders == 0 || now-c.began < c.store.config.ConsistencyCheckCycle.Std()/time.Duration(c.leaders) {
+	if c.cycle == 0 || c.leaders == 0 || now-c.began < c.cycle/time.Duration(c.leaders) {
 		return
 	}
-	if m := c.store.router.find(c.current.Load()); m != nil && m.published.View().Role == raft.Leader && now-c.began < checkTimeout {
+	if m := c.router.find(c.current.Load()); m != nil && m.published.View().Role == raft.Leader && now-c.began < checkTimeout {
 		return // it is still under way
 	}
 	if id := c.longestUnchecked(); id != 0 {
 		c.began = now
 		c.current.Store(id)
-		c.store.sendToPeer(id, peer.CheckConsistency{})
+		c.router.send(id, peer.CheckConsistency{})
 	}
 }
 
@@ -83,8 +99,8 @@ func (c *consistencyChecker) tick() {
 // that restarts often would always skip the same regions.
 func (c *consistencyChecker) longestUnchecked() (id uint64) {
 	var since int64
-	order := func(id uint64) uint64 { return (id ^ uint64(c.store.origin.UnixNano())) * 0x9e3779b97f4a7c15 }
-	for m := range c.store.router.all() {
+	order := func(id uint64) uint64 { return (id ^ uint64(c.origin.UnixNano())) * 0x9e3779b97f4a7c15 }
+	for m := range c.router.all() {
 		if v := m.published.View(); v.Role != raft.Leader || v.Closed {
 			continue
 		}
@@ -99,21 +115,21 @@ func (c *consistencyChecker) longestUnchecked() (id uint64) {
 // onChecked records the result of a check.
 func (c *consistencyChecker) onChecked(result peer.Checked) {
 	c.current.CompareAndSwap(result.Region, 0)
-	c.store.metrics.checked[result.Verdict].Inc()
+	c.verdicts[result.Verdict].Inc()
 	if result.Verdict != peer.CheckUndone {
-		c.store.counters.checks.Add(1)
+		c.finished.Add(1)
 	}
-	at := c.store.now()
+	at := c.now()
 	switch result.Verdict {
 	case peer.CheckUndone, peer.NoMajority:
-		at -= c.store.config.ConsistencyCheckCycle.Std() / 2 // it is repeated sooner
+		at -= c.cycle / 2 // it is repeated sooner
 	case peer.HoldsTheSame, peer.HoldsAnother:
 	}
-	if m := c.store.router.find(result.Region); m != nil {
+	if m := c.router.find(result.Region); m != nil {
 		m.checked.Store(int64(at))
 	}
 	if result.Verdict == peer.NoMajority {
-		c.store.logger.Error("replicas are inconsistent and no majority agrees; decide which replicas to remove",
+		c.logger.Error("replicas are inconsistent and no majority agrees; decide which replicas to remove",
 			"region", result.Region, "found", result.Found)
 	}
 }
@@ -127,9 +143,9 @@ func (c *consistencyChecker) hash(ctx context.Context, h apply.Hashing) {
 		if !errors.As(err, new(*engine.Corrupt)) {
 			return // the store is stopping
 		}
-		c.store.logger.Error("a replica has rows that cannot be read", "region", h.Region.Id, "err", err)
+		c.logger.Error("a replica has rows that cannot be read", "region", h.Region.Id, "err", err)
 	}
-	c.store.sendToPeer(h.Region.Id, &peer.Hashed{Index: h.Index, Hash: sum})
+	c.router.send(h.Region.Id, &peer.Hashed{Index: h.Index, Hash: sum})
 }
 
 // offerHash queues a view to be hashed. If the queue is full, the replica takes no part in this check.
@@ -145,17 +161,17 @@ func (c *consistencyChecker) suspect(id uint64, err error) (damaged bool) {
 	if !errors.As(err, new(*engine.Corrupt)) {
 		return false
 	}
-	m := c.store.router.find(id)
-	if m == nil || !c.note(id, c.store.now()) {
+	m := c.router.find(id)
+	if m == nil || !c.note(id, c.now()) {
 		return true
 	}
-	c.store.logger.Error("a replica has a row that cannot be read; requesting a consistency check", "region", id, "err", err)
+	c.logger.Error("a replica has a row that cannot be read; requesting a consistency check", "region", id, "err", err)
 	v := m.published.View()
 	switch {
 	case v.Role == raft.Leader:
 		c.want(id)
 	case v.Leader != nil:
-		c.store.sendAll([]*raft_serverpb.RaftMessage{{
+		c.send([]*raft_serverpb.RaftMessage{{
 			RegionId: id, FromPeer: v.Self, ToPeer: v.Leader, RegionEpoch: v.Region.RegionEpoch,
 			ExtraMsg: &raft_serverpb.ExtraMessage{Type: peer.HashReportType},
 		}})
@@ -167,7 +183,7 @@ func (c *consistencyChecker) suspect(id uint64, err error) (damaged bool) {
 func (c *consistencyChecker) onHashReport(to *member, m *raft_serverpb.RaftMessage) {
 	if m.ExtraMsg.Index != 0 {
 		to.deliver(&peer.HashReport{Peer: m.FromPeer.Id, Index: m.ExtraMsg.Index, Hash: m.ExtraCtx}, true)
-	} else if c.note(to.region, c.store.now()) {
+	} else if c.note(to.region, c.now()) {
 		c.want(to.region)
 	}
 }

@@ -7,14 +7,14 @@
 //
 // # Files
 //
-//	setup       store.go, options.go, config.go, bootstrap.go, drain.go, manual.go
-//	requests    write.go, read.go, view.go, floor.go, admin.go, reply.go, lost_quorum.go
+//	setup       store.go, parts.go, options.go, config.go, bootstrap.go, drain.go, manual.go
+//	requests    write.go, read.go, view.go, floor.go, admin.go, reply.go, limits.go,
+//	            lost_quorum.go
 //	messages    receive.go, router.go, mailbox.go
-//	loops       raft_worker.go, after_sync.go, apply_worker.go
-//	replicas    lifecycle.go, newcomer.go, split.go, claims.go (merges), snapshots.go,
+//	loops       raft_worker.go, output.go, after_sync.go, apply_worker.go
+//	replicas    lifecycle.go, newcomer.go, claims.go (merges), snapshots.go,
 //	            stale_replicas.go, retired_logs.go, consistency.go
-//	overload    limits.go, throttle.go, engine_watch.go, disk_guard.go
-//	reporting   reporter.go, status.go, leading.go, metrics.go
+//	reporting   reporter.go, load.go, status.go, leading.go, metrics.go
 //
 // # Sub-packages
 //
@@ -33,6 +33,13 @@
 //	worker      background work: reports, snapshots, scans, log space
 //	traffic     counts and samples reads and writes, for heartbeats and splits by load
 //	slowscore   rates how slow a disk or an engine is
+//
+// These are under internal:
+//
+//	splitter     decides where to split a region, and proposes the split
+//	throttle     holds writes back while the engine has too much debt
+//	enginewatch  polls the engine's debt and size
+//	diskguard    rejects writes before the disk is full
 //
 // # The path of a proposal
 //

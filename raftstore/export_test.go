@@ -26,7 +26,7 @@ func (s *Store) FailRound(err error, entries *apply.Entries) {
 	w := s.raftWorkers[0]
 	w.out.Err = err
 	w.out.Apply = append(w.out.Apply, entries)
-	w.carryOut(s.now())
+	s.carryOut(&w.out, s.now())
 }
 
 // BootstrapBeside is Bootstrap for a further region.

@@ -225,7 +225,7 @@ func (s *Store) onDestroyed(id uint64, self *metapb.Peer, sequence uint64) {
 	}
 	s.claims.remove(id)
 	for _, source := range s.claims.drop(id) {
-		s.sendToPeer(source, peer.Tombstone{TakenOver: true})
+		s.router.send(source, peer.Tombstone{TakenOver: true})
 	}
 	s.dropSnapshots(id)
 	s.retiredLogs.add(id, sequence)

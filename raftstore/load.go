@@ -42,25 +42,17 @@ func (s *Store) Served(region uint64, q traffic.Query, n int) {
 }
 
 // sampleWrite offers the key of one operation to the region's sample.
-func (sp *splitter) sampleWrite(m *member, ops []engine.Op) {
-	if sp.store.config.LoadSplitWrites == 0 {
+func (s *Store) sampleWrite(m *member, ops []engine.Op) {
+	if s.config.LoadSplitWrites == 0 {
 		return
 	}
 	if i, sampled := m.meter().NextWrite(len(ops)); sampled {
-		m.meter().SampleWrite(sp.boundary(ops[i].CF, ops[i].Key))
+		m.meter().SampleWrite(s.splitter.Boundary(ops[i].CF, ops[i].Key))
 	}
-}
-
-// boundary returns the last key up to a row's at which a region may begin.
-func (sp *splitter) boundary(cf engine.CF, key []byte) []byte {
-	if cf == engine.Raw {
-		return key
-	}
-	return sp.align(key)
 }
 
 // checkLoad ends a window of samples, and queues splits of the busy regions that this store leads.
-func (sp *splitter) checkLoad(window time.Duration) {
+func (s *Store) checkLoad(window time.Duration) {
 	least := func(perSecond int) uint64 {
 		if perSecond == 0 {
 			return math.MaxUint64
@@ -68,22 +60,22 @@ func (sp *splitter) checkLoad(window time.Duration) {
 		return uint64(float64(perSecond) * window.Seconds())
 	}
 	used := func(yield func(*member) bool) {
-		for m := range sp.store.router.all() {
+		for m := range s.router.all() {
 			if m.load.Load() != nil && !yield(m) {
 				return
 			}
 		}
 	}
 	for _, m := range slices.SortedFunc(used, byRegion) {
-		reads, writes := m.meter().EndWindow(least(sp.store.config.LoadSplitReads), least(sp.store.config.LoadSplitWrites))
+		reads, writes := m.meter().EndWindow(least(s.config.LoadSplitReads), least(s.config.LoadSplitWrites))
 		view := m.published.View()
 		if view.Role != raft.Leader {
 			continue
 		}
 		if key := traffic.SplitKey(view.Region, reads); key != nil {
-			sp.splits.Offer(splitTask{region: view.Region, keys: [][]byte{key}, why: "load"})
+			s.splitter.Offer(view.Region, key, "load")
 		} else if key := traffic.SplitKey(view.Region, writes); key != nil && traffic.Lasts(key, writes) {
-			sp.splits.Offer(splitTask{region: view.Region, keys: [][]byte{key}, why: "write load"})
+			s.splitter.Offer(view.Region, key, "write load")
 		}
 	}
 }

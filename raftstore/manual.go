@@ -95,7 +95,11 @@ type backgroundWorker interface {
 }
 
 func (s *Store) backgroundWorkers() []backgroundWorker {
-	all := []backgroundWorker{s.logKeeper, s.splitter.checks, s.splitter.surveys, s.splitter.splits, s.consistency.hashes}
+	all := []backgroundWorker{s.logKeeper}
+	for _, w := range s.splitter.Workers() {
+		all = append(all, w)
+	}
+	all = append(all, s.consistency.hashes)
 	if s.reporter.queue != nil {
 		all = append(all, s.reporter.queue)
 	}

@@ -7,19 +7,46 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
-	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/raft"
+	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/raftstore/internal/diskguard"
+	"github.com/flotillakv/flotilla/raftstore/liveness"
+	"github.com/flotillakv/flotilla/raftstore/logstore"
+	"github.com/flotillakv/flotilla/raftstore/logwriter"
 	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
-	"github.com/flotillakv/flotilla/raftstore/worker"
 )
+
+// raftWorkerOptions connect a raftWorker to its store.
+type raftWorkerOptions struct {
+	napTicks        int // Config.SleepHeartbeatInterval
+	logGCTicks      int // Config.LogGCInterval
+	mailboxMessages int // Config.PeerPendingMessages
+
+	// What a round reads.
+	now      func() time.Duration
+	compared func() bool // may be nil; see Options.Compared
+	engine   engine.Engine
+	log      *logstore.Store
+	liveness *liveness.Tracker
+	disk     *diskguard.Guard
+
+	// Where its output goes.
+	logWriter *logwriter.Writer[afterSync]
+	carryOut  func(out *peer.Output, began time.Duration)
+
+	// What the end of a message or a request needs.
+	pending  *storePending
+	arrivals *arrivals
+	index    *region.Index
+	stopping func() error
+}
 
 // raftWorker owns the peers whose region ids hash to it. In one round it handles all their
 // pending messages, and then carries out their combined output.
 type raftWorker struct {
-	store  *Store
+	raftWorkerOptions
 	ready  loop.Queue[*member] // members that are new, removed or have messages
 	ticked atomic.Bool         // ticks merge
 
@@ -32,8 +59,8 @@ type raftWorker struct {
 	messages []peer.Msg
 }
 
-func newRaftWorker(s *Store) *raftWorker {
-	return &raftWorker{store: s, ready: loop.NewQueue[*member]()}
+func newRaftWorker(o raftWorkerOptions) *raftWorker {
+	return &raftWorker{raftWorkerOptions: o, ready: loop.NewQueue[*member]()}
 }
 
 func (w *raftWorker) Woken() <-chan struct{} { return w.ready.Woken() }
@@ -52,9 +79,9 @@ func (w *raftWorker) Step() bool {
 		return false
 	}
 	// Read the clock before anything is sent: leases count from this time.
-	now := w.store.now()
-	w.out.Group = w.store.logWriter.Group()
-	w.out.Uncompared = w.store.options.Compared != nil && !w.store.options.Compared()
+	now := w.now()
+	w.out.Group = w.logWriter.Group()
+	w.out.Uncompared = w.compared != nil && !w.compared()
 	ticked := false
 	for _, m := range ready {
 		if m.gone.Load() {
@@ -63,8 +90,8 @@ func (w *raftWorker) Step() bool {
 		}
 		w.register(m)
 		w.messages = m.mailbox.take(w.messages)
-		w.store.pending.removeMessages(w.messages)
-		w.out.Stores = w.store.liveness.Stores() // must be read after the messages were taken
+		w.pending.removeMessages(w.messages)
+		w.out.Stores = w.liveness.Stores() // must be read after the messages were taken
 		// Only a tick after a heartbeat counts towards the election time-out.
 		ticked = w.passTick() || ticked
 		for _, msg := range w.messages {
@@ -90,7 +117,7 @@ func (w *raftWorker) Step() bool {
 			return !m.awake
 		})
 	}
-	w.carryOut(now)
+	w.carryOut(&w.out, now)
 	return true
 }
 
@@ -101,8 +128,8 @@ func (w *raftWorker) passTick() bool {
 		return false
 	}
 	w.ticked.Store(false)
-	w.out.Stores = w.store.liveness.Stores()
-	durable := w.store.options.Engine.DurableSeq()
+	w.out.Stores = w.liveness.Stores()
+	durable := w.engine.DurableSeq()
 	tick := peer.Msg(peer.Tick{Durable: durable})
 	w.mergeWoken()
 	for _, m := range w.awake {
@@ -132,7 +159,7 @@ func (w *raftWorker) wake(m *member) {
 func (w *raftWorker) release(m *member) {
 	m.mailbox.trim()
 	m.peer.Trim()
-	if log, ok := w.store.options.Log.Region(m.region); ok {
+	if log, ok := w.log.Region(m.region); ok {
 		log.Forget()
 	}
 }
@@ -149,12 +176,27 @@ func (w *raftWorker) mergeWoken() {
 }
 
 // nextNaps returns the members whose turn it is at this tick. Each has one turn in
-// Config.SleepHeartbeatInterval.Std().
+// Config.SleepHeartbeatInterval.
 func (w *raftWorker) nextNaps() []*member {
-	interval, n := w.store.config.ticks(w.store.config.SleepHeartbeatInterval), len(w.members)
+	interval, n := w.napTicks, len(w.members)
 	from, to := n*w.naps/interval, n*(w.naps+1)/interval
 	w.naps = (w.naps + 1) % interval
 	return w.members[from:to]
+}
+
+// logNaps returns the members that must compact their logs at this tick, even if they hibernate.
+// Their usual turn may be minutes away. The disk of another store counts too, because a follower
+// compacts only what its leader has proposed.
+func (w *raftWorker) logNaps() (due []*member) {
+	if w.naps%w.logGCTicks != 0 || max(w.disk.Level(), w.out.Stores.Disk) < diskguard.Low {
+		return nil
+	}
+	for _, m := range w.members {
+		if log, ok := w.log.Region(m.region); ok && log.Bytes() >= peer.CutBytes {
+			due = append(due, m)
+		}
+	}
+	return due
 }
 
 func byRegion(a, b *member) int { return cmp.Compare(a.region, b.region) }
@@ -162,7 +204,7 @@ func byRegion(a, b *member) int { return cmp.Compare(a.region, b.region) }
 // schedule puts a member with messages, or a new one, into the next round.
 func (w *raftWorker) schedule(m *member) {
 	if !w.ready.Push(m) {
-		w.closeMailbox(m, w.store.stopping()) // the loop has stopped
+		w.closeMailbox(m, w.stopping()) // the loop has stopped
 	}
 }
 
@@ -172,7 +214,7 @@ func (w *raftWorker) remove(m *member) {
 	w.closeMailbox(m, notFound)
 	m.peer.Stop(notFound, "the replica has left this store")
 	if m.peer.HoldsSnapshot() {
-		w.store.arrivals.release(m.region)
+		w.arrivals.release(m.region)
 	}
 	if at := slices.Index(w.members, m); at >= 0 {
 		w.members = slices.Delete(w.members, at, at+1)
@@ -190,85 +232,14 @@ func (w *raftWorker) register(m *member) {
 	w.members = slices.Insert(w.members, at, m)
 }
 
-// carryOut executes a round's output: the log first, since its sync takes longest, then
-// messages, then the rest.
-func (w *raftWorker) carryOut(began time.Duration) {
-	s, out := w.store, &w.out
-	if out.Err != nil {
-		s.fail(out.Err)
-		for _, task := range out.Apply {
-			s.applyWorker(task.RegionID()).abort(task)
-		}
-		out.Reset()
-		return
-	}
-	var children []peerSpec
-	for _, e := range out.Lifecycle {
-		children = append(children, s.onLifecycle(e, out.Group)...)
-	}
-	for _, r := range out.Roles {
-		s.onRole(r)
-	}
-	for _, r := range out.Rejections {
-		s.logger.Debug("raft message refused", "region", r.Region, "err", r.Err)
-	}
-	for _, q := range out.Quarantined {
-		what := "replica quarantined; the scheduler will replace it"
-		if errors.As(q.Err, new(*raft.Forked)) {
-			what = "replica quarantined; it may hold the only copy of committed writes, and is kept until you decide: see \"A replica is kept\" in docs/operating.md"
-		}
-		s.logger.Error(what, "region", q.Region, "err", q.Err)
-		s.metrics.quarantined.Inc()
-	}
-	for _, c := range out.Checked {
-		s.consistency.onChecked(c)
-	}
-	after := afterSync{messages: out.AfterSync, persisted: out.Persisted, children: children}
-	if out.Group.Empty() && after.empty() {
-		s.logWriter.Release(out.Group)
-	} else {
-		s.logWriter.Submit(out.Group, after)
-	}
-	out.AfterSync, out.Persisted = nil, nil
-	s.sendAll(out.Messages)
-	for _, task := range out.Apply {
-		s.applyWorker(task.RegionID()).submit(task)
-	}
-	for _, task := range out.Tasks {
-		switch task := task.(type) {
-		case *peer.Heartbeat:
-			s.reporter.reportRegion(task.Request)
-		case *peer.WantDurable:
-			s.flushWanted.Store(true)
-		case *peer.FindLeader:
-			s.findLeader(task)
-		case *peer.CheckSplit:
-			s.splitter.offerCheck(task)
-		case *peer.ReportSplit:
-			s.reporter.offer(worker.SplitReport{Parts: task.Regions})
-		case *peer.SendSnapshot:
-			s.snapshots.Send(task)
-		case *peer.CancelSnapshot:
-			s.snapshots.Cancel(*task)
-		case *peer.ReleaseSnapshot:
-			s.arrivals.release(task.Region)
-		case *peer.Tell:
-			s.forward(task)
-		}
-	}
-	s.counters.addPeers(&out.Counters)
-	s.metrics.round(s.now()-began, &out.Counters)
-	out.Reset()
-}
-
 // Stop answers the pending requests of all the worker's peers.
 func (w *raftWorker) Stop() {
 	for _, m := range w.ready.Close() {
 		w.register(m)
 	}
 	for _, m := range w.members {
-		w.closeMailbox(m, w.store.stopping())
-		m.peer.Stop(w.store.stopping(), "the store is stopping")
+		w.closeMailbox(m, w.stopping())
+		m.peer.Stop(w.stopping(), "the store is stopping")
 	}
 }
 
@@ -277,9 +248,9 @@ func (w *raftWorker) closeMailbox(m *member, why error) {
 	for _, msg := range m.mailbox.close() {
 		peer.Reject(msg, why)
 		if msg, ok := msg.(peer.RaftMessage); ok {
-			w.store.pending.removeMessage(msg.Message.GetMessage())
+			w.pending.removeMessage(msg.Message.GetMessage())
 			if msg.Message.GetMessage().GetMsgType() == eraftpb.MessageType_MsgSnapshot {
-				w.store.arrivals.release(m.region)
+				w.arrivals.release(m.region)
 			}
 		}
 	}

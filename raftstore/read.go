@@ -42,7 +42,7 @@ func (s *Store) ReadByLease(ref region.Ref, o Read) (*Snapshot, error) {
 // before the call, or with an error. done may run on any goroutine and must not block. The
 // view must be closed.
 func (s *Store) SubmitRead(ref region.Ref, o Read, done func(*Snapshot, error)) {
-	s.submitRead(&readCall{ref: ref, read: o, done: done}, false)
+	s.submitRead(&readCall{store: s, ref: ref, read: o, done: done}, false)
 }
 
 func (s *Store) admitRead(ref region.Ref) (*member, *peer.View, error) {
@@ -51,7 +51,7 @@ func (s *Store) admitRead(ref region.Ref) (*member, *peer.View, error) {
 		return nil, nil, err
 	}
 	view := m.published.View()
-	return m, view, s.withSiblings(view.AdmitRead(ref))
+	return m, view, withSiblings(s.index, view.AdmitRead(ref))
 }
 
 // submitRead takes a view at once, by lease, or asks the peer when it may be taken. With
@@ -146,8 +146,9 @@ func (s *Store) finishRead(call *readCall, as *peer.View) *Snapshot {
 	return s.newSnapshot(call.member, as, view, call.read)
 }
 
-// readCall is a read that goes through the peer.
+// readCall is a read that goes through the peer, and then continues in the store.
 type readCall struct {
+	store  *Store
 	ref    region.Ref
 	read   Read
 	done   func(*Snapshot, error)
@@ -157,10 +158,10 @@ type readCall struct {
 
 // AnswerRead implements peer.ReadReply.
 func (c *readCall) AnswerRead(v *peer.View, err error) {
-	s := c.member.worker.store
+	s := c.store
 	c.member.pending.removeRead()
 	if err != nil && !errors.Is(err, peer.ErrLeaseRenewed) {
-		c.done(nil, s.withSiblings(err))
+		c.done(nil, withSiblings(s.index, err))
 		return
 	}
 	if err == nil {

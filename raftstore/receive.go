@@ -52,7 +52,7 @@ func (s *Store) receive(to *member, m *raft_serverpb.RaftMessage) error {
 
 // deliver puts a Raft message into a peer's mailbox, if disk and memory have room for it.
 func (s *Store) deliver(to *member, m *raft_serverpb.RaftMessage) error {
-	if s.disk.drops(to, m.Message) {
+	if s.disk.Drops(m.Message, &to.declined) {
 		return s.metrics.drop("disk_full", &region.DiskFull{Store: s.options.StoreID})
 	}
 	if committed := peer.LeaderCommitted(m); committed > 0 {

@@ -16,14 +16,14 @@ type reply struct {
 
 // Answer implements apply.Reply.
 func (r *reply) Answer(err error) {
-	s, done := r.member.worker.store, r.done
+	w, done := r.member.worker, r.done
 	if done == nil {
 		panic(errors.Errorf("region %d: a proposal was answered twice", r.member.region))
 	}
 	r.done = nil
 	r.member.pending.removeWrite(r.bytes)
-	s.pending.removeWrite(r.bytes)
-	done(s.withSiblings(err))
+	w.pending.removeWrite(r.bytes)
+	done(withSiblings(w.index, err))
 }
 
 // replyFunc answers a request that counts against no limit.

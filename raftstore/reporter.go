@@ -8,28 +8,41 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/proto/storefacts"
+	"github.com/flotillakv/flotilla/raftstore/internal/enginewatch"
+	"github.com/flotillakv/flotilla/raftstore/logwriter"
 	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
 	"github.com/flotillakv/flotilla/raftstore/worker"
 	"github.com/flotillakv/flotilla/snap"
 )
 
-// reporter assembles the store's heartbeats and queues them for the scheduler.
-type reporter struct {
-	store   *Store
-	queue   *loop.Worker[worker.Report] // nil without a scheduler
-	counted time.Duration               // when the last store heartbeat was made, since the origin; owned by the ticker
-	wanted  atomic.Bool                 // a store heartbeat is due at the next tick
-	slow    atomic.Uint64               // the score of the last store heartbeat; 0 before the first
+// reporterOptions connect a reporter to its store.
+type reporterOptions struct {
+	storeID  uint64
+	interval time.Duration    // between two store heartbeats
+	election time.Duration    // the election time-out
+	facts    storefacts.Facts // what every store heartbeat says about the settings
+
+	queue *loop.Worker[worker.Report] // nil without a scheduler
+
+	router    *router
+	index     *region.Index
+	logWriter *logwriter.Writer[afterSync]
+	engine    *enginewatch.Watch
+	snapshots *snap.Manager // may be nil
+
+	origin time.Time // when the store was opened
+	now    func() time.Time
 }
 
-func newReporter(s *Store) *reporter {
-	rp := &reporter{store: s}
-	if s.options.Scheduler != nil {
-		rp.queue = worker.NewReporter(s.options.Scheduler, s.logger)
-	}
-	return rp
+// reporter assembles the store's heartbeats and queues them for the scheduler.
+type reporter struct {
+	reporterOptions
+	counted time.Duration // when the last store heartbeat was made, since the origin; owned by the ticker
+	wanted  atomic.Bool   // a store heartbeat is due at the next tick
+	slow    atomic.Uint64 // the score of the last store heartbeat; 0 before the first
 }
 
 // ReportRegions makes every leader send a heartbeat at the next tick, for a scheduler that
@@ -57,8 +70,8 @@ func (rp *reporter) offer(r worker.Report) {
 
 // onLeading begins the interval of a new leader's first heartbeat.
 func (rp *reporter) onLeading(region uint64) {
-	if m := rp.store.router.find(region); m != nil {
-		m.reported = rp.store.options.Now().Unix()
+	if m := rp.router.find(region); m != nil {
+		m.reported = rp.now().Unix()
 		m.sinceRegionReport()
 	}
 }
@@ -68,8 +81,8 @@ func (rp *reporter) reportRegion(r *pdpb.RegionHeartbeatRequest) {
 	if rp.queue == nil {
 		return
 	}
-	if m := rp.store.router.find(r.Region.Id); m != nil {
-		now := rp.store.options.Now().Unix()
+	if m := rp.router.find(r.Region.Id); m != nil {
+		now := rp.now().Unix()
 		if m.reported != 0 {
 			r.Interval = &pdpb.TimeInterval{StartTimestamp: uint64(m.reported), EndTimestamp: uint64(now)}
 		}
@@ -83,21 +96,21 @@ func (rp *reporter) reportRegion(r *pdpb.RegionHeartbeatRequest) {
 // reportStore queues a store heartbeat with the store's size and its traffic since the last
 // one. A heartbeat that is lost takes its interval along, so rates stay true. Only the ticker calls it.
 func (rp *reporter) reportStore() {
-	slow, longest := rp.store.logWriter.SlowScore(rp.store.config.StoreHeartbeatInterval.Std())
-	slow = max(slow, rp.store.engine.slowScore(rp.store.config.StoreHeartbeatInterval.Std()))
+	slow, longest := rp.logWriter.SlowScore(rp.interval)
+	slow = max(slow, rp.engine.SlowScore(rp.interval))
 	rp.slow.Store(slow)
 	stats := &pdpb.StoreStats{
-		StoreId:     rp.store.options.StoreID,
-		RegionCount: uint32(rp.store.index.Len()),
-		StartTime:   uint32(rp.store.origin.Unix()),
-		UsedSize:    rp.store.engine.diskBytes.Load(),
+		StoreId:     rp.storeID,
+		RegionCount: uint32(rp.index.Len()),
+		StartTime:   uint32(rp.origin.Unix()),
+		UsedSize:    rp.engine.DiskBytes(),
 		// A store on which a write takes an election time-out should get no more load.
-		IsBusy:    longest >= time.Duration(rp.store.config.ElectionTicks)*rp.store.config.TickInterval.Std(),
+		IsBusy:    longest >= rp.election,
 		SlowScore: slow,
 	}
 	rp.endInterval(stats)
 	var report traffic.Report
-	for m := range rp.store.router.all() {
+	for m := range rp.router.all() {
 		if v := m.published.View(); v.Quarantined != "" {
 			stats.DamagedRegionsId = append(stats.DamagedRegionsId, m.region)
 		}
@@ -107,7 +120,7 @@ func (rp *reporter) reportStore() {
 	}
 	report.FillStore(stats)
 	slices.Sort(stats.DamagedRegionsId)
-	if m := rp.store.options.Snapshots; m != nil {
+	if m := rp.snapshots; m != nil {
 		stats.SendingSnapCount, stats.ReceivingSnapCount = uint32(m.Active(snap.Sending)), uint32(m.Active(snap.Receiving))
 		stats.ApplyingSnapCount = uint32(m.Active(snap.Ingesting))
 	}
@@ -116,10 +129,9 @@ func (rp *reporter) reportStore() {
 
 // endInterval writes the time since the last store heartbeat to stats, with the store's facts.
 func (rp *reporter) endInterval(stats *pdpb.StoreStats) {
-	s, from := rp.store, rp.counted
-	rp.counted = s.now()
-	stats.Interval = &pdpb.TimeInterval{StartTimestamp: uint64(s.origin.Add(from).Unix()), EndTimestamp: uint64(s.origin.Add(rp.counted).Unix())}
-	stats.XXX_unrecognized = storefacts.Append(nil, storefacts.Facts{
-		Interval: rp.counted - from, SplitBytes: s.config.RegionSplitBytes, SplitKeys: s.config.RegionSplitKeys, MaxBytes: s.config.RegionMaxBytes,
-	})
+	from, facts := rp.counted, rp.facts
+	rp.counted = rp.now().Sub(rp.origin)
+	stats.Interval = &pdpb.TimeInterval{StartTimestamp: uint64(rp.origin.Add(from).Unix()), EndTimestamp: uint64(rp.origin.Add(rp.counted).Unix())}
+	facts.Interval = rp.counted - from
+	stats.XXX_unrecognized = storefacts.Append(nil, facts)
 }

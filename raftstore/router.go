@@ -45,7 +45,7 @@ func (m *member) send(msg peer.Msg) bool {
 }
 
 func (m *member) deliver(msg peer.Msg, fromNetwork bool) delivery {
-	d := m.mailbox.put(msg, fromNetwork, m.worker.store.config.PeerPendingMessages)
+	d := m.mailbox.put(msg, fromNetwork, m.worker.mailboxMessages)
 	if d == deliveredFirst {
 		m.worker.schedule(m)
 	}
@@ -65,6 +65,13 @@ func (r *router) add(m *member) { r.members.Store(m.region, m) }
 
 // remove deletes a member, unless another one has replaced it.
 func (r *router) remove(m *member) { r.members.CompareAndDelete(m.region, m) }
+
+// send sends m to a region's peer, if this store has one.
+func (r *router) send(region uint64, m peer.Msg) {
+	if to := r.find(region); to != nil {
+		to.send(m)
+	}
+}
 
 // all yields the members in no particular order.
 func (r *router) all() iter.Seq[*member] {
@@ -98,13 +105,6 @@ func (s *Store) sendAll(messages []*raft_serverpb.RaftMessage) {
 		s.options.Transport.Send(m)
 	}
 	s.options.Transport.Flush()
-}
-
-// sendToPeer sends m to a region's peer, if this store has one.
-func (s *Store) sendToPeer(region uint64, m peer.Msg) {
-	if to := s.router.find(region); to != nil {
-		to.send(m)
-	}
 }
 
 func (s *Store) sortedMembers() []*member {

@@ -4,10 +4,13 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
+	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/pkg/errors"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/flotillakv/flotilla/raftstore/admission"
 	"github.com/flotillakv/flotilla/raftstore/apply"
@@ -26,11 +29,29 @@ func (e *SnapshotRefused) Error() string {
 	return fmt.Sprintf("region %d: snapshot refused: %s", e.Region, e.What)
 }
 
+// arrivalsOptions connect arrivals to their store.
+type arrivalsOptions struct {
+	storeID uint64
+	enabled bool // the store has Options.Snapshots
+
+	lifecycle *sync.Mutex // Store.lifecycle
+	router    *router
+	index     *region.Index
+	makeRoom  func(source, by *metapb.Region)
+
+	flush       func(context.Context) error // of the engine
+	flushWanted *atomic.Bool
+
+	stopped  func() bool
+	stopping func() error
+	dropped  *prometheus.CounterVec // messages, by reason
+}
+
 // arrivals admits incoming snapshots, and holds their files until they are durably
 // installed. A region has at most one arrival, which reserves its range. peer/snapshot.go
 // describes the protocol.
 type arrivals struct {
-	store *Store
+	arrivalsOptions
 
 	mu       sync.Mutex // locked after Store.lifecycle
 	byRegion map[uint64]*arrival
@@ -92,7 +113,7 @@ func (s *Store) ReceiveSnapshot(ctx context.Context, m *raft_serverpb.RaftMessag
 // SnapshotInProgress is a snapshot whose chunks the caller pushes. It replaces
 // ReceiveSnapshot for a caller without a goroutine to block.
 type SnapshotInProgress struct {
-	store    *Store
+	arrivals *arrivals
 	message  *raft_serverpb.RaftMessage
 	snapshot apply.Snapshot
 	incoming *snap.Incoming
@@ -108,7 +129,7 @@ func (s *Store) AcceptSnapshot(ctx context.Context, m *raft_serverpb.RaftMessage
 	if err != nil {
 		return nil, err
 	}
-	return &SnapshotInProgress{s, m, decoded, in}, nil
+	return &SnapshotInProgress{&s.arrivals, m, decoded, in}, nil
 }
 
 // Have returns how many bytes of the file the store already has.
@@ -123,7 +144,7 @@ func (p *SnapshotInProgress) Finish(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return p.store.arrivals.take(ctx, p.message, p.snapshot, h)
+	return p.arrivals.take(ctx, p.message, p.snapshot, h)
 }
 
 // Close ends the reception, also after an error. The received bytes are kept for another attempt.
@@ -132,18 +153,18 @@ func (p *SnapshotInProgress) Close() { p.incoming.Close() }
 // checkOffer returns the offer that m announces, or an error if the store cannot accept it.
 func (a *arrivals) checkOffer(m *raft_serverpb.RaftMessage) (snap.Offer, apply.Snapshot, error) {
 	var none apply.Snapshot
-	if a.store.state.Load() == stopped {
-		return snap.Offer{}, none, a.store.stopping()
+	if a.stopped() {
+		return snap.Offer{}, none, a.stopping()
 	}
-	if a.store.options.Snapshots == nil {
+	if !a.enabled {
 		return snap.Offer{}, none, &SnapshotRefused{m.GetRegionId(), "this store accepts no snapshots"}
 	}
-	decoded, err := admission.CheckSnapshot(a.store.options.StoreID, m)
+	decoded, err := admission.CheckSnapshot(a.storeID, m)
 	if err == nil {
 		err = a.admit(m, decoded)
 	}
 	if err != nil {
-		a.store.metrics.dropped.WithLabelValues("snapshot").Inc()
+		a.dropped.WithLabelValues("snapshot").Inc()
 		return snap.Offer{}, none, err
 	}
 	descriptor, err := decoded.Region.Marshal()
@@ -166,7 +187,7 @@ func (a *arrivals) checkOffer(m *raft_serverpb.RaftMessage) (snap.Offer, apply.S
 // admit checks a snapshot against this store's replicas. It must not overlap another region
 // here: such a region lags, and will shrink or be removed.
 func (a *arrivals) admit(m *raft_serverpb.RaftMessage, decoded apply.Snapshot) error {
-	to := a.store.router.find(m.RegionId)
+	to := a.router.find(m.RegionId)
 	if to == nil {
 		return &region.NotFound{Region: m.RegionId}
 	}
@@ -184,14 +205,14 @@ func (a *arrivals) admit(m *raft_serverpb.RaftMessage, decoded apply.Snapshot) e
 		return &SnapshotRefused{m.RegionId, fmt.Sprintf("it is at %d, and %d is committed here", decoded.Manifest.Index, to.published.Committed())}
 	}
 	if held := a.find(m.RegionId); held != nil && held.snapshot.Manifest.Key != decoded.Manifest.Key {
-		a.store.flushWanted.Store(true) // the earlier install may only wait for a flush
+		a.flushWanted.Store(true) // the earlier install may only wait for a flush
 		return &SnapshotRefused{m.RegionId, "another one is being installed"}
 	}
 	var inTheWay error
-	for _, other := range a.store.index.Overlapping(decoded.Region) {
+	for _, other := range a.index.Overlapping(decoded.Region) {
 		// A newcomer whose region is already in the index is about to be replaced by a split.
 		if other.Id != m.RegionId || !view.Initialised() {
-			a.store.makeRoom(other, decoded.Region)
+			a.makeRoom(other, decoded.Region)
 			inTheWay = &SnapshotRefused{m.RegionId, fmt.Sprintf("it overlaps region %d on this store", other.Id)}
 		}
 	}
@@ -221,7 +242,7 @@ func (a *arrivals) take(ctx context.Context, m *raft_serverpb.RaftMessage, decod
 		h.Release()
 		return err
 	}
-	err := a.store.options.Engine.Flush(ctx)
+	err := a.flush(ctx)
 	if err == nil {
 		err = a.deliver(m)
 	}
@@ -232,8 +253,8 @@ func (a *arrivals) take(ctx context.Context, m *raft_serverpb.RaftMessage, decod
 }
 
 func (a *arrivals) admitAndReserve(m *raft_serverpb.RaftMessage, decoded apply.Snapshot, h *snap.Handle) error {
-	a.store.lifecycle.Lock()
-	defer a.store.lifecycle.Unlock()
+	a.lifecycle.Lock()
+	defer a.lifecycle.Unlock()
 	if err := a.admit(m, decoded); err != nil {
 		return err
 	}
@@ -241,9 +262,9 @@ func (a *arrivals) admitAndReserve(m *raft_serverpb.RaftMessage, decoded apply.S
 }
 
 func (a *arrivals) deliver(m *raft_serverpb.RaftMessage) error {
-	to := a.store.router.find(m.RegionId)
+	to := a.router.find(m.RegionId)
 	if to == nil || to.deliver(peer.RaftMessage{Message: m}, false) == refused {
-		return a.store.stopping()
+		return a.stopping()
 	}
 	return nil
 }

@@ -152,7 +152,7 @@ func (s *Store) missSource(c *apply.Claim) (missed bool, err error) {
 	if err != nil || local.GetState() != raft_serverpb.PeerState_Tombstone {
 		return false, err
 	}
-	s.sendToPeer(c.Target, &peer.SourceLost{
+	s.router.send(c.Target, &peer.SourceLost{
 		Err: errors.Errorf("region %d, which it would take over, was destroyed on this store", c.Source.Id),
 	})
 	return true, nil

@@ -10,6 +10,10 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/raftstore/internal/diskguard"
+	"github.com/flotillakv/flotilla/raftstore/internal/enginewatch"
+	"github.com/flotillakv/flotilla/raftstore/internal/splitter"
+	"github.com/flotillakv/flotilla/raftstore/internal/throttle"
 	"github.com/flotillakv/flotilla/raftstore/liveness"
 	"github.com/flotillakv/flotilla/raftstore/logwriter"
 	"github.com/flotillakv/flotilla/raftstore/loop"
@@ -40,16 +44,16 @@ type Store struct {
 
 	// The path of a write.
 	pending      storePending
-	throttle     *throttle
+	throttle     *throttle.Throttle
 	raftWorkers  []*raftWorker
 	logWriter    *logwriter.Writer[afterSync]
 	applyWorkers []*applyWorker
 
 	// Background work.
 	liveness    *liveness.Tracker
-	disk        *diskGuard
-	engine      *engineWatch
-	splitter    *splitter
+	disk        *diskguard.Guard
+	engine      *enginewatch.Watch
+	splitter    *splitter.Splitter
 	consistency *consistencyChecker
 	reporter    *reporter
 	logKeeper   *worker.LogKeeper
@@ -63,9 +67,10 @@ type Store struct {
 	cancel   context.CancelFunc
 	loops    sync.WaitGroup
 
-	leading  leading
-	counters counters
-	metrics  *metrics
+	viewHooks viewHooks
+	leading   leading
+	counters  counters
+	metrics   *metrics
 }
 
 // The states of a store. It never returns to an earlier one.
@@ -92,31 +97,9 @@ func Open(o Options) (*Store, error) {
 	if s.metrics, err = newMetrics(o.Metrics); err != nil {
 		return nil, errors.WithMessagef(err, "store %d", o.StoreID)
 	}
-	s.peerConfig, s.disk = o.Config.peerConfig(), newDiskGuard(s)
+	s.peerConfig = o.Config.peerConfig()
 	s.peerConfig.Restored = o.Restored
-	s.liveness = newLiveness(s)
-	s.engine, s.throttle = newEngineWatch(s), newThrottle(s)
-	s.splitter, s.consistency, s.reporter = newSplitter(s), newConsistencyChecker(s), newReporter(s)
-	s.arrivals.store = s
-	s.logWriter = newLogWriter(s)
-	for range workers(o.Config.RaftWorkers) {
-		s.raftWorkers = append(s.raftWorkers, newRaftWorker(s))
-	}
-	for i := range workers(o.Config.ApplyWorkers) {
-		s.applyWorkers = append(s.applyWorkers, newApplyWorker(s, i))
-	}
-	keeper := worker.LogKeeperOptions{
-		Log: o.Log, Engine: o.Engine, Logger: s.logger, Fatal: s.fail, Wanted: s.wantsFlush, Scarce: s.disk.scarce,
-		FlushBytes: int64(o.Config.LogFlushBytes), FlushAfter: o.Config.LogFlushAfter.Std(),
-	}
-	if o.Snapshots != nil {
-		keeper.Snapshots = o.Snapshots
-		s.snapshots = worker.NewSnapshots(worker.SnapshotsOptions{
-			Manager: o.Snapshots, Engine: o.Engine, Open: o.OpenSnapshot, Tell: s.sendToPeer, Rows: s.onRows,
-			Suspect: s.consistency.suspect, Fatal: s.fail, Logger: s.logger,
-		})
-	}
-	s.logKeeper = worker.NewLogKeeper(keeper)
+	s.assemble()
 	restart := func(r recovery.Replica) error { return s.createPeer(peerSpec{Replica: r, restarted: true}) }
 	if err := s.storage().Recover(restart, s.retiredLogs.add); err != nil {
 		s.metrics.unregister()
@@ -131,18 +114,6 @@ func (s *Store) storage() *recovery.Disk {
 		StoreID: o.StoreID, Engine: o.Engine, Log: o.Log, Snapshots: o.Snapshots, OldCopy: o.OldCopy,
 		WriteLog: s.logWriter.Write, OnBatch: o.Events.OnBatch, Logger: s.logger,
 	}
-}
-
-func newLiveness(s *Store) *liveness.Tracker {
-	c := &s.config
-	return liveness.New(liveness.Options{
-		StoreID: s.options.StoreID, Incarnation: s.options.Rand.Uint64() | 1,
-		TickInterval: c.TickInterval.Std(), HeartbeatTicks: c.HeartbeatTicks, ElectionTicks: c.ElectionTicks, DownTicks: c.ticks(c.DownPeerAfter),
-		Now: s.now, Disk: s.disk.level.Load, Send: s.sendAll,
-		Changed: func(store uint64) {
-			s.sendToPeersOn(store, peer.StoreChanged{Store: store}, func(*member) bool { return true })
-		},
-	})
 }
 
 // now returns the time since the store's origin, by the monotonic clock.
@@ -193,9 +164,9 @@ func (s *Store) Tick() {
 	s.deleteRetiredLogs()
 	s.liveness.Tick()
 	s.yieldWhenStalled()
-	s.engine.tick()
+	s.engine.Tick()
 	if (s.ticks-1)%uint64(max(1, s.config.ticks(quantity.Second))) == 0 { // the first tick asks
-		s.disk.ask()
+		s.disk.Ask()
 	}
 	for _, w := range s.raftWorkers {
 		w.tick()
@@ -213,7 +184,7 @@ func (s *Store) Tick() {
 	}
 	s.consistency.tick()
 	if max(s.config.LoadSplitReads, s.config.LoadSplitWrites) > 0 && s.ticks%uint64(s.config.ticks(s.config.LoadSplitWindow)) == 0 {
-		s.splitter.checkLoad(s.config.LoadSplitWindow.Std())
+		s.checkLoad(s.config.LoadSplitWindow.Std())
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 // the reader must keep to the region's range.
 type Snapshot struct {
 	engine.Snapshot
-	store *Store
+	hooks *viewHooks
 	view  *peer.View
 	meter *traffic.Meter // nil: the rows do not count
 	floor uint64
@@ -25,9 +25,15 @@ type Snapshot struct {
 	Context context.Context
 }
 
+// viewHooks is what all views of a store call in it.
+type viewHooks struct {
+	suspect  func(region uint64, err error) (damaged bool)
+	boundary func(cf engine.CF, key []byte) []byte
+}
+
 // newSnapshot returns the view of m's region in rows, which were taken under v.
 func (s *Store) newSnapshot(m *member, v *peer.View, rows engine.Snapshot, o Read) *Snapshot {
-	view := &Snapshot{Snapshot: rows, store: s, view: v, floor: m.floor.Load()}
+	view := &Snapshot{Snapshot: rows, hooks: &s.viewHooks, view: v, floor: m.floor.Load()}
 	if !o.ForWrite {
 		view.meter = m.meter()
 	}
@@ -44,7 +50,7 @@ func (s *Snapshot) Term() uint64 { return s.view.Term }
 // like a missing key: the client retries, and reaches another replica.
 func (s *Snapshot) unreadable(err error) error {
 	id := s.view.Region.Id
-	if err == nil || !s.store.consistency.suspect(id, err) {
+	if err == nil || !s.hooks.suspect(id, err) {
 		return err
 	}
 	return &region.Busy{Region: id, Reason: "a row of this replica is damaged, and the region is being checked", RetryAfter: retryAfter}
@@ -67,7 +73,7 @@ func (s *Snapshot) notePoint(cf engine.CF, key []byte) {
 
 // sample adds a read to the region's sample. Its first key is a candidate for a split.
 func (s *Snapshot) sample(cf engine.CF, first, last []byte) {
-	s.meter.SampleRead(traffic.Span{First: s.store.splitter.boundary(cf, first), Last: last})
+	s.meter.SampleRead(traffic.Span{First: s.hooks.boundary(cf, first), Last: last})
 }
 
 // Iterator returns an iterator that counts its rows as read load.

@@ -27,8 +27,8 @@ type Write struct {
 	// region.StaleCommand unless it is proposed in exactly this term.
 	Term uint64
 
-	// Needed lets the write through while disks are low, but not critical (disk_guard.go),
-	// and while others are held back (throttle.go).
+	// Needed lets the write through while disks are low, but not critical (package diskguard),
+	// and while others are held back (package throttle).
 	Needed bool
 }
 
@@ -56,7 +56,7 @@ func (s *Store) propose(ref region.Ref, w *Write, call *writeCall) (taken bool, 
 	if command.Len() == 0 {
 		return false, nil
 	}
-	if err := s.disk.admit(view.Region, w); err != nil {
+	if err := s.disk.Admit(view.Region, s.liveness.Stores(), w.Ops, w.Needed); err != nil {
 		return false, err
 	}
 	size := command.Size()
@@ -75,8 +75,8 @@ func (s *Store) propose(ref region.Ref, w *Write, call *writeCall) (taken bool, 
 		Alone: len(w.Ranges) > 0,
 		Reply: call,
 	}
-	s.splitter.sampleWrite(m, w.Ops)
-	s.throttle.propose(call, w.Needed)
+	s.sampleWrite(m, w.Ops)
+	s.throttle.Propose(call, w.Needed)
 	return true, nil
 }
 
@@ -87,7 +87,7 @@ func (s *Store) admit(ref region.Ref) (*member, *peer.View, error) {
 		return nil, nil, err
 	}
 	view := m.published.View()
-	return m, view, s.withSiblings(view.Admit(ref))
+	return m, view, withSiblings(s.index, view.Admit(ref))
 }
 
 // mostSiblings bounds the regions that withSiblings adds to an error.
@@ -95,7 +95,7 @@ const mostSiblings = 64
 
 // withSiblings adds to an EpochNotMatch error the regions on this store that were split off
 // the requested one. The client then need not look up each of them.
-func (s *Store) withSiblings(err error) error {
+func withSiblings(index *region.Index, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -103,7 +103,7 @@ func (s *Store) withSiblings(err error) error {
 	if !errors.As(err, &e) || len(e.Current) != 1 {
 		return err
 	}
-	siblings := s.index.Siblings(e.Current[0], e.Asked.Version, mostSiblings)
+	siblings := index.Siblings(e.Current[0], e.Asked.Version, mostSiblings)
 	return &region.EpochNotMatch{Region: e.Region, Asked: e.Asked, Current: append(e.Current[:1:1], siblings...)}
 }
 
@@ -201,3 +201,10 @@ type writeCall struct {
 	reply
 	propose peer.Propose
 }
+
+// The following methods implement throttle.Write.
+
+func (c *writeCall) Ref() region.Ref { return c.propose.Ref }
+func (c *writeCall) Bytes() int64    { return c.bytes }
+func (c *writeCall) Stale() bool     { return c.member.published.View().Admit(c.propose.Ref) != nil }
+func (c *writeCall) Send() bool      { return c.member.send(&c.propose) }

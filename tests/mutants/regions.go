@@ -123,7 +123,7 @@ var Regions = append([]Mutant{
 		"p.takeRegion(c.Derived)", ""},
 	{"S21-share-stays", "the parts of a split keep equal shares of its size", "raftstore/peer/size.go",
 		"e.guessed, e.hurry = true, true", "e.hurry = true"},
-	{"S21-counts-rows", "a scan does not tell that a few rows hold most of the bytes", "raftstore/split.go",
+	{"S21-counts-rows", "a scan does not tell that a few rows hold most of the bytes", "raftstore/internal/splitter/measure.go",
 		", m.HeavyKeys\n", ", m.Keys\n"},
 	{"S21-scans-always", "deletions of small rows beside large ones cause a scan at every check", "raftstore/peer/size.go",
 		"(many || !e.inVain)", "(many || true)"},
