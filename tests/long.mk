@@ -28,7 +28,7 @@ cross-check: ## type-checks our code for the same platforms, which is much faste
 
 .PHONY: readme
 readme: build ## every command of the README and the manual, and the examples
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 5m -parallel 4 -v ./tests/readme
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/readme
 
 # Simulations and models.
 
@@ -63,8 +63,8 @@ compat: build ## real clients of several releases, and go-ycsb, against the buil
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -parallel 4 -v ./tests/compat $(COMPAT_FLAGS)
 
 .PHONY: upgrade
-upgrade: build ## clusters of the released binary are upgraded under load (builds that binary from git's history)
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/upgrade $(UPGRADE_FLAGS)
+upgrade: build ## rolling upgrades under load from both releases, and to the next feature level (needs git's history; UPGRADE_FLAGS=-short for less)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -v ./tests/upgrade $(UPGRADE_FLAGS)
 
 .PHONY: chaos
 chaos: build ## processes under sixteen writers: 30 times kill -9; five stores killed, stopped and cut off for 60 s; one history of transactions

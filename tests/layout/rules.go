@@ -166,7 +166,7 @@ var fences = []fence{
 	{"github.com/dgraph-io/badger/...", nil, []string{"engine/badgerdb"}},
 	{"github.com/cockroachdb/pebble/...", []string{"github.com/cockroachdb/pebble/v2/vfs/..."}, []string{"engine/pebbledb"}},
 	{"go.etcd.io/etcd/...", []string{"go.etcd.io/etcd/api/..."}, []string{"scheduler/storage", "scheduler/internal/member", "tests/..."}},
-	{"go.etcd.io/etcd/api/...", nil, []string{"scheduler/storage", "scheduler/internal/member", "scheduler/server", "tests/..."}}, // messages only
+	{"go.etcd.io/etcd/api/...", nil, []string{"scheduler/storage", "scheduler/internal/member", "scheduler/server"}}, // messages only
 	{"go.etcd.io/raft/...", nil, nil},
 	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/client", "kv/node",
 		"kv/internal/level", "kv/internal/destroyrange", "kv/internal/resolvelock",
