@@ -103,8 +103,17 @@ func TestUnusedPermitsAreFound(t *testing.T) {
 
 func TestSizesAreCounted(t *testing.T) {
 	fset, file := parse(t, "package p; func F() {}; func (*T[X]) M() {}; func (T[X]) m() {}; func (u) M() {}")
-	s := size{lines: softLines, methods: softMethods}.add(fset, file)
-	if s.methods != softMethods+1 || strings.Count(s.String(), "soft limit") != 2 {
-		t.Errorf("one method past both limits: %v", s)
+	if s := (size{}).add(fset, file); s != (size{lines: 1, methods: 1}) {
+		t.Errorf("one line with one exported method is counted as %v", s)
 	}
+}
+
+func TestLargePackagesAreFound(t *testing.T) {
+	long, wide := size{limit.lines + 1, 0}, size{1, limit.methods + 1}
+	expect(t, checkSizes(map[string]size{"a": limit}, nil), "")
+	expect(t, checkSizes(map[string]size{"a": long}, nil), "split it")
+	expect(t, checkSizes(map[string]size{"a": wide}, nil), "split it")
+	expect(t, checkSizes(map[string]size{"a": long}, map[string]size{"a": long}), "")
+	expect(t, checkSizes(map[string]size{"a": {long.lines + 1, 0}}, map[string]size{"a": long}), "split it")
+	expect(t, checkSizes(map[string]size{"a": limit}, map[string]size{"a": long}), "remove its ceiling")
 }
