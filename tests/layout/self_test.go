@@ -109,7 +109,7 @@ func TestSizesAreCounted(t *testing.T) {
 }
 
 func TestLargePackagesAreFound(t *testing.T) {
-	long, wide := size{limit.lines + 1, 0}, size{1, limit.methods + 1}
+	long, wide := size{limit.lines + 1, limit.methods}, size{limit.lines, limit.methods + 1}
 	expect(t, checkSizes(map[string]size{"a": limit}, nil), "")
 	expect(t, checkSizes(map[string]size{"a": long}, nil), "split it")
 	expect(t, checkSizes(map[string]size{"a": wide}, nil), "split it")

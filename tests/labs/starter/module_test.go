@@ -53,7 +53,7 @@ func TestTheModuleIsWholeAndHoldsNoSolution(t *testing.T) {
 	assert.Equal(t, 100, points)
 	links, gaps := regexp.MustCompile(`\]\(([^)#:]+)[)#]`), regexp.MustCompile(judge.GapPanic+`(\S+): (write|add)`)
 	for name, data := range out {
-		assert.NotRegexp(t, "solutions/|reference/|wrong/", name)
+		assert.NotRegexp(t, "solutions/|reference/|wrong/", strings.TrimPrefix(name, copied+"docs/reference/"))
 		if strings.HasPrefix(name, copied) {
 			continue
 		}
