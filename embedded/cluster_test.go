@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
@@ -95,6 +96,7 @@ func leaderOf(cluster *Cluster) int {
 // The leader's store is drained under load: every write is acknowledged, none is
 // left open, and the store comes back with all of them.
 func TestDrainedStoreLeavesNothingOpen(t *testing.T) {
+	testlength.SkipIfShort(t)
 	for _, engine := range []string{node.Badger, node.Pebble} {
 		t.Run(engine, func(t *testing.T) {
 			offset, err := process.FreeOffset(3)
@@ -164,6 +166,7 @@ func TestAClusterRunsOnAnotherRaft(t *testing.T) {
 
 // When stores stop one by one, the last may hold a proposal that no majority is left to commit.
 func TestTheLastStoreStopsWithAPendingWrite(t *testing.T) {
+	testlength.SkipIfShort(t)
 	cluster, c := start(t, Options{Dir: t.TempDir(), Stores: 2})
 	require.NoError(t, c.Put(t.Context(), []byte("k"), nil))
 	writing, leave := context.WithTimeout(t.Context(), time.Minute)

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/embedded"
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/health"
@@ -52,6 +53,7 @@ func awaitHealth(t *testing.T, c *embedded.Cluster, what string, is func(*health
 
 // Some states last for one tick of a store, so the test polls more often than a monitor would.
 func TestOrdinaryChangesRaiseNoAlarm(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	c, api := startHealthy(t, 3, nil)
 	ctx, stop := context.WithCancel(t.Context())
@@ -118,6 +120,7 @@ func TestOrdinaryChangesRaiseNoAlarm(t *testing.T) {
 
 // A store is silent only until it counts as disconnected, so the probe has found it.
 func TestKilledStoresAreReportedEarly(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	probed := make(map[string]*atomic.Int64)
 	var mu sync.Mutex

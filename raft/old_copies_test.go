@@ -8,6 +8,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raft/rafttest"
 )
@@ -17,6 +18,7 @@ import (
 // has (Forked), must end with the same committed log as the others; and no member that was
 // spared gives up what it had committed.
 func TestOldCopies(t *testing.T) {
+	testlength.SkipIfShort(t)
 	forked, lost := 0, 0
 	for seed := range uint64(min(*seeds, 2000)) {
 		o := newOldCopies(t, seed)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raft/rafttest"
 )
@@ -28,6 +29,7 @@ var (
 // asleep, followers read. Then everything heals, and the group must elect, commit
 // and level out.
 func TestRandomSchedules(t *testing.T) {
+	testlength.SkipIfShort(t)
 	var sum tally
 	first, last := uint64(1), uint64(*seeds)
 	if *seedFlag != 0 {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/raft/tracker"
 )
 
@@ -30,6 +31,7 @@ var worldFlag = flag.Bool("world", false, "TestSmallWorld tries all of its world
 // it; those seen before are not looked at again. Time is not modelled: promises
 // and leases are left out, which only lets more happen.
 func TestSmallWorld(t *testing.T) {
+	testlength.SkipIfShort(t)
 	for _, c := range []struct {
 		name   string
 		large  bool

@@ -48,6 +48,9 @@ func TestSimulation(t *testing.T) { simulations(t, false) }
 func TestSleepySimulation(t *testing.T) { simulations(t, true) }
 
 func simulations(t *testing.T, sleepy bool) {
+	if testing.Short() {
+		t.Skip("one goroutine drives these stores, so the race detector has nothing to find")
+	}
 	first, last := uint64(1), *seedsFlag
 	if *seedFlag != 0 {
 		first, last = *seedFlag, *seedFlag

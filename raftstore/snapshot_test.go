@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/memdb"
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/apply"
@@ -348,6 +349,7 @@ func (c *cluster) openSnapshot(ctx context.Context, message *raft_serverpb.RaftM
 // Between running stores, while clients write: a store falls behind again and again
 // and comes back by a snapshot each time.
 func TestSnapshotsBetweenRunningStores(t *testing.T) {
+	testlength.SkipIfShort(t)
 	c := newCluster(t, 3)
 	c.config.LogGCEntries, c.config.LogGCMaxEntries = 4, 16
 	c.config.LogFlushBytes, c.config.LogFlushAfter = 1, 100*quantity.Millisecond

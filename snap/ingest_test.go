@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/memdb"
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/snap"
 )
 
@@ -78,6 +79,7 @@ func smallBatches(flushBytes int) memdb.Options {
 // the mark that came back. Method: fail the n-th write, crash, and go on; the
 // region has other rows before, and a wider one is cleared.
 func TestInstallSurvivesACrashAtEveryWrite(t *testing.T) {
+	testlength.SkipIfShort(t)
 	r := seeded(t)
 	from := memdb.New(memdb.Options{})
 	want := fill(t, from, r, 600, 400) // frames of 64 KiB: some are begun twice

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/testcluster"
 )
@@ -127,6 +128,7 @@ func TestAnIsolatedLeaderIsReplacedAndReturnsAfterHeal(t *testing.T) {
 }
 
 func TestCutsAddUpAndOutlastARestart(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	c := testcluster.Start(t)
 	raw.put(t, c, key, "1")

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -271,6 +272,7 @@ func TestGCWaitsForAPartition(t *testing.T) {
 
 // A round reads every region three times for locks, and its leader once for garbage.
 func TestCollectionLeavesCleanRegionsAsleep(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	const regions = 8
 	c := testcluster.Start(t)

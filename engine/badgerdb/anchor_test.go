@@ -11,6 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
+	"github.com/flotillakv/flotilla/internal/testlength"
 )
 
 // requireAnchored checks what keeps Badger from dropping a tombstone above an older table of level
@@ -31,6 +32,7 @@ func requireAnchored(t *testing.T, e engine.Engine) (level0 int) {
 }
 
 func TestLevel0AlwaysOverlapsItselfAndADeeperLevel(t *testing.T) {
+	testlength.SkipIfShort(t)
 	for name, e := range map[string]engine.Engine{"value files": open(t, t.TempDir(), small), "first release": openOlder(t, small)} {
 		t.Run(name, func(t *testing.T) {
 			defer func() { require.NoError(t, e.Close()) }()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
+	"github.com/flotillakv/flotilla/internal/testlength"
 )
 
 // Whoever reads keeps the old values, however many new ones are written, and no longer.
@@ -88,6 +89,7 @@ func TestDamagedValueFilesAreNoticed(t *testing.T) {
 // Batches that take several transactions of Badger's are in one memtable, so that no power cut
 // parts them; the engine would fail if they were not.
 func TestLargeBatchesStayTogether(t *testing.T) {
+	testlength.SkipIfShort(t)
 	e := open(t, t.TempDir(), small)
 	defer func() { require.NoError(t, e.Close()) }()
 	limits, value := e.Limits(), make([]byte, 900)

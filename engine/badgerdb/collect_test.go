@@ -15,6 +15,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
+	"github.com/flotillakv/flotilla/internal/testlength"
 )
 
 func TestDeletedValuesGiveTheirSpaceBack(t *testing.T) {
@@ -33,6 +34,7 @@ func TestDeletedValuesGiveTheirSpaceBack(t *testing.T) {
 
 // Files that stay a quarter full for ever are given up, too.
 func TestGarbageIsBounded(t *testing.T) {
+	testlength.SkipIfShort(t)
 	e := open(t, t.TempDir(), small)
 	defer func() { require.NoError(t, e.Close()) }()
 	value, rows := strings.Repeat("v", 10_000), 0
@@ -129,6 +131,7 @@ func (crowded) GetDiskUsage(string) (vfs.DiskUsage, error) {
 
 // When the disk is short of room nobody may write, and nothing else brings the space back.
 func TestCrowdedDiskGetsSpaceBack(t *testing.T) {
+	testlength.SkipIfShort(t)
 	dir := t.TempDir()
 	e := open(t, dir, small)
 	rng := rand.New(rand.NewPCG(1, 2))
@@ -289,6 +292,7 @@ func TestFullFilesAreThoseOfBatchesThatShow(t *testing.T) {
 
 // What is written again at a time fits one transaction, however long the keys are.
 func TestRowsWithLongKeysAreMoved(t *testing.T) {
+	testlength.SkipIfShort(t)
 	e := open(t, t.TempDir(), small)
 	defer func() { require.NoError(t, e.Close()) }()
 	keyBytes, value := e.Limits().KeyBytes, strings.Repeat("v", 1100)

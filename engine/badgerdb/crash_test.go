@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
 	"github.com/flotillakv/flotilla/engine/enginetest"
+	"github.com/flotillakv/flotilla/internal/testlength"
 )
 
 // disk knows how much of each value file is durable.
@@ -80,6 +81,7 @@ func (d *disk) crash(t testing.TB, e engine.Engine, from, to string, rng *rand.R
 // the time, cuts the power and holds what comes back against what was written. Half of the cuts come
 // at a random moment, and the others right after a value file was removed.
 func TestPowerCutsWhileValuesMove(t *testing.T) {
+	testlength.SkipIfShort(t)
 	const rows, cuts, mostWrites = 300, 8, 4000
 	rng := rand.New(rand.NewPCG(enginetest.Seed(t), 0))
 	d := newDisk()

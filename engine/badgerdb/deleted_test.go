@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
+	"github.com/flotillakv/flotilla/internal/testlength"
 )
 
 // deletedRows returns an engine with n deleted rows between the rows a and z.
@@ -132,6 +133,7 @@ func TestAnEmptiedRangeIsLeftAtOnce(t *testing.T) {
 // What an iteration finds while ranges are emptied and filled is what Get finds in the same
 // view, which knows nothing of emptied ranges.
 func TestEmptiedRangesHideNothing(t *testing.T) {
+	testlength.SkipIfShort(t)
 	const keys = 40
 	e := open(t, t.TempDir(), badgerdb.Options{})
 	defer func() { require.NoError(t, e.Close()) }()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
+	"github.com/flotillakv/flotilla/internal/testlength"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write golden files anew")
@@ -53,6 +54,7 @@ func requireGolden(t *testing.T, e engine.Engine, name string) {
 // TestDamageIsNeverAValue flips one bit after the other in a table, and opens and
 // reads. Every row must be right, or missing, or an error; never another value.
 func TestDamageIsNeverAValue(t *testing.T) {
+	testlength.SkipIfShort(t)
 	dir := t.TempDir()
 	e := open(t, dir, small)
 	value := bytes.Repeat([]byte("0123456789"), 40)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
+	"github.com/flotillakv/flotilla/internal/testlength"
 )
 
 // The reclaimer of an eager engine looks often, and that of a lazy one never.
@@ -106,6 +107,7 @@ func TestDeletedRowsGiveTheirSpaceBackWithoutFurtherWrites(t *testing.T) {
 }
 
 func TestDeletionsAreRememberedOverARestart(t *testing.T) {
+	testlength.SkipIfShort(t)
 	dir := t.TempDir()
 	e := open(t, dir, lazy)
 	rows := fill(t, e, "k", filledRows, shortValue)
@@ -120,6 +122,7 @@ func TestDeletionsAreRememberedOverARestart(t *testing.T) {
 
 // The range is too small a part of the tables to rewrite them all.
 func TestASmallDeletedRangeIsDropped(t *testing.T) {
+	testlength.SkipIfShort(t)
 	e := open(t, t.TempDir(), eager)
 	defer func() { require.NoError(t, e.Close()) }()
 	rows := fill(t, e, "a", filledRows, shortValue)
@@ -133,6 +136,7 @@ func TestASmallDeletedRangeIsDropped(t *testing.T) {
 }
 
 func TestAnOpenViewKeepsItsRowsUntilItIsClosed(t *testing.T) {
+	testlength.SkipIfShort(t)
 	e := open(t, t.TempDir(), lazy)
 	defer func() { require.NoError(t, e.Close()) }()
 	rows := fill(t, e, "k", filledRows, shortValue)
@@ -198,6 +202,7 @@ func tableBytes(dir string) (bytes int64) {
 }
 
 func TestAFullDiskStartsNoCompactionButDropsDeletedTables(t *testing.T) {
+	testlength.SkipIfShort(t)
 	dir, disk := t.TempDir(), &limited{FS: vfs.Default}
 	disk.size.Store(1 << 40)
 	e := open(t, dir, lazy.WithValues(disk))
@@ -239,6 +244,7 @@ func nearlyFull(t *testing.T, liveRows int, room int64) (e *badgerdb.Engine, dir
 
 // The drop would wait for the space of the tables, and the reader that keeps them for the drop.
 func TestAFullDiskDropsNoTablesThatAnIteratorKeeps(t *testing.T) {
+	testlength.SkipIfShort(t)
 	e, dir := nearlyFull(t, filledRows/4, 1<<20)
 	before, view := tableBytes(dir), e.Snapshot()
 	it := view.Iterator(engine.Raw, engine.IterOptions{})
@@ -250,6 +256,7 @@ func TestAFullDiskDropsNoTablesThatAnIteratorKeeps(t *testing.T) {
 }
 
 func TestAFullDiskDropsTablesAlthoughACompactionWaitsForRoom(t *testing.T) {
+	testlength.SkipIfShort(t)
 	e, dir := nearlyFull(t, 100, 900<<10)
 	before := tableBytes(dir)
 	for range 10 { // tables of level 0
@@ -263,6 +270,7 @@ func TestAFullDiskDropsTablesAlthoughACompactionWaitsForRoom(t *testing.T) {
 
 // Ten more tables would make Badger start the compaction that does not fit.
 func TestAFullDiskGetsNoTablesFromAttemptsToCompact(t *testing.T) {
+	testlength.SkipIfShort(t)
 	dir, disk := t.TempDir(), &limited{FS: vfs.Default}
 	disk.size.Store(1 << 40)
 	e := open(t, dir, lazy.WithValues(disk))
@@ -303,6 +311,7 @@ func TestOnlyTheFirstScansPassDeletedRows(t *testing.T) {
 }
 
 func TestCompactBesideWritesFlushesAndClose(t *testing.T) {
+	testlength.SkipIfShort(t)
 	dir := t.TempDir()
 	e := open(t, dir, eager)
 	var others sync.WaitGroup
@@ -340,6 +349,7 @@ func (w *watchedDisk) GetDiskUsage(dir string) (vfs.DiskUsage, error) {
 
 // Each step of Compact begins with a look at the free space.
 func TestCloseAtEachStepOfCompact(t *testing.T) {
+	testlength.SkipIfShort(t)
 	for step, reached := int32(1), true; reached; step++ {
 		disk := &watchedDisk{FS: vfs.Default}
 		e := open(t, t.TempDir(), lazy.WithValues(disk))

@@ -16,6 +16,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/pebbledb"
+	"github.com/flotillakv/flotilla/internal/testlength"
 )
 
 const (
@@ -344,6 +345,7 @@ func TestNoRangeIsDroppedThatHasRowsAgain(t *testing.T) {
 
 // The value files are too young when the deletions are compacted, and nothing happens afterwards.
 func TestAnIdleEngineRewritesValueFilesOnceTheyAreOld(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	h := newHeap(t, 16<<10, never)
 	h.memtables = 3 << 20 // the files must be three seconds old

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -218,6 +219,7 @@ func TestLeaderIsFollowed(t *testing.T) {
 
 // Each obstacle is waited out and the write then succeeds.
 func TestObstaclesAreOvercome(t *testing.T) {
+	testlength.SkipIfShort(t)
 	for name, e := range map[string]*errorpb.Error{
 		"no leader":       {NotLeader: &errorpb.NotLeader{}},
 		"unknown leader":  {NotLeader: &errorpb.NotLeader{Leader: &metapb.Peer{Id: 77}}},

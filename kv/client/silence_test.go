@@ -6,12 +6,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
 // A store that does not answer is given up when another one leads the region: long before
 // the patience with a single attempt is over.
 func TestSilentStoreThatLeadsNoMore(t *testing.T) {
+	testlength.SkipIfShort(t)
 	ctx := withTimeout(t)
 	f := newFake(t, 2)
 	c := f.client(client.Options{})
@@ -31,6 +33,7 @@ func TestSilentStoreThatLeadsNoMore(t *testing.T) {
 
 // A store that leads is waited for, however slow it is.
 func TestSlowLeaderIsWaitedFor(t *testing.T) {
+	testlength.SkipIfShort(t)
 	const patience = 2500 * time.Millisecond
 	f := newFake(t, 2)
 	f.swallow = func(uint64, bool) bool { return f.stores[1].frames == 1 }

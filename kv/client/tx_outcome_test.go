@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -120,6 +121,7 @@ func TestHeartbeatsKeepACommitAlive(t *testing.T) {
 
 // So many transactions fail that their rollbacks run on the callers. No caller waits past its context.
 func TestRollbacksDoNotDelayCallers(t *testing.T) {
+	testlength.SkipIfShort(t)
 	ctx, f := withTimeout(t), newFake(t, 1)
 	c := f.client(client.Options{Budget: time.Hour})
 	for i := range 300 {

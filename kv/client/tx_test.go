@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -304,6 +305,7 @@ func TestPushedTransactionCommitsLater(t *testing.T) {
 // Locks of a dead transaction are removed as its primary key says, and not before their
 // time.
 func TestLocksOfDeadTransactions(t *testing.T) {
+	testlength.SkipIfShort(t)
 	for name, c := range map[string]struct {
 		locked  []string // by the dead transaction; a is its primary key
 		commits bool     // its primary key

@@ -9,6 +9,7 @@ import (
 	"github.com/pkg/errors"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/tests/sim/disk"
 )
@@ -69,6 +70,7 @@ func checkRecovered(t *testing.T, d *disk.Disk, st *story, what string) (*logsto
 // at all; and the log goes on. Method: cut, crash with several outcomes, recover,
 // write more, lose everything unsynced once more, recover.
 func TestPowerCutAtEveryChange(t *testing.T) {
+	testlength.SkipIfShort(t)
 	seed := *seedFlag
 	t.Logf("seed %d", seed)
 	all := changesOf(t, seed)
@@ -115,6 +117,7 @@ func TestPowerCutDuringRecovery(t *testing.T) {
 // that was never synced; the next one reads it and may answer for it, so a later
 // power cut must not take it back.
 func TestWhatRecoveryShowedIsDurable(t *testing.T) {
+	testlength.SkipIfShort(t)
 	seed := *seedFlag
 	t.Logf("seed %d", seed)
 	all := changesOf(t, seed)

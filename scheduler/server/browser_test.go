@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
@@ -27,6 +28,7 @@ func statusFor(t require.TestingT, method, url, body string, headers ...string) 
 }
 
 func TestEveryPortRejectsForeignWebPages(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	cs := three(t)
 	rejects := func(url string) {

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/gcpb"
@@ -28,6 +29,7 @@ import (
 )
 
 func TestFollowersForward(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	var servers []*server.Server
 	for _, c := range steady(t) {

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -176,6 +177,7 @@ func TestGCRefusals(t *testing.T) {
 }
 
 func TestEveryMemberAcceptsTheSafePoint(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	var conns []*grpc.ClientConn
 	_, endpoints := startAll(t, three(t))

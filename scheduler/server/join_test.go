@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/quantity"
@@ -105,6 +106,7 @@ func emptied(t *testing.T, c server.Config) server.Config {
 }
 
 func TestOneMemberGrowsAndShrinks(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	cs := several(t, 3)
 	alone := cs[0]
@@ -175,6 +177,7 @@ func TestOneMemberGrowsAndShrinks(t *testing.T) {
 
 // The first release began with a majority of initial-cluster.
 func TestAMajorityBeginsWithoutTheOthers(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	cs := three(t)
 	a, b := start(t, cs[0]), start(t, cs[1])
@@ -202,6 +205,7 @@ func TestAnEmptiedMajorityDoesNotBeginBesideALaterMember(t *testing.T) {
 }
 
 func TestLostDiskIsReplaced(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	cs := three(t)
 	a, b, c := start(t, cs[0]), start(t, cs[1]), start(t, cs[2])

@@ -10,6 +10,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -109,6 +110,7 @@ func TestKindIsDecidedOnceAndOverRestarts(t *testing.T) {
 
 // Members that do not lead have their directories refused by older releases, too.
 func TestEveryMemberNotesATransactionalCluster(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	members := three(t)
 	_, endpoints := startAll(t, members)

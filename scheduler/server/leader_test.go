@@ -17,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/quantity"
@@ -75,6 +76,7 @@ func lead(t *testing.T, s *server.Server, name string) {
 }
 
 func TestLeadersChangeAndNothingGoesBack(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	cs, clocks := steady(t), []*skewed{skew(time.Hour), skew(0), skew(-time.Hour)}
 	var servers []*server.Server
@@ -128,6 +130,7 @@ func TestLeadersChangeAndNothingGoesBack(t *testing.T) {
 }
 
 func TestHighestPriorityLeads(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	servers, _ := startAll(t, three(t))
 	elect(t, servers)

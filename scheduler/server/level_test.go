@@ -6,10 +6,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 func TestEveryMemberNotesTheLevel(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	const marked = "flotilla scheduler, format 3\n"
 	members := three(t)

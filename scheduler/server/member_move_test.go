@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/client"
@@ -60,6 +61,7 @@ func allocate(t *testing.T, endpoints []string) (cluster, id uint64, ts int64) {
 }
 
 func TestMembersMoveOneAtATimeAndThenAllAtOnce(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	cs, places := three(t), several(t, 3)
 	servers, endpoints := startAll(t, cs)
@@ -112,6 +114,7 @@ func failure(t *testing.T, s *server.Server) (err error) {
 }
 
 func TestAMoveThatCannotBeRecordedIsRefused(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	cs, places := three(t), several(t, 2)
 	servers, _ := startAll(t, cs)
@@ -158,6 +161,7 @@ func TestMovedMembersIsChecked(t *testing.T) {
 }
 
 func TestTheLastMemberKnowsNoLeader(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	servers, _ := startAll(t, three(t))
 	awaitMembers(t, servers[0], "s0", "s1", "s2")

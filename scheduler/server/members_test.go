@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -83,6 +84,7 @@ func TestACleanStopIsNoFailure(t *testing.T) {
 // One of three leads, the others say so; when it goes another takes over, above
 // every id and timestamp that was given.
 func TestThreeMembers(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	servers, endpoints := startAll(t, three(t))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -78,6 +79,7 @@ func TestQuotaTooSmallIsTold(t *testing.T) {
 
 // A member that is lost or removed never clears its alarm, and any alarm stops all writes.
 func TestTheAlarmOfALostMemberIsCleared(t *testing.T) {
+	testlength.SkipIfShort(t)
 	t.Parallel()
 	servers, _ := startAll(t, three(t))
 	eventually(t, func(c *assert.CollectT) {

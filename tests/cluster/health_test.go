@@ -91,7 +91,7 @@ func TestRollingRestartDuringADrain(t *testing.T) {
 			t.Errorf("%s took %v to become ready", s.Name, took)
 		}
 		for _, other := range o.Stores {
-			if err := other.WaitReady(within(t, 100*time.Millisecond)); err != nil {
+			if err := other.Ready(within(t, 10*time.Second)); err != nil {
 				t.Errorf("%s is not ready after the restart of %s: %v", other.Name, s.Name, err)
 			}
 		}

@@ -37,6 +37,7 @@ func TestClusterHoldsOneKindOfData(t *testing.T) {
 		"transactional": {commit, put, []request{rawPut, rawGet}, "this cluster is transactional"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			cluster, _ := quiet(t)
 			kv := dial(t, cluster, client.Options{})
 			check(t, kv.View(context.Background(), func(tx *client.Tx) error {

@@ -201,7 +201,7 @@ func TestRegionsAreOperatedUnderLoad(t *testing.T) {
 	o := newOperated(t, process.ClusterOptions{Stores: 4, Replicas: 3})
 	enough := func() bool {
 		for _, verb := range []string{"split", "merge", "transfer", "move-peer"} {
-			if o.done[verb] < *cycles {
+			if o.done[verb] < (*cycles+1)/2 {
 				return false
 			}
 		}

@@ -288,8 +288,11 @@ func (r *Role) Restart() error {
 
 // WaitReady waits until the role's /readyz says so.
 func (r *Role) WaitReady(ctx context.Context) error {
-	return r.wait(ctx, "ready", func() error { return r.get(ctx, "/readyz", nil) })
+	return r.wait(ctx, "ready", func() error { return r.Ready(ctx) })
 }
+
+// Ready asks the role's /readyz once.
+func (r *Role) Ready(ctx context.Context) error { return r.get(ctx, "/readyz", nil) }
 
 // Wait polls until the condition holds, the process ends or the context does.
 func (r *Role) wait(ctx context.Context, what string, condition func() error) error {
