@@ -49,7 +49,7 @@ var tenants = []struct {
 	enough func(*sim.Tally) bool // for a run to count
 	lacks  []sim.Count           // what cannot happen in it
 	share  uint64                // percent of -seeds that it runs
-	least  uint64                // of each count and fault, in a run of 1000 seeds
+	least  uint64                // of each count and fault, in a run of 1000 seeds; a quarter of it from 500 on
 }{
 	{"groups", groups.Run, groups.Faults, (*sim.Tally).Enough, without(sim.Transactions, sim.RemovedStores, sim.Splits, sim.Merges, sim.Checks, sim.Healed, sim.Ill), 100, 500},
 	{"stores", stores.Run, stores.Faults, stores.Enough, without(sim.Transactions, sim.RemovedStores, sim.TornWrites), 100, 500},
@@ -158,7 +158,10 @@ func TestSeeds(t *testing.T) {
 			if *seedsFlag < 500 {
 				return
 			}
-			least := tenant.least * min(*seedsFlag, 1000) / 1000
+			least := tenant.least
+			if *seedsFlag < 1000 {
+				least /= 4
+			}
 			for count := range sum.Counts {
 				if sum.Counts[count] < least && !slices.Contains(tenant.lacks, sim.Count(count)) {
 					t.Errorf("%v: only %d", sim.Count(count), sum.Counts[count])

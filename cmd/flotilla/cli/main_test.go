@@ -3,6 +3,8 @@ package cli
 import (
 	"bytes"
 	"io"
+	"os"
+	"os/exec"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -16,6 +18,15 @@ import (
 
 func TestOptionsReachTheCommands(t *testing.T) {
 	testlength.SkipIfShort(t)
+	// The demo sets gRPC's logger, which is only safe before anything else has used gRPC.
+	const alone = "OPTIONS_TEST_RUNS_ALONE"
+	if os.Getenv(alone) == "" {
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), alone+"=1")
+		out, err := child.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		return
+	}
 	var created atomic.Int32
 	o := Options{Version: "v9.9.9", NewRaft: func(c raft.Config, s raft.Storage) (peer.Raft, error) {
 		created.Add(1)
