@@ -25,8 +25,8 @@ type TLS struct {
 	// certificate that the authority has signed.
 	AllowedCN []string `toml:"cert-allowed-cn"`
 
-	// PeerCN are the common names that may act as a member of the cluster, such as a store. Empty
-	// means every certificate that may connect.
+	// PeerCN are the common names that may act as a store. Empty means every
+	// certificate that may connect.
 	PeerCN []string `toml:"cert-peer-cn"`
 	// AdminCN are the common names that may act as an administrator. Empty means every certificate
 	// that may connect.

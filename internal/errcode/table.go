@@ -82,7 +82,7 @@ var Table = []Entry{
 		"Add or drop `--txn`, or use the other kind of client."},
 	{OutcomeUnknown, ExitUnknown, 0,
 		"A write was sent, and may or may not take effect.",
-		"Read the key before you repeat the write."},
+		"For a transaction, call `Settle` or run `flotilla txn key`. Repeat a raw write only if applying it twice is safe."},
 	{Unavailable, ExitUnreachable, 503,
 		"The cluster cannot serve the request now, for example because a leader is missing.",
 		"Try again, and look for the cause with `flotilla status`."},

@@ -56,7 +56,8 @@ type ServerConfig struct {
 // StorageConfig says where and how data is kept.
 type StorageConfig struct {
 	// DataDir is the data directory, which only this store may use. A store that has lost its
-	// directory cannot rejoin: start a new store in an empty directory, at another address.
+	// directory cannot rejoin. Remove it with `flotilla store remove`, and start a new store in an
+	// empty directory.
 	DataDir string `toml:"data-dir"`
 	// Engine is the storage engine: badger or pebble. It cannot be changed once the store has data.
 	// Empty means the engine of the existing directory; a new directory gets badger, or pebble on

@@ -42,7 +42,7 @@
 //
 // It changes only addresses, ports and directories, to avoid conflicts with other programs.
 // 10.0.0.1 to 10.0.0.9 become loopback addresses, each with a directory for /var/lib/flotilla and
-// /etc/flotilla; scp copies between these directories. `flotilla dev` and `demo` get a port offset,
+// /etc/flotilla; scp and ssh act on these directories. `flotilla dev` and `demo` get a port offset,
 // which is added to every port of 127.0.0.1. They stop the one before, as a reader would with
 // Ctrl-C. make and go run at the root of the repository. grpcurl and jq are built from the module
 // in tools.

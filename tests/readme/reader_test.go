@@ -43,6 +43,7 @@ func newReader(t *testing.T, root, binary string) *reader {
 	r := &reader{T: t, root: root, bin: filepath.Dir(binary), dir: t.TempDir(), running: make(map[string]*process.Process)}
 	check(t, os.Symlink(binary, filepath.Join(r.dir, "flotilla")))
 	check(t, os.WriteFile(filepath.Join(r.dir, "scp"), []byte(scp), 0o755))
+	check(t, os.WriteFile(filepath.Join(r.dir, "ssh"), []byte(ssh), 0o755))
 	t.Cleanup(func() {
 		for name, p := range r.running {
 			if t.Failed() {
@@ -66,8 +67,15 @@ const scp = `#!/bin/sh
 set -eu
 machine=${3#*@} machine=${machine%%:*}
 to=$(echo "${3#*:}" | sed "s/disk-[0-9]*/disk-${machine##*.}/")
-mkdir -p "${to%/*}"
 cp -r "$2" "$to"
+`
+
+// ssh runs a command on the disk of another machine: ssh root@MACHINE COMMAND.
+const ssh = `#!/bin/sh
+set -eu
+machine=${1#*@}
+shift
+sh -c "$(echo "$*" | sed "s/disk-[0-9]*/disk-${machine##*.}/g")"
 `
 
 func (r *reader) do(s step, machine string) {
@@ -118,6 +126,7 @@ func (r *reader) disk(machine string) string {
 
 var (
 	places    = regexp.MustCompile(`/(?:var/lib|etc)/flotilla\b`)
+	self      = regexp.MustCompile(`self=10\.0\.0\.\d`)
 	localPort = regexp.MustCompile(`127\.0\.0\.1:\d+`)
 )
 
@@ -131,7 +140,7 @@ func (r *reader) translate(text, machine string) string {
 		check(r.T, err)
 		return process.Loopback(port + r.offset)
 	})
-	text = strings.ReplaceAll(text, "self="+firstMachine, "self="+machine)
+	text = self.ReplaceAllString(text, "self="+machine)
 	text = strings.NewReplacer(append(r.filled, "10.0.0.", r.network)...).Replace(text)
 	return places.ReplaceAllString(text, r.disk(machine)+"$0")
 }
