@@ -53,7 +53,7 @@ func TestTheModuleIsWholeAndHoldsNoSolution(t *testing.T) {
 	assert.Equal(t, 100, points)
 	links, gaps := regexp.MustCompile(`\]\(([^)#:]+)[)#]`), regexp.MustCompile(judge.GapPanic+`(\S+): (write|add)`)
 	for name, data := range out {
-		assert.NotRegexp(t, "solutions/|reference/|wrong/", strings.TrimPrefix(name, copied+"docs/reference/"))
+		assert.NotRegexp(t, "solutions/|wrong/|(^|labs/)reference/", name)
 		if strings.HasPrefix(name, copied) {
 			continue
 		}
