@@ -71,6 +71,34 @@ func ExampleClient_Update() {
 	// seat/7=alice
 }
 
+func ExampleClient_Settle() {
+	ctx := context.Background()
+	scheduler, stop := startExampleCluster(ctx)
+	defer stop()
+
+	c, err := client.Dial(ctx, []string{scheduler}, nil, client.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+
+	err = c.Update(ctx, func(tx *client.Tx) error {
+		return tx.Put([]byte("order/1"), []byte("paid"))
+	})
+	committed := err == nil
+	if client.IsOutcomeUnknown(err) {
+		// The response to the commit was lost. Find out whether the transaction has committed.
+		var commit client.Timestamp
+		commit, err = c.Settle(ctx, err)
+		committed = commit != 0
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("committed:", committed)
+	// Output: committed: true
+}
+
 // startExampleCluster starts an empty cluster of one store, and returns its scheduler's address.
 func startExampleCluster(ctx context.Context) (scheduler string, stop func()) {
 	dir, err := os.MkdirTemp("", "flotilla-")
