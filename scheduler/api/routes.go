@@ -232,18 +232,18 @@ func (h *handler) addBalanceRoutes(mux *http.ServeMux) {
 
 // addGCRoutes adds the routes for garbage collection and transactions.
 func (h *handler) addGCRoutes(mux *http.ServeMux) {
-	// Returns the GC safe point, what is blocking it, and all holds.
+	// Returns the GC safe point, what is blocking it, and all barriers.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/gc", h.withGC(h.showGC))
 	// Runs a round of garbage collection, and returns the state after it.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/run", h.withGC(h.runGC))
-	// Sets or renews a hold on the safe point, as in `{"name": "backup", "ttl": "24h"}`. An optional
+	// Sets or renews a GC barrier, as in `{"name": "backup", "ttl": "24h"}`. An optional
 	// `at` is a timestamp as a JSON string; the default is the present.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/holds", h.withGC(setHold))
-	// Releases the hold `?name=`.
+	// Releases the barrier `?name=`.
 	mux.HandleFunc("DELETE /pd/api/v1/flotilla/gc/holds", h.withGC(releaseHold))
-	// Lists the holds as PD's service safe points.
+	// Lists the barriers as PD's service safe points.
 	mux.HandleFunc("GET /pd/api/v1/gc/safepoint", h.withGC(serviceSafePoints))
-	// Releases the hold or service safe point with this name.
+	// Releases the barrier or service safe point with this name.
 	mux.HandleFunc("DELETE /pd/api/v1/gc/safepoint/{name}", h.withGC(deleteServiceSafePoint))
 	// Ends the locks of the transaction with this start timestamp by force. The body
 	// `{"dry_run": true}` returns only the plan. If the plan has a `consent`, the request that

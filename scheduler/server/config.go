@@ -98,7 +98,7 @@ type GCConfig struct {
 	Enable bool `toml:"enable"`
 
 	// LifeTime is how long a version stays readable after it was overwritten or deleted. It limits
-	// how long a transaction can read, unless a hold keeps the GC safe point back.
+	// how long a transaction can read, unless a barrier holds the GC safe point back.
 	LifeTime quantity.Duration `toml:"life-time"`
 
 	// RunInterval is the time between two rounds of garbage collection.
