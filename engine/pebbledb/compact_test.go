@@ -118,6 +118,16 @@ func (h *heap) keep(kept func(int) bool) {
 	})
 }
 
+// keepUncompacted is keep with all rows left on the disk. It empties level 0 first, so that the
+// tables of the tombstones are too few there for pebble to compact them by itself.
+func (h *heap) keepUncompacted(kept func(int) bool) {
+	require.NoError(h.t, h.CompactAll())
+	h.keep(kept)
+	require.NoError(h.t, h.Flush(h.t.Context()))
+	require.NoError(h.t, h.Settle())
+	require.Greater(h.t, h.disk.used(), int64(heapBytes))
+}
+
 // requireRows checks that a view shows exactly the kept rows, closes it, and returns their number.
 func (h *heap) requireRows(view engine.Snapshot, kept func(int) bool) (rows int) {
 	h.t.Helper()
@@ -295,11 +305,8 @@ func TestCompactEndsWithItsContextOrTheEngine(t *testing.T) {
 func TestACompactionDoesNotFillTheDisk(t *testing.T) {
 	t.Parallel()
 	h := newHeap(t, 800, never)
-	require.NoError(t, h.Compact(t.Context()))
 	kept := func(i int) bool { return i%10 != 0 }
-	h.keep(kept)
-	require.NoError(t, h.Flush(t.Context()))
-	require.NoError(t, h.Settle())
+	h.keepUncompacted(kept)
 	h.disk.leave(200 << 10)
 	require.ErrorAs(t, h.Compact(t.Context()), new(*engine.NoRoom))
 	require.Positive(t, h.disk.least.Load())
@@ -315,9 +322,7 @@ func TestWhollyDeletedTablesMakeRoomForTheRest(t *testing.T) {
 	t.Parallel()
 	h := newHeap(t, 800, never)
 	kept := func(i int) bool { return i < h.rows/4 && i%10 != 0 }
-	h.keep(kept)
-	require.NoError(t, h.Flush(t.Context()))
-	require.NoError(t, h.Settle())
+	h.keepUncompacted(kept)
 	h.disk.leave(100 << 10)
 	require.NoError(t, h.Compact(t.Context()))
 	require.Less(t, h.disk.used(), int64(heapBytes/4+slack))

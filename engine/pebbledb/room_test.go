@@ -160,11 +160,8 @@ func TestACompactionLeavesRoomForAFlush(t *testing.T) {
 func TestACompactionThatDidNotFitWaitsForMoreRoom(t *testing.T) {
 	t.Parallel()
 	h := newHeap(t, 800, never)
-	require.NoError(t, h.CompactAll())
-	h.keep(func(i int) bool { return i%2 == 0 })
-	require.NoError(t, h.Flush(t.Context()))
+	h.keepUncompacted(func(i int) bool { return i%2 == 0 })
 	look := h.Reclaimer()
-	require.NoError(t, h.Settle())
 	h.disk.leave(100 << 10)
 	failures := 0
 	for range 100 {
