@@ -232,7 +232,7 @@ func (h *handler) addBalanceRoutes(mux *http.ServeMux) {
 
 // addGCRoutes adds the routes for garbage collection and transactions.
 func (h *handler) addGCRoutes(mux *http.ServeMux) {
-	// Returns the GC safe point, what is blocking it, and all barriers.
+	// Returns the GC safe point, what is blocking it, and all barriers and service safe points.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/gc", h.withGC(h.showGC))
 	// Runs a round of garbage collection, and returns the state after it.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/run", h.withGC(h.runGC))
@@ -241,7 +241,7 @@ func (h *handler) addGCRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/holds", h.withGC(setHold))
 	// Releases the barrier `?name=`.
 	mux.HandleFunc("DELETE /pd/api/v1/flotilla/gc/holds", h.withGC(releaseHold))
-	// Lists the barriers as PD's service safe points.
+	// Lists the barriers and service safe points in PD's format.
 	mux.HandleFunc("GET /pd/api/v1/gc/safepoint", h.withGC(serviceSafePoints))
 	// Releases the barrier or service safe point with this name.
 	mux.HandleFunc("DELETE /pd/api/v1/gc/safepoint/{name}", h.withGC(deleteServiceSafePoint))
