@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
-	"strings"
 )
 
 // trial is a named load on a side. The load has no number of requests in flight yet.
@@ -17,53 +15,60 @@ type trial struct {
 
 // measureAgainst runs the same loads on the clusters of two binaries, and alternates between them.
 func measureAgainst(ctx context.Context, p plan, engine string) (rows []row, err error) {
-	p.env = []string{"FLOTILLA_SPLIT_QPS_THRESHOLD=0"} // both keep the same regions
+	for _, op := range p.ops {
+		for _, regions := range p.regions {
+			more, err := measureBoth(ctx, p.of(op), engine, op, regions)
+			if err != nil {
+				return nil, err
+			}
+			rows = append(rows, more...)
+		}
+	}
+	return rows, nil
+}
+
+func measureBoth(ctx context.Context, p plan, engine, op string, regions int) (rows []row, err error) {
 	other := p
 	other.binary, other.dir = p.against, filepath.Join(p.dir, "against")
 	var trials [2][]trial
 	for i, p := range []plan{p, other} {
 		c := &clusters{plan: p, engine: engine}
 		defer func() { err = errors.Join(err, c.close()) }()
-		if p.ops[0] == "txn" {
-			trials[i], err = txnTrials(ctx, c)
+		if op == "txn" {
+			trials[i], err = txnTrials(ctx, c, regions)
 		} else {
-			trials[i], err = rawTrials(ctx, c)
+			trials[i], err = rawTrials(ctx, c, op, regions)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", p.binary, err)
 		}
 	}
+	var figures []figure
 	for i, ours := range trials[0] {
-		if !strings.Contains(ours.name, p.only) {
-			continue
-		}
-		theirs := trials[1][i]
 		for _, n := range p.inFlight {
+			ours, theirs := ours, trials[1][i]
 			ours.inFlight, theirs.inFlight = n, n
-			r, err := compare(ctx, p.pairs, ours.entrant, theirs.entrant)
-			if err != nil {
-				return nil, fmt.Errorf("%s, %d in flight: %w", ours.name, n, err)
-			}
-			r.Engine, r.Op, r.Against = engine, ours.name, filepath.Base(p.against)
-			fmt.Fprintln(os.Stderr, r)
-			rows = append(rows, r)
+			figures = append(figures, figure{ours.name, regions, func(ctx context.Context) (row, error) {
+				r, err := p.compare(ctx, ours.entrant, theirs.entrant)
+				r.Against = filepath.Base(p.against)
+				return r, err
+			}})
 		}
 	}
-	return rows, nil
+	return measureFigures(ctx, p, engine, figures)
 }
 
-func rawTrials(ctx context.Context, c *clusters) (trials []trial, err error) {
-	raw, err := c.raw(ctx)
-	for _, op := range c.plan.ops {
-		trials = append(trials, trial{op, entrant{raw, c.plan.load(op, 0)}})
-	}
-	return trials, err
+func rawTrials(ctx context.Context, c *clusters, op string, regions int) ([]trial, error) {
+	raw, err := c.raw(ctx, regions)
+	l := c.plan.load(op, 0)
+	l.afterWrites = op == "get"
+	return []trial{{op, entrant{raw, l}}}, err
 }
 
 // txnTrials returns the reads first, while each key has one version.
-func txnTrials(ctx context.Context, c *clusters) ([]trial, error) {
+func txnTrials(ctx context.Context, c *clusters, regions int) ([]trial, error) {
 	p := c.plan
-	fast, err := c.txn(ctx, p.regions)
+	fast, err := c.txn(ctx, regions)
 	if err != nil {
 		return nil, err
 	}

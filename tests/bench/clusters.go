@@ -18,8 +18,8 @@ type clusters struct {
 	clients []*client.Client // besides those of the sides
 }
 
-func (c *clusters) raw(ctx context.Context) (side, error) {
-	f, err := startFlotilla(ctx, c.plan, c.engine, "raw")
+func (c *clusters) raw(ctx context.Context, regions int) (side, error) {
+	f, err := startFlotilla(ctx, c.plan, c.engine, "raw", regions)
 	if err != nil {
 		return nil, err
 	}
@@ -35,9 +35,7 @@ func (c *clusters) etcd(ctx context.Context) (side, error) {
 }
 
 func (c *clusters) txn(ctx context.Context, regions int) (transactions, error) {
-	p := c.plan
-	p.regions = regions
-	f, err := startFlotilla(ctx, p, c.engine, "txn")
+	f, err := startFlotilla(ctx, c.plan, c.engine, "txn", regions)
 	if err != nil {
 		return transactions{}, err
 	}
@@ -56,9 +54,9 @@ func (c *clusters) twoPhases(ctx context.Context, t transactions) (transactions,
 	return transactions{flotilla: &f}, err
 }
 
-func (c *clusters) fill(ctx context.Context, s side) error {
+func (c *clusters) fill(ctx context.Context, s bulkWriter) error {
 	c.started = append(c.started, s)
-	if err := c.plan.load("put", 0).fill(ctx, s); err != nil {
+	if err := c.plan.load("put", 0).fillInBulk(ctx, s); err != nil {
 		return fmt.Errorf("%s: fill: %w", s.name(), err)
 	}
 	return nil

@@ -27,6 +27,8 @@ type load struct {
 	valueSize int
 	duration  time.Duration
 	perKey    bool // each key of a txn counts as an operation; those of a scan always do
+
+	afterWrites bool // puts for the same duration precede each run
 }
 
 // result of one run.
@@ -172,6 +174,13 @@ func (w *worker) repeat(ctx context.Context, l load, s side, get reader, p *pace
 
 // measure runs the load once.
 func (l load) measure(ctx context.Context, s side) (r result, err error) {
+	if l.afterWrites {
+		puts := l
+		puts.op, puts.afterWrites = "put", false
+		if _, err := puts.measure(ctx, s); err != nil {
+			return r, err
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, l.duration+time.Minute)
 	defer cancel()
 	workers := make([]*worker, l.inFlight)

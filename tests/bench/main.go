@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -28,10 +29,13 @@ type plan struct {
 	inFlight  []int
 	pairs     int
 	duration  time.Duration
+	rest      time.Duration
 	keys      int
-	regions   int
+	readKeys  int
+	regions   []int
 	valueSize int
 	output    string
+	profiles  string
 	env       []string // of our processes
 }
 
@@ -68,31 +72,33 @@ func readPlan() (p plan, err error) {
 	flag.StringVar(&p.dir, "dir", "", "where both clusters keep their data; a temporary directory if empty")
 	engines := flag.String("engines", "badger,pebble", "engines of the stores")
 	ops := flag.String("ops", "put,get", "kinds of load: put and get, or txn for the figures of transactions")
-	flag.StringVar(&p.only, "only", "", "with -ops txn: only the figures whose name contains this")
+	flag.StringVar(&p.only, "only", "", "only the figures whose name contains this")
 	inFlight := flag.String("inflight", "1,64,256", "requests under way at once")
 	flag.IntVar(&p.pairs, "pairs", 3, "runs of each side for each load")
 	flag.DurationVar(&p.duration, "duration", 3*time.Second, "of each run")
-	flag.IntVar(&p.keys, "keys", 10_000, "distinct keys")
-	flag.IntVar(&p.regions, "regions", 1, "of our cluster, for put and get")
+	flag.DurationVar(&p.rest, "rest", 30*time.Second, "between the last write and the gets after a rest")
+	flag.IntVar(&p.keys, "keys", 100_000, "distinct keys of puts and transactions")
+	flag.IntVar(&p.readKeys, "read-keys", 2_000_000, "distinct keys of raw gets")
+	regions := flag.String("regions", "1,16,256", "of our clusters")
 	flag.IntVar(&p.valueSize, "value-size", 128, "bytes of a value")
 	flag.StringVar(&p.output, "o", "", "file for the result as JSON")
+	flag.StringVar(&p.profiles, "profiles", "", "directory for profiles, which are taken in one more run of each load")
 	flag.Parse()
 
 	p.engines, p.ops = strings.Split(*engines, ","), strings.Split(*ops, ",")
-	for _, s := range strings.Split(*inFlight, ",") {
-		n, err := strconv.Atoi(s)
-		if err != nil || n < 1 {
-			return p, fmt.Errorf("-inflight %q: want numbers from 1", *inFlight)
-		}
-		p.inFlight = append(p.inFlight, n)
+	if p.inFlight, err = numbers("inflight", *inFlight); err != nil {
+		return p, err
+	}
+	if p.regions, err = numbers("regions", *regions); err != nil {
+		return p, err
 	}
 	for _, op := range p.ops {
 		if op != "put" && op != "get" && *ops != "txn" {
 			return p, fmt.Errorf("-ops %q: want put and get, or txn alone", op)
 		}
 	}
-	if p.pairs < 1 || p.keys < txnKeys || p.regions < 1 || p.valueSize < minValueSize || p.valueSize > maxValueSize || flag.NArg() > 0 {
-		return p, fmt.Errorf("want at least one pair and %d keys, %d to %d bytes of value, and no arguments", txnKeys, minValueSize, maxValueSize)
+	if p.pairs < 1 || min(p.keys, p.readKeys) < max(txnKeys, slices.Max(p.regions)) || p.valueSize < minValueSize || p.valueSize > maxValueSize || flag.NArg() > 0 {
+		return p, fmt.Errorf("want at least one pair, %d keys and one for each region, %d to %d bytes of value, and no arguments", txnKeys, minValueSize, maxValueSize)
 	}
 	if p.against != "" {
 		if p.against, err = filepath.Abs(p.against); err != nil {
@@ -103,6 +109,18 @@ func readPlan() (p plan, err error) {
 	return p, err
 }
 
+// numbers parses the value of a flag that takes a list.
+func numbers(flag, list string) (all []int, err error) {
+	for s := range strings.SplitSeq(list, ",") {
+		n, err := strconv.Atoi(s)
+		if err != nil || n < 1 {
+			return nil, fmt.Errorf("-%s %q: want numbers from 1", flag, list)
+		}
+		all = append(all, n)
+	}
+	return all, nil
+}
+
 // run measures everything in the plan and reports it.
 func run(ctx context.Context, p plan) (err error) {
 	dir, remove, err := workDir(p.dir, "bench")
@@ -111,7 +129,8 @@ func run(ctx context.Context, p plan) (err error) {
 	}
 	defer func() { err = errors.Join(err, remove()) }()
 	p.dir = dir
-	r := report{Machine: machine(), GOMAXPROCS: runtime.GOMAXPROCS(0), ValueSize: p.valueSize, Keys: p.keys, Pairs: p.pairs, Seconds: p.duration.Seconds()}
+	p.env = []string{"FLOTILLA_SPLIT_QPS_THRESHOLD=0"} // the regions stay as they are
+	r := report{Machine: machine(), GOMAXPROCS: runtime.GOMAXPROCS(0), ValueSize: p.valueSize, Keys: p.keys, ReadKeys: p.readKeys, Pairs: p.pairs, Seconds: p.duration.Seconds()}
 	measure := measureRaw
 	switch {
 	case p.against != "":
@@ -133,31 +152,13 @@ func run(ctx context.Context, p plan) (err error) {
 	return writeJSON(p.output, r)
 }
 
-// measureRaw starts a raw cluster and etcd, and alternates between them.
-func measureRaw(ctx context.Context, p plan, engine string) (rows []row, err error) {
-	c := clusters{plan: p, engine: engine}
-	defer func() { err = errors.Join(err, c.close()) }()
-	raw, err := c.raw(ctx)
-	if err != nil {
-		return nil, err
+// of returns the plan of the clusters for one kind of load.
+func (p plan) of(op string) plan {
+	p.dir = filepath.Join(p.dir, op)
+	if op == "get" {
+		p.keys = p.readKeys
 	}
-	etcd, err := c.etcd(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, op := range p.ops {
-		for _, n := range p.inFlight {
-			l := p.load(op, n)
-			r, err := compare(ctx, p.pairs, entrant{raw, l}, entrant{etcd, l})
-			if err != nil {
-				return nil, fmt.Errorf("%s, %d in flight: %w", op, n, err)
-			}
-			r.Engine = engine
-			fmt.Fprintln(os.Stderr, r)
-			rows = append(rows, r)
-		}
-	}
-	return rows, nil
+	return p
 }
 
 func (p plan) load(op string, inFlight int) load {
@@ -165,9 +166,9 @@ func (p plan) load(op string, inFlight int) load {
 }
 
 // borders are where the regions of a cluster for raw or txn keys begin, but for the first.
-func (p plan) borders(keys string) (borders [][]byte) {
-	for i := 1; i < p.regions; i++ {
-		k := key(i * (p.keys / p.regions))
+func (p plan) borders(keys string, regions int) (borders [][]byte) {
+	for i := 1; i < regions; i++ {
+		k := key(i * p.keys / regions)
 		if keys == "txn" {
 			k = mvcc.EncodeKey(k)
 		}
@@ -183,7 +184,7 @@ type entrant struct {
 }
 
 // compare lets both sides find their best, then runs them in turn.
-func compare(ctx context.Context, pairs int, ours, theirs entrant) (row, error) {
+func (p plan) compare(ctx context.Context, ours, theirs entrant) (row, error) {
 	both := [2]entrant{ours, theirs}
 	var runs [2][]result
 	for _, e := range both {
@@ -191,13 +192,18 @@ func compare(ctx context.Context, pairs int, ours, theirs entrant) (row, error) 
 			return row{}, fmt.Errorf("%s: tune: %w", e.name(), err)
 		}
 	}
-	for range pairs {
+	for range p.pairs {
 		for i, e := range both {
 			r, err := e.measure(ctx, e.side)
 			if err != nil {
 				return row{}, fmt.Errorf("%s: %w", e.name(), err)
 			}
 			runs[i] = append(runs[i], r)
+		}
+	}
+	if p.profiles != "" {
+		if err := profile(ctx, ours, p.profiles); err != nil {
+			return row{}, fmt.Errorf("%s: profile: %w", ours.name(), err)
 		}
 	}
 	return row{Op: ours.op, InFlight: ours.inFlight, Ours: runs[0], Against: theirs.name(), Connections: theirs.connections(), Theirs: runs[1]}, nil

@@ -21,6 +21,7 @@ type report struct {
 	GOMAXPROCS int     `json:"gomaxprocs"`
 	ValueSize  int     `json:"value_size"`
 	Keys       int     `json:"keys"`
+	ReadKeys   int     `json:"read_keys"`
 	Pairs      int     `json:"pairs"`
 	Seconds    float64 `json:"seconds_per_run"`
 	Rows       []row   `json:"rows"`
@@ -30,6 +31,7 @@ type report struct {
 type row struct {
 	Engine      string   `json:"engine"`
 	Op          string   `json:"op"`
+	Regions     int      `json:"regions"`
 	InFlight    int      `json:"in_flight"`
 	Ours        []result `json:"runs"`
 	Against     string   `json:"against"`
@@ -74,18 +76,22 @@ func cpu(r result) float64       { return float64(r.CPU) }
 func p50(r result) time.Duration { return r.P50 }
 func p99(r result) time.Duration { return r.P99 }
 
+func (r row) title() string {
+	return fmt.Sprintf("%s %s, %d regions, %d in flight", r.Engine, r.Op, r.Regions, r.InFlight)
+}
+
 func (r row) String() string {
-	return fmt.Sprintf("%s %s, %d in flight: %.0f/s against %.0f/s of %s, rate x %v, CPU x %v",
-		r.Engine, r.Op, r.InFlight, median(r.Ours, rate), median(r.Theirs, rate), r.Against, r.ratio(rate), r.ratio(cpu))
+	return fmt.Sprintf("%s: %.0f/s and %.1f µs against %.0f/s and %.1f µs of %s, rate x %v, CPU x %v",
+		r.title(), median(r.Ours, rate), median(r.Ours, cpu)/1000, median(r.Theirs, rate), median(r.Theirs, cpu)/1000, r.Against, r.ratio(rate), r.ratio(cpu))
 }
 
 // print writes the tables.
 func (r report) print(w io.Writer) {
-	fmt.Fprintf(w, "%s, GOMAXPROCS %d, %d-byte values, %d keys, %d pairs of %.0f s; medians, ratios as median [low, high]\n",
-		r.Machine, r.GOMAXPROCS, r.ValueSize, r.Keys, r.Pairs, r.Seconds)
-	t := newTable(w, "engine", "op", "in flight", "ops/s", "p50", "p99", "CPU µs/op", "against", "ops/s", "p50", "p99", "CPU µs/op", "conns", "rate x", "CPU x", "p50 x", "p99 x")
+	fmt.Fprintf(w, "%s, GOMAXPROCS %d, %d-byte values, %d keys (raw gets: %d), %d pairs of %.0f s; medians, ratios as median [low, high]\n",
+		r.Machine, r.GOMAXPROCS, r.ValueSize, r.Keys, r.ReadKeys, r.Pairs, r.Seconds)
+	t := newTable(w, "engine", "op", "regions", "in flight", "ops/s", "p50", "p99", "CPU µs/op", "against", "ops/s", "p50", "p99", "CPU µs/op", "conns", "rate x", "CPU x", "p50 x", "p99 x")
 	for _, row := range r.Rows {
-		t.AppendRow(table.Row{row.Engine, row.Op, row.InFlight,
+		t.AppendRow(table.Row{row.Engine, row.Op, row.Regions, row.InFlight,
 			fmt.Sprintf("%.0f", median(row.Ours, rate)), median(row.Ours, p50), median(row.Ours, p99), fmt.Sprintf("%.2f", median(row.Ours, cpu)/1000),
 			row.Against, fmt.Sprintf("%.0f", median(row.Theirs, rate)), median(row.Theirs, p50), median(row.Theirs, p99), fmt.Sprintf("%.2f", median(row.Theirs, cpu)/1000),
 			row.Connections, row.ratio(rate), row.ratio(cpu),
@@ -109,7 +115,7 @@ func (r report) printCounters(w io.Writer) {
 		for _, name := range names {
 			parts = append(parts, fmt.Sprintf("%s %.3g", name, counters[name]))
 		}
-		fmt.Fprintf(w, "  %s %s, %d in flight: %s\n", row.Engine, row.Op, row.InFlight, strings.Join(parts, ", "))
+		fmt.Fprintf(w, "  %s: %s\n", row.title(), strings.Join(parts, ", "))
 	}
 }
 

@@ -48,11 +48,11 @@ type flotilla struct {
 }
 
 // startFlotilla starts a cluster for raw or for txn keys.
-func startFlotilla(ctx context.Context, p plan, engine, keys string) (f *flotilla, err error) {
+func startFlotilla(ctx context.Context, p plan, engine, keys string, regions int) (f *flotilla, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	cluster, err := process.StartCluster(ctx, process.ClusterOptions{
-		Binary: p.binary, Dir: filepath.Join(p.dir, engine, fmt.Sprint(keys, p.regions)), Stores: 3, Engine: engine, Still: true, Env: p.env,
+		Binary: p.binary, Dir: filepath.Join(p.dir, engine, fmt.Sprint(keys, regions)), Stores: 3, Engine: engine, Still: true, Env: p.env,
 	})
 	if err != nil {
 		return nil, err
@@ -62,7 +62,10 @@ func startFlotilla(ctx context.Context, p plan, engine, keys string) (f *flotill
 			err = errors.Join(err, cluster.Kill())
 		}
 	}()
-	if err := cluster.Split(ctx, p.borders(keys)...); err != nil {
+	if err := cluster.Split(ctx, p.borders(keys, regions)...); err != nil {
+		return nil, err
+	}
+	if err := cluster.SpreadLeaders(ctx, regions); err != nil {
 		return nil, err
 	}
 	d, err := newDirect(ctx, cluster)
@@ -117,6 +120,8 @@ func (f *flotilla) stores() (all []*process.Process) {
 	}
 	return all
 }
+
+func (f *flotilla) roles() []*process.Role { return f.cluster.Stores }
 
 func (f *flotilla) counters(ctx context.Context) (map[string]uint64, error) {
 	return f.cluster.Counters(ctx)

@@ -49,7 +49,7 @@ func (f filling) start(ctx context.Context, name, dir string) (side, error) {
 	if name == "etcd" {
 		return startEtcd(ctx, dir, time.Minute)
 	}
-	return startFlotilla(ctx, plan{binary: f.binary, dir: dir, regions: 1}, name, "raw")
+	return startFlotilla(ctx, plan{binary: f.binary, dir: dir}, name, "raw", 1)
 }
 
 // fill lets the side answer as fast as it can, then at half of that rate.

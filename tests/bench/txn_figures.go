@@ -3,9 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
-	"strings"
 )
 
 // Where the keys begin that are scanned besides those of the plan.
@@ -14,12 +11,6 @@ const (
 	firstCommitted   = 2_000_000
 )
 
-// txnFigure is one row of the figures of transactions.
-type txnFigure struct {
-	name    string
-	measure func(context.Context) (row, error)
-}
-
 // txnSides are what the figures of transactions compare.
 type txnSides struct {
 	plan      plan
@@ -27,34 +18,41 @@ type txnSides struct {
 
 	// One region and three, each with a client that may commit in one round and one that may not.
 	one, oneSlow, three, threeSlow transactions
+
+	many map[int]transactions // by the plan's numbers of regions
 }
 
 // figures returns the reads first, while each key of the plan has one version.
-func (s *txnSides) figures() []txnFigure {
+func (s *txnSides) figures() []figure {
 	const busy = 256
 	p := s.plan
 	against := func(ours side, op string, theirs side, theirOp string, inFlight int) func(context.Context) (row, error) {
 		l := p.load(op, inFlight)
 		l.perKey = theirOp != op
 		return func(ctx context.Context) (row, error) {
-			return compare(ctx, p.pairs, entrant{ours, l}, entrant{theirs, p.load(theirOp, inFlight)})
+			return p.compare(ctx, entrant{ours, l}, entrant{theirs, p.load(theirOp, inFlight)})
 		}
 	}
-	return []txnFigure{
-		{"point read", against(s.one, "get", s.raw, "get", busy)},
-		{"scan, one version", s.scanOneVersion},
-		{"scan, ten versions", func(ctx context.Context) (row, error) { return s.scanAfter(ctx, s.one, firstOverwritten, p.keys, 10) }},
-		{"scan after 100,000 commits", func(ctx context.Context) (row, error) { return s.scanAfter(ctx, s.oneSlow, firstCommitted, 100_000, 1) }},
-		{"latency, one phase", against(s.one, "put", s.raw, "put", 1)},
-		{"latency, async commit in three regions", against(s.three, "txn", s.raw, "put", 1)},
-		{"latency, two phases", against(s.oneSlow, "put", s.raw, "put", 1)},
-		{"one phase, update", against(s.one, "put", s.raw, "put", busy)},
-		{"two phases, a key of 3 in one region", against(s.oneSlow, "txn", s.raw, "put", busy)},
-		{"two phases, a key of 3 in three regions", against(s.threeSlow, "txn", s.raw, "put", busy)},
-		{"async commit, a key of 3 in three regions", against(s.three, "txn", s.raw, "put", busy)},
-		{"one phase, 3 keys", against(s.one, "txn", s.etcd, "txn", busy)},
-		{"one phase, insert", against(s.one, "insert", s.raw, "insert", busy)},
+	figures := []figure{
+		{"point read", 1, against(s.one, "get", s.raw, "get", busy)},
+		{"scan, one version", 1, s.scanOneVersion},
+		{"scan, ten versions", 1, func(ctx context.Context) (row, error) { return s.scanAfter(ctx, s.one, firstOverwritten, p.keys, 10) }},
+		{"scan after 100,000 commits", 1, func(ctx context.Context) (row, error) { return s.scanAfter(ctx, s.oneSlow, firstCommitted, 100_000, 1) }},
+		{"latency, one phase", 1, against(s.one, "put", s.raw, "put", 1)},
+		{"latency, async commit in three regions", txnKeys, against(s.three, "txn", s.raw, "put", 1)},
+		{"latency, two phases", 1, against(s.oneSlow, "put", s.raw, "put", 1)},
+		{"one phase, update", 1, against(s.one, "put", s.raw, "put", busy)},
+		{"two phases, a key of 3 in one region", 1, against(s.oneSlow, "txn", s.raw, "put", busy)},
+		{"two phases, a key of 3 in three regions", txnKeys, against(s.threeSlow, "txn", s.raw, "put", busy)},
+		{"async commit, a key of 3 in three regions", txnKeys, against(s.three, "txn", s.raw, "put", busy)},
+		{"one phase, insert", 1, against(s.one, "insert", s.raw, "insert", busy)},
 	}
+	for _, regions := range p.regions {
+		figures = append(figures,
+			figure{"1 key, against etcd", regions, against(s.many[regions], "put", s.etcd, "put", busy)},
+			figure{"3 keys, against etcd", regions, against(s.many[regions], "txn", s.etcd, "txn", busy)})
+	}
+	return figures
 }
 
 // scans is how many scans are in flight.
@@ -65,7 +63,7 @@ func (s *txnSides) scanOneVersion(ctx context.Context) (r row, err error) {
 	if t.scanAt, err = t.client.Now(ctx); err != nil {
 		return r, err
 	}
-	return compare(ctx, s.plan.pairs, entrant{t, l}, entrant{s.raw, l})
+	return s.plan.compare(ctx, entrant{t, l}, entrant{s.raw, l})
 }
 
 // scanAfter writes some keys several times, one key a commit. It then compares scans of them
@@ -82,11 +80,11 @@ func (s *txnSides) scanAfter(ctx context.Context, t transactions, first, keys, v
 	if t.scanAt, err = t.client.Now(ctx); err != nil {
 		return r, err
 	}
-	return compare(ctx, s.plan.pairs, entrant{t, written}, entrant{t, plain})
+	return s.plan.compare(ctx, entrant{t, written}, entrant{t, plain})
 }
 
 func (s *txnSides) start(ctx context.Context, c *clusters) (err error) {
-	if s.raw, err = c.raw(ctx); err != nil {
+	if s.raw, err = c.raw(ctx, 1); err != nil {
 		return err
 	}
 	if s.etcd, err = c.etcd(ctx); err != nil {
@@ -98,6 +96,14 @@ func (s *txnSides) start(ctx context.Context, c *clusters) (err error) {
 	if s.three, err = c.txn(ctx, txnKeys); err != nil {
 		return err
 	}
+	s.many = map[int]transactions{1: s.one, txnKeys: s.three}
+	for _, regions := range s.plan.regions {
+		if _, started := s.many[regions]; !started {
+			if s.many[regions], err = c.txn(ctx, regions); err != nil {
+				return err
+			}
+		}
+	}
 	if s.oneSlow, err = c.twoPhases(ctx, s.one); err != nil {
 		return err
 	}
@@ -107,24 +113,10 @@ func (s *txnSides) start(ctx context.Context, c *clusters) (err error) {
 
 // measureTransactions measures the figures of transactions on one engine.
 func measureTransactions(ctx context.Context, p plan, engine string) (rows []row, err error) {
-	p.regions = 1
-	p.env = []string{"FLOTILLA_SPLIT_QPS_THRESHOLD=0"} // the regions stay as they are
 	c, s := clusters{plan: p, engine: engine}, txnSides{plan: p}
 	defer func() { err = errors.Join(err, c.close()) }()
 	if err := s.start(ctx, &c); err != nil {
 		return nil, err
 	}
-	for _, f := range s.figures() {
-		if !strings.Contains(f.name, p.only) {
-			continue
-		}
-		r, err := f.measure(ctx)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", f.name, err)
-		}
-		r.Engine, r.Op = engine, f.name
-		fmt.Fprintln(os.Stderr, r)
-		rows = append(rows, r)
-	}
-	return rows, nil
+	return measureFigures(ctx, p, engine, s.figures())
 }

@@ -36,3 +36,27 @@ func stopBalancing(ctx context.Context, scheduler *Process, address string) erro
 		return err
 	})
 }
+
+// SpreadLeaders waits for the given number of regions, and then moves their leaders so that
+// the stores take turns in the order of keys. Every store must hold every region.
+func (c *Cluster) SpreadLeaders(ctx context.Context, regions int) error {
+	api := admin.NewClient("http://"+c.Scheduler.Address, http.DefaultClient.Do)
+	return c.Scheduler.wait(ctx, "done with moving leaders", func() error {
+		var list admin.Regions
+		_, err := api.Do(ctx, http.MethodGet, "/pd/api/v1/regions", nil, &list)
+		if err != nil {
+			return err
+		}
+		if len(list.Regions) < regions {
+			return fmt.Errorf("%d of %d regions have reported", len(list.Regions), regions)
+		}
+		for i, r := range list.Regions {
+			if to := r.Peers[i%len(r.Peers)].StoreID; r.Leader == nil || r.Leader.StoreID != to {
+				// This fails while the transfer of an earlier attempt runs.
+				_, _, refused := api.AddOperator(ctx, admin.OperatorRequest{Name: "transfer-leader", Region: r.ID, ToStore: to})
+				err = errors.Join(fmt.Errorf("store %d does not lead region %d", to, r.ID), refused)
+			}
+		}
+		return err
+	})
+}

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"runtime/pprof"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/flotillakv/flotilla/tests/process"
+)
+
+// A profiler is a side whose stores serve profiles.
+type profiler interface{ roles() []*process.Role }
+
+// profile runs a load once more, and saves the CPU profiles of the stores and of this process
+// in dir. Afterwards it saves the stores' allocations since their start.
+func profile(ctx context.Context, e entrant, dir string) (err error) {
+	p, ok := e.side.(profiler)
+	if !ok {
+		return nil
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	own, err := os.Create(filepath.Join(dir, "load.cpu"))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, own.Close()) }()
+	if err := pprof.StartCPUProfile(own); err != nil {
+		return err
+	}
+	defer pprof.StopCPUProfile()
+	var all errgroup.Group
+	for _, r := range p.roles() {
+		all.Go(func() error {
+			file := filepath.Join(dir, r.Name)
+			if err := download(ctx, r, fmt.Sprint("profile?seconds=", max(1, int(e.duration.Seconds()))), file+".cpu"); err != nil {
+				return err
+			}
+			return download(ctx, r, "allocs", file+".allocs")
+		})
+	}
+	_, err = e.measure(ctx, e.side)
+	return errors.Join(err, all.Wait())
+}
+
+func download(ctx context.Context, from *process.Role, profile, file string) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+from.Status+"/debug/pprof/"+profile, nil)
+	if err != nil {
+		return err
+	}
+	response, err := from.Do(request)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = response.Body.Close() }() // read to the end or given up
+	data, err := io.ReadAll(response.Body)
+	if err != nil {
+		return err
+	}
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("profile of %s: %s: %s", from.Name, response.Status, data)
+	}
+	return os.WriteFile(file, data, 0o644)
+}
