@@ -161,6 +161,19 @@ func (n *Node) onHeartbeatResponse(p *tracker.Progress, m *eraftpb.Message) erro
 	return nil
 }
 
+// awaits implements Awaits.
+func (n *Node) awaits() (disk, followers bool) {
+	if n.role != Leader {
+		return n.role != Follower, false
+	}
+	last := n.log.lastIndex()
+	followers = n.log.committed < last || n.leading.transfer.to != 0
+	for _, p := range n.tracker.Members() {
+		followers = followers || p.ID != n.id && (p.State != tracker.Replicate || p.Next <= last)
+	}
+	return n.log.durable() < last && n.tracker.CommittedWith(n.id, last) > n.log.committed, followers
+}
+
 // owesAppend reports whether replicate would send to the member.
 func (n *Node) owesAppend(p *tracker.Progress) bool {
 	if p.ID == n.id || p.Paused() || n.log.failed != nil {

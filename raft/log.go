@@ -112,6 +112,8 @@ func (l *log) term(index uint64) (uint64, error) {
 			return meta.GetTerm(), nil
 		}
 		return 0, ErrCompacted
+	case index+1 == l.offset && l.durableTerm != 0:
+		return l.durableTerm, nil
 	}
 	t, err := l.storage.Term(index)
 	return t, l.answer(err)
@@ -131,6 +133,9 @@ func (l *log) slice(lo, hi, maxBytes uint64) ([]*eraftpb.Entry, error) {
 	}
 	if l.snapshot != nil {
 		return nil, ErrCompacted
+	}
+	if first := l.offset - uint64(len(l.recent)); first <= lo && hi <= l.offset {
+		return fit(l.recent[lo-first:hi-first], maxBytes), nil
 	}
 	durable, err := l.storage.Entries(lo, min(hi, l.offset), maxBytes)
 	if l.answer(err) != nil {
@@ -236,6 +241,9 @@ func (l *log) nextCommitted(ceiling, maxBytes uint64) []*eraftpb.Entry {
 	}
 	bytes := size(entries)
 	l.handed = entries[len(entries)-1].Index
+	if l.handed+1 >= l.offset {
+		l.recent = nil
+	}
 	l.applying = append(l.applying, page{l.handed, bytes})
 	l.applyingBytes += bytes
 	return entries
@@ -263,6 +271,7 @@ func (l *log) appliedTo(index uint64) {
 
 // trim releases spare capacity.
 func (l *log) trim() {
+	l.recent = nil
 	if len(l.applying) == 0 {
 		l.applying = nil
 	}

@@ -147,6 +147,11 @@ func (n *Node) SetPriority(priority int64) { n.cfg.Priority = priority }
 // HasReady reports whether Ready would return any work.
 func (n *Node) HasReady() bool { return n.hasReady() }
 
+// Awaits reports which news could give a leader work: Persisted, or an append that a follower has
+// accepted. A caller may deliver the others later. A node that does not lead awaits neither, unless
+// it campaigns; but its committed entries appear in a Ready only after Persisted.
+func (n *Node) Awaits() (disk, followers bool) { return n.awaits() }
+
 // Ready returns the work that is new since the last call.
 func (n *Node) Ready() Ready { return n.ready() }
 

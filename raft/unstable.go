@@ -30,6 +30,11 @@ type unstable struct {
 	sent    uint64 // the last index handed out in a Ready, or offset-1
 
 	writes []write
+
+	// What the steady state would otherwise ask the storage for: the term of the entry before
+	// offset, or 0, and the entries that became durable last, which end there, or nil.
+	durableTerm uint64
+	recent      []*eraftpb.Entry
 }
 
 // write is a Ready that was handed out and is not durable yet.
@@ -57,6 +62,9 @@ func (u *unstable) append(entries []*eraftpb.Entry) {
 		return
 	}
 	u.cutWrites(first - 1)
+	if first < u.offset {
+		u.durableTerm, u.recent = 0, nil
+	}
 	if first <= u.offset {
 		// The capacity is cut: the array belongs to the message.
 		u.offset, u.entries = first, entries[:len(entries):len(entries)]
@@ -76,7 +84,7 @@ func (u *unstable) appendOne(e *eraftpb.Entry) { u.entries = append(u.entries, e
 func (u *unstable) restore(s *eraftpb.Snapshot) {
 	u.cutWrites(0)
 	u.snapshot, u.snapshotSent = s, false
-	u.entries = nil
+	u.entries, u.durableTerm, u.recent = nil, 0, nil
 	u.offset = s.GetMetadata().GetIndex() + 1
 	u.sent = u.offset - 1
 }
@@ -135,7 +143,7 @@ func (u *unstable) drop(last uint64) {
 		return
 	}
 	n := last + 1 - u.offset
-	u.offset = last + 1
+	u.offset, u.durableTerm, u.recent = last+1, u.entries[n-1].Term, u.entries[:n:n]
 	switch rest := u.entries[n:]; {
 	case len(rest) == 0:
 		u.entries = nil

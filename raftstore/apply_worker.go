@@ -160,6 +160,7 @@ func (w *applyWorker) do(t apply.Task) error {
 		return w.takeOver(t)
 	case *apply.Destroy:
 		return w.destroy(t)
+	case *apply.Hurry: // ends at the backlog
 	}
 	return nil
 }
@@ -185,7 +186,7 @@ func (w *applyWorker) abort(t apply.Task) {
 	switch t := t.(type) {
 	case *apply.Entries:
 		t.Abort(w.undetermined(t.Region))
-	case *apply.Open, *apply.Capture, *apply.Install, *apply.Finish, *apply.Release, *apply.TakeOver, *apply.Destroy:
+	case *apply.Open, *apply.Capture, *apply.Install, *apply.Finish, *apply.Release, *apply.TakeOver, *apply.Destroy, *apply.Hurry:
 	}
 }
 

@@ -10,7 +10,7 @@
 //	setup       store.go, parts.go, options.go, config.go, bootstrap.go, drain.go, manual.go
 //	requests    write.go, read.go, view.go, floor.go, admin.go, reply.go, limits.go,
 //	            lost_quorum.go
-//	messages    receive.go, router.go, mailbox.go
+//	messages    receive.go, router.go
 //	loops       raft_worker.go, output.go, after_sync.go, apply_worker.go
 //	replicas    lifecycle.go, newcomer.go, claims.go (merges), snapshots.go,
 //	            stale_replicas.go, retired_logs.go, consistency.go
@@ -36,6 +36,11 @@
 //
 // These are under internal:
 //
+//	mailbox      the messages that wait for a peer; routine ones do not schedule it
+//	backlog      delays the committed entries of followers, so that they share batches
+//	idmap        the router's table
+//	lease        how long a leader may read alone
+//	flushed      how far a region's entries have reached the engine's files
 //	splitter     decides where to split a region, and proposes the split
 //	throttle     holds writes back while the engine has too much debt
 //	enginewatch  polls the engine's debt and size
@@ -53,7 +58,8 @@
 //	apply worker      a round: one engine batch for many regions; then the applied indexes
 //	                  are published; then the replies
 //
-// No stage waits for a timer, and no loop waits for room in another loop's queue.
+// No stage waits for a timer, and no loop waits for room in another loop's queue. Work
+// for which no client waits may be put off until the next tick (peer/steady.go).
 // Queues are slices that a loop takes as a whole. Config's limits and Raft's
 // windows bound their length.
 //

@@ -46,37 +46,33 @@ func (p *pending) addRead(maxReads int64) bool {
 }
 
 // entryBytes returns the size of an append's entries. The rest of a message is too small to count.
-func entryBytes(m *eraftpb.Message) (n int64) {
-	if m.GetMsgType() != eraftpb.MessageType_MsgAppend {
-		return 0
+func entryBytes(msg peer.Msg) (n int64) {
+	var entries []*eraftpb.Entry
+	if m, ok := msg.(peer.Compact); ok {
+		entries = m.Message.Entries
+	} else if m, ok := msg.(peer.RaftMessage); ok && m.Message.GetMessage().GetMsgType() == eraftpb.MessageType_MsgAppend {
+		entries = m.Message.Message.Entries
 	}
-	for _, e := range m.Entries {
+	for _, e := range entries {
 		n += int64(len(e.Data) + len(e.Context))
 	}
 	return n
 }
 
-// addMessage reserves room for a Raft message and reports whether there was any.
-func (p *storePending) addMessage(m *eraftpb.Message, maxBytes int64) bool {
-	bytes := entryBytes(m)
-	if bytes > 0 && p.messages.Add(bytes) > maxBytes {
+// addMessage reserves room for the entries of a Raft message and reports whether there was any.
+func (p *storePending) addMessage(bytes, maxBytes int64) bool {
+	if p.messages.Add(bytes) > maxBytes {
 		p.messages.Add(-bytes)
 		return false
 	}
 	return true
 }
 
-func (p *storePending) removeMessage(m *eraftpb.Message) {
-	if bytes := entryBytes(m); bytes > 0 {
-		p.messages.Add(-bytes)
-	}
-}
-
 // removeMessages releases the room of the Raft messages among messages.
-func (p *storePending) removeMessages(messages []peer.Msg) {
+func (p *storePending) removeMessages(messages ...peer.Msg) {
 	for _, msg := range messages {
-		if m, ok := msg.(peer.RaftMessage); ok {
-			p.removeMessage(m.Message.GetMessage())
+		if bytes := entryBytes(msg); bytes > 0 {
+			p.messages.Add(-bytes)
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/snap"
+	"github.com/flotillakv/flotilla/tests/frames"
 	"github.com/flotillakv/flotilla/tests/sim/disk"
 )
 
@@ -200,7 +201,7 @@ func (m *manual) step() (moved bool) {
 		if to.store == nil || m.cut[message.FromPeer.StoreId] || m.cut[to.id] || m.lost != nil && m.lost(message) {
 			continue
 		}
-		_ = to.store.HandleRaftMessage(message) // refused: lost
+		_ = frames.Deliver(to.store, message, true) // refused: lost
 		moved = true
 	}
 	return moved || len(m.wire) > 0

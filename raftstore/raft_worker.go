@@ -9,6 +9,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/raftstore/internal/backlog"
 	"github.com/flotillakv/flotilla/raftstore/internal/diskguard"
 	"github.com/flotillakv/flotilla/raftstore/liveness"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
@@ -55,8 +56,10 @@ type raftWorker struct {
 	woken    []*member // members that join awake at the next tick
 	naps     int       // ticks passed in the current interval of nextNaps
 	out      peer.Output
+	backlog  backlog.Backlog
 	spare    []*member
-	messages []peer.Msg
+	messages []peer.Msg // of the member whose turn it is
+	routine  []peer.Msg // of the member that gets a tick
 }
 
 func newRaftWorker(o raftWorkerOptions) *raftWorker {
@@ -89,23 +92,24 @@ func (w *raftWorker) Step() bool {
 			continue
 		}
 		w.register(m)
-		w.messages = m.mailbox.take(w.messages)
-		w.pending.removeMessages(w.messages)
+		w.messages = m.mailbox.Take(w.messages[:0])
+		w.pending.removeMessages(w.messages...)
 		w.out.Stores = w.liveness.Stores() // must be read after the messages were taken
 		// Only a tick after a heartbeat counts towards the election time-out.
-		ticked = w.passTick() || ticked
-		for _, msg := range w.messages {
-			m.peer.Handle(msg, &w.out)
-		}
+		ticked = w.passTick(m) || ticked
+		w.handle(m, w.messages)
 	}
 	touched := ready
-	if ticked = w.passTick() || ticked; ticked {
+	if ticked = w.passTick(nil) || ticked; ticked {
 		w.mergeWoken()
 		touched = w.awake
 	}
 	for _, m := range touched {
 		if !m.gone.Load() {
 			m.peer.Output(now, &w.out)
+			if m.mailbox.LetWait(m.peer.CanWait()) {
+				w.schedule(m)
+			}
 		}
 	}
 	if ticked {
@@ -117,13 +121,23 @@ func (w *raftWorker) Step() bool {
 			return !m.awake
 		})
 	}
+	w.out.Apply = w.backlog.Pass(w.out.Apply, ticked)
 	w.carryOut(&w.out, now)
 	return true
 }
 
+// handle passes messages to a peer, and clears the slice.
+func (w *raftWorker) handle(m *member, messages []peer.Msg) {
+	for _, msg := range messages {
+		m.peer.Handle(msg, &w.out)
+	}
+	clear(messages)
+}
+
 // passTick delivers a pending tick to every awake peer, and a peer.Nap to a few hibernating
-// ones. It reports whether a tick was pending.
-func (w *raftWorker) passTick() bool {
+// ones. It reports whether a tick was pending. Routine messages that have waited come first,
+// except for the member whose earlier messages are taken and not handled yet.
+func (w *raftWorker) passTick(taken *member) bool {
 	if !w.ticked.Load() {
 		return false
 	}
@@ -133,9 +147,14 @@ func (w *raftWorker) passTick() bool {
 	tick := peer.Msg(peer.Tick{Durable: durable})
 	w.mergeWoken()
 	for _, m := range w.awake {
-		if !m.gone.Load() {
-			m.peer.Handle(tick, &w.out)
+		if m.gone.Load() {
+			continue
 		}
+		if m != taken {
+			w.routine = m.mailbox.TakeWaiting(w.routine[:0])
+			w.handle(m, w.routine)
+		}
+		m.peer.Handle(tick, &w.out)
 	}
 	nap := peer.Msg(peer.Nap{Durable: durable})
 	for _, m := range append(w.logNaps(), w.nextNaps()...) {
@@ -157,7 +176,7 @@ func (w *raftWorker) wake(m *member) {
 
 // release frees the buffers and caches of a hibernating member.
 func (w *raftWorker) release(m *member) {
-	m.mailbox.trim()
+	m.mailbox.Trim()
 	m.peer.Trim()
 	if log, ok := w.log.Region(m.region); ok {
 		log.Forget()
@@ -245,13 +264,11 @@ func (w *raftWorker) Stop() {
 
 // closeMailbox closes a mailbox and answers the requests in it with why.
 func (w *raftWorker) closeMailbox(m *member, why error) {
-	for _, msg := range m.mailbox.close() {
+	for _, msg := range m.mailbox.Close() {
 		peer.Reject(msg, why)
-		if msg, ok := msg.(peer.RaftMessage); ok {
-			w.pending.removeMessage(msg.Message.GetMessage())
-			if msg.Message.GetMessage().GetMsgType() == eraftpb.MessageType_MsgSnapshot {
-				w.arrivals.release(m.region)
-			}
+		w.pending.removeMessages(msg)
+		if msg, ok := msg.(peer.RaftMessage); ok && msg.Message.GetMessage().GetMsgType() == eraftpb.MessageType_MsgSnapshot {
+			w.arrivals.release(m.region)
 		}
 	}
 }

@@ -3,7 +3,10 @@ package raftstore
 import (
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
+	"github.com/flotillakv/flotilla/internal/raftframe"
 	"github.com/flotillakv/flotilla/raftstore/admission"
+	"github.com/flotillakv/flotilla/raftstore/internal/diskguard"
+	"github.com/flotillakv/flotilla/raftstore/internal/mailbox"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -15,6 +18,16 @@ func (s *Store) HandleRaftMessage(m *raft_serverpb.RaftMessage) error {
 		return s.stopping()
 	}
 	return s.receive(s.router.find(m.GetRegionId()), m)
+}
+
+// HandleCompact is HandleRaftMessage for the transport's compact messages. Unless anything is
+// unusual, the message reaches the peer as it is.
+func (s *Store) HandleCompact(m *raftframe.Message) error {
+	to := s.router.find(m.Region)
+	if to == nil || !admission.Delivers(to.published.View(), m) || s.state.Load() == stopped || s.disk.Level() >= diskguard.Critical {
+		return s.HandleRaftMessage(m.Expand())
+	}
+	return s.enqueue(to, peer.Compact{Message: m}, m.Commit)
 }
 
 // receive carries out the verdict on a message. to is nil if the region has no peer here.
@@ -55,20 +68,26 @@ func (s *Store) deliver(to *member, m *raft_serverpb.RaftMessage) error {
 	if s.disk.Drops(m.Message, &to.declined) {
 		return s.metrics.drop("disk_full", &region.DiskFull{Store: s.options.StoreID})
 	}
-	if committed := peer.LeaderCommitted(m); committed > 0 {
+	return s.enqueue(to, peer.RaftMessage{Message: m}, peer.LeaderCommitted(m))
+}
+
+// enqueue is the rest of deliver. committed is the leader's commit index in the message, or 0.
+func (s *Store) enqueue(to *member, msg peer.Msg, committed uint64) error {
+	if committed > 0 {
 		to.leaderCommitted.Store(committed)
 	}
-	if !s.pending.addMessage(m.Message, s.config.StorePendingMessageBytes-s.logWriter.Waiting()-s.waitsForApply()) {
-		return s.metrics.drop("memory", &region.Busy{Region: m.RegionId, Reason: "too many bytes of raft messages wait"})
+	bytes := entryBytes(msg)
+	if bytes > 0 && !s.pending.addMessage(bytes, s.config.StorePendingMessageBytes-s.logWriter.Waiting()-s.waitsForApply()) {
+		return s.metrics.drop("memory", &region.Busy{Region: to.region, Reason: "too many bytes of raft messages wait"})
 	}
-	switch to.deliver(peer.RaftMessage{Message: m}, true) {
-	case dropped:
-		s.pending.removeMessage(m.Message)
-		return s.metrics.drop("full", &region.Busy{Region: m.RegionId, Reason: "too many raft messages wait"})
-	case refused:
-		s.pending.removeMessage(m.Message)
+	switch to.deliver(msg, true) {
+	case mailbox.Dropped:
+		s.pending.messages.Add(-bytes)
+		return s.metrics.drop("full", &region.Busy{Region: to.region, Reason: "too many raft messages wait"})
+	case mailbox.Refused:
+		s.pending.messages.Add(-bytes)
 		return s.stopping()
-	case delivered, deliveredFirst:
+	case mailbox.Delivered, mailbox.Due:
 	}
 	return nil
 }

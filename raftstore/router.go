@@ -3,11 +3,12 @@ package raftstore
 import (
 	"iter"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
+	"github.com/flotillakv/flotilla/raftstore/internal/idmap"
+	"github.com/flotillakv/flotilla/raftstore/internal/mailbox"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -18,7 +19,7 @@ type member struct {
 	region    uint64
 	published *peer.Published
 	worker    *raftWorker
-	mailbox   mailbox
+	mailbox   mailbox.Box
 	pending   pending
 	load      atomic.Pointer[load] // nil until the first read or write
 	checked   atomic.Int64         // when the last check of its replicas ended, since the store's origin
@@ -41,25 +42,21 @@ type member struct {
 
 // send puts a message into the peer's mailbox, and reports whether the mailbox was open.
 func (m *member) send(msg peer.Msg) bool {
-	return m.deliver(msg, false) != refused
+	return m.deliver(msg, false) != mailbox.Refused
 }
 
-func (m *member) deliver(msg peer.Msg, fromNetwork bool) delivery {
-	d := m.mailbox.put(msg, fromNetwork, m.worker.mailboxMessages)
-	if d == deliveredFirst {
+func (m *member) deliver(msg peer.Msg, fromNetwork bool) mailbox.Delivery {
+	d := m.mailbox.Put(msg, fromNetwork, m.worker.mailboxMessages)
+	if d == mailbox.Due {
 		m.worker.schedule(m)
 	}
 	return d
 }
 
 // router finds the member of a region.
-type router struct{ members sync.Map } // region id to *member
+type router struct{ members idmap.Map[member] }
 
-func (r *router) find(region uint64) *member {
-	m, _ := r.members.Load(region)
-	found, _ := m.(*member)
-	return found
-}
+func (r *router) find(region uint64) *member { return r.members.Load(region) }
 
 func (r *router) add(m *member) { r.members.Store(m.region, m) }
 
@@ -76,7 +73,7 @@ func (r *router) send(region uint64, m peer.Msg) {
 // all yields the members in no particular order.
 func (r *router) all() iter.Seq[*member] {
 	return func(yield func(*member) bool) {
-		r.members.Range(func(_, m any) bool { return yield(m.(*member)) })
+		r.members.All()(func(_ uint64, m *member) bool { return yield(m) })
 	}
 }
 

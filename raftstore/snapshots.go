@@ -14,6 +14,7 @@ import (
 
 	"github.com/flotillakv/flotilla/raftstore/admission"
 	"github.com/flotillakv/flotilla/raftstore/apply"
+	"github.com/flotillakv/flotilla/raftstore/internal/mailbox"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/snap"
@@ -263,7 +264,7 @@ func (a *arrivals) admitAndReserve(m *raft_serverpb.RaftMessage, decoded apply.S
 
 func (a *arrivals) deliver(m *raft_serverpb.RaftMessage) error {
 	to := a.router.find(m.RegionId)
-	if to == nil || to.deliver(peer.RaftMessage{Message: m}, false) == refused {
+	if to == nil || to.deliver(peer.RaftMessage{Message: m}, false) == mailbox.Refused {
 		return a.stopping()
 	}
 	return nil

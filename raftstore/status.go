@@ -93,6 +93,7 @@ type Counters struct {
 	LogEntries     uint64 `json:"log_entries"`      // entries appended to logs
 	LogWrites      uint64 `json:"log_writes"`       // one sync each
 	Messages       uint64 `json:"messages"`         // sent to other stores
+	Turns          uint64 `json:"turns"`            // of peers, in the rounds of raft workers
 	Rejected       uint64 `json:"rejected_messages"`
 	Refused        uint64 `json:"refused"` // on admission in the peer
 	AppliedEntries uint64 `json:"applied_entries"`
@@ -115,7 +116,7 @@ type counters struct {
 	proposals, proposed, logEntries, logWrites, messages, rejected, refused  atomic.Uint64
 	applied, commands, ops, engineWrites, engineBytes, refusedAtApply        atomic.Uint64
 	leaseReads, quorumReads, replicaReads, readRounds, compactions, installs atomic.Uint64
-	checks, peerReads                                                        atomic.Uint64
+	checks, peerReads, turns                                                 atomic.Uint64
 }
 
 func (c *counters) addPeers(p *peer.Counters) {
@@ -128,6 +129,7 @@ func (c *counters) addPeers(p *peer.Counters) {
 	add(&c.proposed, p.Proposed)
 	add(&c.logEntries, p.Entries)
 	add(&c.messages, p.Messages)
+	add(&c.turns, p.Turns)
 	add(&c.rejected, p.Rejected)
 	add(&c.refused, p.Refused)
 	add(&c.readRounds, p.ReadRounds)
@@ -139,7 +141,7 @@ func (c *counters) read() Counters {
 	return Counters{
 		Proposals: c.proposals.Load(), ProposedEntry: c.proposed.Load(),
 		LogEntries: c.logEntries.Load(), LogWrites: c.logWrites.Load(),
-		Messages: c.messages.Load(), Rejected: c.rejected.Load(), Refused: c.refused.Load(),
+		Messages: c.messages.Load(), Turns: c.turns.Load(), Rejected: c.rejected.Load(), Refused: c.refused.Load(),
 		AppliedEntries: c.applied.Load(), Commands: c.commands.Load(), Ops: c.ops.Load(),
 		EngineWrites: c.engineWrites.Load(), EngineBytes: c.engineBytes.Load(), RefusedAtApply: c.refusedAtApply.Load(),
 		LeaseReads: c.leaseReads.Load(), QuorumReads: c.quorumReads.Load(), ReplicaReads: c.replicaReads.Load(),

@@ -142,6 +142,16 @@ func (t *Tracker) Committed() uint64 {
 	return t.deciders().Reached(func(id uint64) uint64 { return t.Get(id).Match })
 }
 
+// CommittedWith returns what Committed would, if one member had the log up to match.
+func (t *Tracker) CommittedWith(member, match uint64) uint64 {
+	return t.deciders().Reached(func(id uint64) uint64 {
+		if id == member {
+			return match
+		}
+		return t.Get(id).Match
+	})
+}
+
 // Confirmed returns the newest heartbeat round that a quorum has answered.
 func (t *Tracker) Confirmed() uint64 {
 	return t.deciders().Reached(func(id uint64) uint64 { return t.Get(id).Round })

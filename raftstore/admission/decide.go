@@ -6,6 +6,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
+	"github.com/flotillakv/flotilla/internal/raftframe"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -35,6 +36,13 @@ func Decide(store uint64, view *peer.View, m *raft_serverpb.RaftMessage) Verdict
 	}
 	what := fmt.Sprintf("peer %d on store %d is not a member", m.FromPeer.Id, m.FromPeer.StoreId)
 	return Verdict{Notice: strangerNotice(view, m), Reason: "stranger", Err: &BadMessage{m.RegionId, what}}
+}
+
+// Delivers reports whether Decide would do nothing but deliver the general form of m. It is the
+// short way for the usual message; if it returns false, ask Decide.
+func Delivers(view *peer.View, m *raftframe.Message) bool {
+	return m.To == view.Self.Id && m.ToStore == view.Self.StoreId && m.FromStore != 0 &&
+		region.PeerByID(view.Region, m.From).GetStoreId() == m.FromStore
 }
 
 // forOtherPeer drops a message for an earlier or a later peer of the region on this store.

@@ -1,6 +1,7 @@
 package admission_test
 
 import (
+	"math/rand/v2"
 	"testing"
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
@@ -8,6 +9,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/raftframe"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/admission"
 	"github.com/flotillakv/flotilla/raftstore/peer"
@@ -70,4 +72,19 @@ func TestDecide(t *testing.T) {
 			require.Equal(t, c.dropped, v.Err != nil, "error: %v", v.Err)
 		})
 	}
+}
+
+func TestDeliversAgreesWithDecide(t *testing.T) {
+	r, delivered := rand.New(rand.NewPCG(1, 1)), 0
+	self := &metapb.Peer{Id: 1, StoreId: 1}
+	for range 5000 {
+		members := []*metapb.Peer{{Id: 2, StoreId: 2}, self}[:r.IntN(3)]
+		view := &peer.View{Self: self, Region: &metapb.Region{Id: 7, RegionEpoch: &metapb.RegionEpoch{ConfVer: 1}, Peers: members}}
+		m := &raftframe.Message{Region: 7, ConfVer: r.Uint64N(3), From: r.Uint64N(4), FromStore: r.Uint64N(4), To: r.Uint64N(3), ToStore: r.Uint64N(3)}
+		if admission.Delivers(view, m) {
+			delivered++
+			require.Equal(t, admission.Verdict{Action: admission.Deliver}, admission.Decide(1, view, m.Expand()), "%+v", m)
+		}
+	}
+	require.NotZero(t, delivered)
 }

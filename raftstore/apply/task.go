@@ -51,10 +51,21 @@ type Entries struct {
 	Region  uint64
 	Entries []*eraftpb.Entry
 	Waiters []Waiter
+
+	// CanWait lets the store delay the entries until its next tick, or until the region's next
+	// task that cannot wait.
+	CanWait bool
 }
+
+// Hurry ends the delay of a region's entries. It has no other effect.
+type Hurry struct{ Region uint64 }
 
 func (*Open) applyTask()    {}
 func (*Entries) applyTask() {}
+func (*Hurry) applyTask()   {}
+
+// RegionID implements Task.
+func (t *Hurry) RegionID() uint64 { return t.Region }
 
 // RegionID implements Task.
 func (t *Open) RegionID() uint64 { return t.Applier.region.Id }

@@ -344,7 +344,7 @@ func (p *Peer) markDamaged(why string, preferred []*metapb.Peer, out *Output) {
 	out.Group.SetState(p.region.Id, DamageMark, []byte(p.damaged))
 	out.Quarantined = append(out.Quarantined, Rejection{Region: p.region.Id, Err: err})
 	p.checked(HoldsAnother, "", out)
-	p.lease.open = false
+	p.lease.Open = false
 	p.replaceView()
 	p.endSending(out)
 	notLeader := &region.NotLeader{Region: p.region.Id}

@@ -25,6 +25,8 @@ func (p *Peer) Handle(m Msg, out *Output) {
 		p.onRead(m, out)
 	case RaftMessage:
 		p.onRaftMessage(m, out)
+	case Compact:
+		p.onCompact(m, out)
 	case Tick:
 		p.onTick(m, out)
 	case Persisted:
@@ -211,7 +213,7 @@ func (p *Peer) onApplied(r *apply.Result, out *Output) {
 		p.setMergeBarrier()
 	}
 	p.appliedIndex, p.appliedTerm = r.Index, r.Term
-	p.gc.onApplied(r.Index, r.Sequence)
+	p.gc.flushed.OnApplied(r.Index, r.Sequence)
 	p.estimate.add(r.Written)
 	for _, c := range r.Changes {
 		switch c := c.(type) {

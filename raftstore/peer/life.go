@@ -51,6 +51,8 @@ func (p *Peer) handles(m Msg) bool {
 	type row [len(transitions)]bool // active, quarantined, merged, removed, destroying
 	var in row
 	switch m := m.(type) {
+	case Compact:
+		return true // onCompact asks again
 	case Tick, Persisted, *Applied, *InstallFailed:
 		in = row{yes, yes, no, yes, yes}
 	case Tombstone, *Discard, *Claim, *SourceLost:
@@ -115,7 +117,7 @@ func Reject(m Msg, err error) bool {
 		m.Reply.Answer(err)
 	case *Discard:
 		m.Reply.Answer(err)
-	case Tick, Persisted, *Applied, RaftMessage, Campaign, Unreachable, Tombstone, Stranger, Nap, StoreChanged,
+	case Tick, Persisted, *Applied, RaftMessage, Compact, Campaign, Unreachable, Tombstone, Stranger, Nap, StoreChanged,
 		*SnapshotBuilt, *SnapshotSent, *InstallFailed,
 		*MergeOffer, MergeAnswer, *CommitMerge, *Claim, *SourceLost, WantRollback,
 		Report, *CommandRejected, Measured, CheckConsistency, *Hashed, *HashReport:

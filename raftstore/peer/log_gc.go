@@ -2,6 +2,8 @@ package peer
 
 import (
 	"github.com/pingcap/kvproto/pkg/raft_cmdpb"
+
+	"github.com/flotillakv/flotilla/raftstore/internal/flushed"
 )
 
 // logGC decides how far the log is compacted. The leader proposes, in a CompactLog entry,
@@ -9,39 +11,13 @@ import (
 // its engine's durable applied index, whichever is lower.
 type logGC struct {
 	ticks    int
-	replicas uint64   // the index of the last applied CompactLog
-	durable  uint64   // the engine brings back at least this applied index
-	samples  []sample // applied indexes whose batches may not be durable yet, oldest first
-}
-
-// sample says that a batch with that sequence number holds that applied index.
-type sample struct{ sequence, index uint64 }
-
-// maxSamples bounds the memory of a region whose engine does not flush. Fewer
-// samples only mean that a cut comes a little later.
-const maxSamples = 32
-
-func (g *logGC) onApplied(index, sequence uint64) {
-	if len(g.samples) == maxSamples {
-		kept := g.samples[:0]
-		for i := 0; i < maxSamples; i += 2 {
-			kept = append(kept, g.samples[i])
-		}
-		g.samples = kept
-	}
-	g.samples = append(g.samples, sample{sequence, index})
+	replicas uint64 // the index of the last applied CompactLog
+	flushed  flushed.Index
 }
 
 func (g *logGC) onTick(durableSequence uint64) {
 	g.ticks++
-	n := 0
-	for n < len(g.samples) && g.samples[n].sequence <= durableSequence {
-		g.durable = g.samples[n].index
-		n++
-	}
-	if n > 0 {
-		g.samples = append(g.samples[:0], g.samples[n:]...)
-	}
+	g.flushed.OnDurable(durableSequence)
 }
 
 func (g *logGC) onCompacted(index uint64) { g.replicas = max(g.replicas, index) }
@@ -69,7 +45,7 @@ func (p *Peer) collectLog(out *Output) {
 	if p.leads() && !p.merge.closed() {
 		p.proposeCompaction(out)
 	}
-	cut := min(p.gc.replicas, p.gc.durable, p.appliedIndex)
+	cut := min(p.gc.replicas, p.gc.flushed.Durable(), p.appliedIndex)
 	if after, kept := p.merge.keeps(); kept {
 		cut = min(cut, after)
 	}

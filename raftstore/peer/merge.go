@@ -195,7 +195,7 @@ func (p *Peer) proposePrepareMerge(m *ProposeAdmin) error {
 		return err
 	}
 	p.merge.proposed, p.merge.from = index, from
-	p.lease.hold(index)
+	p.lease.Hold(index)
 	p.replaceView()
 	p.proposals.refuseWaiting(&region.Merging{Region: p.region.Id})
 	return nil

@@ -4,6 +4,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/raft_cmdpb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
+	"github.com/flotillakv/flotilla/internal/raftframe"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -46,6 +47,9 @@ type ReadReply interface{ AnswerRead(*View, error) }
 // RaftMessage came from another store and has been checked to be for this peer.
 type RaftMessage struct{ Message *raft_serverpb.RaftMessage }
 
+// Compact is a RaftMessage in its compact form. It has the same effect.
+type Compact struct{ Message *raftframe.Message }
+
 // Tick is one tick of the store's clock. Durable is the engine's durable
 // sequence number at that time.
 type Tick struct{ Durable uint64 }
@@ -85,6 +89,7 @@ func (*Propose) peerMsg()      {}
 func (*ProposeAdmin) peerMsg() {}
 func (*Read) peerMsg()         {}
 func (RaftMessage) peerMsg()   {}
+func (Compact) peerMsg()       {}
 func (Tick) peerMsg()          {}
 func (Persisted) peerMsg()     {}
 func (*Applied) peerMsg()      {}

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
@@ -30,6 +31,9 @@ type Output struct {
 
 	Counters Counters
 	Err      error // the peer cannot go on, and with it this store
+
+	envelope raft_serverpb.RaftMessage // memory for onCompact
+	message  eraftpb.Message
 }
 
 // Mark names a Ready of a region.
@@ -58,6 +62,7 @@ type Counters struct {
 	Entries     uint64 // appended to the log
 	Committed   uint64 // handed to apply
 	Messages    uint64 // sent
+	Turns       uint64 // calls of Output
 	Rejected    uint64 // Raft messages that were invalid or dropped
 	Refused     uint64 // proposals and reads rejected on admission
 	Compactions uint64 // log compactions proposed
@@ -73,6 +78,7 @@ func (c *Counters) Add(o Counters) {
 	c.Entries += o.Entries
 	c.Committed += o.Committed
 	c.Messages += o.Messages
+	c.Turns += o.Turns
 	c.Rejected += o.Rejected
 	c.Refused += o.Refused
 	c.Compactions += o.Compactions
@@ -89,7 +95,7 @@ func (o *Output) Reset() {
 	clear(o.Lifecycle)
 	o.Messages, o.Apply, o.Tasks, o.Roles = o.Messages[:0], o.Apply[:0], o.Tasks[:0], o.Roles[:0]
 	o.Lifecycle, o.Rejections, o.Quarantined, o.Checked = o.Lifecycle[:0], o.Rejections[:0], nil, nil
-	o.Counters, o.Err = Counters{}, nil
+	o.Counters, o.Err, o.message = Counters{}, nil, eraftpb.Message{}
 }
 
 // Task is background work that a peer wants done.

@@ -9,6 +9,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/raft"
+	"github.com/flotillakv/flotilla/raftstore/internal/lease"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -63,12 +64,14 @@ type Peer struct {
 	appliedIndex, appliedTerm uint64
 	handedIndex               uint64 // the last index given to apply
 	shapedIndex               uint64 // the last applied index that changed more than data
+	eventfulIndex             uint64 // no later entry of the log is more than writes
+	delayed                   bool   // the last entries given to apply can wait
 
 	lastIndex uint64 // of the log, including writes in progress
 
 	proposals proposals
 	reads     reads
-	lease     lease
+	lease     lease.Lease
 	gc        logGC
 	snapshots snapshots
 	estimate  estimate
@@ -87,7 +90,7 @@ func New(o Options) (*Peer, error) {
 	p := &Peer{
 		config: o.Config, self: o.Self, region: o.Region, log: o.Log,
 		appliedIndex: o.Applied, appliedTerm: o.Term, handedIndex: o.Applied,
-		lastIndex: o.Log.LastIndex(),
+		lastIndex: o.Log.LastIndex(), eventfulIndex: o.Log.LastIndex(),
 		snapshots: snapshots{offered: o.Snapshots, version: region.EpochOf(o.Region).Version},
 	}
 	node, err := o.NewRaft.create(raft.Config{
@@ -113,9 +116,9 @@ func New(o Options) (*Peer, error) {
 	p.raft = withFallbacks(node)
 	p.can = abilitiesOf(node)
 	p.proposals = proposals{region: o.Region.Id}
-	p.lease = lease{length: o.Config.Lease}
+	p.lease = lease.New(o.Config.Lease)
 	p.published = &Published{}
-	p.gc.onApplied(o.Applied, o.Sequence)
+	p.gc.flushed.OnApplied(o.Applied, o.Sequence)
 	p.fault = fault{reason: o.Broken, halted: o.Halted, kept: o.Kept, oldCopy: o.OldCopy}
 	p.damaged = o.Damaged
 	if o.Broken != "" {
@@ -170,7 +173,7 @@ func (p *Peer) replaceView() {
 
 // publish updates the published indexes and the lease.
 func (p *Peer) publish() {
-	p.view.lease.Store(p.lease.published())
+	p.view.lease.Store(p.lease.Published())
 	p.published.committed.Store(p.raft.Committed())
 	p.published.ShowApplied(p.appliedIndex)
 	p.published.durable.Store(p.log.LastIndex())
@@ -181,7 +184,7 @@ func (p *Peer) publish() {
 // Stop ends the lease and answers every waiting request. Proposals that are already in
 // the log get region.Undetermined; all other requests get the given error.
 func (p *Peer) Stop(refused error, why string) {
-	p.lease.withdraw()
+	p.lease.Withdraw()
 	p.view.lease.Store(0)
 	p.proposals.refuseWaiting(refused)
 	p.proposals.abandon(why)

@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"slices"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
@@ -60,12 +59,8 @@ func (p *Peer) Trim() {
 	if len(p.proposals.placed) == 0 {
 		p.proposals.placed = nil
 	}
-	if len(p.lease.sent) == 0 {
-		p.lease.sent = nil
-	}
-	if cap(p.gc.samples) > len(p.gc.samples) {
-		p.gc.samples = slices.Clone(p.gc.samples)
-	}
+	p.lease.Trim()
+	p.gc.flushed.Trim()
 }
 
 // needsTicks reports whether something other than Raft waits for the clock.
@@ -119,7 +114,7 @@ func (p *Peer) maybeSleep(out *Output) {
 func (p *Peer) busy() bool {
 	return p.lastIndex != p.sleep.last || p.appliedIndex != p.sleep.applied || p.appliedIndex != p.lastIndex ||
 		len(p.proposals.waiting)+len(p.proposals.placed) > 0 || p.proposals.rollCall != nil || p.reads.any() ||
-		p.transferring() || p.checks() || p.lease.held != 0 || p.needsTicks() || p.estimate.asked != noScan || p.estimate.needs(p.config) != noScan
+		p.transferring() || p.checks() || p.lease.Held() || p.needsTicks() || p.estimate.asked != noScan || p.estimate.needs(p.config) != noScan
 }
 
 // trusts returns the Trust of each member's store, and the members on silent stores.
@@ -176,8 +171,8 @@ func (p *Peer) renewLease(now time.Duration, stores *Stores) bool {
 	if from == 0 {
 		return false
 	}
-	p.lease.until = max(p.lease.until, time.Duration(from)+p.lease.length)
-	return int64(now) < p.lease.published()
+	p.lease.Renew(time.Duration(from))
+	return int64(now) < p.lease.Published()
 }
 
 // answerSleeping answers the reads that came while the group sleeps: with a renewed

@@ -18,6 +18,7 @@ import (
 // Output passes waiting proposals and reads to Raft, and adds all of Raft's pending work
 // to out. now must not be later than the moment the messages are sent.
 func (p *Peer) Output(now time.Duration, out *Output) {
+	out.Counters.Turns++
 	if p.mayAcceptOldCopy() && p.raft.Role() == raft.Leader {
 		p.acceptOldCopy(out)
 	}
@@ -27,6 +28,7 @@ func (p *Peer) Output(now time.Duration, out *Output) {
 	case quarantined:
 		p.outputQuarantined(out)
 	}
+	p.hurry(out)
 	p.publish()
 }
 
@@ -43,8 +45,8 @@ func (p *Peer) outputActive(now time.Duration, out *Output) {
 		}
 		p.takeReady(now, p.raft.Ready(), out)
 	}
-	p.lease.open = p.leads() && p.appliedTerm == p.role.Term && p.damaged == "" && p.raft.GrantsLeases()
-	p.lease.onApplied(p.appliedIndex)
+	p.lease.Open = p.leads() && p.appliedTerm == p.role.Term && p.damaged == "" && p.raft.GrantsLeases()
+	p.lease.OnApplied(p.appliedIndex)
 	if p.reports.now && p.leads() {
 		p.heartbeat(out)
 	}
@@ -154,8 +156,8 @@ func (p *Peer) takeReady(now time.Duration, rd raft.Ready, out *Output) {
 	if rd.Role != nil {
 		p.onRole(rd.Role, out)
 	}
-	p.lease.onSent(rd.SentRound, now)
-	p.lease.onConfirmed(rd.ConfirmedRound)
+	p.lease.OnSent(rd.SentRound, now)
+	p.lease.OnConfirmed(rd.ConfirmedRound)
 
 	p.write(&rd, out)
 	out.Messages = p.envelop(out.Messages, rd.Messages, out)
@@ -193,6 +195,7 @@ func (p *Peer) write(rd *raft.Ready, out *Output) {
 		out.Group.Append(p.region.Id, rd.Entries)
 		out.Counters.Entries += uint64(n)
 		p.lastIndex = rd.Entries[n-1].Index
+		p.noteEventful(rd.Entries)
 	}
 	out.Persisted = append(out.Persisted, Mark{Region: p.region.Id, Number: rd.Number})
 }
@@ -218,6 +221,7 @@ func (p *Peer) handToApply(entries []*eraftpb.Entry, out *Output) {
 		}
 	}
 	p.handedIndex = entries[len(entries)-1].Index
+	p.delay(task)
 	out.Apply = append(out.Apply, task)
 	out.Counters.Committed += uint64(len(entries))
 }
@@ -231,7 +235,7 @@ func (p *Peer) onRole(r *raft.RoleState, out *Output) {
 		p.snapshots.forcedUntil = p.appliedIndex
 	}
 	p.successor = p.successorAfter(before)
-	p.lease.withdraw()
+	p.lease.Withdraw()
 	if !p.leads() {
 		p.merge.stopLeading()
 	}
@@ -264,7 +268,7 @@ func (p *Peer) onRole(r *raft.RoleState, out *Output) {
 func (p *Peer) leaveGroup(out *Output) {
 	led := p.leads()
 	p.role = raft.RoleState{Role: raft.Follower, Term: p.raft.Term()}
-	p.lease.withdraw()
+	p.lease.Withdraw()
 	p.replaceView()
 	if led {
 		out.Roles = append(out.Roles, RoleChange{Region: p.region.Id, Peer: p.self.Id, Role: raft.Follower, Before: raft.Leader, Term: p.role.Term})

@@ -207,7 +207,7 @@ func (p *Peer) showSnapshot(out *Output) {
 	if a == nil || a.shown || p.snapshots.install != nil || p.appliedIndex < p.raft.Committed() {
 		return
 	}
-	if p.gc.durable < p.shapedIndex {
+	if p.gc.flushed.Durable() < p.shapedIndex {
 		out.Tasks = append(out.Tasks, &WantDurable{})
 		return
 	}

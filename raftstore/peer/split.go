@@ -41,7 +41,7 @@ func (p *Peer) proposeSplit(m *ProposeAdmin) error {
 	if err != nil {
 		return err
 	}
-	p.lease.hold(index)
+	p.lease.Hold(index)
 	return nil
 }
 

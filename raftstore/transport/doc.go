@@ -4,7 +4,9 @@
 // goroutine and a stream. Send puts a message into a queue and Flush lets the links
 // send; there is no timer, a frame holds the messages queued since the last one.
 // Receiver is the other end: it checks the sender when a stream opens and passes
-// messages to the Handler.
+// messages to the Handler. If the Handler can take them, the Receiver offers compact
+// messages in the stream's header, and the link then sends appends and their
+// acknowledgements in that form (internal/raftframe).
 //
 //	Send ──► queue (bytes bounded) ──► link ── BatchRaft ──► Receiver ──► Handler
 //

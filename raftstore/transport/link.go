@@ -5,6 +5,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
@@ -14,6 +15,7 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/flotillakv/flotilla/internal/raftframe"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/codec"
 )
@@ -98,11 +100,15 @@ func (l *link) connection(ctx context.Context) error {
 	l.transport.metrics.connects.Inc()
 
 	ended := make(chan error, 1)
-	go func() { ended <- stream.RecvMsg(new(raft_serverpb.Done)) }()
+	out := &outgoing{stream: stream}
+	go func() {
+		out.compact.Store(offersCompact(stream))
+		ended <- stream.RecvMsg(new(raft_serverpb.Done))
+	}()
 	for {
 		select {
 		case <-l.wake:
-			if err := l.send(stream); err != nil {
+			if err := l.send(out); err != nil {
 				if errors.Is(err, io.EOF) { // the reason is with the receiving side
 					return <-ended
 				}
@@ -167,38 +173,51 @@ func (t *Transport) dialOptions() []grpc.DialOption {
 	}
 }
 
+// outgoing is an open stream.
+type outgoing struct {
+	stream  tikvpb.Tikv_BatchRaftClient
+	compact atomic.Bool // the receiver has offered to take compact messages
+	frames  raftframe.Writer
+}
+
 // send empties the queue in frames.
-func (l *link) send(stream tikvpb.Tikv_BatchRaftClient) error {
+func (l *link) send(out *outgoing) error {
 	for {
 		q := l.take()
 		if len(q) == 0 {
 			l.giveBack(q)
 			return nil
 		}
-		if err := l.sendAll(stream, q); err != nil {
+		if err := l.sendAll(out, q); err != nil {
 			return err
 		}
 		l.giveBack(q)
 	}
 }
 
-func (l *link) sendAll(stream tikvpb.Tikv_BatchRaftClient, q []queued) error {
-	o, m := &l.transport.o, l.transport.metrics
-	var frame tikvpb.BatchRaftMessage
+func (l *link) sendAll(out *outgoing, q []queued) error {
+	o, m, compact := &l.transport.o, l.transport.metrics, out.compact.Load()
 	for len(q) > 0 {
-		frame.Msgs = frame.Msgs[:0]
-		bytes := 0
-		for len(q) > 0 && len(frame.Msgs) < o.FrameMessages && (bytes == 0 || bytes+q[0].bytes <= o.FrameBytes) {
-			frame.Msgs = append(frame.Msgs, q[0].message)
-			bytes += q[0].bytes
-			q = q[1:]
+		n, bytes := 0, 0
+		for ; n < len(q) && n < o.FrameMessages && (bytes == 0 || bytes+q[n].bytes <= o.FrameBytes); n++ {
+			if compact && q[n].compact {
+				out.frames.AddCompact(q[n].message)
+			} else {
+				out.frames.Add(q[n].message)
+			}
+			bytes += q[n].bytes
 		}
-		if err := stream.Send(&frame); err != nil {
-			l.dropped(len(frame.Msgs) + len(q))
+		frame := out.frames.Frame()
+		bytes = frame.Size()
+		err := out.stream.Send(frame)
+		out.frames.Reset()
+		if err != nil {
+			l.dropped(len(q))
 			return err
 		}
+		q = q[n:]
 		m.frames.Inc()
-		m.messages.Add(float64(len(frame.Msgs)))
+		m.messages.Add(float64(n))
 		m.bytes.Add(float64(bytes))
 	}
 	return nil

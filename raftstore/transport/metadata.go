@@ -3,8 +3,10 @@ package transport
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -17,6 +19,22 @@ const (
 	keyTo          = "flotilla-to-store-id"
 	keyIncarnation = "flotilla-incarnation"
 )
+
+// A receiver offers to take compact messages (package raftframe) in its first header.
+const (
+	keyFrames     = "flotilla-raft-frames"
+	compactFrames = "compact"
+)
+
+func offerCompact(stream grpc.ServerStream) error {
+	return stream.SendHeader(metadata.Pairs(keyFrames, compactFrames))
+}
+
+// offersCompact waits for the receiver's header. An older store sends none until the stream ends.
+func offersCompact(stream grpc.ClientStream) bool {
+	header, _ := stream.Header() // RecvMsg returns the error too
+	return slices.Contains(header.Get(keyFrames), compactFrames)
+}
 
 // header is the metadata with which a stream opens.
 type header struct {

@@ -1,18 +1,24 @@
 package transport
 
-import "github.com/pingcap/kvproto/pkg/raft_serverpb"
+import (
+	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
-// queued is a message with its size on the wire.
+	"github.com/flotillakv/flotilla/internal/raftframe"
+)
+
+// queued is a message with its approximate size.
 type queued struct {
 	message *raft_serverpb.RaftMessage
 	bytes   int
+	compact bool // it has a compact form
 }
 
 // push queues a message, or drops it when the queue is full. One report stands for
 // all that are dropped until the queue is taken: it makes the store look at every
 // region, and the queue is full when there is no time for that.
 func (l *link) push(m *raft_serverpb.RaftMessage) {
-	q := queued{message: m, bytes: m.Size()}
+	q := queued{message: m}
+	q.bytes, q.compact = raftframe.Size(m)
 	l.mu.Lock()
 	if l.bytes+int64(q.bytes) > l.transport.o.QueueBytes {
 		first := !l.full

@@ -10,13 +10,21 @@ import (
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/internal/raftframe"
 )
 
 // Handler receives incoming messages and owns them. An error means that the message was dropped.
 type Handler interface {
 	HandleRaftMessage(*raft_serverpb.RaftMessage) error
+}
+
+// compactHandler is a Handler that takes compact messages as they are.
+type compactHandler interface {
+	HandleCompact(*raftframe.Message) error
 }
 
 // ReceiverOptions configure a Receiver.
@@ -54,28 +62,30 @@ func NewReceiver(o ReceiverOptions) *Receiver {
 
 // BatchRaft serves one stream until it ends.
 func (r *Receiver) BatchRaft(stream tikvpb.Tikv_BatchRaftServer) error {
-	return r.serve(stream.Context(), func() ([]*raft_serverpb.RaftMessage, error) {
-		frame, err := stream.Recv()
-		return frame.GetMsgs(), err
-	}, func() error { return stream.SendAndClose(&raft_serverpb.Done{}) })
+	return r.serve(stream, stream.Recv, stream.SendAndClose)
 }
 
 // Raft serves the older form with one message at a time.
 func (r *Receiver) Raft(stream tikvpb.Tikv_RaftServer) error {
-	return r.serve(stream.Context(), func() ([]*raft_serverpb.RaftMessage, error) {
+	return r.serve(stream, func() (*tikvpb.BatchRaftMessage, error) {
 		m, err := stream.Recv()
-		return []*raft_serverpb.RaftMessage{m}, err
-	}, func() error { return stream.SendAndClose(&raft_serverpb.Done{}) })
+		return &tikvpb.BatchRaftMessage{Msgs: []*raft_serverpb.RaftMessage{m}}, err
+	}, stream.SendAndClose)
 }
 
 // serve runs until the stream ends or is superseded. Receiving blocks, so it has a
 // goroutine of its own, which gRPC ends when this function has returned.
-func (r *Receiver) serve(ctx context.Context, receive func() ([]*raft_serverpb.RaftMessage, error), done func() error) error {
-	ctx, h, leave, err := r.admit(ctx)
+func (r *Receiver) serve(stream grpc.ServerStream, receive func() (*tikvpb.BatchRaftMessage, error), done func(*raft_serverpb.Done) error) error {
+	ctx, h, leave, err := r.admit(stream.Context())
 	if err != nil {
 		return err
 	}
 	defer leave()
+	if _, ok := r.o.Handler.(compactHandler); ok {
+		if err := offerCompact(stream); err != nil {
+			return err
+		}
+	}
 
 	ended := make(chan error, 1)
 	go func() { ended <- r.pump(ctx, h.from, receive) }()
@@ -85,7 +95,7 @@ func (r *Receiver) serve(ctx context.Context, receive func() ([]*raft_serverpb.R
 		err = context.Cause(ctx)
 	}
 	if errors.Is(err, io.EOF) {
-		return done()
+		return done(&raft_serverpb.Done{})
 	}
 	return err
 }
@@ -112,19 +122,30 @@ func (r *Receiver) admit(ctx context.Context) (_ context.Context, h header, leav
 	}, nil
 }
 
-func (r *Receiver) pump(ctx context.Context, from uint64, receive func() ([]*raft_serverpb.RaftMessage, error)) error {
-	for {
-		msgs, err := receive()
-		if err != nil {
-			return err
+func (r *Receiver) pump(ctx context.Context, from uint64, receive func() (*tikvpb.BatchRaftMessage, error)) error {
+	general := func(m *raft_serverpb.RaftMessage) error {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
 		}
-		for _, m := range msgs {
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			if err := r.deliver(from, m); err != nil {
-				return err
-			}
+		return r.deliver(from, m)
+	}
+	handler, _ := r.o.Handler.(compactHandler)
+	compact := func(m *raftframe.Message) error {
+		if handler == nil || ctx.Err() != nil {
+			return general(m.Expand())
+		}
+		r.handled(m.Region, handler.HandleCompact(m))
+		return nil
+	}
+	for {
+		frame, err := receive()
+		if err == nil {
+			err = raftframe.Read(frame, from, r.o.StoreID, general, compact)
+		}
+		if errors.Is(err, raftframe.ErrMalformed) {
+			return status.Errorf(codes.InvalidArgument, "raft stream: %v", err)
+		} else if err != nil {
+			return err
 		}
 	}
 }
@@ -141,12 +162,17 @@ func (r *Receiver) deliver(from uint64, m *raft_serverpb.RaftMessage) error {
 		r.metrics.dropped.Inc()
 		return status.Errorf(codes.PermissionDenied, "raft stream: store %d cannot send messages of store %d", from, claimed)
 	}
-	r.metrics.received.Inc()
-	if err := r.o.Handler.HandleRaftMessage(m); err != nil {
-		r.metrics.dropped.Inc()
-		r.o.Logger.Debug("raft message dropped", "region", m.GetRegionId(), "err", err)
-	}
+	r.handled(m.GetRegionId(), r.o.Handler.HandleRaftMessage(m))
 	return nil
+}
+
+// handled counts a message, which the handler has dropped unless err is nil.
+func (r *Receiver) handled(region uint64, err error) {
+	r.metrics.received.Inc()
+	if err != nil {
+		r.metrics.dropped.Inc()
+		r.o.Logger.Debug("raft message dropped", "region", region, "err", err)
+	}
 }
 
 // enter admits a stream. A later incarnation ends the streams of an earlier one; an

@@ -36,6 +36,7 @@ var layers = []layer{
 	{"proto/storefacts", []string{"proto/unknown"}},
 	{"internal/testlength", nil},
 	{"internal/scanttl", []string{"proto/unknown"}},
+	{"internal/raftframe", []string{"proto/unknown"}},
 	{"internal/settingscopy", []string{"proto/unknown"}},
 	{"proto/gcpb", []string{"proto/unknown"}},
 
@@ -60,7 +61,9 @@ var layers = []layer{
 	{"raftstore/keys", nil},
 	{"raftstore/logstore", []string{"raft"}},
 	{"raftstore/apply", []string{"engine", "raftstore/keys", "raftstore/region", "snap"}},
-	{"raftstore/peer", []string{"proto/refusal", "raft", "raftstore/keys", "raftstore/region", "raftstore/logstore", "raftstore/apply", "snap"}}, // proposals carry an engine.Batch; the peer writes nothing
+	{"raftstore/internal/lease", nil},
+	{"raftstore/internal/flushed", nil},
+	{"raftstore/peer", []string{"raftstore/internal/lease", "raftstore/internal/flushed", "internal/raftframe", "proto/refusal", "raft", "raftstore/keys", "raftstore/region", "raftstore/logstore", "raftstore/apply", "snap"}}, // proposals carry an engine.Batch; the peer writes nothing
 	{"raftstore/loop", nil},
 	{"raftstore/slowscore", nil},
 	{"raftstore/logwriter", []string{"raftstore/logstore", "raftstore/loop", "raftstore/slowscore"}},
@@ -68,17 +71,20 @@ var layers = []layer{
 	{"raftstore/traffic", []string{"raftstore/region"}},
 	{"raftstore/worker", []string{"raftstore/loop", "raftstore/peer", "raftstore/apply", "raftstore/logstore", "raftstore/keys", "engine", "snap"}},
 	{"raftstore/recovery", []string{"engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore", "raftstore/apply", "raftstore/peer", "raftstore/worker"}},
-	{"raftstore/admission", []string{"raft", "raftstore/region", "raftstore/apply", "raftstore/peer"}},
+	{"raftstore/admission", []string{"internal/raftframe", "raft", "raftstore/region", "raftstore/apply", "raftstore/peer"}},
+	{"raftstore/internal/idmap", nil},
+	{"raftstore/internal/backlog", []string{"raftstore/apply"}},
+	{"raftstore/internal/mailbox", []string{"raftstore/peer"}},
 	{"raftstore/internal/throttle", []string{"raftstore/loop", "raftstore/region", "raftstore/worker"}},
 	{"raftstore/internal/enginewatch", []string{"engine", "raftstore/loop", "raftstore/slowscore"}},
 	{"raftstore/internal/diskguard", []string{"engine", "raftstore/loop", "raftstore/peer", "raftstore/region"}},
 	{"raftstore/internal/splitter", []string{"engine", "env", "raftstore/apply", "raftstore/loop", "raftstore/peer", "raftstore/region", "raftstore/worker"}},
-	{"raftstore", []string{"env", "quantity", "complaint", "proto/oldcopy", "proto/refusal", "proto/storefacts", "raft", "engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore",
+	{"raftstore", []string{"internal/raftframe", "env", "quantity", "complaint", "proto/oldcopy", "proto/refusal", "proto/storefacts", "raft", "engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore",
 		"raftstore/apply", "raftstore/peer", "raftstore/worker",
 		"raftstore/internal/...", "raftstore/loop", "raftstore/logwriter", "raftstore/liveness", "raftstore/traffic", "raftstore/recovery", "raftstore/admission"}},
 	{"raftstore/fsck", []string{"raftstore/recovery", "engine", "snap", "security", "raftstore/region", "raftstore/keys", "raftstore/logstore",
 		"raftstore/apply", "raftstore/peer"}},
-	{"raftstore/transport", []string{"snap", "network", "proto/codec"}},
+	{"raftstore/transport", []string{"internal/raftframe", "snap", "network", "proto/codec"}},
 
 	// What a request means.
 	{"kv/latch", []string{"env"}},
@@ -93,7 +99,10 @@ var layers = []layer{
 	{"kv/txn", []string{"engine", "env", "kv/backend", "raftstore/region", "kv/request", "kv/mvcc", "kv/txn/percolator", "kv/txn/memlock", "kv/latch"}},
 	{"kv/raw", []string{"engine", "env", "kv/backend", "kv/latch", "kv/request", "raftstore/region"}},
 	{"kv/gc", []string{"engine", "env", "kv/txn", "raftstore/region"}},
-	{"kv/server", []string{"internal/errcode", "probe", "proto/reflection", "kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/traffic", "raftstore/transport",
+	{"kv/internal/workers", nil},
+	{"kv/internal/contexts", nil},
+	{"kv/internal/wholemessages", nil},
+	{"kv/server", []string{"kv/internal/wholemessages", "kv/internal/workers", "kv/internal/contexts", "internal/errcode", "probe", "proto/reflection", "kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/traffic", "raftstore/transport",
 		"env", "security", "proto/codec", "proto/decided", "internal/scanttl", "proto/unknown"}},
 	{"kv/client", []string{"internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/decided", "internal/scanttl", "proto/unknown"}},
 	{"kv/internal/level", []string{"env", "internal/feature", "proto/kind"}},
@@ -168,7 +177,7 @@ var fences = []fence{
 	{"go.etcd.io/etcd/...", []string{"go.etcd.io/etcd/api/..."}, []string{"scheduler/storage", "scheduler/internal/member", "tests/..."}},
 	{"go.etcd.io/etcd/api/...", nil, []string{"scheduler/storage", "scheduler/internal/member", "scheduler/server"}}, // messages only
 	{"go.etcd.io/raft/...", nil, nil},
-	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/client", "kv/node",
+	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/client", "kv/node",
 		"kv/internal/level", "kv/internal/destroyrange", "kv/internal/resolvelock",
 		"scheduler/server", "scheduler/client", "scheduler/locks", "cmd/...", "tests/..."}},
 	{"github.com/tikv/...", nil, nil}, // real clients live in tests/compat, in modules of their own
@@ -194,7 +203,7 @@ var dialers = []string{"network", "testcluster", "tests/..."}
 // deterministic lists the packages that must do the same for the same input,
 // byte for byte: one seed replays them.
 var deterministic = []string{
-	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "tests/sim", "tests/sim/groups", "tests/isolation",
+	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/lease", "raftstore/internal/flushed", "internal/raftframe", "tests/sim", "tests/sim/groups", "tests/isolation",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
 	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict",
 }

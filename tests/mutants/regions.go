@@ -86,7 +86,7 @@ var Regions = append([]Mutant{
 	{"S4-no-log", "a child whose log was lost in a crash is not given one", "raftstore/recovery/inspect.go",
 		"in.unlogged, err = d.inspectUnlogged(view, in.logged, in.tombstones)", "in.unlogged, err = nil, nil"},
 	{"S11-split-lease", "a lease goes on while a split is being applied", "raftstore/peer/split.go",
-		"\tp.lease.hold(index)\n", "_ = index\n"},
+		"\tp.lease.Hold(index)\n", "_ = index\n"},
 	{"split-version", "the left side keeps its version", "raftstore/apply/split.go",
 		"if i == derivedAt {", "if i == 0 {\n\t\t\tpart.RegionEpoch.Version = r.RegionEpoch.Version\n\t\t}\n\t\tif i == derivedAt {"},
 	{"split-resets", "a split that is applied again after a crash sets back what its child has applied", "raftstore/apply/split.go",
@@ -154,5 +154,5 @@ var Regions = append([]Mutant{
 
 	// The log.
 	{"gc-not-durable", "the log is cut up to what is applied and not yet durable", "raftstore/peer/log_gc.go",
-		"cut := min(p.gc.replicas, p.gc.durable, p.appliedIndex)", "cut := min(p.gc.replicas, p.appliedIndex)"},
-}, slices.Concat(floors, progress)...)
+		"cut := min(p.gc.replicas, p.gc.flushed.Durable(), p.appliedIndex)", "cut := min(p.gc.replicas, p.appliedIndex)"},
+}, slices.Concat(floors, progress, steady)...)

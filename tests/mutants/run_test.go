@@ -71,6 +71,9 @@ type suite struct {
 // regionRigs see the bugs of stores full of regions.
 var regionRigs = []rig{
 	{name: "core", pkg: "./raft", run: "Stories"},
+	{name: "core", pkg: "./raft", run: "LogAgainstModel", args: briefRapid, below: []string{"raft/"}},
+	{name: "unit", pkg: "./raftstore/admission", run: ".", below: []string{"raftstore/admission/"}},
+	{name: "unit", pkg: "./raftstore/internal/backlog", run: ".", below: []string{"raftstore/internal/backlog/"}},
 	{name: "unit", pkg: "./raftstore/apply", run: "."},
 	{name: "unit", pkg: "./raftstore/peer", run: "."},
 	{name: "stores", pkg: "./raftstore", run: ".", skipTests: "Simulation"},

@@ -16,6 +16,9 @@ type Run struct {
 
 	// Bug has the tenant do one thing wrong, to see it caught; "" for none.
 	Bug string
+
+	// General has stores receive every message in its general form, never in the compact one.
+	General bool
 }
 
 // Report is what happened.

@@ -236,7 +236,8 @@ func TestMissedSplits(t *testing.T) {
 	}
 }
 
-// TestSameSeedSameRun: everything that was noted in a run is the same in the next.
+// TestSameSeedSameRun: everything that was noted in a run is the same in the next. The second
+// run has no compact messages, so this also shows that their short path equals the general one.
 func TestSameSeedSameRun(t *testing.T) {
 	t.Parallel()
 	if *seedFlag != 0 {
@@ -246,7 +247,9 @@ func TestSameSeedSameRun(t *testing.T) {
 		t.Run(tenant.name, func(t *testing.T) {
 			seen := map[uint64]uint64{}
 			for seed := uint64(1); seed <= max(2, *seedsFlag*tenant.share/600); seed++ {
-				once, twice := tenant.run(runOf(seed)), tenant.run(runOf(seed))
+				general := runOf(seed)
+				general.General = true
+				once, twice := tenant.run(runOf(seed)), tenant.run(general)
 				if once.Hash != twice.Hash || once.Events != twice.Events {
 					t.Errorf("seed %d: hash %016x after %d events, and %016x after %d", seed, once.Hash, once.Events, twice.Hash, twice.Events)
 				}

@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/memdb"
 	"github.com/flotillakv/flotilla/raft"
+	"github.com/flotillakv/flotilla/tests/frames"
 	"github.com/flotillakv/flotilla/tests/sim"
 	"github.com/flotillakv/flotilla/tests/sim/members"
 )
@@ -52,6 +53,7 @@ type cluster struct {
 	scheduled *scheduled    // nil: the model scheduler decides
 	tally     sim.Tally
 	quiet     bool
+	general   bool // as in sim.Run
 
 	sick    map[uint64]bool   // by peer: it is quarantined
 	forgets map[uint64]uint64 // by machine: the region whose log has lost its end at the next start
@@ -93,6 +95,7 @@ func play(run sim.Run, w *sim.World, o options) sim.Report {
 	}
 	draw := run.Draw(w, o.machines, faults)
 	c := newCluster(w, o, draw.Swarm)
+	c.general = run.General
 	if o.scheduled != nil {
 		c.scheduled = newScheduled(c, run.Length)
 		defer c.scheduled.group.End()
@@ -215,7 +218,7 @@ func (c *cluster) deliver(_, to int, data []byte) {
 		}
 		c.sayMessage("takes", m)
 		p := c.running[to]
-		if err := p.store.HandleRaftMessage(m); err != nil { // lost
+		if err := frames.Deliver(p.store, m, !c.general); err != nil { // lost
 			c.World.Sayf("machine %d refuses it: %v", to, err)
 		}
 		p.wake()
