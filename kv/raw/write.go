@@ -85,6 +85,16 @@ func (j *Joined) Commit(ctx context.Context, ref region.Ref) error {
 	return request.Write(ctx, j.kv.backend, j.kv.env, ref, &j.change, nil)
 }
 
+// Submit is Commit without the wait: done receives the outcome, on any goroutine, and must not
+// block. If ctx has ended before the call, nothing is written; afterwards it has no effect.
+func (j *Joined) Submit(ctx context.Context, ref region.Ref, done func(error)) {
+	if err := ctx.Err(); err != nil || j.change.Batch.Len() == 0 {
+		done(err)
+		return
+	}
+	j.kv.backend.Submit(ref, &j.change, done)
+}
+
 func stage(b *engine.Batch, memory *request.Slab, e *Entry, now clock) {
 	if e.Delete {
 		b.Delete(engine.Raw, e.Key)

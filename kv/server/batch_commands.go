@@ -140,7 +140,7 @@ func (st *stream) refuseAll(f *frame, in *admitted) {
 
 // serve runs one command on a worker.
 func (st *stream) serve(in *admitted, id uint64, r *tikvpb.BatchCommandsRequest_Request) {
-	st.server.workers.run(func() {
+	st.server.workers.Run(func() {
 		response := st.server.Serve(st.ctx, r)
 		st.answer(in, answer{id: id, response: response, bytes: response.Size()})
 	})

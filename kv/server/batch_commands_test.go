@@ -390,6 +390,7 @@ func TestGroupedWritesFailApart(t *testing.T) {
 
 func TestCommandDeadline(t *testing.T) {
 	never := make(chan struct{})
+	defer close(never) // a submitted write outlives its deadline
 	f := &faulty{}
 	r := start(t, func(o *server.Options) { f.wrap(o); f.snapshot = until(never); f.write = until(never) })
 	l := r.open(t)

@@ -16,11 +16,12 @@
 //   - Every request id of a stream is answered exactly once, by a response of the
 //     request's own kind; a request that cannot be served gets an error.
 //   - No command waits for another one of its stream. Single gets, puts and
-//     deletes for one region that arrive in one frame are served together.
+//     deletes for one region that arrive in one frame are served together, and one
+//     worker takes those of many regions (groups.go).
 //   - Everything has a limit: commands of a stream, bytes of all requests in
 //     service, answers that wait to be sent. A stream is read when there is room for
 //     its next frame, and a frame larger than the room is served while it arrives
-//     (wire.go, parts.go; whole_messages.go if the version of gRPC does not allow that).
+//     (wire.go, parts.go), unless the version of gRPC does not allow that.
 //     A client that waits too long is told that the server is busy.
 //   - An errorpb.Error is made in region_errors.go and nowhere else, a kvrpcpb.KeyError
 //     in key_errors.go.

@@ -2,12 +2,14 @@ package server
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/flotillakv/flotilla/kv/internal/contexts"
 	"github.com/flotillakv/flotilla/kv/raw"
 )
 
@@ -23,11 +25,11 @@ type frame struct {
 
 	lastContext []byte // of the command before, often the same again
 	context     *kvrpcpb.Context
-	contexts    map[string]*kvrpcpb.Context // by their bytes: one for each region, mostly
 }
 
 // incoming is one command: a single, or any other.
 type incoming struct {
+	id      uint64 // of a single in a group
 	kind    singleKind
 	commits bool // the answer to a transactional get includes the commit timestamp
 	single  single
@@ -69,6 +71,7 @@ const maxCommands = 1 << 16
 
 // Unmarshal decodes a whole frame, which goes on using data.
 func (f *frame) Unmarshal(data []byte) error {
+	f.commands = slices.Grow(f.commands, countRequests(data))
 	for len(data) > 0 {
 		if len(f.commands) > maxCommands || len(f.ids) > maxCommands {
 			return errors.Errorf("more than %d commands in a frame", maxCommands)
@@ -102,9 +105,22 @@ func (f *frame) Unmarshal(data []byte) error {
 	return nil
 }
 
+// countRequests returns how many requests a frame begins with, up to maxCommands.
+func countRequests(data []byte) (count int) {
+	for ; count < maxCommands; count++ {
+		number, _, n := protowire.ConsumeField(data)
+		if n < 0 || number != fieldRequests {
+			break
+		}
+		data = data[n:]
+	}
+	return count
+}
+
 // consume takes one request, or a packed list of ids.
 func (f *frame) consume(number protowire.Number, body []byte) error {
 	if number == fieldRequestIDs {
+		f.ids = slices.Grow(f.ids, min(len(body), len(f.commands)))
 		for len(body) > 0 && len(f.ids) <= maxCommands {
 			id, n := protowire.ConsumeVarint(body)
 			if n < 0 {
@@ -216,22 +232,14 @@ func (c *incoming) consumeNumber(field protowire.Number, value uint64) bool {
 	return true
 }
 
-// consumeContext decodes a context, or takes that of an earlier command when the
-// bytes are the same.
+// consumeContext decodes a context, or takes that of the command before if the bytes are the same.
 func (f *frame) consumeContext(data []byte) bool {
 	if f.context != nil && bytes.Equal(data, f.lastContext) {
 		return true
 	}
-	context := f.contexts[string(data)]
-	if context == nil {
-		context = new(kvrpcpb.Context)
-		if context.Unmarshal(data) != nil {
-			return false
-		}
-		if f.contexts == nil {
-			f.contexts = make(map[string]*kvrpcpb.Context)
-		}
-		f.contexts[string(data)] = context
+	context, err := contexts.Decode(data)
+	if err != nil {
+		return false
 	}
 	f.lastContext, f.context = data, context
 	return true

@@ -8,35 +8,32 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/kv/internal/workers"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
 )
 
 // getGroup is gets of one region, raw or transactional ones. They share a view.
 type getGroup struct {
-	stream   *stream
-	in       *admitted
-	call     call
-	ids      []uint64
-	commands []*incoming
-}
-
-func (g *getGroup) add(id uint64, c *incoming) {
-	g.ids, g.commands = append(g.ids, id), append(g.commands, c)
+	stream *stream
+	in     *admitted
+	singles
 }
 
 func (g *getGroup) txn() bool { return g.commands[0].kind == singleTxnGet }
 
-// takes reports whether c may share the group's view. A view at txn.Newest records no read time.
-func (g *getGroup) takes(c *incoming) bool {
-	first := g.commands[0]
-	return len(g.ids) < groupGets && c.kind == first.kind && (c.single.at == txn.Newest) == (first.single.at == txn.Newest)
+// startGets lets one worker serve groups that have the same time limit, as long as none waits.
+func (st *stream) startGets(groups []*getGroup) {
+	st.server.workers.Run(func() {
+		ctx, cancel := groups[0].call.limit(st.ctx)
+		defer cancel()
+		workers.InTurn(ctx, groups, st.startGets)
+	})
 }
 
-func (g *getGroup) serve() {
+// Serve implements workers.Task.
+func (g *getGroup) Serve(ctx context.Context) {
 	start := time.Now()
-	ctx, cancel := g.call.limit(g.stream.ctx)
-	defer cancel()
 	if g.txn() {
 		g.serveTxn(ctx, start)
 	} else {
@@ -47,17 +44,17 @@ func (g *getGroup) serve() {
 // answer answers every get. get returns the response and the size of the value for an index in
 // the group. The closure does not escape, so it is not allocated.
 func (g *getGroup) answer(start time.Time, metric *groupMetric, get func(i int) (_ *toClient, bytes int)) {
-	answers, bytes := make([]answer, 0, len(g.ids)), 0
-	for i, id := range g.ids {
+	answers, bytes := make([]answer, 0, groupGets), 0
+	for i, c := range g.commands {
 		response, size := get(i)
 		size += 16
-		answers = append(answers, answer{id: id, response: response, bytes: size})
+		answers = append(answers, answer{id: c.id, response: response, bytes: size})
 		if bytes += size; bytes > g.stream.server.limits.FrameBytes { // large answers are sent at once
 			g.stream.answer(g.in, answers...)
 			answers, bytes = answers[:0], 0
 		}
 	}
-	metric.add(len(g.ids), time.Since(start))
+	metric.add(len(g.commands), time.Since(start))
 	g.stream.answer(g.in, answers...)
 }
 
@@ -76,10 +73,10 @@ type (
 )
 
 func (g *getGroup) serveRaw(ctx context.Context, start time.Time) {
-	s, messages := g.stream.server, make([]rawGetAnswer, len(g.ids))
+	s, messages := g.stream.server, make([]rawGetAnswer, len(g.commands))
 	view, failed := s.raw.View(ctx, g.call.ref)
 	if failed == nil {
-		s.served(g.call.ref, traffic.Get, len(g.ids))
+		s.served(g.call.ref, traffic.Get, len(g.commands))
 		defer view.Close()
 	}
 	g.answer(start, &s.metrics.rawGet, func(i int) (*toClient, int) {
@@ -100,17 +97,17 @@ func (g *getGroup) serveRaw(ctx context.Context, start time.Time) {
 // serveTxn takes one view at the latest requested timestamp. If that lies in the future, each
 // get takes its own view, so that the other gets succeed.
 func (g *getGroup) serveTxn(ctx context.Context, start time.Time) {
-	s, messages := g.stream.server, make([]txnGetAnswer, len(g.ids))
+	s, messages := g.stream.server, make([]txnGetAnswer, len(g.commands))
 	keys := make([][]byte, len(g.commands))
 	for i, c := range g.commands {
 		keys[i] = c.single.entry.Key
 	}
 	view, failed := s.o.Txn.View(ctx, g.call.ref, g.latest(), keys)
 	if failed == nil {
-		s.served(g.call.ref, traffic.Get, len(g.ids))
+		s.served(g.call.ref, traffic.Get, len(g.commands))
 		defer view.Close()
 	}
-	apart := len(g.ids) > 1 && errors.As(failed, new(*txn.FutureTime))
+	apart := len(g.commands) > 1 && errors.As(failed, new(*txn.FutureTime))
 	g.answer(start, &s.metrics.txnGet, func(i int) (*toClient, int) {
 		o, c := &messages[i], g.commands[i]
 		var p txn.Pair

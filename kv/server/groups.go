@@ -4,11 +4,9 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
-	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/kv/raw"
-	"github.com/flotillakv/flotilla/raftstore/region"
-	"github.com/flotillakv/flotilla/raftstore/traffic"
+	"github.com/flotillakv/flotilla/kv/internal/workers"
+	"github.com/flotillakv/flotilla/kv/txn"
 )
 
 // groups gather the small commands of one frame by the region they are for. A group of
@@ -21,10 +19,38 @@ type groups struct {
 	writes  []*writeGroup
 	changes []*txnGroup
 
+	byRegion map[uint64]latest
+
 	context *kvrpcpb.Context // of the single before
 	txn     bool             // that one is transactional
 	call    call             // parsed from its context
 	err     error
+}
+
+// latest holds the newest groups of a region, which further commands may join.
+type latest struct {
+	gets    [2]*getGroup // at a timestamp or raw, and of the newest version
+	write   *writeGroup
+	changes [2]*txnGroup // prewrites and commits
+}
+
+// singles are the commands of a group of gets or writes.
+type singles struct {
+	call     call
+	commands []*incoming
+	first    [1]*incoming // memory for commands: with many regions, most groups have one
+}
+
+func (s *singles) add(c *incoming) {
+	if s.commands == nil {
+		s.commands = s.first[:0]
+	}
+	s.commands = append(s.commands, c)
+}
+
+// Size implements workers.Group.
+func (s *singles) Size() (timeout time.Duration, commands int) {
+	return s.call.timeout, len(s.commands)
 }
 
 // Limits of one group. Gets are spread over workers when there are many; writes
@@ -35,24 +61,26 @@ const (
 	groupWriteBytes = 512 << 10
 )
 
-func newGroups(st *stream, in *admitted) *groups { return &groups{stream: st, in: in} }
+func newGroups(st *stream, in *admitted) *groups {
+	return &groups{stream: st, in: in, byRegion: map[uint64]latest{}}
+}
 
 // add puts a single into its group, or answers it when it can never succeed.
 func (g *groups) add(id uint64, c *incoming) {
-	s, txn := g.stream.server, c.kind == singleTxnGet
-	if c.context != g.context || c.context == nil || txn != g.txn {
-		g.context, g.txn = c.context, txn
-		if g.call, g.err = s.open(c.context, txn); g.err == nil {
-			g.err = s.admit(txn)
+	s, isTxn := g.stream.server, c.kind == singleTxnGet
+	if c.context != g.context || c.context == nil || isTxn != g.txn {
+		g.context, g.txn = c.context, isTxn
+		if g.call, g.err = s.open(c.context, isTxn); g.err == nil {
+			g.err = s.admit(isTxn)
 		}
 	}
-	switch {
+	switch c.id = id; {
 	case g.err != nil:
 		g.stream.answer(g.in, answer{id: id, response: c.kind.refuse(s.refuse(g.err))})
-	case c.kind == singleGet, txn:
-		g.get(c).add(id, c)
+	case c.kind == singleGet, isTxn:
+		g.addGet(c)
 	default:
-		g.write().add(id, c)
+		g.addWrite(c)
 	}
 }
 
@@ -70,51 +98,55 @@ func (g *groups) addOther(id uint64, r *fromClient) {
 
 // change returns the group of prewrites or commits for a call that has room.
 func (g *groups) change(c call, commits bool) *txnGroup {
-	for _, group := range g.changes {
-		if group.call == c && group.commits == commits && len(group.members) < groupCommands {
-			return group
-		}
+	l, kind := g.byRegion[c.ref.Region], 0
+	if commits {
+		kind = 1
 	}
-	group := &txnGroup{stream: g.stream, in: g.in, call: c, commits: commits}
-	g.changes = append(g.changes, group)
-	return group
+	if group := l.changes[kind]; group == nil || group.call != c || len(group.members) == groupCommands {
+		l.changes[kind] = &txnGroup{stream: g.stream, in: g.in, call: c, commits: commits}
+		g.changes, g.byRegion[c.ref.Region] = append(g.changes, l.changes[kind]), l
+	}
+	return l.changes[kind]
 }
 
-// get returns the group of gets for the current call that has room. A frame names few
-// regions.
-func (g *groups) get(c *incoming) *getGroup {
-	for _, group := range g.gets {
-		if group.call == g.call && group.takes(c) {
-			return group
-		}
+// addGet puts a get into a group for the current call.
+func (g *groups) addGet(c *incoming) {
+	l, kind := g.byRegion[g.call.ref.Region], 0
+	if c.single.at == txn.Newest { // such a view records no read time
+		kind = 1
 	}
-	group := &getGroup{stream: g.stream, in: g.in, call: g.call}
-	g.gets = append(g.gets, group)
-	return group
+	if group := l.gets[kind]; group == nil || group.call != g.call || group.commands[0].kind != c.kind || len(group.commands) == groupGets {
+		l.gets[kind] = &getGroup{stream: g.stream, in: g.in, singles: singles{call: g.call}}
+		g.gets, g.byRegion[g.call.ref.Region] = append(g.gets, l.gets[kind]), l
+	}
+	l.gets[kind].add(c)
 }
 
-// write returns the group of writes for the current call that has room.
-func (g *groups) write() *writeGroup {
-	for _, group := range g.writes {
-		if group.call == g.call && !group.full() {
-			return group
-		}
+// addWrite puts a write into a group for the current call, or answers it if it can never succeed.
+func (g *groups) addWrite(c *incoming) {
+	s, l := g.stream.server, g.byRegion[g.call.ref.Region]
+	if l.write == nil || l.write.call != g.call || l.write.full() {
+		l.write = &writeGroup{singles: singles{call: g.call}, joined: s.raw.Join()}
+		g.writes, g.byRegion[g.call.ref.Region] = append(g.writes, l.write), l
 	}
-	group := &writeGroup{stream: g.stream, in: g.in, call: g.call, joined: g.stream.server.raw.Join()}
-	g.writes = append(g.writes, group)
-	return group
+	if err := l.write.joined.Add(c.single.cf, c.single.entry); err != nil {
+		g.stream.answer(g.in, answer{id: c.id, response: c.kind.refuse(s.refuse(err))})
+		return
+	}
+	l.write.add(c)
 }
 
-// start hands every group to a worker.
+// start hands the groups to workers. A worker takes the gets or the writes of many regions.
 func (g *groups) start() {
-	for _, group := range g.gets {
-		g.stream.server.workers.run(group.serve)
+	st, in := g.stream, g.in
+	for gets := range workers.Runs(g.gets, groupGets) {
+		st.startGets(gets)
 	}
-	for _, group := range g.writes {
-		g.stream.server.workers.run(group.serve)
+	for writes := range workers.Runs(g.writes, groupWrites) {
+		st.server.workers.Run(func() { st.serveWrites(in, writes) })
 	}
 	for _, group := range g.changes {
-		g.stream.server.workers.run(group.serve)
+		st.server.workers.Run(group.serve)
 	}
 }
 
@@ -129,86 +161,4 @@ func (k singleKind) refuse(r refusal) *toClient {
 		return rawPut.refusal(r)
 	}
 	return rawDelete.refusal(r)
-}
-
-// writeGroup is plain writes of one region.
-type writeGroup struct {
-	stream   *stream
-	in       *admitted
-	call     call
-	joined   *raw.Joined
-	ids      []uint64
-	commands []*incoming
-}
-
-func (g *writeGroup) full() bool {
-	return len(g.ids) >= groupWrites || g.joined.Bytes() >= groupWriteBytes
-}
-
-// add takes a write into the group, or answers one that can never succeed.
-func (g *writeGroup) add(id uint64, c *incoming) {
-	if err := g.joined.Add(c.single.cf, c.single.entry); err != nil {
-		g.stream.answer(g.in, answer{id: id, response: c.kind.refuse(g.stream.server.refuse(err))})
-		return
-	}
-	g.ids, g.commands = append(g.ids, id), append(g.commands, c)
-}
-
-// serve executes the writes. All have the same outcome, so writes of one kind share an immutable
-// response.
-func (g *writeGroup) serve() {
-	if len(g.ids) == 0 {
-		return
-	}
-	s, start := g.stream.server, time.Now()
-	ctx, cancel := g.call.limit(g.stream.ctx)
-	defer cancel()
-	err := g.joined.Commit(ctx, g.call.ref)
-	if err != nil && len(g.ids) > 1 && concernsOne(err) {
-		g.serveApart()
-		return
-	}
-	responses := &written
-	if err != nil {
-		responses = responsesOf(s.refuse(err))
-	}
-	answers := make([]answer, len(g.ids))
-	var kinds [singleDelete + 1]int
-	for i, id := range g.ids {
-		answers[i] = answer{id: id, response: responses[g.commands[i].kind], bytes: 8}
-		kinds[g.commands[i].kind]++
-	}
-	if err == nil {
-		s.served(g.call.ref, traffic.Put, kinds[singlePut])
-		s.served(g.call.ref, traffic.Delete, kinds[singleDelete])
-	}
-	s.metrics.rawWrite.add(len(g.ids), time.Since(start))
-	g.stream.answer(g.in, answers...)
-}
-
-// writeResponses are the answers to writes with the same outcome, by their kind.
-type writeResponses [singleDelete + 1]*toClient
-
-// written answers writes that have been applied.
-var written = *responsesOf(refusal{})
-
-func responsesOf(r refusal) *writeResponses {
-	return &writeResponses{singlePut: singlePut.refuse(r), singleDelete: singleDelete.refuse(r)}
-}
-
-// concernsOne reports whether a single write may have caused the group's error. Nothing was
-// written in that case.
-func concernsOne(err error) bool {
-	var key *region.KeyNotInRegion
-	var entry *region.EntryTooLarge
-	return errors.As(err, &key) || errors.As(err, &entry)
-}
-
-// serveApart tries each write on its own.
-func (g *writeGroup) serveApart() {
-	for i, id := range g.ids {
-		apart := &writeGroup{stream: g.stream, in: g.in, call: g.call, joined: g.stream.server.raw.Join()}
-		apart.add(id, g.commands[i])
-		g.stream.server.workers.run(apart.serve)
-	}
 }

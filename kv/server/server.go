@@ -15,6 +15,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/internal/workers"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/proto/codec"
@@ -118,7 +119,7 @@ type Server struct {
 	raw      *raw.KV
 	receiver *transport.Receiver
 	health   *storeHealth
-	workers  *workers
+	workers  *workers.Pool
 	load     load
 	room     *Room
 	codec    *codec.Codec
@@ -143,7 +144,7 @@ func New(o Options) *Server {
 	o.Limits.fill()
 	s := &Server{
 		o: o, limits: o.Limits, env: o.Env, log: o.Logger, metrics: NewMetrics(o.Metrics), raw: o.Raw,
-		health: newStoreHealth(o.StoreID, o.SlowScore, o.Env), workers: newWorkers(o.Limits.IdleWorkers), drain: make(chan struct{}),
+		health: newStoreHealth(o.StoreID, o.SlowScore, o.Env), workers: workers.NewPool(o.Limits.IdleWorkers), drain: make(chan struct{}),
 		codec: codec.New(), room: o.Room, load: newLoad(o.StoreID, &o.Limits),
 	}
 	if s.room == nil {
@@ -201,4 +202,4 @@ func (s *Server) GRPCOptions(tls *security.TLS, log *slog.Logger) ([]grpc.Server
 }
 
 // Close ends the workers. REQUIRES: the gRPC server has stopped.
-func (s *Server) Close() { s.workers.close() }
+func (s *Server) Close() { s.workers.Close() }

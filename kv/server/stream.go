@@ -79,6 +79,9 @@ func (st *stream) overloaded(n int) bool {
 // answer queues answers for the writer. It waits while too many bytes of them
 // do, so that a client that reads slowly does not fill the memory.
 func (st *stream) answer(in *admitted, answers ...answer) {
+	if len(answers) == 0 {
+		return // the frame may have ended, and must not end again
+	}
 	in.done(len(answers))
 	bytes := 0
 	for i := range answers {

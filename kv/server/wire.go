@@ -10,6 +10,8 @@ import (
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/kv/internal/wholemessages"
 )
 
 // wire is a stream as gRPC's own RecvMsg reads it. RecvMsg takes any message in as soon as it
@@ -31,7 +33,7 @@ func (s *Server) wireOf(rpc grpc.ServerStream) wire {
 		s.log.Warn("this version of gRPC delivers only whole messages, so large frames of commands may exceed the memory limit: "+
 			"build with the version in Flotilla's go.mod", "grpc", grpc.Version)
 	})
-	return &wholeMessages{rpc: rpc}
+	return wholemessages.New(rpc)
 }
 
 // arrival is a message that has begun. It is read to its end before the next one.

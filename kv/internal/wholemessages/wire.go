@@ -1,4 +1,4 @@
-package server
+package wholemessages
 
 import (
 	"encoding/binary"
@@ -8,14 +8,18 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-// wholeMessages is a wire made of RecvMsg alone. A message is in memory before the store has made
-// room for it, and Limits.CommandBytes limits its size.
-type wholeMessages struct {
+// Wire reads a stream. A message is in memory before the store has made
+// room for it, and the server's limit on messages bounds its size.
+type Wire struct {
 	rpc  grpc.ServerStream
 	rest []byte // of the current message
 }
 
-func (w *wholeMessages) ReadMessageHeader(header []byte) error {
+// New returns the Wire of a stream.
+func New(rpc grpc.ServerStream) *Wire { return &Wire{rpc: rpc} }
+
+// ReadMessageHeader receives the next message, and fills in its flag and length.
+func (w *Wire) ReadMessageHeader(header []byte) error {
 	var m encoded
 	if err := w.rpc.RecvMsg(&m); err != nil {
 		return err
@@ -27,7 +31,7 @@ func (w *wholeMessages) ReadMessageHeader(header []byte) error {
 }
 
 // Read returns the next n bytes. REQUIRES: the message has so many left.
-func (w *wholeMessages) Read(n int) (mem.BufferSlice, error) {
+func (w *Wire) Read(n int) (mem.BufferSlice, error) {
 	data := w.rest[:n]
 	if w.rest = w.rest[n:]; len(w.rest) == 0 {
 		w.rest = nil // an idle stream must not hold its last message
@@ -35,7 +39,8 @@ func (w *wholeMessages) Read(n int) (mem.BufferSlice, error) {
 	return mem.BufferSlice{mem.SliceBuffer(data)}, nil
 }
 
-func (*wholeMessages) RecvCompress() string { return "" }
+// RecvCompress returns no compressor, because gRPC has decompressed the message.
+func (*Wire) RecvCompress() string { return "" }
 
 // encoded is a message that package codec receives without decoding it.
 type encoded []byte

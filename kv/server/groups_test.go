@@ -1,0 +1,129 @@
+package server_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/server"
+	"github.com/flotillakv/flotilla/raftstore/region"
+)
+
+// stuckRegion is a region whose requests wait for a release.
+const stuckRegion = 1000
+
+// manyRegions serves every region from the one that its backend has.
+type manyRegions struct {
+	backend.Backend
+	release chan struct{}
+	writes  atomic.Int32
+	waits   atomic.Bool // a read has reached the stuck region
+}
+
+func (b *manyRegions) wrap(o *server.Options) { b.Backend, o.Backend = o.Backend, b }
+
+func (b *manyRegions) Snapshot(ctx context.Context, ref region.Ref, o backend.Read) (backend.Snapshot, error) {
+	if ref.Region == stuckRegion {
+		b.waits.Store(true)
+		if err := until(b.release)(ctx); err != nil {
+			return nil, err
+		}
+	}
+	ref.Region = regionID
+	return b.Backend.Snapshot(ctx, ref, o)
+}
+
+func (b *manyRegions) Submit(ref region.Ref, w *backend.Write, done func(error)) {
+	b.writes.Add(1)
+	stuck := ref.Region == stuckRegion
+	ref.Region = regionID
+	go func() {
+		if stuck {
+			<-b.release
+		}
+		b.Backend.Submit(ref, w, done)
+	}()
+}
+
+// spread returns a frame with two commands for each of 20 regions. The stuck region is the fourth.
+func spread(command func() *tikvpb.BatchCommandsRequest_Request, timeoutMillis uint64) (frame []*tikvpb.BatchCommandsRequest_Request) {
+	for i := range uint64(40) {
+		c := command()
+		at := c.GetRawGet().GetContext()
+		if at == nil {
+			at = c.GetRawPut().Context
+		}
+		at.RegionId, at.MaxExecutionDurationMs = stuckRegion-3+i%20, timeoutMillis
+		frame = append(frame, c)
+	}
+	return frame
+}
+
+// One goroutine serves the commands of many regions, and a region that waits must not keep it.
+func TestARegionThatWaitsHoldsNoOtherOfItsFrame(t *testing.T) {
+	for name, command := range map[string]func() *tikvpb.BatchCommandsRequest_Request{
+		"gets": func() *tikvpb.BatchCommandsRequest_Request { return getCmd("k") },
+		"puts": func() *tikvpb.BatchCommandsRequest_Request { return putCmd("k", "v") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := &manyRegions{release: make(chan struct{})}
+			l := start(t, b.wrap).open(t)
+			first := l.send(spread(command, 60_000)...)
+			got := l.collect(38)
+			require.NotContains(t, got, first+3)
+			require.NotContains(t, got, first+23)
+			close(b.release)
+			for id, response := range l.collect(2) {
+				got[id] = response
+			}
+			require.Len(t, got, 40)
+			for _, response := range got {
+				require.Nil(t, response.GetRawGet().GetRegionError())
+				require.Nil(t, response.GetRawPut().GetRegionError())
+			}
+			if name == "puts" {
+				require.EqualValues(t, 20, b.writes.Load(), "the puts of a region share a write")
+			}
+		})
+	}
+}
+
+func TestAWriteThatRunsOutOfTimeIsAnsweredOnce(t *testing.T) {
+	b := &manyRegions{release: make(chan struct{})}
+	l := start(t, b.wrap).open(t)
+	first := l.send(spread(func() *tikvpb.BatchCommandsRequest_Request { return putCmd("k", "v") }, 100)...)
+	got := l.collect(40)
+	require.NotEmpty(t, got[first+3].GetRawPut().RegionError.XXX_unrecognized, "the outcome is undetermined")
+	close(b.release)
+	require.NotNil(t, l.call(getCmd("k")), "the next response belongs to the next command")
+}
+
+// The large answer of a get is sent before its group has ended. That must not end the frame twice,
+// or a drain would not wait for a later request.
+func TestALargeAnswerEndsItsFrameOnce(t *testing.T) {
+	b := &manyRegions{release: make(chan struct{})}
+	r := start(t, b.wrap)
+	l := r.open(t)
+	require.Nil(t, l.call(putCmd("k", string(make([]byte, 2<<20)))).GetRawPut().RegionError)
+	for range 3 {
+		require.Len(t, l.call(getCmd("k")).GetRawGet().Value, 2<<20)
+	}
+	stuck, answered := &kvrpcpb.RawGetRequest{Context: kctx(), Key: []byte("other")}, make(chan error, 1)
+	stuck.Context.RegionId = stuckRegion
+	go func() {
+		_, err := r.RawGet(t.Context(), stuck)
+		answered <- err
+	}()
+	require.Eventually(t, b.waits.Load, patience, time.Millisecond)
+	drained := r.drain(t)
+	stillOpen(t, drained, "the drain")
+	close(b.release)
+	require.NoError(t, <-answered)
+	require.NoError(t, <-drained)
+}
