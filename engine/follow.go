@@ -39,6 +39,9 @@ type followed struct {
 
 // Write implements Engine.
 func (e *followed) Write(b *Batch) (seq uint64, err error) {
+	if k, ok := e.follower.(knower); ok {
+		b = withoutPassing(b, e.cf, k)
+	}
 	if seq, err = e.Engine.Write(b); err != nil {
 		return seq, err
 	}

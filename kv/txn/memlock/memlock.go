@@ -101,6 +101,13 @@ func (t *Table) Replaced(from, to []byte) error {
 	return err
 }
 
+// Lacks reports whether the engine certainly has no lock on a key. engine.Follow uses it to keep
+// a lock out of the engine if one batch both writes and removes it.
+func (t *Table) Lacks(key []byte) bool {
+	now := t.published.Load()
+	return !now.gap.has(key) && !now.byKey.Has(&Lock{Key: key})
+}
+
 // RaiseRead notes that a transaction reads at ts.
 func (t *Table) RaiseRead(ts uint64) {
 	for {
