@@ -157,6 +157,10 @@ figures: build ## first put from exec, idle memory, size of the binary; FIGURES_
 bench-txn: build ## transactions and their reads, against raw keys and etcd (10 minutes; BENCH_FLAGS="-only scan")
 	$(GO) run ./tests/bench -flotilla $(BIN) -ops txn $(BENCH_FLAGS)
 
+.PHONY: bench-ycsb
+bench-ycsb: build ## the unmodified go-ycsb, workloads A, B, C and F, on 256 regions and on etcd (7 minutes)
+	$(GO) run ./tests/bench -flotilla $(BIN) -ops ycsb $(BENCH_FLAGS)
+
 .PHONY: bench-sustained
 bench-sustained: build ## the same sides filled for hours, minute by minute (2.7 hours; BENCH_FLAGS="-sides pebble,etcd -duration 1m")
 	$(GO) run ./tests/bench sustained -flotilla $(BIN) $(BENCH_FLAGS)

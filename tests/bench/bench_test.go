@@ -109,3 +109,17 @@ func TestReportShowsMediansAndRatios(t *testing.T) {
 		}
 	}
 }
+
+func TestARunOfYCSBCountsOnlyIfAllOperationsSucceed(t *testing.T) {
+	const out, total = "Run finished, takes 2s\n", `{"Operation":"TOTAL","Count":"100","50th(us)":"7","99th(us)":"9"}`
+	r, err := ycsbResult([]byte(out), []byte("["+total+"]"), 100)
+	if err != nil || r.Rate != 50 || r.P99 != 9*time.Microsecond {
+		t.Errorf("%+v, %v", r, err)
+	}
+	if _, err := ycsbResult([]byte(out), []byte("["+total+"]"), 101); err == nil {
+		t.Error("a missing operation is no error")
+	}
+	if _, err := ycsbResult([]byte(out), []byte("["+total+`,{"Operation":"READ_ERROR","Count":"1"}]`), 100); err == nil {
+		t.Error("a failed operation is no error")
+	}
+}

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"math/rand/v2"
-	"slices"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -19,9 +18,9 @@ type bulkWriter interface {
 // bulkKeys is the number of keys of such a request. It is etcd's limit for a Txn.
 const bulkKeys = 128
 
-// fillInBulk writes every key once, in random order.
+// fillInBulk writes every key once. The requests have neighbouring keys, and come in random order.
 func (l load) fillInBulk(ctx context.Context, s bulkWriter) error {
-	requests := slices.Collect(slices.Chunk(rand.New(rand.NewPCG(1, 1)).Perm(l.keys), bulkKeys))
+	requests := rand.New(rand.NewPCG(1, 1)).Perm((l.keys + bulkKeys - 1) / bulkKeys)
 	workers := make([]*worker, 16)
 	for i := range workers {
 		workers[i] = newWorker(i)
@@ -29,7 +28,7 @@ func (l load) fillInBulk(ctx context.Context, s bulkWriter) error {
 	return each(workers, func(w *worker) error {
 		for i := w.id; i < len(requests); i += len(workers) {
 			var pairs []client.Pair
-			for _, k := range requests[i] {
+			for k := requests[i] * bulkKeys; k < l.keys && len(pairs) < bulkKeys; k++ {
 				pairs = append(pairs, client.Pair{Key: key(l.first + k), Value: value(l.valueSize, l.first+k, 0, w.rand)})
 			}
 			if err := s.putAll(ctx, w.id, pairs); err != nil {

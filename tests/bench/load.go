@@ -172,14 +172,19 @@ func (w *worker) repeat(ctx context.Context, l load, s side, get reader, p *pace
 	}
 }
 
+// prepare makes the writes that must precede a run.
+func (l load) prepare(ctx context.Context, s side) (err error) {
+	if l.afterWrites {
+		l.op, l.afterWrites = "put", false
+		_, err = l.measure(ctx, s)
+	}
+	return err
+}
+
 // measure runs the load once.
 func (l load) measure(ctx context.Context, s side) (r result, err error) {
-	if l.afterWrites {
-		puts := l
-		puts.op, puts.afterWrites = "put", false
-		if _, err := puts.measure(ctx, s); err != nil {
-			return r, err
-		}
+	if err := l.prepare(ctx, s); err != nil {
+		return r, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.duration+time.Minute)
 	defer cancel()

@@ -36,7 +36,8 @@ type plan struct {
 	valueSize int
 	output    string
 	profiles  string
-	env       []string // of our processes
+	env       []string         // of our processes
+	key       func(int) []byte // by number; nil means the function key
 }
 
 func main() {
@@ -71,7 +72,7 @@ func readPlan() (p plan, err error) {
 	flag.StringVar(&p.against, "against", "", "another binary, such as that of a release, which gets the same loads and replaces etcd")
 	flag.StringVar(&p.dir, "dir", "", "where both clusters keep their data; a temporary directory if empty")
 	engines := flag.String("engines", "badger,pebble", "engines of the stores")
-	ops := flag.String("ops", "put,get", "kinds of load: put and get, or txn for the figures of transactions")
+	ops := flag.String("ops", "put,get", "kinds of load: put and get, or txn for the figures of transactions, or ycsb")
 	flag.StringVar(&p.only, "only", "", "only the figures whose name contains this")
 	inFlight := flag.String("inflight", "1,64,256", "requests under way at once")
 	flag.IntVar(&p.pairs, "pairs", 3, "runs of each side for each load")
@@ -93,8 +94,8 @@ func readPlan() (p plan, err error) {
 		return p, err
 	}
 	for _, op := range p.ops {
-		if op != "put" && op != "get" && *ops != "txn" {
-			return p, fmt.Errorf("-ops %q: want put and get, or txn alone", op)
+		if op != "put" && op != "get" && *ops != "txn" && (*ops != "ycsb" || p.against != "") {
+			return p, fmt.Errorf("-ops %q: want put and get, or txn alone, or ycsb alone and without -against", op)
 		}
 	}
 	if p.pairs < 1 || min(p.keys, p.readKeys) < max(txnKeys, slices.Max(p.regions)) || p.valueSize < minValueSize || p.valueSize > maxValueSize || flag.NArg() > 0 {
@@ -137,6 +138,8 @@ func run(ctx context.Context, p plan) (err error) {
 		measure = measureAgainst
 	case p.ops[0] == "txn":
 		measure = measureTransactions
+	case p.ops[0] == "ycsb":
+		measure = measureYCSB
 	}
 	for _, engine := range p.engines {
 		rows, err := measure(ctx, p, engine)
@@ -167,8 +170,12 @@ func (p plan) load(op string, inFlight int) load {
 
 // borders are where the regions of a cluster for raw or txn keys begin, but for the first.
 func (p plan) borders(keys string, regions int) (borders [][]byte) {
+	keyOf := key
+	if p.key != nil {
+		keyOf = p.key
+	}
 	for i := 1; i < regions; i++ {
-		k := key(i * p.keys / regions)
+		k := keyOf(i * p.keys / regions)
 		if keys == "txn" {
 			k = mvcc.EncodeKey(k)
 		}

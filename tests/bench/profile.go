@@ -25,9 +25,10 @@ func profile(ctx context.Context, e entrant, dir string) (err error) {
 	if !ok {
 		return nil
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := errors.Join(os.MkdirAll(dir, 0o755), e.prepare(ctx, e.side)); err != nil {
 		return err
 	}
+	e.afterWrites = false
 	own, err := os.Create(filepath.Join(dir, "load.cpu"))
 	if err != nil {
 		return err
