@@ -1,9 +1,11 @@
 package raftstore_test
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"testing"
 
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
@@ -168,4 +170,39 @@ func costsOfAPut(t *testing.T, regions int) map[string]float64 {
 		costs[name] = (costs[name] - before[name]) / float64(written)
 	}
 	return costs
+}
+
+func TestASleepingReplicaKeepsToItsBudget(t *testing.T) {
+	const regions, budget = 1000, 3700 // bytes, with its share of the stores' buffers
+	m := newSplitting(t, 3)
+	m.config.HibernateAfter, m.config.SplitCheckInterval = 2*m.config.TickInterval, 2*m.config.TickInterval
+	leader := m.boot().nodes[0]
+	var keys []string
+	for i := range regions {
+		keys = append(keys, fmt.Sprintf("region-%06d", i))
+	}
+	m.split(leader, leader.regionOf(1), keys...)
+	m.await("all replicas sleep", func() bool {
+		m.tick(5)
+		return !slices.ContainsFunc(m.nodes, func(n *manualNode) bool {
+			return slices.ContainsFunc(n.store.Status().Regions, func(r raftstore.RegionStatus) bool { return !r.Asleep })
+		})
+	})
+	m.tick(1)
+	heap := func() int64 {
+		var memory runtime.MemStats
+		runtime.GC()
+		runtime.GC()
+		runtime.ReadMemStats(&memory)
+		return int64(memory.HeapAlloc)
+	}
+	m.ids.regions = nil
+	with := heap()
+	for _, n := range m.nodes { // their disks and engines stay
+		require.NoError(t, errors.Join(n.store.Close(t.Context()), n.log.Close()))
+		n.store, n.log = nil, nil
+	}
+	bytes := (with - heap()) / (3 * regions)
+	t.Logf("%d bytes for each sleeping replica", bytes)
+	require.LessOrEqual(t, bytes, int64(budget))
 }

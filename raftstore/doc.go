@@ -40,6 +40,8 @@
 //	backlog      delays the committed entries of followers, so that they share batches
 //	idmap        the router's table
 //	lease        how long a leader may read alone
+//	readqueue    the reads that wait for a quorum or for the engine
+//	packed       keeps a hibernating peer in little memory
 //	flushed      how far a region's entries have reached the engine's files
 //	splitter     decides where to split a region, and proposes the split
 //	throttle     holds writes back while the engine has too much debt

@@ -169,15 +169,19 @@ func (w *raftWorker) passTick(taken *member) bool {
 // wake gives a member ticks again, until it is found asleep.
 func (w *raftWorker) wake(m *member) {
 	if !m.awake {
+		m.unpack()
 		m.awake = true
 		w.woken = append(w.woken, m)
 	}
 }
 
-// release frees the buffers and caches of a hibernating member.
+// release frees the buffers and caches of a hibernating member, and packs its peer.
 func (w *raftWorker) release(m *member) {
 	m.mailbox.Trim()
 	m.peer.Trim()
+	if m.packed = m.peer.Pack(); m.packed != nil {
+		m.peer = nil
+	}
 	if log, ok := w.log.Region(m.region); ok {
 		log.Forget()
 	}
@@ -229,6 +233,7 @@ func (w *raftWorker) schedule(m *member) {
 
 // remove stops a peer that has left the router, and answers its pending requests.
 func (w *raftWorker) remove(m *member) {
+	m.unpack()
 	notFound := &region.NotFound{Region: m.region}
 	w.closeMailbox(m, notFound)
 	m.peer.Stop(notFound, "the replica has left this store")
@@ -257,6 +262,7 @@ func (w *raftWorker) Stop() {
 		w.register(m)
 	}
 	for _, m := range w.members {
+		m.unpack()
 		w.closeMailbox(m, w.stopping())
 		m.peer.Stop(w.stopping(), "the store is stopping")
 	}

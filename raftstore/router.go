@@ -32,12 +32,20 @@ type member struct {
 
 	reported int64 // Unix time of the last heartbeat or election, or 0; owned by the worker
 
-	peer       *peer.Peer // owned by the worker
-	registered bool       // in the worker's list; owned by the worker
+	peer       *peer.Peer   // owned by the worker; nil while it is packed
+	packed     *peer.Packed // a hibernating peer, or nil; likewise
+	registered bool         // in the worker's list; owned by the worker
 
 	awake bool // gets the next tick; owned by the worker
 
 	gone atomic.Bool // has left the router; the worker removes it in its next round
+}
+
+// unpack makes m.peer usable.
+func (m *member) unpack() {
+	if m.packed != nil {
+		m.peer, m.packed = m.packed.Unpack(), nil
+	}
 }
 
 // send puts a message into the peer's mailbox, and reports whether the mailbox was open.

@@ -349,7 +349,7 @@ func (p *Peer) markDamaged(why string, preferred []*metapb.Peer, out *Output) {
 	p.endSending(out)
 	notLeader := &region.NotLeader{Region: p.region.Id}
 	p.proposals.refuseWaiting(notLeader)
-	p.reads.refuse(notLeader)
+	p.refuseReads(notLeader)
 	p.yieldLeadership(preferred)
 }
 

@@ -128,7 +128,7 @@ func (p *Peer) onRead(m *Read, out *Output) {
 		m.Reply.AnswerRead(nil, err)
 		return
 	}
-	p.reads.add(m, p.leads() && p.raft.Quiesced())
+	p.reads.Add(m.Reply, m.Index, !m.Insist && p.leads() && p.raft.Quiesced())
 }
 
 func (p *Peer) onRaftMessage(m RaftMessage, out *Output) {

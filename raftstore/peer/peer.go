@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/internal/lease"
+	"github.com/flotillakv/flotilla/raftstore/internal/readqueue"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -43,6 +44,7 @@ type Peer struct {
 	self      *metapb.Peer
 	region    *metapb.Region // immutable; replaced when apply reports a change
 	log       Log
+	storage   *storage
 	raft      fullRaft
 	can       abilities
 	role      raft.RoleState
@@ -70,7 +72,7 @@ type Peer struct {
 	lastIndex uint64 // of the log, including writes in progress
 
 	proposals proposals
-	reads     reads
+	reads     readqueue.Queue[ReadReply]
 	lease     lease.Lease
 	gc        logGC
 	snapshots snapshots
@@ -93,6 +95,7 @@ func New(o Options) (*Peer, error) {
 		lastIndex: o.Log.LastIndex(), eventfulIndex: o.Log.LastIndex(),
 		snapshots: snapshots{offered: o.Snapshots, version: region.EpochOf(o.Region).Version},
 	}
+	p.storage = &storage{p}
 	node, err := o.NewRaft.create(raft.Config{
 		ID:                  o.Self.Id,
 		ElectionTicks:       o.Config.ElectionTicks,
@@ -109,7 +112,7 @@ func New(o Options) (*Peer, error) {
 		Restarted:           o.Restarted,
 		UsedTerm:            o.UsedTerm,
 		Rand:                o.Rand,
-	}, (*storage)(p))
+	}, p.storage)
 	if err != nil {
 		return nil, errors.Wrapf(err, "region %d: start peer %d", o.Region.Id, o.Self.Id)
 	}
@@ -188,5 +191,5 @@ func (p *Peer) Stop(refused error, why string) {
 	p.view.lease.Store(0)
 	p.proposals.refuseWaiting(refused)
 	p.proposals.abandon(why)
-	p.reads.refuse(refused)
+	p.refuseReads(refused)
 }

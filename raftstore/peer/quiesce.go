@@ -31,7 +31,7 @@ import (
 //  5. A read at a sleeping leader renews the lease from the stores' responses without
 //     waking the group. Any other request wakes it.
 //  6. An occasional Nap lets a sleeping peer report to the scheduler, compact its log and
-//     correct its size.
+//     correct its size. In between, its owner keeps it packed (packed.go).
 
 // sleep is a peer's hibernation state.
 type sleep struct {
@@ -113,7 +113,7 @@ func (p *Peer) maybeSleep(out *Output) {
 // busy reports whether there is something to do, or was since the last tick.
 func (p *Peer) busy() bool {
 	return p.lastIndex != p.sleep.last || p.appliedIndex != p.sleep.applied || p.appliedIndex != p.lastIndex ||
-		len(p.proposals.waiting)+len(p.proposals.placed) > 0 || p.proposals.rollCall != nil || p.reads.any() ||
+		len(p.proposals.waiting)+len(p.proposals.placed) > 0 || p.proposals.rollCall != nil || p.reads.Any() ||
 		p.transferring() || p.checks() || p.lease.Held() || p.needsTicks() || p.estimate.asked != noScan || p.estimate.needs(p.config) != noScan
 }
 
@@ -178,13 +178,13 @@ func (p *Peer) renewLease(now time.Duration, stores *Stores) bool {
 // answerSleeping answers the reads that came while the group sleeps: with a renewed
 // lease, or as any other read.
 func (p *Peer) answerSleeping(now time.Duration, out *Output) {
-	if len(p.reads.sleeping) == 0 {
+	if len(p.reads.Sleeping) == 0 {
 		return
 	}
-	replies := p.reads.sleeping
-	p.reads.sleeping = nil
+	replies := p.reads.Sleeping
+	p.reads.Sleeping = nil
 	if !p.renewLease(now, out.Stores) {
-		p.reads.waiting = append(p.reads.waiting, replies...)
+		p.reads.Waiting = append(p.reads.Waiting, replies...)
 		return
 	}
 	p.publish() // before the readers check the lease

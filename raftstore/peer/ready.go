@@ -129,21 +129,28 @@ func (p *Peer) refusal(err error) error {
 
 // askReadIndex starts a round for all waiting reads.
 func (p *Peer) askReadIndex(out *Output) {
-	if len(p.reads.waiting) == 0 || len(p.reads.asked) >= p.config.InflightReads {
+	if len(p.reads.Waiting) == 0 || p.reads.Rounds() >= p.config.InflightReads {
 		return
 	}
-	ctx := p.reads.begin()
+	ctx := p.reads.Begin()
 	if err := p.raft.FollowerRead(ctx); err != nil { // on a leader that is ReadIndex
-		p.reads.refuse(p.refusal(err))
+		p.refuseReads(p.refusal(err))
 		return
 	}
 	out.Counters.ReadRounds++
 }
 
 func (p *Peer) answerReads(out *Output) {
-	for _, reply := range p.reads.ready(p.appliedIndex) {
+	for _, reply := range p.reads.Ready(p.appliedIndex) {
 		out.Counters.Reads++
 		reply.AnswerRead(p.view, nil)
+	}
+}
+
+// refuseReads answers all reads with err.
+func (p *Peer) refuseReads(err error) {
+	for _, reply := range p.reads.Clear() {
+		reply.AnswerRead(nil, err)
 	}
 }
 
@@ -168,7 +175,7 @@ func (p *Peer) takeReady(now time.Duration, rd raft.Ready, out *Output) {
 		p.handToApply(rd.Committed, out)
 	}
 	for _, r := range rd.Reads {
-		p.reads.onConfirmed(r.Context, r.Index)
+		p.reads.OnConfirmed(r.Context, r.Index)
 	}
 }
 
@@ -250,7 +257,7 @@ func (p *Peer) onRole(r *raft.RoleState, out *Output) {
 		p.dropCheck(out)
 	}
 	if !r.KeepsReads(before) {
-		p.reads.refuse(notLeader) // Raft has dropped them
+		p.refuseReads(notLeader) // Raft has dropped them
 	}
 	if p.leads() && before.Role != r.Role {
 		p.notices.onLeading(p.raft.Status().LastIndex)

@@ -16,7 +16,7 @@ import (
 // steady reports whether the peer is in the steady state.
 func (p *Peer) steady() bool {
 	return p.state == active && p.role.Leader != 0 && p.appliedTerm == p.role.Term && p.appliedIndex >= p.eventfulIndex &&
-		len(p.proposals.waiting) == 0 && p.proposals.rollCall == nil && !p.reads.any() &&
+		len(p.proposals.waiting) == 0 && p.proposals.rollCall == nil && !p.reads.Any() &&
 		!p.transferring() && !p.needsTicks() && !p.raft.Quiesced()
 }
 

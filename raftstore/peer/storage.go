@@ -21,7 +21,7 @@ type Log interface {
 
 // storage is the peer as its Raft node sees it: a log, snapshots and, at the start,
 // the region's members.
-type storage Peer
+type storage struct{ *Peer } // nil while the peer is packed
 
 func (s *storage) InitialState() (eraftpb.HardState, eraftpb.ConfState, error) {
 	h := s.log.HardState()

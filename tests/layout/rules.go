@@ -63,7 +63,9 @@ var layers = []layer{
 	{"raftstore/apply", []string{"engine", "raftstore/keys", "raftstore/region", "snap"}},
 	{"raftstore/internal/lease", nil},
 	{"raftstore/internal/flushed", nil},
-	{"raftstore/peer", []string{"raftstore/internal/lease", "raftstore/internal/flushed", "internal/raftframe", "proto/refusal", "raft", "raftstore/keys", "raftstore/region", "raftstore/logstore", "raftstore/apply", "snap"}}, // proposals carry an engine.Batch; the peer writes nothing
+	{"raftstore/internal/readqueue", nil},
+	{"raftstore/internal/packed", nil},
+	{"raftstore/peer", []string{"raftstore/internal/readqueue", "raftstore/internal/packed", "raftstore/internal/lease", "raftstore/internal/flushed", "internal/raftframe", "proto/refusal", "raft", "raftstore/keys", "raftstore/region", "raftstore/logstore", "raftstore/apply", "snap"}}, // proposals carry an engine.Batch; the peer writes nothing
 	{"raftstore/loop", nil},
 	{"raftstore/slowscore", nil},
 	{"raftstore/logwriter", []string{"raftstore/logstore", "raftstore/loop", "raftstore/slowscore"}},
@@ -203,7 +205,7 @@ var dialers = []string{"network", "testcluster", "tests/..."}
 // deterministic lists the packages that must do the same for the same input,
 // byte for byte: one seed replays them.
 var deterministic = []string{
-	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/lease", "raftstore/internal/flushed", "internal/raftframe", "tests/sim", "tests/sim/groups", "tests/isolation",
+	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/lease", "raftstore/internal/flushed", "raftstore/internal/readqueue", "internal/raftframe", "tests/sim", "tests/sim/groups", "tests/isolation",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
 	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict",
 }

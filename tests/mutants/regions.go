@@ -117,7 +117,7 @@ var Regions = append([]Mutant{
 		"case ref.Epoch.Version != region.EpochOf(v.Region).Version:", "case ref.Epoch.Version < region.EpochOf(v.Region).Version:"},
 	{"S13-apply", "a write made for an older shape of the region is applied", "raftstore/apply/applier.go",
 		"if version == now.Version {", "if version <= now.Version {"},
-	{"S14-follower", "a follower answers before it has applied what the leader named", "raftstore/peer/reads.go",
+	{"S14-follower", "a follower answers before it has applied what the leader named", "raftstore/internal/readqueue/queue.go",
 		"if round.index <= applied {", "if true {"},
 	{"view-old", "a peer serves the range that it had before a split", "raftstore/peer/split.go",
 		"p.takeRegion(c.Derived)", ""},

@@ -7,7 +7,7 @@ var steady = []Mutant{
 	{"steady-unflushed", "a tick leaves the delayed entries in the backlog", "raftstore/raft_worker.go",
 		"w.backlog.Pass(w.out.Apply, ticked)", "w.backlog.Pass(w.out.Apply, false)"},
 	{"steady-read", "a read on a follower waits for the next tick", "raftstore/peer/steady.go",
-		" && !p.reads.any() &&", " &&"},
+		" && !p.reads.Any() &&", " &&"},
 	{"steady-admin", "a follower goes on delaying entries when an admin entry has come", "raftstore/peer/steady.go",
 		" && p.appliedIndex >= p.eventfulIndex &&", " &&"},
 	{"steady-own-sync", "a leader does not wake for the sync that commits an entry", "raftstore/peer/steady.go",

@@ -1,0 +1,92 @@
+package readqueue
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// Queue holds the replies of unanswered reads. The zero value is empty.
+type Queue[R any] struct {
+	Sleeping []R // came while the group sleeps
+	Waiting  []R // for the next round
+
+	asked   []round[R]
+	applied []round[R] // confirmed; waiting for the engine
+	last    uint64     // number of the last round
+}
+
+type round[R any] struct {
+	number  uint64
+	index   uint64
+	replies []R
+}
+
+// Add queues a read. If index is not 0, the read only waits until that is applied. Otherwise it
+// waits for a round, or with sleeping for the renewal of a hibernating leader's lease.
+func (q *Queue[R]) Add(reply R, index uint64, sleeping bool) {
+	switch {
+	case index != 0:
+		q.applied = append(q.applied, round[R]{index: index, replies: []R{reply}})
+	case sleeping:
+		q.Sleeping = append(q.Sleeping, reply)
+	default:
+		q.Waiting = append(q.Waiting, reply)
+	}
+}
+
+// Any reports whether there are reads that are not answered.
+func (q *Queue[R]) Any() bool {
+	return len(q.Sleeping)+len(q.Waiting)+len(q.asked)+len(q.applied) > 0
+}
+
+// Rounds returns the number of rounds that are not confirmed yet.
+func (q *Queue[R]) Rounds() int { return len(q.asked) }
+
+// Begin makes a round of all waiting reads; ctx names it in Raft.
+func (q *Queue[R]) Begin() (ctx []byte) {
+	q.last++
+	q.asked = append(q.asked, round[R]{number: q.last, replies: q.Waiting})
+	q.Waiting = nil
+	return binary.BigEndian.AppendUint64(nil, q.last)
+}
+
+// OnConfirmed records the index a round must see.
+func (q *Queue[R]) OnConfirmed(ctx []byte, index uint64) {
+	if len(ctx) != 8 {
+		return // not ours
+	}
+	number := binary.BigEndian.Uint64(ctx)
+	for i, round := range q.asked {
+		if round.number == number {
+			round.index = index
+			q.applied = append(q.applied, round)
+			q.asked = append(q.asked[:i], q.asked[i+1:]...)
+			return
+		}
+	}
+}
+
+// Ready removes and returns the reads whose index has been applied.
+func (q *Queue[R]) Ready(applied uint64) (replies []R) {
+	kept := q.applied[:0]
+	for _, round := range q.applied {
+		if round.index <= applied {
+			replies = append(replies, round.replies...)
+		} else {
+			kept = append(kept, round)
+		}
+	}
+	clear(q.applied[len(kept):])
+	q.applied = kept
+	return replies
+}
+
+// Clear removes and returns all reads.
+func (q *Queue[R]) Clear() (replies []R) {
+	for _, round := range slices.Concat(q.asked, q.applied) {
+		replies = append(replies, round.replies...)
+	}
+	replies = slices.Concat(replies, q.Sleeping, q.Waiting)
+	*q = Queue[R]{last: q.last}
+	return replies
+}
