@@ -60,7 +60,7 @@ reference: ## generate the pages in docs/reference from the code
 	$(GO) test -count=1 ./tests/reference -update
 
 .PHONY: bench
-bench: build ## compare with a three-process etcd in the same run (about 5 minutes)
+bench: build ## compare with a three-process etcd in the same run (about 25 minutes)
 	$(GO) run ./tests/bench -flotilla $(BIN) $(BENCH_FLAGS)
 
 # The course. Here the targets that grade take the product as the solution, or with

@@ -154,7 +154,7 @@ figures: build ## first put from exec, idle memory, size of the binary; FIGURES_
 	$(GO) run ./tests/figures -flotilla $(BIN) $(FIGURES_FLAGS)
 
 .PHONY: bench-txn
-bench-txn: build ## transactions and their reads, against raw keys and etcd (10 minutes; BENCH_FLAGS="-only scan")
+bench-txn: build ## transactions and their reads, against raw keys and etcd (about 20 minutes; BENCH_FLAGS="-only scan")
 	$(GO) run ./tests/bench -flotilla $(BIN) -ops txn $(BENCH_FLAGS)
 
 .PHONY: bench-ycsb

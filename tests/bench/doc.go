@@ -7,8 +7,12 @@
 // process sends to the leader. Runs alternate, A B A B, because absolute rates drift
 // while the ratio of adjacent runs is stable. For each kind of load, etcd gets the best
 // of 1, 4 and 16 connections. After each run of puts, the acknowledged writes are read
-// back. By default our cluster has one region (see -regions), balancing is off, and a figure is
-// the median of three pairs of three seconds. A single pair can be a third above or below it.
+// back. We run one cluster for each number of regions, with the leaders spread evenly and balancing
+// off. A figure is the median of three pairs of three seconds. A single pair can be a third above
+// or below it. Gets are measured right after a run of puts, and after a rest.
+//
+// With -ops ycsb, the load is the unmodified go-ycsb, with one connection to each store or to
+// etcd's leader.
 //
 // With -ops txn it measures the figures of transactions instead, each against the raw
 // cluster, etcd or another load of transactions. Commits include their timestamps; reads
