@@ -23,7 +23,7 @@ func (e *Engine) Compact(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(e.life, cancel)()
-	_, err := e.compactDeleted(ctx, func(_ levels, _ int, t table) bool { return t.tombstones > 0 || t.cut })
+	_, err := e.compactDown(ctx, func(_ levels, _ int, t table) bool { return t.tombstones > 0 || t.cut })
 	if err == nil {
 		err = e.rewriteValueFiles(ctx)
 	}
@@ -36,9 +36,9 @@ func (e *Engine) Compact(ctx context.Context) error {
 	return err
 }
 
-// compactDeleted moves the tables that wanted selects down, level by level, until their tombstones
-// have met the deleted rows. It returns the number of its steps.
-func (e *Engine) compactDeleted(ctx context.Context, wanted func(levels, int, table) bool) (steps int, err error) {
+// compactDown moves the tables that wanted selects down, level by level, so that their tombstones
+// meet the deleted rows. It returns the number of its steps.
+func (e *Engine) compactDown(ctx context.Context, wanted func(levels, int, table) bool) (steps int, err error) {
 	select {
 	case e.compacting <- struct{}{}:
 		defer func() { <-e.compacting }()

@@ -9,9 +9,9 @@
 // Whole ranges are ingested as tables (ingest.go), after all earlier writes have been flushed.
 //
 // Pebble compacts when new tables push old ones down. The engine also compacts where deletions
-// have gathered, without further writes (reclaim.go), and on request (compact.go). On a nearly
-// full disk it first drops the tables that are wholly deleted (drop.go), and it cancels any
-// compaction before that fills the disk (room.go).
+// have gathered, without further writes (reclaim.go), when it is idle (idle.go), and on request
+// (compact.go). On a nearly full disk it first drops the tables that are wholly deleted (drop.go),
+// and it cancels any compaction before that fills the disk (room.go).
 //
 // A storage failure in the background reaches the engine through pebble's events
 // and stops it. Pebble checks its blocks itself, so values have no envelope.

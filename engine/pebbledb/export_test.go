@@ -27,6 +27,13 @@ func OpenSmall(dir string, o Options, look time.Duration) (*Engine, error) {
 	})
 }
 
+// OpenLooking is Open with another interval between the engine's looks at its tables.
+func OpenLooking(dir string, o Options, look time.Duration) (*Engine, error) {
+	e := newEngine(dir, o)
+	e.lookEvery = look
+	return e, e.open(dir, func(*pebble.Options) {})
+}
+
 // Steps returns how many stored entries a scan of everything visits, including deleted ones.
 func (e *Engine) Steps() (uint64, error) {
 	it, err := e.db.NewIter(nil)
@@ -153,3 +160,9 @@ func (e *Engine) FlushAndMeasure() error {
 	_, err := e.levels(e.life)
 	return err
 }
+
+// IdleCompactor returns a function that takes one look at level 0.
+func (e *Engine) IdleCompactor() func() error { return (&idleCompactor{Engine: e}).look }
+
+// Layers returns the number of layers in level 0.
+func (e *Engine) Layers() int { return int(e.db.Metrics().Levels[0].Sublevels) }

@@ -47,7 +47,7 @@ type Engine struct {
 	deletions  deletions
 	moved      sync.Map // the numbers of the tables that left level 0 unchanged
 	room       room
-	compacting chan struct{} // holds a token while compactDeleted runs; before writing
+	compacting chan struct{} // holds a token while compactDown runs; before writing
 	thorough   atomic.Int32  // calls of Compact that wait for value files
 	rewrites   atomic.Int64  // of value files
 	lookEvery  time.Duration // of the reclaimer

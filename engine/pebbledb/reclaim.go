@@ -41,7 +41,9 @@ type reclaimer struct {
 // reclaim runs until the engine closes or fails.
 func (e *Engine) reclaim() {
 	r := &reclaimer{Engine: e, owed: e.last.Load() > 0}
+	idle := &idleCompactor{Engine: e}
 	for sleep(e.life, e.lookEvery) {
+		_ = idle.look() // without room reads stay slower, and any other error has ended the engine
 		if err := r.look(); errors.As(err, new(*engine.NoRoom)) {
 			e.opts.Logger.Warn("deleted rows cannot be compacted: the disk is too full; free some space or delete a range", "dir", e.room.dir)
 		} // any other error has ended the engine
@@ -102,7 +104,7 @@ func (r *reclaimer) dropOnly() error {
 func (r *reclaimer) compact() error {
 	r.deletions.reset()
 	began, before, free := time.Now(), r.Stats().DiskBytes, r.room.free()
-	steps, err := r.compactDeleted(r.life, func(ls levels, level int, t table) bool {
+	steps, err := r.compactDown(r.life, func(ls levels, level int, t table) bool {
 		// Pebble takes some values of a cut table for garbage, and would rewrite their files in vain.
 		return t.cut || ls.worthCompacting(level, t)
 	})

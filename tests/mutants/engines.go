@@ -44,4 +44,6 @@ var Engines = []Mutant{
 		"e.rewrite(ctx, last)", "nil"},
 	{"E5-moved-table", "a range tombstone that left level 0 unchanged is never compacted", "engine/pebbledb/levels.go",
 		"level == 0 || t.moved ||", "level == 0 ||"},
+	{"E7-not-idle", "pebble's level 0 is compacted early although writers are busy", "engine/pebbledb/idle.go",
+		"-before < c.opts.memtableSize()/idleShare", "-before >= 0"},
 }
