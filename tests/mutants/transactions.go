@@ -129,4 +129,8 @@ var Transactions = slices.Concat([]Mutant{
 		"resolve(ctx, start, status.commit,", "resolve(ctx, start, min(status.commit, 1)*now,"},
 	{"reads-the-future", "ViewAt reads at a time that the scheduler has not reached", "kv/client/timestamp.go",
 		"if err != nil || now >= at {", "if err != nil || now >= at || at.Time().Sub(now.Time()) < maxAhead {"},
+	{"T26-passing-old-lock", "a batch that writes and removes a lock leaves an older one in the engine", "engine/passing.go",
+		"last && op.Delete && k.Lacks(op.Key) {", "last && op.Delete {"},
+	{"T26-passing-in-gap", "a lock that the memory has forgotten is taken for absent", "kv/txn/memlock/memlock.go",
+		"return !now.gap.has(key) && !now.byKey", "return !now.byKey"},
 }, collection, clientCommits, oneRound)

@@ -152,6 +152,7 @@ func TestTableEqualsEngine(t *testing.T) {
 				all := stored(rt, e, nil, nil)
 				if limit == 1000 {
 					require.True(rt, v.Complete(nil, nil))
+					require.True(rt, table.Lacks([]byte("d")))
 				}
 				require.LessOrEqual(rt, v.locks.byKey.Len(), limit)
 				require.Equal(rt, v.locks.byKey.Len(), v.locks.byStart.Len())
@@ -167,7 +168,9 @@ func TestTableEqualsEngine(t *testing.T) {
 						requireSame(rt, stored(rt, e, from, to), v, from, to)
 					}
 					for _, l := range all {
-						if inside := (&span{from, to}).has(l.Key); inside && v.Complete(l.Key, after(l.Key)) {
+						inside := (&span{from, to}).has(l.Key)
+						require.False(rt, inside && table.Lacks(l.Key), "the engine has a lock on %q", l.Key)
+						if inside && v.Complete(l.Key, after(l.Key)) {
 							requireSame(rt, []Lock{l}, v, l.Key, after(l.Key))
 						}
 					}
