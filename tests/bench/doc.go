@@ -9,7 +9,8 @@
 // of 1, 4 and 16 connections. After each run of puts, the acknowledged writes are read
 // back. We run one cluster for each number of regions, with the leaders spread evenly and balancing
 // off. A figure is the median of three pairs of three seconds. A single pair can be a third above
-// or below it. Gets are measured right after a run of puts, and after a rest.
+// or below it. Gets are measured right after a run of puts, and after a rest. A cluster that waits
+// for its turn is idle, so its engine may have compacted the rows of the first fill by then.
 //
 // With -ops ycsb, the load is the unmodified go-ycsb, with one connection to each store or to
 // etcd's leader.
@@ -24,7 +25,8 @@
 // cluster does in the background during the other's turn does not count as its CPU.
 //
 // CPU is the user and system time of all processes, including the load, per answered
-// operation. The result is a table of medians and, with -o, JSON.
+// operation. The result is a table of medians and, with -o, JSON. With -profiles, each figure
+// gets a directory with the CPU profiles of all processes.
 //
 // # Sustained writes
 //

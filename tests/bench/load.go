@@ -79,8 +79,9 @@ type worker struct {
 	written map[int][]byte // what this run put, and was acknowledged
 }
 
+// newWorker returns a worker with a new sequence of keys. Caches would remember that of an earlier run.
 func newWorker(id int) *worker {
-	return &worker{id: id, rand: rand.New(rand.NewPCG(1, uint64(id))), latency: hdrhistogram.New(1, int64(time.Minute/time.Microsecond), 3), written: map[int][]byte{}}
+	return &worker{id: id, rand: rand.New(rand.NewPCG(rand.Uint64(), uint64(id))), latency: hdrhistogram.New(1, int64(time.Minute/time.Microsecond), 3), written: map[int][]byte{}}
 }
 
 // own is a random key of this worker in one of several equal parts of all keys. With fewer

@@ -83,7 +83,7 @@ func readPlan() (p plan, err error) {
 	regions := flag.String("regions", "1,16,256", "of our clusters")
 	flag.IntVar(&p.valueSize, "value-size", 128, "bytes of a value")
 	flag.StringVar(&p.output, "o", "", "file for the result as JSON")
-	flag.StringVar(&p.profiles, "profiles", "", "directory for profiles, which are taken in one more run of each load")
+	flag.StringVar(&p.profiles, "profiles", "", "directory for the profiles of each figure, which are taken in one more run")
 	flag.Parse()
 
 	p.engines, p.ops = strings.Split(*engines, ","), strings.Split(*ops, ",")
@@ -208,10 +208,8 @@ func (p plan) compare(ctx context.Context, ours, theirs entrant) (row, error) {
 			runs[i] = append(runs[i], r)
 		}
 	}
-	if p.profiles != "" {
-		if err := profile(ctx, ours, p.profiles); err != nil {
-			return row{}, fmt.Errorf("%s: profile: %w", ours.name(), err)
-		}
-	}
-	return row{Op: ours.op, InFlight: ours.inFlight, Ours: runs[0], Against: theirs.name(), Connections: theirs.connections(), Theirs: runs[1]}, nil
+	return row{
+		Op: ours.op, InFlight: ours.inFlight, Ours: runs[0], measured: ours,
+		Against: theirs.name(), Connections: theirs.connections(), Theirs: runs[1],
+	}, nil
 }

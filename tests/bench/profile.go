@@ -9,17 +9,25 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/pprof"
+	"strings"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
-// A profiler is a side whose stores serve profiles.
+// A profiler is a side whose processes serve profiles.
 type profiler interface{ roles() []*process.Role }
 
-// profile runs a load once more, and saves the CPU profiles of the stores and of this process
-// in dir. Afterwards it saves the stores' allocations since their start.
+// profileDir returns the subdirectory for the profiles of a row, which is named after its title.
+func profileDir(dir string, r row) string {
+	words := strings.FieldsFunc(r.title(), func(c rune) bool { return strings.ContainsRune(" ,:", c) })
+	return filepath.Join(dir, strings.Join(words, "-"))
+}
+
+// profile runs a load once more, and saves the CPU profiles of the cluster and of this process
+// in dir. Afterwards it saves the cluster's allocations since its start.
 func profile(ctx context.Context, e entrant, dir string) (err error) {
 	p, ok := e.side.(profiler)
 	if !ok {
@@ -38,11 +46,13 @@ func profile(ctx context.Context, e entrant, dir string) (err error) {
 		return err
 	}
 	defer pprof.StopCPUProfile()
+	seconds := max(1, int(e.duration.Seconds()))
+	defer time.AfterFunc(time.Duration(seconds)*time.Second, pprof.StopCPUProfile).Stop() // before the writes are read back
 	var all errgroup.Group
 	for _, r := range p.roles() {
 		all.Go(func() error {
 			file := filepath.Join(dir, r.Name)
-			if err := download(ctx, r, fmt.Sprint("profile?seconds=", max(1, int(e.duration.Seconds()))), file+".cpu"); err != nil {
+			if err := download(ctx, r, fmt.Sprint("profile?seconds=", seconds), file+".cpu"); err != nil {
 				return err
 			}
 			return download(ctx, r, "allocs", file+".allocs")

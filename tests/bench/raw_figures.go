@@ -29,6 +29,11 @@ func measureFigures(ctx context.Context, p plan, engine string, figures []figure
 		}
 		r.Engine, r.Op, r.Regions = engine, f.name, f.regions
 		fmt.Fprintln(os.Stderr, r)
+		if p.profiles != "" {
+			if err := profile(ctx, r.measured, profileDir(p.profiles, r)); err != nil {
+				return nil, fmt.Errorf("%s: profile: %w", r.title(), err)
+			}
+		}
 		rows = append(rows, r)
 	}
 	return rows, nil

@@ -37,6 +37,8 @@ type row struct {
 	Against     string   `json:"against"`
 	Connections int      `json:"against_connections"`
 	Theirs      []result `json:"against_runs"`
+
+	measured entrant // our side and its load, unless another program has sent that
 }
 
 // spread is a median with its extremes.

@@ -121,7 +121,9 @@ func (f *flotilla) stores() (all []*process.Process) {
 	return all
 }
 
-func (f *flotilla) roles() []*process.Role { return f.cluster.Stores }
+func (f *flotilla) roles() []*process.Role {
+	return append([]*process.Role{f.cluster.Scheduler}, f.cluster.Stores...)
+}
 
 func (f *flotilla) counters(ctx context.Context) (map[string]uint64, error) {
 	return f.cluster.Counters(ctx)

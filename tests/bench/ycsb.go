@@ -140,8 +140,11 @@ func (y ycsb) run(ctx context.Context, s ycsbSide, verb, workload string, operat
 	if r, err = ycsbResult(out, rows, operations); err != nil {
 		return r, fmt.Errorf("go-ycsb %s %s: %w", verb, s.driver, err)
 	}
-	r.CPU = (after.cpu - before.cpu + command.ProcessState.UserTime() + command.ProcessState.SystemTime()) / time.Duration(r.Ops)
-	r.Counters = after.since(before, r.Ops)
+	own := command.ProcessState.UserTime() + command.ProcessState.SystemTime()
+	r.CPU = (after.cpu - before.cpu + own) / time.Duration(r.Ops)
+	if r.Counters = after.since(before, r.Ops); r.Counters != nil {
+		r.Counters["go_ycsb_microseconds"] = float64(own.Microseconds()) / float64(r.Ops)
+	}
 	return r, nil
 }
 
