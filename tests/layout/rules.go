@@ -143,6 +143,9 @@ var layers = []layer{
 	{"scheduler/server", []string{"internal/errcode", "internal/feature", "internal/settingscopy", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
 	{"scheduler/client", []string{"internal/errcode", "internal/settingscopy", "env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind"}},
 
+	// Where backups are kept.
+	{"backup/internal/bucket", []string{"internal/errcode"}},
+
 	// Where everything meets.
 	{"embedded", []string{"internal/errcode", "raftstore/peer", "kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},
 	{"testcluster", []string{"embedded", "env", "kv/client", "kv/mvcc", "kv/node", "proto/kind", "quantity", "raftstore", "raftstore/region", "scheduler/client", "scheduler/server"}},
@@ -196,6 +199,7 @@ var fences = []fence{
 var fileAccess = []string{
 	"cmd/...", "tests/...", "embedded", "datadir", "kv/node", "scheduler/internal/member", "scheduler/storage", "security", "security/authority", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
 	"engine/enginetest", // a suite: it makes the directories its engines live in
+	"backup/internal/bucket",
 }
 
 // dialers lists who may open connections to others. Everybody else does so through package

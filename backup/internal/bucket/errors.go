@@ -1,0 +1,35 @@
+package bucket
+
+import (
+	"fmt"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
+)
+
+// problem says what is wrong and what the user can try. It wraps nothing, so that a missing
+// bucket or credentials file is never taken for a missing object.
+type problem struct{ text, advice string }
+
+func (p problem) Error() string { return p.text }
+
+// Advice returns what the user can try.
+func (p problem) Advice() string { return p.advice }
+
+type (
+	badURL   struct{ problem }
+	denied   struct{ problem }
+	diskFull struct{ problem }
+)
+
+func (badURL) Code() string   { return errcode.Usage }
+func (denied) Code() string   { return errcode.PermissionDenied }
+func (diskFull) Code() string { return errcode.DiskFull }
+
+// objectError adds the object's place to err.
+func objectError(b Bucket, name string, err error) error {
+	return fmt.Errorf("%s in %s: %w", name, b, err)
+}
+
+func tooLarge(b Bucket, name string, limit int64) error {
+	return objectError(b, name, fmt.Errorf("%w: it has more than %d bytes", ErrTooLarge, limit))
+}

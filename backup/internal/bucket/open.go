@@ -1,0 +1,43 @@
+package bucket
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+const urlForms = "a directory, file:///path or s3://bucket/prefix"
+
+// schemePattern also matches a URL with one slash, which would otherwise become a local directory
+// named "s3:". A single letter is a drive on Windows.
+var schemePattern = regexp.MustCompile(`^([a-zA-Z][a-zA-Z0-9+.-]+):(//?)`)
+
+// Open returns the bucket at a path, file:///path or s3://bucket/prefix. It creates nothing.
+// Its errors do not repeat a URL, which may contain a secret.
+func Open(_ context.Context, address string) (Bucket, error) {
+	match := schemePattern.FindStringSubmatch(address)
+	if match == nil {
+		return openDirectory(address)
+	}
+	switch scheme := strings.ToLower(match[1]); {
+	case scheme == "file":
+		return openFileURL(address)
+	default:
+		return nil, badURL{problem{fmt.Sprintf("backups cannot be kept at a URL that begins with %s", match[0]),
+			urlForms + "; for a service other than AWS, add ?endpoint=https://host"}}
+	}
+}
+
+func openFileURL(address string) (Bucket, error) {
+	u, err := url.Parse(address)
+	if err != nil || u.User != nil || u.Host != "" && u.Host != "localhost" || strings.ContainsAny(address, "?#") {
+		return nil, badURL{problem{"a file URL must consist of three slashes and a path", "file:///path, or only the path"}}
+	}
+	if drive := strings.TrimPrefix(u.Path, "/"); filepath.VolumeName(drive) != "" {
+		return openDirectory(drive)
+	}
+	return openDirectory(u.Path)
+}
