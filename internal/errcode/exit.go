@@ -11,6 +11,7 @@ const (
 	ExitTimeout      = 6
 	ExitUnknown      = 7
 	ExitDenied       = 8
+	ExitDoneInPart   = 9
 	ExitSignal       = 128 // plus the number of the signal
 )
 
@@ -29,5 +30,6 @@ var Exits = []struct {
 	{ExitTimeout, "The command timed out, and the outcome is known."},
 	{ExitUnknown, "The outcome is unknown: the write may have happened."},
 	{ExitDenied, "Permission was denied: the server requires another certificate."},
+	{ExitDoneInPart, "The command reached its end, but skipped a part of its input."},
 	{ExitSignal, "A signal ended the command: 129 is SIGHUP, 130 is SIGINT, and 143 is SIGTERM."},
 }

@@ -32,6 +32,7 @@ const (
 	Rejected             = "rejected"
 	Canceled             = "canceled"
 	NoResponse           = "no_response"
+	DoneInPart           = "done_in_part"
 	Failed               = "failed"
 )
 
@@ -137,6 +138,9 @@ var Table = []Entry{
 	{NoResponse, ExitFailed, 0,
 		"A network operation that is not retried failed or ran out of time.",
 		"Check the address, and whether the request took effect."},
+	{DoneInPart, ExitDoneInPart, 0,
+		"An import with `--skip-bad` has written the good rows, and skipped the others.",
+		"Correct the rows in the file that the message names, and import that file."},
 	{Failed, ExitFailed, 0,
 		"Any other error. A later release may give it a more specific code.",
 		"Read the message."},

@@ -24,6 +24,7 @@ const (
 	ExitTimeout      = errcode.ExitTimeout
 	ExitUnknown      = errcode.ExitUnknown
 	ExitDenied       = errcode.ExitDenied
+	ExitDoneInPart   = errcode.ExitDoneInPart
 )
 
 // errorFormatVariable is the environment variable whose value "json" selects errors in JSON. The
