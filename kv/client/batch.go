@@ -58,6 +58,15 @@ func (c *Client) BatchPut(ctx context.Context, pairs []Pair, ttl time.Duration) 
 	if err != nil {
 		return err
 	}
+	var ttls []uint64
+	if seconds > 0 {
+		ttls = []uint64{seconds}
+	}
+	return c.batchPut(ctx, pairs, func(cmd *batchPutCommand) { cmd.ttls = ttls })
+}
+
+// batchPut calls expire to complete each command.
+func (c *Client) batchPut(ctx context.Context, pairs []Pair, expire func(*batchPutCommand)) error {
 	keys, values := make([][]byte, len(pairs)), make([][]byte, len(pairs))
 	for i, p := range pairs {
 		if err := checkSize("batch put", len(p.Key)+len(p.Value)); err != nil {
@@ -69,7 +78,9 @@ func (c *Client) BatchPut(ctx context.Context, pairs []Pair, ttl time.Duration) 
 	return c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, "batch put", from, to, &taken, func(items []item, size int) command {
-			return &batchPutCommand{pairs: pairsOf(items), ttl: seconds, size: size}
+			cmd := &batchPutCommand{pairs: pairsOf(items), size: size}
+			expire(cmd)
+			return cmd
 		}))
 		if err != nil {
 			return 0, err

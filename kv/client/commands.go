@@ -2,12 +2,13 @@ package client
 
 import (
 	"context"
+	"slices"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"google.golang.org/grpc"
 
-	"github.com/flotillakv/flotilla/internal/scanttl"
+	"github.com/flotillakv/flotilla/internal/kvfields"
 )
 
 // overhead is the approximate size of a request without its keys and values.
@@ -81,9 +82,10 @@ func (c *batchGetCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsReq
 }
 
 type batchPutCommand struct {
-	pairs []*kvrpcpb.KvPair
-	ttl   uint64
-	size  int
+	pairs    []*kvrpcpb.KvPair
+	ttls     []uint64 // none, one for all, or one for each pair
+	expiries []uint64 // none, or one for each pair
+	size     int
 }
 
 func (*batchPutCommand) name() string { return "batch put" }
@@ -91,9 +93,9 @@ func (*batchPutCommand) writes() bool { return true }
 func (c *batchPutCommand) bytes() int { return c.size }
 
 func (c *batchPutCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
-	body := &kvrpcpb.RawBatchPutRequest{Context: ctx, Pairs: c.pairs}
-	if c.ttl > 0 {
-		body.Ttls = []uint64{c.ttl}
+	body := &kvrpcpb.RawBatchPutRequest{Context: ctx, Pairs: c.pairs, Ttls: c.ttls}
+	if c.expiries != nil {
+		kvfields.SetExpiries(body, c.expiries)
 	}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_RawBatchPut{RawBatchPut: body}}
 }
@@ -112,6 +114,9 @@ func (c *batchDeleteCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommands
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_RawBatchDelete{RawBatchDelete: body}}
 }
 
+// pageLimit is the unknown field of every scan. It is shared, so it has no spare capacity.
+var pageLimit = slices.Clip(kvfields.LimitPage(nil, pageBytes))
+
 type scanCommand struct {
 	start, end []byte // end is below start in reverse
 	limit      uint32
@@ -126,9 +131,9 @@ func (c *scanCommand) bytes() int { return overhead + len(c.start) + len(c.end) 
 
 func (c *scanCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
 	body := &kvrpcpb.RawScanRequest{Context: ctx, StartKey: c.start, EndKey: c.end,
-		Limit: c.limit, Reverse: c.reverse, KeyOnly: c.keyOnly}
+		Limit: c.limit, Reverse: c.reverse, KeyOnly: c.keyOnly, XXX_unrecognized: pageLimit}
 	if c.askTTL {
-		scanttl.Ask(body)
+		kvfields.AskTTLs(body)
 	}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_RawScan{RawScan: body}}
 }

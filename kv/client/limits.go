@@ -19,7 +19,7 @@ const (
 	scanPage = 1024
 
 	// An iterator's first page is short, because callers often stop early. Later pages
-	// approach pageBytes.
+	// approach pageBytes, at which a store of this release ends any page.
 	firstPage = 64
 	pageBytes = 2 << 20
 )

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/kvfields"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
@@ -24,17 +25,8 @@ type Scan struct {
 // a time, so later pages may show later writes.
 func (c *Client) Scan(ctx context.Context, s Scan) (pairs []Pair, err error) {
 	p := newPager(c, nil, s)
-	return allPages(p, func(limit int) ([]Pair, error) { return p.next(ctx, limit) })
-}
-
-// allPages joins the pages that next reads from p, up to the scan's limit.
-func allPages[T any](p *pager, next func(limit int) ([]T, error)) (pairs []T, err error) {
-	for s := p.scan; !p.done() && (s.Limit <= 0 || len(pairs) < s.Limit); {
-		limit := scanPage
-		if s.Limit > 0 {
-			limit = s.Limit - len(pairs)
-		}
-		page, err := next(limit)
+	for !p.done() && (s.Limit <= 0 || len(pairs) < s.Limit) {
+		page, err := p.next(ctx, p.wanted(len(pairs)))
 		if err != nil {
 			return nil, err
 		}
@@ -43,7 +35,7 @@ func allPages[T any](p *pager, next func(limit int) ([]T, error)) (pairs []T, er
 	return pairs, nil
 }
 
-// pager holds the remaining range of a scan. It ignores the scan's limit.
+// pager holds the remaining range of a scan. Its caller keeps the scan's limit.
 type pager struct {
 	client   *Client
 	tx       *Tx // nil for raw keys
@@ -62,10 +54,18 @@ func newPager(c *Client, tx *Tx, s Scan) *pager {
 
 func (p *pager) done() bool { return p.atEnd || len(p.to) > 0 && bytes.Compare(p.from, p.to) >= 0 }
 
+// wanted returns the length of the next page, after some pairs have been read.
+func (p *pager) wanted(read int) int {
+	if p.scan.Limit > 0 {
+		return p.scan.Limit - read
+	}
+	return scanPage
+}
+
 // next returns up to limit pairs of one region. An empty page does not end the scan.
 func (p *pager) next(ctx context.Context, limit int) ([]Pair, error) {
 	limit = min(limit, p.most)
-	kvs, r, err := p.read(ctx, limit)
+	kvs, full, r, err := p.read(ctx, limit)
 	if err != nil {
 		return nil, p.afterRefusal(err, limit)
 	}
@@ -76,7 +76,7 @@ func (p *pager) next(ctx context.Context, limit int) ([]Pair, error) {
 		}
 	}
 	low, high, _ := p.bounds(r) // find has checked them
-	if len(kvs) >= limit {
+	if len(kvs) >= limit || full && len(kvs) > 0 {
 		last := kvs[len(kvs)-1].Key
 		low, high = bytes.Clone(last), after(last)
 	}
@@ -88,27 +88,29 @@ func (p *pager) next(ctx context.Context, limit int) ([]Pair, error) {
 	return page, nil
 }
 
-func (p *pager) read(ctx context.Context, limit int) ([]*kvrpcpb.KvPair, *region, error) {
+// read sends one request, and reports whether the response has reached pageBytes.
+func (p *pager) read(ctx context.Context, limit int) (_ []*kvrpcpb.KvPair, full bool, _ *region, _ error) {
 	t := target{name: "scan", find: p.find, command: func(r *region) command { return p.command(r, limit) }}
 	if p.tx != nil {
 		a, r, err := p.tx.read(ctx, t)
 		if err != nil {
-			return nil, nil, err
+			return nil, false, nil, err
 		}
-		return a.(*kvrpcpb.ScanResponse).Pairs, r, nil
+		response := a.(*kvrpcpb.ScanResponse)
+		return response.Pairs, kvfields.Full(response.XXX_unrecognized), r, nil
 	}
 	a, r, err := p.client.do(ctx, t)
 	if err != nil {
-		return nil, nil, err
+		return nil, false, nil, err
 	}
 	p.rawAnswer = a.(*kvrpcpb.RawScanResponse)
 	kvs := p.rawAnswer.Kvs
 	for _, kv := range kvs {
 		if kv.Error != nil {
-			return nil, nil, &Refused{Op: "scan", Reason: kv.Error.GetAbort()}
+			return nil, false, nil, &Refused{Op: "scan", Reason: kv.Error.GetAbort()}
 		}
 	}
-	return kvs, r, nil
+	return kvs, kvfields.Full(p.rawAnswer.XXX_unrecognized), r, nil
 }
 
 // afterRefusal reduces the page size. A store rejects a page with too many bytes, because

@@ -60,6 +60,7 @@ func (c *txScanCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsReque
 	body := &kvrpcpb.ScanRequest{
 		Context: passing(ctx, c.passed), Version: c.at,
 		StartKey: c.start, EndKey: c.end, Limit: c.limit, Reverse: c.reverse, KeyOnly: c.keyOnly,
+		XXX_unrecognized: pageLimit,
 	}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_Scan{Scan: body}}
 }

@@ -18,20 +18,21 @@ type Scan struct {
 	Limit      uint32
 	Reverse    bool
 	KeyOnly    bool
+	Bytes      int // if not 0, the scan ends with the row that brings its keys and values to this size
 }
 
-// Scan returns up to Limit rows: fewer only when the region has no more.
+// Scan returns up to Limit rows: fewer only when the region has no more, or they have reached Bytes.
 func (kv *KV) Scan(ctx context.Context, ref region.Ref, s Scan) ([]Pair, error) {
 	return kv.BatchScan(ctx, ref, []Scan{s})
 }
 
-// ScanTTL is like Scan, and also returns how many seconds each row has left, as TTL does.
-func (kv *KV) ScanTTL(ctx context.Context, ref region.Ref, s Scan) (pairs []Pair, seconds []uint64, err error) {
+// ScanTTL is like Scan, and also returns how many seconds each row has left at the Unix time now.
+func (kv *KV) ScanTTL(ctx context.Context, ref region.Ref, s Scan) (pairs []Pair, seconds []uint64, now uint64, err error) {
 	c := collector{withTTL: true}
 	if err := kv.collect(ctx, ref, []Scan{s}, &c); err != nil {
-		return nil, nil, err
+		return nil, nil, 0, err
 	}
-	return c.pairs, c.ttls, nil
+	return c.pairs, c.ttls, uint64(c.now), nil
 }
 
 // BatchScan returns the rows of several scans, one after the other. All see the
@@ -59,7 +60,7 @@ func (kv *KV) collect(ctx context.Context, ref region.Ref, scans []Scan, c *coll
 	}
 	defer view.Close()
 
-	c.size = kv.answer()
+	c.size, c.now = kv.answer(), view.clock
 	defer c.size.Done()
 	for i := range scans {
 		if err := view.scan(&scans[i], c); err != nil {
@@ -80,13 +81,14 @@ func (v *View) scan(s *Scan, c *collector) error {
 	if s.Limit == 0 {
 		return nil
 	}
-	left := s.Limit
+	left, bytes := s.Limit, 0
 	return v.eachRow(s.Start, s.End, s.Reverse, func(key, value []byte, ttl uint64) (bool, error) {
 		if s.KeyOnly {
 			value = nil
 		}
 		left--
-		return left > 0, c.add(key, value, ttl)
+		bytes += len(key) + len(value)
+		return left > 0 && (s.Bytes == 0 || bytes < s.Bytes), c.add(key, value, ttl)
 	})
 }
 
@@ -140,6 +142,7 @@ type collector struct {
 
 	withTTL bool
 	ttls    []uint64 // of the pairs
+	now     clock
 }
 
 func (c *collector) add(key, value []byte, ttl uint64) error {

@@ -1,6 +1,7 @@
 package raw
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/flotillakv/flotilla/engine"
@@ -13,7 +14,8 @@ import (
 type Entry struct {
 	Key, Value []byte
 	TTL        uint64 // seconds; 0 means no expiry
-	Delete     bool   // then Value and TTL do not matter
+	Expiry     uint64 // a Unix time, which may have passed; if not 0, it takes the place of TTL
+	Delete     bool   // then only Key matters
 }
 
 // Write is a set of changes that become visible together. Of several entries
@@ -99,7 +101,7 @@ func stage(b *engine.Batch, memory *request.Slab, e *Entry, now clock) {
 	if e.Delete {
 		b.Delete(engine.Raw, e.Key)
 	} else {
-		b.Put(engine.Raw, e.Key, encodeValue(memory, e.Value, now.expiry(e.TTL)))
+		b.Put(engine.Raw, e.Key, encodeValue(memory, e.Value, cmp.Or(min(e.Expiry, now.expiry(MaxTTL)), now.expiry(e.TTL))))
 	}
 }
 

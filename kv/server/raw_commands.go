@@ -6,7 +6,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 
-	"github.com/flotillakv/flotilla/internal/scanttl"
+	"github.com/flotillakv/flotilla/internal/kvfields"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -84,6 +84,9 @@ var rawBatchPut = register(&command[*kvrpcpb.RawBatchPutRequest, *kvrpcpb.RawBat
 		for i, p := range req.Pairs {
 			w.Entries[i] = raw.Entry{Key: p.GetKey(), Value: p.GetValue(), TTL: ttl(i)}
 		}
+		for i, expiry := range kvfields.Expiries(req) {
+			w.Entries[i].Expiry = expiry
+		}
 		return &kvrpcpb.RawBatchPutResponse{}, s.raw.Write(ctx, ref, w)
 	},
 	refuse: func(r refusal) *kvrpcpb.RawBatchPutResponse {
@@ -158,14 +161,15 @@ var rawScan = register(&command[*kvrpcpb.RawScanRequest, *kvrpcpb.RawScanRespons
 	method: "RawScan", name: "raw_scan", query: traffic.Scan, access: security.Client,
 	unwrap: (*fromClient).GetRawScan,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawScanRequest) (*kvrpcpb.RawScanResponse, error) {
-		scan := raw.Scan{CF: req.Cf, Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly}
-		if !scanttl.Asked(req) {
+		page := scanPage{limit: kvfields.PageLimit(req.XXX_unrecognized)}
+		scan := raw.Scan{CF: req.Cf, Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly, Bytes: page.limit}
+		if !kvfields.AsksTTLs(req) {
 			pairs, err := s.raw.Scan(ctx, ref, scan)
-			return &kvrpcpb.RawScanResponse{Kvs: rows(pairs)}, err
+			return page.rawResponse(pairs), err
 		}
-		pairs, seconds, err := s.raw.ScanTTL(ctx, ref, scan)
-		answer := &kvrpcpb.RawScanResponse{Kvs: rows(pairs)}
-		scanttl.Set(answer, seconds)
+		pairs, seconds, now, err := s.raw.ScanTTL(ctx, ref, scan)
+		answer := page.rawResponse(pairs)
+		kvfields.SetTTLs(answer, seconds, now)
 		return answer, err
 	},
 	refuse: func(r refusal) *kvrpcpb.RawScanResponse {

@@ -7,6 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/kvfields"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/proto/decided"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -58,10 +59,15 @@ var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
 	method: "KvScan", name: "kv_scan", query: traffic.Scan, access: security.Client, txn: true,
 	unwrap: (*fromClient).GetScan,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ScanRequest) (*kvrpcpb.ScanResponse, error) {
+		page := scanPage{limit: kvfields.PageLimit(req.XXX_unrecognized)}
 		pairs, err := s.o.Txn.Scan(ctx, ref, readOf(req.Context, req.Version, false), txn.Scan{
 			Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly, Step: req.SampleStep,
+			Bytes: page.limit,
 		})
-		return &kvrpcpb.ScanResponse{Pairs: txnRows(pairs, false)}, err
+		for i := range pairs {
+			page.add(pairs[i].Key, pairs[i].Value)
+		}
+		return &kvrpcpb.ScanResponse{Pairs: txnRows(pairs, false), XXX_unrecognized: page.mark()}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.ScanResponse {
 		return &kvrpcpb.ScanResponse{RegionError: r.region, Error: r.key(), Pairs: r.pairs()}

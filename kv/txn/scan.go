@@ -22,10 +22,11 @@ type Scan struct {
 	Reverse    bool
 	KeyOnly    bool
 	Step       uint32 // returns every Step-th key and ignores locks; 0 and 1 return every key
+	Bytes      int    // if not 0, the scan ends with the row that brings its keys and values to this size
 }
 
-// Scan returns up to Limit rows, and fewer only if the region has no more. A locked key
-// counts as a row. A scan must begin inside the region; see request.CheckBegin.
+// Scan returns up to Limit rows, and fewer only if the region has no more, or they have reached
+// Bytes. A locked key counts as a row. A scan must begin inside the region; see request.CheckBegin.
 func (kv *KV) Scan(ctx context.Context, ref region.Ref, r Read, s Scan) ([]Pair, error) {
 	if err := kv.limits.CheckScan(s.Limit); err != nil {
 		return nil, err
@@ -83,6 +84,7 @@ type scanner struct {
 	size  request.Answer
 	slab  request.Slab
 	seen  uint32 // keys that Step counts
+	bytes int    // of the keys and values in pairs
 }
 
 func (w *scanner) run(from, to []byte) ([]Pair, error) {
@@ -126,7 +128,9 @@ func (w *scanner) run(from, to []byte) ([]Pair, error) {
 	return w.pairs, nil
 }
 
-func (w *scanner) full() bool { return uint32(len(w.pairs)) >= w.scan.Limit }
+func (w *scanner) full() bool {
+	return uint32(len(w.pairs)) >= w.scan.Limit || w.scan.Bytes > 0 && w.bytes >= w.scan.Bytes
+}
 
 // before reports whether a comes before b in the order of the scan.
 func (w *scanner) before(a, b []byte) bool {
@@ -202,7 +206,7 @@ func (w *scanner) add(p Pair) error {
 	if n := uint32(len(w.pairs)); len(w.pairs) == cap(w.pairs) && n < quickRows {
 		w.pairs = slices.Grow(w.pairs, int(min(3*n+16, w.scan.Limit-n)))
 	}
-	w.pairs = append(w.pairs, p)
+	w.pairs, w.bytes = append(w.pairs, p), w.bytes+len(p.Key)+len(p.Value)
 	return nil
 }
 

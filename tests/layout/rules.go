@@ -35,7 +35,7 @@ var layers = []layer{
 	{"proto/oldcopy", []string{"proto/unknown"}},
 	{"proto/storefacts", []string{"proto/unknown"}},
 	{"internal/testlength", nil},
-	{"internal/scanttl", []string{"proto/unknown"}},
+	{"internal/kvfields", []string{"proto/unknown"}},
 	{"internal/raftframe", []string{"proto/unknown"}},
 	{"internal/settingscopy", []string{"proto/unknown"}},
 	{"proto/gcpb", []string{"proto/unknown"}},
@@ -105,8 +105,8 @@ var layers = []layer{
 	{"kv/internal/contexts", nil},
 	{"kv/internal/wholemessages", nil},
 	{"kv/server", []string{"kv/internal/wholemessages", "kv/internal/workers", "kv/internal/contexts", "internal/errcode", "probe", "proto/reflection", "kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/traffic", "raftstore/transport",
-		"env", "security", "proto/codec", "proto/decided", "internal/scanttl", "proto/unknown"}},
-	{"kv/client", []string{"internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/decided", "internal/scanttl", "proto/unknown"}},
+		"env", "security", "proto/codec", "proto/decided", "internal/kvfields", "proto/unknown"}},
+	{"kv/client", []string{"internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/decided", "internal/kvfields", "proto/unknown"}},
 	{"kv/internal/level", []string{"env", "internal/feature", "proto/kind"}},
 	{"kv/internal/datakind", []string{"engine", "kv/backend", "kv/mvcc", "kv/request", "proto/kind", "raftstore/region"}},
 	{"kv/internal/firstregion", []string{"raftstore/region", "scheduler/client"}},
@@ -145,6 +145,9 @@ var layers = []layer{
 
 	// Where backups are kept.
 	{"backup/internal/bucket", []string{"internal/errcode"}},
+	// Copying data.
+	{"internal/journal", []string{"internal/errcode"}},
+	{"internal/bulk", []string{"internal/errcode", "env", "kv/client", "kv/mvcc", "scheduler/client"}},
 
 	// Where everything meets.
 	{"embedded", []string{"internal/errcode", "raftstore/peer", "kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},
@@ -197,7 +200,7 @@ var fences = []fence{
 // fileAccess lists who may open, create, rename or remove files through package
 // os. Everybody else is given a vfs.FS, a reader, or bytes.
 var fileAccess = []string{
-	"cmd/...", "tests/...", "embedded", "datadir", "kv/node", "scheduler/internal/member", "scheduler/storage", "security", "security/authority", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
+	"cmd/...", "tests/...", "embedded", "datadir", "internal/journal", "kv/node", "scheduler/internal/member", "scheduler/storage", "security", "security/authority", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
 	"engine/enginetest", // a suite: it makes the directories its engines live in
 	"backup/internal/bucket",
 }

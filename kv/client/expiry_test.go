@@ -30,6 +30,10 @@ func TestScanTTLAsksOlderStoresForEachKey(t *testing.T) {
 	f.mu.Unlock()
 	pairs, err := c.ScanTTL(ctx, client.Scan{Limit: 2})
 	require.NoError(t, err)
+	for i := range pairs {
+		require.InDelta(t, time.Now().Unix()+7, pairs[i].Expires, 5)
+		pairs[i].Expires = 0
+	}
 	require.Equal(t, []client.PairTTL{
 		{Pair: client.Pair{Key: []byte("b"), Value: []byte("b")}, TTL: 7 * time.Second},
 		{Pair: client.Pair{Key: []byte("x"), Value: []byte("x")}, TTL: 7 * time.Second},

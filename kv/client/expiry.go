@@ -1,0 +1,140 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"sync/atomic"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/kvfields"
+)
+
+// PairTTL is a pair and its remaining time to live, which is 0 if it does not expire.
+type PairTTL struct {
+	Pair
+	TTL time.Duration
+
+	// Expires is the Unix time in seconds at which the pair expires, or 0. With TiKV and with stores
+	// of earlier releases it is calculated from the client's clock, and may be a second late.
+	Expires int64
+}
+
+func expiring(p Pair, ttl time.Duration, now int64) PairTTL {
+	if ttl == 0 {
+		return PairTTL{Pair: p}
+	}
+	return PairTTL{p, ttl, now + int64(ttl/time.Second)}
+}
+
+// BatchPutTTL is like [Client.BatchPut], but each pair expires at its own time: at Expires, or after
+// TTL if that is 0. It thus copies what [Client.ScanTTL] returns. A pair that has expired already
+// removes its key.
+func (c *Client) BatchPutTTL(ctx context.Context, pairs []PairTTL) error {
+	plain, expiries := make([]Pair, len(pairs)), make(map[string]int64)
+	for i, p := range pairs {
+		seconds, err := ttlSeconds("batch put", p.TTL)
+		switch plain[i] = p.Pair; {
+		case err != nil:
+			return err
+		case p.Expires != 0:
+			expiries[string(p.Key)] = max(p.Expires, 1)
+		case seconds != 0:
+			expiries[string(p.Key)] = c.options.Env.Now().Unix() + int64(seconds)
+		default:
+			delete(expiries, string(p.Key)) // the last duplicate wins
+		}
+	}
+	return c.batchPut(ctx, plain, func(cmd *batchPutCommand) {
+		if len(expiries) == 0 {
+			return
+		}
+		now := c.options.Env.Now().Unix()
+		cmd.ttls, cmd.expiries = make([]uint64, len(cmd.pairs)), make([]uint64, len(cmd.pairs))
+		for i, p := range cmd.pairs {
+			if expiry := expiries[string(p.Key)]; expiry != 0 {
+				cmd.ttls[i], cmd.expiries[i] = uint64(max(expiry-now, 1)), uint64(expiry)
+			}
+		}
+	})
+}
+
+// ScanTTL is like [Client.Scan], and also returns each pair's time to live. It is much slower with
+// TiKV and with stores of earlier releases, which need a request for each key. There a concurrent
+// write can change a key between the reads of its value and of its time to live.
+func (c *Client) ScanTTL(ctx context.Context, s Scan) (pairs []PairTTL, err error) {
+	for p, err := range c.RangeTTL(ctx, s) {
+		if err != nil {
+			return nil, err
+		}
+		pairs = append(pairs, p)
+	}
+	return pairs, nil
+}
+
+// RangeTTL is like [Client.ScanTTL], but returns an iterator that reads one page at a time, so a
+// range may be larger than memory. An error is the iterator's last element.
+func (c *Client) RangeTTL(ctx context.Context, s Scan) iter.Seq2[PairTTL, error] {
+	return func(yield func(PairTTL, error) bool) {
+		p := newPager(c, nil, s)
+		p.askTTL = true
+		for read := 0; !p.done() && (s.Limit <= 0 || read < s.Limit); {
+			page, err := p.next(ctx, p.wanted(read))
+			var pairs []PairTTL
+			if err == nil && len(page) > 0 {
+				pairs, err = c.withTTLs(ctx, page, p.rawAnswer)
+			}
+			if err != nil {
+				yield(PairTTL{}, err)
+				return
+			}
+			for _, pair := range pairs {
+				if read++; !yield(pair, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (c *Client) withTTLs(ctx context.Context, page []Pair, answer *kvrpcpb.RawScanResponse) ([]PairTTL, error) {
+	seconds, now, ok := kvfields.TTLs(answer)
+	if !ok {
+		return c.fetchTTLs(ctx, page)
+	}
+	pairs := make([]PairTTL, len(page))
+	for i, p := range page {
+		pairs[i] = expiring(p, time.Duration(seconds[i])*time.Second, int64(now))
+	}
+	return pairs, nil
+}
+
+// fetchTTLs asks for each key's time to live, and omits the keys that no longer exist.
+func (c *Client) fetchTTLs(ctx context.Context, page []Pair) (pairs []PairTTL, err error) {
+	ttls, found := make([]time.Duration, len(page)), make([]bool, len(page))
+	errs, done := make([]error, maxGroups), env.NewEvent(c.options.Env)
+	var ended atomic.Int32
+	for w := range maxGroups {
+		c.options.Env.Go(func() {
+			for i := w; i < len(page) && errs[w] == nil; i += maxGroups {
+				ttls[i], found[i], errs[w] = c.GetKeyTTL(ctx, page[i].Key)
+			}
+			if ended.Add(1) == maxGroups {
+				done.Wake()
+			}
+		})
+	}
+	_ = done.Wait(context.Background()) // the workers end with ctx
+	if err := cmp.Or(errs...); err != nil {
+		return nil, err
+	}
+	for i, p := range page {
+		if found[i] {
+			pairs = append(pairs, expiring(p, ttls[i], c.options.Env.Now().Unix()))
+		}
+	}
+	return pairs, nil
+}
