@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"math"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
@@ -21,4 +23,22 @@ func (c *Client) CollectPoint(ctx context.Context) (uint64, error) {
 		return 0, err
 	}
 	return gcpb.CollectPointOf(resp.XXX_unrecognized), headerError(resp.Header)
+}
+
+// UpdateServiceSafePoint keeps the versions that a read at safePoint needs, until ttl has passed. A
+// ttl of 0 releases them. It returns the oldest time that remains readable: if that is after
+// safePoint, the call came too late and had no effect.
+func (c *Client) UpdateServiceSafePoint(ctx context.Context, service string, safePoint uint64, ttl time.Duration) (oldest uint64, err error) {
+	var resp *pdpb.UpdateServiceGCSafePointResponse
+	err = c.call(ctx, func(ctx context.Context, pd pdpb.PDClient) (err error) {
+		//lint:ignore SA1019 released PDs do not know its successor
+		resp, err = pd.UpdateServiceGCSafePoint(ctx, &pdpb.UpdateServiceGCSafePointRequest{
+			Header: c.header(), ServiceId: []byte(service), SafePoint: safePoint, TTL: int64(math.Ceil(ttl.Seconds())),
+		})
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	return resp.MinSafePoint, headerError(resp.Header)
 }

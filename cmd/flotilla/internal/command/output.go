@@ -13,6 +13,8 @@ type Console struct {
 	Out      io.Writer // for results
 	Err      io.Writer // for progress, warnings and questions
 	Verbatim io.Writer // Out without escaping, for bytes that the user has asked for
+
+	terminal io.Writer // Err without escaping if it is a terminal, and otherwise nil
 }
 
 // output records the first write error, so that commands need not check every write.

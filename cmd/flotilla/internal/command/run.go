@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,6 +15,9 @@ import (
 func Run(newRoot func(*Console) *cobra.Command, args []string, stdout, stderr io.Writer) int {
 	out := &output{to: Escaped(stdout)}
 	con := &Console{Out: out, Err: Escaped(stderr), Verbatim: stdout}
+	if file, ok := stderr.(*os.File); ok && IsTerminal(file) {
+		con.terminal = file
+	}
 	root, started := newRoot(con), false
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.PersistentPreRun = func(*cobra.Command, []string) { started = true }

@@ -1,0 +1,8 @@
+// Package bulk reads and writes many keys, for backup, restore, import and export.
+//
+// A [Cluster] hides whether the keys are raw or transactional. Its calls outlast elections, restarts
+// and short partitions: they fail only after a minute without progress. They take memory for a few
+// pages, whatever the size of the range and of the values.
+//
+// A [Hold] keeps one timestamp readable during a long scan, and a [Limiter] paces a job.
+package bulk

@@ -1,0 +1,64 @@
+package bulk
+
+import (
+	"bytes"
+	"context"
+	"iter"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// Rows returns the rows in [from, to) in order. An empty to means no upper bound. Transactional keys
+// are read as of at; raw keys ignore it. An error is the last element. The caller may keep the rows.
+func (c Cluster) Rows(ctx context.Context, at client.Timestamp, from, to []byte) iter.Seq2[Row, error] {
+	return func(yield func(Row, error) bool) {
+		var last []byte
+		var r retrier
+		visit := func(row Row) bool {
+			last, r = row.Key, retrier{}
+			return yield(row, nil)
+		}
+		for rest := (client.Scan{From: from, To: to}); ; {
+			err := c.scan(ctx, at, rest, visit)
+			if err == nil {
+				return
+			}
+			if !r.again(ctx, err) {
+				yield(Row{}, err)
+				return
+			}
+			if last != nil {
+				rest.From = append(bytes.Clone(last), 0)
+			}
+		}
+	}
+}
+
+// scan calls visit for each row until it returns false.
+func (c Cluster) scan(ctx context.Context, at client.Timestamp, s client.Scan, visit func(Row) bool) error {
+	if !c.Transactional {
+		for p, err := range c.KV.RangeTTL(ctx, s) {
+			if err != nil || !visit(Row{p.Key, p.Value, p.Expires}) {
+				return err
+			}
+		}
+		return nil
+	}
+	return c.KV.ViewAt(ctx, at, func(tx *client.Tx) error {
+		for p, err := range tx.Range(ctx, s) {
+			if err != nil || !visit(Row{Key: p.Key, Value: p.Value}) {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// Now returns a new timestamp.
+func (c Cluster) Now(ctx context.Context) (now client.Timestamp, err error) {
+	err = Retry(ctx, func() error {
+		now, err = c.KV.Now(ctx)
+		return err
+	})
+	return now, err
+}

@@ -1,0 +1,45 @@
+package bulk
+
+import (
+	"context"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// The limits of a batch. Within one region, such a batch is one log entry and takes no locks. A
+// larger row must be a batch of its own.
+const (
+	BatchRows  = 1024
+	BatchBytes = 768 << 10
+)
+
+// Write writes a batch, whose rows may be in any order. If a key occurs twice, the last row wins. A
+// raw row that has expired removes its key. Transactional keys ignore Expires.
+//
+// Write repeats a write whose outcome is unknown, so nobody else should write these keys meanwhile.
+// After an error, any of the rows may have been written.
+func (c Cluster) Write(ctx context.Context, rows []Row) error {
+	if c.Transactional {
+		return c.commit(ctx, rows)
+	}
+	pairs := make([]client.PairTTL, len(rows))
+	for i, row := range rows {
+		pairs[i] = client.PairTTL{Pair: client.Pair{Key: row.Key, Value: row.Value}, Expires: row.Expires}
+	}
+	return Retry(ctx, func() error { return c.KV.BatchPutTTL(ctx, pairs) })
+}
+
+// commit needs no answer about a transaction whose outcome is unknown. It writes the same keys, so
+// the earlier transaction cannot commit after the later one.
+func (c Cluster) commit(ctx context.Context, rows []Row) error {
+	return Retry(ctx, func() error {
+		return c.KV.Update(ctx, func(tx *client.Tx) error {
+			for _, row := range rows {
+				if err := tx.Put(row.Key, row.Value); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	})
+}
