@@ -31,6 +31,11 @@ type Options struct {
 	// Patience limits how long one attempt waits for its response. The default is 30 seconds.
 	Patience time.Duration
 
+	// Silence is how long an attempt waits for a store before the client gives it up, if another store
+	// leads the region by then. The outcome of a write is then unknown. A longer time avoids that when
+	// a store only stalls, and delays the failover from a frozen one. The default is one second.
+	Silence time.Duration
+
 	// Protocol is the fastest protocol that a commit may use. The default, [OnePhase], allows all.
 	Protocol Protocol
 
@@ -46,6 +51,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Budget <= 0 {
 		o.Budget = 20 * time.Second
+	}
+	if o.Silence <= 0 {
+		o.Silence = time.Second
 	}
 	if o.Patience <= 0 {
 		o.Patience = 30 * time.Second

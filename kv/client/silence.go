@@ -11,10 +11,8 @@ import (
 // Other replicas lead the store's regions long before that, and report it to the scheduler
 // at once. So while a call is unanswered, the client polls the scheduler for the region's
 // leader. A store that is merely slow remains the leader, and the client waits for it.
-const (
-	silenceLimit = time.Second            // without an answer, before the scheduler is asked
-	silencePoll  = 300 * time.Millisecond // between two polls
-)
+// The polls begin after Options.Silence.
+const silencePoll = 300 * time.Millisecond
 
 var errDeposed = errors.New("no answer, and another store leads the region now")
 
@@ -35,7 +33,7 @@ func (c *Client) watch(ctx context.Context, calls watched) {
 		lost := map[uint64]bool{} // regions with another leader at the last poll
 		for e.Sleep(ctx, silencePoll) == nil {
 			now := map[uint64]bool{}
-			for _, r := range calls.silent(e.Now().Add(-silenceLimit)) {
+			for _, r := range calls.silent(e.Now().Add(-c.options.Silence)) {
 				switch {
 				case !c.deposed(ctx, r):
 				case lost[r.meta.Id]:

@@ -31,6 +31,22 @@ func TestSilentStoreThatLeadsNoMore(t *testing.T) {
 	require.True(t, client.IsOutcomeUnknown(err), "%v", err)
 }
 
+func TestDeposedStoreIsWaitedForUntilSilenceEnds(t *testing.T) {
+	testlength.SkipIfShort(t)
+	t.Parallel()
+	const silence = 2500 * time.Millisecond
+	f := newFake(t, 2)
+	c := f.client(client.Options{Silence: silence})
+	require.NoError(t, c.Put(withTimeout(t), []byte("a"), []byte("1")))
+	f.mu.Lock()
+	f.swallow = func(store uint64, _ bool) bool { return store == 1 }
+	f.mu.Unlock()
+	f.move(100, 2)
+	start := time.Now()
+	require.True(t, client.IsOutcomeUnknown(c.Put(withTimeout(t), []byte("b"), []byte("2"))))
+	require.GreaterOrEqual(t, time.Since(start), silence)
+}
+
 // A store that leads is waited for, however slow it is.
 func TestSlowLeaderIsWaitedFor(t *testing.T) {
 	testlength.SkipIfShort(t)

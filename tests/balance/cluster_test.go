@@ -118,7 +118,7 @@ func (c *cluster) connect() {
 		require.NoError(c.t, r.WaitReady(ctx))
 	}
 	var err error
-	c.db, err = client.Dial(ctx, []string{c.scheduler.Address}, nil, client.Options{})
+	c.db, err = client.Dial(ctx, []string{c.scheduler.Address}, nil, client.Options{Silence: 20 * time.Second}) // leaders move all the time
 	require.NoError(c.t, err)
 	c.t.Cleanup(c.db.Close)
 	require.NoError(c.t, c.db.Put(ctx, []byte("first"), []byte("1")))
