@@ -103,10 +103,10 @@ func notOffered() map[string]security.Access {
 }
 
 func (s *Server) countUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
-	if !s.calls.enter() {
+	if !s.calls.Enter() {
 		return nil, errNotLeader
 	}
-	defer s.calls.leave()
+	defer s.calls.Leave()
 	began := time.Now()
 	resp, err := next(ctx, req)
 	s.metrics.calls.WithLabelValues(info.FullMethod, status.Code(err).String()).Inc()

@@ -19,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/election"
+	"github.com/flotillakv/flotilla/scheduler/internal/gate"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/locks"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -103,7 +104,7 @@ type Server struct {
 	ctx     context.Context // ends when Close begins
 	cancel  context.CancelFunc
 	tasks   sync.WaitGroup
-	calls   *gate // unary calls
+	calls   *gate.Gate // unary calls
 	failure sync.Once
 	done    chan error
 	closing sync.Once
@@ -127,7 +128,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 func newServer(o Options) *Server {
 	s := &Server{
 		config: o.Config, places: o.Places, release: o.Release, log: o.Logger, level: o.LogLevel, reg: o.Registry, env: o.Env, host: o.Host,
-		health: newHealthState(), calls: newGate(), streams: newStreams(), led: make(chan struct{}), done: make(chan error, 1),
+		health: newHealthState(), calls: gate.New(), streams: newStreams(), led: make(chan struct{}), done: make(chan error, 1),
 	}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
@@ -289,7 +290,7 @@ func (s *Server) close(ctx context.Context) (err error) {
 	}
 	s.cancel()
 	s.health.server.Shutdown()
-	err = s.calls.close(ctx)
+	err = s.calls.Close(ctx)
 	if s.grpc != nil {
 		s.grpc.Stop() // streams have no end of their own
 	}

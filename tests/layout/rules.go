@@ -138,6 +138,7 @@ var layers = []layer{
 	{"scheduler/locks", []string{"scheduler/cluster", "kv/client", "env", "security"}},
 	{"scheduler/admin", []string{"internal/errcode"}},
 	{"scheduler/api", []string{"internal/errcode", "probe", "quantity", "scheduler/..."}},
+	{"scheduler/internal/gate", nil},
 	{"scheduler/internal/member", []string{"internal/feature", "scheduler/admin", "scheduler/api", "scheduler/election", "scheduler/storage",
 		"complaint", "datadir", "env", "network", "probe", "security"}},
 	{"scheduler/server", []string{"internal/errcode", "internal/feature", "internal/settingscopy", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},

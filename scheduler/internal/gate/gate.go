@@ -1,21 +1,23 @@
-package server
+package gate
 
 import (
 	"context"
 	"sync"
 )
 
-// gate counts the calls in flight, and admits none once it is shut.
-type gate struct {
+// Gate counts the calls in flight, and admits none once it is shut.
+type Gate struct {
 	mu     sync.Mutex
 	inside int
 	shut   bool
 	empty  chan struct{} // closed when shut and no call is left
 }
 
-func newGate() *gate { return &gate{empty: make(chan struct{})} }
+// New returns an open gate.
+func New() *Gate { return &Gate{empty: make(chan struct{})} }
 
-func (g *gate) enter() bool {
+// Enter reports whether a call is admitted. An admitted call must Leave.
+func (g *Gate) Enter() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.shut {
@@ -25,7 +27,8 @@ func (g *gate) enter() bool {
 	return true
 }
 
-func (g *gate) leave() {
+// Leave ends a call.
+func (g *Gate) Leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.inside--
@@ -34,8 +37,8 @@ func (g *gate) leave() {
 	}
 }
 
-// close shuts the gate and waits for the calls in flight.
-func (g *gate) close(ctx context.Context) error {
+// Close shuts the gate and waits for the calls in flight.
+func (g *Gate) Close(ctx context.Context) error {
 	g.mu.Lock()
 	if !g.shut {
 		g.shut = true
