@@ -61,6 +61,19 @@ var healthGauges = []struct {
 	}},
 }
 
+var (
+	backupGauge        = gauge("last_backup_seconds", "Unix time of the data in the newest backup of all keys; 0 before the first one.")
+	partialBackupGauge = gauge("last_partial_backup_seconds", "Unix time of the data in the newest backup of a prefix; 0 before the first one.")
+)
+
+func backupTime(about *prometheus.Desc, b *health.Backup) prometheus.Metric {
+	var seconds float64
+	if b != nil {
+		seconds = float64(b.Time.UnixMilli()) / 1000
+	}
+	return prometheus.MustNewConstMetric(about, prometheus.GaugeValue, seconds)
+}
+
 func gauge(name, help string) *prometheus.Desc {
 	return prometheus.NewDesc("flotilla_scheduler_"+name, help, nil, nil)
 }
@@ -70,6 +83,8 @@ func (m healthMetrics) Describe(to chan<- *prometheus.Desc) {
 	for _, g := range healthGauges {
 		to <- g.about
 	}
+	to <- backupGauge
+	to <- partialBackupGauge
 }
 
 // Collect implements prometheus.Collector.
@@ -81,4 +96,6 @@ func (m healthMetrics) Collect(to chan<- prometheus.Metric) {
 	for _, g := range healthGauges {
 		to <- prometheus.MustNewConstMetric(g.about, prometheus.GaugeValue, float64(g.of(report)))
 	}
+	to <- backupTime(backupGauge, report.Backups.Whole)
+	to <- backupTime(partialBackupGauge, report.Backups.Partial)
 }

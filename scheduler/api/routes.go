@@ -30,7 +30,7 @@ func (h *handler) addRoutes(mux *http.ServeMux) {
 
 // addClusterRoutes adds the routes for the cluster and its health.
 func (h *handler) addClusterRoutes(mux *http.ServeMux) {
-	// Returns the health of the cluster: its stores, and the regions that need attention.
+	// Returns the health of the cluster: its stores, the regions that need attention, and the last backups.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/health", h.clusterHealth)
 	// Returns the version of PD with which the scheduler is compatible.
 	mux.HandleFunc("GET /pd/api/v1/version", fixed(map[string]string{"version": h.Version}))

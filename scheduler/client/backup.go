@@ -3,18 +3,22 @@ package client
 import (
 	"context"
 	"time"
+
+	"github.com/flotillakv/flotilla/internal/backupreport"
 )
 
 // BackupReport describes a backup that has succeeded.
 type BackupReport struct {
-	ID          string
+	ID          string    // at most 128 visible ASCII characters
 	Time        time.Time // the moment that the data shows
 	Partial     bool      // the backup has only the keys with a prefix
 	Keys, Bytes uint64
 }
 
 // ReportBackup tells the scheduler about a backup, so that its status and metrics show the age of
-// the last one. It does nothing if the scheduler's release does not keep such reports.
+// the last one. It does nothing if the scheduler's release does not keep such reports, or if
+// a newer backup was reported.
 func (c *Client) ReportBackup(ctx context.Context, r BackupReport) error {
-	return nil
+	_, err := c.agree(ctx, backupreport.Method, backupreport.Report(r).Fields())
+	return err
 }

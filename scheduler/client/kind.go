@@ -24,7 +24,7 @@ func (c *Client) RaiseLevel(ctx context.Context, wanted uint64) (inForce uint64,
 	return kind.InForce(fields), err
 }
 
-// agree calls a method of package kind. It returns the unknown fields of the cluster's
+// agree calls a method of our own service. It returns the unknown fields of the cluster's
 // configuration, and none if the scheduler does not have the method.
 func (c *Client) agree(ctx context.Context, method string, wanted []byte) ([]byte, error) {
 	resp := new(pdpb.GetClusterConfigResponse)

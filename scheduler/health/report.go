@@ -25,6 +25,9 @@ type Report struct {
 
 	// Warnings are sentences about what an administrator should change. They do not affect Healthy.
 	Warnings []string `json:"warnings,omitempty"`
+
+	// Backups are the last backups that were reported. Their age does not affect Healthy.
+	Backups Backups `json:"backups,omitzero"`
 }
 
 // Counts holds totals over all stores and regions.

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/backupreport"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -69,7 +70,7 @@ var offered = sync.OnceValue(func() map[string]security.Access {
 			gcpb.GetGCState, gcpb.GetAllKeyspacesGCStates, gcpb.AdvanceTxnSafePoint, gcpb.AdvanceGCSafePoint,
 			gcpb.SetGCBarrier, gcpb.DeleteGCBarrier, gcpb.SetGlobalGCBarrier, gcpb.DeleteGlobalGCBarrier,
 			"/pdpb.PD/GetOperator", "/pdpb.PD/ScatterRegion", "/pdpb.PD/SplitRegions", "/pdpb.PD/SplitAndScatterRegions",
-			"/meta_storagepb.MetaStorage/Get",
+			"/meta_storagepb.MetaStorage/Get", backupreport.Method,
 			"/etcdserverpb.KV/Range", "/etcdserverpb.KV/Put", "/etcdserverpb.Cluster/MemberList",
 		},
 		security.Peer: {

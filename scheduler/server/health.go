@@ -76,7 +76,9 @@ func repairOff(s *settings.Schedule) string {
 // Health returns the health of the cluster, nil if this member does not lead.
 func (s *Server) Health() *health.Report {
 	if t := s.term.Load(); t != nil && t.valid() {
-		return t.health.report(t.coordinator.Settings())
+		report := *t.health.report(t.coordinator.Settings()) // the cache keeps the original
+		report.Backups = t.backups.Show(s.env.Now())
+		return &report
 	}
 	return nil
 }
@@ -88,7 +90,6 @@ func (s *Server) healthWithMembers() *health.Report {
 	if report == nil || !report.Healthy || s.config.single() {
 		return report
 	}
-	own := *report // the cache keeps the original
-	own.Healthy = !slices.ContainsFunc(s.roster.Seats(s.ctx, true), func(x api.Seat) bool { return !x.Healthy && !x.Learner })
-	return &own
+	report.Healthy = !slices.ContainsFunc(s.roster.Seats(s.ctx, true), func(x api.Seat) bool { return !x.Healthy && !x.Learner })
+	return report
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/internal/backupreport"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -18,7 +19,11 @@ import (
 var kindService = grpc.ServiceDesc{
 	ServiceName: kind.Service,
 	HandlerType: (*any)(nil),
-	Methods:     []grpc.MethodDesc{configMethod(kind.DecideKind, (*Server).decideKind), configMethod(kind.RaiseLevel, (*Server).raiseLevel)},
+	Methods: []grpc.MethodDesc{
+		configMethod(kind.DecideKind, (*Server).decideKind),
+		configMethod(kind.RaiseLevel, (*Server).raiseLevel),
+		configMethod(backupreport.Method, (*Server).reportBackup),
+	},
 }
 
 // configMethod describes a method of kindService, given its full name.

@@ -12,6 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/election"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/id"
+	"github.com/flotillakv/flotilla/scheduler/internal/lastbackup"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 	"github.com/flotillakv/flotilla/scheduler/tso"
 )
@@ -29,6 +30,7 @@ type term struct {
 	health      *healthCache
 	takeover    *takeover
 	copies      *distributor
+	backups     *lastbackup.Record
 }
 
 // lead serves one term.
@@ -83,6 +85,9 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 		return nil, err
 	}
 	if t.takeover, err = s.openTakeover(ctx, t, termKV{kv, ctx}); err != nil {
+		return nil, err
+	}
+	if t.backups, err = lastbackup.Load(ctx, termKV{kv, ctx}, s.log); err != nil {
 		return nil, err
 	}
 	t.copies = &distributor{kv: kv, config: &s.config, cluster: model, send: s.streams.send, env: s.env, log: s.log}

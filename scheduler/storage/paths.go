@@ -42,6 +42,10 @@ const (
 	// TakeoverPath exists from the recovery of a lost scheduler until the settings are confirmed.
 	TakeoverPath = root + "takeover"
 
+	// BackupPath and PartialBackupPath hold the newest reported backup of all keys, and of a prefix.
+	BackupPath        = root + "backup/whole"
+	PartialBackupPath = root + "backup/partial"
+
 	// StorePrefix and RegionPrefix begin the paths of all stores and regions.
 	StorePrefix  = root + "store/"
 	RegionPrefix = root + "region/"

@@ -36,6 +36,7 @@ var layers = []layer{
 	{"proto/storefacts", []string{"proto/unknown"}},
 	{"internal/testlength", nil},
 	{"internal/kvfields", []string{"proto/unknown"}},
+	{"internal/backupreport", []string{"proto/kind", "proto/unknown"}},
 	{"internal/raftframe", []string{"proto/unknown"}},
 	{"internal/settingscopy", []string{"proto/unknown"}},
 	{"proto/gcpb", []string{"proto/unknown"}},
@@ -139,10 +140,11 @@ var layers = []layer{
 	{"scheduler/admin", []string{"internal/errcode"}},
 	{"scheduler/api", []string{"internal/errcode", "probe", "quantity", "scheduler/..."}},
 	{"scheduler/internal/gate", nil},
+	{"scheduler/internal/lastbackup", []string{"internal/backupreport", "scheduler/health", "scheduler/storage"}},
 	{"scheduler/internal/member", []string{"internal/feature", "scheduler/admin", "scheduler/api", "scheduler/election", "scheduler/storage",
 		"complaint", "datadir", "env", "network", "probe", "security"}},
-	{"scheduler/server", []string{"internal/errcode", "internal/feature", "internal/settingscopy", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
-	{"scheduler/client", []string{"internal/errcode", "internal/settingscopy", "env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind"}},
+	{"scheduler/server", []string{"internal/backupreport", "internal/errcode", "internal/feature", "internal/settingscopy", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
+	{"scheduler/client", []string{"internal/backupreport", "internal/errcode", "internal/settingscopy", "env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind"}},
 
 	// Where backups are kept.
 	{"backup/internal/bucket", []string{"internal/errcode"}},

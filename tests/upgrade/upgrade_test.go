@@ -131,6 +131,26 @@ func TestStatusOfAReleasedScheduler(t *testing.T) {
 	}, time.Minute, 100*time.Millisecond, "%s", status(t, c))
 }
 
+// The last release accepts a report of a backup without keeping it, and starts on a directory
+// that holds one.
+func TestAReportedBackupAllowsADowngrade(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	c, s, _ := start(t, *second, 1)
+	report := func(id string) string {
+		backup := scheduler.BackupReport{ID: id, Time: time.Now()}
+		require.NoError(t, s.ReportBackup(within(t, time.Minute), backup))
+		return status(t, c)
+	}
+	require.NotContains(t, report("before"), "backup")
+	replace(t, c, c.Scheduler, current(t))
+	require.Contains(t, report("upgraded"), "upgraded")
+	replace(t, c, c.Scheduler, *second)
+	require.NotContains(t, report("after"), "backup")
+	replace(t, c, c.Scheduler, current(t))
+	require.Contains(t, status(t, c), "upgraded")
+}
+
 // A store that asks a released scheduler hears that it has no kinds.
 func TestReleasedSchedulerHasNoKinds(t *testing.T) {
 	t.Parallel()

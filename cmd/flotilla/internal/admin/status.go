@@ -53,6 +53,7 @@ type clusterStatus struct {
 	Older     []uint64         `json:"older_stores"`  // their release has a lower level than this one
 	Members   []command.Member `json:"members"`
 	Warnings  []string         `json:"warnings"` // they do not affect Healthy
+	Backups   health.Backups   `json:"backups,omitzero"`
 }
 
 type storeStatus struct {
@@ -190,7 +191,7 @@ func newStatus(id uint64, k kind.Kind, report *health.Report, regions []*schedul
 		ClusterID: id, Healthy: report.Healthy, Summary: report.Summary, Replicas: report.Replicas,
 		Stores: []storeStatus{}, Regions: []regionStatus{}, Kind: string(cmp.Or(k, kind.Raw)),
 		IDText: strconv.FormatUint(id, 10), Starting: report.Starting, Counts: report.Counts, Marked: report.Marked,
-		Warnings: append([]string{}, report.Warnings...),
+		Warnings: append([]string{}, report.Warnings...), Backups: report.Backups,
 	}
 	down := make(map[uint64]bool)
 	for i := range report.Stores {
@@ -266,6 +267,7 @@ func (s *clusterStatus) print(w io.Writer) error {
 		fmt.Fprintf(w, "; level %d needs an upgrade of these stores: %s", kind.Level, ids(s.Older))
 	}
 	fmt.Fprintln(w, ".")
+	printBackups(w, s.Backups)
 	for i := range s.Stores {
 		if x := &s.Stores[i]; x.Repair != "" {
 			fmt.Fprintf(w, "store %d %s: %s.\n", x.ID, downWords[x.judged], x.Repair)

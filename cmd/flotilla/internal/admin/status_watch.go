@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
 const (
@@ -110,6 +111,7 @@ func withoutAges(s *clusterStatus, failure error) string {
 			x.RepairIn, x.Repair = "", ""
 		}
 	}
+	steady.Backups = health.Backups{Whole: withoutAge(s.Backups.Whole), Partial: withoutAge(s.Backups.Partial)}
 	text, _ := json.Marshal(steady) // it has no value without a JSON form
 	return string(text)
 }

@@ -1,0 +1,39 @@
+package admin
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/scheduler/health"
+)
+
+// printBackups prints the age of the last backups, and nothing if none was reported.
+func printBackups(w io.Writer, b health.Backups) {
+	switch {
+	case b.Whole != nil:
+		fmt.Fprintf(w, "the last backup %s.\n", describeBackup(b.Whole))
+	case b.Partial != nil:
+		fmt.Fprintln(w, "no backup of all keys was reported.")
+	}
+	if b.Partial != nil {
+		fmt.Fprintf(w, "the last backup of a prefix %s.\n", describeBackup(b.Partial))
+	}
+}
+
+func describeBackup(b *health.Backup) string {
+	keys := "keys"
+	if b.Keys == 1 {
+		keys = "key"
+	}
+	return fmt.Sprintf("is %s old: %s, %d %s, %s", b.Age, b.ID, b.Keys, keys, quantity.Size(b.Bytes).Rounded())
+}
+
+func withoutAge(b *health.Backup) *health.Backup {
+	if b == nil {
+		return nil
+	}
+	steady := *b
+	steady.Age = ""
+	return &steady
+}

@@ -1,0 +1,6 @@
+// Package lastbackup keeps the newest backup of all keys, and the newest backup of a prefix, in the
+// scheduler's storage.
+//
+// The reports are only shown to people and to monitoring. The scheduler decides nothing by them,
+// and does not know where the files are or whether they still exist.
+package lastbackup

@@ -1,0 +1,130 @@
+package lastbackup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"regexp"
+	"sync"
+	"time"
+
+	"github.com/flotillakv/flotilla/internal/backupreport"
+	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/storage"
+)
+
+// maxSkew is how far a job's clock may be ahead of the cluster's. Such a time is replaced by the
+// cluster's, because a time in the future would hide the backups after it.
+const maxSkew = time.Minute
+
+// validID keeps an id small, and harmless on a terminal.
+var validID = regexp.MustCompile(`^[!-~]{1,128}$`)
+
+// ErrInvalid means that a report is rejected.
+var ErrInvalid = errors.New("invalid report of a backup")
+
+// Record holds the newest backups during one term of a leader.
+type Record struct {
+	kv  storage.KV
+	log *slog.Logger
+
+	mu     sync.Mutex
+	newest map[string]health.Backup // by path; never ahead of the storage
+}
+
+// Load reads the stored backups.
+func Load(ctx context.Context, kv storage.KV, log *slog.Logger) (*Record, error) {
+	r := &Record{kv: kv, log: log, newest: make(map[string]health.Backup)}
+	for _, path := range []string{storage.BackupPath, storage.PartialBackupPath} {
+		if _, _, err := r.read(ctx, path); err != nil {
+			return nil, err
+		}
+	}
+	return r, nil
+}
+
+// read returns the time and the revision of a stored backup, and remembers the backup. An invalid
+// value counts as absent, because it is no reason for a cluster to have no leader.
+func (r *Record) read(ctx context.Context, path string) (at time.Time, revision int64, err error) {
+	item, err := r.kv.Get(ctx, path)
+	if item == nil || err != nil {
+		return time.Time{}, 0, err
+	}
+	var b health.Backup
+	if err := json.Unmarshal(item.Value, &b); err != nil {
+		r.log.Warn("ignoring an invalid record of a backup", "path", path, "err", err)
+		return time.Time{}, item.Revision, nil
+	}
+	r.remember(path, b)
+	return b.Time, item.Revision, nil
+}
+
+func (r *Record) remember(path string, b health.Backup) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if b.Time.After(r.newest[path].Time) {
+		r.newest[path] = b
+	}
+}
+
+// Add stores a report, given the cluster's time. A report that is not newer than the stored one
+// changes nothing and is no error, because jobs may finish in any order.
+func (r *Record) Add(ctx context.Context, report backupreport.Report, now time.Time) error {
+	switch {
+	case !validID.MatchString(report.ID):
+		return fmt.Errorf("%w: its id must have 1 to 128 visible ASCII characters", ErrInvalid)
+	case report.Time.UnixMilli() <= 0:
+		return fmt.Errorf("%w: it has no time", ErrInvalid)
+	case report.Time.Sub(now) > maxSkew:
+		return fmt.Errorf("%w: its time is %v ahead of the cluster's; check the clock of the backup job",
+			ErrInvalid, report.Time.Sub(now).Round(time.Second))
+	case report.Time.After(now):
+		report.Time = now
+	}
+	path := storage.BackupPath
+	if report.Partial {
+		path = storage.PartialBackupPath
+	}
+	return r.store(ctx, path, health.Backup{ID: report.ID, Time: report.Time.UTC(), Keys: report.Keys, Bytes: report.Bytes})
+}
+
+// store compares with the storage and not with the memory, because a write whose caller has given
+// up may still have taken effect.
+func (r *Record) store(ctx context.Context, path string, b health.Backup) error {
+	value, err := json.Marshal(b)
+	if err != nil {
+		return err
+	}
+	for {
+		stored, revision, err := r.read(ctx, path)
+		if err != nil || !b.Time.After(stored) {
+			return err
+		}
+		_, err = r.kv.Commit(ctx, storage.Txn{
+			If: []storage.Cond{{Key: path, Revision: revision}}, Then: []storage.Op{storage.Put(path, value)},
+		})
+		if err == nil {
+			r.remember(path, b)
+		}
+		if !errors.Is(err, storage.ErrConflict) {
+			return err
+		}
+	}
+}
+
+// Show returns the newest backups with their ages.
+func (r *Record) Show(now time.Time) health.Backups {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	show := func(path string) *health.Backup {
+		b, ok := r.newest[path]
+		if !ok {
+			return nil
+		}
+		b.Age = max(0, now.Sub(b.Time)).Round(time.Second).String()
+		return &b
+	}
+	return health.Backups{Whole: show(storage.BackupPath), Partial: show(storage.PartialBackupPath)}
+}

@@ -1,0 +1,98 @@
+package lastbackup
+
+import (
+	"context"
+	"log/slog"
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/backupreport"
+	"github.com/flotillakv/flotilla/scheduler/storage"
+)
+
+var now = time.Date(2026, 12, 29, 2, 0, 0, 0, time.UTC)
+
+func load(t *testing.T, kv storage.KV) *Record {
+	r, err := Load(t.Context(), kv, slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	return r
+}
+
+func aged(id string, age time.Duration) backupreport.Report {
+	return backupreport.Report{ID: id, Time: now.Add(-age), Keys: 2, Bytes: 3}
+}
+
+func TestTheNewestOfEachKindIsKept(t *testing.T) {
+	kv := storage.NewMemory()
+	r := load(t, kv)
+	require.Zero(t, r.Show(now))
+	partial := aged("prefix", time.Minute)
+	partial.Partial = true
+	for _, report := range []backupreport.Report{aged("old", 9*time.Hour), partial, aged("new", time.Hour), aged("late", 2*time.Hour)} {
+		require.NoError(t, r.Add(t.Context(), report, now))
+	}
+	shown := r.Show(now)
+	require.Equal(t, []string{"new", "1h0m0s", "prefix", "1m0s"}, []string{shown.Whole.ID, shown.Whole.Age, shown.Partial.ID, shown.Partial.Age})
+	require.Equal(t, shown, load(t, kv).Show(now), "the next leader shows the same")
+
+	item, err := kv.Get(t.Context(), "/flotilla/backup/whole")
+	require.NoError(t, err)
+	require.Equal(t, `{"id":"new","time":"2026-12-29T01:00:00Z","keys":2,"bytes":3}`, string(item.Value))
+}
+
+func TestInvalidReportsAreRejected(t *testing.T) {
+	r := load(t, storage.NewMemory())
+	for _, report := range []backupreport.Report{
+		aged("", 0), aged(strings.Repeat("a", 129), 0), aged("a\x1b[2J", 0), aged("a\n", 0), aged("a", -2*time.Minute),
+		{ID: "a"}, {ID: "a", Time: time.UnixMilli(math.MaxInt64)}, backupreport.Of(nil),
+	} {
+		require.ErrorIs(t, r.Add(t.Context(), report, now), ErrInvalid, "%+v", report)
+	}
+	require.Zero(t, r.Show(now))
+
+	require.NoError(t, r.Add(t.Context(), aged("a", -time.Second), now), "clocks differ a little")
+	require.Equal(t, now, r.Show(now).Whole.Time)
+}
+
+// racing runs another write between the read and the first commit.
+type racing struct {
+	storage.KV
+	other func()
+}
+
+func (kv *racing) Commit(ctx context.Context, txn storage.Txn) (int64, error) {
+	if other := kv.other; other != nil {
+		kv.other = nil
+		other()
+	}
+	return kv.KV.Commit(ctx, txn)
+}
+
+func TestASlowReportDoesNotUndoANewerOne(t *testing.T) {
+	kv := &racing{KV: storage.NewMemory()}
+	r := load(t, kv)
+	kv.other = func() { require.NoError(t, r.Add(t.Context(), aged("new", time.Minute), now)) }
+	require.NoError(t, r.Add(t.Context(), aged("slow", time.Hour), now))
+	require.Equal(t, "new", load(t, kv).Show(now).Whole.ID)
+}
+
+func TestAReportThatWasNotStoredIsNotShown(t *testing.T) {
+	kv := storage.NewMemory()
+	r := load(t, kv)
+	kv.BeforeCommit(func(storage.Txn) error { return storage.ErrGuardLost })
+	require.ErrorIs(t, r.Add(t.Context(), aged("a", 0), now), storage.ErrGuardLost)
+	require.Zero(t, r.Show(now))
+}
+
+func TestAnInvalidValueIsReplaced(t *testing.T) {
+	kv := storage.NewMemory()
+	require.NoError(t, storage.Replace(t.Context(), kv, storage.Put(storage.BackupPath, []byte("{"))))
+	r := load(t, kv)
+	require.Zero(t, r.Show(now))
+	require.NoError(t, r.Add(t.Context(), aged("a", 0), now))
+	require.Equal(t, "a", load(t, kv).Show(now).Whole.ID)
+}
