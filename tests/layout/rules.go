@@ -166,7 +166,10 @@ var layers = []layer{
 		"complaint", "embedded", "kv/backend/local", "kv/client", "kv/mvcc", "kv/node", "kv/raw", "logging", "quantity",
 		"raftstore/peer", "raftstore/region", "scheduler/admin", "scheduler/client", "scheduler/server"}},
 	{"cmd/flotilla/internal/data", []string{"cmd/flotilla/config", "cmd/flotilla/internal/command", "kv/client", "kv/request",
+		"cmd/flotilla/internal/etcdsource", "cmd/flotilla/internal/tabular", "internal/bulk", "internal/errcode", "internal/journal",
 		"proto/kind", "quantity", "scheduler/admin", "scheduler/client"}},
+	{"cmd/flotilla/internal/tabular", []string{"cmd/flotilla/internal/command", "internal/bulk", "internal/errcode", "kv/request", "quantity"}},
+	{"cmd/flotilla/internal/etcdsource", []string{"cmd/flotilla/internal/command", "env", "internal/bulk", "internal/errcode", "network"}},
 	{"cmd/flotilla/internal/admin", []string{"cmd/flotilla/internal/command", "kv/client", "proto/kind", "proto/storefacts",
 		"quantity", "scheduler/admin", "scheduler/client", "scheduler/cluster", "scheduler/gc/safepoint", "scheduler/health",
 		"scheduler/settings"}},
@@ -186,7 +189,7 @@ var fences = []fence{
 	{"github.com/dgraph-io/badger/...", nil, []string{"engine/badgerdb"}},
 	{"github.com/cockroachdb/pebble/...", []string{"github.com/cockroachdb/pebble/v2/vfs/..."}, []string{"engine/pebbledb"}},
 	{"go.etcd.io/etcd/...", []string{"go.etcd.io/etcd/api/..."}, []string{"scheduler/storage", "scheduler/internal/member", "tests/..."}},
-	{"go.etcd.io/etcd/api/...", nil, []string{"scheduler/storage", "scheduler/internal/member", "scheduler/server"}}, // messages only
+	{"go.etcd.io/etcd/api/...", nil, []string{"scheduler/storage", "scheduler/internal/member", "scheduler/server", "cmd/flotilla/internal/etcdsource"}}, // messages only
 	{"go.etcd.io/raft/...", nil, nil},
 	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/client", "kv/node",
 		"kv/internal/level", "kv/internal/destroyrange", "kv/internal/resolvelock",

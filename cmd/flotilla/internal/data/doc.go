@@ -3,4 +3,7 @@
 // Each subcommand has its own file. On a transactional cluster, every write goes through
 // transaction.go, which retries after a conflict and finds out the result of a commit whose outcome
 // is unknown. txn_script.go parses the scripts of txn run.
+//
+// kv import reads a file (import_file.go) or etcd (import_etcd.go) in rounds (import_rounds.go), and
+// records a checkpoint after each (import_job.go). Package tabular knows the formats of files.
 package data

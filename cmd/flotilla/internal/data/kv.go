@@ -48,7 +48,7 @@ var errNoExpiry = command.Advise(command.NotMet("this cluster is transactional, 
 // checkWrite rejects the flags that do not fit a write.
 func (f *kvFlags) checkWrite(c *cobra.Command) error {
 	if f.at.Given() {
-		return command.Usage(errors.New("--at is only for get, scan and count: a write always commits at the present time"))
+		return command.Usage(errors.New("--at is only for get, scan, count and export: a write always commits at the present time"))
 	}
 	return f.checkTTL(c)
 }
@@ -94,8 +94,8 @@ runs as one transaction, and only the removal of a range needs --txn. See docs/u
 	}
 	f.Add(c)
 	c.PersistentFlags().BoolVar(&f.txn, "txn", false, "run the command as one transaction")
-	c.PersistentFlags().Var(&f.at, "at", momentHelp+"; only for get, scan and count; implies --txn")
-	c.AddCommand(kvPut(con, f), kvGet(con, f), kvRemove(con, f), kvScan(con, f), kvCount(con, f), kvSwap(con, f))
+	c.PersistentFlags().Var(&f.at, "at", momentHelp+"; only for get, scan, count and export; implies --txn")
+	c.AddCommand(kvPut(con, f), kvGet(con, f), kvRemove(con, f), kvScan(con, f), kvCount(con, f), kvSwap(con, f), kvImport(con, f), kvExport(con, f))
 	return c
 }
 

@@ -1,0 +1,107 @@
+package data
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/etcdsource"
+	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/kv/request"
+	"github.com/flotillakv/flotilla/quantity"
+)
+
+// etcdRounds reads the rounds of an etcd.
+type etcdRounds struct {
+	*etcdsource.Reader
+	transactional bool
+	done          checkpoint
+	read          uint64 // bytes
+}
+
+func (im *importer) fromEtcd() error {
+	prefix, err := command.ParseBytes(im.prefix)
+	if err != nil {
+		return err
+	}
+	im.WaitLong(im.command, noTimeLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), im.Timeout)
+	defer cancel()
+	reader, err := etcdsource.Open(ctx, im.etcd, prefix)
+	if err != nil {
+		return err
+	}
+	defer reader.Close()
+	reader.NoExpiry = im.table.NoExpiry
+	if im.dryRun {
+		return im.previewEtcd(ctx, &etcdRounds{Reader: reader, transactional: im.txn, done: checkpoint{Began: time.Now().Unix()}})
+	}
+	var done checkpoint
+	err = im.withBulk(im.command, func(ctx context.Context, cluster bulk.Cluster) error {
+		return im.runJob(ctx, cluster, []any{reader.ClusterID, im.etcd.Endpoint, prefix}, func(j *importJob) (err error) {
+			done, err = j.loadEtcd(ctx, reader)
+			return err
+		})
+	})
+	if err != nil {
+		return err
+	}
+	return im.printResult(done)
+}
+
+func (j *importJob) loadEtcd(ctx context.Context, reader *etcdsource.Reader) (checkpoint, error) {
+	if j.saved.Revision != 0 {
+		reader.Continue(j.saved.Revision, j.saved.LastKey)
+		j.progress.Notef("continuing at etcd's revision %d after %s; --restart would copy the present revision", reader.Revision, command.Count(int(j.saved.Rows), "key"))
+	}
+	j.saved.Revision = reader.Revision
+	s := &etcdRounds{Reader: reader, transactional: j.cluster.Transactional, done: j.saved}
+	last, err := j.load(ctx, 0, func() *round { return s.nextRound(ctx) }, func(*round) error { return nil })
+	if err == nil && last.end == io.EOF {
+		return last.after, nil
+	}
+	if err == nil {
+		if entry, _ := errcode.Of(last.end); entry.Code == errcode.FailedPrecondition { // a repetition would not help
+			return checkpoint{}, fmt.Errorf("stopped after %s: %w", command.Count(int(last.after.Rows), "key"), last.end)
+		}
+		err = last.end
+	}
+	return checkpoint{}, j.interrupted(err)
+}
+
+func (s *etcdRounds) nextRound(ctx context.Context) *round {
+	r := new(round)
+	for r.end == nil && !r.full() {
+		var row bulk.Row
+		if row, r.end = s.Next(ctx); r.end == nil {
+			r.end = s.check(row)
+		}
+		if r.end == nil {
+			r.add(row, &s.done)
+			s.done.LastKey = row.Key
+		}
+	}
+	s.read += uint64(r.size)
+	r.after, r.read = s.done, s.read
+	return r
+}
+
+// check rejects what the cluster cannot store.
+func (s *etcdRounds) check(row bulk.Row) error {
+	limits := request.DefaultLimits()
+	switch {
+	case s.transactional && row.Expires != 0:
+		return command.Advise(command.NotMet(fmt.Sprintf("key number %d has a lease, but the keys of transactions do not expire", s.done.Rows+1)),
+			"--no-expiry to keep such keys permanently")
+	case len(row.Key) > limits.KeyBytes || len(row.Value) > limits.ValueBytes:
+		return command.Advise(command.NotMet(fmt.Sprintf("key number %d has %s and a value of %s, but the limits are %s and %s", s.done.Rows+1,
+			size(len(row.Key)), size(len(row.Value)), size(limits.KeyBytes), size(limits.ValueBytes))),
+			"a --prefix that leaves it out, or remove it from etcd and add --restart")
+	}
+	return nil
+}
+
+func size(bytes int) string { return quantity.Size(bytes).Rounded() }

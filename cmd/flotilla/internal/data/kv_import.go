@@ -1,0 +1,152 @@
+package data
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/etcdsource"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/tabular"
+	"github.com/flotillakv/flotilla/internal/journal"
+)
+
+// importer holds the flags of kv import.
+type importer struct {
+	*kvFlags
+	con     *command.Console
+	command *cobra.Command
+
+	table   tabular.Options
+	skipBad bool
+	badPath string
+
+	etcd   etcdsource.Options
+	prefix string
+
+	dryRun, restart bool
+	stateDir        string
+	rate            rateLimit
+}
+
+// fileFlags are those that make no sense with --from-etcd.
+var fileFlags = []string{"key", "value", "value-json", "literal", "format", "encoding", "separator", "columns", "skip-bad", "bad-file"}
+
+func kvImport(con *command.Console, f *kvFlags) *cobra.Command {
+	c := &cobra.Command{
+		Use:        "import FILE | import --from-etcd ENDPOINT",
+		SuggestFor: []string{"load"},
+		Short:      "Load keys from CSV, JSON lines or etcd",
+		Long: `Write a key for each row of FILE, or of standard input if FILE is -. The format, the encoding,
+the separator and the header are detected; --dry-run shows them. If a key occurs twice, the last
+row wins. An import is not one transaction, and has no timeout unless you set one.
+
+The columns are key, value and, optionally, expires. Cells of the first two may be in text:, hex:,
+b64: or esc: notation. For other tables, build the key with --key, and choose the value with
+--value or --value-json.
+
+An import stops at the first bad row. With --skip-bad it collects such rows in a file, and exits
+with code 9. After any interruption the same command continues, unless it reads a pipe. See
+docs/use/load.md and docs/use/from-etcd.md.`,
+		Example: `  flotilla kv import pairs.csv
+  flotilla kv import users.csv --key 'user:{id}' --value-json --dry-run
+  gzip -dc all.jsonl.gz | flotilla kv import -
+  flotilla kv import --from-etcd 10.0.0.9:2379 --prefix /app/`,
+	}
+	im := &importer{kvFlags: f, con: con, command: c}
+	im.addFlags(c.Flags())
+	im.rate.add(c)
+	c.Args = func(_ *cobra.Command, args []string) error { return im.checkArgs(args) }
+	c.RunE = func(_ *cobra.Command, args []string) error {
+		if err := f.checkWrite(c); err != nil {
+			return err
+		}
+		if len(args) == 0 {
+			return im.fromEtcd()
+		}
+		return im.fromFile(args[0])
+	}
+	return c
+}
+
+func (im *importer) addFlags(flags *pflag.FlagSet) {
+	flags.StringVar(&im.table.Key, "key", "", "build the key from columns, as in 'user:{id}' (default '{key}')")
+	flags.StringVar(&im.table.Value, "value", "", "take the value from this column (default value)")
+	flags.BoolVar(&im.table.ValueJSON, "value-json", false, "store the whole row as a JSON object")
+	flags.BoolVar(&im.table.Literal, "literal", false, "take cells as they are: decode no notation, and accept keys that look damaged")
+	flags.BoolVar(&im.table.NoExpiry, "no-expiry", false, "ignore the columns expires and ttl_seconds, and etcd's leases")
+	flags.StringVar(&im.table.Format, "format", "", "csv or jsonl (default detected)")
+	flags.StringVar(&im.table.Encoding, "encoding", "", "encoding of a file without a byte order mark: "+tabular.Encodings())
+	flags.StringVar(&im.table.Separator, "separator", "", "character between the cells, or tab (default detected)")
+	flags.StringSliceVar(&im.table.Columns, "columns", nil, "names of the columns of a file without a header, such as key,value")
+	flags.BoolVar(&im.skipBad, "skip-bad", false, "write bad rows to a file and go on")
+	flags.StringVar(&im.badPath, "bad-file", "", "file for --skip-bad (default NAME.bad.csv or NAME.bad.jsonl beside FILE)")
+
+	flags.StringVar(&im.etcd.Endpoint, "from-etcd", "", "copy from the etcd member at host:port or https://host:port")
+	flags.StringVar(&im.prefix, "prefix", "", "copy only etcd's keys with this prefix")
+	flags.StringVar(&im.etcd.CAPath, "etcd-ca-path", "", "path of etcd's CA certificate in PEM format")
+	flags.StringVar(&im.etcd.CertPath, "etcd-cert-path", "", "path of the client certificate for etcd in PEM format")
+	flags.StringVar(&im.etcd.KeyPath, "etcd-key-path", "", "path of that certificate's private key in PEM format")
+	flags.StringVar(&im.etcd.User, "etcd-user", "", "name of the user in etcd")
+	flags.StringVar(&im.etcd.PasswordFile, "etcd-password-file", "", "path of a file with that user's password")
+
+	flags.BoolVar(&im.dryRun, "dry-run", false, "check all rows and show the first, but write nothing")
+	flags.BoolVar(&im.restart, "restart", false, "begin at the first row, even if an earlier run has not finished")
+	flags.StringVar(&im.stateDir, "state-dir", "", journal.DirHelp)
+}
+
+func (im *importer) checkArgs(args []string) (err error) {
+	flags := im.command.Flags()
+	etcd := flags.Changed("from-etcd")
+	switch {
+	case etcd && len(args) > 0:
+		return errors.New("give either FILE or --from-etcd; --prefix selects etcd's keys")
+	case !etcd && len(args) != 1:
+		return errors.New("give one FILE, - for standard input, or --from-etcd")
+	case im.badPath != "" && !im.skipBad:
+		return errors.New("--bad-file needs --skip-bad")
+	case im.badPath == "-":
+		return errors.New("--bad-file needs the name of a file")
+	}
+	flags.Visit(func(flag *pflag.Flag) {
+		switch {
+		case etcd && slices.Contains(fileFlags, flag.Name):
+			err = fmt.Errorf("--%s is only for files, not for --from-etcd", flag.Name)
+		case !etcd && flag.Name == "prefix":
+			err = errors.New("--prefix is only for --from-etcd; --key 'user:{key}' puts a prefix before the keys of a file")
+		case !etcd && strings.HasPrefix(flag.Name, "etcd-"):
+			err = fmt.Errorf("--%s is only for --from-etcd", flag.Name)
+		}
+	})
+	return err
+}
+
+// importJSON is the result of an import, with its earlier runs.
+type importJSON struct {
+	Rows     uint64 `json:"rows"`
+	Expired  uint64 `json:"expired,omitempty"`
+	Skipped  uint64 `json:"skipped,omitempty"`
+	BadFile  string `json:"bad_file,omitempty"`
+	Revision int64  `json:"etcd_revision,omitempty"`
+}
+
+func (im *importer) printResult(done checkpoint) error {
+	if done.Expired > 0 {
+		im.con.Notef("%s had expired already, and left no key; --no-expiry would keep such rows", command.Count(int(done.Expired), "row"))
+	}
+	result := importJSON{Rows: done.Rows, Expired: done.Expired, Skipped: done.Skipped, Revision: done.Revision}
+	if done.Skipped > 0 {
+		result.BadFile = im.badPath
+	}
+	return im.con.PrintResult(&im.Format, result, func() {
+		if done.Revision != 0 {
+			im.con.Printf("imported %s as of etcd's revision %d\n", command.Count(int(done.Rows), "key"), done.Revision)
+		} else {
+			im.con.Printf("imported %s\n", command.Count(int(done.Rows), "row"))
+		}
+	})
+}

@@ -1,0 +1,63 @@
+package tabular
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A file of bad rows has the format of its source, so that the user can correct it and import it with
+// the same options. Lines of JSON stay as they are.
+//
+// CSV gets two columns in front, and its cells are protected from spreadsheets like those of a Writer.
+// By these columns a Reader knows that all cells may be in a notation, and not only key and value.
+const (
+	lineColumn  = "flotilla_line"
+	errorColumn = "flotilla_error"
+)
+
+func ofBadRows(sample []byte) bool {
+	return bytes.HasPrefix(bytes.TrimPrefix(sample, []byte(`"`)), []byte(lineColumn))
+}
+
+// BadRowsHeader returns the beginning of a file of bad rows.
+func (r *Reader) BadRowsHeader() []byte {
+	t, ok := r.table.(*csvTable)
+	if !ok {
+		return nil
+	}
+	line := append(append([]byte(bom+lineColumn), t.separator), errorColumn...)
+	for _, name := range t.names[t.first:] {
+		if !strings.EqualFold(name, keyColumn) {
+			name = forSpreadsheet([]byte(name))
+		}
+		line = appendCell(append(line, t.separator), name, t.separator)
+	}
+	return append(line, '\n')
+}
+
+// AppendBadRow appends the row for which Next has just returned bad.
+func (r *Reader) AppendBadRow(to []byte, bad *BadRow) []byte {
+	t, ok := r.table.(*csvTable)
+	if !ok {
+		return append(append(to, r.scanner.text...), '\n')
+	}
+	_, why, _ := strings.Cut(bad.Error(), strconv.Itoa(bad.Line))
+	to = strconv.AppendInt(to, int64(bad.Line), 10)
+	to = appendCell(append(to, t.separator), forSpreadsheet([]byte(strings.TrimLeft(why, ",: "))), t.separator)
+	for i := t.first; i < len(t.ends); i++ {
+		text, used := t.cell(i), slices.Index(t.places, i)
+		cell := string(text)
+		inNotation := notationOf(text) != "" && (t.first > 0 || used >= 0 && r.mapping.columns[used].notation)
+		if !inNotation {
+			cell = forSpreadsheet(text)
+		} else if content, _, err := fromNotation(text); err == nil {
+			cell = forSpreadsheet(content)
+		} else if !printable(cell) || hidesFormula(cell) {
+			cell = forSpreadsheet(text)
+		}
+		to = appendCell(append(to, t.separator), cell, t.separator)
+	}
+	return append(to, '\n')
+}
