@@ -3,13 +3,15 @@ package bulk
 import (
 	"bytes"
 	"context"
+	"errors"
 	"iter"
 
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
 // Rows returns the rows in [from, to) in order. An empty to means no upper bound. Transactional keys
-// are read as of at; raw keys ignore it. An error is the last element. The caller may keep the rows.
+// are read as of at. If at is 0, or the keys are raw, each row is read at some time during the scan.
+// An error is the last element. The caller may keep the rows.
 func (c Cluster) Rows(ctx context.Context, at client.Timestamp, from, to []byte) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
 		var last []byte
@@ -22,6 +24,9 @@ func (c Cluster) Rows(ctx context.Context, at client.Timestamp, from, to []byte)
 			err := c.scan(ctx, at, rest, visit)
 			if err == nil {
 				return
+			}
+			if at == 0 && errors.Is(err, client.ErrTooOld) { // a newer transaction reads the rest
+				err = &client.Unavailable{Op: "scan", Cause: err}
 			}
 			if !r.again(ctx, err) {
 				yield(Row{}, err)
@@ -44,14 +49,18 @@ func (c Cluster) scan(ctx context.Context, at client.Timestamp, s client.Scan, v
 		}
 		return nil
 	}
-	return c.KV.ViewAt(ctx, at, func(tx *client.Tx) error {
+	read := func(tx *client.Tx) error {
 		for p, err := range tx.Range(ctx, s) {
 			if err != nil || !visit(Row{Key: p.Key, Value: p.Value}) {
 				return err
 			}
 		}
 		return nil
-	})
+	}
+	if at == 0 {
+		return c.KV.View(ctx, read)
+	}
+	return c.KV.ViewAt(ctx, at, read)
 }
 
 // Now returns a new timestamp.

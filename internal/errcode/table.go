@@ -26,6 +26,7 @@ const (
 	WrongDataDir         = "wrong_data_dir"
 	AlreadyInUse         = "already_in_use"
 	DataDamaged          = "data_damaged"
+	BackupDamaged        = "backup_damaged"
 	NoRoute              = "no_route"
 	WriteConflict        = "write_conflict"
 	TooOld               = "too_old"
@@ -120,6 +121,9 @@ var Table = []Entry{
 	{DataDamaged, ExitFailed, 0,
 		"A file in the data directory is corrupt or missing.",
 		"Keep the directory as it is. Restore the disk, or replace the store or scheduler."},
+	{BackupDamaged, ExitPrecondition, 0,
+		"A file of a backup is corrupt or missing.",
+		"Fetch the file that the message names from another copy, or use another backup."},
 	{NoRoute, ExitFailed, 404,
 		"The server has no such route. The status is 405 if only the method is wrong.",
 		"Check the path and the method, or upgrade the server."},

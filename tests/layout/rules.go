@@ -149,6 +149,8 @@ var layers = []layer{
 	// Where backups are kept.
 	{"backup/internal/bucket", []string{"internal/errcode"}},
 	// Copying data.
+	{"backup", []string{"backup/internal/bucket", "internal/bulk", "internal/errcode", "internal/journal", "kv/client", "kv/mvcc", "kv/request",
+		"network", "proto/kind", "scheduler/admin", "scheduler/client", "security"}},
 	{"internal/journal", []string{"internal/errcode"}},
 	{"internal/bulk", []string{"internal/errcode", "env", "kv/client", "kv/mvcc", "scheduler/client"}},
 
@@ -173,6 +175,7 @@ var layers = []layer{
 	{"cmd/flotilla/internal/admin", []string{"cmd/flotilla/internal/command", "kv/client", "proto/kind", "proto/storefacts",
 		"quantity", "scheduler/admin", "scheduler/client", "scheduler/cluster", "scheduler/gc/safepoint", "scheduler/health",
 		"scheduler/settings"}},
+	{"cmd/flotilla/internal/backups", []string{"backup", "cmd/flotilla/config", "cmd/flotilla/internal/command", "internal/journal", "proto/kind", "quantity"}},
 	{"cmd/flotilla/internal/offline", []string{"cmd/flotilla/internal/command", "kv/node", "proto/kind", "raftstore/fsck",
 		"security", "security/authority"}},
 	{"cmd/flotilla/internal/bench", []string{"cmd/flotilla/internal/command", "kv/client"}},
@@ -193,7 +196,7 @@ var fences = []fence{
 	{"go.etcd.io/raft/...", nil, nil},
 	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/client", "kv/node",
 		"kv/internal/level", "kv/internal/destroyrange", "kv/internal/resolvelock",
-		"scheduler/server", "scheduler/client", "scheduler/locks", "cmd/...", "tests/..."}},
+		"scheduler/server", "scheduler/client", "scheduler/locks", "backup", "cmd/...", "tests/..."}},
 	{"github.com/tikv/...", nil, nil}, // real clients live in tests/compat, in modules of their own
 	{"github.com/spf13/cobra/...", nil, []string{"cmd/..."}},
 	{"github.com/spf13/pflag/...", nil, []string{"cmd/..."}},

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/admin"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/backups"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/bench"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/data"
@@ -49,7 +50,7 @@ To see a cluster at work, run flotilla demo. The manual begins at docs/README.md
 	addGroup(root, "try", "Try it out:", serve.Demo(con, binary), serve.Dev(con, binary))
 	addGroup(root, "run", "Run one role per process:", store, serve.Scheduler(con, binary))
 	addGroup(root, "use", "Use and manage a cluster:",
-		data.KV(con), data.Txn(con),
+		data.KV(con), data.Txn(con), backups.Backup(con), backups.Restore(con),
 		admin.Status(con), admin.Member(con), admin.Region(con), admin.Operator(con),
 		admin.Balance(con), admin.Explain(con), admin.Config(con), admin.GC(con), recovery,
 		offline.Fsck(con), offline.Cert(con), bench.Command(con), versionCommand(con, o.Version))

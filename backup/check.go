@@ -1,0 +1,124 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"iter"
+	"sync"
+	"time"
+
+	"github.com/flotillakv/flotilla/internal/bulk"
+)
+
+// clockMargin is how far the clocks of the stores and of the scheduler may differ.
+const clockMargin = time.Minute
+
+const startAgain = "stop other writers, remove the keys of the range, and run the restore again"
+
+// finding is the result of comparing a part with its range in the cluster.
+type finding struct {
+	summary        // of the cluster's rows
+	foreign uint64 // rows of the cluster that the backup lacks, or has with another value
+	missing uint64
+	expired uint64
+}
+
+// check compares all parts with the cluster.
+func (r *restoration) check(ctx context.Context) (Restored, error) {
+	m, result := r.meter(r.progress("checking")), Restored{Backup: r.backup.Info}
+	var mu sync.Mutex
+	err := r.each(ctx, len(r.parts), func(ctx context.Context, n int) error {
+		found, err := r.inspect(ctx, r.parts[n], m)
+		if err == nil && found.foreign+found.missing > 0 {
+			err = notMet(startAgain, "the cluster differs from %s: %d rows are missing, and %d are foreign or changed",
+				r.backup.path(r.backup.Rows[r.parts[n]].Name), found.missing, found.foreign)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		result.Keys, result.Bytes, result.Expired = result.Keys+found.Keys, result.Bytes+found.Bytes, result.Expired+found.expired
+		return err
+	})
+	return result, err
+}
+
+// inspect compares a part with the cluster. If the checksums differ, it reads the part's file,
+// because rows may only have expired, or lack the selected prefix.
+func (r *restoration) inspect(ctx context.Context, i int, m *meter) (finding, error) {
+	var sum summer
+	read := tally{meter: m}
+	for row, err := range r.restoredRows(ctx, i) {
+		if err == nil {
+			err = read.count(ctx, row)
+		}
+		if err != nil {
+			return finding{}, err
+		}
+		sum.add(row)
+	}
+	if err := read.flush(ctx); err != nil || sum.summary == r.backup.Parts[i].summary {
+		return finding{summary: sum.summary}, err
+	}
+	stored, err := r.backup.read(ctx, r.backup.Rows[i])
+	if err != nil {
+		return finding{}, err
+	}
+	return r.compare(r.selectedRows(i, stored), r.restoredRows(ctx, i))
+}
+
+// restoredRows returns the cluster's rows in the range of a part, with the backup's prefix. A row is
+// valid until the next one.
+func (r *restoration) restoredRows(ctx context.Context, i int) iter.Seq2[bulk.Row, error] {
+	return func(yield func(bulk.Row, error) bool) {
+		var key []byte
+		from, to := r.target(i)
+		for row, err := range r.cluster.Rows(ctx, 0, from, to) {
+			if err == nil {
+				key = r.move.back(key[:0], row.Key)
+				row.Key = key
+			}
+			if !yield(row, err) {
+				return
+			}
+		}
+	}
+}
+
+// compare merges the rows of the backup with those of the cluster.
+func (r *restoration) compare(wanted, present iter.Seq2[bulk.Row, error]) (f finding, _ error) {
+	next, stop := iter.Pull2(wanted)
+	defer stop()
+	want, err, more := next()
+	// passOver counts the backup's rows before a key, or all of them for nil.
+	passOver := func(key []byte) {
+		for ; more && err == nil && within(want.Key, nil, key); want, err, more = next() {
+			if r.expired(want, clockMargin) {
+				f.expired++
+			} else {
+				f.missing++
+			}
+		}
+	}
+	for row, failure := range present {
+		if failure != nil {
+			return f, failure
+		}
+		if passOver(row.Key); err != nil {
+			return f, err
+		}
+		f.Keys, f.Bytes = f.Keys+1, f.Bytes+uint64(row.Size())
+		if !more || !equal(row, want) {
+			f.foreign++
+		}
+		if more && bytes.Equal(row.Key, want.Key) {
+			want, err, more = next()
+		}
+	}
+	passOver(nil)
+	return f, err
+}
+
+// equal allows for stores of earlier releases, which count a time to live from the moment of the write.
+func equal(a, b bulk.Row) bool {
+	apart := max(a.Expires, b.Expires) - min(a.Expires, b.Expires)
+	return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) && apart <= int64(clockMargin.Seconds())
+}

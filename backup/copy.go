@@ -1,0 +1,171 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/flotillakv/flotilla/internal/bulk"
+)
+
+// A file of rows ends before the row that would take it beyond one of these sizes.
+var (
+	fileStoredBytes = 16 << 20
+	fileRowBytes    = uint64(64 << 20) // of keys and values
+)
+
+// piece is a finished part of a span. It has a file unless it has no keys.
+type piece struct {
+	Span int
+	Ends bool // it is the span's last piece
+	summary
+	File        file
+	First, Last []byte
+	LongestKey  int
+}
+
+// copier copies the spans of one run.
+type copier struct {
+	*creation
+	meter   *meter
+	sealers chan *sealer // those that are not in use
+
+	// The meter's lock guards these.
+	files            int
+	endedBytes       uint64 // of the spans that have ended
+	ended, remaining uint64 // the estimates of those spans, and of the others
+}
+
+func (c *creation) copy(ctx context.Context) error {
+	k := &copier{creation: c, sealers: make(chan *sealer, c.parallel())}
+	for range c.parallel() {
+		k.sealers <- &sealer{recipients: c.recipients}
+	}
+	begun := Progress{Step: "copying"}
+	for i, s := range c.Spans {
+		k.remaining += s.Estimate
+		for _, p := range c.pieces[i] {
+			begun.Keys, begun.Bytes = begun.Keys+p.Keys, begun.Bytes+p.Bytes
+			k.account(p)
+		}
+	}
+	begun.TotalBytes = k.estimate()
+	k.meter = c.meter(begun)
+	return c.each(ctx, len(c.Spans), k.copySpan)
+}
+
+// account notes a piece that is in k.pieces.
+func (k *copier) account(p piece) {
+	if k.files++; p.Ends {
+		estimate := k.Spans[p.Span].Estimate
+		k.ended, k.remaining = k.ended+estimate, k.remaining-estimate
+		for _, p := range k.pieces[p.Span] {
+			k.endedBytes += p.Bytes
+		}
+	}
+}
+
+// estimate returns the bytes of the whole backup. The sizes of regions include old versions, so
+// the spans that have ended correct those of the others.
+func (k *copier) estimate() uint64 {
+	const weight = 1 << 20 // keeps small spans from deciding the ratio
+	return k.endedBytes + uint64(float64(k.remaining)*float64(k.endedBytes+weight)/float64(k.ended+weight))
+}
+
+func (k *copier) copySpan(ctx context.Context, i int) error {
+	from, to := k.Spans[i].From, bulk.PrefixEnd(k.Prefix)
+	if i+1 < len(k.Spans) {
+		to = k.Spans[i+1].From
+	}
+	for _, p := range k.pieces[i] {
+		if p.Ends {
+			return nil
+		}
+		from = append(bytes.Clone(p.Last), 0)
+	}
+	w := &pieceWriter{sealer: <-k.sealers, piece: piece{Span: i}}
+	defer func() { k.sealers <- w.sealer }()
+	read := tally{meter: k.meter}
+	for row, err := range k.Rows(ctx, k.Timestamp, from, to) {
+		if err == nil && !w.fits(row) {
+			err = k.save(ctx, w)
+		}
+		if err == nil {
+			err = w.add(row)
+		}
+		if err == nil {
+			err = read.count(ctx, row)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if err := read.flush(ctx); err != nil {
+		return err
+	}
+	w.piece.Ends = true
+	return k.save(ctx, w)
+}
+
+// save stores the writer's file, notes it in the journal, and begins the next piece.
+func (k *copier) save(ctx context.Context, w *pieceWriter) error {
+	p := w.piece
+	p.summary, p.Last = w.sum.summary, bytes.Clone(p.Last)
+	if p.Keys > 0 {
+		stored, err := w.sealer.end()
+		if err != nil {
+			return err
+		}
+		if p.File, err = k.put(ctx, "rows", stored); err != nil {
+			return err
+		}
+	}
+	if err := k.journal.Append(record{Written: time.Now(), Piece: &p}); err != nil {
+		return err
+	}
+	w.piece, w.sum = piece{Span: p.Span}, summer{}
+	var err error
+	k.meter.update(func(progress *Progress) {
+		k.pieces[p.Span] = append(k.pieces[p.Span], p)
+		k.account(p)
+		if progress.TotalBytes = k.estimate(); k.files > maxFiles {
+			err = tooManyFiles()
+		}
+	})
+	return err
+}
+
+// pieceWriter collects the rows of one file.
+type pieceWriter struct {
+	sealer *sealer
+	piece  piece
+	sum    summer
+}
+
+func (w *pieceWriter) fits(row bulk.Row) bool {
+	return w.sum.Keys == 0 || w.sealer.stored.Len()+row.Size() <= fileStoredBytes && w.sum.Bytes+uint64(row.Size()) <= fileRowBytes
+}
+
+func (w *pieceWriter) add(row bulk.Row) error {
+	if len(row.Key) > maxKeyBytes || len(row.Value) > maxValueBytes {
+		return fmt.Errorf("a key of %d bytes with a value of %d bytes exceeds the limits of a backup, %d and %d",
+			len(row.Key), len(row.Value), maxKeyBytes, maxValueBytes)
+	}
+	if w.sum.Keys == 0 {
+		w.piece.First = bytes.Clone(row.Key)
+		w.sealer.stored.Reset()
+		w.sealer.stored.Grow(fileStoredBytes + window) // doubling would take twice the memory
+		if err := w.sealer.begin(); err != nil {
+			return err
+		}
+		if _, err := io.WriteString(w.sealer, rowsHead); err != nil {
+			return err
+		}
+	}
+	w.piece.Last, w.piece.LongestKey = row.Key, max(w.piece.LongestKey, len(row.Key))
+	w.sum.add(row)
+	_, err := w.sealer.Write(w.sum.encoded)
+	return err
+}

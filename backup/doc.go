@@ -1,0 +1,20 @@
+// Package backup copies the keys of a running cluster to a directory or to S3, and restores them.
+//
+// [Create] adds a backup to a URL, which is a directory's path or s3://bucket/prefix. [List],
+// [Verify] and [Prune] look after the backups there, and need no cluster. [Restore] loads one into an
+// empty range of a cluster of any size and engine. All of them use the public protocol, and the
+// rights of an ordinary client.
+//
+// # What a backup shows
+//
+// A backup of a transactional cluster shows one timestamp, which a service safe point keeps readable
+// while Create runs. A backup of raw keys is not one moment: each key has a value that it held during
+// the backup, and no key that existed throughout is missing. Raw values keep their times of expiry.
+//
+// # Interruptions
+//
+// Create and Restore keep a small journal in [Options].StateDir. After an error, a canceled context or
+// the death of the process, a call with the same arguments continues where the last one stopped.
+//
+// A backup exists once its manifest does, which is written last. FORMAT.md describes the files.
+package backup

@@ -1,0 +1,124 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/flotillakv/flotilla/backup/internal/bucket"
+)
+
+// State says whether a backup can be restored, as far as a listing of its files shows.
+type State string
+
+// The states of a backup.
+const (
+	// Complete means that the manifest is intact, and all files have their sizes.
+	Complete State = "complete"
+	// Incomplete means that the backup is running or was interrupted.
+	Incomplete State = "incomplete"
+	// Unusable means that a file is damaged or missing, or that the format is of a later release.
+	Unusable State = "unusable"
+)
+
+// Entry is a backup at a URL. Without a readable manifest, its Info has only ID, Time and StoredBytes.
+type Entry struct {
+	Info
+	State State
+	Err   error // why it is unusable
+
+	modified time.Time // of its newest file
+}
+
+// series identifies the backups that replace each other: those of one cluster and prefix.
+type series struct {
+	cluster uint64
+	prefix  string
+}
+
+func (e Entry) series() series { return series{e.ClusterID, string(e.Prefix)} }
+
+func (e Entry) hasManifest() bool { return e.Kind != "" }
+
+// List returns the backups at a URL, the oldest first. It reads only their manifests.
+func List(ctx context.Context, url string) ([]Entry, error) {
+	b, err := bucket.Open(ctx, url)
+	if err != nil {
+		return nil, err
+	}
+	return list(ctx, b)
+}
+
+func list(ctx context.Context, b bucket.Bucket) ([]Entry, error) {
+	objects, ids, err := b.List(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(objects, func(o bucket.Object) bool { return strings.HasPrefix(o.Name, "index-") && fileForm.MatchString(o.Name) }) {
+		return nil, invalid("the directory above it, and --id", "%s is the directory of a single backup", b)
+	}
+	ids = slices.DeleteFunc(ids, func(id string) bool { return !idForm.MatchString(id) })
+	entries := make([]Entry, len(ids))
+	err = Options{}.each(ctx, len(ids), func(ctx context.Context, i int) (err error) {
+		entries[i], err = folder{b, ids[i]}.entry(ctx)
+		return err
+	})
+	return entries, err
+}
+
+func (d folder) entry(ctx context.Context) (Entry, error) {
+	found, err := d.list(ctx)
+	if err != nil {
+		return Entry{}, err
+	}
+	e := Entry{Info: Info{ID: d.id}, State: Incomplete}
+	e.Time, _ = time.Parse(idTime, d.id[:len(idTime)]) // an impossible date is only shown
+	for _, o := range found {
+		if e.StoredBytes += uint64(o.Size); o.Modified.After(e.modified) {
+			e.modified = o.Modified
+		}
+	}
+	// The index is written just before the manifest. So a backup with an index has probably lost its
+	// manifest, and must not be passed over in silence.
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(found)), func(name string) bool { return !strings.HasPrefix(name, "rows-") }) {
+		return e, nil
+	}
+	m, err := d.manifest(ctx)
+	if err == nil {
+		e.Info, err = m.Info, d.requireFiles(found, m.files())
+	}
+	if e.State = Complete; errors.As(err, new(*Damaged)) || errors.As(err, new(*problem)) {
+		e.State, e.Err, err = Unusable, err, nil
+	}
+	return e, err
+}
+
+// Latest stands for the newest backup in place of an id.
+const Latest = "latest"
+
+// find returns the backup with an id, or the newest that is not incomplete for Latest.
+func find(b bucket.Bucket, entries []Entry, id string) (Entry, error) {
+	for _, e := range slices.Backward(entries) {
+		switch {
+		case e.ID == id && e.State == Incomplete:
+			return e, incomplete(e)
+		case e.ID == id, id == Latest && e.State != Incomplete:
+			return e, nil
+		}
+	}
+	const advice = "flotilla backup list with this URL"
+	switch {
+	case id != Latest:
+		return Entry{}, because(ErrNotFound, advice, "%s has no backup %q", b, id)
+	case len(entries) > 0:
+		return Entry{}, incomplete(entries[len(entries)-1])
+	}
+	return Entry{}, because(ErrNotFound, "the URL that flotilla backup create was given", "%s has no backups", b)
+}
+
+func incomplete(e Entry) error {
+	return because(ErrNotFound, "its flotilla backup create again, which continues it", "backup %s is incomplete: %s/%s is not written yet", e.ID, e.ID, manifestName)
+}

@@ -1,0 +1,144 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"iter"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/flotillakv/flotilla/internal/bulk"
+)
+
+// move replaces the prefix of a backup's keys with that of the restored keys.
+type move struct{ from, to []byte }
+
+// forth appends the restored form of a backup's key to b.
+func (m move) forth(b, key []byte) []byte { return append(append(b, m.to...), key[len(m.from):]...) }
+
+// back reverses forth.
+func (m move) back(b, key []byte) []byte { return append(append(b, m.from...), key[len(m.to):]...) }
+
+// target returns the range of a selected part in the cluster. The ranges of all selected parts cover
+// the target's prefix.
+func (r *restoration) target(i int) (from, to []byte) {
+	low, high := r.backup.bounds(i)
+	from, to = r.move.to, bulk.PrefixEnd(r.move.to)
+	if bytes.HasPrefix(low, r.move.from) {
+		from = r.move.forth(nil, low)
+	}
+	if len(high) > 0 && bytes.HasPrefix(high, r.move.from) {
+		to = r.move.forth(nil, high)
+	}
+	return from, to
+}
+
+// selectedRows returns the rows of a part that have the selected prefix.
+func (r *restoration) selectedRows(i int, stored []byte) iter.Seq2[bulk.Row, error] {
+	return func(yield func(bulk.Row, error) bool) {
+		for row, err := range r.backup.rows(i, stored) {
+			if (err != nil || bytes.HasPrefix(row.Key, r.move.from)) && !yield(row, err) {
+				return
+			}
+		}
+	}
+}
+
+// expired reports whether a row's time will have passed after a margin, by the cluster's clock.
+func (r *restoration) expired(row bulk.Row, margin time.Duration) bool {
+	return row.Expires != 0 && row.Expires <= time.Now().Add(r.skew+margin).Unix()
+}
+
+// progress returns the beginning of a step that goes through all selected parts.
+func (r *restoration) progress(step string) Progress {
+	p := Progress{Step: step}
+	for _, i := range r.parts {
+		p.TotalBytes += r.backup.Parts[i].Bytes
+	}
+	return p
+}
+
+// Each file has up to batchesPerFile batches in flight. A batch with a large value counts as several.
+const batchesPerFile = 4
+
+func (r *restoration) load(ctx context.Context) error {
+	m := r.meter(r.progress("loading"))
+	room := int64(batchesPerFile * r.parallel())
+	inFlight := semaphore.NewWeighted(room)
+	return r.each(ctx, len(r.parts), func(ctx context.Context, n int) error {
+		i := r.parts[n]
+		if r.resumed {
+			found, err := r.inspect(ctx, i, &meter{limiter: m.limiter})
+			if err == nil && found.foreign > 0 {
+				err = because(ErrNotEmpty, startAgain, "the range of the unfinished restore has rows that are not in backup %s", r.backup.ID)
+			}
+			if err != nil || found.missing == 0 {
+				m.add(found.Keys, found.Bytes)
+				return err
+			}
+		}
+		group, ctx := errgroup.WithContext(ctx)
+		group.Go(func() error {
+			return r.eachBatch(ctx, i, func(b batch) error {
+				weight := min(int64(1+b.bytes>>20), room)
+				if err := m.limiter.Wait(ctx, b.bytes); err != nil {
+					return err
+				}
+				if err := inFlight.Acquire(ctx, weight); err != nil {
+					return err
+				}
+				group.Go(func() error {
+					defer inFlight.Release(weight)
+					defer m.add(uint64(len(b.rows)), uint64(b.bytes))
+					return r.cluster.Write(ctx, b.rows)
+				})
+				return nil
+			})
+		})
+		return group.Wait()
+	})
+}
+
+// batch holds rows in their restored form.
+type batch struct {
+	rows  []bulk.Row
+	bytes int
+}
+
+// eachBatch reads a part's file, and passes its rows to write, without those that have expired.
+func (r *restoration) eachBatch(ctx context.Context, i int, write func(batch) error) error {
+	stored, err := r.backup.read(ctx, r.backup.Rows[i])
+	if err != nil {
+		return err
+	}
+	var b batch
+	var memory []byte
+	for row, err := range r.selectedRows(i, stored) {
+		if err != nil {
+			return err
+		}
+		if r.expired(row, 0) {
+			continue
+		}
+		size := row.Size() + len(r.move.to) - len(r.move.from)
+		if len(b.rows) == bulk.BatchRows || len(b.rows) > 0 && b.bytes+size > bulk.BatchBytes {
+			if err := write(b); err != nil {
+				return err
+			}
+			b = batch{rows: make([]bulk.Row, 0, len(b.rows))}
+		}
+		if memory = memory[len(memory):]; cap(memory) < size {
+			memory = make([]byte, 0, max(size, 64<<10))
+		}
+		memory = append(r.move.forth(memory, row.Key), row.Value...)
+		key := slices.Clip(memory[:size-len(row.Value)])
+		b.rows, b.bytes = append(b.rows, bulk.Row{Key: key, Value: memory[len(key):], Expires: row.Expires}), b.bytes+size
+	}
+	if len(b.rows) == 0 {
+		return nil
+	}
+	return write(b)
+}

@@ -1,0 +1,200 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"time"
+
+	"github.com/flotillakv/flotilla/backup/internal/bucket"
+	"github.com/flotillakv/flotilla/proto/kind"
+)
+
+const (
+	format       = 1
+	manifestName = "manifest"
+
+	maxFiles     = 100_000
+	maxFileBytes = 32 << 20 // of any file, as stored
+)
+
+// idTime is the form of the time with which an id begins, so that ids sort by age.
+const idTime = "20060102T150405.000Z"
+
+// The names that this package gives. It reads and deletes nothing else.
+var (
+	idForm   = regexp.MustCompile(`^\d{8}T\d{6}\.\d{3}Z-[0-9a-f]{8}$`)
+	fileForm = regexp.MustCompile(`^(rows|index)-[0-9a-f]{16}$`)
+)
+
+// Info describes a backup. It is not encrypted.
+type Info struct {
+	ID        string    `json:"id"`
+	ClusterID uint64    `json:"cluster_id,string"`
+	Kind      kind.Kind `json:"kind"`
+	Prefix    []byte    `json:"prefix"` // of all keys; empty for a backup of the whole cluster
+
+	// Timestamp is the moment that a transactional backup shows, and the start of a raw one. Time is
+	// the same moment by the scheduler's clock.
+	Timestamp uint64    `json:"timestamp,string"`
+	Time      time.Time `json:"time"`
+
+	Keys        uint64 `json:"keys"`
+	Bytes       uint64 `json:"bytes"`        // of the keys and values
+	StoredBytes uint64 `json:"stored_bytes"` // of the files, without the manifest
+	Encrypted   bool   `json:"encrypted"`
+
+	// Settings holds the values that flotilla config set has stored in the cluster.
+	Settings map[string]json.RawMessage `json:"settings"`
+}
+
+// manifest lists the files of a backup.
+type manifest struct {
+	Info
+	Index file   `json:"index"`
+	Rows  []file `json:"rows"` // in the order of their keys
+}
+
+// file is a stored file. Its name is within the backup's directory.
+type file struct {
+	Name   string `json:"name"`
+	Size   int64  `json:"size"`
+	SHA256 string `json:"sha256"`
+}
+
+func (m *manifest) files() []file { return append([]file{m.Index}, m.Rows...) }
+
+func hashOf(data []byte) string {
+	sum := sha256.Sum256(data)
+	return hex.EncodeToString(sum[:])
+}
+
+const manifestHead = "flotilla backup %d %s\n"
+
+func (m *manifest) encode() ([]byte, error) {
+	body, err := json.Marshal(m)
+	body = append(body, '\n')
+	return append(fmt.Appendf(nil, manifestHead, format, hashOf(body)), body...), err
+}
+
+// decodeManifest accepts only the manifest of the backup id.
+func decodeManifest(id string, data []byte) (*manifest, error) {
+	damaged := func(why string) error { return &Damaged{id + "/" + manifestName, why} }
+	head, body, _ := bytes.Cut(data, []byte("\n"))
+	var version int
+	var hash string
+	m := new(manifest)
+	switch _, err := fmt.Sscanf(string(head)+"\n", manifestHead, &version, &hash); {
+	case err != nil:
+		return nil, damaged("does not begin like a manifest")
+	case version > format:
+		return nil, notMet("a newer release of flotilla", "%s/%s has format %d, and this release reads up to %d", id, manifestName, version, format)
+	case string(head)+"\n" != fmt.Sprintf(manifestHead, format, hashOf(body)):
+		return nil, damaged("has the wrong checksum")
+	case json.Unmarshal(body, m) != nil || !m.valid():
+		return nil, damaged("is malformed")
+	case m.ID != id:
+		return nil, damaged("belongs to the backup " + m.ID + ": give the directory that name")
+	}
+	return m, nil
+}
+
+func (m *manifest) valid() bool {
+	for _, f := range m.files() {
+		if !fileForm.MatchString(f.Name) || f.Size < 0 || f.Size > maxFileBytes {
+			return false
+		}
+	}
+	return idForm.MatchString(m.ID) && (m.Kind == kind.Raw || m.Kind == kind.Transactional)
+}
+
+// folder is the directory of one backup.
+type folder struct {
+	bucket bucket.Bucket
+	id     string
+}
+
+func (d folder) path(name string) string { return d.id + "/" + name }
+
+func (d folder) damaged(name, format string, args ...any) error {
+	return &Damaged{d.path(name), fmt.Sprintf(format, args...)}
+}
+
+// put stores data under a name that contains its hash, so a delayed write of a killed run cannot
+// replace a file of a later one.
+func (d folder) put(ctx context.Context, what string, data []byte) (file, error) {
+	hash := hashOf(data)
+	f := file{Name: what + "-" + hash[:16], Size: int64(len(data)), SHA256: hash}
+	return f, d.bucket.Put(ctx, d.path(f.Name), data)
+}
+
+func (d folder) get(ctx context.Context, name string, limit int64) ([]byte, error) {
+	data, err := d.bucket.Get(ctx, d.path(name), limit)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, d.damaged(name, "is missing")
+	case errors.Is(err, bucket.ErrTooLarge):
+		return nil, d.damaged(name, "has more than %d bytes", limit)
+	}
+	return data, err
+}
+
+// read returns a file's bytes if they are as they were written.
+func (d folder) read(ctx context.Context, f file) ([]byte, error) {
+	data, err := d.get(ctx, f.Name, f.Size)
+	switch {
+	case err != nil:
+		return nil, err
+	case int64(len(data)) != f.Size:
+		return nil, d.damaged(f.Name, "has %d bytes instead of %d", len(data), f.Size)
+	case hashOf(data) != f.SHA256:
+		return nil, d.damaged(f.Name, "has the wrong checksum")
+	}
+	return data, nil
+}
+
+func (d folder) manifest(ctx context.Context) (*manifest, error) {
+	data, err := d.get(ctx, manifestName, maxFileBytes)
+	if err != nil {
+		return nil, err
+	}
+	return decodeManifest(d.id, data)
+}
+
+// contents is a listing of a folder, with only the names that this package gives.
+type contents map[string]bucket.Object
+
+func (d folder) list(ctx context.Context) (contents, error) {
+	objects, _, err := d.bucket.List(ctx, d.id)
+	found := make(contents, len(objects))
+	for _, o := range objects {
+		if o.Name == manifestName || fileForm.MatchString(o.Name) {
+			found[o.Name] = o
+		}
+	}
+	return found, err
+}
+
+func (c contents) has(name string) bool {
+	_, found := c[name]
+	return found
+}
+
+// requireFiles returns a *Damaged for the first file that is missing or has the wrong size.
+func (d folder) requireFiles(found contents, files []file) error {
+	for _, f := range files {
+		if !found.has(f.Name) {
+			return d.damaged(f.Name, "is missing")
+		}
+		if size := found[f.Name].Size; size != f.Size {
+			return d.damaged(f.Name, "has %d bytes instead of %d", size, f.Size)
+		}
+	}
+	return nil
+}

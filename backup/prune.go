@@ -1,0 +1,86 @@
+package backup
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/flotillakv/flotilla/backup/internal/bucket"
+)
+
+// abandonedAfter is how long a backup without a manifest may get no new file before Prune removes it.
+const abandonedAfter = 24 * time.Hour
+
+// PruneOptions configure Prune.
+type PruneOptions struct {
+	// Keep is the number of complete backups that remain of each cluster and prefix. It must be positive.
+	Keep int
+
+	// DryRun returns what would be removed, and removes nothing.
+	DryRun bool
+}
+
+// Prune removes the old backups at a URL, and returns them, also after an error.
+//
+// A backup is old if Keep newer ones of the same cluster and prefix are [Complete]. So a backup of
+// a prefix or of a new, empty cluster never displaces another. An incomplete backup is removed after
+// a day without a new file. One whose manifest is lost or unreadable stays, because its age among
+// the others is unknown.
+func Prune(ctx context.Context, url string, o PruneOptions) (removed []Entry, err error) {
+	if o.Keep < 1 {
+		return nil, invalid("--keep 1 or more", "at least one backup must remain")
+	}
+	b, err := bucket.Open(ctx, url)
+	if err != nil {
+		return nil, err
+	}
+	entries, err := list(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range old(entries, o.Keep, time.Now()) {
+		if !o.DryRun {
+			if err := (folder{b, e.ID}).removeAll(ctx); err != nil {
+				return removed, err
+			}
+		}
+		removed = append(removed, e)
+	}
+	return removed, nil
+}
+
+// old returns the entries to remove, the oldest first.
+func old(entries []Entry, keep int, now time.Time) (found []Entry) {
+	newer := make(map[series]int)
+	for _, e := range slices.Backward(entries) {
+		abandoned := e.State == Incomplete && now.Sub(e.modified) > abandonedAfter && now.Sub(e.Time) > abandonedAfter
+		if abandoned || e.hasManifest() && newer[e.series()] >= keep {
+			found = append(found, e)
+		} else if e.State == Complete {
+			newer[e.series()]++
+		}
+	}
+	slices.Reverse(found)
+	return found
+}
+
+// removeAll deletes the manifest last. If it is interrupted, the backup is unusable and still known
+// to be old, so the next Prune ends the work.
+func (d folder) removeAll(ctx context.Context) error {
+	found, err := d.list(ctx)
+	if err != nil {
+		return err
+	}
+	delete(found, manifestName)
+	if err := d.remove(ctx, slices.Collect(maps.Keys(found))); err != nil {
+		return err
+	}
+	return d.bucket.Delete(ctx, d.path(manifestName))
+}
+
+func (d folder) remove(ctx context.Context, names []string) error {
+	return Options{Parallel: 16}.each(ctx, len(names), func(ctx context.Context, i int) error {
+		return d.bucket.Delete(ctx, d.path(names[i]))
+	})
+}

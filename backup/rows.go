@@ -1,0 +1,96 @@
+package backup
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"io"
+	"iter"
+	"math"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/flotillakv/flotilla/internal/bulk"
+)
+
+const rowsHead = "flotilla rows 1\n"
+
+// The limits of a row in a file. They are above those of the stores.
+const (
+	maxKeyBytes   = 64 << 10
+	maxValueBytes = 8 << 20
+)
+
+// appendRow appends the form of a row in a file.
+func appendRow(b []byte, row bulk.Row) []byte {
+	b = binary.AppendUvarint(b, uint64(len(row.Key)))
+	b = binary.AppendUvarint(b, uint64(len(row.Value)))
+	b = binary.AppendUvarint(b, uint64(row.Expires))
+	return append(append(b, row.Key...), row.Value...)
+}
+
+// summary identifies a set of rows.
+type summary struct {
+	Keys     uint64 `json:"keys"`
+	Bytes    uint64 `json:"bytes"`
+	Checksum uint64 `json:"checksum,string"`
+}
+
+// summer calculates a summary.
+type summer struct {
+	summary
+	encoded []byte // the last row, as appendRow writes it
+}
+
+func (s *summer) add(row bulk.Row) {
+	s.encoded = appendRow(s.encoded[:0], row)
+	s.Keys, s.Bytes, s.Checksum = s.Keys+1, s.Bytes+uint64(row.Size()), s.Checksum+xxhash.Sum64(s.encoded)
+}
+
+var errMalformed = errors.New("malformed rows")
+
+// decodeRows returns the rows of an unsealed file, whose keys must ascend. A row is valid until the
+// next one. An error is the last element.
+func decodeRows(from io.Reader) iter.Seq2[bulk.Row, error] {
+	return func(yield func(bulk.Row, error) bool) {
+		r := rowReader{from: bufio.NewReaderSize(from, 64<<10)}
+		head := make([]byte, len(rowsHead))
+		if _, err := io.ReadFull(r.from, head); err != nil || string(head) != rowsHead {
+			yield(bulk.Row{}, errMalformed)
+			return
+		}
+		for {
+			if _, err := r.from.Peek(1); err == io.EOF {
+				return
+			}
+			if row, err := r.next(); !yield(row, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+type rowReader struct {
+	from         *bufio.Reader
+	last, memory []byte
+}
+
+func (r *rowReader) next() (bulk.Row, error) {
+	var numbers [3]uint64
+	for i, limit := range [3]uint64{maxKeyBytes, maxValueBytes, math.MaxInt64} {
+		n, err := binary.ReadUvarint(r.from)
+		if numbers[i] = n; err != nil || n > limit {
+			return bulk.Row{}, errMalformed
+		}
+	}
+	keyEnd, end := int(numbers[0]), int(numbers[0]+numbers[1])
+	r.memory = slices.Grow(r.memory[:0], end)[:end]
+	row := bulk.Row{Key: r.memory[:keyEnd:keyEnd], Value: r.memory[keyEnd:], Expires: int64(numbers[2])}
+	if _, err := io.ReadFull(r.from, r.memory); err != nil || bytes.Compare(row.Key, r.last) <= 0 {
+		return bulk.Row{}, errMalformed
+	}
+	r.last = append(r.last[:0], row.Key...)
+	return row, nil
+}

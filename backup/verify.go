@@ -1,0 +1,148 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"filippo.io/age"
+
+	"github.com/flotillakv/flotilla/backup/internal/bucket"
+)
+
+// VerifyOptions configure Verify.
+type VerifyOptions struct {
+	Options
+
+	// ID selects one backup, and may be [Latest]. If it is empty, all are checked but the incomplete.
+	ID string
+
+	// Identities are secret keys of age. Without them, only the checksums of encrypted files are compared.
+	Identities []string
+}
+
+// Verified is the result for one backup.
+type Verified struct {
+	Info
+	Decoded bool    // the rows were read too, not only the files' checksums
+	Faults  []error // each names a file; empty if the backup is intact
+}
+
+// Verify reads every file of the backups at a URL. If some have faults, it returns all results, and
+// an error that wraps the first fault.
+func Verify(ctx context.Context, url string, o VerifyOptions) (results []Verified, err error) {
+	identities, err := parseIdentities(o.Identities)
+	if err != nil {
+		return nil, err
+	}
+	b, err := bucket.Open(ctx, url)
+	if err != nil {
+		return nil, err
+	}
+	entries, err := o.selected(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	begun := Progress{Step: "verifying"}
+	for _, e := range entries {
+		begun.TotalBytes += e.StoredBytes
+	}
+	v := verifier{o.Options, identities, o.meter(begun)}
+	var faults []error
+	for _, e := range entries {
+		result := Verified{Info: e.Info, Faults: []error{e.Err}}
+		if e.hasManifest() {
+			if result, err = v.verify(ctx, folder{b, e.ID}); err != nil {
+				return nil, err
+			}
+		}
+		results, faults = append(results, result), append(faults, result.Faults...)
+	}
+	switch len(faults) {
+	case 0:
+		return results, nil
+	case 1:
+		return results, faults[0]
+	}
+	return results, fmt.Errorf("%w, and %d more files have faults", faults[0], len(faults)-1)
+}
+
+func (o VerifyOptions) selected(ctx context.Context, b bucket.Bucket) (selected []Entry, err error) {
+	entries, err := list(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	if o.ID != "" {
+		e, err := find(b, entries, o.ID)
+		return []Entry{e}, err
+	}
+	if _, err := find(b, entries, Latest); err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		if e.State == Incomplete {
+			o.notef("backup %s is incomplete, and was not verified", e.ID)
+		} else {
+			selected = append(selected, e)
+		}
+	}
+	return selected, nil
+}
+
+type verifier struct {
+	Options
+	identities []age.Identity
+	meter      *meter
+}
+
+// verify goes on after a damaged file, so that the result names all of them.
+func (v verifier) verify(ctx context.Context, d folder) (Verified, error) {
+	m, err := d.manifest(ctx)
+	if err != nil {
+		return Verified{}, err
+	}
+	var r *reader // nil if the rows cannot be read
+	faults := make([]error, 1+len(m.Rows))
+	if m.Encrypted && len(v.identities) == 0 {
+		_, err = d.read(ctx, m.Index)
+	} else {
+		r, err = d.open(ctx, m, v.identities)
+	}
+	if faults[0] = err; isDamage(err) {
+		err = nil
+	}
+	if err == nil {
+		v.meter.add(0, uint64(m.Index.Size))
+		err = v.each(ctx, len(m.Rows), func(ctx context.Context, i int) error {
+			if faults[1+i] = v.verifyRows(ctx, d, m.Rows[i], r, i); isDamage(faults[1+i]) {
+				return nil
+			}
+			return faults[1+i]
+		})
+	}
+	result := Verified{Info: m.Info, Decoded: r != nil}
+	for _, fault := range faults {
+		if fault != nil {
+			result.Faults = append(result.Faults, fault)
+		}
+	}
+	return result, err
+}
+
+func isDamage(err error) bool { return errors.As(err, new(*Damaged)) }
+
+func (v verifier) verifyRows(ctx context.Context, d folder, f file, r *reader, i int) error {
+	stored, err := d.read(ctx, f)
+	if err != nil {
+		return err
+	}
+	var keys uint64
+	if r != nil {
+		for _, err := range r.rows(i, stored) {
+			if keys++; err != nil {
+				return err
+			}
+		}
+	}
+	return v.meter.pace(ctx, keys, uint64(f.Size))
+}

@@ -1,0 +1,47 @@
+package backups
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/backup"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/quantity"
+)
+
+// Backup returns the command backup.
+func Backup(con *command.Console) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "backup",
+		Short: "Create, list, verify and prune backups",
+		Long: `Back up a running cluster, and look after its backups. flotilla restore loads one.
+
+A URL is a directory or s3://bucket/prefix, and holds any number of backups. Credentials for S3
+come from the environment, as for AWS's own tools. See docs/operate/backup.md.`,
+		Example: `  flotilla backup create /mnt/backups
+  flotilla backup verify /mnt/backups --id latest
+  flotilla backup prune /mnt/backups --keep 7`,
+		Args: command.Subcommand,
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	c.AddCommand(create(con), list(con), verify(con), prune(con), keygen(con))
+	return c
+}
+
+// infoJSON is a backup in JSON, with its prefix in the notation of the command line.
+type infoJSON struct {
+	backup.Info
+	Prefix string `json:"prefix"`
+}
+
+func jsonOf(i backup.Info) infoJSON { return infoJSON{i, command.Printable(i.Prefix)} }
+
+func size(bytes uint64) string { return quantity.Size(bytes).Rounded() }
+
+func amount(keys, bytes uint64) string {
+	return fmt.Sprintf("%s, %s", command.Count(int(keys), "key"), size(bytes))
+}
+
+func wallTime(t time.Time) string { return t.Local().Format(time.RFC3339) }

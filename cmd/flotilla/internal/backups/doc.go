@@ -1,0 +1,5 @@
+// Package backups implements the commands backup and restore, on package backup.
+//
+// Each subcommand has its own file. job.go has the flags and the progress that the long ones share,
+// and keys.go reads and creates the files of encryption keys.
+package backups

@@ -1,0 +1,72 @@
+package backups
+
+import (
+	"context"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/backup"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+)
+
+// entryJSON is an element of the output of list and prune.
+type entryJSON struct {
+	infoJSON
+	State backup.State `json:"state"`
+	Error string       `json:"error,omitempty"`
+}
+
+func entriesJSON(entries []backup.Entry) []entryJSON {
+	all := make([]entryJSON, len(entries))
+	for i, e := range entries {
+		if all[i] = (entryJSON{infoJSON: jsonOf(e.Info), State: e.State}); e.Err != nil {
+			all[i].Error = e.Err.Error()
+		}
+	}
+	return all
+}
+
+func list(con *command.Console) *cobra.Command {
+	var f command.Format
+	c := &cobra.Command{
+		Use:   "list URL",
+		Short: "List the backups at a URL",
+		Long: `List the backups at URL, the oldest first. A backup is complete if its manifest is intact, and all
+its files have their sizes. Only flotilla backup verify reads those files.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			return command.Interruptible(func(ctx context.Context) error {
+				entries, err := backup.List(ctx, args[0])
+				if err != nil {
+					return err
+				}
+				return con.PrintResult(&f, entriesJSON(entries), func() { printEntries(con, entries) })
+			})
+		},
+	}
+	f.Add(c)
+	return c
+}
+
+func printEntries(con *command.Console, entries []backup.Entry) {
+	if len(entries) == 0 {
+		con.Notef("there are no backups")
+		return
+	}
+	t := command.NewTable(con.Out, "id", "state", "cluster", "kind", "prefix", "keys", "stored", "encrypted")
+	for _, e := range entries {
+		row := table.Row{e.ID, e.State, "", "", "", "", size(e.StoredBytes), ""}
+		if e.Kind != "" {
+			encrypted := map[bool]string{true: "yes", false: "no"}[e.Encrypted]
+			row = table.Row{e.ID, e.State, e.ClusterID, e.Kind, command.Abridged(command.Printable(e.Prefix)), e.Keys, size(e.StoredBytes), encrypted}
+		}
+		t.AppendRow(row)
+	}
+	t.Render()
+	for _, e := range entries {
+		if e.Err != nil {
+			con.Notef("%v", e.Err)
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package backups
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/backup"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+)
+
+// restoredJSON is the output of restore.
+type restoredJSON struct {
+	Backup          infoJSON `json:"backup"`
+	Keys            uint64   `json:"keys"`
+	Bytes           uint64   `json:"bytes"`
+	Expired         uint64   `json:"expired_keys"`
+	SettingsApplied bool     `json:"settings_applied"`
+}
+
+// Restore returns the command restore.
+func Restore(con *command.Console) *cobra.Command {
+	var (
+		f                command.Flags
+		j                job
+		o                backup.RestoreOptions
+		prefix, toPrefix string
+		files            []string
+	)
+	c := &cobra.Command{
+		Use:   "restore URL",
+		Short: "Load a backup into an empty range of a cluster",
+		Long: `Load the newest backup at URL into a cluster of any size and engine, and compare the result with
+the backup. The range of the restored keys must be empty, and unused until the command has ended.
+
+If the command is interrupted, run it again, and it continues. See docs/operate/restore.md.`,
+		Example: `  flotilla restore /mnt/backups
+  flotilla restore s3://backups/flotilla --identity backup.key --apply-settings
+  flotilla restore /mnt/backups --prefix order/ --to-prefix yesterday/order/`,
+		Args: cobra.ExactArgs(1),
+	}
+	f.Add(c)
+	f.RemoveTimeLimit(c)
+	j.addWithState(c)
+	addIdentityFlag(c, &files)
+	c.Flags().StringVar(&o.ID, "id", "", "restore this backup instead of the newest")
+	c.Flags().StringVar(&prefix, "prefix", "", "restore only the keys with this prefix (default the backup's own prefix)")
+	c.Flags().StringVar(&toPrefix, "to-prefix", "", "replace that prefix with this one")
+	c.Flags().BoolVar(&o.ApplySettings, "apply-settings", false, "also restore what flotilla config set has stored; needs an administrator")
+	c.RunE = func(c *cobra.Command, args []string) (err error) {
+		if o.Prefix, err = command.ParseBytes(prefix); err == nil && c.Flags().Changed("to-prefix") {
+			o.ToPrefix, err = command.ParseBytes(toPrefix)
+		}
+		if err == nil {
+			o.Identities, err = readKeys("--identity", files)
+		}
+		if err != nil {
+			return err
+		}
+		var r backup.Restored
+		if err := f.WithTarget(func(ctx context.Context, t command.Target) error {
+			return j.run(con, &f.Format, func(shared backup.Options) (err error) {
+				o.Options = shared
+				r, err = backup.Restore(ctx, clusterAt(t), args[0], o)
+				return err
+			})
+		}); err != nil {
+			return err
+		}
+		if r.Keys+r.Expired == 0 {
+			con.Notef("the backup has no keys to restore: check --id and --prefix")
+		}
+		result := restoredJSON{jsonOf(r.Backup), r.Keys, r.Bytes, r.Expired, o.ApplySettings}
+		return con.PrintResult(&f.Format, result, func() { printRestored(con, result) })
+	}
+	return c
+}
+
+func printRestored(con *command.Console, r restoredJSON) {
+	con.Printf("restored backup %s of %s: %s; the cluster matches it\n", r.Backup.ID, wallTime(r.Backup.Time), amount(r.Keys, r.Bytes))
+	if r.Expired > 0 {
+		con.Printf("left out because they have expired: %s\n", command.Count(int(r.Expired), "key"))
+	}
+	switch {
+	case len(r.Backup.Settings) == 0:
+		return
+	case r.SettingsApplied:
+		con.Printf("these settings were applied:\n")
+	default:
+		con.Printf("these settings were not applied; flotilla config set or --apply-settings does that:\n")
+	}
+	for _, key := range slices.Sorted(maps.Keys(r.Backup.Settings)) {
+		con.Printf("  %s=%s\n", key, r.Backup.Settings[key])
+	}
+}
