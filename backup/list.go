@@ -66,12 +66,13 @@ func list(ctx context.Context, b bucket.Bucket) ([]Entry, error) {
 		entries[i], err = folder{b, ids[i]}.entry(ctx)
 		return err
 	})
-	return entries, err
+	return slices.DeleteFunc(entries, func(e Entry) bool { return e.ID == "" }), err
 }
 
+// entry returns the zero Entry if the folder has no file of a backup.
 func (d folder) entry(ctx context.Context) (Entry, error) {
 	found, err := d.list(ctx)
-	if err != nil {
+	if err != nil || len(found) == 0 {
 		return Entry{}, err
 	}
 	e := Entry{Info: Info{ID: d.id}, State: Incomplete}

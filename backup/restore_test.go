@@ -1,0 +1,187 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/testcluster"
+)
+
+func TestKeysMoveToAnotherPrefix(t *testing.T) {
+	bothKinds(t, func(t *testing.T, transactional bool) {
+		s, whole, part := newSite(t, transactional), t.TempDir(), t.TempDir()
+		s.write(slices.Concat(sample("a/", 400), sample("b/", 900), sample("c/", 400))...)
+		s.create(whole, CreateOptions{})
+		s.create(part, CreateOptions{Prefix: []byte("b/")})
+		for to, c := range map[string]struct {
+			url, prefix string
+			want        []bulk.Row
+		}{
+			"d/":       {part, "", sample("d/", 900)},
+			"\xff\xff": {whole, "b/", sample("\xff\xff", 900)},
+			"e":        {part, "b/00", nil},
+			"f/":       {whole, "", slices.Concat(sample("f/a/", 400), sample("f/b/", 900), sample("f/c/", 400))},
+			"g/":       {whole, "bb", []bulk.Row{}},
+		} {
+			if c.want == nil {
+				for _, r := range sample("", 900) {
+					c.want = append(c.want, bulk.Row{Key: append([]byte(to), r.Key[2:]...), Value: r.Value})
+				}
+			}
+			restored, err := s.restore(c.url, RestoreOptions{Prefix: []byte(c.prefix), ToPrefix: []byte(to)})
+			require.NoError(t, err, "%q", to)
+			require.EqualValues(t, len(c.want), restored.Keys)
+			s.requireRows(to, c.want)
+		}
+
+		empty := newSite(t, transactional)
+		_, err := empty.restore(part, RestoreOptions{Prefix: []byte("b/00000"), ToPrefix: []byte{}})
+		require.ErrorContains(t, err, "would become empty")
+		_, err = empty.restore(part, RestoreOptions{ToPrefix: []byte{}})
+		require.NoError(t, err)
+		empty.requireRows("", sample("", 900))
+	})
+}
+
+func TestWhatCannotSucceedWritesNothing(t *testing.T) {
+	t.Parallel()
+	from, dir := newSite(t, true), t.TempDir()
+	from.write(sample("k/", 1000)...)
+	from.Advance(time.Hour)
+	identities, recipients := newKey(t)
+	others, _ := newKey(t)
+	from.create(dir, CreateOptions{Prefix: []byte("k/"), Recipients: recipients})
+
+	raw := newSite(t, false)
+	raw.write(row("a", "1"))
+	_, err := raw.restore(dir, RestoreOptions{Identities: identities})
+	require.ErrorIs(t, err, ErrWrongKind)
+
+	to := newSite(t, true)
+	to.write(row("k/zzz", "mine"))
+	_, err = to.restore(dir, RestoreOptions{Identities: identities})
+	require.ErrorContains(t, err, "is before the backup's")
+	to.Advance(2 * time.Hour)
+	for why, o := range map[string]RestoreOptions{
+		"is encrypted":          {},
+		"for another key":       {Identities: others},
+		"not a secret key":      {Identities: recipients},
+		`keys with the prefix`:  {Identities: identities},
+		"cluster is not empty":  {Identities: identities, ToPrefix: []byte{}},
+		"has only the keys":     {Identities: identities, Prefix: []byte("j")},
+		"and the limit is 8192": {Identities: identities, ToPrefix: []byte(strings.Repeat("p", 8188))},
+		`no backup "../x"`:      {Identities: identities, ID: "../x"},
+	} {
+		for range 2 { // a rejected run does not claim the range
+			_, err := to.restore(dir, o)
+			require.ErrorContains(t, err, why)
+		}
+	}
+	from.create(dir, CreateOptions{})
+	_, err = to.restore(dir, RestoreOptions{ToPrefix: []byte("new/")})
+	require.ErrorContains(t, err, "several clusters or prefixes")
+
+	to.requireRows("", []bulk.Row{row("k/zzz", "mine")})
+	regions, err := to.conn.regions(t.Context(), nil)
+	require.NoError(t, err)
+	require.Len(t, regions, 1)
+}
+
+func TestAnInterruptedRestoreContinues(t *testing.T) {
+	bothKinds(t, func(t *testing.T, transactional bool) {
+		s, dir, rows := newSite(t, transactional), t.TempDir(), sample("k/", 2000)
+		s.write(rows...)
+		first := s.create(dir, CreateOptions{Prefix: []byte("k/")})
+		interrupt := func(prefix string) {
+			ctx, o := s.stoppingAt("loading", 100<<10)
+			_, err := Restore(ctx, s.address, dir, RestoreOptions{Options: o, ToPrefix: []byte(prefix)})
+			require.ErrorIs(t, err, context.Canceled)
+			require.Less(t, len(s.rows(prefix)), len(rows))
+		}
+		interrupt("a/")
+		interrupt("b/")
+		s.write(row("k/00000", "newer"))
+		s.create(dir, CreateOptions{Prefix: []byte("k/")})
+
+		restored, err := s.restore(dir, RestoreOptions{ToPrefix: []byte("a/")})
+		require.NoError(t, err)
+		require.Equal(t, first.ID, restored.Backup.ID, "it continues with the backup that it began with")
+		s.requireRows("a/", sample("a/", 2000))
+		_, err = s.restore(dir, RestoreOptions{ToPrefix: []byte("a/")})
+		require.ErrorIs(t, err, ErrNotEmpty, "the claim ends with the restore")
+
+		s.write(row("b/01999", "written by an application"))
+		_, err = s.restore(dir, RestoreOptions{ToPrefix: []byte("b/")})
+		require.ErrorIs(t, err, ErrNotEmpty)
+		s.requireRows("b/01999", []bulk.Row{row("b/01999", "written by an application")})
+	})
+}
+
+func TestTheCheckFindsEveryDifference(t *testing.T) {
+	t.Parallel()
+	s, dir := newSite(t, false), t.TempDir()
+	s.write(sample("k/", 600)...)
+	s.create(dir, CreateOptions{Prefix: []byte("k/")})
+	for name, spoil := range map[string]func(key []byte){
+		"changed": func(key []byte) { s.write(row(string(key), "other")) },
+		"added":   func(key []byte) { s.write(row(string(key)+"x", "")) },
+		"removed": func(key []byte) { require.NoError(t, s.Client().Delete(t.Context(), key)) },
+		"expiring": func(key []byte) {
+			s.write(bulk.Row{Key: key, Value: s.rows(string(key))[0].Value, Expires: inAnHour()})
+		},
+	} {
+		for _, key := range []string{"00000", "00599"} {
+			prefix := name + key + "/"
+			s.options.Progress = func(p Progress) {
+				if p.Step == "checking" && p.Bytes == 0 {
+					spoil([]byte(prefix + key))
+				}
+			}
+			_, err := s.restore(dir, RestoreOptions{ToPrefix: []byte(prefix)})
+			require.ErrorContains(t, err, "the cluster differs from", prefix)
+		}
+	}
+}
+
+func TestExpiredValuesAreLeftOut(t *testing.T) {
+	t.Parallel()
+	from, to, dir, rows := newSite(t, false), newSite(t, false), t.TempDir(), sample("k/", 600)
+	var lasting []bulk.Row
+	for i := range rows {
+		if rows[i].Expires = inAnHour() + int64(i%3)*7200; i%3 == 2 {
+			lasting = append(lasting, rows[i])
+		}
+	}
+	from.write(rows...)
+	from.create(dir, CreateOptions{})
+	to.Advance(4 * time.Hour)
+	restored, err := to.restore(dir, RestoreOptions{})
+	require.NoError(t, err)
+	require.EqualValues(t, 400, restored.Expired)
+	to.requireRows("", lasting)
+}
+
+func TestSettingsAreAppliedOnRequest(t *testing.T) {
+	t.Parallel()
+	from, to, dir := newSite(t, false), newSite(t, false, testcluster.Stores(3)), t.TempDir()
+	settings := map[string]json.RawMessage{"replication.location-labels": []byte(`["zone"]`), "schedule.max-store-down-time": []byte(`"1h0m0s"`)}
+	require.NoError(t, from.conn.applySettings(t.Context(), settings))
+	from.write(row("k", "v"))
+	stored := from.create(dir, CreateOptions{}).Settings
+	require.Len(t, stored, 2)
+	for _, apply := range []bool{false, true} {
+		restored, err := to.restore(dir, RestoreOptions{ApplySettings: apply, ToPrefix: []byte(map[bool]string{false: "a", true: "b"}[apply])})
+		require.NoError(t, err)
+		require.Equal(t, stored, restored.Backup.Settings)
+		now, err := to.conn.storedSettings(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, map[bool]map[string]json.RawMessage{false: {}, true: stored}[apply], now)
+	}
+}
