@@ -91,6 +91,10 @@ failover: build ## the leader of three schedulers is killed, paused and cut off 
 certificates: ## every role tries every call; 100 changes of all certificates and one of the authority under load (a minute)
 	$(GO) test -count=1 -timeout 20m -v ./tests/roles -swaps 100
 
+.PHONY: s3
+s3: ## the bucket of backups on SeaweedFS, which checks signatures (needs its program: WEED=/path/to/weed; a minute)
+	$(GO) test -count=1 -timeout 10m -v ./backup/internal/bucket -run TestSeaweedFS -weed '$(or $(WEED),weed)'
+
 .PHONY: balance
 balance: build ## 500 regions spread over new stores, a store lost and one drained; hot ranges spread, and stay for 10 minutes; zones; merges (15 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -parallel 2 -v ./tests/balance -regions 500 -quiet 20s -drain 30s -hold 10m $(BALANCE_FLAGS)

@@ -26,10 +26,10 @@ var Exits = []struct {
 	{ExitNotFound, "The requested object was not found."},
 	{ExitPrecondition, "A precondition did not hold, or the cluster holds the other kind of data. " +
 		"For `flotilla fsck`: there is damage, or the directory is in use."},
-	{ExitUnreachable, "The cluster is unreachable, or cannot serve the request now."},
+	{ExitUnreachable, "The cluster or an S3 service is unreachable, or cannot serve the request now."},
 	{ExitTimeout, "The command timed out, and the outcome is known."},
 	{ExitUnknown, "The outcome is unknown: the write may have happened."},
-	{ExitDenied, "Permission was denied: the server requires another certificate."},
+	{ExitDenied, "Permission was denied: the server requires another certificate, or a backup's directory or bucket denies access."},
 	{ExitDoneInPart, "The command reached its end, but skipped a part of its input."},
 	{ExitSignal, "A signal ended the command: 129 is SIGHUP, 130 is SIGINT, and 143 is SIGTERM."},
 }

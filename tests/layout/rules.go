@@ -35,6 +35,7 @@ var layers = []layer{
 	{"proto/oldcopy", []string{"proto/unknown"}},
 	{"proto/storefacts", []string{"proto/unknown"}},
 	{"internal/testlength", nil},
+	{"internal/s3test", nil},
 	{"internal/kvfields", []string{"proto/unknown"}},
 	{"internal/backupreport", []string{"proto/kind", "proto/unknown"}},
 	{"internal/raftframe", []string{"proto/unknown"}},
@@ -197,6 +198,8 @@ var fences = []fence{
 	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/client", "kv/node",
 		"kv/internal/level", "kv/internal/destroyrange", "kv/internal/resolvelock",
 		"scheduler/server", "scheduler/client", "scheduler/locks", "backup", "cmd/...", "tests/..."}},
+	{"github.com/aws/...", nil, []string{"backup/internal/bucket"}},
+	{"github.com/johannesboyne/gofakes3/...", nil, []string{"internal/s3test"}},
 	{"github.com/tikv/...", nil, nil}, // real clients live in tests/compat, in modules of their own
 	{"github.com/spf13/cobra/...", nil, []string{"cmd/..."}},
 	{"github.com/spf13/pflag/...", nil, []string{"cmd/..."}},
@@ -216,7 +219,10 @@ var fileAccess = []string{
 
 // dialers lists who may open connections to others. Everybody else does so through package
 // network, which passes the environment's proxy by.
-var dialers = []string{"network", "testcluster", "tests/..."}
+var dialers = []string{
+	"network", "testcluster", "tests/...",
+	"backup/internal/bucket", // S3 is outside the cluster, and may lie behind the proxy
+}
 
 // deterministic lists the packages that must do the same for the same input,
 // byte for byte: one seed replays them.

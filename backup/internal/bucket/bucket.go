@@ -32,7 +32,8 @@ type Bucket interface {
 	Get(ctx context.Context, name string, limit int64) ([]byte, error)
 
 	// List returns the objects and the directories directly below dir, sorted, and named without
-	// dir. The top is "". A missing directory is empty.
+	// dir. The top is "". A missing directory is empty. A listed directory may be empty
+	// too: SeaweedFS, for example, keeps one for a while after its last object was deleted.
 	List(ctx context.Context, dir string) (objects []Object, dirs []string, err error)
 
 	// Delete removes an object, and its directory if that becomes empty. A missing object is no
@@ -69,6 +70,15 @@ func checkDir(dir string) error {
 func compareExisting(ctx context.Context, b Bucket, name string, data []byte) error {
 	found, err := b.Get(ctx, name, int64(len(data)))
 	if errors.Is(err, ErrTooLarge) || err == nil && !bytes.Equal(found, data) {
+		return objectError(b, name, fs.ErrExist)
+	}
+	return err
+}
+
+// compareTaken is compareExisting after a write has found the name in use.
+func compareTaken(ctx context.Context, b Bucket, name string, data []byte) error {
+	err := compareExisting(ctx, b, name, data)
+	if errors.Is(err, fs.ErrNotExist) { // it was deleted meanwhile, or is a directory
 		return objectError(b, name, fs.ErrExist)
 	}
 	return err

@@ -31,7 +31,7 @@ func (d *directory) Put(ctx context.Context, name string, data []byte) error {
 func (d *directory) Create(ctx context.Context, name string, data []byte) error {
 	err := d.write(ctx, name, data, d.renameIfAbsent)
 	if err == errTaken {
-		return compareExisting(ctx, d, name, data)
+		return compareTaken(ctx, d, name, data)
 	}
 	return err
 }

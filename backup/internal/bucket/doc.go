@@ -5,4 +5,13 @@
 //
 // An error that the user can remove has a code of package errcode and an Advice method. A missing,
 // existing or too large object has no code, because only the caller knows what that means.
+//
+// # S3
+//
+// The signature and the providers of temporary credentials come from AWS's SDK. The four calls are
+// our own, because the SDK's client would add more than 7 MB to the binary. They use neither
+// multipart nor chunked uploads, in which compatible services differ.
+//
+// Open makes no request. Unlike the connections within a cluster, those to S3 use the environment's
+// proxy. docs/operate/backup-s3.md lists the settings.
 package bucket

@@ -16,14 +16,26 @@ func (p problem) Error() string { return p.text }
 func (p problem) Advice() string { return p.advice }
 
 type (
-	badURL   struct{ problem }
-	denied   struct{ problem }
-	diskFull struct{ problem }
+	badURL      struct{ problem }
+	denied      struct{ problem }
+	diskFull    struct{ problem }
+	badSetting  struct{ problem }
+	noBucket    struct{ problem }
+	wrongClock  struct{ problem }
+	noHandshake struct{ problem }
+	unavailable struct{ problem }
+	rejected    struct{ problem }
 )
 
-func (badURL) Code() string   { return errcode.Usage }
-func (denied) Code() string   { return errcode.PermissionDenied }
-func (diskFull) Code() string { return errcode.DiskFull }
+func (badURL) Code() string      { return errcode.Usage }
+func (denied) Code() string      { return errcode.PermissionDenied }
+func (diskFull) Code() string    { return errcode.DiskFull }
+func (badSetting) Code() string  { return errcode.InvalidConfig }
+func (noBucket) Code() string    { return errcode.NotFound }
+func (wrongClock) Code() string  { return errcode.FailedPrecondition }
+func (noHandshake) Code() string { return errcode.HandshakeFailed }
+func (unavailable) Code() string { return errcode.Unavailable }
+func (rejected) Code() string    { return errcode.Rejected }
 
 // objectError adds the object's place to err.
 func objectError(b Bucket, name string, err error) error {

@@ -11,9 +11,9 @@ import (
 
 const urlForms = "a directory, file:///path or s3://bucket/prefix"
 
-// schemePattern also matches a URL with one slash, which would otherwise become a local directory
-// named "s3:". A single letter is a drive on Windows.
-var schemePattern = regexp.MustCompile(`^([a-zA-Z][a-zA-Z0-9+.-]+):(//?)`)
+// schemePattern also matches "s3:/bucket" and "s3:bucket", which would otherwise become local
+// directories. A single letter is a drive on Windows.
+var schemePattern = regexp.MustCompile(`(?i)^([a-z][a-z0-9+.-]+):(//?)|^s3:`)
 
 // Open returns the bucket at a path, file:///path or s3://bucket/prefix. It creates nothing.
 // Its errors do not repeat a URL, which may contain a secret.
@@ -25,6 +25,8 @@ func Open(_ context.Context, address string) (Bucket, error) {
 	switch scheme := strings.ToLower(match[1]); {
 	case scheme == "file":
 		return openFileURL(address)
+	case scheme == "s3" && match[2] == "//":
+		return openS3(address[len(match[0]):])
 	default:
 		return nil, badURL{problem{fmt.Sprintf("backups cannot be kept at a URL that begins with %s", match[0]),
 			urlForms + "; for a service other than AWS, add ?endpoint=https://host"}}
