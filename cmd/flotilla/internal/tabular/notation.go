@@ -43,7 +43,7 @@ func forSpreadsheet(content []byte) string {
 	switch {
 	case !printable(text) || strings.HasSuffix(text, " ") || hidesFormula(text):
 		return escaped(content)
-	case notationOf(content) != "" || !inert(text):
+	case notationOf(content) != "" || !inert(text) || mangled(content):
 		return "text:" + text
 	}
 	return text
@@ -114,7 +114,7 @@ func inert(text string) bool {
 	case end == 0 && strings.TrimLeft(text, "0123456789") == "":
 		return len(text) <= 11 && (text[0] != '0' || text == "0") // Excel saves 12 digits as 1.23457E+11
 	case end == 0:
-		return strings.IndexByte("/_{[", text[0]) >= 0
+		return strings.IndexByte("/_{[", text[0]) >= 0 && !strings.HasPrefix(text, "{=") // that is an array formula
 	case end < 0:
 		return !slices.ContainsFunc(truthValues, func(word string) bool { return strings.EqualFold(word, text) })
 	case len(text) > 48 || !strings.ContainsAny(text[end:], "0123456789"):

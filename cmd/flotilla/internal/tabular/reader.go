@@ -223,4 +223,3 @@ func damage(text []byte, transcoded bool) string {
 	}
 	return ""
 }
-

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"unicode/utf8"
 )
 
 // The limits of a row. The largest value of a store, 6 MiB, fits even if JSON takes six characters
@@ -63,6 +64,20 @@ func (s *scanner) read() (byte, error) {
 	return b, nil
 }
 
+// keep appends b to s.text, and with it the buffered bytes before the next stop or line end. That is
+// several times faster than to read each of them.
+func (s *scanner) keep(b, stop byte) {
+	run, _ := s.in.Peek(min(s.in.Buffered(), MaxRowBytes-s.size))
+	for i, next := range run {
+		if next == stop || endsLine(next) {
+			run = run[:i]
+			break
+		}
+	}
+	s.text, s.size, s.afterCR = append(append(s.text, b), run...), s.size+len(run), s.afterCR && len(run) == 0
+	_, _ = s.in.Discard(len(run)) // they are buffered
+}
+
 func (s *scanner) fatal(reason string) *BadRow {
 	return &BadRow{Line: s.line, Column: len(s.ends) + 1, Reason: reason, Fatal: true}
 }
@@ -79,6 +94,9 @@ func (s *scanner) begin() error {
 
 // blank reports whether the record has only white space, or the Ctrl-Z with which DOS ends a file.
 func (s *scanner) blank() bool {
+	if len(s.text) > 0 && s.text[0] > ' ' && s.text[0] < utf8.RuneSelf {
+		return false
+	}
 	return s.flaw == nil && len(bytes.TrimLeft(s.text, " \t\x1a\u00a0"+bom)) == 0
 }
 
@@ -90,7 +108,7 @@ func (s *scanner) nextLine() error {
 		}
 		b, err := s.read()
 		for ; err == nil && !endsLine(b); b, err = s.read() {
-			s.text = append(s.text, b)
+			s.keep(b, '\n')
 		}
 		if err != nil && err != io.EOF {
 			return err
@@ -140,7 +158,7 @@ func (s *scanner) readCell() (b byte, err error) {
 	}
 	unquoted := len(s.text)
 	for ; err == nil && b != s.separator && !endsLine(b); b, err = s.read() {
-		s.text = append(s.text, b)
+		s.keep(b, s.separator)
 	}
 	if s.padded {
 		s.text = s.text[:unquoted+len(bytes.TrimRight(s.text[unquoted:], " "))]
@@ -150,7 +168,7 @@ func (s *scanner) readCell() (b byte, err error) {
 
 // readQuoted appends the text up to the closing quote, and returns the byte after that.
 func (s *scanner) readQuoted() (b byte, err error) {
-	for opened := s.lines; ; s.text = append(s.text, b) {
+	for opened := s.lines; ; s.keep(b, '"') {
 		if b, err = s.read(); err == io.EOF {
 			return 0, s.fatal("the cell's quote is never closed: close it, or check whether the file is complete")
 		} else if err != nil {

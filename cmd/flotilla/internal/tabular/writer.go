@@ -2,6 +2,7 @@ package tabular
 
 import (
 	"bufio"
+	"encoding/hex"
 	"fmt"
 	"io"
 	"strings"
@@ -114,7 +115,7 @@ func appendJSON(to []byte, text string) []byte {
 		} else if i := strings.IndexByte("\"\\\n\r\t", b); i >= 0 {
 			to = append(to, '\\', `"\nrt`[i])
 		} else {
-			to = fmt.Appendf(to, `\u%04x`, b)
+			to = hex.AppendEncode(append(to, `\u00`...), []byte{b})
 		}
 	}
 	return append(to, '"')
