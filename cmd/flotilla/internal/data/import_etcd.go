@@ -27,7 +27,7 @@ func (im *importer) fromEtcd() error {
 	if err != nil {
 		return err
 	}
-	im.WaitLong(im.command, noTimeLimit)
+	im.WaitLong(im.command, command.NoTimeLimit)
 	ctx, cancel := context.WithTimeout(context.Background(), im.Timeout)
 	defer cancel()
 	reader, err := etcdsource.Open(ctx, im.etcd, prefix)

@@ -111,7 +111,7 @@ func (j *importJob) load(ctx context.Context, size uint64, next func() *round, w
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	rounds, limiter := readAhead(ctx, next), j.rate.limiter()
+	rounds, limiter := readAhead(ctx, next), bulk.NewLimiter(int64(j.rate.Size))
 	for {
 		var r *round
 		select {

@@ -17,10 +17,12 @@ import (
 // when the round before it is written. After an interruption the import repeats its rounds from a
 // checkpoint between two of them, in the same order, and so ends with the same keys.
 const (
-	roundRows       = 32 * bulk.BatchRows
 	roundBytes      = 8 << 20
 	batchesInFlight = 8
 )
+
+// roundRows is a variable so that tests can have many rounds with few rows.
+var roundRows = 32 * bulk.BatchRows
 
 // round is a part of the input.
 type round struct {

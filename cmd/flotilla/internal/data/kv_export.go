@@ -29,7 +29,7 @@ type exporter struct {
 	con      *command.Console
 	format   string
 	from, to []byte
-	rate     rateLimit
+	rate     command.RateLimit
 }
 
 // exportJSON is the result of an export into a file.
@@ -59,7 +59,7 @@ complete. There is no timeout unless you set one. See docs/use/export.md.`,
 	from := c.Flags().String("from", "", "begin at this key")
 	to := c.Flags().String("to", "", "end before this key")
 	c.Flags().StringVar(&e.format, "format", "", "csv or jsonl (default by the ending of FILE, or else csv; jsonl for standard output with -o json)")
-	e.rate.add(c)
+	e.rate.Add(c, "keys and values")
 	c.RunE = func(_ *cobra.Command, args []string) (err error) {
 		path := append(args, "-")[0]
 		if e.from, e.to, err = parseRange(*prefix, *from, *to); err != nil {
@@ -141,7 +141,7 @@ func (e *exporter) copy(ctx context.Context, cluster bulk.Cluster, at client.Tim
 	defer progress.Stop()
 	shown := !stdout || !command.IsTerminal(os.Stdout) // a bar would be mixed with the rows
 	w := tabular.NewWriter(out, tabular.WriterOptions{Format: e.format, Expiry: !cluster.Transactional, BOM: !stdout})
-	limiter, size := e.rate.limiter(), uint64(0)
+	limiter, size := bulk.NewLimiter(int64(e.rate.Size)), uint64(0)
 	for row, err := range cluster.Rows(ctx, at, e.from, e.to) {
 		if err == nil {
 			err = cmp.Or(w.Write(row), limiter.Wait(ctx, row.Size()))

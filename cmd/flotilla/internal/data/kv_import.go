@@ -30,7 +30,7 @@ type importer struct {
 
 	dryRun, restart bool
 	stateDir        string
-	rate            rateLimit
+	rate            command.RateLimit
 }
 
 // fileFlags are those that make no sense with --from-etcd.
@@ -59,7 +59,7 @@ docs/use/load.md and docs/use/from-etcd.md.`,
 	}
 	im := &importer{kvFlags: f, con: con, command: c}
 	im.addFlags(c.Flags())
-	im.rate.add(c)
+	im.rate.Add(c, "keys and values")
 	c.Args = func(_ *cobra.Command, args []string) error { return im.checkArgs(args) }
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		if err := f.checkWrite(c); err != nil {
