@@ -15,7 +15,7 @@ import (
 )
 
 // The calls that every client certificate may make. Of those that change something each has a
-// reason: TiKV's clients make it.
+// reason: TiKV's clients or ours make it.
 var openToClients = map[string]string{
 	"/pdpb.PD/GetClusterInfo": "", "/pdpb.PD/GetMembers": "", "/pdpb.PD/Tso": "", "/pdpb.PD/IsBootstrapped": "",
 	"/pdpb.PD/GetStore": "", "/pdpb.PD/GetAllStores": "", "/pdpb.PD/GetClusterConfig": "", "/pdpb.PD/GetMinTS": "",
@@ -36,6 +36,7 @@ var openToClients = map[string]string{
 	"/pdpb.PD/SplitRegions":             "the same",
 	"/pdpb.PD/SplitAndScatterRegions":   "the same",
 	"/etcdserverpb.KV/Put":              "client-go's safe point, and nothing else",
+	"/flotilla.Scheduler/ReportBackup":  "a backup job; the report is only shown",
 }
 
 // A method that is new here is open to nobody, or somebody has decided who may call it.
