@@ -17,6 +17,9 @@ import (
 const (
 	maxErrorBytes   = 64 << 10
 	maxMessageRunes = 400
+
+	// A shorter secret may occur in a message by chance, and the gap would then give it away.
+	minSecretBytes = 8
 )
 
 // errNotS3 means that a successful response has the wrong content.
@@ -111,7 +114,7 @@ func isTransient(err error) bool {
 // redact removes secrets from a text that a service has sent.
 func redact(text string, secrets ...string) string {
 	for _, secret := range secrets {
-		if secret != "" {
+		if len(secret) >= minSecretBytes {
 			text = strings.ReplaceAll(text, secret, "[secret]")
 		}
 	}

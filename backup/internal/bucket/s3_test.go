@@ -230,3 +230,7 @@ func TestTheEnvironmentsProxyIsUsed(t *testing.T) {
 	requireProblem(t, err, errcode.Unavailable, "Proxy Authentication Required", "HTTPS_PROXY")
 	require.Equal(t, "s3.test:443", <-asked)
 }
+
+func TestRedactingDoesNotRevealAShortSecret(t *testing.T) {
+	require.Equal(t, "check your key, not [secret]", redact("check your key, not my-secret-", "", "key", "my-secret-"))
+}
