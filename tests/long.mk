@@ -67,8 +67,14 @@ upgrade: build ## rolling upgrades under load from both releases, and to the nex
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -v ./tests/upgrade $(UPGRADE_FLAGS)
 
 .PHONY: chaos
-chaos: build ## processes under sixteen writers: 30 times kill -9; five stores killed, stopped and cut off for 60 s; one history of transactions
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -cycles 30 -chaos 60s -histories 1 -strangers cgv207 $(CHAOS_FLAGS)
+chaos: build ## processes under sixteen writers: 30 times kill -9; five stores killed, stopped and cut off for 60 s; one history of transactions; two backups
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -cycles 30 -chaos 60s -histories 1 -backups 2 -strangers cgv207 $(CHAOS_FLAGS)
+
+.PHONY: backup
+backup: build ## ten backups of a bank under the faults of chaos, on each engine; backup and restore killed at every file; large values (5 minutes)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -run TestBackupUnderChaos -backups 10 -engine badger
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -run TestBackupUnderChaos -backups 10 -engine pebble
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/backups -large 200
 
 .PHONY: chaos-long
 chaos-long: build ## five stores killed, stopped and cut off for 10 minutes
@@ -172,6 +178,10 @@ bench-sustained: build ## the same sides filled for hours, minute by minute (2.7
 .PHONY: bench-large
 bench-large: build ## a store of 3 GB and of 30 GB: what a start, a scan, a split, a snapshot and a check cost (15 minutes, 40 GB of disk)
 	$(GO) run ./tests/bench large -flotilla $(BIN) $(BENCH_FLAGS)
+
+.PHONY: bench-backup
+bench-backup: build ## backup, restore and import against scans and puts, and their cost at 1 GiB and 10 GiB (an hour, 35 GB of disk; BENCH_FLAGS="-parts rates")
+	$(GO) run ./tests/bench backup -flotilla $(BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-snapshots
 bench-snapshots: ## a region of 256 MiB, per engine: built, sent and verified, installed and durable

@@ -51,4 +51,14 @@
 // The cost per byte should not grow with the store. Before each task the store's files
 // are dropped from the page cache, which would hold the small store but not the large
 // one. The memory of a restarted store is sampled from the moment at which it serves.
+//
+// # Backups and imports
+//
+// The subcommand backup times whole commands, from their start. Its rates come from a raw and a
+// transactional cluster with three stores, 16 regions, and a million values of 128 bytes that do not
+// compress. Runs alternate, each after the clusters have come to rest. A backup is compared with the
+// faster of 4 and 16 concurrent scans. A restore includes its final check, and an import reads a CSV
+// file with the keys in random order; both are compared with 256 concurrent raw puts.
+//
+// It then fills one raw store to each of two sizes, backs it up, and restores it into a new one.
 package main

@@ -28,7 +28,8 @@ type load struct {
 	duration  time.Duration
 	perKey    bool // each key of a txn counts as an operation; those of a scan always do
 
-	afterWrites bool // puts for the same duration precede each run
+	afterWrites bool    // puts for the same duration precede each run
+	rate        float64 // if not 0, requests are due at this rate, and latencies count from then
 }
 
 // result of one run.
@@ -197,7 +198,7 @@ func (l load) measure(ctx context.Context, s side) (r result, err error) {
 	if err != nil {
 		return r, err
 	}
-	p := &pace{end: before.at.Add(l.duration)}
+	p := &pace{begin: before.at, end: before.at.Add(l.duration), rate: l.rate}
 	if err := each(workers, func(w *worker) error { return w.run(ctx, l, s, p) }); err != nil {
 		return r, err
 	}

@@ -52,6 +52,9 @@ func main() {
 	if len(os.Args) > 1 && os.Args[1] == "large" {
 		exit(large(ctx, os.Args[2:]))
 	}
+	if len(os.Args) > 1 && os.Args[1] == "backup" {
+		exit(copyFigures(ctx, os.Args[2:]))
+	}
 	p, err := readPlan()
 	if err == nil {
 		err = run(ctx, p)

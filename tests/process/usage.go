@@ -35,20 +35,26 @@ func CPU(pid int) (time.Duration, error) {
 
 // Memory is the resident set of the process, in bytes. Linux only.
 func (p *Process) Memory() (int64, error) {
-	kib, err := p.status("VmRSS")
+	kib, err := status(p.PID(), "VmRSS")
 	return kib << 10, err
 }
 
 // AnonymousMemory is the part of the resident set that no file backs, in bytes: heap and
 // stacks, without the pages of mapped files that the kernel can drop. Linux only.
 func (p *Process) AnonymousMemory() (int64, error) {
-	kib, err := p.status("RssAnon")
+	kib, err := status(p.PID(), "RssAnon")
+	return kib << 10, err
+}
+
+// PeakMemory is the largest resident set that a process has had, in bytes. Linux only.
+func PeakMemory(pid int) (int64, error) {
+	kib, err := status(pid, "VmHWM")
 	return kib << 10, err
 }
 
 // status is the number in a line of /proc/PID/status.
-func (p *Process) status(name string) (int64, error) {
-	path := fmt.Sprintf("/proc/%d/status", p.PID())
+func status(pid int, name string) (int64, error) {
+	path := fmt.Sprintf("/proc/%d/status", pid)
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return 0, err
