@@ -143,6 +143,10 @@ engine-mutants: ## the same for engines that have aged or are damaged (a few min
 gc-mutants: ## the same for the safe points of garbage collection (a minute)
 	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestSafePointMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: backup-mutants
+backup-mutants: ## the same for backup and restore (5 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestBackupMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: scheduler-mutants
 scheduler-mutants: ## the same for the scheduler: election, timestamps, ids, the model, repair and balance (15 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestSchedulerMutants ./tests/mutants $(MUTANTS_FLAGS)

@@ -42,6 +42,9 @@ func TestEnginesFitTheSource(t *testing.T) { requireFits(t, Engines) }
 // TestSafePointsFitTheSource: every mutant of the safe points can be planted.
 func TestSafePointsFitTheSource(t *testing.T) { requireFits(t, SafePoints) }
 
+// TestBackupsFitTheSource: every mutant of backup and restore can be planted.
+func TestBackupsFitTheSource(t *testing.T) { requireFits(t, Backups) }
+
 // TestSchedulerFitsTheSource: the same of the bugs of the scheduler, P1 to P8.
 func TestSchedulerFitsTheSource(t *testing.T) {
 	bugs := requireFits(t, Scheduler)

@@ -169,6 +169,13 @@ func TestSafePointMutants(t *testing.T) {
 	}}).run(t)
 }
 
+// TestBackupMutants does the same for backup and restore.
+func TestBackupMutants(t *testing.T) {
+	(&suite{"backups", "backup-mutants", "backups.go", Backups, nil, []rig{
+		{name: "unit", pkg: "./backup", run: "."},
+	}}).run(t)
+}
+
 // TestSchedulerMutants does the same for the scheduler. Every mutant must be seen.
 func TestSchedulerMutants(t *testing.T) {
 	unit := func(pkg string, also ...string) rig {

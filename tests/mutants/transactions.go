@@ -114,7 +114,7 @@ var Transactions = slices.Concat([]Mutant{
 	{"T10-keeps-snapshot", "Update commits the old writes at a new start time after a conflict", "kv/client/tx.go",
 		"\t\tif err := tx.commit(ctx); !errors.Is(err, ErrConflict) {", "\t\ttx.start, _ = c.timestamp(ctx)\n\t\tif err := tx.commit(ctx); !errors.Is(err, ErrConflict) {"},
 	{"T30-skips-rest", "an iterator leaves a region after its first page", "kv/client/scan.go",
-		"if len(kvs) >= limit {", "if len(kvs) >= limit && p.tx == nil {"},
+		"if len(kvs) >= limit ||", "if len(kvs) >= limit && p.tx == nil ||"},
 	{"T30-encoded-bound", "an iterator takes a region's encoded bound for a key", "kv/client/scan.go",
 		"\tif p.tx == nil {\n\t\treturn r.meta.StartKey", "\tif true {\n\t\treturn r.meta.StartKey"},
 	{"T33-no-heartbeat", "a commit that takes long does not renew its primary lock", "kv/client/tx_heartbeat.go",

@@ -75,4 +75,6 @@ func (r *RateLimit) String() string {
 
 func (r *RateLimit) Type() string { return "size" }
 
-func (r *RateLimit) Set(text string) error { return r.UnmarshalText([]byte(strings.TrimSuffix(text, "/s"))) }
+func (r *RateLimit) Set(text string) error {
+	return r.UnmarshalText([]byte(strings.TrimSuffix(text, "/s")))
+}
