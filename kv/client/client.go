@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 )
 
 // Client reads and writes a cluster's keys. [Client.Update] and [Client.View] run
@@ -16,7 +18,7 @@ type Client struct {
 	regions    *regions
 	stores     *stores
 	tickets    atomic.Uint64 // spreads requests over connections
-	followUps  followUps
+	followUps  tasks.Background
 	heartbeats heartbeats
 	starved    atomic.Pointer[time.Time] // when readers last kept a transaction from committing
 
@@ -32,7 +34,7 @@ func New(l Locator, o Options) *Client {
 	c := &Client{options: o.withDefaults(), owned: func() {}}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.locator = closing{Locator: l, client: c.ctx}
-	c.followUps.env, c.followUps.client = c.options.Env, c.ctx
+	c.followUps.Env, c.followUps.Client = c.options.Env, c.ctx
 	c.regions = newRegions(c.locator, c.options.ClusterID, c.options.Env)
 	c.stores = newStores(c)
 	return c
@@ -43,7 +45,7 @@ func New(l Locator, o Options) *Client {
 // [*OutcomeUnknown] if they have already sent a write.
 func (c *Client) Close() {
 	c.once.Do(func() {
-		c.followUps.wait()
+		c.followUps.Wait()
 		c.cancel()
 		c.stores.close()
 		c.owned()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
@@ -71,17 +72,17 @@ func (e *Stuck) Unwrap() error { return e.Cause }
 // stores refuse to end is no error.
 func (c *Client) SweepLocks(ctx context.Context, upTo, spareAfter Timestamp) (LocksLeft, error) {
 	s := &sweep{client: c, upTo: upTo, spareAfter: uint64(spareAfter)}
-	ranges := newTasks(c.options.Env, sweepRegions)
+	ranges := tasks.NewGroup(c.options.Env, sweepRegions)
 	// The cached regions only divide the work. The ranges cover all keys even if they are stale.
 	for next := []byte(nil); ; {
 		from := next
 		to, err := c.endOfRegion(ctx, from)
-		if ranges.record(err) != nil || !ranges.start(func() error { return s.endRange(ctx, from, to) }) || len(to) == 0 {
+		if ranges.Record(err) != nil || !ranges.Start(func() error { return s.endRange(ctx, from, to) }) || len(to) == 0 {
 			break
 		}
 		next = to
 	}
-	if err := ranges.wait(); err != nil {
+	if err := ranges.Wait(); err != nil {
 		return LocksLeft{}, err
 	}
 	return s.left, nil
@@ -133,11 +134,11 @@ func (s *sweep) endRange(ctx context.Context, from, to []byte) error {
 		if err != nil {
 			return err
 		}
-		transactions := newTasks(s.client.options.Env, sweepTransactions)
+		transactions := tasks.NewGroup(s.client.options.Env, sweepTransactions)
 		for _, held := range byTransaction(page) {
-			transactions.start(func() error { return s.postpone(held[0], s.endTransaction(ctx, held)) })
+			transactions.Start(func() error { return s.postpone(held[0], s.endTransaction(ctx, held)) })
 		}
-		if err := transactions.wait(); err != nil {
+		if err := transactions.Wait(); err != nil {
 			return err
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 )
 
 // The limits of an Ending.
@@ -197,16 +199,16 @@ func (c *Client) examine(ctx context.Context, start uint64, part *EndingPart) er
 func (c *Client) statesOfSecondaries(ctx context.Context, primary *kvrpcpb.LockInfo) ([]keyState, error) {
 	states := make([]keyState, len(primary.Secondaries))
 	read := func() error {
-		requests := newTasks(c.options.Env, maxGroups)
+		requests := tasks.NewGroup(c.options.Env, maxGroups)
 		for i, key := range primary.Secondaries {
 			if states[i] == (keyState{}) {
-				requests.start(func() (err error) {
+				requests.Start(func() (err error) {
 					states[i], err = c.stateAt(ctx, primary.LockVersion, key)
 					return err
 				})
 			}
 		}
-		return requests.wait()
+		return requests.Wait()
 	}
 	err := read()
 	if err == nil && slices.ContainsFunc(states, func(s keyState) bool { return s.commit != 0 }) {

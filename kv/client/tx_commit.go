@@ -35,10 +35,10 @@ func (tx *Tx) commit(ctx context.Context) error {
 	case err == nil:
 		tx.committed = version
 		if len(k.items) > 0 {
-			c.followUps.run(ctx, func(ctx context.Context) { _ = k.unlock(ctx, version) })
+			c.followUps.Run(ctx, func(ctx context.Context) { _ = k.unlock(ctx, version) })
 		}
 	case IsOutcomeUnknown(err):
-		c.followUps.run(ctx, func(ctx context.Context) {
+		c.followUps.Run(ctx, func(ctx context.Context) {
 			version, err := c.settle(ctx, tx.start, k.primary)
 			if tx.logRemains(err) == nil {
 				_ = k.unlock(ctx, version)
@@ -46,7 +46,7 @@ func (tx *Tx) commit(ctx context.Context) error {
 		})
 	case errors.Is(err, ErrConflict) && k.unlock(ctx, 0) == nil: // before the next try meets these locks
 	default:
-		c.followUps.run(ctx, func(ctx context.Context) { _ = k.unlock(ctx, 0) })
+		c.followUps.Run(ctx, func(ctx context.Context) { _ = k.unlock(ctx, 0) })
 	}
 	return err
 }

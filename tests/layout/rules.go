@@ -108,7 +108,8 @@ var layers = []layer{
 	{"kv/internal/wholemessages", nil},
 	{"kv/server", []string{"kv/internal/wholemessages", "kv/internal/workers", "kv/internal/contexts", "internal/errcode", "probe", "proto/reflection", "kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/traffic", "raftstore/transport",
 		"env", "security", "proto/codec", "proto/decided", "internal/kvfields", "proto/unknown"}},
-	{"kv/client", []string{"internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/decided", "internal/kvfields", "proto/unknown"}},
+	{"kv/client/internal/tasks", []string{"env"}},
+	{"kv/client", []string{"kv/client/internal/tasks", "internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/decided", "internal/kvfields", "proto/unknown"}},
 	{"kv/internal/level", []string{"env", "internal/feature", "proto/kind"}},
 	{"kv/internal/datakind", []string{"engine", "kv/backend", "kv/mvcc", "kv/request", "proto/kind", "raftstore/region"}},
 	{"kv/internal/firstregion", []string{"raftstore/region", "scheduler/client"}},
@@ -153,7 +154,7 @@ var layers = []layer{
 	{"backup", []string{"backup/internal/bucket", "internal/bulk", "internal/errcode", "internal/journal", "kv/client", "kv/mvcc", "kv/request",
 		"network", "proto/kind", "scheduler/admin", "scheduler/client", "security"}},
 	{"internal/journal", []string{"internal/errcode"}},
-	{"internal/bulk", []string{"internal/errcode", "env", "kv/client", "kv/mvcc", "scheduler/client"}},
+	{"internal/bulk", []string{"env", "kv/client", "kv/mvcc", "scheduler/client"}},
 
 	// Where everything meets.
 	{"embedded", []string{"internal/errcode", "raftstore/peer", "kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},
