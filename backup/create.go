@@ -195,7 +195,7 @@ func (c *creation) resume(ctx context.Context, earlier []record) (*manifest, err
 func (c *creation) pause(ctx context.Context) {
 	switch {
 	case c.pieces != nil && !slices.ContainsFunc(c.pieces, func(p []piece) bool { return len(p) > 0 }):
-		_ = c.journal.Reset() // the next run would fail to take the hold, and begin anew as well
+		_ = c.journal.Reset() // the next run would fail to take the hold, and begin again as well
 		c.release(ctx)
 	case c.hold != nil:
 		c.hold.Leave()

@@ -95,7 +95,7 @@ func TestAnInterruptedBackupKeepsItsMoment(t *testing.T) {
 	to.requireRows("", rows)
 }
 
-func TestABackupThatCannotContinueBeginsAnew(t *testing.T) {
+func TestABackupThatCannotContinueBeginsAgain(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, true, testcluster.GCLifeTime(time.Second))
 	s.write(sample("k/", 2000)...)

@@ -11,7 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
 )
 
-// State says whether a backup can be restored, as far as a listing of its files shows.
+// State is the condition of a backup, as far as a listing of its files shows.
 type State string
 
 // The states of a backup.

@@ -67,7 +67,7 @@ type restoration struct {
 // compares the cluster's rows with the backup at the end.
 //
 // The errors [ErrNotFound], [ErrWrongKey] and [ErrWrongKind] come before anything is written. So does
-// [ErrNotEmpty], unless somebody has written to the range of an unfinished restore. Restored
+// [ErrNotEmpty], unless another client has written to the range of an unfinished restore. Restored
 // transactional keys have new commit times, and no older versions.
 func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions) (_ Restored, err error) {
 	r := &restoration{RestoreOptions: o}

@@ -169,7 +169,7 @@ func buildTool(name string) func() ([]byte, error) {
 
 // shell precedes every script. no_proxy keeps curl and grpcurl on loopback.
 const shell = `set -eu
-export no_proxy='*' PATH='%[1]s':"$PATH"
+export no_proxy='*' PATH='%[1]s':"$PATH" XDG_STATE_HOME='%[3]s/.state'
 go() (cd '%[2]s' && command go "$@")
 make() (cd '%[2]s' && command make "$@")
 cd '%[3]s'
