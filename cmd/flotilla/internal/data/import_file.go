@@ -3,7 +3,6 @@ package data
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -13,6 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/tabular"
@@ -34,12 +35,12 @@ type fileSource struct {
 
 	read    uint64 // bytes
 	done    checkpoint
-	rowsSum hash.Hash
+	rowsSum hash.Hash // not SHA-256, which would take a quarter of the time; it only has to notice accidents
 	lengths []byte
 }
 
 func (im *importer) fromFile(path string) (err error) {
-	s := &fileSource{name: path, file: os.Stdin, skipBad: im.skipBad, rowsSum: sha256.New()}
+	s := &fileSource{name: path, file: os.Stdin, skipBad: im.skipBad, rowsSum: xxhash.New()}
 	if path != "-" {
 		if s.file, err = os.Open(path); err != nil {
 			return command.Usage(err)
@@ -132,7 +133,7 @@ func (s *fileSource) next(r *round) error {
 }
 
 func (s *fileSource) nextRound() *round {
-	r := new(round)
+	r := &round{rows: make([]bulk.Row, 0, roundRows)}
 	for r.end == nil && !r.full() {
 		r.end = s.next(r)
 	}
@@ -177,7 +178,7 @@ func (j *importJob) loadFile(ctx context.Context, s *fileSource) (checkpoint, er
 // continueFile checks that the file is that of the earlier run, and reads up to its checkpoint. It
 // compares the rows too, because they depend on the flags, and because a corrected file has no sum.
 func (j *importJob) continueFile(ctx context.Context, s *fileSource) error {
-	size, sum := s.info.Size(), sha256.New()
+	size, sum := s.info.Size(), xxhash.New()
 	for at := int64(0); at < size && ctx.Err() == nil; at += roundBytes {
 		j.progress.Set("checking", 0, uint64(at), uint64(size))
 		if _, err := io.Copy(sum, io.NewSectionReader(s.file, at, roundBytes)); err != nil {

@@ -3,7 +3,7 @@ package data
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
@@ -207,11 +208,11 @@ func (w workplace) stopBeforeTheEnd(text, flags string) (records []string) {
 	w.write("a.csv", text+`"`)
 	require.Contains(w, w.run(command.ExitPrecondition, "import a.csv "+flags), "never closed")
 	w.write("a.csv", text)
-	sum := sha256.Sum256([]byte(text))
+	sum := binary.BigEndian.AppendUint64(nil, xxhash.Sum64String(text))
 	for line := range strings.Lines(w.read(w.journal())) {
 		var c checkpoint
 		require.NoError(w, json.Unmarshal([]byte(line), &c))
-		c.FileSum = sum[:]
+		c.FileSum = sum
 		record, err := json.Marshal(c)
 		require.NoError(w, err)
 		records = append(records, string(record)+"\n")

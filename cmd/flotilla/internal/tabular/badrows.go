@@ -1,7 +1,7 @@
 package tabular
 
 import (
-	"bytes"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,9 +17,8 @@ const (
 	errorColumn = "flotilla_error"
 )
 
-func ofBadRows(sample []byte) bool {
-	return bytes.HasPrefix(bytes.TrimPrefix(sample, []byte(`"`)), []byte(lineColumn))
-}
+// badRowsHeader matches the beginning of such a file, and its separator.
+var badRowsHeader = regexp.MustCompile(`^"?` + lineColumn + `"?(.)"?` + errorColumn)
 
 // BadRowsHeader returns the beginning of a file of bad rows.
 func (r *Reader) BadRowsHeader() []byte {

@@ -16,10 +16,10 @@ import (
 const (
 	utf8Name = "utf-8"
 	bom      = "\ufeff"
-
-	// sampleBytes is the beginning of a file in which the header must lie.
-	sampleBytes = 1 << 20
 )
+
+// sampleBytes is the beginning of a file in which the header must lie. Fuzzing lowers it.
+var sampleBytes = 1 << 20
 
 var encodings = map[string]encoding.Encoding{
 	utf8Name:       nil,

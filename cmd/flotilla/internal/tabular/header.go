@@ -34,7 +34,9 @@ func findDialect(sample []byte, m *mapping, o Options) (dialect, error) {
 	if o.Separator != "" {
 		candidates = o.Separator
 	}
-	if len(o.Columns) > 0 && !ofBadRows(sample) {
+	if match := badRowsHeader.FindSubmatch(sample); match != nil && canSeparate(match[1][0]) {
+		candidates = string(match[1])
+	} else if len(o.Columns) > 0 {
 		return dialectWithoutHeader(sample, candidates, len(o.Columns))
 	}
 	var best dialect

@@ -70,7 +70,6 @@ func TestInstalledLibreOffice(t *testing.T) {
 	if _, err := exec.LookPath("soffice"); err != nil {
 		t.Skip("LibreOffice is not installed")
 	}
-	t.Parallel()
 	work, chosen := t.TempDir(), samples[:1]
 	saved := work
 	if *update {
