@@ -30,27 +30,42 @@ func (e *Damaged) Error() string { return e.File + " " + e.Why }
 // Code returns "backup_damaged".
 func (e *Damaged) Code() string { return errcode.BackupDamaged }
 
-// problem is an error with a code, and with advice that only the command shows.
+// problem is an error with advice that only the command shows. The types that embed it add a code.
 type problem struct {
-	code, text, advice string
-	is                 error
+	text, advice string
+	is           error // one of the exported errors, or nil
 }
 
-func (e *problem) Error() string  { return e.text }
-func (e *problem) Code() string   { return e.code }
-func (e *problem) Advice() string { return e.advice }
-func (e *problem) Unwrap() error  { return e.is }
+func (e problem) Error() string  { return e.text }
+func (e problem) Advice() string { return e.advice }
+func (e problem) Unwrap() error  { return e.is }
+
+type (
+	unmet     struct{ problem }
+	misuse    struct{ problem }
+	absent    struct{ problem }
+	wrongKind struct{ problem }
+)
+
+func (unmet) Code() string     { return errcode.FailedPrecondition }
+func (misuse) Code() string    { return errcode.Usage }
+func (absent) Code() string    { return errcode.NotFound }
+func (wrongKind) Code() string { return errcode.WrongDataKind }
 
 // because returns an error that matches one of the exported errors.
 func because(reason error, advice, format string, args ...any) error {
-	entry, _ := errcode.Of(reason)
-	return &problem{entry.Code, fmt.Sprintf(format, args...), advice, reason}
+	p := problem{fmt.Sprintf(format, args...), advice, reason}
+	switch reason {
+	case ErrNotFound:
+		return absent{p}
+	case ErrWrongKind:
+		return wrongKind{p}
+	}
+	return unmet{p}
 }
 
-func notMet(advice, format string, args ...any) error {
-	return &problem{code: errcode.FailedPrecondition, text: fmt.Sprintf(format, args...), advice: advice}
-}
+func notMet(advice, format string, args ...any) error { return because(nil, advice, format, args...) }
 
 func invalid(advice, format string, args ...any) error {
-	return &problem{code: errcode.Usage, text: fmt.Sprintf(format, args...), advice: advice}
+	return misuse{problem{text: fmt.Sprintf(format, args...), advice: advice}}
 }

@@ -91,7 +91,7 @@ func (d folder) entry(ctx context.Context) (Entry, error) {
 	if err == nil {
 		e.Info, err = m.Info, d.requireFiles(found, m.files())
 	}
-	if e.State = Complete; errors.As(err, new(*Damaged)) || errors.As(err, new(*problem)) {
+	if e.State = Complete; isDamage(err) || errors.As(err, new(unmet)) {
 		e.State, e.Err, err = Unusable, err, nil
 	}
 	return e, err

@@ -15,7 +15,8 @@ const DefaultParallel = 4
 
 // Options are what Create, Verify and Restore have in common. The zero value selects the defaults.
 type Options struct {
-	// Parallel is the number of files in progress at once. Each takes up to 48 MiB of memory.
+	// Parallel is the number of files in progress at once. Each needs up to 40 MiB of memory, besides
+	// garbage, which runtime/debug.SetMemoryLimit can limit.
 	Parallel int
 
 	// Rate limits the bytes of keys and values per second, or those of the files for Verify. 0 means

@@ -31,7 +31,6 @@ func (c *Client) CollectPoint(ctx context.Context) (uint64, error) {
 func (c *Client) UpdateServiceSafePoint(ctx context.Context, service string, safePoint uint64, ttl time.Duration) (oldest uint64, err error) {
 	var resp *pdpb.UpdateServiceGCSafePointResponse
 	err = c.call(ctx, func(ctx context.Context, pd pdpb.PDClient) (err error) {
-		//lint:ignore SA1019 released PDs do not know its successor
 		resp, err = pd.UpdateServiceGCSafePoint(ctx, &pdpb.UpdateServiceGCSafePointRequest{
 			Header: c.header(), ServiceId: []byte(service), SafePoint: safePoint, TTL: int64(math.Ceil(ttl.Seconds())),
 		})

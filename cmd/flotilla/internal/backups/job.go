@@ -14,7 +14,7 @@ import (
 
 const (
 	maxParallel   = 64
-	memoryPerFile = 48 << 20
+	memoryPerFile = 40 << 20
 )
 
 // job holds the flags of a command that goes through all files of a backup.
@@ -25,7 +25,7 @@ type job struct {
 }
 
 func (j *job) add(c *cobra.Command, rateOf string) {
-	c.Flags().IntVar(&j.parallel, "parallel", backup.DefaultParallel, "number of files in progress at once; each takes up to 48 MiB of memory")
+	c.Flags().IntVar(&j.parallel, "parallel", backup.DefaultParallel, "number of files in progress at once; each takes up to 40 MiB of memory")
 	j.rate.Add(c, rateOf)
 }
 
