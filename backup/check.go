@@ -13,14 +13,35 @@ import (
 // clockMargin is how far the clocks of the stores and of the scheduler may differ.
 const clockMargin = time.Minute
 
-const startAgain = "stop other writers, remove the keys of the range, and run the restore again"
-
 // finding is the result of comparing a part with its range in the cluster.
 type finding struct {
 	summary        // of the cluster's rows
 	foreign uint64 // rows of the cluster that the backup lacks, or has with another value
 	missing uint64
 	expired uint64
+}
+
+// survey finds the parts that an earlier run has completed, and requires that it has written every row.
+func (r *restoration) survey(ctx context.Context) error {
+	m := r.meter(r.progress("comparing"))
+	r.loaded = make(map[int]summary)
+	var mu sync.Mutex
+	return r.each(ctx, len(r.parts), func(ctx context.Context, n int) error {
+		from, to := r.target(r.parts[n])
+		if empty, err := r.isEmpty(ctx, from, to); empty || err != nil {
+			return err
+		}
+		found, err := r.inspect(ctx, r.parts[n], m)
+		if err == nil && found.foreign > 0 {
+			return because(ErrNotEmpty, elsewhere, "another client has written to the range of this unfinished restore, so nothing more was restored")
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if found.missing == 0 {
+			r.loaded[r.parts[n]] = found.summary
+		}
+		return err
+	})
 }
 
 // check compares all parts with the cluster.
@@ -30,7 +51,7 @@ func (r *restoration) check(ctx context.Context) (Restored, error) {
 	err := r.each(ctx, len(r.parts), func(ctx context.Context, n int) error {
 		found, err := r.inspect(ctx, r.parts[n], m)
 		if err == nil && found.foreign+found.missing > 0 {
-			err = notMet(startAgain, "the cluster differs from %s: %d rows are missing, and %d are foreign or changed",
+			err = notMet(elsewhere+", where no other client writes", "the cluster differs from %s: %d rows are missing, and %d are foreign or changed",
 				r.backup.path(r.backup.Rows[r.parts[n]].Name), found.missing, found.foreign)
 		}
 		mu.Lock()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/bulk"
@@ -32,7 +33,7 @@ type copier struct {
 	meter   *meter
 	sealers chan *sealer // those that are not in use
 
-	// The meter's lock guards these.
+	mu               sync.Mutex // guards the following, and additions to pieces
 	files            int
 	endedBytes       uint64 // of the spans that have ended
 	ended, remaining uint64 // the estimates of those spans, and of the others
@@ -58,7 +59,8 @@ func (c *creation) copy(ctx context.Context) error {
 
 // account notes a piece that is in k.pieces.
 func (k *copier) account(p piece) {
-	if k.files++; p.Ends {
+	k.files++
+	if p.Ends {
 		estimate := k.Spans[p.Span].Estimate
 		k.ended, k.remaining = k.ended+estimate, k.remaining-estimate
 		for _, p := range k.pieces[p.Span] {
@@ -118,7 +120,7 @@ func (k *copier) save(ctx context.Context, w *pieceWriter) error {
 		if err != nil {
 			return err
 		}
-		if p.File, err = k.put(ctx, "rows", stored); err != nil {
+		if p.File, err = k.folder().put(ctx, "rows", stored); err != nil {
 			return err
 		}
 	}
@@ -126,15 +128,15 @@ func (k *copier) save(ctx context.Context, w *pieceWriter) error {
 		return err
 	}
 	w.piece, w.sum = piece{Span: p.Span}, summer{}
-	var err error
-	k.meter.update(func(progress *Progress) {
-		k.pieces[p.Span] = append(k.pieces[p.Span], p)
-		k.account(p)
-		if progress.TotalBytes = k.estimate(); k.files > maxFiles {
-			err = tooManyFiles()
-		}
-	})
-	return err
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.pieces[p.Span] = append(k.pieces[p.Span], p)
+	k.account(p)
+	k.meter.update(func(progress *Progress) { progress.TotalBytes = k.estimate() })
+	if k.files > maxFiles {
+		return tooManyFiles()
+	}
+	return nil
 }
 
 // pieceWriter collects the rows of one file.

@@ -3,10 +3,10 @@ package backup
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -47,25 +47,28 @@ type record struct {
 
 // plan is what all runs of one backup share.
 type plan struct {
-	ID        string
+	Random    string // tells the backup from others of the same time
 	Timestamp client.Timestamp
 	Spans     []span
 }
 
-// holdName returns the name of a backup's service safe point, from the random end of its id.
-func holdName(id string) string { return "backup-" + id[max(0, len(id)-8):] }
+func (p plan) id() string { return p.Timestamp.Time().UTC().Format(idTime) + "-" + p.Random }
+
+func (p plan) holdName() string { return "backup-" + p.Random }
 
 // creation is one run of Create.
 type creation struct {
 	CreateOptions
 	*connection
 	plan
-	folder
+	bucket     bucket.Bucket
 	recipients []age.Recipient
 	journal    *journal.Journal[record]
 	hold       *bulk.Hold // nil for raw keys
 	pieces     [][]piece  // of each span
 }
+
+func (c *creation) folder() folder { return folder{c.bucket, c.id()} }
 
 // Create adds a backup of a running cluster to a URL, or continues one that was interrupted.
 func Create(ctx context.Context, cluster Cluster, url string, o CreateOptions) (_ Info, err error) {
@@ -103,15 +106,89 @@ func Create(ctx context.Context, cluster Cluster, url string, o CreateOptions) (
 }
 
 func (c *creation) run(ctx context.Context, earlier []record) (*manifest, error) {
-	if len(earlier) > 0 && earlier[0].Plan != nil {
-		if m, err := c.resume(ctx, earlier); m != nil || err != nil {
-			return m, err
+	if len(earlier) == 0 || earlier[0].Plan == nil {
+		return c.begin(ctx)
+	}
+	c.plan = *earlier[0].Plan
+	d, idle := c.folder(), time.Since(earlier[len(earlier)-1].Written)
+	found, err := d.list(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case found.has(manifestName) && idle > c.HoldFor:
+		return c.begin(ctx)
+	case found.has(manifestName): // the last run was killed at its very end
+		return d.manifest(ctx)
+	}
+	pieces, files := c.piecesOf(earlier)
+	obstacle := d.requireFiles(found, files)
+	if idle > c.HoldFor {
+		obstacle = fmt.Errorf("it was interrupted %v ago", idle.Round(time.Second))
+	}
+	if obstacle == nil && c.Transactional {
+		c.hold, err = c.Hold(ctx, c.holdName(), c.Timestamp, c.HoldFor)
+	}
+	if errors.Is(err, client.ErrTooOld) {
+		obstacle = errors.New("garbage collection has passed its time")
+	} else if err != nil {
+		return nil, err
+	}
+	if obstacle != nil {
+		c.notef("starting a new backup, because %s cannot be continued: %v", d.id, obstacle)
+		c.release(ctx)
+		c.removeLeftovers(ctx, found)
+		return c.begin(ctx)
+	}
+	c.notef("continuing backup %s; %d of its files are written", d.id, len(files))
+	c.pieces = pieces
+	return c.complete(ctx, record{})
+}
+
+// piecesOf returns the finished pieces of each span, and their files.
+func (c *creation) piecesOf(records []record) (pieces [][]piece, files []file) {
+	pieces = make([][]piece, len(c.Spans))
+	for _, r := range records {
+		p := r.Piece
+		if p == nil || p.Span < 0 || p.Span >= len(pieces) {
+			continue
+		}
+		pieces[p.Span] = append(pieces[p.Span], *p)
+		if p.Keys > 0 {
+			files = append(files, p.File)
 		}
 	}
-	if c.pieces == nil {
-		if err := c.begin(ctx); err != nil {
-			return nil, err
-		}
+	return pieces, files
+}
+
+// begin makes a new backup.
+func (c *creation) begin(ctx context.Context) (_ *manifest, err error) {
+	if _, err := listIDs(ctx, c.bucket); err != nil { // a wrong address fails before any work
+		return nil, err
+	}
+	if c.Spans, err = c.spans(ctx, c.Prefix, 8*c.parallel()); err != nil {
+		return nil, err
+	}
+	c.Random = fmt.Sprintf("%08x", rand.Uint32())
+	if !c.Transactional {
+		c.Timestamp, err = c.Now(ctx)
+	} else if c.hold, err = c.Hold(ctx, c.holdName(), 0, c.HoldFor); err == nil {
+		c.Timestamp = c.hold.At
+	}
+	if err != nil {
+		return nil, err
+	}
+	c.pieces = make([][]piece, len(c.Spans))
+	if err := c.journal.Reset(); err != nil {
+		return nil, err
+	}
+	return c.complete(ctx, record{Plan: &c.plan})
+}
+
+// complete notes the start of this run in the journal, and does the remaining work.
+func (c *creation) complete(ctx context.Context, start record) (*manifest, error) {
+	start.Written = time.Now()
+	if err := c.journal.Append(start); err != nil {
+		return nil, err
 	}
 	if err := c.copy(ctx); err != nil {
 		return nil, err
@@ -119,86 +196,18 @@ func (c *creation) run(ctx context.Context, earlier []record) (*manifest, error)
 	return c.finish(ctx)
 }
 
-func (c *creation) begin(ctx context.Context) (err error) {
-	if _, _, err := c.bucket.List(ctx, ""); err != nil { // a wrong address fails before any work
-		return err
-	}
-	if c.Spans, err = c.spans(ctx, c.Prefix, 8*c.parallel()); err != nil {
-		return err
-	}
-	random := make([]byte, 4)
-	_, _ = rand.Read(random) // it never fails
-	suffix := fmt.Sprintf("-%x", random)
-	if !c.Transactional {
-		c.Timestamp, err = c.Now(ctx)
-	} else if c.hold, err = c.Hold(ctx, holdName(suffix), 0, c.HoldFor); err == nil {
-		c.Timestamp = c.hold.At
-	}
-	if err != nil {
-		return err
-	}
-	c.ID = c.Timestamp.Time().UTC().Format(idTime) + suffix
-	c.id, c.pieces = c.ID, make([][]piece, len(c.Spans))
-	if err := c.journal.Reset(); err != nil {
-		return err
-	}
-	return c.journal.Append(record{Written: time.Now(), Plan: &c.plan})
-}
-
-// resume takes over the work of earlier runs, and sets c.pieces. It returns the manifest if they
-// have got that far. If it cannot continue, it removes what they have left.
-func (c *creation) resume(ctx context.Context, earlier []record) (*manifest, error) {
-	c.plan = *earlier[0].Plan
-	c.id = c.ID
-	found, err := c.list(ctx)
-	if err != nil {
-		return nil, err
-	}
-	idle := time.Since(earlier[len(earlier)-1].Written)
-	if found.has(manifestName) {
-		if idle > c.HoldFor {
-			return nil, nil
-		}
-		return c.manifest(ctx)
-	}
-	pieces, files := make([][]piece, len(c.Spans)), []file{}
-	for _, r := range earlier[1:] {
-		if p := r.Piece; p != nil && uint(p.Span) < uint(len(pieces)) {
-			if pieces[p.Span] = append(pieces[p.Span], *p); p.Keys > 0 {
-				files = append(files, p.File)
-			}
-		}
-	}
-	obstacle := c.requireFiles(found, files)
-	if idle > c.HoldFor {
-		obstacle = fmt.Errorf("it was interrupted %v ago", idle.Round(time.Second))
-	}
-	if obstacle == nil && c.Transactional {
-		if c.hold, err = c.Hold(ctx, holdName(c.ID), c.Timestamp, c.HoldFor); errors.Is(err, client.ErrTooOld) {
-			obstacle = errors.New("garbage collection has passed its time")
-		} else if err != nil {
-			return nil, err
-		}
-	}
-	if obstacle != nil {
-		c.notef("starting a new backup, because %s cannot be continued: %v", c.ID, obstacle)
-		c.release(ctx)
-		c.removeLeftovers(ctx, found)
-		return nil, nil
-	}
-	c.notef("continuing backup %s; %d of its files are written", c.ID, len(files))
-	c.pieces = pieces
-	return nil, c.journal.Append(record{Written: time.Now()})
-}
-
 // pause leaves a failed run so that the next can continue, unless it has no work to pass on.
 func (c *creation) pause(ctx context.Context) {
 	switch {
-	case c.pieces != nil && !slices.ContainsFunc(c.pieces, func(p []piece) bool { return len(p) > 0 }):
-		_ = c.journal.Reset() // the next run would fail to take the hold, and begin again as well
+	case c.pieces == nil: // it has not begun
+	case len(slices.Concat(c.pieces...)) == 0:
+		_ = c.journal.Reset() // otherwise the next run continues from the start
 		c.release(ctx)
-	case c.hold != nil:
-		c.hold.Leave()
+	default:
+		c.notef("backup %s is unfinished; the same command continues it within %v", c.id(), c.HoldFor)
+		if c.hold != nil {
+			c.hold.Leave()
+		}
 	}
 }
 
@@ -207,19 +216,20 @@ func (c *creation) release(ctx context.Context) {
 		c.hold.Leave()
 	}
 	if c.Transactional {
-		c.Release(ctx, holdName(c.ID))
+		c.Release(ctx, c.holdName())
 	}
 }
 
 // removeLeftovers deletes files that no manifest will list. A job need not have that right.
 func (c *creation) removeLeftovers(ctx context.Context, files contents) {
-	if err := c.remove(ctx, slices.Collect(maps.Keys(files))); err != nil {
+	if err := c.folder().remove(ctx, slices.Collect(maps.Keys(files))); err != nil {
 		c.notef("files of an interrupted run remain: %v", err)
 	}
 }
 
 // finish writes the index and the manifest.
 func (c *creation) finish(ctx context.Context) (_ *manifest, err error) {
+	d := c.folder()
 	m, x := c.describe()
 	if m.Settings, err = c.storedSettings(ctx); err != nil {
 		return nil, fmt.Errorf("read the cluster's settings: %w", err)
@@ -233,12 +243,12 @@ func (c *creation) finish(ctx context.Context) (_ *manifest, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if m.Index, err = c.put(ctx, "index", sealed); err != nil {
+	if m.Index, err = d.put(ctx, "index", sealed); err != nil {
 		return nil, err
 	}
-	found, err := c.list(ctx)
+	found, err := d.list(ctx)
 	if err == nil {
-		err = c.requireFiles(found, m.files())
+		err = d.requireFiles(found, m.files())
 	}
 	if err != nil {
 		return nil, err
@@ -253,13 +263,13 @@ func (c *creation) finish(ctx context.Context) (_ *manifest, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return m, c.bucket.Create(ctx, c.path(manifestName), text)
+	return m, c.bucket.Create(ctx, d.path(manifestName), text)
 }
 
 // describe returns the manifest and the index of the pieces.
 func (c *creation) describe() (*manifest, *index) {
 	m := &manifest{Info: Info{
-		ID: c.ID, ClusterID: c.Scheduler.ClusterID(), Kind: kind.Raw, Prefix: c.Prefix,
+		ID: c.id(), ClusterID: c.Scheduler.ClusterID(), Kind: kind.Raw, Prefix: c.Prefix,
 		Timestamp: uint64(c.Timestamp), Time: c.Timestamp.Time().UTC(), Encrypted: len(c.recipients) > 0,
 	}}
 	if c.Transactional {
@@ -276,7 +286,7 @@ func (c *creation) describe() (*manifest, *index) {
 			from = separator(last, p.First)
 		}
 		m.Rows, m.Keys, m.Bytes = append(m.Rows, p.File), m.Keys+p.Keys, m.Bytes+p.Bytes
-		x.Parts, x.LongestKey, last = append(x.Parts, part{from, p.summary}), max(x.LongestKey, p.LongestKey), p.Last
+		x.Parts, last = append(x.Parts, part{from, p.LongestKey, p.summary}), p.Last
 	}
 	return m, x
 }

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -58,6 +59,11 @@ func TestEveryDamagedFileIsNamed(t *testing.T) {
 		require.Len(t, results, 2)
 		require.Equal(t, recipients == nil, results[1].Decoded)
 
+		others, _ := newKey(t)
+		results, err = Verify(t.Context(), dir, VerifyOptions{Identities: others})
+		require.Equal(t, recipients != nil, errors.Is(err, ErrWrongKey))
+		require.Len(t, results, 2)
+
 		for _, name := range files[2:] {
 			require.NoError(t, os.Remove(filepath.Join(dir, name)))
 		}
@@ -78,7 +84,12 @@ func TestPruneRemovesOnlyItsOwnFiles(t *testing.T) {
 	for _, path := range foreign {
 		require.NoError(t, os.WriteFile(path, nil, 0o600))
 	}
-	_, err := Prune(t.Context(), dir, PruneOptions{})
+	archived := filepath.Join(t.TempDir(), ids[1])
+	require.NoError(t, os.Rename(filepath.Join(dir, ids[1]), archived))
+	require.NoError(t, os.Symlink(archived, filepath.Join(dir, ids[1])))
+	_, err := Prune(t.Context(), filepath.Join(dir, "mistyped"), PruneOptions{Keep: 1})
+	require.ErrorIs(t, err, ErrNotFound)
+	_, err = Prune(t.Context(), dir, PruneOptions{})
 	require.ErrorContains(t, err, "at least one backup must remain")
 	for _, dryRun := range []bool{true, false} {
 		removed, err := Prune(t.Context(), dir, PruneOptions{Keep: 2, DryRun: dryRun})
@@ -86,11 +97,12 @@ func TestPruneRemovesOnlyItsOwnFiles(t *testing.T) {
 		require.Equal(t, ids[:2], idsOf(removed))
 	}
 	require.Equal(t, []State{Complete, Complete}, statesOf(t, dir))
-	require.NoDirExists(t, filepath.Join(dir, ids[1]))
+	require.NoFileExists(t, filepath.Join(dir, ids[1]))
+	require.Equal(t, []State{Complete}, statesOf(t, filepath.Dir(archived)), "only the link is gone")
 	for _, path := range foreign {
 		require.FileExists(t, path)
 	}
-	_, err = List(t.Context(), filepath.Join(dir, ids[3]))
+	_, err = Create(t.Context(), s.address, filepath.Join(dir, ids[3]), CreateOptions{Options: s.options})
 	require.ErrorContains(t, err, "is the directory of a single backup")
 }
 
@@ -106,8 +118,9 @@ func TestWhichBackupsAreOld(t *testing.T) {
 	entry := func(id string, state State, cluster uint64, prefix string) Entry {
 		return Entry{Info: Info{ID: id, ClusterID: cluster, Prefix: []byte(prefix), Kind: "raw"}, State: state}
 	}
-	require.Equal(t, []string{"abandoned", "old and damaged", "old"}, idsOf(old([]Entry{
+	require.Equal(t, []string{"abandoned", "failed at its end", "old and damaged", "old"}, idsOf(old([]Entry{
 		{Info: Info{ID: "abandoned"}, State: Incomplete},
+		{Info: Info{ID: "failed at its end"}, State: Unusable, manifestMissing: true},
 		{Info: Info{ID: "slow"}, State: Incomplete, modified: now.Add(-time.Hour)},
 		{Info: Info{ID: "of a later release"}, State: Unusable},
 		entry("of the lost cluster", Complete, 1, ""),
@@ -116,5 +129,6 @@ func TestWhichBackupsAreOld(t *testing.T) {
 		entry("the last good one", Complete, 2, ""),
 		entry("damaged", Unusable, 2, ""),
 		entry("of a prefix", Complete, 2, "p"),
+		{Info: Info{ID: "the newest, without its manifest"}, State: Unusable, manifestMissing: true},
 	}, 1, now)))
 }

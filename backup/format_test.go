@@ -106,7 +106,7 @@ func sealed(t testing.TB, plain []byte) []byte {
 // The file's own checksum is right, as after a fault in the writer.
 func TestRowsMustMatchTheIndex(t *testing.T) {
 	_, sum := encodeRows(goldenRows[1:])
-	r := &reader{manifest: &manifest{Rows: make([]file, 2)}, index: index{Parts: []part{{[]byte("a"), sum.summary}, {From: []byte("q")}}}}
+	r := &reader{manifest: &manifest{Rows: make([]file, 2)}, index: index{Parts: []part{{From: []byte("a"), summary: sum.summary}, {From: []byte("q")}}}}
 	read := func(rows ...bulk.Row) error {
 		plain, _ := encodeRows(rows)
 		for _, err := range r.rows(0, sealed(t, plain)) {
@@ -144,7 +144,7 @@ func FuzzManifest(f *testing.F) {
 // FuzzReader reads its input as an index and rows, both as they are stored and before compression.
 func FuzzReader(f *testing.F) {
 	plain, sum := encodeRows(goldenRows)
-	text, _ := json.Marshal(index{Parts: []part{{nil, sum.summary}}})
+	text, _ := json.Marshal(index{Parts: []part{{summary: sum.summary}}})
 	f.Add(text, plain, true)
 	f.Add(sealed(f, text), sealed(f, plain), false)
 	f.Fuzz(func(t *testing.T, index, rows []byte, compress bool) {

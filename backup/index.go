@@ -18,13 +18,13 @@ const maxIndexBytes = 32 << 20
 
 // index holds what the manifest may not show about the files of rows.
 type index struct {
-	LongestKey int    `json:"longest_key"`
-	Parts      []part `json:"parts"` // one for each file
+	Parts []part `json:"parts"` // one for each file
 }
 
 // part describes a file of rows. Its range ends where that of the next begins.
 type part struct {
-	From []byte `json:"from"`
+	From       []byte `json:"from"`
+	LongestKey int    `json:"longest_key"`
 	summary
 }
 
@@ -61,7 +61,8 @@ type reader struct {
 func (d folder) open(ctx context.Context, m *manifest, identities []age.Identity) (*reader, error) {
 	r := &reader{folder: d, manifest: m}
 	if m.Encrypted {
-		if r.identities = identities; len(identities) == 0 {
+		r.identities = identities
+		if len(identities) == 0 {
 			return nil, because(ErrWrongKey, "--identity with the file of the secret key", "backup %s is encrypted", d.id)
 		}
 	}
@@ -126,7 +127,8 @@ func (r *reader) rows(i int, stored []byte) iter.Seq2[bulk.Row, error] {
 		from, to := r.bounds(i)
 		var sum summer
 		for row, err := range decodeRows(plain) {
-			if sum.add(row); err != nil || sum.Bytes > r.Parts[i].Bytes || !bytes.HasPrefix(row.Key, r.Prefix) || !within(row.Key, from, to) {
+			sum.add(row)
+			if err != nil || sum.Bytes > r.Parts[i].Bytes || !bytes.HasPrefix(row.Key, r.Prefix) || !within(row.Key, from, to) {
 				fail("has malformed rows")
 				return
 			}

@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -30,7 +29,8 @@ type Entry struct {
 	State State
 	Err   error // why it is unusable
 
-	modified time.Time // of its newest file
+	modified        time.Time // of its newest file
+	manifestMissing bool
 }
 
 // series identifies the backups that replace each other: those of one cluster and prefix.
@@ -52,15 +52,19 @@ func List(ctx context.Context, url string) ([]Entry, error) {
 	return list(ctx, b)
 }
 
+func listIDs(ctx context.Context, b bucket.Bucket) ([]string, error) {
+	objects, dirs, err := b.List(ctx, "")
+	if slices.ContainsFunc(objects, func(o bucket.Object) bool { return fileForm.MatchString(o.Name) }) {
+		return nil, invalid("the directory above it", "%s is the directory of a single backup", b)
+	}
+	return slices.DeleteFunc(dirs, func(id string) bool { return !idForm.MatchString(id) }), err
+}
+
 func list(ctx context.Context, b bucket.Bucket) ([]Entry, error) {
-	objects, ids, err := b.List(ctx, "")
+	ids, err := listIDs(ctx, b)
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(objects, func(o bucket.Object) bool { return strings.HasPrefix(o.Name, "index-") && fileForm.MatchString(o.Name) }) {
-		return nil, invalid("the directory above it, and --id", "%s is the directory of a single backup", b)
-	}
-	ids = slices.DeleteFunc(ids, func(id string) bool { return !idForm.MatchString(id) })
 	entries := make([]Entry, len(ids))
 	err = Options{}.each(ctx, len(ids), func(ctx context.Context, i int) (err error) {
 		entries[i], err = folder{b, ids[i]}.entry(ctx)
@@ -77,23 +81,33 @@ func (d folder) entry(ctx context.Context) (Entry, error) {
 	}
 	e := Entry{Info: Info{ID: d.id}, State: Incomplete}
 	e.Time, _ = time.Parse(idTime, d.id[:len(idTime)]) // an impossible date is only shown
-	for _, o := range found {
-		if e.StoredBytes += uint64(o.Size); o.Modified.After(e.modified) {
+	onlyRows := true
+	for name, o := range found {
+		e.StoredBytes += uint64(o.Size)
+		onlyRows = onlyRows && strings.HasPrefix(name, "rows-")
+		if o.Modified.After(e.modified) {
 			e.modified = o.Modified
 		}
 	}
-	// The index is written just before the manifest. So a backup with an index has probably lost its
-	// manifest, and must not be passed over in silence.
-	if !slices.ContainsFunc(slices.Collect(maps.Keys(found)), func(name string) bool { return !strings.HasPrefix(name, "rows-") }) {
+	e.manifestMissing = !found.has(manifestName)
+	switch {
+	case onlyRows:
+		return e, nil
+	case e.manifestMissing:
+		// The index is written just before the manifest. So the manifest was probably lost, and the
+		// backup must not be passed over in silence.
+		e.State, e.Err = Unusable, d.damaged(manifestName, "is missing; if the backup failed at its end, the same command completes it")
 		return e, nil
 	}
 	m, err := d.manifest(ctx)
 	if err == nil {
 		e.Info, err = m.Info, d.requireFiles(found, m.files())
 	}
-	if e.State = Complete; isDamage(err) || errors.As(err, new(unmet)) {
-		e.State, e.Err, err = Unusable, err, nil
+	if isDamage(err) || errors.As(err, new(unmet)) {
+		e.State, e.Err = Unusable, err
+		return e, nil
 	}
+	e.State = Complete
 	return e, err
 }
 
@@ -112,12 +126,18 @@ func find(b bucket.Bucket, entries []Entry, id string) (Entry, error) {
 	}
 	const advice = "flotilla backup list with this URL"
 	switch {
+	case id != Latest && !idForm.MatchString(id): // it may be a secret key that was meant for --identity
+		return Entry{}, invalid(advice, "an id is latest, or looks like 20260131T020000.123Z-9f3c2a1b")
 	case id != Latest:
 		return Entry{}, because(ErrNotFound, advice, "%s has no backup %q", b, id)
 	case len(entries) > 0:
 		return Entry{}, incomplete(entries[len(entries)-1])
 	}
-	return Entry{}, because(ErrNotFound, "the URL that flotilla backup create was given", "%s has no backups", b)
+	return Entry{}, noBackups(b)
+}
+
+func noBackups(b bucket.Bucket) error {
+	return because(ErrNotFound, "the URL that flotilla backup create was given", "%s has no backups", b)
 }
 
 func incomplete(e Entry) error {

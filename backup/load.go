@@ -65,20 +65,17 @@ func (r *restoration) progress(step string) Progress {
 const batchesPerFile = 4
 
 func (r *restoration) load(ctx context.Context) error {
-	m := r.meter(r.progress("loading"))
+	begun := r.progress("loading")
+	for _, s := range r.loaded {
+		begun.Keys, begun.Bytes = begun.Keys+s.Keys, begun.Bytes+s.Bytes
+	}
+	m := r.meter(begun)
 	room := int64(batchesPerFile * r.parallel())
 	inFlight := semaphore.NewWeighted(room)
 	return r.each(ctx, len(r.parts), func(ctx context.Context, n int) error {
 		i := r.parts[n]
-		if r.resumed {
-			found, err := r.inspect(ctx, i, &meter{limiter: m.limiter})
-			if err == nil && found.foreign > 0 {
-				err = because(ErrNotEmpty, startAgain, "the range of the unfinished restore has rows that are not in backup %s", r.backup.ID)
-			}
-			if err != nil || found.missing == 0 {
-				m.add(found.Keys, found.Bytes)
-				return err
-			}
+		if _, done := r.loaded[i]; done {
+			return nil
 		}
 		group, ctx := errgroup.WithContext(ctx)
 		group.Go(func() error {

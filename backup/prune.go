@@ -25,8 +25,8 @@ type PruneOptions struct {
 //
 // A backup is old if Keep newer ones of the same cluster and prefix are [Complete]. So a backup of
 // a prefix or of a new, empty cluster never displaces another. An incomplete backup is removed after
-// a day without a new file. One whose manifest is lost or unreadable stays, because its age among
-// the others is unknown.
+// a day without a new file. So is one that lacks only its manifest, once Keep newer ones are complete.
+// One with an unreadable manifest stays, because a later release may have written it.
 func Prune(ctx context.Context, url string, o PruneOptions) (removed []Entry, err error) {
 	if o.Keep < 1 {
 		return nil, invalid("--keep 1 or more", "at least one backup must remain")
@@ -38,6 +38,9 @@ func Prune(ctx context.Context, url string, o PruneOptions) (removed []Entry, er
 	entries, err := list(ctx, b)
 	if err != nil {
 		return nil, err
+	}
+	if len(entries) == 0 {
+		return nil, noBackups(b)
 	}
 	for _, e := range old(entries, o.Keep, time.Now()) {
 		if !o.DryRun {
@@ -52,13 +55,15 @@ func Prune(ctx context.Context, url string, o PruneOptions) (removed []Entry, er
 
 // old returns the entries to remove, the oldest first.
 func old(entries []Entry, keep int, now time.Time) (found []Entry) {
-	newer := make(map[series]int)
+	newer, newerOfAny := make(map[series]int), 0
 	for _, e := range slices.Backward(entries) {
-		abandoned := e.State == Incomplete && now.Sub(e.modified) > abandonedAfter && now.Sub(e.Time) > abandonedAfter
+		dispensable := e.State == Incomplete || e.manifestMissing && newerOfAny >= keep
+		abandoned := dispensable && now.Sub(e.modified) > abandonedAfter && now.Sub(e.Time) > abandonedAfter
 		if abandoned || e.hasManifest() && newer[e.series()] >= keep {
 			found = append(found, e)
 		} else if e.State == Complete {
 			newer[e.series()]++
+			newerOfAny++
 		}
 	}
 	slices.Reverse(found)

@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -56,7 +57,8 @@ type restoration struct {
 	cluster *connection
 	backup  *reader
 	move    move
-	parts   []int // those that have selected keys
+	parts   []int           // those that have selected keys
+	loaded  map[int]summary // the parts that an earlier run has completed
 	resumed bool
 
 	skew time.Duration // of the cluster's clock against this machine's
@@ -66,9 +68,8 @@ type restoration struct {
 // interrupted. Nobody else may write to the range until it returns. It splits the range first, and
 // compares the cluster's rows with the backup at the end.
 //
-// The errors [ErrNotFound], [ErrWrongKey] and [ErrWrongKind] come before anything is written. So does
-// [ErrNotEmpty], unless another client has written to the range of an unfinished restore. Restored
-// transactional keys have new commit times, and no older versions.
+// The errors [ErrNotFound], [ErrWrongKey], [ErrWrongKind] and [ErrNotEmpty] come before anything is
+// written. Restored transactional keys have new commit times, and no older versions.
 func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions) (_ Restored, err error) {
 	r := &restoration{RestoreOptions: o}
 	b, err := bucket.Open(ctx, url)
@@ -85,23 +86,24 @@ func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions)
 	}
 	defer j.Close()
 	if len(earlier) > 0 {
-		empty, err := r.isEmpty(ctx, earlier[0].Target)
+		empty, err := r.isEmpty(ctx, earlier[0].Target, bulk.PrefixEnd(earlier[0].Target))
 		if err != nil {
 			return Restored{}, err
 		}
-		if r.resumed = !empty; r.resumed {
-			r.ID = earlier[0].ID
+		if !empty {
+			r.resumed, r.ID = true, earlier[0].ID
 		}
 	}
 	if err := r.prepare(ctx, b); err != nil {
 		return Restored{}, err
 	}
-	if r.resumed {
-		o.notef("continuing the restore of backup %s", r.backup.ID)
-	} else if err := r.begin(ctx, j); err != nil {
-		return Restored{}, err
+	if !r.resumed {
+		if err := r.begin(ctx, j); err != nil {
+			return Restored{}, err
+		}
 	}
 	if err := r.load(ctx); err != nil {
+		o.notef("the range may be loaded in part; the same command continues the restore")
 		return Restored{}, err
 	}
 	result, err := r.check(ctx)
@@ -120,6 +122,9 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket) error {
 		return err
 	}
 	if err := r.checkCluster(ctx); err != nil {
+		return err
+	}
+	if err := r.checkRange(ctx); err != nil {
 		return err
 	}
 	if !r.ApplySettings || len(r.backup.Settings) == 0 {
@@ -141,6 +146,9 @@ func (r *restoration) open(ctx context.Context, b bucket.Bucket) error {
 		return err
 	}
 	e, err := r.choose(b, entries)
+	if r.resumed && errors.Is(err, ErrNotFound) {
+		return because(ErrNotFound, elsewhere, "an unfinished restore has loaded a part of backup %s, which %s no longer has", r.ID, b)
+	}
 	if err != nil {
 		return err
 	}
@@ -180,32 +188,44 @@ func (r *restoration) selectKeys(ctx context.Context) error {
 	if len(r.Prefix) > 0 {
 		r.move.from = r.Prefix
 	}
-	if r.move.to = r.move.from; r.ToPrefix != nil {
+	r.move.to = r.move.from
+	if r.ToPrefix != nil {
 		r.move.to = r.ToPrefix
 	}
 	if !bytes.HasPrefix(r.move.from, r.backup.Prefix) {
 		return invalid("a --prefix that begins with it, or none", "backup %s has only the keys with the prefix %q", r.backup.ID, r.backup.Prefix)
-	}
-	if longest, limit := r.backup.LongestKey-len(r.move.from)+len(r.move.to), request.DefaultLimits().KeyBytes; longest > limit {
-		return invalid("a shorter --to-prefix", "the backup's longest key would have %d bytes, and the limit is %d", longest, limit)
 	}
 	for i := range r.backup.Parts {
 		if from, to := r.backup.bounds(i); within(r.move.from, from, to) || bytes.HasPrefix(from, r.move.from) {
 			r.parts = append(r.parts, i)
 		}
 	}
-	if len(r.parts) == 0 || len(r.move.to) > 0 || len(r.move.from) == 0 {
-		return nil
-	}
-	stored, err := r.backup.read(ctx, r.backup.Rows[r.parts[0]])
-	if err != nil {
-		return err
-	}
-	for row, err := range r.selectedRows(r.parts[0], stored) {
-		if err == nil && len(row.Key) == len(r.move.from) {
-			err = invalid("a --to-prefix that is not empty", "one key is the prefix itself, and would become empty")
+	return r.checkLengths(ctx)
+}
+
+// checkLengths rejects a new prefix that makes a key empty or too long. It reads only the files that
+// can have such a key.
+func (r *restoration) checkLengths(ctx context.Context) error {
+	growth, limit := len(r.move.to)-len(r.move.from), request.DefaultLimits().KeyBytes
+	for n, i := range r.parts {
+		mayVanish := n == 0 && len(r.move.to) == 0 && growth < 0
+		if !mayVanish && r.backup.Parts[i].LongestKey+growth <= limit {
+			continue
 		}
-		return err
+		stored, err := r.backup.read(ctx, r.backup.Rows[i])
+		if err != nil {
+			return err
+		}
+		for row, err := range r.selectedRows(i, stored) {
+			switch length := len(row.Key) + growth; {
+			case err != nil:
+				return err
+			case length == 0:
+				return invalid("a --to-prefix that is not empty", "one key is the prefix itself, and would become empty")
+			case length > limit:
+				return invalid("a shorter --to-prefix", "a key would have %d bytes, and the limit is %d", length, limit)
+			}
+		}
 	}
 	return nil
 }
@@ -224,11 +244,20 @@ func (r *restoration) checkCluster(ctx context.Context) error {
 		return notMet("correct the scheduler's clock, or wait", "the cluster's time, %s, is before the backup's, %s",
 			now.Time().UTC().Format(time.RFC3339Nano), r.backup.Time.Format(time.RFC3339Nano))
 	}
-	if r.resumed {
-		return nil
+	return nil
+}
+
+// elsewhere is the advice for a range that cannot be used.
+const elsewhere = "an empty cluster, or --to-prefix with a prefix that no key has"
+
+// checkRange requires that the range has no rows but those that an earlier run has loaded.
+func (r *restoration) checkRange(ctx context.Context) error {
+	if r.resumed && len(r.parts) > 0 {
+		r.notef("continuing the restore of backup %s", r.backup.ID)
+		return r.survey(ctx)
 	}
-	empty, err := r.isEmpty(ctx, r.move.to)
-	const advice = "an empty cluster, or --to-prefix with a prefix that no key has"
+	empty, err := r.isEmpty(ctx, r.move.to, bulk.PrefixEnd(r.move.to))
+	const advice = elsewhere + "; an unfinished restore continues only with its own arguments and --state-dir"
 	switch {
 	case err != nil || empty:
 		return err
@@ -238,8 +267,8 @@ func (r *restoration) checkCluster(ctx context.Context) error {
 	return because(ErrNotEmpty, advice, "the cluster has keys with the prefix %q, and nothing was restored", r.move.to)
 }
 
-func (r *restoration) isEmpty(ctx context.Context, prefix []byte) (bool, error) {
-	for _, err := range r.cluster.Rows(ctx, 0, prefix, bulk.PrefixEnd(prefix)) {
+func (r *restoration) isEmpty(ctx context.Context, from, to []byte) (bool, error) {
+	for _, err := range r.cluster.Rows(ctx, 0, from, to) {
 		return false, err
 	}
 	return true, nil

@@ -41,8 +41,13 @@ func TestKeysMoveToAnotherPrefix(t *testing.T) {
 			s.requireRows(to, c.want)
 		}
 
+		s.write(row("c/"+strings.Repeat("long", 2047), ""))
+		s.create(whole, CreateOptions{})
+		_, err := s.restore(whole, RestoreOptions{Prefix: []byte("c/0"), ToPrefix: []byte("beside a long key/")})
+		require.NoError(t, err)
+
 		empty := newSite(t, transactional)
-		_, err := empty.restore(part, RestoreOptions{Prefix: []byte("b/00000"), ToPrefix: []byte{}})
+		_, err = empty.restore(part, RestoreOptions{Prefix: []byte("b/00000"), ToPrefix: []byte{}})
 		require.ErrorContains(t, err, "would become empty")
 		_, err = empty.restore(part, RestoreOptions{ToPrefix: []byte{}})
 		require.NoError(t, err)
@@ -77,7 +82,8 @@ func TestWhatCannotSucceedWritesNothing(t *testing.T) {
 		"cluster is not empty":  {Identities: identities, ToPrefix: []byte{}},
 		"has only the keys":     {Identities: identities, Prefix: []byte("j")},
 		"and the limit is 8192": {Identities: identities, ToPrefix: []byte(strings.Repeat("p", 8188))},
-		`no backup "../x"`:      {Identities: identities, ID: "../x"},
+		"an id is latest, or":   {Identities: identities, ID: "../x"},
+		"has no backup":         {Identities: identities, ID: "20260131T020000.123Z-9f3c2a1b"},
 	} {
 		for range 2 { // a rejected run does not claim the range
 			_, err := to.restore(dir, o)
@@ -118,9 +124,15 @@ func TestAnInterruptedRestoreContinues(t *testing.T) {
 		require.ErrorIs(t, err, ErrNotEmpty, "the claim ends with the restore")
 
 		s.write(row("b/01999", "written by an application"))
+		before := s.rows("b/")
 		_, err = s.restore(dir, RestoreOptions{ToPrefix: []byte("b/")})
 		require.ErrorIs(t, err, ErrNotEmpty)
-		s.requireRows("b/01999", []bulk.Row{row("b/01999", "written by an application")})
+		s.requireRows("b/", before)
+
+		_, err = Prune(t.Context(), dir, PruneOptions{Keep: 1})
+		require.NoError(t, err)
+		_, err = s.restore(dir, RestoreOptions{ToPrefix: []byte("b/")})
+		require.ErrorContains(t, err, "an unfinished restore has loaded a part of backup "+first.ID)
 	})
 }
 

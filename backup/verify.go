@@ -25,7 +25,7 @@ type VerifyOptions struct {
 type Verified struct {
 	Info
 	Decoded bool    // the rows were read too, not only the files' checksums
-	Faults  []error // each names a file; empty if the backup is intact
+	Faults  []error // each names a file, or matches ErrWrongKey; empty if the backup is intact
 }
 
 // Verify reads every file of the backups at a URL. If some have faults, it returns all results, and
@@ -64,7 +64,7 @@ func Verify(ctx context.Context, url string, o VerifyOptions) (results []Verifie
 	case 1:
 		return results, faults[0]
 	}
-	return results, fmt.Errorf("%w, and %d more files have faults", faults[0], len(faults)-1)
+	return results, fmt.Errorf("%w, and there are %d more faults", faults[0], len(faults)-1)
 }
 
 func (o VerifyOptions) selected(ctx context.Context, b bucket.Bucket) (selected []Entry, err error) {
@@ -108,13 +108,14 @@ func (v verifier) verify(ctx context.Context, d folder) (Verified, error) {
 	} else {
 		r, err = d.open(ctx, m, v.identities)
 	}
-	if faults[0] = err; isDamage(err) {
-		err = nil
+	if isDamage(err) || errors.Is(err, ErrWrongKey) {
+		faults[0], err = err, nil
 	}
 	if err == nil {
 		v.meter.add(0, uint64(m.Index.Size))
 		err = v.each(ctx, len(m.Rows), func(ctx context.Context, i int) error {
-			if faults[1+i] = v.verifyRows(ctx, d, m.Rows[i], r, i); isDamage(faults[1+i]) {
+			faults[1+i] = v.verifyRows(ctx, d, m.Rows[i], r, i)
+			if isDamage(faults[1+i]) {
 				return nil
 			}
 			return faults[1+i]
@@ -139,9 +140,10 @@ func (v verifier) verifyRows(ctx context.Context, d folder, f file, r *reader, i
 	var keys uint64
 	if r != nil {
 		for _, err := range r.rows(i, stored) {
-			if keys++; err != nil {
+			if err != nil {
 				return err
 			}
+			keys++
 		}
 	}
 	return v.meter.pace(ctx, keys, uint64(f.Size))

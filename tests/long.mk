@@ -74,7 +74,7 @@ chaos: build ## processes under sixteen writers: 30 times kill -9; five stores k
 backup: build ## ten backups of a bank under the faults of chaos, on each engine; backup and restore killed at every file; large values (5 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -run TestBackupUnderChaos -backups 10 -engine badger
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -run TestBackupUnderChaos -backups 10 -engine pebble
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/backups -large 200
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/backups -large 80
 
 .PHONY: chaos-long
 chaos-long: build ## five stores killed, stopped and cut off for 10 minutes

@@ -103,6 +103,9 @@ func (d *directory) Delete(ctx context.Context, name string) error {
 		return err
 	}
 	d.swept.Do(d.sweep)
+	if info, err := os.Lstat(d.path(path.Dir(name))); err == nil && info.Mode()&fs.ModeSymlink != 0 && path.Dir(name) != "." {
+		name = path.Dir(name) // like rm -r, it removes a link, and not the files behind it
+	}
 	if err := os.Remove(d.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return d.explain(err)
 	}

@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -23,7 +24,12 @@ come from the environment, as for AWS's own tools. See docs/operate/backup.md.`,
 		Example: `  flotilla backup create /mnt/backups
   flotilla backup verify /mnt/backups --id latest
   flotilla backup prune /mnt/backups --keep 7`,
-		Args: command.Subcommand,
+		Args: func(c *cobra.Command, args []string) error {
+			if len(args) > 0 && args[0] == "restore" {
+				return errors.New("the command is flotilla restore, without backup")
+			}
+			return command.Subcommand(c, args)
+		},
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(create(con), list(con), verify(con), prune(con), keygen(con))

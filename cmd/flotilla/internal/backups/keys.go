@@ -83,9 +83,9 @@ without it, nobody can restore them.`,
 			}
 			file, err := os.OpenFile(args[0], os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 			if errors.Is(err, fs.ErrExist) {
-				return command.Advise(command.NotMet(command.AsTyped(args[0])+" exists, and backups may need its key"), "another name")
+				return command.Advise(command.NotMet(command.AsTyped(args[0])+" exists, and backups may need its key"), "another name; the file's first line has its public key")
 			} else if err != nil {
-				return err
+				return command.Advise(err, "a directory that this user can write")
 			}
 			_, err = fmt.Fprintf(file, "# public key: %s\n%s\n", recipient, identity)
 			if err = errors.Join(err, file.Sync(), file.Close()); err != nil {

@@ -19,7 +19,7 @@ func prune(con *command.Console) *cobra.Command {
 		Short: "Remove old backups",
 		Long: `Remove all but the newest N complete backups of each cluster and prefix at URL, and the incomplete
 backups that have had no new file for a day. Other files stay, and so does a backup whose manifest
-is lost or unreadable.`,
+is unreadable. The command does not read the rows, so verify the newest backup first.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if !c.Flags().Changed("keep") {

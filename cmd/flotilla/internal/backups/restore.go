@@ -69,8 +69,8 @@ If the command is interrupted, run it again, and it continues. See docs/operate/
 		}); err != nil {
 			return err
 		}
-		if r.Keys+r.Expired == 0 {
-			con.Notef("the backup has no keys to restore: check --id and --prefix")
+		if r.Keys+r.Expired == 0 && len(o.Prefix) > 0 {
+			return command.NotFound("keys with the prefix " + command.Printable(o.Prefix) + " in backup " + r.Backup.ID)
 		}
 		result := restoredJSON{jsonOf(r.Backup), r.Keys, r.Bytes, r.Expired, o.ApplySettings}
 		return con.PrintResult(&f.Format, result, func() { printRestored(con, result) })

@@ -68,7 +68,7 @@ func printVerified(con *command.Console, results []verifiedJSON) {
 	for _, r := range results {
 		switch {
 		case len(r.Faults) > 0:
-			con.Printf("backup %s cannot be restored:\n", r.ID)
+			con.Printf("backup %s has failed the check:\n", r.ID)
 			for _, fault := range r.Faults {
 				con.Printf("  %s\n", fault)
 			}

@@ -27,15 +27,17 @@ type Progress struct {
 
 // step is the state of one part of a command.
 type step struct {
-	Name  string  `json:"step"`
-	Keys  uint64  `json:"keys"`
-	Bytes uint64  `json:"bytes"`
-	Total uint64  `json:"total_bytes,omitempty"`
-	Rate  float64 `json:"bytes_per_second"`
-	Left  float64 `json:"seconds_left,omitempty"`
+	Name    string  `json:"step"`
+	Keys    uint64  `json:"keys"`
+	Bytes   uint64  `json:"bytes"`
+	Total   uint64  `json:"total_bytes,omitempty"`
+	Rate    float64 `json:"bytes_per_second"`
+	Left    float64 `json:"seconds_left,omitempty"`
+	Stalled float64 `json:"seconds_stalled,omitempty"`
 
 	began   time.Time
-	initial uint64 // the bytes of an earlier run
+	moved   time.Time // the last call of Set
+	initial uint64    // the bytes of an earlier run
 }
 
 // StartProgress begins to show progress. The caller must call Stop.
@@ -69,7 +71,7 @@ func (p *Progress) Set(name string, keys, bytes, total uint64) {
 	if name != p.step.Name {
 		p.step = step{Name: name, began: time.Now(), initial: bytes}
 	}
-	p.step.Keys, p.step.Bytes, p.step.Total = keys, bytes, total
+	p.step.Keys, p.step.Bytes, p.step.Total, p.step.moved = keys, bytes, total, time.Now()
 }
 
 // Notef is like [Console.Notef], and keeps the remark apart from the bar.
@@ -114,7 +116,9 @@ func (s step) at(now time.Time) step {
 	if took := now.Sub(s.began).Seconds(); took > 0 && s.Bytes > s.initial {
 		s.Rate = float64(s.Bytes-s.initial) / took
 	}
-	if s.Total > s.Bytes && s.Rate > 0 {
+	if stalled := now.Sub(s.moved); stalled > 15*time.Second {
+		s.Stalled = stalled.Seconds()
+	} else if s.Total > s.Bytes && s.Rate > 0 {
 		s.Left = float64(s.Total-s.Bytes) / s.Rate
 	}
 	return s
@@ -137,6 +141,9 @@ func (s step) figures() string {
 	text := fmt.Sprintf("%s, %s, %s/s", Count(int(s.Keys), "key"), quantity.Size(s.Bytes).Rounded(), quantity.Size(s.Rate).Rounded())
 	if s.Total > 0 {
 		text = fmt.Sprintf("%d %%, %s", s.share(100), text)
+	}
+	if s.Stalled > 0 {
+		text += fmt.Sprintf(", no progress for %v", time.Duration(s.Stalled)*time.Second)
 	}
 	if s.Left > 0 {
 		text += fmt.Sprintf(", %v left", time.Duration(min(s.Left, 1e9)+1)*time.Second)

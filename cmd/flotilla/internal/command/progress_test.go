@@ -27,7 +27,8 @@ func TestTheThreeFormsOfProgress(t *testing.T) {
 }
 
 func TestAnEstimateThatWasTooLowEndsAtTheBarsEnd(t *testing.T) {
-	s := step{Bytes: 30, Total: 20}.at(time.Now())
+	s := step{Bytes: 30, Total: 20, moved: time.Now()}.at(time.Now())
 	require.Equal(t, "[################] ", s.bar())
 	require.Zero(t, s.Left)
+	require.Contains(t, s.at(s.moved.Add(time.Minute)).figures(), ", no progress for 1m0s")
 }
