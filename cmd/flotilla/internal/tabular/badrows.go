@@ -46,17 +46,25 @@ func (r *Reader) AppendBadRow(to []byte, bad *BadRow) []byte {
 	to = strconv.AppendInt(to, int64(bad.Line), 10)
 	to = appendCell(append(to, t.separator), forSpreadsheet([]byte(strings.TrimLeft(why, ",: "))), t.separator)
 	for i := t.first; i < len(t.ends); i++ {
-		text, used := t.cell(i), slices.Index(t.places, i)
-		cell := string(text)
-		inNotation := notationOf(text) != "" && (t.first > 0 || used >= 0 && r.mapping.columns[used].notation)
-		if !inNotation {
-			cell = forSpreadsheet(text)
-		} else if content, _, err := fromNotation(text); err == nil {
-			cell = forSpreadsheet(content)
-		} else if !printable(cell) || hidesFormula(cell) {
-			cell = forSpreadsheet(text)
-		}
-		to = appendCell(append(to, t.separator), cell, t.separator)
+		used := slices.Index(t.places, i)
+		notation := t.first > 0 || used >= 0 && r.mapping.columns[used].notation
+		to = appendCell(append(to, t.separator), protected(t.cell(i), notation), t.separator)
 	}
 	return append(to, '\n')
+}
+
+// protected returns a cell that means the same as text, whose column may allow a notation. A cell in a
+// wrong notation stays wrong if that is safe, so that the user has to decide what it means.
+func protected(text []byte, notation bool) string {
+	if !notation {
+		return forSpreadsheet(text)
+	}
+	content, _, err := fromNotation(text)
+	if err == nil {
+		return forSpreadsheet(content)
+	}
+	if cell := string(text); printable(cell) && !hidesFormula(cell) {
+		return cell
+	}
+	return forSpreadsheet(text)
 }

@@ -76,9 +76,10 @@ func hidesFormula(text string) bool {
 
 var escapes = strings.NewReplacer(`\"`, `"`, ";", `\x3b`, replacement, `\ufffd`)
 
-// escaped returns content in esc: notation, or in hex: notation if that is shorter.
+// escaped returns content in esc: notation, or in hex: notation if that is shorter, or if the content
+// is too long for a person to read.
 func escaped(content []byte) string {
-	if head := content[:min(len(content), 256)]; len(strconv.Quote(string(head))) > 2*len(head)+2 {
+	if head := content[:min(len(content), 256)]; len(content) > cellCharacters || len(strconv.Quote(string(head))) > 2*len(head)+2 {
 		return "hex:" + hex.EncodeToString(content)
 	}
 	quoted := strconv.Quote(string(content))

@@ -18,7 +18,7 @@ const (
 // scanner splits text into lines, or into the records of CSV. A line ends with LF, CRLF or CR.
 type scanner struct {
 	in        *bufio.Reader
-	separator byte
+	separator byte // 0 for lines
 	padded    bool // spaces around a cell are not part of it
 
 	lines   int  // the line ends that were read
@@ -74,12 +74,19 @@ func (s *scanner) keep(b, stop byte) {
 			break
 		}
 	}
+	if need := len(s.text) + 1 + len(run); need > cap(s.text) { // append's small steps would leave much garbage
+		s.text = append(make([]byte, 0, min(4*need, MaxRowBytes)), s.text...)
+	}
 	s.text, s.size, s.afterCR = append(append(s.text, b), run...), s.size+len(run), s.afterCR && len(run) == 0
 	_, _ = s.in.Discard(len(run)) // they are buffered
 }
 
 func (s *scanner) fatal(reason string) *BadRow {
-	return &BadRow{Line: s.line, Column: len(s.ends) + 1, Reason: reason, Fatal: true}
+	bad := &BadRow{Line: s.line, Reason: reason, Fatal: true}
+	if s.separator != 0 {
+		bad.Column = len(s.ends) + 1
+	}
+	return bad
 }
 
 // begin starts a record, or returns io.EOF.
