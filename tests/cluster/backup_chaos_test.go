@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/backup"
+	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/tests/process"
@@ -37,7 +38,7 @@ func balanceOf(value []byte) (int, error) { return strconv.Atoi(strings.TrimSpac
 
 // TestBackupUnderChaos backs up a bank under the faults and orders of TestChaos, while versions live
 // for one second. Each backup takes at least five seconds. Restored on one store of the other engine,
-// it must have every account and the right total.
+// it must have every account and the right total. So must the last one after a restore under the faults.
 func TestBackupUnderChaos(t *testing.T) {
 	if *backups == 0 {
 		t.Skip("needs -backups; make chaos and make backup set it")
@@ -55,32 +56,41 @@ func TestBackupUnderChaos(t *testing.T) {
 	check(t, err)
 	t.Cleanup(orders.End)
 
-	dir, options := t.TempDir(), backup.CreateOptions{Options: backup.Options{Rate: 80 << 10, StateDir: t.TempDir()}}
-	var ids []string
-	storm, collected := &storm{stage: s, seen: map[string]int{}}, 0
-	for len(ids) < *backups {
-		var info backup.Info
+	dir, options := t.TempDir(), backup.Options{Rate: 80 << 10, StateDir: t.TempDir()}
+	address := backup.Cluster{Endpoints: s.Endpoints(), ConnectTimeout: time.Minute}
+	storm := &storm{stage: s, seen: map[string]int{}}
+	underFaults := func(what string, job func(context.Context) error) {
 		ended := make(chan error, 1)
-		go func() {
-			var err error
-			info, err = backup.Create(within(t, 5*time.Minute), backup.Cluster{Endpoints: s.Endpoints(), ConnectTimeout: time.Minute}, dir, options)
-			ended <- err
-		}()
+		go func() { ended <- job(within(t, 5*time.Minute)) }()
 		for before := transfers.Load(); len(ended) == 0; {
 			names, err := storm.round()
 			check(t, err)
 			check(t, s.ready(t))
-			t.Logf("backup %d: %s; %d transfers since it began", len(ids)+1, strings.Join(names, ", "), transfers.Load()-before)
+			t.Logf("%s: %s; %d transfers since it began", what, strings.Join(names, ", "), transfers.Load()-before)
 		}
 		check(t, <-ended)
-		ids = append(ids, info.ID)
-		check(t, process.Poll(within(t, time.Minute), storePoll, func() error { // without the hold, versions go
-			if collected = s.sumOf(t, "flotilla_gc_deleted_rows_total{"); collected == 0 {
-				return errors.New("no version was collected")
-			}
-			return nil
-		}))
 	}
+	var ids []string
+	for len(ids) < *backups {
+		var info backup.Info
+		underFaults(fmt.Sprint("backup ", len(ids)+1), func(ctx context.Context) (err error) {
+			info, err = backup.Create(ctx, address, dir, backup.CreateOptions{Options: options})
+			return err
+		})
+		ids = append(ids, info.ID)
+	}
+	underFaults("restore", func(ctx context.Context) error {
+		_, err := backup.Restore(ctx, address, dir, backup.RestoreOptions{Options: options, ToPrefix: []byte("copy/")})
+		return err
+	})
+	collected := 0
+	check(t, process.Poll(within(t, time.Minute), storePoll, func() error { // a store's counters begin at its last start
+		if collected = s.sumOf(t, "flotilla_gc_deleted_rows_total{"); collected == 0 {
+			return errors.New("no version was collected")
+		}
+		return nil
+	}))
+	audit(t, dial(t, s.Cluster, client.Options{}), "copy")
 	stopTellers()
 	orders.End()
 	t.Logf("%d transfers, %d rows collected, faults %v, orders %v", transfers.Load(), collected, storm.seen, orders.Ended)
@@ -143,27 +153,29 @@ func auditBackups(t *testing.T, dir string, ids []string) {
 	t.Cleanup(func() { _ = other.Kill() })
 	kv, changed := dial(t, other, client.Options{}), 0
 	for _, id := range ids {
-		ctx := within(t, time.Minute)
-		_, err := backup.Restore(ctx, backup.Cluster{Endpoints: other.Endpoints()}, dir,
+		_, err := backup.Restore(within(t, time.Minute), backup.Cluster{Endpoints: other.Endpoints()}, dir,
 			backup.RestoreOptions{ID: id, ToPrefix: []byte(id + "/"), Options: backup.Options{StateDir: t.TempDir()}})
 		check(t, err)
-		accounts, total := 0, 0
-		check(t, kv.View(ctx, func(tx *client.Tx) error {
-			for p, err := range tx.Range(ctx, client.Scan{From: []byte(id + "/"), To: []byte(id + "0")}) {
-				check(t, err)
-				balance, err := balanceOf(p.Value)
-				check(t, err)
-				if accounts, total = accounts+1, total+balance; balance != bankBalance {
-					changed++
-				}
-			}
-			return nil
-		}))
-		if accounts != bankAccounts || total != bankAccounts*bankBalance {
-			t.Errorf("backup %s has %d accounts with a total of %d", id, accounts, total)
-		}
+		changed += audit(t, kv, id)
 	}
 	if changed == 0 && len(ids) > 1 {
 		t.Error("no backup shows a transfer")
 	}
+}
+
+// audit checks the accounts that were restored below name, and returns how many show a transfer.
+func audit(t *testing.T, kv *client.Client, name string) (changed int) {
+	c, accounts, total := bulk.Cluster{KV: kv, Transactional: true}, 0, 0
+	for row, err := range c.Rows(within(t, time.Minute), 0, []byte(name+"/"), []byte(name+"0")) {
+		check(t, err)
+		balance, err := balanceOf(row.Value)
+		check(t, err)
+		if accounts, total = accounts+1, total+balance; balance != bankBalance {
+			changed++
+		}
+	}
+	if accounts != bankAccounts || total != bankAccounts*bankBalance {
+		t.Errorf("%s has %d accounts with a total of %d", name, accounts, total)
+	}
+	return changed
 }

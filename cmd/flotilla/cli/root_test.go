@@ -24,8 +24,9 @@ func allCommands() []*cobra.Command {
 
 func TestEveryCommandWithAResultAcceptsJSON(t *testing.T) {
 	without := []string{
-		"flotilla bench", // only prints its help
-		"flotilla demo",  // a guided tour
+		"flotilla backup", // only prints its help
+		"flotilla bench",  // only prints its help
+		"flotilla demo",   // a guided tour
 	}
 	for _, c := range allCommands() {
 		if !c.Hidden && !slices.Contains(without, c.CommandPath()) {

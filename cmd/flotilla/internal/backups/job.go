@@ -2,8 +2,6 @@ package backups
 
 import (
 	"fmt"
-	"os"
-	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
@@ -40,9 +38,7 @@ func (j *job) run(con *command.Console, f *command.Format, do func(backup.Option
 	if j.parallel < 1 || j.parallel > maxParallel {
 		return command.Usage(fmt.Errorf("--parallel %d is not between 1 and %d", j.parallel, maxParallel))
 	}
-	if os.Getenv("GOMEMLIMIT") == "" { // garbage would otherwise take as much memory as the files
-		defer debug.SetMemoryLimit(debug.SetMemoryLimit(int64(max(j.parallel, backup.DefaultParallel)) * memoryPerFile))
-	}
+	defer command.LimitMemory(int64(j.parallel) * memoryPerFile)()
 	p := con.StartProgress(f)
 	defer p.Stop()
 	return do(backup.Options{

@@ -67,7 +67,8 @@ func readKeyFile(path string) (keys []string, err error) {
 }
 
 func keygen(con *command.Console) *cobra.Command {
-	return &cobra.Command{
+	var f command.Format
+	c := &cobra.Command{
 		Use:   "keygen FILE",
 		Short: "Create a key for encrypted backups",
 		Long: `Write a new secret key to FILE, and print its public key. The keys have the format of age.
@@ -91,8 +92,9 @@ without it, nobody can restore them.`,
 			if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
 				return errors.Join(err, os.Remove(args[0]))
 			}
-			con.Printf("%s\n", recipient)
-			return nil
+			return con.PrintResult(&f, map[string]string{"public_key": recipient}, func() { con.Printf("%s\n", recipient) })
 		},
 	}
+	f.Add(c)
+	return c
 }

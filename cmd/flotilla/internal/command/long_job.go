@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"math"
+	"os"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -21,6 +23,16 @@ const NoTimeLimit = time.Duration(math.MaxInt64 / 4)
 func (f *Cluster) RemoveTimeLimit(c *cobra.Command) {
 	f.SetDefaultTimeout(c, NoTimeLimit)
 	c.PersistentFlags().Lookup("timeout").DefValue = "none"
+}
+
+// LimitMemory keeps garbage from taking as much memory again as a command needs for its data. The
+// limit is soft, and at least 160 MiB. GOMEMLIMIT overrides it.
+func LimitMemory(bytes int64) (restore func()) {
+	if os.Getenv("GOMEMLIMIT") != "" {
+		return func() {}
+	}
+	before := debug.SetMemoryLimit(max(bytes, 160<<20))
+	return func() { debug.SetMemoryLimit(before) }
 }
 
 // Target is what a package that connects by itself needs to know of the flags.

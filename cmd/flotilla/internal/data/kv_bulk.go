@@ -17,6 +17,7 @@ import (
 // withBulk is like withKeys for a command that reads or writes any number of keys.
 func (f *kvFlags) withBulk(c *cobra.Command, do func(context.Context, bulk.Cluster) error) error {
 	f.WaitLong(c, command.NoTimeLimit)
+	defer command.LimitMemory(0)()
 	return f.WithClients(f.Timeout, client.Options{}, func(ctx context.Context, s *scheduler.Client, kv *client.Client) error {
 		is, _, err := command.KindOf(ctx, s)
 		if err != nil && !errors.As(err, new(*scheduler.NotBootstrapped)) {

@@ -3,11 +3,11 @@ package data
 import (
 	"bytes"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/bulk"
 )
 
 func prefixFlag(c *cobra.Command) *string {
@@ -25,7 +25,7 @@ func parseRange(prefixArg string, boundArgs ...string) (from, to []byte, err err
 	if err != nil {
 		return nil, nil, err
 	}
-	bounds := [2][]byte{prefix, prefixEnd(prefix)}
+	bounds := [2][]byte{prefix, bulk.PrefixEnd(prefix)}
 	for i, bound := range given {
 		if len(bound) == 0 {
 			continue
@@ -36,14 +36,4 @@ func parseRange(prefixArg string, boundArgs ...string) (from, to []byte, err err
 		bounds[i] = bound
 	}
 	return bounds[0], bounds[1], nil
-}
-
-// prefixEnd returns the smallest key above all keys with a prefix, or nil if there is none.
-func prefixEnd(prefix []byte) []byte {
-	for i, b := range slices.Backward(prefix) {
-		if b < 0xff {
-			return append(bytes.Clone(prefix[:i]), b+1)
-		}
-	}
-	return nil
 }

@@ -76,19 +76,22 @@ With -o json, a key that expires has its remaining time to live in the field ttl
 
 // rawRange returns the raw pairs that s selects, and holds one page of them at a time.
 func rawRange(ctx context.Context, c *client.Client, s client.Scan, withTTL bool) iter.Seq2[client.PairTTL, error] {
+	if withTTL {
+		return c.RangeTTL(ctx, s)
+	}
 	const pageSize = 1024
 	return func(yield func(client.PairTTL, error) bool) {
 		for page, read := s, 0; s.Limit == 0 || read < s.Limit; read += pageSize {
 			if page.Limit = pageSize; s.Limit > 0 {
 				page.Limit = min(pageSize, s.Limit-read)
 			}
-			pairs, err := rawPage(ctx, c, page, withTTL)
+			pairs, err := c.Scan(ctx, page)
 			if err != nil {
 				yield(client.PairTTL{}, err)
 				return
 			}
 			for _, p := range pairs {
-				if !yield(p, nil) {
+				if !yield(client.PairTTL{Pair: p}, nil) {
 					return
 				}
 			}
@@ -102,18 +105,6 @@ func rawRange(ctx context.Context, c *client.Client, s client.Scan, withTTL bool
 			}
 		}
 	}
-}
-
-func rawPage(ctx context.Context, c *client.Client, s client.Scan, withTTL bool) ([]client.PairTTL, error) {
-	if withTTL {
-		return c.ScanTTL(ctx, s)
-	}
-	pairs, err := c.Scan(ctx, s)
-	page := make([]client.PairTTL, len(pairs))
-	for i, p := range pairs {
-		page[i].Pair = p
-	}
-	return page, err
 }
 
 // withoutExpiry converts the pairs of a transaction, which do not expire.
