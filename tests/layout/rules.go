@@ -199,7 +199,8 @@ var fences = []fence{
 	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/client", "kv/node",
 		"kv/internal/level", "kv/internal/destroyrange", "kv/internal/resolvelock",
 		"scheduler/server", "scheduler/client", "scheduler/locks", "backup", "cmd/...", "tests/..."}},
-	{"github.com/aws/...", nil, []string{"backup/internal/bucket"}},
+	{"github.com/minio/minio-go/...", nil, []string{"backup/internal/bucket"}},
+	{"gopkg.in/ini.v1", nil, []string{"backup/internal/bucket"}},
 	{"github.com/johannesboyne/gofakes3/...", nil, []string{"internal/s3test"}},
 	{"github.com/tikv/...", nil, nil}, // real clients live in tests/compat, in modules of their own
 	{"github.com/spf13/cobra/...", nil, []string{"cmd/..."}},

@@ -8,9 +8,16 @@
 //
 // # S3
 //
-// The signature and the providers of temporary credentials come from AWS's SDK. The four calls are
-// our own, because the SDK's client would add more than 7 MB to the binary. They use neither
-// multipart nor chunked uploads, in which compatible services differ.
+// The library minio-go makes the calls, follows the pages of a listing, builds the addresses, repeats
+// requests and fetches credentials. An upload is a single PUT without a streaming signature, because
+// compatible services differ in the other kinds. This package adds three things:
+//
+//   - A transport that reads each response whole, within limits of time and size, and ends the
+//     retries when they cannot help. Every use of the client must go through call.run.
+//   - The choice of one source of credentials, whose failure is an error.
+//   - Errors that say what to do, and contain no secret.
+//
+// The package raises minio.DefaultRetryCap, which applies to the whole process.
 //
 // Open makes no request. Unlike the connections within a cluster, those to S3 use the environment's
 // proxy. docs/operate/backup-s3.md lists the settings.

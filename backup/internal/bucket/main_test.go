@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"net/netip"
 	"os"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/minio/minio-go/v7"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
@@ -18,7 +20,8 @@ import (
 )
 
 // TestMain fails the run if a test dials anything but a loopback address. It rejects such an
-// address before any name is resolved.
+// address before any name is resolved. The guard also covers what the library falls back on: the
+// default HTTP client and the resolver.
 func TestMain(m *testing.M) {
 	var strayed atomic.Bool
 	connect := dial
@@ -30,6 +33,11 @@ func TestMain(m *testing.M) {
 		}
 		return connect(ctx, network, addr)
 	}
+	http.DefaultTransport = &http.Transport{DialContext: dial}
+	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return dial(ctx, network, "a name server") // which is always rejected
+	}}
+	minio.DefaultRetryUnit = 10 * time.Microsecond
 	if code := m.Run(); code != 0 || strayed.Load() {
 		os.Exit(1)
 	}
@@ -42,14 +50,10 @@ func startS3(t *testing.T) *s3test.Server {
 	return s
 }
 
-// open opens a bucket that hardly pauses between attempts.
 func open(t *testing.T, url string) Bucket {
 	t.Helper()
 	b, err := Open(t.Context(), url)
 	require.NoError(t, err)
-	if s, ok := b.(*s3); ok {
-		s.web.firstPause = 10 * time.Microsecond
-	}
 	return b
 }
 

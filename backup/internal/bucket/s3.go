@@ -1,30 +1,27 @@
 package bucket
 
 import (
+	"bytes"
 	"context"
 	"crypto/md5"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
-	"io"
 	"io/fs"
-	"maps"
 	"net/http"
-	"net/url"
-	"time"
+	"strings"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
 // s3 is a bucket, or a prefix in one, on an S3-compatible service.
 type s3 struct {
 	address
+	client *minio.Core
 	web    *transport
-	source source
-	keys   *aws.CredentialsCache
-	signer *v4.Signer
+	source *source
 }
 
 // openS3 takes what follows "s3://".
@@ -33,15 +30,23 @@ func openS3(text string) (Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &s3{signer: v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })}
+	s := &s3{}
 	if s.address, err = parseAddress(text, profile); err != nil {
 		return nil, err
 	}
 	if s.web, err = newTransport(); err != nil {
 		return nil, err
 	}
-	s.source = chooseSource(profile, s.region, s.web)
-	s.keys = aws.NewCredentialsCache(s.source)
+	s.source = chooseSource(profile, s.region, s.web.base)
+	s.web.keys = credentials.New(s.source)
+	s.client, err = minio.NewCore(s.endpoint.Host, &minio.Options{
+		Creds: s.web.keys, Transport: s.web, Secure: s.endpoint.Scheme == "https", BucketLookup: s.lookup, MaxRetries: maxAttempts,
+		Region: s.region, // without it, the library asks the service, which needs another permission
+	})
+	if err != nil {
+		return nil, errBadEndpoint
+	}
+	s.client.SetS3EnableDualstack(strings.Contains(s.endpoint.Host, ".dualstack."))
 	return s, nil
 }
 
@@ -49,7 +54,7 @@ func (s *s3) Put(ctx context.Context, name string, data []byte) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	return s.explain("write", name, s.put(ctx, name, data, http.Header{}))
+	return s.explain("write", name, s.put(ctx, name, data, minio.PutObjectOptions{}))
 }
 
 // Create looks before it writes, because some services ignore If-None-Match. On those, and on the
@@ -58,7 +63,9 @@ func (s *s3) Create(ctx context.Context, name string, data []byte) error {
 	if err := compareExisting(ctx, s, name, data); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	err := s.put(ctx, name, data, http.Header{"If-None-Match": {"*"}})
+	var options minio.PutObjectOptions
+	options.SetMatchETagExcept("*")
+	err := s.put(ctx, name, data, options)
 	if r, ok := err.(*response); ok {
 		switch {
 		case r.status == http.StatusPreconditionFailed:
@@ -70,20 +77,25 @@ func (s *s3) Create(ctx context.Context, name string, data []byte) error {
 	return s.explain("write", name, err)
 }
 
-func (s *s3) put(ctx context.Context, name string, data []byte, header http.Header) error {
-	sum := md5.Sum(data) // a bucket with Object Lock requires it
-	header.Set("Content-MD5", base64.StdEncoding.EncodeToString(sum[:]))
-	header.Set("Content-Type", "application/octet-stream")
-	return s.call(ctx, http.MethodPut, s.url(name, nil), header, data, ignoreBody)
+// put sends a single PUT. A bucket with Object Lock requires the MD5 sum.
+func (s *s3) put(ctx context.Context, name string, data []byte, options minio.PutObjectOptions) error {
+	sum, hash := md5.Sum(data), sha256.Sum256(data)
+	options.DisableContentSha256 = true // turns off only the streaming signature: hash is still signed
+	return new(call).run(ctx, func(ctx context.Context) error {
+		_, err := s.client.PutObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(data), int64(len(data)),
+			base64.StdEncoding.EncodeToString(sum[:]), hex.EncodeToString(hash[:]), options)
+		return err
+	})
 }
 
-func (s *s3) Get(ctx context.Context, name string, limit int64) (data []byte, err error) {
+func (s *s3) Get(ctx context.Context, name string, limit int64) ([]byte, error) {
 	if err := checkName(name); err != nil {
 		return nil, err
 	}
-	err = s.call(ctx, http.MethodGet, s.url(name, nil), nil, nil, func(resp *http.Response) (err error) {
-		data, err = readObject(resp, limit, data)
-		return err
+	c := &call{limit: limit}
+	err := c.run(ctx, func(ctx context.Context) error {
+		_, _, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
+		return err // the transport has read and closed the body
 	})
 	switch {
 	case err == ErrTooLarge:
@@ -93,78 +105,28 @@ func (s *s3) Get(ctx context.Context, name string, limit int64) (data []byte, er
 	case err != nil:
 		return nil, s.explain("read", name, err)
 	}
-	return data, nil
-}
-
-// readObject reads a body of at most limit bytes. It reuses the buffer of an earlier attempt.
-func readObject(resp *http.Response, limit int64, data []byte) (_ []byte, err error) {
-	switch size := resp.ContentLength; {
-	case size > limit:
-		return nil, ErrTooLarge
-	case size < 0: // a proxy has dropped the length
-		if data, err = io.ReadAll(http.MaxBytesReader(nil, resp.Body, limit)); errors.As(err, new(*http.MaxBytesError)) {
-			return nil, ErrTooLarge
-		}
-	default:
-		if data == nil || int64(len(data)) != size {
-			data = make([]byte, size)
-		}
-		_, err = io.ReadFull(resp.Body, data)
-	}
-	if err != nil {
-		return data, &broken{err}
-	}
-	return data, nil
+	return c.body, nil
 }
 
 func (s *s3) Delete(ctx context.Context, name string) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	if err := s.call(ctx, http.MethodDelete, s.url(name, nil), nil, nil, ignoreBody); !isMissing(err) {
-		return s.explain("delete", name, err)
+	err := new(call).run(ctx, func(ctx context.Context) error {
+		err := s.client.RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{})
+		if minio.ToErrorResponse(err).StatusCode == http.StatusOK { // the library accepts only 204
+			return nil
+		}
+		return err
+	})
+	if isMissing(err) {
+		return nil
 	}
-	return nil
+	return s.explain("delete", name, err)
 }
 
 // isMissing looks at the code, because a missing bucket and a wrong endpoint have the same status.
 func isMissing(err error) bool {
 	r, ok := err.(*response)
-	return ok && r.is("NoSuchKey")
-}
-
-func ignoreBody(*http.Response) error { return nil }
-
-// call makes a signed request with retries. If the credentials have expired early, it fetches them
-// again, once.
-func (s *s3) call(ctx context.Context, method string, to *url.URL, header http.Header, body []byte, read func(*http.Response) error) error {
-	sum := sha256.Sum256(body)
-	hash := hex.EncodeToString(sum[:])
-	attempt := func() error {
-		keys, err := s.keys.Retrieve(ctx)
-		if err != nil {
-			if cause, ok := errors.AsType[badSetting](err); ok {
-				return cause // without the cache's words
-			}
-			return err
-		}
-		req := &http.Request{Method: method, URL: new(*to), ContentLength: int64(len(body)), Header: http.Header{
-			"X-Amz-Content-Sha256": {hash}, "User-Agent": {"flotilla"},
-		}}
-		maps.Copy(req.Header, header)
-		if err := s.signer.SignHTTP(ctx, keys, req, hash, "s3", s.region, time.Now()); err != nil {
-			return err
-		}
-		err = s.web.send(ctx, req, body, read)
-		if r, ok := err.(*response); ok {
-			r.message = redact(r.message, keys.SecretAccessKey, keys.SessionToken)
-		}
-		return err
-	}
-	err := s.web.retry(ctx, attempt)
-	if r, ok := err.(*response); ok && r.isExpired() {
-		s.keys.Invalidate()
-		err = s.web.retry(ctx, attempt)
-	}
-	return err
+	return ok && r.is(minio.NoSuchKey)
 }

@@ -11,29 +11,30 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/aws/smithy-go/encoding/httpbinding"
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
 const defaultRegion = "us-east-1"
 
 var (
-	bucketPattern = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]{0,254}$`)
-	labelPattern  = regexp.MustCompile(`^[a-z0-9-]{1,63}$`) // a bucket that fits a wildcard certificate
 	regionPattern = regexp.MustCompile(`^[a-zA-Z0-9_-]{1,63}$`)
 	secretPattern = regexp.MustCompile(`(?i)key|secret|token|password|credential`)
 
 	errSecretInURL = badURL{problem{"the URL must not contain credentials, because other users can see a command's arguments",
 		"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment, or AWS_PROFILE"}}
+	errBadEndpoint = badSetting{problem{"the endpoint must be https:// or http:// and a host, with an optional port and without a path",
+		"https://host:port in ?endpoint= or AWS_ENDPOINT_URL"}}
 )
 
 // address says where the objects are.
 type address struct {
-	bucket    string
-	prefix    string // empty, or ends with a slash
-	region    string
-	endpoint  *url.URL
-	custom    bool // the endpoint was given, and is not derived from the region
-	pathStyle bool // the bucket is part of the path, and not of the host
+	bucket   string
+	prefix   string // empty, or ends with a slash
+	region   string
+	endpoint *url.URL
+	custom   bool // the endpoint was given, and is not derived from the region
+	lookup   minio.BucketLookupType
 }
 
 // parseAddress reads what follows "s3://". As in AWS's own tools, the prefix is not percent-encoded.
@@ -45,7 +46,7 @@ func parseAddress(text string, profile map[string]string) (a address, err error)
 	switch {
 	case strings.Contains(a.bucket, "@"), strings.Contains(a.bucket, ":") && strings.Contains(text+query, "@"):
 		return a, errSecretInURL
-	case !bucketPattern.MatchString(a.bucket):
+	case s3utils.CheckValidBucketName(a.bucket) != nil, strings.Contains(a.bucket, ":"):
 		return a, badURL{problem{"the name after s3:// is not that of a bucket", "s3://bucket/prefix?endpoint=https://host:port"}}
 	case a.prefix == "":
 	case !fs.ValidPath(a.prefix), a.prefix == ".", strings.ContainsFunc(a.prefix, unicode.IsControl):
@@ -66,11 +67,15 @@ func parseAddress(text string, profile map[string]string) (a address, err error)
 		return a, err
 	}
 	a.custom = given != ""
-	a.pathStyle = a.custom || !labelPattern.MatchString(a.bucket)
+	// Only a plain label fits the wildcard certificate of AWS.
+	pathStyle := a.custom || strings.ContainsAny(a.bucket, "._") || a.bucket != strings.ToLower(a.bucket)
 	if options.Has("path-style") {
-		if a.pathStyle, err = strconv.ParseBool(options.Get("path-style")); err != nil {
+		if pathStyle, err = strconv.ParseBool(options.Get("path-style")); err != nil {
 			return a, badURL{problem{"path-style must be true or false", "?path-style=false"}}
 		}
+	}
+	if a.lookup = minio.BucketLookupDNS; pathStyle {
+		a.lookup = minio.BucketLookupPath
 	}
 	return a, nil
 }
@@ -97,9 +102,8 @@ func parseEndpoint(text string) (*url.URL, error) {
 		return nil, errSecretInURL
 	}
 	u, err := url.Parse(strings.TrimRight(text, "/"))
-	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" || strings.ContainsAny(text, "?#") {
-		return nil, badSetting{problem{"the endpoint must be https:// or http:// and a host, with an optional port and path",
-			"https://host:port in ?endpoint= or AWS_ENDPOINT_URL"}}
+	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" || u.Path != "" || strings.ContainsAny(text, "?#") {
+		return nil, errBadEndpoint
 	}
 	return u, nil
 }
@@ -120,21 +124,4 @@ func (a address) String() string {
 		text += "?endpoint=" + a.endpoint.String()
 	}
 	return text
-}
-
-// url returns the URL of an object, or of the bucket if name is empty.
-func (a address) url(name string, query url.Values) *url.URL {
-	u := *a.endpoint
-	if a.pathStyle {
-		u.Path += "/" + a.bucket
-	} else {
-		u.Host = a.bucket + "." + u.Host
-	}
-	if name != "" {
-		u.Path += "/" + a.prefix + name
-	}
-	u.Path = cmp.Or(u.Path, "/")
-	u.RawPath = httpbinding.EscapePath(u.Path, false) // the signature needs more escapes than Go makes
-	u.RawQuery = query.Encode()
-	return &u
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"regexp"
 	"runtime"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -59,12 +60,12 @@ region = r1 ; a comment
 aws_access_key_id = overridden
 `))
 	path := writeFile(t, "\ufeff[default]\r\naws_access_key_id=plain\r\naws_secret_access_key=my-secret-\r\n"+
-		"[job]\n  aws_access_key_id = job\n  aws_secret_access_key = my-secret-\n  aws_session_token = a#b==\n")
+		"[job]\n  aws_access_key_id = job\n  aws_secret_access_key = my-secret-\n  aws_session_token = a/b==\n")
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", path)
 	require.Equal(t, "plain us-east-1 ", signedWith(t, s, open(t, s.URL)))
 	t.Setenv("AWS_PROFILE", "job")
 	b := open(t, s.URL)
-	require.Equal(t, "job r1 a#b==", signedWith(t, s, b))
+	require.Equal(t, "job r1 a/b==", signedWith(t, s, b))
 
 	require.NoError(t, os.WriteFile(path, []byte("[job]\naws_access_key_id = renewed\naws_secret_access_key = my-secret-"), 0o600))
 	inject(s, s3test.Reject(400, "ExpiredToken"))
@@ -87,11 +88,15 @@ func TestMissingCredentialsAreExplained(t *testing.T) {
 	for settings, text := range map[string]string{
 		"aws_secret_access_key my-secret-":                                        "is missing",
 		"role_arn = a\naws_access_key_id = b\naws_secret_access_key = my-secret-": "role_arn",
-		"credential_process = echo my-secret-":                                    "credential_process failed",
+		"sso_role_name = a":                    "single sign-on",
+		"credential_process = echo my-secret-": "credential_process failed",
 	} {
 		t.Setenv("AWS_CONFIG_FILE", writeFile(t, "[profile job]\n"+settings))
 		requireProblem(t, open(t, s.URL).Put(t.Context(), "a", nil), errcode.InvalidConfig, "the profile job", text)
 	}
+	t.Setenv("AWS_PROFILE", "job.night")
+	t.Setenv("AWS_CONFIG_FILE", writeFile(t, "[profile job]\naws_access_key_id = a\naws_secret_access_key = my-secret-\n[profile job.night]"))
+	requireProblem(t, open(t, s.URL).Put(t.Context(), "a", nil), errcode.InvalidConfig, "its own keys")
 }
 
 func TestKeysFromAProcess(t *testing.T) {
@@ -123,7 +128,13 @@ func requireRenewal(t *testing.T, s *s3test.Server) {
 	b := open(t, s.URL)
 	for _, want := range []string{"key1 us-east-1 token1", "key2 us-east-1 token2", "key2 us-east-1 token2"} {
 		require.Equal(t, want, signedWith(t, s, b))
+		nearExpiry(b)
 	}
+}
+
+// nearExpiry moves the clock of renewals to shortly before the end of the first credentials.
+func nearExpiry(b Bucket) {
+	b.(*s3).source.CurrentTime = func() time.Time { return time.Now().Add(110 * time.Second) }
 }
 
 func TestWebIdentity(t *testing.T) {
@@ -135,7 +146,7 @@ func TestWebIdentity(t *testing.T) {
 	t.Setenv("AWS_ROLE_ARN", "arn:role")
 	t.Setenv("AWS_ENDPOINT_URL_STS", mock(t, func(w http.ResponseWriter, r *http.Request) {
 		assert.Equal(t, "AssumeRoleWithWebIdentity arn:role", r.PostFormValue("Action")+" "+r.PostFormValue("RoleArn"))
-		switch token := r.PostFormValue("WebIdentityToken"); {
+		switch token := strings.TrimSpace(r.PostFormValue("WebIdentityToken")); {
 		case requests.Add(1) == 1:
 			w.WriteHeader(http.StatusServiceUnavailable)
 		case keys.issued.Load() < 2 && token == []string{"first-secret-", "second-secret-"}[keys.issued.Load()]:
@@ -146,7 +157,8 @@ func TestWebIdentity(t *testing.T) {
 				</AssumeRoleWithWebIdentityResponse>`)
 		default:
 			w.WriteHeader(http.StatusBadRequest)
-			fmt.Fprintf(w, "<ErrorResponse><Error><Code>InvalidIdentityToken</Code><Message>%s</Message></Error></ErrorResponse>", token)
+			fmt.Fprintf(w, `<ErrorResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/">
+				<Error><Code>InvalidIdentityToken</Code><Message>%s</Message></Error></ErrorResponse>`, token)
 		}
 	}))
 	requireRenewal(t, s)
@@ -172,8 +184,30 @@ func TestContainerCredentials(t *testing.T) {
 	b := open(t, s.URL)
 	put(t, b, "a")
 	down.Store(true)
+	nearExpiry(b)
 	require.Equal(t, "key1 us-east-1 token1", signedWith(t, s, b), "a failed renewal keeps valid credentials")
-	requireProblem(t, open(t, s.URL).Put(t.Context(), "a", nil), errcode.InvalidConfig, "the container's agent: status 403")
+	requireProblem(t, open(t, s.URL).Put(t.Context(), "a", nil), errcode.InvalidConfig, "the container's agent: 403 Forbidden")
+}
+
+func TestAFailingSourceIsNotReplaced(t *testing.T) {
+	s := withoutKeys(t)
+	s.Inject(func(*http.Request) s3test.Fault { t.Error("a request was sent without credentials"); return nil })
+	other := mock(t, func(http.ResponseWriter, *http.Request) { t.Error("another source was asked") })
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "")
+	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", other)
+	for text, fault := range map[string]s3test.Fault{
+		"is missing": respond(200, "{}"),
+		"too large":  respond(200, strings.Repeat(" ", maxCredentialBytes+1)),
+		"307":        respond(307, "", "Location", other),
+		"EOF":        s3test.Reset,
+	} {
+		agent := mock(t, func(w http.ResponseWriter, r *http.Request) { fault(w, r, nil) })
+		t.Setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", agent+"/path-secret-")
+		requireProblem(t, open(t, s.URL).Put(t.Context(), "a", nil), errcode.InvalidConfig, "the container's agent", text)
+	}
+	t.Setenv("AWS_CONFIG_FILE", writeFile(t, "[default my-secret-"))
+	_, err := Open(t.Context(), s.URL)
+	requireProblem(t, err, errcode.InvalidConfig, "malformed")
 }
 
 // This test only computes a URL, and sends nothing.

@@ -1,15 +1,78 @@
 package bucket
 
 import (
+	"cmp"
+	"crypto/tls"
+	"encoding/xml"
+	"errors"
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
+	"unicode"
+
+	"github.com/minio/minio-go/v7"
 )
 
-// maxSkew is how far S3 lets a client's clock differ from its own.
-const maxSkew = 15 * time.Minute
+const (
+	maxSkew         = 15 * time.Minute // by which S3 lets a client's clock differ from its own
+	maxMessageRunes = 400
+	checkEndpoint   = "check ?endpoint= or AWS_ENDPOINT_URL, which must name the port of the S3 API"
+)
 
-const checkEndpoint = "check ?endpoint= or AWS_ENDPOINT_URL, which must name the port of the S3 API"
+var errNotS3 = errors.New("the response is not that of an S3 service")
+
+// broken is a failure of the connection.
+type broken struct{ error }
+
+// isHandshake reports whether the server is not trusted, or does not use TLS.
+func (b *broken) isHandshake() bool {
+	return errors.As(b.error, new(*tls.CertificateVerificationError)) || errors.As(b.error, new(tls.RecordHeaderError))
+}
+
+// response is a response that reports an error.
+type response struct {
+	status        int
+	code, message string        // empty unless the body is an error of S3
+	region        string        // of the bucket, if the service names it
+	skew          time.Duration // by which our clock is ahead, 0 if unknown
+}
+
+// newResponse keeps only the code and the message of the body, and removes the request's token.
+func newResponse(req *http.Request, resp *http.Response, text []byte) *response {
+	var body minio.ErrorResponse
+	_ = xml.Unmarshal(text, &body)
+	r := &response{status: resp.StatusCode, code: body.Code, message: redact(body.Message, req.Header.Get("X-Amz-Security-Token"))}
+	if region := cmp.Or(resp.Header.Get("X-Amz-Bucket-Region"), body.Region); regionPattern.MatchString(region) {
+		r.region = region
+	}
+	if at, err := http.ParseTime(resp.Header.Get("Date")); err == nil {
+		r.skew = time.Since(at)
+	}
+	return r
+}
+
+func (r *response) Error() string {
+	return strings.TrimRight(fmt.Sprintf("status %d, %s: %s", r.status, cmp.Or(r.code, http.StatusText(r.status)), r.message), ".: ")
+}
+
+func (r *response) is(codes ...string) bool { return slices.Contains(codes, r.code) }
+
+func (r *response) isExpired() bool { return r.is("ExpiredToken", "TokenRefreshRequired") }
+
+func (r *response) isFull() bool {
+	return r.status == http.StatusInsufficientStorage || r.is("QuotaExceeded", "XMinioAdminBucketQuotaExceeded")
+}
+
+// isTransient reports whether another attempt may succeed. The library's own list lacks damaged
+// uploads and the conflicts of conditional writes.
+func (r *response) isTransient() bool {
+	return r.status >= 500 && r.status != http.StatusNotImplemented && !r.isFull() ||
+		r.status == http.StatusTooManyRequests || r.status == http.StatusRequestTimeout ||
+		r.is("SlowDown", "Throttling", "RequestTimeout", "IncompleteBody", "BadDigest", "XAmzContentSHA256Mismatch",
+			"ConditionalRequestConflict", "OperationAborted")
+}
 
 // explain turns the last error of a call into one for the user. action is as in "cannot read".
 func (s *s3) explain(action, name string, err error) error {
@@ -28,10 +91,16 @@ func (s *s3) explain(action, name string, err error) error {
 		return unavailable{say("the connection to "+s.endpoint.Host+" keeps failing",
 			"check the endpoint, the region, HTTPS_PROXY and the network, and run the command again")}
 	case *response:
+		err.message = redact(err.message, *s.source.secret.Load())
 		return s.explainResponse(err, say)
 	}
-	if err == errNotS3 {
-		return badSetting{problem{fmt.Sprintf("cannot %s %s: %v", action, place, err), checkEndpoint}}
+	switch text := fmt.Sprintf("cannot %s %s: %v", action, place, err); err {
+	case errNotS3:
+		return badSetting{problem{text, checkEndpoint}}
+	case errEndless:
+		return rejected{problem{text, "a service that supports ListObjectsV2"}}
+	case errTooMany:
+		return rejected{problem{text, "a prefix that holds only backups"}}
 	}
 	return err
 }
@@ -43,7 +112,7 @@ func (s *s3) explainResponse(r *response, say func(what, advice string) problem)
 		return noBucket{say("the bucket does not exist", "create the bucket "+s.bucket+", or check its name and the endpoint")}
 	case r.isFull():
 		return diskFull{say("the bucket is full", "free space there, for example with flotilla backup prune, or raise its quota")}
-	case isTransient(r):
+	case r.isTransient():
 		return unavailable{say("the service keeps failing", "run the command again later")}
 	case r.region != "" && r.region != s.region && r.status != http.StatusForbidden:
 		return badSetting{say(fmt.Sprintf("the bucket is in the region %s, not %s", r.region, s.region), "AWS_REGION="+r.region+", or ?region="+r.region)}
@@ -63,4 +132,18 @@ func (s *s3) explainResponse(r *response, say func(what, advice string) problem)
 		return badSetting{say(errNotS3.Error(), checkEndpoint)}
 	}
 	return rejected{say("the service rejects the request", "check the bucket's settings")}
+}
+
+// redact removes a secret from a text that a service has sent. A short one may occur by chance, and
+// the gap would then give it away.
+func redact(text, secret string) string {
+	if len(secret) < 8 {
+		return text
+	}
+	return strings.ReplaceAll(text, secret, "[secret]")
+}
+
+// printable makes a text that a service has sent short, and harmless on a terminal.
+func printable(text string) string {
+	return fmt.Sprintf("%.*s", maxMessageRunes, strings.Join(strings.FieldsFunc(text, func(c rune) bool { return !unicode.IsPrint(c) }), " "))
 }

@@ -1,36 +1,25 @@
 package bucket
 
 import (
+	"bytes"
 	"context"
-	"encoding/xml"
-	"fmt"
-	"net/http"
-	"net/url"
+	"errors"
 	"slices"
 	"strings"
-	"time"
+
+	"github.com/minio/minio-go/v7"
 )
 
-// The limits of a listing. A page has at most 1,000 entries, with names of at most 1,024 bytes.
 const (
-	maxPageBytes = 8 << 20
 	maxPages     = 10_000
 	maxListBytes = 64 << 20 // of memory: about a million files of a backup
 	entryBytes   = 48       // without the name
 )
 
-// page is a response of ListObjectsV2.
-type page struct {
-	XMLName  xml.Name `xml:"ListBucketResult"`
-	Contents []struct {
-		Key          string
-		Size         int64
-		LastModified time.Time
-	}
-	Dirs                  []string `xml:"CommonPrefixes>Prefix"`
-	IsTruncated           bool
-	NextContinuationToken string
-}
+var (
+	errEndless = errors.New("the service does not continue a listing")
+	errTooMany = errors.New("it has too many files")
+)
 
 func (s *s3) List(ctx context.Context, dir string) (objects []Object, dirs []string, err error) {
 	if err := checkDir(dir); err != nil {
@@ -40,45 +29,44 @@ func (s *s3) List(ctx context.Context, dir string) (objects []Object, dirs []str
 	if dir != "" {
 		prefix += dir + "/"
 	}
-	size := 0
-	nameOf := func(key string) (string, bool) { // the key of an empty name marks the directory itself
-		name, ok := strings.CutPrefix(key, prefix)
-		size += entryBytes + len(name)
-		return strings.Clone(name), ok && name != "" && !strings.Contains(name, "/")
-	}
-	query := url.Values{"list-type": {"2"}, "delimiter": {"/"}, "prefix": {prefix}}
-	for pages := 1; ; pages++ {
-		var p page
-		err := s.call(ctx, http.MethodGet, s.url("", query), nil, nil, func(resp *http.Response) error { return readXML(resp, maxPageBytes, &p) })
-		if err != nil {
-			return nil, nil, s.explain("list", dir, err)
+	size, pages, previous := 0, 0, ""
+	// The library would follow the same token for ever, and take any XML or HTML for an empty page.
+	c := &call{checkPage: func(query string, page []byte) error {
+		switch pages++; {
+		case !bytes.Contains(page, []byte("ListBucketResult")):
+			return errNotS3
+		case query == previous:
+			return errEndless
+		case pages > maxPages || size > maxListBytes:
+			return errTooMany
 		}
-		for _, c := range p.Contents {
-			if name, ok := nameOf(c.Key); ok {
-				objects = append(objects, Object{name, c.Size, c.LastModified})
+		previous = query
+		return nil
+	}}
+	err = c.run(ctx, func(ctx context.Context) error {
+		for o := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: prefix, FetchOwner: new(false)}) {
+			if minio.ToErrorResponse(o.Err).Code == minio.NotImplemented { // a truncated page without a token
+				return errEndless
+			} else if o.Err != nil {
+				return o.Err
 			}
-		}
-		for _, key := range p.Dirs {
-			if name, ok := nameOf(strings.TrimSuffix(key, "/")); ok {
+			name, inside := strings.CutPrefix(o.Key, prefix)
+			name, isDir := strings.CutSuffix(strings.Clone(name), "/")
+			switch size += entryBytes + len(name); {
+			case !inside, name == "", strings.Contains(name, "/"): // an empty name marks the directory itself
+			case isDir:
 				dirs = append(dirs, name)
+			default:
+				objects = append(objects, Object{name, o.Size, o.LastModified})
 			}
 		}
-		switch next := p.NextContinuationToken; {
-		case !p.IsTruncated:
-			return sortedObjects(objects), slices.Compact(slices.Sorted(slices.Values(dirs))), nil
-		case next == "" || next == query.Get("continuation-token"):
-			return nil, nil, rejected{problem{fmt.Sprintf("cannot list %s: the service does not continue a listing", s),
-				"a service that supports ListObjectsV2"}}
-		case pages == maxPages || size > maxListBytes:
-			return nil, nil, rejected{problem{fmt.Sprintf("cannot list %s: it has too many files", s), "a prefix that holds only backups"}}
-		default:
-			query.Set("continuation-token", next)
-		}
+		return ctx.Err() // a canceled listing ends without an error
+	})
+	if err != nil {
+		return nil, nil, s.explain("list", dir, err)
 	}
-}
-
-// sortedObjects sorts by name and drops repetitions, because not every service does.
-func sortedObjects(objects []Object) []Object {
+	// Not every service sorts, or avoids repetitions.
 	slices.SortFunc(objects, func(a, b Object) int { return strings.Compare(a.Name, b.Name) })
-	return slices.CompactFunc(objects, func(a, b Object) bool { return a.Name == b.Name })
+	slices.Sort(dirs)
+	return slices.CompactFunc(objects, func(a, b Object) bool { return a.Name == b.Name }), slices.Compact(dirs), nil
 }

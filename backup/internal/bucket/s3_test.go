@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/pem"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/minio/minio-go/v7"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -71,6 +73,8 @@ func TestErrorsOfTheServiceAreExplained(t *testing.T) {
 		{s3test.Reject(507, "XMinioStorageFull"), 1, errcode.DiskFull, "prune"},
 		{respond(404, "<html>Not here</html>"), 1, errcode.InvalidConfig, "port of the S3 API"},
 		{respond(400, "<Error><Code>Odd</Code><Message>a\nmy-secret-token</Message></Error>"), 1, errcode.Rejected, "Odd: a [secret]"},
+		{respond(400, "<Error><Code>Odd</Code><Message>"+s3test.SecretKey+"</Message></Error>"), 1, errcode.Rejected, "Odd: [secret]"},
+		{s3test.Reject(409, "ConditionalRequestConflict"), maxAttempts, errcode.Unavailable, "keeps failing"},
 		{s3test.SlowDown, maxAttempts, errcode.Unavailable, "SlowDown"},
 		{respond(502, "Bad gateway"), maxAttempts, errcode.Unavailable, "status 502"},
 	} {
@@ -119,6 +123,7 @@ func TestASlowTransferIsNoStall(t *testing.T) {
 	b := open(t, s.URL)
 	b.(*s3).web.stall = size * step * 3 / 4
 	s.Inject(s3test.Every(1, func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+		w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
 		for range size { // without a length
 			time.Sleep(step) //sleep: the slow network under test
 			_, _ = w.Write([]byte{0})
@@ -133,13 +138,37 @@ func TestASlowTransferIsNoStall(t *testing.T) {
 func TestCancelingEndsARequestAndAPause(t *testing.T) {
 	s := startS3(t)
 	b := open(t, s.URL)
-	b.(*s3).web.firstPause = time.Hour
+	defer func(unit time.Duration) { minio.DefaultRetryUnit = unit }(minio.DefaultRetryUnit)
+	minio.DefaultRetryUnit = time.Hour
 	for _, fault := range []s3test.Fault{s3test.Stall, s3test.SlowDown} {
-		inject(s, fault)
+		s.Inject(s3test.Every(1, fault))
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Millisecond)
 		require.ErrorIs(t, b.Put(ctx, "a", nil), context.DeadlineExceeded)
 		cancel()
 	}
+}
+
+func TestAnObjectIsOnePlainSignedRequest(t *testing.T) {
+	s := startS3(t)
+	data := make([]byte, 17<<20) // above the library's size of a part
+	hash := fmt.Sprintf("%x", sha256.Sum256(data))
+	var requests atomic.Int64
+	s.Inject(s3test.Every(1, func(_ http.ResponseWriter, r *http.Request, _ http.Handler) {
+		requests.Add(1)
+		size, _ := io.Copy(io.Discard, r.Body)
+		assert.EqualValues(t, len(data), size)
+		assert.Equal(t, "PUT /backups/test/a", r.Method+" "+r.RequestURI)
+		assert.Equal(t, hash, r.Header.Get("X-Amz-Content-Sha256"))
+		assert.NotEmpty(t, r.Header.Get("Content-MD5"))
+	}))
+	require.NoError(t, open(t, s.URL).Put(t.Context(), "a", data))
+	require.EqualValues(t, 1, requests.Load())
+}
+
+func TestDeleteAcceptsStatus200(t *testing.T) {
+	s := startS3(t)
+	inject(s, respond(200, ""))
+	require.NoError(t, open(t, s.URL).Delete(t.Context(), "a"))
 }
 
 func TestCreateOnEveryKindOfService(t *testing.T) {
@@ -232,5 +261,5 @@ func TestTheEnvironmentsProxyIsUsed(t *testing.T) {
 }
 
 func TestRedactingDoesNotRevealAShortSecret(t *testing.T) {
-	require.Equal(t, "check your key, not [secret]", redact("check your key, not my-secret-", "", "key", "my-secret-"))
+	require.Equal(t, "check your key, not [secret]", redact(redact("check your key, not my-secret-", "key"), "my-secret-"))
 }

@@ -1,17 +1,18 @@
 package bucket
 
 import (
+	"context"
 	"crypto/rand"
 	"flag"
 	"fmt"
 	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/minio/minio-go/v7"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -30,7 +31,9 @@ func TestSeaweedFS(t *testing.T) {
 	t.Setenv("AWS_ENDPOINT_URL", startSeaweed(t))
 	top := open(t, "s3://"+s3test.Bucket).(*s3)
 	require.EventuallyWithT(t, func(c *assert.CollectT) {
-		_ = top.call(t.Context(), http.MethodPut, top.url("", nil), nil, nil, ignoreBody) // creates the bucket
+		_ = new(call).run(t.Context(), func(ctx context.Context) error {
+			return top.client.MakeBucket(ctx, top.bucket, minio.MakeBucketOptions{})
+		})
 		assert.NoError(c, top.Put(t.Context(), "ready", []byte("yes")))
 	}, 2*time.Minute, 200*time.Millisecond)
 
