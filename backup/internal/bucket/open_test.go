@@ -61,7 +61,9 @@ func TestAddresses(t *testing.T) {
 	check := func(text, object, identity string) {
 		t.Helper()
 		b := open(t, "s3://"+text).(*s3)
-		u, err := b.client.PresignedGetObject(t.Context(), b.bucket, b.prefix+"n", time.Minute, nil)
+		client, err := b.newClient()
+		require.NoError(t, err)
+		u, err := client.PresignedGetObject(t.Context(), b.bucket, b.prefix+"n", time.Minute, nil)
 		require.NoError(t, err)
 		u.RawQuery = ""
 		require.Equal(t, object, u.String())

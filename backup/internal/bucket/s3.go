@@ -8,7 +8,9 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
+	"io"
 	"io/fs"
+	"iter"
 	"net/http"
 	"strings"
 
@@ -19,9 +21,14 @@ import (
 // s3 is a bucket, or a prefix in one, on an S3-compatible service.
 type s3 struct {
 	address
-	client *minio.Core
 	web    *transport
 	source *source
+
+	// A field with the client itself would make the linker keep all of its methods.
+	putObject    func(context.Context, string, string, io.Reader, int64, string, string, minio.PutObjectOptions) (minio.UploadInfo, error)
+	getObject    func(context.Context, string, string, minio.GetObjectOptions) (io.ReadCloser, minio.ObjectInfo, http.Header, error)
+	removeObject func(context.Context, string, string, minio.RemoveObjectOptions) error
+	listObjects  func(context.Context, string, minio.ListObjectsOptions) iter.Seq[minio.ObjectInfo]
 }
 
 // openS3 takes what follows "s3://".
@@ -39,15 +46,24 @@ func openS3(text string) (Bucket, error) {
 	}
 	s.source = chooseSource(profile, s.region, s.web.base)
 	s.web.keys = credentials.New(s.source)
-	s.client, err = minio.NewCore(s.endpoint.Host, &minio.Options{
+	client, err := s.newClient()
+	if err != nil {
+		return nil, err
+	}
+	s.putObject, s.getObject, s.removeObject, s.listObjects = client.PutObject, client.GetObject, client.RemoveObject, client.ListObjectsIter
+	return s, nil
+}
+
+func (s *s3) newClient() (*minio.Core, error) {
+	client, err := minio.NewCore(s.endpoint.Host, &minio.Options{
 		Creds: s.web.keys, Transport: s.web, Secure: s.endpoint.Scheme == "https", BucketLookup: s.lookup, MaxRetries: maxAttempts,
 		Region: s.region, // without it, the library asks the service, which needs another permission
 	})
 	if err != nil {
 		return nil, errBadEndpoint
 	}
-	s.client.SetS3EnableDualstack(strings.Contains(s.endpoint.Host, ".dualstack."))
-	return s, nil
+	client.SetS3EnableDualstack(strings.Contains(s.endpoint.Host, ".dualstack."))
+	return client, nil
 }
 
 func (s *s3) Put(ctx context.Context, name string, data []byte) error {
@@ -82,7 +98,7 @@ func (s *s3) put(ctx context.Context, name string, data []byte, options minio.Pu
 	sum, hash := md5.Sum(data), sha256.Sum256(data)
 	options.DisableContentSha256 = true // turns off only the streaming signature: hash is still signed
 	return new(call).run(ctx, func(ctx context.Context) error {
-		_, err := s.client.PutObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(data), int64(len(data)),
+		_, err := s.putObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(data), int64(len(data)),
 			base64.StdEncoding.EncodeToString(sum[:]), hex.EncodeToString(hash[:]), options)
 		return err
 	})
@@ -94,7 +110,7 @@ func (s *s3) Get(ctx context.Context, name string, limit int64) ([]byte, error) 
 	}
 	c := &call{limit: limit}
 	err := c.run(ctx, func(ctx context.Context) error {
-		_, _, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
+		_, _, _, err := s.getObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
 		return err // the transport has read and closed the body
 	})
 	switch {
@@ -113,7 +129,7 @@ func (s *s3) Delete(ctx context.Context, name string) error {
 		return err
 	}
 	err := new(call).run(ctx, func(ctx context.Context) error {
-		err := s.client.RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{})
+		err := s.removeObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{})
 		if minio.ToErrorResponse(err).StatusCode == http.StatusOK { // the library accepts only 204
 			return nil
 		}

@@ -44,7 +44,7 @@ func (s *s3) List(ctx context.Context, dir string) (objects []Object, dirs []str
 		return nil
 	}}
 	err = c.run(ctx, func(ctx context.Context) error {
-		for o := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: prefix, FetchOwner: new(false)}) {
+		for o := range s.listObjects(ctx, s.bucket, minio.ListObjectsOptions{Prefix: prefix, FetchOwner: new(false)}) {
 			if minio.ToErrorResponse(o.Err).Code == minio.NotImplemented { // a truncated page without a token
 				return errEndless
 			} else if o.Err != nil {

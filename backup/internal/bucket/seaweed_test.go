@@ -30,9 +30,11 @@ func TestSeaweedFS(t *testing.T) {
 	startS3(t) // for its environment
 	t.Setenv("AWS_ENDPOINT_URL", startSeaweed(t))
 	top := open(t, "s3://"+s3test.Bucket).(*s3)
+	client, err := top.newClient()
+	require.NoError(t, err)
 	require.EventuallyWithT(t, func(c *assert.CollectT) {
 		_ = new(call).run(t.Context(), func(ctx context.Context) error {
-			return top.client.MakeBucket(ctx, top.bucket, minio.MakeBucketOptions{})
+			return client.MakeBucket(ctx, top.bucket, minio.MakeBucketOptions{})
 		})
 		assert.NoError(c, top.Put(t.Context(), "ready", []byte("yes")))
 	}, 2*time.Minute, 200*time.Millisecond)
