@@ -14,6 +14,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/testlength"
+	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/testcluster"
 )
@@ -74,6 +75,14 @@ func (s *site) write(rows ...bulk.Row) {
 	s.t.Helper()
 	for batch := range slices.Chunk(rows, 500) {
 		require.NoError(s.t, s.conn.Write(s.t.Context(), batch))
+	}
+}
+
+func (s *site) remove(key string) {
+	if s.conn.Transactional {
+		require.NoError(s.t, s.Client().Update(s.t.Context(), func(tx *client.Tx) error { return tx.Delete([]byte(key)) }))
+	} else {
+		require.NoError(s.t, s.Client().Delete(s.t.Context(), []byte(key)))
 	}
 }
 

@@ -113,6 +113,7 @@ func TestAnInterruptedRestoreContinues(t *testing.T) {
 		}
 		interrupt("a/")
 		interrupt("b/")
+		s.remove("a/00100") // as if one batch of a file had not arrived
 		s.write(row("k/00000", "newer"))
 		s.create(dir, CreateOptions{Prefix: []byte("k/")})
 
@@ -144,7 +145,7 @@ func TestTheCheckFindsEveryDifference(t *testing.T) {
 	for name, spoil := range map[string]func(key []byte){
 		"changed": func(key []byte) { s.write(row(string(key), "other")) },
 		"added":   func(key []byte) { s.write(row(string(key)+"x", "")) },
-		"removed": func(key []byte) { require.NoError(t, s.Client().Delete(t.Context(), key)) },
+		"removed": func(key []byte) { s.remove(string(key)) },
 		"expiring": func(key []byte) {
 			s.write(bulk.Row{Key: key, Value: s.rows(string(key))[0].Value, Expires: inAnHour()})
 		},
