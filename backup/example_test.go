@@ -12,7 +12,7 @@ import (
 func Example() {
 	ctx, url := context.Background(), "/mnt/backups"
 	cluster := backup.Cluster{Endpoints: []string{"127.0.0.1:2379"}}
-	info, err := backup.Create(ctx, cluster, url, backup.CreateOptions{Options: backup.Options{Rate: 16 << 20}})
+	info, err := backup.Create(ctx, cluster, url, backup.CreateOptions{Options: backup.Options{Rate: 8 << 20}})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -69,14 +69,17 @@ func (c copying) alternate(name string, of func(result) float64, ours, theirs at
 	var runs [2][]result
 	for range c.pairs {
 		for i, side := range []attempt{ours, theirs} {
+			began := time.Now()
 			if err := rest(); err != nil {
 				return err
 			}
+			rested := time.Since(began)
 			r, err := side()
 			if err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
 			runs[i] = append(runs[i], r)
+			fmt.Fprintf(os.Stderr, "  after a rest of %v: %.0f/s, p99 %v, %v in all\n", short(rested), r.Rate, r.P99, short(time.Since(began)))
 		}
 	}
 	fmt.Printf("%s: %v", name, row{Ours: runs[0], Theirs: runs[1]}.ratio(of))

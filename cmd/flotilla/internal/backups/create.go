@@ -13,7 +13,7 @@ import (
 )
 
 // defaultRate leaves most of even a small cluster to its applications.
-const defaultRate = 16 << 20
+const defaultRate = 8 << 20
 
 func create(con *command.Console) *cobra.Command {
 	var (
