@@ -55,6 +55,7 @@ func TestAnyBytesComeBack(t *testing.T) {
 }
 
 func TestAPrefixSelectsTheKeys(t *testing.T) {
+	skipIfShort(t)
 	bothKinds(t, func(t *testing.T, transactional bool) {
 		s := newSite(t, transactional)
 		s.write(slices.Concat(sample("a/", 300), []bulk.Row{row("b/", "v")}, sample("b/", 600), []bulk.Row{row("b0", "v")}, sample("\xff", 300))...)
@@ -96,6 +97,7 @@ func TestAnInterruptedBackupKeepsItsMoment(t *testing.T) {
 }
 
 func TestABackupThatCannotContinueBeginsAgain(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	s := newSite(t, true, testcluster.GCLifeTime(time.Second))
 	s.write(sample("k/", 2000)...)

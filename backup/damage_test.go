@@ -28,6 +28,7 @@ var injuries = map[string]func(path string, stored []byte) error{
 
 // An older backup lies beside the damaged one, and must not be taken in its place.
 func TestEveryDamagedFileIsNamed(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	s := newSite(t, false)
 	s.write(sample("k/", 600)...)

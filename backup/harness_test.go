@@ -47,6 +47,13 @@ func newSite(t *testing.T, transactional bool, options ...testcluster.Option) *s
 	return s
 }
 
+// skipIfShort also spares the race detector a test that starts no other goroutines than the rest do.
+func skipIfShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it runs without -short")
+	}
+}
+
 // bothKinds runs a test for raw and for transactional keys.
 func bothKinds(t *testing.T, test func(t *testing.T, transactional bool)) {
 	t.Parallel()

@@ -15,6 +15,7 @@ import (
 )
 
 func TestKeysMoveToAnotherPrefix(t *testing.T) {
+	skipIfShort(t)
 	bothKinds(t, func(t *testing.T, transactional bool) {
 		s, whole, part := newSite(t, transactional), t.TempDir(), t.TempDir()
 		s.write(slices.Concat(sample("a/", 400), sample("b/", 900), sample("c/", 400))...)
@@ -56,6 +57,7 @@ func TestKeysMoveToAnotherPrefix(t *testing.T) {
 }
 
 func TestWhatCannotSucceedWritesNothing(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	from, dir := newSite(t, true), t.TempDir()
 	from.write(sample("k/", 1000)...)
@@ -138,6 +140,7 @@ func TestAnInterruptedRestoreContinues(t *testing.T) {
 }
 
 func TestTheCheckFindsEveryDifference(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	s, dir := newSite(t, false), t.TempDir()
 	s.write(sample("k/", 600)...)
@@ -164,6 +167,7 @@ func TestTheCheckFindsEveryDifference(t *testing.T) {
 }
 
 func TestExpiredValuesAreLeftOut(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	from, to, dir, rows := newSite(t, false), newSite(t, false), t.TempDir(), sample("k/", 600)
 	var lasting []bulk.Row
@@ -182,6 +186,7 @@ func TestExpiredValuesAreLeftOut(t *testing.T) {
 }
 
 func TestSettingsAreAppliedOnRequest(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	from, to, dir := newSite(t, false), newSite(t, false, testcluster.Stores(3)), t.TempDir()
 	settings := map[string]json.RawMessage{"replication.location-labels": []byte(`["zone"]`), "schedule.max-store-down-time": []byte(`"1h0m0s"`)}
