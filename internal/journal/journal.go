@@ -116,9 +116,6 @@ func (j *Journal[T]) Append(record T) error {
 // Reset removes all records. After it, Close removes the file.
 func (j *Journal[T]) Reset() error { return unusable(j.truncate(0)) }
 
-// Path returns the name of the file.
-func (j *Journal[T]) Path() string { return j.file.Name() }
-
 // Close unlocks the journal, and removes it if it has no records.
 func (j *Journal[T]) Close() {
 	if j.file != nil {

@@ -21,7 +21,7 @@ func TestAJournalThatIsCutAnywhereKeepsItsWholeRecords(t *testing.T) {
 		require.NoError(t, j.Append(12))
 		require.NoError(t, j.Append(34))
 		j.Close()
-		require.NoError(t, os.Truncate(j.Path(), int64(size)))
+		require.NoError(t, os.Truncate(j.file.Name(), int64(size)))
 		j, _ = open()
 		require.NoError(t, j.Append(56))
 		j.Close()
@@ -39,7 +39,7 @@ func TestOnlyTheSameJobIsExcluded(t *testing.T) {
 	require.ErrorContains(t, err, "the same job is running already")
 	other, _, err := Open[int](dir, "job", "a", 2)
 	require.NoError(t, err)
-	_, _, err = Open[int](filepath.Join(first.Path(), "below a file"), "job")
+	_, _, err = Open[int](filepath.Join(first.file.Name(), "below a file"), "job")
 	require.ErrorContains(t, err, "cannot keep the command's state")
 
 	first.Close()

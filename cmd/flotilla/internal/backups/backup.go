@@ -3,7 +3,6 @@ package backups
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -49,5 +48,3 @@ func size(bytes uint64) string { return quantity.Size(bytes).Rounded() }
 func amount(keys, bytes uint64) string {
 	return fmt.Sprintf("%s, %s", command.Count(int(keys), "key"), size(bytes))
 }
-
-func wallTime(t time.Time) string { return t.Local().Format(time.RFC3339) }

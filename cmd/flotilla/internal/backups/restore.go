@@ -79,7 +79,7 @@ If the command is interrupted, run it again, and it continues. See docs/operate/
 }
 
 func printRestored(con *command.Console, r restoredJSON) {
-	con.Printf("restored backup %s of %s: %s; the cluster matches it\n", r.Backup.ID, wallTime(r.Backup.Time), amount(r.Keys, r.Bytes))
+	con.Printf("restored backup %s of %s: %s; the cluster matches it\n", r.Backup.ID, command.WallTime(r.Backup.Time), amount(r.Keys, r.Bytes))
 	if r.Expired > 0 {
 		con.Printf("left out because they have expired: %s\n", command.Count(int(r.Expired), "key"))
 	}
