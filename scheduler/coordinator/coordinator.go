@@ -40,6 +40,11 @@ type Options struct {
 	// Ended, if not nil, is called for every operator that ends. It must not block.
 	Ended func(operator.Record)
 
+	// Event, if not nil, records an event in the audit log. It takes the caller from ctx, which is
+	// the context of an HTTP request; with any other, the cause is the scheduler itself. It may
+	// block for one write to etcd, so it must not be called under a lock that heartbeats need.
+	Event func(ctx context.Context, kind, text string)
+
 	// Schedulers take their turns in this order. Nil means schedulers.All.
 	Schedulers []schedulers.Scheduler
 

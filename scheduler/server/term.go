@@ -100,7 +100,8 @@ func (s *Server) openCoordinator(ctx context.Context, t *term, kv storage.KV) (*
 		Cluster: t.cluster, KV: kv, Config: s.config.scheduling(),
 		NewID: func(ctx context.Context) (uint64, error) { return t.ids.Alloc(ctx, 1) },
 		Send:  s.streams.send, Ended: s.metrics.operatorEnded,
-		Env: s.env, Logger: s.log,
+		Event: func(_ context.Context, kind, text string) { s.log.Info("event", "kind", kind, "text", text) },
+		Env:   s.env, Logger: s.log,
 	})
 }
 
