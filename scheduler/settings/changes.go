@@ -34,6 +34,8 @@ type Changes struct {
 	Values      map[string]json.RawMessage `json:"values,omitempty"`       // by key of Config
 	Schedulers  map[string]Scheduler       `json:"schedulers,omitempty"`   // by name
 	StoreLimits map[uint64]StoreLimit      `json:"store_limits,omitempty"` // by store, or AllStores
+
+	TransferLimits map[uint64]TransferLimits `json:"transfer_limits,omitempty"` // by store, or AllStores
 }
 
 // Scheduler is the state of one scheduler.

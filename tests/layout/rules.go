@@ -40,6 +40,7 @@ var layers = []layer{
 	{"internal/backupreport", []string{"proto/kind", "proto/unknown"}},
 	{"internal/raftframe", []string{"proto/unknown"}},
 	{"internal/settingscopy", []string{"proto/unknown"}},
+	{"internal/transferwire", []string{"proto/unknown"}},
 	{"proto/gcpb", []string{"proto/unknown"}},
 
 	// Consensus.
@@ -142,6 +143,7 @@ var layers = []layer{
 	{"scheduler/admin", []string{"internal/errcode"}},
 	{"scheduler/api", []string{"internal/errcode", "probe", "quantity", "scheduler/..."}},
 	{"scheduler/internal/gate", nil},
+	{"scheduler/internal/transfer", []string{"internal/transferwire", "scheduler/cluster", "scheduler/settings"}},
 	{"scheduler/internal/lastbackup", []string{"internal/backupreport", "scheduler/health", "scheduler/storage"}},
 	{"scheduler/internal/member", []string{"internal/feature", "scheduler/admin", "scheduler/api", "scheduler/election", "scheduler/storage",
 		"complaint", "datadir", "env", "network", "probe", "security"}},
