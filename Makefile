@@ -59,6 +59,14 @@ race: ## run the short tests under the race detector (needs a C compiler)
 reference: ## generate the pages in docs/reference from the code
 	$(GO) test -count=1 ./tests/reference -update
 
+.PHONY: proto
+proto: ## generate the Go code of our .proto files (needs protoc)
+	$(GO) build -o bin/protoc-gen-go google.golang.org/protobuf/cmd/protoc-gen-go
+	kvproto=$$($(GO) list -m -f '{{.Dir}}' github.com/pingcap/kvproto) && \
+	protoc --plugin=bin/protoc-gen-go -I . -I $$kvproto/proto -I $$kvproto/include --go_out=paths=source_relative:. \
+		$(foreach p,metapb encryptionpb,--go_opt=M$(p).proto=github.com/pingcap/kvproto/pkg/$(p)) \
+		$(foreach p,gogoproto/gogo rustproto google/protobuf/descriptor,--go_opt=M$(p).proto=unused/$(p)) proto/*/*.proto
+
 .PHONY: bench
 bench: build ## compare with a three-process etcd in the same run (about 25 minutes)
 	$(GO) run ./tests/bench -flotilla $(BIN) $(BENCH_FLAGS)

@@ -10,28 +10,14 @@ import (
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
+	"github.com/flotillakv/flotilla/scheduler/internal/display"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 )
-
-func showOperator(r operator.Record) *admin.Operator {
-	x := &admin.Operator{
-		RegionID: r.Region, WithID: r.Also, Name: r.Name, Origin: r.Origin.String(), Status: r.Status.String(),
-		Steps: []admin.Step{}, Began: r.Began.UTC(), EndReason: r.End, Hitch: r.Hitch, Then: r.Then, By: r.By, Why: r.Why,
-	}
-	for i, s := range r.Steps {
-		x.Steps = append(x.Steps, admin.Step{Step: s, Done: i < r.At})
-	}
-	if !r.Ended.IsZero() {
-		ended := r.Ended.UTC()
-		x.Ended = &ended
-	}
-	return x
-}
 
 func showOperators(list []operator.Record) []*admin.Operator {
 	shown := []*admin.Operator{}
 	for _, r := range list {
-		shown = append(shown, showOperator(r))
+		shown = append(shown, display.Operator(r))
 	}
 	return shown
 }
@@ -85,7 +71,7 @@ func (h *handler) operatorOf(w http.ResponseWriter, r *http.Request) {
 			return nil, err
 		}
 		found, err := c.Find(id)
-		return showOperator(found), err
+		return display.Operator(found), err
 	})
 }
 
@@ -100,7 +86,7 @@ func (h *handler) cancelOperator(w http.ResponseWriter, r *http.Request) {
 			return nil, err
 		}
 		found, err := c.Find(id)
-		return showOperator(found), err
+		return display.Operator(found), err
 	})
 }
 
@@ -118,7 +104,7 @@ func (h *handler) addOperator(w http.ResponseWriter, r *http.Request) {
 		if made.Name == "" {
 			return map[string]string{"message": "nothing to do"}, nil
 		}
-		return showOperator(made), nil
+		return display.Operator(made), nil
 	})
 }
 

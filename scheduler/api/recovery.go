@@ -8,6 +8,7 @@ import (
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
+	"github.com/flotillakv/flotilla/scheduler/internal/display"
 	"github.com/flotillakv/flotilla/scheduler/recovery"
 )
 
@@ -23,8 +24,8 @@ func showRecovery(r coordinator.Recovery) *admin.Recovery {
 	x.Plan = admin.Plan{ID: r.ID, Regions: []admin.PlannedRegion{}, Gone: []admin.GoneRegion{}, Stuck: []admin.StuckRegion{}, Healthy: r.Plan.Healthy}
 	for _, p := range r.Plan.Regions {
 		x.Plan.Regions = append(x.Plan.Regions, admin.PlannedRegion{
-			ID: p.Meta.Id, StartKey: key(p.Meta.StartKey), EndKey: key(p.Meta.EndKey), Leader: *peers([]*metapb.Peer{p.Leader})[0],
-			LastTerm: p.Term, Last: p.Last, Commit: p.Commit, Left: p.Left, Lost: peers(p.Lost), Ahead: p.Ahead, Old: p.Old,
+			ID: p.Meta.Id, StartKey: key(p.Meta.StartKey), EndKey: key(p.Meta.EndKey), Leader: *display.Peers([]*metapb.Peer{p.Leader})[0],
+			LastTerm: p.Term, Last: p.Last, Commit: p.Commit, Left: p.Left, Lost: display.Peers(p.Lost), Ahead: p.Ahead, Old: p.Old,
 		})
 	}
 	for _, g := range r.Plan.Gone {

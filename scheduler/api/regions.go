@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
+	"github.com/flotillakv/flotilla/scheduler/internal/display"
 )
 
 // regionByID shows one region.
@@ -89,7 +90,7 @@ func showRegion(c *cluster.Cluster, r *cluster.Region) *admin.Region {
 	bytes, keys := r.Contents()
 	x := &admin.Region{
 		ID: r.ID(), StartKey: key(r.Meta.StartKey), EndKey: key(r.Meta.EndKey),
-		Peers: peers(r.Meta.Peers), PendingPeers: peers(r.PendingPeers),
+		Peers: display.Peers(r.Meta.Peers), PendingPeers: display.Peers(r.PendingPeers),
 		WrittenBytes: r.Flow.BytesWritten, WrittenKeys: r.Flow.KeysWritten, ReadBytes: r.Flow.BytesRead, ReadKeys: r.Flow.KeysRead,
 		ApproximateSize: mib(r.ApproximateSize), ApproximateKeys: keys,
 	}
@@ -97,11 +98,11 @@ func showRegion(c *cluster.Cluster, r *cluster.Region) *admin.Region {
 		x.ApproximateBytes = &bytes
 	}
 	for _, d := range c.DownPeers(r) {
-		x.DownPeers = append(x.DownPeers, &admin.DownPeer{Seconds: d.DownSeconds, Peer: peers([]*metapb.Peer{d.Peer})[0]})
+		x.DownPeers = append(x.DownPeers, &admin.DownPeer{Seconds: d.DownSeconds, Peer: display.Peers([]*metapb.Peer{d.Peer})[0]})
 	}
 	x.Epoch.ConfVer, x.Epoch.Version = r.Meta.RegionEpoch.ConfVer, r.Meta.RegionEpoch.Version
 	if r.Leader != nil {
-		x.Leader = peers([]*metapb.Peer{r.Leader})[0]
+		x.Leader = display.Peers([]*metapb.Peer{r.Leader})[0]
 	}
 	return x
 }
@@ -110,12 +111,3 @@ func showRegion(c *cluster.Cluster, r *cluster.Region) *admin.Region {
 func mib(bytes uint64) uint64 { return (bytes + 1<<20 - 1) >> 20 }
 
 func key(k []byte) string { return strings.ToUpper(hex.EncodeToString(k)) }
-
-func peers(ps []*metapb.Peer) (shown []*admin.Peer) {
-	for _, p := range ps {
-		shown = append(shown, &admin.Peer{
-			ID: p.Id, StoreID: p.StoreId, Role: int32(p.Role), RoleName: p.Role.String(), IsLearner: p.Role == metapb.PeerRole_Learner,
-		})
-	}
-	return shown
-}

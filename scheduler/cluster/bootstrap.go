@@ -37,9 +37,13 @@ func (c *Cluster) Bootstrap(ctx context.Context, sent *metapb.Store, first *meta
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.bootstrapped = true
-	c.stores = c.stores.with(s)
-	_, err = c.regions.put(&Region{Meta: first, Cut: c.o.Env.Now()})
-	return err
+	c.putStore(s)
+	r := &Region{Meta: first, Cut: c.o.Env.Now()}
+	if _, err := c.regions.put(r); err != nil {
+		return err
+	}
+	c.o.Observer.region(r.ID(), r)
+	return nil
 }
 
 func (c *Cluster) writeBootstrap(ctx context.Context, s *metapb.Store, first *metapb.Region) error {

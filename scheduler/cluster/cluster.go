@@ -38,6 +38,8 @@ type Options struct {
 	// Raising is like Upgraded, but also receives the new level. May be nil.
 	Raising func(level uint64) error
 
+	Observer Observer // its functions may be nil
+
 	Env    env.Env
 	Logger *slog.Logger
 }

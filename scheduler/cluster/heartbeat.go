@@ -37,7 +37,7 @@ func (c *Cluster) checkStores(r *metapb.Region) error {
 		switch {
 		case c.stores.get(p.StoreId) != nil, c.forgotten[p.StoreId]:
 		case c.recovered && c.o.Issued(p.StoreId):
-			c.stores = c.stores.with(&Store{Seen: c.o.Env.Now(), Meta: &metapb.Store{
+			c.putStore(&Store{Seen: c.o.Env.Now(), Meta: &metapb.Store{
 				Id: p.StoreId, Version: DefaultVersion, NodeState: metapb.NodeState_Serving,
 			}})
 		default:
@@ -55,13 +55,18 @@ func (c *Cluster) put(r *Region) (gone []*Region, err error) {
 	if gone, err = c.regions.put(r); err != nil {
 		return nil, err
 	}
-	if old == nil || !sameDescriptor(old.Meta, r.Meta) {
+	changed := old == nil || !sameDescriptor(old.Meta, r.Meta)
+	if changed {
 		c.saver.save(r.Meta)
 	}
 	c.noteSplit(old, r)
 	for _, g := range gone {
 		c.noteSplit(g, r)
 		c.saver.forget(g.ID())
+		c.o.Observer.region(g.ID(), nil)
+	}
+	if changed || !sameRoles(old, r) {
+		c.o.Observer.region(r.ID(), r)
 	}
 	return gone, nil
 }
@@ -75,6 +80,7 @@ func (c *Cluster) Forget(ids []uint64) {
 		if r := c.regions.get(id); r != nil {
 			c.regions.remove(r)
 			c.saver.forget(id)
+			c.o.Observer.region(id, nil)
 		}
 	}
 }
@@ -126,7 +132,7 @@ func (c *Cluster) StoreHeartbeat(stats *pdpb.StoreStats) (*Store, error) {
 	meta.XXX_unrecognized = withPosition(s.Meta, stats.XXX_unrecognized)
 	s = &Store{Meta: &meta, Stats: stats, Seen: now, Silent: s.silentAfterHeartbeat(now), Damaged: c.damaged(s, stats), written: s.written}
 	s.Led = c.regions.byStore.tally(meta.Id).Leaders
-	c.stores = c.stores.with(s)
+	c.putStore(s)
 	return s, nil
 }
 

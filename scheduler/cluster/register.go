@@ -23,7 +23,7 @@ func (c *Cluster) PutStore(ctx context.Context, sent *metapb.Store) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.stores = c.stores.with(s)
+	c.putStore(s)
 	return nil
 }
 

@@ -127,6 +127,7 @@ func (c *Cluster) forget(ctx context.Context, id uint64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stores = c.stores.without(id)
+	c.o.Observer.store(id, nil)
 	c.forgotten[id] = true
 	return nil
 }
@@ -190,6 +191,6 @@ func (c *Cluster) changeStore(ctx context.Context, id uint64, change func(*Store
 	changed := *c.stores.get(id) // a heartbeat may have come meanwhile
 	meta.LastHeartbeat, meta.XXX_unrecognized = changed.Meta.LastHeartbeat, changed.Meta.XXX_unrecognized
 	changed.Meta, changed.written = &meta, known.Meta.LastHeartbeat
-	c.stores = c.stores.with(&changed)
+	c.putStore(&changed)
 	return nil
 }

@@ -24,7 +24,7 @@ func (c *Cluster) SetAnswering(id uint64, answers bool) {
 	if !answers {
 		changed.Silent = c.o.Env.Now()
 	}
-	c.stores = c.stores.with(&changed)
+	c.putStore(&changed)
 }
 
 // silentAfterHeartbeat returns the value of Silent after a heartbeat that arrives now.

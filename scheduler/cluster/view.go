@@ -23,6 +23,11 @@ type View struct {
 func (c *Cluster) View() *View {
 	c.mu.Lock() // a snapshot changes who owns the tree's nodes
 	defer c.mu.Unlock()
+	return c.view()
+}
+
+// view implements View. REQUIRES: c.mu.
+func (c *Cluster) view() *View {
 	return &View{Now: c.o.Env.Now(), Replicas: c.Replicas(), Stores: c.stores, Splits: c.splits, regions: c.regions.snapshot()}
 }
 

@@ -45,6 +45,12 @@ type Options struct {
 	// block for one write to etcd, so it must not be called under a lock that heartbeats need.
 	Event func(ctx context.Context, kind, text string)
 
+	// OperatorChanged, if not nil, is called when an operator begins, completes a step or ends.
+	// SettingsChanged, if not nil, is called when settings take effect, first by Open. Both are
+	// called under the coordinator's lock, so they must not block or call the coordinator.
+	OperatorChanged func(operator.Record)
+	SettingsChanged func(*settings.Settings)
+
 	// Schedulers take their turns in this order. Nil means schedulers.All.
 	Schedulers []schedulers.Scheduler
 
@@ -98,6 +104,7 @@ func Open(ctx context.Context, o Options) (*Coordinator, error) {
 		patroller: patroller{leaders: make(map[uint64]uint64), followers: make(map[uint64]uint64)},
 		eager:     make(map[string]bool), gate: gate{began: o.Env.Now()}, scattering: env.NewMutex(o.Env),
 	}
+	c.ctl.OnChange(o.OperatorChanged)
 	if err := c.reload(ctx); err != nil {
 		return nil, err
 	}

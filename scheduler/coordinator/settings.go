@@ -23,6 +23,14 @@ func (c *Coordinator) SetUnconfirmed(unconfirmed bool) {
 	set := *c.Settings()
 	set.Unconfirmed = unconfirmed
 	c.settings.Store(&set)
+	c.noteSettings()
+}
+
+// noteSettings reports the settings in force as changed. REQUIRES: c.mu.
+func (c *Coordinator) noteSettings() {
+	if c.o.SettingsChanged != nil {
+		c.o.SettingsChanged(c.Settings())
+	}
 }
 
 // Change stores what edit does to the changes of administrators, and puts it in force. If edit fails,
@@ -85,7 +93,7 @@ func (c *Coordinator) readChanges(ctx context.Context) (*settings.Changes, int64
 func (c *Coordinator) adopt(changes *settings.Changes, revision int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if revision < c.revision {
+	if revision <= c.revision && c.Settings() != nil {
 		return
 	}
 	set := c.o.Config.With(*changes)
@@ -96,4 +104,5 @@ func (c *Coordinator) adopt(changes *settings.Changes, revision int64) {
 	c.settings.Store(set)
 	c.ctl.SetLimits(operator.LimitsOf(set))
 	c.o.Cluster.SetReplicas(uint32(set.Replication.MaxReplicas))
+	c.noteSettings()
 }

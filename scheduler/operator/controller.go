@@ -59,6 +59,8 @@ type Controller struct {
 
 	charged map[account]time.Time // when it was used last
 	refused map[uint64]*Operator  // by region: its newest operator, if that failed and is in history
+
+	changed func(Record) // may be nil
 }
 
 // NewController returns a Controller without operators.
@@ -69,6 +71,15 @@ func NewController(l Limits) *Controller {
 
 // SetLimits changes the limits for new operators.
 func (c *Controller) SetLimits(l Limits) { c.limits = l }
+
+// OnChange sets a function to call when an operator begins, completes a step or ends.
+func (c *Controller) OnChange(f func(Record)) { c.changed = f }
+
+func (c *Controller) noteChange(o *Operator) {
+	if c.changed != nil {
+		c.changed(o.record())
+	}
+}
 
 // Add admits an operator and returns its first command, which the caller must send. The
 // command is nil if the operator can only wait.
@@ -102,6 +113,7 @@ func (c *Controller) Add(v *cluster.View, o *Operator) (*pdpb.RegionHeartbeatRes
 	for _, id := range o.regions() {
 		c.holds[id] = o
 	}
+	c.noteChange(o)
 	return c.command(v, o, r), nil
 }
 
@@ -200,9 +212,13 @@ func (c *Controller) check(v *cluster.View, o *Operator) (r *cluster.Region, run
 
 func (c *Controller) checkKnown(v *cluster.View, o *Operator, r *cluster.Region) (runs bool) {
 	o.missing, o.start = time.Time{}, r.Meta.StartKey
+	before := o.at
 	if o.advance(r, v.Now) {
 		c.finish(o, Success, "", v.Now)
 		return false
+	}
+	if o.at != before {
+		c.noteChange(o)
 	}
 	step := o.Steps[o.at]
 	err := o.overtaken(r)
@@ -283,6 +299,7 @@ func (c *Controller) finish(o *Operator, s Status, why string, now time.Time) {
 	}
 	c.history = append(c.history, o)
 	c.news++
+	c.noteChange(o)
 	if delete(c.refused, o.Region); s == Failed {
 		c.refused[o.Region] = o
 	}

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/flotillakv/flotilla/proto/topologypb"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 )
 
@@ -92,8 +93,8 @@ func (s *Server) forwardUnary(ctx context.Context, req any, info *grpc.UnaryServ
 
 func (s *Server) forwardStream(srv any, caller grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
 	addr := s.forwardTo(caller.Context(), info.FullMethod)
-	if addr == "" && info.FullMethod == "/pdpb.PD/QueryRegion" {
-		addr = s.leaderForLookUps(caller.Context())
+	if addr == "" && (info.FullMethod == "/pdpb.PD/QueryRegion" || info.FullMethod == topologypb.Watch) {
+		addr = s.leaderForStream(caller.Context())
 	}
 	if addr == "" {
 		return next(srv, caller)
@@ -116,10 +117,10 @@ func (s *Server) forwardStream(srv any, caller grpc.ServerStream, info *grpc.Str
 	})
 }
 
-// leaderForLookUps returns the leader's address if this member should pass a stream of look-ups on.
-// A client that may read from followers opens such a stream to every member, without metadata, and
-// does not repeat a rejected look-up at the leader.
-func (s *Server) leaderForLookUps(ctx context.Context) string {
+// leaderForStream returns the leader's address if this member should pass on a watch or a stream of
+// look-ups. A client that may read from followers opens the latter to every member, without
+// metadata, and does not repeat a rejected look-up at the leader.
+func (s *Server) leaderForStream(ctx context.Context) string {
 	if s.Leading() || len(metadata.ValueFromIncomingContext(ctx, passedOn)) > 0 {
 		return ""
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/proto/reflection"
+	"github.com/flotillakv/flotilla/proto/topologypb"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -46,6 +47,7 @@ func (s *Server) newGRPC() *grpc.Server {
 	)...)
 	pdpb.RegisterPDServer(g, &pdService{Server: s})
 	g.RegisterService(&kindService, s)
+	g.RegisterService(&topologyService, s)
 	meta_storagepb.RegisterMetaStorageServer(g, &metaStorage{Server: s})
 	etcdserverpb.RegisterKVServer(g, &etcdKV{Server: s})
 	etcdserverpb.RegisterClusterServer(g, &etcdCluster{Server: s})
@@ -70,7 +72,7 @@ var offered = sync.OnceValue(func() map[string]security.Access {
 			gcpb.GetGCState, gcpb.GetAllKeyspacesGCStates, gcpb.AdvanceTxnSafePoint, gcpb.AdvanceGCSafePoint,
 			gcpb.SetGCBarrier, gcpb.DeleteGCBarrier, gcpb.SetGlobalGCBarrier, gcpb.DeleteGlobalGCBarrier,
 			"/pdpb.PD/GetOperator", "/pdpb.PD/ScatterRegion", "/pdpb.PD/SplitRegions", "/pdpb.PD/SplitAndScatterRegions",
-			"/meta_storagepb.MetaStorage/Get", backupreport.Method,
+			"/meta_storagepb.MetaStorage/Get", backupreport.Method, topologypb.Watch,
 			"/etcdserverpb.KV/Range", "/etcdserverpb.KV/Put", "/etcdserverpb.Cluster/MemberList",
 		},
 		security.Peer: {

@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/election"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
+	"github.com/flotillakv/flotilla/scheduler/internal/topology"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -104,6 +105,7 @@ func recoveredPast(now time.Time) []storage.Op {
 		storage.Put(storage.KindPath, []byte(kind.Undecided)), // the first store that registers knows it
 		storage.Put(storage.TakeoverPath, []byte("{}")),
 		storage.Put(storage.IDPath, storage.EncodeNumber(uint64(now.UnixMilli()))),
+		storage.Put(storage.RevisionPath, storage.EncodeNumber(topology.AfterLoss(now))),
 		storage.Put(storage.TimestampPath, storage.EncodeNumber(uint64(now.Add(clocksDiffer).UnixMilli()))),
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/election"
 	"github.com/flotillakv/flotilla/scheduler/internal/gate"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
+	"github.com/flotillakv/flotilla/scheduler/internal/portmux"
 	"github.com/flotillakv/flotilla/scheduler/locks"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -79,7 +80,7 @@ type Server struct {
 	member *member.Member // etcd
 	roster *member.Roster
 
-	mux       *portMux
+	mux       *portmux.Mux
 	status    *probe.Port
 	web       *http.Server // on the clients' port
 	clientURL string
@@ -212,7 +213,7 @@ func (s *Server) listen() error {
 		_ = l.Close() // nothing was served
 		return err
 	}
-	s.mux = newPortMux(secure)
+	s.mux = portmux.New(secure)
 	return nil
 }
 
@@ -226,16 +227,16 @@ func (s *Server) task(f func()) {
 
 func (s *Server) serve() {
 	s.task(func() {
-		if err := s.grpc.Serve(s.mux.rpc); err != nil && s.ctx.Err() == nil {
+		if err := s.grpc.Serve(s.mux.RPC()); err != nil && s.ctx.Err() == nil {
 			s.fail(errors.Wrap(err, "serve gRPC"))
 		}
 	})
 	s.task(func() {
-		if err := s.web.Serve(s.mux.web); err != nil && s.ctx.Err() == nil {
+		if err := s.web.Serve(s.mux.Web()); err != nil && s.ctx.Err() == nil {
 			s.fail(errors.Wrap(err, "serve HTTP"))
 		}
 	})
-	if err := s.mux.run(); s.ctx.Err() == nil {
+	if err := s.mux.Run(); s.ctx.Err() == nil {
 		s.fail(errors.Wrap(err, "listen"))
 	}
 }
@@ -252,7 +253,7 @@ func (s *Server) fail(err error) {
 func (s *Server) Done() <-chan error { return s.done }
 
 // Addr returns the address of the client port.
-func (s *Server) Addr() string { return s.mux.inner.Addr().String() }
+func (s *Server) Addr() string { return s.mux.Addr().String() }
 
 // StatusAddr returns the address of the status port, empty if it is disabled.
 func (s *Server) StatusAddr() string { return s.status.Addr() }
@@ -295,7 +296,7 @@ func (s *Server) close(ctx context.Context) (err error) {
 		s.grpc.Stop() // streams have no end of their own
 	}
 	if s.mux != nil {
-		s.mux.close()
+		s.mux.Close()
 	}
 	if s.web != nil {
 		_ = s.web.Close() // does not wait for HTTP requests

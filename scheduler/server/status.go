@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"strings"
 
@@ -14,6 +15,8 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/api"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
+	"github.com/flotillakv/flotilla/scheduler/internal/portmux"
+	"github.com/flotillakv/flotilla/security"
 )
 
 // serveStatus opens the HTTP port.
@@ -30,6 +33,22 @@ func (s *Server) serveStatus() (err error) {
 		}
 	})
 	return nil
+}
+
+// newWeb answers HTTP on the clients' port, with PD's API and nothing else.
+func (s *Server) newWeb() *http.Server {
+	api := s.statusHandler()
+	return &http.Server{
+		ReadHeaderTimeout: portmux.SniffTimeout, ConnContext: security.ConnContext,
+		BaseContext: func(net.Listener) context.Context { return s.ctx },
+		Handler: s.config.Security.Guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if !strings.HasPrefix(r.URL.Path, "/pd/api/") {
+				http.NotFound(w, r)
+				return
+			}
+			api.ServeHTTP(w, r)
+		})),
+	}
 }
 
 func (s *Server) statusHandler() http.Handler {

@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/id"
 	"github.com/flotillakv/flotilla/scheduler/internal/lastbackup"
+	"github.com/flotillakv/flotilla/scheduler/internal/topology"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 	"github.com/flotillakv/flotilla/scheduler/tso"
 )
@@ -31,6 +32,7 @@ type term struct {
 	takeover    *takeover
 	copies      *distributor
 	backups     *lastbackup.Record
+	topology    *topology.Feed
 }
 
 // lead serves one term.
@@ -49,6 +51,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	var loops sync.WaitGroup
 	loops.Go(func() { t.coordinator.Run(ctx) })
 	loops.Go(func() { t.gc.Run(ctx) })
+	loops.Go(func() { t.topology.Run(ctx) })
 	loops.Go(func() { s.probeStores(ctx, t.cluster) })
 	loops.Go(func() { t.copies.run(ctx, t.takeover.run(ctx)) })
 	t.cluster.Run(ctx)
@@ -70,14 +73,20 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	if err != nil {
 		return nil, err
 	}
+	feed, err := topology.Open(ctx, topology.Options{KV: termKV{kv, ctx}, Valid: l.Valid, Began: s.host.Clock.Now(), Env: s.env, Logger: s.log})
+	if err != nil {
+		return nil, err
+	}
 	model, err := cluster.Load(ctx, cluster.Options{
 		ID: s.ClusterID(), MaxReplicas: uint32(s.config.Replication.MaxReplicas),
 		KV: kv, Issued: ids.Issued, Env: s.env, Logger: s.log, Transactional: s.becomeTransactional, Raising: s.markLevel,
+		Observer: feed.Observer(),
 	})
 	if err != nil {
 		return nil, err
 	}
-	t := &term{ctx: ctx, valid: l.Valid, ids: ids, oracle: oracle, cluster: model}
+	feed.Attach(model)
+	t := &term{ctx: ctx, valid: l.Valid, ids: ids, oracle: oracle, cluster: model, topology: feed}
 	if t.coordinator, err = s.openCoordinator(ctx, t, kv); err != nil {
 		return nil, err
 	}
@@ -100,6 +109,7 @@ func (s *Server) openCoordinator(ctx context.Context, t *term, kv storage.KV) (*
 		Cluster: t.cluster, KV: kv, Config: s.config.scheduling(),
 		NewID: func(ctx context.Context) (uint64, error) { return t.ids.Alloc(ctx, 1) },
 		Send:  s.streams.send, Ended: s.metrics.operatorEnded,
+		OperatorChanged: t.topology.OperatorChanged, SettingsChanged: t.topology.SettingsChanged,
 		Event: func(_ context.Context, kind, text string) { s.log.Info("event", "kind", kind, "text", text) },
 		Env:   s.env, Logger: s.log,
 	})

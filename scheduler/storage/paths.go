@@ -26,6 +26,9 @@ const (
 	// TimestampPath holds the end of the newest window of timestamps.
 	TimestampPath = root + "timestamp"
 
+	// RevisionPath holds a number above all revisions of the topology.
+	RevisionPath = root + "revision"
+
 	// BootstrapPath exists once the cluster has its first region.
 	BootstrapPath = root + "bootstrapped"
 

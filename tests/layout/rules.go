@@ -42,6 +42,7 @@ var layers = []layer{
 	{"internal/settingscopy", []string{"proto/unknown"}},
 	{"internal/transferwire", []string{"proto/unknown"}},
 	{"proto/gcpb", []string{"proto/unknown"}},
+	{"proto/topologypb", nil},
 
 	// Consensus.
 	{"raft/quorum", nil},
@@ -143,12 +144,16 @@ var layers = []layer{
 	{"scheduler/admin", []string{"internal/errcode"}},
 	{"scheduler/api", []string{"internal/errcode", "probe", "quantity", "scheduler/..."}},
 	{"scheduler/internal/gate", nil},
+	{"scheduler/internal/portmux", []string{"security"}},
 	{"scheduler/internal/transfer", []string{"internal/transferwire", "scheduler/cluster", "scheduler/settings"}},
+	{"scheduler/internal/display", []string{"scheduler/admin", "scheduler/operator"}},
+	{"scheduler/internal/topology", []string{"env", "internal/errcode", "proto/topologypb", "scheduler/cluster",
+		"scheduler/internal/display", "scheduler/operator", "scheduler/settings", "scheduler/storage"}},
 	{"scheduler/internal/lastbackup", []string{"internal/backupreport", "scheduler/health", "scheduler/storage"}},
 	{"scheduler/internal/member", []string{"internal/feature", "scheduler/admin", "scheduler/api", "scheduler/election", "scheduler/storage",
 		"complaint", "datadir", "env", "network", "probe", "security"}},
-	{"scheduler/server", []string{"internal/backupreport", "internal/errcode", "internal/feature", "internal/settingscopy", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
-	{"scheduler/client", []string{"internal/backupreport", "internal/errcode", "internal/settingscopy", "env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind"}},
+	{"scheduler/server", []string{"internal/backupreport", "internal/errcode", "internal/feature", "internal/settingscopy", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/topologypb", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
+	{"scheduler/client", []string{"internal/backupreport", "internal/errcode", "internal/settingscopy", "env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind", "proto/topologypb"}},
 
 	// Where backups are kept.
 	{"backup/internal/bucket", []string{"internal/errcode"}},

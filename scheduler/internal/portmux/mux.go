@@ -1,11 +1,8 @@
-package server
+package portmux
 
 import (
-	"context"
 	"io"
 	"net"
-	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -15,16 +12,16 @@ import (
 )
 
 const (
-	// sniffTimeout bounds the wait for a client's first bytes.
-	sniffTimeout = 10 * time.Second
+	// SniffTimeout bounds the wait for a client's first bytes.
+	SniffTimeout = 10 * time.Second
 
 	// preface begins every HTTP/2 connection, and so every gRPC one, but no HTTP/1 request.
 	preface = "PRI"
 )
 
-// portMux splits one port into a gRPC and an HTTP listener: tools expect PD's HTTP API on the
+// Mux splits one port into a gRPC and an HTTP listener: tools expect PD's HTTP API on the
 // client port.
-type portMux struct {
+type Mux struct {
 	inner net.Listener // its connections make their TLS handshake themselves
 	rpc   *subListener
 	web   *subListener
@@ -33,16 +30,26 @@ type portMux struct {
 	undecided map[net.Conn]bool // nil once closed
 }
 
-func newPortMux(inner net.Listener) *portMux {
-	return &portMux{inner: inner, undecided: make(map[net.Conn]bool), rpc: newSubListener(inner.Addr()), web: newSubListener(inner.Addr())}
+// New returns a Mux for a port. Connections wait until Run is called.
+func New(inner net.Listener) *Mux {
+	return &Mux{inner: inner, undecided: make(map[net.Conn]bool), rpc: newSubListener(inner.Addr()), web: newSubListener(inner.Addr())}
 }
 
-// run accepts until the listener closes.
-func (m *portMux) run() error {
-	defer m.close()
+// Addr returns the port's address.
+func (m *Mux) Addr() net.Addr { return m.inner.Addr() }
+
+// RPC returns the listener of gRPC connections.
+func (m *Mux) RPC() net.Listener { return m.rpc }
+
+// Web returns the listener of HTTP connections.
+func (m *Mux) Web() net.Listener { return m.web }
+
+// Run accepts until the listener closes.
+func (m *Mux) Run() error {
+	defer m.Close()
 	var deciding sync.WaitGroup
 	defer deciding.Wait()
-	defer m.close() // unblocks the goroutines in route
+	defer m.Close() // unblocks the goroutines in route
 	pause := 5 * time.Millisecond
 	for {
 		conn, err := m.inner.Accept()
@@ -66,7 +73,7 @@ func temporary(err error) bool {
 	return errors.As(err, &t) && t.Temporary()
 }
 
-func (m *portMux) enter(conn net.Conn) bool {
+func (m *Mux) enter(conn net.Conn) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.undecided == nil {
@@ -78,7 +85,7 @@ func (m *portMux) enter(conn net.Conn) bool {
 }
 
 // route passes a connection to the listener of its protocol.
-func (m *portMux) route(conn net.Conn) {
+func (m *Mux) route(conn net.Conn) {
 	known, err := m.sniff(conn)
 	m.mu.Lock()
 	delete(m.undecided, conn)
@@ -100,8 +107,8 @@ type sniffed struct {
 }
 
 // sniff detects the protocol from the first bytes.
-func (m *portMux) sniff(conn net.Conn) (sniffed, error) {
-	if err := conn.SetDeadline(time.Now().Add(sniffTimeout)); err != nil {
+func (m *Mux) sniff(conn net.Conn) (sniffed, error) {
+	if err := conn.SetDeadline(time.Now().Add(SniffTimeout)); err != nil {
 		return sniffed{}, err
 	}
 	head := make([]byte, len(preface))
@@ -118,8 +125,8 @@ func (m *portMux) sniff(conn net.Conn) (sniffed, error) {
 	return sniffed{again, string(head) == preface}, nil
 }
 
-// close closes the port and the connections that are not routed yet.
-func (m *portMux) close() {
+// Close closes the port and the connections that are not routed yet.
+func (m *Mux) Close() {
 	_ = m.inner.Close() // again, perhaps
 	m.mu.Lock()
 	for conn := range m.undecided {
@@ -189,20 +196,4 @@ func (r *rewound) Read(p []byte) (int, error) {
 type secured struct {
 	*rewound
 	security.Secured
-}
-
-// newWeb answers HTTP on the clients' port, with PD's API and nothing else.
-func (s *Server) newWeb() *http.Server {
-	api := s.statusHandler()
-	return &http.Server{
-		ReadHeaderTimeout: sniffTimeout, ConnContext: security.ConnContext,
-		BaseContext: func(net.Listener) context.Context { return s.ctx },
-		Handler: s.config.Security.Guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if !strings.HasPrefix(r.URL.Path, "/pd/api/") {
-				http.NotFound(w, r)
-				return
-			}
-			api.ServeHTTP(w, r)
-		})),
-	}
 }

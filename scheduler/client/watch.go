@@ -1,0 +1,75 @@
+package client
+
+import (
+	"context"
+
+	"github.com/pkg/errors"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/flotillakv/flotilla/proto/topologypb"
+)
+
+// ErrNoWatch means that the scheduler's leader is PD, or of a release without the watch of the
+// topology. A later leader may have it.
+var ErrNoWatch = errors.New("scheduler: the leader does not offer a watch of the topology")
+
+// WatchTopology passes the responses of a watch to handle, one at a time and in the caller's
+// goroutine. When the stream breaks, it finds the leader again and continues after the last
+// response. It does not change req, and ignores its cluster id.
+//
+// It returns the context's error when ctx ends or the client is closed, ErrNoWatch, a
+// *ClusterMismatch, or a *Refused, for example if the scheduler has too many watchers.
+func (c *Client) WatchTopology(ctx context.Context, req *topologypb.WatchRequest, handle func(*topologypb.WatchResponse)) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(c.ctx, cancel)()
+	req = proto.CloneOf(req)
+	pauses := backOff{env: c.o.Env}
+	for {
+		err := c.watchLeader(ctx, req, func(resp *topologypb.WatchResponse) {
+			req.After, pauses.slept = resp.Revision, 0
+			handle(resp)
+		})
+		typed, again := callError(err)
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case status.Code(err) == codes.Unimplemented:
+			return ErrNoWatch
+		case !again:
+			return typed
+		}
+		if err := pauses.sleep(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// watchLeader runs one stream until it ends.
+func (c *Client) watchLeader(ctx context.Context, req *topologypb.WatchRequest, handle func(*topologypb.WatchResponse)) error {
+	l, err := c.tracker.leader(ctx)
+	if err != nil {
+		return err
+	}
+	limited, end := context.WithCancel(ctx)
+	defer end()
+	defer context.AfterFunc(l.ctx, end)()
+	req.ClusterId = c.ClusterID()
+	stream, err := l.conn.NewStream(limited, &grpc.StreamDesc{ServerStreams: true}, topologypb.Watch)
+	if err == nil {
+		err = stream.SendMsg(req) // if the stream has ended, this succeeds and RecvMsg says why
+	}
+	for err == nil {
+		resp := new(topologypb.WatchResponse)
+		if err = stream.RecvMsg(resp); err == nil {
+			handle(resp)
+		}
+	}
+	if _, again := callError(err); again && ctx.Err() == nil {
+		c.tracker.suspect(l)
+	}
+	return err
+}

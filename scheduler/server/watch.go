@@ -1,0 +1,64 @@
+package server
+
+import (
+	"path"
+
+	"github.com/pingcap/kvproto/pkg/pdpb"
+	"github.com/pkg/errors"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/proto/topologypb"
+	"github.com/flotillakv/flotilla/scheduler/internal/topology"
+)
+
+// topologyService describes the service of topology.proto.
+var topologyService = grpc.ServiceDesc{
+	ServiceName: topologypb.Service,
+	HandlerType: (*any)(nil),
+	Streams: []grpc.StreamDesc{{
+		StreamName: path.Base(topologypb.Watch), ServerStreams: true,
+		Handler: func(s any, stream grpc.ServerStream) error { return s.(*Server).watch(stream) },
+	}},
+}
+
+// watch serves one watcher until the term ends.
+func (s *Server) watch(stream grpc.ServerStream) error {
+	req := new(topologypb.WatchRequest)
+	if err := stream.RecvMsg(req); err != nil {
+		return err
+	}
+	if req.ClusterId == 0 {
+		req.ClusterId = s.ClusterID()
+	}
+	t, err := s.leading(&pdpb.RequestHeader{ClusterId: req.ClusterId})
+	if err != nil {
+		return err
+	}
+	w, err := t.topology.Watch(req, 0)
+	switch {
+	case errors.Is(err, topology.ErrTooManyWatchers):
+		return status.Error(codes.ResourceExhausted, err.Error())
+	case err != nil:
+		return status.Error(codes.InvalidArgument, err.Error())
+	}
+	// SendMsg blocks while the watcher does not read, and only the end of this handler interrupts it.
+	ended := make(chan error, 1)
+	go func() {
+		defer w.Close()
+		ended <- w.Follow(stream.Context(), func(m *topology.Message) error {
+			data, err := m.Proto()
+			if err != nil {
+				return err
+			}
+			return stream.SendMsg(&frame{data})
+		})
+	}()
+	select {
+	case err := <-ended:
+		return callError(err)
+	case <-t.ctx.Done():
+		return errNotLeader
+	}
+}
