@@ -49,15 +49,21 @@ func (t *TLS) HTTPAllowed(r *http.Request, wanted Access) bool {
 	if !t.Enabled() {
 		return true
 	}
+	name, ok := HTTPIdentity(r)
+	return ok && t.allows(name, wanted)
+}
+
+// HTTPIdentity returns the common name of the verified certificate of a request, if it has one.
+func HTTPIdentity(r *http.Request) (string, bool) {
 	state := r.TLS
 	if ask, ok := r.Context().Value(stateKey{}).(func() tls.ConnectionState); ok {
 		now := ask() // the handshake is over once a request has come
 		state = &now
 	}
 	if state == nil || len(state.VerifiedChains) == 0 || len(state.VerifiedChains[0]) == 0 {
-		return false
+		return "", false
 	}
-	return t.allows(state.VerifiedChains[0][0].Subject.CommonName, wanted)
+	return state.VerifiedChains[0][0].Subject.CommonName, true
 }
 
 // HTTPClient returns a client for the HTTP ports of members, plaintext when TLS is off. It

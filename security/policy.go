@@ -124,7 +124,7 @@ func (p *Policy) allow(ctx context.Context, method string, access Access) error 
 	if p.tls == nil || !p.tls.Enabled() {
 		return nil
 	}
-	name, ok := identity(ctx)
+	name, ok := Identity(ctx)
 	if !ok {
 		return status.Errorf(codes.Unauthenticated, "method %s: no client certificate", method)
 	}
@@ -134,8 +134,8 @@ func (p *Policy) allow(ctx context.Context, method string, access Access) error 
 	return nil
 }
 
-// identity returns the common name of the caller's verified certificate.
-func identity(ctx context.Context) (string, bool) {
+// Identity returns the common name of the verified certificate of a gRPC call, if it has one.
+func Identity(ctx context.Context) (string, bool) {
 	caller, ok := peer.FromContext(ctx)
 	if !ok {
 		return "", false

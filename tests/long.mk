@@ -143,6 +143,10 @@ engine-mutants: ## the same for engines that have aged or are damaged (a few min
 gc-mutants: ## the same for the safe points of garbage collection (a minute)
 	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestSafePointMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: event-mutants
+event-mutants: ## the same for the audit log (3 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestEventMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: backup-mutants
 backup-mutants: ## the same for backup and restore (5 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestBackupMutants ./tests/mutants $(MUTANTS_FLAGS)

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/flotillakv/flotilla/probe"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/gc"
@@ -29,8 +30,9 @@ type Options struct {
 	SplitAt     func(ctx context.Context, keys [][]byte) (percent uint64, regions []uint64, err error)
 	Checks      func() []probe.Check
 	Config      func() map[string]any
-	Change      func(context.Context, map[string]json.RawMessage) error // applies all settings or none
-	Confirm     func(context.Context) error                             // accepts the settings of a recovered scheduler
+	Change      func(context.Context, map[string]json.RawMessage) error        // applies all settings or none
+	Confirm     func(context.Context) error                                    // accepts the settings of a recovered scheduler
+	Events      func(context.Context, admin.EventQuery) (*admin.Events, error) // reads the audit log; may be nil
 	Version     string
 
 	// Places says where keys of the member's configuration were set, as in server.Options.

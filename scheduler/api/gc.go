@@ -6,11 +6,13 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"time"
 
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
+	"github.com/flotillakv/flotilla/scheduler/internal/events"
 )
 
 func showMoment(ts uint64) admin.Moment {
@@ -48,6 +50,7 @@ func (h *handler) showGC(r *http.Request, c *gc.Collector) (any, error) {
 
 // runGC runs a round. If the round itself fails, the response is the state, which says why.
 func (h *handler) runGC(r *http.Request, c *gc.Collector) (any, error) {
+	events.Record(r.Context(), "gc", "a round of garbage collection is requested") // it goes on if the caller leaves
 	err := c.RunRound(r.Context())
 	if err != nil && c.Progress().Failure != err.Error() {
 		return nil, err
@@ -72,6 +75,9 @@ func setHold(r *http.Request, c *gc.Collector) (any, error) {
 		h, err = s.SetHold(now, safepoint.Hold{Kind: safepoint.Barrier, Name: req.Name, From: from, At: cmp.Or(req.At, now)}, ttl)
 		return err
 	})
+	if err == nil {
+		events.Record(r.Context(), "gc", "barrier %q is set at %s with the ttl %s", h.Name, safepoint.Time(h.At).UTC().Format(time.RFC3339), req.TTL)
+	}
 	return showHold(&h), err
 }
 
@@ -90,6 +96,9 @@ func release(r *http.Request, c *gc.Collector, name string) (*admin.Hold, error)
 	})
 	if h == nil && err == nil {
 		err = &absent{fmt.Sprintf("hold %q", name)}
+	}
+	if err == nil {
+		events.Record(r.Context(), "gc", "hold %q is released", name)
 	}
 	return showHold(h), err
 }

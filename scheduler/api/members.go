@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/internal/events"
 )
 
 // Seat is a member's place among the others.
@@ -114,7 +116,11 @@ func (h *handler) addMember(r *http.Request, _ *pdpb.GetMembersResponse) (any, e
 	if err := json.NewDecoder(http.MaxBytesReader(nil, r.Body, maxSettingsBytes)).Decode(&req); err != nil {
 		return nil, badRequest(`the body must have the form {"name": ..., "peer_url": ..., "format": ...}: %v`, err)
 	}
-	return h.Roster.Add(r.Context(), req)
+	joined, err := h.Roster.Add(r.Context(), req)
+	if err == nil {
+		events.Record(r.Context(), "member", "member %s is added with the peer URL %s", req.Name, req.PeerURL)
+	}
+	return joined, err
 }
 
 func (h *handler) removeMember(r *http.Request, list *pdpb.GetMembersResponse) (any, error) {
@@ -122,7 +128,15 @@ func (h *handler) removeMember(r *http.Request, list *pdpb.GetMembersResponse) (
 	if err != nil {
 		return nil, err
 	}
-	return fmt.Sprintf("Member %s is removed.", m.Name), h.Roster.Remove(r.Context(), m.MemberId)
+	if err := h.Roster.Remove(r.Context(), m.MemberId); err != nil {
+		return nil, err
+	}
+	if m.MemberId == list.Leader.GetMemberId() {
+		events.Skip(r.Context()) // the next leader has removed this member, and recorded that
+	} else {
+		events.Record(r.Context(), "member", "member %s is removed", cmp.Or(m.Name, fmt.Sprint(m.MemberId)))
+	}
+	return fmt.Sprintf("Member %s is removed.", m.Name), nil
 }
 
 func (h *handler) setPriority(r *http.Request, list *pdpb.GetMembersResponse) (any, error) {
@@ -134,10 +148,17 @@ func (h *handler) setPriority(r *http.Request, list *pdpb.GetMembersResponse) (a
 	if err := json.NewDecoder(http.MaxBytesReader(nil, r.Body, maxSettingsBytes)).Decode(&req); err != nil || req.Priority == nil {
 		return nil, badRequest(`the body must have the form {"leader-priority": 1}, with a whole number of 32 bits`)
 	}
-	return "The priority is set.", h.Roster.SetPriority(r.Context(), m.MemberId, *req.Priority)
+	was := seatOf(h.Roster.Seats(r.Context(), false), m).Priority
+	if err := h.Roster.SetPriority(r.Context(), m.MemberId, *req.Priority); err != nil {
+		return nil, err
+	}
+	events.Record(r.Context(), "member", "the priority of member %s changed from %d to %d", m.Name, was, *req.Priority)
+	return "The priority is set.", nil
 }
 
-func (h *handler) resign(r *http.Request, _ *pdpb.GetMembersResponse) (any, error) {
+// resign records the request first, as transferLeader does, because afterwards this member has no log.
+func (h *handler) resign(r *http.Request, list *pdpb.GetMembersResponse) (any, error) {
+	events.Record(r.Context(), "member", "member %s is asked to pass the leadership to any other", list.Leader.GetName())
 	return "Another member leads.", h.Roster.Transfer(r.Context(), 0)
 }
 
@@ -146,5 +167,6 @@ func (h *handler) transferLeader(r *http.Request, list *pdpb.GetMembersResponse)
 	if err != nil {
 		return nil, err
 	}
+	events.Record(r.Context(), "member", "member %s is asked to pass the leadership to %s", list.Leader.GetName(), m.Name)
 	return fmt.Sprintf("Member %s leads.", m.Name), h.Roster.Transfer(r.Context(), m.MemberId)
 }

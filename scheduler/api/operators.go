@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -11,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/internal/display"
+	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 )
 
@@ -54,11 +57,13 @@ func (h *handler) operatorRecords(w http.ResponseWriter, r *http.Request) {
 }
 
 // cancelOperators cancels all running operators.
-func (h *handler) cancelOperators(w http.ResponseWriter, _ *http.Request) {
+func (h *handler) cancelOperators(w http.ResponseWriter, r *http.Request) {
 	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) {
-		for _, o := range c.Running() {
+		running := c.Running()
+		for _, o := range running {
 			_ = c.Cancel(o.Region) // fails only if the operator has ended meanwhile
 		}
+		events.Record(r.Context(), "operator", "all operators are canceled (%d)", len(running))
 		return "All operators are canceled.", nil
 	})
 }
@@ -86,6 +91,7 @@ func (h *handler) cancelOperator(w http.ResponseWriter, r *http.Request) {
 			return nil, err
 		}
 		found, err := c.Find(id)
+		events.Record(r.Context(), "operator", "%s of region %d is canceled", cmp.Or(found.Name, "the operator"), id)
 		return display.Operator(found), err
 	})
 }
@@ -102,10 +108,29 @@ func (h *handler) addOperator(w http.ResponseWriter, r *http.Request) {
 			return nil, err
 		}
 		if made.Name == "" {
+			events.Skip(r.Context())
 			return map[string]string{"message": "nothing to do"}, nil
 		}
+		events.Record(r.Context(), "operator", "%s is started", describeOperator(&req))
 		return display.Operator(made), nil
 	})
+}
+
+// describeOperator describes a request for the audit log, without the keys of a split.
+func describeOperator(req *admin.OperatorRequest) string {
+	switch req.Name {
+	case "transfer-leader":
+		return fmt.Sprintf("%s of region %d to store %d", req.Name, req.Region, req.ToStore)
+	case "add-peer", "remove-peer":
+		return fmt.Sprintf("%s of region %d on store %d", req.Name, req.Region, req.Store)
+	case "transfer-peer":
+		return fmt.Sprintf("%s of region %d from store %d to store %d", req.Name, req.Region, req.FromStore, req.ToStore)
+	case "transfer-region":
+		return fmt.Sprintf("%s of region %d to the stores %v", req.Name, req.Region, req.ToStores)
+	case "merge-region":
+		return fmt.Sprintf("%s of region %d into region %d", req.Name, req.Source, req.Target)
+	}
+	return fmt.Sprintf("%s of region %d", req.Name, req.Region)
 }
 
 func startOperator(ctx context.Context, c *coordinator.Coordinator, req *admin.OperatorRequest) (operator.Record, error) {

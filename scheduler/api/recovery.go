@@ -9,6 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/internal/display"
+	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/recovery"
 )
 
@@ -59,7 +60,16 @@ func (h *handler) removeFailedStores(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return nil, err
 		}
-		return showRecovery(c.Recovery()), nil
+		now := c.Recovery()
+		switch {
+		case req.Plan != "":
+			events.Record(r.Context(), "recovery", "recovery %s without the stores %v is confirmed", req.Plan, now.Lost)
+		case req.PlanOnly:
+			events.Record(r.Context(), "recovery", "a plan is requested for a recovery without the stores %v", now.Lost)
+		default:
+			events.Record(r.Context(), "recovery", "a recovery without the stores %v is started", now.Lost)
+		}
+		return showRecovery(now), nil
 	})
 }
 

@@ -32,6 +32,10 @@ func (h *handler) addRoutes(mux *http.ServeMux) {
 func (h *handler) addClusterRoutes(mux *http.ServeMux) {
 	// Returns the health of the cluster: its stores, the regions that need attention, and the last backups.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/health", h.clusterHealth)
+	// Returns up to `?limit=` events of the audit log: the newest, those before the id `?before=`, or
+	// the oldest after the id `?after=`. With `?wait=30s` it waits for one. `?kind=`, `?store=`,
+	// `?certificate=` and `?since=` select events.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/events", h.listEvents)
 	// Returns the version of PD with which the scheduler is compatible.
 	mux.HandleFunc("GET /pd/api/v1/version", fixed(map[string]string{"version": h.Version}))
 	// Responds with status 200 while the process runs.

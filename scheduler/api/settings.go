@@ -9,6 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
+	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 )
 
@@ -54,6 +55,7 @@ func (h *handler) change(w http.ResponseWriter, r *http.Request, values map[stri
 // confirmSettings accepts the settings in force on a scheduler that replaces a lost one.
 func (h *handler) confirmSettings(w http.ResponseWriter, r *http.Request) {
 	h.withCoordinator(w, func(*coordinator.Coordinator) (any, error) {
+		events.Skip(r.Context()) // a confirmation that changes something is written with its event
 		return "The settings are confirmed.", h.Confirm(r.Context())
 	})
 }

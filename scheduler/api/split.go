@@ -7,6 +7,7 @@ import (
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
+	"github.com/flotillakv/flotilla/scheduler/internal/events"
 )
 
 // maxScattered limits the regions of one request, as in the call ScatterRegion.
@@ -28,6 +29,9 @@ func (h *handler) splitRegions(w http.ResponseWriter, r *http.Request) {
 		}
 		began := c.View().Now
 		percent, regions, err := h.SplitAt(r.Context(), keys)
+		if err == nil {
+			events.Record(r.Context(), "operator", "regions are asked to split (keys: %d)", len(keys))
+		}
 		shown := map[string]any{"processed-percentage": percent, "regions-id": regions}
 		if err == nil && percent < 100 {
 			slices.SortFunc(keys, bytes.Compare)
@@ -71,6 +75,7 @@ func (h *handler) scatterRegions(w http.ResponseWriter, r *http.Request) {
 		if len(failed) == len(req.IDs) {
 			return nil, err
 		}
+		events.Record(r.Context(), "operator", "regions are asked to scatter (regions: %d)", len(req.IDs)-len(failed))
 		shown := map[string]any{"processed-percentage": 100 * (len(req.IDs) - len(failed)) / len(req.IDs)}
 		if err != nil {
 			shown["why"] = err.Error()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/placement"
 )
 
@@ -67,6 +68,7 @@ func (h *handler) listStores(w http.ResponseWriter, r *http.Request, wanted func
 // forgetStores drops the removed stores from all lists. Their ids are still rejected.
 func (h *handler) forgetStores(w http.ResponseWriter, r *http.Request) {
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
+		events.Skip(r.Context()) // each store is written with its event
 		forgotten, named, err := c.ForgetRemoved(r.Context())
 		return admin.RemovedTombstones{Forgotten: forgotten, StillNamed: named}, err
 	})

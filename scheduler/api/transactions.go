@@ -7,6 +7,7 @@ import (
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
+	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/locks"
 )
 
@@ -59,16 +60,26 @@ func forceEnd(r *http.Request, e *locks.Ender, start uint64, req admin.EndReques
 	case locks.IsRefusal(err):
 		return nil, safepoint.Refuse(safepoint.Conflict, "%v", err)
 	case err != nil:
+		if !req.DryRun { // the error may name a key
+			events.Record(r.Context(), "transaction", "ending transaction %d by force has failed, and may be done in part", start)
+		}
 		return nil, err
 	case len(ending.Parts) == 0:
 		return nil, &absent{fmt.Sprintf("locks of transaction %d", start)}
 	}
 	x := &admin.Ending{Start: showMoment(start), Omitted: ending.Omitted, Consent: ending.Consent}
+	ended, lost := 0, 0
 	for _, p := range ending.Parts {
+		ended, lost = ended+p.Locks, lost+len(p.Lost)
 		x.Parts = append(x.Parts, admin.EndingPart{
 			Primary: p.Primary, Found: string(p.Found), Commit: uint64(p.Commit), Locks: p.Locks,
 			Keys: txnKeys(p.Keys), Committed: txnKeys(p.Committed), Lost: txnKeys(p.Lost),
 		})
+	}
+	if req.DryRun {
+		events.Skip(r.Context())
+	} else {
+		events.Record(r.Context(), "transaction", "transaction %d is ended by force (locks: %d, lost writes: %d)", start, ended, lost)
 	}
 	return x, nil
 }

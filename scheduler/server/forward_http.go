@@ -16,6 +16,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/internal/events"
 )
 
 const (
@@ -42,6 +43,7 @@ func (s *Server) forwarding(local http.Handler) http.Handler {
 		case err == nil && leader == nil:
 			local.ServeHTTP(w, r)
 		case err == nil:
+			events.Skip(r.Context()) // the leader records it
 			err = s.forward(r.Context(), &s.forwarded, maxForwarded, func(ctx context.Context) error { return s.proxy(ctx, leader, w, r) })
 		}
 		if err != nil {

@@ -32,7 +32,7 @@ func (s *Server) newGRPC() *grpc.Server {
 	// Methods that are not offered answer Unimplemented to every caller.
 	policy := security.NewPolicy(&s.config.Security, notOffered(), security.CommonMethods(), offered())
 	calls := withNewerMethods(s.gcMethods(),
-		[]grpc.UnaryServerInterceptor{s.countUnary, policy.Unary(), s.forwardUnary},
+		[]grpc.UnaryServerInterceptor{s.countUnary, policy.Unary(), s.auditor.Unary, s.forwardUnary},
 		[]grpc.StreamServerInterceptor{s.countStream, policy.Stream(), s.forwardStream})
 	g := grpc.NewServer(append(calls,
 		grpc.Creds(security.Handshaken()), // the listener made the handshake

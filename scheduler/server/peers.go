@@ -28,6 +28,7 @@ func (s *Server) newPeers() (*peers, error) {
 	if err != nil {
 		return nil, err
 	}
+	web.Transport = s.auditor.Transport(web.Transport.(*http.Transport))
 	return &peers{web: web, conns: make(map[string]*grpc.ClientConn), options: append(s.host.dialOptions(),
 		grpc.WithTransportCredentials(s.dialing),
 		grpc.WithDefaultCallOptions(codec.CallOption(), grpc.MaxCallRecvMsgSize(maxResponseBytes)),

@@ -19,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/election"
+	"github.com/flotillakv/flotilla/scheduler/internal/audit"
 	"github.com/flotillakv/flotilla/scheduler/internal/gate"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/internal/portmux"
@@ -96,6 +97,7 @@ type Server struct {
 	peers     *peers
 	forwarded atomic.Int64 // calls and requests in flight
 	relayed   atomic.Int64 // forwarded streams
+	auditor   *audit.Auditor
 
 	foreignCluster atomic.Uint64 // the cluster id that logForeignStore logged last
 
@@ -147,7 +149,7 @@ func newServer(o Options) *Server {
 	if s.host.Listen == nil {
 		s.host.Listen = func(addr string) (net.Listener, error) { return network.Listen(addr, s.log) }
 	}
-	s.started = s.env.Now()
+	s.started, s.auditor = s.env.Now(), s.newAuditor()
 	s.metrics = newMetrics(s.reg, s.healthWithMembers, s.collector)
 	s.reg.MustRegister(s.config.Security.Metrics())
 	s.ctx, s.cancel = context.WithCancel(context.Background())

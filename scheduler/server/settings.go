@@ -11,6 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/logging"
+	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 )
 
@@ -57,8 +58,13 @@ func (s *Server) changeSettings(ctx context.Context, values map[string]json.RawM
 		}
 		s.log.Info("settings changed", "keys", slices.Sorted(maps.Keys(stored)))
 	}
+	events.Skip(ctx) // the write has its events, and a follower has no log for its level
 	if setsLevel {
+		was := s.level.Level()
 		_ = s.level.UnmarshalText([]byte(log.Level)) // validated above
+		if is := s.level.Level(); is != was && s.Leading() {
+			events.Record(ctx, "setting", "log.level of member %s changed from %s to %s", s.config.Name, logging.LevelName(was), logging.LevelName(is))
+		}
 	}
 	return nil
 }

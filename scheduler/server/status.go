@@ -52,7 +52,7 @@ func (s *Server) newWeb() *http.Server {
 }
 
 func (s *Server) statusHandler() http.Handler {
-	return s.forwarding(api.New(api.Options{
+	return s.auditor.Handler(s.forwarding(api.New(api.Options{
 		Gatherer: prometheus.Gatherers{s.reg, prometheus.GathererFunc(gatherProcess)},
 		Members:  s.membersForHTTP,
 		Roster:   s.roster,
@@ -78,9 +78,10 @@ func (s *Server) statusHandler() http.Handler {
 		Config:  s.configPage,
 		Change:  s.changeSettings,
 		Confirm: s.confirmSettings,
+		Events:  s.readEvents,
 		Version: Version,
 		Places:  s.places,
-	}))
+	})))
 }
 
 // checks returns the conditions of readiness: the member has joined, a leader is known, and the

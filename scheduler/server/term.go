@@ -6,13 +6,16 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
+	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/election"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/id"
+	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/internal/lastbackup"
+	"github.com/flotillakv/flotilla/scheduler/internal/storeprobe"
 	"github.com/flotillakv/flotilla/scheduler/internal/topology"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 	"github.com/flotillakv/flotilla/scheduler/tso"
@@ -33,6 +36,7 @@ type term struct {
 	copies      *distributor
 	backups     *lastbackup.Record
 	topology    *topology.Feed
+	events      *events.Log
 }
 
 // lead serves one term.
@@ -45,6 +49,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 		}
 		return err
 	}
+	observe := s.observe(t) // before the first request
 	s.term.Store(t)
 	s.metrics.leader.Set(1)
 	s.ready.Do(func() { close(s.led) })
@@ -52,7 +57,10 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	loops.Go(func() { t.coordinator.Run(ctx) })
 	loops.Go(func() { t.gc.Run(ctx) })
 	loops.Go(func() { t.topology.Run(ctx) })
-	loops.Go(func() { s.probeStores(ctx, t.cluster) })
+	loops.Go(observe)
+	loops.Go(func() {
+		storeprobe.Run(ctx, t.cluster, append(s.host.dialOptions(), grpc.WithTransportCredentials(s.dialing.Clone())), s.env, s.log)
+	})
 	loops.Go(func() { t.copies.run(ctx, t.takeover.run(ctx)) })
 	t.cluster.Run(ctx)
 	loops.Wait()
@@ -62,7 +70,8 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 }
 
 func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, error) {
-	kv := watchedKV{storage.Guarded(s.member.KV(), l.Guard()), make(chan struct{}, 1)}
+	log := events.New(ctx, events.Options{KV: storage.Guarded(s.member.KV(), l.Guard()), Config: s.config.scheduling(), Env: s.env, Logger: s.log})
+	kv := watchedKV{log, make(chan struct{}, 1)}
 	ids, err := id.New(ctx, kv)
 	if err != nil {
 		return nil, err
@@ -86,7 +95,7 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 		return nil, err
 	}
 	feed.Attach(model)
-	t := &term{ctx: ctx, valid: l.Valid, ids: ids, oracle: oracle, cluster: model, topology: feed}
+	t := &term{ctx: ctx, valid: l.Valid, ids: ids, oracle: oracle, cluster: model, topology: feed, events: log}
 	if t.coordinator, err = s.openCoordinator(ctx, t, kv); err != nil {
 		return nil, err
 	}
@@ -110,7 +119,7 @@ func (s *Server) openCoordinator(ctx context.Context, t *term, kv storage.KV) (*
 		NewID: func(ctx context.Context) (uint64, error) { return t.ids.Alloc(ctx, 1) },
 		Send:  s.streams.send, Ended: s.metrics.operatorEnded,
 		OperatorChanged: t.topology.OperatorChanged, SettingsChanged: t.topology.SettingsChanged,
-		Event: func(_ context.Context, kind, text string) { s.log.Info("event", "kind", kind, "text", text) },
+		Event: t.events.Record,
 		Env:   s.env, Logger: s.log,
 	})
 }

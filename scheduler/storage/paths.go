@@ -49,6 +49,14 @@ const (
 	BackupPath        = root + "backup/whole"
 	PartialBackupPath = root + "backup/partial"
 
+	// EventPrefix begins the paths of the events of the audit log, and NewestEventPath holds the id
+	// of the newest.
+	EventPrefix     = root + "event/"
+	NewestEventPath = root + "newest_event"
+
+	// MemberTokenPath holds the secret with which a member proves that it has forwarded a request.
+	MemberTokenPath = root + "member_token"
+
 	// StorePrefix and RegionPrefix begin the paths of all stores and regions.
 	StorePrefix  = root + "store/"
 	RegionPrefix = root + "region/"
@@ -67,6 +75,9 @@ func StorePath(id uint64) string { return fmt.Sprintf("%s%020d", StorePrefix, id
 
 // RegionPath returns the key of a region's descriptor.
 func RegionPath(id uint64) string { return fmt.Sprintf("%s%020d", RegionPrefix, id) }
+
+// EventPath returns the key of an event of the audit log.
+func EventPath(id uint64) string { return fmt.Sprintf("%s%020d", EventPrefix, id) }
 
 // PriorityPath returns the key of a member's priority in elections.
 func PriorityPath(member uint64) string { return fmt.Sprintf("%spriority/%020d", root, member) }

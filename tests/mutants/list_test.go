@@ -45,6 +45,9 @@ func TestSafePointsFitTheSource(t *testing.T) { requireFits(t, SafePoints) }
 // TestBackupsFitTheSource: every mutant of backup and restore can be planted.
 func TestBackupsFitTheSource(t *testing.T) { requireFits(t, Backups) }
 
+// TestEventsFitTheSource: every mutant of the audit log can be planted.
+func TestEventsFitTheSource(t *testing.T) { requireFits(t, Events) }
+
 // TestSchedulerFitsTheSource: the same of the bugs of the scheduler, P1 to P8.
 func TestSchedulerFitsTheSource(t *testing.T) {
 	bugs := requireFits(t, Scheduler)

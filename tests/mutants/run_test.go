@@ -169,6 +169,17 @@ func TestSafePointMutants(t *testing.T) {
 	}}).run(t)
 }
 
+// TestEventMutants does the same for the audit log. Every mutant must be seen.
+func TestEventMutants(t *testing.T) {
+	s := &suite{"the audit log", "event-mutants", "events.go", Events, nil, []rig{
+		{name: "unit", pkg: "./scheduler/internal/events", run: ".", args: brief, below: []string{"scheduler/internal/events"}},
+		{name: "unit", pkg: "./scheduler/server", run: "TestEvents", args: brief, below: []string{"scheduler/internal/audit"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestBackupMutants does the same for backup and restore.
 func TestBackupMutants(t *testing.T) {
 	(&suite{"backups", "backup-mutants", "backups.go", Backups, nil, []rig{

@@ -1,4 +1,4 @@
-package server
+package storeprobe
 
 import (
 	"context"
@@ -47,7 +47,7 @@ func serveSlowStore(t *testing.T) (*grpc.Server, string) {
 
 func TestAProbeFailsOnlyAfterTwoCalls(t *testing.T) {
 	_, addr := serveSlowStore(t)
-	p := &storeProber{env: env.Real(), options: []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials())}}
+	p := &prober{env: env.Real(), options: []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials())}}
 	var link storeLink
 	defer link.close()
 	p.waits = []time.Duration{time.Millisecond, time.Minute}
@@ -97,7 +97,7 @@ func TestWhichStoresCountAsSilent(t *testing.T) {
 		}
 		return nil, errors.New("refused")
 	}
-	p := &storeProber{
+	p := &prober{
 		cluster: model, env: world, log: slog.New(slog.DiscardHandler), waits: []time.Duration{time.Minute, time.Minute},
 		options: []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithContextDialer(dial)},
 	}

@@ -1,4 +1,4 @@
-package server
+package storeprobe
 
 import (
 	"context"
@@ -33,8 +33,8 @@ const (
 // second call covers a broken connection, and a time-out that was the scheduler's own pause.
 var probeWaits = []time.Duration{2500 * time.Millisecond, time.Second}
 
-// storeProber probes the stores during one term.
-type storeProber struct {
+// prober probes the stores during one term.
+type prober struct {
 	cluster *cluster.Cluster
 	options []grpc.DialOption
 	waits   []time.Duration // probeWaits, except in tests
@@ -44,14 +44,14 @@ type storeProber struct {
 	reaches atomic.Bool // a store has answered
 }
 
-func (s *Server) probeStores(ctx context.Context, c *cluster.Cluster) {
-	options := append(s.host.dialOptions(), grpc.WithTransportCredentials(s.dialing.Clone()))
-	(&storeProber{cluster: c, options: options, waits: probeWaits, env: s.env, log: s.log}).run(ctx)
+// Run probes the stores of c, and records in c which of them answer, until ctx ends.
+func Run(ctx context.Context, c *cluster.Cluster, options []grpc.DialOption, e env.Env, log *slog.Logger) {
+	(&prober{cluster: c, options: options, waits: probeWaits, env: e, log: log}).run(ctx)
 }
 
 // run follows each store from its first heartbeat until it is removed, or ctx ends. A store may have
 // died together with the previous leader: if others answer, it is followed without a heartbeat.
-func (p *storeProber) run(ctx context.Context) {
+func (p *prober) run(ctx context.Context) {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	began, followed := p.env.Now(), make(map[uint64]bool)
@@ -70,7 +70,7 @@ func (p *storeProber) run(ctx context.Context) {
 // follow probes one store. A failure counts only if an answer is expected, normally because the last
 // probe had one. A firewall or a certificate may keep the scheduler from reaching a store that works,
 // and then its heartbeats decide.
-func (p *storeProber) follow(ctx context.Context, id uint64, expected bool) {
+func (p *prober) follow(ctx context.Context, id uint64, expected bool) {
 	var link storeLink
 	defer link.close()
 	for pause := time.Duration(0); p.env.Sleep(ctx, pause) == nil; {
@@ -110,7 +110,7 @@ type storeLink struct {
 
 // probe returns an error if the store does not answer. After that it drops the connection, so that
 // neither gRPC's nor TCP's back-off delays the next answer.
-func (l *storeLink) probe(ctx context.Context, p *storeProber, addr string) (err error) {
+func (l *storeLink) probe(ctx context.Context, p *prober, addr string) (err error) {
 	if l.conn == nil || l.addr != addr {
 		l.close()
 		if l.conn, err = network.Dial(addr, p.options...); err != nil {

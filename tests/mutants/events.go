@@ -1,0 +1,23 @@
+package mutants
+
+// Events are the mutants of the audit log.
+var Events = []Mutant{
+	{"events-late-write", "a write that arrives late replaces a newer event", "scheduler/internal/events/log.go",
+		"\ttxn.If = append(slices.Clip(txn.If), storage.Cond{Key: storage.NewestEventPath, Revision: h.revision})\n", ""},
+	{"events-repeated", "an event is stored again after a lost response", "scheduler/internal/events/log.go",
+		"id != 0 && id <= h.newest", "id != 0 && id < h.newest"},
+	{"events-unbounded", "old events are never deleted", "scheduler/internal/events/log.go",
+		"if id > l.kept {", "if id > 100*l.kept {"},
+	{"events-page-skips", "the next page begins after the newest event, although the limit cut this one", "scheduler/internal/events/read.go",
+		"\t\tpage.Next = page.Events[limit-1].ID\n", ""},
+	{"events-back-too-soon", "a new leader reports a dead store as back", "scheduler/internal/events/observer.go",
+		`was != "" && s.Stats != nil:`, `was != "":`},
+	{"events-flapping", "a flapping store fills the log", "scheduler/internal/events/flaps.go",
+		"case w.count <= flapAllowance:", "case w.count > 0:"},
+	{"events-acknowledged-early", "a request is acknowledged although its event is not stored", "scheduler/internal/audit/handler.go",
+		"!request.Finish(ctx) {", "!request.Finish(ctx) && ctx == nil {"},
+	{"events-forged-caller", "a caller's own header is believed", "scheduler/internal/audit/caller.go",
+		"[]byte(token)) == 1 {", "[]byte(token)) >= 0 {"},
+	{"events-member-as-caller", "a forwarded request is attributed to the member", "scheduler/internal/audit/caller.go",
+		"r.Header.Set(callerHeader, header)", "r.Header.Del(callerHeader)"},
+}
