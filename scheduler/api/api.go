@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/internal/topology"
 	"github.com/flotillakv/flotilla/scheduler/locks"
 )
 
@@ -35,6 +36,10 @@ type Options struct {
 	Events      func(context.Context, admin.EventQuery) (*admin.Events, error) // reads the audit log; may be nil
 	Version     string
 
+	// Topology returns nil when this member does not lead, and may be nil. After the call, Health
+	// shows no state from before the revision atLeast.
+	Topology func(atLeast uint64) *topology.Feed
+
 	// Places says where keys of the member's configuration were set, as in server.Options.
 	Places map[string]string
 }
@@ -50,7 +55,7 @@ func New(o Options) http.Handler {
 		Ready:    probe.Probe{Checks: o.Checks, Format: formatCheck, Info: h.clusterInfo},
 	})
 	h.addRoutes(mux)
-	return mux
+	return h.withRevisions(mux)
 }
 
 func formatCheck(c probe.Check) string {

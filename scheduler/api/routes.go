@@ -19,6 +19,7 @@ func (h *handler) addRoutes(mux *http.ServeMux) {
 	h.addBalanceRoutes(mux)
 	h.addGCRoutes(mux)
 	h.addRecoveryRoutes(mux)
+	h.addTopologyRoutes(mux)
 
 	unserved := func(w http.ResponseWriter, r *http.Request) { noRoute(w, r, methodsOf(mux, r)) }
 	mux.HandleFunc("GET /pd/api/", unserved)
@@ -263,6 +264,17 @@ func (h *handler) addRecoveryRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /pd/api/v1/admin/unsafe/remove-failed-stores", h.removeFailedStores)
 	// Returns the stage and the plan of the newest recovery.
 	mux.HandleFunc("GET /pd/api/v1/admin/unsafe/remove-failed-stores/show", h.recovery)
+}
+
+// addTopologyRoutes adds the routes for watching the topology.
+func (h *handler) addTopologyRoutes(mux *http.ServeMux) {
+	// Returns the changes after the revision `?after=`, or a snapshot. It waits up to `?wait=` for a
+	// change. `?kind=` selects `store`, `region`, `operator`, `settings` or `plan`, and can be
+	// repeated. `?skip_region_snapshot=true` leaves the regions out of a snapshot.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/topology", h.pollTopology)
+	// Sends the same as server-sent events, until the scheduler's leader changes. The header
+	// `Last-Event-ID` overrides `?after=`.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/topology/stream", h.streamTopology)
 }
 
 // fixed returns a route that always responds with v.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/etcdserver"
@@ -43,3 +44,20 @@ func Crowd(s *Server, spare int64) (leave func()) {
 		s.relayed.Add(spare - maxRelayed)
 	}
 }
+
+// CrowdCalls takes all room for forwarded calls, and none for streams, until leave is called.
+func CrowdCalls(s *Server) (leave func()) {
+	s.forwarded.Add(maxForwarded)
+	return func() { s.forwarded.Add(-maxForwarded) }
+}
+
+// KeepHealth keeps the cached health report for an hour, as if it had been slow to compute.
+func KeepHealth(s *Server) {
+	c := s.term.Load().health
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.until = c.now().Add(time.Hour)
+}
+
+// WatchersOfThisTerm returns a function that counts the present term's watchers, even after its end.
+func WatchersOfThisTerm(s *Server) func() int { return s.term.Load().topology.Watchers }

@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
 )
 
 const (
@@ -34,7 +35,12 @@ var ownRoutes = []string{"members", "leader", "health", "version", "ping", "admi
 // sees this member's certificate, so the port must have checked the caller's (security.TLS.Guard).
 func (s *Server) forwarding(local http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s.config.single() || !strings.HasPrefix(r.URL.Path, "/pd/api/") || slices.Contains(ownRoutes, strings.TrimPrefix(r.URL.Path, "/pd/api/v1/")) {
+		route := strings.TrimPrefix(r.URL.Path, "/pd/api/v1/")
+		own := slices.Contains(ownRoutes, route)
+		if own {
+			r.Header.Del(admin.MinRevisionHeader) // these routes show nothing that has a revision
+		}
+		if own || s.config.single() || !strings.HasPrefix(r.URL.Path, "/pd/api/") {
 			local.ServeHTTP(w, r)
 			return
 		}
@@ -42,9 +48,13 @@ func (s *Server) forwarding(local http.Handler) http.Handler {
 		switch {
 		case err == nil && leader == nil:
 			local.ServeHTTP(w, r)
+		case err == nil && strings.HasPrefix(route, "flotilla/topology"):
+			err = s.forward(r.Context(), &s.relayed, maxRelayed, func(ctx context.Context) error { return s.proxyWatch(ctx, leader, w, r) })
 		case err == nil:
 			events.Skip(r.Context()) // the leader records it
-			err = s.forward(r.Context(), &s.forwarded, maxForwarded, func(ctx context.Context) error { return s.proxy(ctx, leader, w, r) })
+			ctx, cancel := context.WithTimeout(r.Context(), forwardTimeout)
+			defer cancel()
+			err = s.forward(ctx, &s.forwarded, maxForwarded, func(ctx context.Context) error { return s.proxy(ctx, leader, w, r) })
 		}
 		if err != nil {
 			replyJSON(w, http.StatusServiceUnavailable, admin.Error{Message: status.Convert(err).Message()})
@@ -83,10 +93,24 @@ func (s *Server) awaitLeader(r *http.Request) (*url.URL, error) {
 	return nil, nil
 }
 
+// proxyWatch relays a watch of the topology, which has no time limit. It ends when another member
+// leads, because a leader that is paused or cut off does not end it.
+func (s *Server) proxyWatch(ctx context.Context, leader *url.URL, w http.ResponseWriter, r *http.Request) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		defer cancel()
+		for s.env.Sleep(ctx, leaderPatience) == nil {
+			if members, err := s.members(); err != nil || member.Authority(members.Leader.ClientUrls[0]) != leader.Host {
+				return
+			}
+		}
+	}()
+	return s.proxy(ctx, leader, w, r)
+}
+
 // proxy relays a request. It has written nothing if it returns an error.
 func (s *Server) proxy(ctx context.Context, leader *url.URL, w http.ResponseWriter, r *http.Request) (failed error) {
-	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
-	defer cancel()
 	(&httputil.ReverseProxy{
 		Transport: s.peers.web.Transport,
 		Rewrite: func(p *httputil.ProxyRequest) {

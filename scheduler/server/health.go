@@ -28,10 +28,12 @@ type healthCache struct {
 	now     func() time.Time
 
 	unconfirmed func() string
+	revision    func() uint64 // of the topology
 
 	mu     sync.Mutex // one computation at a time
 	latest *health.Report
 	until  time.Time // when latest is too old to show
+	shows  uint64    // the revision that latest includes
 
 	// What latest was computed from. A change of either is shown at once.
 	under  *settings.Settings
@@ -41,6 +43,7 @@ type healthCache struct {
 func (c *healthCache) report(set *settings.Settings) *health.Report {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	revision := c.revision()
 	v, silent := c.cluster.View(), 0
 	for _, s := range v.Stores {
 		if !s.Answers(v.Now) {
@@ -48,7 +51,7 @@ func (c *healthCache) report(set *settings.Settings) *health.Report {
 		}
 	}
 	if c.latest == nil || !v.Now.Before(c.until) || set != c.under || silent != c.silent {
-		c.under, c.silent = set, silent
+		c.under, c.silent, c.shows = set, silent, revision
 		c.latest = health.Judge(health.State{
 			Now: v.Now, Began: c.began, Bootstrapped: c.cluster.Bootstrapped(), Replicas: v.Replicas,
 			Stores: v.Stores, Regions: v.Regions(), Splits: v.Splits, GCFailure: c.rounds().Failure,
@@ -60,6 +63,15 @@ func (c *healthCache) report(set *settings.Settings) *health.Report {
 		c.until = now.Add(min(cacheFactor*now.Sub(v.Now), maxCacheAge))
 	}
 	return c.latest
+}
+
+// dropBefore forgets a report from before a revision that the topology has reached.
+func (c *healthCache) dropBefore(revision uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.shows < revision && revision <= c.revision() {
+		c.latest = nil
+	}
 }
 
 // repairOff names the setting that turns repair off, if one does.

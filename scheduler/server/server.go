@@ -151,7 +151,7 @@ func newServer(o Options) *Server {
 	}
 	s.started, s.auditor = s.env.Now(), s.newAuditor()
 	s.metrics = newMetrics(s.reg, s.healthWithMembers, s.collector)
-	s.reg.MustRegister(s.config.Security.Metrics())
+	s.reg.MustRegister(s.config.Security.Metrics(), s.watchersMetric())
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }

@@ -81,6 +81,8 @@ func (s *Server) statusHandler() http.Handler {
 		Events:  s.readEvents,
 		Version: Version,
 		Places:  s.places,
+
+		Topology: s.topology,
 	})))
 }
 

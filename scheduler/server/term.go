@@ -109,7 +109,7 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 		return nil, err
 	}
 	t.copies = &distributor{kv: kv, config: &s.config, cluster: model, send: s.streams.send, env: s.env, log: s.log}
-	t.health = &healthCache{cluster: model, rounds: t.gc.Progress, began: s.env.Now(), now: s.env.Now, unconfirmed: t.takeover.unconfirmed}
+	t.health = &healthCache{cluster: model, rounds: t.gc.Progress, began: s.env.Now(), now: s.env.Now, unconfirmed: t.takeover.unconfirmed, revision: feed.Revision}
 	return t, nil
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
+	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -21,6 +22,18 @@ var topologyService = grpc.ServiceDesc{
 		StreamName: path.Base(topologypb.Watch), ServerStreams: true,
 		Handler: func(s any, stream grpc.ServerStream) error { return s.(*Server).watch(stream) },
 	}},
+}
+
+// topology implements api.Options.Topology.
+func (s *Server) topology(atLeast uint64) *topology.Feed {
+	t := s.term.Load()
+	if t == nil || !t.valid() {
+		return nil
+	}
+	if atLeast != 0 {
+		t.health.dropBefore(atLeast)
+	}
+	return t.topology
 }
 
 // watch serves one watcher until the term ends.
@@ -61,4 +74,15 @@ func (s *Server) watch(stream grpc.ServerStream) error {
 	case <-t.ctx.Done():
 		return errNotLeader
 	}
+}
+
+func (s *Server) watchersMetric() prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "flotilla_scheduler_topology_watchers", Help: "Streams and long polls that watch the topology at this member, if it leads.",
+	}, func() float64 {
+		if t := s.term.Load(); t != nil {
+			return float64(t.topology.Watchers())
+		}
+		return 0
+	})
 }

@@ -145,6 +145,9 @@ func (who caller) request(ctx context.Context, web *http.Client, addr, route str
 		return noConnection, err
 	}
 	defer resp.Body.Close()
+	if resp.Header.Get("Content-Type") == "text/event-stream" { // it has no end
+		return passes, nil
+	}
 	body, err := io.ReadAll(resp.Body) // to its end, so that the connection serves the next request
 	err = errors.Join(fmt.Errorf("%s: %.200q", resp.Status, body), err)
 	switch {

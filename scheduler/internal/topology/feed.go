@@ -34,7 +34,7 @@ type limits struct {
 	progressEvery          time.Duration // of a watcher without changes
 }
 
-var defaultLimits = limits{ringChanges: 1 << 16, ringBytes: 16 << 20, messageBytes: 32 << 10, progressEvery: 5 * time.Second}
+var defaultLimits = limits{ringChanges: 1 << 14, ringBytes: 8 << 20, messageBytes: 32 << 10, progressEvery: 5 * time.Second}
 
 // Options configures a Feed.
 type Options struct {
@@ -48,6 +48,7 @@ type Options struct {
 // Feed holds the changes of one term.
 type Feed struct {
 	o      Options
+	term   context.Context
 	limits limits
 	model  *cluster.Cluster
 	bound  *storage.Bound // only for Tick
@@ -63,8 +64,8 @@ type Feed struct {
 	watchers  atomic.Int64
 }
 
-// Open returns the feed of a new term. The caller loads the model with the feed's Observer, passes it
-// to Attach, and then calls Run.
+// Open returns the feed of a new term, which ends with ctx. The caller loads the model with the
+// feed's Observer, passes it to Attach, and then calls Run.
 func Open(ctx context.Context, o Options) (*Feed, error) { return open(ctx, o, defaultLimits) }
 
 func open(ctx context.Context, o Options, l limits) (*Feed, error) {
@@ -73,7 +74,7 @@ func open(ctx context.Context, o Options, l limits) (*Feed, error) {
 		return nil, err
 	}
 	f := &Feed{
-		o: o, limits: l, bound: bound, ring: newRing(first, l.ringChanges, l.ringBytes),
+		o: o, term: ctx, limits: l, bound: bound, ring: newRing(first, l.ringChanges, l.ringBytes),
 		objects: btree.NewG(16, func(a, b object) bool { return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.id, b.id)) < 0 }),
 		alarms:  newAlarms(), bandwidth: rate.NewLimiter(bytesPerSecond, burstBytes),
 	}
@@ -112,6 +113,9 @@ func (f *Feed) Tick(ctx context.Context) {
 
 // Revision returns the revision of the newest change.
 func (f *Feed) Revision() uint64 { return f.ring.head.Load() }
+
+// AfterEnd is context.AfterFunc for the end of the term.
+func (f *Feed) AfterEnd(do func()) (stop func() bool) { return context.AfterFunc(f.term, do) }
 
 // Watchers returns the number of watchers.
 func (f *Feed) Watchers() int { return int(f.watchers.Load()) }

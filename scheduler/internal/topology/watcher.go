@@ -74,7 +74,7 @@ func (w *Watcher) Next(ctx context.Context, wait time.Duration) (*Message, error
 		changed := w.feed.alarms.await(w.kinds) // first, so that no change falls in between
 		m := w.poll()
 		switch {
-		case !w.feed.o.Valid():
+		case w.feed.term.Err() != nil || !w.feed.o.Valid():
 			return nil, ErrEnded
 		case !m.mark || !patient:
 			return m, w.feed.pace(ctx, m)
@@ -83,6 +83,7 @@ func (w *Watcher) Next(ctx context.Context, wait time.Duration) (*Message, error
 		case <-changed:
 		case <-patience.C:
 			patient = false
+		case <-w.feed.term.Done():
 		case <-ctx.Done():
 		}
 	}
