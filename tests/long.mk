@@ -48,6 +48,11 @@ txn-sim: ## 10,000 seeds of transactions in the simulated world (40 minutes of C
 placement: ## the schedulers in a model of 1,000 stores and 1,000,000 regions, on a virtual clock (25 minutes)
 	$(GO) test -count=1 -timeout 2h -v ./tests/placement -run TestLargeCluster -stores 1000 -regions 1000000 $(PLACEMENT_FLAGS)
 
+.PHONY: watchers
+watchers: ## how soon a change reaches 1,000 watchers of the topology, and 300 stories of slow watchers (3 minutes)
+	$(GO) test -count=1 -v ./scheduler/server -run TestWatchLatency -watchers 1000
+	$(GO) test -count=1 -timeout 30m ./scheduler/internal/topology -run TestWatchersEqualTheScheduler -seeds 300
+
 .PHONY: small-world
 small-world: ## every interleaving of small Raft groups (16 seconds)
 	$(GO) test ./raft -count=1 -timeout 10m -v -run SmallWorld -world
@@ -146,6 +151,10 @@ gc-mutants: ## the same for the safe points of garbage collection (a minute)
 .PHONY: event-mutants
 event-mutants: ## the same for the audit log (3 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestEventMutants ./tests/mutants $(MUTANTS_FLAGS)
+
+.PHONY: watch-mutants
+watch-mutants: ## the same for the watch of the topology (5 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestWatchMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: backup-mutants
 backup-mutants: ## the same for backup and restore (5 minutes)

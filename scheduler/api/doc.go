@@ -12,6 +12,9 @@
 // hexadecimal: the API is meant for administrators. proto/COMPATIBILITY.md lists the differences
 // from PD.
 //
+// The leader's responses carry the revision of the topology in a header, and a request can demand one
+// (revision.go).
+//
 // A response does not depend on which program has sent the request, except on the few released
 // routes that use byCaller.
 package api

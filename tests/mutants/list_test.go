@@ -42,6 +42,9 @@ func TestEnginesFitTheSource(t *testing.T) { requireFits(t, Engines) }
 // TestSafePointsFitTheSource: every mutant of the safe points can be planted.
 func TestSafePointsFitTheSource(t *testing.T) { requireFits(t, SafePoints) }
 
+// TestWatchFitsTheSource: every mutant of the watch can be planted.
+func TestWatchFitsTheSource(t *testing.T) { requireFits(t, Watch) }
+
 // TestBackupsFitTheSource: every mutant of backup and restore can be planted.
 func TestBackupsFitTheSource(t *testing.T) { requireFits(t, Backups) }
 

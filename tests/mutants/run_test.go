@@ -180,6 +180,15 @@ func TestEventMutants(t *testing.T) {
 	}
 }
 
+// TestWatchMutants does the same for the watch of the topology.
+func TestWatchMutants(t *testing.T) {
+	(&suite{"the watch", "watch-mutants", "watch.go", Watch, nil, []rig{
+		{name: "unit", pkg: "./scheduler/internal/topology", run: ".", args: brief,
+			below: []string{"scheduler/internal/topology", "scheduler/cluster", "scheduler/operator"}},
+		{name: "server", pkg: "./scheduler/server", run: "LongPoll|StalledWatchers|MeetsADemand", below: []string{"scheduler/api", "scheduler/server"}},
+	}}).run(t)
+}
+
 // TestBackupMutants does the same for backup and restore.
 func TestBackupMutants(t *testing.T) {
 	(&suite{"backups", "backup-mutants", "backups.go", Backups, nil, []rig{

@@ -1,0 +1,31 @@
+package mutants
+
+// Watch are the mutants of the watch of the topology.
+var Watch = []Mutant{
+	{"watch-misses-leaders", "a new leader of a region is no change", "scheduler/cluster/heartbeat.go",
+		"changed || !sameRoles(old, r)", "changed"},
+	{"watch-keeps-merged", "a region that another has replaced is not removed", "scheduler/cluster/heartbeat.go",
+		"\t\tc.o.Observer.region(g.ID(), nil)\n", ""},
+	{"watch-misses-steps", "an operator's step is no change", "scheduler/operator/controller.go",
+		"if o.at != before {", "if o.at < before {"},
+	{"watch-misses-silence", "a store's health does not change with time", "scheduler/internal/topology/feed.go",
+		"\tf.checkStores()\n\tf.snapshots", "\tf.snapshots"},
+	{"watch-counts-statistics", "every heartbeat of a store makes a revision", "scheduler/internal/topology/change.go",
+		"meta.LastHeartbeat, meta.XXX_unrecognized = 0, nil", "meta.XXX_unrecognized = nil"},
+	{"watch-skips-a-gap", "a slow watcher continues after a change that the ring has dropped", "scheduler/internal/topology/ring.go",
+		"r.dropped[k].Load() > after", "r.dropped[k].Load() > after+1"},
+	{"watch-trusts-old-terms", "a revision of an earlier leader gets no snapshot", "scheduler/internal/topology/ring.go",
+		"r.first <= after && ", "after != 0 && "},
+	{"watch-follows-the-clock", "a leader whose clock is behind repeats revisions", "scheduler/internal/topology/revisions.go",
+		"max(bound.Value(), microseconds(now))", "microseconds(now)"},
+	{"watch-snapshot-is-late", "a snapshot claims the changes made while it was sent", "scheduler/internal/topology/watcher.go",
+		"w.pager.revision, w.pager.revision", "w.feed.Revision(), w.feed.Revision()"},
+	{"watch-pins-views", "a stalled watcher keeps its view for ever", "scheduler/internal/topology/snapshot.go",
+		"\tx.view.Store(nil)\n", ""},
+	{"watch-outlives-the-term", "a handler that is blocked in a write keeps an ended term", "scheduler/api/topology.go",
+		"Add(lastWrite)", "Add(lastWrite << 20)"},
+	{"watch-revision-is-early", "a change returns the revision from before it", "scheduler/api/revision.go",
+		"r.Method == http.MethodGet || ", "r.Method != \"\" || "},
+	{"watch-stale-health", "a read that demands a revision gets an older report", "scheduler/server/health.go",
+		"\t\tc.latest = nil\n", ""},
+}
