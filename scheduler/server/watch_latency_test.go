@@ -2,11 +2,15 @@ package server_test
 
 import (
 	"context"
+	"encoding/binary"
+	"errors"
 	"flag"
 	"fmt"
+	"io"
+	"os"
+	"os/exec"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,63 +22,91 @@ import (
 	"github.com/flotillakv/flotilla/proto/topologypb"
 )
 
-var watchers = flag.Int("watchers", 0, "how many watchers TestWatchLatency has; 0 skips it")
+var (
+	watchers       = flag.Int("watchers", 0, "how many watchers TestWatchLatency has; 0 skips it")
+	watchedAddr    = flag.String("watched-addr", "", "set by TestWatchLatency for the process of its watchers")
+	watchedChanges = flag.Int("watched-changes", 0, "the same")
+)
 
 // TestWatchLatency measures the time from sending a heartbeat that names a new leader until a
-// watcher has decoded that change, and the time of a timestamp meanwhile. Each watcher has its own
-// connection, and all share the processors with the scheduler.
+// watcher has decoded that change, and the time of a timestamp meanwhile. The watchers run in a
+// second process, each with its own connection.
 func TestWatchLatency(t *testing.T) {
-	if *watchers == 0 {
+	switch {
+	case *watchers == 0:
 		t.Skip("make watchers runs it")
+	case *watchedAddr != "":
+		runWatchers(t, os.NewFile(3, "arrivals"))
+		return
 	}
 	for _, perSecond := range []int{10, 100} {
 		t.Run(fmt.Sprint(perSecond, " changes a second"), func(t *testing.T) { measureWatch(t, 10*perSecond, time.Second/time.Duration(perSecond)) })
 	}
 }
 
-func measureWatch(t *testing.T, changes int, every time.Duration) {
-	r := newRig(t, config(t.TempDir()))
-	region := r.bootstrap(t)
-	began, sent := time.Now(), make([]atomic.Int64, changes)
-	delays := make([]time.Duration, *watchers*changes)
+// runWatchers writes a byte once all watchers have their snapshots, and at the end the times at
+// which each has received each change.
+func runWatchers(t *testing.T, out io.Writer) {
+	arrivals := make([]int64, *watchers**watchedChanges)
 	var receiving sync.WaitGroup
-	for own := range slices.Chunk(delays, changes) {
-		stream := openWatch(t, dial(t, r.Addr()), watchOf(topologypb.Kind_REGION))
+	for own := range slices.Chunk(arrivals, *watchedChanges) {
+		stream := openWatch(t, dial(t, *watchedAddr), watchOf(topologypb.Kind_REGION))
 		stream.next(t)
 		receiving.Go(func() {
-			for i := 0; i < changes; {
+			for len(own) > 0 {
 				resp, err := stream.recv()
 				if !assert.NoError(t, err) || !assert.False(t, resp.Snapshot) {
 					return
 				}
 				for range resp.Changes {
-					own[i] = time.Since(began) - time.Duration(sent[i].Load())
-					i++
+					own[0], own = time.Now().UnixNano(), own[1:]
 				}
 			}
 		})
 	}
+	require.NoError(t, second(out.Write([]byte{1})))
+	receiving.Wait()
+	require.NoError(t, binary.Write(out, binary.BigEndian, arrivals))
+}
+
+func measureWatch(t *testing.T, changes int, every time.Duration) {
+	r := newRig(t, config(t.TempDir()))
+	region := r.bootstrap(t)
+	in, out, err := os.Pipe()
+	require.NoError(t, err)
+	defer in.Close()
+	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestWatchLatency$",
+		fmt.Sprint("-watchers=", *watchers), "-watched-addr="+r.Addr(), fmt.Sprint("-watched-changes=", changes))
+	child.Stdout, child.Stderr, child.ExtraFiles = t.Output(), t.Output(), []*os.File{out}
+	require.NoError(t, errors.Join(child.Start(), out.Close()))
+	require.NoError(t, second(in.Read(make([]byte, 1))))
+
 	ctx, stop := context.WithCancel(t.Context())
 	timestamps := make(chan []time.Duration)
 	go func() { timestamps <- r.timeTimestamps(ctx) }()
-	r.moveLeader(t, region, changes, every, func(i int) { sent[i].Store(int64(time.Since(began))) })
-	receiving.Wait()
+	sent, arrivals := r.moveLeader(t, region, changes, every), make([]int64, *watchers*changes)
 	stop()
 	t.Logf("a timestamp: %s", quantiles(t, <-timestamps))
+	require.NoError(t, errors.Join(binary.Read(in, binary.BigEndian, arrivals), child.Wait()))
+	delays := make([]time.Duration, len(arrivals))
+	for i, at := range arrivals {
+		delays[i] = time.Unix(0, at).Sub(sent[i%changes])
+	}
 	t.Logf("a change, at %d watchers: %s", *watchers, quantiles(t, delays))
 	require.Less(t, delays[len(delays)*99/100], 100*time.Millisecond)
 }
 
-// moveLeader reports another leader n times, and calls before each time.
-func (r *rig) moveLeader(t *testing.T, region *metapb.Region, n int, every time.Duration, before func(i int)) {
+// moveLeader reports another leader n times, and returns when it did.
+func (r *rig) moveLeader(t *testing.T, region *metapb.Region, n int, every time.Duration) (sent []time.Time) {
 	beats, err := r.pd.RegionHeartbeat(t.Context())
 	require.NoError(t, err)
 	began := time.Now()
 	for i := range n {
 		time.Sleep(time.Until(began.Add(time.Duration(i) * every))) // keeps the rate after a delay
-		before(i)
+		sent = append(sent, time.Now())
 		require.NoError(t, beats.Send(&pdpb.RegionHeartbeatRequest{Header: r.header, Region: region, Leader: region.Peers[i%2], Term: uint64(6 + i)}))
 	}
+	return sent
 }
 
 // timeTimestamps asks for a timestamp every 7 ms, until ctx ends or that fails.

@@ -13,7 +13,7 @@ var Watch = []Mutant{
 	{"watch-counts-statistics", "every heartbeat of a store makes a revision", "scheduler/internal/topology/change.go",
 		"meta.LastHeartbeat, meta.XXX_unrecognized = 0, nil", "meta.XXX_unrecognized = nil"},
 	{"watch-skips-a-gap", "a slow watcher continues after a change that the ring has dropped", "scheduler/internal/topology/ring.go",
-		"r.dropped[k].Load() > after", "r.dropped[k].Load() > after+1"},
+		"anyAfter(&r.dropped, after, kinds)", "anyAfter(&r.dropped, after+1, kinds)"},
 	{"watch-trusts-old-terms", "a revision of an earlier leader gets no snapshot", "scheduler/internal/topology/ring.go",
 		"r.first <= after && ", "after != 0 && "},
 	{"watch-follows-the-clock", "a leader whose clock is behind repeats revisions", "scheduler/internal/topology/revisions.go",

@@ -10,8 +10,8 @@ import (
 )
 
 // wakeEvery is the shortest time between two rounds of waking. Under a steady flow of changes, a
-// watcher then gets many in one message.
-const wakeEvery = 20 * time.Millisecond
+// watcher that keeps up then gets several in one message.
+const wakeEvery = 10 * time.Millisecond
 
 // alarms wakes the watchers of the kinds that have changed. That takes time in proportion to their
 // number, so it has a goroutine of its own.

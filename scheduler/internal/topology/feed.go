@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/google/btree"
-	"golang.org/x/time/rate"
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/proto/topologypb"
@@ -60,7 +59,7 @@ type Feed struct {
 
 	alarms    *alarms
 	snapshots snapshots
-	bandwidth *rate.Limiter
+	budget    budget
 	watchers  atomic.Int64
 }
 
@@ -76,7 +75,7 @@ func open(ctx context.Context, o Options, l limits) (*Feed, error) {
 	f := &Feed{
 		o: o, term: ctx, limits: l, bound: bound, ring: newRing(first, l.ringChanges, l.ringBytes),
 		objects: btree.NewG(16, func(a, b object) bool { return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.id, b.id)) < 0 }),
-		alarms:  newAlarms(), bandwidth: rate.NewLimiter(bytesPerSecond, burstBytes),
+		alarms:  newAlarms(), budget: newBudget(),
 	}
 	return f, nil
 }

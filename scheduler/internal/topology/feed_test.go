@@ -184,7 +184,7 @@ func TestALeaderWithoutItsLeaseSendsNothing(t *testing.T) {
 	require.ErrorIs(t, err, ErrEnded)
 }
 
-func TestWatchersShareABandwidth(t *testing.T) {
+func TestWatchersShareABudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, defaultLimits)
 		before, began := w.feed.Revision(), time.Now()
@@ -194,6 +194,13 @@ func TestWatchersShareABandwidth(t *testing.T) {
 			require.NoError(t, err)
 		}
 		require.InDelta(t, 2, time.Since(began).Seconds(), 0.1)
+
+		watcher, began := w.watch(w.feed.Revision()), time.Now()
+		for range messagesPerSecond / 10 {
+			_, err := watcher.Next(t.Context(), 0)
+			require.NoError(t, err)
+		}
+		require.InDelta(t, 0.1, time.Since(began).Seconds(), 0.01)
 	})
 }
 

@@ -13,7 +13,6 @@ type Message struct {
 	Snapshot bool
 
 	changes []*change
-	mark    bool // it is a progress mark
 }
 
 // Proto returns the message in protobuf. Encoded messages merge when they are joined, so each

@@ -13,6 +13,7 @@ type ring struct {
 	head    atomic.Uint64               // the newest revision
 	tail    atomic.Uint64               // the newest revision that was dropped, or first
 	dropped [lastKind + 1]atomic.Uint64 // the same for each kind, or 0
+	newest  [lastKind + 1]atomic.Uint64 // the newest revision of each kind, or 0
 }
 
 func newRing(first uint64, changes, bytes int) *ring {
@@ -40,17 +41,27 @@ func (r *ring) append(c *change) {
 	c.revision = head + 1
 	r.slot(c.revision).Store(c)
 	r.head.Store(c.revision)
+	r.newest[c.kind].Store(c.revision)
 }
 
 // continues reports whether the ring has all changes of some kinds after a revision. Other kinds
 // do not count, so a flood of changes of regions costs a watcher of stores nothing.
 func (r *ring) continues(after uint64, kinds kindSet) bool {
+	return r.first <= after && after <= r.head.Load() && !anyAfter(&r.dropped, after, kinds)
+}
+
+// endsAt reports whether a revision is of this ring, and no change of some kinds follows it.
+func (r *ring) endsAt(revision uint64, kinds kindSet) bool {
+	return !anyAfter(&r.newest, revision, kinds) && r.continues(revision, kinds)
+}
+
+func anyAfter(byKind *[lastKind + 1]atomic.Uint64, revision uint64, kinds kindSet) bool {
 	for k := lastKind; k > 0; k-- {
-		if kinds.has(k) && r.dropped[k].Load() > after {
-			return false
+		if kinds.has(k) && byKind[k].Load() > revision {
+			return true
 		}
 	}
-	return r.first <= after && after <= r.head.Load()
+	return false
 }
 
 // read returns the changes of some kinds after a revision, until they fill a message, and the

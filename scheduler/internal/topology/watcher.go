@@ -4,17 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/proto/topologypb"
-)
-
-// All watchers share a bandwidth, so that they cannot take the processors from heartbeats and
-// timestamps when a million regions change at once. Small messages are not counted, so a change of
-// a store does not wait behind them.
-const (
-	bytesPerSecond = 64 << 20
-	burstBytes     = 16 << 20
-	smallMessage   = 2 << 10
 )
 
 // Watcher follows a feed. It is not safe for concurrent use.
@@ -68,26 +58,35 @@ func (w *Watcher) Follow(ctx context.Context, send func(*Message) error) error {
 // Next returns the next page of a snapshot or the next changes. If there are none within wait, it
 // returns a progress mark.
 func (w *Watcher) Next(ctx context.Context, wait time.Duration) (*Message, error) {
+	w.await(ctx, wait)
+	if err := w.feed.budget.awaitTurn(ctx); err != nil {
+		return nil, err
+	}
+	m := w.poll()
+	if w.feed.term.Err() != nil || !w.feed.o.Valid() {
+		return nil, ErrEnded
+	}
+	return m, w.feed.budget.awaitBandwidth(ctx, m)
+}
+
+// await returns when the watcher has something to read, after wait, or when ctx or the term ends.
+func (w *Watcher) await(ctx context.Context, wait time.Duration) {
 	patience := time.NewTimer(wait)
 	defer patience.Stop()
-	for patient := wait > 0; ctx.Err() == nil; {
+	for {
 		changed := w.feed.alarms.await(w.kinds) // first, so that no change falls in between
-		m := w.poll()
-		switch {
-		case w.feed.term.Err() != nil || !w.feed.o.Valid():
-			return nil, ErrEnded
-		case !m.mark || !patient:
-			return m, w.feed.pace(ctx, m)
+		if w.pager != nil || !w.feed.ring.endsAt(w.after, w.kinds) {
+			return
 		}
 		select {
 		case <-changed:
+			continue
 		case <-patience.C:
-			patient = false
 		case <-w.feed.term.Done():
 		case <-ctx.Done():
 		}
+		return
 	}
-	return nil, ctx.Err()
 }
 
 // poll returns the next message without waiting.
@@ -96,7 +95,7 @@ func (w *Watcher) poll() *Message {
 	if w.pager == nil {
 		if changes, upTo, ok := w.feed.ring.read(w.after, w.kinds, limit); ok {
 			w.after = upTo
-			return &Message{Revision: upTo, changes: changes, mark: len(changes) == 0}
+			return &Message{Revision: upTo, changes: changes}
 		}
 	}
 	for m := new(Message); ; w.endSnapshot() {
@@ -131,16 +130,4 @@ func (w *Watcher) endSnapshot() {
 		w.feed.snapshots.release(w.pager.snapshot)
 	}
 	w.pager = nil
-}
-
-// pace waits until the shared bandwidth allows a message.
-func (f *Feed) pace(ctx context.Context, m *Message) error {
-	size := 0
-	for _, c := range m.changes {
-		size += c.size
-	}
-	if size <= smallMessage {
-		return nil
-	}
-	return env.Real().Sleep(ctx, f.bandwidth.ReserveN(time.Now(), min(size, burstBytes)).Delay())
 }
