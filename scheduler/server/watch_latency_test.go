@@ -102,7 +102,7 @@ func (r *rig) moveLeader(t *testing.T, region *metapb.Region, n int, every time.
 	require.NoError(t, err)
 	began := time.Now()
 	for i := range n {
-		time.Sleep(time.Until(began.Add(time.Duration(i) * every))) // keeps the rate after a delay
+		time.Sleep(time.Until(began.Add(time.Duration(i) * every))) //sleep: sets the rate of the load
 		sent = append(sent, time.Now())
 		require.NoError(t, beats.Send(&pdpb.RegionHeartbeatRequest{Header: r.header, Region: region, Leader: region.Peers[i%2], Term: uint64(6 + i)}))
 	}
@@ -111,7 +111,8 @@ func (r *rig) moveLeader(t *testing.T, region *metapb.Region, n int, every time.
 
 // timeTimestamps asks for a timestamp every 7 ms, until ctx ends or that fails.
 func (r *rig) timeTimestamps(ctx context.Context) (took []time.Duration) {
-	for stream, err := r.pd.Tso(ctx); err == nil; time.Sleep(7 * time.Millisecond) {
+	for stream, err := r.pd.Tso(ctx); err == nil; {
+		time.Sleep(7 * time.Millisecond) //sleep: sets the rate of the samples
 		began := time.Now()
 		if _, err = exchange(stream, &pdpb.TsoRequest{Header: r.header, Count: 1}); err == nil {
 			took = append(took, time.Since(began))

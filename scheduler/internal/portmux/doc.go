@@ -1,3 +1,7 @@
-// Package portmux serves gRPC and HTTP on one port. It tells them apart by a connection's first
-// bytes.
+// Package portmux serves gRPC and HTTP on one port, because PD's tools expect its HTTP API on the
+// client port.
+//
+// It tells the protocols apart by a connection's first bytes, and passes the connection to the
+// listener of its protocol. A client that sends nothing delays no other, and is disconnected after
+// SniffTimeout. The package neither makes the TLS handshake nor checks a caller's role.
 package portmux
