@@ -180,6 +180,10 @@ wrong-solutions: grader ## grades each wrong solution with the step that must ca
 figures: build ## first put from exec, idle memory, size of the binary; FIGURES_FLAGS asks for others
 	$(GO) run ./tests/figures -flotilla $(BIN) $(FIGURES_FLAGS)
 
+.PHONY: region-errors
+region-errors: build ## a client's region errors while leaders move, without and with the watch (3 minutes)
+	$(GO) run ./tests/figures -flotilla $(BIN) -moving-leaders 20s
+
 .PHONY: bench-txn
 bench-txn: build ## transactions and their reads, against raw keys and etcd (about 20 minutes; BENCH_FLAGS="-only scan")
 	$(GO) run ./tests/bench -flotilla $(BIN) -ops txn $(BENCH_FLAGS)

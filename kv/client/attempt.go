@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 )
 
 // command is a request to one region. It owns its bytes, because it may still be waiting
@@ -76,9 +78,9 @@ func (c *Client) attempt(ctx context.Context, t target, p *retrier) (answer, *re
 	if err != nil {
 		return nil, nil, c.afterLookup(ctx, p, err)
 	}
-	store, err := c.connect(ctx, r.peer.StoreId)
+	store, err := c.connect(ctx, r.Peer.StoreId)
 	if err != nil {
-		c.regions.redirect(r, r.next())
+		c.regions.Redirect(r, r.Next())
 		return nil, nil, c.afterLookup(ctx, p, err)
 	}
 	cmd := t.command(r)
@@ -128,17 +130,17 @@ func (c *Client) afterFailure(ctx context.Context, p *retrier, r *region, cmd co
 	if reason, final := refusal(err); final {
 		return &Refused{Op: p.op, Reason: reason}
 	}
-	c.stores.refresh(ctx, r.peer.StoreId)
+	c.stores.refresh(ctx, r.Peer.StoreId)
 	return p.pause(ctx, connection, err, 0)
 }
 
 // moveOn directs the next attempt to another peer or, once all have failed, to a new look-up.
 func (c *Client) moveOn(r *region, p *retrier) {
-	if (p.met[connection]+1)%(len(r.meta.Peers)+1) == 0 {
-		c.regions.forget(r)
+	if (p.met[connection]+1)%(len(r.Meta.Peers)+1) == 0 {
+		c.regions.Forget(r)
 		return
 	}
-	c.regions.redirect(r, r.next())
+	c.regions.Redirect(r, r.Next())
 }
 
 // arrived reports whether the store may have received an unanswered request.
@@ -167,7 +169,7 @@ func refusal(err error) (reason string, refused bool) {
 // afterRegionError updates the cache and backs off as the region error requires. Every
 // error except an undetermined result proves that the command had no effect.
 func (c *Client) afterRegionError(ctx context.Context, p *retrier, r *region, cmd command, e *errorpb.Error) error {
-	from := fmt.Sprintf("store %d: ", r.peer.StoreId)
+	from := fmt.Sprintf("store %d: ", r.Peer.StoreId)
 	cause := errors.New(from + strings.TrimPrefix(e.GetMessage(), from))
 	switch {
 	case undetermined(e):
@@ -178,34 +180,34 @@ func (c *Client) afterRegionError(ctx context.Context, p *retrier, r *region, cm
 		return p.pause(ctx, stale, cause, 0)
 
 	case e.NotLeader != nil:
-		if hint := r.peerByID(e.NotLeader.GetLeader().GetId()); hint != nil && hint.Id != r.peer.Id {
-			c.regions.redirect(r, hint)
+		if hint := r.PeerByID(e.NotLeader.GetLeader().GetId()); hint != nil && hint.Id != r.Peer.Id {
+			c.regions.Redirect(r, hint)
 			return p.hop(ctx, cause)
 		}
 		if e.NotLeader.GetLeader() != nil { // the leader is not in the cached descriptor
-			c.regions.forget(r)
+			c.regions.Forget(r)
 			return p.pause(ctx, regionMiss, cause, 0)
 		}
-		c.regions.redirect(r, r.next())
+		c.regions.Redirect(r, r.Next())
 		return p.pause(ctx, scheduling, cause, 0)
 
 	case e.EpochNotMatch != nil:
 		return c.afterEpochNotMatch(ctx, p, r, e.EpochNotMatch, cause)
 
 	case e.StoreNotMatch != nil:
-		c.stores.refresh(ctx, r.peer.StoreId)
-		c.regions.forget(r)
+		c.stores.refresh(ctx, r.Peer.StoreId)
+		c.regions.Forget(r)
 		return p.pause(ctx, regionMiss, cause, 0)
 
 	case e.RegionNotFound != nil, e.KeyNotInRegion != nil, e.MismatchPeerId != nil:
-		c.regions.forget(r)
+		c.regions.Forget(r)
 		return p.pause(ctx, regionMiss, cause, 0)
 
 	case e.ServerIsBusy != nil:
 		return p.pause(ctx, busy, cause, busyHint(e.ServerIsBusy))
 
 	case e.StaleCommand != nil:
-		c.regions.redirect(r, r.next())
+		c.regions.Redirect(r, r.Next())
 		return p.pause(ctx, stale, cause, 0)
 
 	case e.RaftEntryTooLarge != nil, e.FlashbackInProgress != nil, e.FlashbackNotPrepared != nil:
@@ -218,16 +220,16 @@ func (c *Client) afterRegionError(ctx context.Context, p *retrier, r *region, cm
 		return p.pause(ctx, diskFull, cause, 0)
 
 	case e.RegionNotInitialized != nil, e.IsWitness != nil, e.DataIsNotReady != nil:
-		c.regions.redirect(r, r.next())
+		c.regions.Redirect(r, r.Next())
 		return p.pause(ctx, initializing, cause, 0)
 
 	case e.RecoveryInProgress != nil:
-		c.regions.forget(r)
+		c.regions.Forget(r)
 		return p.pause(ctx, recovering, cause, 0)
 	}
 	// The error has only a message: the store is closing or applying a snapshot, or the
 	// kind is newer than this client.
-	c.regions.redirect(r, r.next())
+	c.regions.Redirect(r, r.Next())
 	return p.pause(ctx, regionMiss, cause, 0)
 }
 
@@ -239,23 +241,23 @@ func busyHint(e *errorpb.ServerIsBusy) time.Duration {
 // backs off instead.
 func (c *Client) afterEpochNotMatch(ctx context.Context, p *retrier, r *region, e *errorpb.EpochNotMatch, cause error) error {
 	if len(e.CurrentRegions) == 0 {
-		c.regions.forget(r)
+		c.regions.Forget(r)
 		return p.pause(ctx, regionMiss, cause, 0)
 	}
-	store := r.peer.StoreId
+	store := r.Peer.StoreId
 	for _, meta := range e.CurrentRegions {
-		fresh := newRegion(c.options.ClusterID, meta, peerOn(meta, store))
+		fresh := cache.NewRegion(c.options.ClusterID, meta, cache.PeerOn(meta, store))
 		if fresh == nil {
 			continue
 		}
-		if meta.Id == r.meta.Id && fresh.olderThan(r) {
+		if meta.Id == r.Meta.Id && fresh.OlderThan(r) {
 			return p.pause(ctx, regionMiss, cause, 0)
 		}
 	}
-	c.regions.forget(r)
+	c.regions.Forget(r)
 	for _, meta := range e.CurrentRegions {
-		if fresh := newRegion(c.options.ClusterID, meta, peerOn(meta, store)); fresh != nil {
-			c.regions.insert(fresh)
+		if fresh := cache.NewRegion(c.options.ClusterID, meta, cache.PeerOn(meta, store)); fresh != nil {
+			c.regions.Insert(fresh)
 		}
 	}
 	return p.hop(ctx, cause)

@@ -150,10 +150,10 @@ func newTxBatch(keys [][]byte) *batch {
 
 // cut returns the end of the group that begins at from.
 func (c *Client) cut(b *batch, from int) int {
-	r, size := c.regions.cached(b.items[from].place), 0
+	r, size := c.regions.Cached(b.items[from].place), 0
 	for i := from; i < len(b.items); i++ {
 		size += len(b.items[i].key) + len(b.items[i].value) + len(b.primary)
-		if i > from && (size > groupBytes || i-from >= groupPairs || r != nil && !r.contains(b.items[i].place)) {
+		if i > from && (size > groupBytes || i-from >= groupPairs || r != nil && !r.Contains(b.items[i].place)) {
 			return i
 		}
 	}
@@ -164,10 +164,10 @@ func (c *Client) cut(b *batch, from int) int {
 func (c *Client) group(b *batch, name string, from, to int, taken *int, ask func([]item, int) command) target {
 	return target{
 		name: name,
-		find: func(ctx context.Context) (*region, error) { return c.regions.locate(ctx, b.items[from].place) },
+		find: func(ctx context.Context) (*region, error) { return c.regions.Locate(ctx, b.items[from].place) },
 		command: func(r *region) command {
 			end, size := from, overhead
-			for end < to && r.contains(b.items[end].place) {
+			for end < to && r.Contains(b.items[end].place) {
 				size += len(b.items[end].key) + len(b.items[end].value)
 				end++
 			}

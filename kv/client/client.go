@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 )
 
@@ -15,18 +16,22 @@ import (
 type Client struct {
 	options    Options
 	locator    closing
-	regions    *regions
+	regions    *cache.Cache
 	stores     *stores
 	tickets    atomic.Uint64 // spreads requests over connections
 	followUps  tasks.Background
 	heartbeats heartbeats
 	starved    atomic.Pointer[time.Time] // when readers last kept a transaction from committing
 
-	ctx    context.Context // of streams, look-ups and pauses; ends with Close
-	cancel context.CancelFunc
-	once   sync.Once
-	owned  func() // closes the scheduler client that Dial opened
+	ctx       context.Context // of streams, look-ups and pauses; ends with Close
+	cancel    context.CancelFunc
+	following sync.WaitGroup // the watch of the topology
+	once      sync.Once
+	owned     func() // closes the scheduler client that Dial opened
 }
+
+// region is a region with the peer that gets its requests.
+type region = cache.Region
 
 // New returns a client that finds regions and stores through l. It connects on first use.
 // Most programs call [Dial] instead.
@@ -35,8 +40,11 @@ func New(l Locator, o Options) *Client {
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.locator = closing{Locator: l, client: c.ctx}
 	c.followUps.Env, c.followUps.Client = c.options.Env, c.ctx
-	c.regions = newRegions(c.locator, c.options.ClusterID, c.options.Env)
+	c.regions = cache.New(c.locator, c.options.ClusterID, c.options.Env)
 	c.stores = newStores(c)
+	if s, ok := l.(locator); ok && !o.NoWatch {
+		c.following.Go(func() { c.followTopology(s.scheduler) })
+	}
 	return c
 }
 
@@ -47,6 +55,7 @@ func (c *Client) Close() {
 	c.once.Do(func() {
 		c.followUps.Wait()
 		c.cancel()
+		c.following.Wait()
 		c.stores.close()
 		c.owned()
 	})

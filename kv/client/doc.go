@@ -58,4 +58,8 @@
 // stream to the leader's store. The stream's sender packs the queued requests into frames, and its
 // receiver delivers each response to the calling goroutine. Commands that BatchCommands lacks
 // (compare-and-swap, checksum, time to live) are unary calls.
+//
+// From the age of one second, a client watches the scheduler, and updates the regions and addresses
+// that it has cached. If the scheduler has no watch, or Options.NoWatch is set, the client corrects
+// its cache only after a store has rejected a request.
 package client

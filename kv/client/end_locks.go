@@ -95,11 +95,11 @@ func (c *Client) endOfRegion(ctx context.Context, key []byte) ([]byte, error) {
 		if err := ctxError(ctx, &p); err != nil {
 			return nil, err
 		}
-		r, err := c.regions.locate(ctx, mvcc.EncodeKey(key))
+		r, err := c.regions.Locate(ctx, mvcc.EncodeKey(key))
 		if err == nil {
 			end, err := txEnd(p.op, r)
 			if err != nil {
-				c.regions.forget(r) // no store will correct the entry
+				c.regions.Forget(r) // no store will correct the entry
 			}
 			return end, err
 		}
@@ -111,8 +111,8 @@ func (c *Client) endOfRegion(ctx context.Context, key []byte) ([]byte, error) {
 
 // txEnd returns the end of a region as a transaction's key, which is empty for the last region.
 func txEnd(op string, r *region) ([]byte, error) {
-	end, ok := mvcc.DecodeKey(r.meta.EndKey)
-	if !ok && len(r.meta.EndKey) > 0 {
+	end, ok := mvcc.DecodeKey(r.Meta.EndKey)
+	if !ok && len(r.Meta.EndKey) > 0 {
 		return nil, rawBounds(op, r)
 	}
 	return end, nil

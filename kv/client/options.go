@@ -39,6 +39,12 @@ type Options struct {
 	// Protocol is the fastest protocol that a commit may use. The default, [OnePhase], allows all.
 	Protocol Protocol
 
+	// NoWatch turns off the watch of the scheduler, by which a client learns of new leaders, splits and
+	// addresses before a request fails. The watch carries the changes of all regions, so a client that
+	// needs little of a large, changing cluster may be better off without it. Only a client from [Dial],
+	// or with the Locator from [Scheduler], watches.
+	NoWatch bool
+
 	DialOptions []grpc.DialOption // for connections to stores; plaintext unless they or Dial set credentials
 	Logger      *slog.Logger
 	Env         env.Env   // clock, tasks and randomness; nil means the real ones

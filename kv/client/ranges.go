@@ -44,8 +44,8 @@ func (c *Client) overRange(ctx context.Context, name string, from, to []byte,
 	for len(to) == 0 || bytes.Compare(from, to) < 0 {
 		a, r, err := c.do(ctx, target{
 			name:    name,
-			find:    func(ctx context.Context) (*region, error) { return c.regions.locate(ctx, from) },
-			command: func(r *region) command { return make(from, minEnd(to, r.meta.EndKey)) },
+			find:    func(ctx context.Context) (*region, error) { return c.regions.Locate(ctx, from) },
+			command: func(r *region) command { return make(from, minEnd(to, r.Meta.EndKey)) },
 		})
 		if err != nil {
 			return err
@@ -53,10 +53,10 @@ func (c *Client) overRange(ctx context.Context, name string, from, to []byte,
 		if err := take(a); err != nil {
 			return err
 		}
-		if len(r.meta.EndKey) == 0 {
+		if len(r.Meta.EndKey) == 0 {
 			return nil
 		}
-		from = r.meta.EndKey
+		from = r.Meta.EndKey
 	}
 	return nil
 }

@@ -114,7 +114,7 @@ func (c *Client) CompareAndSwap(ctx context.Context, key, previous, value []byte
 func (c *Client) at(key []byte, cmd command) target {
 	return target{
 		name:    cmd.name(),
-		find:    func(ctx context.Context) (*region, error) { return c.regions.locate(ctx, key) },
+		find:    func(ctx context.Context) (*region, error) { return c.regions.Locate(ctx, key) },
 		command: func(*region) command { return cmd },
 	}
 }

@@ -125,9 +125,9 @@ func (p *pager) afterRefusal(err error, limit int) error {
 
 // find returns the region in which the remaining range begins.
 func (p *pager) find(ctx context.Context) (r *region, err error) {
-	locate, key := p.client.regions.locate, p.from
+	locate, key := p.client.regions.Locate, p.from
 	if p.scan.Reverse {
-		locate, key = p.client.regions.locateBefore, p.to
+		locate, key = p.client.regions.LocateBefore, p.to
 	}
 	if p.tx != nil && len(key) > 0 {
 		key = mvcc.EncodeKey(key)
@@ -142,17 +142,17 @@ func (p *pager) find(ctx context.Context) (r *region, err error) {
 }
 
 func rawBounds(op string, r *region) error {
-	return &Refused{Op: op, Reason: fmt.Sprintf("region %d is bounded by raw keys: the cluster holds raw keys, not transactions", r.meta.Id)}
+	return &Refused{Op: op, Reason: fmt.Sprintf("region %d is bounded by raw keys: the cluster holds raw keys, not transactions", r.Meta.Id)}
 }
 
 // bounds returns the region's bounds as the keys of users, and reports whether they are such keys.
 func (p *pager) bounds(r *region) (low, high []byte, ok bool) {
 	if p.tx == nil {
-		return r.meta.StartKey, r.meta.EndKey, true
+		return r.Meta.StartKey, r.Meta.EndKey, true
 	}
-	low, lowOK := mvcc.DecodeKey(r.meta.StartKey)
-	high, highOK := mvcc.DecodeKey(r.meta.EndKey)
-	return low, high, (lowOK || len(r.meta.StartKey) == 0) && (highOK || len(r.meta.EndKey) == 0)
+	low, lowOK := mvcc.DecodeKey(r.Meta.StartKey)
+	high, highOK := mvcc.DecodeKey(r.Meta.EndKey)
+	return low, high, (lowOK || len(r.Meta.StartKey) == 0) && (highOK || len(r.Meta.EndKey) == 0)
 }
 
 func (p *pager) command(r *region, limit int) command {

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 )
 
 // A connection to a frozen store stays open for 13 s, until gRPC's keepalive times out.
@@ -36,10 +38,10 @@ func (c *Client) watch(ctx context.Context, calls watched) {
 			for _, r := range calls.silent(e.Now().Add(-c.options.Silence)) {
 				switch {
 				case !c.deposed(ctx, r):
-				case lost[r.meta.Id]:
+				case lost[r.Meta.Id]:
 					calls.giveUp(r)
 				default:
-					now[r.meta.Id] = true
+					now[r.Meta.Id] = true
 				}
 			}
 			lost = now
@@ -50,13 +52,13 @@ func (c *Client) watch(ctx context.Context, calls watched) {
 // deposed reports whether the scheduler knows a leader of r on another store. If so, it
 // drops all regions of the old store from the cache.
 func (c *Client) deposed(ctx context.Context, r *region) bool {
-	meta, leader, err := c.locator.Region(ctx, r.meta.StartKey)
-	if err != nil || leader == nil || leader.StoreId == r.peer.StoreId {
+	meta, leader, err := c.locator.Region(ctx, r.Meta.StartKey)
+	if err != nil || leader == nil || leader.StoreId == r.Peer.StoreId {
 		return false
 	}
-	c.regions.forgetStore(r.peer.StoreId)
-	if fresh := newRegion(c.options.ClusterID, meta, leader); fresh != nil {
-		c.regions.insert(fresh)
+	c.regions.ForgetStore(r.Peer.StoreId)
+	if fresh := cache.NewRegion(c.options.ClusterID, meta, leader); fresh != nil {
+		c.regions.Insert(fresh)
 	}
 	return true
 }

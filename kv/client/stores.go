@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 )
 
@@ -58,6 +59,20 @@ func (s *stores) refresh(ctx context.Context, id uint64) {
 			k.asking = false
 		}
 		s.mu.Unlock()
+	}
+}
+
+// update resolves the address of a known store again if the watch reports another. The report itself
+// may be older than the last look-up, and closing a good connection would fail its writes.
+func (s *stores) update(ctx context.Context, meta *metapb.Store) {
+	s.mu.RLock()
+	k, ok := s.byID[meta.Id]
+	s.mu.RUnlock()
+	if !ok || meta.Address == "" || meta.Address == k.store.addr {
+		return
+	}
+	if _, err := s.resolve(ctx, meta.Id); err != nil { // the next failure asks again
+		s.client.options.Logger.Debug("store cannot be resolved", "store", meta.Id, "err", err)
 	}
 }
 

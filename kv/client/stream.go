@@ -256,14 +256,14 @@ func (s *stream) silent(since time.Time) []*region {
 	s.mu.Lock()
 	for _, c := range s.inFlight {
 		if c.sentAt.Before(since) {
-			regions[c.region.meta.Id] = c.region
+			regions[c.region.Meta.Id] = c.region
 		}
 	}
 	for _, c := range s.queue {
 		if c.sentAt.IsZero() {
 			c.sentAt = s.now()
 		} else if c.sentAt.Before(since) {
-			regions[c.region.meta.Id] = c.region
+			regions[c.region.Meta.Id] = c.region
 		}
 	}
 	s.mu.Unlock()
@@ -275,13 +275,13 @@ func (s *stream) giveUp(r *region) {
 	var sent, unsent []*call
 	s.mu.Lock()
 	for id, c := range s.inFlight {
-		if c.region.meta.Id == r.meta.Id {
+		if c.region.Meta.Id == r.Meta.Id {
 			sent = append(sent, c)
 			delete(s.inFlight, id)
 		}
 	}
 	s.queue = slices.DeleteFunc(s.queue, func(c *call) bool {
-		if c.region.meta.Id != r.meta.Id {
+		if c.region.Meta.Id != r.Meta.Id {
 			return false
 		}
 		unsent = append(unsent, c)

@@ -44,7 +44,7 @@ func (l transportLink) exchange(ctx context.Context, r *region, cmd command) (an
 	if !ok {
 		return nil, status.Error(codes.Unimplemented, "the client's Transport carries no unary calls")
 	}
-	response, err := l.Call(ctx, r.peer.StoreId, b.request(r.context))
+	response, err := l.Call(ctx, r.Peer.StoreId, b.request(r.Context))
 	if err != nil {
 		return nil, &lost{err}
 	}
@@ -64,7 +64,7 @@ func (s *store) exchange(ctx context.Context, r *region, cmd command) (answer, e
 		return callUnary(ctx, cmd, lane, r)
 	}
 	b := cmd.(batched)
-	k := newCall(b.request(r.context), b.bytes())
+	k := newCall(b.request(r.Context), b.bytes())
 	k.region = r
 	return lane.add(c.ctx, k, c.options.Patience, c.options.Env.Now).await(ctx, k)
 }
@@ -73,7 +73,7 @@ func (s *store) exchange(ctx context.Context, r *region, cmd command) (answer, e
 // one whose response was lost.
 func callUnary(ctx context.Context, cmd single, l *lane, r *region) (answer, error) {
 	var reached peer.Peer
-	a, err := cmd.call(ctx, l.rpc, r.context, grpc.Peer(&reached))
+	a, err := cmd.call(ctx, l.rpc, r.Context, grpc.Peer(&reached))
 	switch {
 	case err == nil:
 		return a, nil

@@ -70,7 +70,7 @@ func (tx *Tx) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
 // finder returns a function that locates the region of a transaction's key.
 func (c *Client) finder(key []byte) func(context.Context) (*region, error) {
 	place := mvcc.EncodeKey(key)
-	return func(ctx context.Context) (*region, error) { return c.regions.locate(ctx, place) }
+	return func(ctx context.Context) (*region, error) { return c.regions.Locate(ctx, place) }
 }
 
 // atKey targets the region of a transaction's key with a fixed command.

@@ -78,6 +78,7 @@ type Node struct {
 
 	dir       *dataDir
 	addresses *addresses
+	watched   watchedAddresses
 	listener  net.Listener
 	scheduler Scheduler
 	ident     ident
@@ -200,6 +201,7 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 	n.tasks.Go(func() { n.level.Run(n.ctx) })
 	n.tasks.Go(func() {
 		if n.registerLate(self) {
+			n.tasks.Go(n.followAddresses)
 			n.join(self)
 		}
 	})

@@ -121,8 +121,12 @@ func (n *Node) registerLate(self *metapb.Store) bool {
 }
 
 // resolve returns the address of another store for the transport. Until this store is registered
-// it prefers the last known address: waiting for the scheduler would cost an election.
+// it prefers the last known address: waiting for the scheduler would cost an election. Later it
+// asks the scheduler, unless the watch has the address.
 func (n *Node) resolve(ctx context.Context, id uint64) (string, error) {
+	if addr := n.watched.of(id, time.Now()); addr != "" {
+		return addr, nil
+	}
 	last := n.addresses.of(id)
 	if last != "" && !n.registered.Load() {
 		return last, nil

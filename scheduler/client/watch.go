@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"time"
 
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
@@ -45,6 +46,23 @@ func (c *Client) WatchTopology(ctx context.Context, req *topologypb.WatchRequest
 		if err := pauses.sleep(ctx); err != nil {
 			return err
 		}
+	}
+}
+
+// watchAgainAfter is the pause after a leader has rejected a watch.
+const watchAgainAfter = time.Minute
+
+// FollowTopology is WatchTopology for a caller that can do without a watch. If the leader offers none
+// or rejects it, FollowTopology asks again every minute, because an upgrade changes the leader. It
+// returns when ctx ends or the client is closed.
+func (c *Client) FollowTopology(ctx context.Context, req *topologypb.WatchRequest, handle func(*topologypb.WatchResponse)) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(c.ctx, cancel)()
+	for ctx.Err() == nil && c.ctx.Err() == nil {
+		err := c.WatchTopology(ctx, req, handle)
+		c.o.Logger.Debug("the watch of the topology has ended", "err", err)
+		_ = c.o.Env.Sleep(ctx, watchAgainAfter) // the loop checks the context
 	}
 }
 

@@ -37,6 +37,7 @@ func main() {
 	active := flag.Int("active", 0, "measure nothing but what a put costs with 256 active regions against one, in so many pairs of runs")
 	heartbeats := flag.Int("heartbeats", 0, "measure nothing but a scheduler with so many regions at 100,000 heartbeats a minute; the figure is for 100000")
 	timestamps := flag.Duration("timestamps", 0, "measure nothing but the rate of timestamps, so long for each load")
+	moving := flag.Duration("moving-leaders", 0, "measure nothing but a client's region errors while leaders move, so long for each of eight runs")
 	flag.Parse()
 	engines := []string{*engine}
 	if *engine == "" {
@@ -52,6 +53,8 @@ func main() {
 		err = measureActive(*binary, engines, *active)
 	case *heartbeats > 0:
 		err = measureHeartbeats(*binary, *heartbeats)
+	case *moving > 0:
+		err = measureMovingLeaders(*binary, *moving)
 	case *timestamps > 0:
 		err = measureTimestamps(*binary, *timestamps)
 	default:

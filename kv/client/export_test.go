@@ -1,0 +1,19 @@
+package client
+
+import (
+	"context"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/cache"
+)
+
+// Regions returns the cache of c.
+func Regions(c *Client) *cache.Cache { return c.regions }
+
+// Address returns the address to which c sends the requests for a store.
+func Address(ctx context.Context, c *Client, id uint64) (string, error) {
+	s, err := c.stores.get(ctx, id)
+	if err != nil {
+		return "", err
+	}
+	return s.addr, nil
+}
