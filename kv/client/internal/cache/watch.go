@@ -19,8 +19,9 @@ const (
 
 // split is a cached region of which the watch has reported a part, so the others will follow.
 type split struct {
-	whole *Region
-	parts int // that have been added
+	whole   *Region
+	version uint64 // of its parts
+	parts   int    // that have been added
 }
 
 // Update applies a change from the watch. leader is nil if the scheduler knows none.
@@ -66,7 +67,7 @@ func (c *Cache) Update(meta *metapb.Region, leader *metapb.Peer) {
 	}
 	for _, o := range overlapped {
 		if !covers(changed, o.region) && !o.region.unused.Load() {
-			c.splits = append(c.splits[max(0, len(c.splits)-maxSplits+1):], split{whole: o.region})
+			c.splits = append(c.splits[max(0, len(c.splits)-maxSplits+1):], split{whole: o.region, version: meta.RegionEpoch.GetVersion()})
 		}
 	}
 }
@@ -85,7 +86,7 @@ func (e *entry) yields(now time.Time) bool {
 // claimPart returns the region of which r is an awaited part, or nil.
 func (c *Cache) claimPart(r *Region) *Region {
 	for i := range slices.Backward(c.splits) {
-		if s := &c.splits[i]; s.parts < maxParts && covers(s.whole, r) && s.whole.OlderThan(r) {
+		if s := &c.splits[i]; s.parts < maxParts && covers(s.whole, r) && s.version == r.Meta.RegionEpoch.GetVersion() {
 			s.parts++
 			return s.whole
 		}

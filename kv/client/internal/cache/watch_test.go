@@ -110,8 +110,7 @@ func TestTheCacheDoesNotGrowWithTheCluster(t *testing.T) {
 		c.Update(right, right.Peers[1])
 		require.NotNil(t, c.Cached([]byte(key)), "the client would need the scheduler")
 	}
-	require.LessOrEqual(t, len(c.all()), 1+maxParts*needed)
-	require.Less(t, len(c.all()), 100)
+	require.LessOrEqual(t, len(c.all()), 1+needed)
 	require.LessOrEqual(t, len(c.splits), maxSplits)
 }
 
