@@ -144,6 +144,9 @@ func (p *Peer) step(m *raft_serverpb.RaftMessage, out *Output) {
 		return
 	}
 	p.noteSender(m.GetFromPeer())
+	if m.GetMessage().GetMsgType() == eraftpb.MessageType_MsgTimeoutNow {
+		p.reports.successor = true
+	}
 	if err := p.raft.Step(m.GetMessage()); err != nil {
 		out.Counters.Rejected++
 		var lost *raft.LogLost

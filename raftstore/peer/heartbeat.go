@@ -18,6 +18,7 @@ type reports struct {
 	ticks     int
 	asked     bool       // at the next tick
 	now       bool       // in this round
+	successor bool       // a leader has asked this peer to take over, and it has not reported since
 	allSilent bool       // the next report names every silent replica as down (roll_call.go)
 	unhealthy *unhealthy // as last reported; nil if all were healthy
 
@@ -110,6 +111,14 @@ func (p *Peer) electionTimeout() time.Duration {
 // reportSize makes a leader report in this round if the scheduler does not have the present size.
 func (p *Peer) reportSize() {
 	p.reports.now = p.reports.now || p.leads() && p.reports.size != p.estimate.likely()
+}
+
+// reportTransfer makes the new leader of a transfer report before its next tick, because clients that
+// watch the scheduler call the old one until then. It waits until no replica would count as pending.
+func (p *Peer) reportTransfer(stores *Stores) {
+	if p.reports.successor && p.leads() && p.appliedTerm == p.role.Term && p.unhealthy(stores).none() {
+		p.reports.now = true
+	}
 }
 
 // heartbeat reports the region to the scheduler.
