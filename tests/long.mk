@@ -149,7 +149,7 @@ gc-mutants: ## the same for the safe points of garbage collection (a minute)
 	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestSafePointMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: event-mutants
-event-mutants: ## the same for the audit log (3 minutes)
+event-mutants: ## the same for the audit log and the client's cache (3 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestEventMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: watch-mutants

@@ -21,3 +21,15 @@ var Events = []Mutant{
 	{"events-member-as-caller", "a forwarded request is attributed to the member", "scheduler/internal/audit/caller.go",
 		"r.Header.Set(callerHeader, header)", "r.Header.Del(callerHeader)"},
 }
+
+// WatchedCache are the mutants of a client's cache that follows the watch of the topology.
+var WatchedCache = []Mutant{
+	{"cache-late-leader", "a slow watch restores a leader that a store has already replaced", "kv/client/internal/cache/watch.go",
+		"return !ahead && now", "return (ahead || e.region != nil) && now"},
+	{"cache-crossed-look-up", "a change that was in transit replaces the result of a later look-up", "kv/client/internal/cache/watch.go",
+		"now.Sub(e.learned) >= inTransit", "now.Sub(e.learned) >= 0"},
+	{"cache-whole-cluster", "the cache takes all parts of all splits", "kv/client/internal/cache/watch.go",
+		" && !o.region.unused.Load() {", " {"},
+	{"cache-loses-parts", "the cache keeps only the first part of a split", "kv/client/internal/cache/watch.go",
+		"s.parts < maxParts &&", "s.parts < 0 &&"},
+}

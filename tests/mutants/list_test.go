@@ -51,6 +51,9 @@ func TestBackupsFitTheSource(t *testing.T) { requireFits(t, Backups) }
 // TestEventsFitTheSource: every mutant of the audit log can be planted.
 func TestEventsFitTheSource(t *testing.T) { requireFits(t, Events) }
 
+// TestWatchedCacheFitsTheSource: every mutant of the client's cache can be planted.
+func TestWatchedCacheFitsTheSource(t *testing.T) { requireFits(t, WatchedCache) }
+
 // TestSchedulerFitsTheSource: the same of the bugs of the scheduler, P1 to P8.
 func TestSchedulerFitsTheSource(t *testing.T) {
 	bugs := requireFits(t, Scheduler)

@@ -169,9 +169,10 @@ func TestSafePointMutants(t *testing.T) {
 	}}).run(t)
 }
 
-// TestEventMutants does the same for the audit log. Every mutant must be seen.
+// TestEventMutants does the same for the audit log and the client's cache. Every mutant must be seen.
 func TestEventMutants(t *testing.T) {
-	s := &suite{"the audit log", "event-mutants", "events.go", Events, nil, []rig{
+	s := &suite{"the audit log and the client's cache", "event-mutants", "events.go", slices.Concat(Events, WatchedCache), nil, []rig{
+		{name: "unit", pkg: "./kv/client/internal/cache", run: ".", args: brief, below: []string{"kv/client"}},
 		{name: "unit", pkg: "./scheduler/internal/events", run: ".", args: brief, below: []string{"scheduler/internal/events"}},
 		{name: "unit", pkg: "./scheduler/server", run: "TestEvents", args: brief, below: []string{"scheduler/internal/audit"}},
 	}}
