@@ -38,6 +38,9 @@ type ServerConfig struct {
 	// Labels are names and values that describe where the store is, such as its zone and rack. The
 	// scheduler spreads replicas over the labels that replication.location-labels names.
 	Labels map[string]string `toml:"labels,inline"`
+	// Staged makes a new store wait: it registers, and receives nothing until a plan admits it. It
+	// has no effect on a store that was admitted or holds replicas.
+	Staged bool `toml:"staged"`
 	// Insecure allows the store to listen without TLS on addresses that other machines can reach.
 	Insecure bool `toml:"insecure"`
 	// DrainTimeout is how long a shutdown waits for requests in progress.

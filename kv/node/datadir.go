@@ -232,6 +232,13 @@ func (d *dataDir) noteRegions(still func() bool) error {
 	return nil
 }
 
+// isEmpty reports whether the log is not known to hold a region.
+func (d *dataDir) isEmpty() bool {
+	d.noting.Lock()
+	defer d.noting.Unlock()
+	return !d.hasRegions
+}
+
 // forgetRegions removes the mark, before the last region leaves the store.
 func (d *dataDir) forgetRegions() error {
 	d.noting.Lock()

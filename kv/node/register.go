@@ -9,6 +9,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/stagedstore"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -72,6 +73,7 @@ func (n *Node) register(ctx context.Context, self *metapb.Store) error {
 	if err != nil {
 		return err
 	}
+	stagedstore.Set(self, n.config.Server.Staged && n.dir.isEmpty()) // a replacement of a lost scheduler believes it
 	bound, err := n.dir.timestamp()
 	if err != nil {
 		n.log.Warn("the newest timestamp is not known, a recovered scheduler may repeat some", "err", err)

@@ -328,8 +328,10 @@ type Store struct {
 	// The store is up, and answers the scheduler's probes.
 	Answers        bool     `protobuf:"varint,3,opt,name=answers,proto3" json:"answers,omitempty"`
 	DamagedPeerIds []uint64 `protobuf:"varint,4,rep,packed,name=damaged_peer_ids,json=damagedPeerIds,proto3" json:"damaged_peer_ids,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The store receives nothing until a plan admits it.
+	Staged        bool `protobuf:"varint,5,opt,name=staged,proto3" json:"staged,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Store) Reset() {
@@ -388,6 +390,13 @@ func (x *Store) GetDamagedPeerIds() []uint64 {
 		return x.DamagedPeerIds
 	}
 	return nil
+}
+
+func (x *Store) GetStaged() bool {
+	if x != nil {
+		return x.Staged
+	}
+	return false
 }
 
 // Region is a region without its statistics.
@@ -483,12 +492,13 @@ const file_proto_topologypb_topology_proto_rawDesc = "" +
 	"\aremoved\x18\x04 \x01(\bR\aremoved\x12.\n" +
 	"\x05store\x18\x05 \x01(\v2\x18.flotilla.topology.StoreR\x05store\x121\n" +
 	"\x06region\x18\x06 \x01(\v2\x19.flotilla.topology.RegionR\x06region\x12\x12\n" +
-	"\x04json\x18\a \x01(\tR\x04json\"\x86\x01\n" +
+	"\x04json\x18\a \x01(\tR\x04json\"\x9e\x01\n" +
 	"\x05Store\x12!\n" +
 	"\x04meta\x18\x01 \x01(\v2\r.metapb.StoreR\x04meta\x12\x16\n" +
 	"\x06health\x18\x02 \x01(\tR\x06health\x12\x18\n" +
 	"\aanswers\x18\x03 \x01(\bR\aanswers\x12(\n" +
-	"\x10damaged_peer_ids\x18\x04 \x03(\x04R\x0edamagedPeerIds\"\xa0\x01\n" +
+	"\x10damaged_peer_ids\x18\x04 \x03(\x04R\x0edamagedPeerIds\x12\x16\n" +
+	"\x06staged\x18\x05 \x01(\bR\x06staged\"\xa0\x01\n" +
 	"\x06Region\x12\"\n" +
 	"\x04meta\x18\x01 \x01(\v2\x0e.metapb.RegionR\x04meta\x12$\n" +
 	"\x06leader\x18\x02 \x01(\v2\f.metapb.PeerR\x06leader\x12\"\n" +

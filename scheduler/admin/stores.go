@@ -58,6 +58,7 @@ type StoreMeta struct {
 	State         int32             `json:"state"` // 0 up, 1 leaving, 2 removed
 	StateName     string            `json:"state_name"`
 	NodeStateName string            `json:"node_state_name"`
+	Staged        bool              `json:"staged,omitempty"` // it waits for a plan to admit it
 	StartedAt     int64             `json:"start_timestamp,omitempty"`
 	LastHeartbeat int64             `json:"last_heartbeat,omitempty"` // Unix nanoseconds; 0: never
 }

@@ -63,6 +63,7 @@ type TopologyStore struct {
 	Health         string            `json:"health"`          // Up, Disconnected, Down or Tombstone
 	Answers        bool              `json:"answers"`         // it is up, and answers the scheduler's probes
 	DamagedPeerIDs []uint64          `json:"damaged_peer_ids,omitempty"`
+	Staged         bool              `json:"staged,omitempty"` // it waits for a plan to admit it
 }
 
 // TopologyRegion is a region without its statistics. Its keys are hexadecimal.

@@ -76,21 +76,21 @@ func (e *examination) throttled() bool {
 
 func (e *examination) examine() (name string) {
 	for _, p := range e.r.Meta.Peers {
-		if fault := fault(e.Forecast, e.r, p); fault != "" {
+		if fault := cmp.Or(fault(e.Forecast, e.r, p), e.leftOver(p)); fault != "" {
 			if name := e.repair(p, fault); name != "" {
 				e.because("its replica on store %d is %s", p.StoreId, fault)
 				return name
 			}
 		}
 	}
-	if voters := len(e.goal.Voters); voters != e.Replicas {
+	if voters := len(e.goal.Voters); voters != e.Replicas && !e.planned(voters) {
 		e.because("it has %d voters, and replication.max-replicas is %d", voters, e.Replicas)
 		if voters < e.Replicas {
 			return e.addVoter()
 		}
 		return e.removeVoter()
 	}
-	if len(e.goal.Learners) > 0 {
+	if len(e.goal.Learners) > 0 && !e.Plan.KeepsLearners {
 		e.goal.Learners = e.goal.Learners[1:]
 		e.because("it has a learner that no operator needs")
 		return "remove-extra-learner"
@@ -141,7 +141,7 @@ func Fault(f *placement.Forecast, s *cluster.Store) string {
 	switch {
 	case s == nil || s.Removed() || f.Lost(s):
 		return "down"
-	case s.Leaving():
+	case s.Leaving() && !f.Plan.Moves(s.Meta.Id):
 		return "offline"
 	}
 	return ""

@@ -10,14 +10,14 @@ import (
 // improveLocation moves the replica that is closest to the others, if a store is farther from them.
 func (e *examination) improveLocation() (name string) {
 	voters := e.goal.Voters
-	if e.Isolation(voters) == e.Farthest(len(voters)*(len(voters)-1)/2) || e.healthy(voters) < len(voters) {
+	if e.Plan.Running || e.Isolation(voters) == e.Farthest(len(voters)*(len(voters)-1)/2) || e.healthy(voters) < len(voters) {
 		return ""
 	}
 	worst := e.leastUseful(voters)
 	others := placement.Without(voters, worst)
 	now := e.Apart(e.Store(worst), others)
 	for _, s := range e.Stores {
-		if s.Removed() || s.Leaving() || slices.Contains(voters, s.Meta.Id) || e.Apart(s, others) <= now {
+		if s.Removed() || s.Leaving() || s.Staged() || slices.Contains(voters, s.Meta.Id) || e.Apart(s, others) <= now {
 			continue
 		}
 		best, _ := e.Best(e.r, others, e.why)

@@ -36,12 +36,26 @@ func (c *Cluster) SetLabels(ctx context.Context, id uint64, labels []*metapb.Sto
 		if replace {
 			s.Meta.Labels = nil
 		}
-		s.Meta.Labels = slices.DeleteFunc(mergeLabels(s.Meta.Labels, labels), func(l *metapb.StoreLabel) bool { return l.Value == "" })
-		if s.Meta.Size() > maxDescriptorBytes {
-			return &BadStore{Store: id, Why: "has too many labels"}
+		changed, err := s.WithLabels(labels)
+		if err == nil {
+			s.Meta.Labels = changed.Meta.Labels
 		}
-		return nil
+		return err
 	})
+}
+
+// WithLabels returns a copy of the store with labels, and without those whose value is empty.
+func (s *Store) WithLabels(labels []*metapb.StoreLabel) (*Store, error) {
+	if err := checkLabels(s.Meta.Id, labels); err != nil {
+		return nil, err
+	}
+	changed, meta := *s, *s.Meta
+	changed.Meta = &meta
+	meta.Labels = slices.DeleteFunc(mergeLabels(meta.Labels, labels), func(l *metapb.StoreLabel) bool { return l.Value == "" })
+	if meta.Size() > maxDescriptorBytes {
+		return nil, &BadStore{Store: meta.Id, Why: "has too many labels"}
+	}
+	return &changed, nil
 }
 
 func checkLabels(store uint64, labels []*metapb.StoreLabel) error {

@@ -16,7 +16,7 @@ import (
 // A silent store may always leave, so that its replacement can reuse its address.
 func (c *Cluster) RemoveStore(ctx context.Context, id uint64) error {
 	return c.changeStore(ctx, id, func(s *Store) error {
-		if others := c.staying(id); others < c.Replicas() && s.Health(c.o.Env.Now()) == Up && !s.Leaving() {
+		if others := c.staying(id); others < c.Replicas() && s.Health(c.o.Env.Now()) == Up && !s.Leaving() && !s.Staged() {
 			return &BadStore{Store: id, Why: fmt.Sprintf("cannot be removed: the number of replicas is %d, and only %d of the other stores would remain up; "+
 				"add a store first, or, if this one is dead, wait until it has been silent for %v", c.Replicas(), others, DisconnectedAfter)}
 		}
@@ -154,10 +154,10 @@ func (c *Cluster) emptied(s *Store) bool {
 	return sure && empty
 }
 
-// staying counts the other stores that are up and not leaving. REQUIRES: c.changing.
+// staying counts the other stores that are up, and neither leaving nor staged. REQUIRES: c.changing.
 func (c *Cluster) staying(but uint64) (n int) {
 	for _, s := range c.Stores() {
-		if s.Meta.Id != but && s.Health(c.o.Env.Now()) == Up && !s.Leaving() {
+		if s.Meta.Id != but && s.Health(c.o.Env.Now()) == Up && !s.Leaving() && !s.Staged() {
 			n++
 		}
 	}
@@ -189,7 +189,7 @@ func (c *Cluster) changeStore(ctx context.Context, id uint64, change func(*Store
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	changed := *c.stores.get(id) // a heartbeat may have come meanwhile
-	meta.LastHeartbeat, meta.XXX_unrecognized = changed.Meta.LastHeartbeat, changed.Meta.XXX_unrecognized
+	meta.LastHeartbeat, meta.XXX_unrecognized = changed.Meta.LastHeartbeat, withPosition(&meta, changed.Meta.XXX_unrecognized)
 	changed.Meta, changed.written = &meta, known.Meta.LastHeartbeat
 	c.putStore(&changed)
 	return nil

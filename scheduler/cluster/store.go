@@ -10,6 +10,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
+	"github.com/flotillakv/flotilla/internal/stagedstore"
 	"github.com/flotillakv/flotilla/proto/storefacts"
 )
 
@@ -105,6 +106,9 @@ func registered(sent *metapb.Store, known *Store) (*metapb.Store, error) {
 		m.LastHeartbeat = known.Meta.LastHeartbeat
 		m.Labels = mergeLabels(known.Meta.Labels, sent.Labels)
 		m.XXX_unrecognized = withPosition(sent, known.Meta.XXX_unrecognized)
+		if known.Registered() && !known.Staged() { // a store that was admitted stays so
+			stagedstore.Set(&m, false)
+		}
 	}
 	return &m, nil
 }

@@ -63,7 +63,7 @@ func (c *Coordinator) Recovery() Recovery {
 func fullyReplicated(v *cluster.View, r *cluster.Region) bool {
 	stores, voters := 0, 0
 	for _, s := range v.Stores {
-		if s.Health(v.Now) == cluster.Up && !s.Leaving() {
+		if s.Health(v.Now) == cluster.Up && !s.Leaving() && !s.Staged() {
 			stores++
 		}
 	}

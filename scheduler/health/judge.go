@@ -87,7 +87,7 @@ func (j *judgment) describe(s *cluster.Store) Store {
 	m := s.Meta
 	d := Store{
 		ID: m.Id, Addr: m.Address, StatusAddr: m.StatusAddress, Version: m.Version,
-		State: Up, Leaving: s.Leaving(), HeardAgo: "never",
+		State: Up, Leaving: s.Leaving(), Staged: s.Staged(), HeardAgo: "never",
 		DiskFull: s.Stats.GetCapacity() > 0 && s.Stats.GetAvailable() == 0, // the reserve does not count as available
 		Busy:     s.Stats.GetIsBusy(),
 	}

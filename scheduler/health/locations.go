@@ -22,7 +22,7 @@ const wideKeys = 6
 // locations checks the stores' labels against replication.location-labels, and the replicas against both.
 type locations struct {
 	keys   []string         // replication.location-labels
-	stores []*cluster.Store // registered, and neither leaving nor removed
+	stores []*cluster.Store // registered, and not staged, leaving or removed
 
 	widest string            // the first of keys that a store has
 	place  map[uint64]string // each store's value of widest
@@ -36,7 +36,7 @@ type locations struct {
 func newLocations(s *State) *locations {
 	l := &locations{keys: s.LocationLabels, place: make(map[uint64]string)}
 	for _, store := range s.Stores {
-		if store.Registered() && !store.Removed() && !store.Leaving() {
+		if store.Registered() && !store.Removed() && !store.Leaving() && !store.Staged() {
 			l.stores = append(l.stores, store)
 		}
 	}

@@ -16,7 +16,7 @@ func (j *judgment) planRepair(s *cluster.Store) {
 	}
 	fit := 0
 	for i := range j.report.Stores {
-		if o := &j.report.Stores[i]; !o.Down() && !o.Leaving {
+		if o := &j.report.Stores[i]; !o.Down() && !o.Leaving && !o.Staged {
 			fit++
 		}
 	}

@@ -52,6 +52,7 @@ type Store struct {
 	Version    string     `json:"version"`
 	State      StoreState `json:"state"`
 	Leaving    bool       `json:"leaving"`
+	Staged     bool       `json:"staged,omitempty"` // it waits for a plan to admit it
 	DiskFull   bool       `json:"disk_full"`
 	Busy       bool       `json:"busy"` // a disk write takes as long as an election
 	Regions    int        `json:"regions"`

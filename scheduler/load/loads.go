@@ -52,7 +52,7 @@ func (t *Tracker) Loads(v *cluster.View, placed func(*cluster.Region) cluster.Pl
 	}
 	serving := 0.0
 	for _, s := range v.Stores {
-		if l.measured[s.Meta.Id] && !s.Leaving() {
+		if l.measured[s.Meta.Id] && !s.Leaving() && !s.Staged() {
 			l.Mean, serving = l.Mean.plus(l.stores[s.Meta.Id], 1), serving+1
 		}
 	}

@@ -12,18 +12,35 @@ import (
 const LowSpace = 0.20
 
 // Best returns the store for a new replica of a region beside replicas on others, or 0 if there is
-// none now. Of the stores that fit it prefers, in this order, one that is far from the others, is not
-// low on space, has room in its limits, and has the fewest bytes. If the best store has no room, the
-// region waits for it: a second move would cost more.
+// none now. Of the stores that fit it prefers, in this order, one that is far from the others, is named
+// by a plan as the replacement, is not low on space, has room in its limits, and has the fewest bytes.
+// If the best store has no room, the region waits for it: a second move would cost more.
 func (f *Forecast) Best(r *cluster.Region, others []uint64, why *verdict.List) (best uint64, waits bool) {
-	var least [4]int64
-	for _, s := range f.Stores {
-		id := s.Meta.Id
-		if s.Removed() || r.Peer(id) != nil || slices.Contains(others, id) || f.Fit(r, id) != nil {
+	var successor uint64
+	beside := make([]*forecastStore, len(others))
+	for i, id := range others {
+		beside[i] = f.of(id)
+	}
+	for _, p := range r.Meta.Peers {
+		if !slices.Contains(others, p.StoreId) {
+			successor = cmp.Or(successor, f.Plan.Drains[p.StoreId])
+		}
+	}
+	var least [5]int64
+	for _, s := range f.all() {
+		id, apart := s.Meta.Id, int64(0)
+		for _, other := range beside {
+			apart += distance(s, other)
+		}
+		if best != 0 && -apart > least[0] {
 			continue
 		}
-		rank := [4]int64{-f.Apart(s, others), one(f.Free(s, 0) < LowSpace), one(f.Room.NoAdd(id) != ""), f.ExpectedBytes(id)}
-		if best == 0 || slices.CompareFunc(rank[:], least[:], cmp.Compare) < 0 {
+		rank := [5]int64{-apart, one(id != successor), one(s.free(0) < LowSpace), 0, f.expectedBytes(s)}
+		better := func() bool { return best == 0 || slices.Compare(rank[:], least[:]) < 0 }
+		if !better() || s.unavailable != "" || slices.Contains(others, id) || f.Fit(r, id) != nil { // the cheap questions first
+			continue
+		}
+		if rank[3] = one(f.Room.NoAdd(id) != ""); better() {
 			best, least = id, rank
 		}
 	}
@@ -37,6 +54,9 @@ func (f *Forecast) Best(r *cluster.Region, others []uint64, why *verdict.List) (
 }
 
 func (f *Forecast) explainNone(r *cluster.Region, why *verdict.List) {
+	if why == nil {
+		return
+	}
 	tried := false
 	for _, s := range f.Stores {
 		if id := s.Meta.Id; !s.Removed() && r.Peer(id) == nil {

@@ -29,9 +29,9 @@ func (f *Forecast) Fit(r *cluster.Region, store uint64) error {
 	not := func(format string, args ...any) error {
 		return &NotFit{Store: store, Why: fmt.Sprintf(format, args...)}
 	}
-	s := f.Store(store)
-	switch why := f.Unavailable(s); {
-	case s == nil:
+	s := f.of(store)
+	switch why := s.unavailable; {
+	case s.Store == nil:
 		return &cluster.StoreNotFound{Store: store}
 	case r.Peer(store) != nil:
 		return not("holds a replica of region %d already", r.ID())
@@ -45,10 +45,15 @@ func (f *Forecast) Fit(r *cluster.Region, store uint64) error {
 	return nil
 }
 
-// full reports whether a store lacks space for the replica and a reserve. As in PD, a
-// store that reports no capacity is full.
-func full(s *cluster.Store, r *cluster.Region) bool {
-	return s.Stats.Available < s.Stats.Capacity/100*fullPercent+r.ApproximateSize || s.Stats.Capacity == 0
+// full reports whether a store lacks space for the replica, those on their way, and a reserve. As in
+// PD, a store that reports no capacity is full.
+func full(s *forecastStore, r *cluster.Region) bool {
+	return Usable(s.Store) < uint64(max(0, s.change.Bytes))+r.ApproximateSize || Usable(s.Store) == 0 || s.Stats.Capacity == 0
+}
+
+// Usable returns how many more bytes a store may receive, by its last heartbeat.
+func Usable(s *cluster.Store) uint64 {
+	return s.Stats.GetAvailable() - min(s.Stats.GetAvailable(), s.Stats.GetCapacity()/100*fullPercent)
 }
 
 // FitToLead returns an error if a store cannot take over the leadership of a region. A store
@@ -84,11 +89,10 @@ func (f *Forecast) BlocksMerge(r *cluster.Region, store uint64) bool {
 
 // CannotLead returns why a store should get no leaders, or "" if it may.
 func (f *Forecast) CannotLead(store uint64) string {
-	s := f.Store(store)
-	switch why := f.Unavailable(s); {
-	case why != "":
-		return why
-	case f.Slow(store):
+	switch s := f.of(store); {
+	case s.unavailable != "":
+		return s.unavailable
+	case s.slow:
 		return "has a slow disk"
 	case f.Settings.Evicts(store):
 		return "has its leaders evicted"
@@ -98,6 +102,13 @@ func (f *Forecast) CannotLead(store uint64) string {
 
 // Unavailable returns why a store should get neither replicas nor leaders, or "" if it may.
 func (f *Forecast) Unavailable(s *cluster.Store) string {
+	if s == nil {
+		return f.unavailable(nil)
+	}
+	return f.of(s.Meta.Id).unavailable
+}
+
+func (f *Forecast) unavailable(s *cluster.Store) string {
 	switch {
 	case s == nil:
 		return "is not known"
@@ -109,6 +120,8 @@ func (f *Forecast) Unavailable(s *cluster.Store) string {
 		return "has been silent for schedule.max-store-down-time"
 	case s.Leaving():
 		return "is being removed"
+	case s.Staged():
+		return "is staged, and waits for a plan"
 	case s.Stats == nil:
 		return "has not sent a heartbeat yet"
 	case s.Stats.IsBusy:

@@ -11,22 +11,26 @@ type Room interface {
 	NoRemove(store uint64) string
 }
 
-// Forecast is a view, and what will have changed in it when the running operators have ended.
+// Forecast is a view, and what will have changed in it when the running operators have ended. It is
+// not safe for concurrent use.
 type Forecast struct {
 	*cluster.View
 	Settings *settings.Settings
 	Room     Room
+	Plan     Plan
 
 	going   map[uint64]cluster.Placement // by region
-	changes map[uint64]cluster.Tally     // by store
-	typical int64                        // the size that is assumed for a region without one
+	stores  map[uint64]*forecastStore    // those that were asked about
+	present []*forecastStore
+	touched []uint64
+	typical int64 // the size that is assumed for a region without one
 }
 
 // NewForecast returns a forecast without operators.
 func NewForecast(v *cluster.View, s *settings.Settings, room Room) *Forecast {
 	total := v.Total()
 	return &Forecast{
-		View: v, Settings: s, Room: room, going: make(map[uint64]cluster.Placement), changes: make(map[uint64]cluster.Tally),
+		View: v, Settings: s, Room: room, going: make(map[uint64]cluster.Placement), stores: make(map[uint64]*forecastStore),
 		typical: total.Bytes / int64(max(1, total.Regions-total.Unsized)),
 	}
 }
@@ -40,11 +44,14 @@ func (f *Forecast) Expect(r *cluster.Region, to cluster.Placement) {
 
 func (f *Forecast) count(r *cluster.Region, at cluster.Placement, by int) {
 	for _, store := range at.Stores {
-		t := f.changes[store]
-		t.Add(r, store == at.Leader, by)
-		f.changes[store] = t
+		f.of(store).change.Add(r, store == at.Leader, by)
 	}
+	f.touched = append(f.touched, at.Stores...)
 }
+
+// Touched lists the stores for which Expect may have changed the forecast, with repetitions. Later
+// calls of Expect add to the end of the list.
+func (f *Forecast) Touched() []uint64 { return f.touched }
 
 // Held reports whether an operator holds a region.
 func (f *Forecast) Held(region uint64) bool {
@@ -62,16 +69,20 @@ func (f *Forecast) Placed(r *cluster.Region) cluster.Placement {
 
 // ExpectedLeaders returns how many regions a store will lead.
 func (f *Forecast) ExpectedLeaders(store uint64) int {
-	return f.Tally(store).Leaders + f.changes[store].Leaders
+	s := f.of(store)
+	return s.now.Leaders + s.change.Leaders
 }
 
 // ExpectedTiny returns how many replicas of tiny regions a store will hold.
-func (f *Forecast) ExpectedTiny(store uint64) int { return f.Tally(store).Tiny + f.changes[store].Tiny }
+func (f *Forecast) ExpectedTiny(store uint64) int {
+	s := f.of(store)
+	return s.now.Tiny + s.change.Tiny
+}
 
 // ExpectedBytes returns the weight of the replicas that a store will hold.
-func (f *Forecast) ExpectedBytes(store uint64) int64 {
-	return f.Weigh(f.Tally(store)) + f.Weigh(f.changes[store])
-}
+func (f *Forecast) ExpectedBytes(store uint64) int64 { return f.expectedBytes(f.of(store)) }
+
+func (f *Forecast) expectedBytes(s *forecastStore) int64 { return f.Weigh(s.now) + f.Weigh(s.change) }
 
 // ReplicaCost is about the memory of an idle replica. It makes empty regions count.
 const ReplicaCost = 8 << 10
@@ -89,9 +100,4 @@ func (f *Forecast) Weight(r *cluster.Region) int64 {
 }
 
 // Free returns the part of a store's disk that will be free, after it has received more bytes.
-func (f *Forecast) Free(s *cluster.Store, more int64) float64 {
-	if s.Stats.GetCapacity() == 0 {
-		return 0
-	}
-	return (float64(s.Stats.Available) - float64(f.changes[s.Meta.Id].Bytes+more)) / float64(s.Stats.Capacity)
-}
+func (f *Forecast) Free(s *cluster.Store, more int64) float64 { return f.of(s.Meta.Id).free(more) }

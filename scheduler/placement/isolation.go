@@ -1,10 +1,6 @@
 package placement
 
-import (
-	"strings"
-
-	"github.com/flotillakv/flotilla/scheduler/cluster"
-)
+import "github.com/flotillakv/flotilla/scheduler/cluster"
 
 // levelBits is how far the levels of labels are apart in an isolation. Fifteen replicas form 105
 // pairs, so no number of pairs in different racks outweighs one pair in different zones.
@@ -21,11 +17,12 @@ func (f *Forecast) Isolation(stores []uint64) (sum int64) {
 
 // Apart returns what a replica on s adds to the isolation of replicas on others.
 func (f *Forecast) Apart(s *cluster.Store, others []uint64) (sum int64) {
-	if len(f.Settings.Replication.LocationLabels) == 0 {
+	if len(f.Settings.Replication.LocationLabels) == 0 || s == nil {
 		return 0
 	}
+	own := f.of(s.Meta.Id)
 	for _, id := range others {
-		sum += f.distance(s, f.Store(id))
+		sum += distance(own, f.of(id))
 	}
 	return sum
 }
@@ -36,14 +33,10 @@ func (f *Forecast) Farthest(others int) int64 {
 }
 
 // distance counts a missing label as equal to any other: nothing shows that the stores are apart.
-func (f *Forecast) distance(a, b *cluster.Store) int64 {
-	if a == nil || b == nil {
-		return 0
-	}
-	labels := f.Settings.Replication.LocationLabels
-	for i, key := range labels {
-		if x, y := a.Label(key), b.Label(key); x != "" && y != "" && !strings.EqualFold(x, y) {
-			return 1 << (levelBits * (len(labels) - 1 - i))
+func distance(a, b *forecastStore) int64 {
+	for i := range min(len(a.location), len(b.location)) {
+		if x, y := a.location[i], b.location[i]; x != y && x != "" && y != "" {
+			return 1 << (levelBits * (len(a.location) - 1 - i))
 		}
 	}
 	return 0

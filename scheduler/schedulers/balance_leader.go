@@ -21,12 +21,14 @@ const leaderTolerance = 0.03
 type balanceLeader struct {
 	leaderLimit
 	giving, taking sampler
+	ranking        ranking
+	givers         []scored // of the last turn, for their memory
 }
 
 func (*balanceLeader) Name() string { return settings.BalanceLeader }
 
 func (b *balanceLeader) Propose(s *State, why *verdict.List) *Proposal {
-	stores, mean := s.rank(func(store *cluster.Store) (float64, bool) {
+	stores, mean := b.ranking.update(s, why != nil, func(store *cluster.Store) (float64, bool) {
 		id := store.Meta.Id
 		if text := s.CannotLead(id); text != "" {
 			why.Add(0, id, "store %d gets no leaders, because it %s", id, text)
@@ -46,15 +48,15 @@ func (b *balanceLeader) Propose(s *State, why *verdict.List) *Proposal {
 		}
 	}
 	takers := stores[:slices.IndexFunc(stores, func(x scored) bool { return most.score-x.score < gap })]
-	givers := slices.DeleteFunc(slices.Clone(stores), func(x scored) bool { return x.score-least.score < gap })
-	slices.Reverse(givers)
+	b.givers = slices.DeleteFunc(append(b.givers[:0], stores...), func(x scored) bool { return x.score-least.score < gap })
+	slices.Reverse(b.givers)
 	take := func() *Proposal {
 		return b.taking.search(s.Now, takers, "leads too few regions", why, func(to scored) (*Proposal, bool) {
 			return widest(s, b.taking.followersOf(s.View, to.id), int(gap), why), false
 		})
 	}
 	give := func() *Proposal {
-		return b.giving.search(s.Now, givers, "leads too many regions", why, func(from scored) (*Proposal, bool) {
+		return b.giving.search(s.Now, b.givers, "leads too many regions", why, func(from scored) (*Proposal, bool) {
 			return widest(s, b.giving.leadersOf(s.View, from.id), int(gap), why), false
 		})
 	}
@@ -80,7 +82,9 @@ func widest(s *State, regions iter.Seq[*cluster.Region], gap int, why *verdict.L
 		for _, to := range placement.Without(r.Placement().Stores, from) {
 			has, gets := s.ExpectedLeaders(from), s.ExpectedLeaders(to)
 			if text := refusesLead(s, r, to, has-gap); text != "" {
-				why.Add(r.ID(), to, "the leader of region %d does not move to store %d, which %s", r.ID(), to, text)
+				if why != nil { // the arguments would be allocated
+					why.Add(r.ID(), to, "the leader of region %d does not move to store %d, which %s", r.ID(), to, text)
+				}
 				continue
 			}
 			own := []int{1, has - gets}

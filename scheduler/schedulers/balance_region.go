@@ -31,7 +31,11 @@ const (
 
 // balanceRegion evens out the bytes of the stores, as far as their disks allow. A store that is low on
 // space gives replicas to stores with room, however many bytes those have.
-type balanceRegion struct{ sampler }
+type balanceRegion struct {
+	sampler
+	ranking ranking
+	givers  []scored // of the last turn, for their memory
+}
 
 func (*balanceRegion) Name() string { return settings.BalanceRegion }
 
@@ -50,7 +54,7 @@ type regionTurn struct {
 
 func (b *balanceRegion) Propose(s *State, why *verdict.List) *Proposal {
 	t := &regionTurn{State: s, why: why}
-	t.stores, t.mean = s.rank(func(store *cluster.Store) (float64, bool) {
+	t.stores, t.mean = b.ranking.update(s, why != nil, func(store *cluster.Store) (float64, bool) {
 		text := s.Unavailable(store)
 		if text != "" {
 			why.Add(0, store.Meta.Id, "store %d is left out, because it %s", store.Meta.Id, text)
@@ -60,15 +64,16 @@ func (b *balanceRegion) Propose(s *State, why *verdict.List) *Proposal {
 	if len(t.stores) == 0 {
 		return nil
 	}
-	t.room = slices.ContainsFunc(t.stores, func(s scored) bool { return t.Free(s.Store, 0) >= roomy })
+	t.room = slices.ContainsFunc(t.stores, func(s scored) bool { return s.free >= roomy })
 	t.describe()
-	return b.search(s.Now, t.sources(), "holds more than the emptiest store", why, func(from scored) (*Proposal, bool) {
+	b.givers = t.sources(b.givers[:0])
+	return b.search(s.Now, b.givers, "holds more than the emptiest store", why, func(from scored) (*Proposal, bool) {
 		if text := s.Room.NoRemove(from.id); text != "" {
 			why.Add(0, from.id, "store %d %s", from.id, text)
 			return nil, true
 		}
 		var useless func(*cluster.Region) bool
-		if !slices.ContainsFunc(t.stores, func(to scored) bool { return t.evensTiny(from, to) }) {
+		if t.ExpectedTiny(from.id) < 2 || !slices.ContainsFunc(t.stores, func(to scored) bool { return t.evensTiny(from, to) }) {
 			useless = (*cluster.Region).Tiny
 		}
 		return t.relieve(from, b.replicasOf(s.View, from.id, useless)...)
@@ -91,22 +96,23 @@ func (t *regionTurn) describe() {
 
 func size(bytes float64) string { return quantity.Size(bytes).Rounded() }
 
-// sources returns the stores that should give replicas away, the most urgent first.
-func (t *regionTurn) sources() []scored {
-	var low, large []scored
+// sources appends the stores that should give replicas away to a list, the most urgent first.
+func (t *regionTurn) sources(list []scored) []scored {
 	for _, s := range slices.Backward(t.stores) {
-		switch {
-		case t.low(s):
-			low = append(low, s)
-		case s.score-t.stores[0].score > bytesTolerance*t.mean:
-			large = append(large, s)
+		if t.low(s) {
+			list = append(list, s)
 		}
 	}
-	return append(low, large...)
+	for _, s := range slices.Backward(t.stores) {
+		if !t.low(s) && s.score-t.stores[0].score > bytesTolerance*t.mean {
+			list = append(list, s)
+		}
+	}
+	return list
 }
 
 // low reports whether a store is low on space, and another has the room to relieve it.
-func (t *regionTurn) low(s scored) bool { return t.room && t.Free(s.Store, 0) < placement.LowSpace }
+func (t *regionTurn) low(s scored) bool { return t.room && s.free < placement.LowSpace }
 
 // evensTiny reports whether a store has so many more tiny regions than another that one should move.
 // Moving them for bytes would gather them on a few stores, which get all their data later.
@@ -165,7 +171,7 @@ func (t *regionTurn) plan(r *cluster.Region, first scored) (p *Proposal, waits b
 	belowMean := t.stores[:max(0, slices.IndexFunc(t.stores, func(s scored) bool { return s.score >= t.mean }))]
 	for len(staying) > 1 {
 		id := slices.MaxFunc(placement.Without(staying, r.Leader.StoreId), func(a, b uint64) int { return cmp.Compare(t.ExpectedBytes(a), t.ExpectedBytes(b)) })
-		next := scored{t.Store(id), id, float64(t.ExpectedBytes(id))}
+		next := t.scored(t.Store(id), float64(t.ExpectedBytes(id)))
 		if next.score <= t.mean || t.Room.NoRemove(id) != "" {
 			break
 		}
@@ -197,7 +203,9 @@ func (t *regionTurn) plan(r *cluster.Region, first scored) (p *Proposal, waits b
 func (t *regionTurn) target(r *cluster.Region, goal operator.Goal, from scored, stores []scored) (best scored, waits bool) {
 	weight, low := t.Weight(r), t.low(from)
 	reject := func(to scored, text string) {
-		t.why.Add(r.ID(), to.id, "the replica of region %d on store %d does not move to store %d, which %s", r.ID(), from.id, to.id, text)
+		if t.why != nil { // the arguments would be allocated
+			t.why.Add(r.ID(), to.id, "the replica of region %d on store %d does not move to store %d, which %s", r.ID(), from.id, to.id, text)
+		}
 	}
 	for _, to := range stores {
 		worth := from.score-to.score > max(2*float64(weight), bytesTolerance*t.mean)

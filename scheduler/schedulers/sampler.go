@@ -15,6 +15,9 @@ const (
 	maxStores  = 8
 )
 
+// Sweep returns how many calls of Propose without a proposal it takes to look at so many stores.
+func Sweep(stores int) int { return stores/maxStores + 1 }
+
 // maxPassed is how many regions a sample passes over before they count towards its size.
 const maxPassed = 512
 
@@ -83,7 +86,9 @@ func (p *sampler) search(now time.Time, stores []scored, fault string, why *verd
 	for _, store := range stores {
 		b := p.barren[store.id]
 		if now.Before(b.at.Add(b.skip)) {
-			why.Add(0, store.id, "store %d %s, but no move was found %v ago", store.id, fault, now.Sub(b.at).Round(time.Second))
+			if why != nil { // the arguments would be allocated
+				why.Add(0, store.id, "store %d %s, but no move was found %v ago", store.id, fault, now.Sub(b.at).Round(time.Second))
+			}
 			continue
 		}
 		found, waits := try(store)

@@ -1,7 +1,6 @@
 package schedulers
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
@@ -15,29 +14,6 @@ type State struct {
 	*placement.Forecast
 	Loads *load.Loads
 	Moves *Moves
-}
-
-// scored is a store with the number by which a scheduler compares it.
-type scored struct {
-	*cluster.Store
-	id    uint64
-	score float64
-}
-
-// rank returns the stores that are not removed and that score accepts, the lowest score first, and
-// their mean.
-func (s *State) rank(score func(*cluster.Store) (n float64, ok bool)) (stores []scored, mean float64) {
-	stores = make([]scored, 0, len(s.Stores))
-	for _, store := range s.Stores {
-		if store.Removed() {
-			continue
-		}
-		if n, ok := score(store); ok {
-			stores, mean = append(stores, scored{store, store.Meta.Id, n}), mean+n
-		}
-	}
-	slices.SortFunc(stores, func(a, b scored) int { return cmp.Or(cmp.Compare(a.score, b.score), cmp.Compare(a.id, b.id)) })
-	return stores, mean / float64(max(1, len(stores)))
 }
 
 // The filters below return why a region or a store is left out, or "" if it is not. The words

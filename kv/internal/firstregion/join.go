@@ -11,6 +11,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/stagedstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -118,7 +119,7 @@ func (j *Joiner) founders(ctx context.Context) ([]uint64, error) {
 	replicas := max(1, int(cluster.GetMaxPeerCount()))
 	var ids []uint64
 	for _, s := range stores {
-		if s.State == metapb.StoreState_Up {
+		if s.State == metapb.StoreState_Up && !stagedstore.Is(s) {
 			ids = append(ids, s.Id)
 		}
 	}

@@ -56,6 +56,7 @@ func storeObject(id uint64, s *cluster.Store, now time.Time) object {
 		meta.LastHeartbeat, meta.XXX_unrecognized = 0, nil // both change with every heartbeat
 		o.store = &topologypb.Store{
 			Meta: &meta, Health: string(s.Health(now)), Answers: s.Answers(now), DamagedPeerIds: slices.Sorted(slices.Values(s.Damaged)),
+			Staged: s.Staged(),
 		}
 		o.size += meta.Size() + 8*len(s.Damaged)
 	}
@@ -66,7 +67,8 @@ func sameStore(a, b *topologypb.Store) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return a.Health == b.Health && a.Answers == b.Answers && slices.Equal(a.DamagedPeerIds, b.DamagedPeerIds) && reflect.DeepEqual(a.Meta, b.Meta)
+	return a.Health == b.Health && a.Answers == b.Answers && a.Staged == b.Staged &&
+		slices.Equal(a.DamagedPeerIds, b.DamagedPeerIds) && reflect.DeepEqual(a.Meta, b.Meta)
 }
 
 // regionObject describes a region, which may be nil.

@@ -62,7 +62,7 @@ func showStore(s *topologypb.Store) *admin.TopologyStore {
 	x := &admin.TopologyStore{
 		Address: m.Address, PeerAddress: m.PeerAddress, StatusAddress: m.StatusAddress, Version: m.Version, StartedAt: m.StartTimestamp,
 		Labels: make(map[string]string), NodeStateName: m.NodeState.String(),
-		Health: s.Health, Answers: s.Answers, DamagedPeerIDs: s.DamagedPeerIds,
+		Health: s.Health, Answers: s.Answers, Staged: s.Staged, DamagedPeerIDs: s.DamagedPeerIds,
 	}
 	for _, l := range m.Labels {
 		x.Labels[l.Key] = l.Value

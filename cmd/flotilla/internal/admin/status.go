@@ -66,6 +66,7 @@ type storeStatus struct {
 	Leaders    int    `json:"leaders"`
 	HeardAgo   string `json:"heard_ago"`
 	Leaving    bool   `json:"leaving"`
+	Staged     bool   `json:"staged,omitempty"`
 	DiskFull   bool   `json:"disk_full"`
 	Busy       bool   `json:"busy"`
 	RepairIn   string `json:"repair_in,omitempty"` // as in health.Store
@@ -199,7 +200,7 @@ func newStatus(id uint64, k kind.Kind, report *health.Report, regions []*schedul
 		down[x.ID] = x.State == health.Disconnected || x.State == health.Silent
 		line := storeStatus{
 			ID: x.ID, Addr: x.Addr, StatusAddr: x.StatusAddr, State: string(x.State), Version: x.Version, Regions: x.Regions, Leaders: x.Leaders,
-			HeardAgo: x.HeardAgo, Leaving: x.Leaving, DiskFull: x.DiskFull, Busy: x.Busy, RepairIn: x.RepairIn, Repair: x.Repair, judged: x.State,
+			HeardAgo: x.HeardAgo, Leaving: x.Leaving, Staged: x.Staged, DiskFull: x.DiskFull, Busy: x.Busy, RepairIn: x.RepairIn, Repair: x.Repair, judged: x.State,
 		}
 		if x.Leaving {
 			line.State = "offline"
@@ -294,7 +295,7 @@ func (s *storeStatus) describe() string {
 	for _, x := range []struct {
 		is   bool
 		word string
-	}{{s.Leaving, "leaving"}, {s.DiskFull, "disk full"}, {s.Busy, "slow disk"}} {
+	}{{s.Leaving, "leaving"}, {s.Staged, "staged"}, {s.DiskFull, "disk full"}, {s.Busy, "slow disk"}} {
 		if x.is {
 			words = append(words, x.word)
 		}

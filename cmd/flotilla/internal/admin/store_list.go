@@ -67,6 +67,8 @@ func storeHealth(s *admin.Store, now time.Time) string {
 // storeState returns a store's state for the table. A leaving store may also be down.
 func storeState(s *admin.Store, now time.Time) string {
 	switch state := storeHealth(s, now); {
+	case s.Store.Staged && !isLeaving(s):
+		return state + ", staged"
 	case !isLeaving(s):
 		return state
 	case state == stateUp:
@@ -153,6 +155,8 @@ func printStoreNotes(w io.Writer, s *admin.Store) {
 	}
 	if isLeaving(s) {
 		fmt.Fprintln(w, removalProgress(s))
+	} else if s.Store.Staged {
+		fmt.Fprintf(w, "store %d receives nothing until a plan admits it: flotilla plan join %[1]d\n", s.Store.ID)
 	}
 }
 

@@ -39,9 +39,12 @@ func (r *roleFlags) add(c *cobra.Command, keys map[string][2]string) {
 	r.keys = make(map[string]string)
 	for flag, key := range keys {
 		r.keys[flag] = key[0]
-		if usage := key[1] + " (" + key[0] + ")"; flag == "labels" {
+		switch usage := key[1] + " (" + key[0] + ")"; flag {
+		case "labels":
 			f.Var(new(joined), flag, usage)
-		} else {
+		case "staged":
+			f.Bool(flag, false, usage)
+		default:
 			f.String(flag, "", usage)
 		}
 	}
@@ -58,7 +61,7 @@ func (*joined) Type() string            { return "string" }
 // may already be set for another purpose, and must not prevent a start after an upgrade.
 var newerKeys = []string{
 	"security.cert-scheduler-cn",
-	"server.labels", "split.write-qps-threshold", "storage.memory-limit", "log.file.max-size", "log.file.max-days", "log.file.max-backups", "gc.rows-per-sec", "gc.poll-interval",
+	"server.labels", "server.staged", "split.write-qps-threshold", "storage.memory-limit", "log.file.max-size", "log.file.max-days", "log.file.max-backups", "gc.rows-per-sec", "gc.poll-interval",
 	"join", "moved-members", "gc.enable", "gc.life-time", "gc.run-interval",
 	"replication.location-labels", "schedule.replica-schedule-limit", "schedule.leader-schedule-limit", "schedule.region-schedule-limit",
 	"schedule.hot-region-schedule-limit", "schedule.merge-schedule-limit", "schedule.max-snapshot-count", "schedule.max-merge-region-size",

@@ -48,6 +48,7 @@ See docs/operate/deploy.md for the setup, and docs/reference/configuration.md fo
 		"advertise-addr": {"server.advertise-addr", "address that clients and other stores connect to"},
 		"status-addr":    {"server.status-addr", "address for metrics, health checks and profiles"},
 		"labels":         {"server.labels", "location labels of the store, such as zone=a,rack=b"},
+		"staged":         {"server.staged", "receive nothing until a plan admits this new store"},
 		"data-dir":       {"storage.data-dir", "data directory, used only by this store"},
 		"engine":         {"storage.engine", "storage engine: badger or pebble; an existing directory keeps its engine"},
 		"scheduler":      {"pd.endpoints", "scheduler addresses, as host:port[,...]"},
