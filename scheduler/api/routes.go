@@ -3,6 +3,8 @@ package api
 import (
 	"net/http"
 	"time"
+
+	"github.com/flotillakv/flotilla/scheduler/internal/planner"
 )
 
 // addRoutes adds all routes but those of package probe.
@@ -14,6 +16,7 @@ func (h *handler) addRoutes(mux *http.ServeMux) {
 	h.addSettingsRoutes(mux)
 	h.addMemberRoutes(mux)
 	h.addStoreRoutes(mux)
+	h.addPlanRoutes(mux)
 	h.addRegionRoutes(mux)
 	h.addOperatorRoutes(mux)
 	h.addBalanceRoutes(mux)
@@ -135,6 +138,27 @@ func (h *handler) addStoreRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/labels", h.labels)
 	// Lists the stores with a label that matches the regular expressions `?name=` and `?value=`.
 	mux.HandleFunc("GET /pd/api/v1/labels/stores", byCaller(h.storesByLabel))
+}
+
+// addPlanRoutes adds the routes for plans.
+func (h *handler) addPlanRoutes(mux *http.ServeMux) {
+	// Returns the staged changes, and the last committed plan with its progress.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/plan", h.withPlanner(nil))
+	// Stages a change, as in `{"kind": "replace", "store": 1, "new_store": 4}`. The kinds `join` and
+	// `drain` have a `store`, `relabel` also has `labels`, and `replicas` has only `replicas`.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/plan/changes", h.withPlanner(stageChange))
+	// Drops the staged changes.
+	mux.HandleFunc("DELETE /pd/api/v1/flotilla/plan/changes", h.withPlanner(withoutBody((*planner.Planner).Clear)))
+	// Computes what the staged changes would do, and returns that with a `fingerprint`.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/plan/preview", h.previewPlan)
+	// Commits the staged changes, unless their basis has changed. The body is `{"fingerprint": "..."}`.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/plan/commit", h.withPlanner(commitPlan))
+	// Pauses the committed plan.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/plan/pause", h.withPlanner(withoutBody((*planner.Planner).Pause)))
+	// Resumes the committed plan.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/plan/resume", h.withPlanner(withoutBody((*planner.Planner).Resume)))
+	// Cancels the committed plan, and withdraws its drains, labels and number of replicas.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/plan/cancel", h.withPlanner(withoutBody((*planner.Planner).Cancel)))
 }
 
 // addRegionRoutes adds the routes for regions.

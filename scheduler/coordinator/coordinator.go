@@ -10,7 +10,9 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/planner"
 	"github.com/flotillakv/flotilla/scheduler/load"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/placement"
@@ -51,6 +53,10 @@ type Options struct {
 	OperatorChanged func(operator.Record)
 	SettingsChanged func(*settings.Settings)
 
+	// PlansChanged, if not nil, is called when the staged changes or the committed plan change, first
+	// by Open. It must not block or call the coordinator.
+	PlansChanged func(admin.Plans)
+
 	// Schedulers take their turns in this order. Nil means schedulers.All.
 	Schedulers []schedulers.Scheduler
 
@@ -60,7 +66,8 @@ type Options struct {
 
 // Coordinator runs one term's operators.
 type Coordinator struct {
-	o Options
+	o       Options
+	planner *planner.Planner
 
 	settings atomic.Pointer[settings.Settings]
 	unsure   atomic.Bool // a write of the settings had an unknown outcome, and may still take effect
@@ -74,6 +81,7 @@ type Coordinator struct {
 	placed    []uint64              // the regions that users have placed since the last step
 	scattered []scattered           // and those that they have scattered
 	queue     scatterQueue
+	planGate  gate
 	revision  int64 // of the stored settings that are in force
 
 	tracking sync.Mutex
@@ -108,6 +116,9 @@ func Open(ctx context.Context, o Options) (*Coordinator, error) {
 	if err := c.reload(ctx); err != nil {
 		return nil, err
 	}
+	if err := c.openPlanner(ctx); err != nil {
+		return nil, err
+	}
 	return c, nil
 }
 
@@ -123,6 +134,7 @@ func (c *Coordinator) Step(ctx context.Context) {
 	now := c.o.Env.Now()
 	tick := now.Sub(c.ticked) >= tickEvery
 	c.noteDrains(c.o.Cluster.View())
+	c.beginPlanned(ctx) // before the patrol, which removes the learners that the plan does not take over
 	if c.Settings().Schedule.EnableReplicaChecker {
 		c.patrol(ctx)
 	}
@@ -140,6 +152,7 @@ func (c *Coordinator) forecast(origin operator.Origin) *placement.Forecast {
 	defer c.mu.Unlock()
 	v := c.o.Cluster.View() // under the lock, so that an operator is either running or shown as done
 	f := placement.NewForecast(v, c.Settings(), c.ctl.Room(v, origin))
+	f.Plan = c.planner.ForChecker()
 	c.ctl.Outcomes(v, f.Expect)
 	return f
 }
@@ -228,6 +241,7 @@ func (c *Coordinator) reportEnded(ended []operator.Record) {
 	for _, r := range ended {
 		c.o.Logger.Info("operator ended", "operator", r.Name, "region", r.Region, "origin", r.Origin.String(),
 			"status", r.Status.String(), "why", r.End, "took", r.Ended.Sub(r.Began))
+		c.planner.Ended(r)
 		if c.o.Ended != nil {
 			c.o.Ended(r)
 		}

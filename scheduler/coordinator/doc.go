@@ -4,6 +4,7 @@
 //
 //	patrol ─► checker ──┐
 //	turns ─► schedulers ┤
+//	planner ────────────┤
 //	user requests ──────┼─► operator.Controller ─► commands ─► Send
 //	region reports ─────┘        ▲
 //	                         Tick, every second

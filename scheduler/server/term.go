@@ -8,6 +8,7 @@ import (
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/election"
@@ -55,6 +56,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	s.ready.Do(func() { close(s.led) })
 	var loops sync.WaitGroup
 	loops.Go(func() { t.coordinator.Run(ctx) })
+	loops.Go(func() { t.coordinator.Planner().Run(ctx) })
 	loops.Go(func() { t.gc.Run(ctx) })
 	loops.Go(func() { t.topology.Run(ctx) })
 	loops.Go(observe)
@@ -119,8 +121,8 @@ func (s *Server) openCoordinator(ctx context.Context, t *term, kv storage.KV) (*
 		NewID: func(ctx context.Context) (uint64, error) { return t.ids.Alloc(ctx, 1) },
 		Send:  s.streams.send, Ended: s.metrics.operatorEnded,
 		OperatorChanged: t.topology.OperatorChanged, SettingsChanged: t.topology.SettingsChanged,
-		Event: t.events.Record,
-		Env:   s.env, Logger: s.log,
+		PlansChanged: func(p admin.Plans) { t.topology.PlanChanged(p) }, Event: t.events.Record,
+		Env: s.env, Logger: s.log,
 	})
 }
 

@@ -42,6 +42,9 @@ const (
 	// SettingsPath holds the settings that administrators have changed while the cluster ran.
 	SettingsPath = root + "settings"
 
+	// PlanPath holds the staged changes and the last committed plan.
+	PlanPath = root + "plan"
+
 	// TakeoverPath exists from the recovery of a lost scheduler until the settings are confirmed.
 	TakeoverPath = root + "takeover"
 

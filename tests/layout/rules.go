@@ -39,6 +39,7 @@ var layers = []layer{
 	{"internal/kvfields", []string{"proto/unknown"}},
 	{"internal/backupreport", []string{"proto/kind", "proto/unknown"}},
 	{"internal/raftframe", []string{"proto/unknown"}},
+	{"internal/stagedstore", []string{"proto/unknown"}},
 	{"internal/settingscopy", []string{"proto/unknown"}},
 	{"internal/transferwire", []string{"proto/unknown"}},
 	{"proto/gcpb", []string{"proto/unknown"}},
@@ -115,17 +116,17 @@ var layers = []layer{
 	{"kv/client", []string{"kv/client/internal/cache", "proto/topologypb", "kv/client/internal/tasks", "internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/decided", "internal/kvfields", "proto/unknown"}},
 	{"kv/internal/level", []string{"env", "internal/feature", "proto/kind"}},
 	{"kv/internal/datakind", []string{"engine", "kv/backend", "kv/mvcc", "kv/request", "proto/kind", "raftstore/region"}},
-	{"kv/internal/firstregion", []string{"raftstore/region", "scheduler/client"}},
+	{"kv/internal/firstregion", []string{"internal/stagedstore", "raftstore/region", "scheduler/client"}},
 	{"kv/internal/destroyrange", []string{"env", "kv/mvcc", "kv/request", "network", "scheduler/client"}},
 	{"kv/internal/resolvelock", []string{"env", "kv/client", "scheduler/client"}},
-	{"kv/node", []string{"proto/topologypb", "internal/errcode", "internal/feature", "internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
+	{"kv/node", []string{"internal/stagedstore", "proto/topologypb", "internal/errcode", "internal/feature", "internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
 
 	// Where data should live.
 	{"scheduler/storage", nil},
 	{"scheduler/election", []string{"scheduler/storage", "env"}},
 	{"scheduler/id", []string{"scheduler/storage"}},
 	{"scheduler/tso", []string{"scheduler/storage", "env"}},
-	{"scheduler/cluster", []string{"internal/errcode", "internal/feature", "scheduler/storage", "env", "proto/kind", "proto/oldcopy", "proto/refusal", "proto/storefacts"}},
+	{"scheduler/cluster", []string{"internal/stagedstore", "internal/errcode", "internal/feature", "scheduler/storage", "env", "proto/kind", "proto/oldcopy", "proto/refusal", "proto/storefacts"}},
 	{"scheduler/settings", []string{"internal/errcode", "complaint", "quantity"}},
 	{"scheduler/verdict", nil},
 	{"scheduler/load", []string{"scheduler/cluster", "proto/storefacts"}},
@@ -137,7 +138,11 @@ var layers = []layer{
 	{"scheduler/health/healthtest", []string{"scheduler/cluster", "scheduler/health"}},
 	{"scheduler/schedulers", []string{"quantity", "scheduler/load", "scheduler/settings", "scheduler/verdict", "scheduler/cluster", "scheduler/placement", "scheduler/operator"}},
 	{"scheduler/recovery", []string{"internal/errcode", "proto/oldcopy", "scheduler/cluster"}},
-	{"scheduler/coordinator", []string{"internal/errcode", "scheduler/cluster", "scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers",
+	{"scheduler/internal/plan", []string{"internal/errcode", "internal/stagedstore", "quantity", "scheduler/admin", "scheduler/checker", "scheduler/cluster",
+		"scheduler/internal/transfer", "scheduler/load", "scheduler/operator", "scheduler/placement", "scheduler/schedulers", "scheduler/settings", "scheduler/verdict"}},
+	{"scheduler/internal/planner", []string{"env", "scheduler/admin", "scheduler/cluster", "scheduler/internal/plan", "scheduler/internal/transfer",
+		"scheduler/operator", "scheduler/placement", "scheduler/settings", "scheduler/storage"}},
+	{"scheduler/coordinator", []string{"scheduler/admin", "scheduler/internal/plan", "scheduler/internal/planner", "internal/errcode", "scheduler/cluster", "scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers",
 		"scheduler/recovery", "scheduler/load", "scheduler/settings", "scheduler/storage", "scheduler/verdict", "env"}},
 	{"scheduler/gc/safepoint", []string{"internal/errcode"}},
 	{"scheduler/gc", []string{"scheduler/gc/safepoint", "scheduler/storage", "env"}},
@@ -188,6 +193,7 @@ var layers = []layer{
 	{"cmd/flotilla/internal/admin", []string{"cmd/flotilla/internal/command", "kv/client", "proto/kind", "proto/storefacts",
 		"quantity", "scheduler/admin", "scheduler/client", "scheduler/cluster", "scheduler/gc/safepoint", "scheduler/health",
 		"scheduler/settings"}},
+	{"cmd/flotilla/internal/plans", []string{"cmd/flotilla/internal/command", "quantity", "scheduler/admin", "scheduler/client"}},
 	{"cmd/flotilla/internal/backups", []string{"backup", "cmd/flotilla/config", "cmd/flotilla/internal/command", "internal/journal", "proto/kind", "quantity"}},
 	{"cmd/flotilla/internal/offline", []string{"cmd/flotilla/internal/command", "kv/node", "proto/kind", "raftstore/fsck",
 		"security", "security/authority"}},
@@ -242,7 +248,7 @@ var dialers = []string{
 var deterministic = []string{
 	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/lease", "raftstore/internal/flushed", "raftstore/internal/readqueue", "internal/raftframe", "tests/sim", "tests/sim/groups", "tests/isolation",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
-	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict",
+	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict", "scheduler/internal/plan",
 }
 
 // Deterministic reports whether a package, by its import path, is one of them.

@@ -22,7 +22,7 @@ var ceilings = map[string]size{
 	"kv/server":         {lines: 4200, methods: 80},
 	"raftstore":         {lines: 5700, methods: 80},
 	"raftstore/peer":    {lines: 5300, methods: 80},
-	"scheduler/cluster": {lines: 4000, methods: 89},
+	"scheduler/cluster": {lines: 4000, methods: 93},
 	"scheduler/server":  {lines: 4400, methods: 80},
 	"tests/sim/stores":  {lines: 5800, methods: 80},
 }

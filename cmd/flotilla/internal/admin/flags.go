@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
@@ -53,15 +52,4 @@ func (f *clusterFlags) withStore(id uint64, do func(context.Context, *admin.Clie
 	})
 }
 
-// parseIDs reads ids of regions or stores.
-func parseIDs(args []string) ([]uint64, error) {
-	list := make([]uint64, len(args))
-	for i, arg := range args {
-		id, err := strconv.ParseUint(arg, 10, 64)
-		if err != nil || id == 0 {
-			return nil, command.Usage(fmt.Errorf("%q is not an id", arg))
-		}
-		list[i] = id
-	}
-	return list, nil
-}
+var parseIDs, describeLabels = command.ParseIDs, command.DescribeLabels

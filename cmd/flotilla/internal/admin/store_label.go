@@ -3,9 +3,6 @@ package admin
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -27,13 +24,9 @@ When the store restarts, the labels in its own configuration override those that
 			if err != nil {
 				return err
 			}
-			labels := make(map[string]string)
-			for _, arg := range command.SplitList(strings.Join(args[1:], ",")) {
-				key, value, found := strings.Cut(arg, "=")
-				if !found {
-					return command.Usage(fmt.Errorf("%q is not KEY=VALUE", arg))
-				}
-				labels[key] = value
+			labels, err := command.ParseLabels(args[1:])
+			if err != nil {
+				return err
 			}
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
 				s, raw, err := api.LabelStore(ctx, id[0], labels, false)
@@ -46,15 +39,4 @@ When the store restarts, the labels in its own configuration override those that
 	}
 	f.Add(c)
 	return c
-}
-
-func describeLabels(labels map[string]string) string {
-	if len(labels) == 0 {
-		return "no labels"
-	}
-	var texts []string
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		texts = append(texts, key+"="+labels[key])
-	}
-	return strings.Join(texts, ",")
 }

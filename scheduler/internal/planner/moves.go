@@ -1,0 +1,92 @@
+package planner
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/plan"
+	"github.com/flotillakv/flotilla/scheduler/operator"
+	"github.com/flotillakv/flotilla/scheduler/placement"
+)
+
+// moving is what has become of the moves that have left the queue.
+type moving struct {
+	moves   map[uint64]plan.Move // those with a running operator, by region
+	moved   admin.PlanWork       // in this term
+	active  time.Time            // when a move last began or ended
+	failure string               // of the last move that ended, if it failed
+}
+
+// Begin calls begin for up to most moves that are possible now. begin must admit the move's operator
+// and count it in f, or return an error.
+func (p *Planner) Begin(f *placement.Forecast, most int, begin func(plan uint64, m plan.Move, r *cluster.Region) error) {
+	p.queueing.Lock()
+	defer p.queueing.Unlock()
+	c := p.current().Committed
+	if p.queue == nil || c.Number != p.queuedBy || c.State != admin.PlanRunning {
+		return
+	}
+	p.queue.Begin(f, most, func(m plan.Move, r *cluster.Region) error {
+		p.mu.Lock()
+		p.moving.moves[r.ID()] = m // before its operator can end
+		p.mu.Unlock()
+		err := begin(c.Number, m, r)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if err != nil {
+			delete(p.moving.moves, r.ID())
+		} else {
+			p.moving.active = f.Now
+		}
+		return err
+	})
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.checker.KeepsLearners = false
+}
+
+// Ended counts an operator that has ended, if it is a plan's. It does not block.
+func (p *Planner) Ended(o operator.Record) {
+	if o.By != plan.Name {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	m, known := p.moving.moves[o.Region]
+	delete(p.moving.moves, o.Region)
+	p.moving.active, p.moving.failure = o.Ended, ""
+	if o.Status != operator.Success {
+		p.moving.failure = fmt.Sprintf("the move of region %d has ended with %v: %s", o.Region, o.Status, o.End)
+	} else if known {
+		m.AddTo(&p.moving.moved)
+	}
+}
+
+// setQueue replaces the moves that have not begun.
+func (p *Planner) setQueue(number uint64, q *plan.Queue) {
+	p.queueing.Lock()
+	defer p.queueing.Unlock()
+	p.queue, p.queuedBy = q, number
+}
+
+// left returns the moves that are running or queued, and what the first queued one waits for.
+func (p *Planner) left() (moves []plan.Move, running int, waitsFor string) {
+	p.queueing.Lock()
+	defer p.queueing.Unlock()
+	p.mu.Lock()
+	for _, m := range p.moving.moves {
+		moves = append(moves, m)
+	}
+	waitsFor = p.moving.failure
+	p.mu.Unlock()
+	running = len(moves)
+	for m, why := range p.queue.All() {
+		if len(moves) == running && why != "" {
+			waitsFor = why
+		}
+		moves = append(moves, m)
+	}
+	return moves, running, waitsFor
+}
