@@ -108,7 +108,11 @@ s3: ## the bucket of backups on SeaweedFS, which checks signatures (needs its pr
 
 .PHONY: balance
 balance: build ## 500 regions spread over new stores, a store lost and one drained; hot ranges spread, and stay for 10 minutes; zones; merges (15 minutes)
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -parallel 2 -v ./tests/balance -regions 500 -quiet 20s -drain 30s -hold 10m $(BALANCE_FLAGS)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -parallel 2 -v ./tests/balance -skip TestPlan -regions 500 -quiet 20s -drain 30s -hold 10m $(BALANCE_FLAGS)
+
+.PHONY: plans
+plans: build ## five stores with 500 regions under load: two join and one is drained in one plan; again with the scheduler's leader killed, and with a store killed (10 minutes)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -v ./tests/balance -run TestPlan -regions 500 $(PLANS_FLAGS)
 
 .PHONY: balance-short
 balance-short: build ## 60 regions spread over new stores, a store lost and one drained (30 seconds)
@@ -151,6 +155,10 @@ gc-mutants: ## the same for the safe points of garbage collection (a minute)
 .PHONY: event-mutants
 event-mutants: ## the same for the audit log and the client's cache (3 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestEventMutants ./tests/mutants $(MUTANTS_FLAGS)
+
+.PHONY: plan-mutants
+plan-mutants: ## the same for plans (5 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestPlanMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: watch-mutants
 watch-mutants: ## the same for the watch of the topology (5 minutes)

@@ -28,7 +28,7 @@ var (
 
 const (
 	lookEvery = 200 * time.Millisecond
-	maxStores = 5
+	maxStores = 7
 )
 
 // cluster is a scheduler and stores. Its methods belong to the test's goroutine.
@@ -36,7 +36,9 @@ type cluster struct {
 	t           *testing.T
 	binary, dir string
 	offset      int
-	scheduler   *process.Role
+	scheduler   *process.Role            // the one that the test asks
+	members     []*process.Member        // nil with one scheduler
+	endpoints   []string                 // of all schedulers
 	stores      map[uint64]*process.Role // that run, by id
 	started     int
 	api         *admin.Client
@@ -46,6 +48,30 @@ type cluster struct {
 
 // start starts a scheduler with settings, each of the form section.key=value.
 func start(t *testing.T, settings ...string) *cluster {
+	c := newCluster(t)
+	c.startScheduler(settings...)
+	c.ask(c.scheduler)
+	return c
+}
+
+// startMembers starts three schedulers.
+func startMembers(t *testing.T) *cluster {
+	c := newCluster(t)
+	require.NoError(t, os.MkdirAll(c.dir, 0o755))
+	members, err := process.StartCluster(t.Context(), process.ClusterOptions{Binary: c.binary, Dir: c.dir, Schedulers: 3, Replicas: 3})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, members.Kill()) })
+	c.members, c.endpoints = members.Members, members.Endpoints()
+	c.ask(members.Scheduler)
+	return c
+}
+
+// ask directs the test's requests to a scheduler.
+func (c *cluster) ask(scheduler *process.Role) {
+	c.scheduler, c.api = scheduler, admin.NewClient("http://"+scheduler.Address, http.DefaultClient.Do)
+}
+
+func newCluster(t *testing.T) *cluster {
 	if os.Getenv(process.BinaryVariable) == "" {
 		t.Skipf("SKIPPED: %s does not name a binary; `make balance` runs this", process.BinaryVariable)
 	}
@@ -59,8 +85,6 @@ func start(t *testing.T, settings ...string) *cluster {
 	require.NoError(t, err)
 	c.offset, err = process.FreeOffset(maxStores)
 	require.NoError(t, err)
-	c.startScheduler(settings...)
-	c.api = admin.NewClient("http://"+c.scheduler.Address, http.DefaultClient.Do)
 	return c
 }
 
@@ -68,7 +92,7 @@ func (c *cluster) startScheduler(settings ...string) {
 	r := &process.Role{Address: process.Loopback(process.SchedulerPort + c.offset), Status: process.Loopback(process.SchedulerPort + 2 + c.offset)}
 	c.run(r, "scheduler", []string{"scheduler"}, append(settings,
 		"data-dir="+filepath.Join(c.dir, "scheduler"), "client-urls=http://"+r.Address, "status-addr="+r.Status))
-	c.scheduler = r
+	c.scheduler, c.endpoints = r, []string{r.Address}
 }
 
 // addStores starts n stores with settings, and returns their ids.
@@ -78,7 +102,7 @@ func (c *cluster) addStores(n int, settings ...string) (ids []uint64) {
 		r := &process.Role{Address: process.Loopback(process.StorePort + c.offset + c.started), Status: process.Loopback(process.StatusPort + c.offset + c.started)}
 		c.started++
 		name := fmt.Sprint("store-", c.started)
-		c.run(r, name, []string{"store", "--scheduler", c.scheduler.Address, "--addr", r.Address, "--status-addr", r.Status},
+		c.run(r, name, []string{"store", "--scheduler", strings.Join(c.endpoints, ","), "--addr", r.Address, "--status-addr", r.Status},
 			append(slices.Clip(settings), "storage.data-dir="+filepath.Join(c.dir, name), "storage.memory-limit=512MiB"))
 		roles = append(roles, r)
 	}
@@ -118,7 +142,7 @@ func (c *cluster) connect() {
 		require.NoError(c.t, r.WaitReady(ctx))
 	}
 	var err error
-	c.db, err = client.Dial(ctx, []string{c.scheduler.Address}, nil, client.Options{Silence: 20 * time.Second}) // leaders move all the time
+	c.db, err = client.Dial(ctx, c.endpoints, nil, client.Options{Silence: 20 * time.Second}) // leaders move all the time
 	require.NoError(c.t, err)
 	c.t.Cleanup(c.db.Close)
 	require.NoError(c.t, c.db.Put(ctx, []byte("first"), []byte("1")))

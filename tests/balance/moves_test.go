@@ -19,6 +19,7 @@ type moves struct {
 
 type history struct {
 	peers   map[uint64]uint64 // at the last look: stores by peer
+	confVer uint64            // of those peers, if they come from the watch
 	came    []uint64          // peers
 	left    []uint64          // stores
 	leaders []uint64          // stores, in order

@@ -45,6 +45,9 @@ func TestSafePointsFitTheSource(t *testing.T) { requireFits(t, SafePoints) }
 // TestWatchFitsTheSource: every mutant of the watch can be planted.
 func TestWatchFitsTheSource(t *testing.T) { requireFits(t, Watch) }
 
+// TestPlansFitTheSource: every mutant of plans can be planted.
+func TestPlansFitTheSource(t *testing.T) { requireFits(t, Plans) }
+
 // TestBackupsFitTheSource: every mutant of backup and restore can be planted.
 func TestBackupsFitTheSource(t *testing.T) { requireFits(t, Backups) }
 

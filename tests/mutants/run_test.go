@@ -190,6 +190,13 @@ func TestWatchMutants(t *testing.T) {
 	}}).run(t)
 }
 
+// TestPlanMutants does the same for plans.
+func TestPlanMutants(t *testing.T) {
+	(&suite{"plans", "plan-mutants", "plans.go", Plans, nil, []rig{
+		{name: "model", pkg: "./tests/placement", run: "TestPlan", args: brief, below: []string{"scheduler"}},
+	}}).run(t)
+}
+
 // TestBackupMutants does the same for backup and restore.
 func TestBackupMutants(t *testing.T) {
 	(&suite{"backups", "backup-mutants", "backups.go", Backups, nil, []rig{

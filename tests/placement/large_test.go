@@ -16,8 +16,8 @@ var (
 	regions = flag.Int("regions", 900, "of TestLargeCluster")
 )
 
-// One cluster in three zones starts at random, grows by a twentieth, loses a store, drains one, and gets
-// a hot range.
+// One cluster in three zones starts at random, grows by a twentieth, loses a store, drains one, changes by
+// a plan, and gets a hot range.
 func TestLargeCluster(t *testing.T) {
 	w := newWorld(t, "zone")
 	w.config.Schedule.MaxStoreDownTime = quantity.Minute
@@ -64,6 +64,7 @@ func TestLargeCluster(t *testing.T) {
 		w.drain(2)
 		w.settle(time.Hour)
 	})
+	phase("a plan", w.largePlan)
 	phase("a hot range", func() {
 		w.heatUp(10*len(w.stores), 2000*float64(len(w.stores)), 500*float64(len(w.stores)))
 		t.Logf("the busiest store has %.2f times the mean", w.heat())

@@ -11,6 +11,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
+	"github.com/flotillakv/flotilla/internal/stagedstore"
 	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator/operatortest"
@@ -28,6 +29,7 @@ type store struct {
 	capacity int64
 	foreign  int64 // bytes of other programs on its disk
 	dead     bool
+	staged   bool
 	older    bool // of a release that does not list its replicas
 
 	bytes             int64
@@ -37,7 +39,9 @@ type store struct {
 }
 
 func (s *store) meta() *metapb.Store {
-	return &metapb.Store{Id: s.id, Address: fmt.Sprintf("host:%d", s.id), Labels: []*metapb.StoreLabel{{Key: "zone", Value: s.zone}}}
+	m := &metapb.Store{Id: s.id, Address: fmt.Sprintf("host:%d", s.id), Labels: []*metapb.StoreLabel{{Key: "zone", Value: s.zone}}}
+	stagedstore.Set(m, s.staged)
+	return m
 }
 
 // traffic is the requests a second to one region, each for one key of 100 bytes.
@@ -99,6 +103,9 @@ func (w *World) become(r *cluster.Region) {
 	}
 	w.regions[r.ID()] = r
 	w.count(r, 1)
+	if w.watch != nil {
+		w.watch(r)
+	}
 	w.report(r)
 }
 

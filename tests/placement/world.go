@@ -52,6 +52,7 @@ type World struct {
 	regions map[uint64]*cluster.Region // as the stores hold them
 	order   []uint64                   // of the regions' keys; may include merged ones
 	traffic []traffic
+	watch   func(*cluster.Region) // sees every state of every region; may be nil
 
 	score
 }
@@ -99,9 +100,11 @@ func (w *World) newID() uint64 {
 }
 
 // AddStores starts a store in each zone. Store ids count from 1.
-func (w *World) AddStores(zones ...string) {
+func (w *World) AddStores(zones ...string) { w.addStores(false, zones) }
+
+func (w *World) addStores(staged bool, zones []string) {
 	for _, zone := range zones {
-		s := &store{id: uint64(len(w.stores) + 1), zone: zone, capacity: 1 << 42, counts: make(map[uint64]*pdpb.PeerStat)}
+		s := &store{id: uint64(len(w.stores) + 1), zone: zone, staged: staged, capacity: 1 << 42, counts: make(map[uint64]*pdpb.PeerStat)}
 		w.stores = append(w.stores, s)
 		w.must(w.model.PutStore(w.t.Context(), s.meta()))
 	}
@@ -164,6 +167,9 @@ func (w *World) Pass(d time.Duration) {
 			if (w.steps+37*i)%heartbeatSteps == 0 && !s.dead {
 				w.heartbeat(s)
 			}
+		}
+		if w.steps%10 == 0 {
+			w.c.Planner().Step(w.t.Context())
 		}
 		// Leaving out the steps after which nothing has happened saves most of the time.
 		if w.steps%10 == 0 || changed {
