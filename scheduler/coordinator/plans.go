@@ -24,13 +24,13 @@ func (c *Coordinator) openPlanner(ctx context.Context) (err error) {
 func (c *Coordinator) Planner() *planner.Planner { return c.planner }
 
 // planInput returns the cluster as it is, and why no plan can be computed from that, if so.
-func (c *Coordinator) planInput() (in plan.Input, unknown string) {
+func (c *Coordinator) planInput(ctx context.Context) (in plan.Input, unknown string) {
 	if c.recovering(c.o.Env.Now()) {
 		unknown = "a recovery from a lost majority is in progress"
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	in = plan.Input{View: c.o.Cluster.View(), Settings: c.Settings(), Running: c.ctl.Running(), Going: make(map[uint64]cluster.Placement)}
+	in = plan.Input{View: c.o.Cluster.View(), Settings: c.Settings(), Running: c.ctl.Running(), Going: make(map[uint64]cluster.Placement), Err: ctx.Err}
 	c.ctl.Outcomes(in.View, func(r *cluster.Region, to cluster.Placement) { in.Going[r.ID()] = to })
 	if unknown == "" {
 		unknown = c.planGate.closed(in.View)

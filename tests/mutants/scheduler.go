@@ -79,7 +79,7 @@ var Scheduler = []Mutant{
 	{"P11-joint-stays", "a joint configuration that an earlier leader began is never left", "scheduler/checker/checker.go",
 		"o = operator.NewLeaveJoint(f.View, r)", "return nil, nil"},
 	{"P12-labels-ignored", "a new replica is placed without regard to labels", "scheduler/placement/best.go",
-		"-f.Apart(s, others)", "0"},
+		"apart += distance(s, other)", "apart += 0 * distance(s, other)"},
 	{"P12-balance-crowds", "balancing moves a replica into the zone of another", "scheduler/schedulers/state.go",
 		"s.Apart(to, others) < s.Apart(from, others)", "len(others) < 0"},
 
@@ -93,7 +93,7 @@ var Scheduler = []Mutant{
 	{"P13-evicted-leads", "balancing returns leaders to a store from which they are evicted", "scheduler/placement/fit.go",
 		"case f.Settings.Evicts(store):", "case false:"},
 	{"P13-no-influence", "running operators do not count, so that balancing overshoots", "scheduler/placement/forecast.go",
-		"\t\tf.changes[store] = t\n", ""},
+		"change.Add(r, store == at.Leader, by)", "change.Add(r, store == at.Leader, 0)"},
 	{"P13-hot-wanders", "a region moves although it makes its target as hot as its source", "scheduler/schedulers/balance_hot.go",
 		"to.score+rate > relief*from.score", "to.score > relief*from.score"},
 	{"P13-hot-burst", "one burst of traffic moves a region", "scheduler/schedulers/balance_hot.go",

@@ -308,3 +308,30 @@ func TestPlansAtRandom(t *testing.T) {
 		})
 	}
 }
+
+// A store that joins in the middle of a plan would take replicas from those that have just got them.
+func TestPlanDoesNotPassReplicasOn(t *testing.T) {
+	w := planWorld(t, 3, 100, "c")
+	w.commit(replace(3, 4))
+	w.awaitShare(0.7)
+	w.AddStores("c")
+	w.awaitState(admin.PlanDone)
+	require.Equal(t, "store 5 was absent and is now up; the label zone of store 5 was absent and is now c", w.plan().Adapted)
+	w.requireMovedOnce()
+}
+
+// A user gives a region the replica that its queued move was going to add.
+func TestPlanLeavesARegionThatHasChanged(t *testing.T) {
+	w := planWorld(t, 3, 40, "d", "e")
+	w.change(func(c *settings.Changes) error { return c.Limit(4, settings.StoreLimit{Add: 6}) })
+	w.commit(replace(1, 4))
+	w.Pass(2 * time.Second)
+	changed := w.regions[w.order[len(w.order)-1]]
+	_, err := w.c.TransferRegion(t.Context(), changed.ID(), []uint64{1, 2, 5})
+	require.ErrorContains(t, err, "store 5 is staged")
+	_, err = w.c.TransferRegion(t.Context(), changed.ID(), []uint64{1, 2, 4})
+	require.NoError(t, err)
+	w.awaitState(admin.PlanDone)
+	w.requireSpread(3)
+	require.Equal(t, 40+1, w.copies, "its replica on store 4 stays, and store 3 gets a new one")
+}

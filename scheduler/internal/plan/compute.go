@@ -2,7 +2,6 @@ package plan
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,13 +23,16 @@ type Input struct {
 	Settings *settings.Settings
 	Running  []operator.Record
 	Going    map[uint64]cluster.Placement // by region: where its running operator takes it
+
+	// Err returns an error once the result is no longer needed. A computation then ends with it.
+	Err func() error
 }
 
 // Moves returns the moves that the committed plan still needs. Without balance they are only those
 // that the checker demands. It returns a *Rejected if the plan cannot be finished as it was promised.
 // REQUIRES: the plan's changes are made.
-func Moves(ctx context.Context, in Input, r *Record, balance bool) ([]Move, error) {
-	s := newSimulation(ctx, in, drains(r.Committed.Changes))
+func Moves(in Input, r *Record, balance bool) ([]Move, error) {
+	s := newSimulation(in, drains(r.Committed.Changes))
 	if err := s.enoughStores(); err != nil {
 		return nil, err
 	}
@@ -74,7 +76,7 @@ func (s *simulation) run(balance bool, during, after *tolerance) ([]Move, error)
 	if balance {
 		s.schedule(settings.BalanceRegion)
 	}
-	if err := s.ctx.Err(); err != nil {
+	if err := s.in.Err(); err != nil {
 		return nil, err
 	}
 	s.beginRound()

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 
@@ -15,11 +14,11 @@ import (
 )
 
 // Preview computes what the staged changes would do. It returns a *Rejected if they are impossible.
-func Preview(ctx context.Context, in Input, r *Record) (*admin.PlanPreview, error) {
+func Preview(in Input, r *Record) (*admin.PlanPreview, error) {
 	if why := Halted(in.Settings); why != "" {
 		return nil, Reject("nothing would move, because %s: change that with flotilla config set", why)
 	}
-	s := newSimulation(ctx, in, drains(r.Staged))
+	s := newSimulation(in, drains(r.Staged))
 	for _, c := range r.Staged {
 		if err := s.apply(c); err != nil {
 			return nil, Reject("the change %q is not possible: %v", c, err)
@@ -50,7 +49,7 @@ func Preview(ctx context.Context, in Input, r *Record) (*admin.PlanPreview, erro
 	}
 	p.Pairs = pairs(moves)
 	p.Work, p.LimitedBy = Estimate(in.View, in.Settings, slices.Values(moves))
-	return p, ctx.Err()
+	return p, in.Err()
 }
 
 // Halted returns the setting under which no plan moves anything, or "" if there is none.

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"context"
 	"iter"
 	"slices"
 	"time"
@@ -32,7 +31,6 @@ const (
 // A simulation runs the checker and the schedulers on a draft of the cluster. As in the coordinator,
 // they see the operators of a round in a forecast. Each operator takes effect when its round ends.
 type simulation struct {
-	ctx   context.Context
 	in    Input
 	draft *cluster.Draft
 	plan  placement.Plan
@@ -54,8 +52,8 @@ func (unlimited) NoRemove(uint64) string { return "" }
 
 // newSimulation returns a simulation whose stores are copies without passing conditions, such as a
 // slow disk or a restart. It may change them.
-func newSimulation(ctx context.Context, in Input, drains map[uint64]uint64) *simulation {
-	s := &simulation{ctx: ctx, in: in, draft: cluster.NewDraft(in.View), plan: placement.Plan{Drains: drains}, first: make(map[uint64]*cluster.Region), lastID: 1 << 62}
+func newSimulation(in Input, drains map[uint64]uint64) *simulation {
+	s := &simulation{in: in, draft: cluster.NewDraft(in.View), plan: placement.Plan{Drains: drains}, first: make(map[uint64]*cluster.Region), lastID: 1 << 62}
 	s.draft.Stores = nil
 	for _, store := range in.View.Stores {
 		meta := *store.Meta
@@ -191,7 +189,7 @@ func (s *simulation) repair() {
 	for range maxRepairs {
 		s.beginRound()
 		for r := range regions {
-			if s.ctx.Err() != nil {
+			if s.in.Err() != nil {
 				return
 			}
 			// A region for which the checker fails keeps its fault, and unfinished reports it.
@@ -214,11 +212,11 @@ func (s *simulation) schedule(name string) {
 	scheduler := all[slices.IndexFunc(all, func(s schedulers.Scheduler) bool { return s.Name() == name })]
 	// Every proposal narrows a gap, so this limit only guards against a mistake in a scheduler.
 	proposals := 4 * s.draft.Total().Regions * s.draft.Replicas
-	for idle := 0; idle < idleRounds && s.ctx.Err() == nil; idle++ {
+	for idle := 0; idle < idleRounds && s.in.Err() == nil; idle++ {
 		s.draft.Now = s.draft.Now.Add(roundTime)
 		s.beginRound()
 		state := &schedulers.State{Forecast: s.forecast, Loads: new(load.Loads), Moves: &s.kept}
-		for misses := 0; misses < schedulers.Sweep(len(s.draft.Stores)) && proposals > 0 && s.ctx.Err() == nil; {
+		for misses := 0; misses < schedulers.Sweep(len(s.draft.Stores)) && proposals > 0 && s.in.Err() == nil; {
 			if p := scheduler.Propose(state, nil); p != nil {
 				s.expect(p.Region, p.Goal.Placement(p.Region))
 				proposals--

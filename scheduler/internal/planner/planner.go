@@ -28,7 +28,7 @@ type Options struct {
 	KV      storage.KV // guarded by the term's leader key
 
 	// Input returns the cluster as it is, and why no plan can be computed from that, if so.
-	Input          func() (in plan.Input, unknown string)
+	Input          func(context.Context) (in plan.Input, unknown string)
 	ChangeSettings func(context.Context, func(*settings.Changes) error) error
 	NewID          func(context.Context) (uint64, error)
 

@@ -45,11 +45,11 @@ func (p *Planner) Preview(ctx context.Context) (*admin.PlanPreview, error) {
 	}
 	defer p.previewing.Release()
 	r := p.current()
-	in, err := p.input(r)
+	in, err := p.input(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	preview, err := plan.Preview(ctx, in, r)
+	preview, err := plan.Preview(in, r)
 	if err != nil {
 		return nil, err
 	}
@@ -63,8 +63,8 @@ func (p *Planner) Preview(ctx context.Context) (*admin.PlanPreview, error) {
 }
 
 // input returns the cluster for a preview or a commit.
-func (p *Planner) input(r *plan.Record) (plan.Input, error) {
-	in, unknown := p.o.Input()
+func (p *Planner) input(ctx context.Context, r *plan.Record) (plan.Input, error) {
+	in, unknown := p.o.Input(ctx)
 	switch {
 	case r.Active():
 		return in, plan.Reject("plan %d was committed with the fingerprint %s, and is not over: wait for it, or run flotilla plan cancel",
@@ -86,14 +86,14 @@ func (p *Planner) Commit(ctx context.Context, fingerprint string) error {
 	p.changing.Lock()
 	defer p.changing.Unlock()
 	err := p.update(ctx, func(r *plan.Record) (string, error) {
-		in, err := p.fresh(r, fingerprint)
+		in, err := p.fresh(ctx, r, fingerprint)
 		if err != nil {
 			return "", err
 		}
 		if reasons := plan.Unsettled(in, r.Staged); len(reasons) > 0 {
 			return "", plan.Reject("the cluster is not settled: %s", strings.Join(reasons, "; "))
 		}
-		preview, err := plan.Preview(ctx, in, r)
+		preview, err := plan.Preview(in, r)
 		if err != nil {
 			return "", err
 		}
@@ -101,7 +101,7 @@ func (p *Planner) Commit(ctx context.Context, fingerprint string) error {
 		if err != nil {
 			return "", err
 		}
-		if in, err = p.fresh(r, fingerprint); err != nil { // a large cluster may have changed meanwhile
+		if in, err = p.fresh(ctx, r, fingerprint); err != nil { // a large cluster may have changed meanwhile
 			return "", err
 		}
 		r.Commit(in, preview, mark)
@@ -114,11 +114,11 @@ func (p *Planner) Commit(ctx context.Context, fingerprint string) error {
 }
 
 // fresh returns the cluster, or an error if the staged changes cannot be committed with a fingerprint.
-func (p *Planner) fresh(r *plan.Record, fingerprint string) (plan.Input, error) {
+func (p *Planner) fresh(ctx context.Context, r *plan.Record, fingerprint string) (plan.Input, error) {
 	if last := r.Committed; last != nil && last.Fingerprint == fingerprint {
 		return plan.Input{}, plan.Reject("this plan has been committed already, as plan %d, which is %s", last.Number, last.State)
 	}
-	in, err := p.input(r)
+	in, err := p.input(ctx, r)
 	if err != nil {
 		return in, err
 	}

@@ -68,7 +68,7 @@ func (p *Planner) Step(ctx context.Context) {
 		p.setQueue(0, nil)
 		p.run = run{number: r.Committed.Number, earlier: r.Committed.Moved, foreign: p.moved()}
 	}
-	in, unknown := p.o.Input()
+	in, unknown := p.o.Input(ctx)
 	s := status{waitsFor: cmp.Or(unknown, plan.Halted(in.Settings))}
 	if s.waitsFor == "" && r.Committed.State != admin.PlanPaused {
 		s = p.advance(ctx, in, r)
@@ -110,8 +110,8 @@ func (p *Planner) advance(ctx context.Context, in plan.Input, r *plan.Record) (s
 		p.run.balanced = false
 	}
 	p.setQueue(0, nil)
-	in, _ = p.o.Input() // with the moves that have just begun
-	moves, err := plan.Moves(ctx, in, r, !p.run.balanced)
+	in, _ = p.o.Input(ctx) // with the moves that have just begun
+	moves, err := plan.Moves(in, r, !p.run.balanced)
 	if err != nil && !errors.As(err, new(*plan.Rejected)) {
 		return s // the term has ended
 	}

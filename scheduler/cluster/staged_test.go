@@ -1,0 +1,45 @@
+package cluster_test
+
+import (
+	"testing"
+
+	"github.com/pingcap/kvproto/pkg/pdpb"
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/stagedstore"
+	"github.com/flotillakv/flotilla/proto/oldcopy"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/storage"
+)
+
+func TestAStoreIsStagedUntilItIsAdmitted(t *testing.T) {
+	kv := storage.NewMemory()
+	c := bootstrapped(t, kv)
+	start := func(id uint64, flag bool) {
+		s := store(id)
+		stagedstore.Set(s, flag)
+		require.NoError(t, c.PutStore(t.Context(), s))
+		_, err := c.StoreHeartbeat(&pdpb.StoreStats{StoreId: id, XXX_unrecognized: oldcopy.WithPosition(nil, 9)})
+		require.NoError(t, err)
+	}
+	requireStaged := func(id uint64, want bool) {
+		t.Helper()
+		for _, c := range []*cluster.Cluster{c, load(t, kv)} {
+			require.Equal(t, want, c.View().Store(id).Staged())
+		}
+	}
+	start(4, true)
+	start(4, true)
+	requireStaged(4, true)
+	require.NoError(t, c.Admit(t.Context(), 4))
+	requireStaged(4, false)
+	require.EqualValues(t, 9, oldcopy.Position(c.View().Store(4).Meta.XXX_unrecognized))
+	start(4, true)
+	requireStaged(4, false)
+
+	start(5, true)
+	start(5, false)
+	requireStaged(5, false)
+	start(1, true)
+	requireStaged(1, false)
+}
