@@ -32,6 +32,7 @@ const syncEvery = 1 << 20
 func (m *Manager) Build(ctx context.Context, s Source) (_ *Handle, err error) {
 	closeView := sync.OnceFunc(s.View.Close)
 	defer closeView()
+	defer func() { m.failed(Building, s.Region, 0, err) }()
 	ranges := m.opts.Ranges(s.Start, s.End)
 	if err := validateRanges(ranges); err != nil {
 		return nil, errors.Wrapf(err, "build snapshot of %s", s.Key)
@@ -46,6 +47,7 @@ func (m *Manager) Build(ctx context.Context, s Source) (_ *Handle, err error) {
 	if err != nil {
 		return nil, err
 	}
+	t.takenUp()
 	defer func() {
 		m.mu.Lock()
 		delete(m.building, s.Region)

@@ -13,7 +13,7 @@
 // sends the file as chunks over streams it is given, and resumes at the receiver's
 // offset when one breaks. Receive, or Accept for callers that push chunks, checks each
 // chunk, and the whole file before it becomes visible. Ingest puts it into an engine in
-// steps that may be repeated. Status shows all work, with rates.
+// steps that may be repeated. Status shows all work, with rates, and its recent setbacks.
 //
 // Invariants:
 //

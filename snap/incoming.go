@@ -115,6 +115,7 @@ func (m *Manager) enter(in *Incoming, cancel func(error)) error {
 		m.leave(p.session, ErrSuperseded)
 	}
 	if err := m.admit(Receiving); err != nil {
+		m.noteSetback(Receiving, in.offer.Region, in.offer.From, err)
 		return err
 	}
 	if other := m.partial[p.manifest.Region]; other != p && p.file == nil {

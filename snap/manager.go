@@ -38,6 +38,10 @@ type Manager struct {
 	partial   map[uint64]*partial // by region
 	garbage   []string            // files that Collect is to remove
 	dropped   []*partial          // partial files that Collect is to remove
+
+	setbacks     map[setbackKey]Setback
+	intake       meter                    // of all receives together
+	receiverRate func(store uint64) int64 // may be nil
 }
 
 // Open makes the directory ready: it creates it, keeps the received files that are
@@ -62,7 +66,9 @@ func Open(o Options) (*Manager, error) {
 		received:  map[uint64]*file{},
 		building:  map[uint64]int64{},
 		partial:   map[uint64]*partial{},
+		setbacks:  map[setbackKey]Setback{},
 	}
+	m.intake.start(o.Env.Now())
 	for w := range m.pacers {
 		m.pacers[w] = env.NewPacer(o.Env, 0)
 	}
@@ -213,6 +219,7 @@ func (m *Manager) Collect() {
 	m.mu.Lock()
 	now := m.env.Now()
 	m.collectBuilt(now)
+	m.recentSetbacks(now)
 	for _, p := range m.partial {
 		if p.session == nil && now.Sub(p.touched) >= m.opts.Config.KeepPartial {
 			m.forget(p)

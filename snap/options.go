@@ -24,7 +24,8 @@ type Config struct {
 
 	// StallAfter ends a send or receive that makes no progress for this long; 0 disables it.
 	StallAfter time.Duration
-	// Deadline bounds a send with all its streams, and each stream of a receive; 0 disables it.
+	// Deadline bounds a send with all its streams, and each stream of a receive; 0 disables it. The
+	// time that limits of bandwidth may take is added.
 	Deadline time.Duration
 	// SendAttempts is how many streams in a row may break without a new byte
 	// having arrived before a send is given up.
@@ -105,6 +106,10 @@ type Options struct {
 	// running work still need. An error rejects the work. Space may be nil.
 	Space func(need int64) error
 
+	// Notify is called when work begins or fails, so that nobody needs to poll Status while nothing
+	// happens. It must neither block nor call the Manager, and may be nil.
+	Notify func()
+
 	Logger  *slog.Logger          // nil discards
 	Metrics prometheus.Registerer // nil exports nothing
 }
@@ -127,6 +132,9 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	if o.Space == nil {
 		o.Space = func(int64) error { return nil }
+	}
+	if o.Notify == nil {
+		o.Notify = func() {}
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

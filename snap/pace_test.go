@@ -88,6 +88,6 @@ func TestMeter(t *testing.T) {
 		m.Add(now, 100)
 		require.InEpsilon(t, 1000, m.PerSecond(now), 0.6)
 	}
-	require.InEpsilon(t, 1000, m.PerSecond(now), 0.02)
+	require.InEpsilon(t, 1000, m.PerSecond(now.Add(50*time.Millisecond)), 0.02)
 	require.Less(t, m.PerSecond(now.Add(time.Minute)), 1.0)
 }

@@ -58,7 +58,7 @@ func (m *Manager) Receive(ctx context.Context, o Offer, stream ReceiveStream) (*
 			if c.err != nil {
 				return nil, in.failed(errors.Wrap(c.err, "receive snapshot"))
 			}
-			if err := m.pacers[Receiving].Wait(ctx, len(c.bytes)); err != nil {
+			if err := in.t.pace(ctx, int64(len(c.bytes)-chunkHeadBytes)); err != nil {
 				return nil, in.failed(err)
 			}
 			if err := in.Write(c.bytes); err != nil {

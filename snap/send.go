@@ -39,6 +39,7 @@ const mostDoublings = 5
 // the receiver's offset. The caller must report the result to Raft: nil means that the
 // receiver has the file, verified and durable.
 func (m *Manager) Send(ctx context.Context, h *Handle, to uint64, open OpenStream) (err error) {
+	defer func() { m.failed(Sending, h.f.header.Region, to, err) }()
 	ctx, t, err := m.begin(ctx, Sending, h.f.header.Key, to, h.f.manifest.Bytes)
 	if err != nil {
 		return err
@@ -63,6 +64,7 @@ func (m *Manager) Send(ctx context.Context, h *Handle, to uint64, open OpenStrea
 		if fruitless++; fruitless >= m.opts.Config.SendAttempts {
 			return errors.Wrapf(err, "send snapshot of %s to store %d: %d streams broke", h.f.header.Key, to, fruitless)
 		}
+		m.failed(Sending, h.f.header.Region, to, err)
 		pause := m.opts.Config.RetryAfter << min(fruitless-1, mostDoublings)
 		if err := m.pause(ctx, pause); err != nil {
 			return err
@@ -117,7 +119,7 @@ func (m *Manager) sendChunks(ctx context.Context, t *transfer, h *Handle, from i
 	manifest := h.f.manifest
 	chunk := make([]byte, chunkHeadBytes+min(int64(m.opts.Config.ChunkBytes), manifest.Bytes))
 	for at := from; at < manifest.Bytes; {
-		n := min(int64(len(chunk)-chunkHeadBytes), manifest.Bytes-at)
+		n := t.step(min(int64(cap(chunk)-chunkHeadBytes), manifest.Bytes-at))
 		if err := m.pacers[Sending].Wait(ctx, int(n)); err != nil {
 			return err
 		}

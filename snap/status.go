@@ -12,6 +12,9 @@ type Status struct {
 	Files     []FileStatus `json:"files"`     // by region and index
 	Limits    Limits       `json:"limits"`
 	Partials  int          `json:"partials"` // partial files, under way or waiting
+
+	Setbacks    []Setback `json:"setbacks,omitempty"` // by region
+	ReceiveRate float64   `json:"receive_rate"`       // bytes a second, lately, also of receives that have ended
 }
 
 // Transfer is a piece of work under way.
@@ -44,7 +47,7 @@ func (m *Manager) Status() Status {
 	now := m.env.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s := Status{Limits: m.limits, Partials: len(m.partial)}
+	s := Status{Limits: m.limits, Partials: len(m.partial), Setbacks: m.recentSetbacks(now), ReceiveRate: m.intake.perSecond(now)}
 	for _, t := range m.transfers {
 		s.Transfers = append(s.Transfers, t.view(now))
 	}
@@ -75,9 +78,9 @@ func (t *transfer) view(now time.Time) Transfer {
 	defer t.mu.Unlock()
 	v := Transfer{
 		ID: t.id, Work: t.work, Key: t.key, Store: t.store,
-		Bytes: t.done, Total: t.total, Rate: t.rate.perSecond(now), Attempts: t.attempts, Began: t.started,
+		Bytes: t.done + t.paced, Total: t.total, Rate: t.rate.perSecond(now), Attempts: t.attempts, Began: t.started,
 	}
-	if left := t.total - t.done; left > 0 && v.Rate >= 1 {
+	if left := t.total - v.Bytes; left > 0 && v.Rate >= 1 {
 		v.ETA = time.Duration(float64(left) / v.Rate * float64(time.Second))
 	}
 	return v

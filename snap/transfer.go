@@ -20,6 +20,7 @@ type transfer struct {
 
 	mu       sync.Mutex
 	done     int64 // bytes
+	paced    int64 // bytes of the next chunk that the limit has let pass
 	checked  int64 // bytes of a received file that were verified
 	total    int64 // an estimate while building
 	attempts int
@@ -38,16 +39,18 @@ func (t *transfer) moved(n int) {
 	now := t.m.env.Now()
 	t.mu.Lock()
 	t.done += int64(n)
-	t.rate.add(now, n)
+	t.rate.add(now, max(0, n-int(t.paced)))
+	t.paced = 0
 	t.mu.Unlock()
 	t.m.metrics.moved(t.work, n)
 }
 
 // at sets the progress to where a broken stream is resumed.
 func (t *transfer) at(done int64) {
+	t.takenUp()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.done, t.verifyUntil = done, time.Time{}
+	t.done, t.paced, t.verifyUntil = done, 0, time.Time{}
 	t.attempts++
 }
 
@@ -74,7 +77,7 @@ func (t *transfer) sentAll() {
 func (t *transfer) activity() (beat int64, waits bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.done + t.checked, t.m.env.Now().Before(t.verifyUntil)
+	return t.done + t.paced + t.checked, t.m.env.Now().Before(t.verifyUntil)
 }
 
 func (t *transfer) progress() int64 {
@@ -117,6 +120,7 @@ func (m *Manager) list(w Work, key Key, store uint64, total int64, cancel func(e
 	m.active[w]++
 	m.tasks.Add(1)
 	m.metrics.began(w)
+	m.opts.Notify()
 	return t
 }
 
@@ -146,20 +150,26 @@ func (t *transfer) watch(ctx context.Context) error {
 		return nil
 	}
 	return t.m.start(func() {
-		for left, seen := deadline, int64(-1); ; {
+		var spent, idle, moreStall, moreTime time.Duration
+		for seen := int64(-1); ; {
 			pause := stall
-			if stall == 0 || deadline > 0 && left < stall {
+			if left := deadline + moreTime - spent; stall == 0 || deadline > 0 && left < stall {
 				pause = left
 			}
 			if t.m.env.Sleep(ctx, pause) != nil {
 				return
 			}
-			if left -= pause; deadline > 0 && left <= 0 {
+			forStall, forAll := t.allowances()
+			moreStall, moreTime = max(moreStall, forStall), max(moreTime, forAll) // a limit may have been raised since
+			if spent += pause; deadline > 0 && spent >= deadline+moreTime {
 				t.cancel(ErrOverdue)
 				return
 			}
 			now, waits := t.activity()
-			if now == seen && pause == stall && !waits {
+			if idle += pause; now != seen {
+				idle = 0
+			}
+			if stall > 0 && idle >= stall+moreStall && !waits {
 				t.cancel(&Stalled{After: stall})
 				return
 			}
@@ -174,7 +184,7 @@ type meter struct {
 	weighted    float64 // bytes, each by its age
 }
 
-const meterMemory = 5 * time.Second
+const meterMemory = 2 * time.Second
 
 func (m *meter) start(now time.Time) { m.began, m.last = now, now }
 

@@ -118,6 +118,10 @@ plans: build ## five stores with 500 regions under load: two join and one is dra
 balance-short: build ## 60 regions spread over new stores, a store lost and one drained (30 seconds)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/balance -run TestStoresComeAndGo $(BALANCE_FLAGS)
 
+.PHONY: transfers
+transfers: ## how closely moves of small regions keep to a limit of bandwidth (2 minutes)
+	$(GO) test -count=1 -timeout 10m -v ./tests/transfers -run TestFigures -figures
+
 .PHONY: gc-disk
 gc-disk: build ## both engines under steady updates of 100,000 keys: the disk stays within twice its size (20 minutes; GC_DISK_FLAGS="-duration 3m")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 0 -parallel 2 -v ./tests/collection -run TestDisk -duration 20m $(GC_DISK_FLAGS)
@@ -167,6 +171,10 @@ watch-mutants: ## the same for the watch of the topology (5 minutes)
 .PHONY: backup-mutants
 backup-mutants: ## the same for backup and restore (5 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestBackupMutants ./tests/mutants $(MUTANTS_FLAGS)
+
+.PHONY: transfer-mutants
+transfer-mutants: ## the same for the list, the limits and the cancellation of transfers (2 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestTransferMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: scheduler-mutants
 scheduler-mutants: ## the same for the scheduler: election, timestamps, ids, the model, repair and balance (15 minutes)

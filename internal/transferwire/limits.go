@@ -29,6 +29,8 @@ func DefaultLimits() Limits {
 // Our field numbers, far above kvproto's.
 const (
 	ownLimitsField protowire.Number = iota + 50_110
+	reportField
+	wantedField
 )
 
 // AppendOwnLimits adds the limits of a store's configuration to the unknown fields of a

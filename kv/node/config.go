@@ -46,13 +46,13 @@ type ServerConfig struct {
 	// DrainTimeout is how long a shutdown waits for requests in progress.
 	DrainTimeout quantity.Duration `toml:"graceful-shutdown-timeout"`
 	// SnapSend is the number of snapshots that the store may send at the same time. 0 pauses
-	// sending.
+	// sending. A limit set by flotilla transfers limit overrides it.
 	SnapSend int `toml:"concurrent-send-snap-limit"`
 	// SnapReceive is the number of snapshots that the store may receive at the same time. 0 pauses
-	// receiving.
+	// receiving. A limit set by flotilla transfers limit overrides it.
 	SnapReceive int `toml:"concurrent-recv-snap-limit"`
 	// SnapRate limits the bytes per second of snapshots, separately for sending and for receiving.
-	// 0 means no limit.
+	// 0 means no limit. A limit set by flotilla transfers limit overrides it.
 	SnapRate quantity.Size `toml:"snap-io-max-bytes-per-sec"`
 }
 

@@ -13,6 +13,9 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/internal/settingscopy"
+	"github.com/flotillakv/flotilla/internal/transferwire"
+	"github.com/flotillakv/flotilla/kv/internal/keptsettings"
+	"github.com/flotillakv/flotilla/kv/internal/transfers"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/proto/oldcopy"
 	"github.com/flotillakv/flotilla/proto/storefacts"
@@ -29,7 +32,8 @@ type reporter struct {
 	reserve   uint64 // of the disk, which is not for data: storage.reserve-space
 	started   time.Time
 	logger    *slog.Logger
-	settings  *keptSettings
+	settings  *keptsettings.Keeper
+	transfers *transfers.Agent
 
 	fail             func(error)                   // ends the store
 	noteRegions      func(still func() bool) error // marks that the store has regions, to detect an emptied log
@@ -93,10 +97,12 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 	stats.StartTime = uint32(r.started.Unix())
 	stats.IsStopping = r.stopping.Load()
 	stats.XXX_unrecognized = oldcopy.WithPosition(stats.XXX_unrecognized, r.reportedPosition())
-	stats.XXX_unrecognized = settingscopy.AppendStamp(stats.XXX_unrecognized, r.settings.stamp())
+	stats.XXX_unrecognized = settingscopy.AppendStamp(stats.XXX_unrecognized, r.settings.Stamp())
+	stats.XXX_unrecognized = transferwire.AppendOwnLimits(stats.XXX_unrecognized, r.transfers.OwnLimits())
 	resp, err := r.scheduler.StoreHeartbeat(ctx, stats, nil)
 	if err == nil {
-		r.settings.receive(resp.XXX_unrecognized)
+		r.settings.Receive(resp.XXX_unrecognized)
+		r.transfers.Answered(transferwire.Wanted(resp.XXX_unrecognized), r.settings.Current())
 		r.latest.Store(withoutTraffic(*stats))
 		r.accepted.Store(new(time.Now()))
 		r.recover(r.latest.Load(), resp.RecoveryPlan)
@@ -120,7 +126,11 @@ func withoutTraffic(s pdpb.StoreStats) *pdpb.StoreStats {
 	s.Interval = &pdpb.TimeInterval{StartTimestamp: s.Interval.GetEndTimestamp(), EndTimestamp: s.Interval.GetEndTimestamp()}
 	facts := storefacts.Of(s.XXX_unrecognized)
 	facts.Interval = 0
+	own, limited := transferwire.OwnLimits(s.XXX_unrecognized)
 	s.XXX_unrecognized = oldcopy.WithPosition(storefacts.Append(nil, facts), oldcopy.Position(s.XXX_unrecognized))
+	if limited {
+		s.XXX_unrecognized = transferwire.AppendOwnLimits(s.XXX_unrecognized, own)
+	}
 	return &s
 }
 
@@ -178,7 +188,8 @@ func (r *reporter) onOperator(resp *pdpb.RegionHeartbeatResponse) {
 		r.logger.Log(context.Background(), level, "region heartbeat refused", "region", resp.RegionId, "err", e.GetMessage())
 		return
 	}
-	if r.settings.receive(resp.XXX_unrecognized) {
+	if r.settings.Receive(resp.XXX_unrecognized) {
+		r.transfers.Follow(r.settings.Current())
 		return
 	}
 	if store := r.store.Load(); store != nil {

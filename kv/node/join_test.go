@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flotillakv/flotilla/kv/internal/keptsettings"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
@@ -231,7 +232,7 @@ func newNode(t *testing.T, s Scheduler) *Node {
 	require.NoError(t, err)
 	silent := slog.New(slog.DiscardHandler)
 	n := &Node{ctx: t.Context(), scheduler: s, dir: d, ident: *d.ident, addresses: a, base: silent, log: silent, done: make(chan error, 1), started: time.Now()}
-	n.engine, n.reports = memdb.New(memdb.Options{}), &reporter{settings: new(keptSettings)}
+	n.engine, n.reports = memdb.New(memdb.Options{}), &reporter{settings: new(keptsettings.Keeper)}
 	n.openGuards()
 	n.transport = transport.New(transport.Options{
 		ClusterID: sample.cluster, StoreID: sample.store, Incarnation: n.incarnation(), Resolve: n.resolve,

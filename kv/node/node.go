@@ -22,6 +22,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/datakind"
 	"github.com/flotillakv/flotilla/kv/internal/destroyrange"
 	"github.com/flotillakv/flotilla/kv/internal/firstregion"
+	"github.com/flotillakv/flotilla/kv/internal/keptsettings"
 	"github.com/flotillakv/flotilla/kv/internal/level"
 	"github.com/flotillakv/flotilla/kv/internal/resolvelock"
 	"github.com/flotillakv/flotilla/kv/mvcc"
@@ -197,7 +198,8 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 		"engine", n.ident.engine, "took", time.Since(n.started))
 	n.tasks.Go(n.noteTimestamps)
 	n.tasks.Go(n.collect)
-	n.tasks.Go(func() { n.reports.settings.run(n.ctx) })
+	n.tasks.Go(func() { n.reports.settings.Run(n.ctx) })
+	n.tasks.Go(func() { n.reports.transfers.Run(n.ctx, n.reports.stream.Send, n.store.ReportStore) })
 	n.tasks.Go(func() { n.level.Run(n.ctx) })
 	n.tasks.Go(func() {
 		if n.registerLate(self) {
@@ -238,7 +240,9 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 	reports := &reporter{scheduler: n.scheduler, usage: n.diskUsage, reserve: uint64(n.config.Storage.ReserveSpace), started: n.started, logger: n.log,
 		noteRegions: n.dir.noteRegions, learnKind: n.kind.Learn, fail: n.end, follow: n.tasks.Go, ctx: n.ctx,
 		reportedPosition: n.reportedPosition, register: func(ctx context.Context) error { return n.register(ctx, self) }}
-	reports.settings = openKeptSettings(n.dir, n.log)
+	reports.settings = keptsettings.Open(n.dir, settingsFile, n.log)
+	reports.transfers = n.settings.transfers
+	reports.transfers.Follow(reports.settings.Current())
 	n.reports = reports
 	reports.stream = n.scheduler.Heartbeats(n.ctx, reports.onOperator)
 	locks, err := n.followLocks()
@@ -285,6 +289,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 	}
 	reports.store.Store(n.store)
 	reports.stream.OnReconnect(func() {
+		reports.transfers.Pause()
 		n.store.ReportStore() // a scheduler that does not know this store says so
 		n.store.ReportRegions()
 	})

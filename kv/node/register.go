@@ -92,7 +92,7 @@ func (n *Node) register(ctx context.Context, self *metapb.Store) error {
 	if err := n.compareLate(stores); err != nil {
 		return err
 	}
-	if self.XXX_unrecognized, err = n.reports.settings.offer(ctx, n.scheduler, self.XXX_unrecognized); err != nil {
+	if self.XXX_unrecognized, err = n.reports.settings.Offer(ctx, n.scheduler.GetClusterConfig, self.XXX_unrecognized); err != nil {
 		return err
 	}
 	return register(ctx, n.scheduler, n.addresses, self, stores)

@@ -12,8 +12,8 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/kv/internal/transfers"
 	"github.com/flotillakv/flotilla/logging"
-	"github.com/flotillakv/flotilla/snap"
 )
 
 // changeable are the settings that can be changed while the store runs.
@@ -32,8 +32,8 @@ const logLevel = "log.level"
 type settings struct {
 	mu        sync.Mutex
 	config    Config
-	snapshots *snap.Manager  // nil until it is open
-	level     *slog.LevelVar // of the log; nil: not known
+	transfers *transfers.Agent // nil until the snapshots are open
+	level     *slog.LevelVar   // of the log; nil: not known
 }
 
 func (s *settings) inForce() Config {
@@ -73,8 +73,8 @@ func (s *settings) change(values map[string]json.RawMessage) error {
 	if bad.Len() > 0 {
 		return bad.Err()
 	}
-	if s.snapshots != nil {
-		if err := s.snapshots.SetLimits(changed.Server.snapshots().Limits); err != nil {
+	if s.transfers != nil {
+		if err := s.transfers.SetOwnLimits(changed.Server.snapshots().Limits); err != nil {
 			return err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/kv/internal/transfers"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/snap"
@@ -15,7 +16,7 @@ import (
 func (n *Node) openSnapshots() (err error) {
 	n.settings.mu.Lock()
 	defer n.settings.mu.Unlock()
-	n.snapshots, err = snap.Open(snap.Options{
+	n.settings.transfers, n.snapshots, err = transfers.Open(snap.Options{
 		FS:      n.host.files(),
 		Dir:     n.dir.snapshots(),
 		StoreID: n.ident.store,
@@ -27,7 +28,6 @@ func (n *Node) openSnapshots() (err error) {
 		Logger:  n.log,
 		Metrics: n.registry,
 	})
-	n.settings.snapshots = n.snapshots
 	return err
 }
 

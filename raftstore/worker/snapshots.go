@@ -82,7 +82,7 @@ const (
 // The number of goroutines for each kind of work.
 const (
 	builders   = 4
-	senders    = 16
+	senders    = 64 // the most that flotilla transfers limit allows
 	installers = 2
 )
 

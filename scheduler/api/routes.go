@@ -19,6 +19,7 @@ func (h *handler) addRoutes(mux *http.ServeMux) {
 	h.addPlanRoutes(mux)
 	h.addRegionRoutes(mux)
 	h.addOperatorRoutes(mux)
+	h.addTransferRoutes(mux)
 	h.addBalanceRoutes(mux)
 	h.addGCRoutes(mux)
 	h.addRecoveryRoutes(mux)
@@ -221,6 +222,22 @@ func (h *handler) addOperatorRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("DELETE /pd/api/v1/operators/{id}", h.cancelOperator)
 	// Cancels all running operators.
 	mux.HandleFunc("DELETE /pd/api/v1/operators", h.cancelOperators)
+}
+
+// addTransferRoutes adds the routes for transfers of replicas.
+func (h *handler) addTransferRoutes(mux *http.ServeMux) {
+	// Lists up to `?limit=` replicas that are on their way to a store, by default 1,000, and the
+	// total of all.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/transfers", h.transfers)
+	// Cancels the transfer of the region with this id, and waits some seconds until the unfinished
+	// replica is removed.
+	mux.HandleFunc("DELETE /pd/api/v1/flotilla/transfers/{id}", h.cancelTransfer)
+	// Returns the limits of each store's transfers, and where they come from.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/transfers/limits", h.transferLimits)
+	// Changes the limits of transfers, and waits up to two seconds for the stores to apply them. The
+	// body is `{"bytes_per_second": 1048576, "at_once": 2}` or `{"reset": true}`. An optional `store`
+	// selects one store, and an optional `direction` is `send` or `receive`.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/transfers/limits", h.limitTransfers)
 }
 
 // addBalanceRoutes adds the routes for balancing and hot regions.

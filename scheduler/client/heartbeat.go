@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -83,6 +84,15 @@ func (h *HeartbeatStream) next() *pdpb.RegionHeartbeatRequest {
 	return report
 }
 
+// dropTransfers drops an unsent report of transfers, which has no region. A new leader may be of a
+// release that does not know such reports.
+func (h *HeartbeatStream) dropTransfers() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.reports, 0)
+	h.queue = slices.DeleteFunc(h.queue, func(id uint64) bool { return id == 0 })
+}
+
 func (h *HeartbeatStream) run() {
 	defer h.cancel()
 	env := h.c.o.Env
@@ -121,6 +131,9 @@ func (h *HeartbeatStream) session(again bool) (opened time.Time, err error) {
 	h.mu.Unlock()
 	if again && onReconnect != nil {
 		onReconnect()
+	}
+	if again {
+		h.dropTransfers()
 	}
 	lost := make(chan error, 1)
 	h.c.task(func() { lost <- h.receive(stream) })

@@ -84,6 +84,8 @@ type Coordinator struct {
 	planGate  gate
 	revision  int64 // of the stored settings that are in force
 
+	transfers transferReports
+
 	tracking sync.Mutex
 	tracker  load.Tracker
 

@@ -38,11 +38,13 @@ const (
 type Limits struct {
 	Incoming  int // replicas copied to one store at once
 	PerMinute func(store uint64) settings.StoreLimit
+
+	transfers func(store uint64) settings.TransferLimits // replace Incoming where they are set; may be nil
 }
 
 // LimitsOf returns the limits that settings give.
 func LimitsOf(s *settings.Settings) Limits {
-	return Limits{Incoming: int(s.Schedule.MaxSnapshotCount), PerMinute: s.StoreLimit}
+	return Limits{Incoming: int(s.Schedule.MaxSnapshotCount), PerMinute: s.StoreLimit, transfers: s.TransferLimit}
 }
 
 // remembered is how many ended operators a controller keeps.

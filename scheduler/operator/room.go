@@ -42,8 +42,16 @@ func (c *Controller) Room(v *cluster.View, origin Origin) *Room {
 
 // NoAdd returns why a store cannot be given a replica now, or "" if it can.
 func (r *Room) NoAdd(store uint64) string {
+	var atOnce *int
+	if r.limits.transfers != nil {
+		atOnce = r.limits.transfers(store).Receive.AtOnce
+	}
 	switch {
-	case r.incoming[store] >= r.limits.Incoming:
+	case atOnce != nil && *atOnce == 0:
+		return "is paused for incoming replicas (flotilla transfers limit)"
+	case atOnce != nil && r.incoming[store] >= *atOnce:
+		return "has reached its limit of incoming replicas (flotilla transfers limit)"
+	case atOnce == nil && r.incoming[store] >= r.limits.Incoming:
 		return "has reached its limit of incoming replicas (schedule.max-snapshot-count)"
 	case r.early(r.charged[account{store, true, r.origin}], r.limits.PerMinute(store).Add):
 		return "has reached its limit of added replicas a minute"

@@ -7,6 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/transferwire"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
@@ -76,6 +77,13 @@ func (s *pdService) RegionHeartbeat(stream pdpb.PD_RegionHeartbeatServer) error 
 func (s *pdService) report(
 	t *term, stream pdpb.PD_RegionHeartbeatServer, commands chan *pdpb.RegionHeartbeatResponse, req *pdpb.RegionHeartbeatRequest,
 ) error {
+	if report, is := transferwire.ReportOf(req.XXX_unrecognized); is && req.Region == nil {
+		if t.cluster.Registered(report.Store) {
+			s.streams.bind(report.Store, commands) // so that new limits reach a store without leaders at once
+			t.coordinator.ObserveTransfers(report)
+		}
+		return nil
+	}
 	if from := req.GetLeader().GetStoreId(); from != 0 && !t.cluster.Registered(from) {
 		return callError(&cluster.StoreNotFound{Store: from})
 	}

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/flotillakv/flotilla/internal/settingscopy"
+	"github.com/flotillakv/flotilla/internal/transferwire"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/proto/unknown"
 )
@@ -179,6 +180,6 @@ func (s *pdService) StoreHeartbeat(ctx context.Context, req *pdpb.StoreHeartbeat
 		Header: s.header(), ClusterVersion: Version, State: store.Meta.NodeState,
 		RecoveryPlan: t.coordinator.HandleStoreReport(ctx, store.Meta.Id, req.StoreReport),
 
-		XXX_unrecognized: t.copies.answer(req.Stats),
+		XXX_unrecognized: transferwire.AnswerHeartbeat(req.Stats.XXX_unrecognized, t.copies.answer(req.Stats)),
 	}, nil
 }

@@ -60,7 +60,7 @@ type Schedule struct {
 	MergeScheduleLimit uint64 `toml:"merge-schedule-limit"`
 
 	// MaxSnapshotCount is the number of replicas that may be copied to one store at the same time.
-	// Repairs may copy as many again.
+	// Repairs may copy as many again. A number that flotilla transfers limit has set replaces it.
 	MaxSnapshotCount uint64 `toml:"max-snapshot-count"`
 
 	// MaxMergeRegionSize is the size in MiB up to which a region is merged into a neighbour. The

@@ -11,6 +11,7 @@ func (c *Changes) Restore(lost *Changes) {
 	if _, all := c.StoreLimits[AllStores]; !all { // it has replaced the limits of single stores
 		fill(c.StoreLimits, lost.StoreLimits)
 	}
+	c.restoreTransferLimits(lost)
 	for _, name := range slices.Sorted(maps.Keys(lost.Schedulers)) {
 		was := lost.Schedulers[name]
 		now, changed := c.Schedulers[name]

@@ -114,12 +114,14 @@ var layers = []layer{
 	{"kv/client/internal/tasks", []string{"env"}},
 	{"kv/client/internal/cache", []string{"env"}},
 	{"kv/client", []string{"kv/client/internal/cache", "proto/topologypb", "kv/client/internal/tasks", "internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/decided", "internal/kvfields", "proto/unknown"}},
+	{"kv/internal/keptsettings", []string{"internal/settingscopy"}},
+	{"kv/internal/transfers", []string{"internal/settingscopy", "internal/transferwire", "snap"}},
 	{"kv/internal/level", []string{"env", "internal/feature", "proto/kind"}},
 	{"kv/internal/datakind", []string{"engine", "kv/backend", "kv/mvcc", "kv/request", "proto/kind", "raftstore/region"}},
 	{"kv/internal/firstregion", []string{"internal/stagedstore", "raftstore/region", "scheduler/client"}},
 	{"kv/internal/destroyrange", []string{"env", "kv/mvcc", "kv/request", "network", "scheduler/client"}},
 	{"kv/internal/resolvelock", []string{"env", "kv/client", "scheduler/client"}},
-	{"kv/node", []string{"internal/stagedstore", "proto/topologypb", "internal/errcode", "internal/feature", "internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
+	{"kv/node", []string{"internal/transferwire", "internal/stagedstore", "proto/topologypb", "internal/errcode", "internal/feature", "internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
 
 	// Where data should live.
 	{"scheduler/storage", nil},
@@ -127,7 +129,7 @@ var layers = []layer{
 	{"scheduler/id", []string{"scheduler/storage"}},
 	{"scheduler/tso", []string{"scheduler/storage", "env"}},
 	{"scheduler/cluster", []string{"internal/stagedstore", "internal/errcode", "internal/feature", "scheduler/storage", "env", "proto/kind", "proto/oldcopy", "proto/refusal", "proto/storefacts"}},
-	{"scheduler/settings", []string{"internal/errcode", "complaint", "quantity"}},
+	{"scheduler/settings", []string{"internal/errcode", "internal/transferwire", "complaint", "quantity"}},
 	{"scheduler/verdict", nil},
 	{"scheduler/load", []string{"scheduler/cluster", "proto/storefacts"}},
 	{"scheduler/placement", []string{"internal/errcode", "scheduler/cluster", "scheduler/settings", "scheduler/verdict"}},
@@ -142,7 +144,7 @@ var layers = []layer{
 		"scheduler/internal/transfer", "scheduler/load", "scheduler/operator", "scheduler/placement", "scheduler/schedulers", "scheduler/settings", "scheduler/verdict"}},
 	{"scheduler/internal/planner", []string{"env", "scheduler/admin", "scheduler/cluster", "scheduler/internal/plan", "scheduler/internal/transfer",
 		"scheduler/operator", "scheduler/placement", "scheduler/settings", "scheduler/storage"}},
-	{"scheduler/coordinator", []string{"scheduler/admin", "scheduler/internal/plan", "scheduler/internal/planner", "internal/errcode", "scheduler/cluster", "scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers",
+	{"scheduler/coordinator", []string{"internal/transferwire", "scheduler/internal/transfer", "scheduler/admin", "scheduler/internal/plan", "scheduler/internal/planner", "internal/errcode", "scheduler/cluster", "scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers",
 		"scheduler/recovery", "scheduler/load", "scheduler/settings", "scheduler/storage", "scheduler/verdict", "env"}},
 	{"scheduler/gc/safepoint", []string{"internal/errcode"}},
 	{"scheduler/gc", []string{"scheduler/gc/safepoint", "scheduler/storage", "env"}},
@@ -154,14 +156,14 @@ var layers = []layer{
 	{"scheduler/internal/events", []string{"env", "internal/errcode", "scheduler/admin", "scheduler/cluster", "scheduler/recovery", "scheduler/settings", "scheduler/storage"}},
 	{"scheduler/internal/gate", nil},
 	{"scheduler/internal/portmux", []string{"security"}},
-	{"scheduler/internal/transfer", []string{"internal/transferwire", "scheduler/cluster", "scheduler/settings"}},
+	{"scheduler/internal/transfer", []string{"internal/transferwire", "scheduler/admin", "scheduler/cluster", "scheduler/operator", "scheduler/settings"}},
 	{"scheduler/internal/display", []string{"scheduler/admin", "scheduler/operator"}},
 	{"scheduler/internal/topology", []string{"env", "internal/errcode", "proto/topologypb", "scheduler/admin", "scheduler/cluster",
 		"scheduler/internal/display", "scheduler/operator", "scheduler/settings", "scheduler/storage"}},
 	{"scheduler/internal/lastbackup", []string{"internal/backupreport", "scheduler/health", "scheduler/storage"}},
 	{"scheduler/internal/member", []string{"internal/feature", "scheduler/admin", "scheduler/api", "scheduler/election", "scheduler/storage",
 		"complaint", "datadir", "env", "network", "probe", "security"}},
-	{"scheduler/server", []string{"internal/backupreport", "internal/errcode", "internal/feature", "internal/settingscopy", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/topologypb", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
+	{"scheduler/server", []string{"internal/backupreport", "internal/errcode", "internal/feature", "internal/settingscopy", "internal/transferwire", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/topologypb", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
 	{"scheduler/client", []string{"internal/backupreport", "internal/errcode", "internal/settingscopy", "env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind", "proto/topologypb"}},
 
 	// Where backups are kept.
@@ -197,6 +199,7 @@ var layers = []layer{
 	{"cmd/flotilla/internal/backups", []string{"backup", "cmd/flotilla/config", "cmd/flotilla/internal/command", "internal/journal", "proto/kind", "quantity"}},
 	{"cmd/flotilla/internal/offline", []string{"cmd/flotilla/internal/command", "kv/node", "proto/kind", "raftstore/fsck",
 		"security", "security/authority"}},
+	{"cmd/flotilla/internal/transfers", []string{"cmd/flotilla/internal/command", "quantity", "scheduler/admin", "scheduler/client"}},
 	{"cmd/flotilla/internal/bench", []string{"cmd/flotilla/internal/command", "kv/client"}},
 }
 

@@ -57,6 +57,9 @@ func TestEventsFitTheSource(t *testing.T) { requireFits(t, Events) }
 // TestWatchedCacheFitsTheSource: every mutant of the client's cache can be planted.
 func TestWatchedCacheFitsTheSource(t *testing.T) { requireFits(t, WatchedCache) }
 
+// TestTransfersFitTheSource: every mutant of transfers can be planted.
+func TestTransfersFitTheSource(t *testing.T) { requireFits(t, Transfers) }
+
 // TestSchedulerFitsTheSource: the same of the bugs of the scheduler, P1 to P8.
 func TestSchedulerFitsTheSource(t *testing.T) {
 	bugs := requireFits(t, Scheduler)

@@ -204,6 +204,19 @@ func TestBackupMutants(t *testing.T) {
 	}}).run(t)
 }
 
+// TestTransferMutants does the same for transfers. Every mutant must be seen.
+func TestTransferMutants(t *testing.T) {
+	s := &suite{"transfers", "transfer-mutants", "transfers.go", Transfers, nil, []rig{
+		{name: "unit", pkg: "./snap", run: "BothSides|SlowLimit", args: brief, below: []string{"snap"}},
+		{name: "unit", pkg: "./scheduler/internal/transfer", run: ".", args: brief, below: []string{"scheduler/internal/transfer"}},
+		{name: "unit", pkg: "./scheduler/coordinator", run: "Transfer|Copy", args: brief, below: []string{"scheduler"}},
+		{name: "stores", pkg: "./tests/transfers", run: "Restarts", args: brief, below: []string{"kv/node"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestSchedulerMutants does the same for the scheduler. Every mutant must be seen.
 func TestSchedulerMutants(t *testing.T) {
 	unit := func(pkg string, also ...string) rig {

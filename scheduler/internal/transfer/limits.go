@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"github.com/flotillakv/flotilla/internal/transferwire"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 )
@@ -24,15 +25,56 @@ func LimitsOf(set *settings.Settings, s *cluster.Store) Limits {
 			l = own
 		}
 	}
-	return Limits{Send: replace(l.Send, stored.Send), Receive: replace(l.Receive, stored.Receive)}
+	return stored.Apply(l)
 }
 
-func replace(l Limit, stored settings.TransferLimit) Limit {
-	if stored.AtOnce != nil {
-		l.AtOnce = *stored.AtOnce
+// ofOlderRelease reports whether a store's heartbeat shows that it neither reports its transfers nor
+// follows the stored limits.
+func ofOlderRelease(s *cluster.Store) bool {
+	if s == nil || s.Stats == nil {
+		return false
 	}
-	if stored.BytesPerSecond != nil {
-		l.BytesPerSecond = *stored.BytesPerSecond
+	_, found := transferwire.OwnLimits(s.Stats.XXX_unrecognized)
+	return !found
+}
+
+// Limits returns the limits of the stores that are not removed, and whether all stores that can have
+// reported them as in force.
+func (b *Board) Limits(v *cluster.View, set *settings.Settings) (list []admin.StoreTransferLimits, applied bool) {
+	list, applied = []admin.StoreTransferLimits{}, true
+	for _, s := range v.Stores {
+		if s.Removed() {
+			continue
+		}
+		limits, own, all := LimitsOf(set, s), set.TransferLimits[s.Meta.Id], set.TransferLimits[settings.AllStores]
+		shown := admin.StoreTransferLimits{
+			StoreID: s.Meta.Id, Send: showLimit(limits.Send, own.Send, all.Send), Receive: showLimit(limits.Receive, own.Receive, all.Receive),
+		}
+		switch last, reported := b.reports[s.Meta.Id]; {
+		case ofOlderRelease(s):
+			shown.Note = "its release follows only its own configuration"
+		case !s.Answers(v.Now):
+			shown.Note = "does not answer; applies them when it is back"
+		case !reported || last.Limits != limits:
+			shown.Note, applied = "has not confirmed them yet", false
+		}
+		list = append(list, shown)
 	}
-	return l
+	return list, applied
+}
+
+func showLimit(l Limit, own, all settings.TransferLimit) admin.TransferLimit {
+	from := func(own, all bool) string {
+		switch {
+		case own:
+			return "store"
+		case all:
+			return "all"
+		}
+		return "config"
+	}
+	return admin.TransferLimit{
+		AtOnce: l.AtOnce, AtOnceFrom: from(own.AtOnce != nil, all.AtOnce != nil),
+		BytesPerSecond: l.BytesPerSecond, RateFrom: from(own.BytesPerSecond != nil, all.BytesPerSecond != nil),
+	}
 }

@@ -5,8 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -17,9 +15,6 @@ import (
 
 const (
 	minWatchInterval = 100 * time.Millisecond
-
-	// clearScreen moves the cursor to the top of a terminal, and erases all below.
-	clearScreen = "\x1b[H\x1b[J"
 
 	// redrawnRegions is how many regions a terminal shows, so that the summary stays on the screen.
 	redrawnRegions = 10
@@ -41,7 +36,7 @@ func watchStatus(con *command.Console, f *statusFlags) error {
 		case f.check, shown == "" && code != command.ExitUnreachable && code != command.ExitTimeout:
 			return err
 		}
-		redraw := canRedraw(con.Verbatim) && !f.JSON()
+		redraw := con.CanRedraw() && !f.JSON()
 		if now := withoutAges(status, err); redraw || now != shown {
 			shown = now
 			if err := printWatched(con, f, redraw, status, err); err != nil {
@@ -83,7 +78,7 @@ func printWatched(con *command.Console, f *statusFlags, redraw bool, status *clu
 		_ = status.print(&text) // a buffer does not fail
 	}
 	if redraw {
-		fmt.Fprint(con.Verbatim, clearScreen)
+		con.ClearScreen()
 	}
 	_, err := fmt.Fprintln(con.Out, text.String())
 	return err
@@ -114,10 +109,4 @@ func withoutAges(s *clusterStatus, failure error) string {
 	steady.Backups = health.Backups{Whole: withoutAge(s.Backups.Whole), Partial: withoutAge(s.Backups.Partial)}
 	text, _ := json.Marshal(steady) // it has no value without a JSON form
 	return string(text)
-}
-
-// canRedraw reports whether w is a terminal that can move its cursor.
-func canRedraw(w io.Writer) bool {
-	file, ok := w.(*os.File)
-	return ok && os.Getenv("TERM") != "dumb" && command.IsTerminal(file)
 }

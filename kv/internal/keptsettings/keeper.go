@@ -1,4 +1,4 @@
-package node
+package keptsettings
 
 import (
 	"bytes"
@@ -8,14 +8,14 @@ import (
 	"log/slog"
 	"sync"
 
+	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/internal/settingscopy"
 )
 
-// keptSettings holds this store's copy of the scheduler's settings, for a scheduler that replaces a
-// lost one. The store works without it, so no failure here ends the store.
-type keptSettings struct {
+// Keeper holds the newest copy. It is safe for concurrent use.
+type Keeper struct {
 	write func(text []byte) error // atomic and durable
 	log   *slog.Logger
 	wake  chan struct{} // capacity 1: newest should be written
@@ -25,35 +25,43 @@ type keptSettings struct {
 	written settingscopy.Stamp // of the file
 }
 
-func openKeptSettings(d *dataDir, log *slog.Logger) *keptSettings {
-	k := &keptSettings{write: func(text []byte) error { return d.Write(settingsFile, text) }, log: log, wake: make(chan struct{}, 1)}
-	text, found, err := d.Read(settingsFile)
+// Dir is the store's data directory.
+type Dir interface {
+	Read(name string) (text []byte, found bool, err error)
+	Write(name string, text []byte) error // atomic and durable
+}
+
+// Open reads the copy in a file of d, if there is one.
+func Open(d Dir, file string, log *slog.Logger) *Keeper {
+	k := &Keeper{write: func(text []byte) error { return d.Write(file, text) }, log: log, wake: make(chan struct{}, 1)}
+	text, found, err := d.Read(file)
 	if found {
 		k.newest, err = decodeSettings(text)
 	}
 	if err != nil {
-		log.Warn("the copy of the scheduler's settings is unreadable, waiting for another", "file", settingsFile, "err", err)
+		log.Warn("the copy of the scheduler's settings is unreadable, waiting for another", "file", file, "err", err)
 	}
 	k.written = k.newest.Stamp()
 	return k
 }
 
-// stamp describes the file, so the scheduler repeats a copy that could not be written.
-func (k *keptSettings) stamp() settingscopy.Stamp {
+// Stamp describes the file, so the scheduler repeats a copy that could not be written.
+func (k *Keeper) Stamp() settingscopy.Stamp {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.written
 }
 
-func (k *keptSettings) current() settingscopy.Copy {
+// Current returns the newest copy, which may not be written yet.
+func (k *Keeper) Current() settingscopy.Copy {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.newest
 }
 
-// receive takes the copy from the unknown fields of a response, and reports whether they had one.
+// Receive takes the copy from the unknown fields of a response, and reports whether they had one.
 // It does not wait for the disk.
-func (k *keptSettings) receive(fields []byte) bool {
+func (k *Keeper) Receive(fields []byte) bool {
 	c := settingscopy.Of(fields)
 	if c.Revision == 0 {
 		return false
@@ -70,8 +78,8 @@ func (k *keptSettings) receive(fields []byte) bool {
 	return true
 }
 
-// run writes the copies that arrive, until ctx ends.
-func (k *keptSettings) run(ctx context.Context) {
+// Run writes the copies that arrive, until ctx ends.
+func (k *Keeper) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
@@ -81,10 +89,10 @@ func (k *keptSettings) run(ctx context.Context) {
 	}
 }
 
-func (k *keptSettings) save() {
-	c := k.current()
+func (k *Keeper) save() {
+	c := k.Current()
 	stamp := c.Stamp()
-	if stamp == k.stamp() {
+	if stamp == k.Stamp() {
 		return
 	}
 	if err := k.write(encodeSettings(c)); err != nil {
@@ -96,13 +104,13 @@ func (k *keptSettings) save() {
 	k.written = stamp
 }
 
-// offer adds the copy to the unknown fields of a registration, if the scheduler wants it.
-func (k *keptSettings) offer(ctx context.Context, s Scheduler, fields []byte) ([]byte, error) {
-	c := k.current()
+// Offer adds the copy to the unknown fields of a registration, if the scheduler wants it.
+func (k *Keeper) Offer(ctx context.Context, getConfig func(context.Context) (*metapb.Cluster, error), fields []byte) ([]byte, error) {
+	c := k.Current()
 	if c.Revision == 0 {
 		return fields, nil
 	}
-	config, err := s.GetClusterConfig(ctx)
+	config, err := getConfig(ctx)
 	if err != nil {
 		return nil, errors.WithMessage(err, "ask for the cluster's configuration")
 	}
@@ -114,10 +122,10 @@ func (k *keptSettings) offer(ctx context.Context, s Scheduler, fields []byte) ([
 
 const settingsHead = "flotilla settings, format 1\nrevision %d\n"
 
-// encodeSettings returns the file that FORMAT.md describes.
+// encodeSettings returns the file that kv/node/FORMAT.md describes.
 func encodeSettings(c settingscopy.Copy) []byte {
 	text := fmt.Appendf(nil, settingsHead+"%s\n", c.Revision, c.Body)
-	return fmt.Appendf(text, "crc32c %08x\n", crc32.Checksum(text, castagnoli))
+	return fmt.Appendf(text, "crc32c %08x\n", crc32.Checksum(text, crc32.MakeTable(crc32.Castagnoli)))
 }
 
 func decodeSettings(text []byte) (c settingscopy.Copy, err error) {

@@ -1,9 +1,8 @@
-package node
+package keptsettings
 
 import (
 	"errors"
 	"log/slog"
-	"os"
 	"slices"
 	"testing"
 
@@ -12,30 +11,40 @@ import (
 	"github.com/flotillakv/flotilla/internal/settingscopy"
 )
 
+// files is a Dir in memory.
+type files map[string][]byte
+
+func (f files) Read(name string) ([]byte, bool, error) { return f[name], f[name] != nil, nil }
+
+func (f files) Write(name string, text []byte) error {
+	f[name] = text
+	return nil
+}
+
 func TestAStoreKeepsTheNewestCopyOfTheSettings(t *testing.T) {
-	d, log := dataDirAt(t.TempDir()), slog.New(slog.DiscardHandler)
+	d, log := files{}, slog.New(slog.DiscardHandler)
 	older, newer := settingscopy.Copy{Revision: 7, Body: []byte("{}")}, settingscopy.Copy{Revision: 8, Body: []byte(" \n\x00")}
-	k := openKeptSettings(d, log)
-	require.False(t, k.receive(nil))
-	require.True(t, k.receive(settingscopy.Append(nil, newer)))
-	require.True(t, k.receive(settingscopy.Append(nil, older)))
+	k := Open(d, "SETTINGS", log)
+	require.False(t, k.Receive(nil))
+	require.True(t, k.Receive(settingscopy.Append(nil, newer)))
+	require.True(t, k.Receive(settingscopy.Append(nil, older)))
 
 	write := k.write
 	k.write = func([]byte) error { return errors.New("disk full") }
 	k.save()
-	require.Zero(t, k.stamp(), "so the scheduler sends it again")
+	require.Zero(t, k.Stamp(), "so the scheduler sends it again")
 	k.write = write
 	k.save()
-	require.Equal(t, newer.Stamp(), k.stamp())
-	require.Equal(t, newer, openKeptSettings(d, log).current())
+	require.Equal(t, newer.Stamp(), k.Stamp())
+	require.Equal(t, newer, Open(d, "SETTINGS", log).Current())
 
 	text := encodeSettings(newer)
 	for i := range text {
 		flipped := slices.Clone(text)
 		flipped[i] ^= 1
 		for _, damaged := range [][]byte{flipped, text[:i]} {
-			require.NoError(t, os.WriteFile(d.Join(settingsFile), damaged, 0o600))
-			require.Zero(t, openKeptSettings(d, log).current(), "%q", damaged)
+			d["SETTINGS"] = damaged
+			require.Zero(t, Open(d, "SETTINGS", log).Current(), "%q", damaged)
 		}
 	}
 }
