@@ -55,7 +55,7 @@ func Estimate(v *cluster.View, set *settings.Settings, moves iter.Seq[Move]) (w 
 		busy += receiving
 		limit(receiving, "store %d receives %s", id, describeRate(copies.Receive))
 		limit(sending, "store %d sends %s", id, describeRate(copies.Send))
-		if atOnce := min(int(set.Schedule.MaxSnapshotCount), copies.Receive.AtOnce); l.added > 0 {
+		if atOnce := transfer.Incoming(set, s); l.added > 0 {
 			limit((receiving+moveSeconds*l.added)/float64(atOnce), "store %d receives %s at once", id, count(atOnce, "replica"))
 		}
 		if l.sent > 0 && copies.Send.AtOnce == 0 {

@@ -28,6 +28,16 @@ func LimitsOf(set *settings.Settings, s *cluster.Store) Limits {
 	return stored.Apply(l)
 }
 
+// Incoming returns how many replicas of balancing or of a plan are copied to a store at once. A stored
+// limit replaces schedule.max-snapshot-count.
+func Incoming(set *settings.Settings, s *cluster.Store) int {
+	atOnce := LimitsOf(set, s).Receive.AtOnce
+	if set.TransferLimit(s.Meta.GetId()).Receive.AtOnce == nil {
+		return min(atOnce, int(set.Schedule.MaxSnapshotCount))
+	}
+	return atOnce
+}
+
 // ofOlderRelease reports whether a store's heartbeat shows that it neither reports its transfers nor
 // follows the stored limits.
 func ofOlderRelease(s *cluster.Store) bool {

@@ -27,4 +27,9 @@ func TestStoredLimitsGoBeforeAStoresOwn(t *testing.T) {
 		7:                  {Send: settings.TransferLimit{AtOnce: new(0)}},
 	}
 	require.Equal(t, Limits{Receive: own.Receive}, LimitsOf(set, s))
+
+	set.Schedule.MaxSnapshotCount = 2
+	require.Equal(t, 2, Incoming(set, s))
+	set.TransferLimits[7] = settings.TransferLimits{Receive: settings.TransferLimit{AtOnce: new(20)}}
+	require.Equal(t, 20, Incoming(set, s))
 }
