@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,6 +22,8 @@ const (
 	// followPause is the time between two attempts to reach a leader.
 	followPause = 200 * time.Millisecond
 )
+
+var errNoEvents = command.NotMet("the release of the scheduler's leader keeps no events")
 
 type eventFlags struct {
 	clusterFlags
@@ -70,9 +73,9 @@ func (f *eventFlags) check(c *cobra.Command) error {
 	case given("since") && f.since <= 0:
 		return command.Usage(fmt.Errorf("--since %v is not positive", f.since))
 	case given("store") && f.query.Store == 0:
-		return command.Usage(fmt.Errorf("--store 0 is not an id"))
+		return command.Usage(errors.New("--store 0 is not an id"))
 	case given("after") && given("limit"):
-		return command.Usage(fmt.Errorf("--after shows all later events, and excludes --limit"))
+		return command.Usage(errors.New("--after shows all later events, and excludes --limit"))
 	}
 	if given("since") {
 		f.query.Since = time.Now().Add(-f.since)
@@ -95,7 +98,9 @@ type eventPrinter struct {
 
 func showEvents(con *command.Console, f *eventFlags) error {
 	p := &eventPrinter{con: con, f: f, query: f.query}
-	if err := f.WithAPI(p.catchUp); err != nil {
+	if err := f.WithAPI(p.catchUp); errors.As(err, new(*admin.NoRoute)) {
+		return command.Advise(errNoEvents, "upgrade the schedulers")
+	} else if err != nil {
 		return asUsage(err)
 	}
 	if f.follow {
@@ -179,9 +184,12 @@ func (p *eventPrinter) follow() error {
 		case err == nil:
 			lost = false
 			continue
+		case errors.As(err, new(*admin.NoRoute)): // during an upgrade, the next leader may have the log again
+			err = errNoEvents
 		case !command.SchedulerUnavailable(err) && code != command.ExitTimeout:
 			return err
-		case !lost:
+		}
+		if !lost {
 			lost = true
 			p.con.Notef("waiting for the scheduler: %v", err)
 		}
