@@ -141,7 +141,7 @@ func Fault(f *placement.Forecast, s *cluster.Store) string {
 	switch {
 	case s == nil || s.Removed() || f.Lost(s):
 		return "down"
-	case s.Leaving() && !f.Plan.Moves(s.Meta.Id):
+	case s.Leaving() && !f.LeftToPlan(s):
 		return "offline"
 	}
 	return ""
@@ -161,6 +161,13 @@ func fault(f *placement.Forecast, r *cluster.Region, p *metapb.Peer) string {
 // Faulty reports whether a replica of a region must be replaced.
 func Faulty(f *placement.Forecast, r *cluster.Region) bool {
 	return slices.ContainsFunc(r.Meta.Peers, func(p *metapb.Peer) bool { return fault(f, r, p) != "" })
+}
+
+// StaysFaulty reports whether a replica that must be replaced outlasts the region's operator.
+func StaysFaulty(f *placement.Forecast, r *cluster.Region) bool {
+	return slices.ContainsFunc(r.Meta.Peers, func(p *metapb.Peer) bool {
+		return fault(f, r, p) != "" && slices.Contains(f.Placed(r).Stores, p.StoreId)
+	})
 }
 
 // repair replaces a replica, or removes it if enough others remain. A change of voters

@@ -10,7 +10,7 @@ import (
 // improveLocation moves the replica that is closest to the others, if a store is farther from them.
 func (e *examination) improveLocation() (name string) {
 	voters := e.goal.Voters
-	if e.Plan.Running || e.Isolation(voters) == e.Farthest(len(voters)*(len(voters)-1)/2) || e.healthy(voters) < len(voters) {
+	if e.Isolation(voters) == e.Farthest(len(voters)*(len(voters)-1)/2) || e.healthy(voters) < len(voters) {
 		return ""
 	}
 	worst := e.leastUseful(voters)
@@ -21,6 +21,10 @@ func (e *examination) improveLocation() (name string) {
 			continue
 		}
 		best, _ := e.Best(e.r, others, e.why)
+		if best != 0 && e.followsFromPlan(best) {
+			e.say("region %d is spread better by the plan that is under way", e.r.ID())
+			return ""
+		}
 		if best != 0 && e.Apart(e.Store(best), others) > now {
 			e.goal.Voters = append(others, best)
 			e.because("its replica on store %d is closer to the others than one on store %d", worst, best)

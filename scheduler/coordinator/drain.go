@@ -65,13 +65,14 @@ func (c *Coordinator) Drain(v *cluster.View, store uint64) Drain {
 			oldest = o
 		}
 	}
-	switch planned := c.planner.ForChecker(); {
+	f := placement.NewForecast(v, c.Settings(), nil)
+	switch f.Plan = c.planner.ForChecker(); {
 	case d.Moving > 0:
 		d.WaitsFor = fmt.Sprintf("region %d: %s, for %v", oldest.Region, oldest.Steps[oldest.At], v.Now.Sub(oldest.Began).Round(time.Second))
 		if oldest.Hitch != "" {
 			d.WaitsFor += ": " + oldest.Hitch
 		}
-	case planned.Moves(store) && !d.Off:
+	case f.LeftToPlan(v.Store(store)) && !d.Off:
 		d.Remaining, d.WaitsFor = 0, "a plan drains it: see flotilla plan show"
 	case d.Off:
 		d.Remaining, d.WaitsFor = 0, "nothing moves, because schedule.enable-replica-checker is off"

@@ -70,7 +70,7 @@ func (c *Coordinator) patrol(ctx context.Context) {
 	var checked []uint64
 	failing := func(s *cluster.Store) bool { return checker.Fault(f, s) != "" }
 	for _, r := range c.patroller.next(f.View, failing) {
-		if f.Held(r.ID()) && !(checker.Faulty(f, r) && c.balancing(r.ID())) {
+		if f.Held(r.ID()) && !(checker.StaysFaulty(f, r) && c.balancing(r.ID())) {
 			continue
 		}
 		if uint64(running) >= limit {

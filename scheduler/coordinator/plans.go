@@ -42,7 +42,7 @@ func (c *Coordinator) planInput(ctx context.Context) (in plan.Input, unknown str
 // replaces one, and does not wait for the room that they take.
 func (c *Coordinator) beginPlanned(ctx context.Context) {
 	set := c.Settings()
-	if !c.planner.ForChecker().Running || plan.Halted(set) != "" || c.recovering(c.o.Env.Now()) {
+	if !c.planner.ForChecker().Active || plan.Halted(set) != "" || c.recovering(c.o.Env.Now()) {
 		return
 	}
 	f := c.forecast(operator.Balance)

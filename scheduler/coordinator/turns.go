@@ -140,7 +140,7 @@ func (c *Coordinator) idle(name string, set *settings.Settings) string {
 		return "the settings are not confirmed since the scheduler was recovered: see flotilla status"
 	case !set.Schedule.EnableReplicaChecker:
 		return "schedule.enable-replica-checker is off"
-	case name != settings.BalanceLeader && c.planner.ForChecker().Running:
+	case name != settings.BalanceLeader && c.planner.ForChecker().Active:
 		return "a plan is under way: see flotilla plan show"
 	case c.queued() > 0: // the forecast does not know where they will go
 		return "regions wait to be scattered"

@@ -100,7 +100,7 @@ func Check(v *cluster.View, lost []uint64) (left []uint64, err error) {
 	for _, s := range v.Stores {
 		id := s.Meta.Id
 		switch {
-		case slices.Contains(lost, id), s.Removed():
+		case slices.Contains(lost, id), s.Removed(), s.Staged() && v.Tally(id).Regions == 0 && s.Stats.GetRegionCount() == 0:
 		case v.Health(id) != cluster.Up:
 			return refuse("store %d is silent too: bring it back first, or name it as lost", id)
 		default:

@@ -78,7 +78,7 @@ func TestPlanRejectsAStaleCommit(t *testing.T) {
 		change       func(*World)
 	}{
 		{`"join store 7" was absent and is now staged`, "the staged changes", func(w *World) { w.stage(join(7)) }},
-		{"store 8 was absent and is now up", "the stores and the labels", func(w *World) { w.AddStores("b") }},
+		{"store 8 was absent and is now starting", "the stores and the labels", func(w *World) { w.AddStores("b") }},
 		{"store 2 was up and is now disconnected", "the stores", func(w *World) { w.Kill(2); w.Pass(time.Minute) }},
 		{"store 7 was up and staged and is now absent", "the stores and the labels", func(w *World) { w.Remove(7); w.Pass(time.Minute) }},
 		{"the label zone of store 2 was b and is now a", "the labels", func(w *World) {

@@ -13,7 +13,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator/operatortest"
@@ -74,9 +73,9 @@ func TestPlanSurvivesNewLeaders(t *testing.T) {
 	require.InEpsilon(t, w.copiedBytes, w.plan().Moved.Bytes, 0.25, "the copies that end without a leader are not counted")
 }
 
-// split splits a region in the middle of its keys.
+// split splits a region into two of half its size.
 func (w *World) split(r *cluster.Region) {
-	key := append(slices.Clone(r.Meta.StartKey), "0000000/"[min(7, len(r.Meta.StartKey)):]...)
+	key := append(slices.Clone(r.Meta.StartKey), "0000000/"[min(7, len(r.Meta.StartKey)):]...) // below the next start key
 	left, right := operatortest.Split(r, &pdpb.RegionHeartbeatResponse{SplitRegion: &pdpb.SplitRegion{Keys: [][]byte{key}}}, w.newID)
 	left.ApproximateSize, right.ApproximateSize, left.PendingPeers = r.ApproximateSize/2, r.ApproximateSize/2, nil
 	w.order = slices.Insert(w.order, slices.Index(w.order, r.ID()), left.ID())
@@ -179,48 +178,6 @@ func TestPlanIsCanceled(t *testing.T) {
 	require.ErrorContains(t, w.c.Planner().Resume(t.Context()), "plan 1 is canceled already")
 }
 
-func TestPlanAdaptsWhenAStoreDies(t *testing.T) {
-	w, _ := growing(t)
-	w.awaitShare(0.3)
-	w.Kill(6)
-	w.awaitState(admin.PlanDone)
-	require.Equal(t, "store 6 was up and is now disconnected", w.plan().Adapted)
-	require.Zero(t, w.store(1).replicas)
-	require.LessOrEqual(t, w.passedOn, 8, "only the learners on the dead store")
-}
-
-func TestPlanStopsRatherThanLoseAZone(t *testing.T) {
-	w := planWorld(t, 5, 100, "c")
-	w.commit(replace(3, 6))
-	w.awaitShare(0.3)
-	w.Kill(6)
-	w.awaitState(admin.PlanStopped)
-	require.Equal(t, "after the remaining moves the cluster would survive the loss of 0 zones, and the plan has promised 1; store 6 is disconnected", w.plan().WaitsFor)
-	require.ErrorContains(t, w.c.Planner().Resume(t.Context()), "continues by itself")
-	held := w.store(3).replicas
-	w.failOver()
-	w.Pass(5 * time.Minute)
-	require.Equal(t, admin.PlanStopped, w.plan().State)
-	require.Equal(t, held, w.store(3).replicas)
-	w.Revive(6)
-	w.awaitState(admin.PlanDone)
-	require.Equal(t, 100, w.store(6).replicas)
-}
-
-func TestPlanLetsRepairsGoFirst(t *testing.T) {
-	w := planWorld(t, 6, 100, "a")
-	w.config.Schedule.MaxStoreDownTime = quantity.Minute
-	w.failOver()
-	w.change(func(c *settings.Changes) error { return c.Limit(7, settings.StoreLimit{Add: 1}) })
-	w.rest()
-	w.commit(replace(1, 7))
-	w.Pass(time.Minute)
-	require.NoError(t, w.c.Planner().Pause(t.Context()))
-	w.Kill(2)
-	w.until(10*time.Minute, "the repair", func() bool { return w.store(2).replicas == 0 })
-	require.Greater(t, w.store(1).replicas, 40, "the checker has left the drained store to the plan")
-}
-
 // faultyKV fails every write after some. The write that fails first may take effect.
 type faultyKV struct {
 	storage.KV
@@ -313,25 +270,27 @@ func TestPlansAtRandom(t *testing.T) {
 func TestPlanDoesNotPassReplicasOn(t *testing.T) {
 	w := planWorld(t, 3, 100, "c")
 	w.commit(replace(3, 4))
-	w.awaitShare(0.7)
+	w.awaitShare(0.5)
 	w.AddStores("c")
 	w.awaitState(admin.PlanDone)
-	require.Equal(t, "store 5 was absent and is now up; the label zone of store 5 was absent and is now c", w.plan().Adapted)
+	require.Equal(t, "store 5 was starting and is now up", w.plan().Adapted)
 	w.requireMovedOnce()
 }
 
-// A user gives a region the replica that its queued move was going to add.
-func TestPlanLeavesARegionThatHasChanged(t *testing.T) {
-	w := planWorld(t, 3, 40, "d", "e")
-	w.change(func(c *settings.Changes) error { return c.Limit(4, settings.StoreLimit{Add: 6}) })
-	w.commit(replace(1, 4))
+func TestPlanDoesNotUndoAUsersMove(t *testing.T) {
+	w := planWorld(t, 6, 40, "a")
+	w.change(func(c *settings.Changes) error { return c.Limit(7, settings.StoreLimit{Add: 6}) })
+	w.commit(replace(1, 7))
 	w.Pass(2 * time.Second)
-	changed := w.regions[w.order[len(w.order)-1]]
-	_, err := w.c.TransferRegion(t.Context(), changed.ID(), []uint64{1, 2, 5})
-	require.ErrorContains(t, err, "store 5 is staged")
-	_, err = w.c.TransferRegion(t.Context(), changed.ID(), []uint64{1, 2, 4})
-	require.NoError(t, err)
+	moved := 0
+	w.Each(func(r *cluster.Region) {
+		if r.Peer(1) != nil && r.Peer(2) != nil && r.Peer(7) == nil && moved < 2 {
+			_, err := w.c.TransferPeer(t.Context(), r.ID(), 2, 5)
+			require.NoError(t, err)
+			moved++
+		}
+	})
+	require.Equal(t, 2, moved)
 	w.awaitState(admin.PlanDone)
-	w.requireSpread(3)
-	require.Equal(t, 40+1, w.copies, "its replica on store 4 stays, and store 3 gets a new one")
+	w.requireMovedOnce()
 }

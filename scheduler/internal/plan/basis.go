@@ -80,6 +80,8 @@ func (b Basis) addStore(v *cluster.View, s *cluster.Store) {
 	state := "up"
 	if s.Health(v.Now) != cluster.Up {
 		state = "disconnected"
+	} else if s.Stats == nil {
+		state = "starting"
 	}
 	switch {
 	case s.Leaving():

@@ -36,12 +36,18 @@ func Moves(in Input, r *Record, balance bool) ([]Move, error) {
 	if err := s.enoughStores(); err != nil {
 		return nil, err
 	}
+	admitted, f := r.ForChecker().Admitted, placement.NewForecast(in.View, in.Settings, nil)
+	for _, store := range in.View.Stores { // without it, the plan would be done too soon, or fill stores that must then give to it
+		if admitted[store.Meta.Id] && !store.Removed() && !store.Leaving() && store.Health(f.Now) != cluster.Up && !f.Lost(store) {
+			return nil, Reject("store %d, which the plan has admitted, is disconnected: start it, or remove it; after schedule.max-store-down-time the plan goes on without it", store.Meta.Id)
+		}
+	}
 	// A store that has failed since is one of the failures that the plan has promised to survive.
 	levels := levelsOf(s.draft.Stores, in.Settings.Replication.LocationLabels)
 	during := newTolerance(levels, s.draft.Stores, (*cluster.Store).Removed)
 	after := newTolerance(levels, s.draft.Stores, (*cluster.Store).Removed)
 	for region := range s.settle() {
-		s.keep(region, r.Mark)
+		s.keep(region, r.Mark, admitted)
 		s.adopt(region)
 	}
 	moves, err := s.run(balance, during, after)

@@ -20,8 +20,9 @@ const maxTried = 8
 // Lanes with more receivers come first: they need room on several stores at once, and would
 // otherwise be left to the end.
 type Queue struct {
-	classes []*class // by falling rank
-	moves   int
+	classes  []*class // by falling rank
+	moves    int
+	replicas int // for which the moves were computed
 }
 
 // A class has the lanes of one rank, which take turns.
@@ -38,7 +39,7 @@ type lane struct {
 
 // NewQueue returns a queue of moves.
 func NewQueue(v *cluster.View, moves []Move) *Queue {
-	q, lanes := &Queue{moves: len(moves)}, make(map[string]*lane)
+	q, lanes := &Queue{moves: len(moves), replicas: v.Replicas}, make(map[string]*lane)
 	for _, m := range moves {
 		rank := len(m.Add)
 		if r := v.Region(m.Region.Id); r != nil && slices.ContainsFunc(m.Add, func(id uint64) bool { return r.Peer(id) != nil }) {
@@ -90,7 +91,7 @@ func (q *Queue) All() iter.Seq2[Move, string] {
 // Begin calls begin for up to most moves that are possible now. begin must count the move's operator
 // in f, or return an error.
 func (q *Queue) Begin(f *placement.Forecast, most int, begin func(Move, *cluster.Region) error) {
-	if q == nil {
+	if q == nil || q.replicas != f.Replicas { // an administrator who raises the number wants no more deletions
 		return
 	}
 	for _, c := range q.classes {
@@ -163,6 +164,16 @@ func regionWaits(f *placement.Forecast, r *cluster.Region, m Move) string {
 		return fmt.Sprintf("region %d has another operator", r.ID())
 	case r.Leader == nil:
 		return fmt.Sprintf("region %d has no leader that has reported", r.ID())
+	}
+	unsound := func(store uint64) bool {
+		p, s := r.Peer(store), f.Store(store)
+		return s == nil || !s.Answers(f.Now) || r.DownFor(p) > 0 || r.Pending(p) || f.Damaged(p)
+	}
+	if len(m.Remove) > len(m.Add) && slices.ContainsFunc(m.Remove, func(id uint64) bool { return !unsound(id) }) {
+		staying, _ := difference(m.Voters, m.Remove)
+		if at := slices.IndexFunc(staying, unsound); at >= 0 {
+			return fmt.Sprintf("region %d keeps its replicas while the one on store %d is down or behind", r.ID(), staying[at])
+		}
 	}
 	for _, id := range m.Remove {
 		if why := f.Room.NoRemove(id); why != "" {

@@ -48,7 +48,18 @@ func (r *Record) ForChecker() placement.Plan {
 	if !r.Active() {
 		return placement.Plan{}
 	}
-	return placement.Plan{Drains: drains(r.Committed.Changes), Running: true, FormerReplicas: r.Former.Replicas}
+	p := placement.Plan{
+		Drains: drains(r.Committed.Changes), Active: true, Halted: r.Committed.State != admin.PlanRunning,
+		Admitted: make(map[uint64]bool), Relabeled: make(map[uint64]bool), FormerReplicas: r.Former.Replicas,
+	}
+	for _, c := range r.Committed.Changes {
+		if c.Kind == admin.PlanRelabel {
+			p.Relabeled[c.Store] = true
+		} else if id := Admitted(c); id != 0 {
+			p.Admitted[id] = true
+		}
+	}
+	return p
 }
 
 // Commit makes the staged changes the committed plan.

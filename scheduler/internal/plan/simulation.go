@@ -108,9 +108,12 @@ func (s *simulation) adopt(r *cluster.Region) {
 	s.move(r, to)
 }
 
-// keep stops balancing from moving the replicas of a region that were created after an id.
-func (s *simulation) keep(r *cluster.Region, mark uint64) {
-	young := func(p *metapb.Peer) bool { return p.Id > mark }
+// keep stops balancing from moving the replicas that a region has received since a plan's commit. A
+// split creates replicas too. Their ids follow that of their region, and they count only on the
+// stores that the plan has admitted.
+func (s *simulation) keep(r *cluster.Region, mark uint64, admitted map[uint64]bool) {
+	const mostPeers = 16
+	young := func(p *metapb.Peer) bool { return p.Id > mark && (p.Id-r.ID() > mostPeers || admitted[p.StoreId]) }
 	if slices.ContainsFunc(r.Meta.Peers, young) {
 		before := &cluster.Region{Meta: &metapb.Region{Id: r.ID(), Peers: slices.DeleteFunc(slices.Clone(r.Meta.Peers), young)}}
 		s.kept.Repair(before, r.Placement(), s.draft.Now)

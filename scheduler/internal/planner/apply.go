@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -43,25 +44,29 @@ func (p *Planner) warn(ctx context.Context, err error) {
 	}
 }
 
-// apply makes the changes. The drains come last, because they require enough other stores.
+// apply makes the changes. It replaces only the values that the commit has seen, so that repeating it
+// undoes nothing that an administrator has done since. The drains come last, because they require
+// enough other stores.
 func (p *Planner) apply(ctx context.Context, r *plan.Record) error {
 	for _, c := range r.Committed.Changes {
 		var err error
 		switch c.Kind {
 		case admin.PlanJoin, admin.PlanReplace:
-			err = p.o.Cluster.Admit(ctx, plan.Admitted(c))
+			if s, _ := p.o.Cluster.Store(plan.Admitted(c)); s != nil && s.Staged() {
+				err = p.o.Cluster.Admit(ctx, s.Meta.Id)
+			}
 		case admin.PlanRelabel:
-			err = p.o.Cluster.SetLabels(ctx, c.Store, plan.Labels(c.Labels), false)
+			err = p.swapLabels(ctx, c.Store, r.Former.Labels[c.Store], c.Labels)
 		case admin.PlanReplicas:
-			err = p.setReplicas(ctx, plan.ReplicasValue(c.Replicas))
+			err = p.swapReplicas(ctx, r.Former.Override, plan.ReplicasValue(c.Replicas))
 		}
 		if !made(err) {
 			return err
 		}
 	}
 	for _, c := range r.Committed.Changes {
-		if id := plan.Drained(c); id != 0 {
-			if err := p.o.Cluster.RemoveStore(ctx, id); !made(err) {
+		if s, _ := p.o.Cluster.Store(plan.Drained(c)); s != nil && !s.Leaving() {
+			if err := p.o.Cluster.RemoveStore(ctx, s.Meta.Id); !made(err) {
 				return err
 			}
 		}
@@ -77,9 +82,9 @@ func (p *Planner) withdraw(ctx context.Context, r *plan.Record) error {
 		case plan.Drained(c) != 0 && !slices.Contains(r.Former.Leaving, c.Store):
 			err = p.o.Cluster.KeepStore(ctx, c.Store)
 		case c.Kind == admin.PlanRelabel:
-			err = p.restoreLabels(ctx, c, maps.Clone(r.Former.Labels[c.Store]))
-		case c.Kind == admin.PlanReplicas && p.o.Cluster.Replicas() == c.Replicas:
-			err = p.setReplicas(ctx, r.Former.Override)
+			err = p.swapLabels(ctx, c.Store, c.Labels, r.Former.Labels[c.Store])
+		case c.Kind == admin.PlanReplicas:
+			err = p.swapReplicas(ctx, plan.ReplicasValue(c.Replicas), r.Former.Override)
 		}
 		if !made(err) {
 			return err
@@ -88,22 +93,38 @@ func (p *Planner) withdraw(ctx context.Context, r *plan.Record) error {
 	return nil
 }
 
-func (p *Planner) restoreLabels(ctx context.Context, c admin.PlanChange, former map[string]string) error {
-	s, err := p.o.Cluster.Store(c.Store)
+// swapLabels sets those labels of a store that still have their old values.
+func (p *Planner) swapLabels(ctx context.Context, store uint64, old, labels map[string]string) error {
+	s, err := p.o.Cluster.Store(store)
 	if err != nil {
 		return err
 	}
-	maps.DeleteFunc(former, func(key, _ string) bool { return s.Label(key) != c.Labels[key] })
-	return p.o.Cluster.SetLabels(ctx, c.Store, plan.Labels(former), false)
+	labels = maps.Clone(labels)
+	if maps.DeleteFunc(labels, func(key, value string) bool { return s.Label(key) != old[key] || value == old[key] }); len(labels) == 0 {
+		return nil
+	}
+	return p.o.Cluster.SetLabels(ctx, store, plan.Labels(labels), false)
 }
 
-// setReplicas sets the number of replicas, or without a value returns it to the configuration.
-func (p *Planner) setReplicas(ctx context.Context, value json.RawMessage) error {
+// swapReplicas sets the number of replicas, if it still has its old value. Without a value, the number
+// comes from the configuration.
+func (p *Planner) swapReplicas(ctx context.Context, old, value json.RawMessage) error {
 	if len(value) == 0 {
 		value = json.RawMessage("null")
 	}
-	return p.o.ChangeSettings(ctx, func(c *settings.Changes) error { return c.Set(map[string]json.RawMessage{plan.ReplicasKey: value}) })
+	err := p.o.ChangeSettings(ctx, func(c *settings.Changes) error {
+		if !bytes.Equal(c.Values[plan.ReplicasKey], old) {
+			return errChanged
+		}
+		return c.Set(map[string]json.RawMessage{plan.ReplicasKey: value})
+	})
+	if errors.Is(err, errChanged) {
+		return nil
+	}
+	return err
 }
+
+var errChanged = errors.New("the value has changed")
 
 // made reports whether a change of a store needs no second attempt.
 func made(err error) bool { return err == nil || errors.As(err, new(*cluster.StoreRemoved)) }

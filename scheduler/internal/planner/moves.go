@@ -2,6 +2,8 @@ package planner
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -47,9 +49,10 @@ func (p *Planner) Begin(f *placement.Forecast, most int, begin func(plan uint64,
 	p.checker.KeepsLearners = false
 }
 
-// Ended counts an operator that has ended, if it is a plan's. It does not block.
+// Ended counts an operator that has ended, if it has done a part of the plan. It does not block.
 func (p *Planner) Ended(o operator.Record) {
 	if o.By != plan.Name {
+		p.repaired(o)
 		return
 	}
 	p.mu.Lock()
@@ -61,6 +64,22 @@ func (p *Planner) Ended(o operator.Record) {
 		p.moving.failure = fmt.Sprintf("the move of region %d has ended with %v: %s", o.Region, o.Status, o.End)
 	} else if known {
 		m.AddTo(&p.moving.moved)
+	}
+}
+
+// repaired counts a repair that has replaced a replica of a drained store. The checker and the plan
+// share that work if the store is down.
+func (p *Planner) repaired(o operator.Record) {
+	drains := p.ForChecker().Drains
+	drained := slices.ContainsFunc(o.Stores, func(id uint64) bool { _, found := drains[id]; return found })
+	if !drained || o.Status != operator.Success || !strings.HasPrefix(o.Name, "replace-") {
+		return
+	}
+	if r := p.o.Cluster.Region(o.Region); r != nil {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		w := &p.moving.moved
+		w.Regions, w.Replicas, w.Bytes = w.Regions+1, w.Replicas+1, w.Bytes+int64(r.ApproximateSize)
 	}
 }
 

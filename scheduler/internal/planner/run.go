@@ -72,6 +72,9 @@ func (p *Planner) Step(ctx context.Context) {
 	s := status{waitsFor: cmp.Or(unknown, plan.Halted(in.Settings))}
 	if s.waitsFor == "" && r.Committed.State != admin.PlanPaused {
 		s = p.advance(ctx, in, r)
+	} else { // anything may change before the plan goes on
+		p.setQueue(0, nil)
+		p.run.basis, p.run.stopped = nil, ""
 	}
 	p.warn(ctx, p.report(ctx, in, r.Committed, s))
 }
@@ -165,10 +168,10 @@ func (p *Planner) report(ctx context.Context, in plan.Input, was *admin.Committe
 		case s.done:
 			event, _ = p.enter(r, admin.PlanDone, "is done") // it is not over yet
 			return event, nil
+		case p.run.basis == nil && c.State == admin.PlanStopped: // nothing newer is known
+			return "", nil
 		case p.run.stopped != "":
 			event, _ = p.enter(r, admin.PlanStopped, "has stopped: "+p.run.stopped)
-		case p.run.basis == nil && c.State == admin.PlanStopped: // this leader does not know better yet
-			return "", nil
 		case c.State == admin.PlanStopped:
 			event, _ = p.enter(r, admin.PlanRunning, "continues")
 		case s.adapted != "":
