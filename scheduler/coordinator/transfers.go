@@ -34,8 +34,9 @@ func (c *Coordinator) ObserveTransfers(r transferwire.Report) {
 
 // Transfers returns at most limit of the replicas that are on their way, and the total of all.
 func (c *Coordinator) Transfers(limit int) admin.Transfers {
+	queued := c.planner.Queued(limit)
 	c.mu.Lock()
-	in := transfer.Input{View: c.o.Cluster.View(), Settings: c.Settings(), Moves: c.ctl.Moves()}
+	in := transfer.Input{View: c.o.Cluster.View(), Settings: c.Settings(), Moves: c.ctl.Moves(), Queue: queued}
 	c.mu.Unlock()
 	c.transfers.mu.Lock()
 	defer c.transfers.mu.Unlock()

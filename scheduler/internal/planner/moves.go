@@ -9,6 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/plan"
+	"github.com/flotillakv/flotilla/scheduler/internal/transfer"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/placement"
 )
@@ -108,4 +109,26 @@ func (p *Planner) left() (moves []plan.Move, running int, waitsFor string) {
 		moves = append(moves, m)
 	}
 	return moves, running, waitsFor
+}
+
+// Queued returns the copies that have not begun, with at most limit of them listed.
+func (p *Planner) Queued(limit int) transfer.Queue {
+	var first []transfer.Queued
+	var all admin.PlanWork
+	var remaining time.Duration
+	p.queueing.Lock()
+	defer p.queueing.Unlock()
+	if c := p.current().Committed; c != nil && c.State == admin.PlanRunning {
+		remaining = time.Duration(c.Left.Seconds * float64(time.Second))
+		for m, why := range p.queue.All() {
+			m.AddTo(&all)
+			for i := 0; i < len(m.Add) && len(first) < limit; i++ {
+				waitsFor := strings.TrimSuffix("its turn: "+why, ": ")
+				first = append(first, transfer.Queued{Region: m.Region.Id, From: m.Pairs()[i][0], To: m.Add[i], Bytes: m.Size, WaitsFor: waitsFor})
+			}
+		}
+	}
+	return func(limit int) ([]transfer.Queued, int, int64, time.Duration) {
+		return first[:min(limit, len(first))], all.Replicas, all.Bytes, remaining
+	}
 }

@@ -96,7 +96,7 @@ func balanceLeaders(con *command.Console, f *clusterFlags, scheduler string, c *
 	stop := false
 	c.Args = cobra.ExactArgs(1)
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		id, err := parseIDs(args)
+		id, err := command.ParseIDs(args)
 		if err != nil {
 			return err
 		}

@@ -23,7 +23,7 @@ func balanceLimit(con *command.Console, f *clusterFlags) *cobra.Command {
 STORE, --add and --remove apply to every store.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			store, err := parseIDs(args)
+			store, err := command.ParseIDs(args)
 			if err != nil {
 				return err
 			}

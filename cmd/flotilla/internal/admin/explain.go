@@ -33,7 +33,7 @@ restart or a change of the scheduler's leader, the earlier reasons are gone.`,
 	sub := func(c *cobra.Command) *cobra.Command {
 		c.RunE = func(c *cobra.Command, args []string) error {
 			if c.Name() != "scheduler" {
-				if _, err := parseIDs(args); err != nil {
+				if _, err := command.ParseIDs(args); err != nil {
 					return err
 				}
 			}

@@ -51,5 +51,3 @@ func (f *clusterFlags) withStore(id uint64, do func(context.Context, *admin.Clie
 		return f.WithAPIAt(stores[at].StatusAddress, func(api *admin.Client) error { return do(ctx, api) })
 	})
 }
-
-var parseIDs, describeLabels = command.ParseIDs, command.DescribeLabels

@@ -46,7 +46,7 @@ func operatorAdd(con *command.Console, f *clusterFlags) *cobra.Command {
 			return checkAddable(args[0], len(args)-1)
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
-			id, err := parseIDs(args[1:])
+			id, err := command.ParseIDs(args[1:])
 			if err != nil {
 				return err
 			}

@@ -24,7 +24,7 @@ The exit code is 4 if the operator ended without success.`,
 func operatorVerb(con *command.Console, f *clusterFlags, cancel bool, c *cobra.Command) *cobra.Command {
 	c.Args = cobra.ExactArgs(1)
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		id, err := parseIDs(args)
+		id, err := command.ParseIDs(args)
 		if err != nil {
 			return err
 		}

@@ -84,7 +84,7 @@ func regionMovePeer(con *command.Console, f *clusterFlags) *cobra.Command {
 func regionVerb(con *command.Console, f *clusterFlags, w *operatorFlags, operator string, c *cobra.Command) *cobra.Command {
 	c.Args = cobra.ExactArgs(strings.Count(c.Use, " "))
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		id, err := parseIDs(args)
+		id, err := command.ParseIDs(args)
 		if err != nil {
 			return err
 		}

@@ -130,7 +130,7 @@ func regionScatter(con *command.Console, f *clusterFlags) *cobra.Command {
 them.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			regions, err := parseIDs(args)
+			regions, err := command.ParseIDs(args)
 			if err != nil {
 				return err
 			}

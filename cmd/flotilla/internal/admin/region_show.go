@@ -25,7 +25,7 @@ func regionShow(con *command.Console, f *clusterFlags) *cobra.Command {
 		return nil
 	}
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		id, err := parseIDs(args)
+		id, err := command.ParseIDs(args)
 		if err != nil {
 			return err
 		}

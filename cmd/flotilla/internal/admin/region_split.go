@@ -21,7 +21,7 @@ func regionSplit(con *command.Console, f *clusterFlags) *cobra.Command {
 		Long:  `Split a region at the given keys. Without a key, split it in the middle.`,
 		Args:  cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			id, err := parseIDs(args[:1])
+			id, err := command.ParseIDs(args[:1])
 			if err != nil {
 				return err
 			}

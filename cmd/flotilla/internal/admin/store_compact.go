@@ -31,7 +31,7 @@ interrupted, the store stops compacting, and the space reclaimed so far stays fr
 docs/operate/reclaim.md.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			id, err := parseIDs(args)
+			id, err := command.ParseIDs(args)
 			if err != nil {
 				return err
 			}

@@ -20,7 +20,7 @@ func storeLabel(con *command.Console) *cobra.Command {
 When the store restarts, the labels in its own configuration override those that were set here.`,
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(_ *cobra.Command, args []string) error {
-			id, err := parseIDs(args[:1])
+			id, err := command.ParseIDs(args[:1])
 			if err != nil {
 				return err
 			}
@@ -33,7 +33,7 @@ When the store restarts, the labels in its own configuration override those that
 				if err != nil {
 					return err
 				}
-				return con.PrintResult(&f.Format, raw, func() { fmt.Fprintf(con.Out, "store %d has %s\n", id[0], describeLabels(s.Store.Labels)) })
+				return con.PrintResult(&f.Format, raw, func() { fmt.Fprintf(con.Out, "store %d has %s\n", id[0], command.DescribeLabels(s.Store.Labels)) })
 			})
 		},
 	}

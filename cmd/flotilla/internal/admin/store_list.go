@@ -136,7 +136,7 @@ func printStores(w io.Writer, list []*admin.Store, now time.Time) {
 	for _, s := range list {
 		size, room := diskUsage(s)
 		row := table.Row{s.Store.ID, s.Store.Address, storeState(s, now), s.Status.RegionCount, s.Status.LeaderCount, size, room,
-			lastHeard(s, now), storeRelease(s), describeLabels(s.Store.Labels)}
+			lastHeard(s, now), storeRelease(s), command.DescribeLabels(s.Store.Labels)}
 		t.AppendRow(row[:len(columns)])
 	}
 	t.Render()

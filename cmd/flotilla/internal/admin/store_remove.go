@@ -29,7 +29,7 @@ start at the same address. See docs/operate/lost-disk.md.`,
 		Args: cobra.ExactArgs(1),
 	}
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		id, err := parseIDs(args)
+		id, err := command.ParseIDs(args)
 		if err != nil {
 			return err
 		}
@@ -91,7 +91,7 @@ func storeKeep(con *command.Console) *cobra.Command {
 		Long:  `Cancel the removal of a store. Balancing then moves replicas back to it.`,
 		Args:  cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			id, err := parseIDs(args)
+			id, err := command.ParseIDs(args)
 			if err != nil {
 				return err
 			}

@@ -22,7 +22,7 @@ func storeShow(con *command.Console) *cobra.Command {
 		Args:       cobra.ExactArgs(1),
 		SuggestFor: []string{"get", "describe"},
 		RunE: func(_ *cobra.Command, args []string) error {
-			id, err := parseIDs(args)
+			id, err := command.ParseIDs(args)
 			if err != nil {
 				return err
 			}
@@ -48,7 +48,7 @@ func printStore(w io.Writer, s *admin.Store, now time.Time) {
 	line("status port", cmp.Or(s.Store.StatusAddress, "-"))
 	line("release", storeRelease(s))
 	line("protocol", "TiKV "+s.Store.Version)
-	line("labels", describeLabels(s.Store.Labels))
+	line("labels", command.DescribeLabels(s.Store.Labels))
 	if s.Store.StartedAt != 0 {
 		line("started", time.Unix(s.Store.StartedAt, 0).UTC().Format(time.RFC3339))
 	}
