@@ -177,6 +177,9 @@ func (c *cluster) received() map[uint64]float64 {
 
 func (c *cluster) receivedBy(store uint64) float64 {
 	bytes, err := c.stores[store].Metric(c.t.Context(), `flotilla_snap_bytes_total{work="receiving"}`)
+	if err != nil && strings.HasSuffix(err.Error(), `is ""`) { // the series begins with the first snapshot
+		return 0
+	}
 	require.NoError(c.t, err)
 	return bytes
 }
