@@ -26,7 +26,7 @@ import (
 // getRoute sends a request with headers, given as names and values.
 func getRoute(t *testing.T, addr, route string, headers ...string) *http.Response {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), watchPatience)
 	t.Cleanup(cancel)
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/pd/api/v1/"+route, nil)
 	require.NoError(t, err)

@@ -16,12 +16,16 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
+// watchPatience is longer than eventually waits, so that a test cannot pass because its watcher has
+// given up.
+const watchPatience = 2 * time.Minute
+
 // watchStream is a watch with gRPC's own codec, as a program in another language has it.
 type watchStream struct{ grpc.ClientStream }
 
 func openWatch(t *testing.T, conn *grpc.ClientConn, req *topologypb.WatchRequest) watchStream {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), watchPatience)
 	t.Cleanup(cancel)
 	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, topologypb.Watch)
 	require.NoError(t, err)
