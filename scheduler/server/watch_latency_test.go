@@ -88,6 +88,7 @@ func measureWatch(t *testing.T, changes int, every time.Duration) {
 	stop()
 	t.Logf("a timestamp: %s", quantiles(t, <-timestamps))
 	require.NoError(t, errors.Join(binary.Read(in, binary.BigEndian, arrivals), child.Wait()))
+	t.Logf("the watchers have used %v of CPU", child.ProcessState.UserTime()+child.ProcessState.SystemTime())
 	delays := make([]time.Duration, len(arrivals))
 	for i, at := range arrivals {
 		delays[i] = time.Unix(0, at).Sub(sent[i%changes])

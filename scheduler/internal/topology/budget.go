@@ -11,7 +11,7 @@ import (
 
 // The budget of all watchers together.
 const (
-	messagesPerSecond = 20_000
+	messagesPerSecond = 15_000
 	burstMessages     = 20
 
 	bytesPerSecond = 64 << 20
