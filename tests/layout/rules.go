@@ -199,7 +199,7 @@ var layers = []layer{
 	{"cmd/flotilla/internal/backups", []string{"backup", "cmd/flotilla/config", "cmd/flotilla/internal/command", "internal/journal", "proto/kind", "quantity"}},
 	{"cmd/flotilla/internal/offline", []string{"cmd/flotilla/internal/command", "kv/node", "proto/kind", "raftstore/fsck",
 		"security", "security/authority"}},
-	{"cmd/flotilla/internal/transfers", []string{"cmd/flotilla/internal/command", "quantity", "scheduler/admin", "scheduler/client"}},
+	{"cmd/flotilla/internal/transfers", []string{"cmd/flotilla/internal/command", "quantity", "scheduler/admin"}},
 	{"cmd/flotilla/internal/bench", []string{"cmd/flotilla/internal/command", "kv/client"}},
 }
 

@@ -8,8 +8,12 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// asUsage turns the scheduler's rejection of a malformed request into a usage error.
-func asUsage(err error) error {
+// explain turns the scheduler's rejection of a malformed request into a usage error, and that of an
+// unknown route into advice.
+func explain(err error) error {
+	if errors.As(err, new(*admin.NoRoute)) {
+		return command.Advise(command.NotMet("the scheduler's release does not know transfers"), "upgrade the schedulers")
+	}
 	var refused *admin.Error
 	if errors.As(err, &refused) && refused.StatusCode == http.StatusBadRequest {
 		return command.Usage(errors.New(refused.Message))

@@ -13,7 +13,6 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/scheduler/admin"
-	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
 // How many transfers the command lists by default. A terminal shows few, so that the total stays on
@@ -53,7 +52,7 @@ docs/operate/transfers.md.`,
 			if redraw || f.watch {
 				return watchTransfers(con, f, redraw)
 			}
-			list, raw, _, err := f.fetch()
+			list, raw, err := f.fetch(false)
 			if err != nil {
 				return err
 			}
@@ -68,18 +67,23 @@ docs/operate/transfers.md.`,
 	return c
 }
 
-// fetch returns the list, and the address of the leader that made it.
-func (f *transfersFlags) fetch() (list *admin.Transfers, raw json.RawMessage, leader string, err error) {
-	err = f.WithScheduler(func(ctx context.Context, s *scheduler.Client) error {
-		if leader, err = s.LeaderAddr(ctx); err != nil {
+// fetch returns the list. With learn it also adds the schedulers' addresses to the flag, so that a
+// watch survives the loss of the one that the user has named.
+func (f *transfersFlags) fetch(learn bool) (list *admin.Transfers, raw json.RawMessage, err error) {
+	err = f.WithAPI(func(ctx context.Context, api *admin.Client) error {
+		if list, raw, err = api.Transfers(ctx, f.most); err != nil || !learn {
+			return explain(err)
+		}
+		members, _, err := api.Members(ctx)
+		if err != nil {
 			return err
 		}
-		return f.WithAPIAt(leader, func(api *admin.Client) error {
-			list, raw, err = api.Transfers(ctx, f.most)
-			return asUsage(err)
-		})
+		for _, m := range members.Members {
+			f.Scheduler = strings.Join(append(command.SplitList(f.Scheduler), m.ClientURLs...), ",")
+		}
+		return nil
 	})
-	return list, raw, leader, err
+	return list, raw, err
 }
 
 // watchTransfers shows the list every second until a signal. Once it has shown one, it outlasts a
@@ -87,9 +91,8 @@ func (f *transfersFlags) fetch() (list *admin.Transfers, raw json.RawMessage, le
 func watchTransfers(con *command.Console, f *transfersFlags, redraw bool) error {
 	ctx, stop := command.UntilSignal(context.Background(), nil)
 	defer stop()
-	given := command.SplitList(f.Scheduler)
 	for shown := ""; ; {
-		list, raw, leader, err := f.fetch()
+		list, raw, err := f.fetch(shown == "")
 		var text bytes.Buffer
 		switch {
 		case ctx.Err() != nil, command.ExitCode(err) > 128:
@@ -104,9 +107,6 @@ func watchTransfers(con *command.Console, f *transfersFlags, redraw bool) error 
 			_ = json.NewEncoder(&text).Encode(raw) // it has been decoded
 		default:
 			printTransfers(&text, list)
-		}
-		if err == nil {
-			f.Scheduler = strings.Join(append(given, leader), ",")
 		}
 		if redraw || text.String() != shown {
 			shown = text.String()
