@@ -98,7 +98,7 @@ type eventPrinter struct {
 
 func showEvents(con *command.Console, f *eventFlags) error {
 	p := &eventPrinter{con: con, f: f, query: f.query}
-	if err := f.WithAPI(p.catchUp); errors.As(err, new(*admin.NoRoute)) {
+	if err := p.catchUp(f.WithAPI); errors.As(err, new(*admin.NoRoute)) {
 		return command.Advise(errNoEvents, "upgrade the schedulers")
 	} else if err != nil {
 		return asUsage(err)
@@ -112,21 +112,23 @@ func showEvents(con *command.Console, f *eventFlags) error {
 	return nil
 }
 
-// catchUp prints the events that the log has now.
-func (p *eventPrinter) catchUp(ctx context.Context, api *admin.Client) error {
-	if p.f.follow {
-		p.learnMembers(ctx, api)
-	}
-	if p.query.After == nil {
-		return p.printNewest(ctx, api)
-	}
-	for more := true; more; {
-		var err error
-		if more, err = p.printNext(ctx, api); err != nil {
+// catchUp prints the events that the log has now. Each page has its own time-out, because printing
+// takes as long as the reader of the output likes.
+func (p *eventPrinter) catchUp(withAPI func(func(context.Context, *admin.Client) error) error) (err error) {
+	for more := true; more && err == nil; {
+		err = withAPI(func(ctx context.Context, api *admin.Client) (err error) {
+			if p.f.follow {
+				p.learnMembers(ctx, api)
+			}
+			if p.query.After == nil {
+				more = false
+				return p.printNewest(ctx, api)
+			}
+			more, err = p.printNext(ctx, api)
 			return err
-		}
+		})
 	}
-	return nil
+	return err
 }
 
 func (p *eventPrinter) printNewest(ctx context.Context, api *admin.Client) error {
