@@ -9,6 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/internal/transfer"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 )
 
@@ -52,13 +53,17 @@ func (c *healthCache) report(set *settings.Settings) *health.Report {
 	}
 	if c.latest == nil || !v.Now.Before(c.until) || set != c.under || silent != c.silent {
 		c.under, c.silent, c.shows = set, silent, revision
+		pauses, allPaused := transfer.Pauses(v, set)
 		c.latest = health.Judge(health.State{
 			Now: v.Now, Began: c.began, Bootstrapped: c.cluster.Bootstrapped(), Replicas: v.Replicas,
 			Stores: v.Stores, Regions: v.Regions(), Splits: v.Splits, GCFailure: c.rounds().Failure,
 			LocationLabels: set.Replication.LocationLabels,
-			RepairAfter:    set.Schedule.MaxStoreDownTime.Std(), RepairOff: repairOff(&set.Schedule),
+			RepairAfter:    set.Schedule.MaxStoreDownTime.Std(), RepairOff: repairOff(&set.Schedule, allPaused),
 			Unconfirmed: c.unconfirmed(),
 		})
+		for _, text := range pauses {
+			c.latest.Warnings = append(c.latest.Warnings, "transfers of replicas are limited: "+text+"; see flotilla transfers limit")
+		}
 		now := c.now()
 		c.until = now.Add(min(cacheFactor*now.Sub(v.Now), maxCacheAge))
 	}
@@ -75,12 +80,14 @@ func (c *healthCache) dropBefore(revision uint64) {
 }
 
 // repairOff names the setting that turns repair off, if one does.
-func repairOff(s *settings.Schedule) string {
+func repairOff(s *settings.Schedule, allPaused bool) string {
 	switch {
 	case !s.EnableReplicaChecker:
 		return "schedule.enable-replica-checker is off"
 	case s.ReplicaScheduleLimit == 0:
 		return "schedule.replica-schedule-limit is 0"
+	case allPaused:
+		return "transfers are paused on all stores"
 	}
 	return ""
 }

@@ -186,40 +186,17 @@ func addQueued(list *admin.Transfers, queue Queue, limit int) {
 
 // notes names the stores that are paused, and those whose snapshots cannot be listed.
 func (l *lister) notes() []string {
-	var sendPaused, receivePaused, older []uint64
+	var older []uint64
 	for _, s := range l.View.Stores {
-		if s.Removed() {
-			continue
-		}
-		limits := l.inForce(s)
-		if limits.Send.AtOnce == 0 {
-			sendPaused = append(sendPaused, s.Meta.Id)
-		}
-		if limits.Receive.AtOnce == 0 {
-			receivePaused = append(receivePaused, s.Meta.Id)
-		}
-		if s.Stats.GetSendingSnapCount()+s.Stats.GetReceivingSnapCount() > 0 && s.Answers(l.View.Now) && ofOlderRelease(s) {
+		if !s.Removed() && s.Stats.GetSendingSnapCount()+s.Stats.GetReceivingSnapCount() > 0 && s.Answers(l.View.Now) && ofOlderRelease(s) {
 			older = append(older, s.Meta.Id)
 		}
 	}
-	notes := []string{}
-	add := func(format string, stores []uint64) {
-		if len(stores) > 0 {
-			notes = append(notes, fmt.Sprintf(format, nameStores(stores)))
-		}
+	notes, _ := Pauses(l.View, l.Settings)
+	if len(older) > 0 {
+		notes = append(notes, fmt.Sprintf("the list may lack snapshots of %s, whose earlier release does not report them", nameStores(older)))
 	}
-	add("sending is paused on %s, also for repairs", sendPaused)
-	add("receiving is paused on %s, also for repairs", receivePaused)
-	add("the list may lack snapshots of %s, whose earlier release does not report them", older)
-	return notes
-}
-
-// inForce is LimitsOf, except that a store of an earlier release ignores the stored limits.
-func (l *lister) inForce(s *cluster.Store) Limits {
-	if ofOlderRelease(s) {
-		return transferwire.DefaultLimits()
-	}
-	return LimitsOf(l.Settings, s)
+	return append([]string{}, notes...) // JSON shows an empty list, not null
 }
 
 // nameStores returns a text such as "stores 1, 4, 5".
