@@ -10,6 +10,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/transfer"
 	"github.com/flotillakv/flotilla/scheduler/operator"
@@ -169,7 +170,7 @@ func (c *Coordinator) afterCancel(moves []operator.Move) string {
 	}
 	switch transfer.Cause(moves[0]) {
 	case "plan":
-		return "the plan will try again; flotilla plan pause stops that"
+		return afterPlanned(c.planner.Plans().Committed)
 	case operator.Repair.String():
 		return "the repair will begin again, because " + moves[0].Why + "; flotilla transfers limit can slow or pause it"
 	case operator.Balance.String():
@@ -177,4 +178,16 @@ func (c *Coordinator) afterCancel(moves []operator.Move) string {
 			c.Settings().Schedule.RegionRestTime)
 	}
 	return "the region stays where it is"
+}
+
+// afterPlanned describes what becomes of a canceled move of a plan. A move outlasts its plan's pause
+// or cancellation.
+func afterPlanned(p *admin.CommittedPlan) string {
+	switch {
+	case p == nil || p.State == admin.PlanCanceled || p.State == admin.PlanDone:
+		return "the region stays where it is, because its plan has ended"
+	case p.State == admin.PlanPaused:
+		return "the plan will try again after flotilla plan resume"
+	}
+	return "the plan will try again; flotilla plan pause stops that"
 }
