@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"testing"
@@ -47,6 +48,7 @@ func TestWatchLatency(t *testing.T) {
 // runWatchers writes a byte once all watchers have their snapshots, and at the end the times at
 // which each has received each change.
 func runWatchers(t *testing.T, out io.Writer) {
+	debug.SetGCPercent(2000) // a thousand programs would not all collect their garbage at once
 	arrivals := make([]int64, *watchers**watchedChanges)
 	var receiving sync.WaitGroup
 	for own := range slices.Chunk(arrivals, *watchedChanges) {

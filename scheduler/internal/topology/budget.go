@@ -34,10 +34,7 @@ func (b budget) awaitTurn(ctx context.Context) error {
 }
 
 func (b budget) awaitBandwidth(ctx context.Context, m *Message) error {
-	size := 0
-	for _, c := range m.changes {
-		size += c.size
-	}
+	size := m.size()
 	if size <= smallMessage {
 		return nil
 	}

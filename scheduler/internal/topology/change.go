@@ -28,7 +28,7 @@ type object struct {
 }
 
 // overhead is about the size of an encoded change without its value.
-const overhead = 32
+const overhead = 40
 
 // change is an object at a revision. Each of its encodings is made when a watcher first needs it.
 type change struct {

@@ -15,10 +15,18 @@ type Message struct {
 	changes []*change
 }
 
+// size returns about that of the encoded changes.
+func (m *Message) size() (bytes int) {
+	for _, c := range m.changes {
+		bytes += c.size
+	}
+	return bytes
+}
+
 // Proto returns the message in protobuf. Encoded messages merge when they are joined, so each
 // change is kept as a response that has only that change.
 func (m *Message) Proto() ([]byte, error) {
-	data, err := proto.Marshal(&topologypb.WatchResponse{Revision: m.Revision, Snapshot: m.Snapshot})
+	data, err := proto.MarshalOptions{}.MarshalAppend(make([]byte, 0, overhead+m.size()), &topologypb.WatchResponse{Revision: m.Revision, Snapshot: m.Snapshot})
 	if err != nil {
 		return nil, err
 	}
