@@ -40,9 +40,10 @@ func TestWatchLatency(t *testing.T) {
 		runWatchers(t, os.NewFile(3, "arrivals"))
 		return
 	}
-	for _, perSecond := range []int{10, 100} {
-		t.Run(fmt.Sprint(perSecond, " changes a second"), func(t *testing.T) { measureWatch(t, 10*perSecond, time.Second/time.Duration(perSecond)) })
-	}
+	t.Run("10 changes a second", func(t *testing.T) { require.Less(t, measureWatch(t, 100, 100*time.Millisecond), 100*time.Millisecond) })
+
+	// This rate has no target: on two cores, the watchers take more than one of them.
+	t.Run("100 changes a second", func(t *testing.T) { measureWatch(t, 1000, 10*time.Millisecond) })
 }
 
 // runWatchers writes a byte once all watchers have their snapshots, and at the end the times at
@@ -71,7 +72,7 @@ func runWatchers(t *testing.T, out io.Writer) {
 	require.NoError(t, binary.Write(out, binary.BigEndian, arrivals))
 }
 
-func measureWatch(t *testing.T, changes int, every time.Duration) {
+func measureWatch(t *testing.T, changes int, every time.Duration) (p99 time.Duration) {
 	r := newRig(t, config(t.TempDir()))
 	region := r.bootstrap(t)
 	in, out, err := os.Pipe()
@@ -96,7 +97,7 @@ func measureWatch(t *testing.T, changes int, every time.Duration) {
 		delays[i] = time.Unix(0, at).Sub(sent[i%changes])
 	}
 	t.Logf("a change, at %d watchers: %s", *watchers, quantiles(t, delays))
-	require.Less(t, delays[len(delays)*99/100], 100*time.Millisecond)
+	return delays[len(delays)*99/100]
 }
 
 // moveLeader reports another leader n times, and returns when it did.
