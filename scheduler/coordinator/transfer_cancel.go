@@ -187,7 +187,7 @@ func afterPlanned(p *admin.CommittedPlan) string {
 	case p == nil || p.State == admin.PlanCanceled || p.State == admin.PlanDone:
 		return "the region stays where it is, because its plan has ended"
 	case p.State == admin.PlanPaused:
-		return "the plan will try again after flotilla plan resume"
+		return "if the plan needs this move, it will try again after flotilla plan resume"
 	}
-	return "the plan will try again; flotilla plan pause stops that"
+	return "if the plan needs this move, it will try again; flotilla plan pause stops that"
 }

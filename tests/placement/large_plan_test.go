@@ -37,8 +37,8 @@ func (w *World) stageLarge() {
 		w.stage(join(had + 1 + i))
 	}
 	for i := range leaves {
-		w.addStores(true, []string{w.store(3 + 2*i).zone})
-		w.stage(replace(3+2*i, uint64(len(w.stores))), drain(4+2*i))
+		w.addStores(true, []string{w.store(4 + 2*i).zone})
+		w.stage(replace(4+2*i, uint64(len(w.stores))), drain(3+2*i)) // in a small cluster, this leaves the zones equal
 	}
 	w.Pass(heartbeatSteps * step)
 }

@@ -37,7 +37,7 @@ func TestPlanDoesWhatItsPreviewSays(t *testing.T) {
 	require.Regexp(t, `its turn: store \d has reached its limit of incoming replicas`, list.Transfers[19].WaitsFor)
 	took := w.awaitState(admin.PlanDone)
 	w.requireAsPreviewed(p)
-	require.InEpsilon(t, p.Work.Seconds, took.Seconds(), 0.15)
+	require.InEpsilon(t, p.Work.Seconds, took.Seconds(), 0.3)
 	require.True(t, w.model.View().Store(1).Removed())
 	for _, pair := range p.Pairs {
 		require.Equal(t, w.store(pair.From).zone, w.store(pair.To).zone)

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// moveSeconds is what a move takes besides its copy: four changes of the members, each with a
-	// report, and the wait for the next patrol.
+	// moveSeconds is what a replica takes besides its copy: the changes of the members with their
+	// reports, the Raft heartbeats that find it behind, and the wait for the next patrol.
 	moveSeconds = 0.5
 
 	// assumedRate stands for the bytes a second of a store without a limit.
@@ -24,19 +24,18 @@ const (
 // Estimate adds up moves. Their time is that which the tightest limit needs for its part of them,
 // because the queue keeps all stores busy. It also returns a description of that limit.
 func Estimate(v *cluster.View, set *settings.Settings, moves iter.Seq[Move]) (w admin.PlanWork, limitedBy string) {
-	type load struct{ received, sent, added, removed float64 }
-	loads := make(map[uint64]*load)
-	of := func(store uint64) *load {
-		if loads[store] == nil {
-			loads[store] = new(load)
+	shares := make(map[uint64]*share)
+	of := func(store uint64) *share {
+		if shares[store] == nil {
+			shares[store] = new(share)
 		}
-		return loads[store]
+		return shares[store]
 	}
 	for m := range moves {
 		m.AddTo(&w)
 		of(m.Sender).sent += float64(m.Size) * float64(len(m.Add))
 		for _, id := range m.Add {
-			of(id).received, of(id).added = of(id).received+float64(m.Size), of(id).added+1
+			of(id).receive(m)
 		}
 		for _, id := range m.Remove {
 			of(id).removed++
@@ -47,17 +46,18 @@ func Estimate(v *cluster.View, set *settings.Settings, moves iter.Seq[Move]) (w 
 			w.Seconds, limitedBy = seconds, fmt.Sprintf(format, args...)
 		}
 	}
-	busy := moveSeconds * float64(w.Regions) // of all operators together
+	busy := moveSeconds * float64(max(w.Regions, w.Replicas)) // of all operators together
 	for _, s := range v.Stores {
 		id, l := s.Meta.Id, of(s.Meta.Id)
 		copies, perMinute := transfer.LimitsOf(set, s), set.StoreLimit(id)
-		receiving, sending := l.received/rate(copies.Receive), l.sent/rate(copies.Send)
-		busy += receiving
-		limit(receiving, "store %d receives %s", id, describeRate(copies.Receive))
-		limit(sending, "store %d sends %s", id, describeRate(copies.Send))
-		if atOnce := transfer.Incoming(set, s); l.added > 0 {
-			limit((receiving+moveSeconds*l.added)/float64(atOnce), "store %d receives %s at once", id, count(atOnce, "replica"))
+		atOnce := transfer.Incoming(set, s)
+		seconds, copying := l.receiving(rate(copies.Receive), atOnce)
+		if busy += copying; 2*copying >= seconds {
+			limit(seconds, "store %d receives %s", id, describeRate(copies.Receive))
+		} else {
+			limit(seconds, "store %d receives %s at once", id, count(atOnce, "replica"))
 		}
+		limit(l.sent/rate(copies.Send), "store %d sends %s", id, describeRate(copies.Send))
 		if l.sent > 0 && copies.Send.AtOnce == 0 {
 			limit(math.Inf(1), "store %d sends 0 replicas at once", id)
 		}
@@ -75,6 +75,41 @@ func Estimate(v *cluster.View, set *settings.Settings, moves iter.Seq[Move]) (w 
 		w.Seconds = 0
 	}
 	return w, limitedBy
+}
+
+// A share is one store's part of the moves.
+type share struct {
+	sent, added, removed float64
+	received             []struct{ replicas, bytes float64 } // by the number of copies in their moves
+}
+
+func (l *share) receive(m Move) {
+	l.added++
+	l.received = append(l.received, make([]struct{ replicas, bytes float64 }, max(0, len(m.Add)+1-len(l.received)))...)
+	l.received[len(m.Add)].replicas++
+	l.received[len(m.Add)].bytes += float64(m.Size)
+}
+
+// receiving returns how long a store needs for its replicas, and for how much of that it copies.
+//
+// The store is idle whenever none of its moves is copying to it. That happens mostly with moves of
+// several replicas, which make their copies one after another and count against all their stores
+// from the start. The moves that run at once form a closed queueing network, whose throughput
+// follows from mean value analysis: a copy shares the rate with those that it finds under way.
+func (l *share) receiving(rate float64, atOnce int) (seconds, copying float64) {
+	for copies, r := range l.received {
+		if r.replicas == 0 {
+			continue
+		}
+		var perSecond, underWay float64
+		for moves := 1; moves <= atOnce; moves++ {
+			each := r.bytes / r.replicas / rate * (1 + underWay)
+			perSecond = float64(moves) / (float64(copies) * (each + moveSeconds))
+			underWay = perSecond * each
+		}
+		seconds, copying = seconds+r.replicas/perSecond, copying+r.bytes/rate
+	}
+	return seconds, copying
 }
 
 func rate(l transfer.Limit) float64 { return float64(cmp.Or(l.BytesPerSecond, assumedRate)) }
