@@ -45,7 +45,7 @@ txn-sim: ## 10,000 seeds of transactions in the simulated world (40 minutes of C
 	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestSeeds$$/transactions' -seeds 33334 $(SIM_FLAGS)
 
 .PHONY: placement
-placement: ## the schedulers in a model of 1,000 stores and 1,000,000 regions, on a virtual clock (25 minutes)
+placement: ## the schedulers in a model of 1,000 stores and 1,000,000 regions, on a virtual clock, with a plan (50 minutes)
 	$(GO) test -count=1 -timeout 2h -v ./tests/placement -run TestLargeCluster -stores 1000 -regions 1000000 $(PLACEMENT_FLAGS)
 
 .PHONY: watchers
@@ -111,7 +111,7 @@ balance: build ## 500 regions spread over new stores, a store lost and one drain
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -parallel 2 -v ./tests/balance -skip TestPlan -regions 500 -quiet 20s -drain 30s -hold 10m $(BALANCE_FLAGS)
 
 .PHONY: plans
-plans: build ## five stores with 500 regions under load: two join and one is drained in one plan; again with the scheduler's leader killed, and with a store killed (10 minutes)
+plans: build ## five stores with 500 regions under load: two join and one is drained in one plan; again with the scheduler's leader killed, and with a store killed (15 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -v ./tests/balance -run TestPlan -regions 500 $(PLANS_FLAGS)
 
 .PHONY: balance-short
