@@ -72,6 +72,7 @@ var storeLimits = map[string]limits{
 	"server.advertise-status-addr":      {least: "''", most: "'localhost:65535'", bad: bad("'nowhere'")},
 	"server.labels":                     {least: "{}", most: "{zone = 'eu-1', host = ''}", bad: bad("'zone=a'", "1")},
 	"server.insecure":                   truths,
+	"server.staged":                     truths,
 	"server.graceful-shutdown-timeout":  periodsFrom0,
 	"server.concurrent-send-snap-limit": countsFrom0,
 	"server.concurrent-recv-snap-limit": countsFrom0,
