@@ -1,7 +1,9 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -91,24 +93,30 @@ func (p *Planner) setQueue(number uint64, q *plan.Queue) {
 	p.queue, p.queuedBy = q, number
 }
 
-// left returns the moves that are running or queued, and what the first queued one waits for.
-func (p *Planner) left() (moves []plan.Move, running int, waitsFor string) {
+// left adds up the moves that are running or queued. If none is running, it also returns what the
+// first one waits for.
+func (p *Planner) left(in plan.Input) (left admin.PlanWork, waitsFor string) {
 	p.queueing.Lock()
 	defer p.queueing.Unlock()
 	p.mu.Lock()
-	for _, m := range p.moving.moves {
-		moves = append(moves, m)
-	}
-	waitsFor = p.moving.failure
+	running, failure := slices.Collect(maps.Values(p.moving.moves)), p.moving.failure
 	p.mu.Unlock()
-	running = len(moves)
-	for m, why := range p.queue.All() {
-		if len(moves) == running && why != "" {
-			waitsFor = why
+	left, _ = plan.Estimate(in.View, in.Settings, func(yield func(plan.Move) bool) { // the queue is too long to copy
+		for _, m := range running {
+			if !yield(m) {
+				return
+			}
 		}
-		moves = append(moves, m)
+		for m, why := range p.queue.All() {
+			if waitsFor = cmp.Or(waitsFor, why); !yield(m) {
+				return
+			}
+		}
+	})
+	if len(running) > 0 {
+		return left, ""
 	}
-	return moves, running, waitsFor
+	return left, cmp.Or(waitsFor, failure)
 }
 
 // Queued returns the copies that have not begun, with at most limit of them listed.

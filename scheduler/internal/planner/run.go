@@ -146,13 +146,9 @@ func removals(in plan.Input, r *plan.Record) string {
 
 // report stores the progress of a plan, unless an administrator has changed its state meanwhile.
 func (p *Planner) report(ctx context.Context, in plan.Input, was *admin.CommittedPlan, s status) error {
-	moves, running, waitsFor := p.left()
-	left, _ := plan.Estimate(in.View, in.Settings, slices.Values(moves))
+	left, waitsFor := p.left(in)
 	moved, a, b := p.moved(), p.run.earlier, p.run.foreign
 	moved = admin.PlanWork{Regions: a.Regions + moved.Regions - b.Regions, Replicas: a.Replicas + moved.Replicas - b.Replicas, Bytes: a.Bytes + moved.Bytes - b.Bytes}
-	if running > 0 {
-		waitsFor = ""
-	}
 	return p.change(ctx, func(r *plan.Record) (event string, _ error) {
 		c := r.Committed
 		if c.Number != was.Number || c.Over() {
