@@ -30,6 +30,7 @@ func TestAJudgmentDoesNotStayForLong(t *testing.T) {
 		c.now = c.now.Add(time.Minute)
 		return c.now
 	}}
+	j.revision = func() uint64 { return 1 }
 	first := j.report(set)
 	require.Same(t, first, j.report(set), "whoever asks at once gets the same")
 	c.now = c.now.Add(maxCacheAge)
