@@ -12,6 +12,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/flotillakv/flotilla/proto/topologypb"
 )
 
 // A view is the scheduler as one store sees it. Every call goes through; but where
@@ -111,6 +114,8 @@ func (v *view) rewrite(method string, message *raw) error {
 	case "/pdpb.PD/GetAllStores":
 		m := new(pdpb.GetAllStoresResponse)
 		answer, change = m, func() { v.redirect(m.Stores...) }
+	case "/flotilla.topology.Topology/Watch":
+		return v.rewriteWatch(message)
 	default:
 		return nil
 	}
@@ -120,6 +125,18 @@ func (v *view) rewrite(method string, message *raw) error {
 	change()
 	bytes, err := answer.Marshal()
 	message.bytes = bytes
+	return err
+}
+
+func (v *view) rewriteWatch(message *raw) (err error) {
+	m := new(topologypb.WatchResponse)
+	if err := proto.Unmarshal(message.bytes, m); err != nil {
+		return fmt.Errorf("a response of the watch: %w", err)
+	}
+	for _, change := range m.Changes {
+		v.redirect(change.GetStore().GetMeta())
+	}
+	message.bytes, err = proto.Marshal(m)
 	return err
 }
 
