@@ -152,3 +152,11 @@ func TestPlanBalancesThePartsOfSplits(t *testing.T) {
 	w.awaitState(admin.PlanDone)
 	require.InEpsilon(t, p.Work.Bytes, w.copiedBytes, 0.1)
 }
+
+// The coordinator steps more often than the planner, which has not noticed the pause yet.
+func TestPlanBeginsNothingOnceItIsPaused(t *testing.T) {
+	w := shrinking(t)
+	require.NoError(t, w.c.Planner().Pause(t.Context()))
+	w.c.Step(t.Context())
+	require.Empty(t, w.c.Running())
+}
