@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/topology"
 	"github.com/flotillakv/flotilla/scheduler/locks"
 )
@@ -39,6 +40,9 @@ type Options struct {
 	// Topology returns nil when this member does not lead, and may be nil. After the call, Health
 	// shows no state from before the revision atLeast.
 	Topology func(atLeast uint64) *topology.Feed
+
+	// StoreCalls returns nil when this member does not lead, and may be nil.
+	StoreCalls func() *storecall.Pool
 
 	// Places says where keys of the member's configuration were set, as in server.Options.
 	Places map[string]string

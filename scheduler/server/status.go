@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/internal/portmux"
+	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -56,18 +57,11 @@ func (s *Server) statusHandler() http.Handler {
 		Gatherer: prometheus.Gatherers{s.reg, prometheus.GathererFunc(gatherProcess)},
 		Members:  s.membersForHTTP,
 		Roster:   s.roster,
-		Cluster: func() *cluster.Cluster {
-			if t := s.term.Load(); t != nil {
-				return t.cluster
-			}
-			return nil
-		},
-		Coordinator: func() *coordinator.Coordinator {
-			if t := s.term.Load(); t != nil {
-				return t.coordinator
-			}
-			return nil
-		},
+
+		Cluster:     ofTerm(s, func(t *term) *cluster.Cluster { return t.cluster }),
+		Coordinator: ofTerm(s, func(t *term) *coordinator.Coordinator { return t.coordinator }),
+		StoreCalls:  ofTerm(s, func(t *term) *storecall.Pool { return t.stores }),
+
 		SplitAt: func(ctx context.Context, keys [][]byte) (uint64, []uint64, error) {
 			return s.splitAt(ctx, &pdpb.RequestHeader{ClusterId: s.ClusterID()}, keys)
 		},

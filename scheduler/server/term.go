@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/id"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/internal/lastbackup"
+	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storeprobe"
 	"github.com/flotillakv/flotilla/scheduler/internal/topology"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -38,6 +39,7 @@ type term struct {
 	backups     *lastbackup.Record
 	topology    *topology.Feed
 	events      *events.Log
+	stores      *storecall.Pool
 }
 
 // lead serves one term.
@@ -60,9 +62,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	loops.Go(func() { t.gc.Run(ctx) })
 	loops.Go(func() { t.topology.Run(ctx) })
 	loops.Go(observe)
-	loops.Go(func() {
-		storeprobe.Run(ctx, t.cluster, append(s.host.dialOptions(), grpc.WithTransportCredentials(s.dialing.Clone())), s.env, s.log)
-	})
+	loops.Go(func() { storeprobe.Run(ctx, t.cluster, s.storeDialOptions(), s.env, s.log) })
 	loops.Go(func() { t.copies.run(ctx, t.takeover.run(ctx)) })
 	t.cluster.Run(ctx)
 	loops.Wait()
@@ -98,6 +98,7 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	}
 	feed.Attach(model)
 	t := &term{ctx: ctx, valid: l.Valid, ids: ids, oracle: oracle, cluster: model, topology: feed, events: log}
+	t.stores = storecall.New(ctx, storecall.Options{Stores: model.Stores, Dial: s.storeDialOptions(), Env: s.env})
 	if t.coordinator, err = s.openCoordinator(ctx, t, kv); err != nil {
 		return nil, err
 	}
@@ -113,6 +114,20 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	t.copies = &distributor{kv: kv, config: &s.config, cluster: model, send: s.streams.send, env: s.env, log: s.log}
 	t.health = &healthCache{cluster: model, rounds: t.gc.Progress, began: s.env.Now(), now: s.env.Now, unconfirmed: t.takeover.unconfirmed, revision: feed.Revision}
 	return t, nil
+}
+
+func (s *Server) storeDialOptions() []grpc.DialOption {
+	return append(s.host.dialOptions(), grpc.WithTransportCredentials(s.dialing.Clone()))
+}
+
+// ofTerm returns a function that returns a part of the current term, or nil if s does not lead.
+func ofTerm[T any](s *Server, part func(*term) *T) func() *T {
+	return func() *T {
+		if t := s.term.Load(); t != nil {
+			return part(t)
+		}
+		return nil
+	}
 }
 
 func (s *Server) openCoordinator(ctx context.Context, t *term, kv storage.KV) (*coordinator.Coordinator, error) {

@@ -151,6 +151,7 @@ var layers = []layer{
 	{"scheduler/locks", []string{"scheduler/cluster", "kv/client", "env", "security"}},
 	{"scheduler/admin", []string{"internal/errcode"}},
 	{"scheduler/api", []string{"internal/errcode", "probe", "proto/topologypb", "quantity", "scheduler/..."}},
+	{"scheduler/internal/storecall", []string{"env", "network", "scheduler/cluster"}},
 	{"scheduler/internal/storeprobe", []string{"env", "network", "scheduler/cluster"}},
 	{"scheduler/internal/audit", []string{"internal/errcode", "scheduler/admin", "scheduler/internal/events", "scheduler/storage", "security"}},
 	{"scheduler/internal/events", []string{"env", "internal/errcode", "scheduler/admin", "scheduler/cluster", "scheduler/recovery", "scheduler/settings", "scheduler/storage"}},
@@ -217,7 +218,7 @@ var fences = []fence{
 	{"go.etcd.io/etcd/api/...", nil, []string{"scheduler/storage", "scheduler/internal/member", "scheduler/server", "cmd/flotilla/internal/etcdsource"}}, // messages only
 	{"go.etcd.io/raft/...", nil, nil},
 	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/client", "kv/node",
-		"kv/internal/level", "kv/internal/destroyrange", "kv/internal/resolvelock", "scheduler/internal/audit", "scheduler/internal/storeprobe",
+		"kv/internal/level", "kv/internal/destroyrange", "kv/internal/resolvelock", "scheduler/internal/audit", "scheduler/internal/storecall", "scheduler/internal/storeprobe",
 		"scheduler/server", "scheduler/client", "scheduler/locks", "backup", "cmd/...", "tests/..."}},
 	{"github.com/minio/minio-go/...", nil, []string{"backup/internal/bucket"}},
 	{"gopkg.in/ini.v1", nil, []string{"backup/internal/bucket"}},
