@@ -28,6 +28,7 @@ func (t *TLS) Guard(next http.Handler) http.Handler {
 // forbid rejects a request. why needs no escaping in JSON.
 func forbid(w http.ResponseWriter, why string) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set(errcode.Header, errcode.PermissionDenied)
 	w.WriteHeader(http.StatusForbidden)
 	_, _ = io.WriteString(w, `{"error": "`+why+`"}`+"\n") // or the caller has gone

@@ -59,7 +59,11 @@ func New(o Options) http.Handler {
 		Ready:    probe.Probe{Checks: o.Checks, Format: formatCheck, Info: h.clusterInfo},
 	})
 	h.addRoutes(mux)
-	return h.withRevisions(mux)
+	routes := h.withRevisions(mux)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Content-Type-Options", "nosniff") // responses contain users' labels and names
+		routes.ServeHTTP(w, r)
+	})
 }
 
 func formatCheck(c probe.Check) string {

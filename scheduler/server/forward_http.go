@@ -64,6 +64,7 @@ func (s *Server) forwarding(local http.Handler) http.Handler {
 
 func replyJSON(w http.ResponseWriter, code int, v any) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
 	if code != http.StatusOK {
 		w.Header().Set(errcode.Header, errcode.FromHTTPStatus(code))
 	}

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/demohook"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/election"
@@ -180,7 +181,7 @@ func (s *Server) start(ctx context.Context) error {
 	}
 	s.newMember()
 	s.grpc = s.newGRPC()
-	s.web = s.newWeb()
+	s.web = s.newWeb(demohook.From(ctx))
 	if err := s.serveStatus(); err != nil {
 		return err
 	}

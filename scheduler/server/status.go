@@ -11,10 +11,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/flotillakv/flotilla/internal/demohook"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/api"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
+	"github.com/flotillakv/flotilla/scheduler/internal/console"
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/internal/portmux"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/security"
@@ -36,15 +39,17 @@ func (s *Server) serveStatus() (err error) {
 	return nil
 }
 
-// newWeb answers HTTP on the clients' port, with PD's API and nothing else.
-func (s *Server) newWeb() *http.Server {
-	api := s.statusHandler()
+// newWeb answers HTTP on the clients' port, with PD's API and the console.
+func (s *Server) newWeb(demo demohook.Stores) *http.Server {
+	api, page := s.statusHandler(), console.New(console.Options{
+		Member: s.config.Name, Release: s.release, Addr: member.Authority(s.clientURL), Security: &s.config.Security, Demo: demo,
+	})
 	return &http.Server{
 		ReadHeaderTimeout: portmux.SniffTimeout, ConnContext: security.ConnContext,
 		BaseContext: func(net.Listener) context.Context { return s.ctx },
 		Handler: s.config.Security.Guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if !strings.HasPrefix(r.URL.Path, "/pd/api/") {
-				http.NotFound(w, r)
+				page.ServeHTTP(w, r)
 				return
 			}
 			api.ServeHTTP(w, r)

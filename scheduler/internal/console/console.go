@@ -1,0 +1,105 @@
+package console
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"strconv"
+
+	"github.com/flotillakv/flotilla/internal/demohook"
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/security"
+)
+
+// contentSecurityPolicy allows the page its own files and its own origin's API, and nothing else.
+const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+
+// defaultScheduler is the address that the commands use without the flag --scheduler.
+const defaultScheduler = "127.0.0.1:2379"
+
+// Options describes the member that serves the page.
+type Options struct {
+	Member   string
+	Release  string
+	Addr     string // the host:port at which clients reach the member
+	Security *security.TLS
+	Browse   bool            // the key browser is on
+	Demo     demohook.Stores // nil outside flotilla demo
+}
+
+// info tells the page where it runs, and what its user may do.
+type info struct {
+	Member  string `json:"member"`
+	Release string `json:"release"`
+	Flags   string `json:"flags"` // what a command line needs to reach this cluster
+	Admin   bool   `json:"admin"`
+	Browse  bool   `json:"browse"`
+	Demo    bool   `json:"demo"`
+}
+
+// New returns the handler of / and /console/. The port must admit only administrators to methods
+// other than GET (security.TLS.Guard).
+func New(o Options) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("GET /{$}", http.RedirectHandler("/console/", http.StatusFound))
+	mux.Handle("GET /console", http.RedirectHandler("/console/", http.StatusFound))
+	mux.HandleFunc("GET /console/{$}", serveFile)
+	mux.HandleFunc("GET /console/{name}", serveFile)
+	mux.HandleFunc("GET /console/info", o.serveInfo)
+	if o.Demo != nil {
+		mux.HandleFunc("POST /console/demo/stores/{id}/kill", changeStore(o.Demo.Kill))
+		mux.HandleFunc("POST /console/demo/stores/{id}/restart", changeStore(o.Demo.Restart))
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h := w.Header()
+		h.Set("Content-Security-Policy", contentSecurityPolicy)
+		h.Set("X-Content-Type-Options", "nosniff")
+		h.Set("X-Frame-Options", "DENY")
+		h.Set("Referrer-Policy", "no-referrer")
+		h.Set("Cross-Origin-Opener-Policy", "same-origin")
+		h.Set("Cross-Origin-Resource-Policy", "same-origin")
+		mux.ServeHTTP(w, r)
+	})
+}
+
+func (o Options) serveInfo(w http.ResponseWriter, r *http.Request) {
+	isAdmin := o.Security.HTTPAllowed(r, security.Admin)
+	i := info{Member: o.Member, Release: o.Release, Admin: isAdmin, Browse: o.Browse && isAdmin, Demo: o.Demo != nil}
+	if o.Addr != defaultScheduler {
+		i.Flags = "--scheduler " + o.Addr
+	}
+	reply(w, http.StatusOK, i)
+}
+
+// changeStore returns a route that kills or restarts one of the demo's stores.
+func changeStore(change func(context.Context, uint64) error) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		id, err := strconv.ParseUint(r.PathValue("id"), 10, 64)
+		if err != nil {
+			err = errcode.New(errcode.InvalidRequest, "the id of a store is a number")
+		} else {
+			err = change(r.Context(), id)
+		}
+		if err != nil {
+			fail(w, err)
+			return
+		}
+		w.WriteHeader(http.StatusNoContent)
+	}
+}
+
+// fail responds with an error, as the API does.
+func fail(w http.ResponseWriter, err error) {
+	rejection := admin.Error{Message: err.Error(), StatusCode: errcode.HTTPStatus(err)}
+	w.Header().Set(errcode.Header, rejection.Code())
+	reply(w, rejection.StatusCode, rejection)
+}
+
+func reply(w http.ResponseWriter, status int, v any) {
+	w.Header().Set("Content-Type", "application/json; charset=utf-8")
+	w.Header().Set("Cache-Control", "no-store")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(v) // or the caller has gone
+}
