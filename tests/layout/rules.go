@@ -187,8 +187,8 @@ var layers = []layer{
 	// The commands. They share package command, and only cmd/flotilla/cli joins them.
 	{"cmd/flotilla/internal/command", []string{"cmd/flotilla/config", "internal/errcode", "kv/client",
 		"kv/mvcc", "network", "proto/kind", "quantity", "scheduler/admin", "scheduler/client", "security"}},
-	{"cmd/flotilla/internal/serve", []string{"cmd/flotilla/config", "cmd/flotilla/internal/command", "cmd/flotilla/unifiedlog",
-		"complaint", "embedded", "kv/backend/local", "kv/client", "kv/mvcc", "kv/node", "kv/raw", "logging", "quantity",
+	{"cmd/flotilla/internal/serve", []string{"cmd/flotilla/config", "cmd/flotilla/internal/command", "cmd/flotilla/internal/shop", "cmd/flotilla/unifiedlog",
+		"complaint", "embedded", "internal/demohook", "internal/errcode", "kv/backend/local", "kv/client", "kv/mvcc", "kv/node", "kv/raw", "logging", "quantity",
 		"raftstore/peer", "raftstore/region", "scheduler/admin", "scheduler/client", "scheduler/server"}},
 	{"cmd/flotilla/internal/data", []string{"cmd/flotilla/config", "cmd/flotilla/internal/command", "kv/client", "kv/request",
 		"cmd/flotilla/internal/etcdsource", "cmd/flotilla/internal/tabular", "internal/bulk", "internal/errcode", "internal/journal",
@@ -203,6 +203,7 @@ var layers = []layer{
 	{"cmd/flotilla/internal/offline", []string{"cmd/flotilla/internal/command", "kv/node", "proto/kind", "raftstore/fsck",
 		"security", "security/authority"}},
 	{"cmd/flotilla/internal/transfers", []string{"cmd/flotilla/internal/command", "quantity", "scheduler/admin"}},
+	{"cmd/flotilla/internal/shop", []string{"kv/client"}},
 	{"cmd/flotilla/internal/bench", []string{"cmd/flotilla/internal/command", "kv/client"}},
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/embedded"
+	"github.com/flotillakv/flotilla/internal/demohook"
 	single "github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
@@ -32,9 +33,19 @@ func Demo(con *command.Console, b Build) *cobra.Command {
 		Long: `Run a temporary cluster of three stores and a scheduler in one process.
 
 The command writes and reads a few keys, and prints commands that you can try in another
-terminal. Ctrl-C stops the cluster and removes its data. To keep the data, use flotilla dev.`,
+terminal. Ctrl-C stops the cluster and removes its data. To keep the data, use flotilla dev.
+
+It also prints the address of the console, a web page on which you can kill and restart the
+stores. With --load the cluster has six stores in three zones, and serves a few hundred requests
+per second. It then replaces the replicas of a store that has been down for 20 seconds.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
+			if d.load && d.once {
+				return command.Usage(errors.New("--load runs until Ctrl-C, and cannot be combined with --once"))
+			}
+			if d.load {
+				o = forLoad(o)
+			}
 			if !c.Flags().Changed("port-offset") {
 				o.PortOffset = o.FreePortOffset()
 			}
@@ -49,6 +60,7 @@ terminal. Ctrl-C stops the cluster and removes its data. To keep the data, use f
 	c.Flags().StringVar(&o.Engine, "engine", "", "storage engine: badger or pebble")
 	c.Flags().BoolVar(&d.once, "once", false, "exit after the demonstration")
 	c.Flags().BoolVar(&d.transactions, "txn", false, "demonstrate transactions; the cluster then rejects raw requests")
+	c.Flags().BoolVar(&d.load, "load", false, "run six stores under a light load, to watch in the console")
 	logs.add(c)
 	return c
 }
@@ -56,6 +68,7 @@ terminal. Ctrl-C stops the cluster and removes its data. To keep the data, use f
 // demonstration holds the flags that select the demo's content.
 type demonstration struct {
 	once         bool
+	load         bool
 	transactions bool
 }
 
@@ -69,7 +82,8 @@ func runDemo(ctx context.Context, con *command.Console, o embedded.Options, d de
 		}
 	}()
 	limitMemory(o.MemoryLimit())
-	cluster, err := embedded.Start(ctx, o)
+	var stores demoStores
+	cluster, err := embedded.Start(demohook.With(ctx, &stores), o)
 	if err != nil {
 		return command.Interrupted(ctx, err)
 	}
@@ -77,11 +91,13 @@ func runDemo(ctx context.Context, con *command.Console, o embedded.Options, d de
 	if o.Schedulers > 1 {
 		schedulers = command.Count(o.Schedulers, "scheduler")
 	}
-	con.Printf("three stores and %s are up after %s, data in %s (removed on exit)\n", schedulers, sinceStart(), o.Dir)
-	show := showRaw
-	if d.transactions {
+	size, show := "three stores", showRaw
+	if d.load {
+		size, show = "six stores in three zones", d.prepareLoad
+	} else if d.transactions {
 		show = showTransactions
 	}
+	con.Printf("%s and %s are up after %s, data in %s (removed on exit)\n", size, schedulers, sinceStart(), o.Dir)
 	limited, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	if err := show(limited, con, cluster); err != nil {
@@ -98,6 +114,14 @@ func runDemo(ctx context.Context, con *command.Console, o embedded.Options, d de
 	if err := cluster.WaitReady(limited); err != nil {
 		return abort(ctx, cluster, err)
 	}
+	if d.load {
+		stop, err := d.startLoad(ctx, cluster)
+		if err != nil {
+			return abort(ctx, cluster, err)
+		}
+		defer stop()
+	}
+	stores.control(cluster)
 	invite(con, cluster, o, d)
 	return serveEmbedded(ctx, cluster)
 }
@@ -169,6 +193,9 @@ func invite(con *command.Console, cluster *embedded.Cluster, o embedded.Options,
 	if d.transactions {
 		kind, commands = "transactional", []string{"kv scan --txn", "kv put --txn account/ada 80", "txn key account/ada", "region list", "status", "bench txn --duration 5s"}
 	}
+	if d.load {
+		commands = []string{"status", "store list", "region list"}
+	}
 	if o.Schedulers > 1 {
 		commands = append(commands, "member list", "member transfer", "member priority scheduler-2 1")
 	}
@@ -181,6 +208,10 @@ func invite(con *command.Console, cluster *embedded.Cluster, o embedded.Options,
 		con.Printf("  %s %s%s\n", os.Args[0], line, flag) // the path by which the user ran this program
 	}
 	con.Printf("metrics, health and profiles: http://%s/metrics, /readyz?verbose, /debug/pprof\n", cluster.Stores()[0].StatusAddr())
+	con.Printf("open the console in a browser: %s\n", consoleURL(cluster))
+	if d.load {
+		con.Printf("a light load is running; kill a store in the console to watch an election, and a repair after %s\n", repairAfter)
+	}
 	con.Printf("Ctrl-C stops the cluster and removes its data\n")
 }
 

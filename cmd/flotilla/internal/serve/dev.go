@@ -21,7 +21,7 @@ func Dev(con *command.Console, b Build) *cobra.Command {
 		Long: `Run a cluster for development and tests in one process, and keep its data in a directory.
 
 When the cluster is ready, the command prints one line of JSON with the addresses of the
-scheduler and the stores. A script can wait for that line.`,
+scheduler, the stores and the console. A script can wait for that line.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("stores") {
@@ -72,6 +72,7 @@ type readyLine struct {
 	Scheduler     string       `json:"scheduler"`
 	Stores        []readyStore `json:"stores"`
 	ClusterIDText uint64       `json:"cluster_id_text,string"` // for programs that round the number
+	Console       string       `json:"console"`
 }
 
 type readyStore struct {
@@ -82,7 +83,7 @@ type readyStore struct {
 
 func newReadyLine(cluster *embedded.Cluster) readyLine {
 	id := cluster.Scheduler().ClusterID()
-	line := readyLine{Ready: true, ClusterID: id, ClusterIDText: id, Scheduler: cluster.Endpoint()}
+	line := readyLine{Ready: true, ClusterID: id, ClusterIDText: id, Scheduler: cluster.Endpoint(), Console: consoleURL(cluster)}
 	for _, s := range cluster.Stores() {
 		line.Stores = append(line.Stores, readyStore{ID: s.StoreID(), Addr: s.Addr(), StatusAddr: s.StatusAddr()})
 	}

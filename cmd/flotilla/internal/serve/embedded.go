@@ -37,6 +37,10 @@ func runEmbedded(con *command.Console, b Build, o embedded.Options, logs *logFla
 	return log.logExit(run(ctx, o))
 }
 
+func consoleURL(cluster *embedded.Cluster) string {
+	return "http://" + cluster.Endpoint() + "/console/"
+}
+
 func serveEmbedded(ctx context.Context, cluster *embedded.Cluster) error {
 	return serve(ctx, cluster, time.Duration(node.DefaultConfig().Server.DrainTimeout))
 }
