@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/kv/internal/arrival"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -37,10 +38,10 @@ func (s *Server) BatchCommands(rpc tikvpb.Tikv_BatchCommandsServer) error {
 // read takes frames in and hands their commands to workers, until the stream is over.
 func (st *stream) read() {
 	for st.readable() {
-		m, err := nextMessage(st.wire, st.server.limits.MessageBytes)
+		m, err := arrival.Next(st.wire, st.server.limits.MessageBytes)
 		switch {
 		case err != nil:
-		case m.compressed, m.left > st.server.limits.PartBytes:
+		case m.Compressed, m.Left > st.server.limits.PartBytes:
 			err = st.serveInParts(m)
 		default:
 			err = st.serveWhole(m)
@@ -57,10 +58,10 @@ func (st *stream) read() {
 }
 
 // serveWhole receives a frame when there is room for it, and puts its commands in service.
-func (st *stream) serveWhole(m *arrival) error {
-	load, bytes := &st.server.load, int64(m.left)
+func (st *stream) serveWhole(m *arrival.Message) error {
+	load, bytes := &st.server.load, int64(m.Left)
 	in := load.admit(st.ctx, load.intake(bytes), bytes, load.deadline)
-	f, err := m.frame()
+	f, err := readFrame(m)
 	if err == nil {
 		err = f.check()
 	}

@@ -21,7 +21,7 @@
 //   - Everything has a limit: commands of a stream, bytes of all requests in
 //     service, answers that wait to be sent. A stream is read when there is room for
 //     its next frame, and a frame larger than the room is served while it arrives
-//     (wire.go, parts.go), unless the version of gRPC does not allow that.
+//     (kv/internal/arrival, parts.go), unless the version of gRPC does not allow that.
 //     A client that waits too long is told that the server is busy.
 //   - An errorpb.Error is made in region_errors.go and nowhere else, a kvrpcpb.KeyError
 //     in key_errors.go.

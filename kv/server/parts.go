@@ -10,6 +10,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/flotillakv/flotilla/kv/internal/arrival"
 )
 
 // Clients put all waiting commands into one frame, even hundreds of megabytes. The server starts
@@ -75,8 +77,8 @@ func (st *stream) abandon(commands int) {
 }
 
 // serveInParts receives a large frame.
-func (st *stream) serveInParts(m *arrival) error {
-	content, err := m.content()
+func (st *stream) serveInParts(m *arrival.Message) error {
+	content, err := m.Content()
 	if err != nil {
 		return err
 	}

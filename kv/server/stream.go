@@ -6,13 +6,15 @@ import (
 	"sync"
 
 	"github.com/pingcap/kvproto/pkg/tikvpb"
+
+	"github.com/flotillakv/flotilla/kv/internal/arrival"
 )
 
 // stream is the state of one BatchCommands stream: commands in service and unsent answers.
 type stream struct {
 	server *Server
 	rpc    tikvpb.Tikv_BatchCommandsServer
-	wire   wire            // the transport under rpc
+	wire   arrival.Wire    // the transport under rpc
 	ctx    context.Context // of the commands; ends with the stream
 
 	wake chan struct{} // capacity 1: write has work
