@@ -65,7 +65,7 @@ proto: ## generate the Go code of our .proto files (needs protoc)
 	kvproto=$$($(GO) list -m -f '{{.Dir}}' github.com/pingcap/kvproto) && \
 	protoc --plugin=bin/protoc-gen-go -I . -I $$kvproto/proto -I $$kvproto/include --go_out=paths=source_relative:. \
 		$(foreach p,metapb encryptionpb,--go_opt=M$(p).proto=github.com/pingcap/kvproto/pkg/$(p)) \
-		$(foreach p,gogoproto/gogo rustproto google/protobuf/descriptor,--go_opt=M$(p).proto=unused/$(p)) proto/*/*.proto
+		$(foreach p,gogoproto/gogo rustproto google/protobuf/descriptor,--go_opt=M$(p).proto=unused/$(p)) proto/*/*.proto internal/*/*.proto
 
 .PHONY: bench
 bench: build ## compare with a three-process etcd in the same run (about 25 minutes)

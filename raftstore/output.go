@@ -51,6 +51,7 @@ func (s *Store) carryOut(out *peer.Output, began time.Duration) {
 	out.AfterSync, out.Persisted = nil, nil
 	s.sendAll(out.Messages)
 	for _, task := range out.Apply {
+		traceCommitted(task)
 		s.applyWorker(task.RegionID()).submit(task)
 	}
 	for _, task := range out.Tasks {

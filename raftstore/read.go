@@ -4,6 +4,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -24,6 +25,9 @@ type Read struct {
 
 	// ForWrite means that the view prepares a write. Its rows do not count as read.
 	ForWrite bool
+
+	// Trace, if not nil, is told what SubmitRead waits for.
+	Trace *phase.Trace
 }
 
 // ReadByLease returns a view if this store holds the region's lease and has applied all
@@ -74,6 +78,11 @@ func (s *Store) submitRead(call *readCall, insist bool) {
 	}
 	s.counters.peerReads.Add(1)
 	call.member, call.leased = m, index != 0
+	if call.leased {
+		call.read.Trace.Enter(phase.Apply)
+	} else {
+		call.read.Trace.Enter(phase.ReadIndex)
+	}
 	if view.Role != raft.Leader {
 		index = call.read.Index
 	}
@@ -160,6 +169,7 @@ type readCall struct {
 func (c *readCall) AnswerRead(v *peer.View, err error) {
 	s := c.store
 	c.member.pending.removeRead()
+	c.read.Trace.Enter(phase.Worker)
 	if err != nil && !errors.Is(err, peer.ErrLeaseRenewed) {
 		c.done(nil, withSiblings(s.index, err))
 		return

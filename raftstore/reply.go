@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/internal/phase"
 )
 
 // reply answers a proposal (a write or an admin command) exactly once. Until then the
@@ -11,7 +13,8 @@ import (
 type reply struct {
 	member *member
 	bytes  int64
-	done   func(error) // nil once it was called
+	done   func(error)  // nil once it was called
+	trace  *phase.Trace // may be nil
 }
 
 // Answer implements apply.Reply.
@@ -21,6 +24,7 @@ func (r *reply) Answer(err error) {
 		panic(errors.Errorf("region %d: a proposal was answered twice", r.member.region))
 	}
 	r.done = nil
+	r.trace.Enter(phase.Worker)
 	r.member.pending.removeWrite(r.bytes)
 	w.pending.removeWrite(r.bytes)
 	done(withSiblings(w.index, err))

@@ -163,13 +163,27 @@ func (s *Store) Status() Status {
 	members := s.sortedMembers()
 	status.Regions = slices.Grow(status.Regions, len(members))
 	for _, m := range members {
-		r := statusOf(m, now)
-		if log, ok := s.options.Log.Region(m.region); ok {
-			r.First = log.FirstIndex()
-		}
-		status.Regions = append(status.Regions, r)
+		status.Regions = append(status.Regions, s.statusWithLog(m, now))
 	}
 	return status
+}
+
+// RegionStatus describes this store's replica of a region, if it has one. It does not wake a
+// hibernating region.
+func (s *Store) RegionStatus(id uint64) (_ RegionStatus, found bool) {
+	m := s.router.find(id)
+	if m == nil {
+		return RegionStatus{}, false
+	}
+	return s.statusWithLog(m, s.now()), true
+}
+
+func (s *Store) statusWithLog(m *member, now time.Duration) RegionStatus {
+	r := statusOf(m, now)
+	if log, ok := s.options.Log.Region(m.region); ok {
+		r.First = log.FirstIndex()
+	}
+	return r
 }
 
 func statusOf(m *member, now time.Duration) RegionStatus {

@@ -6,6 +6,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -30,6 +31,9 @@ type Write struct {
 	// Needed lets the write through while disks are low, but not critical (package diskguard),
 	// and while others are held back (package throttle).
 	Needed bool
+
+	// Trace, if not nil, is told which phases the write passes.
+	Trace *phase.Trace
 }
 
 // Submit replicates w and calls done once, now or later, when this store has applied the
@@ -37,7 +41,7 @@ type Write struct {
 // write may still be applied; after any other error it never is. done may run on any
 // goroutine and must not block.
 func (s *Store) Submit(ref region.Ref, w *Write, done func(error)) {
-	if taken, err := s.propose(ref, w, &writeCall{reply: reply{done: done}}); !taken {
+	if taken, err := s.propose(ref, w, &writeCall{reply: reply{done: done, trace: w.Trace}}); !taken {
 		done(err)
 	}
 }
@@ -207,4 +211,25 @@ type writeCall struct {
 func (c *writeCall) Ref() region.Ref { return c.propose.Ref }
 func (c *writeCall) Bytes() int64    { return c.bytes }
 func (c *writeCall) Stale() bool     { return c.member.published.View().Admit(c.propose.Ref) != nil }
-func (c *writeCall) Send() bool      { return c.member.send(&c.propose) }
+func (c *writeCall) Held()           { c.trace.Enter(phase.Throttle) }
+
+func (c *writeCall) Send() bool {
+	c.trace.Enter(phase.Raft)
+	return c.member.send(&c.propose)
+}
+
+// traceCommitted tells the traces of a task's writes that these are committed. The peer cannot do
+// so, because it reads no clock.
+func traceCommitted(t apply.Task) {
+	entries, ok := t.(*apply.Entries)
+	if !ok {
+		return
+	}
+	for _, waiter := range entries.Waiters {
+		for _, r := range waiter.Replies {
+			if call, ok := r.(*writeCall); ok {
+				call.trace.Enter(phase.Apply)
+			}
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -80,4 +81,7 @@ type Write struct {
 	// Needed admits the write when disks are almost full, up to a stricter limit. It is
 	// for writes that other requests wait for, such as the removal of a lock.
 	Needed bool
+
+	// Trace, if not nil, is the trace of the request that waits for the write.
+	Trace *phase.Trace
 }

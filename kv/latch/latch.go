@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/phase"
 )
 
 // Latches are the latches of a store, one for each key. Its methods may be called from any
@@ -44,6 +45,7 @@ func (l *Latches) Acquire(ctx context.Context, keys ...[]byte) (*Guard, error) {
 	if g.ready == nil {
 		return g, nil
 	}
+	defer phase.From(ctx).Enter(phase.Latch).Resume()
 	if err := g.ready.Wait(ctx); err != nil {
 		g.Release()
 		return nil, err

@@ -45,6 +45,9 @@ type ServerConfig struct {
 	Insecure bool `toml:"insecure"`
 	// DrainTimeout is how long a shutdown waits for requests in progress.
 	DrainTimeout quantity.Duration `toml:"graceful-shutdown-timeout"`
+	// SlowThreshold is the time above which the store records a request for `flotilla slow`. 0
+	// records none.
+	SlowThreshold quantity.Duration `toml:"slow-request-threshold"`
 	// SnapSend is the number of snapshots that the store may send at the same time. 0 pauses
 	// sending. A limit set by flotilla transfers limit overrides it.
 	SnapSend int `toml:"concurrent-send-snap-limit"`
@@ -106,13 +109,14 @@ const (
 func DefaultConfig() Config {
 	return Config{
 		Server: ServerConfig{
-			Addr:         "127.0.0.1:20160",
-			StatusAddr:   "127.0.0.1:20180",
-			Labels:       map[string]string{},
-			DrainTimeout: quantity.Duration(defaultDrain),
-			SnapSend:     defaultSnaps,
-			SnapReceive:  defaultSnaps,
-			SnapRate:     100 << 20,
+			Addr:          "127.0.0.1:20160",
+			StatusAddr:    "127.0.0.1:20180",
+			Labels:        map[string]string{},
+			DrainTimeout:  quantity.Duration(defaultDrain),
+			SlowThreshold: quantity.Duration(defaultSlow),
+			SnapSend:      defaultSnaps,
+			SnapReceive:   defaultSnaps,
+			SnapRate:      100 << 20,
 		},
 		Storage:   StorageConfig{DataDir: "flotilla-store", ReserveSpace: 512 << 20},
 		PD:        PDConfig{Endpoints: []string{"127.0.0.1:2379"}},

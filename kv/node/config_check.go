@@ -51,6 +51,7 @@ func (c *Config) CheckFiles() error {
 func (c *Config) checkServer(bad *complaint.List) {
 	c.checkAddrs(bad)
 	c.Server.checkLabels(bad)
+	bad.When(c.Server.SlowThreshold < 0, "server.slow-request-threshold", "%v is negative", time.Duration(c.Server.SlowThreshold))
 	bad.When(c.Server.DrainTimeout < 0, "server.graceful-shutdown-timeout", "%v is negative", time.Duration(c.Server.DrainTimeout))
 	bad.When(c.Server.SnapSend < 0, "server.concurrent-send-snap-limit", "%d is negative", c.Server.SnapSend)
 	bad.When(c.Server.SnapReceive < 0, "server.concurrent-recv-snap-limit", "%d is negative", c.Server.SnapReceive)

@@ -45,6 +45,7 @@ const TiKVVersion = "8.1.0"
 
 const (
 	defaultDrain = 20 * time.Second
+	defaultSlow  = 100 * time.Millisecond
 	defaultSnaps = 8
 )
 
@@ -138,6 +139,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	}
 	n.registry.MustRegister(n.config.Security.Metrics())
 	n.settings.config, n.settings.level = n.config, o.LogLevel
+	n.settings.slow.SetThreshold(time.Duration(n.config.Server.SlowThreshold))
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	if err := n.start(ctx, o.GitHash, o.Release); err != nil {
 		_ = n.Close(ctx) // the first error is returned
@@ -325,6 +327,8 @@ func (n *Node) serve() error {
 		Resolve:     resolveLock,
 		SlowScore:   n.store.SlowScore,
 		Served:      n.store.Served,
+		Slow:        &n.settings.slow,
+		Replica:     n.replica,
 		Limits:      limits,
 		Env:         n.host.Clock,
 		Logger:      n.log,

@@ -8,10 +8,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/kv/internal/slowlog"
 	"github.com/flotillakv/flotilla/kv/internal/transfers"
 	"github.com/flotillakv/flotilla/logging"
 )
@@ -21,6 +23,7 @@ var changeable = []string{
 	"server.concurrent-send-snap-limit",
 	"server.concurrent-recv-snap-limit",
 	"server.snap-io-max-bytes-per-sec",
+	"server.slow-request-threshold",
 	"gc.rows-per-sec",
 	logLevel,
 }
@@ -34,6 +37,7 @@ type settings struct {
 	config    Config
 	transfers *transfers.Agent // nil until the snapshots are open
 	level     *slog.LevelVar   // of the log; nil: not known
+	slow      slowlog.Log
 }
 
 func (s *settings) inForce() Config {
@@ -81,6 +85,7 @@ func (s *settings) change(values map[string]json.RawMessage) error {
 	if _, set := values[logLevel]; set {
 		_ = s.level.UnmarshalText([]byte(changed.Log.Level)) // validated above
 	}
+	s.slow.SetThreshold(time.Duration(changed.Server.SlowThreshold))
 	s.config = changed
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -94,6 +95,7 @@ func (j *Joined) Submit(ctx context.Context, ref region.Ref, done func(error)) {
 		done(err)
 		return
 	}
+	j.change.Trace = phase.From(ctx)
 	j.kv.backend.Submit(ref, &j.change, done)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -21,6 +22,8 @@ func Write(ctx context.Context, b backend.Backend, e env.Env, ref region.Ref, ch
 		}
 		return err
 	}
+	change.Trace = phase.From(ctx)
+	defer change.Trace.Resume()
 	if guard == nil {
 		err := b.Write(ctx, ref, change)
 		if err == context.Canceled || err == context.DeadlineExceeded {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/flotillakv/flotilla/internal/phase"
 )
 
 // admitted accounts for a frame, or a part of one, from before it is received until its commands
@@ -14,32 +16,36 @@ type admitted struct {
 	bytes   int64   // of the room
 	refused error   // if not nil, the answer to all its commands
 	late    *lateIDs
+	arrival phase.Arrival
 	open    atomic.Int32 // commands that are not answered
 }
 
 // admit waits until a frame may be received. HTTP/2's flow control holds the client meanwhile.
 // When there is no room at the deadline the frame is received to be refused.
 func (l *load) admit(ctx context.Context, room *intake, bytes int64, deadline func() time.Time) *admitted {
+	arrival := phase.Arrive()
 	if free := l.try(room, bytes); free != nil {
-		return &admitted{load: l, room: free, bytes: bytes}
+		return &admitted{load: l, room: free, bytes: bytes, arrival: arrival}
 	}
 	patient, cancel := context.WithDeadline(ctx, deadline())
 	defer cancel()
 	if room.wait(patient, bytes) {
-		return &admitted{load: l, room: room, bytes: bytes}
+		arrival.Admitted()
+		return &admitted{load: l, room: room, bytes: bytes, arrival: arrival}
 	}
-	return l.reject(ctx, bytes, errNoRoom)
+	return l.reject(ctx, arrival, bytes, errNoRoom)
 }
 
 // deadline returns the time until which a request that begins now may wait for room.
 func (l *load) deadline() time.Time { return time.Now().Add(l.patience) }
 
 // reject waits for room to receive a frame whose commands are all answered with err.
-func (l *load) reject(ctx context.Context, bytes int64, err error) *admitted {
-	in := &admitted{load: l, refused: err}
+func (l *load) reject(ctx context.Context, arrival phase.Arrival, bytes int64, err error) *admitted {
+	in := &admitted{load: l, refused: err, arrival: arrival}
 	if l.refused.wait(ctx, bytes) {
 		in.room, in.bytes = l.refused, bytes
 	}
+	in.arrival.Admitted()
 	return in
 }
 

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/internal/arrival"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -104,6 +105,7 @@ func (f *frame) checkIDs() error {
 // dispatch starts all commands of a frame: small ones in groups, every other one by itself. If
 // the frame is rejected, it answers them with the error.
 func (st *stream) dispatch(f *frame, in *admitted) {
+	in.arrival.Received()
 	if st.overloaded(len(f.commands)) && in.refused == nil {
 		in.refused = &region.Busy{Reason: "too many commands of one stream in service"}
 	}
@@ -136,13 +138,27 @@ func (st *stream) refuseAll(f *frame, in *admitted) {
 		}
 	}
 	in.leave()
+	st.traceRefused(f, in)
 	st.answer(in, refused...)
 }
 
 // serve runs one command on a worker.
 func (st *stream) serve(in *admitted, id uint64, r *tikvpb.BatchCommandsRequest_Request) {
-	st.server.workers.Run(func() {
-		response := st.server.Serve(st.ctx, r)
-		st.answer(in, answer{id: id, response: response, bytes: response.Size()})
-	})
+	st.server.workers.Start(&ungrouped{stream: st, in: in, id: id, request: r, trace: phase.Trace{Context: st.ctx}})
+}
+
+// ungrouped is a command that is served by itself.
+type ungrouped struct {
+	stream  *stream
+	in      *admitted
+	id      uint64
+	request *fromClient
+	trace   phase.Trace
+}
+
+// Run implements workers.Job.
+func (u *ungrouped) Run() {
+	u.trace.Begin(&u.in.arrival)
+	response := u.stream.server.Serve(&u.trace, u.request)
+	u.stream.answer(u.in, answer{id: u.id, response: response, bytes: response.Size()})
 }

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
 	"github.com/flotillakv/flotilla/security"
@@ -57,6 +58,7 @@ type (
 type anyCommand interface {
 	policy() (method string, access security.Access)
 	matches(*fromClient) bool
+	region(*fromClient) uint64
 	answer(context.Context, *Server, *fromClient) *toClient
 	refusal(refusal) *toClient
 }
@@ -88,10 +90,13 @@ func (c *command[Q, A]) matches(r *fromClient) bool {
 	return c.unwrap != nil && c.unwrap(r) != none
 }
 
+func (c *command[Q, A]) region(r *fromClient) uint64 { return c.unwrap(r).GetContext().GetRegionId() }
+
 // answer serves a request of a stream. There is no status of its own for one command, so
 // every error is in the answer.
 func (c *command[Q, A]) answer(ctx context.Context, s *Server, r *fromClient) *toClient {
 	answer, err := c.run(ctx, s, c.unwrap(r))
+	c.endTrace(phase.From(ctx), s, c.unwrap(r), err)
 	if err != nil {
 		return c.refusal(s.refuse(err))
 	}
@@ -137,12 +142,18 @@ func unary[Q message, A any](ctx context.Context, s *Server, c *command[Q, A], r
 	if err := checkForwarded(ctx); err != nil {
 		return none, err
 	}
-	done, err := s.load.enter(ctx, int64(req.Size()))
+	arrival, bytes, trace := phase.Arrive(), int64(req.Size()), &phase.Trace{Context: ctx}
+	room, err := s.load.enter(ctx, bytes)
+	arrival.Admitted()
+	trace.Begin(&arrival)
 	if err != nil {
+		c.endTrace(trace, s, req, err)
 		return c.refuse(s.refuse(err)), nil
 	}
-	defer done()
-	answer, err := c.run(ctx, s, req)
+	defer s.load.end()
+	defer room.give(bytes)
+	answer, err := c.run(trace, s, req)
+	c.endTrace(trace, s, req, err)
 	if err == nil {
 		return answer, nil
 	}

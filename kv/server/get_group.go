@@ -8,6 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/internal/workers"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
@@ -17,6 +18,7 @@ import (
 type getGroup struct {
 	stream *stream
 	in     *admitted
+	trace  *phase.Trace
 	singles
 }
 
@@ -24,16 +26,27 @@ func (g *getGroup) txn() bool { return g.commands[0].kind == singleTxnGet }
 
 // startGets lets one worker serve groups that have the same time limit, as long as none waits.
 func (st *stream) startGets(groups []*getGroup) {
-	st.server.workers.Run(func() {
-		ctx, cancel := groups[0].call.limit(st.ctx)
-		defer cancel()
-		workers.InTurn(ctx, groups, st.startGets)
-	})
+	st.server.workers.Start(&getRun{groups: groups, trace: phase.Trace{Context: st.ctx}})
+}
+
+// getRun is the groups of one worker. They use its trace in turn.
+type getRun struct {
+	groups []*getGroup
+	trace  phase.Trace
+}
+
+// Run implements workers.Job.
+func (r *getRun) Run() {
+	ctx, cancel := r.groups[0].call.limit(&r.trace)
+	defer cancel()
+	workers.InTurn(ctx, r.groups, r.groups[0].stream.startGets)
 }
 
 // Serve implements workers.Task.
 func (g *getGroup) Serve(ctx context.Context) {
 	start := time.Now()
+	g.trace = phase.From(ctx)
+	g.trace.Begin(&g.in.arrival)
 	if g.txn() {
 		g.serveTxn(ctx, start)
 	} else {
@@ -41,19 +54,29 @@ func (g *getGroup) Serve(ctx context.Context) {
 	}
 }
 
-// answer answers every get. get returns the response and the size of the value for an index in
-// the group. The closure does not escape, so it is not allocated.
-func (g *getGroup) answer(start time.Time, metric *groupMetric, get func(i int) (_ *toClient, bytes int)) {
+// answer answers every get. get returns the response and the size of the value, or an error, for an
+// index in the group. The closure does not escape, so it is not allocated.
+func (g *getGroup) answer(start time.Time, metric *groupMetric, get func(i int) (_ *toClient, bytes int, _ error)) {
+	var failures map[int]error // by index; nil until a get fails
 	answers, bytes := make([]answer, 0, groupGets), 0
 	for i, c := range g.commands {
-		response, size := get(i)
+		response, size, err := get(i)
+		if err != nil {
+			if failures == nil {
+				failures = map[int]error{}
+			}
+			response, failures[i] = c.kind.refuse(g.stream.server.refuse(err)), err
+		}
 		size += 16
 		answers = append(answers, answer{id: c.id, response: response, bytes: size})
 		if bytes += size; bytes > g.stream.server.limits.FrameBytes { // large answers are sent at once
+			g.trace.Enter(phase.Send)
 			g.stream.answer(g.in, answers...)
+			g.trace.Resume()
 			answers, bytes = answers[:0], 0
 		}
 	}
+	g.stream.server.endSingles(g.trace, &g.singles, func(i int) error { return failures[i] })
 	metric.add(len(g.commands), time.Since(start))
 	g.stream.answer(g.in, answers...)
 }
@@ -79,7 +102,7 @@ func (g *getGroup) serveRaw(ctx context.Context, start time.Time) {
 		s.served(g.call.ref, traffic.Get, len(g.commands))
 		defer view.Close()
 	}
-	g.answer(start, &s.metrics.rawGet, func(i int) (*toClient, int) {
+	g.answer(start, &s.metrics.rawGet, func(i int) (*toClient, int, error) {
 		o, c, err := &messages[i], &g.commands[i].single, failed
 		if err == nil {
 			var found bool
@@ -87,10 +110,10 @@ func (g *getGroup) serveRaw(ctx context.Context, start time.Time) {
 			o.message.NotFound = !found
 		}
 		if err != nil {
-			return rawGet.refusal(s.refuse(err)), 0
+			return nil, 0, err
 		}
 		o.command.RawGet, o.response.Cmd = &o.message, &o.command
-		return &o.response, len(o.message.Value)
+		return &o.response, len(o.message.Value), nil
 	})
 }
 
@@ -108,7 +131,7 @@ func (g *getGroup) serveTxn(ctx context.Context, start time.Time) {
 		defer view.Close()
 	}
 	apart := len(g.commands) > 1 && errors.As(failed, new(*txn.FutureTime))
-	g.answer(start, &s.metrics.txnGet, func(i int) (*toClient, int) {
+	g.answer(start, &s.metrics.txnGet, func(i int) (*toClient, int, error) {
 		o, c := &messages[i], g.commands[i]
 		var p txn.Pair
 		found, err := false, failed
@@ -119,11 +142,11 @@ func (g *getGroup) serveTxn(ctx context.Context, start time.Time) {
 			p, found, err = view.Get(read, c.single.entry.Key)
 		}
 		if err != nil {
-			return kvGet.refusal(s.refuse(err)), 0
+			return nil, 0, err
 		}
 		fillGet(&o.message, p, found, c.commits)
 		o.command.Get, o.response.Cmd = &o.message, &o.command
-		return &o.response, len(p.Value)
+		return &o.response, len(p.Value), nil
 	})
 }
 

@@ -146,7 +146,7 @@ func (g *groups) start() {
 		st.server.workers.Run(func() { st.serveWrites(in, writes) })
 	}
 	for _, group := range g.changes {
-		st.server.workers.Run(group.serve)
+		st.server.workers.Start(group)
 	}
 }
 

@@ -85,8 +85,9 @@ func (l *load) wait(ctx context.Context, bytes int64) *intake {
 	return room
 }
 
-// enter takes in a call that has been received; done must be called at its end.
-func (l *load) enter(ctx context.Context, bytes int64) (done func(), err error) {
+// enter takes in a call that has been received. At its end the caller must give the room back, and
+// call end.
+func (l *load) enter(ctx context.Context, bytes int64) (*intake, error) {
 	if err := l.begin(); err != nil {
 		return nil, err
 	}
@@ -95,7 +96,7 @@ func (l *load) enter(ctx context.Context, bytes int64) (done func(), err error) 
 		l.end()
 		return nil, errNoRoom
 	}
-	return func() { room.give(bytes); l.end() }, nil
+	return room, nil
 }
 
 // RequestBytes returns the bytes of the requests that are being received or in service.

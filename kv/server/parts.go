@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/internal/arrival"
 )
 
@@ -193,7 +194,7 @@ func (r *partReader) command(bytes int) error {
 func (r *partReader) admit(ctx context.Context, bytes int64) *admitted {
 	load := &r.stream.server.load
 	if r.refused != nil {
-		return load.reject(ctx, bytes, r.refused)
+		return load.reject(ctx, phase.Arrive(), bytes, r.refused)
 	}
 	in := load.admit(ctx, load.large, bytes, func() time.Time { return r.deadline })
 	r.refused = in.refused

@@ -1,11 +1,15 @@
 package server
 
-import "github.com/flotillakv/flotilla/security"
+import (
+	"github.com/flotillakv/flotilla/internal/inspectpb"
+	"github.com/flotillakv/flotilla/security"
+)
 
 // methods returns the access class of every method of the store. A method that is missing here
 // is rejected; a test compares the table with the service.
 func methods() map[string]security.Access {
 	table := security.CommonMethods()
+	table[inspectpb.SlowRequests], table[inspectpb.Replica] = security.Admin, security.Admin
 	for _, c := range commands {
 		method, access := c.policy()
 		table["/tikvpb.Tikv/"+method] = access

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -14,7 +15,10 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/inspectpb"
 	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/internal/inspect"
+	"github.com/flotillakv/flotilla/kv/internal/slowlog"
 	"github.com/flotillakv/flotilla/kv/internal/workers"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/txn"
@@ -95,6 +99,10 @@ type Options struct {
 	// request or group calls it. May be nil.
 	Served func(region uint64, q traffic.Query, n int)
 
+	// Slow keeps the slow requests; nil records none. Replica is as in inspect.Service.
+	Slow    *slowlog.Log
+	Replica func(region uint64) *inspectpb.ReplicaResponse
+
 	Raft      transport.Handler // nil: no Raft messages are taken
 	Snapshots transport.SnapshotHandler
 	Split     SplitFunc     // nil: no region is split by request
@@ -123,6 +131,7 @@ type Server struct {
 	load     load
 	room     *Room
 	codec    *codec.Codec
+	slow     *slowlog.Log
 
 	wireWarning sync.Once
 
@@ -145,7 +154,7 @@ func New(o Options) *Server {
 	s := &Server{
 		o: o, limits: o.Limits, env: o.Env, log: o.Logger, metrics: NewMetrics(o.Metrics), raw: o.Raw,
 		health: newStoreHealth(o.StoreID, o.SlowScore, o.Env), workers: workers.NewPool(o.Limits.IdleWorkers), drain: make(chan struct{}),
-		codec: codec.New(), room: o.Room, load: newLoad(o.StoreID, &o.Limits),
+		codec: codec.New(), room: o.Room, load: newLoad(o.StoreID, &o.Limits), slow: cmp.Or(o.Slow, new(slowlog.Log)),
 	}
 	if s.room == nil {
 		s.room = NewRoom(o.Limits.AnswerBytes)
@@ -168,6 +177,7 @@ func New(o Options) *Server {
 func (s *Server) Register(g *grpc.Server) {
 	tikvpb.RegisterTikvServer(g, s)
 	grpc_health_v1.RegisterHealthServer(g, s.health.serving)
+	inspect.Service{StoreID: s.o.StoreID, Slow: s.slow, Replica: s.o.Replica}.Register(g)
 	reflection.Register(g)
 	if missing := security.NewPolicy(nil, methods()).Missing(g.GetServiceInfo()); len(missing) > 0 {
 		s.log.Warn(security.UnknownMethods, "methods", missing)

@@ -6,6 +6,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
 )
@@ -24,6 +25,7 @@ type txnGroup struct {
 	call    call
 	commits bool
 	members []member
+	trace   phase.Trace
 }
 
 // member is a request of a txnGroup.
@@ -54,9 +56,12 @@ func smallChange(r *fromClient) *kvrpcpb.Context {
 	return p.Context
 }
 
-func (g *txnGroup) serve() {
+// Run implements workers.Job.
+func (g *txnGroup) Run() {
 	s, start := g.stream.server, time.Now()
-	ctx, cancel := g.call.limit(g.stream.ctx)
+	g.trace.Context = g.stream.ctx
+	g.trace.Begin(&g.in.arrival)
+	ctx, cancel := g.call.limit(&g.trace)
 	defer cancel()
 	group := s.o.Txn.Group()
 	for i := range g.members {
@@ -67,12 +72,16 @@ func (g *txnGroup) serve() {
 	}
 	group.Execute(ctx, g.call.ref)
 	answers, succeeded := make([]answer, 0, len(g.members)), 0
+	slow := s.slow.End(&g.trace)
 	for i := range g.members {
 		switch m := &g.members[i]; {
 		case m.outcome == nil:
 		case errors.Is(m.outcome.Err, txn.ErrApart):
 			g.stream.serve(g.in, m.id, m.request)
 		default:
+			if slow != nil {
+				slow.Add(g.method(), g.call.ref.Region, kindOf(m.outcome.Err))
+			}
 			response := g.response(m)
 			answers = append(answers, answer{id: m.id, response: response, bytes: response.Size()})
 			if m.outcome.Err == nil {
@@ -106,6 +115,13 @@ func (g *txnGroup) response(m *member) *toClient {
 		return kvPrewrite.refusal(s.refuse(err))
 	}
 	return kvPrewrite.wrap(s.prewritten(m.protocol, m.outcome.Commit))
+}
+
+func (g *txnGroup) method() string {
+	if g.commits {
+		return kvCommit.method
+	}
+	return kvPrewrite.method
 }
 
 func (g *txnGroup) metric() *groupMetric {

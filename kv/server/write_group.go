@@ -5,6 +5,7 @@ import (
 
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
@@ -15,6 +16,7 @@ type writeGroup struct {
 	singles
 	joined   *raw.Joined
 	answered bool
+	trace    phase.Trace
 }
 
 func (g *writeGroup) full() bool {
@@ -34,7 +36,9 @@ func (st *stream) serveWrites(in *admitted, groups []*writeGroup) {
 	ctx, cancel := groups[0].call.limit(st.ctx)
 	defer cancel()
 	for _, g := range groups {
-		g.joined.Submit(ctx, g.call.ref, func(err error) { outcomes <- writeOutcome{g, err} })
+		g.trace.Context = ctx
+		g.trace.Begin(&in.arrival)
+		g.joined.Submit(&g.trace, g.call.ref, func(err error) { outcomes <- writeOutcome{g, err} })
 	}
 	var answers []answer
 	for left := len(groups); left > 0; {
@@ -74,6 +78,7 @@ func (st *stream) concludeWrites(in *admitted, answers []answer, o writeOutcome)
 		}
 		responses = responsesOf(s.refuse(o.err))
 	}
+	s.endSingles(&g.trace, &g.singles, func(int) error { return o.err })
 	var kinds [singleDelete + 1]int
 	for _, c := range g.commands {
 		answers = append(answers, answer{id: c.id, response: responses[c.kind], bytes: 8})

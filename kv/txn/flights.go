@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
@@ -86,6 +87,7 @@ func (f *flight) wait(ctx context.Context) error {
 	ended := env.NewEvent(f.table.env)
 	f.waiting = append(f.waiting, ended)
 	f.table.mu.Unlock()
+	defer phase.From(ctx).Enter(phase.Latch).Resume()
 	return ended.Wait(ctx)
 }
 

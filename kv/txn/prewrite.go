@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -262,6 +263,7 @@ const (
 
 func (c *prewrite) awaitCalculation(ctx context.Context) error {
 	if c.waits++; c.waits <= settleTries {
+		defer phase.From(ctx).Enter(phase.Scheduler).Resume()
 		return c.kv.env.Sleep(ctx, settlePause<<(c.waits-1))
 	}
 	if !c.kv.upgraded() {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -40,6 +41,7 @@ func (t *times) check(ctx context.Context, at uint64) error {
 	if t.plausible(at) {
 		return nil
 	}
+	defer phase.From(ctx).Enter(phase.Scheduler).Resume()
 	began := t.env.Now()
 	newest, err := t.now(ctx)
 	if err != nil {

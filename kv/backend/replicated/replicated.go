@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -23,9 +24,10 @@ func (r replicated) Snapshot(ctx context.Context, ref region.Ref, o backend.Read
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	view, err := r.store.ReadByLease(ref, raftstore.Read(o))
+	read := raftstore.Read{Index: o.Index, Fresh: o.Fresh, ForWrite: o.ForWrite}
+	view, err := r.store.ReadByLease(ref, read)
 	if view == nil && err == nil {
-		view, err = r.await(ctx, ref, raftstore.Read(o))
+		view, err = r.await(ctx, ref, read)
 	}
 	if err != nil {
 		return nil, err
@@ -36,6 +38,8 @@ func (r replicated) Snapshot(ctx context.Context, ref region.Ref, o backend.Read
 
 // await reads through the region's peer.
 func (r replicated) await(ctx context.Context, ref region.Ref, o raftstore.Read) (*raftstore.Snapshot, error) {
+	o.Trace = phase.From(ctx)
+	defer o.Trace.Resume()
 	a := &answer{ready: env.NewEvent(r.env)}
 	r.store.SubmitRead(ref, o, a.give)
 	if err := a.ready.Wait(ctx); err != nil {
@@ -99,5 +103,5 @@ func (r replicated) Submit(ref region.Ref, w *backend.Write, done func(error)) {
 func (r replicated) OnLead(f func(region, term uint64)) { r.store.OnLead(f) }
 
 func changeOf(w *backend.Write) *raftstore.Write {
-	return &raftstore.Write{Ops: w.Batch.Ops(), Ranges: w.Ranges, Unchanged: w.Unchanged, Floor: w.Floor, Term: w.Term, Needed: w.Needed}
+	return &raftstore.Write{Ops: w.Batch.Ops(), Ranges: w.Ranges, Unchanged: w.Unchanged, Floor: w.Floor, Term: w.Term, Needed: w.Needed, Trace: w.Trace}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -58,6 +59,7 @@ func (b *guarded) admitFirst(ctx context.Context, ref region.Ref, w *backend.Wri
 		return err
 	}
 	view.Close()
+	defer w.Trace.Enter(phase.Scheduler).Resume()
 	return b.guard.admitWrite(kindOf(w))
 }
 

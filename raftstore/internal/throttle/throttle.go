@@ -36,6 +36,9 @@ type Write interface {
 	// Stale reports whether the region has changed its leader or epoch since the write was admitted.
 	Stale() bool
 
+	// Held tells the write that it is held back.
+	Held()
+
 	// Send puts the write into its peer's mailbox, and reports whether the mailbox was open.
 	Send() bool
 
@@ -107,6 +110,7 @@ func (t *Throttle) hold(c Write) bool {
 	if t.stopped || t.limit == 0 && len(t.held) == 0 {
 		return false
 	}
+	c.Held()
 	t.held = append(t.held, heldWrite{c, t.options.Now()})
 	if len(t.held) == 1 {
 		t.Wake()

@@ -74,6 +74,7 @@ var storeLimits = map[string]limits{
 	"server.insecure":                   truths,
 	"server.staged":                     truths,
 	"server.graceful-shutdown-timeout":  periodsFrom0,
+	"server.slow-request-threshold":     periodsFrom0,
 	"server.concurrent-send-snap-limit": countsFrom0,
 	"server.concurrent-recv-snap-limit": countsFrom0,
 	"server.snap-io-max-bytes-per-sec":  sizesFrom0,
