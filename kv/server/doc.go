@@ -24,5 +24,5 @@
 //     (kv/internal/arrival, parts.go), unless the version of gRPC does not allow that.
 //     A client that waits too long is told that the server is busy.
 //   - An errorpb.Error is made in region_errors.go and nowhere else, a kvrpcpb.KeyError
-//     in key_errors.go.
+//     in kv/internal/txnwire.
 package server

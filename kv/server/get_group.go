@@ -9,6 +9,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/internal/phase"
+	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/internal/workers"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
@@ -144,7 +145,7 @@ func (g *getGroup) serveTxn(ctx context.Context, start time.Time) {
 		if err != nil {
 			return nil, 0, err
 		}
-		fillGet(&o.message, p, found, c.commits)
+		txnwire.FillGet(&o.message, p, found, c.commits)
 		o.command.Get, o.response.Cmd = &o.message, &o.command
 		return &o.response, len(p.Value), nil
 	})

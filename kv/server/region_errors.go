@@ -8,6 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -86,7 +87,7 @@ func translate(err error) (r refusal, kind string) {
 		foreign      *wrongCluster
 		wrongKind    *request.WrongKind
 	)
-	keys, known := keyErrors(err)
+	keys, known := txnwire.KeyErrors(err)
 	if known {
 		return refusal{text: err.Error(), keys: keys}, "key_error"
 	}

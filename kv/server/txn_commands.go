@@ -8,6 +8,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/proto/decided"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -21,7 +22,7 @@ var kvGet = register(&command[*kvrpcpb.GetRequest, *kvrpcpb.GetResponse]{
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.GetRequest) (*kvrpcpb.GetResponse, error) {
 		p, found, err := s.o.Txn.Get(ctx, ref, readOf(req.Context, req.Version, req.NeedCommitTs), req.Key)
 		answer := new(kvrpcpb.GetResponse)
-		fillGet(answer, p, found, req.NeedCommitTs)
+		txnwire.FillGet(answer, p, found, req.NeedCommitTs)
 		return answer, err
 	},
 	refuse: func(r refusal) *kvrpcpb.GetResponse {
@@ -41,7 +42,7 @@ var kvBatchGet = register(&command[*kvrpcpb.BatchGetRequest, *kvrpcpb.BatchGetRe
 	unwrap: (*fromClient).GetBatchGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.BatchGetRequest) (*kvrpcpb.BatchGetResponse, error) {
 		pairs, err := s.o.Txn.BatchGet(ctx, ref, readOf(req.Context, req.Version, req.NeedCommitTs), req.Keys)
-		return &kvrpcpb.BatchGetResponse{Pairs: txnRows(pairs, req.NeedCommitTs)}, err
+		return &kvrpcpb.BatchGetResponse{Pairs: txnwire.Rows(pairs, req.NeedCommitTs)}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.BatchGetResponse {
 		return &kvrpcpb.BatchGetResponse{RegionError: r.region, Error: r.key(), Pairs: r.pairs()}
@@ -67,7 +68,7 @@ var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
 		for i := range pairs {
 			page.add(pairs[i].Key, pairs[i].Value)
 		}
-		return &kvrpcpb.ScanResponse{Pairs: txnRows(pairs, false), XXX_unrecognized: page.mark()}, err
+		return &kvrpcpb.ScanResponse{Pairs: txnwire.Rows(pairs, false), XXX_unrecognized: page.mark()}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.ScanResponse {
 		return &kvrpcpb.ScanResponse{RegionError: r.region, Error: r.key(), Pairs: r.pairs()}
@@ -176,7 +177,7 @@ var kvCheckTxnStatus = register(&command[*kvrpcpb.CheckTxnStatusRequest, *kvrpcp
 			TwoPhase: req.ForceSyncCommit,
 		})
 		return &kvrpcpb.CheckTxnStatusResponse{
-			LockTtl: status.TTL, CommitVersion: status.Commit, Action: kvrpcpb.Action(status.Action), LockInfo: lockInfo(status.Lock),
+			LockTtl: status.TTL, CommitVersion: status.Commit, Action: kvrpcpb.Action(status.Action), LockInfo: txnwire.LockInfo(status.Lock),
 		}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.CheckTxnStatusResponse {
@@ -196,7 +197,7 @@ var kvCheckSecondaryLocks = register(&command[*kvrpcpb.CheckSecondaryLocksReques
 	unwrap: (*fromClient).GetCheckSecondaryLocks,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.CheckSecondaryLocksRequest) (*kvrpcpb.CheckSecondaryLocksResponse, error) {
 		found, err := s.o.Txn.CheckSecondaries(ctx, ref, req.StartVersion, req.Keys)
-		return &kvrpcpb.CheckSecondaryLocksResponse{Locks: lockInfos(found.Locks), CommitTs: found.Commit}, err
+		return &kvrpcpb.CheckSecondaryLocksResponse{Locks: txnwire.LockInfos(found.Locks), CommitTs: found.Commit}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.CheckSecondaryLocksResponse {
 		return &kvrpcpb.CheckSecondaryLocksResponse{RegionError: r.region, Error: r.key()}
@@ -256,7 +257,7 @@ var kvScanLock = register(&command[*kvrpcpb.ScanLockRequest, *kvrpcpb.ScanLockRe
 	unwrap: (*fromClient).GetScanLock,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ScanLockRequest) (*kvrpcpb.ScanLockResponse, error) {
 		locks, err := s.o.Txn.ScanLocks(ctx, ref, req.MaxVersion, req.StartKey, req.EndKey, req.Limit)
-		return &kvrpcpb.ScanLockResponse{Locks: lockInfos(locks)}, err
+		return &kvrpcpb.ScanLockResponse{Locks: txnwire.LockInfos(locks)}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.ScanLockResponse {
 		return &kvrpcpb.ScanLockResponse{RegionError: r.region, Error: r.key()}
@@ -274,7 +275,7 @@ var mvccGetByKey = register(&command[*kvrpcpb.MvccGetByKeyRequest, *kvrpcpb.Mvcc
 	method: "MvccGetByKey", name: "mvcc_get_by_key", access: security.Client, txn: true,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.MvccGetByKeyRequest) (*kvrpcpb.MvccGetByKeyResponse, error) {
 		history, err := s.o.Txn.History(ctx, ref, req.Key)
-		return &kvrpcpb.MvccGetByKeyResponse{Info: mvccInfo(history)}, err
+		return &kvrpcpb.MvccGetByKeyResponse{Info: txnwire.MvccInfo(history)}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.MvccGetByKeyResponse {
 		return &kvrpcpb.MvccGetByKeyResponse{RegionError: r.region, Error: r.text}
@@ -292,7 +293,7 @@ var mvccGetByStartTs = register(&command[*kvrpcpb.MvccGetByStartTsRequest, *kvrp
 		if err != nil || !found {
 			return &kvrpcpb.MvccGetByStartTsResponse{}, err
 		}
-		return &kvrpcpb.MvccGetByStartTsResponse{Key: key, Info: mvccInfo(history)}, nil
+		return &kvrpcpb.MvccGetByStartTsResponse{Key: key, Info: txnwire.MvccInfo(history)}, nil
 	},
 	refuse: func(r refusal) *kvrpcpb.MvccGetByStartTsResponse {
 		return &kvrpcpb.MvccGetByStartTsResponse{RegionError: r.region, Error: r.text}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -23,7 +24,7 @@ func (s *Server) checkStatus(ctx context.Context, ref region.Ref, c txn.CheckSta
 	if s.o.Resolve == nil || c.Pessimistic || !errors.As(err, &other) {
 		return status, err
 	}
-	if !s.o.Resolve(ctx, lockInfo(&txn.Locked{Key: other.Key, Lock: other.Lock}), c.Now) {
+	if !s.o.Resolve(ctx, txnwire.LockInfo(&txn.Locked{Key: other.Key, Lock: other.Lock}), c.Now) {
 		return status, err
 	}
 	return s.o.Txn.CheckStatus(ctx, ref, c)

@@ -1,4 +1,4 @@
-package server
+package txnwire
 
 import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -7,26 +7,26 @@ import (
 	"github.com/flotillakv/flotilla/kv/txn"
 )
 
-// keyErrors returns the form that an error has for transactional clients. known is false
+// KeyErrors returns the form that an error has for transactional clients. known is false
 // for errors that are not about keys and transactions: they have only a text.
-func keyErrors(err error) (all []*kvrpcpb.KeyError, known bool) {
+func KeyErrors(err error) (all []*kvrpcpb.KeyError, known bool) {
 	if several, ok := errors.Cause(err).(txn.KeyErrors); ok {
 		for _, e := range several {
-			one, _ := keyError(e)
+			one, _ := KeyError(e)
 			all = append(all, one)
 		}
 		return all, true
 	}
-	one, known := keyError(err)
+	one, known := KeyError(err)
 	return []*kvrpcpb.KeyError{one}, known
 }
 
-// keyError is keyErrors for one error. Programs look for "write conflict" and
+// KeyError is KeyErrors for one error. Programs look for "write conflict" and
 // "TxnLockNotFound" in the retryable texts.
-func keyError(err error) (_ *kvrpcpb.KeyError, known bool) {
+func KeyError(err error) (_ *kvrpcpb.KeyError, known bool) {
 	switch e := errors.Cause(err).(type) {
 	case *txn.Locked:
-		return &kvrpcpb.KeyError{Locked: lockInfo(e)}, true
+		return &kvrpcpb.KeyError{Locked: LockInfo(e)}, true
 	case *txn.WriteConflict:
 		reason := kvrpcpb.WriteConflict_Optimistic
 		if e.RolledBack {
@@ -50,7 +50,7 @@ func keyError(err error) (_ *kvrpcpb.KeyError, known bool) {
 			StartTs: e.Start, AttemptedCommitTs: e.Commit, Key: e.Key, MinCommitTs: e.MinCommit,
 		}}, true
 	case *txn.PrimaryMismatch:
-		return &kvrpcpb.KeyError{PrimaryMismatch: &kvrpcpb.PrimaryMismatch{LockInfo: lockInfo(&txn.Locked{Key: e.Key, Lock: e.Lock})}}, true
+		return &kvrpcpb.KeyError{PrimaryMismatch: &kvrpcpb.PrimaryMismatch{LockInfo: LockInfo(&txn.Locked{Key: e.Key, Lock: e.Lock})}}, true
 	case *txn.Committed, *txn.FutureTime, *txn.TooOld:
 		return &kvrpcpb.KeyError{Abort: err.Error()}, true
 	}

@@ -1,0 +1,2 @@
+// Package txnwire converts the results and errors of kv/txn to the messages of TiKV's protocol.
+package txnwire
