@@ -7,6 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
+	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/raftstore/internal/enginewatch"
 	"github.com/flotillakv/flotilla/raftstore/logwriter"
@@ -110,15 +111,20 @@ func (rp *reporter) reportStore() {
 	}
 	rp.endInterval(stats)
 	var report traffic.Report
+	var found vitals.Vitals
 	for m := range rp.router.all() {
 		if v := m.published.View(); v.Quarantined != "" {
 			stats.DamagedRegionsId = append(stats.DamagedRegionsId, m.region)
+		}
+		if m.published.Inconsistent() {
+			found.CountInconsistent(m.region)
 		}
 		if l := m.load.Load(); l != nil {
 			report.Add(m.region, l.inStoreReports.Advance(l.Counts()))
 		}
 	}
 	report.FillStore(stats)
+	stats.XXX_unrecognized = vitals.Append(stats.XXX_unrecognized, found)
 	slices.Sort(stats.DamagedRegionsId)
 	if m := rp.snapshots; m != nil {
 		stats.SendingSnapCount, stats.ReceivingSnapCount = uint32(m.Active(snap.Sending)), uint32(m.Active(snap.Receiving))

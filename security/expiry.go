@@ -85,6 +85,25 @@ func expiresSoon(c *x509.Certificate, now time.Time) bool {
 	return c.NotAfter.Sub(now) < min(c.NotAfter.Sub(c.NotBefore)/4, longestWarning)
 }
 
+// ExpiresSoon returns when our certificate and its authority's expire. A time is zero unless it is
+// so near that Watch warns of it.
+func (t *TLS) ExpiresSoon(now time.Time) (own, authority time.Time) {
+	if !t.Enabled() {
+		return own, authority
+	}
+	m, err := t.load()
+	if err != nil {
+		return own, authority // the log says so
+	}
+	var ends [2]time.Time
+	for i, f := range t.expiring(m) {
+		if expiresSoon(f.certificate, now) {
+			ends[i] = f.certificate.NotAfter
+		}
+	}
+	return ends[0], ends[1]
+}
+
 // expiring is the certificate of a file that ends first.
 type expiring struct {
 	key, path   string

@@ -14,6 +14,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/settingscopy"
 	"github.com/flotillakv/flotilla/internal/transferwire"
+	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/kv/internal/keptsettings"
 	"github.com/flotillakv/flotilla/kv/internal/transfers"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -34,6 +35,7 @@ type reporter struct {
 	logger    *slog.Logger
 	settings  *keptsettings.Keeper
 	transfers *transfers.Agent
+	tls       vitals.Certificates
 
 	fail             func(error)                   // ends the store
 	noteRegions      func(still func() bool) error // marks that the store has regions, to detect an emptied log
@@ -99,6 +101,7 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 	stats.XXX_unrecognized = oldcopy.WithPosition(stats.XXX_unrecognized, r.reportedPosition())
 	stats.XXX_unrecognized = settingscopy.AppendStamp(stats.XXX_unrecognized, r.settings.Stamp())
 	stats.XXX_unrecognized = transferwire.AppendOwnLimits(stats.XXX_unrecognized, r.transfers.OwnLimits())
+	stats.XXX_unrecognized = vitals.Append(stats.XXX_unrecognized, vitals.At(time.Now(), r.tls))
 	resp, err := r.scheduler.StoreHeartbeat(ctx, stats, nil)
 	if err == nil {
 		r.settings.Receive(resp.XXX_unrecognized)

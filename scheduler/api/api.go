@@ -37,6 +37,9 @@ type Options struct {
 	Events      func(context.Context, admin.EventQuery) (*admin.Events, error) // reads the audit log; may be nil
 	Version     string
 
+	// Findings returns nil when this member does not lead, and may be nil.
+	Findings func(context.Context) *admin.Findings
+
 	// Topology returns nil when this member does not lead, and may be nil. After the call, Health
 	// shows no state from before the revision atLeast.
 	Topology func(atLeast uint64) *topology.Feed

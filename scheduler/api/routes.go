@@ -37,6 +37,8 @@ func (h *handler) addRoutes(mux *http.ServeMux) {
 func (h *handler) addClusterRoutes(mux *http.ServeMux) {
 	// Returns the health of the cluster: its stores, the regions that need attention, and the last backups.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/health", h.clusterHealth)
+	// Lists what is wrong, the worst first and each with the next command, and the failures that the cluster survives.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/findings", h.findings)
 	// Returns up to `?limit=` events of the audit log: the newest, those before the id `?before=`, or
 	// the oldest after the id `?after=`. With `?wait=30s` it waits for one. `?kind=`, `?store=`,
 	// `?certificate=` and `?since=` select events.

@@ -52,7 +52,10 @@ func Judge(s State) *Report {
 		j.planRepair(store)
 	}
 	if s.RepairAfter > 0 {
-		j.report.Warnings = j.locations.warnings(s.Replicas)
+		j.report.Advice = j.locations.advice(s.Replicas)
+	}
+	for _, a := range j.report.Advice {
+		j.report.Warnings = append(j.report.Warnings, a.String())
 	}
 	if j.report.GCFailure = s.GCFailure; s.GCFailure != "" {
 		j.report.Summary += "; garbage collection fails: see flotilla gc show"

@@ -94,42 +94,47 @@ func (l *locations) region(r *cluster.Region) {
 	}
 }
 
-// warnings returns a sentence for each finding. REQUIRES: all regions are counted.
-func (l *locations) warnings(replicas int) (list []string) {
+// advice returns what an administrator should change. REQUIRES: all regions are counted.
+func (l *locations) advice(replicas int) (list []Advice) {
 	for _, key := range l.keys {
-		if text := l.missing(key); text != "" {
-			list = append(list, text)
+		if text, command := l.missing(key); text != "" {
+			list = append(list, Advice{Kind: LabelMissing, Label: key, Text: text, Command: command})
 		}
 	}
 	if unused := l.unused(); len(unused) > 0 {
 		wanted := slices.DeleteFunc(slices.Concat(l.keys, unused), func(key string) bool { return l.values(key) == 0 })
 		slices.SortStableFunc(wanted, byWidth)
-		list = append(list, fmt.Sprintf("the stores differ in %s, but replicas are not spread by that: run flotilla config set %s",
-			strings.Join(unused, " and "), quoted("location-labels="+strings.Join(wanted, ","))))
+		list = append(list, Advice{
+			Kind:    LabelUnused,
+			Text:    fmt.Sprintf("the stores differ in %s, but replicas are not spread by that", strings.Join(unused, " and ")),
+			Command: "flotilla config set " + quoted("location-labels="+strings.Join(wanted, ",")),
+		})
 	}
 	if l.sharing > 0 {
-		list = append(list, l.describeSharing(replicas))
+		text, command := l.describeSharing(replicas)
+		list = append(list, Advice{Kind: LocationShared, Text: text, Command: command})
 	}
 	return list
 }
 
 // missing names the stores that lack a location label.
-func (l *locations) missing(key string) string {
+func (l *locations) missing(key string) (text, command string) {
 	var without []string
 	for _, s := range l.stores {
 		if s.Label(key) == "" {
 			without = append(without, fmt.Sprint(s.Meta.Id))
 		}
 	}
+	command = "flotilla store label ID " + quoted(key+"=VALUE")
 	switch has := l.storeKeys(); {
 	case len(without) == 0:
-		return ""
+		return "", ""
 	case len(without) < len(l.stores):
-		return fmt.Sprintf("the location label %s is missing on %s: run flotilla store label ID %s", key, nameStores(without), quoted(key+"=VALUE"))
+		return fmt.Sprintf("the location label %s is missing on %s", key, nameStores(without)), command
 	case len(has) == 0:
-		return fmt.Sprintf("replication.location-labels names %s, but no store has a label: run flotilla store label ID %s", key, quoted(key+"=VALUE"))
+		return fmt.Sprintf("replication.location-labels names %s, but no store has a label", key), command
 	default:
-		return fmt.Sprintf("replication.location-labels names %s, but no store has that label; the stores have %s", key, strings.Join(has, ", "))
+		return fmt.Sprintf("replication.location-labels names %s, but no store has that label; the stores have %s", key, strings.Join(has, ", ")), ""
 	}
 }
 
@@ -173,15 +178,15 @@ func byWidth(a, b string) int {
 	return (width(a)+n)%n - (width(b)+n)%n
 }
 
-func (l *locations) describeSharing(replicas int) string {
-	text := fmt.Sprintf("replicas share a %s in %s, for example in region %d (%s=%s)", l.widest, count(l.sharing, "region"), l.example, l.widest, l.shared)
+func (l *locations) describeSharing(replicas int) (text, command string) {
+	text = fmt.Sprintf("replicas share a %s in %s, for example in region %d (%s=%s)", l.widest, count(l.sharing, "region"), l.example, l.widest, l.shared)
 	if l.majority > 0 {
 		text += fmt.Sprintf(", and the loss of one %s can stop %s", l.widest, count(l.majority, "region"))
 	}
 	if n := l.values(l.widest); n < replicas {
-		return text + fmt.Sprintf(": the stores have %s of %s for %s", count(n, "value"), l.widest, count(replicas, "replica"))
+		return text + fmt.Sprintf(": the stores have %s of %s for %s", count(n, "value"), l.widest, count(replicas, "replica")), ""
 	}
-	return text + fmt.Sprintf(": flotilla explain region %d shows what a move waits for", l.example)
+	return text, fmt.Sprintf("flotilla explain region %d", l.example)
 }
 
 // quoted protects an argument from the shell. Of the characters of a key, only $ needs that.

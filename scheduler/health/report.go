@@ -26,6 +26,9 @@ type Report struct {
 	// Warnings are sentences about what an administrator should change. They do not affect Healthy.
 	Warnings []string `json:"warnings,omitempty"`
 
+	// Advice holds the parts of those Warnings that concern locations.
+	Advice []Advice `json:"-"`
+
 	// Backups are the last backups that were reported. Their age does not affect Healthy.
 	Backups Backups `json:"backups,omitzero"`
 }

@@ -16,13 +16,17 @@ import (
 func (s *Server) openGC(ctx context.Context, t *term, kv storage.KV) (*gc.Collector, error) {
 	ender := &locks.Ender{Cluster: t.cluster, Timestamp: t.timestamp, Credentials: s.dialing, DialOptions: s.host.dialOptions(), Logger: s.log}
 	s.locks.Store(ender)
-	settings := s.config.GC
 	return gc.Open(ctx, gc.Options{
-		Settings: gc.Settings{Enabled: settings.Enable, Life: time.Duration(settings.LifeTime), Interval: time.Duration(settings.RunInterval)},
+		Settings: s.gcSettings(),
 		KV:       kv, Timestamp: t.timestamp, EndLocks: ender.EndLocks,
 		Transactional: func() bool { return t.cluster.Kind() == kind.Transactional },
 		Ended:         s.metrics.gcRoundEnded, Env: s.host.Clock, Logger: s.log,
 	})
+}
+
+func (s *Server) gcSettings() gc.Settings {
+	c := s.config.GC
+	return gc.Settings{Enabled: c.Enable, Life: time.Duration(c.LifeTime), Interval: time.Duration(c.RunInterval)}
 }
 
 func (h Host) dialOptions() []grpc.DialOption {

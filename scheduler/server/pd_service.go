@@ -9,6 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/settingscopy"
 	"github.com/flotillakv/flotilla/internal/transferwire"
+	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/proto/unknown"
 )
@@ -21,7 +22,11 @@ type pdService struct {
 
 func (s *pdService) GetMembers(_ context.Context, req *pdpb.GetMembersRequest) (*pdpb.GetMembersResponse, error) {
 	s.logForeignStore(req.GetHeader().GetClusterId())
-	return s.members()
+	list, err := s.members()
+	if err == nil {
+		list.XXX_unrecognized = vitals.Append(list.XXX_unrecognized, vitals.At(s.env.Now(), &s.config.Security))
+	}
+	return list, err
 }
 
 // logForeignStore logs when a store of another cluster calls while a recovered scheduler still

@@ -22,6 +22,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/election"
 	"github.com/flotillakv/flotilla/scheduler/internal/audit"
 	"github.com/flotillakv/flotilla/scheduler/internal/gate"
+	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/internal/portmux"
 	"github.com/flotillakv/flotilla/scheduler/locks"
@@ -152,7 +153,7 @@ func newServer(o Options) *Server {
 	}
 	s.started, s.auditor = s.env.Now(), s.newAuditor()
 	s.metrics = newMetrics(s.reg, s.healthWithMembers, s.collector)
-	s.reg.MustRegister(s.config.Security.Metrics(), s.watchersMetric())
+	s.reg.MustRegister(s.config.Security.Metrics(), s.watchersMetric(), inspector.Metrics(s.inspector))
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }

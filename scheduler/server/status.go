@@ -70,16 +70,17 @@ func (s *Server) statusHandler() http.Handler {
 		SplitAt: func(ctx context.Context, keys [][]byte) (uint64, []uint64, error) {
 			return s.splitAt(ctx, &pdpb.RequestHeader{ClusterId: s.ClusterID()}, keys)
 		},
-		GC:      s.collector,
-		Locks:   s.ender,
-		Health:  s.Health,
-		Checks:  s.checks,
-		Config:  s.configPage,
-		Change:  s.changeSettings,
-		Confirm: s.confirmSettings,
-		Events:  s.readEvents,
-		Version: Version,
-		Places:  s.places,
+		GC:       s.collector,
+		Locks:    s.ender,
+		Health:   s.Health,
+		Findings: s.findings,
+		Checks:   s.checks,
+		Config:   s.configPage,
+		Change:   s.changeSettings,
+		Confirm:  s.confirmSettings,
+		Events:   s.readEvents,
+		Version:  Version,
+		Places:   s.places,
 
 		Topology: s.topology,
 	})))

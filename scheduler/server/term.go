@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/id"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
+	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
 	"github.com/flotillakv/flotilla/scheduler/internal/lastbackup"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storeprobe"
@@ -34,6 +35,7 @@ type term struct {
 	coordinator *coordinator.Coordinator
 	gc          *gc.Collector
 	health      *healthCache
+	inspector   *inspector.Inspector
 	takeover    *takeover
 	copies      *distributor
 	backups     *lastbackup.Record
@@ -61,6 +63,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	loops.Go(func() { t.coordinator.Planner().Run(ctx) })
 	loops.Go(func() { t.gc.Run(ctx) })
 	loops.Go(func() { t.topology.Run(ctx) })
+	loops.Go(func() { t.inspector.Run(ctx) })
 	loops.Go(observe)
 	loops.Go(func() { storeprobe.Run(ctx, t.cluster, s.storeDialOptions(), s.env, s.log) })
 	loops.Go(func() { t.copies.run(ctx, t.takeover.run(ctx)) })
@@ -113,6 +116,7 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	}
 	t.copies = &distributor{kv: kv, config: &s.config, cluster: model, send: s.streams.send, env: s.env, log: s.log}
 	t.health = &healthCache{cluster: model, rounds: t.gc.Progress, began: s.env.Now(), now: s.env.Now, unconfirmed: t.takeover.unconfirmed, revision: feed.Revision}
+	t.inspector = s.newInspector(t)
 	return t, nil
 }
 

@@ -42,6 +42,7 @@ var layers = []layer{
 	{"internal/kvfields", []string{"proto/unknown"}},
 	{"internal/backupreport", []string{"proto/kind", "proto/unknown"}},
 	{"internal/raftframe", []string{"proto/unknown"}},
+	{"internal/vitals", []string{"proto/unknown"}},
 	{"internal/stagedstore", []string{"proto/unknown"}},
 	{"internal/settingscopy", []string{"proto/unknown"}},
 	{"internal/transferwire", []string{"proto/unknown"}},
@@ -89,7 +90,7 @@ var layers = []layer{
 	{"raftstore/internal/enginewatch", []string{"engine", "raftstore/loop", "raftstore/slowscore"}},
 	{"raftstore/internal/diskguard", []string{"engine", "raftstore/loop", "raftstore/peer", "raftstore/region"}},
 	{"raftstore/internal/splitter", []string{"engine", "env", "raftstore/apply", "raftstore/loop", "raftstore/peer", "raftstore/region", "raftstore/worker"}},
-	{"raftstore", []string{"internal/phase", "internal/raftframe", "env", "quantity", "complaint", "proto/oldcopy", "proto/refusal", "proto/storefacts", "raft", "engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore",
+	{"raftstore", []string{"internal/vitals", "internal/phase", "internal/raftframe", "env", "quantity", "complaint", "proto/oldcopy", "proto/refusal", "proto/storefacts", "raft", "engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore",
 		"raftstore/apply", "raftstore/peer", "raftstore/worker",
 		"raftstore/internal/...", "raftstore/loop", "raftstore/logwriter", "raftstore/liveness", "raftstore/traffic", "raftstore/recovery", "raftstore/admission"}},
 	{"raftstore/fsck", []string{"raftstore/recovery", "engine", "snap", "security", "raftstore/region", "raftstore/keys", "raftstore/logstore",
@@ -128,7 +129,7 @@ var layers = []layer{
 	{"kv/internal/firstregion", []string{"internal/stagedstore", "raftstore/region", "scheduler/client"}},
 	{"kv/internal/destroyrange", []string{"env", "kv/mvcc", "kv/request", "network", "scheduler/client"}},
 	{"kv/internal/resolvelock", []string{"env", "kv/client", "scheduler/client"}},
-	{"kv/node", []string{"internal/inspectpb", "internal/transferwire", "internal/stagedstore", "proto/topologypb", "internal/errcode", "internal/feature", "internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
+	{"kv/node", []string{"internal/vitals", "internal/inspectpb", "internal/transferwire", "internal/stagedstore", "proto/topologypb", "internal/errcode", "internal/feature", "internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
 
 	// Where data should live.
 	{"scheduler/storage", nil},
@@ -162,6 +163,9 @@ var layers = []layer{
 	{"scheduler/internal/storeprobe", []string{"env", "network", "scheduler/cluster"}},
 	{"scheduler/internal/audit", []string{"internal/errcode", "scheduler/admin", "scheduler/internal/events", "scheduler/storage", "security"}},
 	{"scheduler/internal/events", []string{"env", "internal/errcode", "scheduler/admin", "scheduler/cluster", "scheduler/recovery", "scheduler/settings", "scheduler/storage"}},
+	{"scheduler/internal/finding", []string{"internal/vitals", "quantity", "scheduler/admin", "scheduler/cluster", "scheduler/gc/safepoint", "scheduler/health", "scheduler/load", "scheduler/placement"}},
+	{"scheduler/internal/inspector", []string{"env", "internal/vitals", "proto/kind", "scheduler/admin", "scheduler/cluster", "scheduler/coordinator", "scheduler/gc/...", "scheduler/health",
+		"scheduler/internal/finding", "scheduler/internal/member", "scheduler/internal/plan", "scheduler/internal/transfer", "scheduler/settings"}},
 	{"scheduler/internal/gate", nil},
 	{"scheduler/internal/console", []string{"internal/demohook", "internal/errcode", "scheduler/admin", "security"}},
 	{"scheduler/internal/portmux", []string{"security"}},
@@ -172,7 +176,7 @@ var layers = []layer{
 	{"scheduler/internal/lastbackup", []string{"internal/backupreport", "scheduler/health", "scheduler/storage"}},
 	{"scheduler/internal/member", []string{"internal/feature", "scheduler/admin", "scheduler/api", "scheduler/election", "scheduler/storage",
 		"complaint", "datadir", "env", "network", "probe", "security"}},
-	{"scheduler/server", []string{"internal/backupreport", "internal/demohook", "internal/errcode", "internal/feature", "internal/settingscopy", "internal/transferwire", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/topologypb", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
+	{"scheduler/server", []string{"internal/vitals", "internal/backupreport", "internal/demohook", "internal/errcode", "internal/feature", "internal/settingscopy", "internal/transferwire", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/topologypb", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
 	{"scheduler/client", []string{"internal/backupreport", "internal/errcode", "internal/settingscopy", "env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind", "proto/topologypb"}},
 
 	// Where backups are kept.
@@ -201,7 +205,8 @@ var layers = []layer{
 		"proto/kind", "quantity", "scheduler/admin", "scheduler/client"}},
 	{"cmd/flotilla/internal/tabular", []string{"cmd/flotilla/internal/command", "internal/bulk", "internal/errcode", "kv/request", "quantity"}},
 	{"cmd/flotilla/internal/etcdsource", []string{"cmd/flotilla/internal/command", "env", "internal/bulk", "internal/errcode", "network"}},
-	{"cmd/flotilla/internal/admin", []string{"cmd/flotilla/internal/command", "kv/client", "proto/kind", "proto/storefacts",
+	{"cmd/flotilla/internal/statustext", []string{"quantity", "scheduler/admin", "scheduler/health"}},
+	{"cmd/flotilla/internal/admin", []string{"cmd/flotilla/internal/command", "cmd/flotilla/internal/statustext", "kv/client", "proto/kind", "proto/storefacts",
 		"quantity", "scheduler/admin", "scheduler/client", "scheduler/cluster", "scheduler/gc/safepoint", "scheduler/health",
 		"scheduler/settings"}},
 	{"cmd/flotilla/internal/plans", []string{"cmd/flotilla/internal/command", "quantity", "scheduler/admin", "scheduler/client"}},
@@ -261,7 +266,7 @@ var dialers = []string{
 var deterministic = []string{
 	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/lease", "raftstore/internal/flushed", "raftstore/internal/readqueue", "internal/raftframe", "tests/sim", "tests/sim/groups", "tests/isolation",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
-	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict", "scheduler/internal/plan",
+	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict", "scheduler/internal/plan", "scheduler/internal/finding",
 }
 
 // Deterministic reports whether a package, by its import path, is one of them.

@@ -17,6 +17,7 @@ type Info struct {
 	Name       string
 	PeerURLs   []string
 	ClientURLs []string // empty until the member has started
+	Learner    bool     // it is joining, and has no vote
 }
 
 // ID returns the id of this member.
@@ -28,7 +29,7 @@ func (m *Member) Leader() uint64 { return uint64(m.etcd.Load().Server.Leader()) 
 // List returns the members that this one's copy of the database knows.
 func (m *Member) List() (members []Info) {
 	for _, x := range m.etcd.Load().Server.Cluster().Members() {
-		members = append(members, Info{ID: uint64(x.ID), Name: x.Name, PeerURLs: x.PeerURLs, ClientURLs: x.ClientURLs})
+		members = append(members, Info{ID: uint64(x.ID), Name: x.Name, PeerURLs: x.PeerURLs, ClientURLs: x.ClientURLs, Learner: x.IsLearner})
 	}
 	return members
 }

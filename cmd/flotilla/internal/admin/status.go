@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/statustext"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -54,6 +55,13 @@ type clusterStatus struct {
 	Members   []command.Member `json:"members"`
 	Warnings  []string         `json:"warnings"` // they do not affect Healthy
 	Backups   health.Backups   `json:"backups,omitzero"`
+
+	// As in admin.Findings. A scheduler of an earlier release has none.
+	Survives []admin.Survival `json:"survives,omitzero"`
+	Findings []admin.Finding  `json:"findings,omitzero"`
+	Omitted  int              `json:"omitted_findings,omitzero"`
+
+	list *admin.Findings // where they come from
 }
 
 type storeStatus struct {
@@ -104,7 +112,8 @@ func Status(con *command.Console) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status",
 		Short: "Show the health of the cluster",
-		Long: `Show whether the cluster is healthy, list its stores, and list the regions that need attention.
+		Long: `Show whether the cluster is healthy, and list its stores, its findings and the regions that need
+attention. Each finding says what is wrong and what to run next.
 
 With --watch, the command redraws the status on a terminal. If the output is JSON, or goes to a
 file or a pipe, it prints the status only when it changes. With both --watch and --check, it
@@ -159,7 +168,7 @@ func (s *clusterStatus) check() error {
 }
 
 func (f *statusFlags) inspect(ctx context.Context, s *scheduler.Client) (*clusterStatus, error) {
-	report, err := f.fetchHealth(ctx, s)
+	report, findings, err := f.fetchHealth(ctx, s)
 	if err != nil {
 		return nil, err
 	}
@@ -179,6 +188,9 @@ func (f *statusFlags) inspect(ctx context.Context, s *scheduler.Client) (*cluste
 		return nil, err
 	}
 	status := newStatus(s.ClusterID(), is, report, regions)
+	if status.list = findings; findings != nil {
+		status.Survives, status.Findings, status.Omitted = findings.Survives, findings.Findings, findings.Omitted
+	}
 	status.addReleases(stores)
 	status.Level = level
 	status.Older = append([]uint64{}, kind.Below(kind.Level, stores)...)
@@ -268,14 +280,12 @@ func (s *clusterStatus) print(w io.Writer) error {
 		fmt.Fprintf(w, "; level %d needs an upgrade of these stores: %s", kind.Level, ids(s.Older))
 	}
 	fmt.Fprintln(w, ".")
-	printBackups(w, s.Backups)
-	for i := range s.Stores {
-		if x := &s.Stores[i]; x.Repair != "" {
-			fmt.Fprintf(w, "store %d %s: %s.\n", x.ID, downWords[x.judged], x.Repair)
-		}
-	}
-	for _, text := range s.Warnings {
-		fmt.Fprintf(w, "warning: %s\n", text)
+	statustext.Backups(w, s.Backups)
+	if s.list != nil {
+		statustext.Survives(w, s.Survives)
+		statustext.Findings(w, s.list)
+	} else {
+		s.printWarnings(w)
 	}
 	if len(s.Marked) > 0 {
 		fmt.Fprintln(w)
@@ -287,6 +297,18 @@ func (s *clusterStatus) print(w io.Writer) error {
 // downWords completes a sentence about a store that is down.
 var downWords = map[health.StoreState]string{
 	health.Silent: "does not answer", health.Disconnected: "does not answer", health.Stopping: "has stopped",
+}
+
+// printWarnings prints what a scheduler without findings says in its health report.
+func (s *clusterStatus) printWarnings(w io.Writer) {
+	for i := range s.Stores {
+		if x := &s.Stores[i]; x.Repair != "" {
+			fmt.Fprintf(w, "store %d %s: %s.\n", x.ID, downWords[x.judged], x.Repair)
+		}
+	}
+	for _, text := range s.Warnings {
+		fmt.Fprintf(w, "warning: %s\n", text)
+	}
 }
 
 // describe returns the store's state for the table.

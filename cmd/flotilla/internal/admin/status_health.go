@@ -17,32 +17,40 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
-// fetchHealth fetches the health report from the leading scheduler, and retries if the leader changes.
-func (f *clusterFlags) fetchHealth(ctx context.Context, s *scheduler.Client) (*health.Report, error) {
+// fetchHealth fetches the health report and the findings from the leading scheduler, and retries if
+// the leader changes. The findings are nil if the scheduler is too old to have any.
+func (f *clusterFlags) fetchHealth(ctx context.Context, s *scheduler.Client) (*health.Report, *admin.Findings, error) {
 	for {
 		bootstrapped, err := s.IsBootstrapped(ctx) // finds the new leader after a change
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		addr, err := s.LeaderAddr(ctx)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		report := new(health.Report)
-		err = f.WithAPIAt(addr, func(api *admin.Client) error {
-			_, err := api.Health(ctx, report)
+		var findings *admin.Findings
+		err = f.WithAPIAt(addr, func(api *admin.Client) (err error) {
+			if _, err := api.Health(ctx, report); err != nil {
+				return err
+			}
+			if findings, _, err = api.Findings(ctx); errors.As(err, new(*admin.NoRoute)) {
+				return nil
+			}
 			return err
 		})
 		var refused *admin.Error
 		switch {
 		case errors.As(err, new(*admin.NoRoute)):
-			return computeHealth(ctx, s, bootstrapped, time.Now())
+			report, err = computeHealth(ctx, s, bootstrapped, time.Now())
+			return report, nil, err
 		case errors.As(err, &refused) && refused.StatusCode == http.StatusServiceUnavailable && command.Pause(ctx) == nil:
 			continue
 		case err != nil:
-			return nil, err
+			return nil, nil, err
 		}
-		return report, nil
+		return report, findings, nil
 	}
 }
 

@@ -106,7 +106,20 @@ func withoutAges(s *clusterStatus, failure error) string {
 			x.RepairIn, x.Repair = "", ""
 		}
 	}
+	steady.Findings = slices.Clone(s.Findings)
+	for i := range steady.Findings {
+		steady.Findings[i].Text = "" // it may have an age or a rate in it
+	}
 	steady.Backups = health.Backups{Whole: withoutAge(s.Backups.Whole), Partial: withoutAge(s.Backups.Partial)}
 	text, _ := json.Marshal(steady) // it has no value without a JSON form
 	return string(text)
+}
+
+func withoutAge(b *health.Backup) *health.Backup {
+	if b == nil {
+		return nil
+	}
+	steady := *b
+	steady.Age = ""
+	return &steady
 }

@@ -1,4 +1,4 @@
-package admin
+package statustext
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
-// printBackups prints the age of the last backups, and nothing if none was reported.
-func printBackups(w io.Writer, b health.Backups) {
+// Backups prints the age of the last backups, and nothing if none was reported.
+func Backups(w io.Writer, b health.Backups) {
 	switch {
 	case b.Whole != nil:
 		fmt.Fprintf(w, "the last backup %s.\n", describeBackup(b.Whole))
@@ -27,13 +27,4 @@ func describeBackup(b *health.Backup) string {
 		keys = "key"
 	}
 	return fmt.Sprintf("is %s old: %s, %d %s, %s", b.Age, b.ID, b.Keys, keys, quantity.Size(b.Bytes).Rounded())
-}
-
-func withoutAge(b *health.Backup) *health.Backup {
-	if b == nil {
-		return nil
-	}
-	steady := *b
-	steady.Age = ""
-	return &steady
 }

@@ -1,0 +1,61 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"time"
+)
+
+// Findings says what is wrong with a cluster, and what to do about it.
+type Findings struct {
+	Now      time.Time  `json:"now"`
+	Healthy  bool       `json:"healthy"`
+	Summary  string     `json:"summary"`
+	Survives []Survival `json:"survives"`
+	Findings []Finding  `json:"findings"` // the worst first
+	Omitted  int        `json:"omitted"`  // findings of a code that has too many to list
+}
+
+// Survival says how many more failures of one kind the cluster survives at the same time.
+type Survival struct {
+	Of       string `json:"of"` // "store", "scheduler", or the key of a label, such as "zone"
+	Failures int    `json:"failures"`
+}
+
+// The severities of a Finding.
+const (
+	SeverityCritical = "critical" // some requests fail, or data is in doubt
+	SeverityWarning  = "warning"  // the cluster serves, but needs an administrator soon
+	SeverityInfo     = "info"     // it may be intended, or end by itself
+)
+
+// Finding is one thing that needs attention. docs/operate/findings.md lists the codes.
+type Finding struct {
+	Code     string    `json:"code"`
+	Severity string    `json:"severity"`
+	Since    time.Time `json:"since"` // when the scheduler that leads now first saw it
+	Subject  Subject   `json:"subject"`
+	Text     string    `json:"text"`    // one sentence, which may change between releases
+	Command  string    `json:"command"` // what to run next; words in capitals are placeholders
+	Manual   string    `json:"manual"`  // a page in the repository, often with an anchor
+}
+
+// The kinds of a Subject.
+const (
+	SubjectCluster   = "cluster"
+	SubjectStore     = "store"
+	SubjectScheduler = "scheduler"
+	SubjectRegion    = "region"
+)
+
+// Subject is what a Finding concerns.
+type Subject struct {
+	Kind string `json:"kind"`
+	ID   string `json:"id,omitempty"` // of a store or a region, or the name of a scheduler
+}
+
+// Findings returns the cluster's findings. It returns a *NoRoute for a scheduler that is too old.
+func (c *Client) Findings(ctx context.Context) (*Findings, json.RawMessage, error) {
+	return call[Findings](ctx, c, http.MethodGet, "flotilla/findings", nil)
+}

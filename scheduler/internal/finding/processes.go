@@ -1,0 +1,115 @@
+package finding
+
+import (
+	"time"
+
+	"github.com/flotillakv/flotilla/internal/vitals"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+// members observes the schedulers that are down.
+func (o *observer) members() {
+	for i := range o.Members {
+		if m := &o.Members[i]; !m.Up {
+			o.add(schedulerDown, theScheduler(m.Name), "flotilla member list", "scheduler %s is down or cannot reach the others, so start it or replace it", m.Name)
+		}
+	}
+}
+
+// process is a store or a scheduler that answers.
+type process struct {
+	admin.Subject
+	vitals.Vitals
+	leads bool
+	ahead time.Duration // of the leader's clock; negative if it is behind
+}
+
+func (p *process) name() string { return p.Kind + " " + p.ID }
+
+// command returns the command that shows where the process runs.
+func (p *process) command() string {
+	if p.Kind == admin.SubjectStore {
+		return "flotilla store show " + p.ID
+	}
+	return "flotilla member list"
+}
+
+// processes returns those that have sent vitals.
+func (o *observer) processes() (all []process) {
+	for _, s := range o.View.Stores {
+		if s.Stats == nil || !s.Answers(o.View.Now) {
+			continue
+		}
+		if v := vitals.Of(s.Stats.XXX_unrecognized); !v.Clock.IsZero() {
+			all = append(all, process{Subject: theStore(s.Meta.Id), Vitals: v, ahead: v.Clock.Sub(time.Unix(0, s.Meta.LastHeartbeat))})
+		}
+	}
+	for i := range o.Members {
+		if m := &o.Members[i]; m.Up && !m.Vitals.Clock.IsZero() {
+			ahead := max(m.Vitals.Clock.Sub(m.Answered), 0) + min(m.Vitals.Clock.Sub(m.Asked), 0)
+			all = append(all, process{Subject: theScheduler(m.Name), Vitals: m.Vitals, leads: m.Leads, ahead: ahead})
+		}
+	}
+	return all
+}
+
+// certificates observes those that expire soon. All processes share the authority, which is
+// therefore one finding.
+func (o *observer) certificates() {
+	var authority time.Time
+	for _, p := range o.processes() {
+		if !p.Certificate.IsZero() {
+			o.add(certificate, p.Subject, "flotilla cert renew", "the certificate of %s %s, so renew it and replace the files", p.name(), o.expiry(p.Certificate))
+		}
+		if !p.Authority.IsZero() && (authority.IsZero() || p.Authority.Before(authority)) {
+			authority = p.Authority
+		}
+	}
+	if !authority.IsZero() {
+		o.add(certificate, theCluster, "flotilla cert rotate", "the certificate of the cluster's authority %s, so replace the authority", o.expiry(authority))
+	}
+}
+
+func (o *observer) expiry(at time.Time) string {
+	if left := at.Sub(o.View.Now); left > 0 {
+		return "expires in " + span(left)
+	}
+	return "has expired"
+}
+
+// maxSkew is how far a clock may be from the leader's. The delay of a heartbeat counts as a clock
+// that is behind, so it is far above any usual delay.
+const maxSkew = 3 * time.Second
+
+// clocks observes the clocks that differ from the leader's. If most do so in one direction, it is
+// the leader's that is wrong.
+func (o *observer) clocks() {
+	var leader *process
+	var ahead, behind []*process
+	all := o.processes()
+	for i := range all {
+		switch p := &all[i]; {
+		case p.leads:
+			leader = p
+		case p.ahead > maxSkew:
+			ahead = append(ahead, p)
+		case p.ahead < -maxSkew:
+			behind = append(behind, p)
+		}
+	}
+	differ := func(p *process, by time.Duration, direction, others string) {
+		o.add(clocksDiffer, p.Subject, p.command(), "the clock of %s is %s %s %s, so check the time service of its machine", p.name(), span(by.Abs()), direction, others)
+	}
+	for _, group := range []struct {
+		list                []*process
+		direction, opposite string
+	}{{ahead, "ahead of", "behind"}, {behind, "behind", "ahead of"}} {
+		if leader != nil && 2*len(group.list) > len(all) {
+			differ(leader, group.list[0].ahead, group.opposite, "most others")
+			continue
+		}
+		for _, p := range group.list {
+			differ(p, p.ahead, group.direction, "the leading scheduler's")
+		}
+	}
+}

@@ -1,0 +1,56 @@
+package finding
+
+import (
+	"time"
+
+	"github.com/flotillakv/flotilla/internal/vitals"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
+	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/load"
+)
+
+// State is a cluster as its leading scheduler knows it.
+type State struct {
+	View         *cluster.View
+	Bootstrapped bool
+	Health       *health.Report
+	Backups      health.Backups
+	Loads        *load.Loads
+	Members      []Member // the schedulers that vote; empty before the first probe
+	Drains       []Drain
+	Pauses       []string         // as transfer.Pauses returns them
+	SafePoint    *SafePoint       // nil unless it lags, as Lags decides
+	Survives     []admin.Survival // failures of stores
+}
+
+// Member is the result of the last probe of a scheduler.
+type Member struct {
+	Name   string
+	Leads  bool
+	Up     bool
+	Vitals vitals.Vitals
+
+	// Asked and Answered are by the leader's clock. The member has read its own in between.
+	Asked, Answered time.Time
+}
+
+// Drain describes a store that is being removed.
+type Drain struct {
+	Store    uint64
+	Left     int  // replicas
+	Moving   bool // some replica is on its way, or waits for its turn in a plan
+	WaitsFor string
+}
+
+// SafePoint describes how far garbage collection has come.
+type SafePoint struct {
+	At      time.Time
+	Blocker *safepoint.Blocker // nil if none is known
+}
+
+// Lags reports whether a safe point is so old that versions stay twice as long as they should.
+func Lags(now, safePoint time.Time, life, interval time.Duration) bool {
+	return now.Sub(safePoint)-life-interval > life
+}

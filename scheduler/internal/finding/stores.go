@@ -1,0 +1,95 @@
+package finding
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/flotillakv/flotilla/internal/vitals"
+	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/placement"
+)
+
+// stores observes each store. What a store last reported counts only while it is up.
+func (o *observer) stores() {
+	var worst vitals.Vitals // every replica of an inconsistent region reports it
+	for i := range o.Health.Stores {
+		judged := &o.Health.Stores[i]
+		s := o.View.Store(judged.ID)
+		switch {
+		case judged.Down():
+			o.down(judged)
+		case s != nil && s.Stats != nil:
+			o.disk(judged, s)
+			if v := vitals.Of(s.Stats.XXX_unrecognized); v.Inconsistent > worst.Inconsistent {
+				worst = v
+			}
+		}
+	}
+	if worst.Inconsistent > 0 {
+		o.add(inconsistent, theCluster, fmt.Sprintf("flotilla region show %d", worst.InconsistentRegion),
+			"the replicas of at least %s differ and no majority agrees, so you must choose the right one, first for region %d",
+			count(worst.Inconsistent, "region", "regions"), worst.InconsistentRegion)
+	}
+}
+
+func showStore(id uint64) string { return fmt.Sprintf("flotilla store show %d", id) }
+
+func (o *observer) down(s *health.Store) {
+	text := fmt.Sprintf("store %d", s.ID)
+	if s.Addr != "" {
+		text += " at " + s.Addr
+	}
+	if s.State == health.Stopping {
+		text += " has stopped"
+	} else {
+		text += " does not answer"
+	}
+	if s.Repair != "" {
+		text += "; " + s.Repair
+	}
+	o.add(storeDown, theStore(s.ID), showStore(s.ID), "%s", text)
+}
+
+// disk observes the space, the speed and the damage of a store that is up.
+func (o *observer) disk(judged *health.Store, s *cluster.Store) {
+	id, stats := judged.ID, s.Stats
+	switch {
+	case judged.DiskFull:
+		o.add(diskFull, theStore(id), showStore(id), "store %d rejects writes because its disk is full, so enlarge the disk, add a store or delete data", id)
+	case float64(stats.Available) < placement.LowSpace*float64(stats.Capacity):
+		o.add(diskLow, theStore(id), showStore(id), "store %d is low on space: %v of its disk's %v are available",
+			id, quantity.Size(stats.Available).Rounded(), quantity.Size(stats.Capacity).Rounded())
+	}
+	switch {
+	case judged.Busy:
+		o.add(storeSlow, theStore(id), showStore(id), "store %d is slow: a write to its disk has taken as long as an election, so check the disk", id)
+	case o.View.Slow(id):
+		o.add(storeSlow, theStore(id), showStore(id), "store %d is slow, with a score of %d out of 100: its disk is slow, or clients write more than it can take", id, stats.SlowScore)
+	}
+	if damaged := stats.DamagedRegionsId; len(damaged) > 0 {
+		o.add(quarantined, theStore(id), fmt.Sprintf("flotilla explain region %d", damaged[0]),
+			"store %d has quarantined %s region %d, so check its disk", id, count(len(damaged), "damaged replica, of", "damaged replicas, including that of"), damaged[0])
+	}
+}
+
+// slowestMove is how long a drain may take for one replica while something moves.
+const slowestMove = 10 * time.Minute
+
+// drains observes every unfinished drain. The observation begins again with each replica that leaves,
+// so only one that stands still lasts long enough to be listed.
+func (o *observer) drains() {
+	for _, d := range o.Drains {
+		if d.Left == 0 {
+			continue
+		}
+		seen := o.add(drainStalled, theStore(d.Store), fmt.Sprintf("flotilla explain store %d", d.Store),
+			"the removal of store %d makes no progress, with %s left: %s", d.Store, count(d.Left, "replica", "replicas"), cmp.Or(d.WaitsFor, "no move has begun"))
+		if seen.detail = strconv.Itoa(d.Left); d.Moving {
+			seen.after = slowestMove
+		}
+	}
+}

@@ -1,0 +1,111 @@
+package finding
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+// MaxPerCode is how many findings of one code are listed, so that one fault of many stores does not
+// hide the others.
+const MaxPerCode = 10
+
+// Tracker follows the findings of one term. The zero value is ready. It is not safe for concurrent use.
+type Tracker struct {
+	entries []entry // in the order of the list
+}
+
+// An entry is an observation with its history.
+type entry struct {
+	observation
+	since, last time.Time
+	listed      bool
+}
+
+// Update takes the next state, and returns the findings.
+func (t *Tracker) Update(s *State) *admin.Findings {
+	t.merge(s.View.Now, observe(s))
+	list := &admin.Findings{
+		Now: s.View.Now.UTC(), Healthy: s.Health.Healthy, Summary: s.Health.Summary,
+		Survives: append([]admin.Survival{}, s.Survives...), Findings: []admin.Finding{},
+	}
+	if len(s.Members) > 0 {
+		list.Survives = append(list.Survives, admin.Survival{Of: admin.SubjectScheduler, Failures: spareMembers(s.Members)})
+	}
+	counts := make(map[*Kind]int)
+	for i := range t.entries {
+		e := &t.entries[i]
+		if !e.listed {
+			continue
+		}
+		if e.kind == schedulerDown {
+			list.Healthy, list.Summary = false, withMemberDown(list.Summary, e.subject.ID)
+		}
+		if counts[e.kind]++; counts[e.kind] > MaxPerCode {
+			list.Omitted++
+			continue
+		}
+		list.Findings = append(list.Findings, admin.Finding{
+			Code: e.kind.Code, Severity: e.kind.Severity, Since: e.since.UTC(), Subject: e.subject,
+			Text: e.text, Command: e.command, Manual: e.kind.Manual,
+		})
+	}
+	return list
+}
+
+// Count returns the number of findings of a kind after the last Update, including omitted ones.
+func (t *Tracker) Count(k *Kind) (n int) {
+	for i := range t.entries {
+		if t.entries[i].kind == k && t.entries[i].listed {
+			n++
+		}
+	}
+	return n
+}
+
+// merge replaces the entries by those that are observed now or still linger.
+func (t *Tracker) merge(now time.Time, observed []observation) {
+	known := make(map[identity]*entry, len(t.entries))
+	for i := range t.entries {
+		known[t.entries[i].identity] = &t.entries[i]
+	}
+	var next []entry
+	for _, o := range observed {
+		e := entry{observation: o, since: now, last: now}
+		if old := known[o.identity]; old != nil {
+			e.since, e.listed = old.since, old.listed
+			delete(known, o.identity)
+		}
+		e.listed = e.listed || now.Sub(e.since) >= cmp.Or(o.after, o.kind.after)
+		next = append(next, e)
+	}
+	for i := range t.entries {
+		if e := &t.entries[i]; known[e.identity] != nil && e.listed && e.kind.linger > 0 && now.Sub(e.last) < e.kind.linger {
+			next = append(next, *e)
+		}
+	}
+	slices.SortFunc(next, func(a, b entry) int { return a.compare(b.identity) })
+	t.entries = next
+}
+
+// spareMembers returns how many more schedulers may fail before the majority is lost.
+func spareMembers(members []Member) int {
+	up := 0
+	for i := range members {
+		if members[i].Up {
+			up++
+		}
+	}
+	return max(0, up-len(members)/2-1)
+}
+
+// withMemberDown extends the summary of a health report, which knows nothing of the schedulers.
+func withMemberDown(summary, name string) string {
+	if rest, healthy := strings.CutPrefix(summary, "healthy"); healthy {
+		summary = "not well" + rest
+	}
+	return summary + "; scheduler " + name + " is down"
+}

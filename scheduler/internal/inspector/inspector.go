@@ -1,0 +1,155 @@
+package inspector
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/pdpb"
+
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/vitals"
+	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/coordinator"
+	"github.com/flotillakv/flotilla/scheduler/gc"
+	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
+	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/internal/finding"
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
+	"github.com/flotillakv/flotilla/scheduler/internal/plan"
+	"github.com/flotillakv/flotilla/scheduler/internal/transfer"
+	"github.com/flotillakv/flotilla/scheduler/settings"
+)
+
+// The loop looks at the stores once in a tick. Unless they have changed, it inspects the cluster only
+// after idleFactor times as long as the last inspection took, or after maxPause.
+const (
+	tick       = time.Second
+	idleFactor = 500
+	maxPause   = 30 * time.Second
+)
+
+// Options connect an Inspector to the parts of one term.
+type Options struct {
+	Cluster     *cluster.Cluster
+	Coordinator *coordinator.Coordinator
+	GC          *gc.Collector
+	GCSettings  gc.Settings
+	Backups     func(now time.Time) health.Backups
+
+	// Health returns the same report until it has computed a new one.
+	Health func(*settings.Settings) *health.Report
+
+	Self         uint64 // this member's id
+	Certificates vitals.Certificates
+	Members      func() []member.Info
+
+	// Ask returns the list of members from the member at a client URL, or nil.
+	Ask func(ctx context.Context, url string) *pdpb.GetMembersResponse
+
+	Env env.Env
+}
+
+// Inspector follows the findings during one term. It is safe for concurrent use.
+type Inspector struct {
+	o       Options
+	members atomic.Pointer[[]finding.Member] // nil before the first probe
+
+	mu      sync.Mutex // one inspection at a time
+	tracker finding.Tracker
+
+	// What takes a pass over the regions is kept for as long as the health report is.
+	report   *health.Report
+	survives []admin.Survival
+	drains   []finding.Drain
+}
+
+// New returns an Inspector without findings.
+func New(o Options) *Inspector { return &Inspector{o: o} }
+
+// Run inspects the cluster and probes the other schedulers until ctx ends.
+func (in *Inspector) Run(ctx context.Context) {
+	var probes sync.WaitGroup
+	defer probes.Wait()
+	probes.Go(func() { in.followMembers(ctx) })
+	var due time.Time
+	var seen []storeMark
+	for in.o.Env.Sleep(ctx, tick) == nil {
+		began := in.o.Env.Now()
+		if marks := markStores(in.o.Cluster.Stores(), began); !began.Before(due) || !slices.Equal(marks, seen) {
+			in.Findings(ctx)
+			seen, due = marks, began.Add(min(idleFactor*in.o.Env.Now().Sub(began), maxPause))
+		}
+	}
+}
+
+// storeMark is what must not wait for the next regular inspection.
+type storeMark struct {
+	answers, stopping, damaged bool
+}
+
+func markStores(stores []*cluster.Store, now time.Time) []storeMark {
+	marks := make([]storeMark, len(stores))
+	for i, s := range stores {
+		marks[i] = storeMark{s.Answers(now), s.Stats.GetIsStopping(), len(s.Stats.GetDamagedRegionsId()) > 0}
+	}
+	return marks
+}
+
+// Findings inspects the cluster, and returns its findings.
+func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
+	point := in.safePoint(ctx) // it may wait for the database, so it is outside the lock
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	set := in.o.Coordinator.Settings()
+	report, v := in.o.Health(set), in.o.Cluster.View()
+	if report != in.report {
+		in.report, in.drains = report, in.drainsOf(v)
+		in.survives = plan.Survives(v, set.Replication.LocationLabels)
+	}
+	s := &finding.State{
+		View: v, Bootstrapped: in.o.Cluster.Bootstrapped(), Health: report, Backups: in.o.Backups(v.Now),
+		Loads: in.o.Coordinator.Loads(), Drains: in.drains, SafePoint: point, Survives: in.survives,
+	}
+	s.Pauses, _ = transfer.Pauses(v, set)
+	if members := in.members.Load(); members != nil {
+		s.Members = *members
+	}
+	return in.tracker.Update(s)
+}
+
+func (in *Inspector) drainsOf(v *cluster.View) (drains []finding.Drain) {
+	for _, s := range v.Stores {
+		if !s.Leaving() || s.Removed() {
+			continue
+		}
+		d := in.o.Coordinator.Drain(v, s.Meta.Id)
+		p := in.o.Coordinator.Planner().Plans().Committed
+		planMoves := p != nil && p.State == admin.PlanRunning && p.WaitsFor == ""
+		drains = append(drains, finding.Drain{Store: s.Meta.Id, Left: d.Left, Moving: d.Moving > 0 || planMoves, WaitsFor: d.WaitsFor})
+	}
+	return drains
+}
+
+// safePoint describes the safe point if it lags. Only then does it take a timestamp, which would
+// otherwise make an idle scheduler write.
+func (in *Inspector) safePoint(ctx context.Context) *finding.SafePoint {
+	at := in.o.GC.Points().CollectPoint()
+	if at == 0 || in.o.Cluster.Kind() != kind.Transactional {
+		return nil
+	}
+	point := &finding.SafePoint{At: safepoint.Time(at)}
+	if !finding.Lags(in.o.Env.Now(), point.At, in.o.GCSettings.Life, in.o.GCSettings.Interval) {
+		return nil
+	}
+	ctx, cancel := env.WithTimeout(ctx, in.o.Env, tick)
+	defer cancel()
+	if status, err := in.o.GC.Status(ctx); err == nil { // otherwise the finding names no cause
+		point.Blocker = status.Blocker
+	}
+	return point
+}

@@ -1,0 +1,31 @@
+package server
+
+import (
+	"context"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
+)
+
+func (s *Server) newInspector(t *term) *inspector.Inspector {
+	return inspector.New(inspector.Options{
+		Cluster: t.cluster, Coordinator: t.coordinator, GC: t.gc, GCSettings: s.gcSettings(), Backups: t.backups.Show, Health: t.health.report,
+		Self: s.member.ID(), Certificates: &s.config.Security, Members: s.member.List, Ask: s.membersKnownTo, Env: s.env,
+	})
+}
+
+// inspector returns nil if this member does not lead.
+func (s *Server) inspector() *inspector.Inspector {
+	if t := s.term.Load(); t != nil && t.valid() {
+		return t.inspector
+	}
+	return nil
+}
+
+// findings returns nil if this member does not lead.
+func (s *Server) findings(ctx context.Context) *admin.Findings {
+	if in := s.inspector(); in != nil {
+		return in.Findings(ctx)
+	}
+	return nil
+}
