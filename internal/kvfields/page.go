@@ -7,7 +7,8 @@ import (
 )
 
 // LimitPage adds a limit to the unknown fields of a raw or transactional scan. The store ends its
-// response with the pair that brings the keys and values to that many bytes.
+// response with the pair that brings the keys and values to that many bytes. In MvccGetByKey it
+// limits the versions likewise.
 func LimitPage(request []byte, bytes int) []byte {
 	return appendNumber(request, pageField, uint64(bytes))
 }

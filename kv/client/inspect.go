@@ -10,6 +10,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"google.golang.org/grpc"
+
+	"github.com/flotillakv/flotilla/internal/kvfields"
 )
 
 // lockPage is the most locks that one request asks for. A lock holds two keys, so a
@@ -56,7 +58,16 @@ type History struct {
 // History returns the lock and the records of a key. It neither waits for the lock nor
 // resolves it. A store omits the oldest records if they exceed its limit for one response.
 func (c *Client) History(ctx context.Context, key []byte) (History, error) {
+	return c.history(ctx, key, 0)
+}
+
+// history asks the store to stop after about limit bytes, unless that is 0. Stores of earlier
+// releases ignore the limit.
+func (c *Client) history(ctx context.Context, key []byte, limit int) (History, error) {
 	cmd := &historyCommand{key: bytes.Clone(key)}
+	if limit > 0 {
+		cmd.fields = kvfields.LimitPage(nil, limit)
+	}
 	a, _, err := c.do(ctx, c.atKey(cmd.key, cmd))
 	if err != nil {
 		return History{}, err
@@ -169,13 +180,13 @@ func effectOf(op kvrpcpb.Op) Effect {
 	}
 }
 
-type historyCommand struct{ key []byte }
+type historyCommand struct{ key, fields []byte }
 
 func (*historyCommand) name() string { return "history" }
 func (*historyCommand) writes() bool { return false }
 
 func (c *historyCommand) call(ctx context.Context, rpc tikvpb.TikvClient, kv *kvrpcpb.Context, o ...grpc.CallOption) (answer, error) {
-	return rpc.MvccGetByKey(ctx, &kvrpcpb.MvccGetByKeyRequest{Context: kv, Key: c.key}, o...)
+	return rpc.MvccGetByKey(ctx, &kvrpcpb.MvccGetByKeyRequest{Context: kv, Key: c.key, XXX_unrecognized: c.fields}, o...)
 }
 
 type scanLockCommand struct {

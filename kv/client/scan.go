@@ -162,7 +162,7 @@ func (p *pager) command(r *region, limit int) command {
 		cmd.start, cmd.end = cmd.end, cmd.start
 	}
 	if p.tx != nil {
-		return &txScanCommand{scanCommand: cmd, at: p.tx.start, passed: p.tx.passing()}
+		return &txScanCommand{scanCommand: cmd, at: p.tx.start, passed: p.tx.passing(), ignoresLocks: p.tx.ignoresLocks}
 	}
 	return &cmd
 }

@@ -88,6 +88,8 @@ type Tx struct {
 	writes    *btree.BTreeG[Pair] // nil before the first write; a nil value is a deletion
 	committed uint64
 
+	ignoresLocks bool // its scans return the last committed values; see Client.Peek
+
 	mu     sync.Mutex // reads of several regions run concurrently
 	passed []uint64   // transactions that hold locks and will commit after start
 }

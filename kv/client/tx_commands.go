@@ -52,11 +52,16 @@ func (c *txBatchGetCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsR
 
 type txScanCommand struct {
 	scanCommand
-	at     uint64
-	passed []uint64
+	at           uint64
+	passed       []uint64
+	ignoresLocks bool
 }
 
 func (c *txScanCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
+	if c.ignoresLocks {
+		ctx = new(*ctx)
+		ctx.IsolationLevel = kvrpcpb.IsolationLevel_RC
+	}
 	body := &kvrpcpb.ScanRequest{
 		Context: passing(ctx, c.passed), Version: c.at,
 		StartKey: c.start, EndKey: c.end, Limit: c.limit, Reverse: c.reverse, KeyOnly: c.keyOnly,

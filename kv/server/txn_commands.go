@@ -274,7 +274,7 @@ func (s *Server) KvScanLock(ctx context.Context, req *kvrpcpb.ScanLockRequest) (
 var mvccGetByKey = register(&command[*kvrpcpb.MvccGetByKeyRequest, *kvrpcpb.MvccGetByKeyResponse]{
 	method: "MvccGetByKey", name: "mvcc_get_by_key", access: security.Client, txn: true,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.MvccGetByKeyRequest) (*kvrpcpb.MvccGetByKeyResponse, error) {
-		history, err := s.o.Txn.History(ctx, ref, req.Key)
+		history, err := s.o.Txn.HistoryUpTo(ctx, ref, req.Key, kvfields.PageLimit(req.XXX_unrecognized))
 		return &kvrpcpb.MvccGetByKeyResponse{Info: txnwire.MvccInfo(history)}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.MvccGetByKeyResponse {

@@ -14,6 +14,15 @@ type History = mvcc.History
 
 // History returns all records of a key.
 func (kv *KV) History(ctx context.Context, ref region.Ref, user []byte) (h History, err error) {
+	return kv.HistoryUpTo(ctx, ref, user, 0)
+}
+
+// HistoryUpTo is like History, but omits the oldest records after about so many bytes, unless that
+// is 0.
+func (kv *KV) HistoryUpTo(ctx context.Context, ref region.Ref, user []byte, bytes int) (h History, err error) {
+	if bytes <= 0 || bytes > kv.limits.AnswerBytes {
+		bytes = kv.limits.AnswerBytes
+	}
 	if err := kv.limits.CheckKey(user); err != nil {
 		return h, err
 	}
@@ -26,7 +35,7 @@ func (kv *KV) History(ctx context.Context, ref region.Ref, user []byte) (h Histo
 	if err := inRegion(v.view, k); err != nil {
 		return h, err
 	}
-	return mvcc.HistoryOf(v.view, k.Stored, kv.limits.AnswerBytes)
+	return mvcc.HistoryOf(v.view, k.Stored, bytes)
 }
 
 // FindStart returns a key that the transaction has locked or written in the region; found

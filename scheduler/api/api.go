@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/internal/keybrowser"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/topology"
 	"github.com/flotillakv/flotilla/scheduler/locks"
@@ -46,6 +47,9 @@ type Options struct {
 
 	// StoreCalls returns nil when this member does not lead, and may be nil.
 	StoreCalls func() *storecall.Pool
+
+	// Keys is nil if the key browser is turned off.
+	Keys *keybrowser.Browser
 
 	// Places says where keys of the member's configuration were set, as in server.Options.
 	Places map[string]string

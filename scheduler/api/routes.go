@@ -21,6 +21,7 @@ func (h *handler) addRoutes(mux *http.ServeMux) {
 	h.addOperatorRoutes(mux)
 	h.addTransferRoutes(mux)
 	h.addBalanceRoutes(mux)
+	h.addKeyRoutes(mux)
 	h.addGCRoutes(mux)
 	h.addRecoveryRoutes(mux)
 	h.addTopologyRoutes(mux)
@@ -276,6 +277,15 @@ func (h *handler) addBalanceRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/hotspot/regions/write", h.hotRegions(writes))
 	// Returns the bytes, keys and requests per second that each store reads and writes.
 	mux.HandleFunc("GET /pd/api/v1/hotspot/stores", h.storeLoads)
+}
+
+// addKeyRoutes adds the routes for browsing keys.
+func (h *handler) addKeyRoutes(mux *http.ServeMux) {
+	// Lists up to `?limit=` keys, at most 200, from the hexadecimal `?from=`. If more may follow, `next`
+	// says where. It needs an administrator, and `console.browse-keys` on the member that is asked.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/keys", h.withKeys("from", listKeys))
+	// Returns the value, the lock and the newest versions of the hexadecimal `?key=`. It needs the same.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/keys/detail", h.withKeys("key", keyDetail))
 }
 
 // addGCRoutes adds the routes for garbage collection and transactions.

@@ -87,8 +87,15 @@ type Config struct {
 	Replication settings.Replication `toml:"replication"`
 	Schedule    settings.Schedule    `toml:"schedule"`
 	GC          GCConfig             `toml:"gc"`
+	Console     ConsoleConfig        `toml:"console"`
 	Log         logging.Config       `toml:"log"`
 	Security    security.TLS         `toml:"security"`
+}
+
+// ConsoleConfig configures the web console.
+type ConsoleConfig struct {
+	// BrowseKeys lets administrators read keys and values through this member's console and HTTP API.
+	BrowseKeys bool `toml:"browse-keys"`
 }
 
 // GCConfig configures the collection of old versions in a transactional cluster.

@@ -23,6 +23,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/audit"
 	"github.com/flotillakv/flotilla/scheduler/internal/gate"
 	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
+	"github.com/flotillakv/flotilla/scheduler/internal/keybrowser"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/internal/portmux"
 	"github.com/flotillakv/flotilla/scheduler/locks"
@@ -100,6 +101,7 @@ type Server struct {
 	forwarded atomic.Int64 // calls and requests in flight
 	relayed   atomic.Int64 // forwarded streams
 	auditor   *audit.Auditor
+	keys      *keybrowser.Browser // nil if it is turned off
 
 	foreignCluster atomic.Uint64 // the cluster id that logForeignStore logged last
 
@@ -179,6 +181,9 @@ func (s *Server) start(ctx context.Context) error {
 	}
 	if s.peers, err = s.newPeers(); err != nil {
 		return err
+	}
+	if s.config.Console.BrowseKeys {
+		s.keys = &keybrowser.Browser{Endpoints: []string{s.clientURL, s.Addr()}, Security: &s.config.Security, DialOptions: s.host.dialOptions()}
 	}
 	s.newMember()
 	s.grpc = s.newGRPC()

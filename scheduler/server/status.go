@@ -42,7 +42,8 @@ func (s *Server) serveStatus() (err error) {
 // newWeb answers HTTP on the clients' port, with PD's API and the console.
 func (s *Server) newWeb(demo demohook.Stores) *http.Server {
 	api, page := s.statusHandler(), console.New(console.Options{
-		Member: s.config.Name, Release: s.release, Addr: member.Authority(s.clientURL), Security: &s.config.Security, Demo: demo,
+		Member: s.config.Name, Release: s.release, Addr: member.Authority(s.clientURL), Security: &s.config.Security,
+		Browse: s.keys != nil, Demo: demo,
 	})
 	return &http.Server{
 		ReadHeaderTimeout: portmux.SniffTimeout, ConnContext: security.ConnContext,
@@ -83,6 +84,7 @@ func (s *Server) statusHandler() http.Handler {
 		Places:   s.places,
 
 		Topology: s.topology,
+		Keys:     s.keys,
 	})))
 }
 

@@ -167,6 +167,7 @@ var layers = []layer{
 	{"scheduler/internal/inspector", []string{"env", "internal/vitals", "proto/kind", "scheduler/admin", "scheduler/cluster", "scheduler/coordinator", "scheduler/gc/...", "scheduler/health",
 		"scheduler/internal/finding", "scheduler/internal/member", "scheduler/internal/plan", "scheduler/internal/transfer", "scheduler/settings"}},
 	{"scheduler/internal/gate", nil},
+	{"scheduler/internal/keybrowser", []string{"internal/errcode", "kv/client", "kv/mvcc", "kv/request", "proto/kind", "scheduler/admin", "scheduler/client", "security"}},
 	{"scheduler/internal/console", []string{"internal/demohook", "internal/errcode", "scheduler/admin", "security"}},
 	{"scheduler/internal/portmux", []string{"security"}},
 	{"scheduler/internal/transfer", []string{"internal/transferwire", "scheduler/admin", "scheduler/cluster", "scheduler/operator", "scheduler/settings"}},
@@ -232,7 +233,7 @@ var fences = []fence{
 	{"go.etcd.io/etcd/api/...", nil, []string{"scheduler/storage", "scheduler/internal/member", "scheduler/server", "cmd/flotilla/internal/etcdsource"}}, // messages only
 	{"go.etcd.io/raft/...", nil, nil},
 	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/internal/arrival", "kv/internal/inspect", "kv/internal/slowlog", "kv/client", "kv/node",
-		"kv/internal/level", "kv/internal/destroyrange", "kv/internal/resolvelock", "scheduler/internal/audit", "scheduler/internal/storecall", "scheduler/internal/storeprobe",
+		"kv/internal/level", "kv/internal/destroyrange", "kv/internal/resolvelock", "scheduler/internal/audit", "scheduler/internal/keybrowser", "scheduler/internal/storecall", "scheduler/internal/storeprobe",
 		"scheduler/server", "scheduler/client", "scheduler/locks", "backup", "cmd/...", "tests/..."}},
 	{"github.com/minio/minio-go/...", nil, []string{"backup/internal/bucket"}},
 	{"gopkg.in/ini.v1", nil, []string{"backup/internal/bucket"}},

@@ -24,7 +24,7 @@ var started = time.Now()
 
 // Demo returns the command demo.
 func Demo(con *command.Console, b Build) *cobra.Command {
-	o := embedded.Options{Stores: 3, FixedPorts: true}
+	o := embedded.Options{Stores: 3, FixedPorts: true, AdjustScheduler: browseKeys}
 	logs := logFlags{}
 	d := demonstration{}
 	c := &cobra.Command{

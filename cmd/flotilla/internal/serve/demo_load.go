@@ -31,6 +31,7 @@ func forLoad(o embedded.Options) embedded.Options {
 		s.Config.RaftStore.DownPeerAfter = quantity.Duration(repairAfter / 2)
 	}
 	o.AdjustScheduler = func(s *server.Options) {
+		browseKeys(s)
 		s.Config.Replication.LocationLabels = []string{"zone"}
 		s.Config.Schedule.MaxStoreDownTime = quantity.Duration(repairAfter)
 		s.Config.Schedule.RegionRestTime = 30 * quantity.Second

@@ -14,7 +14,7 @@ import (
 // Dev returns the command dev.
 func Dev(con *command.Console, b Build) *cobra.Command {
 	o := embedded.Options{FixedPorts: true}
-	logs := logFlags{}
+	logs, browse := logFlags{}, false
 	c := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a persistent development cluster in one process",
@@ -34,6 +34,9 @@ scheduler, the stores and the console. A script can wait for that line.`,
 			} else if o.Schedulers == 0 {
 				return errNoSchedulers
 			}
+			if browse {
+				o.AdjustScheduler = browseKeys
+			}
 			return runEmbedded(con, b, o, &logs, func(ctx context.Context, o embedded.Options) error { return runDev(ctx, con, o) })
 		},
 	}
@@ -43,6 +46,7 @@ scheduler, the stores and the console. A script can wait for that line.`,
 	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "number to add to every port")
 	c.Flags().StringVar(&o.Engine, "engine", "", "storage engine: badger or pebble; an existing directory keeps its engine")
 	c.Flags().DurationVar(&o.GCLifeTime, "gc-life-time", 0, "how long old versions stay readable before GC deletes them (default 3h)")
+	c.Flags().BoolVar(&browse, "browse-keys", false, "show keys and values in the console (console.browse-keys)")
 	new(command.Format).AddLocal(c, "ignored, because the output is always JSON")
 	logs.add(c)
 	return c

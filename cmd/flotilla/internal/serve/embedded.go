@@ -37,6 +37,9 @@ func runEmbedded(con *command.Console, b Build, o embedded.Options, logs *logFla
 	return log.logExit(run(ctx, o))
 }
 
+// browseKeys turns a scheduler's key browser on.
+func browseKeys(s *server.Options) { s.Config.Console.BrowseKeys = true }
+
 func consoleURL(cluster *embedded.Cluster) string {
 	return "http://" + cluster.Endpoint() + "/console/"
 }

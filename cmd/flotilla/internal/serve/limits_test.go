@@ -151,6 +151,7 @@ var schedulerLimits = map[string]limits{
 	"lease":               {least: "1", most: "60", bad: bad("0", "61")},
 	"tick-interval":       {least: "'1ms'", most: "'400ms'", bad: bad("'999µs'", "'-1s'", "'1m1s'", "'401ms'"), alone: true},
 	"election-interval":   {least: "'50ms'", most: "'2s'", bad: bad("'49ms'", "'2.001s'", "'-1s'"), alone: true},
+	"console.browse-keys": truths,
 	"gc.enable":           truths,
 	"gc.life-time":        {least: "'100ms'", most: "'87600h0m0s'", bad: bad("'99ms'", "'87601h'")},
 	"gc.run-interval":     {least: "'10ms'", most: "'168h0m0s'", bad: bad("'9ms'", "'169h'")},

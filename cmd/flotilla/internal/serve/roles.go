@@ -62,7 +62,7 @@ func (*joined) Type() string            { return "string" }
 var newerKeys = []string{
 	"security.cert-scheduler-cn",
 	"server.labels", "server.staged", "split.write-qps-threshold", "storage.memory-limit", "log.file.max-size", "log.file.max-days", "log.file.max-backups", "gc.rows-per-sec", "gc.poll-interval",
-	"join", "moved-members", "gc.enable", "gc.life-time", "gc.run-interval",
+	"join", "moved-members", "gc.enable", "gc.life-time", "gc.run-interval", "console.browse-keys",
 	"replication.location-labels", "schedule.replica-schedule-limit", "schedule.leader-schedule-limit", "schedule.region-schedule-limit",
 	"schedule.hot-region-schedule-limit", "schedule.merge-schedule-limit", "schedule.max-snapshot-count", "schedule.max-merge-region-size",
 	"schedule.max-merge-region-keys", "schedule.split-merge-interval", "schedule.region-rest-time",

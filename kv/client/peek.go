@@ -1,0 +1,59 @@
+package client
+
+import (
+	"context"
+	"iter"
+	"slices"
+)
+
+// recentBytes are the limits with which RecentHistory asks a store, one after the other. The first
+// is enough for small values, and keeps a key with millions of them cheap.
+var recentBytes = []int{256 << 10, 16 << 20}
+
+// recordBytes is what a store counts for a record besides its value.
+const recordBytes = 32
+
+// Peek returns the last committed values of the keys that s selects in a transactional cluster. It
+// is meant for tools that show data: it neither waits for locks nor resolves them, so it may show
+// only a part of a transaction. Programs use [Tx.Range]. An error ends the sequence.
+func (c *Client) Peek(ctx context.Context, s Scan) iter.Seq2[Pair, error] {
+	return func(yield func(Pair, error) bool) {
+		now, err := c.timestamp(ctx)
+		if err != nil {
+			yield(Pair{}, err)
+			return
+		}
+		tx := &Tx{client: c, start: now, managed: true, ignoresLocks: true}
+		tx.Range(ctx, s)(yield)
+	}
+}
+
+// RecentHistory is like [Client.History], but returns at most the newest n records, and fewer if
+// their values exceed 16 MiB. more reports that the key may have older ones.
+func (c *Client) RecentHistory(ctx context.Context, key []byte, n int) (h History, more bool, err error) {
+	for _, limit := range recentBytes {
+		if h, err = c.history(ctx, key, limit); err != nil {
+			return History{}, false, err
+		}
+		if h.Records, more = withoutGaps(h.Records, limit); !more || len(h.Records) >= n {
+			break
+		}
+	}
+	if n = max(n, 0); len(h.Records) > n {
+		h.Records, more = slices.Clone(h.Records[:n]), true
+	}
+	return h, more, nil
+}
+
+// withoutGaps returns the records up to the one at which a store has reached its limit. A store
+// applies the limit once to the versions and once to the other records, so one kind may go back
+// further than the other.
+func withoutGaps(records []Record, limit int) (_ []Record, reached bool) {
+	size := 0
+	for i, r := range records {
+		if size += len(r.Value) + recordBytes; size >= limit {
+			return records[:i+1], true
+		}
+	}
+	return records, false
+}

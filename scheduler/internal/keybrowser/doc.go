@@ -1,0 +1,9 @@
+// Package keybrowser reads users' keys for the console.
+//
+// It changes nothing: it resolves no lock, waits for none, and does not decide the kind of a new
+// cluster. It logs nothing, because its requests and errors may contain keys.
+//
+// The member that is asked reads the keys itself, as a client of the cluster with the member's
+// certificate. If it forwarded the request, the leader would see that certificate in place of the
+// caller's, and would apply its own configuration.
+package keybrowser

@@ -1,0 +1,118 @@
+package keybrowser
+
+import (
+	"bytes"
+	"context"
+	"iter"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+// A page ends early when it has read this many bytes of values, or has taken this long. Stores send
+// whole values, and a cluster may have thousands of empty regions.
+const (
+	pageBytes = 16 << 20
+	pageTime  = 2 * time.Second
+)
+
+// List returns up to limit keys, beginning at from.
+func (b *Browser) List(ctx context.Context, from []byte, limit int) (*admin.Keys, error) {
+	switch {
+	case limit < 1 || limit > admin.MaxListedKeys:
+		return nil, invalid("limit %d is not between 1 and %d", limit, admin.MaxListedKeys)
+	case len(from) > maxKeyBytes+1: // the page after the longest key begins one byte later
+		return nil, invalid("from has %d bytes, and a key has at most %d", len(from), maxKeyBytes)
+	}
+	p := page{keys: []admin.ListedKey{}, next: from, limit: limit}
+	err := b.read(ctx, func(ctx context.Context, r reader) error {
+		if r.kind == kind.Undecided { // nothing was ever written
+			p.next = nil
+			return nil
+		}
+		for began := time.Now(); ; {
+			if err := p.addRegion(ctx, r); err != nil || len(p.next) == 0 || p.full() || time.Since(began) > pageTime {
+				return err
+			}
+		}
+	})
+	return &admin.Keys{Keys: p.keys, Next: p.next}, err
+}
+
+// page is a list of keys that is being read.
+type page struct {
+	keys  []admin.ListedKey
+	next  []byte // the first key that was not read
+	limit int
+	bytes int // of the values that were read
+}
+
+func (p *page) full() bool { return len(p.keys) >= p.limit || p.bytes >= pageBytes }
+
+// addRegion adds the keys from p.next to the end of their region, or until the page is full, and
+// advances p.next.
+func (p *page) addRegion(ctx context.Context, r reader) error {
+	from := p.next
+	_, end, err := r.locate(ctx, from)
+	if err != nil {
+		return err
+	}
+	p.next = end
+	for pair, err := range r.pairs(ctx, client.Scan{From: from, To: end, Limit: p.limit - len(p.keys)}) {
+		if err != nil {
+			return err
+		}
+		key := bytes.Clone(pair.Key)
+		p.keys = append(p.keys, admin.ListedKey{Key: key, Value: beginning(pair.Value, admin.MaxListedValue), Size: len(pair.Value)})
+		if p.bytes += len(pair.Value); p.full() {
+			p.next = after(key)
+			break
+		}
+	}
+	if r.kind != kind.Transactional {
+		return nil
+	}
+	return p.addLocks(r.kv.Locks(ctx, from, p.next, math.MaxUint64))
+}
+
+// addLocks marks the locked keys, and inserts those that have no value yet. That may push the last
+// keys onto the next page.
+func (p *page) addLocks(locks iter.Seq2[client.Lock, error]) error {
+	for lock, err := range locks {
+		if err != nil {
+			return err
+		}
+		i, listed := slices.BinarySearchFunc(p.keys, lock.Key, func(k admin.ListedKey, key []byte) int { return bytes.Compare(k.Key, key) })
+		if !listed {
+			p.keys = slices.Insert(p.keys, i, admin.ListedKey{Key: bytes.Clone(lock.Key)})
+		}
+		if p.keys[i].Locked = true; i >= p.limit {
+			break
+		}
+	}
+	if len(p.keys) > p.limit {
+		p.keys, p.next = p.keys[:p.limit], p.keys[p.limit].Key
+	}
+	return nil
+}
+
+// pairs returns the pairs of a scan, a few megabytes at a time.
+func (r reader) pairs(ctx context.Context, s client.Scan) iter.Seq2[client.Pair, error] {
+	if r.kind == kind.Transactional {
+		return r.kv.Peek(ctx, s)
+	}
+	return func(yield func(client.Pair, error) bool) {
+		for pair, err := range r.kv.RangeTTL(ctx, s) {
+			if !yield(pair.Pair, err) {
+				return
+			}
+		}
+	}
+}
+
+// after returns the smallest key that is greater than key.
+func after(key []byte) []byte { return append(bytes.Clone(key), 0) }
