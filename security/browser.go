@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+
+	"github.com/flotillakv/flotilla/internal/browser"
 )
 
 // GuardOrigin keeps web pages from using a port through their visitor's browser. It rejects a
@@ -25,7 +27,7 @@ func GuardOrigin(next http.Handler) http.Handler {
 		case onPlainLoopback(r) && !namesLoopback(r.Host):
 			forbid(w, "a browser must call this port by localhost or a loopback address")
 		default:
-			r = r.Clone(r.Context())
+			r = r.Clone(browser.Mark(r.Context()))
 			for _, name := range marks {
 				r.Header.Del(name)
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/flotillakv/flotilla/internal/browser"
 	"github.com/flotillakv/flotilla/internal/demohook"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/api"
@@ -28,7 +29,7 @@ func (s *Server) serveStatus() (err error) {
 	if s.config.StatusAddr == "" {
 		return nil
 	}
-	if s.status, err = probe.Listen(s.config.StatusAddr, &s.config.Security, s.statusHandler(), s.log); err != nil {
+	if s.status, err = probe.Listen(s.config.StatusAddr, &s.config.Security, s.guardHost(s.statusHandler()), s.log); err != nil {
 		return errors.Wrap(err, "status-addr")
 	}
 	s.task(func() {
@@ -48,14 +49,19 @@ func (s *Server) newWeb(demo demohook.Stores) *http.Server {
 	return &http.Server{
 		ReadHeaderTimeout: portmux.SniffTimeout, ConnContext: security.ConnContext,
 		BaseContext: func(net.Listener) context.Context { return s.ctx },
-		Handler: s.config.Security.Guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		Handler: s.config.Security.Guard(s.guardHost(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if !strings.HasPrefix(r.URL.Path, "/pd/api/") {
 				page.ServeHTTP(w, r)
 				return
 			}
 			api.ServeHTTP(w, r)
-		})),
+		}))),
 	}
+}
+
+func (s *Server) guardHost(next http.Handler) http.Handler {
+	c := &s.config
+	return browser.GuardHost(next, c.Security.Enabled(), c.ClientURLs, c.AdvertiseClientURLs, c.PeerURLs, c.AdvertisePeerURLs, c.StatusAddr)
 }
 
 func (s *Server) statusHandler() http.Handler {

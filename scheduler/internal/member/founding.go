@@ -17,7 +17,6 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/probe"
-	"github.com/flotillakv/flotilla/security"
 )
 
 // A member that has lost its directory looks like one that starts for the first time. etcd would
@@ -49,7 +48,7 @@ func (m *Member) openWaitingPort() (*waitingPort, error) {
 		return nil, err
 	}
 	p := &waitingPort{called: env.NewEvent(m.env), founders: m.config.InitialCluster}
-	p.Port = probe.NewPort(l, security.GuardOrigin(p))
+	p.Port = probe.NewPort(l, m.config.guardPeerPort(p))
 	m.options.Go(func() { _ = p.Serve() }) // etcd reports a port that does not work
 	return p, nil
 }

@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/etcdhttp"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 
+	"github.com/flotillakv/flotilla/internal/browser"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -27,6 +28,7 @@ type peerPort struct {
 	raft       *rafthttp.Transport // etcd's connections to the other members
 	listener   net.Listener
 	server     *http.Server
+	guard      func(http.Handler) http.Handler
 	transports []*http.Transport
 }
 
@@ -43,7 +45,7 @@ func takePeerPort(c *Config, cfg *embed.Config, log *slog.Logger) (*peerPort, er
 		return nil, err
 	}
 	cfg.ListenPeerUrls = nil
-	return &peerPort{tls: tls, listener: l, server: &http.Server{
+	return &peerPort{tls: tls, listener: l, guard: c.guardPeerPort, server: &http.Server{
 		ConnContext:       security.ConnContext,
 		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: 5 * time.Minute, // for a snapshot, as in etcd
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
@@ -66,6 +68,11 @@ func listenToPeers(c *Config, log *slog.Logger) (l net.Listener, tls *security.P
 	return l, tls, nil
 }
 
+// guardPeerPort keeps web pages away from the peer port.
+func (c *Config) guardPeerPort(next http.Handler) http.Handler {
+	return security.GuardOrigin(browser.GuardHost(next, c.Security.Enabled(), c.PeerURLs, c.AdvertisePeerURLs))
+}
+
 // serve connects the port to a started etcd. extend adds routes to etcd's.
 func (p *peerPort) serve(e *embed.Etcd, extend func(http.Handler) http.Handler, log *slog.Logger) error {
 	if p == nil {
@@ -77,7 +84,7 @@ func (p *peerPort) serve(e *embed.Etcd, extend func(http.Handler) http.Handler, 
 	if err := p.secure(e.Server); err != nil {
 		return err
 	}
-	p.server.Handler = security.GuardOrigin(extend(etcdhttp.NewPeerHandler(e.GetLogger(), e.Server)))
+	p.server.Handler = p.guard(extend(etcdhttp.NewPeerHandler(e.GetLogger(), e.Server)))
 	go func() {
 		if err := p.server.Serve(p.listener); !errors.Is(err, http.ErrServerClosed) {
 			log.Error("the peer port accepts no more connections", "err", err)
