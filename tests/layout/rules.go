@@ -18,7 +18,8 @@ var layers = []layer{
 	{"quantity", nil},
 	{"complaint", []string{"internal/errcode"}},
 	{"network", nil},
-	{"security", []string{"internal/errcode", "network"}},
+	{"internal/browser", []string{"internal/errcode"}},
+	{"security", []string{"internal/browser", "internal/errcode", "network"}},
 	{"logging", nil},
 	{"datadir", []string{"internal/errcode"}},
 	{"probe", []string{"network", "security"}},
@@ -175,9 +176,9 @@ var layers = []layer{
 	{"scheduler/internal/topology", []string{"env", "internal/errcode", "proto/topologypb", "scheduler/admin", "scheduler/cluster",
 		"scheduler/internal/display", "scheduler/operator", "scheduler/settings", "scheduler/storage"}},
 	{"scheduler/internal/lastbackup", []string{"internal/backupreport", "scheduler/health", "scheduler/storage"}},
-	{"scheduler/internal/member", []string{"internal/feature", "scheduler/admin", "scheduler/api", "scheduler/election", "scheduler/storage",
+	{"scheduler/internal/member", []string{"internal/browser", "internal/feature", "scheduler/admin", "scheduler/api", "scheduler/election", "scheduler/storage",
 		"complaint", "datadir", "env", "network", "probe", "security"}},
-	{"scheduler/server", []string{"internal/vitals", "internal/backupreport", "internal/demohook", "internal/errcode", "internal/feature", "internal/settingscopy", "internal/transferwire", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/topologypb", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
+	{"scheduler/server", []string{"internal/vitals", "internal/backupreport", "internal/browser", "internal/demohook", "internal/errcode", "internal/feature", "internal/settingscopy", "internal/transferwire", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/topologypb", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
 	{"scheduler/client", []string{"internal/backupreport", "internal/errcode", "internal/settingscopy", "env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind", "proto/topologypb"}},
 
 	// Where backups are kept.
@@ -215,6 +216,7 @@ var layers = []layer{
 	{"cmd/flotilla/internal/offline", []string{"cmd/flotilla/internal/command", "kv/node", "proto/kind", "raftstore/fsck",
 		"security", "security/authority"}},
 	{"cmd/flotilla/internal/transfers", []string{"cmd/flotilla/internal/command", "quantity", "scheduler/admin"}},
+	{"cmd/flotilla/internal/webconsole", []string{"cmd/flotilla/internal/command", "internal/errcode", "scheduler/admin", "scheduler/client", "security"}},
 	{"cmd/flotilla/internal/shop", []string{"kv/client"}},
 	{"cmd/flotilla/internal/bench", []string{"cmd/flotilla/internal/command", "kv/client"}},
 }

@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"errors"
+	"net/http"
 	"net/url"
 	"time"
 
@@ -35,6 +36,16 @@ func (f *Cluster) WithAPIAt(addr string, do func(*admin.Client) error) error {
 		scheme = "https"
 	}
 	return do(admin.NewClient(scheme+"://"+addr, client.Do))
+}
+
+// HTTPClient returns a client with the user's certificate, and the scheme of its URLs. It reads the
+// files again when they change, so it suits a command that runs for long.
+func (f *Cluster) HTTPClient() (_ *http.Client, scheme string, err error) {
+	client, err := f.tls.HTTPClient(nil)
+	if f.tls.Enabled() {
+		return client, "https", err
+	}
+	return client, "http", err
 }
 
 // Pause waits briefly before a retry.

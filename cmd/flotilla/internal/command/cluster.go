@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
@@ -69,6 +71,32 @@ func (f *Cluster) add(c *cobra.Command) {
 		variable := config.EnvName("security." + file.name) // as for the roles
 		flags.StringVar(file.path, file.name, os.Getenv(variable), file.what+" ("+variable+")")
 	}
+}
+
+// Arguments returns the flags with which a command in another terminal reaches the same cluster,
+// quoted for a shell.
+func (f *Cluster) Arguments() string {
+	var words []string
+	if f.Scheduler != defaultScheduler {
+		words = append(words, "--scheduler", quoted(f.Scheduler))
+	}
+	for _, file := range [][2]string{{"--ca-path", f.tls.CAPath}, {"--cert-path", f.tls.CertPath}, {"--key-path", f.tls.KeyPath}} {
+		if path, err := filepath.Abs(file[1]); file[1] != "" && err == nil {
+			words = append(words, file[0], quoted(path))
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// quoted returns text as one word of a POSIX shell.
+func quoted(text string) string {
+	special := func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/:.,_-", r)
+	}
+	if !strings.ContainsFunc(text, special) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
 func (f *Cluster) endpoints() ([]string, error) {

@@ -20,7 +20,7 @@ import (
 const repairAfter = 20 * time.Second
 
 // forLoad returns the options of demo --load. Each of three zones has two stores, so that every
-// store has a spare in its zone. The times are short enough for somebody who watches.
+// store has a spare in its zone. The times are short enough to watch a repair.
 func forLoad(o embedded.Options) embedded.Options {
 	zones := []string{"a", "b", "c"}
 	o.Stores = 2 * len(zones)
