@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/health"
 	"github.com/flotillakv/flotilla/scheduler/internal/keybrowser"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
+	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
 	"github.com/flotillakv/flotilla/scheduler/internal/topology"
 	"github.com/flotillakv/flotilla/scheduler/locks"
 )
@@ -50,6 +51,9 @@ type Options struct {
 
 	// Keys is nil if the key browser is turned off.
 	Keys *keybrowser.Browser
+
+	// Slow returns nil when this member does not lead, and may be nil.
+	Slow func() *storequery.Slow
 
 	// Places says where keys of the member's configuration were set, as in server.Options.
 	Places map[string]string

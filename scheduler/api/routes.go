@@ -44,6 +44,9 @@ func (h *handler) addClusterRoutes(mux *http.ServeMux) {
 	// the oldest after the id `?after=`. With `?wait=30s` it waits for one. `?kind=`, `?store=`,
 	// `?certificate=` and `?since=` select events.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/events", h.listEvents)
+	// Lists the stores' newest `?limit=` slow requests, by default 1,000, with the time of each phase.
+	// `?store=` and `?region=` select requests.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/slow", h.slowRequests)
 	// Returns the version of PD with which the scheduler is compatible.
 	mux.HandleFunc("GET /pd/api/v1/version", fixed(map[string]string{"version": h.Version}))
 	// Responds with status 200 while the process runs.
@@ -174,6 +177,8 @@ func (h *handler) addRegionRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/region/id/{id}", h.regionByID)
 	// Returns the region that holds a key. The key is URL-escaped, or hexadecimal with `?format=hex`.
 	mux.HandleFunc("GET /pd/api/v1/region/key/{key}", byCaller(h.regionByKey))
+	// Returns the Raft state of each replica of a region, without waking a hibernating region.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/raft/{id}", h.regionRaft)
 	// Returns the number of regions.
 	mux.HandleFunc("GET /pd/api/v1/regions/count", h.regionCount)
 	// Lists up to `?limit=` regions from `?key=` to `?end_key=`; a limit of 0 means all. The keys are

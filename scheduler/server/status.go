@@ -21,6 +21,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/internal/portmux"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
+	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -73,6 +74,7 @@ func (s *Server) statusHandler() http.Handler {
 		Cluster:     ofTerm(s, func(t *term) *cluster.Cluster { return t.cluster }),
 		Coordinator: ofTerm(s, func(t *term) *coordinator.Coordinator { return t.coordinator }),
 		StoreCalls:  ofTerm(s, func(t *term) *storecall.Pool { return t.stores }),
+		Slow:        ofTerm(s, func(t *term) *storequery.Slow { return t.slow }),
 
 		SplitAt: func(ctx context.Context, keys [][]byte) (uint64, []uint64, error) {
 			return s.splitAt(ctx, &pdpb.RequestHeader{ClusterId: s.ClusterID()}, keys)

@@ -19,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/lastbackup"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storeprobe"
+	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
 	"github.com/flotillakv/flotilla/scheduler/internal/topology"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 	"github.com/flotillakv/flotilla/scheduler/tso"
@@ -42,6 +43,7 @@ type term struct {
 	topology    *topology.Feed
 	events      *events.Log
 	stores      *storecall.Pool
+	slow        *storequery.Slow
 }
 
 // lead serves one term.
@@ -102,6 +104,7 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	feed.Attach(model)
 	t := &term{ctx: ctx, valid: l.Valid, ids: ids, oracle: oracle, cluster: model, topology: feed, events: log}
 	t.stores = storecall.New(ctx, storecall.Options{Stores: model.Stores, Dial: s.storeDialOptions(), Env: s.env})
+	t.slow = storequery.NewSlow(ctx, storequery.SlowOptions{Stores: model.Stores, Pool: t.stores, Env: s.env})
 	if t.coordinator, err = s.openCoordinator(ctx, t, kv); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,77 @@
+package api
+
+import (
+	"encoding/json"
+	"net/http"
+	"strconv"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
+)
+
+// slowRequests responds with the stores' slow requests. The JSON is not indented, because it is
+// long and the console asks for it often.
+func (h *handler) slowRequests(w http.ResponseWriter, r *http.Request) {
+	c, slow := h.Cluster(), optional(h.Slow)
+	if c == nil || slow == nil {
+		refuse(w, errNotLeading)
+		return
+	}
+	q, err := parseSlowQuery(r)
+	if err == nil && q.Store != 0 {
+		_, err = c.Store(q.Store)
+	}
+	if err != nil {
+		fail(w, err)
+		return
+	}
+	w.Header().Set("Content-Type", jsonType)
+	_ = json.NewEncoder(w).Encode(slow.List(q)) // fails only if the client has disconnected
+}
+
+func parseSlowQuery(r *http.Request) (q admin.SlowQuery, err error) {
+	if q.Limit, err = queryNumber(r, "limit", admin.MaxSlowLimit); err != nil {
+		return q, err
+	}
+	if q.Limit < 1 || q.Limit > admin.MaxSlowLimit {
+		return q, badRequest("limit %d is not between 1 and %d", q.Limit, admin.MaxSlowLimit)
+	}
+	if q.Store, err = selectedID(r, "store"); err != nil {
+		return q, err
+	}
+	q.Region, err = selectedID(r, "region")
+	return q, err
+}
+
+// selectedID returns an id of the query, or 0 if the query has none.
+func selectedID(r *http.Request, name string) (uint64, error) {
+	values := r.URL.Query()
+	id, err := strconv.ParseUint(values.Get(name), 10, 64)
+	if values.Has(name) && (err != nil || id == 0) {
+		return 0, badRequest("%s %.40q is not an id", name, values.Get(name))
+	}
+	return id, nil
+}
+
+func (h *handler) regionRaft(w http.ResponseWriter, r *http.Request) {
+	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
+		found, err := pathRegion(r, c)
+		if err != nil {
+			return nil, err
+		}
+		pool := optional(h.StoreCalls)
+		if pool == nil {
+			return nil, errNotLeading
+		}
+		return storequery.Raft(r.Context(), pool, found.Meta), nil
+	})
+}
+
+// optional calls a function of Options that may be nil.
+func optional[T any](get func() *T) *T {
+	if get == nil {
+		return nil
+	}
+	return get()
+}
