@@ -118,7 +118,7 @@ var layers = []layer{
 	{"kv/internal/txnwire", []string{"kv/mvcc", "kv/txn"}},
 	{"kv/internal/slowlog", []string{"internal/inspectpb", "internal/phase", "security"}},
 	{"kv/internal/inspect", []string{"internal/inspectpb", "kv/internal/slowlog"}},
-	{"kv/server", []string{"internal/inspectpb", "internal/phase", "kv/internal/inspect", "kv/internal/slowlog", "kv/internal/arrival", "kv/internal/txnwire", "kv/internal/wholemessages", "kv/internal/workers", "kv/internal/contexts", "internal/errcode", "probe", "proto/reflection", "kv/txn", "kv/mvcc", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/traffic", "raftstore/transport",
+	{"kv/server", []string{"internal/inspectpb", "internal/phase", "kv/internal/inspect", "kv/internal/slowlog", "kv/internal/arrival", "kv/internal/txnwire", "kv/internal/wholemessages", "kv/internal/workers", "kv/internal/contexts", "internal/errcode", "probe", "proto/reflection", "kv/txn", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/traffic", "raftstore/transport",
 		"env", "security", "proto/codec", "proto/decided", "internal/kvfields", "proto/unknown"}},
 	{"kv/client/internal/tasks", []string{"env"}},
 	{"kv/client/internal/cache", []string{"env"}},
