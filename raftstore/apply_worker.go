@@ -125,7 +125,7 @@ func (s *Store) onApplied(r apply.Result) {
 	if m := s.router.find(r.Region); m != nil {
 		m.published.ShowApplied(r.Index)
 		if w := r.Written; w.Bytes > 0 {
-			m.meter().Applied(w.Keys+w.Deletes, w.Bytes)
+			s.countWrite(m, w.Keys+w.Deletes, w.Bytes)
 		}
 		m.send(&peer.Applied{Result: r})
 	}

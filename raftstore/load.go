@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/figurespb"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
 )
@@ -15,6 +16,7 @@ type load struct {
 	traffic.Meter
 	inRegionReports traffic.Counts // owned by the raft worker
 	inStoreReports  traffic.Counts // owned by the ticker
+	taken           traffic.Sums   // owned by the caller of TakeTraffic
 }
 
 // meter returns the replica's meter, which it creates on first use.
@@ -39,6 +41,33 @@ func (s *Store) Served(region uint64, q traffic.Query, n int) {
 	if m := s.router.find(region); m != nil {
 		m.meter().Served(q, n)
 	}
+}
+
+// countWrite counts applied writes. The store's total leaves out those of followers, so that the
+// totals of all stores count each write once.
+func (s *Store) countWrite(m *member, keys, bytes uint64) {
+	m.meter().Applied(keys, bytes)
+	if m.published.View().Role == raft.Leader {
+		s.writtenBytes.Add(bytes)
+	}
+}
+
+// TrafficBytes returns the bytes that the store has read for requests, and written as a leader.
+func (s *Store) TrafficBytes() (read, written uint64) {
+	return s.viewHooks.readBytes.Load(), s.writtenBytes.Load()
+}
+
+// TakeTraffic returns the regions that had traffic since its last call. It wakes none. Calls must
+// not overlap.
+func (s *Store) TakeTraffic() (regions []*figurespb.Region) {
+	for m := range s.router.all() {
+		if l := m.load.Load(); l != nil {
+			if r := l.taken.Advance(l.Counts(), m.region, m.published.View().Role == raft.Leader); r != nil {
+				regions = append(regions, r)
+			}
+		}
+	}
+	return regions
 }
 
 // sampleWrite offers the key of one operation to the region's sample.

@@ -67,6 +67,8 @@ type Store struct {
 	cancel   context.CancelFunc
 	loops    sync.WaitGroup
 
+	writtenBytes atomic.Uint64 // as a leader
+
 	viewHooks viewHooks
 	leading   leading
 	counters  counters

@@ -3,6 +3,7 @@ package raftstore
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
@@ -29,6 +30,8 @@ type Snapshot struct {
 type viewHooks struct {
 	suspect  func(region uint64, err error) (damaged bool)
 	boundary func(cf engine.CF, key []byte) []byte
+
+	readBytes atomic.Uint64
 }
 
 // newSnapshot returns the view of m's region in rows, which were taken under v.
@@ -60,8 +63,15 @@ func (s *Snapshot) unreadable(err error) error {
 func (s *Snapshot) Get(cf engine.CF, key []byte) (value []byte, found bool, err error) {
 	value, found, err = s.Snapshot.Get(cf, key)
 	s.notePoint(cf, key)
-	s.meter.Read(1, len(key)+len(value))
+	s.countRead(1, len(key)+len(value))
 	return value, found, s.unreadable(err)
+}
+
+func (s *Snapshot) countRead(keys, bytes int) {
+	if s.meter != nil {
+		s.meter.Read(keys, bytes)
+		s.hooks.readBytes.Add(uint64(bytes))
+	}
 }
 
 // notePoint counts a read of one key toward a split by load.
@@ -146,7 +156,7 @@ func (it *countedIterator) Value() ([]byte, error) {
 func (it *countedIterator) Err() error { return it.of.unreadable(it.Iterator.Err()) }
 
 func (it *countedIterator) Close() error {
-	it.of.meter.Read(it.keys, it.bytes)
+	it.of.countRead(it.keys, it.bytes)
 	if it.from != nil {
 		first, last := it.from, it.to
 		if it.reverse {

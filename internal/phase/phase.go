@@ -57,6 +57,9 @@ func (a *Arrival) Admitted() {
 // Received ends the phase Receive.
 func (a *Arrival) Received() { a.received = now() }
 
+// Elapsed returns the time since the request began.
+func (a *Arrival) Elapsed() time.Duration { return now() - a.began }
+
 // Trace follows one request, or a group that is served together. It is a context, so that it can
 // be part of a struct that the request allocates anyway.
 //

@@ -327,6 +327,7 @@ func (n *Node) serve() error {
 		Resolve:     resolveLock,
 		SlowScore:   n.store.SlowScore,
 		Served:      n.store.Served,
+		Traffic:     n.store,
 		Slow:        &n.settings.slow,
 		Replica:     n.replica,
 		Limits:      limits,

@@ -143,6 +143,9 @@ func unary[Q message, A any](ctx context.Context, s *Server, c *command[Q, A], r
 		return none, err
 	}
 	arrival, bytes, trace := phase.Arrive(), int64(req.Size()), &phase.Trace{Context: ctx}
+	if _, health := any(req).(*kvrpcpb.GetHealthFeedbackRequest); !health {
+		defer func() { s.metrics.requests.Served(1, arrival.Elapsed()) }()
+	}
 	room, err := s.load.enter(ctx, bytes)
 	arrival.Admitted()
 	trace.Begin(&arrival)
@@ -158,9 +161,11 @@ func unary[Q message, A any](ctx context.Context, s *Server, c *command[Q, A], r
 		return answer, nil
 	}
 	if foreign := (*wrongCluster)(nil); errors.As(err, &foreign) {
+		s.metrics.requests.Failed(1)
 		return none, status.Error(codes.InvalidArgument, err.Error())
 	}
 	if ctx.Err() != nil { // the caller has left, or its own deadline is over
+		s.metrics.requests.Failed(1)
 		return none, status.FromContextError(ctx.Err()).Err()
 	}
 	refused := s.refuse(err)

@@ -5,11 +5,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/flotillakv/flotilla/kv/internal/figures"
 	"github.com/flotillakv/flotilla/kv/txn"
 )
 
 // Metrics holds the metrics of a server. A family has TiKV's name if it has the same meaning.
 type Metrics struct {
+	requests  figures.Counter
 	durations *prometheus.HistogramVec
 	refusals  *prometheus.CounterVec
 	streams   prometheus.Gauge
@@ -61,7 +63,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	}
 	m.fallbacks = prewrites.WithLabelValues("fallback")
 	if r != nil {
-		r.MustRegister(m.durations, m.refusals, m.streams, m.frames, grouped, prewrites)
+		r.MustRegister(&m.requests, m.durations, m.refusals, m.streams, m.frames, grouped, prewrites)
 	}
 	return m
 }

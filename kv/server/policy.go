@@ -1,6 +1,7 @@
 package server
 
 import (
+	"github.com/flotillakv/flotilla/internal/figurespb"
 	"github.com/flotillakv/flotilla/internal/inspectpb"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -10,6 +11,7 @@ import (
 func methods() map[string]security.Access {
 	table := security.CommonMethods()
 	table[inspectpb.SlowRequests], table[inspectpb.Replica] = security.Admin, security.Admin
+	table[figurespb.Get] = security.Admin
 	for _, c := range commands {
 		method, access := c.policy()
 		table["/tikvpb.Tikv/"+method] = access

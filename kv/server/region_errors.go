@@ -48,9 +48,15 @@ func (r refusal) pairs() []*kvrpcpb.KvPair {
 }
 
 // refuse translates an error for the wire.
-func (s *Server) refuse(err error) refusal {
+func (s *Server) refuse(err error) refusal { return s.refuseMany(1, err) }
+
+// refuseMany is refuse for n requests with the same error.
+func (s *Server) refuseMany(n int, err error) refusal {
 	r, kind := translate(err)
-	s.metrics.refusals.WithLabelValues(kind).Inc()
+	s.metrics.refusals.WithLabelValues(kind).Add(float64(n))
+	if kind != kindKey { // locks and conflicts are ordinary results of transactions
+		s.metrics.requests.Failed(n)
+	}
 	if kind == kindInternal {
 		s.log.Error("request failed", "err", err)
 	}
@@ -61,6 +67,7 @@ func (s *Server) refuse(err error) refusal {
 const (
 	kindInvalid  = "invalid_request"
 	kindInternal = "internal"
+	kindKey      = "key_error"
 )
 
 func translate(err error) (r refusal, kind string) {
@@ -89,7 +96,7 @@ func translate(err error) (r refusal, kind string) {
 	)
 	keys, known := txnwire.KeyErrors(err)
 	if known {
-		return refusal{text: err.Error(), keys: keys}, "key_error"
+		return refusal{text: err.Error(), keys: keys}, kindKey
 	}
 	e := &errorpb.Error{Message: err.Error()}
 	switch {

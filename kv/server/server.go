@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/inspectpb"
 	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/internal/figures"
 	"github.com/flotillakv/flotilla/kv/internal/inspect"
 	"github.com/flotillakv/flotilla/kv/internal/slowlog"
 	"github.com/flotillakv/flotilla/kv/internal/workers"
@@ -99,6 +100,9 @@ type Options struct {
 	// request or group calls it. May be nil.
 	Served func(region uint64, q traffic.Query, n int)
 
+	// Traffic tells the scheduler about bytes and regions. May be nil.
+	Traffic figures.Traffic
+
 	// Slow keeps the slow requests; nil records none. Replica is as in inspect.Service.
 	Slow    *slowlog.Log
 	Replica func(region uint64) *inspectpb.ReplicaResponse
@@ -178,6 +182,7 @@ func (s *Server) Register(g *grpc.Server) {
 	tikvpb.RegisterTikvServer(g, s)
 	grpc_health_v1.RegisterHealthServer(g, s.health.serving)
 	inspect.Service{StoreID: s.o.StoreID, Slow: s.slow, Replica: s.o.Replica}.Register(g)
+	figures.Register(g, s.o.ClusterID, s.o.StoreID, &s.metrics.requests, s.o.Traffic)
 	reflection.Register(g)
 	if missing := security.NewPolicy(nil, methods()).Missing(g.GetServiceInfo()); len(missing) > 0 {
 		s.log.Warn(security.UnknownMethods, "methods", missing)

@@ -85,11 +85,15 @@ func (st *stream) answer(in *admitted, answers ...answer) {
 		return // the frame may have ended, and must not end again
 	}
 	in.done(len(answers))
-	bytes := 0
+	bytes, requests := 0, 0
 	for i := range answers {
 		answers[i].bytes = min(answers[i].bytes, st.server.room.mostOfOne())
 		bytes += answers[i].bytes
+		if r := answers[i].response; r.GetGetHealthFeedback() == nil && r.GetEmpty() == nil {
+			requests++
+		}
 	}
+	st.server.metrics.requests.Served(requests, in.arrival.Elapsed())
 	queued := &st.server.room.queued
 	queued.Add(int64(bytes))
 	st.mu.Lock()

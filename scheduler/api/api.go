@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/keybrowser"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
@@ -46,8 +47,9 @@ type Options struct {
 	// shows no state from before the revision atLeast.
 	Topology func(atLeast uint64) *topology.Feed
 
-	// StoreCalls returns nil when this member does not lead, and may be nil.
+	// StoreCalls and Figures return nil when this member does not lead, and may be nil.
 	StoreCalls func() *storecall.Pool
+	Figures    func() *figures.Collector
 
 	// Keys is nil if the key browser is turned off.
 	Keys *keybrowser.Browser

@@ -22,6 +22,7 @@ func (h *handler) addRoutes(mux *http.ServeMux) {
 	h.addTransferRoutes(mux)
 	h.addBalanceRoutes(mux)
 	h.addKeyRoutes(mux)
+	h.addFigureRoutes(mux)
 	h.addGCRoutes(mux)
 	h.addRecoveryRoutes(mux)
 	h.addTopologyRoutes(mux)
@@ -291,6 +292,18 @@ func (h *handler) addKeyRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keys", h.withKeys("from", listKeys))
 	// Returns the value, the lock and the newest versions of the hexadecimal `?key=`. It needs the same.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keys/detail", h.withKeys("key", keyDetail))
+}
+
+// addFigureRoutes adds the routes for the load and its history.
+func (h *handler) addFigureRoutes(mux *http.ServeMux) {
+	// Returns the present requests, errors, bytes and latency of the cluster and of each store.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/figures", h.withFigures(showFigures))
+	// Returns the same for the last hour in steps of 10 s, for the cluster or for one `?store=`.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/history", h.withFigures(showHistory))
+	// Returns the traffic of key ranges in the last `?minutes=`. `?measure=` is `requests` or `bytes`,
+	// and `?traffic=` is `all`, `read` or `write`. The hexadecimal `?start=` and `?end=` select
+	// regions, as do the id `?first=` and the number `?regions=`.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/heat", h.withFigures(showHeat))
 }
 
 // addGCRoutes adds the routes for garbage collection and transactions.

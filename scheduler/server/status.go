@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/internal/console"
+	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/internal/portmux"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
@@ -75,6 +76,7 @@ func (s *Server) statusHandler() http.Handler {
 		Coordinator: ofTerm(s, func(t *term) *coordinator.Coordinator { return t.coordinator }),
 		StoreCalls:  ofTerm(s, func(t *term) *storecall.Pool { return t.stores }),
 		Slow:        ofTerm(s, func(t *term) *storequery.Slow { return t.slow }),
+		Figures:     ofTerm(s, func(t *term) *figures.Collector { return t.figures }),
 
 		SplitAt: func(ctx context.Context, keys [][]byte) (uint64, []uint64, error) {
 			return s.splitAt(ctx, &pdpb.RequestHeader{ClusterId: s.ClusterID()}, keys)

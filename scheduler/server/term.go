@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/id"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
+	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
 	"github.com/flotillakv/flotilla/scheduler/internal/lastbackup"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
@@ -44,6 +45,7 @@ type term struct {
 	events      *events.Log
 	stores      *storecall.Pool
 	slow        *storequery.Slow
+	figures     *figures.Collector
 }
 
 // lead serves one term.
@@ -66,6 +68,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	loops.Go(func() { t.gc.Run(ctx) })
 	loops.Go(func() { t.topology.Run(ctx) })
 	loops.Go(func() { t.inspector.Run(ctx) })
+	loops.Go(func() { t.figures.Run(ctx) })
 	loops.Go(observe)
 	loops.Go(func() { storeprobe.Run(ctx, t.cluster, s.storeDialOptions(), s.env, s.log) })
 	loops.Go(func() { t.copies.run(ctx, t.takeover.run(ctx)) })
@@ -108,6 +111,7 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	if t.coordinator, err = s.openCoordinator(ctx, t, kv); err != nil {
 		return nil, err
 	}
+	t.figures = figures.New(model, t.stores, t.coordinator.Settings, s.env)
 	if t.gc, err = s.openGC(ctx, t, kv); err != nil {
 		return nil, err
 	}
