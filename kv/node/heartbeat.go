@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/settingscopy"
 	"github.com/flotillakv/flotilla/internal/transferwire"
 	"github.com/flotillakv/flotilla/internal/vitals"
@@ -35,7 +37,7 @@ type reporter struct {
 	logger    *slog.Logger
 	settings  *keptsettings.Keeper
 	transfers *transfers.Agent
-	tls       vitals.Certificates
+	vitals    func() vitals.Vitals
 
 	fail             func(error)                   // ends the store
 	noteRegions      func(still func() bool) error // marks that the store has regions, to detect an emptied log
@@ -101,7 +103,7 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 	stats.XXX_unrecognized = oldcopy.WithPosition(stats.XXX_unrecognized, r.reportedPosition())
 	stats.XXX_unrecognized = settingscopy.AppendStamp(stats.XXX_unrecognized, r.settings.Stamp())
 	stats.XXX_unrecognized = transferwire.AppendOwnLimits(stats.XXX_unrecognized, r.transfers.OwnLimits())
-	stats.XXX_unrecognized = vitals.Append(stats.XXX_unrecognized, vitals.At(time.Now(), r.tls))
+	stats.XXX_unrecognized = vitals.Append(stats.XXX_unrecognized, r.vitals())
 	resp, err := r.scheduler.StoreHeartbeat(ctx, stats, nil)
 	if err == nil {
 		r.settings.Receive(resp.XXX_unrecognized)
@@ -121,6 +123,11 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 		return nil // the first stores start before the cluster is bootstrapped
 	}
 	return err
+}
+
+// vitals returns what the scheduler's findings need to know of this process.
+func (n *Node) vitals() vitals.Vitals {
+	return vitals.At(cmp.Or(n.host.Clock, env.Real()).Now(), &n.config.Security)
 }
 
 // withoutTraffic returns a heartbeat that may be repeated: it counts nothing, in an empty interval.

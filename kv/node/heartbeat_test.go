@@ -13,13 +13,12 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/transfers"
 	"github.com/flotillakv/flotilla/proto/storefacts"
 	model "github.com/flotillakv/flotilla/scheduler/cluster"
-	"github.com/flotillakv/flotilla/security"
 )
 
 // What else is on the disk is not what the store uses, also while that is nothing.
 func TestAStoreReportsItsOwnUseOfTheDisk(t *testing.T) {
 	s := &fakeScheduler{}
-	r := &reporter{scheduler: s, tls: new(security.TLS), usage: (&Node{dir: dataDirAt(t.TempDir())}).diskUsage, started: time.Now(), reportedPosition: func() uint64 { return 5 }, logger: slog.New(slog.DiscardHandler), settings: new(keptsettings.Keeper),
+	r := &reporter{scheduler: s, vitals: new(Node).vitals, usage: (&Node{dir: dataDirAt(t.TempDir())}).diskUsage, started: time.Now(), reportedPosition: func() uint64 { return 5 }, logger: slog.New(slog.DiscardHandler), settings: new(keptsettings.Keeper),
 		transfers: new(transfers.Agent)}
 	for _, used := range []uint64{0, 4711} {
 		require.NoError(t, r.StoreHeartbeat(t.Context(), &pdpb.StoreStats{StoreId: 1, UsedSize: used}))
@@ -35,7 +34,7 @@ func TestAStoreReportsItsOwnUseOfTheDisk(t *testing.T) {
 // The scheduler hears at once that a store stops, and every later report says so too.
 func TestAStoreThatStopsSaysSo(t *testing.T) {
 	s := &fakeScheduler{}
-	r := &reporter{scheduler: s, tls: new(security.TLS), usage: (&Node{dir: dataDirAt(t.TempDir())}).diskUsage, started: time.Now(), reportedPosition: func() uint64 { return 5 }, logger: slog.New(slog.DiscardHandler), settings: new(keptsettings.Keeper),
+	r := &reporter{scheduler: s, vitals: new(Node).vitals, usage: (&Node{dir: dataDirAt(t.TempDir())}).diskUsage, started: time.Now(), reportedPosition: func() uint64 { return 5 }, logger: slog.New(slog.DiscardHandler), settings: new(keptsettings.Keeper),
 		transfers: new(transfers.Agent)}
 	r.reportStopping(t.Context())
 	require.Empty(t, s.beats, "it was never heard of")

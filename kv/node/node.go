@@ -240,7 +240,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		Metrics:     n.registry,
 	})
 	reports := &reporter{scheduler: n.scheduler, usage: n.diskUsage, reserve: uint64(n.config.Storage.ReserveSpace), started: n.started, logger: n.log,
-		tls: &n.config.Security, noteRegions: n.dir.noteRegions, learnKind: n.kind.Learn, fail: n.end, follow: n.tasks.Go, ctx: n.ctx,
+		vitals: n.vitals, noteRegions: n.dir.noteRegions, learnKind: n.kind.Learn, fail: n.end, follow: n.tasks.Go, ctx: n.ctx,
 		reportedPosition: n.reportedPosition, register: func(ctx context.Context) error { return n.register(ctx, self) }}
 	reports.settings = keptsettings.Open(n.dir, settingsFile, n.log)
 	reports.transfers = n.settings.transfers

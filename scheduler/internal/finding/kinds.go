@@ -53,7 +53,7 @@ var (
 	paused        = &Kind{"transfers-paused", admin.SeverityWarning, manual + "transfers.md#change-the-limits", 0, 0}
 	gcFailing     = &Kind{"gc-failing", admin.SeverityWarning, manual + "gc.md#garbage-collection-fails", 0, 0}
 	safePointHeld = &Kind{"safe-point-held", admin.SeverityWarning, manual + "gc.md#see-what-holds-the-safe-point", twoHeartbeats, 0}
-	certificate   = &Kind{"certificate-expiring", admin.SeverityWarning, manual + "renew.md#renew-the-certificates", 0, 0}
+	certificate   = &Kind{"certificate-expiring", admin.SeverityWarning, manual + "renew.md", 0, 0}
 	clocksDiffer  = &Kind{"clocks-differ", admin.SeverityWarning, "docs/reference/limits.md#clocks", twoHeartbeats, calm}
 	hotRegion     = &Kind{"region-hot", admin.SeverityWarning, manual + "balance.md#one-store-gets-most-of-the-traffic", calm, calm}
 	zoneShared    = &Kind{"zone-shared", admin.SeverityWarning, manual + "zones.md#plan-the-zones", 0, 0}

@@ -67,7 +67,7 @@ func generate(source, dir, solution string) error {
 
 // top lists what belongs to the product at the root of its source. Anything else there, such as a
 // class's work, stays out of the module.
-var top = strings.Fields(`CHANGELOG.md CONTRIBUTING.md LICENSE README.md SECURITY.md go.mod go.sum backup cmd complaint datadir docs embedded engine env examples kv
+var top = strings.Fields(`CHANGELOG.md CONTRIBUTING.md LICENSE README.md SECURITY.md go.mod go.sum backup cmd complaint datadir deploy docs embedded engine env examples kv
 	internal logging network probe proto quantity raft raftstore scheduler security snap testcluster tests`)
 
 // read returns the code and the pages of the source's main module, with Unix line ends.

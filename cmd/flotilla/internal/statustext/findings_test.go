@@ -1,0 +1,40 @@
+package statustext
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+func TestSurvives(t *testing.T) {
+	for want, survives := range map[string][]admin.Survival{
+		"": nil,
+		"the cluster survives the loss of 2 stores or 1 zone.\n":              {{Of: "store", Failures: 2}, {Of: "zone", Failures: 1}},
+		"the cluster survives the loss of 1 store, but not of a scheduler.\n": {{Of: "store", Failures: 1}, {Of: "scheduler"}},
+		"the cluster does not survive the loss of a store or a zone.\n":       {{Of: "store"}, {Of: "zone"}},
+	} {
+		var text strings.Builder
+		Survives(&text, survives)
+		require.Equal(t, want, text.String())
+	}
+}
+
+func TestFindings(t *testing.T) {
+	now := time.Unix(1000, 0)
+	var text strings.Builder
+	Findings(&text, &admin.Findings{Now: now, Omitted: 2, Findings: []admin.Finding{{
+		Code: "store-down", Severity: "warning", Since: now.Add(-90200 * time.Millisecond),
+		Text: "Store 3 has stopped.", Command: "flotilla store show 3", Manual: "docs/a.md",
+	}}})
+	require.Equal(t, `
+warning: store 3 has stopped.
+  next: flotilla store show 3
+  store-down for 1m30s, see docs/a.md
+
+(2 more with these codes)
+`, text.String())
+}

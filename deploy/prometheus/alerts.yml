@@ -1,0 +1,283 @@
+# Alerts for Flotilla, for Prometheus 2.42 or later. See docs/operate/monitor.md.
+#
+# Each cluster needs a scrape job of its own, with a name that begins with "flotilla".
+groups:
+  # What no leading scheduler can report.
+  - name: flotilla-processes
+    rules:
+      - alert: FlotillaNoLeader
+        expr: count by (job) (up{job=~"flotilla.*"}) unless on (job) flotilla_scheduler_leader == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: No scheduler leads.
+          description: No scheduler of {{ $labels.job }} leads, or the leader is not scraped. All other findings are unknown.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/scheduler-down.md
+
+      - alert: FlotillaProcessNotScraped
+        expr: up{job=~"flotilla.*"} == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: A process does not respond to Prometheus.
+          description: The status port {{ $labels.instance }} of {{ $labels.job }} does not respond.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/monitor.md#scrape-the-metrics
+
+  # One alert for each finding that is critical or a warning. A warning must outlast a restart of a
+  # process. keep_firing_for bridges the time in which a new leader learns the state of the cluster.
+  - name: flotilla-findings
+    rules:
+      - alert: FlotillaRegionsWithoutMajority
+        expr: max by (job, code) (flotilla_scheduler_findings{code="regions-without-majority"}) > 0
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Some keys can be neither read nor written.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/lost-majority.md
+
+      - alert: FlotillaRegionsWithoutLeader
+        expr: max by (job, code) (flotilla_scheduler_findings{code="regions-without-leader"}) > 0
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Some keys are not served.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/troubleshoot.md#what-flotilla-status-says
+
+      - alert: FlotillaKeysWithoutRegion
+        expr: max by (job, code) (flotilla_scheduler_findings{code="keys-without-region"}) > 0
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: No region is known for some keys.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/lost-scheduler.md
+
+      - alert: FlotillaDiskFull
+        expr: max by (job, code) (flotilla_scheduler_findings{code="disk-full"}) > 0
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: A store rejects writes because its disk is full.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/disk-full.md#free-some-space
+
+      - alert: FlotillaReplicasDiffer
+        expr: max by (job, code) (flotilla_scheduler_findings{code="replicas-differ"}) > 0
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The replicas of a region differ, and no majority agrees.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/damage.md#no-majority-agrees
+
+      - alert: FlotillaWaitingForStores
+        expr: max by (job, code) (flotilla_scheduler_findings{code="waiting-for-stores"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The cluster waits for its stores.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/deploy.md#start-the-cluster
+
+      - alert: FlotillaStoreDown
+        expr: max by (job, code) (flotilla_scheduler_findings{code="store-down"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A store is down.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/troubleshoot.md#a-store-is-silent-or-disconnected
+
+      - alert: FlotillaSchedulerDown
+        expr: max by (job, code) (flotilla_scheduler_findings{code="scheduler-down"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A scheduler is down.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/schedulers.md#replace-a-member
+
+      - alert: FlotillaRegionsShortOfReplicas
+        expr: max by (job, code) (flotilla_scheduler_findings{code="regions-short-of-replicas"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Some regions lack a replica.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/troubleshoot.md#what-flotilla-status-says
+
+      - alert: FlotillaReplicaQuarantined
+        expr: max by (job, code) (flotilla_scheduler_findings{code="replica-quarantined"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A store has found a damaged replica.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/damage.md#a-replica-is-quarantined
+
+      - alert: FlotillaStoreSlow
+        expr: max by (job, code) (flotilla_scheduler_findings{code="store-slow"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A store is slow.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/storage.md#a-disk-is-slow-hangs-or-fails
+
+      - alert: FlotillaSettingsUnconfirmed
+        expr: max by (job, code) (flotilla_scheduler_findings{code="settings-unconfirmed"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A recovered scheduler waits for its settings to be confirmed.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/lost-scheduler.md#the-settings-are-not-confirmed
+
+      - alert: FlotillaDrainStalled
+        expr: max by (job, code) (flotilla_scheduler_findings{code="drain-stalled"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The removal of a store makes no progress.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/scale.md#without-a-plan
+
+      - alert: FlotillaTransfersPaused
+        expr: max by (job, code) (flotilla_scheduler_findings{code="transfers-paused"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Transfers are paused, also for repairs.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/transfers.md#change-the-limits
+
+      - alert: FlotillaGCFailing
+        expr: max by (job, code) (flotilla_scheduler_findings{code="gc-failing"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Garbage collection fails, so the disks fill.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/gc.md#garbage-collection-fails
+
+      - alert: FlotillaSafePointHeld
+        expr: max by (job, code) (flotilla_scheduler_findings{code="safe-point-held"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The safe point does not advance, so the disks fill.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/gc.md#see-what-holds-the-safe-point
+
+      - alert: FlotillaCertificateExpiring
+        expr: max by (job, code) (flotilla_scheduler_findings{code="certificate-expiring"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A certificate expires soon.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/renew.md
+
+      - alert: FlotillaClocksDiffer
+        expr: max by (job, code) (flotilla_scheduler_findings{code="clocks-differ"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The clocks of the cluster's machines differ.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/reference/limits.md#clocks
+
+      - alert: FlotillaRegionHot
+        expr: max by (job, code) (flotilla_scheduler_findings{code="region-hot"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: One region gets much of the traffic.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/balance.md#one-store-gets-most-of-the-traffic
+
+      - alert: FlotillaZoneShared
+        expr: max by (job, code) (flotilla_scheduler_findings{code="zone-shared"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The loss of one zone would cost several replicas of a region.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/zones.md#plan-the-zones
+
+      - alert: FlotillaLabelMissing
+        expr: max by (job, code) (flotilla_scheduler_findings{code="label-missing"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Stores lack a location label.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/zones.md#label-the-stores
+
+      - alert: FlotillaLabelUnused
+        expr: max by (job, code) (flotilla_scheduler_findings{code="label-unused"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Replicas are not spread by a label that the stores have.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/zones.md#label-the-stores
+
+      - alert: FlotillaBackupOld
+        expr: max by (job, code) (flotilla_scheduler_findings{code="backup-old"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The last backup is older than 26 hours.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/backup.md#run-it-every-night

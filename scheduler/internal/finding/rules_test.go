@@ -1,0 +1,135 @@
+package finding
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
+	"github.com/flotillakv/flotilla/scheduler/health"
+)
+
+var update = flag.Bool("update", false, "rewrite the files in testdata")
+
+const day = 24 * time.Hour
+
+var faults = []struct {
+	name  string
+	cause func(w *world)
+}{
+	{"nothing is wrong", func(*world) {}},
+	{"values just within their thresholds", func(w *world) {
+		w.stores[0].stats.SlowScore, w.stores[1].stats.Available, w.stores[2].ahead = 79, 20<<30, 3*time.Second
+		w.state.Backups.Whole.Time = dawn.Add(-25 * time.Hour)
+		w.state.Drains = []Drain{{Store: 1}, {Store: 2, Left: 5, Moving: true}}
+		w.serve(1999)
+	}},
+	{"heavy traffic that is spread", func(w *world) { w.serve(50_000, 40_000, 45_000) }},
+	{"stores of an earlier release", func(w *world) { w.stores[0].old, w.stores[1].old = true, true }},
+	{"a scheduler that answered slowly", func(w *world) {
+		m := &w.state.Members[1]
+		m.Asked, m.Vitals.Clock, m.Answered = dawn, dawn.Add(5*time.Second), dawn.Add(10*time.Second)
+	}},
+	{"too few stores for the first region", func(w *world) {
+		w.judged.Bootstrapped, w.regions, w.stores, w.state.Backups.Whole = false, nil, w.stores[:2], nil
+	}},
+	{"a recovered scheduler without stores", func(w *world) { w.regions, w.stores = nil, nil }},
+	{"a new leader", func(w *world) { w.judged.Began = dawn.Add(2 * time.Minute) }},
+	{"a store is killed", func(w *world) { w.stores[2].dead, w.regions[2].Leader = true, w.regions[2].Meta.Peers[0] }},
+	{"a store has stopped, and its old reports no longer count", func(w *world) {
+		w.stores[2].stats.IsStopping, w.stores[2].stats.IsBusy, w.stores[2].stats.Available = true, true, 0
+	}},
+	{"two stores are killed", func(w *world) { w.stores[1].dead, w.stores[2].dead = true, true }},
+	{"a region elects no leader", func(w *world) { w.regions[1].Leader = nil }},
+	{"a region is unknown", func(w *world) { w.regions = w.regions[1:] }},
+	{"disks fill", func(w *world) { w.stores[0].stats.Available, w.stores[1].stats.Available = 10<<30, 0 }},
+	{"stores are slow", func(w *world) { w.stores[0].stats.IsBusy, w.stores[1].stats.SlowScore = true, 80 }},
+	{"replicas are quarantined", func(w *world) {
+		w.stores[0].stats.DamagedRegionsId, w.stores[1].stats.DamagedRegionsId = []uint64{101}, []uint64{102, 103}
+	}},
+	{"replicas differ", func(w *world) {
+		for _, s := range w.stores {
+			s.vitals.CountInconsistent(102)
+		}
+	}},
+	{"a scheduler is down", func(w *world) { w.state.Members[2].Up = false }},
+	{"a drain stands still", func(w *world) {
+		w.state.Drains = []Drain{{Store: 2, Left: 3, WaitsFor: "nothing moves, because schedule.enable-replica-checker is off"}}
+	}},
+	{"a region is hot", func(w *world) { w.serve(300, 2000, 200) }},
+	{"certificates expire", func(w *world) {
+		w.stores[0].vitals.Certificate, w.state.Members[1].Vitals.Certificate = dawn.Add(10*day), dawn.Add(-time.Hour)
+		w.stores[0].vitals.Authority, w.stores[1].vitals.Authority = dawn.Add(20*day), dawn.Add(5*time.Hour)
+	}},
+	{"clocks differ", func(w *world) {
+		w.stores[0].ahead = -4 * time.Second
+		m := &w.state.Members[1]
+		m.Asked, m.Answered, m.Vitals.Clock = dawn, dawn, dawn.Add(10*time.Minute)
+	}},
+	{"the leader's clock is wrong", func(w *world) {
+		w.state.Members = w.state.Members[:1]
+		for _, s := range w.stores {
+			s.ahead = 3 * time.Hour
+		}
+	}},
+	{"settings are not confirmed", func(w *world) { w.judged.Unconfirmed = "no store has a copy" }},
+	{"transfers are paused", func(w *world) { w.state.Pauses = []string{"receiving is paused on store 3, also for repairs"} }},
+	{"a label is not used", func(w *world) { w.label("zone", "a", "b", "c") }},
+	{"labels are missing", func(w *world) { w.judged.LocationLabels = []string{"zone", "rack"}; w.label("zone", "a", "b") }},
+	{"too few zones", func(w *world) { w.judged.LocationLabels = []string{"zone"}; w.label("zone", "a", "a", "b") }},
+	{"a zone is not used yet", func(w *world) {
+		w.stores = append(w.stores, new(store))
+		w.judged.LocationLabels = []string{"zone"}
+		w.label("zone", "a", "a", "b", "c")
+	}},
+	{"garbage collection fails with a long and hostile error", func(w *world) {
+		w.judged.GCFailure = "line\nbreak \x1b[2J \u202e \xff " + strings.Repeat("é", 1000)
+		w.state.SafePoint = &SafePoint{At: dawn.Add(-day)}
+	}},
+	{"a barrier holds the safe point", func(w *world) {
+		w.state.SafePoint = &SafePoint{At: dawn.Add(-3 * day), Blocker: &safepoint.Blocker{Kind: safepoint.Barrier, Name: "export"}}
+	}},
+	{"a transaction holds the safe point", func(w *world) {
+		w.state.SafePoint = &SafePoint{At: dawn.Add(-time.Hour), Blocker: &safepoint.Blocker{Kind: safepoint.Transaction, At: 4711}}
+	}},
+	{"nothing moves the safe point", func(w *world) { w.state.SafePoint = &SafePoint{At: dawn.Add(-7 * time.Hour)} }},
+	{"the backup is old", func(w *world) { w.state.Backups.Whole.Time = dawn.Add(-26 * time.Hour) }},
+	{"only a prefix has a backup", func(w *world) { w.state.Backups = health.Backups{Partial: &health.Backup{Time: dawn}} }},
+}
+
+// Each fault lasts two minutes. A test of package cli parses the commands in the file.
+func TestEachFaultHasItsFindings(t *testing.T) {
+	var text strings.Builder
+	seen := make(map[string]bool)
+	for _, fault := range faults {
+		w := newWorld(t, 3)
+		fault.cause(w)
+		fmt.Fprintf(&text, "# %s\n", fault.name)
+		for _, f := range w.wait(2 * time.Minute).Findings {
+			seen[f.Code] = true
+			fmt.Fprintf(&text, "%s %s %v\n  %s\n  $ %s\n", f.Severity, f.Code, f.Subject, f.Text, f.Command)
+		}
+	}
+	for _, k := range Kinds {
+		assert.True(t, seen[k.Code], "no fault causes %s", k.Code)
+	}
+	const golden = "testdata/faults.txt"
+	if *update {
+		require.NoError(t, os.WriteFile(golden, []byte(text.String()), 0o644))
+	}
+	want, err := os.ReadFile(golden)
+	require.NoError(t, err)
+	require.Equal(t, string(want), text.String(), "-update rewrites the file")
+}
+
+func TestASafePointLagsAfterTwoLifeTimesAndARound(t *testing.T) {
+	require.False(t, Lags(dawn, dawn.Add(-370*time.Minute), 3*time.Hour, 10*time.Minute))
+	require.True(t, Lags(dawn, dawn.Add(-371*time.Minute), 3*time.Hour, 10*time.Minute))
+	require.False(t, Lags(dawn, dawn.Add(-day), 200*365*day, time.Minute), "twice this life time overflows")
+}
