@@ -118,6 +118,10 @@ plans: build ## five stores with 500 regions under load: two join and one is dra
 balance-short: build ## 60 regions spread over new stores, a store lost and one drained (30 seconds)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/balance -run TestStoresComeAndGo $(BALANCE_FLAGS)
 
+.PHONY: alerts
+alerts: build ## a real Prometheus scrapes real clusters: every panel has data, and every alert fires (3 minutes; ALERTS_FLAGS=-short)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -parallel 3 -v ./tests/alerts $(ALERTS_FLAGS)
+
 .PHONY: transfers
 transfers: ## how closely moves of small regions keep to a limit of bandwidth (2 minutes)
 	$(GO) test -count=1 -timeout 10m -v ./tests/transfers -run TestFigures -figures
@@ -171,6 +175,10 @@ watch-mutants: ## the same for the watch of the topology (5 minutes)
 .PHONY: backup-mutants
 backup-mutants: ## the same for backup and restore (5 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestBackupMutants ./tests/mutants $(MUTANTS_FLAGS)
+
+.PHONY: finding-mutants
+finding-mutants: ## the same for the findings (1 minute)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestFindingMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: transfer-mutants
 transfer-mutants: ## the same for the list, the limits and the cancellation of transfers (2 minutes)

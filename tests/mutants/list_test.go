@@ -48,6 +48,9 @@ func TestWatchFitsTheSource(t *testing.T) { requireFits(t, Watch) }
 // TestPlansFitTheSource: every mutant of plans can be planted.
 func TestPlansFitTheSource(t *testing.T) { requireFits(t, Plans) }
 
+// TestFindingsFitTheSource: every mutant of the findings can be planted.
+func TestFindingsFitTheSource(t *testing.T) { requireFits(t, Findings) }
+
 // TestBackupsFitTheSource: every mutant of backup and restore can be planted.
 func TestBackupsFitTheSource(t *testing.T) { requireFits(t, Backups) }
 

@@ -204,6 +204,18 @@ func TestBackupMutants(t *testing.T) {
 	}}).run(t)
 }
 
+// TestFindingMutants does the same for the findings. Every mutant must be seen.
+func TestFindingMutants(t *testing.T) {
+	s := &suite{"findings", "finding-mutants", "findings.go", Findings, nil, []rig{
+		{name: "unit", pkg: "./scheduler/internal/finding", run: ".", args: brief, below: []string{"scheduler/internal/finding"}},
+		{name: "unit", pkg: "./scheduler/internal/inspector", run: ".", args: brief, below: []string{"scheduler/internal/inspector"}},
+		{name: "unit", pkg: "./scheduler/internal/plan", run: "Survives", args: brief, below: []string{"scheduler/internal/plan"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestTransferMutants does the same for transfers. Every mutant must be seen.
 func TestTransferMutants(t *testing.T) {
 	s := &suite{"transfers", "transfer-mutants", "transfers.go", Transfers, nil, []rig{

@@ -48,7 +48,9 @@ var faults = []struct {
 	{"two stores are killed", func(w *world) { w.stores[1].dead, w.stores[2].dead = true, true }},
 	{"a region elects no leader", func(w *world) { w.regions[1].Leader = nil }},
 	{"a region is unknown", func(w *world) { w.regions = w.regions[1:] }},
-	{"disks fill", func(w *world) { w.stores[0].stats.Available, w.stores[1].stats.Available = 10<<30, 0 }},
+	{"disks fill", func(w *world) {
+		w.stores[0].stats.Available, w.stores[1].stats.Available, w.stores[2].stats.Available = 10<<30, 0, 5<<30
+	}},
 	{"stores are slow", func(w *world) { w.stores[0].stats.IsBusy, w.stores[1].stats.SlowScore = true, 80 }},
 	{"replicas are quarantined", func(w *world) {
 		w.stores[0].stats.DamagedRegionsId, w.stores[1].stats.DamagedRegionsId = []uint64{101}, []uint64{102, 103}

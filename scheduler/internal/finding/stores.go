@@ -3,6 +3,7 @@ package finding
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 // stores observes each store. What a store last reported counts only while it is up.
 func (o *observer) stores() {
 	var worst vitals.Vitals // every replica of an inconsistent region reports it
+	var low []*cluster.Store
 	for i := range o.Health.Stores {
 		judged := &o.Health.Stores[i]
 		s := o.View.Store(judged.ID)
@@ -24,11 +26,15 @@ func (o *observer) stores() {
 			o.down(judged)
 		case s != nil && s.Stats != nil:
 			o.disk(judged, s)
+			if !judged.DiskFull && float64(s.Stats.Available) < placement.LowSpace*float64(s.Stats.Capacity) {
+				low = append(low, s)
+			}
 			if v := vitals.Of(s.Stats.XXX_unrecognized); v.Inconsistent > worst.Inconsistent {
 				worst = v
 			}
 		}
 	}
+	o.lowOnSpace(low)
 	if worst.Inconsistent > 0 {
 		o.add(inconsistent, theCluster, fmt.Sprintf("flotilla region show %d", worst.InconsistentRegion),
 			"the replicas of at least %s differ and no majority agrees, so you must choose the right one, first for region %d",
@@ -57,12 +63,8 @@ func (o *observer) down(s *health.Store) {
 // disk observes the space, the speed and the damage of a store that is up.
 func (o *observer) disk(judged *health.Store, s *cluster.Store) {
 	id, stats := judged.ID, s.Stats
-	switch {
-	case judged.DiskFull:
+	if judged.DiskFull {
 		o.add(diskFull, theStore(id), showStore(id), "store %d rejects writes because its disk is full, so enlarge the disk, add a store or delete data", id)
-	case float64(stats.Available) < placement.LowSpace*float64(stats.Capacity):
-		o.add(diskLow, theStore(id), showStore(id), "store %d is low on space: %v of its disk's %v are available",
-			id, quantity.Size(stats.Available).Rounded(), quantity.Size(stats.Capacity).Rounded())
 	}
 	switch {
 	case judged.Busy:
@@ -74,6 +76,16 @@ func (o *observer) disk(judged *health.Store, s *cluster.Store) {
 		o.add(quarantined, theStore(id), fmt.Sprintf("flotilla explain region %d", damaged[0]),
 			"store %d has quarantined %s region %d, so check its disk", id, count(len(damaged), "damaged replica, of", "damaged replicas, including that of"), damaged[0])
 	}
+}
+
+// lowOnSpace observes some stores together, because balancing lets them fill at the same rate.
+func (o *observer) lowOnSpace(stores []*cluster.Store) {
+	if len(stores) == 0 {
+		return
+	}
+	least := slices.MinFunc(stores, func(a, b *cluster.Store) int { return cmp.Compare(a.Stats.Available, b.Stats.Available) })
+	o.add(diskLow, theCluster, "flotilla store list", "%s low on space, with as little as %v of %v available on store %d", count(len(stores), "store is", "stores are"),
+		quantity.Size(least.Stats.Available).Rounded(), quantity.Size(least.Stats.Capacity).Rounded(), least.Meta.Id)
 }
 
 // slowestMove is how long a drain may take for one replica while something moves.

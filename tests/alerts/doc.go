@@ -1,0 +1,13 @@
+// Package alerts checks the files in deploy/ with a real Prometheus that scrapes real clusters: every
+// panel of the dashboard has data, and every alert is silent in health and fires in its fault.
+//
+// The rules keep their expressions. Only their waiting times are shortened, from minutes to a second.
+//
+// Most clusters are processes, which a test kills, cuts off, configures badly or overloads. Four
+// faults need a store in the test's own process: a file system that syncs slowly, a clock that is
+// ahead, and rows that are changed in one engine or in two. The old backup is only reported.
+//
+// The stories run only when FLOTILLA_BIN names the binary, and prometheus and promtool are on PATH.
+// `make alerts` runs all of them, and ALERTS_FLAGS=-short the panels and the failures of processes.
+// No test runs Grafana.
+package alerts

@@ -1,0 +1,19 @@
+package mutants
+
+// Findings are the mutants of the scheduler's list of findings.
+var Findings = []Mutant{
+	{"findings-forget-since", "a finding begins again with every look", "scheduler/internal/finding/tracker.go",
+		"e.since, e.listed = old.since, old.listed", "e.listed = old.listed"},
+	{"findings-flap", "a measured finding ends with the first good value", "scheduler/internal/finding/tracker.go",
+		"e.kind.linger > 0 &&", "e.kind.linger < 0 &&"},
+	{"findings-drain-ignores-progress", "a long drain counts as stalled", "scheduler/internal/finding/stores.go",
+		"strconv.Itoa(d.Left)", "strconv.Itoa(0)"},
+	{"findings-delay-is-skew", "a scheduler that answers slowly seems to have a wrong clock", "scheduler/internal/finding/processes.go",
+		"max(m.Vitals.Clock.Sub(m.Answered), 0) + min(m.Vitals.Clock.Sub(m.Asked), 0)", "m.Vitals.Clock.Sub(m.Answered)"},
+	{"findings-loop-misses-failure", "a failed store waits for the next regular inspection", "scheduler/internal/inspector/inspector.go",
+		"!slices.Equal(marks, seen)", "slices.Equal(marks, seen[:0])"},
+	{"findings-loop-never-rests", "an idle scheduler scans all regions every second", "scheduler/internal/inspector/inspector.go",
+		"idleFactor = 500", "idleFactor = 1"},
+	{"findings-survives-silent-store", "a killed store counts as a spare one for twenty seconds", "scheduler/internal/plan/survives.go",
+		"!s.Answers(v.Now)", "s.Health(v.Now) != cluster.Up"},
+}
