@@ -164,6 +164,10 @@ gc-mutants: ## the same for the safe points of garbage collection (a minute)
 event-mutants: ## the same for the audit log and the client's cache (3 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestEventMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: figure-mutants
+figure-mutants: ## the same for the load and its history (2 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestFigureMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: plan-mutants
 plan-mutants: ## the same for plans (5 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestPlanMutants ./tests/mutants $(MUTANTS_FLAGS)

@@ -57,6 +57,9 @@ func TestBackupsFitTheSource(t *testing.T) { requireFits(t, Backups) }
 // TestEventsFitTheSource: every mutant of the audit log can be planted.
 func TestEventsFitTheSource(t *testing.T) { requireFits(t, Events) }
 
+// TestFiguresFitTheSource: every mutant of the load and its history can be planted.
+func TestFiguresFitTheSource(t *testing.T) { requireFits(t, Figures) }
+
 // TestWatchedCacheFitsTheSource: every mutant of the client's cache can be planted.
 func TestWatchedCacheFitsTheSource(t *testing.T) { requireFits(t, WatchedCache) }
 

@@ -181,6 +181,18 @@ func TestEventMutants(t *testing.T) {
 	}
 }
 
+// TestFigureMutants does the same for the load and its history. Every mutant must be seen.
+func TestFigureMutants(t *testing.T) {
+	s := &suite{"the load and its history", "figure-mutants", "figures.go", Figures, nil, []rig{
+		{name: "unit", pkg: "./scheduler/internal/figures", run: ".", skipTests: "16MiB", args: brief, below: []string{"scheduler/internal/figures"}},
+		{name: "unit", pkg: "./scheduler/internal/heat", run: ".", args: brief, below: []string{"scheduler/internal/heat"}},
+		{name: "unit", pkg: "./kv/server", run: "TestFigures", args: brief, below: []string{"kv/server"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestWatchMutants does the same for the watch of the topology.
 func TestWatchMutants(t *testing.T) {
 	(&suite{"the watch", "watch-mutants", "watch.go", Watch, nil, []rig{

@@ -14,6 +14,9 @@ import (
 // maxHistories limits the stores that have a history of their own, which takes 12 KiB each.
 const maxHistories = 1000
 
+// inTransit is how long after the end of a store its last heartbeat may arrive.
+const inTransit = time.Second
+
 // result is a store's response, or why there is none.
 type result = storecall.Result[*figurespb.Response]
 
@@ -27,7 +30,8 @@ type ledger struct {
 
 // account is what the ledger knows of one store.
 type account struct {
-	err error // of the last call
+	err    error     // of the last call
+	failed time.Time // since when the calls fail
 
 	// The present load, when it was measured, and the response from which the next one is.
 	load     *load
@@ -52,6 +56,9 @@ func (l *ledger) account(store uint64) *account {
 // observe updates the present load of a store with a result that has just arrived.
 func (l *ledger) observe(now time.Time, r result) {
 	a := l.account(r.Store)
+	if a.err == nil {
+		a.failed = now
+	}
 	if a.err = r.Err; r.Err != nil {
 		return
 	}
@@ -72,9 +79,9 @@ func withoutRegions(r *figurespb.Response) *figurespb.Response {
 }
 
 // usesHeartbeats reports whether heartbeats are the only source of a store's load: it runs an older
-// release, or the scheduler has never reached it, as behind a firewall.
-func (a *account) usesHeartbeats() bool {
-	return storecall.OlderRelease(a.err) || a.err != nil && a.base == nil
+// release, or it still sends them although the calls fail, as behind a firewall.
+func (a *account) usesHeartbeats(s *cluster.Store) bool {
+	return storecall.OlderRelease(a.err) || a.err != nil && s.Seen.Sub(a.failed) > inTransit
 }
 
 // endStep records a step from the observed results of the calls at its end. It returns the traffic of
@@ -93,7 +100,7 @@ func (l *ledger) endStep(step int64, v *cluster.View, results []result) (traffic
 		}
 		a, s := l.account(r.Store), v.Store(r.Store)
 		load, regions := a.endStep(v, s, r)
-		if load == nil && s.Answers(v.Now) && v.Tally(r.Store).Leaders > 0 && !a.usesHeartbeats() {
+		if load == nil && s.Answers(v.Now) && v.Tally(r.Store).Leaders > 0 {
 			complete = false
 		}
 		total, traffic = plus(total, load), append(traffic, regions...)
@@ -119,7 +126,7 @@ func (a *account) endStep(v *cluster.View, s *cluster.Store, r result) (*load, [
 	before := a.stepBase
 	a.stepBase = nil
 	if r.Err != nil {
-		if a.usesHeartbeats() && recent(v, s) {
+		if a.usesHeartbeats(s) && recent(v, s) {
 			return fromHeartbeat(v, s)
 		}
 		return nil, nil
@@ -157,7 +164,7 @@ func (l *ledger) fill(f *admin.Figures, v *cluster.View) {
 		if a.err != nil {
 			shown.Note = storecall.Why(a.err)
 		}
-		if a.usesHeartbeats() {
+		if a.usesHeartbeats(s) {
 			load, _ = fromHeartbeat(v, s)
 			measured, present = s.Seen, recent(v, s)
 			if load != nil {

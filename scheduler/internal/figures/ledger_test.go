@@ -32,6 +32,7 @@ type fakeStore struct {
 	run    uint64
 	uptime time.Duration
 	err    error
+	beats  bool // it sends heartbeats despite err
 }
 
 func (s *fakeStore) result() result {
@@ -78,7 +79,9 @@ func (s *story) view() *cluster.View {
 func (s *story) askAfter(d time.Duration) (results []result) {
 	s.now = s.now.Add(d)
 	for _, store := range []*fakeStore{s.a, s.b} {
-		store.uptime, store.model.Seen = store.uptime+d, s.now
+		if store.uptime += d; store.err == nil || store.beats {
+			store.model.Seen = s.now
+		}
 		results = append(results, store.result())
 		s.observe(s.now, store.result())
 	}
@@ -227,7 +230,7 @@ func TestAStepIsNoGapWhileItsCallsRun(t *testing.T) {
 
 func TestAStoreOfAnOlderReleaseShowsItsHeartbeats(t *testing.T) {
 	s := newStory(t)
-	s.b.err = errOlder
+	s.b.err, s.b.beats = errOlder, true
 	s.step()
 	s.step()
 	require.Nil(t, s.figures().Stores[1].Load, "its heartbeats count nothing")
@@ -241,7 +244,7 @@ func TestAStoreOfAnOlderReleaseShowsItsHeartbeats(t *testing.T) {
 	}
 	traffic, _ := s.step()
 	require.Contains(t, traffic, heat.Traffic{Region: 2, Rates: heat.Rates{heat.Writes: 20, heat.WrittenBytes: 9}})
-	require.Equal(t, []float64{900, 950}, s.requests(&s.cluster, 2))
+	require.Equal(t, []float64{gap, 950}, s.requests(&s.cluster, 2))
 	f := s.figures()
 	require.Equal(t, &admin.Load{Requests: 50, ReadBytes: 7, WrittenBytes: 9}, f.Stores[1].Load)
 	require.Contains(t, f.Stores[1].Note, "heartbeats")
@@ -251,6 +254,19 @@ func TestAStoreOfAnOlderReleaseShowsItsHeartbeats(t *testing.T) {
 	s.step()
 	require.EqualValues(t, 900, s.figures().Total.Requests)
 	require.Equal(t, []float64{50, gap}, s.requests(s.histories[2], 2))
+}
+
+func TestAStoreBehindANewFirewallLeavesNoLastingGap(t *testing.T) {
+	s := newStory(t)
+	s.b.model.Stats = &pdpb.StoreStats{
+		QueryStats: &pdpb.QueryStats{Get: 500}, XXX_unrecognized: storefacts.Append(nil, storefacts.Facts{Interval: 10 * time.Second}),
+	}
+	s.step()
+	s.step()
+	s.b.err, s.b.beats = errUnreachable, true
+	s.step()
+	s.step()
+	require.Equal(t, []float64{1000, gap, 950}, s.requests(&s.cluster, 3))
 }
 
 func TestARemovedStoreIsForgotten(t *testing.T) {
