@@ -176,6 +176,10 @@ plan-mutants: ## the same for plans (5 minutes)
 watch-mutants: ## the same for the watch of the topology (5 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestWatchMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: access-mutants
+access-mutants: ## the same for the console's hosts, sessions and key browser (2 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestAccessMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: backup-mutants
 backup-mutants: ## the same for backup and restore (5 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestBackupMutants ./tests/mutants $(MUTANTS_FLAGS)

@@ -38,7 +38,9 @@ func GuardHost(next http.Handler, tls bool, addrs ...string) http.Handler {
 		if u, err := url.Parse(addr); err == nil && u.Host != "" {
 			addr = u.Host
 		}
-		names = append(names, hostName(addr))
+		if addr != "" {
+			names = append(names, hostName(addr))
+		}
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if name := hostName(r.Host); r.Context().Value(key{}) != nil && !needsNoDNS(name) && !slices.Contains(names, name) {

@@ -54,6 +54,9 @@ func TestFindingsFitTheSource(t *testing.T) { requireFits(t, Findings) }
 // TestBackupsFitTheSource: every mutant of backup and restore can be planted.
 func TestBackupsFitTheSource(t *testing.T) { requireFits(t, Backups) }
 
+// TestConsoleAccessFitsTheSource: every mutant of the access to the console can be planted.
+func TestConsoleAccessFitsTheSource(t *testing.T) { requireFits(t, ConsoleAccess) }
+
 // TestEventsFitTheSource: every mutant of the audit log can be planted.
 func TestEventsFitTheSource(t *testing.T) { requireFits(t, Events) }
 

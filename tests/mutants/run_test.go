@@ -193,6 +193,18 @@ func TestFigureMutants(t *testing.T) {
 	}
 }
 
+// TestAccessMutants does the same for the access to the console. Every mutant must be seen.
+func TestAccessMutants(t *testing.T) {
+	s := &suite{"the access to the console", "access-mutants", "console_access.go", ConsoleAccess, nil, []rig{
+		{name: "unit", pkg: "./internal/browser", run: ".", args: brief, below: []string{"security"}},
+		{name: "unit", pkg: "./cmd/flotilla/internal/webconsole", run: ".", skipTests: "Frozen", args: brief, below: []string{"cmd"}},
+		{name: "unit", pkg: "./scheduler/internal/keybrowser", run: "Pages|BadRequests", args: brief, below: []string{"scheduler", "kv"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestWatchMutants does the same for the watch of the topology.
 func TestWatchMutants(t *testing.T) {
 	(&suite{"the watch", "watch-mutants", "watch.go", Watch, nil, []rig{

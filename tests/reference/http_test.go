@@ -159,7 +159,8 @@ may connect, and the role ´admin´ only those in ´security.cert-admin-cn´ or 
 ´security.cert-admin-cn´ is empty, or without TLS, every caller is an administrator.
 
 A request that changes something is rejected with status 403 if it comes from a web page of another origin. On a loopback address
-without TLS, a browser must also call the port by ´localhost´ or by a loopback address. Other programs are not affected.
+without TLS, a browser must also call the port by ´localhost´ or by a loopback address. On a scheduler's other addresses without
+TLS, it must use an IP address or a configured name. Other programs are not affected.
 `
 
 const schedulerIntroduction = `

@@ -106,6 +106,7 @@ func (c *cluster) startMember(i int) {
 	cfg := server.DefaultConfig()
 	cfg.Name, cfg.DataDir, cfg.Security = memberName(i), filepath.Join(c.dir, memberName(i)), c.config(memberName(i))
 	cfg.ClientURLs, cfg.PeerURLs, cfg.StatusAddr = "https://"+c.addr(memberPort, i), "https://"+c.addr(peerPort, i), c.addr(memberStatus, i)
+	cfg.Console.BrowseKeys = true
 	var all []string
 	for i := range size {
 		all = append(all, memberName(i)+"=https://"+c.addr(peerPort, i))

@@ -206,6 +206,9 @@ func TestEveryRoleTriesEverything(t *testing.T) {
 					if p.kind == peerPort {
 						port = p.name
 					}
+					if strings.Contains(route, "/flotilla/keys") {
+						method = "keys"
+					}
 					want := who.wants(t, rows.find(t, port, method))
 					if want == noConnection && refused {
 						continue // the handshake fails before the server learns the route

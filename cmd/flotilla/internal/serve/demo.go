@@ -115,11 +115,12 @@ func runDemo(ctx context.Context, con *command.Console, o embedded.Options, d de
 		return abort(ctx, cluster, err)
 	}
 	if d.load {
-		stop, err := d.startLoad(ctx, cluster)
+		loaded, stop, err := d.startLoad(ctx, cluster)
 		if err != nil {
 			return abort(ctx, cluster, err)
 		}
 		defer stop()
+		ctx = loaded // the cluster outlasts the load's last transactions
 	}
 	stores.control(cluster)
 	invite(con, cluster, o, d)

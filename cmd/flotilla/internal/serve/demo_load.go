@@ -83,18 +83,18 @@ func splitAndScatter(ctx context.Context, api *admin.Client, starts []string) er
 	}
 }
 
-// startLoad runs the load until ctx ends or stop is called.
-func (d demonstration) startLoad(ctx context.Context, cluster *embedded.Cluster) (stop func(), err error) {
+// startLoad runs the load until ctx ends or stop is called. loaded ends when the load has stopped.
+func (d demonstration) startLoad(ctx context.Context, cluster *embedded.Cluster) (loaded context.Context, stop func(), err error) {
 	c, err := client.Dial(ctx, cluster.Endpoints(), nil, client.Options{}) // without a log: failures are part of the demo
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	stopped := make(chan struct{})
+	ctx, stop = context.WithCancel(ctx)
+	loaded, stopped := context.WithCancel(context.WithoutCancel(ctx))
 	go func() {
-		defer close(stopped)
+		defer stopped()
 		defer c.Close()
 		shop.New(c, d.transactions).Run(ctx)
 	}()
-	return func() { cancel(); <-stopped }, nil
+	return loaded, stop, nil
 }
