@@ -180,6 +180,10 @@ watch-mutants: ## the same for the watch of the topology (5 minutes)
 access-mutants: ## the same for the console's hosts, sessions and key browser (2 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestAccessMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: slow-mutants
+slow-mutants: ## the same for slow requests (3 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestSlowRequestMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: backup-mutants
 backup-mutants: ## the same for backup and restore (5 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestBackupMutants ./tests/mutants $(MUTANTS_FLAGS)
@@ -235,6 +239,10 @@ bench-large: build ## a store of 3 GB and of 30 GB: what a start, a scan, a spli
 .PHONY: bench-backup
 bench-backup: build ## backup, restore and import against scans and puts, and their cost at 1 GiB and 10 GiB (an hour, 35 GB of disk; BENCH_FLAGS="-parts rates")
 	$(GO) run ./tests/bench backup -flotilla $(BIN) $(BENCH_FLAGS)
+
+.PHONY: bench-slow
+bench-slow: ## what the trace of a write costs, and a list of the slow requests of 100 stores
+	$(GO) test -p 1 -run XXX -bench . -benchmem -cpu 1 ./internal/phase ./scheduler/internal/storequery
 
 .PHONY: bench-snapshots
 bench-snapshots: ## a region of 256 MiB, per engine: built, sent and verified, installed and durable

@@ -3,9 +3,13 @@ package server_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/kv/internal/slowlog"
+	"github.com/flotillakv/flotilla/kv/server"
 )
 
 // BenchmarkStream is one stream with 256 commands in flight, client and server
@@ -18,7 +22,10 @@ func BenchmarkStream(b *testing.B) {
 	} {
 		for _, size := range []int{1, 32} {
 			b.Run(fmt.Sprintf("%s/frame=%d", name, size), func(b *testing.B) {
-				l := start(b, nil).open(b)
+				l := start(b, func(o *server.Options) {
+					o.Slow = new(slowlog.Log)
+					o.Slow.SetThreshold(time.Minute)
+				}).open(b)
 				for i := range 1000 {
 					l.call(putCmd(key(i), value))
 				}

@@ -3,7 +3,6 @@ package api
 import (
 	"encoding/json"
 	"net/http"
-	"strconv"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
@@ -37,21 +36,11 @@ func parseSlowQuery(r *http.Request) (q admin.SlowQuery, err error) {
 	if q.Limit < 1 || q.Limit > admin.MaxSlowLimit {
 		return q, badRequest("limit %d is not between 1 and %d", q.Limit, admin.MaxSlowLimit)
 	}
-	if q.Store, err = selectedID(r, "store"); err != nil {
+	if q.Store, err = optionalID(r, "store"); err != nil {
 		return q, err
 	}
-	q.Region, err = selectedID(r, "region")
+	q.Region, err = optionalID(r, "region")
 	return q, err
-}
-
-// selectedID returns an id of the query, or 0 if the query has none.
-func selectedID(r *http.Request, name string) (uint64, error) {
-	values := r.URL.Query()
-	id, err := strconv.ParseUint(values.Get(name), 10, 64)
-	if values.Has(name) && (err != nil || id == 0) {
-		return 0, badRequest("%s %.40q is not an id", name, values.Get(name))
-	}
-	return id, nil
 }
 
 func (h *handler) regionRaft(w http.ResponseWriter, r *http.Request) {

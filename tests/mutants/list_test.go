@@ -51,6 +51,9 @@ func TestPlansFitTheSource(t *testing.T) { requireFits(t, Plans) }
 // TestFindingsFitTheSource: every mutant of the findings can be planted.
 func TestFindingsFitTheSource(t *testing.T) { requireFits(t, Findings) }
 
+// TestSlowRequestsFitTheSource: every mutant of the slow requests can be planted.
+func TestSlowRequestsFitTheSource(t *testing.T) { requireFits(t, SlowRequests) }
+
 // TestBackupsFitTheSource: every mutant of backup and restore can be planted.
 func TestBackupsFitTheSource(t *testing.T) { requireFits(t, Backups) }
 

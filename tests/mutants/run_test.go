@@ -221,6 +221,20 @@ func TestPlanMutants(t *testing.T) {
 	}}).run(t)
 }
 
+// TestSlowRequestMutants does the same for the slow requests. Every mutant must be seen.
+func TestSlowRequestMutants(t *testing.T) {
+	s := &suite{"slow requests", "slow-mutants", "slow_requests.go", SlowRequests, nil, []rig{
+		{name: "unit", pkg: "./kv/server", run: "Recorded|InThePhase", args: brief, below: []string{"kv/server", "kv/latch"}},
+		{name: "unit", pkg: "./kv/backend/replicated", run: "Traces", args: brief, below: []string{"kv/raw"}},
+		{name: "unit", pkg: "./kv/internal/slowlog", run: ".", args: brief, below: []string{"kv/internal/slowlog"}},
+		{name: "unit", pkg: "./raftstore", run: "InThePhase", args: brief, below: []string{"raftstore"}},
+		{name: "unit", pkg: "./scheduler/internal/storequery", run: ".", args: brief, below: []string{"scheduler"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestBackupMutants does the same for backup and restore.
 func TestBackupMutants(t *testing.T) {
 	(&suite{"backups", "backup-mutants", "backups.go", Backups, nil, []rig{

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"errors"
 	"flag"
 	"fmt"
@@ -104,6 +105,7 @@ func TestScripts(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits":    exits,
 			"ready":    ready,
+			"post":     post,
 			"golden":   compareGolden,
 			"damage":   damage,
 			"term":     send(syscall.SIGTERM),
@@ -153,6 +155,19 @@ func ready(ts *testscript.TestScript, neg bool, args []string) {
 				ts.Fatalf("%s: %v %v", addr, response, err)
 			}
 		}
+	}
+}
+
+// post URL BODY sends a request that must succeed.
+func post(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: post url body")
+	}
+	response, err := http.Post(args[0], "application/json", bytes.NewBufferString(args[1]))
+	ts.Check(err)
+	_ = response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		ts.Fatalf("%s: %s", args[0], response.Status)
 	}
 }
 
