@@ -43,8 +43,14 @@ func Subcommand(c *cobra.Command, args []string) error {
 		return nil
 	}
 	text := fmt.Sprintf("unknown command %q for %q", args[0], c.CommandPath())
-	c.SuggestionsMinimumDistance = 2
-	if near := c.SuggestionsFor(args[0]); len(near) > 0 {
+	// A command that begins with the word is nearer than one that only resembles it.
+	var near []string
+	for _, distance := range []int{0, 2} {
+		if c.SuggestionsMinimumDistance = distance; len(near) == 0 {
+			near = c.SuggestionsFor(args[0])
+		}
+	}
+	if len(near) > 0 {
 		text += "; the nearest is " + strings.Join(near, " or ")
 	}
 	return errors.New(text)
