@@ -40,9 +40,7 @@ type Options struct {
 	GC          *gc.Collector
 	GCSettings  gc.Settings
 	Backups     func(now time.Time) health.Backups
-
-	// Health returns the same report until it has computed a new one.
-	Health func(*settings.Settings) *health.Report
+	Health      func(*settings.Settings) *health.Report
 
 	Self         uint64 // this member's id
 	Certificates vitals.Certificates
@@ -62,8 +60,9 @@ type Inspector struct {
 	mu      sync.Mutex // one inspection at a time
 	tracker finding.Tracker
 
-	// What takes a pass over the regions is kept for as long as the health report is.
-	report   *health.Report
+	// What takes another pass over the regions is kept for a time, or until the health changes.
+	until    time.Time
+	counts   health.Counts
 	survives []admin.Survival
 	drains   []finding.Drain
 }
@@ -82,9 +81,14 @@ func (in *Inspector) Run(ctx context.Context) {
 		began := in.o.Env.Now()
 		if marks := markStores(in.o.Cluster.Stores(), began); !began.Before(due) || !slices.Equal(marks, seen) {
 			in.Findings(ctx)
-			seen, due = marks, began.Add(min(idleFactor*in.o.Env.Now().Sub(began), maxPause))
+			seen, due = marks, in.restUntil(began)
 		}
 	}
+}
+
+// restUntil returns when to repeat some work that has just ended.
+func (in *Inspector) restUntil(began time.Time) time.Time {
+	return began.Add(min(idleFactor*in.o.Env.Now().Sub(began), maxPause))
 }
 
 // storeMark is what must not wait for the next regular inspection.
@@ -107,9 +111,9 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 	defer in.mu.Unlock()
 	set := in.o.Coordinator.Settings()
 	report, v := in.o.Health(set), in.o.Cluster.View()
-	if report != in.report {
-		in.report, in.drains = report, in.drainsOf(v)
-		in.survives = plan.Survives(v, set.Replication.LocationLabels)
+	if !v.Now.Before(in.until) || report.Counts != in.counts {
+		in.drains, in.survives = in.drainsOf(v), plan.Survives(v, set.Replication.LocationLabels)
+		in.counts, in.until = report.Counts, in.restUntil(v.Now)
 	}
 	s := &finding.State{
 		View: v, Bootstrapped: in.o.Cluster.Bootstrapped(), Health: report, Backups: in.o.Backups(v.Now),

@@ -109,6 +109,7 @@ func TestTheLoopIsCheapAndStillNoticesAFailure(t *testing.T) {
 		down := x.find("store-down")
 		require.Len(t, down, 1)
 		require.WithinDuration(t, failed, down[0].Since, tick)
+		require.Equal(t, admin.Survival{Of: "store"}, x.Findings(t.Context()).Survives[0])
 	})
 }
 

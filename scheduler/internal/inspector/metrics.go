@@ -42,13 +42,13 @@ func (m metrics) Collect(to chan<- prometheus.Metric) {
 	for of, n := range least {
 		to <- prometheus.MustNewConstMetric(survivesGauge, prometheus.GaugeValue, float64(n), of)
 	}
-	for i, n := range in.counts() {
+	for i, n := range in.countByKind() {
 		to <- prometheus.MustNewConstMetric(findingsGauge, prometheus.GaugeValue, float64(n), finding.Kinds[i].Code, finding.Kinds[i].Severity)
 	}
 }
 
-// counts returns the number of findings for each of finding.Kinds.
-func (in *Inspector) counts() (counts []int) {
+// countByKind returns the number of findings for each of finding.Kinds.
+func (in *Inspector) countByKind() (counts []int) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	for _, k := range finding.Kinds {
