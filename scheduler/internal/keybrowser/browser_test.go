@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/kvfields"
 	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
@@ -173,6 +174,13 @@ func TestDetailShowsTheNewestVersions(t *testing.T) {
 		require.EqualValues(t, value(i - 99)[:admin.MaxListedValue], *d.Versions[99].Value)
 		require.Equal(t, []int{5000, 5000}, []int{d.Size, d.Versions[99].Size})
 	}
+
+	r.atStore("many", func(t require.TestingT, store tikvpb.TikvClient, region *kvrpcpb.Context) {
+		limited := &kvrpcpb.MvccGetByKeyRequest{Context: region, Key: []byte("many"), XXX_unrecognized: kvfields.LimitPage(nil, 12_000)}
+		resp, err := store.MvccGetByKey(r.t.Context(), limited)
+		require.NoError(t, err)
+		require.Len(t, resp.GetInfo().GetWrites(), 3, "the store stops at the limit")
+	})
 
 	r.commit("failed", []byte("old"))
 	for range admin.MaxKeyVersions + 1 {

@@ -36,7 +36,7 @@ type proxy struct {
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
 	if err != nil {
-		fail(w, errcode.InvalidRequest, "the request's body cannot be read: "+err.Error())
+		fail(w, errcode.New(errcode.InvalidRequest, "the request's body cannot be read: "+err.Error()))
 		return
 	}
 	to := p.members.current()
@@ -49,9 +49,9 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case err == nil:
 	case sent && !reads:
-		fail(w, errcode.Unavailable, fmt.Sprintf("the scheduler at %s did not respond, and may have made the change: check before you repeat it (%v)", to.addr, err))
+		fail(w, errcode.New(errcode.Unavailable, fmt.Sprintf("the scheduler at %s did not respond, and may have made the change: check before you repeat it (%v)", to.addr, err)))
 	default:
-		fail(w, errcode.Unavailable, fmt.Sprintf("no scheduler responds: check them with flotilla member list (%s: %v)", to.addr, err))
+		fail(w, errcode.New(errcode.Unavailable, fmt.Sprintf("no scheduler responds: check them with flotilla member list (%s: %v)", to.addr, err)))
 	}
 }
 
@@ -97,10 +97,11 @@ func (p *proxy) modify(resp *http.Response) error {
 }
 
 // fail responds with an error, as the API does.
-func fail(w http.ResponseWriter, code, why string) {
+func fail(w http.ResponseWriter, err error) {
+	rejection := admin.Error{Message: err.Error(), StatusCode: errcode.HTTPStatus(err)}
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
-	w.Header().Set(errcode.Header, code)
-	w.WriteHeader(errcode.HTTPStatus(errcode.New(code, why)))
-	_ = json.NewEncoder(w).Encode(admin.Error{Message: why}) // or the browser has gone
+	w.Header().Set(errcode.Header, rejection.Code())
+	w.WriteHeader(rejection.StatusCode)
+	_ = json.NewEncoder(w).Encode(rejection) // or the browser has gone
 }
