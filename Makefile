@@ -67,6 +67,28 @@ proto: ## generate the Go code of our .proto files (needs protoc)
 		$(foreach p,metapb encryptionpb,--go_opt=M$(p).proto=github.com/pingcap/kvproto/pkg/$(p)) \
 		$(foreach p,gogoproto/gogo rustproto google/protobuf/descriptor,--go_opt=M$(p).proto=unused/$(p)) proto/*/*.proto internal/*/*.proto
 
+# The console's built files are committed, so only these targets need Node.js.
+CONSOLE_DIST := scheduler/internal/console/dist
+NPM          := npm --prefix console --silent
+
+console/node_modules: console/package-lock.json
+	$(NPM) ci --ignore-scripts --no-audit --no-fund
+	@touch $@
+
+.PHONY: console-scripts
+console-scripts: console/node_modules
+	@$(NPM) run scripts
+
+.PHONY: console
+console: console-scripts ## build the console's page from console/src (needs Node.js)
+	cd console && node out/build.js ../$(CONSOLE_DIST)
+
+.PHONY: console-lint
+console-lint: console-scripts ## lint and type-check the console, and compare its build with the committed one
+	$(NPM) run lint
+	cd console && node out/build.js out/dist
+	@diff -rq console/out/dist $(CONSOLE_DIST) || { echo "run make console, and commit the result"; exit 1; }
+
 .PHONY: bench
 bench: build ## compare with a three-process etcd in the same run (about 25 minutes)
 	$(GO) run ./tests/bench -flotilla $(BIN) $(BENCH_FLAGS)

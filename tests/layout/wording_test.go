@@ -60,6 +60,9 @@ func TestWording(t *testing.T) {
 	var files []string
 	tree := os.DirFS(root)
 	err := fs.WalkDir(tree, ".", func(name string, _ fs.DirEntry, err error) error {
+		if path.Base(name) == "node_modules" {
+			return fs.SkipDir
+		}
 		if ext := path.Ext(name); ext == ".go" || ext == ".md" {
 			files = append(files, name)
 		}

@@ -105,7 +105,7 @@ func readFiles(t *testing.T, root string, wanted func(name string) bool) string 
 	t.Helper()
 	var all strings.Builder
 	check(t, filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
-		if err == nil && d.IsDir() && (d.Name() == ".git" || d.Name() == "readme") {
+		if err == nil && d.IsDir() && (d.Name() == ".git" || d.Name() == "readme" || d.Name() == "node_modules") {
 			return filepath.SkipDir
 		}
 		if err != nil || !wanted(d.Name()) {

@@ -67,7 +67,7 @@ func generate(source, dir, solution string) error {
 
 // top lists what belongs to the product at the root of its source. Anything else there, such as a
 // class's work, stays out of the module.
-var top = strings.Fields(`CHANGELOG.md CONTRIBUTING.md LICENSE README.md SECURITY.md go.mod go.sum backup cmd complaint datadir deploy docs embedded engine env examples kv
+var top = strings.Fields(`CHANGELOG.md CONTRIBUTING.md LICENSE README.md SECURITY.md go.mod go.sum backup cmd complaint console datadir deploy docs embedded engine env examples kv
 	internal logging network probe proto quantity raft raftstore scheduler security snap testcluster tests`)
 
 // read returns the code and the pages of the source's main module, with Unix line ends.
@@ -79,12 +79,13 @@ func read(source fs.FS) (files, error) {
 		}
 		foreign := d.Name()[0] == '.' || d.Name() == name && !slices.Contains(top, name)
 		if d.IsDir() {
-			if _, err := fs.Stat(source, name+"/go.mod"); err == nil || foreign || d.Name() == "testdata" {
+			if _, err := fs.Stat(source, name+"/go.mod"); err == nil || foreign || d.Name() == "testdata" || d.Name() == "node_modules" {
 				return fs.SkipDir
 			}
 			return nil
 		}
-		if foreign || name != "LICENSE" && !slices.Contains([]string{".go", ".md", ".mod", ".sum", ".mk"}, path.Ext(name)) {
+		embedded := path.Dir(name) == "scheduler/internal/console/dist"
+		if foreign || name != "LICENSE" && !embedded && !slices.Contains([]string{".go", ".md", ".mod", ".sum", ".mk"}, path.Ext(name)) {
 			return nil
 		}
 		data, err := fs.ReadFile(source, name)

@@ -1,0 +1,77 @@
+// Hooks that keep an answer of the scheduler current.
+
+import { useEffect, useState } from "preact/hooks";
+import { asFailure, call, type Failure } from "./client";
+
+export interface Answer<T> {
+  /** The last answer. It stays when a later request fails. */
+  data?: T;
+  /** When that answer came, in milliseconds. */
+  at?: number;
+  failure?: Failure;
+}
+
+const patience = 5000;
+const retryAfter = 2000;
+const refreshes = new EventTarget();
+
+/** Makes every poll ask again at once. */
+export function refresh(): void {
+  refreshes.dispatchEvent(new Event("refresh"));
+}
+
+document.addEventListener("visibilitychange", refresh);
+
+/** Asks for a path at an interval in milliseconds, while the page is visible. */
+export function usePoll<T>(path: string | undefined, every: number): Answer<T> {
+  const [answer, setAnswer] = useState<Answer<T> & { path?: string }>({});
+  useEffect(() => {
+    if (!path) return;
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    let running: AbortController | undefined;
+    const stop = () => {
+      clearTimeout(timer);
+      running?.abort();
+    };
+    const ask = async () => {
+      stop();
+      if (document.hidden) return;
+      running = new AbortController();
+      const { signal } = running;
+      const began = performance.now();
+      let pause = every;
+      try {
+        const data = await call<T>({ path }, AbortSignal.any([signal, AbortSignal.timeout(patience)]));
+        if (!signal.aborted) setAnswer({ path, data, at: Date.now() });
+      } catch (error) {
+        if (!signal.aborted)
+          setAnswer((last) => ({ ...(last.path === path && last), path, failure: asFailure(error) }));
+        pause = Math.min(every, retryAfter);
+      }
+      if (!signal.aborted) timer = setTimeout(ask, Math.max(pause - (performance.now() - began), pause / 4));
+    };
+    void ask();
+    refreshes.addEventListener("refresh", ask);
+    return () => {
+      stop();
+      refreshes.removeEventListener("refresh", ask);
+    };
+  }, [path, every]);
+  return answer.path === path ? answer : {};
+}
+
+/** Asks for a path once, and again when version changes. It waits for as long as the answer takes. */
+export function useOnce<T>(path: string | undefined, version: string | number = 0): Answer<T> {
+  const wanted = `${path} ${version}`;
+  const [answer, setAnswer] = useState<Answer<T> & { wanted?: string }>({});
+  useEffect(() => {
+    if (!path) return;
+    const running = new AbortController();
+    call<T>({ path }, running.signal).then(
+      (data) => running.signal.aborted || setAnswer({ wanted, data, at: Date.now() }),
+      (error) => running.signal.aborted || setAnswer({ wanted, failure: asFailure(error) }),
+    );
+    return () => running.abort();
+  }, [path, wanted]);
+  return answer.wanted === wanted ? answer : {};
+}

@@ -1,0 +1,250 @@
+// The fields of the scheduler's JSON that the page reads. Package scheduler/admin describes them.
+
+export type Id = string;
+export type Time = string;
+export type Hex = string;
+
+export interface Info {
+  member: string;
+  release: string;
+  flags: string;
+  admin: boolean;
+  browse: boolean;
+  demo: boolean;
+}
+
+export type Severity = "critical" | "warning" | "info";
+
+export interface Finding {
+  code: string;
+  severity: Severity;
+  since: Time;
+  subject: { kind: "cluster" | "store" | "scheduler" | "region"; id?: string };
+  text: string;
+  command: string;
+  manual: string;
+}
+
+export interface Findings {
+  now: Time;
+  healthy: boolean;
+  summary: string;
+  survives: { of: string; failures: number }[];
+  findings: Finding[];
+  omitted: number;
+}
+
+export interface Load {
+  requests: number;
+  errors: number;
+  read_bytes: number;
+  written_bytes: number;
+  p50_seconds: number | null;
+  p99_seconds: number | null;
+}
+
+export interface Store {
+  id: Id;
+  address: string;
+  release: string;
+  labels: Record<string, string>;
+  state: "up" | "silent" | "disconnected" | "stopping" | "unknown";
+  leaving: boolean;
+  staged: boolean;
+  evicted: boolean;
+  disk_full: boolean;
+  capacity: number;
+  available: number;
+  used: number;
+  leaders: number;
+  regions: number;
+  load: Load | null;
+  age_seconds: number | null;
+  note?: string;
+}
+
+export interface Figures {
+  now: Time;
+  cluster_id: Id;
+  kind: "raw" | "transactional" | "undecided";
+  regions: number;
+  total: Load | null;
+  stores: Store[];
+}
+
+export type History = { start: number; step: number } & Record<keyof Load, (number | null)[]>;
+
+export interface HeatRow {
+  start: Hex;
+  cut?: boolean;
+  region: Id;
+  regions: number;
+}
+
+export interface Heat {
+  start: number;
+  step: number;
+  rows: HeatRow[];
+  columns: (number[] | null)[];
+}
+
+export interface Events {
+  events: { id: Id; time: Time; kind: string; text: string; certificate?: string }[];
+}
+
+export interface Member {
+  name: string;
+  client_urls: string[] | null;
+  health: boolean;
+  release?: string;
+}
+
+export interface Peer {
+  id: Id;
+  store_id: Id;
+  is_learner?: boolean;
+}
+
+export interface Region {
+  id: Id;
+  start_key: Hex;
+  end_key: Hex;
+  epoch: { conf_ver: number; version: number };
+  peers: Peer[];
+  leader?: Peer;
+  approximate_bytes?: number;
+  approximate_keys: number;
+}
+
+export interface Replica {
+  store: Id;
+  role: string;
+  term: string;
+  last_index: string;
+  commit: string;
+  applied: string;
+  hibernating: boolean;
+  error?: string;
+}
+
+export interface RegionRaft {
+  replicas: Replica[];
+}
+
+export interface Explanation {
+  state: string[] | null;
+  operators: { name: string; status: string; why?: string; began: Time; end_reason?: string }[] | null;
+  verdicts: { by: string; text: string }[] | null;
+}
+
+export interface Keys {
+  keys: { key: Hex; value: Hex; size: number; locked?: boolean }[];
+  next?: Hex;
+}
+
+export interface KeyDetail {
+  key: Hex;
+  region: Id;
+  value?: Hex;
+  size: number;
+  ttl_seconds?: number;
+  lock?: { kind: string; start_ts: string; time: Time; primary: Hex; ttl_ms: number };
+  versions: { kind: string; start_ts: string; commit_ts: string; time: Time; value?: Hex; size: number }[];
+  more_versions: boolean;
+}
+
+export interface PlanChange {
+  kind: "join" | "drain" | "replace" | "relabel" | "replicas";
+  store?: Id;
+  new_store?: Id;
+  labels?: Record<string, string>;
+  replicas?: number;
+}
+
+export interface PlanWork {
+  regions: number;
+  replicas: number;
+  bytes: number;
+  seconds?: number;
+}
+
+export interface Tolerance {
+  of: string;
+  before: number;
+  during: number;
+  after: number;
+}
+
+export interface CommittedPlan {
+  number: number;
+  changes: PlanChange[];
+  state: "running" | "paused" | "stopped" | "done" | "canceled";
+  waits_for?: string;
+  adapted?: string;
+  began: Time;
+  ended?: Time;
+  moved: PlanWork;
+  left: PlanWork;
+}
+
+export interface Plans {
+  staged: PlanChange[] | null;
+  committed?: CommittedPlan;
+}
+
+export interface PlanShare {
+  regions: number;
+  leaders: number;
+  bytes: number;
+}
+
+export interface PlanPreview {
+  changes: PlanChange[];
+  stores: { id: Id; before: PlanShare; after: PlanShare }[];
+  pairs: { from: Id; to: Id; replicas: number; bytes: number }[] | null;
+  work: PlanWork;
+  limited_by?: string;
+  tolerance: Tolerance[];
+  unsettled?: string[];
+  fingerprint: string;
+}
+
+export interface Progress {
+  bytes: number;
+  total_bytes: number;
+  bytes_per_second: number;
+  seconds_left?: number;
+}
+
+export interface Transfer extends Progress {
+  region_id: Id;
+  from_store_id?: Id;
+  to_store_id: Id;
+  cause: string;
+  stage: string;
+  waits_for?: string;
+  unmeasured?: boolean;
+}
+
+export interface Transfers {
+  transfers: Transfer[];
+  total: Progress & { replicas: number; waiting: number };
+  notes: string[] | null;
+}
+
+export interface SlowRequest {
+  time: Time;
+  store: Id;
+  region: Id;
+  method: string;
+  client: string;
+  seconds: number;
+  phases: { name: string; seconds: number }[];
+  error?: string;
+}
+
+export interface Slow {
+  threshold_seconds: number;
+  requests: SlowRequest[];
+  missing: { store: Id; why: string }[];
+}

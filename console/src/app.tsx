@@ -1,0 +1,127 @@
+// The frame around the views: navigation, the polls that all of them share, and the dialog.
+
+import type { FunctionComponent } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { Action } from "./actions";
+import { own } from "./api/client";
+import { usePoll } from "./api/poll";
+import type { Figures, Findings, Info } from "./api/types";
+import { ClusterContext } from "./cluster";
+import { ActionDialog } from "./parts/action-dialog";
+import { Connection } from "./parts/connection";
+import { Icon } from "./parts/icon";
+import { Status, verdict } from "./parts/status";
+import { type Route, useRoute } from "./route";
+import { addSample, type Sample } from "./series";
+import { secondsOf } from "./text/numbers";
+import { chooseTheme, useTheme } from "./theme";
+import { Changes } from "./views/changes";
+import { Keys } from "./views/keys";
+import { Overview } from "./views/overview";
+import { SlowRequests } from "./views/slow";
+import { Stores } from "./views/stores";
+
+interface View {
+  path: string;
+  name: string;
+  Content: FunctionComponent<{ route: Route }>;
+}
+
+const overview: View = { path: "", name: "Overview", Content: Overview };
+const views: View[] = [
+  overview,
+  { path: "stores", name: "Stores", Content: Stores },
+  { path: "keys", name: "Keys", Content: Keys },
+  { path: "changes", name: "Changes", Content: Changes },
+  { path: "slow", name: "Slow requests", Content: SlowRequests },
+];
+
+const noticeLasts = 5000;
+
+export function App() {
+  const route = useRoute();
+  const view = views.find((v) => v.path === route.view) ?? overview;
+  const info = usePoll<Info>("info", 60_000).data;
+  const findings = usePoll<Findings>(own("findings"), 1000);
+  const figures = usePoll<Figures>(own("figures"), 1000).data;
+  const samples = useSamples(figures);
+  const [action, propose] = useState<Action>();
+  const [notice, setNotice] = useState<{ text: string }>();
+  const main = useRef<HTMLElement>(null);
+  const state = verdict(findings.failure ? undefined : findings.data);
+
+  useEffect(() => {
+    document.title = `${view.name} · ${state.text} · Flotilla`;
+  }, [view, state.text]);
+  useEffect(() => {
+    const timer = setTimeout(() => setNotice(undefined), noticeLasts);
+    return () => clearTimeout(timer);
+  }, [notice]);
+
+  const closed = (succeeded: boolean) => {
+    propose(undefined);
+    if (succeeded && action) {
+      setNotice({ text: action.done });
+      if (action.next) location.hash = action.next;
+    }
+    // The button that has opened the dialog may be gone.
+    if ((succeeded && action?.next) || document.activeElement === document.body) main.current?.focus();
+  };
+
+  return (
+    <ClusterContext.Provider value={{ info, findings: findings.data, figures, samples, propose }}>
+      <header class="top">
+        <button type="button" class="skip" onClick={() => main.current?.focus()}>
+          Skip to the content
+        </button>
+        <span class="brand">
+          <img src="icon.svg" alt="" width="24" height="24" />
+          Flotilla
+        </span>
+        <nav aria-label="Views">
+          {views.map((v) => (
+            <a key={v.path} href={`#/${v.path}`} aria-current={v === view ? "page" : undefined}>
+              {v.name}
+            </a>
+          ))}
+        </nav>
+        <span class="top-state" role="status">
+          {(findings.data || findings.failure) && <Status tone={state.tone}>{state.text}</Status>}
+        </span>
+        <ThemeSwitch />
+      </header>
+      <Connection answer={findings} />
+      <main ref={main} tabIndex={-1} class={findings.failure && "outdated"}>
+        <h1 class="unseen">{view.name}</h1>
+        <view.Content route={route} />
+      </main>
+      <footer>
+        {figures && <span>{`Cluster ${figures.cluster_id} (${figures.kind})`}</span>}
+        {info && <span>{`Served by ${info.member}, release ${info.release}`}</span>}
+        {info && !info.admin && <span>Your certificate may look, but not change anything</span>}
+      </footer>
+      {action && <ActionDialog action={action} onClose={closed} />}
+      <div class="notice" role="status">
+        {notice && <p>{notice.text}</p>}
+      </div>
+    </ClusterContext.Provider>
+  );
+}
+
+function useSamples(figures: Figures | undefined): Sample[] {
+  const kept = useRef<{ of?: Figures; samples: Sample[] }>({ samples: [] });
+  if (figures && figures !== kept.current.of) {
+    const earlier = kept.current.of?.cluster_id === figures.cluster_id ? kept.current.samples : [];
+    kept.current = { of: figures, samples: addSample(earlier, { time: secondsOf(figures.now), load: figures.total }) };
+  }
+  return kept.current.samples;
+}
+
+function ThemeSwitch() {
+  const other = useTheme() === "dark" ? "light" : "dark";
+  return (
+    <button type="button" class="quiet square" aria-label={`Use ${other} colors`} onClick={() => chooseTheme(other)}>
+      <Icon name={other} />
+    </button>
+  );
+}

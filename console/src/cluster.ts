@@ -1,0 +1,24 @@
+// What every view knows of the cluster.
+
+import { createContext } from "preact";
+import { useContext } from "preact/hooks";
+import type { Action } from "./actions";
+import type { Figures, Findings, Info } from "./api/types";
+import type { Sample } from "./series";
+
+export interface Cluster {
+  info?: Info;
+  findings?: Findings;
+  figures?: Figures;
+  /** The load in each second since the page was opened, for some minutes. */
+  samples: Sample[];
+  /** Opens the dialog of an action. */
+  propose(action: Action): void;
+}
+
+export const ClusterContext = createContext<Cluster>({ samples: [], propose() {} });
+
+export const useCluster = (): Cluster => useContext(ClusterContext);
+
+/** Reports whether the bounds of regions are encoded, as they are unless the cluster is raw. */
+export const useEncodedKeys = (): boolean => (useCluster().figures?.kind ?? "raw") !== "raw";

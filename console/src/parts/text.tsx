@@ -1,0 +1,45 @@
+// Text that comes from users. It cannot reorder its neighbors or widen the page.
+
+import type { Hex, Id } from "../api/types";
+import { useEncodedKeys } from "../cluster";
+import { regionAddress } from "../route";
+import { show, userKey } from "../text/keys";
+import { visible } from "../text/words";
+
+/** The longest text on one line, in characters. */
+const lineLength = 200;
+
+/** Shows a name, a label or an address on one line. */
+export function Name({ text }: { text: string }) {
+  const shown = visible(text.slice(0, lineLength));
+  return (
+    <bdi class="line" title={shown}>
+      {shown}
+    </bdi>
+  );
+}
+
+/** Shows the beginning of a key or a value on one line. */
+export function Bytes({ hex, cut }: { hex: Hex; cut?: boolean }) {
+  const shown = show(hex.slice(0, 2 * lineLength)) + (cut || hex.length > 2 * lineLength ? "…" : "");
+  return (
+    <bdi class="line bytes" dir="ltr" title={shown}>
+      {shown}
+    </bdi>
+  );
+}
+
+/** Shows the bound of a region as the application's key. */
+export function Bound({ stored, cut, open }: { stored: Hex; cut?: boolean; open: "start" | "end" }) {
+  const encoded = useEncodedKeys();
+  if (!stored) return <span class="line muted">{open === "start" ? "first key" : "last key"}</span>;
+  return <Bytes hex={userKey(stored, encoded, cut)} cut={cut} />;
+}
+
+export function RegionLink({ id }: { id: Id }) {
+  return (
+    <a href={regionAddress(id)} aria-label={`Region ${id}`}>
+      {id}
+    </a>
+  );
+}

@@ -1,0 +1,139 @@
+// The key space: where the traffic goes, one region, and the keys themselves.
+
+import { useState } from "preact/hooks";
+import { asFailure, call, own, pd } from "../api/client";
+import { usePoll } from "../api/poll";
+import type { Heat, Hex, Id, Region } from "../api/types";
+import { useEncodedKeys } from "../cluster";
+import { busiest, type Zoom } from "../heat";
+import { Bar, Card, Choice, Empty, Loaded, Message, periods } from "../parts/layout";
+import { type Column, Table } from "../parts/table";
+import { Bound, RegionLink } from "../parts/text";
+import { type Route, regionAddress } from "../route";
+import { readKey, storedKey } from "../text/keys";
+import { bytes, rate } from "../text/numbers";
+import { HeatMap } from "./heat-map";
+import { KeyBrowser } from "./key-browser";
+import { RegionCard } from "./region";
+
+const measures = [
+  ["requests", "Requests"],
+  ["bytes", "Bytes"],
+] as const;
+
+const traffics = [
+  ["all", "All"],
+  ["read", "Reads"],
+  ["write", "Writes"],
+] as const;
+
+export function Keys({ route }: { route: Route }) {
+  const [measure, setMeasure] = useState<"requests" | "bytes">("requests");
+  const [traffic, setTraffic] = useState<"all" | "read" | "write">("all");
+  const [minutes, setMinutes] = useState(5);
+  const [zooms, setZooms] = useState<Zoom[]>([]);
+  const query = new URLSearchParams({ measure, traffic, minutes: String(minutes), ...zooms.at(-1) });
+  const heat = useLast(usePoll<Heat>(own(`heat?${query}`), 10_000), measure);
+  const region = route.query.get("region")?.match(/^\d{1,20}$/)?.[0];
+  const format = measure === "bytes" ? (n: number) => `${bytes(n)}/s` : (n: number) => `${rate(n)}/s`;
+  const tools = (
+    <>
+      <Choice label="Measure" options={measures} value={measure} onChange={setMeasure} />
+      <Choice label="Traffic" options={traffics} value={traffic} onChange={setTraffic} />
+      <Choice label="Period" options={periods} value={minutes} onChange={setMinutes} />
+    </>
+  );
+  return (
+    <>
+      <Card title="Heat map" about="key ranges over time" tools={tools}>
+        <Loaded answer={heat}>
+          {(data) => (
+            <HeatMap
+              heat={data}
+              format={format}
+              region={region}
+              zoomIn={(part) => setZooms([...zooms, part])}
+              zoomOut={zooms.length > 0 ? () => setZooms(zooms.slice(0, -1)) : undefined}
+            />
+          )}
+        </Loaded>
+      </Card>
+      <div class="columns">
+        <Card title="Busiest ranges" about="on average">
+          <Loaded answer={{ data: heat.data }}>{(data) => <Busiest heat={data} format={format} />}</Loaded>
+          <FindRegion />
+        </Card>
+        {region ? (
+          <RegionCard key={region} id={region} />
+        ) : (
+          <Card title="Region">
+            <Empty>Choose a range to see its replicas, their Raft state, and why it is where it is.</Empty>
+          </Card>
+        )}
+      </div>
+      <KeyBrowser />
+    </>
+  );
+}
+
+/** Keeps the last map while the next one loads, so that it keeps the focus. Its unit must not change. */
+function useLast<A extends { data?: Heat }>(answer: A, unit: string): A {
+  const [last] = useState<{ data?: Heat; unit?: string }>({});
+  if (answer.data) Object.assign(last, { data: answer.data, unit });
+  return last.unit === unit ? { ...answer, data: last.data } : answer;
+}
+
+function Busiest({ heat, format }: { heat: Heat; format(value: number): string }) {
+  const rows = busiest(heat, 8);
+  const columns: Column<(typeof rows)[number]>[] = [
+    { name: "Region", cell: ({ row }) => <RegionLink id={row.region} /> },
+    { name: "From", kind: "wide", cell: ({ row }) => <Bound stored={row.start} cut={row.cut} open="start" /> },
+    {
+      name: "Traffic",
+      cell: ({ mean, row }) => (
+        <>
+          {format(mean)} {row.regions > 1 && <span class="muted">in each of {row.regions}</span>}
+          <Bar part={mean / (rows[0]?.mean ?? mean)} />
+        </>
+      ),
+    },
+  ];
+  if (rows.length === 0) return <Empty>No traffic in this period.</Empty>;
+  return <Table label="Busiest ranges" columns={columns} rows={rows} rowKey={(_, i) => i} />;
+}
+
+function FindRegion() {
+  const encoded = useEncodedKeys();
+  const [typed, setTyped] = useState("");
+  const [failure, setFailure] = useState<string>();
+  const regionOf = async (key: Hex): Promise<Id> => {
+    const path = pd(`regions?limit=1&key=${storedKey(key, encoded)}`);
+    const { regions } = await call<{ regions: Region[] }>({ path }, AbortSignal.timeout(5000));
+    if (!regions[0]) throw new Error("no region is known for this key");
+    return regions[0].id;
+  };
+  const find = async (event: Event) => {
+    event.preventDefault();
+    try {
+      location.hash = regionAddress(/^#\d+$/.test(typed) ? typed.slice(1) : await regionOf(readKey(typed)));
+      setFailure(undefined);
+    } catch (error) {
+      setFailure(asFailure(error).message);
+    }
+  };
+  return (
+    <form class="card-foot" onSubmit={find}>
+      <div class="search">
+        <input
+          aria-label="A key, or # and the id of a region"
+          placeholder="A key, or #id"
+          spellcheck={false}
+          value={typed}
+          onInput={(e) => setTyped(e.currentTarget.value)}
+        />
+        <button type="submit">Find the region</button>
+      </div>
+      <div role="alert">{failure && <Message tone="critical" text={failure} />}</div>
+    </form>
+  );
+}

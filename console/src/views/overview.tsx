@@ -1,0 +1,152 @@
+// The first view: what is wrong, what to do about it, and how the cluster serves.
+
+import { useState } from "preact/hooks";
+import { own } from "../api/client";
+import { usePoll } from "../api/poll";
+import type { Events, Findings, History, Load, Store } from "../api/types";
+import { useCluster } from "../cluster";
+import { Chart, type Line } from "../parts/chart";
+import { Icon } from "../parts/icon";
+import { Bar, Card, Choice, Empty, fullBar, Loaded, periods } from "../parts/layout";
+import { Status, storeState, verdict } from "../parts/status";
+import { Name } from "../parts/text";
+import { sampledSeconds, series } from "../series";
+import { count, latency, moment, rate, secondsOf } from "../text/numbers";
+import { sentence, visible } from "../text/words";
+import { FindingList } from "./findings";
+
+export function Overview() {
+  const { findings, figures } = useCluster();
+  return (
+    <>
+      {findings ? <Health list={findings} /> : <div class="health" />}
+      {findings && findings.findings.length > 0 && <FindingList list={findings} />}
+      <Traffic />
+      <div class="columns">
+        <Leaders stores={figures?.stores ?? []} />
+        <RecentEvents />
+      </div>
+    </>
+  );
+}
+
+function Health({ list }: { list: Findings }) {
+  const { tone, text } = verdict(list);
+  return (
+    <section class="health" aria-label="Health">
+      <span class={`health-mark ${tone}`}>
+        <Icon name={tone} />
+      </span>
+      <div class="health-words">
+        <h2>{text}</h2>
+        <p>{sentence(list.summary.replace(/^(healthy|not well): /, ""))}</p>
+      </div>
+      {list.survives.length > 0 && (
+        <div class="survives">
+          <h3>Survives the loss of</h3>
+          <ul>
+            {list.survives.map(({ of, failures }) => (
+              <li key={of}>
+                <Status tone={failures > 0 ? "good" : "idle"}>
+                  <Name text={count(failures, of)} />
+                </Status>
+              </li>
+            ))}
+          </ul>
+        </div>
+      )}
+    </section>
+  );
+}
+
+function Traffic() {
+  const { figures, samples } = useCluster();
+  const [minutes, setMinutes] = useState(5);
+  const history = usePoll<History>(own("history"), 10_000).data;
+  const to = figures ? secondsOf(figures.now) : Date.now() / 1000;
+  const period = { from: to - 60 * minutes, to };
+  const line = (figure: keyof Load, name: string, color: string): Line => ({
+    name,
+    color,
+    points: series(figure, period.from, history, 60 * minutes <= sampledSeconds ? samples : []),
+    present: figures?.total?.[figure],
+  });
+  return (
+    <div>
+      <div class="section-head">
+        <h2>Traffic</h2>
+        <Choice label="Period" options={periods} value={minutes} onChange={setMinutes} />
+      </div>
+      <div class="charts">
+        <Chart
+          {...period}
+          title="Requests"
+          format={rate}
+          idleTop={10}
+          lines={[line("requests", "per second", "series-1")]}
+        />
+        <Chart
+          {...period}
+          title="Latency"
+          format={latency}
+          idleTop={0.01}
+          logarithmic
+          lines={[line("p50_seconds", "p50", "series-2"), line("p99_seconds", "p99", "series-3")]}
+        />
+        <Chart
+          {...period}
+          title="Errors"
+          format={rate}
+          idleTop={2}
+          lines={[line("errors", "per second", "series-5")]}
+        />
+      </div>
+    </div>
+  );
+}
+
+const firstStores = 8;
+
+/** Shows where the leaders are, which is how an election is seen. Stores that are not well come first. */
+function Leaders({ stores }: { stores: Store[] }) {
+  const most = fullBar(stores.map((s) => s.leaders));
+  const well = (s: Store) => Number(storeState(s).tone === "good");
+  const shown = stores.length > firstStores ? stores.toSorted((a, b) => well(a) - well(b)) : stores;
+  return (
+    <Card title="Leaders" about="by store" tools={<a href="#/stores">{count(stores.length, "store")}</a>}>
+      {stores.length === 0 && <Empty>No store has registered yet.</Empty>}
+      <ul class="leaders">
+        {shown.slice(0, firstStores).map((s) => (
+          <li key={s.id}>
+            <span>Store {s.id}</span>
+            <Status tone={storeState(s).tone}>{storeState(s).text}</Status>
+            <Bar part={s.leaders / most} />
+            <span class="number">{s.leaders}</span>
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
+function RecentEvents() {
+  const answer = usePoll<Events>(own("events?limit=8"), 3000);
+  return (
+    <Card title="Recent events">
+      <Loaded answer={answer}>
+        {({ events }) => (
+          <ol class="events">
+            {events.toReversed().map((e) => (
+              <li key={e.id}>
+                <time dateTime={e.time}>{moment(e.time)}</time>
+                <span>
+                  {sentence(e.text)} {e.certificate && <span class="muted">By {visible(e.certificate)}.</span>}
+                </span>
+              </li>
+            ))}
+          </ol>
+        )}
+      </Loaded>
+    </Card>
+  );
+}

@@ -1,0 +1,199 @@
+// The stores by zone, and the schedulers.
+
+import * as actions from "../actions";
+import { pd } from "../api/client";
+import { usePoll } from "../api/poll";
+import type { Member, Store } from "../api/types";
+import { useCluster } from "../cluster";
+import { ActionButton } from "../parts/action-dialog";
+import { Bar, Card, Empty, fullBar, Loaded } from "../parts/layout";
+import { isDown, Status, storeState } from "../parts/status";
+import { type Column, type Group, Table } from "../parts/table";
+import { Name } from "../parts/text";
+import { bytes, count, duration, integer, latency, rate, unknown } from "../text/numbers";
+import { sentence } from "../text/words";
+
+/** The age in seconds from which a store's figures are shown as old. */
+const oldAfter = 3;
+
+/** The free part of a disk below which the scheduler moves replicas away. */
+const littleRoom = 0.2;
+
+export function Stores() {
+  const { figures } = useCluster();
+  return (
+    <>
+      <Card title="Stores" about={figures && `${figures.stores.length}, with ${count(figures.regions, "region")}`}>
+        <Loaded answer={{ data: figures?.stores }}>
+          {(stores) =>
+            stores.length === 0 ? (
+              <Empty>No store has registered yet. Start one with flotilla store.</Empty>
+            ) : (
+              <Table label="Stores" columns={storeColumns(stores)} groups={byZone(stores)} rowKey={(s) => s.id} />
+            )
+          }
+        </Loaded>
+      </Card>
+      <Schedulers />
+    </>
+  );
+}
+
+const isZone = (key: string): boolean => key.toLowerCase() === "zone";
+
+/** The scheduler compares labels without regard to case. */
+const zoneOf = (s: Store): string =>
+  Object.entries(s.labels)
+    .find(([key]) => isZone(key))?.[1]
+    .toLowerCase() ?? "";
+
+function byZone(stores: Store[]): Group<Store>[] {
+  const zones = [...new Set(stores.map(zoneOf))].sort();
+  return zones.map((zone) => {
+    const rows = stores.filter((s) => zoneOf(s) === zone);
+    const heading = (
+      <>
+        <Name text={zone ? `Zone ${zone}` : "Without a zone"} />
+        <span class="muted">{`${rows.filter((s) => s.state === "up").length} of ${rows.length} up`}</span>
+      </>
+    );
+    return { key: zone, rows, heading: zones.some(Boolean) && heading };
+  });
+}
+
+function storeColumns(stores: Store[]): Column<Store>[] {
+  const share = (of: "leaders" | "regions") => {
+    const most = fullBar(stores.map((s) => s[of]));
+    return (s: Store) => (
+      <>
+        {integer(s[of])}
+        <Bar part={s[of] / most} tone={isDown(s) ? "idle" : undefined} />
+      </>
+    );
+  };
+  const staged = stores.filter((s) => s.staged);
+  return [
+    { name: "Store", kind: "wide", cell: (s) => <Identity store={s} /> },
+    { name: "State", cell: (s) => <Status tone={storeState(s).tone}>{storeState(s).text}</Status> },
+    { name: "Room", cell: (s) => <Room store={s} /> },
+    { name: "Leaders", cell: share("leaders") },
+    { name: "Regions", cell: share("regions") },
+    { name: "Load", cell: (s) => <StoreLoad store={s} /> },
+    { name: "Version", cell: (s) => <Name text={s.release || unknown} /> },
+    { name: "Report", cell: (s) => <Age store={s} /> },
+    { name: "Actions", kind: "tools", cell: (s) => <StoreActions store={s} staged={staged} /> },
+  ];
+}
+
+const isOld = (s: Store): boolean => s.age_seconds === null || s.age_seconds >= oldAfter;
+
+function Identity({ store }: { store: Store }) {
+  const labels = Object.entries(store.labels).filter(([key]) => !isZone(key));
+  return (
+    <>
+      <strong>Store {store.id}</strong>
+      <span class="facts">
+        <Name text={store.address} />
+        {labels.map(([key, value]) => (
+          <Name key={key} text={`${key}=${value}`} />
+        ))}
+      </span>
+    </>
+  );
+}
+
+function Room({ store: { capacity, available, used } }: { store: Store }) {
+  if (capacity === 0) return <>{unknown}</>;
+  const free = available / capacity;
+  return (
+    <span title={`The disk has ${bytes(capacity)}, and this store uses ${bytes(used)}.`}>
+      {bytes(available)} <span class="muted">free</span>
+      <Bar part={1 - free} tone={free < littleRoom ? "warning" : "idle"} />
+    </span>
+  );
+}
+
+function StoreLoad({ store }: { store: Store }) {
+  if (!store.load) return <>{unknown}</>;
+  const { requests, p99_seconds: p99, read_bytes: read, written_bytes: written } = store.load;
+  return (
+    <span
+      class={isOld(store) ? "load muted" : "load"}
+      title={`It reads ${bytes(read)}/s and writes ${bytes(written)}/s.`}
+    >
+      {rate(requests)} <span class="muted">per second</span>
+      <span class="facts">p99 {p99 === null ? unknown : latency(p99)}</span>
+    </span>
+  );
+}
+
+function Age({ store }: { store: Store }) {
+  const { age_seconds: age, note } = store;
+  return (
+    <span class={isOld(store) ? "age warning" : "age muted"} title={note && sentence(note)}>
+      {age === null ? "none" : isOld(store) ? `${duration(age)} ago` : "just now"}
+      {note && <span class="unseen">{sentence(note)}</span>}
+    </span>
+  );
+}
+
+function StoreActions({ store, staged }: { store: Store; staged: Store[] }) {
+  const member = !store.staged && !store.leaving;
+  const demo = useCluster().info?.demo;
+  const offered: [boolean | undefined, string, actions.Action][] = [
+    [store.staged, "Admit", actions.join(store)],
+    [member, "Drain", actions.drain(store)],
+    [member, "Replace", actions.replace(store, staged)],
+    [!store.leaving, "Label", actions.relabel(store)],
+    store.evicted ? [true, "Stop evicting", actions.stopEvicting(store)] : [member, "Evict", actions.evict(store)],
+    isDown(store) ? [demo, "Restart", actions.restart(store)] : [demo, "Kill", actions.kill(store)],
+  ];
+  return (
+    <span class="tools">
+      {offered.map(
+        ([possible, text, action], place) =>
+          possible && (
+            // A button that turns into its opposite keeps its place, and so the focus.
+            <ActionButton key={place} action={action} look="quiet">
+              {text}
+            </ActionButton>
+          ),
+      )}
+    </span>
+  );
+}
+
+function Schedulers() {
+  const members = usePoll<Member[]>(pd("health"), 3000);
+  const leader = usePoll<{ name: string }>(pd("leader"), 3000);
+  const leads = (m: Member) => m.health && !leader.failure && m.name === leader.data?.name;
+  const columns: Column<Member>[] = [
+    {
+      name: "Scheduler",
+      cell: (m) => (
+        <>
+          <strong>
+            <Name text={m.name} />
+          </strong>
+          <span class="facts">
+            <Name text={m.client_urls?.join(", ") ?? ""} />
+          </span>
+        </>
+      ),
+    },
+    {
+      name: "State",
+      cell: (m) => (
+        <Status tone={m.health ? "good" : "critical"}>{leads(m) ? "Leader" : m.health ? "Up" : "Down"}</Status>
+      ),
+    },
+    { name: "Version", cell: (m) => <Name text={m.release ?? unknown} /> },
+  ];
+  return (
+    <Card title="Schedulers" about={members.data?.length}>
+      <Loaded answer={members}>
+        {(rows) => <Table label="Schedulers" columns={columns} rows={rows} rowKey={(m) => m.name} />}
+      </Loaded>
+    </Card>
+  );
+}
