@@ -255,3 +255,18 @@ bench-raft: ## a proposal in our Raft core and in etcd's, one process, and what 
 .PHONY: gc-latency
 gc-latency: build ## the p99 of a load at half capacity while 1,000,000 old versions are collected (4 minutes for each engine)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/collection -run TestLatency -latency
+
+# The console in Chromium, which is taken from $CHROMIUM or the PATH. These targets need Node.js.
+CONSOLE_RUN = cd console && FLOTILLA_BIN=$(abspath $(BIN)) node
+
+.PHONY: console-test
+console-test: build console-scripts ## test the console in Chromium against real processes (2 minutes)
+	$(CONSOLE_RUN) --test --test-concurrency=1 --test-reporter=spec $(CONSOLE_FLAGS) out/*.test.js
+
+.PHONY: console-figures
+console-figures: build console-scripts ## measure the console's speed and its cost with 10,000 regions (Linux, 6 minutes)
+	$(CONSOLE_RUN) out/figures.js
+
+.PHONY: console-pictures
+console-pictures: build console-scripts ## write docs/console.png, and screenshots of every view to bin/screenshots (6 minutes)
+	$(CONSOLE_RUN) out/pictures.js ../docs/console.png ../bin/screenshots

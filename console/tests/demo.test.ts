@@ -1,0 +1,59 @@
+// What a newcomer does with flotilla demo --load.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Figures } from "../src/api/types";
+import { launch, Tab } from "./browser";
+import { Cluster, until } from "./cluster";
+
+test("the demo's page shows its load, versions of keys, an election and a restart", async (t) => {
+  const cluster = new Cluster();
+  t.after(() => cluster.close());
+  const browser = await launch();
+  t.after(() => browser.close());
+  await cluster.startDemo("--txn");
+  const tab = await Tab.open(browser, `http://${cluster.address}/console/`);
+
+  await tab.go("");
+  await tab
+    .card("Requests")
+    .locator("strong", { hasText: /^[1-9]/ })
+    .waitFor();
+  await tab
+    .card("Latency")
+    .locator("strong", { hasText: /\d [µm]?s$/ })
+    .last()
+    .waitFor();
+  await tab.audit();
+
+  for (const value of ["first", "second"]) await cluster.run("kv", "put", "--txn", "zebra/1", value);
+  await tab.go("keys");
+  await tab.page.getByLabel("First key").fill("zebra/");
+  await tab.page.keyboard.press("Enter");
+  await tab.button("zebra/1").click();
+  assert.match(await tab.page.getByRole("table", { name: "Versions" }).innerText(), /second.*first/s);
+
+  // Bounds of regions are encoded in this cluster, and the page hides that.
+  await tab.card("Key").getByRole("link").click();
+  await tab.button(/^Split region/).click();
+  await tab.dialog.getByRole("textbox").fill("zebra/0");
+  await tab.confirm();
+  await until("the split", async () => (await cluster.run("region", "list")).includes("zebra/0"));
+  await tab.page
+    .locator(".heat-keys")
+    .getByText(/^\w+\/\w*$/)
+    .first()
+    .waitFor();
+
+  const stores = async () => (await cluster.get<Figures>("flotilla/figures")).stores;
+  const { id } = await until("a leader", async () => (await stores()).find((s) => s.leaders > 0));
+  await tab.go("stores");
+  await tab.button(`Kill store ${id}`).click();
+  await tab.confirm();
+  const row = tab.page.getByRole("row").filter({ has: tab.page.getByText(`Store ${id}`, { exact: true }) });
+  await row.locator("[data-name=Leaders]").getByText("0", { exact: true }).waitFor();
+  await tab.button(`Restart store ${id}`).click();
+  await tab.confirm();
+  await row.getByText("Up", { exact: true }).waitFor();
+  assert.deepEqual(tab.faults, []);
+});

@@ -1,0 +1,105 @@
+// The parts of the page that need no browser.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { test } from "node:test";
+import { parse, stringify } from "../src/api/json";
+import type { Heat, History, Load } from "../src/api/types";
+import { around, busiest, pixels } from "../src/heat";
+import { series } from "../src/series";
+import { argument, readKey, show, storedKey, userKey } from "../src/text/keys";
+import { bytes, latency } from "../src/text/numbers";
+import { hidden, shellWord } from "../src/text/words";
+
+/** Returns keys that are made of troublesome pieces, the same for each run. */
+function* keys(count: number): Generator<string> {
+  const texts = [
+    "a",
+    "é",
+    "🚢",
+    "\u202e",
+    "\ufeff",
+    "\\",
+    "\\x41",
+    "'",
+    '"',
+    "$(id)",
+    " ",
+    "\n",
+    "-",
+    "hex:",
+    "*",
+    "~",
+  ];
+  const pieces = [...texts.map((text) => Buffer.from(text).toString("hex")), "00", "ff", "c3", "f09f", "eda080"];
+  let state = 1;
+  const below = (n: number) => {
+    state = (state * 48271) % 0x7fffffff;
+    return state % n;
+  };
+  while (count-- > 0) yield Array.from({ length: 1 + below(9) }, () => pieces[below(pieces.length)]).join("");
+}
+
+test("a key is shown without hidden characters, and can be typed again", () => {
+  for (const key of keys(3000)) {
+    assert.doesNotMatch(show(key), hidden);
+    assert.equal(readKey(`esc:${show(key)}`), key);
+    assert.equal(readKey(argument(key)), key);
+    assert.equal(readKey(`b64:${Buffer.from(key, "hex").toString("base64")}`), key);
+    assert.equal(userKey(storedKey(key, true), true), key);
+  }
+  assert.equal(storedKey("616263", true), "6162630000000000fa");
+  for (const typed of ["hex:abc", "hex:zz", "b64:a", "esc:\\q"]) assert.throws(() => readKey(typed), typed);
+});
+
+test("a shell passes a quoted key on unchanged", () => {
+  const words = [...keys(500)].map(argument);
+  const printed = execFileSync("sh", ["-c", `printf '%s\\n' ${words.map(shellWord).join(" ")}`], { encoding: "utf8" });
+  assert.deepEqual(printed.split("\n").slice(0, -1), words);
+});
+
+test("ids keep all their 64 bits", () => {
+  const text = String.raw`{"id": 18446744073709551615, "p": [{"store_id":9007199254740993}], "n": 1.5, "t": "\"id\": 1,"}`;
+  assert.deepEqual(parse(text), {
+    id: "18446744073709551615",
+    p: [{ store_id: "9007199254740993" }],
+    n: 1.5,
+    t: '"id": 1,',
+  });
+  assert.equal(stringify({ ids: [18446744073709551615n], name: '"' }), '{"ids":[18446744073709551615],"name":"\\""}');
+});
+
+test("no line bridges a gap", () => {
+  const load = (requests: number) => ({ requests }) as Load;
+  const history = { start: 0, step: 10, requests: [1, null, 3, 4, 5] } as History;
+  const samples = [31, 32, 38].map((time) => ({ time, load: load(time) }));
+  assert.deepEqual(
+    series("requests", 0, history, samples).map(([, value]) => value),
+    [1, null, 3, 31, 32, null, 38, 5],
+  );
+});
+
+test("the heat map weighs a row by its regions, and leaves gaps transparent", () => {
+  const rows = [100, 1, 0, 1, 1].map((regions, i) => ({ start: `0${i}`, region: String(regions && i + 1), regions }));
+  const heat: Heat = { start: 0, step: 10, rows, columns: [null, [100, 50, 0, 0, 0]] };
+  assert.deepEqual(
+    busiest(heat, 5).map(({ row, mean }) => [row.region, mean]),
+    [
+      ["2", 50],
+      ["1", 1],
+    ],
+  );
+  const image = pixels(heat, ["#000000", "#ff0000"]);
+  const pixel = (x: number, y: number) => [...image.subarray(4 * (2 * y + x), 4 * (2 * y + x + 1))];
+  assert.deepEqual(pixel(0, 1), [0, 0, 0, 0]);
+  assert.deepEqual(pixel(1, 1), [255, 0, 0, 255]);
+  assert.deepEqual(pixel(1, 3), [0, 0, 0, 255]);
+  assert.deepEqual(around(0, rows), { first: "1", regions: "101" });
+  assert.deepEqual(around(3, rows), { first: "4", regions: "1" });
+  assert.equal(around(0, rows.slice(0, 1)), undefined);
+});
+
+test("a figure that rounds up changes its unit", () => {
+  assert.deepEqual([0, 999, 1023.9, 1536, 2 ** 30].map(bytes), ["0 B", "999 B", "1 KiB", "1.5 KiB", "1 GiB"]);
+  assert.deepEqual([0.00025, 0.0009996, 0.0123, 0.9996].map(latency), ["250 µs", "1 ms", "12.3 ms", "1 s"]);
+});
