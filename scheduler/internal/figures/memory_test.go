@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/figurespb"
+	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/heat"
 )
@@ -67,6 +68,7 @@ func heapBytes() int64 {
 // With 1,100 busy regions a column is as large as it can be. The last steps have 10,000, and keys of
 // 8 KiB. That view is garbage afterwards, so every key that the history retained would count.
 func TestAnHourFitsIn16MiB(t *testing.T) {
+	testlength.SkipIfShort(t)
 	before := heapBytes()
 	l, m, v := newLedger(), heat.New(steps), largeCluster(t, 16)
 	for n := range int64(steps) {

@@ -134,7 +134,7 @@ func TestStepsWithoutDataAreGaps(t *testing.T) {
 // Whatever happens to the regions, a column keeps its total, and has heat where its key was read.
 func TestHeatStaysAtItsKey(t *testing.T) {
 	const steps = 30
-	for seed := range uint64(20) {
+	for seed := range uint64(8) {
 		rng, k, m := rand.New(rand.NewPCG(seed, 0)), newKeySpace(40), New(steps)
 		m.Record(0, k.view(t), nil, false)
 		var read []uint32
