@@ -113,7 +113,7 @@ func TestKilledAtEveryFile(t *testing.T) {
 		}
 		require.Equal(t, 1, strings.Count(from.run("backup", "list", service.URL), "complete"))
 		require.NotContains(t, from.run("gc", "show"), "backup-")
-		require.Contains(t, from.run("status"), "backup")
+		require.Contains(t, from.run("status"), "the last backup")
 
 		k = &killer{method: http.MethodGet, asked: map[string]int{}}
 		service.Inject(k.choose)
