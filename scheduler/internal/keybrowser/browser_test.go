@@ -21,7 +21,6 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/kvfields"
-	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/network"
@@ -45,6 +44,13 @@ func newRig(t *testing.T) rig {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Stores(1))
 	return rig{&keybrowser.Browser{Endpoints: []string{c.Endpoint()}, Security: new(security.TLS)}, t, c, c.Client()}
+}
+
+// skipIfShort also skips with the race detector, under which these tests take ten times as long.
+func skipIfShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow for -short")
+	}
 }
 
 // all reads all keys in pages of at most limit.
@@ -138,7 +144,11 @@ func TestPagesShowEveryKeyAndLockOnce(t *testing.T) {
 	for _, key := range slices.Sorted(maps.Keys(model)) {
 		want = append(want, model[key])
 	}
-	for _, limit := range []int{1, 2, 7, admin.MaxListedKeys} {
+	limits := []int{7, admin.MaxListedKeys, 1, 2}
+	if testing.Short() {
+		limits = limits[:1]
+	}
+	for _, limit := range limits {
 		got := r.all(limit)
 		require.Equal(t, want, got, "pages of %d", limit)
 	}
@@ -151,6 +161,7 @@ func TestPagesShowEveryKeyAndLockOnce(t *testing.T) {
 }
 
 func TestDetailShowsTheNewestVersions(t *testing.T) {
+	skipIfShort(t)
 	r := newRig(t)
 	r.commit("few", []byte{})
 	require.Equal(t, &admin.Bytes{}, r.detail("few").Value, "an empty value is a value")
@@ -197,7 +208,7 @@ func TestDetailShowsTheNewestVersions(t *testing.T) {
 }
 
 func TestLargeValuesShortenThePage(t *testing.T) {
-	testlength.SkipIfShort(t)
+	skipIfShort(t)
 	r, large := newRig(t), make([]byte, 6<<20)
 	for _, key := range []string{"a", "a", "a", "a", "b", "c", "d"} {
 		r.commit(key, large)

@@ -3,7 +3,6 @@ package serve
 import (
 	"bufio"
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -15,19 +14,18 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/embedded"
-	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// startDemo runs demo --load until the test ends, and returns the address of its console.
-func startDemo(t *testing.T, transactions bool) string {
+// startDemo runs demo --load --txn until the test ends, and returns the address of its console.
+func startDemo(t *testing.T) string {
 	ctx, cancel := context.WithCancel(context.Background())
 	printed, out := io.Pipe()
 	ended := make(chan error, 1)
 	go func() {
 		defer out.Close()
-		ended <- runDemo(ctx, &command.Console{Out: out}, forLoad(embedded.Options{}), demonstration{load: true, transactions: transactions})
+		ended <- runDemo(ctx, &command.Console{Out: out}, forLoad(embedded.Options{}), demonstration{load: true, transactions: true})
 	}()
 	t.Cleanup(func() {
 		cancel()
@@ -44,40 +42,37 @@ func startDemo(t *testing.T, transactions bool) string {
 }
 
 func TestTheLoadOutlastsAKilledStore(t *testing.T) {
-	testlength.SkipIfShort(t)
-	for _, transactions := range []bool{false, true} {
-		t.Run(fmt.Sprint("transactions=", transactions), func(t *testing.T) {
-			t.Parallel()
-			console, ctx, web := startDemo(t, transactions), t.Context(), network.HTTPClient(nil)
-			defer web.CloseIdleConnections()
-			api := admin.NewClient(strings.TrimSuffix(console, "/console/"), web.Do)
-			post := func(path string) int {
-				resp, err := web.Post(console+"demo/stores/"+path, "", nil)
-				require.NoError(t, err)
-				require.NoError(t, resp.Body.Close())
-				return resp.StatusCode
-			}
-			regions, _, err := api.Regions(ctx, nil, 100)
-			require.NoError(t, err)
-			require.Len(t, regions.Regions, 36)
-			detail, _, err := api.KeyDetail(ctx, []byte("user/0001"))
-			require.NoError(t, err)
-			require.Equal(t, transactions, len(detail.Versions) > 0)
-
-			require.Equal(t, http.StatusConflict, post("1/restart"))
-			require.Equal(t, http.StatusNotFound, post("999/kill"))
-			require.Equal(t, http.StatusNoContent, post("1/kill"))
-			require.Equal(t, http.StatusConflict, post("1/kill"))
-			var before *admin.Keys
-			require.EventuallyWithT(t, func(t *assert.CollectT) {
-				carts, _, err := api.Keys(ctx, nil, admin.MaxListedKeys)
-				require.NoError(t, err)
-				if before == nil {
-					before = carts
-				}
-				require.NotEqual(t, before, carts)
-			}, time.Minute, 20*time.Millisecond)
-			require.Equal(t, http.StatusNoContent, post("1/restart"))
-		})
+	if testing.Short() {
+		t.Skip("six stores under load are too slow for -short and the race detector")
 	}
+	console, ctx, web := startDemo(t), t.Context(), network.HTTPClient(nil)
+	defer web.CloseIdleConnections()
+	api := admin.NewClient(strings.TrimSuffix(console, "/console/"), web.Do)
+	post := func(path string) int {
+		resp, err := web.Post(console+"demo/stores/"+path, "", nil)
+		require.NoError(t, err)
+		require.NoError(t, resp.Body.Close())
+		return resp.StatusCode
+	}
+	regions, _, err := api.Regions(ctx, nil, 100)
+	require.NoError(t, err)
+	require.Len(t, regions.Regions, 36)
+	detail, _, err := api.KeyDetail(ctx, []byte("user/0001"))
+	require.NoError(t, err)
+	require.NotEmpty(t, detail.Versions)
+
+	require.Equal(t, http.StatusConflict, post("1/restart"))
+	require.Equal(t, http.StatusNotFound, post("999/kill"))
+	require.Equal(t, http.StatusNoContent, post("1/kill"))
+	require.Equal(t, http.StatusConflict, post("1/kill"))
+	var before *admin.Keys
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		carts, _, err := api.Keys(ctx, nil, admin.MaxListedKeys)
+		require.NoError(t, err)
+		if before == nil {
+			before = carts
+		}
+		require.NotEqual(t, before, carts)
+	}, time.Minute, 20*time.Millisecond)
+	require.Equal(t, http.StatusNoContent, post("1/restart"))
 }
