@@ -61,7 +61,8 @@ func (a *Arrival) Received() { a.received = now() }
 func (a *Arrival) Elapsed() time.Duration { return now() - a.began }
 
 // Trace follows one request, or a group that is served together. It is a context, so that it can
-// be part of a struct that the request allocates anyway.
+// be part of a struct that the request allocates anyway. The raftstore may keep it after the request
+// has timed out, so that struct must drop the request when it ends.
 //
 // Its methods may be called from any goroutine: a write still passes its phases after its caller
 // has given up. Enter and Resume do nothing on a nil Trace.

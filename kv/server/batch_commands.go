@@ -161,4 +161,5 @@ func (u *ungrouped) Run() {
 	u.trace.Begin(&u.in.arrival)
 	response := u.stream.server.Serve(&u.trace, u.request)
 	u.stream.answer(u.in, answer{id: u.id, response: response, bytes: response.Size()})
+	u.in, u.request = nil, nil // see phase.Trace
 }

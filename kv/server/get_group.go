@@ -41,6 +41,7 @@ func (r *getRun) Run() {
 	ctx, cancel := r.groups[0].call.limit(&r.trace)
 	defer cancel()
 	workers.InTurn(ctx, r.groups, r.groups[0].stream.startGets)
+	r.groups = nil // see phase.Trace
 }
 
 // Serve implements workers.Task.

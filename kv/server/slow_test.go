@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"context"
 	"net"
+	"runtime"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -291,4 +294,35 @@ func (c *stalling) Write(p []byte) (int, error) {
 		<-c.gate
 	}
 	return c.Conn.Write(p)
+}
+
+// The raftstore keeps the trace of a request that has timed out, until it gets to that request.
+func TestATraceKeepsNoRequestInMemory(t *testing.T) {
+	const frames, size = 32, 1 << 20
+	var mu sync.Mutex
+	var kept []*phase.Trace
+	s := startTraced(t, func(r *traced, _ *server.Options) {
+		r.faulty.snapshot = func(ctx context.Context) error {
+			mu.Lock()
+			defer mu.Unlock()
+			kept = append(kept, phase.From(ctx))
+			return context.DeadlineExceeded
+		}
+	}).open(t)
+	heap := func() int64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.GC() // empties the pools
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapAlloc)
+	}
+	before := heap()
+	for range frames {
+		large := wrap(t, prewrite(ms(1), "z", strings.Repeat("v", size)))
+		s.collectAll(getCmd("a"), wrap(t, prewrite(ms(1), "x", "1")), wrap(t, prewrite(ms(1), "y", "1")), large)
+	}
+	require.Less(t, heap()-before, int64(frames*size/2))
+	mu.Lock()
+	defer mu.Unlock()
+	require.GreaterOrEqual(t, len(kept), 3*frames)
 }

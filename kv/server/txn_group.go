@@ -94,6 +94,7 @@ func (g *txnGroup) Run() {
 		g.metric().add(len(answers), time.Since(start))
 		g.stream.answer(g.in, answers...)
 	}
+	g.in, g.members = nil, nil // see phase.Trace
 }
 
 func (m *member) join(group *txn.Group) {
