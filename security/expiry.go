@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -85,23 +86,33 @@ func expiresSoon(c *x509.Certificate, now time.Time) bool {
 	return c.NotAfter.Sub(now) < min(c.NotAfter.Sub(c.NotBefore)/4, longestWarning)
 }
 
-// ExpiresSoon returns when our certificate and its authority's expire. A time is zero unless it is
-// so near that Watch warns of it.
-func (t *TLS) ExpiresSoon(now time.Time) (own, authority time.Time) {
-	if !t.Enabled() {
-		return own, authority
-	}
-	m, err := t.load()
-	if err != nil {
-		return own, authority // the log says so
-	}
-	var ends [2]time.Time
-	for i, f := range t.expiring(m) {
-		if expiresSoon(f.certificate, now) {
-			ends[i] = f.certificate.NotAfter
+// ExpiresSoon returns a function that says when our certificate and its authority's expire. A time
+// is zero unless it is so near that Watch warns of it. Like Credentials, the function reads the
+// files again when they change, and keeps the last ones that worked. It is safe for concurrent use.
+func (t *TLS) ExpiresSoon() func(now time.Time) (own, authority time.Time) {
+	var mu sync.Mutex
+	var seen stamp
+	var inUse []expiring
+	return func(now time.Time) (own, authority time.Time) {
+		if !t.Enabled() {
+			return own, authority
 		}
+		mu.Lock()
+		defer mu.Unlock()
+		if present := t.stamp(); present != seen {
+			seen = present
+			if m, err := t.load(); err == nil { // otherwise Watch logs it
+				inUse = t.expiring(m)
+			}
+		}
+		var ends [2]time.Time
+		for i, f := range inUse {
+			if expiresSoon(f.certificate, now) {
+				ends[i] = f.certificate.NotAfter
+			}
+		}
+		return ends[0], ends[1]
 	}
-	return ends[0], ends[1]
 }
 
 // expiring is the certificate of a file that ends first.

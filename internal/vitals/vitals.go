@@ -71,13 +71,14 @@ func (v *Vitals) CountInconsistent(region uint64) {
 	}
 }
 
-// Certificates is the part of a *security.TLS that At needs.
-type Certificates interface {
-	ExpiresSoon(now time.Time) (own, authority time.Time)
-}
+// Certificates is the result of security.TLS.ExpiresSoon. It may be nil.
+type Certificates func(now time.Time) (own, authority time.Time)
 
 // At returns the vitals that every kind of process has.
-func At(now time.Time, c Certificates) Vitals {
-	own, authority := c.ExpiresSoon(now)
-	return Vitals{Clock: now, Certificate: own, Authority: authority}
+func At(now time.Time, expiresSoon Certificates) Vitals {
+	v := Vitals{Clock: now}
+	if expiresSoon != nil {
+		v.Certificate, v.Authority = expiresSoon(now)
+	}
+	return v
 }

@@ -127,7 +127,7 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 
 // vitals returns what the scheduler's findings need to know of this process.
 func (n *Node) vitals() vitals.Vitals {
-	return vitals.At(cmp.Or(n.host.Clock, env.Real()).Now(), &n.config.Security)
+	return vitals.At(cmp.Or(n.host.Clock, env.Real()).Now(), n.expiry)
 }
 
 // withoutTraffic returns a heartbeat that may be repeated: it counts nothing, in an empty interval.

@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/internal/datakind"
 	"github.com/flotillakv/flotilla/kv/internal/destroyrange"
@@ -71,6 +72,7 @@ type Node struct {
 	config   Config // of the start
 	newRaft  peer.NewRaft
 	host     Host
+	expiry   vitals.Certificates
 	base     *slog.Logger // without the store id: for use before it is known, and for raftstore, which adds it
 	log      *slog.Logger // with the store id; nil until that is known
 	registry *prometheus.Registry
@@ -130,7 +132,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{config: o.Config, newRaft: o.NewRaft, host: o.Host, base: o.Logger, registry: o.Registry, started: time.Now(), done: make(chan error, 1)}
-	n.left = make(chan struct{})
+	n.left, n.expiry = make(chan struct{}), n.config.Security.ExpiresSoon()
 	if n.base == nil {
 		n.base = slog.New(slog.DiscardHandler)
 	}

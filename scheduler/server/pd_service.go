@@ -24,7 +24,7 @@ func (s *pdService) GetMembers(_ context.Context, req *pdpb.GetMembersRequest) (
 	s.logForeignStore(req.GetHeader().GetClusterId())
 	list, err := s.members()
 	if err == nil {
-		list.XXX_unrecognized = vitals.Append(list.XXX_unrecognized, vitals.At(s.env.Now(), &s.config.Security))
+		list.XXX_unrecognized = vitals.Append(list.XXX_unrecognized, vitals.At(s.env.Now(), s.expiry))
 	}
 	return list, err
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/demohook"
+	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/election"
@@ -101,6 +102,7 @@ type Server struct {
 	forwarded atomic.Int64 // calls and requests in flight
 	relayed   atomic.Int64 // forwarded streams
 	auditor   *audit.Auditor
+	expiry    vitals.Certificates
 	keys      *keybrowser.Browser // nil if it is turned off
 
 	foreignCluster atomic.Uint64 // the cluster id that logForeignStore logged last
@@ -153,7 +155,7 @@ func newServer(o Options) *Server {
 	if s.host.Listen == nil {
 		s.host.Listen = func(addr string) (net.Listener, error) { return network.Listen(addr, s.log) }
 	}
-	s.started, s.auditor = s.env.Now(), s.newAuditor()
+	s.started, s.auditor, s.expiry = s.env.Now(), s.newAuditor(), s.config.Security.ExpiresSoon()
 	s.metrics = newMetrics(s.reg, s.healthWithMembers, s.collector)
 	s.reg.MustRegister(s.config.Security.Metrics(), s.watchersMetric(), inspector.Metrics(s.inspector))
 	s.ctx, s.cancel = context.WithCancel(context.Background())

@@ -23,7 +23,6 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 	"github.com/flotillakv/flotilla/scheduler/storage"
-	"github.com/flotillakv/flotilla/security"
 )
 
 // term is a leader with three stores, on the clock of package synctest.
@@ -55,7 +54,7 @@ func startTerm(t *testing.T) *term {
 	x := &term{t: t}
 	x.peer.Store(&pdpb.GetMembersResponse{Leader: &pdpb.Member{MemberId: 1}})
 	x.Inspector = New(Options{
-		Cluster: c, Coordinator: coord, GC: collector, Self: 1, Certificates: new(security.TLS), Env: env.Real(),
+		Cluster: c, Coordinator: coord, GC: collector, Self: 1, Env: env.Real(),
 		Backups: func(now time.Time) health.Backups { return health.Backups{Whole: &health.Backup{Time: now}} },
 		Health: func(*settings.Settings) *health.Report {
 			x.inspections.Add(1)
