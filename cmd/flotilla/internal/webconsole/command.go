@@ -91,29 +91,8 @@ func connect(f *command.Cluster) (m *members, err error) {
 		if m.client, m.scheme, err = f.HTTPClient(); err != nil {
 			return err
 		}
-		if err := m.check(ctx, nil); err != nil {
-			return err
-		}
-		return m.requireConsole(ctx)
+		return m.check(ctx, nil)
 	})
-}
-
-// requireConsole fails if the member in use is of a release without the console.
-func (m *members) requireConsole(ctx context.Context) error {
-	addr := m.current().addr
-	req, err := http.NewRequestWithContext(ctx, http.MethodHead, m.scheme+"://"+addr+infoPath, nil)
-	if err != nil {
-		return err
-	}
-	resp, err := m.client.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode == http.StatusNotFound {
-		return command.NotMet(fmt.Sprintf("the scheduler at %s is of a release without the console: upgrade the schedulers", addr))
-	}
-	return nil
 }
 
 // serve serves the session until ctx ends.
