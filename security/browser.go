@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/flotillakv/flotilla/internal/browser"
@@ -27,7 +28,11 @@ func GuardOrigin(next http.Handler) http.Handler {
 		case onPlainLoopback(r) && !namesLoopback(r.Host):
 			forbid(w, "a browser must call this port by localhost or a loopback address")
 		default:
-			r = r.Clone(browser.Mark(r.Context()))
+			ctx := r.Context()
+			if !slices.Equal(marks, []string{"User-Agent"}) { // PowerShell and many monitors say Mozilla too
+				ctx = browser.Mark(ctx)
+			}
+			r = r.Clone(ctx)
 			for _, name := range marks {
 				r.Header.Del(name)
 			}

@@ -43,7 +43,7 @@ func GuardHost(next http.Handler, tls bool, addrs ...string) http.Handler {
 			w.Header().Set("X-Content-Type-Options", "nosniff")
 			w.WriteHeader(http.StatusForbidden)
 			why := fmt.Sprintf("a browser may not call this port by the name %.100s: "+
-				"use its IP address or the name in the scheduler's advertise-client-urls, or run flotilla console", name)
+				"use its IP address or the name that the process advertises, or run flotilla console", name)
 			_ = json.NewEncoder(w).Encode(map[string]string{"error": why}) // or the caller has gone
 			return
 		}

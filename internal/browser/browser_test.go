@@ -17,6 +17,9 @@ func TestABrowserNeedsAKnownHost(t *testing.T) {
 		r, w := httptest.NewRequest("GET", "/", nil), httptest.NewRecorder()
 		r.Host = host
 		r.Header.Set("User-Agent", agent)
+		if agent == "Mozilla/5.0" {
+			r.Header.Set("Accept-Language", "en")
+		}
 		security.GuardOrigin(browser.GuardHost(ok, tls, "http://0.0.0.0:2379", "http://PD-0.example:2379", "", "status.example:2381")).ServeHTTP(w, r)
 		return w
 	}
@@ -26,8 +29,9 @@ func TestABrowserNeedsAKnownHost(t *testing.T) {
 	for _, host := range []string{"other.example:2379", "pd-0.example.other.example", "x.pd-0.example", "pd-0", "10.0.0.1.other.example", "localhost.other.example", "notlocalhost", ".", ""} {
 		rejection := ask(false, host, "Mozilla/5.0")
 		require.Equal(t, http.StatusForbidden, rejection.Code, host)
-		require.Contains(t, rejection.Body.String(), "use its IP address or the name in the scheduler's advertise-client-urls")
+		require.Contains(t, rejection.Body.String(), "use its IP address or the name that the process advertises")
 		require.Equal(t, http.StatusOK, ask(false, host, "curl/8").Code, host)
+		require.Equal(t, http.StatusOK, ask(false, host, "Mozilla/5.0 WindowsPowerShell/5.1").Code, host)
 		require.Equal(t, http.StatusOK, ask(true, host, "Mozilla/5.0").Code, host)
 	}
 }

@@ -2,11 +2,13 @@ package node
 
 import (
 	"context"
+	"net/http"
 	"time"
 
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/browser"
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/raftstore"
@@ -18,6 +20,18 @@ func (n *Node) serveStatus() (err error) {
 	if n.config.Server.StatusAddr == "" {
 		return nil
 	}
+	if n.status, err = probe.Listen(n.config.Server.StatusAddr, &n.config.Security, n.statusHandler(), n.base); err != nil {
+		return errors.Wrap(err, "server.status-addr")
+	}
+	n.tasks.Go(func() {
+		if err := n.status.Serve(); err != nil && n.ctx.Err() == nil {
+			n.fail(errors.Wrap(err, "serve status"))
+		}
+	})
+	return nil
+}
+
+func (n *Node) statusHandler() http.Handler {
 	handler := server.NewStatus(server.StatusOptions{
 		Gatherer: n.registry,
 		Live:     n.live,
@@ -31,15 +45,8 @@ func (n *Node) serveStatus() (err error) {
 
 		Logger: n.base,
 	})
-	if n.status, err = probe.Listen(n.config.Server.StatusAddr, &n.config.Security, handler, n.base); err != nil {
-		return errors.Wrap(err, "server.status-addr")
-	}
-	n.tasks.Go(func() {
-		if err := n.status.Serve(); err != nil && n.ctx.Err() == nil {
-			n.fail(errors.Wrap(err, "serve status"))
-		}
-	})
-	return nil
+	c := &n.config.Server
+	return browser.GuardHost(handler, n.config.Security.Enabled(), c.Addr, c.AdvertiseAddr, c.StatusAddr, c.AdvertiseStatusAddr)
 }
 
 // configPage returns the configuration in force under the names of its file.

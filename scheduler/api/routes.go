@@ -288,7 +288,7 @@ func (h *handler) addBalanceRoutes(mux *http.ServeMux) {
 // addKeyRoutes adds the routes for browsing keys.
 func (h *handler) addKeyRoutes(mux *http.ServeMux) {
 	// Lists up to `?limit=` keys, at most 200, from the hexadecimal `?from=`. If more may follow, `next`
-	// says where. It needs an administrator, and `console.browse-keys` on the member that is asked.
+	// says where. It needs `console.browse-keys` on the member that is asked.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keys", h.withKeys("from", listKeys))
 	// Returns the value, the lock and the newest versions of the hexadecimal `?key=`. It needs the same.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keys/detail", h.withKeys("key", keyDetail))

@@ -37,9 +37,9 @@ func TestAPublicPortServesBrowsersUnderKnownNames(t *testing.T) {
 	}})
 	for _, path := range []string{"/console/", "/pd/api/v1/config"} {
 		url := "http://" + s.Addr() + path
-		require.Equal(t, http.StatusOK, statusFor(t, "GET", url, "", "Host", "pd.example:2379", "User-Agent", "Mozilla/5.0"))
-		require.Equal(t, http.StatusOK, statusFor(t, "GET", url, "", "Host", "192.0.2.1:2379", "User-Agent", "Mozilla/5.0"))
-		require.Equal(t, http.StatusForbidden, statusFor(t, "GET", url, "", "Host", "other.example:2379", "User-Agent", "Mozilla/5.0"))
+		require.Equal(t, http.StatusOK, statusFor(t, "GET", url, "", "Host", "pd.example:2379", "Accept-Language", "en"))
+		require.Equal(t, http.StatusOK, statusFor(t, "GET", url, "", "Host", "192.0.2.1:2379", "Accept-Language", "en"))
+		require.Equal(t, http.StatusForbidden, statusFor(t, "GET", url, "", "Host", "other.example:2379", "Accept-Language", "en"))
 		require.Equal(t, http.StatusOK, statusFor(t, "GET", url, "", "Host", "other.example:2379", "User-Agent", "curl/8"))
 	}
 	rebound := []string{"Host", "other.example:2379", "Origin", "http://other.example:2379"}

@@ -132,7 +132,7 @@ var layers = []layer{
 	{"kv/internal/firstregion", []string{"internal/stagedstore", "raftstore/region", "scheduler/client"}},
 	{"kv/internal/destroyrange", []string{"env", "kv/mvcc", "kv/request", "network", "scheduler/client"}},
 	{"kv/internal/resolvelock", []string{"env", "kv/client", "scheduler/client"}},
-	{"kv/node", []string{"internal/vitals", "internal/inspectpb", "internal/transferwire", "internal/stagedstore", "proto/topologypb", "internal/errcode", "internal/feature", "internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
+	{"kv/node", []string{"internal/browser", "internal/vitals", "internal/inspectpb", "internal/transferwire", "internal/stagedstore", "proto/topologypb", "internal/errcode", "internal/feature", "internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
 
 	// Where data should live.
 	{"scheduler/storage", nil},

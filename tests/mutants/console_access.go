@@ -3,7 +3,7 @@ package mutants
 // ConsoleAccess are the mutants of the ways to the console: hosts, sessions and the key browser.
 var ConsoleAccess = []Mutant{
 	{"access-any-host", "a scheduler serves browsers under any name", "security/browser.go",
-		"r.Clone(browser.Mark(r.Context()))", "r.Clone(r.Context())\n\t\t\t_ = browser.Mark"},
+		"ctx = browser.Mark(ctx)", "_ = browser.Mark"},
 	{"access-link-works-twice", "the link of flotilla console opens a second session", "cmd/flotilla/internal/webconsole/session.go",
 		"s.opened.Swap(true)", "s.opened.Swap(false)"},
 	{"access-cookie-for-all-ports", "other local servers receive the session's cookie", "cmd/flotilla/internal/webconsole/session.go",

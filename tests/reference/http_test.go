@@ -58,11 +58,12 @@ func routesOf(t *testing.T, dir string) (routes []route) {
 	return routes
 }
 
-// role asks the guard of the HTTP ports whether a route needs an administrator.
+// role asks the guard of the HTTP ports whether a route needs an administrator. The routes that
+// read keys check that themselves.
 func (r route) role() string {
 	tls, response := security.TLS{CAPath: "ca.pem"}, httptest.NewRecorder()
 	tls.Guard(http.NotFoundHandler()).ServeHTTP(response, httptest.NewRequest(r.method, "http://localhost"+r.path, nil))
-	if response.Code == http.StatusForbidden {
+	if response.Code == http.StatusForbidden || strings.HasPrefix(r.path, "/pd/api/v1/flotilla/keys") {
 		return security.Admin.String()
 	}
 	return security.Anyone.String()
@@ -159,7 +160,7 @@ may connect, and the role ´admin´ only those in ´security.cert-admin-cn´ or 
 ´security.cert-admin-cn´ is empty, or without TLS, every caller is an administrator.
 
 A request that changes something is rejected with status 403 if it comes from a web page of another origin. On a loopback address
-without TLS, a browser must also call the port by ´localhost´ or by a loopback address. On a scheduler's other addresses without
+without TLS, a browser must also call the port by ´localhost´ or by a loopback address. On other addresses without
 TLS, it must use an IP address or a configured name. Other programs are not affected.
 `
 
