@@ -68,7 +68,9 @@ func heapBytes() int64 {
 // With 1,100 busy regions a column is as large as it can be. The last steps have 10,000, and keys of
 // 8 KiB. That view is garbage afterwards, so every key that the history retained would count.
 func TestAnHourFitsIn16MiB(t *testing.T) {
-	testlength.SkipIfShort(t)
+	if testlength.Race {
+		t.Skip("one goroutine, and slow under the race detector")
+	}
 	before := heapBytes()
 	l, m, v := newLedger(), heat.New(steps), largeCluster(t, 16)
 	for n := range int64(steps) {
