@@ -2,15 +2,17 @@
 
 import { own, pd, type Request } from "./api/client";
 import type { Body } from "./api/json";
-import type { Id, PlanChange, PlanPreview, Region, Store } from "./api/types";
+import type { Figures, Id, PlanChange, PlanPreview, Region, Store } from "./api/types";
 import { argument, readKey, storedKey } from "./text/keys";
 import { bytes, count } from "./text/numbers";
 import { hidden } from "./text/words";
+import { zoneOf } from "./zones";
 
 export interface Action {
   title: string;
   /** What will happen, in sentences. */
   effect: string;
+  warnings?: string[];
   /** The text of the button that confirms. */
   verb: string;
   /** The action can do harm, so the dialog begins on the button that declines. */
@@ -20,7 +22,9 @@ export interface Action {
   prepare(value: string): { command?: string[]; request: Request };
   /** What the page says afterwards. */
   done: string;
-  /** The view that shows the result. */
+  /** The request starts an operator for this region, which may fail afterwards. */
+  operatorOf?: Id;
+  /** The view that shows the result. Its content gets the focus, because the button goes away. */
   next?: string;
 }
 
@@ -66,14 +70,20 @@ export const join = ({ id }: Store): Action => ({
   prepare: () => ({ command: ["plan", "join", id], request: stage({ kind: "join", store: BigInt(id) }) }),
 });
 
-export const replace = ({ id }: Store, staged: Store[]): Action => ({
-  ...staging(`Replace store ${id}`, "Its replicas will move to a new store, and then it will be removed for good."),
-  field: { label: "New store", options: staged.map((s) => ({ value: s.id, text: `Store ${s.id} at ${s.address}` })) },
+export const replace = (old: Store, staged: Store[]): Action => ({
+  ...staging(`Replace store ${old.id}`, "Its replicas will move to a new store, and then it will be removed for good."),
+  field: {
+    label: "New store",
+    hint: zoneOf(old) && `Store ${old.id} is in zone ${zoneOf(old)}.`,
+    options: staged
+      .toSorted((a, b) => Number(zoneOf(b) === zoneOf(old)) - Number(zoneOf(a) === zoneOf(old)))
+      .map((s) => ({ value: s.id, text: `Store ${s.id} at ${s.address}${zoneOf(s) && `, zone ${zoneOf(s)}`}` })),
+  },
   prepare(by) {
     if (!by) throw new Error("no store waits to be admitted: start one with flotilla store --staged");
     return {
-      command: ["plan", "replace", id, by],
-      request: stage({ kind: "replace", store: BigInt(id), new_store: BigInt(by) }),
+      command: ["plan", "replace", old.id, by],
+      request: stage({ kind: "replace", store: BigInt(old.id), new_store: BigInt(by) }),
     };
   },
 });
@@ -134,15 +144,19 @@ export const restart = ({ id }: Store): Action => ({
   prepare: () => ({ request: post(`demo/stores/${id}/restart`) }),
 });
 
-export const split = ({ id }: Region, encoded: boolean): Action => ({
+export const split = ({ id }: Region, kind: Figures["kind"]): Action => ({
   title: `Split region ${id}`,
   effect: "The region becomes two, which can have different leaders and stores.",
   verb: "Split",
-  done: `Region ${id} is splitting.`,
+  done: `Region ${id} is split.`,
+  operatorOf: id,
   field: { label: "First key of the second region", hint: "Leave it empty to split in the middle." },
   prepare(typed) {
     const key = readKey(typed);
-    const stored = storedKey(key, encoded);
+    if (key && kind === "undecided") {
+      throw new Error("before the first write, the kind of the keys is unknown: use flotilla region split with --kind");
+    }
+    const stored = storedKey(key, kind !== "raw");
     // The command takes a hexadecimal key for a stored one if it can.
     const word = argument(key).startsWith("hex:") ? `hex:${stored}` : argument(key);
     const where: Body = key ? { policy: "usekey", keys: [stored] } : { policy: "approximate" };
@@ -169,7 +183,8 @@ export const moveLeader = ({ id, peers, leader }: Region): Action => ({
   title: `Move the leader of region ${id}`,
   effect: "Another replica begins to serve the region. No data is copied.",
   verb: "Move",
-  done: `The leader of region ${id} is moving.`,
+  done: `Region ${id} has its new leader.`,
+  operatorOf: id,
   field: {
     label: "New leader",
     options: peers
@@ -185,12 +200,17 @@ export const moveLeader = ({ id, peers, leader }: Region): Action => ({
   },
 });
 
-export const commit = ({ changes, work, fingerprint }: PlanPreview): Action => ({
+export const commit = ({ changes, work, tolerance, fingerprint }: PlanPreview): Action => ({
+  warnings: tolerance.flatMap(({ of, before, during, after }) => {
+    const [when, left] = after < before ? ["afterwards", after] : ["meanwhile", during];
+    return left < before ? `${when}, the cluster survives the loss of ${count(left, of)} instead of ${before}` : [];
+  }),
   title: "Commit the plan",
   effect: `${changes.map(describeChange).join(". ")}. That copies ${count(work.replicas, "replica")} with ${bytes(work.bytes)}.`,
   verb: "Commit",
   harmful: true,
   done: "The plan is committed.",
+  next: "#/changes",
   prepare: () => ({ command: ["plan", "commit", fingerprint], request: post(own("plan/commit"), { fingerprint }) }),
 });
 
@@ -200,6 +220,7 @@ export const clearPlan: Action = {
   verb: "Drop",
   harmful: true,
   done: "The staged changes are dropped.",
+  next: "#/changes",
   prepare: () => ({ command: ["plan", "clear"], request: remove(own("plan/changes")) }),
 };
 
@@ -227,6 +248,7 @@ export const cancelPlan: Action = {
   verb: "Cancel the plan",
   harmful: true,
   done: "The plan is canceled.",
+  next: "#/changes",
   prepare: steer("cancel"),
 };
 
@@ -236,5 +258,6 @@ export const cancelTransfer = (region: Id): Action => ({
   verb: "Cancel the transfer",
   harmful: true,
   done: `The transfer of region ${region} is canceled.`,
+  next: "#/changes",
   prepare: () => ({ command: ["transfers", "cancel", region], request: remove(own(`transfers/${region}`)) }),
 });

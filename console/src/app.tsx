@@ -1,7 +1,7 @@
 // The frame around the views: navigation, the polls that all of them share, and the dialog.
 
 import type { FunctionComponent } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Action } from "./actions";
 import { own } from "./api/client";
 import { usePoll } from "./api/poll";
@@ -43,7 +43,8 @@ export function App() {
   const view = views.find((v) => v.path === route.view) ?? overview;
   const info = usePoll<Info>("info", 60_000).data;
   const findings = usePoll<Findings>(own("findings"), 1000);
-  const figures = usePoll<Figures>(own("figures"), 1000).data;
+  const { data: figures, at, failure } = usePoll<Figures>(own("figures"), 1000);
+  const outdatedBy = failure && at ? (Date.now() - at) / 1000 : 0;
   const samples = useSamples(figures);
   const [action, propose] = useState<Action>();
   const [notice, setNotice] = useState<{ text: string }>();
@@ -58,6 +59,12 @@ export function App() {
     return () => clearTimeout(timer);
   }, [notice]);
 
+  useLayoutEffect(() => {
+    scrollTo(0, 0);
+  }, [view]);
+  // A dialog belongs to the view and to the cluster in which it was opened.
+  useLayoutEffect(() => propose(undefined), [view, figures?.cluster_id]);
+
   const closed = (succeeded: boolean) => {
     propose(undefined);
     if (succeeded && action) {
@@ -65,11 +72,12 @@ export function App() {
       if (action.next) location.hash = action.next;
     }
     // The button that has opened the dialog may be gone.
-    if ((succeeded && action?.next) || document.activeElement === document.body) main.current?.focus();
+    if ((succeeded && action?.next) || document.activeElement === document.body)
+      main.current?.focus({ preventScroll: true });
   };
 
   return (
-    <ClusterContext.Provider value={{ info, findings: findings.data, figures, samples, propose }}>
+    <ClusterContext.Provider value={{ info, findings: findings.data, figures, outdatedBy, samples, propose }}>
       <header class="top">
         <button type="button" class="skip" onClick={() => main.current?.focus()}>
           Skip to the content

@@ -10,13 +10,15 @@ export interface Cluster {
   info?: Info;
   findings?: Findings;
   figures?: Figures;
+  /** The age of the figures in seconds while the scheduler does not answer, and otherwise 0. */
+  outdatedBy: number;
   /** The load in each second since the page was opened, for some minutes. */
   samples: Sample[];
   /** Opens the dialog of an action. */
   propose(action: Action): void;
 }
 
-export const ClusterContext = createContext<Cluster>({ samples: [], propose() {} });
+export const ClusterContext = createContext<Cluster>({ outdatedBy: 0, samples: [], propose() {} });
 
 export const useCluster = (): Cluster => useContext(ClusterContext);
 

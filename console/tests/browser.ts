@@ -81,9 +81,9 @@ export class Tab {
   async confirm(): Promise<void> {
     await this.dialog.locator("[type=submit]").click();
     await this.page.waitForFunction(
-      () => !document.querySelector("dialog") || document.querySelector("dialog .message"),
+      () => !document.querySelector("dialog") || document.querySelector("dialog .message.critical"),
     );
-    assert.deepEqual(await this.dialog.locator(".message").allTextContents(), []);
+    assert.deepEqual(await this.dialog.locator(".message.critical").allTextContents(), []);
   }
 
   /** Presses Tab until an element has the focus. */

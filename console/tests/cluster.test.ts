@@ -89,6 +89,15 @@ step("the page and its command lines split at troublesome keys", async () => {
   }
 });
 
+step("a split that fails says why, and a dialog ends with its view", async () => {
+  await tab.go(`keys?region=${(await regions())[0]?.id}`); // it has no keys
+  await tab.button(/^Split region/).click();
+  await tab.button("Split").click();
+  await tab.dialog.getByText("too few keys").waitFor();
+  await tab.go("stores");
+  await tab.dialog.waitFor({ state: "detached" });
+});
+
 step("troublesome keys are shown as text", async () => {
   await tab.go("keys");
   for (const [, shown] of troublesome) {
@@ -239,7 +248,7 @@ step("a stale plan is rejected", async () => {
   await cluster.run("store", "label", await storeOfZone("c"), "rack=7");
   await tab.button("Commit the plan").click();
   await tab.button("Commit").click();
-  assert.match(await tab.dialog.locator(".message").innerText(), /label/);
+  assert.match(await tab.dialog.locator(".message.critical").innerText(), /label/);
   assert.equal((await plans()).committed, undefined);
   await tab.page.keyboard.press("Escape");
   await tab.button("Drop the staged changes").click();
@@ -273,6 +282,7 @@ step("a store is drained by keyboard alone, with a pause", async () => {
   assert.equal((await plans()).committed, undefined);
 
   await act("Commit the plan", "Commit");
+  await tab.page.locator("main:focus").waitFor();
   await act("Pause the plan", "Pause");
   await tab.card("Plan 1").getByText("Paused").waitFor();
   await act("Resume the plan", "Resume");
@@ -281,6 +291,28 @@ step("a store is drained by keyboard alone, with a pause", async () => {
   await cluster.run("transfers", "limit", "--reset");
   await tab.card("Plan 1").getByText("Done").waitFor();
   assert.ok((await stores()).every((s) => s.id !== id));
+});
+
+step("a store of the same zone is offered as a replacement, and the commit names a loss of safety", async () => {
+  const [first, second] = await stores();
+  const other = await cluster.addStore("--staged", "--labels", `zone=${second?.labels.zone}`);
+  const same = await cluster.addStore("--staged", "--labels", `zone=${first?.labels.zone}`);
+  await tab.go("stores");
+  await tab.button(`Admit store ${same}`).waitFor();
+  await tab.button(`Replace store ${first?.id}`).click();
+  assert.equal(await tab.dialog.getByRole("combobox").inputValue(), same);
+  await tab.dialog.getByRole("combobox").selectOption(other);
+  await tab.confirm();
+  await tab.button("Commit the plan").click();
+  await tab.dialog.getByText("survives the loss of 0 zones instead of 1").waitFor();
+  await tab.page.keyboard.press("Escape");
+  await cluster.run("plan", "clear");
+
+  await tab.go("stores");
+  await tab.button(`Admit store ${same}`).click();
+  await tab.confirm();
+  assert.deepEqual((await plans()).staged, [{ kind: "join", store: same }]);
+  await cluster.run("plan", "clear");
 });
 
 step("the page survives the loss of the scheduler's leader, and then of its own member", async () => {

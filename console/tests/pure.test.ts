@@ -9,7 +9,7 @@ import { around, busiest, pixels } from "../src/heat";
 import { series } from "../src/series";
 import { argument, readKey, show, storedKey, userKey } from "../src/text/keys";
 import { bytes, latency } from "../src/text/numbers";
-import { hidden, shellWord } from "../src/text/words";
+import { hidden, sentence, shellWord } from "../src/text/words";
 
 /** Returns keys that are made of troublesome pieces, the same for each run. */
 function* keys(count: number): Generator<string> {
@@ -56,6 +56,14 @@ test("a shell passes a quoted key on unchanged", () => {
   const words = [...keys(500)].map(argument);
   const printed = execFileSync("sh", ["-c", `printf '%s\\n' ${words.map(shellWord).join(" ")}`], { encoding: "utf8" });
   assert.deepEqual(printed.split("\n").slice(0, -1), words);
+});
+
+test("a message becomes a sentence, and a name keeps its spelling", () => {
+  assert.deepEqual(["store 1 is down", "gc.life-time changed.", "a\u202eb"].map(sentence), [
+    "Store 1 is down.",
+    "gc.life-time changed.",
+    "a\\u202eb.",
+  ]);
 });
 
 test("ids keep all their 64 bits", () => {

@@ -16,6 +16,11 @@ export class Failure extends Error {
   ) {
     super(message);
   }
+
+  /** No scheduler has answered, or none leads. */
+  get unanswered(): boolean {
+    return this.status === 0 || this.status === 503;
+  }
 }
 
 export const asFailure = (error: unknown): Failure =>

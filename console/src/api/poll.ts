@@ -60,17 +60,28 @@ export function usePoll<T>(path: string | undefined, every: number): Answer<T> {
   return answer.path === path ? answer : {};
 }
 
-/** Asks for a path once, and again when version changes. It waits for as long as the answer takes. */
-export function useOnce<T>(path: string | undefined, version: string | number = 0): Answer<T> {
+/**
+ * Asks for a path once, and again when version changes or no scheduler has answered. It waits for as
+ * long as the answer takes.
+ */
+export function useOnce<T>(path: string, version: string | number = 0): Answer<T> {
   const wanted = `${path} ${version}`;
   const [answer, setAnswer] = useState<Answer<T> & { wanted?: string }>({});
   useEffect(() => {
-    if (!path) return;
     const running = new AbortController();
-    call<T>({ path }, running.signal).then(
-      (data) => running.signal.aborted || setAnswer({ wanted, data, at: Date.now() }),
-      (error) => running.signal.aborted || setAnswer({ wanted, failure: asFailure(error) }),
-    );
+    const { signal } = running;
+    const ask = async () => {
+      try {
+        const data = await call<T>({ path }, signal); // fails at once after the abort
+        if (!signal.aborted) setAnswer({ wanted, data, at: Date.now() });
+      } catch (error) {
+        if (signal.aborted) return;
+        const failure = asFailure(error);
+        setAnswer({ wanted, failure });
+        if (failure.unanswered) setTimeout(ask, retryAfter);
+      }
+    };
+    void ask();
     return () => running.abort();
   }, [path, wanted]);
   return answer.wanted === wanted ? answer : {};

@@ -131,9 +131,18 @@ export interface RegionRaft {
   replicas: Replica[];
 }
 
+export interface Operator {
+  name: string;
+  status: string;
+  why?: string;
+  began: Time;
+  end_reason?: string;
+  hitch?: string;
+}
+
 export interface Explanation {
   state: string[] | null;
-  operators: { name: string; status: string; why?: string; began: Time; end_reason?: string }[] | null;
+  operators: Operator[] | null;
   verdicts: { by: string; text: string }[] | null;
 }
 

@@ -3,14 +3,16 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Action } from "../actions";
-import { asFailure, call } from "../api/client";
+import { asFailure, call, pd } from "../api/client";
 import { refresh } from "../api/poll";
+import type { Id, Operator } from "../api/types";
 import { useCluster } from "../cluster";
 import { commandLine, visible } from "../text/words";
 import { Command } from "./command";
 import { Message } from "./layout";
 
 const patience = 120_000;
+const followFor = 20_000;
 
 interface ButtonProps {
   action: Action;
@@ -35,6 +37,23 @@ function prepare(action: Action, value: string): Partial<ReturnType<Action["prep
   }
 }
 
+/** Waits some seconds for the end of an operator, and throws an error if it fails. */
+async function follow(region: Id, operator: Operator): Promise<void> {
+  const { began } = operator;
+  for (const deadline = Date.now() + followFor; operator.status === "RUNNING" && Date.now() < deadline; ) {
+    await new Promise((done) => setTimeout(done, 100));
+    const newest = await call<Operator>({ path: pd(`operators/${region}`) }, AbortSignal.timeout(followFor)).catch(
+      () => operator,
+    );
+    if (newest.began !== began) return; // the scheduler has gone on to another
+    operator = newest;
+  }
+  if (operator.status === "RUNNING") {
+    throw new Error(`${operator.name} has begun and is still running${operator.hitch ? `: ${operator.hitch}` : ""}`);
+  }
+  if (operator.status !== "SUCCESS") throw new Error(`${operator.name} has not succeeded: ${operator.end_reason}`);
+}
+
 export function ActionDialog({ action, onClose }: { action: Action; onClose(succeeded: boolean): void }) {
   const { field } = action;
   const allowed = useCluster().info?.admin ?? true;
@@ -57,7 +76,8 @@ export function ActionDialog({ action, onClose }: { action: Action; onClose(succ
     if (!request) return;
     setRunning(true);
     try {
-      await call(request, AbortSignal.timeout(patience));
+      const answer = await call<Operator | undefined>(request, AbortSignal.timeout(patience));
+      if (action.operatorOf && answer?.status) await follow(action.operatorOf, answer);
       dialog.current?.close("succeeded");
     } catch (error) {
       setFailure(asFailure(error).message);
@@ -78,6 +98,9 @@ export function ActionDialog({ action, onClose }: { action: Action; onClose(succ
       <form onSubmit={submit}>
         <h2 id="action-title">{action.title}</h2>
         <p id="action-effect">{visible(action.effect)}</p>
+        {action.warnings?.map((text) => (
+          <Message key={text} tone="warning" text={text} />
+        ))}
         {field && <Field field={field} value={value} onChange={setValue} />}
         {command && (
           <div class="field">
@@ -132,7 +155,7 @@ function Field({ field: { label, hint, options }, value, onChange }: FieldProps)
         />
       )}
       <span id="action-hint" class="muted">
-        {hint}
+        {hint && visible(hint)}
       </span>
     </div>
   );

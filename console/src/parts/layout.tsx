@@ -49,7 +49,7 @@ export function Message({ tone, text, details }: { tone: Tone; text: string; det
 export function Loaded<T>({ answer, children }: { answer: Answer<T>; children: (data: T) => ComponentChildren }) {
   const { data, failure } = answer;
   // Connection reports the absence of a scheduler once for the whole page.
-  const reported = data !== undefined && (failure?.status === 0 || failure?.status === 503);
+  const reported = data !== undefined && failure?.unanswered;
   return (
     <>
       {failure && !reported && <Message tone="warning" text={failure.message} />}

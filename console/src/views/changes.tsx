@@ -74,9 +74,7 @@ function Committed({ plan }: { plan: CommittedPlan }) {
           {ended && <span>ended at {moment(ended)}</span>}
         </p>
       </div>
-      {plan.waits_for && (
-        <Message tone={plan.state === "stopped" ? "warning" : "info"} text={`it waits for ${plan.waits_for}`} />
-      )}
+      {plan.waits_for && <Message tone={plan.state === "stopped" ? "warning" : "info"} text={plan.waits_for} />}
       {plan.adapted && <Message tone="info" text={`its moves were computed again: ${plan.adapted}`} />}
     </Card>
   );

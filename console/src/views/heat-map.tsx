@@ -52,7 +52,7 @@ export function HeatMap({ heat, format, region, zoomIn, zoomOut }: HeatMapProps)
     context?.putImageData(new ImageData(pixels(heat, stops), heat.columns.length), 0, 0);
   }, [heat, theme]);
 
-  if (rows.length === 0 || columns.length === 0) return <Empty>The first column appears within ten seconds.</Empty>;
+  if (rows.length === 0 || columns.length === 0) return <Empty>The cluster has no region yet.</Empty>;
 
   const place = ({ x, y }: Cell): Cell => ({ x: within(x, columns.length), y: within(y, rows.length) });
   const opened = rows.findIndex((row) => row.region === region);
@@ -107,6 +107,9 @@ export function HeatMap({ heat, format, region, zoomIn, zoomOut }: HeatMapProps)
         onFocus={() => point(start)}
       >
         <canvas ref={canvas} width={columns.length} height={rows.length} />
+        {!columns.some(Boolean) && (
+          <span class="heat-waiting">No report yet. A column is added every ten seconds.</span>
+        )}
         {opened >= 0 && <span class="heat-opened" style={band(opened)} />}
         {cell && (
           <span

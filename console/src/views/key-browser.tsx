@@ -6,6 +6,7 @@ import { useOnce } from "../api/poll";
 import type { Hex, KeyDetail, Keys } from "../api/types";
 import { useCluster } from "../cluster";
 import { Card, Empty, Loaded, Message } from "../parts/layout";
+import { Revealed } from "../parts/revealed";
 import { type Column, Table } from "../parts/table";
 import { Bytes, RegionLink } from "../parts/text";
 import { readKey, show } from "../text/keys";
@@ -59,8 +60,12 @@ function Browser() {
     {
       name: "Value",
       kind: "wide",
-      cell: ({ value, size, locked }) =>
-        locked ? <span class="tag warning">locked</span> : <Bytes hex={value} cut={2 * size > value.length} />,
+      cell: ({ value, size, locked }) => (
+        <span class="inline">
+          {locked && <span class="tag warning">locked</span>}
+          <Bytes hex={value} cut={2 * size > value.length} />
+        </span>
+      ),
     },
     { name: "Size", kind: "number", cell: ({ size }) => bytes(size) },
   ];
@@ -105,13 +110,17 @@ function Browser() {
           </span>
         </div>
       </Card>
-      <Card title="Key">
-        {chosen ? (
-          <ChosenKey hex={chosen} reads={reads} />
-        ) : (
+      {chosen ? (
+        <Revealed key={chosen}>
+          <Card title="Key">
+            <ChosenKey hex={chosen} reads={reads} />
+          </Card>
+        </Revealed>
+      ) : (
+        <Card title="Key">
           <Empty>Choose a key to see its value, versions and lock.</Empty>
-        )}
-      </Card>
+        </Card>
+      )}
     </div>
   );
 }

@@ -1,6 +1,6 @@
 // The key space: where the traffic goes, one region, and the keys themselves.
 
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { asFailure, call, own, pd } from "../api/client";
 import { usePoll } from "../api/poll";
 import type { Heat, Hex, Id, Region } from "../api/types";
@@ -34,6 +34,10 @@ export function Keys({ route }: { route: Route }) {
   const [zooms, setZooms] = useState<Zoom[]>([]);
   const query = new URLSearchParams({ measure, traffic, minutes: String(minutes), ...zooms.at(-1) });
   const heat = useLast(usePoll<Heat>(own(`heat?${query}`), 10_000), measure);
+  // The first region of a zoom may have been merged.
+  useEffect(() => {
+    if (heat.failure?.status === 404) setZooms((all) => all.slice(0, -1));
+  }, [heat.failure]);
   const region = route.query.get("region")?.match(/^\d{1,20}$/)?.[0];
   const format = measure === "bytes" ? (n: number) => `${bytes(n)}/s` : (n: number) => `${rate(n)}/s`;
   const tools = (
@@ -98,7 +102,8 @@ function Busiest({ heat, format }: { heat: Heat; format(value: number): string }
       ),
     },
   ];
-  if (rows.length === 0) return <Empty>No traffic in this period.</Empty>;
+  if (rows.length === 0)
+    return <Empty>{heat.columns.some(Boolean) ? "No traffic in this period." : "No report in this period."}</Empty>;
   return <Table label="Busiest ranges" columns={columns} rows={rows} rowKey={(_, i) => i} />;
 }
 

@@ -8,7 +8,7 @@ import { useCluster } from "../cluster";
 import { Chart, type Line } from "../parts/chart";
 import { Icon } from "../parts/icon";
 import { Bar, Card, Choice, Empty, fullBar, Loaded, periods } from "../parts/layout";
-import { Status, storeState, verdict } from "../parts/status";
+import { isDown, Status, storeState, verdict } from "../parts/status";
 import { Name } from "../parts/text";
 import { sampledSeconds, series } from "../series";
 import { count, latency, moment, rate, secondsOf } from "../text/numbers";
@@ -60,16 +60,16 @@ function Health({ list }: { list: Findings }) {
 }
 
 function Traffic() {
-  const { figures, samples } = useCluster();
+  const { figures, samples, outdatedBy } = useCluster();
   const [minutes, setMinutes] = useState(5);
   const history = usePoll<History>(own("history"), 10_000).data;
-  const to = figures ? secondsOf(figures.now) : Date.now() / 1000;
+  const to = figures ? secondsOf(figures.now) + outdatedBy : Date.now() / 1000;
   const period = { from: to - 60 * minutes, to };
   const line = (figure: keyof Load, name: string, color: string): Line => ({
     name,
     color,
     points: series(figure, period.from, history, 60 * minutes <= sampledSeconds ? samples : []),
-    present: figures?.total?.[figure],
+    present: outdatedBy > 0 ? null : figures?.total?.[figure],
   });
   return (
     <div>
@@ -120,7 +120,7 @@ function Leaders({ stores }: { stores: Store[] }) {
           <li key={s.id}>
             <span>Store {s.id}</span>
             <Status tone={storeState(s).tone}>{storeState(s).text}</Status>
-            <Bar part={s.leaders / most} />
+            <Bar part={s.leaders / most} tone={isDown(s) ? "idle" : undefined} />
             <span class="number">{s.leaders}</span>
           </li>
         ))}

@@ -1,38 +1,33 @@
 // One region: its replicas, their Raft state, and the scheduler's reasons.
 
-import { useEffect, useRef } from "preact/hooks";
 import * as actions from "../actions";
 import { own, pd } from "../api/client";
 import { usePoll } from "../api/poll";
 import type { Explanation, Id, Region, RegionRaft, Replica } from "../api/types";
-import { useEncodedKeys } from "../cluster";
+import { useCluster } from "../cluster";
 import { ActionButton } from "../parts/action-dialog";
 import { Command } from "../parts/command";
 import { Card, Empty, Loaded } from "../parts/layout";
+import { Revealed } from "../parts/revealed";
 import { Status } from "../parts/status";
 import { type Column, Table } from "../parts/table";
 import { Bound } from "../parts/text";
 import { bytes, count, moment, unknown } from "../text/numbers";
-import { commandLine, sentence, visible } from "../text/words";
+import { commandLine, sentence } from "../text/words";
 
 export function RegionCard({ id }: { id: Id }) {
-  const encoded = useEncodedKeys();
+  const kind = useCluster().figures?.kind ?? "undecided";
   const answer = usePoll<Region | null>(pd(`region/id/${id}`), 2000);
   const region = answer.failure?.status === 404 ? null : answer.data;
-  const box = useRef<HTMLDivElement>(null);
-  useEffect(() => {
-    // The map stays in view while the user works on it.
-    if (!document.activeElement?.closest(".heat")) box.current?.scrollIntoView({ block: "nearest" });
-  }, []);
   const tools = region && (
     <>
-      <ActionButton action={actions.split(region, encoded)}>Split</ActionButton>
+      <ActionButton action={actions.split(region, kind)}>Split</ActionButton>
       <ActionButton action={actions.scatter(region)}>Scatter</ActionButton>
       <ActionButton action={actions.moveLeader(region)}>Move the leader</ActionButton>
     </>
   );
   return (
-    <div ref={box} class="region">
+    <Revealed>
       <Card title={`Region ${id}`} tools={tools}>
         {region === null ? (
           <Empty>There is no such region. It may have been merged into a neighbor.</Empty>
@@ -40,7 +35,7 @@ export function RegionCard({ id }: { id: Id }) {
           <Loaded answer={answer}>{(found) => found && <Details region={found} />}</Loaded>
         )}
       </Card>
-    </div>
+    </Revealed>
   );
 }
 
@@ -56,7 +51,13 @@ const replicaColumns: Column<Replica>[] = [
 ];
 
 function Role({ replica: { role, hibernating, error } }: { replica: Replica }) {
-  if (error) return <Status tone="critical">{visible(error)}</Status>;
+  if (error)
+    return (
+      <span title={sentence(error)}>
+        <Status tone="critical">No answer</Status>
+        <span class="unseen">{sentence(error)}</span>
+      </span>
+    );
   return (
     <>
       <span class={role === "leader" ? "tag strong" : "tag"}>{role}</span>

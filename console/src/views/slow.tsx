@@ -43,7 +43,8 @@ export function SlowRequests() {
       </button>
     </>
   );
-  const about = answer.data && `${integer(answer.data.requests.length)} over ${latency(answer.data.threshold_seconds)}`;
+  const threshold = answer.data?.threshold_seconds;
+  const about = threshold ? `${integer(answer.data?.requests.length ?? 0)} over ${latency(threshold)}` : undefined;
   return (
     <Card title="Slow requests" about={about} tools={tools}>
       <Loaded answer={answer}>
@@ -79,11 +80,7 @@ function List({ slow, order, filter }: { slow: Slow; order: string; filter: stri
       {slow.missing.length > 5 && (
         <Message tone="warning" text={`so are those of ${slow.missing.length - 5} more stores`} />
       )}
-      {matching.length > 0 ? (
-        table
-      ) : (
-        <Empty>{filter ? "No request matches the filter." : "No request has been slow."}</Empty>
-      )}
+      {matching.length > 0 ? table : <Empty>{whyEmpty(slow)}</Empty>}
       {matching.length > limit && (
         <button type="button" class="quiet more" onClick={() => setLimit(limit + 4 * pageSize)}>
           Show more
@@ -91,6 +88,13 @@ function List({ slow, order, filter }: { slow: Slow; order: string; filter: stri
       )}
     </>
   );
+}
+
+function whyEmpty({ requests, threshold_seconds: threshold }: Slow): string {
+  if (requests.length > 0) return "No request matches the filter.";
+  return threshold > 0
+    ? "No request has been slow."
+    : "No store records slow requests. See server.slow-request-threshold.";
 }
 
 const columns = (longest: number): Column<SlowRequest>[] => [

@@ -7,11 +7,12 @@ import type { Member, Store } from "../api/types";
 import { useCluster } from "../cluster";
 import { ActionButton } from "../parts/action-dialog";
 import { Bar, Card, Empty, fullBar, Loaded } from "../parts/layout";
-import { isDown, Status, storeState } from "../parts/status";
+import { isDown, type State, Status, storeState } from "../parts/status";
 import { type Column, type Group, Table } from "../parts/table";
 import { Name } from "../parts/text";
 import { bytes, count, duration, integer, latency, rate, unknown } from "../text/numbers";
 import { sentence } from "../text/words";
+import { isZone, zoneOf } from "../zones";
 
 /** The age in seconds from which a store's figures are shown as old. */
 const oldAfter = 3;
@@ -38,14 +39,6 @@ export function Stores() {
     </>
   );
 }
-
-const isZone = (key: string): boolean => key.toLowerCase() === "zone";
-
-/** The scheduler compares labels without regard to case. */
-const zoneOf = (s: Store): string =>
-  Object.entries(s.labels)
-    .find(([key]) => isZone(key))?.[1]
-    .toLowerCase() ?? "";
 
 function byZone(stores: Store[]): Group<Store>[] {
   const zones = [...new Set(stores.map(zoneOf))].sort();
@@ -128,10 +121,13 @@ function StoreLoad({ store }: { store: Store }) {
 }
 
 function Age({ store }: { store: Store }) {
-  const { age_seconds: age, note } = store;
+  const { note } = store;
+  const { outdatedBy } = useCluster();
+  const age = store.age_seconds === null ? null : store.age_seconds + outdatedBy;
+  const old = age === null || age >= oldAfter;
   return (
-    <span class={isOld(store) ? "age warning" : "age muted"} title={note && sentence(note)}>
-      {age === null ? "none" : isOld(store) ? `${duration(age)} ago` : "just now"}
+    <span class={old ? "age warning" : "age muted"} title={note && sentence(note)}>
+      {age === null ? "none" : old ? `${duration(age)} ago` : "just now"}
       {note && <span class="unseen">{sentence(note)}</span>}
     </span>
   );
@@ -166,7 +162,11 @@ function StoreActions({ store, staged }: { store: Store; staged: Store[] }) {
 function Schedulers() {
   const members = usePoll<Member[]>(pd("health"), 3000);
   const leader = usePoll<{ name: string }>(pd("leader"), 3000);
-  const leads = (m: Member) => m.health && !leader.failure && m.name === leader.data?.name;
+  const state = (m: Member): State => {
+    if (members.failure) return { tone: "idle", text: "Unknown" };
+    if (!m.health) return { tone: "critical", text: "Down" };
+    return { tone: "good", text: !leader.failure && m.name === leader.data?.name ? "Leader" : "Up" };
+  };
   const columns: Column<Member>[] = [
     {
       name: "Scheduler",
@@ -183,9 +183,7 @@ function Schedulers() {
     },
     {
       name: "State",
-      cell: (m) => (
-        <Status tone={m.health ? "good" : "critical"}>{leads(m) ? "Leader" : m.health ? "Up" : "Down"}</Status>
-      ),
+      cell: (m) => <Status tone={state(m).tone}>{state(m).text}</Status>,
     },
     { name: "Version", cell: (m) => <Name text={m.release ?? unknown} /> },
   ];
