@@ -50,7 +50,8 @@ func TestFiguresOfRealStores(t *testing.T) {
 		return f
 	}
 	f := await("load", func(f *admin.Figures) bool {
-		return f.Regions == 2 && f.Total != nil && f.Total.Requests > 0 && f.Total.ReadBytes > 0 && f.Total.WrittenBytes > 0
+		return f.Regions == 2 && f.Total != nil && f.Total.Requests > 0 && f.Total.ReadBytes > 0 && f.Total.WrittenBytes > 0 &&
+			f.Total.P50Seconds != nil && f.Total.P99Seconds != nil // totals from heartbeats have no percentiles
 	})
 	require.Equal(t, "raw", f.Kind)
 	require.LessOrEqual(t, *f.Total.P50Seconds, *f.Total.P99Seconds)
