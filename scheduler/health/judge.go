@@ -3,13 +3,12 @@ package health
 import (
 	"bytes"
 	"iter"
-	"slices"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
-	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/replica"
 )
 
 // State is a cluster as its scheduler knows it.
@@ -177,12 +176,12 @@ func (j *judgment) countProblems(leader *Store, outgoing, incoming voters) (wors
 // voters counts one set of voters.
 type voters struct{ all, alive, well int }
 
-func (v *voters) add(c condition) {
+func (v *voters) add(c replica.Condition) {
 	v.all++
-	if c.alive() {
+	if c.Alive() {
 		v.alive++
 	}
-	if c == well {
+	if c == replica.Well {
 		v.well++
 	}
 }
@@ -191,49 +190,16 @@ func (v *voters) add(c condition) {
 func (v *voters) elect() bool  { return 2*v.alive > v.all }
 func (v *voters) commit() bool { return 2*v.well > v.all }
 
-// condition is the state of one replica.
-type condition int
-
-const (
-	well condition = iota
-	unconfirmed
-	behind
-	damaged
-	silent
-	unreachable
-	down
-	gone
-)
-
-func (c condition) String() string {
-	return [...]string{
-		"is well", "has not caught up with the new leader", "waits for a snapshot", "has a damaged replica",
-		"does not answer the leader", "does not answer", "is down", "was removed",
-	}[c]
-}
-
-// alive reports whether the replica votes.
-func (c condition) alive() bool { return c <= behind }
-
-func (j *judgment) condition(r *cluster.Region, p *metapb.Peer) condition {
+func (j *judgment) condition(r *cluster.Region, p *metapb.Peer) replica.Condition {
 	switch s := j.stores[p.StoreId]; {
 	case s == nil:
-		return gone
+		return replica.Gone
 	case s.State == Silent:
-		return unreachable
+		return replica.Unreachable
 	case s.Down():
-		return down
-	case slices.Contains(j.damaged[p.StoreId], p.Id):
-		return damaged
-	case slices.ContainsFunc(r.DownPeers, func(d *pdpb.PeerStats) bool { return d.GetPeer().GetId() == p.Id }):
-		return silent
-	case !r.Pending(p):
-	case r.Unconfirmed(p).IsZero():
-		return behind
-	case j.state.Now.Sub(r.Unconfirmed(p)) >= cluster.SettledWithin:
-		return unconfirmed
+		return replica.Down
 	}
-	return well
+	return replica.Judge(j.state.Now, r, p, j.damaged[p.StoreId])
 }
 
 // finish counts the stores and sums up.

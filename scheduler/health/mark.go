@@ -9,6 +9,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/replica"
 )
 
 // MaxMarked is how many regions a Report lists.
@@ -59,7 +60,7 @@ func (j *judgment) mark(r *cluster.Region, worst severity, leader *Store, replic
 	why := []string{fmt.Sprintf("%d of %d replicas well", replicas, j.state.Replicas)}
 	for _, p := range r.Meta.Peers {
 		m.Stores = append(m.Stores, p.StoreId)
-		if c := j.condition(r, p); c != well && p.Role != metapb.PeerRole_Learner {
+		if c := j.condition(r, p); c != replica.Well && p.Role != metapb.PeerRole_Learner {
 			why = append(why, fmt.Sprintf("store %d %s", p.StoreId, c))
 		}
 	}

@@ -147,11 +147,13 @@ var layers = []layer{
 	{"scheduler/operator", []string{"internal/errcode", "scheduler/cluster", "scheduler/settings", "proto/refusal"}},
 	{"scheduler/operator/operatortest", []string{"scheduler/cluster"}},
 	{"scheduler/checker", []string{"scheduler/verdict", "scheduler/cluster", "scheduler/placement", "scheduler/operator"}},
-	{"scheduler/health", []string{"scheduler/cluster"}},
+	{"scheduler/internal/replica", []string{"scheduler/cluster"}},
+	{"scheduler/health", []string{"scheduler/cluster", "scheduler/internal/replica"}},
 	{"scheduler/health/healthtest", []string{"scheduler/cluster", "scheduler/health"}},
 	{"scheduler/schedulers", []string{"quantity", "scheduler/load", "scheduler/settings", "scheduler/verdict", "scheduler/cluster", "scheduler/placement", "scheduler/operator"}},
 	{"scheduler/recovery", []string{"internal/errcode", "proto/oldcopy", "scheduler/cluster"}},
 	{"scheduler/internal/plan", []string{"internal/errcode", "internal/stagedstore", "quantity", "scheduler/admin", "scheduler/checker", "scheduler/cluster",
+		"scheduler/health", "scheduler/internal/replica",
 		"scheduler/internal/transfer", "scheduler/load", "scheduler/operator", "scheduler/placement", "scheduler/schedulers", "scheduler/settings", "scheduler/verdict"}},
 	{"scheduler/internal/planner", []string{"env", "scheduler/admin", "scheduler/cluster", "scheduler/internal/plan", "scheduler/internal/transfer",
 		"scheduler/operator", "scheduler/placement", "scheduler/settings", "scheduler/storage"}},
@@ -276,7 +278,7 @@ var dialers = []string{
 var deterministic = []string{
 	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/lease", "raftstore/internal/flushed", "raftstore/internal/readqueue", "internal/raftframe", "tests/sim", "tests/sim/groups", "tests/isolation",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
-	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict", "scheduler/internal/plan", "scheduler/internal/finding",
+	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict", "scheduler/internal/plan", "scheduler/internal/finding", "scheduler/internal/replica",
 }
 
 // Deterministic reports whether a package, by its import path, is one of them.

@@ -39,11 +39,12 @@ type observation struct {
 // observer applies the rules to one state.
 type observer struct {
 	*State
-	seen []observation
+	fewest map[uint64]int // as in Tracker
+	seen   []observation
 }
 
-func observe(s *State) []observation {
-	o := &observer{State: s}
+func observe(s *State, fewest map[uint64]int) []observation {
+	o := &observer{State: s, fewest: fewest}
 	o.regions()
 	o.stores()
 	o.drains()

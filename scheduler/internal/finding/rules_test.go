@@ -64,6 +64,7 @@ var faults = []struct {
 	{"a drain stands still", func(w *world) {
 		w.state.Drains = []Drain{{Store: 2, Left: 3, WaitsFor: "nothing moves, because schedule.enable-replica-checker is off"}}
 	}},
+	{"the plan of a drain is paused", func(w *world) { w.state.Drains = []Drain{{Store: 2, Left: 3, Paused: true}} }},
 	{"a region is hot", func(w *world) { w.serve(300, 2000, 200) }},
 	{"certificates expire", func(w *world) {
 		w.stores[0].vitals.Certificate, w.state.Members[1].Vitals.Certificate = dawn.Add(10*day), dawn.Add(-time.Hour)
@@ -101,6 +102,10 @@ var faults = []struct {
 		w.state.SafePoint = &SafePoint{At: dawn.Add(-time.Hour), Blocker: &safepoint.Blocker{Kind: safepoint.Transaction, At: 4711}}
 	}},
 	{"nothing moves the safe point", func(w *world) { w.state.SafePoint = &SafePoint{At: dawn.Add(-7 * time.Hour)} }},
+	{"nobody requests a round", func(w *world) { w.state.SafePoint = &SafePoint{At: dawn.Add(-7 * time.Hour), Manual: true} }},
+	{"a round would not help", func(w *world) {
+		w.state.SafePoint = &SafePoint{At: dawn.Add(-day), Manual: true, Blocker: &safepoint.Blocker{Kind: safepoint.Barrier, Name: "export"}}
+	}},
 	{"the backup is old", func(w *world) { w.state.Backups.Whole.Time = dawn.Add(-26 * time.Hour) }},
 	{"only a prefix has a backup", func(w *world) { w.state.Backups = health.Backups{Partial: &health.Backup{Time: dawn}} }},
 }

@@ -41,6 +41,7 @@ type Drain struct {
 	Store    uint64
 	Left     int  // replicas
 	Moving   bool // some replica is on its way, or waits for its turn in a plan
+	Paused   bool // it is part of a plan that an administrator has paused
 	WaitsFor string
 }
 
@@ -48,6 +49,7 @@ type Drain struct {
 type SafePoint struct {
 	At      time.Time
 	Blocker *safepoint.Blocker // nil if none is known
+	Manual  bool               // rounds run only on request
 }
 
 // Lags reports whether a safe point is so old that versions stay twice as long as they should.

@@ -91,16 +91,21 @@ func (o *observer) lowOnSpace(stores []*cluster.Store) {
 // slowestMove is how long a drain may take for one replica while something moves.
 const slowestMove = 10 * time.Minute
 
-// drains observes every unfinished drain. The observation begins again with each replica that leaves,
-// so only one that stands still lasts long enough to be listed.
+// drains observes every unfinished drain. The observation begins again whenever the store has fewer
+// replicas than ever, so only one that stands still lasts long enough to be listed. The present
+// number would not do, because splits raise it.
 func (o *observer) drains() {
 	for _, d := range o.Drains {
 		if d.Left == 0 {
 			continue
 		}
-		seen := o.add(drainStalled, theStore(d.Store), fmt.Sprintf("flotilla explain store %d", d.Store),
-			"the removal of store %d makes no progress, with %s left: %s", d.Store, count(d.Left, "replica", "replicas"), cmp.Or(d.WaitsFor, "no move has begun"))
-		if seen.detail = strconv.Itoa(d.Left); d.Moving {
+		command, cause := fmt.Sprintf("flotilla explain store %d", d.Store), cmp.Or(d.WaitsFor, "no move has begun")
+		if d.Paused {
+			command, cause = "flotilla plan resume", "an administrator has paused its plan"
+		}
+		seen := o.add(drainStalled, theStore(d.Store), command,
+			"the removal of store %d makes no progress, with %s left: %s", d.Store, count(d.Left, "replica", "replicas"), cause)
+		if seen.detail = strconv.Itoa(o.fewest[d.Store]); d.Moving {
 			seen.after = slowestMove
 		}
 	}

@@ -15,7 +15,8 @@ const MaxPerCode = 10
 
 // Tracker follows the findings of one term. The zero value is ready. It is not safe for concurrent use.
 type Tracker struct {
-	entries []entry // in the order of the list
+	entries []entry        // in the order of the list
+	fewest  map[uint64]int // the fewest replicas that each store has had during its drain
 }
 
 // An entry is an observation with its history.
@@ -27,7 +28,8 @@ type entry struct {
 
 // Update takes the next state, and returns the findings.
 func (t *Tracker) Update(s *State) *admin.Findings {
-	t.merge(s.View.Now, observe(s))
+	t.followDrains(s.Drains)
+	t.merge(s.View.Now, observe(s, t.fewest))
 	list := &admin.Findings{
 		Now: s.View.Now.UTC(), Healthy: s.Health.Healthy, Summary: s.Health.Summary,
 		Survives: append([]admin.Survival{}, s.Survives...), Findings: []admin.Finding{},
@@ -64,6 +66,15 @@ func (t *Tracker) Count(k *Kind) (n int) {
 		}
 	}
 	return n
+}
+
+// followDrains updates t.fewest. It forgets the drains that have ended or have nothing left.
+func (t *Tracker) followDrains(drains []Drain) {
+	fewest := make(map[uint64]int, len(drains))
+	for _, d := range drains {
+		fewest[d.Store] = min(d.Left, cmp.Or(t.fewest[d.Store], d.Left))
+	}
+	t.fewest = fewest
 }
 
 // merge replaces the entries by those that are observed now or still linger.

@@ -80,6 +80,25 @@ func TestOnlyADrainThatStandsStillIsStalled(t *testing.T) {
 	require.Len(t, w.look(heartbeat).Findings, 1, "another attempt is no progress")
 }
 
+func TestASplitIsNoProgressOfADrain(t *testing.T) {
+	w := newWorld(t, 4)
+	for _, left := range []int{5, 6, 8, 7, 5, 9} { // regions split and merge
+		w.state.Drains = []Drain{{Store: 3, Left: left}}
+		w.wait(20 * time.Second)
+	}
+	list := w.look(0)
+	require.Equal(t, []string{"drain-stalled:3"}, named(list))
+	require.Equal(t, dawn, list.Findings[0].Since)
+	require.Contains(t, list.Findings[0].Text, "9 replicas left")
+
+	w.state.Drains = nil
+	w.look(0)
+	for left := 20; left > 15; left-- {
+		w.state.Drains = []Drain{{Store: 3, Left: left}}
+		require.Empty(t, w.wait(50*time.Second).Findings, "a second removal has its own lowest count")
+	}
+}
+
 func TestManyFindingsOfOneCodeHideNoOther(t *testing.T) {
 	w := newWorld(t, 103)
 	for _, s := range w.stores[3:] {

@@ -35,15 +35,20 @@ func (o *observer) garbage() {
 	if p == nil || p.Blocker == nil && (o.Health.GCFailure != "" || o.Health.Unconfirmed != "") {
 		return // the cause has a finding of its own
 	}
-	cause := "it does not advance"
+	cause, command := "it does not advance", "flotilla gc show"
 	switch b := p.Blocker; {
+	case b == nil && p.Manual:
+		cause, command = "moves only on request, because gc.enable is false", "flotilla gc run"
 	case b == nil:
 	case b.Kind == safepoint.Transaction:
 		cause = fmt.Sprintf("the transaction %d holds it", b.At)
 	default:
 		cause = fmt.Sprintf("the %s %q holds it", b.Kind, b.Name)
 	}
-	o.add(safePointHeld, theCluster, "flotilla gc show", "the safe point is %s old and %s, so old versions fill the disks", span(o.View.Now.Sub(p.At)), cause)
+	if p.Blocker != nil && p.Manual {
+		cause += ", and gc.enable is false"
+	}
+	o.add(safePointHeld, theCluster, command, "the safe point is %s old and %s, so old versions fill the disks", span(o.View.Now.Sub(p.At)), cause)
 }
 
 // maxBackupAge leaves a nightly backup two hours to finish.

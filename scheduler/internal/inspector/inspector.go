@@ -112,7 +112,7 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 	set := in.o.Coordinator.Settings()
 	report, v := in.o.Health(set), in.o.Cluster.View()
 	if !v.Now.Before(in.until) || report.Counts != in.counts {
-		in.drains, in.survives = in.drainsOf(v), plan.Survives(v, set.Replication.LocationLabels)
+		in.drains, in.survives = in.drainsOf(v), plan.Survives(v, report, set.Replication.LocationLabels)
 		in.counts, in.until = report.Counts, in.restUntil(v.Now)
 	}
 	s := &finding.State{
@@ -132,9 +132,14 @@ func (in *Inspector) drainsOf(v *cluster.View) (drains []finding.Drain) {
 			continue
 		}
 		d := in.o.Coordinator.Drain(v, s.Meta.Id)
-		p := in.o.Coordinator.Planner().Plans().Committed
-		planMoves := p != nil && p.State == admin.PlanRunning && p.WaitsFor == ""
-		drains = append(drains, finding.Drain{Store: s.Meta.Id, Left: d.Left, Moving: d.Moving > 0 || planMoves, WaitsFor: d.WaitsFor})
+		drain := finding.Drain{Store: s.Meta.Id, Left: d.Left, Moving: d.Moving > 0, WaitsFor: d.WaitsFor}
+		planner := in.o.Coordinator.Planner()
+		_, planned := planner.ForChecker().Drains[s.Meta.Id]
+		if p := planner.Plans().Committed; planned && p != nil && !drain.Moving {
+			drain.Moving = p.State == admin.PlanRunning && p.WaitsFor == ""
+			drain.Paused = p.State == admin.PlanPaused && s.Health(v.Now) == cluster.Up // otherwise it is repaired
+		}
+		drains = append(drains, drain)
 	}
 	return drains
 }
@@ -146,7 +151,7 @@ func (in *Inspector) safePoint(ctx context.Context) *finding.SafePoint {
 	if at == 0 || in.o.Cluster.Kind() != kind.Transactional {
 		return nil
 	}
-	point := &finding.SafePoint{At: safepoint.Time(at)}
+	point := &finding.SafePoint{At: safepoint.Time(at), Manual: !in.o.GCSettings.Enabled}
 	if !finding.Lags(in.o.Env.Now(), point.At, in.o.GCSettings.Life, in.o.GCSettings.Interval) {
 		return nil
 	}

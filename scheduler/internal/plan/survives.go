@@ -5,24 +5,30 @@ import (
 	"slices"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
-	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/internal/replica"
 )
 
-// Survives returns how many more failures of each level all regions survive now. A store that does
-// not answer or has stopped counts as lost, and so does a replica that is damaged or does not answer
-// its leader.
-func Survives(v *cluster.View, locationLabels []string) []admin.Survival {
+// Survives returns how many more failures of each level all regions survive now. A replica counts
+// as lost unless the health report counts it as well.
+func Survives(v *cluster.View, report *health.Report, locationLabels []string) []admin.Survival {
+	up := make(map[uint64]*cluster.Store)
+	for i := range report.Stores {
+		if s := &report.Stores[i]; !s.Down() {
+			up[s.ID] = v.Store(s.ID)
+		}
+	}
 	levels := levelsOf(v.Stores, locationLabels)
-	t := newTolerance(levels, v.Stores, func(s *cluster.Store) bool { return !s.Answers(v.Now) || s.Stats.GetIsStopping() })
+	t := newTolerance(levels, v.Stores, func(s *cluster.Store) bool { return up[s.Meta.Id] == nil })
 	var outgoing, incoming []uint64 // the two sets of voters, which differ while the members change
 	for r := range v.Regions() {
 		outgoing, incoming = outgoing[:0], incoming[:0]
 		for _, p := range r.Meta.Peers {
 			store := p.StoreId
-			if v.Damaged(p) || slices.ContainsFunc(r.DownPeers, func(d *pdpb.PeerStats) bool { return d.GetPeer().GetId() == p.Id }) {
+			if s := up[store]; s != nil && replica.Judge(v.Now, r, p, s.Damaged) != replica.Well {
 				store = 0 // no store has this id
 			}
 			if p.Role == metapb.PeerRole_Voter || p.Role == metapb.PeerRole_DemotingVoter {
