@@ -2,17 +2,19 @@
 #
 # Each cluster needs a scrape job of its own, with a name that begins with "flotilla".
 groups:
-  # What no leading scheduler can report.
+  # What is no finding, or what no leading scheduler can report.
   - name: flotilla-processes
     rules:
       - alert: FlotillaNoLeader
-        expr: count by (job) (up{job=~"flotilla.*"}) unless on (job) flotilla_scheduler_leader == 1
+        expr: |
+          (count by (job) (up{job=~"flotilla.*"}) unless on (job) flotilla_scheduler_leader == 1)
+          or on () absent(flotilla_scheduler_healthy)
         for: 1m
         labels:
           severity: critical
         annotations:
           summary: No scheduler leads.
-          description: No scheduler of {{ $labels.job }} leads, or the leader is not scraped. All other findings are unknown.
+          description: No scheduler of {{ or $labels.job "any cluster" }} leads, or the leader is not scraped. All other findings are unknown.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/scheduler-down.md
 
       - alert: FlotillaProcessNotScraped
@@ -25,8 +27,41 @@ groups:
           description: The status port {{ $labels.instance }} of {{ $labels.job }} does not respond.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/monitor.md#scrape-the-metrics
 
+      # A leader of an earlier release has no findings.
+      - alert: FlotillaNotHealthy
+        expr: max by (job) (flotilla_scheduler_healthy unless on (job, instance) flotilla_scheduler_findings) == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The cluster is not healthy.
+          description: Run "flotilla status" on {{ $labels.job }} for the details.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/troubleshoot.md#what-flotilla-status-says
+
+      - alert: FlotillaWritesSlowed
+        expr: flotilla_raftstore_engine_debt > 0.5
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Clients write faster than a store can.
+          description: The engine of the store {{ $labels.instance }} of {{ $labels.job }} is behind, so writes may be slowed.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/storage.md#writes-are-slow-or-get-serverisbusy
+
+      # The range keeps a change of leader from restarting the 26 hours.
+      - alert: FlotillaNoBackup
+        expr: max by (job) (max_over_time(flotilla_scheduler_last_backup_seconds[10m])) == 0
+        for: 26h
+        labels:
+          severity: warning
+        annotations:
+          summary: The cluster has never had a backup.
+          description: No backup of all keys of {{ $labels.job }} has been reported. Check the job that creates them.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/backup.md#run-it-every-night
+
   # One alert for each finding that is critical or a warning. A warning must outlast a restart of a
   # process. keep_firing_for bridges the time in which a new leader learns the state of the cluster.
+  # Three also read the metrics of the processes. label_replace makes both sources one alert.
   - name: flotilla-findings
     rules:
       - alert: FlotillaRegionsWithoutMajority
@@ -73,15 +108,20 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/disk-full.md#free-some-space
 
+      # Stores of an earlier release do not tell the leader.
       - alert: FlotillaReplicasDiffer
-        expr: max by (job, code) (flotilla_scheduler_findings{code="replicas-differ"}) > 0
+        expr: |
+          max by (job, code) (flotilla_scheduler_findings{code="replicas-differ"}) > 0
+          or label_replace(count by (job) (
+            flotilla_raftstore_inconsistent_regions > 0
+          ), "code", "replicas-differ", "", "")
         for: 1m
         keep_firing_for: 2m
         labels:
           severity: critical
         annotations:
           summary: The replicas of a region differ, and no majority agrees.
-          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command. If it shows nothing, see flotilla_raftstore_inconsistent_regions.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/damage.md#no-majority-agrees
 
       - alert: FlotillaWaitingForStores
@@ -128,15 +168,20 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/troubleshoot.md#what-flotilla-status-says
 
+      # A new leader does not know of a replica that has been repaired.
       - alert: FlotillaReplicaQuarantined
-        expr: max by (job, code) (flotilla_scheduler_findings{code="replica-quarantined"}) > 0
+        expr: |
+          max by (job, code) (flotilla_scheduler_findings{code="replica-quarantined"}) > 0
+          or label_replace(count by (job) (
+            increase(flotilla_raftstore_quarantined_total[1h]) > 0
+          ), "code", "replica-quarantined", "", "")
         for: 10m
         keep_firing_for: 2m
         labels:
           severity: warning
         annotations:
           summary: A store has found a damaged replica.
-          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command. If it shows nothing, see flotilla_raftstore_quarantined_total.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/damage.md#a-replica-is-quarantined
 
       - alert: FlotillaStoreSlow
@@ -205,15 +250,25 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/gc.md#see-what-holds-the-safe-point
 
+      # Processes of an earlier release do not tell the leader, and lack the two metrics after "unless".
+      # No metric has the validity, so the most time that was left within 30 days stands in for it. That
+      # spares short-lived certificates. More than 45 days were left only of one that has been replaced.
       - alert: FlotillaCertificateExpiring
-        expr: max by (job, code) (flotilla_scheduler_findings{code="certificate-expiring"}) > 0
+        expr: |
+          max by (job, code) (flotilla_scheduler_findings{code="certificate-expiring"}) > 0
+          or label_replace(count by (job) (
+            flotilla_certificate_expiry_seconds < (max_over_time(flotilla_certificate_expiry_seconds[30d]) < 45 * 86400) / 4
+            unless on (job, instance) (
+              (flotilla_server_requests_total or flotilla_scheduler_topology_watchers) and on (job) flotilla_scheduler_findings
+            )
+          ), "code", "certificate-expiring", "", "")
         for: 10m
         keep_firing_for: 2m
         labels:
           severity: warning
         annotations:
           summary: A certificate expires soon.
-          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command. If it shows nothing, see flotilla_certificate_expiry_seconds.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/renew.md
 
       - alert: FlotillaClocksDiffer

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -28,13 +29,16 @@ var stories = []struct {
 }{
 	{"processes fail", processesFail},
 	{"a drain stalls", aDrainStalls},
+	{"a plan is paused", aPlanIsPaused},
 	{"a region is hot", aRegionIsHot},
 	{"a machine is faulty", aMachineIsFaulty},
 	{"the scheduler is lost", theSchedulerIsLost},
 	{"garbage stays", garbageStays},
+	{"nobody collects garbage", nobodyCollectsGarbage},
 	{"upkeep is neglected", upkeepIsNeglected},
 	{"stores cannot elect", storesCannotElect},
 	{"a certificate expires", aCertificateExpires},
+	{"histories", replayHistories},
 }
 
 // aMoment is how long a story watches its cluster before the first fault.
@@ -72,7 +76,9 @@ func processesFail(t *testing.T) {
 	require.NoError(t, err)
 	defer db.Close()
 	require.NoError(t, db.Put(t.Context(), []byte("k"), []byte("v")))
+	c.awaitValue(`ALERTS{alertname="` + noBackup + `"}`)
 	c.run("backup", "create", t.TempDir(), "--state-dir", t.TempDir())
+	c.awaitValue(`absent(ALERTS{alertname="` + noBackup + `"})`)
 	c.requireSilent(aMoment)
 	c.requireTrueRequests(db)
 	if !testing.Short() {
@@ -132,6 +138,32 @@ func aDrainStalls(t *testing.T) {
 	c.awaitValue(`sum(flotilla_scheduler_findings{severity!="info"}) == 0`) // the removed store may exit
 }
 
+func aPlanIsPaused(t *testing.T) {
+	c := start(t, process.ClusterOptions{Stores: 4})
+	c.requireSilent(aMoment)
+	c.run("transfers", "limit", "--at-once", "0") // or the plan might end before it is paused
+	holder := 0
+	for len(c.status(holder).Regions) == 0 {
+		holder++
+	}
+	c.run("plan", "drain", c.id(holder))
+	await(t, func() error { // a new cluster may not be settled yet
+		out, err := c.command("plan", "show").Output()
+		if words := strings.Fields(string(out)); err == nil && len(words) > 0 {
+			out, err = c.command("plan", "commit", words[len(words)-1]).CombinedOutput()
+		}
+		if err != nil {
+			return fmt.Errorf("%w: %s", err, out)
+		}
+		return nil
+	})
+	c.run("plan", "pause")
+	c.run("transfers", "limit", "--reset")
+	require.Equal(t, "flotilla plan resume", c.awaitFinding("drain-stalled", c.id(holder)).Command)
+	c.run("plan", "resume")
+	c.awaitValue(`sum(flotilla_scheduler_findings{severity!="info"}) == 0`)
+}
+
 func aRegionIsHot(t *testing.T) {
 	c := start(t, process.ClusterOptions{Env: []string{"FLOTILLA_SPLIT_QPS_THRESHOLD=0"}})
 	c.requireSilent(aMoment)
@@ -170,6 +202,14 @@ func garbageStays(t *testing.T) {
 	require.NoError(t, c.Stores[0].Kill())
 	require.NoError(t, c.Stores[1].Kill())
 	c.awaitFiring("GCFailing")
+}
+
+func nobodyCollectsGarbage(t *testing.T) {
+	c := start(t, process.ClusterOptions{Env: []string{"FLOTILLA_GC_ENABLE=false", "FLOTILLA_GC_LIFE_TIME=3s", "FLOTILLA_GC_RUN_INTERVAL=1s"}})
+	c.run("kv", "put", "--txn", "k", "v")
+	c.requireSilent(aMoment)
+	c.run("gc", "run")
+	require.Equal(t, "flotilla gc run", c.awaitFinding("safe-point-held", "").Command)
 }
 
 func upkeepIsNeglected(t *testing.T) {

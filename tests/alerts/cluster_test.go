@@ -76,14 +76,20 @@ func (c *cluster) restart(r *process.Role, args ...string) {
 	require.NoError(c.t, r.Restart())
 }
 
-// awaitFinding waits until the scheduler lists a finding.
-func (c *cluster) awaitFinding(code, subject string) {
+// awaitFinding waits until the scheduler lists a finding, and returns it.
+func (c *cluster) awaitFinding(code, subject string) (found admin.Finding) {
 	c.t.Helper()
 	await(c.t, func() error {
 		list, _, err := c.api().Findings(c.t.Context())
-		if err == nil && !slices.ContainsFunc(list.Findings, func(f admin.Finding) bool { return f.Code == code && f.Subject.ID == subject }) {
-			err = fmt.Errorf("no %s of %s in %+v", code, subject, list.Findings)
+		if err != nil {
+			return err
 		}
-		return err
+		i := slices.IndexFunc(list.Findings, func(f admin.Finding) bool { return f.Code == code && f.Subject.ID == subject })
+		if i < 0 {
+			return fmt.Errorf("no %s of %s in %+v", code, subject, list.Findings)
+		}
+		found = list.Findings[i]
+		return nil
 	})
+	return found
 }

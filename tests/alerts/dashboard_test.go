@@ -53,6 +53,14 @@ func requestsTotal(t *testing.T) string {
 	return strings.NewReplacer("rate(", "(", "[1m]", "").Replace(all[i].Targets[0].Expr)
 }
 
+func TestNoPanelInventsDataWhileNothingIsScraped(t *testing.T) {
+	for _, p := range panels(t) {
+		for _, target := range p.Targets {
+			assert.NotContains(t, target.Expr, "vector(", p.Title)
+		}
+	}
+}
+
 func TestEveryPanelAndAlertLinksToTheManual(t *testing.T) {
 	var links []string
 	for _, p := range panels(t) {
@@ -74,7 +82,7 @@ func TestEveryPanelAndAlertLinksToTheManual(t *testing.T) {
 	}
 }
 
-// A query that ends in "or vector(0)" has data even if its metric is misspelled.
+// A query that falls back to 0 has data even if its metric is misspelled.
 func TestTheQueriesNameMetricsOfTheReference(t *testing.T) {
 	reference := read(t, "../../docs/reference/metrics.md")
 	for _, p := range panels(t) {

@@ -76,6 +76,8 @@ func aMachineIsFaulty(t *testing.T) {
 	spoil(0, "a")
 	spoil(1, "b")
 	p.awaitFiring("ReplicasDiffer")
+	p.awaitValue(`flotilla_scheduler_findings{code="replicas-differ"} > 0`) // these two alerts have a second source
 	spoil(1, "a")
 	p.awaitFiring("ReplicaQuarantined")
+	p.awaitValue(`flotilla_scheduler_findings{code="replica-quarantined"} > 0`)
 }

@@ -75,7 +75,10 @@ scrape_configs:
     static_configs: [{targets: ["%[2]s"]}]
 `
 
-var waitingTime = regexp.MustCompile(`(?m)^( +(?:keep_firing_)?for): \w+$`)
+var waitingTime = regexp.MustCompile(`(?m)^( +(?:keep_firing_)?for): \d+m$`)
+
+// noBackup waits for hours, which are not shortened. It is pending in every new cluster.
+const noBackup = "FlotillaNoBackup"
 
 // startPrometheus scrapes some status ports. tls may be nil.
 func startPrometheus(t *testing.T, targets []string, tls *security.TLS) *prometheus {
@@ -169,7 +172,7 @@ func (p *prometheus) alerts(states ...string) (names []string, err error) {
 			if r.Health != "ok" {
 				return nil, fmt.Errorf("the health of %s is %s: %s", r.Name, r.Health, r.LastError)
 			}
-			if slices.Contains(states, r.State) {
+			if slices.Contains(states, r.State) && (r.Name != noBackup || r.State != "pending") {
 				names = append(names, r.Name)
 			}
 		}

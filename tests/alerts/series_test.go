@@ -1,0 +1,104 @@
+package alerts
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// samples has one value a minute for each series, in the notation of promtool.
+type samples map[string]string
+
+const (
+	scheduler1 = `{job="flotilla",instance="scheduler-1"}`
+	scheduler2 = `{job="flotilla",instance="scheduler-2"}`
+	store1     = `{job="flotilla",instance="store-1"}`
+
+	healthy     = "flotilla_scheduler_healthy" + scheduler1
+	hasFindings = `flotilla_scheduler_findings{job="flotilla",instance="scheduler-1",code="replica-quarantined"}`
+	lastBackup  = "flotilla_scheduler_last_backup_seconds"
+	quarantines = "flotilla_raftstore_quarantined_total" + store1
+	debt        = "flotilla_raftstore_engine_debt" + store1
+	differing   = "flotilla_raftstore_inconsistent_regions" + store1
+	expiry      = "flotilla_certificate_expiry_seconds"
+
+	always0, always1 = "0x2000", "1x2000"
+	lastDay          = "86400-60x2000"
+)
+
+// histories are what no story can cause in minutes, or without an earlier release. In each, at most
+// one alert fires. The leader is healthy unless the samples say otherwise.
+var histories = []struct {
+	name, at, fires string
+	samples         samples
+}{
+	{"all is well", "27h", "", samples{
+		hasFindings: always0, lastBackup + scheduler1: always1, quarantines: always1, debt: "0.5x2000", differing: always0, expiry + store1: "9000000-60x2000",
+	}},
+	{"nothing is scraped", "5m", "NoLeader", samples{healthy: "_"}},
+	{"no leader is one alert", "5m", "NoLeader", samples{healthy: "_", "up" + scheduler1: always1}},
+
+	{"a new leader knows of no quarantine", "55m", "ReplicaQuarantined", samples{hasFindings: "0 1 1 0x100", quarantines: "0 1x100"}},
+	{"a quarantine is one alert", "30m", "ReplicaQuarantined", samples{hasFindings: "0 1x100", quarantines: "0 1x100"}},
+	{"a quarantine is long ago", "70m", "", samples{quarantines: "0 1x100"}},
+	{"an engine is behind", "15m", "WritesSlowed", samples{debt: "0.6x20"}},
+
+	{"an earlier leader is not healthy", "15m", "NotHealthy", samples{healthy: always0}},
+	{"a leader with findings needs no second alert", "15m", "", samples{healthy: always0, hasFindings: always0}},
+	{"replicas differ on an earlier store", "5m", "ReplicasDiffer", samples{hasFindings: always0, differing: always1}},
+
+	{"the certificate of an earlier store expires", "20h", "CertificateExpiring", samples{hasFindings: always0, expiry + store1: lastDay}},
+	{"the certificate of an earlier scheduler expires", "20h", "CertificateExpiring", samples{hasFindings: always0, expiry + scheduler2: lastDay}},
+	{"a certificate expires under an earlier leader", "20h", "CertificateExpiring", samples{
+		expiry + store1: lastDay, "flotilla_server_requests_total" + store1: always1,
+	}},
+	{"a short-lived certificate is in its second half", "17h", "", samples{expiry + store1: lastDay}},
+	{"a short-lived certificate is renewed", "20h", "", samples{expiry + store1: "86400-60x960 86400-60x960"}},
+	{"short-lived certificates replace an old one on an earlier store", "1h", "", samples{expiry + store1: "9000000 " + lastDay}},
+	{"the leader judges the certificates of this release", "20h", "", samples{
+		hasFindings:     always0,
+		expiry + store1: lastDay, "flotilla_server_requests_total" + store1: always1,
+		expiry + scheduler2: lastDay, "flotilla_scheduler_topology_watchers" + scheduler2: always0,
+	}},
+
+	{"a new cluster has no backup", "25h", "", samples{lastBackup + scheduler1: always0}},
+	{"the first backup is late", "27h", "", samples{lastBackup + scheduler1: "0x1600 1x400"}},
+	{"no backup under two leaders", "27h", "NoBackup", samples{lastBackup + scheduler1: "0x600 stale", lastBackup + scheduler2: "_x603 0x1400"}},
+}
+
+// replayHistories evaluates the rules with their real waiting times.
+func replayHistories(t *testing.T) {
+	type object = map[string]any
+	rules, err := filepath.Abs(rulesFile)
+	require.NoError(t, err)
+	for _, h := range histories {
+		var series, want []object
+		for name, values := range h.samples {
+			series = append(series, object{"series": name, "values": values})
+		}
+		if h.samples[healthy] == "" {
+			series = append(series, object{"series": healthy, "values": always1})
+		}
+		if h.fires != "" {
+			want = []object{{"labels": fmt.Sprintf(`{alertname="Flotilla%s"}`, h.fires), "value": 1}}
+		}
+		text, err := json.Marshal(object{"rule_files": []string{rules}, "tests": []object{{ // JSON is YAML
+			"interval": "1m", "input_series": series,
+			"promql_expr_test": []object{{"expr": `count by (alertname) (ALERTS{alertstate="firing"})`, "eval_time": h.at, "exp_samples": want}},
+		}}})
+		require.NoError(t, err)
+		file := filepath.Join(t.TempDir(), "history.yml")
+		require.NoError(t, os.WriteFile(file, text, 0o644))
+		if out, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", file).CombinedOutput(); err != nil {
+			t.Errorf("%s: %v: %s", h.name, err, strings.TrimSpace(string(out)))
+		} else if h.fires != "" {
+			fired.Store("Flotilla"+h.fires, true)
+		}
+	}
+}
