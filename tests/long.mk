@@ -119,7 +119,7 @@ balance-short: build ## 60 regions spread over new stores, a store lost and one 
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/balance -run TestStoresComeAndGo $(BALANCE_FLAGS)
 
 .PHONY: alerts
-alerts: build ## a real Prometheus scrapes real clusters: every panel has data, and every alert fires (3 minutes; ALERTS_FLAGS=-short)
+alerts: build ## a real Prometheus scrapes real clusters: every panel has data, and every alert fires (4 minutes; ALERTS_FLAGS=-short)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -parallel 3 -v ./tests/alerts $(ALERTS_FLAGS)
 
 .PHONY: transfers
