@@ -263,6 +263,10 @@ CONSOLE_RUN = cd console && FLOTILLA_BIN=$(abspath $(BIN)) node
 console-test: build console-scripts ## test the console in Chromium against real processes (2 minutes)
 	$(CONSOLE_RUN) --test --test-concurrency=1 --test-reporter=spec $(CONSOLE_FLAGS) out/*.test.js
 
+.PHONY: console-mutants
+console-mutants: console-scripts ## plant bugs in the console's page, and see that its tests fail (6 minutes)
+	cd console && node out/mutants.js
+
 .PHONY: console-figures
 console-figures: build console-scripts ## measure the console's speed and its cost with 10,000 regions (Linux, 6 minutes)
 	$(CONSOLE_RUN) out/figures.js

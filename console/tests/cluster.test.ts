@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, type TestContext, test } from "node:test";
 import type { Browser } from "playwright-core";
-import type { Figures, Plans, Region, Store } from "../src/api/types";
+import type { Figures, Heat, Plans, Region, Store } from "../src/api/types";
 import { launch, Tab } from "./browser";
 import { Cluster, until } from "./cluster";
 
@@ -131,6 +131,17 @@ step("troublesome labels are rejected, and would be shown as text", async () => 
   await tab.page.getByText(`Zone ${markup}`).waitFor();
   await tab.page.getByText("Zone \\u202eabc").waitFor();
   assert.equal(await tab.page.locator("main img").count(), 0);
+  await tab.audit();
+  await tab.page.unrouteAll();
+});
+
+step("a heat map without any report says so", async () => {
+  const heat = await cluster.get<Heat>("flotilla/heat?minutes=5");
+  await tab.page.route("**/flotilla/heat?*", (route) =>
+    route.fulfill({ json: { ...heat, columns: heat.columns.fill(null) } }),
+  );
+  await tab.go("keys");
+  await tab.page.getByText("No report yet").waitFor();
   await tab.audit();
   await tab.page.unrouteAll();
 });

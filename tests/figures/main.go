@@ -38,7 +38,6 @@ func main() {
 	heartbeats := flag.Int("heartbeats", 0, "measure nothing but a scheduler with so many regions at 100,000 heartbeats a minute; the figure is for 100000")
 	timestamps := flag.Duration("timestamps", 0, "measure nothing but the rate of timestamps, so long for each load")
 	moving := flag.Duration("moving-leaders", 0, "measure nothing but a client's region errors while leaders move, so long for each of eight runs")
-	page := flag.Int("page", 0, "measure nothing but what an open page of the console costs with so many idle regions; the goal is for 10000")
 	flag.Parse()
 	engines := []string{*engine}
 	if *engine == "" {
@@ -48,8 +47,6 @@ func main() {
 	switch {
 	case *regions > 0:
 		err = measureSleeping(*binary, *regions, *settle, *engine, *heap)
-	case *page > 0:
-		err = measurePage(*binary, *page, *settle)
 	case *restarts > 0:
 		err = measureRestarts(*binary, engines, *restarts)
 	case *active > 0:

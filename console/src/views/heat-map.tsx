@@ -107,9 +107,6 @@ export function HeatMap({ heat, format, region, zoomIn, zoomOut }: HeatMapProps)
         onFocus={() => point(start)}
       >
         <canvas ref={canvas} width={columns.length} height={rows.length} />
-        {!columns.some(Boolean) && (
-          <span class="heat-waiting">No report yet. A column is added every ten seconds.</span>
-        )}
         {opened >= 0 && <span class="heat-opened" style={band(opened)} />}
         {cell && (
           <span
@@ -118,6 +115,7 @@ export function HeatMap({ heat, format, region, zoomIn, zoomOut }: HeatMapProps)
           />
         )}
       </button>
+      {!columns.some(Boolean) && <p class="heat-waiting">No report yet. A column is added every ten seconds.</p>}
       <div class="heat-times" aria-hidden="true">
         {Array.from({ length: timeLabels + 1 }, (_, i) => (
           <span key={i}>{clock(heat.start + (heat.step * columns.length * i) / timeLabels)}</span>

@@ -1,0 +1,84 @@
+// Plants one bug at a time in a copy of the repository, and checks that the named test fails.
+// An argument selects the bugs by the name of that test.
+
+import { execFileSync, spawnSync } from "node:child_process";
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+
+const mutants = [
+  {
+    file: "parts/text.tsx",
+    from: '<bdi class="line bytes" dir="ltr" title={shown}>\n      {shown}',
+    to: '<bdi class="line bytes" dangerouslySetInnerHTML={{ __html: shown }}>',
+    suite: "cluster",
+    test: "troublesome keys",
+  },
+  {
+    file: "text/keys.ts",
+    from: "hidden.test(text) ? undefined : text",
+    to: "text",
+    suite: "cluster",
+    test: "troublesome keys are shown as text",
+  },
+  {
+    file: "text/words.ts",
+    from: ".test(word) ? word",
+    to: '.test(word) || word.includes("$") ? word',
+    suite: "pure",
+    test: "a shell passes a quoted key on unchanged",
+  },
+  {
+    file: "parts/action-dialog.tsx",
+    from: "action.harmful || !allowed",
+    to: "!allowed",
+    suite: "cluster",
+    test: "a store is drained by keyboard alone",
+  },
+  {
+    file: "parts/action-dialog.tsx",
+    from: 'operator.status !== "SUCCESS"',
+    to: "false",
+    suite: "cluster",
+    test: "a split that fails says why",
+  },
+  { file: "api/json.ts", from: "idField.test(name)", to: "false", suite: "pure", test: "ids keep all their 64 bits" },
+  {
+    file: "series.ts",
+    from: "const gap = last &&",
+    to: "const gap = false &&",
+    suite: "pure",
+    test: "no line bridges a gap",
+  },
+];
+
+const copy = mkdtempSync(join(tmpdir(), "flotilla-console-mutants-"));
+try {
+  const files = execFileSync("git", ["ls-files", "-z"], { cwd: "..", encoding: "utf8" }).split("\0").filter(Boolean);
+  for (const file of files) cpSync(join("..", file), join(copy, file), { preserveTimestamps: true });
+  symlinkSync(resolve("node_modules"), join(copy, "console/node_modules"));
+  for (const { file, from, to, suite, test } of mutants.filter((m) => m.test.includes(process.argv[2] ?? ""))) {
+    const path = join(copy, "console/src", file);
+    const source = readFileSync(path, "utf8");
+    if (source.split(from).length !== 2) throw new Error(`${file} does not contain ${from} exactly once`);
+    writeFileSync(
+      path,
+      source.replace(from, () => to),
+    );
+    const targets = suite === "pure" ? ["console"] : ["console", "build"];
+    execFileSync("make", ["--old-file=console/node_modules", ...targets], { cwd: copy, stdio: "pipe" });
+    const { stdout } = spawnSync("node", ["--test", "--test-reporter=tap", `out/${suite}.test.js`], {
+      cwd: join(copy, "console"),
+      encoding: "utf8",
+    });
+    const seen = stdout.split("\n").some((line) => /^\s*not ok/.test(line) && line.includes(test));
+    console.log(`${seen ? "seen" : "NOT SEEN"}: ${file}, by "${test}"`);
+    if (!seen) {
+      console.log(stdout);
+      process.exitCode = 1;
+    }
+    writeFileSync(path, source);
+  }
+} finally {
+  rmSync(copy, { recursive: true, force: true });
+}
