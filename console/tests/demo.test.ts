@@ -24,6 +24,7 @@ test("the demo's page shows its load, versions of keys, an election and a restar
     .locator("strong", { hasText: /\d [µm]?s$/ })
     .last()
     .waitFor();
+  await tab.card("Requests").locator("canvas").waitFor();
   await tab.audit();
 
   for (const value of ["first", "second"]) await cluster.run("kv", "put", "--txn", "zebra/1", value);

@@ -34,7 +34,9 @@ function report(name: string, values: number[], unit: string): void {
 /** Measures from the start of the navigation to the frame after the health and the stores have appeared. */
 async function coldLoads(browser: Browser, base: string): Promise<void> {
   const times: number[] = [];
+  const plain: number[] = [];
   for (let i = 0; i < loads; i++) {
+    plain.push(await firstPaint(browser, new URL("/pd/api/v1/version", base).href));
     const { page } = await Tab.open(browser, base); // with an empty cache
     await page.addInitScript(() => {
       const usable = () => document.querySelector(".health h2") && document.querySelector(".leaders li");
@@ -49,6 +51,16 @@ async function coldLoads(browser: Browser, base: string): Promise<void> {
     await page.close();
   }
   report("usable after a cold load", times, "ms");
+  report("for comparison, one line of JSON is painted after", plain, "ms");
+}
+
+async function firstPaint(browser: Browser, address: string): Promise<number> {
+  const { page } = await Tab.open(browser, address);
+  await page.goto(address);
+  const paint = await page.waitForFunction(() => performance.getEntriesByName("first-contentful-paint")[0]?.startTime);
+  const time = Number(await paint.jsonValue());
+  await page.close();
+  return time;
 }
 
 /** Returns the seconds that all threads of the cluster have run. */

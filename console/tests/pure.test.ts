@@ -8,7 +8,7 @@ import type { Heat, History, Load } from "../src/api/types";
 import { around, busiest, pixels } from "../src/heat";
 import { series } from "../src/series";
 import { argument, readKey, show, storedKey, userKey } from "../src/text/keys";
-import { bytes, latency } from "../src/text/numbers";
+import { bytes, latency, rate } from "../src/text/numbers";
 import { hidden, sentence, shellWord } from "../src/text/words";
 
 /** Returns keys that are made of troublesome pieces, the same for each run. */
@@ -109,5 +109,6 @@ test("the heat map weighs a row by its regions, and leaves gaps transparent", ()
 
 test("a figure that rounds up changes its unit", () => {
   assert.deepEqual([0, 999, 1023.9, 1536, 2 ** 30].map(bytes), ["0 B", "999 B", "1 KiB", "1.5 KiB", "1 GiB"]);
+  assert.deepEqual([0.123, 1234.5, 12_345, 999_600].map(rate), ["0.12", "1,235", "12.3K", "1M"]);
   assert.deepEqual([0.00025, 0.0009996, 0.0123, 0.9996].map(latency), ["250 µs", "1 ms", "12.3 ms", "1 s"]);
 });

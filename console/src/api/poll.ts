@@ -1,6 +1,6 @@
 // Hooks that keep an answer of the scheduler current.
 
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { asFailure, call, type Failure } from "./client";
 
 export interface Answer<T> {
@@ -25,7 +25,8 @@ document.addEventListener("visibilitychange", refresh);
 /** Asks for a path at an interval in milliseconds, while the page is visible. */
 export function usePoll<T>(path: string | undefined, every: number): Answer<T> {
   const [answer, setAnswer] = useState<Answer<T> & { path?: string }>({});
-  useEffect(() => {
+  // The first request does not wait until the page is drawn.
+  useLayoutEffect(() => {
     if (!path) return;
     let timer: ReturnType<typeof setTimeout> | undefined;
     let running: AbortController | undefined;

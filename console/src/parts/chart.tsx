@@ -1,7 +1,7 @@
 // A chart of figures over time. Its heading shows the present values, or those under the pointer.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import uPlot from "uplot";
+import type uPlot from "uplot";
 import type { Point } from "../series";
 import { clock, unknown } from "../text/numbers";
 import { color, useTheme } from "../theme";
@@ -38,10 +38,20 @@ export function Chart(props: ChartProps) {
   const [pointed, setPointed] = useState<number | null>(null);
   const theme = useTheme();
 
+  // The library starts after the first frame, because that takes longer than all the rest of the script.
+  const [library, setLibrary] = useState<{ default: typeof uPlot }>();
   useEffect(() => {
-    if (!box.current) return;
+    void import("uplot").then(setLibrary);
+  }, []);
+
+  useEffect(() => {
+    if (!box.current || !library) return;
     const element = box.current;
-    const made = new uPlot(options(latest, element.clientWidth, setPointed), data(latest.current.lines), element);
+    const made = new library.default(
+      options(latest, element.clientWidth, setPointed),
+      data(latest.current.lines),
+      element,
+    );
     const sizes = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height }));
     sizes.observe(element);
     plot.current = made;
@@ -49,7 +59,7 @@ export function Chart(props: ChartProps) {
       sizes.disconnect();
       made.destroy();
     };
-  }, [theme]);
+  }, [library, theme]);
   useEffect(() => plot.current?.setData(data(lines)), [lines, from, to]);
 
   const time = pointed === null ? undefined : lines[0]?.points[pointed]?.[0];

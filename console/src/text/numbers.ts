@@ -1,18 +1,18 @@
 // Numbers, sizes and times as people read them.
 
-const whole = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
-const threeDigits = new Intl.NumberFormat("en-US", { maximumSignificantDigits: 3 });
-const compact = new Intl.NumberFormat("en-US", { maximumSignificantDigits: 3, notation: "compact" });
+// Intl is not used, because its first call would delay the start of the page.
+const threeDigits = (n: number): string => (n >= 100 ? integer(n) : String(Number(n.toPrecision(3))));
 
 /** What stands in the place of a figure that is not known. */
 export const unknown = "–";
 
-export const integer = (n: number): string => whole.format(n);
+export const integer = (n: number): string => String(Math.round(n)).replace(/\B(?=(\d{3})+$)/g, ",");
 
 export const count = (n: number, noun: string): string => `${integer(n)} ${noun}${n === 1 ? "" : "s"}`;
 
 export function rate(n: number): string {
-  if (n >= 10_000) return compact.format(n);
+  if (n >= 999_500) return `${threeDigits(n / 1e6)}M`;
+  if (n >= 10_000) return `${threeDigits(n / 1e3)}K`;
   if (n > 0 && n < 0.01) return "<0.01";
   return n >= 10 ? integer(n) : String(Number(n.toPrecision(2)));
 }
@@ -21,14 +21,14 @@ export function bytes(n: number): string {
   const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
   let unit = 0;
   for (; n >= 1023.5 && unit < units.length - 1; unit++) n /= 1024;
-  return `${unit ? threeDigits.format(n) : integer(n)} ${units[unit]}`;
+  return `${unit ? threeDigits(n) : integer(n)} ${units[unit]}`;
 }
 
 /** Formats the duration of a request. */
 export function latency(seconds: number): string {
   if (seconds === 0) return "0";
   if (seconds < 0.0009995) return `${integer(seconds * 1e6)} µs`;
-  return seconds < 0.9995 ? `${threeDigits.format(seconds * 1e3)} ms` : `${threeDigits.format(seconds)} s`;
+  return seconds < 0.9995 ? `${threeDigits(seconds * 1e3)} ms` : `${threeDigits(seconds)} s`;
 }
 
 /** Formats an age or a time that is left. */

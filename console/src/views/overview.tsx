@@ -17,13 +17,14 @@ import { FindingList } from "./findings";
 
 export function Overview() {
   const { findings, figures } = useCluster();
+  if (!findings) return <Empty>Loading…</Empty>;
   return (
     <>
-      {findings ? <Health list={findings} /> : <div class="health" />}
-      {findings && findings.findings.length > 0 && <FindingList list={findings} />}
+      <Health list={findings} />
+      {findings.findings.length > 0 && <FindingList list={findings} />}
       <Traffic />
       <div class="columns">
-        <Leaders stores={figures?.stores ?? []} />
+        {figures && <Leaders stores={figures.stores} />}
         <RecentEvents />
       </div>
     </>
