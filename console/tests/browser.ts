@@ -115,9 +115,11 @@ export class Tab {
   }
 }
 
-/** Runs in the page, and returns the elements whose content is wider than they are. */
+/** Runs in the page, and returns the elements that are narrower than their content. */
 function overflowing(): string[] {
-  return [...document.querySelectorAll("html, .card, dialog")]
-    .filter((e) => e.scrollWidth > e.clientWidth + 1)
-    .map((e) => `${e.tagName} is ${e.scrollWidth - e.clientWidth} px too wide: ${e.textContent?.slice(0, 40)}`);
+  const cut = [...document.querySelectorAll("html, .card, dialog")].filter((e) => e.scrollWidth > e.clientWidth + 1);
+  const squeezed = [...document.querySelectorAll("td")].filter(
+    (e) => getComputedStyle(e).display === "block" && e.clientWidth < 60,
+  );
+  return [...cut, ...squeezed].map((e) => `${e.tagName} has ${e.clientWidth} px: ${e.textContent?.slice(0, 40)}`);
 }
