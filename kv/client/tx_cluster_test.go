@@ -130,7 +130,11 @@ func TestTransactionsOnACluster(t *testing.T) {
 			require.ErrorAs(t, tx.Put(nil, nil), &refused)
 			require.ErrorAs(t, tx.Delete(make([]byte, 8<<10+1)), &refused)
 			require.ErrorAs(t, tx.Put([]byte("large"), make([]byte, 6<<20+1)), &refused)
-			return tx.Put(make([]byte, 8<<10), make([]byte, 6<<20))
+			largest := 6 << 20
+			if testing.Short() { // under the race detector, replicating it can take longer than an election
+				largest = 64 << 10
+			}
+			return tx.Put(make([]byte, 8<<10), make([]byte, largest))
 		}))
 	})
 
