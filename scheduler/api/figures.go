@@ -3,7 +3,6 @@ package api
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"net/http"
 	"strconv"
 	"time"
@@ -14,14 +13,10 @@ import (
 )
 
 // withFigures returns a route that responds with the result of do, or with 503 if this member does
-// not lead. The JSON is not indented, because it is long and a page asks for it often.
+// not lead.
 func (h *handler) withFigures(do func(*http.Request, *figures.Collector, *cluster.Cluster) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		var collector *figures.Collector
-		if h.Figures != nil {
-			collector = h.Figures()
-		}
-		c := h.Cluster()
+		collector, c := optional(h.Figures), h.Cluster()
 		if collector == nil || c == nil {
 			refuse(w, errNotLeading)
 			return
@@ -31,8 +26,7 @@ func (h *handler) withFigures(do func(*http.Request, *figures.Collector, *cluste
 			fail(w, err)
 			return
 		}
-		w.Header().Set("Content-Type", jsonType)
-		_ = json.NewEncoder(w).Encode(shown) // fails only if the client has disconnected
+		replyCompact(w, shown)
 	}
 }
 

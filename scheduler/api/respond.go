@@ -29,6 +29,12 @@ func reply(w http.ResponseWriter, status int, v any) {
 	_ = enc.Encode(v) // fails only if the client has disconnected
 }
 
+// replyCompact responds with JSON that is not indented, for long answers that the console polls.
+func replyCompact(w http.ResponseWriter, v any) {
+	w.Header().Set("Content-Type", jsonType)
+	_ = json.NewEncoder(w).Encode(v) // fails only if the client has disconnected
+}
+
 // fail responds with err and the status of its code.
 func fail(w http.ResponseWriter, err error) {
 	reply(w, errcode.HTTPStatus(err), admin.Error{Message: err.Error()})

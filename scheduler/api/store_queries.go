@@ -1,7 +1,6 @@
 package api
 
 import (
-	"encoding/json"
 	"net/http"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -9,8 +8,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
 )
 
-// slowRequests responds with the stores' slow requests. The JSON is not indented, because it is
-// long and the console asks for it often.
+// slowRequests responds with the stores' slow requests.
 func (h *handler) slowRequests(w http.ResponseWriter, r *http.Request) {
 	c, slow := h.Cluster(), optional(h.Slow)
 	if c == nil || slow == nil {
@@ -25,8 +23,7 @@ func (h *handler) slowRequests(w http.ResponseWriter, r *http.Request) {
 		fail(w, err)
 		return
 	}
-	w.Header().Set("Content-Type", jsonType)
-	_ = json.NewEncoder(w).Encode(slow.List(q)) // fails only if the client has disconnected
+	replyCompact(w, slow.List(q))
 }
 
 func parseSlowQuery(r *http.Request) (q admin.SlowQuery, err error) {
