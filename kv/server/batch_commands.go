@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/internal/arrival"
+	"github.com/flotillakv/flotilla/kv/internal/intake"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -24,8 +25,8 @@ func (s *Server) BatchCommands(rpc tikvpb.Tikv_BatchCommandsServer) error {
 	if err := checkForwarded(rpc.Context()); err != nil {
 		return err
 	}
-	s.load.open.Add(1)
-	defer s.load.open.Add(-1)
+	s.load.BeginStream()
+	defer s.load.End()
 	s.metrics.streams.Inc()
 	defer s.metrics.streams.Dec()
 	ctx, cancel := context.WithCancel(rpc.Context())
@@ -58,16 +59,22 @@ func (st *stream) read() {
 	}
 }
 
+// admitted is a frame, or a part of one, in service.
+type admitted struct {
+	intake.Frame
+	late *lateIDs // nil unless it is a part
+}
+
 // serveWhole receives a frame when there is room for it, and puts its commands in service.
 func (st *stream) serveWhole(m *arrival.Message) error {
-	load, bytes := &st.server.load, int64(m.Left)
-	in := load.admit(st.ctx, load.intake(bytes), bytes, load.deadline)
+	load, bytes, in := st.server.load, int64(m.Left), new(admitted)
+	in.Admit(st.ctx, load, load.BudgetOf(bytes), bytes, load.Deadline)
 	f, err := readFrame(m)
 	if err == nil {
 		err = f.check()
 	}
 	if err != nil || len(f.commands) == 0 { // nothing to answer, whatever else it carries
-		in.leave()
+		in.Leave()
 		return err
 	}
 	st.dispatch(f, in)
@@ -105,11 +112,11 @@ func (f *frame) checkIDs() error {
 // dispatch starts all commands of a frame: small ones in groups, every other one by itself. If
 // the frame is rejected, it answers them with the error.
 func (st *stream) dispatch(f *frame, in *admitted) {
-	in.arrival.Received()
-	if st.overloaded(len(f.commands)) && in.refused == nil {
-		in.refused = &region.Busy{Reason: "too many commands of one stream in service"}
+	in.Arrival.Received()
+	if st.overloaded(len(f.commands)) && in.Refused == nil {
+		in.Refused = &region.Busy{Reason: "too many commands of one stream in service"}
 	}
-	if err := in.begin(len(f.commands)); err != nil {
+	if err := in.Begin(len(f.commands)); err != nil {
 		st.refuseAll(f, in)
 		return
 	}
@@ -132,12 +139,12 @@ func (st *stream) refuseAll(f *frame, in *admitted) {
 		c := &f.commands[i]
 		refused[i].id = f.ids[i]
 		if c.kind == notSingle {
-			refused[i].response = st.server.refuseCommand(c.other, in.refused)
+			refused[i].response = st.server.refuseCommand(c.other, in.Refused)
 		} else {
-			refused[i].response = c.kind.refuse(st.server.refuse(in.refused))
+			refused[i].response = c.kind.refuse(st.server.refuse(in.Refused))
 		}
 	}
-	in.leave()
+	in.Leave()
 	st.traceRefused(f, in)
 	st.answer(in, refused...)
 }
@@ -158,7 +165,7 @@ type ungrouped struct {
 
 // Run implements workers.Job.
 func (u *ungrouped) Run() {
-	u.trace.Begin(&u.in.arrival)
+	u.trace.Begin(&u.in.Arrival)
 	response := u.stream.server.Serve(&u.trace, u.request)
 	u.stream.answer(u.in, answer{id: u.id, response: response, bytes: response.Size()})
 	u.in, u.request = nil, nil // see phase.Trace

@@ -146,15 +146,15 @@ func unary[Q message, A any](ctx context.Context, s *Server, c *command[Q, A], r
 	if _, health := any(req).(*kvrpcpb.GetHealthFeedbackRequest); !health {
 		defer func() { s.metrics.requests.Served(1, arrival.Elapsed()) }()
 	}
-	room, err := s.load.enter(ctx, bytes)
+	room, err := s.load.Enter(ctx, bytes)
 	arrival.Admitted()
 	trace.Begin(&arrival)
 	if err != nil {
 		c.endTrace(trace, s, req, err)
 		return c.refuse(s.refuse(err)), nil
 	}
-	defer s.load.end()
-	defer room.give(bytes)
+	defer s.load.End()
+	defer room.Give(bytes)
 	answer, err := c.run(trace, s, req)
 	c.endTrace(trace, s, req, err)
 	if err == nil {

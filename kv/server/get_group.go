@@ -48,7 +48,7 @@ func (r *getRun) Run() {
 func (g *getGroup) Serve(ctx context.Context) {
 	start := time.Now()
 	g.trace = phase.From(ctx)
-	g.trace.Begin(&g.in.arrival)
+	g.trace.Begin(&g.in.Arrival)
 	if g.txn() {
 		g.serveTxn(ctx, start)
 	} else {

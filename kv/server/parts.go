@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/internal/arrival"
 )
 
@@ -86,7 +85,7 @@ func (st *stream) serveInParts(m *arrival.Message) error {
 	if decompressor, ok := content.(io.Closer); ok {
 		defer decompressor.Close()
 	}
-	r := partReader{stream: st, from: bufio.NewReader(content), late: st.expectIDs(), deadline: st.server.load.deadline()}
+	r := partReader{stream: st, from: bufio.NewReader(content), late: st.expectIDs(), deadline: st.server.load.Deadline()}
 	defer r.close()
 	for err == nil {
 		err = r.field()
@@ -171,7 +170,7 @@ func (r *partReader) packedIDs(bytes int) error {
 // command reads one command when there is room for it.
 func (r *partReader) command(bytes int) error {
 	full := r.part.bytes+bytes > r.stream.server.limits.PartBytes
-	if r.in != nil && (full || !r.in.grow(int64(bytes))) {
+	if r.in != nil && (full || !r.in.Grow(int64(bytes))) {
 		r.dispatch()
 	}
 	if r.in == nil {
@@ -192,12 +191,13 @@ func (r *partReader) command(bytes int) error {
 
 // admit makes room for the next part. Once one was refused, so is the rest of the frame.
 func (r *partReader) admit(ctx context.Context, bytes int64) *admitted {
-	load := &r.stream.server.load
+	load, in := r.stream.server.load, new(admitted)
 	if r.refused != nil {
-		return load.reject(ctx, phase.Arrive(), bytes, r.refused)
+		in.Reject(ctx, load, bytes, r.refused)
+		return in
 	}
-	in := load.admit(ctx, load.large, bytes, func() time.Time { return r.deadline })
-	r.refused = in.refused
+	in.Admit(ctx, load, load.Large(), bytes, func() time.Time { return r.deadline })
+	r.refused = in.Refused
 	return in
 }
 
@@ -221,7 +221,7 @@ func (r *partReader) dispatch() {
 // close gives back the room of a part that did not arrive.
 func (r *partReader) close() {
 	if r.in != nil {
-		r.in.leave()
+		r.in.Leave()
 	}
 }
 

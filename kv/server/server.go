@@ -19,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/internal/figures"
 	"github.com/flotillakv/flotilla/kv/internal/inspect"
+	"github.com/flotillakv/flotilla/kv/internal/intake"
 	"github.com/flotillakv/flotilla/kv/internal/slowlog"
 	"github.com/flotillakv/flotilla/kv/internal/workers"
 	"github.com/flotillakv/flotilla/kv/raw"
@@ -132,7 +133,7 @@ type Server struct {
 	receiver *transport.Receiver
 	health   *storeHealth
 	workers  *workers.Pool
-	load     load
+	load     *intake.Load
 	room     *Room
 	codec    *codec.Codec
 	slow     *slowlog.Log
@@ -158,7 +159,8 @@ func New(o Options) *Server {
 	s := &Server{
 		o: o, limits: o.Limits, env: o.Env, log: o.Logger, metrics: NewMetrics(o.Metrics), raw: o.Raw,
 		health: newStoreHealth(o.StoreID, o.SlowScore, o.Env), workers: workers.NewPool(o.Limits.IdleWorkers), drain: make(chan struct{}),
-		codec: codec.New(), room: o.Room, load: newLoad(o.StoreID, &o.Limits), slow: cmp.Or(o.Slow, new(slowlog.Log)),
+		codec: codec.New(), room: o.Room, slow: cmp.Or(o.Slow, new(slowlog.Log)),
+		load: intake.New(o.StoreID, o.Limits.RequestBytes, int64(o.Limits.PartBytes), o.Limits.Patience),
 	}
 	if s.room == nil {
 		s.room = NewRoom(o.Limits.AnswerBytes)
@@ -215,6 +217,9 @@ func (s *Server) GRPCOptions(tls *security.TLS, log *slog.Logger) ([]grpc.Server
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 10 * time.Second, Timeout: 3 * time.Second}),
 	}, nil
 }
+
+// RequestBytes returns the bytes of the requests that are being received or in service.
+func (s *Server) RequestBytes() int64 { return s.load.Bytes() }
 
 // Close ends the workers. REQUIRES: the gRPC server has stopped.
 func (s *Server) Close() { s.workers.Close() }

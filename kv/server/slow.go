@@ -24,12 +24,12 @@ func (s *Server) endSingles(t *phase.Trace, group *singles, failure func(i int) 
 // traceRefused records the commands of a rejected frame, if it has waited long for that.
 func (st *stream) traceRefused(f *frame, in *admitted) {
 	trace := &phase.Trace{Context: st.ctx}
-	trace.Begin(&in.arrival)
+	trace.Begin(&in.Arrival)
 	slow := st.server.slow.End(trace)
 	if slow == nil {
 		return
 	}
-	failure := kindOf(in.refused)
+	failure := kindOf(in.Refused)
 	for i := range f.commands {
 		if c := &f.commands[i]; c.kind != notSingle {
 			slow.Add(c.kind.method(), c.context.GetRegionId(), failure)

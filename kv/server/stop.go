@@ -21,7 +21,7 @@ const stopGrace = time.Second
 func (s *Server) Drain(ctx context.Context) error {
 	s.drainOnce.Do(func() {
 		s.health.serving.Shutdown()
-		s.load.stopping.Store(true)
+		s.load.Stop()
 		close(s.drain)
 	})
 	return s.untilIdle(ctx)
@@ -47,14 +47,14 @@ func (s *Server) Stop(ctx context.Context, g *grpc.Server) error {
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopGrace)
 	defer cancel()
 	if s.untilIdle(last) != nil {
-		return errors.Errorf("%d requests still run after the server stopped, with %d tasks", s.load.open.Load(), s.workers.Busy())
+		return errors.Errorf("%d requests still run after the server stopped, with %d tasks", s.load.Open(), s.workers.Busy())
 	}
 	return nil
 }
 
 func (s *Server) untilIdle(ctx context.Context) error {
 	// In this order: the task of an answered request may still be ending.
-	for s.load.open.Load() > 0 || s.workers.Busy() > 0 {
+	for s.load.Open() > 0 || s.workers.Busy() > 0 {
 		if err := s.env.Sleep(ctx, time.Millisecond); err != nil {
 			return err
 		}

@@ -84,7 +84,7 @@ func (st *stream) answer(in *admitted, answers ...answer) {
 	if len(answers) == 0 {
 		return // the frame may have ended, and must not end again
 	}
-	in.done(len(answers))
+	in.Done(len(answers))
 	bytes, requests := 0, 0
 	for i := range answers {
 		answers[i].bytes = min(answers[i].bytes, st.server.room.mostOfOne())
@@ -93,7 +93,7 @@ func (st *stream) answer(in *admitted, answers ...answer) {
 			requests++
 		}
 	}
-	st.server.metrics.requests.Served(requests, in.arrival.Elapsed())
+	st.server.metrics.requests.Served(requests, in.Arrival.Elapsed())
 	queued := &st.server.room.queued
 	queued.Add(int64(bytes))
 	st.mu.Lock()

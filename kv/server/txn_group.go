@@ -60,7 +60,7 @@ func smallChange(r *fromClient) *kvrpcpb.Context {
 func (g *txnGroup) Run() {
 	s, start := g.stream.server, time.Now()
 	g.trace.Context = g.stream.ctx
-	g.trace.Begin(&g.in.arrival)
+	g.trace.Begin(&g.in.Arrival)
 	ctx, cancel := g.call.limit(&g.trace)
 	defer cancel()
 	group := s.o.Txn.Group()

@@ -37,7 +37,7 @@ func (st *stream) serveWrites(in *admitted, groups []*writeGroup) {
 	defer cancel()
 	for _, g := range groups {
 		g.trace.Context = ctx
-		g.trace.Begin(&in.arrival)
+		g.trace.Begin(&in.Arrival)
 		g.joined.Submit(&g.trace, g.call.ref, func(err error) { outcomes <- writeOutcome{g, err} })
 	}
 	var answers []answer
