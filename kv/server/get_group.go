@@ -137,7 +137,7 @@ func (g *getGroup) serveTxn(ctx context.Context, start time.Time) {
 		o, c := &messages[i], g.commands[i]
 		var p txn.Pair
 		found, err := false, failed
-		switch read := readOf(c.context, c.single.at, c.commits); {
+		switch read := txnwire.Read(c.context, c.single.at, c.commits); {
 		case apart:
 			p, found, err = s.o.Txn.Get(ctx, g.call.ref, read, c.single.entry.Key)
 		case failed == nil:

@@ -132,7 +132,8 @@ func translate(err error) (r refusal, kind string) {
 		e.XXX_unrecognized, kind = undeterminedField(undetermined.Why), "undetermined"
 	case errors.As(err, &stopping):
 		kind = "stopping" // the message alone: the client tries another store
-	case errors.As(err, &invalid), errors.As(err, &large), errors.As(err, &unsupported), errors.As(err, &foreign), errors.As(err, &wrongKind):
+	case errors.As(err, &invalid), errors.As(err, &large), errors.As(err, &unsupported), errors.As(err, new(*txnwire.Unsupported)),
+		errors.As(err, &foreign), errors.As(err, &wrongKind):
 		return refusal{text: err.Error(), keys: keys}, kindInvalid
 	case errors.As(err, &declined):
 		kind = "refused" // the message alone: a retry may succeed

@@ -20,7 +20,7 @@ var kvGet = register(&command[*kvrpcpb.GetRequest, *kvrpcpb.GetResponse]{
 	method: "KvGet", name: "kv_get", query: traffic.Get, access: security.Client, txn: true,
 	unwrap: (*fromClient).GetGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.GetRequest) (*kvrpcpb.GetResponse, error) {
-		p, found, err := s.o.Txn.Get(ctx, ref, readOf(req.Context, req.Version, req.NeedCommitTs), req.Key)
+		p, found, err := s.o.Txn.Get(ctx, ref, txnwire.Read(req.Context, req.Version, req.NeedCommitTs), req.Key)
 		answer := new(kvrpcpb.GetResponse)
 		txnwire.FillGet(answer, p, found, req.NeedCommitTs)
 		return answer, err
@@ -41,7 +41,7 @@ var kvBatchGet = register(&command[*kvrpcpb.BatchGetRequest, *kvrpcpb.BatchGetRe
 	method: "KvBatchGet", name: "kv_batch_get", query: traffic.Get, access: security.Client, txn: true,
 	unwrap: (*fromClient).GetBatchGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.BatchGetRequest) (*kvrpcpb.BatchGetResponse, error) {
-		pairs, err := s.o.Txn.BatchGet(ctx, ref, readOf(req.Context, req.Version, req.NeedCommitTs), req.Keys)
+		pairs, err := s.o.Txn.BatchGet(ctx, ref, txnwire.Read(req.Context, req.Version, req.NeedCommitTs), req.Keys)
 		return &kvrpcpb.BatchGetResponse{Pairs: txnwire.Rows(pairs, req.NeedCommitTs)}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.BatchGetResponse {
@@ -61,7 +61,7 @@ var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
 	unwrap: (*fromClient).GetScan,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ScanRequest) (*kvrpcpb.ScanResponse, error) {
 		page := scanPage{limit: kvfields.PageLimit(req.XXX_unrecognized)}
-		pairs, err := s.o.Txn.Scan(ctx, ref, readOf(req.Context, req.Version, false), txn.Scan{
+		pairs, err := s.o.Txn.Scan(ctx, ref, txnwire.Read(req.Context, req.Version, false), txn.Scan{
 			Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly, Step: req.SampleStep,
 			Bytes: page.limit,
 		})
@@ -86,7 +86,7 @@ var kvPrewrite = register(&command[*kvrpcpb.PrewriteRequest, *kvrpcpb.PrewriteRe
 	method: "KvPrewrite", name: "kv_prewrite", query: traffic.Prewrite, access: security.Client, txn: true, decides: true,
 	unwrap: (*fromClient).GetPrewrite,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.PrewriteRequest) (*kvrpcpb.PrewriteResponse, error) {
-		p, err := prewriteOf(req)
+		p, err := txnwire.Prewrite(req)
 		if err != nil {
 			return nil, err
 		}
@@ -106,6 +106,20 @@ var kvPrewrite = register(&command[*kvrpcpb.PrewriteRequest, *kvrpcpb.PrewriteRe
 
 func (s *Server) KvPrewrite(ctx context.Context, req *kvrpcpb.PrewriteRequest) (*kvrpcpb.PrewriteResponse, error) {
 	return unary(ctx, s, kvPrewrite, req)
+}
+
+// prewritten answers a prewrite with the commit time that the store has calculated. Without
+// one, both fields are 0, which tells the client to go on in two phases.
+func (s *Server) prewritten(asked txn.Protocol, commit uint64) *kvrpcpb.PrewriteResponse {
+	if asked != txn.TwoPhase && commit == 0 {
+		s.metrics.fallbacks.Inc()
+	} else {
+		s.metrics.prewrites[asked].Inc()
+	}
+	if asked == txn.OnePhase {
+		return &kvrpcpb.PrewriteResponse{OnePcCommitTs: commit}
+	}
+	return &kvrpcpb.PrewriteResponse{MinCommitTs: commit}
 }
 
 var kvCommit = register(&command[*kvrpcpb.CommitRequest, *kvrpcpb.CommitResponse]{
@@ -234,7 +248,7 @@ var kvResolveLock = register(&command[*kvrpcpb.ResolveLockRequest, *kvrpcpb.Reso
 	method: "KvResolveLock", name: "kv_resolve_lock", access: security.Client, txn: true,
 	unwrap: (*fromClient).GetResolveLock,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ResolveLockRequest) (*kvrpcpb.ResolveLockResponse, error) {
-		ended := resolutionsOf(req)
+		ended := txnwire.Resolutions(req)
 		if decided.Marked(req) {
 			return &kvrpcpb.ResolveLockResponse{}, s.o.Txn.ResolveDecided(ctx, ref, ended, req.Keys)
 		}

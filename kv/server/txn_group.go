@@ -7,6 +7,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/internal/phase"
+	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
 )
@@ -100,7 +101,7 @@ func (g *txnGroup) Run() {
 func (m *member) join(group *txn.Group) {
 	if c := m.request.GetCommit(); c != nil {
 		m.outcome = group.Commit(c.StartVersion, c.CommitVersion, c.Keys)
-	} else if p, err := prewriteOf(m.request.GetPrewrite()); err == nil {
+	} else if p, err := txnwire.Prewrite(m.request.GetPrewrite()); err == nil {
 		m.outcome, m.protocol = group.Prewrite(p), p.Protocol
 	}
 }

@@ -1,4 +1,4 @@
-package server
+package txnwire
 
 import (
 	"slices"
@@ -9,9 +9,14 @@ import (
 	"github.com/flotillakv/flotilla/kv/txn"
 )
 
-// readOf returns the parameters of a read at a timestamp, with the locks that its client has resolved.
+// Unsupported means that a request asks for something that this version does not offer.
+type Unsupported struct{ What string }
+
+func (e *Unsupported) Error() string { return e.What + " is not offered" }
+
+// Read returns the parameters of a read at a timestamp, with the locks that its client has resolved.
 // A lock has no commit time, so a read that wants those does not read through locks.
-func readOf(c *kvrpcpb.Context, at uint64, commits bool) txn.Read {
+func Read(c *kvrpcpb.Context, at uint64, commits bool) txn.Read {
 	r := txn.Read{At: at, Resolved: c.GetResolvedLocks(), ReadCommitted: c.GetIsolationLevel() == kvrpcpb.IsolationLevel_RC}
 	// The protocol does not say how large a message a client accepts. client-go accepts any size,
 	// and sets this field in every request. kv/client does neither: it relies on a refusal to ask
@@ -23,13 +28,13 @@ func readOf(c *kvrpcpb.Context, at uint64, commits bool) txn.Read {
 	return r
 }
 
-// prewriteOf returns the prewrite of a request.
-func prewriteOf(req *kvrpcpb.PrewriteRequest) (p txn.Prewrite, err error) {
+// Prewrite returns the prewrite of a request.
+func Prewrite(req *kvrpcpb.PrewriteRequest) (p txn.Prewrite, err error) {
 	switch {
 	case req.ForUpdateTs != 0 || slices.ContainsFunc(req.PessimisticActions, checksPessimistic):
-		return p, &unsupported{what: "a pessimistic transaction"}
+		return p, &Unsupported{What: "a pessimistic transaction"}
 	case len(req.TxnFileChunks) > 0:
-		return p, &unsupported{what: "a transaction in files"}
+		return p, &Unsupported{What: "a transaction in files"}
 	}
 	p = txn.Prewrite{
 		Start: req.StartVersion, Primary: req.PrimaryLock, TTL: req.LockTtl, TxnSize: req.TxnSize, MinCommit: req.MinCommitTs,
@@ -51,22 +56,8 @@ func prewriteOf(req *kvrpcpb.PrewriteRequest) (p txn.Prewrite, err error) {
 	return p, nil
 }
 
-// prewritten answers a prewrite with the commit time that the store has calculated. Without
-// one, both fields are 0, which tells the client to go on in two phases.
-func (s *Server) prewritten(asked txn.Protocol, commit uint64) *kvrpcpb.PrewriteResponse {
-	if asked != txn.TwoPhase && commit == 0 {
-		s.metrics.fallbacks.Inc()
-	} else {
-		s.metrics.prewrites[asked].Inc()
-	}
-	if asked == txn.OnePhase {
-		return &kvrpcpb.PrewriteResponse{OnePcCommitTs: commit}
-	}
-	return &kvrpcpb.PrewriteResponse{MinCommitTs: commit}
-}
-
-// resolutionsOf returns the outcomes that a request names. client-rust's cleanup may name none.
-func resolutionsOf(req *kvrpcpb.ResolveLockRequest) []txn.Resolution {
+// Resolutions returns the outcomes that a request names. client-rust's cleanup may name none.
+func Resolutions(req *kvrpcpb.ResolveLockRequest) []txn.Resolution {
 	if one := (txn.Resolution{Start: req.StartVersion, Commit: req.CommitVersion}); len(req.TxnInfos) == 0 && one != (txn.Resolution{}) {
 		return []txn.Resolution{one}
 	}
