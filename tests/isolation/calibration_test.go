@@ -19,7 +19,7 @@ type example struct {
 }
 
 func readExamples(t *testing.T) (all []example) {
-	for _, file := range []string{"testdata/lists.txt", "testdata/timestamps.txt"} {
+	for _, file := range []string{"testdata/lists.txt", "testdata/locks.txt", "testdata/timestamps.txt"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -69,6 +69,10 @@ func parseTxn(t *testing.T, client int, head, ops string) Txn {
 		switch {
 		case word == "past":
 			txn.Past = true
+		case word == "pessimistic":
+			txn.Pessimistic = true
+		case word == "serializable":
+			txn.Serializable = true
 		case scans(word, "%d..%d", &txn.Start, &txn.Commit), scans(word, "%d", &txn.Start):
 		case scans(word, "client=%d", &txn.Client), scans(word, "time=%d..%d", &txn.Began, &txn.Ended):
 		default:
@@ -79,6 +83,9 @@ func parseTxn(t *testing.T, client int, head, ops string) Txn {
 		words := strings.Fields(text)
 		from, to, _ := strings.Cut(words[1], "..")
 		op := Op{Kind: Kind(words[0]), Key: Bytes(from), To: Bytes(to)}
+		if op.Kind == "lock" {
+			op.Kind, op.ForUpdate = Get, true
+		}
 		for _, word := range words[2:] {
 			switch key, value, pair := strings.Cut(word, ":"); {
 			case pair:
@@ -119,7 +126,7 @@ func TestCalibrationHistories(t *testing.T) {
 		}
 	}
 	wanted := []Anomaly{Malformed, Garbage, AbortedRead, IntermediateRead, Internal, LostUpdate, StaleRead, FutureRead,
-		BadRange, BadTimestamp, RealTime, NoCommitTime, Duplicate, IncompatibleOrder, "G2-item"}
+		BadRange, BadTimestamp, RealTime, NoCommitTime, Unprotected, G2Protected, Duplicate, IncompatibleOrder, "G2-item"}
 	for _, cycle := range []Anomaly{G0, G1c, GSingle, GNonadjacent} {
 		wanted = append(wanted, cycle, cycle+"-process", cycle+"-realtime")
 	}
@@ -170,7 +177,7 @@ func TestHistorySurvivesJSON(t *testing.T) {
 		t.Errorf("the history changed; error: %v", err)
 	}
 	for _, bad := range []string{`{"outcome":"fine"}`, `{"outcome":"failed","ops":[{"op":"cas"}]}`, `{"outcome":"failed","stop":1}`,
-		`{"outcome":"failed","ops":[{"op":"get","key":"\\x"}]}`, `{"outcome":`} {
+		`{"outcome":"failed","ops":[{"op":"get","key":"\\x"}]}`, `{"outcome":"failed","ops":[{"op":"put","for_update":true}]}`, `{"outcome":`} {
 		if _, err := Read(strings.NewReader(`{"outcome":"failed"}` + bad)); err == nil || !strings.Contains(err.Error(), "transaction 2") {
 			t.Errorf("%s: error %v", bad, err)
 		}

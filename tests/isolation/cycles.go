@@ -11,7 +11,7 @@ import (
 // transactions that have only write skew. It adds kinds of edges one by one, so that it
 // finds the cycles that assume least first.
 func (g *graph) anomalies() (found []Finding, skews int) {
-	const data = within | ww | wr | rw
+	const data = within | ww | wr | rw | guarded
 	reported := make([]bool, len(g.edges))
 	fresh := func(members []int) bool {
 		return !slices.ContainsFunc(members, func(n int) bool { return reported[n] })
@@ -85,7 +85,7 @@ func (g *graph) cheapestCycle(origin int, members []int, kinds edgeKind) (cycle 
 
 func (g *graph) cost(e edge) int {
 	switch {
-	case e.kind == rw:
+	case e.kind == rw || e.kind == guarded:
 		return len(g.edges) // more than any path without one
 	case e.kind == within || g.isMoment(e.from):
 		return 0
@@ -126,9 +126,11 @@ func (g *graph) explain(cycle []edge) Finding {
 	}
 	name := G0
 	switch {
+	case count[guarded] > 0 && count[guarded]+count[rw] > 1:
+		name = G2Protected
 	case count[rw] > 1:
 		name = GNonadjacent
-	case count[rw] == 1:
+	case count[rw]+count[guarded] == 1:
 		name = GSingle
 	case count[wr] > 0:
 		name = G1c
@@ -151,6 +153,8 @@ func (e edge) relation(second string) string {
 		return fmt.Sprintf("appended to %q what %s read", e.key, second)
 	case rw:
 		return fmt.Sprintf("read %q without the append of %s", e.key, second)
+	case guarded:
+		return fmt.Sprintf("read and protected %q without the append of %s", e.key, second)
 	case process:
 		return fmt.Sprintf("ran before %s on the same client", second)
 	}

@@ -7,6 +7,10 @@
 // those of Adya, "Weak Consistency" (1999), and the inference is that of Kingsbury and
 // Alvaro, "Elle: Inferring Isolation Anomalies from Experimental Observations" (2020).
 //
+// Both checks also know locks. A locking read, and every read of a serializable transaction,
+// protects its key until the commit, so write skew among such reads is an anomaly. A read on a
+// follower needs no mark, and a stale read is a read of the past.
+//
 // Both checks treat an unknown outcome as "maybe": the transaction took effect entirely
 // or not at all, at any time after its start.
 //

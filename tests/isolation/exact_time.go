@@ -7,8 +7,7 @@ func (e *exact) checkTimestamps() {
 	starts := map[uint64]int{}
 	for i := range e.h {
 		t := &e.h[i]
-		wrote := slices.ContainsFunc(t.Ops, func(op Op) bool { return op.writes() })
-		if t.Outcome == Committed && wrote && t.Commit <= t.Start {
+		if t.Outcome == Committed && t.writes() && t.Commit <= t.Start {
 			e.add(BadTimestamp, "%s did not commit after its start", e.describe(i))
 		}
 		if t.Past {

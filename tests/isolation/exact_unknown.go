@@ -49,8 +49,7 @@ func (e *exact) visibleAt(i int) uint64 {
 	return e.windows[i].by.at
 }
 
-// boundUnknown computes the windows, and reports those that are empty although their
-// transaction was seen.
+// boundUnknown computes the windows of the optimistic transactions.
 func (e *exact) boundUnknown() {
 	for i := range e.windows {
 		e.windows[i] = window{after: bound{at: e.h[i].Start, txn: i}, by: bound{at: math.MaxUint64}}
@@ -60,14 +59,14 @@ func (e *exact) boundUnknown() {
 		latest[key] = make([]bound, len(e.keys[key].possible)+1)
 	}
 	for _, r := range e.reads {
-		at := e.h[r.txn].Start
+		at := r.at
 		source, ok := e.source(r)
-		if !ok {
+		if !ok || source >= 0 && e.h[source].unordered() {
 			continue
 		}
 		next := 0
 		if source >= 0 {
-			next = e.startedBefore(e.keys[r.Key].possible, e.h[source].Start+1)
+			next = e.startedBefore(e.keys[r.Key].possible, e.h[source].since()+1)
 		}
 		if at > latest[r.Key][next].at {
 			latest[r.Key][next] = bound{at, r.txn, "did not see its write of", r.Key}
@@ -80,6 +79,10 @@ func (e *exact) boundUnknown() {
 	for _, key := range e.sorted {
 		e.narrow(key, latest[key])
 	}
+}
+
+// checkWindows reports the windows that are empty although their transaction was seen.
+func (e *exact) checkWindows() {
 	for i, w := range e.windows {
 		if w.impossible() && w.after.txn != i { // otherwise two transactions have one start
 			e.add(NoCommitTime, "%s took effect, but no commit time fits: %v, and %v", e.describe(i), w.by, w.after)
@@ -88,14 +91,15 @@ func (e *exact) boundUnknown() {
 }
 
 // source returns the newest transaction whose version a read can have returned, or -1 for
-// the initial state. It reports false for a read that checkRead rejects in any case.
+// the initial state. It reports false for a read that checkRead rejects in any case, or whose
+// source may be a deletion that has no place in the order.
 func (e *exact) source(r read) (txn int, ok bool) {
-	at, k := e.h[r.txn].Start, e.keys[r.Key]
+	at, k := r.at, e.keys[r.Key]
 	if r.Value != "" {
 		w, ok := e.writes[r.Pair]
 		return w.txn, ok && w.final && e.h[w.txn].Outcome != Failed && e.h[w.txn].Start < at
 	}
-	if k == nil {
+	if k == nil || e.unorderedDelete(r.Key, at) {
 		return -1, false
 	}
 	for _, v := range slices.Backward(k.deletes[:e.startedBefore(k.deletes, at)]) {
@@ -106,9 +110,9 @@ func (e *exact) source(r read) (txn int, ok bool) {
 	return -1, true
 }
 
-// startedBefore returns how many of the versions have a start before at.
-func (e *exact) startedBefore(byStart []version, at uint64) int {
-	return sort.Search(len(byStart), func(i int) bool { return e.h[byStart[i].txn].Start >= at })
+// startedBefore returns how many of the versions held their key before at.
+func (e *exact) startedBefore(bySince []version, at uint64) int {
+	return sort.Search(len(bySince), func(i int) bool { return e.h[bySince[i].txn].since() >= at })
 }
 
 // narrow applies what one key shows: a writer commits after every read of an older version,
@@ -131,7 +135,7 @@ func (e *exact) narrow(key Bytes, latest []bound) {
 	for _, v := range slices.Backward(possible) {
 		e.windows[v.txn].lower(next)
 		if e.tookEffect(v.txn) {
-			next = bound{e.h[v.txn].Start, v.txn, "started to overwrite", key}
+			next = bound{e.h[v.txn].since(), v.txn, "started to overwrite", key}
 		}
 	}
 }
@@ -144,14 +148,14 @@ func (e *exact) narrow(key Bytes, latest []bound) {
 // that also fit each other. It can therefore miss a conflict between two unknown outcomes.
 func (e *exact) maybeDeleted(key Bytes, writer int, at uint64) bool {
 	deletes := e.keys[key].deletes
-	for _, v := range deletes[e.startedBefore(deletes, e.h[writer].Start):] {
+	for _, v := range deletes[e.startedBefore(deletes, e.h[writer].since()):] {
 		t, w := &e.h[v.txn], &e.windows[v.txn]
-		if t.Start >= at {
+		if t.since() >= at {
 			break
 		}
 		if t.Outcome == Unknown && !w.overlaps && !w.empty() && w.after.at < at {
 			return true
 		}
 	}
-	return false
+	return e.unorderedDelete(key, at)
 }

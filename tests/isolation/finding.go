@@ -26,6 +26,7 @@ const (
 	BadTimestamp Anomaly = "bad-timestamp"  // a start is not unique, or a commit is not after it
 	RealTime     Anomaly = "real-time"      // timestamps contradict the order in real time
 	NoCommitTime Anomaly = "no-commit-time" // no commit time explains an unknown outcome
+	Unprotected  Anomaly = "unprotected"    // a key was overwritten between a read that protects it and the commit
 )
 
 // Anomalies that only Lists reports. The name of a cycle ends in "-process" if the cycle
@@ -37,6 +38,7 @@ const (
 	G1c               Anomaly = "G1c"                // a cycle of write and read dependencies
 	GSingle           Anomaly = "G-single"           // a cycle with one anti-dependency
 	GNonadjacent      Anomaly = "G-nonadjacent"      // a cycle with several, none directly after another
+	G2Protected       Anomaly = "G2-protected"       // write skew in spite of reads that protect their keys
 )
 
 // A Finding is one violation of snapshot isolation.

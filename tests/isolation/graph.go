@@ -10,6 +10,10 @@ import (
 // take two anti-dependencies in a row, so the cycles of this graph are exactly those that
 // snapshot isolation forbids.
 //
+// Locks move the ends of some edges to a commit. A pessimistic transaction locks a key after its
+// start, so what it overwrites or reads with a lock precedes only its commit. A read that protects
+// its key stays true until the reader's commit, so write skew among such reads is a cycle too.
+//
 // Further nodes stand for moments of real time. They form a chain, so that the order of n
 // transactions needs O(n) edges.
 type graph struct {
@@ -30,6 +34,7 @@ const (
 	ww                            // write dependency: the second appended after the first
 	wr                            // read dependency: the second read the append of the first
 	rw                            // anti-dependency: the first did not see the append of the second
+	guarded                       // an anti-dependency of a read that protects its key
 	process                       // one client ran the first and then the second
 	realtime                      // the first ended before the second began
 	serial                        // from a commit back to its start, as if the two were one moment
@@ -58,6 +63,8 @@ func (g *graph) link(from, to int, kind edgeKind, key Bytes) {
 func (g *graph) depend(first, second int, kind edgeKind, key Bytes) {
 	switch {
 	case first < 0 || second < 0 || first == second:
+	case kind == guarded || kind == ww && g.h[second].Pessimistic:
+		g.link(commitOf(first), commitOf(second), kind, key)
 	case kind == rw:
 		g.link(startOf(first), commitOf(second), kind, key)
 	default:
@@ -97,12 +104,20 @@ func (l *lists) addDependencies(g *graph, k *list) {
 			continue
 		}
 		n, missed := length(r.value), unread
-		g.depend(writers[n], r.txn, wr, k.key)
+		if !r.later {
+			g.depend(writers[n], r.txn, wr, k.key)
+		} else if writers[n] >= 0 && writers[n] != r.txn {
+			g.link(commitOf(writers[n]), commitOf(r.txn), wr, k.key)
+		}
 		if n+1 < len(writers) {
 			missed = writers[n+1 : n+2]
 		}
+		kind := rw
+		if r.protects && g.h[r.txn].writes() {
+			kind = guarded
+		}
 		for _, w := range missed {
-			g.depend(r.txn, w, rw, k.key)
+			g.depend(r.txn, w, kind, k.key)
 		}
 	}
 }

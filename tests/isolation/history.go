@@ -26,6 +26,12 @@ type Txn struct {
 	Commit uint64 `json:"commit,omitempty"` // 0 unless the transaction is known to have committed writes
 	Past   bool   `json:"past,omitempty"`   // the client chose Start, to read at an earlier time
 
+	// A pessimistic transaction locks its keys some time after its start, so it may overwrite later
+	// commits, and its locking reads return them. A serializable one protects the key of every get,
+	// and the keys that a range has returned.
+	Pessimistic  bool `json:"pessimistic,omitempty"`
+	Serializable bool `json:"serializable,omitempty"`
+
 	// Began is a real time before the client asked for Start, and Ended one after it learned
 	// the outcome. All clients use one clock. Ended has no meaning for an unknown outcome.
 	Began time.Duration `json:"began"`
@@ -64,6 +70,10 @@ type Op struct {
 	Key   Bytes `json:"key"`
 	Value Bytes `json:"value,omitempty"`
 
+	// ForUpdate marks a get as a locking read, which protects its key: if the transaction commits
+	// writes, the value is still the newest one then.
+	ForUpdate bool `json:"for_update,omitempty"`
+
 	// A range covers [Key, To). An empty To means no upper bound, and a Limit of 0 no limit.
 	To      Bytes  `json:"to,omitempty"`
 	Limit   int    `json:"limit,omitempty"`
@@ -72,6 +82,10 @@ type Op struct {
 }
 
 func (o *Op) writes() bool { return o.Kind == Put || o.Kind == Append || o.Kind == Delete }
+
+func (t *Txn) writes() bool {
+	return slices.ContainsFunc(t.Ops, func(op Op) bool { return op.writes() })
+}
 
 // A Pair is a key and its value.
 type Pair struct {
@@ -133,6 +147,9 @@ func (t *Txn) validate() error {
 	for _, op := range t.Ops {
 		if !op.writes() && op.Kind != Get && op.Kind != Range {
 			return fmt.Errorf("an operation is %q, not get, put, append, delete or range", op.Kind)
+		}
+		if op.ForUpdate && op.Kind != Get {
+			return fmt.Errorf("a %s is marked as a locking read, which only a get can be", op.Kind)
 		}
 	}
 	return nil

@@ -8,7 +8,7 @@ import (
 
 // Lists checks the keys to which transactions append, and ignores all timestamps. It
 // returns what it finds wrong, and the number of groups of transactions whose only cycles
-// are write skew (G2-item), which snapshot isolation allows.
+// are write skew (G2-item), which snapshot isolation allows unless the reads protect their keys.
 //
 // A list shows the order of all appends before it, so the longest list that was read gives
 // the order of a key's versions. That order gives the dependencies between transactions.
@@ -51,8 +51,10 @@ type list struct {
 
 // A listRead is the list in a transaction's snapshot, without its own appends.
 type listRead struct {
-	txn   int
-	value Bytes
+	txn      int
+	value    Bytes
+	protects bool
+	later    bool // a locking read of a pessimistic transaction, which is not in its snapshot
 }
 
 func elements(list Bytes) (all []Bytes) {
@@ -104,10 +106,11 @@ func (l *lists) index() {
 }
 
 // collectReads checks that all reads of a key in a transaction return one list followed by
-// the transaction's appends so far, and keeps that list.
+// the transaction's appends so far, and keeps that list. Locking reads may return a later one.
 func (l *lists) collectReads(i int) {
 	own, snapshot := map[Bytes]string{}, map[Bytes]Bytes{} // own elements each follow a comma
-	note := func(key, value Bytes) {
+	t, locked := &l.h[i], map[Pair]bool{}
+	note := func(key, value Bytes, forUpdate bool) {
 		k := l.keys[key]
 		if k == nil {
 			return
@@ -117,10 +120,13 @@ func (l *lists) collectReads(i int) {
 		switch first, again := snapshot[key]; {
 		case !ok:
 			l.add(Internal, "%s appended %s to %q and then read %s", Name(i), shown(Bytes(own[key][1:])), key, shown(value))
+		case locked[Pair{key, base}]:
+		case forUpdate && t.Pessimistic:
+			locked[Pair{key, base}], k.reads = true, append(k.reads, listRead{i, base, true, true})
 		case again && base != first:
 			l.add(Internal, "%s read %s from %q and then %s", Name(i), shown(first), key, shown(value))
-		case !again:
-			snapshot[key], k.reads = base, append(k.reads, listRead{i, base})
+		case !again || forUpdate:
+			snapshot[key], k.reads = base, append(k.reads, listRead{i, base, forUpdate || t.Serializable, false})
 		}
 	}
 	for _, op := range l.h[i].Ops {
@@ -128,10 +134,10 @@ func (l *lists) collectReads(i int) {
 		case Append:
 			own[op.Key] += "," + string(lastElement(op.Value))
 		case Get:
-			note(op.Key, op.Value)
+			note(op.Key, op.Value, op.ForUpdate)
 		}
 		for _, p := range op.Pairs {
-			note(p.Key, p.Value)
+			note(p.Key, p.Value, false)
 		}
 	}
 }
@@ -179,15 +185,18 @@ func (l *lists) checkElements(k *list, r listRead) {
 
 // checkLostUpdates finds transactions that appended to the same list of a key.
 func (l *lists) checkLostUpdates(k *list) {
-	appends, first := map[int]bool{}, map[Bytes]int{}
+	appends, later, first := map[int]bool{}, map[int]bool{}, map[Bytes]int{}
+	for _, r := range k.reads {
+		later[r.txn] = later[r.txn] || r.later
+	}
 	for _, element := range k.appended {
 		appends[k.origin[element].txn] = true
 	}
 	for _, r := range k.reads {
-		if !appends[r.txn] || !l.effective[r.txn] {
+		if !appends[r.txn] || !l.effective[r.txn] || later[r.txn] && !r.later {
 			continue
 		}
-		if other, ok := first[r.value]; ok {
+		if other, ok := first[r.value]; ok && other != r.txn {
 			l.add(LostUpdate, "%s and %s both read %s from %q and appended to it", Name(other), Name(r.txn), shown(r.value), k.key)
 		} else {
 			first[r.value] = r.txn

@@ -25,6 +25,8 @@ const (
 	failedCommits   fault = "a failed transaction takes effect"
 	ownWritesHidden fault = "reads ignore own writes"
 	rangeSkips      fault = "a range skips a key"
+	locksAreLost    fault = "commits ignore that a protected key has changed"
+	locksReadOld    fault = "locking reads return the oldest commit"
 )
 
 // model is a database in memory with snapshot isolation, and its clients.
@@ -37,6 +39,7 @@ type model struct {
 	open     [6]*openTxn // by client
 	late     []*openTxn  // commits with an unknown outcome that are still on their way
 	history  History
+	locked   bool // the last commit protected keys
 }
 
 type stored struct {
@@ -47,6 +50,7 @@ type stored struct {
 type openTxn struct {
 	index  int
 	writes map[Bytes]Bytes
+	held   map[Bytes]int // for each protected key, the number of its versions that the read knew
 }
 
 // simulate returns a history of n transactions, whose operations interleave at random.
@@ -75,10 +79,11 @@ func (m *model) strikes(f fault) bool { return m.fault == f && m.rand.IntN(3) ==
 func (m *model) begin(client int) {
 	m.clock++
 	t := Txn{Client: client, Outcome: Failed, Start: m.clock, Began: m.now, Ended: m.now, Past: m.rand.IntN(10) == 0}
+	t.Pessimistic, t.Serializable = !t.Past && m.rand.IntN(3) == 0, m.rand.IntN(5) == 0
 	if t.Past || m.strikes(oldStart) {
 		t.Start -= m.rand.Uint64N(30)
 	}
-	m.open[client], m.history = &openTxn{len(m.history), map[Bytes]Bytes{}}, append(m.history, t)
+	m.open[client], m.history = &openTxn{len(m.history), map[Bytes]Bytes{}, map[Bytes]int{}}, append(m.history, t)
 }
 
 // key returns the name of a register or a list. Keys retire as the history grows.
@@ -100,15 +105,15 @@ func (m *model) operate(o *openTxn) {
 		op.Key = m.key("register")
 		fallthrough
 	case 2, 3, 4:
-		op.Value = m.read(o, op.Key)
+		op = m.get(o, op.Key, !t.Past && m.rand.IntN(4) == 0)
 	case 5:
 		op = Op{Kind: Put, Key: m.key("register"), Value: unique}
 	case 6:
 		op = Op{Kind: Delete, Key: m.key("register")}
 	default:
-		op.Value = m.read(o, op.Key)
+		op = m.get(o, op.Key, t.Pessimistic)
 		t.Ops = append(t.Ops, op)
-		op.Kind, op.Value = Append, Bytes(strings.TrimPrefix(string(op.Value+","+unique), ","))
+		op = Op{Kind: Append, Key: op.Key, Value: Bytes(strings.TrimPrefix(string(op.Value+","+unique), ","))}
 	}
 	if t.Ops = append(t.Ops, op); op.writes() {
 		o.writes[op.Key] = op.Value
@@ -124,9 +129,37 @@ func (m *model) scan(o *openTxn) Op {
 		key := Bytes(fmt.Sprintf("%s%d%s", op.Key[:7], i/2, []string{"list", "register"}[i%2]))
 		if value := m.read(o, key); key >= op.Key && key < op.To && value != "" && (op.Limit == 0 || len(op.Pairs) < op.Limit) && !m.strikes(rangeSkips) {
 			op.Pairs = append(op.Pairs, Pair{key, value})
+			m.protect(o, key, false)
 		}
 	}
 	return op
+}
+
+// get reads a key. The model has no locks: a transaction fails if a key that it holds has changed.
+func (m *model) get(o *openTxn, key Bytes, forUpdate bool) Op {
+	op, all := Op{Kind: Get, Key: key, ForUpdate: forUpdate}, m.versions[key]
+	if _, wrote := o.writes[key]; wrote || !forUpdate || !m.history[o.index].Pessimistic {
+		op.Value = m.read(o, key)
+		m.protect(o, key, forUpdate)
+		return op
+	}
+	if _, held := o.held[key]; !held {
+		o.held[key] = len(all)
+	}
+	if len(all) > 0 {
+		if op.Value = all[len(all)-1].value; m.strikes(locksReadOld) {
+			op.Value = all[0].value
+		}
+	}
+	return op
+}
+
+// protect holds a key as it was at the start, if the read asks for that.
+func (m *model) protect(o *openTxn, key Bytes, forUpdate bool) {
+	_, wrote := o.writes[key]
+	if t := &m.history[o.index]; !wrote && (forUpdate || t.Serializable) {
+		o.held[key] = len(slices.DeleteFunc(slices.Clone(m.versions[key]), func(v stored) bool { return v.commit > t.Start }))
+	}
 }
 
 func (m *model) read(o *openTxn, key Bytes) Bytes {
@@ -171,11 +204,21 @@ func (m *model) end(o *openTxn) {
 // commit returns the commit timestamp, or 0 after a conflict.
 func (m *model) commit(o *openTxn, losesKey bool) uint64 {
 	keys := slices.SortedFunc(maps.Keys(o.writes), cmp.Compare)
+	t := &m.history[o.index]
 	for _, key := range keys {
-		if v := m.versions[key]; len(v) > 0 && v[len(v)-1].commit > m.history[o.index].Start && !m.strikes(noConflictCheck) {
+		if v := m.versions[key]; len(v) > 0 && v[len(v)-1].commit > t.Start && !t.Pessimistic && !m.strikes(noConflictCheck) {
 			return 0
 		}
 	}
+	for _, key := range slices.Sorted(maps.Keys(o.held)) {
+		if len(m.versions[key]) != o.held[key] && !m.strikes(locksAreLost) {
+			return 0
+		}
+	}
+	if t.Pessimistic || len(o.held) > 0 || m.locked {
+		m.clock++ // the time of a lock lies between two commits of its key
+	}
+	m.locked = len(o.held) > 0
 	commit := m.clock + 1
 	m.clock += m.rand.Uint64N(2) // a calculated timestamp is not taken from the clock
 	if losesKey {

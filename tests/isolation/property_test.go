@@ -43,6 +43,8 @@ func TestPlantedFaultsAreFound(t *testing.T) {
 		{halfUnknown, NoCommitTime, GSingle},
 		{failedCommits, AbortedRead, AbortedRead},
 		{ownWritesHidden, Internal, Internal},
+		{locksAreLost, Unprotected, LostUpdate},
+		{locksReadOld, StaleRead, LostUpdate},
 		{rangeSkips, StaleRead, ""}, // Lists does not look at keys that a range omits
 	} {
 		h := simulate(*seed, 5000, c.fault)
