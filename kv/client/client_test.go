@@ -13,6 +13,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/errorpb"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 	"google.golang.org/grpc/codes"
@@ -470,6 +471,21 @@ func TestMovedStoreIsFound(t *testing.T) {
 	v, _, err := c.Get(ctx, []byte("a"))
 	require.NoError(t, err)
 	require.Equal(t, "1", string(v))
+}
+
+// The client learns of a new address while a write is on its way to the old one.
+func TestNewAddressLeavesWritesTheirAnswers(t *testing.T) {
+	ctx := withTimeout(t)
+	f := newFake(t, 1)
+	c := f.client(client.Options{Silence: time.Hour})
+	f.mishap = func(uint64, *kvrpcpb.Context, bool) *errorpb.Error {
+		f.start(1)
+		f.mu.Unlock()
+		defer f.mu.Lock()
+		assert.NoError(t, client.Resolve(ctx, c, 1))
+		return nil
+	}
+	require.NoError(t, c.Put(ctx, []byte("a"), []byte("1")))
 }
 
 func TestSchedulerOutageIsBounded(t *testing.T) {

@@ -17,3 +17,9 @@ func Address(ctx context.Context, c *Client, id uint64) (string, error) {
 	}
 	return s.addr, nil
 }
+
+// Resolve looks up the address of a store again, as c does when the watch reports another.
+func Resolve(ctx context.Context, c *Client, id uint64) error {
+	_, err := c.stores.resolve(ctx, id)
+	return err
+}

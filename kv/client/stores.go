@@ -7,6 +7,8 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/env"
 )
 
 // addressAge is the minimum age of a cached address before a failure triggers a new look-up.
@@ -14,7 +16,8 @@ const addressAge = time.Second
 
 // stores caches the connections to stores.
 type stores struct {
-	client *Client
+	client   *Client
+	retiring sync.WaitGroup // connections to addresses that were replaced
 
 	mu     sync.RWMutex
 	byID   map[uint64]*known
@@ -100,13 +103,23 @@ func (s *stores) resolve(ctx context.Context, id uint64) (*store, error) {
 		return nil, err
 	}
 	if ok {
-		k.store.close()
+		s.retire(k.store)
 	}
 	s.byID[id] = &known{store: fresh, asked: s.client.options.Env.Now()}
 	return fresh, nil
 }
 
+// retire closes the connections to a store's former address after Options.Silence. A process may still
+// answer there, and closing at once would leave the outcome of the writes in flight unknown.
+func (s *stores) retire(old *store) {
+	s.retiring.Go(func() {
+		_ = env.Real().Sleep(s.client.ctx, s.client.options.Silence) // or until the client closes
+		old.close()
+	})
+}
+
 func (s *stores) close() {
+	defer s.retiring.Wait()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
