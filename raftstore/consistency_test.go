@@ -5,10 +5,12 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -87,16 +89,19 @@ func TestAReplicaThatDiffersIsReplaced(t *testing.T) {
 			_, err = damaged.store.Snapshot(t.Context(), damaged.refOf(1))
 			require.ErrorAs(t, err, new(*region.NotLeader), what)
 
+			nextHeartbeat := func() (last *pdpb.StoreStats) {
+				m.tick(int(m.config.StoreHeartbeatInterval.Std() / m.config.TickInterval.Std()))
+				for _, s := range m.ids.stores {
+					if s.StoreId == which {
+						last = s
+					}
+				}
+				return last
+			}
+			require.EqualValues(t, 1, vitals.Of(nextHeartbeat().XXX_unrecognized).Quarantined, "this outlasts a quick repair")
 			m.reopen(damaged)
 			require.Contains(t, damaged.status().Quarantined, "not those of the other replicas", "a restart heals nothing")
-			m.tick(int(m.config.StoreHeartbeatInterval.Std() / m.config.TickInterval.Std()))
-			last := m.ids.stores[len(m.ids.stores)-1]
-			for _, s := range m.ids.stores {
-				if s.StoreId == which {
-					last = s
-				}
-			}
-			require.Equal(t, []uint64{1}, last.DamagedRegionsId, "the scheduler is told")
+			require.Equal(t, []uint64{1}, nextHeartbeat().DamagedRegionsId, "the scheduler is told")
 
 			m.rebuild(damaged, 900+which)
 			require.Equal(t, "v", engineGet(t, damaged.engine, "k"), what)

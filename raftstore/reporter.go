@@ -44,6 +44,7 @@ type reporter struct {
 	counted time.Duration // when the last store heartbeat was made, since the origin; owned by the ticker
 	wanted  atomic.Bool   // a store heartbeat is due at the next tick
 	slow    atomic.Uint64 // the score of the last store heartbeat; 0 before the first
+	damage  vitals.LastQuarantine
 }
 
 // ReportRegions makes every leader send a heartbeat at the next tick, for a scheduler that
@@ -111,7 +112,7 @@ func (rp *reporter) reportStore() {
 	}
 	rp.endInterval(stats)
 	var report traffic.Report
-	var found vitals.Vitals
+	found := vitals.Vitals{Quarantined: rp.damage.Region(rp.now())}
 	for m := range rp.router.all() {
 		if v := m.published.View(); v.Quarantined != "" {
 			stats.DamagedRegionsId = append(stats.DamagedRegionsId, m.region)

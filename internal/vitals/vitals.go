@@ -19,6 +19,10 @@ type Vitals struct {
 	// Inconsistent counts the regions in which no majority of replicas has the same data, and
 	// InconsistentRegion is the lowest of their ids.
 	Inconsistent, InconsistentRegion uint64
+
+	// Quarantined is the region of a replica that was quarantined a short time ago. The replica may have
+	// been replaced since.
+	Quarantined uint64
 }
 
 // Our field numbers, far above kvproto's. Times are in Unix milliseconds.
@@ -28,6 +32,7 @@ const (
 	authorityField
 	inconsistentField
 	inconsistentRegionField
+	quarantinedField
 )
 
 // Append adds the fields of v that are not zero to a message's unknown fields.
@@ -43,6 +48,7 @@ func Append(b []byte, v Vitals) []byte {
 	moment(authorityField, v.Authority)
 	number(inconsistentField, v.Inconsistent)
 	number(inconsistentRegionField, v.InconsistentRegion)
+	number(quarantinedField, v.Quarantined)
 	return b
 }
 
@@ -61,6 +67,7 @@ func Of(fields []byte) Vitals {
 	return Vitals{
 		Clock: moment(clockField), Certificate: moment(certificateField), Authority: moment(authorityField),
 		Inconsistent: number(inconsistentField), InconsistentRegion: number(inconsistentRegionField),
+		Quarantined: number(quarantinedField),
 	}
 }
 

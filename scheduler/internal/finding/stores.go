@@ -72,10 +72,22 @@ func (o *observer) disk(judged *health.Store, s *cluster.Store) {
 	case o.View.Slow(id):
 		o.add(storeSlow, theStore(id), showStore(id), "store %d is slow, with a score of %d out of 100: its disk is slow, or clients write more than it can take", id, stats.SlowScore)
 	}
-	if damaged := stats.DamagedRegionsId; len(damaged) > 0 {
+	if damaged := Damaged(s); len(damaged) > 0 {
 		o.add(quarantined, theStore(id), fmt.Sprintf("flotilla explain region %d", damaged[0]),
 			"store %d has quarantined %s region %d, so check its disk", id, count(len(damaged), "damaged replica, of", "damaged replicas, including that of"), damaged[0])
 	}
+}
+
+// Damaged returns the regions whose replicas on a store are quarantined. If there are none, it returns
+// that of a replica which was replaced a moment ago, perhaps between two heartbeats.
+func Damaged(s *cluster.Store) []uint64 {
+	if s.Stats == nil || len(s.Stats.DamagedRegionsId) > 0 {
+		return s.Stats.GetDamagedRegionsId()
+	}
+	if region := vitals.Of(s.Stats.XXX_unrecognized).Quarantined; region != 0 {
+		return []uint64{region}
+	}
+	return nil
 }
 
 // lowOnSpace observes some stores together, because balancing lets them fill at the same rate.

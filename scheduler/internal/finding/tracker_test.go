@@ -54,6 +54,12 @@ func TestAValueNearItsThresholdDoesNotFlap(t *testing.T) {
 	}
 }
 
+func TestAQuarantineBetweenTwoHeartbeatsIsListed(t *testing.T) {
+	w := newWorld(t, 3)
+	w.stores[1].vitals.Quarantined = 101
+	require.Equal(t, []string{"replica-quarantined:2"}, named(w.look(0)))
+}
+
 func TestAQuarantineStaysListedAfterTheRepair(t *testing.T) {
 	w := newWorld(t, 3)
 	w.stores[1].stats.DamagedRegionsId = []uint64{101}

@@ -99,7 +99,7 @@ type storeMark struct {
 func markStores(stores []*cluster.Store, now time.Time) []storeMark {
 	marks := make([]storeMark, len(stores))
 	for i, s := range stores {
-		marks[i] = storeMark{s.Answers(now), s.Stats.GetIsStopping(), len(s.Stats.GetDamagedRegionsId()) > 0}
+		marks[i] = storeMark{s.Answers(now), s.Stats.GetIsStopping(), len(finding.Damaged(s)) > 0}
 	}
 	return marks
 }
