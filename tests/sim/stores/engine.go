@@ -27,7 +27,7 @@ func (e *watchedEngine) Write(b *engine.Batch) (uint64, error) {
 		p.changed = p.changed || slices.ContainsFunc(b.Ops(), func(op engine.Op) bool { return op.CF == p.follow.CF })
 		p.cluster.judge.onBatch(p.machine.ID, e.Engine, b)
 		if t := p.cluster.txns; t != nil {
-			t.protocol.onBatch(e.Engine, b)
+			t.ledger.OnBatch(e.Engine, b)
 		}
 	}
 	return seq, err

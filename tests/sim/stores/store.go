@@ -24,6 +24,7 @@ import (
 	"github.com/flotillakv/flotilla/snap"
 	"github.com/flotillakv/flotilla/tests/sim"
 	"github.com/flotillakv/flotilla/tests/sim/disk"
+	"github.com/flotillakv/flotilla/tests/sim/ledger"
 )
 
 // process is a store in one life of its machine.
@@ -139,7 +140,7 @@ func (p *process) scheduler() worker.Scheduler {
 func (p *process) mirror() error {
 	if p.cluster.txns != nil {
 		p.service = newService(p)
-		p.follow, p.compare = raftstore.Follow{CF: engine.Lock, Follower: p.service.locks}, p.service.compareLocks
+		p.follow, p.compare = raftstore.Follow{CF: engine.Lock, Follower: p.service.locks}, func() error { return ledger.CompareLocks(p.service.locks, p.engine) }
 		return p.service.locks.Load(p.engine)
 	}
 	m, err := enginetest.NewMirror(p.engine, engine.Default)

@@ -6,6 +6,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 	"github.com/flotillakv/flotilla/tests/isolation/workload"
 	"github.com/flotillakv/flotilla/tests/sim"
+	"github.com/flotillakv/flotilla/tests/sim/ledger"
 )
 
 // Transactions is the tenant whose clients run transactions. The stores, the scheduler's
@@ -14,8 +15,8 @@ import (
 // garbage collection run too, with versions that live for seconds at most. Clients also die and
 // pause, the scheduler's clock steps, and leaders change between a read and a commit (upset).
 //
-// The history must have snapshot isolation, the rows and reads must satisfy ledger, and the
-// messages protocol. At the end neither a lock nor garbage may remain. A second of transactions
+// The history must have snapshot isolation, and the rows and messages must satisfy package
+// ledger. At the end neither a lock nor garbage may remain. A second of transactions
 // costs twice as much as one of registers, so the faults last for half of the run's length.
 func Transactions(run sim.Run) sim.Report {
 	run.Length /= 2
@@ -41,7 +42,7 @@ type transactions struct {
 	rand     *rand.Rand
 	oracle   oracle
 	workload *workload.Workload
-	protocol *protocol
+	ledger   *ledger.Ledger
 
 	collection collection
 	upset      upset
@@ -61,7 +62,7 @@ func newTransactions(c *cluster, weather sim.Weather) *transactions {
 		keys[i] = keyOf(i * registers / len(keys))
 	}
 	t.workload = workload.New(workload.Options{Keys: keys, Now: w.Now, Kinds: t.options.kinds})
-	t.protocol = &protocol{newLedger(w, &c.tally, keys), &t.oracle}
+	t.ledger = ledger.New(w, &c.tally, keys, func() uint64 { return t.oracle.last })
 	t.collection = collection{transactions: t, database: storage.NewMemory()}
 	for range c.options.clients {
 		t.startClient()

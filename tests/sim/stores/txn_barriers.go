@@ -10,6 +10,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/tests/sim"
+	"github.com/flotillakv/flotilla/tests/sim/ledger"
 )
 
 // startReader starts a client that reads all keys again and again at one time, for longer than
@@ -65,7 +66,7 @@ func (p *txnProcess) readAgain(ctx context.Context, at, expires uint64) {
 		switch held := p.oracle.last < expires; {
 		case held && errors.Is(err, kv.ErrTooOld):
 			p.world.Fail("a read at %d is refused under a barrier: %v", at, err)
-		case held && err == nil && milliseconds(at, p.oracle.last) > uint64(p.options.life.Milliseconds()):
+		case held && err == nil && ledger.Milliseconds(at, p.oracle.last) > uint64(p.options.life.Milliseconds()):
 			p.cluster.tally.Counts[sim.HeldReads]++
 		}
 	}

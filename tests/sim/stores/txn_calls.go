@@ -64,7 +64,7 @@ func (t *transactions) callStore(ctx context.Context, tasks *sim.Tasks, machine 
 	k := &call{tasks: tasks, machine: machine, request: data, done: tasks.NewEvent()}
 	t.carry(func() { t.arrive(k) })
 	if t.happens(t.options.repeatPerMille) {
-		t.protocol.onRepeat(request)
+		t.ledger.OnRepeat(request)
 		t.cluster.tally.Counts[sim.RepeatedRequests]++
 		t.travel(t.upTo(t.options.repeatDelay), func() { t.arrive(k) })
 	}

@@ -2,7 +2,6 @@ package stores
 
 import (
 	"context"
-	"log/slog"
 	"math/rand/v2"
 	"time"
 
@@ -13,20 +12,19 @@ import (
 
 	kv "github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/sim"
+	"github.com/flotillakv/flotilla/tests/sim/ledger"
 )
 
 // txnProcess is a process that runs the product's client, on a clock of its own. It is the
 // client's Locator and Transport.
 type txnProcess struct {
 	*transactions
+	ledger.Client
 	clock   sim.Clock
 	tasks   *sim.Tasks
 	client  *kv.Client
 	dialect dialect
 	pauses  int
-	dead    bool
-
-	isScheduler bool // it ends locks for garbage collection
 }
 
 func (t *transactions) newProcess() *txnProcess {
@@ -36,7 +34,7 @@ func (t *transactions) newProcess() *txnProcess {
 	p.dialect = t.options.dialects[t.rand.IntN(len(t.options.dialects))]
 	p.client = kv.New(p, kv.Options{
 		Env: p.tasks, Transport: p, Budget: t.options.budget, Protocol: p.dialect.protocol,
-		Logger: slog.New(excuses{protocol: t.protocol}),
+		Logger: t.ledger.Logger(),
 	})
 	t.processes = append(t.processes, p)
 	return p
@@ -76,7 +74,7 @@ func (p *txnProcess) step(number int, r *rand.Rand) {
 	if kv.IsOutcomeUnknown(err) {
 		p.cluster.tally.Counts[sim.UnknownTransactions]++
 		if p.options.settles {
-			_ = p.workload.Settle(context.WithValue(context.Background(), settling{}, true), p.client) // the outcome stays unknown
+			_ = p.workload.Settle(ledger.Settling(), p.client) // the outcome stays unknown
 		}
 	}
 }
@@ -106,11 +104,11 @@ func (t *transactions) disturbClients() {
 // disturb kills the process and starts another, or pauses it.
 func (p *txnProcess) disturb() {
 	switch {
-	case p.dead || p.cluster.resting:
+	case p.Dead || p.cluster.resting:
 	case p.rand.IntN(2) == 0:
 		p.world.Sayf("a client dies")
 		p.cluster.tally.Counts[sim.DeadClients]++
-		p.dead = true
+		p.Dead = true
 		p.tasks.End()
 		p.startClient()
 	default:
@@ -128,7 +126,7 @@ func (p *txnProcess) Call(ctx context.Context, store uint64, r *tikvpb.BatchComm
 	if prewrite != nil {
 		p.dialect.translate(prewrite)
 	}
-	p.protocol.onRequest(ctx, p, r)
+	p.ledger.OnRequest(ctx, &p.Client, r)
 	if prewrite != nil {
 		p.beforePrewrite(ctx, int(store), prewrite)
 	}

@@ -30,7 +30,7 @@ func (c *collection) beginTerm() {
 		return
 	}
 	p := c.newProcess()
-	p.isScheduler, c.term = true, p
+	p.Scheduler, c.term = true, p
 	o := gc.Options{
 		Settings:  gc.Settings{Enabled: true, Life: c.options.life, Interval: c.options.interval},
 		KV:        remoteDatabase{c.database, p},
@@ -94,7 +94,7 @@ func (c *collection) point(ctx context.Context, tasks *sim.Tasks) (uint64, error
 		if point > published {
 			c.world.Fail("stores may delete up to %d, and the published safe point is %d", point, published)
 		}
-		c.protocol.collectPoint = max(c.protocol.collectPoint, point)
+		c.ledger.CollectPoint = max(c.ledger.CollectPoint, point)
 		return point, nil
 	})
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/tests/isolation"
 	"github.com/flotillakv/flotilla/tests/isolation/workload"
 	"github.com/flotillakv/flotilla/tests/sim"
+	"github.com/flotillakv/flotilla/tests/sim/ledger"
 )
 
 // rest waits until the clients have ended, lets garbage collection finish, lets a new client read
@@ -25,7 +25,7 @@ func (t *transactions) rest() error {
 	if err := c.await("no rest", func() error { return cmp.Or(t.idle(), c.level()) }); err != nil {
 		return err
 	}
-	t.requireLocks(t.protocol.mayRemain, "its client has not removed")
+	t.requireLocks(t.ledger.MayRemain, "its client has not removed")
 	t.oracle.offset += 2 * time.Minute // all locks and barriers expire
 	none := func(uint64) bool { return false }
 	if t.options.life > 0 {
@@ -78,7 +78,7 @@ func (t *transactions) idle() error {
 
 // collected returns an error until collection has passed the end of all transactions, and no store has garbage.
 func (t *transactions) collected(end uint64) error {
-	if point := t.protocol.collectPoint; point < end {
+	if point := t.ledger.CollectPoint; point < end {
 		return errors.Errorf("stores may delete up to %d, and not yet up to %d", point, end)
 	}
 	if err := t.cluster.level(); err != nil {
@@ -92,52 +92,19 @@ func (t *transactions) collected(end uint64) error {
 	return nil
 }
 
-// scrub checks that the long values of a machine without locks are exactly those that its versions
-// point to. It returns the number of rows that a read of the present does not need.
+// scrub checks the rows of a machine without locks, and returns how many of them are garbage.
 func scrub(p *process) (garbage int, err error) {
 	rows, err := rowsIn(p, &metapb.Region{})
 	if err != nil {
 		return 0, err
 	}
-	garbage, values, pointers := len(rows), 0, 0
-	err = withReader(p.engine, func(r *mvcc.Reader) error {
-		previous := ""
-		for _, row := range rows {
-			if row.CF == engine.Default && len(row.Value) > mvcc.ValueInline {
-				values++
-			}
-			stored, commit := splitRow(row.Key)
-			if row.CF != engine.Write || commit == frontRow {
-				continue
-			}
-			v, _, err := r.Version(stored, commit)
-			if err != nil {
-				return err
-			}
-			needed := 1
-			if v.Long {
-				if _, err := r.Value(stored, v); err != nil {
-					return err
-				}
-				pointers, needed = pointers+1, 2
-			}
-			if string(stored) != previous && v.Kind == mvcc.Put {
-				garbage -= needed
-			}
-			previous = string(stored)
-		}
-		return nil
-	})
-	if err == nil && values != pointers {
-		err = errors.Errorf("there are %d long values, and %d versions point to one", values, pointers)
-	}
-	return garbage, err
+	return ledger.Scrub(p.engine, rows)
 }
 
 // requireLocks fails the run if a store has a lock of a transaction that is not allowed one.
 func (t *transactions) requireLocks(allowed func(start uint64) bool, complaint string) {
 	for _, p := range t.cluster.running[1:] {
-		if err := eachLock(p, func(key []byte, l mvcc.Lock) error {
+		if err := ledger.EachLock(p.engine, func(key []byte, l mvcc.Lock) error {
 			if !allowed(l.Start) {
 				return fmt.Errorf("transaction %d has a lock on %q that %s", l.Start, key, complaint)
 			}
@@ -151,8 +118,8 @@ func (t *transactions) requireLocks(allowed func(start uint64) bool, complaint s
 // checkHistory checks what the clients have seen, and compares the outcomes that they were told with the ledger.
 func (t *transactions) checkHistory() {
 	for _, told := range t.workload.History() {
-		if s := t.protocol.known[told.Start]; s != nil && !told.Past && told.Outcome != isolation.Unknown && told.Commit != s.commit {
-			t.world.Fail("transaction %d has the outcome %d, and its client was told %d (0 is a rollback): %s", s.start, s.commit, told.Commit, told.Error)
+		if commit, known := t.ledger.Outcome(told.Start); known && !told.Past && told.Outcome != isolation.Unknown && told.Commit != commit {
+			t.world.Fail("transaction %d has the outcome %d, and its client was told %d (0 is a rollback): %s", told.Start, commit, told.Commit, told.Error)
 		}
 	}
 	report, counts := t.workload.Check(), &t.cluster.tally.Counts

@@ -1,18 +1,14 @@
 package stores
 
 import (
-	"bytes"
 	"context"
 	"slices"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/tikvpb"
-	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
-	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
@@ -106,13 +102,13 @@ func (s *service) serve(k *call) {
 	if request.GetGet() != nil || request.GetBatchGet() != nil || request.GetScan() != nil {
 		ctx = context.WithValue(ctx, reading{}, true)
 	}
-	this, in := &served{k, cancel}, t.protocol.onArrival(s.process, request)
+	this, in := &served{k, cancel}, t.ledger.OnArrival(k.machine, s.process.store, request)
 	s.open = append(s.open, this)
 	s.tasks.Start(func() {
 		response := s.server.Serve(ctx, request)
 		cancel()
 		s.open = slices.DeleteFunc(s.open, func(o *served) bool { return o == this })
-		t.protocol.onResponse(in, response)
+		t.ledger.OnResponse(in, response)
 		t.answer(k, response)
 	})
 }
@@ -135,47 +131,4 @@ func (s *service) hangUp() {
 	}
 	s.open = nil
 	s.tasks.End()
-}
-
-// compareLocks returns how the locks in memory differ from those of the engine. The table may
-// lack locks only where it says so.
-func (s *service) compareLocks() error {
-	table, held := s.locks.View(), 0
-	err := eachLock(s.process, func(key []byte, l mvcc.Lock) error {
-		known, found := table.Get(key)
-		if found {
-			held++
-		}
-		if table.Complete(key, mvcc.After(key)) && (!found || known.Start != l.Start) {
-			return errors.Errorf("%q is locked by %d, and in memory by %d", key, l.Start, known.Start)
-		}
-		return nil
-	})
-	if err == nil && held != table.Len() {
-		return errors.Errorf("%d locks in memory are not in the engine", table.Len()-held)
-	}
-	return err
-}
-
-// eachLock calls visit for the locks in a machine's engine, until it returns an error.
-func eachLock(p *process, visit func(key []byte, l mvcc.Lock) error) error {
-	view := p.engine.Snapshot()
-	defer view.Close()
-	it := view.Iterator(engine.Lock, engine.IterOptions{})
-	defer func() { _ = it.Close() }() // of a state in memory
-	for ok := it.First(); ok; ok = it.Next() {
-		value, err := it.Value()
-		if err != nil {
-			return err
-		}
-		key := bytes.Clone(it.Key())
-		l, err := mvcc.DecodeLock(key, value)
-		if err == nil {
-			err = visit(key, l)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return it.Err()
 }

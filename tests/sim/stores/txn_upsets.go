@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/tests/sim"
+	"github.com/flotillakv/flotilla/tests/sim/ledger"
 )
 
 // An upset changes the leader of a key between a read and a one-round commit. It holds a prewrite
@@ -123,5 +124,5 @@ func (p *txnProcess) afterPrewrite(ctx context.Context, store int, q *kvrpcpb.Pr
 func (p *txnProcess) probe(ctx context.Context, store int, c *kvrpcpb.Context, key []byte, at uint64) bool {
 	get := &tikvpb.BatchCommandsRequest_Request_Get{Get: &kvrpcpb.GetRequest{Context: c, Key: key, Version: at}}
 	a, err := p.callStore(ctx, p.tasks, store, &tikvpb.BatchCommandsRequest_Request{Cmd: get})
-	return err == nil && succeeded(a.GetGet())
+	return err == nil && ledger.Succeeded(a.GetGet())
 }

@@ -1,7 +1,6 @@
-package stores
+package ledger
 
 import (
-	"encoding/binary"
 	"maps"
 	"math"
 	"slices"
@@ -13,32 +12,31 @@ import (
 	"github.com/flotillakv/flotilla/tests/sim"
 )
 
-// ledger knows the true outcome of every transaction, even if no message shows it. It takes each
-// row from the first replica that applies it, and checks these rules:
-//
-//   - A transaction has one outcome and one commit time on all keys. An async commit has committed
-//     once all of its keys have async locks, at the largest of their minimum commit times.
-//   - A commit time, and the minimum of an async lock, is above every read of the key that a store
-//     has answered. If a store has calculated it, it is within the bounds of the request.
-//   - No version appears at or below a point up to which stores may delete.
-//   - No key is locked or committed for a request that found the floor at or above its start.
-type ledger struct {
+// A Ledger judges the rows and messages of one run. It reports its findings to the world.
+type Ledger struct {
 	world *sim.World
 	tally *sim.Tally
+	now   func() uint64 // the scheduler's last timestamp
 
 	known    map[uint64]*seen // by start timestamp
-	keys     map[string]*ledgerKey
+	keys     map[string]*keyState
 	sorted   []string        // of keys
 	versions map[string]bool // rows that have been judged
 
-	collectPoint uint64 // the latest that a store has been given
+	CollectPoint uint64 // the latest that a store has been given
+}
+
+// A Client is a process that sends requests. Its address identifies it.
+type Client struct {
+	Dead      bool
+	Scheduler bool // it ends locks for garbage collection
 }
 
 // seen is what requests and rows have shown of one transaction.
 type seen struct {
 	start   uint64
 	primary string
-	owner   *txnProcess
+	owner   *Client
 	writes  map[string]*write // by key
 
 	least, most uint64 // the bounds of a calculated commit time
@@ -62,24 +60,25 @@ type write struct {
 	minCommit     uint64 // of an async lock
 }
 
-// ledgerKey is what has happened to one key.
-type ledgerKey struct {
+// keyState is what has happened to one key.
+type keyState struct {
 	commits []*write // the oldest first
 	read    uint64   // the latest time of an answered read
 }
 
-func newLedger(w *sim.World, tally *sim.Tally, keys [][]byte) *ledger {
-	l := &ledger{world: w, tally: tally, known: map[uint64]*seen{}, keys: map[string]*ledgerKey{}, versions: map[string]bool{}}
+// New returns the ledger of a run with these keys. The function now returns the scheduler's last timestamp.
+func New(w *sim.World, tally *sim.Tally, keys [][]byte, now func() uint64) *Ledger {
+	l := &Ledger{world: w, tally: tally, now: now, known: map[uint64]*seen{}, keys: map[string]*keyState{}, versions: map[string]bool{}}
 	for _, key := range keys {
 		l.key(string(key))
 	}
 	return l
 }
 
-func (l *ledger) key(key string) *ledgerKey {
+func (l *Ledger) key(key string) *keyState {
 	if l.keys[key] == nil {
 		i, _ := slices.BinarySearch(l.sorted, key)
-		l.keys[key], l.sorted = &ledgerKey{}, slices.Insert(l.sorted, i, key)
+		l.keys[key], l.sorted = &keyState{}, slices.Insert(l.sorted, i, key)
 	}
 	return l.keys[key]
 }
@@ -92,7 +91,7 @@ func (s *seen) write(key []byte) *write {
 }
 
 // enter records what a prewrite asks for.
-func (l *ledger) enter(from *txnProcess, q *kvrpcpb.PrewriteRequest) {
+func (l *Ledger) enter(from *Client, q *kvrpcpb.PrewriteRequest) {
 	s := l.known[q.StartVersion]
 	if s == nil {
 		s = &seen{
@@ -112,8 +111,8 @@ func (l *ledger) enter(from *txnProcess, q *kvrpcpb.PrewriteRequest) {
 	}
 }
 
-// onBatch judges the rows that a batch has added to an engine.
-func (l *ledger) onBatch(e engine.Engine, b *engine.Batch) {
+// OnBatch judges the rows that a batch has added to an engine.
+func (l *Ledger) OnBatch(e engine.Engine, b *engine.Batch) {
 	for _, op := range b.Ops() {
 		var err error
 		switch {
@@ -131,7 +130,7 @@ func (l *ledger) onBatch(e engine.Engine, b *engine.Batch) {
 	}
 }
 
-func (l *ledger) onLock(op engine.Op) error {
+func (l *Ledger) onLock(op engine.Op) error {
 	lock, err := mvcc.DecodeLock(op.Key, op.Value)
 	if err != nil {
 		return err
@@ -164,7 +163,7 @@ func (l *ledger) onLock(op engine.Op) error {
 	return nil
 }
 
-func (l *ledger) onVersion(e engine.Engine, row []byte) error {
+func (l *Ledger) onVersion(e engine.Engine, row []byte) error {
 	l.versions[string(row)] = true
 	stored, commit := splitRow(row)
 	if commit == frontRow {
@@ -177,8 +176,8 @@ func (l *ledger) onVersion(e engine.Engine, row []byte) error {
 		}
 		key, _ := mvcc.DecodeKey(stored)
 		s := l.known[v.Start]
-		if commit <= l.collectPoint {
-			l.world.Fail("transaction %d commits %q at %d, and stores may already delete up to %d", s.start, key, commit, l.collectPoint)
+		if commit <= l.CollectPoint {
+			l.world.Fail("transaction %d commits %q at %d, and stores may already delete up to %d", s.start, key, commit, l.CollectPoint)
 		}
 		if w := s.write(key); !w.locked {
 			l.requireAdmitted(w, key)
@@ -192,7 +191,7 @@ func (l *ledger) onVersion(e engine.Engine, row []byte) error {
 	})
 }
 
-func (l *ledger) onMark(e engine.Engine, row []byte) error {
+func (l *Ledger) onMark(e engine.Engine, row []byte) error {
 	stored, start := splitRow(row)
 	return withReader(e, func(r *mvcc.Reader) error {
 		end, err := r.End(stored, start)
@@ -203,44 +202,27 @@ func (l *ledger) onMark(e engine.Engine, row []byte) error {
 	})
 }
 
-// frontRow is the time of the row that precedes the versions of a key.
-const frontRow = math.MaxUint64
-
-// splitRow returns the encoded key and the time of a row; see kv/mvcc/FORMAT.md.
-func splitRow(row []byte) (stored []byte, at uint64) {
-	n := len(row) - 8
-	return row[:n], ^binary.BigEndian.Uint64(row[n:])
-}
-
-func withReader(e engine.Engine, read func(*mvcc.Reader) error) error {
-	view := e.Snapshot()
-	defer view.Close()
-	r := mvcc.NewReaderOf(view, nil, nil)
-	defer func() { _ = r.Close() }() // of a state in memory
-	return read(r)
-}
-
-func (l *ledger) requireAdmitted(w *write, key []byte) {
+func (l *Ledger) requireAdmitted(w *write, key []byte) {
 	if !w.admitted {
 		l.world.Fail("transaction %d writes %q, and began at or below the region's floor", w.txn.start, key)
 	}
 }
 
-func (l *ledger) requireCalculated(s *seen, key string, commit uint64) {
+func (l *Ledger) requireCalculated(s *seen, key string, commit uint64) {
 	if commit <= s.start || commit < s.least || s.most != 0 && commit > s.most {
 		l.world.Fail("transaction %d gets the time %d on %q, and asked for %d to %d", s.start, commit, key, s.least, s.most)
 	}
 	l.requireUnread(s, key, commit)
 }
 
-func (l *ledger) requireUnread(s *seen, key string, commit uint64) {
+func (l *Ledger) requireUnread(s *seen, key string, commit uint64) {
 	if read := l.key(key).read; commit <= read {
 		l.world.Fail("transaction %d gets the time %d on %q, and a store has answered a read of it at %d", s.start, commit, key, read)
 	}
 }
 
 // decide records an outcome, which must never change.
-func (l *ledger) decide(start, commit uint64) {
+func (l *Ledger) decide(start, commit uint64) {
 	s := l.known[start]
 	if s.decided {
 		if s.commit != commit {
@@ -257,9 +239,17 @@ func (l *ledger) decide(start, commit uint64) {
 	}
 }
 
+// Outcome returns the commit time of a transaction, or 0. It reports false if no request has named it.
+func (l *Ledger) Outcome(start uint64) (commit uint64, known bool) {
+	if s := l.known[start]; s != nil {
+		return s.commit, true
+	}
+	return 0, false
+}
+
 // mayBeCollected reports whether a transaction has committed, and stores may have deleted its
 // versions since. It has no lock left then, so it is harmless that a resolver takes it for rolled back.
-func (l *ledger) mayBeCollected(start uint64) bool {
+func (l *Ledger) mayBeCollected(start uint64) bool {
 	s := l.known[start]
-	return s.commit != 0 && s.commit <= l.collectPoint
+	return s.commit != 0 && s.commit <= l.CollectPoint
 }

@@ -1,4 +1,4 @@
-package stores
+package ledger
 
 import (
 	"bytes"
@@ -14,10 +14,10 @@ import (
 )
 
 // The ledger judges each read when a store answers it. The answer must show the newest commit at or
-// before the read's time, and that time must not be below the region's floor. ledger.decide rules
+// before the read's time, and that time must not be below the region's floor. Ledger.decide rules
 // out that another commit follows below it.
 
-func (l *ledger) onGet(in *arrival, q *kvrpcpb.GetRequest, a *kvrpcpb.GetResponse) {
+func (l *Ledger) onGet(in *Arrival, q *kvrpcpb.GetRequest, a *kvrpcpb.GetResponse) {
 	if q.Version != txn.Newest {
 		l.onValue(in, string(q.Key), q.Version, a.Value)
 		return
@@ -29,7 +29,7 @@ func (l *ledger) onGet(in *arrival, q *kvrpcpb.GetRequest, a *kvrpcpb.GetRespons
 	}
 }
 
-func (l *ledger) onBatchGet(in *arrival, q *kvrpcpb.BatchGetRequest, pairs []*kvrpcpb.KvPair) {
+func (l *Ledger) onBatchGet(in *Arrival, q *kvrpcpb.BatchGetRequest, pairs []*kvrpcpb.KvPair) {
 	keys := make([]string, len(q.Keys))
 	for i, key := range q.Keys {
 		keys[i] = string(key)
@@ -37,7 +37,7 @@ func (l *ledger) onBatchGet(in *arrival, q *kvrpcpb.BatchGetRequest, pairs []*kv
 	l.onPairs(in, keys, q.Version, pairs)
 }
 
-func (l *ledger) onScan(in *arrival, q *kvrpcpb.ScanRequest, pairs []*kvrpcpb.KvPair) {
+func (l *Ledger) onScan(in *Arrival, q *kvrpcpb.ScanRequest, pairs []*kvrpcpb.KvPair) {
 	from, to := string(q.StartKey), string(q.EndKey)
 	if q.Reverse {
 		from, to = to, from
@@ -54,7 +54,7 @@ func (l *ledger) onScan(in *arrival, q *kvrpcpb.ScanRequest, pairs []*kvrpcpb.Kv
 
 // onScanLock counts a scan of locks as a read of the keys that have none. The keys of a run are too
 // few to fill a page.
-func (l *ledger) onScanLock(in *arrival, q *kvrpcpb.ScanLockRequest, locks []*kvrpcpb.LockInfo) {
+func (l *Ledger) onScanLock(in *Arrival, q *kvrpcpb.ScanLockRequest, locks []*kvrpcpb.LockInfo) {
 	for _, key := range l.keysIn(in.region, string(q.StartKey), string(q.EndKey)) {
 		if !slices.ContainsFunc(locks, func(held *kvrpcpb.LockInfo) bool { return string(held.Key) == key }) {
 			l.keys[key].read = max(l.keys[key].read, q.MaxVersion)
@@ -64,7 +64,7 @@ func (l *ledger) onScanLock(in *arrival, q *kvrpcpb.ScanLockRequest, locks []*kv
 
 // keysIn returns the known keys of a region in [from, to); an empty to is the end. It returns none
 // if the region is nil.
-func (l *ledger) keysIn(r *metapb.Region, from, to string) (keys []string) {
+func (l *Ledger) keysIn(r *metapb.Region, from, to string) (keys []string) {
 	first, _ := slices.BinarySearch(l.sorted, from)
 	for _, key := range l.sorted[first:] {
 		if r != nil && (to == "" || key < to) && region.Contains(r, mvcc.EncodeKey([]byte(key))) {
@@ -75,7 +75,7 @@ func (l *ledger) keysIn(r *metapb.Region, from, to string) (keys []string) {
 }
 
 // onPairs judges the answer to a read of some keys. The client repeats a read that has met a lock.
-func (l *ledger) onPairs(in *arrival, keys []string, at uint64, pairs []*kvrpcpb.KvPair) {
+func (l *Ledger) onPairs(in *Arrival, keys []string, at uint64, pairs []*kvrpcpb.KvPair) {
 	values := make(map[string][]byte, len(pairs))
 	for _, p := range pairs {
 		if p.Error != nil {
@@ -89,7 +89,7 @@ func (l *ledger) onPairs(in *arrival, keys []string, at uint64, pairs []*kvrpcpb
 }
 
 // onValue judges the read of one key. An empty value means that the key is absent.
-func (l *ledger) onValue(in *arrival, key string, at uint64, value []byte) {
+func (l *Ledger) onValue(in *Arrival, key string, at uint64, value []byte) {
 	if at < in.floor {
 		l.world.Fail("a read of %q at %d is served below the region's floor %d", key, at, in.floor)
 	}

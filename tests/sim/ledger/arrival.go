@@ -1,13 +1,15 @@
-package stores
+package ledger
 
 import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
+
+	"github.com/flotillakv/flotilla/raftstore"
 )
 
-// arrival is the state that a request finds when it reaches a store.
-type arrival struct {
+// An Arrival is the state that a request finds when it reaches a store.
+type Arrival struct {
 	machine int
 	request *tikvpb.BatchCommandsRequest_Request
 	at      uint64         // the time of a read, or the start of the transaction to change
@@ -16,18 +18,19 @@ type arrival struct {
 	commits int            // of the key of a get
 }
 
-func (p *protocol) onArrival(store *process, r *tikvpb.BatchCommandsRequest_Request) *arrival {
-	in := &arrival{machine: store.machine.ID, request: r}
+// OnArrival sees a request when it reaches the store of a machine. The result is for OnResponse.
+func (l *Ledger) OnArrival(machine int, store *raftstore.Store, r *tikvpb.BatchCommandsRequest_Request) *Arrival {
+	in := &Arrival{machine: machine, request: r}
 	var c *kvrpcpb.Context
 	switch q := r.Cmd.(type) {
 	case *tikvpb.BatchCommandsRequest_Request_Get:
-		c, in.at, in.commits = q.Get.Context, q.Get.Version, len(p.key(string(q.Get.Key)).commits)
+		c, in.at, in.commits = q.Get.Context, q.Get.Version, len(l.key(string(q.Get.Key)).commits)
 	case *tikvpb.BatchCommandsRequest_Request_BatchGet:
 		c, in.at = q.BatchGet.Context, q.BatchGet.Version
 	case *tikvpb.BatchCommandsRequest_Request_Scan:
-		c, in.at, in.region = q.Scan.Context, q.Scan.Version, store.regionOf(q.Scan.Context)
+		c, in.at, in.region = q.Scan.Context, q.Scan.Version, regionOf(store, q.Scan.Context)
 	case *tikvpb.BatchCommandsRequest_Request_ScanLock:
-		in.region = store.regionOf(q.ScanLock.Context)
+		in.region = regionOf(store, q.ScanLock.Context)
 	case *tikvpb.BatchCommandsRequest_Request_Prewrite:
 		c, in.at = q.Prewrite.Context, q.Prewrite.StartVersion
 	case *tikvpb.BatchCommandsRequest_Request_Commit:
@@ -35,20 +38,23 @@ func (p *protocol) onArrival(store *process, r *tikvpb.BatchCommandsRequest_Requ
 	case *tikvpb.BatchCommandsRequest_Request_BatchRollback:
 		in.at = q.BatchRollback.StartVersion
 	}
-	if c != nil && in.at <= p.collectPoint {
-		status, _ := store.regionStatus(c.RegionId)
-		in.floor = status.Floor
+	if c != nil && in.at <= l.CollectPoint {
+		for _, status := range store.Status().Regions {
+			if status.ID == c.RegionId {
+				in.floor = status.Floor
+			}
+		}
 	}
 	for _, m := range r.GetPrewrite().GetMutations() {
-		w := p.known[in.at].write(m.Key)
+		w := l.known[in.at].write(m.Key)
 		w.admitted = w.admitted || in.at > in.floor
 	}
 	return in
 }
 
 // regionOf returns the region that a request names, or nil if the store has none of that version.
-func (p *process) regionOf(c *kvrpcpb.Context) *metapb.Region {
-	for _, r := range p.store.Regions() {
+func regionOf(store *raftstore.Store, c *kvrpcpb.Context) *metapb.Region {
+	for _, r := range store.Regions() {
 		if r.Id == c.RegionId && r.RegionEpoch.Version == c.RegionEpoch.Version {
 			return r
 		}
