@@ -16,6 +16,7 @@ const (
 	Worker                 // could continue, and waits for a goroutine or a core
 	Scheduler              // waits for a response of the scheduler
 	Latch                  // waits for another request's write of the same keys
+	Lock                   // waits for another transaction's lock
 	ReadIndex              // waits until Raft permits a read
 	Execute                // reads the engine and computes
 	Throttle               // is held back until the engine has caught up with its compactions
@@ -27,8 +28,8 @@ const (
 
 // Names are the names of the phases that users see.
 var Names = [count]string{
-	Memory: "memory", Receive: "receive", Worker: "worker", Scheduler: "scheduler", Latch: "latch", ReadIndex: "read-index",
-	Execute: "execute", Throttle: "throttle", Raft: "raft", Apply: "apply", Send: "send",
+	Memory: "memory", Receive: "receive", Worker: "worker", Scheduler: "scheduler", Latch: "latch", Lock: "lock",
+	ReadIndex: "read-index", Execute: "execute", Throttle: "throttle", Raft: "raft", Apply: "apply", Send: "send",
 }
 
 // Times holds the time spent in each phase.

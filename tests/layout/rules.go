@@ -41,6 +41,8 @@ var layers = []layer{
 	{"internal/demohook", nil},
 	{"internal/s3test", nil},
 	{"internal/figurespb", nil},
+	{"internal/waitpb", nil},
+	{"internal/waitgraph", []string{"internal/waitpb"}},
 	{"internal/kvfields", []string{"proto/unknown"}},
 	{"internal/backupreport", []string{"proto/kind", "proto/unknown"}},
 	{"internal/raftframe", []string{"proto/unknown"}},
@@ -113,6 +115,8 @@ var layers = []layer{
 	{"kv/raw", []string{"internal/phase", "engine", "env", "kv/backend", "kv/latch", "kv/request", "raftstore/region"}},
 	{"kv/gc", []string{"engine", "env", "kv/txn", "raftstore/region"}},
 	{"kv/internal/figures", []string{"internal/figurespb"}},
+	{"kv/internal/lockwait", []string{"engine", "env", "internal/phase", "internal/waitgraph", "internal/waitpb", "kv/mvcc", "kv/txn/percolator", "raftstore/region"}},
+	{"kv/internal/detector", []string{"internal/waitgraph", "internal/waitpb", "network", "scheduler/client"}},
 	{"kv/internal/workers", nil},
 	{"kv/internal/intake", []string{"internal/phase", "raftstore/region"}},
 	{"kv/internal/contexts", nil},
@@ -245,7 +249,7 @@ var fences = []fence{
 	{"go.etcd.io/etcd/api/...", nil, []string{"scheduler/storage", "scheduler/internal/member", "scheduler/server", "cmd/flotilla/internal/etcdsource"}}, // messages only
 	{"go.etcd.io/raft/...", nil, nil},
 	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/internal/arrival", "kv/internal/inspect", "kv/internal/slowlog", "kv/client", "kv/node",
-		"kv/internal/figures", "kv/internal/level", "kv/internal/destroyrange", "kv/internal/resolvelock", "scheduler/internal/audit", "scheduler/internal/keybrowser", "scheduler/internal/storecall", "scheduler/internal/storeprobe",
+		"kv/internal/figures", "kv/internal/level", "kv/internal/detector", "kv/internal/destroyrange", "kv/internal/resolvelock", "scheduler/internal/audit", "scheduler/internal/keybrowser", "scheduler/internal/storecall", "scheduler/internal/storeprobe",
 		"scheduler/server", "scheduler/client", "scheduler/locks", "backup", "cmd/...", "tests/..."}},
 	{"github.com/minio/minio-go/...", nil, []string{"backup/internal/bucket"}},
 	{"gopkg.in/ini.v1", nil, []string{"backup/internal/bucket"}},
@@ -277,7 +281,7 @@ var dialers = []string{
 // deterministic lists the packages that must do the same for the same input,
 // byte for byte: one seed replays them.
 var deterministic = []string{
-	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/lease", "raftstore/internal/flushed", "raftstore/internal/readqueue", "internal/raftframe", "tests/sim", "tests/sim/groups", "tests/isolation",
+	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/lease", "raftstore/internal/flushed", "raftstore/internal/readqueue", "internal/raftframe", "internal/waitgraph", "tests/sim", "tests/sim/groups", "tests/isolation",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
 	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict", "scheduler/internal/plan", "scheduler/internal/finding", "scheduler/internal/replica",
 }

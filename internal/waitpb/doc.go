@@ -1,0 +1,10 @@
+// Package waitpb holds the messages with which stores find deadlocks together.
+//
+// After a change of wait.proto, `make proto` generates this package again.
+package waitpb
+
+// The full names of the service and of its method.
+const (
+	Service = "flotilla.wait.Detector"
+	Detect  = "/" + Service + "/Detect"
+)

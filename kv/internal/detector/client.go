@@ -1,0 +1,80 @@
+package detector
+
+import (
+	"context"
+	"math"
+	"sync"
+
+	"github.com/pkg/errors"
+	"google.golang.org/grpc"
+
+	"github.com/flotillakv/flotilla/internal/waitpb"
+	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/scheduler/client"
+)
+
+// Client sends the reports of one store. All its exported fields must be set.
+type Client struct {
+	StoreID uint64
+	Own     *Service // of this store
+
+	Locate      func(ctx context.Context, key []byte) (*client.Region, error) // asks the scheduler
+	Resolve     func(ctx context.Context, store uint64) (addr string, err error)
+	DialOptions []grpc.DialOption
+
+	mu   sync.Mutex       // held during a report
+	conn *grpc.ClientConn // to the detector; nil while that is unknown
+}
+
+// Detect sends a report and returns the reply. After an error the next call looks for the detector
+// again.
+func (c *Client) Detect(ctx context.Context, r *waitpb.Report) (*waitpb.Reply, error) {
+	r.ClusterId, r.StoreId = c.Own.ClusterID, c.StoreID
+	if c.Own.Leads() {
+		return c.Own.detect(ctx, r)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.conn == nil {
+		if err := c.connect(ctx); err != nil {
+			return nil, err
+		}
+	}
+	reply := new(waitpb.Reply)
+	// waitgraph.MostSuspects limits the reply.
+	if err := c.conn.Invoke(ctx, waitpb.Detect, r, reply, grpc.MaxCallRecvMsgSize(math.MaxInt32)); err != nil {
+		c.disconnect()
+		return nil, err
+	}
+	return reply, nil
+}
+
+func (c *Client) connect(ctx context.Context) error {
+	first, err := c.Locate(ctx, nil)
+	if err != nil {
+		return errors.WithMessage(err, "ask the scheduler for the first region")
+	}
+	if first == nil || first.Leader == nil {
+		return errors.New("the scheduler knows no leader of the first region")
+	}
+	addr, err := c.Resolve(ctx, first.Leader.StoreId)
+	if err != nil {
+		return err
+	}
+	c.conn, err = network.Dial(addr, c.DialOptions...)
+	return err
+}
+
+func (c *Client) disconnect() {
+	if c.conn != nil {
+		_ = c.conn.Close() // no call is in progress
+		c.conn = nil
+	}
+}
+
+// Close releases the connection. REQUIRES: no further report is sent.
+func (c *Client) Close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.disconnect()
+}
