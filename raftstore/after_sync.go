@@ -27,5 +27,5 @@ func (s *Store) onDurable(a *afterSync) {
 	for _, mark := range a.persisted {
 		s.router.send(mark.Region, peer.Persisted{Number: mark.Number})
 	}
-	s.retiredLogs.done(a.deleted)
+	s.retiredLogs.Done(a.deleted)
 }

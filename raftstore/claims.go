@@ -1,84 +1,15 @@
 package raftstore
 
 import (
-	"maps"
-	"slices"
-	"sync"
-
-	"github.com/pingcap/kvproto/pkg/metapb"
-
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// claims records the sources whose appliers the targets of merges wait for. A source has no
-// peer until this store has applied the split that creates it. peer/merge.go describes the
-// protocol.
-type claims struct {
-	mu       sync.Mutex
-	bySource map[uint64]*apply.Claim
-	ended    map[uint64]*metapb.Region // by source: the target into which another store has merged it
-}
-
-// end records the target into which a source was merged on another store.
-func (c *claims) end(source uint64, by *metapb.Region) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.ended == nil {
-		c.ended = map[uint64]*metapb.Region{}
-	}
-	c.ended[source] = by
-}
-
-// endOf returns the target that end recorded for a source, or nil.
-func (c *claims) endOf(source uint64) *metapb.Region {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.ended[source]
-}
-
-func (c *claims) put(claim *apply.Claim) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.bySource == nil {
-		c.bySource = map[uint64]*apply.Claim{}
-	}
-	c.bySource[claim.Source.Id] = claim
-}
-
-func (c *claims) find(source uint64) *apply.Claim {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.bySource[source]
-}
-
-// drop removes the claims of a destroyed target and returns their sources. Other stores
-// have merged these into the target.
-func (c *claims) drop(target uint64) (sources []uint64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, id := range slices.Sorted(maps.Keys(c.bySource)) {
-		if c.bySource[id].Target == target {
-			sources = append(sources, id)
-			delete(c.bySource, id)
-		}
-	}
-	return sources
-}
-
-// remove forgets a source that has left this store.
-func (c *claims) remove(source uint64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	delete(c.bySource, source)
-	delete(c.ended, source)
-}
-
 // claim records that a target waits for its source, and notifies the source.
 func (s *Store) claim(c *apply.Claim) error {
-	s.claims.put(c)
+	s.claims.Put(c)
 	if missed, err := s.missSource(c); missed || err != nil {
 		return err
 	}
@@ -88,7 +19,7 @@ func (s *Store) claim(c *apply.Claim) error {
 
 // deliverClaim sends a pending claim to the source's peer, if that exists.
 func (s *Store) deliverClaim(source uint64) {
-	if c := s.claims.find(source); c != nil {
+	if c := s.claims.Find(source); c != nil {
 		s.router.send(source, &peer.Claim{Claim: c})
 	}
 }

@@ -193,7 +193,7 @@ func (s *Store) createChild(spec peerSpec) {
 // mergeRegions removes a merge's source from the index and widens the target in one step.
 // It retires the source's log. peer/merge.go describes the protocol.
 func (s *Store) mergeRegions(e *peer.Merged) {
-	s.claims.remove(e.Source.Id)
+	s.claims.Remove(e.Source.Id)
 	if err := s.index.Exchange([]*metapb.Region{e.Was, e.Source}, e.Now); err != nil {
 		s.fail(errors.WithMessage(err, "merge regions"))
 		return
@@ -202,7 +202,7 @@ func (s *Store) mergeRegions(e *peer.Merged) {
 		s.remove(m)
 	}
 	s.dropSnapshots(e.Source.Id)
-	s.retiredLogs.add(e.Source.Id, e.Sequence)
+	s.retiredLogs.Add(e.Source.Id, e.Sequence)
 	s.metrics.merges.Inc()
 	s.logger.Info("regions merged", "region", e.Now.Id, "from", e.Source.Id, "version", region.EpochOf(e.Now).Version)
 }
@@ -223,12 +223,12 @@ func (s *Store) onDestroyed(id uint64, self *metapb.Peer, sequence uint64) {
 		}
 		s.remove(m)
 	}
-	s.claims.remove(id)
-	for _, source := range s.claims.drop(id) {
+	s.claims.Remove(id)
+	for _, source := range s.claims.Drop(id) {
 		s.router.send(source, peer.Tombstone{TakenOver: true})
 	}
 	s.dropSnapshots(id)
-	s.retiredLogs.add(id, sequence)
+	s.retiredLogs.Add(id, sequence)
 	s.ReportStore() // a reported quarantine would keep a new replica off this store
 	s.logger.Info("replica destroyed", "region", id, "peer", self.GetId())
 }

@@ -90,7 +90,7 @@ func (s *Store) checkStale(held *metapb.Region) {
 func (s *Store) onTakenOver(source *member, m *raft_serverpb.RaftMessage) {
 	s.lifecycle.Lock()
 	defer s.lifecycle.Unlock()
-	s.claims.end(m.RegionId, m.MergeTarget)
+	s.claims.End(m.RegionId, m.MergeTarget)
 	if s.awaitsSplit(m.MergeTarget.Id) {
 		return // a crash undid the target's split; the target will claim the source after it
 	}
@@ -111,7 +111,7 @@ func (s *Store) onTakenOver(source *member, m *raft_serverpb.RaftMessage) {
 // REQUIRES: s.lifecycle is held.
 func (s *Store) expects(target *metapb.Region, source uint64) bool {
 	return slices.ContainsFunc(s.index.Overlapping(target), func(held *metapb.Region) bool {
-		return held.Id != source && region.EpochOf(held).Version < target.RegionEpoch.Version && s.claims.endOf(held.Id) == nil
+		return held.Id != source && region.EpochOf(held).Version < target.RegionEpoch.Version && s.claims.EndOf(held.Id) == nil
 	})
 }
 
@@ -119,13 +119,13 @@ func (s *Store) expects(target *metapb.Region, source uint64) bool {
 // REQUIRES: s.lifecycle is held.
 func (s *Store) awaitsSplit(id uint64) bool {
 	_, logged := s.options.Log.Region(id)
-	return logged && s.router.find(id) == nil && !s.retiredLogs.has(id)
+	return logged && s.router.find(id) == nil && !s.retiredLogs.Has(id)
 }
 
 // makeRoom destroys a merged source that blocks a snapshot of its target. If no merge of
 // the source is known, it asks the source's members.
 func (s *Store) makeRoom(source *metapb.Region, by *metapb.Region) {
-	ended := s.claims.endOf(source.Id)
+	ended := s.claims.EndOf(source.Id)
 	if ended == nil {
 		s.checkStale(source)
 	}
@@ -140,7 +140,7 @@ func (s *Store) makeRoom(source *metapb.Region, by *metapb.Region) {
 // destroySource destroys the replica of a region that was merged on another store, unless a
 // target here has claimed it.
 func (s *Store) destroySource(source *member) {
-	if s.claims.find(source.region) == nil {
+	if s.claims.Find(source.region) == nil {
 		source.send(peer.Tombstone{TakenOver: true})
 	}
 }

@@ -10,8 +10,10 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/raftstore/internal/claims"
 	"github.com/flotillakv/flotilla/raftstore/internal/diskguard"
 	"github.com/flotillakv/flotilla/raftstore/internal/enginewatch"
+	"github.com/flotillakv/flotilla/raftstore/internal/retired"
 	"github.com/flotillakv/flotilla/raftstore/internal/splitter"
 	"github.com/flotillakv/flotilla/raftstore/internal/throttle"
 	"github.com/flotillakv/flotilla/raftstore/liveness"
@@ -39,8 +41,8 @@ type Store struct {
 	newcomers   int // peers that do not know their region yet; guarded by lifecycle
 	early       earlyVotes
 	arrivals    arrivals
-	claims      claims
-	retiredLogs retiredLogs
+	claims      claims.Table
+	retiredLogs retired.Logs
 
 	// The path of a write.
 	pending      storePending
@@ -103,7 +105,7 @@ func Open(o Options) (*Store, error) {
 	s.peerConfig.Restored = o.Restored
 	s.assemble()
 	restart := func(r recovery.Replica) error { return s.createPeer(peerSpec{Replica: r, restarted: true}) }
-	if err := s.storage().Recover(restart, s.retiredLogs.add); err != nil {
+	if err := s.storage().Recover(restart, s.retiredLogs.Add); err != nil {
 		s.metrics.unregister()
 		return nil, errors.WithMessagef(err, "store %d", o.StoreID)
 	}

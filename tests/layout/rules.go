@@ -88,6 +88,8 @@ var layers = []layer{
 	{"raftstore/recovery", []string{"engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore", "raftstore/apply", "raftstore/peer", "raftstore/worker"}},
 	{"raftstore/admission", []string{"internal/raftframe", "raft", "raftstore/region", "raftstore/apply", "raftstore/peer"}},
 	{"raftstore/internal/idmap", nil},
+	{"raftstore/internal/claims", []string{"raftstore/apply"}},
+	{"raftstore/internal/retired", nil},
 	{"raftstore/internal/backlog", []string{"raftstore/apply"}},
 	{"raftstore/internal/mailbox", []string{"raftstore/peer"}},
 	{"raftstore/internal/throttle", []string{"raftstore/loop", "raftstore/region", "raftstore/worker"}},
