@@ -14,8 +14,8 @@ import (
 // acknowledged before the call.
 type Read struct {
 	// Index is the least log index that a replica must have applied. The region's leader has
-	// named it for this read, so the replica need not ask the leader again. A leader
-	// ignores it: it has applied every such index before it may read.
+	// named it for this read, so the replica need not ask the leader again. With
+	// region.Ref.Stale, ReadByLease serves it even without a leader, and nothing waits for it.
 	Index uint64
 
 	// Fresh is called when everything acknowledged before the call has been applied here,
@@ -31,9 +31,14 @@ type Read struct {
 }
 
 // ReadByLease returns a view if this store holds the region's lease and has applied all
-// committed entries. Otherwise the view is nil, and SubmitRead must ask the peer. The view
-// must be closed.
+// committed entries, or if a replica or stale read has an Index that is applied. Otherwise the
+// view is nil, and SubmitRead must ask the peer. The view must be closed.
 func (s *Store) ReadByLease(ref region.Ref, o Read) (*Snapshot, error) {
+	if o.Index != 0 && (ref.Replica || ref.Stale) {
+		if snapshot := s.readAtIndex(ref, o); snapshot != nil {
+			return snapshot, nil
+		}
+	}
 	m, view, err := s.admitRead(ref)
 	if err != nil {
 		return nil, err

@@ -34,7 +34,8 @@ type Backend interface {
 // Read holds optional requirements for a Snapshot. The zero value adds none.
 type Read struct {
 	// Index, if not 0, is a log index that the view must include. The region's leader
-	// supplied it for this read, so a follower need not ask the leader again.
+	// supplied it for this read, so a follower need not ask the leader again. A stale
+	// read that has one needs no leader, and fails if the index is not applied.
 	Index uint64
 
 	// Fresh is called after all writes acknowledged before Snapshot are applied here, and

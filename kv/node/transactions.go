@@ -8,8 +8,10 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/closedtime"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/internal/closedrpc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
@@ -36,6 +38,10 @@ func (n *Node) transactions(b backend.Backend, room request.Room) *txn.KV {
 	return txn.New(b, txn.Options{
 		Env: n.host.Clock, Locks: n.locks, Now: n.timestamp, Upgraded: n.needs(feature.AsyncCommit),
 		Room: room, AnswerBytes: n.memory.largestAnswer(),
+		Closed: &closedtime.Options{
+			StoreID: n.ident.store, Replicas: n.store, Context: n.ctx, Metrics: n.registry,
+			Stores: closedrpc.NewStores(n.ctx, n.ident.cluster, n.resolve, n.storeDialOptions()),
+		},
 	})
 }
 

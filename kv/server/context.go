@@ -36,7 +36,7 @@ type call struct {
 const maxTimeout = time.Hour
 
 // open reads the context of a request. A nil context names region 0, which no store has.
-// Transactional reads are served by the leader only.
+// A transactional command is for the leader, unless it calls onReplica.
 func (s *Server) open(c *kvrpcpb.Context, txn bool) (call, error) {
 	if id := c.GetClusterId(); id != 0 && id != s.o.ClusterID {
 		return call{}, &wrongCluster{asked: id, actual: s.o.ClusterID}
@@ -67,6 +67,15 @@ func (s *Server) open(c *kvrpcpb.Context, txn bool) (call, error) {
 		opened.timeout = time.Duration(ms) * time.Millisecond
 	}
 	return opened, nil
+}
+
+// onReplica lets any replica serve a transactional read that asks for it. That holds only for snapshot
+// isolation: the other levels depend on commits after the read's time, or ignore locks.
+func onReplica(ref region.Ref, c *kvrpcpb.Context) region.Ref {
+	if c.GetIsolationLevel() == kvrpcpb.IsolationLevel_SI {
+		ref.Replica, ref.Stale = c.GetReplicaRead(), c.GetStaleRead()
+	}
+	return ref
 }
 
 // limit gives ctx the deadline of the call.

@@ -12,6 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/internal/workers"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
 )
 
@@ -119,8 +120,8 @@ func (g *getGroup) serveRaw(ctx context.Context, start time.Time) {
 	})
 }
 
-// serveTxn takes one view at the latest requested timestamp. If that lies in the future, each
-// get takes its own view, so that the other gets succeed.
+// serveTxn takes one view at the latest requested timestamp. If that lies in the future, or beyond
+// the closed time of a stale read, each get takes its own view, so that the other gets succeed.
 func (g *getGroup) serveTxn(ctx context.Context, start time.Time) {
 	s, messages := g.stream.server, make([]txnGetAnswer, len(g.commands))
 	keys := make([][]byte, len(g.commands))
@@ -132,7 +133,7 @@ func (g *getGroup) serveTxn(ctx context.Context, start time.Time) {
 		s.served(g.call.ref, traffic.Get, len(g.commands))
 		defer view.Close()
 	}
-	apart := len(g.commands) > 1 && errors.As(failed, new(*txn.FutureTime))
+	apart := len(g.commands) > 1 && failed != nil && (errors.As(failed, new(*txn.FutureTime)) || errors.As(failed, new(*region.DataNotReady)))
 	g.answer(start, &s.metrics.txnGet, func(i int) (*toClient, int, error) {
 		o, c := &messages[i], g.commands[i]
 		var p txn.Pair

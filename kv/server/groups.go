@@ -73,6 +73,9 @@ func (g *groups) add(id uint64, c *incoming) {
 		if g.call, g.err = s.open(c.context, isTxn); g.err == nil {
 			g.err = s.admit(isTxn)
 		}
+		if isTxn {
+			g.call.ref = onReplica(g.call.ref, c.context)
+		}
 	}
 	switch c.id = id; {
 	case g.err != nil:

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"github.com/flotillakv/flotilla/internal/closedpb"
 	"github.com/flotillakv/flotilla/internal/figurespb"
 	"github.com/flotillakv/flotilla/internal/inspectpb"
 	"github.com/flotillakv/flotilla/security"
@@ -12,6 +13,7 @@ func methods() map[string]security.Access {
 	table := security.CommonMethods()
 	table[inspectpb.SlowRequests], table[inspectpb.Replica] = security.Admin, security.Admin
 	table[figurespb.Get] = security.Admin
+	table[closedpb.Pull], table[closedpb.Ask], table[closedpb.GetResolved] = security.Peer, security.Peer, security.Admin
 	for _, c := range commands {
 		method, access := c.policy()
 		table["/tikvpb.Tikv/"+method] = access

@@ -119,7 +119,7 @@ func translate(err error) (r refusal, kind string) {
 	case errors.As(err, &diskFull):
 		e.DiskFull, kind = &errorpb.DiskFull{StoreId: []uint64{diskFull.Store}, Reason: err.Error()}, "disk_full"
 	case errors.As(err, &notReady):
-		e.DataIsNotReady, kind = &errorpb.DataIsNotReady{RegionId: notReady.Region, PeerId: notReady.Peer}, "data_is_not_ready"
+		e.DataIsNotReady, kind = &errorpb.DataIsNotReady{RegionId: notReady.Region, PeerId: notReady.Peer, SafeTs: notReady.Closed}, "data_is_not_ready"
 	case errors.As(err, &stale):
 		e.StaleCommand, kind = &errorpb.StaleCommand{}, "stale_command"
 	case errors.As(err, &merging):

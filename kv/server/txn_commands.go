@@ -20,7 +20,7 @@ var kvGet = register(&command[*kvrpcpb.GetRequest, *kvrpcpb.GetResponse]{
 	method: "KvGet", name: "kv_get", query: traffic.Get, access: security.Client, txn: true,
 	unwrap: (*fromClient).GetGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.GetRequest) (*kvrpcpb.GetResponse, error) {
-		p, found, err := s.o.Txn.Get(ctx, ref, txnwire.Read(req.Context, req.Version, req.NeedCommitTs), req.Key)
+		p, found, err := s.o.Txn.Get(ctx, onReplica(ref, req.Context), txnwire.Read(req.Context, req.Version, req.NeedCommitTs), req.Key)
 		answer := new(kvrpcpb.GetResponse)
 		txnwire.FillGet(answer, p, found, req.NeedCommitTs)
 		return answer, err
@@ -41,7 +41,7 @@ var kvBatchGet = register(&command[*kvrpcpb.BatchGetRequest, *kvrpcpb.BatchGetRe
 	method: "KvBatchGet", name: "kv_batch_get", query: traffic.Get, access: security.Client, txn: true,
 	unwrap: (*fromClient).GetBatchGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.BatchGetRequest) (*kvrpcpb.BatchGetResponse, error) {
-		pairs, err := s.o.Txn.BatchGet(ctx, ref, txnwire.Read(req.Context, req.Version, req.NeedCommitTs), req.Keys)
+		pairs, err := s.o.Txn.BatchGet(ctx, onReplica(ref, req.Context), txnwire.Read(req.Context, req.Version, req.NeedCommitTs), req.Keys)
 		return &kvrpcpb.BatchGetResponse{Pairs: txnwire.Rows(pairs, req.NeedCommitTs)}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.BatchGetResponse {
@@ -61,7 +61,7 @@ var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
 	unwrap: (*fromClient).GetScan,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ScanRequest) (*kvrpcpb.ScanResponse, error) {
 		page := scanPage{limit: kvfields.PageLimit(req.XXX_unrecognized)}
-		pairs, err := s.o.Txn.Scan(ctx, ref, txnwire.Read(req.Context, req.Version, false), txn.Scan{
+		pairs, err := s.o.Txn.Scan(ctx, onReplica(ref, req.Context), txnwire.Read(req.Context, req.Version, false), txn.Scan{
 			Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly, Step: req.SampleStep,
 			Bytes: page.limit,
 		})

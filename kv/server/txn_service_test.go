@@ -391,7 +391,7 @@ func TestTransactionalRequestsForOthers(t *testing.T) {
 	require.Equal(t, codes.InvalidArgument, status.Code(err))
 }
 
-// Only the leader serves transactional reads, whatever the context allows.
+// Without closed times, only the leader serves transactional reads, whatever the context allows.
 func TestTransactionalReadsGoToTheLeader(t *testing.T) {
 	var asked []region.Ref
 	eachDoor(t, func(o *server.Options) {

@@ -3,6 +3,7 @@ package txn
 import (
 	"bytes"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 
@@ -98,6 +99,20 @@ func (t *flights) ofKeys(keys [][]byte, at uint64) (found []*flight) {
 	for _, key := range keys {
 		if f := t.byKey[string(key)]; f != nil && f.commit <= at {
 			found = append(found, f)
+		}
+	}
+	return found
+}
+
+// upTo returns all flights that commit at or before a time, in the order of their regions.
+func (t *flights) upTo(at uint64) (found []*flight) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, region := range slices.Sorted(maps.Keys(t.byRegion)) {
+		for _, f := range t.byRegion[region] {
+			if f.commit <= at {
+				found = append(found, f)
+			}
 		}
 	}
 	return found

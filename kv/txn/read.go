@@ -74,7 +74,11 @@ type View struct {
 // that the store calculates from now on are later. It waits for the writes of these keys
 // whose timestamps were calculated before. Then, once the region has applied all
 // acknowledged writes, it reads the in-memory locks. It takes the engine's view last.
+// replica_read.go has the steps for a ref that lets any replica serve the reads.
 func (kv *KV) View(ctx context.Context, ref region.Ref, at uint64, keys [][]byte) (*View, error) {
+	if v, err := kv.replicaView(ctx, ref, at, span{keys: keys}); v != nil || err != nil {
+		return v, err
+	}
 	if err := kv.noteRead(ctx, at); err != nil {
 		return nil, err
 	}
@@ -83,15 +87,18 @@ func (kv *KV) View(ctx context.Context, ref region.Ref, at uint64, keys [][]byte
 
 // viewOfRange is View for the user keys in [lower, upper); an empty upper is the end.
 func (kv *KV) viewOfRange(ctx context.Context, ref region.Ref, at uint64, lower, upper []byte) (*View, error) {
+	if v, err := kv.replicaView(ctx, ref, at, span{lower: lower, upper: upper}); v != nil || err != nil {
+		return v, err
+	}
 	if err := kv.noteRead(ctx, at); err != nil {
 		return nil, err
 	}
 	return kv.viewAfter(ctx, ref, kv.flights.ofRange(ref.Region, lower, upper, at))
 }
 
-// viewAfter takes a view when the flights have ended.
+// viewAfter takes the leader's view when the flights have ended.
 func (kv *KV) viewAfter(ctx context.Context, ref region.Ref, flights []*flight) (*View, error) {
-	if len(flights) > 0 {
+	if ref = onLeader(ref); len(flights) > 0 {
 		// On a store that has lost leadership, a flight may last for a long time.
 		if err := kv.refusal(ctx, ref); err != nil {
 			return nil, err
@@ -102,12 +109,7 @@ func (kv *KV) viewAfter(ctx context.Context, ref region.Ref, flights []*flight) 
 			}
 		}
 	}
-	v := &View{kv: kv}
-	var err error
-	if v.view, err = kv.backend.Snapshot(ctx, ref, backend.Read{Fresh: func() { v.locks = kv.locks.View() }}); err != nil {
-		return nil, err
-	}
-	return v, nil
+	return kv.viewAt(ctx, ref, 0)
 }
 
 // noteRead validates and records the timestamp of a read.

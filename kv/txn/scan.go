@@ -35,6 +35,9 @@ func (kv *KV) Scan(ctx context.Context, ref region.Ref, r Read, s Scan) ([]Pair,
 	if s.Reverse {
 		lower, upper = upper, lower
 	}
+	if s.Step > 1 {
+		ref = onLeader(ref) // it ignores locks, and only the leader has surely applied their commits
+	}
 	v, err := kv.viewOfRange(ctx, ref, r.At, lower, upper)
 	if err != nil {
 		return nil, err

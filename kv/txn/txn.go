@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/closedtime"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/latch"
 	"github.com/flotillakv/flotilla/kv/request"
@@ -32,6 +33,9 @@ type Options struct {
 	// means that they do.
 	Upgraded func() bool
 
+	// Closed lets followers serve reads. It needs Now. With nil, only leaders serve them.
+	Closed *closedtime.Options
+
 	Steps Steps // the zero value is package percolator
 }
 
@@ -48,6 +52,7 @@ type KV struct {
 	times   times
 	flights *flights
 	settler *settler
+	closed  *closedtime.Keeper // may be nil
 	recent  recent
 	steps   Steps
 
@@ -85,6 +90,9 @@ func New(b backend.Backend, o Options) *KV {
 		flights: newFlights(o.Env, o.Locks), settler: newSettler(o.Env, o.Now, o.Locks),
 		upgraded: o.Upgraded, steps: o.Steps.withDefaults(),
 		largestAnswer: max(o.Limits.AnswerBytes, min(o.AnswerBytes, largestAnswerBytes)),
+	}
+	if o.Closed != nil {
+		kv.closed = closedtime.New(*o.Closed, commits{kv})
 	}
 	b.OnLead(kv.settler.forget)
 	return kv

@@ -19,8 +19,8 @@ import (
 // therefore waits, too, until everything is applied that was committed when the lease was
 // checked.
 
-// AdmitRead returns an error if a read for ref cannot be served under this view. Stale
-// reads are not supported; DataNotReady sends the client to the leader.
+// AdmitRead returns an error if a read for ref cannot be served under this view. A stale
+// read that comes this far gets DataNotReady, which sends the client to the leader.
 func (v *View) AdmitRead(ref region.Ref) error {
 	anywhere := ref.Replica || ref.Stale
 	if err := v.admit(ref, v.Role == raft.Leader || anywhere && v.Leader != nil && !v.Installing); err != nil {
@@ -31,3 +31,14 @@ func (v *View) AdmitRead(ref region.Ref) error {
 	}
 	return nil
 }
+
+// Readable reports whether the replica's rows may be read, whether or not it has a leader.
+func (v *View) Readable() bool {
+	return v.Present() && !v.Installing && v.admit(region.Ref{Epoch: region.EpochOf(v.Region)}, true) == nil
+}
+
+// Present reports whether the replica knows its region and has not left it.
+func (v *View) Present() bool { return v.Initialised() && !v.left }
+
+// Serves reports whether a read for ref that needs no leader can be served under this view.
+func (v *View) Serves(ref region.Ref) bool { return v.Readable() && v.admit(ref, true) == nil }

@@ -51,30 +51,10 @@ func (p *Peer) mayHear(m *eraftpb.Message) bool {
 // unwanted reports whether this peer has waited too long for its first snapshot.
 func (p *Peer) unwanted() bool { return !p.promises() && p.silence >= p.config.NewcomerTicks }
 
-// contacts are senders that this peer's descriptor does not list, because their
-// configuration is newer. The peer needs their addresses to respond.
-type contacts []*metapb.Peer
-
-// maxContacts is more than the members of any region.
-const maxContacts = 16
-
-func (c contacts) find(id uint64) *metapb.Peer {
-	for _, p := range c {
-		if p.Id == id {
-			return p
-		}
-	}
-	return nil
-}
-
 // noteSender ends the silence and records an unknown sender as a contact.
 func (p *Peer) noteSender(from *metapb.Peer) {
 	p.silence = 0
-	if from == nil || region.PeerByID(p.region, from.Id) != nil || p.contacts.find(from.Id) != nil {
-		return
+	if from != nil && region.PeerByID(p.region, from.Id) == nil {
+		p.contacts.Add(from)
 	}
-	if len(p.contacts) >= maxContacts {
-		p.contacts = p.contacts[1:]
-	}
-	p.contacts = append(p.contacts, from)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/raft"
+	"github.com/flotillakv/flotilla/raftstore/internal/contacts"
 	"github.com/flotillakv/flotilla/raftstore/internal/lease"
 	"github.com/flotillakv/flotilla/raftstore/internal/readqueue"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -50,10 +51,10 @@ type Peer struct {
 	role      raft.RoleState
 	successor uint64 // the target of the last transfer, until a leader is known; 0 if none
 
-	contacts   contacts     // senders that are not members, as far as this peer knows
-	silence    uint64       // ticks since this peer heard another one, while it does not lead
-	leaderless int          // ticks for which this peer has known no leader
-	origin     region.Epoch // as in Options
+	contacts   contacts.List // senders that are not members, as far as this peer knows
+	silence    uint64        // ticks since this peer heard another one, while it does not lead
+	leaderless int           // ticks for which this peer has known no leader
+	origin     region.Epoch  // as in Options
 
 	notices      notices
 	pendingSplit *pendingSplit // nil unless a tombstone arrived while a split may be pending
@@ -148,7 +149,7 @@ func (p *Peer) leads() bool { return p.role.Role == raft.Leader }
 // replaceView publishes a new role, term, leader or region.
 func (p *Peer) replaceView() {
 	if p.view != nil {
-		p.view.lease.Store(0)
+		p.view.endLease()
 	}
 	p.view = &View{
 		Self:      p.self,
@@ -166,6 +167,7 @@ func (p *Peer) replaceView() {
 		Kept:        p.fault.kept,
 		OldCopy:     p.fault.oldCopy,
 		Silent:      p.fault.reason != "",
+		left:        p.isRemoved() || p.state == merged,
 	}
 	if p.role.Forced {
 		lost := p.raft.Status().Lost
@@ -177,6 +179,7 @@ func (p *Peer) replaceView() {
 // publish updates the published indexes and the lease.
 func (p *Peer) publish() {
 	p.view.lease.Store(p.lease.Published())
+	p.publishTrusts()
 	p.published.committed.Store(p.raft.Committed())
 	p.published.ShowApplied(p.appliedIndex)
 	p.published.durable.Store(p.log.LastIndex())
@@ -188,7 +191,7 @@ func (p *Peer) publish() {
 // the log get region.Undetermined; all other requests get the given error.
 func (p *Peer) Stop(refused error, why string) {
 	p.lease.Withdraw()
-	p.view.lease.Store(0)
+	p.view.endLease()
 	p.proposals.refuseWaiting(refused)
 	p.proposals.abandon(why)
 	p.refuseReads(refused)

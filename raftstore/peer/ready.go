@@ -288,7 +288,7 @@ func (p *Peer) envelop(to []*raft_serverpb.RaftMessage, messages []*eraftpb.Mess
 	for _, m := range messages {
 		target := region.PeerByID(p.region, m.To)
 		if target == nil {
-			target = p.contacts.find(m.To)
+			target = p.contacts.Find(m.To)
 		}
 		if target == nil {
 			continue // has left the region

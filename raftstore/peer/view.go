@@ -42,7 +42,10 @@ type View struct {
 	// Kept is true if the peer is quarantined and stays until an operator discards it.
 	Kept bool
 
-	lease atomic.Int64 // nanoseconds since the store's origin; 0 when there is none
+	left bool // the replica was removed or merged away, so its rows may be gone
+
+	lease  atomic.Int64            // nanoseconds since the store's origin; 0 when there is none
+	trusts atomic.Pointer[[]Trust] // by member, while a leader sleeps and may have a lease
 }
 
 // MayRead reports whether, now, this peer is the only one that can have acknowledged

@@ -79,12 +79,15 @@ func (e *Busy) Error() string {
 	return fmt.Sprintf("region %d: busy: %s", e.Region, e.Reason)
 }
 
-// DataNotReady reports that this peer has no safe timestamp for a stale read. The
+// DataNotReady reports that this peer's closed time is too early for a stale read. The
 // leader can serve the read from current data.
-type DataNotReady struct{ Region, Peer uint64 }
+type DataNotReady struct {
+	Region, Peer uint64
+	Closed       uint64 // the time up to which the peer serves stale reads; 0 if there is none
+}
 
 func (e *DataNotReady) Error() string {
-	return fmt.Sprintf("region %d: peer %d has no safe timestamp for a stale read", e.Region, e.Peer)
+	return fmt.Sprintf("region %d: peer %d cannot serve a stale read at this timestamp yet; read from the leader", e.Region, e.Peer)
 }
 
 // StaleCommand reports that the request certainly had no effect, because its term is

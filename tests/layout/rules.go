@@ -43,6 +43,7 @@ var layers = []layer{
 	{"internal/figurespb", nil},
 	{"internal/waitpb", nil},
 	{"internal/waitgraph", []string{"internal/waitpb"}},
+	{"internal/closedpb", nil},
 	{"internal/kvfields", []string{"proto/unknown"}},
 	{"internal/backupreport", []string{"proto/kind", "proto/unknown"}},
 	{"internal/raftframe", []string{"proto/unknown"}},
@@ -78,7 +79,8 @@ var layers = []layer{
 	{"raftstore/internal/flushed", nil},
 	{"raftstore/internal/readqueue", nil},
 	{"raftstore/internal/packed", nil},
-	{"raftstore/peer", []string{"raftstore/internal/readqueue", "raftstore/internal/packed", "raftstore/internal/lease", "raftstore/internal/flushed", "internal/raftframe", "proto/refusal", "raft", "raftstore/keys", "raftstore/region", "raftstore/logstore", "raftstore/apply", "snap"}}, // proposals carry an engine.Batch; the peer writes nothing
+	{"raftstore/internal/contacts", nil},
+	{"raftstore/peer", []string{"raftstore/internal/contacts", "raftstore/internal/readqueue", "raftstore/internal/packed", "raftstore/internal/lease", "raftstore/internal/flushed", "internal/raftframe", "proto/refusal", "raft", "raftstore/keys", "raftstore/region", "raftstore/logstore", "raftstore/apply", "snap"}}, // proposals carry an engine.Batch; the peer writes nothing
 	{"raftstore/loop", nil},
 	{"raftstore/slowscore", nil},
 	{"raftstore/logwriter", []string{"raftstore/logstore", "raftstore/loop", "raftstore/slowscore"}},
@@ -113,12 +115,14 @@ var layers = []layer{
 	{"kv/mvcc", []string{"engine"}},
 	{"kv/txn/memlock", []string{"engine", "kv/mvcc"}},
 	{"kv/txn/percolator", []string{"kv/mvcc", "kv/request"}},
-	{"kv/txn", []string{"internal/phase", "engine", "env", "kv/backend", "raftstore/region", "kv/request", "kv/mvcc", "kv/txn/percolator", "kv/txn/memlock", "kv/latch"}},
+	{"internal/closedtime", []string{"env", "internal/closedpb", "raftstore/region"}},
+	{"kv/txn", []string{"internal/closedpb", "internal/closedtime", "internal/phase", "engine", "env", "kv/backend", "raftstore/region", "kv/request", "kv/mvcc", "kv/txn/percolator", "kv/txn/memlock", "kv/latch"}},
 	{"kv/raw", []string{"internal/phase", "engine", "env", "kv/backend", "kv/latch", "kv/request", "raftstore/region"}},
 	{"kv/gc", []string{"engine", "env", "kv/txn", "raftstore/region"}},
 	{"kv/internal/figures", []string{"internal/figurespb"}},
 	{"kv/internal/lockwait", []string{"engine", "env", "internal/phase", "internal/waitgraph", "internal/waitpb", "kv/mvcc", "kv/txn/percolator", "raftstore/region"}},
 	{"kv/internal/detector", []string{"internal/waitgraph", "internal/waitpb", "network", "scheduler/client"}},
+	{"kv/internal/closedrpc", []string{"internal/closedpb", "internal/closedtime", "kv/txn", "network"}},
 	{"kv/internal/workers", nil},
 	{"kv/internal/intake", []string{"internal/phase", "raftstore/region"}},
 	{"kv/internal/contexts", nil},
@@ -127,7 +131,7 @@ var layers = []layer{
 	{"kv/internal/txnwire", []string{"kv/mvcc", "kv/request", "kv/txn"}},
 	{"kv/internal/slowlog", []string{"internal/inspectpb", "internal/phase", "security"}},
 	{"kv/internal/inspect", []string{"internal/inspectpb", "kv/internal/slowlog"}},
-	{"kv/server", []string{"internal/figurespb", "kv/internal/figures", "internal/inspectpb", "internal/phase", "kv/internal/inspect", "kv/internal/slowlog", "kv/internal/arrival", "kv/internal/txnwire", "kv/internal/wholemessages", "kv/internal/intake", "kv/internal/workers", "kv/internal/contexts", "internal/errcode", "probe", "proto/reflection", "kv/txn", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/traffic", "raftstore/transport",
+	{"kv/server", []string{"internal/closedpb", "kv/internal/closedrpc", "internal/figurespb", "kv/internal/figures", "internal/inspectpb", "internal/phase", "kv/internal/inspect", "kv/internal/slowlog", "kv/internal/arrival", "kv/internal/txnwire", "kv/internal/wholemessages", "kv/internal/intake", "kv/internal/workers", "kv/internal/contexts", "internal/errcode", "probe", "proto/reflection", "kv/txn", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/traffic", "raftstore/transport",
 		"env", "security", "proto/codec", "proto/decided", "internal/kvfields", "proto/unknown"}},
 	{"kv/client/internal/tasks", []string{"env"}},
 	{"kv/client/internal/cache", []string{"env"}},
@@ -139,7 +143,7 @@ var layers = []layer{
 	{"kv/internal/firstregion", []string{"internal/stagedstore", "raftstore/region", "scheduler/client"}},
 	{"kv/internal/destroyrange", []string{"env", "kv/mvcc", "kv/request", "network", "scheduler/client"}},
 	{"kv/internal/resolvelock", []string{"env", "kv/client", "scheduler/client"}},
-	{"kv/node", []string{"internal/browser", "internal/vitals", "internal/inspectpb", "internal/transferwire", "internal/stagedstore", "proto/topologypb", "internal/errcode", "internal/feature", "internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
+	{"kv/node", []string{"internal/closedtime", "internal/browser", "internal/vitals", "internal/inspectpb", "internal/transferwire", "internal/stagedstore", "proto/topologypb", "internal/errcode", "internal/feature", "internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
 
 	// Where data should live.
 	{"scheduler/storage", nil},
@@ -251,7 +255,7 @@ var fences = []fence{
 	{"go.etcd.io/etcd/api/...", nil, []string{"scheduler/storage", "scheduler/internal/member", "scheduler/server", "cmd/flotilla/internal/etcdsource"}}, // messages only
 	{"go.etcd.io/raft/...", nil, nil},
 	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/internal/arrival", "kv/internal/inspect", "kv/internal/slowlog", "kv/client", "kv/node",
-		"kv/internal/figures", "kv/internal/level", "kv/internal/detector", "kv/internal/destroyrange", "kv/internal/resolvelock", "scheduler/internal/audit", "scheduler/internal/keybrowser", "scheduler/internal/storecall", "scheduler/internal/storeprobe",
+		"kv/internal/closedrpc", "kv/internal/figures", "kv/internal/level", "kv/internal/detector", "kv/internal/destroyrange", "kv/internal/resolvelock", "scheduler/internal/audit", "scheduler/internal/keybrowser", "scheduler/internal/storecall", "scheduler/internal/storeprobe",
 		"scheduler/server", "scheduler/client", "scheduler/locks", "backup", "cmd/...", "tests/..."}},
 	{"github.com/minio/minio-go/...", nil, []string{"backup/internal/bucket"}},
 	{"gopkg.in/ini.v1", nil, []string{"backup/internal/bucket"}},
@@ -283,7 +287,7 @@ var dialers = []string{
 // deterministic lists the packages that must do the same for the same input,
 // byte for byte: one seed replays them.
 var deterministic = []string{
-	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/lease", "raftstore/internal/flushed", "raftstore/internal/readqueue", "internal/raftframe", "internal/waitgraph", "tests/sim", "tests/sim/groups", "tests/isolation",
+	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/contacts", "raftstore/internal/lease", "raftstore/internal/flushed", "raftstore/internal/readqueue", "internal/raftframe", "internal/waitgraph", "tests/sim", "tests/sim/groups", "tests/isolation",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
 	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict", "scheduler/internal/plan", "scheduler/internal/finding", "scheduler/internal/replica",
 }

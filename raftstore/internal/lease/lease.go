@@ -74,9 +74,12 @@ func (l *Lease) OnApplied(index uint64) {
 // Withdraw ends the lease: another peer may lead from now on.
 func (l *Lease) Withdraw() { *l = Lease{length: l.length, sent: l.sent[:0]} }
 
+// Allowed reports whether the leader may have a lease at all.
+func (l *Lease) Allowed() bool { return l.Open && l.held == 0 }
+
 // Published returns the deadline that readers compare with the clock, or 0.
 func (l *Lease) Published() int64 {
-	if !l.Open || l.held != 0 {
+	if !l.Allowed() {
 		return 0
 	}
 	return int64(l.until)
