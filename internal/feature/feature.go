@@ -9,6 +9,7 @@ const (
 	AsyncCommit                      // locks of async commit, and commits in one phase
 	GarbageCollection                // floors of regions, and conditional deletes of expired values
 	SharedProgress                   // one row for the applied indexes of several regions
+	PessimisticLocks                 // locks that are taken before the prewrite
 )
 
 // levels is the table of features. The level of a released feature never changes.
@@ -17,10 +18,11 @@ var levels = [...]uint64{
 	AsyncCommit:       2,
 	GarbageCollection: 2,
 	SharedProgress:    2,
+	PessimisticLocks:  3,
 }
 
 // Newest is the level of this release, which is the highest in the table.
-const Newest = 2
+const Newest = 3
 
 // FirstRecorded is the lowest level that is stored and announced as a number. The levels below it
 // follow from the cluster's kind of data.

@@ -13,6 +13,9 @@ const (
 	Put      Kind = 1
 	Delete   Kind = 2
 	LockOnly Kind = 3 // the key is locked and does not change
+
+	// Pessimistic is a lock that precedes the prewrite. Reads ignore it, and it is never committed.
+	Pessimistic Kind = 4
 )
 
 // ValueInline is the longest value that is stored inside the lock and the version. Longer
@@ -20,7 +23,7 @@ const (
 // 8,192 two-byte keys must fit one log entry.
 const ValueInline = 896
 
-// Lock is the row that a prewrite leaves in the lock family.
+// Lock is the row that a prewrite or a pessimistic lock leaves in the lock family.
 type Lock struct {
 	Kind      Kind
 	Start     uint64 // identifies the transaction
@@ -28,6 +31,7 @@ type Lock struct {
 	TTL       uint64 // milliseconds after Start
 	TxnSize   uint64 // keys of the transaction in this region, as the client reports
 	MinCommit uint64 // the commit time is at least this
+	ForUpdate uint64 // of a Pessimistic lock: no commit of the key is later
 	Long      bool   // the value has a row of its own
 	Value     []byte // of a Put that is not Long
 
@@ -56,6 +60,9 @@ func (l *Lock) encode(key []byte) []byte {
 	b = binary.AppendUvarint(b, l.TTL)
 	b = binary.AppendUvarint(b, l.TxnSize)
 	b = binary.AppendUvarint(b, l.MinCommit)
+	if l.Kind == Pessimistic {
+		b = binary.AppendUvarint(b, l.ForUpdate)
+	}
 	b = binary.AppendUvarint(b, uint64(len(l.Primary)))
 	b = append(b, l.Primary...)
 	if l.Async {
@@ -77,7 +84,13 @@ func DecodeLock(key, stored []byte) (l Lock, err error) {
 	l.Kind = Kind(f.byte())
 	flags := f.byte()
 	l.Long, l.Async = flags&flagLong != 0, flags&flagAsync != 0
-	l.Start, l.TTL, l.TxnSize, l.MinCommit, l.Primary = f.number(), f.number(), f.number(), f.number(), f.bytes()
+	l.Start, l.TTL, l.TxnSize, l.MinCommit = f.number(), f.number(), f.number(), f.number()
+	if l.Kind == Pessimistic {
+		l.ForUpdate = f.number()
+		l.Primary = f.bytes()
+		return l, f.end(engine.Lock, flags == 0 && len(f.rest) == 0)
+	}
+	l.Primary = f.bytes()
 	if l.Async {
 		for n := f.number(); n > 0 && !f.bad; n-- {
 			l.Secondaries = append(l.Secondaries, f.bytes())

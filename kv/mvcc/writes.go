@@ -33,8 +33,11 @@ func (w *Writes) add(key []byte, l *Lock) {
 	}
 }
 
-// Relock replaces the lock of a key by one that differs in its times only.
+// Relock replaces the lock of a key by one that differs only in its times or its primary key.
 func (w *Writes) Relock(key []byte, l Lock) { w.Put(engine.Lock, key, l.encode(key)) }
+
+// Unlock removes a pessimistic lock, and leaves no record of its transaction.
+func (w *Writes) Unlock(key []byte) { w.Delete(engine.Lock, key) }
 
 // Commit turns the lock of a key into its newest version. front must be the key's front row.
 func (w *Writes) Commit(key []byte, l Lock, front Front, commit uint64) {

@@ -42,6 +42,7 @@ func (n *Node) transactions(b backend.Backend, room request.Room) *txn.KV {
 			StoreID: n.ident.store, Replicas: n.store, Context: n.ctx, Metrics: n.registry,
 			Stores: closedrpc.NewStores(n.ctx, n.ident.cluster, n.resolve, n.storeDialOptions()),
 		},
+		Pessimistic: func(ctx context.Context) (bool, error) { return n.level.Require(ctx, feature.PessimisticLocks) },
 	})
 }
 

@@ -38,6 +38,7 @@ type command[Q message, A any] struct {
 	serve func(ctx context.Context, s *Server, ref region.Ref, req Q) (A, error)
 
 	refuse func(refusal) A
+	amend  func(Q, A) // if not nil, completes a refusal of a request that was run
 	wrap   func(A) *toClient
 }
 
@@ -98,9 +99,20 @@ func (c *command[Q, A]) answer(ctx context.Context, s *Server, r *fromClient) *t
 	answer, err := c.run(ctx, s, c.unwrap(r))
 	c.endTrace(phase.From(ctx), s, c.unwrap(r), err)
 	if err != nil {
+		if c.amend != nil {
+			return c.wrap(c.amended(c.unwrap(r), s.refuse(err)))
+		}
 		return c.refusal(s.refuse(err))
 	}
 	return c.wrap(answer)
+}
+
+func (c *command[Q, A]) amended(req Q, r refusal) A {
+	answer := c.refuse(r)
+	if c.amend != nil {
+		c.amend(req, answer)
+	}
+	return answer
 }
 
 func (c *command[Q, A]) refusal(r refusal) *toClient {
@@ -172,7 +184,7 @@ func unary[Q message, A any](ctx context.Context, s *Server, c *command[Q, A], r
 	if c.decides && refused.undetermined() {
 		return none, status.Error(codes.Unavailable, err.Error())
 	}
-	return c.refuse(refused), nil
+	return c.amended(req, refused), nil
 }
 
 func (c *command[Q, A]) run(ctx context.Context, s *Server, req Q) (none A, _ error) {

@@ -11,28 +11,6 @@ import (
 // The commands here are not offered. A unary call gets the status Unimplemented. A stream
 // has no status for one command, so it answers with an error in the command's own form.
 
-var _ = register(&command[*kvrpcpb.PessimisticLockRequest, *kvrpcpb.PessimisticLockResponse]{
-	method: "KvPessimisticLock", access: security.Client,
-	unwrap: (*fromClient).GetPessimisticLock,
-	refuse: func(r refusal) *kvrpcpb.PessimisticLockResponse {
-		return &kvrpcpb.PessimisticLockResponse{RegionError: r.region, Errors: r.keys}
-	},
-	wrap: func(a *kvrpcpb.PessimisticLockResponse) *toClient {
-		return &toClient{Cmd: &tikvpb.BatchCommandsResponse_Response_PessimisticLock{PessimisticLock: a}}
-	},
-})
-
-var _ = register(&command[*kvrpcpb.PessimisticRollbackRequest, *kvrpcpb.PessimisticRollbackResponse]{
-	method: "KVPessimisticRollback", access: security.Client,
-	unwrap: (*fromClient).GetPessimisticRollback,
-	refuse: func(r refusal) *kvrpcpb.PessimisticRollbackResponse {
-		return &kvrpcpb.PessimisticRollbackResponse{RegionError: r.region, Errors: r.keys}
-	},
-	wrap: func(a *kvrpcpb.PessimisticRollbackResponse) *toClient {
-		return &toClient{Cmd: &tikvpb.BatchCommandsResponse_Response_PessimisticRollback{PessimisticRollback: a}}
-	},
-})
-
 var _ = register(&command[*kvrpcpb.GCRequest, *kvrpcpb.GCResponse]{
 	method: "KvGC", access: security.Client,
 	unwrap: (*fromClient).GetGC,

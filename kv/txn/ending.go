@@ -110,10 +110,11 @@ func (kv *KV) checkEnding(ctx context.Context, ref region.Ref, e *ending, done m
 	return primary, writes, e.judge(writes)
 }
 
-// primaryOf returns the primary key of a transaction, or nil if it has no lock on the keys.
+// primaryOf returns the primary key of a transaction, or nil if it has prewritten none of the keys.
+// A pessimistic lock may name a former primary key.
 func primaryOf(r *mvcc.Reader, keys []percolator.Key, start uint64) ([]byte, error) {
 	for _, k := range keys {
-		if lock, locked, err := r.Lock(k.Stored); err != nil || locked && lock.Start == start {
+		if lock, locked, err := r.Lock(k.Stored); err != nil || locked && lock.Start == start && lock.Kind != mvcc.Pessimistic {
 			return bytes.Clone(lock.Primary), err
 		}
 	}

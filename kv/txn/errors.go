@@ -14,6 +14,7 @@ type (
 	AlreadyExists   = percolator.AlreadyExists
 	AssertionFailed = percolator.AssertionFailed
 	LockNotFound    = percolator.LockNotFound
+	LockRejected    = percolator.LockRejected
 	NotFound        = percolator.NotFound
 	CommitExpired   = percolator.CommitExpired
 	PrimaryMismatch = percolator.PrimaryMismatch
@@ -21,6 +22,15 @@ type (
 	TooOld          = percolator.TooOld
 	KeyErrors       = percolator.KeyErrors
 )
+
+// NotUpgraded means that a store or scheduler of an older release holds back the feature level of
+// pessimistic locks. Clients look for the beginning of its text.
+type NotUpgraded struct{}
+
+func (*NotUpgraded) Error() string {
+	return "pessimistic locks need feature level 3: upgrade the scheduler and the stores that flotilla status names, " +
+		"or use optimistic transactions"
+}
 
 // FutureTime means that a request has a timestamp that the scheduler has not allocated yet.
 type FutureTime struct{ Asked, Newest uint64 }

@@ -22,9 +22,10 @@ type (
 	Op        = percolator.Op
 	Assertion = percolator.Assertion
 	Protocol  = percolator.Protocol
+	Check     = percolator.Check
 )
 
-// The protocols of a prewrite, and the operations and assertions of a mutation.
+// The protocols of a prewrite, and the operations, checks and assertions of a mutation.
 const (
 	TwoPhase = percolator.TwoPhase
 	Async    = percolator.Async
@@ -35,6 +36,11 @@ const (
 	LockOnly       = percolator.LockOnly
 	Insert         = percolator.Insert
 	CheckNotExists = percolator.CheckNotExists
+	LockNotExists  = percolator.LockNotExists
+
+	CheckConflict = percolator.CheckConflict
+	CheckLock     = percolator.CheckLock
+	CheckNothing  = percolator.CheckNothing
 
 	NoAssertion = percolator.NoAssertion
 	Exists      = percolator.Exists
@@ -170,14 +176,14 @@ func (kv *KV) newPrewrite(p Prewrite) *prewrite {
 // latest returns the largest timestamp that a request could make a commit time follow.
 func latest(p *Prewrite) uint64 {
 	if p.Protocol == TwoPhase || p.MinCommit == 0 {
-		return p.Start
+		return max(p.Start, p.ForUpdate)
 	}
-	return max(p.Start, p.MinCommit-1) // clients send a timestamp plus one
+	return max(p.Start, p.ForUpdate, p.MinCommit-1) // clients send a timestamp plus one
 }
 
 func (c *prewrite) plan(d *draft) error {
-	if slices.ContainsFunc(c.request.Mutations, func(m Mutation) bool { return m.Op == Insert || m.Op == CheckNotExists }) {
-		c.kv.locks.RaiseRead(c.request.Start) // an existence check is a read
+	if slices.ContainsFunc(c.request.Mutations, func(m Mutation) bool { return m.Op.NeedsAbsence() }) {
+		c.kv.locks.RaiseRead(max(c.request.Start, c.request.ForUpdate)) // an existence check is a read
 	}
 	if d.reader.Quiet == nil { // the first prewrite of the draft
 		d.settled = c.kv.settler.settled(d.view.Region(), d.view.Term())
@@ -277,6 +283,9 @@ func (kv *KV) checkPrewrite(p *Prewrite) error {
 	if err := checkStart(p.Start); err != nil {
 		return err
 	}
+	if p.ForUpdate == Newest {
+		return request.Invalidf("%d is not the for_update_ts of a transaction", p.ForUpdate)
+	}
 	if p.Protocol != TwoPhase && len(p.Mutations) == 0 {
 		return request.Invalidf("a prewrite without mutations has no commit time")
 	}
@@ -288,7 +297,7 @@ func (kv *KV) checkPrewrite(p *Prewrite) error {
 	}
 	for i := range p.Mutations {
 		m := &p.Mutations[i]
-		if m.Op > CheckNotExists {
+		if m.Op > LockNotExists {
 			return request.Invalidf("unknown mutation %d", m.Op)
 		}
 		if err := cmp.Or(kv.limits.CheckValue(m.Value), kv.limits.CheckKey(m.Key)); err != nil {
@@ -310,9 +319,17 @@ func (kv *KV) checkPrewrite(p *Prewrite) error {
 	return nil
 }
 
-// primaryCopyBytes limits the copies of the primary key in the locks of one prewrite. It admits
+// primaryCopyBytes limits the copies of the primary key in the locks of one request. It admits
 // the longest primary key with the 32,768 keys that client-java sends at once.
 const primaryCopyBytes = 256 << 20
+
+func checkPrimaryCopies(locks int, primary []byte) error {
+	if locks > primaryCopyBytes/len(primary) {
+		return request.Invalidf("%d copies of a primary key of %d bytes are larger than %d: send fewer keys at once",
+			locks, len(primary), primaryCopyBytes)
+	}
+	return nil
+}
 
 func (kv *KV) checkPrewriteSize(p *Prewrite) error {
 	size, primaryLock := 0, 0
@@ -331,11 +348,8 @@ func (kv *KV) checkPrewriteSize(p *Prewrite) error {
 		return request.Invalidf("prewrite of %d bytes is larger than %d", size, most)
 	case primaryLock > most:
 		return request.Invalidf("primary lock of %d bytes with its secondaries is larger than %d: commit in two phases", primaryLock, most)
-	case len(p.Mutations) > primaryCopyBytes/len(p.Primary):
-		return request.Invalidf("%d copies of a primary key of %d bytes are larger than %d: send fewer keys at once",
-			len(p.Mutations), len(p.Primary), primaryCopyBytes)
 	case indivisible(p) && !kv.mutationsFit(p, p.Mutations):
 		return request.Invalidf("one-phase commit of %d keys is larger than %d: commit in two phases", len(p.Mutations), kv.limits.WriteKeys/rowsOfKey)
 	}
-	return nil
+	return checkPrimaryCopies(len(p.Mutations), p.Primary)
 }

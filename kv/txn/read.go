@@ -47,6 +47,8 @@ func (r *Read) meets(key []byte, l *mvcc.Lock) lockEffect {
 	switch {
 	case r.ReadCommitted, l.Start > r.At, l.Kind == mvcc.LockOnly, l.MinCommit > r.At, slices.Contains(r.Resolved, l.Start):
 		return ignored
+	case l.Kind == mvcc.Pessimistic: // its prewrite, and so its commit, is later than this read
+		return ignored
 	case slices.Contains(r.Committed, l.Start):
 		return through
 	case r.At == Newest && !l.Async && bytes.Equal(l.Primary, key):
@@ -205,7 +207,7 @@ func (v *View) lock(r *Read, k percolator.Key) (l mvcc.Lock, found bool, err err
 		if v.locks.Unlocked(k.Stored) {
 			return l, false, nil
 		}
-		if held, _ := v.locks.Get(k.Stored); held.Start > r.At {
+		if held, _ := v.locks.Get(k.Stored); held.Start > r.At || held.Kind == mvcc.Pessimistic {
 			return l, false, nil
 		}
 	}

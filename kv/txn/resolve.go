@@ -106,7 +106,7 @@ func (kv *KV) resolvePrimary(ctx context.Context, ref region.Ref, e Resolution, 
 }
 
 // locksOf returns up to resolveKeys keys, starting at from, that a transaction has locked, and
-// the primary key that their locks name.
+// the primary key that the locks of its prewrites name.
 func (kv *KV) locksOf(ctx context.Context, ref region.Ref, start uint64, from []byte) (keys []percolator.Key, primary []byte, err error) {
 	v, err := kv.view(ctx, ref)
 	if err != nil {
@@ -119,7 +119,10 @@ func (kv *KV) locksOf(ctx context.Context, ref region.Ref, start uint64, from []
 	}
 	err = v.eachLock(ctx, start, from, to, func(stored []byte, l mvcc.Lock) (more bool) {
 		if user, ok := mvcc.DecodeKey(stored); ok {
-			keys, primary = append(keys, percolator.Key{User: user, Stored: stored}), l.Primary
+			keys = append(keys, percolator.Key{User: user, Stored: stored})
+		}
+		if l.Kind != mvcc.Pessimistic {
+			primary = l.Primary
 		}
 		return len(keys) < resolveKeys
 	})

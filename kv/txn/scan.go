@@ -259,7 +259,7 @@ func (l *lockedKeys) next() (key []byte, err error) {
 		return bytes.Clone(l.engine.Key()), nil
 	}
 	l.view.locks.Scan(l.from, l.to, l.back, func(held memlock.Lock) bool {
-		if held.Start <= l.read.At {
+		if held.Start <= l.read.At && held.Kind != mvcc.Pessimistic {
 			key = held.Key
 		}
 		return key == nil

@@ -36,6 +36,10 @@ type Options struct {
 	// Closed lets followers serve reads. It needs Now. With nil, only leaders serve them.
 	Closed *closedtime.Options
 
+	// Pessimistic reports whether every store understands pessimistic locks, and may ask the
+	// scheduler for that. It is called before each such lock. nil means that they do.
+	Pessimistic func(context.Context) (bool, error)
+
 	Steps Steps // the zero value is package percolator
 }
 
@@ -57,6 +61,8 @@ type KV struct {
 	steps   Steps
 
 	largestAnswer int // for a Read with AnySize
+
+	pessimistic func(context.Context) (bool, error)
 
 	upgraded  func() bool
 	levelLate atomic.Bool // a prewrite has waited in vain for upgraded
@@ -88,7 +94,7 @@ func New(b backend.Backend, o Options) *KV {
 		backend: b, env: o.Env, limits: o.Limits, room: o.Room, locks: o.Locks,
 		latches: latch.New(o.Env), times: times{now: o.Now, env: o.Env},
 		flights: newFlights(o.Env, o.Locks), settler: newSettler(o.Env, o.Now, o.Locks),
-		upgraded: o.Upgraded, steps: o.Steps.withDefaults(),
+		upgraded: o.Upgraded, pessimistic: o.Pessimistic, steps: o.Steps.withDefaults(),
 		largestAnswer: max(o.Limits.AnswerBytes, min(o.AnswerBytes, largestAnswerBytes)),
 	}
 	if o.Closed != nil {

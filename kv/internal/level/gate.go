@@ -43,11 +43,16 @@ type Gate struct {
 
 	wanted atomic.Uint64 // bit n is set if the scheduler should be asked for level n
 	wake   chan struct{} // capacity 1: wanted has changed
+
+	requiring chan struct{}              // capacity 1: a call of Require has its turn
+	required  atomic.Uint64              // numbers the requests of Require
+	heldBack  map[feature.Feature]uint64 // the last of them that was in vain; guarded by requiring
 }
 
-// New returns a Gate. It asks the scheduler only while Run runs.
+// New returns a Gate. Need has an effect only while Run runs.
 func New(o Options) *Gate {
 	g := &Gate{o: o, newest: feature.Newest, wake: make(chan struct{}, 1)}
+	g.requiring, g.heldBack = make(chan struct{}, 1), map[feature.Feature]uint64{}
 	g.inForce.Store(o.Marked)
 	return g
 }

@@ -5,6 +5,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // KeyErrors returns the form that an error has for transactional clients. known is false
@@ -21,6 +22,17 @@ func KeyErrors(err error) (all []*kvrpcpb.KeyError, known bool) {
 	return []*kvrpcpb.KeyError{one}, known
 }
 
+// reasonNotLocked is WriteConflict_NotLockedKeyConflict, which is newer than the generated code.
+const reasonNotLocked = 6
+
+var reasons = [...]kvrpcpb.WriteConflict_Reason{
+	percolator.Optimistic:       kvrpcpb.WriteConflict_Optimistic,
+	percolator.PessimisticRetry: kvrpcpb.WriteConflict_PessimisticRetry,
+	percolator.LazyCheck:        kvrpcpb.WriteConflict_LazyUniquenessCheck,
+	percolator.NotLocked:        reasonNotLocked,
+	percolator.NewerThanRead:    kvrpcpb.WriteConflict_RcCheckTs,
+}
+
 // KeyError is KeyErrors for one error. Programs look for "write conflict" and
 // "TxnLockNotFound" in the retryable texts.
 func KeyError(err error) (_ *kvrpcpb.KeyError, known bool) {
@@ -28,7 +40,7 @@ func KeyError(err error) (_ *kvrpcpb.KeyError, known bool) {
 	case *txn.Locked:
 		return &kvrpcpb.KeyError{Locked: LockInfo(e)}, true
 	case *txn.WriteConflict:
-		reason := kvrpcpb.WriteConflict_Optimistic
+		reason := reasons[e.Reason]
 		if e.RolledBack {
 			reason = kvrpcpb.WriteConflict_SelfRolledBack
 		}
@@ -51,7 +63,7 @@ func KeyError(err error) (_ *kvrpcpb.KeyError, known bool) {
 		}}, true
 	case *txn.PrimaryMismatch:
 		return &kvrpcpb.KeyError{PrimaryMismatch: &kvrpcpb.PrimaryMismatch{LockInfo: LockInfo(&txn.Locked{Key: e.Key, Lock: e.Lock})}}, true
-	case *txn.Committed, *txn.FutureTime, *txn.TooOld:
+	case *txn.Committed, *txn.FutureTime, *txn.TooOld, *txn.LockRejected, *txn.NotUpgraded:
 		return &kvrpcpb.KeyError{Abort: err.Error()}, true
 	}
 	return &kvrpcpb.KeyError{Abort: err.Error()}, false

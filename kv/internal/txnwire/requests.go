@@ -1,11 +1,8 @@
 package txnwire
 
 import (
-	"slices"
-
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
-	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn"
 )
 
@@ -30,10 +27,7 @@ func Read(c *kvrpcpb.Context, at uint64, commits bool) txn.Read {
 
 // Prewrite returns the prewrite of a request.
 func Prewrite(req *kvrpcpb.PrewriteRequest) (p txn.Prewrite, err error) {
-	switch {
-	case req.ForUpdateTs != 0 || slices.ContainsFunc(req.PessimisticActions, checksPessimistic):
-		return p, &Unsupported{What: "a pessimistic transaction"}
-	case len(req.TxnFileChunks) > 0:
+	if len(req.TxnFileChunks) > 0 {
 		return p, &Unsupported{What: "a transaction in files"}
 	}
 	p = txn.Prewrite{
@@ -49,11 +43,12 @@ func Prewrite(req *kvrpcpb.PrewriteRequest) (p txn.Prewrite, err error) {
 	for i, m := range req.Mutations {
 		op, known := ops[m.GetOp()]
 		if !known {
-			return p, request.Invalidf("mutation %v cannot be prewritten", m.GetOp())
+			return p, wrongOp(m.GetOp(), "prewritten")
 		}
 		p.Mutations[i] = txn.Mutation{Op: op, Key: m.GetKey(), Value: m.GetValue(), Assertion: txn.Assertion(m.GetAssertion())}
 	}
-	return p, nil
+	err = addPessimistic(&p, req)
+	return p, err
 }
 
 // Resolutions returns the outcomes that a request names. client-rust's cleanup may name none.
@@ -66,12 +61,6 @@ func Resolutions(req *kvrpcpb.ResolveLockRequest) []txn.Resolution {
 		ended[i] = txn.Resolution{Start: t.GetTxn(), Commit: t.GetStatus()}
 	}
 	return ended
-}
-
-// checksPessimistic reports whether an action is one of pessimistic transactions. The
-// others send it as well, for each key.
-func checksPessimistic(a kvrpcpb.PrewriteRequest_PessimisticAction) bool {
-	return a != kvrpcpb.PrewriteRequest_SKIP_PESSIMISTIC_CHECK
 }
 
 var ops = map[kvrpcpb.Op]txn.Op{

@@ -43,6 +43,7 @@ func LockInfo(l *txn.Locked) *kvrpcpb.LockInfo {
 	return &kvrpcpb.LockInfo{
 		Key: l.Key, PrimaryLock: l.Lock.Primary, LockVersion: l.Lock.Start, LockTtl: l.Lock.TTL, TxnSize: l.Lock.TxnSize,
 		LockType: opOf(l.Lock.Kind), MinCommitTs: l.Lock.MinCommit, UseAsyncCommit: l.Lock.Async, Secondaries: l.Lock.Secondaries,
+		LockForUpdateTs: l.Lock.ForUpdate,
 	}
 }
 
@@ -61,6 +62,8 @@ func opOf(k mvcc.Kind) kvrpcpb.Op {
 		return kvrpcpb.Op_Del
 	case mvcc.LockOnly:
 		return kvrpcpb.Op_Lock
+	case mvcc.Pessimistic:
+		return kvrpcpb.Op_PessimisticLock
 	case mvcc.Put:
 	}
 	return kvrpcpb.Op_Put
@@ -72,7 +75,7 @@ func MvccInfo(h txn.History) *kvrpcpb.MvccInfo {
 	if l := h.Lock; l != nil {
 		info.Lock = &kvrpcpb.MvccLock{
 			Type: opOf(l.Kind), StartTs: l.Start, Primary: l.Primary, ShortValue: l.Value, Ttl: l.TTL, TxnSize: l.TxnSize,
-			UseAsyncCommit: l.Async, Secondaries: l.Secondaries,
+			UseAsyncCommit: l.Async, Secondaries: l.Secondaries, ForUpdateTs: l.ForUpdate,
 		}
 	}
 	for _, v := range h.Versions {

@@ -7,7 +7,7 @@ import (
 )
 
 // locks is a set of locks, ordered by key and by transaction, and the range that it does
-// not track.
+// not track. In byStart, the pessimistic locks follow all others.
 type locks struct {
 	byKey, byStart *btree.BTreeG[*Lock]
 	gap            *span // nil: every lock is here. It holds no lock and is never changed
@@ -19,6 +19,9 @@ func newLocks(gap *span) locks {
 	return locks{
 		byKey: btree.NewG(treeDegree, func(a, b *Lock) bool { return bytes.Compare(a.Key, b.Key) < 0 }),
 		byStart: btree.NewG(treeDegree, func(a, b *Lock) bool {
+			if a.pessimistic() != b.pessimistic() {
+				return b.pessimistic()
+			}
 			return a.Start < b.Start || a.Start == b.Start && bytes.Compare(a.Key, b.Key) < 0
 		}),
 		gap: gap,

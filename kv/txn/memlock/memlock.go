@@ -21,6 +21,8 @@ type Lock struct {
 	row []byte // as the engine holds it, or nil
 }
 
+func (l *Lock) pessimistic() bool { return l.Kind == mvcc.Pessimistic }
+
 // The table keeps the whole row of a short lock while it holds few, so that a commit need not
 // read the engine. That takes up to 4 MiB.
 const (

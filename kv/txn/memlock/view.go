@@ -1,6 +1,10 @@
 package memlock
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/flotillakv/flotilla/kv/mvcc"
+)
 
 // View is the locks of a store at one moment. Keys and bounds are encoded; an empty upper
 // bound is the end.
@@ -58,19 +62,38 @@ func (v View) Scan(from, to []byte, reverse bool, visit func(Lock) (more bool)) 
 // OfTransaction calls visit with the locks of [from, to) that the transaction holds, in
 // order, until visit returns false.
 func (v View) OfTransaction(start uint64, from, to []byte, visit func(Lock) (more bool)) {
-	v.locks.byStart.AscendGreaterOrEqual(&Lock{Start: start, Key: from}, func(l *Lock) bool {
-		return l.Start == start && before(l.Key, to) && visit(*l)
+	each := func(first *Lock, to []byte, visit func(Lock) bool) (more bool) {
+		more = true
+		v.locks.byStart.AscendGreaterOrEqual(first, func(l *Lock) bool {
+			if l.Start != start || l.pessimistic() != first.pessimistic() || !before(l.Key, to) {
+				return false
+			}
+			more = visit(*l)
+			return more
+		})
+		return more
+	}
+	// The pessimistic locks are sorted apart, and are merged in between the others.
+	rest := &Lock{Start: start, Kind: mvcc.Pessimistic, Key: from}
+	more := each(&Lock{Start: start, Key: from}, to, func(l Lock) bool {
+		more := each(rest, l.Key, visit) && visit(l)
+		rest.Key = l.Key
+		return more
 	})
+	if more {
+		each(rest, to, visit)
+	}
 }
 
-// Oldest returns the smallest start time of all locks in [from, to). It looks once or
-// twice at each older transaction, however many locks that has.
+// Oldest returns the smallest start time of the locks in [from, to) that are not pessimistic. It
+// looks once or twice at each older transaction, however many locks that has.
 func (v View) Oldest(from, to []byte) (start uint64, found bool) {
 	for next := (&Lock{Key: from}); next != nil; {
 		at := next
 		next = nil
 		v.locks.byStart.AscendGreaterOrEqual(at, func(l *Lock) bool {
 			switch {
+			case l.pessimistic():
 			case bytes.Compare(l.Key, from) < 0:
 				next = &Lock{Start: l.Start, Key: from}
 			case before(l.Key, to):

@@ -10,16 +10,28 @@ import (
 // writes nothing and returns the original commit timestamp.
 // Only the primary lock can reject the time: it has decided for the other keys.
 func Commit(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64) (uint64, error) {
-	return commitKey(r, w, k, start, commit, false)
+	return commitKey(r, w, k, start, commit, byOwner)
 }
 
-func commitKey(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64, decided bool) (uint64, error) {
+// committer says who commits a key.
+type committer uint8
+
+const (
+	byOwner committer = iota
+	byResolver
+	byDecided // a resolver that has found a secondary key committed
+)
+
+func commitKey(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64, by committer) (uint64, error) {
 	lock, locked, err := r.Lock(k.Stored)
 	if err != nil {
 		return 0, err
 	}
 	if locked && lock.Start == start {
-		if commit < lock.MinCommit && !decided && bytes.Equal(lock.Primary, k.User) {
+		if lock.Kind == mvcc.Pessimistic {
+			return commit, dropUnwritten(w, k, &lock, commit, by)
+		}
+		if commit < lock.MinCommit && by != byDecided && bytes.Equal(lock.Primary, k.User) {
 			return 0, &CommitExpired{Start: start, Commit: commit, MinCommit: lock.MinCommit, Key: k.User}
 		}
 		var front mvcc.Front
@@ -102,20 +114,20 @@ func Cleanup(r *mvcc.Reader, w *mvcc.Writes, k Key, start, now uint64) error {
 // a rollback if that is 0. A lock that is gone is not an error. As in Commit, only the primary
 // lock can reject the time.
 func Resolve(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64) error {
-	return resolve(r, w, k, start, commit, false)
+	return resolve(r, w, k, start, commit, byResolver)
 }
 
 // ResolveDecided is Resolve for a transaction that is committed on a secondary key. The other
 // keys must follow, so the primary lock accepts a time below its minimum.
 func ResolveDecided(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64) error {
-	return resolve(r, w, k, start, commit, true)
+	return resolve(r, w, k, start, commit, byDecided)
 }
 
-func resolve(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64, decided bool) error {
+func resolve(r *mvcc.Reader, w *mvcc.Writes, k Key, start, commit uint64, by committer) error {
 	if commit == 0 {
 		return unlessTooOld(Rollback(r, w, k, start))
 	}
-	_, err := commitKey(r, w, k, start, commit, decided)
+	_, err := commitKey(r, w, k, start, commit, by)
 	if missing, ok := err.(*LockNotFound); ok && !missing.RolledBack {
 		return nil
 	}

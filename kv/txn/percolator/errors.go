@@ -26,7 +26,19 @@ type WriteConflict struct {
 	ConflictCommit uint64
 	Key, Primary   []byte
 	RolledBack     bool // it is the transaction's own rollback
+	Reason         Reason
 }
+
+// Reason says which check has found a WriteConflict. The numbers are not those of the protocol.
+type Reason uint8
+
+const (
+	Optimistic       Reason = iota // the prewrite of an optimistic transaction
+	PessimisticRetry               // a pessimistic lock, which may be asked for again at a later time
+	LazyCheck                      // the prewrite of a key with CheckConflict
+	NotLocked                      // the repeated prewrite of a key with CheckNothing
+	NewerThanRead                  // a read that wants nothing but the newest versions
+)
 
 func (e *WriteConflict) Error() string {
 	return fmt.Sprintf("write conflict: transaction %d meets %d, committed at %d", e.Start, e.ConflictStart, e.ConflictCommit)
@@ -58,6 +70,25 @@ type LockNotFound struct {
 func (e *LockNotFound) Error() string {
 	return fmt.Sprintf("TxnLockNotFound: transaction %d has no lock to commit at %d", e.Start, e.Commit)
 }
+
+// LockRejected means that a pessimistic transaction cannot go on with a key.
+type LockRejected struct {
+	Start uint64
+	Why   Rejection
+}
+
+// Rejection is the cause of a LockRejected. Its text begins with TiKV's name for the error.
+type Rejection string
+
+const (
+	RolledBack    Rejection = "PessimisticLockRolledBack: it was rolled back"
+	Prewritten    Rejection = "LockTypeNotMatch: it has prewritten the key already"
+	NotOptimistic Rejection = "LockTypeNotMatch: it holds a pessimistic lock, but its prewrite has no for_update_ts"
+	Lost          Rejection = "PessimisticLockNotFound: its lock is gone, and another transaction has used the key"
+	Replaced      Rejection = "PessimisticLockNotFound: its lock has another for_update_ts than expected"
+)
+
+func (e *LockRejected) Error() string { return fmt.Sprintf("transaction %d: %s", e.Start, e.Why) }
 
 // NotFound means that the transaction was not found at its primary key.
 type NotFound struct {

@@ -17,6 +17,19 @@ const (
 	LockOnly
 	Insert         // a Put of a key that must not exist
 	CheckNotExists // writes nothing
+	LockNotExists  // a LockOnly of a key that must not exist
+)
+
+// NeedsAbsence reports whether the operation fails on a key that has a value.
+func (o Op) NeedsAbsence() bool { return o == Insert || o == CheckNotExists || o == LockNotExists }
+
+// Check says how the prewrite of a pessimistic transaction finds conflicts on a key.
+type Check uint8
+
+const (
+	CheckConflict Check = iota // as in an optimistic transaction
+	CheckLock                  // the transaction has taken a pessimistic lock on the key
+	CheckNothing               // the client knows that the lock of another key protects it
 )
 
 // Assertion is the client's claim about a key's existence.
@@ -33,13 +46,17 @@ type Mutation struct {
 	Op         Op
 	Key, Value []byte
 	Assertion  Assertion
+
+	// Only in a pessimistic transaction:
+	Check    Check
+	LockedAt uint64 // if not 0, a pessimistic lock on the key must have this ForUpdate
 }
 
 func (o Op) kind() mvcc.Kind {
 	switch o {
 	case Delete:
 		return mvcc.Delete
-	case LockOnly:
+	case LockOnly, LockNotExists:
 		return mvcc.LockOnly
 	case Put, Insert, CheckNotExists:
 	}

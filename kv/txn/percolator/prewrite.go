@@ -26,6 +26,9 @@ type Prewrite struct {
 	Assert    bool // check assertions
 	Unchecked bool // newer versions do not conflict
 
+	ForUpdate uint64 // not 0 in a pessimistic transaction: the time of its latest lock
+	Retry     bool   // the client has sent the request before
+
 	Protocol    Protocol
 	Secondaries [][]byte // of Async, with the primary key: all other keys of the transaction
 
@@ -47,11 +50,18 @@ type Plan struct {
 	fresh    []fresh
 }
 
-// fresh is a key that the transaction has not reached before.
+// fresh is a key that the transaction has not prewritten before.
 type fresh struct {
 	key      Key
 	mutation *Mutation
 	front    mvcc.Front
+	replaces kept
+}
+
+// kept is what the lock of a prewrite takes over from the pessimistic lock that it replaces.
+type kept struct {
+	ttl       uint64 // 0: there is no such lock
+	minCommit uint64 // a reader may have pushed it
 }
 
 // Done reports whether nothing is left to write.
@@ -62,7 +72,7 @@ func (l *Plan) Done() bool { return len(l.fresh) == 0 }
 // a repeated request gets the answer of the first.
 // REQUIRES: keys[i] is the key of p.Mutations[i].
 func (p *Prewrite) Plan(r *mvcc.Reader, keys []Key) (Plan, error) {
-	plan := Plan{Protocol: p.Protocol, Least: max(p.Start+1, p.MinCommit), prewrite: p, fresh: make([]fresh, 0, len(keys))}
+	plan := Plan{Protocol: p.Protocol, Least: max(p.Start+1, p.ForUpdate+1, p.MinCommit), prewrite: p, fresh: make([]fresh, 0, len(keys))}
 	var met obstacles
 	writes, held, promised := 0, 0, uint64(0)
 	for i, k := range keys {
@@ -86,7 +96,7 @@ func (p *Prewrite) Plan(r *mvcc.Reader, keys []Key) (Plan, error) {
 				plan.Protocol = TwoPhase
 			}
 		case m.Op != CheckNotExists:
-			plan.fresh = append(plan.fresh, fresh{k, m, s.front})
+			plan.fresh = append(plan.fresh, fresh{k, m, s.front, s.replaces})
 		}
 		plan.Least = max(plan.Least, s.least)
 	}
@@ -99,15 +109,19 @@ func (p *Prewrite) Plan(r *mvcc.Reader, keys []Key) (Plan, error) {
 
 // state is what a prewrite finds on one key.
 type state struct {
-	held, async bool   // the transaction's own lock is there
+	held, async bool   // the transaction's own prewrite lock is there
 	committed   uint64 // the transaction's own commit is there
 	obstacle    error
 	least       uint64 // commit time
 	front       mvcc.Front
+	replaces    kept
 }
 
 func (p *Prewrite) look(r *mvcc.Reader, k Key, m *Mutation) (s state, err error) {
 	lock, locked, err := r.Lock(k.Stored)
+	if locked && lock.Start == p.Start && lock.Kind == mvcc.Pessimistic {
+		return p.lookLocked(r, k, m, &lock)
+	}
 	if err != nil || locked && lock.Start == p.Start {
 		return state{held: true, async: lock.Async, least: lock.MinCommit}, err
 	}
@@ -129,7 +143,7 @@ func (p *Prewrite) look(r *mvcc.Reader, k Key, m *Mutation) (s state, err error)
 	case p.Start <= r.Floor:
 		s.obstacle = &TooOld{Asked: p.Start, Floor: r.Floor}
 	case locked:
-		s.obstacle = &Locked{Key: k.User, Lock: lock}
+		s.obstacle = p.blocked(k, m, lock)
 	default:
 		s.obstacle = p.check(k, m, front, newest, found)
 	}
@@ -137,6 +151,40 @@ func (p *Prewrite) look(r *mvcc.Reader, k Key, m *Mutation) (s state, err error)
 		s.least = max(newest.Commit, front.Locked) + 1
 	}
 	return s, nil
+}
+
+// lookLocked is look for a key that has the transaction's pessimistic lock. That lock has kept all
+// conflicts away, so most mutations need no other row.
+func (p *Prewrite) lookLocked(r *mvcc.Reader, k Key, m *Mutation, lock *mvcc.Lock) (s state, err error) {
+	s.least, s.replaces = max(lock.ForUpdate+1, lock.MinCommit), kept{lock.TTL, lock.MinCommit}
+	switch {
+	case p.ForUpdate == 0:
+		s.obstacle = &LockRejected{Start: p.Start, Why: NotOptimistic}
+	case p.Start <= r.Floor:
+		s.obstacle = &TooOld{Asked: p.Start, Floor: r.Floor}
+	case m.LockedAt != 0 && m.LockedAt != lock.ForUpdate:
+		// The lock may have expired, and a late copy of its request may have forced a new one over
+		// the commit of another transaction.
+		s.obstacle = &LockRejected{Start: p.Start, Why: Replaced}
+	case !p.blind(m):
+		front, newest, found, err := r.Latest(k.Stored)
+		s.front, s.obstacle = front, p.checkExistence(k, m, newest, found)
+		return s, err
+	}
+	return s, nil
+}
+
+// blocked returns the error for a key that another transaction has locked.
+func (p *Prewrite) blocked(k Key, m *Mutation, lock mvcc.Lock) error {
+	if m.Check == CheckLock {
+		return &LockRejected{Start: p.Start, Why: Lost}
+	}
+	if p.ForUpdate != 0 && lock.Kind == mvcc.Pessimistic {
+		// The holder may wait for this transaction, and the deadlock detector does not know of
+		// prewrites. Without a time to live, the client rolls the holder back at once.
+		lock.TTL = 0
+	}
+	return &Locked{Key: k.User, Lock: lock}
 }
 
 // blind reports whether a mutation needs nothing of the key's older rows.
@@ -179,11 +227,14 @@ func (l *Plan) Write(w *mvcc.Writes, commit uint64) {
 	p := l.prewrite
 	for _, f := range l.fresh {
 		lock := mvcc.Lock{
-			Kind: f.mutation.Op.kind(), Start: p.Start, Primary: p.Primary, TTL: max(p.TTL, 1), TxnSize: p.TxnSize,
-			MinCommit: max(p.MinCommit, commit), Value: f.mutation.Value, Async: commit != 0,
+			Kind: f.mutation.Op.kind(), Start: p.Start, Primary: p.Primary, TTL: max(p.TTL, f.replaces.ttl, 1), TxnSize: p.TxnSize,
+			MinCommit: max(p.MinCommit, f.replaces.minCommit, commit), Value: f.mutation.Value, Async: commit != 0,
 		}
 		if commit != 0 && l.Protocol == OnePhase {
 			w.CommitUnlocked(f.key.Stored, lock, f.front, commit)
+			if f.replaces.ttl != 0 {
+				w.Unlock(f.key.Stored)
+			}
 			continue
 		}
 		if lock.Async && bytes.Equal(f.key.User, p.Primary) {
@@ -195,19 +246,43 @@ func (l *Plan) Write(w *mvcc.Writes, commit uint64) {
 
 // check compares a mutation with the commits of other transactions.
 func (p *Prewrite) check(k Key, m *Mutation, front mvcc.Front, newest mvcc.Version, found bool) error {
-	conflict := &WriteConflict{Start: p.Start, Key: k.User, Primary: p.Primary}
+	since, reason := p.Start, Optimistic
 	switch {
-	case p.Unchecked:
-	case found && newest.Commit > p.Start:
-		conflict.ConflictStart, conflict.ConflictCommit = newest.Start, newest.Commit
-		return conflict
-	case front.Locked > p.Start:
-		conflict.ConflictStart, conflict.ConflictCommit = front.Locked, front.Locked
-		return conflict
+	case p.ForUpdate == 0 && p.Unchecked, m.Check == CheckNothing && !p.Retry:
+		return p.checkExistence(k, m, newest, found)
+	case m.Check == CheckNothing:
+		since, reason = p.ForUpdate, NotLocked
+	case p.ForUpdate != 0:
+		reason = LazyCheck
 	}
+	conflict := newerCommit(front, newest, since)
+	switch {
+	case conflict == nil: // then a pessimistic lock that is gone was not needed
+		return p.checkExistence(k, m, newest, found)
+	case m.Check == CheckLock:
+		return &LockRejected{Start: p.Start, Why: Lost}
+	}
+	conflict.Start, conflict.Key, conflict.Primary, conflict.Reason = p.Start, k.User, p.Primary, reason
+	return conflict
+}
+
+// newerCommit returns the times of a commit after since, or nil if the key has none. A transaction
+// that has only locked the key counts too. newest is zero if the key has no version.
+func newerCommit(front mvcc.Front, newest mvcc.Version, since uint64) *WriteConflict {
+	switch {
+	case newest.Commit > since && newest.Commit > front.Locked:
+		return &WriteConflict{ConflictStart: newest.Start, ConflictCommit: newest.Commit}
+	case front.Locked > since:
+		return &WriteConflict{ConflictStart: front.Locked, ConflictCommit: front.Locked}
+	}
+	return nil
+}
+
+// checkExistence compares what a mutation expects with the newest version.
+func (p *Prewrite) checkExistence(k Key, m *Mutation, newest mvcc.Version, found bool) error {
 	exists := found && newest.Kind == mvcc.Put
 	switch {
-	case exists && (m.Op == Insert || m.Op == CheckNotExists):
+	case exists && m.Op.NeedsAbsence():
 		return &AlreadyExists{Key: k.User}
 	case p.Assert && (m.Assertion == Exists && !exists || m.Assertion == NotExists && exists):
 		return &AssertionFailed{Start: p.Start, ExistingStart: newest.Start, ExistingCommit: newest.Commit, Key: k.User, Assertion: m.Assertion}

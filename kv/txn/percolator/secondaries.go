@@ -10,7 +10,7 @@ type Secondaries struct {
 }
 
 // CheckSecondaries returns the state of a transaction on keys. If the transaction has not
-// reached one of them, CheckSecondaries rolls it back there, so that it can never commit.
+// prewritten one of them, CheckSecondaries rolls it back there, so that it can never commit.
 func CheckSecondaries(r *mvcc.Reader, w *mvcc.Writes, keys []Key, start uint64) (Secondaries, error) {
 	var locks []Locked
 	var missing *Key
@@ -19,7 +19,7 @@ func CheckSecondaries(r *mvcc.Reader, w *mvcc.Writes, keys []Key, start uint64) 
 		if err != nil {
 			return Secondaries{}, err
 		}
-		if locked && lock.Start == start {
+		if locked && lock.Start == start && lock.Kind != mvcc.Pessimistic {
 			lock.Value = nil
 			locks = append(locks, Locked{Key: k.User, Lock: lock})
 			continue
@@ -36,7 +36,7 @@ func CheckSecondaries(r *mvcc.Reader, w *mvcc.Writes, keys []Key, start uint64) 
 		if err := r.VerifyMissing(missing.Stored, start); err != nil {
 			return Secondaries{}, err
 		}
-		return Secondaries{}, unlessTooOld(rollBackMissing(r, w, *missing, start))
+		return Secondaries{}, unlessTooOld(Rollback(r, w, *missing, start))
 	}
 	return Secondaries{Locks: locks}, nil
 }

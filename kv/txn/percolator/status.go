@@ -26,7 +26,7 @@ type CheckStatus struct {
 	Caller             uint64 // start time of the transaction that asks; 0: none does
 	Now                uint64 // the time for expiry; Newest expires every lock
 	RollbackIfNotExist bool
-	Pessimistic        bool // it is about a pessimistic lock
+	Pessimistic        bool // the lock that the caller has met is a pessimistic one
 	VerifyPrimary      bool
 	TwoPhase           bool // the caller has found that an async commit fell back on another key
 }
@@ -60,8 +60,20 @@ func (c *CheckStatus) Key(r *mvcc.Reader, w *mvcc.Writes, k Key) (Status, error)
 		return Status{}, err
 	case !locked || lock.Start != c.Start:
 		return c.missing(r, w, k)
+	case lock.Kind == mvcc.Pessimistic && !c.Pessimistic && c.VerifyPrimary && !bytes.Equal(lock.Primary, k.User):
+		// The lock is left from before the transaction made this key its primary one.
+		w.Unlock(k.Stored)
+		return c.missing(r, w, k)
 	case c.VerifyPrimary && !bytes.Equal(lock.Primary, k.User):
 		return Status{}, &PrimaryMismatch{Key: k.User, Lock: lock}
+	case c.Pessimistic && lock.Kind != mvcc.Pessimistic && !bytes.Equal(lock.Primary, k.User):
+		// The caller's lock names a former primary key. This lock must follow the present one, which
+		// may be committed. The caller cannot read PrimaryMismatch, and just removes its lock.
+		return Status{Action: LockNotExistDoNothing}, nil
+	case c.Pessimistic && lock.Kind == mvcc.Pessimistic && expired(&lock, c.Now):
+		// A record would end the transaction, which may have chosen another primary key since.
+		w.Unlock(k.Stored)
+		return Status{Action: TTLExpirePessimisticRollback}, nil
 	case lock.Async && !c.TwoPhase: // only all of its keys together tell its status
 		return Status{TTL: lock.TTL, Lock: &Locked{Key: k.User, Lock: lock}}, nil
 	case expired(&lock, c.Now):
