@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
+	"github.com/flotillakv/flotilla/kv/client/internal/stream"
 )
 
 // command is a request to one region. It owns its bytes, because it may still be waiting
@@ -26,6 +27,9 @@ type command interface {
 	// while its outcome is unknown.
 	writes() bool
 }
+
+// answer is any response of a store.
+type answer = stream.Answer
 
 // batched commands are sent on a BatchCommands stream.
 type batched interface {
@@ -145,7 +149,7 @@ func (c *Client) moveOn(r *region, p *retrier) {
 
 // arrived reports whether the store may have received an unanswered request.
 func arrived(err error) bool {
-	var l *lost
+	var l *stream.Lost
 	if !errors.As(err, &l) {
 		return false
 	}

@@ -4,9 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/pkg/errors"
-
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
+	"github.com/flotillakv/flotilla/kv/client/internal/stream"
 )
 
 // A connection to a frozen store stays open for 13 s, until gRPC's keepalive times out.
@@ -16,30 +15,19 @@ import (
 // The polls begin after Options.Silence.
 const silencePoll = 300 * time.Millisecond
 
-var errDeposed = errors.New("no answer, and another store leads the region now")
-
-// watched is a set of pending calls to one store.
-type watched interface {
-	// silent returns the regions of calls that have waited since before the given time.
-	silent(since time.Time) []*region
-
-	// giveUp ends the calls to a region.
-	giveUp(r *region)
-}
-
 // watch fails pending calls whose region has a leader on another store. A healthy store
 // responds soon after it loses leadership, so watch first waits for one more poll.
-func (c *Client) watch(ctx context.Context, calls watched) {
+func (c *Client) watch(ctx context.Context, calls stream.Watched) {
 	e := c.options.Env
 	e.Go(func() {
 		lost := map[uint64]bool{} // regions with another leader at the last poll
 		for e.Sleep(ctx, silencePoll) == nil {
 			now := map[uint64]bool{}
-			for _, r := range calls.silent(e.Now().Add(-c.options.Silence)) {
+			for _, r := range calls.Silent(e.Now().Add(-c.options.Silence)) {
 				switch {
 				case !c.deposed(ctx, r):
 				case lost[r.Meta.Id]:
-					calls.giveUp(r)
+					calls.GiveUp(r)
 				default:
 					now[r.Meta.Id] = true
 				}
@@ -63,18 +51,18 @@ func (c *Client) deposed(ctx context.Context, r *region) bool {
 	return true
 }
 
-// unaryCall implements watched for one unary call.
+// unaryCall implements stream.Watched for one unary call.
 type unaryCall struct {
 	region *region
 	sentAt time.Time
 	cancel context.CancelFunc
 }
 
-func (l *unaryCall) silent(since time.Time) []*region {
+func (l *unaryCall) Silent(since time.Time) []*region {
 	if l.sentAt.After(since) {
 		return nil
 	}
 	return []*region{l.region}
 }
 
-func (l *unaryCall) giveUp(*region) { l.cancel() }
+func (l *unaryCall) GiveUp(*region) { l.cancel() }

@@ -1,14 +1,11 @@
 package client
 
 import (
-	"context"
-	"sync"
-	"time"
-
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/kv/client/internal/stream"
 	"github.com/flotillakv/flotilla/network"
 )
 
@@ -21,12 +18,8 @@ type store struct {
 }
 
 type lane struct {
-	conn  *grpc.ClientConn
-	rpc   tikvpb.TikvClient
-	watch func(context.Context, watched) // called for each new stream
-
-	mu     sync.Mutex
-	stream *stream // nil until first use
+	conn *grpc.ClientConn
+	stream.Lane
 }
 
 func dialStore(c *Client, id uint64, addr string) (*store, error) {
@@ -37,7 +30,9 @@ func dialStore(c *Client, id uint64, addr string) (*store, error) {
 			s.close()
 			return nil, errors.Wrapf(err, "store %d at %s", id, addr)
 		}
-		s.lanes = append(s.lanes, &lane{conn: conn, rpc: tikvpb.NewTikvClient(conn), watch: c.watch})
+		s.lanes = append(s.lanes, &lane{conn: conn, Lane: stream.Lane{
+			RPC: tikvpb.NewTikvClient(conn), Client: c.ctx, Patience: o.Patience, Now: o.Env.Now, Watch: c.watch,
+		}})
 	}
 	return s, nil
 }
@@ -51,22 +46,7 @@ func (s *store) close() {
 	}
 }
 
-// add queues the call on the lane's stream, opening a new stream if necessary.
-func (l *lane) add(ctx context.Context, c *call, patience time.Duration, now func() time.Time) *stream {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.stream == nil || !l.stream.add(c) {
-		l.stream = openStream(ctx, l.rpc, c, patience, now)
-		l.watch(l.stream.ctx, l.stream)
-	}
-	return l.stream
-}
-
 func (l *lane) close() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.stream != nil {
-		l.stream.fail(ErrClosed)
-	}
+	l.Fail(ErrClosed)
 	_ = l.conn.Close() // closing twice is the only failure
 }

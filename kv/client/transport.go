@@ -9,6 +9,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/stream"
 )
 
 // Transport carries requests to stores in place of gRPC. A client with a Transport waits
@@ -46,12 +48,12 @@ func (l transportLink) exchange(ctx context.Context, r *region, cmd command) (an
 	}
 	response, err := l.Call(ctx, r.Peer.StoreId, b.request(r.Context))
 	if err != nil {
-		return nil, &lost{err}
+		return nil, &stream.Lost{Cause: err}
 	}
-	if a := unpack(response); a != nil {
+	if a := stream.Unpack(response); a != nil {
 		return a, nil
 	}
-	return nil, &lost{errUnknownKind}
+	return nil, &stream.Lost{Cause: stream.ErrUnknownKind}
 }
 
 func (s *store) exchange(ctx context.Context, r *region, cmd command) (answer, error) {
@@ -64,21 +66,19 @@ func (s *store) exchange(ctx context.Context, r *region, cmd command) (answer, e
 		return callUnary(ctx, cmd, lane, r)
 	}
 	b := cmd.(batched)
-	k := newCall(b.request(r.Context), b.bytes())
-	k.region = r
-	return lane.add(c.ctx, k, c.options.Patience, c.options.Env.Now).await(ctx, k)
+	return lane.Call(ctx, r, b.request(r.Context), b.bytes())
 }
 
 // callUnary makes a unary call. Its error distinguishes a request that was not sent from
 // one whose response was lost.
 func callUnary(ctx context.Context, cmd single, l *lane, r *region) (answer, error) {
 	var reached peer.Peer
-	a, err := cmd.call(ctx, l.rpc, r.Context, grpc.Peer(&reached))
+	a, err := cmd.call(ctx, l.RPC, r.Context, grpc.Peer(&reached))
 	switch {
 	case err == nil:
 		return a, nil
 	case reached.Addr == nil:
-		return nil, errors.WithMessage(errNotSent, err.Error())
+		return nil, errors.WithMessage(stream.ErrNotSent, err.Error())
 	}
-	return nil, &lost{err}
+	return nil, &stream.Lost{Cause: err}
 }

@@ -1,4 +1,4 @@
-package client
+package stream
 
 import (
 	"context"
@@ -11,6 +11,8 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 )
 
 const (
@@ -18,18 +20,21 @@ const (
 	frameBytes = 1 << 20 // a frame is complete once it reaches this size
 )
 
+// The errors of a call. ErrUnknownKind is the cause of a [Lost].
 var (
-	errNotSent     = errors.New("the stream ended before the request was sent")
-	errNotTaken    = errors.New("the store is stopping and did not take the request")
-	errTimedOut    = errors.New("no answer in time")
-	errUnknownKind = errors.New("answer of an unknown kind")
+	ErrNotSent     = errors.New("the stream ended before the request was sent")
+	ErrUnknownKind = errors.New("answer of an unknown kind")
+
+	errNotTaken = errors.New("the store is stopping and did not take the request")
+	errTimedOut = errors.New("no answer in time")
+	errDeposed  = errors.New("no answer, and another store leads the region now")
 )
 
-// lost means that a request may have been sent but got no response.
-type lost struct{ cause error }
+// Lost means that a request may have been sent but got no response.
+type Lost struct{ Cause error }
 
-func (e *lost) Error() string { return "connection lost: " + e.cause.Error() }
-func (e *lost) Unwrap() error { return e.cause }
+func (e *Lost) Error() string { return "connection lost: " + e.Cause.Error() }
+func (e *Lost) Unwrap() error { return e.Cause }
 
 // stream is one BatchCommands stream and its calls. Callers append to queue. The sender
 // moves queued calls to inFlight and sends them in frames. The receiver finishes them.
@@ -88,7 +93,7 @@ func (s *stream) add(c *call) bool {
 }
 
 // await waits until the call finishes or ctx is done. The call must not be used afterwards.
-func (s *stream) await(ctx context.Context, c *call) (answer, error) {
+func (s *stream) await(ctx context.Context, c *call) (Answer, error) {
 	select {
 	case <-c.done:
 		a, err := c.answer, c.err
@@ -103,7 +108,7 @@ func (s *stream) await(ctx context.Context, c *call) (answer, error) {
 	if taken && !sent {
 		return nil, ctx.Err()
 	}
-	return nil, &lost{ctx.Err()}
+	return nil, &Lost{ctx.Err()}
 }
 
 // cancel removes the call. taken is false if another goroutine has removed it to finish
@@ -212,10 +217,10 @@ func (s *stream) receive(rpc tikvpb.Tikv_BatchCommandsClient) {
 			if c == nil {
 				continue // canceled, or an unknown id
 			}
-			if a := unpack(frame.Responses[i]); a != nil {
+			if a := Unpack(frame.Responses[i]); a != nil {
 				c.finish(a, nil)
 			} else {
-				c.finish(nil, &lost{errUnknownKind})
+				c.finish(nil, &Lost{ErrUnknownKind})
 			}
 		}
 		clear(answered)
@@ -246,13 +251,13 @@ func (s *stream) endOverdue() {
 	}
 	s.mu.Unlock()
 	for _, c := range overdue {
-		c.finish(nil, &lost{errTimedOut})
+		c.finish(nil, &Lost{errTimedOut})
 	}
 }
 
-// silent implements watched.
-func (s *stream) silent(since time.Time) []*region {
-	regions := map[uint64]*region{}
+// Silent implements Watched.
+func (s *stream) Silent(since time.Time) []*cache.Region {
+	regions := map[uint64]*cache.Region{}
 	s.mu.Lock()
 	for _, c := range s.inFlight {
 		if c.sentAt.Before(since) {
@@ -270,8 +275,8 @@ func (s *stream) silent(since time.Time) []*region {
 	return slices.Collect(maps.Values(regions))
 }
 
-// giveUp implements watched.
-func (s *stream) giveUp(r *region) {
+// GiveUp implements Watched.
+func (s *stream) GiveUp(r *cache.Region) {
 	var sent, unsent []*call
 	s.mu.Lock()
 	for id, c := range s.inFlight {
@@ -289,10 +294,10 @@ func (s *stream) giveUp(r *region) {
 	})
 	s.mu.Unlock()
 	for _, c := range sent {
-		c.finish(nil, &lost{errDeposed})
+		c.finish(nil, &Lost{errDeposed})
 	}
 	for _, c := range unsent {
-		c.finish(nil, errors.WithMessage(errNotSent, errDeposed.Error()))
+		c.finish(nil, errors.WithMessage(ErrNotSent, errDeposed.Error()))
 	}
 }
 
@@ -310,10 +315,10 @@ func (s *stream) fail(cause error) {
 
 	s.end()
 	for _, c := range queue {
-		c.finish(nil, errors.WithMessage(errNotSent, cause.Error()))
+		c.finish(nil, errors.WithMessage(ErrNotSent, cause.Error()))
 	}
 	// A store that closes a stream cleanly has answered every request that it accepted.
-	left := error(&lost{cause})
+	left := error(&Lost{cause})
 	if cause == io.EOF {
 		left = errNotTaken
 	}

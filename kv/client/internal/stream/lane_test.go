@@ -1,4 +1,4 @@
-package client
+package stream
 
 import (
 	"context"
@@ -22,21 +22,27 @@ func (unreachable) BatchCommands(context.Context, ...grpc.CallOption) (tikvpb.Ti
 	return nil, errors.New("unreachable")
 }
 
-func unwatched(context.Context, watched) {}
+func newLane(t *testing.T, rpc tikvpb.TikvClient) *Lane {
+	return &Lane{RPC: rpc, Client: t.Context(), Patience: time.Minute, Now: time.Now, Watch: func(context.Context, Watched) {}}
+}
+
+func anyCall() *call { return newCall(&tikvpb.BatchCommandsRequest_Request{}, 1) }
+
+func arrived(err error) bool { return errors.As(err, new(*Lost)) }
 
 // A stream may fail before its first call is on it, and the call is ended all
 // the same.
 func TestFirstCallOfAFailedStream(t *testing.T) {
 	for range 20_000 {
-		l := &lane{rpc: unreachable{}, watch: unwatched}
-		k := newCall((&getCommand{}).request(&kvrpcpb.Context{}), 1)
-		l.add(t.Context(), k, time.Minute, time.Now)
+		l := newLane(t, unreachable{})
+		k := anyCall()
+		l.add(k)
 		select {
 		case <-k.done:
 		case <-time.After(10 * time.Second):
 			t.Fatal("the call was lost")
 		}
-		require.ErrorIs(t, k.err, errNotSent)
+		require.ErrorIs(t, k.err, ErrNotSent)
 		k.release()
 	}
 }
@@ -44,7 +50,7 @@ func TestFirstCallOfAFailedStream(t *testing.T) {
 // Whoever gives up does not wait for an answer that is only just arriving.
 func TestGivingUpWaitsForNobody(t *testing.T) {
 	s := &stream{inFlight: map[uint64]*call{}} // k was taken out, and is not finished yet
-	k := newCall((&putCommand{}).request(&kvrpcpb.Context{}), 1)
+	k := anyCall()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	_, err := s.await(ctx, k)
@@ -97,14 +103,13 @@ func TestEndOfAStream(t *testing.T) {
 	for name, why := range map[string]error{"in order": io.EOF, "broken": errors.New("reset")} {
 		t.Run(name, func(t *testing.T) {
 			e := &ending{first: make(chan uint64, 1), ended: make(chan struct{}), why: why}
-			l := &lane{rpc: e, watch: unwatched}
-			put := func() *call { return newCall((&putCommand{}).request(&kvrpcpb.Context{}), 1) }
-			done, late := put(), put()
-			s := l.add(t.Context(), done, time.Minute, time.Now)
+			l := newLane(t, e)
+			done, late := anyCall(), anyCall()
+			s := l.add(done)
 			for len(e.first) == 0 { // it is sent
 				runtime.Gosched()
 			}
-			l.add(t.Context(), late, time.Minute, time.Now)
+			l.add(late)
 			_, err := s.await(t.Context(), done)
 			require.NoError(t, err)
 			_, err = s.await(t.Context(), late)
@@ -121,7 +126,7 @@ func TestAFrameGathersCalls(t *testing.T) {
 	gathered := 0
 	for try := 0; try < 100 && gathered <= 50; try++ {
 		s := &stream{wake: make(chan struct{}, 1)}
-		ask := func() { s.add(newCall((&getCommand{}).request(&kvrpcpb.Context{}), 1)) }
+		ask := func() { s.add(anyCall()) }
 		ask() // has woken the sender
 		var caller sync.WaitGroup
 		caller.Go(func() {

@@ -1,4 +1,4 @@
-package client
+package stream
 
 import (
 	"sync"
@@ -6,10 +6,12 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/errorpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 )
 
-// answer is any response of a store.
-type answer interface {
+// Answer is any response of a store.
+type Answer interface {
 	GetRegionError() *errorpb.Error
 }
 
@@ -17,13 +19,13 @@ type answer interface {
 // receiver, and back.
 type call struct {
 	request *tikvpb.BatchCommandsRequest_Request
-	bytes   int     // approximate size in a frame
-	region  *region // the destination
+	bytes   int           // approximate size in a frame
+	region  *cache.Region // the destination
 
 	id     uint64    // on its stream; 0 until it was packed into a frame
 	sentAt time.Time // when it was packed, or first seen waiting in the queue
 
-	answer answer
+	answer Answer
 	err    error         // of the stream; answer is nil then
 	done   chan struct{} // capacity 1; signaled once, by the goroutine that removed the call from its stream
 }
@@ -43,13 +45,13 @@ func (c *call) release() {
 	calls.Put(c)
 }
 
-func (c *call) finish(a answer, err error) {
+func (c *call) finish(a Answer, err error) {
 	c.answer, c.err = a, err
 	c.done <- struct{}{}
 }
 
-// unpack returns the wrapped response, or nil for a kind that this client never requests.
-func unpack(r *tikvpb.BatchCommandsResponse_Response) answer {
+// Unpack returns the wrapped response, or nil for a kind that this client never requests.
+func Unpack(r *tikvpb.BatchCommandsResponse_Response) Answer {
 	switch cmd := r.GetCmd().(type) {
 	case *tikvpb.BatchCommandsResponse_Response_RawGet:
 		return nonNil(cmd.RawGet)
@@ -95,8 +97,8 @@ func unpack(r *tikvpb.BatchCommandsResponse_Response) answer {
 
 func nonNil[T any, P interface {
 	*T
-	answer
-}](p P) answer {
+	Answer
+}](p P) Answer {
 	if p == nil {
 		return nil
 	}
