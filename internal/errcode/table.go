@@ -29,6 +29,8 @@ const (
 	BackupDamaged        = "backup_damaged"
 	NoRoute              = "no_route"
 	WriteConflict        = "write_conflict"
+	Deadlock             = "deadlock"
+	LockWaitTimeout      = "lock_wait_timeout"
 	TooOld               = "too_old"
 	Rejected             = "rejected"
 	Canceled             = "canceled"
@@ -130,6 +132,12 @@ var Table = []Entry{
 	{WriteConflict, ExitFailed, 0,
 		"Another transaction kept this one from committing. It had no effect.",
 		"Run the transaction again."},
+	{Deadlock, ExitFailed, 0,
+		"Pessimistic transactions waited for each other, and this one was rolled back.",
+		"Run it again. Lock keys in the same order everywhere."},
+	{LockWaitTimeout, ExitTimeout, 0,
+		"Another transaction held a lock for too long.",
+		"Find it with `flotilla txn locks`, or wait longer."},
 	{TooOld, ExitFailed, 0,
 		"The read or transaction is older than the GC safe point.",
 		"Begin a new transaction. Before a long one, run `flotilla gc hold`."},

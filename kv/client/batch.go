@@ -116,7 +116,11 @@ type item struct {
 	sent       bool   // a prewrite has carried the key
 	reached    bool   // a store may have received such a prewrite
 	locked     bool   // a prewrite may have locked the key
+	lockOnly   bool   // the commit leaves the key's value as it is
+	forUpdate  uint64 // of the key's pessimistic lock; 0 if it has none
 }
+
+func txItem(key []byte) item { return item{key: key, place: mvcc.EncodeKey(key)} }
 
 func newBatch(keys, values [][]byte) *batch {
 	b := &batch{items: make([]item, len(keys))}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
+	"github.com/flotillakv/flotilla/kv/client/internal/recent"
+	"github.com/flotillakv/flotilla/kv/client/internal/replicas"
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 )
 
@@ -21,6 +23,8 @@ type Client struct {
 	tickets    atomic.Uint64 // spreads requests over connections
 	followUps  tasks.Background
 	heartbeats heartbeats
+	replicas   replicas.Chooser
+	recent     recent.Clock
 	starved    atomic.Pointer[time.Time] // when readers last kept a transaction from committing
 
 	ctx       context.Context // of streams, look-ups and pauses; ends with Close
@@ -42,6 +46,8 @@ func New(l Locator, o Options) *Client {
 	c.followUps.Env, c.followUps.Client = c.options.Env, c.ctx
 	c.regions = cache.New(c.locator, c.options.ClusterID, c.options.Env)
 	c.stores = newStores(c)
+	c.recent.Env = c.options.Env
+	c.replicas = replicas.Chooser{Env: c.options.Env, Zone: o.Zone, Store: c.locator.Store, Patience: c.options.Silence}
 	if s, ok := l.(locator); ok && !o.NoWatch {
 		c.following.Go(func() { c.followTopology(s.scheduler) })
 	}

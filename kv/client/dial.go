@@ -75,6 +75,13 @@ func (l locator) Store(ctx context.Context, id uint64) (*metapb.Store, error) {
 	return s, lookupError(err)
 }
 
+func (l locator) stores(ctx context.Context) ([]*metapb.Store, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	all, err := l.scheduler.GetAllStores(ctx)
+	return all, lookupError(err)
+}
+
 func (l locator) Timestamp(ctx context.Context) (uint64, error) {
 	milliseconds, counter, err := l.scheduler.TryTS(ctx)
 	return uint64(milliseconds)<<logicalBits | uint64(counter), lookupError(err)

@@ -38,7 +38,8 @@ const primaryDelay = 60_000 // milliseconds
 // If the stores refuse to end one transaction, EndLocks ends the others before it returns [*Stuck].
 //
 // A transaction is alive until its primary lock expires. If it has not written that lock yet, it
-// is alive until a minute after another of its locks has expired.
+// is alive until a minute after another of its locks has expired. Pessimistic locks are released,
+// never committed, and do not get that minute.
 func (c *Client) EndLocks(ctx context.Context, upTo, spareAfter Timestamp) (oldestSpared Timestamp, err error) {
 	left, err := c.SweepLocks(ctx, upTo, spareAfter)
 	switch {
@@ -172,7 +173,7 @@ func (s *sweep) endTransaction(ctx context.Context, held []*kvrpcpb.LockInfo) (e
 		}
 	}
 	check := checkOf(held[0], 0, now)
-	if check.expired && now != endOfTime {
+	if check.expired && now != endOfTime && !check.pessimistic {
 		check.expired = physical(now)-physical(start)-held[0].LockTtl > primaryDelay
 	}
 	status, err := c.txStatus(ctx, check)
@@ -180,7 +181,7 @@ func (s *sweep) endTransaction(ctx context.Context, held []*kvrpcpb.LockInfo) (e
 	case err != nil:
 		return err
 	case !status.live:
-		return c.resolve(ctx, start, status.commit, lockedKeys(held))
+		return c.endLocks(ctx, held, status.commit)
 	case now == endOfTime:
 		return errNotEnded
 	}

@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
@@ -13,11 +14,38 @@ import (
 var ErrClosed = errcode.New(errcode.Canceled, "client: closed")
 
 // ErrConflict means that a transaction could not commit because another one wrote one of
-// its keys, rolled it back after its locks had expired, or kept pushing its commit timestamp.
-// The transaction had no effect.
+// its keys or held a pessimistic lock on it, rolled it back after its locks had expired, or kept
+// pushing its commit timestamp. The transaction had no effect.
 // [Client.Update] retries after a conflict, and returns [*Unavailable] with this
 // cause only when its budget is spent.
 var ErrConflict = errcode.New(errcode.WriteConflict, "write conflict")
+
+// ErrDeadlock matches a [*Deadlock].
+var ErrDeadlock = errcode.New(errcode.Deadlock, "deadlock")
+
+// ErrLockWait matches the error of a pessimistic transaction that has not got a lock within
+// TxOptions.LockWait. [Client.UpdateWith] does not retry after it.
+var ErrLockWait = errcode.New(errcode.LockWaitTimeout, "the wait for a lock has timed out")
+
+// Deadlock means that pessimistic transactions waited for each other, and that this one was rolled
+// back so that the others can continue. It had no effect. Its text has no key.
+type Deadlock struct {
+	Chain []LockWait // the cycle, with this transaction's wait last
+}
+
+func (e *Deadlock) Error() string {
+	waits := make([]string, len(e.Chain))
+	for i, w := range e.Chain {
+		waits[i] = fmt.Sprintf("transaction %d waits for %d", w.Waiter, w.Holder)
+	}
+	return strings.TrimSuffix("deadlock: "+strings.Join(waits, ", "), ": ")
+}
+
+// Code returns "deadlock".
+func (e *Deadlock) Code() string { return errcode.Deadlock }
+
+// Is reports whether target is [ErrDeadlock].
+func (e *Deadlock) Is(target error) bool { return target == ErrDeadlock }
 
 // ErrTooOld matches the [*Refused] of a read or commit whose transaction started before the GC
 // safe point. The stores may have deleted the versions that it needs. A new transaction can succeed.

@@ -23,7 +23,8 @@ const (
 // Finding is the state in which [Client.PlanEnd] has found a transaction.
 type Finding string
 
-// The findings, and what [Client.ForceEnd] does with the locks.
+// The findings, and what [Client.ForceEnd] does with the locks. It always releases pessimistic locks,
+// which hold no writes.
 const (
 	// FoundCommitted means that the transaction has committed. Its locks are committed.
 	FoundCommitted Finding = "committed"
@@ -126,7 +127,7 @@ func (c *Client) ForceEnd(ctx context.Context, start Timestamp, consent string) 
 			return nil, err
 		}
 		if part := e.partOf(held[0]); part != nil {
-			if err := c.resolve(ctx, uint64(start), uint64(part.Commit), lockedKeys(held)); err != nil {
+			if err := c.endLocks(ctx, held, uint64(part.Commit)); err != nil {
 				return nil, err
 			}
 		}
@@ -204,6 +205,9 @@ func (c *Client) statesOfSecondaries(ctx context.Context, primary *kvrpcpb.LockI
 			if states[i] == (keyState{}) {
 				requests.Start(func() (err error) {
 					states[i], err = c.stateAt(ctx, primary.LockVersion, key)
+					if isPessimistic(states[i].lock) { // the key is not prewritten
+						states[i] = keyState{}
+					}
 					return err
 				})
 			}

@@ -29,12 +29,16 @@ const (
 	EffectRollback Effect = "rollback" // records only
 )
 
-// Lock is a transaction's claim on a key, from its prewrite until its commit or rollback.
+// Lock is a transaction's claim on a key, until its commit or rollback.
 type Lock struct {
 	Key     []byte
 	Primary []byte    // the key whose commit decides the transaction
 	Start   Timestamp // identifies the transaction
 	Effect  Effect
+
+	// Pessimistic reports that the transaction has locked the key, but not prewritten it yet. Such a
+	// lock has the effect EffectLock, and does not block readers.
+	Pessimistic bool
 
 	// Expires is the end of the lock's time to live, by the scheduler's clock. Heartbeats
 	// extend only the lock on the primary key, and that lock counts for the transaction.
@@ -164,7 +168,7 @@ func (c *Client) pageOfLocks(ctx context.Context, from, to []byte, upTo Timestam
 func lockOf(l *kvrpcpb.LockInfo) Lock {
 	start := Timestamp(l.LockVersion)
 	ttl := time.Duration(min(l.LockTtl, uint64(math.MaxInt64/time.Millisecond))) * time.Millisecond
-	return Lock{Key: l.Key, Primary: l.PrimaryLock, Start: start, Effect: effectOf(l.LockType), Expires: start.Time().Add(ttl)}
+	return Lock{Key: l.Key, Primary: l.PrimaryLock, Start: start, Effect: effectOf(l.LockType), Pessimistic: isPessimistic(l), Expires: start.Time().Add(ttl)}
 }
 
 func effectOf(op kvrpcpb.Op) Effect {

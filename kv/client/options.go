@@ -39,6 +39,10 @@ type Options struct {
 	// Protocol is the fastest protocol that a commit may use. The default, [OnePhase], allows all.
 	Protocol Protocol
 
+	// Zone is the zone in which the program runs. Reads that ask for the [Nearest] replica prefer the
+	// stores whose label "zone" has this value. Without it they go to the leader.
+	Zone string
+
 	// NoWatch turns off the watch of the scheduler, by which a client learns of new leaders, splits and
 	// addresses before a request fails. The watch carries the changes of all regions, so a client that
 	// needs little of a large, changing cluster may be better off without it. Only a client from [Dial],

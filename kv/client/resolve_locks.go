@@ -20,6 +20,9 @@ func (c *Client) ResolveLocks(ctx context.Context, locks []Lock) (alive int, err
 			Key: slices.Clone(l.Key), PrimaryLock: slices.Clone(l.Primary), LockVersion: uint64(l.Start),
 			LockTtl: uint64(max(0, l.Expires.Sub(l.Start.Time()).Milliseconds())),
 		}
+		if l.Pessimistic {
+			infos[i].LockType = kvrpcpb.Op_PessimisticLock
+		}
 	}
 	for _, held := range byTransaction(infos) {
 		now, err := c.timestamp(ctx)
@@ -35,7 +38,7 @@ func (c *Client) ResolveLocks(ctx context.Context, locks []Lock) (alive int, err
 		case status.live:
 			alive += len(held)
 		default:
-			if err := c.resolve(ctx, held[0].LockVersion, status.commit, lockedKeys(held)); err != nil {
+			if err := c.endLocks(ctx, held, status.commit); err != nil {
 				return 0, err
 			}
 		}

@@ -70,7 +70,9 @@ const maxAhead = time.Second
 func (c *Client) reach(ctx context.Context, at Timestamp) error {
 	p := c.newRetrier("view")
 	for {
+		asked := c.options.Env.Now()
 		next, err := c.timestamp(ctx)
+		c.recent.Learn(next, asked)
 		now := Timestamp(next)
 		if err != nil || now >= at {
 			return err

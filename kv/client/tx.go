@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/btree"
 
+	"github.com/flotillakv/flotilla/kv/client/internal/readset"
 	"github.com/flotillakv/flotilla/kv/request"
 )
 
@@ -22,26 +23,44 @@ import (
 // it to [Client.Settle] to find out.
 //
 // The isolation level is snapshot isolation: transactions that write different keys do not
-// conflict, even if each reads a key that the other writes (write skew). To force a
-// conflict, also put the key that was read.
+// conflict, even if each reads a key that the other writes (write skew). To force a conflict, read
+// with [Tx.GetForUpdate], or use [Client.UpdateWith] and TxOptions.Serializable.
 func (c *Client) Update(ctx context.Context, fn func(tx *Tx) error) error {
+	return c.UpdateWith(ctx, TxOptions{}, fn)
+}
+
+// UpdateWith is like [Client.Update], with options. It also calls fn again after the transaction has
+// got [ErrDeadlock] or [ErrConflict] from [Tx.GetForUpdate], whatever fn returns then. It releases
+// the transaction's locks in every case, also if fn panics or ctx is done.
+func (c *Client) UpdateWith(ctx context.Context, o TxOptions, fn func(tx *Tx) error) error {
 	p := c.newRetrier("update")
 	for {
-		tx, err := c.Begin(ctx)
+		tx, err := c.BeginWith(ctx, o)
 		if err != nil {
 			return err
 		}
-		tx.managed = true
-		if err := fn(tx); err != nil {
+		if err := tx.run(ctx, fn); tx.aborted == nil {
 			return err
 		}
-		if err := tx.commit(ctx); !errors.Is(err, ErrConflict) {
-			return err
-		}
-		if err := p.pause(ctx, conflict, ErrConflict, 0); err != nil {
+		if err := p.pause(ctx, conflict, tx.aborted, 0); err != nil {
 			return err
 		}
 	}
+}
+
+// run calls fn and commits. It sets tx.aborted if a new transaction may succeed.
+func (tx *Tx) run(ctx context.Context, fn func(tx *Tx) error) error {
+	tx.managed = true
+	defer tx.releaseLater(ctx) // after a panic
+	if err := fn(tx); err != nil || tx.aborted != nil {
+		_ = tx.abandon(ctx) // the error of fn says more
+		return err
+	}
+	err := tx.commit(ctx)
+	if errors.Is(err, ErrConflict) || errors.Is(err, ErrDeadlock) {
+		tx.aborted = err
+	}
+	return err
 }
 
 // View runs fn in a read-only transaction. All reads see the data as of its start.
@@ -68,13 +87,22 @@ func (c *Client) ViewAt(ctx context.Context, at Timestamp, fn func(tx *Tx) error
 // Begin starts a transaction for a caller that handles conflicts itself; most programs use
 // [Client.Update]. A transaction holds nothing in the cluster before [Tx.Commit], so the caller
 // abandons it by dropping it.
-func (c *Client) Begin(ctx context.Context) (*Tx, error) {
+func (c *Client) Begin(ctx context.Context) (*Tx, error) { return c.BeginWith(ctx, TxOptions{}) }
+
+// BeginWith is like [Client.Begin], with options. The caller must end a pessimistic transaction with
+// [Tx.Commit] or [Tx.Rollback]. Otherwise the client keeps its locks alive for an hour, or until it
+// is closed.
+func (c *Client) BeginWith(ctx context.Context, o TxOptions) (*Tx, error) {
 	began := c.options.Env.Now()
 	start, err := c.timestamp(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &Tx{client: c, start: start, began: began, writable: true}, nil
+	tx := &Tx{client: c, start: start, began: began, writable: true, serializable: o.Serializable}
+	if o.Pessimistic {
+		tx.locker = newLocker(tx, o.LockWait)
+	}
+	return tx, nil
 }
 
 // Tx is a transaction. It is not safe for concurrent use. A Tx that is passed to a function
@@ -87,6 +115,13 @@ type Tx struct {
 	writable  bool
 	writes    *btree.BTreeG[Pair] // nil before the first write; a nil value is a deletion
 	committed uint64
+	aborted   error // the conflict or deadlock that has ended it
+
+	serializable bool
+	forUpdate    bool        // GetForUpdate has read a key
+	protected    readset.Set // keys that the commit locks even if they are not written
+	locker       *locker     // nil unless it is pessimistic
+	route        *route      // nil if only leaders serve its reads
 
 	ignoresLocks bool // its scans return the last committed values; see Client.Peek
 
@@ -98,7 +133,7 @@ type Tx struct {
 func (tx *Tx) StartTS() Timestamp { return Timestamp(tx.start) }
 
 // CommitTS returns the timestamp from which the transaction's writes are visible. It returns 0
-// unless the commit has succeeded and has written something. It may be called after
+// unless the commit has succeeded and has written or locked something. It may be called after
 // [Client.Update] has returned.
 //
 // It is later than the start of every transaction that began before the commit did, and not
@@ -108,15 +143,52 @@ func (tx *Tx) CommitTS() Timestamp { return Timestamp(tx.committed) }
 
 // Commit atomically commits the writes of a transaction from [Client.Begin]. After
 // [*OutcomeUnknown] the transaction may have committed. After any other error it had no
-// effect; if the error is [ErrConflict], a new transaction may succeed.
+// effect; if the error is [ErrConflict] or [ErrDeadlock], a new transaction may succeed.
 func (tx *Tx) Commit(ctx context.Context) error {
 	switch {
 	case tx.managed:
 		return &Refused{Op: "commit", Reason: "the transaction ends when its function returns; use Begin to commit by hand"}
+	case tx.aborted != nil:
+		return tx.aborted
 	case !tx.writable:
 		return &Refused{Op: "commit", Reason: "the transaction has ended; begin a new one"}
 	}
 	return tx.commit(ctx)
+}
+
+// Rollback ends a transaction from [Client.BeginWith] without its writes, and releases its locks. It
+// does nothing if the transaction has ended, so it may be deferred. An error means only that locks may
+// remain: the client continues to remove them in the background, and they expire within seconds.
+func (tx *Tx) Rollback(ctx context.Context) error {
+	if tx.managed {
+		return &Refused{Op: "roll back", Reason: "the transaction ends when its function returns; return an error to roll it back"}
+	}
+	return tx.abandon(ctx)
+}
+
+// abandon ends the transaction, and releases its pessimistic locks.
+func (tx *Tx) abandon(ctx context.Context) (err error) {
+	if release := tx.end(); release != nil {
+		if err = release(ctx); err != nil {
+			tx.client.followUps.Run(ctx, func(ctx context.Context) { _ = release(ctx) })
+		}
+	}
+	return err
+}
+
+// releaseLater is like abandon, but does not wait.
+func (tx *Tx) releaseLater(ctx context.Context) {
+	if release := tx.end(); release != nil {
+		tx.client.followUps.Run(ctx, func(ctx context.Context) { _ = release(ctx) })
+	}
+}
+
+// end makes further writes fail. It returns the task that releases pessimistic locks, if any remain.
+func (tx *Tx) end() (release func(context.Context) error) {
+	if tx.writable = false; tx.locker == nil {
+		return nil
+	}
+	return tx.locker.end()
 }
 
 // Put sets the value of key when the transaction commits. A key has 1 byte to 8 KiB, and a
@@ -130,18 +202,32 @@ func (tx *Tx) Put(key, value []byte) error {
 func (tx *Tx) Delete(key []byte) error { return tx.write("delete", Pair{Key: bytes.Clone(key)}) }
 
 func (tx *Tx) write(op string, p Pair) error {
-	if !tx.writable {
-		return &Refused{Op: op, Reason: "the transaction is read-only or has ended"}
+	if err := tx.checkWritable(op); err != nil {
+		return err
 	}
 	limits := request.DefaultLimits()
 	if err := cmp.Or(limits.CheckKey(p.Key), limits.CheckValue(p.Value)); err != nil {
 		return &Refused{Op: op, Reason: err.Error()}
 	}
+	if tx.locker != nil {
+		tx.locker.noteWrite(p.Key)
+	}
+	tx.buffer(p)
+	return nil
+}
+
+func (tx *Tx) checkWritable(op string) error {
+	if tx.writable || tx.aborted != nil {
+		return tx.aborted
+	}
+	return &Refused{Op: op, Reason: "the transaction is read-only or has ended"}
+}
+
+func (tx *Tx) buffer(p Pair) {
 	if tx.writes == nil {
 		tx.writes = btree.NewWithFreeListG(16, keyLess, noFreeList)
 	}
 	tx.writes.ReplaceOrInsert(p)
-	return nil
 }
 
 // noFreeList saves each transaction a free list: its writes are never removed from their tree.

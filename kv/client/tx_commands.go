@@ -1,6 +1,7 @@
 package client
 
 import (
+	"math"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -80,6 +81,53 @@ func passing(ctx *kvrpcpb.Context, transactions []uint64) *kvrpcpb.Context {
 	return &changed
 }
 
+// lockCommand asks for pessimistic locks.
+type lockCommand struct {
+	keys    [][]byte
+	primary []byte
+	start   uint64
+	ttl     time.Duration // from start
+	first   bool          // the transaction holds no lock, so it cannot be part of a deadlock
+	wait    time.Duration
+	force   bool // lock the only key even if it has a newer commit, and return its value
+}
+
+func (*lockCommand) name() string { return "lock" }
+func (*lockCommand) writes() bool { return false }
+func (c *lockCommand) bytes() int { return sizeOf(c.keys) + len(c.primary) }
+
+func (c *lockCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
+	body := &kvrpcpb.PessimisticLockRequest{
+		Context: ctx, PrimaryLock: c.primary, StartVersion: c.start, ForUpdateTs: c.start,
+		LockTtl: uint64(c.ttl.Milliseconds()), IsFirstLock: c.first, WaitTimeout: -1,
+	}
+	for _, key := range c.keys {
+		body.Mutations = append(body.Mutations, &kvrpcpb.Mutation{Op: kvrpcpb.Op_PessimisticLock, Key: key})
+	}
+	if c.wait > 0 { // rounded up, because 0 is the store's default
+		body.WaitTimeout = (c.wait + time.Millisecond - 1).Milliseconds()
+	}
+	if c.force {
+		body.WakeUpMode, body.ReturnValues = kvrpcpb.PessimisticLockWakeUpMode_WakeUpModeForceLock, true
+	}
+	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_PessimisticLock{PessimisticLock: body}}
+}
+
+// releaseCommand removes pessimistic locks. It leaves other locks alone, and writes no record.
+type releaseCommand struct {
+	keys  [][]byte // not empty, which would mean the whole region
+	start uint64
+}
+
+func (*releaseCommand) name() string { return "release lock" }
+func (*releaseCommand) writes() bool { return false }
+func (c *releaseCommand) bytes() int { return sizeOf(c.keys) }
+
+func (c *releaseCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
+	body := &kvrpcpb.PessimisticRollbackRequest{Context: ctx, Keys: c.keys, StartVersion: c.start, ForUpdateTs: math.MaxUint64}
+	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_PessimisticRollback{PessimisticRollback: body}}
+}
+
 type prewriteCommand struct {
 	items   []item
 	size    int
@@ -91,6 +139,7 @@ type prewriteCommand struct {
 	onePhase, async      bool
 	secondaries          [][]byte
 	minCommit, maxCommit uint64
+	forUpdate            uint64 // 0 for an optimistic transaction
 }
 
 func (*prewriteCommand) name() string { return "prewrite" }
@@ -120,6 +169,14 @@ func (c *prewriteCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsReq
 		Secondaries:    c.secondaries,
 		MinCommitTs:    c.minCommit,
 		MaxCommitTs:    c.maxCommit,
+		ForUpdateTs:    c.forUpdate,
+	}
+	if c.forUpdate != 0 {
+		for i := range c.items {
+			m.body.PessimisticActions = append(m.body.PessimisticActions, kvrpcpb.PrewriteRequest_DO_PESSIMISTIC_CHECK)
+			m.body.ForUpdateTsConstraints = append(m.body.ForUpdateTsConstraints,
+				&kvrpcpb.PrewriteRequest_ForUpdateTSConstraint{Index: uint32(i), ExpectedForUpdateTs: c.items[i].forUpdate})
+		}
 	}
 	m.kind.Prewrite = &m.body
 	m.wrapper.Cmd = &m.kind
@@ -130,7 +187,9 @@ func mutationsOf(items []item) []*kvrpcpb.Mutation {
 	mutations, all := make([]*kvrpcpb.Mutation, len(items)), make([]kvrpcpb.Mutation, len(items))
 	for i, it := range items {
 		all[i].Key, all[i].Value = it.key, it.value
-		if it.value == nil {
+		if it.lockOnly {
+			all[i].Op = kvrpcpb.Op_Lock
+		} else if it.value == nil {
 			all[i].Op = kvrpcpb.Op_Del
 		}
 		mutations[i] = &all[i]
@@ -192,6 +251,10 @@ type checkCommand struct {
 	expired bool // the store rolls the transaction back if it finds no trace of it
 
 	twoPhases bool // the store treats a lock of async commit like any other
+
+	// pessimistic says that a pessimistic lock has named primary. That key may no longer be the
+	// transaction's primary key, so the answer is only good for removing pessimistic locks.
+	pessimistic bool
 }
 
 func (*checkCommand) name() string { return "check transaction" }
@@ -208,6 +271,8 @@ func (c *checkCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsReques
 		RollbackIfNotExist: c.expired,
 		ForceSyncCommit:    c.twoPhases,
 		VerifyIsPrimary:    true,
+
+		ResolvingPessimisticLock: c.pessimistic,
 	}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_CheckTxnStatus{CheckTxnStatus: body}}
 }

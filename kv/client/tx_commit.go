@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -8,26 +9,28 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
-
-	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
 // committer is a commit in progress. Its batch holds the writes in key order, and later the
-// keys whose locks remain to be removed. The primary key is the smallest one.
+// keys whose locks remain to be removed. The primary key is the first key that a pessimistic
+// transaction has locked, and otherwise the smallest written one.
 type committer struct {
 	batch
-	tx      *Tx
-	ttl     time.Duration
-	plan    plan
-	got     prewritten
-	renewal renewal
+	tx        *Tx
+	first     int    // the index of the primary key, until the transaction is decided
+	forUpdate uint64 // the largest of the pessimistic locks
+	plan      plan
+	got       prewritten
+	renewal   renewal
 }
 
 // commit decides the transaction, and then removes its locks, usually in the background.
 func (tx *Tx) commit(ctx context.Context) error {
-	k := tx.end()
+	defer tx.releaseLater(ctx)
+	k, err := tx.prepare(ctx)
 	if k == nil {
-		return nil
+		_ = tx.abandon(ctx) // err says more
+		return err
 	}
 	version, err := k.decide(ctx)
 	c := tx.client
@@ -51,26 +54,36 @@ func (tx *Tx) commit(ctx context.Context) error {
 	return err
 }
 
-// end makes further writes fail. It returns nil if the transaction has written nothing.
-func (tx *Tx) end() *committer {
-	tx.writable = false
-	if tx.writes == nil {
-		return nil
+// prepare returns the commit of the transaction, or nil if it has nothing to commit. It takes the
+// remaining locks of a pessimistic one.
+func (tx *Tx) prepare(ctx context.Context) (*committer, error) {
+	items := tx.itemsToCommit()
+	if len(items) == 0 {
+		return nil, nil
 	}
-	k := &committer{tx: tx, batch: batch{items: make([]item, 0, tx.writes.Len())}}
-	tx.writes.Ascend(func(p Pair) bool {
-		k.items = append(k.items, item{key: p.Key, value: p.Value, place: mvcc.EncodeKey(p.Key)})
-		return true
-	})
-	k.primary, k.ttl = k.items[0].key, timeToLive(k.items)
-	return k
+	k := &committer{tx: tx, batch: batch{items: items}}
+	k.first = max(0, slices.IndexFunc(items, func(it item) bool { return !it.lockOnly }))
+	if l := tx.locker; l != nil {
+		if err := l.lockAll(ctx, items); err != nil {
+			return nil, err
+		}
+		l.handOver(items)
+		for i, it := range items {
+			if k.forUpdate = max(k.forUpdate, it.forUpdate); bytes.Equal(it.key, l.primary) {
+				k.first = i
+			}
+		}
+	}
+	k.primary = items[k.first].key
+	k.renewal = renewal{tx: tx, primary: k.primary, ttl: timeToLive(items)}
+	return k, nil
 }
 
 // decide returns the commit timestamp as soon as the transaction has committed, and keeps its
 // locks alive until then.
 func (k *committer) decide(ctx context.Context) (version uint64, err error) {
-	k.tx.client.heartbeats.add(k)
-	defer k.tx.client.heartbeats.remove(k)
+	k.tx.client.heartbeats.add(&k.renewal)
+	defer k.tx.client.heartbeats.remove(&k.renewal)
 	switch err := k.prewrite(ctx); {
 	case err != nil && k.mayCommit():
 		return k.afterDoubt(ctx, err)
@@ -128,8 +141,8 @@ func (k *committer) commitPrimary(ctx context.Context) (version uint64, err erro
 		var taken int
 		var a answer
 		if version, err = c.timestamp(ctx); err == nil {
-			version = max(version, k.got.minCommit)
-			a, _, err = c.retry(ctx, c.group(&k.batch, p.op, 0, c.cut(&k.batch, 0), &taken, k.tx.committing(version)), &p)
+			version = max(version, k.got.minCommit, k.forUpdate+1)
+			a, _, err = c.retry(ctx, c.group(&k.batch, p.op, k.first, c.cut(&k.batch, k.first), &taken, k.tx.committing(version)), &p)
 		}
 		response, _ := a.(*kvrpcpb.CommitResponse)
 		if response.GetError().GetCommitTsExpired() != nil {
@@ -143,7 +156,7 @@ func (k *committer) commitPrimary(ctx context.Context) (version uint64, err erro
 		doubt := taken > 0 && (p.unanswered || !errors.Is(err, ErrTooOld))
 		switch {
 		case err == nil:
-			k.items = k.items[taken:]
+			k.items = slices.Delete(k.items, k.first, k.first+taken)
 			return cmp.Or(response.CommitVersion, version), nil // they differ after a lost one-phase commit
 		case !errors.Is(err, ErrConflict) && (doubt || k.mayCommit()):
 			return 0, k.unknown(err)
@@ -161,14 +174,18 @@ func (tx *Tx) committing(version uint64) func([]item, int) command {
 	}
 }
 
+func (tx *Tx) rollingBack(items []item, _ int) command {
+	return &rollbackCommand{keys: keysOf(items), start: tx.start}
+}
+
 // unlock commits the transaction's locks at version. If version is 0, it rolls them back, which
 // also prevents late ones. After an error, other clients resolve the locks that remain.
 func (k *committer) unlock(ctx context.Context, version uint64) error {
 	tx, b := k.tx, &k.batch
-	b.items = slices.DeleteFunc(b.items, func(it item) bool { return !it.locked })
+	b.items = slices.DeleteFunc(b.items, func(it item) bool { return !it.locked && it.forUpdate == 0 })
 	name, ask := "commit", tx.committing(version)
 	if version == 0 {
-		name, ask = "roll back", func(items []item, _ int) command { return &rollbackCommand{keys: keysOf(items), start: tx.start} }
+		name, ask = "roll back", tx.rollingBack
 	}
 	return tx.logRemains(tx.client.sendAll(ctx, name, b, ask))
 }

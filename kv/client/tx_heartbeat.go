@@ -24,26 +24,34 @@ func timeToLive(items []item) time.Duration {
 
 const heartbeatInterval = lockTTL / 3
 
-// heartbeats lists the commits in progress. Most end within milliseconds, and cost neither a task
-// nor a timer: one task of the client watches the list, and starts the heartbeats of the slow ones.
+// maxLockAge ends the heartbeats of a pessimistic transaction that its program has forgotten.
+const maxLockAge = time.Hour
+
+// heartbeats lists the transactions that hold locks. Most end within milliseconds, and cost neither a
+// task nor a timer: one task of the client watches the list, and starts the heartbeats of the slow ones.
 type heartbeats struct {
 	mu       sync.Mutex
-	newest   *committer
+	newest   *renewal
 	watching bool
 }
 
-// renewal is a commit's entry in heartbeats.
+// renewal is the entry in heartbeats of a commit, or of the locks of a pessimistic transaction.
 type renewal struct {
-	older, newer *committer
+	tx      *Tx
+	primary []byte
+	ttl     time.Duration
+	limit   time.Duration // of the heartbeats; 0 means none
+
+	older, newer *renewal
 	seen         bool   // by the watching task
 	stop         func() // nil until the heartbeats begin
 }
 
-func (h *heartbeats) add(k *committer) {
+func (h *heartbeats) add(k *renewal) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if k.renewal.older = h.newest; h.newest != nil {
-		h.newest.renewal.newer = k
+	if k.older = h.newest; h.newest != nil {
+		h.newest.newer = k
 	}
 	h.newest = k
 	if c := k.tx.client; !h.watching {
@@ -55,35 +63,34 @@ func (h *heartbeats) add(k *committer) {
 	}
 }
 
-func (h *heartbeats) remove(k *committer) {
+func (h *heartbeats) remove(k *renewal) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	r := k.renewal
-	if r.older != nil {
-		r.older.renewal.newer = r.newer
+	if k.older != nil {
+		k.older.newer = k.newer
 	}
-	if r.newer != nil {
-		r.newer.renewal.older = r.older
+	if k.newer != nil {
+		k.newer.older = k.older
 	} else {
-		h.newest = r.older
+		h.newest = k.older
 	}
-	if k.renewal = (renewal{}); r.stop != nil {
-		r.stop()
+	if k.older, k.newer = nil, nil; k.stop != nil {
+		k.stop()
 	}
 }
 
-// startSlow starts the heartbeats of the commits that it sees for the second time. It reports
+// startSlow starts the heartbeats of the entries that it sees for the second time. It reports
 // whether the watching task must continue.
 func (h *heartbeats) startSlow() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for k := h.newest; k != nil; k = k.renewal.older {
-		if c := k.tx.client; k.renewal.seen && k.renewal.stop == nil {
+	for k := h.newest; k != nil; k = k.older {
+		if c := k.tx.client; k.seen && k.stop == nil {
 			ctx, stop := context.WithCancel(c.ctx)
-			k.renewal.stop = stop
+			k.stop = stop
 			c.options.Env.Go(func() { k.keepAlive(ctx) })
 		}
-		k.renewal.seen = true
+		k.seen = true
 	}
 	h.watching = h.newest != nil
 	return h.watching
@@ -91,9 +98,13 @@ func (h *heartbeats) startSlow() bool {
 
 // keepAlive renews the primary lock until ctx is done. Other clients judge
 // all locks of a transaction by that one.
-func (k *committer) keepAlive(ctx context.Context) {
+func (k *renewal) keepAlive(ctx context.Context) {
 	c, start := k.tx.client, k.tx.start
+	began := c.options.Env.Now()
 	for pause := time.Duration(0); c.options.Env.Sleep(ctx, pause) == nil; pause = heartbeatInterval {
+		if k.limit > 0 && c.options.Env.Now().Sub(began) > k.limit {
+			return
+		}
 		// The scheduler's clock decides when a lock expires, and it may have jumped.
 		now, err := c.timestamp(ctx)
 		if err != nil {

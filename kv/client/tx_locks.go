@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 )
@@ -18,10 +19,14 @@ func (tx *Tx) read(ctx context.Context, t target) (answer, *region, error) {
 
 // send repeats a command until no lock blocks it. reader is the timestamp of a read, 0 for
 // a write. If a key error or a lock causes the error, send returns that response too.
-func (tx *Tx) send(ctx context.Context, t target, p *retrier, reader uint64) (answer, *region, error) {
+func (tx *Tx) send(ctx context.Context, t target, p *retrier, reader uint64) (a answer, r *region, err error) {
 	var previous *kvrpcpb.LockInfo
-	for {
-		a, r, err := tx.client.retry(ctx, t, p)
+	for again := false; ; again = true {
+		if tx.route != nil && !again { // only the leader is sure to know that a lock has been resolved
+			a, r, err = tx.retryOnReplicas(ctx, t, p)
+		} else {
+			a, r, err = tx.client.retry(ctx, t, p)
+		}
 		if err != nil {
 			return nil, nil, err
 		}
@@ -65,10 +70,13 @@ func (tx *Tx) handleLocks(ctx context.Context, locks []*kvrpcpb.LockInfo, reader
 			return 0, err
 		case status.later && reader > 0:
 			tx.pass(start)
+		case status.live && isPessimistic(held[0]):
+			// Its holder may be waiting for a lock of this transaction, and no store would see the cycle.
+			return 0, ErrConflict
 		case status.live:
 			return start, nil
 		default:
-			if err := tx.client.resolve(ctx, start, status.commit, lockedKeys(held)); err != nil {
+			if err := tx.client.endLocks(ctx, held, status.commit); err != nil {
 				return 0, err
 			}
 		}
@@ -77,10 +85,16 @@ func (tx *Tx) handleLocks(ctx context.Context, locks []*kvrpcpb.LockInfo, reader
 }
 
 // byTransaction groups locks by their transactions, the oldest first. Locks that name different
-// primary keys do not share a fate.
+// primary keys do not share a fate, and neither do pessimistic locks and others.
 func byTransaction(locks []*kvrpcpb.LockInfo) (groups [][]*kvrpcpb.LockInfo) {
+	phase := func(l *kvrpcpb.LockInfo) int {
+		if isPessimistic(l) {
+			return 0
+		}
+		return 1
+	}
 	compare := func(a, b *kvrpcpb.LockInfo) int {
-		return cmp.Or(cmp.Compare(a.LockVersion, b.LockVersion), bytes.Compare(a.PrimaryLock, b.PrimaryLock))
+		return cmp.Or(cmp.Compare(a.LockVersion, b.LockVersion), bytes.Compare(a.PrimaryLock, b.PrimaryLock), cmp.Compare(phase(a), phase(b)))
 	}
 	for _, l := range slices.SortedStableFunc(slices.Values(locks), compare) {
 		if n := len(groups); n == 0 || compare(groups[n-1][0], l) != 0 {
@@ -90,6 +104,8 @@ func byTransaction(locks []*kvrpcpb.LockInfo) (groups [][]*kvrpcpb.LockInfo) {
 	}
 	return groups
 }
+
+func isPessimistic(l *kvrpcpb.LockInfo) bool { return l.GetLockType() == kvrpcpb.Op_PessimisticLock }
 
 func lockedKeys(locks []*kvrpcpb.LockInfo) [][]byte {
 	keys := make([][]byte, len(locks))
@@ -120,8 +136,8 @@ type pairsAnswer interface {
 // keyErrors returns the key errors of a response. Elements may be nil.
 func keyErrors(a answer) (errs []*kvrpcpb.KeyError) {
 	switch a := a.(type) {
-	case *kvrpcpb.PrewriteResponse:
-		return a.Errors
+	case interface{ GetErrors() []*kvrpcpb.KeyError }:
+		return a.GetErrors()
 	case pairsAnswer:
 		for _, pair := range a.GetPairs() {
 			errs = append(errs, pair.Error)
@@ -133,6 +149,12 @@ func keyErrors(a answer) (errs []*kvrpcpb.KeyError) {
 	return nil
 }
 
+// lockLost reports whether a key error says that another client has ended a pessimistic lock of the
+// transaction. The protocol has no field for that.
+func lockLost(e *kvrpcpb.KeyError) bool {
+	return strings.Contains(e.GetAbort(), "PessimisticLockNotFound") || strings.Contains(e.GetAbort(), "PessimisticLockRolledBack")
+}
+
 // blockingLocks returns the locks that blocked a command, or an error if it failed for
 // another reason.
 func blockingLocks(op string, errs ...*kvrpcpb.KeyError) (locks []*kvrpcpb.LockInfo, err error) {
@@ -141,7 +163,7 @@ func blockingLocks(op string, errs ...*kvrpcpb.KeyError) (locks []*kvrpcpb.LockI
 		case e == nil:
 		case e.Locked != nil:
 			locks = append(locks, e.Locked)
-		case e.Conflict != nil || e.Retryable != "":
+		case e.Conflict != nil || e.Retryable != "" || lockLost(e):
 			return nil, ErrConflict
 		default:
 			return nil, refused(op, cmp.Or(e.Abort, "a key error of an unknown kind"))

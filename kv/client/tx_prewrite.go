@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -35,7 +36,7 @@ func (k *committer) makePlan(ctx context.Context, oneGroup bool) error {
 	k.plan = plan{
 		onePhase:  c.options.Protocol == OnePhase && oneGroup,
 		async:     c.options.Protocol <= AsyncCommit && fitsAsyncCommit(k.items),
-		minCommit: k.tx.start + 1,
+		minCommit: max(k.tx.start, k.forUpdate) + 1,
 	}
 	if !k.plan.onePhase && !k.plan.async {
 		return nil
@@ -54,7 +55,7 @@ func (k *committer) makePlan(ctx context.Context, oneGroup bool) error {
 type prewritten struct {
 	mu        sync.Mutex
 	err       error  // the first one
-	blocked   bool   // the lock of another transaction caused err
+	blocked   bool   // the lock of another transaction, or the loss of its own, caused err
 	rejected  bool   // a store will never lock one of the keys
 	fellBack  bool   // a store has written a lock that needs two phases
 	minCommit uint64 // the largest of the locks
@@ -94,7 +95,7 @@ func (k *committer) prewriteGroup(ctx context.Context, from, to int) (taken int,
 	p := c.newRetrier("prewrite")
 	var last *prewriteCommand
 	a, _, err := k.tx.send(ctx, c.group(&k.batch, p.op, from, to, &taken, func(items []item, size int) command {
-		last = k.prewriteOf(items, size, from == 0, to-from == len(k.items))
+		last = k.prewriteOf(items, size, from <= k.first && k.first < from+len(items), to-from == len(k.items))
 		return last
 	}), &p, 0)
 	for i := from; i < to; i++ {
@@ -115,8 +116,8 @@ func (k *committer) prewriteGroup(ctx context.Context, from, to int) (taken int,
 func (k *committer) prewriteOf(items []item, size int, hasPrimary, groupHasAll bool) *prewriteCommand {
 	age := max(k.plan.age, k.tx.client.options.Env.Now().Sub(k.tx.began)) // a lock's time counts from the start
 	cmd := &prewriteCommand{
-		items: items, size: size, primary: k.primary, start: k.tx.start, ttl: age + k.ttl,
-		minCommit: k.plan.minCommit, maxCommit: k.plan.maxCommit,
+		items: items, size: size, primary: k.primary, start: k.tx.start, ttl: age + k.renewal.ttl,
+		minCommit: k.plan.minCommit, maxCommit: k.plan.maxCommit, forUpdate: k.forUpdate,
 	}
 	if groupHasAll && k.plan.onePhase {
 		k.got.divided = k.got.divided || len(items) < len(k.items)
@@ -124,7 +125,7 @@ func (k *committer) prewriteOf(items []item, size int, hasPrimary, groupHasAll b
 		k.got.triedOnePhase = k.got.triedOnePhase || cmd.onePhase
 	}
 	if cmd.async = k.plan.async && !cmd.onePhase; cmd.async && hasPrimary {
-		cmd.secondaries = keysOf(k.items[1:])
+		cmd.secondaries = slices.Delete(keysOf(k.items), k.first, k.first+1)
 	}
 	for i := range items {
 		cmd.again = cmd.again || items[i].sent
@@ -147,10 +148,11 @@ func (g *prewritten) succeed(cmd *prewriteCommand, a *kvrpcpb.PrewriteResponse) 
 // reports whether an earlier one may have taken effect.
 //
 // A store looks for the transaction's own lock and commit before it reports a conflict, so that
-// is final. Any other refusal says nothing about a lost attempt.
+// is final. Any other refusal says nothing about a lost attempt. Nor is a missing pessimistic lock
+// final: a late copy of the lock request may restore it, and a late copy of the prewrite then succeed.
 func (g *prewritten) fail(err error, a answer, lost bool) {
 	locks, _ := blockingLocks("prewrite", keyErrors(a)...) // err has the reason
-	blocked := len(locks) > 0
+	blocked := len(locks) > 0 || slices.ContainsFunc(keyErrors(a), lockLost)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.err == nil {

@@ -17,9 +17,10 @@ type keyState struct {
 }
 
 // stateAt returns the state of a transaction on any key. It changes nothing, because no lock has
-// expired at time 0.
+// expired at time 0, and a store removes no pessimistic lock that names another key if the check
+// says that it is about one.
 func (c *Client) stateAt(ctx context.Context, start uint64, key []byte) (keyState, error) {
-	check := &checkCommand{primary: key, start: start}
+	check := &checkCommand{primary: key, start: start, pessimistic: true}
 	a, _, err := c.do(ctx, c.atKey(key, check))
 	if err != nil {
 		return keyState{}, err
@@ -39,7 +40,8 @@ func (c *Client) stateAt(ctx context.Context, start uint64, key []byte) (keyStat
 }
 
 // chain leads from the primary key that a lock names to the key that decides. They differ only if a
-// client has broken the protocol, so that the lock on the named key names yet another.
+// client has broken the protocol, so that the lock on the named key names yet another. A
+// pessimistic lock ends the chain: its key is not prewritten, whatever primary key it names.
 type chain struct {
 	links []*kvrpcpb.LockInfo // the locks that name another key
 	cycle []*kvrpcpb.LockInfo // the last links, if they name each other
@@ -57,7 +59,7 @@ func (c *Client) chainFrom(ctx context.Context, start uint64, primary []byte) (c
 			return ch, nil
 		}
 		ch.state, err = c.stateAt(ctx, start, ch.last)
-		if err != nil || ch.state.lock == nil || bytes.Equal(ch.state.lock.PrimaryLock, ch.last) {
+		if err != nil || ch.state.lock == nil || isPessimistic(ch.state.lock) || bytes.Equal(ch.state.lock.PrimaryLock, ch.last) {
 			return ch, err
 		}
 		seen[string(ch.last)] = len(ch.links)
@@ -70,6 +72,9 @@ func (c *Client) chainFrom(ctx context.Context, start uint64, primary []byte) (c
 // primary key has expired: it may belong to a transaction that is alive or committed. Only a cycle
 // has no such key, and is rolled back when all of its locks have expired.
 func (c *Client) followPrimaries(ctx context.Context, check checkCommand) (txStatus, error) {
+	if check.pessimistic {
+		return c.txStatus(ctx, check)
+	}
 	ch, err := c.chainFrom(ctx, check.start, check.primary)
 	if err != nil {
 		return txStatus{}, err

@@ -22,14 +22,21 @@ func (tx *Tx) Range(ctx context.Context, s Scan) iter.Seq2[Pair, error] {
 	s.From, s.To = bytes.Clone(s.From), bytes.Clone(s.To)
 	return func(yield func(Pair, error) bool) {
 		m := &merger{scan: s, stored: newPager(tx.client, tx, s), size: firstPage}
+		if tx.locker != nil {
+			tx.locker.read.AddRange(s.From, s.To)
+		}
 		if tx.writes != nil {
 			m.writes = tx.writes.Clone()
 			m.seekWrite(nil)
 		}
 		for ; s.Limit <= 0 || m.yielded < s.Limit; m.yielded++ {
 			p, ok, err := m.next(ctx)
+			if ok && tx.serializable {
+				err = tx.protect("scan", p.Key)
+			}
 			if err != nil {
 				yield(Pair{}, err)
+				return
 			}
 			if !ok || !yield(p, nil) {
 				return

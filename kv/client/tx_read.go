@@ -23,6 +23,9 @@ func (tx *Tx) Get(ctx context.Context, key []byte) (value []byte, found bool, er
 	if err != nil {
 		return nil, false, err
 	}
+	if err := tx.noteRead("get", key); err != nil {
+		return nil, false, err
+	}
 	get := a.(*kvrpcpb.GetResponse)
 	if get.NotFound {
 		return nil, false, nil
@@ -59,6 +62,11 @@ func (tx *Tx) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
 	}))
 	if err != nil {
 		return nil, err
+	}
+	for _, it := range b.items {
+		if err := tx.noteRead("batch get", it.key); err != nil {
+			return nil, err
+		}
 	}
 	values := make([][]byte, len(keys))
 	for i, k := range keys {

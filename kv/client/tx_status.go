@@ -24,7 +24,7 @@ func expired(l *kvrpcpb.LockInfo, now uint64) bool {
 
 // checkOf returns the request for the status of a lock's transaction.
 func checkOf(l *kvrpcpb.LockInfo, reader, now uint64) checkCommand {
-	return checkCommand{primary: l.PrimaryLock, start: l.LockVersion, reader: reader, now: now, expired: expired(l, now)}
+	return checkCommand{primary: l.PrimaryLock, start: l.LockVersion, reader: reader, now: now, expired: expired(l, now), pessimistic: isPessimistic(l)}
 }
 
 // txStatus is the state of a transaction.
@@ -48,6 +48,9 @@ func (c *Client) txStatus(ctx context.Context, check checkCommand) (txStatus, er
 		return txStatus{live: true}, nil // the lock on the primary key may still be on its way
 	}
 	if status.Error.GetPrimaryMismatch() != nil {
+		if check.pessimistic { // the lock names a former primary key, so no heartbeat extends its life
+			return txStatus{live: !check.expired}, nil
+		}
 		return c.followPrimaries(ctx, check)
 	}
 	if _, err := blockingLocks(check.name(), status.Error); err != nil {
@@ -131,6 +134,25 @@ func (c *Client) checkSecondaries(ctx context.Context, primary *kvrpcpb.LockInfo
 		return taken, nil
 	})
 	return found, err
+}
+
+// endLocks ends a group of byTransaction, whose transaction has the given outcome.
+//
+// Pessimistic locks are only ever released. The outcome comes from the primary key that they name,
+// which the transaction may have replaced. It may even have prewritten and committed since the locks
+// were read, and a rollback would then destroy a committed write.
+func (c *Client) endLocks(ctx context.Context, held []*kvrpcpb.LockInfo, commit uint64) error {
+	if isPessimistic(held[0]) {
+		return c.releaseLocks(ctx, held[0].LockVersion, lockedKeys(held))
+	}
+	return c.resolve(ctx, held[0].LockVersion, commit, lockedKeys(held))
+}
+
+// releaseLocks removes the pessimistic locks of a transaction on the keys.
+func (c *Client) releaseLocks(ctx context.Context, start uint64, keys [][]byte) error {
+	return c.sendAll(ctx, "release lock", newTxBatch(keys), func(items []item, _ int) command {
+		return &releaseCommand{keys: keysOf(items), start: start}
+	})
 }
 
 // resolve commits the locks of a finished transaction on the keys, or rolls them back if commit is 0.

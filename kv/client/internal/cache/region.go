@@ -50,6 +50,16 @@ func memberOrFirst(meta *metapb.Region, leader *metapb.Peer) *metapb.Peer {
 	return meta.Peers[0]
 }
 
+// OnReplica returns a copy for one read on any replica. It is not for the cache.
+func (r *Region) OnReplica(peer *metapb.Peer, stale bool) *Region {
+	ctx := *r.Context
+	ctx.Peer, ctx.StaleRead, ctx.ReplicaRead = peer, stale, !stale
+	return &Region{Meta: r.Meta, Peer: peer, Context: &ctx}
+}
+
+// ForReplica reports whether r comes from OnReplica, so that its peer need not be the leader.
+func (r *Region) ForReplica() bool { return r.Context.StaleRead || r.Context.ReplicaRead }
+
 // Next returns the peer after the current one, wrapping around.
 func (r *Region) Next() *metapb.Peer {
 	for i, p := range r.Meta.Peers {

@@ -77,6 +77,10 @@ func Unpack(r *tikvpb.BatchCommandsResponse_Response) Answer {
 		return nonNil(cmd.Scan)
 	case *tikvpb.BatchCommandsResponse_Response_TxnHeartBeat:
 		return nonNil(cmd.TxnHeartBeat)
+	case *tikvpb.BatchCommandsResponse_Response_PessimisticLock:
+		return nonNil(cmd.PessimisticLock)
+	case *tikvpb.BatchCommandsResponse_Response_PessimisticRollback:
+		return nonNil(cmd.PessimisticRollback)
 	case *tikvpb.BatchCommandsResponse_Response_Prewrite:
 		return nonNil(cmd.Prewrite)
 	case *tikvpb.BatchCommandsResponse_Response_Commit:

@@ -1,0 +1,81 @@
+package recent
+
+import (
+	"sync"
+	"time"
+
+	"github.com/flotillakv/flotilla/env"
+)
+
+const (
+	// closedLag is the age at which all replicas of a healthy region have closed a timestamp.
+	closedLag = 2500 * time.Millisecond
+
+	// margin is subtracted from every staleness. It covers a timestamp that lags behind the
+	// scheduler's clock, and a client's clock that runs slow.
+	margin = 250 * time.Millisecond
+
+	// renewAfter is the age at which the kept timestamp should be replaced.
+	renewAfter = time.Second
+
+	logicalBits = 18
+)
+
+// Clock is safe for concurrent use. Env must be set.
+//
+// It never returns a timestamp later than one that the scheduler has allocated, so a read at its
+// timestamps is repeatable whatever the client's clock says. That clock only measures durations.
+type Clock struct {
+	Env env.Env
+
+	mu      sync.Mutex
+	known   uint64    // 0 before the first
+	asked   time.Time // before the scheduler allocated known
+	renewed time.Time // when a renewal was last due
+}
+
+// Learn keeps a timestamp that was requested at asked.
+func (c *Clock) Learn(timestamp uint64, asked time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if timestamp > c.known {
+		c.known, c.asked = timestamp, asked
+	}
+}
+
+// Passed reports whether the scheduler is known to have reached a timestamp.
+func (c *Clock) Passed(timestamp uint64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return timestamp <= c.known
+}
+
+// Due reports whether the caller should try to get a new timestamp. It tells one caller a second.
+func (c *Clock) Due() bool {
+	now := c.Env.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	due := now.Sub(c.asked) >= renewAfter && now.Sub(c.renewed) >= renewAfter
+	if due {
+		c.renewed = now
+	}
+	return due
+}
+
+// Choose returns the timestamps for a read that began at a time of the client's clock: the newest that
+// is likely closed, and the oldest that staleness allows. If the kept timestamp is too old, it returns
+// false. It returns true once the clock has learned a timestamp that was requested after began.
+func (c *Clock) Choose(began time.Time, staleness time.Duration) (at, oldest uint64, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	age, most := max(began.Sub(c.asked), 0), max(staleness-margin, 0)
+	if c.known == 0 || age > most {
+		return 0, 0, false
+	}
+	return before(c.known, min(most, closedLag)-age), before(c.known, most-age), true
+}
+
+// before returns the timestamp that is d earlier, but at least 1.
+func before(timestamp uint64, d time.Duration) uint64 {
+	return timestamp - min(uint64(max(d, 0).Milliseconds())<<logicalBits, timestamp-1)
+}

@@ -1,0 +1,115 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/readset"
+	"github.com/flotillakv/flotilla/kv/request"
+)
+
+// TxOptions configures a transaction. The zero value is an optimistic transaction with snapshot
+// isolation, as in [Client.Update].
+type TxOptions struct {
+	// Pessimistic makes [Tx.GetForUpdate] lock its key at once, so that transactions wait for each
+	// other instead of running again. The other written keys are locked when the commit begins.
+	//
+	// Get, BatchGet and Range still read the snapshot of the start, and lock nothing. If the
+	// transaction writes a key that it has read only in that way, or that lies in the range of such a
+	// scan, and another transaction has committed that key since the start, the result is
+	// [ErrConflict]. So no update is lost. A key that was not read is overwritten without a conflict.
+	Pessimistic bool
+
+	// Serializable makes the commit fail with [ErrConflict] if another transaction has committed a key
+	// that this one has read from its snapshot. This covers the keys passed to Get and BatchGet, even
+	// absent ones, and the keys that Range has returned. It does not cover a key that another
+	// transaction inserts into a scanned range (a phantom).
+	//
+	// The commit locks these keys, so two such transactions also conflict if both only read the same
+	// key. A transaction that neither writes nor calls GetForUpdate locks nothing and never conflicts,
+	// because its snapshot is consistent. A transaction may read 100,000 keys, which together have up to
+	// 16 MiB; further reads are refused.
+	Serializable bool
+
+	// LockWait limits how long a pessimistic transaction waits for each lock before it gets
+	// [ErrLockWait]. Zero means Options.Budget, and a negative value means that it does not wait.
+	LockWait time.Duration
+}
+
+// GetForUpdate is like [Tx.Get], but also ensures that no other transaction changes the key before
+// this one commits, even if the key is absent or this transaction does not write it.
+//
+// In a pessimistic transaction, it waits for the key's lock and returns the newest value, which may be
+// newer than the snapshot. Later reads of the key return that value too. After [ErrDeadlock] or
+// [ErrConflict] the transaction is rolled back. After any other error, such as [ErrLockWait], it
+// may continue without the lock.
+//
+// In an optimistic transaction, it reads the snapshot, and the commit fails with [ErrConflict] if the
+// key has changed since. These keys count towards the limit of TxOptions.Serializable.
+func (tx *Tx) GetForUpdate(ctx context.Context, key []byte) (value []byte, found bool, err error) {
+	const op = "get for update"
+	if err := tx.checkWritable(op); err != nil {
+		return nil, false, err
+	}
+	if err := request.DefaultLimits().CheckKey(key); err != nil {
+		return nil, false, refused(op, err.Error())
+	}
+	if tx.locker != nil {
+		if err := tx.locker.lockAndRead(ctx, bytes.Clone(key)); err != nil {
+			return nil, false, err
+		}
+	} else if err := tx.protect(op, key); err != nil {
+		return nil, false, err
+	}
+	tx.forUpdate = true
+	return tx.Get(ctx, key)
+}
+
+// protect adds a key to those that the commit locks.
+func (tx *Tx) protect(op string, key []byte) error {
+	if !tx.protected.Add(key) {
+		return refused(op, fmt.Sprintf("a transaction can protect %d keys that it reads, of %d MiB in all; divide it, or use View if it only reads",
+			readset.MaxKeys, readset.MaxKeyBytes>>20))
+	}
+	return nil
+}
+
+// noteRead records that a read of the snapshot is about to return a key's value or absence.
+func (tx *Tx) noteRead(op string, key []byte) error {
+	if tx.locker != nil {
+		tx.locker.read.Add(key) // if it does not fit, all keys count as read
+	}
+	if tx.serializable {
+		return tx.protect(op, key)
+	}
+	return nil
+}
+
+// itemsToCommit returns the writes, and the keys that are only locked, in key order.
+func (tx *Tx) itemsToCommit() (items []item) {
+	if tx.writes != nil {
+		items = make([]item, 0, tx.writes.Len())
+		tx.writes.Ascend(func(p Pair) bool {
+			it := txItem(p.Key)
+			if it.lockOnly = tx.locker != nil && tx.locker.held[string(p.Key)].unwritten; !it.lockOnly {
+				it.value = p.Value
+			}
+			items = append(items, it)
+			return true
+		})
+	}
+	if !tx.forUpdate && (!tx.serializable || len(items) == 0) {
+		return items
+	}
+	for _, key := range tx.protected.Keys() {
+		if it := txItem([]byte(key)); tx.writes == nil || !tx.writes.Has(Pair{Key: it.key}) {
+			it.lockOnly = true
+			items = append(items, it)
+		}
+	}
+	slices.SortFunc(items, func(a, b item) int { return bytes.Compare(a.key, b.key) })
+	return items
+}

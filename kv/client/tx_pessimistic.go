@@ -1,0 +1,287 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/readset"
+)
+
+const (
+	// maxStoreWait is the longest that one request waits on a store.
+	maxStoreWait = time.Second
+
+	// A lock that has changed hands within busyLock belongs to a live transaction.
+	busyLock = 300 // milliseconds
+)
+
+// locker holds the locks of a pessimistic transaction.
+//
+// Every request has the transaction's start as its for_update_ts, so locking needs no timestamp. A
+// single key is locked even if it has a newer commit, and the store returns that commit's time. The
+// prewrite demands the same time of each lock. So it fails if the lock had expired, another
+// transaction has committed the key, and a late copy of the request has locked it again.
+type locker struct {
+	tx      *Tx
+	wait    time.Duration
+	read    readset.Set // from the snapshot
+	held    map[string]heldLock
+	unsure  map[string]bool // keys that an unanswered request may have locked, or may still lock
+	primary []byte          // the first key that was certainly locked
+	renewal renewal
+}
+
+type heldLock struct {
+	forUpdate uint64 // the start, or the key's newest commit if that is later
+	unwritten bool   // the key's entry in Tx.writes is the value that was read
+}
+
+func newLocker(tx *Tx, wait time.Duration) *locker {
+	return &locker{tx: tx, wait: cmp.Or(wait, tx.client.options.Budget), held: map[string]heldLock{}, unsure: map[string]bool{}}
+}
+
+// lockAndRead locks a key. Unless the transaction has written it, it stores the key's value among the
+// writes, where all reads find it.
+func (l *locker) lockAndRead(ctx context.Context, key []byte) error {
+	tx := l.tx
+	if _, ok := l.held[string(key)]; ok {
+		return nil
+	}
+	_, written := tx.written(key)
+	value, err := l.lockOne(ctx, key, written || tx.serializable)
+	switch {
+	case errors.Is(err, ErrDeadlock), errors.Is(err, ErrConflict):
+		tx.aborted = err
+		_ = tx.abandon(ctx) // others are waiting for its locks
+	case err == nil && !written:
+		l.held[string(key)] = heldLock{forUpdate: l.held[string(key)].forUpdate, unwritten: true}
+		tx.buffer(Pair{Key: key, Value: value})
+	}
+	return err
+}
+
+// noteWrite records that the transaction has written a key.
+func (l *locker) noteWrite(key []byte) {
+	if h := l.held[string(key)]; h.unwritten {
+		l.held[string(key)] = heldLock{forUpdate: h.forUpdate}
+	}
+}
+
+// lockAll locks the items that have no lock yet. It goes in key order, so transactions that lock only
+// here cannot deadlock.
+func (l *locker) lockAll(ctx context.Context, items []item) error {
+	b := &batch{}
+	for _, it := range items {
+		if _, ok := l.held[string(it.key)]; !ok {
+			b.items, b.primary = append(b.items, item{key: it.key, place: it.place}), it.key
+		}
+	}
+	for from := 0; from < len(b.items); {
+		if l.primary != nil {
+			b.primary = l.primary
+		}
+		taken, err := l.lockSome(ctx, b, from, l.tx.client.cut(b, from))
+		if err != nil {
+			return err
+		}
+		from += taken
+	}
+	for i := range items {
+		items[i].forUpdate = l.held[string(items[i].key)].forUpdate
+	}
+	return nil
+}
+
+// lockSome locks the first items of a group, and returns their number. A request for several keys does
+// not wait, and locks all or none. If a key is in the way, the keys before it are locked first, and
+// then that key alone.
+func (l *locker) lockSome(ctx context.Context, b *batch, from, to int) (taken int, err error) {
+	for to-from > 1 {
+		a, keys, err := l.send(ctx, b, from, to, func(*lockCommand) {})
+		if err != nil {
+			return 0, err
+		}
+		if len(a.Errors) == 0 {
+			l.hold(keys, l.tx.start)
+			return len(keys), nil
+		}
+		e := a.Errors[0]
+		if e.Locked == nil && e.Conflict == nil {
+			return 0, lockError(e)
+		}
+		to = from + slices.IndexFunc(keys, func(key []byte) bool {
+			return bytes.Equal(key, e.Locked.GetKey()) || bytes.Equal(key, e.Conflict.GetKey())
+		})
+	}
+	_, err = l.lockOne(ctx, b.items[from].key, true)
+	return 1, err
+}
+
+// lockOne waits for the lock of a key, and returns the key's newest value. With unchanged, it returns
+// ErrConflict if the transaction has read an older one.
+func (l *locker) lockOne(ctx context.Context, key []byte, unchanged bool) (value []byte, err error) {
+	c, b := l.tx.client, &batch{items: []item{txItem(key)}}
+	began := c.options.Env.Now()
+	left := func() time.Duration { return l.wait - c.options.Env.Now().Sub(began) }
+	p := c.newRetrier("lock")
+	p.budget = math.MaxInt64 // l.wait is the limit
+	for {
+		var wait time.Duration
+		asked := c.options.Env.Now()
+		a, _, err := l.send(ctx, b, 0, 1, func(cmd *lockCommand) {
+			if l.wait > 0 {
+				wait = min(left(), maxStoreWait, c.options.Patience/2)
+			}
+			cmd.force, cmd.wait, cmd.ttl = true, wait, cmd.ttl+max(wait, 0)
+		})
+		switch {
+		case err != nil:
+			return nil, err
+		case len(a.Errors) == 0:
+			return l.granted(key, a, unchanged)
+		case a.Errors[0].Locked == nil:
+			return nil, lockError(a.Errors[0])
+		}
+		lock, early := a.Errors[0].Locked, c.options.Env.Now().Sub(asked) < wait/2
+		live, err := l.resolveUnlessBusy(ctx, lock)
+		cause := fmt.Errorf("%w: transaction %d holds the key", ErrLockWait, lock.LockVersion)
+		switch {
+		case err != nil:
+		case (l.wait < 0 || left() <= 0) && (live || p.met[scheduling] > 0):
+			err = cause
+		case !live:
+			err = p.hop(ctx, cause)
+		case early: // the store has not waited
+			err = p.pause(ctx, locked, cause, 0)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// resolveUnlessBusy ends a lock if its transaction has finished or expired, and otherwise returns true.
+func (l *locker) resolveUnlessBusy(ctx context.Context, lock *kvrpcpb.LockInfo) (live bool, err error) {
+	if 0 < lock.DurationToLastUpdateMs && lock.DurationToLastUpdateMs < busyLock {
+		return true, nil
+	}
+	c := l.tx.client
+	now, err := c.timestamp(ctx)
+	if err != nil {
+		return false, err
+	}
+	status, err := c.txStatus(ctx, checkOf(lock, 0, now))
+	if err != nil || status.live {
+		return status.live, err
+	}
+	return false, c.endLocks(ctx, []*kvrpcpb.LockInfo{lock}, status.commit)
+}
+
+// granted records the lock of a single key, and returns its value.
+func (l *locker) granted(key []byte, a *kvrpcpb.PessimisticLockResponse, unchanged bool) (value []byte, err error) {
+	if len(a.Results) != 1 || a.Results[0].Type == kvrpcpb.PessimisticLockKeyResultType_LockResultFailed {
+		l.unsure[string(key)] = true
+		return nil, refused("lock", "the store has not returned the result of a forced lock")
+	}
+	result := a.Results[0]
+	l.hold([][]byte{key}, max(l.tx.start, result.LockedWithConflictTs))
+	switch {
+	case unchanged && result.LockedWithConflictTs > l.tx.start && l.read.Covers(key):
+		return nil, ErrConflict
+	case !result.Existence:
+		return nil, nil
+	}
+	return present(result.Value), nil
+}
+
+// send asks for the locks of the items in [from, to) that the first one's region holds, and returns
+// those keys. Until the transaction has a primary key, a request names its own first key.
+func (l *locker) send(ctx context.Context, b *batch, from, to int, complete func(*lockCommand)) (_ *kvrpcpb.PessimisticLockResponse, keys [][]byte, _ error) {
+	tx, c := l.tx, l.tx.client
+	p := c.newRetrier("lock")
+	var taken, most int
+	a, _, err := c.retry(ctx, c.group(b, p.op, from, to, &taken, func(items []item, _ int) command {
+		keys, most = keysOf(items), max(most, len(items))
+		cmd := &lockCommand{keys: keys, primary: l.primary, start: tx.start, ttl: c.options.Env.Now().Sub(tx.began) + lockTTL}
+		if l.primary == nil {
+			cmd.primary, cmd.first = keys[0], len(keys) == 1 && len(l.unsure) == 0 && !p.unanswered
+		}
+		complete(cmd)
+		return cmd
+	}), &p)
+	if p.unanswered {
+		for _, it := range b.items[from : from+most] {
+			l.unsure[string(it.key)] = true
+		}
+	}
+	response, _ := a.(*kvrpcpb.PessimisticLockResponse)
+	return response, keys, err
+}
+
+// hold records locks. The first one becomes the primary lock, and gets heartbeats.
+func (l *locker) hold(keys [][]byte, forUpdate uint64) {
+	for _, key := range keys {
+		l.held[string(key)] = heldLock{forUpdate: forUpdate}
+	}
+	if l.primary == nil {
+		l.primary = keys[0]
+		l.renewal = renewal{tx: l.tx, primary: l.primary, ttl: lockTTL, limit: maxLockAge}
+		l.tx.client.heartbeats.add(&l.renewal)
+	}
+}
+
+// lockError converts a key error other than a lock.
+func lockError(e *kvrpcpb.KeyError) error {
+	if e.Deadlock != nil {
+		return &Deadlock{Chain: lockWaitsOf(e.Deadlock.WaitChain, 0)}
+	}
+	if strings.HasSuffix(e.Abort, "is not offered") {
+		return refused("lock", "a store of an earlier release offers no pessimistic transactions; upgrade the cluster, or use an optimistic one")
+	}
+	_, err := blockingLocks("lock", e)
+	return err
+}
+
+// handOver leaves the locks of the items to a commit.
+func (l *locker) handOver(items []item) {
+	for _, it := range items {
+		delete(l.unsure, string(it.key))
+	}
+	clear(l.held)
+}
+
+// end stops the heartbeats, and returns a task that removes the remaining locks, or nil if there are
+// none. A key with an unanswered request gets a rollback record, because that request may still be
+// waiting on a store.
+func (l *locker) end() (release func(context.Context) error) {
+	tx, c := l.tx, l.tx.client
+	if l.primary != nil {
+		c.heartbeats.remove(&l.renewal)
+	}
+	maps.DeleteFunc(l.held, func(key string, _ heldLock) bool { return l.unsure[key] })
+	held, unsure := sortedKeys(l.held), sortedKeys(l.unsure)
+	l.primary, l.held, l.unsure = nil, nil, nil
+	if len(held)+len(unsure) == 0 {
+		return nil
+	}
+	return func(ctx context.Context) error {
+		return tx.logRemains(cmp.Or(c.releaseLocks(ctx, tx.start, held), c.sendAll(ctx, "roll back", newTxBatch(unsure), tx.rollingBack)))
+	}
+}
+
+func sortedKeys[V any](m map[string]V) (keys [][]byte) {
+	for _, key := range slices.Sorted(maps.Keys(m)) {
+		keys = append(keys, []byte(key))
+	}
+	return keys
+}

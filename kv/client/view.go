@@ -1,0 +1,212 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+
+	"github.com/flotillakv/flotilla/env"
+)
+
+// Replica selects the replicas that serve the reads of [Client.ViewWith].
+type Replica int
+
+// The choices of replicas. The leader serves every read that the chosen replica does not.
+const (
+	Leader   Replica = iota // the region's leader
+	Follower                // a random follower for each request
+	Nearest                 // a replica on a store whose label "zone" is Options.Zone
+)
+
+// ViewOptions configures [Client.ViewWith]. The zero value reads like [Client.View].
+type ViewOptions struct {
+	// Replica does not change what a read returns: a follower asks the leader what it must have
+	// applied, unless the read is old enough to need no leader.
+	Replica Replica
+
+	// MaxStaleness, if above 0, lets the transaction read data of the past: as of about 2.5 seconds
+	// ago, when every replica can serve it alone, but never older than MaxStaleness. The age is
+	// measured by the scheduler's clock. The client reads that once a second, and continues
+	// it by its own clock in between.
+	MaxStaleness time.Duration
+
+	// At, if above 0, is the time to read at, as in [Client.ViewAt]. It excludes MaxStaleness.
+	At Timestamp
+}
+
+// ViewWith is like [Client.View], but can read on followers, and read stale data.
+//
+// With MaxStaleness, reads continue while a region has no leader, or the scheduler does not respond,
+// until the data is older than that. For this ViewWith may let a read fail and call fn again with
+// an earlier timestamp, so fn must have no side effects. Such a transaction sees a consistent
+// snapshot, but may miss the client's own latest commits, and data that an earlier one has seen.
+func (c *Client) ViewWith(ctx context.Context, o ViewOptions, fn func(tx *Tx) error) error {
+	at, oldest, err := c.timeOfView(ctx, o)
+	if err != nil {
+		return err
+	}
+	for {
+		tx := &Tx{client: c, start: at, managed: true}
+		if o.Replica != Leader || o.MaxStaleness > 0 {
+			tx.route = &route{replica: o.Replica, stale: o.MaxStaleness > 0 || o.At > 0, oldest: oldest}
+		}
+		if err := fn(tx); err == nil || tx.route == nil || tx.route.earlier == 0 {
+			return err
+		}
+		at = tx.route.earlier
+	}
+}
+
+// timeOfView returns the timestamp to read at, and the oldest that may replace it.
+func (c *Client) timeOfView(ctx context.Context, o ViewOptions) (at, oldest uint64, err error) {
+	switch {
+	case o.Replica < Leader || o.Replica > Nearest:
+		err = refused("view", fmt.Sprintf("Replica is %d; use Leader, Follower or Nearest", o.Replica))
+	case o.MaxStaleness < 0:
+		err = refused("view", fmt.Sprintf("MaxStaleness of %v is negative; use 0 to read the present", o.MaxStaleness))
+	case o.MaxStaleness > 0 && o.At > 0:
+		err = refused("view", "both MaxStaleness and At are set; set only one")
+	case o.MaxStaleness > 0:
+		return c.staleTime(ctx, o.MaxStaleness)
+	case o.At > 0:
+		if at = uint64(o.At); !c.recent.Passed(at) {
+			err = c.reach(ctx, o.At)
+		}
+	default:
+		at, err = c.timestamp(ctx)
+	}
+	return at, at, err
+}
+
+// staleTime waits for the scheduler only if the client has no timestamp that is recent enough.
+func (c *Client) staleTime(ctx context.Context, staleness time.Duration) (at, oldest uint64, err error) {
+	began := c.options.Env.Now()
+	if _, _, ok := c.recent.Choose(began, staleness); ok && c.recent.Due() {
+		brief, cancel := env.WithTimeout(ctx, c.options.Env, c.options.Silence)
+		defer cancel()
+		if now, err := c.locator.Timestamp(brief); err == nil {
+			c.recent.Learn(now, began)
+		}
+	}
+	if at, oldest, ok := c.recent.Choose(began, staleness); ok {
+		return at, oldest, nil
+	}
+	now, err := c.timestamp(ctx)
+	if err != nil {
+		return 0, 0, err
+	}
+	c.recent.Learn(now, began)
+	if at, oldest, ok := c.recent.Choose(began, staleness); ok {
+		return at, oldest, nil
+	}
+	return now, now, nil // the clock keeps a later timestamp, which was requested earlier
+}
+
+// route directs the reads of a transaction to other replicas than the leader.
+type route struct {
+	replica Replica
+	stale   bool   // a replica serves the read only if it need not ask the leader
+	oldest  uint64 // to which the transaction may go back
+	earlier uint64 // at which it should run again, or 0; guarded by Tx.mu
+}
+
+var errNotClosed = errors.New("no replica can serve this timestamp, but one can serve an earlier one")
+
+// retryOnReplicas is like Client.retry, but asks other replicas before each attempt at the leader.
+// Only those attempts count against the budget and correct the cache.
+func (tx *Tx) retryOnReplicas(ctx context.Context, t target, p *retrier) (answer, *region, error) {
+	c := tx.client
+	for {
+		if err := ctxError(ctx, p); err != nil {
+			return nil, nil, err
+		}
+		r, err := t.find(ctx)
+		if err != nil {
+			if err := c.afterLookup(ctx, p, err); err != nil {
+				return nil, nil, err
+			}
+			continue
+		}
+		a, closed := tx.askReplicas(ctx, t, r)
+		if a != nil {
+			return a, r, nil
+		}
+		if tx.route.oldest <= closed && closed < tx.start {
+			tx.mu.Lock()
+			tx.route.earlier = closed
+			tx.mu.Unlock()
+			return nil, nil, &Unavailable{Op: t.name, Cause: errNotClosed}
+		}
+		if a, r, err := c.attempt(ctx, t, p); a != nil || err != nil {
+			return a, r, err
+		}
+	}
+}
+
+// askReplicas returns the first response that has no region error. Without one, it returns the
+// newest timestamp that a replica has offered to serve, or 0.
+func (tx *Tx) askReplicas(ctx context.Context, t target, r *region) (_ answer, closed uint64) {
+	c := tx.client
+	for _, peer := range tx.route.peers(ctx, c, r) {
+		a, err := c.askReplica(ctx, r.OnReplica(peer, tx.route.stale), t.command(r))
+		switch {
+		case ctx.Err() != nil:
+			return nil, 0
+		case err != nil:
+			c.replicas.Avoid(peer.StoreId)
+		case a.GetRegionError() == nil:
+			return a, 0
+		case a.GetRegionError().EpochNotMatch != nil:
+		case a.GetRegionError().DataIsNotReady != nil:
+			closed = max(closed, a.GetRegionError().DataIsNotReady.SafeTs)
+		default: // such as the NotLeader of an older store
+			c.replicas.Avoid(peer.StoreId)
+		}
+	}
+	return nil, closed
+}
+
+// peers returns the replicas to ask, in order. A stale read goes to the preferred one, then to the
+// leader, which serves any timestamp, and then to the others, in case there is no leader.
+func (v *route) peers(ctx context.Context, c *Client, r *region) []*metapb.Peer {
+	preferred := r.Peer
+	switch v.replica {
+	case Follower:
+		preferred = c.replicas.Follower(r)
+	case Nearest:
+		preferred = c.replicas.Nearest(ctx, r)
+	}
+	switch {
+	case v.stale:
+		peers := c.replicas.Available(r)
+		for _, first := range []*metapb.Peer{r.Peer, preferred} {
+			if i := slices.Index(peers, first); i > 0 {
+				copy(peers[1:i+1], peers[:i])
+				peers[0] = first
+			}
+		}
+		return peers
+	case preferred != r.Peer:
+		return []*metapb.Peer{preferred}
+	}
+	return nil
+}
+
+// askReplica sends one request, and waits for no longer than Options.Silence.
+func (c *Client) askReplica(ctx context.Context, r *region, cmd command) (answer, error) {
+	ctx, cancel := env.WithTimeout(ctx, c.options.Env, c.options.Silence)
+	defer cancel()
+	store, err := c.connect(ctx, r.Peer.StoreId)
+	if err != nil {
+		return nil, err
+	}
+	a, err := store.exchange(ctx, r, cmd)
+	if err != nil {
+		c.stores.refresh(ctx, r.Peer.StoreId)
+	}
+	return a, err
+}
