@@ -119,6 +119,7 @@ func (n *Node) closeServers(ctx context.Context) error {
 		return err
 	}
 	n.server.Close()
+	n.detector.Close()
 	return nil
 }
 

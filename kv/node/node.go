@@ -22,6 +22,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/internal/datakind"
 	"github.com/flotillakv/flotilla/kv/internal/destroyrange"
+	"github.com/flotillakv/flotilla/kv/internal/detector"
 	"github.com/flotillakv/flotilla/kv/internal/firstregion"
 	"github.com/flotillakv/flotilla/kv/internal/keptsettings"
 	"github.com/flotillakv/flotilla/kv/internal/level"
@@ -100,6 +101,7 @@ type Node struct {
 	store     *raftstore.Store
 	reports   *reporter
 	txn       *txn.KV
+	detector  *detector.Client
 	server    *server.Server
 	grpc      *grpc.Server
 	status    *probe.Port
@@ -305,6 +307,7 @@ func (n *Node) serve() error {
 	regions := n.kind.Backend(replicated.New(n.store, env.Real()), n.tasks.Go)
 	limits := n.memory.server(n.config.Storage.MemoryLimit)
 	room := server.NewRoom(limits.AnswerBytes)
+	n.detector = n.newDetector()
 	n.txn = n.transactions(regions, room)
 	destroyer := &destroyrange.Destroyer{
 		ClusterID: n.ident.cluster, Regions: n.store.Regions, Stopping: n.stopping.Load,
@@ -345,6 +348,7 @@ func (n *Node) serve() error {
 		return err
 	}
 	n.grpc = grpc.NewServer(append(options, grpc.ChainStreamInterceptor(n.level.Listen))...)
+	n.detector.Own.Register(n.grpc)
 	n.server.Register(n.grpc)
 	n.tasks.Go(func() {
 		if err := n.grpc.Serve(n.listener); err != nil && n.ctx.Err() == nil {

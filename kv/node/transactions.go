@@ -37,7 +37,7 @@ func (n *Node) followLocks() (raftstore.Follow, error) {
 func (n *Node) transactions(b backend.Backend, room request.Room) *txn.KV {
 	return txn.New(b, txn.Options{
 		Env: n.host.Clock, Locks: n.locks, Now: n.timestamp, Upgraded: n.needs(feature.AsyncCommit),
-		Room: room, AnswerBytes: n.memory.largestAnswer(),
+		Room: room, AnswerBytes: n.memory.largestAnswer(), ReportWaits: n.detector.Detect, Metrics: n.registry,
 		Closed: &closedtime.Options{
 			StoreID: n.ident.store, Replicas: n.store, Context: n.ctx, Metrics: n.registry,
 			Stores: closedrpc.NewStores(n.ctx, n.ident.cluster, n.resolve, n.storeDialOptions()),

@@ -161,12 +161,21 @@ type ungrouped struct {
 	id      uint64
 	request *fromClient
 	trace   phase.Trace
+	parked  bool
 }
 
 // Run implements workers.Job.
 func (u *ungrouped) Run() {
+	if u.request.GetPessimisticLock() != nil {
+		u.trace.Context = intake.WithPark(u.trace.Context, u.park)
+	}
 	u.trace.Begin(&u.in.Arrival)
 	response := u.stream.server.Serve(&u.trace, u.request)
-	u.stream.answer(u.in, answer{id: u.id, response: response, bytes: response.Size()})
+	if u.parked {
+		u.stream.countParked(-1)
+	} else {
+		u.in.Done(1)
+	}
+	u.stream.queue(u.in, answer{id: u.id, response: response, bytes: response.Size()})
 	u.in, u.request = nil, nil // see phase.Trace
 }

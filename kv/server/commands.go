@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/phase"
+	"github.com/flotillakv/flotilla/kv/internal/intake"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
 	"github.com/flotillakv/flotilla/security"
@@ -25,6 +27,7 @@ type command[Q message, A any] struct {
 	query   traffic.Query   // in heartbeats
 	txn     bool            // it is a transactional command, not a raw one
 	anyKind bool            // clusters of both kinds serve it
+	parks   bool            // it may wait for a lock, and gives its room back before
 
 	// decides means that the command may commit a transaction. Its unknown outcome then fails the
 	// call, as if the answer were lost: client-go takes every region error for "no effect".
@@ -166,7 +169,13 @@ func unary[Q message, A any](ctx context.Context, s *Server, c *command[Q, A], r
 		return c.refuse(s.refuse(err)), nil
 	}
 	defer s.load.End()
-	defer room.Give(bytes)
+	if c.parks {
+		give := sync.OnceFunc(func() { room.Give(bytes) })
+		trace.Context = intake.WithPark(ctx, give)
+		defer give()
+	} else {
+		defer room.Give(bytes)
+	}
 	answer, err := c.run(trace, s, req)
 	c.endTrace(trace, s, req, err)
 	if err == nil {

@@ -6,6 +6,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 
+	"github.com/flotillakv/flotilla/kv/internal/intake"
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
@@ -13,14 +14,14 @@ import (
 )
 
 var kvPessimisticLock = register(&command[*kvrpcpb.PessimisticLockRequest, *kvrpcpb.PessimisticLockResponse]{
-	method: "KvPessimisticLock", name: "kv_pessimistic_lock", query: traffic.Prewrite, access: security.Client, txn: true,
+	method: "KvPessimisticLock", name: "kv_pessimistic_lock", query: traffic.Prewrite, access: security.Client, txn: true, parks: true,
 	unwrap: (*fromClient).GetPessimisticLock,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.PessimisticLockRequest) (*kvrpcpb.PessimisticLockResponse, error) {
 		p, err := txnwire.PessimisticLock(req)
 		if err != nil {
 			return nil, err
 		}
-		results, err := s.o.Txn.PessimisticLock(ctx, ref, p)
+		results, err := s.o.Txn.AwaitLock(ctx, ref, p, txnwire.Wait(req, intake.Park(ctx)))
 		return txnwire.LockResponse(&p, results), err
 	},
 	refuse: func(r refusal) *kvrpcpb.PessimisticLockResponse {

@@ -4,6 +4,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/closedpb"
 	"github.com/flotillakv/flotilla/internal/figurespb"
 	"github.com/flotillakv/flotilla/internal/inspectpb"
+	"github.com/flotillakv/flotilla/internal/waitpb"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -13,6 +14,7 @@ func methods() map[string]security.Access {
 	table := security.CommonMethods()
 	table[inspectpb.SlowRequests], table[inspectpb.Replica] = security.Admin, security.Admin
 	table[figurespb.Get] = security.Admin
+	table[waitpb.Detect] = security.Peer
 	table[closedpb.Pull], table[closedpb.Ask], table[closedpb.GetResolved] = security.Peer, security.Peer, security.Admin
 	for _, c := range commands {
 		method, access := c.policy()

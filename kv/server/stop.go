@@ -8,6 +8,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
 // stopGrace is how long Stop waits for a client that keeps an idle stream open or does not read,
@@ -22,6 +24,9 @@ func (s *Server) Drain(ctx context.Context) error {
 	s.drainOnce.Do(func() {
 		s.health.serving.Shutdown()
 		s.load.Stop()
+		if s.o.Txn != nil {
+			s.o.Txn.Waits().Close(&region.Stopping{Store: s.o.StoreID})
+		}
 		close(s.drain)
 	})
 	return s.untilIdle(ctx)
@@ -54,7 +59,7 @@ func (s *Server) Stop(ctx context.Context, g *grpc.Server) error {
 
 func (s *Server) untilIdle(ctx context.Context) error {
 	// In this order: the task of an answered request may still be ending.
-	for s.load.Open() > 0 || s.workers.Busy() > 0 {
+	for s.load.Open() > 0 || s.workers.Busy() > 0 || s.o.Txn != nil && s.o.Txn.Waits().Busy() {
 		if err := s.env.Sleep(ctx, time.Millisecond); err != nil {
 			return err
 		}

@@ -26,6 +26,7 @@ type stream struct {
 	bytes   int      // of ready
 	late    *lateIDs // of the frame that is served while it arrives; nil: there is none
 	pending int      // commands that were read and not yet sent an answer
+	parked  int      // those of them that wait for a lock
 	ended   bool     // nothing more will be read
 	broken  bool     // end without waiting for commands in service
 	gone    bool     // nothing more will be sent
@@ -63,7 +64,7 @@ func (st *stream) close() {
 func (st *stream) readable() bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	for st.pending > 2*st.server.limits.StreamCommands && !st.gone {
+	for st.pending-st.parked > 2*st.server.limits.StreamCommands && !st.gone {
 		st.room.Wait()
 	}
 	return !st.gone
@@ -75,16 +76,21 @@ func (st *stream) overloaded(n int) bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.pending += n
-	return st.pending > st.server.limits.StreamCommands
+	return st.pending-st.parked > st.server.limits.StreamCommands
 }
 
-// answer queues answers for the writer. It waits while too many bytes of them
-// do, so that a client that reads slowly does not fill the memory.
+// answer ends commands of a frame.
 func (st *stream) answer(in *admitted, answers ...answer) {
 	if len(answers) == 0 {
 		return // the frame may have ended, and must not end again
 	}
 	in.Done(len(answers))
+	st.queue(in, answers...)
+}
+
+// queue hands answers to the writer. It waits while too many bytes of them
+// do, so that a client that reads slowly does not fill the memory.
+func (st *stream) queue(in *admitted, answers ...answer) {
 	bytes, requests := 0, 0
 	for i := range answers {
 		answers[i].bytes = min(answers[i].bytes, st.server.room.mostOfOne())

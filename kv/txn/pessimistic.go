@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/flotillakv/flotilla/kv/internal/lockwait"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
@@ -25,6 +26,11 @@ type (
 // It checks all keys before it locks any. A request that exceeds one write is written in pieces,
 // so a store error, or a transaction that comes between two pieces, may leave some keys locked.
 func (kv *KV) PessimisticLock(ctx context.Context, ref region.Ref, p PessimisticLock) ([]LockResult, error) {
+	return kv.attemptLock(ctx, ref, p, nil)
+}
+
+// attemptLock is one attempt of a request. w is nil unless the request takes part in the queues.
+func (kv *KV) attemptLock(ctx context.Context, ref region.Ref, p PessimisticLock, w *lockwait.Waiter) ([]LockResult, error) {
 	if err := kv.checkPessimisticLock(&p); err != nil {
 		return nil, err
 	}
@@ -38,7 +44,7 @@ func (kv *KV) PessimisticLock(ctx context.Context, ref region.Ref, p Pessimistic
 	// need not look for flights, because they hold the latches of their keys.
 	kv.locks.RaiseRead(max(p.Start, p.ForUpdate))
 
-	l := &locking{kv: kv, request: &p, results: make([]LockResult, len(p.Keys))}
+	l := &locking{kv: kv, request: &p, waiter: w, results: make([]LockResult, len(p.Keys))}
 	order := make([]int, len(p.Keys))
 	for i := range order {
 		order[i] = i
@@ -100,6 +106,7 @@ func (kv *KV) checkPessimisticLock(p *PessimisticLock) error {
 type locking struct {
 	kv      *KV
 	request *PessimisticLock
+	waiter  *lockwait.Waiter
 	results []LockResult
 }
 
@@ -124,7 +131,7 @@ func (l *locking) run(ctx context.Context, ref region.Ref, all []int) error {
 func (l *locking) pass(all []int, divide bool, serve func(*command) error) error {
 	size := request.NewAnswer(l.kv.limits.AnswerBytes, l.kv.room)
 	defer size.Done()
-	piece := func(some []int) error { return serve(l.command(some, &size)) }
+	piece := func(some []int) error { return serve(queueing(l.command(some, &size), l.waiter)) }
 	if !divide {
 		return piece(all)
 	}

@@ -6,9 +6,13 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/closedtime"
+	"github.com/flotillakv/flotilla/internal/waitpb"
 	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/internal/lockwait"
 	"github.com/flotillakv/flotilla/kv/latch"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
@@ -40,6 +44,12 @@ type Options struct {
 	// scheduler for that. It is called before each such lock. nil means that they do.
 	Pessimistic func(context.Context) (bool, error)
 
+	// ReportWaits sends a report to the cluster's deadlock detector, after it has filled in the ids of
+	// the store. If it is nil, only the deadlocks within this store are found.
+	ReportWaits func(context.Context, *waitpb.Report) (*waitpb.Reply, error)
+
+	Metrics prometheus.Registerer // may be nil
+
 	Steps Steps // the zero value is package percolator
 }
 
@@ -57,6 +67,7 @@ type KV struct {
 	flights *flights
 	settler *settler
 	closed  *closedtime.Keeper // may be nil
+	waits   *lockwait.Table
 	recent  recent
 	steps   Steps
 
@@ -91,7 +102,7 @@ func New(b backend.Backend, o Options) *KV {
 		o.Upgraded = func() bool { return true }
 	}
 	kv := &KV{
-		backend: b, env: o.Env, limits: o.Limits, room: o.Room, locks: o.Locks,
+		env: o.Env, limits: o.Limits, room: o.Room, locks: o.Locks,
 		latches: latch.New(o.Env), times: times{now: o.Now, env: o.Env},
 		flights: newFlights(o.Env, o.Locks), settler: newSettler(o.Env, o.Now, o.Locks),
 		upgraded: o.Upgraded, pessimistic: o.Pessimistic, steps: o.Steps.withDefaults(),
@@ -100,6 +111,9 @@ func New(b backend.Backend, o Options) *KV {
 	if o.Closed != nil {
 		kv.closed = closedtime.New(*o.Closed, commits{kv})
 	}
+	kv.waits = lockwait.New(lockwait.Options{Env: o.Env, Check: kv.refusal, Detect: o.ReportWaits, Metrics: o.Metrics})
+	kv.backend = announcing{b, kv.waits}
+	b.OnLead(kv.waits.OnLead)
 	b.OnLead(kv.settler.forget)
 	return kv
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/kv/internal/lockwait"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
@@ -39,6 +40,10 @@ func KeyError(err error) (_ *kvrpcpb.KeyError, known bool) {
 	switch e := errors.Cause(err).(type) {
 	case *txn.Locked:
 		return &kvrpcpb.KeyError{Locked: LockInfo(e)}, true
+	case *lockwait.Timeout:
+		return timeoutError(e), true
+	case *lockwait.Deadlock:
+		return deadlockError(e), true
 	case *txn.WriteConflict:
 		reason := reasons[e.Reason]
 		if e.RolledBack {

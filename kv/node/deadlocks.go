@@ -1,0 +1,12 @@
+package node
+
+import "github.com/flotillakv/flotilla/kv/internal/detector"
+
+// newDetector returns the store's part in the detection of deadlocks.
+func (n *Node) newDetector() *detector.Client {
+	own := &detector.Service{ClusterID: n.ident.cluster, Leads: func() bool {
+		first, _ := n.store.RegionStatus(n.store.RegionFor(nil).GetId())
+		return first.Leads
+	}}
+	return &detector.Client{StoreID: n.ident.store, Own: own, Locate: n.scheduler.GetRegion, Resolve: n.resolve, DialOptions: n.storeDialOptions()}
+}
