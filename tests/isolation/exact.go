@@ -15,7 +15,8 @@ import (
 //     its start. A range is a read of every key that it covers, in order.
 //   - A locking read of a pessimistic transaction returns that commit or a later one.
 //   - Nobody else commits a key between a read that protects it and the reader's commit.
-//   - Committed writers of a key do not overlap, unless the later one is pessimistic.
+//   - Committed writers of a key do not overlap, unless the later one is pessimistic, and has
+//     read the key with a lock or not at all.
 //   - A commit timestamp is after its start timestamp, and timestamps follow real time. Starts are
 //     unique. A commit may equal another commit, or the start of a transaction that sees it.
 //   - One commit time explains all that was and was not seen of an unknown outcome.
@@ -119,7 +120,7 @@ func (e *exact) index() {
 // collectReads checks a transaction's reads of its own writes, and keeps its other reads.
 func (e *exact) collectReads(i int) {
 	t, own, locked := &e.h[i], map[Bytes]Bytes{}, map[Pair]bool{}
-	var protected []Pair
+	var protected, plain []Pair
 	note := func(op *Op, p Pair) {
 		switch wrote, ok := own[p.Key]; {
 		case ok && wrote != p.Value:
@@ -134,6 +135,8 @@ func (e *exact) collectReads(i int) {
 		}
 		if op.ForUpdate || t.Serializable && (op.Kind == Get || p.Value != "") {
 			protected = append(protected, p)
+		} else if t.Pessimistic {
+			plain = append(plain, p)
 		}
 	}
 	for _, op := range t.Ops {
@@ -148,6 +151,12 @@ func (e *exact) collectReads(i int) {
 			} else {
 				rangeReads(&op, e.sorted, func(p Pair) { note(&op, p) })
 			}
+		}
+	}
+	for _, p := range plain { // a read of the snapshot protects a key that the transaction then overwrites
+		_, wrote := own[p.Key]
+		if wrote && !slices.ContainsFunc(t.Ops, func(op Op) bool { return op.ForUpdate && op.Key == p.Key }) {
+			protected = append(protected, p)
 		}
 	}
 	e.repeatAtCommit(i, protected, own)

@@ -26,6 +26,8 @@ type Txn struct {
 	Commit uint64 `json:"commit,omitempty"` // 0 unless the transaction is known to have committed writes
 	Past   bool   `json:"past,omitempty"`   // the client chose Start, to read at an earlier time
 
+	Replica bool `json:"replica,omitempty"` // it asked for a follower or the nearest replica; the checks ignore it
+
 	// A pessimistic transaction locks its keys some time after its start, so it may overwrite later
 	// commits, and its locking reads return them. A serializable one protects the key of every get,
 	// and the keys that a range has returned.

@@ -50,7 +50,8 @@ type stored struct {
 type openTxn struct {
 	index  int
 	writes map[Bytes]Bytes
-	held   map[Bytes]int // for each protected key, the number of its versions that the read knew
+	held   map[Bytes]int  // for each protected key, the number of its versions that the read knew
+	read   map[Bytes]bool // from the snapshot
 }
 
 // simulate returns a history of n transactions, whose operations interleave at random.
@@ -83,7 +84,7 @@ func (m *model) begin(client int) {
 	if t.Past || m.strikes(oldStart) {
 		t.Start -= m.rand.Uint64N(30)
 	}
-	m.open[client], m.history = &openTxn{len(m.history), map[Bytes]Bytes{}, map[Bytes]int{}}, append(m.history, t)
+	m.open[client], m.history = &openTxn{len(m.history), map[Bytes]Bytes{}, map[Bytes]int{}, map[Bytes]bool{}}, append(m.history, t)
 }
 
 // key returns the name of a register or a list. Keys retire as the history grows.
@@ -166,6 +167,7 @@ func (m *model) read(o *openTxn, key Bytes) Bytes {
 	if value, ok := o.writes[key]; ok && !m.strikes(ownWritesHidden) {
 		return value
 	}
+	o.read[key] = true
 	if other := m.open[m.rand.IntN(len(m.open))]; other != nil && other.writes[key] != "" && m.strikes(dirtyRead) {
 		return other.writes[key]
 	}
@@ -206,7 +208,8 @@ func (m *model) commit(o *openTxn, losesKey bool) uint64 {
 	keys := slices.SortedFunc(maps.Keys(o.writes), cmp.Compare)
 	t := &m.history[o.index]
 	for _, key := range keys {
-		if v := m.versions[key]; len(v) > 0 && v[len(v)-1].commit > t.Start && !t.Pessimistic && !m.strikes(noConflictCheck) {
+		_, held := o.held[key]
+		if v := m.versions[key]; len(v) > 0 && v[len(v)-1].commit > t.Start && (!t.Pessimistic || o.read[key] && !held) && !m.strikes(noConflictCheck) {
 			return 0
 		}
 	}
