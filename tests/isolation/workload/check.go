@@ -24,14 +24,25 @@ type Report struct {
 	Committed, Failed, Unknown int // transactions by outcome
 	Wrote                      int // committed transactions with writes
 
-	// Snapshot isolation allows write skew, and a run without it had too little concurrency.
+	// Committed transactions by their options. Follower reads and stale reads are those that the
+	// client asked for; a leader may have served them.
+	Pessimistic, Serializable, FollowerReads, StaleReads int
+	LockingReads                                         int // in committed transactions
+
+	// Snapshot isolation allows write skew, and a run without it had too little concurrency, unless
+	// no mode allows it. Write skew in spite of protected reads is also a finding.
 	WriteSkews int // pairs of Skew transactions that each overwrote what the other had read
 	ListSkews  int // groups of Lists transactions with a G2-item cycle
 }
 
 func (r Report) String() string {
-	return fmt.Sprintf("%d committed (%d with writes), %d failed, %d unknown; %d write skews of pairs, %d of lists; %d anomalies",
-		r.Committed, r.Wrote, r.Failed, r.Unknown, r.WriteSkews, r.ListSkews, len(r.Findings))
+	modes := ""
+	if r.Pessimistic+r.Serializable+r.LockingReads+r.FollowerReads+r.StaleReads > 0 {
+		modes = fmt.Sprintf(" %d pessimistic, %d serializable, %d locking reads, %d follower reads, %d stale reads;",
+			r.Pessimistic, r.Serializable, r.LockingReads, r.FollowerReads, r.StaleReads)
+	}
+	return fmt.Sprintf("%d committed (%d with writes), %d failed, %d unknown;%s %d write skews of pairs, %d of lists; %d anomalies",
+		r.Committed, r.Wrote, r.Failed, r.Unknown, modes, r.WriteSkews, r.ListSkews, len(r.Findings))
 }
 
 // Err returns an error with the first findings of each anomaly, or nil if there are none.
@@ -56,6 +67,7 @@ func Check(h isolation.History) Report {
 		switch t.Outcome {
 		case isolation.Committed:
 			r.Committed++
+			r.countMode(&t)
 		case isolation.Failed:
 			r.Failed++
 		case isolation.Unknown:
@@ -66,6 +78,21 @@ func Check(h isolation.History) Report {
 		}
 	}
 	return r
+}
+
+func (r *Report) countMode(t *isolation.Txn) {
+	count := func(n *int, counts bool) {
+		if counts {
+			*n++
+		}
+	}
+	count(&r.Pessimistic, t.Pessimistic)
+	count(&r.Serializable, t.Serializable)
+	count(&r.FollowerReads, t.Replica && !t.Past)
+	count(&r.StaleReads, t.Replica && t.Past)
+	for _, op := range t.Ops {
+		count(&r.LockingReads, op.ForUpdate)
+	}
 }
 
 func completed(t *isolation.Txn, label string) bool {

@@ -10,6 +10,9 @@
 //   - Skew reads a pair of keys and writes one of them, so that write skew appears.
 //   - Mixed gets, puts, deletes and reads ranges at random, also over its own writes.
 //
+// A [Mode] makes a transaction of any kind pessimistic or serializable, gives it locking reads,
+// or lets it read on followers.
+//
 // Some read-only transactions read at an earlier time, and some values are so long that a
 // store keeps them apart from their locks.
 //

@@ -143,7 +143,7 @@ func (w *Workload) mixed(r *rand.Rand) plan {
 		for range 1 + r.IntN(6) {
 			switch key := keys[r.IntN(len(keys))]; r.IntN(choices) {
 			case 0:
-				t.get(key)
+				t.tryGet(key)
 			case 1:
 				t.batchGet(key, w.all[r.IntN(len(w.all)-1)])
 			case 2:

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -19,6 +20,7 @@ type plan struct {
 // A txn runs operations and records those that succeed. After an error it does nothing more,
 // and its reads return empty values.
 type txn struct {
+	manner
 	ctx      context.Context
 	w        *Workload
 	tx       *client.Tx
@@ -28,15 +30,19 @@ type txn struct {
 	err      error
 }
 
-// run runs a plan in a new transaction, or at the timestamp at unless that is 0.
-func (w *Workload) run(ctx context.Context, c *client.Client, number int, p plan, at uint64) error {
+// run runs a plan in a new transaction.
+func (w *Workload) run(ctx context.Context, c *client.Client, number int, p plan, m manner) error {
 	// The record says "failed" until the commit, so it is true whenever the client dies.
-	record := isolation.Txn{Client: number, Label: p.label, Outcome: isolation.Failed, Past: at != 0, Began: w.now()}
-	t := &txn{ctx: ctx, w: w}
+	record := isolation.Txn{
+		Client: number, Label: p.label, Outcome: isolation.Failed, Began: w.now(),
+		Past: m.past(), Replica: m.view.Replica != client.Leader, Pessimistic: m.options.Pessimistic, Serializable: m.options.Serializable,
+	}
+	t := &txn{manner: m, ctx: ctx, w: w}
 	body := func(tx *client.Tx) error {
 		record.Start, record.Ended = uint64(tx.StartTS()), w.now()
 		w.mu.Lock()
-		t.tx, t.index, w.history = tx, len(w.history), append(w.history, record)
+		t.tx, t.index, t.err = tx, len(w.history), nil // a stale read may run again, at an earlier time
+		w.history = append(w.history, record)
 		if !record.Past {
 			w.earliest = max(w.earliest, record.Start+1)
 		}
@@ -45,23 +51,32 @@ func (w *Workload) run(ctx context.Context, c *client.Client, number int, p plan
 		return t.err
 	}
 	var err error
-	if record.Past {
-		err = c.ViewAt(ctx, client.Timestamp(at), body)
+	if m.view != (client.ViewOptions{}) {
+		err = c.ViewWith(ctx, m.view, body)
 	} else {
 		err = t.commit(c, body)
 	}
 	if t.tx != nil {
 		t.end(err)
 	}
+	if errors.Is(err, errGivenUp) {
+		return nil
+	}
 	return err
 }
 
+var errGivenUp = errors.New("rolled back on purpose")
+
 func (t *txn) commit(c *client.Client, body func(*client.Tx) error) error {
-	tx, err := c.Begin(t.ctx)
+	tx, err := c.BeginWith(t.ctx, t.options)
 	if err != nil {
 		return err
 	}
-	if err := body(tx); err != nil {
+	if err = body(tx); err == nil && t.givesUp {
+		err = errGivenUp
+	}
+	if err != nil {
+		_ = tx.Rollback(t.ctx) // the locks expire
 		return err
 	}
 	t.w.update(t.index, func(r *isolation.Txn) { r.Outcome, t.earliest = isolation.Unknown, t.w.earliest })
@@ -110,19 +125,39 @@ func (t *txn) get(key string) string {
 	}
 	var stored []byte
 	var found bool
-	stored, found, t.err = t.tx.Get(t.ctx, []byte(key))
+	if t.forUpdate {
+		stored, found, t.err = t.tx.GetForUpdate(t.ctx, []byte(key))
+	} else {
+		stored, found, t.err = t.tx.Get(t.ctx, []byte(key))
+	}
 	return t.got(key, stored, found)
+}
+
+// tryGet is get, but the transaction continues if it has not got the key's lock.
+func (t *txn) tryGet(key string) {
+	if t.err == nil {
+		t.get(key)
+		if t.forUpdate && t.options.Pessimistic && (errors.Is(t.err, client.ErrLockWait) || errors.As(t.err, new(*client.Unavailable))) {
+			t.err = nil
+		}
+	}
 }
 
 func (t *txn) got(key string, stored []byte, found bool) string {
 	value := decode(stored, found)
-	t.record(isolation.Op{Kind: isolation.Get, Key: isolation.Bytes(key), Value: value})
+	t.record(isolation.Op{Kind: isolation.Get, Key: isolation.Bytes(key), Value: value, ForUpdate: t.forUpdate})
 	return string(value)
 }
 
 func (t *txn) batchGet(keys ...string) []string {
 	values := make([]string, len(keys))
 	if t.err != nil {
+		return values
+	}
+	if t.forUpdate { // one by one, in an order that may lead to a deadlock
+		for i, key := range keys {
+			values[i] = t.get(key)
+		}
 		return values
 	}
 	var asked, stored [][]byte

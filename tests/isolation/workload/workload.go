@@ -39,6 +39,13 @@ type Options struct {
 	// Kinds selects the kinds; nil means all. A kind that is named twice gets two shares of
 	// the keys and of the transactions.
 	Kinds []Kind
+
+	// Modes selects the modes, of which each transaction draws one. Without any, transactions are
+	// optimistic and read on leaders.
+	Modes []Mode
+
+	// LockWait is client.TxOptions.LockWait.
+	LockWait time.Duration
 }
 
 // A Workload runs transactions and records them. It is safe for concurrent use.
@@ -47,6 +54,9 @@ type Workload struct {
 	kinds []Kind
 	all   []string // sorted, and followed by the end of the workload's range
 	keys  [kinds][]string
+
+	modes    []Mode
+	lockWait time.Duration
 
 	mu        sync.Mutex
 	history   isolation.History
@@ -67,7 +77,7 @@ const groupSize = 4
 
 // New returns a workload with an empty history. It panics if a kind gets too few keys.
 func New(o Options) *Workload {
-	w := &Workload{now: o.Now, kinds: o.Kinds}
+	w := &Workload{now: o.Now, kinds: o.Kinds, modes: o.Modes, lockWait: o.LockWait}
 	if len(w.kinds) == 0 {
 		w.kinds = []Kind{Bank, LongFork, Lists, Skew, Mixed}
 	}
@@ -88,16 +98,15 @@ func New(o Options) *Workload {
 }
 
 // Step runs one random transaction, without a retry, and returns the client's error. Errors
-// such as client.ErrConflict are part of a correct history. Concurrent calls need different
-// numbers, which must not be negative.
+// such as client.ErrConflict, ErrDeadlock and ErrLockWait are part of a correct history. Concurrent
+// calls need different numbers, which must not be negative.
 func (w *Workload) Step(ctx context.Context, c *client.Client, number int, r *rand.Rand) error {
 	plans := [kinds]func(*rand.Rand) plan{w.bank, w.longFork, w.lists, w.skew, w.mixed}
 	p := plans[w.kinds[r.IntN(len(w.kinds))]](r)
-	var at uint64
-	if p.readOnly && r.IntN(5) == 0 {
-		at = w.earlier(r)
+	if p.readOnly {
+		return w.run(ctx, c, number, p, w.drawView(r))
 	}
-	return w.run(ctx, c, number, p, at)
+	return w.run(ctx, c, number, p, w.drawUpdate(r))
 }
 
 // earlier returns a timestamp at or just before a start or commit, or 0. Most are recent; garbage
@@ -147,7 +156,7 @@ func (w *Workload) Settle(ctx context.Context, c *client.Client) error {
 func (w *Workload) Finish(ctx context.Context, c *client.Client) error {
 	return w.run(ctx, c, -1, plan{label: auditLabel, body: func(t *txn) {
 		t.scan(w.everything(false))
-	}}, 0)
+	}}, manner{})
 }
 
 func (w *Workload) everything(reverse bool) client.Scan {

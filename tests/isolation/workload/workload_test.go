@@ -91,6 +91,39 @@ func TestConcurrentClientsDie(t *testing.T) {
 	require.NoError(t, w.Check().Err())
 }
 
+// TestModes runs all modes at once, and then only those that allow no write skew.
+func TestModes(t *testing.T) {
+	t.Parallel()
+	for _, modes := range [][]Mode{AllModes(), slices.DeleteFunc(AllModes(), Mode.AllowsSkew)} {
+		c, o := start(t)
+		o.Modes, o.LockWait = modes, 50*time.Millisecond
+		w, skews := New(o), slices.Contains(modes, Optimistic)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		for round, r := uint64(0), w.Check(); min(r.Pessimistic, r.Serializable, r.LockingReads, r.FollowerReads, r.StaleReads) < 10; round, r = round+1, w.Check() {
+			require.NoError(t, ctx.Err(), "too little has happened: %v", r)
+			var clients sync.WaitGroup
+			for number := range 4 {
+				clients.Go(func() {
+					random := rand.New(rand.NewPCG(round, uint64(number)))
+					for range 20 {
+						err := w.Step(ctx, c, number, random)
+						if err != nil && !errors.Is(err, client.ErrConflict) && !errors.Is(err, client.ErrDeadlock) && !errors.Is(err, client.ErrLockWait) {
+							t.Error(err)
+						}
+					}
+				})
+			}
+			clients.Wait()
+		}
+		require.NoError(t, w.Finish(ctx, c))
+		r := w.Check()
+		t.Log(r)
+		require.NoError(t, r.Err())
+		require.True(t, skews || r.WriteSkews == 0, "write skew in spite of protected reads")
+	}
+}
+
 func TestSameSeedRunsSameOperations(t *testing.T) {
 	t.Parallel()
 	var runs [2][]isolation.Op
