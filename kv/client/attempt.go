@@ -7,42 +7,20 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/errorpb"
-	"github.com/pingcap/kvproto/pkg/kvrpcpb"
-	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 	"github.com/flotillakv/flotilla/kv/client/internal/stream"
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
-// command is a request to one region. It owns its bytes, because it may still be waiting
-// to be sent after the caller has given up.
-type command interface {
-	name() string
-
-	// writes reports whether the command changes data and must not be sent again
-	// while its outcome is unknown.
-	writes() bool
-}
-
-// answer is any response of a store.
-type answer = stream.Answer
-
-// batched commands are sent on a BatchCommands stream.
-type batched interface {
-	command
-	request(*kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request
-	bytes() int
-}
-
-// single commands are sent as unary calls.
-type single interface {
-	command
-	call(context.Context, tikvpb.TikvClient, *kvrpcpb.Context, ...grpc.CallOption) (answer, error)
-}
+// The requests to a region, and their responses.
+type (
+	command = wire.Command
+	answer  = stream.Answer
+)
 
 // target finds the region for an attempt and builds the command for it. Every attempt
 // calls both functions again, because regions change.
@@ -121,7 +99,7 @@ func (c *Client) afterFailure(ctx context.Context, p *retrier, r *region, cmd co
 	}
 	if arrived(err) {
 		p.reached, p.unanswered = true, true
-		if cmd.writes() {
+		if !wire.Repeatable(cmd) {
 			return &OutcomeUnknown{Op: p.op, Cause: err}
 		}
 	}
@@ -176,9 +154,9 @@ func (c *Client) afterRegionError(ctx context.Context, p *retrier, r *region, cm
 	from := fmt.Sprintf("store %d: ", r.Peer.StoreId)
 	cause := errors.New(from + strings.TrimPrefix(e.GetMessage(), from))
 	switch {
-	case undetermined(e):
+	case wire.Undetermined(e):
 		p.unanswered = true
-		if cmd.writes() {
+		if !wire.Repeatable(cmd) {
 			return &OutcomeUnknown{Op: p.op, Cause: cause}
 		}
 		return p.pause(ctx, stale, cause, 0)

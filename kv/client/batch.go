@@ -8,6 +8,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
@@ -19,7 +20,7 @@ func (c *Client) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) 
 	err := c.inGroups(ctx, b, shrinking(func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, "batch get", from, to, &taken, func(items []item, size int) command {
-			return &batchGetCommand{keys: keysOf(items), size: size}
+			return &wire.RawBatchGet{Keys: keysOf(items), Size: size}
 		}))
 		if err != nil {
 			return 0, err
@@ -62,11 +63,11 @@ func (c *Client) BatchPut(ctx context.Context, pairs []Pair, ttl time.Duration) 
 	if seconds > 0 {
 		ttls = []uint64{seconds}
 	}
-	return c.batchPut(ctx, pairs, func(cmd *batchPutCommand) { cmd.ttls = ttls })
+	return c.batchPut(ctx, pairs, func(cmd *wire.RawBatchPut) { cmd.TTLs = ttls })
 }
 
 // batchPut calls expire to complete each command.
-func (c *Client) batchPut(ctx context.Context, pairs []Pair, expire func(*batchPutCommand)) error {
+func (c *Client) batchPut(ctx context.Context, pairs []Pair, expire func(*wire.RawBatchPut)) error {
 	keys, values := make([][]byte, len(pairs)), make([][]byte, len(pairs))
 	for i, p := range pairs {
 		if err := checkSize("batch put", len(p.Key)+len(p.Value)); err != nil {
@@ -78,7 +79,7 @@ func (c *Client) batchPut(ctx context.Context, pairs []Pair, expire func(*batchP
 	return c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, "batch put", from, to, &taken, func(items []item, size int) command {
-			cmd := &batchPutCommand{pairs: pairsOf(items), size: size}
+			cmd := &wire.RawBatchPut{Pairs: pairsOf(items), Size: size}
 			expire(cmd)
 			return cmd
 		}))
@@ -95,7 +96,7 @@ func (c *Client) BatchDelete(ctx context.Context, keys [][]byte) error {
 	return c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, "batch delete", from, to, &taken, func(items []item, size int) command {
-			return &batchDeleteCommand{keys: keysOf(items), size: size}
+			return &wire.RawBatchDelete{Keys: keysOf(items), Size: size}
 		}))
 		if err != nil {
 			return 0, err
@@ -170,7 +171,7 @@ func (c *Client) group(b *batch, name string, from, to int, taken *int, ask func
 		name: name,
 		find: func(ctx context.Context) (*region, error) { return c.regions.Locate(ctx, b.items[from].place) },
 		command: func(r *region) command {
-			end, size := from, overhead
+			end, size := from, wire.Overhead
 			for end < to && r.Contains(b.items[end].place) {
 				size += len(b.items[end].key) + len(b.items[end].value)
 				end++

@@ -173,8 +173,8 @@ func (s *sweep) endTransaction(ctx context.Context, held []*kvrpcpb.LockInfo) (e
 		}
 	}
 	check := checkOf(held[0], 0, now)
-	if check.expired && now != endOfTime && !check.pessimistic {
-		check.expired = physical(now)-physical(start)-held[0].LockTtl > primaryDelay
+	if check.Expired && now != endOfTime && !check.Pessimistic {
+		check.Expired = physical(now)-physical(start)-held[0].LockTtl > primaryDelay
 	}
 	status, err := c.txStatus(ctx, check)
 	switch {

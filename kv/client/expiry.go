@@ -11,6 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 // PairTTL is a pair and its remaining time to live, which is 0 if it does not expire.
@@ -48,15 +49,15 @@ func (c *Client) BatchPutTTL(ctx context.Context, pairs []PairTTL) error {
 			delete(expiries, string(p.Key)) // the last duplicate wins
 		}
 	}
-	return c.batchPut(ctx, plain, func(cmd *batchPutCommand) {
+	return c.batchPut(ctx, plain, func(cmd *wire.RawBatchPut) {
 		if len(expiries) == 0 {
 			return
 		}
 		now := c.options.Env.Now().Unix()
-		cmd.ttls, cmd.expiries = make([]uint64, len(cmd.pairs)), make([]uint64, len(cmd.pairs))
-		for i, p := range cmd.pairs {
+		cmd.TTLs, cmd.Expiries = make([]uint64, len(cmd.Pairs)), make([]uint64, len(cmd.Pairs))
+		for i, p := range cmd.Pairs {
 			if expiry := expiries[string(p.Key)]; expiry != 0 {
-				cmd.ttls[i], cmd.expiries[i] = uint64(max(expiry-now, 1)), uint64(expiry)
+				cmd.TTLs[i], cmd.Expiries[i] = uint64(max(expiry-now, 1)), uint64(expiry)
 			}
 		}
 	})

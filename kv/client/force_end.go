@@ -11,6 +11,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 // The limits of an Ending.
@@ -141,12 +142,12 @@ func (c *Client) ForceEnd(ctx context.Context, start Timestamp, consent string) 
 func (c *Client) decidePart(ctx context.Context, start uint64, part *EndingPart) error {
 	if part.Found == FoundBroken {
 		if err := c.sendAll(ctx, "resolve lock", newTxBatch([][]byte{part.decider}), func(items []item, _ int) command {
-			return &resolveCommand{keys: keysOf(items), start: start, commit: uint64(part.Commit), decided: true}
+			return &wire.Resolve{Keys: keysOf(items), Start: start, Commit: uint64(part.Commit), Decided: true}
 		}); err != nil {
 			return err
 		}
 	}
-	status, err := c.followPrimaries(ctx, checkCommand{primary: part.Primary, start: start, now: endOfTime, expired: true})
+	status, err := c.followPrimaries(ctx, wire.Check{Primary: part.Primary, Start: start, Now: endOfTime, Expired: true})
 	if err == nil && status.live {
 		err = errNotEnded
 	}

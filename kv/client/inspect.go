@@ -8,10 +8,9 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
-	"github.com/pingcap/kvproto/pkg/tikvpb"
-	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 // lockPage is the most locks that one request asks for. A lock holds two keys, so a
@@ -68,19 +67,19 @@ func (c *Client) History(ctx context.Context, key []byte) (History, error) {
 // history asks the store to stop after about limit bytes, unless that is 0. Stores of earlier
 // releases ignore the limit.
 func (c *Client) history(ctx context.Context, key []byte, limit int) (History, error) {
-	cmd := &historyCommand{key: bytes.Clone(key)}
+	cmd := &wire.History{Key: bytes.Clone(key)}
 	if limit > 0 {
-		cmd.fields = kvfields.LimitPage(nil, limit)
+		cmd.Fields = kvfields.LimitPage(nil, limit)
 	}
-	a, _, err := c.do(ctx, c.atKey(cmd.key, cmd))
+	a, _, err := c.do(ctx, c.atKey(cmd.Key, cmd))
 	if err != nil {
 		return History{}, err
 	}
 	response := a.(*kvrpcpb.MvccGetByKeyResponse)
-	if err := refused(cmd.name(), response.Error); err != nil {
+	if err := refused(cmd.Name(), response.Error); err != nil {
 		return History{}, err
 	}
-	return historyOf(cmd.key, response.Info), nil
+	return historyOf(cmd.Key, response.Info), nil
 }
 
 func historyOf(key []byte, info *kvrpcpb.MvccInfo) (h History) {
@@ -148,7 +147,7 @@ func (c *Client) pageOfLocks(ctx context.Context, from, to []byte, upTo Timestam
 		find: c.finder(from),
 		command: func(r *region) command {
 			end, _ := txEnd(op, r) // the store's refusal of raw keys comes first
-			return &scanLockCommand{start: from, end: minEnd(to, end), upTo: uint64(upTo)}
+			return &wire.ScanLocks{Start: from, End: minEnd(to, end), UpTo: uint64(upTo), Limit: lockPage}
 		},
 	})
 	if err != nil {
@@ -182,27 +181,4 @@ func effectOf(op kvrpcpb.Op) Effect {
 	default:
 		return EffectLock
 	}
-}
-
-type historyCommand struct{ key, fields []byte }
-
-func (*historyCommand) name() string { return "history" }
-func (*historyCommand) writes() bool { return false }
-
-func (c *historyCommand) call(ctx context.Context, rpc tikvpb.TikvClient, kv *kvrpcpb.Context, o ...grpc.CallOption) (answer, error) {
-	return rpc.MvccGetByKey(ctx, &kvrpcpb.MvccGetByKeyRequest{Context: kv, Key: c.key, XXX_unrecognized: c.fields}, o...)
-}
-
-type scanLockCommand struct {
-	start, end []byte
-	upTo       uint64
-}
-
-func (*scanLockCommand) name() string { return "scan locks" }
-func (*scanLockCommand) writes() bool { return false }
-func (c *scanLockCommand) bytes() int { return overhead + len(c.start) + len(c.end) }
-
-func (c *scanLockCommand) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
-	body := &kvrpcpb.ScanLockRequest{Context: ctx, StartKey: c.start, EndKey: c.end, MaxVersion: c.upTo, Limit: lockPage}
-	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_ScanLock{ScanLock: body}}
 }

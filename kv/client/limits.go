@@ -3,6 +3,8 @@ package client
 import (
 	"fmt"
 	"time"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 const (
@@ -21,7 +23,7 @@ const (
 	// An iterator's first page is short, because callers often stop early. Later pages
 	// approach pageBytes, at which a store of this release ends any page.
 	firstPage = 64
-	pageBytes = 2 << 20
+	pageBytes = wire.PageBytes
 )
 
 func checkSize(op string, n int) error {

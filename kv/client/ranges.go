@@ -5,13 +5,15 @@ import (
 	"context"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 // DeleteRange removes the keys in [from, to), region by region. An empty to means no upper
 // bound. After an error any of the keys may have been removed.
 func (c *Client) DeleteRange(ctx context.Context, from, to []byte) error {
 	return c.overRange(ctx, "delete range", from, to,
-		func(start, end []byte) command { return &deleteRangeCommand{start, end} },
+		func(start, end []byte) command { return &wire.RawDeleteRange{Start: start, End: end} },
 		func(a answer) error { return refused("delete range", a.(*kvrpcpb.RawDeleteRangeResponse).Error) })
 }
 
@@ -26,7 +28,7 @@ type Checksum struct {
 // region by region. An empty to means no upper bound.
 func (c *Client) Checksum(ctx context.Context, from, to []byte) (sum Checksum, err error) {
 	err = c.overRange(ctx, "checksum", from, to,
-		func(start, end []byte) command { return &checksumCommand{start, end} },
+		func(start, end []byte) command { return &wire.RawChecksum{Start: start, End: end} },
 		func(a answer) error {
 			part := a.(*kvrpcpb.RawChecksumResponse)
 			sum.CRC64Xor ^= part.Checksum

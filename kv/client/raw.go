@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 // Pair is a key and its value.
@@ -16,13 +18,13 @@ type Pair struct{ Key, Value []byte }
 // Get returns the value of key and reports whether the key exists. An existing key may
 // have an empty value.
 func (c *Client) Get(ctx context.Context, key []byte) (value []byte, found bool, err error) {
-	cmd := &getCommand{key: bytes.Clone(key)}
+	cmd := &wire.RawGet{Key: bytes.Clone(key)}
 	a, _, err := c.do(ctx, c.at(key, cmd))
 	if err != nil {
 		return nil, false, err
 	}
 	get := a.(*kvrpcpb.RawGetResponse)
-	if err := refused(cmd.name(), get.Error); err != nil || get.NotFound {
+	if err := refused(cmd.Name(), get.Error); err != nil || get.NotFound {
 		return nil, false, err
 	}
 	return present(get.Value), true, nil
@@ -43,34 +45,34 @@ func (c *Client) PutTTL(ctx context.Context, key, value []byte, ttl time.Duratio
 	if err := checkSize("put", len(key)+len(value)); err != nil {
 		return err
 	}
-	cmd := &putCommand{ttl: seconds}
-	cmd.key, cmd.value = clonePair(key, value)
+	cmd := &wire.RawPut{TTL: seconds}
+	cmd.Key, cmd.Value = clonePair(key, value)
 	a, _, err := c.do(ctx, c.at(key, cmd))
 	if err != nil {
 		return err
 	}
-	return refused(cmd.name(), a.(*kvrpcpb.RawPutResponse).Error)
+	return refused(cmd.Name(), a.(*kvrpcpb.RawPutResponse).Error)
 }
 
 // Delete removes key. Deleting a missing key is not an error.
 func (c *Client) Delete(ctx context.Context, key []byte) error {
-	cmd := &deleteCommand{key: bytes.Clone(key)}
+	cmd := &wire.RawDelete{Key: bytes.Clone(key)}
 	a, _, err := c.do(ctx, c.at(key, cmd))
 	if err != nil {
 		return err
 	}
-	return refused(cmd.name(), a.(*kvrpcpb.RawDeleteResponse).Error)
+	return refused(cmd.Name(), a.(*kvrpcpb.RawDeleteResponse).Error)
 }
 
 // GetKeyTTL returns the remaining time to live of key, or 0 if it does not expire.
 func (c *Client) GetKeyTTL(ctx context.Context, key []byte) (ttl time.Duration, found bool, err error) {
-	cmd := &ttlCommand{key: bytes.Clone(key)}
+	cmd := &wire.RawTTL{Key: bytes.Clone(key)}
 	a, _, err := c.do(ctx, c.at(key, cmd))
 	if err != nil {
 		return 0, false, err
 	}
 	answer := a.(*kvrpcpb.RawGetKeyTTLResponse)
-	if err := refused(cmd.name(), answer.Error); err != nil || answer.NotFound {
+	if err := refused(cmd.Name(), answer.Error); err != nil || answer.NotFound {
 		return 0, false, err
 	}
 	return time.Duration(answer.Ttl) * time.Second, true, nil
@@ -93,14 +95,14 @@ func (c *Client) CompareAndSwap(ctx context.Context, key, previous, value []byte
 	if err := checkSize("compare and swap", len(key)+len(previous)+len(value)); err != nil {
 		return Swap{}, err
 	}
-	cmd := &swapCommand{previous: bytes.Clone(previous), ttl: seconds}
-	cmd.key, cmd.value = clonePair(key, value)
+	cmd := &wire.RawSwap{Previous: bytes.Clone(previous), TTL: seconds}
+	cmd.Key, cmd.Value = clonePair(key, value)
 	a, _, err := c.do(ctx, c.at(key, cmd))
 	if err != nil {
 		return Swap{}, err
 	}
 	answer := a.(*kvrpcpb.RawCASResponse)
-	if err := refused(cmd.name(), answer.Error); err != nil {
+	if err := refused(cmd.Name(), answer.Error); err != nil {
 		return Swap{}, err
 	}
 	swap := Swap{Swapped: answer.Succeed}
@@ -113,7 +115,7 @@ func (c *Client) CompareAndSwap(ctx context.Context, key, previous, value []byte
 // at targets the region that holds key.
 func (c *Client) at(key []byte, cmd command) target {
 	return target{
-		name:    cmd.name(),
+		name:    cmd.Name(),
 		find:    func(ctx context.Context) (*region, error) { return c.regions.Locate(ctx, key) },
 		command: func(*region) command { return cmd },
 	}
@@ -133,7 +135,7 @@ func refused(op, text string) error {
 	switch {
 	case text == "":
 		return nil
-	case strings.Contains(text, undeterminedText):
+	case strings.Contains(text, wire.UndeterminedText):
 		return &OutcomeUnknown{Op: op, Cause: errors.New(text)}
 	}
 	return &Refused{Op: op, Reason: text}

@@ -8,6 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
@@ -157,12 +158,12 @@ func (p *pager) bounds(r *region) (low, high []byte, ok bool) {
 
 func (p *pager) command(r *region, limit int) command {
 	low, high, _ := p.bounds(r) // find has checked them
-	cmd := scanCommand{start: maxKey(p.from, low), end: minEnd(p.to, high), limit: uint32(limit), reverse: p.scan.Reverse, keyOnly: p.scan.KeyOnly, askTTL: p.askTTL}
-	if cmd.reverse {
-		cmd.start, cmd.end = cmd.end, cmd.start
+	cmd := wire.RawScan{Start: maxKey(p.from, low), End: minEnd(p.to, high), Limit: uint32(limit), Reverse: p.scan.Reverse, KeyOnly: p.scan.KeyOnly, AskTTL: p.askTTL}
+	if cmd.Reverse {
+		cmd.Start, cmd.End = cmd.End, cmd.Start
 	}
 	if p.tx != nil {
-		return &txScanCommand{scanCommand: cmd, at: p.tx.start, passed: p.tx.passing(), ignoresLocks: p.tx.ignoresLocks}
+		return &wire.Scan{RawScan: cmd, At: p.tx.start, Passed: p.tx.passing(), IgnoresLocks: p.tx.ignoresLocks}
 	}
 	return &cmd
 }

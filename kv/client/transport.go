@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/kv/client/internal/stream"
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 // Transport carries requests to stores in place of gRPC. A client with a Transport waits
@@ -42,11 +43,11 @@ func (c *Client) connect(ctx context.Context, store uint64) (link, error) {
 type transportLink struct{ Transport }
 
 func (l transportLink) exchange(ctx context.Context, r *region, cmd command) (answer, error) {
-	b, ok := cmd.(batched)
-	if !ok {
+	request, _ := wire.Request(cmd, r.Context)
+	if request == nil {
 		return nil, status.Error(codes.Unimplemented, "the client's Transport carries no unary calls")
 	}
-	response, err := l.Call(ctx, r.Peer.StoreId, b.request(r.Context))
+	response, err := l.Call(ctx, r.Peer.StoreId, request)
 	if err != nil {
 		return nil, &stream.Lost{Cause: err}
 	}
@@ -59,21 +60,21 @@ func (l transportLink) exchange(ctx context.Context, r *region, cmd command) (an
 func (s *store) exchange(ctx context.Context, r *region, cmd command) (answer, error) {
 	c := s.client
 	lane := s.lane(c.tickets.Add(1))
-	if cmd, ok := cmd.(single); ok {
+	request, bytes := wire.Request(cmd, r.Context)
+	if request == nil {
 		ctx, cancel := context.WithTimeout(ctx, c.options.Patience)
 		defer cancel()
 		c.watch(ctx, &unaryCall{region: r, sentAt: c.options.Env.Now(), cancel: cancel})
 		return callUnary(ctx, cmd, lane, r)
 	}
-	b := cmd.(batched)
-	return lane.Call(ctx, r, b.request(r.Context), b.bytes())
+	return lane.Call(ctx, r, request, bytes)
 }
 
 // callUnary makes a unary call. Its error distinguishes a request that was not sent from
 // one whose response was lost.
-func callUnary(ctx context.Context, cmd single, l *lane, r *region) (answer, error) {
+func callUnary(ctx context.Context, cmd command, l *lane, r *region) (answer, error) {
 	var reached peer.Peer
-	a, err := cmd.call(ctx, l.RPC, r.Context, grpc.Peer(&reached))
+	a, err := wire.Call(ctx, cmd, l.RPC, r.Context, grpc.Peer(&reached))
 	switch {
 	case err == nil:
 		return a, nil

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 // committer is a commit in progress. Its batch holds the writes in key order, and later the
@@ -170,12 +172,12 @@ func (k *committer) commitPrimary(ctx context.Context) (version uint64, err erro
 
 func (tx *Tx) committing(version uint64) func([]item, int) command {
 	return func(items []item, _ int) command {
-		return &commitCommand{keys: keysOf(items), start: tx.start, commit: version}
+		return &wire.Commit{Keys: keysOf(items), Start: tx.start, Commit: version}
 	}
 }
 
 func (tx *Tx) rollingBack(items []item, _ int) command {
-	return &rollbackCommand{keys: keysOf(items), start: tx.start}
+	return &wire.Rollback{Keys: keysOf(items), Start: tx.start}
 }
 
 // unlock commits the transaction's locks at version. If version is 0, it rolls them back, which

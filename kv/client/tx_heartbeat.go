@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 // Other clients may roll a transaction back when its locks have outlived their time to live:
@@ -112,6 +114,6 @@ func (k *renewal) keepAlive(ctx context.Context) {
 		}
 		ttl := physical(now) - physical(start) + uint64(k.ttl.Milliseconds())
 		// The lock may not be written yet, or be gone. The commit finds out, so no answer matters here.
-		_, _, _ = c.do(ctx, c.atKey(k.primary, &heartbeatCommand{primary: k.primary, start: start, ttl: ttl}))
+		_, _, _ = c.do(ctx, c.atKey(k.primary, &wire.Heartbeat{Primary: k.primary, Start: start, TTL: ttl}))
 	}
 }

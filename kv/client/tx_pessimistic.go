@@ -15,6 +15,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/kv/client/internal/readset"
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 const (
@@ -107,7 +108,7 @@ func (l *locker) lockAll(ctx context.Context, items []item) error {
 // then that key alone.
 func (l *locker) lockSome(ctx context.Context, b *batch, from, to int) (taken int, err error) {
 	for to-from > 1 {
-		a, keys, err := l.send(ctx, b, from, to, func(*lockCommand) {})
+		a, keys, err := l.send(ctx, b, from, to, func(*wire.Lock) {})
 		if err != nil {
 			return 0, err
 		}
@@ -138,11 +139,11 @@ func (l *locker) lockOne(ctx context.Context, key []byte, unchanged bool) (value
 	for {
 		var wait time.Duration
 		asked := c.options.Env.Now()
-		a, _, err := l.send(ctx, b, 0, 1, func(cmd *lockCommand) {
+		a, _, err := l.send(ctx, b, 0, 1, func(cmd *wire.Lock) {
 			if l.wait > 0 {
 				wait = min(left(), maxStoreWait, c.options.Patience/2)
 			}
-			cmd.force, cmd.wait, cmd.ttl = true, wait, cmd.ttl+max(wait, 0)
+			cmd.Force, cmd.Wait, cmd.TTL = true, wait, cmd.TTL+max(wait, 0)
 		})
 		switch {
 		case err != nil:
@@ -206,15 +207,15 @@ func (l *locker) granted(key []byte, a *kvrpcpb.PessimisticLockResponse, unchang
 
 // send asks for the locks of the items in [from, to) that the first one's region holds, and returns
 // those keys. Until the transaction has a primary key, a request names its own first key.
-func (l *locker) send(ctx context.Context, b *batch, from, to int, complete func(*lockCommand)) (_ *kvrpcpb.PessimisticLockResponse, keys [][]byte, _ error) {
+func (l *locker) send(ctx context.Context, b *batch, from, to int, complete func(*wire.Lock)) (_ *kvrpcpb.PessimisticLockResponse, keys [][]byte, _ error) {
 	tx, c := l.tx, l.tx.client
 	p := c.newRetrier("lock")
 	var taken, most int
 	a, _, err := c.retry(ctx, c.group(b, p.op, from, to, &taken, func(items []item, _ int) command {
 		keys, most = keysOf(items), max(most, len(items))
-		cmd := &lockCommand{keys: keys, primary: l.primary, start: tx.start, ttl: c.options.Env.Now().Sub(tx.began) + lockTTL}
+		cmd := &wire.Lock{Keys: keys, Primary: l.primary, Start: tx.start, TTL: c.options.Env.Now().Sub(tx.began) + lockTTL}
 		if l.primary == nil {
-			cmd.primary, cmd.first = keys[0], len(keys) == 1 && len(l.unsure) == 0 && !p.unanswered
+			cmd.Primary, cmd.First = keys[0], len(keys) == 1 && len(l.unsure) == 0 && !p.unanswered
 		}
 		complete(cmd)
 		return cmd

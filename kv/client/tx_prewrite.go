@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 // commitWindow is how far a store may place a commit after the timestamp that the client fetched
@@ -93,7 +95,7 @@ func (k *committer) prewrite(ctx context.Context) error {
 func (k *committer) prewriteGroup(ctx context.Context, from, to int) (taken int, err error) {
 	c := k.tx.client
 	p := c.newRetrier("prewrite")
-	var last *prewriteCommand
+	var last *wire.Prewrite
 	a, _, err := k.tx.send(ctx, c.group(&k.batch, p.op, from, to, &taken, func(items []item, size int) command {
 		last = k.prewriteOf(items, size, from <= k.first && k.first < from+len(items), to-from == len(k.items))
 		return last
@@ -113,35 +115,52 @@ func (k *committer) prewriteGroup(ctx context.Context, from, to int) (taken int,
 
 // prewriteOf returns the command for some items of a group. If the group has all keys and one
 // region still holds them, it asks for one phase.
-func (k *committer) prewriteOf(items []item, size int, hasPrimary, groupHasAll bool) *prewriteCommand {
+func (k *committer) prewriteOf(items []item, size int, hasPrimary, groupHasAll bool) *wire.Prewrite {
 	age := max(k.plan.age, k.tx.client.options.Env.Now().Sub(k.tx.began)) // a lock's time counts from the start
-	cmd := &prewriteCommand{
-		items: items, size: size, primary: k.primary, start: k.tx.start, ttl: age + k.renewal.ttl,
-		minCommit: k.plan.minCommit, maxCommit: k.plan.maxCommit, forUpdate: k.forUpdate,
+	cmd := &wire.Prewrite{
+		Mutations: mutationsOf(items), Size: size, Primary: k.primary, Start: k.tx.start, TTL: age + k.renewal.ttl,
+		MinCommit: k.plan.minCommit, MaxCommit: k.plan.maxCommit, ForUpdate: k.forUpdate,
 	}
 	if groupHasAll && k.plan.onePhase {
 		k.got.divided = k.got.divided || len(items) < len(k.items)
-		cmd.onePhase = !k.got.divided
-		k.got.triedOnePhase = k.got.triedOnePhase || cmd.onePhase
+		cmd.OnePhase = !k.got.divided
+		k.got.triedOnePhase = k.got.triedOnePhase || cmd.OnePhase
 	}
-	if cmd.async = k.plan.async && !cmd.onePhase; cmd.async && hasPrimary {
-		cmd.secondaries = slices.Delete(keysOf(k.items), k.first, k.first+1)
+	if cmd.Async = k.plan.async && !cmd.OnePhase; cmd.Async && hasPrimary {
+		cmd.Secondaries = slices.Delete(keysOf(k.items), k.first, k.first+1)
 	}
 	for i := range items {
-		cmd.again = cmd.again || items[i].sent
+		cmd.Again = cmd.Again || items[i].sent
 		items[i].sent = true
+		if k.forUpdate != 0 {
+			cmd.Locks = append(cmd.Locks, items[i].forUpdate)
+		}
 	}
 	return cmd
 }
 
-func (g *prewritten) succeed(cmd *prewriteCommand, a *kvrpcpb.PrewriteResponse) {
+func mutationsOf(items []item) []*kvrpcpb.Mutation {
+	mutations, all := make([]*kvrpcpb.Mutation, len(items)), make([]kvrpcpb.Mutation, len(items))
+	for i, it := range items {
+		all[i].Key, all[i].Value = it.key, it.value
+		if it.lockOnly {
+			all[i].Op = kvrpcpb.Op_Lock
+		} else if it.value == nil {
+			all[i].Op = kvrpcpb.Op_Del
+		}
+		mutations[i] = &all[i]
+	}
+	return mutations
+}
+
+func (g *prewritten) succeed(cmd *wire.Prewrite, a *kvrpcpb.PrewriteResponse) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.minCommit = max(g.minCommit, a.MinCommitTs)
-	if cmd.onePhase {
+	if cmd.OnePhase {
 		g.committed = a.OnePcCommitTs
 	}
-	g.fellBack = g.fellBack || cmd.onePhase && a.OnePcCommitTs == 0 || cmd.async && a.MinCommitTs == 0
+	g.fellBack = g.fellBack || cmd.OnePhase && a.OnePcCommitTs == 0 || cmd.Async && a.MinCommitTs == 0
 }
 
 // fail records the error of a group. a is the response to its last attempt, if any, and lost

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 // keyState is the state of a transaction on one key. It is zero if the transaction has not reached
@@ -20,7 +22,7 @@ type keyState struct {
 // expired at time 0, and a store removes no pessimistic lock that names another key if the check
 // says that it is about one.
 func (c *Client) stateAt(ctx context.Context, start uint64, key []byte) (keyState, error) {
-	check := &checkCommand{primary: key, start: start, pessimistic: true}
+	check := &wire.Check{Primary: key, Start: start, Pessimistic: true}
 	a, _, err := c.do(ctx, c.atKey(key, check))
 	if err != nil {
 		return keyState{}, err
@@ -32,7 +34,7 @@ func (c *Client) stateAt(ctx context.Context, start uint64, key []byte) (keyStat
 	case e.GetPrimaryMismatch().GetLockInfo() != nil:
 		return keyState{lock: e.PrimaryMismatch.LockInfo}, nil
 	case e != nil:
-		_, err := blockingLocks(check.name(), e)
+		_, err := blockingLocks(check.Name(), e)
 		return keyState{}, err
 	}
 	ended := status.LockTtl == 0
@@ -71,11 +73,11 @@ func (c *Client) chainFrom(ctx context.Context, start uint64, primary []byte) (c
 // Every lock shares the outcome of the key that it names. So it is not enough that the lock on the
 // primary key has expired: it may belong to a transaction that is alive or committed. Only a cycle
 // has no such key, and is rolled back when all of its locks have expired.
-func (c *Client) followPrimaries(ctx context.Context, check checkCommand) (txStatus, error) {
-	if check.pessimistic {
+func (c *Client) followPrimaries(ctx context.Context, check wire.Check) (txStatus, error) {
+	if check.Pessimistic {
 		return c.txStatus(ctx, check)
 	}
-	ch, err := c.chainFrom(ctx, check.start, check.primary)
+	ch, err := c.chainFrom(ctx, check.Start, check.Primary)
 	if err != nil {
 		return txStatus{}, err
 	}
@@ -83,18 +85,18 @@ func (c *Client) followPrimaries(ctx context.Context, check checkCommand) (txSta
 		return c.txStatus(ctx, check)
 	}
 	if len(ch.cycle) > 0 {
-		if slices.ContainsFunc(ch.cycle, func(l *kvrpcpb.LockInfo) bool { return !expired(l, check.now) }) {
+		if slices.ContainsFunc(ch.cycle, func(l *kvrpcpb.LockInfo) bool { return !expired(l, check.Now) }) {
 			return txStatus{live: true}, nil
 		}
-		if err := c.resolve(ctx, check.start, 0, [][]byte{ch.last}); err != nil {
+		if err := c.resolve(ctx, check.Start, 0, [][]byte{ch.last}); err != nil {
 			return txStatus{}, err
 		}
 	}
-	check.primary, check.reader = ch.last, 0
-	check.expired = check.expired && expired(ch.links[len(ch.links)-1], check.now)
+	check.Primary, check.Reader = ch.last, 0
+	check.Expired = check.Expired && expired(ch.links[len(ch.links)-1], check.Now)
 	status, err := c.txStatus(ctx, check)
 	if err != nil || status.live {
 		return status, err
 	}
-	return status, c.resolve(ctx, check.start, status.commit, lockedKeys(ch.links))
+	return status, c.resolve(ctx, check.Start, status.commit, lockedKeys(ch.links))
 }

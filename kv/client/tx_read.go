@@ -6,6 +6,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
@@ -18,7 +19,7 @@ func (tx *Tx) Get(ctx context.Context, key []byte) (value []byte, found bool, er
 	a, _, err := tx.read(ctx, target{
 		name:    "get",
 		find:    tx.client.finder(key),
-		command: func(*region) command { return &txGetCommand{key: key, at: tx.start, passed: tx.passing()} },
+		command: func(*region) command { return &wire.Get{Key: key, At: tx.start, Passed: tx.passing()} },
 	})
 	if err != nil {
 		return nil, false, err
@@ -48,7 +49,7 @@ func (tx *Tx) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
 	err := tx.client.inGroups(ctx, b, shrinking(func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := tx.read(ctx, tx.client.group(b, "batch get", from, to, &taken, func(items []item, size int) command {
-			return &txBatchGetCommand{keys: keysOf(items), size: size, at: tx.start, passed: tx.passing()}
+			return &wire.BatchGet{Keys: keysOf(items), Size: size, At: tx.start, Passed: tx.passing()}
 		}))
 		if err != nil {
 			return 0, err
@@ -83,5 +84,5 @@ func (c *Client) finder(key []byte) func(context.Context) (*region, error) {
 
 // atKey targets the region of a transaction's key with a fixed command.
 func (c *Client) atKey(key []byte, cmd command) target {
-	return target{name: cmd.name(), find: c.finder(key), command: func(*region) command { return cmd }}
+	return target{name: cmd.Name(), find: c.finder(key), command: func(*region) command { return cmd }}
 }

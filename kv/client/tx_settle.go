@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 // undecided is the cause of a commit's unknown outcome. It names the transaction for Settle.
@@ -47,7 +49,7 @@ func (c *Client) Settle(ctx context.Context, unknown error) (commit Timestamp, e
 // settle decides a transaction that its own client has given up, without waiting for its locks
 // to expire. It returns the commit timestamp, or 0 for a rollback.
 func (c *Client) settle(ctx context.Context, start uint64, primary []byte) (commit uint64, err error) {
-	check := checkCommand{primary: primary, start: start, now: endOfTime, expired: true}
+	check := wire.Check{Primary: primary, Start: start, Now: endOfTime, Expired: true}
 	status, err := c.txStatus(ctx, check)
 	if err == nil && status.bySecondaries && status.commit == 0 {
 		// A secondary key also reports a rollback if its commit has been collected. The primary
@@ -68,7 +70,7 @@ func (c *Client) settle(ctx context.Context, start uint64, primary []byte) (comm
 // checkNotCollected returns ErrTooOld if a store may have deleted the commit of a transaction's
 // primary key. Such a store reports a rollback, but also refuses reads at the transaction's start.
 func (c *Client) checkNotCollected(ctx context.Context, start uint64, primary []byte) error {
-	a, _, err := c.do(ctx, c.atKey(primary, &txGetCommand{key: primary, at: start}))
+	a, _, err := c.do(ctx, c.atKey(primary, &wire.Get{Key: primary, At: start}))
 	if err == nil {
 		_, err = blockingLocks("settle", keyErrors(a)...) // a store reports a lock only to a read that it accepts
 	}

@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 // endOfTime is the timestamp at which every lock has expired.
@@ -23,8 +25,8 @@ func expired(l *kvrpcpb.LockInfo, now uint64) bool {
 }
 
 // checkOf returns the request for the status of a lock's transaction.
-func checkOf(l *kvrpcpb.LockInfo, reader, now uint64) checkCommand {
-	return checkCommand{primary: l.PrimaryLock, start: l.LockVersion, reader: reader, now: now, expired: expired(l, now), pessimistic: isPessimistic(l)}
+func checkOf(l *kvrpcpb.LockInfo, reader, now uint64) wire.Check {
+	return wire.Check{Primary: l.PrimaryLock, Start: l.LockVersion, Reader: reader, Now: now, Expired: expired(l, now), Pessimistic: isPessimistic(l)}
 }
 
 // txStatus is the state of a transaction.
@@ -38,8 +40,8 @@ type txStatus struct {
 
 // txStatus reads a transaction's state at its primary key, and ends the transaction if that
 // lock has expired.
-func (c *Client) txStatus(ctx context.Context, check checkCommand) (txStatus, error) {
-	a, _, err := c.do(ctx, c.atKey(check.primary, &check))
+func (c *Client) txStatus(ctx context.Context, check wire.Check) (txStatus, error) {
+	a, _, err := c.do(ctx, c.atKey(check.Primary, &check))
 	if err != nil {
 		return txStatus{}, err
 	}
@@ -48,16 +50,16 @@ func (c *Client) txStatus(ctx context.Context, check checkCommand) (txStatus, er
 		return txStatus{live: true}, nil // the lock on the primary key may still be on its way
 	}
 	if status.Error.GetPrimaryMismatch() != nil {
-		if check.pessimistic { // the lock names a former primary key, so no heartbeat extends its life
-			return txStatus{live: !check.expired}, nil
+		if check.Pessimistic { // the lock names a former primary key, so no heartbeat extends its life
+			return txStatus{live: !check.Expired}, nil
 		}
 		return c.followPrimaries(ctx, check)
 	}
-	if _, err := blockingLocks(check.name(), status.Error); err != nil {
+	if _, err := blockingLocks(check.Name(), status.Error); err != nil {
 		return txStatus{}, err
 	}
-	if primary := status.LockInfo; primary.GetUseAsyncCommit() && !check.twoPhases {
-		if !expired(primary, check.now) {
+	if primary := status.LockInfo; primary.GetUseAsyncCommit() && !check.TwoPhases {
+		if !expired(primary, check.Now) {
 			return txStatus{live: true}, nil // it may have committed below the reader's timestamp
 		}
 		return c.endAsyncCommit(ctx, check, primary)
@@ -75,7 +77,7 @@ func (c *Client) txStatus(ctx context.Context, check checkCommand) (txStatus, er
 //
 // If a secondary key is committed, its time holds for all keys. Another client may have chosen
 // that time below the minimum of the primary lock, which accepts it only from a marked request.
-func (c *Client) endAsyncCommit(ctx context.Context, check checkCommand, primary *kvrpcpb.LockInfo) (txStatus, error) {
+func (c *Client) endAsyncCommit(ctx context.Context, check wire.Check, primary *kvrpcpb.LockInfo) (txStatus, error) {
 	found, err := c.checkSecondaries(ctx, primary)
 	decided := found.commit != 0
 	switch {
@@ -83,17 +85,17 @@ func (c *Client) endAsyncCommit(ctx context.Context, check checkCommand, primary
 		return txStatus{}, err
 	case found.commit != 0 || found.missing:
 	case found.twoPhases:
-		check.twoPhases = true
+		check.TwoPhases = true
 		return c.txStatus(ctx, check)
 	default:
 		found.commit = max(found.minCommit, primary.MinCommitTs)
 	}
-	keys := append(slices.Clip(primary.Secondaries), check.primary)
+	keys := append(slices.Clip(primary.Secondaries), check.Primary)
 	err = c.sendAll(ctx, "resolve lock", newTxBatch(keys), func(items []item, _ int) command {
-		return &resolveCommand{keys: keysOf(items), start: check.start, commit: found.commit, decided: decided}
+		return &wire.Resolve{Keys: keysOf(items), Start: check.Start, Commit: found.commit, Decided: decided}
 	})
 	if decided && errors.Is(err, ErrConflict) {
-		reason := fmt.Sprintf("transaction %d is committed on one key and rolled back on another; see flotilla txn end", check.start)
+		reason := fmt.Sprintf("transaction %d is committed on one key and rolled back on another; see flotilla txn end", check.Start)
 		err = &Refused{Op: "resolve lock", Reason: reason}
 	}
 	return txStatus{commit: found.commit, bySecondaries: true}, err
@@ -114,7 +116,7 @@ func (c *Client) checkSecondaries(ctx context.Context, primary *kvrpcpb.LockInfo
 	err = c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, op, from, to, &taken, func(items []item, _ int) command {
-			return &checkSecondariesCommand{keys: keysOf(items), start: primary.LockVersion}
+			return &wire.CheckSecondaries{Keys: keysOf(items), Start: primary.LockVersion}
 		}))
 		if err != nil {
 			return 0, err
@@ -151,13 +153,13 @@ func (c *Client) endLocks(ctx context.Context, held []*kvrpcpb.LockInfo, commit 
 // releaseLocks removes the pessimistic locks of a transaction on the keys.
 func (c *Client) releaseLocks(ctx context.Context, start uint64, keys [][]byte) error {
 	return c.sendAll(ctx, "release lock", newTxBatch(keys), func(items []item, _ int) command {
-		return &releaseCommand{keys: keysOf(items), start: start}
+		return &wire.Release{Keys: keysOf(items), Start: start}
 	})
 }
 
 // resolve commits the locks of a finished transaction on the keys, or rolls them back if commit is 0.
 func (c *Client) resolve(ctx context.Context, start, commit uint64, keys [][]byte) error {
 	return c.sendAll(ctx, "resolve lock", newTxBatch(keys), func(items []item, _ int) command {
-		return &resolveCommand{keys: keysOf(items), start: start, commit: commit}
+		return &wire.Resolve{Keys: keysOf(items), Start: start, Commit: commit}
 	})
 }

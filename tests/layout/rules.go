@@ -139,7 +139,8 @@ var layers = []layer{
 	{"kv/client/internal/readset", nil},
 	{"kv/client/internal/recent", []string{"env"}},
 	{"kv/client/internal/replicas", []string{"env", "kv/client/internal/cache"}},
-	{"kv/client", []string{"kv/client/internal/...", "proto/topologypb", "internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "proto/decided", "internal/kvfields", "proto/unknown"}},
+	{"kv/client/internal/wire", []string{"kv/client/internal/stream", "internal/kvfields", "proto/decided", "proto/unknown"}},
+	{"kv/client", []string{"kv/client/internal/...", "proto/topologypb", "internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "internal/kvfields"}},
 	{"kv/internal/keptsettings", []string{"internal/settingscopy"}},
 	{"kv/internal/transfers", []string{"internal/settingscopy", "internal/transferwire", "snap"}},
 	{"kv/internal/level", []string{"env", "internal/feature", "proto/kind"}},
@@ -258,7 +259,7 @@ var fences = []fence{
 	{"go.etcd.io/etcd/...", []string{"go.etcd.io/etcd/api/..."}, []string{"scheduler/storage", "scheduler/internal/member", "tests/..."}},
 	{"go.etcd.io/etcd/api/...", nil, []string{"scheduler/storage", "scheduler/internal/member", "scheduler/server", "cmd/flotilla/internal/etcdsource"}}, // messages only
 	{"go.etcd.io/raft/...", nil, nil},
-	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/internal/arrival", "kv/internal/inspect", "kv/internal/slowlog", "kv/client", "kv/node",
+	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/internal/arrival", "kv/internal/inspect", "kv/internal/slowlog", "kv/client", "kv/client/internal/wire", "kv/node",
 		"kv/internal/closedrpc", "kv/internal/figures", "kv/internal/level", "kv/internal/detector", "kv/internal/destroyrange", "kv/internal/resolvelock", "scheduler/internal/audit", "scheduler/internal/keybrowser", "scheduler/internal/storecall", "scheduler/internal/storeprobe",
 		"scheduler/server", "scheduler/client", "scheduler/locks", "backup", "cmd/...", "tests/..."}},
 	{"github.com/minio/minio-go/...", nil, []string{"backup/internal/bucket"}},

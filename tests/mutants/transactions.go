@@ -100,9 +100,9 @@ var Transactions = slices.Concat([]Mutant{
 
 	// The client.
 	{"T4-resolves-early", "a client rolls back a transaction whose primary lock is still on its way", "kv/client/tx_status.go",
-		"expired: expired(l, now)", "expired: true"},
+		"Expired: expired(l, now)", "Expired: true"},
 	{"T4-ends-by-force", "a client ends every transaction whose lock it meets", "kv/client/tx_status.go",
-		"reader: reader, now: now,", "reader: reader, now: ^uint64(0),"},
+		"Reader: reader, Now: now,", "Reader: reader, Now: ^uint64(0),"},
 	{"T5-forgets-unanswered", "a commit whose answer was lost is reported as failed", "kv/client/tx_commit.go",
 		"doubt := taken > 0 && ", "doubt := false && "},
 	{"T5-trusts-rejections", "a commit is reported as failed while a copy of its request is on its way", "kv/client/tx_commit.go",
@@ -110,7 +110,7 @@ var Transactions = slices.Concat([]Mutant{
 	{"T5-rolls-back-unknown", "a client rolls its locks back after an unknown outcome", "kv/client/tx_commit.go",
 		"version, err := c.settle(ctx, tx.start, k.primary)", "version, err := uint64(0), error(nil)"},
 	{"T5-settles-alive", "Settle reports a rollback and leaves the transaction alive", "kv/client/tx_settle.go",
-		"now: endOfTime, expired: true}\n\tstatus, err := c.txStatus(ctx, check)\n", "now: start}\n\tstatus, err := c.txStatus(ctx, check)\n\tstatus.live = false\n"},
+		"Now: endOfTime, Expired: true}\n\tstatus, err := c.txStatus(ctx, check)\n", "Now: start}\n\tstatus, err := c.txStatus(ctx, check)\n\tstatus.live = false\n"},
 	{"T10-keeps-snapshot", "Update commits the old writes at a new start time after a conflict", "kv/client/tx.go",
 		"\terr := tx.commit(ctx)\n", "\ttx.start, _ = tx.client.timestamp(ctx)\n\terr := tx.commit(ctx)\n"},
 	{"T30-skips-rest", "an iterator leaves a region after its first page", "kv/client/scan.go",

@@ -1,4 +1,4 @@
-package client
+package wire
 
 import (
 	"strings"
@@ -12,11 +12,11 @@ import (
 // pinned kvproto does not define.
 const undeterminedField = 22
 
-// undeterminedText is in the message of every such answer.
-const undeterminedText = "outcome undetermined"
+// UndeterminedText is in the message of every such answer.
+const UndeterminedText = "outcome undetermined"
 
-// undetermined reports whether the store itself does not know the request's outcome.
-func undetermined(e *errorpb.Error) bool {
+// Undetermined reports whether the store itself does not know the request's outcome.
+func Undetermined(e *errorpb.Error) bool {
 	_, _, told := unknown.Find(e.XXX_unrecognized, undeterminedField)
-	return told || strings.Contains(e.GetMessage(), undeterminedText)
+	return told || strings.Contains(e.GetMessage(), UndeterminedText)
 }

@@ -1,0 +1,35 @@
+package wire
+
+import (
+	"context"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"google.golang.org/grpc"
+)
+
+// History reads the lock and the records of a key.
+type History struct{ Key, Fields []byte }
+
+func (*History) Name() string { return "history" }
+func (*History) writes() bool { return false }
+
+func (c *History) call(ctx context.Context, rpc tikvpb.TikvClient, kv *kvrpcpb.Context, o ...grpc.CallOption) (answer, error) {
+	return rpc.MvccGetByKey(ctx, &kvrpcpb.MvccGetByKeyRequest{Context: kv, Key: c.Key, XXX_unrecognized: c.Fields}, o...)
+}
+
+// ScanLocks reads a page of locks.
+type ScanLocks struct {
+	Start, End []byte
+	UpTo       uint64
+	Limit      uint32
+}
+
+func (*ScanLocks) Name() string { return "scan locks" }
+func (*ScanLocks) writes() bool { return false }
+func (c *ScanLocks) bytes() int { return Overhead + len(c.Start) + len(c.End) }
+
+func (c *ScanLocks) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
+	body := &kvrpcpb.ScanLockRequest{Context: ctx, StartKey: c.Start, EndKey: c.End, MaxVersion: c.UpTo, Limit: c.Limit}
+	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_ScanLock{ScanLock: body}}
+}
