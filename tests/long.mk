@@ -148,6 +148,10 @@ region-mutants: ## the same for stores full of regions
 txn-mutants: ## the same for transactions (under 40 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 120m -v -run TestTransactionMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: pessimistic-mutants
+pessimistic-mutants: ## the same for pessimistic locks (5 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestPessimisticMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: level-mutants
 level-mutants: ## the same for feature levels and expired values (a few minutes)
 	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestLevelMutants ./tests/mutants $(MUTANTS_FLAGS)

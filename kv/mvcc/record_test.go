@@ -29,6 +29,7 @@ func TestRecordsStayAsTheyAre(t *testing.T) {
 	w.Rollback(key, 300, mvcc.Front{Locked: 100}, true)
 	w.Lock(key, asyncLock)
 	w.CommitUnlocked(key, mvcc.Lock{Kind: mvcc.Put, Start: 300, Value: []byte("v")}, mvcc.Front{}, 302)
+	w.Lock(key, pessimisticLock)
 	var got []string
 	for _, op := range w.Ops() {
 		value := op.Value
@@ -43,6 +44,8 @@ func TestRecordsStayAsTheyAre(t *testing.T) {
 var asyncLock = mvcc.Lock{
 	Kind: mvcc.Put, Start: 300, Primary: []byte("key"), TTL: 1, MinCommit: 301, Value: []byte("v"), Async: true, Secondaries: [][]byte{{'s'}, {'t', 'u'}},
 }
+
+var pessimisticLock = mvcc.Lock{Kind: mvcc.Pessimistic, Start: 300, Primary: []byte("p"), TTL: 3000, MinCommit: 303, ForUpdate: 302}
 
 const rows = `
 lock  = 010100ac02b81702ad0201707616f7df5a
@@ -60,6 +63,7 @@ write 0000000000000000 = 01ac0264b9107bf7
 lock  = 
 lock  = 010102ac020100ad02036b657902017302747576f477f249
 write fffffffffffffed1 = 010100ac02762eac5d8e
+lock  = 010400ac02b81700af02ae020170573d6dda
 `
 
 // TestCursorsAndReadersFindTheSameVersions compares both with a plain search.
@@ -132,14 +136,22 @@ func FuzzDecodeLock(f *testing.F) {
 	var w mvcc.Writes
 	w.Lock(key, mvcc.Lock{Kind: mvcc.Put, Start: 300, Primary: []byte("p"), TTL: 3000, Value: []byte("v")})
 	w.Lock(key, asyncLock)
+	w.Lock(key, pessimisticLock)
 	for _, op := range w.Ops() {
 		f.Add(op.Value[:len(op.Value)-4])
 	}
 	table := crc32.MakeTable(crc32.Castagnoli)
 	f.Fuzz(func(t *testing.T, record []byte) {
 		stored := binary.BigEndian.AppendUint32(slices.Clone(record), crc32.Checksum(slices.Concat(key, record), table))
-		if _, err := mvcc.DecodeLock(key, stored); err != nil {
+		l, err := mvcc.DecodeLock(key, stored)
+		if err != nil {
 			require.ErrorAs(t, err, new(*engine.Corrupt))
+			return
 		}
+		var w mvcc.Writes
+		w.Relock(key, l)
+		again, err := mvcc.DecodeLock(key, w.Ops()[0].Value)
+		require.NoError(t, err)
+		require.Equal(t, l, again)
 	})
 }

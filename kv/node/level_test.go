@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
 
@@ -58,6 +59,22 @@ func TestLevelComesIntoForceWhenAStoreNeedsIt(t *testing.T) {
 	require.NoError(t, err)
 	c.nodes = append(c.nodes, fresh)
 	require.True(t, marked(t, config.Storage.DataDir))
+}
+
+func TestFirstPessimisticLockRaisesTheLevel(t *testing.T) {
+	c := newCluster(t)
+	c.awaitReady()
+	key := []byte("k")
+	lock := &kvrpcpb.PessimisticLockRequest{
+		StartVersion: 1, ForUpdateTs: 1, PrimaryLock: key, Mutations: []*kvrpcpb.Mutation{{Op: kvrpcpb.Op_PessimisticLock, Key: key}},
+	}
+	require.Eventually(t, func() bool { // the request names no region, which is checked after the level
+		response, err := c.nodes[0].server.KvPessimisticLock(t.Context(), lock)
+		return err == nil && response.RegionError.GetRegionNotFound() != nil
+	}, patience, time.Millisecond)
+	text, err := os.ReadFile(filepath.Join(c.configs[0].Storage.DataDir, identFile))
+	require.NoError(t, err)
+	require.Contains(t, string(text), "flotilla store, format 4\n")
 }
 
 // granting is a scheduler that puts every level in force.

@@ -37,8 +37,9 @@ type command[Q message, A any] struct {
 	// not carry.
 	unwrap func(*fromClient) Q
 
-	// serve is nil when the command is not offered.
-	serve func(ctx context.Context, s *Server, ref region.Ref, req Q) (A, error)
+	// serve is nil when the command is not offered. belongsTo may then name its feature.
+	belongsTo string
+	serve     func(ctx context.Context, s *Server, ref region.Ref, req Q) (A, error)
 
 	refuse func(refusal) A
 	amend  func(Q, A) // if not nil, completes a refusal of a request that was run
@@ -198,7 +199,7 @@ func unary[Q message, A any](ctx context.Context, s *Server, c *command[Q, A], r
 
 func (c *command[Q, A]) run(ctx context.Context, s *Server, req Q) (none A, _ error) {
 	if c.serve == nil {
-		return none, &unsupported{what: c.method}
+		return none, c.notOffered()
 	}
 	start := time.Now()
 	opened, err := s.open(req.GetContext(), c.txn)
@@ -216,6 +217,13 @@ func (c *command[Q, A]) run(ctx context.Context, s *Server, req Q) (none A, _ er
 		s.served(opened.ref, c.query, 1)
 	}
 	return answer, err
+}
+
+func (c *command[Q, A]) notOffered() error {
+	if c.belongsTo != "" {
+		return &unsupported{what: c.method + ", a command of " + c.belongsTo + ","}
+	}
+	return &unsupported{what: c.method}
 }
 
 // served counts n requests toward the load of their region.

@@ -50,7 +50,7 @@ func (s *Server) open(c *kvrpcpb.Context, txn bool) (call, error) {
 	if txn && s.o.Txn == nil {
 		return call{}, &unsupported{what: "a transactional command"}
 	}
-	if i := c.GetIsolationLevel(); i != kvrpcpb.IsolationLevel_SI && i != kvrpcpb.IsolationLevel_RC {
+	if i := c.GetIsolationLevel(); i < kvrpcpb.IsolationLevel_SI || i > kvrpcpb.IsolationLevel_RCCheckTS {
 		return call{}, &unsupported{what: "isolation level " + i.String()}
 	}
 	opened := call{ref: region.Ref{

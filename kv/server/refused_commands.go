@@ -1,9 +1,13 @@
 package server
 
 import (
+	"context"
+
 	"github.com/pingcap/kvproto/pkg/coprocessor"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/security"
 )
@@ -22,8 +26,8 @@ var _ = register(&command[*kvrpcpb.GCRequest, *kvrpcpb.GCResponse]{
 	},
 })
 
-var _ = register(&command[*kvrpcpb.FlushRequest, *kvrpcpb.FlushResponse]{
-	method: "KvFlush", access: security.Client,
+var kvFlush = register(&command[*kvrpcpb.FlushRequest, *kvrpcpb.FlushResponse]{
+	method: "KvFlush", access: security.Client, belongsTo: "pipelined transactions",
 	unwrap: (*fromClient).GetFlush,
 	refuse: func(r refusal) *kvrpcpb.FlushResponse {
 		return &kvrpcpb.FlushResponse{RegionError: r.region, Errors: r.keys}
@@ -33,8 +37,12 @@ var _ = register(&command[*kvrpcpb.FlushRequest, *kvrpcpb.FlushResponse]{
 	},
 })
 
-var _ = register(&command[*kvrpcpb.BufferBatchGetRequest, *kvrpcpb.BufferBatchGetResponse]{
-	method: "KvBufferBatchGet", access: security.Client,
+func (*Server) KvFlush(context.Context, *kvrpcpb.FlushRequest) (*kvrpcpb.FlushResponse, error) {
+	return nil, status.Error(codes.Unimplemented, kvFlush.notOffered().Error())
+}
+
+var kvBufferBatchGet = register(&command[*kvrpcpb.BufferBatchGetRequest, *kvrpcpb.BufferBatchGetResponse]{
+	method: "KvBufferBatchGet", access: security.Client, belongsTo: "pipelined transactions",
 	unwrap: (*fromClient).GetBufferBatchGet,
 	refuse: func(r refusal) *kvrpcpb.BufferBatchGetResponse {
 		return &kvrpcpb.BufferBatchGetResponse{RegionError: r.region, Error: r.key()}
@@ -43,6 +51,10 @@ var _ = register(&command[*kvrpcpb.BufferBatchGetRequest, *kvrpcpb.BufferBatchGe
 		return &toClient{Cmd: &tikvpb.BatchCommandsResponse_Response_BufferBatchGet{BufferBatchGet: a}}
 	},
 })
+
+func (*Server) KvBufferBatchGet(context.Context, *kvrpcpb.BufferBatchGetRequest) (*kvrpcpb.BufferBatchGetResponse, error) {
+	return nil, status.Error(codes.Unimplemented, kvBufferBatchGet.notOffered().Error())
+}
 
 var _ = register(&command[importRequest, *kvrpcpb.ImportResponse]{
 	method: "KvImport", access: security.Admin,

@@ -12,7 +12,7 @@ import (
 func TestRefusedReadsHaveTheirErrorInAPair(t *testing.T) {
 	eachDoor(t, nil, func(t *testing.T, call caller) {
 		unsupported := kctx()
-		unsupported.IsolationLevel = kvrpcpb.IsolationLevel_RCCheckTS
+		unsupported.IsolationLevel = 9
 		scan := ask[kvrpcpb.ScanResponse](t, call, &kvrpcpb.ScanRequest{Context: unsupported, Limit: 1})
 		require.NotNil(t, scan.Error)
 		require.Equal(t, []*kvrpcpb.KvPair{{Error: scan.Error}}, scan.Pairs)

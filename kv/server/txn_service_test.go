@@ -284,7 +284,7 @@ func TestBadTransactionalRequests(t *testing.T) {
 		return &kvrpcpb.CommitRequest{Context: kctx(), StartVersion: start, CommitVersion: at, Keys: keys}
 	}
 	v2, check := kctx(), kctx()
-	v2.ApiVersion, check.IsolationLevel = kvrpcpb.APIVersion_V2, kvrpcpb.IsolationLevel_RCCheckTS
+	v2.ApiVersion, check.IsolationLevel = kvrpcpb.APIVersion_V2, 9
 	eachDoor(t, nil, func(t *testing.T, call caller) {
 		for name, req := range map[string]any{
 			"get empty key":           get(ms(1), ""),
@@ -316,9 +316,6 @@ func TestBadTransactionalRequests(t *testing.T) {
 			"resolve start 0":         &kvrpcpb.ResolveLockRequest{Context: kctx(), CommitVersion: ms(1)},
 			"resolve before start":    &kvrpcpb.ResolveLockRequest{Context: kctx(), StartVersion: ms(2), CommitVersion: ms(1)},
 			"resolve keys of several": &kvrpcpb.ResolveLockRequest{Context: kctx(), Keys: keys("k"), TxnInfos: []*kvrpcpb.TxnInfo{{Txn: 1}, {Txn: 2}}},
-			"prewrite action": changed(func(r *kvrpcpb.PrewriteRequest) {
-				r.PessimisticActions = []kvrpcpb.PrewriteRequest_PessimisticAction{kvrpcpb.PrewriteRequest_DO_CONSTRAINT_CHECK}
-			}),
 		} {
 			response := emptyResponse(req)
 			call(t, req, response)
@@ -355,6 +352,10 @@ func transactional(c *kvrpcpb.Context) []any {
 		&kvrpcpb.GetRequest{Context: c, Key: k[0], Version: 9}, &kvrpcpb.BatchGetRequest{Context: c, Keys: k, Version: 9},
 		&kvrpcpb.ScanRequest{Context: c, Limit: 1, Version: 9}, &kvrpcpb.ScanLockRequest{Context: c, MaxVersion: 9},
 		&kvrpcpb.PrewriteRequest{Context: c, StartVersion: 9, PrimaryLock: k[0], Mutations: []*kvrpcpb.Mutation{{Key: k[0]}}},
+		&kvrpcpb.PessimisticRollbackRequest{Context: c, StartVersion: 9, Keys: k},
+		&kvrpcpb.PessimisticLockRequest{
+			Context: c, StartVersion: 9, ForUpdateTs: 9, PrimaryLock: k[0], Mutations: []*kvrpcpb.Mutation{{Op: kvrpcpb.Op_PessimisticLock, Key: k[0]}},
+		},
 		&kvrpcpb.CommitRequest{Context: c, StartVersion: 9, CommitVersion: 10, Keys: k},
 		&kvrpcpb.BatchRollbackRequest{Context: c, StartVersion: 9, Keys: k}, &kvrpcpb.CleanupRequest{Context: c, StartVersion: 9, Key: k[0]},
 		&kvrpcpb.CheckTxnStatusRequest{Context: c, LockTs: 9, PrimaryKey: k[0]},

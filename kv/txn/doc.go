@@ -1,6 +1,6 @@
 // Package txn serves the transactional requests of TiKV's clients: reads at a timestamp,
-// commits in one round or in two, the resolution of abandoned locks, and the deletion of
-// old versions.
+// pessimistic locks, commits in one round or in two, the resolution of abandoned locks, and the
+// deletion of old versions.
 //
 // Start with KV. Every request names a region (region.Ref). A read takes a View. A write
 // (command.go) latches its keys, takes a view, lets package percolator decide for each key,

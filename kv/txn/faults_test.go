@@ -253,6 +253,14 @@ func TestCommandsEndAtEveryStep(t *testing.T) {
 		"prewrite": func(ctx context.Context, kv *txn.KV, ref region.Ref) error {
 			return errOf(kv.Prewrite(ctx, ref, write(20, "k", "new")))
 		},
+		"pessimistic lock": func(ctx context.Context, kv *txn.KV, ref region.Ref) error {
+			p := early(20, 30, "new", "large")
+			p.ReturnValues = true
+			if _, err := kv.PessimisticLock(ctx, ref, p); err != nil {
+				return err
+			}
+			return kv.PessimisticRollback(ctx, ref, 20, 30, nil)
+		},
 		"commit": func(ctx context.Context, kv *txn.KV, ref region.Ref) error {
 			_, err := kv.Commit(ctx, ref, 20, 21, [][]byte{key})
 			return err
@@ -398,7 +406,10 @@ func TestRequestOfAnOldRegionWritesNothing(t *testing.T) {
 	left := refOf(b.regions[0])
 	require.ErrorAs(t, errOf(b.kv.Prewrite(t.Context(), left, write(10, "a", "m"))), new(*region.KeyNotInRegion))
 	require.ErrorAs(t, b.kv.Rollback(t.Context(), left, 10, [][]byte{[]byte("a"), []byte("m")}), new(*region.KeyNotInRegion))
-	_, err := b.kv.BatchGet(t.Context(), left, txn.Read{At: 20}, [][]byte{[]byte("a"), []byte("m")})
+	_, err := b.kv.PessimisticLock(t.Context(), left, early(10, 10, "m", "a"))
+	require.ErrorAs(t, err, new(*region.KeyNotInRegion))
+	require.ErrorAs(t, b.kv.PessimisticRollback(t.Context(), b.ref, 10, 10, nil), new(*region.EpochNotMatch))
+	_, err = b.kv.BatchGet(t.Context(), left, txn.Read{At: 20}, [][]byte{[]byte("a"), []byte("m")})
 	require.ErrorAs(t, err, new(*region.KeyNotInRegion))
 	require.Equal(t, before, b.engine.LastSeq())
 	require.NoError(t, errOf(b.kv.Prewrite(t.Context(), left, write(10, "a"))), "no key is held")

@@ -13,8 +13,8 @@ import (
 	"github.com/flotillakv/flotilla/kv/txn"
 )
 
-// model is what a store should know and answer: TiKV's protocol for optimistic
-// transactions, as plainly as it can be written, and not after the executor.
+// model is what a store should know and answer: TiKV's protocol for transactions, as plainly as it
+// can be written, and not after the executor.
 type model struct {
 	keys    map[string]*history
 	largest uint64 // time that anybody has read at
@@ -90,11 +90,14 @@ func (m *model) prewrite(p txn.Prewrite) (uint64, error) {
 	var committed, promised, own uint64
 	calculated := p.Protocol != txn.TwoPhase
 	for _, u := range slices.SortedFunc(slices.Values(p.Mutations), func(a, b txn.Mutation) int { return bytes.Compare(a.Key, b.Key) }) {
-		if u.Op == txn.Insert || u.Op == txn.CheckNotExists {
-			m.raise(p.Start) // the answer tells what was there at Start
+		if mustBeAbsent(u.Op) {
+			m.raise(max(p.Start, p.ForUpdate)) // the answer tells what was there at that time
 		}
 		h := m.at(u.Key)
-		l := h.locked(p.Start)
+		if early := h.pessimistic(p.Start); early != nil {
+			own = max(own, early.MinCommit, early.ForUpdate+1)
+		}
+		l := h.prewritten(p.Start)
 		committed = cmp.Or(committed, h.ends[p.Start])
 		calculated = calculated && (l == nil || l.Async && p.Protocol == txn.Async)
 		if l != nil {
@@ -110,7 +113,7 @@ func (m *model) prewrite(p txn.Prewrite) (uint64, error) {
 		}
 		writes = append(writes, u)
 	}
-	commit := max(p.Start+1, p.MinCommit, own)
+	commit := max(p.Start+1, p.ForUpdate+1, p.MinCommit, own)
 	switch {
 	case committed != 0: // the request has come before, and so has the commit
 		commit, calculated = committed, p.Protocol != txn.TwoPhase
@@ -134,6 +137,10 @@ func (m *model) prewrite(p txn.Prewrite) (uint64, error) {
 	return commit, nil
 }
 
+func mustBeAbsent(op txn.Op) bool {
+	return op == txn.Insert || op == txn.CheckNotExists || op == txn.LockNotExists
+}
+
 // calculate returns a time after every read, and after every commit of the keys.
 func (m *model) calculate(fresh []txn.Mutation) uint64 {
 	commit := m.largest + 1
@@ -147,11 +154,15 @@ func (m *model) calculate(fresh []txn.Mutation) uint64 {
 
 func (m *model) lock(p *txn.Prewrite, u txn.Mutation, commit uint64, calculated bool) {
 	h := m.at(u.Key)
+	early := h.pessimistic(p.Start)
 	h.lock = &mvcc.Lock{Kind: mvcc.Put, Start: p.Start, Primary: p.Primary, TTL: p.TTL, TxnSize: p.TxnSize, MinCommit: p.MinCommit}
+	if early != nil {
+		h.lock.TTL, h.lock.MinCommit = max(p.TTL, early.TTL), max(p.MinCommit, early.MinCommit)
+	}
 	switch u.Op {
 	case txn.Delete:
 		h.lock.Kind = mvcc.Delete
-	case txn.LockOnly:
+	case txn.LockOnly, txn.LockNotExists:
 		h.lock.Kind = mvcc.LockOnly
 	default:
 		h.lock.Value = append([]byte{}, u.Value...)
@@ -199,25 +210,17 @@ func (h *history) forgotten(start uint64) bool {
 // mayLock returns what is in the way of one mutation.
 func (m *model) mayLock(p *txn.Prewrite, u *txn.Mutation) error {
 	h := m.at(u.Key)
-	if h.locked(p.Start) != nil {
+	if h.prewritten(p.Start) != nil {
 		return nil // the request has come before
 	}
 	if _, ended := h.ends[p.Start]; ended {
 		return &txn.WriteConflict{RolledBack: true}
 	}
-	if h.forgotten(p.Start) {
-		return &txn.TooOld{Asked: p.Start, Floor: h.floor}
-	}
-	if h.lock != nil {
-		return &txn.Locked{Key: u.Key, Lock: *h.lock}
-	}
-	for _, commit := range h.ends { // also of transactions that only locked the key
-		if commit > p.Start && !p.Unchecked {
-			return &txn.WriteConflict{}
-		}
+	if err := h.conflict(p, u); err != nil {
+		return err
 	}
 	exists := h.version(txn.Newest).Value != nil
-	if exists && (u.Op == txn.Insert || u.Op == txn.CheckNotExists) {
+	if exists && mustBeAbsent(u.Op) {
 		return &txn.AlreadyExists{Key: u.Key}
 	}
 	if p.Assert && (exists && u.Assertion == txn.NotExists || !exists && u.Assertion == txn.Exists) {
@@ -237,6 +240,9 @@ func (m *model) commit(start, commit uint64, keys [][]byte) (uint64, error) {
 	for _, key := range inOrder(keys) {
 		h := m.at(key)
 		if l := h.locked(start); l != nil {
+			if l.Kind == mvcc.Pessimistic && bytes.Equal(key, l.Primary) { // the prewrite has not come
+				return 0, &txn.LockNotFound{Start: start, Commit: commit, Key: key}
+			}
 			if commit < l.MinCommit && bytes.Equal(key, l.Primary) { // which decides for all keys
 				return 0, &txn.CommitExpired{Start: start, Commit: commit, MinCommit: l.MinCommit, Key: key}
 			}
@@ -252,10 +258,11 @@ func (m *model) commit(start, commit uint64, keys [][]byte) (uint64, error) {
 		at = h.ends[start]
 	}
 	for _, key := range keys {
-		if h := m.at(key); h.locked(start) != nil {
+		if h := m.at(key); h.prewritten(start) != nil {
 			h.end(start, commit)
 		}
 	}
+	m.pessimisticRollback(start, txn.Newest, keys)
 	return at, nil
 }
 
@@ -288,7 +295,7 @@ func (m *model) checkSecondaries(start uint64, keys [][]byte) (s txn.Secondaries
 	var missing [][]byte
 	for _, key := range inOrder(keys) {
 		h := m.at(key)
-		if l := h.locked(start); l != nil {
+		if l := h.prewritten(start); l != nil {
 			s.Locks = append(s.Locks, txn.Locked{Key: key, Lock: *l})
 		} else if commit := h.ends[start]; commit != 0 {
 			return txn.Secondaries{Commit: commit}
@@ -321,10 +328,24 @@ func (m *model) checkStatus(c txn.CheckStatus) (txn.Status, error) {
 	m.raise(c.Caller)
 	m.raise(c.Now)
 	h := m.at(c.Primary)
+	early := h.pessimistic(c.Start)
+	if early != nil && c.VerifyPrimary && !c.Pessimistic && !bytes.Equal(early.Primary, c.Primary) {
+		h.lock = nil // it is from before the key became the primary one
+		s, err := m.checkStatus(c)
+		if err != nil {
+			h.lock = early
+		}
+		return s, err
+	}
 	if l := h.locked(c.Start); l != nil {
 		switch {
 		case c.VerifyPrimary && !bytes.Equal(l.Primary, c.Primary):
 			return txn.Status{}, &txn.PrimaryMismatch{Key: c.Primary, Lock: *l}
+		case c.Pessimistic && early == nil && !bytes.Equal(l.Primary, c.Primary):
+			return txn.Status{Action: txn.LockNotExistDoNothing}, nil
+		case c.Pessimistic && early != nil && expired(l, c.Now):
+			h.lock = nil
+			return txn.Status{Action: txn.TTLExpirePessimisticRollback}, nil
 		case l.Async && !c.TwoPhase:
 			return txn.Status{TTL: l.TTL, Lock: &txn.Locked{Key: c.Primary, Lock: *l}}, nil
 		case expired(l, c.Now):
@@ -387,8 +408,11 @@ func (m *model) resolve(e txn.Resolution, keys [][]byte, decided bool) error {
 	}
 	_, err := m.commit(e.Start, e.Commit, slices.DeleteFunc(slices.Clone(keys), func(key []byte) bool {
 		_, ended := m.at(key).ends[e.Start]
-		return !ended && m.at(key).locked(e.Start) == nil
+		return !ended && m.at(key).prewritten(e.Start) == nil
 	}))
+	if err == nil {
+		m.pessimisticRollback(e.Start, txn.Newest, keys)
+	}
 	return err
 }
 
@@ -437,7 +461,7 @@ func (m *model) get(r txn.Read, key []byte) (p txn.Pair, found bool) {
 	p.Key = key
 	if l := h.lock; l != nil && !r.ReadCommitted {
 		switch {
-		case l.Start > r.At, l.Kind == mvcc.LockOnly, l.MinCommit > r.At, contains(r.Resolved, l):
+		case l.Start > r.At, l.Kind == mvcc.LockOnly, l.Kind == mvcc.Pessimistic, l.MinCommit > r.At, contains(r.Resolved, l):
 		case contains(r.Committed, l):
 			p.Value = l.Value
 			return p, l.Kind == mvcc.Put
@@ -516,6 +540,9 @@ func show(answer any) string {
 		}
 		l := a.Lock
 		text := fmt.Sprintf("%q locked by %d at %q, kind %d, ttl %d, size %d, min %d", a.Key, l.Start, l.Primary, l.Kind, l.TTL, l.TxnSize, l.MinCommit)
+		if l.ForUpdate != 0 {
+			text += fmt.Sprintf(", for update at %d", l.ForUpdate)
+		}
 		if l.Async {
 			text += fmt.Sprintf(", async with %q", l.Secondaries)
 		}
@@ -523,7 +550,7 @@ func show(answer any) string {
 	case txn.Locked:
 		return show(&a)
 	case *txn.WriteConflict:
-		return fmt.Sprintf("conflict (rolled back: %t)", a.RolledBack)
+		return fmt.Sprintf("conflict (rolled back: %t, reason %d)", a.RolledBack, a.Reason)
 	case *txn.AssertionFailed:
 		return fmt.Sprintf("assertion about %q", a.Key)
 	case *txn.LockNotFound:
@@ -539,6 +566,10 @@ func show(answer any) string {
 			return show(a.Locked)
 		}
 		return fmt.Sprintf("%q = %d bytes %q at %d", a.Key, len(a.Value), a.Value[:min(len(a.Value), 20)], a.Commit)
+	case txn.LockResult:
+		return showResult(a)
+	case []txn.LockResult:
+		return showAll(a)
 	case []txn.Pair:
 		return showAll(a)
 	case []txn.Locked:

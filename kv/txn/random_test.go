@@ -3,6 +3,7 @@ package txn_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -55,7 +56,7 @@ var (
 )
 
 // Clients lose answers, repeat commands and send them late, in any order and while regions
-// split. Each answer is that of the model, and so is everything that the store holds.
+// split and merge. Each answer is that of the model, and so is everything that the store holds.
 func TestTransactionsAgreeWithModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		limit := rapid.SampledFrom([]int{0, 2, 1000}).Draw(rt, "locks in memory")
@@ -71,6 +72,11 @@ func TestTransactionsAgreeWithModel(t *testing.T) {
 		rt.Repeat(map[string]func(*rapid.T){
 			"begin":        func(rt *rapid.T) { m.begun = append(m.begun, m.now(rt)) },
 			"split":        func(rt *rapid.T) { m.split(oneKey.Draw(rt, "at")); m.settle() },
+			"merge":        m.merge,
+			"lock":         m.pessimisticLock,
+			"lock ":        m.pessimisticLock,
+			"unlock":       m.pessimisticRollback,
+			"read newest":  m.readNewest,
 			"again":        m.again,
 			"prewrite":     m.prewrite,
 			"prewrite ":    m.prewrite, // twice as often
@@ -127,6 +133,15 @@ func (m *machine) settle() {
 	}
 }
 
+func (m *machine) merge(rt *rapid.T) {
+	if g, floor := m.store.merge(oneKey.Draw(rt, "at")); g != nil {
+		for _, key := range m.model.within(clip(g.StartKey, g.EndKey, nil, nil)) {
+			m.model.at(key).floor = floor
+		}
+		m.settle()
+	}
+}
+
 // tick leaves room between timestamps, so that no calculated commit time is also allocated.
 const tick = 1 << 10
 
@@ -158,10 +173,12 @@ func (m *machine) aStart(rt *rapid.T) uint64 {
 	return rapid.SampledFrom(m.begun).Draw(rt, "transaction")
 }
 
-// send carries a command out, and keeps it to be repeated.
+// send keeps a command to be repeated, and mostly carries it out. The others come late, or never.
 func (m *machine) send(rt *rapid.T, command func(*rapid.T)) {
 	m.sent = append(m.sent, command)
-	command(rt)
+	if rapid.IntRange(0, 9).Draw(rt, "delayed") < 9 {
+		command(rt)
+	}
 }
 
 // inPieces lets a write take the rows of one key until the returned function is called, in half
@@ -196,10 +213,13 @@ func (m *machine) prewrite(rt *rapid.T) {
 		Start: m.aStart(rt), TTL: rapid.SampledFrom([]uint64{1, 2, 3, 5, 8, 1<<64 - 1}).Draw(rt, "ttl"), TxnSize: 5,
 		Assert: rapid.Bool().Draw(rt, "assert"), Unchecked: rapid.IntRange(0, 9).Draw(rt, "unchecked") == 0,
 	}
+	keys, pessimistic := someKeys.Draw(rt, "keys"), rapid.IntRange(0, 3).Draw(rt, "pessimistic") == 3
+	if start, held := m.holder(rt); held != nil && rapid.Bool().Draw(rt, "the locked keys") {
+		p.Start, keys, pessimistic = start, held, true
+	}
 	if rapid.Bool().Draw(rt, "large") {
 		p.MinCommit = p.Start + 1
 	}
-	keys := someKeys.Draw(rt, "keys")
 	p.Primary = keys[0]
 	if p.Protocol = rapid.SampledFrom([]txn.Protocol{txn.TwoPhase, txn.Async, txn.OnePhase}).Draw(rt, "protocol"); p.Protocol != txn.TwoPhase {
 		p.MinCommit = rapid.SampledFrom([]uint64{0, m.clock + 1}).Draw(rt, "min commit")
@@ -217,10 +237,13 @@ func (m *machine) prewrite(rt *rapid.T) {
 		}
 		p.Mutations = append(p.Mutations, u)
 	}
+	if pessimistic {
+		m.makePessimistic(rt, &p)
+	}
 	m.send(rt, func(rt *rapid.T) {
 		m.each(keys, func(ref region.Ref, keys [][]byte) {
 			part := only(p, keys)
-			got, err := m.kv.Prewrite(context.Background(), ref, part)
+			got, err := m.prewriteSomehow(rt, ref, part)
 			want, wantErr := m.model.prewrite(part)
 			same(rt, want, wantErr, got, err)
 			if got != 0 {
@@ -233,6 +256,17 @@ func (m *machine) prewrite(rt *rapid.T) {
 			}
 		})
 	})
+}
+
+// prewriteSomehow serves a prewrite by itself, or in a group as a stream does.
+func (m *machine) prewriteSomehow(rt *rapid.T, ref region.Ref, p txn.Prewrite) (uint64, error) {
+	if g := m.kv.Group(); rapid.Bool().Draw(rt, "in a group") {
+		outcome := g.Prewrite(p)
+		if g.Execute(context.Background(), ref); outcome != nil && !errors.Is(outcome.Err, txn.ErrApart) {
+			return outcome.Commit, outcome.Err
+		}
+	}
+	return m.kv.Prewrite(context.Background(), ref, p)
 }
 
 // commit sends the commit of a transaction, once its client has chosen a time, and
@@ -257,8 +291,9 @@ func (m *machine) commit(rt *rapid.T) {
 			got, err := m.kv.Commit(context.Background(), ref, start, at, keys)
 			want, wantErr := m.model.commit(start, at, keys)
 			same(rt, want, wantErr, got, err)
-			if err == nil { // the answer is about the last key
-				m.tell(rt, start, slices.MaxFunc(keys, bytes.Compare), outcome(got))
+			// The answer is about the last key, unless that had only a pessimistic lock.
+			if last := slices.MaxFunc(keys, bytes.Compare); err == nil && m.model.at(last).ends[start] != 0 {
+				m.tell(rt, start, last, outcome(got))
 			}
 		})
 	})
@@ -302,6 +337,9 @@ func (m *machine) status(rt *rapid.T) {
 		VerifyPrimary:      rapid.Bool().Draw(rt, "verify primary"),
 		TwoPhase:           rapid.Bool().Draw(rt, "two phases"),
 	}
+	if start, held := m.holder(rt); held != nil && rapid.Bool().Draw(rt, "a pessimistic lock") {
+		c.Start, c.Primary = start, held[0]
+	}
 	switch commit, chosen := m.ends[c.Start]; rapid.IntRange(0, 3).Draw(rt, "caller") {
 	case 0:
 		c.Caller = 0
@@ -314,7 +352,7 @@ func (m *machine) status(rt *rapid.T) {
 		got, err := m.kv.CheckStatus(context.Background(), m.one(c.Primary), c)
 		want, wantErr := m.model.checkStatus(c)
 		same(rt, want, wantErr, got, err)
-		if err == nil && got.TTL == 0 && got.Action != txn.LockNotExistDoNothing {
+		if err == nil && got.TTL == 0 && got.Action != txn.LockNotExistDoNothing && got.Action != txn.TTLExpirePessimisticRollback {
 			m.tell(rt, c.Start, c.Primary, outcome(got.Commit))
 		}
 	})
@@ -572,6 +610,7 @@ func (m *machine) findStart(rt *rapid.T) {
 func (m *machine) check(rt *rapid.T) {
 	for _, key := range userKeys {
 		holds(rt, m.model, m.kv, m.one(key), key)
+		m.checkPessimistic(rt, key)
 	}
 	require.Equal(rt, m.model.largest, m.locks.LargestRead())
 

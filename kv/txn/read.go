@@ -23,6 +23,7 @@ type Read struct {
 	Resolved      []uint64 // transactions whose locks the read ignores
 	Committed     []uint64 // transactions whose locks the client knows to be committed before At
 	ReadCommitted bool     // locks are ignored
+	NewestOnly    bool     // a lock or a later version is a WriteConflict; see newest_only.go
 	AnySize       bool     // the client accepts a message of any size; see Options.AnswerBytes
 }
 
@@ -40,11 +41,14 @@ const (
 	ignored lockEffect = iota
 	through            // the lock is committed: its value is the answer
 	blocked
+	outdates // the read has NewestOnly, and fails
 )
 
 // meets returns the effect of a lock on a user key.
 func (r *Read) meets(key []byte, l *mvcc.Lock) lockEffect {
 	switch {
+	case r.NewestOnly && r.mayOutdate(l):
+		return outdates
 	case r.ReadCommitted, l.Start > r.At, l.Kind == mvcc.LockOnly, l.MinCommit > r.At, slices.Contains(r.Resolved, l.Start):
 		return ignored
 	case l.Kind == mvcc.Pessimistic: // its prewrite, and so its commit, is later than this read
@@ -179,6 +183,8 @@ func (v *View) get(r *Read, k percolator.Key) (p Pair, found bool, err error) {
 		switch r.meets(k.User, &lock) {
 		case blocked:
 			return p, false, &Locked{Key: k.User, Lock: lock}
+		case outdates:
+			return p, false, r.outdated(k.User, lock.Start, 0)
 		case through:
 			if lock.Kind == mvcc.Delete {
 				return p, false, nil
@@ -188,7 +194,10 @@ func (v *View) get(r *Read, k percolator.Key) (p Pair, found bool, err error) {
 		case ignored:
 		}
 	}
-	version, found, err := reader.Version(k.Stored, r.At)
+	version, found, err := reader.Version(k.Stored, r.horizon())
+	if found && r.NewestOnly && version.Commit > r.At {
+		return p, false, r.outdated(k.User, version.Start, version.Commit)
+	}
 	if err != nil || !found || version.Kind != mvcc.Put {
 		return p, false, err
 	}
@@ -207,7 +216,7 @@ func (v *View) lock(r *Read, k percolator.Key) (l mvcc.Lock, found bool, err err
 		if v.locks.Unlocked(k.Stored) {
 			return l, false, nil
 		}
-		if held, _ := v.locks.Get(k.Stored); held.Start > r.At || held.Kind == mvcc.Pessimistic {
+		if held, _ := v.locks.Get(k.Stored); held.Start > r.horizon() || held.Kind == mvcc.Pessimistic {
 			return l, false, nil
 		}
 	}

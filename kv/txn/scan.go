@@ -93,7 +93,7 @@ type scanner struct {
 func (w *scanner) run(from, to []byte) ([]Pair, error) {
 	locks := w.view.lockedKeys(&w.read, from, to, w.scan.Reverse)
 	defer locks.close()
-	versions := mvcc.NewCursor(w.view.view, from, to, w.read.At, w.scan.Reverse)
+	versions := mvcc.NewCursor(w.view.view, from, to, w.read.horizon(), w.scan.Reverse)
 	defer func() { _ = versions.Close() }() // the reads have reported their errors
 
 	locked, err := locks.next()
@@ -120,7 +120,9 @@ func (w *scanner) run(from, to []byte) ([]Pair, error) {
 			return w.pairs, nil
 		default:
 			wanted = true
-			if version.Kind == mvcc.Put {
+			if w.read.NewestOnly && version.Commit > w.read.At {
+				err = w.read.outdated(storedKey(key).User, version.Start, version.Commit)
+			} else if version.Kind == mvcc.Put {
 				err = w.addVersion(key, version)
 			}
 		}
@@ -158,6 +160,8 @@ func (w *scanner) addLocked(stored []byte) (handled bool, err error) {
 	switch w.read.meets(user, &lock) {
 	case blocked:
 		return true, w.add(Pair{Key: user, Locked: &Locked{Key: user, Lock: lock}})
+	case outdates:
+		return true, w.read.outdated(user, lock.Start, 0)
 	case through:
 		if lock.Kind == mvcc.Delete {
 			return true, nil
@@ -259,7 +263,7 @@ func (l *lockedKeys) next() (key []byte, err error) {
 		return bytes.Clone(l.engine.Key()), nil
 	}
 	l.view.locks.Scan(l.from, l.to, l.back, func(held memlock.Lock) bool {
-		if held.Start <= l.read.At && held.Kind != mvcc.Pessimistic {
+		if held.Start <= l.read.horizon() && held.Kind != mvcc.Pessimistic {
 			key = held.Key
 		}
 		return key == nil

@@ -57,7 +57,7 @@ func (s *store) split(key []byte) {
 			continue
 		}
 		version := r.RegionEpoch.Version + 1
-		left, right := local.WholeRange(r.Id, 2, 3), local.WholeRange(uint64(len(s.regions)+1), 2, 3)
+		left, right := local.WholeRange(r.Id, 2, 3), local.WholeRange(uint64(len(s.local)+1), 2, 3)
 		left.StartKey, left.EndKey, left.RegionEpoch.Version = r.StartKey, at, version
 		right.StartKey, right.EndKey, right.RegionEpoch.Version = at, r.EndKey, version
 		s.regions[i] = left
@@ -68,6 +68,31 @@ func (s *store) split(key []byte) {
 		_ = s.local[right.Id].Write(context.Background(), refOf(right), &backend.Write{Floor: view.Floor()}) // in memory, with the right epoch
 		return
 	}
+}
+
+// merge joins the region that begins at a user key with the one before it, and returns the result
+// and its floor. It returns nil where no region begins.
+func (s *store) merge(key []byte) (merged *metapb.Region, floor uint64) {
+	at := mvcc.EncodeKey(key)
+	l := slices.IndexFunc(s.regions, func(r *metapb.Region) bool { return bytes.Equal(r.EndKey, at) })
+	r := slices.IndexFunc(s.regions, func(r *metapb.Region) bool { return bytes.Equal(r.StartKey, at) })
+	if r < 0 {
+		return nil, 0
+	}
+	left, right := s.regions[l], s.regions[r]
+	for _, part := range []*metapb.Region{left, right} {
+		view, _ := s.local[part.Id].Snapshot(context.Background(), refOf(part), backend.Read{})
+		floor = max(floor, view.Floor())
+		view.Close()
+	}
+	merged = local.WholeRange(left.Id, 2, 3)
+	merged.StartKey, merged.EndKey = left.StartKey, right.EndKey
+	merged.RegionEpoch.Version = max(left.RegionEpoch.Version, right.RegionEpoch.Version) + 1
+	s.local[left.Id].Change(merged, merged.RegionEpoch.Version)
+	_ = s.local[left.Id].Write(context.Background(), refOf(merged), &backend.Write{Floor: floor}) // as in split
+	s.regions[l] = merged
+	s.regions = slices.Delete(s.regions, r, r+1)
+	return merged, floor
 }
 
 func refOf(r *metapb.Region) region.Ref { return region.Ref{Region: r.Id, Epoch: region.EpochOf(r)} }

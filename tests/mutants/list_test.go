@@ -33,6 +33,9 @@ func TestRegionsFitTheSource(t *testing.T) {
 // TestTransactionsFitTheSource: every mutant of transactions can be planted.
 func TestTransactionsFitTheSource(t *testing.T) { requireFits(t, Transactions) }
 
+// TestPessimisticFitsTheSource: every mutant of pessimistic locks can be planted.
+func TestPessimisticFitsTheSource(t *testing.T) { requireFits(t, Pessimistic) }
+
 // TestLevelsFitTheSource: every mutant of feature levels can be planted.
 func TestLevelsFitTheSource(t *testing.T) { requireFits(t, Levels) }
 

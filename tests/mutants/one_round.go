@@ -15,7 +15,7 @@ var oneRound = []Mutant{
 	{"T2-range-read", "a read of a range does not raise the largest read time", "kv/txn/read.go",
 		"upper []byte) (*View, error) {\n\tif err := kv.noteRead(ctx, at);", "upper []byte) (*View, error) {\n\tif err := kv.times.check(ctx, at);"},
 	{"T2-existence", "a check of existence does not raise the largest read time", "kv/txn/prewrite.go",
-		"c.kv.locks.RaiseRead(c.request.Start)", "c.kv.locks.RaiseRead(0)"},
+		"c.kv.locks.RaiseRead(max(c.request.Start, c.request.ForUpdate))", "c.kv.locks.RaiseRead(0)"},
 	{"T4-past-max-commit", "a store calculates a commit time after the largest that the client allows", "kv/txn/prewrite.go",
 		"case most != 0 && commit > most:", "case false:"},
 
@@ -47,9 +47,9 @@ var oneRound = []Mutant{
 	{"T33-pushes-async", "CheckTxnStatus pushes the lock of an async commit", "kv/txn/percolator/status.go",
 		"return Status{TTL: lock.TTL, Lock: &Locked{Key: k.User, Lock: lock}}, nil", "return c.alive(w, k, lock), nil"},
 	{"T3-secondary-unmarked", "CheckSecondaryLocks reports a rollback and leaves no mark", "kv/txn/percolator/secondaries.go",
-		"unlessTooOld(rollBackMissing(r, w, *missing, start))", "nil"},
+		"unlessTooOld(Rollback(r, w, *missing, start))", "nil"},
 	{"T36-resolves-below-minimum", "any resolver commits a primary lock below its minimum commit timestamp", "kv/txn/percolator/commit.go",
-		"return resolve(r, w, k, start, commit, false)", "return resolve(r, w, k, start, commit, true)"},
+		"return resolve(r, w, k, start, commit, byResolver)", "return resolve(r, w, k, start, commit, byDecided)"},
 	{"T36-primary-last", "a resolver of a region commits other locks before the primary lock rejects the time", "kv/txn/resolve.go",
 		"if from == nil && len(keys) == resolveKeys &&", "if false &&"},
 	{"T37-primary-piece-last", "a large request ends other locks before the primary lock", "kv/txn/pieces.go",
@@ -69,9 +69,9 @@ var oneRound = []Mutant{
 	{"T23-refuses-at-floor", "a read at the floor is refused", "kv/txn/read.go",
 		"at < floor {", "at <= floor {"},
 	{"T3-locks-below-floor", "a transaction that began before the floor locks a key", "kv/txn/percolator/prewrite.go",
-		"case p.Start <= r.Floor:", "case false:"},
+		"s.committed = end.Commit\n\tcase p.Start <= r.Floor:", "s.committed = end.Commit\n\tcase false:"},
 	{"T3-locks-at-floor", "a transaction that began at the floor locks a key", "kv/txn/percolator/prewrite.go",
-		"case p.Start <= r.Floor:", "case p.Start < r.Floor:"},
+		"s.committed = end.Commit\n\tcase p.Start <= r.Floor:", "s.committed = end.Commit\n\tcase p.Start < r.Floor:"},
 
 	// Prewrites that skip the engine, and wrong times.
 	{"T10-earlier-leader", "a prewrite skips the engine although an earlier leader may have written its key", "kv/txn/prewrite.go",

@@ -136,6 +136,19 @@ func TestTransactionMutants(t *testing.T) {
 	(&suite{"transactions", "txn-mutants", "transactions.go", Transactions, nil, transactionRigs}).run(t)
 }
 
+// TestPessimisticMutants does the same for pessimistic locks. Every mutant must be seen.
+func TestPessimisticMutants(t *testing.T) {
+	s := &suite{"pessimistic locks", "pessimistic-mutants", "pessimistic.go", Pessimistic, nil, []rig{
+		{name: "unit", pkg: "./kv/txn", run: "TestPessimistic|AgreeWithModel", args: briefRapid, below: []string{"kv/mvcc", "kv/txn"}},
+		{name: "unit", pkg: "./kv/txn/memlock", run: "TableEqualsEngine", args: briefRapid, below: []string{"kv/txn/memlock"}},
+		{name: "unit", pkg: "./kv/internal/level", run: "Require", args: brief, below: []string{"kv/internal/level"}},
+		{name: "server", pkg: "./kv/server", run: "TestPessimistic", args: brief, below: []string{"kv/server", "kv/internal/txnwire"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestLevelMutants does the same for the bugs of feature levels and expired values.
 func TestLevelMutants(t *testing.T) {
 	(&suite{"feature levels", "level-mutants", "levels.go", Levels, nil, []rig{

@@ -15,6 +15,7 @@ func (e *Unsupported) Error() string { return e.What + " is not offered" }
 // A lock has no commit time, so a read that wants those does not read through locks.
 func Read(c *kvrpcpb.Context, at uint64, commits bool) txn.Read {
 	r := txn.Read{At: at, Resolved: c.GetResolvedLocks(), ReadCommitted: c.GetIsolationLevel() == kvrpcpb.IsolationLevel_RC}
+	r.NewestOnly = c.GetIsolationLevel() == kvrpcpb.IsolationLevel_RCCheckTS
 	// The protocol does not say how large a message a client accepts. client-go accepts any size,
 	// and sets this field in every request. kv/client does neither: it relies on a refusal to ask
 	// for fewer rows.

@@ -27,6 +27,8 @@
 // "locked". A command that has latched a key may rely on the table's row, because no other
 // command changes that key meanwhile.
 //
+// Pessimistic locks are in the table too, but matter to no read: their prewrite is still to come.
+//
 // # Limit
 //
 // Above its limit, a table forgets the locks of one range of keys, the gap. Complete

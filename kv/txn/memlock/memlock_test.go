@@ -57,15 +57,16 @@ func requireSame(t require.TestingT, want []Lock, v View, from, to []byte) {
 		byStart[l.Start] = append(byStart[l.Start], l)
 	}
 	oldest, found := v.Oldest(from, to)
-	require.Equal(t, len(want) > 0, found)
+	prewritten := func(l Lock) bool { return l.Kind != mvcc.Pessimistic }
+	require.Equal(t, slices.ContainsFunc(want, prewritten), found)
 	for start := range uint64(starts) {
 		require.Equal(t, byStart[start], collect(func(visit func(Lock) bool) { v.OfTransaction(start, from, to, visit) }))
-		if len(byStart[start]) > 0 {
+		if slices.ContainsFunc(byStart[start], prewritten) {
 			require.LessOrEqual(t, oldest, start)
 		}
 	}
 	if found {
-		require.NotEmpty(t, byStart[oldest])
+		require.True(t, slices.ContainsFunc(byStart[oldest], prewritten))
 	}
 }
 
@@ -99,6 +100,8 @@ func TestTableEqualsEngine(t *testing.T) {
 					w.Delete(engine.Lock, key)
 				case 1:
 					w.Put(engine.Write, key, []byte("no lock"))
+				case 2:
+					w.Lock(key, mvcc.Lock{Kind: mvcc.Pessimistic, Start: rapid.Uint64Range(0, starts-1).Draw(rt, "start")})
 				default:
 					w.Lock(key, mvcc.Lock{Kind: mvcc.Put, Start: rapid.Uint64Range(0, starts-1).Draw(rt, "start"),
 						MinCommit: rapid.Uint64Range(0, 9).Draw(rt, "min commit"), Value: []byte("value")})

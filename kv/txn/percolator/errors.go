@@ -84,7 +84,7 @@ const (
 	RolledBack    Rejection = "PessimisticLockRolledBack: it was rolled back"
 	Prewritten    Rejection = "LockTypeNotMatch: it has prewritten the key already"
 	NotOptimistic Rejection = "LockTypeNotMatch: it holds a pessimistic lock, but its prewrite has no for_update_ts"
-	Lost          Rejection = "PessimisticLockNotFound: its lock is gone, and another transaction has used the key"
+	Lost          Rejection = "PessimisticLockNotFound: its lock has expired, or was removed"
 	Replaced      Rejection = "PessimisticLockNotFound: its lock has another for_update_ts than expected"
 )
 

@@ -44,12 +44,10 @@ const (
 // Mutation is one key of a prewrite.
 type Mutation struct {
 	Op         Op
-	Key, Value []byte
 	Assertion  Assertion
-
-	// Only in a pessimistic transaction:
-	Check    Check
-	LockedAt uint64 // if not 0, a pessimistic lock on the key must have this ForUpdate
+	Check      Check // only in a pessimistic transaction
+	Key, Value []byte
+	LockedAt   uint64 // if not 0, a pessimistic lock on the key must have this ForUpdate
 }
 
 func (o Op) kind() mvcc.Kind {

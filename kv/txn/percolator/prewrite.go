@@ -125,7 +125,7 @@ func (p *Prewrite) look(r *mvcc.Reader, k Key, m *Mutation) (s state, err error)
 	if err != nil || locked && lock.Start == p.Start {
 		return state{held: true, async: lock.Async, least: lock.MinCommit}, err
 	}
-	if !locked && p.Start > r.Floor && p.blind(m) && r.Quiet != nil && r.Quiet(k.Stored, p.Start) {
+	if !locked && m.Check != CheckLock && p.Start > r.Floor && p.blind(m) && r.Quiet != nil && r.Quiet(k.Stored, p.Start) {
 		return s, nil
 	}
 	front, newest, found, err := r.Latest(k.Stored)
@@ -257,10 +257,12 @@ func (p *Prewrite) check(k Key, m *Mutation, front mvcc.Front, newest mvcc.Versi
 	}
 	conflict := newerCommit(front, newest, since)
 	switch {
-	case conflict == nil: // then a pessimistic lock that is gone was not needed
-		return p.checkExistence(k, m, newest, found)
-	case m.Check == CheckLock:
+	case m.Check == CheckLock && (conflict != nil || bytes.Equal(k.User, p.Primary)):
+		// The loss of a lock does no harm if nobody has used the key. But a client that has removed
+		// the primary lock may take the transaction for rolled back, and end its prewritten keys.
 		return &LockRejected{Start: p.Start, Why: Lost}
+	case conflict == nil:
+		return p.checkExistence(k, m, newest, found)
 	}
 	conflict.Start, conflict.Key, conflict.Primary, conflict.Reason = p.Start, k.User, p.Primary, reason
 	return conflict
