@@ -68,6 +68,7 @@ func TestAReplicaWaitsForTheIndexOfItsRead(t *testing.T) {
 	follower := m.nodes[1]
 	follower.lags = true
 	m.write(m.nodes[0], "k", "v")
+	m.tick(2) // the follower hears of the commit
 	ref, index := firstRef, m.nodes[0].status().Committed
 	ref.Replica = true
 	for lag, want := range []string{"v", "absent"} { // one entry back, and what was applied before is enough
@@ -88,7 +89,7 @@ func TestAReplicaWaitsForTheIndexOfItsRead(t *testing.T) {
 		require.Equal(t, want, got)
 	}
 	follower.lags = false
-	m.tick(2) // the follower hears of the commit
+	m.run()
 	require.EqualValues(t, 2, follower.store.Status().Counters.ReplicaReads)
 }
 

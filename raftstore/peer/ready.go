@@ -128,9 +128,9 @@ func (p *Peer) refusal(err error) error {
 	return &region.Refused{Region: p.region.Id, Why: err.Error(), Final: final}
 }
 
-// askReadIndex starts a round for all waiting reads.
+// askReadIndex starts a round for all waiting reads, or to learn the commit index.
 func (p *Peer) askReadIndex(out *Output) {
-	if len(p.reads.Waiting) == 0 || p.reads.Rounds() >= p.config.InflightReads {
+	if !p.reads.Any() || !p.reads.NeedsRound(p.raft.Committed(), p.log.LastIndex()) || p.reads.Rounds() >= p.config.InflightReads {
 		return
 	}
 	ctx := p.reads.Begin()

@@ -61,12 +61,15 @@ type Options struct {
 	Places map[string]string
 }
 
-type handler struct{ Options }
+type handler struct {
+	Options
+	resolved storequery.Resolved
+}
 
 // New returns the handler for all routes. A route that changes something must not be GET: the port
 // admits only administrators to the other methods (security.TLS.Guard).
 func New(o Options) http.Handler {
-	h := &handler{o}
+	h := &handler{Options: o}
 	mux := probe.NewMux(probe.Options{
 		Gatherer: o.Gatherer,
 		Ready:    probe.Probe{Checks: o.Checks, Format: formatCheck, Info: h.clusterInfo},

@@ -21,7 +21,6 @@ var missingFeatures = []missingFeature{
 	{"/config/region-label", "region labels"},
 	{"/config/label-property", "label properties; use evict-leader-scheduler"},
 	{"/config/replication-mode", "replication modes"},
-	{"/min-resolved-ts", "resolved timestamps"},
 	{"/hotspot/buckets", "buckets"},
 	{"/hotspot/regions/history", "history of hot regions"},
 	{"/accelerate-schedule", "priorities for key ranges"},

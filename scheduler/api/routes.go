@@ -58,6 +58,11 @@ func (h *handler) addClusterRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/cluster", h.cluster)
 	// Reports whether the first region has been created.
 	mux.HandleFunc("GET /pd/api/v1/cluster/status", h.clusterStatus)
+	// Returns a timestamp at or before which no transaction will commit any more, or 0. `?scope=` adds
+	// the times of all stores (`cluster`), or selects stores (`1,2`).
+	mux.HandleFunc("GET /pd/api/v1/min-resolved-ts", h.minResolvedTime)
+	// Returns that timestamp for one store.
+	mux.HandleFunc("GET /pd/api/v1/min-resolved-ts/{id}", h.minResolvedTime)
 }
 
 // addSettingsRoutes adds the routes for configuration.

@@ -187,7 +187,7 @@ var layers = []layer{
 	{"scheduler/internal/finding", []string{"internal/vitals", "quantity", "scheduler/admin", "scheduler/cluster", "scheduler/gc/safepoint", "scheduler/health", "scheduler/load", "scheduler/placement"}},
 	{"scheduler/internal/inspector", []string{"env", "internal/vitals", "proto/kind", "scheduler/admin", "scheduler/cluster", "scheduler/coordinator", "scheduler/gc/...", "scheduler/health",
 		"scheduler/internal/finding", "scheduler/internal/member", "scheduler/internal/plan", "scheduler/internal/transfer", "scheduler/settings"}},
-	{"scheduler/internal/storequery", []string{"env", "internal/inspectpb", "scheduler/admin", "scheduler/cluster", "scheduler/internal/storecall"}},
+	{"scheduler/internal/storequery", []string{"env", "internal/closedpb", "internal/inspectpb", "scheduler/admin", "scheduler/cluster", "scheduler/internal/storecall"}},
 	{"scheduler/internal/figures", []string{"env", "internal/figurespb", "scheduler/admin", "scheduler/cluster", "scheduler/health",
 		"scheduler/internal/heat", "scheduler/internal/storecall", "scheduler/settings"}},
 	{"scheduler/internal/heat", []string{"scheduler/admin", "scheduler/cluster"}},

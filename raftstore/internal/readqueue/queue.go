@@ -42,6 +42,15 @@ func (q *Queue[R]) Any() bool {
 // Rounds returns the number of rounds that are not confirmed yet.
 func (q *Queue[R]) Rounds() int { return len(q.asked) }
 
+// NeedsRound reports whether a round should begin. That is so if reads wait for one. It is also so if
+// a read waits for an entry that is durable here, and not known to be committed. The leader would say
+// that only with its next append or heartbeat, and a round makes it send a heartbeat at once.
+func (q *Queue[R]) NeedsRound(committed, durable uint64) bool {
+	return len(q.Waiting) > 0 || len(q.asked) == 0 && slices.ContainsFunc(q.applied, func(r round[R]) bool {
+		return len(r.replies) > 0 && committed < r.index && r.index <= durable
+	})
+}
+
 // Begin makes a round of all waiting reads; ctx names it in Raft.
 func (q *Queue[R]) Begin() (ctx []byte) {
 	q.last++
