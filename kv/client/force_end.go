@@ -69,7 +69,8 @@ type EndingPart struct {
 	// values already, and those that will not get them.
 	Committed, Lost [][]byte
 
-	decider []byte // the last key of the chain
+	decider    []byte // the last key of the chain
+	prewritten bool   // not all of its locks are pessimistic
 }
 
 // PlanEnd returns what [Client.ForceEnd] would do with the transaction that started at start. It
@@ -128,7 +129,7 @@ func (c *Client) ForceEnd(ctx context.Context, start Timestamp, consent string) 
 			return nil, err
 		}
 		if part := e.partOf(held[0]); part != nil {
-			if err := c.endLocks(ctx, held, uint64(part.Commit)); err != nil {
+			if err := c.endInPart(ctx, part, held); err != nil {
 				return nil, err
 			}
 		}
@@ -136,9 +137,23 @@ func (c *Client) ForceEnd(ctx context.Context, start Timestamp, consent string) 
 	return e, nil
 }
 
+// endInPart ends some locks of a decided part.
+func (c *Client) endInPart(ctx context.Context, part *EndingPart, held []*kvrpcpb.LockInfo) error {
+	if !part.prewritten && !isPessimistic(held[0]) { // the transaction has begun to commit since the plan
+		part.prewritten = true
+		if err := c.decidePart(ctx, held[0].LockVersion, part); err != nil {
+			return err
+		}
+	}
+	return c.endLocks(ctx, held, uint64(part.Commit))
+}
+
 // decidePart makes the outcome of a part final, and stores it in the part. The plan may be stale,
 // so the outcome comes from the primary key, as for any resolver. Only a commit that a secondary key
 // has already is taken from the plan.
+//
+// Pessimistic locks may name a former primary key, which must not get a rollback record. Without its
+// primary lock, a pessimistic transaction cannot commit anyway.
 func (c *Client) decidePart(ctx context.Context, start uint64, part *EndingPart) error {
 	if part.Found == FoundBroken {
 		if err := c.sendAll(ctx, "resolve lock", newTxBatch([][]byte{part.decider}), func(items []item, _ int) command {
@@ -147,7 +162,8 @@ func (c *Client) decidePart(ctx context.Context, start uint64, part *EndingPart)
 			return err
 		}
 	}
-	status, err := c.followPrimaries(ctx, wire.Check{Primary: part.Primary, Start: start, Now: endOfTime, Expired: true})
+	check := wire.Check{Primary: part.Primary, Start: start, Now: endOfTime, Expired: true, Pessimistic: !part.prewritten}
+	status, err := c.followPrimaries(ctx, check)
 	if err == nil && status.live {
 		err = errNotEnded
 	}
@@ -268,6 +284,7 @@ func (p *EndingPart) add(held []*kvrpcpb.LockInfo) {
 		limit = brokenEndingKeys
 	}
 	p.Locks += len(held)
+	p.prewritten = p.prewritten || !isPessimistic(held[0])
 	p.Keys = append(p.Keys, lockedKeys(held[:min(len(held), limit-len(p.Keys))])...)
 }
 

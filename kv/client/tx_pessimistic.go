@@ -253,12 +253,17 @@ func lockError(e *kvrpcpb.KeyError) error {
 	return err
 }
 
-// handOver leaves the locks of the items to a commit.
+// handOver leaves the locks of the items to a commit. Keys with unanswered requests remain, and get no
+// rollback record any more: their locks may name them as the primary key, so TiKV's clients would take
+// such a record for the outcome of a transaction that has committed (tidb#42937).
 func (l *locker) handOver(items []item) {
-	for _, it := range items {
-		delete(l.unsure, string(it.key))
+	for key := range l.unsure {
+		l.held[key] = heldLock{}
 	}
-	clear(l.held)
+	clear(l.unsure)
+	for _, it := range items {
+		delete(l.held, string(it.key))
+	}
 }
 
 // end stops the heartbeats, and returns a task that removes the remaining locks, or nil if there are

@@ -1,0 +1,35 @@
+package readset
+
+import (
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestCovers(t *testing.T) {
+	var s Set
+	require.True(t, s.Add([]byte("k")) && s.Add([]byte("a")) && s.Add([]byte("k")))
+	s.AddRange([]byte("c"), []byte("e"))
+	s.AddRange([]byte("x"), nil)
+	for key, want := range map[string]bool{"a": true, "b": false, "c": true, "d": true, "e": false, "k": true, "kk": false, "z": true} {
+		require.Equal(t, want, s.Covers([]byte(key)), key)
+	}
+	require.Equal(t, []string{"a", "k"}, s.Keys())
+}
+
+func TestFullSetCoversEverything(t *testing.T) {
+	var keys, ranges Set
+	for i := range MaxKeys {
+		keys.Add([]byte(strconv.Itoa(i)))
+	}
+	for range maxRanges {
+		ranges.AddRange([]byte("a"), []byte("b"))
+	}
+	require.True(t, keys.Add([]byte("7")))
+	require.False(t, keys.Covers([]byte("other")) || ranges.Covers([]byte("other")))
+	require.False(t, keys.Add([]byte("more")))
+	ranges.AddRange([]byte("a"), []byte("b"))
+	require.True(t, keys.Covers([]byte("other")) && ranges.Covers([]byte("other")))
+	require.Len(t, keys.Keys(), MaxKeys)
+}
