@@ -110,8 +110,19 @@ const (
 	SparedTransactions
 	HeldReads
 	OldReads
-	OldWrites // the last count of transactions
-	Terms     // the first count of the product's scheduler
+	OldWrites
+	PessimisticLocks
+	EarlyLocks
+	LockWaits
+	ForcedLocks
+	Deadlocks
+	DeadlocksAcrossStores
+	ExpiredPessimisticLocks
+	ProtectedTransactions
+	ClosedTimes
+	FollowerTxnReads
+	StaleTxnReads // the last count of transactions
+	Terms         // the first count of the product's scheduler
 	Timestamps
 	LostAnswers
 	LateRequests
@@ -130,6 +141,8 @@ var countNames = [counts]string{"seeds", "events", "simulated seconds", "message
 	"transactions expired", "locks resolved", "requests repeated", "clients killed", "clock steps",
 	"one-phase commits", "async commits", "fallbacks", "async recoveries", "reads that waited", "leaders changed before a commit",
 	"rows collected", "live transactions spared", "old reads under a barrier", "reads too old", "writes too old",
+	"pessimistic locks", "locks before their feature level", "lock waits", "forced locks", "deadlocks", "deadlocks across stores", "pessimistic locks expired",
+	"commits where no write skew is allowed", "closed times judged", "follower reads on followers", "stale reads on followers",
 	"scheduler terms", "timestamp requests", "metadata answers lost", "metadata requests late", "repairs", "balance operators",
 	"settings acknowledged", "stores removed"}
 

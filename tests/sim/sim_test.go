@@ -56,7 +56,7 @@ var tenants = []struct {
 	{"transactions", stores.Transactions, stores.Faults, stores.EnoughTransactions,
 		without(sim.Terms, sim.RemovedStores, sim.TornWrites, sim.Writes, sim.FollowerReads, sim.RefusedOps, sim.UnknownOps, sim.Healed), 30, 150},
 	{"scheduler", stores.Scheduled, stores.ScheduledFaults, stores.EnoughScheduled,
-		without(sim.Transactions, sim.OldWrites, sim.TornWrites, sim.Ill, sim.Healed), 4, 5},
+		without(sim.Transactions, sim.StaleTxnReads, sim.TornWrites, sim.Ill, sim.Healed), 4, 5},
 }
 
 // without returns the counts from first to last, and some others.
@@ -69,6 +69,9 @@ func without(first, last sim.Count, lacks ...sim.Count) []sim.Count {
 
 func tenant(t *testing.T, name string) sim.Tenant {
 	t.Helper()
+	if name == "optimistic" { // only the corpus has it
+		return stores.OptimisticTransactions
+	}
 	for _, tenant := range tenants {
 		if tenant.name == name {
 			return tenant.run
@@ -155,6 +158,12 @@ func TestSeeds(t *testing.T) {
 					t.Errorf("%v: none", count)
 				}
 			}
+			// Write skew must appear where reads are not protected, or the seeds could not show it elsewhere.
+			for _, count := range append(without(sim.PessimisticLocks, sim.StaleTxnReads), sim.WriteSkews) {
+				if wanted >= 50 && sum.Counts[count] == 0 && !slices.Contains(tenant.lacks, count) {
+					t.Errorf("%v: none", count)
+				}
+			}
 			if *seedsFlag < 500 {
 				return
 			}
@@ -163,6 +172,10 @@ func TestSeeds(t *testing.T) {
 				least /= 4
 			}
 			for count := range sum.Counts {
+				least := least
+				if sim.Count(count) == sim.Deadlocks || sim.Count(count) == sim.DeadlocksAcrossStores { // only crowded runs have them
+					least /= 5
+				}
 				if sum.Counts[count] < least && !slices.Contains(tenant.lacks, sim.Count(count)) {
 					t.Errorf("%v: only %d", sim.Count(count), sum.Counts[count])
 				}

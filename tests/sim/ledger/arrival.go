@@ -15,7 +15,9 @@ type Arrival struct {
 	at      uint64         // the time of a read, or the start of the transaction to change
 	floor   uint64         // of the region; 0 unless it may matter
 	region  *metapb.Region // of a range; nil unless the store has the version that the request names
-	commits int            // of the key of a get
+	commits []int          // of each key of a get or a pessimistic lock
+
+	onFollower *kvrpcpb.Context // of a read that may be served by a store that does not lead; nil otherwise
 }
 
 // OnArrival sees a request when it reaches the store of a machine. The result is for OnResponse.
@@ -24,7 +26,7 @@ func (l *Ledger) OnArrival(machine int, store *raftstore.Store, r *tikvpb.BatchC
 	var c *kvrpcpb.Context
 	switch q := r.Cmd.(type) {
 	case *tikvpb.BatchCommandsRequest_Request_Get:
-		c, in.at, in.commits = q.Get.Context, q.Get.Version, len(l.key(string(q.Get.Key)).commits)
+		c, in.at, in.commits = q.Get.Context, q.Get.Version, []int{len(l.key(string(q.Get.Key)).commits)}
 	case *tikvpb.BatchCommandsRequest_Request_BatchGet:
 		c, in.at = q.BatchGet.Context, q.BatchGet.Version
 	case *tikvpb.BatchCommandsRequest_Request_Scan:
@@ -33,10 +35,21 @@ func (l *Ledger) OnArrival(machine int, store *raftstore.Store, r *tikvpb.BatchC
 		in.region = regionOf(store, q.ScanLock.Context)
 	case *tikvpb.BatchCommandsRequest_Request_Prewrite:
 		c, in.at = q.Prewrite.Context, q.Prewrite.StartVersion
+	case *tikvpb.BatchCommandsRequest_Request_PessimisticLock:
+		in.at = q.PessimisticLock.StartVersion
+		for _, m := range q.PessimisticLock.Mutations {
+			in.commits = append(in.commits, len(l.key(string(m.Key)).commits))
+			l.known[in.at].locks[string(m.Key)] = machine
+		}
 	case *tikvpb.BatchCommandsRequest_Request_Commit:
 		in.at = q.Commit.StartVersion
 	case *tikvpb.BatchCommandsRequest_Request_BatchRollback:
 		in.at = q.BatchRollback.StartVersion
+	}
+	if c.GetReplicaRead() || c.GetStaleRead() {
+		if p, _ := store.Progress(c.RegionId); !p.Leads {
+			in.onFollower = c
+		}
 	}
 	if c != nil && in.at <= l.CollectPoint {
 		for _, status := range store.Status().Regions {

@@ -23,6 +23,8 @@ type Ledger struct {
 	sorted   []string        // of keys
 	versions map[string]bool // rows that have been judged
 
+	resolved uint64 // the latest that all stores have reported
+
 	CollectPoint uint64 // the latest that a store has been given
 }
 
@@ -38,6 +40,7 @@ type seen struct {
 	primary string
 	owner   *Client
 	writes  map[string]*write // by key
+	locks   map[string]int    // for each key, the machine that was last asked for a pessimistic lock
 
 	least, most uint64 // the bounds of a calculated commit time
 	ttl         uint64 // the least that a prewrite asked for
@@ -48,12 +51,17 @@ type seen struct {
 	commit  uint64 // the outcome once decided is set; 0 is a rollback
 	decided bool
 	excused bool // its locks may remain
+
+	pessimistic bool // its prewrites have a for_update_ts
+	abandoned   bool // a store has told a resolver that its pessimistic locks may go
 }
 
 // write is what a transaction does to one key.
 type write struct {
 	txn      *seen
 	value    []byte // empty for a deletion
+	lockOnly bool   // it changes nothing
+	closed   uint64 // a replica without its lock was closed at this time
 	admitted bool   // a prewrite has found the floor below the start
 
 	locked, async bool
@@ -64,6 +72,10 @@ type write struct {
 type keyState struct {
 	commits []*write // the oldest first
 	read    uint64   // the latest time of an answered read
+	closed  uint64   // the latest of any replica
+
+	pending []*write // without an outcome
+	last    uint64   // the latest commit, also of a transaction that has only locked the key
 }
 
 // New returns the ledger of a run with these keys. The function now returns the scheduler's last timestamp.
@@ -83,31 +95,40 @@ func (l *Ledger) key(key string) *keyState {
 	return l.keys[key]
 }
 
-func (s *seen) write(key []byte) *write {
-	if s.writes[string(key)] == nil {
-		s.writes[string(key)] = &write{txn: s}
+// begin returns the transaction of a request that asks for locks with a time to live.
+func (l *Ledger) begin(from *Client, start, ttl uint64) *seen {
+	if l.known[start] == nil {
+		l.known[start] = &seen{start: start, owner: from, writes: map[string]*write{}, locks: map[string]int{}, ttl: math.MaxUint64}
 	}
-	return s.writes[string(key)]
+	s := l.known[start]
+	s.ttl = min(s.ttl, ttl)
+	return s
 }
+
+func (s *seen) write(key []byte) *write { return s.writes[string(key)] }
 
 // enter records what a prewrite asks for.
 func (l *Ledger) enter(from *Client, q *kvrpcpb.PrewriteRequest) {
-	s := l.known[q.StartVersion]
-	if s == nil {
-		s = &seen{
-			start: q.StartVersion, primary: string(q.PrimaryLock), owner: from, writes: map[string]*write{},
-			least: q.MinCommitTs, most: q.MaxCommitTs, ttl: math.MaxUint64,
-		}
-		l.known[s.start] = s
+	s := l.begin(from, q.StartVersion, q.LockTtl)
+	if len(s.writes) == 0 {
+		s.primary, s.least, s.most, s.pessimistic = string(q.PrimaryLock), q.MinCommitTs, q.MaxCommitTs, q.ForUpdateTs != 0
 	}
-	s.ttl = min(s.ttl, q.LockTtl)
-	s.write(q.PrimaryLock)
+	add := func(key []byte) *write {
+		if k := l.key(string(key)); s.write(key) == nil {
+			s.writes[string(key)] = &write{txn: s, closed: k.closed}
+			if !s.decided {
+				k.pending = append(k.pending, s.write(key))
+			}
+		}
+		return s.write(key)
+	}
+	add(q.PrimaryLock)
 	for _, key := range q.Secondaries {
-		s.write(key)
+		add(key)
 	}
 	for _, m := range q.Mutations {
-		s.write(m.Key).value = m.Value
-		l.key(string(m.Key))
+		w := add(m.Key)
+		w.value, w.lockOnly = m.Value, m.Op == kvrpcpb.Op_Lock
 	}
 }
 
@@ -132,7 +153,7 @@ func (l *Ledger) OnBatch(e engine.Engine, b *engine.Batch) {
 
 func (l *Ledger) onLock(op engine.Op) error {
 	lock, err := mvcc.DecodeLock(op.Key, op.Value)
-	if err != nil {
+	if err != nil || lock.Kind == mvcc.Pessimistic {
 		return err
 	}
 	key, _ := mvcc.DecodeKey(op.Key)
@@ -179,6 +200,9 @@ func (l *Ledger) onVersion(e engine.Engine, row []byte) error {
 		if commit <= l.CollectPoint {
 			l.world.Fail("transaction %d commits %q at %d, and stores may already delete up to %d", s.start, key, commit, l.CollectPoint)
 		}
+		if commit <= l.resolved {
+			l.world.Fail("transaction %d commits %q at %d, and all stores have reported the resolved time %d", s.start, key, commit, l.resolved)
+		}
 		if w := s.write(key); !w.locked {
 			l.requireAdmitted(w, key)
 			l.requireCalculated(s, string(key), commit)
@@ -195,8 +219,8 @@ func (l *Ledger) onMark(e engine.Engine, row []byte) error {
 	stored, start := splitRow(row)
 	return withReader(e, func(r *mvcc.Reader) error {
 		end, err := r.End(stored, start)
-		if end.RolledBack {
-			l.decide(start, 0)
+		if end.RolledBack || end.Commit != 0 { // a key that was only locked has no version
+			l.decide(start, end.Commit)
 		}
 		return err
 	})
@@ -216,8 +240,12 @@ func (l *Ledger) requireCalculated(s *seen, key string, commit uint64) {
 }
 
 func (l *Ledger) requireUnread(s *seen, key string, commit uint64) {
-	if read := l.key(key).read; commit <= read {
+	switch w, read := s.writes[key], l.key(key).read; {
+	case w.lockOnly:
+	case commit <= read:
 		l.world.Fail("transaction %d gets the time %d on %q, and a store has answered a read of it at %d", s.start, commit, key, read)
+	case commit <= w.closed:
+		l.world.Fail("transaction %d gets the time %d on %q, and a replica without its lock was closed at %d", s.start, commit, key, w.closed)
 	}
 }
 
@@ -230,12 +258,19 @@ func (l *Ledger) decide(start, commit uint64) {
 		}
 		return
 	}
-	if s.decided, s.commit = true, commit; commit == 0 {
-		return
-	}
+	s.decided, s.commit = true, commit
 	for _, key := range slices.Sorted(maps.Keys(s.writes)) {
+		k, w := l.key(key), s.writes[key]
+		if k.pending = slices.DeleteFunc(k.pending, func(other *write) bool { return other == w }); commit == 0 {
+			continue
+		}
 		l.requireUnread(s, key, commit)
-		l.key(key).commits = append(l.key(key).commits, s.writes[key])
+		if k.last >= commit || k.last > start && !s.pessimistic {
+			l.world.Fail("transaction %d commits %q at %d, over a commit at %d", start, key, commit, k.last)
+		}
+		if k.last = commit; !w.lockOnly {
+			k.commits = append(k.commits, w)
+		}
 	}
 }
 

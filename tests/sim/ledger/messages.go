@@ -28,6 +28,12 @@ func (l *Ledger) OnRequest(ctx context.Context, from *Client, r *tikvpb.BatchCom
 	if q := r.GetPrewrite(); q != nil {
 		l.enter(from, q)
 	}
+	if q := r.GetPessimisticLock(); q != nil {
+		l.begin(from, q.StartVersion, q.LockTtl)
+	}
+	if q := r.GetPessimisticRollback(); q != nil {
+		l.onUnlock(from, q.StartVersion)
+	}
 	if q := r.GetCommit(); q != nil && string(q.Keys[0]) != l.known[q.StartVersion].primary {
 		l.presume(q.StartVersion, q.CommitVersion)
 	}
@@ -65,10 +71,13 @@ func Milliseconds(from, to uint64) uint64 {
 	return to>>percolator.LogicalBits - from>>percolator.LogicalBits
 }
 
-// OnRepeat sees a request that the network repeats. The copy of a rejected prewrite may
+// OnRepeat sees a request that the network repeats. The copy of a rejected prewrite or lock may
 // succeed, and its client cannot know.
 func (l *Ledger) OnRepeat(r *tikvpb.BatchCommandsRequest_Request) {
 	if q := r.GetPrewrite(); q != nil {
+		l.known[q.StartVersion].excused = true
+	}
+	if q := r.GetPessimisticLock(); q != nil {
 		l.known[q.StartVersion].excused = true
 	}
 }
@@ -78,6 +87,13 @@ func (l *Ledger) OnResponse(in *Arrival, a *tikvpb.BatchCommandsResponse_Respons
 	r := in.request
 	if l.world.Traced() {
 		l.world.Sayf("machine %d answers %.600s with %.600s", in.machine, r.String(), a.String())
+	}
+	if in.onFollower != nil && (Succeeded(a.GetGet()) || Succeeded(a.GetBatchGet()) || Succeeded(a.GetScan())) {
+		if in.onFollower.StaleRead {
+			l.tally.Counts[sim.StaleTxnReads]++
+		} else {
+			l.tally.Counts[sim.FollowerTxnReads]++
+		}
 	}
 	switch {
 	case Succeeded(a.GetGet()):
@@ -90,6 +106,8 @@ func (l *Ledger) OnResponse(in *Arrival, a *tikvpb.BatchCommandsResponse_Respons
 		l.onScanLock(in, r.GetScanLock(), a.GetScanLock().Locks)
 	case a.GetPrewrite() != nil && a.GetPrewrite().RegionError == nil:
 		l.onPrewrite(r.GetPrewrite(), a.GetPrewrite())
+	case a.GetPessimisticLock() != nil && a.GetPessimisticLock().RegionError == nil:
+		l.onLocked(in, r.GetPessimisticLock(), a.GetPessimisticLock())
 	case Succeeded(a.GetCommit()):
 		l.decide(in.at, a.GetCommit().CommitVersion)
 	case Succeeded(a.GetResolveLock()):
@@ -148,17 +166,22 @@ func (l *Ledger) onPrewrite(q *kvrpcpb.PrewriteRequest, a *kvrpcpb.PrewriteRespo
 }
 
 func (l *Ledger) onStatus(q *kvrpcpb.CheckTxnStatusRequest, a *kvrpcpb.CheckTxnStatusResponse) {
-	if a.LockTtl == 0 {
+	if a.Action == kvrpcpb.Action_TTLExpirePessimisticRollback || a.Action == kvrpcpb.Action_LockNotExistDoNothing {
+		l.known[q.LockTs].abandoned = true // which is no outcome
+	} else if a.LockTtl == 0 {
 		l.onEnded(q.LockTs, a.CommitVersion)
 	}
 	switch a.Action {
 	case kvrpcpb.Action_MinCommitTSPushed:
 		l.tally.Counts[sim.Pushes]++
-	case kvrpcpb.Action_TTLExpireRollback, kvrpcpb.Action_LockNotExistRollback:
+	case kvrpcpb.Action_TTLExpireRollback, kvrpcpb.Action_LockNotExistRollback,
+		kvrpcpb.Action_TTLExpirePessimisticRollback, kvrpcpb.Action_LockNotExistDoNothing:
 		if q.CurrentTs == math.MaxUint64 { // OnRequest has checked who settles it
 			return
 		}
-		l.tally.Counts[sim.ExpiredLocks]++
+		if l.tally.Counts[sim.ExpiredLocks]++; a.Action == kvrpcpb.Action_TTLExpirePessimisticRollback {
+			l.tally.Counts[sim.ExpiredPessimisticLocks]++
+		}
 		s, age := l.known[q.LockTs], Milliseconds(q.LockTs, q.CurrentTs)
 		if ttl := max(s.ttl, s.renewed); age <= ttl {
 			l.world.Fail("transaction %d is rolled back after %d ms, and its locks live for %d", q.LockTs, age, ttl)
@@ -171,6 +194,7 @@ func (l *Ledger) onStatus(q *kvrpcpb.CheckTxnStatusRequest, a *kvrpcpb.CheckTxnS
 func (l *Ledger) onRefusal(in *Arrival, a *tikvpb.BatchCommandsResponse_Response) {
 	reads := []*kvrpcpb.KeyError{a.GetGet().GetError(), a.GetBatchGet().GetError(), a.GetScan().GetError()}
 	writes := append([]*kvrpcpb.KeyError{a.GetCommit().GetError(), a.GetBatchRollback().GetError()}, a.GetPrewrite().GetErrors()...)
+	writes = append(writes, a.GetPessimisticLock().GetErrors()...)
 	tooOld := func(e *kvrpcpb.KeyError) bool { return strings.Contains(e.GetAbort(), request.TooOldText) }
 	switch read := slices.ContainsFunc(reads, tooOld); {
 	case !read && !slices.ContainsFunc(writes, tooOld):
@@ -200,6 +224,9 @@ func (l *Ledger) presume(start, commit uint64) {
 	}
 	l.onEnded(start, commit)
 }
+
+// Excuse allows a transaction to leave locks.
+func (l *Ledger) Excuse(start uint64) { l.known[start].excused = true }
 
 // MayRemain reports whether a transaction may have left a lock for other clients to resolve.
 func (l *Ledger) MayRemain(start uint64) bool {

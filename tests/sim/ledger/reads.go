@@ -3,7 +3,6 @@ package ledger
 import (
 	"bytes"
 	"slices"
-	"sort"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -18,14 +17,18 @@ import (
 // out that another commit follows below it.
 
 func (l *Ledger) onGet(in *Arrival, q *kvrpcpb.GetRequest, a *kvrpcpb.GetResponse) {
-	if q.Version != txn.Newest {
+	if q.Version == txn.Newest {
+		l.onNewest(q.Key, in.commits[0], a.Value)
+	} else {
 		l.onValue(in, string(q.Key), q.Version, a.Value)
-		return
 	}
-	// A read of the newest version shows the last commit before its arrival, or a later one.
-	commits := l.key(string(q.Key)).commits[max(in.commits-1, 0):]
-	if (in.commits > 0 || !a.NotFound) && !slices.ContainsFunc(commits, func(w *write) bool { return bytes.Equal(w.value, a.Value) }) {
-		l.world.Fail("a read of the newest version of %q returns %.20q, which is not the last of %d commits", q.Key, a.Value, in.commits)
+}
+
+// onNewest judges a read of the newest version. It shows the last of the commits before its arrival, or a later one.
+func (l *Ledger) onNewest(key []byte, before int, value []byte) {
+	commits := l.key(string(key)).commits[max(before-1, 0):]
+	if (before > 0 || len(value) > 0) && !slices.ContainsFunc(commits, func(w *write) bool { return bytes.Equal(w.value, value) }) {
+		l.world.Fail("a read of the newest version of %q returns %.20q, which is not the last of %d commits", key, value, before)
 	}
 }
 
@@ -94,8 +97,8 @@ func (l *Ledger) onValue(in *Arrival, key string, at uint64, value []byte) {
 		l.world.Fail("a read of %q at %d is served below the region's floor %d", key, at, in.floor)
 	}
 	k, want := l.key(key), []byte(nil)
-	if n := sort.Search(len(k.commits), func(i int) bool { return k.commits[i].txn.commit > at }); n > 0 {
-		want = k.commits[n-1].value
+	if w := k.at(at); w != nil {
+		want = w.value
 	}
 	if !bytes.Equal(value, want) {
 		l.world.Fail("a read of %q at %d returns %.20q, and not %.20q", key, at, value, want)

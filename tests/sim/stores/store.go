@@ -233,6 +233,9 @@ func (p *process) alive() bool { return p.cluster.running[p.machine.ID] == p }
 // Tick implements sim.Program.
 func (p *process) Tick() {
 	p.store.Tick()
+	if p.service != nil {
+		p.service.tick()
+	}
 	p.wake()
 }
 
@@ -258,6 +261,9 @@ func (p *process) count() {
 	sum[sim.LogWrites] += n.LogWrites
 	sum[sim.Snapshots] += n.Installs
 	sum[sim.Checks] += n.Checks
+	if p.service != nil {
+		sum[sim.LockWaits] += p.service.waits()
+	}
 }
 
 // wake has every part of the store take a step, each in its own time: a round

@@ -15,14 +15,26 @@ import (
 // garbage collection run too, with versions that live for seconds at most. Clients also die and
 // pause, the scheduler's clock steps, and leaders change between a read and a commit (upset).
 //
+// Most runs mix the modes of package workload (drawModes). Their stores queue pessimistic locks,
+// report them to the deadlock detector, and exchange closed times for reads on followers.
+//
 // The history must have snapshot isolation, and the rows and messages must satisfy package
-// ledger. At the end neither a lock nor garbage may remain. A second of transactions
+// ledger. At the end no lock, waiter or garbage may remain, and closed times must advance.
+// A second of transactions
 // costs twice as much as one of registers, so the faults last for half of the run's length.
-func Transactions(run sim.Run) sim.Report {
+func Transactions(run sim.Run) sim.Report { return playTransactions(run, true) }
+
+// OptimisticTransactions is Transactions without the modes. It replays seeds that were found so.
+func OptimisticTransactions(run sim.Run) sim.Report { return playTransactions(run, false) }
+
+func playTransactions(run sim.Run, modes bool) sim.Report {
 	run.Length /= 2
 	w := sim.NewWorld(run.Seed, run.Line)
 	o := drawAll(w)
 	o.drawTransactions(w.Rand(forTransactions))
+	if modes {
+		o.txn.drawModes(w.Rand(forTransactions, 2))
+	}
 	return play(run, w, o)
 }
 
@@ -61,7 +73,7 @@ func newTransactions(c *cluster, weather sim.Weather) *transactions {
 	for i := range keys {
 		keys[i] = keyOf(i * registers / len(keys))
 	}
-	t.workload = workload.New(workload.Options{Keys: keys, Now: w.Now, Kinds: t.options.kinds})
+	t.workload = workload.New(workload.Options{Keys: keys, Now: w.Now, Kinds: t.options.kinds, Modes: t.options.modes, LockWait: t.options.lockWait})
 	t.ledger = ledger.New(w, &c.tally, keys, func() uint64 { return t.oracle.last })
 	t.collection = collection{transactions: t, database: storage.NewMemory()}
 	for range c.options.clients {

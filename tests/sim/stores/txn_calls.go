@@ -104,17 +104,28 @@ func (t *transactions) answer(k *call, response *tikvpb.BatchCommandsResponse_Re
 
 // carry lets a message arrive as the weather permits.
 func (t *transactions) carry(arrive func()) {
-	switch w := &t.weather; {
-	case t.happens(w.LossPerMille / 4): // a loss costs a client much more time than it costs Raft
-	case t.happens(w.TailPerMille):
-		t.travel(t.upTo(w.TailDelay), arrive)
-	default:
-		t.after(arrive)
+	if d, arrives := t.delay(); arrives {
+		t.travel(d, arrive)
 	}
 }
 
+// delay draws the fate of a message.
+func (t *transactions) delay() (d time.Duration, arrives bool) {
+	switch w := &t.weather; {
+	case t.happens(w.LossPerMille / 4): // a loss costs a client much more time than it costs Raft
+		return 0, false
+	case t.happens(w.TailPerMille):
+		return t.upTo(w.TailDelay), true
+	}
+	return t.usualDelay(), true
+}
+
+func (t *transactions) usualDelay() time.Duration {
+	return t.weather.MinDelay + t.upTo(t.weather.MaxDelay/4)
+}
+
 // after calls f after the usual delay of a message.
-func (t *transactions) after(f func()) { t.travel(t.weather.MinDelay+t.upTo(t.weather.MaxDelay/4), f) }
+func (t *transactions) after(f func()) { t.travel(t.usualDelay(), f) }
 
 func (t *transactions) travel(d time.Duration, arrive func()) {
 	t.underWay++

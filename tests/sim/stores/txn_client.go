@@ -3,6 +3,8 @@ package stores
 import (
 	"context"
 	"math/rand/v2"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -33,7 +35,7 @@ func (t *transactions) newProcess() *txnProcess {
 	p.tasks.Paused = func() bool { return p.pauses > 0 }
 	p.dialect = t.options.dialects[t.rand.IntN(len(t.options.dialects))]
 	p.client = kv.New(p, kv.Options{
-		Env: p.tasks, Transport: p, Budget: t.options.budget, Protocol: p.dialect.protocol,
+		Env: p.tasks, Transport: p, Budget: t.options.budget, Protocol: p.dialect.protocol, Zone: zoneOf(len(t.processes)),
 		Logger: t.ledger.Logger(),
 	})
 	t.processes = append(t.processes, p)
@@ -66,9 +68,14 @@ func (p *txnProcess) step(number int, r *rand.Rand) {
 			p.tasks.Wake()
 		})
 	}
+	early := p.world.Now() < p.options.locksAt
 	err := p.workload.Step(ctx, p.client, number, r)
 	if p.world.Traced() {
 		p.world.Sayf("client %d: %v", number, err)
+	}
+	if early && err != nil && strings.Contains(err.Error(), "feature level") {
+		p.cluster.tally.Counts[sim.EarlyLocks]++
+		return
 	}
 	p.requireNoRefusal("a client", err)
 	if kv.IsOutcomeUnknown(err) {
@@ -87,7 +94,7 @@ func (t *transactions) requireNoRefusal(who string, err error) {
 }
 
 // disturbClients kills or pauses a client now and then. It waits for a client that sends a
-// prewrite or a commit, because only then does a client hold locks.
+// lock, a prewrite or a commit, because only then does a client hold locks.
 func (t *transactions) disturbClients() {
 	if t.options.clientGap == 0 {
 		return
@@ -122,17 +129,18 @@ func (p *txnProcess) disturb() {
 
 // Call implements client.Transport.
 func (p *txnProcess) Call(ctx context.Context, store uint64, r *tikvpb.BatchCommandsRequest_Request) (*tikvpb.BatchCommandsResponse_Response, error) {
-	prewrite := r.GetPrewrite()
-	if prewrite != nil {
-		p.dialect.translate(prewrite)
-	}
+	prewrite, lock := r.GetPrewrite(), r.GetPessimisticLock()
+	p.dialect.translate(r)
 	p.ledger.OnRequest(ctx, &p.Client, r)
 	if prewrite != nil {
 		p.beforePrewrite(ctx, int(store), prewrite)
 	}
-	if p.ambushed && (prewrite != nil || r.GetCommit() != nil) && p.rand.IntN(2) == 0 {
+	if p.ambushed && (prewrite != nil || lock != nil || r.GetCommit() != nil) && p.rand.IntN(2) == 0 {
 		p.ambushed = false
 		p.world.After(p.upTo(10*time.Millisecond), p.disturb)
+	}
+	if lock != nil {
+		return p.lock(ctx, int(store), r)
 	}
 	a, err := p.callStore(ctx, p.tasks, int(store), r)
 	if a.GetPrewrite() != nil && a.GetPrewrite().RegionError == nil {
@@ -141,14 +149,25 @@ func (p *txnProcess) Call(ctx context.Context, store uint64, r *tikvpb.BatchComm
 	return a, err
 }
 
-// translate changes a prewrite of the product's client into one of the dialect.
-func (d dialect) translate(q *kvrpcpb.PrewriteRequest) {
-	if d.causal {
-		q.MinCommitTs = min(q.MinCommitTs, q.StartVersion+1)
+// lock sends a request for pessimistic locks. Now and then the client holds them for a while, so
+// that others wait, and rarely for so long that it needs heartbeats.
+func (p *txnProcess) lock(ctx context.Context, store int, r *tikvpb.BatchCommandsRequest_Request) (a *tikvpb.BatchCommandsResponse_Response, err error) {
+	if p.dialect.unforced && r.GetPessimisticLock().WakeUpMode == kvrpcpb.PessimisticLockWakeUpMode_WakeUpModeForceLock {
+		a, err = p.lockUnforced(ctx, store, r)
+	} else {
+		a, err = p.callStore(ctx, p.tasks, store, r)
 	}
-	if d.adamant {
-		q.MaxCommitTs = 0
+	if err != nil {
+		p.ledger.Excuse(r.GetPessimisticLock().StartVersion) // the request may still take its lock
 	}
+	if got := a.GetPessimisticLock(); got != nil && got.RegionError == nil && len(got.Errors) == 0 && p.happens(p.options.dawdlePerMille) {
+		longest := p.options.dawdle
+		if p.happens(20) {
+			longest = 5 * time.Second
+		}
+		_ = p.tasks.Sleep(ctx, p.upTo(longest)) // the client notices if ctx is done
+	}
+	return a, err
 }
 
 // Timestamp implements client.Timestamps.
@@ -192,7 +211,9 @@ func (p *txnProcess) locate(ctx context.Context, find func() *knownRegion) (*met
 	return k.region, k.leader, nil
 }
 
-// Store implements client.Locator. A client with a Transport needs no address.
+// Store implements client.Locator. A client with a Transport needs no address, only the zone.
 func (p *txnProcess) Store(_ context.Context, id uint64) (*metapb.Store, error) {
-	return nil, errors.Errorf("store %d has no address", id)
+	return &metapb.Store{Id: id, Labels: []*metapb.StoreLabel{{Key: "zone", Value: zoneOf(int(id))}}}, nil
 }
+
+func zoneOf(n int) string { return "zone" + strconv.Itoa(n%3) }

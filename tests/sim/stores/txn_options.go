@@ -2,6 +2,7 @@ package stores
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	kv "github.com/flotillakv/flotilla/kv/client"
@@ -31,14 +32,14 @@ type txnOptions struct {
 	life           time.Duration // of versions; 0: nothing is collected
 	interval, poll time.Duration // between two rounds of the scheduler, and two polls of a store
 	sweepRows      int           // of one write
-}
 
-// dialect is the way in which a client commits. The last two fields make the product's client send
-// what other clients send.
-type dialect struct {
-	protocol kv.Protocol
-	causal   bool // its prewrites have no new timestamp, so only the store's reads raise the commit time
-	adamant  bool // its prewrites cannot fall back
+	modes          []workload.Mode // nil: transactions are optimistic, and read on leaders
+	locksAt        time.Duration   // before it, stores refuse pessimistic locks
+	lockWait       time.Duration
+	dawdlePerMille int // of the pessimistic locks are held for a while before their client goes on
+	dawdle         time.Duration
+	pullGap        time.Duration // between two pulls of closed times
+	watchClosed    bool          // the ledger sees every closed time, so the pulls never stop
 }
 
 func (o *options) drawTransactions(r *rand.Rand) {
@@ -58,7 +59,7 @@ func (o *options) drawTransactions(r *rand.Rand) {
 	}
 	for range 1 + r.IntN(3) {
 		protocols := []kv.Protocol{kv.OnePhase, kv.OnePhase, kv.AsyncCommit, kv.TwoPhases}
-		o.txn.dialects = append(o.txn.dialects, dialect{protocols[r.IntN(len(protocols))], r.IntN(3) == 0, r.IntN(3) == 0})
+		o.txn.dialects = append(o.txn.dialects, dialect{protocol: protocols[r.IntN(len(protocols))], causal: r.IntN(3) == 0, adamant: r.IntN(3) == 0})
 	}
 	if r.IntN(8) == 0 {
 		o.txn.upgradeAt = milliseconds(0, 10_000)
@@ -66,4 +67,43 @@ func (o *options) drawTransactions(r *rand.Rand) {
 	o.damaged = false // the planted row is not a valid version
 	o.config.RegionSplitKeys *= 4
 	o.config.RegionMaxKeys *= 4 // a key has many rows
+}
+
+// drawModes adds locks and reads on followers to four runs in five. In a third of those, every
+// transaction that writes also protects its reads.
+func (o *txnOptions) drawModes(r *rand.Rand) {
+	if r.IntN(5) == 0 {
+		return
+	}
+	protected := r.IntN(3) == 0
+	for _, mode := range workload.AllModes() {
+		if r.IntN(2) == 0 && !(protected && mode.AllowsSkew()) {
+			o.modes = append(o.modes, mode)
+		}
+	}
+	if protected || r.IntN(2) == 0 {
+		o.modes = append(o.modes, workload.PessimisticForUpdate)
+	}
+	for i := range o.dialects {
+		o.dialects[i].unforced = r.IntN(4) == 0
+	}
+	o.locksAt = o.upgradeAt
+	if r.IntN(6) == 0 {
+		o.locksAt += time.Duration(r.IntN(10_000)) * time.Millisecond
+	}
+	o.lockWait = []time.Duration{0, 0, 0, -1, 30 * time.Millisecond, 2 * time.Second}[r.IntN(6)]
+	o.dawdlePerMille, o.dawdle = r.IntN(300), time.Duration(10<<r.IntN(6))*time.Millisecond
+	if r.IntN(3) == 0 { // a crowd on few keys, which deadlocks
+		o.kinds, o.keys = []workload.Kind{[]workload.Kind{workload.Bank, workload.Bank, workload.Lists, workload.Skew, workload.Mixed}[r.IntN(5)]}, 4
+		o.modes = append(o.modes, slices.Repeat([]workload.Mode{workload.PessimisticForUpdate}, 3)...)
+		o.tasks, o.dawdlePerMille, o.dawdle, o.lockWait = 2, 500+r.IntN(500), max(o.dawdle, 80*time.Millisecond), max(o.lockWait, 0)
+	}
+	o.pullGap = time.Duration(500<<r.IntN(2)) * time.Millisecond
+	o.watchClosed = slices.ContainsFunc(o.modes, workload.Mode.OnReplicas) && r.IntN(4) > 0
+}
+
+// protected reports whether no transaction of the run may have write skew.
+func (o *txnOptions) protected() bool {
+	writes := func(m workload.Mode) bool { return !m.OnReplicas() }
+	return slices.ContainsFunc(o.modes, writes) && !slices.ContainsFunc(o.modes, workload.Mode.AllowsSkew)
 }

@@ -1,6 +1,7 @@
 package stores
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 
+	kv "github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/tests/isolation"
 	"github.com/flotillakv/flotilla/tests/isolation/workload"
@@ -37,17 +39,22 @@ func (t *transactions) rest() error {
 		t.requireLocks(none, "garbage collection has not ended")
 		t.collection.endTerm()
 	}
+	if end := t.oracle.last; t.options.watchClosed && c.options.config.Lease > 0 { // only a lease closes a region
+		if err := c.await("no closed time", func() error { return t.closedUpTo(end) }); err != nil {
+			return err
+		}
+	}
 	read := errors.New("the last read does not end")
 	p := t.newProcess()
 	p.tasks.Start(func() {
-		for read != nil {
-			read = t.workload.Finish(context.Background(), p.client)
+		for ctx := context.Background(); read != nil; {
+			read = cmp.Or(p.takeOver(ctx), t.workload.Finish(ctx, p.client))
 		}
 	})
 	if err := c.await("no last read", func() error { return cmp.Or(read, c.level()) }); err != nil {
 		return err
 	}
-	t.requireLocks(none, "the last read has not resolved")
+	t.requireLocks(none, "the last client has not resolved")
 	for _, p := range c.running[1:] {
 		if _, err := scrub(p); err != nil {
 			t.world.Fail("machine %d: %v", p.machine.ID, err)
@@ -56,6 +63,31 @@ func (t *transactions) rest() error {
 	}
 	t.checkHistory()
 	return t.world.Err()
+}
+
+// takeOver locks and releases every key that still has a lock which reads ignore.
+func (p *txnProcess) takeOver(ctx context.Context) error {
+	var keys [][]byte
+	for _, store := range p.cluster.running[1:] {
+		_ = ledger.EachLock(store.engine, func(stored []byte, l mvcc.Lock) error { // requireLocks reports damage
+			if key, _ := mvcc.DecodeKey(stored); l.Kind == mvcc.Pessimistic || l.Kind == mvcc.LockOnly {
+				keys = append(keys, key)
+			}
+			return nil
+		})
+	}
+	slices.SortFunc(keys, bytes.Compare)
+	for _, key := range slices.CompactFunc(keys, bytes.Equal) {
+		tx, err := p.client.BeginWith(ctx, kv.TxOptions{Pessimistic: true})
+		if err != nil {
+			return err
+		}
+		_, _, err = tx.GetForUpdate(ctx, key)
+		if err := cmp.Or(err, tx.Rollback(ctx)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // idle returns an error while a task of a client or a store runs, or a message is on its way.
@@ -68,6 +100,9 @@ func (t *transactions) idle() error {
 	for _, p := range t.cluster.running[1:] {
 		if p != nil && (len(p.service.open) > 0 || p.service.sweeping) {
 			return errors.Errorf("machine %d collects, or serves %d requests", p.machine.ID, len(p.service.open))
+		}
+		if p != nil && (!p.service.executor.Waits().Empty() || p.service.executor.Waits().Busy()) {
+			return errors.Errorf("machine %d has no request, and still a waiter or a task of its queues", p.machine.ID)
 		}
 	}
 	if t.underWay > 0 {
@@ -130,5 +165,9 @@ func (t *transactions) checkHistory() {
 		t.world.Fail("%d anomalies; the first: %v", len(report.Findings), report.Findings[0])
 	}
 	counts[sim.Transactions], counts[sim.FailedTransactions] = uint64(report.Committed), uint64(report.Failed)
-	counts[sim.WriteSkews] = uint64(report.WriteSkews)
+	if counts[sim.WriteSkews] = uint64(report.WriteSkews); t.options.protected() {
+		if counts[sim.ProtectedTransactions] = uint64(report.Wrote); report.WriteSkews > 0 {
+			t.world.Fail("%d write skews, although all transactions protect their reads", report.WriteSkews)
+		}
+	}
 }

@@ -6,7 +6,10 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/flotillakv/flotilla/internal/closedtime"
+	"github.com/flotillakv/flotilla/internal/waitgraph"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/server"
@@ -25,7 +28,15 @@ type service struct {
 	server  *server.Server
 	open    []*served
 
-	sweeping bool // garbage collection may be waiting for the store
+	executor *txn.KV
+	metrics  *prometheus.Registry
+	graph    waitgraph.Graph  // of the deadlock detector
+	shown    map[uint64]shown // by region
+	mayLock  bool             // the store has learned of the feature level of pessimistic locks
+
+	overdue   bool // a pause has kept the tasks from running
+	sweeping  bool // garbage collection may be waiting for the store
+	peerCalls int  // and so may these calls of other stores
 }
 
 // served is a request in service.
@@ -35,20 +46,34 @@ type served struct {
 }
 
 func newService(p *process) *service {
-	return &service{process: p, locks: memlock.NewTable(p.cluster.options.txn.locksInMemory)}
+	return &service{process: p, locks: memlock.NewTable(p.cluster.options.txn.locksInMemory), shown: map[uint64]shown{}, metrics: prometheus.NewRegistry()}
 }
 
 // start begins to serve. REQUIRES: the store is open.
 func (s *service) start() {
 	p, t := s.process, s.process.cluster.txns
 	s.tasks = sim.NewTasks(p.cluster.World, &p.machine.Clock, p.rand.Uint64())
-	s.tasks.Paused, s.tasks.Stepped = p.machine.Paused, p.wake
+	s.tasks.Paused, s.tasks.Stepped = func() bool {
+		s.overdue = p.machine.Paused()
+		return s.overdue
+	}, p.wake
 	b := replicated.New(p.store, s.tasks)
-	kv := txn.New(watchedBackend{b, &p.cluster.tally}, txn.Options{Env: s.tasks, Locks: s.locks, Now: s.timestamp, Upgraded: t.upgraded})
-	s.server = server.New(server.Options{StoreID: uint64(p.machine.ID), Backend: b, Txn: kv, Env: s.tasks})
+	s.executor = txn.New(watchedBackend{b, p}, txn.Options{
+		Env: s.tasks, Locks: s.locks, Now: s.timestamp, Upgraded: t.upgraded, Pessimistic: s.askLevel, ReportWaits: s.reportWaits, Metrics: s.metrics,
+		Closed: &closedtime.Options{StoreID: uint64(p.machine.ID), Replicas: p.store, Stores: s, Env: s.tasks, Interval: t.options.pullGap},
+	})
+	s.server = server.New(server.Options{StoreID: uint64(p.machine.ID), Backend: b, Txn: s.executor, Env: s.tasks})
 	if t.options.life > 0 {
-		s.tasks.Start(func() { s.collect(kv) })
+		s.tasks.Start(func() { s.collect(s.executor) })
 	}
+}
+
+// askLevel reports whether pessimistic locks are in force. Stores learn that at different times.
+func (s *service) askLevel(ctx context.Context) (_ bool, err error) {
+	if t := s.process.cluster.txns; !s.mayLock {
+		s.mayLock, err = ask(ctx, t, s.tasks, 0, func() (bool, error) { return t.world.Now() >= t.options.locksAt, nil })
+	}
+	return s.mayLock, err
 }
 
 // timestamp returns a new timestamp for the executor. It may be old by the time it arrives, most
@@ -68,24 +93,45 @@ func (s *service) timestamp(ctx context.Context) (uint64, error) {
 // reading is the key of a context value. It marks the requests that read versions.
 type reading struct{}
 
-// watchedBackend counts the reads that wait for a write in flight. Only those ask for a view
-// without the locks in memory: they check the region before they wait.
+// watchedBackend shows writes to the ledger, and counts the reads that wait for a write in flight. Only
+// those ask for a view without the locks in memory: they check the region before they wait.
 type watchedBackend struct {
 	backend.Backend
-	tally *sim.Tally
+	process *process
 }
 
 func (b watchedBackend) Snapshot(ctx context.Context, ref region.Ref, o backend.Read) (backend.Snapshot, error) {
 	view, err := b.Backend.Snapshot(ctx, ref, o)
 	if err == nil && o.Fresh == nil && ctx.Value(reading{}) != nil {
-		b.tally.Counts[sim.WaitingReads]++
+		b.process.cluster.tally.Counts[sim.WaitingReads]++
 	}
 	return view, err
 }
 
+func (b watchedBackend) Submit(ref region.Ref, w *backend.Write, done func(error)) {
+	applied := b.process.cluster.txns.ledger.OnWrite(b.process.engine, &w.Batch)
+	b.Backend.Submit(ref, w, func(err error) {
+		if err == nil {
+			applied()
+		}
+		done(err)
+	})
+}
+
 // wake lets requests go on that the store may have answered.
 func (s *service) wake() {
-	if len(s.open) > 0 || s.sweeping {
+	if len(s.open) > 0 || s.sweeping || s.peerCalls > 0 {
+		s.tasks.Wake()
+	}
+}
+
+// tick keeps the tasks going that pull closed times and report waits, which no request wakes.
+func (s *service) tick() {
+	o, tasks := s.process.cluster.txns.options, s.tasks.Len()
+	if o.watchClosed {
+		s.showClosed()
+	}
+	if o.modes != nil && (s.overdue || s.tasks.Len() > tasks) {
 		s.tasks.Wake()
 	}
 }
@@ -121,6 +167,17 @@ func (s *service) abandon(k *call) {
 		}
 	}
 	s.wake()
+}
+
+// waits returns how many requests have waited for a lock.
+func (s *service) waits() (n uint64) {
+	families, _ := s.metrics.Gather() // an error only leaves the count at 0
+	for _, f := range families {
+		if f.GetName() == "flotilla_lock_wait_seconds" {
+			n = f.Metric[0].Histogram.GetSampleCount()
+		}
+	}
+	return n
 }
 
 // hangUp ends the service with its process.
