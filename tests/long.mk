@@ -184,6 +184,10 @@ watch-mutants: ## the same for the watch of the topology (5 minutes)
 access-mutants: ## the same for the console's hosts, sessions and key browser (2 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestAccessMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: wait-mutants
+wait-mutants: ## the same for waits for locks and deadlocks (4 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestLockWaitMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: slow-mutants
 slow-mutants: ## the same for slow requests (3 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestSlowRequestMutants ./tests/mutants $(MUTANTS_FLAGS)
@@ -243,6 +247,10 @@ bench-large: build ## a store of 3 GB and of 30 GB: what a start, a scan, a spli
 .PHONY: bench-backup
 bench-backup: build ## backup, restore and import against scans and puts, and their cost at 1 GiB and 10 GiB (an hour, 35 GB of disk; BENCH_FLAGS="-parts rates")
 	$(GO) run ./tests/bench backup -flotilla $(BIN) $(BENCH_FLAGS)
+
+.PHONY: bench-locks
+bench-locks: build ## 1,000 clients on one locked key against one, the time to report a deadlock, and late time-outs (2 minutes; BENCH_FLAGS="-pairs 3 -duration 5s")
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/lockwaits -run TestFigures -figures $(BENCH_FLAGS)
 
 .PHONY: bench-slow
 bench-slow: ## what the trace of a write costs, and a list of the slow requests of 100 stores

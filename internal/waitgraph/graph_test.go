@@ -136,6 +136,18 @@ func TestEdgesThatNeverExistedTogetherAreNoDeadlock(t *testing.T) {
 	require.Empty(t, c.rounds(5, 1, 2))
 }
 
+func TestAnOldConfirmationDoesNotCount(t *testing.T) {
+	c := newCluster()
+	c.add(1, 1, 2)
+	c.add(2, 2, 1)
+	c.rounds(1, 2)
+	c.rounds(2, 1) // store 1 confirms its edge
+	c.remove(1)
+	c.remove(2)
+	c.add(2, 2, 1)
+	require.Empty(t, c.rounds(5, 2))
+}
+
 func TestTheEdgesOfASilentStoreExpire(t *testing.T) {
 	c := newCluster()
 	c.add(1, 1, 2)

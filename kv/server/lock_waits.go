@@ -23,8 +23,8 @@ func (s *Server) GetLockWaitInfo(ctx context.Context, req *kvrpcpb.GetLockWaitIn
 // its stream. The queue has limits of its own, and the decoded request shares nothing with the frame.
 func (u *ungrouped) park() {
 	u.parked = true
-	u.in.Done(1)
 	u.stream.countParked(1)
+	u.in.Done(1)
 }
 
 func (st *stream) countParked(n int) {

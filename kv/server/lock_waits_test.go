@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/inspectpb"
+	"github.com/flotillakv/flotilla/internal/phase"
+	"github.com/flotillakv/flotilla/kv/internal/lockwait"
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/kv/txn"
@@ -206,6 +210,22 @@ func TestAWaiterLeavesWithItsClient(t *testing.T) {
 	require.Equal(t, []any{ms(2), ms(1), "k", 1024}, []any{entry.Txn, entry.WaitForTxn, string(entry.Key), len(entry.ResourceGroupTag)})
 	cancel()
 	r.awaitWaiters(t, 0)
+}
+
+func TestAWaitForALockIsAPhaseOfItsOwn(t *testing.T) {
+	r := startTraced(t, nil)
+	r.mustLock(t, ms(1), "k")
+	req := waitingLock(ms(2), "k")
+	req.WaitTimeout = 200
+	require.Eventually(t, func() bool { // on a slow machine the time may be over before the request waits
+		r.open(t).call(waitingLockCmd(req))
+		return slices.ContainsFunc(r.recorded(), func(s *inspectpb.SlowRequest) bool { return s.PhaseNanos[phase.Lock] > int64(100*time.Millisecond) })
+	}, patience, time.Millisecond)
+}
+
+func TestATimeoutSaysHowLongTheHolderHasBeenThere(t *testing.T) {
+	failure, _ := txnwire.KeyError(&lockwait.Timeout{Unchanged: 40 * time.Millisecond})
+	require.EqualValues(t, 40, failure.Locked.DurationToLastUpdateMs)
 }
 
 func TestAWaitThatTimesOutNamesTheLock(t *testing.T) {

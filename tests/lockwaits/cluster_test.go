@@ -113,6 +113,22 @@ func (c *cluster) lead(key string, store uint64) {
 	}))
 }
 
+// merge merges the region of one key into that of another.
+func (c *cluster) merge(key, into string) {
+	require.NoError(c.t, c.until(func() error {
+		source, err := c.region(key)
+		if err != nil {
+			return err
+		}
+		target, err := c.region(into)
+		if err != nil || source.Meta.Id == target.Meta.Id {
+			return err
+		}
+		_, _, err = c.api.AddOperator(c.ctx, admin.OperatorRequest{Name: "merge-region", Source: source.Meta.Id, Target: target.Meta.Id})
+		return errors.Join(errors.New("not merged"), err)
+	}))
+}
+
 func (c *cluster) begin() uint64 {
 	physical, logical, err := c.scheduler.GetTS(c.ctx)
 	require.NoError(c.t, err)

@@ -100,4 +100,12 @@ func TestWaitsEndWhenTheirRegionChanges(t *testing.T) {
 	require.NotEmpty(t, failure.Message)
 	failure = interrupted(t, c, "1/key", func(attempt int) { c.lead("1", c.ids[(attempt+1)%3]) })
 	require.NotEmpty(t, failure.Message)
+	c.split("2/m")
+	failure = interrupted(t, c, "2/merged", func(attempt int) {
+		if attempt > 1 {
+			c.split("2/m")
+		}
+		c.merge("2/m", "2/l")
+	})
+	require.NotEmpty(t, failure.Message)
 }

@@ -54,6 +54,9 @@ func TestPlansFitTheSource(t *testing.T) { requireFits(t, Plans) }
 // TestFindingsFitTheSource: every mutant of the findings can be planted.
 func TestFindingsFitTheSource(t *testing.T) { requireFits(t, Findings) }
 
+// TestLockWaitsFitTheSource: every mutant of the waits for locks can be planted.
+func TestLockWaitsFitTheSource(t *testing.T) { requireFits(t, LockWaits) }
+
 // TestSlowRequestsFitTheSource: every mutant of the slow requests can be planted.
 func TestSlowRequestsFitTheSource(t *testing.T) { requireFits(t, SlowRequests) }
 

@@ -234,6 +234,19 @@ func TestPlanMutants(t *testing.T) {
 	}}).run(t)
 }
 
+// TestLockWaitMutants does the same for waits for locks and deadlocks. Every mutant must be seen.
+func TestLockWaitMutants(t *testing.T) {
+	s := &suite{"lock waits", "wait-mutants", "lock_waits.go", LockWaits, nil, []rig{
+		{name: "model", pkg: "./kv/internal/lockwait", run: ".", args: brief, below: []string{"kv/internal/lockwait"}},
+		{name: "model", pkg: "./internal/waitgraph", run: ".", args: brief, below: []string{"internal/waitgraph"}},
+		{name: "unit", pkg: "./kv/server", run: "Waiter", args: brief, below: []string{"kv/server", "kv/txn"}},
+		{name: "stores", pkg: "./tests/lockwaits", run: "TestRings", args: brief, below: []string{"kv/internal/txnwire", "kv/internal/detector"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestSlowRequestMutants does the same for the slow requests. Every mutant must be seen.
 func TestSlowRequestMutants(t *testing.T) {
 	s := &suite{"slow requests", "slow-mutants", "slow_requests.go", SlowRequests, nil, []rig{

@@ -13,6 +13,9 @@ const (
 	// The pause between two reports grows with their size, which bounds the detector's work.
 	reportPause, reportPausePerEdge = 20 * time.Millisecond, 10 * time.Microsecond
 
+	// After each failure in a row the pause doubles, so many times.
+	reportBackoffs = 4
+
 	// reportTimeout is less than waitgraph.Expiry.
 	reportTimeout = 500 * time.Millisecond
 
@@ -53,6 +56,7 @@ func (t *Table) startReports() {
 // report runs until no waiter can be part of a deadlock, and the detector has been told so.
 func (t *Table) report(ctx context.Context) {
 	var reply *waitpb.Reply
+	failures := 0
 	for pause, known := reportPause, false; t.o.Env.Sleep(ctx, pause) == nil; {
 		report, more := t.exchange(reply, known)
 		if !more {
@@ -63,9 +67,14 @@ func (t *Table) report(ctx context.Context) {
 			continue
 		}
 		known = len(report.Edges) > 0 // if an empty report is lost, the edges expire
-		reply = t.send(ctx, report)
-		if len(reply.GetDeadlocks()) > 0 || len(reply.GetQuestions()) > 0 && len(report.Confirmations) == 0 {
-			pause = time.Millisecond
+		if reply = t.send(ctx, report); reply == nil {
+			pause = max(pause, reportPause<<min(failures, reportBackoffs))
+			failures++
+			continue
+		}
+		failures = 0
+		if len(reply.Deadlocks) > 0 || len(reply.Questions) > 0 && len(report.Confirmations) == 0 {
+			pause = time.Millisecond // somebody waits for the next report
 		}
 	}
 }

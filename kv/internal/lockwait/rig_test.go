@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
@@ -28,8 +29,7 @@ type store struct {
 	committed map[string]time.Time
 	refusal   error // of the region
 	attempts  int
-
-	onLock func(key string, start uint64) // before the write
+	registry  *prometheus.Registry
 }
 
 func newWorld(t *testing.T, seed uint64) *env.Coroutines {
@@ -41,6 +41,8 @@ func newWorld(t *testing.T, seed uint64) *env.Coroutines {
 func newStore(w *env.Coroutines, o Options) *store {
 	s := &store{world: w, latches: latch.New(w), holders: map[string]uint64{}, committed: map[string]time.Time{}}
 	o.Env, o.Check = w, func(context.Context, region.Ref) error { return s.refusal }
+	s.registry = prometheus.NewRegistry()
+	o.Metrics = s.registry
 	s.table = New(o)
 	return s
 }
@@ -94,11 +96,6 @@ func (s *store) attempt(w *Waiter, a ask, arrived time.Time) error {
 	}
 	if a.skip {
 		return nil
-	}
-	for _, key := range a.keys {
-		if s.onLock != nil {
-			s.onLock(key, a.Start)
-		}
 	}
 	s.sleep(write)
 	for _, key := range a.keys {
@@ -168,6 +165,18 @@ func (s *store) requireIdle(t *testing.T) {
 	require.True(t, s.table.Empty())
 	require.False(t, s.table.Busy())
 	require.Equal(t, []int{0, 0, 0, 0}, []int{len(s.table.queues), len(s.table.watches), s.table.waiters.Len(), s.table.bytes})
+}
+
+func (s *store) counter(t *testing.T, name string) float64 {
+	families, err := s.registry.Gather()
+	require.NoError(t, err)
+	for _, f := range families {
+		if f.GetName() == name {
+			return f.Metric[0].Counter.GetValue()
+		}
+	}
+	require.Fail(t, "no such metric", name)
+	return 0
 }
 
 // waiting returns the transactions that wait, sorted.

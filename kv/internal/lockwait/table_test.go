@@ -223,6 +223,7 @@ func TestADeadlockFollowsTheLockToItsNextHolder(t *testing.T) {
 		chain := as[*Deadlock](t, last).Chain
 		require.Equal(t, []string{"k", "other"}, []string{string(chain[0].Key), string(chain[1].Key)})
 		require.False(t, second.ended)
+		require.EqualValues(t, 1, s.counter(t, "flotilla_deadlocks_total"))
 	})
 }
 
@@ -236,5 +237,7 @@ func TestWithoutTheDetectorADeadlockEndsByItsTimeout(t *testing.T) {
 			as[*Timeout](t, c)
 			require.Equal(t, Longest, c.took)
 		}
+		require.Equal(t, []float64{2, 0}, []float64{s.counter(t, "flotilla_lock_wait_timeouts_total"), s.counter(t, "flotilla_deadlocks_total")})
+		require.InDelta(t, 7, s.counter(t, "flotilla_deadlock_detector_failures_total"), 1)
 	})
 }
