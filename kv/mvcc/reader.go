@@ -25,6 +25,9 @@ type Reader struct {
 	// older than start.
 	Quiet func(key []byte, start uint64) bool
 
+	// Unwritten, if not nil, reports whether a transaction is known to have no version on the keys.
+	Unwritten func(start uint64) bool
+
 	// Floor is the region's floor of time. The records of transactions that began at or
 	// before it may have been collected.
 	Floor uint64

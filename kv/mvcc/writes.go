@@ -9,6 +9,7 @@ type Writes struct {
 	Floor uint64 // if not 0, the write raises the region's floor to it
 
 	Newest uint64 // the largest commit time, or start of a rollback, in the rows
+	Writer uint64 // the start of the transaction whose version was added last
 }
 
 // Lock locks a key.
@@ -55,6 +56,7 @@ func (w *Writes) version(key []byte, l *Lock, front Front, commit uint64) {
 	} else {
 		row := versionKey(key, commit)
 		v := Version{Kind: l.Kind, Start: l.Start, Long: l.Long, Value: l.Value}
+		w.Writer = l.Start
 		w.Put(engine.Write, row, v.encode(row))
 	}
 }

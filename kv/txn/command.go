@@ -41,6 +41,7 @@ type draft struct {
 	writes mvcc.Writes
 
 	recent  *recent
+	writers *writers
 	settled uint64 // what the settler has returned, if a prewrite has asked
 }
 
@@ -167,13 +168,13 @@ func (kv *KV) newDraft(ctx context.Context, ref region.Ref, all commands) (*draf
 	r := mvcc.NewReader(view, all[0].keys[0].Stored, last)
 	// No other request changes the lock of a latched key, so memory agrees with the later view.
 	r.LockRow, r.Floor = locks.Row, view.Floor()
-	return &draft{view: view, reader: r, recent: &kv.recent}, nil
+	return &draft{view: view, reader: r, recent: &kv.recent, writers: &kv.writers}, nil
 }
 
 // add lets a command decide, and reports whether it has added rows.
 func (d *draft) add(c *command) bool {
 	before := d.writes.Len()
-	d.writes.Newest = 0
+	d.writes.Newest, d.writes.Writer = 0, 0
 	c.Err = cmp.Or(inRegion(d.view, c.keys[0]), inRegion(d.view, c.keys[len(c.keys)-1]))
 	if c.Err == nil {
 		c.Err = c.decide(d)
@@ -185,6 +186,9 @@ func (d *draft) add(c *command) bool {
 		for _, k := range c.keys {
 			d.recent.note(k.Stored, d.writes.Newest)
 		}
+	}
+	if d.writes.Writer != 0 { // a command commits at most one transaction
+		d.writers.note(d.writes.Writer)
 	}
 	return d.writes.Len() > before
 }

@@ -146,6 +146,9 @@ func (l *locking) command(some []int, size *request.Answer) *command {
 		keys[n] = percolator.KeyOf(l.request.Keys[i].Key)
 	}
 	return &command{keys: keys, decide: func(d *draft) (err error) {
+		// Other leaders can have committed only transactions that began before the region was settled.
+		settled := l.kv.settler.settled(d.view.Region(), d.view.Term())
+		d.reader.Unwritten = func(start uint64) bool { return settled != 0 && start > settled && d.writers.lacks(start) }
 		for n, i := range some {
 			if l.results[i], err = l.request.Key(d.reader, &d.writes, keys[n], l.request.Keys[i].NotExists); err != nil {
 				return err

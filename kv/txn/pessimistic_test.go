@@ -2,6 +2,7 @@ package txn_test
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	kvrequest "github.com/flotillakv/flotilla/kv/request"
@@ -230,6 +232,43 @@ func TestPessimisticLockDoesNotFollowItsOwnOutcome(t *testing.T) {
 
 	require.NoError(t, o.Rollback(t.Context(), o.ref, 50, byteKeys("k")))
 	require.Equal(t, &txn.LockRejected{Start: 50, Why: percolator.RolledBack}, o.tryEarly(early(50, 51, "k")))
+}
+
+// A store knows from memory which transactions it has committed, but not those of other leaders.
+func TestPessimisticLockLooksForItsCommitOnlyIfNeeded(t *testing.T) {
+	s, now := newStore(t, 1000), uint64(0)
+	lead := func(at uint64) *one {
+		now = at
+		o := &one{t: t, ref: refOf(s.regions[0]), KV: txn.New(s, txn.Options{
+			Env: atOnce{env.Real()}, Locks: s.locks, Now: func(context.Context) (uint64, error) { return now, nil },
+		})}
+		for range 2 { // the second finds the region settled
+			o.takeEarly(early(1, 1, "other"))
+		}
+		now = 100
+		return o
+	}
+	late := early(10, 10, "k")
+	late.Force = true
+	first := lead(5)
+	first.lock(10, "k")
+	first.commit(10, 20, "k")
+	first.lock(30, "k")
+	first.commit(30, 40, "k")
+	require.ErrorAs(t, first.tryEarly(late), new(*txn.Committed))
+
+	// A request that stepped over the versions would meet this damaged one.
+	row := binary.BigEndian.AppendUint64(mvcc.EncodeKey([]byte("k")), ^uint64(15))
+	var damage engine.Batch
+	damage.Put(engine.Write, row, []byte("damaged"))
+	_, err := s.engine.Write(&damage)
+	require.NoError(t, err)
+	waiter := late
+	waiter.Start = 9
+	first.takeEarly(waiter)
+	require.NoError(t, first.PessimisticRollback(t.Context(), first.ref, 9, txn.Newest, nil))
+
+	require.ErrorAs(t, lead(50).tryEarly(late), new(*txn.Committed))
 }
 
 // The transaction has given up the primary key "a", and commits with "c". Its lock on "b" is left.

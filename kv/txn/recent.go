@@ -23,8 +23,9 @@ func (r *recent) slot(key []byte) *atomic.Uint64 {
 }
 
 // note records that a key gets a row with this time. REQUIRES: the key is latched.
-func (r *recent) note(key []byte, at uint64) {
-	slot := r.slot(key)
+func (r *recent) note(key []byte, at uint64) { raise(r.slot(key), at) }
+
+func raise(slot *atomic.Uint64, at uint64) {
 	for was := slot.Load(); was < at && !slot.CompareAndSwap(was, at); {
 		was = slot.Load()
 	}
@@ -33,3 +34,21 @@ func (r *recent) note(key []byte, at uint64) {
 // before reports whether all rows that this store has decided on a key are older than start.
 // REQUIRES: the key is latched.
 func (r *recent) before(key []byte, start uint64) bool { return r.slot(key).Load() < start }
+
+// writers bounds the start times of the transactions that this store has given a version. A new
+// pessimistic lock must know that its transaction has none on the key. After a wait behind 1,000
+// others, it would step over 1,000 versions for that, while the whole queue stands still.
+//
+// Transactions share slots as the keys of recent do, so a bound is never too low.
+type writers [recentSlots]atomic.Uint64
+
+func (w *writers) slot(start uint64) *atomic.Uint64 {
+	const spread = 0x9e3779b97f4a7c15 // Fibonacci hashing: the low bits of most timestamps are equal
+	return &w[start*spread>>48%recentSlots]
+}
+
+// note records that a transaction gets versions. REQUIRES: their keys are latched.
+func (w *writers) note(start uint64) { raise(w.slot(start), start) }
+
+// lacks reports whether this store has certainly given a transaction no version on a latched key.
+func (w *writers) lacks(start uint64) bool { return start > w.slot(start).Load() }

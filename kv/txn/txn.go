@@ -69,6 +69,7 @@ type KV struct {
 	closed  *closedtime.Keeper // may be nil
 	waits   *lockwait.Table
 	recent  recent
+	writers writers
 	steps   Steps
 
 	largestAnswer int // for a Read with AnySize

@@ -104,6 +104,9 @@ func (p *PessimisticLock) Key(r *mvcc.Reader, w *mvcc.Writes, k Key, notExists b
 // undecided returns an error if the transaction has ended on the key. It continues from the results
 // of Reader.Latest.
 func (p *PessimisticLock) undecided(r *mvcc.Reader, k Key, front mvcc.Front, newest mvcc.Version, found bool) error {
+	if r.Unwritten != nil && r.Unwritten(p.Start) {
+		found = false // which saves a step over each version since the transaction began
+	}
 	switch end, err := r.EndBelow(k.Stored, p.Start, front, newest, found); {
 	case err != nil:
 		return err
