@@ -53,7 +53,7 @@ lint: ## run gofmt, go vet, our analyzers and staticcheck, and check the module 
 
 .PHONY: race
 race: ## run the short tests under the race detector (needs a C compiler)
-	@CGO_ENABLED=1 $(GO) test -race -short -vet=off -p $(TEST_JOBS) -timeout 15m $(RACE_PKGS)
+	@CGO_ENABLED=1 $(GO) test -race -short -vet=off -p $(TEST_JOBS) -timeout 15m $(RACE_FLAGS) $(RACE_PKGS)
 
 .PHONY: reference
 reference: ## generate the pages in docs/reference from the code

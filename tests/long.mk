@@ -32,6 +32,15 @@ readme: build ## every command of the README and the manual, and the examples
 
 # Simulations and models.
 
+# Most tests of the engines write until tables are compacted, which takes ten minutes of CPU under the
+# race detector.
+ENGINES = ./engine/badgerdb ./engine/pebbledb
+
+.PHONY: race-short
+race-short: ## like make race, but of the engines' tests only the common suite and those of concurrent calls
+	@$(MAKE) -s race RACE_PKGS="$(filter-out $(addprefix %,$(ENGINES:.%=%)),$(RACE_PKGS))"
+	@$(MAKE) -s race RACE_PKGS="$(ENGINES)" RACE_FLAGS="-run 'Suite|Beside|Concurren|Context|Stopped' -skip TestSuite/apart=1"
+
 .PHONY: sim
 sim: ## clusters in a simulated world, whole stores by hand, Raft on random schedules, power cuts (SEEDS=20)
 	$(GO) test -count=1 -timeout 20m ./raftstore -run Simulation -seeds $(SEEDS)
