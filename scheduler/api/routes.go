@@ -48,6 +48,9 @@ func (h *handler) addClusterRoutes(mux *http.ServeMux) {
 	// Lists the stores' newest `?limit=` slow requests, by default 1,000, with the time of each phase.
 	// `?store=` and `?region=` select requests.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/slow", h.slowRequests)
+	// Lists up to 200 locks for which transactions wait, with their holders and their first waiters, but
+	// without their keys.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/lock-waits", h.lockWaits)
 	// Returns the version of PD with which the scheduler is compatible.
 	mux.HandleFunc("GET /pd/api/v1/version", fixed(map[string]string{"version": h.Version}))
 	// Responds with status 200 while the process runs.

@@ -54,6 +54,16 @@ func (h *handler) regionRaft(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
+func (h *handler) lockWaits(w http.ResponseWriter, r *http.Request) {
+	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
+		pool := optional(h.StoreCalls)
+		if pool == nil {
+			return nil, errNotLeading
+		}
+		return storequery.LockWaits(r.Context(), pool, c.RegionAt), nil
+	})
+}
+
 // optional calls a function of Options that may be nil.
 func optional[T any](get func() *T) *T {
 	if get == nil {

@@ -1,6 +1,6 @@
-// Package storequery asks the stores for their slow requests, their resolved times and the Raft state
-// of a region.
+// Package storequery asks the stores for their slow requests, their waiters for locks, their resolved
+// times and the Raft state of a region.
 //
 // It calls a store only while a user asks, and stores nothing in etcd. The stores' side is
-// kv/internal/inspect and kv/internal/closedrpc.
+// kv/internal/inspect, kv/internal/closedrpc and TiKV's GetLockWaitInfo.
 package storequery
