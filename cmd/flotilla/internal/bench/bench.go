@@ -31,6 +31,7 @@ type options struct {
 	verify      bool
 	fill        bool
 	keysPerTxn  int // 0 in a raw run
+	pessimistic bool
 }
 
 // report is the outcome of one run.

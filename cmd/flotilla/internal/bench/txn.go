@@ -1,11 +1,13 @@
 package bench
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
@@ -26,13 +28,18 @@ func txnCommand(con *command.Console) *cobra.Command {
 
 Each transaction chooses its keys at random, so a lower --keys causes more conflicts. After a
 conflict the transaction is retried, and its latency includes all attempts. The keys stay in the
-cluster after the run.`,
+cluster after the run.
+
+With --pessimistic, an update locks its keys one by one in their order, and waits for them instead
+of being retried. That raises the cluster's feature level to 3.`,
 		Example: `  flotilla bench txn --verify
   flotilla bench txn --keys 10 --inflight 8
+  flotilla bench txn --keys 1 --keys-per-txn 1 --pessimistic
   flotilla bench txn --op put --keys-per-txn 100 -o json`,
 	}
 	c.Flags().StringVar(&o.op, "op", "update", "operation: update (read each key and add 1 to it), put or get")
 	c.Flags().IntVar(&o.keysPerTxn, "keys-per-txn", 2, "number of keys in a transaction")
+	c.Flags().BoolVar(&o.pessimistic, "pessimistic", false, "use pessimistic transactions")
 	return newCommand(con, c, o, o.checkTxn, func(r *run) workload { return &txnLoad{run: r} })
 }
 
@@ -47,6 +54,8 @@ func (o *options) checkTxn() error {
 		return fmt.Errorf("--keys %d is not between --keys-per-txn and %d", o.keys, maxKeys)
 	case int64(o.inflight)*int64(o.keysPerTxn)*int64(len(o.prefix)+o.valueSize) > maxInFlight:
 		return errors.New("--inflight transactions of --keys-per-txn values of --value-size bytes exceed 1 GiB")
+	case o.pessimistic && o.op == "get":
+		return errors.New("--pessimistic needs --op update or put: a get takes no locks")
 	case o.verify && o.op != "update":
 		return errors.New("--verify needs --op update: it compares the keys' sum with the number of commits")
 	}
@@ -85,19 +94,34 @@ func (r *txnLoad) operate(ctx context.Context, _ int, rnd *rand.Rand) error {
 		return err
 	}
 	again := false
-	return r.client.Update(ctx, func(tx *client.Tx) (err error) {
+	return r.client.UpdateWith(ctx, client.TxOptions{Pessimistic: r.pessimistic}, func(tx *client.Tx) (err error) {
 		if again {
 			r.conflicts.Add(1)
 		}
 		again = true
 		values := make([][]byte, len(keys))
 		if r.op == "update" {
-			if values, err = tx.BatchGet(ctx, keys); err != nil {
+			if values, err = r.readForUpdate(ctx, tx, keys); err != nil {
 				return err
 			}
 		}
 		return r.increment(tx, keys, values)
 	})
+}
+
+// readForUpdate returns the values of keys. It sorts keys before it locks them, which avoids deadlocks.
+func (r *txnLoad) readForUpdate(ctx context.Context, tx *client.Tx, keys [][]byte) (values [][]byte, err error) {
+	if !r.pessimistic {
+		return tx.BatchGet(ctx, keys)
+	}
+	slices.SortFunc(keys, bytes.Compare)
+	values = make([][]byte, len(keys))
+	for i, key := range keys {
+		if values[i], _, err = tx.GetForUpdate(ctx, key); err != nil {
+			return nil, err
+		}
+	}
+	return values, nil
 }
 
 // finish checks that each commit added 1 to each of its keys, and that nothing else did.

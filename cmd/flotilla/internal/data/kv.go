@@ -19,6 +19,7 @@ type kvFlags struct {
 	txn         bool
 	at          command.Moment
 	printCommit bool
+	mode        client.TxOptions // of transactions that write
 }
 
 // transactional reports whether the command runs in a transaction.

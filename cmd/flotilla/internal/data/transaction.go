@@ -52,10 +52,10 @@ func (t *transaction) note(key []byte) {
 
 // transact runs fn in a transaction, again after each conflict, and returns the commit timestamp.
 // If fn writes nothing, transact returns the timestamp of its reads. An unknown outcome gets
-// patience to be settled, because ctx has usually ended by then.
-func transact(ctx context.Context, c *client.Client, patience time.Duration, fn func(*transaction) error) (client.Timestamp, error) {
+// another time-out to be settled, because ctx has usually ended by then.
+func transact(ctx context.Context, c *client.Client, f *kvFlags, fn func(*transaction) error) (client.Timestamp, error) {
 	var t transaction
-	err := c.Update(ctx, func(tx *client.Tx) error {
+	err := c.UpdateWith(ctx, f.mode, func(tx *client.Tx) error {
 		t = transaction{tx: tx}
 		return fn(&t)
 	})
@@ -64,8 +64,8 @@ func transact(ctx context.Context, c *client.Client, patience time.Duration, fn 
 	case err == nil:
 		return max(t.tx.CommitTS(), t.tx.StartTS()), nil
 	case errors.As(err, &unknown):
-		return t.settle(ctx, c, patience, unknown)
-	case command.GaveUp(err):
+		return t.settle(ctx, c, f.Timeout, unknown)
+	case command.GaveUp(err), errors.Is(err, client.ErrLockWait):
 		return 0, nothingWritten(err)
 	}
 	return 0, err
@@ -98,7 +98,7 @@ func (t *transaction) settle(ctx context.Context, c *client.Client, patience tim
 
 // commitWrite commits fn, and prints the commit timestamp if the flags ask for it.
 func commitWrite(ctx context.Context, con *command.Console, c *client.Client, f *kvFlags, fn func(*transaction) error) error {
-	at, err := transact(ctx, c, f.Timeout, fn)
+	at, err := transact(ctx, c, f, fn)
 	if err != nil {
 		return err
 	}

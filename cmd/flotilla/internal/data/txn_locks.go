@@ -3,6 +3,7 @@ package data
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -23,6 +24,7 @@ type lockQuery struct {
 	olderThan time.Duration
 	limit     int
 	resolve   bool
+	waits     bool
 }
 
 func txnLocks(con *command.Console, f *kvFlags) *cobra.Command {
@@ -31,7 +33,8 @@ func txnLocks(con *command.Console, f *kvFlags) *cobra.Command {
 		Use:   "locks [FROM [TO]]",
 		Short: "List the transactions that hold locks",
 		Long: `List the transactions that hold locks on the keys from FROM up to TO, oldest first, and explain
-what will release their locks.
+what will release their locks. A second table shows the pessimistic transactions that wait for
+these locks. --waits prints only that table, and is the way to get it as JSON.
 
 The command changes nothing unless you give --resolve. That flag resolves the locks of the
 listed transactions that are no longer alive, as any reader would. Live transactions are not
@@ -40,7 +43,7 @@ affected.
 If a transaction cannot be resolved, the command names it, continues with the others, and exits
 with code 4. Use flotilla txn end to force such a transaction to end. After a timeout, run the
 command again to resolve the remaining locks.`,
-		Example: "  flotilla txn locks --older-than 1m\n  flotilla txn locks --older-than 1m --resolve",
+		Example: "  flotilla txn locks --older-than 1m\n  flotilla txn locks --older-than 1m --resolve\n  flotilla txn locks --waits",
 		Args:    cobra.MaximumNArgs(2),
 		RunE: func(_ *cobra.Command, args []string) error {
 			bounds, err := command.ParseAll(args)
@@ -50,9 +53,15 @@ command again to resolve the remaining locks.`,
 			if q.olderThan < 0 {
 				return command.Usage(fmt.Errorf("--older-than %v is negative", q.olderThan))
 			}
+			if q.waits && q.resolve {
+				return command.Usage(errors.New("--waits only lists; leave it out to use --resolve"))
+			}
 			bounds = append(bounds, nil, nil)
 			q.from, q.to = bounds[0], bounds[1]
 			return f.WithClient(client.Options{}, func(ctx context.Context, c *client.Client) error {
+				if q.waits {
+					return listWaits(ctx, con, c, f, q)
+				}
 				return listLocks(ctx, con, c, f, q)
 			})
 		},
@@ -60,6 +69,7 @@ command again to resolve the remaining locks.`,
 	c.Flags().DurationVar(&q.olderThan, "older-than", 0, "list only transactions that started at least this long ago")
 	c.Flags().IntVar(&q.limit, "limit", 100, "maximum number of transactions to list; 0 lists all")
 	c.Flags().BoolVar(&q.resolve, "resolve", false, "resolve the locks of the listed transactions that are no longer alive")
+	c.Flags().BoolVar(&q.waits, "waits", false, "list only the locks for which transactions wait, with their waiters")
 	return c
 }
 
@@ -90,10 +100,15 @@ func listLocks(ctx context.Context, con *command.Console, c *client.Client, f *k
 	if omitted > 0 {
 		con.Notef("newer transactions hold %s more; --limit 0 lists all", command.Count(omitted, "lock"))
 	}
-	if failed != nil || !q.resolve {
+	switch {
+	case failed != nil:
 		return failed
+	case q.resolve:
+		return reportResolved(con, ended, holders)
+	case f.JSON() || len(holders) == 0:
+		return nil
 	}
-	return reportResolved(con, ended, holders)
+	return appendWaits(ctx, con, c, f, q, now)
 }
 
 // lockGroup summarizes the locks of one transaction.

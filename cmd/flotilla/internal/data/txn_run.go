@@ -31,7 +31,12 @@ together after the last line. If a line is invalid or a condition fails, nothing
 After a write conflict the script runs again, and only the output of the attempt that commits is
 printed. In a script that writes, expect and absent also rewrite their key unchanged, so that
 the condition still holds at the commit. Keys that the script only reads may change before it
-commits.
+commits, unless you give one of these flags. They have no effect on a script that only reads.
+
+  --serializable  The script also runs again if a key that it has read changes. For a scan, this
+                  covers the keys that it found, but not new keys in its range.
+  --pessimistic   get, expect and absent lock their key, wait for it if necessary, and read its
+                  newest value. The first such script raises the cluster's feature level to 3.
 
 A word that begins with # starts a comment. Quote a word that is empty or contains spaces. Text
 in single quotes is taken literally. Text in double quotes may use Go's escapes, such as \" \\
@@ -78,6 +83,8 @@ func txnRun(con *command.Console, f *kvFlags) *cobra.Command {
 		},
 	}
 	c.Flags().Var(&f.at, "at", momentHelp)
+	c.Flags().BoolVar(&f.mode.Pessimistic, "pessimistic", false, "lock the keys that get, expect and absent read")
+	c.Flags().BoolVar(&f.mode.Serializable, "serializable", false, "run again if a key that the script has read changes")
 	f.addPrintCommit(c)
 	return c
 }
@@ -104,7 +111,7 @@ func loadScript(con *command.Console, args []string) ([]statement, error) {
 // commitScript runs a script that writes. It holds the output back until the commit.
 func commitScript(ctx context.Context, con *command.Console, c *client.Client, f *kvFlags, script []statement) error {
 	var held heldOutput
-	at, err := transact(ctx, c, f.Timeout, func(t *transaction) error {
+	at, err := transact(ctx, c, f, func(t *transaction) error {
 		held.text.Reset()
 		return (&scriptRun{&command.Console{Out: &held}, f, t, true}).all(ctx, script)
 	})
@@ -138,6 +145,9 @@ type scriptRun struct {
 	writes bool // the script has a put or an rm
 }
 
+// locks reports whether the script locks the single keys that it reads.
+func (r *scriptRun) locks() bool { return r.writes && r.flags.mode.Pessimistic }
+
 func (r *scriptRun) all(ctx context.Context, script []statement) error {
 	for _, s := range script {
 		if err := r.one(ctx, s); err != nil {
@@ -157,7 +167,11 @@ func (r *scriptRun) one(ctx context.Context, s statement) error {
 	case "scan":
 		return printPairs(r.con, r.flags, r.t.tx.Range(ctx, client.Scan{From: key, To: s.args[1], Limit: s.limit}), false, scriptWord)
 	}
-	value, found, err := r.t.tx.Get(ctx, key)
+	get := r.t.tx.Get
+	if r.locks() {
+		get = r.t.tx.GetForUpdate
+	}
+	value, found, err := get(ctx, key)
 	switch {
 	case err != nil:
 		return err
@@ -171,7 +185,7 @@ func (r *scriptRun) one(ctx context.Context, s statement) error {
 }
 
 // require checks a condition. Snapshot isolation detects conflicts only between writes, so a
-// script that writes also writes the key of the condition.
+// script that writes also writes the key of the condition, unless it has locked that key.
 func (r *scriptRun) require(s statement, value []byte, found bool) error {
 	key, want := s.args[0], s.args[1]
 	short := func(b []byte) string { return command.Abridged(scriptWord(b)) }
@@ -182,7 +196,7 @@ func (r *scriptRun) require(s statement, value []byte, found bool) error {
 		return command.NotMet(fmt.Sprintf("key %s does not exist, and expect wants the value %s", short(key), short(want)))
 	case s.verb == "expect" && !bytes.Equal(value, want):
 		return command.NotMet(fmt.Sprintf("key %s holds %s, not %s", short(key), short(value), short(want)))
-	case !r.writes:
+	case !r.writes, r.locks():
 		return nil
 	case found:
 		return r.t.put(key, value)

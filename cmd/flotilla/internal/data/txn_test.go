@@ -74,7 +74,7 @@ func (s tappedStream) RecvMsg(m any) error {
 }
 
 // runTapped runs a script that writes through a tapped client.
-func runTapped(ctx context.Context, t *testing.T, cluster *testcluster.Cluster, patience time.Duration, tap tappedStream, text string) (stdout string, err error) {
+func runTapped(ctx context.Context, t *testing.T, cluster *testcluster.Cluster, f *kvFlags, tap tappedStream, text string) (stdout string, err error) {
 	intercept := func(ctx context.Context, d *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, o ...grpc.CallOption) (grpc.ClientStream, error) {
 		s, err := open(ctx, d, conn, method, o...)
 		if err != nil || !strings.HasSuffix(method, "/BatchCommands") {
@@ -88,20 +88,25 @@ func runTapped(ctx context.Context, t *testing.T, cluster *testcluster.Cluster, 
 	script, err := readScript(strings.NewReader(text))
 	require.NoError(t, err)
 	var out bytes.Buffer
-	err = commitScript(ctx, &command.Console{Out: &out, Err: io.Discard}, c, &kvFlags{Flags: command.Flags{Cluster: command.Cluster{Timeout: patience}}}, script)
+	err = commitScript(ctx, &command.Console{Out: &out, Err: io.Discard}, c, f, script)
 	if err != nil {
 		err = command.Interrupted(ctx, err) // as withClient does
 	}
 	return out.String(), err
 }
 
+func withTimeout(d time.Duration) *kvFlags {
+	return &kvFlags{Flags: command.Flags{Cluster: command.Cluster{Timeout: d}}}
+}
+
 func TestAScriptRunsAgainAfterAConflict(t *testing.T) {
 	t.Parallel()
 	cluster := testcluster.Start(t, testcluster.Stores(1))
+	flags := withTimeout(time.Minute)
 	// overtaken runs a script, and sets a key to "new" between the script's reads and its commit.
 	overtaken := func(key, text string) (string, error) {
 		var done atomic.Bool
-		return runTapped(t.Context(), t, cluster, time.Minute, tappedStream{sent: func(r *tikvpb.BatchCommandsRequest_Request) bool {
+		return runTapped(t.Context(), t, cluster, flags, tappedStream{sent: func(r *tikvpb.BatchCommandsRequest_Request) bool {
 			if r.GetPrewrite() != nil && !done.Swap(true) {
 				execute(cluster, "kv", "put", "--txn", key, "new")
 			}
@@ -120,6 +125,15 @@ func TestAScriptRunsAgainAfterAConflict(t *testing.T) {
 	_, err = overtaken("c", "absent c\nput b 1")
 	require.EqualError(t, err, "line 1: key c is not absent: it holds new")
 	requireOutput(t, cluster, "a\tnew\nc\tnew\n", "kv", "scan", "--txn")
+
+	// A key that is only read counts with --serializable.
+	out, err = overtaken("d", "get d\nput b 1")
+	require.NoError(t, err)
+	require.Equal(t, "# d is absent\n", out)
+	flags.mode.Serializable = true
+	out, err = overtaken("e", "get e\nput b 2")
+	require.NoError(t, err)
+	require.Equal(t, "e\tnew\n", out)
 }
 
 func TestAnUnknownOutcomeIsSettled(t *testing.T) {
@@ -138,7 +152,7 @@ func TestAnUnknownOutcomeIsSettled(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	out, err := runTapped(ctx, t, cluster, time.Minute, tappedStream{received: func(r *tikvpb.BatchCommandsResponse_Response) bool {
+	out, err := runTapped(ctx, t, cluster, withTimeout(time.Minute), tappedStream{received: func(r *tikvpb.BatchCommandsResponse_Response) bool {
 		if r.GetCommit() != nil && ctx.Err() == nil {
 			cancel()
 			return false
@@ -149,7 +163,7 @@ func TestAnUnknownOutcomeIsSettled(t *testing.T) {
 	require.Equal(t, "a\t1\n", out)
 
 	ctx, tap := loseRequest(nil, false)
-	out, err = runTapped(ctx, t, cluster, time.Minute, tap, "put a 2\nget a")
+	out, err = runTapped(ctx, t, cluster, withTimeout(time.Minute), tap, "put a 2\nget a")
 	require.Error(t, err, "the commit was lost")
 	require.NotEqual(t, command.ExitUnknown, command.ExitCode(err))
 	require.Empty(t, out)
@@ -159,7 +173,7 @@ func TestAnUnknownOutcomeIsSettled(t *testing.T) {
 		t.Run(key, func(t *testing.T) {
 			t.Parallel() // each client waits in Close
 			ctx, tap := loseRequest(cause, true)
-			out, err := runTapped(ctx, t, cluster, 50*time.Millisecond, tap, fmt.Sprintf("put z%s 3\nput %s 3\nget a", key, key))
+			out, err := runTapped(ctx, t, cluster, withTimeout(50*time.Millisecond), tap, fmt.Sprintf("put z%s 3\nput %s 3\nget a", key, key))
 			require.Equal(t, command.ExitUnknown, command.ExitCode(err), err)
 			require.Empty(t, out)
 			h, historyErr := cluster.Client().History(t.Context(), []byte(key))
