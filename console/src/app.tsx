@@ -17,6 +17,7 @@ import { secondsOf } from "./text/numbers";
 import { chooseTheme, useTheme } from "./theme";
 import { Changes } from "./views/changes";
 import { Keys } from "./views/keys";
+import { Locks } from "./views/locks";
 import { Overview } from "./views/overview";
 import { SlowRequests } from "./views/slow";
 import { Stores } from "./views/stores";
@@ -33,6 +34,7 @@ const views: View[] = [
   { path: "stores", name: "Stores", Content: Stores },
   { path: "keys", name: "Keys", Content: Keys },
   { path: "changes", name: "Changes", Content: Changes },
+  { path: "locks", name: "Locks", Content: Locks },
   { path: "slow", name: "Slow requests", Content: SlowRequests },
 ];
 

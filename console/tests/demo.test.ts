@@ -6,7 +6,7 @@ import type { Figures } from "../src/api/types";
 import { launch, Tab } from "./browser";
 import { Cluster, until } from "./cluster";
 
-test("the demo's page shows its load, versions of keys, an election and a restart", async (t) => {
+test("the demo's page shows its load, versions of keys, waiters for a lock, an election and a restart", async (t) => {
   const cluster = new Cluster();
   t.after(() => cluster.close());
   const browser = await launch();
@@ -45,6 +45,14 @@ test("the demo's page shows its load, versions of keys, an election and a restar
     .getByText(/^\w+\/\w*$/)
     .first()
     .waitFor();
+
+  await tab.go("locks");
+  const contention = ["--pessimistic", "--keys=1", "--keys-per-txn=1", "--inflight=16", "--duration=2m"];
+  const clients = cluster.spawn(["bench", "txn", "--scheduler", cluster.address, ...contention]);
+  const queue = /\d{18}\s+began .*\d{18} .*and \d+ more/s;
+  await until("a holder and its queue", async () => queue.test(await tab.card("Who waits for whom").innerText()));
+  await tab.audit();
+  await clients.kill();
 
   const stores = async () => (await cluster.get<Figures>("flotilla/figures")).stores;
   const { id } = await until("a leader", async () => (await stores()).find((s) => s.leaders > 0));

@@ -257,3 +257,25 @@ export interface Slow {
   requests: SlowRequest[];
   missing: { store: Id; why: string }[];
 }
+
+/** The start of a transaction, which also identifies it. */
+interface Start {
+  timestamp: Id;
+  time: string;
+}
+
+export interface AwaitedLock {
+  holder: Start;
+  holder_waits_for: Id;
+  store: Id;
+  region: Id;
+  waiting: number;
+  waiters: { start: Start; seconds: number }[];
+}
+
+export interface LockWaits {
+  waiting: number;
+  locks: AwaitedLock[];
+  omitted_locks: number;
+  missing: Slow["missing"];
+}

@@ -2,9 +2,9 @@
 
 import { useMemo, useState } from "preact/hooks";
 import { own } from "../api/client";
-import { usePoll } from "../api/poll";
 import type { Slow, SlowRequest } from "../api/types";
 import { Command } from "../parts/command";
+import { useHoldablePoll } from "../parts/hold";
 import { Card, Choice, Empty, Loaded, Message } from "../parts/layout";
 import { type Column, Table } from "../parts/table";
 import { Name, RegionLink } from "../parts/text";
@@ -23,9 +23,7 @@ const colored = ["raft", "apply", "execute", "latch", "throttle", "read-index", 
 const colorOf = (phase: string): string => `var(--series-${colored.indexOf(phase) + 1}, var(--idle))`;
 
 export function SlowRequests() {
-  const [held, setHeld] = useState<Slow>();
-  const live = usePoll<Slow>(held ? undefined : own("slow?limit=1000"), 3000);
-  const answer = held ? { data: held } : live;
+  const { answer, button } = useHoldablePoll<Slow>(own("slow?limit=1000"), 3000);
   const [order, setOrder] = useState<"newest" | "slowest">("newest");
   const [filter, setFilter] = useState("");
   const tools = (
@@ -38,9 +36,7 @@ export function SlowRequests() {
         onInput={(e) => setFilter(e.currentTarget.value)}
       />
       <Choice label="Order" options={orders} value={order} onChange={setOrder} />
-      <button type="button" onClick={() => setHeld(held ? undefined : live.data)}>
-        {held ? "Follow" : "Hold still"}
-      </button>
+      {button}
     </>
   );
   const threshold = answer.data?.threshold_seconds;
