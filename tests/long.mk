@@ -177,6 +177,10 @@ gc-mutants: ## the same for the safe points of garbage collection (a minute)
 event-mutants: ## the same for the audit log and the client's cache (3 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestEventMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: client-lock-mutants
+client-lock-mutants: ## the same for the client's pessimistic locks, serializable transactions and views (5 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestClientLockMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: figure-mutants
 figure-mutants: ## the same for the load and its history (2 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestFigureMutants ./tests/mutants $(MUTANTS_FLAGS)

@@ -6,7 +6,7 @@
 // its first write decides which.
 //
 // A Client is safe for concurrent use and should be shared, because it sends concurrent requests
-// in batches. It sends every request to a region's leader and does not balance load.
+// in batches. It sends every request to a region's leader, except for the reads of [Client.ViewWith].
 //
 // # Errors and retries
 //
@@ -23,24 +23,24 @@
 // only if the previous attempt certainly had no effect. After an unknown outcome, the
 // caller decides whether repeating the write is safe.
 //
-// These error types, [ErrClosed], [ErrConflict] and [ErrTooOld] have a method Code() string. It
-// returns a stable name for logs and metrics, which docs/reference/errors.md explains.
+// These error types, and the errors such as [ErrConflict], have a method Code() string. It returns a
+// stable name for logs and metrics, which docs/reference/errors.md explains.
 //
 // # Transactions
 //
 // Transactions follow Percolator, as in TiKV. A [Tx] buffers its writes, and the commit uses the
 // fastest [Protocol] that fits them:
 //   - In one phase, a single request writes all versions.
-//   - With async commit, the transaction has committed once all keys are locked. The lock of the
-//     smallest key, the primary key, lists the others, so any client can find that out.
+//   - With async commit, the transaction has committed once all keys are locked. The lock of one
+//     key, the primary key, lists the others, so any client can find that out.
 //   - In two phases, the client locks all keys and then commits the primary key, which decides.
 //
 // A client that meets a lock learns the state of its transaction from the primary key. All
 // transactional commands are safe to repeat, so the outcome is unknown only if the client gives up
 // after it has sent the deciding requests. [Client.Settle] turns it into a definite one.
 //
-// A transaction holds locks only while it commits. The client renews them every second, and removes
-// them afterwards, whatever the outcome. If it cannot, because it dies, is closed or does not reach
+// An optimistic transaction holds locks only while it commits. The client renews them every second,
+// and removes them afterwards, whatever the outcome. If it dies, is closed or does not reach
 // a store, the locks expire after three seconds (up to ten for a large transaction), and the next
 // client that meets one ends the transaction. Until then a writer waits. A reader usually passes a
 // lock of two phases, by making the transaction commit later. It waits for a lock of async commit,
@@ -51,6 +51,22 @@
 //
 // Stores delete the versions that are older than the GC safe point. A transaction that started
 // before that point fails with [ErrTooOld].
+//
+// # Pessimistic and serializable transactions
+//
+// [Client.UpdateWith] takes [TxOptions]. In a pessimistic transaction, [Tx.GetForUpdate] locks a key
+// at once, and waits on the store while another transaction holds it. The first locked key is the
+// primary key. The commit locks the other written keys, and then continues as above. Pessimistic
+// locks hold no values, so readers ignore them. An optimistic commit that meets one has a conflict.
+//
+// A serializable transaction adds the keys that it has read to its commit, as locks that change no
+// value. They conflict like writes, which rules out write skew on these keys.
+//
+// # Reads on replicas
+//
+// [Client.ViewWith] can send reads to followers, or to the replicas in the client's zone, and can read
+// stale data, which needs no leader. If a replica cannot serve a read, the leader does. A store that
+// has failed such a read, or has not responded within Options.Silence, is avoided for five seconds.
 //
 // # The path of a request
 //

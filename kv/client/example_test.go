@@ -2,9 +2,12 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"os"
+	"strconv"
+	"sync"
 
 	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -69,6 +72,94 @@ func ExampleClient_Update() {
 	// Output:
 	// guest/alice=7
 	// seat/7=alice
+}
+
+func ExampleClient_UpdateWith() {
+	ctx := context.Background()
+	scheduler, stop := startExampleCluster(ctx)
+	defer stop()
+
+	c, err := client.Dial(ctx, []string{scheduler}, nil, client.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+
+	// Pessimistic: the visitors wait for the key's lock, instead of running again after a conflict.
+	visit := func() error {
+		return c.UpdateWith(ctx, client.TxOptions{Pessimistic: true}, func(tx *client.Tx) error {
+			value, _, err := tx.GetForUpdate(ctx, []byte("visits"))
+			if err != nil {
+				return err
+			}
+			visits, _ := strconv.Atoi(string(value)) // 0 if the key is absent
+			return tx.Put([]byte("visits"), []byte(strconv.Itoa(visits+1)))
+		})
+	}
+
+	// Serializable: only one doctor can leave, although each writes a key of their own.
+	errLastDoctor := errors.New("the last doctor must stay")
+	leave := func(doctor, other string) error {
+		return c.UpdateWith(ctx, client.TxOptions{Serializable: true}, func(tx *client.Tx) error {
+			_, away, err := tx.Get(ctx, []byte("away/"+other))
+			if err != nil {
+				return err
+			}
+			if away {
+				return errLastDoctor
+			}
+			return tx.Put([]byte("away/"+doctor), nil)
+		})
+	}
+
+	var both sync.WaitGroup
+	for doctor, other := range map[string]string{"alice": "bob", "bob": "alice"} {
+		both.Go(func() {
+			if err := errors.Join(visit(), leave(doctor, other)); err != nil {
+				fmt.Println(err)
+			}
+		})
+	}
+	both.Wait()
+
+	err = c.View(ctx, func(tx *client.Tx) error {
+		value, _, err := tx.Get(ctx, []byte("visits"))
+		fmt.Printf("%s visits\n", value)
+		return err
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	// Output:
+	// the last doctor must stay
+	// 2 visits
+}
+
+func ExampleClient_ViewWith() {
+	ctx := context.Background()
+	scheduler, stop := startExampleCluster(ctx)
+	defer stop()
+
+	c, err := client.Dial(ctx, []string{scheduler}, nil, client.Options{Zone: "a"})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+
+	if err := c.Update(ctx, func(tx *client.Tx) error { return tx.Put([]byte("price"), []byte("7")) }); err != nil {
+		log.Fatal(err)
+	}
+
+	var price []byte
+	err = c.ViewWith(ctx, client.ViewOptions{Replica: client.Nearest}, func(tx *client.Tx) (err error) {
+		price, _, err = tx.Get(ctx, []byte("price"))
+		return err
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(string(price))
+	// Output: 7
 }
 
 func ExampleClient_Settle() {

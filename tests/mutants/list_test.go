@@ -36,6 +36,9 @@ func TestTransactionsFitTheSource(t *testing.T) { requireFits(t, Transactions) }
 // TestPessimisticFitsTheSource: every mutant of pessimistic locks can be planted.
 func TestPessimisticFitsTheSource(t *testing.T) { requireFits(t, Pessimistic) }
 
+// TestClientLocksFitTheSource: every mutant of the client's locks and views can be planted.
+func TestClientLocksFitTheSource(t *testing.T) { requireFits(t, ClientLocks) }
+
 // TestLevelsFitTheSource: every mutant of feature levels can be planted.
 func TestLevelsFitTheSource(t *testing.T) { requireFits(t, Levels) }
 

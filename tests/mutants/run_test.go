@@ -194,6 +194,16 @@ func TestEventMutants(t *testing.T) {
 	}
 }
 
+// TestClientLockMutants does the same for the client's locks and views. Every mutant must be seen.
+func TestClientLockMutants(t *testing.T) {
+	s := &suite{"the client's locks and views", "client-lock-mutants", "client_locks.go", ClientLocks, nil, []rig{
+		{name: "client", pkg: "./kv/client", run: "Pessimistic|Serializable|View", args: []string{"-test.timeout=20s", "-test.failfast"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestFigureMutants does the same for the load and its history. Every mutant must be seen.
 func TestFigureMutants(t *testing.T) {
 	s := &suite{"the load and its history", "figure-mutants", "figures.go", Figures, nil, []rig{
