@@ -30,8 +30,8 @@ type LockWait struct {
 }
 
 // LockWaits returns the waits on all stores, the oldest waiter first. If some stores fail, it returns
-// the waits on the others together with the error. With TLS it needs an administrator's certificate.
-// The client must come from [Dial], or have the Locator from [Scheduler].
+// the waits on the others together with the error. The client must come from [Dial], or have the
+// Locator from [Scheduler].
 func (c *Client) LockWaits(ctx context.Context) ([]LockWait, error) {
 	p := c.newRetrier("lock waits")
 	l, ok := c.locator.Locator.(locator)

@@ -155,11 +155,11 @@ func (l *locker) lockOne(ctx context.Context, key []byte, unchanged bool) (value
 		}
 		lock, early := a.Errors[0].Locked, c.options.Env.Now().Sub(asked) < wait/2
 		live, err := l.resolveUnlessBusy(ctx, lock)
-		cause := fmt.Errorf("%w: transaction %d holds the key", ErrLockWait, lock.LockVersion)
+		cause := fmt.Errorf("transaction %d holds the key", lock.LockVersion)
 		switch {
 		case err != nil:
-		case (l.wait < 0 || left() <= 0) && (live || p.met[scheduling] > 0):
-			err = cause
+		case (l.wait < 0 || left() <= 0) && (live || p.met[scheduling] > 0): // a few dead locks do not count
+			err = fmt.Errorf("%w: %w", ErrLockWait, cause)
 		case !live:
 			err = p.hop(ctx, cause)
 		case early: // the store has not waited

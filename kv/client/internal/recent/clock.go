@@ -64,7 +64,7 @@ func (c *Clock) Due() bool {
 
 // Choose returns the timestamps for a read that began at a time of the client's clock: the newest that
 // is likely closed, and the oldest that staleness allows. If the kept timestamp is too old, it returns
-// false. It returns true once the clock has learned a timestamp that was requested after began.
+// false.
 func (c *Clock) Choose(began time.Time, staleness time.Duration) (at, oldest uint64, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
