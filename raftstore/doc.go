@@ -9,7 +9,7 @@
 //
 //	setup       store.go, parts.go, options.go, config.go, bootstrap.go, drain.go, manual.go
 //	requests    write.go, read.go, view.go, floor.go, admin.go, reply.go, limits.go,
-//	            lost_quorum.go
+//	            lost_quorum.go, progress.go (reads that need no leader)
 //	messages    receive.go, router.go
 //	loops       raft_worker.go, output.go, after_sync.go, apply_worker.go
 //	replicas    lifecycle.go, newcomer.go, claims.go (merges), snapshots.go,
@@ -41,6 +41,9 @@
 //	idmap        the router's table
 //	lease        how long a leader may read alone
 //	readqueue    the reads that wait for a quorum or for the engine
+//	claims       the sources that the targets of merges wait for
+//	retired      the logs of removed replicas, until they can be deleted
+//	contacts     the senders that a descriptor does not list
 //	packed       keeps a hibernating peer in little memory
 //	flushed      how far a region's entries have reached the engine's files
 //	splitter     decides where to split a region, and proposes the split

@@ -201,6 +201,10 @@ access-mutants: ## the same for the console's hosts, sessions and key browser (2
 wait-mutants: ## the same for waits for locks and deadlocks (4 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestLockWaitMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: closed-mutants
+closed-mutants: ## the same for closed times and reads on followers (5 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestClosedTimeMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: slow-mutants
 slow-mutants: ## the same for slow requests (3 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestSlowRequestMutants ./tests/mutants $(MUTANTS_FLAGS)
@@ -240,6 +244,11 @@ figures: build ## first put from exec, idle memory, size of the binary; FIGURES_
 .PHONY: region-errors
 region-errors: build ## a client's region errors while leaders move, without and with the watch (3 minutes)
 	$(GO) run ./tests/figures -flotilla $(BIN) -moving-leaders 20s
+
+.PHONY: bench-replica-reads
+bench-replica-reads: build ## the CPU of follower reads and stale reads, and the closing of 10,000 idle regions (6 minutes)
+	$(GO) run ./tests/figures -flotilla $(BIN) -replica-reads 7 $(FIGURES_FLAGS)
+	$(GO) run ./tests/figures -flotilla $(BIN) -closing 10000 $(FIGURES_FLAGS)
 
 .PHONY: bench-txn
 bench-txn: build ## transactions and their reads, against raw keys and etcd (about 20 minutes; BENCH_FLAGS="-only scan")

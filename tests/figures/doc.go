@@ -3,8 +3,8 @@
 // process, and the size of the stripped binary. A flag selects another figure instead:
 // the cost of many idle regions (-regions), the restart time of a full store (-restarts),
 // the cost of many active regions (-active), the scheduler's cost of many regions
-// (-heartbeats), its rate of timestamps (-timestamps), or a client's region errors while
-// leaders move (-moving-leaders).
+// (-heartbeats), its rate of timestamps (-timestamps), a client's region errors while
+// leaders move (-moving-leaders), or the cost of reads on followers (-replica-reads, -closing).
 //
 // It prints a table with the goals, and exits with 1 if one is missed. The current
 // results are in docs/performance.md and docs/performance-operations.md.

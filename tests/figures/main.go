@@ -38,6 +38,8 @@ func main() {
 	heartbeats := flag.Int("heartbeats", 0, "measure nothing but a scheduler with so many regions at 100,000 heartbeats a minute; the figure is for 100000")
 	timestamps := flag.Duration("timestamps", 0, "measure nothing but the rate of timestamps, so long for each load")
 	moving := flag.Duration("moving-leaders", 0, "measure nothing but a client's region errors while leaders move, so long for each of eight runs")
+	replicaReads := flag.Int("replica-reads", 0, "measure nothing but the CPU of follower reads and stale reads against a leader's, in so many pairs of runs")
+	closing := flag.Int("closing", 0, "measure nothing but the closing of so many idle regions; the goal is for 10000")
 	flag.Parse()
 	engines := []string{*engine}
 	if *engine == "" {
@@ -51,6 +53,10 @@ func main() {
 		err = measureRestarts(*binary, engines, *restarts)
 	case *active > 0:
 		err = measureActive(*binary, engines, *active)
+	case *replicaReads > 0:
+		err = measureReplicaReads(*binary, *engine, *replicaReads)
+	case *closing > 0:
+		err = measureClosing(*binary, *engine, *closing, *settle)
 	case *heartbeats > 0:
 		err = measureHeartbeats(*binary, *heartbeats)
 	case *moving > 0:

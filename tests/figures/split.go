@@ -9,12 +9,18 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
 
 // split cuts a key space that is one region at keys, which are in order: the last
 // region again and again, into a hundred parts at a time.
 func split(ctx context.Context, scheduler string, keys [][]byte) error {
+	return splitKind(ctx, scheduler, keys, true)
+}
+
+// splitKind is split for raw keys or for those of transactions.
+func splitKind(ctx context.Context, scheduler string, keys [][]byte, raw bool) error {
 	const parts = 100
 	pd, err := client.New(ctx, []string{scheduler}, client.Options{})
 	if err != nil {
@@ -26,7 +32,11 @@ func split(ctx context.Context, scheduler string, keys [][]byte) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		at, err := pd.GetRegion(ctx, keys[0])
+		position := keys[0]
+		if !raw {
+			position = mvcc.EncodeKey(position)
+		}
+		at, err := pd.GetRegion(ctx, position)
 		if err != nil {
 			return err
 		}
@@ -49,7 +59,7 @@ func split(ctx context.Context, scheduler string, keys [][]byte) error {
 		}
 		next := keys[:min(parts, len(keys))]
 		resp, err := stores[store].SplitRegion(ctx, &kvrpcpb.SplitRegionRequest{
-			Context: &kvrpcpb.Context{RegionId: at.Meta.Id, RegionEpoch: at.Meta.RegionEpoch, Peer: at.Leader}, SplitKeys: next, IsRawKv: true,
+			Context: &kvrpcpb.Context{RegionId: at.Meta.Id, RegionEpoch: at.Meta.RegionEpoch, Peer: at.Leader}, SplitKeys: next, IsRawKv: raw,
 		})
 		if err != nil {
 			return err

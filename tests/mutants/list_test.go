@@ -60,6 +60,9 @@ func TestFindingsFitTheSource(t *testing.T) { requireFits(t, Findings) }
 // TestLockWaitsFitTheSource: every mutant of the waits for locks can be planted.
 func TestLockWaitsFitTheSource(t *testing.T) { requireFits(t, LockWaits) }
 
+// TestClosedTimeFitsTheSource: every mutant of the closed time can be planted.
+func TestClosedTimeFitsTheSource(t *testing.T) { requireFits(t, ClosedTime) }
+
 // TestSlowRequestsFitTheSource: every mutant of the slow requests can be planted.
 func TestSlowRequestsFitTheSource(t *testing.T) { requireFits(t, SlowRequests) }
 

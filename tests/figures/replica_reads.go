@@ -1,0 +1,151 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/tests/process"
+)
+
+// The goals of reads on followers: the CPU of all processes for a get, against a get on the leader.
+const (
+	staleReadGoal    = 1.1
+	followerReadGoal = 1.6
+
+	readKeys    = 20_000
+	readRegions = 16
+	readClients = 64
+	readRun     = 3 * time.Second
+)
+
+func readKey(i, of int) []byte { return fmt.Appendf(nil, "read/%09d", i*readKeys/of) }
+
+// withTxnCluster starts three stores with so many transactional regions, and calls use.
+func withTxnCluster(binary, engine string, regions int, use func(context.Context, *process.Cluster, *client.Client) error) (err error) {
+	dir, err := os.MkdirTemp("", "flotilla-figures-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Minute)
+	defer cancel()
+	c, err := process.StartCluster(ctx, process.ClusterOptions{Binary: binary, Dir: dir, Stores: 3, Engine: engine, Still: true})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.Kill()) }()
+	kv, err := client.Dial(ctx, c.Endpoints(), nil, client.Options{})
+	if err != nil {
+		return err
+	}
+	defer kv.Close()
+	for first := 0; first < readKeys && err == nil; first += 1000 {
+		err = kv.Update(ctx, func(tx *client.Tx) (err error) {
+			for i := first; i < first+1000 && err == nil; i++ {
+				err = tx.Put(readKey(i, readKeys), make([]byte, 128))
+			}
+			return err
+		})
+	}
+	if err != nil {
+		return err
+	}
+	var keys [][]byte
+	for i := 1; i < regions; i++ {
+		keys = append(keys, fmt.Appendf(readKey(i, regions), "/%09d", i))
+	}
+	if err := splitKind(ctx, c.Scheduler.Address, keys, false); err != nil {
+		return err
+	}
+	return use(ctx, c, kv)
+}
+
+// measureReplicaReads loads one cluster in turns. A follower read and its counterpart on the leader
+// take a new timestamp. A stale read and its counterpart read at one old timestamp.
+func measureReplicaReads(binary, engine string, pairs int) error {
+	t := newTable(fmt.Sprintf("CPU of all processes a get, %d clients, %d regions", readClients, readRegions), "goal", "ratio", "leader", "follower", "on followers")
+	missed := false
+	err := withTxnCluster(binary, engine, readRegions, func(ctx context.Context, c *process.Cluster, kv *client.Client) error {
+		if err := c.SpreadLeaders(ctx, readRegions); err != nil {
+			return err
+		}
+		old, err := kv.Now(ctx)
+		if err != nil {
+			return err
+		}
+		for _, kind := range []struct {
+			name, outcome string
+			at            client.Timestamp
+			goal          float64
+		}{{"stale read", "closed", old, staleReadGoal}, {"follower read", "asked", 0, followerReadGoal}} {
+			var ratios, leader, follower, shares []float64
+			for pair := range pairs + 1 {
+				a, _, err := getCost(ctx, c, kv, client.ViewOptions{At: kind.at}, kind.outcome)
+				if err != nil {
+					return err
+				}
+				b, share, err := getCost(ctx, c, kv, client.ViewOptions{At: kind.at, Replica: client.Follower}, kind.outcome)
+				if err != nil {
+					return err
+				}
+				if pair > 0 { // the first is to warm up
+					ratios, leader, follower, shares = append(ratios, b/a), append(leader, a), append(follower, b), append(shares, share)
+				}
+			}
+			ratio, share := spreadOf(ratios), spreadOf(shares)
+			t.AppendRow([]any{kind.name, kind.goal, ratio, spreadOf(leader).String() + " us", spreadOf(follower).String() + " us", share})
+			missed = missed || ratio.median > kind.goal || share.median < 0.95
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	t.Render()
+	return missedGoal(missed)
+}
+
+// getCost reads for a while. It returns the microseconds of CPU that all processes, this one included,
+// took for each get, and the share of the gets that the stores have counted with an outcome.
+func getCost(ctx context.Context, c *process.Cluster, kv *client.Client, o client.ViewOptions, outcome string) (cost, share float64, _ error) {
+	sample := func() (cpu time.Duration, served float64, err error) {
+		for _, s := range c.Stores {
+			n, failed := s.Metric(ctx, fmt.Sprintf("flotilla_txn_replica_reads_total{outcome=%q}", outcome))
+			served, err = served+n, errors.Join(err, failed)
+		}
+		cluster, clusterErr := c.CPU()
+		own, ownErr := process.CPU(os.Getpid())
+		return cluster + own, served, errors.Join(err, clusterErr, ownErr)
+	}
+	cpuBefore, servedBefore, err := sample()
+	if err != nil {
+		return 0, 0, err
+	}
+	var gets atomic.Int64
+	var clients sync.WaitGroup
+	failures, end := make([]error, readClients), time.Now().Add(readRun)
+	for i := range failures {
+		clients.Go(func() {
+			for ; failures[i] == nil && time.Now().Before(end); gets.Add(1) {
+				failures[i] = kv.ViewWith(ctx, o, func(tx *client.Tx) error {
+					_, found, err := tx.Get(ctx, readKey(rand.IntN(readKeys), readKeys))
+					if err == nil && !found {
+						err = errors.New("a key is missing")
+					}
+					return err
+				})
+			}
+		})
+	}
+	clients.Wait()
+	cpu, served, err := sample()
+	n := float64(gets.Load())
+	return float64((cpu - cpuBefore).Microseconds()) / n, (served - servedBefore) / n, errors.Join(append(failures, err)...)
+}
