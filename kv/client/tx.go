@@ -53,8 +53,7 @@ func (tx *Tx) run(ctx context.Context, fn func(tx *Tx) error) error {
 	tx.managed = true
 	defer tx.releaseLater(ctx) // after a panic
 	if err := fn(tx); err != nil || tx.aborted != nil {
-		_ = tx.abandon(ctx) // the error of fn says more
-		return err
+		return tx.endWith(ctx, err)
 	}
 	err := tx.commit(ctx)
 	if errors.Is(err, ErrConflict) || errors.Is(err, ErrDeadlock) {
@@ -164,6 +163,17 @@ func (tx *Tx) Rollback(ctx context.Context) error {
 		return &Refused{Op: "roll back", Reason: "the transaction ends when its function returns; return an error to roll it back"}
 	}
 	return tx.abandon(ctx)
+}
+
+// endWith ends the transaction without a commit, and returns err. It waits for the release of the locks,
+// unless the cluster has just been unavailable for a whole budget.
+func (tx *Tx) endWith(ctx context.Context, err error) error {
+	if errors.As(err, new(*Unavailable)) {
+		tx.releaseLater(ctx)
+	} else {
+		_ = tx.abandon(ctx) // err says more
+	}
+	return err
 }
 
 // abandon ends the transaction, and releases its pessimistic locks.

@@ -28,11 +28,10 @@ type committer struct {
 
 // commit decides the transaction, and then removes its locks, usually in the background.
 func (tx *Tx) commit(ctx context.Context) error {
-	defer tx.releaseLater(ctx)
+	defer tx.releaseLater(ctx) // ends the heartbeats, and the locks that are not part of the commit
 	k, err := tx.prepare(ctx)
 	if k == nil {
-		_ = tx.abandon(ctx) // err says more
-		return err
+		return tx.endWith(ctx, err)
 	}
 	version, err := k.decide(ctx)
 	c := tx.client

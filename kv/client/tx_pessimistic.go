@@ -63,7 +63,7 @@ func (l *locker) lockAndRead(ctx context.Context, key []byte) error {
 	switch {
 	case errors.Is(err, ErrDeadlock), errors.Is(err, ErrConflict):
 		tx.aborted = err
-		_ = tx.abandon(ctx) // others are waiting for its locks
+		return tx.endWith(ctx, err) // others may be waiting for its locks
 	case err == nil && !written:
 		l.held[string(key)] = heldLock{forUpdate: l.held[string(key)].forUpdate, unwritten: true}
 		tx.buffer(Pair{Key: key, Value: value})

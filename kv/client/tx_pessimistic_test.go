@@ -606,6 +606,17 @@ func TestOlderStoreRefusesLocksAtOnce(t *testing.T) {
 	require.Len(t, w.asked, 1)
 }
 
+func TestPessimisticUpdateWaitsForOneBudget(t *testing.T) {
+	w := newScripted(t, client.Options{})
+	w.serve = func(context.Context, uint64, *request) (*response, error) { return nil, errLost }
+	began := w.Now()
+	w.run(func() {
+		err := w.UpdateWith(t.Context(), pessimistic, func(tx *client.Tx) error { return tx.Put([]byte("a"), nil) })
+		assert.ErrorAs(t, err, new(*client.Unavailable))
+	})
+	require.LessOrEqual(t, w.Now().Sub(began), 20*time.Second)
+}
+
 // The transaction waits for ten seconds, holds its lock, and is then forgotten.
 func TestLifeOfAPessimisticLock(t *testing.T) {
 	w := newScripted(t, client.Options{})
