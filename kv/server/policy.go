@@ -23,11 +23,10 @@ func methods() map[string]security.Access {
 	for access, names := range map[security.Access][]string{
 		security.Peer: {"Raft", "BatchRaft", "Snapshot", "TabletSnapshot", "CheckLeader", "ReadIndex"},
 		security.Admin: {
-			"Compact", "RegisterLockObserver", "CheckLockObserver", "RemoveLockObserver", "PhysicalScanLock",
-			"GetLockWaitInfo", "GetLockWaitHistory",
+			"Compact", "RegisterLockObserver", "CheckLockObserver", "RemoveLockObserver", "PhysicalScanLock", "GetLockWaitHistory",
 		},
 		security.Client: {
-			"BatchCommands", "GetStoreSafeTS", "MvccGetByKey", "MvccGetByStartTs",
+			"BatchCommands", "GetStoreSafeTS", "GetLockWaitInfo", "MvccGetByKey", "MvccGetByStartTs",
 			"CoprocessorStream", "BatchCoprocessor",
 			"DispatchMPPTask", "CancelMPPTask", "EstablishMPPConnection", "IsAlive", "ReportMPPTaskStatus",
 			"GetTiFlashSystemTable",
