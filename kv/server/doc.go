@@ -17,7 +17,8 @@
 //     request's own kind; a request that cannot be served gets an error.
 //   - No command waits for another one of its stream. Single gets, puts and
 //     deletes for one region that arrive in one frame are served together, and one
-//     worker takes those of many regions (groups.go).
+//     worker takes those of many regions (groups.go). A command that waits for a lock
+//     leaves its frame and the limits below (lock_waits.go).
 //   - Everything has a limit: commands of a stream, bytes of all requests in
 //     service, answers that wait to be sent. A stream is read when there is room for
 //     its next frame, and a frame larger than the room is served while it arrives

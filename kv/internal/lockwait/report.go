@@ -74,7 +74,7 @@ func (t *Table) report(ctx context.Context) {
 		}
 		failures = 0
 		if len(reply.Deadlocks) > 0 || len(reply.Questions) > 0 && len(report.Confirmations) == 0 {
-			pause = time.Millisecond // somebody waits for the next report
+			pause = time.Millisecond // a ring waits for the next report
 		}
 	}
 }
