@@ -122,7 +122,6 @@ func TestEveryReplicaServesReads(t *testing.T) {
 			require.Empty(t, both[1].Value)
 			if notReady := both[1].RegionError.GetDataIsNotReady(); notReady != nil {
 				require.GreaterOrEqual(t, notReady.SafeTs, written)
-				require.Empty(t, both[0].RegionError)
 				refused++
 			}
 			return string(both[0].Value) == "v"

@@ -3,6 +3,7 @@ package closedtime
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/closedpb"
@@ -13,6 +14,13 @@ const (
 	maxQuestions = 4096     // in one call
 	maxQueued    = 16 << 10 // that wait for a call
 	maxBound     = 128      // bytes of a question's lower or upper bound
+)
+
+// A call costs as much as several reads. So when a lane has seen busyLane questions during one call, it
+// waits for gatherPause before the next. A few readers never wait.
+const (
+	busyLane    = 4
+	gatherPause = time.Millisecond
 )
 
 // lanes holds the questions that wait for a call. A store has a lane while a task calls it.
@@ -93,7 +101,16 @@ func (k *Keeper) serveLane(store uint64) {
 			}
 			a.done.Wake()
 		}
+		if len(batch)+k.lanes.queued(store) >= busyLane {
+			_ = k.o.Env.Sleep(k.o.Context, gatherPause) // after an error the calls fail at once
+		}
 	}
+}
+
+func (s *lanes) queued(store uint64) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.byStore[store].queued)
 }
 
 // take returns the questions of the next call. If there are none, it removes the lane.

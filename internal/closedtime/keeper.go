@@ -60,7 +60,7 @@ const (
 	// idlePulls is the number of pulls after the last demand.
 	idlePulls = 60
 
-	// callTimeout bounds a call of another store, and a round.
+	// callTimeout bounds a call of another store.
 	callTimeout = 2 * time.Second
 )
 

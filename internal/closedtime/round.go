@@ -150,7 +150,7 @@ func (k *Keeper) runRound(r *round) {
 //  3. The lease shows that no other store has acknowledged a write, so the committed index covers
 //     them all. A later leader asks for a newer timestamp before it calculates a commit time.
 func (k *Keeper) closeRegions() (at uint64, closed []closedRegion, _ error) {
-	ctx, cancel := env.WithTimeout(k.o.Context, k.o.Env, callTimeout)
+	ctx, cancel := env.WithTimeout(k.o.Context, k.o.Env, callTimeout/2) // the callers learn why it fails
 	defer cancel()
 	at, late, err := k.commits.Close(ctx, k.o.Interval/4)
 	if err != nil {
