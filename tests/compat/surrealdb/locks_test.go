@@ -8,9 +8,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 )
 
-// lockWaits is how often a request waits for a live lock.
-const lockWaits = 10
-
 var errLocked = errors.New("a key stays locked")
 
 // keyError is a store's refusal.
@@ -21,8 +18,8 @@ func (e keyError) Error() string { return e.String() }
 // keyErrors returns the errors of a response that the client finds.
 func keyErrors(r response) (found []*kvrpcpb.KeyError) {
 	switch r := r.(type) {
-	case *kvrpcpb.PrewriteResponse:
-		return r.Errors
+	case interface{ GetErrors() []*kvrpcpb.KeyError }:
+		return r.GetErrors()
 	case interface{ GetPairs() []*kvrpcpb.KvPair }:
 		for _, pair := range r.GetPairs() {
 			if pair.Error != nil {
@@ -65,7 +62,7 @@ func (t *txn) unlocked(ctx context.Context, send func() (response, error)) (resp
 		switch {
 		case !locked:
 			return answer, refusal(answer, nil)
-		case live && waits == lockWaits:
+		case live && waits == t.lockWaits:
 			return nil, errLocked
 		case live:
 			if err := pause(ctx, waits); err != nil {
@@ -110,7 +107,7 @@ func (t *txn) status(ctx context.Context, lock *kvrpcpb.LockInfo, now uint64, ro
 	status, err := at(ctx, t.client, string(lock.PrimaryLock), func(r *region) (*kvrpcpb.CheckTxnStatusResponse, error) {
 		return r.KvCheckTxnStatus(ctx, &kvrpcpb.CheckTxnStatusRequest{
 			Context: r.context, PrimaryKey: lock.PrimaryLock, LockTs: lock.LockVersion, CallerStartTs: t.start, CurrentTs: now,
-			RollbackIfNotExist: rollback, VerifyIsPrimary: true,
+			RollbackIfNotExist: rollback, VerifyIsPrimary: true, ResolvingPessimisticLock: lock.LockType == kvrpcpb.Op_PessimisticLock,
 		})
 	})
 	return status, refusal(status, err)

@@ -17,7 +17,9 @@ type txn struct {
 	*client
 	start     uint64
 	began     time.Time
-	twoPhases bool // asks neither for async commit nor for one phase
+	twoPhases bool   // asks neither for async commit nor for one phase
+	lockWaits int    // how often a request waits for a live lock
+	forUpdate uint64 // the time of its newest pessimistic lock, if it has one
 
 	committed uint64 // by the prewrites
 	onePhase  bool   // has left no locks
@@ -31,7 +33,7 @@ type pair struct{ key, value string }
 func (c *client) begin(ctx context.Context) (*txn, error) {
 	began := time.Now()
 	start, err := c.now(ctx)
-	return &txn{client: c, start: start, began: began, mutations: map[string]*kvrpcpb.Mutation{}}, err
+	return &txn{client: c, start: start, began: began, lockWaits: 10, mutations: map[string]*kvrpcpb.Mutation{}}, err
 }
 
 func (t *txn) write(op kvrpcpb.Op, key, value string) {
@@ -96,9 +98,11 @@ func sortedPairs(responses []response, err error) (pairs []pair, _ error) {
 			pairs = append(pairs, pair{string(p.Key), string(p.Value)})
 		}
 	}
-	slices.SortFunc(pairs, func(a, b pair) int { return strings.Compare(a.key, b.key) })
+	slices.SortFunc(pairs, byKey)
 	return pairs, err
 }
+
+func byKey(a, b pair) int { return strings.Compare(a.key, b.key) }
 
 // commit ends the transaction. After a failure it rolls back, as SurrealDB does.
 func (t *txn) commit(ctx context.Context) error {
@@ -131,6 +135,9 @@ func (t *txn) prewrite(ctx context.Context, keys ...string) error {
 		}
 		for _, key := range keys {
 			req.Mutations = append(req.Mutations, t.mutations[string(key)])
+		}
+		if req.ForUpdateTs = t.forUpdate; t.forUpdate != 0 {
+			req.PessimisticActions = slices.Repeat([]kvrpcpb.PrewriteRequest_PessimisticAction{kvrpcpb.PrewriteRequest_DO_PESSIMISTIC_CHECK}, len(t.keys))
 		}
 		for _, key := range t.keys[1:] {
 			req.Secondaries = append(req.Secondaries, []byte(key))
@@ -176,6 +183,9 @@ func (t *txn) commitKeys(ctx context.Context, commit uint64, keys ...string) err
 }
 
 func (t *txn) rollback(ctx context.Context) error {
+	if t.forUpdate != 0 {
+		return t.unlock(ctx, t.keys)
+	}
 	_, err := t.eachKey(ctx, t.keys, func(r *region, keys [][]byte) (response, error) {
 		answer, err := r.KvBatchRollback(ctx, &kvrpcpb.BatchRollbackRequest{Context: r.context, Keys: keys, StartVersion: t.start})
 		return answer, refusal(answer, err)

@@ -30,6 +30,7 @@ func Collection(t *testing.T, advance func(time.Duration)) {
 	t.Run("PublishedSafePoint", c.published)
 	t.Run("LongReader", c.longReader)
 	t.Run("ServiceSafePoint", c.service)
+	t.Run("PessimisticLocks", c.pessimisticLocks)
 }
 
 // AdvanceByOperator returns the function for Collection, for a cluster in another process.
@@ -129,6 +130,17 @@ func (c *collection) service(t *testing.T) {
 		t.Errorf("an expired service safe point is accepted again: the minimum is %d", lowest)
 	}
 	c.awaitRefusal(t, mine, "service/", "mine")
+}
+
+// pessimisticLocks has the scheduler end the locks of a dead client, which nobody else meets.
+func (c *collection) pessimisticLocks(t *testing.T) {
+	c.split(t, keyA, keyB, keyC, afterLocked)
+	c.put(t, keyA, "1")
+	txn := c.abandonLocks(t, keyA, keyB, keyC)
+	c.wantLocks(t, txn, keyA, keyB, keyC)
+	c.advance(4 * time.Hour)
+	c.awaitUnlocked(t)
+	want(t, c.GetSnapshot(c.now(t)), keyA, "1", keyB, "")
 }
 
 const collectedRows = 300

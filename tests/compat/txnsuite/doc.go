@@ -1,8 +1,8 @@
 // Package txnsuite drives the transactional client of client-go against a running
-// cluster. Run makes every public call of an optimistic transaction once, and commits
-// transactions of 100,000 keys and of 100 MB (a tenth of that with -short). Pairs and Bank
-// commit transactions over several regions and check at every read that no transaction is
-// seen in part, also while regions split, leaders move and stores are killed.
+// cluster. Run makes every public call of an optimistic and of a pessimistic transaction, reads on
+// followers, and commits transactions of 100,000 keys and of 100 MB (a tenth of that with -short).
+// Pairs and Bank commit transactions over several regions and check at every read that no
+// transaction is seen in part, also while regions split, leaders move and stores are killed.
 //
 // With FLOTILLA_ONE_ROUND=true, transactions ask for async commit and for one phase, except those
 // that a test stops between two phases. Run then checks that the stores have granted both.

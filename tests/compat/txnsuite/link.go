@@ -22,6 +22,13 @@ type Link struct {
 	leaders   map[uint64]string // region to the address that answered last
 	sent      map[tikvrpc.CmdType]int
 	prewrites Prewrites
+	lastRead  Read
+}
+
+// A Read is a get, batch get or scan that a store has served.
+type Read struct {
+	Address string
+	Stale   bool
 }
 
 // Prewrites counts the successful prewrites that asked for async commit or one phase, by their answers.
@@ -95,6 +102,13 @@ func (l *Link) Prewrites() Prewrites {
 	return l.prewrites
 }
 
+// LastRead returns the read that was served last.
+func (l *Link) LastRead() Read {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.lastRead
+}
+
 // Leader returns the address of the store that answered last for a region.
 func (l *Link) Leader(region uint64) string {
 	l.mu.Lock()
@@ -151,6 +165,9 @@ func (l *Link) note(address string, req *tikvrpc.Request, resp *tikvrpc.Response
 	l.sent[req.Type]++
 	if a, ok := resp.Resp.(*kvrpcpb.PrewriteResponse); ok {
 		l.prewrites.count(req.Prewrite(), a)
+	}
+	if req.Type == tikvrpc.CmdGet || req.Type == tikvrpc.CmdBatchGet || req.Type == tikvrpc.CmdScan {
+		l.lastRead = Read{address, req.StaleRead}
 	}
 	if req.RegionId != 0 {
 		l.leaders[req.RegionId] = address

@@ -1,6 +1,7 @@
 package txnsuite
 
 import (
+	"encoding/json"
 	"testing"
 	"time"
 
@@ -26,6 +27,21 @@ func (s *suite) beginTwoPhases(t *testing.T) *txnkv.KVTxn {
 	txn, err := s.Client.Begin()
 	check(t, err)
 	return txn
+}
+
+// commitInfo is how the client says that it has committed.
+type commitInfo struct {
+	Mode          string `json:"txn_commit_mode"`
+	Commit        uint64 `json:"commit_ts"`
+	AsyncFellBack bool   `json:"async_commit_fallback"`
+	OneFellBack   bool   `json:"one_pc_fallback"`
+}
+
+// commitInfoOf returns what the transaction's commit will fill in.
+func commitInfoOf(t *testing.T, txn *txnkv.KVTxn) *commitInfo {
+	info := new(commitInfo)
+	txn.SetCommitCallback(func(text string, _ error) { check(t, json.Unmarshal([]byte(text), info)) })
+	return info
 }
 
 // awaitOnePhase returns when the region of a key commits in one phase. A store falls back if the

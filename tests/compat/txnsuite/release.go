@@ -10,6 +10,9 @@ import (
 	"github.com/tikv/client-go/v2/txnkv"
 )
 
+// rejectedParts is empty: these releases have neither shared locks nor pipelined transactions.
+var rejectedParts []part
+
 // source is a transaction or a snapshot.
 type source interface {
 	Get(ctx context.Context, key []byte) ([]byte, error)

@@ -1,7 +1,6 @@
 package txnsuite
 
 import (
-	"encoding/json"
 	"fmt"
 	"math"
 	"slices"
@@ -20,14 +19,19 @@ import (
 	"github.com/tikv/client-go/v2/txnkv"
 )
 
+// A part is a subtest.
+type part struct {
+	name string
+	run  func(*suite, *testing.T)
+}
+
 // Run makes every call of the client once. Its parts use key prefixes of their own and
 // one client.
 func Run(t *testing.T) {
 	s := open(t, read(t))
-	for _, part := range []struct {
-		name string
-		run  func(*suite, *testing.T)
-	}{
+	s.put(t, "first", "1")
+	written := s.now(t)
+	for _, part := range []part{
 		{"OwnWritesAreSeen", (*suite).ownWrites},
 		{"SnapshotsDoNotMove", (*suite).snapshots},
 		{"ConflictsHaveTheTextsThatClientsParse", (*suite).conflicts},
@@ -36,7 +40,8 @@ func Run(t *testing.T) {
 		{"Inserts", (*suite).inserts},
 		{"Assertions", (*suite).assertions},
 		{"Options", (*suite).options},
-		{"ReadsFromReplicas", (*suite).replicaReads},
+		{"FollowerReads", (*suite).followerReads},
+		{"StaleReads", (*suite).staleReads},
 		{"FasterCommits", (*suite).fasterCommits},
 		{"AsyncCommitsAreRecovered", (*suite).asyncRecovery},
 		{"LargeValues", (*suite).largeValues},
@@ -47,9 +52,10 @@ func Run(t *testing.T) {
 		{"DeadClientAfterPrimary", (*suite).deadAfterPrimary},
 		{"ManyLocksOfADeadClient", (*suite).manyLocks},
 		{"LockResolver", (*suite).lockResolver},
+		{"SafeTimes", func(s *suite, t *testing.T) { s.safeTimes(t, "first", "1", written) }},
 		{"GarbageCollection", (*suite).garbage},
 		{"DeleteRange", (*suite).deleteRange},
-		{"PessimisticLocksAreRefusedAtOnce", (*suite).pessimistic},
+		{"Pessimistic", (*suite).pessimistic},
 		{"RawKeysAreRefusedAtOnce", (*suite).rawKeys},
 		{"ManyKeysInOneTransaction", (*suite).manyKeys},
 		{"ManyBytesInOneTransaction", (*suite).manyBytes},
@@ -352,28 +358,6 @@ func (s *suite) options(t *testing.T) {
 	want(t, snapshot, "option/a", "1", "option/b", "1", "option/unwanted", "")
 }
 
-// replicaReads asks followers. They answer what the leader would, or the client turns to it.
-func (s *suite) replicaReads(t *testing.T) {
-	for i := range 10 {
-		value := fmt.Sprint(i)
-		s.put(t, "replica/a", value)
-		for _, from := range []kv.ReplicaReadType{kv.ReplicaReadFollower, kv.ReplicaReadMixed} {
-			snapshot := s.GetSnapshot(s.now(t))
-			snapshot.SetReplicaRead(from)
-			want(t, snapshot, "replica/a", value)
-			it, err := snapshot.Iter([]byte("replica/"), []byte("replica0"))
-			if got := list(t, it, err, ""); !slices.Equal(got, []string{"replica/a=" + value}) {
-				t.Errorf("scan of a replica, way %d: %v", from, got)
-			}
-		}
-	}
-	stale := s.GetSnapshot(s.now(t))
-	stale.SetIsStalenessReadOnly(true)
-	if value, err := getValue(within(t, 60*time.Second), stale, []byte("replica/a")); err == nil && string(value) != "9" {
-		t.Errorf("a stale read of the newest time: %q", value)
-	}
-}
-
 // filter leaves out one key.
 type filter string
 
@@ -388,19 +372,14 @@ func (s *suite) fasterCommits(t *testing.T) {
 		{true, false, false}, {false, true, false}, {true, true, false}, {true, true, true}, {false, false, true},
 	} {
 		var txn *txnkv.KVTxn
-		var info struct {
-			Mode          string `json:"txn_commit_mode"`
-			Commit        uint64 `json:"commit_ts"`
-			AsyncFellBack bool   `json:"async_commit_fallback"`
-			OneFellBack   bool   `json:"one_pc_fallback"`
-		}
+		var info *commitInfo
 		value := fmt.Sprint(i)
 		waitFor(t, "a commit that does not fall back", func() bool { // balancing may have moved the leader
 			txn = s.begin(t)
 			txn.SetEnable1PC(c.onePhase)
 			txn.SetEnableAsyncCommit(c.async)
 			txn.SetCausalConsistency(c.causal)
-			txn.SetCommitCallback(func(text string, _ error) { check(t, json.Unmarshal([]byte(text), &info)) })
+			info = commitInfoOf(t, txn)
 			set(t, txn, "fast/a", value, "fast/b", value)
 			commit(t, txn)
 			return !info.AsyncFellBack && !info.OneFellBack
@@ -491,19 +470,6 @@ func (s *suite) deleteRange(t *testing.T) {
 
 // soon is how long a refusal may take. The client's own budgets of pauses are 20 s.
 const soon = 5 * time.Second
-
-func (s *suite) pessimistic(t *testing.T) {
-	txn := s.begin(t)
-	txn.SetPessimistic(true)
-	began := time.Now()
-	err := txn.LockKeysWithWaitTime(within(t, 30*time.Second), kv.LockAlwaysWait, []byte("pessimistic/a"))
-	if took := time.Since(began); err == nil || took > soon {
-		t.Errorf("a pessimistic lock: %v after %v", err, took)
-	}
-	t.Logf("refused: %v", err)
-	check(t, txn.Rollback())
-	s.put(t, "pessimistic/a", "1")
-}
 
 func (s *suite) rawKeys(t *testing.T) {
 	client, err := rawkv.NewClientWithOpts(within(t, 20*time.Second), s.scheduler)
