@@ -44,8 +44,9 @@ func message(n int64) string                { return strings.Repeat("m", 100<<(n
 var probeKey = []byte("probe")
 
 // bank is a transactional cluster with three stores that collects garbage, and its load. Tellers
-// move money between accounts, an auditor checks the sum, and writers fill and empty queues.
-// Meanwhile regions split and merge, and their leaders move.
+// move money between accounts, one of them in serializable transactions. Auditors check the sum on
+// leaders and followers, and writers fill and empty queues. Meanwhile regions split and merge, and
+// their leaders move.
 type bank struct {
 	*process.Cluster
 	t           *testing.T
@@ -53,10 +54,13 @@ type bank struct {
 	dir, engine string
 	kv          *client.Client
 	orders      *cluster.Orders
-	stopLoad    func()
+	opened      time.Time // when the accounts were there
 
-	transfers, audits atomic.Int64
-	written           [writers]atomic.Int64 // acknowledged messages
+	load     context.Context // ends with stopLoad
+	stopLoad func()
+	clients  sync.WaitGroup
+	steps    []*atomic.Int64        // that each client has made
+	written  [writers]*atomic.Int64 // the steps of the writers: acknowledged messages
 }
 
 func startBank(t *testing.T, binary string, s shape) *bank {
@@ -71,27 +75,21 @@ func startBank(t *testing.T, binary string, s shape) *bank {
 		}
 		return err
 	}))
+	b.opened = time.Now()
 
-	ctx, cancel := context.WithCancel(context.Background())
-	var clients sync.WaitGroup
-	b.stopLoad = sync.OnceFunc(func() { cancel(); clients.Wait() })
+	load, cancel := context.WithCancel(context.Background())
+	b.load, b.stopLoad = load, func() { cancel(); b.clients.Wait() }
 	tellers := []*client.Client{b.dial(client.AsyncCommit), b.dial(client.TwoPhases)}
 	t.Cleanup(b.stopLoad)
-	repeat := func(name string, done *atomic.Int64, step func() error) {
-		clients.Go(func() {
-			for ctx.Err() == nil && assert.NoError(t, step(), name) {
-				done.Add(1)
-			}
-		})
-	}
 	for i, kv := range tellers {
 		random := rand.New(rand.NewPCG(1, uint64(i)))
-		repeat("teller", &b.transfers, func() error { return transfer(kv, random) })
+		b.repeat("teller", func(int64) error { return transfer(kv, client.TxOptions{Serializable: i == 0}, random) })
 	}
-	repeat("auditor", &b.audits, b.audit)
 	for w := range writers {
-		repeat("writer", &b.written[w], func() error { return b.enqueue(w) })
+		b.written[w] = b.repeat("writer", func(n int64) error { return b.enqueue(w, n) })
 	}
+	b.repeat("auditor", func(int64) error { return b.audit(client.ViewOptions{}) })
+	b.repeat("auditor of replicas", func(int64) error { return b.auditReplicas() })
 
 	layout := cluster.Layout{Fewest: 4, Most: 8}
 	for n := range accounts {
@@ -104,6 +102,18 @@ func startBank(t *testing.T, binary string, s shape) *bank {
 	require.NoError(t, b.orders.Wait(within(t, time.Minute), 2))
 	b.serve()
 	return b
+}
+
+// repeat adds a client to the load, and returns its count of steps. Each step is told that count.
+func (b *bank) repeat(name string, step func(done int64) error) *atomic.Int64 {
+	done := new(atomic.Int64)
+	b.steps = append(b.steps, done)
+	b.clients.Go(func() {
+		for b.load.Err() == nil && assert.NoError(b.t, step(done.Load()), name) {
+			done.Add(1)
+		}
+	})
+	return done
 }
 
 func (b *bank) dial(fastest client.Protocol) *client.Client {
@@ -131,14 +141,20 @@ func (b *bank) put(write func(*client.Tx) error) error {
 	return persist(func(ctx context.Context) error { return b.kv.Update(ctx, write) })
 }
 
-// transfer moves money from one account to another.
-func transfer(kv *client.Client, random *rand.Rand) error {
+// transfer moves money from one account to another. A serializable transfer also reads a third
+// account, which its commit then locks.
+func transfer(kv *client.Client, o client.TxOptions, random *rand.Rand) error {
 	from := random.IntN(accounts)
 	to, amount := (from+1+random.IntN(accounts-1))%accounts, 1+random.IntN(100)
 	return persist(func(ctx context.Context) error {
-		return kv.Update(ctx, func(tx *client.Tx) error {
+		return kv.UpdateWith(ctx, o, func(tx *client.Tx) error {
+			if o.Serializable {
+				if _, _, err := tx.Get(ctx, accountKey((to+1)%accounts)); err != nil {
+					return err
+				}
+			}
 			for account, change := range map[int]int{from: -amount, to: amount} {
-				value, _, err := tx.Get(ctx, accountKey(account))
+				value, _, err := tx.GetForUpdate(ctx, accountKey(account))
 				if err != nil {
 					return err
 				}
@@ -155,9 +171,8 @@ func transfer(kv *client.Client, random *rand.Rand) error {
 	})
 }
 
-// enqueue writes the next message of a writer, and deletes its oldest.
-func (b *bank) enqueue(writer int) error {
-	n := b.written[writer].Load()
+// enqueue writes message n of a writer, and deletes its oldest.
+func (b *bank) enqueue(writer int, n int64) error {
 	return b.put(func(tx *client.Tx) error {
 		if err := tx.Put(messageKey(writer, n), []byte(message(n))); err != nil || n < keptMessages {
 			return err
@@ -167,11 +182,11 @@ func (b *bank) enqueue(writer int) error {
 }
 
 // read returns the pairs below a prefix that ends with a slash, as of one moment.
-func (b *bank) read(prefix string) (pairs map[string]string, err error) {
+func (b *bank) read(o client.ViewOptions, prefix string) (pairs map[string]string, err error) {
 	scan := client.Scan{From: []byte(prefix), To: []byte(strings.TrimSuffix(prefix, "/") + "0")}
 	err = persist(func(ctx context.Context) error {
 		pairs = map[string]string{}
-		return b.kv.View(ctx, func(tx *client.Tx) error {
+		return b.kv.ViewWith(ctx, o, func(tx *client.Tx) error {
 			for pair, err := range tx.Range(ctx, scan) {
 				if err != nil {
 					return err
@@ -185,8 +200,8 @@ func (b *bank) read(prefix string) (pairs map[string]string, err error) {
 }
 
 // audit returns an error unless the accounts hold all the money.
-func (b *bank) audit() error {
-	pairs, err := b.read("account/")
+func (b *bank) audit(o client.ViewOptions) error {
+	pairs, err := b.read(o, "account/")
 	total := 0
 	for _, value := range pairs {
 		held, wrong := strconv.Atoi(value)
@@ -198,18 +213,14 @@ func (b *bank) audit() error {
 	return err
 }
 
-// serve waits until every kind of client has made progress.
+// serve waits until every client has made progress.
 func (b *bank) serve() {
 	b.t.Helper()
-	counters := []*atomic.Int64{&b.transfers, &b.audits}
-	for w := range writers {
-		counters = append(counters, &b.written[w])
-	}
 	var goals []int64
-	for _, done := range counters {
+	for _, done := range b.steps {
 		goals = append(goals, done.Load()+keptMessages)
 	}
-	for i, done := range counters {
+	for i, done := range b.steps {
 		require.Eventually(b.t, func() bool { return b.t.Failed() || done.Load() >= goals[i] }, time.Minute, poll)
 	}
 	require.False(b.t, b.t.Failed(), "a client has failed")
@@ -221,6 +232,17 @@ func (b *bank) roll(binary string, roles ...*process.Role) {
 	for _, role := range roles {
 		replace(b.t, b.Cluster, role, binary)
 		b.serve()
+	}
+}
+
+// startAll starts the stopped cluster with a binary.
+func (b *bank) startAll(binary string) {
+	b.t.Helper()
+	for _, role := range b.Roles() {
+		run(b.t, b.Cluster, role, binary)
+	}
+	for _, role := range b.Roles() {
+		require.NoError(b.t, role.WaitReady(within(b.t, time.Minute)))
 	}
 }
 
@@ -277,14 +299,14 @@ func (b *bank) awaitRecords(key []byte, want int) {
 // A lost write would have left an older message behind.
 func (b *bank) check() (messages map[string]string) {
 	b.t.Helper()
-	require.NoError(b.t, b.audit())
+	require.NoError(b.t, b.audit(client.ViewOptions{}))
 	want := map[string]string{}
 	for w := range writers {
 		for n := b.written[w].Load() - keptMessages; n < b.written[w].Load(); n++ {
 			want[string(messageKey(w, n))] = message(n)
 		}
 	}
-	messages, err := b.read("queue/")
+	messages, err := b.read(client.ViewOptions{}, "queue/")
 	require.NoError(b.t, err)
 	require.Equal(b.t, want, messages)
 	return messages
@@ -311,7 +333,7 @@ func (b *bank) finish() {
 		b.awaitRecords(messageKey(w, b.written[w].Load()-keptMessages-1), 0)
 	}
 	b.check()
-	t.Logf("%d transfers, %d audits, %d messages of the first writer, orders ended as %v",
-		b.transfers.Load(), b.audits.Load(), b.written[0].Load(), b.orders.Ended)
+	t.Logf("%d transfers of the first teller, %d messages of the first writer, orders ended as %v",
+		b.steps[0].Load(), b.written[0].Load(), b.orders.Ended)
 	requireSwept(t, b.Cluster, b.dir, b.engine, live)
 }

@@ -12,7 +12,8 @@ import (
 )
 
 // A transactional cluster of the second release is upgraded while it deletes and collects. Its
-// stores compact, except in a short run, and then all processes go back.
+// stores compact, except in a short run, and then all processes go back. Neither reads on followers
+// nor a pessimistic lock that was asked for too early may prevent that, but the first granted lock does.
 func TestRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 	t.Parallel()
 	richest := shape{members: 3, tls: true}
@@ -27,6 +28,7 @@ func TestRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 			before := identities(t, b.Cluster, b.dir)
 			roles := b.Roles()
 			b.roll(current(t), roles[:len(roles)-1]...)
+			b.requireLocksTooEarly()
 			b.requireCollection()
 			b.roll(current(t), roles[len(roles)-1])
 			b.requireOneRound(b.Stores)
@@ -38,6 +40,7 @@ func TestRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 			b.requireOneRound(b.Stores)
 			b.finish()
 			require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
+			b.requireFirstLockEndsDowngrades()
 		})
 	}
 }

@@ -142,8 +142,6 @@ func TestPessimisticCalls(t *testing.T) {
 		tx.twoPhases = twoPhases
 		before.delete("calls/c")
 		check(t, before.commit(ctx)) // after the start, which is no conflict
-		_, err := c.now(ctx)         // a calculated commit time may equal the next timestamp
-		check(t, err)
 
 		got, err := tx.getForUpdate(ctx, "calls/d", "calls/c", "calls/b", "calls/a", "calls/d")
 		wantPairs(t, "locking reads", got, err, []pair{{"calls/a", "1"}, {"calls/b", ""}, {"calls/d", "1"}, {"calls/d", "1"}})
@@ -243,11 +241,9 @@ func TestPessimisticClientDiesAfterCommittingThePrimary(t *testing.T) {
 	ctx, tx := lockedRegions(t, "decided/", time.Hour)
 	const forgotten = "decided/c"
 	check(t, begin(ctx, t, tx.client, forgotten, "old").commit(ctx))
-	_, err := tx.now(ctx) // a calculated commit time may equal the next timestamp
-	check(t, err)
 	check(t, tx.change(ctx, kvrpcpb.Op_Put, forgotten, "new"))
 	check(t, tx.prewrite(ctx, tx.keys[:2]...))
-	_, err = tx.commitPrimary(ctx)
+	_, err := tx.commitPrimary(ctx)
 	check(t, err)
 	takeOver(ctx, t, tx.client, "old", forgotten)
 	takeOver(ctx, t, tx.client, "new", tx.keys[:2]...)

@@ -107,7 +107,6 @@ func (s *suite) followerReads(t *testing.T) {
 func (s *suite) staleReads(t *testing.T) {
 	const key = "stale/a"
 	s.put(t, key, "old")
-	s.now(t) // a calculated commit time may equal the next timestamp
 	at := s.now(t)
 	s.put(t, key, "new")
 	for _, how := range []string{"Get", "BatchGet"} {

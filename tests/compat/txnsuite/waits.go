@@ -128,7 +128,6 @@ func (s *suite) fairLocking(t *testing.T) {
 	}
 	s.wantLocks(t, txn, keyA)
 	stages.RetryAggressiveLocking(ctx)
-	s.now(t) // a calculated commit time may equal the next timestamp
 	_, err := s.tryLock(t, txn, keyA)
 	check(t, err)
 	stages.DoneAggressiveLocking(ctx)
