@@ -32,7 +32,7 @@ type txnClients struct {
 	mode  txnMode
 	stops [programs]func(kill bool)
 
-	committed, unknown, tooOld, unexplained atomic.Int64
+	committed, unknown, tooOld, deadlocks, unexplained atomic.Int64
 }
 
 func startTxnClients(t *testing.T, s *stage, mode txnMode, keys [][]byte) *txnClients {
@@ -41,6 +41,7 @@ func startTxnClients(t *testing.T, s *stage, mode txnMode, keys [][]byte) *txnCl
 		Keys:  keys,
 		Now:   func() time.Duration { return time.Since(began) },
 		Kinds: []workload.Kind{workload.Bank, workload.Lists, workload.LongFork, workload.Skew, workload.Lists, workload.Mixed},
+		Modes: workload.AllModes(),
 	})}
 	for program := range programs {
 		check(t, c.start(program))
@@ -111,6 +112,9 @@ func (c *txnClients) step(ctx context.Context, kv *client.Client, number int, ra
 		c.unknown.Add(1)
 	case errors.Is(err, client.ErrTooOld) && c.mode.collects:
 		c.tooOld.Add(1)
+	case errors.Is(err, client.ErrDeadlock):
+		c.deadlocks.Add(1)
+	case errors.Is(err, client.ErrLockWait):
 	case errors.Is(err, client.ErrConflict), errors.As(err, new(*client.Canceled)), errors.As(err, new(*client.Unavailable)):
 	case c.unexplained.Add(1) <= 5:
 		c.t.Errorf("no fault explains this error: %v", err)
