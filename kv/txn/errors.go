@@ -28,7 +28,7 @@ type (
 type NotUpgraded struct{}
 
 func (*NotUpgraded) Error() string {
-	return "pessimistic locks need feature level 3: upgrade the scheduler and the stores that flotilla status names, " +
+	return "pessimistic locks need feature level 3: upgrade all schedulers, and the stores that flotilla status names, " +
 		"or use optimistic transactions"
 }
 

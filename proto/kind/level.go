@@ -12,8 +12,8 @@ import (
 // store does not understand. A later release may raise it, so it does not name any feature.
 const Level = feature.Newest
 
-// AppendLevel adds the level of a release to the unknown fields of a metapb.Store or of a
-// request for RaiseLevel.
+// AppendLevel adds the level of a release to the unknown fields of a metapb.Store, of a request
+// for RaiseLevel, or of the list of members that a scheduler returns.
 func AppendLevel(fields []byte, level uint64) []byte { return appendNumber(fields, levelField, level) }
 
 // LevelOf returns the level that AppendLevel added, 0 if there is none.

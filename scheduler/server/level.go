@@ -21,7 +21,7 @@ func (s *Server) raiseLevel(ctx context.Context, req *pdpb.GetClusterConfigReque
 	if err != nil {
 		return nil, err
 	}
-	if wanted := kind.LevelOf(req.XXX_unrecognized); wanted > t.cluster.Level() && !s.olderMemberRuns(ctx) {
+	if wanted := kind.LevelOf(req.XXX_unrecognized); wanted > t.cluster.Level() && !s.olderMemberRuns(ctx, wanted) {
 		err = t.cluster.RaiseLevel(ctx, wanted)
 	}
 	if err != nil {
@@ -31,9 +31,9 @@ func (s *Server) raiseLevel(ctx context.Context, req *pdpb.GetClusterConfigReque
 	return &pdpb.GetClusterConfigResponse{Header: s.header(), Cluster: t.cluster.Meta()}, nil
 }
 
-// olderMemberRuns reports whether a member answers that it knows no levels. It may lead next, and
-// would admit any store. A member that is down holds nothing back.
-func (s *Server) olderMemberRuns(ctx context.Context) bool {
+// olderMemberRuns reports whether a member responds that it does not know a level. It may lead next,
+// and would admit older stores and misread newer locks. A member that is down holds nothing back.
+func (s *Server) olderMemberRuns(ctx context.Context, level uint64) bool {
 	ctx, cancel := context.WithTimeout(ctx, member.ProbeTimeout)
 	defer cancel()
 	var older atomic.Bool
@@ -48,6 +48,13 @@ func (s *Server) olderMemberRuns(ctx context.Context) bool {
 				older.Store(true)
 			}
 		})
+		if level > feature.FirstRecorded { // members of later levels name theirs
+			probes.Go(func() {
+				if list := s.membersKnownTo(ctx, x.ClientURLs[0]); list != nil && kind.LevelOf(list.XXX_unrecognized) < level {
+					older.Store(true)
+				}
+			})
+		}
 	}
 	probes.Wait()
 	return older.Load()

@@ -8,6 +8,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 )
 
@@ -51,7 +52,7 @@ func (s *Server) members() (*pdpb.GetMembersResponse, error) {
 	if !slices.Contains(resp.Members, resp.Leader) {
 		return nil, errNoLeader // it has just left the cluster
 	}
-	resp.XXX_unrecognized = releaseFields(s.release)
+	resp.XXX_unrecognized = kind.AppendLevel(releaseFields(s.release), kind.Level)
 	return resp, nil
 }
 
