@@ -35,13 +35,16 @@ const (
 type txnTotals struct {
 	histories, void, transactions, committed, unknown, settled, skews, faults int
 
+	pessimistic, serializable, lockingReads, followerReads, staleReads, deadlocks int
+
 	operators map[string]map[string]int // by name and status
 }
 
 // TestTransactionsUnderChaos runs 24 workers over about sixteen regions, under the faults
 // and orders of TestChaos. Every history also has a kill of a client, of the scheduler and of a
-// store. It must pass all checks of package workload and show write skew. At the end no lock
-// may be left, and the replicas must be equal. The histories take turns in txnModes.
+// store. It mixes all modes of package workload, must pass all of its checks, and must show write
+// skew among the unprotected transactions. At the end no lock may be left, and the replicas must be
+// equal. The histories take turns in txnModes.
 func TestTransactionsUnderChaos(t *testing.T) {
 	if *histories == 0 {
 		t.Skip("needs -histories; make chaos and make txn-chaos set it")
@@ -55,8 +58,10 @@ func TestTransactionsUnderChaos(t *testing.T) {
 		}
 	}
 	tellOrders(t, sum.operators, sum.histories >= 10)
-	t.Logf("%d histories and %d void ones, %d faults: %d transactions, %d committed, %d unknown to the end, %d settled; %d write skews",
+	t.Logf("%d histories and %d void ones, %d faults: %d transactions, %d committed, %d unknown to the end, %d settled; %d write skews without protection",
 		sum.histories, sum.void, sum.faults, sum.transactions, sum.committed, sum.unknown, sum.settled, sum.skews)
+	t.Logf("%d pessimistic and %d serializable commits, %d locking reads, %d follower reads, %d stale reads; %d deadlocks",
+		sum.pessimistic, sum.serializable, sum.lockingReads, sum.followerReads, sum.staleReads, sum.deadlocks)
 }
 
 func runHistory(t *testing.T, seed uint64, mode txnMode, sum *txnTotals) {
@@ -95,6 +100,7 @@ func runHistory(t *testing.T, seed uint64, mode txnMode, sum *txnTotals) {
 	}
 	s.requireLinks(t)
 	mode.requireUsed(t, clients)
+	requireAllModes(t, clients)
 	readUntilUnlocked(t, clients, kv)
 	if mode.collects {
 		awaitCollection(t, clients, kv)
@@ -182,6 +188,12 @@ func judge(t *testing.T, clients *txnClients, changed bool, sum *txnTotals) {
 	sum.unknown += report.Unknown
 	sum.settled += settled
 	sum.skews += report.WriteSkews
+	sum.pessimistic += report.Pessimistic
+	sum.serializable += report.Serializable
+	sum.lockingReads += report.LockingReads
+	sum.followerReads += report.FollowerReads
+	sum.staleReads += report.StaleReads
+	sum.deadlocks += int(clients.deadlocks.Load())
 	if t.Failed() || *keepIn != "" {
 		save(t, history, filepath.Join(clients.stage.dir, "history.jsonl"))
 	}

@@ -67,6 +67,19 @@ func (m txnMode) requireUsed(t *testing.T, clients *txnClients) {
 	}
 }
 
+// requireAllModes checks that transactions of every mode have committed, and that followers have
+// served reads, with and without asking the leader.
+func requireAllModes(t *testing.T, clients *txnClients) {
+	reads := map[string]int{}
+	for _, outcome := range []string{"closed", "asked", "leader", "not_ready", "redirected"} {
+		reads[outcome] = clients.stage.sumOf(t, fmt.Sprintf("flotilla_txn_replica_reads_total{outcome=%q}", outcome))
+	}
+	t.Logf("reads on replicas: %v; %d deadlocks", reads, clients.deadlocks.Load())
+	if r := clients.Check(); min(r.Pessimistic, r.Serializable, r.LockingReads, r.FollowerReads, r.StaleReads, reads["closed"], reads["asked"]) == 0 {
+		t.Errorf("a mode is missing from the history: %v", r)
+	}
+}
+
 // awaitCollection returns when the stores have deleted all garbage of the history, so that the
 // replicas no longer change.
 func awaitCollection(t *testing.T, clients *txnClients, kv *client.Client) {

@@ -89,7 +89,7 @@ func startBank(t *testing.T, binary string, s shape) *bank {
 		b.written[w] = b.repeat("writer", func(n int64) error { return b.enqueue(w, n) })
 	}
 	b.repeat("auditor", func(int64) error { return b.audit(client.ViewOptions{}) })
-	b.repeat("auditor of replicas", func(int64) error { return b.auditReplicas() })
+	b.repeat("auditor of replicas", b.auditReplicas)
 
 	layout := cluster.Layout{Fewest: 4, Most: 8}
 	for n := range accounts {

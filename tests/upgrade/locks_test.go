@@ -2,7 +2,6 @@ package upgrade_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -93,24 +92,35 @@ func (b *bank) requireFirstLockEndsDowngrades() {
 	}
 }
 
-// auditReplicas audits the accounts on a follower and with a stale read. A store of the second
-// release sends both to the leader. A follower read must also see every acknowledged write.
-func (b *bank) auditReplicas() error {
-	follower := client.ViewOptions{Replica: client.Follower}
-	stale := client.ViewOptions{Replica: client.Follower, MaxStaleness: maxStaleness}
-	if time.Since(b.opened) < 2*maxStaleness { // it might not find the accounts
-		stale = follower
+// auditReplicas takes turns: it audits the accounts on a follower and with a stale read, and expects
+// a follower to have every acknowledged message. A store of the second release sends all of these
+// reads to the leader.
+func (b *bank) auditReplicas(turn int64) error {
+	o := client.ViewOptions{Replica: client.Follower}
+	if turn%3 == 0 && time.Since(b.opened) > 2*maxStaleness { // or it might not find the accounts
+		o.MaxStaleness = maxStaleness
 	}
-	written := b.written[0].Load()
-	messages, err := b.read(follower, "queue/0/")
-	newest := ""
+	if turn%3 < 2 {
+		return b.audit(o)
+	}
+	written, newest := b.written[0].Load(), ""
+	messages, err := b.read(o, "queue/0/")
 	for key := range messages {
 		newest = max(newest, key)
 	}
 	if err == nil && written > 0 && newest < string(messageKey(0, written-1)) {
 		err = fmt.Errorf("a follower read ends with %q after %d acknowledged messages", newest, written)
 	}
-	return errors.Join(err, b.audit(follower), b.audit(stale))
+	return err
+}
+
+// requireFollowersServe requires that followers serve reads, with and without asking the leader.
+func (b *bank) requireFollowersServe() {
+	b.t.Helper()
+	for _, outcome := range []string{"asked", "closed"} {
+		series := fmt.Sprintf("flotilla_txn_replica_reads_total{outcome=%q}", outcome)
+		require.Eventually(b.t, func() bool { return sum(b.Stores, series) > 0 }, time.Minute, poll, "%s stays 0", series)
+	}
 }
 
 // maxStaleness is less than the life of versions.

@@ -33,6 +33,7 @@ func TestRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 			b.roll(current(t), roles[len(roles)-1])
 			b.requireOneRound(b.Stores)
 			b.requireCollection()
+			b.requireFollowersServe()
 			if !testing.Short() {
 				b.compact()
 			}
