@@ -20,7 +20,6 @@ var absentRoutes = []absent{
 	{"^AccelerateSchedule", "no key range has a priority"},
 	{"Mark$", "there is no restore from snapshots or logs"},
 	{"^Reset", "a recovered scheduler learns timestamps and ids from the stores"},
-	{"^GetMinResolvedTS", "stores do not resolve timestamps"},
 	{"^GetHistoryHotRegions$", "only the present load is kept"},
 	{"^CancelSchedulerJob$", "no scheduler has jobs"},
 }

@@ -39,6 +39,13 @@ func (c *Cluster) addStoreChecks(checks Checks) {
 		_, err := c.HTTP.GetStore(Context(t), 1<<40)
 		want(t, err != nil && strings.Contains(err.Error(), "404"), err)
 	}
+	checks["GetMinResolvedTSByStoresIDs"] = func(t *testing.T) { // txnsuite has a cluster in which the time advances
+		id := uint64(first(t))
+		least, ofStores, err := c.HTTP.GetMinResolvedTSByStoresIDs(Context(t), []uint64{id})
+		check(t, err)
+		equal(t, "the resolved times", ofStores, map[uint64]uint64{id: least})
+		want(t, least <= c.Now(t), least)
+	}
 	checks["DeleteStore"] = func(t *testing.T) {
 		id := int64(c.EmptyRegions(t)[0].Leader.StoreId) // its replicas stay, because repair is off
 		check(t, c.HTTP.DeleteStore(Context(t), uint64(id)))

@@ -2,6 +2,7 @@ package txnsuite
 
 import (
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 	"testing"
@@ -126,7 +127,12 @@ func (s *suite) safeTimes(t *testing.T, key, value string, written uint64) {
 		}
 		return at
 	}
-	passed("the client", func() uint64 { return s.GetMinSafeTS(oracle.GlobalTxnScope) })
+	passed("the client", func() uint64 {
+		if at := s.GetMinSafeTS(oracle.GlobalTxnScope); at != math.MaxUint64 {
+			return at
+		}
+		return 0 // v2.0.4 and v2.0.7 make that of stores that all say 0, as they do when first asked
+	})
 	passed("the scheduler", func() uint64 {
 		var answer struct {
 			Resolved uint64 `json:"min_resolved_ts"`
