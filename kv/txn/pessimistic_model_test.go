@@ -120,11 +120,11 @@ func (h *history) conflict(p *txn.Prewrite, u *txn.Mutation) error {
 		return &txn.TooOld{Asked: p.Start, Floor: h.floor}
 	case own != nil && u.LockedAt != 0 && u.LockedAt != own.ForUpdate:
 		return &txn.LockRejected{Start: p.Start, Why: percolator.Replaced}
-	case own != nil:
+	case own != nil && u.Check == txn.CheckLock:
 		return nil
 	case u.Check == txn.CheckLock && (h.lock != nil || h.lastCommit() > p.Start || bytes.Equal(u.Key, p.Primary)):
 		return &txn.LockRejected{Start: p.Start, Why: percolator.Lost}
-	case h.lock != nil:
+	case h.lock != nil && own == nil:
 		met := &txn.Locked{Key: u.Key, Lock: *h.lock}
 		if p.ForUpdate != 0 && h.lock.Kind == mvcc.Pessimistic {
 			met.Lock.TTL = 0

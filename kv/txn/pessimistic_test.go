@@ -359,6 +359,11 @@ func TestPessimisticPrewriteOfKeysWithoutLocks(t *testing.T) {
 	require.Contains(t, try("held", txn.CheckLock, false), percolator.Lost)
 	require.Equal(t, show(&txn.WriteConflict{Reason: percolator.LazyCheck}), try("k", txn.CheckConflict, false))
 	require.Equal(t, show(&txn.WriteConflict{Reason: percolator.NotLocked}), try("k", txn.CheckNothing, true))
+
+	leftover := early(10, 11, "k")
+	leftover.Force = true
+	o.takeEarly(leftover)
+	require.Equal(t, show(&txn.WriteConflict{Reason: percolator.LazyCheck}), try("k", txn.CheckConflict, false), "the lock hides no conflict")
 	require.Equal(t, "done", try("k", txn.CheckNothing, false))
 }
 

@@ -128,7 +128,7 @@ var layers = []layer{
 	{"kv/internal/contexts", nil},
 	{"kv/internal/wholemessages", nil},
 	{"kv/internal/arrival", nil},
-	{"kv/internal/txnwire", []string{"internal/waitpb", "kv/internal/lockwait", "kv/mvcc", "kv/request", "kv/txn"}},
+	{"kv/internal/txnwire", []string{"internal/waitpb", "kv/internal/lockwait", "kv/mvcc", "kv/request", "kv/txn", "kv/txn/percolator"}},
 	{"kv/internal/slowlog", []string{"internal/inspectpb", "internal/phase", "security"}},
 	{"kv/internal/inspect", []string{"internal/inspectpb", "kv/internal/slowlog"}},
 	{"kv/server", []string{"internal/waitpb", "internal/closedpb", "kv/internal/closedrpc", "internal/figurespb", "kv/internal/figures", "internal/inspectpb", "internal/phase", "kv/internal/inspect", "kv/internal/slowlog", "kv/internal/arrival", "kv/internal/txnwire", "kv/internal/wholemessages", "kv/internal/intake", "kv/internal/workers", "kv/internal/contexts", "internal/errcode", "probe", "proto/reflection", "kv/txn", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/traffic", "raftstore/transport",

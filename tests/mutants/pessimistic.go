@@ -71,6 +71,8 @@ var Pessimistic = []Mutant{
 		"max(p.TTL, f.replaces.ttl, 1)", "max(p.TTL, 1)"},
 	{"prewrite-lost-primary", "a transaction commits after its primary lock has expired", prewriteRules,
 		"(conflict != nil || bytes.Equal(k.User, p.Primary))", "conflict != nil"},
+	{"prewrite-trusts-leftover", "a forced lock that the client has given up hides a conflict", prewriteRules,
+		"case m.Check != CheckLock:", "case false:"},
 	{"prewrite-retry-unchecked", "a repeated prewrite overwrites a later commit of a key without a lock", prewriteRules,
 		"m.Check == CheckNothing && !p.Retry", "m.Check == CheckNothing"},
 

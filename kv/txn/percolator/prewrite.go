@@ -166,6 +166,11 @@ func (p *Prewrite) lookLocked(r *mvcc.Reader, k Key, m *Mutation, lock *mvcc.Loc
 		// The lock may have expired, and a late copy of its request may have forced a new one over
 		// the commit of another transaction.
 		s.obstacle = &LockRejected{Start: p.Start, Why: Replaced}
+	case m.Check != CheckLock:
+		// The client does not know of this lock, which may have been forced over a later commit.
+		front, newest, found, err := r.Latest(k.Stored)
+		s.front, s.obstacle = front, p.check(k, m, front, newest, found)
+		return s, err
 	case !p.blind(m):
 		front, newest, found, err := r.Latest(k.Stored)
 		s.front, s.obstacle = front, p.checkExistence(k, m, newest, found)
