@@ -45,6 +45,7 @@ type seen struct {
 	least, most uint64 // the bounds of a calculated commit time
 	ttl         uint64 // the least that a prewrite asked for
 	renewed     uint64 // the most that a store has confirmed for the primary lock
+	renewedKey  string // of that lock; earlier requests may have named another primary key
 
 	fellBack bool // a lock is not async, so readers may push the primary lock even if that is
 
@@ -53,6 +54,7 @@ type seen struct {
 	excused bool // its locks may remain
 
 	pessimistic bool // its prewrites have a for_update_ts
+	released    bool // a pessimistic lock may be gone, and with it the time of its heartbeats
 	abandoned   bool // a store has told a resolver that its pessimistic locks may go
 }
 

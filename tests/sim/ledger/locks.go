@@ -16,63 +16,94 @@ import (
 //
 // The batches of an engine cannot show this, because they omit locks that they also delete.
 func (l *Ledger) OnWrite(e engine.Engine, b *engine.Batch) (applied func()) {
-	var checks []func()
-	changed, ops := map[string]mvcc.Lock{}, b.Ops() // a deleted lock is zero
-	err := withReader(e, func(r *mvcc.Reader) (err error) {
-		for _, op := range ops {
-			stored, commit := op.Key, uint64(0)
-			if op.CF == engine.Write && !op.Delete {
-				stored, commit = splitRow(op.Key)
-			}
-			if op.CF != engine.Lock && (commit == 0 || commit == frontRow) {
-				continue
-			}
-			var now mvcc.Lock
-			was, known := changed[string(stored)]
-			if !known {
-				was, _, err = r.Lock(stored)
-			}
-			if err == nil && op.CF == engine.Lock && !op.Delete {
-				now, err = mvcc.DecodeLock(stored, op.Value)
-			}
-			if err != nil {
-				return err
-			}
-			key, _ := mvcc.DecodeKey(stored)
-			if op.CF == engine.Lock {
-				changed[string(stored)] = now
-				checks = append(checks, func() { l.onRelock(key, &was, &now) })
-			} else if was.Start != 0 {
-				checks = append(checks, func() {
-					left, touched := changed[string(stored)]
-					l.onCommitOver(key, was.Start, commit, touched && left.Start != was.Start)
-				})
+	p := &proposal{Ledger: l, locks: map[string]mvcc.Lock{}}
+	if err := withReader(e, func(r *mvcc.Reader) (err error) {
+		for _, op := range b.Ops() {
+			switch {
+			case err != nil:
+			case op.CF == engine.Lock:
+				err = p.addLock(r, op)
+			case op.CF == engine.Write && !op.Delete:
+				err = p.addVersion(r, op.Key)
 			}
 		}
-		return nil
-	})
-	if err != nil {
+		return err
+	}); err != nil {
 		l.world.Fail("%v", err)
 	}
 	return func() {
-		for _, check := range checks {
+		for _, check := range p.checks {
 			check()
 		}
 	}
 }
 
-// onCommitOver judges a version of a key that a transaction held.
-func (l *Ledger) onCommitOver(key []byte, holder, commit uint64, unlocked bool) {
-	if s := l.known[holder]; s.commit != commit || s.write(key) == nil {
-		l.world.Fail("%q is committed at %d while transaction %d holds it", key, commit, holder)
-	} else if !unlocked {
-		l.world.Fail("transaction %d commits %q, and its lock remains", holder, key)
+// A proposal collects the checks of one write.
+type proposal struct {
+	*Ledger
+	locks  map[string]mvcc.Lock // as its operations so far leave them; a deleted lock is zero
+	checks []func()
+}
+
+func (p *proposal) lock(r *mvcc.Reader, stored []byte) (lock mvcc.Lock, err error) {
+	lock, changed := p.locks[string(stored)]
+	if !changed {
+		lock, _, err = r.Lock(stored)
 	}
+	return lock, err
+}
+
+func (p *proposal) addLock(r *mvcc.Reader, op engine.Op) error {
+	var now mvcc.Lock
+	var end mvcc.End
+	was, err := p.lock(r, op.Key)
+	if err == nil && !op.Delete {
+		now, err = mvcc.DecodeLock(op.Key, op.Value)
+	}
+	if err == nil && now.Kind == mvcc.Pessimistic {
+		end, err = r.End(op.Key, now.Start)
+	}
+	if op.Delete && was.Kind == mvcc.Pessimistic {
+		p.known[was.Start].released = true // even if the outcome of the write stays unknown
+	}
+	key, _ := mvcc.DecodeKey(op.Key)
+	p.locks[string(op.Key)], p.checks = now, append(p.checks, func() {
+		switch {
+		case end.RolledBack || end.Commit != 0:
+			p.world.Fail("transaction %d locks %q after its end there", now.Start, key)
+		case was.Start == 0:
+		case !op.Delete:
+			p.onRelock(key, &was, &now)
+		case was.Kind != mvcc.Pessimistic && !p.known[was.Start].decided:
+			p.world.Fail("the prewrite lock of transaction %d on %q is removed without an outcome", was.Start, key)
+		}
+	})
+	return err
+}
+
+func (p *proposal) addVersion(r *mvcc.Reader, row []byte) error {
+	stored, commit := splitRow(row)
+	if commit == frontRow {
+		return nil
+	}
+	held, err := p.lock(r, stored)
+	if held.Start == 0 {
+		return err
+	}
+	key, _ := mvcc.DecodeKey(stored)
+	id := string(stored)
+	p.checks = append(p.checks, func() {
+		if s := p.known[held.Start]; s.commit != commit || s.write(key) == nil {
+			p.world.Fail("%q is committed at %d while transaction %d holds it", key, commit, held.Start)
+		} else if left, changed := p.locks[id]; !changed || left.Start == held.Start {
+			p.world.Fail("transaction %d commits %q, and its lock remains", held.Start, key)
+		}
+	})
+	return err
 }
 
 func (l *Ledger) onRelock(key []byte, was, now *mvcc.Lock) {
 	switch {
-	case was.Start == 0 || now.Start == 0:
 	case now.Start != was.Start:
 		l.world.Fail("transaction %d locks %q, which transaction %d holds", now.Start, key, was.Start)
 	case now.Kind == mvcc.Pessimistic && (was.Kind != mvcc.Pessimistic || now.ForUpdate < was.ForUpdate):

@@ -115,9 +115,11 @@ func (l *Ledger) OnResponse(in *Arrival, a *tikvpb.BatchCommandsResponse_Respons
 	case Succeeded(a.GetTxnHeartBeat()):
 		l.tally.Counts[sim.Heartbeats]++
 		s := l.known[r.GetTxnHeartBeat().StartVersion]
-		s.renewed = max(s.renewed, r.GetTxnHeartBeat().AdviseLockTtl)
+		s.renewed, s.renewedKey = max(s.renewed, r.GetTxnHeartBeat().AdviseLockTtl), string(r.GetTxnHeartBeat().PrimaryLock)
 	case Succeeded(a.GetCheckTxnStatus()):
 		l.onStatus(r.GetCheckTxnStatus(), a.GetCheckTxnStatus())
+	case a.GetCheckTxnStatus().GetError().GetPrimaryMismatch() != nil: // a lock names a former primary key
+		l.known[r.GetCheckTxnStatus().LockTs].abandoned = true
 	case Succeeded(a.GetCheckSecondaryLocks()):
 		l.tally.Counts[sim.AsyncRecoveries]++
 		if found := a.GetCheckSecondaryLocks(); len(found.Locks) == 0 {
@@ -183,7 +185,11 @@ func (l *Ledger) onStatus(q *kvrpcpb.CheckTxnStatusRequest, a *kvrpcpb.CheckTxnS
 			l.tally.Counts[sim.ExpiredPessimisticLocks]++
 		}
 		s, age := l.known[q.LockTs], Milliseconds(q.LockTs, q.CurrentTs)
-		if ttl := max(s.ttl, s.renewed); age <= ttl {
+		ttl := s.ttl
+		if !s.released && string(q.PrimaryKey) == s.renewedKey {
+			ttl = max(ttl, s.renewed)
+		}
+		if age <= ttl {
 			l.world.Fail("transaction %d is rolled back after %d ms, and its locks live for %d", q.LockTs, age, ttl)
 		}
 	default:

@@ -57,6 +57,7 @@ func callPeer[Q, A proto.Message](ctx context.Context, from *service, to int, re
 
 // Pull implements closedtime.Stores.
 func (s *service) Pull(ctx context.Context, store uint64, q *closedpb.PullRequest) (*closedpb.PullResponse, error) {
+	defer func() { s.pulled = true }()
 	return callPeer(ctx, s, int(store), q, func(s *service, q *closedpb.PullRequest) (*closedpb.PullResponse, error) {
 		return s.executor.Closed().Pull(context.Background(), q)
 	})

@@ -134,6 +134,8 @@ func (p *txnProcess) Call(ctx context.Context, store uint64, r *tikvpb.BatchComm
 	p.ledger.OnRequest(ctx, &p.Client, r)
 	if prewrite != nil {
 		p.beforePrewrite(ctx, int(store), prewrite)
+		p.readOnFollower(ctx, prewrite)
+		p.holdBack(ctx, prewrite)
 	}
 	if p.ambushed && (prewrite != nil || lock != nil || r.GetCommit() != nil) && p.rand.IntN(2) == 0 {
 		p.ambushed = false
@@ -161,11 +163,14 @@ func (p *txnProcess) lock(ctx context.Context, store int, r *tikvpb.BatchCommand
 		p.ledger.Excuse(r.GetPessimisticLock().StartVersion) // the request may still take its lock
 	}
 	if got := a.GetPessimisticLock(); got != nil && got.RegionError == nil && len(got.Errors) == 0 && p.happens(p.options.dawdlePerMille) {
-		longest := p.options.dawdle
-		if p.happens(20) {
-			longest = 5 * time.Second
+		switch roll := p.rand.IntN(50); {
+		case roll == 0:
+			_ = p.tasks.Sleep(ctx, p.upTo(5*time.Second)) // the client notices if ctx is done
+		case roll < 3:
+			p.loseLock(ctx, store, r)
+		default:
+			_ = p.tasks.Sleep(ctx, p.upTo(p.options.dawdle))
 		}
-		_ = p.tasks.Sleep(ctx, p.upTo(longest)) // the client notices if ctx is done
 	}
 	return a, err
 }

@@ -34,6 +34,7 @@ type service struct {
 	shown    map[uint64]shown // by region
 	mayLock  bool             // the store has learned of the feature level of pessimistic locks
 
+	pulled    bool // closed times have arrived that the ledger has not seen
 	overdue   bool // a pause has kept the tasks from running
 	sweeping  bool // garbage collection may be waiting for the store
 	peerCalls int  // and so may these calls of other stores
@@ -56,7 +57,7 @@ func (s *service) start() {
 	s.tasks.Paused, s.tasks.Stepped = func() bool {
 		s.overdue = p.machine.Paused()
 		return s.overdue
-	}, p.wake
+	}, s.stepped
 	b := replicated.New(p.store, s.tasks)
 	s.executor = txn.New(watchedBackend{b, p}, txn.Options{
 		Env: s.tasks, Locks: s.locks, Now: s.timestamp, Upgraded: t.upgraded, Pessimistic: s.askLevel, ReportWaits: s.reportWaits, Metrics: s.metrics,
@@ -122,6 +123,16 @@ func (b watchedBackend) Submit(ref region.Ref, w *backend.Write, done func(error
 func (s *service) wake() {
 	if len(s.open) > 0 || s.sweeping || s.peerCalls > 0 {
 		s.tasks.Wake()
+	}
+}
+
+// stepped lets the store take what the tasks have given it. New closed times are judged at once,
+// while a follower may still lag.
+func (s *service) stepped() {
+	p := s.process
+	if p.wake(); s.pulled && p.alive() && p.cluster.txns.options.watchClosed {
+		s.pulled = false
+		s.showClosed()
 	}
 }
 

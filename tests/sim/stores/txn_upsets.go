@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/raftstore/region"
+	"github.com/flotillakv/flotilla/tests/isolation/workload"
 	"github.com/flotillakv/flotilla/tests/sim"
 	"github.com/flotillakv/flotilla/tests/sim/ledger"
 )
@@ -117,6 +118,49 @@ func (p *txnProcess) afterPrewrite(ctx context.Context, store int, q *kvrpcpb.Pr
 	}
 	if p.happens(50) {
 		p.probe(ctx, store, q.Context, q.Mutations[0].Key, txn.Newest)
+	}
+}
+
+// loseLock lets a granted lock expire, so that another transaction may commit its key. A late copy of
+// the request then locks the key again, and the client does not know of either.
+func (p *txnProcess) loseLock(ctx context.Context, store int, r *tikvpb.BatchCommandsRequest_Request) {
+	p.oracle.offset += 10 * time.Second
+	p.ledger.OnRepeat(r)
+	if p.tasks.Sleep(ctx, p.upTo(2*time.Second)) == nil {
+		_, _ = p.callStore(ctx, p.tasks, store, r) // the ledger judges the response
+	}
+}
+
+// holdBack now and then delays one prewrite of a pessimistic transaction. Others then meet both kinds
+// of its locks, and push it, or end it if the locks have expired.
+func (p *txnProcess) holdBack(ctx context.Context, q *kvrpcpb.PrewriteRequest) {
+	if q.ForUpdateTs == 0 || q.TryOnePc || !p.happens(40) {
+		return
+	}
+	if p.rand.IntN(2) == 0 {
+		p.oracle.offset += 10 * time.Second
+	}
+	_ = p.tasks.Sleep(ctx, p.upTo(1500*time.Millisecond)) // the client notices if ctx is done
+}
+
+// readOnFollower now and then reads a key of a one-round prewrite on a follower, at a new timestamp.
+// The read comes either before the prewrite, or while that is in flight.
+func (p *txnProcess) readOnFollower(ctx context.Context, q *kvrpcpb.PrewriteRequest) {
+	if !q.TryOnePc && !q.UseAsyncCommit || !slices.Contains(p.options.modes, workload.FollowerRead) || !p.happens(200) {
+		return
+	}
+	key := q.Mutations[0].Key
+	read := func(ctx context.Context) {
+		now, err := p.timestamp(ctx, p.tasks, 0)
+		if k := p.cluster.scheduler.find(p.cluster.bound(key)); err == nil && k != nil {
+			peer := pick(p.rand, k.region.Peers)
+			p.probe(ctx, int(peer.StoreId), &kvrpcpb.Context{RegionId: k.region.Id, RegionEpoch: k.region.RegionEpoch, Peer: peer, ReplicaRead: true}, key, now)
+		}
+	}
+	if p.rand.IntN(2) == 0 {
+		read(ctx)
+	} else {
+		p.tasks.Go(func() { read(context.Background()) })
 	}
 }
 
