@@ -334,6 +334,22 @@ func TestClosedTimeAndQuestionsWaitForAFlight(t *testing.T) {
 	require.Equal(t, "new", waiting.value)
 }
 
+func TestClosedTimeWaitsOnlyOnceForAFlight(t *testing.T) {
+	c := newClosing(t, 3, func(m *manual) { m.bootPair(1) })
+	c.commit(1, "a", "old")
+	c.closeAll()
+	c.lost = func(m *raft_serverpb.RaftMessage) bool { return m.RegionId == source }
+	c.beginPrewrite(1, c.timestamp(), txn.OnePhase, "a", "new")
+	c.pass(4 * pullTicks)
+	c.now = c.now.Add(c.config.TickInterval.Std()) // the last round is too old to be shared
+	pulled := c.task(func() {
+		_, err := c.Pull(t.Context(), 1, &closedpb.PullRequest{})
+		require.NoError(t, err)
+	})
+	c.settle()
+	require.True(t, pulled(), "the round has ended without a tick")
+}
+
 func TestClosedTimeAdvancesWhileTheRegionSleeps(t *testing.T) {
 	c := newClosing(t, 3, sleepingRegion)
 	c.commit(1, "k", "v")

@@ -62,7 +62,8 @@ func (c commits) Close(ctx context.Context, patience time.Duration) (at uint64, 
 	defer cancel()
 	late = map[uint64]bool{}
 	for _, f := range flights {
-		if f.wait(ctx) != nil {
+		// Without a quorum a flight lasts for the whole outage, so only one round waits for it.
+		if f.overdue = f.overdue || f.wait(ctx) != nil; f.overdue {
 			late[f.region] = true
 		}
 	}

@@ -36,6 +36,8 @@ type flight struct {
 	keys   []percolator.Key // sorted
 	commit uint64
 
+	overdue bool // a round of closing has waited for it in vain; only rounds use this
+
 	place   int // in its region's list; -1 after its end
 	waiting []env.Event
 }

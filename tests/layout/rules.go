@@ -179,7 +179,7 @@ var layers = []layer{
 	{"scheduler/gc", []string{"scheduler/gc/safepoint", "scheduler/storage", "env"}},
 	{"scheduler/locks", []string{"scheduler/cluster", "kv/client", "env", "security"}},
 	{"scheduler/admin", []string{"internal/errcode"}},
-	{"scheduler/api", []string{"internal/errcode", "probe", "proto/topologypb", "quantity", "scheduler/..."}},
+	{"scheduler/api", []string{"proto/kind", "internal/errcode", "probe", "proto/topologypb", "quantity", "scheduler/..."}},
 	{"scheduler/internal/storecall", []string{"env", "network", "scheduler/cluster"}},
 	{"scheduler/internal/storeprobe", []string{"env", "network", "scheduler/cluster"}},
 	{"scheduler/internal/audit", []string{"internal/errcode", "scheduler/admin", "scheduler/internal/events", "scheduler/storage", "security"}},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
@@ -58,11 +59,15 @@ func TestCallsFollowAStoreToItsAddress(t *testing.T) {
 	}
 	ask := func(s *Stores, at string, wait bool) codes.Code {
 		addr = at
+		clear(s.lost) // as after redialPause
 		_, err := s.Ask(t.Context(), 1, &closedpb.AskRequest{Wait: wait})
 		return status.Code(err)
 	}
 	stores := newStores()
 	require.Equal(t, codes.Unavailable, ask(stores, "dead", false))
+	stores.lost[1] = stores.lost[1].Add(time.Hour)
+	_, err := stores.Pull(t.Context(), 1, &closedpb.PullRequest{})
+	require.ErrorIs(t, err, errUnreachable)
 	require.Equal(t, codes.FailedPrecondition, ask(stores, "another store", false))
 	require.Equal(t, codes.FailedPrecondition, ask(stores, "another cluster", false))
 	require.Equal(t, codes.OK, ask(stores, "right", false))

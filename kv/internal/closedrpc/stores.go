@@ -3,6 +3,7 @@ package closedrpc
 import (
 	"context"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -15,6 +16,11 @@ import (
 // maxResponse admits the full list of two million regions.
 const maxResponse = 64 << 20
 
+// redialPause is how long calls fail at once after a store was unreachable.
+const redialPause = 100 * time.Millisecond
+
+var errUnreachable = status.Error(codes.Unavailable, "the store was unreachable a moment ago")
+
 // Stores implements closedtime.Stores. It connects to a store at the first call.
 type Stores struct {
 	ctx     context.Context
@@ -23,7 +29,8 @@ type Stores struct {
 	options []grpc.DialOption
 
 	mu    sync.Mutex
-	conns map[uint64]*conn // by store
+	conns map[uint64]*conn     // by store
+	lost  map[uint64]time.Time // by store: when its last connection failed
 }
 
 // conn is a connection, and the function that cancels its closing at the end of Stores.ctx.
@@ -39,7 +46,7 @@ func NewStores(ctx context.Context, cluster uint64, resolve func(context.Context
 		grpc.WithInitialWindowSize(2 << 20), // fixed windows spare the pings that measure the bandwidth
 		grpc.WithInitialConnWindowSize(2 << 20),
 	}, options...)
-	return &Stores{ctx: ctx, cluster: cluster, resolve: resolve, options: options, conns: map[uint64]*conn{}}
+	return &Stores{ctx: ctx, cluster: cluster, resolve: resolve, options: options, conns: map[uint64]*conn{}, lost: map[uint64]time.Time{}}
 }
 
 // Pull implements closedtime.Stores.
@@ -71,10 +78,13 @@ func (s *Stores) invoke(ctx context.Context, store uint64, method string, req, r
 
 func (s *Stores) connect(ctx context.Context, store uint64) (*conn, error) {
 	s.mu.Lock()
-	c := s.conns[store]
+	c, lost := s.conns[store], s.lost[store]
 	s.mu.Unlock()
 	if c != nil {
 		return c, nil
+	}
+	if time.Since(lost) < redialPause {
+		return nil, errUnreachable
 	}
 	addr, err := s.resolve(ctx, store)
 	if err != nil {
@@ -96,6 +106,7 @@ func (s *Stores) drop(store uint64, c *conn) {
 	s.mu.Lock()
 	if s.conns[store] == c {
 		delete(s.conns, store)
+		s.lost[store] = time.Now()
 	}
 	s.mu.Unlock()
 	if c.release() {
