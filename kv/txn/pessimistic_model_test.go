@@ -166,10 +166,11 @@ func showResult(r txn.LockResult) string {
 	return fmt.Sprintf("exists %t, conflict %d, %s", r.Exists, r.Conflict, show(txn.Pair{Value: r.Value}))
 }
 
-// forUpdate returns a time for a transaction's lock: mostly a new one, as clients fetch it.
+// forUpdate returns a time for a transaction's lock: mostly a new one, as clients fetch it. It is
+// not before the start, so it is above the floor, below which the model forgets more than a store.
 func (m *machine) forUpdate(rt *rapid.T, start uint64) uint64 {
 	if at := m.anyTime(rt); at != txn.Newest {
-		return at
+		return max(at, start)
 	}
 	return start
 }
