@@ -79,7 +79,7 @@ func idleCost(ctx context.Context, c *process.Cluster, during func() error) (cor
 // worstLag asks the stores for their safe times for a while, and returns the largest age. The pause
 // is not a divisor of the stores' interval, so the samples cover all of it.
 func worstLag(ctx context.Context, stores []tikvpb.TikvClient, watch time.Duration) (worst time.Duration, err error) {
-	for end := time.Now().Add(watch); err == nil && time.Now().Before(end); err = pause(ctx, 1030*time.Millisecond) {
+	for end := time.Now().Add(watch); err == nil && time.Now().Before(end); err = pause(ctx, 1130*time.Millisecond) {
 		for _, store := range stores {
 			a, err := store.GetStoreSafeTS(ctx, &kvrpcpb.StoreSafeTSRequest{})
 			if err != nil {

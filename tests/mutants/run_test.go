@@ -260,8 +260,8 @@ func TestLockWaitMutants(t *testing.T) {
 // TestClosedTimeMutants does the same for closed times and reads on followers. Every mutant must be seen.
 func TestClosedTimeMutants(t *testing.T) {
 	s := &suite{"closed time", "closed-mutants", "closed_time.go", ClosedTime, nil, []rig{
-		{name: "model", pkg: "./internal/closedtime", run: ".", below: []string{"internal/closedtime"}},
-		{name: "story", pkg: "./raftstore", run: "ClosedTime"},
+		{name: "model", pkg: "./internal/closedtime", run: ".", args: brief, below: []string{"internal/closedtime"}},
+		{name: "story", pkg: "./raftstore", run: "ClosedTime", args: brief},
 	}}
 	if survivors := s.run(t); survivors > 0 && *with == "" {
 		t.Errorf("%d mutants are not seen", survivors)
