@@ -185,6 +185,9 @@ func (c *Client) afterRegionError(ctx context.Context, p *retrier, r *region, cm
 		c.regions.Forget(r)
 		return p.pause(ctx, regionMiss, cause, 0)
 
+	case e.ServerIsBusy != nil && p.endsIfBusy:
+		return fmt.Errorf("%w: %w", errStoreBusy, cause)
+
 	case e.ServerIsBusy != nil:
 		return p.pause(ctx, busy, cause, busyHint(e.ServerIsBusy))
 
@@ -214,6 +217,8 @@ func (c *Client) afterRegionError(ctx context.Context, p *retrier, r *region, cm
 	c.regions.Redirect(r, r.Next())
 	return p.pause(ctx, regionMiss, cause, 0)
 }
+
+var errStoreBusy = errors.New("the store is busy")
 
 func busyHint(e *errorpb.ServerIsBusy) time.Duration {
 	return time.Duration(max(e.GetBackoffMs(), uint64(e.GetEstimatedWaitMs()))) * time.Millisecond

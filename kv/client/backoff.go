@@ -61,6 +61,8 @@ type retrier struct {
 	// it. It matters for commands that are retried anyway.
 	unanswered bool
 	reached    bool // a store may have received an attempt, whatever it answered
+
+	endsIfBusy bool // a busy store ends the operation with errStoreBusy
 }
 
 // maxHops limits consecutive retries without a pause, so that two stores that name each

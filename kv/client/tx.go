@@ -39,7 +39,7 @@ func (c *Client) UpdateWith(ctx context.Context, o TxOptions, fn func(tx *Tx) er
 		if err != nil {
 			return err
 		}
-		if err := tx.run(ctx, fn); tx.aborted == nil {
+		if err := tx.run(ctx, fn); !mayRunAgain(tx.aborted) {
 			return err
 		}
 		if err := p.pause(ctx, conflict, tx.aborted, 0); err != nil {
@@ -48,15 +48,17 @@ func (c *Client) UpdateWith(ctx context.Context, o TxOptions, fn func(tx *Tx) er
 	}
 }
 
-// run calls fn and commits. It sets tx.aborted if a new transaction may succeed.
+func mayRunAgain(err error) bool { return errors.Is(err, ErrConflict) || errors.Is(err, ErrDeadlock) }
+
+// run calls fn and commits. It stores a conflict or deadlock of the commit in tx.aborted.
 func (tx *Tx) run(ctx context.Context, fn func(tx *Tx) error) error {
 	tx.managed = true
 	defer tx.releaseLater(ctx) // after a panic
 	if err := fn(tx); err != nil || tx.aborted != nil {
-		return tx.endWith(ctx, err)
+		return tx.endWith(ctx, cmp.Or(err, tx.aborted))
 	}
 	err := tx.commit(ctx)
-	if errors.Is(err, ErrConflict) || errors.Is(err, ErrDeadlock) {
+	if mayRunAgain(err) {
 		tx.aborted = err
 	}
 	return err
@@ -114,7 +116,7 @@ type Tx struct {
 	writable  bool
 	writes    *btree.BTreeG[Pair] // nil before the first write; a nil value is a deletion
 	committed uint64
-	aborted   error // the conflict or deadlock that has ended it
+	aborted   error // the error that has ended it, such as a deadlock
 
 	serializable bool
 	forUpdate    bool        // GetForUpdate has read a key

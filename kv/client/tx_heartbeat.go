@@ -68,6 +68,9 @@ func (h *heartbeats) add(k *renewal) {
 func (h *heartbeats) remove(k *renewal) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if k.newer == nil && h.newest != k { // it has reached its limit
+		return
+	}
 	if k.older != nil {
 		k.older.newer = k.newer
 	}
@@ -105,6 +108,7 @@ func (k *renewal) keepAlive(ctx context.Context) {
 	began := c.options.Env.Now()
 	for pause := time.Duration(0); c.options.Env.Sleep(ctx, pause) == nil; pause = heartbeatInterval {
 		if k.limit > 0 && c.options.Env.Now().Sub(began) > k.limit {
+			c.heartbeats.remove(k)
 			return
 		}
 		// The scheduler's clock decides when a lock expires, and it may have jumped.

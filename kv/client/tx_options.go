@@ -44,8 +44,9 @@ type TxOptions struct {
 //
 // In a pessimistic transaction, it waits for the key's lock and returns the newest value, which may be
 // newer than the snapshot. Later reads of the key return that value too. After [ErrDeadlock] or
-// [ErrConflict] the transaction is rolled back. After any other error, such as [ErrLockWait], it
-// may continue without the lock.
+// [ErrConflict] the transaction is rolled back. So it is if it holds no lock yet, and the error
+// follows a request that got no response. After any other error, normally also after [ErrLockWait],
+// it may continue without the lock.
 //
 // In an optimistic transaction, it reads the snapshot, and the commit fails with [ErrConflict] if the
 // key has changed since. These keys count towards the limit of TxOptions.Serializable.

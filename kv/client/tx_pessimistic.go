@@ -64,6 +64,11 @@ func (l *locker) lockAndRead(ctx context.Context, key []byte) error {
 	case errors.Is(err, ErrDeadlock), errors.Is(err, ErrConflict):
 		tx.aborted = err
 		return tx.endWith(ctx, err) // others may be waiting for its locks
+	case err != nil && l.primary == nil && len(l.unsure) > 0:
+		// The key may have a lock that names it as the primary key. If the transaction went on with
+		// another, client-rust would take the expiry of that lock for the rollback of all.
+		tx.aborted = err
+		return tx.endWith(ctx, err)
 	case err == nil && !written:
 		l.held[string(key)] = heldLock{forUpdate: l.held[string(key)].forUpdate, unwritten: true}
 		tx.buffer(Pair{Key: key, Value: value})
@@ -146,6 +151,11 @@ func (l *locker) lockOne(ctx context.Context, key []byte, unchanged bool) (value
 			cmd.Force, cmd.Wait, cmd.TTL = true, wait, cmd.TTL+max(wait, 0)
 		})
 		switch {
+		case errors.Is(err, errStoreBusy): // the key's queue may be full, which counts as waiting
+			if err := p.pause(ctx, locked, err, 0); err != nil {
+				return nil, err
+			}
+			continue
 		case err != nil:
 			return nil, err
 		case len(a.Errors) == 0:
@@ -218,6 +228,7 @@ func (l *locker) send(ctx context.Context, b *batch, from, to int, complete func
 			cmd.Primary, cmd.First = keys[0], len(keys) == 1 && len(l.unsure) == 0 && !p.unanswered
 		}
 		complete(cmd)
+		p.endsIfBusy = cmd.Wait > 0
 		return cmd
 	}), &p)
 	if p.unanswered {
@@ -254,8 +265,7 @@ func lockError(e *kvrpcpb.KeyError) error {
 }
 
 // handOver leaves the locks of the items to a commit. Keys with unanswered requests remain, and get no
-// rollback record any more: their locks may name them as the primary key, so TiKV's clients would take
-// such a record for the outcome of a transaction that has committed (tidb#42937).
+// rollback record any more: a transaction must not be committed on one key and rolled back on another.
 func (l *locker) handOver(items []item) {
 	for key := range l.unsure {
 		l.held[key] = heldLock{}

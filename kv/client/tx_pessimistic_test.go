@@ -24,23 +24,24 @@ func TestPessimisticStories(t *testing.T) {
 	t.Parallel()
 	s := startRealStore(t, "z")
 	for name, story := range map[string]func(*testing.T, *realStore){
-		"hot key":            hotKey,
-		"newest value":       newestValue,
-		"no lost update":     noLostUpdate,
-		"protocols":          pessimisticProtocols,
-		"many keys":          manyKeys,
-		"every exit":         everyExit,
-		"lock wait":          lockWait,
-		"deadlock":           deadlock,
-		"optimistic writer":  optimisticWriter,
-		"dead holder":        deadHolder,
-		"lost response":      lostLockResponse,
-		"unknown first lock": unknownFirstLock,
-		"late lock":          lateLock,
-		"replayed lock":      replayedLock,
-		"late prewrite":      latePrewrite,
-		"settle":             settlePessimistic,
-		"bad input":          badLockInput,
+		"hot key":           hotKey,
+		"newest value":      newestValue,
+		"no lost update":    noLostUpdate,
+		"protocols":         pessimisticProtocols,
+		"many keys":         manyKeys,
+		"every exit":        everyExit,
+		"lock wait":         lockWait,
+		"deadlock":          deadlock,
+		"optimistic writer": optimisticWriter,
+		"dead holder":       deadHolder,
+		"lost response":     lostLockResponse,
+		"lock in doubt":     lockOfUnknownOutcome,
+		"ahead of a loop":   lockAheadOfALoop,
+		"late lock":         lateLock,
+		"replayed lock":     replayedLock,
+		"late prewrite":     latePrewrite,
+		"settle":            settlePessimistic,
+		"bad input":         badLockInput,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -374,17 +375,42 @@ func (s *realStore) deliver(t *testing.T, q *request) (a *response) {
 	return a
 }
 
-func unknownFirstLock(t *testing.T, s *realStore) {
+// A transaction continues after a lock in doubt, unless that lock would have been its primary lock.
+func lockOfUnknownOutcome(t *testing.T, s *realStore) {
 	c, ctx := s.relay(t, client.Options{}), t.Context()
+	require.ErrorIs(t, c.UpdateWith(ctx, pessimistic, func(tx *client.Tx) error {
+		c.lockInDoubt(t, tx, "doubt/first", true)
+		require.Error(t, tx.Put([]byte("doubt/b"), nil))
+		return nil
+	}), context.Canceled)
+	s.awaitNoLocks(t, "doubt/")
+
 	tx := c.begin(t, pessimistic)
-	c.lockInDoubt(t, tx, "doubt/a", true)
 	set(t, tx, lock(t, tx, "doubt/b"), "doubt/b")
-	q := c.last(isLock).GetPessimisticLock()
-	require.Equal(t, "doubt/b", string(q.PrimaryLock))
-	require.False(t, q.IsFirstLock, "it may hold a lock")
+	c.lockInDoubt(t, tx, "doubt/a", true)
 	require.NoError(t, tx.Commit(ctx))
 	s.awaitNoLocks(t, "doubt/")
 	s.requireNoRecords(t, "doubt/a")
+}
+
+// A loop locks keys that it has not reached yet.
+func lockAheadOfALoop(t *testing.T, s *realStore) {
+	c, ctx := s.relay(t, client.Options{}), t.Context()
+	put(ctx, t, c.Client, "ahead/a", "old", "ahead/b", "old", "ahead/c", "old", "ahead/d", "old")
+	tx := c.begin(t, pessimistic)
+	require.NoError(t, c.Update(ctx, func(tx *client.Tx) error {
+		set(t, tx, "new", "ahead/b")
+		return tx.Delete([]byte("ahead/c"))
+	}))
+	var pairs []string
+	for p, err := range tx.Range(ctx, client.Scan{From: []byte("ahead/"), Limit: 3}) {
+		require.NoError(t, err)
+		lock(t, tx, "ahead/b")
+		lock(t, tx, "ahead/c")
+		pairs = append(pairs, fmt.Sprintf("%s=%s", p.Key, p.Value))
+	}
+	require.Equal(t, []string{"ahead/a=old", "ahead/b=new", "ahead/d=old"}, pairs)
+	require.NoError(t, tx.Rollback(ctx))
 }
 
 // A request that arrives after the rollback locks nothing.
@@ -543,8 +569,12 @@ func TestGarbageCollectionEndsPessimisticLocks(t *testing.T) {
 
 	t.Run("a forced end is final, and its plan changes nothing", func(t *testing.T) {
 		tx := c.begin(t, pessimistic)
-		c.lockInDoubt(t, tx, "force/former", true)
 		lock(t, tx, "force/b")
+		c.once(isLock, func(ctx context.Context, q *request) (*response, error) {
+			q.GetPessimisticLock().PrimaryLock = []byte("force/former")
+			return s.call(ctx, q)
+		})
+		lock(t, tx, "force/former")
 		lock(t, tx, "force/c")
 		c.once(isLock, func(ctx context.Context, q *request) (*response, error) {
 			q.GetPessimisticLock().PrimaryLock = []byte("force/c") // whose lock names another key
@@ -617,6 +647,22 @@ func TestPessimisticUpdateWaitsForOneBudget(t *testing.T) {
 	require.LessOrEqual(t, w.Now().Sub(began), 20*time.Second)
 }
 
+func TestPessimisticWaitForAFullQueue(t *testing.T) {
+	w := newScripted(t, client.Options{})
+	w.serve = func(_ context.Context, _ uint64, q *request) (*response, error) {
+		a := &kvrpcpb.PessimisticLockResponse{RegionError: busy(nil)}
+		if q.GetPessimisticLock().WaitTimeout < 0 {
+			a = &kvrpcpb.PessimisticLockResponse{Errors: []*kvrpcpb.KeyError{{Locked: &kvrpcpb.LockInfo{DurationToLastUpdateMs: 5}}}}
+		}
+		return &response{Cmd: &tikvpb.BatchCommandsResponse_Response_PessimisticLock{PessimisticLock: a}}, nil
+	}
+	began, o := w.Now(), client.TxOptions{Pessimistic: true, LockWait: time.Minute}
+	w.run(func() {
+		assert.ErrorIs(t, w.UpdateWith(t.Context(), o, func(tx *client.Tx) error { return tx.Put([]byte("a"), nil) }), client.ErrLockWait)
+	})
+	require.InDelta(t, time.Minute, w.Now().Sub(began), float64(100*time.Millisecond))
+}
+
 // The transaction waits for ten seconds, holds its lock, and is then forgotten.
 func TestLifeOfAPessimisticLock(t *testing.T) {
 	w := newScripted(t, client.Options{})
@@ -647,5 +693,6 @@ func TestLifeOfAPessimisticLock(t *testing.T) {
 		assert.Equal(t, 3*time.Second, expires.Sub(w.Now()))
 		assert.NoError(t, w.Sleep(t.Context(), 2*time.Hour))
 	})
+	require.Zero(t, w.Len(), "no task watches the forgotten transaction")
 	require.InDelta(t, time.Hour, expires.Sub(began), float64(time.Minute))
 }

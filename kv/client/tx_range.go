@@ -67,7 +67,11 @@ func (m *merger) next(ctx context.Context) (Pair, bool, error) {
 		if len(m.page) > 0 && (w == nil || m.before(m.page[0].Key, w.Key)) {
 			p := m.page[0]
 			m.page = m.page[1:]
-			return p, true, nil
+			if p, exists := m.asLocked(p); exists {
+				return p, true, nil
+			}
+			m.deleted++
+			continue
 		}
 		if w == nil {
 			return Pair{}, false, nil
@@ -86,6 +90,23 @@ func (m *merger) next(ctx context.Context) (Pair, bool, error) {
 		key, value := clonePair(w.Key, w.Value)
 		return Pair{Key: key, Value: value}, true, nil
 	}
+}
+
+// asLocked replaces a stored value by the transaction's present one, if the loop has locked the key
+// before it got there. A write that is calculated from the older value would not conflict.
+func (m *merger) asLocked(p Pair) (_ Pair, exists bool) {
+	tx := m.stored.tx
+	if tx.locker == nil {
+		return p, true
+	}
+	if _, held := tx.locker.held[string(p.Key)]; !held {
+		return p, true
+	}
+	value, _ := tx.written(p.Key)
+	if !m.scan.KeyOnly {
+		p.Value = value
+	}
+	return p, value != nil
 }
 
 // fill reads pages until one has a pair, or the range ends.

@@ -25,7 +25,7 @@ var ClientLocks = []Mutant{
 		"\t\tl.tx.client.heartbeats.add(&l.renewal)\n", ""},
 	{"client-believes-stale-primary", "the key that a pessimistic lock names decides about a prewritten one", "kv/client/tx_status.go",
 		"\tif isPessimistic(held[0]) {\n", "\tif false {\n"},
-	{"client-marks-stale-primary", "a committed transaction leaves a rollback record on a former primary key", "kv/client/tx_pessimistic.go",
+	{"client-marks-stale-primary", "a committed transaction leaves a rollback record on a key whose lock was in doubt", "kv/client/tx_pessimistic.go",
 		"\tclear(l.unsure)\n", ""},
 	{"client-force-keeps-decision", "a forced end rolls back the keys of a commit that began after its plan", "kv/client/force_end.go",
 		"if !part.prewritten && !isPessimistic(held[0]) {", "if false {"},
