@@ -161,6 +161,10 @@ txn-mutants: ## the same for transactions (under 40 minutes)
 pessimistic-mutants: ## the same for pessimistic locks (5 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestPessimisticMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: txn-sim-mutants
+txn-sim-mutants: ## plants bugs of locks and closed times that the simulation must find by itself (10 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestSimulatedLockMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: level-mutants
 level-mutants: ## the same for feature levels and expired values (a few minutes)
 	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestLevelMutants ./tests/mutants $(MUTANTS_FLAGS)

@@ -39,6 +39,9 @@ func TestPessimisticFitsTheSource(t *testing.T) { requireFits(t, Pessimistic) }
 // TestClientLocksFitTheSource: every mutant of the client's locks and views can be planted.
 func TestClientLocksFitTheSource(t *testing.T) { requireFits(t, ClientLocks) }
 
+// TestSimulatedLocksFitTheSource: every mutant for the simulation of locks can be planted.
+func TestSimulatedLocksFitTheSource(t *testing.T) { requireFits(t, SimulatedLocks) }
+
 // TestLevelsFitTheSource: every mutant of feature levels can be planted.
 func TestLevelsFitTheSource(t *testing.T) { requireFits(t, Levels) }
 

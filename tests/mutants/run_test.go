@@ -149,6 +149,16 @@ func TestPessimisticMutants(t *testing.T) {
 	}
 }
 
+// TestSimulatedLockMutants shows that the simulation finds bugs of locks and closed times by itself.
+func TestSimulatedLockMutants(t *testing.T) {
+	s := &suite{"locks and closed times in the simulation", "txn-sim-mutants", "simulated_locks.go", SimulatedLocks, nil, []rig{
+		{name: "sim", pkg: "./tests/sim", run: "TestSeeds$/^transactions$", args: []string{"-seeds=490", "-shrink=1"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestLevelMutants does the same for the bugs of feature levels and expired values.
 func TestLevelMutants(t *testing.T) {
 	(&suite{"feature levels", "level-mutants", "levels.go", Levels, nil, []rig{
