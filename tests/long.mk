@@ -95,7 +95,7 @@ chaos-long: build ## five stores killed, stopped and cut off for 10 minutes
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -run TestChaos -chaos 10m -strangers cgv207 $(CHAOS_FLAGS)
 
 .PHONY: txn-chaos
-txn-chaos: build ## 30 histories of at least 5,000 transactions under the faults of chaos, in three commit protocols, half of them with collection, checked for snapshot isolation (15 minutes)
+txn-chaos: build ## 30 histories of at least 5,000 transactions under the faults of chaos, in all modes and commit protocols, half of them with collection, checked for snapshot isolation (15 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/cluster -run TestTransactionsUnderChaos -histories 30 $(CHAOS_FLAGS)
 
 .PHONY: crash

@@ -12,7 +12,8 @@
 // must resume promptly.
 //
 // TestTransactionsUnderChaos runs the workloads of tests/isolation under the same faults,
-// and also kills clients. It runs only with -histories.
+// and also kills clients. It mixes optimistic, pessimistic and serializable transactions, locking
+// reads, follower reads and stale reads. It runs only with -histories.
 //
 // Orders makes the scheduler split, merge and move regions during a test. ReadReplicas
 // and CompareReplicas inspect the data of stopped stores.
