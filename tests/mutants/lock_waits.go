@@ -25,5 +25,5 @@ var LockWaits = []Mutant{
 	{"deadlock-wrong-hash", "the error has the hash of the key that the request wants", "kv/internal/txnwire/waits.go",
 		"DeadlockKeyHash: blocked.KeyHash", "DeadlockKeyHash: own.KeyHash"},
 	{"deadlock-detector-stays", "a store keeps reporting to the former detector", "kv/internal/detector/client.go",
-		"\t\tc.disconnect()\n\t\treturn nil, err", "\t\treturn nil, err"},
+		"\t\t\tc.disconnect()\n", ""},
 }

@@ -260,7 +260,8 @@ func TestLockWaitMutants(t *testing.T) {
 		{name: "model", pkg: "./kv/internal/lockwait", run: ".", args: brief, below: []string{"kv/internal/lockwait"}},
 		{name: "model", pkg: "./internal/waitgraph", run: ".", args: brief, below: []string{"internal/waitgraph"}},
 		{name: "unit", pkg: "./kv/server", run: "Waiter", args: brief, below: []string{"kv/server", "kv/txn"}},
-		{name: "stores", pkg: "./tests/lockwaits", run: "TestRings", args: brief, below: []string{"kv/internal/txnwire", "kv/internal/detector"}},
+		{name: "stores", pkg: "./tests/lockwaits", run: "TestRings", args: brief, below: []string{"kv/internal/txnwire"}},
+		{name: "unit", pkg: "./kv/internal/detector", run: ".", args: brief, below: []string{"kv/internal/detector"}},
 	}}
 	if survivors := s.run(t); survivors > 0 && *with == "" {
 		t.Errorf("%d mutants are not seen", survivors)

@@ -7,11 +7,17 @@ import (
 
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/waitpb"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
+
+// slowStarts is how many calls may time out on a new connection before it is given up. Over a long
+// distance, connecting takes longer than one report may.
+const slowStarts = 3
 
 // Client sends the reports of one store. All its exported fields must be set.
 type Client struct {
@@ -22,12 +28,13 @@ type Client struct {
 	Resolve     func(ctx context.Context, store uint64) (addr string, err error)
 	DialOptions []grpc.DialOption
 
-	mu   sync.Mutex       // held during a report
-	conn *grpc.ClientConn // to the detector; nil while that is unknown
+	mu       sync.Mutex       // held during a report
+	conn     *grpc.ClientConn // to the detector; nil while that is unknown
+	patience int              // time-outs that conn may still have; 0 after its first reply
 }
 
 // Detect sends a report and returns the reply. After an error the next call looks for the detector
-// again.
+// again, unless the connection may still be coming up.
 func (c *Client) Detect(ctx context.Context, r *waitpb.Report) (*waitpb.Reply, error) {
 	r.ClusterId, r.StoreId = c.Own.ClusterID, c.StoreID
 	if c.Own.Leads() {
@@ -43,9 +50,12 @@ func (c *Client) Detect(ctx context.Context, r *waitpb.Report) (*waitpb.Reply, e
 	reply := new(waitpb.Reply)
 	// waitgraph.MostSuspects limits the reply.
 	if err := c.conn.Invoke(ctx, waitpb.Detect, r, reply, grpc.MaxCallRecvMsgSize(math.MaxInt32)); err != nil {
-		c.disconnect()
+		if c.patience--; c.patience < 0 || status.Code(err) != codes.DeadlineExceeded {
+			c.disconnect()
+		}
 		return nil, err
 	}
+	c.patience = 0
 	return reply, nil
 }
 
@@ -61,6 +71,7 @@ func (c *Client) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	c.patience = slowStarts
 	c.conn, err = network.Dial(addr, c.DialOptions...)
 	return err
 }

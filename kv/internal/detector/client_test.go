@@ -1,0 +1,47 @@
+package detector
+
+import (
+	"context"
+	"net"
+	"testing"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/internal/waitpb"
+	"github.com/flotillakv/flotilla/scheduler/client"
+)
+
+func TestOnlyANewConnectionOutlastsTimeouts(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0") // the interceptor answers in its place
+	require.NoError(t, err)
+	defer listener.Close()
+	outcome, searches := codes.OK, 0
+	answer := func(context.Context, string, any, any, *grpc.ClientConn, grpc.UnaryInvoker, ...grpc.CallOption) error {
+		return status.Error(outcome, "")
+	}
+	c := &Client{
+		Own: &Service{Leads: func() bool { return false }},
+		Locate: func(context.Context, []byte) (*client.Region, error) {
+			searches++
+			return &client.Region{Leader: new(metapb.Peer)}, nil
+		},
+		Resolve:     func(context.Context, uint64) (string, error) { return listener.Addr().String(), nil },
+		DialOptions: []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithUnaryInterceptor(answer)},
+	}
+	defer c.Close()
+	const late, moved = codes.DeadlineExceeded, codes.FailedPrecondition
+	for i, step := range []struct {
+		outcome  codes.Code
+		searches int
+	}{{late, 1}, {codes.OK, 1}, {late, 1}, {moved, 2}, {late, 3}, {late, 3}, {late, 3}, {late, 3}, {codes.OK, 4}} {
+		outcome = step.outcome
+		_, err := c.Detect(t.Context(), new(waitpb.Report))
+		require.Equal(t, step.outcome, status.Code(err), i)
+		require.Equal(t, step.searches, searches, i)
+	}
+}
