@@ -174,8 +174,11 @@ func TestCyclesAboveTheLimitWaitForTheirTurn(t *testing.T) {
 // Waits begin and end while reports are late, replies are lost and the detector is replaced. Every
 // deadlock must have existed, and none may be left when all is quiet.
 func TestModel(t *testing.T) {
-	deadlocks := 0
-	for seed := range uint64(200) {
+	deadlocks, seeds := 0, 200
+	if testing.Short() {
+		seeds = 40
+	}
+	for seed := range uint64(seeds) {
 		c, r := newCluster(), rand.New(rand.NewPCG(seed, 0))
 		var history [][]wait
 		for range 300 {
@@ -201,7 +204,7 @@ func TestModel(t *testing.T) {
 		c.rounds(4*len(c.waits), 1, 2, 3)
 		require.False(t, c.deadlocked(), "seed %d", seed)
 	}
-	require.Greater(t, deadlocks, 200)
+	require.Greater(t, deadlocks, seeds)
 }
 
 func isRingOf(chain []*waitpb.Wait, waits []wait) bool {

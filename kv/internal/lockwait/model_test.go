@@ -127,8 +127,11 @@ func (m *model) checkQueues() {
 }
 
 func TestModel(t *testing.T) {
-	outcomes := map[string]int{}
-	for seed := range uint64(30) {
+	outcomes, seeds := map[string]int{}, 30
+	if testing.Short() {
+		seeds = 8
+	}
+	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := newModel(t, seed, outcomes)
 			for range 8 {
@@ -151,6 +154,6 @@ func TestModel(t *testing.T) {
 		})
 	}
 	for _, outcome := range []string{"locked", "deadlock", "conflict", "timeout"} {
-		require.Greater(t, outcomes[outcome], 30, outcome)
+		require.Greater(t, outcomes[outcome], seeds, outcome)
 	}
 }
