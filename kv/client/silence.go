@@ -25,7 +25,8 @@ func (c *Client) watch(ctx context.Context, calls stream.Watched) {
 			now := map[uint64]bool{}
 			for _, r := range calls.Silent(e.Now().Add(-c.options.Silence)) {
 				switch {
-				case r.ForReplica(): // it has a time-out of its own
+				case r.ForReplica(): // another replica can serve the read
+					calls.GiveUp(r)
 				case !c.deposed(ctx, r):
 				case lost[r.Meta.Id]:
 					calls.GiveUp(r)

@@ -33,13 +33,20 @@ type known struct {
 func newStores(c *Client) *stores { return &stores{client: c, byID: make(map[uint64]*known)} }
 
 func (s *stores) get(ctx context.Context, id uint64) (*store, error) {
-	s.mu.RLock()
-	k, ok := s.byID[id]
-	s.mu.RUnlock()
-	if ok {
-		return k.store, nil
+	if known := s.cached(id); known != nil {
+		return known, nil
 	}
 	return s.resolve(ctx, id)
+}
+
+// cached returns nil if the store's address has not been looked up.
+func (s *stores) cached(id uint64) *store {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if k, ok := s.byID[id]; ok {
+		return k.store
+	}
+	return nil
 }
 
 // refresh resolves the address again after the store was unreachable or had another id. It

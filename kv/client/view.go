@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -151,15 +152,15 @@ func (tx *Tx) retryOnReplicas(ctx context.Context, t target, p *retrier) (answer
 // newest timestamp that a replica has offered to serve, or 0.
 func (tx *Tx) askReplicas(ctx context.Context, t target, r *region) (_ answer, closed uint64) {
 	c := tx.client
-	for _, peer := range tx.route.peers(ctx, c, r) {
+	for peer := range tx.route.peers(ctx, c, r) {
 		a, err := c.askReplica(ctx, r.OnReplica(peer, tx.route.stale), t.command(r))
 		switch {
+		case err == nil && a.GetRegionError() == nil:
+			return a, 0
 		case ctx.Err() != nil:
 			return nil, 0
 		case err != nil:
 			c.replicas.Avoid(peer.StoreId)
-		case a.GetRegionError() == nil:
-			return a, 0
 		case a.GetRegionError().EpochNotMatch != nil:
 		case a.GetRegionError().DataIsNotReady != nil:
 			closed = max(closed, a.GetRegionError().DataIsNotReady.SafeTs)
@@ -170,43 +171,54 @@ func (tx *Tx) askReplicas(ctx context.Context, t target, r *region) (_ answer, c
 	return nil, closed
 }
 
-// peers returns the replicas to ask, in order. A stale read goes to the preferred one, then to the
+// peers yields the replicas to ask, in order. A stale read goes to the preferred one, then to the
 // leader, which serves any timestamp, and then to the others, in case there is no leader.
-func (v *route) peers(ctx context.Context, c *Client, r *region) []*metapb.Peer {
-	preferred := r.Peer
-	switch v.replica {
-	case Follower:
-		preferred = c.replicas.Follower(r)
-	case Nearest:
-		preferred = c.replicas.Nearest(ctx, r)
-	}
-	switch {
-	case v.stale:
-		peers := c.replicas.Available(r)
-		for _, first := range []*metapb.Peer{r.Peer, preferred} {
-			if i := slices.Index(peers, first); i > 0 {
-				copy(peers[1:i+1], peers[:i])
-				peers[0] = first
+func (v *route) peers(ctx context.Context, c *Client, r *region) iter.Seq[*metapb.Peer] {
+	return func(yield func(*metapb.Peer) bool) {
+		preferred := v.preferred(ctx, c, r)
+		if preferred != r.Peer && !yield(preferred) || !v.stale {
+			return
+		}
+		others := c.replicas.Available(nil, r)
+		if slices.Contains(others, r.Peer) && !yield(r.Peer) {
+			return
+		}
+		for _, p := range others {
+			if p != preferred && p != r.Peer && !yield(p) {
+				return
 			}
 		}
-		return peers
-	case preferred != r.Peer:
-		return []*metapb.Peer{preferred}
 	}
-	return nil
 }
 
-// askReplica sends one request, and waits for no longer than Options.Silence.
-func (c *Client) askReplica(ctx context.Context, r *region, cmd command) (answer, error) {
+func (v *route) preferred(ctx context.Context, c *Client, r *region) *metapb.Peer {
+	switch v.replica {
+	case Follower:
+		return c.replicas.Follower(r)
+	case Nearest:
+		return c.replicas.Nearest(ctx, r)
+	}
+	return r.Peer
+}
+
+// askReplica sends one request, and waits for about Options.Silence at most. On a stream, watch ends
+// the wait, because a timer for each read would cost a tenth of the client's CPU.
+func (c *Client) askReplica(ctx context.Context, r *region, cmd command) (a answer, err error) {
+	connected := c.stores.cached(r.Peer.StoreId)
+	if connected != nil {
+		if a, err = connected.exchange(ctx, r, cmd); err == nil {
+			return a, nil
+		}
+	}
 	ctx, cancel := env.WithTimeout(ctx, c.options.Env, c.options.Silence)
 	defer cancel()
+	if connected != nil {
+		c.stores.refresh(ctx, r.Peer.StoreId)
+		return nil, err
+	}
 	store, err := c.connect(ctx, r.Peer.StoreId)
 	if err != nil {
 		return nil, err
 	}
-	a, err := store.exchange(ctx, r, cmd)
-	if err != nil {
-		c.stores.refresh(ctx, r.Peer.StoreId)
-	}
-	return a, err
+	return store.exchange(ctx, r, cmd)
 }

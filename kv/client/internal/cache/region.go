@@ -2,6 +2,7 @@ package cache
 
 import (
 	"bytes"
+	"slices"
 	"sync/atomic"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -18,7 +19,12 @@ type Region struct {
 	Context *kvrpcpb.Context
 
 	unused atomic.Bool // it is a part of a split that the watch has added, and no request has needed it
+
+	onReplicas atomic.Pointer[[]replica] // in the order of Meta.Peers; nil until OnReplica is called
 }
+
+// replica holds the results of OnReplica for one peer.
+type replica struct{ follower, stale *Region }
 
 // NewRegion returns nil if the descriptor has no peers.
 func NewRegion(cluster uint64, meta *metapb.Region, leader *metapb.Peer) *Region {
@@ -50,8 +56,24 @@ func memberOrFirst(meta *metapb.Region, leader *metapb.Peer) *metapb.Peer {
 	return meta.Peers[0]
 }
 
-// OnReplica returns a copy for one read on any replica. It is not for the cache.
+// OnReplica returns a copy for reads on one of Meta.Peers, which need not lead. It is not for the cache.
 func (r *Region) OnReplica(peer *metapb.Peer, stale bool) *Region {
+	all := r.onReplicas.Load()
+	if all == nil {
+		all = new([]replica)
+		for _, p := range r.Meta.Peers {
+			*all = append(*all, replica{r.copyFor(p, false), r.copyFor(p, true)})
+		}
+		r.onReplicas.Store(all)
+	}
+	found := (*all)[slices.IndexFunc(r.Meta.Peers, func(p *metapb.Peer) bool { return p.Id == peer.Id })]
+	if stale {
+		return found.stale
+	}
+	return found.follower
+}
+
+func (r *Region) copyFor(peer *metapb.Peer, stale bool) *Region {
 	ctx := *r.Context
 	ctx.Peer, ctx.StaleRead, ctx.ReplicaRead = peer, stale, !stale
 	return &Region{Meta: r.Meta, Peer: peer, Context: &ctx}

@@ -18,6 +18,9 @@ const (
 	zoneAge  = time.Minute     // after which a store's zone is looked up again
 )
 
+// usualPeers is the length of a list of peers that needs no allocation.
+const usualPeers = 8
+
 // Chooser is safe for concurrent use. All exported fields but Zone must be set.
 type Chooser struct {
 	Env      env.Env
@@ -37,7 +40,7 @@ type store struct {
 
 // Follower returns a random follower, or the leader if no follower is available.
 func (c *Chooser) Follower(r *cache.Region) *metapb.Peer {
-	return c.anyOrLeader(r, slices.DeleteFunc(c.Available(r), func(p *metapb.Peer) bool { return p.Id == r.Peer.Id }))
+	return c.anyOrLeader(r, slices.DeleteFunc(c.Available(make([]*metapb.Peer, 0, usualPeers), r), func(p *metapb.Peer) bool { return p.Id == r.Peer.Id }))
 }
 
 // Nearest returns a replica in the client's zone, or the leader if none is available. Within the
@@ -46,7 +49,7 @@ func (c *Chooser) Nearest(ctx context.Context, r *cache.Region) *metapb.Peer {
 	if c.Zone == "" {
 		return r.Peer
 	}
-	near := slices.DeleteFunc(c.Available(r), func(p *metapb.Peer) bool { return !c.near(ctx, p.StoreId) })
+	near := slices.DeleteFunc(c.Available(make([]*metapb.Peer, 0, usualPeers), r), func(p *metapb.Peer) bool { return !c.near(ctx, p.StoreId) })
 	if slices.Contains(near, r.Peer) {
 		return r.Peer
 	}
@@ -60,10 +63,10 @@ func (c *Chooser) anyOrLeader(r *cache.Region, peers []*metapb.Peer) *metapb.Pee
 	return peers[c.Env.Rand().IntN(len(peers))]
 }
 
-// Available returns the replicas whose stores are not avoided. It omits learners, which may still
+// Available appends the replicas whose stores are not avoided. It omits learners, which may still
 // be waiting for their data.
-func (c *Chooser) Available(r *cache.Region) []*metapb.Peer {
-	peers, now := make([]*metapb.Peer, 0, len(r.Meta.Peers)), c.Env.Now()
+func (c *Chooser) Available(peers []*metapb.Peer, r *cache.Region) []*metapb.Peer {
+	now := c.Env.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range r.Meta.Peers {

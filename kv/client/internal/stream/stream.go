@@ -27,7 +27,7 @@ var (
 
 	errNotTaken = errors.New("the store is stopping and did not take the request")
 	errTimedOut = errors.New("no answer in time")
-	errDeposed  = errors.New("no answer, and another store leads the region now")
+	errGivenUp  = errors.New("no answer, and another store can serve the region now")
 )
 
 // Lost means that a request may have been sent but got no response.
@@ -255,20 +255,28 @@ func (s *stream) endOverdue() {
 	}
 }
 
+// target keeps a region's reads on any replica apart from the calls to its leader.
+type target struct {
+	region     uint64
+	anyReplica bool
+}
+
+func targetOf(r *cache.Region) target { return target{r.Meta.Id, r.ForReplica()} }
+
 // Silent implements Watched.
 func (s *stream) Silent(since time.Time) []*cache.Region {
-	regions := map[uint64]*cache.Region{}
+	regions := map[target]*cache.Region{}
 	s.mu.Lock()
 	for _, c := range s.inFlight {
 		if c.sentAt.Before(since) {
-			regions[c.region.Meta.Id] = c.region
+			regions[targetOf(c.region)] = c.region
 		}
 	}
 	for _, c := range s.queue {
 		if c.sentAt.IsZero() {
 			c.sentAt = s.now()
 		} else if c.sentAt.Before(since) {
-			regions[c.region.Meta.Id] = c.region
+			regions[targetOf(c.region)] = c.region
 		}
 	}
 	s.mu.Unlock()
@@ -280,13 +288,13 @@ func (s *stream) GiveUp(r *cache.Region) {
 	var sent, unsent []*call
 	s.mu.Lock()
 	for id, c := range s.inFlight {
-		if c.region.Meta.Id == r.Meta.Id {
+		if targetOf(c.region) == targetOf(r) {
 			sent = append(sent, c)
 			delete(s.inFlight, id)
 		}
 	}
 	s.queue = slices.DeleteFunc(s.queue, func(c *call) bool {
-		if c.region.Meta.Id != r.Meta.Id {
+		if targetOf(c.region) != targetOf(r) {
 			return false
 		}
 		unsent = append(unsent, c)
@@ -294,10 +302,10 @@ func (s *stream) GiveUp(r *cache.Region) {
 	})
 	s.mu.Unlock()
 	for _, c := range sent {
-		c.finish(nil, &Lost{errDeposed})
+		c.finish(nil, &Lost{errGivenUp})
 	}
 	for _, c := range unsent {
-		c.finish(nil, errors.WithMessage(ErrNotSent, errDeposed.Error()))
+		c.finish(nil, errors.WithMessage(ErrNotSent, errGivenUp.Error()))
 	}
 }
 
