@@ -21,7 +21,6 @@ const (
 
 	readKeys    = 20_000
 	readRegions = 16
-	readClients = 64
 	readRun     = 3 * time.Second
 )
 
@@ -70,7 +69,7 @@ func withTxnCluster(binary, engine string, regions int, use func(context.Context
 // measureReplicaReads loads one cluster in turns. A follower read and its counterpart on the leader
 // take a new timestamp. A stale read and its counterpart read at one old timestamp.
 func measureReplicaReads(binary, engine string, pairs int) error {
-	t := newTable(fmt.Sprintf("CPU of all processes a get, %d clients, %d regions", readClients, readRegions), "goal", "ratio", "leader", "follower", "on followers")
+	t := newTable(fmt.Sprintf("CPU of all processes a get, %d regions", readRegions), "clients", "goal", "ratio", "leader", "follower", "on followers")
 	missed := false
 	err := withTxnCluster(binary, engine, readRegions, func(ctx context.Context, c *process.Cluster, kv *client.Client) error {
 		if err := c.SpreadLeaders(ctx, readRegions); err != nil {
@@ -83,15 +82,20 @@ func measureReplicaReads(binary, engine string, pairs int) error {
 		for _, kind := range []struct {
 			name, outcome string
 			at            client.Timestamp
+			clients       int
 			goal          float64
-		}{{"stale read", "closed", old, staleReadGoal}, {"follower read", "asked", 0, followerReadGoal}} {
+		}{
+			{"stale read", "closed", old, 64, staleReadGoal},
+			{"follower read", "asked", 0, 64, followerReadGoal},
+			{"follower read", "asked", 0, 256, followerReadGoal}, // more reads share a call between stores
+		} {
 			var ratios, leader, follower, shares []float64
 			for pair := range pairs + 1 {
-				a, _, err := getCost(ctx, c, kv, client.ViewOptions{At: kind.at}, kind.outcome)
+				a, _, err := getCost(ctx, c, kv, kind.clients, client.ViewOptions{At: kind.at}, kind.outcome)
 				if err != nil {
 					return err
 				}
-				b, share, err := getCost(ctx, c, kv, client.ViewOptions{At: kind.at, Replica: client.Follower}, kind.outcome)
+				b, share, err := getCost(ctx, c, kv, kind.clients, client.ViewOptions{At: kind.at, Replica: client.Follower}, kind.outcome)
 				if err != nil {
 					return err
 				}
@@ -100,7 +104,7 @@ func measureReplicaReads(binary, engine string, pairs int) error {
 				}
 			}
 			ratio, share := spreadOf(ratios), spreadOf(shares)
-			t.AppendRow([]any{kind.name, kind.goal, ratio, spreadOf(leader).String() + " us", spreadOf(follower).String() + " us", share})
+			t.AppendRow([]any{kind.name, kind.clients, kind.goal, ratio, spreadOf(leader).String() + " us", spreadOf(follower).String() + " us", share})
 			missed = missed || ratio.median > kind.goal || share.median < 0.95
 		}
 		return nil
@@ -114,7 +118,7 @@ func measureReplicaReads(binary, engine string, pairs int) error {
 
 // getCost reads for a while. It returns the microseconds of CPU that all processes, this one included,
 // took for each get, and the share of the gets that the stores have counted with an outcome.
-func getCost(ctx context.Context, c *process.Cluster, kv *client.Client, o client.ViewOptions, outcome string) (cost, share float64, _ error) {
+func getCost(ctx context.Context, c *process.Cluster, kv *client.Client, readers int, o client.ViewOptions, outcome string) (cost, share float64, _ error) {
 	sample := func() (cpu time.Duration, served float64, err error) {
 		for _, s := range c.Stores {
 			n, failed := s.Metric(ctx, fmt.Sprintf("flotilla_txn_replica_reads_total{outcome=%q}", outcome))
@@ -130,7 +134,7 @@ func getCost(ctx context.Context, c *process.Cluster, kv *client.Client, o clien
 	}
 	var gets atomic.Int64
 	var clients sync.WaitGroup
-	failures, end := make([]error, readClients), time.Now().Add(readRun)
+	failures, end := make([]error, readers), time.Now().Add(readRun)
 	for i := range failures {
 		clients.Go(func() {
 			for ; failures[i] == nil && time.Now().Before(end); gets.Add(1) {
