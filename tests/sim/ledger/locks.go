@@ -158,13 +158,13 @@ func (l *Ledger) onDeadlock(q *kvrpcpb.PessimisticLockRequest, d *kvrpcpb.Deadlo
 		l.world.Fail("transaction %d gets a deadlock whose chain does not end with its own wait: %v", q.StartVersion, d)
 	}
 	for i, wait := range d.WaitChain {
-		waiter, holder, key := l.known[wait.Txn], l.known[wait.WaitForTxn], string(wait.Key)
-		if wait.WaitForTxn != d.WaitChain[(i+1)%n].Txn || waiter == nil || waiter.locks[key] == 0 ||
-			holder == nil || holder.locks[key] == 0 && holder.writes[key] == nil {
+		waiter, holder, key := l.known[wait.Txn], l.known[wait.WaitForTxn], wait.Key
+		if wait.WaitForTxn != d.WaitChain[(i+1)%n].Txn || waiter == nil || waiter.locks[string(key)] == 0 ||
+			holder == nil || holder.locks[string(key)] == 0 && holder.writes[string(key)] == nil {
 			l.world.Fail("transaction %d gets a deadlock whose chain is no ring of waits: %v", q.StartVersion, d)
 			return
 		}
-		machines[waiter.locks[key]] = true
+		machines[waiter.locks[string(key)]] = true
 	}
 	if len(machines) > 1 {
 		l.tally.Counts[sim.DeadlocksAcrossStores]++
