@@ -20,7 +20,9 @@ const pageSize = 50;
 /** The phases in the order of their colors. Others are gray. */
 const colored = ["raft", "apply", "execute", "latch", "throttle", "read-index", "scheduler"];
 
-const colorOf = (phase: string): string => `var(--series-${colored.indexOf(phase) + 1}, var(--idle))`;
+/** A wait for a lock and one for a latch are both waits for a key, and share a color. */
+const colorOf = (phase: string): string =>
+  `var(--series-${colored.indexOf(phase === "lock" ? "latch" : phase) + 1}, var(--idle))`;
 
 export function SlowRequests() {
   const { answer, button } = useHoldablePoll<Slow>(own("slow?limit=1000"), 3000);
