@@ -102,7 +102,7 @@ func TestRefusedDirectoryIsUntouched(t *testing.T) {
 		}, new(*OtherEngine)},
 		"newer format": {func(t *testing.T, dir string) {
 			rewrite(t, dir, func(s string) string {
-				return strings.Replace(s, "format 1", "format 4", 1) + "more\n"
+				return strings.Replace(s, "format 1", "format 99", 1) + "more\n"
 			})
 		}, new(*datadir.Newer)},
 		"flipped bit": {func(t *testing.T, dir string) {

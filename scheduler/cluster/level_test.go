@@ -52,7 +52,7 @@ func TestLevelRisesWhenEveryStoreHasIt(t *testing.T) {
 		for _, older := range []*metapb.Store{store(1), leveled(1, 1, 0), leveled(5, 1, 0)} {
 			require.ErrorContains(t, c.PutStore(t.Context(), older), "start it with the release of the other stores")
 		}
-		require.ErrorContains(t, c.PutStore(t.Context(), leveled(5, 3, 3)), "upgrade the scheduler")
+		require.ErrorContains(t, c.PutStore(t.Context(), leveled(5, kind.Level+1, kind.Level+1)), "upgrade the scheduler")
 		require.NoError(t, c.PutStore(t.Context(), leveled(6, 2, 0)))
 		require.NoError(t, c.PutStore(t.Context(), leveled(7, 3, 2)))
 	}

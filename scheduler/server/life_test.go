@@ -286,8 +286,8 @@ func TestDirectoriesThatAreRefusedStayAsTheyWere(t *testing.T) {
 	}{
 		"used by another process": {func(*testing.T) string { return locked.DataDir }, new(*datadir.Locked), "in use"},
 		"of a newer release": {func(t *testing.T) string {
-			return dirWith(t, "SCHEDULER", "flotilla scheduler, format 4\n")
-		}, new(*datadir.Newer), "format 4 is newer than 3"},
+			return dirWith(t, "SCHEDULER", "flotilla scheduler, format 99\n")
+		}, new(*datadir.Newer), "format 99 is newer than"},
 		"with a damaged ident": {func(t *testing.T) string { return dirWith(t, "SCHEDULER", "\x00\x00") }, new(*datadir.Foreign), "damaged"},
 		"that has lost its etcd": {func(t *testing.T) string {
 			c := config(t.TempDir())
