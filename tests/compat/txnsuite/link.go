@@ -56,7 +56,8 @@ type Held struct {
 	release sync.Once
 }
 
-// Hold stops all requests of a kind, after some of the kind have passed.
+// Hold stops all requests of a kind, after some of the kind have passed. A request that the client must
+// repeat, such as one that meets a split, does not count.
 func (l *Link) Hold(kind tikvrpc.CmdType, after int) *Held {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -118,7 +119,8 @@ func (l *Link) Leader(region uint64) string {
 
 // SendRequest is the method that the client calls for every request.
 func (l *Link) SendRequest(ctx context.Context, address string, req *tikvrpc.Request, timeout time.Duration) (*tikvrpc.Response, error) {
-	if held := l.holds(req.Type); held != nil {
+	held, passes := l.holds(req.Type)
+	if held != nil && !passes {
 		held.reach.Do(func() { close(held.reached) })
 		<-held.goOn
 	}
@@ -126,10 +128,22 @@ func (l *Link) SendRequest(ctx context.Context, address string, req *tikvrpc.Req
 		return nil, context.Canceled // the client does not repeat a request that it cancelled itself
 	}
 	resp, err := l.Client.SendRequest(ctx, address, req, timeout)
-	if err == nil {
+	if served(resp, err) {
 		l.note(address, req, resp)
+	} else if passes {
+		l.mu.Lock()
+		held.after++
+		l.mu.Unlock()
 	}
 	return resp, err
+}
+
+func served(resp *tikvrpc.Response, err error) bool {
+	if err != nil {
+		return false
+	}
+	regionErr, err := resp.GetRegionError()
+	return err == nil && regionErr == nil
 }
 
 func (l *Link) isCut() bool {
@@ -138,25 +152,21 @@ func (l *Link) isCut() bool {
 	return l.cut
 }
 
-// holds returns what the request has to wait for, or nil.
-func (l *Link) holds(kind tikvrpc.CmdType) *Held {
+// holds returns the hold for a kind of request, or nil, and whether this one is among those that pass first.
+func (l *Link) holds(kind tikvrpc.CmdType) (_ *Held, passes bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	held := l.held
 	if held == nil || held.kind != kind {
-		return nil
+		return nil, false
 	}
-	if held.after > 0 {
+	if passes = held.after > 0; passes {
 		held.after--
-		return nil
 	}
-	return held
+	return held, passes
 }
 
 func (l *Link) note(address string, req *tikvrpc.Request, resp *tikvrpc.Response) {
-	if regionErr, err := resp.GetRegionError(); err != nil || regionErr != nil {
-		return
-	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.sent == nil {
