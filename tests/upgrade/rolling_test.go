@@ -203,7 +203,7 @@ func (r *rolling) requireHeldBack() {
 	if last := c.Stores[2]; last.Path == *released {
 		s, err := last.StoreStatus(within(t, time.Minute))
 		require.NoError(t, err)
-		want = fmt.Sprintf("feature level 0 is in force; level 2 needs an upgrade of these stores: %d.", s.StoreID)
+		want = fmt.Sprintf("feature level 0 is in force; level %d needs an upgrade of these stores: %d.", kind.Level, s.StoreID)
 	}
 	require.Contains(t, status(t, c), want)
 }
