@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -13,7 +14,7 @@ import (
 func TestEveryMemberNotesTheLevel(t *testing.T) {
 	testlength.SkipIfShort(t)
 	t.Parallel()
-	const marked = "flotilla scheduler, format 3\n"
+	marked := fmt.Sprintf("flotilla scheduler, format %d\n", kind.Level+1)
 	members := three(t)
 	_, endpoints := startAll(t, members)
 	c := undecided(t, endpoints...)
