@@ -25,12 +25,13 @@ type ResolvedTimes struct {
 	// Cluster never goes back, because what was resolved stays so.
 	Cluster uint64
 
-	// Stores has the stores with replicas. It must not be changed.
+	// Stores has the stores with replicas. It must not be changed. A store may gain a replica with an
+	// older time, so its time can go back, but not below Cluster.
 	Stores map[uint64]uint64
 }
 
-// Get returns recent times. A store that does not answer, or runs an older release, has the time 0
-// and holds the cluster's time, unless hasReplicas says that it has none.
+// Get returns recent times. A store that does not answer, or runs an older release, holds the
+// cluster's time, unless hasReplicas says that it has none.
 func (r *Resolved) Get(ctx context.Context, pool *storecall.Pool, cluster uint64, hasReplicas func(store uint64) bool) ResolvedTimes {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -58,6 +59,9 @@ func (t ResolvedTimes) after(results []storecall.Result[*closedpb.ResolvedRespon
 		}
 	}
 	next.Cluster = max(t.Cluster, next.Oldest(all))
+	for store, at := range next.Stores {
+		next.Stores[store] = max(at, next.Cluster)
+	}
 	return next
 }
 

@@ -32,6 +32,9 @@ func TestTheResolvedTimeIsThatOfTheSlowestStore(t *testing.T) {
 	} {
 		times = times.after(step.results, func(store uint64) bool { return store <= 2 })
 		require.Equal(t, step.cluster, times.Cluster, step.why)
+		for _, at := range times.Stores {
+			require.GreaterOrEqual(t, at, times.Cluster, step.why)
+		}
 	}
 	require.EqualValues(t, 70, times.Oldest([]uint64{9, 1}))
 	require.Zero(t, times.Oldest([]uint64{9}))
