@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ type Replica int
 // The choices of replicas. The leader serves every read that the chosen replica does not.
 const (
 	Leader   Replica = iota // the region's leader
-	Follower                // a random follower for each request
+	Follower                // a random follower, chosen again every 20 ms
 	Nearest                 // a replica on a store whose label "zone" is Options.Zone
 )
 
@@ -148,27 +149,58 @@ func (tx *Tx) retryOnReplicas(ctx context.Context, t target, p *retrier) (answer
 	}
 }
 
-// askReplicas returns the first response that has no region error. Without one, it returns the
+// askReplicas returns the first response that the view can use. Without one, it returns the
 // newest timestamp that a replica has offered to serve, or 0.
 func (tx *Tx) askReplicas(ctx context.Context, t target, r *region) (_ answer, closed uint64) {
 	c := tx.client
 	for peer := range tx.route.peers(ctx, c, r) {
 		a, err := c.askReplica(ctx, r.OnReplica(peer, tx.route.stale), t.command(r))
-		switch {
-		case err == nil && a.GetRegionError() == nil:
-			return a, 0
-		case ctx.Err() != nil:
-			return nil, 0
-		case err != nil:
-			c.replicas.Avoid(peer.StoreId)
-		case a.GetRegionError().EpochNotMatch != nil:
-		case a.GetRegionError().DataIsNotReady != nil:
-			closed = max(closed, a.GetRegionError().DataIsNotReady.SafeTs)
+		if err != nil {
+			if ctx.Err() != nil {
+				return nil, 0
+			}
+			c.replicas.Failed(peer.StoreId)
+			continue
+		}
+		switch e := a.GetRegionError(); {
+		case e == nil:
+			before := tx.beforeLocks(a)
+			if before == 0 {
+				return a, 0
+			}
+			closed = max(closed, before)
+		case e.EpochNotMatch != nil:
+		case e.DataIsNotReady != nil:
+			closed = max(closed, e.DataIsNotReady.SafeTs)
+		case e.RegionNotFound != nil, e.MismatchPeerId != nil: // the leader would not say that the replica has moved
+			c.regions.Forget(r)
+			fallthrough
 		default: // such as the NotLeader of an older store
-			c.replicas.Avoid(peer.StoreId)
+			c.replicas.Rejected(peer.StoreId)
 		}
 	}
 	return nil, closed
+}
+
+// beforeLocks returns an earlier timestamp at which the view would not meet the locks of a response,
+// because resolving them needs a leader and the scheduler. It returns 0 if there are none, or if the view
+// must resolve them: an abandoned lock would otherwise hold views back for as long as they permit.
+func (tx *Tx) beforeLocks(a answer) (before uint64) {
+	if tx.route.oldest == tx.start {
+		return 0
+	}
+	for _, e := range keyErrors(a) {
+		if e == nil {
+			continue
+		}
+		start := e.Locked.GetLockVersion()
+		age := Timestamp(tx.start).Time().Sub(Timestamp(start).Time())
+		if start <= tx.route.oldest || uint64(age.Milliseconds()) > e.Locked.LockTtl {
+			return 0
+		}
+		before = min(cmp.Or(before, start), start-1)
+	}
+	return before
 }
 
 // peers yields the replicas to ask, in order. A stale read goes to the preferred one, then to the
@@ -179,7 +211,7 @@ func (v *route) peers(ctx context.Context, c *Client, r *region) iter.Seq[*metap
 		if preferred != r.Peer && !yield(preferred) || !v.stale {
 			return
 		}
-		others := c.replicas.Available(nil, r)
+		others := c.replicas.Responding(r)
 		if slices.Contains(others, r.Peer) && !yield(r.Peer) {
 			return
 		}

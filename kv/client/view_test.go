@@ -132,6 +132,8 @@ func TestViewChoosesItsReplica(t *testing.T) {
 		asked, _, err := w.view(client.ViewOptions{Replica: client.Follower})
 		require.NoError(t, err)
 		seen[fmt.Sprint(asked)] = true
+		w.requireAsks(client.ViewOptions{Replica: client.Follower}, asked...)
+		w.SetNow(w.Now().Add(20 * time.Millisecond))
 	}
 	require.Equal(t, map[string]bool{"[2 follower]": true, "[3 follower]": true}, seen)
 
@@ -245,6 +247,66 @@ func TestStaleViewWithoutALeader(t *testing.T) {
 			_, _, err := w.view(o)
 			require.ErrorAs(t, err, new(*client.Unavailable))
 		}
+	}
+}
+
+// Without a leader, followers reject follower reads. That says nothing about their stale reads.
+func TestStaleViewAfterRejectedFollowerReads(t *testing.T) {
+	w := newScripted(t, client.Options{Budget: time.Second})
+	w.serve = func(_ context.Context, store uint64, q *request) (*response, error) {
+		switch {
+		case store == 1:
+			return nil, errLost
+		case !q.GetGet().Context.StaleRead:
+			return got(&errorpb.Error{NotLeader: &errorpb.NotLeader{}}), nil
+		}
+		return got(nil), nil
+	}
+	_, _, err := w.view(client.ViewOptions{Replica: client.Follower})
+	require.ErrorAs(t, err, new(*client.Unavailable))
+	_, _, err = w.view(client.ViewOptions{Replica: client.Follower, MaxStaleness: time.Minute})
+	require.NoError(t, err)
+}
+
+// The leader was lost between a prewrite and its commit, so nobody can resolve the lock.
+func TestStaleViewReadsBeforeALock(t *testing.T) {
+	w := newScripted(t, client.Options{Zone: "zone-2"})
+	lock := &kvrpcpb.LockInfo{Key: []byte("a"), PrimaryLock: []byte("a"), LockTtl: 3000}
+	lock.LockVersion = uint64(client.TimestampOf(w.Now().Add(-4*time.Second))) + 1
+	w.serve = func(_ context.Context, store uint64, q *request) (*response, error) {
+		if store == 1 || !q.GetGet().GetContext().GetStaleRead() {
+			return nil, errLost
+		}
+		a := got(nil)
+		if q.GetGet().Version >= lock.LockVersion {
+			a.GetGet().Error = &kvrpcpb.KeyError{Locked: lock}
+		}
+		return a, nil
+	}
+	_, age, err := w.view(nearestStale)
+	require.NoError(t, err)
+	require.Equal(t, 4*time.Second, age)
+
+	_, _, err = w.view(client.ViewOptions{Replica: client.Nearest, MaxStaleness: 3 * time.Second})
+	require.ErrorAs(t, err, new(*client.Unavailable), "the time before the lock is too old")
+
+	w.SetNow(w.Now().Add(10 * time.Second))
+	_, _, err = w.view(client.ViewOptions{Replica: client.Nearest, MaxStaleness: time.Hour})
+	require.ErrorAs(t, err, new(*client.Unavailable), "an expired lock must be resolved, or it would hold views back for an hour")
+}
+
+func TestViewLooksUpAReplicaThatHasMoved(t *testing.T) {
+	for _, gone := range []*errorpb.Error{{RegionNotFound: &errorpb.RegionNotFound{}}, {MismatchPeerId: &errorpb.MismatchPeerId{}}} {
+		w := newScripted(t, client.Options{Zone: "zone-2"})
+		w.serve = func(_ context.Context, store uint64, _ *request) (*response, error) {
+			if store == 2 {
+				return got(gone), nil
+			}
+			return got(nil), nil
+		}
+		w.requireAsks(nearest, "2 follower", "1")
+		w.requireAsks(nearest, "1")
+		require.Equal(t, 2, w.lookups)
 	}
 }
 

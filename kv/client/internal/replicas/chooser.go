@@ -1,7 +1,9 @@
 package replicas
 
 import (
+	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -14,8 +16,9 @@ import (
 )
 
 const (
-	avoidFor = 5 * time.Second // a store that has failed a read, and a look-up that has failed
-	zoneAge  = time.Minute     // after which a store's zone is looked up again
+	avoidFor   = 5 * time.Second       // a store that has failed a read, and a look-up that has failed
+	zoneAge    = time.Minute           // after which a store's zone is looked up again
+	keepChoice = 20 * time.Millisecond // among equally good replicas
 )
 
 // usualPeers is the length of a list of peers that needs no allocation.
@@ -28,19 +31,22 @@ type Chooser struct {
 	Store    func(ctx context.Context, id uint64) (*metapb.Store, error)
 	Patience time.Duration // for one call of Store
 
-	mu     sync.Mutex
-	stores map[uint64]store
+	mu      sync.Mutex
+	stores  map[uint64]store
+	drawn   int
+	drawnAt time.Time
 }
 
 type store struct {
 	near         bool      // it is in the client's zone
 	lookUpAt     time.Time // when near becomes outdated
-	avoidedUntil time.Time
+	avoidedUntil time.Time // Follower and Nearest omit it until then
+	failedUntil  time.Time // and Responding until then
 }
 
 // Follower returns a random follower, or the leader if no follower is available.
 func (c *Chooser) Follower(r *cache.Region) *metapb.Peer {
-	return c.anyOrLeader(r, slices.DeleteFunc(c.Available(make([]*metapb.Peer, 0, usualPeers), r), func(p *metapb.Peer) bool { return p.Id == r.Peer.Id }))
+	return c.anyOrLeader(r, slices.DeleteFunc(c.available(make([]*metapb.Peer, 0, usualPeers), r), func(p *metapb.Peer) bool { return p.Id == r.Peer.Id }))
 }
 
 // Nearest returns a replica in the client's zone, or the leader if none is available. Within the
@@ -49,7 +55,7 @@ func (c *Chooser) Nearest(ctx context.Context, r *cache.Region) *metapb.Peer {
 	if c.Zone == "" {
 		return r.Peer
 	}
-	near := slices.DeleteFunc(c.Available(make([]*metapb.Peer, 0, usualPeers), r), func(p *metapb.Peer) bool { return !c.near(ctx, p.StoreId) })
+	near := slices.DeleteFunc(c.available(make([]*metapb.Peer, 0, usualPeers), r), func(p *metapb.Peer) bool { return !c.near(ctx, p.StoreId) })
 	if slices.Contains(near, r.Peer) {
 		return r.Peer
 	}
@@ -60,26 +66,56 @@ func (c *Chooser) anyOrLeader(r *cache.Region, peers []*metapb.Peer) *metapb.Pee
 	if len(peers) == 0 {
 		return r.Peer
 	}
-	return peers[c.Env.Rand().IntN(len(peers))]
+	// The order begins after the leader's store and wraps around, so different leaders get different followers.
+	slices.SortFunc(peers, func(a, b *metapb.Peer) int { return cmp.Compare(a.StoreId-r.Peer.StoreId, b.StoreId-r.Peer.StoreId) })
+	return peers[c.draw()%len(peers)]
 }
 
-// Available appends the replicas whose stores are not avoided. It omits learners, which may still
-// be waiting for their data.
-func (c *Chooser) Available(peers []*metapb.Peer, r *cache.Region) []*metapb.Peer {
+// draw returns a random number that stays the same for keepChoice. Concurrent reads of one leader's regions
+// then go to the same follower, which asks the leader about all of them in one message.
+func (c *Chooser) draw() int {
+	now := c.Env.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now.Sub(c.drawnAt).Abs() >= keepChoice {
+		c.drawn, c.drawnAt = c.Env.Rand().IntN(math.MaxInt32), now
+	}
+	return c.drawn
+}
+
+// Responding returns the replicas whose stores have not failed lately.
+func (c *Chooser) Responding(r *cache.Region) []*metapb.Peer {
+	return c.appendPeers(nil, r, func(s store) time.Time { return s.failedUntil })
+}
+
+// available appends the replicas whose stores have neither failed nor rejected a read lately.
+func (c *Chooser) available(peers []*metapb.Peer, r *cache.Region) []*metapb.Peer {
+	return c.appendPeers(peers, r, func(s store) time.Time { return s.avoidedUntil })
+}
+
+// appendPeers omits learners, which may still be waiting for their data.
+func (c *Chooser) appendPeers(peers []*metapb.Peer, r *cache.Region, omitUntil func(store) time.Time) []*metapb.Peer {
 	now := c.Env.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range r.Meta.Peers {
-		if p.Role != metapb.PeerRole_Learner && !p.IsWitness && !now.Before(c.stores[p.StoreId].avoidedUntil) {
+		if p.Role != metapb.PeerRole_Learner && !p.IsWitness && !now.Before(omitUntil(c.stores[p.StoreId])) {
 			peers = append(peers, p)
 		}
 	}
 	return peers
 }
 
-// Avoid keeps reads away from a store for a few seconds.
-func (c *Chooser) Avoid(id uint64) {
+// Rejected keeps Follower and Nearest from choosing a store for a few seconds. A store that rejects
+// follower reads because their leader is gone can still serve stale reads.
+func (c *Chooser) Rejected(id uint64) {
 	c.update(id, func(s *store) { s.avoidedUntil = c.Env.Now().Add(avoidFor) })
+}
+
+// Failed keeps all reads away from a store that has not responded, for a few seconds.
+func (c *Chooser) Failed(id uint64) {
+	c.Rejected(id)
+	c.update(id, func(s *store) { s.failedUntil = s.avoidedUntil })
 }
 
 // near reports whether a store is in the client's zone. One caller looks an outdated zone up, and
