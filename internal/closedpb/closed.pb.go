@@ -592,11 +592,12 @@ const file_internal_closedpb_closed_proto_rawDesc = "" +
 	"\x06target\x18\x01 \x01(\v2\x17.flotilla.closed.TargetR\x06target\"<\n" +
 	"\x10ResolvedResponse\x12\x12\n" +
 	"\x04time\x18\x01 \x01(\x04R\x04time\x12\x14\n" +
-	"\x05empty\x18\x02 \x01(\bR\x05empty2\xe7\x01\n" +
+	"\x05empty\x18\x02 \x01(\bR\x05empty2\xb3\x02\n" +
 	"\n" +
 	"ClosedTime\x12C\n" +
 	"\x04Pull\x12\x1c.flotilla.closed.PullRequest\x1a\x1d.flotilla.closed.PullResponse\x12@\n" +
-	"\x03Ask\x12\x1b.flotilla.closed.AskRequest\x1a\x1c.flotilla.closed.AskResponse\x12R\n" +
+	"\x03Ask\x12\x1b.flotilla.closed.AskRequest\x1a\x1c.flotilla.closed.AskResponse\x12J\n" +
+	"\tAskInTurn\x12\x1b.flotilla.closed.AskRequest\x1a\x1c.flotilla.closed.AskResponse(\x010\x01\x12R\n" +
 	"\vGetResolved\x12 .flotilla.closed.ResolvedRequest\x1a!.flotilla.closed.ResolvedResponseB2Z0github.com/flotillakv/flotilla/internal/closedpbb\x06proto3"
 
 var (
@@ -631,12 +632,14 @@ var file_internal_closedpb_closed_proto_depIdxs = []int32{
 	0, // 4: flotilla.closed.ResolvedRequest.target:type_name -> flotilla.closed.Target
 	1, // 5: flotilla.closed.ClosedTime.Pull:input_type -> flotilla.closed.PullRequest
 	4, // 6: flotilla.closed.ClosedTime.Ask:input_type -> flotilla.closed.AskRequest
-	7, // 7: flotilla.closed.ClosedTime.GetResolved:input_type -> flotilla.closed.ResolvedRequest
-	2, // 8: flotilla.closed.ClosedTime.Pull:output_type -> flotilla.closed.PullResponse
-	6, // 9: flotilla.closed.ClosedTime.Ask:output_type -> flotilla.closed.AskResponse
-	8, // 10: flotilla.closed.ClosedTime.GetResolved:output_type -> flotilla.closed.ResolvedResponse
-	8, // [8:11] is the sub-list for method output_type
-	5, // [5:8] is the sub-list for method input_type
+	4, // 7: flotilla.closed.ClosedTime.AskInTurn:input_type -> flotilla.closed.AskRequest
+	7, // 8: flotilla.closed.ClosedTime.GetResolved:input_type -> flotilla.closed.ResolvedRequest
+	2, // 9: flotilla.closed.ClosedTime.Pull:output_type -> flotilla.closed.PullResponse
+	6, // 10: flotilla.closed.ClosedTime.Ask:output_type -> flotilla.closed.AskResponse
+	6, // 11: flotilla.closed.ClosedTime.AskInTurn:output_type -> flotilla.closed.AskResponse
+	8, // 12: flotilla.closed.ClosedTime.GetResolved:output_type -> flotilla.closed.ResolvedResponse
+	9, // [9:13] is the sub-list for method output_type
+	5, // [5:9] is the sub-list for method input_type
 	5, // [5:5] is the sub-list for extension type_name
 	5, // [5:5] is the sub-list for extension extendee
 	0, // [0:5] is the sub-list for field type_name

@@ -9,5 +9,6 @@ const (
 	Service     = "flotilla.closed.ClosedTime"
 	Pull        = "/" + Service + "/Pull"
 	Ask         = "/" + Service + "/Ask"
+	AskInTurn   = "/" + Service + "/AskInTurn"
 	GetResolved = "/" + Service + "/GetResolved"
 )

@@ -9,7 +9,8 @@
 //   - It closes the regions that the store leads, all in one round, when a store asks (round.go).
 //   - While clients want closed times, it pulls them from the stores that lead its replicas
 //     (pull.go), and keeps two pairs of time and index for each replica (pairs.go).
-//   - For a read beyond the closed time, it asks the leader's store for an index (ask.go, answer.go).
+//   - For a read beyond the closed time, it asks the leader's store for an index (ask.go, lanes.go,
+//     answer.go).
 //
 // Nothing is stored, no message concerns only one idle region, and no region wakes. The package knows
 // neither gRPC nor Raft, and runs all its tasks on an env.Env.

@@ -238,14 +238,32 @@ func (m *model) act() {
 	case n < 46:
 		s.restart()
 	case n < 60:
-		q := &closedpb.Question{RegionId: r.id, Version: versionOf(r.at(s.applied[r.id])), Time: m.timestamp()}
-		m.world.Go(func() {
-			if index, _ := s.keeper.Index(context.Background(), r.leader, q); index != 0 {
-				m.requireCovers(r, index, q.Time)
-			}
-		})
+		m.world.Go(func() { s.readAllOf(r.leader) })
 	default:
 		s.applied[r.id] += m.rand.Uint64N(r.committed() - s.applied[r.id] + 1)
+	}
+}
+
+// readAllOf asks a store about all regions that it leads, together or one by one.
+func (s *modelStore) readAllOf(leader uint64) {
+	var queries []*Query
+	for _, i := range s.rand.Perm(len(s.regions)) {
+		if r := s.regions[i]; r.leader == leader {
+			ref := region.Ref{Region: r.id, Epoch: region.EpochOf(r.at(s.applied[r.id]))}
+			queries = append(queries, NewQuery(leader, ref, s.timestamp(), nil, nil))
+		}
+	}
+	keeper := s.keeper
+	if len(queries) > 0 && s.rand.IntN(2) == 0 {
+		keeper.Send(context.Background(), queries)
+	}
+	for _, q := range queries {
+		index, _ := keeper.Index(context.Background(), q)
+		if r := s.regions[q.question.RegionId-1]; index > r.committed() {
+			s.failf("region %d has no index %d", r.id, index)
+		} else if index != 0 {
+			s.requireCovers(r, index, q.question.Time)
+		}
 	}
 }
 
@@ -287,24 +305,27 @@ func TestModel(t *testing.T) {
 
 func TestQuestionsShareCallsUpToALimit(t *testing.T) {
 	m := newModel(t, 1)
-	const readers = maxQueued + 2*maxQuestions
-	indexes := map[uint64]int{}
-	k := m.stores[1].keeper
+	const each, callers = 64, maxQueued / 32
+	indexes, k := map[uint64]int{}, m.stores[1].keeper
 	require.NoError(t, m.world.Run(func() {
-		all := make([]*asked, readers)
-		for i := range all {
-			all[i] = &asked{question: &closedpb.Question{RegionId: 1, Version: 1}, done: env.NewEvent(m.world)}
-			if !k.enqueue(1, all[i]) {
-				all[i].done.Wake()
-			}
+		for range callers {
+			m.world.Go(func() {
+				queries := make([]*Query, each)
+				for i := range queries {
+					queries[i] = NewQuery(1, region.Ref{Region: 1, Epoch: region.Epoch{Version: 1}}, 0, nil, nil)
+				}
+				k.Send(t.Context(), queries)
+				for _, q := range queries {
+					index, _ := k.Index(t.Context(), q) // the context does not end
+					indexes[index]++
+				}
+			})
 		}
-		for _, a := range all {
-			_ = a.done.Wait(context.Background()) // it cannot fail
-			indexes[a.index]++
-		}
+		m.sleep(time.Second)
 	}))
-	require.Equal(t, map[uint64]int{1: maxQueued, 0: readers - maxQueued}, indexes)
-	require.Equal(t, maxQueued/maxQuestions, m.asks)
+	require.Equal(t, map[uint64]int{1: maxQueued + each, 0: maxQueued - each}, indexes, "the first caller does not queue")
+	require.Equal(t, 1+maxQueued/maxQuestions, m.asks)
+	require.Empty(t, k.lanes.byStore)
 }
 
 func TestInvalidQuestionsAreRejected(t *testing.T) {

@@ -42,6 +42,16 @@ type Replica struct {
 	Closed, Index uint64
 }
 
+// Serves reports whether the replica is closed for a read.
+func (r Replica) Serves(ref region.Ref, at uint64) bool {
+	return r.Closed != 0 && at <= r.Closed && versionOf(r.Region) == ref.Epoch.Version
+}
+
+// MayAsk reports whether the replica could serve a follower read with an index from its leader.
+func (r Replica) MayAsk(ref region.Ref) bool {
+	return ref.Replica && !ref.Stale && !r.Leads && r.Leader != nil && r.Applied != 0 && versionOf(r.Region) == ref.Epoch.Version
+}
+
 // Replica returns this store's replica of a region. The call counts as demand.
 func (k *Keeper) Replica(id uint64) (_ Replica, found bool) {
 	k.want()

@@ -101,6 +101,15 @@ func (t *Trace) Begin(a *Arrival) {
 	t.mu.Unlock()
 }
 
+// Waited moves time from the phase Worker to p. It is for a wait that several requests have shared
+// before Begin.
+func (t *Trace) Waited(p Phase, d time.Duration) {
+	t.mu.Lock()
+	t.spent[Worker] -= d
+	t.spent[p] += d
+	t.mu.Unlock()
+}
+
 // Enter ends the current phase and starts p. It returns t.
 func (t *Trace) Enter(p Phase) *Trace {
 	if t != nil {

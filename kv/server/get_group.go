@@ -2,12 +2,14 @@ package server
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/closedtime"
 	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/internal/workers"
@@ -22,6 +24,9 @@ type getGroup struct {
 	in     *admitted
 	trace  *phase.Trace
 	singles
+
+	query  *closedtime.Query // of follower reads that need the leader's store, or nil
+	waited time.Duration     // for its answer
 }
 
 func (g *getGroup) txn() bool { return g.commands[0].kind == singleTxnGet }
@@ -35,12 +40,16 @@ func (st *stream) startGets(groups []*getGroup) {
 type getRun struct {
 	groups []*getGroup
 	trace  phase.Trace
+	asks   bool // the groups have queries to one store, which are not sent yet
 }
 
 // Run implements workers.Job.
 func (r *getRun) Run() {
 	ctx, cancel := r.groups[0].call.limit(&r.trace)
 	defer cancel()
+	if r.asks {
+		r.askLeader(ctx)
+	}
 	workers.InTurn(ctx, r.groups, r.groups[0].stream.startGets)
 	r.groups = nil // see phase.Trace
 }
@@ -50,6 +59,10 @@ func (g *getGroup) Serve(ctx context.Context) {
 	start := time.Now()
 	g.trace = phase.From(ctx)
 	g.trace.Begin(&g.in.Arrival)
+	if g.query != nil {
+		g.trace.Waited(phase.ReadIndex, g.waited)
+		start = start.Add(-g.waited)
+	}
 	if g.txn() {
 		g.serveTxn(ctx, start)
 	} else {
@@ -124,11 +137,7 @@ func (g *getGroup) serveRaw(ctx context.Context, start time.Time) {
 // the closed time of a stale read, each get takes its own view, so that the other gets succeed.
 func (g *getGroup) serveTxn(ctx context.Context, start time.Time) {
 	s, messages := g.stream.server, make([]txnGetAnswer, len(g.commands))
-	keys := make([][]byte, len(g.commands))
-	for i, c := range g.commands {
-		keys[i] = c.single.entry.Key
-	}
-	view, failed := s.o.Txn.View(ctx, g.call.ref, g.latest(), keys)
+	view, failed := s.o.Txn.QueriedView(ctx, g.call.ref, g.latest(), g.appendKeys(make([][]byte, 0, usualGets)), g.query)
 	if failed == nil {
 		s.served(g.call.ref, traffic.Get, len(g.commands))
 		defer view.Close()
@@ -151,6 +160,17 @@ func (g *getGroup) serveTxn(ctx context.Context, start time.Time) {
 		o.command.Get, o.response.Cmd = &o.message, &o.command
 		return &o.response, len(p.Value), nil
 	})
+}
+
+// usualGets is the size of a group whose list of keys needs no allocation.
+const usualGets = 8
+
+func (g *getGroup) appendKeys(keys [][]byte) [][]byte {
+	keys = slices.Grow(keys, len(g.commands))
+	for _, c := range g.commands {
+		keys = append(keys, c.single.entry.Key)
+	}
+	return keys
 }
 
 // latest returns the largest timestamp of the gets.

@@ -142,7 +142,7 @@ func (g *groups) addWrite(c *incoming) {
 // start hands the groups to workers. A worker takes the gets or the writes of many regions.
 func (g *groups) start() {
 	st, in := g.stream, g.in
-	for gets := range workers.Runs(g.gets, groupGets) {
+	for gets := range workers.Runs(st.startFollowerGets(g.gets), groupGets) {
 		st.startGets(gets)
 	}
 	for writes := range workers.Runs(g.writes, groupWrites) {

@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/inspectpb"
 	"github.com/flotillakv/flotilla/internal/phase"
+	"github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/internal/lockwait"
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/server"
@@ -195,6 +196,16 @@ func TestWaitersDoNotHoldUpAStoreThatStops(t *testing.T) {
 	defer cancel()
 	require.NoError(t, r.server.Drain(ctx))
 	require.Contains(t, l.collect(1)[id].GetPessimisticLock().RegionError.GetMessage(), "stopping")
+}
+
+// Another store may have led the region in between, and changed the lock.
+func TestAWaiterEndsWithItsTerm(t *testing.T) {
+	r := startPatient(t, server.Limits{})
+	l := r.open(t)
+	id := l.send(waitingLockCmd(waitingLock(ms(2), "k")))
+	r.awaitWaiters(t, 1)
+	r.local.Change(local.WholeRange(regionID, peerID, storeID), 3)
+	require.NotNil(t, l.collect(1)[id].GetPessimisticLock().RegionError)
 }
 
 func TestAWaiterLeavesWithItsClient(t *testing.T) {

@@ -15,7 +15,8 @@ func methods() map[string]security.Access {
 	table[inspectpb.SlowRequests], table[inspectpb.Replica] = security.Admin, security.Admin
 	table[figurespb.Get] = security.Admin
 	table[waitpb.Detect] = security.Peer
-	table[closedpb.Pull], table[closedpb.Ask], table[closedpb.GetResolved] = security.Peer, security.Peer, security.Admin
+	table[closedpb.Pull], table[closedpb.Ask], table[closedpb.AskInTurn] = security.Peer, security.Peer, security.Peer
+	table[closedpb.GetResolved] = security.Admin
 	for _, c := range commands {
 		method, access := c.policy()
 		table["/tikvpb.Tikv/"+method] = access

@@ -186,7 +186,7 @@ func (s *Server) Register(g *grpc.Server) {
 	grpc_health_v1.RegisterHealthServer(g, s.health.serving)
 	inspect.Service{StoreID: s.o.StoreID, Slow: s.slow, Replica: s.o.Replica}.Register(g)
 	figures.Register(g, s.o.ClusterID, s.o.StoreID, &s.metrics.requests, s.o.Traffic)
-	closedrpc.Service{ClusterID: s.o.ClusterID, StoreID: s.o.StoreID, Txn: s.o.Txn, Admit: s.admit}.Register(g)
+	closedrpc.Service{ClusterID: s.o.ClusterID, StoreID: s.o.StoreID, Txn: s.o.Txn, Admit: s.admit, Load: s.load, Stopping: s.raftStreams.Done()}.Register(g)
 	reflection.Register(g)
 	if missing := security.NewPolicy(nil, methods()).Missing(g.GetServiceInfo()); len(missing) > 0 {
 		s.log.Warn(security.UnknownMethods, "methods", missing)

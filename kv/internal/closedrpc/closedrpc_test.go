@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/closedpb"
 	"github.com/flotillakv/flotilla/internal/closedtime"
 	"github.com/flotillakv/flotilla/kv/backend/local"
+	"github.com/flotillakv/flotilla/kv/internal/intake"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
 )
@@ -34,7 +35,7 @@ func TestCallsFollowAStoreToItsAddress(t *testing.T) {
 		"another cluster": {ClusterID: cluster + 1, StoreID: 1, Txn: kv, Admit: admit},
 		"older":           nil,
 		"raw":             {ClusterID: cluster, StoreID: 1, Txn: kv, Admit: func(bool) error { return errors.New("raw keys") }},
-		"right":           {ClusterID: cluster, StoreID: 1, Txn: kv, Admit: admit},
+		"right":           {ClusterID: cluster, StoreID: 1, Txn: kv, Admit: admit, Load: new(intake.Load)},
 	}
 	listeners := map[string]*bufconn.Listener{}
 	for name, s := range services {
@@ -72,6 +73,8 @@ func TestCallsFollowAStoreToItsAddress(t *testing.T) {
 	require.Equal(t, codes.FailedPrecondition, ask(stores, "another cluster", false))
 	require.Equal(t, codes.OK, ask(stores, "right", false))
 	require.Equal(t, codes.InvalidArgument, ask(stores, "dead", true), "a working connection is kept")
+	services["right"].Load.Stop()
+	require.Equal(t, codes.Aborted, ask(stores, "right", true), "a store that stops opens no view")
 	require.Equal(t, codes.Unimplemented, ask(newStores(), "older", false))
 	require.Equal(t, codes.Aborted, ask(newStores(), "raw", false))
 }

@@ -37,6 +37,7 @@ type Stores struct {
 type conn struct {
 	*grpc.ClientConn
 	release func() bool
+	asking  askStreams
 }
 
 // NewStores returns the other stores of a cluster. Their connections are closed when ctx ends.
@@ -60,7 +61,10 @@ func (s *Stores) Pull(ctx context.Context, store uint64, req *closedpb.PullReque
 func (s *Stores) Ask(ctx context.Context, store uint64, req *closedpb.AskRequest) (*closedpb.AskResponse, error) {
 	response := new(closedpb.AskResponse)
 	req.Target = &closedpb.Target{ClusterId: s.cluster, StoreId: store}
-	return response, s.invoke(ctx, store, closedpb.Ask, req, response)
+	if req.Wait {
+		return response, s.invoke(ctx, store, closedpb.Ask, req, response)
+	}
+	return response, s.invoke(ctx, store, closedpb.AskInTurn, req, response)
 }
 
 func (s *Stores) invoke(ctx context.Context, store uint64, method string, req, response any) error {
@@ -68,7 +72,11 @@ func (s *Stores) invoke(ctx context.Context, store uint64, method string, req, r
 	if err != nil {
 		return err
 	}
-	err = c.Invoke(ctx, method, req, response)
+	if method == closedpb.AskInTurn {
+		err = c.asking.exchange(ctx, c.ClientConn, req, response)
+	} else {
+		err = c.Invoke(ctx, method, req, response)
+	}
 	switch code := status.Code(err); {
 	case code == codes.Unavailable, code == codes.FailedPrecondition, code == codes.DeadlineExceeded && method == closedpb.Pull:
 		s.drop(store, c) // the store may have another address now
@@ -97,7 +105,7 @@ func (s *Stores) connect(ctx context.Context, store uint64) (*conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.conns[store] = &conn{dialed, context.AfterFunc(s.ctx, func() { _ = dialed.Close() })}
+		s.conns[store] = &conn{ClientConn: dialed, release: context.AfterFunc(s.ctx, func() { _ = dialed.Close() })}
 	}
 	return s.conns[store], nil
 }

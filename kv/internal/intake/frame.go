@@ -63,7 +63,7 @@ func (f *Frame) Grow(bytes int64) bool {
 // Begin puts the frame in service with so many commands, unless it is refused.
 func (f *Frame) Begin(commands int) error {
 	if f.Refused == nil {
-		f.Refused = f.load.begin()
+		f.Refused = f.load.Begin()
 	}
 	if f.Refused == nil {
 		f.open.Store(int32(commands))

@@ -34,8 +34,8 @@ func New(store uint64, requestBytes, partBytes int64, patience time.Duration) *L
 	}
 }
 
-// begin counts a call or a frame. After an error the caller must not call End.
-func (l *Load) begin() error {
+// Begin counts a call or a frame. After an error the caller must not call End.
+func (l *Load) Begin() error {
 	l.open.Add(1) // before stopping is read, so that Drain waits for this request
 	if l.stopping.Load() {
 		l.open.Add(-1)
@@ -101,7 +101,7 @@ func (l *Load) wait(ctx context.Context, bytes int64) *Budget {
 // Enter takes in a call that has been received. At its end the caller must give the room back, and
 // call End.
 func (l *Load) Enter(ctx context.Context, bytes int64) (*Budget, error) {
-	if err := l.begin(); err != nil {
+	if err := l.Begin(); err != nil {
 		return nil, err
 	}
 	room := l.wait(ctx, bytes)
