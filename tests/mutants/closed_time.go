@@ -2,8 +2,10 @@ package mutants
 
 // ClosedTime are the mutants of closed times, follower reads and stale reads.
 var ClosedTime = []Mutant{
-	{"closed-any-version", "a pair counts for another epoch version, so a merged region keeps the target's time and a split passes on too late a time", "internal/closedtime/pairs.go",
-		" && p.version == versionOf(r.Region)", ""},
+	{"closed-earlier-version", "a pair counts for a later epoch version, so a merged region keeps the target's time", "internal/closedtime/pairs.go",
+		"p.version == versionOf(r.Region)", "p.version <= versionOf(r.Region)"},
+	{"closed-split-passes-time", "a follower that has not applied a split takes the later time for its old range", "internal/closedtime/pairs.go",
+		"p.version == versionOf(r.Region) && p.index <= r.Applied", "(p.version > versionOf(r.Region) || p.version == versionOf(r.Region) && p.index <= r.Applied)"},
 	{"closed-before-apply", "a pair counts before its index is applied", "internal/closedtime/pairs.go",
 		" && p.index <= r.Applied", ""},
 	{"closed-next-replaced", "every round replaces the next pair, so a lagging follower starves", "internal/closedtime/pairs.go",
@@ -34,4 +36,16 @@ var ClosedTime = []Mutant{
 		" && !v.left", ""},
 	{"closed-waits-for-heartbeat", "a follower read waits for the next heartbeat to learn the commit index", "raftstore/internal/readqueue/queue.go",
 		"r.index <= durable", "false"},
+	{"ask-index-of-another-caller", "all callers that share a call get the indexes of the first", "internal/closedtime/lanes.go",
+		"a.indexes, indexes = indexes[:n], indexes[n:]", "a.indexes = indexes[:n]"},
+	{"ask-index-of-another-region", "all regions of a frame get the index of the first", "internal/closedtime/ask.go",
+		"q.index = indexes[i]", "q.index = indexes[0*i]"},
+	{"ask-first-time", "a question has the time of a group's first get, and not the latest", "kv/server/follower_gets.go",
+		"g.latest()", "g.commands[0].single.at"},
+	{"ask-omits-last-key", "a question's range ends before the last key", "kv/txn/replica_read.go",
+		"append(upper, 0)", "upper"},
+	{"ask-late-response", "a stream is used again although a response is outstanding", "kv/internal/closedrpc/stream.go",
+		"\treturn s.rpc.RecvMsg(response)", "\tif err := s.rpc.SendMsg(req); err != nil {\n\t\treturn err\n\t}\n\treturn s.rpc.RecvMsg(response)"},
+	{"ask-ended-stream", "a stream that has ended while idle fails the next reads", "kv/internal/closedrpc/stream.go",
+		"err == nil || ctx.Err() != nil", "true"},
 }

@@ -207,7 +207,7 @@ func TestEventMutants(t *testing.T) {
 // TestClientLockMutants does the same for the client's locks and views. Every mutant must be seen.
 func TestClientLockMutants(t *testing.T) {
 	s := &suite{"the client's locks and views", "client-lock-mutants", "client_locks.go", ClientLocks, nil, []rig{
-		{name: "client", pkg: "./kv/client", run: "Pessimistic|Serializable|View", args: []string{"-test.timeout=20s", "-test.failfast"}},
+		{name: "client", pkg: "./kv/client", run: "Pessimistic|Serializable|View", args: []string{"-test.timeout=3m"}}, // longer than the tests wait
 	}}
 	if survivors := s.run(t); survivors > 0 && *with == "" {
 		t.Errorf("%d mutants are not seen", survivors)
@@ -273,6 +273,8 @@ func TestClosedTimeMutants(t *testing.T) {
 	s := &suite{"closed time", "closed-mutants", "closed_time.go", ClosedTime, nil, []rig{
 		{name: "model", pkg: "./internal/closedtime", run: ".", args: brief, below: []string{"internal/closedtime"}},
 		{name: "story", pkg: "./raftstore", run: "ClosedTime", args: brief},
+		{name: "unit", pkg: "./kv/server", run: "Follower", args: brief, below: []string{"kv/server", "kv/txn/replica_read.go"}},
+		{name: "unit", pkg: "./kv/internal/closedrpc", run: ".", args: brief, below: []string{"kv/internal/closedrpc"}},
 	}}
 	if survivors := s.run(t); survivors > 0 && *with == "" {
 		t.Errorf("%d mutants are not seen", survivors)
