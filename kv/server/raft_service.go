@@ -41,7 +41,7 @@ func (s *Server) Snapshot(stream tikvpb.Tikv_SnapshotServer) error {
 // raftContext returns a context that ends with ctx or with Stop.
 func (s *Server) raftContext(ctx context.Context) (_ context.Context, done func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	unwatch := context.AfterFunc(s.raftStreams, func() { cancel(context.Cause(s.raftStreams)) })
+	unwatch := context.AfterFunc(s.peerStreams, func() { cancel(context.Cause(s.peerStreams)) })
 	return ctx, func() {
 		unwatch()
 		cancel(nil)

@@ -144,8 +144,8 @@ type Server struct {
 	drainOnce sync.Once
 	drain     chan struct{} // closed: streams end when all is answered
 
-	raftStreams    context.Context // of the streams of other stores
-	endRaftStreams context.CancelCauseFunc
+	peerStreams    context.Context // of the streams of other stores
+	endPeerStreams context.CancelCauseFunc
 }
 
 // New makes a server. It has no goroutines until requests come.
@@ -167,7 +167,7 @@ func New(o Options) *Server {
 		s.room = NewRoom(o.Limits.AnswerBytes)
 	}
 	s.room.unsent, s.codec.MostCounted = s.codec.Unsent, s.room.mostOfOne()
-	s.raftStreams, s.endRaftStreams = context.WithCancelCause(context.Background())
+	s.peerStreams, s.endPeerStreams = context.WithCancelCause(context.Background())
 	if s.raw == nil {
 		s.raw = raw.New(o.Backend, raw.Options{Env: o.Env, Room: s.room})
 	}
@@ -186,7 +186,7 @@ func (s *Server) Register(g *grpc.Server) {
 	grpc_health_v1.RegisterHealthServer(g, s.health.serving)
 	inspect.Service{StoreID: s.o.StoreID, Slow: s.slow, Replica: s.o.Replica}.Register(g)
 	figures.Register(g, s.o.ClusterID, s.o.StoreID, &s.metrics.requests, s.o.Traffic)
-	closedrpc.Service{ClusterID: s.o.ClusterID, StoreID: s.o.StoreID, Txn: s.o.Txn, Admit: s.admit, Load: s.load, Stopping: s.raftStreams.Done()}.Register(g)
+	closedrpc.Service{ClusterID: s.o.ClusterID, StoreID: s.o.StoreID, Txn: s.o.Txn, Admit: s.admit, Load: s.load, Stopping: s.peerStreams.Done()}.Register(g)
 	reflection.Register(g)
 	if missing := security.NewPolicy(nil, methods()).Missing(g.GetServiceInfo()); len(missing) > 0 {
 		s.log.Warn(security.UnknownMethods, "methods", missing)

@@ -40,7 +40,7 @@ func (s *Server) Drain(ctx context.Context) error {
 // must not close the backend.
 // REQUIRES: Drain has been called.
 func (s *Server) Stop(ctx context.Context, g *grpc.Server) error {
-	s.endRaftStreams(status.Error(codes.Unavailable, "the store is stopping"))
+	s.endPeerStreams(status.Error(codes.Unavailable, "the store is stopping"))
 	polite, gone := context.WithTimeout(ctx, stopGrace)
 	s.env.Go(func() { // for as long as there are handlers
 		defer gone()
