@@ -44,15 +44,15 @@ func (l *Ledger) OnRequest(ctx context.Context, from *Client, r *tikvpb.BatchCom
 		l.requireRight(ctx, from, q.StartVersion, math.MaxInt64)
 		l.decide(q.StartVersion, 0) // its own client says that it will never commit
 	}
+	grace := time.Duration(math.MaxInt64) // after which the client may end a live transaction
+	if from.Scheduler {
+		grace = safepoint.Grace
+	}
 	if q := r.GetCheckTxnStatus(); q.GetCurrentTs() == math.MaxUint64 {
-		least := time.Duration(math.MaxInt64)
-		if from.Scheduler {
-			least = safepoint.Grace
-		}
-		l.requireRight(ctx, from, q.LockTs, least)
+		l.requireRight(ctx, from, q.LockTs, grace)
 	}
 	if q := r.GetCheckSecondaryLocks(); q != nil {
-		l.requireRight(ctx, from, q.StartVersion, time.Duration(l.known[q.StartVersion].ttl)*time.Millisecond)
+		l.requireRight(ctx, from, q.StartVersion, min(grace, time.Duration(l.known[q.StartVersion].ttl)*time.Millisecond))
 	}
 }
 
