@@ -43,9 +43,10 @@ type ViewOptions struct {
 // ViewWith is like [Client.View], but can read on followers, and read stale data.
 //
 // With MaxStaleness, reads continue while a region has no leader, or the scheduler does not respond,
-// until the data is older than that. For this ViewWith may let a read fail and call fn again with
-// an earlier timestamp, so fn must have no side effects. Such a transaction sees a consistent
-// snapshot, but may miss the client's own latest commits, and data that an earlier one has seen.
+// until the data is older than that. For this, and to read before a lock, ViewWith may let a read
+// fail and call fn again with an earlier timestamp, so fn must have no side effects. Such a
+// transaction sees a consistent snapshot, but may miss the client's own latest commits, and data
+// that an earlier one has seen.
 func (c *Client) ViewWith(ctx context.Context, o ViewOptions, fn func(tx *Tx) error) error {
 	at, oldest, err := c.timeOfView(ctx, o)
 	if err != nil {
