@@ -291,6 +291,7 @@ func (p *Peer) onInstalled(c *apply.Installed, sequence uint64, out *Output) {
 	p.snapshots.install.sequence = sequence
 	p.clearDamage(c.Index, out)
 	p.gc.onCompacted(c.Index)
+	p.merge.state = nil // only an open region makes snapshots, so this one has skipped the RollbackMerge
 	p.replaceRegion(c.Region, out)
 }
 
