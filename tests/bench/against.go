@@ -79,9 +79,11 @@ func txnTrials(ctx context.Context, c *clusters, regions int) ([]trial, error) {
 	if err != nil {
 		return nil, err
 	}
+	scan := p.load("scan", 0)
+	scan.keys /= regions // a request reads only one region
 	return []trial{
 		{"point read", entrant{fast, p.load("get", 0)}},
-		{"scan", entrant{fast, p.load("scan", 0)}},
+		{"scan", entrant{fast, scan}},
 		{"one round, 3 keys", entrant{fast, p.load("txn", 0)}},
 		{"two phases, 3 keys", entrant{slow, p.load("txn", 0)}},
 		{"one phase, insert", entrant{fast, p.load("insert", 0)}},

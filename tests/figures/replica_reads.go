@@ -35,7 +35,10 @@ func withTxnCluster(binary, engine string, regions int, use func(context.Context
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Minute)
 	defer cancel()
-	c, err := process.StartCluster(ctx, process.ClusterOptions{Binary: binary, Dir: dir, Stores: 3, Engine: engine, Still: true})
+	c, err := process.StartCluster(ctx, process.ClusterOptions{
+		Binary: binary, Dir: dir, Stores: 3, Engine: engine, Still: true,
+		Env: []string{"FLOTILLA_RAFTSTORE_CONSISTENCY_CHECK_CYCLE=0s"}, // it would wake one of 10,000 regions every nine seconds
+	})
 	if err != nil {
 		return err
 	}
