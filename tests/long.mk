@@ -50,7 +50,7 @@ sim: ## clusters in a simulated world, whole stores by hand, Raft on random sche
 	$(GO) test -count=1 -timeout 20m -v ./tests/sim -run BugsAreCaught -seeds 1000
 
 .PHONY: txn-sim
-txn-sim: ## 10,000 seeds of transactions in the simulated world (40 minutes of CPU)
+txn-sim: ## 10,000 seeds of transactions in the simulated world (80 minutes of CPU)
 	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestSeeds$$/transactions' -seeds 33334 $(SIM_FLAGS)
 
 .PHONY: placement
@@ -95,7 +95,7 @@ chaos-long: build ## five stores killed, stopped and cut off for 10 minutes
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -run TestChaos -chaos 10m -strangers cgv207 $(CHAOS_FLAGS)
 
 .PHONY: txn-chaos
-txn-chaos: build ## 30 histories of at least 5,000 transactions under the faults of chaos, in all modes and commit protocols, half of them with collection, checked for snapshot isolation (15 minutes)
+txn-chaos: build ## 30 histories of at least 5,000 transactions under the faults of chaos, in all modes and commit protocols, half of them with collection, checked for snapshot isolation (25 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/cluster -run TestTransactionsUnderChaos -histories 30 $(CHAOS_FLAGS)
 
 .PHONY: crash
