@@ -387,6 +387,39 @@ func TestAMergeIsRolledBackWhenTheTargetHasChanged(t *testing.T) {
 }
 
 // splitAt cuts a region in two; the left part is new.
+// Store 3 applies PrepareMerge, and then gets a snapshot from after the rollback.
+func TestASnapshotReopensTheSourceOfAMerge(t *testing.T) {
+	m := newManual(t, 3).withSnapshots().bootPair(1)
+	first, third := m.nodes[0], m.nodes[2]
+	version := func(n *manualNode) uint64 { return region.EpochOf(n.regionOf(source)).Version }
+	stale := first.regionOf(target)
+	first.adminFor(first.refOf(target), splitAt("t", 3))
+	m.mustWrite(source, "a", "0")
+	first.adminFor(first.refOf(source), mergeInto(stale))
+	m.onWire = func(sent *raft_serverpb.RaftMessage) { // store 3 learns of the commit, but gets no later entry
+		if sent.RegionId == source && sent.ToPeer.StoreId == 3 && sent.RegionEpoch.Version > 1 && sent.Message != nil {
+			sent.Message.Entries = nil
+		}
+	}
+	m.await("store 3 closed", func() bool { return version(third) == 2 })
+	m.cut[3], m.onWire = true, nil
+	m.await("the rollback", func() bool { return version(first) == 3 })
+	for range 64 {
+		m.mustWrite(source, "a", "1")
+		require.NoError(t, first.engine.Flush(t.Context()))
+		m.tick(2)
+	}
+	require.EqualValues(t, 2, version(third))
+	m.cut[3] = false
+	m.await("the snapshot", func() bool { return version(third) == 3 })
+	m.tick(30)
+	ref := third.refOf(source)
+	ref.Replica = true
+	value, err := m.read(third, ref, "a")
+	require.NoError(t, err)
+	require.Equal(t, "1", value)
+}
+
 func splitAt(key string, id uint64) *raft_cmdpb.AdminRequest {
 	return &raft_cmdpb.AdminRequest{
 		CmdType: raft_cmdpb.AdminCmdType_BatchSplit,

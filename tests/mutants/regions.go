@@ -103,6 +103,8 @@ var Regions = append([]Mutant{
 		"v.Leader != nil && !v.Installing); err != nil {", "v.Leader != nil && !v.Installing); err != nil && err.Error() != (&region.Merging{Region: ref.Region}).Error() {"},
 	{"merge-writes", "a merging source takes writes", "raftstore/peer/view.go",
 		"return v.admit(ref, v.Role == raft.Leader) }", "err := v.admit(ref, v.Role == raft.Leader); if _, merging := err.(*region.Merging); merging { return nil }; return err }"},
+	{"merge-stays-closed", "a source stays closed after a snapshot has skipped the rollback", "raftstore/peer/snapshot.go",
+		"p.merge.state = nil", ""},
 	{"merge-behind", "a target takes a source in that has not applied all of its log", "raftstore/peer/merge.go",
 		"if claim == nil || state.GetCommit() != claim.State.Commit || p.state == merged || p.fault.kept {", "if _ = state; claim == nil || p.state == merged {"},
 	{"merge-version", "the version of a merged region is only one more than the target's", "raftstore/apply/merge.go",
