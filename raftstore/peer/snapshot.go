@@ -289,9 +289,9 @@ func (p *Peer) onPersisted(number uint64, out *Output) {
 // onInstalled adopts the snapshot's descriptor.
 func (p *Peer) onInstalled(c *apply.Installed, sequence uint64, out *Output) {
 	p.snapshots.install.sequence = sequence
+	p.merge.state = nil // only an open region makes snapshots, which may skip a RollbackMerge
 	p.clearDamage(c.Index, out)
 	p.gc.onCompacted(c.Index)
-	p.merge.state = nil // only an open region makes snapshots, so this one has skipped the RollbackMerge
 	p.replaceRegion(c.Region, out)
 }
 
