@@ -78,7 +78,8 @@ func (p *txnProcess) takeOver(ctx context.Context) error {
 	}
 	slices.SortFunc(keys, bytes.Compare)
 	for _, key := range slices.CompactFunc(keys, bytes.Equal) {
-		tx, err := p.client.BeginWith(ctx, kv.TxOptions{Pessimistic: true})
+		// The wait must end before the simulated connection gives the call up, or each lock takes the whole budget.
+		tx, err := p.client.BeginWith(ctx, kv.TxOptions{Pessimistic: true, LockWait: p.cluster.txns.options.patience / 2})
 		if err != nil {
 			return err
 		}
