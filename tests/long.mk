@@ -251,8 +251,8 @@ region-errors: build ## a client's region errors while leaders move, without and
 
 .PHONY: bench-replica-reads
 bench-replica-reads: build ## the CPU of follower reads and stale reads, and the closing of 10,000 idle regions (6 minutes)
-	$(GO) run ./tests/figures -flotilla $(BIN) -replica-reads 7 $(FIGURES_FLAGS)
 	$(GO) run ./tests/figures -flotilla $(BIN) -closing 10000 $(FIGURES_FLAGS)
+	$(GO) run ./tests/figures -flotilla $(BIN) -replica-reads 7 $(FIGURES_FLAGS)
 
 .PHONY: bench-txn
 bench-txn: build ## transactions and their reads, against raw keys and etcd (about 20 minutes; BENCH_FLAGS="-only scan")
