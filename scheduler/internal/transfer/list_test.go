@@ -72,6 +72,9 @@ func TestStagesAndReasons(t *testing.T) {
 		"the builders are busy": {func(s *scene) { s.report(1, 8, wire.Work{Kind: wire.Building, Region: 10, Busy: true}) },
 			admin.StageBuilding, "store 1, which builds other snapshots", 0, 0},
 		"the receiver's figures count": {func(s *scene) { s.report(1, 8, sending); s.report(4, 8, receiving) }, admin.StageCopying, "", 300, 100},
+		"the sender reports first":     {func(s *scene) { s.report(1, 8, sending) }, admin.StageCopying, "", 0, 0},
+		"the sender fills the buffers of a silent receiver": {func(s *scene) { s.report(1, 8, sending); s.stores[3].Silent = s.now },
+			admin.StageCopying, "store 4, which does not answer", 0, 0},
 		"the sender's limit": {func(s *scene) { s.report(1, 2, wire.Work{Kind: wire.Sending, Region: 10, Store: 4, Busy: true}) },
 			admin.StageCopying, "store 1, which is sending its limit of 2 at once", 0, 0},
 		"the receiver is paused": {func(s *scene) {

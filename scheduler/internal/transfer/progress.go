@@ -10,7 +10,8 @@ import (
 )
 
 // follow fills in the progress of a replica that the region has, and that is not up to date. The
-// receiver's figures go before the sender's, which count bytes that are still in buffers.
+// sender's figures include bytes that are still in buffers, so they count only if the receiver's
+// release reports none. Otherwise the progress would fall at the receiver's first report.
 func (l *lister) follow(t *admin.Transfer, r *cluster.Region) {
 	t.Sender = r.Leader.GetStoreId()
 	h := l.copies[Target{t.RegionID, t.To}]
@@ -28,8 +29,10 @@ func (l *lister) follow(t *admin.Transfer, r *cluster.Region) {
 		t.Stage, t.Bytes = admin.StageInstalling, t.TotalBytes
 	case receives && !receive.Waits():
 		copying(t, receive)
-	case sends && !send.Waits() && (h.received == 0 || silent != ""):
+	case sends && !send.Waits() && ofOlderRelease(l.View.Store(t.To)):
 		copying(t, send)
+	case sends && !send.Waits() && (h.received == 0 || silent != ""):
+		t.Stage = admin.StageCopying
 	case send.Busy:
 		t.Stage, t.WaitsFor = admin.StageCopying, l.limit(t.Sender, transferwire.Sending)
 	case receive.Busy:
