@@ -26,6 +26,7 @@ const (
 
 type options struct {
 	dir, submission, results string
+	keep                     string
 	seed, first              uint64
 	runs, parallel           uint
 	verbose, strict          bool
@@ -46,6 +47,7 @@ func run(ctx context.Context, course []judge.Outline, args []string, out io.Writ
 	flags := flag.NewFlagSet("grade", flag.ContinueOnError)
 	flags.StringVar(&o.dir, "dir", ".", "the directory that holds lab0, lab1 and so on")
 	flags.StringVar(&o.submission, "submission", "", "grade the labs of this directory with the tests of -dir")
+	flags.StringVar(&o.keep, "keep", "", "a lab that is taken from -dir in spite of -submission")
 	flags.StringVar(&o.results, "results", "results", "the directory for grade.json, junit.xml and stories")
 	flags.Uint64Var(&o.seed, "seed", 0, "run this seed only; with -runs, begin at it")
 	flags.Uint64Var(&o.first, "first", 0, "begin the usual runs of each step at this seed")

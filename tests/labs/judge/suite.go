@@ -9,6 +9,8 @@ import (
 	"runtime/debug"
 	"testing"
 	"time"
+
+	"github.com/flotillakv/flotilla/tests/labs/judge/timeline"
 )
 
 // Suite holds the steps of a lab, whose solutions have type S.
@@ -64,6 +66,7 @@ var flags struct {
 	runs   int
 	story  bool
 	result string
+	mark   string
 }
 
 func init() {
@@ -73,6 +76,7 @@ func init() {
 		flag.IntVar(&flags.runs, "runs", 0, "the runs of each step, in place of the step's own number")
 		flag.BoolVar(&flags.story, "story", false, "print the story of each run as it happens")
 		flag.StringVar(&flags.result, "result", "", "keep the step's result in this file, as JSON, in place of printing it")
+		flag.StringVar(&flags.mark, "mark", "", "print the events of a timeline for the grader, each after this text")
 	}
 }
 
@@ -83,7 +87,7 @@ func (s Suite[S]) Test(t *testing.T, solution S) {
 		t.Run(step.ID, func(t *testing.T) {
 			p := plan{
 				first: cmp.Or(flags.seed, flags.first, 1), runs: cmp.Or(flags.runs, step.Runs, 1), realTime: step.RealTime, limits: usualLimits,
-				check: func(t *T) { step.Check(t, solution) }, progress: func(r Result) { keep(t, r) },
+				check: func(t *T) { step.Check(t, solution) }, progress: func(r Result) { keep(t, r) }, mark: flags.mark,
 			}
 			if flags.seed != 0 {
 				p.runs = cmp.Or(flags.runs, 1)
@@ -131,6 +135,7 @@ type plan struct {
 	limits   limits
 	check    func(*T)
 	echo     io.Writer    // receives the story as it happens; may be nil
+	mark     string       // begins the lines of a timeline; empty for no timeline
 	progress func(Result) // receives the result that stands if the process dies in the next run
 }
 
@@ -140,7 +145,11 @@ func (p plan) carryOut(tb testing.TB) (r Result) {
 		seed, repeated := p.first+uint64(n), r.Repeated
 		p.progress(Result{Verdict: Failed, Seed: seed, Runs: n, Repeated: repeated})
 		for attempt := range attempts {
-			r = p.run(newT(tb, seed, attempt, p.echo))
+			t := newT(tb, seed, attempt, p.echo)
+			if p.mark != "" {
+				t.timeline = timeline.NewRecorder(os.Stdout, p.mark)
+			}
+			r = p.run(t)
 			r.Seed, r.Runs, r.Repeated = seed, n, repeated+attempt
 			if r.Verdict != TooSlow {
 				break

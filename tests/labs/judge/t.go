@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/flotillakv/flotilla/tests/labs/judge/timeline"
 )
 
 // A story keeps at least its last storyLines lines, each cut to lineBytes.
@@ -25,12 +27,13 @@ const (
 // the story. It is safe for concurrent use.
 type T struct {
 	testing.TB
-	seed    uint64
-	attempt int
-	random  *rand.Rand
-	ctx     context.Context
-	cancel  context.CancelFunc
-	echo    io.Writer
+	seed     uint64
+	attempt  int
+	random   *rand.Rand
+	ctx      context.Context
+	cancel   context.CancelFunc
+	echo     io.Writer
+	timeline *timeline.Recorder
 
 	mu       sync.Mutex
 	result   Result // without a verdict while nothing is wrong
@@ -48,6 +51,9 @@ func (t *T) Seed() uint64 { return t.seed }
 
 // Rand returns the run's random source, which is not safe for concurrent use.
 func (t *T) Rand() *rand.Rand { return t.random }
+
+// Timeline returns the run's recorder. It is nil, and records nothing, unless a timeline was asked for.
+func (t *T) Timeline() *timeline.Recorder { return t.timeline }
 
 // Patience returns d, doubled for each earlier attempt of the run.
 func (t *T) Patience(d time.Duration) time.Duration { return d << t.attempt }
@@ -122,6 +128,7 @@ func (t *T) tell(text string) {
 		if t.echo != nil {
 			fmt.Fprintln(t.echo, "  |", line)
 		}
+		t.timeline.Tell(line)
 		story = append(story, line)
 	}
 	if len(story) > 2*storyLines {
@@ -136,6 +143,7 @@ func (t *T) decide(v Verdict, reason string) {
 	defer t.mu.Unlock()
 	if t.result.Verdict == "" {
 		t.result.Verdict, t.result.Reason = v, strings.TrimSpace(reason)
+		t.timeline.Fail()
 	}
 }
 

@@ -117,11 +117,11 @@ func derive(in files, solution string) (out files, err error) {
 			if !test {
 				out[copied+name] = data
 			}
-		case part == "labs.mk":
-			out[part] = data
+		case part == "labs.mk" || part == "hints" && path.Ext(name) == ".md":
+			out[path.Join(part, below)] = data
 		case (part == "judge" || part == "grade" || part == "suites") && !test:
 			out[part+"/"+below], err = rehome(data)
-		case part == "solutions" && (test || !strings.HasPrefix(below, "lab")), part == solution:
+		case part == "solutions" && (test || !strings.HasPrefix(below, "lab")), part == in.solutionOf(below, solution):
 			out[below], err = rehome(directive.ReplaceAll(data, nil))
 		case part == "solutions" && solution == "":
 			if data, err = withGaps(name, data); data != nil {
@@ -133,6 +133,21 @@ func derive(in files, solution string) (out files, err error) {
 		}
 	}
 	return out, nil
+}
+
+// solutionOf returns the directory that supplies a lab's file: the chosen solution's, or the plain
+// solution's for a lab that has no reference.
+func (in files) solutionOf(file, chosen string) string {
+	if chosen != "reference" {
+		return chosen
+	}
+	lab, _, _ := strings.Cut(file, "/")
+	for name := range in {
+		if strings.HasPrefix(name, labs+"reference/"+lab+"/") {
+			return chosen
+		}
+	}
+	return "solutions"
 }
 
 // moduleFile returns the product's go.mod, renamed, and with the product as one more requirement.
