@@ -276,4 +276,59 @@ var lab2 = []Solution{
 		Old: "\tif ok {\n",
 		New: "\tif ok {\n\t\tp.match = max(p.match, p.snapshot)\n",
 	},
+	{
+		Step: "2e.1", Name: "transfer-to-learner", What: "any other member may be the target of a transfer", File: "lab2/transfer.go",
+		Old: "n.conf.Voters, to",
+		New: "n.members(), to",
+	},
+	{
+		Step: "2e.1", Name: "transfer-to-itself", What: "a leader starts a transfer to itself", File: "lab2/transfer.go",
+		Old: "to == n.id || ",
+		New: "",
+	},
+	{
+		Step: "2e.1", Name: "transfer-outlives-leadership", What: "a deposed leader keeps its transfer", File: "lab2/election.go",
+		Old: "\tn.transfer = transfer{}\n",
+		New: "",
+	},
+	{
+		Step: "2e.1", Name: "timeout-now-sent-once", What: "a lost MsgTimeoutNow is not repeated", File: "lab2/transfer.go",
+		Old: "\t}\n\tn.askToCampaign()\n",
+		New: "\t}\n",
+	},
+	{
+		Step: "2e.1", Name: "learner-obeys-timeout-now", What: "a member without a vote campaigns when it is told to", File: "lab2/transfer.go",
+		Old: "if n.mayCampaign() {",
+		New: "if true {",
+	},
+	{
+		Step: "2e.2", Name: "target-judged-by-next", What: "a target counts as up to date when the entries are sent", File: "lab2/transfer.go",
+		Old: ".match == n.log",
+		New: ".next > n.log",
+	},
+	{
+		Step: "2e.2", Name: "target-judged-by-commit", What: "a target needs only the committed entries", File: "lab2/transfer.go",
+		Old: ".match == n.log.lastIndex()",
+		New: ".match >= n.commit",
+	},
+	{
+		Step: "2e.2", Name: "proposals-during-transfer", What: "a leader accepts proposals during a transfer", File: "lab2/replication.go",
+		Old: "if n.transfer.to != 0 {",
+		New: "if false {",
+	},
+	{
+		Step: "2e.3", Name: "transfer-never-given-up", What: "a transfer is timed by the counter that each heartbeat resets", File: "lab2/transfer.go",
+		Old: "n.transfer.elapsed >=",
+		New: "n.elapsed >=",
+	},
+	{
+		Step: "2e.3", Name: "repeated-request-extends-transfer", What: "each request for the same target restarts the time-out", File: "lab2/transfer.go",
+		Old: "\tcase to == n.transfer.to:\n\t\treturn nil\n",
+		New: "",
+	},
+	{
+		Step: "2e.3", Name: "new-target-inherits-time", What: "a transfer to another target gets only the time that is left", File: "lab2/transfer.go",
+		Old: "n.transfer = transfer{to: to}",
+		New: "n.transfer.to = to",
+	},
 }

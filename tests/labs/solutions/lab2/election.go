@@ -24,6 +24,7 @@ func (n *Node) becomeFollower(term, leader uint64) {
 		n.term, n.vote = term, 0
 	}
 	n.role, n.leader = raft.Follower, leader
+	n.transfer = transfer{}
 }
 
 // checkTerm sees every message first, and reports whether Step should handle it.

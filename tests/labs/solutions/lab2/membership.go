@@ -162,7 +162,7 @@ func (n *Node) finishConfChange() {
 //lab:gap 3b.4
 func (n *Node) leaveJoint() {
 	if n.mayChange() {
-		_, _, _ = n.propose(&eraftpb.Entry{EntryType: eraftpb.EntryType_EntryConfChangeV2}) // a leader's proposal cannot fail
+		_, _, _ = n.propose(&eraftpb.Entry{EntryType: eraftpb.EntryType_EntryConfChangeV2}) // rejected during a transfer: a later call tries again
 	}
 }
 

@@ -2,6 +2,7 @@ package lab2
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 
@@ -33,6 +34,7 @@ type Node struct {
 
 	votes    map[uint64]bool      // on a candidate: the members that voted for it in term
 	progress map[uint64]*progress // on a leader: every member, including itself
+	transfer transfer             // on a leader: see lab 2e
 
 	out output
 }
@@ -81,6 +83,12 @@ func (n *Node) Tick() {
 	for _, id := range n.peers() {
 		n.progress[id].silent++
 	}
+	if slices.Contains(n.conf.Voters, n.transfer.to) {
+		n.transfer.elapsed++
+		n.tickTransfer()
+	} else {
+		n.transfer = transfer{} // there is none, or its target has lost its vote
+	}
 	n.tickLeader()
 }
 
@@ -116,6 +124,10 @@ func (n *Node) Step(m *eraftpb.Message) error {
 		}
 	case eraftpb.MessageType_MsgSnapshot:
 		n.onSnapshot(m)
+	case eraftpb.MessageType_MsgTimeoutNow:
+		if _, ok := any(n).(peer.Transferrer); ok { // from lab 2e on
+			n.onTimeoutNow()
+		}
 	}
 	return nil
 }

@@ -109,5 +109,5 @@ func (n *Node) hardState() eraftpb.HardState {
 //
 //lab:given
 func (n *Node) roleState() raft.RoleState {
-	return raft.RoleState{Role: n.role, Term: n.term, Leader: n.leader}
+	return raft.RoleState{Role: n.role, Term: n.term, Leader: n.leader, Transferee: n.transfer.to}
 }

@@ -63,6 +63,9 @@ func (n *Node) propose(e *eraftpb.Entry) (index, term uint64, err error) {
 	if n.role != raft.Leader {
 		return 0, 0, raft.ErrNotLeader
 	}
+	if n.transfer.to != 0 {
+		return 0, 0, &raft.Transferring{Peer: n.id, To: n.transfer.to}
+	}
 	e.Index, e.Term = n.log.lastIndex()+1, n.term
 	n.log.append(e)
 	for _, id := range n.peers() {

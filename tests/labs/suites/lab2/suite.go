@@ -31,5 +31,9 @@ var Suite = judge.Suite[peer.NewRaft]{
 		{ID: "2d.2", Title: "a follower installs a snapshot", Points: 1, Runs: 5, Check: installs},
 		{ID: "2d.3", Title: "a leader sends a snapshot", Points: 1, Runs: 10, Check: sendsSnapshots},
 		{ID: "2d.4", Title: "a group survives everything at once", Points: 2, Runs: 60, Check: survivesAll},
+
+		{ID: "2e.1", Title: "a leader passes its leadership to another voter", Points: 2, Runs: 10, Check: transfers},
+		{ID: "2e.2", Title: "a transfer waits for a target that lags", Points: 1, Runs: 10, Check: waitsForTarget},
+		{ID: "2e.3", Title: "a leader gives up a transfer, and survives faults", Points: 1, Runs: 20, Check: givesUp},
 	},
 }
