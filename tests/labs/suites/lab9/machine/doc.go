@@ -3,5 +3,5 @@
 //
 // The simulation and the real processes each supply a [Machine] and drive a [Store]. They call the
 // store from one goroutine, so it needs no lock. Descriptors, entries, keys and values are shared:
-// whoever wants another one makes a copy.
+// copy one before you change it.
 package machine

@@ -1,0 +1,11 @@
+package lab9
+
+import (
+	"testing"
+
+	suite "github.com/flotillakv/flotilla/tests/labs/suites/lab9"
+)
+
+var solution = suite.Solution{Open: Open, NewRaft: NewRaft}
+
+func TestSteps(t *testing.T) { suite.Suite.Test(t, solution) }
