@@ -7,7 +7,8 @@ option = $(if $(filter command environment,$(origin $(2))),-$(1)="$$$(2)")
 
 GRADE = bin/grade $(GRADE_FLAGS) $(call option,results,RESULTS) $(call option,submission,SUBMISSION) \
 	$(call option,seed,SEED) $(call option,first,FIRST) $(call option,runs,RUNS) \
-	$(call option,parallel,PARALLEL) $(call option,verbose,VERBOSE) $(call option,strict,STRICT)
+	$(call option,parallel,PARALLEL) $(call option,verbose,VERBOSE) $(call option,strict,STRICT) \
+	$(call option,timeline,TIMELINE)
 
 .PHONY: grader
 grader:
@@ -15,7 +16,7 @@ grader:
 	@$(GO) build -ldflags '-s -w' -o bin/grade $(LABS_ROOT)/grade
 
 .PHONY: grade
-grade: grader ## every step of the course; make lab2, lab2b and lab2b.3 grade less (SEED=7 VERBOSE=1, RUNS=200)
+grade: grader ## every step of the course; make lab2, lab2b and lab2b.3 grade less (SEED=7 VERBOSE=1, TIMELINE=1, RUNS=200)
 	@$(GRADE)
 
 # All labs on make's command line get one report.

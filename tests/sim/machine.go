@@ -102,6 +102,7 @@ func (m *Machine) Start() {
 	m.life++
 	m.up = true
 	m.world.Sayf("machine %d starts", m.ID)
+	m.world.Observer.Running(m.ID, true)
 	life := m.life
 	program := m.Boot(m)
 	if program == nil || !m.up || m.life != life {
@@ -159,6 +160,7 @@ func (m *Machine) stop(power bool, down time.Duration) {
 		return
 	}
 	m.world.Sayf("machine %d dies (power: %v), back in %v", m.ID, power, down)
+	m.world.Observer.Running(m.ID, false)
 	if m.program != nil {
 		m.program.Dying(m.rand)
 	}
@@ -218,14 +220,14 @@ func (m *Machine) fire() {
 
 func (m *Machine) pause() {
 	m.pauses++
-	m.world.Sayf("machine %d stands still", m.ID)
+	m.world.Remarkf(m.ID, "machine %d stands still", m.ID)
 }
 
 func (m *Machine) resume() {
 	if m.pauses--; m.pauses > 0 {
 		return
 	}
-	m.world.Sayf("machine %d goes on", m.ID)
+	m.world.Remarkf(m.ID, "machine %d goes on", m.ID)
 	waiting := m.waiting
 	m.waiting = nil
 	for _, f := range waiting {

@@ -43,7 +43,13 @@ type link struct {
 	rand  *rand.Rand
 	cuts  int // it is whole when this is 0
 	clogs int
-	held  [][]byte // while it is clogged
+	held  []packet // while it is clogged
+}
+
+// packet is a message under way.
+type packet struct {
+	data    []byte
+	arrived func() // tells the observer; may be nil
 }
 
 // storm is the weather during a Storm.
@@ -68,6 +74,7 @@ func (n *Network) Send(from, to int, message []byte) {
 		weather = &storm
 	}
 	n.Tally.Sent++
+	p := packet{message, n.world.Observer.Sent(from, to, message)}
 	switch {
 	case l.cuts > 0:
 		n.Tally.Cut++
@@ -79,10 +86,10 @@ func (n *Network) Send(from, to int, message []byte) {
 		n.Tally.Lost++
 		return
 	}
-	n.carry(l, from, to, message, weather)
+	n.carry(l, from, to, p, weather)
 	if l.rand.IntN(1000) < weather.RepeatPerMille {
 		n.Tally.Repeated++
-		n.carry(l, from, to, message, weather)
+		n.carry(l, from, to, p, weather)
 	}
 }
 
@@ -101,7 +108,7 @@ func (n *Network) Whole(a, b int) bool {
 	return true
 }
 
-func (n *Network) carry(l *link, from, to int, message []byte, weather *Weather) {
+func (n *Network) carry(l *link, from, to int, message packet, weather *Weather) {
 	delay := between(l.rand, weather.MinDelay, weather.MaxDelay)
 	if l.rand.IntN(1000) < weather.TailPerMille {
 		n.Tally.Late++
@@ -110,13 +117,16 @@ func (n *Network) carry(l *link, from, to int, message []byte, weather *Weather)
 	n.world.After(delay, func() { n.arrive(from, to, message) })
 }
 
-func (n *Network) arrive(from, to int, message []byte) {
+func (n *Network) arrive(from, to int, message packet) {
 	if l := &n.links[from][to]; l.clogs > 0 {
 		n.Tally.Clogged++
 		l.held = append(l.held, message)
 		return
 	}
-	n.Deliver(from, to, message)
+	if message.arrived != nil {
+		message.arrived()
+	}
+	n.Deliver(from, to, message.data)
 }
 
 // cut swallows what one machine sends to another from now on.

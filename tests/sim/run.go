@@ -14,6 +14,9 @@ type Run struct {
 	Keep   []int         // places in the plan that happen; nil: all
 	Line   io.Writer     // takes the time line; nil: nobody reads it
 
+	// Observer follows the run, if the tenant makes its world with Run.NewWorld. It may be nil.
+	Observer Observer
+
 	// Bug has the tenant do one thing wrong, to see it caught; "" for none.
 	Bug string
 

@@ -43,7 +43,7 @@ func (s *Site) Schedule(plan Plan) {
 // Heal ends all faults: every machine runs, every link is whole, every disk is
 // fast. Clocks keep their rates.
 func (s *Site) Heal() {
-	s.World.Sayf("everything heals")
+	s.World.Remarkf(0, "everything heals")
 	s.healed = true
 	s.Network.heal()
 	for _, m := range s.Machines {
@@ -56,7 +56,7 @@ func (s *Site) lasting(f Fault, begin, end func()) {
 	begin()
 	s.World.After(f.For, func() {
 		if !s.healed {
-			s.World.Sayf("over: %v", f)
+			s.World.Remarkf(0, "over: %v", f)
 			end()
 		}
 	})
@@ -67,7 +67,7 @@ func (s *Site) begin(f Fault) {
 		return
 	}
 	f = s.aim(f)
-	s.World.Sayf("fault: %v", f)
+	s.World.Remarkf(0, "fault: %v", f)
 	s.World.Note(uint64(f.Kind), f.Seed)
 	s.Faults[f.Kind]++
 	m, n := s.Machine(f.Machine), s.Network

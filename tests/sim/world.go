@@ -14,6 +14,9 @@ type World struct {
 	// AfterEach looks at the world after every event.
 	AfterEach func()
 
+	// Observer is never nil.
+	Observer Observer
+
 	seed   uint64
 	now    time.Duration
 	queue  queue
@@ -25,7 +28,7 @@ type World struct {
 
 // NewWorld is empty, at time 0. The time line goes to line, unless that is nil.
 func NewWorld(seed uint64, line io.Writer) *World {
-	return &World{seed: seed, hash: hashBasis, line: line}
+	return &World{Observer: unobserved{}, seed: seed, hash: hashBasis, line: line}
 }
 
 // Now is the true time since the world began. Nothing that runs on a machine may
@@ -61,6 +64,7 @@ func (w *World) Run(until time.Duration) error {
 		w.now = e.at
 		w.events++
 		w.Note(uint64(e.at), e.sequence)
+		w.Observer.Clock(w.now)
 		e.happen()
 		if w.AfterEach != nil {
 			w.AfterEach()

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/flotillakv/flotilla/tests/labs/judge"
+	"github.com/flotillakv/flotilla/tests/labs/judge/timeline"
 )
 
 // The verdicts that a step can get without a run.
@@ -32,6 +33,7 @@ func (o *options) grade(ctx context.Context, labs []judge.Outline, out io.Writer
 
 	r := newReport(labs)
 	t := newTable(out, r)
+	drawn := &drawnStep{report: r}
 	var group errgroup.Group
 	group.SetLimit(int(min(o.parallel, uint(len(r.Steps)))))
 	next := 0
@@ -49,7 +51,9 @@ func (o *options) grade(ctx context.Context, labs []judge.Outline, out io.Writer
 				} else if err != nil {
 					row.Result = judge.Result{Verdict: broken, Reason: err.Error()}
 				} else {
-					row.Result = o.runStep(ctx, binary, row.ID, out)
+					var recording *timeline.Recording
+					row.Result, recording = o.runStep(ctx, binary, row.ID, out)
+					drawn.offer(row, recording)
 				}
 				if ctx.Err() != nil {
 					return errors.New("interrupted; no grade was written")
@@ -64,6 +68,9 @@ func (o *options) grade(ctx context.Context, labs []judge.Outline, out io.Writer
 	}
 	r.sum()
 	t.finish(o.verbose)
+	if o.timeline {
+		return r, o.writeTimeline(drawn, t)
+	}
 	if o.verbose {
 		return r, nil
 	}

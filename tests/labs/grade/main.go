@@ -25,11 +25,11 @@ const (
 )
 
 type options struct {
-	dir, submission, results string
-	keep                     string
-	seed, first              uint64
-	runs, parallel           uint
-	verbose, strict          bool
+	dir, submission, results  string
+	keep                      string
+	seed, first               uint64
+	runs, parallel            uint
+	verbose, strict, timeline bool
 }
 
 func main() {
@@ -48,12 +48,13 @@ func run(ctx context.Context, course []judge.Outline, args []string, out io.Writ
 	flags.StringVar(&o.dir, "dir", ".", "the directory that holds lab0, lab1 and so on")
 	flags.StringVar(&o.submission, "submission", "", "grade the labs of this directory with the tests of -dir")
 	flags.StringVar(&o.keep, "keep", "", "a lab that is taken from -dir in spite of -submission")
-	flags.StringVar(&o.results, "results", "results", "the directory for grade.json, junit.xml and stories")
+	flags.StringVar(&o.results, "results", "results", "the directory for grade.json, junit.xml, stories and timelines")
 	flags.Uint64Var(&o.seed, "seed", 0, "run this seed only; with -runs, begin at it")
 	flags.Uint64Var(&o.first, "first", 0, "begin the usual runs of each step at this seed")
 	flags.UintVar(&o.runs, "runs", 0, "the runs of each step, in place of the step's own number")
 	flags.UintVar(&o.parallel, "parallel", uint(min(runtime.GOMAXPROCS(0), 4)), "the steps that run at once")
 	flags.BoolVar(&o.verbose, "verbose", false, "print the story of each run, and what the solution prints; write no report")
+	flags.BoolVar(&o.timeline, "timeline", false, "draw the first run that fails, or else the last run, as a page of HTML; write no report")
 	flags.BoolVar(&o.strict, "strict", false, "give no points for a lab that calls the product's own solution")
 	flags.SetOutput(io.Discard)
 	bad := flags.Parse(args)
@@ -84,6 +85,9 @@ func run(ctx context.Context, course []judge.Outline, args []string, out io.Writ
 	}
 	return r.exitCode(), nil
 }
+
+// replays reports whether the user wants to look at runs, and not to replace the last grade.
+func (o *options) replays() bool { return o.verbose || o.timeline }
 
 // expandHome expands what some shells leave in RESULTS=~/grades.
 func expandHome(path string) string {

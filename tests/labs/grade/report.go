@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/flotillakv/flotilla/tests/labs/judge"
@@ -35,6 +36,7 @@ type row struct {
 	StoryFile string   `json:"story_file,omitempty"`
 
 	explanation string
+	draw        string // the command that writes the timeline
 }
 
 func newReport(labs []judge.Outline) *report {
@@ -58,15 +60,24 @@ func (o *options) settle(r *row) error {
 	if r.Seed == 0 { // it did not run
 		return nil
 	}
-	r.Replay = fmt.Sprintf("make lab%s SEED=%d VERBOSE=1", r.ID, r.Seed)
-	if o.submission != "" {
-		r.Replay += " SUBMISSION='" + strings.ReplaceAll(o.submission, "'", `'\''`) + "'"
+	r.Replay = o.command(r, "VERBOSE")
+	if !o.timeline {
+		r.draw = o.command(r, "TIMELINE")
 	}
-	if o.verbose || r.Verdict == judge.Unwritten || len(story) == 0 {
+	if o.replays() || r.Verdict == judge.Unwritten || len(story) == 0 {
 		return nil
 	}
 	r.StoryFile = filepath.Join(o.results, "story-"+r.ID+".txt")
 	return os.WriteFile(r.StoryFile, fmt.Appendf(nil, "%s\n%s\n%s\n", r.Replay, strings.Join(story, "\n"), r.Reason), 0o644)
+}
+
+// command returns the command that repeats the last run of a step, with one of make's variables set.
+func (o *options) command(r *row, variable string) string {
+	command := fmt.Sprintf("make lab%s SEED=%d %s=1", r.ID, r.Seed, variable)
+	if o.submission != "" {
+		command += " SUBMISSION='" + strings.ReplaceAll(o.submission, "'", `'\''`) + "'"
+	}
+	return command
 }
 
 func (r *report) sum() {
@@ -100,16 +111,17 @@ func (r *report) write(dir string) error {
 }
 
 // prepareResults creates the directory, and removes an earlier grade, which a reader could take for
-// this one. A replay leaves the directory alone.
+// this one. A replay removes nothing.
 func (o *options) prepareResults() error {
-	if o.verbose {
+	if o.verbose && !o.timeline {
 		return nil
 	}
 	dir := o.results
 	err := os.MkdirAll(dir, 0o755)
-	stories, _ := fs.Glob(os.DirFS(dir), "story-*.txt") // the pattern is valid
-	for _, name := range append(stories, jsonFile, junitFile) {
-		if err == nil {
+	stories, _ := fs.Glob(os.DirFS(dir), "story-*.txt") // the patterns are valid
+	timelines, _ := fs.Glob(os.DirFS(dir), "timeline-*.html")
+	for _, name := range slices.Concat(stories, timelines, []string{jsonFile, junitFile}) {
+		if err == nil && !o.replays() {
 			err = os.RemoveAll(filepath.Join(dir, name))
 		}
 	}

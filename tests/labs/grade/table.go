@@ -90,6 +90,9 @@ func (t *table) finish(storyWasTold bool) {
 		if s.Replay != "" && s.Verdict != judge.Unwritten {
 			t.printf("replay: %s\n", s.Replay)
 		}
+		if s.draw != "" && s.Verdict != judge.Unwritten {
+			t.printf("draw:   %s\n", s.draw)
+		}
 		first, said[s.Reason] = false, true
 	}
 	t.printf("\n%d of %s\n", t.report.Earned, count(t.report.Points, "point"))

@@ -39,6 +39,7 @@ func (p plan) run(t *T) Result {
 		stacks := make([]byte, 1<<20)
 		t.Error(runaway + frames(string(stacks[:runtime.Stack(stacks, true)])))
 	}
+	t.timeline.End()
 	r := t.outcome()
 	r.runaway = runaway != ""
 	return r

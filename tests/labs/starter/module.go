@@ -24,6 +24,8 @@ const (
 	labs   = "tests/labs/"
 	texts  = "docs/labs/"
 	copied = "flotilla/" // where the student's module keeps the product
+
+	timelinePage = labs + "judge/timeline/page.html"
 )
 
 //go:embed templates
@@ -84,7 +86,7 @@ func read(source fs.FS) (files, error) {
 			}
 			return nil
 		}
-		embedded := path.Dir(name) == "scheduler/internal/console/dist"
+		embedded := path.Dir(name) == "scheduler/internal/console/dist" || name == timelinePage
 		if foreign || name != "LICENSE" && !embedded && !slices.Contains([]string{".go", ".md", ".mod", ".sum", ".mk"}, path.Ext(name)) {
 			return nil
 		}
@@ -117,7 +119,7 @@ func derive(in files, solution string) (out files, err error) {
 			if !test {
 				out[copied+name] = data
 			}
-		case part == "labs.mk" || part == "hints" && path.Ext(name) == ".md":
+		case part == "labs.mk" || name == timelinePage || part == "hints" && path.Ext(name) == ".md":
 			out[path.Join(part, below)] = data
 		case (part == "judge" || part == "grade" || part == "suites") && !test:
 			out[part+"/"+below], err = rehome(data)

@@ -126,6 +126,7 @@ func (j *judge) onState(machine int, key, value []byte) bool {
 	}
 	if local.State == raft_serverpb.PeerState_Tombstone {
 		delete(j.held[machine], id)
+		j.cluster.World.Observer.Role(machine, id, "", 0)
 		j.onEnd(id, local)
 		return true
 	}
@@ -198,6 +199,7 @@ func (j *judge) onRole(machine int, r raftstore.RoleChange) {
 	w := j.cluster.World
 	w.Note(r.Region, r.Peer, uint64(r.Role), r.Term, r.Leader)
 	w.Sayf("machine %d: region %d: peer %d: %v of term %d, leader %d", machine, r.Region, r.Peer, r.Role, r.Term, r.Leader)
+	w.Observer.Role(machine, r.Region, r.Role.String(), r.Term)
 	if r.Role != raft.Leader {
 		return
 	}

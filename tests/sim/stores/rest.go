@@ -91,7 +91,7 @@ func (c *cluster) sayReplicas() {
 		for _, peer := range k.region.Peers {
 			if p := c.running[peer.StoreId]; p != nil {
 				s, _ := p.regionStatus(k.region.Id) // without a replica all is zero
-				c.World.Sayf("region %d: at the end, peer %d (%v) on machine %d is %q in term %d with leader %d, last index %d, commit %d, applied %d",
+				c.World.Remarkf(0, "region %d: at the end, peer %d (%v) on machine %d is %q in term %d with leader %d, last index %d, commit %d, applied %d",
 					k.region.Id, peer.Id, peer.Role, peer.StoreId, s.Role, s.Term, s.Leader, s.Last, s.Committed, s.Applied)
 			}
 		}

@@ -29,7 +29,7 @@ const fewestVoters = 3
 
 // RunOn is Run with another implementation of Raft, within a scope.
 func RunOn(newRaft peer.NewRaft, scope Scope, run sim.Run) sim.Report {
-	w := sim.NewWorld(run.Seed, run.Line)
+	w := run.NewWorld()
 	o := drawAll(w)
 	o.newRaft = newRaft
 	o.narrow(scope)

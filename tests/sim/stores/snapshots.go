@@ -63,10 +63,10 @@ func (p *process) openSnapshot(ctx context.Context, m *raft_serverpb.RaftMessage
 		return nil, 0, err
 	}
 	p.cluster.World.NoteBytes(data)
-	p.cluster.World.Sayf("machine %d sends a snapshot of region %d at %d to machine %d",
+	p.cluster.World.Remarkf(p.machine.ID, "machine %d sends a snapshot of region %d at %d to machine %d",
 		p.machine.ID, m.RegionId, m.Message.GetSnapshot().GetMetadata().GetIndex(), to)
 	if s.in, err = s.to.store.AcceptSnapshot(ctx, received); err != nil {
-		p.cluster.World.Sayf("machine %d refuses it: %v", to, err)
+		p.cluster.World.Remarkf(to, "machine %d refuses it: %v", to, err)
 		return nil, 0, &snap.Refused{Err: err}
 	}
 	p.streams = append(p.streams, s)
@@ -102,7 +102,7 @@ func (s *snapshotStream) CloseAndRecv() error {
 		return errBrokenStream
 	}
 	if err := s.in.Finish(context.Background()); err != nil {
-		s.from.cluster.World.Sayf("machine %d does not take the snapshot: %v", s.to.machine.ID, err)
+		s.from.cluster.World.Remarkf(s.to.machine.ID, "machine %d does not take the snapshot: %v", s.to.machine.ID, err)
 		return &snap.Refused{Err: err}
 	}
 	s.to.cluster.judge.filled[s.peer] = true

@@ -1,5 +1,7 @@
 package timeline
 
+import "strings"
+
 // kind tells which method of Recorder wrote an event.
 type kind int
 
@@ -15,6 +17,9 @@ const (
 	blamed
 	told
 	failed
+	cleared
+	ended
+	printed // by the solution
 )
 
 // event is one line of a recording.
@@ -26,4 +31,15 @@ type event struct {
 	Text  string `json:",omitempty"` // a time, a role, a label or a line
 	Term  uint64 `json:",omitempty"`
 	ID    uint64 `json:",omitempty"` // of a message
+
+	time string // from the last event of the kind clocked
+}
+
+const textBytes = 2_000
+
+func shorten(text string) string {
+	if len(text) <= textBytes {
+		return text
+	}
+	return strings.ToValidUTF8(text[:textBytes], "") + " ..."
 }

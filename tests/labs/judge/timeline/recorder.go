@@ -14,8 +14,9 @@ type Recorder struct {
 	mark     string
 	messages atomic.Uint64
 
-	mu  sync.Mutex
-	out io.Writer
+	mu    sync.Mutex
+	out   io.Writer
+	clock string
 }
 
 // Arrow is a message that was sent. The zero value is none.
@@ -69,18 +70,34 @@ func (r *Recorder) Note(lane, text string) { r.write(event{Kind: noted, Lane: la
 // Blame names the lane on which a broken rule is marked. The last call before the run fails counts.
 func (r *Recorder) Blame(lane string) { r.write(event{Kind: blamed, Lane: lane}) }
 
+// Clear ends all stripes and crashes, for a run that goes on with new nodes.
+func (r *Recorder) Clear() { r.write(event{Kind: cleared}) }
+
 // Tell records a line of the story, which is shown if the run has no lanes. The judge calls it.
 func (r *Recorder) Tell(line string) { r.write(event{Kind: told, Text: line}) }
 
 // Fail records the moment at which the run fails. The judge calls it.
 func (r *Recorder) Fail() { r.write(event{Kind: failed}) }
 
+// End ends the run. Later calls record nothing. The judge calls it.
+func (r *Recorder) End() { r.write(event{Kind: ended}) }
+
 func (r *Recorder) write(e event) {
 	if r == nil {
 		return
 	}
-	data, _ := json.Marshal(e) // strings and numbers cannot fail
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if e.Kind == clocked {
+		if e.Text == r.clock {
+			return
+		}
+		r.clock = e.Text
+	}
+	e.Text = shorten(e.Text)
+	data, _ := json.Marshal(e) // strings and numbers cannot fail
 	fmt.Fprintf(r.out, "%s%s\n", r.mark, data)
+	if e.Kind == ended {
+		r.out = io.Discard
+	}
 }

@@ -21,8 +21,12 @@ func faultyStores(scope stores.Scope) func(*judge.T, Solution) {
 // invariants.
 func simulate(t *judge.T, s Solution, scope stores.Scope, run sim.Run) {
 	run.Seed, run.Line = t.Seed(), t
+	if t.Timeline() != nil {
+		run.Observer = observer{t.Timeline(), map[int]bool{}}
+	}
 	report := stores.RunOn(required(s.NewRaft), scope, run)
 	if report.Err != nil {
+		t.Timeline().Blame(namedMachine.FindString(report.Err.Error()))
 		t.Fatalf("the stores on your Raft broke an invariant %v\n%s", report.Err, legend)
 	}
 	t.Logf("this run had %v", &report.Tally)

@@ -35,18 +35,20 @@ var errNoAnswer = errors.New("no answer in time")
 // process runs Flotilla's client, and is its scheduler and its network.
 type process struct {
 	*simulation
-	number int
-	tasks  *sim.Tasks
-	client *client.Client
-	doomed bool
-	ended  bool
+	number  int
+	machine int // that of the client whose place it takes
+	tasks   *sim.Tasks
+	client  *client.Client
+	doomed  bool
+	ended   bool
 }
 
-func (s *simulation) newProcess() *process {
+func (s *simulation) newProcess(machine int) *process {
 	clock := sim.DrawClock(s.world, s.rand)
-	p := &process{simulation: s, number: len(s.processes) + 1, tasks: sim.NewTasks(s.world, &clock, s.rand.Uint64())}
+	p := &process{simulation: s, number: len(s.processes) + 1, machine: machine, tasks: sim.NewTasks(s.world, &clock, s.rand.Uint64())}
 	p.client = client.New(p, client.Options{Env: p.tasks, Transport: p, Protocol: client.TwoPhases})
 	s.processes = append(s.processes, p)
+	p.drawStart()
 	return p
 }
 
@@ -66,6 +68,7 @@ func (p *process) Call(ctx context.Context, _ uint64, q *Request) (*Response, er
 			return a, err
 		}
 		if l.LockVersion == removed.LockVersion && string(l.Key) == string(removed.Key) {
+			p.timeline.Blame(p.lane())
 			p.world.Fail("client %d meets the lock of %s on %q again\nrule: Meet reports true only when the lock is gone", p.number, p.name(l.LockVersion), l.Key)
 		}
 		lock := Lock{Start: l.LockVersion, Primary: string(l.PrimaryLock), TTL: l.LockTtl}
@@ -119,14 +122,22 @@ func (p *process) send(ctx context.Context, q *Request) (*Response, error) {
 			p.tasks.Wake()
 		}
 	}
+	request := p.drawRequest(q)
 	travel := func(delay time.Duration, remark string) {
 		p.world.After(delay, func() {
 			lost, remark := p.happens(1), remark
 			if lost {
 				remark += " [the response is lost]"
 			}
-			if a := p.serve(data, remark); !lost {
-				p.world.After(p.upTo(usual), func() { end(a) })
+			p.draw().Arrive(request)
+			a := p.serve(data, remark)
+			if arrow := p.drawResponse(a); !lost {
+				p.world.After(p.upTo(usual), func() {
+					if !p.ended {
+						p.draw().Arrive(arrow)
+					}
+					end(a)
+				})
 			}
 		})
 	}
@@ -162,7 +173,8 @@ func (p *process) dies(q *Request) bool {
 		p.world.Sayf("client %d dies", p.number)
 		p.deaths++
 		p.end()
-		p.startClient()
+		p.draw().Crash(p.lane())
+		p.startClient(p.machine)
 	})
 	return true
 }
@@ -189,6 +201,10 @@ func (p *process) serve(data []byte, remark string) *Response {
 				p.world.Fail("client %d's %s succeeded, and %q is still locked\nrule: a commit replaces the lock of each key", p.number, asked, key)
 			}
 		}
+	}
+	p.drawLocks()
+	if p.world.Err() != nil {
+		p.timeline.Blame(storeLane)
 	}
 	return a
 }

@@ -3,6 +3,7 @@ package twophase
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/tests/isolation"
 	"github.com/flotillakv/flotilla/tests/isolation/workload"
 	"github.com/flotillakv/flotilla/tests/labs/judge"
+	"github.com/flotillakv/flotilla/tests/labs/judge/timeline"
 	"github.com/flotillakv/flotilla/tests/sim"
 )
 
@@ -43,6 +45,7 @@ type simulation struct {
 	rand     *rand.Rand
 	store    *store
 	workload *workload.Workload
+	timeline *timeline.Recorder
 
 	processes []*process
 	last      uint64            // timestamp
@@ -59,7 +62,7 @@ type simulation struct {
 // The rows must satisfy the invariants of store.audit after every request, and the history must have
 // snapshot isolation. Transactions must keep committing, and no lock may remain.
 func Simulate(t *judge.T, o Options) {
-	s := &simulation{Options: o, world: sim.NewWorld(t.Seed(), t), rand: t.Rand(), names: map[uint64]string{}}
+	s := &simulation{Options: o, world: sim.NewWorld(t.Seed(), t), rand: t.Rand(), timeline: t.Timeline(), names: map[uint64]string{}}
 	var err error
 	if s.store, err = newStore(o.Steps); err != nil {
 		t.Fatalf("the suite cannot open its store: %v", err)
@@ -74,17 +77,18 @@ func Simulate(t *judge.T, o Options) {
 			p.end()
 		}
 	}()
-	for range clients {
-		s.startClient()
+	for i := range clients {
+		s.startClient(i + 1)
 	}
 	s.await(t, longest, "enough transactions have committed", func() bool { return s.committed >= commits })
 
 	s.calm = true
 	s.world.Sayf("the faults end")
+	s.draw().Note("", "the faults end")
 	s.await(t, rest, "all clients have finished", func() bool { return s.working == 0 })
 	quiet := s.world.Now() + 2*latest
 	s.await(t, rest, "the late messages have arrived", func() bool { return s.world.Now() > quiet })
-	p, read := s.newProcess(), false
+	p, read := s.newProcess(clients+1), false
 	p.tasks.Start(func() { read = s.workload.Finish(context.Background(), p.client) == nil })
 	s.await(t, rest, "a last reader has read all keys", func() bool { return read })
 
@@ -94,6 +98,7 @@ func Simulate(t *judge.T, o Options) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.store.locks)) {
 		if l := s.store.locks[key]; l.Start != 0 {
+			s.timeline.Blame(storeLane)
 			t.Fatalf("%s still locks %q\nrule: no lock remains after a reader has read all keys", s.name(l.Start), key)
 		}
 	}
@@ -117,14 +122,15 @@ func (s *simulation) await(t *judge.T, limit time.Duration, what string, done fu
 }
 
 // startClient starts a client that runs one transaction after another until the faults end.
-func (s *simulation) startClient() {
-	p := s.newProcess()
+func (s *simulation) startClient(machine int) {
+	p := s.newProcess(machine)
 	s.working++
 	p.tasks.Start(func() {
 		defer func() { s.working-- }()
 		for !s.calm {
 			err := s.workload.Step(context.Background(), p.client, p.number, s.rand)
 			if errors.As(err, new(*client.Refused)) {
+				s.timeline.Blame(p.lane())
 				s.world.Fail("client %d: %v\nrule: a step returns only the errors that its interface names", p.number, err)
 			}
 			s.review(p)
@@ -141,6 +147,7 @@ func (s *simulation) review(p *process) {
 			continue
 		}
 		s.world.Sayf("client %d: %s is over: %s %s", p.number, isolation.Name(i), t.Outcome, t.Error)
+		s.draw().Note(p.lane(), fmt.Sprintf("%s is over: %s %s", isolation.Name(i), t.Outcome, t.Error))
 		if t.Commit == 0 {
 			return
 		}

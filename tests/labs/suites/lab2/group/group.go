@@ -9,6 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/tests/labs/judge"
+	"github.com/flotillakv/flotilla/tests/labs/judge/timeline"
 )
 
 // The times of every group, in ticks.
@@ -65,6 +66,7 @@ type Group struct {
 	later     map[int][]func()
 	side      map[uint64]int // members reach those of their own side
 	proposals int
+	arrows    map[*eraftpb.Message]timeline.Arrow // empty without a timeline
 
 	history
 }
@@ -72,6 +74,9 @@ type Group struct {
 // New starts a group. The seed decides the settings that a node is free to ignore.
 func New(t *judge.T, newRaft peer.NewRaft, o Options) *Group {
 	g := &Group{t: t, newRaft: newRaft, options: o, later: map[int][]func(){}, side: map[uint64]int{}}
+	g.arrows = map[*eraftpb.Message]timeline.Arrow{}
+	t.Timeline().Clear()
+	g.drawClock()
 	g.config = raft.Config{
 		HeartbeatTicks: HeartbeatTicks, ElectionTicks: ElectionTicks, ElectionTicksMax: ElectionTicksMax,
 		PreVote: g.chance(0.5), CheckQuorum: !o.ElectionsOnly,
@@ -142,6 +147,7 @@ func (g *Group) Tick(ticks int) {
 // tick passes a tick in the network and on these members. The clocks of the others stand still.
 func (g *Group) tick(members ...*Member) {
 	g.now++
+	g.drawClock()
 	g.due = append(g.due, g.later[g.now]...)
 	delete(g.later, g.now)
 	for _, m := range members {
@@ -214,16 +220,22 @@ func (g *Group) Elect(m *Member) {
 // Committed returns the last index that any leader has committed.
 func (g *Group) Committed() uint64 { return g.committed.last() }
 
-// Logf adds a line to the story.
+// Logf adds a line to the story and to the timeline.
 func (g *Group) Logf(format string, args ...any) {
-	g.t.Logf("tick %3d  %s", g.now, fmt.Sprintf(format, args...))
+	line := fmt.Sprintf(format, args...)
+	g.tell(line)
+	g.drawLine(line)
 }
+
+// tell adds a line to the story only.
+func (g *Group) tell(line string) { g.t.Logf("tick %3d  %s", g.now, line) }
 
 // Failf ends the run. The story ends with the state of every member.
 func (g *Group) Failf(format string, args ...any) {
 	for _, m := range g.Members {
 		g.Logf("at the end, %s", m.describe())
 	}
+	g.blame(fmt.Sprintf(format, args...))
 	g.t.Fatalf(format, args...)
 }
 

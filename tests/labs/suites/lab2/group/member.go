@@ -152,6 +152,7 @@ func (m *Member) Crash() {
 	if m.Up() {
 		m.g.Logf("--- %d crashes, and loses %d writes that were not durable", m.ID, len(m.writes))
 		m.process = process{}
+		m.g.t.Timeline().Crash(lane(m.ID))
 	}
 }
 
@@ -176,6 +177,7 @@ func (m *Member) Restart() {
 func (m *Member) start() {
 	g := m.g
 	m.run++
+	g.t.Timeline().Start(lane(m.ID))
 	m.process = process{delivered: m.applied, voters: map[uint64][]uint64{}, deserves: map[ballot]bool{}}
 	if !m.joins || m.applied > 0 {
 		m.conf = g.confs[m.applied]
@@ -190,6 +192,7 @@ func (m *Member) start() {
 	}
 	m.node, m.written, m.status = node, m.disk, node.Status()
 	m.role = raft.RoleState{Role: m.status.Role, Term: m.status.Term, Leader: m.status.Leader}
+	m.drawState()
 	m.checkStart()
 	m.takeReadys()
 	g.run()
@@ -200,7 +203,8 @@ func (m *Member) receive(msg *eraftpb.Message) {
 	if m.g.Faults.Disk > 0 && (msg.MsgType == eraftpb.MessageType_MsgRequestVote || m.Leads() && msg.Term > m.status.Term) {
 		m.takeReadys() // the rules need the log as it is before this message
 	}
-	m.g.Logf("%s", Describe(msg))
+	m.g.tell(Describe(msg))
+	m.g.drawArrival(msg)
 	m.noteReceived(msg)
 	own := *msg
 	own.Entries = slices.Clone(msg.Entries)

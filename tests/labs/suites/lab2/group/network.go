@@ -72,9 +72,11 @@ func (g *Group) Inject(msg *eraftpb.Message) {
 
 // send takes a message that leaves a member.
 func (g *Group) send(from *Member, msg *eraftpb.Message) {
+	g.drawSend(msg)
 	from.checkPromise(msg)
 	if g.options.Solo {
-		g.Logf("%s", Describe(msg))
+		g.tell(Describe(msg))
+		g.drawArrival(msg)
 		from.sent = append(from.sent, msg)
 		return
 	}
@@ -109,9 +111,10 @@ func (g *Group) arrive(msg *eraftpb.Message) bool {
 		passed = g.Intercept(msg)
 	}
 	if passed == nil {
-		g.Logf("%s: LOST", Describe(msg))
+		g.tell(Describe(msg) + ": LOST")
 		return false
 	}
+	g.drawChange(msg, passed)
 	to.receive(passed)
 	return true
 }
