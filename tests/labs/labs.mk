@@ -1,4 +1,4 @@
-# The targets that grade. The product's Makefile and a student's include this file, and set
+# The targets that grade and give hints. The product's Makefile and a student's include this file, and set
 # LABS_ROOT to the directory that holds grade/.
 
 # option returns a flag if the user has set its variable. The shell reads the value from the
@@ -18,6 +18,11 @@ grader:
 .PHONY: grade
 grade: grader ## every step of the course; make lab2, lab2b and lab2b.3 grade less (SEED=7 VERBOSE=1, TIMELINE=1, RUNS=200)
 	@$(GRADE)
+
+.PHONY: hint
+hint: ## a hint for a step of the course (STEP=2a.1; LEVEL=2 for the next one)
+	@$(GO) build -o bin/hint $(LABS_ROOT)/hint
+	@bin/hint -dir $(LABS_ROOT)/hints $(call option,step,STEP) $(call option,level,LEVEL)
 
 # All labs on make's command line get one report.
 .PHONY: grade-goals

@@ -121,7 +121,7 @@ func derive(in files, solution string) (out files, err error) {
 			}
 		case part == "labs.mk" || name == timelinePage || part == "hints" && path.Ext(name) == ".md":
 			out[path.Join(part, below)] = data
-		case (part == "judge" || part == "grade" || part == "suites") && !test:
+		case (part == "judge" || part == "grade" || part == "hint" || part == "suites") && !test:
 			out[part+"/"+below], err = rehome(data)
 		case part == "solutions" && (test || !strings.HasPrefix(below, "lab")), part == in.solutionOf(below, solution):
 			out[below], err = rehome(directive.ReplaceAll(data, nil))
