@@ -78,6 +78,7 @@ func TestEachMistakeCostsOneStep(t *testing.T) {
 		}
 	}
 	assert.Contains(t, g.table, "  | asking for 3\ngot 77\n")
+	assert.Contains(t, g.table, "make lab0a.2 SEED=3 TIMELINE=1")
 	assert.NotContains(t, g.table, "\x1b")
 	assert.Contains(t, string(read(t, g.Steps[1].StoryFile)), "asking for 3\ngot 77")
 
