@@ -47,6 +47,9 @@ func (p *Peer) leads() bool { return p.raft.Status().Role == raft.Leader }
 //
 //lab:given
 func (p *Peer) member(id uint64) *metapb.Peer {
+	if p.region == nil {
+		return p.senders[id]
+	}
 	return cmp.Or(region.PeerByID(p.region, id), p.senders[id])
 }
 
