@@ -6,8 +6,8 @@ import (
 	"github.com/flotillakv/flotilla/raft"
 )
 
-// resetTimer restarts the election timer: elapsed is 0, and timeout is drawn again from
-// [cfg.ElectionTicks, cfg.ElectionTicksMax) with cfg.Rand.
+// resetTimer restarts the election timer, which is elapsed and timeout. Each wait has a new random
+// length in [cfg.ElectionTicks, cfg.ElectionTicksMax). The only source of randomness is cfg.Rand.
 //
 //lab:gap 2a.1
 func (n *Node) resetTimer() {
@@ -27,12 +27,12 @@ func (n *Node) becomeFollower(term, leader uint64) {
 	n.transfer = transfer{}
 }
 
-// checkTerm sees every message first, and reports whether Step should handle it.
+// checkTerm sees every message first, and reports whether Step should handle it. The handlers rely
+// on seeing only messages of the node's own term.
 //
-// A message of a later term makes the node a follower in that term, and is handled. One of
-// an earlier term is not handled. If that is a MsgHeartbeat, MsgAppend or MsgSnapshot, its
-// sender believes that it still leads: send it a MsgAppendResponse with Reject, from which
-// it learns the term.
+// No node stays behind a term that it has seen, and it enters that term as a follower. A message of
+// an earlier term changes nothing. But the sender of such a MsgHeartbeat, MsgAppend or MsgSnapshot
+// believes that it still leads, and must learn the term from a MsgAppendResponse with Reject.
 //
 //lab:gap 2a.1
 func (n *Node) checkTerm(m *eraftpb.Message) bool {
@@ -49,8 +49,11 @@ func (n *Node) checkTerm(m *eraftpb.Message) bool {
 	return false
 }
 
-// onHeartbeat follows the sender, restarts the election timer and sends a
-// MsgHeartbeatResponse. It also raises commit to m.Commit, which matters from lab 2b on.
+// onHeartbeat handles a MsgHeartbeat, whose response is a MsgHeartbeatResponse.
+//
+// A node that has just heard the leader of its term is a follower of that leader, with a whole
+// election time-out ahead of it. Its log is committed at least up to m.Commit, which matters from
+// lab 2b on.
 //
 //lab:gap 2a.1
 func (n *Node) onHeartbeat(m *eraftpb.Message) {
@@ -68,11 +71,12 @@ func (n *Node) follow(leader uint64) {
 // commitTo raises the commit index.
 func (n *Node) commitTo(index uint64) { n.commit = max(n.commit, index) }
 
-// onRequestVote sends a MsgRequestVoteResponse, with Reject unless it grants the vote.
+// onRequestVote handles a MsgRequestVote of a candidate whose log ends at m.Index in m.LogTerm. The
+// response is a MsgRequestVoteResponse, with Reject unless the vote is granted.
 //
-// It grants the vote if it has voted for no other candidate in this term, and the
-// candidate's log, which ends at m.Index in m.LogTerm, is at least as up to date as n.log
-// (section 5.4.1 of the paper). Only a granted vote restarts the election timer.
+// A node's one vote in a term goes to the first candidate whose log is at least as up to date as
+// its own (section 5.4.1 of the paper), as often as that candidate asks. Ready persists the field
+// vote. Only a granted vote restarts the election timer.
 //
 //lab:gap 2a.2
 func (n *Node) onRequestVote(m *eraftpb.Message) {
@@ -87,8 +91,8 @@ func (n *Node) onRequestVote(m *eraftpb.Message) {
 	n.sendAfterSync(&eraftpb.Message{MsgType: eraftpb.MessageType_MsgRequestVoteResponse, To: m.From})
 }
 
-// tickElection is a tick of a follower or candidate; Tick has raised elapsed. It campaigns
-// if the timer has run out and mayCampaign allows it.
+// tickElection is a tick of a follower or candidate; Tick has raised elapsed. A node whose timer
+// has run out starts an election, but never while mayCampaign is false.
 //
 //lab:gap 2a.3
 func (n *Node) tickElection() {
@@ -97,10 +101,11 @@ func (n *Node) tickElection() {
 	}
 }
 
-// campaign makes the node a candidate in the next term, without a leader, with no vote but
-// its own and with a new timer. It sends a MsgRequestVote, with the end of its log in Index
-// and LogTerm, to each of peers that isVoter. If its own vote is a quorum already
-// (hasQuorum), it becomes the leader.
+// campaign starts an election in the next term. A new candidate knows no leader, has no vote but
+// its own, and has a whole election time-out to win. A sole voter wins at once.
+//
+// Every other voter (peers, isVoter) gets a MsgRequestVote, with the candidate's last entry in
+// Index and LogTerm.
 //
 //lab:gap 2a.3
 func (n *Node) campaign() {
@@ -118,8 +123,8 @@ func (n *Node) campaign() {
 	n.countVotes()
 }
 
-// onVoteResponse records a granted vote, and becomes the leader once the votes are a quorum
-// (hasQuorum). The network may deliver a response twice.
+// onVoteResponse handles a MsgRequestVoteResponse on a candidate. A candidate leads as soon as a
+// quorum (hasQuorum) has granted it their votes. The network may deliver a response twice.
 //
 //lab:gap 2a.4
 func (n *Node) onVoteResponse(m *eraftpb.Message) {
@@ -135,10 +140,12 @@ func (n *Node) countVotes() {
 	}
 }
 
-// becomeLeader sets role and leader. It calls resetProgress, then appends an entry without
-// data (Term and Index only) to its log, and sends heartbeats. In that order the first append
-// to each member begins with the new entry. It sends no entries: in lab 2b the responses to
-// the heartbeats start that.
+// becomeLeader makes the node the leader of its term, which the others learn from heartbeats.
+//
+// A new leader's log ends with an entry of its term without data. The given code relies on a
+// progress for every member, with nothing from an earlier term (resetProgress). The first append to
+// each member must begin with the new entry, but does not leave yet: in lab 2b the responses to
+// heartbeats start replication.
 //
 //lab:gap 2a.4
 func (n *Node) becomeLeader() {
@@ -148,8 +155,8 @@ func (n *Node) becomeLeader() {
 	n.sendHeartbeats()
 }
 
-// tickLeader is a tick of a leader; Tick has raised elapsed. It sends heartbeats every
-// cfg.HeartbeatTicks.
+// tickLeader is a tick of a leader; Tick has raised elapsed, and never resets it. Every other
+// member must get a heartbeat every cfg.HeartbeatTicks.
 //
 //lab:gap 2a.4
 func (n *Node) tickLeader() {
@@ -158,10 +165,10 @@ func (n *Node) tickLeader() {
 	}
 }
 
-// sendHeartbeats sets elapsed to 0 and sends a MsgHeartbeat to each of peers.
+// sendHeartbeats starts a new heartbeat interval, with a MsgHeartbeat to every other member.
 //
-// A follower believes a heartbeat's Commit without comparing logs. So Commit is the leader's
-// commit index, but at most the match in that member's progress (0 throughout lab 2a).
+// A follower believes a heartbeat's Commit without comparing logs. So Commit is the highest index
+// that is committed and that the recipient is known to match (0 throughout lab 2a).
 //
 //lab:gap 2a.4
 func (n *Node) sendHeartbeats() {

@@ -112,12 +112,13 @@ func (n *Node) mayChange() bool {
 	return n.log.term(n.commit) == n.term && !n.changesUpTo(n.log.lastIndex())
 }
 
-// ApplyConfChange puts a committed change in force: conf becomes what confchange.After returns,
-// and is returned. While a snapshot is installing, conf is newer than the change and stays.
+// ApplyConfChange puts a committed change in force, and returns the configuration that the node now
+// uses (conf). confchange.After defines the effect of a change. While a snapshot is installing,
+// conf is newer than the change and stays.
 //
-// A leader starts a progress for each new member, as resetProgress does, keeps those of the
-// members that stay and its own, and drops the others. Then it calls advanceCommit, because
-// fewer voters may be a quorum for more entries.
+// The given code relies on a leader having a progress for every member, and for itself even after
+// its removal. The leader forgets removed members, keeps what it knows of the others, and knows of
+// no match for a new one. What a quorum of the new voters has is committed at once.
 //
 //lab:gap 3b.3
 func (n *Node) ApplyConfChange(cc *eraftpb.ConfChangeV2) (eraftpb.ConfState, error) {
@@ -155,9 +156,9 @@ func (n *Node) finishConfChange() {
 	}
 }
 
-// leaveJoint is called again and again on the leader of a joint configuration. It proposes an
-// entry of type EntryConfChangeV2 without data, unless ProposeConfChange would return
-// raft.ErrConfChangePending.
+// leaveJoint is called again and again on the leader of a joint configuration. An entry of type
+// EntryConfChangeV2 without data ends that configuration. The log must get exactly one, and like
+// any change it waits while ProposeConfChange would return raft.ErrConfChangePending.
 //
 //lab:gap 3b.4
 func (n *Node) leaveJoint() {
@@ -166,8 +167,9 @@ func (n *Node) leaveJoint() {
 	}
 }
 
-// resign is called again and again on a leader that has lost its vote. It sends heartbeats, so
-// that the voters learn of the commit, and becomes a follower without a leader.
+// resign is called again and again on a leader that has lost its vote. It must become a follower in
+// the same term, without a leader. The others should first hear of its commit index, so that they
+// hold their election in the new configuration.
 //
 //lab:gap 3b.4
 func (n *Node) resign() {

@@ -6,16 +6,18 @@ import (
 	"github.com/flotillakv/flotilla/raft"
 )
 
-// onAppend follows the sender and restarts the election timer, like onHeartbeat. m.Entries
-// follow the entry at m.Index with term m.LogTerm. It sends one MsgAppendResponse:
+// onAppend handles a MsgAppend, whose Entries follow the entry at m.Index with term m.LogTerm. For
+// role, leader and timer it counts as a heartbeat. The response is one MsgAppendResponse.
 //
-//   - If m.Index is below commit, the message is late or the leader knows too little. Change
-//     nothing, and accept with Index = commit: committed entries match every later leader's.
-//   - If the log does not have that entry, set Reject. Tell your leader what it needs to try
-//     again, such as m.Index in Index and the end of the log in RejectHint.
-//   - Otherwise add the entries that are new. Truncate the log only at an entry whose term
-//     differs. Raise commit to m.Commit, but not beyond the last index that this message
-//     covers, and accept with that index in Index.
+// If the log has that entry, the append is accepted: the log then matches the leader's up to the
+// last index that the message covers, which is the response's Index. m.Commit holds only that far.
+// Entries are lost only from a conflict on, which is another term at the same index.
+//
+// An append with m.Index below commit is never rejected, even if the log no longer reaches back
+// there. Committed entries match every later leader's, so an acceptance up to commit is enough.
+//
+// Any other append leaves the log as it is, and the response has Reject. Its other fields, such as
+// Index and RejectHint, are yours: they tell your onRejection where to try again.
 //
 //lab:gap 2b.1
 func (n *Node) onAppend(m *eraftpb.Message) {
@@ -54,9 +56,9 @@ func (n *Node) Propose(data, context []byte) (index, term uint64, err error) {
 	return n.propose(&eraftpb.Entry{Data: data, Context: context})
 }
 
-// propose gives e the next index and the present term, appends it, calls replicate for each
-// of peers, and returns the index and the term. It returns raft.ErrNotLeader unless the node
-// leads.
+// propose makes e, which has no Index and Term yet, the next entry of the leader's log, and returns
+// these two. The entry leaves for the other members (replicate) without waiting for a tick. It
+// returns raft.ErrNotLeader unless the node leads.
 //
 //lab:gap 2b.2
 func (n *Node) propose(e *eraftpb.Entry) (index, term uint64, err error) {
@@ -88,10 +90,9 @@ func (n *Node) replicate(to uint64) {
 	}
 }
 
-// sendAppend sends one MsgAppend with the entries from p.next on (Log.slice, with
-// cfg.MaxMessageBytes; there may be none), the place of the entry before them in Index and
-// LogTerm, and the commit index. It moves p.next past them, so that each entry is sent once
-// if nothing is lost.
+// sendAppend sends one MsgAppend. Its Entries begin at p.next and are limited by
+// cfg.MaxMessageBytes; there may be none. Index and LogTerm name the entry before them, and Commit
+// is the leader's commit index. If nothing is lost, successive calls send each entry once.
 //
 //lab:gap 2b.2
 func (n *Node) sendAppend(to uint64, p *progress) {
@@ -103,8 +104,9 @@ func (n *Node) sendAppend(to uint64, p *progress) {
 	p.next += uint64(len(entries))
 }
 
-// onHeartbeatResponse calls replicate if the member is not known to have the whole log. This
-// starts replication after an election, and again after a lost message.
+// onHeartbeatResponse handles a MsgHeartbeatResponse on a leader. A member that responds to
+// heartbeats must get the whole log in the end, even without new proposals. Nothing else starts
+// replication (replicate) after an election, or resumes it after a lost message.
 //
 //lab:gap 2b.2
 func (n *Node) onHeartbeatResponse(m *eraftpb.Message, p *progress) {
@@ -113,9 +115,11 @@ func (n *Node) onHeartbeatResponse(m *eraftpb.Message, p *progress) {
 	}
 }
 
-// onAppendResponse passes a rejection to onRejection. An acceptance raises p.match to m.Index
-// and p.next beyond it; a late one lowers neither. It then calls advanceCommit, and replicate
-// if entries are left to send.
+// onAppendResponse handles a MsgAppendResponse on a leader; rejections are left to onRejection.
+//
+// An acceptance proves that the member matches up to m.Index. It may be late or repeated, and never
+// lowers p.match or p.next; p.next is always above p.match. Neither a commit that it allows nor the
+// entries that are still unsent wait for a tick.
 //
 //lab:gap 2b.2
 func (n *Node) onAppendResponse(m *eraftpb.Message, p *progress) {
@@ -146,10 +150,11 @@ func (n *Node) advanceCommit() {
 	}
 }
 
-// onRejection moves p.next back, by what your onAppend has put into the rejection, and calls
-// replicate. Rejections come late and twice too: p.next stays above p.match, and a rejection
-// at or below p.match needs no answer. The paper's p.next-- is not enough if sendAppend has
-// moved p.next past the entries that it sent.
+// onRejection handles a rejection from your onAppend or checkTerm. The leader tries again, and
+// successive attempts must reach an entry that both logs share.
+//
+// Rejections may be late or repeated. p.next stays above p.match and at most one past the end of
+// the log, and a rejection of what the member has accepted since needs no new attempt.
 //
 //lab:gap 2b.3
 func (n *Node) onRejection(m *eraftpb.Message, p *progress) {

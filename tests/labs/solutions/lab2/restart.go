@@ -2,12 +2,13 @@ package lab2
 
 import "github.com/pingcap/kvproto/pkg/eraftpb"
 
-// restore is called by New for a node that has run before. New has read the term and the log,
-// and has set commit, delivered and applied to log.base. restore sets those three, and vote.
+// restore completes a node that has run before, so that the restart takes back no vote and no
+// commit. New has read the term and the log. It has left vote at 0, and commit, delivered and
+// applied at log.base.
 //
-// hard is the last hard state that reached the disk. applied is the last index that the
-// caller's data contains: nothing up to it is delivered again, and everything after it is. It
-// is at least log.base and at most hard.Commit.
+// hard is the last hard state that reached the disk. applied is the last index that the caller's
+// data contains: Status reports it, nothing up to it is delivered again, and everything after it
+// is. It is at least log.base and at most hard.Commit.
 //
 //lab:gap 2c.1
 func (n *Node) restore(hard eraftpb.HardState, applied uint64) {

@@ -8,8 +8,8 @@ import (
 	"github.com/flotillakv/flotilla/raft"
 )
 
-// compact drops the entries up to index, which becomes the base. Ready calls it when the
-// caller has dropped them from the disk; they are applied.
+// compact drops the entries up to index, which becomes the base; its term stays known. Ready calls
+// it when the caller has applied these entries and dropped them from the disk.
 //
 //lab:gap 2d.1
 func (l *Log) compact(index uint64) {
@@ -18,15 +18,13 @@ func (l *Log) compact(index uint64) {
 	l.base, l.baseTerm = index, term
 }
 
-// onSnapshot follows the sender and restarts the election timer, like onHeartbeat. The snapshot
-// stands for the committed log up to the Index and Term in m.Snapshot.Metadata.
+// onSnapshot handles a MsgSnapshot, which stands for the committed log up to the Index and Term in
+// m.Snapshot.Metadata. For role, leader and timer it counts as a heartbeat. Afterwards that index
+// is committed, and the response is an acceptance up to commit, as for an append.
 //
-//   - If commit has reached that index, the snapshot is late and changes nothing.
-//   - If the log has that entry, only commit moves: the entries after it may be acknowledged.
-//   - Otherwise the snapshot replaces the log (Log.reset) and conf, and commit and delivered
-//     move to its index.
-//
-// In each case it accepts like onAppend, with Index = commit.
+// A node's data never goes back, and it keeps entries that it may have accepted. So it installs the
+// snapshot (Log.reset) only if it has neither committed that index nor has that entry. An installed
+// snapshot also brings the members (conf), and Ready relies on its entries counting as delivered.
 //
 //lab:gap 2d.2
 func (n *Node) onSnapshot(m *eraftpb.Message) {
@@ -43,9 +41,11 @@ func (n *Node) onSnapshot(m *eraftpb.Message) {
 	n.accept(m.From, n.commit)
 }
 
-// sendSnapshot asks storage for a snapshot at log.base or later, sends it in a MsgSnapshot, and
-// records its index in p.snapshot. If storage returns an error, the snapshot is not built
-// yet: do nothing, and the next heartbeat response asks again.
+// sendSnapshot sends a MsgSnapshot with a snapshot from storage, at log.base or later. replicate
+// and Status rely on p.snapshot to know that one is on its way.
+//
+// An error from storage means that the snapshot is not built yet. That is no failure and changes
+// nothing: the next heartbeat response leads here again.
 //
 //lab:gap 2d.3
 func (n *Node) sendSnapshot(to uint64, p *progress) {
