@@ -50,6 +50,9 @@ func (p *Peer) member(id uint64) *metapb.Peer {
 	if p.region == nil {
 		return p.senders[id]
 	}
+	if p.region == nil {
+		return p.senders[id]
+	}
 	return cmp.Or(region.PeerByID(p.region, id), p.senders[id])
 }
 
