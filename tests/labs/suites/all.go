@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/tests/labs/suites/lab6"
 	"github.com/flotillakv/flotilla/tests/labs/suites/lab7"
 	"github.com/flotillakv/flotilla/tests/labs/suites/lab8"
+	"github.com/flotillakv/flotilla/tests/labs/suites/lab9"
 )
 
 // All holds the labs in the order of the course.
@@ -24,4 +25,5 @@ var All = []judge.Outline{
 	lab6.Suite.Outline(),
 	lab7.Suite.Outline(),
 	lab8.Suite.Outline(),
+	lab9.Suite.Outline(),
 }

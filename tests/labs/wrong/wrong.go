@@ -23,4 +23,5 @@ var All = slices.Concat(
 	lab6,
 	lab7,
 	lab8,
+	lab9,
 )
