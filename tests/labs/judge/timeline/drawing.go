@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 )
 
 const (
 	rowHeight  = 20 // in pixels, as in page.html
 	lostLength = 30 // of the arrow of a message that does not arrive
+	longRows   = 30 // a longer arrow is faint, and its row has a link to its beginning
 )
 
 // drawing is the layout of a run: time runs down, one row for each event.
@@ -30,6 +32,7 @@ type row struct {
 	Lane             *lane
 	Y                int
 	Arrow            string // a path of SVG
+	Origin           string // of a long arrow: the link to its beginning
 }
 
 func draw(r *run) *drawing {
@@ -49,7 +52,7 @@ func draw(r *run) *drawing {
 		case arrived:
 			d.arrive(e)
 		case noted:
-			d.add(e, "note", e.Lane, e.Text)
+			d.note(e)
 		case printed:
 			d.add(e, "printed", "printed", e.Text)
 		case told:
@@ -78,11 +81,28 @@ func (d *drawing) add(e event, class, who, text string) *row {
 	if e.time != d.time {
 		r.Time, d.time = e.time, e.time
 	}
-	if e.Kind == noted && e.Lane == "" {
-		r.Class = "general"
-	}
 	d.Rows = append(d.Rows, r)
 	return &d.Rows[len(d.Rows)-1]
+}
+
+// note adds a row, unless the note only says more about the start or the crash in the last row.
+func (d *drawing) note(e event) {
+	switch last := d.lastRowOf(e); {
+	case e.Lane == "":
+		d.add(e, "general", "", e.Text)
+	case last != nil && (last.Class == "start" || last.Class == "crash") && strings.HasPrefix(e.Text, last.Text):
+		last.Text = e.Text
+	default:
+		d.add(e, "note", e.Lane, e.Text)
+	}
+}
+
+// lastRowOf returns the last row if it has the lane and the time of an event, or else nil.
+func (d *drawing) lastRowOf(e event) *row {
+	if n := len(d.Rows); n > 0 && d.Rows[n-1].Lane == d.Lanes[e.Lane] && e.time == d.time {
+		return &d.Rows[n-1]
+	}
+	return nil
 }
 
 func (d *drawing) change(e event) {
@@ -106,7 +126,7 @@ func (d *drawing) send(e event, arrives bool) {
 		}
 		return
 	}
-	if len(d.Rows) == 0 || d.Rows[len(d.Rows)-1].Lane != from || e.time != d.time {
+	if d.lastRowOf(e) == nil {
 		d.add(e, "send", e.Lane, "sends "+e.Text)
 	}
 	d.sends[e.ID] = d.Rows[len(d.Rows)-1].Y
@@ -116,6 +136,9 @@ func (d *drawing) send(e event, arrives bool) {
 func (d *drawing) arrive(e event) {
 	r := d.add(e, "message", e.Lane+" → "+e.To, e.Text)
 	r.Lane = d.Lanes[e.To]
+	if left, shown := d.sends[e.ID]; shown && r.Y-left > longRows*rowHeight {
+		r.Origin = fmt.Sprint("#row", left/rowHeight)
+	}
 	switch begin, end := ends(d.Lanes[e.Lane], r.Lane); {
 	case begin == 0:
 	case e.Lane == e.To:

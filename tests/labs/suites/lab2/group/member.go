@@ -150,9 +150,10 @@ func (m *Member) Compact() {
 // Crash stops the member. It loses the writes that are not durable.
 func (m *Member) Crash() {
 	if m.Up() {
-		m.g.Logf("--- %d crashes, and loses %d writes that were not durable", m.ID, len(m.writes))
+		lost := len(m.writes)
 		m.process = process{}
 		m.g.t.Timeline().Crash(lane(m.ID))
+		m.g.Logf("--- %d crashes, and loses %d writes that were not durable", m.ID, lost)
 	}
 }
 
