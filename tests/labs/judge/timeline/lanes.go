@@ -66,7 +66,7 @@ func newColumns(r *run) columns {
 		l := c.Lanes[name]
 		slices.SortFunc(l.groups, byNumber)
 		inner := max(narrowStripe, len(l.groups)*c.stripe)
-		outer := max(laneWidth, inner+laneGap, (len(name)+2)*letterWidth)
+		outer := max(laneWidth, inner+laneGap, (len(name)+4)*letterWidth)
 		l.Index, l.Left, l.Middle = i, c.Width+(outer-inner)/2, c.Width+outer/2
 		l.Right = l.Left + inner
 		c.Width += outer

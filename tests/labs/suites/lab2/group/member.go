@@ -150,10 +150,11 @@ func (m *Member) Compact() {
 // Crash stops the member. It loses the writes that are not durable.
 func (m *Member) Crash() {
 	if m.Up() {
-		lost := len(m.writes)
+		what := fmt.Sprintf("crashes, and loses %d writes that were not durable", len(m.writes))
 		m.process = process{}
 		m.g.t.Timeline().Crash(lane(m.ID))
-		m.g.Logf("--- %d crashes, and loses %d writes that were not durable", m.ID, lost)
+		m.g.t.Timeline().Note(lane(m.ID), what)
+		m.g.tell(fmt.Sprintf("--- %d %s", m.ID, what))
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 
 var (
 	// ownLine matches a line of the story that begins with the member that it is about.
-	ownLine = regexp.MustCompile(`^(?:--- )?(at the end, )?(\d+):? (.*)`)
+	ownLine = regexp.MustCompile(`^(at the end, )?(\d+):? (.*)`)
 
 	// culprit matches the member that a broken rule names first.
 	culprit = regexp.MustCompile(`(?:member|leader|members \d+ and) (\d+)`)
