@@ -142,7 +142,7 @@ var lab9 = []Solution{
 		File: "lab9/apply.go", Old: "checkEpoch(r.Region, c); err != nil", New: "checkEpoch(r.Region, c); err != nil && !c.Read"},
 	{Step: "9d.2", Name: "split-ignores-conf-version", What: "splits with ids that were made for other peers",
 		File: "lab9/members.go", Old: " || c.Split != nil", New: ""},
-	{Step: "9d.2", Name: "split-at-start-key", What: "splits off an empty region",
+	{Step: "9d.2", Name: "empty-region-split-off", What: "splits off an empty region",
 		File: "lab9/split.go", Old: " || bytes.Equal(c.Split.Key, r.StartKey)", New: ""},
 	{Step: "9d.3", Name: "new-epoch-reported-late", What: "lets clients wait for the next regular heartbeat",
 		File: "lab9/heartbeat.go", Old: " && now.epoch == last.epoch", New: ""},

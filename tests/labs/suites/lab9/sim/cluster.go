@@ -183,11 +183,16 @@ func (c *Cluster) Follower(id uint64) *Store {
 
 // Elect makes a store the leader of a region. Its log must be up to date.
 func (c *Cluster) Elect(id uint64, s *Store) {
-	c.Logf("until %v leads region %d, the network loses the requests of its other peers", s, id)
+	c.Logf("until %v leads region %d, its timer runs fast, and the network loses the requests of the other peers", s, id)
 	c.Drop = func(m *machine.Message) bool {
 		return m.Region == id && m.From.StoreId != s.ID && !strings.HasSuffix(m.Raft.MsgType.String(), "Response")
 	}
-	c.Await(fmt.Sprintf("%v must win an election of region %d", s, id), func() bool { return c.leader(id) == s })
+	c.Await(fmt.Sprintf("%v must win an election of region %d", s, id), func() bool {
+		if s.Status(id).Role != raft.Leader {
+			s.node(id).raft.Tick() // at the same speed, its term might never get ahead of the others
+		}
+		return c.leader(id) == s
+	})
 	c.Drop = nil
 }
 
