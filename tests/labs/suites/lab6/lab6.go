@@ -50,12 +50,16 @@ type Steps interface {
 // Suite grades lab 6.
 var Suite = judge.Suite[func() Steps]{
 	Name:    "lab6",
-	Product: []string{"kv/txn", "kv/txn/percolator"},
+	Product: []string{"kv/txn", "kv/txn/percolator", "kv/latch"},
 	Steps: []judge.Step[func() Steps]{
 		{ID: "6.1", Title: "a prewrite locks a key that is free", Points: 1, Runs: 10, Check: locks},
 		{ID: "6.2", Title: "a prewrite finds a write conflict", Points: 2, Runs: 10, Check: conflicts},
 		{ID: "6.3", Title: "a commit turns its lock into a version", Points: 2, Runs: 10, Check: commits},
 		{ID: "6.4", Title: "late and repeated requests do no harm", Points: 2, Runs: 10, Check: repeats},
 		{ID: "6.5", Title: "concurrent clients get snapshot isolation", Points: 2, Runs: 8, Check: simulate},
+		{ID: "6b.1", Title: "a latch has one holder, and nobody waits forever", Points: 2, Runs: 10, Check: latchesAlone},
+		{ID: "6b.2", Title: "a request changes all its keys or none", Points: 2, Runs: 5, Check: wholeRequests},
+		{ID: "6b.3", Title: "a request holds its latches from read to write", Points: 1, Runs: 5, Check: latchedRequests},
+		{ID: "6b.4", Title: "a commit runs beside a rollback", Points: 1, Runs: 10, Check: races},
 	},
 }

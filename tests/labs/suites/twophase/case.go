@@ -67,7 +67,7 @@ func (c Case) Check(t *judge.T, key, call string, step func(*Key) any) {
 	switch {
 	case wantErr != nil && !errors.Is(err, wantErr), wantErr == nil && got != c.Want:
 		t.Fatalf("%s, not %v\nrule: %s", told, shown(c.Want), c.Rule)
-	case !after.equal(want):
+	case !after.Equal(want):
 		t.Fatalf("%s\nand left:   %v\ninstead of: %v\nrule: %s", told, after, want, c.Rule)
 	}
 	t.Logf("%s, and left %v", told, after)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/engine/memdb"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
@@ -61,8 +62,21 @@ func (s State) String() string {
 	return strings.Join(parts, ", ")
 }
 
-func (s State) equal(other State) bool {
+// Equal reports whether two keys hold the same.
+func (s State) Equal(other State) bool {
 	return s.Lock == other.Lock && slices.Equal(s.Versions, other.Versions) && slices.Equal(s.RolledBack, other.RolledBack)
+}
+
+// After returns the state in which a step leaves the key, or the step's error.
+func (s State) After(key string, step func(*Key) error) (State, error) {
+	e := memdb.New(memdb.Options{})
+	if err := s.store(e, key); err != nil {
+		return s, err
+	}
+	if err := apply(e, key, step); err != nil {
+		return s, err
+	}
+	return load(e, key)
 }
 
 // apply runs a step on a key of an engine, and writes its changes unless it fails.
