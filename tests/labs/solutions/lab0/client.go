@@ -26,10 +26,8 @@ type Client struct{ cluster suite.Cluster }
 //lab:given
 func New(cluster suite.Cluster) suite.Client { return &Client{cluster: cluster} }
 
-// Locate returns the route to a key. The scheduler's GetRegion (pdpb.GetRegionRequest) returns the
-// region and its leader, and GetStore (pdpb.GetStoreRequest) the address of the leader's store.
-// Both requests need c.cluster.Header. If the scheduler knows no region or no leader, Locate
-// returns an error.
+// Locate returns the route to a key as the scheduler knows it, or an error if the scheduler knows
+// no region or no leader. Every request to the scheduler carries c.cluster.Header.
 //
 //lab:gap 0.1
 func (c *Client) Locate(ctx context.Context, key []byte) (suite.Route, error) {
@@ -84,10 +82,9 @@ func (c *Client) send(ctx context.Context, key []byte, try attempt) error {
 	}
 }
 
-// Put sets the value of a key. It passes send a function that calls the store's RawPut
-// (kvrpcpb.RawPutRequest). The request's Context names the RegionId, the RegionEpoch and the Peer
-// of the route. A response can fail in two ways: with a RegionError, which is for send, or with
-// an Error, a text for the caller.
+// Put sets the value of a key. Like every request to a store, its RawPut has a Context that names
+// the RegionId, the RegionEpoch and the Peer of the route. A response's Error reaches the caller. A
+// RegionError does not: it leads to another attempt (see send).
 //
 //lab:gap 0.2
 func (c *Client) Put(ctx context.Context, key, value []byte) error {
@@ -100,8 +97,8 @@ func (c *Client) Put(ctx context.Context, key, value []byte) error {
 	})
 }
 
-// Get returns the value of a key, and reports whether the key exists. It is like Put, with RawGet
-// (kvrpcpb.RawGetRequest). An empty value is a value: only NotFound says that a key is missing.
+// Get returns the value of a key, and reports whether the key exists. The rules of Put hold for its
+// RawGet too. An empty value is a value: only NotFound says that a key is missing.
 //
 //lab:gap 0.2
 func (c *Client) Get(ctx context.Context, key []byte) (value []byte, found bool, err error) {
@@ -129,10 +126,9 @@ func errorOf(text string) error {
 
 // reroute returns the route for the next attempt, after a store has rejected the old one.
 //
-// If the rejection is a NotLeader that names a Leader, the new route leads to that peer and its
-// store: the scheduler may not know the new leader yet. After any other rejection, such as
-// EpochNotMatch or a NotLeader during an election, reroute waits some 10 milliseconds and locates
-// the key again.
+// A leader that a NotLeader names takes precedence over the scheduler's, which may be stale. After
+// any other rejection, such as EpochNotMatch or a NotLeader during an election, only the scheduler
+// can know a better route, and it may need some 10 milliseconds to learn it. No wait outlasts ctx.
 //
 //lab:gap 0.3
 func (c *Client) reroute(ctx context.Context, key []byte, old suite.Route, rejection *errorpb.Error) (suite.Route, error) {
@@ -147,12 +143,12 @@ func (c *Client) reroute(ctx context.Context, key []byte, old suite.Route, rejec
 	}
 }
 
-// Scan returns the first limit pairs in [start, end); an empty end means no upper bound.
+// Scan returns the first limit pairs in [start, end), from as many regions as it takes; an empty
+// end means no upper bound.
 //
-// A store's RawScan (kvrpcpb.RawScanRequest) needs a StartKey in the route's region, and stops at
-// the request's EndKey, at its Limit, or at the end of the region. Scan therefore calls send for one
-// region after the other. The last region has an empty EndKey. A region may hold no keys, and may
-// split during the scan.
+// A store's RawScan needs a StartKey in the route's region, and stops at the request's EndKey, at
+// its Limit, or at the end of the region. The last region has an empty EndKey. A region may hold no
+// keys, and may split during the scan.
 //
 //lab:gap 0.4
 func (c *Client) Scan(ctx context.Context, start, end []byte, limit int) ([]suite.Pair, error) {

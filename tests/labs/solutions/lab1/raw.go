@@ -25,7 +25,7 @@ func (s *Store) Get(ref region.Ref, key []byte) (value []byte, found bool, err e
 	return view.Get(engine.Raw, key)
 }
 
-// Put sets the value of a key, with a batch of one operation. The zero engine.Batch is empty.
+// Put sets the value of a key in the family engine.Raw.
 //
 //lab:gap 1.2
 func (s *Store) Put(ref region.Ref, key, value []byte) error {

@@ -37,8 +37,8 @@ func (s *Store) Snapshot(ref region.Ref) (engine.Snapshot, error) {
 	return s.engine.Snapshot(), nil
 }
 
-// Write applies a batch atomically. It checks the ref as Snapshot does, and rejects the whole batch
-// with a *region.KeyNotInRegion if any of batch.Ops has a key outside the region (region.Contains).
+// Write applies a batch atomically. It rejects the same refs as Snapshot, and rejects the whole
+// batch with a *region.KeyNotInRegion if any of its keys is outside the region.
 //
 //lab:gap 1.1
 func (s *Store) Write(ref region.Ref, batch *engine.Batch) error {

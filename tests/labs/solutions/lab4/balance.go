@@ -6,9 +6,9 @@ import (
 	suite "github.com/flotillakv/flotilla/tests/labs/suites/lab4"
 )
 
-// BalanceLeaders returns a move that takes a region's leadership from a store with many leaders to a
-// follower with few, or nil if no move narrows a gap. Count each region where it is going, and move
-// only regions that are not moving. From step 4.5 on, the new leader's store must be serving.
+// BalanceLeaders returns a move that takes a region's leadership from a store with many leaders to
+// a follower with few, or nil if no move narrows a gap that will remain after the running moves.
+// The region must have no running move. From step 4.5 on, the new leader's store must be serving.
 //
 //lab:gap 4.3
 func (s *Scheduler) BalanceLeaders(v *suite.View) *suite.Move {

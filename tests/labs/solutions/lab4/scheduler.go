@@ -24,9 +24,9 @@ func New() suite.Scheduler {
 	return &Scheduler{byID: make(map[uint64]suite.Report)}
 }
 
-// Heartbeat records a report, or returns an error and changes nothing if the report is stale.
-// For step 4.1, compare it with the entry of the same region. For step 4.2, compare it with the
-// regions that share a key with it too, and remove those if it is newer.
+// Heartbeat records a report, or returns an error and changes nothing if the report is stale;
+// suite.Scheduler says when it is. From step 4.2 on, reports of different regions may overlap, but
+// the entries of the map never do.
 //
 //lab:gap 4.1
 func (s *Scheduler) Heartbeat(r suite.Report) error {

@@ -7,9 +7,8 @@ import (
 	suite "github.com/flotillakv/flotilla/tests/labs/suites/lab5"
 )
 
-// Get reads a key at a time; suite.Versions has the rules. Step 5.2 needs an iterator over
-// engine.Write, its Seek, and suite.DecodeWrite. Step 5.3 adds the lock: view.Get in engine.Lock,
-// and suite.DecodeLock.
+// Get returns the value that a key had at a time, and reports whether it had one. From step 5.3 on,
+// it reports a lock that started at or before that time instead. suite.Versions has the rules.
 //
 //lab:gap 5.2
 func (v *Versions) Get(view engine.Snapshot, key []byte, at uint64) (row suite.Row, found bool, err error) {
@@ -60,7 +59,7 @@ func writeAt(it engine.Iterator) (suite.Write, error) {
 }
 
 // Scan returns the first limit rows that Get finds in [from, to). A key may have rows in
-// engine.Write, in engine.Lock, or in both. The smallest key after k is k followed by a zero byte.
+// engine.Write, in engine.Lock, or in both.
 //
 //lab:gap 5.4
 func (v *Versions) Scan(view engine.Snapshot, from, to []byte, at uint64, limit int) ([]suite.Row, error) {
@@ -100,7 +99,7 @@ func firstKey(view engine.Snapshot, from []byte) (first []byte, ok bool, err err
 }
 
 // Garbage returns the row keys of the versions that no read at or after safe needs; suite.Versions
-// says which. One pass over engine.Write is enough.
+// says which.
 //
 //lab:gap 5.5
 func (v *Versions) Garbage(view engine.Snapshot, safe uint64) ([][]byte, error) {

@@ -12,9 +12,9 @@ type Steps struct{}
 //lab:given
 func New() suite.Steps { return &Steps{} }
 
-// Prewrite locks the key for the transaction lock.Start; suite.Steps has the rules. Step 6.1 needs
-// k.Lock and k.PutLock. Step 6.2 adds conflicts (k.Versions), and step 6.4 the transaction's own
-// lock, version and rollback mark (k.RolledBack).
+// Prewrite locks the key for the transaction lock.Start, unless another transaction holds it or,
+// from step 6.2 on, has committed it since that start. From step 6.4 on, the request may be late or
+// repeated. suite.Steps has the rules.
 //
 //lab:gap 6.1
 func (s *Steps) Prewrite(k *suite.Key, lock suite.Lock) error {
@@ -38,8 +38,8 @@ func (s *Steps) Prewrite(k *suite.Key, lock suite.Lock) error {
 	return nil
 }
 
-// Commit replaces the lock of the transaction start by a version; suite.Steps has the rules. Step 6.3
-// needs k.PutVersion and k.DeleteLock. Step 6.4 adds the commits that come after the lock has gone.
+// Commit replaces the lock of the transaction start by a version. From step 6.4 on, the transaction
+// may have ended on the key already. suite.Steps has the rules.
 //
 //lab:gap 6.3
 func (s *Steps) Commit(k *suite.Key, start, commit uint64) error {

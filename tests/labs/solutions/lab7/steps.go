@@ -13,7 +13,7 @@ type Steps struct{}
 func New() suite.Steps { return &Steps{} }
 
 // Rollback ends the transaction start on the key permanently, unless it has committed there;
-// suite.Steps has the rules. It needs k.Versions, k.Lock, k.DeleteLock and k.PutRollback.
+// suite.Steps has the rules.
 //
 //lab:gap 7.1
 func (s *Steps) Rollback(k *suite.Key, start uint64) error {
@@ -64,8 +64,9 @@ func (s *Steps) Resolve(k *suite.Key, start, commit uint64) {
 	k.DeleteLock()
 }
 
-// Meet runs in a client whose read of key has met a lock. It asks the stores for the transaction's
-// status, resolves the key if the status is final, and reports whether the lock is gone.
+// Meet runs in a client whose read of key has met a lock, and reports whether the lock is gone. The
+// lock goes only with the final outcome of its primary key. Meet never waits for that outcome;
+// suite.Steps has the rules.
 //
 //lab:gap 7.4
 func (s *Steps) Meet(stores suite.Stores, key string, lock suite.Lock, now uint64) (gone bool, err error) {

@@ -38,7 +38,7 @@ func product(t *judge.T, newStore New) {
 	r := &run{t: t, engine: e}
 	ctx, cancel := context.WithTimeout(t.Context(), t.Patience(10*time.Second))
 	defer cancel()
-	w := &waistBackend{cancel: cancel, part: newPart(newStore, engine.Follow(e, engine.Lock, locks), 1, "", "")}
+	w := &storeBackend{cancel: cancel, part: newPart(newStore, engine.Follow(e, engine.Lock, locks), 1, "", "")}
 	r.closeView(r.snapshot(w.part), nil, "A snapshot of a new engine", "It is empty.")
 
 	c, want := serve(t, w, locks), make([]int, accounts)
@@ -101,7 +101,7 @@ func add(ctx context.Context, tx *client.Tx, account, amount int) error {
 }
 
 // serve starts the product's server on a backend, and returns a client of it.
-func serve(t *judge.T, w *waistBackend, locks *memlock.Table) *client.Client {
+func serve(t *judge.T, w *storeBackend, locks *memlock.Table) *client.Client {
 	s := server.New(server.Options{StoreID: 1, Backend: w, Txn: txn.New(w, txn.Options{Locks: locks})})
 	t.Cleanup(s.Close)
 	options, err := s.GRPCOptions(nil, slog.New(slog.DiscardHandler))
@@ -121,15 +121,15 @@ func serve(t *judge.T, w *waistBackend, locks *memlock.Table) *client.Client {
 	return c
 }
 
-// waistBackend completes a Store to a backend.Backend. Without elections the term is always 1, and
+// storeBackend completes a Store to a backend.Backend. Without elections the term is always 1, and
 // without garbage collection a write is only its batch.
-type waistBackend struct {
+type storeBackend struct {
 	part
 	failure atomic.Pointer[error] // the store's first
 	cancel  context.CancelFunc    // ends the transactions
 }
 
-func (w *waistBackend) note(method string, err *error) {
+func (w *storeBackend) note(method string, err *error) {
 	if *err != nil {
 		failure := fmt.Errorf("%s failed: %w", method, *err)
 		w.failure.CompareAndSwap(nil, &failure)
@@ -137,7 +137,7 @@ func (w *waistBackend) note(method string, err *error) {
 	}
 }
 
-func (w *waistBackend) Snapshot(_ context.Context, ref region.Ref, o backend.Read) (_ backend.Snapshot, err error) {
+func (w *storeBackend) Snapshot(_ context.Context, ref region.Ref, o backend.Read) (_ backend.Snapshot, err error) {
 	defer w.note("Snapshot", &err)
 	defer catch(&err)
 	if o.Fresh != nil {
@@ -147,29 +147,29 @@ func (w *waistBackend) Snapshot(_ context.Context, ref region.Ref, o backend.Rea
 	if err != nil {
 		return nil, err
 	}
-	return waistView{view, w.region}, nil
+	return regionView{view, w.region}, nil
 }
 
-func (w *waistBackend) Write(_ context.Context, ref region.Ref, change *backend.Write) (err error) {
+func (w *storeBackend) Write(_ context.Context, ref region.Ref, change *backend.Write) (err error) {
 	defer w.note("Write", &err)
 	defer catch(&err)
 	return w.Store.Write(ref, &change.Batch)
 }
 
-func (w *waistBackend) Submit(ref region.Ref, change *backend.Write, done func(error)) {
+func (w *storeBackend) Submit(ref region.Ref, change *backend.Write, done func(error)) {
 	done(w.Write(context.Background(), ref, change))
 }
 
-func (w *waistBackend) OnLead(func(region, term uint64)) {}
+func (w *storeBackend) OnLead(func(region, term uint64)) {}
 
-type waistView struct {
+type regionView struct {
 	engine.Snapshot
 	region *metapb.Region
 }
 
-func (v waistView) Region() *metapb.Region { return v.region }
-func (v waistView) Term() uint64           { return 1 }
-func (v waistView) Floor() uint64          { return 0 }
+func (v regionView) Region() *metapb.Region { return v.region }
+func (v regionView) Term() uint64           { return 1 }
+func (v regionView) Floor() uint64          { return 0 }
 
 // oneRegion stands in for the scheduler. Its timestamps are a counter, so no lock ever expires.
 type oneRegion struct {

@@ -17,7 +17,7 @@ var Suite = judge.Suite[New]{
 	Name:    "lab1",
 	Product: []string{"kv/backend/local", "kv/raw"},
 	Steps: []judge.Step[New]{
-		{ID: "1.1", Title: "the waist: snapshots and atomic writes", Points: 1, Runs: 5, Check: waist},
+		{ID: "1.1", Title: "snapshots and atomic writes", Points: 1, Runs: 5, Check: snapshotsAndWrites},
 		{ID: "1.2", Title: "get, put and delete", Points: 1, Runs: 5, Check: singleKeys},
 		{ID: "1.3", Title: "scan and delete a range", Points: 2, Runs: 5, Check: ranges},
 		{ID: "1.4", Title: "compare and swap", Points: 1, RealTime: true, Check: swaps},
@@ -28,7 +28,7 @@ var Suite = judge.Suite[New]{
 // outside are keys that region 2 does not hold.
 var outside = []string{"c", "t", "x"}
 
-func waist(t *judge.T, newStore New) {
+func snapshotsAndWrites(t *judge.T, newStore New) {
 	r, rows := start(t, newStore), map[string]string{}
 	for range 20 {
 		p := r.partOf(r.key())

@@ -18,7 +18,7 @@ import (
 //   - A call closes the iterators and then the snapshots that it opens, except the one it returns.
 //   - The caller owns its arguments and the results, and may overwrite them after the call.
 type Store interface {
-	// The waist: all that the layers above need. See kv/backend for the product's.
+	// Raw operations and transactions need only these two. See kv/backend for the product's.
 
 	// Snapshot returns a view of the whole engine that shows all earlier writes, and no later one.
 	// The caller closes it.

@@ -45,8 +45,8 @@ func locks(t *judge.T, steps func() Steps) {
 	mine := lockAt(t, at[4])
 	prewrite(t, steps, mine,
 		oneCase{Rule: "a prewrite puts its lock on a free key, and writes no version", After: &state{Lock: mine}},
-		oneCase{Rule: "the lock of an older transaction refuses a prewrite", Before: state{Lock: lockAt(t, at[1])}, Want: ErrLocked},
-		oneCase{Rule: "the lock of a younger transaction refuses a prewrite too", Before: state{Lock: lockAt(t, at[7])}, Want: ErrLocked},
+		oneCase{Rule: "the lock of an older transaction rejects a prewrite", Before: state{Lock: lockAt(t, at[1])}, Want: ErrLocked},
+		oneCase{Rule: "the lock of a younger transaction rejects a prewrite too", Before: state{Lock: lockAt(t, at[7])}, Want: ErrLocked},
 	)
 	mine.Delete, mine.Value = true, ""
 	prewrite(t, steps, mine, oneCase{Rule: "a delete needs a lock, like a put", After: &state{Lock: mine}})
@@ -103,7 +103,7 @@ func repeats(t *judge.T, steps func() Steps) {
 		oneCase{Rule: "the transaction's own commit counts before newer versions", Before: state{Versions: overwritten}},
 		oneCase{Rule: "the transaction's own commit counts before the lock of another", Before: state{Lock: other, Versions: done}},
 		oneCase{Rule: "a transaction that was rolled back never locks the key again", Before: state{RolledBack: marks}, Want: ErrRolledBack},
-		oneCase{Rule: "the transaction's own rollback counts before the traces of others",
+		oneCase{Rule: "the transaction's own rollback counts before the records of others",
 			Before: state{Lock: other, Versions: puts(at[6], at[7]), RolledBack: marks}, Want: ErrRolledBack},
 	)
 	commit(t, steps, at[2], at[3],

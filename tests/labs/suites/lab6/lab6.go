@@ -14,18 +14,18 @@ type (
 	Version = twophase.Version
 )
 
-// The answers that refuse a step.
+// The errors that reject a step.
 var (
 	ErrLocked     = errors.New("another transaction has locked the key")
 	ErrConflict   = errors.New("another transaction has committed the key since this one started")
 	ErrRolledBack = errors.New("the transaction was rolled back on the key")
-	ErrNoLock     = errors.New("the transaction has left no trace on the key")
+	ErrNoLock     = errors.New("the transaction has no lock, version or rollback mark on the key")
 )
 
 // Steps are a store's half of two-phase commit. The network may lose, delay and repeat every
 // request. One Steps serves all keys, and a step knows only what its key holds.
 type Steps interface {
-	// Prewrite is the first phase: it puts the lock on the key. The transaction's own traces count first:
+	// Prewrite is the first phase: it puts the lock on the key. The transaction's own records count first:
 	//
 	//   - It holds the lock already, or has committed the key: nil, and nothing changes.
 	//   - It was rolled back on the key: ErrRolledBack.

@@ -101,8 +101,8 @@ func statuses(t *judge.T, steps func() Steps) {
 		ask(at[9], ifMissing, oneCase{Rule: "the lock of another transaction says nothing about this one",
 			Before: state{Lock: other, RolledBack: mark}, Want: rolledBack})
 	}
-	ask(late, false, oneCase{Rule: "without rollBackIfMissing, a transaction without a trace is missing", Want: missing})
-	ask(late, false, oneCase{Rule: "the traces of other transactions say nothing about this one, and stay",
+	ask(late, false, oneCase{Rule: "without rollBackIfMissing, a transaction without a record is missing", Want: missing})
+	ask(late, false, oneCase{Rule: "the records of other transactions say nothing about this one, and stay",
 		Before: state{Lock: other, Versions: puts(at[3], at[4]), RolledBack: []uint64{at[5]}}, Want: missing})
 	ask(late, true, oneCase{Rule: "the answer RolledBack needs a mark, or a late prewrite could still commit", Want: rolledBack, After: ended})
 	ask(late, true, oneCase{Rule: "Status leaves its mark, and leaves the lock of another transaction alone",

@@ -21,7 +21,7 @@ type (
 // math.MaxUint64.
 const LogicalBits = twophase.LogicalBits
 
-// ErrCommitted refuses a rollback.
+// ErrCommitted rejects a rollback.
 var ErrCommitted = errors.New("the transaction has committed the key")
 
 // State is what a primary key knows of its transaction.
@@ -32,7 +32,7 @@ const (
 	Alive      State = "alive"       // it holds the lock, which has not expired
 	Committed  State = "committed"   // it has a version
 	RolledBack State = "rolled back" // it has a rollback mark
-	Missing    State = "missing"     // it has left no trace; its prewrite may be on the way
+	Missing    State = "missing"     // it has none of these; its prewrite may be on the way
 )
 
 // Status is the state of a transaction.
