@@ -74,7 +74,7 @@ func (m *memo) Commit(k *suite.Key, start, commit uint64) error {
 		New: "\tview, err := e.store.Snapshot()\n\tif err != nil {\n\t\treturn err\n\t}\n\tdefer release()\n"},
 	{Step: "6b.3", Name: "executor-latches-store", What: "every request latches the same made-up key", File: "lab6/executor.go",
 		Old: "Acquire(keys)", New: "Acquire([]string{\"store\"})"},
-	{Step: "6b.3", Name: "write-error-dropped", What: "a request succeeds although its write has failed", File: "lab6/executor.go",
+	{Step: "6b.3", Name: "failed-request-succeeds", What: "a request succeeds although its write has failed", File: "lab6/executor.go",
 		Old: "\treturn e.store.Write(&batch)\n", New: "\t_ = e.store.Write(&batch)\n\treturn nil\n"},
 	{Step: "6b.4", Name: "no-latches", What: "requests rely on the atomic batch alone", File: "lab6/executor.go",
 		Old: "\trelease := e.latches.Acquire(keys)\n\tdefer release()\n", New: ""},

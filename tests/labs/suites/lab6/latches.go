@@ -30,8 +30,7 @@ func (l *watchedLatches) Acquire(keys []string) func() {
 	}
 	q.phase, q.latched = waiting, distinct(keys)
 	q.repeats = len(q.latched) < len(keys)
-	l.say(q, "asks for the latches of %q", keys)
-	l.t.Timeline().State(q.name, "", "waiting for latches", 0)
+	l.note(q, "asks for the latches of %q", keys)
 	if !slices.Equal(q.latched, distinct(q.keys)) {
 		l.misused(q, "a request latches all its keys and no others", fmt.Sprintf("asks for the latches of %q", keys))
 	}
