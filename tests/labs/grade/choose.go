@@ -1,14 +1,17 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
 	"github.com/flotillakv/flotilla/tests/labs/judge"
 )
 
-// projects maps the targets of TinyKV's course to the labs that teach the same.
+// projects maps targets with the names of TinyKV's course to labs. Scripts rely on them, so they
+// never gain a step.
 var projects = map[string]string{
 	"project1":   "1",
 	"project2":   "2 3a",
@@ -28,6 +31,32 @@ var projects = map[string]string{
 	"project4c":  "7",
 }
 
+// furtherParts holds, for a target that grades less than its name suggests, the rest of its topic.
+var furtherParts = map[string]string{
+	"2":         "lab2e",
+	"6":         "lab6b",
+	"project2":  "lab9a lab9b",
+	"project2b": "lab9a",
+	"project2c": "lab9b",
+	"project3":  "lab2e lab9c lab9d",
+	"project3a": "lab2e",
+	"project3b": "lab9c lab9d",
+	"project4":  "lab6b",
+	"project4b": "lab6b",
+}
+
+// bare returns the name of a target without the prefix of the labs.
+func bare(name string) string { return strings.TrimPrefix(strings.ToLower(name), "lab") }
+
+// noteFurtherParts tells the user what the named targets leave out.
+func noteFurtherParts(out io.Writer, names []string) {
+	for _, name := range names {
+		if further, ok := furtherParts[bare(name)]; ok {
+			fmt.Fprintf(out, "note: the topic of %s goes on in make %s\n", name, further)
+		}
+	}
+}
+
 // choose returns the labs with only the named steps, or the whole course for no names.
 func choose(course []judge.Outline, names []string) (chosen []judge.Outline, err error) {
 	if len(names) == 0 {
@@ -40,14 +69,12 @@ func choose(course []judge.Outline, names []string) (chosen []judge.Outline, err
 		}
 	}
 	for _, name := range names {
-		parts, ok := projects[strings.ToLower(name)]
-		if !ok {
-			parts = strings.TrimPrefix(strings.ToLower(name), "lab")
-		}
+		parts := cmp.Or(projects[strings.ToLower(name)], bare(name))
 		found := slices.DeleteFunc(slices.Clone(all), func(id string) bool {
 			part, _, _ := strings.Cut(id, ".")
 			lab := strings.TrimRight(part, "abcdefgh")
-			return !slices.ContainsFunc(strings.Fields(parts), func(p string) bool { return p == id || p == part || p == lab })
+			inLab := furtherParts[lab] != "lab"+part
+			return !slices.ContainsFunc(strings.Fields(parts), func(p string) bool { return p == id || p == part || p == lab && inLab })
 		})
 		if len(found) == 0 {
 			return nil, fmt.Errorf("%s names no lab, part or step; the steps are %s", name, strings.Join(all, " "))

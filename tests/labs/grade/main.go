@@ -79,6 +79,7 @@ func run(ctx context.Context, course []judge.Outline, args []string, out io.Writ
 	if err != nil {
 		return exitUngraded, err
 	}
+	noteFurtherParts(out, flags.Args())
 	r, err := o.grade(ctx, labs, out)
 	if err != nil {
 		return exitUngraded, err

@@ -50,7 +50,7 @@ func TestTheModuleIsWholeAndHoldsNoSolution(t *testing.T) {
 			steps[step.ID], points = true, points+step.Points
 		}
 	}
-	assert.Equal(t, 100, points)
+	assert.Equal(t, 150, points)
 	links, gaps := regexp.MustCompile(`\]\(([^)#:]+)[)#]`), regexp.MustCompile(judge.GapPanic+`(\S+): (write|add)`)
 	for name, data := range out {
 		assert.NotRegexp(t, "solutions/|wrong/|(^|labs/)reference/", name)
@@ -116,6 +116,8 @@ func TestAsAStudent(t *testing.T) {
 	grades(t, dir, true)
 	t.Logf("the reference passes every step in %v", time.Since(began).Round(time.Second))
 
+	borrower := "package lab9\n\nimport _ \"" + product + "/raftstore\"\n" // its reference is the plain store
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "lab9", "borrower.go"), []byte(borrower), 0o600))
 	for _, step := range grades(t, dir, false, "STRICT=1") {
 		assert.EqualValues(t, "borrowed", step.Verdict)
 	}

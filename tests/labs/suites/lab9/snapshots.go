@@ -49,13 +49,18 @@ func checkSending(t *judge.T, s Solution) {
 
 	c.Logf("the snapshot is built, and grows old before the follower asks again")
 	behind.Crash()
+	leader.Pause(machine.Applier)
+	for range 2 * logLimit {
+		leader.Submit(c.Write(low, "c"))
+	}
+	c.Run(2)
 	leader.Resume(machine.SnapshotWorker)
 	c.Settle()
 	if n := leader.Tasks[machine.SnapshotWorker]; n > 2 {
 		leader.Failf("a peer has one snapshot built at a time", "the snapshot worker had %d tasks waiting", n)
 	}
-	c.Run(2)
-	c.compact()
+	leader.Resume(machine.Applier)
+	c.Run(3)
 
 	c.Logf("the next snapshots are built while the engine is behind the log")
 	leader.Pause(machine.Applier)

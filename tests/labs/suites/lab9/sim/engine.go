@@ -37,8 +37,11 @@ func (s engineOf) Write(b machine.Batch) {
 		if r.PeerID != old.PeerID || r.Tombstone != old.Tombstone || !sameRegion(r.Region, old.Region) || s.installs(r) {
 			s.unsynced = describeReplica(r)
 		}
-		if r.Tombstone {
+		if n := s.nodes[r.PeerID]; r.Tombstone && n != nil {
 			s.c.t.Timeline().State(s.name, fmt.Sprint("region ", r.RegionID), "", 0)
+			if n.delivered > r.Applied.Index {
+				s.leftover = n.id
+			}
 		}
 	}
 	s.checkRows(before, b)
@@ -50,6 +53,8 @@ func (s engineOf) installs(r machine.Replica) bool {
 	return log.Snapshot != nil && log.Base.Index == r.Applied.Index
 }
 
+const destroyedAppliesNothing = "a destroyed peer must apply nothing more"
+
 // checkLife checks that peers come and go in order.
 func (s engineOf) checkLife(old, r machine.Replica) {
 	rule := ""
@@ -59,7 +64,7 @@ func (s engineOf) checkLife(old, r machine.Replica) {
 	case returns && r.Applied == machine.Origin && r.Region != nil:
 		rule = "a split must not bring back a peer that has been removed"
 	case s.worker == machine.Applier && (returns || r.PeerID == old.PeerID && r.Region == nil && !r.Tombstone):
-		rule = "a destroyed peer must apply nothing more"
+		rule = destroyedAppliesNothing
 	case returns && (!r.Tombstone || r.PeerID < old.PeerID):
 		rule = "a late message must not bring back a peer that has been removed"
 	case r.PeerID > old.PeerID && old.PeerID != 0 && !old.Tombstone:

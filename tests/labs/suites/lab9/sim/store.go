@@ -3,10 +3,12 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime/debug"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/raft"
+	"github.com/flotillakv/flotilla/tests/labs/judge"
 	"github.com/flotillakv/flotilla/tests/labs/suites/lab9/machine"
 )
 
@@ -45,6 +47,7 @@ type process struct {
 	nodes    map[uint64]*node // by peer
 	open     []*Request       // not answered yet
 	unsynced string           // a change of a record that still needs a sync
+	leftover uint64           // a destroyed peer for which the applier may still have work, or 0
 	crashing bool
 	checked  bool // the store has not been called since its raft worker was last found idle
 }
@@ -188,13 +191,11 @@ func (s *Store) call(w machine.Worker, f func()) {
 	if !s.Up() && w != starting {
 		return
 	}
-	returned := false
 	defer func() {
-		if s.crashing {
-			_ = recover()
+		if cause := recover(); s.crashing {
 			s.Crash()
-		} else if !returned {
-			s.c.t.Timeline().Blame(s.name)
+		} else if cause != nil {
+			s.failByPanic(cause)
 		}
 	}()
 	s.worker, s.checked = w, s.checked && w != outside
@@ -202,7 +203,16 @@ func (s *Store) call(w machine.Worker, f func()) {
 	if s.unsynced != "" {
 		s.Failf("a batch that changes more of a record than Applied must be synced at once", "the %s has written %s without Engine.Sync", w, s.unsynced)
 	}
-	returned = true
+}
+
+// failByPanic ends the run, while the stack still has the calls that have panicked.
+func (s *Store) failByPanic(cause any) {
+	verdict, reason := judge.Crash(fmt.Sprintf("panic: %v\n\n%s", cause, debug.Stack()))
+	if verdict == judge.Failed && s.worker == machine.Applier && s.leftover != 0 {
+		s.Failf(destroyedAppliesNothing, "peer %d was destroyed before all of its entries were applied, and then the applier ends in a %s", s.leftover, reason)
+	}
+	s.c.t.Timeline().Blame(s.name)
+	s.c.t.End(verdict, reason)
 }
 
 // touchDisk is called before each change of a disk.
@@ -229,6 +239,7 @@ func (s *Store) work(w machine.Worker) (worked bool) {
 		s.checkPeers()
 		s.checkOpenRequests()
 	case w == machine.Applier:
+		s.leftover = 0
 		s.checkApplied()
 	}
 	return worked
