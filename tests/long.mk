@@ -239,6 +239,11 @@ course: ## makes a student's module from a packaged source: every step fails wit
 wrong-solutions: grader ## grades each wrong solution with the step that must catch it, and prints the table (LABS="2b 5" for less)
 	$(GO) test -C tests/labs/wrong -count=1 -timeout 60m -run TestTable -grader $(abspath bin/grade) -labs '$(LABS)' $(call option,from,FIRST) $(WRONG_FLAGS)
 
+.PHONY: client-go
+client-go: grader ## the steps of lab 9e, with an unmodified client-go among the clients (SOLUTION=solutions, RUNS=20)
+	$(GO) build -modfile tests/compat/_course/client.mod -o bin/client-go ./tests/compat/_course
+	@LAB_CLIENT_GO="$$PWD/bin/client-go" $(GRADE) lab9e
+
 # Measurements.
 
 .PHONY: figures

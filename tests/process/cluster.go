@@ -57,6 +57,10 @@ type ClusterOptions struct {
 	// RaftStore is what the section [raftstore] of each store says, in TOML.
 	RaftStore string
 
+	// StoreArgs, unless it is nil, returns the arguments of a store that is not `flotilla store`, and
+	// reads no configuration file.
+	StoreArgs func(dataDir, scheduler string, store *Role) []string
+
 	// Certificates is nil for plaintext. Links and Still need plaintext.
 	Certificates *Certificates
 }
@@ -123,7 +127,7 @@ func (c *Cluster) Endpoints() (addresses []string) {
 	return addresses
 }
 
-func (c *Cluster) startStores(o ClusterOptions, offset int) error {
+func (c *Cluster) startStores(o ClusterOptions, offset int) (err error) {
 	engine := ""
 	if o.Engine != "" {
 		engine = fmt.Sprintf("engine = %q\n", o.Engine)
@@ -147,7 +151,13 @@ func (c *Cluster) startStores(o ClusterOptions, offset int) error {
 			scheduler = c.Network.views[i].address()
 		}
 		name := fmt.Sprintf("store-%d", i+1)
-		if err := c.start(o, name, store, "store", fmt.Sprintf(storeConfig, o.Dir, name, engine, scheduler, store.Address, store.Status, o.RaftStore)); err != nil {
+		if o.StoreArgs != nil {
+			args := o.StoreArgs(filepath.Join(o.Dir, name), scheduler, store)
+			store.Process, err = Start(Command{Name: name, Dir: o.Dir, Path: o.Binary, Args: args, Env: o.Env})
+		} else {
+			err = c.start(o, name, store, "store", fmt.Sprintf(storeConfig, o.Dir, name, engine, scheduler, store.Address, store.Status, o.RaftStore))
+		}
+		if err != nil {
 			return err
 		}
 		c.Stores = append(c.Stores, store)

@@ -24,4 +24,5 @@ var All = slices.Concat(
 	lab7,
 	lab8,
 	lab9,
+	lab9Cluster,
 )
