@@ -41,11 +41,13 @@ func TestBadInputIsExplained(t *testing.T) {
 }
 
 func TestEveryStepHasTwoHints(t *testing.T) {
+	var lacking []string
 	for _, lab := range suites.All {
 		for _, step := range lab.Steps {
-			if hints, err := hintsFor(os.DirFS("../hints"), step.ID); len(hints) < 2 {
-				t.Errorf("step %s has %d hints, and needs at least two (error: %v)", step.ID, len(hints), err)
+			if hints, err := hintsFor(os.DirFS("../hints"), step.ID); err != nil || len(hints) < 2 {
+				lacking = append(lacking, step.ID)
 			}
 		}
 	}
+	assert.Empty(t, lacking, "these steps need at least two hints in tests/labs/hints")
 }
