@@ -124,6 +124,11 @@ func TestASubmissionIsGradedWithOurTests(t *testing.T) {
 	assert.Contains(t, g.Steps[0].Reason, "save it as UTF-8")
 }
 
+func TestAKeptLabIsNotTakenFromTheSubmission(t *testing.T) {
+	g := gradeWith(t, "-submission", submit(t, map[string]string{"lab1/mine.go": "no Go"}), "-keep", "lab1", "1")
+	assert.Equal(t, gradeWith(t, "1").Steps[0].Verdict, g.Steps[0].Verdict, g.table)
+}
+
 func TestALabBorrowsThroughOneThatItNeeds(t *testing.T) {
 	dir := submit(t, map[string]string{"lab0/a.go": "package lab0", "lab1/a.go": "package lab1\nimport . \"" + product + "quantity\"\nvar _ Size"})
 	linked := t.TempDir()
@@ -186,4 +191,19 @@ func TestNamesChooseSteps(t *testing.T) {
 		_, err := choose(suites.All, strings.Fields(parts))
 		assert.NoError(t, err, project)
 	}
+}
+
+func TestTargetsKeepTheirPoints(t *testing.T) {
+	for names, want := range map[string]int{
+		"lab0 lab1 lab2 lab3 lab4 lab5 lab6 lab7 lab8": 100, "project1 project2 project3 project4": 91, "lab2e lab6b lab9": 50,
+	} {
+		labs, err := choose(suites.All, strings.Fields(names))
+		require.NoError(t, err)
+		r := newReport(labs)
+		r.sum()
+		assert.Equal(t, want, r.Points, names)
+	}
+	var out strings.Builder
+	noteFurtherParts(&out, []string{"lab1", "project2b"})
+	assert.Equal(t, "note: the topic of project2b goes on in make lab9a\n", out.String())
 }
