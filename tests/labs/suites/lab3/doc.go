@@ -3,5 +3,5 @@
 //
 // Start with Solution in solution.go, then read steps.go. request.go, peers.go and split.go check
 // the rules, membership.go scripts small Raft groups, stores.go simulates whole stores, and
-// cluster.go and clients.go run real processes.
+// cluster.go runs real processes with package trial.
 package lab3

@@ -17,10 +17,11 @@ type disk struct{ *bbolt.DB }
 // The buckets of the file. All values are JSON.
 const (
 	identityBucket = "identity"
-	rowBucket      = "rows"     // by column family and key
-	replicaBucket  = "replicas" // by region
-	logBucket      = "logs"     // by peer
-	entryBucket    = "entries"  // by peer and index
+	rowBucket      = "rows"      // by column family and key
+	replicaBucket  = "replicas"  // by region
+	logBucket      = "logs"      // by peer, without the snapshot and the entries
+	snapshotBucket = "snapshots" // by peer
+	entryBucket    = "entries"   // by peer and index
 )
 
 func openDisk(dir string, noSync bool) (disk, error) {

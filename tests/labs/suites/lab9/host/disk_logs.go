@@ -20,6 +20,11 @@ func openLogs(d disk) (*diskLogs, error) {
 	logs, peerOf := map[uint64]machine.Log{}, binary.BigEndian.Uint64
 	return &diskLogs{d, logs}, errors.Join(
 		load(d, logBucket, func(key []byte, log machine.Log) { logs[peerOf(key)] = log }),
+		load(d, snapshotBucket, func(key []byte, s *eraftpb.Snapshot) {
+			log := logs[peerOf(key)]
+			log.Snapshot = s
+			logs[peerOf(key)] = log
+		}),
 		load(d, entryBucket, func(key []byte, e *eraftpb.Entry) {
 			log := logs[peerOf(key)]
 			log.Entries = append(log.Entries, e)
@@ -47,11 +52,14 @@ func (l *diskLogs) replace(peer uint64, next machine.Log) {
 			changes = append(changes, change{entryBucket, keyOf(peer, e.Index), e})
 		}
 	}
-	l.logs[peer] = next
-	if old.Entries, next.Entries = nil, nil; !reflect.DeepEqual(old, next) {
-		changes = append(changes, change{logBucket, keyOf(peer), next})
+	if old.Snapshot != next.Snapshot {
+		changes = append(changes, change{snapshotBucket, keyOf(peer), next.Snapshot})
+	}
+	if old.Base != next.Base || !reflect.DeepEqual(old.HardState, next.HardState) {
+		changes = append(changes, change{logBucket, keyOf(peer), machine.Log{HardState: next.HardState, Base: next.Base}})
 	}
 	if len(changes) > 0 {
 		l.disk.commit(changes...)
 	}
+	l.logs[peer] = next
 }

@@ -74,7 +74,7 @@ func parseOptions() (o options) {
 	flags.StringVar(&o.statusAddr, "status-addr", process.Loopback(0), "the address for /status, /metrics and /debug/pprof; port 0 picks a free port")
 	flags.DurationVar(&o.tick, "tick", 50*time.Millisecond, "the time between two ticks; an election time-out has 10 to 20")
 	flags.Uint64Var(&o.logLimit, "log-limit", 200, "the applied entries above which a log is compacted; 0 means never")
-	flags.IntVar(&o.splitBytes, "split-bytes", 256<<10, "the size above which a region is split; 0 means never")
+	flags.IntVar(&o.splitBytes, "split-bytes", 1<<20, "the size above which a region is split; 0 means never")
 	flags.BoolVar(&o.noSync, "no-sync", false, "do not wait for the disk: the data survives kill -9, but not a power cut")
 	parse(flags)
 	switch {
