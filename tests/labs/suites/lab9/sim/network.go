@@ -89,7 +89,7 @@ func (s networkOf) depart(m *machine.Message) (deliver func() (arrived bool)) {
 	lost := s.isolated || to.isolated || c.Drop != nil && c.Drop(m) || c.unreliable && c.chance(20)
 	var arrow timeline.Arrow
 	if kind := m.Raft.MsgType; kind != eraftpb.MessageType_MsgHeartbeat && kind != eraftpb.MessageType_MsgHeartbeatResponse || to.node(m.Region) == nil && to.Up() && !lost {
-		text := group.Describe(m.Raft)
+		text := fmt.Sprintf("%s in region %d", group.Describe(m.Raft), m.Region)
 		arrow = c.t.Timeline().Send(s.name, to.name, text)
 		if lost {
 			text += ", which gets lost"
