@@ -34,6 +34,9 @@ func (h *host) Snapshot(_ context.Context, ref region.Ref, o backend.Read) (back
 
 // Write implements backend.Backend.
 func (h *host) Write(ctx context.Context, ref region.Ref, w *backend.Write) error {
+	if len(w.Ranges) > 0 {
+		return h.deleteRanges(ctx, ref, w.Ranges)
+	}
 	result := make(chan error, 1)
 	h.Submit(ref, w, func(err error) { result <- err })
 	select {
@@ -42,6 +45,23 @@ func (h *host) Write(ctx context.Context, ref region.Ref, w *backend.Write) erro
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// deleteRanges reads the rows and then deletes them, because a command cannot name a range. A row
+// that is added in between stays.
+func (h *host) deleteRanges(ctx context.Context, ref region.Ref, ranges []engine.Range) error {
+	view, err := h.Snapshot(ctx, ref, backend.Read{})
+	if err != nil {
+		return err
+	}
+	w := &backend.Write{Term: view.Term()}
+	for _, r := range ranges {
+		rows := view.Iterator(r.CF, engine.IterOptions{Lower: r.From, Upper: r.To})
+		for ok := rows.First(); ok && region.Contains(view.Region(), rows.Key()); ok = rows.Next() {
+			w.Batch.Delete(r.CF, rows.Key())
+		}
+	}
+	return h.Write(ctx, ref, w)
 }
 
 // Submit implements backend.Backend.
@@ -62,7 +82,7 @@ func (h *host) admit(ref region.Ref, w *backend.Write) error {
 	ops := w.Batch.Ops()
 	switch {
 	case len(w.Ranges) > 0:
-		return unsupported("the deletion of a range")
+		return unsupported("the asynchronous deletion of a range")
 	case len(w.Unchanged) > 0 || w.Floor != 0:
 		return unsupported("garbage collection")
 	case slices.ContainsFunc(ops, isPessimisticLock):

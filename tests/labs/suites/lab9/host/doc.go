@@ -6,5 +6,5 @@
 // commands.go). One goroutine calls the store, and all others pass functions to it (loop.go).
 //
 // All rows and logs are kept in memory as well as on disk, and old versions are never collected.
-// Merges, deletions of ranges and pessimistic locks are rejected. There is no TLS.
+// Merges and pessimistic locks are rejected. There is no TLS.
 package host
