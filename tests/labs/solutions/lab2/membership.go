@@ -25,7 +25,7 @@ func (n *Node) peers() []uint64 {
 	return slices.DeleteFunc(n.members(), func(id uint64) bool { return id == n.id })
 }
 
-// isVoter reports whether a member votes. In lab 2 all do.
+// isVoter reports whether a member votes. In labs 2a to 2d all do.
 //
 //lab:given
 func (n *Node) isVoter(id uint64) bool {
@@ -78,7 +78,8 @@ func (n *Node) changesUpTo(index uint64) bool {
 //     an earlier change in its log is not applied (changesUpTo);
 //   - a *raft.BadConfChange if confchange.After rejects the change;
 //   - raft.ErrLeaderLeaves if the leader would be in neither Voters nor VotersOutgoing after it;
-//   - a *raft.NotInSync if a new voter is not a learner yet, or its match is below commit.
+//   - a *raft.NotInSync if a new voter is not a learner yet, or its match is below commit;
+//   - a *raft.Transferring during a transfer, if you have solved lab 2e.
 //
 //lab:gap 3b.2
 func (n *Node) ProposeConfChange(cc *eraftpb.ConfChangeV2) (index, term uint64, err error) {

@@ -28,7 +28,8 @@ type result struct {
 }
 
 // apply runs on the applier. It applies a task's entries in order, and reports a result for each.
-// The engine's record of the replica is all that the applier knows of it.
+// The engine's record of the replica is all that the applier knows of it. machine.Response says what
+// a read gets.
 //
 // Wherever a crash strikes, the engine must have exactly the effects of the entries up to the
 // record's Applied. An entry without a command, or with one that is rejected, counts as applied.

@@ -17,7 +17,8 @@ type lastHeartbeat struct {
 
 // heartbeat is called at the end of each of a peer's turns on the raft worker. Only a leader reports
 // to the scheduler: at once in a new term or with a new epoch, and otherwise every
-// Config.HeartbeatTicks. A member is pending if its Match in Raft's Status is below the log's Base.
+// Config.HeartbeatTicks. A member is pending unless the log is known to be enough for it to catch
+// up, that is, if its Match in Raft's Status is below the log's Base.
 //
 //lab:gap 9d.3
 func (p *Peer) heartbeat() {

@@ -3,8 +3,8 @@ package lab9
 import "github.com/flotillakv/flotilla/tests/labs/suites/lab9/machine"
 
 // checkLog is called at every tick of an initialized peer. If its log holds more than
-// Config.LogLimit applied entries, it has the log GC worker drop the applied ones (compactLog). A
-// follower that is behind does not hold a leader's log back.
+// Config.LogLimit applied entries, it has the log GC worker drop enough of them, or all (compactLog).
+// A follower that is behind does not hold a leader's log back.
 //
 // There is one exception, from step 9b.5: a leader keeps the entries after a snapshot that is on
 // its way to a member. Raft's Status shows such snapshots.

@@ -26,7 +26,8 @@ func checkEpoch(r *metapb.Region, c machine.Command) error {
 
 // applyChange runs on the applier, for a command with a Change whose epoch is right. r.Applied
 // already names its entry. It durably gives the replica the descriptor that Change.After returns.
-// If After returns an error, the command is rejected with it, and the result has no change.
+// If After returns an error, the command is rejected with it: its entry counts as applied all the
+// same, and the result has no change.
 //
 // From step 9c.3, a replica that is not in the new descriptor is erased instead.
 //
@@ -81,7 +82,8 @@ func (s *Store) createPeer(m *machine.Message) *Peer {
 }
 
 // erase replaces a replica and its rows by a tombstone, all at once and durably. It returns the
-// tombstone, which keeps r's ids and Applied. The applier and the raft worker may both call it.
+// tombstone, which keeps r's ids and Applied, and has no Region. The applier and the raft worker may
+// both call it, and erasing a tombstone again does no harm.
 //
 //lab:gap 9c.3
 func (s *Store) erase(r machine.Replica) machine.Replica {

@@ -50,9 +50,6 @@ func (p *Peer) member(id uint64) *metapb.Peer {
 	if p.region == nil {
 		return p.senders[id]
 	}
-	if p.region == nil {
-		return p.senders[id]
-	}
 	return cmp.Or(region.PeerByID(p.region, id), p.senders[id])
 }
 
@@ -110,7 +107,8 @@ func (p *Peer) step(m *machine.Message) {
 // handleReady carries out a Ready. When it returns:
 //
 //   - The log has the Ready's hard state, snapshot and entries, from one write. That holds also for
-//     a hard state without MustSync. Raft knows which of its Readys are durable.
+//     a hard state without MustSync, so that a restart never finds more applied than committed.
+//   - Raft knows which of its Readys are durable.
 //   - All messages are sent, and none of MessagesAfterSync has left before that write.
 //   - The applier has an applyTask for the snapshot and the committed entries, if there are any.
 //

@@ -37,7 +37,7 @@ func (ps *proposals) answer(response machine.Response, chosen func(machine.Posit
 // becomes an entry, too. It answers at once, and proposes nothing, in the first of these cases:
 //
 //   - The peer does not lead: a *region.NotLeader, which names the leader if the peer knows it.
-//   - The command is bound to another term: a *region.StaleCommand.
+//   - The command is bound to another term: a *region.StaleCommand, whose fields only fill its text.
 //   - checkEpoch (from step 9c.1) or checkKeys (from step 9d.2) returns an error: that error.
 //   - Raft rejects the proposal: Raft's error.
 //

@@ -99,7 +99,8 @@ func (s *Store) deliver(p *Peer, mail any) {
 	}
 }
 
-// deliverMessage passes a message to the peer that it names. A peer takes one snapshot at a time.
+// deliverMessage passes a message to the peer that it names. It drops a snapshot while the applier
+// has yet to install the peer's previous one.
 //
 //lab:given
 func (s *Store) deliverMessage(p *Peer, m *machine.Message) {

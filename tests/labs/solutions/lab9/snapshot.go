@@ -84,7 +84,7 @@ func (s *Store) install(r machine.Replica, snapshot *eraftpb.Snapshot) machine.R
 
 // onInstalled is to a snapshot what onApplied is to an entry; r is the new record. A snapshot does
 // not show which commands it contains, so a proposal whose index it covers gets a
-// *region.Undetermined.
+// *region.Undetermined. A proposal beyond it is lost if the snapshot's last entry proves that.
 //
 //lab:gap 9b.3
 func (p *Peer) onInstalled(r machine.Replica) {

@@ -19,8 +19,8 @@ import (
 // Both descriptors have the old ConfVer, and a Version that is one higher.
 //
 // From step 9d.6, messages may have outrun the split, so that the engine already has a record of the
-// new region. If that shows that this store's peer in split.Peers has been removed, it stays, no
-// replica is created, and the new region's rows are deleted.
+// new region. The split brings back no peer that has been removed, and leaves no row without an
+// initialized replica.
 //
 //lab:gap 9d.1
 func (s *Store) applySplit(r machine.Replica, split *machine.Split) result {
@@ -72,7 +72,7 @@ func checkKeys(r *metapb.Region, c machine.Command) error {
 
 // checkSplit runs on the split worker, for a region that this store has led a while ago. If its keys
 // and values have more than Config.SplitBytes, it asks the scheduler for a split. Each part must get
-// a row, and the parts' sizes may differ by at most twice the bytes of the largest key's rows.
+// a row, and the parts' sizes may differ by at most twice the bytes that any one key has in its rows.
 //
 //lab:gap 9d.4
 func (s *Store) checkSplit(regionID uint64) {

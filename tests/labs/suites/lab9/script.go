@@ -50,14 +50,14 @@ func (c script) split(id uint64, key string) uint64 {
 	return command.Split.Region
 }
 
-// compact writes until the leader of low has dropped all entries that it has now.
-func (c script) compact() {
-	leader := c.Leader(low)
-	last := leader.Log(low).LastIndex()
+// compact writes until the leader of a region must drop all entries that it has now.
+func (c script) compact(id uint64) {
+	leader := c.Leader(id)
+	last := leader.Log(id).LastIndex()
 	for range logLimit + 2 {
-		c.write(low, "m")
+		c.write(id, string(c.Region(id).StartKey)+"m")
 	}
-	c.Await("a leader must compact a log above LogLimit, even if a follower is behind", func() bool { return leader.Log(low).Base.Index > last })
+	c.Await("a leader must compact a log above LogLimit, even if a follower is behind", func() bool { return leader.Log(id).Base.Index > last })
 	c.Run(3) // the followers compact, too
 }
 
@@ -67,7 +67,7 @@ func (c script) leaveBehind() *sim.Store {
 	behind.Flush()
 	behind.Crash()
 	c.write(low, "-a", "b")
-	c.compact()
+	c.compact(low)
 	return behind
 }
 
@@ -104,4 +104,12 @@ func (c script) awaitRemovals() {
 func (c script) loseAnswersTo(leader *sim.Store) {
 	c.Logf("the network loses the messages of region %d to %v", low, leader)
 	c.Drop = func(m *machine.Message) bool { return m.Region == low && m.To.StoreId == leader.ID }
+}
+
+// loseMessages cuts a store off in one region.
+func (c script) loseMessages(id uint64, s *sim.Store) {
+	c.Logf("the network loses the messages of region %d to and from %v", id, s)
+	c.Drop = func(m *machine.Message) bool {
+		return m.Region == id && (m.To.StoreId == s.ID || m.From.StoreId == s.ID)
+	}
 }

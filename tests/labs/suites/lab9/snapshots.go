@@ -79,14 +79,16 @@ func checkInstalling(t *judge.T, s Solution) {
 	c.Run(3)
 	c.Recover()
 
-	c.Logf("a snapshot covers the proposals of a deposed leader, of which only the first is committed")
+	c.Logf("a snapshot covers some proposals of a deposed leader, of which only the first is committed")
 	old := c.Leader(low)
 	c.loseAnswersTo(old)
 	old.Submit(c.Write(low, "f"))
 	c.Settle()
 	old.Isolate()
-	old.Submit(c.Write(low, "g"))
-	c.compact()
+	for range 3 * logLimit {
+		old.Submit(c.Write(low, "g"))
+	}
+	c.compact(low)
 	c.Recover()
 }
 
@@ -123,5 +125,5 @@ func checkSlowSnapshot(t *judge.T, s Solution) {
 		}
 	}
 	c.Recover()
-	c.compact()
+	c.compact(low)
 }

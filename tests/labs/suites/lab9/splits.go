@@ -103,15 +103,23 @@ func checkOverlaps(t *judge.T, s Solution) {
 	c := simulate(t, s, 4, asking).filled()
 	// missSplit lets a store get snapshots of the new region first, and then one of the old region.
 	missSplit := func(store *sim.Store, key string) {
-		c.Logf("%v misses a split: the network loses its messages of region %d", store, low)
-		c.Drop = func(m *machine.Message) bool {
-			return m.Region == low && (m.To.StoreId == store.ID || m.From.StoreId == store.ID)
-		}
+		c.loseMessages(low, store)
 		c.awaitSnapshots(c.split(low, key), 2)
-		c.compact()
+		c.compact(low)
 		c.Recover()
 	}
-	missSplit(c.Follower(low), "d")
+	behind := c.Follower(low)
+	missSplit(behind, "d")
+
+	c.Logf("%v applies a split, and needs a snapshot of the new region while its log still has the wider one", behind)
+	next := c.Split(low, "f")
+	c.loseMessages(next.Split.Region, behind)
+	c.Do(func() machine.Command { return next })
+	c.compact(next.Split.Region)
+	c.Drop = nil
+	c.Await("a snapshot is accepted when its range is free, and an installed snapshot owns no range", func() bool {
+		return behind.Replica(next.Split.Region).Applied.Index > machine.Origin.Index
+	})
 
 	newcomer := c.Stores[3]
 	newcomer.Pause(machine.Applier)
@@ -141,5 +149,16 @@ func checkLateSplit(t *judge.T, s Solution) {
 	c.change(created, sim.Remove, slow.Peer(created))
 	c.change(created, sim.ToLearner, successor)
 	c.Await("a message to a later peer must replace the removed one", func() bool { return slow.Replica(created).PeerID == successor.Id })
+	c.Recover()
+
+	c.Logf("the same happens again, but a crash leaves only the tombstone")
+	slow, created = outrun("l")
+	slow.CrashWhen = func() bool { return slow.Replica(created).Tombstone && slow.Log(created).HardState.Term == 0 }
+	c.change(created, sim.Remove, slow.Peer(created))
+	c.change(created, sim.ToLearner, c.NewPeers(slow)[0])
+	c.Await("a message to a later peer must destroy the removed one, with its log", func() bool { return !slow.Up() })
+	slow.Isolate()
+	slow.Start()
+	c.Run(3)
 	c.Recover()
 }

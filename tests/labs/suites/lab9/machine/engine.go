@@ -31,7 +31,7 @@ type Engine interface {
 //
 //   - initialized: it has a Region, and the engine has that range's rows as of Applied;
 //   - uninitialized: it has only the two ids, and waits for a snapshot;
-//   - a tombstone: it has the two ids and Tombstone, and stays after its peer was destroyed.
+//   - a tombstone: it has Tombstone and no Region, and stays after its peer was destroyed.
 type Replica struct {
 	RegionID, PeerID uint64
 	Region           *metapb.Region // the descriptor as of Applied
@@ -68,7 +68,7 @@ func (v View) find(region uint64) (at int, found bool) {
 func (v View) Replicas() []Replica { return slices.Clone(v.replicas) }
 
 // Rows returns the rows in a region's range, as puts and in the order of their keys. A key may have
-// a row in each column family.
+// a row in each column family (engine.CF), which is a table of its own.
 func (v View) Rows(r *metapb.Region) iter.Seq[engine.Op] {
 	return func(yield func(engine.Op) bool) {
 		if v.rows != nil {

@@ -25,7 +25,7 @@ type Machine struct {
 
 // Config holds a store's settings. A zero turns its work off.
 type Config struct {
-	Raft raft.Config // for every peer; it lacks ID and Applied
+	Raft raft.Config // for every peer; it lacks ID and Applied, and its other fields are right as they are
 
 	LogLimit       uint64 // a log with more applied entries is compacted
 	SplitBytes     int    // a region with more bytes of keys and values is split
@@ -105,5 +105,5 @@ type Heartbeat struct {
 	Region  *metapb.Region
 	Leader  *metapb.Peer
 	Term    uint64
-	Pending []*metapb.Peer // the peers that need a snapshot, or have not answered this leader yet
+	Pending []*metapb.Peer // the peers that may need a snapshot, which the scheduler does not count on
 }

@@ -145,7 +145,7 @@ func (c *Cluster) Await(rule string, holds func() bool) {
 	c.Settle()
 	for ticks := 0; !holds(); ticks++ {
 		if ticks == patience {
-			c.t.Fatalf("%s: that has not happened in %d ticks, since tick %d. The stores now have:%s", rule, patience, c.now-patience, c.describe())
+			c.t.Fatalf("rule: %s\nseen: that has not happened in %d ticks, since tick %d. The stores now have:%s", rule, patience, c.now-patience, c.describe())
 		}
 		c.Run(1)
 	}

@@ -106,6 +106,8 @@ func (s engineOf) checkDescriptor(old, r machine.Replica) {
 	}
 	want := s.c.history.at(r.RegionID, r.Applied.Index)
 	switch {
+	case region.PeerByID(want.region, r.PeerID) == nil && old.Region == nil:
+		s.Failf(destroyedAppliesNothing, "the new peer %d gets %v, from before it was added", r.PeerID, want)
 	case region.PeerByID(want.region, r.PeerID) == nil:
 		s.Failf("a replica that applies its own removal is erased in the same batch", "peer %d outlasts %v", r.PeerID, want)
 	case sameRegion(r.Region, want.region):

@@ -33,7 +33,7 @@ func (s logsOf) Write(peerID uint64, w machine.LogWrite) {
 	hard := log.HardState
 	s.logs[peerID] = log
 	if w.Begin || w.Snapshot != nil || len(w.Entries) > 0 || hard.Term != old.Term || hard.Vote != old.Vote {
-		s.logf("writes the log of peer %d: %s", peerID, describeLog(log))
+		s.logf("writes the log of peer %d, which now has %s", peerID, describeLog(log))
 	}
 	switch outside := hard.Commit < log.Base.Index || hard.Commit > log.LastIndex() || hard.Term < log.Base.Term; {
 	case hard.Term < old.Term || hard.Term == old.Term && old.Vote != 0 && hard.Vote != old.Vote:

@@ -229,9 +229,12 @@ func (s *Store) checkOpenRequests() {
 		case r.entry.Index <= r.node.snapshot && r.node.snapshot <= own.Applied.Index:
 			rule = "a proposal that a snapshot covers is answered"
 		case r.entry.Index <= own.Applied.Index:
-			rule = "each proposal is answered when its index is applied, even if a later proposal has the same index"
+			rule = "each proposal is answered when its index is applied, whichever entry has that index"
+			if slices.ContainsFunc(s.c.requests, func(o *Request) bool { return o != r && o.node == r.node && o.entry.Index == r.entry.Index }) {
+				rule += ", and even if the peer has proposed twice at it"
+			}
 		default:
-			rule = "a proposal is lost, and is answered, as soon as an entry of a later term is applied before it"
+			rule = "a proposal is lost, and is answered, as soon as an entry or a snapshot of a later term is applied before it"
 		}
 		s.Failf(rule, "%v still waits. It was proposed as entry %d of term %d, and the engine has %s", r, r.entry.Index, r.entry.Term, describeReplica(own))
 	}

@@ -70,7 +70,7 @@ func (s *Store) logf(format string, args ...any) {
 // Failf ends the run, with the rule that this store has broken and what was seen.
 func (s *Store) Failf(rule, format string, args ...any) {
 	s.c.t.Timeline().Blame(s.name)
-	s.c.t.Fatalf("%s: on %v, %s", rule, s, fmt.Sprintf(format, args...))
+	s.c.t.Fatalf("rule: %s\nseen: on %v, %s", rule, s, fmt.Sprintf(format, args...))
 }
 
 // Up reports whether the store runs.
