@@ -74,6 +74,7 @@ aging: ## both engines against a model, through thousands of compactions (an hou
 
 .PHONY: compat
 compat: build ## real clients of several releases, and go-ycsb, against the built binary (COMPAT_FLAGS=-short for less; PD_CTL=/path/to/pd-ctl for more)
+	$(GO) vet -modfile tests/compat/_course/client.mod ./tests/compat/_course
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -parallel 4 -v ./tests/compat $(COMPAT_FLAGS)
 
 .PHONY: upgrade

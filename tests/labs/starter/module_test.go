@@ -99,7 +99,7 @@ func TestAsAStudent(t *testing.T) {
 		assert.Equal(t, judge.Unwritten, step.Verdict, step.Reason)
 		assert.Regexp(t, `^TODO \S+: write \S+\n  in \S+ at lab\d/\w+\.go:\d+`, step.Reason)
 	}
-	out, err = command(dir, "make", "my-flotilla")
+	out, err = command(dir, "make", "my-flotilla", "my-store")
 	require.NoError(t, err, out)
 
 	reference := derived(t, root, "reference")

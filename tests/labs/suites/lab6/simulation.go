@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/flotillakv/flotilla/kv/mvcc"
+	kvrequest "github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/tests/labs/judge"
@@ -13,8 +14,15 @@ import (
 
 // simulate puts the steps into Flotilla's executor. Flotilla reads, and rolls back the locks that have expired.
 func simulate(t *judge.T, steps func() Steps) {
-	s := steps()
+	twophase.Simulate(t, twophase.Options{Steps: ForExecutor(steps())})
+}
+
+// ForExecutor returns the steps in the form that Flotilla's executor calls.
+func ForExecutor(s Steps) txn.Steps {
 	prewrite := func(r *mvcc.Reader, w *mvcc.Writes, key percolator.Key, p *txn.Prewrite, m *txn.Mutation) error {
+		if m.Op != txn.Put && m.Op != txn.Delete {
+			return kvrequest.Invalidf("the transactions of lab 6 only put and delete keys: they cannot lock or insert one")
+		}
 		lock := Lock{Start: p.Start, Primary: string(p.Primary), TTL: p.TTL, Delete: m.Op == txn.Delete, Value: string(m.Value)}
 		switch err := twophase.On(r, w, key, func(k *Key) error { return s.Prewrite(k, lock) }); {
 		case errors.Is(err, ErrLocked):
@@ -36,5 +44,5 @@ func simulate(t *judge.T, steps func() Steps) {
 		}
 		return commit, err
 	}
-	twophase.Simulate(t, twophase.Options{Steps: txn.Steps{Prewrite: prewrite, Commit: commit}})
+	return txn.Steps{Prewrite: prewrite, Commit: commit}
 }

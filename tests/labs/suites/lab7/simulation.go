@@ -1,6 +1,8 @@
 package lab7
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -17,8 +19,21 @@ import (
 // prewrites and commits, and its client deals with the locks that writers meet.
 func simulate(t *judge.T, steps func() Steps) {
 	s := steps()
+	meet := func(send twophase.Send, key string, lock Lock, now uint64) (bool, error) {
+		return s.Meet(remote{send}, key, lock, now)
+	}
+	twophase.Simulate(t, twophase.Options{Steps: ForExecutor(s), Meet: meet, Deaths: true})
+}
+
+// ForExecutor returns the three steps of a store in the form that Flotilla's executor calls.
+func ForExecutor(s Steps) txn.Steps {
 	rollback := func(r *mvcc.Reader, w *mvcc.Writes, key percolator.Key, start uint64) error {
-		return twophase.On(r, w, key, func(k *Key) error { return s.Rollback(k, start) })
+		err := twophase.On(r, w, key, func(k *Key) error { return s.Rollback(k, start) })
+		if errors.Is(err, ErrCommitted) {
+			end, err := r.End(key.Stored, start)
+			return cmp.Or(err, error(&percolator.Committed{Start: start, Commit: end.Commit}))
+		}
+		return err
 	}
 	resolve := func(r *mvcc.Reader, w *mvcc.Writes, key percolator.Key, start, commit uint64) error {
 		return twophase.On(r, w, key, func(k *Key) error {
@@ -30,7 +45,11 @@ func simulate(t *judge.T, steps func() Steps) {
 		err = twophase.On(r, w, key, func(k *Key) error {
 			switch got := s.Status(k, c.Start, c.Now, c.RollbackIfNotExist); got.State {
 			case Alive:
-				answer.TTL = 1 // clients only ask whether it is 0
+				held, locked, err := r.Lock(key.Stored)
+				if answer.TTL = max(held.TTL, 1); locked { // 0 would mean rolled back
+					answer.Lock = &txn.Locked{Key: key.User, Lock: held}
+				}
+				return err
 			case Committed:
 				answer.Commit = got.Commit
 			case RolledBack:
@@ -43,10 +62,7 @@ func simulate(t *judge.T, steps func() Steps) {
 		})
 		return answer, err
 	}
-	meet := func(send twophase.Send, key string, lock Lock, now uint64) (bool, error) {
-		return s.Meet(remote{send}, key, lock, now)
-	}
-	twophase.Simulate(t, twophase.Options{Steps: txn.Steps{Rollback: rollback, Resolve: resolve, Status: status}, Meet: meet, Deaths: true})
+	return txn.Steps{Rollback: rollback, Resolve: resolve, Status: status}
 }
 
 // remote implements Stores with the requests of TiKV's protocol.
