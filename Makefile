@@ -94,10 +94,10 @@ bench: build ## compare with a three-process etcd in the same run (about 25 minu
 	$(GO) run ./tests/bench -flotilla $(BIN) $(BENCH_FLAGS)
 
 # The course. Here the targets that grade take the product as the solution, or with
-# SOLUTION=solutions the plain solutions. Lab 9 has only its plain store, on the Raft of either.
+# SOLUTION=solutions the plain solutions. The reference of lab 9 keeps the plain store.
 SOLUTION    ?= reference
 LABS_ROOT   := ./tests/labs
-GRADE_FLAGS := -dir tests/labs/solutions -submission tests/labs/$(SOLUTION) -results bin/results $(if $(SUBMISSION),,-keep lab9)
+GRADE_FLAGS := -dir tests/labs/solutions -submission tests/labs/$(SOLUTION) -results bin/results $(if $(filter-out tests/labs/reference,$(value SUBMISSION)),,-keep lab9)
 include tests/labs/labs.mk
 
 .PHONY: starter

@@ -124,8 +124,8 @@ func TestASubmissionIsGradedWithOurTests(t *testing.T) {
 	assert.Contains(t, g.Steps[0].Reason, "save it as UTF-8")
 }
 
-func TestAKeptLabIsNotTakenFromTheSubmission(t *testing.T) {
-	g := gradeWith(t, "-submission", submit(t, map[string]string{"lab1/mine.go": "no Go"}), "-keep", "lab1", "1")
+func TestAKeptLabKeepsTheFilesThatTheSubmissionLacks(t *testing.T) {
+	g := gradeWith(t, "-submission", submit(t, map[string]string{"lab1/mine.go": "package lab1"}), "-keep", "lab1", "1")
 	assert.Equal(t, gradeWith(t, "1").Steps[0].Verdict, g.Steps[0].Verdict, g.table)
 }
 

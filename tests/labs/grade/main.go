@@ -9,7 +9,9 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -47,7 +49,7 @@ func run(ctx context.Context, course []judge.Outline, args []string, out io.Writ
 	flags := flag.NewFlagSet("grade", flag.ContinueOnError)
 	flags.StringVar(&o.dir, "dir", ".", "the directory that holds lab0, lab1 and so on")
 	flags.StringVar(&o.submission, "submission", "", "grade the labs of this directory with the tests of -dir")
-	flags.StringVar(&o.keep, "keep", "", "a lab that is taken from -dir in spite of -submission")
+	flags.StringVar(&o.keep, "keep", "", "a lab whose files in -dir stay, unless -submission has one of the same name")
 	flags.StringVar(&o.results, "results", "results", "the directory for grade.json, junit.xml, stories and timelines")
 	flags.Uint64Var(&o.seed, "seed", 0, "run this seed only; with -runs, begin at it")
 	flags.Uint64Var(&o.first, "first", 0, "begin the usual runs of each step at this seed")
@@ -68,6 +70,9 @@ func run(ctx context.Context, course []judge.Outline, args []string, out io.Writ
 			bad = cmp.Or(bad, fmt.Errorf("-%s is %q: give it a value, or leave it out; seeds and counts begin at 1", f.Name, value))
 		}
 	})
+	if bad != nil && slices.ContainsFunc(args, replayFlag.MatchString) {
+		return exitUngraded, bad // a mistyped replay keeps the last grade, too
+	}
 	o.results, o.submission = expandHome(o.results), expandHome(o.submission)
 	if err := errors.Join(bad, o.prepareResults()); err != nil {
 		return exitUngraded, err
@@ -86,6 +91,8 @@ func run(ctx context.Context, course []judge.Outline, args []string, out io.Writ
 	}
 	return r.exitCode(), nil
 }
+
+var replayFlag = regexp.MustCompile(`^--?(timeline|verbose)\b`)
 
 // replays reports whether the user wants to look at runs, and not to replace the last grade.
 func (o *options) replays() bool { return o.verbose || o.timeline }

@@ -36,7 +36,6 @@ func (o *options) findSources(scratch string) (s *sources, err error) {
 	if s.files, err = labFiles(s.dir); err != nil || o.submission == "" {
 		return s, err
 	}
-	kept := s.files[o.keep]
 	delete(s.files, o.keep)
 	replace := map[string]string{}
 	for _, files := range s.files {
@@ -51,14 +50,12 @@ func (o *options) findSources(scratch string) (s *sources, err error) {
 	if s.files, err = labFiles(submission); err != nil {
 		return nil, err
 	}
-	delete(s.files, o.keep)
 	for lab, files := range s.files {
 		for _, file := range files {
 			below := file[len(filepath.Join(submission, lab)):]
 			replace[filepath.Join(s.dir, lab, below)] = file
 		}
 	}
-	s.files[o.keep] = kept
 	data, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {
 		return nil, err

@@ -34,6 +34,15 @@ func TestOneRunIsDrawn(t *testing.T) {
 	}
 }
 
+func TestAMistypedReplayKeepsTheLastGrade(t *testing.T) {
+	for _, args := range []string{"-timeline=yes", "-seed=x -timeline=1", "-verbose="} {
+		results := submit(t, map[string]string{jsonFile: "{}"})
+		_, err := run(t.Context(), course, append([]string{"-results", results}, strings.Fields(args)...), new(strings.Builder))
+		require.Error(t, err, args)
+		assert.FileExists(t, filepath.Join(results, jsonFile), args)
+	}
+}
+
 func TestALabThatDoesNotBuildHasNoTimeline(t *testing.T) {
 	var out strings.Builder
 	code, err := run(t.Context(), course, []string{"-dir", "testdata", "-results", t.TempDir(), "-timeline", "1"}, &out)

@@ -137,19 +137,13 @@ func derive(in files, solution string) (out files, err error) {
 	return out, nil
 }
 
-// solutionOf returns the directory that supplies a lab's file: the chosen solution's, or the plain
-// solution's for a lab that has no reference.
+// solutionOf returns the directory that supplies a lab's file. The reference of lab 9 has only the
+// files in which it differs from the plain solution.
 func (in files) solutionOf(file, chosen string) string {
-	if chosen != "reference" {
-		return chosen
+	if chosen == "reference" && path.Dir(file) == "lab9" && in[labs+"reference/"+file] == nil {
+		return "solutions"
 	}
-	lab, _, _ := strings.Cut(file, "/")
-	for name := range in {
-		if strings.HasPrefix(name, labs+"reference/"+lab+"/") {
-			return chosen
-		}
-	}
-	return "solutions"
+	return chosen
 }
 
 // moduleFile returns the product's go.mod, renamed, and with the product as one more requirement.

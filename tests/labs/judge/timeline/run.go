@@ -34,7 +34,7 @@ func (r *run) add(e event) {
 		r.ended = true
 	case r.failed || e.Kind == failed:
 		r.failed = true
-		if e.Kind == printed && len(r.afterwards) < keptLines {
+		if (e.Kind == printed || e.Kind == told && !r.hasLanes) && len(r.afterwards) < keptLines {
 			r.afterwards = append(r.afterwards, e.Text)
 		}
 	case e.Kind == clocked:

@@ -23,6 +23,8 @@ type rawClients struct {
 	ledger  *cluster.Ledger
 	history *cluster.History
 	stop    func() // waits for their last operations
+
+	undecided error // why the history has no verdict; the ledger may still give one
 }
 
 // StartRawClients starts two writers with keys of their own, and three clients that share keys.
@@ -70,7 +72,7 @@ func (c *rawClients) Progress(ctx context.Context) error { return c.ledger.WaitF
 func (c *rawClients) Stop() {
 	c.stop()
 	if err := c.history.Check(c.t.Patience(time.Minute)); errors.Is(err, cluster.ErrUndecided) {
-		c.t.Slowf("%v", err)
+		c.undecided = err
 	} else if err != nil {
 		c.t.Fatalf("all clients must see one order of operations: %v", err)
 	}
@@ -88,6 +90,9 @@ func (c *rawClients) Check() {
 	})
 	if err := c.ledger.Check(c.t.Context(), rows); err != nil {
 		c.t.Fatalf("an acknowledged write must survive every fault: %v", err)
+	}
+	if c.undecided != nil {
+		c.t.Slowf("%v", c.undecided)
 	}
 	c.t.Notef("%d writes, %d operations on shared keys", c.ledger.Acknowledged(), c.history.Len())
 }

@@ -64,7 +64,7 @@ func Start(t *judge.T, o process.ClusterOptions) *Trial {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), t.Patience(patience))
 	defer cancel()
-	o.Binary, o.Env, o.Dir, o.Stores, o.Links = self, []string{asChild + "=1"}, t.TempDir(), 3, true
+	o.Binary, o.Env, o.Dir, o.Stores, o.Links = self, []string{asChild + "=1", "GORACE=halt_on_error=1"}, t.TempDir(), 3, true
 	if c.Cluster, err = process.StartCluster(ctx, o); err != nil {
 		c.failIfExited(err)
 		t.Slowf("the cluster did not start: %v", err)

@@ -61,6 +61,8 @@ func (s engineOf) checkLife(old, r machine.Replica) {
 	switch returns := r.PeerID < old.PeerID || old.Tombstone && r.PeerID == old.PeerID; {
 	case s.c.history[r.RegionID] == nil || r.PeerID%10 != s.ID:
 		rule = "a record names a region, and this store's peer of it"
+	case r.Tombstone && r == old:
+		return
 	case returns && r.Applied == machine.Origin && r.Region != nil:
 		rule = "a split must not bring back a peer that has been removed"
 	case s.worker == machine.Applier && (returns || r.PeerID == old.PeerID && r.Region == nil && !r.Tombstone):
