@@ -21,7 +21,7 @@ func simulate(t *judge.T, steps func() Steps) {
 func ForExecutor(s Steps) txn.Steps {
 	prewrite := func(r *mvcc.Reader, w *mvcc.Writes, key percolator.Key, p *txn.Prewrite, m *txn.Mutation) error {
 		if m.Op != txn.Put && m.Op != txn.Delete {
-			return kvrequest.Invalidf("the transactions of lab 6 only put and delete keys: they cannot lock or insert one")
+			return kvrequest.Invalidf("the transactions of lab 6 only put and delete keys: they cannot lock a key without writing it, and lack TiKV's operation Insert")
 		}
 		lock := Lock{Start: p.Start, Primary: string(p.Primary), TTL: p.TTL, Delete: m.Op == txn.Delete, Value: string(m.Value)}
 		switch err := twophase.On(r, w, key, func(k *Key) error { return s.Prewrite(k, lock) }); {

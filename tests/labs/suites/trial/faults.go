@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -64,7 +65,11 @@ func (c *Trial) awaitCompaction() {
 }
 
 func (c *Trial) split(key string) {
-	c.Await(fmt.Sprintf("a split at %q", key), func(ctx context.Context) error {
+	shown := key
+	if user, encoded := mvcc.DecodeKey([]byte(key)); encoded {
+		shown = string(user)
+	}
+	c.Await(fmt.Sprintf("a split at %q", shown), func(ctx context.Context) error {
 		done, _, err := c.Admin.SplitRegions(ctx, []string{hex.EncodeToString([]byte(key))})
 		if err == nil && done.Percent < 100 {
 			err = errors.New("the scheduler has not heard of it")

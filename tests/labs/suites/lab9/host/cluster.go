@@ -27,8 +27,10 @@ func runCluster() error {
 	parse(flags)
 	address := func(port int) string { return process.Loopback(port + *offset) }
 	scheduler := address(process.SchedulerPort)
-	if err := checkFree(scheduler); err != nil {
-		return err
+	for i := range 3 {
+		if err := checkFree(scheduler, address(process.StorePort+i), address(process.StatusPort+i)); err != nil {
+			return err
+		}
 	}
 
 	commands := []process.Command{{Name: "scheduler", Dir: *dir, Path: *flotilla, Args: []string{
@@ -64,13 +66,17 @@ func runCluster() error {
 	return reportEnds(ctx, ended)
 }
 
-// checkFree keeps the stores from joining another cluster that has the scheduler's address.
-func checkFree(addr string) error {
-	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		return fmt.Errorf("%w; choose another -port-offset", err)
+// checkFree keeps the new processes from mixing with others that have their addresses.
+func checkFree(addrs ...string) error {
+	for _, addr := range addrs {
+		l, err := net.Listen("tcp", addr)
+		if err != nil {
+			return fmt.Errorf("%w\nA cluster, or a store that you started by hand, may still run. End it, or start a second cluster with\n"+
+				"  bin/my-store cluster -port-offset 100 -data-dir data/other", err)
+		}
+		_ = l.Close() // it has accepted nothing
 	}
-	return l.Close()
+	return nil
 }
 
 func reportEnds(ctx context.Context, ended <-chan *process.Process) error {

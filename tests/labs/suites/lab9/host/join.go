@@ -37,7 +37,7 @@ func (h *host) join(ctx context.Context) error {
 	if err != nil || h.id.Joined {
 		return err
 	}
-	slog.Info("waiting until the cluster has enough stores for its first region", "store", self.Id)
+	slog.Info("joining the cluster; a new one first waits for a store for each replica", "store", self.Id)
 	var first *metapb.Region
 	for pause := time.Tick(h.tick); first == nil; <-pause {
 		if first, err = h.firstRegion(ctx, self); err != nil {
