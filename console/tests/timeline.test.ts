@@ -21,7 +21,10 @@ function drawWrongRaft(directory: string): string {
   assert.notEqual(wrong, right, "the solution has changed: plant the mistake in another way");
   writeFileSync(file, wrong);
   const settings = ["SEED=7", "TIMELINE=1", `SUBMISSION=${directory}`, `RESULTS=${directory}`];
-  const { stdout, stderr } = spawnSync("make", ["-C", "..", "lab2c.4", ...settings], { encoding: "utf8", timeout: 300_000 });
+  const { stdout, stderr } = spawnSync("make", ["-C", "..", "lab2c.4", ...settings], {
+    encoding: "utf8",
+    timeout: 300_000,
+  });
   const path = /in a browser: (.*)/.exec(stdout)?.[1];
   assert.ok(path, stdout + stderr);
   return pathToFileURL(path).href;
