@@ -113,7 +113,7 @@ func TestAsAStudent(t *testing.T) {
 		}
 	}
 	began := time.Now()
-	grades(t, dir, true)
+	grades(t, dir, true, "PARALLEL=4") // the steps on real time mostly wait
 	t.Logf("the reference passes every step in %v", time.Since(began).Round(time.Second))
 
 	borrower := "package lab9\n\nimport _ \"" + product + "/raftstore\"\n" // its reference is the plain store
