@@ -10,6 +10,7 @@ const (
 	GarbageCollection                // floors of regions, and conditional deletes of expired values
 	SharedProgress                   // one row for the applied indexes of several regions
 	PessimisticLocks                 // locks that are taken before the prewrite
+	Keyspaces                        // the catalog of keyspaces and rights, and raw rows in a transactional cluster
 )
 
 // levels is the table of features. The level of a released feature never changes.
@@ -19,10 +20,11 @@ var levels = [...]uint64{
 	GarbageCollection: 2,
 	SharedProgress:    2,
 	PessimisticLocks:  3,
+	Keyspaces:         4,
 }
 
 // Newest is the level of this release, which is the highest in the table.
-const Newest = 3
+const Newest = 4
 
 // FirstRecorded is the lowest level that is stored and announced as a number. The levels below it
 // follow from the cluster's kind of data.

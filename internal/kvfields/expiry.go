@@ -12,6 +12,7 @@ const (
 	clockField
 	expiriesField
 	pageField
+	allKeyspacesField
 )
 
 // AskTTLs makes a request ask for the times to live.

@@ -113,6 +113,8 @@ var layers = []layer{
 	{"kv/backend/local", []string{"kv/backend", "engine", "raftstore/region"}},
 	{"kv/request", []string{"internal/phase", "env", "kv/backend", "raftstore/region"}},
 	{"kv/mvcc", []string{"engine"}},
+	{"internal/keyspace", []string{"internal/errcode", "kv/mvcc", "proto/kind"}},
+	{"internal/caller", []string{"internal/keyspace", "security", "security/authority"}},
 	{"kv/txn/memlock", []string{"engine", "kv/mvcc"}},
 	{"kv/txn/percolator", []string{"kv/mvcc", "kv/request"}},
 	{"internal/closedtime", []string{"env", "internal/closedpb", "internal/phase", "raftstore/region"}},
@@ -260,7 +262,7 @@ var fences = []fence{
 	{"go.etcd.io/etcd/...", []string{"go.etcd.io/etcd/api/..."}, []string{"scheduler/storage", "scheduler/internal/member", "tests/..."}},
 	{"go.etcd.io/etcd/api/...", nil, []string{"scheduler/storage", "scheduler/internal/member", "scheduler/server", "cmd/flotilla/internal/etcdsource"}}, // messages only
 	{"go.etcd.io/raft/...", nil, nil},
-	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/internal/arrival", "kv/internal/inspect", "kv/internal/slowlog", "kv/client", "kv/client/internal/wire", "kv/node",
+	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "internal/caller", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/internal/arrival", "kv/internal/inspect", "kv/internal/slowlog", "kv/client", "kv/client/internal/wire", "kv/node",
 		"kv/internal/closedrpc", "kv/internal/figures", "kv/internal/level", "kv/internal/detector", "kv/internal/destroyrange", "kv/internal/resolvelock", "scheduler/internal/audit", "scheduler/internal/keybrowser", "scheduler/internal/storecall", "scheduler/internal/storeprobe",
 		"scheduler/server", "scheduler/client", "scheduler/locks", "backup", "cmd/...", "tests/..."}},
 	{"github.com/minio/minio-go/...", nil, []string{"backup/internal/bucket"}},
@@ -293,7 +295,7 @@ var dialers = []string{
 // deterministic lists the packages that must do the same for the same input,
 // byte for byte: one seed replays them.
 var deterministic = []string{
-	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/contacts", "raftstore/internal/lease", "raftstore/internal/flushed", "raftstore/internal/readqueue", "internal/raftframe", "internal/waitgraph", "tests/sim", "tests/sim/groups", "tests/isolation",
+	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/contacts", "raftstore/internal/lease", "raftstore/internal/flushed", "raftstore/internal/readqueue", "internal/raftframe", "internal/keyspace", "internal/waitgraph", "tests/sim", "tests/sim/groups", "tests/isolation",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
 	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict", "scheduler/internal/plan", "scheduler/internal/finding", "scheduler/internal/replica",
 }

@@ -1,0 +1,60 @@
+package keyspace
+
+import (
+	"maps"
+	"slices"
+)
+
+// Right is what a user may do with keys.
+type Right string
+
+// The rights. Write includes Read.
+const (
+	Read  Right = "read"
+	Write Right = "write"
+)
+
+// Grants holds the right of each user.
+type Grants map[string]Right
+
+// Access holds the rights that do not belong to one keyspace.
+type Access struct {
+	Enabled bool     `json:"enabled,omitempty"` // otherwise every caller has every right
+	Outside Grants   `json:"outside,omitempty"` // on the keys outside all keyspaces
+	Hold    []string `json:"hold,omitempty"`    // the users who may hold back garbage collection, sorted
+	Revoked []string `json:"revoked,omitempty"` // serial numbers, sorted; in force even if rights are off
+}
+
+func (a Access) clone() Access {
+	a.Outside, a.Hold, a.Revoked = maps.Clone(a.Outside), slices.Clone(a.Hold), slices.Clone(a.Revoked)
+	return a
+}
+
+// Caller is the sender of a request. The zero value has no certificate.
+type Caller struct {
+	User       string
+	Serial     string // of its certificate, in lower-case hexadecimal without leading zeros
+	Privileged bool   // an administrator, a store or a scheduler, who has every right
+}
+
+// Revokes reports whether the caller's certificate is revoked.
+func (c *Catalog) Revokes(who Caller) bool {
+	_, found := slices.BinarySearch(c.Access.Revoked, who.Serial)
+	return found
+}
+
+// Allows reports whether a caller has a right on k, or on the keys outside all keyspaces if k is nil.
+func (c *Catalog) Allows(who Caller, k *Keyspace, wanted Right) bool {
+	if c.Revokes(who) {
+		return false
+	}
+	if !c.Access.Enabled || who.Privileged {
+		return true
+	}
+	grants := c.Access.Outside
+	if k != nil {
+		grants = k.Grants
+	}
+	has := grants[who.User]
+	return has == Write || has == wanted
+}

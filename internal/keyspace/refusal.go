@@ -1,0 +1,53 @@
+package keyspace
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
+)
+
+// Reason is the text with which a Refusal begins. TiKV's protocol has no field for it, so clients
+// recognize the text, and it never changes.
+type Reason string
+
+// The reasons.
+const (
+	Denied        Reason = "permission denied"
+	NotFound      Reason = "keyspace not found"
+	NotEnabled    Reason = "keyspace is not enabled"
+	OverQuota     Reason = "keyspace is full"
+	WrongKeyspace Reason = "wrong keyspace"
+)
+
+// Refusal is the error of a request that the catalog does not allow. The request had no effect, and
+// repeating it does not help. The text contains no keys.
+type Refusal struct {
+	Reason Reason
+	Detail string
+}
+
+// Errorf returns a *Refusal.
+func (r Reason) Errorf(format string, args ...any) error {
+	return &Refusal{r, fmt.Sprintf(format, args...)}
+}
+
+func (e *Refusal) Error() string { return string(e.Reason) + ": " + e.Detail }
+
+// Code returns the error's code in package errcode.
+func (e *Refusal) Code() string {
+	if e.Reason == Denied {
+		return errcode.PermissionDenied
+	}
+	return errcode.FailedPrecondition
+}
+
+// ParseRefusal returns the refusal that has the given text, or nil.
+func ParseRefusal(text string) *Refusal {
+	for _, r := range []Reason{Denied, NotFound, NotEnabled, OverQuota, WrongKeyspace} {
+		if detail, is := strings.CutPrefix(text, string(r)+": "); is {
+			return &Refusal{r, detail}
+		}
+	}
+	return nil
+}
