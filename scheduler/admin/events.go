@@ -30,13 +30,14 @@ type Caller struct {
 	Cause       string `json:"cause"`                 // request, store or scheduler
 	Request     string `json:"request,omitempty"`     // such as "DELETE /pd/api/v1/store/4"
 	Certificate string `json:"certificate,omitempty"` // its common name; empty without TLS
+	User        string `json:"user,omitempty"`        // its organizational unit, in which flotilla cert names the holder
 	Address     string `json:"address,omitempty"`     // the host from which the request came
 	Via         string `json:"via,omitempty"`         // the member that forwarded the request
 }
 
 // EventKinds returns the kinds of events that this release knows.
 func EventKinds() []string {
-	return []string{"store", "setting", "plan", "recovery", "member", "operator", "gc", "transaction", "cluster", "request"}
+	return []string{"store", "setting", "plan", "recovery", "member", "operator", "gc", "transaction", "cluster", "access", "request"}
 }
 
 // The limits of an EventQuery.

@@ -51,7 +51,8 @@ type Moment struct {
 type Hold struct {
 	Kind    string    `json:"kind"` // a safepoint.Kind
 	Name    string    `json:"name,omitempty"`
-	From    string    `json:"from,omitempty"` // the host that set it last
+	From    string    `json:"from,omitempty"`  // the host that set it last
+	Owner   string    `json:"owner,omitempty"` // the user who set it; absent for an administrator, and without TLS
 	At      Moment    `json:"at"`
 	Since   time.Time `json:"since"` // when it was set; in GC.HeldBy, when it began to keep the safe point back
 	Expires time.Time `json:"expires,omitzero"`

@@ -1,0 +1,87 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"time"
+)
+
+// The rights of a Grant.
+const (
+	RightRead  = "read"
+	RightWrite = "write" // includes RightRead
+	RightHold  = "hold"  // to set barriers and service safe points
+)
+
+// Grant is one right of a user. RightRead and RightWrite need either Keyspace or Outside, and
+// RightHold has neither.
+type Grant struct {
+	User     string `json:"user"`
+	Right    string `json:"right"`
+	Keyspace string `json:"keyspace,omitempty"` // its name
+	Outside  bool   `json:"outside,omitempty"`  // the keys outside all keyspaces
+}
+
+// Access describes the users and their rights.
+type Access struct {
+	Enabled bool     `json:"enabled"` // otherwise every user has every right on all keys
+	Grants  []Grant  `json:"grants"`  // sorted by user
+	Revoked []string `json:"revoked"` // the serial numbers of certificates, in hexadecimal
+
+	// Seen lists the certificates of clients that have called a scheduler recently.
+	Seen []SeenCertificate `json:"seen"`
+
+	// LockedOut lists the users in Seen who may read no keys while rights are on, and Ungranted
+	// the keyspaces that no user may read then.
+	LockedOut []string `json:"locked_out"`
+	Ungranted []string `json:"ungranted_keyspaces"`
+
+	// Unsecured lists the processes that lack TLS or a list of names, and Unconfirmed those that
+	// have not confirmed the present rights. A process is named as in "store 4" or "scheduler a".
+	Unsecured   []string `json:"unsecured"`
+	Unconfirmed []string `json:"unconfirmed"`
+}
+
+// SeenCertificate is the certificate of a client, with the time of its last call.
+type SeenCertificate struct {
+	User   string    `json:"user"`
+	Serial string    `json:"serial"`
+	Time   time.Time `json:"time"`
+}
+
+// AccessRequest names rights and certificates that are granted or revoked together, or not at all.
+type AccessRequest struct {
+	Grants  []Grant  `json:"grants,omitempty"`
+	Serials []string `json:"serials,omitempty"` // of certificates, in hexadecimal
+}
+
+const accessRoute = "flotilla/access"
+
+// Access returns the users and their rights. It needs an administrator.
+func (c *Client) Access(ctx context.Context) (*Access, json.RawMessage, error) {
+	return call[Access](ctx, c, http.MethodGet, accessRoute, nil)
+}
+
+// GrantAccess gives rights, and admits revoked certificates again. A right replaces the one that
+// its user has on the same keys. Like every change of rights, it waits some seconds for all
+// processes to confirm it.
+func (c *Client) GrantAccess(ctx context.Context, req AccessRequest) (*Access, json.RawMessage, error) {
+	return call[Access](ctx, c, http.MethodPost, accessRoute+"/grant", req)
+}
+
+// RevokeAccess takes rights away, and revokes certificates. Right may be empty in a grant on keys:
+// the user loses every right on them in any case.
+func (c *Client) RevokeAccess(ctx context.Context, req AccessRequest) (*Access, json.RawMessage, error) {
+	return call[Access](ctx, c, http.MethodPost, accessRoute+"/revoke", req)
+}
+
+// EnableAccess turns rights on. It fails unless every process is known to be able to enforce them.
+func (c *Client) EnableAccess(ctx context.Context) (*Access, json.RawMessage, error) {
+	return call[Access](ctx, c, http.MethodPost, accessRoute+"/enable", nil)
+}
+
+// DisableAccess turns rights off. The grants are kept, and revoked certificates stay revoked.
+func (c *Client) DisableAccess(ctx context.Context) (*Access, json.RawMessage, error) {
+	return call[Access](ctx, c, http.MethodPost, accessRoute+"/disable", nil)
+}
