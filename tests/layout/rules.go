@@ -181,6 +181,7 @@ var layers = []layer{
 	{"scheduler/gc", []string{"scheduler/gc/safepoint", "scheduler/storage", "env"}},
 	{"scheduler/locks", []string{"scheduler/cluster", "kv/client", "env", "security"}},
 	{"scheduler/admin", []string{"internal/errcode"}},
+	{"scheduler/admin/keyspaceadmin", []string{"scheduler/admin"}},
 	{"scheduler/api", []string{"proto/kind", "internal/errcode", "probe", "proto/topologypb", "quantity", "scheduler/..."}},
 	{"scheduler/internal/storecall", []string{"env", "network", "scheduler/cluster"}},
 	{"scheduler/internal/storeprobe", []string{"env", "network", "scheduler/cluster"}},

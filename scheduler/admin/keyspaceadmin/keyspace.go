@@ -1,0 +1,83 @@
+package keyspaceadmin
+
+import (
+	"time"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+// The states of a Keyspace.
+const (
+	Creating  = "CREATING"  // regions are being split at its bounds
+	Enabled   = "ENABLED"   // it is served
+	Disabled  = "DISABLED"  // requests are refused, and its data is kept
+	Archived  = "ARCHIVED"  // its data is being deleted
+	Tombstone = "TOMBSTONE" // it is gone, and its name is free
+)
+
+// Keyspace is the part of a cluster that one application uses.
+type Keyspace struct {
+	ID     uint32      `json:"id"`
+	Name   string      `json:"name"`
+	Prefix admin.Bytes `json:"prefix,omitempty"` // empty for a keyspace of API V2
+	State  string      `json:"state"`
+
+	CreatedAt      time.Time `json:"created_at,omitzero"`
+	StateChangedAt time.Time `json:"state_changed_at,omitzero"`
+	DropAt         time.Time `json:"drop_at,omitzero"` // when the deletion of a dropped keyspace begins
+
+	Quota  Quota             `json:"quota"`
+	Full   bool              `json:"full"` // stores refuse puts, because it has exceeded Quota.Bytes
+	Usage  Usage             `json:"usage"`
+	Config map[string]string `json:"config,omitempty"` // kept for PD's clients
+
+	// Unconfirmed lists the stores that do not enforce the newest change yet. It is empty in a List.
+	Unconfirmed []uint64 `json:"unconfirmed_stores,omitempty"`
+}
+
+// Quota limits a keyspace. Zero means no limit.
+type Quota struct {
+	Bytes    uint64 `json:"bytes"`    // of one replica, with old versions
+	Requests uint64 `json:"requests"` // in a second, on each store
+}
+
+// Usage is the sum of what the regions of a keyspace have last reported.
+type Usage struct {
+	Regions int    `json:"regions"`
+	Bytes   uint64 `json:"bytes"` // of one replica, with old versions
+
+	Reads        float64 `json:"reads_per_second"`
+	Writes       float64 `json:"writes_per_second"`
+	BytesRead    float64 `json:"bytes_read_per_second"`
+	BytesWritten float64 `json:"bytes_written_per_second"`
+}
+
+// List holds the keyspaces that are not tombstones, in the order of their ids.
+type List struct {
+	Revision    uint64     `json:"revision"` // 0 if the cluster has never used keyspaces or rights
+	Kind        string     `json:"kind"`     // of the cluster: "raw", "transactional" or "undecided"
+	Reserved    bool       `json:"reserved"` // the ranges of API V2 are taken from V1 clients
+	Keyspaces   []Keyspace `json:"keyspaces"`
+	Unconfirmed []uint64   `json:"unconfirmed_stores,omitempty"` // they do not enforce this revision yet
+}
+
+// CreateRequest describes a new keyspace.
+type CreateRequest struct {
+	Name   string            `json:"name"`
+	Prefix admin.Bytes       `json:"prefix,omitempty"` // makes it a prefix keyspace, for V1 clients
+	Raw    bool              `json:"raw,omitempty"`    // with a prefix: makes an undecided cluster raw
+	Quota  Quota             `json:"quota,omitzero"`
+	Config map[string]string `json:"config,omitempty"`
+}
+
+// QuotaRequest changes the limits that are not nil. Zero removes a limit.
+type QuotaRequest struct {
+	Bytes    *uint64 `json:"bytes,omitempty"`
+	Requests *uint64 `json:"requests,omitempty"`
+}
+
+// DropRequest says how a keyspace is dropped.
+type DropRequest struct {
+	Now bool    `json:"now,omitempty"` // delete the data at once, and not after 24 hours
+	ID  *uint32 `json:"id,omitempty"`  // if set, the request fails unless the keyspace has this id
+}
