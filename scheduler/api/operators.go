@@ -17,14 +17,6 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/operator"
 )
 
-func showOperators(list []operator.Record) []*admin.Operator {
-	shown := []*admin.Operator{}
-	for _, r := range list {
-		shown = append(shown, display.Operator(r))
-	}
-	return shown
-}
-
 // operatorKinds holds the values of ?kind=, which are PD's.
 var operatorKinds = map[string]func(operator.Record) bool{
 	"admin":   func(o operator.Record) bool { return o.Origin == operator.User },
@@ -42,7 +34,7 @@ func (h *handler) operators(w http.ResponseWriter, r *http.Request) {
 				return nil, badRequest("kind %q is not one of %s", kind, namesOf(operatorKinds))
 			}
 		}
-		return showOperators(slices.DeleteFunc(c.Running(), func(o operator.Record) bool {
+		return display.Operators(slices.DeleteFunc(c.Running(), func(o operator.Record) bool {
 			return len(kinds) > 0 && !slices.ContainsFunc(kinds, func(kind string) bool { return operatorKinds[kind](o) })
 		})), nil
 	})
@@ -52,7 +44,7 @@ func (h *handler) operators(w http.ResponseWriter, r *http.Request) {
 func (h *handler) operatorRecords(w http.ResponseWriter, r *http.Request) {
 	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) {
 		from, err := queryNumber(r, "from", 0)
-		return showOperators(slices.DeleteFunc(c.Ended(), func(o operator.Record) bool { return o.Ended.Unix() < int64(from) })), err
+		return display.Operators(slices.DeleteFunc(c.Ended(), func(o operator.Record) bool { return o.Ended.Unix() < int64(from) })), err
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/flotillakv/flotilla/scheduler/internal/explain"
 	"github.com/flotillakv/flotilla/scheduler/internal/planner"
 )
 
@@ -260,11 +261,11 @@ func (h *handler) addTransferRoutes(mux *http.ServeMux) {
 // addBalanceRoutes adds the routes for balancing and hot regions.
 func (h *handler) addBalanceRoutes(mux *http.ServeMux) {
 	// Explains the scheduling decisions about a region.
-	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/region/{id}", h.explain((*explainer).region))
+	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/region/{id}", h.explain(byID((*explain.Explainer).Region)))
 	// Explains the scheduling decisions about a store.
-	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/store/{id}", h.explain((*explainer).store))
+	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/store/{id}", h.explain(byID((*explain.Explainer).Store)))
 	// Explains the last decisions of a scheduler, such as `balance-leader`.
-	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/scheduler/{name}", h.explain((*explainer).scheduler))
+	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/scheduler/{name}", h.explain(explainScheduler))
 	// Lists the names of the schedulers, such as `balance-leader-scheduler`. `?status=` selects
 	// `paused` or `disabled` ones, and `?timestamp=true` returns their states too.
 	mux.HandleFunc("GET /pd/api/v1/schedulers", h.schedulers)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/display"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/placement"
 )
@@ -133,7 +134,7 @@ func (h *handler) showStore(v *cluster.View, s *cluster.Store) *admin.Store {
 	x.Store.ID, x.Store.Address, x.Store.StatusAddress = m.Id, m.Address, m.StatusAddress
 	x.Store.Version, x.Store.StartedAt, x.Store.LastHeartbeat = m.Version, m.StartTimestamp, m.LastHeartbeat
 	x.Store.Release, x.Store.GitHash, x.Store.Staged = s.Release(), m.GitHash, s.Staged() && !s.Removed()
-	x.Store.StateName, x.Store.NodeStateName = stateName(v, s), m.NodeState.String()
+	x.Store.StateName, x.Store.NodeStateName = display.StoreState(v, s), m.NodeState.String()
 	for _, l := range m.Labels {
 		if x.Store.Labels == nil {
 			x.Store.Labels = make(map[string]string)
@@ -203,18 +204,4 @@ func checkStore(v *cluster.View, id uint64) error {
 		return &cluster.StoreRemoved{Store: id}
 	}
 	return nil
-}
-
-// stateName returns PD's name for a store's state. A leaving store is Offline as long as it sends
-// heartbeats.
-func stateName(v *cluster.View, s *cluster.Store) string {
-	switch health := s.Health(v.Now); {
-	case health != cluster.Up:
-		return string(health)
-	case !s.Registered():
-		return string(cluster.Disconnected)
-	case s.Leaving():
-		return "Offline"
-	}
-	return string(cluster.Up)
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 )
 
@@ -31,4 +32,27 @@ func Peers(ps []*metapb.Peer) (shown []*admin.Peer) {
 		})
 	}
 	return shown
+}
+
+// Operators returns the JSON form of operators. It is never nil.
+func Operators(list []operator.Record) []*admin.Operator {
+	shown := []*admin.Operator{}
+	for _, r := range list {
+		shown = append(shown, Operator(r))
+	}
+	return shown
+}
+
+// StoreState returns PD's name for a store's state. A leaving store is Offline as long as it sends
+// heartbeats.
+func StoreState(v *cluster.View, s *cluster.Store) string {
+	switch health := s.Health(v.Now); {
+	case health != cluster.Up:
+		return string(health)
+	case !s.Registered():
+		return string(cluster.Disconnected)
+	case s.Leaving():
+		return "Offline"
+	}
+	return string(cluster.Up)
 }
