@@ -103,7 +103,7 @@ func (s *pdService) GetClusterConfig(_ context.Context, req *pdpb.GetClusterConf
 		return nil, err
 	}
 	meta := t.cluster.Meta()
-	if t.takeover.unconfirmed() != "" {
+	if t.takeover.Unconfirmed() != "" {
 		meta.XXX_unrecognized = settingscopy.AppendWanted(meta.XXX_unrecognized)
 	}
 	return &pdpb.GetClusterConfigResponse{Header: s.header(), Cluster: meta}, nil
@@ -117,7 +117,7 @@ func (s *pdService) PutStore(ctx context.Context, req *pdpb.PutStoreRequest) (*p
 	if err := t.passTimestamps(ctx, req.Store); err != nil {
 		return nil, callError(err)
 	}
-	if err := t.takeover.receive(ctx, req.Store); err != nil {
+	if err := t.takeover.Receive(ctx, req.Store); err != nil {
 		return nil, callError(err)
 	}
 	err = t.cluster.PutStore(ctx, req.Store)
@@ -185,6 +185,6 @@ func (s *pdService) StoreHeartbeat(ctx context.Context, req *pdpb.StoreHeartbeat
 		Header: s.header(), ClusterVersion: Version, State: store.Meta.NodeState,
 		RecoveryPlan: t.coordinator.HandleStoreReport(ctx, store.Meta.Id, req.StoreReport),
 
-		XXX_unrecognized: transferwire.AnswerHeartbeat(req.Stats.XXX_unrecognized, t.copies.answer(req.Stats)),
+		XXX_unrecognized: transferwire.AnswerHeartbeat(req.Stats.XXX_unrecognized, t.copies.Answer(req.Stats)),
 	}, nil
 }

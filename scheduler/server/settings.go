@@ -6,11 +6,13 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/logging"
+	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 )
@@ -67,4 +69,21 @@ func (s *Server) changeSettings(ctx context.Context, values map[string]json.RawM
 		}
 	}
 	return nil
+}
+
+// confirmSettings serves an administrator's confirmation.
+func (s *Server) confirmSettings(ctx context.Context) error {
+	t := s.term.Load()
+	if t == nil {
+		return errNotLeader
+	}
+	return t.takeover.Confirm(ctx)
+}
+
+// gcLife returns how long this member keeps old versions.
+func (c *Config) gcLife() time.Duration {
+	if !c.GC.Enable {
+		return safepoint.Forever
+	}
+	return time.Duration(c.GC.LifeTime)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storeprobe"
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
+	"github.com/flotillakv/flotilla/scheduler/internal/takeover"
 	"github.com/flotillakv/flotilla/scheduler/internal/topology"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 	"github.com/flotillakv/flotilla/scheduler/tso"
@@ -38,8 +39,8 @@ type term struct {
 	gc          *gc.Collector
 	health      *healthCache
 	inspector   *inspector.Inspector
-	takeover    *takeover
-	copies      *distributor
+	takeover    *takeover.Takeover
+	copies      *takeover.Distributor
 	backups     *lastbackup.Record
 	topology    *topology.Feed
 	events      *events.Log
@@ -71,7 +72,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	loops.Go(func() { t.figures.Run(ctx) })
 	loops.Go(observe)
 	loops.Go(func() { storeprobe.Run(ctx, t.cluster, s.storeDialOptions(), s.env, s.log) })
-	loops.Go(func() { t.copies.run(ctx, t.takeover.run(ctx)) })
+	loops.Go(func() { t.copies.Run(ctx, t.takeover.Run(ctx)) })
 	t.cluster.Run(ctx)
 	loops.Wait()
 	s.term.Store(nil)
@@ -81,7 +82,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 
 func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, error) {
 	log := events.New(ctx, events.Options{KV: storage.Guarded(s.member.KV(), l.Guard()), Config: s.config.scheduling(), Env: s.env, Logger: s.log})
-	kv := watchedKV{log, make(chan struct{}, 1)}
+	kv := takeover.Watch(log)
 	ids, err := id.New(ctx, kv)
 	if err != nil {
 		return nil, err
@@ -115,14 +116,18 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	if t.gc, err = s.openGC(ctx, t, kv); err != nil {
 		return nil, err
 	}
-	if t.takeover, err = s.openTakeover(ctx, t, termKV{kv, ctx}); err != nil {
+	copying := takeover.Options{
+		KV: termKV{kv, ctx}, Cluster: model, Coordinator: t.coordinator, GC: t.gc, Config: s.config.scheduling(), GCLife: s.config.gcLife(),
+		Send: s.streams.send, Clock: s.host.Clock, Env: s.env, Logger: s.log,
+	}
+	if t.takeover, err = takeover.Open(ctx, copying); err != nil {
 		return nil, err
 	}
 	if t.backups, err = lastbackup.Load(ctx, termKV{kv, ctx}, s.log); err != nil {
 		return nil, err
 	}
-	t.copies = &distributor{kv: kv, config: &s.config, cluster: model, send: s.streams.send, env: s.env, log: s.log}
-	t.health = &healthCache{cluster: model, rounds: t.gc.Progress, began: s.env.Now(), now: s.env.Now, unconfirmed: t.takeover.unconfirmed, revision: feed.Revision}
+	t.copies = takeover.NewDistributor(kv, copying)
+	t.health = &healthCache{cluster: model, rounds: t.gc.Progress, began: s.env.Now(), now: s.env.Now, unconfirmed: t.takeover.Unconfirmed, revision: feed.Revision}
 	t.inspector = s.newInspector(t)
 	return t, nil
 }

@@ -114,6 +114,7 @@ var layers = []layer{
 	{"kv/request", []string{"internal/phase", "env", "kv/backend", "raftstore/region"}},
 	{"kv/mvcc", []string{"engine"}},
 	{"internal/keyspace", []string{"internal/errcode", "kv/mvcc", "proto/kind"}},
+	{"internal/catalogwire", []string{"internal/keyspace", "proto/kind", "proto/unknown"}},
 	{"internal/caller", []string{"internal/keyspace", "security", "security/authority"}},
 	{"kv/txn/memlock", []string{"engine", "kv/mvcc"}},
 	{"kv/txn/percolator", []string{"kv/mvcc", "kv/request"}},
@@ -205,11 +206,12 @@ var layers = []layer{
 		"scheduler/internal/display", "scheduler/load", "scheduler/operator", "scheduler/settings", "scheduler/verdict"}},
 	{"scheduler/internal/topology", []string{"env", "internal/errcode", "proto/topologypb", "scheduler/admin", "scheduler/cluster",
 		"scheduler/internal/display", "scheduler/operator", "scheduler/settings", "scheduler/storage"}},
+	{"scheduler/internal/takeover", []string{"env", "internal/settingscopy", "scheduler/cluster", "scheduler/coordinator", "scheduler/gc/...", "scheduler/settings", "scheduler/storage"}},
 	{"scheduler/internal/lastbackup", []string{"internal/backupreport", "scheduler/health", "scheduler/storage"}},
 	{"scheduler/internal/member", []string{"internal/browser", "internal/feature", "scheduler/admin", "scheduler/api", "scheduler/election", "scheduler/storage",
 		"complaint", "datadir", "env", "network", "probe", "security"}},
 	{"scheduler/server", []string{"internal/vitals", "internal/backupreport", "internal/browser", "internal/demohook", "internal/errcode", "internal/feature", "internal/settingscopy", "internal/transferwire", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/topologypb", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
-	{"scheduler/client", []string{"internal/backupreport", "internal/errcode", "internal/settingscopy", "env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind", "proto/topologypb"}},
+	{"scheduler/client", []string{"internal/catalogwire", "internal/keyspace", "internal/backupreport", "internal/errcode", "internal/settingscopy", "env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind", "proto/topologypb"}},
 
 	// Where backups are kept.
 	{"backup/internal/bucket", []string{"internal/errcode"}},

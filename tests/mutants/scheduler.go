@@ -58,7 +58,7 @@ var Scheduler = []Mutant{
 	// The settings of a lost scheduler.
 	{"P14-forgets-replicas", "a recovered scheduler removes replicas before its settings are confirmed", "scheduler/checker/checker.go",
 		"e.Replicas = max(e.Replicas, len(e.goal.Voters))", "_ = e"},
-	{"P14-last-copy", "a recovered scheduler adopts the last copy instead of the newest", "scheduler/server/takeover.go",
+	{"P14-last-copy", "a recovered scheduler adopts the last copy instead of the newest", "scheduler/internal/takeover/takeover.go",
 		"offered.Revision > o.record.Revision", "offered.Revision > 0"},
 	{"P14-passes-barrier", "a recovered scheduler advances the safe point before it knows the barriers", "scheduler/gc/collector.go",
 		"c.unconfirmed.Load() && (next.Txn", "false && (next.Txn"},

@@ -1,4 +1,4 @@
-package server
+package takeover
 
 import (
 	"context"
@@ -12,10 +12,13 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/settingscopy"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/coordinator"
+	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -34,36 +37,50 @@ import (
 //
 // Only then do the stores get new copies, so a second loss meanwhile costs nothing more.
 
-// takeoverEvery is the time between two checks of unconfirmed settings.
-const takeoverEvery = 200 * time.Millisecond
+// checkEvery is the time between two checks of unconfirmed settings.
+const checkEvery = 200 * time.Millisecond
 
-// takeoverRecord is stored from the recovery until the settings are confirmed.
-type takeoverRecord struct {
+// record is stored from the recovery until the settings are confirmed.
+type record struct {
 	Revision uint64     `json:"revision,omitempty"`
 	Copy     *decisions `json:"copy,omitempty"` // the newest that a store has offered
 	Adopted  bool       `json:"adopted,omitempty"`
 }
 
-// takeover is the part of those steps that one term takes.
-type takeover struct {
-	t      *term
-	kv     storage.KV
-	config *Config
-	env    env.Env
-	log    *slog.Logger
+// Options connects the package to one term.
+type Options struct {
+	KV          storage.KV // guarded by the term's leader key
+	Cluster     *cluster.Cluster
+	Coordinator *coordinator.Coordinator
+	GC          *gc.Collector
+
+	Config settings.Config // of this member
+	GCLife time.Duration   // of this member; safepoint.Forever if no round runs by the clock
+
+	// Send sends a response to the store of its target peer. It must not block.
+	Send func(*pdpb.RegionHeartbeatResponse)
+
+	Clock  env.Env // measures the wait for stores
+	Env    env.Env
+	Logger *slog.Logger
+}
+
+// Takeover is the part of those steps that one term takes.
+type Takeover struct {
+	Options
 
 	why atomic.Pointer[string] // the settings are not confirmed; nil once they are
 
 	mu      sync.Mutex // held during writes
-	record  takeoverRecord
+	record  record
 	covered time.Time // since when the regions have covered all keys
 	asks    bool      // only an administrator can confirm the settings
 }
 
-// openTakeover loads the record, and restricts the term if there is one.
-func (s *Server) openTakeover(ctx context.Context, t *term, kv storage.KV) (*takeover, error) {
-	o := &takeover{t: t, kv: kv, config: &s.config, env: s.host.Clock, log: s.log}
-	item, err := kv.Get(ctx, storage.TakeoverPath)
+// Open loads the record, and restricts the term if there is one.
+func Open(ctx context.Context, options Options) (*Takeover, error) {
+	o := &Takeover{Options: options}
+	item, err := o.KV.Get(ctx, storage.TakeoverPath)
 	if err != nil || item == nil {
 		return o, err
 	}
@@ -80,43 +97,43 @@ const (
 	noCopy        = "no store has a copy of them: check flotilla config show, then run flotilla config confirm"
 )
 
-// unconfirmed returns why the settings are not confirmed, or "" if they are. It does not block.
-func (o *takeover) unconfirmed() string {
+// Unconfirmed returns why the settings are not confirmed, or "" if they are. It does not block.
+func (o *Takeover) Unconfirmed() string {
 	if why := o.why.Load(); why != nil {
 		return *why
 	}
 	return ""
 }
 
-func (o *takeover) restrict(why string) {
+func (o *Takeover) restrict(why string) {
 	if o.why.Swap(&why) == nil {
-		o.t.coordinator.SetUnconfirmed(true)
-		o.t.gc.SetUnconfirmed(true)
+		o.Coordinator.SetUnconfirmed(true)
+		o.GC.SetUnconfirmed(true)
 	}
 }
 
-// receive takes the copy out of a registration, and stores it if it is the newest so far.
-func (o *takeover) receive(ctx context.Context, s *metapb.Store) error {
+// Receive takes the copy out of a registration, and stores it if it is the newest so far.
+func (o *Takeover) Receive(ctx context.Context, s *metapb.Store) error {
 	if s == nil {
 		return nil
 	}
 	offered := settingscopy.Of(s.XXX_unrecognized)
 	s.XXX_unrecognized = settingscopy.Without(s.XXX_unrecognized)
-	if o.unconfirmed() == "" {
+	if o.Unconfirmed() == "" {
 		return nil
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.unconfirmed() != "" && !o.record.Adopted && offered.Revision > o.record.Revision {
-		next := takeoverRecord{Revision: offered.Revision}
+	if o.Unconfirmed() != "" && !o.record.Adopted && offered.Revision > o.record.Revision {
+		next := record{Revision: offered.Revision}
 		if err := json.Unmarshal(offered.Body, &next.Copy); err != nil || next.Copy == nil || next.Copy.Changes == nil || next.Revision > maxRevision {
-			o.log.Warn("a store's copy of the settings is not valid, and is ignored", "store", s.Id, "err", err)
+			o.Logger.Warn("a store's copy of the settings is not valid, and is ignored", "store", s.Id, "err", err)
 		} else if err := o.write(ctx, next); err != nil {
 			return err
 		}
 	}
 	// The labels in a store's configuration override the others when it starts, and this one has not.
-	if o.record.Copy != nil && s.StartTimestamp != 0 && !o.t.cluster.Registered(s.Id) {
+	if o.record.Copy != nil && s.StartTimestamp != 0 && !o.Cluster.Registered(s.Id) {
 		if had := o.record.Copy.Labels[s.Id]; had.Started == s.StartTimestamp {
 			s.Labels = had.Labels
 		}
@@ -125,10 +142,10 @@ func (o *takeover) receive(ctx context.Context, s *metapb.Store) error {
 }
 
 // write replaces the record. REQUIRES: o.mu.
-func (o *takeover) write(ctx context.Context, next takeoverRecord) error {
+func (o *Takeover) write(ctx context.Context, next record) error {
 	text, err := json.Marshal(next)
 	if err == nil {
-		err = storage.Replace(ctx, o.kv, storage.Put(storage.TakeoverPath, text))
+		err = storage.Replace(ctx, o.KV, storage.Put(storage.TakeoverPath, text))
 	}
 	if err == nil {
 		o.record = next
@@ -136,15 +153,15 @@ func (o *takeover) write(ctx context.Context, next takeoverRecord) error {
 	return err
 }
 
-// run returns when the settings are confirmed or ctx ends, with the newest revision that it saw.
-func (o *takeover) run(ctx context.Context) (revision uint64) {
-	for o.unconfirmed() != "" && ctx.Err() == nil {
+// Run returns when the settings are confirmed or ctx ends, with the newest revision that it saw.
+func (o *Takeover) Run(ctx context.Context) (revision uint64) {
+	for o.Unconfirmed() != "" && ctx.Err() == nil {
 		if err := o.step(ctx); err != nil && ctx.Err() == nil {
-			o.log.Warn("the stores' copy of the settings is not adopted yet, trying again", "err", err)
+			o.Logger.Warn("the stores' copy of the settings is not adopted yet, trying again", "err", err)
 			_ = env.Real().Sleep(ctx, time.Second)
 		}
-		if o.unconfirmed() != "" {
-			_ = env.Real().Sleep(ctx, takeoverEvery)
+		if o.Unconfirmed() != "" {
+			_ = env.Real().Sleep(ctx, checkEvery)
 		}
 	}
 	o.mu.Lock()
@@ -152,15 +169,15 @@ func (o *takeover) run(ctx context.Context) (revision uint64) {
 	return o.record.Revision
 }
 
-func (o *takeover) step(ctx context.Context) error {
+func (o *Takeover) step(ctx context.Context) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.advance(ctx)
 }
 
 // advance takes the steps that are possible now. REQUIRES: o.mu.
-func (o *takeover) advance(ctx context.Context) error {
-	if o.unconfirmed() == "" {
+func (o *Takeover) advance(ctx context.Context) error {
+	if o.Unconfirmed() == "" {
 		return nil
 	}
 	if why := o.awaits(); why != "" {
@@ -173,13 +190,13 @@ func (o *takeover) advance(ctx context.Context) error {
 		if err := o.adopt(ctx); err != nil {
 			return err
 		}
-		why = keepsLess(o.t.coordinator.Settings(), o.config.gcLife(), o.record.Copy)
+		why = keepsLess(o.Coordinator.Settings(), o.GCLife, o.record.Copy)
 	}
 	if why == "" {
 		return o.finish(ctx)
 	}
-	if why != o.unconfirmed() {
-		o.log.Warn("the settings are not confirmed: " + why)
+	if why != o.Unconfirmed() {
+		o.Logger.Warn("the settings are not confirmed: " + why)
 	}
 	o.asks = true
 	o.restrict(why)
@@ -187,41 +204,41 @@ func (o *takeover) advance(ctx context.Context) error {
 }
 
 // awaits returns what must happen before the newest copy is known, or "". REQUIRES: o.mu.
-func (o *takeover) awaits() string {
+func (o *Takeover) awaits() string {
 	if o.record.Adopted {
 		return ""
 	}
 	if o.covered.IsZero() {
-		if !o.t.cluster.KnowsAllStores() {
+		if !o.Cluster.KnowsAllStores() {
 			return awaitsRegions
 		}
-		o.covered = o.env.Now()
+		o.covered = o.Clock.Now()
 	}
-	missing := slices.ContainsFunc(o.t.cluster.Stores(), func(s *cluster.Store) bool { return !s.Registered() && !s.Removed() })
-	if missing && o.env.Now().Sub(o.covered).Abs() < cluster.DisconnectedAfter {
+	missing := slices.ContainsFunc(o.Cluster.Stores(), func(s *cluster.Store) bool { return !s.Registered() && !s.Removed() })
+	if missing && o.Clock.Now().Sub(o.covered).Abs() < cluster.DisconnectedAfter {
 		return awaitsStores
 	}
 	return ""
 }
 
 // adopt adds the copy to what the scheduler has. After a failure it can be repeated. REQUIRES: o.mu.
-func (o *takeover) adopt(ctx context.Context) error {
+func (o *Takeover) adopt(ctx context.Context) error {
 	if o.record.Adopted {
 		return nil
 	}
 	lost := o.record.Copy
 	for _, id := range slices.Sorted(maps.Keys(lost.Labels)) {
-		if err := o.t.cluster.RestoreLabels(ctx, id, lost.Labels[id].Labels); err != nil {
+		if err := o.Cluster.RestoreLabels(ctx, id, lost.Labels[id].Labels); err != nil {
 			return err
 		}
 	}
-	if _, err := o.t.gc.Change(ctx, func(s *safepoint.State, now uint64) error {
+	if _, err := o.GC.Change(ctx, func(s *safepoint.State, now uint64) error {
 		s.Restore(now, lost.Holds)
 		return nil
 	}); err != nil {
 		return err
 	}
-	if err := o.t.coordinator.Change(ctx, func(c *settings.Changes) error {
+	if err := o.Coordinator.Change(ctx, func(c *settings.Changes) error {
 		c.Restore(lost.Changes)
 		return nil
 	}); err != nil {
@@ -232,7 +249,7 @@ func (o *takeover) adopt(ctx context.Context) error {
 	if err := o.write(ctx, next); err != nil {
 		return err
 	}
-	o.log.Info("adopted the stores' copy of the settings", "revision", next.Revision,
+	o.Logger.Info("adopted the stores' copy of the settings", "revision", next.Revision,
 		"keys", slices.Sorted(maps.Keys(lost.Changes.Values)), "labelled_stores", len(lost.Labels), "barriers", len(lost.Holds))
 	return nil
 }
@@ -253,37 +270,28 @@ func keepsLess(set *settings.Settings, gcLife time.Duration, lost *decisions) st
 }
 
 // finish removes the record, and lifts the restrictions. REQUIRES: o.mu.
-func (o *takeover) finish(ctx context.Context) error {
-	if err := storage.Replace(ctx, o.kv, storage.Delete(storage.TakeoverPath)); err != nil {
+func (o *Takeover) finish(ctx context.Context) error {
+	if err := storage.Replace(ctx, o.KV, storage.Delete(storage.TakeoverPath)); err != nil {
 		return err
 	}
-	o.t.coordinator.SetUnconfirmed(false)
-	o.t.gc.SetUnconfirmed(false)
+	o.Coordinator.SetUnconfirmed(false)
+	o.GC.SetUnconfirmed(false)
 	o.why.Store(nil)
-	o.log.Info("the settings are confirmed")
+	o.Logger.Info("the settings are confirmed")
 	return nil
 }
 
-// confirm accepts the settings in force for an administrator. It refuses while a copy may still
+// Confirm accepts the settings in force for an administrator. It refuses while a copy may still
 // replace them. For settings that are confirmed it does nothing.
-func (o *takeover) confirm(ctx context.Context) error {
+func (o *Takeover) Confirm(ctx context.Context) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	seen := o.unconfirmed()
-	if err := o.advance(ctx); err != nil || o.unconfirmed() == "" {
+	seen := o.Unconfirmed()
+	if err := o.advance(ctx); err != nil || o.Unconfirmed() == "" {
 		return err
 	}
-	if why := o.unconfirmed(); !o.asks || why != seen {
+	if why := o.Unconfirmed(); !o.asks || why != seen {
 		return &settings.Invalid{Why: "the settings cannot be confirmed yet: " + why}
 	}
 	return o.finish(ctx)
-}
-
-// confirmSettings serves an administrator's confirmation.
-func (s *Server) confirmSettings(ctx context.Context) error {
-	t := s.term.Load()
-	if t == nil {
-		return errNotLeader
-	}
-	return t.takeover.confirm(ctx)
 }

@@ -1,10 +1,9 @@
-package server
+package takeover
 
 import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -14,7 +13,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/settingscopy"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
@@ -40,16 +38,8 @@ type labelsOfAStore struct {
 	Labels  []*metapb.StoreLabel `json:"labels"`
 }
 
-// gcLife returns how long this member keeps old versions.
-func (c *Config) gcLife() time.Duration {
-	if !c.GC.Enable {
-		return safepoint.Forever
-	}
-	return time.Duration(c.GC.LifeTime)
-}
-
 // readDecisions reads them from storage rather than from the model, which follows a moment later.
-func readDecisions(ctx context.Context, kv storage.KV, config *Config) (d decisions, err error) {
+func readDecisions(ctx context.Context, kv storage.KV, o *Options) (d decisions, err error) {
 	var stored []byte
 	if item, err := kv.Get(ctx, storage.SettingsPath); err != nil {
 		return d, err
@@ -59,7 +49,7 @@ func readDecisions(ctx context.Context, kv storage.KV, config *Config) (d decisi
 	if d.Changes, err = settings.Decode(stored); err != nil {
 		return d, err
 	}
-	d.Replicas, d.GCLife = config.scheduling().With(*d.Changes).Replication.MaxReplicas, config.gcLife()
+	d.Replicas, d.GCLife = o.Config.With(*d.Changes).Replication.MaxReplicas, o.GCLife
 	if err := storage.Scan(ctx, kv, storage.GCHoldPrefix, func(it storage.Item) error {
 		d.Holds = append(d.Holds, safepoint.Hold{})
 		return json.Unmarshal(it.Value, &d.Holds[len(d.Holds)-1])
@@ -77,13 +67,17 @@ func readDecisions(ctx context.Context, kv storage.KV, config *Config) (d decisi
 	})
 }
 
-// watchedKV signals each write to a key that readDecisions reads, whatever its outcome.
-type watchedKV struct {
+// WatchedKV signals each write to a key that readDecisions reads, whatever its outcome.
+type WatchedKV struct {
 	storage.KV
 	changed chan struct{} // capacity 1
 }
 
-func (kv watchedKV) Commit(ctx context.Context, txn storage.Txn) (int64, error) {
+// Watch returns the KV through which a term must write.
+func Watch(kv storage.KV) WatchedKV { return WatchedKV{kv, make(chan struct{}, 1)} }
+
+// Commit implements storage.KV.
+func (kv WatchedKV) Commit(ctx context.Context, txn storage.Txn) (int64, error) {
 	revision, err := kv.KV.Commit(ctx, txn)
 	if slices.ContainsFunc(txn.Then, func(op storage.Op) bool {
 		return op.Key == storage.SettingsPath || strings.HasPrefix(op.Key, storage.GCHoldPrefix) || strings.HasPrefix(op.Key, storage.StorePrefix)
@@ -97,8 +91,9 @@ func (kv watchedKV) Commit(ctx context.Context, txn storage.Txn) (int64, error) 
 }
 
 const (
-	// After it has read the decisions, a distributor pauses for cacheFactor times as long as that
+	// After it has read the decisions, a Distributor pauses for pauseFactor times as long as that
 	// took, within these limits. So a client that renews a barrier in a loop costs the stores little.
+	pauseFactor  = 50
 	minCopyPause = 100 * time.Millisecond
 	maxCopyPause = time.Second
 
@@ -109,34 +104,33 @@ const (
 	maxRevision = 1 << 62
 )
 
-// distributor keeps the stores' copies up to date during one term.
+// Distributor keeps the stores' copies up to date during one term.
 //
 // A revision is the time in milliseconds, but above every revision that a store has reported. So it
 // grows across terms and recoveries without being stored, even if a clock is behind.
-type distributor struct {
-	kv      watchedKV
-	config  *Config
-	cluster *cluster.Cluster
-	send    func(*pdpb.RegionHeartbeatResponse)
-	env     env.Env
-	log     *slog.Logger
+type Distributor struct {
+	o  Options
+	kv WatchedKV
 
 	mu     sync.Mutex
-	newest settingscopy.Copy // none until run has read the decisions
+	newest settingscopy.Copy // none until Run has read the decisions
 	stamp  settingscopy.Stamp
 	fields []byte // newest, encoded for a response
 }
 
-// run distributes each change until ctx ends. Its revisions are above the given one.
-func (d *distributor) run(ctx context.Context, above uint64) {
+// NewDistributor returns a distributor of the decisions in kv.
+func NewDistributor(kv WatchedKV, o Options) *Distributor { return &Distributor{o: o, kv: kv} }
+
+// Run distributes each change until ctx ends. Its revisions are above the given one.
+func (d *Distributor) Run(ctx context.Context, above uint64) {
 	again := time.NewTicker(recopyEvery)
 	defer again.Stop()
 	for ctx.Err() == nil {
-		began := d.env.Now()
+		began := d.o.Env.Now()
 		if err := d.refresh(ctx, above); err != nil && ctx.Err() == nil {
-			d.log.Warn("the stores' copy of the settings is not up to date, trying again", "err", err)
+			d.o.Logger.Warn("the stores' copy of the settings is not up to date, trying again", "err", err)
 		}
-		_ = d.env.Sleep(ctx, min(max(cacheFactor*d.env.Now().Sub(began), minCopyPause), maxCopyPause))
+		_ = d.o.Env.Sleep(ctx, min(max(pauseFactor*d.o.Env.Now().Sub(began), minCopyPause), maxCopyPause))
 		select {
 		case <-d.kv.changed:
 		case <-again.C:
@@ -147,8 +141,8 @@ func (d *distributor) run(ctx context.Context, above uint64) {
 
 // refresh makes a new revision if the decisions have changed, and sends it on the streams that
 // stores have open. A store without a leader has none, and gets the copy with its next heartbeat.
-func (d *distributor) refresh(ctx context.Context, above uint64) error {
-	decided, err := readDecisions(ctx, d.kv, d.config)
+func (d *Distributor) refresh(ctx context.Context, above uint64) error {
+	decided, err := readDecisions(ctx, d.kv, &d.o)
 	if err != nil {
 		return err
 	}
@@ -165,26 +159,26 @@ func (d *distributor) refresh(ctx context.Context, above uint64) error {
 		return nil
 	}
 	d.revise(body, above)
-	for _, s := range d.cluster.Stores() {
+	for _, s := range d.o.Cluster.Stores() {
 		if s.Stats == nil {
 			continue
 		}
 		if _, keeps := settingscopy.StampOf(s.Stats.XXX_unrecognized); keeps {
-			d.send(&pdpb.RegionHeartbeatResponse{TargetPeer: &metapb.Peer{StoreId: s.Meta.Id}, XXX_unrecognized: d.fields})
+			d.o.Send(&pdpb.RegionHeartbeatResponse{TargetPeer: &metapb.Peer{StoreId: s.Meta.Id}, XXX_unrecognized: d.fields})
 		}
 	}
 	return nil
 }
 
 // revise gives body a new revision. REQUIRES: d.mu.
-func (d *distributor) revise(body []byte, above uint64) {
-	d.newest = settingscopy.Copy{Revision: max(uint64(max(d.env.Now().UnixMilli(), 0)), d.newest.Revision+1, above+1), Body: body}
+func (d *Distributor) revise(body []byte, above uint64) {
+	d.newest = settingscopy.Copy{Revision: max(uint64(max(d.o.Env.Now().UnixMilli(), 0)), d.newest.Revision+1, above+1), Body: body}
 	d.stamp, d.fields = d.newest.Stamp(), settingscopy.Append(nil, d.newest)
 }
 
-// answer returns the unknown fields of the response to a store heartbeat: the newest copy, unless
+// Answer returns the unknown fields of the response to a store heartbeat: the newest copy, unless
 // the store has it or keeps none.
-func (d *distributor) answer(stats *pdpb.StoreStats) []byte {
+func (d *Distributor) Answer(stats *pdpb.StoreStats) []byte {
 	has, keeps := settingscopy.StampOf(stats.XXX_unrecognized)
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -1,0 +1,54 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/flotillakv/flotilla/internal/catalogwire"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+)
+
+// noCatalogPause replaces the wait of a scheduler whose release has no catalog.
+const noCatalogPause = 2 * time.Second
+
+// Catalog returns the keyspaces and rights. While rights are on, an unprivileged caller sees only
+// its own grants. The catalog is empty if the scheduler's release has none.
+func (c *Client) Catalog(ctx context.Context) (*keyspace.Catalog, error) {
+	fields, err := c.agree(ctx, catalogwire.Get, nil)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(fields) == 0:
+		return new(keyspace.Catalog), nil
+	}
+	return keyspace.Decode(catalogwire.DecodeUpdate(fields).Catalog)
+}
+
+// SyncCatalog confirms a store's catalog, and waits about two seconds for another. It returns the
+// zero update if there is none, also if the scheduler's release has no catalog.
+func (c *Client) SyncCatalog(ctx context.Context, r keyspace.Report) (keyspace.Update, error) {
+	fields, err := c.agree(ctx, catalogwire.Sync, catalogwire.EncodeReport(r))
+	if err == nil && len(fields) == 0 {
+		ctx, cancel := c.limit(ctx)
+		defer cancel()
+		err = c.o.Env.Sleep(ctx, noCatalogPause)
+	}
+	return catalogwire.DecodeUpdate(fields), err
+}
+
+// EnsureDefaultKeyspace returns when the keyspace DEFAULT exists, for a store that has received a
+// write to it. It makes an undecided cluster transactional and creates the keyspace, or joins a
+// creation in progress. Otherwise it returns a *keyspace.Refusal. The creation outlasts ctx.
+func (c *Client) EnsureDefaultKeyspace(ctx context.Context) error {
+	fields, err := c.agree(ctx, catalogwire.EnsureDefault, nil)
+	if err == nil && len(fields) == 0 {
+		return keyspace.NotFound.Errorf("the scheduler's release has no keyspaces: upgrade it")
+	}
+	if refused := new(Refused); errors.As(err, &refused) {
+		if r := keyspace.ParseRefusal(refused.Why); r != nil {
+			return r
+		}
+	}
+	return err
+}
