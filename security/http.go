@@ -3,6 +3,7 @@ package security
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"io"
 	"log/slog"
 	"net"
@@ -56,15 +57,23 @@ func (t *TLS) HTTPAllowed(r *http.Request, wanted Access) bool {
 
 // HTTPIdentity returns the common name of the verified certificate of a request, if it has one.
 func HTTPIdentity(r *http.Request) (string, bool) {
+	if c := HTTPCertificate(r); c != nil {
+		return c.Subject.CommonName, true
+	}
+	return "", false
+}
+
+// HTTPCertificate returns the verified certificate of a request, or nil.
+func HTTPCertificate(r *http.Request) *x509.Certificate {
 	state := r.TLS
 	if ask, ok := r.Context().Value(stateKey{}).(func() tls.ConnectionState); ok {
 		now := ask() // the handshake is over once a request has come
 		state = &now
 	}
 	if state == nil || len(state.VerifiedChains) == 0 || len(state.VerifiedChains[0]) == 0 {
-		return "", false
+		return nil
 	}
-	return state.VerifiedChains[0][0].Subject.CommonName, true
+	return state.VerifiedChains[0][0]
 }
 
 // HTTPClient returns a client for the HTTP ports of members, plaintext when TLS is off. It

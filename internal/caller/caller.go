@@ -3,6 +3,7 @@ package caller
 import (
 	"context"
 	"crypto/x509"
+	"net/http"
 	"slices"
 
 	"google.golang.org/grpc/credentials"
@@ -21,6 +22,28 @@ func Of(ctx context.Context, t *security.TLS) keyspace.Caller {
 		}
 	}
 	return keyspace.Caller{}
+}
+
+// OfRequest is like Of for an HTTP request.
+func OfRequest(r *http.Request, t *security.TLS) keyspace.Caller {
+	if c := security.HTTPCertificate(r); c != nil {
+		return OfCertificate(c, t)
+	}
+	return keyspace.Caller{}
+}
+
+type contextKey struct{}
+
+// With returns a context that serves a request of who.
+func With(ctx context.Context, who keyspace.Caller) context.Context {
+	return context.WithValue(ctx, contextKey{}, who)
+}
+
+// From returns the caller of With, or one without a certificate. The scheduler's handlers use it
+// instead of Of, because a forwarded request comes with the certificate of a member.
+func From(ctx context.Context) keyspace.Caller {
+	who, _ := ctx.Value(contextKey{}).(keyspace.Caller)
+	return who
 }
 
 // OfCertificate returns the holder of a certificate. Only a name that t lists is privileged: an

@@ -2,4 +2,6 @@
 //
 // The user is the certificate's common name. flotilla cert gives every client the common name
 // "client", so the user of such a certificate is its organizational unit.
+//
+// A [Guard] keeps revoked certificates away from a port.
 package caller

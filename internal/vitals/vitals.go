@@ -23,6 +23,9 @@ type Vitals struct {
 	// Quarantined is the region of a replica that was quarantined a short time ago. The replica may have
 	// been replaced since.
 	Quarantined uint64
+
+	// Unsecured means that a scheduler cannot enforce the rights of users, although they are on.
+	Unsecured bool
 }
 
 // Our field numbers, far above kvproto's. Times are in Unix milliseconds.
@@ -33,6 +36,7 @@ const (
 	inconsistentField
 	inconsistentRegionField
 	quarantinedField
+	unsecuredField
 )
 
 // Append adds the fields of v that are not zero to a message's unknown fields.
@@ -49,6 +53,9 @@ func Append(b []byte, v Vitals) []byte {
 	number(inconsistentField, v.Inconsistent)
 	number(inconsistentRegionField, v.InconsistentRegion)
 	number(quarantinedField, v.Quarantined)
+	if v.Unsecured {
+		number(unsecuredField, 1)
+	}
 	return b
 }
 
@@ -67,7 +74,7 @@ func Of(fields []byte) Vitals {
 	return Vitals{
 		Clock: moment(clockField), Certificate: moment(certificateField), Authority: moment(authorityField),
 		Inconsistent: number(inconsistentField), InconsistentRegion: number(inconsistentRegionField),
-		Quarantined: number(quarantinedField),
+		Quarantined: number(quarantinedField), Unsecured: number(unsecuredField) != 0,
 	}
 }
 

@@ -1,0 +1,152 @@
+package caller
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/security"
+)
+
+// Guard applies the part of the catalog that holds on every port. It checks each request and each
+// message of a stream, because a connection may be older than a revocation.
+type Guard struct {
+	TLS   *security.TLS
+	Index func() *keyspace.Index // nil while the catalog is unknown
+}
+
+// Check returns a *keyspace.Refusal if the caller's certificate is revoked.
+func (g Guard) Check(who keyspace.Caller) error {
+	if x := g.Index(); x != nil && x.Revokes(who) {
+		return keyspace.Denied.Errorf("certificate %s is revoked", who.Serial)
+	}
+	return nil
+}
+
+// checkCall is Check for a gRPC call. It looks at the certificate only if any is revoked.
+func (g Guard) checkCall(ctx context.Context) error {
+	if x := g.Index(); x == nil || len(x.Access.Revoked) == 0 {
+		return nil
+	}
+	return Status(g.Check(Of(ctx, g.TLS)))
+}
+
+// Status returns a refusal as the error of a gRPC call, and nil for nil.
+func Status(refusal error) error {
+	if refusal == nil {
+		return nil
+	}
+	return status.Error(codes.PermissionDenied, refusal.Error())
+}
+
+// Unary is the interceptor for unary calls.
+func (g Guard) Unary(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+	if err := g.checkCall(ctx); err != nil {
+		return nil, err
+	}
+	return next(ctx, req)
+}
+
+// Stream is the interceptor for streams.
+func (g Guard) Stream(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+	if !g.TLS.Enabled() {
+		return next(srv, stream)
+	}
+	if err := g.checkCall(stream.Context()); err != nil {
+		return err
+	}
+	err := next(srv, &guardedStream{stream, g})
+	if refusal := g.checkCall(stream.Context()); refusal != nil { // a handler may drop the error of a message
+		return refusal
+	}
+	return err
+}
+
+type guardedStream struct {
+	grpc.ServerStream
+	guard Guard
+}
+
+func (s *guardedStream) RecvMsg(m any) error {
+	if err := s.ServerStream.RecvMsg(m); err != nil {
+		return err
+	}
+	return s.guard.checkCall(s.Context())
+}
+
+func (s *guardedStream) SendMsg(m any) error {
+	if err := s.guard.checkCall(s.Context()); err != nil {
+		return err
+	}
+	return s.ServerStream.SendMsg(m)
+}
+
+// Restricts reports whether rights limit a caller, or may do so because the catalog is unknown.
+func (g Guard) Restricts(who keyspace.Caller) bool {
+	if x := g.Index(); x != nil {
+		return x.Access.Enabled && !who.Privileged
+	}
+	return Secured(g.TLS) && !who.Privileged
+}
+
+// ErrAdministrators refuses a page that is closed to users while rights are on.
+var ErrAdministrators = keyspace.Denied.Errorf("only for administrators while rights are on")
+
+// Handler guards an HTTP port. It also keeps restricted callers from Go's profiles, because the
+// arguments in a stack trace may be parts of keys.
+func (g Guard) Handler(next http.Handler) http.Handler {
+	if !g.TLS.Enabled() {
+		return next
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		who := OfRequest(r, g.TLS)
+		switch err := g.Check(who); {
+		case err != nil:
+			w.Header().Set("Connection", "close") // the next connection may have a new certificate
+			Refuse(w, err)
+		case strings.HasPrefix(r.URL.Path, "/debug/") && g.Restricts(who):
+			Refuse(w, ErrAdministrators)
+		default:
+			next.ServeHTTP(&guardedResponse{w, g, who}, r)
+		}
+	})
+}
+
+// Refuse responds to an HTTP request with an error and the status of its code.
+func Refuse(w http.ResponseWriter, err error) {
+	code := errcode.HTTPStatus(err)
+	w.Header().Set("Content-Type", "application/json; charset=utf-8")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.Header().Set(errcode.Header, errcode.FromHTTPStatus(code))
+	w.WriteHeader(code)
+	_ = json.NewEncoder(w).Encode(map[string]string{"error": err.Error()}) // or the caller has gone
+}
+
+type guardedResponse struct {
+	http.ResponseWriter
+	guard Guard
+	who   keyspace.Caller
+}
+
+func (w *guardedResponse) Write(p []byte) (int, error) {
+	if err := w.guard.Check(w.who); err != nil {
+		return 0, err
+	}
+	return w.ResponseWriter.Write(p)
+}
+
+// Flush is for etcd's streams, which do not use an http.ResponseController.
+func (w *guardedResponse) Flush() { _ = w.FlushError() } // the next write fails too
+
+func (w *guardedResponse) FlushError() error {
+	return http.NewResponseController(w.ResponseWriter).Flush()
+}
+
+func (w *guardedResponse) Unwrap() http.ResponseWriter { return w.ResponseWriter }
