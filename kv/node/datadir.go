@@ -23,6 +23,7 @@ const (
 	timestampFile = "TIMESTAMP"
 	positionFile  = "POSITION"
 	settingsFile  = "SETTINGS"
+	catalogFile   = "CATALOG"
 	logDir        = "log"
 	engineDir     = "data"
 	snapDir       = "snap"
@@ -165,7 +166,7 @@ func (d *dataDir) examineNew() error {
 			if len(inside) > 0 {
 				return d.Damagedf("the file %s is missing, but %s holds data", identFile, name)
 			}
-		case regionsFile, addressesFile, timestampFile, positionFile, settingsFile:
+		case regionsFile, addressesFile, timestampFile, positionFile, settingsFile, catalogFile:
 			return d.Damagedf("the file %s is missing, but %s is there", identFile, name)
 		default:
 			return d.Foreignf("it holds %s", name)

@@ -22,10 +22,19 @@ func (n *Node) openGuards() {
 	})
 	n.level = level.New(level.Options{
 		Marked: n.ident.level,
-		Mark:   func(level uint64) error { return n.amend(func(i *ident) { i.level = level }) },
+		Mark:   n.markLevel,
+		Kind:   n.kind.Known,
+		Told:   n.kind.Told,
 		Raise:  n.scheduler.RaiseLevel,
 		Logger: n.log,
 	})
+}
+
+func (n *Node) markLevel(level uint64) error {
+	if feature.Keyspaces.In(level) {
+		n.catalog.Require()
+	}
+	return n.amend(func(i *ident) { i.level = level })
 }
 
 // amend persists a change of the identity. A failure ends the store.

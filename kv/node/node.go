@@ -24,6 +24,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/destroyrange"
 	"github.com/flotillakv/flotilla/kv/internal/detector"
 	"github.com/flotillakv/flotilla/kv/internal/firstregion"
+	"github.com/flotillakv/flotilla/kv/internal/keptcatalog"
 	"github.com/flotillakv/flotilla/kv/internal/keptsettings"
 	"github.com/flotillakv/flotilla/kv/internal/level"
 	"github.com/flotillakv/flotilla/kv/internal/resolvelock"
@@ -39,6 +40,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/raftstore/transport"
+	"github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/snap"
 )
 
@@ -86,6 +88,8 @@ type Node struct {
 	watched   watchedAddresses
 	listener  net.Listener
 	scheduler Scheduler
+	client    *client.Client // the same, for the calls that Scheduler lacks
+	catalog   keptcatalog.Keeper
 	ident     ident
 	engine    engine.Engine
 	locks     *memlock.Table // of transactions, in the engine
@@ -195,6 +199,7 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 	}
 	n.registered.Store(answered)
 	n.joined.Store(n.dir.hasRegions) // even if the scheduler does not know the regions
+	n.tasks.Go(func() { n.catalog.Run(n.ctx) })
 	n.store.Start()
 	n.serving.Store(true)
 	if n.joined.Load() {
@@ -226,6 +231,9 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		return err
 	}
 	n.openGuards()
+	if err := n.openCatalog(); err != nil {
+		return err
+	}
 	if err := n.openSnapshots(); err != nil {
 		return err
 	}
@@ -304,7 +312,8 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 
 // serve starts the gRPC server for clients and other stores.
 func (n *Node) serve() error {
-	regions := n.kind.Backend(replicated.New(n.store, env.Real()), n.tasks.Go)
+	anyKind := replicated.New(n.store, env.Real())
+	regions := n.kind.Backend(anyKind, n.tasks.Go)
 	limits := n.memory.server(n.config.Storage.MemoryLimit)
 	room := server.NewRoom(limits.AnswerBytes)
 	n.detector = n.newDetector()
@@ -322,6 +331,8 @@ func (n *Node) serve() error {
 		Incarnation: n.incarnation(),
 		Backend:     regions,
 		Raw:         raw.New(regions, raw.Options{Env: n.host.Clock, Room: room, Limits: n.memory.rawLimits()}),
+		RawV2:       raw.New(anyKind, raw.Options{Env: n.host.Clock, Room: room, Limits: n.memory.rawLimits(), Encoded: true}),
+		Gate:        n.newGate(anyKind),
 		Txn:         n.txn,
 		Room:        room,
 		Raft:        n.store,

@@ -41,7 +41,7 @@ func (n *Node) askScheduler(ctx context.Context) (answered bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	n.scheduler = c
+	n.scheduler, n.client = c, c
 	for {
 		limited, cancel := context.WithTimeout(ctx, patience)
 		n.ident, err = identify(limited, n.scheduler, n.dir, n.config.Storage.Engine, n.Addr())

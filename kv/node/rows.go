@@ -60,13 +60,21 @@ func visitRows(ctx context.Context, e engine.Engine, r *metapb.Region, of kind.K
 	r.Peers = []*metapb.Peer{{Id: self, StoreId: self}}
 	b, ref := local.New(e, r, self), region.Ref{Region: r.Id, Epoch: region.EpochOf(r)}
 	next := func(from []byte) ([]raw.Pair, error) {
-		return raw.New(b, raw.Options{}).Scan(ctx, ref, raw.Scan{Start: from, Limit: rowsAtOnce})
+		return raw.New(b, raw.Options{Encoded: of == kind.Transactional}).Scan(ctx, ref, raw.Scan{Start: from, Limit: rowsAtOnce})
 	}
 	from := r.StartKey
 	if of == kind.Transactional {
 		from, _ = mvcc.DecodeKey(from)
+		// Only the region of a raw keyspace has raw rows.
+		if err := visitPages(next, from, visit); err != nil {
+			return err
+		}
 		next = func(from []byte) ([]raw.Pair, error) { return committed(ctx, b, ref, from) }
 	}
+	return visitPages(next, from, visit)
+}
+
+func visitPages(next func(from []byte) ([]raw.Pair, error), from []byte, visit func(key, value []byte) error) error {
 	for {
 		rows, err := next(from)
 		if err != nil || len(rows) == 0 {

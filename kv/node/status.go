@@ -113,6 +113,9 @@ func (n *Node) checks() []probe.Check {
 		registered.What = "the scheduler is not reached; a store that had regions serves them all the same"
 	}
 	checks := append(n.live(), registered, probe.Check{Name: "joined", OK: n.joined.Load(), What: "the cluster has its first region"})
+	if n.opened.Load() != nil && n.catalog.Index() == nil {
+		checks = append(checks, probe.Check{Name: "catalog", What: "the store waits for the scheduler's catalog of keyspaces and rights"})
+	}
 	checks = append(checks, n.readiness.checks(n.regions().Regions, time.Now())...)
 	return append(checks, probe.Check{Name: "draining", OK: !n.stopping.Load(), What: "a store that stops is not ready"})
 }

@@ -22,11 +22,12 @@ func (kv *KV) DeleteRange(ctx context.Context, ref region.Ref, cf string, start,
 	}
 	r := view.snapshot.Region()
 	view.Close()
+	start, end = kv.stored(start), kv.stored(end)
 	if err := request.CheckBegin(r, start, false); err != nil {
-		return err
+		return kv.asSent(err)
 	}
 	if !region.ContainsEnd(r, end) {
-		return &region.KeyNotInRegion{Key: end, Region: r}
+		return kv.asSent(&region.KeyNotInRegion{Key: end, Region: r})
 	}
 	from, to, empty := request.Clip(r, start, end)
 	if empty {

@@ -2,8 +2,9 @@
 // compare-and-swap, time to live and checksum.
 //
 // Start with KV. Every call names a region (region.Ref). A read takes one
-// backend.Snapshot, and a write is one backend.Write. Keys are stored unchanged, in the
-// column family engine.Raw; values carry an envelope with their expiry (FORMAT.md).
+// backend.Snapshot, and a write is one backend.Write. Rows are in the column family
+// engine.Raw, under their keys or, for API V2, their encoded keys. Values carry an envelope
+// with their expiry (FORMAT.md).
 //
 // Invariants:
 //

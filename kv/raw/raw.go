@@ -16,6 +16,10 @@ type Options struct {
 	Env    env.Env // its clock decides expiry
 	Limits request.Limits
 	Room   request.Room // memory for large responses; nil means unlimited
+
+	// Encoded stores each row under mvcc.EncodeKey of its key, as the keyspaces of API V2 need. The
+	// bounds of regions must then be encoded keys.
+	Encoded bool
 }
 
 // KV serves raw requests. Its methods may be called from any goroutine.
@@ -25,6 +29,7 @@ type KV struct {
 	env     env.Env
 	limits  request.Limits
 	room    request.Room
+	encoded bool
 }
 
 // New returns a KV over a backend.
@@ -35,7 +40,11 @@ func New(b backend.Backend, o Options) *KV {
 	if o.Limits == (request.Limits{}) {
 		o.Limits = request.DefaultLimits()
 	}
-	return &KV{backend: b, latches: latch.New(o.Env), env: o.Env, limits: o.Limits, room: o.Room}
+	kv := &KV{backend: b, latches: latch.New(o.Env), env: o.Env, limits: o.Limits, room: o.Room, encoded: o.Encoded}
+	if o.Encoded {
+		kv.backend = decoding{b, kv}
+	}
+	return kv
 }
 
 // answer returns the size counter for a new response. The caller must call Done.
@@ -136,10 +145,11 @@ func (v *View) get(cf string, key []byte) (value []byte, expiry uint64, found bo
 	if err := v.kv.limits.CheckKey(key); err != nil {
 		return nil, 0, false, err
 	}
-	if r := v.snapshot.Region(); !region.Contains(r, key) {
+	row := v.kv.stored(key)
+	if r := v.snapshot.Region(); !region.Contains(r, row) {
 		return nil, 0, false, &region.KeyNotInRegion{Key: key, Region: r}
 	}
-	stored, found, err := v.snapshot.Get(engine.Raw, key)
+	stored, found, err := v.snapshot.Get(engine.Raw, row)
 	if err != nil || !found {
 		return nil, 0, false, err
 	}

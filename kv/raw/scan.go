@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -96,8 +97,9 @@ func (v *View) scan(s *Scan, c *collector) error {
 // returns false. Key and value are valid only during the call. Values are always read,
 // because they hold the expiry.
 func (v *View) eachRow(start, end []byte, reverse bool, visit func(key, value []byte, ttl uint64) (more bool, err error)) error {
+	start, end = v.kv.stored(start), v.kv.stored(end)
 	if err := request.CheckBegin(v.snapshot.Region(), start, reverse); err != nil {
-		return err
+		return v.kv.asSent(err)
 	}
 	if reverse {
 		start, end = end, start
@@ -115,6 +117,7 @@ func (v *View) eachRow(start, end []byte, reverse bool, visit func(key, value []
 }
 
 func (v *View) visitAll(it engine.Iterator, visit func(key, value []byte, ttl uint64) (bool, error)) error {
+	var key []byte
 	for ok := it.First(); ok; ok = it.Next() {
 		stored, err := it.Value()
 		if err != nil {
@@ -127,7 +130,12 @@ func (v *View) visitAll(it engine.Iterator, visit func(key, value []byte, ttl ui
 		if v.clock.expired(expiry) {
 			continue
 		}
-		if more, err := visit(it.Key(), value, v.clock.left(expiry)); err != nil || !more {
+		if !v.kv.encoded {
+			key = it.Key()
+		} else if key, ok = mvcc.AppendDecoded(key[:0], it.Key()); !ok {
+			return errNotEncoded
+		}
+		if more, err := visit(key, value, v.clock.left(expiry)); err != nil || !more {
 			return err
 		}
 	}

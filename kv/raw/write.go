@@ -44,7 +44,7 @@ func (kv *KV) Write(ctx context.Context, ref region.Ref, w Write) error {
 	}
 	change, now, memory := new(backend.Write), clockAt(kv.env.Now()), new(request.Slab)
 	for i := range w.Entries {
-		stage(&change.Batch, memory, &w.Entries[i], now)
+		kv.stage(&change.Batch, memory, &w.Entries[i], now)
 	}
 	if w.Atomic {
 		return kv.writeLatched(ctx, ref, change, w.Entries)
@@ -72,7 +72,7 @@ func (j *Joined) Add(cf string, e Entry) error {
 	if err := checkEntry(j.kv.limits, &e); err != nil {
 		return err
 	}
-	stage(&j.change.Batch, &j.memory, &e, j.now)
+	j.kv.stage(&j.change.Batch, &j.memory, &e, j.now)
 	return nil
 }
 
@@ -99,11 +99,11 @@ func (j *Joined) Submit(ctx context.Context, ref region.Ref, done func(error)) {
 	j.kv.backend.Submit(ref, &j.change, done)
 }
 
-func stage(b *engine.Batch, memory *request.Slab, e *Entry, now clock) {
-	if e.Delete {
-		b.Delete(engine.Raw, e.Key)
+func (kv *KV) stage(b *engine.Batch, memory *request.Slab, e *Entry, now clock) {
+	if key := kv.stored(e.Key); e.Delete {
+		b.Delete(engine.Raw, key)
 	} else {
-		b.Put(engine.Raw, e.Key, encodeValue(memory, e.Value, cmp.Or(min(e.Expiry, now.expiry(MaxTTL)), now.expiry(e.TTL))))
+		b.Put(engine.Raw, key, encodeValue(memory, e.Value, cmp.Or(min(e.Expiry, now.expiry(MaxTTL)), now.expiry(e.TTL))))
 	}
 }
 

@@ -29,7 +29,7 @@ func (s *Server) BatchCommands(rpc tikvpb.Tikv_BatchCommandsServer) error {
 	defer s.load.End()
 	s.metrics.streams.Inc()
 	defer s.metrics.streams.Dec()
-	ctx, cancel := context.WithCancel(rpc.Context())
+	ctx, cancel := context.WithCancel(s.o.Gate.Identify(rpc.Context()))
 	defer cancel()
 	st := newStream(ctx, s, rpc)
 	defer st.close()
@@ -166,7 +166,7 @@ type ungrouped struct {
 
 // Run implements workers.Job.
 func (u *ungrouped) Run() {
-	if u.request.GetPessimisticLock() != nil {
+	if u.request.GetPessimisticLock() != nil || u.stream.server.o.Gate.InUse() {
 		u.trace.Context = intake.WithPark(u.trace.Context, u.park)
 	}
 	u.trace.Begin(&u.in.Arrival)

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/phase"
+	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/kv/internal/intake"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
@@ -27,6 +28,7 @@ type command[Q message, A any] struct {
 	query   traffic.Query   // in heartbeats
 	txn     bool            // it is a transactional command, not a raw one
 	anyKind bool            // clusters of both kinds serve it
+	keyless bool            // it concerns no keys, and so no keyspace
 	parks   bool            // it may wait for a lock, and gives its room back before
 
 	// decides means that the command may commit a transaction. Its unknown outcome then fails the
@@ -170,7 +172,7 @@ func unary[Q message, A any](ctx context.Context, s *Server, c *command[Q, A], r
 		return c.refuse(s.refuse(err)), nil
 	}
 	defer s.load.End()
-	if c.parks {
+	if c.parks || s.o.Gate.InUse() {
 		give := sync.OnceFunc(func() { room.Give(bytes) })
 		trace.Context = intake.WithPark(ctx, give)
 		defer give()
@@ -203,7 +205,7 @@ func (c *command[Q, A]) run(ctx context.Context, s *Server, req Q) (none A, _ er
 	}
 	start := time.Now()
 	opened, err := s.open(req.GetContext(), c.txn)
-	if err == nil && !c.anyKind {
+	if err == nil && !c.anyKind && !opened.v2 {
 		err = s.admit(c.txn)
 	}
 	if err != nil {
@@ -211,6 +213,15 @@ func (c *command[Q, A]) run(ctx context.Context, s *Server, req Q) (none A, _ er
 	}
 	ctx, cancel := opened.limit(ctx)
 	defer cancel()
+	if !c.keyless {
+		seat, err := s.o.Gate.Admit(ctx, req, opened.ref)
+		defer seat.Done()
+		if err == gate.ErrEmpty {
+			return c.nothing(), nil
+		} else if err != nil {
+			return none, err
+		}
+	}
 	answer, err := c.serve(ctx, s, opened.ref, req)
 	s.metrics.duration(c.name).Observe(time.Since(start).Seconds())
 	if err == nil {

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/kv/internal/newerfields"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -30,6 +31,7 @@ func (e *unsupported) Error() string { return e.what + " is not offered" }
 type call struct {
 	ref     region.Ref
 	timeout time.Duration // 0: none
+	v2      bool          // of API V2: the gate checks the kind of the cluster
 }
 
 // maxTimeout bounds a client's timeout; a longer one means none.
@@ -41,10 +43,10 @@ func (s *Server) open(c *kvrpcpb.Context, txn bool) (call, error) {
 	if id := c.GetClusterId(); id != 0 && id != s.o.ClusterID {
 		return call{}, &wrongCluster{asked: id, actual: s.o.ClusterID}
 	}
-	if v := c.GetApiVersion(); v != kvrpcpb.APIVersion_V1 && v != kvrpcpb.APIVersion_V1TTL {
+	if v := c.GetApiVersion(); v != kvrpcpb.APIVersion_V1 && v != kvrpcpb.APIVersion_V1TTL && (!isV2(c) || s.o.Gate == nil) {
 		return call{}, &unsupported{what: "api version " + v.String()}
 	}
-	if inKeyspace(c) {
+	if newerfields.InKeyspace(c) {
 		return call{}, &unsupported{what: "a keyspace of api version V3"}
 	}
 	if txn && s.o.Txn == nil {
@@ -53,7 +55,7 @@ func (s *Server) open(c *kvrpcpb.Context, txn bool) (call, error) {
 	if i := c.GetIsolationLevel(); i < kvrpcpb.IsolationLevel_SI || i > kvrpcpb.IsolationLevel_RCCheckTS {
 		return call{}, &unsupported{what: "isolation level " + i.String()}
 	}
-	opened := call{ref: region.Ref{
+	opened := call{v2: isV2(c), ref: region.Ref{
 		Region: c.GetRegionId(),
 		Epoch:  region.Epoch{ConfVer: c.GetRegionEpoch().GetConfVer(), Version: c.GetRegionEpoch().GetVersion()},
 		Peer:   c.GetPeer().GetId(),

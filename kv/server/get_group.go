@@ -113,7 +113,7 @@ type (
 
 func (g *getGroup) serveRaw(ctx context.Context, start time.Time) {
 	s, messages := g.stream.server, make([]rawGetAnswer, len(g.commands))
-	view, failed := s.raw.View(ctx, g.call.ref)
+	view, failed := s.rawOf(g.commands[0].context).View(ctx, g.call.ref)
 	if failed == nil {
 		s.served(g.call.ref, traffic.Get, len(g.commands))
 		defer view.Close()

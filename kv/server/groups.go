@@ -5,6 +5,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/kv/internal/workers"
 	"github.com/flotillakv/flotilla/kv/txn"
 )
@@ -70,7 +71,7 @@ func (g *groups) add(id uint64, c *incoming) {
 	s, isTxn := g.stream.server, c.kind == singleTxnGet
 	if c.context != g.context || c.context == nil || isTxn != g.txn {
 		g.context, g.txn = c.context, isTxn
-		if g.call, g.err = s.open(c.context, isTxn); g.err == nil {
+		if g.call, g.err = s.open(c.context, isTxn); g.err == nil && !g.call.v2 {
 			g.err = s.admit(isTxn)
 		}
 		if isTxn {
@@ -80,6 +81,8 @@ func (g *groups) add(id uint64, c *incoming) {
 	switch c.id = id; {
 	case g.err != nil:
 		g.stream.answer(g.in, answer{id: id, response: c.kind.refuse(s.refuse(g.err))})
+	case !s.o.Gate.Try(g.stream.caller, c.describe(), g.call.ref):
+		g.stream.serve(g.in, id, c.apart())
 	case c.kind == singleGet, isTxn:
 		g.addGet(c)
 	default:
@@ -89,8 +92,9 @@ func (g *groups) add(id uint64, c *incoming) {
 
 // addOther puts a small prewrite or commit into its group, and starts any other command.
 func (g *groups) addOther(id uint64, r *fromClient) {
-	if c := smallChange(r); c != nil {
-		if call, err := g.stream.server.open(c, true); err == nil && g.stream.server.admit(true) == nil {
+	if s, m := g.stream.server, smallChange(r); m != nil {
+		call, err := s.open(m.GetContext(), true)
+		if err == nil && s.admit(true) == nil && s.o.Gate.Try(g.stream.caller, gate.Describe(m), call.ref) {
 			group := g.change(call, r.GetCommit() != nil)
 			group.members = append(group.members, member{id: id, request: r})
 			return
@@ -129,7 +133,7 @@ func (g *groups) addGet(c *incoming) {
 func (g *groups) addWrite(c *incoming) {
 	s, l := g.stream.server, g.byRegion[g.call.ref.Region]
 	if l.write == nil || l.write.call != g.call || l.write.full() {
-		l.write = &writeGroup{singles: singles{call: g.call}, joined: s.raw.Join()}
+		l.write = &writeGroup{singles: singles{call: g.call}, joined: s.rawOf(c.context).Join()}
 		g.writes, g.byRegion[g.call.ref.Region] = append(g.writes, l.write), l
 	}
 	if err := l.write.joined.Add(c.single.cf, c.single.entry); err != nil {

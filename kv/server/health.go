@@ -56,7 +56,7 @@ func (h *storeHealth) feedbackForFrame(asked bool) *kvrpcpb.HealthFeedback {
 }
 
 var getHealthFeedback = register(&command[*kvrpcpb.GetHealthFeedbackRequest, *kvrpcpb.GetHealthFeedbackResponse]{
-	method: "GetHealthFeedback", name: "get_health_feedback", access: security.Client, anyKind: true,
+	method: "GetHealthFeedback", name: "get_health_feedback", access: security.Client, anyKind: true, keyless: true,
 	unwrap: (*fromClient).GetGetHealthFeedback,
 	serve: func(_ context.Context, s *Server, _ region.Ref, _ *kvrpcpb.GetHealthFeedbackRequest) (*kvrpcpb.GetHealthFeedbackResponse, error) {
 		return &kvrpcpb.GetHealthFeedbackResponse{HealthFeedback: s.health.feedback()}, nil

@@ -22,7 +22,7 @@ var kvPessimisticLock = register(&command[*kvrpcpb.PessimisticLockRequest, *kvrp
 			return nil, err
 		}
 		results, err := s.o.Txn.AwaitLock(ctx, ref, p, txnwire.Wait(req, intake.Park(ctx)))
-		return txnwire.LockResponse(&p, results), err
+		return txnwire.LockResponse(&p, results), s.o.Gate.Redact(ctx, err)
 	},
 	refuse: func(r refusal) *kvrpcpb.PessimisticLockResponse {
 		return &kvrpcpb.PessimisticLockResponse{RegionError: r.region, Errors: r.keys}

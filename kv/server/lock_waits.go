@@ -16,12 +16,15 @@ func (s *Server) GetLockWaitInfo(ctx context.Context, req *kvrpcpb.GetLockWaitIn
 	if _, err := s.open(req.Context, true); err != nil {
 		return &kvrpcpb.GetLockWaitInfoResponse{Error: err.Error()}, nil
 	}
-	return &kvrpcpb.GetLockWaitInfoResponse{Entries: txnwire.WaitEntries(s.o.Txn.Waits().List())}, nil
+	return &kvrpcpb.GetLockWaitInfoResponse{Entries: txnwire.WaitEntries(s.o.Gate.VisibleWaits(ctx, req.Context, s.o.Txn.Waits().List()))}, nil
 }
 
-// park takes a command that is about to wait for a lock out of its frame, and out of the limits of
+// park takes a command that is about to wait out of its frame, and out of the limits of
 // its stream. The queue has limits of its own, and the decoded request shares nothing with the frame.
 func (u *ungrouped) park() {
+	if u.parked {
+		return
+	}
 	u.parked = true
 	u.stream.countParked(1)
 	u.in.Done(1)

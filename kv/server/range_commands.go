@@ -7,6 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 
+	"github.com/flotillakv/flotilla/kv/internal/contexts"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
@@ -52,7 +53,7 @@ var unsafeDestroyRange = register(&command[*kvrpcpb.UnsafeDestroyRangeRequest, *
 		if err := s.o.Txn.CheckBounds(req.StartKey, req.EndKey); err != nil {
 			return nil, err
 		}
-		if err := s.o.Destroy(ctx, req.StartKey, req.EndKey); err != nil {
+		if err := s.o.Destroy(contexts.WithVersion(ctx, req.Context.GetApiVersion()), req.StartKey, req.EndKey); err != nil {
 			return &kvrpcpb.UnsafeDestroyRangeResponse{Error: err.Error()}, nil
 		}
 		return &kvrpcpb.UnsafeDestroyRangeResponse{}, nil

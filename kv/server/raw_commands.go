@@ -7,6 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 
 	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/kv/internal/newerfields"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -18,7 +19,7 @@ var rawGet = register(&command[*kvrpcpb.RawGetRequest, *kvrpcpb.RawGetResponse]{
 	method: "RawGet", name: "raw_get", query: traffic.Get, access: security.Client,
 	unwrap: (*fromClient).GetRawGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawGetRequest) (*kvrpcpb.RawGetResponse, error) {
-		value, found, err := s.raw.Get(ctx, ref, req.Cf, req.Key)
+		value, found, err := s.rawOf(req.Context).Get(ctx, ref, req.Cf, req.Key)
 		return &kvrpcpb.RawGetResponse{Value: value, NotFound: !found}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.RawGetResponse {
@@ -37,7 +38,7 @@ var rawBatchGet = register(&command[*kvrpcpb.RawBatchGetRequest, *kvrpcpb.RawBat
 	method: "RawBatchGet", name: "raw_batch_get", query: traffic.Get, access: security.Client,
 	unwrap: (*fromClient).GetRawBatchGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawBatchGetRequest) (*kvrpcpb.RawBatchGetResponse, error) {
-		pairs, err := s.raw.BatchGet(ctx, ref, req.Cf, req.Keys)
+		pairs, err := s.rawOf(req.Context).BatchGet(ctx, ref, req.Cf, req.Keys)
 		return &kvrpcpb.RawBatchGetResponse{Pairs: rows(pairs)}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.RawBatchGetResponse {
@@ -56,7 +57,7 @@ var rawPut = register(&command[*kvrpcpb.RawPutRequest, *kvrpcpb.RawPutResponse]{
 	method: "RawPut", name: "raw_put", query: traffic.Put, access: security.Client,
 	unwrap: (*fromClient).GetRawPut,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawPutRequest) (*kvrpcpb.RawPutResponse, error) {
-		return &kvrpcpb.RawPutResponse{}, s.raw.Write(ctx, ref, raw.Write{
+		return &kvrpcpb.RawPutResponse{}, s.rawOf(req.Context).Write(ctx, ref, raw.Write{
 			CF: req.Cf, Atomic: req.ForCas, Entries: []raw.Entry{{Key: req.Key, Value: req.Value, TTL: req.Ttl}},
 		})
 	},
@@ -87,7 +88,7 @@ var rawBatchPut = register(&command[*kvrpcpb.RawBatchPutRequest, *kvrpcpb.RawBat
 		for i, expiry := range kvfields.Expiries(req) {
 			w.Entries[i].Expiry = expiry
 		}
-		return &kvrpcpb.RawBatchPutResponse{}, s.raw.Write(ctx, ref, w)
+		return &kvrpcpb.RawBatchPutResponse{}, s.rawOf(req.Context).Write(ctx, ref, w)
 	},
 	refuse: func(r refusal) *kvrpcpb.RawBatchPutResponse {
 		return &kvrpcpb.RawBatchPutResponse{RegionError: r.region, Error: r.text}
@@ -119,7 +120,7 @@ var rawDelete = register(&command[*kvrpcpb.RawDeleteRequest, *kvrpcpb.RawDeleteR
 	method: "RawDelete", name: "raw_delete", query: traffic.Delete, access: security.Client,
 	unwrap: (*fromClient).GetRawDelete,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawDeleteRequest) (*kvrpcpb.RawDeleteResponse, error) {
-		return &kvrpcpb.RawDeleteResponse{}, s.raw.Write(ctx, ref, raw.Write{
+		return &kvrpcpb.RawDeleteResponse{}, s.rawOf(req.Context).Write(ctx, ref, raw.Write{
 			CF: req.Cf, Atomic: req.ForCas, Entries: []raw.Entry{{Key: req.Key, Delete: true}},
 		})
 	},
@@ -143,7 +144,7 @@ var rawBatchDelete = register(&command[*kvrpcpb.RawBatchDeleteRequest, *kvrpcpb.
 		for i, k := range req.Keys {
 			w.Entries[i] = raw.Entry{Key: k, Delete: true}
 		}
-		return &kvrpcpb.RawBatchDeleteResponse{}, s.raw.Write(ctx, ref, w)
+		return &kvrpcpb.RawBatchDeleteResponse{}, s.rawOf(req.Context).Write(ctx, ref, w)
 	},
 	refuse: func(r refusal) *kvrpcpb.RawBatchDeleteResponse {
 		return &kvrpcpb.RawBatchDeleteResponse{RegionError: r.region, Error: r.text}
@@ -164,10 +165,10 @@ var rawScan = register(&command[*kvrpcpb.RawScanRequest, *kvrpcpb.RawScanRespons
 		page := scanPage{limit: kvfields.PageLimit(req.XXX_unrecognized)}
 		scan := raw.Scan{CF: req.Cf, Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly, Bytes: page.limit}
 		if !kvfields.AsksTTLs(req) {
-			pairs, err := s.raw.Scan(ctx, ref, scan)
+			pairs, err := s.rawOf(req.Context).Scan(ctx, ref, scan)
 			return page.rawResponse(pairs), err
 		}
-		pairs, seconds, now, err := s.raw.ScanTTL(ctx, ref, scan)
+		pairs, seconds, now, err := s.rawOf(req.Context).ScanTTL(ctx, ref, scan)
 		answer := page.rawResponse(pairs)
 		kvfields.SetTTLs(answer, seconds, now)
 		return answer, err
@@ -197,7 +198,7 @@ var rawBatchScan = register(&command[*kvrpcpb.RawBatchScanRequest, *kvrpcpb.RawB
 				scans[i].End = req.Ranges[i+1].GetStartKey()
 			}
 		}
-		pairs, err := s.raw.BatchScan(ctx, ref, scans)
+		pairs, err := s.rawOf(req.Context).BatchScan(ctx, ref, scans)
 		return &kvrpcpb.RawBatchScanResponse{Kvs: rows(pairs)}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.RawBatchScanResponse {
@@ -216,7 +217,7 @@ var rawDeleteRange = register(&command[*kvrpcpb.RawDeleteRangeRequest, *kvrpcpb.
 	method: "RawDeleteRange", name: "raw_delete_range", query: traffic.DeleteRange, access: security.Client,
 	unwrap: (*fromClient).GetRawDeleteRange,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawDeleteRangeRequest) (*kvrpcpb.RawDeleteRangeResponse, error) {
-		return &kvrpcpb.RawDeleteRangeResponse{}, s.raw.DeleteRange(ctx, ref, req.Cf, req.StartKey, req.EndKey)
+		return &kvrpcpb.RawDeleteRangeResponse{}, s.rawOf(req.Context).DeleteRange(ctx, ref, req.Cf, req.StartKey, req.EndKey)
 	},
 	refuse: func(r refusal) *kvrpcpb.RawDeleteRangeResponse {
 		return &kvrpcpb.RawDeleteRangeResponse{RegionError: r.region, Error: r.text}
@@ -233,7 +234,7 @@ func (s *Server) RawDeleteRange(ctx context.Context, req *kvrpcpb.RawDeleteRange
 var rawGetKeyTTL = register(&command[*kvrpcpb.RawGetKeyTTLRequest, *kvrpcpb.RawGetKeyTTLResponse]{
 	method: "RawGetKeyTTL", name: "raw_get_key_ttl", query: traffic.Get, access: security.Client,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawGetKeyTTLRequest) (*kvrpcpb.RawGetKeyTTLResponse, error) {
-		ttl, found, err := s.raw.TTL(ctx, ref, req.Cf, req.Key)
+		ttl, found, err := s.rawOf(req.Context).TTL(ctx, ref, req.Cf, req.Key)
 		return &kvrpcpb.RawGetKeyTTLResponse{Ttl: ttl, NotFound: !found}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.RawGetKeyTTLResponse {
@@ -250,8 +251,8 @@ func (s *Server) RawGetKeyTTL(ctx context.Context, req *kvrpcpb.RawGetKeyTTLRequ
 var rawCompareAndSwap = register(&command[*kvrpcpb.RawCASRequest, *kvrpcpb.RawCASResponse]{
 	method: "RawCompareAndSwap", name: "raw_compare_and_swap", query: traffic.Put, access: security.Client,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawCASRequest) (*kvrpcpb.RawCASResponse, error) {
-		swapped, err := s.raw.CompareAndSwap(ctx, ref, raw.Swap{
-			CF: req.Cf, Key: req.Key, Value: req.Value, TTL: req.Ttl, Delete: deletes(req),
+		swapped, err := s.rawOf(req.Context).CompareAndSwap(ctx, ref, raw.Swap{
+			CF: req.Cf, Key: req.Key, Value: req.Value, TTL: req.Ttl, Delete: newerfields.Deletes(req),
 			Previous: req.PreviousValue, PreviousMissing: req.PreviousNotExist,
 		})
 		return &kvrpcpb.RawCASResponse{
@@ -278,11 +279,11 @@ var rawChecksum = register(&command[*kvrpcpb.RawChecksumRequest, *kvrpcpb.RawChe
 		for i, r := range req.Ranges {
 			ranges[i] = raw.Range{Start: r.GetStartKey(), End: r.GetEndKey()}
 		}
-		c, err := s.raw.Checksum(ctx, ref, ranges)
+		c, err := s.rawOf(req.Context).Checksum(ctx, ref, ranges)
 		return &kvrpcpb.RawChecksumResponse{Checksum: c.Sum, TotalKvs: c.Rows, TotalBytes: c.Bytes}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.RawChecksumResponse {
-		return &kvrpcpb.RawChecksumResponse{RegionError: r.region, Error: r.text}
+		return &kvrpcpb.RawChecksumResponse{RegionError: r.hard(), Error: r.text} // client-go ignores the text
 	},
 })
 

@@ -8,6 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -135,6 +136,8 @@ func translate(err error) (r refusal, kind string) {
 	case errors.As(err, &invalid), errors.As(err, &large), errors.As(err, &unsupported), errors.As(err, new(*txnwire.Unsupported)),
 		errors.As(err, &foreign), errors.As(err, &wrongKind):
 		return refusal{text: err.Error(), keys: keys}, kindInvalid
+	case errors.As(err, new(*keyspace.Refusal)):
+		return refusal{text: err.Error(), keys: keys}, "keyspace"
 	case errors.As(err, &declined):
 		kind = "refused" // the message alone: a retry may succeed
 	case errors.Is(err, context.DeadlineExceeded):

@@ -19,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/internal/closedrpc"
 	"github.com/flotillakv/flotilla/kv/internal/figures"
+	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/kv/internal/inspect"
 	"github.com/flotillakv/flotilla/kv/internal/intake"
 	"github.com/flotillakv/flotilla/kv/internal/slowlog"
@@ -89,6 +90,11 @@ type Options struct {
 	Backend            backend.Backend
 	Raw                *raw.KV // nil: made over Backend
 	Txn                *txn.KV // nil: transactional requests are not served
+
+	// Gate enforces keyspaces and rights, and RawV2 serves the raw commands of API V2. If they are
+	// nil, that version is not served.
+	Gate  *gate.Gate
+	RawV2 *raw.KV
 
 	// Room is for large answers. It is the one that Raw and Txn were made with; nil: made
 	// with Limits.AnswerBytes.

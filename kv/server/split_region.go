@@ -34,10 +34,11 @@ var splitRegion = register(&command[*kvrpcpb.SplitRegionRequest, *kvrpcpb.SplitR
 		if len(keys) == 0 {
 			return nil, &request.Invalid{What: "a split needs a key"}
 		}
-		if !req.IsRawKv && slices.ContainsFunc(keys, func(key []byte) bool { return len(key) == 0 }) {
+		asSent := req.IsRawKv && !isV2(req.Context) // otherwise the bounds are encoded keys
+		if !asSent && slices.ContainsFunc(keys, func(key []byte) bool { return len(key) == 0 }) {
 			return nil, &request.Invalid{What: "a split key is empty"}
 		}
-		parts, err := s.o.Split(ctx, ref, keys, req.IsRawKv)
+		parts, err := s.o.Split(ctx, ref, keys, asSent)
 		if err != nil {
 			return nil, err
 		}

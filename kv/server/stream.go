@@ -7,6 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/internal/arrival"
 )
 
@@ -16,6 +17,7 @@ type stream struct {
 	rpc    tikvpb.Tikv_BatchCommandsServer
 	wire   arrival.Wire    // the transport under rpc
 	ctx    context.Context // of the commands; ends with the stream
+	caller keyspace.Caller
 
 	wake chan struct{} // capacity 1: write has work
 
@@ -26,7 +28,7 @@ type stream struct {
 	bytes   int      // of ready
 	late    *lateIDs // of the frame that is served while it arrives; nil: there is none
 	pending int      // commands that were read and not yet sent an answer
-	parked  int      // those of them that wait for a lock
+	parked  int      // those of them that wait for a lock, or at the gate
 	ended   bool     // nothing more will be read
 	broken  bool     // end without waiting for commands in service
 	gone    bool     // nothing more will be sent
@@ -41,7 +43,7 @@ type answer struct {
 }
 
 func newStream(ctx context.Context, s *Server, rpc tikvpb.Tikv_BatchCommandsServer) *stream {
-	st := &stream{server: s, rpc: rpc, wire: s.wireOf(rpc), ctx: ctx, wake: make(chan struct{}, 1)}
+	st := &stream{server: s, rpc: rpc, wire: s.wireOf(rpc), ctx: ctx, caller: s.o.Gate.Caller(ctx), wake: make(chan struct{}, 1)}
 	st.room = sync.NewCond(&st.mu)
 	return st
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/internal/phase"
+	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
@@ -37,11 +38,11 @@ type member struct {
 	outcome  *txn.Outcome // nil: it is served apart
 }
 
-// smallChange returns the context of a prewrite or a commit that is small enough for a
+// smallChange returns a prewrite or a commit that is small enough for a
 // group, and nil for any other request.
-func smallChange(r *fromClient) *kvrpcpb.Context {
+func smallChange(r *fromClient) gate.Message {
 	if c := r.GetCommit(); c != nil && len(c.Keys) <= memberKeys {
-		return c.Context
+		return c
 	}
 	p := r.GetPrewrite()
 	if p == nil || len(p.Mutations) > memberKeys {
@@ -54,7 +55,7 @@ func smallChange(r *fromClient) *kvrpcpb.Context {
 	if bytes > memberBytes {
 		return nil
 	}
-	return p.Context
+	return p
 }
 
 // Run implements workers.Job.

@@ -49,6 +49,17 @@ func New(ctx context.Context, o Options) *Guard {
 // Transactional reports whether the store knows that its cluster holds transactions.
 func (g *Guard) Transactional() bool { return g.check(kind.Transactional) == nil }
 
+// Known returns the kind that the data directory records.
+func (g *Guard) Known() kind.Kind { return g.known.Load().(kind.Kind) }
+
+// Told records the kind that the scheduler or another store knows, unless this store knows it too.
+func (g *Guard) Told(k kind.Kind) error {
+	if g.Known() != kind.Undecided || k != kind.Raw && k != kind.Transactional {
+		return nil
+	}
+	return g.note(k)
+}
+
 const (
 	decideTimeout = 3 * time.Second // how long a first write waits for the scheduler
 	retryAfter    = time.Second     // how long its client then waits
@@ -59,7 +70,7 @@ var errUndecided = errors.New("the cluster has no kind yet")
 
 // check returns request.WrongKind if the cluster holds the other kind, or errUndecided.
 func (g *Guard) check(asked kind.Kind) error {
-	switch k := g.known.Load().(kind.Kind); k {
+	switch k := g.Known(); k {
 	case asked:
 		return nil
 	case kind.Undecided:
@@ -125,13 +136,15 @@ func (g *Guard) decide(wanted kind.Kind) error {
 // Learn returns the kind as far as this store knows it. Rows are written after the cluster
 // has been decided: a store that has a replica with rows needs no scheduler to know it.
 func (g *Guard) Learn() (kind.Kind, error) {
-	k := g.known.Load().(kind.Kind)
+	k := g.Known()
 	if k != kind.Undecided {
 		return k, nil
 	}
 	view := g.o.Engine.Snapshot()
 	defer view.Close()
-	switch {
+	switch k = g.Known(); {
+	case k != kind.Undecided: // a store is told the kind before it receives the raw rows of a keyspace
+		return k, nil
 	case hasRows(view, engine.Raw):
 		k = kind.Raw
 	case hasRows(view, engine.Lock), hasRows(view, engine.Write), hasRows(view, engine.Default):

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/kv/internal/contexts"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/network"
@@ -114,7 +115,9 @@ func (c *call) deleteFirst(ctx context.Context, from, to []byte) (next []byte, e
 		return nil, err
 	}
 	answer, err := leader.KvDeleteRange(ctx, &kvrpcpb.DeleteRangeRequest{
-		Context:  &kvrpcpb.Context{ClusterId: c.ClusterID, RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader},
+		Context: &kvrpcpb.Context{
+			ClusterId: c.ClusterID, RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader, ApiVersion: contexts.Version(ctx),
+		},
 		StartKey: start, EndKey: end,
 	})
 	switch {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 const (
@@ -29,6 +30,11 @@ type Options struct {
 
 	// Raise asks the scheduler for a level, and returns the level in force.
 	Raise func(ctx context.Context, wanted uint64) (inForce uint64, err error)
+
+	// Kind returns the cluster's kind as the store knows it, and Told records what others know. From
+	// the level of keyspaces on, the kind is announced too: a raw row no longer reveals it.
+	Kind func() kind.Kind
+	Told func(kind.Kind) error
 
 	Logger *slog.Logger
 }
@@ -128,6 +134,22 @@ func (g *Gate) warn(level uint64, err error) {
 		message += ", so no garbage is collected and commits take two phases"
 	}
 	g.o.Logger.Warn(message+": upgrade the scheduler and the stores that flotilla status names", "level", level, "err", err)
+}
+
+// Adopt records a level that is in force in the cluster, and the cluster's kind unless that is empty.
+func (g *Gate) Adopt(level uint64, k kind.Kind) error {
+	if err := g.adopt(level); err != nil || k == "" {
+		return err
+	}
+	return g.o.Told(k)
+}
+
+// announcedKind returns the kind to announce with a level, or "".
+func (g *Gate) announcedKind(level uint64) kind.Kind {
+	if g.o.Kind == nil || !feature.Keyspaces.In(level) {
+		return ""
+	}
+	return g.o.Kind()
 }
 
 // adopt marks the data directory with a level that is in force in the cluster, and then lets the

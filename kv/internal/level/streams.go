@@ -12,7 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
-// An announcement is a Raft message with the level in force and nothing else, alone in its frame
+// An announcement is a Raft message with only the level in force and the kind, alone in its frame
 // or chunk. It names no store, and a release without levels ends a stream at a message that is not
 // for its store. Later releases end it if the level is above their own. That keeps new data from an
 // older release that serves without the scheduler.
@@ -32,18 +32,23 @@ func (g *Gate) Announce(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.C
 	return &announcing{ClientStream: stream, gate: g}, nil
 }
 
-// announcing sends an announcement before the first message that follows each rise of the level.
+// announcing sends an announcement before the first message that follows each change of the level or the kind.
 type announcing struct {
 	grpc.ClientStream
 	gate      *Gate
 	announced uint64
+	kind      kind.Kind
 }
 
 // SendMsg implements grpc.ClientStream.
 func (s *announcing) SendMsg(next any) error {
-	if level := s.gate.InForce(); level > s.announced {
-		s.announced = level
+	level := s.gate.InForce()
+	if k := s.gate.announcedKind(level); k != s.kind || level > s.announced {
+		s.announced, s.kind = level, k
 		m := &raft_serverpb.RaftMessage{XXX_unrecognized: kind.AppendInForce(nil, level)}
+		if k != "" {
+			m.XXX_unrecognized = kind.Append(m.XXX_unrecognized, k)
+		}
 		var frame any = &tikvpb.BatchRaftMessage{Msgs: []*raft_serverpb.RaftMessage{m}}
 		if _, is := next.(*raft_serverpb.SnapshotChunk); is {
 			frame = &raft_serverpb.SnapshotChunk{Message: m}
@@ -76,7 +81,8 @@ func (s listening) RecvMsg(frame any) error {
 		if err := s.ServerStream.RecvMsg(frame); err != nil {
 			return err
 		}
-		level := announced(frame)
+		fields := announcement(frame)
+		level := kind.InForce(fields)
 		switch {
 		case level == 0:
 			return nil
@@ -84,14 +90,14 @@ func (s listening) RecvMsg(frame any) error {
 			return status.Errorf(codes.FailedPrecondition, "raft stream: the sender writes data of feature level %d, "+
 				"and this store has level %d: upgrade it", level, s.gate.newest)
 		}
-		if err := s.gate.adopt(level); err != nil {
+		if err := s.gate.Adopt(level, kind.Of(fields)); err != nil {
 			return status.Error(codes.Unavailable, err.Error())
 		}
 	}
 }
 
-// announced returns the level in an announcement, and 0 for any other frame or chunk.
-func announced(frame any) uint64 {
+// announcement returns the fields of an announcement, and nil for any other frame or chunk.
+func announcement(frame any) []byte {
 	var m *raft_serverpb.RaftMessage
 	switch f := frame.(type) {
 	case *tikvpb.BatchRaftMessage:
@@ -102,7 +108,7 @@ func announced(frame any) uint64 {
 		m = f.Message
 	}
 	if m == nil || m.ToPeer != nil {
-		return 0
+		return nil
 	}
-	return kind.InForce(m.XXX_unrecognized)
+	return m.XXX_unrecognized
 }

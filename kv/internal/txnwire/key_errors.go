@@ -49,8 +49,12 @@ func KeyError(err error) (_ *kvrpcpb.KeyError, known bool) {
 		if e.RolledBack {
 			reason = kvrpcpb.WriteConflict_SelfRolledBack
 		}
+		primary := e.Primary
+		if len(primary) == 0 { // a read has none, but a V2 client fails on a key without its prefix
+			primary = e.Key
+		}
 		return &kvrpcpb.KeyError{Retryable: e.Error(), Conflict: &kvrpcpb.WriteConflict{
-			StartTs: e.Start, ConflictTs: e.ConflictStart, ConflictCommitTs: e.ConflictCommit, Key: e.Key, Primary: e.Primary, Reason: reason,
+			StartTs: e.Start, ConflictTs: e.ConflictStart, ConflictCommitTs: e.ConflictCommit, Key: e.Key, Primary: primary, Reason: reason,
 		}}, true
 	case *txn.LockNotFound:
 		return &kvrpcpb.KeyError{Retryable: e.Error()}, true

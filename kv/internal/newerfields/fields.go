@@ -1,4 +1,4 @@
-package server
+package newerfields
 
 import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -16,14 +16,14 @@ const (
 	fieldKeyspaceIdentity = 38 // Context.keyspace_identity, for API V3
 )
 
-// deletes reports whether a compare-and-swap is to remove the key.
-func deletes(req *kvrpcpb.RawCASRequest) bool {
+// Deletes reports whether a compare-and-swap is to remove the key.
+func Deletes(req *kvrpcpb.RawCASRequest) bool {
 	set, _, _ := unknown.Find(req.XXX_unrecognized, fieldCASDelete)
 	return set != 0
 }
 
-// inKeyspace reports whether a request is for the keys of a keyspace only.
-func inKeyspace(c *kvrpcpb.Context) bool {
+// InKeyspace reports whether a request is for the keys of a keyspace only.
+func InKeyspace(c *kvrpcpb.Context) bool {
 	if c == nil || len(c.XXX_unrecognized) == 0 {
 		return false
 	}

@@ -1,0 +1,11 @@
+// Package gate enforces the catalog on a store: keyspaces, their states and quotas, and rights.
+//
+// A command stays inside its region, and a region belongs to at most one keyspace. The gate
+// therefore decides by the region's bounds, and never by the keyspace that a request names. The
+// version in a region's epoch identifies those bounds, and the command fails unless the region
+// still has that version when it is served.
+//
+// [Decide] holds the rules, and is a pure function. [Gate.Try] applies them without waiting, for
+// commands that are served in groups. [Gate.Admit] handles all other cases: it reports refusals,
+// waits briefly for a newer catalog, and delays requests above a quota.
+package gate

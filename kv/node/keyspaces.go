@@ -1,0 +1,50 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+
+	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/internal/gate"
+	"github.com/flotillakv/flotilla/kv/internal/keptcatalog"
+	"github.com/flotillakv/flotilla/proto/kind"
+)
+
+// openCatalog reads the store's copy of the catalog of keyspaces and rights.
+func (n *Node) openCatalog() error {
+	return n.catalog.Open(keptcatalog.Options{
+		Store: n.ident.store, Secured: caller.Secured(&n.config.Security), Sync: n.client.SyncCatalog, Logger: n.log,
+		Read:  func() ([]byte, bool, error) { return n.dir.Read(catalogFile) },
+		Write: func(text []byte) error { return n.dir.Write(catalogFile, text) },
+		Mark:  func(k kind.Kind) error { return n.level.Adopt(feature.Keyspaces.Level(), k) },
+	}, n.level.Has(feature.Keyspaces))
+}
+
+// ensureTimeout is how long the first V2 write of an undecided cluster waits for the scheduler.
+const ensureTimeout = 10 * time.Second
+
+// newGate returns the gate that enforces the catalog.
+func (n *Node) newGate(b backend.Backend) *gate.Gate {
+	return gate.New(gate.Options{
+		Catalog: &n.catalog, TLS: &n.config.Security, Backend: b, Metrics: n.registry, WaitingBytes: int(n.memory.requests / 4),
+		Region: func(id uint64) *metapb.Region {
+			if p, found := n.store.Progress(id); found {
+				return p.Region
+			}
+			return nil
+		},
+		Undecided: func() bool {
+			k, _ := n.kind.Learn() // an error ends the store
+			return k == kind.Undecided
+		},
+		EnsureDefault: func() error {
+			ctx, cancel := context.WithTimeout(n.ctx, ensureTimeout)
+			defer cancel()
+			return n.client.EnsureDefaultKeyspace(ctx)
+		},
+	})
+}
