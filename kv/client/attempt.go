@@ -66,7 +66,7 @@ func (c *Client) attempt(ctx context.Context, t target, p *retrier) (answer, *re
 		return nil, nil, c.afterLookup(ctx, p, err)
 	}
 	cmd := t.command(r)
-	a, err := store.exchange(ctx, r, cmd)
+	a, err := c.exchange(ctx, store, r, cmd)
 	if err != nil {
 		return nil, nil, c.afterFailure(ctx, p, r, cmd, err)
 	}
@@ -112,7 +112,7 @@ func (c *Client) afterFailure(ctx context.Context, p *retrier, r *region, cmd co
 	if reason, final := refusal(err); final {
 		return &Refused{Op: p.op, Reason: reason}
 	}
-	c.stores.refresh(ctx, r.Peer.StoreId)
+	c.stores.Refresh(ctx, r.Peer.StoreId)
 	return p.pause(ctx, connection, err, 0)
 }
 
@@ -177,7 +177,7 @@ func (c *Client) afterRegionError(ctx context.Context, p *retrier, r *region, cm
 		return c.afterEpochNotMatch(ctx, p, r, e.EpochNotMatch, cause)
 
 	case e.StoreNotMatch != nil:
-		c.stores.refresh(ctx, r.Peer.StoreId)
+		c.stores.Refresh(ctx, r.Peer.StoreId)
 		c.regions.Forget(r)
 		return p.pause(ctx, regionMiss, cause, 0)
 

@@ -2,12 +2,14 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"sort"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
@@ -15,9 +17,13 @@ import (
 // BatchGet returns the values in the order of the keys, nil for a missing key. It is not
 // atomic: different keys may be read at different times.
 func (c *Client) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
-	b := newBatch(keys, nil)
+	in, err := c.rawKeys(ctx)
+	if err != nil {
+		return nil, err
+	}
+	b := newBatch(in, keys, nil)
 	found := make([]map[string][]byte, len(b.items)) // indexed by a group's first item
-	err := c.inGroups(ctx, b, shrinking(func(ctx context.Context, from, to int) (int, error) {
+	err = c.inGroups(ctx, b, shrinking(func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, "batch get", from, to, &taken, func(items []item, size int) command {
 			return &wire.RawBatchGet{Keys: keysOf(items), Size: size}
@@ -28,9 +34,9 @@ func (c *Client) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) 
 		values := make(map[string][]byte)
 		for _, p := range a.(*kvrpcpb.RawBatchGetResponse).Pairs {
 			if p.Error != nil {
-				return 0, &Refused{Op: "batch get", Reason: p.Error.String()}
+				return 0, &Refused{Op: "batch get", Reason: cmp.Or(p.Error.Abort, p.Error.String())}
 			}
-			values[string(p.Key)] = present(p.Value)
+			values[string(in.Strip(p.Key))] = present(p.Value)
 		}
 		found[from] = values
 		return taken, nil
@@ -63,11 +69,11 @@ func (c *Client) BatchPut(ctx context.Context, pairs []Pair, ttl time.Duration) 
 	if seconds > 0 {
 		ttls = []uint64{seconds}
 	}
-	return c.batchPut(ctx, pairs, func(cmd *wire.RawBatchPut) { cmd.TTLs = ttls })
+	return c.batchPut(ctx, pairs, func(_ *scope.Keys, cmd *wire.RawBatchPut) { cmd.TTLs = ttls })
 }
 
 // batchPut calls expire to complete each command.
-func (c *Client) batchPut(ctx context.Context, pairs []Pair, expire func(*wire.RawBatchPut)) error {
+func (c *Client) batchPut(ctx context.Context, pairs []Pair, expire func(*scope.Keys, *wire.RawBatchPut)) error {
 	keys, values := make([][]byte, len(pairs)), make([][]byte, len(pairs))
 	for i, p := range pairs {
 		if err := checkSize("batch put", len(p.Key)+len(p.Value)); err != nil {
@@ -75,12 +81,16 @@ func (c *Client) batchPut(ctx context.Context, pairs []Pair, expire func(*wire.R
 		}
 		keys[i], values[i] = p.Key, p.Value
 	}
-	b := newBatch(keys, values)
+	in, err := c.rawKeys(ctx)
+	if err != nil {
+		return err
+	}
+	b := newBatch(in, keys, values)
 	return c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, "batch put", from, to, &taken, func(items []item, size int) command {
 			cmd := &wire.RawBatchPut{Pairs: pairsOf(items), Size: size}
-			expire(cmd)
+			expire(in, cmd)
 			return cmd
 		}))
 		if err != nil {
@@ -92,7 +102,11 @@ func (c *Client) batchPut(ctx context.Context, pairs []Pair, expire func(*wire.R
 
 // BatchDelete removes the keys. Like [Client.BatchPut], it is not atomic.
 func (c *Client) BatchDelete(ctx context.Context, keys [][]byte) error {
-	b := newBatch(keys, nil)
+	in, err := c.rawKeys(ctx)
+	if err != nil {
+		return err
+	}
+	b := newBatch(in, keys, nil)
 	return c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, "batch delete", from, to, &taken, func(items []item, size int) command {
@@ -113,7 +127,7 @@ type batch struct {
 
 type item struct {
 	key, value []byte
-	place      []byte // the key in the form of region bounds: encoded in a transaction
+	place      []byte // the key in the form of region bounds
 	sent       bool   // a prewrite has carried the key
 	reached    bool   // a store may have received such a prewrite
 	locked     bool   // a prewrite may have locked the key
@@ -123,11 +137,11 @@ type item struct {
 
 func txItem(key []byte) item { return item{key: key, place: mvcc.EncodeKey(key)} }
 
-func newBatch(keys, values [][]byte) *batch {
+func newBatch(in *scope.Keys, keys, values [][]byte) *batch {
 	b := &batch{items: make([]item, len(keys))}
 	for i, k := range keys {
-		b.items[i].key = bytes.Clone(k)
-		b.items[i].place = b.items[i].key
+		b.items[i].key = in.Whole(k)
+		b.items[i].place = in.Bound(b.items[i].key)
 		if values != nil {
 			b.items[i].value = bytes.Clone(values[i])
 		}
@@ -144,14 +158,8 @@ func newBatch(keys, values [][]byte) *batch {
 	return b
 }
 
-// newTxBatch returns a batch of keys in a transactional cluster.
-func newTxBatch(keys [][]byte) *batch {
-	b := newBatch(keys, nil)
-	for i := range b.items {
-		b.items[i].place = mvcc.EncodeKey(b.items[i].key)
-	}
-	return b
-}
+// newTxBatch returns a batch of whole transactional keys.
+func newTxBatch(keys [][]byte) *batch { return newBatch(scope.WholeTxn, keys, nil) }
 
 // cut returns the end of the group that begins at from.
 func (c *Client) cut(b *batch, from int) int {

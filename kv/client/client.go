@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
+	"github.com/flotillakv/flotilla/kv/client/internal/connections"
 	"github.com/flotillakv/flotilla/kv/client/internal/recent"
 	"github.com/flotillakv/flotilla/kv/client/internal/replicas"
+	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 )
 
@@ -19,7 +21,8 @@ type Client struct {
 	options    Options
 	locator    closing
 	regions    *cache.Cache
-	stores     *stores
+	stores     *connections.Pool
+	scope      *scope.Scope
 	tickets    atomic.Uint64 // spreads requests over connections
 	followUps  tasks.Background
 	heartbeats heartbeats
@@ -40,12 +43,16 @@ type region = cache.Region
 // New returns a client that finds regions and stores through l. It connects on first use.
 // Most programs call [Dial] instead.
 func New(l Locator, o Options) *Client {
-	c := &Client{options: o.withDefaults(), owned: func() {}}
+	o = o.withDefaults()
+	c := &Client{options: o, scope: scope.New(o.Keyspace, o.AllKeyspaces, l, o.Env), owned: func() {}}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.locator = closing{Locator: l, client: c.ctx}
 	c.followUps.Env, c.followUps.Client = c.options.Env, c.ctx
 	c.regions = cache.New(c.locator, c.options.ClusterID, c.options.Env)
-	c.stores = newStores(c)
+	c.stores = &connections.Pool{
+		Client: c.ctx, ErrClosed: ErrClosed, Locator: c.locator, Regions: c.regions, ClusterID: o.ClusterID,
+		Connections: o.Connections, DialOptions: o.dialOptions(), Patience: o.Patience, Silence: o.Silence, Env: o.Env, Logger: o.Logger,
+	}
 	c.recent.Env = c.options.Env
 	c.replicas = replicas.Chooser{Env: c.options.Env, Zone: o.Zone, Store: c.locator.Store, Patience: c.options.Silence}
 	if s, ok := l.(locator); ok && !o.NoWatch {
@@ -62,7 +69,7 @@ func (c *Client) Close() {
 		c.followUps.Wait()
 		c.cancel()
 		c.following.Wait()
-		c.stores.close()
+		c.stores.Close()
 		c.owned()
 	})
 }

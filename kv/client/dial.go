@@ -8,6 +8,8 @@ import (
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -34,6 +36,10 @@ func Dial(ctx context.Context, endpoints []string, tls *security.TLS, o Options)
 	o.DialOptions = append([]grpc.DialOption{grpc.WithTransportCredentials(creds)}, o.DialOptions...)
 	c := New(Scheduler(s), withCluster(o, s.ClusterID()))
 	c.owned, c.locator.owned = s.Close, true
+	if _, err := c.Keyspace(ctx); err != nil {
+		c.Close()
+		return nil, err
+	}
 	return c, nil
 }
 
@@ -82,6 +88,22 @@ func (l locator) stores(ctx context.Context) ([]*metapb.Store, error) {
 	return all, lookupError(err)
 }
 
+func (l locator) Catalog(ctx context.Context) (*keyspace.Catalog, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	return l.scheduler.Catalog(ctx)
+}
+
+func (l locator) Kind(ctx context.Context) (kind.Kind, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	cluster, err := l.scheduler.GetClusterConfig(ctx)
+	if err != nil || cluster == nil {
+		return kind.Undecided, err
+	}
+	return kind.Of(cluster.XXX_unrecognized), nil
+}
+
 func (l locator) Timestamp(ctx context.Context) (uint64, error) {
 	milliseconds, counter, err := l.scheduler.TryTS(ctx)
 	return uint64(milliseconds)<<logicalBits | uint64(counter), lookupError(err)
@@ -94,7 +116,10 @@ func lookupError(err error) error {
 	}
 	var mismatch *scheduler.ClusterMismatch
 	var refused *scheduler.Refused
-	if errors.As(err, &mismatch) || errors.As(err, &refused) {
+	if errors.As(err, &refused) && keyspace.ParseRefusal(refused.Why) != nil {
+		return &Refused{Op: "look up", Reason: refused.Why}
+	}
+	if errors.As(err, &mismatch) || errors.As(err, &refused) || errors.As(err, new(*keyspace.Refusal)) {
 		return &Refused{Op: "look up", Reason: err.Error()}
 	}
 	return err

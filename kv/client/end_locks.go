@@ -10,6 +10,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
@@ -29,8 +30,8 @@ const maxStuck = 10
 const primaryDelay = 60_000 // milliseconds
 
 // EndLocks ends every lock of the transactions that started at or before upTo, as garbage
-// collection requires. It asks the leaders of the whole key space, which counts as a read at
-// upTo: a transaction that locks a key afterwards commits later than upTo.
+// collection requires. It asks the leaders of all keys that the client sees, which counts as a
+// read at upTo: a transaction that locks a key afterwards commits later than upTo.
 //
 // The locks of a committed transaction are committed. A transaction that started after
 // spareAfter and is still alive keeps its locks, and EndLocks returns the start of the oldest
@@ -72,13 +73,18 @@ func (e *Stuck) Unwrap() error { return e.Cause }
 // SweepLocks is like [Client.EndLocks], but describes the locks that remain. A transaction that the
 // stores refuse to end is no error.
 func (c *Client) SweepLocks(ctx context.Context, upTo, spareAfter Timestamp) (LocksLeft, error) {
-	s := &sweep{client: c, upTo: upTo, spareAfter: uint64(spareAfter)}
+	in, err := c.txnKeys(ctx)
+	if err != nil {
+		return LocksLeft{}, err
+	}
+	s := &sweep{client: c, keys: in, upTo: upTo, spareAfter: uint64(spareAfter)}
 	ranges := tasks.NewGroup(c.options.Env, sweepRegions)
 	// The cached regions only divide the work. The ranges cover all keys even if they are stale.
-	for next := []byte(nil); ; {
+	for next, end := in.Range(nil, nil); ; {
 		from := next
 		to, err := c.endOfRegion(ctx, from)
-		if ranges.Record(err) != nil || !ranges.Start(func() error { return s.endRange(ctx, from, to) }) || len(to) == 0 {
+		to = minEnd(to, end)
+		if ranges.Record(err) != nil || !ranges.Start(func() error { return s.endRange(ctx, from, to) }) || slices.Equal(to, end) {
 			break
 		}
 		next = to
@@ -122,6 +128,7 @@ func txEnd(op string, r *region) ([]byte, error) {
 // sweep is a call of SweepLocks in progress.
 type sweep struct {
 	client     *Client
+	keys       *scope.Keys
 	upTo       Timestamp
 	spareAfter uint64
 
@@ -154,7 +161,7 @@ func (s *sweep) postpone(l *kvrpcpb.LockInfo, err error) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	stuck := Stuck{Lock: lockOf(l), Cause: err}
+	stuck := Stuck{Lock: lockOf(s.keys, l), Cause: err}
 	i, known := slices.BinarySearchFunc(s.left.Stuck, stuck, func(a, b Stuck) int { return cmp.Compare(a.Lock.Start, b.Lock.Start) })
 	if !known {
 		s.left.Stuck = slices.Insert(s.left.Stuck, i, stuck)
@@ -188,7 +195,7 @@ func (s *sweep) endTransaction(ctx context.Context, held []*kvrpcpb.LockInfo) (e
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if oldest := s.left.Spared.Start; oldest == 0 || Timestamp(start) < oldest {
-		s.left.Spared = lockOf(held[0])
+		s.left.Spared = lockOf(s.keys, held[0])
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/request"
 )
 
@@ -50,6 +51,20 @@ func (e *Deadlock) Is(target error) bool { return target == ErrDeadlock }
 // ErrTooOld matches the [*Refused] of a read or commit whose transaction started before the GC
 // safe point. The stores may have deleted the versions that it needs. A new transaction can succeed.
 var ErrTooOld = errcode.New(errcode.TooOld, "the transaction "+request.TooOldText)
+
+// These match the [*Refused] of a request that the cluster's keyspaces and rights do not allow.
+var (
+	ErrPermissionDenied = errcode.New(errcode.PermissionDenied, string(keyspace.Denied))
+	ErrKeyspaceNotFound = errcode.New(errcode.FailedPrecondition, string(keyspace.NotFound))
+	ErrKeyspaceDisabled = errcode.New(errcode.FailedPrecondition, string(keyspace.NotEnabled))
+	ErrKeyspaceFull     = errcode.New(errcode.FailedPrecondition, string(keyspace.OverQuota))
+	ErrWrongKeyspace    = errcode.New(errcode.FailedPrecondition, string(keyspace.WrongKeyspace))
+)
+
+var catalogErrors = map[keyspace.Reason]error{
+	keyspace.Denied: ErrPermissionDenied, keyspace.NotFound: ErrKeyspaceNotFound, keyspace.NotEnabled: ErrKeyspaceDisabled,
+	keyspace.OverQuota: ErrKeyspaceFull, keyspace.WrongKeyspace: ErrWrongKeyspace,
+}
 
 // OutcomeUnknown means that a write was sent but its result is unknown. The write may have
 // taken effect, may do so later, or may never. For a transaction, [Client.Settle] finds out.
@@ -111,12 +126,26 @@ type Refused struct {
 
 func (e *Refused) Error() string { return e.Op + ": refused: " + e.Reason }
 
-// Code returns "wrong_data_kind", "too_old" or "rejected".
-func (e *Refused) Code() string { return errcode.FromStoreText(e.Reason) }
+// Code returns "wrong_data_kind", "too_old", "permission_denied", "failed_precondition" or "rejected".
+func (e *Refused) Code() string {
+	if r := keyspace.ParseRefusal(e.Reason); r != nil {
+		return r.Code()
+	}
+	return errcode.FromStoreText(e.Reason)
+}
 
-// Is reports whether target is [ErrTooOld] and that is the reason.
+// Is reports whether target is the reason, such as [ErrTooOld] or [ErrPermissionDenied].
 func (e *Refused) Is(target error) bool {
+	if r := keyspace.ParseRefusal(e.Reason); r != nil {
+		return target == catalogErrors[r.Reason]
+	}
 	return target == ErrTooOld && e.Code() == errcode.TooOld
+}
+
+// notAdmitted reports whether a store has refused a request for its age, keyspace or caller.
+func notAdmitted(err error) bool {
+	r, ok := errors.AsType[*Refused](err)
+	return errors.Is(err, ErrTooOld) || ok && keyspace.ParseRefusal(r.Reason) != nil
 }
 
 // IsOutcomeUnknown reports whether err is or wraps an [*OutcomeUnknown].

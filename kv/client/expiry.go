@@ -11,6 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
@@ -49,14 +50,14 @@ func (c *Client) BatchPutTTL(ctx context.Context, pairs []PairTTL) error {
 			delete(expiries, string(p.Key)) // the last duplicate wins
 		}
 	}
-	return c.batchPut(ctx, plain, func(cmd *wire.RawBatchPut) {
+	return c.batchPut(ctx, plain, func(in *scope.Keys, cmd *wire.RawBatchPut) {
 		if len(expiries) == 0 {
 			return
 		}
 		now := c.options.Env.Now().Unix()
 		cmd.TTLs, cmd.Expiries = make([]uint64, len(cmd.Pairs)), make([]uint64, len(cmd.Pairs))
 		for i, p := range cmd.Pairs {
-			if expiry := expiries[string(p.Key)]; expiry != 0 {
+			if expiry := expiries[string(in.Strip(p.Key))]; expiry != 0 {
 				cmd.TTLs[i], cmd.Expiries[i] = uint64(max(expiry-now, 1)), uint64(expiry)
 			}
 		}
@@ -80,13 +81,20 @@ func (c *Client) ScanTTL(ctx context.Context, s Scan) (pairs []PairTTL, err erro
 // range may be larger than memory. An error is the iterator's last element.
 func (c *Client) RangeTTL(ctx context.Context, s Scan) iter.Seq2[PairTTL, error] {
 	return func(yield func(PairTTL, error) bool) {
-		p := newPager(c, nil, s)
+		in, err := c.rawKeys(ctx)
+		if err != nil {
+			yield(PairTTL{}, err)
+			return
+		}
+		s := s // the iterator may run again
+		s.From, s.To = in.Range(s.From, s.To)
+		p := newPager(c, in, nil, s)
 		p.askTTL = true
 		for read := 0; !p.done() && (s.Limit <= 0 || read < s.Limit); {
 			page, err := p.next(ctx, p.wanted(read))
 			var pairs []PairTTL
 			if err == nil && len(page) > 0 {
-				pairs, err = c.withTTLs(ctx, page, p.rawAnswer)
+				pairs, err = c.withTTLs(ctx, p.strip(page), p.rawAnswer)
 			}
 			if err != nil {
 				yield(PairTTL{}, err)

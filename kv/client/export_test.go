@@ -11,15 +11,15 @@ func Regions(c *Client) *cache.Cache { return c.regions }
 
 // Address returns the address to which c sends the requests for a store.
 func Address(ctx context.Context, c *Client, id uint64) (string, error) {
-	s, err := c.stores.get(ctx, id)
+	s, err := c.stores.Get(ctx, id)
 	if err != nil {
 		return "", err
 	}
-	return s.addr, nil
+	return s.Addr, nil
 }
 
 // Resolve looks up the address of a store again, as c does when the watch reports another.
 func Resolve(ctx context.Context, c *Client, id uint64) error {
-	_, err := c.stores.resolve(ctx, id)
+	_, err := c.stores.Resolve(ctx, id)
 	return err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
@@ -69,18 +70,32 @@ type EndingPart struct {
 	// values already, and those that will not get them.
 	Committed, Lost [][]byte
 
+	// WholeKeys reports that all keys of the part are whole, because one is outside the client's prefix keyspace.
+	WholeKeys bool
+
 	decider    []byte // the last key of the chain
 	prewritten bool   // not all of its locks are pessimistic
 }
 
 // PlanEnd returns what [Client.ForceEnd] would do with the transaction that started at start. It
-// changes nothing. It asks every region for its locks.
+// changes nothing. It asks every region that the client sees for its locks.
 func (c *Client) PlanEnd(ctx context.Context, start Timestamp) (*Ending, error) {
+	in, err := c.txnKeys(ctx)
+	if err != nil {
+		return nil, err
+	}
+	e, err := c.planEnd(ctx, in, start)
+	e.strip(in)
+	return e, err
+}
+
+// planEnd is like PlanEnd, but returns whole keys.
+func (c *Client) planEnd(ctx context.Context, in *scope.Keys, start Timestamp) (*Ending, error) {
 	e := &Ending{Start: start}
 	if now, err := c.Now(ctx); err != nil || start > now {
 		return e, err
 	}
-	for held, err := range c.locksOf(ctx, start) {
+	for held, err := range c.locksOf(ctx, in, start) {
 		if err != nil {
 			return nil, err
 		}
@@ -111,7 +126,12 @@ func (c *Client) PlanEnd(ctx context.Context, start Timestamp) (*Ending, error) 
 //
 // After an error any of the locks may remain, and another call continues the work.
 func (c *Client) ForceEnd(ctx context.Context, start Timestamp, consent string) (*Ending, error) {
-	e, err := c.PlanEnd(ctx, start)
+	in, err := c.txnKeys(ctx)
+	if err != nil {
+		return nil, err
+	}
+	e, err := c.planEnd(ctx, in, start)
+	defer e.strip(in)
 	if err != nil || len(e.Parts) == 0 {
 		return e, err
 	}
@@ -124,7 +144,7 @@ func (c *Client) ForceEnd(ctx context.Context, start Timestamp, consent string) 
 			return nil, err
 		}
 	}
-	for held, err := range c.locksOf(ctx, start) {
+	for held, err := range c.locksOf(ctx, in, start) {
 		if err != nil {
 			return nil, err
 		}
@@ -172,9 +192,10 @@ func (c *Client) decidePart(ctx context.Context, start uint64, part *EndingPart)
 }
 
 // locksOf returns the locks of a transaction, in groups that name the same primary key.
-func (c *Client) locksOf(ctx context.Context, start Timestamp) iter.Seq2[[]*kvrpcpb.LockInfo, error] {
+func (c *Client) locksOf(ctx context.Context, in *scope.Keys, start Timestamp) iter.Seq2[[]*kvrpcpb.LockInfo, error] {
 	return func(yield func([]*kvrpcpb.LockInfo, error) bool) {
-		for page, err := range c.pagesOfLocks(ctx, nil, nil, start) {
+		from, to := in.Range(nil, nil)
+		for page, err := range c.pagesOfLocks(ctx, from, to, start) {
 			if err != nil {
 				yield(nil, err)
 				return
@@ -267,6 +288,16 @@ func (c *Client) examineAsync(ctx context.Context, primary *kvrpcpb.LockInfo, pa
 		part.Found, part.Commit = FoundPrewritten, Timestamp(minCommit)
 	}
 	return nil
+}
+
+// strip removes the keyspace's prefix from the keys of e, which may be nil.
+func (e *Ending) strip(in *scope.Keys) {
+	for i := 0; e != nil && i < len(e.Parts); i++ {
+		p := &e.Parts[i]
+		if p.WholeKeys = in.Outside(p.Primary) || slices.ContainsFunc(slices.Concat(p.Committed, p.Lost), in.Outside); !p.WholeKeys {
+			p.Primary, p.Keys, p.Committed, p.Lost = in.Strip(p.Primary), in.StripAll(p.Keys), in.StripAll(p.Committed), in.StripAll(p.Lost)
+		}
+	}
 }
 
 // partOf returns the part that a lock belongs to, or nil.

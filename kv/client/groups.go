@@ -49,7 +49,7 @@ func shrinking(read serveGroup) serveGroup {
 
 // mayBeTooLarge reports whether a store may have refused a read for the size of its response.
 func mayBeTooLarge(err error) bool {
-	return errors.As(err, new(*Refused)) && !errors.Is(err, ErrTooOld)
+	return errors.As(err, new(*Refused)) && !notAdmitted(err)
 }
 
 // groups is a batch in progress. The caller is the first worker, and often the only one.

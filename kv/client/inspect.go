@@ -10,6 +10,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
@@ -42,6 +43,9 @@ type Lock struct {
 	// Expires is the end of the lock's time to live, by the scheduler's clock. Heartbeats
 	// extend only the lock on the primary key, and that lock counts for the transaction.
 	Expires time.Time
+
+	// PrimaryOutside reports that Primary is a whole key outside the client's prefix keyspace.
+	PrimaryOutside bool
 }
 
 // Record is the outcome of one transaction at one key.
@@ -67,7 +71,11 @@ func (c *Client) History(ctx context.Context, key []byte) (History, error) {
 // history asks the store to stop after about limit bytes, unless that is 0. Stores of earlier
 // releases ignore the limit.
 func (c *Client) history(ctx context.Context, key []byte, limit int) (History, error) {
-	cmd := &wire.History{Key: bytes.Clone(key)}
+	in, err := c.txnKeys(ctx)
+	if err != nil {
+		return History{}, err
+	}
+	cmd := &wire.History{Key: in.Whole(key)}
 	if limit > 0 {
 		cmd.Fields = kvfields.LimitPage(nil, limit)
 	}
@@ -79,12 +87,12 @@ func (c *Client) history(ctx context.Context, key []byte, limit int) (History, e
 	if err := refused(cmd.Name(), response.Error); err != nil {
 		return History{}, err
 	}
-	return historyOf(cmd.Key, response.Info), nil
+	return historyOf(in, cmd.Key, response.Info), nil
 }
 
-func historyOf(key []byte, info *kvrpcpb.MvccInfo) (h History) {
+func historyOf(in *scope.Keys, key []byte, info *kvrpcpb.MvccInfo) (h History) {
 	if l := info.GetLock(); l != nil {
-		lock := lockOf(&kvrpcpb.LockInfo{Key: key, PrimaryLock: l.Primary, LockVersion: l.StartTs, LockTtl: l.Ttl, LockType: l.Type})
+		lock := lockOf(in, &kvrpcpb.LockInfo{Key: key, PrimaryLock: l.Primary, LockVersion: l.StartTs, LockTtl: l.Ttl, LockType: l.Type})
 		h.Lock = &lock
 	}
 	long := map[uint64][]byte{} // values by start timestamp
@@ -112,13 +120,19 @@ func historyOf(key []byte, info *kvrpcpb.MvccInfo) (h History) {
 func (c *Client) Locks(ctx context.Context, from, to []byte, upTo Timestamp) iter.Seq2[Lock, error] {
 	from, to = bytes.Clone(from), bytes.Clone(to)
 	return func(yield func(Lock, error) bool) {
+		in, err := c.txnKeys(ctx)
+		if err != nil {
+			yield(Lock{}, err)
+			return
+		}
+		from, to := in.Range(from, to)
 		for page, err := range c.pagesOfLocks(ctx, from, to, upTo) {
 			if err != nil {
 				yield(Lock{}, err)
 				return
 			}
 			for _, l := range page {
-				if !yield(lockOf(l), nil) {
+				if !yield(lockOf(in, l), nil) {
 					return
 				}
 			}
@@ -126,7 +140,7 @@ func (c *Client) Locks(ctx context.Context, from, to []byte, upTo Timestamp) ite
 	}
 }
 
-// pagesOfLocks is like Locks, but returns whole responses.
+// pagesOfLocks is like Locks, but takes whole keys, and returns the locks as stores send them.
 func (c *Client) pagesOfLocks(ctx context.Context, from, to []byte, upTo Timestamp) iter.Seq2[[]*kvrpcpb.LockInfo, error] {
 	return func(yield func([]*kvrpcpb.LockInfo, error) bool) {
 		for next := from; len(to) == 0 || bytes.Compare(next, to) < 0; {
@@ -164,10 +178,13 @@ func (c *Client) pageOfLocks(ctx context.Context, from, to []byte, upTo Timestam
 	return page, next, err
 }
 
-func lockOf(l *kvrpcpb.LockInfo) Lock {
+func lockOf(in *scope.Keys, l *kvrpcpb.LockInfo) Lock {
 	start := Timestamp(l.LockVersion)
 	ttl := time.Duration(min(l.LockTtl, uint64(math.MaxInt64/time.Millisecond))) * time.Millisecond
-	return Lock{Key: l.Key, Primary: l.PrimaryLock, Start: start, Effect: effectOf(l.LockType), Pessimistic: isPessimistic(l), Expires: start.Time().Add(ttl)}
+	return Lock{
+		Key: in.Strip(l.Key), Primary: in.Strip(l.PrimaryLock), PrimaryOutside: in.Outside(l.PrimaryLock),
+		Start: start, Effect: effectOf(l.LockType), Pessimistic: isPessimistic(l), Expires: start.Time().Add(ttl),
+	}
 }
 
 func effectOf(op kvrpcpb.Op) Effect {

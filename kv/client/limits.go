@@ -39,11 +39,3 @@ func ttlSeconds(op string, ttl time.Duration) (uint64, error) {
 	}
 	return (uint64(ttl) + uint64(time.Second) - 1) / uint64(time.Second), nil
 }
-
-// clonePair copies key and value into one allocation.
-func clonePair(key, value []byte) (k, v []byte) {
-	slab := make([]byte, len(key)+len(value))
-	n := copy(slab, key)
-	copy(slab[n:], value)
-	return slab[:n:n], slab[n:]
-}

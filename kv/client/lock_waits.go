@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 )
 
@@ -22,8 +23,8 @@ const lockWaitsTimeout = 3 * time.Second
 // LockWait is a pessimistic transaction that waits for the lock of another transaction.
 type LockWait struct {
 	Waiter, Holder Timestamp // the starts of the transactions
-	Key            []byte
-	Store          uint64 // on which it waits; 0 in a [Deadlock]
+	Key            []byte    // nil in a [Deadlock] if it is outside the keyspace
+	Store          uint64    // on which it waits; 0 in a [Deadlock]
 
 	// Waited is the age of the current request. A client repeats its request every second.
 	Waited time.Duration
@@ -38,6 +39,10 @@ func (c *Client) LockWaits(ctx context.Context) ([]LockWait, error) {
 	if !ok || c.options.Transport != nil {
 		return nil, refused(p.op, "a client with a Locator or a Transport of its own cannot ask all stores; use Dial")
 	}
+	in, err := c.txnKeys(ctx)
+	if err != nil {
+		return nil, err
+	}
 	stores, err := l.stores(ctx)
 	for ; err != nil; stores, err = l.stores(ctx) {
 		if err := c.afterLookup(ctx, &p, closedError(c.ctx, err)); err != nil {
@@ -48,7 +53,7 @@ func (c *Client) LockWaits(ctx context.Context) ([]LockWait, error) {
 	calls := tasks.NewGroup(c.options.Env, maxGroups)
 	for i, s := range stores {
 		calls.Start(func() error {
-			found[i], errs[i] = c.waitsOn(ctx, s.Id)
+			found[i], errs[i] = c.waitsOn(ctx, in, s.Id)
 			return nil
 		})
 	}
@@ -61,33 +66,39 @@ func (c *Client) LockWaits(ctx context.Context) ([]LockWait, error) {
 	return waits, nil
 }
 
-func (c *Client) waitsOn(ctx context.Context, store uint64) ([]LockWait, error) {
+func (c *Client) waitsOn(ctx context.Context, in *scope.Keys, store uint64) ([]LockWait, error) {
 	op, began := fmt.Sprintf("lock waits of store %d", store), c.options.Env.Now()
 	ctx, cancel := context.WithTimeout(ctx, lockWaitsTimeout)
 	defer cancel()
 	var a *kvrpcpb.GetLockWaitInfoResponse
-	s, err := c.stores.get(ctx, store)
+	s, err := c.stores.Get(ctx, store)
 	if err == nil {
-		a, err = s.lane(0).RPC.GetLockWaitInfo(ctx, &kvrpcpb.GetLockWaitInfoRequest{Context: &kvrpcpb.Context{ClusterId: c.options.ClusterID}})
+		header := &kvrpcpb.Context{ClusterId: c.options.ClusterID}
+		c.scope.Mark(header)
+		a, err = s.Lane(0).RPC.GetLockWaitInfo(ctx, &kvrpcpb.GetLockWaitInfoRequest{Context: header})
 	}
 	switch reason, final := refusal(err); {
 	case err == nil:
-		return lockWaitsOf(a.Entries, store), refused(op, cmp.Or(a.Error, a.RegionError.GetMessage()))
+		own := slices.DeleteFunc(a.Entries, func(e *deadlock.WaitForEntry) bool { return in.Outside(e.Key) })
+		return lockWaitsOf(in, own, store), refused(op, cmp.Or(a.Error, a.RegionError.GetMessage()))
 	case status.Code(err) == codes.Unimplemented: // nothing waits on a store of an earlier release
 		return nil, nil
 	case final:
 		return nil, refused(op, reason)
 	}
-	c.stores.refresh(ctx, store)
+	c.stores.Refresh(ctx, store)
 	return nil, &Unavailable{Op: op, Took: c.options.Env.Now().Sub(began), Cause: err}
 }
 
-func lockWaitsOf(entries []*deadlock.WaitForEntry, store uint64) []LockWait {
+func lockWaitsOf(in *scope.Keys, entries []*deadlock.WaitForEntry, store uint64) []LockWait {
 	waits := make([]LockWait, len(entries))
 	for i, e := range entries {
 		waits[i] = LockWait{
-			Waiter: Timestamp(e.Txn), Holder: Timestamp(e.WaitForTxn), Key: e.Key, Store: store,
+			Waiter: Timestamp(e.Txn), Holder: Timestamp(e.WaitForTxn), Store: store,
 			Waited: time.Duration(e.WaitTime) * time.Millisecond,
+		}
+		if !in.Outside(e.Key) {
+			waits[i].Key = in.Strip(e.Key)
 		}
 	}
 	return waits

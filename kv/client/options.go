@@ -19,6 +19,18 @@ type Options struct {
 	// Zero skips the check. Dial sets this field.
 	ClusterID uint64
 
+	// Keyspace names the keyspace that the client works in. The client adds its prefix to keys and
+	// bounds, and removes it from results. It looks the name up once: in [Dial], or on first use if it
+	// comes from [New] with the Locator from [Scheduler]. Without a name, the client sees all keys
+	// but those of V2 keyspaces.
+	Keyspace string
+
+	// AllKeyspaces is for tools that cover the whole cluster. Stores then hide no keyspace, refuse
+	// what the caller may not read, and let an administrator into disabled and full keyspaces. Unless
+	// Keyspace is set too, keys include their prefixes, and the raw keys of a transactional cluster
+	// are those of its V2 keyspaces.
+	AllKeyspaces bool
+
 	// Connections is the number of connections to each store. The default is 1. One
 	// connection carries a few hundred thousand small requests a second; below that rate,
 	// more connections only add cost.

@@ -18,13 +18,13 @@ const recordBytes = 32
 // only a part of a transaction. Programs use [Tx.Range]. An error ends the sequence.
 func (c *Client) Peek(ctx context.Context, s Scan) iter.Seq2[Pair, error] {
 	return func(yield func(Pair, error) bool) {
-		now, err := c.timestamp(ctx)
-		if err != nil {
+		if err := c.View(ctx, func(tx *Tx) error {
+			tx.ignoresLocks = true
+			tx.Range(ctx, s)(yield)
+			return nil
+		}); err != nil {
 			yield(Pair{}, err)
-			return
 		}
-		tx := &Tx{client: c, start: now, managed: true, ignoresLocks: true}
-		tx.Range(ctx, s)(yield)
 	}
 }
 

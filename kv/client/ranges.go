@@ -17,7 +17,8 @@ func (c *Client) DeleteRange(ctx context.Context, from, to []byte) error {
 		func(a answer) error { return refused("delete range", a.(*kvrpcpb.RawDeleteRangeResponse).Error) })
 }
 
-// Checksum summarizes a range: the CRC-64 of each key and value, combined by XOR.
+// Checksum summarizes a range: the CRC-64 of each key and value, combined by XOR. In a keyspace, as
+// in TiKV, both the CRC and Bytes include the prefix of each key.
 type Checksum struct {
 	CRC64Xor uint64
 	Pairs    uint64
@@ -42,12 +43,20 @@ func (c *Client) Checksum(ctx context.Context, from, to []byte) (sum Checksum, e
 // overRange runs one command in each region of the range, in order.
 func (c *Client) overRange(ctx context.Context, name string, from, to []byte,
 	make func(start, end []byte) command, take func(answer) error) error {
-	from, to = bytes.Clone(from), bytes.Clone(to)
+	in, err := c.rawKeys(ctx)
+	if err != nil {
+		return err
+	}
+	from, to = in.Range(from, to)
 	for len(to) == 0 || bytes.Compare(from, to) < 0 {
+		var end []byte // of the region
 		a, r, err := c.do(ctx, target{
-			name:    name,
-			find:    func(ctx context.Context) (*region, error) { return c.regions.Locate(ctx, from) },
-			command: func(r *region) command { return make(from, minEnd(to, r.Meta.EndKey)) },
+			name: name,
+			find: func(ctx context.Context) (*region, error) { return c.regions.Locate(ctx, in.Bound(from)) },
+			command: func(r *region) command {
+				end, _ = in.OfBound(r.Meta.EndKey)
+				return make(from, minEnd(to, end))
+			},
 		})
 		if err != nil {
 			return err
@@ -58,7 +67,9 @@ func (c *Client) overRange(ctx context.Context, name string, from, to []byte,
 		if len(r.Meta.EndKey) == 0 {
 			return nil
 		}
-		from = r.Meta.EndKey
+		if from = end; len(end) == 0 {
+			return rawBounds(name, r)
+		}
 	}
 	return nil
 }

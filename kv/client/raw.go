@@ -18,8 +18,12 @@ type Pair struct{ Key, Value []byte }
 // Get returns the value of key and reports whether the key exists. An existing key may
 // have an empty value.
 func (c *Client) Get(ctx context.Context, key []byte) (value []byte, found bool, err error) {
-	cmd := &wire.RawGet{Key: bytes.Clone(key)}
-	a, _, err := c.do(ctx, c.at(key, cmd))
+	in, err := c.rawKeys(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	cmd := &wire.RawGet{Key: in.Whole(key)}
+	a, _, err := c.do(ctx, c.at(in.Bound(cmd.Key), cmd))
 	if err != nil {
 		return nil, false, err
 	}
@@ -45,9 +49,13 @@ func (c *Client) PutTTL(ctx context.Context, key, value []byte, ttl time.Duratio
 	if err := checkSize("put", len(key)+len(value)); err != nil {
 		return err
 	}
+	in, err := c.rawKeys(ctx)
+	if err != nil {
+		return err
+	}
 	cmd := &wire.RawPut{TTL: seconds}
-	cmd.Key, cmd.Value = clonePair(key, value)
-	a, _, err := c.do(ctx, c.at(key, cmd))
+	cmd.Key, cmd.Value = in.Pair(key, value)
+	a, _, err := c.do(ctx, c.at(in.Bound(cmd.Key), cmd))
 	if err != nil {
 		return err
 	}
@@ -56,8 +64,12 @@ func (c *Client) PutTTL(ctx context.Context, key, value []byte, ttl time.Duratio
 
 // Delete removes key. Deleting a missing key is not an error.
 func (c *Client) Delete(ctx context.Context, key []byte) error {
-	cmd := &wire.RawDelete{Key: bytes.Clone(key)}
-	a, _, err := c.do(ctx, c.at(key, cmd))
+	in, err := c.rawKeys(ctx)
+	if err != nil {
+		return err
+	}
+	cmd := &wire.RawDelete{Key: in.Whole(key)}
+	a, _, err := c.do(ctx, c.at(in.Bound(cmd.Key), cmd))
 	if err != nil {
 		return err
 	}
@@ -66,8 +78,12 @@ func (c *Client) Delete(ctx context.Context, key []byte) error {
 
 // GetKeyTTL returns the remaining time to live of key, or 0 if it does not expire.
 func (c *Client) GetKeyTTL(ctx context.Context, key []byte) (ttl time.Duration, found bool, err error) {
-	cmd := &wire.RawTTL{Key: bytes.Clone(key)}
-	a, _, err := c.do(ctx, c.at(key, cmd))
+	in, err := c.rawKeys(ctx)
+	if err != nil {
+		return 0, false, err
+	}
+	cmd := &wire.RawTTL{Key: in.Whole(key)}
+	a, _, err := c.do(ctx, c.at(in.Bound(cmd.Key), cmd))
 	if err != nil {
 		return 0, false, err
 	}
@@ -95,9 +111,13 @@ func (c *Client) CompareAndSwap(ctx context.Context, key, previous, value []byte
 	if err := checkSize("compare and swap", len(key)+len(previous)+len(value)); err != nil {
 		return Swap{}, err
 	}
+	in, err := c.rawKeys(ctx)
+	if err != nil {
+		return Swap{}, err
+	}
 	cmd := &wire.RawSwap{Previous: bytes.Clone(previous), TTL: seconds}
-	cmd.Key, cmd.Value = clonePair(key, value)
-	a, _, err := c.do(ctx, c.at(key, cmd))
+	cmd.Key, cmd.Value = in.Pair(key, value)
+	a, _, err := c.do(ctx, c.at(in.Bound(cmd.Key), cmd))
 	if err != nil {
 		return Swap{}, err
 	}
@@ -112,7 +132,7 @@ func (c *Client) CompareAndSwap(ctx context.Context, key, previous, value []byte
 	return swap, nil
 }
 
-// at targets the region that holds key.
+// at targets the region that holds key, which has the form of region bounds.
 func (c *Client) at(key []byte, cmd command) target {
 	return target{
 		name:    cmd.Name(),

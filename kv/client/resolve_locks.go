@@ -14,11 +14,18 @@ import (
 // A [*Refused] means that only [Client.ForceEnd] may be able to end a transaction. After an error,
 // any of the locks may remain.
 func (c *Client) ResolveLocks(ctx context.Context, locks []Lock) (alive int, err error) {
+	in, err := c.txnKeys(ctx)
+	if err != nil {
+		return 0, err
+	}
 	infos := make([]*kvrpcpb.LockInfo, len(locks))
 	for i, l := range locks {
 		infos[i] = &kvrpcpb.LockInfo{
-			Key: slices.Clone(l.Key), PrimaryLock: slices.Clone(l.Primary), LockVersion: uint64(l.Start),
+			Key: in.Whole(l.Key), PrimaryLock: in.Whole(l.Primary), LockVersion: uint64(l.Start),
 			LockTtl: uint64(max(0, l.Expires.Sub(l.Start.Time()).Milliseconds())),
+		}
+		if l.PrimaryOutside {
+			infos[i].PrimaryLock = slices.Clone(l.Primary)
 		}
 		if l.Pessimistic {
 			infos[i].LockType = kvrpcpb.Op_PessimisticLock

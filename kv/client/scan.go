@@ -8,8 +8,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
-	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
 // Scan describes a read of the keys in [From, To), in ascending order or, with Reverse, in
@@ -25,13 +25,18 @@ type Scan struct {
 // Scan returns the pairs that s selects, in order. It is not atomic: it reads one page at
 // a time, so later pages may show later writes.
 func (c *Client) Scan(ctx context.Context, s Scan) (pairs []Pair, err error) {
-	p := newPager(c, nil, s)
+	in, err := c.rawKeys(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s.From, s.To = in.Range(s.From, s.To)
+	p := newPager(c, in, nil, s)
 	for !p.done() && (s.Limit <= 0 || len(pairs) < s.Limit) {
 		page, err := p.next(ctx, p.wanted(len(pairs)))
 		if err != nil {
 			return nil, err
 		}
-		pairs = append(pairs, page...)
+		pairs = append(pairs, p.strip(page)...)
 	}
 	return pairs, nil
 }
@@ -40,6 +45,7 @@ func (c *Client) Scan(ctx context.Context, s Scan) (pairs []Pair, err error) {
 type pager struct {
 	client   *Client
 	tx       *Tx // nil for raw keys
+	keys     *scope.Keys
 	scan     Scan
 	from, to []byte
 	most     int // pairs in one request
@@ -49,11 +55,20 @@ type pager struct {
 	rawAnswer *kvrpcpb.RawScanResponse // of the last page
 }
 
-func newPager(c *Client, tx *Tx, s Scan) *pager {
-	return &pager{client: c, tx: tx, scan: s, most: scanPage, from: bytes.Clone(s.From), to: bytes.Clone(s.To)}
+// newPager takes a scan whose bounds are whole keys. So are the keys of its pages.
+func newPager(c *Client, in *scope.Keys, tx *Tx, s Scan) *pager {
+	return &pager{client: c, tx: tx, keys: in, scan: s, most: scanPage, from: s.From, to: s.To}
 }
 
 func (p *pager) done() bool { return p.atEnd || len(p.to) > 0 && bytes.Compare(p.from, p.to) >= 0 }
+
+// strip removes the keyspace's prefix from the keys of a page.
+func (p *pager) strip(page []Pair) []Pair {
+	for i := range page {
+		page[i].Key = p.keys.Strip(page[i].Key)
+	}
+	return page
+}
 
 // wanted returns the length of the next page, after some pairs have been read.
 func (p *pager) wanted(read int) int {
@@ -130,8 +145,8 @@ func (p *pager) find(ctx context.Context) (r *region, err error) {
 	if p.scan.Reverse {
 		locate, key = p.client.regions.LocateBefore, p.to
 	}
-	if p.tx != nil && len(key) > 0 {
-		key = mvcc.EncodeKey(key)
+	if len(key) > 0 {
+		key = p.keys.Bound(key)
 	}
 	if r, err = locate(ctx, key); err != nil {
 		return nil, err
@@ -146,14 +161,11 @@ func rawBounds(op string, r *region) error {
 	return &Refused{Op: op, Reason: fmt.Sprintf("region %d is bounded by raw keys: the cluster holds raw keys, not transactions", r.Meta.Id)}
 }
 
-// bounds returns the region's bounds as the keys of users, and reports whether they are such keys.
+// bounds returns the region's bounds as whole keys, and reports whether they are such keys.
 func (p *pager) bounds(r *region) (low, high []byte, ok bool) {
-	if p.tx == nil {
-		return r.Meta.StartKey, r.Meta.EndKey, true
-	}
-	low, lowOK := mvcc.DecodeKey(r.Meta.StartKey)
-	high, highOK := mvcc.DecodeKey(r.Meta.EndKey)
-	return low, high, (lowOK || len(r.Meta.StartKey) == 0) && (highOK || len(r.Meta.EndKey) == 0)
+	low, lowOK := p.keys.OfBound(r.Meta.StartKey)
+	high, highOK := p.keys.OfBound(r.Meta.EndKey)
+	return low, high, lowOK && highOK
 }
 
 func (p *pager) command(r *region, limit int) command {

@@ -29,7 +29,7 @@ func (c *Client) followTopology(s *scheduler.Client) {
 				c.regions.Update(r.Meta, r.Leader)
 			}
 			if store := change.GetStore().GetMeta(); store != nil {
-				c.stores.update(c.ctx, store)
+				c.stores.Update(c.ctx, store)
 			}
 		}
 	})

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
@@ -10,6 +11,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/kv/client/internal/connections"
 	"github.com/flotillakv/flotilla/kv/client/internal/stream"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
@@ -23,31 +25,19 @@ type Transport interface {
 	Call(ctx context.Context, store uint64, request *tikvpb.BatchCommandsRequest_Request) (*tikvpb.BatchCommandsResponse_Response, error)
 }
 
-// link is the way to one store.
-type link interface {
-	// exchange sends the command and waits for its answer.
-	exchange(ctx context.Context, r *region, cmd command) (answer, error)
-}
-
-func (c *Client) connect(ctx context.Context, store uint64) (link, error) {
+// connect returns the connections to a store, or nil if the client has a Transport.
+func (c *Client) connect(ctx context.Context, store uint64) (*connections.Store, error) {
 	if c.options.Transport != nil {
-		return transportLink{c.options.Transport}, closedError(c.ctx, c.ctx.Err())
+		return nil, closedError(c.ctx, c.ctx.Err())
 	}
-	s, err := c.stores.get(ctx, store)
-	if err != nil {
-		return nil, err
-	}
-	return s, nil
+	return c.stores.Get(ctx, store)
 }
 
-type transportLink struct{ Transport }
-
-func (l transportLink) exchange(ctx context.Context, r *region, cmd command) (answer, error) {
-	request, _ := wire.Request(cmd, r.Context)
+func callTransport(ctx context.Context, t Transport, store uint64, request *tikvpb.BatchCommandsRequest_Request) (answer, error) {
 	if request == nil {
 		return nil, status.Error(codes.Unimplemented, "the client's Transport carries no unary calls")
 	}
-	response, err := l.Call(ctx, r.Peer.StoreId, request)
+	response, err := t.Call(ctx, store, request)
 	if err != nil {
 		return nil, &stream.Lost{Cause: err}
 	}
@@ -57,24 +47,27 @@ func (l transportLink) exchange(ctx context.Context, r *region, cmd command) (an
 	return nil, &stream.Lost{Cause: stream.ErrUnknownKind}
 }
 
-func (s *store) exchange(ctx context.Context, r *region, cmd command) (answer, error) {
-	c := s.client
-	lane := s.lane(c.tickets.Add(1))
-	request, bytes := wire.Request(cmd, r.Context)
+// exchange sends the command to a store from connect, and waits for its answer.
+func (c *Client) exchange(ctx context.Context, s *connections.Store, r *region, cmd command) (answer, error) {
+	header := c.scope.Context(r, cmd)
+	request, bytes := wire.Request(cmd, header)
+	if s == nil {
+		return callTransport(ctx, c.options.Transport, r.Peer.StoreId, request)
+	}
+	lane := s.Lane(c.tickets.Add(1))
 	if request == nil {
-		ctx, cancel := context.WithTimeout(ctx, c.options.Patience)
+		ctx, cancel := c.stores.Unary(ctx, r)
 		defer cancel()
-		c.watch(ctx, &unaryCall{region: r, sentAt: c.options.Env.Now(), cancel: cancel})
-		return callUnary(ctx, cmd, lane, r)
+		return callUnary(ctx, cmd, lane, header)
 	}
 	return lane.Call(ctx, r, request, bytes)
 }
 
 // callUnary makes a unary call. Its error distinguishes a request that was not sent from
 // one whose response was lost.
-func callUnary(ctx context.Context, cmd command, l *lane, r *region) (answer, error) {
+func callUnary(ctx context.Context, cmd command, l *stream.Lane, header *kvrpcpb.Context) (answer, error) {
 	var reached peer.Peer
-	a, err := wire.Call(ctx, cmd, l.RPC, r.Context, grpc.Peer(&reached))
+	a, err := wire.Call(ctx, cmd, l.RPC, header, grpc.Peer(&reached))
 	switch {
 	case err == nil:
 		return a, nil

@@ -11,6 +11,7 @@ import (
 	"github.com/google/btree"
 
 	"github.com/flotillakv/flotilla/kv/client/internal/readset"
+	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/request"
 )
 
@@ -70,7 +71,7 @@ func (c *Client) View(ctx context.Context, fn func(tx *Tx) error) error {
 	if err != nil {
 		return err
 	}
-	return fn(&Tx{client: c, start: now, managed: true})
+	return c.view(ctx, now, fn)
 }
 
 // ViewAt runs fn in a read-only transaction that sees the transactions committed at or
@@ -82,7 +83,15 @@ func (c *Client) ViewAt(ctx context.Context, at Timestamp, fn func(tx *Tx) error
 	if err := c.reach(ctx, at); err != nil {
 		return err
 	}
-	return fn(&Tx{client: c, start: uint64(at), managed: true})
+	return c.view(ctx, uint64(at), fn)
+}
+
+func (c *Client) view(ctx context.Context, at uint64, fn func(tx *Tx) error) error {
+	in, err := c.txnKeys(ctx)
+	if err != nil {
+		return err
+	}
+	return fn(&Tx{client: c, keys: in, start: at, managed: true})
 }
 
 // Begin starts a transaction for a caller that handles conflicts itself; most programs use
@@ -94,12 +103,16 @@ func (c *Client) Begin(ctx context.Context) (*Tx, error) { return c.BeginWith(ct
 // [Tx.Commit] or [Tx.Rollback]. Otherwise the client keeps its locks alive for an hour, or until it
 // is closed.
 func (c *Client) BeginWith(ctx context.Context, o TxOptions) (*Tx, error) {
+	in, err := c.txnKeys(ctx)
+	if err != nil {
+		return nil, err
+	}
 	began := c.options.Env.Now()
 	start, err := c.timestamp(ctx)
 	if err != nil {
 		return nil, err
 	}
-	tx := &Tx{client: c, start: start, began: began, writable: true, serializable: o.Serializable}
+	tx := &Tx{client: c, keys: in, start: start, began: began, writable: true, serializable: o.Serializable}
 	if o.Pessimistic {
 		tx.locker = newLocker(tx, o.LockWait)
 	}
@@ -110,9 +123,10 @@ func (c *Client) BeginWith(ctx context.Context, o TxOptions) (*Tx, error) {
 // is valid only inside that function.
 type Tx struct {
 	client    *Client
-	start     uint64    // identifies the transaction
-	began     time.Time // by the client's clock, not later than start
-	managed   bool      // the client ends it, not the caller
+	keys      *scope.Keys // the other fields hold whole keys
+	start     uint64      // identifies the transaction
+	began     time.Time   // by the client's clock, not later than start
+	managed   bool        // the client ends it, not the caller
 	writable  bool
 	writes    *btree.BTreeG[Pair] // nil before the first write; a nil value is a deletion
 	committed uint64
@@ -203,22 +217,21 @@ func (tx *Tx) end() (release func(context.Context) error) {
 	return tx.locker.end()
 }
 
-// Put sets the value of key when the transaction commits. A key has 1 byte to 8 KiB, and a
-// value up to 6 MiB.
+// Put sets the value of key when the transaction commits. A key has 1 byte to 8 KiB, including the
+// prefix of its keyspace, and a value up to 6 MiB.
 func (tx *Tx) Put(key, value []byte) error {
-	key, value = clonePair(key, value)
+	key, value = tx.keys.Pair(key, value)
 	return tx.write("put", Pair{Key: key, Value: value})
 }
 
 // Delete removes key when the transaction commits. A missing key is not an error.
-func (tx *Tx) Delete(key []byte) error { return tx.write("delete", Pair{Key: bytes.Clone(key)}) }
+func (tx *Tx) Delete(key []byte) error { return tx.write("delete", Pair{Key: tx.keys.Whole(key)}) }
 
 func (tx *Tx) write(op string, p Pair) error {
 	if err := tx.checkWritable(op); err != nil {
 		return err
 	}
-	limits := request.DefaultLimits()
-	if err := cmp.Or(limits.CheckKey(p.Key), limits.CheckValue(p.Value)); err != nil {
+	if err := cmp.Or(tx.keys.Check(p.Key), request.DefaultLimits().CheckValue(p.Value)); err != nil {
 		return &Refused{Op: op, Reason: err.Error()}
 	}
 	if tx.locker != nil {

@@ -154,7 +154,7 @@ func (k *committer) commitPrimary(ctx context.Context) (version uint64, err erro
 		}
 		// Once a request has left, only the state of the primary lock gives a definite answer. A
 		// region error does not: a proxy may have repeated the request, and the copy may still arrive.
-		doubt := taken > 0 && (p.unanswered || !errors.Is(err, ErrTooOld))
+		doubt := taken > 0 && (p.unanswered || !notAdmitted(err))
 		switch {
 		case err == nil:
 			k.items = slices.Delete(k.items, k.first, k.first+taken)

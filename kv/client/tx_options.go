@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/kv/client/internal/readset"
-	"github.com/flotillakv/flotilla/kv/request"
 )
 
 // TxOptions configures a transaction. The zero value is an optimistic transaction with snapshot
@@ -55,14 +54,15 @@ func (tx *Tx) GetForUpdate(ctx context.Context, key []byte) (value []byte, found
 	if err := tx.checkWritable(op); err != nil {
 		return nil, false, err
 	}
-	if err := request.DefaultLimits().CheckKey(key); err != nil {
+	whole := tx.keys.Whole(key)
+	if err := tx.keys.Check(whole); err != nil {
 		return nil, false, refused(op, err.Error())
 	}
 	if tx.locker != nil {
-		if err := tx.locker.lockAndRead(ctx, bytes.Clone(key)); err != nil {
+		if err := tx.locker.lockAndRead(ctx, whole); err != nil {
 			return nil, false, err
 		}
-	} else if err := tx.protect(op, key); err != nil {
+	} else if err := tx.protect(op, whole); err != nil {
 		return nil, false, err
 	}
 	tx.forUpdate = true

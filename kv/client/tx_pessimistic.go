@@ -123,7 +123,7 @@ func (l *locker) lockSome(ctx context.Context, b *batch, from, to int) (taken in
 		}
 		e := a.Errors[0]
 		if e.Locked == nil && e.Conflict == nil {
-			return 0, lockError(e)
+			return 0, l.lockError(e)
 		}
 		to = from + slices.IndexFunc(keys, func(key []byte) bool {
 			return bytes.Equal(key, e.Locked.GetKey()) || bytes.Equal(key, e.Conflict.GetKey())
@@ -161,7 +161,7 @@ func (l *locker) lockOne(ctx context.Context, key []byte, unchanged bool) (value
 		case len(a.Errors) == 0:
 			return l.granted(key, a, unchanged)
 		case a.Errors[0].Locked == nil:
-			return nil, lockError(a.Errors[0])
+			return nil, l.lockError(a.Errors[0])
 		}
 		lock, early := a.Errors[0].Locked, c.options.Env.Now().Sub(asked) < wait/2
 		live, err := l.resolveUnlessBusy(ctx, lock)
@@ -253,9 +253,9 @@ func (l *locker) hold(keys [][]byte, forUpdate uint64) {
 }
 
 // lockError converts a key error other than a lock.
-func lockError(e *kvrpcpb.KeyError) error {
+func (l *locker) lockError(e *kvrpcpb.KeyError) error {
 	if e.Deadlock != nil {
-		return &Deadlock{Chain: lockWaitsOf(e.Deadlock.WaitChain, 0)}
+		return &Deadlock{Chain: lockWaitsOf(l.tx.keys, e.Deadlock.WaitChain, 0)}
 	}
 	if strings.HasSuffix(e.Abort, "is not offered") {
 		return refused("lock", "a store of an earlier release offers no pessimistic transactions; upgrade the cluster, or use an optimistic one")

@@ -6,6 +6,8 @@ import (
 	"iter"
 
 	"github.com/google/btree"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 )
 
 // Range returns an iterator over the pairs that s selects, in order. It shows the writes that
@@ -19,9 +21,9 @@ import (
 //		...
 //	}
 func (tx *Tx) Range(ctx context.Context, s Scan) iter.Seq2[Pair, error] {
-	s.From, s.To = bytes.Clone(s.From), bytes.Clone(s.To)
+	s.From, s.To = tx.keys.Range(s.From, s.To)
 	return func(yield func(Pair, error) bool) {
-		m := &merger{scan: s, stored: newPager(tx.client, tx, s), size: firstPage}
+		m := &merger{scan: s, stored: newPager(tx.client, tx.keys, tx, s), size: firstPage}
 		if tx.locker != nil {
 			tx.locker.read.AddRange(s.From, s.To)
 		}
@@ -38,7 +40,7 @@ func (tx *Tx) Range(ctx context.Context, s Scan) iter.Seq2[Pair, error] {
 				yield(Pair{}, err)
 				return
 			}
-			if !ok || !yield(p, nil) {
+			if p.Key = tx.keys.Strip(p.Key); !ok || !yield(p, nil) {
 				return
 			}
 		}
@@ -87,7 +89,7 @@ func (m *merger) next(ctx context.Context) (Pair, bool, error) {
 		if m.scan.KeyOnly {
 			return Pair{Key: bytes.Clone(w.Key)}, true, nil
 		}
-		key, value := clonePair(w.Key, w.Value)
+		key, value := scope.WholeTxn.Pair(w.Key, w.Value)
 		return Pair{Key: key, Value: value}, true, nil
 	}
 }

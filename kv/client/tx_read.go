@@ -1,8 +1,8 @@
 package client
 
 import (
-	"bytes"
 	"context"
+	"slices"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
@@ -12,10 +12,10 @@ import (
 
 // Get returns the value of key and reports whether the key exists.
 func (tx *Tx) Get(ctx context.Context, key []byte) (value []byte, found bool, err error) {
+	key = tx.keys.Whole(key)
 	if value, ok := tx.written(key); ok {
 		return value, value != nil, nil
 	}
-	key = bytes.Clone(key)
 	a, _, err := tx.read(ctx, target{
 		name:    "get",
 		find:    tx.client.finder(key),
@@ -36,16 +36,15 @@ func (tx *Tx) Get(ctx context.Context, key []byte) (value []byte, found bool, er
 
 // BatchGet returns the values in the order of the keys, nil for a missing key.
 func (tx *Tx) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
-	var stored [][]byte
 	found := map[string][]byte{}
-	for _, k := range keys {
-		if value, ok := tx.written(k); ok {
-			found[string(k)] = value
-		} else {
-			stored = append(stored, k)
+	b := newBatch(tx.keys, keys, nil)
+	b.items = slices.DeleteFunc(b.items, func(it item) bool {
+		value, written := tx.written(it.key)
+		if written {
+			found[string(tx.keys.Strip(it.key))] = value
 		}
-	}
-	b := newTxBatch(stored)
+		return written
+	})
 	err := tx.client.inGroups(ctx, b, shrinking(func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := tx.read(ctx, tx.client.group(b, "batch get", from, to, &taken, func(items []item, size int) command {
@@ -57,7 +56,7 @@ func (tx *Tx) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
 		tx.mu.Lock()
 		defer tx.mu.Unlock()
 		for _, pair := range a.(*kvrpcpb.BatchGetResponse).Pairs {
-			found[string(pair.Key)] = present(pair.Value)
+			found[string(tx.keys.Strip(pair.Key))] = present(pair.Value)
 		}
 		return taken, nil
 	}))

@@ -30,7 +30,7 @@ func (e *undecided) Is(target error) bool {
 // permanently and returns 0, and the caller may run the transaction again.
 //
 // If the cluster gives no answer, the error is again an *OutcomeUnknown, and Settle may be
-// called again, also on another client of the cluster. The outcome of a raw write cannot be settled.
+// called again, also on another client of the keyspace. The outcome of a raw write cannot be settled.
 //
 // Once the GC safe point has passed the transaction's start, the stores may have deleted its traces.
 // Unless they still have its commit, the *OutcomeUnknown then matches [ErrTooOld], and is final.
@@ -49,6 +49,9 @@ func (c *Client) Settle(ctx context.Context, unknown error) (commit Timestamp, e
 // settle decides a transaction that its own client has given up, without waiting for its locks
 // to expire. It returns the commit timestamp, or 0 for a rollback.
 func (c *Client) settle(ctx context.Context, start uint64, primary []byte) (commit uint64, err error) {
+	if _, err := c.txnKeys(ctx); err != nil { // this may be the client's first request
+		return 0, err
+	}
 	check := wire.Check{Primary: primary, Start: start, Now: endOfTime, Expired: true}
 	status, err := c.txStatus(ctx, check)
 	if err == nil && status.bySecondaries && status.commit == 0 {

@@ -48,12 +48,16 @@ type ViewOptions struct {
 // transaction sees a consistent snapshot, but may miss the client's own latest commits, and data
 // that an earlier one has seen.
 func (c *Client) ViewWith(ctx context.Context, o ViewOptions, fn func(tx *Tx) error) error {
+	in, err := c.txnKeys(ctx)
+	if err != nil {
+		return err
+	}
 	at, oldest, err := c.timeOfView(ctx, o)
 	if err != nil {
 		return err
 	}
 	for {
-		tx := &Tx{client: c, start: at, managed: true}
+		tx := &Tx{client: c, keys: in, start: at, managed: true}
 		if o.Replica != Leader || o.MaxStaleness > 0 {
 			tx.route = &route{replica: o.Replica, stale: o.MaxStaleness > 0 || o.At > 0, oldest: oldest}
 		}
@@ -234,24 +238,24 @@ func (v *route) preferred(ctx context.Context, c *Client, r *region) *metapb.Pee
 	return r.Peer
 }
 
-// askReplica sends one request, and waits for about Options.Silence at most. On a stream, watch ends
+// askReplica sends one request, and waits for about Options.Silence at most. On a stream, the pool ends
 // the wait, because a timer for each read would cost a tenth of the client's CPU.
 func (c *Client) askReplica(ctx context.Context, r *region, cmd command) (a answer, err error) {
-	connected := c.stores.cached(r.Peer.StoreId)
+	connected := c.stores.Cached(r.Peer.StoreId)
 	if connected != nil {
-		if a, err = connected.exchange(ctx, r, cmd); err == nil {
+		if a, err = c.exchange(ctx, connected, r, cmd); err == nil {
 			return a, nil
 		}
 	}
 	ctx, cancel := env.WithTimeout(ctx, c.options.Env, c.options.Silence)
 	defer cancel()
 	if connected != nil {
-		c.stores.refresh(ctx, r.Peer.StoreId)
+		c.stores.Refresh(ctx, r.Peer.StoreId)
 		return nil, err
 	}
 	store, err := c.connect(ctx, r.Peer.StoreId)
 	if err != nil {
 		return nil, err
 	}
-	return store.exchange(ctx, r, cmd)
+	return c.exchange(ctx, store, r, cmd)
 }

@@ -59,7 +59,7 @@ func (e stuck) Unwrap() error { return e.error }
 func (e *Ender) withClient(ctx context.Context, do func(context.Context, *client.Client) error) error {
 	creds := e.Credentials.Clone()
 	c := client.New(locator{e}, client.Options{
-		ClusterID: e.Cluster.ID(), Logger: e.Logger,
+		ClusterID: e.Cluster.ID(), Logger: e.Logger, AllKeyspaces: true,
 		DialOptions: append([]grpc.DialOption{grpc.WithTransportCredentials(creds)}, e.DialOptions...),
 	})
 	defer c.Close()

@@ -147,7 +147,9 @@ var layers = []layer{
 	{"kv/client/internal/recent", []string{"env"}},
 	{"kv/client/internal/replicas", []string{"env", "kv/client/internal/cache"}},
 	{"kv/client/internal/wire", []string{"kv/client/internal/stream", "internal/kvfields", "proto/decided", "proto/unknown"}},
-	{"kv/client", []string{"kv/client/internal/...", "proto/topologypb", "internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "network", "proto/codec", "internal/kvfields"}},
+	{"kv/client/internal/connections", []string{"env", "kv/client/internal/cache", "kv/client/internal/stream", "network"}},
+	{"kv/client/internal/scope", []string{"env", "internal/keyspace", "internal/kvfields", "kv/client/internal/cache", "kv/client/internal/wire", "kv/mvcc", "kv/request", "proto/kind"}},
+	{"kv/client", []string{"internal/keyspace", "proto/kind", "kv/client/internal/...", "proto/topologypb", "internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "proto/codec", "internal/kvfields"}},
 	{"kv/internal/keptsettings", []string{"internal/settingscopy"}},
 	{"kv/internal/transfers", []string{"internal/settingscopy", "internal/transferwire", "snap"}},
 	{"kv/internal/level", []string{"env", "internal/feature", "proto/kind"}},
@@ -227,7 +229,7 @@ var layers = []layer{
 	{"internal/bulk", []string{"env", "kv/client", "kv/mvcc", "scheduler/client"}},
 
 	// Where everything meets.
-	{"embedded", []string{"internal/errcode", "raftstore/peer", "kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},
+	{"embedded", []string{"scheduler/admin", "scheduler/admin/keyspaceadmin", "internal/errcode", "raftstore/peer", "kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},
 	{"testcluster", []string{"embedded", "env", "kv/client", "kv/mvcc", "kv/node", "proto/kind", "quantity", "raftstore", "raftstore/region", "scheduler/client", "scheduler/server"}},
 	{"examples/...", []string{"embedded", "kv/client"}},
 	{"cmd/...", []string{"..."}},
@@ -272,7 +274,7 @@ var fences = []fence{
 	{"go.etcd.io/etcd/...", []string{"go.etcd.io/etcd/api/..."}, []string{"scheduler/storage", "scheduler/internal/member", "tests/..."}},
 	{"go.etcd.io/etcd/api/...", nil, []string{"scheduler/storage", "scheduler/internal/member", "scheduler/server", "cmd/flotilla/internal/etcdsource"}}, // messages only
 	{"go.etcd.io/raft/...", nil, nil},
-	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "internal/caller", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/internal/arrival", "kv/internal/inspect", "kv/internal/slowlog", "kv/client", "kv/client/internal/wire", "kv/node",
+	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "internal/caller", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/internal/arrival", "kv/internal/inspect", "kv/internal/slowlog", "kv/client", "kv/client/internal/connections", "kv/client/internal/wire", "kv/node",
 		"kv/internal/closedrpc", "kv/internal/figures", "kv/internal/level", "kv/internal/detector", "kv/internal/destroyrange", "kv/internal/resolvelock", "scheduler/internal/audit", "scheduler/internal/keybrowser", "scheduler/internal/storecall", "scheduler/internal/storeprobe",
 		"scheduler/server", "scheduler/client", "scheduler/locks", "backup", "cmd/...", "tests/..."}},
 	{"github.com/minio/minio-go/...", nil, []string{"backup/internal/bucket"}},

@@ -116,7 +116,7 @@ var Transactions = slices.Concat([]Mutant{
 	{"T30-skips-rest", "an iterator leaves a region after its first page", "kv/client/scan.go",
 		"if len(kvs) >= limit ||", "if len(kvs) >= limit && p.tx == nil ||"},
 	{"T30-encoded-bound", "an iterator takes a region's encoded bound for a key", "kv/client/scan.go",
-		"\tif p.tx == nil {\n\t\treturn r.Meta.StartKey", "\tif true {\n\t\treturn r.Meta.StartKey"},
+		"return low, high, lowOK && highOK", "return r.Meta.StartKey, r.Meta.EndKey, lowOK && highOK"},
 	{"T33-no-heartbeat", "a commit that takes long does not renew its primary lock", "kv/client/tx_heartbeat.go",
 		"k.keepAlive(ctx) })", "_ = ctx })"},
 	{"T34-unanswered-lock", "a failed transaction leaves the locks of its unanswered prewrites", "kv/client/tx_prewrite.go",

@@ -57,7 +57,7 @@ func New(o Options) func(ctx context.Context, l *kvrpcpb.LockInfo, now uint64) (
 			return false
 		}
 		defer turns.Release()
-		c := kv.New(locator{o.Scheduler, o.Timestamp}, kv.Options{ClusterID: o.ClusterID, Logger: o.Logger, DialOptions: o.DialOptions})
+		c := kv.New(locator{o.Scheduler, o.Timestamp}, kv.Options{ClusterID: o.ClusterID, Logger: o.Logger, DialOptions: o.DialOptions, AllKeyspaces: true})
 		defer c.Close()
 		alive, err := c.ResolveLocks(ctx, []kv.Lock{lock})
 		if err != nil {

@@ -23,6 +23,9 @@ import (
 // SchedulerVariable names the scheduler for every command that talks to a cluster.
 const SchedulerVariable = "FLOTILLA_SCHEDULER"
 
+// KeyspaceVariable names the keyspace for every command that has the flag --keyspace.
+const KeyspaceVariable = "FLOTILLA_KEYSPACE"
+
 const defaultScheduler = "127.0.0.1:2379"
 
 func environmentScheduler() string { return os.Getenv(SchedulerVariable) }
@@ -31,6 +34,7 @@ func environmentScheduler() string { return os.Getenv(SchedulerVariable) }
 type Cluster struct {
 	Scheduler string
 	Timeout   time.Duration
+	Keyspace  string        // of the clients; see AddKeyspace
 	connect   time.Duration // if not 0, a shorter time-out for reaching the scheduler
 	tls       security.TLS
 }
@@ -71,6 +75,11 @@ func (f *Cluster) add(c *cobra.Command) {
 		variable := config.EnvName("security." + file.name) // as for the roles
 		flags.StringVar(file.path, file.name, os.Getenv(variable), file.what+" ("+variable+")")
 	}
+}
+
+// AddKeyspace adds the flag --keyspace to c and its subcommands.
+func (f *Cluster) AddKeyspace(c *cobra.Command) {
+	c.PersistentFlags().StringVar(&f.Keyspace, "keyspace", os.Getenv(KeyspaceVariable), "`name` of the keyspace to work in ("+KeyspaceVariable+")")
 }
 
 // Arguments returns the flags with which a command in another terminal reaches the same cluster,
@@ -145,8 +154,12 @@ func (f *Cluster) WithClients(limit time.Duration, o client.Options, do func(con
 		return &badCertificate{err}
 	}
 	o.ClusterID, o.DialOptions = s.ClusterID(), append(o.DialOptions, grpc.WithTransportCredentials(creds))
+	o.Keyspace = f.Keyspace
 	c := client.New(client.Scheduler(s), o)
 	defer c.Close()
+	if _, err := c.Keyspace(limited); err != nil {
+		return Interrupted(ctx, err)
+	}
 	if err := do(limited, s, c); err != nil {
 		return Interrupted(ctx, err)
 	}

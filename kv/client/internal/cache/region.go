@@ -20,7 +20,8 @@ type Region struct {
 
 	unused atomic.Bool // it is a part of a split that the watch has added, and no request has needed it
 
-	onReplicas atomic.Pointer[[]replica] // in the order of Meta.Peers; nil until OnReplica is called
+	marked     atomic.Pointer[kvrpcpb.Context] // nil until MarkedContext is called
+	onReplicas atomic.Pointer[[]replica]       // in the order of Meta.Peers; nil until OnReplica is called
 }
 
 // replica holds the results of OnReplica for one peer.
@@ -54,6 +55,17 @@ func memberOrFirst(meta *metapb.Region, leader *metapb.Peer) *metapb.Peer {
 		return nil
 	}
 	return meta.Peers[0]
+}
+
+// MarkedContext returns a copy of Context that mark has changed. Later calls return the same copy.
+func (r *Region) MarkedContext(mark func(*kvrpcpb.Context)) *kvrpcpb.Context {
+	c := r.marked.Load()
+	if c == nil {
+		c = new(*r.Context)
+		mark(c)
+		r.marked.Store(c)
+	}
+	return c
 }
 
 // OnReplica returns a copy for reads on one of Meta.Peers, which need not lead. It is not for the cache.

@@ -14,6 +14,15 @@ import (
 // PageBytes is the size at which a store of this release ends a page of a scan.
 const PageBytes = 2 << 20
 
+// IsRaw reports whether a command works on raw keys.
+func IsRaw(c Command) bool {
+	switch c.(type) {
+	case *RawGet, *RawPut, *RawDelete, *RawBatchGet, *RawBatchPut, *RawBatchDelete, *RawScan, *RawDeleteRange, *RawTTL, *RawSwap, *RawChecksum:
+		return true
+	}
+	return false
+}
+
 // A batched request consists of three structs with the same lifetime. The most frequent
 // commands allocate them together.
 

@@ -1,4 +1,4 @@
-package client
+package connections
 
 import (
 	"context"
@@ -12,22 +12,22 @@ import (
 // Other replicas lead the store's regions long before that, and report it to the scheduler
 // at once. So while a call is unanswered, the client polls the scheduler for the region's
 // leader. A store that is merely slow remains the leader, and the client waits for it.
-// The polls begin after Options.Silence.
+// The polls begin after Pool.Silence.
 const silencePoll = 300 * time.Millisecond
 
 // watch fails pending calls whose region has a leader on another store. A healthy store
 // responds soon after it loses leadership, so watch first waits for one more poll.
-func (c *Client) watch(ctx context.Context, calls stream.Watched) {
-	e := c.options.Env
+func (p *Pool) watch(ctx context.Context, calls stream.Watched) {
+	e := p.Env
 	e.Go(func() {
 		lost := map[uint64]bool{} // regions with another leader at the last poll
 		for e.Sleep(ctx, silencePoll) == nil {
 			now := map[uint64]bool{}
-			for _, r := range calls.Silent(e.Now().Add(-c.options.Silence)) {
+			for _, r := range calls.Silent(e.Now().Add(-p.Silence)) {
 				switch {
 				case r.ForReplica(): // another replica can serve the read
 					calls.GiveUp(r)
-				case !c.deposed(ctx, r):
+				case !p.deposed(ctx, r):
 				case lost[r.Meta.Id]:
 					calls.GiveUp(r)
 				default:
@@ -41,30 +41,38 @@ func (c *Client) watch(ctx context.Context, calls stream.Watched) {
 
 // deposed reports whether the scheduler knows a leader of r on another store. If so, it
 // drops all regions of the old store from the cache.
-func (c *Client) deposed(ctx context.Context, r *region) bool {
-	meta, leader, err := c.locator.Region(ctx, r.Meta.StartKey)
+func (p *Pool) deposed(ctx context.Context, r *cache.Region) bool {
+	meta, leader, err := p.Locator.Region(ctx, r.Meta.StartKey)
 	if err != nil || leader == nil || leader.StoreId == r.Peer.StoreId {
 		return false
 	}
-	c.regions.ForgetStore(r.Peer.StoreId)
-	if fresh := cache.NewRegion(c.options.ClusterID, meta, leader); fresh != nil {
-		c.regions.Insert(fresh)
+	p.Regions.ForgetStore(r.Peer.StoreId)
+	if fresh := cache.NewRegion(p.ClusterID, meta, leader); fresh != nil {
+		p.Regions.Insert(fresh)
 	}
 	return true
 }
 
+// Unary returns the context for a unary call to r. It ends after Patience, or when the store is
+// silent and no longer leads.
+func (p *Pool) Unary(ctx context.Context, r *cache.Region) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(ctx, p.Patience)
+	p.watch(ctx, &unaryCall{region: r, sentAt: p.Env.Now(), cancel: cancel})
+	return ctx, cancel
+}
+
 // unaryCall implements stream.Watched for one unary call.
 type unaryCall struct {
-	region *region
+	region *cache.Region
 	sentAt time.Time
 	cancel context.CancelFunc
 }
 
-func (l *unaryCall) Silent(since time.Time) []*region {
+func (l *unaryCall) Silent(since time.Time) []*cache.Region {
 	if l.sentAt.After(since) {
 		return nil
 	}
-	return []*region{l.region}
+	return []*cache.Region{l.region}
 }
 
-func (l *unaryCall) GiveUp(*region) { l.cancel() }
+func (l *unaryCall) GiveUp(*cache.Region) { l.cancel() }

@@ -1,0 +1,46 @@
+package connections
+
+import (
+	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"github.com/pkg/errors"
+	"google.golang.org/grpc"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/stream"
+	"github.com/flotillakv/flotilla/network"
+)
+
+// Store holds the connections to one store at one address, each with its stream.
+type Store struct {
+	Addr  string
+	lanes []*lane
+}
+
+type lane struct {
+	conn *grpc.ClientConn
+	stream.Lane
+}
+
+func (p *Pool) dial(id uint64, addr string) (*Store, error) {
+	s := &Store{Addr: addr}
+	for range p.Connections {
+		conn, err := network.Dial(addr, p.DialOptions...)
+		if err != nil {
+			s.close(p.ErrClosed)
+			return nil, errors.Wrapf(err, "store %d at %s", id, addr)
+		}
+		s.lanes = append(s.lanes, &lane{conn: conn, Lane: stream.Lane{
+			RPC: tikvpb.NewTikvClient(conn), Client: p.Client, Patience: p.Patience, Now: p.Env.Now, Watch: p.watch,
+		}})
+	}
+	return s, nil
+}
+
+// Lane spreads requests over the connections.
+func (s *Store) Lane(ticket uint64) *stream.Lane { return &s.lanes[ticket%uint64(len(s.lanes))].Lane }
+
+func (s *Store) close(cause error) {
+	for _, l := range s.lanes {
+		l.Fail(cause)
+		_ = l.conn.Close() // closing twice is the only failure
+	}
+}

@@ -1,0 +1,50 @@
+package client
+
+import (
+	"context"
+
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/client/internal/scope"
+)
+
+// Keyspace describes the keyspace of a client.
+type Keyspace struct {
+	Name string
+	ID   uint32
+	V2   bool // it has both raw and transactional keys; a prefix keyspace has the cluster's kind
+
+	// The client puts these before raw and transactional keys. The bounds of regions include them.
+	RawPrefix, TxnPrefix []byte
+}
+
+// Keyspace returns the keyspace that Options.Keyspace names, or the zero value if that is empty.
+func (c *Client) Keyspace(ctx context.Context) (Keyspace, error) {
+	txn, err := c.txnKeys(ctx)
+	k := c.scope.Keyspace()
+	if err != nil || k == nil {
+		return Keyspace{}, err
+	}
+	return Keyspace{Name: k.Name, ID: k.ID, V2: k.V2(), RawPrefix: c.scope.Cached(keyspace.Raw).Whole(nil), TxnPrefix: txn.Whole(nil)}, nil
+}
+
+func (c *Client) rawKeys(ctx context.Context) (*scope.Keys, error) { return c.keys(ctx, keyspace.Raw) }
+func (c *Client) txnKeys(ctx context.Context) (*scope.Keys, error) { return c.keys(ctx, keyspace.Txn) }
+
+// keys returns the translation of keys. Every operation calls it before its first request.
+func (c *Client) keys(ctx context.Context, m keyspace.Mode) (*scope.Keys, error) {
+	if keys := c.scope.Cached(m); keys != nil {
+		return keys, nil
+	}
+	p := c.newRetrier("look up")
+	asking, cancel := either(ctx, c.ctx)
+	defer cancel()
+	for {
+		keys, err := c.scope.LookUp(asking, m)
+		if err == nil {
+			return keys, nil
+		}
+		if err := c.afterLookup(ctx, &p, closedError(c.ctx, lookupError(err))); err != nil {
+			return nil, err
+		}
+	}
+}
