@@ -33,8 +33,9 @@ type Cluster struct {
 	closed   chan struct{}
 	watching sync.WaitGroup
 
-	mu   sync.Mutex // held during each control
-	kind kind.Kind  // as the scheduler last reported it
+	mu        sync.Mutex // held during each control
+	kind      kind.Kind  // as the scheduler last reported it
+	keyspaces []*client.Client
 }
 
 // Start starts a cluster and returns when it serves requests. It is closed when the test ends.
@@ -142,6 +143,9 @@ func (c *Cluster) Close() {
 	}
 	if c.client != nil {
 		c.client.Close()
+	}
+	for _, kv := range c.keyspaces {
+		kv.Close()
 	}
 	c.log.Info("test closes the cluster")
 	last := c.output.close() // the members are about to complain of losing each other

@@ -1,0 +1,47 @@
+package embedded
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+)
+
+// Keyspace returns a new client of a keyspace, and creates that keyspace unless it exists. The caller
+// must close the client. A cluster without data becomes transactional.
+//
+// With a prefix, it is a prefix keyspace. Otherwise it is a keyspace of API V2, and the first of these
+// permanently takes the keys that begin with "r\x00" and "x\x00" from clients without a keyspace.
+func (c *Cluster) Keyspace(ctx context.Context, name string, prefix []byte) (*client.Client, error) {
+	if name == "" {
+		return nil, errors.New("the name of the keyspace is empty")
+	}
+	if err := c.ensureKeyspace(ctx, name, prefix); err != nil {
+		return nil, err
+	}
+	return client.Dial(ctx, c.Endpoints(), nil, client.Options{Keyspace: name, Logger: c.options.Logger})
+}
+
+func (c *Cluster) ensureKeyspace(ctx context.Context, name string, prefix []byte) error {
+	if err := c.WaitReady(ctx); err != nil {
+		return err
+	}
+	direct := &http.Transport{DisableKeepAlives: true}
+	api := keyspaceadmin.New(admin.NewClient("http://"+c.Endpoint(), direct.RoundTrip))
+	_, _, err := api.Create(ctx, keyspaceadmin.CreateRequest{Name: name, Prefix: prefix})
+	if err == nil {
+		return nil
+	}
+	switch k, _, missing := api.Show(ctx, name); {
+	case missing != nil || k.State != "ENABLED":
+		return err
+	case !bytes.Equal(k.Prefix, prefix):
+		return fmt.Errorf("keyspace %q exists with the prefix %q, not %q", name, []byte(k.Prefix), prefix)
+	}
+	return nil
+}

@@ -1,0 +1,30 @@
+package testcluster
+
+import (
+	"context"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// Keyspace creates a keyspace of API V2 unless it exists, and returns a new client of it, which is
+// closed with the cluster. A cluster without data becomes transactional.
+//
+// [Cluster.Leader] and [Cluster.SplitTxn] take its raw and transactional keys with the prefixes from
+// [client.Client.Keyspace].
+func (c *Cluster) Keyspace(name string) *client.Client {
+	c.t.Helper()
+	return c.PrefixKeyspace(name, nil)
+}
+
+// PrefixKeyspace is like Keyspace for the keys that begin with prefix. To get a raw cluster, call
+// [Cluster.SplitRaw] first, which needs no keys.
+func (c *Cluster) PrefixKeyspace(name string, prefix []byte) (kv *client.Client) {
+	c.t.Helper()
+	c.control("Keyspace", func(ctx context.Context) (err error) {
+		if kv, err = c.cluster.Keyspace(ctx, name, prefix); err == nil {
+			c.keyspaces = append(c.keyspaces, kv)
+		}
+		return err
+	})
+	return kv
+}
