@@ -36,7 +36,7 @@ func (n *Node) followAddresses() {
 	}
 	s.FollowTopology(n.ctx, &topologypb.WatchRequest{Kinds: []topologypb.Kind{topologypb.Kind_STORE}}, func(resp *topologypb.WatchResponse) {
 		if stores := n.watched.apply(resp, n.ident.store, time.Now()); len(stores) > 0 {
-			if err := n.addresses.note(stores...); err != nil {
+			if err := n.addresses.Note(stores...); err != nil {
 				n.log.Warn("store addresses could not be saved", "err", err)
 			}
 		}

@@ -28,7 +28,7 @@ func TestStoresLearnAddressesByTheWatch(t *testing.T) {
 		defer l.Close()
 		addr = l.Addr().String()
 		require.NoError(t, pd.PutStore(t.Context(), &metapb.Store{Id: id, Address: addr}))
-		require.Eventually(t, func() bool { return c.nodes[0].addresses.of(id) == addr }, patience, time.Millisecond)
+		require.Eventually(t, func() bool { return c.nodes[0].addresses.Of(id) == addr }, patience, time.Millisecond)
 	}
 	c.closeScheduler()
 	resolved, err := c.nodes[0].resolve(t.Context(), id)

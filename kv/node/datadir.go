@@ -13,13 +13,13 @@ import (
 	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/kv/internal/addressbook"
 )
 
 // The names in a data directory.
 const (
 	identFile     = "STORE"
 	regionsFile   = "REGIONS"
-	addressesFile = "ADDRESSES"
 	timestampFile = "TIMESTAMP"
 	positionFile  = "POSITION"
 	settingsFile  = "SETTINGS"
@@ -166,7 +166,7 @@ func (d *dataDir) examineNew() error {
 			if len(inside) > 0 {
 				return d.Damagedf("the file %s is missing, but %s holds data", identFile, name)
 			}
-		case regionsFile, addressesFile, timestampFile, positionFile, settingsFile, catalogFile:
+		case regionsFile, addressbook.File, timestampFile, positionFile, settingsFile, catalogFile:
 			return d.Damagedf("the file %s is missing, but %s is there", identFile, name)
 		default:
 			return d.Foreignf("it holds %s", name)

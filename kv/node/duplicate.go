@@ -71,7 +71,7 @@ func (n *Node) checkDuplicate(ctx context.Context, self *metapb.Store, stores []
 
 // findDuplicate looks for another process once. An address that does not answer in time counts as free.
 func (n *Node) findDuplicate(ctx context.Context, self *metapb.Store, stores []*metapb.Store) error {
-	own, shared := []string{n.addresses.of(self.Id)}, false
+	own, shared := []string{n.addresses.Of(self.Id)}, false
 	for _, s := range stores {
 		if s.Id == self.Id {
 			own = append(own, s.Address)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/kv/internal/addressbook"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -101,7 +102,7 @@ func listStores(ctx context.Context, s Scheduler, d *dataDir) ([]*metapb.Store, 
 }
 
 // register registers this store with the scheduler, and persists the addresses of all stores.
-func register(ctx context.Context, s Scheduler, a *addresses, self *metapb.Store, stores []*metapb.Store) error {
+func register(ctx context.Context, s Scheduler, a *addressbook.Book, self *metapb.Store, stores []*metapb.Store) error {
 	err := s.PutStore(ctx, self)
 	var removed *client.StoreRemoved
 	if errors.As(err, &removed) {
@@ -110,7 +111,7 @@ func register(ctx context.Context, s Scheduler, a *addresses, self *metapb.Store
 	if err != nil {
 		return errors.WithMessagef(err, "store %d: register", self.Id)
 	}
-	return a.note(append(stores, self)...)
+	return a.Note(append(stores, self)...)
 }
 
 // mustNotRun reports whether an error of registration must stop the store.

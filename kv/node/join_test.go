@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flotillakv/flotilla/kv/internal/addressbook"
 	"github.com/flotillakv/flotilla/kv/internal/keptsettings"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
@@ -214,10 +215,10 @@ func TestLateRefusalEndsTheStore(t *testing.T) {
 				require.ErrorAs(t, <-n.Done(), c.want)
 				return
 			}
-			a, err := openAddresses(n.dir)
+			a, err := addressbook.Open(n.dir.Dir)
 			require.NoError(t, err)
-			require.Equal(t, c.at, a.of(4))
-			require.NotEmpty(t, a.of(9))
+			require.Equal(t, c.at, a.Of(4))
+			require.NotEmpty(t, a.Of(9))
 		})
 	}
 }
@@ -228,7 +229,7 @@ func newNode(t *testing.T, s Scheduler) *Node {
 	d, err := openDataDir(claimed(t), Badger)
 	require.NoError(t, err)
 	t.Cleanup(d.Close)
-	a, err := openAddresses(d)
+	a, err := addressbook.Open(d.Dir)
 	require.NoError(t, err)
 	silent := slog.New(slog.DiscardHandler)
 	n := &Node{ctx: t.Context(), scheduler: s, dir: d, ident: *d.ident, addresses: a, base: silent, log: silent, done: make(chan error, 1), started: time.Now()}
@@ -250,7 +251,7 @@ func TestCopyIsRefusedWithoutTheScheduler(t *testing.T) {
 	addr, _ := serveAs(t, 4)
 	self := &metapb.Store{Id: 4, Address: addr}
 	require.NoError(t, n.checkDuplicate(t.Context(), self, nil))
-	require.NoError(t, n.addresses.note(self))
+	require.NoError(t, n.addresses.Note(self))
 	require.ErrorAs(t, n.checkDuplicate(t.Context(), self, nil), new(*RunsAlready))
 	n.registered.Store(true)
 	require.NoError(t, n.checkDuplicate(t.Context(), self, nil))
@@ -275,7 +276,7 @@ func TestStoreWaitsForItsPredecessor(t *testing.T) {
 	n := newNode(t, &fakeScheduler{})
 	addr, end := serveAs(t, 4)
 	self := &metapb.Store{Id: 4, Address: addr}
-	require.NoError(t, n.addresses.note(self))
+	require.NoError(t, n.addresses.Note(self))
 	n.log = slog.New(slog.NewTextHandler(onText{"waiting for it to exit", end}, nil))
 	require.NoError(t, n.checkDuplicate(t.Context(), self, nil))
 }

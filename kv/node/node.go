@@ -20,6 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
+	"github.com/flotillakv/flotilla/kv/internal/addressbook"
 	"github.com/flotillakv/flotilla/kv/internal/datakind"
 	"github.com/flotillakv/flotilla/kv/internal/destroyrange"
 	"github.com/flotillakv/flotilla/kv/internal/detector"
@@ -84,7 +85,7 @@ type Node struct {
 	memory   shares
 
 	dir       *dataDir
-	addresses *addresses
+	addresses *addressbook.Book
 	watched   watchedAddresses
 	listener  net.Listener
 	scheduler Scheduler
@@ -170,7 +171,7 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 	if err := n.serveStatus(); err != nil { // /livez must answer while the store waits
 		return err
 	}
-	if n.addresses, err = openAddresses(n.dir); err != nil {
+	if n.addresses, err = addressbook.Open(n.dir.Dir); err != nil {
 		n.base.Warn("saved store addresses are unreadable, waiting for the scheduler", "err", err)
 	}
 	n.config.Security.WarnOfPlaintext(n.base, n.config.Server.Addr, n.config.Server.StatusAddr)

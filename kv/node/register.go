@@ -64,7 +64,7 @@ func (n *Node) askScheduler(ctx context.Context) (answered bool, err error) {
 
 // canServeAlone reports whether this store can serve although the scheduler has not answered.
 func (n *Node) canServeAlone() bool {
-	return n.dir.ident != nil && n.dir.hasRegions && n.addresses.of(n.dir.ident.store) == n.Addr()
+	return n.dir.ident != nil && n.dir.hasRegions && n.addresses.Of(n.dir.ident.store) == n.Addr()
 }
 
 // register reports the current description of this store to the scheduler.
@@ -129,7 +129,7 @@ func (n *Node) resolve(ctx context.Context, id uint64) (string, error) {
 	if addr := n.watched.of(id, time.Now()); addr != "" {
 		return addr, nil
 	}
-	last := n.addresses.of(id)
+	last := n.addresses.Of(id)
 	if last != "" && !n.registered.Load() {
 		return last, nil
 	}
@@ -142,7 +142,7 @@ func (n *Node) resolve(ctx context.Context, id uint64) (string, error) {
 	case s.Address == "":
 		return "", errors.Errorf("store %d: the scheduler knows no address of it", id)
 	}
-	if err := n.addresses.note(s); err != nil {
+	if err := n.addresses.Note(s); err != nil {
 		n.log.Warn("store address could not be saved", "of", id, "err", err)
 	}
 	return s.Address, nil

@@ -23,6 +23,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/testlength"
 	kv "github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/internal/addressbook"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
@@ -292,11 +293,11 @@ func TestWhoCanDoWithoutTheScheduler(t *testing.T) {
 	n := &Node{dir: openNew(t)}
 	n.config.Server.AdvertiseAddr = "here:1"
 	var err error
-	n.addresses, err = openAddresses(n.dir)
+	n.addresses, err = addressbook.Open(n.dir.Dir)
 	require.NoError(t, err)
 	require.False(t, n.canServeAlone())
 	require.NoError(t, n.dir.claim(sample))
-	require.NoError(t, n.addresses.note(&metapb.Store{Id: sample.store, Address: "here:1"}))
+	require.NoError(t, n.addresses.Note(&metapb.Store{Id: sample.store, Address: "here:1"}))
 	require.False(t, n.canServeAlone())
 	require.NoError(t, n.dir.noteRegions(nil))
 	require.True(t, n.canServeAlone())

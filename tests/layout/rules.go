@@ -129,6 +129,7 @@ var layers = []layer{
 	{"kv/internal/workers", nil},
 	{"kv/internal/intake", []string{"internal/phase", "raftstore/region"}},
 	{"kv/internal/contexts", nil},
+	{"kv/internal/addressbook", []string{"datadir"}},
 	{"kv/internal/newerfields", []string{"proto/unknown"}},
 	{"kv/internal/keptcatalog", []string{"env", "internal/keyspace", "proto/kind"}},
 	{"kv/internal/gate", []string{"env", "internal/caller", "internal/keyspace", "internal/kvfields", "internal/waitpb", "kv/backend", "kv/internal/intake",

@@ -1,4 +1,4 @@
-package node
+package addressbook
 
 import (
 	"os"
@@ -6,6 +6,8 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/datadir"
 )
 
 func TestAddressesArePinned(t *testing.T) {
@@ -28,31 +30,29 @@ func FuzzDecodeAddresses(f *testing.F) {
 
 // The file changes when an address does. One that is damaged is as good as none.
 func TestAddressesAreKept(t *testing.T) {
-	d, err := openDataDir(claimed(t), Badger)
+	d := datadir.At(datadir.Store, t.TempDir())
+	a, err := Open(d)
 	require.NoError(t, err)
-	defer d.Close()
-	a, err := openAddresses(d)
-	require.NoError(t, err)
-	require.Empty(t, a.of(4))
-	require.NoError(t, a.note(&metapb.Store{Id: 4, Address: "a:1"}, &metapb.Store{Id: 5, Address: "b:1"}))
-	require.NoError(t, a.note(&metapb.Store{Id: 5, Address: "c:1"}))
+	require.Empty(t, a.Of(4))
+	require.NoError(t, a.Note(&metapb.Store{Id: 4, Address: "a:1"}, &metapb.Store{Id: 5, Address: "b:1"}))
+	require.NoError(t, a.Note(&metapb.Store{Id: 5, Address: "c:1"}))
 
-	path := d.Join(addressesFile)
+	path := d.Join(File)
 	before, err := os.Stat(path)
 	require.NoError(t, err)
-	require.NoError(t, a.note(&metapb.Store{Id: 4, Address: "a:1"}))
+	require.NoError(t, a.Note(&metapb.Store{Id: 4, Address: "a:1"}))
 	after, err := os.Stat(path)
 	require.NoError(t, err)
 	require.True(t, os.SameFile(before, after), "nothing was written")
 
-	a, err = openAddresses(d)
+	a, err = Open(d)
 	require.NoError(t, err)
-	require.Equal(t, "a:1", a.of(4))
-	require.Equal(t, "c:1", a.of(5))
+	require.Equal(t, "a:1", a.Of(4))
+	require.Equal(t, "c:1", a.Of(5))
 
 	require.NoError(t, os.Truncate(path, 40))
-	a, err = openAddresses(d)
+	a, err = Open(d)
 	require.ErrorContains(t, err, "ADDRESSES: it is damaged")
-	require.Empty(t, a.of(4))
-	require.NoError(t, a.note(&metapb.Store{Id: 4, Address: "a:1"}))
+	require.Empty(t, a.Of(4))
+	require.NoError(t, a.Note(&metapb.Store{Id: 4, Address: "a:1"}))
 }

@@ -1,4 +1,4 @@
-package node
+package addressbook
 
 import (
 	"bytes"
@@ -11,21 +11,26 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/datadir"
 )
 
-// addresses holds the last known address of every store, including this one. It is kept in the
+// File is the name of the file in the data directory.
+const File = "ADDRESSES"
+
+// Book holds the last known address of every store, including this one. It is kept in the
 // data directory, so that the store can start while the scheduler is unreachable.
-type addresses struct {
+type Book struct {
 	write func(text []byte) error // atomic and durable
 
 	mu    sync.Mutex // held while known changes, on disk as well
 	known map[uint64]string
 }
 
-// openAddresses reads the file. With an error it returns an empty table, which is usable.
-func openAddresses(d *dataDir) (*addresses, error) {
-	a := &addresses{write: func(text []byte) error { return d.Write(addressesFile, text) }, known: make(map[uint64]string)}
-	text, found, err := d.Read(addressesFile)
+// Open reads the file. With an error it returns an empty table, which is usable.
+func Open(d *datadir.Dir) (*Book, error) {
+	a := &Book{write: func(text []byte) error { return d.Write(File, text) }, known: make(map[uint64]string)}
+	text, found, err := d.Read(File)
 	if !found {
 		return a, err
 	}
@@ -33,18 +38,18 @@ func openAddresses(d *dataDir) (*addresses, error) {
 	if err == nil {
 		a.known = known
 	}
-	return a, errors.WithMessage(err, addressesFile)
+	return a, errors.WithMessage(err, File)
 }
 
-// of returns the address of a store, empty if it is unknown.
-func (a *addresses) of(store uint64) string {
+// Of returns the address of a store, empty if it is unknown.
+func (a *Book) Of(store uint64) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.known[store]
 }
 
-// note persists changed addresses. Removed stores stay in the file; they are never looked up.
-func (a *addresses) note(stores ...*metapb.Store) error {
+// Note persists changed addresses. Removed stores stay in the file; they are never looked up.
+func (a *Book) Note(stores ...*metapb.Store) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	known := maps.Clone(a.known)
@@ -63,13 +68,13 @@ func (a *addresses) note(stores ...*metapb.Store) error {
 	return nil
 }
 
-// encodeAddresses returns the file that FORMAT.md describes.
+// encodeAddresses returns the file that kv/node/FORMAT.md describes.
 func encodeAddresses(known map[uint64]string) []byte {
 	body := []byte("flotilla addresses, format 1\n")
 	for _, store := range slices.Sorted(maps.Keys(known)) {
 		body = fmt.Appendf(body, "store %d %q\n", store, known[store])
 	}
-	return fmt.Appendf(body, "crc32c %08x\n", crc32.Checksum(body, castagnoli))
+	return fmt.Appendf(body, "crc32c %08x\n", crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)))
 }
 
 func decodeAddresses(text []byte) (map[uint64]string, error) {
