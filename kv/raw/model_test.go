@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/engine/memdb"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/backend/local"
+	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -81,7 +82,7 @@ func refused(s raw.Scan, r *metapb.Region) bool {
 }
 
 // Any sequence of requests is answered as the model answers it, over the whole
-// key space and in a region with bounds.
+// key space and in a region with bounds, with plain and with encoded keys.
 func TestRawAgreesWithModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := local.WholeRange(7, 8, 1)
@@ -91,7 +92,11 @@ func TestRawAgreesWithModel(t *testing.T) {
 		clock := env.NewVirtual(time.Unix(1_000_000, 0), 1)
 		engine := memdb.New(memdb.Options{})
 		defer func() { require.NoError(rt, engine.Close()) }()
-		kv := raw.New(local.New(engine, r, 1), raw.Options{Env: clock})
+		encoded, stored := rapid.Bool().Draw(rt, "encoded"), *r
+		if encoded && r.StartKey != nil {
+			stored.StartKey, stored.EndKey = mvcc.EncodeKey(r.StartKey), mvcc.EncodeKey(r.EndKey)
+		}
+		kv := raw.New(local.New(engine, &stored, 1), raw.Options{Env: clock, Encoded: encoded})
 		m := &model{now: 1_000_000, rows: map[string]row{}}
 		ref := region.Ref{Region: 7, Epoch: region.Epoch{ConfVer: 1, Version: 1}, Peer: 8, Store: 1}
 
@@ -145,6 +150,15 @@ func TestRawAgreesWithModel(t *testing.T) {
 						require.Equal(rt, want.expiry-m.now, ttl)
 					}
 				}
+			},
+			"write outside": func(rt *rapid.T) {
+				if r.StartKey == nil {
+					return
+				}
+				var outside *region.KeyNotInRegion
+				w := raw.Write{Atomic: rapid.Bool().Draw(rt, "atomic"), Entries: []raw.Entry{{Key: []byte("z")}}}
+				require.ErrorAs(rt, kv.Write(ctx, ref, w), &outside)
+				require.Equal(rt, "z", string(outside.Key))
 			},
 			"batch get": func(rt *rapid.T) {
 				var asked [][]byte

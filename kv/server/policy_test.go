@@ -27,3 +27,13 @@ func TestOnlyClientsCommandsAreServed(t *testing.T) {
 		require.True(t, access == security.Client || reflect.ValueOf(c).Elem().FieldByName("serve").IsNil(), method)
 	}
 }
+
+// ClientMethods returns the full names of the methods that are meant for users' programs.
+func ClientMethods() (names []string) {
+	for name, access := range methods() {
+		if access == security.Client {
+			names = append(names, name)
+		}
+	}
+	return names
+}

@@ -10,6 +10,9 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
+
+	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 type wireMessage interface {
@@ -126,5 +129,23 @@ func TestStreamOfALowerLevelLowersNothing(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, []uint64{3}, marks)
 		require.EqualValues(t, 3, receiver.InForce())
+	})
+}
+
+// Raw rows may belong to a keyspace, so a store must know the kind before it receives any.
+func TestTheKindIsAnnouncedWithKeyspaces(t *testing.T) {
+	eachStream(t, func(t *testing.T, s stream) {
+		level, wire := feature.Keyspaces.Level(), new(sentFrames)
+		sender, receiver := newStore(level, level), newStore(level, 0)
+		out := &announcing{ClientStream: wire, gate: sender.Gate}
+		for _, k := range []kind.Kind{kind.Undecided, kind.Transactional, kind.Transactional} {
+			sender.o.Kind = func() kind.Kind { return k }
+			require.NoError(t, out.SendMsg(s.sent))
+		}
+		var told []kind.Kind
+		receiver.o.Told = func(k kind.Kind) error { told = append(told, k); return nil }
+		_, err := s.receive(t, receiver, wire.frames)
+		require.NoError(t, err)
+		require.Equal(t, []kind.Kind{kind.Undecided, kind.Transactional}, told)
 	})
 }

@@ -1,0 +1,116 @@
+package keptcatalog
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/proto/kind"
+)
+
+// store is a Keeper with its data directory.
+type store struct {
+	*Keeper
+	file   []byte
+	broken error // of writes
+	marked bool
+	kind   kind.Kind
+}
+
+func (s *store) start(t *testing.T) *store {
+	s.Keeper = new(Keeper)
+	require.NoError(t, s.Open(Options{
+		Read: func() ([]byte, bool, error) { return s.file, s.file != nil, nil },
+		Write: func(text []byte) error {
+			if s.broken == nil {
+				s.file = text
+			}
+			return s.broken
+		},
+		Mark:   func(k kind.Kind) error { s.Require(); s.marked, s.kind = true, k; return nil },
+		Logger: slog.New(slog.DiscardHandler),
+	}, s.marked))
+	return s
+}
+
+func bodyOf(revision uint64) []byte {
+	return (&keyspace.Catalog{Revision: revision, Kind: kind.Transactional}).Encode()
+}
+
+// sync makes one request that gets body as its response, and returns what the store has reported.
+func (s *store) sync(body []byte, meanwhile ...func()) (report keyspace.Report) {
+	s.o.Sync = func(_ context.Context, r keyspace.Report) (keyspace.Update, error) {
+		report = r
+		for _, f := range meanwhile {
+			f()
+		}
+		return keyspace.Update{Catalog: body}, nil
+	}
+	_, _ = s.exchange(context.Background(), true) // the tests look at its effects
+	return report
+}
+
+func TestAnUnusedCatalogLeavesNoTrace(t *testing.T) {
+	s := new(store).start(t)
+	require.NotNil(t, s.Index())
+	s.sync(bodyOf(0))
+	require.Equal(t, keyspace.StampOf(0, bodyOf(0)), s.sync(nil).Stamp)
+	require.True(t, s.file == nil && !s.marked)
+}
+
+func TestTheCatalogSurvivesARestartAndNeverGoesBack(t *testing.T) {
+	s := new(store).start(t)
+	s.sync(bodyOf(5))
+	s.marked, s.kind = false, "" // as after a crash between the two writes
+	s.start(t)
+	require.True(t, s.marked && s.kind == kind.Transactional)
+	s.sync(bodyOf(4))
+	s.sync([]byte("{"))
+	require.EqualValues(t, 5, s.Index().Revision)
+	require.Equal(t, keyspace.Report{Stamp: keyspace.StampOf(5, bodyOf(5)), Offer: bodyOf(5)}, s.sync(nil))
+}
+
+func TestAStoreWithoutItsFileServesNobody(t *testing.T) {
+	damaged := encodeFile(bodyOf(5))
+	damaged[len(head)+len(`{"revision":`)]++
+	for _, file := range [][]byte{nil, {}, damaged} {
+		s := (&store{file: file, marked: true}).start(t)
+		require.Nil(t, s.Index())
+		require.Zero(t, s.sync(bodyOf(5)).Stamp)
+		require.EqualValues(t, 5, s.start(t).Index().Revision)
+	}
+}
+
+func TestTheLevelOutdatesAnEmptyCatalog(t *testing.T) {
+	s := new(store).start(t)
+	s.sync(bodyOf(0))
+	s.sync(bodyOf(0), s.Require)
+	require.Nil(t, s.Index(), "the response may predate the level")
+	require.Zero(t, s.sync(bodyOf(0)).Stamp)
+	s.marked = true
+	require.NotNil(t, s.start(t).Index())
+}
+
+func TestACatalogThatIsNotSavedIsEnforcedButNotConfirmed(t *testing.T) {
+	s := new(store).start(t)
+	s.sync(bodyOf(5))
+	s.broken = errors.New("no space left on device")
+	s.sync(bodyOf(6))
+	require.EqualValues(t, 6, s.Index().Revision)
+	s.broken = nil
+	require.EqualValues(t, 5, s.sync(bodyOf(6)).Stamp.Revision)
+	require.EqualValues(t, 6, s.sync(nil).Stamp.Revision)
+}
+
+func FuzzDecodeFile(f *testing.F) {
+	f.Add(encodeFile(bodyOf(1)))
+	f.Fuzz(func(t *testing.T, text []byte) {
+		if body, err := decodeFile(text); err == nil {
+			require.Equal(t, text, encodeFile(body))
+		}
+	})
+}
