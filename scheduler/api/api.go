@@ -8,12 +8,14 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
 	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/keybrowser"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
@@ -50,6 +52,10 @@ type Options struct {
 	// StoreCalls and Figures return nil when this member does not lead, and may be nil.
 	StoreCalls func() *storecall.Pool
 	Figures    func() *figures.Collector
+
+	// Catalog returns nil when this member does not lead. CatalogIndex works on any member. Both may be nil.
+	Catalog      func() *catalog.Keeper
+	CatalogIndex func() (*keyspace.Index, error)
 
 	// Keys is nil if the key browser is turned off.
 	Keys *keybrowser.Browser

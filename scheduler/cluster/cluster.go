@@ -38,6 +38,10 @@ type Options struct {
 	// Raising is like Upgraded, but also receives the new level. May be nil.
 	Raising func(level uint64) error
 
+	// KeepsBound says why the regions that meet at a bound must not merge, or returns "". It must not
+	// block or call the cluster. May be nil.
+	KeepsBound func(bound []byte) string
+
 	Observer Observer // its functions may be nil
 
 	Env    env.Env

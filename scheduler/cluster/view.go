@@ -16,6 +16,8 @@ type View struct {
 	Stores   []*Store // sorted by id, removed ones included
 	Splits   []Split  // recent ones that may have left a gap
 
+	KeepsBound func(bound []byte) string // as in Options; it follows the current catalog
+
 	regions *regionTree
 }
 
@@ -28,7 +30,7 @@ func (c *Cluster) View() *View {
 
 // view implements View. REQUIRES: c.mu.
 func (c *Cluster) view() *View {
-	return &View{Now: c.o.Env.Now(), Replicas: c.Replicas(), Stores: c.stores, Splits: c.splits, regions: c.regions.snapshot()}
+	return &View{Now: c.o.Env.Now(), Replicas: c.Replicas(), Stores: c.stores, Splits: c.splits, KeepsBound: c.o.KeepsBound, regions: c.regions.snapshot()}
 }
 
 // NewView returns a view of the given stores and non-overlapping regions, for tests.

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -255,7 +256,7 @@ func inside(r *cluster.Region, key []byte) bool {
 // NewMerge returns an operator that merges source into the adjacent target. It first moves
 // the source's replicas to the target's stores.
 func NewMerge(v *cluster.View, source, target *cluster.Region, newID func() (uint64, error)) (*Operator, error) {
-	if err := inService(v, source, target); err != nil {
+	if err := cmp.Or(KeptApart(v, source, target), inService(v, source, target)); err != nil {
 		return nil, err
 	}
 	switch goal := GoalOf(target); {
@@ -277,6 +278,17 @@ func NewMerge(v *cluster.View, source, target *cluster.Region, newID func() (uin
 		o.Also = target.ID()
 		return o, nil
 	}
+}
+
+// KeptApart returns an error if two regions meet at a bound that a merge must not remove.
+func KeptApart(v *cluster.View, a, b *cluster.Region) error {
+	if v.KeepsBound == nil || !adjacent(a, b) {
+		return nil
+	}
+	if why := v.KeepsBound(slices.MaxFunc([][]byte{a.Meta.StartKey, b.Meta.StartKey}, bytes.Compare)); why != "" {
+		return impossible("regions %d and %d cannot merge: %s", a.ID(), b.ID(), why)
+	}
+	return nil
 }
 
 func adjacent(a, b *cluster.Region) bool {

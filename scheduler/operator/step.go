@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -287,7 +288,7 @@ func (s *Merge) possible(v *cluster.View, r *cluster.Region) error {
 	if target == nil {
 		return impossible("region %d is not known", s.Into)
 	}
-	if err := inService(v, r, target); err != nil {
+	if err := cmp.Or(KeptApart(v, r, target), inService(v, r, target)); err != nil {
 		return err
 	}
 	return mergeable(r, target)

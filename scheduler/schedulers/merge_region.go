@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 	"github.com/flotillakv/flotilla/scheduler/verdict"
 )
@@ -63,7 +64,9 @@ func unmergeable(s *State, r *cluster.Region) string {
 // partner returns the smaller of the neighbours that a region can merge into, or nil.
 func partner(s *State, r *cluster.Region, why *verdict.List) (best *cluster.Region) {
 	for _, into := range s.Neighbours(r) {
-		if text := refusesMerge(s, r, into); text != "" {
+		if err := operator.KeptApart(s.View, r, into); err != nil {
+			why.Add(r.ID(), 0, "%v", err)
+		} else if text := refusesMerge(s, r, into); text != "" {
 			why.Add(r.ID(), 0, "region %d does not merge into region %d, which %s", r.ID(), into.ID(), text)
 		} else if best == nil || into.ApproximateSize < best.ApproximateSize {
 			best = into

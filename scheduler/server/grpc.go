@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/backupreport"
+	"github.com/flotillakv/flotilla/internal/catalogwire"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -72,14 +73,14 @@ var offered = sync.OnceValue(func() map[string]security.Access {
 			gcpb.GetGCState, gcpb.GetAllKeyspacesGCStates, gcpb.AdvanceTxnSafePoint, gcpb.AdvanceGCSafePoint,
 			gcpb.SetGCBarrier, gcpb.DeleteGCBarrier, gcpb.SetGlobalGCBarrier, gcpb.DeleteGlobalGCBarrier,
 			"/pdpb.PD/GetOperator", "/pdpb.PD/ScatterRegion", "/pdpb.PD/SplitRegions", "/pdpb.PD/SplitAndScatterRegions",
-			"/meta_storagepb.MetaStorage/Get", backupreport.Method, topologypb.Watch,
+			"/meta_storagepb.MetaStorage/Get", backupreport.Method, catalogwire.Get, topologypb.Watch,
 			"/etcdserverpb.KV/Range", "/etcdserverpb.KV/Put", "/etcdserverpb.Cluster/MemberList",
 		},
 		security.Peer: {
 			"/pdpb.PD/AllocID", "/pdpb.PD/Bootstrap", "/pdpb.PD/PutStore",
 			"/pdpb.PD/StoreHeartbeat", "/pdpb.PD/RegionHeartbeat",
 			"/pdpb.PD/AskSplit", "/pdpb.PD/ReportSplit", "/pdpb.PD/AskBatchSplit", "/pdpb.PD/ReportBatchSplit",
-			kind.DecideKind, kind.RaiseLevel,
+			kind.DecideKind, kind.RaiseLevel, catalogwire.Sync, catalogwire.EnsureDefault,
 		},
 	} {
 		for _, m := range methods {

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/internal/backupreport"
+	"github.com/flotillakv/flotilla/internal/catalogwire"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -23,6 +24,9 @@ var kindService = grpc.ServiceDesc{
 		configMethod(kind.DecideKind, (*Server).decideKind),
 		configMethod(kind.RaiseLevel, (*Server).raiseLevel),
 		configMethod(backupreport.Method, (*Server).reportBackup),
+		configMethod(catalogwire.Sync, (*Server).syncCatalog),
+		configMethod(catalogwire.Get, (*Server).getCatalog),
+		configMethod(catalogwire.EnsureDefault, (*Server).ensureDefaultKeyspace),
 	},
 }
 

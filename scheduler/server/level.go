@@ -21,7 +21,7 @@ func (s *Server) raiseLevel(ctx context.Context, req *pdpb.GetClusterConfigReque
 	if err != nil {
 		return nil, err
 	}
-	if wanted := kind.LevelOf(req.XXX_unrecognized); wanted > t.cluster.Level() && !s.olderMemberRuns(ctx, wanted) {
+	if wanted := kind.LevelOf(req.XXX_unrecognized); wanted > t.cluster.Level() && s.olderMember(ctx, wanted) == "" {
 		err = t.cluster.RaiseLevel(ctx, wanted)
 	}
 	if err != nil {
@@ -31,12 +31,13 @@ func (s *Server) raiseLevel(ctx context.Context, req *pdpb.GetClusterConfigReque
 	return &pdpb.GetClusterConfigResponse{Header: s.header(), Cluster: t.cluster.Meta()}, nil
 }
 
-// olderMemberRuns reports whether a member responds that it does not know a level. It may lead next,
+// olderMember returns a member that responds that it does not know a level, or "". It may lead next,
 // and would admit older stores and misread newer locks. A member that is down holds nothing back.
-func (s *Server) olderMemberRuns(ctx context.Context, level uint64) bool {
+func (s *Server) olderMember(ctx context.Context, level uint64) string {
 	ctx, cancel := context.WithTimeout(ctx, member.ProbeTimeout)
 	defer cancel()
-	var older atomic.Bool
+	var older atomic.Pointer[string]
+	older.Store(new(string))
 	var probes sync.WaitGroup
 	for _, x := range s.member.List() {
 		if x.ID == s.member.ID() || len(x.ClientURLs) == 0 {
@@ -45,19 +46,19 @@ func (s *Server) olderMemberRuns(ctx context.Context, level uint64) bool {
 		probes.Go(func() { // a newer member rejects the request, which has no header
 			err := s.invoke(ctx, member.Authority(x.ClientURLs[0]), kind.RaiseLevel, new(pdpb.GetClusterConfigRequest), new(frame))
 			if status.Code(err) == codes.Unimplemented {
-				older.Store(true)
+				older.Store(&x.Name)
 			}
 		})
 		if level > feature.FirstRecorded { // members of later levels name theirs
 			probes.Go(func() {
 				if list := s.membersKnownTo(ctx, x.ClientURLs[0]); list != nil && kind.LevelOf(list.XXX_unrecognized) < level {
-					older.Store(true)
+					older.Store(&x.Name)
 				}
 			})
 		}
 	}
 	probes.Wait()
-	return older.Load()
+	return *older.Load()
 }
 
 // markLevel makes the releases below a feature level refuse the data directory.

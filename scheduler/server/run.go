@@ -56,6 +56,7 @@ func (s *Server) run() error {
 	s.log.Info("scheduler joined its cluster", "cluster", id, "clients", s.clientURL)
 	s.task(func() { s.follow(storage.KindPath, s.noteKind) })
 	s.task(func() { s.follow(storage.LevelPath, s.noteLevel) })
+	s.task(func() { s.followed.Run(s.ctx, s.member.KV()) })
 	elector.Run(s.ctx, func(ctx context.Context, l *election.Leadership) error { return s.roster.HoldOffice(ctx, l, s.lead) })
 	return nil
 }

@@ -17,11 +17,13 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/demohook"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/election"
 	"github.com/flotillakv/flotilla/scheduler/internal/audit"
+	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
 	"github.com/flotillakv/flotilla/scheduler/internal/gate"
 	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
 	"github.com/flotillakv/flotilla/scheduler/internal/keybrowser"
@@ -96,6 +98,7 @@ type Server struct {
 	clusterID atomic.Uint64
 	term      atomic.Pointer[term]
 	locks     atomic.Pointer[locks.Ender] // of the last term
+	followed  catalog.Follower
 	streams   *streams
 
 	peers     *peers
@@ -177,6 +180,9 @@ func (s *Server) start(ctx context.Context) error {
 	}
 	if s.dir, err = member.OpenDir(s.config.DataDir); err != nil {
 		return err
+	}
+	if !feature.Keyspaces.In(feature.OfFormat(s.dir.Format())) {
+		s.followed.AssumeEmpty()
 	}
 	if s.dialing, err = s.config.Security.Credentials(s.log); err != nil {
 		return err

@@ -77,7 +77,10 @@ func (s *Server) confirmSettings(ctx context.Context) error {
 	if t == nil {
 		return errNotLeader
 	}
-	return t.takeover.Confirm(ctx)
+	if err := t.takeover.Confirm(ctx); err != nil {
+		return err
+	}
+	return t.catalog.AcceptLoss(ctx)
 }
 
 // gcLife returns how long this member keeps old versions.

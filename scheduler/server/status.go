@@ -93,6 +93,8 @@ func (s *Server) statusHandler() http.Handler {
 		Version:  Version,
 		Places:   s.places,
 
+		Catalog: s.keeper, CatalogIndex: s.catalogIndex,
+
 		Topology: s.topology,
 		Keys:     s.keys,
 	})))

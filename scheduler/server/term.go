@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/election"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/id"
+	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
@@ -41,6 +42,7 @@ type term struct {
 	inspector   *inspector.Inspector
 	takeover    *takeover.Takeover
 	copies      *takeover.Distributor
+	catalog     *catalog.Keeper
 	backups     *lastbackup.Record
 	topology    *topology.Feed
 	events      *events.Log
@@ -70,6 +72,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	loops.Go(func() { t.topology.Run(ctx) })
 	loops.Go(func() { t.inspector.Run(ctx) })
 	loops.Go(func() { t.figures.Run(ctx) })
+	loops.Go(t.catalog.Run)
 	loops.Go(observe)
 	loops.Go(func() { storeprobe.Run(ctx, t.cluster, s.storeDialOptions(), s.env, s.log) })
 	loops.Go(func() { t.copies.Run(ctx, t.takeover.Run(ctx)) })
@@ -97,16 +100,17 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	if err != nil {
 		return nil, err
 	}
+	t := &term{ctx: ctx, valid: l.Valid, ids: ids, oracle: oracle, topology: feed, events: log}
 	model, err := cluster.Load(ctx, cluster.Options{
 		ID: s.ClusterID(), MaxReplicas: uint32(s.config.Replication.MaxReplicas),
 		KV: kv, Issued: ids.Issued, Env: s.env, Logger: s.log, Transactional: s.becomeTransactional, Raising: s.markLevel,
-		Observer: feed.Observer(),
+		Observer: feed.Observer(), KeepsBound: func(bound []byte) string { return t.catalog.KeepsBound(bound) },
 	})
 	if err != nil {
 		return nil, err
 	}
 	feed.Attach(model)
-	t := &term{ctx: ctx, valid: l.Valid, ids: ids, oracle: oracle, cluster: model, topology: feed, events: log}
+	t.cluster = model
 	t.stores = storecall.New(ctx, storecall.Options{Stores: model.Stores, Dial: s.storeDialOptions(), Env: s.env})
 	t.slow = storequery.NewSlow(ctx, storequery.SlowOptions{Stores: model.Stores, Pool: t.stores, Env: s.env})
 	if t.coordinator, err = s.openCoordinator(ctx, t, kv); err != nil {
@@ -114,6 +118,9 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	}
 	t.figures = figures.New(model, t.stores, t.coordinator.Settings, s.env)
 	if t.gc, err = s.openGC(ctx, t, kv); err != nil {
+		return nil, err
+	}
+	if t.catalog, err = s.openCatalog(ctx, t, termKV{kv, ctx}); err != nil {
 		return nil, err
 	}
 	copying := takeover.Options{

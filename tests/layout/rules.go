@@ -191,7 +191,7 @@ var layers = []layer{
 	{"scheduler/admin", []string{"internal/errcode"}},
 	{"scheduler/admin/accessadmin", []string{"scheduler/admin"}},
 	{"scheduler/admin/keyspaceadmin", []string{"scheduler/admin"}},
-	{"scheduler/api", []string{"proto/kind", "internal/errcode", "probe", "proto/topologypb", "quantity", "scheduler/..."}},
+	{"scheduler/api", []string{"internal/keyspace", "proto/kind", "internal/errcode", "probe", "proto/topologypb", "quantity", "scheduler/..."}},
 	{"scheduler/internal/storecall", []string{"env", "network", "scheduler/cluster"}},
 	{"scheduler/internal/storeprobe", []string{"env", "network", "scheduler/cluster"}},
 	{"scheduler/internal/audit", []string{"internal/errcode", "scheduler/admin", "scheduler/internal/events", "scheduler/storage", "security"}},
@@ -214,11 +214,14 @@ var layers = []layer{
 		"scheduler/internal/display", "scheduler/load", "scheduler/operator", "scheduler/settings", "scheduler/verdict"}},
 	{"scheduler/internal/topology", []string{"env", "internal/errcode", "proto/topologypb", "scheduler/admin", "scheduler/cluster",
 		"scheduler/internal/display", "scheduler/operator", "scheduler/settings", "scheduler/storage"}},
+	{"scheduler/internal/catalog/lifecycle", []string{"internal/errcode", "internal/keyspace", "kv/mvcc", "proto/kind", "scheduler/cluster"}},
+	{"scheduler/internal/catalog/storedata", []string{"env", "internal/keyspace", "internal/kvfields", "kv/client", "kv/mvcc", "proto/kind", "scheduler/cluster", "scheduler/gc", "scheduler/internal/storecall", "scheduler/locks", "scheduler/internal/catalog/lifecycle"}},
+	{"scheduler/internal/catalog", []string{"env", "internal/errcode", "internal/feature", "internal/keyspace", "proto/kind", "scheduler/cluster", "scheduler/load", "scheduler/storage", "scheduler/internal/catalog/lifecycle"}},
 	{"scheduler/internal/takeover", []string{"env", "internal/settingscopy", "scheduler/cluster", "scheduler/coordinator", "scheduler/gc/...", "scheduler/settings", "scheduler/storage"}},
 	{"scheduler/internal/lastbackup", []string{"internal/backupreport", "scheduler/health", "scheduler/storage"}},
 	{"scheduler/internal/member", []string{"internal/browser", "internal/feature", "scheduler/admin", "scheduler/api", "scheduler/election", "scheduler/storage",
 		"complaint", "datadir", "env", "network", "probe", "security"}},
-	{"scheduler/server", []string{"internal/vitals", "internal/backupreport", "internal/browser", "internal/demohook", "internal/errcode", "internal/feature", "internal/settingscopy", "internal/transferwire", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/topologypb", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
+	{"scheduler/server", []string{"internal/caller", "internal/catalogwire", "internal/keyspace", "internal/vitals", "internal/backupreport", "internal/browser", "internal/demohook", "internal/errcode", "internal/feature", "internal/settingscopy", "internal/transferwire", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/topologypb", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
 	{"scheduler/client", []string{"internal/catalogwire", "internal/keyspace", "internal/backupreport", "internal/errcode", "internal/settingscopy", "env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind", "proto/topologypb"}},
 
 	// Where backups are kept.
@@ -311,6 +314,7 @@ var deterministic = []string{
 	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/contacts", "raftstore/internal/lease", "raftstore/internal/flushed", "raftstore/internal/readqueue", "internal/raftframe", "internal/keyspace", "internal/waitgraph", "tests/sim", "tests/sim/groups", "tests/isolation",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
 	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict", "scheduler/internal/plan", "scheduler/internal/finding", "scheduler/internal/replica",
+	"scheduler/internal/catalog/lifecycle",
 }
 
 // Deterministic reports whether a package, by its import path, is one of them.

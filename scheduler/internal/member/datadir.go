@@ -98,7 +98,8 @@ func (d *Dir) examineJoined() error {
 	return err
 }
 
-func (d *Dir) currentFormat() int {
+// Format returns the format of the directory.
+func (d *Dir) Format() int {
 	d.marking.Lock()
 	defer d.marking.Unlock()
 	return d.format

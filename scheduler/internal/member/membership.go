@@ -38,7 +38,7 @@ func (r *Roster) Add(ctx context.Context, req admin.JoinRequest) (joined *admin.
 		for _, x := range members {
 			list = append(list, x.Name+"="+x.PeerURLs[0])
 		}
-		joined = &admin.Joined{InitialCluster: strings.Join(list, ","), Format: r.member.dir.currentFormat()}
+		joined = &admin.Joined{InitialCluster: strings.Join(list, ","), Format: r.member.dir.Format()}
 		return nil
 	})
 	return joined, err
@@ -51,9 +51,9 @@ func (m *Member) admit(req admin.JoinRequest, members []*membership.Member) (ear
 		return nil, refuse(http.StatusBadRequest, "name: %s", wrongNewName(req.Name))
 	case why != "":
 		return nil, refuse(http.StatusBadRequest, "peer_url: %s", why)
-	case req.Format < m.dir.currentFormat():
+	case req.Format < m.dir.Format():
 		return nil, refuse(http.StatusConflict, "the cluster's data has format %d, and the release of %s knows formats up to %d: run the newer release",
-			m.dir.currentFormat(), req.Name, req.Format)
+			m.dir.Format(), req.Name, req.Format)
 	case m.config.single():
 		return nil, refuse(http.StatusConflict, "member %s has no peer port: restart it with --peer-urls first", m.config.Name)
 	}

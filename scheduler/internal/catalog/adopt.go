@@ -1,0 +1,136 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/catalog/lifecycle"
+)
+
+const (
+	// hearFor is how long a new leader waits for a store that answers but does not poll.
+	hearFor = 5 * time.Second
+
+	// maxRevision leaves room to count on. No clock reaches it.
+	maxRevision = 1 << 62
+)
+
+// upToDate reports whether the catalog may be changed and handed out, because no store is known or
+// likely to have a newer one.
+func (k *Keeper) upToDate() bool {
+	if k.current.Load().origin == offered || k.storeAhead() {
+		return false
+	}
+	if k.heard.Load() || !feature.Keyspaces.In(k.o.Cluster.Level()) {
+		return true
+	}
+	some := false
+	silent := k.storesWhere(func(_ *cluster.Store, _ storeState, polled bool) bool {
+		some = some || polled
+		return !polled
+	})
+	if !some || k.o.Env.Now().Sub(k.began) < hearFor && slices.ContainsFunc(silent, k.answers) {
+		return false
+	}
+	k.heard.Store(true)
+	return !k.storeAhead()
+}
+
+// storeAhead reports whether a running store is about to offer its catalog.
+func (k *Keeper) storeAhead() bool {
+	ahead := k.storesWhere(func(_ *cluster.Store, state storeState, _ bool) bool { return state.ahead(k.current.Load()) })
+	return slices.ContainsFunc(ahead, k.answers)
+}
+
+// takeOffer stores a store's catalog if it is the newest so far.
+func (k *Keeper) takeOffer(ctx context.Context, c *keyspace.Catalog) error {
+	if err := k.writing.Acquire(ctx); err != nil {
+		return err
+	}
+	defer k.writing.Release()
+	if err := k.settle(ctx); err != nil {
+		return err
+	}
+	switch old := k.current.Load(); {
+	case c.Revision <= old.stamp.Revision:
+		return nil
+	case old.origin == adopted: // the others have been heard, and nothing has changed since
+		return k.adopt(ctx, c)
+	case old.origin != offered:
+		k.o.Logger.Warn("a store has a newer catalog than the scheduler, whose data may be an old copy", "revision", c.Revision, "own_revision", old.stamp.Revision)
+	}
+	return k.store(ctx, newRecord(c, offered))
+}
+
+// finishAdoption adopts the newest offer once enough stores have been heard. It reports whether it
+// cannot, because all of them have lost their copies. REQUIRES: k.writing.
+func (k *Keeper) finishAdoption(ctx context.Context) (lost bool, err error) {
+	r, model := k.current.Load(), k.o.Cluster
+	if r.origin != offered || !model.KnowsAllStores() {
+		return false, nil
+	}
+	if k.covered.IsZero() {
+		k.covered = k.o.Clock.Now()
+	}
+	used, copies := r.stamp.Revision > 0 || feature.Keyspaces.In(model.Level()), r.stamp.Revision > 0
+	heard := k.storesWhere(func(s *cluster.Store, state storeState, polled bool) bool {
+		copies = copies || state.has != keyspace.Stamp{} && !state.invalid
+		return s.Registered() && !state.ahead(r) && (polled || !used) // older releases do not poll
+	})
+	switch {
+	case !lifecycle.HeardEnough(model.View(), func(id uint64) bool { return slices.Contains(heard, id) }, k.o.Clock.Now().Sub(k.covered).Abs()):
+		return false, nil
+	case !used && feature.Keyspaces.In(model.Level()): // a store has registered meanwhile
+		return false, nil
+	case used && !copies:
+		return true, nil
+	}
+	return false, k.adopt(ctx, r.index.Catalog)
+}
+
+// adopt makes a store's catalog the scheduler's. REQUIRES: k.writing.
+func (k *Keeper) adopt(ctx context.Context, c *keyspace.Catalog) error {
+	if c.Kind != "" { // an old copy of the scheduler's data may lack the kind and the level
+		if _, err := k.o.Cluster.DecideKind(ctx, c.Kind); err != nil {
+			return err
+		}
+	}
+	if c.Revision > 0 {
+		if err := k.o.Cluster.RaiseLevel(ctx, feature.Keyspaces.Level()); err != nil {
+			return err
+		}
+	}
+	k.heard.Store(true)
+	if err := k.store(ctx, newRecord(c, adopted)); err != nil {
+		return err
+	}
+	if k.covered = (time.Time{}); c.Revision > 0 {
+		k.note(fmt.Sprintf("the stores' copy of the keyspaces and rights is adopted (revision %d)", c.Revision))
+	}
+	return nil
+}
+
+// AcceptLoss begins an empty catalog for an administrator, if the scheduler and all stores have lost
+// theirs. Otherwise it does nothing.
+func (k *Keeper) AcceptLoss(ctx context.Context) error {
+	if err := k.writing.Acquire(ctx); err != nil {
+		return err
+	}
+	defer k.writing.Release()
+	if lost, err := k.finishAdoption(ctx); !lost {
+		return err
+	}
+	next, err := k.successor(&keyspace.Catalog{LastID: lifecycle.HighestID(k.o.Cluster.View())})
+	if err == nil {
+		err = k.store(ctx, next)
+	}
+	if err == nil {
+		k.o.Event(ctx, eventKind, "the loss of all keyspaces and rights is accepted")
+	}
+	return err
+}

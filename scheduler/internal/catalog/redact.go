@@ -1,0 +1,25 @@
+package catalog
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/flotillakv/flotilla/internal/keyspace"
+)
+
+// VisibleTo returns the catalog as a caller may see it. While rights are on, an unprivileged caller
+// sees only its own grants.
+func VisibleTo(c *keyspace.Catalog, who keyspace.Caller) *keyspace.Catalog {
+	if !c.Access.Enabled || who.Privileged {
+		return c
+	}
+	c = c.Clone()
+	foreign := func(user string, _ keyspace.Right) bool { return user != who.User }
+	for i := range c.Keyspaces {
+		maps.DeleteFunc(c.Keyspaces[i].Grants, foreign)
+	}
+	maps.DeleteFunc(c.Access.Outside, foreign)
+	c.Access.Hold = slices.DeleteFunc(c.Access.Hold, func(user string) bool { return user != who.User })
+	c.Access.Revoked = nil
+	return c
+}

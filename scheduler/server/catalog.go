@@ -1,0 +1,80 @@
+package server
+
+import (
+	"context"
+	"errors"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/pingcap/kvproto/pkg/pdpb"
+
+	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/catalogwire"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
+	"github.com/flotillakv/flotilla/scheduler/internal/catalog/storedata"
+	"github.com/flotillakv/flotilla/scheduler/storage"
+)
+
+func (s *Server) openCatalog(ctx context.Context, t *term, kv storage.KV) (*catalog.Keeper, error) {
+	worker := &storedata.Worker{Cluster: t.cluster, Leading: t.valid, Stores: t.stores, Locks: s.locks.Load(), GC: t.gc}
+	return catalog.Open(ctx, catalog.Options{
+		KV: kv, Cluster: t.cluster, OlderMember: s.olderMember, Split: t.coordinator.AskSplits, Work: worker.Do,
+		Loads: t.coordinator.Loads, Event: t.events.Record, Clock: s.host.Clock, Env: s.env, Logger: s.log,
+	})
+}
+
+// keeper returns nil if this member does not lead.
+func (s *Server) keeper() *catalog.Keeper {
+	if t := s.term.Load(); t != nil && t.valid() {
+		return t.catalog
+	}
+	return nil
+}
+
+// catalogIndex returns the newest catalog that this member knows, or catalog.ErrUnknown.
+func (s *Server) catalogIndex() (*keyspace.Index, error) {
+	if k := s.keeper(); k != nil {
+		return k.Index()
+	}
+	return s.followed.Index()
+}
+
+func (s *Server) syncCatalog(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
+	return s.serveCatalog(req, func(k *catalog.Keeper) (keyspace.Update, error) {
+		return k.Sync(ctx, catalogwire.DecodeReport(req.XXX_unrecognized))
+	})
+}
+
+func (s *Server) getCatalog(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
+	return s.serveCatalog(req, func(k *catalog.Keeper) (u keyspace.Update, err error) {
+		x, err := k.Index()
+		if err == nil {
+			u.Catalog = catalog.VisibleTo(x.Catalog, caller.From(ctx)).Encode()
+		}
+		return u, err
+	})
+}
+
+func (s *Server) ensureDefaultKeyspace(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
+	return s.serveCatalog(req, func(k *catalog.Keeper) (keyspace.Update, error) { return keyspace.Update{}, k.EnsureDefault(ctx) })
+}
+
+// serveCatalog serves a method of package catalogwire.
+func (s *Server) serveCatalog(req *pdpb.GetClusterConfigRequest, do func(*catalog.Keeper) (keyspace.Update, error)) (*pdpb.GetClusterConfigResponse, error) {
+	t, err := s.leading(req.Header)
+	if err != nil {
+		return nil, err
+	}
+	resp := &pdpb.GetClusterConfigResponse{Header: s.header()}
+	switch u, err := do(t.catalog); {
+	case errors.As(err, new(*keyspace.Refusal)):
+		resp.Header.Error = &pdpb.Error{Type: pdpb.ErrorType_UNKNOWN, Message: err.Error()}
+	case err != nil:
+		return nil, callError(err)
+	case t.ctx.Err() != nil:
+		return nil, errNotLeader
+	default:
+		resp.Cluster = &metapb.Cluster{XXX_unrecognized: catalogwire.EncodeUpdate(u)}
+	}
+	return resp, nil
+}
