@@ -187,7 +187,7 @@ var layers = []layer{
 		"scheduler/recovery", "scheduler/load", "scheduler/settings", "scheduler/storage", "scheduler/verdict", "env"}},
 	{"scheduler/gc/safepoint", []string{"internal/errcode"}},
 	{"scheduler/gc", []string{"scheduler/gc/safepoint", "scheduler/storage", "env"}},
-	{"scheduler/locks", []string{"scheduler/cluster", "kv/client", "env", "security"}},
+	{"scheduler/locks", []string{"proto/kind", "scheduler/cluster", "kv/client", "env", "security"}},
 	{"scheduler/admin", []string{"internal/errcode"}},
 	{"scheduler/admin/accessadmin", []string{"scheduler/admin"}},
 	{"scheduler/admin/keyspaceadmin", []string{"scheduler/admin"}},
