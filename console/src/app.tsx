@@ -17,6 +17,7 @@ import { secondsOf } from "./text/numbers";
 import { chooseTheme, useTheme } from "./theme";
 import { Changes } from "./views/changes";
 import { Keys } from "./views/keys";
+import { Keyspaces } from "./views/keyspaces";
 import { Locks } from "./views/locks";
 import { Overview } from "./views/overview";
 import { SlowRequests } from "./views/slow";
@@ -32,6 +33,7 @@ const overview: View = { path: "", name: "Overview", Content: Overview };
 const views: View[] = [
   overview,
   { path: "stores", name: "Stores", Content: Stores },
+  { path: "keyspaces", name: "Keyspaces", Content: Keyspaces },
   { path: "keys", name: "Keys", Content: Keys },
   { path: "changes", name: "Changes", Content: Changes },
   { path: "locks", name: "Locks", Content: Locks },

@@ -23,3 +23,5 @@ export function useRoute(): Route {
 }
 
 export const regionAddress = (id: string): string => `#/keys?region=${id}`;
+
+export const keyspaceAddress = (name: string): string => `#/keyspaces?name=${encodeURIComponent(name)}`;

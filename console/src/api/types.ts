@@ -19,7 +19,7 @@ export interface Finding {
   code: string;
   severity: Severity;
   since: Time;
-  subject: { kind: "cluster" | "store" | "scheduler" | "region"; id?: string };
+  subject: { kind: "cluster" | "store" | "scheduler" | "region" | "keyspace"; id?: string };
   text: string;
   command: string;
   manual: string;
@@ -278,4 +278,28 @@ export interface LockWaits {
   locks: AwaitedLock[];
   omitted_locks: number;
   missing: Slow["missing"];
+}
+
+export interface Keyspace {
+  id: Id;
+  name: string;
+  prefix?: Hex;
+  state: "CREATING" | "ENABLED" | "DISABLED" | "ARCHIVED";
+  drop_at?: string;
+  /** 0 means no limit. */
+  quota: { bytes: number; requests: number };
+  full: boolean;
+  usage: {
+    regions: number;
+    bytes: number;
+    reads_per_second: number;
+    writes_per_second: number;
+    bytes_read_per_second: number;
+    bytes_written_per_second: number;
+  };
+}
+
+export interface KeyspaceList {
+  keyspaces: Keyspace[];
+  unconfirmed_stores?: number[];
 }

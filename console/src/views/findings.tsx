@@ -6,7 +6,7 @@ import { Command } from "../parts/command";
 import { Card } from "../parts/layout";
 import { Status } from "../parts/status";
 import { Name } from "../parts/text";
-import { regionAddress } from "../route";
+import { keyspaceAddress, regionAddress } from "../route";
 import { duration, moment, secondsOf } from "../text/numbers";
 import { sentence } from "../text/words";
 
@@ -61,7 +61,7 @@ function Kind({ findings, now }: { findings: Finding[]; now: number }) {
 function Subject({ of: { kind, id } }: { of: Finding["subject"] }) {
   if (!id) return null;
   return (
-    <a href={kind === "region" ? regionAddress(id) : "#/stores"}>
+    <a href={kind === "region" ? regionAddress(id) : kind === "keyspace" ? keyspaceAddress(id) : "#/stores"}>
       <Name text={`${kind} ${id}`} />
     </a>
   );
