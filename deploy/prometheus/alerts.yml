@@ -326,6 +326,28 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/zones.md#label-the-stores
 
+      - alert: FlotillaKeyspaceFull
+        expr: max by (job, code) (flotilla_scheduler_findings{code="keyspace-full"}) > 0
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: A keyspace has exceeded its quota, and refuses puts.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/quotas.md#a-keyspace-is-full
+
+      - alert: FlotillaKeyspaceNearlyFull
+        expr: max by (job, code) (flotilla_scheduler_findings{code="keyspace-nearly-full"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A keyspace uses at least 90 % of its quota.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/quotas.md#a-keyspace-is-full
+
       - alert: FlotillaBackupOld
         expr: max by (job, code) (flotilla_scheduler_findings{code="backup-old"}) > 0
         for: 10m

@@ -47,12 +47,13 @@ const (
 	SubjectStore     = "store"
 	SubjectScheduler = "scheduler"
 	SubjectRegion    = "region"
+	SubjectKeyspace  = "keyspace"
 )
 
 // Subject is what a Finding concerns.
 type Subject struct {
 	Kind string `json:"kind"`
-	ID   string `json:"id,omitempty"` // of a store or a region, or the name of a scheduler
+	ID   string `json:"id,omitempty"` // of a store or a region, or the name of a scheduler or a keyspace
 }
 
 // Findings returns the cluster's findings. It returns a *NoRoute for a scheduler that is too old.

@@ -13,7 +13,8 @@ import (
 type missingFeature struct{ path, name string }
 
 var missingFeatures = []missingFeature{
-	{"/keyspace", "keyspaces"},
+	{"/keyspace-groups", "keyspace groups"},
+	{"/regions/keyspace", "list of a keyspace's regions; flotilla keyspace show counts them"},
 	{"/affinity-groups", "affinity groups"},
 	{"/v2/ms/", "microservices"},
 	{"/config/rule", "placement rules; use replication.max-replicas and replication.location-labels"},
@@ -33,7 +34,7 @@ var missingFeatures = []missingFeature{
 
 // methodsOf returns the methods with which the path of a request is served.
 func methodsOf(mux *http.ServeMux, r *http.Request) []string {
-	return slices.DeleteFunc([]string{http.MethodGet, http.MethodPost, http.MethodDelete}, func(method string) bool {
+	return slices.DeleteFunc([]string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete}, func(method string) bool {
 		_, pattern := mux.Handler(&http.Request{Method: method, URL: r.URL})
 		return pattern == method+" /pd/api/"
 	})

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/internal/explain"
 	"github.com/flotillakv/flotilla/scheduler/internal/planner"
 )
@@ -22,6 +23,7 @@ func (h *handler) addRoutes(mux *http.ServeMux) {
 	h.addOperatorRoutes(mux)
 	h.addTransferRoutes(mux)
 	h.addBalanceRoutes(mux)
+	h.addKeyspaceRoutes(mux)
 	h.addKeyRoutes(mux)
 	h.addFigureRoutes(mux)
 	h.addGCRoutes(mux)
@@ -292,6 +294,38 @@ func (h *handler) addBalanceRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/hotspot/regions/write", h.hotRegions(writes))
 	// Returns the bytes, keys and requests per second that each store reads and writes.
 	mux.HandleFunc("GET /pd/api/v1/hotspot/stores", h.storeLoads)
+}
+
+// addKeyspaceRoutes adds the routes for keyspaces.
+func (h *handler) addKeyspaceRoutes(mux *http.ServeMux) {
+	// Lists the keyspaces with their states, quotas, sizes and load.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/keyspaces", h.withKeyspaces(listKeyspaces))
+	// Creates a keyspace without a warning, and waits until it is enabled. The body is `{"name": "orders"}`.
+	// A hexadecimal `prefix`, `raw`, `quota` and `config` are optional.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces", h.withKeyspaces(createKeyspace(keyspaces.Create)))
+	// Returns one keyspace. Here and after a change, `unconfirmed_stores` lists the stores that are behind.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/keyspaces/{name}", h.withKeyspaces(showKeyspace("name", keyspaces.Show)))
+	// Sets one or both limits of `{"bytes": 1073741824, "requests": 2000}`. 0 removes a limit.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/quota", h.withKeyspaces(changeKeyspace(keyspaces.SetQuota)))
+	// Makes the stores refuse the requests to a keyspace.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/disable", h.withKeyspaces(setKeyspaceState(keyspace.Disabled)))
+	// Serves a disabled keyspace again, and undoes its drop.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/enable", h.withKeyspaces(setKeyspaceState(keyspace.Enabled)))
+	// Disables a keyspace, and deletes its data: after 24 hours with the body `{}`, or at once with
+	// `{"now": true}`. An optional `id` must be that of the keyspace.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/drop", h.withKeyspaces(changeKeyspace(keyspaces.Drop)))
+	// Lists up to `?limit=` keyspaces of API V2 in PD's format, beginning at the id `?page_token=`.
+	mux.HandleFunc("GET /pd/api/v2/keyspaces", h.withKeyspaces(pageOfKeyspaces))
+	// Creates a keyspace of API V2 without a warning. The body is `{"name": "orders"}`, with an optional `config`.
+	mux.HandleFunc("POST /pd/api/v2/keyspaces", h.withKeyspaces(createKeyspace(keyspaces.PDCreate)))
+	// Returns the keyspace of API V2 with this name.
+	mux.HandleFunc("GET /pd/api/v2/keyspaces/{name}", h.withKeyspaces(showKeyspace("name", keyspaces.PDShow)))
+	// Returns the keyspace of API V2 with this id.
+	mux.HandleFunc("GET /pd/api/v2/keyspaces/id/{id}", h.withKeyspaces(showKeyspace("id", keyspaces.PDShowID)))
+	// Changes the state, as in `{"state": "disabled"}`. Archiving a disabled keyspace deletes its data at once.
+	mux.HandleFunc("PUT /pd/api/v2/keyspaces/{name}/state", h.withKeyspaces(changeKeyspace(keyspaces.PDSetState)))
+	// Sets and deletes entries that are kept for clients, as in `{"config": {"team": "shop", "old": null}}`.
+	mux.HandleFunc("PATCH /pd/api/v2/keyspaces/{name}/config", h.withKeyspaces(changeKeyspace(keyspaces.PDSetConfig)))
 }
 
 // addKeyRoutes adds the routes for browsing keys.

@@ -10,7 +10,7 @@ import (
 func (s *Server) newInspector(t *term) *inspector.Inspector {
 	return inspector.New(inspector.Options{
 		Cluster: t.cluster, Coordinator: t.coordinator, GC: t.gc, GCSettings: s.gcSettings(), Backups: t.backups.Show, Health: t.health.report,
-		Self: s.member.ID(), Certificates: s.expiry, Members: s.member.List, Ask: s.membersKnownTo, Env: s.env,
+		Catalog: t.catalog, Self: s.member.ID(), Certificates: s.expiry, Members: s.member.List, Ask: s.membersKnownTo, Env: s.env,
 	})
 }
 

@@ -34,7 +34,8 @@ const (
 // Clients of 2022 and 2023 name a member in every call, even the one they are connected to.
 func (s *Server) forwardTo(ctx context.Context, method string) string {
 	host := metadata.ValueFromIncomingContext(ctx, forwardedHost)
-	if len(host) == 0 || member.Authority(host[0]) == member.Authority(s.clientURL) || !strings.HasPrefix(method, "/pdpb.PD/") {
+	ofPD := strings.HasPrefix(method, "/pdpb.PD/") || strings.HasPrefix(method, "/keyspacepb.Keyspace/")
+	if len(host) == 0 || member.Authority(host[0]) == member.Authority(s.clientURL) || !ofPD {
 		return ""
 	}
 	if _, known := offered()[method]; !known { // this release does not know which role a later one demands

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/keyspacepb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/assert"
@@ -196,6 +197,8 @@ func TestForwardingRaisesNoRights(t *testing.T) {
 			to := metadata.AppendToOutgoingContext(t.Context(), "pd-forwarded-host", pair[1].Addr())
 			_, err = pdpb.NewPDClient(conn).AllocID(to, &pdpb.AllocIDRequest{Header: &pdpb.RequestHeader{ClusterId: leader.ClusterID()}})
 			require.Equal(t, allowed.rpc, status.Code(err) != codes.PermissionDenied, "%s: %v", name, err)
+			_, err = keyspacepb.NewKeyspaceClient(conn).UpdateKeyspaceState(to, new(keyspacepb.UpdateKeyspaceStateRequest))
+			require.Equal(t, allowed.http, status.Code(err) != codes.PermissionDenied, "%s: %v", name, err)
 		}
 	}
 }

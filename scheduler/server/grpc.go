@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/keyspacepb"
 	"github.com/pingcap/kvproto/pkg/meta_storagepb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -23,6 +24,7 @@ import (
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/proto/reflection"
 	"github.com/flotillakv/flotilla/proto/topologypb"
+	"github.com/flotillakv/flotilla/scheduler/internal/keyspaceapi"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -49,6 +51,7 @@ func (s *Server) newGRPC() *grpc.Server {
 	pdpb.RegisterPDServer(g, &pdService{Server: s})
 	g.RegisterService(&kindService, s)
 	g.RegisterService(&topologyService, s)
+	keyspacepb.RegisterKeyspaceServer(g, &keyspaceapi.Server{Leading: s.keyspaces, Outcome: s.outcome})
 	meta_storagepb.RegisterMetaStorageServer(g, &metaStorage{Server: s})
 	etcdserverpb.RegisterKVServer(g, &etcdKV{Server: s})
 	etcdserverpb.RegisterClusterServer(g, &etcdCluster{Server: s})
@@ -75,7 +78,9 @@ var offered = sync.OnceValue(func() map[string]security.Access {
 			"/pdpb.PD/GetOperator", "/pdpb.PD/ScatterRegion", "/pdpb.PD/SplitRegions", "/pdpb.PD/SplitAndScatterRegions",
 			"/meta_storagepb.MetaStorage/Get", backupreport.Method, catalogwire.Get, topologypb.Watch,
 			"/etcdserverpb.KV/Range", "/etcdserverpb.KV/Put", "/etcdserverpb.Cluster/MemberList",
+			"/keyspacepb.Keyspace/LoadKeyspace", "/keyspacepb.Keyspace/GetAllKeyspaces",
 		},
+		security.Admin: {"/keyspacepb.Keyspace/UpdateKeyspaceState"},
 		security.Peer: {
 			"/pdpb.PD/AllocID", "/pdpb.PD/Bootstrap", "/pdpb.PD/PutStore",
 			"/pdpb.PD/StoreHeartbeat", "/pdpb.PD/RegionHeartbeat",
@@ -93,6 +98,7 @@ var offered = sync.OnceValue(func() map[string]security.Access {
 // notOffered returns all methods of the services; the entries of offered override them.
 func notOffered() map[string]security.Access {
 	g := grpc.NewServer()
+	keyspacepb.RegisterKeyspaceServer(g, &keyspacepb.UnimplementedKeyspaceServer{})
 	pdpb.RegisterPDServer(g, &pdpb.UnimplementedPDServer{})
 	meta_storagepb.RegisterMetaStorageServer(g, &meta_storagepb.UnimplementedMetaStorageServer{})
 	etcdserverpb.RegisterKVServer(g, etcdserverpb.UnimplementedKVServer{})

@@ -525,7 +525,7 @@ func TestWhatIsNotOfferedSaysSo(t *testing.T) {
 		err := conn.Invoke(t.Context(), "/pdpb.PD/"+name, &pdpb.GetMembersRequest{}, &pdpb.GetMembersResponse{})
 		require.Equal(t, codes.Unimplemented, status.Code(err), "%s: %v", name, err)
 	}
-	err := conn.Invoke(t.Context(), "/keyspacepb.Keyspace/LoadKeyspace", &pdpb.GetMembersRequest{}, &pdpb.GetMembersResponse{})
+	err := conn.Invoke(t.Context(), "/keyspacepb.Keyspace/WatchKeyspaces", &pdpb.GetMembersRequest{}, &pdpb.GetMembersResponse{})
 	require.Equal(t, codes.Unimplemented, status.Code(err))
 }
 

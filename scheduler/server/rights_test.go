@@ -18,6 +18,7 @@ import (
 // reason: TiKV's clients or ours make it.
 var openToClients = map[string]string{
 	"/pdpb.PD/GetClusterInfo": "", "/pdpb.PD/GetMembers": "", "/pdpb.PD/Tso": "", "/pdpb.PD/IsBootstrapped": "",
+	"/keyspacepb.Keyspace/LoadKeyspace": "", "/keyspacepb.Keyspace/GetAllKeyspaces": "",
 	"/pdpb.PD/GetStore": "", "/pdpb.PD/GetAllStores": "", "/pdpb.PD/GetClusterConfig": "", "/pdpb.PD/GetMinTS": "",
 	"/pdpb.PD/GetRegion": "", "/pdpb.PD/GetPrevRegion": "", "/pdpb.PD/GetRegionByID": "", "/pdpb.PD/QueryRegion": "",
 	"/pdpb.PD/ScanRegions": "", "/pdpb.PD/BatchScanRegions": "", "/pdpb.PD/GetGCSafePoint": "", "/pdpb.PD/GetOperator": "",

@@ -47,6 +47,8 @@ var histories = []struct {
 	{"a new leader knows of no quarantine", "55m", "ReplicaQuarantined", samples{hasFindings: "0 1 1 0x100", quarantines: "0 1x100"}},
 	{"a quarantine is one alert", "30m", "ReplicaQuarantined", samples{hasFindings: "0 1x100", quarantines: "0 1x100"}},
 	{"a quarantine is long ago", "70m", "", samples{quarantines: "0 1x100"}},
+	{"a keyspace grows", "15m", "KeyspaceNearlyFull", samples{`flotilla_scheduler_findings{job="flotilla",code="keyspace-nearly-full"}`: always1}},
+	{"a keyspace is full", "5m", "KeyspaceFull", samples{`flotilla_scheduler_findings{job="flotilla",code="keyspace-full"}`: always1}},
 	{"an engine is behind", "15m", "WritesSlowed", samples{debt: "0.6x20"}},
 
 	{"an earlier leader is not healthy", "15m", "NotHealthy", samples{healthy: always0}},

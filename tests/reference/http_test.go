@@ -165,11 +165,11 @@ TLS, it must use an IP address or a configured name. Other programs are not affe
 `
 
 const schedulerIntroduction = `
-A scheduler serves the routes under ´/pd/api/v1´ on its status port and on its client port, and the others only on its status port.
+A scheduler serves the routes under ´/pd/api´ on its status port and on its client port, and the others only on its status port.
 Paths and fields are those of PD, except under ´/pd/api/v1/flotilla´; [the differences](../../proto/COMPATIBILITY.md#pds-http-api)
 are listed. The Go package [scheduler/admin](../../scheduler/admin/doc.go) has a client and the types of all bodies.
 
-You can send a request to any member. It forwards the routes under ´/pd/api/v1´ to the leader, except for these:
+You can send a request to any member. It forwards the routes under ´/pd/api´ to the leader, except for these:
 %s.
 
 Bodies are JSON, and responses show keys in hexadecimal. A rejected request gets the body ´{"error": "..."}´ and one of the

@@ -22,6 +22,8 @@ type Keyspace struct {
 	Prefix admin.Bytes `json:"prefix,omitempty"` // empty for a keyspace of API V2
 	State  string      `json:"state"`
 
+	WaitsFor string `json:"waits_for,omitempty"` // what delays its creation or deletion
+
 	CreatedAt      time.Time `json:"created_at,omitzero"`
 	StateChangedAt time.Time `json:"state_changed_at,omitzero"`
 	DropAt         time.Time `json:"drop_at,omitzero"` // when the deletion of a dropped keyspace begins

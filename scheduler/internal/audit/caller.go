@@ -116,12 +116,18 @@ func (t namingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return t.Transport.RoundTrip(r)
 }
 
-// Unary gives the calls with which a store registers their caller, also if they are forwarded.
+// causes holds the gRPC methods that lead to events.
+var causes = map[string]string{
+	"/pdpb.PD/PutStore": "store", "/pdpb.PD/Bootstrap": "store", "/keyspacepb.Keyspace/UpdateKeyspaceState": "request",
+}
+
+// Unary gives the calls that lead to events their caller, also if they are forwarded.
 func (a *Auditor) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
-	if info.FullMethod != "/pdpb.PD/PutStore" && info.FullMethod != "/pdpb.PD/Bootstrap" {
+	cause := causes[info.FullMethod]
+	if cause == "" {
 		return next(ctx, req)
 	}
-	caller := admin.Caller{Cause: "store", Request: path.Base(info.FullMethod)}
+	caller := admin.Caller{Cause: cause, Request: path.Base(info.FullMethod)}
 	if p, ok := peer.FromContext(ctx); ok {
 		caller.Address, _, _ = net.SplitHostPort(p.Addr.String()) // empty if the address has another form
 	}
@@ -132,7 +138,8 @@ func (a *Auditor) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo
 			return nil, status.Error(codes.Unavailable, err.Error())
 		}
 	}
-	ctx, _ = events.Begin(ctx, caller, a.Log)
+	ctx, request := events.Begin(ctx, caller, a.Log)
+	events.Skip(ctx) // these calls record their own events
 	if a.Forwards(ctx, info.FullMethod) {
 		header, err := a.nameCaller(ctx)
 		if err != nil {
@@ -140,5 +147,9 @@ func (a *Auditor) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo
 		}
 		ctx = metadata.AppendToOutgoingContext(ctx, callerHeader, header)
 	}
-	return next(ctx, req)
+	resp, err := next(ctx, req)
+	if err == nil && cause == "request" && !request.Finish(ctx) {
+		return nil, status.Error(codes.Unavailable, notRecorded)
+	}
+	return resp, err
 }

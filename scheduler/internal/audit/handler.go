@@ -12,6 +12,8 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
 )
 
+const notRecorded = "the request has taken effect, but its event could not be stored in the audit log: check the schedulers with flotilla member list"
+
 // Handler gives each request that may change something its caller, and holds the response back until
 // the request's events are stored. It comes before forwarding, which passes the caller on.
 func (a *Auditor) Handler(next http.Handler) http.Handler {
@@ -33,7 +35,7 @@ func (a *Auditor) Handler(next http.Handler) http.Handler {
 		held := &heldResponse{header: make(http.Header), status: http.StatusOK}
 		next.ServeHTTP(held, r.WithContext(ctx))
 		if held.status == http.StatusOK && !request.Finish(ctx) {
-			unavailable(w, "the request has taken effect, but its event could not be stored in the audit log: check the schedulers with flotilla member list")
+			unavailable(w, notRecorded)
 			return
 		}
 		maps.Copy(w.Header(), held.header)

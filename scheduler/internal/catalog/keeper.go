@@ -49,6 +49,7 @@ type Keeper struct {
 	began   time.Time
 	current atomic.Pointer[record]
 	heard   atomic.Bool   // the running stores have shown that none is ahead
+	first   atomic.Int64  // running calls of EnsureDefault that have found the cluster undecided
 	wake    chan struct{} // of Run; capacity 1
 	jobs    sync.WaitGroup
 	sizes   sizes

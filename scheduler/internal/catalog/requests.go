@@ -43,6 +43,10 @@ func (k *Keeper) Create(ctx context.Context, s Spec) (*keyspace.Keyspace, error)
 
 // EnsureDefault implements the client's EnsureDefaultKeyspace. Its errors contain no keys.
 func (k *Keeper) EnsureDefault(ctx context.Context) error {
+	if k.o.Cluster.Kind() == kind.Undecided {
+		k.first.Add(1)
+		defer k.first.Add(-1)
+	}
 	id, err := k.begin(ctx, keyspace.DefaultName, func(c *keyspace.Catalog) error {
 		switch holds := k.o.Cluster.Kind(); {
 		case c.Reservation != keyspace.Unreserved:
@@ -63,6 +67,9 @@ func (k *Keeper) EnsureDefault(ctx context.Context) error {
 	}
 	return err
 }
+
+// CreatesDefault reports whether the first write of an undecided cluster is creating DEFAULT.
+func (k *Keeper) CreatesDefault() bool { return k.first.Load() > 0 }
 
 func (k *Keeper) create(c *keyspace.Catalog, s Spec) error {
 	if len(s.Prefix) == 0 && c.Reservation == keyspace.Unreserved {

@@ -61,6 +61,9 @@ var (
 	labelUnused   = &Kind{"label-unused", admin.SeverityWarning, manual + "zones.md#label-the-stores", 0, 0}
 	backupOld     = &Kind{"backup-old", admin.SeverityWarning, manual + "backup.md#run-it-every-night", 0, 0}
 
+	keyspaceFull       = &Kind{"keyspace-full", admin.SeverityCritical, manual + "quotas.md#a-keyspace-is-full", 0, 0}
+	keyspaceNearlyFull = &Kind{"keyspace-nearly-full", admin.SeverityWarning, manual + "quotas.md#a-keyspace-is-full", twoHeartbeats, 0}
+
 	noReports = &Kind{"waiting-for-reports", admin.SeverityInfo, manual + "troubleshoot.md#what-flotilla-status-says", 0, 0}
 	diskLow   = &Kind{"disk-low", admin.SeverityInfo, manual + "storage.md#plan-the-disk-space", 0, calm}
 	noBackup  = &Kind{"no-backup", admin.SeverityInfo, manual + "backup.md#create-a-backup", 0, 0}
@@ -69,8 +72,8 @@ var (
 // Kinds lists all kinds in the order of a list of findings: the worst first, and causes before their
 // effects. A released code keeps its name and its severity, because alerts match them.
 var Kinds = []*Kind{
-	noMajority, noLeader, noRegion, diskFull, inconsistent,
+	noMajority, noLeader, noRegion, diskFull, inconsistent, keyspaceFull,
 	noStores, storeDown, schedulerDown, short, quarantined, storeSlow, unconfirmed, drainStalled, paused, gcFailing,
-	safePointHeld, certificate, clocksDiffer, hotRegion, zoneShared, labelMissing, labelUnused, backupOld,
+	safePointHeld, certificate, clocksDiffer, hotRegion, zoneShared, labelMissing, labelUnused, backupOld, keyspaceNearlyFull,
 	noReports, diskLow, noBackup,
 }

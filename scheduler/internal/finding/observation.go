@@ -55,6 +55,7 @@ func observe(s *State, fewest map[uint64]int) []observation {
 	o.settings()
 	o.garbage()
 	o.backups()
+	o.keyspaces()
 	return o.seen
 }
 

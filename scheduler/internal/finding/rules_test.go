@@ -106,6 +106,11 @@ var faults = []struct {
 	{"a round would not help", func(w *world) {
 		w.state.SafePoint = &SafePoint{At: dawn.Add(-day), Manual: true, Blocker: &safepoint.Blocker{Kind: safepoint.Barrier, Name: "export"}}
 	}},
+	{"keyspaces approach their quotas", func(w *world) {
+		w.state.Keyspaces = []Keyspace{
+			{"below", 9<<30 - 1, 10 << 30, false}, {"near", 9 << 30, 10 << 30, false}, {"above", 11 << 30, 10 << 30, true}, {"vast", 1 << 62, 1<<64 - 1, false},
+		}
+	}},
 	{"the backup is old", func(w *world) { w.state.Backups.Whole.Time = dawn.Add(-26 * time.Hour) }},
 	{"only a prefix has a backup", func(w *world) { w.state.Backups = health.Backups{Partial: &health.Backup{Time: dawn}} }},
 }

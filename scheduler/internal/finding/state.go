@@ -19,6 +19,7 @@ type State struct {
 	Backups      health.Backups
 	Loads        *load.Loads
 	Members      []Member // the schedulers that vote; empty before the first probe
+	Keyspaces    []Keyspace
 	Drains       []Drain
 	Pauses       []string         // as transfer.Pauses returns them
 	SafePoint    *SafePoint       // nil unless it lags, as Lags decides

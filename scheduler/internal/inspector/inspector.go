@@ -10,6 +10,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -18,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
 	"github.com/flotillakv/flotilla/scheduler/internal/finding"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/internal/plan"
@@ -37,6 +39,7 @@ const (
 type Options struct {
 	Cluster     *cluster.Cluster
 	Coordinator *coordinator.Coordinator
+	Catalog     *catalog.Keeper // may be nil
 	GC          *gc.Collector
 	GCSettings  gc.Settings
 	Backups     func(now time.Time) health.Backups
@@ -117,13 +120,31 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 	}
 	s := &finding.State{
 		View: v, Bootstrapped: in.o.Cluster.Bootstrapped(), Health: report, Backups: in.o.Backups(v.Now),
-		Loads: in.o.Coordinator.Loads(), Drains: in.drains, SafePoint: point, Survives: in.survives,
+		Loads: in.o.Coordinator.Loads(), Drains: in.drains, SafePoint: point, Survives: in.survives, Keyspaces: in.keyspaces(),
 	}
 	s.Pauses, _ = transfer.Pauses(v, set)
 	if members := in.members.Load(); members != nil {
 		s.Members = *members
 	}
 	return in.tracker.Update(s)
+}
+
+// keyspaces returns the enabled keyspaces that have a quota of bytes.
+func (in *Inspector) keyspaces() (limited []finding.Keyspace) {
+	if in.o.Catalog == nil {
+		return nil
+	}
+	x, err := in.o.Catalog.Index()
+	if err != nil { // the findings about stores say what the scheduler waits for
+		return nil
+	}
+	usage := sync.OnceValue(in.o.Catalog.Usage) // it takes a pass over the regions
+	for i := range x.Keyspaces {
+		if k := &x.Keyspaces[i]; k.State == keyspace.Enabled && k.Quota.Bytes > 0 {
+			limited = append(limited, finding.Keyspace{Name: k.Name, Bytes: usage()[k.ID].Bytes, Quota: k.Quota.Bytes, Full: k.Full})
+		}
+	}
+	return limited
 }
 
 func (in *Inspector) drainsOf(v *cluster.View) (drains []finding.Drain) {

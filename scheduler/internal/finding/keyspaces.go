@@ -1,0 +1,35 @@
+package finding
+
+import (
+	"math"
+	"strings"
+
+	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+// Keyspace describes an enabled keyspace that has a quota of bytes.
+type Keyspace struct {
+	Name         string
+	Bytes, Quota uint64
+	Full         bool
+}
+
+// keyspaces observes the keyspaces that use at least nine tenths of their quota.
+func (o *observer) keyspaces() {
+	size := func(bytes uint64) string { return quantity.Size(min(bytes, math.MaxInt64)).Rounded() }
+	for _, k := range o.Keyspaces {
+		kind, effect := keyspaceFull, "refuses puts"
+		if !k.Full {
+			kind, effect = keyspaceNearlyFull, "will refuse puts above it"
+		}
+		word := k.Name
+		if strings.HasPrefix(word, "-") { // it would be read as a flag
+			word = "NAME"
+		}
+		if k.Full || k.Bytes >= k.Quota-k.Quota/10 {
+			o.add(kind, admin.Subject{Kind: admin.SubjectKeyspace, ID: k.Name}, "flotilla keyspace show "+word,
+				"keyspace %s holds about %s with a quota of %s, and %s; raise the quota, or delete data", k.Name, size(k.Bytes), size(k.Quota), effect)
+		}
+	}
+}
