@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/data"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/inspect"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyspaces"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/offline"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/plans"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/serve"
@@ -54,7 +55,7 @@ To see a cluster at work, run flotilla demo. The manual begins at docs/README.md
 	addGroup(root, "try", "Try it out:", serve.Demo(con, binary), serve.Dev(con, binary))
 	addGroup(root, "run", "Run one role per process:", store, serve.Scheduler(con, binary))
 	addGroup(root, "use", "Use and manage a cluster:",
-		data.KV(con), data.Txn(con), backups.Backup(con), backups.Restore(con),
+		data.KV(con), data.Txn(con), keyspaces.Command(con), backups.Backup(con), backups.Restore(con),
 		admin.Status(con), webconsole.Command(con), admin.Events(con), inspect.Slow(con), plans.Command(con), transfers.Command(con),
 		admin.Member(con), admin.Region(con, inspect.Raft), admin.Operator(con),
 		admin.Balance(con), admin.Explain(con), admin.Config(con), admin.GC(con), recovery,

@@ -10,7 +10,7 @@ import (
 // Confirm asks an interactive user a question, and reports whether the answer is yes. In a script
 // it asks nothing, and returns true.
 func (con *Console) Confirm(question string) bool {
-	if !IsTerminal(os.Stdin) || !typed() {
+	if !con.CanAsk() {
 		return true
 	}
 	fmt.Fprint(con.Err, question+" [y/N] ")
@@ -18,6 +18,9 @@ func (con *Console) Confirm(question string) bool {
 	answer := strings.ToLower(strings.TrimSpace(line))
 	return answer == "y" || answer == "yes"
 }
+
+// CanAsk reports whether Confirm would ask a user.
+func (con *Console) CanAsk() bool { return IsTerminal(os.Stdin) && typed() }
 
 // IsTerminal reports whether a file is a terminal.
 func IsTerminal(file *os.File) bool {

@@ -1,0 +1,96 @@
+package keyspaces
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+)
+
+func (p *commands) create() *cobra.Command {
+	var (
+		req keyspaceadmin.CreateRequest
+		yes bool
+	)
+	c := &cobra.Command{
+		Use:   "create NAME",
+		Short: "Create a keyspace",
+		Long: `Create a keyspace for clients of API V2, with separate raw and transactional keys. The first one
+also creates DEFAULT, and permanently takes the keys that begin with r\x00 and x\x00 from V1 clients.
+
+With --prefix, create a keyspace for V1 clients instead. It consists of the keys that begin with
+the prefix, including those that exist already.
+
+After the first keyspace, the cluster cannot go back to a release without keyspaces. The command
+warns before each step that is permanent, and asks if it runs in a terminal.`,
+		Example: `  flotilla keyspace create orders --bytes 50GiB --requests 2000
+  flotilla keyspace create DEFAULT
+  flotilla keyspace create vol1 --prefix 'vol1\xfd'`,
+		Args: oneName, ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	c.Flags().Var((*prefixFlag)(&req.Prefix), "prefix", `the prefix of a V1 client's keys, with escapes such as \xfd, or as hex:, b64: or text:`)
+	c.Flags().BoolVar(&req.Raw, "raw", false, "with --prefix: make a cluster without data raw, instead of transactional")
+	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
+	addQuotaFlags(c, &req.Quota)
+	c.RunE = func(_ *cobra.Command, args []string) error {
+		req.Name = args[0]
+		if req.Raw && len(req.Prefix) == 0 {
+			return command.Usage(errors.New("--raw needs --prefix: a keyspace of API V2 always has both raw and transactional keys"))
+		}
+		p.WaitLong(c, changeTimeout)
+		if !yes {
+			if err := p.confirmCreation(req); err != nil {
+				return err
+			}
+		}
+		return p.send(func(api *keyspaceadmin.Client, ctx context.Context) (*keyspaceadmin.Keyspace, json.RawMessage, error) {
+			k, raw, err := api.Create(ctx, req)
+			return k, raw, command.StoppedWaiting(ctx, err, "the keyspace is not ready yet", "flotilla keyspace list")
+		}, func(k *keyspaceadmin.Keyspace) {
+			p.con.Printf("keyspace %s is created (id %d, %s)\n", k.Name, k.ID, keysOf(k))
+		})
+	}
+	return c
+}
+
+func (p *commands) confirmCreation(req keyspaceadmin.CreateRequest) error {
+	list, _, err := call(p, (*keyspaceadmin.Client).List)
+	if err != nil {
+		return err
+	}
+	warnings := permanentEffects(list, req)
+	for _, warning := range warnings {
+		p.con.Notef("%s", warning)
+	}
+	if len(warnings) > 0 && !p.con.Confirm("Create the keyspace?") {
+		return command.NotMet("nothing was changed")
+	}
+	return nil
+}
+
+// permanentEffects describes what a creation does that dropping the keyspace does not undo.
+func permanentEffects(list *keyspaceadmin.List, req keyspaceadmin.CreateRequest) (effects []string) {
+	switch v2, is := len(req.Prefix) == 0, kind.Kind(list.Kind); {
+	case v2 && is == kind.Raw, req.Raw && is == kind.Transactional:
+		return nil // the scheduler refuses it
+	case is != kind.Undecided:
+	case req.Raw:
+		effects = append(effects, "this makes the cluster raw permanently: transactions and API V2 will fail")
+	case v2:
+		effects = append(effects, "this makes the cluster transactional permanently: raw requests of API V1 will fail")
+	default:
+		effects = append(effects, "this makes the cluster transactional permanently: raw requests of API V1 will fail; --raw makes it raw instead")
+	}
+	if len(req.Prefix) == 0 && !list.Reserved {
+		effects = append(effects, `this reserves the keys that begin with r\x00 and x\x00 permanently: V1 writes to them will fail, which matters to applications with binary keys`)
+	}
+	if list.Revision == 0 {
+		effects = append(effects, "older releases, which have no keyspaces, will no longer start in this cluster")
+	}
+	return effects
+}

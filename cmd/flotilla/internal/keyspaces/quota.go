@@ -1,0 +1,101 @@
+package keyspaces
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+)
+
+func (p *commands) quota() *cobra.Command {
+	var quota keyspaceadmin.Quota
+	c := &cobra.Command{
+		Use:   "quota NAME",
+		Short: "Show or set the limits of a keyspace",
+		Long: `Show or set the limits of a keyspace. A limit that you do not name stays as it is.
+
+Above its size, a keyspace refuses puts, and still serves reads and deletes. Requests above the rate
+are delayed. See docs/operate/quotas.md.`,
+		Example: `  flotilla keyspace quota orders --bytes 50GiB --requests 2000
+  flotilla keyspace quota orders --requests 0`,
+	}
+	addQuotaFlags(c, &quota)
+	c.RunE = func(_ *cobra.Command, args []string) error {
+		var req keyspaceadmin.QuotaRequest
+		if c.Flags().Changed("bytes") {
+			req.Bytes = &quota.Bytes
+		}
+		if c.Flags().Changed("requests") {
+			req.Requests = &quota.Requests
+		}
+		if req.Bytes == nil && req.Requests == nil {
+			return p.send(named(args[0], (*keyspaceadmin.Client).Show), p.printQuota)
+		}
+		p.WaitLong(c, changeTimeout)
+		return p.send(func(api *keyspaceadmin.Client, ctx context.Context) (*keyspaceadmin.Keyspace, json.RawMessage, error) {
+			return api.SetQuota(ctx, args[0], req)
+		}, p.printQuota)
+	}
+	return c
+}
+
+func (p *commands) printQuota(k *keyspaceadmin.Keyspace) {
+	p.con.Printf("keyspace %s holds about %s; quota: %s\n", k.Name, size(k.Usage.Bytes), quotaOf(k))
+	if k.Quota.Bytes > 0 && k.Usage.Bytes > k.Quota.Bytes {
+		p.con.Printf("It is above its quota, so stores refuse puts.\n")
+	}
+}
+
+func quotaOf(k *keyspaceadmin.Keyspace) string {
+	var limits []string
+	if k.Quota.Bytes > 0 {
+		limits = append(limits, size(k.Quota.Bytes))
+	}
+	if k.Quota.Requests > 0 {
+		limits = append(limits, fmt.Sprintf("%d requests/s per store", k.Quota.Requests))
+	}
+	if len(limits) == 0 {
+		return "none"
+	}
+	return strings.Join(limits, ", ")
+}
+
+func addQuotaFlags(c *cobra.Command, quota *keyspaceadmin.Quota) {
+	c.Flags().Var((*sizeFlag)(&quota.Bytes), "bytes", "the largest size of one replica of the data, such as 50GiB; 0 means no limit")
+	c.Flags().Var((*rateFlag)(&quota.Requests), "requests", "requests per second on each store; 0 means no limit")
+}
+
+// sizeFlag and rateFlag implement pflag.Value.
+type (
+	sizeFlag uint64
+	rateFlag uint64
+)
+
+func (f *sizeFlag) String() string { return fmt.Sprint(uint64(*f)) }
+func (f *sizeFlag) Type() string   { return "size" }
+
+func (f *sizeFlag) Set(text string) error {
+	var bytes quantity.Size
+	err := bytes.UnmarshalText([]byte(text))
+	*f = sizeFlag(bytes)
+	return err
+}
+
+func (f *rateFlag) String() string { return fmt.Sprint(uint64(*f)) }
+func (f *rateFlag) Type() string   { return "number" }
+
+func (f *rateFlag) Set(text string) error {
+	n, err := strconv.ParseUint(strings.TrimSuffix(text, "/s"), 10, 63)
+	if err != nil {
+		return errors.New("not a whole number, such as 2000")
+	}
+	*f = rateFlag(n)
+	return nil
+}

@@ -1,0 +1,107 @@
+package keyspaces
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+)
+
+func (p *commands) disable() *cobra.Command {
+	return &cobra.Command{
+		Use:   "disable NAME",
+		Short: "Refuse the requests to a keyspace, and keep its data",
+		Long: `Make the stores refuse reads and writes of a keyspace. Transactions that are committing can still
+end. The data is kept, and flotilla keyspace enable serves it again.`,
+		Example: "  flotilla keyspace disable orders",
+		RunE: func(c *cobra.Command, args []string) error {
+			p.WaitLong(c, changeTimeout)
+			return p.send(named(args[0], (*keyspaceadmin.Client).Disable), p.printState)
+		},
+	}
+}
+
+func (p *commands) enable() *cobra.Command {
+	return &cobra.Command{
+		Use:     "enable NAME",
+		Short:   "Serve a disabled keyspace again, or undo a drop",
+		Example: "  flotilla keyspace enable orders",
+		RunE: func(c *cobra.Command, args []string) error {
+			p.WaitLong(c, changeTimeout)
+			return p.send(named(args[0], (*keyspaceadmin.Client).Enable), p.printState)
+		},
+	}
+}
+
+func (p *commands) printState(k *keyspaceadmin.Keyspace) {
+	p.con.Printf("keyspace %s is %s\n", k.Name, stateOf(k))
+}
+
+func (p *commands) drop() *cobra.Command {
+	var (
+		req keyspaceadmin.DropRequest
+		yes bool
+	)
+	c := &cobra.Command{
+		Use:   "drop NAME",
+		Short: "Disable a keyspace, and delete its data after 24 hours",
+		Long: `Disable a keyspace, and delete its data after 24 hours. Until then, flotilla keyspace enable undoes
+the drop. The name is free again when the data is deleted. DEFAULT cannot be dropped.
+
+The command asks first. In a script it needs --yes.`,
+		Example: `  flotilla keyspace drop orders
+  flotilla keyspace drop scratch --now --yes`,
+	}
+	c.Flags().BoolVar(&req.Now, "now", false, "delete the data at once, which cannot be undone")
+	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
+	c.RunE = func(_ *cobra.Command, args []string) (err error) {
+		p.WaitLong(c, changeTimeout)
+		if !yes && args[0] != keyspace.DefaultName { // the scheduler refuses that one
+			if req.ID, err = p.confirmDrop(args[0], req.Now); err != nil {
+				return err
+			}
+		}
+		return p.send(func(api *keyspaceadmin.Client, ctx context.Context) (*keyspaceadmin.Keyspace, json.RawMessage, error) {
+			return api.Drop(ctx, args[0], req)
+		}, func(k *keyspaceadmin.Keyspace) { p.printDrop(k, req.Now) })
+	}
+	return c
+}
+
+// confirmDrop returns the id of the keyspace that the user has agreed to drop. Its name may pass to
+// another one while the question is open.
+func (p *commands) confirmDrop(name string, now bool) (*uint32, error) {
+	k, _, err := call(p, named(name, (*keyspaceadmin.Client).Show))
+	if err != nil {
+		return nil, err
+	}
+	when := "after 24 hours"
+	if now {
+		when = "at once, which cannot be undone"
+	}
+	p.con.Notef("keyspace %s (%s) holds %s; a drop refuses its clients from now on, and deletes its data %s", k.Name, keysOf(k), contentsOf(k), when)
+	switch {
+	case !p.con.CanAsk():
+		return nil, command.Advise(command.Usage(errors.New("nothing was dropped, because there is no terminal to ask in")), "add --yes")
+	case !p.con.Confirm("Drop the keyspace?"):
+		return nil, command.NotMet("nothing was changed")
+	}
+	return &k.ID, nil
+}
+
+func (p *commands) printDrop(k *keyspaceadmin.Keyspace, now bool) {
+	switch {
+	case k.State == keyspaceadmin.Tombstone:
+		p.con.Printf("the creation of keyspace %s is canceled, and no data is deleted\n", k.Name)
+	case now || k.State == keyspaceadmin.Archived:
+		p.con.Printf("keyspace %s is dropped; flotilla keyspace list shows it until its data is deleted\n", k.Name)
+	default:
+		p.printState(k)
+		p.con.Printf("Until then, flotilla keyspace enable undoes the drop.\n")
+	}
+}
