@@ -26,7 +26,7 @@ func (k *Keeper) upToDate() bool {
 	if k.current.Load().origin == offered || k.storeAhead() {
 		return false
 	}
-	if k.heard.Load() || !feature.Keyspaces.In(k.o.Cluster.Level()) {
+	if k.heard.Load() || !k.levelInForce() {
 		return true
 	}
 	some := false
@@ -77,7 +77,7 @@ func (k *Keeper) finishAdoption(ctx context.Context) (lost bool, err error) {
 	if k.covered.IsZero() {
 		k.covered = k.o.Clock.Now()
 	}
-	used, copies := r.stamp.Revision > 0 || feature.Keyspaces.In(model.Level()), r.stamp.Revision > 0
+	used, copies := r.stamp.Revision > 0 || k.levelInForce(), r.stamp.Revision > 0
 	heard := k.storesWhere(func(s *cluster.Store, state storeState, polled bool) bool {
 		copies = copies || state.has != keyspace.Stamp{} && !state.invalid
 		return s.Registered() && !state.ahead(r) && (polled || !used) // older releases do not poll
@@ -85,7 +85,7 @@ func (k *Keeper) finishAdoption(ctx context.Context) (lost bool, err error) {
 	switch {
 	case !lifecycle.HeardEnough(model.View(), func(id uint64) bool { return slices.Contains(heard, id) }, k.o.Clock.Now().Sub(k.covered).Abs()):
 		return false, nil
-	case !used && feature.Keyspaces.In(model.Level()): // a store has registered meanwhile
+	case !used && k.levelInForce(): // a store has registered meanwhile
 		return false, nil
 	case used && !copies:
 		return true, nil

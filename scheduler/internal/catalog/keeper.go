@@ -50,6 +50,7 @@ type Keeper struct {
 	current atomic.Pointer[record]
 	heard   atomic.Bool   // the running stores have shown that none is ahead
 	first   atomic.Int64  // running calls of EnsureDefault that have found the cluster undecided
+	raised  atomic.Bool   // this term has put the feature level in force
 	wake    chan struct{} // of Run; capacity 1
 	jobs    sync.WaitGroup
 	sizes   sizes

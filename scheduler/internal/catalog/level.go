@@ -38,6 +38,7 @@ func (k *Keeper) raiseLevel(ctx context.Context) error {
 		return err
 	}
 	if model.Level() >= level {
+		k.raised.Store(true)
 		k.heard.Store(true) // no store can have had a catalog
 		return nil
 	}
@@ -56,3 +57,5 @@ func (k *Keeper) raiseLevel(ctx context.Context) error {
 func heldBack(who string) error {
 	return errcode.New(errcode.FailedPrecondition, fmt.Sprintf("keyspaces and rights need feature level %d on every store and scheduler: upgrade or remove %s", feature.Keyspaces.Level(), who))
 }
+
+func (k *Keeper) levelInForce() bool { return feature.Keyspaces.In(k.o.Cluster.Level()) }
