@@ -99,6 +99,7 @@ func newCommand(con *command.Console, c *cobra.Command, o *options, check func()
 		return err
 	}
 	f.Add(c)
+	f.AddKeyspace(c)
 	flags := c.Flags()
 	flags.IntVar(&o.inflight, "inflight", 64, "number of concurrent operations")
 	flags.Int64Var(&o.rate, "rate", 0, "operations per second; latency then counts from the scheduled start (default: no limit)")

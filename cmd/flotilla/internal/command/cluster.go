@@ -82,6 +82,14 @@ func (f *Cluster) AddKeyspace(c *cobra.Command) {
 	c.PersistentFlags().StringVar(&f.Keyspace, "keyspace", os.Getenv(KeyspaceVariable), "`name` of the keyspace to work in ("+KeyspaceVariable+")")
 }
 
+// KeyspaceArgument returns " --keyspace NAME" for a suggested command, or "" without a keyspace.
+func (f *Cluster) KeyspaceArgument() string {
+	if f.Keyspace == "" {
+		return ""
+	}
+	return " --keyspace " + quoted(f.Keyspace)
+}
+
 // Arguments returns the flags with which a command in another terminal reaches the same cluster,
 // quoted for a shell.
 func (f *Cluster) Arguments() string {

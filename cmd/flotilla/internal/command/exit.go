@@ -84,6 +84,10 @@ func adviceFor(err error, command string) string {
 		return "start the scheduler's members that are down: one answers, but a leader needs a majority of them"
 	case errors.As(err, &better):
 		return better.try
+	case errors.Is(err, client.ErrPermissionDenied):
+		return "" // the refusal says what to do
+	case errors.Is(err, client.ErrKeyspaceNotFound):
+		return "flotilla keyspace list; --keyspace or " + KeyspaceVariable + " selects a keyspace"
 	case WrongKind(err):
 		return otherKind(err, command)
 	case errors.As(err, &bad) && bad.unknownKey():

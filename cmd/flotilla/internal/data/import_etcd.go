@@ -18,6 +18,7 @@ import (
 type etcdRounds struct {
 	*etcdsource.Reader
 	transactional bool
+	prefixBytes   int // of the keyspace
 	done          checkpoint
 	read          uint64 // bytes
 }
@@ -37,7 +38,7 @@ func (im *importer) fromEtcd() error {
 	defer reader.Close()
 	reader.NoExpiry = im.table.NoExpiry
 	if im.dryRun {
-		return im.previewEtcd(ctx, &etcdRounds{Reader: reader, transactional: im.txn, done: checkpoint{Began: time.Now().Unix()}})
+		return im.previewEtcd(ctx, &etcdRounds{Reader: reader, transactional: im.txn, prefixBytes: im.previewPrefix(), done: checkpoint{Began: time.Now().Unix()}})
 	}
 	var done checkpoint
 	err = im.withBulk(im.command, func(ctx context.Context, cluster bulk.Cluster) error {
@@ -58,7 +59,7 @@ func (j *importJob) loadEtcd(ctx context.Context, reader *etcdsource.Reader) (ch
 		j.progress.Notef("continuing at etcd's revision %d after %s; --restart would copy the present revision", reader.Revision, command.Count(int(j.saved.Rows), "key"))
 	}
 	j.saved.Revision = reader.Revision
-	s := &etcdRounds{Reader: reader, transactional: j.cluster.Transactional, done: j.saved}
+	s := &etcdRounds{Reader: reader, transactional: j.cluster.Transactional, prefixBytes: len(j.keyspace.TxnPrefix), done: j.saved}
 	last, err := j.load(ctx, 0, func() *round { return s.nextRound(ctx) }, func(*round) error { return nil })
 	if err == nil && last.end == io.EOF {
 		return last.after, nil
@@ -92,6 +93,7 @@ func (s *etcdRounds) nextRound(ctx context.Context) *round {
 // check rejects what the cluster cannot store.
 func (s *etcdRounds) check(row bulk.Row) error {
 	limits := request.DefaultLimits()
+	limits.KeyBytes -= s.prefixBytes
 	switch {
 	case s.transactional && row.Expires != 0:
 		return command.Advise(command.NotMet(fmt.Sprintf("key number %d has a lease, but the keys of transactions do not expire", s.done.Rows+1)),

@@ -92,6 +92,10 @@ func TestImportFromEtcd(t *testing.T) {
 	require.Contains(t, w.run(0, "import --no-expiry --from-etcd http://"+plain), "imported 53 keys")
 	require.NotContains(t, w.run(0, "scan --prefix /app/lock -o json"), "ttl")
 
+	w.cluster.PrefixKeyspace("copy", []byte("copy/"))
+	w.run(0, from+" --keyspace copy")
+	require.Equal(t, "held\n", w.run(0, "get copy//app/lock"))
+
 	// A key that is too long stops the import. The next run continues at the same revision.
 	w.clear()
 	long := "/app/40" + strings.Repeat("x", 8<<10)

@@ -150,6 +150,7 @@ func (s *fileSource) nextRound() *round {
 // loadFile returns the state at the end of the input.
 func (j *importJob) loadFile(ctx context.Context, s *fileSource) (checkpoint, error) {
 	s.Now, s.Transactional = time.Unix(j.saved.Began, 0), j.cluster.Transactional
+	s.PrefixBytes = len(j.keyspace.TxnPrefix)
 	var size uint64
 	if s.regular {
 		size = uint64(s.info.Size())

@@ -47,6 +47,9 @@ type importJob struct {
 func (im *importer) runJob(ctx context.Context, cluster bulk.Cluster, identity []any, do func(*importJob) error) error {
 	j := &importJob{importer: im, cluster: cluster, saved: checkpoint{Began: time.Now().Unix()}}
 	if identity != nil {
+		if im.Keyspace != "" { // not the name, which a new keyspace may have taken
+			identity = append(identity, im.keyspace.ID, cluster.Transactional)
+		}
 		opened, records, err := journal.Open[checkpoint](im.stateDir, "import", cluster.Scheduler.ClusterID(), identity)
 		if err != nil {
 			return err
@@ -137,7 +140,7 @@ func (j *importJob) load(ctx context.Context, size uint64, next func() *round, w
 			return r, nil
 		}
 		r.after.Witness = nil // an earlier one may just have been given an expiry time
-		if i := slices.IndexFunc(r.rows, func(row bulk.Row) bool { return row.Expires == 0 }); i >= 0 {
+		if i := slices.IndexFunc(r.rows, func(row bulk.Row) bool { return row.Expires == 0 && len(row.Key) > 0 }); i >= 0 {
 			r.after.Witness = r.rows[i].Key
 		}
 		if err := j.save(r.after); err != nil {

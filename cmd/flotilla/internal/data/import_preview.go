@@ -86,9 +86,18 @@ func (im *importer) printPreview(p previewJSON) {
 	im.con.Printf("\n")
 }
 
+// previewPrefix returns the least length of the keyspace's prefix. A dry run does not ask the cluster.
+func (im *importer) previewPrefix() int {
+	if im.Keyspace == "" {
+		return 0
+	}
+	return 1
+}
+
 // previewFile goes on after bad rows to count them, but has the exit code that the import would have.
 func (im *importer) previewFile(s *fileSource) error {
 	s.skipBad, s.Transactional, s.done.Began = true, im.txn, s.Now.Unix()
+	s.PrefixBytes = im.previewPrefix()
 	done, err := im.preview(previewJSON{Layout: &s.Layout}, uint64(s.info.Size()), s.nextRound)
 	found := fmt.Sprintf("%s has %s", s.name, command.Count(int(done.Skipped), "bad row"))
 	switch {

@@ -20,6 +20,7 @@ type kvFlags struct {
 	at          command.Moment
 	printCommit bool
 	mode        client.TxOptions // of transactions that write
+	keyspace    client.Keyspace  // set by kindOfKeys
 }
 
 // transactional reports whether the command runs in a transaction.
@@ -30,11 +31,14 @@ func (f *kvFlags) transactional() bool { return f.txn || f.at.Given() }
 func (f *kvFlags) withKeys(do func(context.Context, *client.Client) error) error {
 	return f.WithClients(f.Timeout, client.Options{}, func(ctx context.Context, s *scheduler.Client, c *client.Client) error {
 		if !f.transactional() {
-			is, _, err := command.KindOf(ctx, s)
-			if err != nil && !errors.As(err, new(*scheduler.NotBootstrapped)) {
+			is, err := f.kindOfKeys(ctx, s, c)
+			if err != nil {
 				return err
 			}
 			f.txn = is == kind.Transactional
+		}
+		if f.printCommit && !f.txn && f.keyspace.V2 {
+			return command.Usage(errors.New("--print-commit needs --txn in this keyspace: a raw write has no timestamp"))
 		}
 		if f.printCommit && !f.txn {
 			return command.Usage(errors.New("--print-commit needs --txn or a transactional cluster: a raw write has no timestamp"))
@@ -81,6 +85,9 @@ A cluster holds either raw keys or transactional keys, and its first write decid
 permanently. That write is raw unless you give --txn. On a transactional cluster, each command
 runs as one transaction, and only the removal of a range needs --txn. See docs/use/shell.md.
 
+A keyspace of API V2 holds both kinds of keys, separately. There each command works on the raw
+keys unless you give --txn. See docs/use/keyspaces.md.
+
 ` + notationHelp,
 		Example: `  flotilla kv put greeting hello
   flotilla kv put photo/ada --value-file ada.jpg
@@ -94,6 +101,7 @@ runs as one transaction, and only the removal of a range needs --txn. See docs/u
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	f.Add(c)
+	f.AddKeyspace(c)
 	c.PersistentFlags().BoolVar(&f.txn, "txn", false, "run the command as one transaction")
 	c.PersistentFlags().Var(&f.at, "at", momentHelp+"; only for get, scan, count and export; implies --txn")
 	c.AddCommand(kvPut(con, f), kvGet(con, f), kvRemove(con, f), kvScan(con, f), kvCount(con, f), kvSwap(con, f), kvImport(con, f), kvExport(con, f))

@@ -2,7 +2,6 @@ package data
 
 import (
 	"context"
-	"errors"
 
 	"github.com/spf13/cobra"
 
@@ -19,8 +18,8 @@ func (f *kvFlags) withBulk(c *cobra.Command, do func(context.Context, bulk.Clust
 	f.WaitLong(c, command.NoTimeLimit)
 	defer command.LimitMemory(0)()
 	return f.WithClients(f.Timeout, client.Options{}, func(ctx context.Context, s *scheduler.Client, kv *client.Client) error {
-		is, _, err := command.KindOf(ctx, s)
-		if err != nil && !errors.As(err, new(*scheduler.NotBootstrapped)) {
+		is, err := f.kindOfKeys(ctx, s, kv)
+		if err != nil {
 			return err
 		}
 		if is == kind.Raw && f.transactional() {

@@ -40,7 +40,7 @@ cluster, use flotilla txn run with expect and put.`,
 		return file.checkArgs(args, 3, "KEY, OLD and NEW")
 	}
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		parsed, err := parseWrite(con, args, file)
+		parsed, err := f.parseWrite(con, args, file)
 		if err != nil {
 			return err
 		}

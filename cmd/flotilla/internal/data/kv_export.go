@@ -91,14 +91,15 @@ func (e *exporter) chooseFormat(path string) error {
 }
 
 func (e *exporter) run(ctx context.Context, cluster bulk.Cluster, path string) (err error) {
+	e.noteOmissions(ctx, cluster)
 	var result exportJSON
 	if cluster.Transactional {
-		hold, err := e.hold(ctx, cluster)
+		at, release, err := e.hold(ctx, cluster)
 		if err != nil {
 			return err
 		}
-		defer hold.Release(ctx)
-		result.At = uint64(hold.At)
+		defer release(ctx)
+		result.At = uint64(at)
 	}
 	write := func(out io.Writer) error {
 		result.Keys, err = e.copy(ctx, cluster, client.Timestamp(result.At), out, path == "-")
@@ -118,22 +119,45 @@ func (e *exporter) run(ctx context.Context, cluster bulk.Cluster, path string) (
 	})
 }
 
-func (e *exporter) hold(ctx context.Context, cluster bulk.Cluster) (*bulk.Hold, error) {
-	var at client.Timestamp
-	if e.at.Given() {
-		now, err := cluster.Now(ctx)
-		if err != nil {
-			return nil, err
+// noteOmissions tells the user about the keys that the export cannot see.
+func (e *exporter) noteOmissions(ctx context.Context, cluster bulk.Cluster) {
+	first := client.Scan{From: e.from, To: e.to, Limit: 1, KeyOnly: true}
+	switch {
+	case e.keyspace.V2 && cluster.Transactional:
+		if raw, _ := cluster.KV.Scan(ctx, first); len(raw) > 0 { // the export itself reports errors
+			e.con.Notef("the export leaves out the raw keys of the keyspace; export them without --txn and --at")
 		}
-		if at, err = e.at.Resolve(now); err != nil {
-			return nil, err
+	case e.keyspace.V2:
+		for _, err := range cluster.KV.Peek(ctx, first) {
+			if err == nil {
+				e.con.Notef("the export leaves out the transactional keys of the keyspace; export them with --txn")
+			}
 		}
+	case cluster.Transactional:
+		e.noteHiddenKeyspaces(ctx, e.con, cluster.Scheduler, "the export")
+	}
+}
+
+// hold returns the timestamp of the export, and holds it against garbage collection if the user may.
+func (e *exporter) hold(ctx context.Context, cluster bulk.Cluster) (at client.Timestamp, release func(context.Context), err error) {
+	now, err := cluster.Now(ctx)
+	if err == nil && e.at.Given() {
+		at, err = e.at.Resolve(now)
+	}
+	if err != nil {
+		return 0, nil, err
 	}
 	hold, err := cluster.Hold(ctx, "export-"+strings.ToLower(rand.Text()[:10]), at, exportHoldTTL)
-	if errors.Is(err, client.ErrTooOld) {
+	switch {
+	case err == nil:
+		return hold.At, hold.Release, nil
+	case deniedByScheduler(err):
+		e.con.Notef("you may not hold back garbage collection, so the export fails if it takes longer than gc.life-time")
+		return cmp.Or(at, now), func(context.Context) {}, nil
+	case errors.Is(err, client.ErrTooOld):
 		err = command.Advise(err, "a later --at; flotilla gc show prints the safe point")
 	}
-	return hold, err
+	return 0, nil, err
 }
 
 func (e *exporter) copy(ctx context.Context, cluster bulk.Cluster, at client.Timestamp, out io.Writer, stdout bool) (keys uint64, err error) {

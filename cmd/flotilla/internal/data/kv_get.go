@@ -20,7 +20,7 @@ func kvGet(con *command.Console, f *kvFlags) *cobra.Command {
 			if err := f.checkTTL(c); err != nil {
 				return err
 			}
-			keys, err := command.ParseKeys(args[0])
+			keys, err := f.parseKeys(args[0])
 			if err != nil {
 				return err
 			}
@@ -34,7 +34,11 @@ func kvGet(con *command.Console, f *kvFlags) *cobra.Command {
 					return err
 				}
 				if !found {
-					return command.NotFound("key " + command.AsTyped(args[0]))
+					err := command.NotFound("key " + command.AsTyped(args[0]))
+					if f.keyspace.V2 && !f.transactional() {
+						return command.Advise(err, "--txn, if a transaction has written the key")
+					}
+					return err
 				}
 				p := command.Pair{Key: command.Printable(key)}
 				if withTTL {

@@ -23,7 +23,7 @@ func kvPut(con *command.Console, f *kvFlags) *cobra.Command {
 		if err := f.checkWrite(c); err != nil {
 			return err
 		}
-		pair, err := parseWrite(con, args, file)
+		pair, err := f.parseWrite(con, args, file)
 		if err != nil {
 			return err
 		}

@@ -77,7 +77,7 @@ meantime are not removed.`,
 		if err != nil {
 			return err
 		}
-		keys, err := command.ParseKeys(args...)
+		keys, err := f.parseKeys(args...)
 		if err != nil {
 			return err
 		}

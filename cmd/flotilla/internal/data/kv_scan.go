@@ -95,7 +95,7 @@ func rawRange(ctx context.Context, c *client.Client, s client.Scan, withTTL bool
 					return
 				}
 			}
-			if len(pairs) < pageSize {
+			if len(pairs) < pageSize || len(pairs[pageSize-1].Key) == 0 { // an empty To would be no bound
 				return
 			}
 			if last := pairs[pageSize-1].Key; s.Reverse {

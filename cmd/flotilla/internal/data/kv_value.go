@@ -38,8 +38,8 @@ func (v *valueFile) checkArgs(args []string, n int, names string) error {
 }
 
 // parseWrite decodes a key and the values that follow it, including that of the file.
-func parseWrite(con *command.Console, args []string, v *valueFile) ([][]byte, error) {
-	if _, err := command.ParseKeys(args[0]); err != nil {
+func (f *kvFlags) parseWrite(con *command.Console, args []string, v *valueFile) ([][]byte, error) {
+	if _, err := f.parseKeys(args[0]); err != nil {
 		return nil, err
 	}
 	parsed, err := command.ParseAll(args)

@@ -2,10 +2,10 @@ package data
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -64,7 +64,7 @@ func transact(ctx context.Context, c *client.Client, f *kvFlags, fn func(*transa
 	case err == nil:
 		return max(t.tx.CommitTS(), t.tx.StartTS()), nil
 	case errors.As(err, &unknown):
-		return t.settle(ctx, c, f.Timeout, unknown)
+		return t.settle(ctx, c, f, unknown)
 	case command.GaveUp(err), errors.Is(err, client.ErrLockWait):
 		return 0, nothingWritten(err)
 	}
@@ -78,11 +78,11 @@ func nothingWritten(gaveUp error) error {
 	return command.Advise(fmt.Errorf("nothing was written: %w", gaveUp), blockedAdvice)
 }
 
-func (t *transaction) settle(ctx context.Context, c *client.Client, patience time.Duration, unknown *client.OutcomeUnknown) (client.Timestamp, error) {
+func (t *transaction) settle(ctx context.Context, c *client.Client, f *kvFlags, unknown *client.OutcomeUnknown) (client.Timestamp, error) {
 	if !errors.As(context.Cause(ctx), new(*command.Signaled)) {
 		ctx, stop := command.UntilSignal(context.Background(), nil)
 		defer stop()
-		ctx, cancel := context.WithTimeout(ctx, patience)
+		ctx, cancel := context.WithTimeout(ctx, f.Timeout)
 		defer cancel()
 		switch at, err := c.Settle(ctx, unknown); {
 		case err == nil && at == 0:
@@ -92,7 +92,7 @@ func (t *transaction) settle(ctx context.Context, c *client.Client, patience tim
 		}
 	}
 	return 0, command.Advise(unknown,
-		fmt.Sprintf("flotilla txn key %s: the transaction has committed if a put or a delete has the start %d, and is undecided while it holds the lock", command.ShellWord(t.primary), t.tx.StartTS()))
+		fmt.Sprintf("flotilla txn key%s %s: the transaction has committed if a put or a delete has the start %d, and is undecided while it holds the lock", f.KeyspaceArgument(), cmp.Or(command.ShellWord(t.primary), "text:"), t.tx.StartTS()))
 
 }
 

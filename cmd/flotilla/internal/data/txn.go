@@ -22,6 +22,7 @@ and docs/use/locks.md for locks.
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	f.Add(c)
+	f.AddKeyspace(c)
 	c.AddCommand(txnRun(con, f), txnKey(con, f), txnLocks(con, f), txnEnd(con, f))
 	return c
 }

@@ -46,6 +46,9 @@ back. There is one case in which the result is not atomic: a faulty client has c
 of an async commit and rolled back another. The remaining locks are then committed, and the
 command lists the keys whose writes are lost.
 
+The command ends the locks in all keyspaces, and prints keys with their prefixes. With
+--keyspace, it does so only if the transaction has a lock in that keyspace.
+
 The default timeout is five minutes. After an error, run the command again.`,
 		Example: "  flotilla txn end 468290731528601603 --dry-run\n  flotilla txn end 468290731528601603",
 		Args:    cobra.ExactArgs(1),
@@ -55,6 +58,9 @@ The default timeout is five minutes. After an error, run the command again.`,
 				return command.Usage(fmt.Errorf("%q is not the start timestamp of a transaction, as flotilla txn locks prints it", command.Abridged(args[0])))
 			}
 			f.WaitLong(c, endTimeout)
+			if err := checkLocksInKeyspace(f, start); err != nil {
+				return err
+			}
 			plan, err := requestEnd(f, start, admin.EndRequest{DryRun: true})
 			switch {
 			case err != nil:
@@ -79,6 +85,20 @@ The default timeout is five minutes. After an error, run the command again.`,
 	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "only print what would be committed or rolled back")
 	return c
+}
+
+// checkLocksInKeyspace keeps a command with --keyspace from ending another application's transaction.
+func checkLocksInKeyspace(f *kvFlags, start uint64) error {
+	if f.Keyspace == "" {
+		return nil
+	}
+	return f.WithClient(client.Options{AllKeyspaces: true}, func(ctx context.Context, c *client.Client) error {
+		if plan, err := c.PlanEnd(ctx, client.Timestamp(start)); err != nil || len(plan.Parts) > 0 {
+			return err
+		}
+		return command.Advise(command.NotFound(fmt.Sprintf("a lock of transaction %d in keyspace %q", start, f.Keyspace)),
+			"flotilla txn locks"+f.KeyspaceArgument()+"; the transaction may have ended meanwhile")
+	})
 }
 
 func requestEnd(f *kvFlags, start uint64, req admin.EndRequest) (e *admin.Ending, err error) {

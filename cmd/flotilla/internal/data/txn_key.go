@@ -46,12 +46,12 @@ records exceed the size limit of one response, the store omits the oldest ones.`
 		Example: "  flotilla txn key account/ada",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			keys, err := command.ParseKeys(args[0])
+			keys, err := f.parseKeys(args[0])
 			if err := cmp.Or(err, checkLimit(limit)); err != nil {
 				return err
 			}
 			return f.WithClient(client.Options{}, func(ctx context.Context, c *client.Client) error {
-				h, err := readHistory(ctx, con, c, keys[0], limit)
+				h, err := f.readHistory(ctx, con, c, keys[0], limit)
 				switch {
 				case err != nil:
 					return err
@@ -76,7 +76,7 @@ func checkLimit(limit int) error {
 	return nil
 }
 
-func readHistory(ctx context.Context, con *command.Console, c *client.Client, key []byte, limit int) (*keyHistory, error) {
+func (f *kvFlags) readHistory(ctx context.Context, con *command.Console, c *client.Client, key []byte, limit int) (*keyHistory, error) {
 	stored, err := c.History(ctx, key)
 	if err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func readHistory(ctx context.Context, con *command.Console, c *client.Client, ke
 		if err != nil {
 			return nil, err
 		}
-		holder, err := holderOf(ctx, c, *l, now)
+		holder, err := f.holderOf(ctx, c, *l, now)
 		if err != nil {
 			return nil, err
 		}
@@ -112,7 +112,7 @@ func printHistory(con *command.Console, h *keyHistory) {
 		con.Printf("key %s is not locked\n", h.Key)
 	} else {
 		con.Printf("key %s is locked (%s) by transaction %d\n", h.Key, l.Effect, l.Start)
-		con.Printf("  started:      %s, %v ago\n  primary key:  %s\n", l.Started, l.age(), l.Primary)
+		con.Printf("  started:      %s, %v ago\n  primary key:  %s\n", l.Started, l.age(), l.Primary+l.primaryRemark())
 		con.Printf("  state:        %s\n  what ends it: %s\n", l.describe(), l.EndedBy)
 	}
 	if len(h.Records) == 0 {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/kv/client"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
 // lockQuery holds the arguments of txn locks.
@@ -58,10 +59,11 @@ command again to resolve the remaining locks.`,
 			}
 			bounds = append(bounds, nil, nil)
 			q.from, q.to = bounds[0], bounds[1]
-			return f.WithClient(client.Options{}, func(ctx context.Context, c *client.Client) error {
+			return f.WithClients(f.Timeout, client.Options{}, func(ctx context.Context, s *scheduler.Client, c *client.Client) error {
 				if q.waits {
 					return listWaits(ctx, con, c, f, q)
 				}
+				f.noteHiddenKeyspaces(ctx, con, s, "the list")
 				return listLocks(ctx, con, c, f, q)
 			})
 		},
@@ -85,7 +87,7 @@ func listLocks(ctx context.Context, con *command.Console, c *client.Client, f *k
 	}
 	holders := make([]lockHolder, len(groups))
 	for i, g := range groups {
-		if holders[i], err = holderOf(ctx, c, g.lock, now); err != nil {
+		if holders[i], err = f.holderOf(ctx, c, g.lock, now); err != nil {
 			return err
 		}
 		holders[i].Locks = g.count
@@ -173,7 +175,7 @@ func printHolders(con *command.Console, f *kvFlags, holders []lockHolder, q lock
 	}
 	t, seen := command.NewTable(con.Out, "transaction", "started", "age", "locks", "primary key", "state"), map[string]bool{}
 	for _, h := range holders {
-		t.AppendRow(table.Row{fmt.Sprint(h.Start), h.Started, h.age(), h.Locks, command.Abridged(h.Primary), h.describe()})
+		t.AppendRow(table.Row{fmt.Sprint(h.Start), h.Started, h.age(), h.Locks, command.Abridged(h.Primary) + h.primaryRemark(), h.describe()})
 		seen[h.State] = true
 	}
 	t.Render()

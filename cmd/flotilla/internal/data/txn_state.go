@@ -3,6 +3,7 @@ package data
 import (
 	"bytes"
 	"context"
+	"errors"
 	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
@@ -37,6 +38,8 @@ type lockHolder struct {
 	Commit  uint64  `json:"commit_ts,string,omitempty"`
 	EndedBy string  `json:"ended_by"`
 
+	PrimaryOutside bool `json:"primary_outside,omitempty"` // Primary is a whole key outside the keyspace
+
 	// Remaining counts the locks that --resolve could not end, and Unresolved says why.
 	Remaining  int    `json:"remaining_locks,omitempty"`
 	Unresolved string `json:"unresolved,omitempty"`
@@ -44,7 +47,11 @@ type lockHolder struct {
 
 // holderOf returns the transaction of a lock. It reads the primary key's history, because asking
 // for the status as a client does would roll back an expired transaction.
-func holderOf(ctx context.Context, c *client.Client, l client.Lock, now client.Timestamp) (lockHolder, error) {
+func (f *kvFlags) holderOf(ctx context.Context, c *client.Client, l client.Lock, now client.Timestamp) (lockHolder, error) {
+	if l.PrimaryOutside {
+		primary, err := f.historyOutside(ctx, l.Primary)
+		return judgeHolder(l, primary, now), err
+	}
 	if bytes.Equal(l.Key, l.Primary) { // the history of a hot key is long, and adds nothing here
 		return judgeHolder(l, client.History{Lock: &l}, now), nil
 	}
@@ -52,10 +59,25 @@ func holderOf(ctx context.Context, c *client.Client, l client.Lock, now client.T
 	return judgeHolder(l, primary, now), err
 }
 
+// historyOutside reads a whole key with a client of its own. The history is empty if the user may not
+// read it.
+func (f *kvFlags) historyOutside(ctx context.Context, key []byte) (h client.History, err error) {
+	whole := f.Cluster
+	whole.Keyspace = ""
+	err = whole.WithClient(client.Options{}, func(_ context.Context, c *client.Client) (err error) {
+		h, err = c.History(ctx, key)
+		return err
+	})
+	if errors.Is(err, client.ErrPermissionDenied) || errors.Is(err, client.ErrKeyspaceDisabled) {
+		return h, nil
+	}
+	return h, err
+}
+
 func judgeHolder(l client.Lock, primary client.History, now client.Timestamp) lockHolder {
 	h := lockHolder{
 		Start: uint64(l.Start), Started: command.WallTime(l.Start.Time()), Primary: command.Printable(l.Primary),
-		Age: max(0, now.Time().Sub(l.Start.Time())).Seconds(),
+		Age: max(0, now.Time().Sub(l.Start.Time())).Seconds(), PrimaryOutside: l.PrimaryOutside,
 	}
 	expires := l.Expires // counts while the prewrite has not reached the primary key
 	if primary.Lock != nil && primary.Lock.Start == l.Start {
@@ -82,6 +104,13 @@ func (h *lockHolder) describe() string {
 		return "alive until " + h.Expires
 	}
 	return h.State
+}
+
+func (h *lockHolder) primaryRemark() string {
+	if h.PrimaryOutside {
+		return " (outside the keyspace)"
+	}
+	return ""
 }
 
 func (h *lockHolder) age() time.Duration {

@@ -34,6 +34,7 @@ type Reader struct {
 	// These may be set before the first row is read.
 	Now           time.Time // when a time to live begins
 	Transactional bool      // a row that expires is bad
+	PrefixBytes   int       // of the keyspace, in which a key is shorter, and may be empty if it is in a notation
 
 	literal bool
 	mapping *mapping
@@ -156,8 +157,8 @@ func (r *Reader) key() (key []byte, err error) {
 			}
 			key, last = append(key, text[:min(len(text), limits.KeyBytes+1)]...), part.column
 		}
-		if len(key) > limits.KeyBytes {
-			return nil, r.bad(last, fmt.Sprintf("the key is longer than %v: shorten it", quantity.Size(limits.KeyBytes)))
+		if most := limits.KeyBytes - r.PrefixBytes; len(key) > most {
+			return nil, r.bad(last, fmt.Sprintf("the key is longer than %v: shorten it", quantity.Size(most)))
 		}
 	}
 	return key, nil
@@ -169,7 +170,7 @@ func (r *Reader) keyCell(column int) ([]byte, error) {
 	switch kind := r.cells[column].kind; {
 	case err != nil:
 		return nil, err
-	case len(text) == 0:
+	case len(text) == 0 && (!decoded || r.PrefixBytes == 0):
 		return nil, r.bad(column, "the key needs this cell, but it is empty: fill it, or remove the row")
 	case kind == jsonNested:
 		return nil, r.bad(column, "the key needs a string or a number here, not an object or an array")

@@ -2,6 +2,7 @@ package tabular
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/hex"
 	"fmt"
 	"io"
@@ -17,6 +18,9 @@ const (
 	sheetRows      = 1 << 20
 	cellCharacters = 32767
 )
+
+// emptyKey is the key that equals the prefix of its keyspace. An empty cell would be a bad row.
+const emptyKey = "text:"
 
 // WriterOptions select what a [Writer] writes. Only CSV uses more than the format.
 type WriterOptions struct {
@@ -76,7 +80,7 @@ func (w *Writer) Remarks() (remarks []string) {
 }
 
 func (w *Writer) appendCSV(line []byte, row bulk.Row) []byte {
-	key, value := forSpreadsheet(row.Key), forSpreadsheet(row.Value)
+	key, value := cmp.Or(forSpreadsheet(row.Key), emptyKey), forSpreadsheet(row.Value)
 	if len(value) > cellCharacters && utf8.RuneCountInString(value) > cellCharacters {
 		w.longCells++
 	}
@@ -98,7 +102,7 @@ func appendCell(line []byte, text string, separator byte) []byte {
 }
 
 func appendObject(line []byte, row bulk.Row) []byte {
-	line = appendJSON(append(line, `{"`+keyColumn+`":`...), forJSON(row.Key))
+	line = appendJSON(append(line, `{"`+keyColumn+`":`...), cmp.Or(forJSON(row.Key), emptyKey))
 	line = appendJSON(append(line, `,"`+valueColumn+`":`...), forJSON(row.Value))
 	if row.Expires != 0 {
 		line = append(appendExpiry(append(line, `,"`+expiresColumn+`":"`...), row.Expires), '"')
