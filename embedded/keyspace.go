@@ -28,7 +28,7 @@ func (c *Cluster) Keyspace(ctx context.Context, name string, prefix []byte) (*cl
 }
 
 func (c *Cluster) ensureKeyspace(ctx context.Context, name string, prefix []byte) error {
-	if err := c.WaitReady(ctx); err != nil {
+	if err := c.readOnce(ctx); err != nil { // a new cluster has no region yet
 		return err
 	}
 	direct := &http.Transport{DisableKeepAlives: true}

@@ -55,7 +55,7 @@ func (c *Cluster) readOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	kv, err := c.Client(ctx)
+	kv, err := client.Dial(ctx, c.Endpoints(), nil, client.Options{AllKeyspaces: true, Logger: c.options.Logger}) // disabled ones too
 	if err != nil {
 		return err
 	}

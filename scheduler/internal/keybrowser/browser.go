@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
@@ -61,6 +62,12 @@ type reader struct {
 	scheduler *scheduler.Client
 	kv        *client.Client
 	kind      kind.Kind
+	reserved  bool // the cluster has the ranges of API V2
+}
+
+// transactional reports whether the region of a key holds transactional keys.
+func (r reader) transactional(key []byte) bool {
+	return r.kind == kind.Transactional && !(r.reserved && keyspace.Raw.Reserved().Contains(key))
 }
 
 // read calls do with new clients. It keeps no connection or cache between requests, which come at
@@ -84,14 +91,18 @@ func (b *Browser) read(ctx context.Context, do func(context.Context, reader) err
 	if err != nil {
 		return err
 	}
+	catalog, err := s.Catalog(ctx)
+	if err != nil {
+		return err
+	}
 	creds, err := b.Security.Credentials(nil)
 	if err != nil {
 		return err
 	}
 	dial := append([]grpc.DialOption{grpc.WithTransportCredentials(creds)}, b.DialOptions...)
-	kv := client.New(client.Scheduler(s), client.Options{ClusterID: s.ClusterID(), NoWatch: true, DialOptions: dial})
+	kv := client.New(client.Scheduler(s), client.Options{ClusterID: s.ClusterID(), NoWatch: true, AllKeyspaces: true, DialOptions: dial})
 	defer kv.Close()
-	return do(ctx, reader{s, kv, kind.Of(cluster.XXX_unrecognized)})
+	return do(ctx, reader{s, kv, kind.Of(cluster.XXX_unrecognized), catalog.Reservation == keyspace.Reserved})
 }
 
 var errNoRegion = errcode.New(errcode.Unavailable, "the scheduler knows no region for this key yet: check the stores with flotilla status")

@@ -269,3 +269,18 @@ func TestBadRequestsAreRejectedAtOnce(t *testing.T) {
 	r.Header.Set("PD-Redirector", "old")
 	require.ErrorContains(t, b.Admit(r), "no forwarded requests")
 }
+
+func TestKeyspacesAreShown(t *testing.T) {
+	r := newRig(t)
+	const raw, transactional = "r\x00\x00\x01k", "x\x00\x00\x01k"
+	r.commit(raw, []byte("v1"))
+	require.Len(t, r.all(1), 1, "before the reservation it is an ordinary key")
+
+	c := testcluster.Start(t, testcluster.Stores(1))
+	r.Endpoints, r.kv = []string{c.Endpoint()}, c.Keyspace("app")
+	r.commit("k", []byte("t"))
+	require.NoError(t, r.kv.PutTTL(t.Context(), []byte("k"), []byte("r"), time.Hour))
+	require.Equal(t, []admin.ListedKey{{Key: []byte(raw), Value: []byte("r"), Size: 1}, {Key: []byte(transactional), Value: []byte("t"), Size: 1}}, r.all(1))
+	require.Positive(t, r.detail(raw).TTLSeconds)
+	require.Len(t, r.detail(transactional).Versions, 1)
+}

@@ -20,7 +20,7 @@ func (b *Browser) Detail(ctx context.Context, key []byte) (*admin.KeyDetail, err
 		if d.Region, _, err = r.locate(ctx, key); err != nil || r.kind == kind.Undecided {
 			return err
 		}
-		if r.kind == kind.Transactional {
+		if r.transactional(key) {
 			return r.addHistory(ctx, d)
 		}
 		for pair, err := range r.kv.RangeTTL(ctx, only(key)) {

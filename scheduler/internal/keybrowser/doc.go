@@ -1,4 +1,4 @@
-// Package keybrowser reads users' keys for the console.
+// Package keybrowser reads users' keys for the console. It shows all keyspaces, with their prefixes.
 //
 // It changes nothing: it resolves no lock, waits for none, and does not decide the kind of a new
 // cluster. It logs nothing, because its requests and errors may contain keys.

@@ -73,7 +73,7 @@ func (p *page) addRegion(ctx context.Context, r reader) error {
 			break
 		}
 	}
-	if r.kind != kind.Transactional {
+	if !r.transactional(from) {
 		return nil
 	}
 	return p.addLocks(r.kv.Locks(ctx, from, p.next, math.MaxUint64))
@@ -102,7 +102,7 @@ func (p *page) addLocks(locks iter.Seq2[client.Lock, error]) error {
 
 // pairs returns the pairs of a scan, a few megabytes at a time.
 func (r reader) pairs(ctx context.Context, s client.Scan) iter.Seq2[client.Pair, error] {
-	if r.kind == kind.Transactional {
+	if r.transactional(s.From) {
 		return r.kv.Peek(ctx, s)
 	}
 	return func(yield func(client.Pair, error) bool) {
