@@ -71,12 +71,14 @@ func TestPointOperations(t *testing.T) {
 
 // Batches and scans over many regions equal a map, also while regions split.
 func TestRangesMatchAMap(t *testing.T) {
-	ctx := withTimeout(t)
+	f := newFake(t, 3, "k020", "k050", "k051", "k090")
+	rangesMatchAMap(withTimeout(t), t, f.client(client.Options{}), f.split)
+}
+
+func rangesMatchAMap(ctx context.Context, t *testing.T, c *client.Client, split func(key string)) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))
-	f := newFake(t, 3, "k020", "k050", "k051", "k090")
-	c := f.client(client.Options{})
 
 	model := map[string]string{}
 	var pairs []client.Pair
@@ -89,7 +91,7 @@ func TestRangesMatchAMap(t *testing.T) {
 	}
 	require.NoError(t, c.BatchPut(ctx, pairs, 0))
 	for _, at := range []string{"k010", "k0605", "k077"} {
-		f.split(at)
+		split(at)
 		check(ctx, t, rnd, c, model)
 	}
 
@@ -104,7 +106,7 @@ func TestRangesMatchAMap(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, uint64(len(expect(model, client.Scan{From: []byte("k01"), To: []byte("k08")}))), sum.Pairs)
 
-	f.split("k045")
+	split("k045")
 	require.NoError(t, c.DeleteRange(ctx, []byte("k03"), []byte("k06")))
 	for k := range model {
 		if k >= "k03" && k < "k06" {

@@ -30,10 +30,16 @@ type realStore struct {
 	*testcluster.Cluster
 	locator client.Locator
 	rpc     tikvpb.TikvClient
+
+	keyspace string // of all its clients
+	client   *client.Client
 }
+
+func (s *realStore) Client() *client.Client { return s.client }
 
 func startRealStore(t *testing.T, splits ...string) *realStore {
 	s, ctx := &realStore{Cluster: testcluster.Start(t, testcluster.Stores(1))}, t.Context()
+	s.client = s.Cluster.Client()
 	put(ctx, t, s.Client(), "first", "")
 	if len(splits) > 0 {
 		s.SplitTxn(bytesOf(splits...)...)
@@ -80,7 +86,7 @@ type relay struct {
 
 func (s *realStore) relay(t *testing.T, o client.Options) *relay {
 	r := &relay{store: s, hook: s.call}
-	o.Transport, o.NoWatch, o.Budget = r, true, time.Minute
+	o.Transport, o.NoWatch, o.Budget, o.Keyspace = r, true, time.Minute, s.keyspace
 	r.Client = client.New(s.locator, o)
 	t.Cleanup(r.Close)
 	return r

@@ -49,9 +49,14 @@ func collect(t *testing.T, tx *client.Tx, s client.Scan) (pairs []string) {
 // times, and while the regions split under the client's cache.
 func TestRangeAgreesWithModel(t *testing.T) {
 	t.Parallel()
-	cluster, ctx, seed := testcluster.Start(t), t.Context(), rand.Uint64()
+	cluster := testcluster.Start(t)
+	rangeAgreesWithModel(t, cluster.Client(), func(key string) { cluster.SplitTxn([]byte(key)) })
+}
+
+func rangeAgreesWithModel(t *testing.T, c *client.Client, split func(key string)) {
+	ctx, seed := t.Context(), rand.Uint64()
 	t.Logf("seed %d", seed)
-	c, r := cluster.Client(), rand.New(rand.NewPCG(seed, 0))
+	r := rand.New(rand.NewPCG(seed, 0))
 	key := func() []byte { // some keys are prefixes of others, and some fill a group of the encoding
 		return fmt.Appendf(nil, "%03d%s", r.IntN(200), []string{"", "\x00", "\xff", "12345", "12345\x00"}[r.IntN(5)])
 	}
@@ -81,7 +86,7 @@ func TestRangeAgreesWithModel(t *testing.T) {
 			}
 		}
 		if round > 4 {
-			cluster.SplitTxn(key())
+			split(string(key()))
 		}
 		check(tx, now)
 		require.NoError(t, tx.Commit(ctx))

@@ -12,7 +12,11 @@ import (
 
 func TestSerializableStories(t *testing.T) {
 	t.Parallel()
-	s, serializable := startRealStore(t, "z"), client.TxOptions{Serializable: true}
+	serializableStories(t, startRealStore(t, "z"))
+}
+
+func serializableStories(t *testing.T, s *realStore) {
+	serializable := client.TxOptions{Serializable: true}
 	reads := map[string]func(t *testing.T, tx *client.Tx, key string){
 		"get": func(t *testing.T, tx *client.Tx, key string) { get(t, tx, key) },
 		"batch": func(t *testing.T, tx *client.Tx, key string) {

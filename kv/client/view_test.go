@@ -344,6 +344,14 @@ func TestViewsOnReplicasOfACluster(t *testing.T) {
 		require.Equal(t, again, stale)
 	}
 
+	// The context of a replica's request has the API version too.
+	v2 := cluster.Keyspace("app")
+	put(ctx, t, v2, "a", "v2")
+	require.NoError(t, v2.ViewWith(ctx, client.ViewOptions{Replica: client.Follower}, func(tx *client.Tx) error {
+		require.Equal(t, []string{"a=v2"}, collect(t, tx, client.Scan{Reverse: true}))
+		return nil
+	}))
+
 	// A store that is down fails LockWaits, but no read.
 	cluster.Kill(3)
 	_, err := c.LockWaits(ctx)

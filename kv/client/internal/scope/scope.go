@@ -114,8 +114,12 @@ func (s *Scope) find(ctx context.Context) (*keyspace.Keyspace, error) {
 		return nil, err
 	}
 	if k := catalog.Named(s.name); k != nil && k.State != keyspace.Creating {
-		if k.State != keyspace.Enabled && !s.all {
-			return nil, keyspace.NotEnabled.Errorf("keyspace %q is %s", s.name, k.State)
+		switch {
+		case s.all:
+		case k.State == keyspace.Disabled:
+			return nil, keyspace.NotEnabled.Errorf("keyspace %q is disabled: ask an administrator to run flotilla keyspace enable", s.name)
+		case k.State == keyspace.Archived:
+			return nil, keyspace.NotEnabled.Errorf("keyspace %q has been dropped", s.name)
 		}
 		return new(*k), nil // a copy lets the catalog be freed
 	}
