@@ -53,6 +53,7 @@ func (s *Store) createPeer(o peerSpec) error {
 	p, err := peer.New(peer.Options{
 		Config:    s.peerConfig,
 		NewRaft:   s.options.NewRaft,
+		Metered:   s.options.Metered,
 		Region:    r,
 		Self:      self,
 		Log:       log,

@@ -54,6 +54,7 @@ func (s *Store) createNewcomer(m *raft_serverpb.RaftMessage) error {
 	p, err := peer.New(peer.Options{
 		Config:    s.peerConfig,
 		NewRaft:   s.options.NewRaft,
+		Metered:   s.options.Metered,
 		Region:    unknown,
 		Self:      self,
 		Log:       &lateLog{store: s.options.Log, id: m.RegionId},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
+	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/pkg/errors"
 	"github.com/prometheus/client_golang/prometheus"
@@ -59,6 +60,10 @@ type Options struct {
 	// AlignSplitKey moves the key of a transaction's row back to where all rows of its
 	// user key begin; nil: every row may begin a region.
 	AlignSplitKey func(key []byte) []byte
+
+	// Metered reports whether a region counts towards a quota. Such a region is measured after small
+	// changes too. It must not block, and may be nil.
+	Metered func(*metapb.Region) bool
 
 	// AdmitSplit is called before a region is split at keys. An error rejects the split,
 	// permanently unless it is a *region.Busy. If nil, every key may begin a region.

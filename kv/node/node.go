@@ -291,6 +291,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 
 		AlignSplitKey: mvcc.AlignSplitKey,
 		AdmitSplit:    n.kind.AdmitSplit,
+		Metered:       n.catalog.Metered,
 	})
 	var corrupt *recovery.Corrupt
 	if errors.As(err, &corrupt) {

@@ -36,7 +36,8 @@ type Options struct {
 	Origin    region.Epoch              // of the descriptor with which the replica's history begins; zero if not known
 	Merging   *raft_serverpb.MergeState // the merge that has closed the region, nil if it is open
 	Rand      *rand.Rand
-	NewRaft   NewRaft // nil means raft.New
+	NewRaft   NewRaft                   // nil means raft.New
+	Metered   func(*metapb.Region) bool // as in raftstore.Options
 }
 
 // Peer is one replica of one region. It belongs to one raft worker.
@@ -78,6 +79,7 @@ type Peer struct {
 	gc        logGC
 	snapshots snapshots
 	estimate  estimate
+	metered   func(*metapb.Region) bool // may be nil
 	merge     merge
 	reports   reports
 	sleep     sleep
@@ -91,7 +93,7 @@ type Peer struct {
 // New creates a peer that resumes from its log.
 func New(o Options) (*Peer, error) {
 	p := &Peer{
-		config: o.Config, self: o.Self, region: o.Region, log: o.Log,
+		config: o.Config, self: o.Self, region: o.Region, log: o.Log, metered: o.Metered,
 		appliedIndex: o.Applied, appliedTerm: o.Term, handedIndex: o.Applied,
 		lastIndex: o.Log.LastIndex(), eventfulIndex: o.Log.LastIndex(),
 		snapshots: snapshots{offered: o.Snapshots, version: region.EpochOf(o.Region).Version},

@@ -114,7 +114,8 @@ func (p *Peer) maybeSleep(out *Output) {
 func (p *Peer) busy() bool {
 	return p.lastIndex != p.sleep.last || p.appliedIndex != p.sleep.applied || p.appliedIndex != p.lastIndex ||
 		len(p.proposals.waiting)+len(p.proposals.placed) > 0 || p.proposals.rollCall != nil || p.reads.Any() ||
-		p.transferring() || p.checks() || p.lease.Held() || p.needsTicks() || p.estimate.asked != noScan || p.estimate.needs(p.config) != noScan
+		p.transferring() || p.checks() || p.lease.Held() || p.needsTicks() || p.estimate.asked != noScan || p.estimate.needs(p.config) != noScan ||
+		p.quotaNeedsScan(false)
 }
 
 // trusts returns the Trust of each member's store, and the members on silent stores.

@@ -137,6 +137,12 @@ func (e *estimate) mayHalve(rows uint64) bool {
 // doubtful reports whether the region may have shrunk to half of its measured size.
 func (e *estimate) doubtful() bool { return e.mayHalve(e.fresh.Deletes + e.fresh.Keys) }
 
+// drifted reports whether the estimate may be too inexact for a quota: by about 1/freshPart or, if
+// the last scan was long ago, by any deletion.
+func (e *estimate) drifted(late bool) bool {
+	return e.fresh.Bytes > e.measured.Bytes/freshPart || e.fresh.Deletes > e.heavy/freshPart || late && e.fresh.Deletes > 0
+}
+
 // shrunk reports whether deletions call for a scan now.
 func (e *estimate) shrunk() bool {
 	deletes := e.fresh.Deletes

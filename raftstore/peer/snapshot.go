@@ -8,6 +8,7 @@ import (
 
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/apply"
+	"github.com/flotillakv/flotilla/raftstore/internal/members"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/snap"
 )
@@ -134,7 +135,7 @@ func (p *Peer) onSnapshotBuilt(m *SnapshotBuilt) {
 	if err != nil {
 		return
 	}
-	members := membersOf(m.Snapshot.Region)
+	members := MembersOf(m.Snapshot.Region)
 	p.snapshots.members = m.Snapshot.Region
 	p.snapshots.built = &eraftpb.Snapshot{Data: data, Metadata: &eraftpb.SnapshotMetadata{
 		ConfState: &members, Index: m.Snapshot.Manifest.Index, Term: m.Snapshot.Manifest.Term,
@@ -311,4 +312,4 @@ func (p *Peer) forgetIntent(durable uint64, out *Output) {
 }
 
 // MembersOf returns the Raft configuration that a descriptor describes.
-func MembersOf(r *metapb.Region) eraftpb.ConfState { return membersOf(r) }
+func MembersOf(r *metapb.Region) eraftpb.ConfState { return members.Of(r) }

@@ -70,12 +70,19 @@ func (p *Peer) checkSplit(out *Output) {
 	}
 	if w := p.estimate.due(p.config); w != noScan {
 		p.requestScan(w, out)
+	} else if p.estimate.ticks == 0 && p.quotaNeedsScan(p.estimate.age >= lateChecks) {
+		p.requestScan(survey, out)
 	}
+}
+
+// quotaNeedsScan reports whether the region counts towards a quota, and its estimate has drifted.
+func (p *Peer) quotaNeedsScan(late bool) bool {
+	return p.estimate.asked == noScan && p.estimate.drifted(late) && p.metered != nil && p.metered(p.region)
 }
 
 // surveyAsleep requests a scan if a sleeping region may have shrunk. The region stays asleep.
 func (p *Peer) surveyAsleep(out *Output) {
-	if p.leads() && p.estimate.asked == noScan && p.estimate.doubtful() {
+	if p.leads() && p.estimate.asked == noScan && (p.estimate.doubtful() || p.quotaNeedsScan(true)) {
 		p.requestScan(survey, out)
 	}
 }

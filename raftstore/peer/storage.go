@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
-	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/raft"
 )
@@ -27,7 +26,7 @@ func (s *storage) InitialState() (eraftpb.HardState, eraftpb.ConfState, error) {
 	h := s.log.HardState()
 	// Applied entries are committed; the commit index is not synced for its own sake.
 	h.Commit = max(h.Commit, s.appliedIndex)
-	return h, membersOf(s.region), nil
+	return h, MembersOf(s.region), nil
 }
 
 func (s *storage) FirstIndex() (uint64, error)       { return s.log.FirstIndex(), nil }
@@ -43,30 +42,4 @@ func (s *storage) Snapshot(minIndex, to uint64) (*eraftpb.Snapshot, error) {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable // see force_lead.go
 	}
 	return s.snapshots.give(max(minIndex, s.snapshots.forcedUntil), to)
-}
-
-// membersOf returns the Raft configuration that a descriptor describes.
-func membersOf(r *metapb.Region) (c eraftpb.ConfState) {
-	var outgoing []uint64
-	joint := false
-	for _, p := range r.Peers {
-		switch p.Role {
-		case metapb.PeerRole_Learner:
-			c.Learners = append(c.Learners, p.Id)
-		case metapb.PeerRole_IncomingVoter:
-			c.Voters = append(c.Voters, p.Id)
-			joint = true
-		case metapb.PeerRole_DemotingVoter:
-			outgoing = append(outgoing, p.Id)
-			c.LearnersNext = append(c.LearnersNext, p.Id)
-			joint = true
-		default:
-			c.Voters = append(c.Voters, p.Id)
-			outgoing = append(outgoing, p.Id)
-		}
-	}
-	if joint {
-		c.VotersOutgoing, c.AutoLeave = outgoing, true
-	}
-	return c
 }

@@ -80,7 +80,8 @@ var layers = []layer{
 	{"raftstore/internal/readqueue", nil},
 	{"raftstore/internal/packed", nil},
 	{"raftstore/internal/contacts", nil},
-	{"raftstore/peer", []string{"raftstore/internal/contacts", "raftstore/internal/readqueue", "raftstore/internal/packed", "raftstore/internal/lease", "raftstore/internal/flushed", "internal/raftframe", "proto/refusal", "raft", "raftstore/keys", "raftstore/region", "raftstore/logstore", "raftstore/apply", "snap"}}, // proposals carry an engine.Batch; the peer writes nothing
+	{"raftstore/internal/members", nil},
+	{"raftstore/peer", []string{"raftstore/internal/members", "raftstore/internal/contacts", "raftstore/internal/readqueue", "raftstore/internal/packed", "raftstore/internal/lease", "raftstore/internal/flushed", "internal/raftframe", "proto/refusal", "raft", "raftstore/keys", "raftstore/region", "raftstore/logstore", "raftstore/apply", "snap"}}, // proposals carry an engine.Batch; the peer writes nothing
 	{"raftstore/loop", nil},
 	{"raftstore/slowscore", nil},
 	{"raftstore/logwriter", []string{"raftstore/logstore", "raftstore/loop", "raftstore/slowscore"}},
@@ -317,7 +318,7 @@ var deterministic = []string{
 	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/contacts", "raftstore/internal/lease", "raftstore/internal/flushed", "raftstore/internal/readqueue", "internal/raftframe", "internal/keyspace", "internal/waitgraph", "tests/sim", "tests/sim/groups", "tests/isolation",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
 	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict", "scheduler/internal/plan", "scheduler/internal/finding", "scheduler/internal/replica",
-	"scheduler/internal/catalog/lifecycle",
+	"scheduler/internal/catalog/lifecycle", "raftstore/internal/members",
 }
 
 // Deterministic reports whether a package, by its import path, is one of them.
