@@ -146,6 +146,15 @@ queue: build ## both engines under a queue that is appended to, consumed and col
 
 # Planted bugs, which the tests must find.
 
+.PHONY: catalog-sim
+catalog-sim: ## simulates creations and drops of keyspaces with merges, failovers and lost schedulers
+	$(GO) test -count=1 -timeout 30m -run TestSimulation ./scheduler/internal/catalog -seeds 2000
+
+.PHONY: many-keyspaces
+many-keyspaces: ## creates and uses 1,000 keyspaces, replaces the scheduler, drops them, and checks that a drop frees the disk
+	$(GO) test -count=1 -timeout 60m -v -run TestManyKeyspaces ./tests/keyspaces -keyspaces 1000
+	$(GO) test -count=1 -v -run TestCatalogDropFreesTheDisk ./tests/keyspaces -dropped-mib 600
+
 .PHONY: mutants
 mutants: ## plants bugs in the Raft core, runs every rig on each, prints the table (15 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 120m -v -run 'TestMutants$$' ./tests/mutants $(MUTANTS_FLAGS)
@@ -165,6 +174,10 @@ pessimistic-mutants: ## the same for pessimistic locks (5 minutes)
 .PHONY: txn-sim-mutants
 txn-sim-mutants: ## plants bugs of locks and closed times that the simulation must find by itself (10 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestSimulatedLockMutants ./tests/mutants $(MUTANTS_FLAGS)
+
+.PHONY: catalog-mutants
+catalog-mutants: ## the same for the creation, drop and recovery of keyspaces (3 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestCatalogMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: level-mutants
 level-mutants: ## the same for feature levels and expired values (a few minutes)

@@ -160,7 +160,7 @@ func newServer(o Options) *Server {
 	}
 	s.started, s.auditor, s.expiry = s.env.Now(), s.newAuditor(), s.config.Security.ExpiresSoon()
 	s.metrics = newMetrics(s.reg, s.healthWithMembers, s.collector)
-	s.reg.MustRegister(s.config.Security.Metrics(), s.watchersMetric(), inspector.Metrics(s.inspector))
+	s.reg.MustRegister(s.config.Security.Metrics(), s.watchersMetric(), inspector.Metrics(s.inspector), catalog.Metrics(s.keeper))
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }

@@ -45,6 +45,9 @@ func TestSimulatedLocksFitTheSource(t *testing.T) { requireFits(t, SimulatedLock
 // TestLevelsFitTheSource: every mutant of feature levels can be planted.
 func TestLevelsFitTheSource(t *testing.T) { requireFits(t, Levels) }
 
+// TestCatalogFitsTheSource: every mutant of the catalog can be planted.
+func TestCatalogFitsTheSource(t *testing.T) { requireFits(t, Catalog) }
+
 // TestEnginesFitTheSource: every mutant of the engines can be planted.
 func TestEnginesFitTheSource(t *testing.T) { requireFits(t, Engines) }
 

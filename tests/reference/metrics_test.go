@@ -66,6 +66,9 @@ func (all metrics) add(t assert.TestingT, r *prometheus.Registry) {
 			if kinds[name] == "" {
 				kinds[name] = vectorKind(r, desc)
 			}
+			if kinds[name] == "" && strings.HasPrefix(name, "flotilla_scheduler_keyspace_") { // no sample without a keyspace
+				kinds[name] = kinds["flotilla_scheduler_catalog_unconfirmed_stores"] // of the same collector
+			}
 			all[name] = metric{kinds[name], strings.Trim(labels, "{}"), help}
 		}
 	}

@@ -62,7 +62,7 @@ func (k *Keeper) receive(ctx context.Context, report keyspace.Report) error {
 	invalid := false
 	if len(report.Offer) > 0 {
 		c, err := keyspace.Decode(report.Offer)
-		if invalid = err != nil || c.Revision != report.Stamp.Revision || c.Revision > maxRevision; invalid {
+		if invalid = err != nil || c.Revision < report.Stamp.Revision || c.Revision > maxRevision; invalid {
 			k.o.Logger.Warn("a store's copy of the catalog is not valid, and is ignored", "store", report.Store, "err", err)
 		} else if err := k.takeOffer(ctx, c); err != nil {
 			return err

@@ -135,8 +135,8 @@ func (r *round) split(ranges []keyspace.Range) (waits string) {
 }
 
 // separate gives new ranges their own regions. Stores must know the kind of data before they split.
-func (r *round) separate(p *progress, ranges []keyspace.Range) (waits string) {
-	if waits = r.unconfirmed(ranges, p.since, runningStores); waits != "" {
+func (r *round) separate(since uint64, ranges []keyspace.Range) (waits string) {
+	if waits = r.unconfirmed(ranges, since, runningStores); waits != "" {
 		return waits
 	}
 	return r.split(ranges)
@@ -147,7 +147,7 @@ func (r *round) reserve() (waits string) {
 	switch r.Index.Reservation {
 	case keyspace.Unreserved:
 	case keyspace.Splitting:
-		if waits = r.separate(p, ranges); waits == "" {
+		if waits = r.separate(p.since, ranges); waits == "" {
 			r.edit().Reservation = keyspace.Closed
 		}
 	case keyspace.Closed:
@@ -169,7 +169,7 @@ func (r *round) reserve() (waits string) {
 }
 
 func (r *round) create(k *keyspace.Keyspace) (waits string) {
-	if waits = r.separate(r.keyspaces[k.ID], k.Ranges()); waits != "" {
+	if waits = r.separate(max(r.keyspaces[k.ID].since, r.reservation.since), k.Ranges()); waits != "" {
 		return waits
 	}
 	if regions, _ := r.regions(k.Ranges()); slices.ContainsFunc(regions, func(r *cluster.Region) bool { return r.Leader == nil }) {

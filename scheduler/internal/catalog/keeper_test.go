@@ -1,0 +1,238 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/internal/catalog/lifecycle"
+)
+
+func TestBadCreationChangesNothing(t *testing.T) {
+	w := newWorld(t, 1)
+	for want, s := range map[string]Spec{
+		"1 to 64":         {Name: "a b"},
+		"limit is 256":    {Name: "a", Prefix: make([]byte, 257)},
+		"other than 0xff": {Name: "a", Prefix: []byte{0xff}},
+		"another name":    {Name: "DEFAULT", Prefix: []byte("p")},
+		"only a prefix":   {Name: "a", Raw: true},
+		"one safe point":  {Name: "a", Config: map[string]string{"gc_management_type": "keyspace_level"}},
+		"limit is 4096":   {Name: "a", Config: map[string]string{"k": strings.Repeat("v", 4096)}},
+	} {
+		_, err := w.begin(s)
+		require.ErrorContains(t, err, want)
+	}
+	require.False(t, w.raised)
+	require.Equal(t, kind.Undecided, w.model.Kind())
+
+	w.create("x", "x")
+	_, err := w.begin(Spec{Name: "shop"})
+	require.ErrorContains(t, err, "overlaps keyspace x")
+	require.ErrorAs(t, w.keeper.EnsureDefault(t.Context()), new(*keyspace.Refusal))
+}
+
+func TestOlderProcessesAreNamed(t *testing.T) {
+	w := newWorld(t, 1)
+	older := w.descriptor(1)
+	older.XXX_unrecognized = kind.AppendLevel(kind.Append(nil, kind.Undecided), 3)
+	require.NoError(t, w.model.PutStore(t.Context(), older))
+	_, err := w.begin(Spec{Name: "shop"})
+	require.ErrorContains(t, err, "upgrade or remove store 2")
+	w.heartbeat(1)
+	w.keeper.o.OlderMember = func(context.Context, uint64) string { return "pd2" }
+	require.ErrorContains(t, w.keeper.EnsureDefault(t.Context()), `scheduler "pd2"`)
+	require.Equal(t, kind.Undecided, w.model.Kind())
+}
+
+func TestReservationWaitsOnlyForAStoreThatHasACatalog(t *testing.T) {
+	w := newWorld(t, 1)
+	w.stores[2].cut = true
+	w.settle()
+	w.create("shop", "")
+
+	w = newWorld(t, 1)
+	w.create("vol", "v")
+	w.stores[2].cut = true
+	id := w.mustBegin("shop", "")
+	w.settle()
+	require.Contains(t, w.keeper.Waits(id), "store 3 does not answer")
+	_, err := w.keeper.Drop(t.Context(), id, false)
+	require.NoError(t, err)
+	require.Equal(t, keyspace.Unreserved, w.index().Reservation)
+	_, err = w.begin(Spec{Name: "shop"})
+	require.ErrorContains(t, err, "needs store 3")
+	w.create("other", "o")
+}
+
+func TestKeyThatArrivesDuringAReservationUndoesIt(t *testing.T) {
+	w := newWorld(t, 1)
+	id := w.mustBegin("shop", "")
+	w.rows["x\x00late"] = byV1
+	w.settle()
+	_, err := w.keeper.awaitCreation(t.Context(), id, "shop")
+	require.ErrorContains(t, err, `"x\x00late"`)
+	require.Empty(t, w.index().Bounds())
+	require.Empty(t, w.index().Keyspaces)
+}
+
+func TestDropCanBeUndoneForADay(t *testing.T) {
+	w := newWorld(t, 1)
+	id := w.create("vol", "v")
+	w.rows["v1"], w.rows["w"] = int(id), byV1
+	dropAndWait := func(d time.Duration) {
+		_, err := w.keeper.Drop(t.Context(), id, false)
+		require.NoError(t, err)
+		w.Advance(d)
+		w.settle()
+	}
+	dropAndWait(23 * time.Hour)
+	_, err := w.keeper.SetState(t.Context(), id, keyspace.Enabled)
+	require.NoError(t, err)
+	dropAndWait(23 * time.Hour)
+	require.Len(t, w.rows, 2)
+	require.False(t, w.merge(mvcc.EncodeKey([]byte("v"))))
+	dropAndWait(time.Hour)
+	require.Equal(t, map[string]int{"w": byV1}, w.rows)
+	require.True(t, w.merge(mvcc.EncodeKey([]byte("v"))))
+}
+
+func TestFullMarkFollowsTheSize(t *testing.T) {
+	w := newWorld(t, 1)
+	id := w.create("vol", "v")
+	_, err := w.keeper.SetQuota(t.Context(), id, new(uint64(1000)), nil)
+	require.NoError(t, err)
+	fullAt := func(size uint64) bool {
+		w.report(w.regionOf([]byte("v")), size)
+		w.settle()
+		return w.index().WithID(id).Full
+	}
+	require.False(t, fullAt(1000))
+	require.True(t, fullAt(1001))
+	require.True(t, fullAt(950))
+	w.failOver()
+	require.True(t, fullAt(0))
+	require.EqualValues(t, 950, w.keeper.Usage()[id].Bytes)
+	w.loseScheduler()
+	require.True(t, fullAt(0))
+	require.False(t, fullAt(949))
+}
+
+func TestStoreReturnsWithAHigherRevision(t *testing.T) {
+	for _, changed := range []bool{false, true} {
+		w := newWorld(t, 1)
+		w.create("vol", "v")
+		for _, name := range []string{"a", "b", "c"} {
+			w.mustBegin(name, name)
+		}
+		w.poll(2)
+		w.stores[2].cut = true
+		w.loseScheduler()
+		w.settle()
+		if changed {
+			w.create("new", "n")
+		}
+		w.stores[2].cut = false
+		w.settle()
+		require.Equal(t, changed, w.index().Named("new") != nil)
+		require.Equal(t, changed, w.index().Named("c") == nil)
+		require.Empty(t, w.keeper.Unconfirmed(w.index().Revision))
+	}
+}
+
+func TestSchedulerOnAnOldDiskAdoptsTheStoresCatalog(t *testing.T) {
+	w := newWorld(t, 1)
+	id := w.create("vol", "v")
+	_, err := w.keeper.Drop(t.Context(), id, false)
+	require.NoError(t, err)
+	old, err := w.disk.Range(t.Context(), "/", "0", 0)
+	require.NoError(t, err)
+	_, err = w.keeper.SetState(t.Context(), id, keyspace.Enabled)
+	require.NoError(t, err)
+	w.create("shop", "")
+	want := w.index().Encode()
+
+	w.Advance(2 * lifecycle.DropDelay)
+	w.restartWith(old...)
+	w.stores[0] = simulatedStore{}
+	w.poll(0)
+	require.Nil(t, w.stores[0].index, "it has received the old catalog")
+	w.settle()
+	require.Equal(t, want, w.index().Encode())
+}
+
+func TestLossOfEveryCopyNeedsAnAdministrator(t *testing.T) {
+	w := newWorld(t, 1)
+	id := w.create("shop", "")
+	clear(w.stores[:])
+	w.loseScheduler()
+	w.settle()
+	_, err := w.keeper.Index()
+	require.ErrorIs(t, err, ErrUnknown)
+	require.Nil(t, duringAdoption(t.Context(), w.disk, w.keeper.current.Load()))
+	require.NoError(t, w.keeper.AcceptLoss(t.Context()))
+	require.Greater(t, w.create("other", ""), id)
+}
+
+func TestClusterWithoutACatalogRecoversWithItsFirstStore(t *testing.T) {
+	w := newWorld(t, 1)
+	w.loseScheduler()
+	w.heartbeat(0)
+	require.Zero(t, w.index().Revision)
+	require.NotNil(t, duringAdoption(t.Context(), w.disk, w.keeper.current.Load()))
+	w.settle()
+	require.Empty(t, w.keeper.KeepsBound([]byte("m")))
+	require.False(t, w.raised)
+}
+
+func TestFullCatalogStillRevokesAndDrops(t *testing.T) {
+	w := newWorld(t, 1)
+	change := func(edit func(*keyspace.Catalog)) error {
+		_, err := w.keeper.Change(t.Context(), func(c *keyspace.Catalog) error { edit(c); return nil })
+		return err
+	}
+	require.NoError(t, change(func(c *keyspace.Catalog) {
+		c.Kind, c.Reservation, c.LastID = kind.Transactional, keyspace.Reserved, 1000
+		for id := range c.LastID {
+			c.Keyspaces = append(c.Keyspaces, keyspace.Keyspace{ID: id, Name: fmt.Sprint("k", id), State: keyspace.Enabled})
+		}
+		c.Access.Hold = []string{""}
+		c.Access.Hold[0] = strings.Repeat("u", 960<<10-len(c.Encode()))
+	}))
+	_, err := w.begin(Spec{Name: "more"})
+	require.ErrorContains(t, err, "is full")
+	require.NoError(t, change(func(c *keyspace.Catalog) { c.Access.Enabled, c.Access.Revoked = true, []string{"ab"} }))
+	w.disk.written = 0
+	_, err = w.keeper.Drop(t.Context(), 7, false)
+	require.NoError(t, err)
+	require.Less(t, w.disk.written, 2000, "a change writes only its part")
+	want := w.index().Catalog
+	w.failOver()
+	require.Equal(t, want, w.index().Catalog)
+}
+
+func TestFollowerSeesChanges(t *testing.T) {
+	w, f := newWorld(t, 1), new(Follower)
+	_, err := f.Index()
+	require.ErrorIs(t, err, ErrUnknown)
+	go f.Run(t.Context(), w.disk.Memory)
+	for _, name := range []string{"a", "b"} {
+		w.mustBegin(name, name)
+		require.Eventually(t, func() bool { x, err := f.Index(); return err == nil && x.Named(name) != nil }, time.Minute, time.Millisecond)
+	}
+}
+
+func TestUserSeesOnlyItsOwnGrants(t *testing.T) {
+	grants := keyspace.Grants{"ann": keyspace.Read, "bob": keyspace.Write}
+	c := &keyspace.Catalog{Keyspaces: []keyspace.Keyspace{{Grants: grants}}, Access: keyspace.Access{Enabled: true, Outside: grants, Hold: []string{"ann", "bob"}}}
+	shown := string(VisibleTo(c, keyspace.Caller{User: "ann"}).Encode())
+	require.Equal(t, 3, strings.Count(shown, "ann"))
+	require.NotContains(t, shown, "bob")
+	require.Len(t, grants, 2)
+}
