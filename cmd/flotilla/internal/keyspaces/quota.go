@@ -84,6 +84,9 @@ func (f *sizeFlag) Type() string   { return "size" }
 func (f *sizeFlag) Set(text string) error {
 	var bytes quantity.Size
 	err := bytes.UnmarshalText([]byte(text))
+	if err == nil && bytes == 0 && strings.ContainsAny(text, "123456789") { // it would remove the limit
+		return errors.New("less than one byte: add a unit, such as GiB")
+	}
 	*f = sizeFlag(bytes)
 	return err
 }

@@ -84,7 +84,7 @@ func (p *commands) confirmDrop(name string, now bool) (*uint32, error) {
 	if now {
 		when = "at once, which cannot be undone"
 	}
-	p.con.Notef("keyspace %s (%s) holds %s; a drop refuses its clients from now on, and deletes its data %s", k.Name, keysOf(k), contentsOf(k), when)
+	p.con.Notef("keyspace %s (%s) has last reported %s; a drop refuses its clients from now on, and deletes its data %s", k.Name, keysOf(k), contentsOf(k), when)
 	switch {
 	case !p.con.CanAsk():
 		return nil, command.Advise(command.Usage(errors.New("nothing was dropped, because there is no terminal to ask in")), "add --yes")
