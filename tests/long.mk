@@ -207,6 +207,10 @@ figure-mutants: ## the same for the load and its history (2 minutes)
 plan-mutants: ## the same for plans (5 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestPlanMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: keyspace-route-mutants
+keyspace-route-mutants: ## the same for the routes and commands of keyspaces (3 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestKeyspaceRouteMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: watch-mutants
 watch-mutants: ## the same for the watch of the topology (5 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestWatchMutants ./tests/mutants $(MUTANTS_FLAGS)

@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/testcluster"
 )
 
@@ -53,7 +54,7 @@ func TestRoutesOverHTTP(t *testing.T) {
 		{"PATCH PD/id/config", `{"config": {"b": "2"}, "preconditions": {"b": "1"}}`, 400, "preconditions"},
 		{"POST OWN/id/quota", `{}`, 400, "bytesorrequests"},
 		{"POST OWN/id/drop", `{"now": true, "id": 1}`, 409, "nothingwasdropped"},
-		{"POST PD/id/state", "", 405, "usePUT"},
+		{"POST PD/DEFAULT/state", "", 405, "usePUT"},
 		{"PUT PD/id/state", `{"state": "creating"}`, 400, "ENABLED"},
 		{"PUT PD/id/state", `{"state": "archived"}`, 409, "error"},
 		{"PUT PD/id/state", `{"state": "disabled"}`, 200, `"state":"DISABLED"`},
@@ -94,6 +95,17 @@ func TestRoutesOverGRPC(t *testing.T) {
 	}
 	require.Equal(t, &keyspacepb.KeyspaceMeta{Name: "DEFAULT"}, load("DEFAULT").Keyspace)
 	require.Equal(t, pdpb.ErrorType_ENTRY_NOT_FOUND, load("orders").Header.Error.GetType())
+
+	// Clients that start while the first write creates DEFAULT find it too.
+	store, err := scheduler.New(ctx, []string{c.Endpoint()}, scheduler.Options{})
+	require.NoError(t, err)
+	defer store.Close()
+	created := make(chan error, 1)
+	go func() { created <- store.EnsureDefaultKeyspace(ctx) }()
+	for len(created) == 0 {
+		require.Nil(t, load("DEFAULT").Header.Error)
+	}
+	require.NoError(t, <-created)
 
 	api := admin.NewClient("http://"+c.Endpoint(), web.Do)
 	k, _, err := keyspaceadmin.New(api).Create(ctx, keyspaceadmin.CreateRequest{Name: "orders"})

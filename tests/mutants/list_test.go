@@ -54,6 +54,9 @@ func TestEnginesFitTheSource(t *testing.T) { requireFits(t, Engines) }
 // TestSafePointsFitTheSource: every mutant of the safe points can be planted.
 func TestSafePointsFitTheSource(t *testing.T) { requireFits(t, SafePoints) }
 
+// TestKeyspaceRoutesFitTheSource: every mutant of the routes of keyspaces can be planted.
+func TestKeyspaceRoutesFitTheSource(t *testing.T) { requireFits(t, KeyspaceRoutes) }
+
 // TestWatchFitsTheSource: every mutant of the watch can be planted.
 func TestWatchFitsTheSource(t *testing.T) { requireFits(t, Watch) }
 

@@ -247,6 +247,18 @@ func TestWatchMutants(t *testing.T) {
 	}}).run(t)
 }
 
+// TestKeyspaceRouteMutants does the same for the routes and commands of keyspaces. Every mutant must be seen.
+func TestKeyspaceRouteMutants(t *testing.T) {
+	s := &suite{"the routes of keyspaces", "keyspace-route-mutants", "keyspace_routes.go", KeyspaceRoutes, nil, []rig{
+		{name: "unit", pkg: "./scheduler/internal/keyspaceapi", run: ".", below: []string{"scheduler/internal/keyspaceapi"}},
+		{name: "cluster", pkg: "./tests/keyspaces", run: "TestRoutesOver", below: []string{"scheduler"}},
+		{name: "script", pkg: "./cmd/flotilla/cli", run: "TestScripts/^keyspace$", below: []string{"cmd"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestPlanMutants does the same for plans.
 func TestPlanMutants(t *testing.T) {
 	(&suite{"plans", "plan-mutants", "plans.go", Plans, nil, []rig{
