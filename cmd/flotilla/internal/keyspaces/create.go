@@ -21,7 +21,7 @@ func (p *commands) create() *cobra.Command {
 		Use:   "create NAME",
 		Short: "Create a keyspace",
 		Long: `Create a keyspace for clients of API V2, with separate raw and transactional keys. The first one
-also creates DEFAULT, and permanently takes the keys that begin with r\x00 and x\x00 from V1 clients.
+also creates DEFAULT, and permanently reserves the keys that begin with r\x00 and x\x00.
 
 With --prefix, create a keyspace for V1 clients instead. It consists of the keys that begin with
 the prefix, including those that exist already.
