@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/internal/access"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
 	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/keybrowser"
@@ -59,6 +60,9 @@ type Options struct {
 
 	// Keys is nil if the key browser is turned off.
 	Keys *keybrowser.Browser
+
+	// Access may be nil.
+	Access *access.Service
 
 	// Slow returns nil when this member does not lead, and may be nil.
 	Slow func() *storequery.Slow

@@ -26,7 +26,7 @@ func showHold(h *safepoint.Hold) *admin.Hold {
 	if h == nil {
 		return nil
 	}
-	x := &admin.Hold{Kind: string(h.Kind), Name: h.Name, From: h.From, At: showMoment(h.At), Since: safepoint.Time(h.Since)}
+	x := &admin.Hold{Kind: string(h.Kind), Name: h.Name, From: h.From, Owner: h.Owner, At: showMoment(h.At), Since: safepoint.Time(h.Since)}
 	if h.Expires != safepoint.Never {
 		x.Expires = safepoint.Time(h.Expires)
 	}
@@ -45,6 +45,9 @@ func (h *handler) showGC(r *http.Request, c *gc.Collector) (any, error) {
 		x.Holds = append(x.Holds, *showHold(&hold))
 	}
 	h.addLocksLeft(x)
+	if h.Access != nil {
+		h.Access.Port.HideKeys(r.Context(), x)
+	}
 	return x, err
 }
 

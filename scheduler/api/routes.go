@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/scheduler/internal/access"
 	"github.com/flotillakv/flotilla/scheduler/internal/explain"
 	"github.com/flotillakv/flotilla/scheduler/internal/planner"
 )
@@ -27,6 +28,7 @@ func (h *handler) addRoutes(mux *http.ServeMux) {
 	h.addKeyRoutes(mux)
 	h.addFigureRoutes(mux)
 	h.addGCRoutes(mux)
+	h.addAccessRoutes(mux)
 	h.addRecoveryRoutes(mux)
 	h.addTopologyRoutes(mux)
 
@@ -368,6 +370,24 @@ func (h *handler) addGCRoutes(mux *http.ServeMux) {
 	// `{"dry_run": true}` returns only the plan. If the plan has a `consent`, the request that
 	// executes it must repeat that value.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/transactions/{start}/end", h.endTransaction)
+}
+
+// addAccessRoutes adds the routes for users and rights.
+func (h *handler) addAccessRoutes(mux *http.ServeMux) {
+	// Returns the grants, the revoked certificates and the recent users. It needs an administrator.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/access", h.withAccess((*access.Service).Show))
+	// Returns this member's part of that. The leader sends this request.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/access/member", h.withAccess((*access.Service).Member))
+	// Gives rights, as in `{"grants": [{"user": "shop", "right": "write", "keyspace": "orders"}]}`.
+	// `"outside": true` replaces the keyspace, and the right `hold` has neither. `{"serials": ["1f"]}`
+	// admits revoked certificates again.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/access/grant", h.changeAccess((*access.Service).Grant))
+	// Takes rights away, and revokes certificates. The body is the same.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/access/revoke", h.changeAccess((*access.Service).Revoke))
+	// Turns rights on, if every store and every member can enforce them.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/access/enable", h.withAccess((*access.Service).Enable))
+	// Turns rights off.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/access/disable", h.withAccess((*access.Service).Disable))
 }
 
 // addRecoveryRoutes adds the routes for recovery from a lost majority.

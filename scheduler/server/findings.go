@@ -2,16 +2,26 @@ package server
 
 import (
 	"context"
+	"time"
 
+	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/internal/access"
 	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
 )
 
 func (s *Server) newInspector(t *term) *inspector.Inspector {
 	return inspector.New(inspector.Options{
 		Cluster: t.cluster, Coordinator: t.coordinator, GC: t.gc, GCSettings: s.gcSettings(), Backups: t.backups.Show, Health: t.health.report,
-		Catalog: t.catalog, Self: s.member.ID(), Certificates: s.expiry, Members: s.member.List, Ask: s.membersKnownTo, Env: s.env,
+		Catalog: t.catalog, Self: s.member.ID(), Vitals: s.vitals, Members: s.member.List, Ask: s.membersKnownTo, Env: s.env,
+		Unsecured: func() []uint64 { return access.UnsecuredStores(t.catalog) },
 	})
+}
+
+func (s *Server) vitals(now time.Time) vitals.Vitals {
+	v := vitals.At(now, s.expiry)
+	v.Unsecured = s.access.Unsecured()
+	return v
 }
 
 // inspector returns nil if this member does not lead.

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/flotillakv/flotilla/proto/topologypb"
+	"github.com/flotillakv/flotilla/scheduler/internal/access"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 )
 
@@ -78,7 +79,7 @@ func (s *Server) invoke(ctx context.Context, addr, method string, req, resp any)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
+	ctx, cancel := context.WithTimeout(access.ForwardCall(ctx), forwardTimeout)
 	defer cancel()
 	return s.forward(ctx, &s.forwarded, maxForwarded, func(ctx context.Context) error { return conn.Invoke(ctx, method, req, resp) })
 }
@@ -105,7 +106,7 @@ func (s *Server) forwardStream(srv any, caller grpc.ServerStream, info *grpc.Str
 		return err
 	}
 	return s.forward(caller.Context(), &s.relayed, maxRelayed, func(ctx context.Context) error {
-		ctx = metadata.AppendToOutgoingContext(ctx, passedOn, "1")
+		ctx = metadata.AppendToOutgoingContext(access.ForwardCall(ctx), passedOn, "1")
 		target, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, info.FullMethod)
 		if err != nil {
 			return err

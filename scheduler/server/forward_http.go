@@ -16,6 +16,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/internal/access"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 )
@@ -29,7 +30,7 @@ const (
 )
 
 // ownRoutes are the routes of PD's API that every member answers itself.
-var ownRoutes = []string{"members", "leader", "health", "version", "ping", "admin/log", "flotilla/keys", "flotilla/keys/detail"}
+var ownRoutes = []string{"members", "leader", "health", "version", "ping", "admin/log", "flotilla/keys", "flotilla/keys/detail", "flotilla/access/member"}
 
 // forwarding passes the requests for PD's API to the leader, and all others to local. The leader
 // sees this member's certificate, so the port must have checked the caller's (security.TLS.Guard).
@@ -117,6 +118,7 @@ func (s *Server) proxy(ctx context.Context, leader *url.URL, w http.ResponseWrit
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.SetURL(leader)
 			p.Out.Header.Set(redirector, s.config.Name)
+			access.ForwardRequest(p.Out)
 		},
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
 			failed = errors.Wrapf(err, "the leader at %s does not answer", leader.Host)

@@ -4,10 +4,13 @@ import (
 	"context"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/pdpb"
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/gc"
+	"github.com/flotillakv/flotilla/scheduler/internal/gcservice"
 	"github.com/flotillakv/flotilla/scheduler/locks"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -22,6 +25,19 @@ func (s *Server) openGC(ctx context.Context, t *term, kv storage.KV) (*gc.Collec
 		Transactional: func() bool { return t.cluster.Kind() == kind.Transactional },
 		Ended:         s.metrics.gcRoundEnded, Env: s.host.Clock, Logger: s.log,
 	})
+}
+
+func (s *Server) gcService() *gcservice.Service {
+	return &gcservice.Service{
+		Life: s.gcSettings().Life, Index: s.knownCatalog, Header: s.header, Outcome: s.outcome, CallError: callError,
+		Term: func(h *pdpb.RequestHeader) (*cluster.Cluster, *gc.Collector, error) {
+			t, err := s.leading(h)
+			if err != nil {
+				return nil, nil, err
+			}
+			return t.cluster, t.gc, nil
+		},
+	}
 }
 
 func (s *Server) gcSettings() gc.Settings {

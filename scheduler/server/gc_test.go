@@ -140,10 +140,7 @@ func TestGCRefusals(t *testing.T) {
 	r.bootstrap(t)
 	future := safepoint.Timestamp(time.Now().Add(time.Hour))
 	text := func(_ any, refusal string) string { return refusal }
-	keyspace := new(gcpb.StateResponse)
-	r.call(gcpb.GetGCState, &gcpb.StateRequest{Header: r.header, Scope: &gcpb.Scope{}}, keyspace)
 	for _, c := range [][2]string{
-		{keyspace.Header.GetError().GetMessage(), "keyspaces are not offered"},
 		{text(r.advance(gcpb.AdvanceTxnSafePoint, future)), "in the future"},
 		{text(r.advance(gcpb.AdvanceTxnSafePoint, math.MaxUint64)), "in the future"},
 		{text(r.service("gc_worker", future, math.MaxInt64)), "in the future"},

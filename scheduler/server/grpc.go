@@ -25,6 +25,7 @@ import (
 	"github.com/flotillakv/flotilla/proto/reflection"
 	"github.com/flotillakv/flotilla/proto/topologypb"
 	"github.com/flotillakv/flotilla/scheduler/internal/keyspaceapi"
+	"github.com/flotillakv/flotilla/scheduler/internal/newer"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -34,9 +35,9 @@ const maxMessageBytes = 64 << 20
 func (s *Server) newGRPC() *grpc.Server {
 	// Methods that are not offered answer Unimplemented to every caller.
 	policy := security.NewPolicy(&s.config.Security, notOffered(), security.CommonMethods(), offered())
-	calls := withNewerMethods(s.gcMethods(),
-		[]grpc.UnaryServerInterceptor{s.countUnary, policy.Unary(), s.auditor.Unary, s.forwardUnary},
-		[]grpc.StreamServerInterceptor{s.countStream, policy.Stream(), s.forwardStream})
+	calls := newer.ServerOptions(s.gcService().NewerMethods(),
+		[]grpc.UnaryServerInterceptor{s.countUnary, policy.Unary(), s.access.Unary, s.auditor.Unary, s.forwardUnary},
+		[]grpc.StreamServerInterceptor{s.countStream, policy.Stream(), s.access.Stream, s.forwardStream})
 	g := grpc.NewServer(append(calls,
 		grpc.Creds(security.Handshaken()), // the listener made the handshake
 		codec.ServerOption(),
@@ -48,7 +49,7 @@ func (s *Server) newGRPC() *grpc.Server {
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 30 * time.Second, Timeout: 10 * time.Second}),
 	)...)
-	pdpb.RegisterPDServer(g, &pdService{Server: s})
+	pdpb.RegisterPDServer(g, &pdService{s.gcService(), s})
 	g.RegisterService(&kindService, s)
 	g.RegisterService(&topologyService, s)
 	keyspacepb.RegisterKeyspaceServer(g, &keyspaceapi.Server{Leading: s.keyspaces, Outcome: s.outcome})
@@ -73,6 +74,7 @@ var offered = sync.OnceValue(func() map[string]security.Access {
 			"/pdpb.PD/GetRegion", "/pdpb.PD/GetPrevRegion", "/pdpb.PD/GetRegionByID", "/pdpb.PD/QueryRegion",
 			"/pdpb.PD/ScanRegions", "/pdpb.PD/BatchScanRegions", "/pdpb.PD/GetGCSafePoint",
 			"/pdpb.PD/UpdateGCSafePoint", "/pdpb.PD/UpdateServiceGCSafePoint",
+			"/pdpb.PD/GetGCSafePointV2", "/pdpb.PD/UpdateGCSafePointV2", "/pdpb.PD/UpdateServiceSafePointV2",
 			gcpb.GetGCState, gcpb.GetAllKeyspacesGCStates, gcpb.AdvanceTxnSafePoint, gcpb.AdvanceGCSafePoint,
 			gcpb.SetGCBarrier, gcpb.DeleteGCBarrier, gcpb.SetGlobalGCBarrier, gcpb.DeleteGlobalGCBarrier,
 			"/pdpb.PD/GetOperator", "/pdpb.PD/ScatterRegion", "/pdpb.PD/SplitRegions", "/pdpb.PD/SplitAndScatterRegions",

@@ -12,11 +12,12 @@ import (
 	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/proto/unknown"
+	"github.com/flotillakv/flotilla/scheduler/internal/gcservice"
 )
 
 // pdService implements pdpb.PD. Methods that it does not define answer Unimplemented.
 type pdService struct {
-	pdpb.UnimplementedPDServer
+	*gcservice.Service
 	*Server
 }
 
@@ -24,7 +25,7 @@ func (s *pdService) GetMembers(_ context.Context, req *pdpb.GetMembersRequest) (
 	s.logForeignStore(req.GetHeader().GetClusterId())
 	list, err := s.members()
 	if err == nil {
-		list.XXX_unrecognized = vitals.Append(list.XXX_unrecognized, vitals.At(s.env.Now(), s.expiry))
+		list.XXX_unrecognized = vitals.Append(list.XXX_unrecognized, s.vitals(s.env.Now()))
 	}
 	return list, err
 }

@@ -518,7 +518,7 @@ func TestWhatIsNotOfferedSaysSo(t *testing.T) {
 	r := newRig(t, config(t.TempDir()))
 	conn := dial(t, r.Addr(), grpc.WithDefaultCallOptions(codec.CallOption()))
 	for _, name := range []string{
-		"PutClusterConfig", "UpdateGCSafePointV2", "LoadGlobalConfig",
+		"PutClusterConfig", "GetAllGCSafePointV2", "LoadGlobalConfig",
 		"StoreGlobalConfig", "GetExternalTimestamp", "SetExternalTimestamp", "ReportMinResolvedTS", "IsSnapshotRecovering",
 		"GetDCLocationInfo", "SyncMaxTS", "NoSuchMethod",
 	} {

@@ -27,8 +27,11 @@ var openToClients = map[string]string{
 
 	"/pdpb.PD/UpdateGCSafePoint":        "client-go's GC(), and JuiceFS",
 	"/pdpb.PD/AdvanceTxnSafePoint":      "the same, in newer versions",
+	"/pdpb.PD/GetGCSafePointV2":         "",
+	"/pdpb.PD/UpdateGCSafePointV2":      "the same, for a keyspace",
 	"/pdpb.PD/AdvanceGCSafePoint":       "the same",
 	"/pdpb.PD/UpdateServiceGCSafePoint": "a program that keeps a snapshot readable",
+	"/pdpb.PD/UpdateServiceSafePointV2": "the same",
 	"/pdpb.PD/SetGCBarrier":             "the same",
 	"/pdpb.PD/DeleteGCBarrier":          "the same",
 	"/pdpb.PD/SetGlobalGCBarrier":       "the same",

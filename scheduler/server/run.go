@@ -22,6 +22,7 @@ func (s *Server) newMember() {
 	s.member = member.New(s.ctx, member.Options{
 		Config: *s.config.member(), Dir: s.dir, ClientURL: s.clientURL, ClientAddr: s.Addr(), HTTP: s.peers.web,
 		Env: s.env, Logger: s.log, Go: s.task, Fail: s.fail, Run: s.run, NoSync: s.host.NoSync, WrapKV: s.host.wrap,
+		Guard: s.access.Guard.Handler,
 	})
 	s.roster = member.NewRoster(s.member, member.RosterOptions{Lease: s.config.leaseTime(), Self: s.ownReport, Ask: s.reportOf})
 }

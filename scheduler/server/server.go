@@ -22,6 +22,7 @@ import (
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/election"
+	"github.com/flotillakv/flotilla/scheduler/internal/access"
 	"github.com/flotillakv/flotilla/scheduler/internal/audit"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
 	"github.com/flotillakv/flotilla/scheduler/internal/gate"
@@ -105,6 +106,7 @@ type Server struct {
 	forwarded atomic.Int64 // calls and requests in flight
 	relayed   atomic.Int64 // forwarded streams
 	auditor   *audit.Auditor
+	access    *access.Port
 	expiry    vitals.Certificates
 	keys      *keybrowser.Browser // nil if it is turned off
 
@@ -159,6 +161,7 @@ func newServer(o Options) *Server {
 		s.host.Listen = func(addr string) (net.Listener, error) { return network.Listen(addr, s.log) }
 	}
 	s.started, s.auditor, s.expiry = s.env.Now(), s.newAuditor(), s.config.Security.ExpiresSoon()
+	s.access = s.newAccessPort()
 	s.metrics = newMetrics(s.reg, s.healthWithMembers, s.collector)
 	s.reg.MustRegister(s.config.Security.Metrics(), s.watchersMetric(), inspector.Metrics(s.inspector), catalog.Metrics(s.keeper))
 	s.ctx, s.cancel = context.WithCancel(context.Background())

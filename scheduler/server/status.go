@@ -31,7 +31,7 @@ func (s *Server) serveStatus() (err error) {
 	if s.config.StatusAddr == "" {
 		return nil
 	}
-	if s.status, err = probe.Listen(s.config.StatusAddr, &s.config.Security, s.guardHost(s.statusHandler()), s.log); err != nil {
+	if s.status, err = probe.Listen(s.config.StatusAddr, &s.config.Security, s.guard(s.statusHandler()), s.log); err != nil {
 		return errors.Wrap(err, "status-addr")
 	}
 	s.task(func() {
@@ -51,7 +51,7 @@ func (s *Server) newWeb(demo demohook.Stores) *http.Server {
 	return &http.Server{
 		ReadHeaderTimeout: portmux.SniffTimeout, ConnContext: security.ConnContext,
 		BaseContext: func(net.Listener) context.Context { return s.ctx },
-		Handler: s.config.Security.Guard(s.guardHost(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		Handler: s.config.Security.Guard(s.guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if !strings.HasPrefix(r.URL.Path, "/pd/api/") {
 				page.ServeHTTP(w, r)
 				return
@@ -61,9 +61,10 @@ func (s *Server) newWeb(demo demohook.Stores) *http.Server {
 	}
 }
 
-func (s *Server) guardHost(next http.Handler) http.Handler {
+// guard checks the host and the user of each request to a port.
+func (s *Server) guard(next http.Handler) http.Handler {
 	c := &s.config
-	return browser.GuardHost(next, c.Security.Enabled(), c.ClientURLs, c.AdvertiseClientURLs, c.PeerURLs, c.AdvertisePeerURLs, c.StatusAddr)
+	return browser.GuardHost(s.access.Handler(next), c.Security.Enabled(), c.ClientURLs, c.AdvertiseClientURLs, c.PeerURLs, c.AdvertisePeerURLs, c.StatusAddr)
 }
 
 func (s *Server) statusHandler() http.Handler {
@@ -97,6 +98,7 @@ func (s *Server) statusHandler() http.Handler {
 
 		Topology: s.topology,
 		Keys:     s.keys,
+		Access:   s.newAccessService(),
 	})))
 }
 

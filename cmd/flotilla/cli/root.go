@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/access"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/admin"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/backups"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/bench"
@@ -59,7 +60,7 @@ To see a cluster at work, run flotilla demo. The manual begins at docs/README.md
 		admin.Status(con), webconsole.Command(con), admin.Events(con), inspect.Slow(con), plans.Command(con), transfers.Command(con),
 		admin.Member(con), admin.Region(con, inspect.Raft), admin.Operator(con),
 		admin.Balance(con), admin.Explain(con), admin.Config(con), admin.GC(con), recovery,
-		offline.Fsck(con), offline.Cert(con), bench.Command(con), versionCommand(con, o.Version))
+		offline.Fsck(con), offline.Cert(con), access.Command(con), bench.Command(con), versionCommand(con, o.Version))
 	root.AddCommand(offline.FsckWorker(con))
 	acceptDays(root)
 	return root

@@ -38,10 +38,11 @@ const (
 type Hold struct {
 	Kind    Kind   `json:"kind"`
 	Name    string `json:"name"`
-	From    string `json:"from"`    // the host that set it last
-	At      uint64 `json:"at"`      // the time that it keeps readable
-	Since   uint64 `json:"since"`   // when it was first set
-	Expires uint64 `json:"expires"` // Never if it has no time to live
+	From    string `json:"from"`            // the host that set it last
+	Owner   string `json:"owner,omitempty"` // the user who set it last; empty for an administrator
+	At      uint64 `json:"at"`              // the time that it keeps readable
+	Since   uint64 `json:"since"`           // when it was first set
+	Expires uint64 `json:"expires"`         // Never if it has no time to live
 }
 
 func (h *Hold) String() string {

@@ -70,7 +70,7 @@ func (a *Auditor) nameCaller(ctx context.Context) (string, error) {
 		return "", nil
 	}
 	token, err := a.memberToken(ctx)
-	return url.Values{"token": {token}, "certificate": {caller.Certificate}, "address": {caller.Address}, "via": {a.Member}}.Encode(), err
+	return url.Values{"token": {token}, "certificate": {caller.Certificate}, "user": {caller.User}, "address": {caller.Address}, "via": {a.Member}}.Encode(), err
 }
 
 // originalCaller returns the caller that a member has named in header, and otherwise the direct one.
@@ -82,13 +82,19 @@ func (a *Auditor) originalCaller(ctx context.Context, direct admin.Caller, heade
 	token, err := a.memberToken(ctx)
 	if err == nil && subtle.ConstantTimeCompare([]byte(named.Get("token")), []byte(token)) == 1 {
 		direct.Certificate, direct.Address, direct.Via = named.Get("certificate"), named.Get("address"), named.Get("via")
+		direct.User = named.Get("user")
 	}
 	return direct, err
 }
 
 func (a *Auditor) httpCaller(r *http.Request) (admin.Caller, error) {
 	direct := admin.Caller{Cause: "request", Request: r.Method + " " + r.URL.Path}
-	direct.Certificate, _ = security.HTTPIdentity(r)
+	if c := security.HTTPCertificate(r); c != nil {
+		direct.Certificate = c.Subject.CommonName
+		if units := c.Subject.OrganizationalUnit; len(units) > 0 && units[0] != direct.Certificate {
+			direct.User = units[0]
+		}
+	}
 	direct.Address, _, _ = net.SplitHostPort(r.RemoteAddr) // empty if the address has another form
 	return a.originalCaller(r.Context(), direct, r.Header.Get(callerHeader))
 }

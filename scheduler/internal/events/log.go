@@ -130,7 +130,7 @@ func (l *Log) enqueue(by admin.Caller, event admin.Event) *entry {
 
 func (l *Log) newEntry(by admin.Caller, e admin.Event) *entry {
 	e.Time, e.Caller, e.Text = l.o.Env.Now().UTC(), by, oneLine(e.Text, maxTextBytes)
-	for _, name := range []*string{&e.Kind, &e.Request, &e.Certificate, &e.Address, &e.Via} {
+	for _, name := range []*string{&e.Kind, &e.Request, &e.Certificate, &e.User, &e.Address, &e.Via} {
 		*name = oneLine(*name, maxNameBytes)
 	}
 	return &entry{event: e}

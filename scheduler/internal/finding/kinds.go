@@ -41,6 +41,7 @@ var (
 	noRegion     = &Kind{"keys-without-region", admin.SeverityCritical, manual + "lost-scheduler.md", anElection, 0}
 	diskFull     = &Kind{"disk-full", admin.SeverityCritical, manual + "disk-full.md#free-some-space", 0, 0}
 	inconsistent = &Kind{"replicas-differ", admin.SeverityCritical, manual + "damage.md#no-majority-agrees", 0, 0}
+	unsecured    = &Kind{"process-unsecured", admin.SeverityCritical, manual + "access.md#a-process-is-unsecured", 0, 0}
 
 	noStores      = &Kind{"waiting-for-stores", admin.SeverityWarning, manual + "deploy.md#start-the-cluster", anElection, 0}
 	storeDown     = &Kind{"store-down", admin.SeverityWarning, manual + "troubleshoot.md#a-store-is-silent-or-disconnected", 0, 0}
@@ -72,7 +73,7 @@ var (
 // Kinds lists all kinds in the order of a list of findings: the worst first, and causes before their
 // effects. A released code keeps its name and its severity, because alerts match them.
 var Kinds = []*Kind{
-	noMajority, noLeader, noRegion, diskFull, inconsistent, keyspaceFull,
+	noMajority, noLeader, noRegion, diskFull, inconsistent, keyspaceFull, unsecured,
 	noStores, storeDown, schedulerDown, short, quarantined, storeSlow, unconfirmed, drainStalled, paused, gcFailing,
 	safePointHeld, certificate, clocksDiffer, hotRegion, zoneShared, labelMissing, labelUnused, backupOld, keyspaceNearlyFull,
 	noReports, diskLow, noBackup,

@@ -50,6 +50,7 @@ func observe(s *State, fewest map[uint64]int) []observation {
 	o.drains()
 	o.members()
 	o.certificates()
+	o.rights()
 	o.clocks()
 	o.hotRegions()
 	o.settings()

@@ -70,6 +70,21 @@ func (o *observer) certificates() {
 	}
 }
 
+// rights observes the processes that cannot enforce them.
+func (o *observer) rights() {
+	add := func(p admin.Subject) {
+		o.add(unsecured, p, "flotilla access show", "rights are on, but %s %s lacks TLS or a list of names, so complete its section [security] and restart it", p.Kind, p.ID)
+	}
+	for _, id := range o.Unsecured {
+		add(theStore(id))
+	}
+	for i := range o.Members {
+		if m := &o.Members[i]; m.Vitals.Unsecured {
+			add(theScheduler(m.Name))
+		}
+	}
+}
+
 func (o *observer) expiry(at time.Time) string {
 	if left := at.Sub(o.View.Now); left > 0 {
 		return "expires in " + span(left)

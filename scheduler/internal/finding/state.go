@@ -24,6 +24,7 @@ type State struct {
 	Pauses       []string         // as transfer.Pauses returns them
 	SafePoint    *SafePoint       // nil unless it lags, as Lags decides
 	Survives     []admin.Survival // failures of stores
+	Unsecured    []uint64         // the stores that cannot enforce rights, while those are on
 }
 
 // Member is the result of the last probe of a scheduler.

@@ -44,10 +44,11 @@ type Options struct {
 	GCSettings  gc.Settings
 	Backups     func(now time.Time) health.Backups
 	Health      func(*settings.Settings) *health.Report
+	Unsecured   func() []uint64 // as in finding.State
 
-	Self         uint64 // this member's id
-	Certificates vitals.Certificates
-	Members      func() []member.Info
+	Self    uint64 // this member's id
+	Vitals  func(now time.Time) vitals.Vitals
+	Members func() []member.Info
 
 	// Ask returns the list of members from the member at a client URL, or nil.
 	Ask func(ctx context.Context, url string) *pdpb.GetMembersResponse
@@ -121,6 +122,7 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 	s := &finding.State{
 		View: v, Bootstrapped: in.o.Cluster.Bootstrapped(), Health: report, Backups: in.o.Backups(v.Now),
 		Loads: in.o.Coordinator.Loads(), Drains: in.drains, SafePoint: point, Survives: in.survives, Keyspaces: in.keyspaces(),
+		Unsecured: in.o.Unsecured(),
 	}
 	s.Pauses, _ = transfer.Pauses(v, set)
 	if members := in.members.Load(); members != nil {

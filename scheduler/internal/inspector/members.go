@@ -33,7 +33,7 @@ func (in *Inspector) probeMembers(ctx context.Context) []finding.Member {
 		members = append(members, finding.Member{Name: x.Name, Asked: now, Answered: now})
 		switch m := &members[len(members)-1]; {
 		case x.ID == in.o.Self:
-			m.Leads, m.Up, m.Vitals = true, true, vitals.At(now, in.o.Certificates)
+			m.Leads, m.Up, m.Vitals = true, true, in.o.Vitals(now)
 		case len(x.ClientURLs) > 0:
 			probes.Go(func() {
 				if list := in.o.Ask(ctx, x.ClientURLs[0]); list.GetLeader().GetMemberId() != 0 {

@@ -74,7 +74,7 @@ func (m *Member) startEtcd(c *Config) (e *localEtcd, err error) {
 		return nil, errors.Wrapf(err, "data directory %s: start etcd", c.DataDir)
 	}
 	running := &localEtcd{Etcd: started, peers: peers}
-	if err := peers.serve(started, mover{m, running}.routes, log); err != nil {
+	if err := peers.serve(started, mover{m, running}.routes, m.options.Guard, log); err != nil {
 		started.Close()
 		return nil, err
 	}

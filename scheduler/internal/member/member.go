@@ -28,6 +28,9 @@ type Options struct {
 	Env    env.Env
 	Logger *slog.Logger
 
+	// Guard, if set, wraps the handler of the peer port.
+	Guard func(http.Handler) http.Handler
+
 	// Go runs a task in the background. The caller waits for all tasks before it calls Close.
 	Go func(task func())
 

@@ -73,8 +73,8 @@ func (c *Config) guardPeerPort(next http.Handler) http.Handler {
 	return security.GuardOrigin(browser.GuardHost(next, c.Security.Enabled(), c.PeerURLs, c.AdvertisePeerURLs))
 }
 
-// serve connects the port to a started etcd. extend adds routes to etcd's.
-func (p *peerPort) serve(e *embed.Etcd, extend func(http.Handler) http.Handler, log *slog.Logger) error {
+// serve connects the port to a started etcd. extend adds routes to etcd's, and guard may be nil.
+func (p *peerPort) serve(e *embed.Etcd, extend, guard func(http.Handler) http.Handler, log *slog.Logger) error {
 	if p == nil {
 		return nil
 	}
@@ -85,6 +85,9 @@ func (p *peerPort) serve(e *embed.Etcd, extend func(http.Handler) http.Handler, 
 		return err
 	}
 	p.server.Handler = p.guard(extend(etcdhttp.NewPeerHandler(e.GetLogger(), e.Server)))
+	if guard != nil {
+		p.server.Handler = guard(p.server.Handler)
+	}
 	go func() {
 		if err := p.server.Serve(p.listener); !errors.Is(err, http.ErrServerClosed) {
 			log.Error("the peer port accepts no more connections", "err", err)

@@ -246,6 +246,8 @@ func (p *eventPrinter) print(events []admin.Event) error {
 // cause names the certificate behind an event, or else the address.
 func cause(c admin.Caller) string {
 	switch {
+	case c.User != "":
+		return c.Cause + " by " + c.Certificate + " (" + c.User + ")"
 	case c.Certificate != "":
 		return c.Cause + " by " + c.Certificate
 	case c.Address != "":

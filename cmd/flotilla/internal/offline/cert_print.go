@@ -31,6 +31,7 @@ type certificateJSON struct {
 	Expires    time.Time `json:"expires"`
 	Issuer     string    `json:"issuer"`
 	Hosts      []string  `json:"hosts"`
+	Serial     string    `json:"serial"` // in hexadecimal
 }
 
 // certAdvice returns where to print the next steps, which must not be mixed with JSON.
@@ -85,7 +86,7 @@ func readCertificates(files []string) ([]certificateJSON, error) {
 		for _, c := range all {
 			one := certificateJSON{
 				File: file, CommonName: c.Subject.CommonName, Expires: c.NotAfter.UTC(), Issuer: c.Issuer.CommonName,
-				Hosts: append([]string{}, security.Hosts(c)...),
+				Hosts: append([]string{}, security.Hosts(c)...), Serial: c.SerialNumber.Text(16),
 			}
 			if c.IsCA {
 				one.Role = "authority"

@@ -1,4 +1,4 @@
-package server
+package newer
 
 import (
 	"context"
@@ -9,23 +9,24 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// newerMethod is a unary method that the generated code of its service lacks.
-type newerMethod struct {
+// Method is a unary method that the generated code of its service lacks.
+type Method struct {
 	newRequest func() any
 	handle     grpc.UnaryHandler
 }
 
-func methodOf[Request, Response any](handle func(context.Context, *Request) (*Response, error)) newerMethod {
-	return newerMethod{
+// MethodOf returns the method that handle serves.
+func MethodOf[Request, Response any](handle func(context.Context, *Request) (*Response, error)) Method {
+	return Method{
 		newRequest: func() any { return new(Request) },
 		handle:     func(ctx context.Context, req any) (any, error) { return handle(ctx, req.(*Request)) },
 	}
 }
 
-// withNewerMethods returns the options of a server that has these interceptors, and serves methods
+// ServerOptions returns the options of a server that has these interceptors, and serves methods
 // beside the registered ones. gRPC treats every unknown method as a stream. Here the given ones
 // pass the unary interceptors, and all others are Unimplemented before any interceptor sees them.
-func withNewerMethods(methods map[string]newerMethod, unary []grpc.UnaryServerInterceptor, streams []grpc.StreamServerInterceptor) []grpc.ServerOption {
+func ServerOptions(methods map[string]Method, unary []grpc.UnaryServerInterceptor, streams []grpc.StreamServerInterceptor) []grpc.ServerOption {
 	serve := func(_ any, stream grpc.ServerStream) error {
 		name, _ := grpc.MethodFromServerStream(stream)
 		m, ok := methods[name]

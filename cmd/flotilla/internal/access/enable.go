@@ -1,0 +1,65 @@
+package access
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
+)
+
+func (g *commands) enable() *cobra.Command {
+	var yes bool
+	c := &cobra.Command{
+		Use:   "enable",
+		Short: "Turn rights on",
+		Long: `Turn rights on, so that a user may use only the keys on which it has a grant.
+
+The command first shows who would be locked out, and asks. It fails unless every store and every
+scheduler runs with TLS, cert-admin-cn, cert-peer-cn and cert-scheduler-cn.`,
+		Args: cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			a, _, err := g.send((*accessadmin.Client).Show)
+			if err != nil {
+				return err
+			}
+			if !yes && !a.Enabled && len(a.Unsecured) == 0 { // the scheduler refuses unsecured processes
+				if g.noteLockedOut(a); !g.con.Confirm("Turn rights on?") {
+					return command.NotMet("nothing was changed")
+				}
+			}
+			return g.run((*accessadmin.Client).Enable, g.printState)
+		},
+	}
+	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
+	return c
+}
+
+func (g *commands) noteLockedOut(a *accessadmin.Access) {
+	g.note("these users have connected recently and have no grant on keys, so they will be locked out", a.LockedOut)
+	g.note("these keyspaces have no grant, so only administrators will be able to use them", a.Ungranted)
+	if !slices.ContainsFunc(a.Grants, func(grant accessadmin.Grant) bool { return grant.Outside }) {
+		g.con.Notef("only administrators will be able to use the keys outside all keyspaces")
+	}
+}
+
+func (g *commands) disable() *cobra.Command {
+	var yes bool
+	c := &cobra.Command{
+		Use:   "disable",
+		Short: "Turn rights off",
+		Long: `Turn rights off, so that every user may read and write all keys.
+
+The grants are kept, and revoked certificates stay revoked.`,
+		Args: cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			if !yes && !g.con.Confirm("Let every user read and write all keys?") {
+				return command.NotMet("nothing was changed")
+			}
+			return g.run((*accessadmin.Client).Disable, g.printState)
+		},
+	}
+	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation")
+	return c
+}

@@ -1,0 +1,152 @@
+package access
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
+	"github.com/flotillakv/flotilla/security"
+)
+
+// selection is the right or the certificate that a command line names.
+type selection struct {
+	grant        accessadmin.Grant
+	file, serial string
+}
+
+func (s *selection) addFlags(c *cobra.Command) {
+	c.Flags().StringVar(&s.grant.Keyspace, "keyspace", "", "name of the keyspace")
+	c.Flags().BoolVar(&s.grant.Outside, "outside", false, "select the keys outside all keyspaces")
+	c.Flags().StringVar(&s.file, "certificate", "", "PEM file of the certificate")
+	c.Flags().StringVar(&s.serial, "serial", "", "serial number of the certificate, in hexadecimal")
+}
+
+// request returns the request for the selection. usage is the error for one that is incomplete or
+// ambiguous.
+func (s *selection) request(usage string) (req accessadmin.Request, err error) {
+	objects := 0
+	for _, given := range []bool{s.grant.Keyspace != "", s.grant.Outside, s.grant.Right == accessadmin.Hold, s.file != "", s.serial != ""} {
+		if given {
+			objects++
+		}
+	}
+	switch certificate := s.file != "" || s.serial != ""; {
+	case objects != 1 || certificate == (s.grant.User != ""):
+		return req, command.Usage(errors.New(usage))
+	case !certificate:
+		return accessadmin.Request{Grants: []accessadmin.Grant{s.grant}}, nil
+	case s.file != "":
+		s.serial, err = serialIn(s.file)
+	}
+	return accessadmin.Request{Serials: []string{s.serial}}, err
+}
+
+// serialIn returns the serial number of the one certificate in a file that is not an authority's.
+func serialIn(file string) (string, error) {
+	all, err := security.ReadCertificates(file)
+	if err != nil {
+		return "", command.Usage(err)
+	}
+	var serials []string
+	for _, c := range all {
+		if !c.IsCA {
+			serials = append(serials, c.SerialNumber.Text(16))
+		}
+	}
+	switch len(serials) {
+	case 0:
+		return "", command.Usage(fmt.Errorf("%s holds the certificate of an authority: give the holder's cert.pem", command.AsTyped(file)))
+	case 1:
+		return serials[0], nil
+	}
+	return "", command.Usage(fmt.Errorf("%s holds %d certificates: choose one with --serial", command.AsTyped(file), len(serials)))
+}
+
+func (g *commands) grant() *cobra.Command {
+	const usage = "give a user and read or write with --keyspace or --outside, or a user and hold, or only --certificate or --serial"
+	var s selection
+	c := &cobra.Command{
+		Use:   "grant [USER RIGHT]",
+		Short: "Give a user a right, or admit a revoked certificate again",
+		Long: `Give a user the right read, write or hold.
+
+The rights read and write need --keyspace or --outside, and replace the user's right on those keys.
+The right hold permits GC barriers and service safe points.
+
+With --certificate or --serial and no arguments, undo the revocation of a certificate.`,
+		Args: cobra.MaximumNArgs(2),
+		RunE: func(_ *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				return command.Usage(errors.New(usage))
+			} else if len(args) == 2 {
+				s.grant.User, s.grant.Right = args[0], args[1]
+			}
+			req, err := s.request(usage)
+			if err != nil {
+				return err
+			}
+			if s.serial != "" {
+				return g.change((*accessadmin.Client).Grant, req, "certificate %s is admitted again", s.serial)
+			}
+			return g.change((*accessadmin.Client).Grant, req, "user %s may %s %s", s.grant.User, s.grant.Right, object(s.grant))
+		},
+	}
+	s.addFlags(c)
+	return c
+}
+
+func (g *commands) revoke() *cobra.Command {
+	var s selection
+	var hold bool
+	c := &cobra.Command{
+		Use:   "revoke [USER]",
+		Short: "Take a right from a user, or revoke a certificate",
+		Long: `Take a user's right on a keyspace or on the keys outside all keyspaces, or its right hold.
+
+With --certificate or --serial and no user, revoke one certificate. Every port then refuses it,
+even while rights are off. flotilla access show lists the serial numbers of recent clients.`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				s.grant.User = args[0]
+			}
+			if hold {
+				s.grant.Right = accessadmin.Hold
+			}
+			req, err := s.request("give a user with one of --keyspace, --outside and --hold, or only --certificate or --serial")
+			if err != nil {
+				return err
+			}
+			if s.serial != "" {
+				return g.change((*accessadmin.Client).Revoke, req, "certificate %s is revoked", s.serial)
+			}
+			return g.change((*accessadmin.Client).Revoke, req, "user %s has no right on %s any more", s.grant.User, object(s.grant))
+		},
+	}
+	s.addFlags(c)
+	c.Flags().BoolVar(&hold, "hold", false, "select the right hold")
+	return c
+}
+
+type changeMethod func(*accessadmin.Client, context.Context, accessadmin.Request) (*accessadmin.Access, json.RawMessage, error)
+
+// change sends a request, and prints a line about its success.
+func (g *commands) change(do changeMethod, req accessadmin.Request, format string, args ...any) error {
+	err := g.run(func(c *accessadmin.Client, ctx context.Context) (*accessadmin.Access, json.RawMessage, error) {
+		return do(c, ctx, req)
+	}, func(a *accessadmin.Access) {
+		g.con.Printf(format+"\n", args...)
+		if !a.Enabled && len(req.Grants) > 0 {
+			g.con.Notef("rights are off, so this takes effect only after flotilla access enable")
+		}
+	})
+	if command.ExitCode(err) == command.ExitNotFound {
+		return command.Advise(err, "flotilla access show, or flotilla keyspace list")
+	}
+	return err
+}

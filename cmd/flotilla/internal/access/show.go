@@ -1,0 +1,81 @@
+package access
+
+import (
+	"slices"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
+)
+
+func (g *commands) show() *cobra.Command {
+	return &cobra.Command{
+		Use:   "show",
+		Short: "Show the grants, and the certificates that are in use or revoked",
+		Args:  cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			return g.run((*accessadmin.Client).Show, func(a *accessadmin.Access) {
+				g.printState(a)
+				g.printTable(grantRows(a), "user", "right", "on")
+				g.printTable(certificateRows(a), "user", "serial number", "last seen", "remark")
+			})
+		},
+	}
+}
+
+func (g *commands) printState(a *accessadmin.Access) {
+	if a.Enabled {
+		g.con.Printf("rights are on\n")
+	} else {
+		g.con.Printf("rights are off: every user may read and write all keys\n")
+	}
+}
+
+func (g *commands) printTable(rows []table.Row, header ...any) {
+	if len(rows) > 0 {
+		g.con.Printf("\n")
+		t := command.NewTable(g.con.Out, header...)
+		t.AppendRows(rows)
+		t.Render()
+	}
+}
+
+func grantRows(a *accessadmin.Access) (rows []table.Row) {
+	for _, grant := range a.Grants {
+		rows = append(rows, table.Row{command.AsTyped(grant.User), grant.Right, object(grant)})
+	}
+	return rows
+}
+
+// object names what a grant is a right on.
+func object(grant accessadmin.Grant) string {
+	switch {
+	case grant.Right == accessadmin.Hold:
+		return "the GC safe point"
+	case grant.Outside:
+		return "the keys outside all keyspaces"
+	}
+	return "keyspace " + command.AsTyped(grant.Keyspace)
+}
+
+func certificateRows(a *accessadmin.Access) (rows []table.Row) {
+	listed := make(map[string]bool)
+	for _, c := range a.Seen {
+		remark := ""
+		if slices.Contains(a.Revoked, c.Serial) {
+			remark = "revoked"
+		} else if slices.Contains(a.LockedOut, c.User) {
+			remark = "no grant on keys"
+		}
+		listed[c.Serial] = true
+		rows = append(rows, table.Row{command.AsTyped(c.User), c.Serial, command.WallTime(c.Time), remark})
+	}
+	for _, serial := range a.Revoked {
+		if !listed[serial] {
+			rows = append(rows, table.Row{"-", serial, "-", "revoked"})
+		}
+	}
+	return rows
+}

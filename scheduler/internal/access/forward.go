@@ -1,0 +1,44 @@
+package access
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"google.golang.org/grpc/metadata"
+
+	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+)
+
+// userHeader names the caller of a forwarded call or request.
+const userHeader = "flotilla-user"
+
+// ForwardCall returns the context in which a member passes a gRPC call on.
+func ForwardCall(ctx context.Context) context.Context {
+	if who := caller.From(ctx); who.Serial != "" {
+		return metadata.AppendToOutgoingContext(ctx, userHeader, encode(who))
+	}
+	return ctx
+}
+
+// ForwardRequest names the caller in an HTTP request that a member passes on. It must run after the
+// proxy has removed the headers that the caller lists in Connection.
+func ForwardRequest(out *http.Request) {
+	out.Header.Set(userHeader, encode(caller.From(out.Context())))
+}
+
+func encode(who keyspace.Caller) string {
+	return url.Values{"user": {who.User}, "serial": {who.Serial}, "privileged": {strconv.FormatBool(who.Privileged)}}.Encode()
+}
+
+// original returns the caller for whom direct acts. It believes only those who have every right
+// anyway.
+func (p *Port) original(direct keyspace.Caller, headers []string) keyspace.Caller {
+	if trusted := direct.Privileged || len(p.Guard.TLS.AdminCN) == 0; !trusted || len(headers) == 0 {
+		return direct
+	}
+	named, _ := url.ParseQuery(headers[0]) // a malformed header names a user without rights
+	return keyspace.Caller{User: named.Get("user"), Serial: named.Get("serial"), Privileged: named.Get("privileged") == "true"}
+}

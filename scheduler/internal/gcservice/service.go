@@ -1,0 +1,64 @@
+package gcservice
+
+import (
+	"context"
+	"errors"
+	"net"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/pdpb"
+	"google.golang.org/grpc/peer"
+
+	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/gc"
+	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
+)
+
+// Service is the part of pdpb.PD that concerns garbage collection.
+type Service struct {
+	pdpb.UnimplementedPDServer
+
+	Life  time.Duration          // gc.life-time
+	Index func() *keyspace.Index // nil while the catalog is unknown
+
+	// Term checks a request's header, and fails unless this member leads.
+	Term func(*pdpb.RequestHeader) (*cluster.Cluster, *gc.Collector, error)
+
+	Header    func() *pdpb.ResponseHeader
+	Outcome   func(error) (*pdpb.ResponseHeader, error) // puts an error into the header, if PD does
+	CallError func(error) error                         // makes it the error of the whole call
+}
+
+// change changes the state of garbage collection for a call.
+func (s *Service) change(ctx context.Context, h *pdpb.RequestHeader, step func(request) error) error {
+	model, c, err := s.Term(h)
+	if err != nil {
+		return err
+	}
+	if !model.Bootstrapped() {
+		return cluster.ErrNotBootstrapped
+	}
+	return s.changeWith(ctx, c, step)
+}
+
+func (s *Service) changeWith(ctx context.Context, c *gc.Collector, step func(request) error) error {
+	_, err := c.Change(ctx, func(state *safepoint.State, now uint64) error {
+		return step(request{state: state, now: now, life: s.Life, index: s.Index(), who: caller.From(ctx), host: callerHost(ctx)})
+	})
+	if errors.As(err, new(*keyspace.Refusal)) {
+		return caller.Status(err)
+	}
+	return err
+}
+
+// callerHost returns the host from which a call came.
+func callerHost(ctx context.Context) string {
+	p, ok := peer.FromContext(ctx)
+	if !ok {
+		return ""
+	}
+	host, _, _ := net.SplitHostPort(p.Addr.String()) // empty if the address has another form
+	return host
+}
