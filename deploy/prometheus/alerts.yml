@@ -326,6 +326,17 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/zones.md#label-the-stores
 
+      - alert: FlotillaProcessUnsecured
+        expr: max by (job, code) (flotilla_scheduler_findings{code="process-unsecured"}) > 0
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: A store or a scheduler cannot enforce the rights of users.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/access.md#a-process-is-unsecured
+
       - alert: FlotillaKeyspaceFull
         expr: max by (job, code) (flotilla_scheduler_findings{code="keyspace-full"}) > 0
         for: 1m

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
+	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/feature"
@@ -22,6 +23,19 @@ func (n *Node) openCatalog() error {
 		Write: func(text []byte) error { return n.dir.Write(catalogFile, text) },
 		Mark:  func(k kind.Kind) error { return n.level.Adopt(feature.Keyspaces.Level(), k) },
 	}, n.level.Has(feature.Keyspaces))
+}
+
+// guard keeps revoked certificates away from the ports.
+func (n *Node) guard() caller.Guard {
+	return caller.Guard{TLS: &n.config.Security, Index: n.catalog.Index}
+}
+
+// guardStream leaves BatchCommands to the gate, because clients retry if that stream fails.
+func (n *Node) guardStream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+	if info.FullMethod == "/tikvpb.Tikv/BatchCommands" {
+		return next(srv, stream)
+	}
+	return n.guard().Stream(srv, stream, info, next)
 }
 
 // ensureTimeout is how long the first V2 write of an undecided cluster waits for the scheduler.

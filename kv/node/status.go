@@ -46,7 +46,7 @@ func (n *Node) statusHandler() http.Handler {
 		Logger: n.base,
 	})
 	c := &n.config.Server
-	return browser.GuardHost(handler, n.config.Security.Enabled(), c.Addr, c.AdvertiseAddr, c.StatusAddr, c.AdvertiseStatusAddr)
+	return browser.GuardHost(n.guard().Handler(handler), n.config.Security.Enabled(), c.Addr, c.AdvertiseAddr, c.StatusAddr, c.AdvertiseStatusAddr)
 }
 
 // configPage returns the configuration in force under the names of its file.

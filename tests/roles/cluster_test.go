@@ -102,11 +102,14 @@ func (c *cluster) config(name string) security.TLS {
 	return config
 }
 
-func (c *cluster) startMember(i int) {
+func (c *cluster) startMember(i int, changes ...func(*security.TLS)) {
 	cfg := server.DefaultConfig()
 	cfg.Name, cfg.DataDir, cfg.Security = memberName(i), filepath.Join(c.dir, memberName(i)), c.config(memberName(i))
 	cfg.ClientURLs, cfg.PeerURLs, cfg.StatusAddr = "https://"+c.addr(memberPort, i), "https://"+c.addr(peerPort, i), c.addr(memberStatus, i)
 	cfg.Console.BrowseKeys = true
+	for _, change := range changes {
+		change(&cfg.Security)
+	}
 	var all []string
 	for i := range size {
 		all = append(all, memberName(i)+"=https://"+c.addr(peerPort, i))

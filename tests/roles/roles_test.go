@@ -208,6 +208,8 @@ func TestEveryRoleTriesEverything(t *testing.T) {
 					}
 					if strings.Contains(route, "/flotilla/keys") {
 						method = "keys"
+					} else if strings.Contains(route, "/flotilla/access") {
+						method = "access"
 					}
 					want := who.wants(t, rows.find(t, port, method))
 					if want == noConnection && refused {

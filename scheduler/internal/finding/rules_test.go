@@ -60,6 +60,7 @@ var faults = []struct {
 			s.vitals.CountInconsistent(102)
 		}
 	}},
+	{"a store and a scheduler are unsecured", func(w *world) { w.state.Unsecured, w.state.Members[1].Vitals.Unsecured = []uint64{2}, true }},
 	{"a scheduler is down", func(w *world) { w.state.Members[2].Up = false }},
 	{"a drain stands still", func(w *world) {
 		w.state.Drains = []Drain{{Store: 2, Left: 3, WaitsFor: "nothing moves, because schedule.enable-replica-checker is off"}}

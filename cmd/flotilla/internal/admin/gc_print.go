@@ -41,12 +41,15 @@ func printGC(w io.Writer, s *admin.GC) {
 	fmt.Fprintln(w)
 	t := command.NewTable(w, "name", "kind", "at", "set", "from", "expires")
 	for _, h := range s.Holds {
-		t.AppendRow(table.Row{h.Name, h.Kind, command.WallTime(h.At.Time), command.WallTime(h.Since), h.From, expiry(&h)})
+		t.AppendRow(table.Row{h.Name, h.Kind, command.WallTime(h.At.Time), command.WallTime(h.Since), holder(&h), expiry(&h)})
 	}
 	t.Render()
 }
 
 func lockedKeyText(start admin.Moment, key []byte) string {
+	if len(key) == 0 {
+		return fmt.Sprintf("%d locks a key that you may not read", start.Timestamp)
+	}
 	return fmt.Sprintf("%d locks key %s; see flotilla txn end %[1]d --dry-run", start.Timestamp, command.Printable(key))
 }
 
@@ -61,7 +64,15 @@ func holdLine(h *admin.Hold) string {
 	if h.Name == "" {
 		return fmt.Sprintf("the live transaction that began at %s; flotilla txn locks shows its keys", momentText(h.At))
 	}
-	return fmt.Sprintf("%s %q of %s at %s", h.Kind, h.Name, h.From, momentText(h.At))
+	return fmt.Sprintf("%s %q of %s at %s", h.Kind, h.Name, holder(h), momentText(h.At))
+}
+
+// holder names the host that has set a hold, and the user who owns it.
+func holder(h *admin.Hold) string {
+	if h.Owner == "" {
+		return h.From
+	}
+	return h.From + " (" + command.AsTyped(h.Owner) + ")"
 }
 
 func expiry(h *admin.Hold) string {
