@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 )
 
 // NotBootstrapped means that the cluster has no first region yet, or a recovered one waits
@@ -51,8 +52,14 @@ type Refused struct {
 
 func (e *Refused) Error() string { return "scheduler: refused: " + e.Why }
 
-// Code returns "not_a_scheduler" if the server lacks PD's service, and "rejected" otherwise.
-func (e *Refused) Code() string { return errcode.FromSchedulerText(e.Why) }
+// Code returns "not_a_scheduler" if the server lacks PD's service, "permission_denied" if the caller
+// lacks a right or its certificate is revoked, and "rejected" otherwise.
+func (e *Refused) Code() string {
+	if r := keyspace.ParseRefusal(e.Why); r != nil && r.Reason == keyspace.Denied {
+		return errcode.PermissionDenied
+	}
+	return errcode.FromSchedulerText(e.Why)
+}
 
 // Unavailable means that no leader responded in time. Cause is the error of the last
 // attempt. End is the reason the retries stopped: the caller's context, the time limit or
