@@ -215,6 +215,10 @@ keyspace-route-mutants: ## the same for the routes and commands of keyspaces (3 
 watch-mutants: ## the same for the watch of the topology (5 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestWatchMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: rights-mutants
+rights-mutants: ## the same for the rights on the scheduler, and for revoked certificates (5 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestRightsMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: access-mutants
 access-mutants: ## the same for the console's hosts, sessions and key browser (2 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestAccessMutants ./tests/mutants $(MUTANTS_FLAGS)

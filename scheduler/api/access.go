@@ -19,6 +19,17 @@ func (h *handler) withAccess(do func(*access.Service, context.Context) (any, err
 	}
 }
 
+// turnAccess is like withAccess, and rejects options in a body instead of ignoring them.
+func (h *handler) turnAccess(do func(*access.Service, context.Context) (any, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if err := readBody(r, "empty", new(struct{})); err != nil && r.ContentLength != 0 {
+			fail(w, err)
+			return
+		}
+		h.withAccess(do)(w, r)
+	}
+}
+
 // changeAccess is like withAccess for a route with a body.
 func (h *handler) changeAccess(do func(*access.Service, context.Context, accessadmin.Request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {

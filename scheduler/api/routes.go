@@ -385,9 +385,9 @@ func (h *handler) addAccessRoutes(mux *http.ServeMux) {
 	// Takes rights away, and revokes certificates. The body is the same.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/access/revoke", h.changeAccess((*access.Service).Revoke))
 	// Turns rights on, if every store and every member can enforce them.
-	mux.HandleFunc("POST /pd/api/v1/flotilla/access/enable", h.withAccess((*access.Service).Enable))
+	mux.HandleFunc("POST /pd/api/v1/flotilla/access/enable", h.turnAccess((*access.Service).Enable))
 	// Turns rights off.
-	mux.HandleFunc("POST /pd/api/v1/flotilla/access/disable", h.withAccess((*access.Service).Disable))
+	mux.HandleFunc("POST /pd/api/v1/flotilla/access/disable", h.turnAccess((*access.Service).Disable))
 }
 
 // addRecoveryRoutes adds the routes for recovery from a lost majority.

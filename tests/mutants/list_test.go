@@ -78,6 +78,9 @@ func TestSlowRequestsFitTheSource(t *testing.T) { requireFits(t, SlowRequests) }
 // TestBackupsFitTheSource: every mutant of backup and restore can be planted.
 func TestBackupsFitTheSource(t *testing.T) { requireFits(t, Backups) }
 
+// TestRightsFitTheSource: every mutant of the rights on the scheduler can be planted.
+func TestRightsFitTheSource(t *testing.T) { requireFits(t, Rights) }
+
 // TestConsoleAccessFitsTheSource: every mutant of the access to the console can be planted.
 func TestConsoleAccessFitsTheSource(t *testing.T) { requireFits(t, ConsoleAccess) }
 

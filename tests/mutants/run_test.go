@@ -238,6 +238,17 @@ func TestAccessMutants(t *testing.T) {
 	}
 }
 
+// TestRightsMutants does the same for the rights on the scheduler. Every mutant must be seen.
+func TestRightsMutants(t *testing.T) {
+	s := &suite{"the rights on the scheduler", "rights-mutants", "rights.go", Rights, nil, []rig{
+		{name: "table", pkg: "./tests/roles", run: "TestRights", args: brief},
+		{name: "stories", pkg: "./tests/keyspaces", run: "TestAccess", args: brief, below: []string{"scheduler/internal/access/port.go", "scheduler/internal/access/describe.go"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestWatchMutants does the same for the watch of the topology.
 func TestWatchMutants(t *testing.T) {
 	(&suite{"the watch", "watch-mutants", "watch.go", Watch, nil, []rig{

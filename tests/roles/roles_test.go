@@ -206,7 +206,7 @@ func TestEveryRoleTriesEverything(t *testing.T) {
 					if p.kind == peerPort {
 						port = p.name
 					}
-					if strings.Contains(route, "/flotilla/keys") {
+					if strings.Contains(route+"/", "/flotilla/keys/") {
 						method = "keys"
 					} else if strings.Contains(route, "/flotilla/access") {
 						method = "access"
