@@ -39,6 +39,9 @@ func TestPessimisticFitsTheSource(t *testing.T) { requireFits(t, Pessimistic) }
 // TestClientLocksFitTheSource: every mutant of the client's locks and views can be planted.
 func TestClientLocksFitTheSource(t *testing.T) { requireFits(t, ClientLocks) }
 
+// TestClientKeyspacesFitTheSource: every mutant of the client in a keyspace can be planted.
+func TestClientKeyspacesFitTheSource(t *testing.T) { requireFits(t, ClientKeyspaces) }
+
 // TestSimulatedLocksFitTheSource: every mutant for the simulation of locks can be planted.
 func TestSimulatedLocksFitTheSource(t *testing.T) { requireFits(t, SimulatedLocks) }
 

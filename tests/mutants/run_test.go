@@ -214,6 +214,18 @@ func TestClientLockMutants(t *testing.T) {
 	}
 }
 
+// TestClientKeyspaceMutants does the same for the client in a keyspace. Every mutant must be seen.
+func TestClientKeyspaceMutants(t *testing.T) {
+	s := &suite{"the client in a keyspace", "client-keyspace-mutants", "client_keyspaces.go", ClientKeyspaces, nil, []rig{
+		{name: "client", pkg: "./kv/client", run: "Keyspace", args: brief, below: []string{"kv/client"}},
+		{name: "commands", pkg: "./cmd/flotilla/internal/data", run: "Keyspace", args: brief, below: []string{"cmd"}},
+		{name: "stories", pkg: "./tests/keyspaces", run: "DeadClient", args: brief, below: []string{"scheduler"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestFigureMutants does the same for the load and its history. Every mutant must be seen.
 func TestFigureMutants(t *testing.T) {
 	s := &suite{"the load and its history", "figure-mutants", "figures.go", Figures, nil, []rig{

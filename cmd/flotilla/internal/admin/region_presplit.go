@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
@@ -56,7 +57,8 @@ minutes.`,
 	}
 	c.Flags().StringVar(&prefix, "prefix", "", "common prefix of the keys")
 	c.Flags().StringVar(&alphabet, "alphabet", "bytes", "characters that follow the prefix: bytes, digits, hex or letters")
-	c.Flags().StringVar(&wanted, "kind", "", "kind of the keys: raw or transactional; required before the cluster's first write")
+	c.Flags().StringVar(&wanted, "kind", "", "kind of the keys: raw or transactional; required before the cluster's first write, and in a keyspace of API V2")
+	f.AddKeyspace(c)
 	return c
 }
 
@@ -81,9 +83,32 @@ func cutsAfter(prefix []byte, letters string, parts int) (cuts [][]byte) {
 	return cuts
 }
 
+// presplitForm returns the prefix of the keyspace, if there is one, and the kind that the bounds have.
+func (f *clusterFlags) presplitForm(wanted kind.Kind) (prefix []byte, is kind.Kind, err error) {
+	var k client.Keyspace
+	if f.Keyspace != "" {
+		err = f.WithClient(client.Options{}, func(ctx context.Context, c *client.Client) (err error) {
+			k, err = c.Keyspace(ctx)
+			return err
+		})
+	}
+	switch {
+	case err != nil:
+		return nil, "", err
+	case !k.V2:
+		is, err = f.splitKind(wanted)
+		return k.TxnPrefix, is, err
+	case wanted == kind.Raw: // its bounds are encoded too
+		return k.RawPrefix, kind.Transactional, nil
+	case wanted == kind.Transactional:
+		return k.TxnPrefix, kind.Transactional, nil
+	}
+	return nil, "", command.Usage(fmt.Errorf("keyspace %q has both kinds of keys: add --kind raw or --kind transactional", k.Name))
+}
+
 // presplit makes a region begin at each key, and scatters those regions.
 func presplit(con *command.Console, f *clusterFlags, wanted kind.Kind, starts [][]byte) error {
-	is, err := f.splitKind(wanted)
+	prefix, is, err := f.presplitForm(wanted)
 	switch {
 	case err != nil:
 		return err
@@ -91,7 +116,7 @@ func presplit(con *command.Console, f *clusterFlags, wanted kind.Kind, starts []
 		return command.Usage(errors.New("the cluster holds no data yet, and its kinds of keys are split differently: add --kind raw or --kind transactional"))
 	}
 	for i, key := range starts {
-		starts[i] = command.RegionKeysOf(is).Stored(command.RegionKey{Key: key})
+		starts[i] = command.RegionKeysOf(is).Stored(command.RegionKey{Key: slices.Concat(prefix, key)})
 	}
 	return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
 		regions, err := splitRegions(ctx, api, hexAll(starts))
