@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 )
@@ -31,8 +31,9 @@ func (c *Cluster) ensureKeyspace(ctx context.Context, name string, prefix []byte
 	if err := c.readOnce(ctx); err != nil { // a new cluster has no region yet
 		return err
 	}
-	direct := &http.Transport{DisableKeepAlives: true}
-	api := keyspaceadmin.New(admin.NewClient("http://"+c.Endpoint(), direct.RoundTrip))
+	web := network.HTTPClient(nil)
+	defer web.CloseIdleConnections()
+	api := keyspaceadmin.New(admin.NewClient("http://"+c.Endpoint(), web.Do))
 	_, _, err := api.Create(ctx, keyspaceadmin.CreateRequest{Name: name, Prefix: prefix})
 	if err == nil {
 		return nil

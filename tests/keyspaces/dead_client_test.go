@@ -3,7 +3,6 @@ package keyspaces
 import (
 	"context"
 	"errors"
-	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 	"github.com/flotillakv/flotilla/testcluster"
@@ -60,7 +60,9 @@ func dieAfterPrimary(t *testing.T, cluster *testcluster.Cluster, keyspace string
 func TestCollectionCommitsTheLocksOfADeadClient(t *testing.T) {
 	t.Parallel()
 	cluster, ctx := testcluster.Start(t, testcluster.Stores(1)), t.Context()
-	api := admin.NewClient("http://"+cluster.Endpoint(), (&http.Transport{DisableKeepAlives: true}).RoundTrip)
+	web := network.HTTPClient(nil)
+	defer web.CloseIdleConnections()
+	api := admin.NewClient("http://"+cluster.Endpoint(), web.Do)
 	clients, dead := map[string]*client.Client{}, map[string]*client.Tx{}
 	var closing sync.WaitGroup
 	defer closing.Wait()

@@ -240,7 +240,7 @@ var layers = []layer{
 	{"internal/bulk", []string{"env", "kv/client", "kv/mvcc", "scheduler/client"}},
 
 	// Where everything meets.
-	{"embedded", []string{"scheduler/admin", "scheduler/admin/keyspaceadmin", "internal/errcode", "raftstore/peer", "kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},
+	{"embedded", []string{"network", "scheduler/admin", "scheduler/admin/keyspaceadmin", "internal/errcode", "raftstore/peer", "kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},
 	{"testcluster", []string{"embedded", "env", "kv/client", "kv/mvcc", "kv/node", "proto/kind", "quantity", "raftstore", "raftstore/region", "scheduler/client", "scheduler/server"}},
 	{"examples/...", []string{"embedded", "kv/client"}},
 	{"cmd/...", []string{"..."}},

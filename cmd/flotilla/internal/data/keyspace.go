@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/keyspace"
@@ -45,10 +44,4 @@ func (f *kvFlags) noteHiddenKeyspaces(ctx context.Context, con *command.Console,
 	case catalog.Reservation == keyspace.Reserved:
 		con.Notef("%s leaves out the keyspaces of API V2; select one with --keyspace", what)
 	}
-}
-
-// deniedByScheduler reports whether the user lacks the right to a call of the scheduler.
-func deniedByScheduler(err error) bool {
-	refused, ok := errors.AsType[*scheduler.Refused](err)
-	return ok && strings.HasPrefix(refused.Why, string(keyspace.Denied))
 }

@@ -151,7 +151,7 @@ func (e *exporter) hold(ctx context.Context, cluster bulk.Cluster) (at client.Ti
 	switch {
 	case err == nil:
 		return hold.At, hold.Release, nil
-	case deniedByScheduler(err):
+	case command.ExitCode(err) == command.ExitDenied:
 		e.con.Notef("you may not hold back garbage collection, so the export fails if it takes longer than gc.life-time")
 		return cmp.Or(at, now), func(context.Context) {}, nil
 	case errors.Is(err, client.ErrTooOld):

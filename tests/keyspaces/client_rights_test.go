@@ -1,0 +1,49 @@
+package keyspaces
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+)
+
+// Each kind of response carries a refusal in a place of its own.
+func TestTheGoClientReportsMissingRights(t *testing.T) {
+	s := startAccessStory(t)
+	ctx, key := s.ctx, []byte("key")
+	_, _, err := keyspaceadmin.New(s.api).Create(ctx, keyspaceadmin.CreateRequest{Name: "app"})
+	require.NoError(t, err)
+	s.confirmed(s.access.Grant(ctx, accessadmin.Request{Grants: []accessadmin.Grant{{User: "shop", Right: accessadmin.Write, Keyspace: "app"}}}))
+	for user, want := range map[string]error{"shop": nil, "blog": client.ErrPermissionDenied} {
+		c, err := client.Dial(ctx, []string{s.member.Addr()}, new(s.certs.Config(user)), client.Options{Keyspace: "app"})
+		require.NoError(t, err)
+		defer c.Close()
+		check := func(results ...any) {
+			t.Helper()
+			err, _ := results[len(results)-1].(error)
+			require.ErrorIs(t, err, want)
+			require.False(t, client.IsOutcomeUnknown(err))
+		}
+		check(c.Put(ctx, key, key))
+		check(c.Get(ctx, key))
+		check(c.BatchGet(ctx, [][]byte{key}))
+		check(c.Scan(ctx, client.Scan{}))
+		check(c.Checksum(ctx, nil, nil))
+		check(c.CompareAndSwap(ctx, key, nil, key, 0))
+		check(c.DeleteRange(ctx, nil, nil))
+		check(c.History(ctx, key))
+		for _, pessimistic := range []bool{false, true} {
+			check(c.UpdateWith(ctx, client.TxOptions{Pessimistic: pessimistic}, func(tx *client.Tx) error { return tx.Put(key, key) }))
+		}
+		tx, err := c.Begin(ctx)
+		require.NoError(t, err)
+		check(tx.Get(ctx, key))
+		check(tx.BatchGet(ctx, [][]byte{key}))
+		for _, err = range tx.Range(ctx, client.Scan{}) {
+		}
+		check(err)
+	}
+}
