@@ -27,8 +27,8 @@ func (r *restoration) survey(ctx context.Context) error {
 	r.loaded = make(map[int]summary)
 	var mu sync.Mutex
 	return r.each(ctx, len(r.parts), func(ctx context.Context, n int) error {
-		from, to := r.target(r.parts[n])
-		if empty, err := r.isEmpty(ctx, from, to); empty || err != nil {
+		t := r.targets[r.parts[n]]
+		if empty, err := r.cluster.isEmpty(ctx, t.areas.clip(t.Range)); empty || err != nil {
 			return err
 		}
 		found, err := r.inspect(ctx, r.parts[n], m)
@@ -46,7 +46,7 @@ func (r *restoration) survey(ctx context.Context) error {
 
 // check compares all parts with the cluster.
 func (r *restoration) check(ctx context.Context) (Restored, error) {
-	m, result := r.meter(r.progress("checking")), Restored{Backup: r.backup.Info}
+	m, result := r.meter(r.progress("checking")), Restored{Backup: r.backup.Info, Keyspaces: r.keyspaces()}
 	var mu sync.Mutex
 	err := r.each(ctx, len(r.parts), func(ctx context.Context, n int) error {
 		found, err := r.inspect(ctx, r.parts[n], m)
@@ -91,14 +91,16 @@ func (r *restoration) inspect(ctx context.Context, i int, m *meter) (finding, er
 func (r *restoration) restoredRows(ctx context.Context, i int) iter.Seq2[bulk.Row, error] {
 	return func(yield func(bulk.Row, error) bool) {
 		var key []byte
-		from, to := r.target(i)
-		for row, err := range r.cluster.Rows(ctx, 0, from, to) {
-			if err == nil {
-				key = r.move.back(key[:0], row.Key)
-				row.Key = key
-			}
-			if !yield(row, err) {
-				return
+		t := r.targets[i]
+		for _, a := range t.areas.clip(t.Range) {
+			for row, err := range r.cluster.keys(a.Transactional).Rows(ctx, 0, a.Start, a.End) {
+				if err == nil {
+					key = t.back(key[:0], row.Key)
+					row.Key = key
+				}
+				if !yield(row, err) || err != nil {
+					return
+				}
 			}
 		}
 	}

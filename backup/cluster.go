@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -64,7 +66,7 @@ func (c Cluster) connect(ctx context.Context) (*connection, error) {
 		conn.scheme = "https"
 	}
 	conn.Cluster = bulk.Cluster{Scheduler: s, Transactional: conn.kind == kind.Transactional, KV: client.New(client.Scheduler(s), client.Options{
-		ClusterID: s.ClusterID(), DialOptions: []grpc.DialOption{grpc.WithTransportCredentials(credentials)},
+		ClusterID: s.ClusterID(), AllKeyspaces: true, DialOptions: []grpc.DialOption{grpc.WithTransportCredentials(credentials)},
 	})}
 	return conn, nil
 }
@@ -73,6 +75,30 @@ func (c *connection) close() {
 	c.KV.Close()
 	c.Scheduler.Close()
 	c.http.CloseIdleConnections()
+}
+
+// keys returns the clients for one kind of keys. The keyspaces of a transactional cluster have both.
+func (c *connection) keys(transactional bool) bulk.Cluster {
+	return bulk.Cluster{Scheduler: c.Scheduler, KV: c.KV, Transactional: transactional}
+}
+
+func (c *connection) isEmpty(ctx context.Context, all []area) (bool, error) {
+	for _, a := range all {
+		if empty, err := c.keys(a.Transactional).IsEmpty(ctx, a.Start, a.End); !empty {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+func (c *connection) catalog(ctx context.Context) (catalog *keyspace.Catalog, err error) {
+	if err := bulk.Retry(ctx, func() error {
+		catalog, err = c.Scheduler.Catalog(ctx)
+		return err
+	}); err != nil {
+		return nil, fmt.Errorf("list the keyspaces: %w", err)
+	}
+	return catalog, nil
 }
 
 // withAPI calls do with the HTTP API of the leading scheduler, and again if the leader changes.

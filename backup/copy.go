@@ -54,7 +54,15 @@ func (c *creation) copy(ctx context.Context) error {
 	}
 	begun.TotalBytes = k.estimate()
 	k.meter = c.meter(begun)
-	return c.each(ctx, len(c.Spans), k.copySpan)
+	return c.each(ctx, len(c.Spans), func(ctx context.Context, i int) error {
+		err := k.copySpan(ctx, i)
+		if reasonOf(err) != "" {
+			if now, failure := c.catalog(ctx); failure == nil && c.areas[c.Spans[i].Area].droppedFrom(now) {
+				return nil // omissions finds that too, because a deletion cannot be undone
+			}
+		}
+		return err
+	})
 }
 
 // account notes a piece that is in k.pieces.
@@ -77,8 +85,9 @@ func (k *copier) estimate() uint64 {
 }
 
 func (k *copier) copySpan(ctx context.Context, i int) error {
-	from, to := k.Spans[i].From, bulk.PrefixEnd(k.Prefix)
-	if i+1 < len(k.Spans) {
+	a := k.areas[k.Spans[i].Area]
+	from, to := k.Spans[i].From, a.End
+	if i+1 < len(k.Spans) && k.Spans[i+1].Area == k.Spans[i].Area {
 		to = k.Spans[i+1].From
 	}
 	for _, p := range k.pieces[i] {
@@ -90,7 +99,7 @@ func (k *copier) copySpan(ctx context.Context, i int) error {
 	w := &pieceWriter{sealer: <-k.sealers, piece: piece{Span: i}}
 	defer func() { k.sealers <- w.sealer }()
 	read := tally{meter: k.meter}
-	for row, err := range k.Rows(ctx, k.Timestamp, from, to) {
+	for row, err := range k.keys(a.Transactional).Rows(ctx, k.Timestamp, from, to) {
 		if err == nil && !w.fits(row) {
 			err = k.save(ctx, w)
 		}

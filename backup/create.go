@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/journal"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -27,7 +28,11 @@ const DefaultHold = time.Hour
 type CreateOptions struct {
 	Options
 
-	// Prefix selects the keys to copy. It is stored without encryption.
+	// Keyspace selects one keyspace, with its raw and its transactional keys. Without it and without
+	// Prefix, the backup has all keyspaces with their quotas and grants, and the keys outside them.
+	Keyspace string
+
+	// Prefix selects some keys of Keyspace, or else of V1 clients. It is stored without encryption.
 	Prefix []byte
 
 	// Recipients are public keys of age. If there are any, only their secret keys open the backup.
@@ -43,13 +48,20 @@ type record struct {
 	Written time.Time
 	Plan    *plan  `json:",omitempty"`
 	Piece   *piece `json:",omitempty"`
+
+	// KeyspacePlan takes the place of Plan if there is a catalog. An earlier release, which would
+	// misread the spans, then starts a new backup.
+	KeyspacePlan *plan `json:",omitempty"`
 }
+
+func (r record) plan() *plan { return cmp.Or(r.Plan, r.KeyspacePlan) }
 
 // plan is what all runs of one backup share.
 type plan struct {
 	Random    string // tells the backup from others of the same time
 	Timestamp client.Timestamp
 	Spans     []span
+	Catalog   keyspace.Catalog `json:",omitzero"` // read after Timestamp, so it has every keyspace of that time
 }
 
 func (p plan) id() string { return p.Timestamp.Time().UTC().Format(idTime) + "-" + p.Random }
@@ -65,6 +77,8 @@ type creation struct {
 	recipients []age.Recipient
 	journal    *journal.Journal[record]
 	hold       *bulk.Hold // nil for raw keys
+	checked    uint64     // the revision of the catalog that has passed checkCatalog
+	areas      areas      // of the plan's catalog
 	pieces     [][]piece  // of each span
 }
 
@@ -84,9 +98,12 @@ func Create(ctx context.Context, cluster Cluster, url string, o CreateOptions) (
 		return Info{}, err
 	}
 	defer c.close()
+	identity := []any{c.Scheduler.ClusterID(), c.Transactional, c.bucket.String(), fmt.Sprintf("%x", o.Prefix), slices.Sorted(slices.Values(o.Recipients))}
+	if o.Keyspace != "" {
+		identity = append(identity, o.Keyspace)
+	}
 	var earlier []record
-	c.journal, earlier, err = journal.Open[record](o.StateDir, "backup",
-		c.Scheduler.ClusterID(), c.Transactional, c.bucket.String(), fmt.Sprintf("%x", o.Prefix), slices.Sorted(slices.Values(o.Recipients)))
+	c.journal, earlier, err = journal.Open[record](o.StateDir, "backup", identity...)
 	if err != nil {
 		return Info{}, err
 	}
@@ -98,7 +115,7 @@ func Create(ctx context.Context, cluster Cluster, url string, o CreateOptions) (
 		return Info{}, err
 	}
 	c.release(ctx)
-	report := scheduler.BackupReport{ID: m.ID, Time: m.Time, Partial: len(m.Prefix) > 0, Keys: m.Keys, Bytes: m.Bytes}
+	report := scheduler.BackupReport{ID: m.ID, Time: m.Time, Partial: !c.whole(), Keys: m.Keys, Bytes: m.Bytes}
 	if err := c.Scheduler.ReportBackup(ctx, report); err != nil {
 		o.notef("the backup is complete, but the scheduler has not recorded it: %v", err)
 	}
@@ -106,27 +123,43 @@ func Create(ctx context.Context, cluster Cluster, url string, o CreateOptions) (
 }
 
 func (c *creation) run(ctx context.Context, earlier []record) (*manifest, error) {
-	if len(earlier) == 0 || earlier[0].Plan == nil {
+	catalog, err := c.catalog(ctx)
+	if err == nil {
+		err = c.checkCatalog(ctx, catalog)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if c.checked = catalog.Revision; len(earlier) == 0 || earlier[0].plan() == nil {
 		return c.begin(ctx)
 	}
-	c.plan = *earlier[0].Plan
+	c.plan = *earlier[0].plan()
+	c.areas = c.areasIn(&c.Catalog)
+	return c.resume(ctx, earlier, c.changesUntil(catalog).all())
+}
+
+// resume continues the plan if it can, given the keyspaces that were created or deleted since.
+func (c *creation) resume(ctx context.Context, earlier []record, changed []string) (*manifest, error) {
 	d, idle := c.folder(), time.Since(earlier[len(earlier)-1].Written)
 	found, err := d.list(ctx)
 	switch {
 	case err != nil:
 		return nil, err
-	case found.has(manifestName) && idle > c.HoldFor:
+	case found.has(manifestName) && (idle > c.HoldFor || len(changed) > 0):
 		return c.begin(ctx)
 	case found.has(manifestName): // the last run was killed at its very end
 		return d.manifest(ctx)
 	}
 	pieces, files := c.piecesOf(earlier)
 	obstacle := d.requireFiles(found, files)
+	if len(changed) > 0 {
+		obstacle = fmt.Errorf("the cluster has gained or lost the %s", listed(changed))
+	}
 	if idle > c.HoldFor {
 		obstacle = fmt.Errorf("it was interrupted %v ago", idle.Round(time.Second))
 	}
 	if obstacle == nil && c.Transactional {
-		c.hold, err = c.Hold(ctx, c.holdName(), c.Timestamp, c.HoldFor)
+		err = c.takeHold(ctx, c.Timestamp)
 	}
 	if errors.Is(err, client.ErrTooOld) {
 		obstacle = errors.New("garbage collection has passed its time")
@@ -165,23 +198,41 @@ func (c *creation) begin(ctx context.Context) (_ *manifest, err error) {
 	if _, err := listIDs(ctx, c.bucket); err != nil { // a wrong address fails before any work
 		return nil, err
 	}
-	if c.Spans, err = c.spans(ctx, c.Prefix, 8*c.parallel()); err != nil {
-		return nil, err
-	}
 	c.Random = fmt.Sprintf("%08x", rand.Uint32())
 	if !c.Transactional {
 		c.Timestamp, err = c.Now(ctx)
-	} else if c.hold, err = c.Hold(ctx, c.holdName(), 0, c.HoldFor); err == nil {
+	} else if err = c.takeHold(ctx, 0); err == nil {
 		c.Timestamp = c.hold.At
 	}
 	if err != nil {
+		return nil, err
+	}
+	if err := c.planSpans(ctx); err != nil {
+		c.release(ctx)
 		return nil, err
 	}
 	c.pieces = make([][]piece, len(c.Spans))
 	if err := c.journal.Reset(); err != nil {
 		return nil, err
 	}
+	if c.Catalog.Revision > 0 {
+		return c.complete(ctx, record{KeyspacePlan: &c.plan})
+	}
 	return c.complete(ctx, record{Plan: &c.plan})
+}
+
+// planSpans completes a plan that has its timestamp.
+func (c *creation) planSpans(ctx context.Context) error {
+	catalog, err := c.catalog(ctx)
+	if err == nil && catalog.Revision != c.checked {
+		err = c.checkCatalog(ctx, catalog)
+	}
+	if err != nil {
+		return err
+	}
+	c.Catalog, c.areas = *catalog, c.areasIn(catalog)
+	c.Spans, err = c.spans(ctx)
+	return err
 }
 
 // complete notes the start of this run in the journal, and does the remaining work.
@@ -230,7 +281,11 @@ func (c *creation) removeLeftovers(ctx context.Context, files contents) {
 // finish writes the index and the manifest.
 func (c *creation) finish(ctx context.Context) (_ *manifest, err error) {
 	d := c.folder()
-	m, x := c.describe()
+	omitted, err := c.omissions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	m, x := c.describe(omitted)
 	if m.Settings, err = c.storedSettings(ctx); err != nil {
 		return nil, fmt.Errorf("read the cluster's settings: %w", err)
 	}
@@ -267,7 +322,7 @@ func (c *creation) finish(ctx context.Context) (_ *manifest, err error) {
 }
 
 // describe returns the manifest and the index of the pieces.
-func (c *creation) describe() (*manifest, *index) {
+func (c *creation) describe(omitted changes) (*manifest, *index) {
 	m := &manifest{Info: Info{
 		ID: c.id(), ClusterID: c.Scheduler.ClusterID(), Kind: kind.Raw, Prefix: c.Prefix,
 		Timestamp: uint64(c.Timestamp), Time: c.Timestamp.Time().UTC(), Encrypted: len(c.recipients) > 0,
@@ -275,15 +330,21 @@ func (c *creation) describe() (*manifest, *index) {
 	if c.Transactional {
 		m.Kind = kind.Transactional
 	}
-	x := new(index)
+	x := &index{Catalog: c.storedCatalog(omitted.dropped)}
+	if c.Keyspace != "" {
+		m.Keyspace, m.KeyspaceID = c.Keyspace, x.Catalog.Keyspaces[0].ID
+	} else {
+		m.Keyspaces, m.OmittedKeyspaces = namesIn(&x.Catalog), omitted.all()
+	}
 	var last []byte
 	for _, p := range slices.Concat(c.pieces...) {
-		if p.Keys == 0 {
+		a := c.areas[c.Spans[p.Span].Area]
+		if p.Keys == 0 || slices.Contains(omitted.dropped, a.Keyspace) {
 			continue
 		}
-		from := c.Prefix
+		from := a.Start
 		if last != nil {
-			from = separator(last, p.First)
+			from = maxKey(from, separator(last, p.First))
 		}
 		m.Rows, m.Keys, m.Bytes = append(m.Rows, p.File), m.Keys+p.Keys, m.Bytes+p.Bytes
 		x.Parts, last = append(x.Parts, part{from, p.LongestKey, p.summary}), p.Last

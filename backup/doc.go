@@ -2,8 +2,13 @@
 //
 // [Create] adds a backup to a URL, which is a directory's path or s3://bucket/prefix. [List],
 // [Verify] and [Prune] look after the backups there, and need no cluster. [Restore] loads one into an
-// empty range of a cluster of any size and engine. All of them use the public protocol, and the
-// rights of an ordinary client.
+// empty range of a cluster of any size and engine. All of them use the public protocol.
+//
+// # Keyspaces
+//
+// A backup has one keyspace, or the keys of V1 clients with a prefix, or the whole cluster with its
+// keyspaces and rights. While rights are on, the last needs an administrator. Create fails before it
+// copies anything if it may not read all that belongs into the backup.
 //
 // # What a backup shows
 //

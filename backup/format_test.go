@@ -83,8 +83,8 @@ func TestTheBytesOfAManifestAreFixed(t *testing.T) {
 		_, err := decodeManifest(id, flipped)
 		require.ErrorContains(t, err, id+"/manifest", "bit %d", i)
 	}
-	_, err = decodeManifest(id, bytes.Replace(text, []byte("backup 1 "), []byte("backup 2 "), 1))
-	require.ErrorContains(t, err, "has format 2, and this release reads up to 1")
+	_, err = decodeManifest(id, bytes.Replace(text, []byte("backup 1 "), []byte("backup 3 "), 1))
+	require.ErrorContains(t, err, "has format 3, and this release reads up to 2")
 	_, err = decodeManifest(strings.Replace(id, "2", "1", 1), text)
 	require.ErrorContains(t, err, "belongs to the backup "+id)
 

@@ -7,10 +7,14 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"slices"
+	"sort"
 
 	"filippo.io/age"
 
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 // maxIndexBytes limits an unsealed index.
@@ -18,10 +22,11 @@ const maxIndexBytes = 32 << 20
 
 // index holds what the manifest may not show about the files of rows.
 type index struct {
-	Parts []part `json:"parts"` // one for each file
+	Parts   []part           `json:"parts"` // one for each file
+	Catalog keyspace.Catalog `json:"catalog,omitzero"`
 }
 
-// part describes a file of rows. Its range ends where that of the next begins.
+// part describes a file of rows. Its range ends where that of the next begins, or with its area.
 type part struct {
 	From       []byte `json:"from"`
 	LongestKey int    `json:"longest_key"`
@@ -54,6 +59,7 @@ type reader struct {
 	folder
 	*manifest
 	index
+	areas      areas
 	identities []age.Identity // empty unless the backup is encrypted
 }
 
@@ -89,28 +95,53 @@ func (r *reader) decodeIndex(stored []byte) error {
 	if err != nil {
 		return err
 	}
-	if err := json.Unmarshal(text, &r.index); err != nil || len(r.Parts) != len(r.Rows) {
+	if err := json.Unmarshal(text, &r.index); err != nil || len(r.Parts) != len(r.Rows) || !r.validCatalog() {
 		return errMalformed
 	}
+	r.areas = backupAreas(&r.Catalog, r.Kind == kind.Transactional, r.Keyspace, r.Prefix)
 	for i, p := range r.Parts {
-		if !bytes.HasPrefix(p.From, r.Prefix) || i > 0 && bytes.Compare(r.Parts[i-1].From, p.From) >= 0 {
+		if a, found := r.areas.find(p.From); !found || a.Keyspace != "" && !bytes.HasPrefix(p.From, a.Start) || i > 0 && bytes.Compare(r.Parts[i-1].From, p.From) >= 0 {
 			return errMalformed
 		}
 	}
 	return nil
 }
 
-// bounds returns the range of a part. An empty to is the end of the backup's prefix.
+// validCatalog reports whether the catalog has the manifest's keyspaces, each of them once.
+func (r *reader) validCatalog() bool {
+	c, names := &r.Catalog, r.Keyspaces
+	if r.Keyspace != "" {
+		names = append([]string{r.Keyspace}, names...)
+	}
+	for i := range c.Keyspaces {
+		if k := &c.Keyspaces[i]; !exists(k) || k.Name == "" || c.Named(k.Name) != k || c.Kind != r.Kind {
+			return false
+		}
+	}
+	return c.Validate() == nil && slices.Equal(names, namesIn(c))
+}
+
+// bounds returns the range of a part. An empty to is no bound.
 func (r *reader) bounds(i int) (from, to []byte) {
 	if i+1 < len(r.Parts) {
 		to = r.Parts[i+1].From
 	}
-	return r.Parts[i].From, to
+	a, _ := r.areas.find(r.Parts[i].From)
+	return r.Parts[i].From, minEnd(to, a.End)
 }
 
-// within reports whether a key is in [from, to). An empty to is no bound.
-func within(key, from, to []byte) bool {
-	return bytes.Compare(key, from) >= 0 && (len(to) == 0 || bytes.Compare(key, to) < 0)
+// partsIn returns the parts that overlap some areas, each of which lies in another of the backup's.
+func (r *reader) partsIn(all ...area) (parts []int) {
+	for _, a := range all {
+		first := sort.Search(len(r.Parts), func(i int) bool {
+			_, to := r.bounds(i)
+			return within(a.Start, nil, to)
+		})
+		for i := first; i < len(r.Parts) && within(r.Parts[i].From, nil, a.End); i++ {
+			parts = append(parts, i)
+		}
+	}
+	return parts
 }
 
 // rows returns the rows of a part, from the bytes of its file. A row is valid until the next one.
@@ -128,7 +159,7 @@ func (r *reader) rows(i int, stored []byte) iter.Seq2[bulk.Row, error] {
 		var sum summer
 		for row, err := range decodeRows(plain) {
 			sum.add(row)
-			if err != nil || sum.Bytes > r.Parts[i].Bytes || !bytes.HasPrefix(row.Key, r.Prefix) || !within(row.Key, from, to) {
+			if err != nil || sum.Bytes > r.Parts[i].Bytes || !within(row.Key, from, to) {
 				fail("has malformed rows")
 				return
 			}

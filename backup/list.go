@@ -33,13 +33,17 @@ type Entry struct {
 	manifestMissing bool
 }
 
-// series identifies the backups that replace each other: those of one cluster and prefix.
+// series identifies the backups that replace each other: those of one cluster, keyspace and prefix.
 type series struct {
-	cluster uint64
-	prefix  string
+	cluster    uint64
+	prefix     string
+	keyspace   string
+	keyspaceID uint32 // a new keyspace may have the name of a dropped one
 }
 
-func (e Entry) series() series { return series{e.ClusterID, string(e.Prefix)} }
+func (e Entry) series() series {
+	return series{e.ClusterID, string(e.Prefix), e.Keyspace, e.KeyspaceID}
+}
 
 func (e Entry) hasManifest() bool { return e.Kind != "" }
 

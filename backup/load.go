@@ -22,25 +22,12 @@ func (m move) forth(b, key []byte) []byte { return append(append(b, m.to...), ke
 // back reverses forth.
 func (m move) back(b, key []byte) []byte { return append(append(b, m.from...), key[len(m.to):]...) }
 
-// target returns the range of a selected part in the cluster. The ranges of all selected parts cover
-// the target's prefix.
-func (r *restoration) target(i int) (from, to []byte) {
-	low, high := r.backup.bounds(i)
-	from, to = r.move.to, bulk.PrefixEnd(r.move.to)
-	if bytes.HasPrefix(low, r.move.from) {
-		from = r.move.forth(nil, low)
-	}
-	if len(high) > 0 && bytes.HasPrefix(high, r.move.from) {
-		to = r.move.forth(nil, high)
-	}
-	return from, to
-}
-
 // selectedRows returns the rows of a part that have the selected prefix.
 func (r *restoration) selectedRows(i int, stored []byte) iter.Seq2[bulk.Row, error] {
 	return func(yield func(bulk.Row, error) bool) {
+		prefix := r.targets[i].from
 		for row, err := range r.backup.rows(i, stored) {
-			if (err != nil || bytes.HasPrefix(row.Key, r.move.from)) && !yield(row, err) {
+			if (err != nil || bytes.HasPrefix(row.Key, prefix)) && !yield(row, err) {
 				return
 			}
 		}
@@ -90,7 +77,7 @@ func (r *restoration) load(ctx context.Context) error {
 				group.Go(func() error {
 					defer inFlight.Release(weight)
 					defer m.add(uint64(len(b.rows)), uint64(b.bytes))
-					return r.cluster.Write(ctx, b.rows)
+					return r.cluster.keys(r.targets[i].transactional).Write(ctx, b.rows)
 				})
 				return nil
 			})
@@ -103,6 +90,11 @@ func (r *restoration) load(ctx context.Context) error {
 type batch struct {
 	rows  []bulk.Row
 	bytes int
+	end   []byte // of its area, because a user's transaction must stay in one keyspace
+}
+
+func (b *batch) takes(key []byte, size int) bool {
+	return len(b.rows) == 0 || len(b.rows) < bulk.BatchRows && b.bytes+size <= bulk.BatchBytes && within(key, nil, b.end)
 }
 
 // eachBatch reads a part's file, and passes its rows to write, without those that have expired.
@@ -111,6 +103,7 @@ func (r *restoration) eachBatch(ctx context.Context, i int, write func(batch) er
 	if err != nil {
 		return err
 	}
+	t := r.targets[i]
 	var b batch
 	var memory []byte
 	for row, err := range r.selectedRows(i, stored) {
@@ -120,18 +113,22 @@ func (r *restoration) eachBatch(ctx context.Context, i int, write func(batch) er
 		if r.expired(row, 0) {
 			continue
 		}
-		size := row.Size() + len(r.move.to) - len(r.move.from)
-		if len(b.rows) == bulk.BatchRows || len(b.rows) > 0 && b.bytes+size > bulk.BatchBytes {
+		size := row.Size() + len(t.to) - len(t.from)
+		if memory = memory[len(memory):]; cap(memory) < size {
+			memory = make([]byte, 0, max(size, 64<<10))
+		}
+		memory = append(t.forth(memory, row.Key), row.Value...)
+		key := slices.Clip(memory[:size-len(row.Value)])
+		if !b.takes(key, size) {
 			if err := write(b); err != nil {
 				return err
 			}
 			b = batch{rows: make([]bulk.Row, 0, len(b.rows))}
 		}
-		if memory = memory[len(memory):]; cap(memory) < size {
-			memory = make([]byte, 0, max(size, 64<<10))
+		if len(b.rows) == 0 {
+			a, _ := t.areas.find(key)
+			b.end = a.End
 		}
-		memory = append(r.move.forth(memory, row.Key), row.Value...)
-		key := slices.Clip(memory[:size-len(row.Value)])
 		b.rows, b.bytes = append(b.rows, bulk.Row{Key: key, Value: memory[len(key):], Expires: row.Expires}), b.bytes+size
 	}
 	if len(b.rows) == 0 {

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	format       = 1
+	newestFormat = 2
 	manifestName = "manifest"
 
 	maxFiles     = 100_000
@@ -38,7 +38,16 @@ type Info struct {
 	ID        string    `json:"id"`
 	ClusterID uint64    `json:"cluster_id,string"`
 	Kind      kind.Kind `json:"kind"`
-	Prefix    []byte    `json:"prefix"` // of all keys; empty for a backup of the whole cluster
+	Prefix    []byte    `json:"prefix"` // of all keys, within Keyspace if there is one; may be empty
+
+	// Keyspace and KeyspaceID are set in a backup of one keyspace. Kind is still that of the cluster.
+	Keyspace   string `json:"keyspace,omitempty"`
+	KeyspaceID uint32 `json:"keyspace_id,omitempty"`
+
+	// Keyspaces lists those in a backup of the whole cluster. OmittedKeyspaces lists those that it
+	// lacks, because they were created or deleted while it ran.
+	Keyspaces        []string `json:"keyspaces,omitempty"`
+	OmittedKeyspaces []string `json:"omitted_keyspaces,omitempty"`
 
 	// Timestamp is the moment that a transactional backup shows, and the start of a raw one. Time is
 	// the same moment by the scheduler's clock.
@@ -77,10 +86,18 @@ func hashOf(data []byte) string {
 
 const manifestHead = "flotilla backup %d %s\n"
 
+// format returns the earliest format that can hold the backup.
+func (m *manifest) format() int {
+	if m.Keyspace == "" && len(m.Keyspaces) == 0 {
+		return 1
+	}
+	return 2
+}
+
 func (m *manifest) encode() ([]byte, error) {
 	body, err := json.Marshal(m)
 	body = append(body, '\n')
-	return append(fmt.Appendf(nil, manifestHead, format, hashOf(body)), body...), err
+	return append(fmt.Appendf(nil, manifestHead, m.format(), hashOf(body)), body...), err
 }
 
 // decodeManifest accepts only the manifest of the backup id.
@@ -93,11 +110,11 @@ func decodeManifest(id string, data []byte) (*manifest, error) {
 	switch _, err := fmt.Sscanf(string(head)+"\n", manifestHead, &version, &hash); {
 	case err != nil:
 		return nil, damaged("does not begin like a manifest")
-	case version > format:
-		return nil, notMet("a newer release of flotilla", "%s/%s has format %d, and this release reads up to %d", id, manifestName, version, format)
-	case string(head)+"\n" != fmt.Sprintf(manifestHead, format, hashOf(body)):
+	case version > newestFormat:
+		return nil, notMet("a newer release of flotilla", "%s/%s has format %d, and this release reads up to %d", id, manifestName, version, newestFormat)
+	case string(head)+"\n" != fmt.Sprintf(manifestHead, version, hashOf(body)):
 		return nil, damaged("has the wrong checksum")
-	case json.Unmarshal(body, m) != nil || !m.valid():
+	case json.Unmarshal(body, m) != nil || !m.valid() || version != m.format():
 		return nil, damaged("is malformed")
 	case m.ID != id:
 		return nil, damaged("belongs to the backup " + m.ID + ": give the directory that name")

@@ -36,7 +36,7 @@ type Options struct {
 
 // Progress is the state of one step of a job.
 type Progress struct {
-	Step        string // "copying", "verifying", "comparing", "splitting", "loading" or "checking"
+	Step        string // "copying", "verifying", "comparing", "creating keyspaces", "splitting", "loading" or "checking"
 	Keys, Bytes uint64
 	TotalBytes  uint64 // an estimate while copying; 0 if unknown
 }

@@ -14,7 +14,7 @@ const abandonedAfter = 24 * time.Hour
 
 // PruneOptions configure Prune.
 type PruneOptions struct {
-	// Keep is the number of complete backups that remain of each cluster and prefix. It must be positive.
+	// Keep is the number of complete backups that remain of each cluster, keyspace and prefix. It must be positive.
 	Keep int
 
 	// DryRun returns what would be removed, and removes nothing.
@@ -23,7 +23,7 @@ type PruneOptions struct {
 
 // Prune removes the old backups at a URL, and returns them, also after an error.
 //
-// A backup is old if Keep newer ones of the same cluster and prefix are [Complete]. So a backup of
+// A backup is old if Keep newer ones of the same cluster, keyspace and prefix are [Complete]. So a backup of
 // a prefix or of a new, empty cluster never displaces another. An incomplete backup is removed after
 // a day without a new file. So is one that lacks only its manifest, once Keep newer ones are complete.
 // One with an unreadable manifest stays, because a later release may have written it.

@@ -2,15 +2,16 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
-	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/journal"
-	"github.com/flotillakv/flotilla/kv/request"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -19,14 +20,23 @@ type RestoreOptions struct {
 	Options
 
 	// ID selects a backup, and may be [Latest]. If it is empty, the newest is restored, unless the URL
-	// has backups of several clusters or prefixes.
+	// has backups of several clusters, keyspaces or prefixes.
 	ID string
 
 	// Identities are secret keys of age, for an encrypted backup.
 	Identities []string
 
+	// Keyspace is the one keyspace to restore into, which must exist. It receives all keys of a backup
+	// of one keyspace, or of a backup without keyspaces. Of any other backup, it receives the keyspace
+	// with the same name. If it is empty, keyspaces keep their names.
+	Keyspace string
+
+	// FromKeyspace selects one of the backup's keyspaces, and FromOutside the keys outside all of them.
+	FromKeyspace string
+	FromOutside  bool
+
 	// Prefix selects some of the backup's keys. It must begin with the backup's own prefix, which is
-	// the default.
+	// the default. It applies within the selected keyspace, or else to the keys of V1 clients.
 	Prefix []byte
 
 	// ToPrefix takes the place of that prefix in every key, unless it is nil. It may be empty.
@@ -40,8 +50,9 @@ type RestoreOptions struct {
 // Restored is the result of Restore.
 type Restored struct {
 	Backup      Info
-	Keys, Bytes uint64 // that the range has now; the bytes are those of the backup's keys and values
-	Expired     uint64 // keys that are left out, because their time has passed
+	Keys, Bytes uint64   // that the range has now; the bytes are those of the backup's keys and values
+	Expired     uint64   // keys that are left out, because their time has passed
+	Keyspaces   []string // those of the cluster that were restored into
 }
 
 // claim is the only record of a restore's journal. It says that the range was empty, so a later run
@@ -49,24 +60,31 @@ type Restored struct {
 type claim struct {
 	ID     string
 	Target []byte // the prefix
+	Areas  []area `json:",omitempty"` // takes the place of Target; earlier releases lack it
 }
 
 // restoration is one run of Restore.
 type restoration struct {
 	RestoreOptions
-	cluster *connection
-	backup  *reader
-	move    move
-	parts   []int           // those that have selected keys
-	loaded  map[int]summary // the parts that an earlier run has completed
-	resumed bool
+	cluster  *connection
+	backup   *reader
+	catalog  *keyspace.Catalog // of the cluster
+	sections []*section
+	parts    []int           // those that have selected keys
+	targets  map[int]target  // of those parts
+	loaded   map[int]summary // the parts that an earlier run has completed
+	resumed  bool
 
-	skew time.Duration // of the cluster's clock against this machine's
+	withCatalog bool          // it restores the keyspaces' properties and the rights too
+	skew        time.Duration // of the cluster's clock against this machine's
 }
 
 // Restore loads a backup from a URL into an empty range of a cluster, or continues a restore that was
 // interrupted. Nobody else may write to the range until it returns. It splits the range first, and
 // compares the cluster's rows with the backup at the end.
+//
+// The restore of a whole cluster creates its keyspaces, which needs an administrator. After the keys,
+// it restores their quotas and states, and the grants. It never turns rights on, or drops a keyspace.
 //
 // The errors [ErrNotFound], [ErrWrongKey], [ErrWrongKind] and [ErrNotEmpty] come before anything is
 // written. Restored transactional keys have new commit times, and no older versions.
@@ -80,19 +98,17 @@ func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions)
 		return Restored{}, err
 	}
 	defer r.cluster.close()
-	j, earlier, err := journal.Open[claim](o.StateDir, "restore", r.cluster.Scheduler.ClusterID(), b.String(), o.ID, fmt.Sprintf("%x", o.Prefix), o.ToPrefix)
+	identity := []any{r.cluster.Scheduler.ClusterID(), b.String(), o.ID, fmt.Sprintf("%x", o.Prefix), o.ToPrefix}
+	if o.Keyspace != "" || o.FromKeyspace != "" || o.FromOutside {
+		identity = append(identity, o.Keyspace, o.FromKeyspace, o.FromOutside)
+	}
+	j, earlier, err := journal.Open[claim](o.StateDir, "restore", identity...)
 	if err != nil {
 		return Restored{}, err
 	}
 	defer j.Close()
-	if len(earlier) > 0 {
-		empty, err := r.isEmpty(ctx, earlier[0].Target, bulk.PrefixEnd(earlier[0].Target))
-		if err != nil {
-			return Restored{}, err
-		}
-		if !empty {
-			r.resumed, r.ID = true, earlier[0].ID
-		}
+	if err := r.recall(ctx, earlier); err != nil {
+		return Restored{}, err
 	}
 	if err := r.prepare(ctx, b); err != nil {
 		return Restored{}, err
@@ -107,33 +123,53 @@ func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions)
 		return Restored{}, err
 	}
 	result, err := r.check(ctx)
+	if err == nil {
+		err = r.finishCatalog(ctx)
+	}
 	if err != nil {
 		return Restored{}, err
 	}
 	return result, j.Reset()
 }
 
-// prepare opens the backup, and rejects what cannot succeed. It writes no keys.
+// recall reads the cluster's catalog, and finds out whether an earlier run has left rows.
+func (r *restoration) recall(ctx context.Context, earlier []claim) (err error) {
+	if r.catalog, err = r.cluster.catalog(ctx); err != nil || len(earlier) == 0 {
+		return err
+	}
+	claimed := earlier[0].Areas
+	if claimed == nil {
+		claimed = clusterAreas(r.catalog, r.cluster.Transactional).ofV1().clip(keyspace.PrefixRange(earlier[0].Target))
+	}
+	empty, err := r.cluster.isEmpty(ctx, slices.DeleteFunc(claimed, func(a area) bool {
+		return a.droppedFrom(r.catalog) || !a.V2 && a.Transactional != r.cluster.Transactional
+	}))
+	if !empty {
+		r.resumed, r.ID = true, earlier[0].ID
+	}
+	return err
+}
+
+// prepare opens the backup, rejects what cannot succeed, and creates the keyspaces. It writes no keys.
 func (r *restoration) prepare(ctx context.Context, b bucket.Bucket) error {
 	if err := r.open(ctx, b); err != nil {
 		return err
 	}
-	if err := r.selectKeys(ctx); err != nil {
+	if err := r.selectKeys(); err != nil {
 		return err
 	}
-	if err := r.checkCluster(ctx); err != nil {
-		return err
+	for _, check := range []func(context.Context) error{r.checkCluster, r.checkAdministrator, r.checkKeys, r.checkRange} {
+		if err := check(ctx); err != nil {
+			return err
+		}
 	}
-	if err := r.checkRange(ctx); err != nil {
-		return err
+	r.noteLimits()
+	if r.ApplySettings && len(r.backup.Settings) > 0 {
+		if err := r.cluster.applySettings(ctx, r.backup.Settings); err != nil {
+			return fmt.Errorf("apply the backup's settings: %w", err)
+		}
 	}
-	if !r.ApplySettings || len(r.backup.Settings) == 0 {
-		return nil
-	}
-	if err := r.cluster.applySettings(ctx, r.backup.Settings); err != nil {
-		return fmt.Errorf("apply the backup's settings: %w", err)
-	}
-	return nil
+	return r.createKeyspaces(ctx)
 }
 
 func (r *restoration) open(ctx context.Context, b bucket.Bucket) error {
@@ -167,13 +203,16 @@ func (r *restoration) choose(b bucket.Bucket, entries []Entry) (Entry, error) {
 	if r.ID != "" {
 		return find(b, entries, r.ID)
 	}
+	if name := cmp.Or(r.FromKeyspace, r.Keyspace); name != "" && slices.ContainsFunc(entries, func(e Entry) bool { return e.Keyspace == name }) {
+		entries = slices.DeleteFunc(entries, func(e Entry) bool { return e.Keyspace != "" && e.Keyspace != name })
+	}
 	newest, err := find(b, entries, Latest)
 	if err != nil || newest.Err != nil {
 		return newest, err
 	}
 	for _, e := range entries {
 		if e.hasManifest() && e.series() != newest.series() {
-			return e, invalid("--id with one that flotilla backup list shows", "%s has backups of several clusters or prefixes", b)
+			return e, invalid("--id with one that flotilla backup list shows", "%s has backups of several clusters or prefixes, or of different keyspaces", b)
 		}
 		if e.ID > newest.ID {
 			r.notef("the newer backup %s is incomplete", e.ID)
@@ -182,65 +221,23 @@ func (r *restoration) choose(b bucket.Bucket, entries []Entry) (Entry, error) {
 	return newest, nil
 }
 
-// selectKeys sets r.move and r.parts.
-func (r *restoration) selectKeys(ctx context.Context) error {
-	r.move = move{from: r.backup.Prefix}
-	if len(r.Prefix) > 0 {
-		r.move.from = r.Prefix
-	}
-	r.move.to = r.move.from
-	if r.ToPrefix != nil {
-		r.move.to = r.ToPrefix
-	}
-	if !bytes.HasPrefix(r.move.from, r.backup.Prefix) {
-		return invalid("a --prefix that begins with it, or none", "backup %s has only the keys with the prefix %q", r.backup.ID, r.backup.Prefix)
-	}
-	for i := range r.backup.Parts {
-		if from, to := r.backup.bounds(i); within(r.move.from, from, to) || bytes.HasPrefix(from, r.move.from) {
-			r.parts = append(r.parts, i)
-		}
-	}
-	return r.checkLengths(ctx)
-}
-
-// checkLengths rejects a new prefix that makes a key empty or too long. It reads only the files that
-// can have such a key.
-func (r *restoration) checkLengths(ctx context.Context) error {
-	growth, limit := len(r.move.to)-len(r.move.from), request.DefaultLimits().KeyBytes
-	for n, i := range r.parts {
-		mayVanish := n == 0 && len(r.move.to) == 0 && growth < 0
-		if !mayVanish && r.backup.Parts[i].LongestKey+growth <= limit {
-			continue
-		}
-		stored, err := r.backup.read(ctx, r.backup.Rows[i])
-		if err != nil {
-			return err
-		}
-		for row, err := range r.selectedRows(i, stored) {
-			switch length := len(row.Key) + growth; {
-			case err != nil:
-				return err
-			case length == 0:
-				return invalid("a --to-prefix that is not empty", "one key is the prefix itself, and would become empty")
-			case length > limit:
-				return invalid("a shorter --to-prefix", "a key would have %d bytes, and the limit is %d", length, limit)
-			}
-		}
-	}
-	return nil
-}
-
 func (r *restoration) checkCluster(ctx context.Context) error {
-	if is := r.cluster.kind; is != r.backup.Kind && (is == kind.Raw || is == kind.Transactional) {
-		return because(ErrWrongKind, "a cluster that is new, or "+string(r.backup.Kind), "the backup is %s, and the cluster is %s", r.backup.Kind, is)
+	transactional := r.backup.Kind == kind.Transactional
+	switch is := r.cluster.kind; {
+	case r.into() != "": // addInto has compared the kinds
+	case is == kind.Transactional && !transactional:
+		return because(ErrWrongKind, "--keyspace, or a cluster that is new, or raw", "the backup is raw, and the cluster is transactional")
+	case is == kind.Raw && transactional:
+		return because(ErrWrongKind, "a cluster that is new, or transactional", "the backup is transactional, and the cluster is raw")
+	default:
+		r.cluster.Transactional = transactional
 	}
-	r.cluster.Transactional = r.backup.Kind == kind.Transactional
 	now, err := r.cluster.Now(ctx)
 	if err != nil {
 		return err
 	}
 	r.skew = time.Until(now.Time())
-	if r.cluster.Transactional && uint64(now) < r.backup.Timestamp { // applications may keep timestamps in values
+	if transactional && uint64(now) < r.backup.Timestamp { // applications may keep timestamps in values
 		return notMet("correct the scheduler's clock, or wait", "the cluster's time, %s, is before the backup's, %s",
 			now.Time().UTC().Format(time.RFC3339Nano), r.backup.Time.Format(time.RFC3339Nano))
 	}
@@ -248,30 +245,37 @@ func (r *restoration) checkCluster(ctx context.Context) error {
 }
 
 // elsewhere is the advice for a range that cannot be used.
-const elsewhere = "an empty cluster, or --to-prefix with a prefix that no key has"
+const elsewhere = "an empty cluster or keyspace, or --to-prefix with a prefix that no key has"
 
 // checkRange requires that the range has no rows but those that an earlier run has loaded.
 func (r *restoration) checkRange(ctx context.Context) error {
-	if r.resumed && len(r.parts) > 0 {
-		r.notef("continuing the restore of backup %s", r.backup.ID)
-		return r.survey(ctx)
+	var unwritten []area
+	for _, s := range r.sections {
+		if !r.resumed || len(s.parts) == 0 {
+			unwritten = append(unwritten, s.areas...)
+		}
 	}
-	empty, err := r.isEmpty(ctx, r.move.to, bulk.PrefixEnd(r.move.to))
-	const advice = elsewhere + "; an unfinished restore continues only with its own arguments and --state-dir"
-	switch {
-	case err != nil || empty:
+	err := r.each(ctx, len(unwritten), func(ctx context.Context, i int) error { return r.requireEmpty(ctx, unwritten[i]) })
+	if err != nil || !r.resumed {
 		return err
-	case len(r.move.to) == 0:
-		return because(ErrNotEmpty, advice, "the cluster is not empty, and nothing was restored")
 	}
-	return because(ErrNotEmpty, advice, "the cluster has keys with the prefix %q, and nothing was restored", r.move.to)
+	r.notef("continuing the restore of backup %s", r.backup.ID)
+	return r.survey(ctx)
 }
 
-func (r *restoration) isEmpty(ctx context.Context, from, to []byte) (bool, error) {
-	for _, err := range r.cluster.Rows(ctx, 0, from, to) {
-		return false, err
+func (r *restoration) requireEmpty(ctx context.Context, a area) error {
+	const advice = elsewhere + "; an unfinished restore continues only with its own arguments and --state-dir"
+	owner, prefix := "the cluster", r.prefixes().to
+	if a.V2 || r.into() != "" {
+		owner = listed([]string{a.Keyspace})
 	}
-	return true, nil
+	switch empty, err := r.cluster.isEmpty(ctx, areas{a}); {
+	case err != nil || empty:
+		return err
+	case len(prefix) == 0:
+		return because(ErrNotEmpty, advice, "%s is not empty, and nothing was restored", owner)
+	}
+	return because(ErrNotEmpty, advice, "%s has keys with the prefix %q, and nothing was restored", owner, prefix)
 }
 
 // regionBytes is the least data for which a restore creates a region.
@@ -282,18 +286,20 @@ func (r *restoration) begin(ctx context.Context, j *journal.Journal[claim]) erro
 	if err := j.Reset(); err != nil {
 		return err
 	}
-	if err := j.Append(claim{r.backup.ID, r.move.to}); err != nil {
+	if err := j.Append(claim{r.backup.ID, r.prefixes().to, r.taken()}); err != nil {
 		return err
 	}
 	var keys [][]byte
-	var size uint64
-	for _, i := range r.parts {
-		if size >= regionBytes {
-			from, _ := r.target(i)
-			keys, size = append(keys, from), 0
+	for _, s := range r.sections {
+		var size uint64
+		for _, i := range s.parts {
+			if size >= regionBytes {
+				keys, size = append(keys, r.targets[i].Start), 0
+			}
+			size += r.backup.Parts[i].Bytes
 		}
-		size += r.backup.Parts[i].Bytes
 	}
+	slices.SortFunc(keys, bytes.Compare)
 	r.meter(Progress{Step: "splitting"})
 	return r.cluster.Split(ctx, keys)
 }

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"encoding/hex"
 	"fmt"
@@ -10,29 +11,54 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// span is a range that one goroutine copies. It ends where the next begins.
+// span is a range that one goroutine copies. It ends where the next begins, or with its area.
 type span struct {
 	From     []byte
 	Estimate uint64 // of its bytes
+	Area     int    `json:",omitempty"`
 }
 
-// spans divides the keys with a prefix into about n ranges of equal size, at the bounds of regions.
-// The ranges always cover the prefix, whatever the scheduler reports.
-func (c *connection) spans(ctx context.Context, prefix []byte, n int) ([]span, error) {
-	regions, err := c.regions(ctx, prefix)
+// spans divides the backup's areas into ranges at the bounds of regions.
+func (c *creation) spans(ctx context.Context) ([]span, error) {
+	prefixes := [][]byte{c.Prefix}
+	if c.Keyspace != "" {
+		prefixes = nil
+		for _, a := range c.areas {
+			prefixes = append(prefixes, a.Start)
+		}
+	}
+	var regions []span
+	for _, prefix := range prefixes {
+		found, err := c.regions(ctx, prefix)
+		if err != nil {
+			return nil, err
+		}
+		regions = append(regions, found...)
+	}
+	return divide(c.areas, regions, 8*c.parallel()), nil
+}
+
+// divide returns about n spans of equal size, and at least one for each area. They always cover the
+// areas, whatever the scheduler reports.
+func divide(all areas, regions []span, n int) (spans []span) {
 	var total uint64
 	for _, r := range regions {
 		total += r.Estimate
 	}
-	spans := regions[:1]
-	for _, r := range regions[1:] {
-		if last := &spans[len(spans)-1]; len(regions) > n && last.Estimate*uint64(n) < total {
-			last.Estimate += r.Estimate
-		} else {
-			spans = append(spans, r)
+	many := len(regions) > n
+	for i, a := range all {
+		spans = append(spans, span{From: a.Start, Area: i})
+		for ; len(regions) > 0 && within(regions[0].From, nil, a.End); regions = regions[1:] {
+			switch r, last := regions[0], &spans[len(spans)-1]; {
+			case !a.Contains(r.From):
+			case bytes.Equal(r.From, a.Start) || many && last.Estimate*uint64(n) < total:
+				last.Estimate += r.Estimate
+			default:
+				spans = append(spans, span{r.From, r.Estimate, i})
+			}
 		}
 	}
-	return spans, err
+	return spans
 }
 
 // regions returns a span for each region that overlaps a prefix, and at least one.

@@ -13,6 +13,10 @@ import (
 // are read as of at. If at is 0, or the keys are raw, each row is read at some time during the scan.
 // An error is the last element. The caller may keep the rows.
 func (c Cluster) Rows(ctx context.Context, at client.Timestamp, from, to []byte) iter.Seq2[Row, error] {
+	return c.rows(ctx, at, client.Scan{From: from, To: to})
+}
+
+func (c Cluster) rows(ctx context.Context, at client.Timestamp, s client.Scan) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
 		var last []byte
 		var r retrier
@@ -20,7 +24,7 @@ func (c Cluster) Rows(ctx context.Context, at client.Timestamp, from, to []byte)
 			last, r = row.Key, retrier{}
 			return yield(row, nil)
 		}
-		for rest := (client.Scan{From: from, To: to}); ; {
+		for rest := s; ; {
 			err := c.scan(ctx, at, rest, visit)
 			if err == nil {
 				return
@@ -37,6 +41,14 @@ func (c Cluster) Rows(ctx context.Context, at client.Timestamp, from, to []byte)
 			}
 		}
 	}
+}
+
+// IsEmpty reports whether [from, to) has no rows. It reads at most one key.
+func (c Cluster) IsEmpty(ctx context.Context, from, to []byte) (bool, error) {
+	for _, err := range c.rows(ctx, 0, client.Scan{From: from, To: to, Limit: 1, KeyOnly: true}) {
+		return false, err
+	}
+	return true, nil
 }
 
 // scan calls visit for each row until it returns false.

@@ -234,8 +234,8 @@ var layers = []layer{
 	// Where backups are kept.
 	{"backup/internal/bucket", []string{"internal/errcode"}},
 	// Copying data.
-	{"backup", []string{"backup/internal/bucket", "internal/bulk", "internal/errcode", "internal/journal", "kv/client", "kv/mvcc", "kv/request",
-		"network", "proto/kind", "scheduler/admin", "scheduler/client", "security"}},
+	{"backup", []string{"backup/internal/bucket", "internal/bulk", "internal/errcode", "internal/journal", "internal/keyspace", "kv/client", "kv/mvcc", "kv/request",
+		"network", "proto/kind", "scheduler/admin/...", "scheduler/client", "security"}},
 	{"internal/journal", []string{"internal/errcode"}},
 	{"internal/bulk", []string{"env", "kv/client", "kv/mvcc", "scheduler/client"}},
 

@@ -27,7 +27,7 @@ func TestStatusShowsTheLastBackups(t *testing.T) {
 
 	require.NotContains(t, shown(nil, nil), "backup")
 	require.Contains(t, shown(whole, partial),
-		"\nthe last backup is 72h0m0s old: a, 2 keys, 2KiB.\nthe last backup of a prefix is 1m0s old: b, 1 key, 5B.\n")
+		"\nthe last backup is 72h0m0s old: a, 2 keys, 2KiB.\nthe last backup of a prefix or keyspace is 1m0s old: b, 1 key, 5B.\n")
 	require.Contains(t, shown(whole, nil), `"backups":{"whole":{"id":"a","time":"1970-01-01T00:01:00Z","keys":2,"bytes":2048,"age":"72h0m0s"}}`)
 	require.Contains(t, shown(nil, partial), "\nno backup of all keys was reported.\n")
 

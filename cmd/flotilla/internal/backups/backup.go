@@ -3,6 +3,7 @@ package backups
 import (
 	"errors"
 	"fmt"
+	"os"
 
 	"github.com/spf13/cobra"
 
@@ -47,4 +48,38 @@ func size(bytes uint64) string { return quantity.Size(bytes).Rounded() }
 
 func amount(keys, bytes uint64) string {
 	return fmt.Sprintf("%s, %s", command.Count(int(keys), "key"), size(bytes))
+}
+
+// requireNames rejects an empty name of a keyspace, such as that of an unset variable in a script.
+// The command would otherwise work on the whole cluster. Only flags name a keyspace, so that an
+// inherited variable cannot narrow a backup.
+func requireNames(con *command.Console, c *cobra.Command, flags ...string) error {
+	if os.Getenv(command.KeyspaceVariable) != "" && !c.Flags().Changed("keyspace") {
+		con.Notef("this command ignores %s; only --keyspace selects a keyspace", command.KeyspaceVariable)
+	}
+	for _, name := range flags {
+		if f := c.Flags().Lookup(name); f.Changed && f.Value.String() == "" {
+			return command.Usage(fmt.Errorf("--%s needs the name of a keyspace", name))
+		}
+	}
+	return nil
+}
+
+// keyspaces names one keyspace, or counts several.
+func keyspaces(names ...string) string {
+	if len(names) == 1 {
+		return "keyspace " + command.Printable([]byte(names[0]))
+	}
+	return command.Count(len(names), "keyspace")
+}
+
+// contents describes what a backup has.
+func contents(i backup.Info) string {
+	switch {
+	case i.Keyspace != "":
+		return keyspaces(i.Keyspace) + ", " + amount(i.Keys, i.Bytes)
+	case len(i.Keyspaces) > 0:
+		return command.Count(len(i.Keyspaces), "keyspace") + ", " + amount(i.Keys, i.Bytes)
+	}
+	return amount(i.Keys, i.Bytes)
 }

@@ -26,13 +26,18 @@ func create(con *command.Console) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create URL",
 		Short: "Back up a running cluster",
-		Long: `Copy all keys, or those with a prefix, into a new backup at URL. A client's certificate is enough.
+		Long: `Copy the whole cluster, one keyspace, or the keys with a prefix into a new backup at URL. A backup of
+the whole cluster has all keyspaces, with their quotas and grants.
 
-A backup of a transactional cluster shows one moment. A backup of raw keys does not: each key has
+A client's certificate is enough. While rights are on, its user needs the rights read and hold, and
+only an administrator can back up the whole cluster.
+
+A backup of transactional keys shows one moment. A backup of raw keys does not: each key has
 a value that it held at some time during the backup.
 
 If the command is interrupted, run it again within the time of --hold, and it continues.`,
 		Example: `  flotilla backup create /mnt/backups
+  flotilla backup create /mnt/shop --keyspace shop
   flotilla backup create s3://backups/flotilla --recipients-file backup.pub --rate-limit 100MiB`,
 		Args: cobra.ExactArgs(1),
 	}
@@ -40,11 +45,15 @@ If the command is interrupted, run it again within the time of --hold, and it co
 	f.RemoveTimeLimit(c)
 	j.rate.Size = defaultRate
 	j.addWithState(c)
+	c.Flags().StringVar(&o.Keyspace, "keyspace", "", "copy only this keyspace, with its raw and its transactional keys")
 	c.Flags().StringVar(&prefix, "prefix", "", "copy only the keys with this prefix")
 	c.Flags().StringArrayVar(&o.Recipients, "recipient", nil, "encrypt for this public key of age; may be repeated")
 	c.Flags().StringArrayVar(&files, "recipients-file", nil, "encrypt for the public keys in this file; may be repeated")
 	c.Flags().DurationVar(&o.HoldFor, "hold", backup.DefaultHold, "how long an interrupted backup can be continued, and keeps old versions")
-	c.RunE = func(_ *cobra.Command, args []string) (err error) {
+	c.RunE = func(c *cobra.Command, args []string) (err error) {
+		if err := requireNames(con, c, "keyspace"); err != nil {
+			return err
+		}
 		if o.HoldFor < time.Second {
 			return command.Usage(fmt.Errorf("--hold %v is less than a second", o.HoldFor))
 		}
@@ -67,12 +76,12 @@ If the command is interrupted, run it again within the time of --hold, and it co
 			return err
 		}
 		if info.Keys == 0 {
-			con.Notef("the backup has no keys: check --scheduler and --prefix")
+			con.Notef("the backup has no keys: check --scheduler, --keyspace and --prefix")
 		} else if info.Kind == kind.Raw {
 			con.Notef("a backup of raw keys is not one moment: each key has a value that it held while the backup ran")
 		}
 		return con.PrintResult(&f.Format, jsonOf(info), func() {
-			con.Printf("created backup %s: %s, stored in %s\n", info.ID, amount(info.Keys, info.Bytes), size(info.StoredBytes))
+			con.Printf("created backup %s: %s, stored in %s\n", info.ID, contents(info), size(info.StoredBytes))
 		})
 	}
 	return c

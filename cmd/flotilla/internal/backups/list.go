@@ -2,6 +2,8 @@ package backups
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
@@ -54,19 +56,33 @@ func printEntries(con *command.Console, entries []backup.Entry) {
 		con.Notef("there are no backups")
 		return
 	}
-	t := command.NewTable(con.Out, "id", "state", "cluster", "kind", "prefix", "keys", "stored", "encrypted")
+	head := []any{"id", "state", "cluster", "kind", "prefix", "keys", "stored", "encrypted"}
+	if slices.ContainsFunc(entries, func(e backup.Entry) bool { return keyspaceCell(e.Info) != "" }) {
+		head = append(head, "keyspace")
+	}
+	t := command.NewTable(con.Out, head...)
 	for _, e := range entries {
 		row := table.Row{e.ID, e.State, "", "", "", "", size(e.StoredBytes), ""}
 		if e.Kind != "" {
 			encrypted := map[bool]string{true: "yes", false: "no"}[e.Encrypted]
 			row = table.Row{e.ID, e.State, e.ClusterID, e.Kind, command.Abridged(command.Printable(e.Prefix)), e.Keys, size(e.StoredBytes), encrypted}
 		}
-		t.AppendRow(row)
+		t.AppendRow(append(row, keyspaceCell(e.Info))[:len(head)])
 	}
 	t.Render()
 	for _, e := range entries {
 		if e.Err != nil {
 			con.Notef("%v", e.Err)
 		}
+		if len(e.OmittedKeyspaces) > 0 {
+			con.Notef("backup %s lacks what was created or deleted while it ran: %s", e.ID, keyspaces(e.OmittedKeyspaces...))
+		}
 	}
+}
+
+func keyspaceCell(i backup.Info) string {
+	if len(i.Keyspaces) > 0 {
+		return fmt.Sprintf("all (%d)", len(i.Keyspaces))
+	}
+	return command.Printable([]byte(i.Keyspace))
 }

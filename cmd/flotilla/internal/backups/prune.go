@@ -17,9 +17,9 @@ func prune(con *command.Console) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "prune URL --keep N",
 		Short: "Remove old backups",
-		Long: `Remove all but the newest N complete backups of each cluster and prefix at URL, and the incomplete
-backups that have had no new file for a day. Other files stay, and so does a backup whose manifest
-is unreadable. The command does not read the rows, so verify the newest backup first.`,
+		Long: `Remove all but the newest N complete backups of each cluster, keyspace and prefix at URL, and the
+incomplete backups that have had no new file for a day. Other files stay, and so does a backup whose
+manifest is unreadable. The command does not read the rows, so verify the newest backup first.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if !c.Flags().Changed("keep") {
@@ -35,7 +35,7 @@ is unreadable. The command does not read the rows, so verify the newest backup f
 		},
 	}
 	f.Add(c)
-	c.Flags().IntVar(&o.Keep, "keep", 0, "number of complete backups that remain of each cluster and prefix")
+	c.Flags().IntVar(&o.Keep, "keep", 0, "number of complete backups that remain of each cluster, keyspace and prefix")
 	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "show what would be removed, and remove nothing")
 	return c
 }

@@ -18,6 +18,7 @@ type restoredJSON struct {
 	Bytes           uint64   `json:"bytes"`
 	Expired         uint64   `json:"expired_keys"`
 	SettingsApplied bool     `json:"settings_applied"`
+	Keyspaces       []string `json:"keyspaces,omitempty"`
 }
 
 // Restore returns the command restore.
@@ -35,9 +36,13 @@ func Restore(con *command.Console) *cobra.Command {
 		Long: `Load the newest backup at URL into a cluster of any size and engine, and compare the result with
 the backup. The range of the restored keys must be empty, and unused until the command has ended.
 
+A backup of the whole cluster brings back its keyspaces, quotas and grants, which needs an administrator.
+The command never turns rights on. With --keyspace it loads only keys, into a keyspace that exists.
+
 If the command is interrupted, run it again, and it continues. See docs/operate/restore.md.`,
 		Example: `  flotilla restore /mnt/backups
   flotilla restore s3://backups/flotilla --identity backup.key --apply-settings
+  flotilla restore /mnt/backups --from-keyspace shop --keyspace shop-yesterday
   flotilla restore /mnt/backups --prefix order/ --to-prefix yesterday/order/`,
 		Args: cobra.ExactArgs(1),
 	}
@@ -46,10 +51,16 @@ If the command is interrupted, run it again, and it continues. See docs/operate/
 	j.addWithState(c)
 	addIdentityFlag(c, &files)
 	c.Flags().StringVar(&o.ID, "id", "", "restore this backup instead of the newest")
+	c.Flags().StringVar(&o.Keyspace, "keyspace", "", "restore into this keyspace; of a backup of all keyspaces, only the one with this name")
+	c.Flags().StringVar(&o.FromKeyspace, "from-keyspace", "", "restore only this keyspace of the backup")
+	c.Flags().BoolVar(&o.FromOutside, "from-outside", false, "restore only the keys that were outside all keyspaces")
 	c.Flags().StringVar(&prefix, "prefix", "", "restore only the keys with this prefix (default the backup's own prefix)")
 	c.Flags().StringVar(&toPrefix, "to-prefix", "", "replace that prefix with this one")
 	c.Flags().BoolVar(&o.ApplySettings, "apply-settings", false, "also restore what flotilla config set has stored; needs an administrator")
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
+		if err := requireNames(con, c, "keyspace", "from-keyspace"); err != nil {
+			return err
+		}
 		if o.Prefix, err = command.ParseBytes(prefix); err == nil && c.Flags().Changed("to-prefix") {
 			o.ToPrefix, err = command.ParseBytes(toPrefix)
 		}
@@ -72,7 +83,7 @@ If the command is interrupted, run it again, and it continues. See docs/operate/
 		if r.Keys+r.Expired == 0 && len(o.Prefix) > 0 {
 			return command.NotFound("keys with the prefix " + command.Printable(o.Prefix) + " in backup " + r.Backup.ID)
 		}
-		result := restoredJSON{jsonOf(r.Backup), r.Keys, r.Bytes, r.Expired, o.ApplySettings}
+		result := restoredJSON{jsonOf(r.Backup), r.Keys, r.Bytes, r.Expired, o.ApplySettings, r.Keyspaces}
 		return con.PrintResult(&f.Format, result, func() { printRestored(con, result) })
 	}
 	return c
@@ -80,6 +91,9 @@ If the command is interrupted, run it again, and it continues. See docs/operate/
 
 func printRestored(con *command.Console, r restoredJSON) {
 	con.Printf("restored backup %s of %s: %s; the cluster matches it\n", r.Backup.ID, command.WallTime(r.Backup.Time), amount(r.Keys, r.Bytes))
+	if len(r.Keyspaces) > 0 {
+		con.Printf("restored %s\n", keyspaces(r.Keyspaces...))
+	}
 	if r.Expired > 0 {
 		con.Printf("left out because they have expired: %s\n", command.Count(int(r.Expired), "key"))
 	}

@@ -73,7 +73,7 @@ func printVerified(con *command.Console, results []verifiedJSON) {
 				con.Printf("  %s\n", fault)
 			}
 		case r.Decoded:
-			con.Printf("backup %s is intact: %s\n", r.ID, amount(r.Keys, r.Bytes))
+			con.Printf("backup %s is intact: %s\n", r.ID, contents(r.Info))
 		default:
 			con.Printf("backup %s is intact: all checksums match; its rows were not decrypted\n", r.ID)
 		}

@@ -17,7 +17,7 @@ func Backups(w io.Writer, b health.Backups) {
 		fmt.Fprintln(w, "no backup of all keys was reported.")
 	}
 	if b.Partial != nil {
-		fmt.Fprintf(w, "the last backup of a prefix %s.\n", describeBackup(b.Partial))
+		fmt.Fprintf(w, "the last backup of a prefix or keyspace %s.\n", describeBackup(b.Partial))
 	}
 }
 

@@ -1,0 +1,79 @@
+package keyspaces
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/backup"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+	"github.com/flotillakv/flotilla/testcluster"
+)
+
+func TestBackupsNeedOnlyTheRightsOnTheirKeys(t *testing.T) {
+	s, plain := startAccessStory(t), testcluster.Start(t, testcluster.Stores(1))
+	as := func(user string) backup.Cluster {
+		return backup.Cluster{Endpoints: []string{s.member.Addr()}, TLS: new(s.certs.Config(user))}
+	}
+	grant := func(right, name string) {
+		s.confirmed(s.access.Grant(s.ctx, accessadmin.Request{Grants: []accessadmin.Grant{{User: "shop", Right: right, Keyspace: name}}}))
+	}
+	var notes strings.Builder
+	o := backup.Options{StateDir: t.TempDir(), Notify: func(text string) { notes.WriteString(text) }}
+	create := func(c backup.Cluster, dir, name string) error {
+		_, err := backup.Create(s.ctx, c, dir, backup.CreateOptions{Options: o, Keyspace: name})
+		return err
+	}
+	restore := func(c backup.Cluster, dir, name string, keys uint64) error {
+		r, err := backup.Restore(s.ctx, c, dir, backup.RestoreOptions{Options: o, Keyspace: name})
+		require.Equal(t, keys, r.Keys, err)
+		return err
+	}
+	keyspaces := keyspaceadmin.New(s.api)
+	for name, prefix := range map[string]string{"orders": "", "copy": "", "volume": "v/"} {
+		_, _, err := keyspaces.Create(s.ctx, keyspaceadmin.CreateRequest{Name: name, Prefix: []byte(prefix)})
+		require.NoError(t, err)
+	}
+
+	// One file has keys of a prefix keyspace and others, which no transaction of a user may mix.
+	seed, old, one, whole, other := t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir(), backup.Cluster{Endpoints: []string{plain.Endpoint()}}
+	for _, key := range []string{"u", "v/1"} {
+		require.NoError(t, plain.Client().Update(s.ctx, func(tx *client.Tx) error { return tx.Put([]byte(key), nil) }))
+	}
+	require.NoError(t, create(other, old, ""))
+	grant(accessadmin.Write, "volume")
+	require.NoError(t, restore(as("shop"), old, "", 2))
+	s.confirmed(s.access.Revoke(s.ctx, outsideGrant("shop")))
+
+	kv := plain.Keyspace("seed")
+	require.NoError(t, kv.Put(s.ctx, nil, []byte("the empty key")))
+	require.NoError(t, kv.Update(s.ctx, func(tx *client.Tx) error { return tx.Put([]byte("k"), nil) }))
+	require.NoError(t, create(other, seed, "seed"))
+	require.ErrorContains(t, restore(as("shop"), seed, "orders", 0), "permission denied")
+	require.ErrorContains(t, create(as("shop"), one, "orders"), `may not read the keyspace "orders"`)
+	grant(accessadmin.Write, "orders")
+	grant(accessadmin.Write, "copy")
+	require.NoError(t, restore(as("shop"), seed, "orders", 2))
+	require.ErrorContains(t, create(as("shop"), one, "orders"), "needs the right hold")
+	grant(accessadmin.Hold, "")
+	require.NoError(t, create(as("shop"), one, "orders"))
+	require.NoError(t, restore(as("shop"), one, "copy", 2))
+	require.Empty(t, notes.String())
+
+	_, _, err := keyspaces.Disable(s.ctx, "copy")
+	s.confirmed(nil, nil, err)
+	require.ErrorContains(t, create(as("shop"), whole, ""),
+		`may not read the keyspace "DEFAULT", nor the disabled keyspace "copy", nor the keys outside all keyspaces, nor the grants of other users`)
+	entries, err := backup.List(s.ctx, whole)
+	require.NoError(t, err)
+	require.Empty(t, entries)
+	require.NoError(t, create(as("admin"), whole, ""))
+	require.ErrorContains(t, restore(as("shop"), whole, "", 0), "only an administrator")
+
+	other.Endpoints[0] = testcluster.Start(t, testcluster.Stores(1)).Endpoint()
+	require.NoError(t, restore(other, whole, "", 6))
+	require.Contains(t, notes.String(), "until you run flotilla access enable")
+}
