@@ -58,9 +58,9 @@ func TestFollowersForward(t *testing.T) {
 	state := new(gcpb.StateResponse)
 	require.NoError(t, conn.Invoke(to, gcpb.GetGCState, &gcpb.StateRequest{Header: r.header}, state))
 	require.NotNil(t, state.State)
-	loaded, err := keyspacepb.NewKeyspaceClient(conn).LoadKeyspace(to, &keyspacepb.LoadKeyspaceRequest{Header: r.header, Name: "DEFAULT"})
+	loaded, err := keyspacepb.NewKeyspaceClient(conn).LoadKeyspace(to, &keyspacepb.LoadKeyspaceRequest{Header: r.header, Name: "orders"})
 	require.NoError(t, err)
-	require.Equal(t, "DEFAULT", loaded.Keyspace.GetName())
+	require.Equal(t, pdpb.ErrorType_ENTRY_NOT_FOUND, loaded.Header.Error.GetType())
 	tso, err := r.pd.Tso(to)
 	require.NoError(t, err)
 	for count := uint32(1); count < 4; count++ {
