@@ -63,7 +63,7 @@ var Scheduler = []Mutant{
 	{"P14-passes-barrier", "a recovered scheduler advances the safe point before it knows the barriers", "scheduler/gc/collector.go",
 		"c.unconfirmed.Load() && (next.Txn", "false && (next.Txn"},
 	{"P14-revision-falls", "the copies of a recovered scheduler are older than those of the lost one", "scheduler/server/term.go",
-		"t.takeover.run(ctx))", "0*t.takeover.run(ctx))"},
+		"t.takeover.Run(ctx))", "0*t.takeover.Run(ctx))"},
 
 	// Repair and operators.
 	{"P11-empty-learner", "a learner is promoted before it has caught up", "scheduler/operator/step.go",

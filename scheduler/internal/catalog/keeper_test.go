@@ -236,3 +236,17 @@ func TestUserSeesOnlyItsOwnGrants(t *testing.T) {
 	require.NotContains(t, shown, "bob")
 	require.Len(t, grants, 2)
 }
+
+func TestMergeThatBeganBeforeACreationIsUndone(t *testing.T) {
+	w, bound := newWorld(t, 1), mvcc.EncodeKey([]byte("v"))
+	for _, at := range [][]byte{bound, mvcc.EncodeKey([]byte("w"))} {
+		w.split(w.model.View(), [][]byte{at}, w.Now())
+		w.settle()
+	}
+	require.True(t, w.merge(bound))
+	w.create("vol", "v")
+	w.runOne(&w.delayed)
+	require.Empty(t, w.regionOf([]byte("v")).StartKey)
+	w.settle()
+	require.Equal(t, bound, w.regionOf([]byte("v")).StartKey)
+}
