@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	_ "github.com/pingcap/kvproto/pkg/deadlock" // for their descriptors
+	_ "github.com/pingcap/kvproto/pkg/keyspacepb"
 	_ "github.com/pingcap/kvproto/pkg/meta_storagepb"
 	_ "github.com/pingcap/kvproto/pkg/pdpb"
 	_ "github.com/pingcap/kvproto/pkg/tikvpb"
@@ -19,7 +20,7 @@ import (
 // each line is a method.
 func TestEveryMethodHasItsLine(t *testing.T) {
 	tables := read(t, "COMPATIBILITY.md")
-	for _, name := range []protoreflect.FullName{"tikvpb.Tikv", "pdpb.PD", "deadlock.Deadlock", "meta_storagepb.MetaStorage"} {
+	for _, name := range []protoreflect.FullName{"tikvpb.Tikv", "pdpb.PD", "keyspacepb.Keyspace", "deadlock.Deadlock", "meta_storagepb.MetaStorage"} {
 		d, err := protoregistry.GlobalFiles.FindDescriptorByName(name)
 		require.NoError(t, err)
 		lines := tables[string(name)]

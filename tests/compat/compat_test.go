@@ -101,13 +101,19 @@ func (j job) runOverManyRegions(t *testing.T) {
 // startCluster starts a scheduler and three stores, one process each.
 func startCluster(t *testing.T, env ...string) *process.Cluster {
 	t.Helper()
+	return startWithTLS(t, nil, env...)
+}
+
+// startWithTLS is startCluster with certificates, unless they are nil.
+func startWithTLS(t *testing.T, certificates *process.Certificates, env ...string) *process.Cluster {
+	t.Helper()
 	binary, err := process.Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	c, err := process.StartCluster(ctx, process.ClusterOptions{Binary: binary, Dir: t.TempDir(), Stores: 3, Engine: *engine, Env: env})
+	c, err := process.StartCluster(ctx, process.ClusterOptions{Binary: binary, Dir: t.TempDir(), Stores: 3, Engine: *engine, Env: env, Certificates: certificates})
 	if err != nil {
 		t.Fatal(err)
 	}

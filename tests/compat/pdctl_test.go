@@ -127,7 +127,7 @@ func (p *pdCtl) config(t *testing.T) {
 	p.shows(t, "config set max-replicas 99", `\[400\].*max-replicas`)
 	p.shows(t, "config set no-such-key 1", `\[400\].*no-such-key`)
 	p.shows(t, "config placement-rules show", `\[404\].*Flotilla has no placement rules`)
-	p.shows(t, "keyspace list", `\[404\].*Flotilla has no keyspaces`)
+	p.shows(t, "keyspace list", `"keyspaces"`)
 }
 
 // regionAt returns the region of a key, once it has a leader and no operator.

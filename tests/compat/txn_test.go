@@ -54,7 +54,7 @@ func TestPatternOfJuiceFS(t *testing.T) {
 func TestPatternOfSurrealDB(t *testing.T) {
 	requireBinary(t)
 	t.Parallel()
-	job{module: "surrealdb", flags: []string{"-v"}}.runOnCluster(t, startCluster(t))
+	job{module: "surrealdb", flags: []string{"-v", "-skip=^TestDefaultKeyspace"}}.runOnCluster(t, startCluster(t))
 }
 
 // TestTransactionsOverFaults commits transactions over several regions, while leaders move
@@ -113,7 +113,7 @@ func (o *operator) do(ctx context.Context, r *http.Request) error {
 		}
 		return fmt.Errorf("nothing has the address %q", r.PostFormValue("address"))
 	}
-	return fmt.Errorf("%s is unknown", r.URL.Path)
+	return o.doInKeyspace(ctx, r)
 }
 
 // errNotNow: the region has gone, it cannot be changed right now, or the scheduler is away.
@@ -125,7 +125,7 @@ func (o *operator) changeRegion(ctx context.Context, arguments []string) error {
 	if err != nil {
 		return err
 	}
-	arguments = append(append([]string{"region"}, arguments...), "--no-wait", "--scheduler", o.Scheduler.Address)
+	arguments = slices.Concat([]string{"region"}, arguments, []string{"--no-wait"}, o.Flags())
 	out, err := exec.CommandContext(ctx, binary, arguments...).CombinedOutput()
 	if errors.As(err, new(*exec.ExitError)) {
 		return fmt.Errorf("%w: %s", errNotNow, out)

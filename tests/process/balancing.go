@@ -12,16 +12,15 @@ import (
 // StopBalancing pauses all schedulers, also over restarts, and waits until no operator runs.
 // Repairs and the operators of users still work.
 func (c *Cluster) StopBalancing(ctx context.Context) error {
-	return stopBalancing(ctx, c.Scheduler.Process, c.Scheduler.Address)
+	return stopBalancing(ctx, c.Scheduler.Process, c.Admin())
 }
 
 // StopBalancing is like [Cluster.StopBalancing].
 func (d *Dev) StopBalancing(ctx context.Context) error {
-	return stopBalancing(ctx, d.Process, d.Ready.Scheduler)
+	return stopBalancing(ctx, d.Process, admin.NewClient("http://"+d.Ready.Scheduler, http.DefaultClient.Do))
 }
 
-func stopBalancing(ctx context.Context, scheduler *Process, address string) error {
-	api := admin.NewClient("http://"+address, http.DefaultClient.Do)
+func stopBalancing(ctx context.Context, scheduler *Process, api *admin.Client) error {
 	return (&Role{Process: scheduler}).wait(ctx, "done with balancing", func() error {
 		_, err := api.PauseScheduler(ctx, "all", admin.Forever)
 		if errors.As(err, new(*admin.NoRoute)) { // the first release does not balance
@@ -40,7 +39,7 @@ func stopBalancing(ctx context.Context, scheduler *Process, address string) erro
 // SpreadLeaders waits for the given number of regions, and then moves their leaders so that
 // the stores take turns in the order of keys. Every store must hold every region.
 func (c *Cluster) SpreadLeaders(ctx context.Context, regions int) error {
-	api := admin.NewClient("http://"+c.Scheduler.Address, http.DefaultClient.Do)
+	api := c.Admin()
 	return c.Scheduler.wait(ctx, "done with moving leaders", func() error {
 		var list admin.Regions
 		_, err := api.Do(ctx, http.MethodGet, "/pd/api/v1/regions", nil, &list)

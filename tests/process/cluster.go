@@ -61,7 +61,7 @@ type ClusterOptions struct {
 	// reads no configuration file.
 	StoreArgs func(dataDir, scheduler string, store *Role) []string
 
-	// Certificates is nil for plaintext. Links and Still need plaintext.
+	// Certificates is nil for plaintext. Links need plaintext.
 	Certificates *Certificates
 }
 

@@ -4,14 +4,26 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/authority"
 )
 
 // Certificates make a cluster use TLS on every port.
 type Certificates struct {
 	Scheduler, Store security.TLS
 	Admin            security.TLS // with which the test calls the processes
+}
+
+// NewCertificates makes an authority in an empty directory, with one certificate for each role.
+func NewCertificates(dir authority.Dir) (*Certificates, error) {
+	of := func(role authority.Role) security.TLS { return dir.Config(string(role)) }
+	if err := dir.Init(nil, 24*time.Hour); err != nil {
+		return nil, err
+	}
+	return &Certificates{Scheduler: of(authority.Scheduler), Store: of(authority.Store), Admin: of(authority.Admin)}, nil
 }
 
 // scheme returns the scheme of the cluster's URLs.
@@ -48,6 +60,12 @@ func (c *Cluster) Flags() []string {
 		flags = append(flags, "--ca-path", c.TLS.CAPath, "--cert-path", c.TLS.CertPath, "--key-path", c.TLS.KeyPath)
 	}
 	return flags
+}
+
+// Admin returns a client of the scheduler's HTTP API, with an administrator's certificate if the
+// cluster has TLS.
+func (c *Cluster) Admin() *admin.Client {
+	return admin.NewClient("http://"+c.Scheduler.Address, c.Scheduler.Do)
 }
 
 // Do sends a request to a port of the role. It uses TLS if the cluster does, whatever the scheme of

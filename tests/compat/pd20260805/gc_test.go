@@ -61,8 +61,8 @@ func TestGC(t *testing.T) {
 	refused(err, "after the transaction safe point")
 	_, err = control.AdvanceTxnSafePoint(ctx, math.MaxInt64)
 	refused(err, "in the future")
-	_, err = c.GetGCStatesClient(0).GetGCState(ctx)
-	refused(err, "keyspaces are not offered")
+	state, err = c.GetGCStatesClient(0).GetGCState(ctx)
+	expect(state.TxnSafePoint == 100 && state.GCSafePoint == 90, "GetGCState of DEFAULT", state, err)
 
 	b, err = states.DeleteGCBarrier(ctx, "backup")
 	expect(b != nil && b.BarrierTS == 100, "DeleteGCBarrier", b, err)

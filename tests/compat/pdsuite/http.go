@@ -14,7 +14,7 @@ import (
 )
 
 var absentRoutes = []absent{
-	{"Keyspace", "there are no keyspaces"},
+	{"Keyspace", "a raw cluster has no keyspaces of API V2"},
 	{"PlacementRule|RegionLabelRule|AffinityGroup", "one policy places all regions"},
 	{"^GetMicro[sS]ervice", "the scheduler is one service"},
 	{"^AccelerateSchedule", "no key range has a priority"},

@@ -15,7 +15,8 @@ import (
 )
 
 var absentCalls = []absent{
-	{"Keyspace|SafePointV2$", "there are no keyspaces"},
+	{"^Watch(Keyspaces|GCSafePointV2)$", "keyspaces cannot be watched"},
+	{"Keyspace", "a raw cluster has no keyspaces of API V2"},
 	{"ResourceGroup|TokenBuckets", "there are no resource groups"},
 	{"GlobalConfig$|^Put$|^Watch$", "the scheduler stores no data of other programs"},
 	{"ExternalTimestamp$", "there is no external source of timestamps"},
@@ -64,6 +65,9 @@ func (c *Cluster) rpcChecks(r Release, members []string) Checks {
 		"UpdateGCSafePoint": func(t *testing.T) {
 			held := c.hold(t, "backup")
 			equal(t, "the safe point", must(c.RPC.UpdateGCSafePoint(Context(t), c.Now(t))).of(t), held)
+		},
+		"GetAllKeyspaces": func(t *testing.T) {
+			equal(t, "the number", len(must(c.RPC.GetAllKeyspaces(Context(t), 1, 10)).of(t)), 0)
 		},
 		"UpdateServiceGCSafePoint": func(t *testing.T) {
 			reached := must(c.RPC.UpdateGCSafePoint(Context(t), c.Now(t))).of(t)

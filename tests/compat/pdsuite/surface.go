@@ -44,7 +44,7 @@ func walk[I any](t *testing.T, client I, checks Checks, reasons []absent) {
 
 // clearRejection matches the errors that name a missing feature. A client that sends on a rejected
 // stream gets only EOF from gRPC.
-var clearRejection = regexp.MustCompile(`code = Unimplemented|^EOF$|WatchKeyspaces unimplemented|404 Not Found(?s:.*)Flotilla has no `)
+var clearRejection = regexp.MustCompile(`code = Unimplemented|^EOF$|WatchKeyspaces unimplemented|404 Not Found(?s:.*)Flotilla has no |keyspace \S+ does not exist`)
 
 // wantRejection calls a method, and expects an error that says that the feature is missing. A
 // method that watches may close its channel instead, which is how the client reports an error.

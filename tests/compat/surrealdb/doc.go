@@ -2,7 +2,8 @@
 // through client-rust, and the way that client's default transactions do, which are pessimistic. It
 // contains no code of either. It follows these facts, in which that client differs from client-go:
 //
-//   - Every request is a unary call, and its context has only the region, epoch and peer.
+//   - Every request is a unary call, and its context has only the region, epoch, peer and
+//     API version.
 //   - A scan goes to all its regions at once, each with the full limit.
 //   - Only the pairs of a scan or batch get are searched for errors.
 //   - A reader never passes a live lock. It waits ten times, and then fails.
@@ -15,6 +16,9 @@
 //   - A pessimistic lock asks for the store's default wait, and may name a key twice.
 //   - A pessimistic prewrite has an action for every key of the transaction, not of the request.
 //   - A pessimistic transaction rolls back only its pessimistic locks, even after a prewrite.
+//
+// The tests of the keyspace DEFAULT make the requests of client-rust's examples, and the raw
+// requests of client-java. Each needs a cluster whose kind of data is undecided.
 //
 // Two rules differ on purpose, so that a slow machine passes: region errors are retried until
 // the test's deadline, not ten times, and a commit removes its locks before it returns.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/keyspacepb"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
@@ -42,8 +43,10 @@ func connect(t *testing.T) (context.Context, *client) {
 	}
 	members, err := pdpb.NewPDClient(dial(address)).GetMembers(ctx, &pdpb.GetMembersRequest{})
 	check(t, err)
+	leader := dial(members.Leader.ClientUrls[0])
 	c := &client{
-		scheduler: pdpb.NewPDClient(dial(members.Leader.ClientUrls[0])),
+		scheduler: pdpb.NewPDClient(leader),
+		keyspaces: keyspacepb.NewKeyspaceClient(leader),
 		header:    &pdpb.RequestHeader{ClusterId: members.Header.ClusterId},
 		stores:    map[uint64]tikvpb.TikvClient{},
 	}

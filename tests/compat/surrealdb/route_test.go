@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/errorpb"
+	"github.com/pingcap/kvproto/pkg/keyspacepb"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
@@ -17,6 +18,8 @@ import (
 // client sends requests to the leaders of regions.
 type client struct {
 	scheduler pdpb.PDClient
+	keyspaces keyspacepb.KeyspaceClient
+	version   kvrpcpb.APIVersion
 	header    *pdpb.RequestHeader
 	stores    map[uint64]tikvpb.TikvClient
 
@@ -86,7 +89,7 @@ func (c *client) locate(ctx context.Context, key string) (*region, error) {
 	meta := answer.GetRegion()
 	r := &region{
 		span: span{decode(meta.GetStartKey()), decode(meta.GetEndKey())}, TikvClient: c.stores[answer.Leader.GetStoreId()],
-		context: &kvrpcpb.Context{RegionId: meta.GetId(), RegionEpoch: meta.GetRegionEpoch(), Peer: answer.Leader},
+		context: &kvrpcpb.Context{RegionId: meta.GetId(), RegionEpoch: meta.GetRegionEpoch(), Peer: answer.Leader, ApiVersion: c.version},
 	}
 	c.regions = append(c.regions, r)
 	return r, nil

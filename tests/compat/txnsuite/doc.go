@@ -13,7 +13,7 @@
 //
 // The modules cgv201, cgv204, cgv207 and cgv208 each compile it with their release of the
 // client. The newest has changed some signatures and needs the build tag cgv208; see
-// release.go.
+// release.go. The tag keyspaces adds the tests of API V2, which need v2.0.7 or later.
 //
 // The package imports nothing from the product: its results must hold for a user who has
 // only a client and an address.

@@ -24,6 +24,15 @@ type settings struct {
 	megabytes int           // of the transaction with many bytes
 	seed      uint64
 	oneRound  bool // transactions ask for async commit and for one phase
+
+	inKeyspace func() (*txnkv.Client, error) // connects with API V2; nil for V1
+}
+
+func (s settings) connect() (*txnkv.Client, error) {
+	if s.inKeyspace != nil {
+		return s.inKeyspace()
+	}
+	return txnkv.NewClient(s.scheduler)
 }
 
 func read(t *testing.T) settings {
@@ -65,7 +74,7 @@ type suite struct {
 // open connects a client. Each has its own connections, caches and Link.
 func open(t *testing.T, s settings) *suite {
 	t.Helper()
-	client, err := txnkv.NewClient(s.scheduler)
+	client, err := s.connect()
 	check(t, err)
 	t.Cleanup(func() { _ = client.Close() }) // a test may have closed it
 	link := &Link{Client: client.GetTiKVClient(), leaders: map[uint64]string{}}

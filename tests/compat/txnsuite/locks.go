@@ -184,7 +184,7 @@ func (s *suite) garbage(t *testing.T) {
 	s.abandon(t, 1, "gc/d", "2", "gc/e", "2")
 	safe := s.now(t)
 	reached, err := s.GC(within(t, 60*time.Second), safe)
-	if check(t, err); reached != safe {
+	if check(t, err); reached != safe && s.inKeyspace == nil { // with keyspaces, gc.life-time holds it back
 		t.Errorf("the safe point is %d, want %d", reached, safe)
 	}
 	want(t, s.begin(t), "gc/a", "2", "gc/b", "", "gc/c", "", "gc/d", "2", "gc/e", "2")

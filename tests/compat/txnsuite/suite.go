@@ -27,8 +27,9 @@ type part struct {
 
 // Run makes every call of the client once. Its parts use key prefixes of their own and
 // one client.
-func Run(t *testing.T) {
-	s := open(t, read(t))
+func Run(t *testing.T) { open(t, read(t)).run(t) }
+
+func (s *suite) run(t *testing.T) {
 	s.put(t, "first", "1")
 	written := s.now(t)
 	for _, part := range []part{
