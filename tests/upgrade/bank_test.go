@@ -55,6 +55,7 @@ type bank struct {
 	kv          *client.Client
 	orders      *cluster.Orders
 	opened      time.Time // when the accounts were there
+	shop        *shop     // nil until the cluster has a keyspace
 
 	load     context.Context // ends with stopLoad
 	stopLoad func()
@@ -309,6 +310,9 @@ func (b *bank) check() (messages map[string]string) {
 	messages, err := b.read(client.ViewOptions{}, "queue/")
 	require.NoError(b.t, err)
 	require.Equal(b.t, want, messages)
+	if b.shop != nil {
+		require.NoError(b.t, b.shop.check(b.shop.sold.Load()))
+	}
 	return messages
 }
 
@@ -324,6 +328,9 @@ func (b *bank) finish() {
 		if live++; len(value) > mvcc.ValueInline { // the value has a row of its own
 			live++
 		}
+	}
+	if b.shop != nil {
+		live += b.shop.settle(t)
 	}
 	b.requireCollection()
 	for n := range accounts {

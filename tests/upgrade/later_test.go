@@ -10,7 +10,7 @@ import (
 	"github.com/flotillakv/flotilla/tests/upgrade"
 )
 
-// A cluster at level 3 is upgraded to a release of level 4, whose stores ask for that level all the
+// A cluster at level 4 is upgraded to a release of level 5, whose stores ask for that level all the
 // time.
 func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	skipIfShort(t)
@@ -29,11 +29,12 @@ func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 		require.Equal(t, want, kind.InForce(config.XXX_unrecognized))
 	}
 	b.startLocking()
+	b.gainKeyspace()
 	before := identities(t, b.Cluster, b.dir)
 	roles := b.Roles()
 	upgraded, last := b.Stores[:2], b.Stores[2]
 
-	// One store holds level 4 back, whether it runs or not. The others keep all of level 3.
+	// One store holds level 5 back, whether it runs or not. The others keep all of level 4.
 	b.roll(next, roles[:len(roles)-1]...)
 	require.NoError(t, last.Stop(30*time.Second))
 	b.requireOneRound(upgraded)
@@ -42,21 +43,21 @@ func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	require.NoError(t, last.WaitReady(within(t, time.Minute)))
 	require.NoError(t, b.WaitCaughtUp(within(t, time.Minute)))
 	awaitLog(t, upgraded, "feature level is not in force: upgrade")
-	requireLevel(3)
+	requireLevel(4)
 	require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
 	b.roll(current(t), upgraded[0]) // it can still go back
 	b.roll(next, upgraded[0])
 
 	b.roll(next, last)
-	awaitFormat(t, b.Cluster, b.dir, 5)
-	requireLevel(4)
+	awaitFormat(t, b.Cluster, b.dir, 6)
+	requireLevel(5)
 	b.requireOneRound(b.Stores)
 	b.finish()
 
-	requireRefusedDirectories(t, b.Cluster, current(t), "format 5 is newer than 4")
+	requireRefusedDirectories(t, b.Cluster, current(t), "format 6 is newer than 5")
 	b.startAll(next)
-	requireLevel(4)
+	requireLevel(5)
 	b.check()
 	b.requireCollection()
-	ends(t, startNewStore(t, b.Cluster, current(t), b.dir), "this cluster writes data of level 4")
+	ends(t, startNewStore(t, b.Cluster, current(t), b.dir), "this cluster writes data of level 5")
 }

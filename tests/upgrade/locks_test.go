@@ -28,6 +28,7 @@ func TestPessimisticLocksWaitForTheLastScheduler(t *testing.T) {
 	b.roll(current(t), b.Members[0].Role, b.Members[1].Role)
 	b.roll(*second, last) // it leads no longer
 	b.requireLocksTooEarly()
+	b.requireKeyspaceTooEarly(last.Name)
 	b.roll(current(t), last)
 	b.requireCollection()
 	require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
@@ -86,10 +87,8 @@ func (b *bank) requireFirstLockEndsDowngrades() {
 	ends(t, startNewStore(t, b.Cluster, *second, b.dir), "this cluster writes data of level 3")
 	require.NoError(t, b.Stop(30*time.Second))
 	requireRefusedDirectories(t, b.Cluster, *second, "format 4 is newer than 3")
-	if !testing.Short() {
-		b.startAll(current(t))
-		b.check()
-	}
+	b.startAll(current(t))
+	b.check()
 }
 
 // auditReplicas takes turns: it audits the accounts on a follower and with a stale read, and expects

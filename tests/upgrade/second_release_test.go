@@ -13,7 +13,8 @@ import (
 
 // A transactional cluster of the second release is upgraded while it deletes and collects. Its
 // stores compact, except in a short run, and then all processes go back. Neither reads on followers
-// nor a pessimistic lock that was asked for too early may prevent that, but the first granted lock does.
+// nor a pessimistic lock or a keyspace that was asked for too early may prevent that. After another
+// upgrade, the first granted lock or the first keyspace does.
 func TestRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 	t.Parallel()
 	richest := shape{members: 3, tls: true}
@@ -29,6 +30,7 @@ func TestRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 			roles := b.Roles()
 			b.roll(current(t), roles[:len(roles)-1]...)
 			b.requireLocksTooEarly()
+			b.requireKeyspaceTooEarly(b.nameOf(roles[len(roles)-1]))
 			b.requireCollection()
 			b.roll(current(t), roles[len(roles)-1])
 			b.requireOneRound(b.Stores)
@@ -39,9 +41,16 @@ func TestRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 			}
 			b.roll(*second, roles...)
 			b.requireOneRound(b.Stores)
-			b.finish()
+			b.requireCollection()
 			require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
-			b.requireFirstLockEndsDowngrades()
+
+			if s.engine == "pebble" {
+				b.finish()
+				b.requireFirstLockEndsDowngrades()
+			} else {
+				b.roll(current(t), roles...)
+				b.requireFirstKeyspaceEndsDowngrades()
+			}
 		})
 	}
 }

@@ -1,0 +1,131 @@
+package upgrade_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os/exec"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/tests/process"
+)
+
+// shop is an application in a keyspace. It counts its sales in a raw key and in a transactional
+// one. Both have the name of an account of the bank, whose auditors would notice a stray write.
+type shop struct {
+	kv   *client.Client
+	sold *atomic.Int64
+}
+
+const shopName = "shop"
+
+var salesKey = accountKey(0)
+
+// record writes both counts.
+func (s *shop) record(sold int64) error {
+	return persist(func(ctx context.Context) error {
+		if err := s.kv.Put(ctx, salesKey, fmt.Append(nil, "raw ", sold)); err != nil {
+			return err
+		}
+		return s.kv.Update(ctx, func(tx *client.Tx) error { return tx.Put(salesKey, fmt.Append(nil, "txn ", sold)) })
+	})
+}
+
+// check returns an error unless both keys have the count.
+func (s *shop) check(sold int64) error {
+	return persist(func(ctx context.Context) error {
+		raw, _, err := s.kv.Get(ctx, salesKey)
+		if err != nil {
+			return err
+		}
+		return s.kv.View(ctx, func(tx *client.Tx) error {
+			txn, _, err := tx.Get(ctx, salesKey)
+			if err == nil && (string(raw) != fmt.Sprint("raw ", sold) || string(txn) != fmt.Sprint("txn ", sold)) {
+				err = fmt.Errorf("the shop has %q and %q after %d sales", raw, txn, sold)
+			}
+			return err
+		})
+	})
+}
+
+// settle waits until the old versions are collected, and returns the number of live rows.
+func (s *shop) settle(t *testing.T) int {
+	t.Helper()
+	require.EventuallyWithT(t, func(c *assert.CollectT) {
+		history, err := s.kv.History(t.Context(), salesKey)
+		require.NoError(c, err)
+		require.Len(c, history.Records, 1)
+	}, time.Minute, poll)
+	return 2
+}
+
+// createKeyspace runs this checkout's command, and returns its output.
+func (b *bank) createKeyspace() (string, error) {
+	args := append([]string{"keyspace", "create", shopName, "--yes"}, b.Flags()...)
+	out, err := exec.CommandContext(within(b.t, 2*time.Minute), current(b.t), args...).CombinedOutput()
+	return string(out), err
+}
+
+// nameOf returns a regular expression for a store in a message.
+func (b *bank) nameOf(store *process.Role) string {
+	status, err := store.StoreStatus(within(b.t, time.Minute))
+	require.NoError(b.t, err)
+	return fmt.Sprintf(`stores?:? \[?%d\b`, status.StoreID)
+}
+
+// requireKeyspaceTooEarly requires that the creation of a keyspace fails, and names the process
+// that has the older release.
+func (b *bank) requireKeyspaceTooEarly(older string) {
+	b.t.Helper()
+	out, err := b.createKeyspace()
+	require.Error(b.t, err, out)
+	require.Regexp(b.t, older, out)
+	require.Contains(b.t, out, "upgrade")
+	b.t.Log(out)
+}
+
+// gainKeyspace creates a keyspace, and adds its application to the load.
+func (b *bank) gainKeyspace() {
+	t := b.t
+	t.Helper()
+	out, err := b.createKeyspace()
+	require.NoError(t, err, out)
+	kv, err := client.Dial(within(t, time.Minute), b.Endpoints(), b.TLS, client.Options{Budget: time.Minute, Keyspace: shopName})
+	require.NoError(t, err)
+	t.Cleanup(func() { b.stopLoad(); kv.Close() })
+	b.shop = &shop{kv: kv}
+	b.shop.sold = b.repeat(shopName, func(sold int64) error {
+		if err := b.shop.record(sold + 1); err != nil {
+			return err
+		}
+		return b.shop.check(sold + 1)
+	})
+	b.serve()
+	awaitFormat(t, b.Cluster, b.dir, 5)
+}
+
+// requireFirstKeyspaceEndsDowngrades creates a keyspace in an upgraded cluster under load, and stops
+// the cluster. The second release must then reject the directories and leave them intact.
+func (b *bank) requireFirstKeyspaceEndsDowngrades() {
+	t := b.t
+	t.Helper()
+	b.gainKeyspace()
+	require.Contains(t, status(t, b.Cluster), "feature level 4 is in force.")
+	require.NoError(t, transfer(b.kv, pessimistic, rand.New(rand.NewPCG(2, 0))), "level 4 includes level 3")
+	ends(t, startNewStore(t, b.Cluster, *second, b.dir), "this cluster writes data of level 4")
+	if !testing.Short() {
+		b.roll(current(t), b.Roles()...)
+	}
+	b.finish()
+	requireRefusedDirectories(t, b.Cluster, *second, "format 5 is newer than 3")
+	if !testing.Short() {
+		b.startAll(current(t))
+		b.check()
+	}
+}
