@@ -4,6 +4,7 @@
 LAST_RELEASE := 28a925c
 PLATFORMS    := linux/amd64 linux/arm64 linux/riscv64 darwin/arm64 windows/amd64 freebsd/amd64
 SEEDS        ?= 20
+PARTS        ?= raw,txn,rights,neighbour
 
 # The source and the manual.
 
@@ -285,6 +286,10 @@ region-errors: build ## a client's region errors while leaders move, without and
 bench-replica-reads: build ## the CPU of follower reads and stale reads, and the closing of 10,000 idle regions (6 minutes)
 	$(GO) run ./tests/figures -flotilla $(BIN) -closing 10000 $(FIGURES_FLAGS)
 	$(GO) run ./tests/figures -flotilla $(BIN) -replica-reads 7 $(FIGURES_FLAGS)
+
+.PHONY: bench-keyspaces
+bench-keyspaces: build ## API V2 against V1, rights on against off, and the p99 beside a flood (7 minutes; PARTS=rights for less)
+	$(GO) run ./tests/figures -flotilla $(BIN) -keyspaces '$(PARTS)' $(FIGURES_FLAGS)
 
 .PHONY: bench-txn
 bench-txn: build ## transactions and their reads, against raw keys and etcd (about 20 minutes; BENCH_FLAGS="-only scan")

@@ -40,6 +40,8 @@ func main() {
 	moving := flag.Duration("moving-leaders", 0, "measure nothing but a client's region errors while leaders move, so long for each of eight runs")
 	replicaReads := flag.Int("replica-reads", 0, "measure nothing but the CPU of follower reads and stale reads against a leader's, in so many pairs of runs")
 	closing := flag.Int("closing", 0, "measure nothing but the closing of so many idle regions; the goal is for 10000")
+	keyspaces := flag.String("keyspaces", "", "measure nothing but these costs of keyspaces, separated by commas: raw, txn, rights, neighbour")
+	pairs := flag.Int("pairs", 13, "with -keyspaces: the pairs of runs of each comparison")
 	flag.Parse()
 	engines := []string{*engine}
 	if *engine == "" {
@@ -49,6 +51,8 @@ func main() {
 	switch {
 	case *regions > 0:
 		err = measureSleeping(*binary, *regions, *settle, *engine, *heap)
+	case *keyspaces != "":
+		err = measureKeyspaces(*binary, *engine, *keyspaces, *pairs)
 	case *restarts > 0:
 		err = measureRestarts(*binary, engines, *restarts)
 	case *active > 0:

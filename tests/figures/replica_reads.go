@@ -127,9 +127,8 @@ func getCost(ctx context.Context, c *process.Cluster, kv *client.Client, readers
 			n, failed := s.Metric(ctx, fmt.Sprintf("flotilla_txn_replica_reads_total{outcome=%q}", outcome))
 			served, err = served+n, errors.Join(err, failed)
 		}
-		cluster, clusterErr := c.CPU()
-		own, ownErr := process.CPU(os.Getpid())
-		return cluster + own, served, errors.Join(err, clusterErr, ownErr)
+		cpu, failed := allCPU(c)
+		return cpu, served, errors.Join(err, failed)
 	}
 	cpuBefore, servedBefore, err := sample()
 	if err != nil {
