@@ -13,7 +13,7 @@ import (
 func (g *commands) show() *cobra.Command {
 	return &cobra.Command{
 		Use:   "show",
-		Short: "Show the grants, and the certificates that are in use or revoked",
+		Short: "Show the grants, and the recent and revoked certificates",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return g.run((*accessadmin.Client).Show, func(a *accessadmin.Access) {

@@ -64,6 +64,10 @@ func Advice(err error) string {
 	switch source := source.(type) {
 	case interface{ Advice() string }:
 		return source.Advice()
+	case *scheduler.Refused:
+		if entry.Code == errcode.PermissionDenied {
+			return "ask an administrator to check your rights with flotilla access show"
+		}
 	case *scheduler.Unavailable:
 		return fmt.Sprintf("is a scheduler running at %s? --scheduler or FLOTILLA_SCHEDULER names another", strings.Join(source.Endpoints, ","))
 	}
