@@ -23,7 +23,7 @@ var openToClients = map[string]string{
 	"/pdpb.PD/GetRegion": "", "/pdpb.PD/GetPrevRegion": "", "/pdpb.PD/GetRegionByID": "", "/pdpb.PD/QueryRegion": "",
 	"/pdpb.PD/ScanRegions": "", "/pdpb.PD/BatchScanRegions": "", "/pdpb.PD/GetGCSafePoint": "", "/pdpb.PD/GetOperator": "",
 	"/meta_storagepb.MetaStorage/Get": "", "/etcdserverpb.KV/Range": "", "/etcdserverpb.Cluster/MemberList": "",
-	"/pdpb.PD/GetGCState": "", "/pdpb.PD/GetAllKeyspacesGCStates": "", "/flotilla.topology.Topology/Watch": "",
+	"/pdpb.PD/GetGCState": "", "/pdpb.PD/GetAllKeyspacesGCStates": "", "/flotilla.topology.Topology/Watch": "", "/flotilla.Scheduler/GetCatalog": "",
 
 	"/pdpb.PD/UpdateGCSafePoint":        "client-go's GC(), and JuiceFS",
 	"/pdpb.PD/AdvanceTxnSafePoint":      "the same, in newer versions",
