@@ -59,11 +59,11 @@ func routesOf(t *testing.T, dir string) (routes []route) {
 }
 
 // role asks the guard of the HTTP ports whether a route needs an administrator. The routes that
-// read keys check that themselves.
+// read keys or rights check that themselves.
 func (r route) role() string {
 	tls, response := security.TLS{CAPath: "ca.pem"}, httptest.NewRecorder()
 	tls.Guard(http.NotFoundHandler()).ServeHTTP(response, httptest.NewRequest(r.method, "http://localhost"+r.path, nil))
-	if response.Code == http.StatusForbidden || strings.HasPrefix(r.path, "/pd/api/v1/flotilla/keys") {
+	if response.Code == http.StatusForbidden || strings.Contains(r.path+"/", "/flotilla/keys/") || strings.Contains(r.path, "/flotilla/access") {
 		return security.Admin.String()
 	}
 	return security.Anyone.String()
@@ -157,7 +157,8 @@ This page lists the HTTP routes of stores and schedulers. Each process serves th
 
 With [TLS](../operate/certificates.md), every request needs a client certificate. The role ´anyone´ admits every certificate that
 may connect, and the role ´admin´ only those in ´security.cert-admin-cn´ or ´security.cert-scheduler-cn´. If
-´security.cert-admin-cn´ is empty, or without TLS, every caller is an administrator.
+´security.cert-admin-cn´ is empty, or without TLS, every caller is an administrator. While [rights](../operate/access.md) are on,
+clients cannot read the events or the routes under ´/debug/´.
 
 A request that changes something is rejected with status 403 if it comes from a web page of another origin. On a loopback address
 without TLS, a browser must also call the port by ´localhost´ or by a loopback address. On other addresses without
