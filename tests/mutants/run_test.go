@@ -371,7 +371,7 @@ func TestSchedulerMutants(t *testing.T) {
 		unit("scheduler/election"), unit("scheduler/tso"), unit("scheduler/id", "scheduler/storage"),
 		unit("scheduler/cluster", "scheduler/storage"), unit("scheduler/checker", "scheduler/placement"),
 		unit("scheduler/operator"), unit("scheduler/coordinator"), unit("raftstore/peer"),
-		{name: "unit", pkg: "./scheduler/server", run: "Replacement|Confirms", args: brief, below: []string{"scheduler/server", "scheduler/gc"}},
+		{name: "unit", pkg: "./scheduler/server", run: "Replacement|Confirms", args: brief, below: []string{"scheduler/internal/takeover", "scheduler/server", "scheduler/gc"}},
 		{name: "placement", pkg: "./tests/placement", run: ".", args: []string{"-test.timeout=5m", "-test.failfast"},
 			below: []string{"scheduler/placement", "scheduler/checker", "scheduler/schedulers", "scheduler/coordinator"}},
 		{name: "sim", pkg: "./tests/sim", run: "TestSeeds$/^scheduler$",
