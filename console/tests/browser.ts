@@ -117,7 +117,9 @@ export class Tab {
 
 /** Runs in the page, and returns the elements that are narrower than their content. */
 function overflowing(): string[] {
-  const cut = [...document.querySelectorAll("html, nav a, .card, dialog")].filter((e) => e.scrollWidth > e.clientWidth + 1);
+  const cut = [...document.querySelectorAll("html, nav a, .card, dialog")].filter(
+    (e) => e.scrollWidth > e.clientWidth + 1,
+  );
   const squeezed = [...document.querySelectorAll("td")].filter(
     (e) => getComputedStyle(e).display === "block" && e.clientWidth < 60,
   );
