@@ -42,7 +42,7 @@ func (r *rawLoad) prepare(ctx context.Context) error {
 	if r.op != "put" && r.fill {
 		return r.fillAll(ctx)
 	}
-	if _, _, err := r.client.Get(ctx, r.key(0)); command.WrongKind(err) {
+	if _, _, err := r.client.Get(ctx, r.key(0)); command.WrongKind(err) || command.ExitCode(err) == command.ExitDenied {
 		return err
 	}
 	return nil // the measurement counts other errors
