@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
@@ -85,14 +84,7 @@ func cutsAfter(prefix []byte, letters string, parts int) (cuts [][]byte) {
 
 // presplitForm returns the prefix of the keyspace, if there is one, and the kind that the bounds have.
 func (f *clusterFlags) presplitForm(wanted kind.Kind) (prefix []byte, is kind.Kind, err error) {
-	var k client.Keyspace
-	if f.Keyspace != "" {
-		err = f.WithClient(client.Options{}, func(ctx context.Context, c *client.Client) (err error) {
-			k, err = c.Keyspace(ctx)
-			return err
-		})
-	}
-	switch {
+	switch k, err := f.LookUpKeyspace(); {
 	case err != nil:
 		return nil, "", err
 	case !k.V2:
@@ -103,7 +95,7 @@ func (f *clusterFlags) presplitForm(wanted kind.Kind) (prefix []byte, is kind.Ki
 	case wanted == kind.Transactional:
 		return k.TxnPrefix, kind.Transactional, nil
 	}
-	return nil, "", command.Usage(fmt.Errorf("keyspace %q has both kinds of keys: add --kind raw or --kind transactional", k.Name))
+	return nil, "", command.Usage(fmt.Errorf("keyspace %q has both kinds of keys: add --kind raw or --kind transactional", f.Keyspace))
 }
 
 // presplit makes a region begin at each key, and scatters those regions.

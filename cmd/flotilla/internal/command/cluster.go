@@ -82,6 +82,17 @@ func (f *Cluster) AddKeyspace(c *cobra.Command) {
 	c.PersistentFlags().StringVar(&f.Keyspace, "keyspace", os.Getenv(KeyspaceVariable), "`name` of the keyspace to work in ("+KeyspaceVariable+")")
 }
 
+// LookUpKeyspace returns the keyspace that --keyspace names, or the zero value without one.
+func (f *Cluster) LookUpKeyspace() (k client.Keyspace, err error) {
+	if f.Keyspace != "" {
+		err = f.WithClient(client.Options{}, func(ctx context.Context, c *client.Client) (err error) {
+			k, err = c.Keyspace(ctx)
+			return err
+		})
+	}
+	return k, err
+}
+
 // KeyspaceArgument returns " --keyspace NAME" for a suggested command, or "" without a keyspace.
 func (f *Cluster) KeyspaceArgument() string {
 	if f.Keyspace == "" {
