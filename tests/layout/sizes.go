@@ -23,7 +23,6 @@ var ceilings = map[string]size{
 	"raftstore":         {lines: 5700, methods: 80},
 	"raftstore/peer":    {lines: 5300, methods: 80},
 	"scheduler/cluster": {lines: 4000, methods: 93},
-	"scheduler/server":  {lines: 4400, methods: 80},
 	"tests/sim/stores":  {lines: 5500, methods: 80},
 }
 

@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -145,6 +147,9 @@ func (g *commands) change(do changeMethod, req accessadmin.Request, format strin
 			g.con.Notef("rights are off, so this takes effect only after flotilla access enable")
 		}
 	})
+	if refused := new(admin.Error); errors.As(err, &refused) && refused.StatusCode == http.StatusBadRequest {
+		return command.Usage(errors.New(refused.Message))
+	}
 	if command.ExitCode(err) == command.ExitNotFound {
 		return command.Advise(err, "flotilla access show, or flotilla keyspace list")
 	}
