@@ -78,7 +78,20 @@ func (c *creation) omissions(ctx context.Context) (changes, error) {
 	if len(ch.dropped) > 0 {
 		c.notef("deleted while the backup ran, and so left out: %s", listed(ch.dropped))
 	}
+	if len(c.areas.outside()) > 0 && hasForgotten(now, c.Catalog.LastID) {
+		c.notef("more keyspaces were created and deleted while the backup ran than the cluster remembers; if one had a prefix, the backup may lack keys with it")
+	}
 	return ch, nil
+}
+
+// hasForgotten reports whether a keyspace after some id has not even left a tombstone.
+func hasForgotten(c *keyspace.Catalog, after uint32) bool {
+	for id := after + 1; id <= c.LastID; id++ {
+		if c.WithID(id) == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // storedCatalog returns what the index keeps of the catalog, which is the zero value if a restore needs nothing.

@@ -334,6 +334,12 @@ func TestSpansCoverEveryKeyspace(t *testing.T) {
 	require.Equal(t, keyspace.Raw.Range(255), keyspaceAreas(c, c.WithID(255), nil)[0].Range)
 }
 
+func TestAKeyspaceWithoutATombstoneIsNoticed(t *testing.T) {
+	c := &keyspace.Catalog{LastID: 3, Keyspaces: []keyspace.Keyspace{{ID: 1}, {ID: 3}}}
+	require.True(t, hasForgotten(c, 1))
+	require.False(t, hasForgotten(c, 2))
+}
+
 func TestManyKeyspaces(t *testing.T) {
 	if *manyKeyspaces == 0 {
 		t.Skip("make backup runs it")
