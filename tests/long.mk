@@ -185,6 +185,10 @@ catalog-mutants: ## the same for the creation, drop and recovery of keyspaces (3
 level-mutants: ## the same for feature levels and expired values (a few minutes)
 	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestLevelMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: gate-mutants
+gate-mutants: ## the same for keyspaces and rights on a store (a few minutes)
+	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestGateMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: engine-mutants
 engine-mutants: ## the same for engines that have aged or are damaged (a few minutes)
 	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestEngineMutants ./tests/mutants $(MUTANTS_FLAGS)

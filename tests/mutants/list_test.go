@@ -46,6 +46,8 @@ func TestClientKeyspacesFitTheSource(t *testing.T) { requireFits(t, ClientKeyspa
 func TestSimulatedLocksFitTheSource(t *testing.T) { requireFits(t, SimulatedLocks) }
 
 // TestLevelsFitTheSource: every mutant of feature levels can be planted.
+func TestGateFitsTheSource(t *testing.T) { requireFits(t, Gate) }
+
 func TestLevelsFitTheSource(t *testing.T) { requireFits(t, Levels) }
 
 // TestCatalogFitsTheSource: every mutant of the catalog can be planted.

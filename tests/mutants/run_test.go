@@ -169,6 +169,19 @@ func TestLevelMutants(t *testing.T) {
 	}}).run(t)
 }
 
+// TestGateMutants does the same for keyspaces and rights on a store. Every mutant must be seen.
+func TestGateMutants(t *testing.T) {
+	s := &suite{"keyspaces on a store", "gate-mutants", "gate.go", Gate, nil, []rig{
+		{name: "table", pkg: "./kv/server", run: "Keyspace", args: brief, below: []string{"kv/server/groups.go", "kv/internal/gate"}},
+		{name: "unit", pkg: "./kv/internal/keptcatalog", run: ".", args: brief, below: []string{keptCatalog}},
+		{name: "cluster", pkg: "./tests/keyspaces", run: "^TestStore", args: brief,
+			below: []string{"kv/node", "kv/server/split_region.go", "kv/internal/contexts"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestEngineMutants does the same for engines that have aged or are damaged. Every mutant must be seen.
 func TestEngineMutants(t *testing.T) {
 	s := &suite{"the engines", "engine-mutants", "engines.go", Engines, nil, []rig{

@@ -1,0 +1,46 @@
+package mutants
+
+const (
+	gateRules   = "kv/internal/gate/rules.go"
+	keptCatalog = "kv/internal/keptcatalog/keeper.go"
+)
+
+// Gate are the mutants of keyspaces and rights on a store.
+var Gate = []Mutant{
+	{"single-unchecked", "gets and puts of a stream do not pass the gate", "kv/server/groups.go",
+		"case !s.o.Gate.Try(g.stream.caller, c.describe(), g.call.ref):", "case false:"},
+	{"prewrite-unchecked", "small prewrites of a stream do not pass the gate", "kv/server/groups.go",
+		"s.o.Gate.Try(g.stream.caller, gate.Describe(m), call.ref)", "gate.Describe(m).Op != 0"},
+	{"destroy-start-only", "only the start of a range to destroy is checked", gateRules,
+		"range x.Parts(keys) {", "range []keyspace.Place{x.OfKey(keys.Start)} {"},
+	{"crossing-served", "a region that crosses a keyspace's bound is served", gateRules,
+		"case !within &&", "case !within && false &&"},
+	{"mark-gives-rights", "any client may mark its requests to get every right", gateRules,
+		"return r.All && mayDoAll(x, who)", "return r.All"},
+	{"foreign-secondary", "a lock names a secondary key in another keyspace", gateRules,
+		"slices.ContainsFunc(r.Secondaries, foreign)", "slices.ContainsFunc(r.Secondaries[:0], foreign)"},
+	{"full-keeps-data", "a full keyspace refuses deletes", gateRules,
+		"k.Full && r.Op == Put", "k.Full && right == keyspace.Write"},
+	{"any-epoch", "a request is judged by the bounds of another epoch", "kv/internal/gate/gate.go",
+		" && region.EpochOf(in).Version == ref.Epoch.Version", ""},
+	{"waits-shown", "lock waits show the keys of all keyspaces", "kv/internal/gate/waits.go",
+		"return x.Allows(who, p.Keyspace, keyspace.Read)", "return true"},
+	{"open-after-restart", "a store that has lost its catalog admits everybody", keptCatalog,
+		"case err != nil || required:", "case false:"},
+	{"unsaved-confirmed", "a store confirms a catalog that a restart would lose", keptCatalog,
+		"body, unsaved == nil)", "body, true)"},
+	{"level-without-use", "an empty catalog puts the feature level in force", keptCatalog,
+		"\tif c.Revision > 0 {\n", "\tif true {\n"},
+	{"kind-not-told", "a store takes the rows of a raw keyspace for a raw cluster", "kv/node/guards.go",
+		"n.kind.Known,", "nil,"},
+	{"level-ignored", "a store that has missed the first catalog serves without one", "kv/node/guards.go",
+		"\t\tn.catalog.Require()\n", ""},
+	{"split-not-encoded", "a raw V2 client splits at a key that is not encoded", "kv/server/split_region.go",
+		"req.IsRawKv && !isV2(req.Context)", "req.IsRawKv"},
+	{"rows-not-encoded", "raw rows of a keyspace have plain keys, which cannot be bounds", "kv/node/node.go",
+		"Encoded: true", "Encoded: false"},
+	{"destroy-sees-all", "a V2 client's range is destroyed with requests that do not reach it", "kv/internal/contexts/version.go",
+		"\treturn v\n", "\treturn v & 0\n"},
+	{"expired-kept", "expired values of a keyspace stay on disk", "kv/node/expired.go",
+		"!n.level.Has(feature.Keyspaces)", "n.level.Has(feature.Keyspaces)"},
+}
