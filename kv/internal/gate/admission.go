@@ -77,7 +77,7 @@ func (a *admission) decide(ctx context.Context, x *keyspace.Index) (*keyspace.Ke
 	k, err := Decide(x, a.who, a.request, in)
 	switch err {
 	case nil:
-		err = checkReverse(x, a.message, in)
+		err = checkOpenEnd(x, a.message, in)
 	case errUnreserved:
 		err = a.beforeReservation(x)
 	case ErrEmpty:

@@ -33,17 +33,25 @@ func checkInside(x *keyspace.Index, m Message, in *metapb.Region) error {
 	return nil
 }
 
-// checkReverse is request.CheckBegin's rule for a reverse scan without an upper bound, in API V2.
-// client-go sends the end of the keyspace as that bound, to the keyspace's first region.
-func checkReverse(x *keyspace.Index, m Message, in *metapb.Region) error {
-	scan, is := m.(*kvrpcpb.ScanRequest)
-	if !is || !scan.Reverse {
-		return nil
-	}
-	p, _ := x.OfRegion(in.StartKey, in.EndKey)
-	if p.Mode == keyspace.Txn && p.Keyspace != nil && bytes.Equal(scan.StartKey, p.Mode.Range(p.Keyspace.ID).End) &&
-		!region.ContainsEnd(in, x.Bound(scan.StartKey)) {
-		return request.CheckBegin(in, nil, true)
+// checkOpenEnd refuses two V2 requests without an upper bound. client-go sends the end of the keyspace
+// as that bound, to a region that need not be the last. It could not decode KeyNotInRegion for that
+// key, and would repeat the request for a long time.
+func checkOpenEnd(x *keyspace.Index, m Message, in *metapb.Region) error {
+	switch m := m.(type) {
+	case *kvrpcpb.ScanRequest:
+		if m.Reverse && endsLater(x, in, m.StartKey) {
+			return request.CheckBegin(in, nil, true)
+		}
+	case *kvrpcpb.RawDeleteRangeRequest:
+		if endsLater(x, in, m.EndKey) {
+			return request.Invalidf("range to delete has no upper bound, and region %d is not the last of its keyspace: give an upper bound", in.Id)
+		}
 	}
 	return nil
+}
+
+// endsLater reports whether key is the end of a region's V2 keyspace, but not of the region.
+func endsLater(x *keyspace.Index, in *metapb.Region, key []byte) bool {
+	p, _ := x.OfRegion(in.StartKey, in.EndKey)
+	return p.Mode != 0 && p.Keyspace != nil && bytes.Equal(key, p.Mode.Range(p.Keyspace.ID).End) && !region.ContainsEnd(in, x.Bound(key))
 }

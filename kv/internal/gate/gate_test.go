@@ -150,3 +150,13 @@ func TestADeadlockShowsNoForeignKey(t *testing.T) {
 func TestACommandWithoutARuleIsRefused(t *testing.T) {
 	require.ErrorContains(t, newStore(catalogOf(0)).admit(0, &kvrpcpb.FlushRequest{Context: v2}), "no rule")
 }
+
+func TestAnOpenEndNeedsTheLastRegion(t *testing.T) {
+	s, r := newStore(catalogOf(0)), keyspace.Raw.Range(0)
+	all := &kvrpcpb.RawDeleteRangeRequest{Context: v2, StartKey: r.Start, EndKey: r.End}
+	require.NoError(t, s.admit(0, all))
+	s.o.Region = func(uint64) *metapb.Region {
+		return &metapb.Region{StartKey: mvcc.EncodeKey(r.Start), EndKey: mvcc.EncodeKey(append(r.Start, 'm'))}
+	}
+	require.ErrorContains(t, s.admit(0, all), "give an upper bound")
+}
