@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -85,7 +85,7 @@ func rawKeyOf(id uint32, key string) []byte { return append(keyspace.Raw.Prefix(
 
 // A store is down while the cluster is decided, and returns without reaching the scheduler.
 func TestStoreThatMissedTheFirstKeyspace(t *testing.T) {
-	var cut atomic.Bool
+	var cut atomic.Value // the address that store 3 cannot reach
 	addr := "127.0.0.1:0"
 	if runtime.GOOS == "linux" {
 		addr = "127.40.0.3:0" // no other socket takes a port of this host while the store is down
@@ -95,19 +95,25 @@ func TestStoreThatMissedTheFirstKeyspace(t *testing.T) {
 			return
 		}
 		o.Config.Server.Addr = addr
-		schedulers := o.Config.PD.Endpoints
 		o.Host.Dial = func(ctx context.Context, to string) (net.Conn, error) {
-			if cut.Load() && slices.Contains(schedulers, to) {
+			if cut.Load() == to {
 				return nil, errors.New("cut off")
 			}
 			return new(net.Dialer).DialContext(ctx, "tcp", to)
 		}
 	})
 	addr = c.Store(2).Addr()
+	c.await("the store can restart without the scheduler", func() bool {
+		known, _ := os.ReadFile(filepath.Join(c.dir, "store-3", "ADDRESSES"))
+		_, err := os.Stat(filepath.Join(c.dir, "store-3", "REGIONS"))
+		return err == nil && strings.Count(string(known), "store ") == 3
+	})
 	require.NoError(t, c.KillStore(t.Context(), 2))
 	require.NoError(t, c.use("shop").Put(t.Context(), []byte("k"), []byte("v")))
-	cut.Store(true)
-	require.NoError(t, c.StartStore(t.Context(), 2))
+	cut.Store(c.Endpoint())
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	require.NoError(t, c.StartStore(ctx, 2))
 	key, store := rawKeyOf(1, "k"), c.dial(2)
 	c.await("the store catches up", func() bool { return c.hasRawRow(2, key) })
 	identity, err := os.ReadFile(filepath.Join(c.dir, "store-3", "STORE"))
@@ -118,8 +124,8 @@ func TestStoreThatMissedTheFirstKeyspace(t *testing.T) {
 	get.Context.ReplicaRead = true
 	response, err := store.RawGet(t.Context(), get)
 	require.NoError(t, err)
-	require.Contains(t, response.RegionError.GetMessage(), "waits for the scheduler's catalog")
-	cut.Store(false)
+	require.Contains(t, response.RegionError.GetMessage(), "waits for the scheduler's catalog", "%v", response)
+	cut.Store("")
 	c.await("the store serves the keyspace", func() bool {
 		response, _ := store.RawGet(t.Context(), get)
 		return string(response.GetValue()) == "v"

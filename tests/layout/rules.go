@@ -141,7 +141,7 @@ var layers = []layer{
 	{"kv/internal/slowlog", []string{"internal/inspectpb", "internal/phase", "security"}},
 	{"kv/internal/inspect", []string{"internal/inspectpb", "kv/internal/slowlog"}},
 	{"kv/server", []string{"internal/keyspace", "kv/internal/gate", "kv/internal/newerfields", "internal/waitpb", "internal/closedpb", "internal/closedtime", "kv/internal/closedrpc", "internal/figurespb", "kv/internal/figures", "internal/inspectpb", "internal/phase", "kv/internal/inspect", "kv/internal/slowlog", "kv/internal/arrival", "kv/internal/txnwire", "kv/internal/wholemessages", "kv/internal/intake", "kv/internal/workers", "kv/internal/contexts", "internal/errcode", "probe", "proto/reflection", "kv/txn", "kv/raw", "kv/request", "kv/backend", "raftstore/region", "raftstore/traffic", "raftstore/transport",
-		"env", "security", "proto/codec", "proto/decided", "internal/kvfields", "proto/unknown"}},
+		"env", "security", "proto/codec", "proto/decided", "internal/kvfields"}},
 	{"kv/client/internal/tasks", []string{"env"}},
 	{"kv/client/internal/cache", []string{"env"}},
 	{"kv/client/internal/stream", []string{"kv/client/internal/cache"}},

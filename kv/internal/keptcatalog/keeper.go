@@ -43,7 +43,7 @@ type Keeper struct {
 	changed   chan struct{}      // closed when index changes; nil if nobody waits
 }
 
-// Open reads the saved catalog. required says whether the feature level is in force.
+// Open reads the saved catalog. required is true if the feature level is in force.
 func (k *Keeper) Open(o Options, required bool) error {
 	k.o, k.required = o, required
 	text, found, err := o.Read()
