@@ -11,13 +11,13 @@ func TestVitalsArriveAsTheyWereSent(t *testing.T) {
 	require.Empty(t, Append(nil, Vitals{}))
 	require.Zero(t, Of(nil), "an earlier release")
 
-	regions := Vitals{Quarantined: 8}
+	regions := Vitals{Quarantined: 8, Unsecured: true}
 	for _, id := range []uint64{9, 4, 7} {
 		regions.CountInconsistent(id)
 	}
 	at := time.UnixMilli(1_800_000_000_123).UTC()
 	fields := Append(Append(nil, regions), Vitals{Clock: at, Certificate: at.Add(time.Hour), Authority: at.Add(-time.Hour)})
-	require.Equal(t, Vitals{at, at.Add(time.Hour), at.Add(-time.Hour), 3, 4, 8}, Of(fields), "two parts of a store add to one heartbeat")
+	require.Equal(t, Vitals{at, at.Add(time.Hour), at.Add(-time.Hour), 3, 4, 8, true}, Of(fields), "two parts of a store add to one heartbeat")
 }
 
 func TestAQuarantineIsReportedForAMinute(t *testing.T) {

@@ -26,8 +26,8 @@ func create(con *command.Console) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create URL",
 		Short: "Back up a running cluster",
-		Long: `Copy the whole cluster, one keyspace, or the keys with a prefix into a new backup at URL. A backup of
-the whole cluster has all keyspaces, with their quotas and grants.
+		Long: `Copy the whole cluster, one keyspace, or the keys with a prefix into a new backup at URL. A backup
+of the whole cluster has all keyspaces, with their quotas and grants.
 
 A client's certificate is enough. While rights are on, its user needs the rights read and hold, and
 only an administrator can back up the whole cluster.

@@ -36,8 +36,9 @@ func Restore(con *command.Console) *cobra.Command {
 		Long: `Load the newest backup at URL into a cluster of any size and engine, and compare the result with
 the backup. The range of the restored keys must be empty, and unused until the command has ended.
 
-A backup of the whole cluster brings back its keyspaces, quotas and grants, which needs an administrator.
-The command never turns rights on. With --keyspace it loads only keys, into a keyspace that exists.
+A backup of the whole cluster brings back its keyspaces, quotas and grants, which needs an
+administrator. The command never turns rights on. With --keyspace it loads only keys, into a
+keyspace that exists.
 
 If the command is interrupted, run it again, and it continues. See docs/operate/restore.md.`,
 		Example: `  flotilla restore /mnt/backups
