@@ -59,7 +59,7 @@ func (s Service) Create(ctx context.Context, req keyspaceadmin.CreateRequest) (*
 // SetQuota changes the limits of a keyspace.
 func (s Service) SetQuota(ctx context.Context, name string, req keyspaceadmin.QuotaRequest) (*keyspaceadmin.Keyspace, error) {
 	if req.Bytes == nil && req.Requests == nil {
-		return nil, errorf(errcode.InvalidRequest, "a quota needs bytes or requests; 0 removes a limit")
+		return nil, invalidf("a quota needs bytes or requests; 0 removes a limit")
 	}
 	_, k, err := s.named(name)
 	if err == nil {
@@ -84,7 +84,7 @@ func (s Service) Drop(ctx context.Context, name string, req keyspaceadmin.DropRe
 		return nil, err
 	}
 	if req.ID != nil && *req.ID != k.ID {
-		return nil, errorf(errcode.FailedPrecondition, "keyspace %s has the id %d and not %d, so nothing was dropped", k.Name, k.ID, *req.ID)
+		return nil, errcode.New(errcode.FailedPrecondition, fmt.Sprintf("keyspace %s has the id %d and not %d, so nothing was dropped", k.Name, k.ID, *req.ID))
 	}
 	k, err = s.Keeper.Drop(ctx, k.ID, req.Now)
 	return s.changed(ctx, k, err)
@@ -97,7 +97,7 @@ func (s Service) named(name string) (*keyspace.Index, *keyspace.Keyspace, error)
 	}
 	k := x.Named(name)
 	if k == nil {
-		return nil, nil, errorf(errcode.NotFound, "keyspace %.80q: not found", name)
+		return nil, nil, notFoundf("keyspace %.80q: not found", name)
 	}
 	return x, k, nil
 }
@@ -138,6 +138,10 @@ func timeOf(seconds int64) time.Time {
 	return time.Unix(seconds, 0).UTC()
 }
 
-func errorf(code, format string, args ...any) error {
-	return errcode.New(code, fmt.Sprintf(format, args...))
+func invalidf(format string, args ...any) error {
+	return errcode.New(errcode.InvalidRequest, fmt.Sprintf(format, args...))
+}
+
+func notFoundf(format string, args ...any) error {
+	return errcode.New(errcode.NotFound, fmt.Sprintf(format, args...))
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/keyspacepb"
 
-	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
@@ -46,10 +45,10 @@ func (v pdView) named(name string) (*keyspace.Keyspace, error) {
 	case k != nil:
 		return k, checkLoadable(k)
 	case v.kind == kind.Raw:
-		return nil, errorf(errcode.NotFound, "keyspace %.80q does not exist: this cluster holds raw keys of API V1, and cannot serve API V2; "+
+		return nil, notFoundf("keyspace %.80q does not exist: this cluster holds raw keys of API V1, and cannot serve API V2; "+
 			"use API V1, or run flotilla keyspace create on a new or transactional cluster", name)
 	}
-	return nil, errorf(errcode.NotFound, "keyspace %.80q does not exist: create it with flotilla keyspace create", name)
+	return nil, notFoundf("keyspace %.80q does not exist: create it with flotilla keyspace create", name)
 }
 
 func (v pdView) withID(id uint32) (*keyspace.Keyspace, error) {
@@ -59,7 +58,7 @@ func (v pdView) withID(id uint32) (*keyspace.Keyspace, error) {
 	if k := v.catalog.WithID(id); k != nil {
 		return k, checkLoadable(k)
 	}
-	return nil, errorf(errcode.NotFound, "keyspace %d does not exist: flotilla keyspace list shows the ids", id)
+	return nil, notFoundf("keyspace %d does not exist: flotilla keyspace list shows the ids", id)
 }
 
 // from returns up to limit keyspaces whose ids are at least start, and the id of the next one or 0.
@@ -82,9 +81,9 @@ func (v pdView) from(start, limit uint32) (page []*keyspace.Keyspace, next uint3
 func checkLoadable(k *keyspace.Keyspace) error {
 	switch {
 	case !k.V2():
-		return errorf(errcode.NotFound, "keyspace %q is a prefix keyspace, which API V2 cannot use: use API V1 and keys with its prefix", k.Name)
+		return notFoundf("keyspace %q is a prefix keyspace, which API V2 cannot use: use API V1 and keys with its prefix", k.Name)
 	case k.State == keyspace.Creating:
-		return errorf(errcode.NotFound, "keyspace %q is still being created: try again when flotilla keyspace list shows it enabled", k.Name)
+		return notFoundf("keyspace %q is still being created: try again when flotilla keyspace list shows it enabled", k.Name)
 	}
 	return nil
 }
@@ -108,7 +107,7 @@ func (s Service) loadID(id uint32) (*keyspace.Keyspace, error) {
 // setPDState changes a keyspace to one of PD's states, and waits briefly for the stores.
 func (s Service) setPDState(ctx context.Context, id uint32, state string) (*keyspace.Keyspace, error) {
 	if _, known := keyspacepb.KeyspaceState_value[state]; !known {
-		return nil, errorf(errcode.InvalidRequest, "state %.40q is not ENABLED, DISABLED, ARCHIVED or TOMBSTONE", state)
+		return nil, invalidf("state %.40q is not ENABLED, DISABLED, ARCHIVED or TOMBSTONE", state)
 	}
 	k, err := s.Keeper.SetState(ctx, id, keyspace.State(state))
 	if err == nil {

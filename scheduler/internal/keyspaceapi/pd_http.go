@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
 )
@@ -93,7 +92,7 @@ func (s Service) PDSetState(ctx context.Context, name string, req PDState) (*PDK
 // PDSetConfig changes the configuration of a keyspace.
 func (s Service) PDSetConfig(ctx context.Context, name string, req PDConfig) (*PDKeyspace, error) {
 	if len(req.Preconditions) > 0 {
-		return nil, errorf(errcode.InvalidRequest, "Flotilla does not check preconditions: send the change without them")
+		return nil, invalidf("Flotilla does not check preconditions: send the change without them")
 	}
 	k, err := s.load(name)
 	if err != nil {
@@ -105,7 +104,7 @@ func (s Service) PDSetConfig(ctx context.Context, name string, req PDConfig) (*P
 func parseNumber(what, text string) (uint32, error) {
 	n, err := strconv.ParseUint(text, 10, 32)
 	if err != nil {
-		return 0, errorf(errcode.InvalidRequest, "%s %.40q is not a whole number from 0 to 4294967295", what, text)
+		return 0, invalidf("%s %.40q is not a whole number from 0 to 4294967295", what, text)
 	}
 	return uint32(n), nil
 }
