@@ -33,9 +33,9 @@ type Cluster struct {
 	closed   chan struct{}
 	watching sync.WaitGroup
 
-	mu        sync.Mutex // held during each control
-	kind      kind.Kind  // as the scheduler last reported it
-	keyspaces []*client.Client
+	mu        sync.Mutex        // held during each control
+	kind      kind.Kind         // as the scheduler last reported it
+	keyspaces *[]*client.Client // a pointer keeps Cluster comparable
 }
 
 // Start starts a cluster and returns when it serves requests. It is closed when the test ends.
@@ -46,7 +46,8 @@ func Start(t testing.TB, opts ...Option) *Cluster {
 		t.Fatalf("testcluster: Start: %v", err)
 	}
 	c := &Cluster{t: t, stores: o.stores, patience: time.Minute, output: &output{to: o.logs}, clock: &clock{Env: env.Real()},
-		closed: make(chan struct{}), kind: kind.Undecided}
+		keyspaces: new([]*client.Client),
+		closed:    make(chan struct{}), kind: kind.Undecided}
 	if !o.onDisk {
 		c.memory = memoryDisk{vfs.NewMem()}
 	}
@@ -144,7 +145,7 @@ func (c *Cluster) Close() {
 	if c.client != nil {
 		c.client.Close()
 	}
-	for _, kv := range c.keyspaces {
+	for _, kv := range *c.keyspaces {
 		kv.Close()
 	}
 	c.log.Info("test closes the cluster")
