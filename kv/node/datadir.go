@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"fmt"
-	"hash/crc32"
 	"os"
 	"path/filepath"
 	"sync"
@@ -14,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/kv/internal/addressbook"
+	"github.com/flotillakv/flotilla/kv/internal/textsum"
 )
 
 // The names in a data directory.
@@ -261,9 +261,7 @@ func (d *dataDir) noteTimestamp(bound uint64) error {
 	if noted, err := d.timestamp(); err == nil && noted >= bound {
 		return nil
 	}
-	body := fmt.Appendf(nil, timestampText, bound)
-	text := fmt.Appendf(body, "crc32c %08x\n", crc32.Checksum(body, castagnoli))
-	return d.Write(timestampFile, text)
+	return d.Write(timestampFile, textsum.Append(fmt.Appendf(nil, timestampText, bound)))
 }
 
 // timestamp returns the bound that was noted, 0 if there is none.
@@ -272,9 +270,8 @@ func (d *dataDir) timestamp() (bound uint64, err error) {
 	if !found {
 		return 0, err
 	}
-	var sum uint32
-	if _, err := fmt.Sscanf(string(text), timestampText+"crc32c %x\n", &bound, &sum); err != nil ||
-		sum != crc32.Checksum(fmt.Appendf(nil, timestampText, bound), castagnoli) {
+	body, intact := textsum.Cut(text)
+	if _, err := fmt.Sscanf(string(body), timestampText, &bound); err != nil || !intact {
 		return 0, errors.Errorf("data directory %s: %s is damaged", d.Path(), timestampFile)
 	}
 	return bound, nil

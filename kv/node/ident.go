@@ -2,11 +2,11 @@ package node
 
 import (
 	"fmt"
-	"hash/crc32"
 
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/kv/internal/textsum"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -30,8 +30,6 @@ const (
 	identKind  = "kind %s\n"
 )
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
 func (i ident) format() int {
 	switch {
 	case i.level != 0:
@@ -47,7 +45,7 @@ func (i ident) encode() []byte {
 	if i.format() != formatRaw {
 		body += fmt.Sprintf(identKind, i.kind)
 	}
-	return fmt.Appendf(nil, "%scrc32c %08x\n", body, crc32.Checksum([]byte(body), castagnoli))
+	return textsum.Append([]byte(body))
 }
 
 // newerFormat is decodeIdent's error for a file of a later release. Only its first line is read.

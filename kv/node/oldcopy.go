@@ -3,12 +3,12 @@ package node
 import (
 	"context"
 	"fmt"
-	"hash/crc32"
 	"slices"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/kv/internal/textsum"
 	"github.com/flotillakv/flotilla/proto/oldcopy"
 	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/scheduler/client"
@@ -38,9 +38,7 @@ type position struct {
 const positionText = "flotilla position, format 1\noffset %d\nmissed %d\n"
 
 func (d *dataDir) notePosition(p position) error {
-	body := fmt.Appendf(nil, positionText, p.offset, p.missed)
-	text := fmt.Appendf(body, "crc32c %08x\n", crc32.Checksum(body, castagnoli))
-	return d.Write(positionFile, text)
+	return d.Write(positionFile, textsum.Append(fmt.Appendf(nil, positionText, p.offset, p.missed)))
 }
 
 func (d *dataDir) position() (p position, err error) {
@@ -48,9 +46,8 @@ func (d *dataDir) position() (p position, err error) {
 	if !found {
 		return p, err
 	}
-	var sum uint32
-	if _, err := fmt.Sscanf(string(text), positionText+"crc32c %x\n", &p.offset, &p.missed, &sum); err != nil ||
-		sum != crc32.Checksum(fmt.Appendf(nil, positionText, p.offset, p.missed), castagnoli) {
+	body, intact := textsum.Cut(text)
+	if _, err := fmt.Sscanf(string(body), positionText, &p.offset, &p.missed); err != nil || !intact {
 		return p, d.Damagedf("%s cannot be read; without that file the disk counts as healthy", positionFile)
 	}
 	return p, nil

@@ -3,7 +3,6 @@ package addressbook
 import (
 	"bytes"
 	"fmt"
-	"hash/crc32"
 	"maps"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/datadir"
+	"github.com/flotillakv/flotilla/kv/internal/textsum"
 )
 
 // File is the name of the file in the data directory.
@@ -74,7 +74,7 @@ func encodeAddresses(known map[uint64]string) []byte {
 	for _, store := range slices.Sorted(maps.Keys(known)) {
 		body = fmt.Appendf(body, "store %d %q\n", store, known[store])
 	}
-	return fmt.Appendf(body, "crc32c %08x\n", crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)))
+	return textsum.Append(body)
 }
 
 func decodeAddresses(text []byte) (map[uint64]string, error) {

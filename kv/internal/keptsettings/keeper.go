@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"hash/crc32"
 	"log/slog"
 	"sync"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/internal/settingscopy"
+	"github.com/flotillakv/flotilla/kv/internal/textsum"
 )
 
 // Keeper holds the newest copy. It is safe for concurrent use.
@@ -124,15 +124,14 @@ const settingsHead = "flotilla settings, format 1\nrevision %d\n"
 
 // encodeSettings returns the file that kv/node/FORMAT.md describes.
 func encodeSettings(c settingscopy.Copy) []byte {
-	text := fmt.Appendf(nil, settingsHead+"%s\n", c.Revision, c.Body)
-	return fmt.Appendf(text, "crc32c %08x\n", crc32.Checksum(text, crc32.MakeTable(crc32.Castagnoli)))
+	return textsum.Append(fmt.Appendf(nil, settingsHead+"%s\n", c.Revision, c.Body))
 }
 
 func decodeSettings(text []byte) (c settingscopy.Copy, err error) {
-	if _, err := fmt.Fscanf(bytes.NewReader(text), settingsHead, &c.Revision); err == nil {
-		head, tail := len(fmt.Sprintf(settingsHead, c.Revision)), len("\ncrc32c 00000000\n")
-		if head+tail < len(text) {
-			c.Body = text[head : len(text)-tail]
+	lines, _ := textsum.Cut(text)
+	if _, err := fmt.Fscanf(bytes.NewReader(lines), settingsHead, &c.Revision); err == nil {
+		if start, end := len(fmt.Sprintf(settingsHead, c.Revision)), len(lines)-len("\n"); start < end {
+			c.Body = lines[start:end]
 		}
 	}
 	if !bytes.Equal(encodeSettings(c), text) {
