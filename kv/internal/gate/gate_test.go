@@ -107,6 +107,41 @@ func TestAQuotaDelaysAndThenRejects(t *testing.T) {
 	})
 }
 
+func TestFloodsLeaveRoomForAnotherKeyspaceToWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore(catalogOf(1, 2000, 2000, 2000))
+		var floods sync.WaitGroup
+		defer floods.Wait()
+		for i := range uint32(4500) {
+			floods.Go(func() { _ = s.put(1+i%3, nil) })
+		}
+		synctest.Wait()
+		require.NoError(t, s.put(0, nil))
+		require.NoError(t, s.put(0, nil), "it is delayed")
+	})
+}
+
+func TestRequestsThatCannotWaitDoNotUseTheQuota(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore(catalogOf(100))
+		var served atomic.Int64
+		var all sync.WaitGroup
+		for range 1500 { // for five seconds, at three times the quota
+			all.Go(func() {
+				ctx, cancel := context.WithTimeout(t.Context(), longestDelay/5)
+				defer cancel()
+				seat, err := s.Admit(ctx, &kvrpcpb.RawGetRequest{Context: v2}, region.Ref{})
+				if seat.Done(); err == nil {
+					served.Add(1)
+				}
+			})
+			<-time.After(time.Second / 300)
+		}
+		all.Wait()
+		require.InDelta(t, 500, served.Load(), 50)
+	})
+}
+
 func TestADelayedRequestIsCheckedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, next := newStore(catalogOf(100)), catalogOf(100)

@@ -35,8 +35,11 @@ func (g *Gate) limiter(k *keyspace.Keyspace) *rate.Limiter {
 
 // delay waits until the quota of k has room for the request.
 func (a *admission) delay(ctx context.Context, k *keyspace.Keyspace) error {
-	l := a.limiter(k)
-	if owed := -l.Tokens(); owed >= longestDelay.Seconds()*float64(k.Quota.Requests) || !a.sit(ctx, k.ID) {
+	l, perSecond := a.limiter(k), float64(k.Quota.Requests)
+	owed := -l.Tokens()
+	deadline, limited := ctx.Deadline()
+	late := limited && owed+1 >= time.Until(deadline).Seconds()*perSecond // it would use the quota in vain
+	if late || owed >= longestDelay.Seconds()*perSecond || !a.sit(ctx, k.ID) {
 		a.limited.WithLabelValues(k.Name, "rejected").Inc()
 		reason := fmt.Sprintf("%s exceeds its quota of %d requests a second", nameOf(k), k.Quota.Requests)
 		return &region.Busy{Reason: reason, RetryAfter: longestDelay}
@@ -93,10 +96,12 @@ func (s Seat) Done() {
 	}
 }
 
+// add lets a keyspace grow only to the size of what is still free, so that those with many waiting
+// requests leave room for the others.
 func (w *waiting) add(id uint32, bytes int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.total+bytes > w.limit || w.byKeyspace[id]+bytes > waitingKeyspaceBytes {
+	if bytes > 0 && w.byKeyspace[id]+bytes > min(waitingKeyspaceBytes, w.limit-w.total) {
 		return false
 	}
 	if w.byKeyspace == nil {
