@@ -223,6 +223,9 @@ func (c *command[Q, A]) run(ctx context.Context, s *Server, req Q) (none A, _ er
 		}
 	}
 	answer, err := c.serve(ctx, s, opened.ref, req)
+	if c.txn {
+		err = s.o.Gate.CheckLocks(ctx, answer, err)
+	}
 	s.metrics.duration(c.name).Observe(time.Since(start).Seconds())
 	if err == nil {
 		s.served(opened.ref, c.query, 1)

@@ -154,7 +154,7 @@ func (g *getGroup) serveTxn(ctx context.Context, start time.Time) {
 			p, found, err = view.Get(read, c.single.entry.Key)
 		}
 		if err != nil {
-			return nil, 0, err
+			return nil, 0, s.o.Gate.CheckLocks(ctx, nil, err)
 		}
 		txnwire.FillGet(&o.message, p, found, c.commits)
 		o.command.Get, o.response.Cmd = &o.message, &o.command

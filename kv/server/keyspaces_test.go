@@ -3,7 +3,9 @@ package server_test
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -12,7 +14,9 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -60,6 +64,50 @@ func TestKeyspaceKeepsItsTransactions(t *testing.T) {
 		lock := b.lock(own, c.version, 30)
 		lock.PrimaryLock = other
 		b.says(t, c.user, lock, c.says)
+	}
+}
+
+// An administrator's transaction may span keyspaces, as may one that is older than the rights.
+func TestKeyspaceHidesTheForeignKeysOfALock(t *testing.T) {
+	b := startTable(t, kind.Transactional)
+	own, foreign := b.key("prefix-enabled"), append(b.key("prefix-after"), "foreign"...)
+	c, unlocked := b.contextOf(own, v1), b.before
+	requests := []any{
+		&kvrpcpb.CheckTxnStatusRequest{Context: c, PrimaryKey: own, LockTs: 25},
+		&kvrpcpb.CheckTxnStatusRequest{Context: c, PrimaryKey: own, LockTs: 25, VerifyIsPrimary: true},
+		&kvrpcpb.CheckSecondaryLocksRequest{Context: c, Keys: [][]byte{own}, StartVersion: 25},
+		&kvrpcpb.CleanupRequest{Context: c, Key: own, StartVersion: 25, CurrentTs: 30},
+	}
+	for _, method := range slices.Concat(columns...) {
+		req := requestsFor(method, c, b.Index().Named("prefix-enabled").Ranges()[0])[0]
+		if lock, is := req.(*kvrpcpb.PessimisticLockRequest); is {
+			lock.WaitTimeout = 1
+		}
+		requests = append(requests, req)
+	}
+	for _, lock := range []mvcc.Lock{{Primary: foreign}, {Primary: own, Async: true, Secondaries: [][]byte{foreign}}} {
+		lock.Kind, lock.Start, lock.MinCommit, lock.TTL = mvcc.Delete, 25, 26, 60_000
+		locked, shown := maps.Clone(unlocked), 0
+		var row mvcc.Writes
+		row.Lock(mvcc.EncodeKey(own), lock)
+		locked[storedRow{engine.Lock, string(mvcc.EncodeKey(own))}] = string(row.Ops()[0].Value)
+		says := func(user string, door int, req any) string {
+			b.restore(t, locked)
+			response := emptyResponse(req)
+			b.doors[user][door](t, req, response)
+			return fmt.Sprint(response)
+		}
+		for _, req := range requests {
+			for door := range b.doors["admin"] {
+				if (door == 0 || streams(req)) && strings.Contains(says("admin", door, req), "foreign") {
+					shown++
+					text := says("writer", door, req)
+					require.NotContains(t, text, "foreign", "%T, door %d", req, door)
+					require.Contains(t, text, "permission denied: a key is locked by transaction 25")
+				}
+			}
+		}
+		require.Greater(t, shown, 10)
 	}
 }
 

@@ -115,7 +115,7 @@ func (g *txnGroup) response(m *member) *toClient {
 	case g.commits:
 		return kvCommit.wrap(&kvrpcpb.CommitResponse{CommitVersion: m.outcome.Commit})
 	case err != nil:
-		return kvPrewrite.refusal(s.refuse(err))
+		return kvPrewrite.refusal(s.refuse(s.o.Gate.CheckLocks(g.stream.ctx, nil, err)))
 	}
 	return kvPrewrite.wrap(s.prewritten(m.protocol, m.outcome.Commit))
 }

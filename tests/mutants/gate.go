@@ -25,6 +25,8 @@ var Gate = []Mutant{
 		" && region.EpochOf(in).Version == ref.Epoch.Version", ""},
 	{"waits-shown", "lock waits show the keys of all keyspaces", "kv/internal/gate/waits.go",
 		"return x.Allows(who, p.Keyspace, keyspace.Read)", "return true"},
+	{"lock-shown", "a lock shows its primary key in another keyspace", "kv/internal/gate/locks.go",
+		"hidden(l.PrimaryLock) || ", ""},
 	{"open-after-restart", "a store that has lost its catalog admits everybody", keptCatalog,
 		"case err != nil || required:", "case false:"},
 	{"unsaved-confirmed", "a store confirms a catalog that a restart would lose", keptCatalog,

@@ -8,4 +8,7 @@
 // [Decide] holds the rules, and is a pure function. [Gate.Try] applies them without waiting, for
 // commands that are served in groups. [Gate.Admit] handles all other cases: it reports refusals,
 // waits briefly for a newer catalog, and delays requests above a quota.
+//
+// Only locks and the waits for them name keys outside a request's region. [Gate.CheckLocks],
+// [Gate.VisibleWaits] and [Gate.Redact] check those before a client gets them.
 package gate

@@ -12,8 +12,6 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/lockwait"
 )
 
-// Waits for locks are the only responses with keys of other regions than the request's.
-
 // VisibleWaits removes the waits for keys that the caller may not read. A V2 client gets only those
 // of the keyspace that it names, because it cannot decode others.
 func (g *Gate) VisibleWaits(ctx context.Context, c *kvrpcpb.Context, waits []*waitpb.Wait) []*waitpb.Wait {
