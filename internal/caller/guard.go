@@ -59,11 +59,12 @@ func (g Guard) Stream(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInf
 	if !g.TLS.Enabled() {
 		return next(srv, stream)
 	}
-	if err := g.checkCall(stream.Context()); err != nil {
+	guarded := &guardedStream{stream, g, Of(stream.Context(), g.TLS)}
+	if err := guarded.check(); err != nil {
 		return err
 	}
-	err := next(srv, &guardedStream{stream, g})
-	if refusal := g.checkCall(stream.Context()); refusal != nil { // a handler may drop the error of a message
+	err := next(srv, guarded)
+	if refusal := guarded.check(); refusal != nil { // a handler may drop the error of a message
 		return refusal
 	}
 	return err
@@ -72,17 +73,20 @@ func (g Guard) Stream(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInf
 type guardedStream struct {
 	grpc.ServerStream
 	guard Guard
+	who   keyspace.Caller
 }
+
+func (s *guardedStream) check() error { return Status(s.guard.Check(s.who)) }
 
 func (s *guardedStream) RecvMsg(m any) error {
 	if err := s.ServerStream.RecvMsg(m); err != nil {
 		return err
 	}
-	return s.guard.checkCall(s.Context())
+	return s.check()
 }
 
 func (s *guardedStream) SendMsg(m any) error {
-	if err := s.guard.checkCall(s.Context()); err != nil {
+	if err := s.check(); err != nil {
 		return err
 	}
 	return s.ServerStream.SendMsg(m)

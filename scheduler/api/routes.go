@@ -382,7 +382,8 @@ func (h *handler) addAccessRoutes(mux *http.ServeMux) {
 	// `"outside": true` replaces the keyspace, and the right `hold` has neither. `{"serials": ["1f"]}`
 	// admits revoked certificates again.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/access/grant", h.changeAccess((*access.Service).Grant))
-	// Takes rights away, and revokes certificates. The body is the same.
+	// Takes rights away, and revokes certificates. The body is the same. A certificate that the
+	// cluster's own processes use needs `"force": true`.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/access/revoke", h.changeAccess((*access.Service).Revoke))
 	// Turns rights on, if every store and every member can enforce them.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/access/enable", h.turnAccess((*access.Service).Enable))

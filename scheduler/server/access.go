@@ -17,6 +17,8 @@ func (s *Server) newAccessPort() *access.Port {
 	return &access.Port{
 		Guard:   caller.Guard{TLS: &s.config.Security, Index: s.knownCatalog},
 		Cluster: ofTerm(s, func(t *term) *cluster.Cluster { return t.cluster }), Env: s.env,
+
+		FirstSerial: access.SerialOf(&s.config.Security),
 	}
 }
 

@@ -184,6 +184,7 @@ func TestAccessIsRevokedOnAnOpenStream(t *testing.T) {
 	hurried, cancel := context.WithCancel(s.ctx)
 	defer cancel()
 	store := s.certificate("store")
+	store.Force = true
 	go func() { _, _, _ = s.access.Revoke(hurried, store) }() // it waits in vain for the store
 	s.await(func(t *assert.CollectT) {
 		a, _, err := s.access.Show(s.ctx)

@@ -13,9 +13,11 @@ var Rights = []Mutant{
 	{"rights-foreign-hold", "a user releases the hold of an administrator's backup", "scheduler/internal/gcservice/request.go",
 		"old.Owner != r.who.User", `old.Owner != r.who.User && old.Owner != ""`},
 	{"rights-stream-unchecked", "a stream is checked only when it is opened", "internal/caller/guard.go",
-		"next(srv, &guardedStream{stream, g})", "next(srv, stream)"},
+		"next(srv, guarded)", "next(srv, stream)"},
 	{"rights-unknown-is-open", "a scheduler without the catalog serves users", "scheduler/internal/access/port.go",
 		"return errUnknown", "return nil"},
+	{"rights-stores-cut-off", "the stores' certificate is revoked without a warning", "scheduler/internal/access/service.go",
+		"if !req.Force {", "if false {"},
 	{"rights-store-not-named", "a store that is cut off counts as confirmed", "scheduler/internal/access/describe.go",
 		"storeNames(unconfirmed)", "storeNames(nil)"},
 }

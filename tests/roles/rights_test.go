@@ -136,7 +136,12 @@ func (c *shared) everyUserTriesEverything(t *testing.T) {
 	}
 	require.Equal(t, all, slices.Sorted(maps.Keys(rights)))
 
+	c.keepSecretsInUse(t)
 	leader, follower := c.leaderAndFollower()
+	addrs := map[string][]string{c.addr(memberStatus, leader): memberRoutes, c.addr(memberPort, follower): memberRoutes}
+	for i := range size {
+		addrs[c.addr(storeStatus, i)] = storeRoutes
+	}
 	for _, user := range []string{"neighbour", "reader", "writer", "holder", "revoked"} {
 		reads := user == "reader" || user == "writer"
 		check := func(name, addr string, refused bool, answer string) {
@@ -155,7 +160,7 @@ func (c *shared) everyUserTriesEverything(t *testing.T) {
 			}
 		}
 		web := c.web(user)
-		for addr, routes := range map[string][]string{c.addr(storeStatus, 0): storeRoutes, c.addr(memberStatus, leader): memberRoutes, c.addr(memberPort, follower): memberRoutes} {
+		for addr, routes := range addrs {
 			for _, route := range routes {
 				code, body := c.fetch(t, web, addr, route)
 				check(route, addr, code == http.StatusForbidden, body)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/keyspacepb"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
@@ -45,6 +46,8 @@ func TestRights(t *testing.T) {
 	c := startShared(t)
 	t.Run("table", c.everyUserTriesEverything)
 	t.Run("other ports", c.otherPortsRefuseARevokedCertificate)
+	t.Run("replicas", c.everyReplicaFollowsAGrant)
+	t.Run("audit", c.aCallIsRecordedWithItsUser)
 	t.Run("holds", c.holdsBelongToTheirUsers)
 	t.Run("safe points", c.noCallEndsSnapshots)
 	t.Run("streams", c.aRevocationEndsStreams)
@@ -244,13 +247,29 @@ func (c *shared) aRevocationEndsStreams(t *testing.T) {
 	require.Equal(t, "alice", log.Events[0].User)
 }
 
+func (c *shared) aCallIsRecordedWithItsUser(t *testing.T) {
+	k, _, err := keyspaceadmin.New(c.api).Create(c.context(), keyspaceadmin.CreateRequest{Name: "b"})
+	require.NoError(t, err)
+	disable := &keyspacepb.UpdateKeyspaceStateRequest{Header: c.header(), Id: k.ID, State: keyspacepb.KeyspaceState_DISABLED}
+	require.NoError(t, c.forward("alice", "/keyspacepb.Keyspace/UpdateKeyspaceState", disable, new(keyspacepb.UpdateKeyspaceStateResponse)))
+	log, _, err := c.api.Events(c.context(), admin.EventQuery{Kinds: []string{"keyspace"}, Limit: 1})
+	require.NoError(t, err)
+	require.Equal(t, "UpdateKeyspaceState by alice", log.Events[0].Request+" by "+log.Events[0].User)
+}
+
 func (c *shared) neededCertificatesStay(t *testing.T) {
 	_, _, err := c.access.Revoke(t.Context(), c.certificate("alice"))
 	require.ErrorContains(t, err, "is your own")
 	for i := range size {
 		_, _, err = c.access.Revoke(t.Context(), c.certificate(memberName(i)))
 		require.ErrorContains(t, err, memberName(i)+" uses certificate")
+		_, _, err = c.access.Revoke(t.Context(), c.certificate(storeName(i)))
+		require.Regexp(t, `would cut off store \d+: `, err)
 	}
+	old := c.certificate(memberName(0))
+	require.NoError(t, c.certs.Renew([]string{memberName(0)}, life))
+	_, _, err = c.access.Revoke(t.Context(), old)
+	require.ErrorContains(t, err, "would cut off scheduler "+memberName(0))
 }
 
 func (c *shared) anUnsecuredMemberIsReported(t *testing.T) {

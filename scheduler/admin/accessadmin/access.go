@@ -56,6 +56,7 @@ type SeenCertificate struct {
 type Request struct {
 	Grants  []Grant  `json:"grants,omitempty"`
 	Serials []string `json:"serials,omitempty"` // of certificates, in hexadecimal
+	Force   bool     `json:"force,omitempty"`   // revoke them even if that cuts off stores or schedulers
 }
 
 // Client changes the rights through one scheduler. Its methods return the decoded response and its

@@ -136,14 +136,18 @@ func admitCertificate(a *keyspace.Access, serial string) (string, error) {
 	return fmt.Sprintf("certificate %s is admitted again", serial), nil
 }
 
-// revokeCertificate spares the certificates without which the revocation could not be undone.
-func revokeCertificate(who keyspace.Caller, members []member) func(*keyspace.Access, string) (string, error) {
+// revokeCertificate spares the certificates without which the revocation could not be undone, and
+// those in inUse.
+func revokeCertificate(who keyspace.Caller, members []member, inUse map[string][]string) func(*keyspace.Access, string) (string, error) {
 	return func(a *keyspace.Access, serial string) (string, error) {
 		switch i := slices.IndexFunc(members, func(m member) bool { return m.Serial == serial }); {
 		case serial == who.Serial:
 			return "", notMet("certificate %s is your own: revoke it with another administrator's certificate", serial)
 		case i >= 0:
 			return "", notMet("%s uses certificate %s: restart it with a new one, or remove the member first", members[i].name, serial)
+		case len(inUse[serial]) > 0 && !slices.Contains(a.Revoked, serial):
+			return "", notMet("revoking certificate %s would cut off %s: restart each with a new certificate first, or use --force",
+				serial, strings.Join(inUse[serial], ", "))
 		case !insert(&a.Revoked, serial):
 			return "", nil
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
-	"github.com/flotillakv/flotilla/security"
 )
 
 const (
@@ -20,10 +19,11 @@ const (
 
 // member is what a scheduler tells the leader.
 type member struct {
-	Revision uint64                        `json:"revision"` // of the catalog that it enforces
-	Secured  bool                          `json:"secured"`
-	Serial   string                        `json:"serial"` // of its certificate
-	Seen     []accessadmin.SeenCertificate `json:"seen"`
+	Revision    uint64                        `json:"revision"` // of the catalog that it enforces
+	Secured     bool                          `json:"secured"`
+	Serial      string                        `json:"serial"` // of the certificate in its files
+	FirstSerial string                        `json:"first_serial"`
+	Seen        []accessadmin.SeenCertificate `json:"seen"`
 
 	name     string // as in "scheduler a"
 	answered bool
@@ -38,9 +38,7 @@ func (s *Service) self() member {
 	if x := guard.Index(); x != nil {
 		m.Revision = x.Revision
 	}
-	if own, err := security.ReadCertificates(guard.TLS.CertPath); err == nil { // there is none without TLS
-		m.Serial = own[0].SerialNumber.Text(16)
-	}
+	m.Serial, m.FirstSerial = SerialOf(guard.TLS), s.Port.FirstSerial
 	return m
 }
 

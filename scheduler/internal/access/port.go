@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+	"sync"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -33,7 +34,10 @@ type Port struct {
 	Cluster func() *cluster.Cluster // nil while the member does not lead
 	Env     env.Env
 
-	seen seenTable
+	FirstSerial string // of the certificate with which the member has started
+
+	seen         seenTable
+	storeSerials sync.Map // of strings, by the id of the store
 }
 
 // Unsecured reports whether rights are on, and this member cannot enforce them.
@@ -67,6 +71,7 @@ func (p *Port) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, n
 		return nil, err
 	}
 	p.seen.note(who, p.Env.Now(), 0)
+	p.noteStore(who, info.FullMethod, req)
 	if err := p.checkCall(who, info.FullMethod, req); err != nil {
 		return nil, caller.Status(err)
 	}
@@ -112,8 +117,16 @@ func (p *Port) checkRequest(who keyspace.Caller, r *http.Request) error {
 		return err
 	case strings.HasPrefix(r.URL.Path, accessRoute) && !p.Guard.TLS.HTTPAllowed(r, security.Admin):
 		return errcode.New(errcode.PermissionDenied, "only for administrators")
+	case reachesKeys(r.URL.Path) && p.Guard.TLS.Enabled() && p.Guard.Index() == nil: // the administrator may be revoked
+		return errUnknown
 	case r.URL.Path == eventsRoute && p.Guard.Restricts(who):
 		return caller.ErrAdministrators
 	}
 	return nil
+}
+
+// reachesKeys reports whether a route reads or changes keys with the member's own certificate.
+func reachesKeys(path string) bool {
+	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/pd/api/v1/flotilla/"), "/")
+	return first == "keys" || first == "transactions"
 }

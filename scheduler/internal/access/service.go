@@ -81,7 +81,11 @@ func (s *Service) Revoke(ctx context.Context, req accessadmin.Request) (_ any, e
 			return nil, err
 		}
 	}
-	return s.apply(ctx, forEach(req, revoke, revokeCertificate(caller.From(ctx), members)))
+	var inUse map[string][]string
+	if !req.Force {
+		inUse = s.Port.certificatesInUse(members)
+	}
+	return s.apply(ctx, forEach(req, revoke, revokeCertificate(caller.From(ctx), members, inUse)))
 }
 
 // Enable turns rights on, if every process has said that it can enforce them.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
+	"crypto/x509"
 	"net"
 	"net/http"
 	"net/url"
@@ -14,6 +15,7 @@ import (
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
@@ -87,13 +89,18 @@ func (a *Auditor) originalCaller(ctx context.Context, direct admin.Caller, heade
 	return direct, err
 }
 
+// namesOf returns the common name of a certificate, and its holder's name if that differs.
+func namesOf(c *x509.Certificate) (common, user string) {
+	if units := c.Subject.OrganizationalUnit; len(units) > 0 && units[0] != c.Subject.CommonName {
+		user = units[0]
+	}
+	return c.Subject.CommonName, user
+}
+
 func (a *Auditor) httpCaller(r *http.Request) (admin.Caller, error) {
 	direct := admin.Caller{Cause: "request", Request: r.Method + " " + r.URL.Path}
 	if c := security.HTTPCertificate(r); c != nil {
-		direct.Certificate = c.Subject.CommonName
-		if units := c.Subject.OrganizationalUnit; len(units) > 0 && units[0] != direct.Certificate {
-			direct.User = units[0]
-		}
+		direct.Certificate, direct.User = namesOf(c)
 	}
 	direct.Address, _, _ = net.SplitHostPort(r.RemoteAddr) // empty if the address has another form
 	return a.originalCaller(r.Context(), direct, r.Header.Get(callerHeader))
@@ -136,8 +143,10 @@ func (a *Auditor) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo
 	caller := admin.Caller{Cause: cause, Request: path.Base(info.FullMethod)}
 	if p, ok := peer.FromContext(ctx); ok {
 		caller.Address, _, _ = net.SplitHostPort(p.Addr.String()) // empty if the address has another form
+		if info, ok := p.AuthInfo.(credentials.TLSInfo); ok && len(info.State.VerifiedChains) > 0 {
+			caller.Certificate, caller.User = namesOf(info.State.VerifiedChains[0][0])
+		}
 	}
-	caller.Certificate, _ = security.Identity(ctx)
 	for _, header := range metadata.ValueFromIncomingContext(ctx, callerHeader) {
 		var err error
 		if caller, err = a.originalCaller(ctx, caller, header); err != nil {

@@ -104,7 +104,7 @@ With --certificate or --serial and no arguments, undo the revocation of a certif
 
 func (g *commands) revoke() *cobra.Command {
 	var s selection
-	var hold bool
+	var hold, force bool
 	c := &cobra.Command{
 		Use:   "revoke [USER]",
 		Short: "Take a right from a user, or revoke a certificate",
@@ -125,6 +125,7 @@ even while rights are off. flotilla access show lists the serial numbers of rece
 				return err
 			}
 			if s.serial != "" {
+				req.Force = force
 				return g.change((*accessadmin.Client).Revoke, req, "certificate %s is revoked", s.serial)
 			}
 			return g.change((*accessadmin.Client).Revoke, req, "user %s has no right on %s any more", s.grant.User, object(s.grant))
@@ -132,6 +133,7 @@ even while rights are off. flotilla access show lists the serial numbers of rece
 	}
 	s.addFlags(c)
 	c.Flags().BoolVar(&hold, "hold", false, "select the right hold")
+	c.Flags().BoolVar(&force, "force", false, "revoke the certificate even if that cuts off stores or schedulers")
 	return c
 }
 
