@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -21,11 +22,26 @@ type selection struct {
 	file, serial string
 }
 
+// single is a flag that may be given once. If the last value won, a command that names two
+// certificates would succeed and leave one of them valid.
+type single string
+
+func (s *single) String() string { return string(*s) }
+func (*single) Type() string     { return "string" }
+
+func (s *single) Set(value string) error {
+	if *s != "" {
+		return errors.New("the flag is given twice: run the command once for each value")
+	}
+	*s = single(value)
+	return nil
+}
+
 func (s *selection) addFlags(c *cobra.Command) {
-	c.Flags().StringVar(&s.grant.Keyspace, "keyspace", "", "name of the keyspace")
+	c.Flags().Var((*single)(&s.grant.Keyspace), "keyspace", "name of the keyspace")
 	c.Flags().BoolVar(&s.grant.Outside, "outside", false, "select the keys outside all keyspaces")
-	c.Flags().StringVar(&s.file, "certificate", "", "PEM file of the certificate")
-	c.Flags().StringVar(&s.serial, "serial", "", "serial number of the certificate, in hexadecimal")
+	c.Flags().Var((*single)(&s.file), "certificate", "PEM file of the certificate")
+	c.Flags().Var((*single)(&s.serial), "serial", "serial number of the certificate, in hexadecimal")
 }
 
 // request returns the request for the selection. usage is the error for one that is incomplete or
@@ -40,6 +56,8 @@ func (s *selection) request(usage string) (req accessadmin.Request, err error) {
 	switch certificate := s.file != "" || s.serial != ""; {
 	case objects != 1 || certificate == (s.grant.User != ""):
 		return req, command.Usage(errors.New(usage))
+	case !utf8.ValidString(s.grant.User): // JSON would change it
+		return req, command.Usage(fmt.Errorf("the name %q is not UTF-8 text", s.grant.User))
 	case !certificate:
 		return accessadmin.Request{Grants: []accessadmin.Grant{s.grant}}, nil
 	case s.file != "":
