@@ -10,7 +10,8 @@ import (
 )
 
 // area is a range of one kind of keys, which lies in one keyspace or outside all. Its keys begin
-// with their keyspace's prefix, as do all keys in this package.
+// with their keyspace's prefix, as do all keys in this package. If an id ends in 0xff, the keyspace's
+// regions also hold one shorter key, which is in no area.
 type area struct {
 	keyspace.Range
 	Transactional bool
@@ -72,7 +73,7 @@ func clusterAreas(c *keyspace.Catalog, transactional bool) (all areas) {
 	for r, place := range keyspace.NewIndex(c).Parts(keyspace.Range{}) {
 		switch k := place.Keyspace; {
 		case exists(k):
-			all = append(all, area{r, transactional && place.Mode != keyspace.Raw, k.Name, k.ID, k.V2()})
+			all = append(all, area{keyspace.PrefixRange(r.Start), transactional && place.Mode != keyspace.Raw, k.Name, k.ID, k.V2()})
 		case k == nil && (place.Mode == 0 || c.Reservation != keyspace.Reserved):
 			all = append(all, area{Range: r, Transactional: transactional})
 		}
@@ -84,11 +85,7 @@ func clusterAreas(c *keyspace.Catalog, transactional bool) (all areas) {
 func keyspaceAreas(c *keyspace.Catalog, k *keyspace.Keyspace, prefix []byte) (all areas) {
 	for _, r := range k.Ranges() {
 		raw := c.Kind == kind.Raw || k.V2() && keyspace.Raw.Reserved().Contains(r.Start)
-		keys := keyspace.PrefixRange(slices.Concat(r.Start, prefix))
-		if !bytes.HasPrefix(keys.End, r.Start) { // after an id that ends in 0xff, it would be short of a region's bound
-			keys.End = r.End
-		}
-		all = append(all, area{keys, !raw, k.Name, k.ID, k.V2()})
+		all = append(all, area{keyspace.PrefixRange(slices.Concat(r.Start, prefix)), !raw, k.Name, k.ID, k.V2()})
 	}
 	return all
 }

@@ -100,7 +100,7 @@ func (r *reader) decodeIndex(stored []byte) error {
 	}
 	r.areas = backupAreas(&r.Catalog, r.Kind == kind.Transactional, r.Keyspace, r.Prefix)
 	for i, p := range r.Parts {
-		if a, found := r.areas.find(p.From); !found || a.Keyspace != "" && !bytes.HasPrefix(p.From, a.Start) || i > 0 && bytes.Compare(r.Parts[i-1].From, p.From) >= 0 {
+		if _, found := r.areas.find(p.From); !found || i > 0 && bytes.Compare(r.Parts[i-1].From, p.From) >= 0 {
 			return errMalformed
 		}
 	}

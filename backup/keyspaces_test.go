@@ -331,7 +331,10 @@ func TestSpansCoverEveryKeyspace(t *testing.T) {
 	for i, s := range divide(all, []span{{}, {From: keyspace.Raw.Prefix(2)}, {From: keyspace.Txn.Prefix(7)}}, 32)[:len(all)] {
 		require.Equal(t, span{From: all[i].Start, Area: i}, s, "the scheduler need not know the bounds")
 	}
-	require.Equal(t, keyspace.Raw.Range(255), keyspaceAreas(c, c.WithID(255), nil)[0].Range)
+	for _, of := range []areas{all, keyspaceAreas(c, c.WithID(255), nil)} {
+		_, found := of.find([]byte("r\x00\x01"))
+		require.False(t, found, "this key is in the regions of keyspace 255, but has no prefix that a restore could replace")
+	}
 }
 
 func TestAKeyspaceWithoutATombstoneIsNoticed(t *testing.T) {

@@ -27,8 +27,8 @@ type RestoreOptions struct {
 	Identities []string
 
 	// Keyspace is the one keyspace to restore into, which must exist. It receives all keys of a backup
-	// of one keyspace, or of a backup without keyspaces. Of any other backup, it receives the keyspace
-	// with the same name. If it is empty, keyspaces keep their names.
+	// of one keyspace, of a prefix, or of another cluster that had no keyspaces. Of any other backup, it
+	// receives the keyspace with the same name. If it is empty, keyspaces keep their names.
 	Keyspace string
 
 	// FromKeyspace selects one of the backup's keyspaces, and FromOutside the keys outside all of them.

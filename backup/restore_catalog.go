@@ -76,9 +76,13 @@ func (r *restoration) createKeyspaces(ctx context.Context) (err error) {
 }
 
 func (r *restoration) createKeyspace(ctx context.Context, k *keyspace.Keyspace) error {
+	request := keyspaceadmin.CreateRequest{Name: k.Name, Prefix: k.Prefix, Raw: r.backup.Kind == kind.Raw}
+	if k.Name != keyspace.DefaultName { // its creation may have begun with another's, and only an equal request joins that
+		request.Config = k.Config
+	}
 	err := r.cluster.withAPI(ctx, func(ctx context.Context, api *admin.Client) error {
 		keyspaces := keyspaceadmin.New(api)
-		_, _, err := keyspaces.Create(ctx, keyspaceadmin.CreateRequest{Name: k.Name, Prefix: k.Prefix, Raw: r.backup.Kind == kind.Raw, Config: k.Config})
+		_, _, err := keyspaces.Create(ctx, request)
 		if err != nil { // an earlier attempt may have succeeded, and DEFAULT comes with any other keyspace
 			if present, _, failure := keyspaces.Show(ctx, k.Name); failure == nil && present.State == keyspaceadmin.Enabled {
 				return nil

@@ -101,7 +101,9 @@ func (r *restoration) addKeyspaces() (err error) {
 // sources returns the sections that the options name, without their places in the cluster.
 func (r *restoration) sources() ([]section, error) {
 	name := cmp.Or(r.FromKeyspace, r.backup.Keyspace)
-	if name == "" && !r.FromOutside && len(r.backup.Keyspaces) > 0 {
+	// The cluster's own backup from before its first keyspace has the keys of all applications.
+	shared := len(r.backup.Keyspaces) > 0 || r.backup.ClusterID == r.cluster.Scheduler.ClusterID() && len(r.prefixes().from) == 0
+	if name == "" && !r.FromOutside && shared {
 		name = r.Keyspace
 	}
 	switch k := r.backup.Catalog.Named(name); {
@@ -160,9 +162,6 @@ func (r *restoration) add(s section, prefix []byte, into areas) {
 	s.to, s.areas = prefix, into
 	r.sections, r.parts = append(r.sections, &s), append(r.parts, s.parts...)
 	rest := keyspace.PrefixRange(prefix)
-	if len(into) == 1 && into[0].V2 {
-		rest = into[0].Range
-	}
 	for n, i := range s.parts {
 		t := target{&s, rest}
 		if n+1 < len(s.parts) {

@@ -2,12 +2,15 @@ package keyspaces
 
 import (
 	"strings"
+	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/backup"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 	"github.com/flotillakv/flotilla/testcluster"
@@ -76,4 +79,47 @@ func TestBackupsNeedOnlyTheRightsOnTheirKeys(t *testing.T) {
 	other.Endpoints[0] = testcluster.Start(t, testcluster.Stores(1)).Endpoint()
 	require.NoError(t, restore(other, whole, "", 6))
 	require.Contains(t, notes.String(), "until you run flotilla access enable")
+}
+
+func TestARestoreContinuesAfterItsQuotaIsRaised(t *testing.T) {
+	s, plain, dir := startAccessStory(t), testcluster.Start(t, testcluster.Stores(1)), t.TempDir()
+	require.NoError(t, s.store.Kill(s.ctx))
+	s.storeConfig.RaftStore.SplitCheckInterval = quantity.Second / 5
+	s.startStore()
+	kv, o := plain.Keyspace("orders"), backup.Options{StateDir: t.TempDir(), Parallel: 1}
+	require.NoError(t, kv.Put(s.ctx, []byte("first file"), make([]byte, 1<<20)))
+	require.NoError(t, kv.Update(s.ctx, func(tx *client.Tx) error { return tx.Put([]byte("second file"), nil) }))
+	_, err := backup.Create(s.ctx, backup.Cluster{Endpoints: []string{plain.Endpoint()}}, dir, backup.CreateOptions{Options: o, Keyspace: "orders"})
+	require.NoError(t, err)
+
+	keyspaces := keyspaceadmin.New(s.api)
+	_, _, err = keyspaces.Create(s.ctx, keyspaceadmin.CreateRequest{Name: "orders", Quota: keyspaceadmin.Quota{Bytes: 100 << 10}})
+	require.NoError(t, err)
+	s.confirmed(s.access.Grant(s.ctx, accessadmin.Request{Grants: []accessadmin.Grant{{User: "shop", Right: accessadmin.Write, Keyspace: "orders"}}}))
+	awaitFull := sync.OnceFunc(func() {
+		s.await(func(t *assert.CollectT) {
+			k, _, err := keyspaces.Show(s.ctx, "orders")
+			require.NoError(t, err)
+			require.True(t, k.Full)
+		})
+		s.confirmed(nil, nil, nil)
+	})
+	var notes strings.Builder
+	o.Notify = func(text string) { notes.WriteString(text) }
+	o.Progress = func(p backup.Progress) {
+		if p.Keys > 0 {
+			awaitFull()
+		}
+	}
+	shop := backup.Cluster{Endpoints: []string{s.member.Addr()}, TLS: new(s.certs.Config("shop"))}
+	_, err = backup.Restore(s.ctx, shop, dir, backup.RestoreOptions{Options: o})
+	require.ErrorIs(t, err, client.ErrKeyspaceFull)
+	require.Contains(t, notes.String(), "exceed the quota")
+
+	_, _, err = keyspaces.SetQuota(s.ctx, "orders", keyspaceadmin.QuotaRequest{Bytes: new(uint64(1 << 30))})
+	s.confirmed(nil, nil, err)
+	restored, err := backup.Restore(s.ctx, shop, dir, backup.RestoreOptions{Options: o})
+	require.NoError(t, err)
+	require.EqualValues(t, 2, restored.Keys)
+	require.Contains(t, notes.String(), "continuing the restore")
 }

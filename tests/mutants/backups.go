@@ -46,6 +46,8 @@ var Backups = []Mutant{
 		"if len(changed) > 0 {", "if len(changed) < 0 {"},
 	{"backup-prune-mixes-keyspaces", "the backups of one keyspace displace those of another", "backup/list.go",
 		"e.Keyspace, e.KeyspaceID}", "\"\", 0}"},
+	{"restore-neighbours-into-keyspace", "a keyspace receives all keys of its cluster's earlier backup", "backup/sections.go",
+		"r.backup.ClusterID == r.cluster.Scheduler.ClusterID()", "false"},
 	{"restore-into-foreign-keyspace", "a key of V1 is restored into the ranges of API V2", "backup/sections.go",
 		"if !mayStray && ", "if _ = mayStray; "},
 }
