@@ -10,6 +10,8 @@ var ClientKeyspaces = []Mutant{
 		"if l.PrimaryOutside {", "if false {"},
 	{"client-doubts-refusal", "a refused commit counts as an unknown outcome", "kv/client/tx_commit.go",
 		"!notAdmitted(err)", "!errors.Is(err, ErrTooOld)"},
+	{"empty-keyspace-flag", "a script's unset variable makes a removal cover the whole cluster", "cmd/flotilla/internal/command/cluster.go",
+		`errors.New("give the name of a keyspace, or omit the flag")`, "nil"},
 	{"import-continues-elsewhere", "an import continues the checkpoint of another keyspace or mode", "cmd/flotilla/internal/data/import_job.go",
 		"im.keyspace.ID, cluster.Transactional", "im.keyspace.ID"},
 }

@@ -50,19 +50,11 @@ func amount(keys, bytes uint64) string {
 	return fmt.Sprintf("%s, %s", command.Count(int(keys), "key"), size(bytes))
 }
 
-// requireNames rejects an empty name of a keyspace, such as that of an unset variable in a script.
-// The command would otherwise work on the whole cluster. Only flags name a keyspace, so that an
-// inherited variable cannot narrow a backup.
-func requireNames(con *command.Console, c *cobra.Command, flags ...string) error {
+// noteIgnoredVariable says that only flags name a keyspace. An inherited variable must not narrow a backup.
+func noteIgnoredVariable(con *command.Console, c *cobra.Command) {
 	if os.Getenv(command.KeyspaceVariable) != "" && !c.Flags().Changed("keyspace") {
 		con.Notef("this command ignores %s; only --keyspace selects a keyspace", command.KeyspaceVariable)
 	}
-	for _, name := range flags {
-		if f := c.Flags().Lookup(name); f.Changed && f.Value.String() == "" {
-			return command.Usage(fmt.Errorf("--%s needs the name of a keyspace", name))
-		}
-	}
-	return nil
 }
 
 // keyspaces names one keyspace, or counts several.

@@ -45,15 +45,13 @@ If the command is interrupted, run it again within the time of --hold, and it co
 	f.RemoveTimeLimit(c)
 	j.rate.Size = defaultRate
 	j.addWithState(c)
-	c.Flags().StringVar(&o.Keyspace, "keyspace", "", "copy only this keyspace, with its raw and its transactional keys")
+	c.Flags().Var((*command.KeyspaceName)(&o.Keyspace), "keyspace", "copy only this keyspace, with its raw and its transactional keys")
 	c.Flags().StringVar(&prefix, "prefix", "", "copy only the keys with this prefix")
 	c.Flags().StringArrayVar(&o.Recipients, "recipient", nil, "encrypt for this public key of age; may be repeated")
 	c.Flags().StringArrayVar(&files, "recipients-file", nil, "encrypt for the public keys in this file; may be repeated")
 	c.Flags().DurationVar(&o.HoldFor, "hold", backup.DefaultHold, "how long an interrupted backup can be continued, and keeps old versions")
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
-		if err := requireNames(con, c, "keyspace"); err != nil {
-			return err
-		}
+		noteIgnoredVariable(con, c)
 		if o.HoldFor < time.Second {
 			return command.Usage(fmt.Errorf("--hold %v is less than a second", o.HoldFor))
 		}

@@ -52,16 +52,14 @@ If the command is interrupted, run it again, and it continues. See docs/operate/
 	j.addWithState(c)
 	addIdentityFlag(c, &files)
 	c.Flags().StringVar(&o.ID, "id", "", "restore this backup instead of the newest")
-	c.Flags().StringVar(&o.Keyspace, "keyspace", "", "restore into this keyspace; of a backup of all keyspaces, only the one with this name")
-	c.Flags().StringVar(&o.FromKeyspace, "from-keyspace", "", "restore only this keyspace of the backup")
+	c.Flags().Var((*command.KeyspaceName)(&o.Keyspace), "keyspace", "restore into this keyspace; of a backup of all keyspaces, only the one with this name")
+	c.Flags().Var((*command.KeyspaceName)(&o.FromKeyspace), "from-keyspace", "restore only this keyspace of the backup")
 	c.Flags().BoolVar(&o.FromOutside, "from-outside", false, "restore only the keys that were outside all keyspaces")
 	c.Flags().StringVar(&prefix, "prefix", "", "restore only the keys with this prefix (default the backup's own prefix)")
 	c.Flags().StringVar(&toPrefix, "to-prefix", "", "replace that prefix with this one")
 	c.Flags().BoolVar(&o.ApplySettings, "apply-settings", false, "also restore what flotilla config set has stored; needs an administrator")
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
-		if err := requireNames(con, c, "keyspace", "from-keyspace"); err != nil {
-			return err
-		}
+		noteIgnoredVariable(con, c)
 		if o.Prefix, err = command.ParseBytes(prefix); err == nil && c.Flags().Changed("to-prefix") {
 			o.ToPrefix, err = command.ParseBytes(toPrefix)
 		}

@@ -79,8 +79,26 @@ func (f *Cluster) add(c *cobra.Command) {
 
 // AddKeyspace adds the flag --keyspace to c and its subcommands.
 func (f *Cluster) AddKeyspace(c *cobra.Command) {
-	c.PersistentFlags().StringVar(&f.Keyspace, "keyspace", os.Getenv(KeyspaceVariable), "`name` of the keyspace to work in ("+KeyspaceVariable+")")
+	f.Keyspace = os.Getenv(KeyspaceVariable)
+	c.PersistentFlags().Var((*KeyspaceName)(&f.Keyspace), "keyspace", "`name` of the keyspace to work in ("+KeyspaceVariable+")")
 }
+
+// KeyspaceName is the value of a flag that names a keyspace.
+type KeyspaceName string
+
+// Set rejects an empty name. A script's unset variable would otherwise select the whole cluster.
+func (n *KeyspaceName) Set(text string) error {
+	if text == "" {
+		return errors.New("give the name of a keyspace, or omit the flag")
+	}
+	*n = KeyspaceName(text)
+	return nil
+}
+
+func (n *KeyspaceName) String() string { return string(*n) }
+
+// Type implements pflag.Value.
+func (*KeyspaceName) Type() string { return "string" }
 
 // LookUpKeyspace returns the keyspace that --keyspace names, or the zero value without one.
 func (f *Cluster) LookUpKeyspace() (k client.Keyspace, err error) {

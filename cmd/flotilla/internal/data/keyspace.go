@@ -45,3 +45,17 @@ func (f *kvFlags) noteHiddenKeyspaces(ctx context.Context, con *command.Console,
 		con.Notef("%s leaves out the keyspaces of API V2; select one with --keyspace", what)
 	}
 }
+
+// noteTransactionalKeys tells the user if a raw command leaves out the other keys of a V2 keyspace.
+func (f *kvFlags) noteTransactionalKeys(ctx context.Context, con *command.Console, c *client.Client, from, to []byte) {
+	if !f.keyspace.V2 || f.transactional() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, f.Timeout/4) // the rest is for the command itself
+	defer cancel()
+	for _, err := range c.Peek(ctx, client.Scan{From: from, To: to, Limit: 1, KeyOnly: true}) {
+		if err == nil {
+			con.Notef("this command leaves out the transactional keys of the keyspace; --txn selects them")
+		}
+	}
+}

@@ -22,11 +22,17 @@ func TestCommandsInAKeyspace(t *testing.T) {
 		w := newWorkplace(t, cluster)
 		w.run(0, "put k transactional --txn")
 		require.Contains(t, w.run(command.ExitNotFound, "get k"), "--txn")
+		for _, raw := range []string{"scan", "count", "rm --all --yes"} {
+			require.Contains(t, w.run(0, raw), "leaves out the transactional")
+		}
+		require.Equal(t, "0\n", w.run(0, "count --prefix other"))
 		w.run(0, "put k raw --ttl 1h")
 		w.run(0, "put k prefix --keyspace volume")
 		require.Regexp(t, "(?s)k,raw,.*leaves out the transactional", w.run(0, "export"))
 		require.Regexp(t, "(?s)k,transactional\n.*leaves out the raw", w.run(0, "export --txn"))
-		require.Regexp(t, "(?s)value\nv/k,prefix\n[^,]*leaves out the keyspaces of API V2", w.run(0, "export --keyspace="))
+		require.Contains(t, w.run(command.ExitUsage, "rm --all --txn --yes --keyspace="), "name of a keyspace")
+		t.Setenv(command.KeyspaceVariable, "")
+		require.Regexp(t, "(?s)value\nv/k,prefix\n[^,]*leaves out the keyspaces of API V2", w.run(0, "export"))
 		require.Contains(t, w.run(command.ExitPrecondition, "get k --keyspace none"), "flotilla keyspace list")
 	})
 
@@ -37,7 +43,7 @@ func TestCommandsInAKeyspace(t *testing.T) {
 		for _, file := range []string{"all.csv", "all.jsonl"} {
 			w.run(0, "export "+file)
 			w.run(0, "import --keyspace volume "+file)
-			require.Equal(t, "first\n", w.run(0, "get v/ --keyspace="))
+			require.Equal(t, "first\n", w.run(0, "get text: --keyspace volume"))
 			w.run(0, "rm text: --keyspace volume")
 		}
 		pairs := make([]client.Pair, 1023) // it ends a full page
@@ -45,7 +51,7 @@ func TestCommandsInAKeyspace(t *testing.T) {
 			pairs[i].Key = fmt.Append(nil, i)
 		}
 		require.NoError(t, app.BatchPut(t.Context(), pairs, 0))
-		require.Equal(t, 1024, strings.Count(w.run(0, "scan --reverse --limit 2000"), "\n"))
+		require.Equal(t, 1024, strings.Count(w.run(0, "scan --reverse --limit 2000"), "\t"))
 	})
 
 	t.Run("an import continues only where it began", func(t *testing.T) {
@@ -53,10 +59,12 @@ func TestCommandsInAKeyspace(t *testing.T) {
 		w.write("in.csv", numbered(10)+strings.Repeat("k", 8<<10-3)+",long\n")
 		require.Contains(t, w.run(command.ExitPrecondition, "import in.csv"), "the key is longer")
 		w.write("in.csv", numbered(11))
-		for _, elsewhere := range []string{"--txn", "--keyspace DEFAULT", "--keyspace="} {
+		for _, elsewhere := range []string{"--txn", "--keyspace DEFAULT"} {
 			require.Equal(t, "imported 11 rows\n", w.run(0, "import in.csv "+elsewhere))
 		}
-		require.Contains(t, w.run(0, "import in.csv"), "continuing after")
+		t.Setenv(command.KeyspaceVariable, "")
+		require.Equal(t, "imported 11 rows\n", w.run(0, "import in.csv"))
+		require.Contains(t, w.run(0, "import in.csv --keyspace app"), "continuing after")
 	})
 
 	t.Run("locks", func(t *testing.T) {

@@ -32,6 +32,7 @@ counted in one snapshot. Raw keys are counted one region after another.`,
 		}
 		f.WaitLong(c, readAllTimeout)
 		return f.withKeys(func(ctx context.Context, c *client.Client) error {
+			f.noteTransactionalKeys(ctx, con, c, from, to)
 			n, err := f.count(ctx, c, from, to)
 			switch {
 			case err != nil:

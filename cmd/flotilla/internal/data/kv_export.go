@@ -128,11 +128,7 @@ func (e *exporter) noteOmissions(ctx context.Context, cluster bulk.Cluster) {
 			e.con.Notef("the export leaves out the raw keys of the keyspace; export them without --txn and --at")
 		}
 	case e.keyspace.V2:
-		for _, err := range cluster.KV.Peek(ctx, first) {
-			if err == nil {
-				e.con.Notef("the export leaves out the transactional keys of the keyspace; export them with --txn")
-			}
-		}
+		e.noteTransactionalKeys(ctx, e.con, cluster.KV, e.from, e.to)
 	case cluster.Transactional:
 		e.noteHiddenKeyspaces(ctx, e.con, cluster.Scheduler, "the export")
 	}

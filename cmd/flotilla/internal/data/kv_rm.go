@@ -91,6 +91,7 @@ meantime are not removed.`,
 			case f.txn:
 				return commitWrite(ctx, con, c, f, func(t *transaction) error { return t.remove(keys...) })
 			case r.ranged():
+				f.noteTransactionalKeys(ctx, con, c, from, to)
 				return c.DeleteRange(ctx, from, to)
 			}
 			return c.BatchDelete(ctx, keys)

@@ -58,6 +58,7 @@ With -o json, a key that expires has its remaining time to live in the field ttl
 		}
 		err = f.withKeys(func(ctx context.Context, c *client.Client) error {
 			if !f.transactional() {
+				f.noteTransactionalKeys(ctx, con, c, s.From, s.To)
 				return show(rawRange(ctx, c, s, f.JSON()))
 			}
 			return f.view(ctx, c, func(tx *client.Tx) error { return show(withoutExpiry(tx.Range(ctx, s))) })
