@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ var (
 )
 
 func TestDefaultKeyspaceRawFirst(t *testing.T) {
+	t.Run("ScanBeforeTheFirstWrite", earlyScan)
 	t.Run("Raw", rawExample)
 	t.Run("Transaction", transactionExample)
 }
@@ -45,6 +47,14 @@ func samePairs(t *testing.T, got []pair, want ...pair) {
 	t.Helper()
 	if !slices.Equal(got, want) {
 		t.Fatalf("got %q, want %q", got, want)
+	}
+}
+
+// earlyScan expects advice instead of an endless scan. The only region of a new cluster has no end.
+func earlyScan(t *testing.T) {
+	ctx, client := connectToDefault(t)
+	if _, err := (raw{t, ctx, client}).tryScan(rawKeys, 10); err == nil || !strings.Contains(err.Error(), "flotilla keyspace create") {
+		t.Fatalf("error %v, want advice", err)
 	}
 }
 

@@ -74,18 +74,29 @@ func (c raw) batchGet(keys ...string) []pair {
 	}).Pairs)
 }
 
-// scan asks one region after the other, each with the upper bound of the whole span. Like
+func (c raw) scan(s span, limit int) []pair {
+	c.t.Helper()
+	pairs, err := c.tryScan(s, limit)
+	check(c.t, err)
+	return pairs
+}
+
+// tryScan asks one region after the other, each with the upper bound of the whole span. Like
 // client-rust, it begins again at the empty key after a region without an end.
-func (c raw) scan(s span, limit int) (pairs []pair) {
+func (c raw) tryScan(s span, limit int) (pairs []pair, _ error) {
 	for next := ""; s.start < s.end && len(pairs) < limit; s.start = next {
-		pairs = append(pairs, pairsOf(send(c, s.start, func(r *region) (*kvrpcpb.RawScanResponse, error) {
+		answer, err := at(c.ctx, c.client, s.start, func(r *region) (*kvrpcpb.RawScanResponse, error) {
 			next = r.end
 			return r.RawScan(c.ctx, &kvrpcpb.RawScanRequest{
 				Context: r.context, StartKey: []byte(s.start), EndKey: []byte(s.end), Limit: uint32(limit - len(pairs)),
 			})
-		}).Kvs)...)
+		})
+		if err != nil {
+			return nil, err
+		}
+		pairs = append(pairs, pairsOf(answer.Kvs)...)
 	}
-	return pairs
+	return pairs, nil
 }
 
 func (c raw) batchScan(limit uint32, spans ...span) []pair {

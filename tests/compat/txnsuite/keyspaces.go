@@ -68,6 +68,7 @@ func Keyspaces(t *testing.T) {
 
 	_ = t.Run("CollectionEndsNoSnapshot", s.snapshotsSurvive) &&
 		t.Run("SplitsMergesAndCollection", s.changes) &&
+		t.Run("RawRangeWithoutAnEnd", s.deleteToTheEnd) &&
 		t.Run("Refusals", s.refusals)
 }
 

@@ -118,3 +118,24 @@ func (s *sharing) refusals(t *testing.T) {
 		}
 	}
 }
+
+// deleteToTheEnd deletes raw keys without an upper bound, in a keyspace of several regions.
+func (s *sharing) deleteToTheEnd(t *testing.T) {
+	ctx, a := within(t, time.Minute), s.all[slices.IndexFunc(s.all, func(a *application) bool { return a.name == "raw1" })]
+	c, first, last := a.keys.(rawKeys), modelKey(0), modelKey(modelKeys)
+	s.putAll(t, first, "first")
+	s.putAll(t, last, "last")
+	check(t, a.splitAt(ctx, last))
+	if deletesOpenRanges {
+		check(t, c.DeleteRange(ctx, []byte(first), nil))
+		a.model = map[string]string{probe: a.model[probe]}
+	} else {
+		wantError(t, c.DeleteRange(ctx, []byte(first), nil), "give an upper bound")
+		check(t, c.DeleteRange(ctx, nil, nil)) // the client takes equal bounds for an empty range
+		check(t, c.DeleteRange(ctx, []byte(last), nil))
+		delete(a.model, last)
+	}
+	for _, a := range s.all {
+		check(t, a.compare(ctx, "", ""))
+	}
+}

@@ -34,3 +34,6 @@ func iterReverse(from source, below []byte) (tikv.Iterator, error) { return from
 func intercept(txn *txnkv.KVTxn, wrap func(interceptor.RPCInterceptorFunc) interceptor.RPCInterceptorFunc) {
 	txn.AddRPCInterceptor(wrap)
 }
+
+// deletesOpenRanges reports whether a raw range without an upper bound may span regions.
+const deletesOpenRanges = false

@@ -40,3 +40,5 @@ func iterReverse(from source, below []byte) (tikv.Iterator, error) {
 func intercept(txn *txnkv.KVTxn, wrap func(interceptor.RPCInterceptorFunc) interceptor.RPCInterceptorFunc) {
 	txn.AddRPCInterceptor(interceptor.NewRPCInterceptor("test", wrap))
 }
+
+const deletesOpenRanges = true
