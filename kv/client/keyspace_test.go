@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/testcluster"
 )
 
@@ -240,4 +241,28 @@ func TestRefusalsOfAKeyspaceAreNotRetried(t *testing.T) {
 		require.Equal(t, entry.Code, err.(*client.Refused).Code())
 	}
 	require.ErrorContains(t, newFake(t, 1).client(client.Options{Keyspace: "app"}).Delete(t.Context(), nil), "use Dial")
+}
+
+// The client sends no request between its first and its last, so only the watch can tell it of a split.
+func TestTheWatchInAKeyspace(t *testing.T) {
+	t.Parallel()
+	cluster, ctx := testcluster.Start(t, testcluster.Stores(1)), t.Context()
+	c := cluster.Keyspace("app")
+	require.NoError(t, c.BatchPut(ctx, edges, 0))
+	prefix := keyspaceOf(t, c).RawPrefix
+	cached := func() uint64 {
+		if r := client.Regions(c).Cached(mvcc.EncodeKey(prefix)); r != nil {
+			return r.Meta.RegionEpoch.Version
+		}
+		return 0
+	}
+	before, cut := cached(), byte(0xff)
+	require.Eventually(t, func() bool { // the first splits come before the watch has begun
+		cut--
+		cluster.SplitTxn(append(slices.Clip(prefix), cut))
+		return cached() > before
+	}, time.Minute, 300*time.Millisecond)
+	got, err := c.Scan(ctx, client.Scan{})
+	require.NoError(t, err)
+	require.Equal(t, edges, got)
 }
