@@ -39,7 +39,7 @@ func (c *Cluster) ensureKeyspace(ctx context.Context, name string, prefix []byte
 		return nil
 	}
 	switch k, _, missing := api.Show(ctx, name); {
-	case missing != nil || k.State != "ENABLED":
+	case missing != nil || k.State != keyspaceadmin.Enabled:
 		return err
 	case !bytes.Equal(k.Prefix, prefix):
 		return fmt.Errorf("keyspace %q exists with the prefix %q, not %q", name, []byte(k.Prefix), prefix)

@@ -28,14 +28,28 @@ type Cluster struct {
 	clock    *clock
 	memory   vfs.FS // of all stores; nil on disk
 	cluster  *embedded.Cluster
-	client   *client.Client
+	clients  *clients
 
 	closed   chan struct{}
 	watching sync.WaitGroup
 
-	mu        sync.Mutex        // held during each control
-	kind      kind.Kind         // as the scheduler last reported it
-	keyspaces *[]*client.Client // a pointer keeps Cluster comparable
+	mu   sync.Mutex // held during each control
+	kind kind.Kind  // as the scheduler last reported it
+}
+
+// clients are those that a cluster has handed out.
+type clients struct {
+	shared      *client.Client   // nil if the start has failed
+	inKeyspaces []*client.Client // guarded by Cluster.mu
+}
+
+func (c *clients) close() {
+	if c.shared != nil {
+		c.shared.Close()
+	}
+	for _, kv := range c.inKeyspaces {
+		kv.Close()
+	}
 }
 
 // Start starts a cluster and returns when it serves requests. It is closed when the test ends.
@@ -46,8 +60,7 @@ func Start(t testing.TB, opts ...Option) *Cluster {
 		t.Fatalf("testcluster: Start: %v", err)
 	}
 	c := &Cluster{t: t, stores: o.stores, patience: time.Minute, output: &output{to: o.logs}, clock: &clock{Env: env.Real()},
-		keyspaces: new([]*client.Client),
-		closed:    make(chan struct{}), kind: kind.Undecided}
+		clients: new(clients), closed: make(chan struct{}), kind: kind.Undecided}
 	if !o.onDisk {
 		c.memory = memoryDisk{vfs.NewMem()}
 	}
@@ -76,7 +89,7 @@ func (c *Cluster) start(ctx context.Context, o embedded.Options) (err error) {
 	if err := retry(ctx, c.joined); err != nil {
 		return err
 	}
-	c.client, err = c.cluster.Client(ctx)
+	c.clients.shared, err = c.cluster.Client(ctx)
 	return err
 }
 
@@ -106,7 +119,7 @@ func (c *Cluster) Endpoint() string { return c.cluster.Endpoint() }
 
 // Client returns a client that is closed with the cluster. Every call returns the same one; for
 // another, pass Endpoint to [client.Dial].
-func (c *Cluster) Client() *client.Client { return c.client }
+func (c *Cluster) Client() *client.Client { return c.clients.shared }
 
 // control runs one call of the test, and ends the test if that fails.
 func (c *Cluster) control(name string, do func(context.Context) error) {
@@ -142,12 +155,7 @@ func (c *Cluster) Close() {
 	if c.isClosed() {
 		return
 	}
-	if c.client != nil {
-		c.client.Close()
-	}
-	for _, kv := range *c.keyspaces {
-		kv.Close()
-	}
+	c.clients.close()
 	c.log.Info("test closes the cluster")
 	last := c.output.close() // the members are about to complain of losing each other
 	if err := c.stop(); err != nil {

@@ -22,7 +22,7 @@ func (c *Cluster) PrefixKeyspace(name string, prefix []byte) (kv *client.Client)
 	c.t.Helper()
 	c.control("Keyspace", func(ctx context.Context) (err error) {
 		if kv, err = c.cluster.Keyspace(ctx, name, prefix); err == nil {
-			*c.keyspaces = append(*c.keyspaces, kv)
+			c.clients.inKeyspaces = append(c.clients.inKeyspaces, kv)
 		}
 		return err
 	})

@@ -10,7 +10,7 @@ import (
 // End is [client.Client.ForceEnd], or [client.Client.PlanEnd] with dryRun. It logs what it has done,
 // without keys.
 func (e *Ender) End(ctx context.Context, start uint64, dryRun bool, consent string) (done *client.Ending, err error) {
-	err = e.withClient(ctx, func(ctx context.Context, c *client.Client) (err error) {
+	err = e.WithClient(ctx, func(ctx context.Context, c *client.Client) (err error) {
 		if dryRun {
 			done, err = c.PlanEnd(ctx, client.Timestamp(start))
 		} else {

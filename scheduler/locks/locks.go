@@ -15,6 +15,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -34,7 +35,7 @@ type Ender struct {
 // EndLocks is [client.Client.EndLocks], and remembers the locks that remain.
 func (e *Ender) EndLocks(ctx context.Context, upTo, spareAfter uint64) (oldestSpared uint64, err error) {
 	var left client.LocksLeft
-	if err := e.withClient(ctx, func(ctx context.Context, c *client.Client) (err error) {
+	if err := e.WithClient(ctx, func(ctx context.Context, c *client.Client) (err error) {
 		left, err = c.SweepLocks(ctx, client.Timestamp(upTo), client.Timestamp(spareAfter))
 		return err
 	}); err != nil {
@@ -54,9 +55,9 @@ func (stuck) OthersEnded() {}
 
 func (e stuck) Unwrap() error { return e.error }
 
-// withClient calls do with a new client. It keeps no connection or cache between calls, which are
-// minutes apart.
-func (e *Ender) withClient(ctx context.Context, do func(context.Context, *client.Client) error) error {
+// WithClient calls do with a new client of all keyspaces. It keeps no connection or cache between
+// calls, which are rare.
+func (e *Ender) WithClient(ctx context.Context, do func(context.Context, *client.Client) error) error {
 	creds := e.Credentials.Clone()
 	c := client.New(locator{e}, client.Options{
 		ClusterID: e.Cluster.ID(), Logger: e.Logger, AllKeyspaces: true,
@@ -109,3 +110,6 @@ func (l locator) Store(_ context.Context, id uint64) (*metapb.Store, error) {
 }
 
 func (l locator) Timestamp(ctx context.Context) (uint64, error) { return l.e.Timestamp(ctx) }
+
+// Kind tells a client of all keyspaces which API its raw requests need.
+func (l locator) Kind(context.Context) (kind.Kind, error) { return l.e.Cluster.Kind(), nil }
