@@ -15,7 +15,7 @@ var Rights = []Mutant{
 	{"rights-stream-unchecked", "a stream is checked only when it is opened", "internal/caller/guard.go",
 		"next(srv, guarded)", "next(srv, stream)"},
 	{"rights-unknown-is-open", "a scheduler without the catalog serves users", "scheduler/internal/access/port.go",
-		"return errUnknown", "return nil"},
+		"p.Guard.Index() == nil && p.Guard.Restricts(who)", "false"},
 	{"rights-stores-cut-off", "the stores' certificate is revoked without a warning", "scheduler/internal/access/service.go",
 		"if !req.Force {", "if false {"},
 	{"rights-store-not-named", "a store that is cut off counts as confirmed", "scheduler/internal/access/describe.go",
