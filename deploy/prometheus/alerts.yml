@@ -337,6 +337,17 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/access.md#a-process-is-unsecured
 
+      - alert: FlotillaKeyspacesUnknown
+        expr: max by (job, code) (flotilla_scheduler_findings{code="keyspaces-unknown"}) > 0
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: A recovered scheduler does not know the keyspaces and rights.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/lost-scheduler.md#check-the-keyspaces-and-rights
+
       - alert: FlotillaKeyspaceFull
         expr: max by (job, code) (flotilla_scheduler_findings{code="keyspace-full"}) > 0
         for: 1m

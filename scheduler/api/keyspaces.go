@@ -29,6 +29,8 @@ func (h *handler) withKeyspaces(do keyspaceRoute) http.HandlerFunc {
 
 func listKeyspaces(s keyspaces, _ *http.Request) (any, error) { return s.List() }
 
+func acceptLoss(s keyspaces, r *http.Request) (any, error) { return s.AcceptLoss(r.Context()) }
+
 func pageOfKeyspaces(s keyspaces, r *http.Request) (any, error) {
 	return s.PDList(r.URL.Query().Get("page_token"), r.URL.Query().Get("limit"))
 }

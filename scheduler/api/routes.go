@@ -316,6 +316,8 @@ func (h *handler) addKeyspaceRoutes(mux *http.ServeMux) {
 	// Disables a keyspace, and deletes its data: after 24 hours with the body `{}`, or at once with
 	// `{"now": true}`. An optional `id` must be that of the keyspace.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/drop", h.withKeyspaces(changeKeyspace(keyspaces.Drop)))
+	// Begins without keyspaces, and with rights off. It fails unless the scheduler and the stores have lost them.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/accept-loss", h.withKeyspaces(acceptLoss))
 	// Lists up to `?limit=` keyspaces of API V2 in PD's format, beginning at the id `?page_token=`.
 	mux.HandleFunc("GET /pd/api/v2/keyspaces", h.withKeyspaces(pageOfKeyspaces))
 	// Creates a keyspace of API V2 without a warning. The body is `{"name": "orders"}`, with an optional `config`.

@@ -77,10 +77,7 @@ func (s *Server) confirmSettings(ctx context.Context) error {
 	if t == nil {
 		return errNotLeader
 	}
-	if err := t.takeover.Confirm(ctx); err != nil {
-		return err
-	}
-	return t.catalog.AcceptLoss(ctx)
+	return t.takeover.Confirm(ctx)
 }
 
 // gcLife returns how long this member keeps old versions.

@@ -49,6 +49,7 @@ var histories = []struct {
 	{"a quarantine is long ago", "70m", "", samples{quarantines: "0 1x100"}},
 	{"a keyspace grows", "15m", "KeyspaceNearlyFull", samples{`flotilla_scheduler_findings{job="flotilla",code="keyspace-nearly-full"}`: always1}},
 	{"a process is unsecured", "5m", "ProcessUnsecured", samples{`flotilla_scheduler_findings{job="flotilla",code="process-unsecured"}`: always1}},
+	{"the keyspaces are unknown", "5m", "KeyspacesUnknown", samples{`flotilla_scheduler_findings{job="flotilla",code="keyspaces-unknown"}`: always1}},
 	{"a keyspace is full", "5m", "KeyspaceFull", samples{`flotilla_scheduler_findings{job="flotilla",code="keyspace-full"}`: always1}},
 	{"an engine is behind", "15m", "WritesSlowed", samples{debt: "0.6x20"}},
 

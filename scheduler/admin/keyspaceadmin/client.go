@@ -53,6 +53,12 @@ func (c *Client) Drop(ctx context.Context, name string, req DropRequest) (*Keysp
 	return call[Keyspace](ctx, c, http.MethodPost, pathOf(name)+"/drop", req)
 }
 
+// AcceptLoss lets a cluster that has lost every copy of its keyspaces and rights serve without them.
+// Every client can then read and write all keys. In any other cluster it fails.
+func (c *Client) AcceptLoss(ctx context.Context) (*List, json.RawMessage, error) {
+	return call[List](ctx, c, http.MethodPost, "/accept-loss", nil)
+}
+
 func pathOf(name string) string { return "/" + url.PathEscape(name) }
 
 func call[T any](ctx context.Context, c *Client, method, path string, body any) (*T, json.RawMessage, error) {

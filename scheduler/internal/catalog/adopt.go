@@ -1,11 +1,13 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
@@ -115,15 +117,19 @@ func (k *Keeper) adopt(ctx context.Context, c *keyspace.Catalog) error {
 	return nil
 }
 
-// AcceptLoss begins an empty catalog for an administrator, if the scheduler and all stores have lost
-// theirs. Otherwise it does nothing.
+// Lost reports whether neither the scheduler nor a store that it has heard has a catalog.
+func (k *Keeper) Lost() bool { return k.lost.Load() }
+
+var errNotLost = errcode.New(errcode.FailedPrecondition, "nothing was changed, because the scheduler has the keyspaces and rights, or still waits for the stores' copies: see flotilla status")
+
+// AcceptLoss begins an empty catalog for an administrator. It fails unless the catalog is lost.
 func (k *Keeper) AcceptLoss(ctx context.Context) error {
 	if err := k.writing.Acquire(ctx); err != nil {
 		return err
 	}
 	defer k.writing.Release()
 	if lost, err := k.finishAdoption(ctx); !lost {
-		return err
+		return cmp.Or(err, errNotLost)
 	}
 	next, err := k.successor(&keyspace.Catalog{LastID: lifecycle.HighestID(k.o.Cluster.View())})
 	if err == nil {

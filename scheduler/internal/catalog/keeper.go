@@ -19,7 +19,7 @@ import (
 )
 
 // ErrUnknown means that this member does not know the catalog. Callers must not assume an empty one.
-var ErrUnknown = errcode.New(errcode.Unavailable, "the scheduler does not know the keyspaces and rights yet: it waits for the other members or for the stores' copies")
+var ErrUnknown = errcode.New(errcode.Unavailable, "the scheduler does not know the keyspaces and rights yet, and waits for the other members or for the stores' copies: see flotilla status")
 
 // writeTimeout limits a change once it has begun.
 const writeTimeout = 10 * time.Second
@@ -51,6 +51,7 @@ type Keeper struct {
 	heard   atomic.Bool   // the running stores have shown that none is ahead
 	first   atomic.Int64  // running calls of EnsureDefault that have found the cluster undecided
 	raised  atomic.Bool   // this term has put the feature level in force
+	lost    atomic.Bool   // the last step has found no copy to adopt
 	wake    chan struct{} // of Run; capacity 1
 	jobs    sync.WaitGroup
 	sizes   sizes
@@ -59,7 +60,6 @@ type Keeper struct {
 	machine lifecycle.Machine
 	unsure  bool      // a write has failed, and may still take effect
 	covered time.Time // since when an adoption has known all stores
-	warned  bool      // of the loss of every copy
 
 	mu      sync.Mutex
 	stores  map[uint64]storeState

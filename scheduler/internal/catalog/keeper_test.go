@@ -170,9 +170,13 @@ func TestSchedulerOnAnOldDiskAdoptsTheStoresCatalog(t *testing.T) {
 func TestLossOfEveryCopyNeedsAnAdministrator(t *testing.T) {
 	w := newWorld(t, 1)
 	id := w.create("shop", "")
+	require.ErrorIs(t, w.keeper.AcceptLoss(t.Context()), errNotLost)
 	clear(w.stores[:])
 	w.loseScheduler()
+	w.poll(0)
+	require.ErrorIs(t, w.keeper.AcceptLoss(t.Context()), errNotLost, "other stores may have a copy")
 	w.settle()
+	require.True(t, w.keeper.Lost())
 	_, err := w.keeper.Index()
 	require.ErrorIs(t, err, ErrUnknown)
 	require.Nil(t, duringAdoption(t.Context(), w.disk, w.keeper.current.Load()))

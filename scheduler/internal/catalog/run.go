@@ -50,9 +50,8 @@ func (k *Keeper) step() error {
 		return err
 	}
 	lost, err := k.finishAdoption(ctx)
-	if lost && !k.warned {
-		k.warned = true
-		k.o.Logger.Error("no store has a copy of the keyspaces and rights: start a store that has one, or accept their loss with flotilla config confirm")
+	if known := k.lost.Swap(lost); lost && !known {
+		k.o.Logger.Error("no store has a copy of the keyspaces and rights: start a store that has one, or see flotilla keyspace accept-loss --help")
 	}
 	if err != nil || len(k.current.Load().index.Keyspaces) == 0 || !k.upToDate() {
 		return err

@@ -15,6 +15,19 @@ type Keyspace struct {
 	Full         bool
 }
 
+// catalog observes that the scheduler does not know the keyspaces and rights.
+func (o *observer) catalog() {
+	switch {
+	case !o.CatalogUnknown:
+	case o.CatalogLost:
+		o.add(keyspacesUnknown, theCluster, "flotilla keyspace accept-loss --help",
+			"all clients are refused, because no running store has a copy of the keyspaces and rights; start a store that has one, or accept their loss")
+	default:
+		o.add(keyspacesUnknown, theCluster, "flotilla store list",
+			"the scheduler waits for the stores' copies of the keyspaces and rights, and clients cannot connect; start the stores that are down")
+	}
+}
+
 // keyspaces observes the keyspaces that use at least nine tenths of their quota.
 func (o *observer) keyspaces() {
 	size := func(bytes uint64) string { return quantity.Size(min(bytes, math.MaxInt64)).Rounded() }

@@ -62,6 +62,7 @@ var (
 	labelUnused   = &Kind{"label-unused", admin.SeverityWarning, manual + "zones.md#label-the-stores", 0, 0}
 	backupOld     = &Kind{"backup-old", admin.SeverityWarning, manual + "backup.md#run-it-every-night", 0, 0}
 
+	keyspacesUnknown   = &Kind{"keyspaces-unknown", admin.SeverityCritical, manual + "lost-scheduler.md#check-the-keyspaces-and-rights", 0, 0}
 	keyspaceFull       = &Kind{"keyspace-full", admin.SeverityCritical, manual + "quotas.md#a-keyspace-is-full", 0, 0}
 	keyspaceNearlyFull = &Kind{"keyspace-nearly-full", admin.SeverityWarning, manual + "quotas.md#a-keyspace-is-full", twoHeartbeats, 0}
 
@@ -73,7 +74,7 @@ var (
 // Kinds lists all kinds in the order of a list of findings: the worst first, and causes before their
 // effects. A released code keeps its name and its severity, because alerts match them.
 var Kinds = []*Kind{
-	noMajority, noLeader, noRegion, diskFull, inconsistent, keyspaceFull, unsecured,
+	noMajority, noLeader, noRegion, diskFull, inconsistent, keyspacesUnknown, keyspaceFull, unsecured,
 	noStores, storeDown, schedulerDown, short, quarantined, storeSlow, unconfirmed, drainStalled, paused, gcFailing,
 	safePointHeld, certificate, clocksDiffer, hotRegion, zoneShared, labelMissing, labelUnused, backupOld, keyspaceNearlyFull,
 	noReports, diskLow, noBackup,

@@ -56,6 +56,7 @@ func observe(s *State, fewest map[uint64]int) []observation {
 	o.settings()
 	o.garbage()
 	o.backups()
+	o.catalog()
 	o.keyspaces()
 	return o.seen
 }

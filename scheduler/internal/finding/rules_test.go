@@ -107,6 +107,8 @@ var faults = []struct {
 	{"a round would not help", func(w *world) {
 		w.state.SafePoint = &SafePoint{At: dawn.Add(-day), Manual: true, Blocker: &safepoint.Blocker{Kind: safepoint.Barrier, Name: "export"}}
 	}},
+	{"the keyspaces are unknown", func(w *world) { w.state.CatalogUnknown = true }},
+	{"the keyspaces are lost", func(w *world) { w.state.CatalogUnknown, w.state.CatalogLost = true, true }},
 	{"keyspaces approach their quotas", func(w *world) {
 		w.state.Keyspaces = []Keyspace{
 			{"below", 9<<30 - 1, 10 << 30, false}, {"near", 9 << 30, 10 << 30, false}, {"above", 11 << 30, 10 << 30, true}, {"vast", 1 << 62, 1<<64 - 1, false},

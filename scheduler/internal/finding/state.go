@@ -25,6 +25,9 @@ type State struct {
 	SafePoint    *SafePoint       // nil unless it lags, as Lags decides
 	Survives     []admin.Survival // failures of stores
 	Unsecured    []uint64         // the stores that cannot enforce rights, while those are on
+
+	CatalogUnknown bool // the cluster has used keyspaces or rights, and the scheduler does not know them
+	CatalogLost    bool // no running store knows them either
 }
 
 // Member is the result of the last probe of a scheduler.

@@ -121,9 +121,9 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 	}
 	s := &finding.State{
 		View: v, Bootstrapped: in.o.Cluster.Bootstrapped(), Health: report, Backups: in.o.Backups(v.Now),
-		Loads: in.o.Coordinator.Loads(), Drains: in.drains, SafePoint: point, Survives: in.survives, Keyspaces: in.keyspaces(),
-		Unsecured: in.o.Unsecured(),
+		Loads: in.o.Coordinator.Loads(), Drains: in.drains, SafePoint: point, Survives: in.survives, Unsecured: in.o.Unsecured(),
 	}
+	in.addKeyspaces(s)
 	s.Pauses, _ = transfer.Pauses(v, set)
 	if members := in.members.Load(); members != nil {
 		s.Members = *members
@@ -131,22 +131,22 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 	return in.tracker.Update(s)
 }
 
-// keyspaces returns the enabled keyspaces that have a quota of bytes.
-func (in *Inspector) keyspaces() (limited []finding.Keyspace) {
+// addKeyspaces adds the enabled keyspaces that have a quota of bytes, or that the catalog is unknown.
+func (in *Inspector) addKeyspaces(s *finding.State) {
 	if in.o.Catalog == nil {
-		return nil
+		return
 	}
 	x, err := in.o.Catalog.Index()
-	if err != nil { // the findings about stores say what the scheduler waits for
-		return nil
+	if err != nil { // only a store can tell whether the cluster has used keyspaces
+		s.CatalogUnknown, s.CatalogLost = !in.o.Cluster.AwaitsStores(), in.o.Catalog.Lost()
+		return
 	}
 	usage := sync.OnceValue(in.o.Catalog.Usage) // it takes a pass over the regions
 	for i := range x.Keyspaces {
 		if k := &x.Keyspaces[i]; k.State == keyspace.Enabled && k.Quota.Bytes > 0 {
-			limited = append(limited, finding.Keyspace{Name: k.Name, Bytes: usage()[k.ID].Bytes, Quota: k.Quota.Bytes, Full: k.Full})
+			s.Keyspaces = append(s.Keyspaces, finding.Keyspace{Name: k.Name, Bytes: usage()[k.ID].Bytes, Quota: k.Quota.Bytes, Full: k.Full})
 		}
 	}
-	return limited
 }
 
 func (in *Inspector) drainsOf(v *cluster.View) (drains []finding.Drain) {

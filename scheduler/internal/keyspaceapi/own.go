@@ -90,6 +90,17 @@ func (s Service) Drop(ctx context.Context, name string, req keyspaceadmin.DropRe
 	return s.changed(ctx, k, err)
 }
 
+// AcceptLoss begins without keyspaces and rights, if every copy of them is lost.
+func (s Service) AcceptLoss(ctx context.Context) (*keyspaceadmin.List, error) {
+	if err := s.Keeper.AcceptLoss(ctx); err != nil {
+		return nil, err
+	}
+	if _, err := s.awaitStores(ctx); err != nil {
+		return nil, err
+	}
+	return s.List()
+}
+
 func (s Service) named(name string) (*keyspace.Index, *keyspace.Keyspace, error) {
 	x, err := s.Keeper.Index()
 	if err != nil {

@@ -13,10 +13,7 @@ import (
 )
 
 func (p *commands) create() *cobra.Command {
-	var (
-		req keyspaceadmin.CreateRequest
-		yes bool
-	)
+	var req keyspaceadmin.CreateRequest
 	c := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create a keyspace",
@@ -35,7 +32,6 @@ warns before each step that is permanent, and asks if it runs in a terminal.`,
 	}
 	c.Flags().Var((*prefixFlag)(&req.Prefix), "prefix", `the prefix of a V1 client's keys, with escapes such as \xfd, or as hex:, b64: or text:`)
 	c.Flags().BoolVar(&req.Raw, "raw", false, "with --prefix: make a cluster without data raw, instead of transactional")
-	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
 	addQuotaFlags(c, &req.Quota)
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		req.Name = args[0]
@@ -43,7 +39,7 @@ warns before each step that is permanent, and asks if it runs in a terminal.`,
 			return command.Usage(errors.New("--raw needs --prefix: a keyspace of API V2 always has both raw and transactional keys"))
 		}
 		p.WaitLong(c, changeTimeout)
-		if !yes {
+		if !p.yes {
 			if err := p.confirmCreation(req); err != nil {
 				return err
 			}
@@ -55,7 +51,7 @@ warns before each step that is permanent, and asks if it runs in a terminal.`,
 			p.con.Printf("keyspace %s is created (id %d, %s)\n", k.Name, k.ID, keysOf(k))
 		})
 	}
-	return c
+	return p.withYes(c)
 }
 
 func (p *commands) confirmCreation(req keyspaceadmin.CreateRequest) error {

@@ -27,6 +27,7 @@ const (
 type commands struct {
 	con *command.Console
 	command.Flags
+	yes bool
 }
 
 // Command returns the command keyspace.
@@ -44,7 +45,7 @@ rights, and can be dropped as a whole. See docs/operate/keyspaces.md.`,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	p.Add(c)
-	c.AddCommand(p.create(), p.list())
+	c.AddCommand(p.create(), p.list(), p.acceptLoss())
 	for _, sub := range []*cobra.Command{p.show(), p.quota(), p.disable(), p.enable(), p.drop()} {
 		sub.Args, sub.ValidArgsFunction = oneName, p.completeName
 		c.AddCommand(sub)
@@ -78,6 +79,23 @@ func (p *commands) completeName(c *cobra.Command, args []string, typed string) (
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
+// withYes adds the flag --yes to a command.
+func (p *commands) withYes(c *cobra.Command) *cobra.Command {
+	c.Flags().BoolVar(&p.yes, "yes", false, "skip the warning and the confirmation")
+	return c
+}
+
+// requireConsent returns an error unless a user in a terminal agrees.
+func (p *commands) requireConsent(question string) error {
+	switch {
+	case !p.con.CanAsk():
+		return command.Advise(command.Usage(errors.New("nothing was changed, because there is no terminal to ask in")), "add --yes")
+	case !p.con.Confirm(question):
+		return command.NotMet("nothing was changed")
+	}
+	return nil
+}
+
 // request is a call of the scheduler.
 type request[T any] func(*keyspaceadmin.Client, context.Context) (*T, json.RawMessage, error)
 
@@ -98,6 +116,16 @@ func (p *commands) send(do request[keyspaceadmin.Keyspace], text func(*keyspacea
 	}
 	defer p.noteUnconfirmed(k.Unconfirmed)
 	return p.con.PrintResult(&p.Format, raw, func() { text(k) })
+}
+
+// sendForList is like send, for a response that has all keyspaces.
+func (p *commands) sendForList(do request[keyspaceadmin.List], text func([]keyspaceadmin.Keyspace)) error {
+	list, raw, err := call(p, do)
+	if err != nil {
+		return err
+	}
+	defer p.noteUnconfirmed(list.Unconfirmed)
+	return p.con.PrintResult(&p.Format, raw, func() { text(list.Keyspaces) })
 }
 
 // named binds a method of the client to a keyspace.

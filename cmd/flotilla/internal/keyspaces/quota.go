@@ -48,8 +48,8 @@ are delayed. See docs/operate/quotas.md.`,
 
 func (p *commands) printQuota(k *keyspaceadmin.Keyspace) {
 	p.con.Printf("keyspace %s holds about %s; quota: %s\n", k.Name, size(k.Usage.Bytes), quotaOf(k))
-	if k.Quota.Bytes > 0 && k.Usage.Bytes > k.Quota.Bytes {
-		p.con.Printf("It is above its quota, so stores refuse puts.\n")
+	if k.Full {
+		p.con.Printf("It is full, so stores refuse puts until it is below 95 %% of its quota, or you raise that.\n")
 	}
 }
 

@@ -23,12 +23,7 @@ func (p *commands) list() *cobra.Command {
 versions. Both follow the regions' reports, so they are some seconds old.`,
 		Args: cobra.NoArgs, ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(*cobra.Command, []string) error {
-			list, raw, err := call(p, (*keyspaceadmin.Client).List)
-			if err != nil {
-				return err
-			}
-			defer p.noteUnconfirmed(list.Unconfirmed)
-			return p.con.PrintResult(&p.Format, raw, func() { p.printList(list.Keyspaces) })
+			return p.sendForList((*keyspaceadmin.Client).List, p.printList)
 		},
 	}
 }

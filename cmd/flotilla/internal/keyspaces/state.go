@@ -3,11 +3,9 @@ package keyspaces
 import (
 	"context"
 	"encoding/json"
-	"errors"
 
 	"github.com/spf13/cobra"
 
-	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 )
@@ -17,7 +15,7 @@ func (p *commands) disable() *cobra.Command {
 		Use:   "disable NAME",
 		Short: "Refuse the requests to a keyspace, and keep its data",
 		Long: `Make the stores refuse reads and writes of a keyspace. Transactions that are committing can still
-end. The data is kept, and flotilla keyspace enable serves it again.`,
+end. The data is kept, and flotilla keyspace enable serves it again. Only that command undoes a drop.`,
 		Example: "  flotilla keyspace disable orders",
 		RunE: func(c *cobra.Command, args []string) error {
 			p.WaitLong(c, changeTimeout)
@@ -43,25 +41,24 @@ func (p *commands) printState(k *keyspaceadmin.Keyspace) {
 }
 
 func (p *commands) drop() *cobra.Command {
-	var (
-		req keyspaceadmin.DropRequest
-		yes bool
-	)
+	var req keyspaceadmin.DropRequest
 	c := &cobra.Command{
 		Use:   "drop NAME",
 		Short: "Disable a keyspace, and delete its data after 24 hours",
 		Long: `Disable a keyspace, and delete its data after 24 hours. Until then, flotilla keyspace enable undoes
 the drop. The name is free again when the data is deleted. DEFAULT cannot be dropped.
 
+Stop the application of a prefix keyspace first. After the deletion its prefix is outside all
+keyspaces, so it can write there again, unless rights forbid that.
+
 The command asks first. In a script it needs --yes.`,
 		Example: `  flotilla keyspace drop orders
   flotilla keyspace drop scratch --now --yes`,
 	}
 	c.Flags().BoolVar(&req.Now, "now", false, "delete the data at once, which cannot be undone")
-	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
 	c.RunE = func(_ *cobra.Command, args []string) (err error) {
 		p.WaitLong(c, changeTimeout)
-		if !yes && args[0] != keyspace.DefaultName { // the scheduler refuses that one
+		if !p.yes && args[0] != keyspace.DefaultName { // the scheduler refuses that one
 			if req.ID, err = p.confirmDrop(args[0], req.Now); err != nil {
 				return err
 			}
@@ -70,7 +67,7 @@ The command asks first. In a script it needs --yes.`,
 			return api.Drop(ctx, args[0], req)
 		}, func(k *keyspaceadmin.Keyspace) { p.printDrop(k, req.Now) })
 	}
-	return c
+	return p.withYes(c)
 }
 
 // confirmDrop returns the id of the keyspace that the user has agreed to drop. Its name may pass to
@@ -84,24 +81,22 @@ func (p *commands) confirmDrop(name string, now bool) (*uint32, error) {
 	if now {
 		when = "at once, which cannot be undone"
 	}
-	p.con.Notef("keyspace %s (%s) has last reported %s; a drop refuses its clients from now on, and deletes its data %s", k.Name, keysOf(k), contentsOf(k), when)
-	switch {
-	case !p.con.CanAsk():
-		return nil, command.Advise(command.Usage(errors.New("nothing was dropped, because there is no terminal to ask in")), "add --yes")
-	case !p.con.Confirm("Drop the keyspace?"):
-		return nil, command.NotMet("nothing was changed")
-	}
-	return &k.ID, nil
+	p.con.Notef("keyspace %s (%s) has last reported %s; a drop disables it now, and deletes its data %s", k.Name, keysOf(k), contentsOf(k), when)
+	return &k.ID, p.requireConsent("Drop the keyspace?")
 }
 
 func (p *commands) printDrop(k *keyspaceadmin.Keyspace, now bool) {
 	switch {
 	case k.State == keyspaceadmin.Tombstone:
 		p.con.Printf("the creation of keyspace %s is canceled, and no data is deleted\n", k.Name)
+		return
 	case now || k.State == keyspaceadmin.Archived:
 		p.con.Printf("keyspace %s is dropped; flotilla keyspace list shows it until its data is deleted\n", k.Name)
 	default:
 		p.printState(k)
 		p.con.Printf("Until then, flotilla keyspace enable undoes the drop.\n")
+	}
+	if len(k.Prefix) > 0 {
+		p.con.Printf("Stop its application: after the deletion, V1 clients can write keys with the %s again.\n", keysOf(k))
 	}
 }
