@@ -18,6 +18,8 @@ var Catalog = []Mutant{
 		"if adopted {", "if false {"},
 	{"old-disk", "a scheduler on an old disk hands out its catalog", "scheduler/internal/catalog/adopt.go",
 		"if k.heard.Load() ||", "if true ||"},
+	{"old-job", "a deletion continues after the adoption of a newer catalog", "scheduler/internal/catalog/keeper.go",
+		"k.endWork()", ""},
 	{"lost-answer", "a write whose answer was lost counts as failed", "scheduler/internal/catalog/keeper.go",
 		"if !k.unsure {", "if true {"},
 	{"unknown-is-empty", "a full keyspace has room while its size is unknown", "scheduler/internal/catalog/lifecycle/size.go",

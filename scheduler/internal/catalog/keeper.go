@@ -58,6 +58,8 @@ type Keeper struct {
 
 	writing *env.Slots // held from reading the catalog until its successor is stored; guards these:
 	machine lifecycle.Machine
+	working context.Context // of the machine's jobs
+	endWork context.CancelFunc
 	unsure  bool      // a write has failed, and may still take effect
 	covered time.Time // since when an adoption has known all stores
 
@@ -78,6 +80,7 @@ func Open(ctx context.Context, o Options) (*Keeper, error) {
 		o: o, term: ctx, began: o.Env.Now(), wake: make(chan struct{}, 1), writing: env.NewSlots(o.Env, 1),
 		stores: make(map[uint64]storeState), changed: make(chan struct{}),
 	}
+	k.working, k.endWork = context.WithCancel(ctx)
 	k.publish(r)
 	return k, k.sizes.load(ctx, o.KV)
 }
@@ -187,7 +190,9 @@ func (k *Keeper) settle(ctx context.Context) error {
 
 // publish makes a stored record the current one. REQUIRES: k.writing.
 func (k *Keeper) publish(r *record) {
-	if r.origin != "" { // revisions were skipped
+	if r.origin != "" { // revisions were skipped, so a prefix that a job deletes may be in use again
+		k.endWork()
+		k.working, k.endWork = context.WithCancel(k.term)
 		k.machine = lifecycle.Machine{}
 	}
 	k.machine.Observe(r.index.Catalog)

@@ -254,3 +254,24 @@ func TestMergeThatBeganBeforeACreationIsUndone(t *testing.T) {
 	w.settle()
 	require.Equal(t, bound, w.regionOf([]byte("v")).StartKey)
 }
+
+// The lost scheduler has finished a drop, which only one store knows. The prefix may have new keys.
+func TestLateAdoptionEndsTheDeletionsOfTheOlderCatalog(t *testing.T) {
+	w := newWorld(t, 1)
+	id := w.create("vol", "v")
+	_, err := w.keeper.Drop(t.Context(), id, true)
+	require.NoError(t, err)
+	newer := w.index().Clone()
+	newer.Revision, newer.WithID(id).State = newer.Revision+10, keyspace.Tombstone
+	for range 4 { // a store confirms each of the two states with its second request
+		for i := range w.stores {
+			w.poll(i)
+		}
+		require.NoError(t, w.keeper.step())
+	}
+	require.Len(t, w.queue, 1, "the deletion has begun")
+	require.NoError(t, w.keeper.takeOffer(t.Context(), newer))
+	w.rows["v1"] = byV1
+	w.settle()
+	require.Contains(t, w.rows, "v1")
+}

@@ -78,9 +78,10 @@ func (k *Keeper) world() lifecycle.World {
 // carryOut acts on a plan. REQUIRES: k.writing.
 func (k *Keeper) carryOut(ctx context.Context, v *cluster.View, p lifecycle.Plan) error {
 	k.o.Split(v, p.Splits, v.Now.Add(-splitAgainAfter))
+	working := k.working
 	for _, j := range p.Jobs {
 		k.jobs.Add(1)
-		k.o.Env.Go(func() { k.work(j) })
+		k.o.Env.Go(func() { k.work(working, j) })
 	}
 	k.mu.Lock()
 	if k.waits = p.Waits; p.Undone != nil {
@@ -103,9 +104,9 @@ func (k *Keeper) carryOut(ctx context.Context, v *cluster.View, p lifecycle.Plan
 	return nil
 }
 
-func (k *Keeper) work(j *lifecycle.Job) {
+func (k *Keeper) work(ctx context.Context, j *lifecycle.Job) {
 	defer k.jobs.Done()
-	err := k.o.Work(k.term, j)
+	err := k.o.Work(ctx, j)
 	if k.writing.Acquire(k.term) == nil {
 		j.Finish(err, k.o.Env.Now())
 		k.writing.Release()
