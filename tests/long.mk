@@ -152,6 +152,10 @@ queue: build ## both engines under a queue that is appended to, consumed and col
 catalog-sim: ## simulates creations and drops of keyspaces with merges, failovers and lost schedulers
 	$(GO) test -count=1 -timeout 30m -run TestSimulation ./scheduler/internal/catalog -seeds 2000
 
+.PHONY: keyspace-faults
+keyspace-faults: build ## kills the scheduler's leader during creations and drops, and recovers keyspaces that have no replica left (2 minutes)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v -run TestProcesses ./tests/keyspaces -fault-rounds 8
+
 .PHONY: many-keyspaces
 many-keyspaces: ## creates and uses 1,000 keyspaces, replaces the scheduler, drops them, and checks that a drop frees the disk
 	$(GO) test -count=1 -timeout 60m -v -run TestManyKeyspaces ./tests/keyspaces -keyspaces 1000

@@ -33,6 +33,7 @@ type catalogRig struct {
 	t         *testing.T
 	config    server.Config
 	scheduler *server.Server
+	endpoints []string
 	stores    []*node.Node
 	api       *admin.Client
 	spaces    *keyspaceadmin.Client
@@ -76,7 +77,7 @@ func (c *catalogRig) startScheduler() {
 	s, err := server.Start(c.t.Context(), server.Options{Config: c.config, Host: server.Host{NoSync: true}})
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { require.NoError(c.t, s.Close(context.Background())) })
-	c.scheduler, c.config.ClientURLs = s, "http://"+s.Addr()
+	c.scheduler, c.endpoints, c.config.ClientURLs = s, []string{s.Addr()}, "http://"+s.Addr()
 }
 
 // replaceScheduler returns the first list of keyspaces that the replacement shows.
@@ -98,7 +99,7 @@ func (c *catalogRig) await(what string, holds func() bool) {
 }
 
 func (c *catalogRig) dial(name string) *client.Client {
-	kv, err := client.Dial(c.t.Context(), []string{c.scheduler.Addr()}, nil, client.Options{Keyspace: name, Budget: time.Minute})
+	kv, err := client.Dial(c.t.Context(), c.endpoints, nil, client.Options{Keyspace: name, Budget: time.Minute})
 	require.NoError(c.t, err)
 	c.t.Cleanup(kv.Close)
 	return kv
@@ -113,6 +114,10 @@ func (c *catalogRig) create(req keyspaceadmin.CreateRequest) *client.Client {
 func (c *catalogRig) drop(name string) {
 	_, _, err := c.spaces.Drop(c.t.Context(), name, keyspaceadmin.DropRequest{Now: true})
 	require.NoError(c.t, err)
+	c.awaitDeletion(name)
+}
+
+func (c *catalogRig) awaitDeletion(name string) {
 	require.EventuallyWithT(c.t, func(t *assert.CollectT) {
 		k, _, err := c.spaces.Show(c.t.Context(), name)
 		require.ErrorContains(t, err, "not found", "%+v", k)

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/node"
+	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 )
@@ -28,6 +30,9 @@ var (
 func TestManyKeyspacesSurviveTheLossOfTheScheduler(t *testing.T) {
 	c, began := startCatalogRig(t, 3, nil), time.Now()
 	each := func(what string, do func(name string)) {
+		c.await("all regions hibernate", func() bool {
+			return !slices.ContainsFunc(c.stores[0].Store().Status().Regions, func(r raftstore.RegionStatus) bool { return !r.Asleep })
+		})
 		for i := range *manyKeyspaces {
 			do(fmt.Sprint("app", i))
 		}

@@ -1,0 +1,131 @@
+package keyspaces
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+	"github.com/flotillakv/flotilla/tests/process"
+)
+
+var faultRounds = flag.Int("fault-rounds", 0, "the keyspaces that TestProcessesLoseTheirLeader creates and drops; 0 skips all TestProcesses")
+
+// startProcesses returns a cluster of processes, and a rig that can only be its client.
+func startProcesses(t *testing.T, o process.ClusterOptions) (*process.Cluster, *catalogRig) {
+	if *faultRounds == 0 {
+		t.Skip("run make keyspace-faults")
+	}
+	t.Parallel()
+	binary, err := process.Binary()
+	require.NoError(t, err)
+	o.Binary, o.Dir, o.RaftStore = binary, t.TempDir(), `hibernate-after = "1s"`
+	p, err := process.StartCluster(t.Context(), o)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, p.Kill()) })
+	return p, &catalogRig{t: t, endpoints: p.Endpoints(), api: p.Admin(), spaces: keyspaceadmin.New(p.Admin())}
+}
+
+// killLeaderDuring kills the scheduler's leader after a request has made some changes of the catalog.
+func killLeaderDuring(p *process.Cluster, c *catalogRig, changes uint64, request func(context.Context)) {
+	var leader *process.Member
+	var before *keyspaceadmin.List
+	require.EventuallyWithT(c.t, func(t *assert.CollectT) {
+		members, _, err := c.api.Members(c.t.Context())
+		require.NoError(t, err)
+		require.NotNil(t, members.Leader)
+		for _, m := range p.Members {
+			if members.Leader.ClientURLs[0] == "http://"+m.Advertised() {
+				leader = m
+			}
+		}
+		before, _, err = c.spaces.List(c.t.Context())
+		require.NoError(t, err)
+	}, time.Minute, 20*time.Millisecond)
+	go request(c.t.Context())
+	require.Eventually(c.t, func() bool {
+		list, _, err := c.spaces.List(c.t.Context())
+		if err != nil || list.Revision < before.Revision+changes {
+			return false
+		}
+		last := list.Keyspaces[len(list.Keyspaces)-1]
+		c.t.Logf("the leader is killed while %s is %s: %s", last.Name, last.State, last.WaitsFor)
+		return true
+	}, time.Minute, time.Millisecond)
+	require.NoError(c.t, leader.Kill())
+	require.NoError(c.t, leader.Restart())
+	require.NoError(c.t, leader.WaitReady(c.t.Context()))
+}
+
+func TestProcessesLoseTheirLeader(t *testing.T) {
+	p, c := startProcesses(t, process.ClusterOptions{Stores: 3, Schedulers: 3})
+	c.commit(c.create(keyspaceadmin.CreateRequest{Name: "neighbour", Prefix: []byte("w")}), "stays")
+	all, err := client.Dial(t.Context(), c.endpoints, nil, client.Options{AllKeyspaces: true, Budget: time.Minute})
+	require.NoError(t, err)
+	defer all.Close()
+	for round := range *faultRounds {
+		req, changes := keyspaceadmin.CreateRequest{Name: "app"}, uint64(1)
+		if round%2 == 1 {
+			req.Prefix = []byte("v")
+		} else if round == 0 { // the reservation takes two more
+			changes += rand.Uint64N(3)
+		}
+		// The requests may fail, but the next leader must finish what they have begun.
+		killLeaderDuring(p, c, changes, func(ctx context.Context) { _, _, _ = c.spaces.Create(ctx, req) })
+		c.await("it is enabled", func() bool {
+			k, _, err := c.spaces.Show(t.Context(), req.Name)
+			return err == nil && k.State == keyspaceadmin.Enabled && len(k.Unconfirmed) == 0
+		})
+		kv := c.dial(req.Name)
+		c.commit(kv, fmt.Sprint(round))
+		require.Equal(t, []string{fmt.Sprint(round)}, c.committed(kv))
+		killLeaderDuring(p, c, uint64(1+round/2%2), func(ctx context.Context) {
+			_, _, _ = c.spaces.Drop(ctx, req.Name, keyspaceadmin.DropRequest{Now: true})
+		})
+		c.awaitDeletion(req.Name)
+		require.Equal(t, []string{"wstays"}, c.committed(all))
+	}
+}
+
+func TestProcessesLoseEveryReplica(t *testing.T) {
+	p, c := startProcesses(t, process.ClusterOptions{Stores: 2, Replicas: 1, Still: true})
+	requests := []keyspaceadmin.CreateRequest{{Name: "shop"}, {Name: "mail"}, {Name: "vol", Prefix: []byte("v")}}
+	for _, req := range requests {
+		c.commit(c.create(req), "lost")
+	}
+	var lost []uint64
+	for _, s := range p.Stores {
+		status, err := s.StoreStatus(t.Context())
+		require.NoError(t, err)
+		if len(status.Regions) > 0 {
+			lost = append(lost, status.StoreID)
+			require.NoError(t, s.Kill())
+		}
+	}
+	require.Len(t, lost, 1)
+	c.await("the store counts as lost", func() bool {
+		_, _, err := c.api.Recover(t.Context(), admin.RecoveryRequest{Stores: lost, PlanOnly: true})
+		return err == nil
+	})
+	c.await("the plan is executed", func() bool {
+		r, _, err := c.api.Recovery(t.Context())
+		if err == nil {
+			_, _, err = c.api.Recover(t.Context(), admin.RecoveryRequest{Plan: r.Plan.ID})
+		}
+		return err == nil
+	})
+	for _, req := range requests {
+		kv := c.dial(req.Name)
+		c.commit(kv, req.Name)
+		require.Equal(t, []string{req.Name}, c.committed(kv))
+	}
+	c.drop("vol")
+}
