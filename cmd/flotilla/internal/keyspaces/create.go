@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 )
@@ -35,6 +36,9 @@ warns before each step that is permanent, and asks if it runs in a terminal.`,
 	addQuotaFlags(c, &req.Quota)
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		req.Name = args[0]
+		if err := keyspace.CheckName(req.Name); err != nil {
+			return command.Usage(err)
+		}
 		if req.Raw && len(req.Prefix) == 0 {
 			return command.Usage(errors.New("--raw needs --prefix: a keyspace of API V2 always has both raw and transactional keys"))
 		}

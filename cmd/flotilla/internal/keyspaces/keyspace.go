@@ -53,7 +53,7 @@ rights, and can be dropped as a whole. See docs/operate/keyspaces.md.`,
 	return c
 }
 
-// oneName rejects the names that would select another route. The scheduler judges all others.
+// oneName rejects the names that would select another route.
 func oneName(c *cobra.Command, args []string) error {
 	if len(args) == 1 && strings.Trim(args[0], "./") == "" {
 		return command.Usage(fmt.Errorf("%q is not the name of a keyspace", args[0]))

@@ -21,9 +21,10 @@ type Spec struct {
 }
 
 func (s *Spec) check(holds kind.Kind) error {
+	if err := keyspace.CheckName(s.Name); err != nil {
+		return invalidf("%v", err)
+	}
 	switch v2 := len(s.Prefix) == 0; {
-	case !validName.MatchString(s.Name):
-		return invalidf("keyspace name %.80q: use 1 to 64 letters, digits, hyphens and underscores", s.Name)
 	case len(s.Prefix) > MaxPrefixBytes:
 		return invalidf("the prefix has %d bytes, and the limit is %d", len(s.Prefix), MaxPrefixBytes)
 	case !v2 && len(keyspace.PrefixRange(s.Prefix).End) == 0:

@@ -46,7 +46,7 @@ type NotEmpty struct {
 func (e *NotEmpty) Error() string {
 	const need = `API V2 needs the keys that begin with "r\x00" and "x\x00", and `
 	if e.Old {
-		return fmt.Sprintf(need+"a snapshot can still read the deleted key %+.100q: try again after garbage collection (see flotilla gc status)", e.Key)
+		return fmt.Sprintf(need+"a snapshot can still read the deleted key %+.100q: try again after garbage collection (see flotilla gc show)", e.Key)
 	}
 	return fmt.Sprintf(need+"the key %+.100q is in use: move or delete such keys, or create a prefix keyspace", e.Key)
 }

@@ -3,7 +3,6 @@ package lifecycle
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"unicode/utf8"
 
@@ -24,8 +23,6 @@ const (
 	fullBytes     = 960 << 10
 	revokingBytes = 1100 << 10
 )
-
-var validName = regexp.MustCompile(`^[-A-Za-z0-9_]{1,64}$`)
 
 // CheckSize returns an error if a change adds more than the catalog has room for. size is the length
 // of the new encoding.
