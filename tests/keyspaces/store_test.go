@@ -83,9 +83,32 @@ func (c openStores) hasRawRow(store int, key []byte) bool {
 
 func rawKeyOf(id uint32, key string) []byte { return append(keyspace.Raw.Prefix(id), key...) }
 
+// probedListener counts the health checks that a store has answered.
+type probedListener struct {
+	net.Listener
+	probes *atomic.Int64
+}
+
+type probedConn struct {
+	net.Conn
+	probes *atomic.Int64
+}
+
+func (l probedListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return probedConn{conn, l.probes}, err
+}
+
+func (c probedConn) Write(p []byte) (int, error) {
+	const serving = "\x00\x00\x00\x00\x02\x08\x01" // gRPC's prefix, and the response
+	c.probes.Add(int64(strings.Count(string(p), serving)))
+	return c.Conn.Write(p)
+}
+
 // A store is down while the cluster is decided, and returns without reaching the scheduler.
 func TestStoreThatMissedTheFirstKeyspace(t *testing.T) {
 	var cut atomic.Value // the address that store 3 cannot reach
+	var probes atomic.Int64
 	addr := "127.0.0.1:0"
 	if runtime.GOOS == "linux" {
 		addr = "127.40.0.3:0" // no other socket takes a port of this host while the store is down
@@ -95,6 +118,10 @@ func TestStoreThatMissedTheFirstKeyspace(t *testing.T) {
 			return
 		}
 		o.Config.Server.Addr = addr
+		o.Host.Listen = func(addr string) (net.Listener, error) {
+			l, err := net.Listen("tcp", addr)
+			return probedListener{l, &probes}, err
+		}
 		o.Host.Dial = func(ctx context.Context, to string) (net.Conn, error) {
 			if cut.Load() == to {
 				return nil, errors.New("cut off")
@@ -108,6 +135,8 @@ func TestStoreThatMissedTheFirstKeyspace(t *testing.T) {
 		_, err := os.Stat(filepath.Join(c.dir, "store-3", "REGIONS"))
 		return err == nil && strings.Count(string(known), "store ") == 3
 	})
+	// Otherwise only missing heartbeats show that the store is down, and the creation waits for 20 seconds.
+	c.await("the scheduler probes the store", func() bool { return probes.Load() >= 2 })
 	require.NoError(t, c.KillStore(t.Context(), 2))
 	require.NoError(t, c.use("shop").Put(t.Context(), []byte("k"), []byte("v")))
 	cut.Store(c.Endpoint())
