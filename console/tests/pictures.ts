@@ -1,4 +1,5 @@
 // Photographs the console of flotilla demo --load: every view in every look, and the README's picture.
+// That needs the font Inter, and a TMPDIR with so much room that the stores are not low on space.
 
 import { setTimeout as pause } from "node:timers/promises";
 import type { Figures } from "../src/api/types";
