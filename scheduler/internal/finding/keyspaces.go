@@ -20,7 +20,7 @@ func (o *observer) catalog() {
 	switch {
 	case !o.CatalogUnknown:
 	case o.CatalogLost:
-		o.add(keyspacesUnknown, theCluster, "flotilla keyspace accept-loss --help",
+		o.add(keyspacesUnknown, theCluster, "flotilla keyspace accept-loss",
 			"all clients are refused, because no running store has a copy of the keyspaces and rights; start a store that has one, or accept their loss")
 	default:
 		o.add(keyspacesUnknown, theCluster, "flotilla store list",

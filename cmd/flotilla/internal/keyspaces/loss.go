@@ -9,7 +9,7 @@ import (
 func (p *commands) acceptLoss() *cobra.Command {
 	return p.withYes(&cobra.Command{
 		Use:   "accept-loss",
-		Short: "Serve again after every copy of the keyspaces and rights is lost",
+		Short: "Serve again after the keyspaces and rights are lost",
 		Long: `Serve again after the scheduler and all running stores have lost their copies of the keyspaces and
 rights. In any other cluster, the command fails and changes nothing.
 
