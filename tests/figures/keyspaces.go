@@ -27,11 +27,12 @@ const (
 type trial struct {
 	binary, engine string
 	pairs          int
+	quota          int // of the neighbour, in requests a second on each store
 	closers        []func() error
 }
 
 // measureKeyspaces runs the parts in a list. Each prints its table, and a missed goal stops none.
-func measureKeyspaces(binary, engine, list string, pairs int) (err error) {
+func measureKeyspaces(binary, engine, list string, pairs, quota int) (err error) {
 	parts := map[string]func(*trial, context.Context) error{
 		"raw":       func(t *trial, ctx context.Context) error { return t.versions(ctx, true) },
 		"txn":       func(t *trial, ctx context.Context) error { return t.versions(ctx, false) },
@@ -43,12 +44,12 @@ func measureKeyspaces(binary, engine, list string, pairs int) (err error) {
 			return fmt.Errorf("unknown part %q: choose from raw, txn, rights and neighbour", name)
 		}
 	}
-	if pairs < 1 {
-		return errors.New("-pairs must be at least 1")
+	if pairs < 1 || quota < 1 {
+		return errors.New("-pairs and -quota must be at least 1")
 	}
 	for name := range strings.SplitSeq(list, ",") {
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute+time.Duration(pairs)*time.Minute)
-		t := &trial{binary: binary, engine: engine, pairs: pairs}
+		t := &trial{binary: binary, engine: engine, pairs: pairs, quota: quota}
 		if failed := errors.Join(parts[name](t, ctx), t.close()); failed != nil {
 			err = errors.Join(err, fmt.Errorf("%s: %w", name, failed))
 		}

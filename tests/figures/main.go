@@ -42,6 +42,8 @@ func main() {
 	closing := flag.Int("closing", 0, "measure nothing but the closing of so many idle regions; the goal is for 10000")
 	keyspaces := flag.String("keyspaces", "", "measure nothing but these costs of keyspaces, separated by commas: raw, txn, rights, neighbour")
 	pairs := flag.Int("pairs", 13, "with -keyspaces: the pairs of runs of each comparison")
+	quota := flag.Int("quota", 200, "with -keyspaces: the neighbour's quota, in requests a second on each store")
+	flood := flag.Int("flood", 0, "set by -keyspaces for its child: be the neighbour, at this rate, in the cluster that the argument names")
 	flag.Parse()
 	engines := []string{*engine}
 	if *engine == "" {
@@ -52,7 +54,9 @@ func main() {
 	case *regions > 0:
 		err = measureSleeping(*binary, *regions, *settle, *engine, *heap)
 	case *keyspaces != "":
-		err = measureKeyspaces(*binary, *engine, *keyspaces, *pairs)
+		err = measureKeyspaces(*binary, *engine, *keyspaces, *pairs, *quota)
+	case *flood > 0:
+		err = runFlood(flag.Arg(0), *flood)
 	case *restarts > 0:
 		err = measureRestarts(*binary, engines, *restarts)
 	case *active > 0:

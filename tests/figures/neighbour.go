@@ -1,12 +1,12 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"sync"
+	"os"
+	"os/exec"
+	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/kv/client"
@@ -17,14 +17,28 @@ import (
 const (
 	neighbourGoal = 2
 
-	steadyRate     = 1000 // requests a second of the application
-	neighbourQuota = 200  // requests a second on each store
-	floodFactor    = 10
-	floodLead      = 1500 * time.Millisecond // in which the flood uses up its burst and fills the queues
-	latencyRun     = 3 * time.Second
+	steadyRate  = 1000 // requests a second of the application
+	floodFactor = 10
+	floodLead   = 1500 * time.Millisecond // in which the flood uses up its burst and fills the queues
+	noisyName   = "noisy"
 )
 
-// neighbour measures a steady application, in turns alone and beside a keyspace that is flooded.
+// noisyOptions turn retries off, which would add to the rate that is offered.
+var noisyOptions = client.Options{Keyspace: noisyName, Budget: time.Nanosecond}
+
+// neighbourLoad is one behaviour of the neighbour, and what was measured beside it.
+type neighbourLoad struct {
+	name      string
+	factor    int  // of the quota
+	unlimited bool // the quota is lifted
+	apart     bool // the client has a process of its own
+
+	p99               [2][]float64 // alone and beside it
+	offered, admitted []float64
+}
+
+// neighbour measures a steady application, in turns alone and beside each load of another keyspace.
+// The goal is for the first load. The others show what a quota can change on this machine.
 func (t *trial) neighbour(ctx context.Context) error {
 	c, err := t.start(ctx, false)
 	if err != nil {
@@ -34,93 +48,103 @@ func (t *trial) neighbour(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	noisy, err := t.install(ctx, c, "noisy", true)
+	noisy, err := t.install(ctx, c, noisyName, true)
 	if err != nil {
 		return err
 	}
-	if _, _, err := keyspaceadmin.New(c.Admin()).SetQuota(ctx, "noisy", keyspaceadmin.QuotaRequest{Requests: new(uint64(neighbourQuota))}); err != nil {
+	if noisy.kv, err = t.dial(ctx, c, noisyOptions); err != nil {
 		return err
 	}
-	// Retries would add to the rate that is offered.
-	if noisy.kv, err = t.dial(ctx, c, client.Options{Keyspace: "noisy", Budget: time.Nanosecond}); err != nil {
-		return err
+	loads := []*neighbourLoad{
+		{name: "floods", factor: floodFactor},
+		{name: "floods from a process of low priority", factor: floodFactor, apart: true},
+		{name: "keeps to its quota", factor: 1},
+		{name: "floods, and has no quota", factor: floodFactor, unlimited: true},
 	}
-	quota := neighbourQuota * len(c.Stores)
-	var p99 [2][]float64
-	var offered, admitted []float64
 	for range t.pairs + 1 {
-		alone := steady.offer(ctx, steadyRate, 0)
-		flooded := make(chan *offering, 1)
-		go func() { flooded <- noisy.offer(ctx, floodFactor*quota, floodLead) }()
-		beside, flood := steady.offer(ctx, steadyRate, floodLead), <-flooded
-		if err := errors.Join(alone.failure, alone.rejection, beside.failure, beside.rejection, flood.failure); err != nil {
-			return err
+		for _, l := range loads {
+			if err := l.measure(ctx, steady, noisy, t.quota); err != nil {
+				return err
+			}
 		}
-		p99[0], p99[1] = append(p99[0], alone.p99()), append(p99[1], beside.p99())
-		offered = append(offered, float64(len(flood.latencies))/latencyRun.Seconds())
-		admitted = append(admitted, float64(flood.served)/latencyRun.Seconds())
 	}
-	ratio, alone, beside := ofPairs(p99)
-	sent, served := spreadOf(offered[1:]), spreadOf(admitted[1:])
-	table := newTable(fmt.Sprintf("%d requests a second beside a flood", steadyRate), "goal", "measured")
-	table.AppendRow([]any{"p99 alone, ms", "", alone})
-	table.AppendRow([]any{"p99 beside the flood, ms", "", beside})
-	table.AppendRow([]any{"ratio", neighbourGoal, ratio})
-	table.AppendRow([]any{"flood offered, requests a second", floodFactor * quota, sent})
-	table.AppendRow([]any{"flood admitted, requests a second", quota, served})
+	return reportNeighbour(loads, float64(t.quota*len(c.Stores)))
+}
+
+// measure adds a pair of runs. The quota is that of each store.
+func (l *neighbourLoad) measure(ctx context.Context, steady, noisy *application, quota int) error {
+	rate := l.factor * quota * len(noisy.cluster.Stores)
+	if l.unlimited {
+		quota = 0
+	}
+	if _, _, err := keyspaceadmin.New(noisy.cluster.Admin()).SetQuota(ctx, noisyName, keyspaceadmin.QuotaRequest{Requests: new(uint64(quota))}); err != nil {
+		return err
+	}
+	alone, measured := steady.offer(ctx, steadyRate, 0), make(chan *offering, 1)
+	go func() { measured <- steady.offer(ctx, steadyRate, floodLead) }()
+	flood := noisy.flood
+	if l.apart {
+		flood = noisy.floodApart
+	}
+	offered, admitted, err := flood(ctx, rate)
+	beside := <-measured
+	if err := errors.Join(err, alone.failure, alone.rejection, beside.failure, beside.rejection); err != nil {
+		return err
+	}
+	l.p99[0], l.p99[1] = append(l.p99[0], alone.p99()), append(l.p99[1], beside.p99())
+	l.offered, l.admitted = append(l.offered, offered), append(l.admitted, admitted)
+	return nil
+}
+
+// reportNeighbour prints the table. The quota is that of all stores.
+func reportNeighbour(loads []*neighbourLoad, quota float64) error {
+	table := newTable(fmt.Sprintf("%d requests a second beside a neighbour that", steadyRate), "goal", "ratio", "p99 alone, ms", "p99 beside it, ms", "offered", "admitted")
+	missed := false
+	for i, l := range loads {
+		ratio, alone, beside := ofPairs(l.p99)
+		goal, offered, admitted := "", spreadOf(l.offered[1:]).median, spreadOf(l.admitted[1:]).median
+		if i == 0 {
+			goal = fmt.Sprint(neighbourGoal)
+			missed = ratio.median > neighbourGoal || offered < 0.95*floodFactor*quota || admitted < 0.9*quota || admitted > 1.1*quota
+		}
+		table.AppendRow([]any{l.name, goal, ratio, alone, beside, fmt.Sprintf("%.0f/s", offered), fmt.Sprintf("%.0f/s", admitted)})
+	}
 	table.Render()
-	share := served.median / float64(quota)
-	return missedGoal(ratio.median > neighbourGoal || sent.median < 0.95*float64(floodFactor*quota) || share < 0.9 || share > 1.1)
+	return missedGoal(missed)
 }
 
-// offering is what became of the requests of one run.
-type offering struct {
-	latencies []time.Duration // of those that began in the run
-	served    int             // those that succeeded in the run
-	rejection error           // the first that a store did not admit
-	failure   error           // the first other error
+// flood offers a rate for one run, and returns the requests a second that it sent and that succeeded.
+func (a *application) flood(ctx context.Context, rate int) (offered, admitted float64, _ error) {
+	o := a.offer(ctx, rate, floodLead)
+	return float64(len(o.latencies)) / latencyRun.Seconds(), float64(o.served) / latencyRun.Seconds(), o.failure
 }
 
-// p99 is in milliseconds.
-func (o *offering) p99() float64 {
-	slices.Sort(o.latencies)
-	return 1000 * o.latencies[len(o.latencies)*99/100].Seconds()
-}
-
-// offer sends gets and puts in turns at a fixed rate, whether or not earlier ones are answered. The
-// run begins after the lead, and offer returns when all requests have ended.
-func (a *application) offer(ctx context.Context, rate int, lead time.Duration) *offering {
-	var mu sync.Mutex
-	var requests sync.WaitGroup
-	o, begin := new(offering), time.Now()
-	inRun := func(at time.Duration) bool { return lead <= at && at < lead+latencyRun }
-	for n := 0; time.Since(begin) < lead+latencyRun; n++ {
-		time.Sleep(time.Duration(n)*time.Second/time.Duration(rate) - time.Since(begin))
-		sent, request := time.Since(begin), a.get
-		if n%2 == 1 {
-			request = a.put
-		}
-		requests.Go(func() {
-			err := request(ctx, n/2)
-			ended := time.Since(begin)
-			mu.Lock()
-			defer mu.Unlock()
-			if inRun(sent) {
-				o.latencies = append(o.latencies, ended-sent)
-			}
-			switch {
-			case errors.As(err, new(*client.Unavailable)):
-				o.rejection = cmp.Or(o.rejection, err)
-			case err != nil:
-				o.failure = cmp.Or(o.failure, err)
-			case inRun(ended):
-				o.served++
-			}
-		})
+// floodApart is flood in a process that yields the CPU to all others. That is as near as one machine
+// comes to a client on another.
+func (a *application) floodApart(ctx context.Context, rate int) (offered, admitted float64, _ error) {
+	self, err := os.Executable()
+	if err != nil {
+		return 0, 0, err
 	}
-	requests.Wait()
-	if len(o.latencies) == 0 {
-		o.failure = errors.New("the machine was too busy to send a request")
+	child := exec.CommandContext(ctx, "nice", "-n", "19", self, "-flood", fmt.Sprint(rate), strings.Join(a.cluster.Endpoints(), ","))
+	child.Stderr = os.Stderr
+	out, err := child.Output()
+	if err == nil {
+		_, err = fmt.Sscan(string(out), &offered, &admitted)
 	}
-	return o
+	return offered, admitted, err
+}
+
+// runFlood is the process that floodApart starts.
+func runFlood(endpoints string, rate int) error {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	kv, err := client.Dial(ctx, strings.Split(endpoints, ","), nil, noisyOptions)
+	if err != nil {
+		return err
+	}
+	defer kv.Close()
+	offered, admitted, err := (&application{kv: kv, raw: true}).flood(ctx, rate)
+	fmt.Println(offered, admitted)
+	return err
 }
