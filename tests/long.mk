@@ -296,7 +296,7 @@ bench-replica-reads: build ## the CPU of follower reads and stale reads, and the
 	$(GO) run ./tests/figures -flotilla $(BIN) -replica-reads 7 $(FIGURES_FLAGS)
 
 .PHONY: bench-keyspaces
-bench-keyspaces: build ## API V2 against V1, rights on against off, and the p99 beside a flood (7 minutes; PARTS=rights for less)
+bench-keyspaces: build ## API V2 against V1, rights on against off, and the p99 beside a flood (12 minutes; PARTS=rights for less)
 	$(GO) run ./tests/figures -flotilla $(BIN) -keyspaces '$(PARTS)' $(FIGURES_FLAGS)
 
 .PHONY: bench-txn
