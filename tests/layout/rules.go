@@ -52,6 +52,7 @@ var layers = []layer{
 	{"internal/settingscopy", []string{"proto/unknown"}},
 	{"internal/transferwire", []string{"proto/unknown"}},
 	{"proto/gcpb", []string{"proto/unknown"}},
+	{"proto/feedpb", nil},
 	{"proto/topologypb", nil},
 
 	// Consensus.
