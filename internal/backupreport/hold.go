@@ -1,0 +1,34 @@
+package backupreport
+
+import (
+	"strings"
+	"time"
+)
+
+// The beginnings of the names of a chain's hold. Schedulers and jobs of different releases rely on them.
+const (
+	incrementalPrefix = "backup-chain-"
+	followPrefix      = "backup-follow-"
+)
+
+// MaxFollowInterval is the longest time between two layers of a chain that counts as followed.
+const MaxFollowInterval = time.Minute
+
+// HoldName returns the name of the service safe point that stays at the last time of a chain. The
+// chain is named by the id of its full backup.
+func HoldName(chain string, followed bool) string {
+	if followed {
+		return followPrefix + chain
+	}
+	return incrementalPrefix + chain
+}
+
+// ParseHoldName is the reverse of HoldName. The chain is empty for the name of any other hold.
+func ParseHoldName(name string) (chain string, followed bool) {
+	for _, prefix := range []string{incrementalPrefix, followPrefix} {
+		if chain, ok := strings.CutPrefix(name, prefix); ok {
+			return chain, prefix == followPrefix
+		}
+	}
+	return "", false
+}
