@@ -153,7 +153,7 @@ var layers = []layer{
 	{"kv/client/internal/wire", []string{"kv/client/internal/stream", "internal/kvfields", "proto/decided", "proto/unknown"}},
 	{"kv/client/internal/connections", []string{"env", "kv/client/internal/cache", "kv/client/internal/stream", "network"}},
 	{"kv/client/internal/scope", []string{"env", "internal/keyspace", "internal/kvfields", "kv/client/internal/cache", "kv/client/internal/wire", "kv/mvcc", "kv/request", "proto/kind"}},
-	{"kv/client", []string{"internal/keyspace", "proto/kind", "kv/client/internal/...", "proto/topologypb", "internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "proto/codec", "internal/kvfields"}},
+	{"kv/client", []string{"proto/feedpb", "internal/keyspace", "proto/kind", "kv/client/internal/...", "proto/topologypb", "internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "proto/codec", "internal/kvfields"}},
 	{"kv/internal/keptsettings", []string{"kv/internal/textsum", "internal/settingscopy"}},
 	{"kv/internal/transfers", []string{"internal/settingscopy", "internal/transferwire", "snap"}},
 	{"kv/internal/level", []string{"env", "internal/feature", "proto/kind"}},

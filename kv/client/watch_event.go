@@ -1,0 +1,72 @@
+package client
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
+)
+
+// EventKind says what an [Event] reports.
+type EventKind string
+
+const (
+	// EventPut reports that Key has got Value.
+	EventPut EventKind = "put"
+	// EventDelete reports that Key was deleted. It need not have existed.
+	EventDelete EventKind = "delete"
+	// EventReset tells the caller to forget the keys in [From, To). Their contents at the time At
+	// follow at once, as puts. A large range is reset in several parts.
+	EventReset EventKind = "reset"
+	// EventCommit follows the last change of a transaction, if Watch.Transactions is set.
+	EventCommit EventKind = "commit"
+	// EventResolved reports that all changes up to Position have been delivered.
+	EventResolved EventKind = "resolved"
+)
+
+// Event is one step of a watch. The caller may keep and change its slices.
+type Event struct {
+	Kind EventKind
+
+	Key, Value    []byte
+	Start, Commit Timestamp // of the transaction, which Start identifies; zero for raw keys
+	Expires       time.Time // of a raw value, or zero; no event reports the expiry itself
+	Contents      bool      // the put is not a change, but belongs to the preceding reset
+
+	From, To  []byte    // of a reset; an empty To means no upper bound
+	At        Timestamp // of a reset; zero for raw keys
+	DeletedAt Timestamp // the latest time of the range deletions that caused a reset, or zero
+
+	Position Position // of EventResolved
+}
+
+// Position is a point in the history of one cluster, after which a watch can resume. Its text is the
+// two numbers with a colon between them.
+type Position struct {
+	Cluster uint64 // the cluster's id; zero accepts any cluster
+	Time    Timestamp
+}
+
+// ParsePosition is the inverse of [Position.String]. It ignores surrounding white space.
+func ParsePosition(text string) (Position, error) {
+	first, second, _ := strings.Cut(strings.TrimSpace(text), ":")
+	cluster, errCluster := strconv.ParseUint(first, 10, 64)
+	at, errTime := strconv.ParseUint(second, 10, 64)
+	if errCluster != nil || errTime != nil {
+		return Position{}, errcode.New(errcode.InvalidRequest, fmt.Sprintf("%.60q is not a position; give CLUSTER:TIMESTAMP, as a watch reports it", text))
+	}
+	return Position{Cluster: cluster, Time: Timestamp(at)}, nil
+}
+
+func (p Position) String() string { return fmt.Sprintf("%d:%d", p.Cluster, p.Time) }
+
+// MarshalText implements [encoding.TextMarshaler].
+func (p Position) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
+
+// UnmarshalText implements [encoding.TextUnmarshaler].
+func (p *Position) UnmarshalText(text []byte) (err error) {
+	*p, err = ParsePosition(string(text))
+	return err
+}
