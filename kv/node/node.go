@@ -28,6 +28,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/keptcatalog"
 	"github.com/flotillakv/flotilla/kv/internal/keptsettings"
 	"github.com/flotillakv/flotilla/kv/internal/level"
+	"github.com/flotillakv/flotilla/kv/internal/readiness"
 	"github.com/flotillakv/flotilla/kv/internal/resolvelock"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/raw"
@@ -115,7 +116,7 @@ type Node struct {
 
 	registered, serving, joined, stopping atomic.Bool
 
-	readiness readiness
+	readiness readiness.Tracker
 
 	compacting sync.Mutex // held during a compaction on request
 
@@ -204,7 +205,7 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 	n.store.Start()
 	n.serving.Store(true)
 	if n.joined.Load() {
-		n.readiness.begin(time.Now())
+		n.readiness.Begin(time.Now())
 	}
 	n.log.Info("store started", "cluster", n.ident.cluster, "addr", n.Addr(), "status", n.StatusAddr(),
 		"engine", n.ident.engine, "took", time.Since(n.started))
@@ -409,7 +410,7 @@ func (n *Node) join(self *metapb.Store) {
 			// would come in ten seconds.
 			n.store.ReportStore()
 			if !n.joined.Load() {
-				n.readiness.begin(time.Now())
+				n.readiness.Begin(time.Now())
 			}
 			n.joined.Store(true)
 			return

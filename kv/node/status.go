@@ -116,6 +116,6 @@ func (n *Node) checks() []probe.Check {
 	if n.opened.Load() != nil && n.catalog.Index() == nil {
 		checks = append(checks, probe.Check{Name: "catalog", What: "the store waits for the scheduler's catalog of keyspaces and rights"})
 	}
-	checks = append(checks, n.readiness.checks(n.regions().Regions, time.Now())...)
+	checks = append(checks, n.readiness.Checks(n.regions().Regions, time.Now())...)
 	return append(checks, probe.Check{Name: "draining", OK: !n.stopping.Load(), What: "a store that stops is not ready"})
 }

@@ -138,6 +138,8 @@ var layers = []layer{
 	{"kv/internal/gate", []string{"env", "internal/caller", "internal/keyspace", "internal/kvfields", "internal/waitpb", "kv/backend", "kv/internal/intake",
 		"kv/internal/lockwait", "kv/internal/newerfields", "kv/internal/txnwire", "kv/request", "raftstore/region", "security"}},
 	{"kv/internal/wholemessages", nil},
+	{"kv/internal/enginemetrics", []string{"engine"}},
+	{"kv/internal/readiness", []string{"probe", "raftstore"}},
 	{"kv/internal/arrival", nil},
 	{"kv/internal/txnwire", []string{"internal/waitpb", "kv/internal/lockwait", "kv/mvcc", "kv/request", "kv/txn", "kv/txn/percolator"}},
 	{"kv/internal/slowlog", []string{"internal/inspectpb", "internal/phase", "security"}},

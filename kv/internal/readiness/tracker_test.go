@@ -1,4 +1,4 @@
-package node
+package readiness
 
 import (
 	"testing"
@@ -36,14 +36,14 @@ func TestReadiness(t *testing.T) {
 		{"lags behind its leader", lags, catchUpTimeout},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			var r readiness
+			var r Tracker
 			start := time.Unix(1_700_000_000, 0)
 			regions := []raftstore.RegionStatus{replica(nil), c.replica}
 			ready := func(now time.Time) bool {
-				checks := r.checks(regions, now)
+				checks := r.Checks(regions, now)
 				return checks[0].OK && checks[1].OK
 			}
-			r.begin(start)
+			r.Begin(start)
 			if c.after > 0 {
 				require.False(t, ready(start.Add(c.after-1)))
 			}

@@ -1,4 +1,4 @@
-package node
+package readiness
 
 import (
 	"fmt"
@@ -18,23 +18,24 @@ const (
 // catchUpWithin is the lag, in entries, that counts as caught up: some entries are always in flight.
 const catchUpWithin = 128
 
-// readiness tracks whether the replicas have caught up since the start. Until then no other
+// A Tracker tracks whether the replicas have caught up since the start. Until then no other
 // store should be stopped, because a region may need both. Afterwards no region makes the store
 // unready: the scheduler reports the health of the cluster.
-type readiness struct {
+type Tracker struct {
 	mu    sync.Mutex
 	began time.Time // zero: not yet
 	done  bool
 }
 
-// begin starts the wait for replicas, once the store serves and has joined.
-func (r *readiness) begin(now time.Time) {
+// Begin starts the wait for replicas, once the store serves and has joined.
+func (r *Tracker) Begin(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.began = now
 }
 
-func (r *readiness) checks(regions []raftstore.RegionStatus, now time.Time) []probe.Check {
+// Checks returns the checks of the status port for the replicas of the store.
+func (r *Tracker) Checks(regions []raftstore.RegionStatus, now time.Time) []probe.Check {
 	leaderless, lagging := 0, 0
 	for i := range regions {
 		switch s := &regions[i]; {

@@ -1,0 +1,2 @@
+// Package enginemetrics exports the counters of a storage engine to Prometheus.
+package enginemetrics
