@@ -79,7 +79,9 @@ type PullRequest struct {
 	Target      *Target                `protobuf:"bytes,1,opt,name=target,proto3" json:"target,omitempty"`
 	FromStoreId uint64                 `protobuf:"varint,2,opt,name=from_store_id,json=fromStoreId,proto3" json:"from_store_id,omitempty"`
 	// The time of the last response that the caller has taken from this store, or 0.
-	Known         uint64 `protobuf:"varint,3,opt,name=known,proto3" json:"known,omitempty"`
+	Known uint64 `protobuf:"varint,3,opt,name=known,proto3" json:"known,omitempty"`
+	// A watch waits for the response, so its round must be very recent.
+	Hurried       bool `protobuf:"varint,4,opt,name=hurried,proto3" json:"hurried,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -133,6 +135,13 @@ func (x *PullRequest) GetKnown() uint64 {
 		return x.Known
 	}
 	return 0
+}
+
+func (x *PullRequest) GetHurried() bool {
+	if x != nil {
+		return x.Hurried
+	}
+	return false
 }
 
 type PullResponse struct {
@@ -561,11 +570,12 @@ const file_internal_closedpb_closed_proto_rawDesc = "" +
 	"\x06Target\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x19\n" +
-	"\bstore_id\x18\x02 \x01(\x04R\astoreId\"x\n" +
+	"\bstore_id\x18\x02 \x01(\x04R\astoreId\"\x92\x01\n" +
 	"\vPullRequest\x12/\n" +
 	"\x06target\x18\x01 \x01(\v2\x17.flotilla.closed.TargetR\x06target\x12\"\n" +
 	"\rfrom_store_id\x18\x02 \x01(\x04R\vfromStoreId\x12\x14\n" +
-	"\x05known\x18\x03 \x01(\x04R\x05known\"\x85\x01\n" +
+	"\x05known\x18\x03 \x01(\x04R\x05known\x12\x18\n" +
+	"\ahurried\x18\x04 \x01(\bR\ahurried\"\x85\x01\n" +
 	"\fPullResponse\x12\x12\n" +
 	"\x04time\x18\x01 \x01(\x04R\x04time\x12\x14\n" +
 	"\x05since\x18\x02 \x01(\x04R\x05since\x121\n" +

@@ -57,6 +57,9 @@ type Options struct {
 const (
 	defaultInterval = time.Second
 
+	// hurryInterval is the least time between two pulls from a store, and two rounds, for watches.
+	hurryInterval = 15 * time.Millisecond
+
 	// idlePulls is the number of pulls after the last demand.
 	idlePulls = 60
 

@@ -18,7 +18,8 @@ type pulls struct {
 	wanted  atomic.Bool // there was demand since the last pull
 	running atomic.Bool // a task runs pullWhileWanted
 
-	sources map[uint64]*source // by store; owned by that task
+	starting sync.Mutex
+	sources  map[uint64]*source // by store; guarded by starting
 
 	mu    sync.RWMutex
 	pairs map[uint64]*pairs // by region
@@ -28,7 +29,8 @@ type pulls struct {
 
 // source is the last response of a store, with all differences applied.
 type source struct {
-	busy atomic.Bool // a task pulls from the store, and owns the other fields
+	began time.Time   // of the last pull; guarded by pulls.starting
+	busy  atomic.Bool // a task pulls from the store, and owns the fields below
 
 	time    uint64
 	regions map[uint64]position
@@ -132,18 +134,36 @@ func (k *Keeper) pullWhileWanted() {
 			idle = 0
 		}
 		for _, store := range k.review() {
-			if from := p.sources[store]; from.busy.CompareAndSwap(false, true) {
-				k.o.Env.Go(func() { k.pull(store, from) })
-			}
+			k.startPull(store, false)
 		}
 		if k.o.Env.Sleep(k.o.Context, k.o.Interval) != nil {
 			break
 		}
 	}
+	p.starting.Lock()
 	clear(p.sources)
+	p.starting.Unlock()
 	k.metrics.show(&summary{})
 	if p.running.Store(false); p.wanted.Load() {
 		k.want()
+	}
+}
+
+// Hurry pulls from a leading store now, unless that has just happened. It does not wait for the result.
+func (k *Keeper) Hurry(store uint64) { k.startPull(store, true) }
+
+func (k *Keeper) startPull(store uint64, hurried bool) {
+	p := &k.pulls
+	p.starting.Lock()
+	defer p.starting.Unlock()
+	from := p.sources[store]
+	if from == nil {
+		from = &source{}
+		p.sources[store] = from
+	}
+	if (!hurried || !k.younger(from.began, hurryInterval)) && from.busy.CompareAndSwap(false, true) {
+		from.began = k.o.Env.Now()
+		k.o.Env.Go(func() { k.pull(store, from, hurried) })
 	}
 }
 
@@ -167,12 +187,9 @@ func (k *Keeper) review() []uint64 {
 	if left {
 		k.forgetLeft()
 	}
+	p.starting.Lock()
+	defer p.starting.Unlock()
 	maps.DeleteFunc(p.sources, func(store uint64, _ *source) bool { return !leaders[store] })
-	for store := range leaders {
-		if p.sources[store] == nil {
-			p.sources[store] = &source{}
-		}
-	}
 	return slices.Sorted(maps.Keys(leaders))
 }
 
@@ -186,13 +203,13 @@ func (k *Keeper) forgetLeft() {
 }
 
 // pull asks one store, and gives its regions their new pairs. After an error they keep the old ones.
-func (k *Keeper) pull(store uint64, from *source) {
+func (k *Keeper) pull(store uint64, from *source, hurried bool) {
 	defer from.busy.Store(false)
 	ctx, cancel := env.WithTimeout(k.o.Context, k.o.Env, callTimeout)
 	defer cancel()
 	var response *closedpb.PullResponse
 	var err error
-	if req := (&closedpb.PullRequest{FromStoreId: k.o.StoreID, Known: from.time}); store == k.o.StoreID {
+	if req := (&closedpb.PullRequest{FromStoreId: k.o.StoreID, Known: from.time, Hurried: hurried}); store == k.o.StoreID {
 		response, err = k.Pull(ctx, req)
 	} else {
 		response, err = k.o.Stores.Pull(ctx, store, req)

@@ -50,7 +50,11 @@ type rounds struct {
 // A round is identified by its timestamp, which the scheduler allocates only once. So a caller that
 // has missed a response, or knows a round from before a restart, gets the full list.
 func (k *Keeper) Pull(ctx context.Context, req *closedpb.PullRequest) (*closedpb.PullResponse, error) {
-	r, err := k.recentRound(ctx)
+	age := k.o.Interval / 4
+	if req.Hurried {
+		age = min(age, hurryInterval)
+	}
+	r, err := k.recentRound(ctx, age)
 	if err != nil {
 		return nil, err
 	}
@@ -99,12 +103,12 @@ func differences(before, now *list) *closedpb.PullResponse {
 	return d
 }
 
-// recentRound returns a round that has just ended. Callers share it for a quarter of the interval,
-// so the cost of rounds does not grow with the number of stores.
-func (k *Keeper) recentRound(ctx context.Context) (*round, error) {
+// recentRound returns a round that has just ended. Callers share it up to an age, so
+// the cost of rounds does not grow with the number of stores.
+func (k *Keeper) recentRound(ctx context.Context, age time.Duration) (*round, error) {
 	s := &k.rounds
 	s.mu.Lock()
-	if last := s.last; last != nil && k.younger(last.ended, k.o.Interval/4) {
+	if last := s.last; last != nil && k.younger(last.ended, age) {
 		s.mu.Unlock()
 		return last, last.err
 	}

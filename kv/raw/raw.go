@@ -153,7 +153,7 @@ func (v *View) get(cf string, key []byte) (value []byte, expiry uint64, found bo
 	if err != nil || !found {
 		return nil, 0, false, err
 	}
-	value, expiry, err = decodeValue(stored)
+	value, expiry, err = DecodeValue(stored)
 	if err != nil || v.clock.expired(expiry) {
 		return nil, 0, false, err
 	}

@@ -123,7 +123,7 @@ func (v *View) visitAll(it engine.Iterator, visit func(key, value []byte, ttl ui
 		if err != nil {
 			return err
 		}
-		value, expiry, err := decodeValue(stored)
+		value, expiry, err := DecodeValue(stored)
 		if err != nil {
 			return err
 		}

@@ -35,8 +35,8 @@ func encodeValue(memory *request.Slab, value []byte, expiry uint64) []byte {
 	return stored
 }
 
-// decodeValue unwraps a stored value. The result shares its memory.
-func decodeValue(stored []byte) (value []byte, expiry uint64, err error) {
+// DecodeValue unwraps a stored value. The result shares its memory. The expiry is a Unix second, or 0.
+func DecodeValue(stored []byte) (value []byte, expiry uint64, err error) {
 	switch {
 	case len(stored) >= 1 && stored[0] == valueVersion:
 		return stored[1:], 0, nil

@@ -27,7 +27,7 @@ func TestStoredValueGolden(t *testing.T) {
 	} {
 		stored := encodeValue(new(request.Slab), []byte(g.value), g.expiry)
 		require.Equal(t, g.stored, hex.EncodeToString(stored))
-		value, expiry, err := decodeValue(stored)
+		value, expiry, err := DecodeValue(stored)
 		require.NoError(t, err)
 		require.Equal(t, g.value, string(value))
 		require.Equal(t, g.expiry, expiry)
@@ -39,7 +39,7 @@ func FuzzDecodeValue(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, stored []byte) {
-		value, expiry, err := decodeValue(stored)
+		value, expiry, err := DecodeValue(stored)
 		var corrupt *engine.Corrupt
 		if errors.As(err, &corrupt) {
 			return

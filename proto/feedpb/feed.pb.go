@@ -36,7 +36,10 @@ type WatchRequest struct {
 	Ranges []*Range `protobuf:"bytes,5,rep,name=ranges,proto3" json:"ranges,omitempty"`
 	// A timestamp that the client waits for. For a second, the store then advances the marks of
 	// unchanged ranges as quickly as those of changing ones.
-	Needed        uint64 `protobuf:"varint,6,opt,name=needed,proto3" json:"needed,omitempty"`
+	Needed uint64 `protobuf:"varint,6,opt,name=needed,proto3" json:"needed,omitempty"`
+	// A timestamp after which the client wants no changes. The store may stop each range there. A later
+	// request can lower it, and 0 changes nothing. A raw watch ignores it.
+	Until         uint64 `protobuf:"varint,7,opt,name=until,proto3" json:"until,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -109,6 +112,13 @@ func (x *WatchRequest) GetRanges() []*Range {
 func (x *WatchRequest) GetNeeded() uint64 {
 	if x != nil {
 		return x.Needed
+	}
+	return 0
+}
+
+func (x *WatchRequest) GetUntil() uint64 {
+	if x != nil {
+		return x.Until
 	}
 	return 0
 }
@@ -523,7 +533,7 @@ var File_proto_feedpb_feed_proto protoreflect.FileDescriptor
 
 const file_proto_feedpb_feed_proto_rawDesc = "" +
 	"\n" +
-	"\x17proto/feedpb/feed.proto\x12\rflotilla.feed\"\xc1\x01\n" +
+	"\x17proto/feedpb/feed.proto\x12\rflotilla.feed\"\xd7\x01\n" +
 	"\fWatchRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x10\n" +
@@ -531,7 +541,8 @@ const file_proto_feedpb_feed_proto_rawDesc = "" +
 	"\x06api_v2\x18\x03 \x01(\bR\x05apiV2\x12#\n" +
 	"\rall_keyspaces\x18\x04 \x01(\bR\fallKeyspaces\x12,\n" +
 	"\x06ranges\x18\x05 \x03(\v2\x14.flotilla.feed.RangeR\x06ranges\x12\x16\n" +
-	"\x06needed\x18\x06 \x01(\x04R\x06needed\"a\n" +
+	"\x06needed\x18\x06 \x01(\x04R\x06needed\x12\x14\n" +
+	"\x05until\x18\a \x01(\x04R\x05until\"a\n" +
 	"\x05Range\x12\x14\n" +
 	"\x05start\x18\x01 \x01(\fR\x05start\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\fR\x03end\x12\x14\n" +

@@ -127,6 +127,7 @@ var layers = []layer{
 	{"kv/internal/figures", []string{"internal/figurespb"}},
 	{"kv/internal/lockwait", []string{"engine", "env", "internal/phase", "internal/waitgraph", "internal/waitpb", "kv/mvcc", "kv/txn/percolator", "raftstore/region"}},
 	{"kv/internal/detector", []string{"internal/waitgraph", "internal/waitpb", "network", "scheduler/client"}},
+	{"internal/feed", []string{"engine", "env", "internal/closedtime", "kv/backend", "kv/mvcc", "kv/raw", "kv/request", "kv/txn/memlock", "proto/feedpb", "raftstore/region"}},
 	{"kv/internal/closedrpc", []string{"internal/closedpb", "internal/closedtime", "kv/internal/intake", "kv/txn", "network"}},
 	{"kv/internal/workers", nil},
 	{"kv/internal/intake", []string{"internal/phase", "raftstore/region"}},

@@ -1,0 +1,116 @@
+package feed
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/kv/request"
+)
+
+// scanPatience is how long a scan waits until it can reach the notes. An earlier one must be followed by
+// another, but lets a part advance that has an old lock or keeps losing its notes.
+const scanPatience = time.Second
+
+// catchUp scans for the length of a short pause, so that the other parts keep their pace. The oldest mark
+// goes first, so every part has its turn.
+func (w *Watch) catchUp(ctx context.Context, behind []*part) error {
+	slices.SortStableFunc(behind, func(a, b *part) int { return cmp.Compare(a.mark, b.mark) })
+	e := w.feed.o.Env
+	began := e.Now()
+	for _, p := range behind {
+		if p.pass.upTo == 0 {
+			if err := w.beginScan(ctx, p); err != nil {
+				return err
+			}
+		}
+		for advanced := true; advanced; {
+			err := w.flushIfFull()
+			if err == nil {
+				advanced, err = w.scanPage(ctx, p)
+			}
+			if err != nil || advanced && e.Now().Sub(began) > busyStep {
+				w.pause = 0
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// beginScan begins a pass if the time has come.
+func (w *Watch) beginScan(ctx context.Context, p *part) error {
+	r, found := w.feed.replica(p)
+	if w.await(r, p.notedAfter); !found || r.Closed < p.fellBehind {
+		return nil
+	}
+	if p.mark == 0 && !w.Raw {
+		if p.mark = p.fellBehind; !p.contents {
+			w.announce(p, p.mark, false)
+			return nil
+		}
+	}
+	upTo, err := w.resolvedInView(ctx, p)
+	upTo = min(upTo, max(w.until, p.mark))
+	useful := upTo > p.mark || upTo == p.mark && upTo != 0 && p.contents
+	if err == nil && useful && (upTo >= min(p.notedAfter, w.until) || w.feed.o.Env.Now().Sub(p.waitsSince).Abs() > scanPatience) {
+		p.pass = pass{upTo: upTo, scans: true, next: p.from}
+		w.feed.metrics.scans.Inc()
+	}
+	return err
+}
+
+// scanPage reads the next page of a pass, if there is one.
+func (w *Watch) scanPage(ctx context.Context, p *part) (advanced bool, _ error) {
+	if p.pass.upTo == 0 {
+		return false, nil
+	}
+	turn := w.feed.turns[w.feed.pages.Add(1)%uint64(len(w.feed.turns))]
+	turn.Lock()
+	defer turn.Unlock()
+	if err := w.feed.o.Room(ctx); err != nil {
+		return false, err
+	}
+	v, err := w.view(ctx, p)
+	if v == nil {
+		return false, err
+	}
+	defer v.Close()
+	if p.waitsSince = w.feed.o.Env.Now(); w.Raw {
+		return true, w.scanRaw(p, v)
+	}
+	return true, w.scanVersions(p, v)
+}
+
+// scanVersions checks the floor and the reset time in the view of each page, because both can rise
+// during a pass.
+func (w *Watch) scanVersions(p *part, v *view) error {
+	g := newPage(p, v)
+	if floor := v.Floor(); g.after < floor {
+		return &request.TooOld{Asked: g.after, Floor: floor}
+	}
+	if deletedAt := max(w.resetTime, v.resetTime()); g.after < deletedAt {
+		g.deletedAt = deletedAt
+	}
+	g.reset = g.deletedAt != 0 || p.contents && p.pass.after == 0
+	changes := mvcc.Changes{Lower: g.from, Upper: g.to, After: g.after, UpTo: p.pass.upTo, Existing: g.reset, Keys: w.feed.o.Limits.PageKeys}
+	next, err := changes.Read(v, g.add)
+	if err != nil {
+		return err
+	}
+	if next != nil {
+		g.to = next
+	}
+	g.finish()
+	return nil
+}
+
+// resetTime returns the time of the last deletion of a range in the view's region.
+func (v *view) resetTime() uint64 {
+	if rows, ok := v.Snapshot.(interface{ ResetTime() uint64 }); ok {
+		return rows.ResetTime()
+	}
+	return 0
+}
