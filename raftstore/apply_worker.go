@@ -297,7 +297,7 @@ func (w *applyWorker) capture(t *apply.Capture) error {
 	}
 	source.EstimatedBytes = int64(t.Bytes)
 	source.View = w.engine.Snapshot()
-	w.snapshots.Build(worker.Build{Source: source, Snapshot: apply.Snapshot{Region: a.Region(), Floor: a.Floor()}})
+	w.snapshots.Build(worker.Build{Source: source, Snapshot: apply.Snapshot{Region: a.Region(), Floor: a.Floor(), ResetTime: a.ResetTime()}})
 	return nil
 }
 

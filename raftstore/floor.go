@@ -23,6 +23,9 @@ package raftstore
 //   - The source of a merge has published that it is closed before the target takes it over.
 //     Apply publishes the target's floor before the peer learns the wider range.
 //   - Apply publishes a snapshot's floor before the peer learns that the install is complete.
+//
+// A region's reset time (Write.ResetTime) is a second such number. It accompanies range deletions,
+// and is published and stored before they begin.
 
 // onFloor publishes a region's raised floor. Only the region's apply worker calls it.
 func (s *Store) onFloor(id, floor uint64) {
@@ -34,3 +37,13 @@ func (s *Store) onFloor(id, floor uint64) {
 // Floor returns at least the floor of every entry whose effects the view shows. It does
 // not read the engine.
 func (s *Snapshot) Floor() uint64 { return s.floor }
+
+// onResetTime is like onFloor, for the reset time.
+func (s *Store) onResetTime(id, time uint64) {
+	if m := s.router.find(id); m != nil {
+		m.reset.Store(time)
+	}
+}
+
+// ResetTime is like Floor, for the reset time.
+func (s *Snapshot) ResetTime() uint64 { return s.reset }

@@ -102,6 +102,7 @@ func (s *Store) register(p *peer.Peer, a *apply.Applier, campaign bool) {
 	id := p.RegionID()
 	m := &member{region: id, published: p.Published(), worker: s.raftWorker(id), peer: p}
 	m.floor.Store(a.Floor())
+	m.reset.Store(a.ResetTime())
 	s.applyWorker(id).submit(&apply.Open{Applier: a})
 	s.router.add(m)
 	if campaign {
@@ -172,7 +173,7 @@ func (s *Store) splitRegion(e *peer.Split, g *logstore.Group) (children []peerSp
 			peer.MarkOldCopy(g, r.Id, string(parent.State(peer.QuarantineMark)))
 		}
 		spec := freshPeer(r, e.Campaign)
-		spec.restarted, spec.size, spec.Applied.Floor = existed, e.Size, e.Floor
+		spec.restarted, spec.size, spec.Applied.Floor, spec.Applied.ResetTime = existed, e.Size, e.Floor, e.ResetTime
 		children = append(children, spec)
 		s.logger.Info("region split off", "region", r.Id, "from", e.Now.Id, "version", r.RegionEpoch.Version)
 	}

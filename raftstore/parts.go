@@ -190,7 +190,7 @@ func (s *Store) applyWorkerOptions(number int) applyWorkerOptions {
 	round.Store, round.Worker, round.MayShare = o.StoreID, uint32(number), o.Upgraded
 	round.OnBatch = o.Events.OnBatch
 	round.OnHash = s.consistency.offerHash
-	round.OnFloor = s.onFloor
+	round.OnFloor, round.OnResetTime = s.onFloor, s.onResetTime
 	round.OnDamage = func(id uint64, err error) { s.consistency.suspect(id, err) }
 	return applyWorkerOptions{
 		round: round, engine: o.Engine, router: &s.router, snapshots: s.snapshots, arrivals: &s.arrivals,

@@ -25,6 +25,7 @@ type member struct {
 	checked   atomic.Int64         // when the last check of its replicas ended, since the store's origin
 
 	floor atomic.Uint64 // the region's floor; see floor.go
+	reset atomic.Uint64 // its reset time
 
 	leaderCommitted atomic.Uint64 // the last commit index from a leader; 0: none since the start
 

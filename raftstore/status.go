@@ -46,6 +46,7 @@ type RegionStatus struct {
 	Committed uint64       `json:"committed"`
 	Applied   uint64       `json:"applied"`
 	Floor     uint64       `json:"floor,omitempty"`
+	ResetTime uint64       `json:"reset_time,omitempty"`
 	Durable   uint64       `json:"durable"`
 	First     uint64       `json:"first"` // of the log
 	Last      uint64       `json:"last"`
@@ -193,7 +194,8 @@ func statusOf(m *member, now time.Duration) RegionStatus {
 		Members: membersOf(v.Region), Joint: region.Joint(v.Region),
 		Role: v.Role.String(), Leads: v.Role == raft.Leader, Lease: v.MayRead(now) && !v.Closed, Term: v.Term,
 		Leader: v.Leader.GetId(), LeaderOn: v.Leader.GetStoreId(),
-		Committed: p.Committed(), Applied: p.Applied(), Floor: m.floor.Load(), Durable: p.Durable(), Last: p.Last(), LeaderCommitted: m.leaderCommitted.Load(),
+		Committed: p.Committed(), Applied: p.Applied(), Floor: m.floor.Load(), ResetTime: m.reset.Load(),
+		Durable: p.Durable(), Last: p.Last(), LeaderCommitted: m.leaderCommitted.Load(),
 		Asleep: p.Asleep(), MergesInto: v.Into, Quarantined: v.Quarantined, Kept: v.Kept, Inconsistent: p.Inconsistent(),
 	}
 }

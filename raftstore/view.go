@@ -21,6 +21,7 @@ type Snapshot struct {
 	view  *peer.View
 	meter *traffic.Meter // nil: the rows do not count
 	floor uint64
+	reset uint64
 
 	// Context, if not nil, stops iterators when it ends.
 	Context context.Context
@@ -36,7 +37,7 @@ type viewHooks struct {
 
 // newSnapshot returns the view of m's region in rows, which were taken under v.
 func (s *Store) newSnapshot(m *member, v *peer.View, rows engine.Snapshot, o Read) *Snapshot {
-	view := &Snapshot{Snapshot: rows, hooks: &s.viewHooks, view: v, floor: m.floor.Load()}
+	view := &Snapshot{Snapshot: rows, hooks: &s.viewHooks, view: v, floor: m.floor.Load(), reset: m.reset.Load()}
 	if !o.ForWrite {
 		view.meter = m.meter()
 	}

@@ -24,6 +24,9 @@ type Write struct {
 	// Floor, if it is above the region's floor, becomes the floor. See floor.go.
 	Floor uint64
 
+	// ResetTime is like Floor, for the reset time. Only Ranges may accompany it.
+	ResetTime uint64
+
 	// Term, when not 0, makes the write conditional: refused with
 	// region.StaleCommand unless it is proposed in exactly this term.
 	Term uint64
@@ -53,7 +56,7 @@ func (s *Store) propose(ref region.Ref, w *Write, call *writeCall) (taken bool, 
 	if err != nil {
 		return false, err
 	}
-	command := apply.Command{Version: ref.Epoch.Version, Floor: w.Floor, Unchanged: w.Unchanged, Ops: w.Ops, Ranges: w.Ranges}
+	command := apply.Command{Version: ref.Epoch.Version, Floor: w.Floor, ResetTime: w.ResetTime, Unchanged: w.Unchanged, Ops: w.Ops, Ranges: w.Ranges}
 	if err := s.checkWrite(view, &command); err != nil {
 		return false, err
 	}
@@ -76,7 +79,7 @@ func (s *Store) propose(ref region.Ref, w *Write, call *writeCall) (taken bool, 
 		Term:  w.Term,
 		Entry: apply.AppendWrite(make([]byte, 0, apply.EntryOverhead+size), &command),
 		Ops:   command.Len(),
-		Alone: len(w.Ranges) > 0,
+		Alone: len(w.Ranges) > 0 || w.ResetTime != 0,
 		Reply: call,
 	}
 	s.sampleWrite(m, w.Ops)
@@ -134,8 +137,8 @@ func (s *Store) stopping() error { return &region.Stopping{Store: s.options.Stor
 // checkWrite rejects a write that could not be applied. The view has the write's epoch
 // version, and so the range in which the write will be applied.
 func (s *Store) checkWrite(v *peer.View, w *apply.Command) error {
-	if len(w.Ranges) > 0 && w.Len() > len(w.Ranges) {
-		return errors.Errorf("region %d: a write with ranges can have no operations and no floor", v.Region.Id)
+	if alone := len(w.Ranges) + int(min(w.ResetTime, 1)); alone > 0 && w.Len() > alone {
+		return errors.Errorf("region %d: a write with ranges or a reset time can have no operations and no floor", v.Region.Id)
 	}
 	if n := w.Len(); n > s.config.EntryMaxOps {
 		return &region.EntryTooLarge{Region: v.Region.Id, Size: uint64(n), Max: uint64(s.config.EntryMaxOps)}

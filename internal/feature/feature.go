@@ -11,6 +11,7 @@ const (
 	SharedProgress                   // one row for the applied indexes of several regions
 	PessimisticLocks                 // locks that are taken before the prewrite
 	Keyspaces                        // the catalog of keyspaces and rights, and raw rows in a transactional cluster
+	ResetTimes                       // the time of a region's last range deletion, which watches need
 )
 
 // levels is the table of features. The level of a released feature never changes.
@@ -21,10 +22,11 @@ var levels = [...]uint64{
 	SharedProgress:    2,
 	PessimisticLocks:  3,
 	Keyspaces:         4,
+	ResetTimes:        5,
 }
 
 // Newest is the level of this release, which is the highest in the table.
-const Newest = 4
+const Newest = 5
 
 // FirstRecorded is the lowest level that is stored and announced as a number. The levels below it
 // follow from the cluster's kind of data.

@@ -50,6 +50,9 @@ type Read struct {
 
 // Snapshot is a view of one region. It exposes the whole engine, so the caller must keep
 // to the region's bounds.
+//
+// The views of both backends also have the method ResetTime() uint64, which is to Write.ResetTime
+// what Floor is to Write.Floor. A wrapper must pass it on.
 type Snapshot interface {
 	engine.Snapshot
 	Region() *metapb.Region // as of the view
@@ -73,6 +76,10 @@ type Write struct {
 	// the write. Every part of a split inherits the floor, and a merge takes the larger one.
 	// A write may have only a floor.
 	Floor uint64
+
+	// ResetTime, if it is above the region's reset time, becomes the reset time before Ranges are
+	// deleted. Splits and merges treat it like the floor. Only Ranges may accompany it.
+	ResetTime uint64
 
 	// Term, when not 0, makes the write conditional: it is refused with
 	// region.StaleCommand unless the leader proposes it in exactly this term, the

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"slices"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -55,6 +56,12 @@ func (n *Node) needs(f feature.Feature) func() bool {
 // to downgrade.
 func (n *Node) has(f feature.Feature) func() bool {
 	return func() bool { return n.level.Has(f) }
+}
+
+// feedsSince puts the level of transactional watches in force, and returns the time from which they
+// can rely on reset times. It returns 0 while older releases hold the level back.
+func (n *Node) feedsSince(ctx context.Context) (uint64, error) {
+	return n.reports.since.Get(ctx, n.level, n.client.EnableFeeds)
 }
 
 // withKindAndLevel returns a copy of self with the store's kind of data and its release's level.

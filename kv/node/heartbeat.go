@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/transferwire"
 	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/kv/internal/keptsettings"
+	"github.com/flotillakv/flotilla/kv/internal/level"
 	"github.com/flotillakv/flotilla/kv/internal/transfers"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/proto/oldcopy"
@@ -51,6 +52,7 @@ type reporter struct {
 	recovering atomic.Bool       // a task follows the scheduler's plan
 	follow     func(task func()) // starts that task
 	ctx        context.Context   // of that task
+	since      level.Since       // of watches; a recovery replaces it
 
 	latest   atomic.Pointer[pdpb.StoreStats] // the last that the scheduler accepted, without traffic
 	accepted atomic.Pointer[time.Time]       // when it did

@@ -19,6 +19,7 @@ const (
 // recover follows the scheduler's plan, if any, after majorities were lost. It executes and
 // reports step after step, without waiting for the regular heartbeat.
 func (r *reporter) recover(stats *pdpb.StoreStats, plan *pdpb.RecoveryPlan) {
+	r.since.SetRecovering(plan != nil)
 	if plan == nil || !r.recovering.CompareAndSwap(false, true) {
 		return
 	}
@@ -41,6 +42,7 @@ func (r *reporter) recover(stats *pdpb.StoreStats, plan *pdpb.RecoveryPlan) {
 				return
 			}
 			plan = resp.RecoveryPlan
+			r.since.SetRecovering(plan != nil)
 		}
 	})
 }

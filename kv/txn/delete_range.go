@@ -24,7 +24,7 @@ const orphanRows = 512
 // version without its long value:
 //
 //  1. It deletes the locks, under their latches. Their transactions can no longer commit here.
-//  2. It deletes the versions and front rows, as one range.
+//  2. It deletes the versions and front rows, as one range, and raises the reset time (reset_time.go).
 //  3. It deletes the own rows that nothing leads to any more, under their latches. The long value
 //     of a transaction that came meanwhile stays.
 func (kv *KV) DeleteRange(ctx context.Context, ref region.Ref, start, end []byte) error {
@@ -35,7 +35,8 @@ func (kv *KV) DeleteRange(ctx context.Context, ref region.Ref, start, end []byte
 	if err := kv.deleteLocks(ctx, ref, from, to); err != nil {
 		return err
 	}
-	if err := kv.deleteVersions(ctx, ref, from, to); err != nil {
+	users := engine.Range{From: bytes.Clone(start), To: bytes.Clone(end)} // the flight may outlast the request
+	if err := kv.deleteVersions(ctx, ref, users, from, to); err != nil {
 		return err
 	}
 	return kv.deleteOrphans(ctx, ref, from, to)
@@ -104,7 +105,7 @@ func (kv *KV) deleteLocks(ctx context.Context, ref region.Ref, from, to []byte) 
 
 // deleteVersions writes nothing if the range has none: every store of a region asks for the same
 // range to be destroyed.
-func (kv *KV) deleteVersions(ctx context.Context, ref region.Ref, from, to []byte) error {
+func (kv *KV) deleteVersions(ctx context.Context, ref region.Ref, users engine.Range, from, to []byte) error {
 	view, err := kv.backend.Snapshot(ctx, ref, backend.Read{})
 	if err != nil {
 		return err
@@ -112,12 +113,17 @@ func (kv *KV) deleteVersions(ctx context.Context, ref region.Ref, from, to []byt
 	it := view.Iterator(engine.Write, engine.IterOptions{Lower: from, Upper: to, KeyOnly: true})
 	found, err := it.First(), it.Err()
 	_ = it.Close() // Err has reported any failure
+	term := view.Term()
 	view.Close()
 	if !found {
 		return err
 	}
-	change := &backend.Write{Ranges: []engine.Range{{CF: engine.Write, From: from, To: to}}}
-	return request.Write(ctx, kv.backend, kv.env, ref, change, nil)
+	f, resetTime, err := kv.beginReset(ctx, ref.Region, users)
+	if err != nil {
+		return err
+	}
+	change := &backend.Write{Ranges: []engine.Range{{CF: engine.Write, From: from, To: to}}, ResetTime: resetTime, Term: term}
+	return request.Write(ctx, kv.backend, kv.env, ref, change, f)
 }
 
 func (kv *KV) deleteOrphans(ctx context.Context, ref region.Ref, from, to []byte) error {

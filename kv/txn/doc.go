@@ -18,6 +18,7 @@
 //   - A commit time that the store calculates is above every read that any store has served
 //     of its keys. flights.go ensures that for this store, and settler.go for the others.
 //   - No read below the region's floor is served, and no lock at or below it is written.
+//   - A read at or above a region's reset time sees the range deletion that raised it.
 //   - A scan's answer is shorter than its limit only when the region has no more rows.
 //
 // Errors are request.Invalid for requests that can never succeed, the types in errors.go,

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
@@ -15,7 +16,7 @@ import (
 
 // flights are the writes whose commit time the store has calculated, until their outcome is
 // known. Neither the engine nor the locks in memory show them yet, so a reader at or above
-// that time must wait for them.
+// that time must wait for them. The deletion of a range is a flight too.
 //
 // A writer enters the table and reads the largest read time under one mutex. A reader raises
 // the largest read time first and looks at the table second. So the reader finds the flight,
@@ -27,6 +28,7 @@ type flights struct {
 	mu       sync.Mutex
 	byKey    map[string]*flight   // by user key; a latch allows one flight for each
 	byRegion map[uint64][]*flight // for reads of ranges
+	deleting []*flight            // the deletions of ranges, for reads of keys
 }
 
 // flight is one write in flight.
@@ -35,6 +37,8 @@ type flight struct {
 	region uint64
 	keys   []percolator.Key // sorted
 	commit uint64
+
+	deletes *engine.Range // of user keys, if the write deletes a range; it has no keys then
 
 	overdue bool // a round of closing has waited for it in vain; only rounds use this
 
@@ -59,6 +63,20 @@ func (t *flights) begin(region uint64, keys []percolator.Key, least uint64) *fli
 	return f
 }
 
+// beginDeletion returns a flight at a time for a range of user keys. It also returns a reset time,
+// which is at least that time, and above every read so far.
+func (t *flights) beginDeletion(region uint64, users engine.Range, at uint64) (f *flight, resetTime uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f = &flight{table: t, region: region, deletes: &users, commit: at, place: len(t.byRegion[region])}
+	t.byRegion[region] = append(t.byRegion[region], f)
+	t.deleting = append(t.deleting, f)
+	return f, max(at, t.reads.LargestRead()+1)
+}
+
+// Release implements request.Guard.
+func (f *flight) Release() { f.end() }
+
 // end removes the flight and wakes its readers.
 func (f *flight) end() {
 	t := f.table
@@ -66,6 +84,9 @@ func (f *flight) end() {
 	defer t.mu.Unlock()
 	for _, k := range f.keys {
 		delete(t.byKey, string(k.User))
+	}
+	if f.deletes != nil {
+		t.deleting = slices.DeleteFunc(t.deleting, func(other *flight) bool { return other == f })
 	}
 	if list, last := t.byRegion[f.region], len(t.byRegion[f.region])-1; last == 0 {
 		delete(t.byRegion, f.region)
@@ -103,6 +124,11 @@ func (t *flights) ofKeys(keys [][]byte, at uint64) (found []*flight) {
 			found = append(found, f)
 		}
 	}
+	for _, f := range t.deleting {
+		if f.commit <= at && slices.ContainsFunc(keys, f.deletes.Contains) {
+			found = append(found, f)
+		}
+	}
 	return found
 }
 
@@ -129,10 +155,18 @@ func (t *flights) ofRange(region uint64, lower, upper []byte, at uint64) (found 
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, f := range t.byRegion[region] {
-		i, _ := slices.BinarySearchFunc(f.keys, lower, func(k percolator.Key, bound []byte) int { return bytes.Compare(k.User, bound) })
-		if f.commit <= at && i < len(f.keys) && (len(upper) == 0 || bytes.Compare(f.keys[i].User, upper) < 0) {
+		if f.commit <= at && f.touches(lower, upper) {
 			found = append(found, f)
 		}
 	}
 	return found
+}
+
+// touches reports whether the flight may change a user key in [lower, upper); an empty upper is the end.
+func (f *flight) touches(lower, upper []byte) bool {
+	if f.deletes != nil {
+		return f.deletes.Contains(lower) || (engine.Range{From: lower, To: upper}).Contains(f.deletes.From)
+	}
+	i, _ := slices.BinarySearchFunc(f.keys, lower, func(k percolator.Key, bound []byte) int { return bytes.Compare(k.User, bound) })
+	return i < len(f.keys) && (len(upper) == 0 || bytes.Compare(f.keys[i].User, upper) < 0)
 }

@@ -44,6 +44,10 @@ type Options struct {
 	// scheduler for that. It is called before each such lock. nil means that they do.
 	Pessimistic func(context.Context) (bool, error)
 
+	// ResetTimes reports whether range deletions must raise their region's reset time. It may return
+	// false only if the feature level was not in force at some moment of the call. nil means that they must.
+	ResetTimes func(context.Context) (bool, error)
+
 	// ReportWaits sends a report to the cluster's deadlock detector, after it has filled in the ids of
 	// the store. If it is nil, only the deadlocks within this store are found.
 	ReportWaits func(context.Context, *waitpb.Report) (*waitpb.Reply, error)
@@ -75,6 +79,7 @@ type KV struct {
 	largestAnswer int // for a Read with AnySize
 
 	pessimistic func(context.Context) (bool, error)
+	resetTimes  func(context.Context) (bool, error)
 
 	upgraded  func() bool
 	levelLate atomic.Bool // a prewrite has waited in vain for upgraded
@@ -106,7 +111,7 @@ func New(b backend.Backend, o Options) *KV {
 		env: o.Env, limits: o.Limits, room: o.Room, locks: o.Locks,
 		latches: latch.New(o.Env), times: times{now: o.Now, env: o.Env},
 		flights: newFlights(o.Env, o.Locks), settler: newSettler(o.Env, o.Now, o.Locks),
-		upgraded: o.Upgraded, pessimistic: o.Pessimistic, steps: o.Steps.withDefaults(),
+		upgraded: o.Upgraded, pessimistic: o.Pessimistic, resetTimes: o.ResetTimes, steps: o.Steps.withDefaults(),
 		largestAnswer: max(o.Limits.AnswerBytes, min(o.AnswerBytes, largestAnswerBytes)),
 	}
 	if o.Closed != nil {

@@ -20,4 +20,8 @@ const (
 	Service    = "flotilla.Scheduler"
 	DecideKind = "/" + Service + "/DecideKind"
 	RaiseLevel = "/" + Service + "/RaiseLevel"
+
+	// EnableFeeds has the same messages. It raises the level that watches of transactional keys need,
+	// and returns the time from which regions record their range deletions (TimestampOf).
+	EnableFeeds = "/" + Service + "/EnableFeeds"
 )

@@ -41,7 +41,7 @@ func Of(fields []byte) Kind {
 }
 
 // AppendTimestamp adds a bound to the unknown fields of a metapb.Store: the store has seen no
-// larger timestamp.
+// larger timestamp. It also adds the result of EnableFeeds to a metapb.Cluster.
 func AppendTimestamp(fields []byte, bound uint64) []byte {
 	return appendNumber(fields, timestampField, bound)
 }

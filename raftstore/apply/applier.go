@@ -18,6 +18,7 @@ type Applier struct {
 	index  uint64         // last applied entry, and its term
 	term   uint64
 	floor  uint64
+	reset  uint64                            // the reset time
 	log    *raft_serverpb.RaftTruncatedState // up to where no replica needs the log; replaced as a whole
 	key    []byte                            // of the apply state
 
@@ -44,7 +45,10 @@ type Applier struct {
 
 // NewApplier returns an applier that resumes from the recorded state.
 func NewApplier(r *metapb.Region, s *State) *Applier {
-	return &Applier{region: r, index: s.AppliedIndex, recorded: s.AppliedIndex, term: s.CommitTerm, floor: s.Floor, log: s.TruncatedState, key: keys.ApplyStateKey(r.Id)}
+	return &Applier{
+		region: r, index: s.AppliedIndex, recorded: s.AppliedIndex, term: s.CommitTerm, floor: s.Floor, reset: s.ResetTime,
+		log: s.TruncatedState, key: keys.ApplyStateKey(r.Id),
+	}
 }
 
 // MarkRemoved marks a new applier as that of a peer which was removed from its region, and returns a.
@@ -62,6 +66,9 @@ func (a *Applier) Index() uint64 { return a.index }
 // Floor returns the floor as of the applied index.
 func (a *Applier) Floor() uint64 { return a.floor }
 
+// ResetTime returns the reset time; see State.
+func (a *Applier) ResetTime() uint64 { return a.reset }
+
 // check panics on an entry that is not the next one: applying it would lose or repeat a write.
 func (a *Applier) check(e *eraftpb.Entry) {
 	if e.Index != a.index+1 || e.Term < a.term {
@@ -74,6 +81,7 @@ func (a *Applier) recordState(batch *engine.Batch) error {
 	value, err := EncodeApplyState(&State{
 		RaftApplyState: raft_serverpb.RaftApplyState{AppliedIndex: a.index, CommitTerm: a.term, TruncatedState: a.log},
 		Floor:          a.floor,
+		ResetTime:      a.reset,
 	})
 	if err != nil {
 		return errors.Wrapf(err, "region %d: encode apply state", a.region.Id)

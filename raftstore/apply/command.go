@@ -23,8 +23,11 @@ const (
 	opDeleteRange     = 3
 	opDeleteUnchanged = 4
 	opFloor           = 5
+	opResetTime       = 6
 
-	floorTag = opFloor << 4 // a floor has no column family
+	// These operations have no column family.
+	floorTag     = opFloor << 4
+	resetTimeTag = opResetTime << 4
 )
 
 // EntryOverhead bounds the bytes that an entry adds to the commands in it.
@@ -39,6 +42,7 @@ func (e *BadEntry) Error() string { return "log entry: " + e.What }
 type Command struct {
 	Version   uint64      // of the region's epoch, for which the write was made
 	Floor     uint64      // raises the region's floor; 0: none
+	ResetTime uint64      // raises the region's reset time; 0: none
 	Unchanged []engine.Op // rows to delete if their values still begin with Value
 	Ops       []engine.Op
 	Ranges    []engine.Range // to delete
@@ -46,7 +50,7 @@ type Command struct {
 
 // Len returns the number of operations in the command.
 func (c *Command) Len() int {
-	return int(min(c.Floor, 1)) + len(c.Unchanged) + len(c.Ops) + len(c.Ranges)
+	return int(min(c.Floor, 1)+min(c.ResetTime, 1)) + len(c.Unchanged) + len(c.Ops) + len(c.Ranges)
 }
 
 // Size returns the encoded size of the command in an entry.
@@ -59,6 +63,9 @@ func (c *Command) bodySize() int {
 	n := uvarintLen(c.Version)
 	if c.Floor != 0 {
 		n += 1 + uvarintLen(c.Floor)
+	}
+	if c.ResetTime != 0 {
+		n += 1 + uvarintLen(c.ResetTime)
 	}
 	for i := range c.Unchanged {
 		n += 1 + bytesLen(c.Unchanged[i].Key) + bytesLen(c.Unchanged[i].Value)
@@ -82,6 +89,9 @@ func AppendWrite(dst []byte, c *Command) []byte {
 	dst = binary.AppendUvarint(dst, c.Version)
 	if c.Floor != 0 {
 		dst = binary.AppendUvarint(append(dst, floorTag), c.Floor)
+	}
+	if c.ResetTime != 0 {
+		dst = binary.AppendUvarint(append(dst, resetTimeTag), c.ResetTime)
 	}
 	for _, op := range c.Unchanged {
 		dst = appendBytes(appendOp(dst, opDeleteUnchanged, op.CF, op.Key), op.Value)
@@ -222,7 +232,7 @@ type operation struct {
 	kind     byte
 	cf       engine.CF
 	key, arg []byte // arg: the value of a put, the end of a range, the prefix of an unchanged value
-	floor    uint64
+	time     uint64 // a floor or a reset time
 }
 
 func (c *command) next() (op operation, ok bool, err error) {
@@ -237,15 +247,15 @@ func (c *command) next() (op operation, ok bool, err error) {
 		op.arg = c.rest.bytes()
 	case opDelete:
 		op.key = c.rest.bytes()
-	case opFloor:
-		op.floor = c.rest.uvarint()
+	case opFloor, opResetTime:
+		op.time = c.rest.uvarint()
 	default:
 		return operation{}, false, &BadEntry{fmt.Sprintf("operation %d is not known to this release", op.kind)}
 	}
 	if c.rest.bad {
 		return operation{}, false, &BadEntry{"an operation is cut short"}
 	}
-	if tag != floorTag && (op.kind == opFloor || !op.cf.Valid() || op.cf == engine.Local) {
+	if tag != floorTag && tag != resetTimeTag && (op.kind == opFloor || op.kind == opResetTime || !op.cf.Valid() || op.cf == engine.Local) {
 		return operation{}, false, &BadEntry{fmt.Sprintf("column family %d is not allowed in commands", op.cf)}
 	}
 	return op, true, nil

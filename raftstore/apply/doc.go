@@ -19,6 +19,8 @@
 //     answered with region.EpochNotMatch.
 //   - A region's floor only grows. It is part of the apply state, and Round.OnFloor
 //     receives it before the batch is written.
+//   - The same holds for the reset time, which is written before the ranges of its entry
+//     are deleted.
 //   - A range deletion is not atomic in the engine, so it is alone in its entry.
 //     Earlier entries are written first, and the index moves past it only in a later
 //     batch. A crash therefore repeats it, which is harmless.

@@ -19,15 +19,17 @@ import (
 
 // Snapshot describes a region at a log index. It is the data of a Raft snapshot message.
 type Snapshot struct {
-	Region   *metapb.Region // as of the index
-	Floor    uint64         // as of the index
-	Manifest snap.Manifest  // of the file with its data
+	Region    *metapb.Region // as of the index
+	Floor     uint64         // as of the index
+	ResetTime uint64         // as of the index
+	Manifest  snap.Manifest  // of the file with its data
 }
 
 // The keys of the key-value pairs of RaftSnapshotData.
 const (
-	manifestKey = "flotilla/manifest"
-	floorKey    = "flotilla/floor" // only if it is not 0
+	manifestKey  = "flotilla/manifest"
+	floorKey     = "flotilla/floor"      // only if it is not 0
+	resetTimeKey = "flotilla/reset-time" // only if it is not 0
 )
 
 // snapshotVersion is written to raft_serverpb.RaftSnapshotData.version.
@@ -38,6 +40,9 @@ func EncodeSnapshot(s Snapshot) ([]byte, error) {
 	pairs := []*raft_serverpb.KeyValue{{Key: []byte(manifestKey), Value: s.Manifest.Marshal()}}
 	if s.Floor != 0 {
 		pairs = append(pairs, &raft_serverpb.KeyValue{Key: []byte(floorKey), Value: binary.BigEndian.AppendUint64(nil, s.Floor)})
+	}
+	if s.ResetTime != 0 {
+		pairs = append(pairs, &raft_serverpb.KeyValue{Key: []byte(resetTimeKey), Value: binary.BigEndian.AppendUint64(nil, s.ResetTime)})
 	}
 	return (&raft_serverpb.RaftSnapshotData{
 		Region:   s.Region,
@@ -59,10 +64,8 @@ func DecodeSnapshot(s *eraftpb.Snapshot) (Snapshot, error) {
 	if err := data.Unmarshal(s.GetData()); err != nil {
 		return Snapshot{}, &BadSnapshot{err.Error()}
 	}
-	var floor uint64
-	if pairs := data.Data; len(pairs) == 2 && string(pairs[1].GetKey()) == floorKey && len(pairs[1].Value) == 8 {
-		floor, data.Data = binary.BigEndian.Uint64(pairs[1].Value), pairs[:1]
-	}
+	resetTime := cutNumber(data, resetTimeKey)
+	floor := cutNumber(data, floorKey)
 	if data.Version != snapshotVersion || len(data.Data) != 1 || string(data.Data[0].GetKey()) != manifestKey {
 		return Snapshot{}, &BadSnapshot{"its format is not known to this release"}
 	}
@@ -77,7 +80,15 @@ func DecodeSnapshot(s *eraftpb.Snapshot) (Snapshot, error) {
 	if want := (snap.Key{Region: data.Region.Id, Term: meta.GetTerm(), Index: meta.GetIndex()}); manifest.Key != want {
 		return Snapshot{}, &BadSnapshot{"it describes " + want.String() + ", but its file holds " + manifest.Key.String()}
 	}
-	return Snapshot{Region: data.Region, Floor: floor, Manifest: manifest}, nil
+	return Snapshot{Region: data.Region, Floor: floor, ResetTime: resetTime, Manifest: manifest}, nil
+}
+
+// cutNumber removes the last pair if it is a number with that key. It returns the number, or 0.
+func cutNumber(data *raft_serverpb.RaftSnapshotData, key string) (n uint64) {
+	if last := len(data.Data) - 1; last >= 0 && string(data.Data[last].GetKey()) == key && len(data.Data[last].Value) == 8 {
+		n, data.Data = binary.BigEndian.Uint64(data.Data[last].Value), data.Data[:last]
+	}
+	return n
 }
 
 // EncodeIntent returns the log store mark which records that a snapshot is being installed.
@@ -181,6 +192,7 @@ func (r *Round) Finish(a *Applier, s Snapshot) error {
 		return err
 	}
 	r.raiseFloor(a, s.Floor)
+	r.raiseResetTime(a, s.ResetTime)
 	a.region, a.merging, a.stateChanged = s.Region, nil, true
 	a.index, a.term = s.Manifest.Index, s.Manifest.Term
 	a.log = &raft_serverpb.RaftTruncatedState{Index: a.index, Term: a.term}
@@ -196,6 +208,7 @@ func (r *Round) Finish(a *Applier, s Snapshot) error {
 func (s Snapshot) States() (*raft_serverpb.RegionLocalState, *State) {
 	local, applied := InitialState(s.Region, s.Manifest.Index, s.Manifest.Term)
 	applied.Floor = s.Floor
+	applied.ResetTime = s.ResetTime
 	return local, applied
 }
 

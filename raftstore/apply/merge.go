@@ -246,6 +246,7 @@ func (r *Round) commitMerge(a *Applier, m *raft_cmdpb.CommitMergeRequest) (outco
 		return outcome{}, err
 	}
 	r.raiseFloor(a, source.floor)
+	r.raiseResetTime(a, source.reset)
 	r.batch.Put(engine.Local, keys.RegionStateKey(source.region.Id), end)
 	r.batch.Delete(engine.Local, keys.ApplyStateKey(source.region.Id))
 	local := &raft_serverpb.RegionLocalState{State: raft_serverpb.PeerState_Normal, Region: merged}

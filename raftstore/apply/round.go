@@ -55,6 +55,9 @@ type Round struct {
 	// entry or snapshot that raises it. May be nil.
 	OnFloor func(region, floor uint64)
 
+	// OnResetTime is like OnFloor, for the reset time.
+	OnResetTime func(region, time uint64)
+
 	// OnDamage receives the error of a row that a conditional delete cannot read. May be nil.
 	OnDamage func(region uint64, err error)
 }
@@ -194,7 +197,9 @@ func (r *Round) command(a *Applier, c *command) error {
 		case opDeleteUnchanged:
 			err = r.deleteUnchanged(a, op)
 		case opFloor:
-			r.raiseFloor(a, op.floor)
+			r.raiseFloor(a, op.time)
+		case opResetTime:
+			err = r.writeResetTime(a, op.time)
 		}
 		if err != nil {
 			return err
@@ -228,6 +233,32 @@ func (r *Round) raiseFloor(a *Applier, floor uint64) {
 	if r.OnFloor != nil {
 		r.OnFloor(a.region.Id, floor)
 	}
+}
+
+// raiseResetTime is like raiseFloor, for the reset time.
+func (r *Round) raiseResetTime(a *Applier, time uint64) {
+	if time <= a.reset {
+		return
+	}
+	a.reset, a.stateChanged = time, true
+	if r.OnResetTime != nil {
+		r.OnResetTime(a.region.Id, time)
+	}
+}
+
+// writeResetTime raises the reset time and writes the apply state at once, still with the index of
+// the previous entry. The ranges that follow are in no batch, and a store that restarts after a
+// crash must not show their deletion with the old reset time.
+func (r *Round) writeResetTime(a *Applier, time uint64) error {
+	if err := r.Write(); err != nil {
+		return err
+	}
+	r.raiseResetTime(a, time)
+	if err := a.recordState(&r.batch); err != nil {
+		return err
+	}
+	_, err := r.flush()
+	return err
 }
 
 // advance moves the applier past e; the current batch will record that.

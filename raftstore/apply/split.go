@@ -22,7 +22,8 @@ type Split struct {
 	Regions []*metapb.Region // all of them, Derived included, in the order of their keys
 	Created []*metapb.Region // the new ones that begin on this store
 	Shared  bool             // the parts are about equally large
-	Floor   uint64           // of every part
+
+	Floor, ResetTime uint64 // of every part
 }
 
 func (*Split) applyChange() {}
@@ -149,12 +150,12 @@ func (r *Round) split(a *Applier, s *raft_cmdpb.BatchSplitRequest) (outcome, err
 		return outcome{}, err
 	}
 	var siblings []*metapb.Region
-	change := &Split{Derived: derived, Regions: all, Shared: s.ShareSourceRegionSize, Floor: a.floor}
+	change := &Split{Derived: derived, Regions: all, Shared: s.ShareSourceRegionSize, Floor: a.floor, ResetTime: a.reset}
 	for _, child := range all {
 		if child == derived {
 			continue
 		}
-		born, err := r.stageChild(child, a.floor)
+		born, err := r.stageChild(child, a)
 		if err != nil {
 			return outcome{}, errors.Wrapf(err, "split off region %d", child.Id)
 		}
@@ -179,7 +180,7 @@ func (r *Round) split(a *Applier, s *raft_cmdpb.BatchSplitRequest) (outcome, err
 // stageChild stages the initial state of a new region, unless the region already exists
 // on this store. If it was created and removed here before this replica reached the
 // split, no replica owns its rows, and they are deleted.
-func (r *Round) stageChild(child *metapb.Region, floor uint64) (born bool, err error) {
+func (r *Round) stageChild(child *metapb.Region, parent *Applier) (born bool, err error) {
 	view := r.engine.Snapshot()
 	state, found, err := view.Get(engine.Local, keys.RegionStateKey(child.Id))
 	view.Close()
@@ -203,7 +204,8 @@ func (r *Round) stageChild(child *metapb.Region, floor uint64) (born bool, err e
 		return false, r.clear(child.StartKey, child.EndKey)
 	}
 	local, applied := InitialState(child, keys.InitialIndex, keys.InitialTerm)
-	applied.Floor = floor
+	applied.Floor = parent.floor
+	applied.ResetTime = parent.reset
 	return true, StageStates(&r.batch, local, applied)
 }
 

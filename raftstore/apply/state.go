@@ -16,6 +16,7 @@ import (
 const (
 	stateVersion      = 1
 	floorStateVersion = 2 // a floor, and then an apply state of version 1
+	resetStateVersion = 3 // a reset time, and then an apply state of version 1 or 2
 )
 
 // A region's state is stored as a version byte and a protobuf message. RegionLocalState
@@ -48,22 +49,38 @@ type State struct {
 	// Floor is the highest floor of the entries up to AppliedIndex, including those of the
 	// regions that this one was split from or has absorbed.
 	Floor uint64
+
+	// ResetTime is like Floor. After a crash it may be that of the next entry, which is committed.
+	ResetTime uint64
 }
 
 // EncodeApplyState returns the value of a region's apply state key. A state without a
-// floor has the format that every release reads.
+// floor and a reset time has the format that every release reads.
 func EncodeApplyState(s *State) ([]byte, error) {
 	b, err := encodeState(&s.RaftApplyState)
-	if err != nil || s.Floor == 0 {
+	if err != nil || s.Floor == 0 && s.ResetTime == 0 {
 		return b, err
 	}
-	head := append(make([]byte, 0, len(b)+binary.MaxVarintLen64+1), floorStateVersion)
-	return append(binary.AppendUvarint(head, s.Floor), b...), nil
+	head := make([]byte, 0, len(b)+2*(1+binary.MaxVarintLen64))
+	if s.ResetTime != 0 {
+		head = binary.AppendUvarint(append(head, resetStateVersion), s.ResetTime)
+	}
+	if s.Floor != 0 {
+		head = binary.AppendUvarint(append(head, floorStateVersion), s.Floor)
+	}
+	return append(head, b...), nil
 }
 
 // DecodeApplyState is the inverse of EncodeApplyState.
 func DecodeApplyState(b []byte) (*State, error) {
 	s := &State{}
+	if len(b) > 0 && b[0] == resetStateVersion {
+		rest := reader{data: b[1:]}
+		if s.ResetTime = rest.uvarint(); s.ResetTime == 0 {
+			return s, &BadState{"malformed reset time"}
+		}
+		b = rest.data
+	}
 	if len(b) > 0 && b[0] == floorStateVersion {
 		rest := reader{data: b[1:]}
 		if s.Floor = rest.uvarint(); s.Floor == 0 {
@@ -75,7 +92,7 @@ func DecodeApplyState(b []byte) (*State, error) {
 }
 
 // InitialState returns the states of a replica whose log starts after index and that
-// has applied no later entry. The floor is 0.
+// has applied no later entry. The floor and the reset time are 0.
 func InitialState(r *metapb.Region, index, term uint64) (*raft_serverpb.RegionLocalState, *State) {
 	return &raft_serverpb.RegionLocalState{State: raft_serverpb.PeerState_Normal, Region: r},
 		&State{RaftApplyState: raft_serverpb.RaftApplyState{

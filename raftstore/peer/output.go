@@ -150,12 +150,13 @@ type Unwanted struct{ Region, Peer uint64 }
 // once; Size is the estimated size of each. Damaged says why the rows of all of them are
 // wrong here; empty when they are not.
 type Split struct {
-	Was, Now *metapb.Region
-	Created  []*metapb.Region
-	Campaign bool
-	Size     Size
-	Floor    uint64
-	Damaged  string
+	Was, Now  *metapb.Region
+	Created   []*metapb.Region
+	Campaign  bool
+	Size      Size
+	Floor     uint64
+	ResetTime uint64
+	Damaged   string
 }
 
 func (*Replaced) lifecycle() {}

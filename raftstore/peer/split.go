@@ -53,7 +53,7 @@ func (p *Peer) onSplit(c *apply.Split, out *Output) {
 		p.estimate.forget()
 	}
 	out.Lifecycle = append(out.Lifecycle, &Split{
-		Was: p.region, Now: c.Derived, Created: c.Created, Campaign: p.leads(), Size: p.estimate.size, Floor: c.Floor, Damaged: p.damaged,
+		Was: p.region, Now: c.Derived, Created: c.Created, Campaign: p.leads(), Size: p.estimate.size, Floor: c.Floor, ResetTime: c.ResetTime, Damaged: p.damaged,
 	})
 	p.writeHardState(out)
 	p.takeRegion(c.Derived)

@@ -16,7 +16,7 @@ import (
 // pacedBytes is how much Hash reads between two pauses.
 const pacedBytes = 1 << 20
 
-// Hash returns the hash of a region's rows, descriptor, floor and applied position. Consistent
+// Hash returns the hash of a region's rows, descriptor and apply state. Consistent
 // replicas have the same hash. Hash calls rest after every pacedBytes and at the end.
 func Hash(ctx context.Context, h apply.Hashing, rest func(bytes int)) ([]byte, error) {
 	w := hasher{view: h.View, sum: sha256.New(), rest: rest}
@@ -68,6 +68,9 @@ func (w *hasher) state(id uint64) error {
 	w.bytes(binary.AppendUvarint(binary.AppendUvarint(nil, applied.AppliedIndex), applied.CommitTerm))
 	if applied.Floor != 0 { // a release that knows no floors must compute the same hash
 		w.bytes(binary.BigEndian.AppendUint64(nil, applied.Floor))
+	}
+	if applied.ResetTime != 0 { // the first byte distinguishes it from a floor
+		w.bytes(binary.BigEndian.AppendUint64([]byte{'r'}, applied.ResetTime))
 	}
 	return nil
 }

@@ -24,6 +24,14 @@ func (c *Client) RaiseLevel(ctx context.Context, wanted uint64) (inForce uint64,
 	return kind.InForce(fields), err
 }
 
+// EnableFeeds puts the feature level of watches in force, for a store. It returns a time after which
+// every range deletion has raised its region's reset time, and no recovery has lost data. It returns
+// 0 while a store or a scheduler of an older release holds the level back.
+func (c *Client) EnableFeeds(ctx context.Context) (since uint64, err error) {
+	fields, err := c.agree(ctx, kind.EnableFeeds, nil)
+	return kind.TimestampOf(fields), err
+}
+
 // agree calls a method of our own service. It returns the unknown fields of the cluster's
 // configuration, and none if the scheduler does not have the method.
 func (c *Client) agree(ctx context.Context, method string, wanted []byte) ([]byte, error) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/recovery"
+	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
 // Recovery is the progress of a recovery from lost majorities.
@@ -97,8 +98,14 @@ func (c *Coordinator) known() (all []*metapb.Region) {
 
 // prepareRecovery removes the lost stores permanently. The scheduler rejects them from
 // then on, so that their data cannot contradict the recovered regions.
+//
+// The recovery may lose versions that watches have delivered. So the scheduler forgets the time from
+// which watches may continue. The stores ask for a new one, and their watches send resets.
 func (c *Coordinator) prepareRecovery(ctx context.Context, lost []uint64, count int) {
-	err := c.o.Cluster.Destroy(ctx, lost)
+	_, err := c.o.KV.Commit(ctx, storage.Txn{Then: []storage.Op{storage.Delete(storage.FeedsSincePath)}})
+	if err == nil {
+		err = c.o.Cluster.Destroy(ctx, lost)
+	}
 	ids := make([]uint64, 0, count)
 	for err == nil && len(ids) < count {
 		var id uint64

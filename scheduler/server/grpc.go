@@ -87,7 +87,7 @@ var offered = sync.OnceValue(func() map[string]security.Access {
 			"/pdpb.PD/AllocID", "/pdpb.PD/Bootstrap", "/pdpb.PD/PutStore",
 			"/pdpb.PD/StoreHeartbeat", "/pdpb.PD/RegionHeartbeat",
 			"/pdpb.PD/AskSplit", "/pdpb.PD/ReportSplit", "/pdpb.PD/AskBatchSplit", "/pdpb.PD/ReportBatchSplit",
-			kind.DecideKind, kind.RaiseLevel, catalogwire.Sync, catalogwire.EnsureDefault,
+			kind.DecideKind, kind.RaiseLevel, kind.EnableFeeds, catalogwire.Sync, catalogwire.EnsureDefault,
 		},
 	} {
 		for _, m := range methods {

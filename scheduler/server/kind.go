@@ -23,6 +23,7 @@ var kindService = grpc.ServiceDesc{
 	Methods: []grpc.MethodDesc{
 		configMethod(kind.DecideKind, (*Server).decideKind),
 		configMethod(kind.RaiseLevel, (*Server).raiseLevel),
+		configMethod(kind.EnableFeeds, (*Server).enableFeeds),
 		configMethod(backupreport.Method, (*Server).reportBackup),
 		configMethod(catalogwire.Sync, (*Server).syncCatalog),
 		configMethod(catalogwire.Get, (*Server).getCatalog),

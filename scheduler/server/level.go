@@ -21,14 +21,19 @@ func (s *Server) raiseLevel(ctx context.Context, req *pdpb.GetClusterConfigReque
 	if err != nil {
 		return nil, err
 	}
-	if wanted := kind.LevelOf(req.XXX_unrecognized); wanted > t.cluster.Level() && s.olderMember(ctx, wanted) == "" {
-		err = t.cluster.RaiseLevel(ctx, wanted)
-	}
-	if err != nil {
+	if err := s.tryLevel(ctx, t, kind.LevelOf(req.XXX_unrecognized)); err != nil {
 		header, err := s.refusal(err)
 		return &pdpb.GetClusterConfigResponse{Header: header}, err
 	}
 	return &pdpb.GetClusterConfigResponse{Header: s.header(), Cluster: t.cluster.Meta()}, nil
+}
+
+// tryLevel puts a level in force, unless a member or a store holds it back.
+func (s *Server) tryLevel(ctx context.Context, t *term, wanted uint64) error {
+	if wanted > t.cluster.Level() && s.olderMember(ctx, wanted) == "" {
+		return t.cluster.RaiseLevel(ctx, wanted)
+	}
+	return nil
 }
 
 // olderMember returns a member that responds that it does not know a level, or "". It may lead next,

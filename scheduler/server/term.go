@@ -33,6 +33,7 @@ import (
 type term struct {
 	ctx         context.Context // ends with the leadership; streams watch it
 	valid       func() bool
+	kv          storage.KV
 	ids         *id.Allocator
 	oracle      *tso.Oracle
 	cluster     *cluster.Cluster
@@ -100,7 +101,7 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	if err != nil {
 		return nil, err
 	}
-	t := &term{ctx: ctx, valid: l.Valid, ids: ids, oracle: oracle, topology: feed, events: log}
+	t := &term{ctx: ctx, valid: l.Valid, kv: termKV{kv, ctx}, ids: ids, oracle: oracle, topology: feed, events: log}
 	model, err := cluster.Load(ctx, cluster.Options{
 		ID: s.ClusterID(), MaxReplicas: uint32(s.config.Replication.MaxReplicas),
 		KV: kv, Issued: ids.Issued, Env: s.env, Logger: s.log, Transactional: s.becomeTransactional, Raising: s.markLevel,

@@ -39,6 +39,9 @@ const (
 	// LevelPath holds the feature level in force, once that is above 1.
 	LevelPath = root + "level"
 
+	// FeedsSincePath holds the time from which watches can rely on the reset times of regions.
+	FeedsSincePath = root + "feeds_since"
+
 	// SettingsPath holds the settings that administrators have changed while the cluster ran.
 	SettingsPath = root + "settings"
 

@@ -11,7 +11,7 @@ var oneRound = []Mutant{
 	{"T1-joins-request", "a region is settled by a timestamp that was requested before it changed", "kv/txn/settler.go",
 		"request: s.sent + 1}", "request: s.answered + 1}"},
 	{"T1-equals-read", "a calculated commit time may equal a read", "kv/txn/flights.go",
-		"t.reads.LargestRead()+1", "t.reads.LargestRead()"},
+		"least, t.reads.LargestRead()+1", "least, t.reads.LargestRead()"},
 	{"T2-range-read", "a read of a range does not raise the largest read time", "kv/txn/read.go",
 		"kv.noteRead(ctx, at); err != nil {\n\t\treturn nil, err\n\t}\n\treturn kv.viewAfter(ctx, ref, kv.flights.ofRange",
 		"kv.times.check(ctx, at); err != nil {\n\t\treturn nil, err\n\t}\n\treturn kv.viewAfter(ctx, ref, kv.flights.ofRange"},
@@ -38,7 +38,7 @@ var oneRound = []Mutant{
 	{"T15-batch-flight", "a batch waits for the first write in flight only", "kv/txn/flights.go",
 		"f != nil && f.commit <= at {", "f != nil && f.commit <= at && found == nil {"},
 	{"T15-scan-flight", "a scan waits for the first write in flight only", "kv/txn/flights.go",
-		"if f.commit <= at && i <", "if found == nil && f.commit <= at && i <"},
+		"if f.commit <= at && f.touches", "if found == nil && f.commit <= at && f.touches"},
 	{"T24-misses-flights", "a scan of locks does not wait for writes in flight", "kv/txn/resolve.go",
 		"kv.viewOfRange(ctx, ref, upTo, start, end)", "kv.View(ctx, ref, upTo, nil)"},
 

@@ -26,6 +26,7 @@ type Backend struct {
 	region *metapb.Region
 	term   uint64
 	floor  uint64 // in memory only, like the region and the term
+	reset  uint64 // the reset time, also in memory only
 	onLead []func(region, term uint64)
 }
 
@@ -77,7 +78,7 @@ func (b *Backend) Snapshot(ctx context.Context, ref region.Ref, o backend.Read) 
 	if o.Fresh != nil {
 		o.Fresh()
 	}
-	return &snapshot{Snapshot: b.engine.Snapshot(), ctx: ctx, region: b.region, term: b.term, floor: b.floor}, nil
+	return &snapshot{Snapshot: b.engine.Snapshot(), ctx: ctx, region: b.region, term: b.term, floor: b.floor, reset: b.reset}, nil
 }
 
 // Submit implements backend.Backend.
@@ -111,6 +112,7 @@ func (b *Backend) Write(ctx context.Context, ref region.Ref, w *backend.Write) e
 		}
 	}
 	b.floor = max(b.floor, w.Floor)
+	b.reset = max(b.reset, w.ResetTime)
 	for _, r := range w.Ranges {
 		to := r.To
 		if len(to) == 0 {
@@ -173,8 +175,8 @@ func (b *Backend) checkKeys(w *backend.Write) error {
 	if size := w.Batch.Bytes(); size > EntryMax {
 		return &region.EntryTooLarge{Region: b.region.Id, Size: uint64(size), Max: EntryMax}
 	}
-	if len(w.Ranges) > 0 && (w.Batch.Len()+len(w.Unchanged) > 0 || w.Floor != 0) {
-		return errors.Errorf("region %d: a write with ranges can have no operations and no floor", b.region.Id)
+	if (len(w.Ranges) > 0 || w.ResetTime != 0) && (w.Batch.Len()+len(w.Unchanged) > 0 || w.Floor != 0) {
+		return errors.Errorf("region %d: a write with ranges or a reset time can have no operations and no floor", b.region.Id)
 	}
 	for _, op := range slices.Concat(w.Batch.Ops(), w.Unchanged) {
 		if !region.Contains(b.region, op.Key) {
@@ -198,11 +200,13 @@ type snapshot struct {
 	region *metapb.Region
 	term   uint64
 	floor  uint64
+	reset  uint64
 }
 
 func (s *snapshot) Region() *metapb.Region { return s.region }
 func (s *snapshot) Term() uint64           { return s.term }
 func (s *snapshot) Floor() uint64          { return s.floor }
+func (s *snapshot) ResetTime() uint64      { return s.reset }
 
 func (s *snapshot) Iterator(cf engine.CF, o engine.IterOptions) engine.Iterator {
 	o.Stop = s.ctx.Err

@@ -103,5 +103,8 @@ func (r replicated) Submit(ref region.Ref, w *backend.Write, done func(error)) {
 func (r replicated) OnLead(f func(region, term uint64)) { r.store.OnLead(f) }
 
 func changeOf(w *backend.Write) *raftstore.Write {
-	return &raftstore.Write{Ops: w.Batch.Ops(), Ranges: w.Ranges, Unchanged: w.Unchanged, Floor: w.Floor, Term: w.Term, Needed: w.Needed, Trace: w.Trace}
+	return &raftstore.Write{
+		Ops: w.Batch.Ops(), Ranges: w.Ranges, Unchanged: w.Unchanged, Floor: w.Floor, ResetTime: w.ResetTime,
+		Term: w.Term, Needed: w.Needed, Trace: w.Trace,
+	}
 }

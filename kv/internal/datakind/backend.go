@@ -73,7 +73,7 @@ func kindOf(w *backend.Write) kind.Kind {
 		cf = w.Ranges[0].CF
 	case len(w.Unchanged) > 0:
 		cf = w.Unchanged[0].CF
-	case w.Floor != 0:
+	case w.Floor != 0, w.ResetTime != 0:
 		return kind.Transactional
 	}
 	if cf == engine.Raw {

@@ -1,0 +1,54 @@
+package level
+
+import (
+	"context"
+	"sync"
+
+	"github.com/flotillakv/flotilla/internal/feature"
+)
+
+// Since caches the time from which watches can rely on the reset times of regions. The zero value is
+// ready for use.
+//
+// A recovery from a lost majority replaces that time. Every store receives a plan before that happens,
+// and caches nothing until the recovery is over.
+type Since struct {
+	mu         sync.Mutex
+	time       uint64 // 0 if the scheduler must be asked
+	recovering bool
+	changes    int // of recovering
+}
+
+// Get returns the time, or 0 while older releases hold its feature level back. enable is the
+// scheduler's EnableFeeds, which puts the level in force. g adopts it.
+func (s *Since) Get(ctx context.Context, g *Gate, enable func(context.Context) (uint64, error)) (uint64, error) {
+	s.mu.Lock()
+	since, changes := s.time, s.changes
+	s.mu.Unlock()
+	if since != 0 {
+		return since, nil
+	}
+	since, err := enable(ctx)
+	if err != nil || since == 0 {
+		return 0, err
+	}
+	if err := g.adopt(feature.ResetTimes.Level()); err != nil {
+		return 0, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.recovering && s.changes == changes {
+		s.time = since
+	}
+	return since, nil
+}
+
+// SetRecovering records whether the scheduler's last response had a plan of a recovery.
+func (s *Since) SetRecovering(recovering bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.recovering != recovering {
+		s.time, s.recovering = 0, recovering
+		s.changes++
+	}
+}

@@ -1,0 +1,54 @@
+package txn
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/phase"
+	"github.com/flotillakv/flotilla/raftstore/region"
+)
+
+// A range deletion leaves no versions, so a watch learns of it only from the region's reset time.
+// Every read and every closed time at or above the reset time must therefore include the deletion.
+// Otherwise a scan at such a time would find the keys, and a watch after it would report nothing.
+//
+//  1. The store sees that it leads the region, and then gets a new timestamp. That is above the reads
+//     and the closed times of earlier leaders (see settler). The write is refused in any other term.
+//  2. It begins a flight at that timestamp, for which later reads wait until the outcome is known.
+//     The reset time is also above the reads that it has served meanwhile.
+//  3. Only then it asks whether the feature level is in force. If not, it records nothing. Watches
+//     rely on reset times only from a timestamp that the scheduler takes with the level in force.
+//     That timestamp is then younger than the flight, so the reads at or above it wait too.
+
+// resetTimeout bounds the wait for the scheduler, during which reads of the range may have to wait.
+const resetTimeout = 3 * time.Second
+
+// beginReset returns the flight for the deletion of some user keys, and the reset time to record or 0.
+// REQUIRES: the caller has seen the term in which it will write.
+func (kv *KV) beginReset(ctx context.Context, id uint64, users engine.Range) (f *flight, resetTime uint64, err error) {
+	defer phase.From(ctx).Enter(phase.Scheduler).Resume()
+	asking, cancel := env.WithTimeout(ctx, kv.env, resetTimeout)
+	defer cancel()
+	var busy error = &region.Busy{Region: id, Reason: "cannot delete a range while the scheduler does not respond"}
+	var now uint64
+	if kv.times.now != nil {
+		if now, err = kv.times.now(asking); err != nil {
+			return nil, 0, cmp.Or(ctx.Err(), busy)
+		}
+	}
+	f, resetTime = kv.flights.beginDeletion(id, users, now)
+	if kv.resetTimes == nil {
+		return f, resetTime, nil
+	}
+	switch inForce, err := kv.resetTimes(asking); {
+	case err != nil:
+		f.end()
+		return nil, 0, cmp.Or(ctx.Err(), busy)
+	case !inForce:
+		return f, 0, nil
+	}
+	return f, resetTime, nil
+}

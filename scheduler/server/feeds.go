@@ -1,0 +1,63 @@
+package server
+
+import (
+	"context"
+
+	"github.com/pingcap/kvproto/pkg/pdpb"
+	"github.com/pkg/errors"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/storage"
+)
+
+// enableFeeds implements the client's EnableFeeds.
+func (s *Server) enableFeeds(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
+	t, err := s.leading(req.Header)
+	if err != nil {
+		return nil, err
+	}
+	if !feature.ResetTimes.In(t.cluster.Level()) && !t.cluster.KnowsAllStores() { // that passes, so the watch should not fail
+		return nil, status.Error(codes.Unavailable, "some regions have not reported to the scheduler: try again")
+	}
+	var since uint64
+	err = s.tryLevel(ctx, t, feature.ResetTimes.Level())
+	if err == nil && feature.ResetTimes.In(t.cluster.Level()) {
+		since, err = t.feedsSince(ctx)
+	}
+	if err != nil {
+		header, err := s.refusal(err)
+		return &pdpb.GetClusterConfigResponse{Header: header}, err
+	}
+	meta := t.cluster.Meta()
+	meta.XXX_unrecognized = kind.AppendTimestamp(meta.XXX_unrecognized, since)
+	return &pdpb.GetClusterConfigResponse{Header: s.header(), Cluster: meta}, nil
+}
+
+// feedsSince returns the stored time from which watches may continue, and stores a new timestamp if
+// there is none. A later time is always safe, so a scheduler that replaces a lost one takes its own.
+// REQUIRES: the level is in force. kv/txn/reset_time.go has the reason.
+func (t *term) feedsSince(ctx context.Context) (uint64, error) {
+	for {
+		item, err := t.kv.Get(ctx, storage.FeedsSincePath)
+		if err != nil {
+			return 0, err
+		}
+		if item != nil {
+			return storage.DecodeNumber(item)
+		}
+		now, err := t.timestamp(ctx)
+		if err != nil {
+			return 0, err
+		}
+		_, err = t.kv.Commit(ctx, storage.Txn{
+			If:   []storage.Cond{{Key: storage.FeedsSincePath}},
+			Then: []storage.Op{storage.Put(storage.FeedsSincePath, storage.EncodeNumber(now))},
+		})
+		if !errors.Is(err, storage.ErrConflict) {
+			return now, err
+		}
+	}
+}
