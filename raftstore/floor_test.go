@@ -30,10 +30,12 @@ func (m *manual) writeAt(key string, w *raftstore.Write) {
 	m.t.Fatalf("nobody leads %q", key)
 }
 
-// raise deletes key, and raises the floor of its region by the same write.
+// raise deletes key, and raises the floor of its region by the same write. Another write raises the
+// reset time to twice the floor, so every test of floors also tests reset times.
 func (m *manual) raise(key string, floor uint64) {
 	m.t.Helper()
 	m.writeAt(key, &raftstore.Write{Floor: floor, Ops: []engine.Op{{CF: engine.Raw, Key: []byte(key), Delete: true}}})
+	m.writeAt(key, &raftstore.Write{ResetTime: 2 * floor})
 }
 
 func (n *manualNode) storedState(t *testing.T, id uint64) *apply.State {
@@ -62,12 +64,14 @@ func (m *manual) requireFloor(key string, want uint64) {
 				if read = read || err == nil; err == nil {
 					view.Close()
 					require.Equal(m.t, want, view.Floor(), "a view of %q on store %d", key, n.id)
+					require.Equal(m.t, 2*want, view.ResetTime(), "a view of %q on store %d", key, n.id)
 				}
 			})
 			m.run()
 			return read
 		})
 		require.Equal(m.t, want, n.storedState(m.t, ref.Region).Floor, "the state of %q on store %d", key, n.id)
+		require.Equal(m.t, 2*want, n.storedState(m.t, ref.Region).ResetTime, "the state of %q on store %d", key, n.id)
 	}
 }
 
@@ -85,6 +89,7 @@ func (m *manual) watchFloors() *manual {
 				require.NoError(m.t, err)
 				if status := n.statusOf(id); status != nil {
 					require.GreaterOrEqual(m.t, status.Floor, state.Floor, "region %d on store %d", id, n.id)
+					require.GreaterOrEqual(m.t, status.ResetTime, state.ResetTime, "region %d on store %d", id, n.id)
 				}
 			}
 		}
@@ -182,6 +187,7 @@ func TestAViewThatShowsADeletionHasItsFloor(t *testing.T) {
 				if err = e; e == nil {
 					view.Close()
 					require.EqualValues(t, 70, view.Floor())
+					require.EqualValues(t, 140, view.ResetTime())
 				}
 			})
 			m.run()
@@ -196,12 +202,17 @@ func TestAViewThatShowsADeletionHasItsFloor(t *testing.T) {
 }
 
 func TestAReplicaWithAnotherFloorIsFound(t *testing.T) {
+	t.Run("floor", func(t *testing.T) { requireOddStateFound(t, func(s *apply.State) { s.Floor-- }) })
+	t.Run("reset time", func(t *testing.T) { requireOddStateFound(t, func(s *apply.State) { s.ResetTime-- }) })
+}
+
+func requireOddStateFound(t *testing.T, change func(*apply.State)) {
 	m := newManual(t, 3).boot()
 	m.raise("k", 70)
 	m.tick(3)
 	odd := m.nodes[2]
 	state := odd.storedState(t, 1)
-	state.Floor--
+	change(state)
 	value, err := apply.EncodeApplyState(state)
 	require.NoError(t, err)
 	batch := &engine.Batch{}
@@ -228,4 +239,34 @@ func TestAConditionalDeleteOfADamagedRowQuarantinesTheReplica(t *testing.T) {
 		require.NoError(t, damaged.failed)
 		require.Equal(t, "absent", engineGet(t, m.nodes[1].engine, "k"))
 	}
+}
+
+// beforeRanges is an engine that calls a function before it deletes a range of versions.
+type beforeRanges struct {
+	engine.Engine
+	call func()
+}
+
+func (e *beforeRanges) DeleteRange(cf engine.CF, from, to []byte) (uint64, error) {
+	if cf == engine.Write {
+		e.call()
+	}
+	return e.Engine.DeleteRange(cf, from, to)
+}
+
+// Neither a reader nor a store that has crashed may find the rows deleted and the old reset time.
+func TestTheResetTimeIsPublishedAndStoredBeforeTheDeletion(t *testing.T) {
+	m := newManual(t, 3)
+	n := m.nodes[2]
+	var published uint64
+	var stored *apply.State
+	n.wrap = func(e engine.Engine) engine.Engine {
+		return &beforeRanges{e, func() { published, stored = n.status().ResetTime, n.storedState(t, 1) }}
+	}
+	m.boot()
+	m.writeAt("k", &raftstore.Write{ResetTime: 70, Ranges: []engine.Range{{CF: engine.Write, From: []byte("k")}}})
+	m.await("the deletion", func() bool { return stored != nil })
+	require.EqualValues(t, 70, published)
+	require.EqualValues(t, 70, stored.ResetTime)
+	require.Equal(t, n.status().Applied-1, stored.AppliedIndex, "a crash repeats the entry")
 }

@@ -281,6 +281,7 @@ func tellInstall(t *testing.T, begin func(*manual) *manualNode, at place, seed u
 	require.NoError(t, m.open(n), what)
 	if s := n.statusOf(1); s != nil && s.Applied == m.nodes[0].status().Applied {
 		require.EqualValues(t, 70, s.Floor, what)
+		require.EqualValues(t, 140, s.ResetTime, what)
 	}
 	// Once more, before anything is done: what was repaired must stay so.
 	require.NoError(t, n.store.Close(context.Background()))

@@ -56,7 +56,7 @@ func (s *store) state(l *raft_serverpb.RegionLocalState) {
 }
 
 func (s *store) applied(id, index, term uint64) {
-	value, err := apply.EncodeApplyState(&apply.State{Floor: 77, RaftApplyState: raft_serverpb.RaftApplyState{AppliedIndex: index, CommitTerm: term,
+	value, err := apply.EncodeApplyState(&apply.State{Floor: 77, ResetTime: 88, RaftApplyState: raft_serverpb.RaftApplyState{AppliedIndex: index, CommitTerm: term,
 		TruncatedState: &raft_serverpb.RaftTruncatedState{Index: keys.InitialIndex, Term: keys.InitialTerm}}})
 	require.NoError(s.t, err)
 	s.batch.Put(engine.Local, keys.ApplyStateKey(id), value)

@@ -28,6 +28,27 @@ func (s *suite) floors() {
 	require.EqualValues(s, 80, s.view(backend.Read{}).Floor())
 }
 
+func (s *suite) resetTimes() {
+	s.write(put(engine.Raw, "c", "1"))
+	type withResetTime interface{ ResetTime() uint64 }
+	before, ok := s.view(backend.Read{}).(withResetTime)
+	if !ok {
+		return // the method is optional
+	}
+	ranges := []engine.Range{{CF: engine.Raw, From: []byte("c")}}
+	s.write(&backend.Write{ResetTime: 70, Ranges: ranges})
+	s.write(&backend.Write{ResetTime: 60, Ranges: ranges})
+	mixed := put(engine.Raw, "c", "2")
+	mixed.ResetTime = 80
+	require.ErrorContains(s, s.Backend.Write(s.ctx, ref, mixed), "no operations")
+	s.Elect()
+	after := s.view(backend.Read{})
+	require.Zero(s, before.ResetTime())
+	require.EqualValues(s, 70, after.(withResetTime).ResetTime())
+	require.Zero(s, after.Floor())
+	require.Equal(s, "absent", s.get(after, "c"))
+}
+
 func (s *suite) unchanged() {
 	ifOld := func(w *backend.Write, keys ...string) *backend.Write {
 		for _, key := range keys {

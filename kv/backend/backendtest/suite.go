@@ -46,6 +46,7 @@ func Run(t *testing.T, open Open) {
 		{"a write can be read when it is answered", (*suite).readsItsWrites},
 		{"Fresh sees rows in memory that are not newer than the view", (*suite).fresh},
 		{"the floor only grows, and belongs to the view", (*suite).floors},
+		{"a range deletion raises the reset time", (*suite).resetTimes},
 		{"a conditional delete spares a row that has changed", (*suite).unchanged},
 		{"a conditional write needs its term", (*suite).conditions},
 		{"requests that do not fit the region are refused", (*suite).refusals},
