@@ -57,7 +57,8 @@ type message interface {
 // Name returns the content-subtype: on the wire this is ordinary protobuf.
 func (c *Codec) Name() string { return proto.Name }
 
-// Marshal encodes v. gRPC frees the buffer after the bytes have been written.
+// Marshal encodes v, unless it is a mem.BufferSlice, which is encoded already. gRPC frees the buffer
+// after the bytes have been written.
 func (c *Codec) Marshal(v any) (mem.BufferSlice, error) {
 	m, ok := v.(message)
 	if !ok {

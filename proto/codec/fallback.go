@@ -11,6 +11,9 @@ import (
 // registered with gRPC would not do: a program may replace it by one of another interface.
 
 func marshalOther(v any) (mem.BufferSlice, error) {
+	if encoded, is := v.(mem.BufferSlice); is {
+		return encoded, nil
+	}
 	m, err := protobufOf(v)
 	if err != nil {
 		return nil, err
