@@ -47,8 +47,8 @@ type Options struct {
 	// the cluster has lost data.
 	Since func(context.Context) (uint64, error)
 
-	// Room waits until there is memory for another page. It may be nil.
-	Room func(context.Context) error
+	// Room reports whether there is memory for another page of a scan, or of notes. It may be nil.
+	Room func(scan bool) bool
 
 	Env     env.Env               // nil: the real one
 	Metrics prometheus.Registerer // may be nil
@@ -71,8 +71,9 @@ type Feed struct {
 	regions regions
 	turns   []env.Mutex // one is held while a page is scanned
 
-	pages               atomic.Uint64 // that were scanned
-	watches, rangeBytes atomic.Int64
+	pages      atomic.Uint64 // that were scanned
+	watches    atomic.Int64
+	rangeBytes budget
 }
 
 // New returns a Feed without watches.
@@ -81,7 +82,7 @@ func New(o Options) *Feed {
 		o.Env = env.Real()
 	}
 	if o.Room == nil {
-		o.Room = context.Context.Err
+		o.Room = func(bool) bool { return true }
 	}
 	l := &o.Limits
 	l.Watches, l.RangeBytes = cmp.Or(l.Watches, 10_000), cmp.Or(l.RangeBytes, 64<<20)
@@ -106,7 +107,8 @@ const (
 // Watcher describes the client of a watch.
 type Watcher struct {
 	Raw     bool
-	Encoded bool // the raw keys are stored like transactional ones, as in API V2
+	Encoded bool   // the raw keys are stored like transactional ones, as in API V2
+	User    string // leaves a part of Limits.RangeBytes to other users; may be empty
 
 	// Admit is called for every region in every step, and before every page. It must not block. An error
 	// ends the watch. With nil, everything is readable.

@@ -72,8 +72,8 @@ func lastOfEach(notes []*note) []*note {
 // pageOfNotes takes the view before it checks the notes, so no deletion of a range has removed their
 // long values from it.
 func (w *Watch) pageOfNotes(ctx context.Context, p *part) (advanced bool, _ error) {
-	if err := w.feed.o.Room(ctx); err != nil {
-		return false, err
+	if w.soon(); !w.feed.o.Room(false) {
+		return false, nil
 	}
 	v, err := w.view(ctx, p)
 	if v == nil {

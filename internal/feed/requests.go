@@ -61,12 +61,15 @@ func (w *Watch) charge(size int64) error {
 		return context.Canceled
 	}
 	w.charged += size
-	switch all, limit := w.feed.rangeBytes.Add(size), int64(w.feed.o.Limits.RangeBytes); {
+	all, own := w.feed.rangeBytes.add(w.User, size)
+	switch limit := int64(w.feed.o.Limits.RangeBytes); {
 	case size < 0:
 	case w.charged > limit/4:
 		return request.Invalidf("the watch has too many ranges or regions on one store, over %d bytes; divide it", limit/4)
 	case all > limit:
 		return fmt.Errorf("%w: their ranges and regions take over %d bytes", ErrFull, limit)
+	case w.User != "" && own > limit-all:
+		return fmt.Errorf("%w of user %q: their ranges and regions take %d bytes", ErrFull, w.User, own)
 	}
 	return nil
 }

@@ -70,8 +70,8 @@ func (w *Watch) scanPage(ctx context.Context, p *part) (advanced bool, _ error) 
 	turn := w.feed.turns[w.feed.pages.Add(1)%uint64(len(w.feed.turns))]
 	turn.Lock()
 	defer turn.Unlock()
-	if err := w.feed.o.Room(ctx); err != nil {
-		return false, err
+	if w.soon(); !w.feed.o.Room(true) {
+		return false, nil
 	}
 	v, err := w.view(ctx, p)
 	if v == nil {

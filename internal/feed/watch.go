@@ -86,7 +86,7 @@ func (w *Watch) release() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ended = true
-	w.feed.rangeBytes.Add(-w.charged)
+	w.feed.rangeBytes.add(w.User, -w.charged)
 	w.feed.watches.Add(-1)
 	w.feed.metrics.watches.Dec()
 }
