@@ -40,11 +40,15 @@ func (s Service) Register(g grpc.ServiceRegistrar) {
 	}, s)
 }
 
+// pull is served in a raw cluster too, whose watches need closed times.
 func (s Service) pull(ctx context.Context, req *closedpb.PullRequest) (any, error) {
 	return s.Txn.Closed().Pull(ctx, req)
 }
 
 func (s Service) ask(ctx context.Context, req *closedpb.AskRequest) (any, error) {
+	if err := s.Admit(true); err != nil {
+		return nil, err
+	}
 	if req.Wait {
 		if err := s.Load.Begin(); err != nil {
 			return nil, err
@@ -86,6 +90,9 @@ func (s Service) answerAll(stream grpc.ServerStream) error {
 }
 
 func (s Service) resolved(context.Context, *closedpb.ResolvedRequest) (any, error) {
+	if err := s.Admit(true); err != nil {
+		return nil, err
+	}
 	resolved, found := s.Txn.ResolvedTime()
 	return &closedpb.ResolvedResponse{Time: resolved, Empty: !found}, nil
 }
@@ -132,9 +139,6 @@ func (s Service) check(t *closedpb.Target) error {
 	}
 	if s.Txn == nil || s.Txn.Closed() == nil {
 		return status.Error(codes.Unimplemented, "closed times are not offered")
-	}
-	if err := s.Admit(true); err != nil {
-		return status.Error(codes.Aborted, err.Error())
 	}
 	return nil
 }
