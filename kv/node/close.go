@@ -37,6 +37,7 @@ func (n *Node) Kill(ctx context.Context) error {
 		n.stopping.Store(true)
 		n.cancel()
 		n.grpc.Stop()
+		n.feed.Close()
 		if n.drained = n.store.Close(ctx); n.drained == nil { // which ends the requests that wait for Raft
 			n.drained = n.server.Drain(ctx)
 		}
@@ -73,10 +74,13 @@ func (n *Node) close(ctx context.Context) error {
 // disk, and shorter than a process supervisor waits.
 const loopsTimeout = 10 * time.Second
 
-// drain transfers this store's leaders to stores that are not leaving, and answers the requests
-// in flight.
+// drain ends the watches, transfers this store's leaders to stores that are not leaving, and answers
+// the requests in flight.
 func (n *Node) drain(ctx context.Context, leaving []uint64) error {
 	n.stopping.Store(true)
+	if n.feed != nil {
+		n.feed.Close()
+	}
 	if n.store != nil {
 		select {
 		case <-n.left: // the scheduler takes no more reports

@@ -142,6 +142,10 @@ func (s shares) largestAnswer() int {
 	return int(min(max(memory/2, reserved, min(memory, iteratorBytes)), math.MaxInt32))
 }
 
+// watches returns the memory of the changes that are noted for watches. Their unread responses get as
+// much again. Both come out of what the shares leave, so a store without watches loses nothing.
+func (s shares) watches() int64 { return min(max(s.spare/8/mib, 8), 128) * mib }
+
 // rawAnswerBytes is the largest raw answer. kv/client accepts messages of up to 256 MiB.
 const rawAnswerBytes = 192 * mib
 

@@ -18,12 +18,14 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/feed"
 	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/internal/addressbook"
 	"github.com/flotillakv/flotilla/kv/internal/datakind"
 	"github.com/flotillakv/flotilla/kv/internal/destroyrange"
 	"github.com/flotillakv/flotilla/kv/internal/detector"
+	"github.com/flotillakv/flotilla/kv/internal/feedrpc"
 	"github.com/flotillakv/flotilla/kv/internal/firstregion"
 	"github.com/flotillakv/flotilla/kv/internal/keptcatalog"
 	"github.com/flotillakv/flotilla/kv/internal/keptsettings"
@@ -96,6 +98,7 @@ type Node struct {
 	engine    engine.Engine
 	locks     *memlock.Table // of transactions, in the engine
 	expiries  *raw.Expiries  // of raw values, in the engine
+	notes     *feed.Notes    // of changes in the engine
 	raftLog   *logstore.Store
 	offset    uint64 // position.offset; began is the position at the start (oldcopy.go)
 	began     uint64
@@ -109,6 +112,7 @@ type Node struct {
 	txn       *txn.KV
 	detector  *detector.Client
 	server    *server.Server
+	feed      *feedrpc.Service
 	grpc      *grpc.Server
 	status    *probe.Port
 
@@ -269,7 +273,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		StoreID:   n.ident.store,
 		ClusterID: n.ident.cluster,
 		Config:    n.config.raftstore(n.memory),
-		Engine:    n.followExpiries(),
+		Engine:    n.followChanges(n.followExpiries()),
 		Log:       n.raftLog,
 		Transport: n.transport,
 		NewRaft:   n.newRaft,
@@ -328,6 +332,8 @@ func (n *Node) serve() error {
 	resolveLock := resolvelock.New(resolvelock.Options{
 		ClusterID: n.ident.cluster, Scheduler: n.scheduler, Timestamp: n.timestamp, DialOptions: n.storeDialOptions(), Logger: n.log,
 	})
+	gate := n.newGate(anyKind)
+	n.feed = n.newFeed(anyKind, gate)
 	n.server = server.New(server.Options{
 		StoreID:     n.ident.store,
 		ClusterID:   n.ident.cluster,
@@ -335,7 +341,7 @@ func (n *Node) serve() error {
 		Backend:     regions,
 		Raw:         raw.New(regions, raw.Options{Env: n.host.Clock, Room: room, Limits: n.memory.rawLimits()}),
 		RawV2:       raw.New(anyKind, raw.Options{Env: n.host.Clock, Room: room, Limits: n.memory.rawLimits(), Encoded: true}),
-		Gate:        n.newGate(anyKind),
+		Gate:        gate,
 		Txn:         n.txn,
 		Room:        room,
 		Raft:        n.store,
@@ -363,9 +369,10 @@ func (n *Node) serve() error {
 	}
 	n.grpc = grpc.NewServer(append(options, grpc.ChainUnaryInterceptor(n.guard().Unary), grpc.ChainStreamInterceptor(n.guardStream, n.level.Listen))...)
 	n.detector.Own.Register(n.grpc)
+	n.feed.Register(n.grpc)
 	n.server.Register(n.grpc)
 	n.tasks.Go(func() {
-		if err := n.grpc.Serve(n.listener); err != nil && n.ctx.Err() == nil {
+		if err := n.grpc.Serve(feedrpc.Listener(n.listener)); err != nil && n.ctx.Err() == nil {
 			n.fail(errors.Wrap(err, "serve gRPC"))
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/figurespb"
 	"github.com/flotillakv/flotilla/internal/inspectpb"
 	"github.com/flotillakv/flotilla/internal/waitpb"
+	"github.com/flotillakv/flotilla/proto/feedpb"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -17,6 +18,7 @@ func methods() map[string]security.Access {
 	table[waitpb.Detect] = security.Peer
 	table[closedpb.Pull], table[closedpb.Ask], table[closedpb.AskInTurn] = security.Peer, security.Peer, security.Peer
 	table[closedpb.GetResolved] = security.Admin
+	table[feedpb.Watch] = security.Client
 	for _, c := range commands {
 		method, access := c.policy()
 		table["/tikvpb.Tikv/"+method] = access

@@ -7,7 +7,8 @@
 //
 // [Decide] holds the rules, and is a pure function. [Gate.Try] applies them without waiting, for
 // commands that are served in groups. [Gate.Admit] handles all other cases: it reports refusals,
-// waits briefly for a newer catalog, and delays requests above a quota.
+// waits briefly for a newer catalog, and delays requests above a quota. A [Watch] applies them to
+// a stream of changes, for as long as it is open.
 //
 // Only locks and the waits for them name keys outside a request's region. [Gate.CheckLocks],
 // [Gate.VisibleWaits] and [Gate.Redact] check those before a client gets them.

@@ -1,0 +1,80 @@
+package feedrpc
+
+import (
+	"io"
+	"math"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/flotillakv/flotilla/kv/internal/arrival"
+	"github.com/flotillakv/flotilla/kv/internal/wholemessages"
+	"github.com/flotillakv/flotilla/proto/feedpb"
+)
+
+// The limits of one request.
+const (
+	requestBytes  = 1 << 20
+	requestRanges = 16 << 10
+)
+
+var errTooLarge = endf(codes.InvalidArgument,
+	"a request may have %d bytes and %d ranges: add the ranges in several requests", requestBytes, requestRanges)
+
+// wireOf returns the wire under a stream, if this version of gRPC allows that.
+func wireOf(rpc grpc.ServerStream) arrival.Wire {
+	if w, is := grpc.ServerTransportStreamFromContext(rpc.Context()).(arrival.Wire); is {
+		return w
+	}
+	return wholemessages.New(rpc)
+}
+
+// readRequest returns the next request, or io.EOF after the last one. It checks each limit before it
+// spends the memory.
+func readRequest(w arrival.Wire) (*feedpb.WatchRequest, error) {
+	m, err := arrival.Next(w, math.MaxInt)
+	if err != nil {
+		return nil, err
+	}
+	if m.Left > requestBytes {
+		return nil, errTooLarge
+	}
+	content, err := m.Content()
+	if err != nil {
+		return nil, malformed(err)
+	}
+	data, err := io.ReadAll(io.LimitReader(content, requestBytes+1))
+	switch {
+	case err != nil:
+		return nil, malformed(err)
+	case len(data) > requestBytes || countRanges(data) > requestRanges:
+		return nil, errTooLarge
+	case m.Left > 0:
+		return nil, malformed(io.ErrUnexpectedEOF)
+	}
+	req := new(feedpb.WatchRequest)
+	if err := (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(data, req); err != nil {
+		return nil, malformed(err)
+	}
+	return req, nil
+}
+
+func malformed(err error) error {
+	return endf(codes.InvalidArgument, "the message is not a WatchRequest of feed.proto: %v", err)
+}
+
+// countRanges counts the ranges of an encoded request. Decoding makes an empty one 50 times as large.
+func countRanges(data []byte) (ranges int) {
+	const rangesField = 5
+	for {
+		field, _, length := protowire.ConsumeField(data)
+		if length < 0 {
+			return ranges
+		}
+		if data = data[length:]; field == rangesField {
+			ranges++
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package feedrpc
+
+import (
+	"context"
+	"log/slog"
+	"path"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/internal/feed"
+	"github.com/flotillakv/flotilla/kv/internal/gate"
+	"github.com/flotillakv/flotilla/proto/feedpb"
+	"github.com/flotillakv/flotilla/proto/kind"
+)
+
+// maxStreams is the number of streams that a store serves at one time.
+const maxStreams = 4096
+
+// Options configure a Service. All are required.
+type Options struct {
+	ClusterID uint64
+	Feed      feed.Options // the service sets Room, and shares Metrics
+	Gate      *gate.Gate
+
+	// Kind returns the cluster's kind as far as the store knows it, and does not decide it.
+	Kind func() (kind.Kind, error)
+
+	UnsentBytes int // of all responses that clients have not read
+	Logger      *slog.Logger
+}
+
+// Service is the service of feed.proto on one store.
+type Service struct {
+	o      Options
+	feed   *feed.Feed
+	seats  seats
+	outbox outbox
+
+	running context.Context
+	stop    context.CancelFunc
+
+	ended        *prometheus.CounterVec
+	disconnected prometheus.Counter
+}
+
+// New returns a Service, and registers its metrics.
+func New(o Options) *Service {
+	s := &Service{o: o, seats: seats{limit: maxStreams, byUser: map[string]int{}}, outbox: outbox{limit: o.UnsentBytes}}
+	s.running, s.stop = context.WithCancel(context.Background())
+	o.Feed.Room = func(scan bool) bool { return s.outbox.makeRoom(scan, time.Now()) }
+	s.feed = feed.New(o.Feed)
+	s.ended = prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "flotilla_feed_ended_total", Help: "Streams of the change feed that have ended or were refused, by gRPC status code.",
+	}, []string{"code"})
+	s.disconnected = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "flotilla_feed_disconnected_total", Help: "Watchers whose connection was closed, because they did not read while memory was short.",
+	})
+	o.Feed.Metrics.MustRegister(s.ended, s.disconnected)
+	return s
+}
+
+// Register adds the service to a server, which must use package codec and a [Listener].
+func (s *Service) Register(g grpc.ServiceRegistrar) {
+	g.RegisterService(&grpc.ServiceDesc{
+		ServiceName: feedpb.Service, HandlerType: (*any)(nil), Metadata: feedpb.File_proto_feedpb_feed_proto.Path(),
+		Streams: []grpc.StreamDesc{{StreamName: path.Base(feedpb.Watch), Handler: s.watch, ClientStreams: true, ServerStreams: true}},
+	}, s)
+}
+
+// Close ends all streams, and refuses new ones. When it returns, none uses the backend.
+func (s *Service) Close() {
+	s.stop()
+	s.seats.close()
+}
+
+// UnsentBytes returns how much of Options.UnsentBytes is in use.
+func (s *Service) UnsentBytes() int64 { return int64(s.outbox.size()) }
+
+func (s *Service) watch(_ any, rpc grpc.ServerStream) error {
+	who := s.o.Gate.Caller(rpc.Context())
+	err := s.seats.take(who.User)
+	if err == nil {
+		defer s.seats.give(who.User)
+		err = statusOf((&stream{Service: s, rpc: rpc, who: who, encoder: newEncoder()}).serve())
+	}
+	s.ended.WithLabelValues(status.Code(err).String()).Inc()
+	return err
+}

@@ -1,0 +1,26 @@
+package node
+
+import (
+	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/feed"
+	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/internal/feedrpc"
+	"github.com/flotillakv/flotilla/kv/internal/gate"
+)
+
+// followChanges returns the engine for raftstore, whose writes are noted for watches.
+func (n *Node) followChanges(e engine.Engine) engine.Engine {
+	n.notes = feed.NewNotes(n.memory.watches())
+	return n.notes.Follow(e)
+}
+
+// newFeed returns the service of the change feed.
+func (n *Node) newFeed(b backend.Backend, g *gate.Gate) *feedrpc.Service {
+	return feedrpc.New(feedrpc.Options{
+		ClusterID: n.ident.cluster, Gate: g, Kind: n.kind.Learn, UnsentBytes: int(n.memory.watches()), Logger: n.log,
+		Feed: feed.Options{
+			Notes: n.notes, Backend: b, Closed: n.txn.Closed(), Replicas: n.store, Locks: n.locks,
+			Now: n.timestamp, Since: n.feedsSince, Env: n.host.Clock, Metrics: n.registry,
+		},
+	})
+}
