@@ -30,12 +30,11 @@ func (m *manual) writeAt(key string, w *raftstore.Write) {
 	m.t.Fatalf("nobody leads %q", key)
 }
 
-// raise deletes key, and raises the floor of its region by the same write. Another write raises the
+// raise deletes key, and raises the floor of its region by the same write. It also raises the
 // reset time to twice the floor, so every test of floors also tests reset times.
 func (m *manual) raise(key string, floor uint64) {
 	m.t.Helper()
-	m.writeAt(key, &raftstore.Write{Floor: floor, Ops: []engine.Op{{CF: engine.Raw, Key: []byte(key), Delete: true}}})
-	m.writeAt(key, &raftstore.Write{ResetTime: 2 * floor})
+	m.writeAt(key, &raftstore.Write{Floor: floor, ResetTime: 2 * floor, Ops: []engine.Op{{CF: engine.Raw, Key: []byte(key), Delete: true}}})
 }
 
 func (n *manualNode) storedState(t *testing.T, id uint64) *apply.State {

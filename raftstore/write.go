@@ -24,7 +24,7 @@ type Write struct {
 	// Floor, if it is above the region's floor, becomes the floor. See floor.go.
 	Floor uint64
 
-	// ResetTime is like Floor, for the reset time. Only Ranges may accompany it.
+	// ResetTime is like Floor, for the reset time. It may also accompany Ranges.
 	ResetTime uint64
 
 	// Term, when not 0, makes the write conditional: refused with
@@ -137,8 +137,8 @@ func (s *Store) stopping() error { return &region.Stopping{Store: s.options.Stor
 // checkWrite rejects a write that could not be applied. The view has the write's epoch
 // version, and so the range in which the write will be applied.
 func (s *Store) checkWrite(v *peer.View, w *apply.Command) error {
-	if alone := len(w.Ranges) + int(min(w.ResetTime, 1)); alone > 0 && w.Len() > alone {
-		return errors.Errorf("region %d: a write with ranges or a reset time can have no operations and no floor", v.Region.Id)
+	if len(w.Ranges) > 0 && (len(w.Ops)+len(w.Unchanged) > 0 || w.Floor != 0) {
+		return errors.Errorf("region %d: a write with ranges can have no operations and no floor", v.Region.Id)
 	}
 	if n := w.Len(); n > s.config.EntryMaxOps {
 		return &region.EntryTooLarge{Region: v.Region.Id, Size: uint64(n), Max: uint64(s.config.EntryMaxOps)}

@@ -77,8 +77,8 @@ type Write struct {
 	// A write may have only a floor.
 	Floor uint64
 
-	// ResetTime, if it is above the region's reset time, becomes the reset time before Ranges are
-	// deleted. Splits and merges treat it like the floor. Only Ranges may accompany it.
+	// ResetTime, if it is above the region's reset time, becomes the reset time before the rest of
+	// the write has any effect. Splits and merges treat it like the floor. It may accompany Ranges.
 	ResetTime uint64
 
 	// Term, when not 0, makes the write conditional: it is refused with

@@ -20,7 +20,7 @@ type command struct {
 	decide func(d *draft) error // after an error nothing is written
 
 	guard  *latch.Guard
-	flight *flight // nil unless the store has calculated a commit time
+	flight *flight // nil unless the store has calculated a commit time or a reset time
 
 	Outcome
 }
@@ -39,6 +39,7 @@ type draft struct {
 	view   backend.Snapshot
 	reader *mvcc.Reader
 	writes mvcc.Writes
+	reset  uint64 // the reset time to record, or 0
 
 	recent  *recent
 	writers *writers
@@ -197,7 +198,7 @@ func (d *draft) add(c *command) bool {
 func (d *draft) finish() *backend.Write {
 	defer d.view.Close()
 	_ = d.reader.Close() // the reads have reported their errors
-	return &backend.Write{Batch: d.writes.Batch, Floor: d.writes.Floor, Term: d.view.Term(), Needed: !d.writes.Adds}
+	return &backend.Write{Batch: d.writes.Batch, Floor: d.writes.Floor, ResetTime: d.reset, Term: d.view.Term(), Needed: !d.writes.Adds}
 }
 
 func inRegion(view backend.Snapshot, k percolator.Key) error {

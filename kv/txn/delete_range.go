@@ -24,18 +24,21 @@ const orphanRows = 512
 // version without its long value:
 //
 //  1. It deletes the locks, under their latches. Their transactions can no longer commit here.
-//  2. It deletes the versions and front rows, as one range, and raises the reset time (reset_time.go).
+//  2. It deletes the versions and front rows, as one range.
 //  3. It deletes the own rows that nothing leads to any more, under their latches. The long value
 //     of a transaction that came meanwhile stays.
+//
+// The writes of the first two steps raise the reset time (reset_time.go). A lock may belong to a
+// transaction that has committed at its primary key, so its deletion can lose a version too.
 func (kv *KV) DeleteRange(ctx context.Context, ref region.Ref, start, end []byte) error {
 	from, to, empty, err := kv.boundsIn(ctx, ref, start, end)
 	if empty || err != nil {
 		return err
 	}
-	if err := kv.deleteLocks(ctx, ref, from, to); err != nil {
+	users := engine.Range{From: bytes.Clone(start), To: bytes.Clone(end)} // the flight may outlast the request
+	if err := kv.deleteLocks(ctx, ref, users, from, to); err != nil {
 		return err
 	}
-	users := engine.Range{From: bytes.Clone(start), To: bytes.Clone(end)} // the flight may outlast the request
 	if err := kv.deleteVersions(ctx, ref, users, from, to); err != nil {
 		return err
 	}
@@ -82,7 +85,7 @@ func (kv *KV) boundsIn(ctx context.Context, ref region.Ref, start, end []byte) (
 	return from, to, empty, nil
 }
 
-func (kv *KV) deleteLocks(ctx context.Context, ref region.Ref, from, to []byte) error {
+func (kv *KV) deleteLocks(ctx context.Context, ref region.Ref, users engine.Range, from, to []byte) error {
 	inside := engine.Range{From: from, To: to}
 	for {
 		keys, _, err := kv.locksOf(ctx, ref, 0, from)
@@ -90,13 +93,15 @@ func (kv *KV) deleteLocks(ctx context.Context, ref region.Ref, from, to []byte) 
 		if err != nil || len(keys) == 0 {
 			return err
 		}
-		err = kv.change(ctx, ref, keys, func(_ *mvcc.Reader, w *mvcc.Writes) error {
+		c := &command{keys: keys}
+		c.decide = func(d *draft) (err error) {
 			for _, k := range keys {
-				w.Delete(engine.Lock, k.Stored)
+				d.writes.Delete(engine.Lock, k.Stored)
 			}
-			return nil
-		})
-		if err != nil {
+			c.flight, d.reset, err = kv.beginReset(ctx, ref.Region, users)
+			return err
+		}
+		if err := kv.execute(ctx, ref, c); err != nil {
 			return err
 		}
 		from = mvcc.After(keys[len(keys)-1].Stored)

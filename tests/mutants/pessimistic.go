@@ -14,7 +14,7 @@ var Pessimistic = []Mutant{
 	{"lock-before-level", "a lock is written while an older store holds the level back", "kv/txn/pessimistic.go",
 		"return &NotUpgraded{}", "return nil"},
 	{"lock-level-rises-later", "a lock that was rejected raises the level after the upgrade", "kv/internal/level/require.go",
-		"\tif g.Has(f) {\n", "\tif g.Need(f) {\n"},
+		"\tbefore := g.required", "\tg.Need(f)\n\tbefore := g.required"},
 	{"lock-level-old-response", "a lock is rejected by a response from before the upgrade", "kv/internal/level/require.go",
 		"g.heldBack[f] > before", "g.heldBack[f] >= max(before, 1)"},
 	{"lock-not-replicated", "a lock is granted without a write", "kv/txn/command.go",

@@ -38,14 +38,16 @@ func (s *suite) resetTimes() {
 	ranges := []engine.Range{{CF: engine.Raw, From: []byte("c")}}
 	s.write(&backend.Write{ResetTime: 70, Ranges: ranges})
 	s.write(&backend.Write{ResetTime: 60, Ranges: ranges})
-	mixed := put(engine.Raw, "c", "2")
-	mixed.ResetTime = 80
-	require.ErrorContains(s, s.Backend.Write(s.ctx, ref, mixed), "no operations")
+	require.EqualValues(s, 70, s.view(backend.Read{}).(withResetTime).ResetTime())
+	withBatch := put(engine.Raw, "d", "2")
+	withBatch.ResetTime = 80
+	s.write(withBatch)
 	s.Elect()
 	after := s.view(backend.Read{})
 	require.Zero(s, before.ResetTime())
-	require.EqualValues(s, 70, after.(withResetTime).ResetTime())
+	require.EqualValues(s, 80, after.(withResetTime).ResetTime())
 	require.Zero(s, after.Floor())
+	require.Equal(s, "2", s.get(after, "d"))
 	require.Equal(s, "absent", s.get(after, "c"))
 }
 

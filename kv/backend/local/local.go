@@ -175,8 +175,8 @@ func (b *Backend) checkKeys(w *backend.Write) error {
 	if size := w.Batch.Bytes(); size > EntryMax {
 		return &region.EntryTooLarge{Region: b.region.Id, Size: uint64(size), Max: EntryMax}
 	}
-	if (len(w.Ranges) > 0 || w.ResetTime != 0) && (w.Batch.Len()+len(w.Unchanged) > 0 || w.Floor != 0) {
-		return errors.Errorf("region %d: a write with ranges or a reset time can have no operations and no floor", b.region.Id)
+	if len(w.Ranges) > 0 && (w.Batch.Len()+len(w.Unchanged) > 0 || w.Floor != 0) {
+		return errors.Errorf("region %d: a write with ranges can have no operations and no floor", b.region.Id)
 	}
 	for _, op := range slices.Concat(w.Batch.Ops(), w.Unchanged) {
 		if !region.Contains(b.region, op.Key) {
