@@ -8,8 +8,6 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/errorpb"
 	"github.com/pkg/errors"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 	"github.com/flotillakv/flotilla/kv/client/internal/stream"
@@ -97,7 +95,7 @@ func (c *Client) afterFailure(ctx context.Context, p *retrier, r *region, cmd co
 		// Even if this operation ends here, the next one must not wait for the same peer.
 		c.moveOn(r, p)
 	}
-	if arrived(err) {
+	if wire.Arrived(err) {
 		p.reached, p.unanswered = true, true
 		if !wire.Repeatable(cmd) {
 			return &OutcomeUnknown{Op: p.op, Cause: err}
@@ -109,7 +107,7 @@ func (c *Client) afterFailure(ctx context.Context, p *retrier, r *region, cmd co
 	if e := ctxError(ctx, p); e != nil {
 		return e
 	}
-	if reason, final := refusal(err); final {
+	if reason, final := wire.Refusal(err); final {
 		return &Refused{Op: p.op, Reason: reason}
 	}
 	c.stores.Refresh(ctx, r.Peer.StoreId)
@@ -123,29 +121,6 @@ func (c *Client) moveOn(r *region, p *retrier) {
 		return
 	}
 	c.regions.Redirect(r, r.Next())
-}
-
-// arrived reports whether the store may have received an unanswered request.
-func arrived(err error) bool {
-	var l *stream.Lost
-	if !errors.As(err, &l) {
-		return false
-	}
-	_, refused := refusal(err)
-	return !refused
-}
-
-// refusal reports whether the server rejected the call or stream before reading a request.
-func refusal(err error) (reason string, refused bool) {
-	st, ok := status.FromError(err)
-	if !ok {
-		return "", false
-	}
-	switch st.Code() {
-	case codes.PermissionDenied, codes.Unauthenticated, codes.Unimplemented:
-		return st.Message(), true
-	}
-	return "", false
 }
 
 // afterRegionError updates the cache and backs off as the region error requires. Every

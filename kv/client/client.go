@@ -25,7 +25,7 @@ type Client struct {
 	scope      *scope.Scope
 	tickets    atomic.Uint64 // spreads requests over connections
 	followUps  tasks.Background
-	heartbeats heartbeats
+	heartbeats tasks.Delayed
 	replicas   replicas.Chooser
 	recent     recent.Clock
 	starved    atomic.Pointer[time.Time] // when readers last kept a transaction from committing
@@ -53,10 +53,11 @@ func New(l Locator, o Options) *Client {
 		Client: c.ctx, ErrClosed: ErrClosed, Locator: c.locator, Regions: c.regions, ClusterID: o.ClusterID,
 		Connections: o.Connections, DialOptions: o.dialOptions(), Patience: o.Patience, Silence: o.Silence, Env: o.Env, Logger: o.Logger,
 	}
+	c.heartbeats = tasks.Delayed{Env: o.Env, Client: c.ctx, Interval: heartbeatInterval / 2}
 	c.recent.Env = c.options.Env
 	c.replicas = replicas.Chooser{Env: c.options.Env, Zone: o.Zone, Store: c.locator.Store, Patience: c.options.Silence}
 	if s, ok := l.(locator); ok && !o.NoWatch {
-		c.following.Go(func() { c.followTopology(s.scheduler) })
+		c.following.Go(func() { c.stores.FollowTopology(s.scheduler) })
 	}
 	return c
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
@@ -143,7 +144,7 @@ func (s *sweep) endRange(ctx context.Context, from, to []byte) error {
 			return err
 		}
 		transactions := tasks.NewGroup(s.client.options.Env, sweepTransactions)
-		for _, held := range byTransaction(page) {
+		for _, held := range wire.ByTransaction(page) {
 			transactions.Start(func() error { return s.postpone(held[0], s.endTransaction(ctx, held)) })
 		}
 		if err := transactions.Wait(); err != nil {

@@ -159,7 +159,7 @@ func (c *Client) ForceEnd(ctx context.Context, start Timestamp, consent string) 
 
 // endInPart ends some locks of a decided part.
 func (c *Client) endInPart(ctx context.Context, part *EndingPart, held []*kvrpcpb.LockInfo) error {
-	if !part.prewritten && !isPessimistic(held[0]) { // the transaction has begun to commit since the plan
+	if !part.prewritten && !wire.IsPessimistic(held[0]) { // the transaction has begun to commit since the plan
 		part.prewritten = true
 		if err := c.decidePart(ctx, held[0].LockVersion, part); err != nil {
 			return err
@@ -200,7 +200,7 @@ func (c *Client) locksOf(ctx context.Context, in *scope.Keys, start Timestamp) i
 				yield(nil, err)
 				return
 			}
-			for _, held := range byTransaction(page) {
+			for _, held := range wire.ByTransaction(page) {
 				if held[0].LockVersion == uint64(start) && !yield(held, nil) {
 					return
 				}
@@ -243,7 +243,7 @@ func (c *Client) statesOfSecondaries(ctx context.Context, primary *kvrpcpb.LockI
 			if states[i] == (keyState{}) {
 				requests.Start(func() (err error) {
 					states[i], err = c.stateAt(ctx, primary.LockVersion, key)
-					if isPessimistic(states[i].lock) { // the key is not prewritten
+					if wire.IsPessimistic(states[i].lock) { // the key is not prewritten
 						states[i] = keyState{}
 					}
 					return err
@@ -315,8 +315,8 @@ func (p *EndingPart) add(held []*kvrpcpb.LockInfo) {
 		limit = brokenEndingKeys
 	}
 	p.Locks += len(held)
-	p.prewritten = p.prewritten || !isPessimistic(held[0])
-	p.Keys = append(p.Keys, lockedKeys(held[:min(len(held), limit-len(p.Keys))])...)
+	p.prewritten = p.prewritten || !wire.IsPessimistic(held[0])
+	p.Keys = append(p.Keys, wire.LockedKeys(held[:min(len(held), limit-len(p.Keys))])...)
 }
 
 func (e *Ending) consent() string {

@@ -183,7 +183,7 @@ func lockOf(in *scope.Keys, l *kvrpcpb.LockInfo) Lock {
 	ttl := time.Duration(min(l.LockTtl, uint64(math.MaxInt64/time.Millisecond))) * time.Millisecond
 	return Lock{
 		Key: in.Strip(l.Key), Primary: in.Strip(l.PrimaryLock), PrimaryOutside: in.Outside(l.PrimaryLock),
-		Start: start, Effect: effectOf(l.LockType), Pessimistic: isPessimistic(l), Expires: start.Time().Add(ttl),
+		Start: start, Effect: effectOf(l.LockType), Pessimistic: wire.IsPessimistic(l), Expires: start.Time().Add(ttl),
 	}
 }
 

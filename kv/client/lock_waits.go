@@ -15,6 +15,7 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 // lockWaitsTimeout is how long LockWaits waits for one store.
@@ -77,7 +78,7 @@ func (c *Client) waitsOn(ctx context.Context, in *scope.Keys, store uint64) ([]L
 		c.scope.Mark(header)
 		a, err = s.Lane(0).RPC.GetLockWaitInfo(ctx, &kvrpcpb.GetLockWaitInfoRequest{Context: header})
 	}
-	switch reason, final := refusal(err); {
+	switch reason, final := wire.Refusal(err); {
 	case err == nil:
 		own := slices.DeleteFunc(a.Entries, func(e *deadlock.WaitForEntry) bool { return in.Outside(e.Key) })
 		return lockWaitsOf(in, own, store), refused(op, cmp.Or(a.Error, a.RegionError.GetMessage()))

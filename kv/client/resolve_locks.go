@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 // ResolveLocks ends locks that [Client.Locks] has returned, as a reader would that met them: it
@@ -31,7 +33,7 @@ func (c *Client) ResolveLocks(ctx context.Context, locks []Lock) (alive int, err
 			infos[i].LockType = kvrpcpb.Op_PessimisticLock
 		}
 	}
-	for _, held := range byTransaction(infos) {
+	for _, held := range wire.ByTransaction(infos) {
 		now, err := c.timestamp(ctx)
 		if err != nil {
 			return 0, err

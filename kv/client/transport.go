@@ -3,12 +3,8 @@ package client
 import (
 	"context"
 
-	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
-	"github.com/pkg/errors"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/kv/client/internal/connections"
@@ -58,21 +54,7 @@ func (c *Client) exchange(ctx context.Context, s *connections.Store, r *region, 
 	if request == nil {
 		ctx, cancel := c.stores.Unary(ctx, r)
 		defer cancel()
-		return callUnary(ctx, cmd, lane, header)
+		return wire.CallUnary(ctx, cmd, lane, header)
 	}
 	return lane.Call(ctx, r, request, bytes)
-}
-
-// callUnary makes a unary call. Its error distinguishes a request that was not sent from
-// one whose response was lost.
-func callUnary(ctx context.Context, cmd command, l *stream.Lane, header *kvrpcpb.Context) (answer, error) {
-	var reached peer.Peer
-	a, err := wire.Call(ctx, cmd, l.RPC, header, grpc.Peer(&reached))
-	switch {
-	case err == nil:
-		return a, nil
-	case reached.Addr == nil:
-		return nil, errors.WithMessage(stream.ErrNotSent, err.Error())
-	}
-	return nil, &stream.Lost{Cause: err}
 }

@@ -83,8 +83,8 @@ func (tx *Tx) prepare(ctx context.Context) (*committer, error) {
 // decide returns the commit timestamp as soon as the transaction has committed, and keeps its
 // locks alive until then.
 func (k *committer) decide(ctx context.Context) (version uint64, err error) {
-	k.tx.client.heartbeats.add(&k.renewal)
-	defer k.tx.client.heartbeats.remove(&k.renewal)
+	k.tx.client.heartbeats.Add(&k.renewal.entry, &k.renewal)
+	defer k.tx.client.heartbeats.Remove(&k.renewal.entry)
 	switch err := k.prewrite(ctx); {
 	case err != nil && k.mayCommit():
 		return k.afterDoubt(ctx, err)
@@ -205,7 +205,7 @@ func (c *Client) sendAll(ctx context.Context, name string, b *batch, ask func([]
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, name, from, to, &taken, ask))
 		if err == nil {
-			_, err = blockingLocks(name, keyErrors(a)...)
+			_, err = blockingLocks(name, wire.KeyErrors(a)...)
 		}
 		return taken, err
 	})

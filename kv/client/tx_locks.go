@@ -6,9 +6,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 // read repeats a read until no lock blocks it.
@@ -30,7 +31,7 @@ func (tx *Tx) send(ctx context.Context, t target, p *retrier, reader uint64) (a 
 		if err != nil {
 			return nil, nil, err
 		}
-		locks, err := blockingLocks(t.name, keyErrors(a)...)
+		locks, err := blockingLocks(t.name, wire.KeyErrors(a)...)
 		if err != nil || len(locks) == 0 {
 			return a, r, err
 		}
@@ -58,7 +59,7 @@ func (tx *Tx) handleLocks(ctx context.Context, locks []*kvrpcpb.LockInfo, reader
 	if reader == 0 && slices.ContainsFunc(locks, func(l *kvrpcpb.LockInfo) bool { return l.LockVersion > tx.start }) {
 		return 0, ErrConflict
 	}
-	for _, held := range byTransaction(locks) {
+	for _, held := range wire.ByTransaction(locks) {
 		start := held[0].LockVersion
 		now, err := tx.client.timestamp(ctx)
 		if err != nil {
@@ -70,7 +71,7 @@ func (tx *Tx) handleLocks(ctx context.Context, locks []*kvrpcpb.LockInfo, reader
 			return 0, err
 		case status.later && reader > 0:
 			tx.pass(start)
-		case status.live && isPessimistic(held[0]):
+		case status.live && wire.IsPessimistic(held[0]):
 			// Its holder may be waiting for a lock of this transaction, and no store would see the cycle.
 			return 0, ErrConflict
 		case status.live:
@@ -82,37 +83,6 @@ func (tx *Tx) handleLocks(ctx context.Context, locks []*kvrpcpb.LockInfo, reader
 		}
 	}
 	return 0, nil
-}
-
-// byTransaction groups locks by their transactions, the oldest first. Locks that name different
-// primary keys do not share a fate, and neither do pessimistic locks and others.
-func byTransaction(locks []*kvrpcpb.LockInfo) (groups [][]*kvrpcpb.LockInfo) {
-	phase := func(l *kvrpcpb.LockInfo) int {
-		if isPessimistic(l) {
-			return 0
-		}
-		return 1
-	}
-	compare := func(a, b *kvrpcpb.LockInfo) int {
-		return cmp.Or(cmp.Compare(a.LockVersion, b.LockVersion), bytes.Compare(a.PrimaryLock, b.PrimaryLock), cmp.Compare(phase(a), phase(b)))
-	}
-	for _, l := range slices.SortedStableFunc(slices.Values(locks), compare) {
-		if n := len(groups); n == 0 || compare(groups[n-1][0], l) != 0 {
-			groups = append(groups, nil)
-		}
-		groups[len(groups)-1] = append(groups[len(groups)-1], l)
-	}
-	return groups
-}
-
-func isPessimistic(l *kvrpcpb.LockInfo) bool { return l.GetLockType() == kvrpcpb.Op_PessimisticLock }
-
-func lockedKeys(locks []*kvrpcpb.LockInfo) [][]byte {
-	keys := make([][]byte, len(locks))
-	for i, l := range locks {
-		keys[i] = l.Key
-	}
-	return keys
 }
 
 func (tx *Tx) pass(start uint64) {
@@ -127,34 +97,6 @@ func (tx *Tx) passing() []uint64 {
 	return tx.passed[:len(tx.passed):len(tx.passed)]
 }
 
-// pairsAnswer is the response to a batch get or a scan.
-type pairsAnswer interface {
-	GetPairs() []*kvrpcpb.KvPair
-	GetError() *kvrpcpb.KeyError
-}
-
-// keyErrors returns the key errors of a response. Elements may be nil.
-func keyErrors(a answer) (errs []*kvrpcpb.KeyError) {
-	switch a := a.(type) {
-	case interface{ GetErrors() []*kvrpcpb.KeyError }:
-		return a.GetErrors()
-	case pairsAnswer:
-		for _, pair := range a.GetPairs() {
-			errs = append(errs, pair.Error)
-		}
-		return append(errs, a.GetError())
-	case interface{ GetError() *kvrpcpb.KeyError }:
-		return []*kvrpcpb.KeyError{a.GetError()}
-	}
-	return nil
-}
-
-// lockLost reports whether a key error says that another client has ended a pessimistic lock of the
-// transaction. The protocol has no field for that.
-func lockLost(e *kvrpcpb.KeyError) bool {
-	return strings.Contains(e.GetAbort(), "PessimisticLockNotFound") || strings.Contains(e.GetAbort(), "PessimisticLockRolledBack")
-}
-
 // blockingLocks returns the locks that blocked a command, or an error if it failed for
 // another reason.
 func blockingLocks(op string, errs ...*kvrpcpb.KeyError) (locks []*kvrpcpb.LockInfo, err error) {
@@ -163,7 +105,7 @@ func blockingLocks(op string, errs ...*kvrpcpb.KeyError) (locks []*kvrpcpb.LockI
 		case e == nil:
 		case e.Locked != nil:
 			locks = append(locks, e.Locked)
-		case e.Conflict != nil || e.Retryable != "" || lockLost(e):
+		case e.Conflict != nil || e.Retryable != "" || wire.LockLost(e):
 			return nil, ErrConflict
 		default:
 			return nil, refused(op, cmp.Or(e.Abort, "a key error of an unknown kind"))

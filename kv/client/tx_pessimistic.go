@@ -248,7 +248,7 @@ func (l *locker) hold(keys [][]byte, forUpdate uint64) {
 	if l.primary == nil {
 		l.primary = keys[0]
 		l.renewal = renewal{tx: l.tx, primary: l.primary, ttl: lockTTL, limit: maxLockAge}
-		l.tx.client.heartbeats.add(&l.renewal)
+		l.tx.client.heartbeats.Add(&l.renewal.entry, &l.renewal)
 	}
 }
 
@@ -282,7 +282,7 @@ func (l *locker) handOver(items []item) {
 func (l *locker) end() (release func(context.Context) error) {
 	tx, c := l.tx, l.tx.client
 	if l.primary != nil {
-		c.heartbeats.remove(&l.renewal)
+		c.heartbeats.Remove(&l.renewal.entry)
 	}
 	maps.DeleteFunc(l.held, func(key string, _ heldLock) bool { return l.unsure[key] })
 	held, unsure := sortedKeys(l.held), sortedKeys(l.unsure)

@@ -57,11 +57,11 @@ func (c *Client) chainFrom(ctx context.Context, start uint64, primary []byte) (c
 	for ch.last = primary; ; ch.last = ch.state.lock.PrimaryLock {
 		if first, again := seen[string(ch.last)]; again {
 			ch.cycle = ch.links[first:]
-			ch.last, ch.state = slices.MinFunc(lockedKeys(ch.cycle), bytes.Compare), keyState{}
+			ch.last, ch.state = slices.MinFunc(wire.LockedKeys(ch.cycle), bytes.Compare), keyState{}
 			return ch, nil
 		}
 		ch.state, err = c.stateAt(ctx, start, ch.last)
-		if err != nil || ch.state.lock == nil || isPessimistic(ch.state.lock) || bytes.Equal(ch.state.lock.PrimaryLock, ch.last) {
+		if err != nil || ch.state.lock == nil || wire.IsPessimistic(ch.state.lock) || bytes.Equal(ch.state.lock.PrimaryLock, ch.last) {
 			return ch, err
 		}
 		seen[string(ch.last)] = len(ch.links)
@@ -98,5 +98,5 @@ func (c *Client) followPrimaries(ctx context.Context, check wire.Check) (txStatu
 	if err != nil || status.live {
 		return status, err
 	}
-	return status, c.resolve(ctx, check.Start, status.commit, lockedKeys(ch.links))
+	return status, c.resolve(ctx, check.Start, status.commit, wire.LockedKeys(ch.links))
 }

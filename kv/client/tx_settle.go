@@ -75,7 +75,7 @@ func (c *Client) settle(ctx context.Context, start uint64, primary []byte) (comm
 func (c *Client) checkNotCollected(ctx context.Context, start uint64, primary []byte) error {
 	a, _, err := c.do(ctx, c.atKey(primary, &wire.Get{Key: primary, At: start}))
 	if err == nil {
-		_, err = blockingLocks("settle", keyErrors(a)...) // a store reports a lock only to a read that it accepts
+		_, err = blockingLocks("settle", wire.KeyErrors(a)...) // a store reports a lock only to a read that it accepts
 	}
 	return err
 }

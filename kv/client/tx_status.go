@@ -26,7 +26,7 @@ func expired(l *kvrpcpb.LockInfo, now uint64) bool {
 
 // checkOf returns the request for the status of a lock's transaction.
 func checkOf(l *kvrpcpb.LockInfo, reader, now uint64) wire.Check {
-	return wire.Check{Primary: l.PrimaryLock, Start: l.LockVersion, Reader: reader, Now: now, Expired: expired(l, now), Pessimistic: isPessimistic(l)}
+	return wire.Check{Primary: l.PrimaryLock, Start: l.LockVersion, Reader: reader, Now: now, Expired: expired(l, now), Pessimistic: wire.IsPessimistic(l)}
 }
 
 // txStatus is the state of a transaction.
@@ -138,16 +138,16 @@ func (c *Client) checkSecondaries(ctx context.Context, primary *kvrpcpb.LockInfo
 	return found, err
 }
 
-// endLocks ends a group of byTransaction, whose transaction has the given outcome.
+// endLocks ends a group of wire.ByTransaction, whose transaction has the given outcome.
 //
 // Pessimistic locks are only ever released. The outcome comes from the primary key that they name,
 // which the transaction may have replaced. It may even have prewritten and committed since the locks
 // were read, and a rollback would then destroy a committed write.
 func (c *Client) endLocks(ctx context.Context, held []*kvrpcpb.LockInfo, commit uint64) error {
-	if isPessimistic(held[0]) {
-		return c.releaseLocks(ctx, held[0].LockVersion, lockedKeys(held))
+	if wire.IsPessimistic(held[0]) {
+		return c.releaseLocks(ctx, held[0].LockVersion, wire.LockedKeys(held))
 	}
-	return c.resolve(ctx, held[0].LockVersion, commit, lockedKeys(held))
+	return c.resolve(ctx, held[0].LockVersion, commit, wire.LockedKeys(held))
 }
 
 // releaseLocks removes the pessimistic locks of a transaction on the keys.

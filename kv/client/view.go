@@ -12,6 +12,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
 // Replica selects the replicas that serve the reads of [Client.ViewWith].
@@ -194,7 +195,7 @@ func (tx *Tx) beforeLocks(a answer) (before uint64) {
 	if tx.route.oldest == tx.start {
 		return 0
 	}
-	for _, e := range keyErrors(a) {
+	for _, e := range wire.KeyErrors(a) {
 		if e == nil {
 			continue
 		}

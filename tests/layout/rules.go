@@ -156,7 +156,7 @@ var layers = []layer{
 	{"kv/client/internal/recent", []string{"env"}},
 	{"kv/client/internal/replicas", []string{"env", "kv/client/internal/cache"}},
 	{"kv/client/internal/wire", []string{"kv/client/internal/stream", "internal/kvfields", "proto/decided", "proto/unknown"}},
-	{"kv/client/internal/connections", []string{"env", "kv/client/internal/cache", "kv/client/internal/stream", "network"}},
+	{"kv/client/internal/connections", []string{"proto/topologypb", "scheduler/client", "env", "kv/client/internal/cache", "kv/client/internal/stream", "network"}},
 	{"kv/client/internal/scope", []string{"env", "internal/keyspace", "internal/kvfields", "kv/client/internal/cache", "kv/client/internal/wire", "kv/mvcc", "kv/request", "proto/kind"}},
 	{"kv/client", []string{"proto/feedpb", "internal/keyspace", "proto/kind", "kv/client/internal/...", "proto/topologypb", "internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "proto/codec", "internal/kvfields"}},
 	{"kv/internal/keptsettings", []string{"kv/internal/textsum", "internal/settingscopy"}},

@@ -1,4 +1,4 @@
-package client
+package connections
 
 import (
 	"time"
@@ -12,24 +12,24 @@ import (
 // command's, gains nothing from a watch, and so costs the scheduler none.
 const watchDelay = time.Second
 
-// followTopology keeps the cached regions and addresses current until the client closes. Without a
+// FollowTopology keeps the cached regions and addresses current until the client closes. Without a
 // watch, region errors and failed connections correct them.
-func (c *Client) followTopology(s *scheduler.Client) {
-	if env.Real().Sleep(c.ctx, watchDelay) != nil {
+func (p *Pool) FollowTopology(s *scheduler.Client) {
+	if env.Real().Sleep(p.Client, watchDelay) != nil {
 		return
 	}
-	s.FollowTopology(c.ctx, &topologypb.WatchRequest{
+	s.FollowTopology(p.Client, &topologypb.WatchRequest{
 		Kinds: []topologypb.Kind{topologypb.Kind_STORE, topologypb.Kind_REGION}, SkipRegionSnapshot: true,
 	}, func(resp *topologypb.WatchResponse) {
 		if resp.Snapshot {
-			c.regions.Missed()
+			p.Regions.Missed()
 		}
 		for _, change := range resp.Changes { // a removed region has no value, and its successor replaces it
 			if r := change.GetRegion(); r != nil {
-				c.regions.Update(r.Meta, r.Leader)
+				p.Regions.Update(r.Meta, r.Leader)
 			}
 			if store := change.GetStore().GetMeta(); store != nil {
-				c.stores.Update(c.ctx, store)
+				p.Update(p.Client, store)
 			}
 		}
 	})
