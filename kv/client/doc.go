@@ -4,6 +4,7 @@
 // [Client.Put], [Client.Scan] and related methods for raw keys, or [Client.Update] and
 // [Client.View] for transactions. A cluster holds only one of the two kinds of data, and
 // its first write decides which. A keyspace of API V2 holds both; see Options.Keyspace.
+// [Client.Watch] follows the changes of either kind.
 //
 // A Client is safe for concurrent use and should be shared, because it sends concurrent requests
 // in batches. It sends every request to a region's leader, except for the reads of [Client.ViewWith].

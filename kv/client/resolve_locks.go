@@ -33,6 +33,10 @@ func (c *Client) ResolveLocks(ctx context.Context, locks []Lock) (alive int, err
 			infos[i].LockType = kvrpcpb.Op_PessimisticLock
 		}
 	}
+	return c.resolveLocks(ctx, infos)
+}
+
+func (c *Client) resolveLocks(ctx context.Context, infos []*kvrpcpb.LockInfo) (alive int, err error) {
 	for _, held := range wire.ByTransaction(infos) {
 		now, err := c.timestamp(ctx)
 		if err != nil {

@@ -2,9 +2,12 @@ package client
 
 import (
 	"context"
+	"errors"
 	"iter"
 
-	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/client/internal/changes"
+	"github.com/flotillakv/flotilla/kv/client/internal/watch"
 	"github.com/flotillakv/flotilla/proto/feedpb"
 )
 
@@ -13,7 +16,7 @@ type Watch struct {
 	From, To []byte // the keys in [From, To); an empty To means no upper bound
 
 	// After is the position after which the changes begin. If its time is zero, the watch chooses
-	// the present, and names it in its first EventResolved. Only contents precede that event.
+	// the present, and names it in its first EventResolved.
 	After Position
 
 	// Until ends the watch, unless it is zero. No later change is delivered, and the last event is
@@ -27,6 +30,9 @@ type Watch struct {
 	// Transactions delivers the changes in the order of their commits, with EventCommit after each
 	// transaction. Otherwise only the changes of each key are in order, and a change may precede
 	// EventResolved of an earlier time. A watch that resumes there repeats that change.
+	//
+	// The watch buffers about 64 MiB, plus the largest transaction. It reads a longer past in
+	// several passes, for each of which the stores scan the range again.
 	Transactions bool
 
 	// Raw watches raw keys. They have no history, so the watch always begins with their contents, and
@@ -38,9 +44,9 @@ type Watch struct {
 // These match the errors of a watch that cannot begin. For a position below the GC safe point, the
 // error matches [ErrTooOld].
 var (
-	ErrOtherCluster   = errcode.New(errcode.FailedPrecondition, "the position belongs to another cluster")
-	ErrFuturePosition = errcode.New(errcode.InvalidRequest, "the position is in the future")
-	ErrCannotWatch    = errcode.New(errcode.FailedPrecondition, "the cluster cannot serve this watch")
+	ErrOtherCluster   = watch.ErrOtherCluster   // the position belongs to another cluster
+	ErrFuturePosition = watch.ErrFuturePosition // it is over a second ahead of the scheduler's clock
+	ErrCannotWatch    = watch.ErrCannotWatch    // a member runs an earlier release, or TiKV
 )
 
 // FeedTransport is the additional interface that a [Transport] needs for watches.
@@ -63,5 +69,37 @@ type FeedStream interface {
 // unavailable cluster until ctx ends. A slow caller delays only its own watch, but fails with
 // [ErrTooOld] if it falls behind the GC safe point.
 func (c *Client) Watch(ctx context.Context, w Watch) iter.Seq2[Event, error] {
-	return func(yield func(Event, error) bool) { yield(Event{}, ErrCannotWatch) }
+	return func(yield func(Event, error) bool) {
+		running, cancel := either(ctx, c.ctx)
+		defer cancel()
+		err := c.watch(running, w, yield)
+		if reason, ok := errors.AsType[watch.Refused](err); ok {
+			err = &Refused{Op: "watch", Reason: string(reason)}
+		} else if u, ok := errors.AsType[*watch.Unavailable](err); ok {
+			err = &Unavailable{Op: "watch", Took: u.Took, Cause: u.Cause}
+		} else if err != nil && err == running.Err() {
+			err = &Canceled{Op: "watch", Cause: err}
+		}
+		if err != nil {
+			yield(Event{}, closedError(c.ctx, err))
+		}
+	}
+}
+
+func (c *Client) watch(ctx context.Context, w Watch, yield func(Event, error) bool) error {
+	mode := keyspace.Txn
+	if w.Raw {
+		mode = keyspace.Raw
+	}
+	in, err := c.keys(ctx, mode)
+	if err != nil {
+		return err
+	}
+	what := changes.Options{After: uint64(w.After.Time), Until: uint64(w.Until), Contents: w.Contents, Transactions: w.Transactions, Raw: w.Raw}
+	what.Start, what.End = in.Range(w.From, w.To)
+	return watch.Run(ctx, watch.Config{
+		Options: what, AfterCluster: w.After.Cluster, ClusterID: c.options.ClusterID, V2: c.scope.V2(in), AllKeyspaces: c.options.AllKeyspaces,
+		Budget: c.options.Budget, Cluster: watched{c}, Keys: in, Regions: c.regions, Env: c.options.Env, Logger: c.options.Logger,
+		IsFinal: func(err error) bool { return errors.As(err, new(*Refused)) },
+	}, func(e changes.Event, cluster uint64) bool { return yield(eventOf(in, e, cluster), nil) })
 }

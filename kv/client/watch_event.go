@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/kv/client/internal/changes"
+	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 )
 
 // EventKind says what an [Event] reports.
@@ -40,6 +42,23 @@ type Event struct {
 	DeletedAt Timestamp // the latest time of the range deletions that caused a reset, or zero
 
 	Position Position // of EventResolved
+}
+
+func eventOf(in *scope.Keys, from changes.Event, cluster uint64) Event {
+	c := from.Change
+	e := Event{Kind: EventKind(from.Kind), Key: in.Strip(c.GetKey()), Start: Timestamp(c.GetStart()), Commit: Timestamp(c.GetCommit())}
+	switch e.Kind {
+	case EventPut:
+		if e.Value, e.Contents = present(c.Value), from.Contents; c.Expires != 0 {
+			e.Expires = time.UnixMilli(int64(c.Expires))
+		}
+	case EventReset:
+		e.From, e.To = in.StripRange(from.Reset.Start, from.Reset.End)
+		e.At, e.DeletedAt = Timestamp(from.Reset.After), Timestamp(from.Reset.DeletedAt)
+	case EventResolved:
+		e.Position = Position{Cluster: cluster, Time: Timestamp(from.Resolved)}
+	}
+	return e
 }
 
 // Position is a point in the history of one cluster, after which a watch can resume. Its text is the

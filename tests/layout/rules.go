@@ -156,8 +156,11 @@ var layers = []layer{
 	{"kv/client/internal/recent", []string{"env"}},
 	{"kv/client/internal/replicas", []string{"env", "kv/client/internal/cache"}},
 	{"kv/client/internal/wire", []string{"kv/client/internal/stream", "internal/kvfields", "proto/decided", "proto/unknown"}},
-	{"kv/client/internal/connections", []string{"proto/topologypb", "scheduler/client", "env", "kv/client/internal/cache", "kv/client/internal/stream", "network"}},
+	{"kv/client/internal/connections", []string{"proto/feedpb", "proto/topologypb", "scheduler/client", "env", "kv/client/internal/cache", "kv/client/internal/stream", "network"}},
 	{"kv/client/internal/scope", []string{"env", "internal/keyspace", "internal/kvfields", "kv/client/internal/cache", "kv/client/internal/wire", "kv/mvcc", "kv/request", "proto/kind"}},
+	{"kv/client/internal/changes", []string{"proto/feedpb"}},
+	{"kv/client/internal/watch", []string{"env", "internal/errcode", "internal/keyspace", "kv/client/internal/cache", "kv/client/internal/changes", "kv/client/internal/scope",
+		"kv/client/internal/tasks", "kv/client/internal/wire", "kv/request", "proto/feedpb"}},
 	{"kv/client", []string{"proto/feedpb", "internal/keyspace", "proto/kind", "kv/client/internal/...", "proto/topologypb", "internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "proto/codec", "internal/kvfields"}},
 	{"kv/internal/keptsettings", []string{"kv/internal/textsum", "internal/settingscopy"}},
 	{"kv/internal/transfers", []string{"internal/settingscopy", "internal/transferwire", "snap"}},
@@ -294,7 +297,7 @@ var fences = []fence{
 	{"go.etcd.io/etcd/...", []string{"go.etcd.io/etcd/api/..."}, []string{"scheduler/storage", "scheduler/internal/member", "tests/..."}},
 	{"go.etcd.io/etcd/api/...", nil, []string{"scheduler/storage", "scheduler/internal/member", "scheduler/server", "cmd/flotilla/internal/etcdsource"}}, // messages only
 	{"go.etcd.io/raft/...", nil, nil},
-	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "internal/caller", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/internal/arrival", "kv/internal/inspect", "kv/internal/slowlog", "kv/client", "kv/client/internal/connections", "kv/client/internal/wire", "kv/node",
+	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "internal/caller", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/internal/arrival", "kv/internal/inspect", "kv/internal/slowlog", "kv/client", "kv/client/internal/connections", "kv/client/internal/watch", "kv/client/internal/wire", "kv/node",
 		"kv/internal/closedrpc", "kv/internal/feedrpc", "kv/internal/figures", "kv/internal/level", "kv/internal/detector", "kv/internal/destroyrange", "kv/internal/resolvelock", "scheduler/internal/audit", "scheduler/internal/keybrowser", "scheduler/internal/storecall", "scheduler/internal/storeprobe",
 		"scheduler/internal/access", "scheduler/internal/gcservice", "scheduler/internal/newer",
 		"scheduler/server", "scheduler/client", "scheduler/locks", "backup", "cmd/...", "tests/..."}},
@@ -331,7 +334,7 @@ var deterministic = []string{
 	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/contacts", "raftstore/internal/lease", "raftstore/internal/flushed", "raftstore/internal/readqueue", "internal/raftframe", "internal/keyspace", "internal/waitgraph", "tests/sim", "tests/sim/groups", "tests/isolation",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
 	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict", "scheduler/internal/plan", "scheduler/internal/finding", "scheduler/internal/replica",
-	"scheduler/internal/catalog/lifecycle", "raftstore/internal/members",
+	"scheduler/internal/catalog/lifecycle", "raftstore/internal/members", "kv/client/internal/changes",
 }
 
 // Deterministic reports whether a package, by its import path, is one of them.

@@ -69,6 +69,14 @@ func (c *Cache) Locate(ctx context.Context, key []byte) (*Region, error) {
 		func() (*metapb.Region, *metapb.Peer, error) { return c.locator.Region(ctx, key) })
 }
 
+// Refresh looks up the region that holds key, even if it is cached. After an error the entry remains.
+func (c *Cache) Refresh(ctx context.Context, key []byte) error {
+	_, err := c.lookup(ctx,
+		func() *Region { return nil },
+		func() (*metapb.Region, *metapb.Peer, error) { return c.locator.Region(ctx, key) })
+	return err
+}
+
 // LocateBefore returns the region that holds the keys just before end; an empty end is the
 // end of the key space.
 func (c *Cache) LocateBefore(ctx context.Context, end []byte) (*Region, error) {

@@ -1,6 +1,8 @@
 package connections
 
 import (
+	"sync"
+
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
@@ -13,6 +15,10 @@ import (
 type Store struct {
 	Addr  string
 	lanes []*lane
+
+	mu     sync.Mutex
+	feeds  *grpc.ClientConn // nil until the first watch
+	closed bool
 }
 
 type lane struct {
@@ -42,5 +48,10 @@ func (s *Store) close(cause error) {
 	for _, l := range s.lanes {
 		l.Fail(cause)
 		_ = l.conn.Close() // closing twice is the only failure
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed = true; s.feeds != nil {
+		_ = s.feeds.Close() // as above
 	}
 }

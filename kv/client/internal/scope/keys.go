@@ -61,6 +61,14 @@ func (k *Keys) Outside(whole []byte) bool { return !bytes.HasPrefix(whole, k.pre
 // Strip returns a whole key without the prefix. A key outside the keyspace stays whole.
 func (k *Keys) Strip(whole []byte) []byte { return bytes.TrimPrefix(whole, k.prefix) }
 
+// StripRange returns copies of whole bounds without the prefix. The keyspace's end becomes empty.
+func (k *Keys) StripRange(start, end []byte) (from, to []byte) {
+	if k.Outside(end) {
+		end = nil
+	}
+	return bytes.Clone(k.Strip(start)), bytes.Clone(k.Strip(end))
+}
+
 // StripAll is like Strip for a list.
 func (k *Keys) StripAll(whole [][]byte) (keys [][]byte) {
 	for _, key := range whole {

@@ -146,6 +146,12 @@ func (s *Scope) Context(r *cache.Region, cmd wire.Command) *kvrpcpb.Context {
 	return c
 }
 
+// V2 reports whether requests for the keys that LookUp has returned use API V2.
+func (s *Scope) V2(keys *Keys) bool {
+	k := s.found.Load()
+	return keys == wholeRawV2 || k != nil && k.V2()
+}
+
 // Mark adds to a context what all requests of the client have in common.
 func (s *Scope) Mark(c *kvrpcpb.Context) {
 	if k := s.found.Load(); k != nil && k.V2() {

@@ -1,0 +1,51 @@
+package connections
+
+import (
+	"context"
+
+	"github.com/pkg/errors"
+	"google.golang.org/grpc"
+
+	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/proto/feedpb"
+)
+
+// Feed is a stream of a store's change feed.
+type Feed = grpc.GenericClientStream[feedpb.WatchRequest, feedpb.WatchResponse]
+
+// Feed opens a stream, which ends with ctx. If the last stream to the store has failed, it first
+// checks the address.
+func (p *Pool) Feed(ctx context.Context, id uint64, failed bool) (*Feed, error) {
+	if failed {
+		brief, cancel := context.WithTimeout(ctx, addressAge)
+		p.Refresh(brief, id)
+		cancel()
+	}
+	s, err := p.Get(ctx, id)
+	if err != nil {
+		return nil, errors.New(err.Error()) // the scheduler's status must not count as the store's
+	}
+	conn, err := s.feedConn(p)
+	if err != nil {
+		return nil, err
+	}
+	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, feedpb.Watch)
+	if err != nil {
+		return nil, err
+	}
+	return &Feed{ClientStream: stream}, nil
+}
+
+// feedConn returns the connection that all watches share. It carries no commands, because a store
+// may close the connection of a watcher that does not read.
+func (s *Store) feedConn(p *Pool) (_ *grpc.ClientConn, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return nil, p.ErrClosed
+	}
+	if s.feeds == nil {
+		s.feeds, err = network.Dial(s.Addr, p.DialOptions...)
+	}
+	return s.feeds, err
+}
