@@ -85,20 +85,24 @@ func checkEpoch(t time.Time) error {
 
 // Resolve returns the moment's timestamp. The scheduler's clock counts, not this machine's.
 func (m *Moment) Resolve(now client.Timestamp) (client.Timestamp, error) {
-	t := m.time
-	switch {
-	case m.timestamp > now || t.After(now.Time().Add(time.Second)): // ViewAt waits that long for a clock that lags
+	if m.timestamp > now || m.time.After(now.Time().Add(time.Second)) { // ViewAt waits that long for a clock that lags
 		return 0, Usage(fmt.Errorf("--at %s is in the future: the cluster's time is %s", m.text, WallTime(now.Time())))
-	case m.timestamp != 0:
-		return m.timestamp, nil
-	case !t.IsZero():
-		return client.TimestampOf(t), nil
 	}
-	t = now.Time().Add(-m.ago)
-	if err := checkEpoch(t); err != nil {
+	if err := checkEpoch(now.Time().Add(-m.ago)); err != nil {
 		return 0, Usage(fmt.Errorf("--at %s: %w", m.text, err))
 	}
-	return min(client.TimestampOf(t), now), nil
+	return m.At(now), nil
+}
+
+// At is like Resolve, but accepts the future, and returns 0 for a time before 1970.
+func (m *Moment) At(now client.Timestamp) client.Timestamp {
+	switch {
+	case m.timestamp != 0:
+		return m.timestamp
+	case !m.time.IsZero():
+		return client.TimestampOf(m.time)
+	}
+	return min(client.TimestampOf(now.Time().Add(-m.ago)), now)
 }
 
 // WallTime formats a time so that --at accepts it.

@@ -104,7 +104,8 @@ keys unless you give --txn. See docs/use/keyspaces.md.
 	f.AddKeyspace(c)
 	c.PersistentFlags().BoolVar(&f.txn, "txn", false, "run the command as one transaction")
 	c.PersistentFlags().Var(&f.at, "at", momentHelp+"; only for get, scan, count and export; implies --txn")
-	c.AddCommand(kvPut(con, f), kvGet(con, f), kvRemove(con, f), kvScan(con, f), kvCount(con, f), kvSwap(con, f), kvImport(con, f), kvExport(con, f))
+	c.AddCommand(kvPut(con, f), kvGet(con, f), kvRemove(con, f), kvScan(con, f), kvCount(con, f), kvSwap(con, f), kvImport(con, f), kvExport(con, f),
+		kvWatch(con, f))
 	return c
 }
 
