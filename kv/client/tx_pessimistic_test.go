@@ -418,7 +418,11 @@ func lateLock(t *testing.T, s *realStore) {
 	c := s.relay(t, client.Options{})
 	tx := c.begin(t, pessimistic)
 	q := c.lockInDoubt(t, tx, "late/a", false)
-	require.NoError(t, tx.Rollback(t.Context()))
+	await(t, "the canceled call has rolled back in the background", func() bool {
+		h, err := s.Client().History(t.Context(), []byte("late/a"))
+		require.NoError(t, err)
+		return len(h.Records) > 0
+	})
 	s.deliver(t, q)
 	require.Empty(t, s.locks(t, "late/"))
 }
