@@ -139,14 +139,15 @@ func (i *installer) run(ctx context.Context) error {
 }
 
 // clearRange deletes in steps of clearKeys. A range that is empty, as that of a new
-// peer, costs one seek.
+// peer, gets no tombstone. An engine without tables has none, and is called all the same,
+// so that its followers learn of every snapshot.
 func (i *installer) clearRange(ctx context.Context, r engine.Range) error {
 	for from := r.From; ; {
 		if err := context.Cause(ctx); err != nil {
 			return err
 		}
 		to, some, err := i.clearStep(engine.Range{CF: r.CF, From: from, To: r.To})
-		if err != nil || !some {
+		if err != nil || !some && i.tables != nil {
 			return err
 		}
 		if i.seq, err = i.engine.DeleteRange(r.CF, from, to); err != nil {
