@@ -334,6 +334,26 @@ func TestClosedTimeAndQuestionsWaitForAFlight(t *testing.T) {
 	require.Equal(t, "new", waiting.value)
 }
 
+func TestClosedTimeAndQuestionsWaitForTheResetTime(t *testing.T) {
+	c := newClosing(t, 3, oneRegion)
+	c.commit(1, "k", "old")
+	before := c.closeAll()
+	c.lost = func(m *raft_serverpb.RaftMessage) bool { return m.Message.MsgType == eraftpb.MessageType_MsgAppend }
+	var err error
+	deleted := c.task(func() { err = c.kvs[1].DeleteRange(t.Context(), firstRef, []byte("j"), nil) })
+	c.pass(4 * pullTicks)
+	closed := c.closedOn(2, "k")
+	waiting := c.beginGet(2, asFollower(firstRef), c.timestamp(), "k")
+	c.settle()
+
+	c.lost = nil
+	c.until("the deletion and the read", func() bool { return deleted() && waiting.ended() })
+	require.NoError(t, err)
+	require.NoError(t, waiting.err)
+	require.Empty(t, waiting.value)
+	require.Greater(t, c.nodes[1].status().ResetTime, max(before, closed))
+}
+
 func TestClosedTimeWaitsOnlyOnceForAFlight(t *testing.T) {
 	c := newClosing(t, 3, func(m *manual) { m.bootPair(1) })
 	c.commit(1, "a", "old")

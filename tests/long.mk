@@ -189,6 +189,10 @@ catalog-mutants: ## the same for the creation, drop and recovery of keyspaces (3
 level-mutants: ## the same for feature levels and expired values (a few minutes)
 	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestLevelMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: reset-mutants
+reset-mutants: ## the same for the reset times of range deletions (3 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestResetTimeMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: gate-mutants
 gate-mutants: ## the same for keyspaces and rights on a store (a few minutes)
 	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestGateMutants ./tests/mutants $(MUTANTS_FLAGS)

@@ -77,6 +77,38 @@ func TestFirstPessimisticLockRaisesTheLevel(t *testing.T) {
 	require.Contains(t, string(text), "flotilla store, format 4\n")
 }
 
+// since returns the time from which a store lets watches continue.
+func (c *cluster) since(store int) (since uint64) {
+	c.t.Helper()
+	require.Eventually(c.t, func() bool {
+		since, _ = c.nodes[store].feedsSince(c.t.Context()) // 0 after an error
+		return since != 0
+	}, patience, 10*time.Millisecond)
+	return since
+}
+
+// The level of watches includes that of keyspaces, although this cluster has never had a catalog.
+func TestLevelOfWatchesOutlastsTheScheduler(t *testing.T) {
+	c := newCluster(t)
+	c.awaitReady()
+	since := c.since(0)
+	require.Equal(t, since, c.since(1))
+	text, err := os.ReadFile(filepath.Join(c.configs[0].Storage.DataDir, identFile))
+	require.NoError(t, err)
+	require.Contains(t, string(text), "flotilla store, format 6\n")
+	require.NoError(t, c.client().Put(t.Context(), []byte("k"), []byte("1")))
+
+	c.scheduler.RecoverClusterID = c.server.ClusterID()
+	c.closeScheduler()
+	require.Equal(t, since, c.since(0))
+	c.scheduler.DataDir += "-new"
+	c.closeStores()
+	c.startScheduler()
+	c.startStores()
+	require.Greater(t, c.since(0), since)
+	require.NoError(t, c.client().Put(t.Context(), []byte("k"), []byte("2")))
+}
+
 // granting is a scheduler that puts every level in force.
 type granting struct{ *fakeScheduler }
 

@@ -197,6 +197,7 @@ func TestOlderDisksAreAccepted(t *testing.T) {
 	c.startStores()
 	require.Equal(t, []int{0, 1, 2}, c.outOfService())
 
+	since := c.since(0)
 	ask := func(body string) (stage string) {
 		response, err := http.Post("http://"+c.server.Addr()+"/pd/api/v1/admin/unsafe/remove-failed-stores", "application/json", strings.NewReader(body))
 		require.NoError(t, err)
@@ -209,6 +210,7 @@ func TestOlderDisksAreAccepted(t *testing.T) {
 	require.Eventually(t, func() bool { return ask(`{"stores":[],"old_copies":true}`) != "" }, patience, 50*time.Millisecond)
 	c.awaitReplaced()
 	c.write(&kept)
+	require.Greater(t, c.since(0), since, "watches must learn of the loss")
 }
 
 func TestPositionFile(t *testing.T) {

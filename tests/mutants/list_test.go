@@ -50,6 +50,9 @@ func TestGateFitsTheSource(t *testing.T) { requireFits(t, Gate) }
 
 func TestLevelsFitTheSource(t *testing.T) { requireFits(t, Levels) }
 
+// TestResetTimesFitTheSource: every mutant of reset times can be planted.
+func TestResetTimesFitTheSource(t *testing.T) { requireFits(t, ResetTimes) }
+
 // TestCatalogFitsTheSource: every mutant of the catalog can be planted.
 func TestCatalogFitsTheSource(t *testing.T) { requireFits(t, Catalog) }
 

@@ -169,6 +169,20 @@ func TestLevelMutants(t *testing.T) {
 	}}).run(t)
 }
 
+// TestResetTimeMutants does the same for reset times. Every mutant must be seen.
+func TestResetTimeMutants(t *testing.T) {
+	s := &suite{"reset times", "reset-mutants", "reset_times.go", ResetTimes, nil, []rig{
+		{name: "story", pkg: "./raftstore", run: "Floor|ResetTime", args: brief, below: []string{"raftstore"}},
+		{name: "unit", pkg: "./kv/txn", run: "ResetTime", args: brief, below: []string{"kv/txn"}},
+		{name: "unit", pkg: "./kv/internal/level", run: "Check|Since", args: brief, below: []string{"kv/internal"}},
+		{name: "unit", pkg: "./scheduler/server", run: "FeedsBegin", args: brief, below: []string{"scheduler/server"}},
+		{name: "cluster", pkg: "./kv/node", run: "OlderDisksAreAccepted", args: brief, below: []string{"scheduler/coordinator"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestGateMutants does the same for keyspaces and rights on a store. Every mutant must be seen.
 func TestGateMutants(t *testing.T) {
 	s := &suite{"keyspaces on a store", "gate-mutants", "gate.go", Gate, nil, []rig{

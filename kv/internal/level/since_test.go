@@ -1,0 +1,33 @@
+package level
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestSinceIsCachedExceptDuringARecovery(t *testing.T) {
+	s, since, meanwhile := newStore(5, 2), new(Since), func() {}
+	get := func(atScheduler uint64) int {
+		got, err := since.Get(t.Context(), s.Gate, func(context.Context) (uint64, error) {
+			meanwhile()
+			return atScheduler, nil
+		})
+		require.NoError(t, err)
+		return int(got)
+	}
+	require.Zero(t, get(0))
+	require.EqualValues(t, 2, s.marked, "the level is held back")
+	require.Equal(t, 70, get(70))
+	require.EqualValues(t, 5, s.marked)
+	since.SetRecovering(false)
+	require.Equal(t, 70, get(71))
+
+	since.SetRecovering(true)
+	require.Equal(t, 70, get(70))
+	meanwhile = func() { since.SetRecovering(false) }
+	require.Equal(t, 80, get(80))
+	require.Equal(t, 90, get(90), "a response from the time of the recovery is not kept")
+	require.Equal(t, 90, get(91))
+}
