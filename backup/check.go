@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flotillakv/flotilla/backup/internal/area"
+	"github.com/flotillakv/flotilla/backup/internal/rowfile"
 	"github.com/flotillakv/flotilla/internal/bulk"
 )
 
@@ -15,20 +17,20 @@ const clockMargin = time.Minute
 
 // finding is the result of comparing a part with its range in the cluster.
 type finding struct {
-	summary        // of the cluster's rows
-	foreign uint64 // rows of the cluster that the backup lacks, or has with another value
-	missing uint64
-	expired uint64
+	rowfile.Summary        // of the cluster's rows
+	foreign         uint64 // rows of the cluster that the backup lacks, or has with another value
+	missing         uint64
+	expired         uint64
 }
 
 // survey finds the parts that an earlier run has completed, and requires that it has written every row.
 func (r *restoration) survey(ctx context.Context) error {
 	m := r.meter(r.progress("comparing"))
-	r.loaded = make(map[int]summary)
+	r.loaded = make(map[int]rowfile.Summary)
 	var mu sync.Mutex
 	return r.each(ctx, len(r.parts), func(ctx context.Context, n int) error {
 		t := r.targets[r.parts[n]]
-		if empty, err := r.cluster.isEmpty(ctx, t.areas.clip(t.Range)); empty || err != nil {
+		if empty, err := r.cluster.isEmpty(ctx, t.areas.Clip(t.Range)); empty || err != nil {
 			return err
 		}
 		found, err := r.inspect(ctx, r.parts[n], m)
@@ -38,7 +40,7 @@ func (r *restoration) survey(ctx context.Context) error {
 		mu.Lock()
 		defer mu.Unlock()
 		if found.missing == 0 {
-			r.loaded[r.parts[n]] = found.summary
+			r.loaded[r.parts[n]] = found.Summary
 		}
 		return err
 	})
@@ -65,7 +67,7 @@ func (r *restoration) check(ctx context.Context) (Restored, error) {
 // inspect compares a part with the cluster. If the checksums differ, it reads the part's file,
 // because rows may only have expired, or lack the selected prefix.
 func (r *restoration) inspect(ctx context.Context, i int, m *meter) (finding, error) {
-	var sum summer
+	var sum rowfile.Summer
 	read := tally{meter: m}
 	for row, err := range r.restoredRows(ctx, i) {
 		if err == nil {
@@ -74,12 +76,12 @@ func (r *restoration) inspect(ctx context.Context, i int, m *meter) (finding, er
 		if err != nil {
 			return finding{}, err
 		}
-		sum.add(row)
+		sum.Add(row)
 	}
-	if err := read.flush(ctx); err != nil || sum.summary == r.backup.Parts[i].summary {
-		return finding{summary: sum.summary}, err
+	if err := read.flush(ctx); err != nil || sum.Summary == r.backup.Parts[i].Summary {
+		return finding{Summary: sum.Summary}, err
 	}
-	stored, err := r.backup.read(ctx, r.backup.Rows[i])
+	stored, err := r.backup.Read(ctx, r.backup.Rows[i])
 	if err != nil {
 		return finding{}, err
 	}
@@ -92,7 +94,7 @@ func (r *restoration) restoredRows(ctx context.Context, i int) iter.Seq2[bulk.Ro
 	return func(yield func(bulk.Row, error) bool) {
 		var key []byte
 		t := r.targets[i]
-		for _, a := range t.areas.clip(t.Range) {
+		for _, a := range t.areas.Clip(t.Range) {
 			for row, err := range r.cluster.keys(a.Transactional).Rows(ctx, 0, a.Start, a.End) {
 				if err == nil {
 					key = t.back(key[:0], row.Key)
@@ -113,7 +115,7 @@ func (r *restoration) compare(wanted, present iter.Seq2[bulk.Row, error]) (f fin
 	want, err, more := next()
 	// passOver counts the backup's rows before a key, or all of them for nil.
 	passOver := func(key []byte) {
-		for ; more && err == nil && within(want.Key, nil, key); want, err, more = next() {
+		for ; more && err == nil && area.Within(want.Key, nil, key); want, err, more = next() {
 			if r.expired(want, clockMargin) {
 				f.expired++
 			} else {

@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -82,7 +83,7 @@ func (c *connection) keys(transactional bool) bulk.Cluster {
 	return bulk.Cluster{Scheduler: c.Scheduler, KV: c.KV, Transactional: transactional}
 }
 
-func (c *connection) isEmpty(ctx context.Context, all []area) (bool, error) {
+func (c *connection) isEmpty(ctx context.Context, all []area.Area) (bool, error) {
 	for _, a := range all {
 		if empty, err := c.keys(a.Transactional).IsEmpty(ctx, a.Start, a.End); !empty {
 			return false, err

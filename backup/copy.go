@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flotillakv/flotilla/backup/internal/rowfile"
+	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/bulk"
 )
 
@@ -21,8 +23,8 @@ var (
 type piece struct {
 	Span int
 	Ends bool // it is the span's last piece
-	summary
-	File        file
+	rowfile.Summary
+	File        seal.File
 	First, Last []byte
 	LongestKey  int
 }
@@ -31,7 +33,7 @@ type piece struct {
 type copier struct {
 	*creation
 	meter   *meter
-	sealers chan *sealer // those that are not in use
+	sealers chan *seal.Sealer // those that are not in use
 
 	mu               sync.Mutex // guards the following, and additions to pieces
 	files            int
@@ -40,9 +42,9 @@ type copier struct {
 }
 
 func (c *creation) copy(ctx context.Context) error {
-	k := &copier{creation: c, sealers: make(chan *sealer, c.parallel())}
+	k := &copier{creation: c, sealers: make(chan *seal.Sealer, c.parallel())}
 	for range c.parallel() {
-		k.sealers <- &sealer{recipients: c.recipients}
+		k.sealers <- &seal.Sealer{Recipients: c.recipients}
 	}
 	begun := Progress{Step: "copying"}
 	for i, s := range c.Spans {
@@ -57,7 +59,7 @@ func (c *creation) copy(ctx context.Context) error {
 	return c.each(ctx, len(c.Spans), func(ctx context.Context, i int) error {
 		err := k.copySpan(ctx, i)
 		if reasonOf(err) != "" {
-			if now, failure := c.catalog(ctx); failure == nil && c.areas[c.Spans[i].Area].droppedFrom(now) {
+			if now, failure := c.catalog(ctx); failure == nil && c.areas[c.Spans[i].Area].DroppedFrom(now) {
 				return nil // omissions finds that too, because a deletion cannot be undone
 			}
 		}
@@ -123,20 +125,20 @@ func (k *copier) copySpan(ctx context.Context, i int) error {
 // save stores the writer's file, notes it in the journal, and begins the next piece.
 func (k *copier) save(ctx context.Context, w *pieceWriter) error {
 	p := w.piece
-	p.summary, p.Last = w.sum.summary, bytes.Clone(p.Last)
+	p.Summary, p.Last = w.sum.Summary, bytes.Clone(p.Last)
 	if p.Keys > 0 {
-		stored, err := w.sealer.end()
+		stored, err := w.sealer.End()
 		if err != nil {
 			return err
 		}
-		if p.File, err = k.folder().put(ctx, "rows", stored); err != nil {
+		if p.File, err = k.folder().Put(ctx, "rows", stored); err != nil {
 			return err
 		}
 	}
 	if err := k.journal.Append(record{Written: time.Now(), Piece: &p}); err != nil {
 		return err
 	}
-	w.piece, w.sum = piece{Span: p.Span}, summer{}
+	w.piece, w.sum = piece{Span: p.Span}, rowfile.Summer{}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.pieces[p.Span] = append(k.pieces[p.Span], p)
@@ -150,33 +152,33 @@ func (k *copier) save(ctx context.Context, w *pieceWriter) error {
 
 // pieceWriter collects the rows of one file.
 type pieceWriter struct {
-	sealer *sealer
+	sealer *seal.Sealer
 	piece  piece
-	sum    summer
+	sum    rowfile.Summer
 }
 
 func (w *pieceWriter) fits(row bulk.Row) bool {
-	return w.sum.Keys == 0 || w.sealer.stored.Len()+row.Size() <= fileStoredBytes && w.sum.Bytes+uint64(row.Size()) <= fileRowBytes
+	return w.sum.Keys == 0 || w.sealer.Stored.Len()+row.Size() <= fileStoredBytes && w.sum.Bytes+uint64(row.Size()) <= fileRowBytes
 }
 
 func (w *pieceWriter) add(row bulk.Row) error {
-	if len(row.Key) > maxKeyBytes || len(row.Value) > maxValueBytes {
+	if len(row.Key) > rowfile.MaxKeyBytes || len(row.Value) > rowfile.MaxValueBytes {
 		return fmt.Errorf("a key of %d bytes with a value of %d bytes exceeds the limits of a backup, %d and %d",
-			len(row.Key), len(row.Value), maxKeyBytes, maxValueBytes)
+			len(row.Key), len(row.Value), rowfile.MaxKeyBytes, rowfile.MaxValueBytes)
 	}
 	if w.sum.Keys == 0 {
 		w.piece.First = bytes.Clone(row.Key)
-		w.sealer.stored.Reset()
-		w.sealer.stored.Grow(fileStoredBytes + window) // doubling would take twice the memory
-		if err := w.sealer.begin(); err != nil {
+		w.sealer.Stored.Reset()
+		w.sealer.Stored.Grow(fileStoredBytes + seal.Window) // doubling would take twice the memory
+		if err := w.sealer.Begin(); err != nil {
 			return err
 		}
-		if _, err := io.WriteString(w.sealer, rowsHead); err != nil {
+		if _, err := io.WriteString(w.sealer, rowfile.Head); err != nil {
 			return err
 		}
 	}
 	w.piece.Last, w.piece.LongestKey = row.Key, max(w.piece.LongestKey, len(row.Key))
-	w.sum.add(row)
-	_, err := w.sealer.Write(w.sum.encoded)
+	w.sum.Add(row)
+	_, err := w.sealer.Write(w.sum.Encoded)
 	return err
 }

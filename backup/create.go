@@ -12,7 +12,9 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
+	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/journal"
 	"github.com/flotillakv/flotilla/internal/keyspace"
@@ -78,7 +80,7 @@ type creation struct {
 	journal    *journal.Journal[record]
 	hold       *bulk.Hold // nil for raw keys
 	checked    uint64     // the revision of the catalog that has passed checkCatalog
-	areas      areas      // of the plan's catalog
+	areas      area.List  // of the plan's catalog
 	pieces     [][]piece  // of each span
 }
 
@@ -178,7 +180,7 @@ func (c *creation) resume(ctx context.Context, earlier []record, changed []strin
 }
 
 // piecesOf returns the finished pieces of each span, and their files.
-func (c *creation) piecesOf(records []record) (pieces [][]piece, files []file) {
+func (c *creation) piecesOf(records []record) (pieces [][]piece, files []seal.File) {
 	pieces = make([][]piece, len(c.Spans))
 	for _, r := range records {
 		p := r.Piece
@@ -294,11 +296,11 @@ func (c *creation) finish(ctx context.Context) (_ *manifest, err error) {
 			return nil, err
 		}
 	}
-	sealed, err := x.seal(&sealer{recipients: c.recipients})
+	sealed, err := x.seal(&seal.Sealer{Recipients: c.recipients})
 	if err != nil {
 		return nil, err
 	}
-	if m.Index, err = d.put(ctx, "index", sealed); err != nil {
+	if m.Index, err = d.Put(ctx, "index", sealed); err != nil {
 		return nil, err
 	}
 	found, err := d.list(ctx)
@@ -344,10 +346,10 @@ func (c *creation) describe(omitted changes) (*manifest, *index) {
 		}
 		from := a.Start
 		if last != nil {
-			from = maxKey(from, separator(last, p.First))
+			from = area.MaxKey(from, separator(last, p.First))
 		}
 		m.Rows, m.Keys, m.Bytes = append(m.Rows, p.File), m.Keys+p.Keys, m.Bytes+p.Bytes
-		x.Parts, last = append(x.Parts, part{from, p.LongestKey, p.summary}), p.Last
+		x.Parts, last = append(x.Parts, part{from, p.LongestKey, p.Summary}), p.Last
 	}
 	return m, x
 }

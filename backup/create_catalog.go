@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
@@ -11,8 +12,8 @@ import (
 // whole reports whether the backup is of the whole cluster.
 func (c *creation) whole() bool { return c.Keyspace == "" && len(c.Prefix) == 0 }
 
-func (c *creation) areasIn(catalog *keyspace.Catalog) areas {
-	return backupAreas(catalog, c.Transactional, c.Keyspace, c.Prefix)
+func (c *creation) areasIn(catalog *keyspace.Catalog) area.List {
+	return area.OfBackup(catalog, c.Transactional, c.Keyspace, c.Prefix)
 }
 
 // checkCatalog rejects a backup that cannot succeed with a catalog.
@@ -20,7 +21,7 @@ func (c *creation) checkCatalog(ctx context.Context, catalog *keyspace.Catalog) 
 	switch {
 	case catalog.Kind == kind.Transactional && !c.Transactional:
 		return notMet("the same command again", "the cluster has become transactional since the backup began")
-	case c.Keyspace != "" && !exists(catalog.Named(c.Keyspace)):
+	case c.Keyspace != "" && !area.Exists(catalog.Named(c.Keyspace)):
 		return noKeyspace("flotilla keyspace list", "the cluster", c.Keyspace)
 	case len(c.areasIn(catalog)) == 0:
 		return invalid("--keyspace, or another --prefix", "the prefix %q lies in the ranges of API V2, or in a keyspace that is being deleted", c.Prefix)
@@ -39,7 +40,7 @@ func (ch changes) all() []string { return slices.Concat(ch.created, ch.dropped, 
 
 func (c *creation) changesUntil(now *keyspace.Catalog) (ch changes) {
 	for _, a := range c.areas {
-		if a.droppedFrom(now) && !slices.Contains(ch.dropped, a.Keyspace) {
+		if a.DroppedFrom(now) && !slices.Contains(ch.dropped, a.Keyspace) {
 			ch.dropped = append(ch.dropped, a.Keyspace)
 		}
 	}
@@ -49,9 +50,9 @@ func (c *creation) changesUntil(now *keyspace.Catalog) (ch changes) {
 	for _, k := range now.Keyspaces {
 		switch before := c.Catalog.WithID(k.ID); {
 		case k.State == keyspace.Creating || before != nil && before.State != keyspace.Creating:
-		case exists(&k) && c.whole():
+		case area.Exists(&k) && c.whole():
 			ch.created = append(ch.created, k.Name)
-		case !exists(&k) && !k.V2() && len(c.areas.clip(keyspace.PrefixRange(k.Prefix))) > 0:
+		case !area.Exists(&k) && !k.V2() && len(c.areas.Clip(keyspace.PrefixRange(k.Prefix))) > 0:
 			ch.fatal = append(ch.fatal, k.Name) // it has taken keys with it that were outside all keyspaces
 		}
 	}
@@ -78,7 +79,7 @@ func (c *creation) omissions(ctx context.Context) (changes, error) {
 	if len(ch.dropped) > 0 {
 		c.notef("deleted while the backup ran, and so left out: %s", listed(ch.dropped))
 	}
-	if len(c.areas.outside()) > 0 && hasForgotten(now, c.Catalog.LastID) {
+	if len(c.areas.Outside()) > 0 && hasForgotten(now, c.Catalog.LastID) {
 		c.notef("more keyspaces were created and deleted while the backup ran than the cluster remembers; if one had a prefix, the backup may lack keys with it")
 	}
 	return ch, nil
@@ -100,7 +101,7 @@ func (c *creation) storedCatalog(dropped []string) keyspace.Catalog {
 	if stored.Reservation != keyspace.Reserved {
 		stored.Reservation = keyspace.Unreserved
 	}
-	stored.Keyspaces = slices.DeleteFunc(stored.Keyspaces, func(k keyspace.Keyspace) bool { return !exists(&k) || slices.Contains(dropped, k.Name) })
+	stored.Keyspaces = slices.DeleteFunc(stored.Keyspaces, func(k keyspace.Keyspace) bool { return !area.Exists(&k) || slices.Contains(dropped, k.Name) })
 	switch {
 	case c.Keyspace != "":
 		k := stored.Named(c.Keyspace)

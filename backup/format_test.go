@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/backup/internal/rowfile"
+	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/bulk"
 )
 
@@ -23,11 +25,11 @@ const goldenKey, goldenRecipient = "AGE-SECRET-KEY-1GXTLNPQRFTUN6DYDD6TFDC7ZHFNX
 
 var goldenRows = []bulk.Row{row("\x00", ""), row("apple", "red"), {Key: []byte("pear"), Value: []byte("green"), Expires: 4_000_000_000}}
 
-func encodeRows(rows []bulk.Row) (plain []byte, sum summer) {
-	plain = []byte(rowsHead)
+func encodeRows(rows []bulk.Row) (plain []byte, sum rowfile.Summer) {
+	plain = []byte(rowfile.Head)
 	for _, row := range rows {
-		sum.add(row)
-		plain = append(plain, sum.encoded...)
+		sum.Add(row)
+		plain = append(plain, sum.Encoded...)
 	}
 	return plain, sum
 }
@@ -35,7 +37,7 @@ func encodeRows(rows []bulk.Row) (plain []byte, sum summer) {
 func TestTheBytesOfRowsAreFixed(t *testing.T) {
 	plain, sum := encodeRows(goldenRows)
 	require.Equal(t, hex.EncodeToString([]byte("flotilla rows 1\n"))+"01000000"+"0503006170706c65726564"+"040580d0acf30e70656172677265656e", hex.EncodeToString(plain))
-	require.Equal(t, summary{Keys: 3, Bytes: 18, Checksum: 0x970bae456ad7ced6}, sum.summary)
+	require.Equal(t, rowfile.Summary{Keys: 3, Bytes: 18, Checksum: 0x970bae456ad7ced6}, sum.Summary)
 }
 
 // The backups in testdata were written once. Every later release must restore them.
@@ -95,10 +97,10 @@ func TestTheBytesOfAManifestAreFixed(t *testing.T) {
 }
 
 func sealed(t testing.TB, plain []byte) []byte {
-	var s sealer
-	require.NoError(t, s.begin())
+	var s seal.Sealer
+	require.NoError(t, s.Begin())
 	_, _ = s.Write(plain)
-	stored, err := s.end()
+	stored, err := s.End()
 	require.NoError(t, err)
 	return stored
 }
@@ -106,7 +108,7 @@ func sealed(t testing.TB, plain []byte) []byte {
 // The file's own checksum is right, as after a fault in the writer.
 func TestRowsMustMatchTheIndex(t *testing.T) {
 	_, sum := encodeRows(goldenRows[1:])
-	r := &reader{manifest: &manifest{Rows: make([]file, 2)}, index: index{Parts: []part{{From: []byte("a"), summary: sum.summary}, {From: []byte("q")}}}}
+	r := &reader{manifest: &manifest{Rows: make([]seal.File, 2)}, index: index{Parts: []part{{From: []byte("a"), Summary: sum.Summary}, {From: []byte("q")}}}}
 	read := func(rows ...bulk.Row) error {
 		plain, _ := encodeRows(rows)
 		for _, err := range r.rows(0, sealed(t, plain)) {
@@ -131,12 +133,12 @@ func FuzzManifest(f *testing.F) {
 	f.Add(head, body)
 	f.Fuzz(func(t *testing.T, head, body []byte) {
 		_, _ = decodeManifest(id, slices.Concat(head, []byte("\n"), body))
-		m, err := decodeManifest(id, slices.Concat([]byte("flotilla backup 1 "+hashOf(body)+"\n"), body))
+		m, err := decodeManifest(id, slices.Concat([]byte("flotilla backup 1 "+seal.Hash(body)+"\n"), body))
 		if err != nil {
 			return
 		}
 		for _, f := range m.files() {
-			require.True(t, filepath.IsLocal(f.Name) && f.Size <= maxFileBytes)
+			require.True(t, filepath.IsLocal(f.Name) && f.Size <= seal.MaxFileBytes)
 		}
 	})
 }
@@ -144,19 +146,19 @@ func FuzzManifest(f *testing.F) {
 // FuzzReader reads its input as an index and rows, both as they are stored and before compression.
 func FuzzReader(f *testing.F) {
 	plain, sum := encodeRows(goldenRows)
-	text, _ := json.Marshal(index{Parts: []part{{summary: sum.summary}}})
+	text, _ := json.Marshal(index{Parts: []part{{Summary: sum.Summary}}})
 	f.Add(text, plain, true)
 	f.Add(sealed(f, text), sealed(f, plain), false)
 	f.Fuzz(func(t *testing.T, index, rows []byte, compress bool) {
 		if compress {
 			index, rows = sealed(t, index), sealed(t, rows)
 		}
-		r := &reader{manifest: &manifest{Rows: make([]file, 1)}}
+		r := &reader{manifest: &manifest{Rows: make([]seal.File, 1)}}
 		if r.decodeIndex(index) != nil {
 			return
 		}
 		var last []byte
-		var sum summer
+		var sum rowfile.Summer
 		for row, err := range r.rows(0, rows) {
 			if err != nil {
 				require.ErrorAs(t, err, new(*Damaged))
@@ -164,8 +166,8 @@ func FuzzReader(f *testing.F) {
 			}
 			require.Negative(t, bytes.Compare(last, row.Key))
 			last = slices.Clone(row.Key)
-			sum.add(row)
+			sum.Add(row)
 		}
-		require.Equal(t, r.Parts[0].summary, sum.summary)
+		require.Equal(t, r.Parts[0].Summary, sum.Summary)
 	})
 }

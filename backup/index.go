@@ -5,20 +5,19 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"iter"
 	"slices"
 	"sort"
 
 	"filippo.io/age"
 
+	"github.com/flotillakv/flotilla/backup/internal/area"
+	"github.com/flotillakv/flotilla/backup/internal/rowfile"
+	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
-
-// maxIndexBytes limits an unsealed index.
-const maxIndexBytes = 32 << 20
 
 // index holds what the manifest may not show about the files of rows.
 type index struct {
@@ -30,24 +29,18 @@ type index struct {
 type part struct {
 	From       []byte `json:"from"`
 	LongestKey int    `json:"longest_key"`
-	summary
+	rowfile.Summary
 }
 
-func (x *index) seal(s *sealer) ([]byte, error) {
+func (x *index) seal(s *seal.Sealer) ([]byte, error) {
 	text, err := json.Marshal(x)
 	if err != nil {
 		return nil, err
 	}
-	if len(text) > maxIndexBytes-window { // a file does not grow by that much when it is sealed
+	if len(text) > seal.MaxFileBytes-seal.Window { // a file does not grow by that much when it is sealed
 		return nil, tooManyFiles()
 	}
-	if err := s.begin(); err != nil {
-		return nil, err
-	}
-	if _, err := s.Write(text); err != nil {
-		return nil, err
-	}
-	return s.end()
+	return s.Seal(text)
 }
 
 func tooManyFiles() error {
@@ -59,7 +52,7 @@ type reader struct {
 	folder
 	*manifest
 	index
-	areas      areas
+	areas      area.List
 	identities []age.Identity // empty unless the backup is encrypted
 }
 
@@ -72,7 +65,7 @@ func (d folder) open(ctx context.Context, m *manifest, identities []age.Identity
 			return nil, because(ErrWrongKey, "--identity with the file of the secret key", "backup %s is encrypted", d.id)
 		}
 	}
-	stored, err := d.read(ctx, m.Index)
+	stored, err := d.Read(ctx, m.Index)
 	if err != nil {
 		return nil, err
 	}
@@ -80,28 +73,23 @@ func (d folder) open(ctx context.Context, m *manifest, identities []age.Identity
 	case errors.As(err, new(*age.NoIdentityMatchError)):
 		return nil, because(ErrWrongKey, "--identity with the secret key of one of its recipients", "backup %s is encrypted for another key", d.id)
 	case err != nil:
-		return nil, d.damaged(m.Index.Name, "is malformed")
+		return nil, d.Damaged(m.Index.Name, "is malformed")
 	}
 	return r, nil
 }
 
 func (r *reader) decodeIndex(stored []byte) error {
-	plain, err := unseal(stored, r.identities)
-	if err != nil {
-		return err
-	}
-	defer plain.Close()
-	text, err := io.ReadAll(io.LimitReader(plain, maxIndexBytes))
+	text, err := seal.ReadAll(stored, r.identities)
 	if err != nil {
 		return err
 	}
 	if err := json.Unmarshal(text, &r.index); err != nil || len(r.Parts) != len(r.Rows) || !r.validCatalog() {
-		return errMalformed
+		return rowfile.ErrMalformed
 	}
-	r.areas = backupAreas(&r.Catalog, r.Kind == kind.Transactional, r.Keyspace, r.Prefix)
+	r.areas = area.OfBackup(&r.Catalog, r.Kind == kind.Transactional, r.Keyspace, r.Prefix)
 	for i, p := range r.Parts {
-		if _, found := r.areas.find(p.From); !found || i > 0 && bytes.Compare(r.Parts[i-1].From, p.From) >= 0 {
-			return errMalformed
+		if _, found := r.areas.Find(p.From); !found || i > 0 && bytes.Compare(r.Parts[i-1].From, p.From) >= 0 {
+			return rowfile.ErrMalformed
 		}
 	}
 	return nil
@@ -114,7 +102,7 @@ func (r *reader) validCatalog() bool {
 		names = append([]string{r.Keyspace}, names...)
 	}
 	for i := range c.Keyspaces {
-		if k := &c.Keyspaces[i]; !exists(k) || k.Name == "" || c.Named(k.Name) != k || c.Kind != r.Kind {
+		if k := &c.Keyspaces[i]; !area.Exists(k) || k.Name == "" || c.Named(k.Name) != k || c.Kind != r.Kind {
 			return false
 		}
 	}
@@ -126,18 +114,18 @@ func (r *reader) bounds(i int) (from, to []byte) {
 	if i+1 < len(r.Parts) {
 		to = r.Parts[i+1].From
 	}
-	a, _ := r.areas.find(r.Parts[i].From)
-	return r.Parts[i].From, minEnd(to, a.End)
+	a, _ := r.areas.Find(r.Parts[i].From)
+	return r.Parts[i].From, area.MinEnd(to, a.End)
 }
 
 // partsIn returns the parts that overlap some areas, each of which lies in another of the backup's.
-func (r *reader) partsIn(all ...area) (parts []int) {
+func (r *reader) partsIn(all ...area.Area) (parts []int) {
 	for _, a := range all {
 		first := sort.Search(len(r.Parts), func(i int) bool {
 			_, to := r.bounds(i)
-			return within(a.Start, nil, to)
+			return area.Within(a.Start, nil, to)
 		})
-		for i := first; i < len(r.Parts) && within(r.Parts[i].From, nil, a.End); i++ {
+		for i := first; i < len(r.Parts) && area.Within(r.Parts[i].From, nil, a.End); i++ {
 			parts = append(parts, i)
 		}
 	}
@@ -148,18 +136,18 @@ func (r *reader) partsIn(all ...area) (parts []int) {
 // If the rows do not match the index, the last element is a *Damaged.
 func (r *reader) rows(i int, stored []byte) iter.Seq2[bulk.Row, error] {
 	return func(yield func(bulk.Row, error) bool) {
-		fail := func(why string) { yield(bulk.Row{}, r.damaged(r.Rows[i].Name, "%s", why)) }
-		plain, err := unseal(stored, r.identities)
+		fail := func(why string) { yield(bulk.Row{}, r.Damaged(r.Rows[i].Name, "%s", why)) }
+		plain, err := seal.Open(stored, r.identities)
 		if err != nil {
 			fail("cannot be decrypted")
 			return
 		}
 		defer plain.Close()
 		from, to := r.bounds(i)
-		var sum summer
-		for row, err := range decodeRows(plain) {
-			sum.add(row)
-			if err != nil || sum.Bytes > r.Parts[i].Bytes || !within(row.Key, from, to) {
+		var sum rowfile.Summer
+		for row, err := range rowfile.Decode(plain) {
+			sum.Add(row)
+			if err != nil || sum.Bytes > r.Parts[i].Bytes || !area.Within(row.Key, from, to) {
 				fail("has malformed rows")
 				return
 			}
@@ -167,7 +155,7 @@ func (r *reader) rows(i int, stored []byte) iter.Seq2[bulk.Row, error] {
 				return
 			}
 		}
-		if sum.summary != r.Parts[i].summary {
+		if sum.Summary != r.Parts[i].Summary {
 			fail("has other rows than the index says")
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -326,13 +327,13 @@ func TestSpansCoverEveryKeyspace(t *testing.T) {
 		c.Keyspaces = append(c.Keyspaces, keyspace.Keyspace{ID: id, Name: fmt.Sprint(id), State: keyspace.Enabled})
 	}
 	c.Keyspaces[1].State, c.Keyspaces[2].State = keyspace.Disabled, keyspace.Archived
-	all := clusterAreas(c, true)
+	all := area.OfCluster(c, true)
 	require.Len(t, all, 2*999+3)
 	for i, s := range divide(all, []span{{}, {From: keyspace.Raw.Prefix(2)}, {From: keyspace.Txn.Prefix(7)}}, 32)[:len(all)] {
 		require.Equal(t, span{From: all[i].Start, Area: i}, s, "the scheduler need not know the bounds")
 	}
-	for _, of := range []areas{all, keyspaceAreas(c, c.WithID(255), nil)} {
-		_, found := of.find([]byte("r\x00\x01"))
+	for _, of := range []area.List{all, area.OfKeyspace(c, c.WithID(255), nil)} {
+		_, found := of.Find([]byte("r\x00\x01"))
 		require.False(t, found, "this key is in the regions of keyspace 255, but has no prefix that a restore could replace")
 	}
 }

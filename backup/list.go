@@ -100,7 +100,7 @@ func (d folder) entry(ctx context.Context) (Entry, error) {
 	case e.manifestMissing:
 		// The index is written just before the manifest. So the manifest was probably lost, and the
 		// backup must not be passed over in silence.
-		e.State, e.Err = Unusable, d.damaged(manifestName, "is missing; if the backup failed at its end, the same command completes it")
+		e.State, e.Err = Unusable, d.Damaged(manifestName, "is missing; if the backup failed at its end, the same command completes it")
 		return e, nil
 	}
 	m, err := d.manifest(ctx)

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/internal/bulk"
 )
 
@@ -94,12 +95,12 @@ type batch struct {
 }
 
 func (b *batch) takes(key []byte, size int) bool {
-	return len(b.rows) == 0 || len(b.rows) < bulk.BatchRows && b.bytes+size <= bulk.BatchBytes && within(key, nil, b.end)
+	return len(b.rows) == 0 || len(b.rows) < bulk.BatchRows && b.bytes+size <= bulk.BatchBytes && area.Within(key, nil, b.end)
 }
 
 // eachBatch reads a part's file, and passes its rows to write, without those that have expired.
 func (r *restoration) eachBatch(ctx context.Context, i int, write func(batch) error) error {
-	stored, err := r.backup.read(ctx, r.backup.Rows[i])
+	stored, err := r.backup.Read(ctx, r.backup.Rows[i])
 	if err != nil {
 		return err
 	}
@@ -126,7 +127,7 @@ func (r *restoration) eachBatch(ctx context.Context, i int, write func(batch) er
 			b = batch{rows: make([]bulk.Row, 0, len(b.rows))}
 		}
 		if len(b.rows) == 0 {
-			a, _ := t.areas.find(key)
+			a, _ := t.areas.Find(key)
 			b.end = a.End
 		}
 		b.rows, b.bytes = append(b.rows, bulk.Row{Key: key, Value: memory[len(key):], Expires: row.Expires}), b.bytes+size

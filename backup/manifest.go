@@ -3,8 +3,6 @@ package backup
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,6 +11,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
+	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -20,8 +19,7 @@ const (
 	newestFormat = 2
 	manifestName = "manifest"
 
-	maxFiles     = 100_000
-	maxFileBytes = 32 << 20 // of any file, as stored
+	maxFiles = 100_000
 )
 
 // idTime is the form of the time with which an id begins, so that ids sort by age.
@@ -66,23 +64,11 @@ type Info struct {
 // manifest lists the files of a backup.
 type manifest struct {
 	Info
-	Index file   `json:"index"`
-	Rows  []file `json:"rows"` // in the order of their keys
+	Index seal.File   `json:"index"`
+	Rows  []seal.File `json:"rows"` // in the order of their keys
 }
 
-// file is a stored file. Its name is within the backup's directory.
-type file struct {
-	Name   string `json:"name"`
-	Size   int64  `json:"size"`
-	SHA256 string `json:"sha256"`
-}
-
-func (m *manifest) files() []file { return append([]file{m.Index}, m.Rows...) }
-
-func hashOf(data []byte) string {
-	sum := sha256.Sum256(data)
-	return hex.EncodeToString(sum[:])
-}
+func (m *manifest) files() []seal.File { return append([]seal.File{m.Index}, m.Rows...) }
 
 const manifestHead = "flotilla backup %d %s\n"
 
@@ -97,7 +83,7 @@ func (m *manifest) format() int {
 func (m *manifest) encode() ([]byte, error) {
 	body, err := json.Marshal(m)
 	body = append(body, '\n')
-	return append(fmt.Appendf(nil, manifestHead, m.format(), hashOf(body)), body...), err
+	return append(fmt.Appendf(nil, manifestHead, m.format(), seal.Hash(body)), body...), err
 }
 
 // decodeManifest accepts only the manifest of the backup id.
@@ -112,7 +98,7 @@ func decodeManifest(id string, data []byte) (*manifest, error) {
 		return nil, damaged("does not begin like a manifest")
 	case version > newestFormat:
 		return nil, notMet("a newer release of flotilla", "%s/%s has format %d, and this release reads up to %d", id, manifestName, version, newestFormat)
-	case string(head)+"\n" != fmt.Sprintf(manifestHead, version, hashOf(body)):
+	case string(head)+"\n" != fmt.Sprintf(manifestHead, version, seal.Hash(body)):
 		return nil, damaged("has the wrong checksum")
 	case json.Unmarshal(body, m) != nil || !m.valid() || version != m.format():
 		return nil, damaged("is malformed")
@@ -124,7 +110,7 @@ func decodeManifest(id string, data []byte) (*manifest, error) {
 
 func (m *manifest) valid() bool {
 	for _, f := range m.files() {
-		if !fileForm.MatchString(f.Name) || f.Size < 0 || f.Size > maxFileBytes {
+		if !fileForm.MatchString(f.Name) || f.Size < 0 || f.Size > seal.MaxFileBytes {
 			return false
 		}
 	}
@@ -139,45 +125,45 @@ type folder struct {
 
 func (d folder) path(name string) string { return d.id + "/" + name }
 
-func (d folder) damaged(name, format string, args ...any) error {
+func (d folder) Damaged(name, format string, args ...any) error {
 	return &Damaged{d.path(name), fmt.Sprintf(format, args...)}
 }
 
-// put stores data under a name that contains its hash, so a delayed write of a killed run cannot
+// Put stores data under a name that contains its hash, so a delayed write of a killed run cannot
 // replace a file of a later one.
-func (d folder) put(ctx context.Context, what string, data []byte) (file, error) {
-	hash := hashOf(data)
-	f := file{Name: what + "-" + hash[:16], Size: int64(len(data)), SHA256: hash}
+func (d folder) Put(ctx context.Context, what string, data []byte) (seal.File, error) {
+	hash := seal.Hash(data)
+	f := seal.File{Name: what + "-" + hash[:16], Size: int64(len(data)), SHA256: hash}
 	return f, d.bucket.Put(ctx, d.path(f.Name), data)
 }
 
-func (d folder) get(ctx context.Context, name string, limit int64) ([]byte, error) {
+func (d folder) Get(ctx context.Context, name string, limit int64) ([]byte, error) {
 	data, err := d.bucket.Get(ctx, d.path(name), limit)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, d.damaged(name, "is missing")
+		return nil, d.Damaged(name, "is missing")
 	case errors.Is(err, bucket.ErrTooLarge):
-		return nil, d.damaged(name, "has more than %d bytes", limit)
+		return nil, d.Damaged(name, "has more than %d bytes", limit)
 	}
 	return data, err
 }
 
-// read returns a file's bytes if they are as they were written.
-func (d folder) read(ctx context.Context, f file) ([]byte, error) {
-	data, err := d.get(ctx, f.Name, f.Size)
+// Read returns a file's bytes if they are as they were written.
+func (d folder) Read(ctx context.Context, f seal.File) ([]byte, error) {
+	data, err := d.Get(ctx, f.Name, f.Size)
 	switch {
 	case err != nil:
 		return nil, err
 	case int64(len(data)) != f.Size:
-		return nil, d.damaged(f.Name, "has %d bytes instead of %d", len(data), f.Size)
-	case hashOf(data) != f.SHA256:
-		return nil, d.damaged(f.Name, "has the wrong checksum")
+		return nil, d.Damaged(f.Name, "has %d bytes instead of %d", len(data), f.Size)
+	case seal.Hash(data) != f.SHA256:
+		return nil, d.Damaged(f.Name, "has the wrong checksum")
 	}
 	return data, nil
 }
 
 func (d folder) manifest(ctx context.Context) (*manifest, error) {
-	data, err := d.get(ctx, manifestName, maxFileBytes)
+	data, err := d.Get(ctx, manifestName, seal.MaxFileBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -204,13 +190,13 @@ func (c contents) has(name string) bool {
 }
 
 // requireFiles returns a *Damaged for the first file that is missing or has the wrong size.
-func (d folder) requireFiles(found contents, files []file) error {
+func (d folder) requireFiles(found contents, files []seal.File) error {
 	for _, f := range files {
 		if !found.has(f.Name) {
-			return d.damaged(f.Name, "is missing")
+			return d.Damaged(f.Name, "is missing")
 		}
 		if size := found[f.Name].Size; size != f.Size {
-			return d.damaged(f.Name, "has %d bytes instead of %d", size, f.Size)
+			return d.Damaged(f.Name, "has %d bytes instead of %d", size, f.Size)
 		}
 	}
 	return nil

@@ -9,7 +9,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
+	"github.com/flotillakv/flotilla/backup/internal/rowfile"
 	"github.com/flotillakv/flotilla/internal/journal"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -59,8 +61,8 @@ type Restored struct {
 // may find rows of the backup there.
 type claim struct {
 	ID     string
-	Target []byte // the prefix
-	Areas  []area `json:",omitempty"` // takes the place of Target; earlier releases lack it
+	Target []byte      // the prefix
+	Areas  []area.Area `json:",omitempty"` // takes the place of Target; earlier releases lack it
 }
 
 // restoration is one run of Restore.
@@ -70,9 +72,9 @@ type restoration struct {
 	backup   *reader
 	catalog  *keyspace.Catalog // of the cluster
 	sections []*section
-	parts    []int           // those that have selected keys
-	targets  map[int]target  // of those parts
-	loaded   map[int]summary // the parts that an earlier run has completed
+	parts    []int                   // those that have selected keys
+	targets  map[int]target          // of those parts
+	loaded   map[int]rowfile.Summary // the parts that an earlier run has completed
 	resumed  bool
 
 	withCatalog bool          // it restores the keyspaces' properties and the rights too
@@ -139,10 +141,10 @@ func (r *restoration) recall(ctx context.Context, earlier []claim) (err error) {
 	}
 	claimed := earlier[0].Areas
 	if claimed == nil {
-		claimed = clusterAreas(r.catalog, r.cluster.Transactional).ofV1().clip(keyspace.PrefixRange(earlier[0].Target))
+		claimed = area.OfCluster(r.catalog, r.cluster.Transactional).OfV1().Clip(keyspace.PrefixRange(earlier[0].Target))
 	}
-	empty, err := r.cluster.isEmpty(ctx, slices.DeleteFunc(claimed, func(a area) bool {
-		return a.droppedFrom(r.catalog) || !a.V2 && a.Transactional != r.cluster.Transactional
+	empty, err := r.cluster.isEmpty(ctx, slices.DeleteFunc(claimed, func(a area.Area) bool {
+		return a.DroppedFrom(r.catalog) || !a.V2 && a.Transactional != r.cluster.Transactional
 	}))
 	if !empty {
 		r.resumed, r.ID = true, earlier[0].ID
@@ -249,7 +251,7 @@ const elsewhere = "an empty cluster or keyspace, or --to-prefix with a prefix th
 
 // checkRange requires that the range has no rows but those that an earlier run has loaded.
 func (r *restoration) checkRange(ctx context.Context) error {
-	var unwritten []area
+	var unwritten []area.Area
 	for _, s := range r.sections {
 		if !r.resumed || len(s.parts) == 0 {
 			unwritten = append(unwritten, s.areas...)
@@ -263,13 +265,13 @@ func (r *restoration) checkRange(ctx context.Context) error {
 	return r.survey(ctx)
 }
 
-func (r *restoration) requireEmpty(ctx context.Context, a area) error {
+func (r *restoration) requireEmpty(ctx context.Context, a area.Area) error {
 	const advice = elsewhere + "; an unfinished restore continues only with its own arguments and --state-dir"
 	owner, prefix := "the cluster", r.prefixes().to
 	if a.V2 || r.into() != "" {
 		owner = listed([]string{a.Keyspace})
 	}
-	switch empty, err := r.cluster.isEmpty(ctx, areas{a}); {
+	switch empty, err := r.cluster.isEmpty(ctx, area.List{a}); {
 	case err != nil || empty:
 		return err
 	case len(prefix) == 0:

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -59,7 +60,7 @@ func (r *restoration) createKeyspaces(ctx context.Context) (err error) {
 		return nil
 	}
 	r.meter(Progress{Step: "creating keyspaces"})
-	missing := slices.DeleteFunc(slices.Clone(r.backup.Catalog.Keyspaces), func(k keyspace.Keyspace) bool { return exists(r.catalog.Named(k.Name)) })
+	missing := slices.DeleteFunc(slices.Clone(r.backup.Catalog.Keyspaces), func(k keyspace.Keyspace) bool { return area.Exists(r.catalog.Named(k.Name)) })
 	err = Options{Parallel: keyspacesAtOnce}.each(ctx, len(missing), func(ctx context.Context, i int) error { return r.createKeyspace(ctx, &missing[i]) })
 	if err != nil {
 		return err
@@ -68,7 +69,7 @@ func (r *restoration) createKeyspaces(ctx context.Context) (err error) {
 		return err
 	}
 	for _, name := range r.backup.Keyspaces {
-		if !exists(r.catalog.Named(name)) {
+		if !area.Exists(r.catalog.Named(name)) {
 			return droppedMeanwhile(name)
 		}
 	}
@@ -107,7 +108,7 @@ func (r *restoration) finishCatalog(ctx context.Context) error {
 		return err
 	}
 	for _, name := range r.keyspaces() {
-		if k := now.WithID(r.catalog.Named(name).ID); !exists(k) || k.DropAt != 0 {
+		if k := now.WithID(r.catalog.Named(name).ID); !area.Exists(k) || k.DropAt != 0 {
 			return droppedMeanwhile(name)
 		}
 	}

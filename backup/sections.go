@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -15,8 +16,8 @@ import (
 type section struct {
 	move
 	transactional bool
-	parts         []int // those that may have its keys
-	areas         areas // that it takes in the cluster
+	parts         []int     // those that may have its keys
+	areas         area.List // that it takes in the cluster
 }
 
 // target is the range of a selected part in the cluster. The ranges of a section's parts cover its areas.
@@ -60,11 +61,11 @@ func (r *restoration) selectKeys() error {
 	if name := r.into(); name != "" {
 		return r.addInto(name, sources)
 	}
-	free := clusterAreas(r.catalog, sources[0].transactional).ofV1()
+	free := area.OfCluster(r.catalog, sources[0].transactional).OfV1()
 	if r.FromOutside {
-		free = free.outside()
+		free = free.Outside()
 	}
-	free = free.clip(keyspace.PrefixRange(m.to))
+	free = free.Clip(keyspace.PrefixRange(m.to))
 	for _, a := range free {
 		if k := r.catalog.Named(a.Keyspace); k != nil && k.DropAt != 0 {
 			return requireLasting(k)
@@ -114,17 +115,17 @@ func (r *restoration) sources() ([]section, error) {
 	case name != "":
 		return r.modesOf(k), nil
 	}
-	prefix, selected := r.prefixes().from, r.backup.areas.ofV1()
+	prefix, selected := r.prefixes().from, r.backup.areas.OfV1()
 	if r.FromOutside {
-		selected = selected.outside()
+		selected = selected.Outside()
 	}
-	parts := r.backup.partsIn(selected.clip(keyspace.PrefixRange(prefix))...)
+	parts := r.backup.partsIn(selected.Clip(keyspace.PrefixRange(prefix))...)
 	return []section{{move: move{from: prefix}, transactional: r.backup.Kind == kind.Transactional, parts: parts}}, nil
 }
 
 // modesOf is like sources for one of the backup's keyspaces.
 func (r *restoration) modesOf(k *keyspace.Keyspace) (modes []section) {
-	for _, a := range keyspaceAreas(&r.backup.Catalog, k, r.prefixes().from) {
+	for _, a := range area.OfKeyspace(&r.backup.Catalog, k, r.prefixes().from) {
 		modes = append(modes, section{move: move{from: a.Start}, transactional: a.Transactional, parts: r.backup.partsIn(a)})
 	}
 	return modes
@@ -136,9 +137,9 @@ func (r *restoration) addInto(name string, sources []section) error {
 	if k == nil || k.State == keyspace.Creating {
 		return noKeyspace("flotilla keyspace create, or --keyspace with another name", "the cluster", name)
 	}
-	modes := keyspaceAreas(r.catalog, k, r.prefixes().to)
+	modes := area.OfKeyspace(r.catalog, k, r.prefixes().to)
 	for _, s := range sources {
-		if i := slices.IndexFunc(modes, func(a area) bool { return a.Transactional == s.transactional }); i >= 0 {
+		if i := slices.IndexFunc(modes, func(a area.Area) bool { return a.Transactional == s.transactional }); i >= 0 {
 			r.add(s, modes[i].Start, modes[i:i+1])
 		} else if len(s.parts) > 0 {
 			return because(ErrWrongKind, "a keyspace of API V2", "the prefix keyspace %q takes only %s keys, and the backup has others", name, r.catalog.Kind)
@@ -150,7 +151,7 @@ func (r *restoration) addInto(name string, sources []section) error {
 // requireLasting rejects a keyspace whose drop would delete the restored keys.
 func requireLasting(k *keyspace.Keyspace) error {
 	switch {
-	case !exists(k):
+	case !area.Exists(k):
 		return notMet("again when flotilla keyspace list no longer shows it", "keyspace %q is being deleted", k.Name)
 	case k.DropAt != 0:
 		return notMet("flotilla keyspace enable, which undoes the drop", "keyspace %q is dropped, and would be deleted with the restored keys", k.Name)
@@ -158,7 +159,7 @@ func requireLasting(k *keyspace.Keyspace) error {
 	return nil
 }
 
-func (r *restoration) add(s section, prefix []byte, into areas) {
+func (r *restoration) add(s section, prefix []byte, into area.List) {
 	s.to, s.areas = prefix, into
 	r.sections, r.parts = append(r.sections, &s), append(r.parts, s.parts...)
 	rest := keyspace.PrefixRange(prefix)
@@ -172,7 +173,7 @@ func (r *restoration) add(s section, prefix []byte, into areas) {
 }
 
 // taken returns the areas of all sections, in no order.
-func (r *restoration) taken() (all []area) {
+func (r *restoration) taken() (all []area.Area) {
 	for _, s := range r.sections {
 		all = append(all, s.areas...)
 	}
@@ -184,13 +185,13 @@ func (r *restoration) taken() (all []area) {
 func (r *restoration) checkKeys(ctx context.Context) error {
 	return r.each(ctx, len(r.parts), func(ctx context.Context, n int) error {
 		i, t := r.parts[n], r.targets[r.parts[n]]
-		first, found := t.areas.find(t.Start)
-		mayStray := !found || !bytes.Equal(minEnd(first.End, t.End), t.End)
+		first, found := t.areas.Find(t.Start)
+		mayStray := !found || !bytes.Equal(area.MinEnd(first.End, t.End), t.End)
 		mayVanish := len(t.Start) == 0 && len(t.from) > 0
 		if !mayStray && !mayVanish && r.backup.Parts[i].LongestKey+len(t.to)-len(t.from) <= request.DefaultLimits().KeyBytes {
 			return nil
 		}
-		stored, err := r.backup.read(ctx, r.backup.Rows[i])
+		stored, err := r.backup.Read(ctx, r.backup.Rows[i])
 		if err != nil {
 			return err
 		}
@@ -210,7 +211,7 @@ func (r *restoration) checkKeys(ctx context.Context) error {
 
 func (s *section) checkKey(key []byte) error {
 	limit := request.DefaultLimits().KeyBytes
-	switch a, found := s.areas.find(key); {
+	switch a, found := s.areas.Find(key); {
 	case len(key) == 0:
 		return invalid("a --to-prefix that is not empty", "one key is the prefix itself, and would become empty")
 	case !found:

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 
+	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -40,7 +41,7 @@ func (c *creation) spans(ctx context.Context) ([]span, error) {
 
 // divide returns about n spans of equal size, and at least one for each area. They always cover the
 // areas, whatever the scheduler reports.
-func divide(all areas, regions []span, n int) (spans []span) {
+func divide(all area.List, regions []span, n int) (spans []span) {
 	var total uint64
 	for _, r := range regions {
 		total += r.Estimate
@@ -48,7 +49,7 @@ func divide(all areas, regions []span, n int) (spans []span) {
 	many := len(regions) > n
 	for i, a := range all {
 		spans = append(spans, span{From: a.Start, Area: i})
-		for ; len(regions) > 0 && within(regions[0].From, nil, a.End); regions = regions[1:] {
+		for ; len(regions) > 0 && area.Within(regions[0].From, nil, a.End); regions = regions[1:] {
 			switch r, last := regions[0], &spans[len(spans)-1]; {
 			case !a.Contains(r.From):
 			case bytes.Equal(r.From, a.Start) || many && last.Estimate*uint64(n) < total:
@@ -79,9 +80,9 @@ func (c *connection) regions(ctx context.Context, prefix []byte) ([]span, error)
 			from, _ = hex.DecodeString(r.EndKey) // a malformed bound ends the list
 			next, isKey := c.key(from)
 			switch {
-			case len(from) == 0 || isKey && !within(next, nil, end):
+			case len(from) == 0 || isKey && !area.Within(next, nil, end):
 				return spans, nil
-			case isKey && !within(spans[len(spans)-1].From, next, nil):
+			case isKey && !area.Within(spans[len(spans)-1].From, next, nil):
 				spans = append(spans, span{From: next})
 			}
 		}

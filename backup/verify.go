@@ -8,6 +8,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
+	"github.com/flotillakv/flotilla/backup/internal/seal"
 )
 
 // VerifyOptions configure Verify.
@@ -104,7 +105,7 @@ func (v verifier) verify(ctx context.Context, d folder) (Verified, error) {
 	var r *reader // nil if the rows cannot be read
 	faults := make([]error, 1+len(m.Rows))
 	if m.Encrypted && len(v.identities) == 0 {
-		_, err = d.read(ctx, m.Index)
+		_, err = d.Read(ctx, m.Index)
 	} else {
 		r, err = d.open(ctx, m, v.identities)
 	}
@@ -132,8 +133,8 @@ func (v verifier) verify(ctx context.Context, d folder) (Verified, error) {
 
 func isDamage(err error) bool { return errors.As(err, new(*Damaged)) }
 
-func (v verifier) verifyRows(ctx context.Context, d folder, f file, r *reader, i int) error {
-	stored, err := d.read(ctx, f)
+func (v verifier) verifyRows(ctx context.Context, d folder, f seal.File, r *reader, i int) error {
+	stored, err := d.Read(ctx, f)
 	if err != nil {
 		return err
 	}

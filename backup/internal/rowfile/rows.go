@@ -1,4 +1,4 @@
-package backup
+package rowfile
 
 import (
 	"bufio"
@@ -15,12 +15,13 @@ import (
 	"github.com/flotillakv/flotilla/internal/bulk"
 )
 
-const rowsHead = "flotilla rows 1\n"
+// Head begins a file.
+const Head = "flotilla rows 1\n"
 
 // The limits of a row in a file. They are above those of the stores.
 const (
-	maxKeyBytes   = 64 << 10
-	maxValueBytes = 8 << 20
+	MaxKeyBytes   = 64 << 10
+	MaxValueBytes = 8 << 20
 )
 
 // appendRow appends the form of a row in a file.
@@ -31,34 +32,36 @@ func appendRow(b []byte, row bulk.Row) []byte {
 	return append(append(b, row.Key...), row.Value...)
 }
 
-// summary identifies a set of rows.
-type summary struct {
+// Summary identifies a set of rows.
+type Summary struct {
 	Keys     uint64 `json:"keys"`
 	Bytes    uint64 `json:"bytes"`
 	Checksum uint64 `json:"checksum,string"`
 }
 
-// summer calculates a summary.
-type summer struct {
-	summary
-	encoded []byte // the last row, as appendRow writes it
+// Summer calculates a summary.
+type Summer struct {
+	Summary
+	Encoded []byte // the last row, in the form that it has in a file
 }
 
-func (s *summer) add(row bulk.Row) {
-	s.encoded = appendRow(s.encoded[:0], row)
-	s.Keys, s.Bytes, s.Checksum = s.Keys+1, s.Bytes+uint64(row.Size()), s.Checksum+xxhash.Sum64(s.encoded)
+// Add counts a row.
+func (s *Summer) Add(row bulk.Row) {
+	s.Encoded = appendRow(s.Encoded[:0], row)
+	s.Keys, s.Bytes, s.Checksum = s.Keys+1, s.Bytes+uint64(row.Size()), s.Checksum+xxhash.Sum64(s.Encoded)
 }
 
-var errMalformed = errors.New("malformed rows")
+// ErrMalformed means that a file cannot be decoded.
+var ErrMalformed = errors.New("malformed rows")
 
-// decodeRows returns the rows of an unsealed file, whose keys must ascend. A row is valid until the
+// Decode returns the rows of an unsealed file, whose keys must ascend. A row is valid until the
 // next one. An error is the last element.
-func decodeRows(from io.Reader) iter.Seq2[bulk.Row, error] {
+func Decode(from io.Reader) iter.Seq2[bulk.Row, error] {
 	return func(yield func(bulk.Row, error) bool) {
 		r := rowReader{from: bufio.NewReaderSize(from, 64<<10)}
-		head := make([]byte, len(rowsHead))
-		if _, err := io.ReadFull(r.from, head); err != nil || string(head) != rowsHead {
-			yield(bulk.Row{}, errMalformed)
+		head := make([]byte, len(Head))
+		if _, err := io.ReadFull(r.from, head); err != nil || string(head) != Head {
+			yield(bulk.Row{}, ErrMalformed)
 			return
 		}
 		for {
@@ -79,17 +82,17 @@ type rowReader struct {
 
 func (r *rowReader) next() (bulk.Row, error) {
 	var numbers [3]uint64
-	for i, limit := range [3]uint64{maxKeyBytes, maxValueBytes, math.MaxInt64} {
+	for i, limit := range [3]uint64{MaxKeyBytes, MaxValueBytes, math.MaxInt64} {
 		n, err := binary.ReadUvarint(r.from)
 		if numbers[i] = n; err != nil || n > limit {
-			return bulk.Row{}, errMalformed
+			return bulk.Row{}, ErrMalformed
 		}
 	}
 	keyEnd, end := int(numbers[0]), int(numbers[0]+numbers[1])
 	r.memory = slices.Grow(r.memory[:0], end)[:end]
 	row := bulk.Row{Key: r.memory[:keyEnd:keyEnd], Value: r.memory[keyEnd:], Expires: int64(numbers[2])}
 	if _, err := io.ReadFull(r.from, r.memory); err != nil || bytes.Compare(row.Key, r.last) <= 0 {
-		return bulk.Row{}, errMalformed
+		return bulk.Row{}, ErrMalformed
 	}
 	r.last = append(r.last[:0], row.Key...)
 	return row, nil

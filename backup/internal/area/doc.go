@@ -1,0 +1,2 @@
+// Package area divides the keys of a cluster by keyspace and by kind.
+package area
