@@ -2,12 +2,14 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"iter"
 	"sync"
 	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
+	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/backup/internal/rowfile"
 	"github.com/flotillakv/flotilla/internal/bulk"
 )
@@ -30,12 +32,12 @@ func (r *restoration) survey(ctx context.Context) error {
 	var mu sync.Mutex
 	return r.each(ctx, len(r.parts), func(ctx context.Context, n int) error {
 		t := r.targets[r.parts[n]]
-		if empty, err := r.cluster.isEmpty(ctx, t.areas.Clip(t.Range)); empty || err != nil {
+		if empty, err := r.cluster.AreEmpty(ctx, t.areas.Clip(t.Range)); empty || err != nil {
 			return err
 		}
 		found, err := r.inspect(ctx, r.parts[n], m)
 		if err == nil && found.foreign > 0 {
-			return because(ErrNotEmpty, elsewhere, "another client has written to the range of this unfinished restore, so nothing more was restored")
+			return problem.Because(ErrNotEmpty, elsewhere, "another client has written to the range of this unfinished restore, so nothing more was restored")
 		}
 		mu.Lock()
 		defer mu.Unlock()
@@ -53,8 +55,8 @@ func (r *restoration) check(ctx context.Context) (Restored, error) {
 	err := r.each(ctx, len(r.parts), func(ctx context.Context, n int) error {
 		found, err := r.inspect(ctx, r.parts[n], m)
 		if err == nil && found.foreign+found.missing > 0 {
-			err = notMet(elsewhere+", where no other client writes", "the cluster differs from %s: %d rows are missing, and %d are foreign or changed",
-				r.backup.path(r.backup.Rows[r.parts[n]].Name), found.missing, found.foreign)
+			err = problem.NotMet(elsewhere+", where no other client writes", "the cluster differs from %s: %d rows are missing, and %d are foreign or changed",
+				r.backup.nameOf(r.parts[n]), found.missing, found.foreign)
 		}
 		mu.Lock()
 		defer mu.Unlock()
@@ -67,6 +69,10 @@ func (r *restoration) check(ctx context.Context) (Restored, error) {
 // inspect compares a part with the cluster. If the checksums differ, it reads the part's file,
 // because rows may only have expired, or lack the selected prefix.
 func (r *restoration) inspect(ctx context.Context, i int, m *meter) (finding, error) {
+	if r.backup.merged != nil && r.backup.merged[i].changes != nil { // it has no checksum
+		found, err := r.compare(r.selectedRows(ctx, i), r.restoredRows(ctx, i))
+		return found, cmp.Or(err, m.pace(ctx, found.Keys, found.Bytes))
+	}
 	var sum rowfile.Summer
 	read := tally{meter: m}
 	for row, err := range r.restoredRows(ctx, i) {
@@ -81,11 +87,7 @@ func (r *restoration) inspect(ctx context.Context, i int, m *meter) (finding, er
 	if err := read.flush(ctx); err != nil || sum.Summary == r.backup.Parts[i].Summary {
 		return finding{Summary: sum.Summary}, err
 	}
-	stored, err := r.backup.Read(ctx, r.backup.Rows[i])
-	if err != nil {
-		return finding{}, err
-	}
-	return r.compare(r.selectedRows(i, stored), r.restoredRows(ctx, i))
+	return r.compare(r.selectedRows(ctx, i), r.restoredRows(ctx, i))
 }
 
 // restoredRows returns the cluster's rows in the range of a part, with the backup's prefix. A row is
@@ -95,7 +97,7 @@ func (r *restoration) restoredRows(ctx context.Context, i int) iter.Seq2[bulk.Ro
 		var key []byte
 		t := r.targets[i]
 		for _, a := range t.areas.Clip(t.Range) {
-			for row, err := range r.cluster.keys(a.Transactional).Rows(ctx, 0, a.Start, a.End) {
+			for row, err := range r.cluster.Keys(a.Transactional).Rows(ctx, 0, a.Start, a.End) {
 				if err == nil {
 					key = t.back(key[:0], row.Key)
 					row.Key = key

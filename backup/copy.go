@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flotillakv/flotilla/backup/internal/remote"
 	"github.com/flotillakv/flotilla/backup/internal/rowfile"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/bulk"
@@ -58,8 +59,8 @@ func (c *creation) copy(ctx context.Context) error {
 	k.meter = c.meter(begun)
 	return c.each(ctx, len(c.Spans), func(ctx context.Context, i int) error {
 		err := k.copySpan(ctx, i)
-		if reasonOf(err) != "" {
-			if now, failure := c.catalog(ctx); failure == nil && c.areas[c.Spans[i].Area].DroppedFrom(now) {
+		if remote.ReasonOf(err) != "" {
+			if now, failure := c.ReadCatalog(ctx); failure == nil && c.areas[c.Spans[i].Area].DroppedFrom(now) {
 				return nil // omissions finds that too, because a deletion cannot be undone
 			}
 		}
@@ -101,7 +102,7 @@ func (k *copier) copySpan(ctx context.Context, i int) error {
 	w := &pieceWriter{sealer: <-k.sealers, piece: piece{Span: i}}
 	defer func() { k.sealers <- w.sealer }()
 	read := tally{meter: k.meter}
-	for row, err := range k.keys(a.Transactional).Rows(ctx, k.Timestamp, from, to) {
+	for row, err := range k.Keys(a.Transactional).Rows(ctx, k.Timestamp, from, to) {
 		if err == nil && !w.fits(row) {
 			err = k.save(ctx, w)
 		}

@@ -14,6 +14,9 @@ import (
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
+	"github.com/flotillakv/flotilla/backup/internal/layer"
+	"github.com/flotillakv/flotilla/backup/internal/problem"
+	"github.com/flotillakv/flotilla/backup/internal/remote"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/journal"
@@ -62,7 +65,7 @@ func (r record) plan() *plan { return cmp.Or(r.Plan, r.KeyspacePlan) }
 type plan struct {
 	Random    string // tells the backup from others of the same time
 	Timestamp client.Timestamp
-	Spans     []span
+	Spans     []area.Span
 	Catalog   keyspace.Catalog `json:",omitzero"` // read after Timestamp, so it has every keyspace of that time
 }
 
@@ -73,8 +76,9 @@ func (p plan) holdName() string { return "backup-" + p.Random }
 // creation is one run of Create.
 type creation struct {
 	CreateOptions
-	*connection
+	*remote.Connection
 	plan
+	chain      bool // the backup begins one
 	bucket     bucket.Bucket
 	recipients []age.Recipient
 	journal    *journal.Journal[record]
@@ -87,45 +91,76 @@ type creation struct {
 func (c *creation) folder() folder { return folder{c.bucket, c.id()} }
 
 // Create adds a backup of a running cluster to a URL, or continues one that was interrupted.
-func Create(ctx context.Context, cluster Cluster, url string, o CreateOptions) (_ Info, err error) {
-	c := &creation{CreateOptions: o}
-	c.HoldFor = cmp.Or(max(o.HoldFor, 0), DefaultHold)
-	if c.recipients, err = parseRecipients(o.Recipients); err != nil {
-		return Info{}, err
-	}
-	if c.bucket, err = bucket.Open(ctx, url); err != nil {
-		return Info{}, err
-	}
-	if c.connection, err = cluster.connect(ctx); err != nil {
+func Create(ctx context.Context, cluster Cluster, url string, o CreateOptions) (Info, error) {
+	c, err := openCreation(ctx, cluster, url, o, false)
+	if err != nil {
 		return Info{}, err
 	}
 	defer c.close()
+	m, err := c.create(ctx)
+	if err != nil {
+		return Info{}, err
+	}
+	c.release(ctx)
+	return m.Info, c.journal.Reset()
+}
+
+func openCreation(ctx context.Context, cluster Cluster, url string, o CreateOptions, chain bool) (_ *creation, err error) {
+	c := &creation{CreateOptions: o, chain: chain}
+	c.HoldFor = cmp.Or(max(o.HoldFor, 0), DefaultHold)
+	if c.recipients, err = seal.ParseRecipients(o.Recipients); err != nil {
+		return nil, err
+	}
+	if c.bucket, err = bucket.Open(ctx, url); err != nil {
+		return nil, err
+	}
+	if c.Connection, err = cluster.connect(ctx); err != nil {
+		return nil, err
+	}
 	identity := []any{c.Scheduler.ClusterID(), c.Transactional, c.bucket.String(), fmt.Sprintf("%x", o.Prefix), slices.Sorted(slices.Values(o.Recipients))}
 	if o.Keyspace != "" {
 		identity = append(identity, o.Keyspace)
 	}
-	var earlier []record
-	c.journal, earlier, err = journal.Open[record](o.StateDir, "backup", identity...)
-	if err != nil {
-		return Info{}, err
+	if chain {
+		identity = append(identity, chain)
 	}
-	defer c.journal.Close()
+	if c.journal, _, err = journal.Open[record](o.StateDir, "backup", identity...); err != nil {
+		c.Connection.Close()
+		return nil, err
+	}
+	return c, nil
+}
 
+func (c *creation) close() {
+	c.journal.Close()
+	c.Connection.Close()
+}
+
+// create makes the backup. If it succeeds, the caller ends the hold and resets the journal.
+func (c *creation) create(ctx context.Context) (*manifest, error) {
+	earlier, err := c.journal.Records()
+	if err != nil {
+		return nil, err
+	}
 	m, err := c.run(ctx, earlier)
 	if err != nil {
 		c.pause(ctx)
-		return Info{}, err
+		return nil, err
 	}
-	c.release(ctx)
-	report := scheduler.BackupReport{ID: m.ID, Time: m.Time, Partial: !c.whole(), Keys: m.Keys, Bytes: m.Bytes}
-	if err := c.Scheduler.ReportBackup(ctx, report); err != nil {
-		o.notef("the backup is complete, but the scheduler has not recorded it: %v", err)
+	c.report(ctx, m.Info, c.Timestamp, false)
+	return m, nil
+}
+
+// report tells the scheduler that a backup has the keys of some time.
+func (c *creation) report(ctx context.Context, i Info, at client.Timestamp, lacksKeys bool) {
+	report := scheduler.BackupReport{ID: i.ID, Time: at.Time().UTC(), Partial: lacksKeys || !c.whole(), Keys: i.Keys, Bytes: i.Bytes}
+	if err := c.Scheduler.ReportBackup(ctx, report); err != nil && ctx.Err() == nil {
+		c.notef("the backup is complete, but the scheduler has not recorded it: %v", err)
 	}
-	return m.Info, c.journal.Reset()
 }
 
 func (c *creation) run(ctx context.Context, earlier []record) (*manifest, error) {
-	catalog, err := c.catalog(ctx)
+	catalog, err := c.ReadCatalog(ctx)
 	if err == nil {
 		err = c.checkCatalog(ctx, catalog)
 	}
@@ -147,7 +182,7 @@ func (c *creation) resume(ctx context.Context, earlier []record, changed []strin
 	switch {
 	case err != nil:
 		return nil, err
-	case found.has(manifestName) && (idle > c.HoldFor || len(changed) > 0):
+	case found.has(manifestName) && (c.chain || idle > c.HoldFor || len(changed) > 0):
 		return c.begin(ctx)
 	case found.has(manifestName): // the last run was killed at its very end
 		return d.manifest(ctx)
@@ -155,13 +190,13 @@ func (c *creation) resume(ctx context.Context, earlier []record, changed []strin
 	pieces, files := c.piecesOf(earlier)
 	obstacle := d.requireFiles(found, files)
 	if len(changed) > 0 {
-		obstacle = fmt.Errorf("the cluster has gained or lost the %s", listed(changed))
+		obstacle = fmt.Errorf("the cluster has gained or lost the %s", problem.Keyspaces(changed))
 	}
 	if idle > c.HoldFor {
 		obstacle = fmt.Errorf("it was interrupted %v ago", idle.Round(time.Second))
 	}
 	if obstacle == nil && c.Transactional {
-		err = c.takeHold(ctx, c.Timestamp)
+		c.hold, err = c.HoldAt(ctx, c.holdName(), c.Timestamp, c.HoldFor)
 	}
 	if errors.Is(err, client.ErrTooOld) {
 		obstacle = errors.New("garbage collection has passed its time")
@@ -203,7 +238,7 @@ func (c *creation) begin(ctx context.Context) (_ *manifest, err error) {
 	c.Random = fmt.Sprintf("%08x", rand.Uint32())
 	if !c.Transactional {
 		c.Timestamp, err = c.Now(ctx)
-	} else if err = c.takeHold(ctx, 0); err == nil {
+	} else if c.hold, err = c.HoldAt(ctx, c.holdName(), 0, c.HoldFor); err == nil {
 		c.Timestamp = c.hold.At
 	}
 	if err != nil {
@@ -225,7 +260,7 @@ func (c *creation) begin(ctx context.Context) (_ *manifest, err error) {
 
 // planSpans completes a plan that has its timestamp.
 func (c *creation) planSpans(ctx context.Context) error {
-	catalog, err := c.catalog(ctx)
+	catalog, err := c.ReadCatalog(ctx)
 	if err == nil && catalog.Revision != c.checked {
 		err = c.checkCatalog(ctx, catalog)
 	}
@@ -288,7 +323,7 @@ func (c *creation) finish(ctx context.Context) (_ *manifest, err error) {
 		return nil, err
 	}
 	m, x := c.describe(omitted)
-	if m.Settings, err = c.storedSettings(ctx); err != nil {
+	if m.Settings, err = c.StoredSettings(ctx); err != nil {
 		return nil, fmt.Errorf("read the cluster's settings: %w", err)
 	}
 	if c.hold != nil { // a store that serves reads behind the safe point may have returned too few rows
@@ -320,7 +355,8 @@ func (c *creation) finish(ctx context.Context) (_ *manifest, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return m, c.bucket.Create(ctx, d.path(manifestName), text)
+	m.hash = seal.Hash(text)
+	return m, d.Create(ctx, manifestName, text)
 }
 
 // describe returns the manifest and the index of the pieces.
@@ -337,6 +373,12 @@ func (c *creation) describe(omitted changes) (*manifest, *index) {
 		m.Keyspace, m.KeyspaceID = c.Keyspace, x.Catalog.Keyspaces[0].ID
 	} else {
 		m.Keyspaces, m.OmittedKeyspaces = namesIn(&x.Catalog), omitted.all()
+	}
+	if c.chain {
+		m.Chain, m.RecipientsHash = true, seal.HashOfRecipients(c.Recipients)
+	}
+	if c.chain && c.whole() {
+		m.KeyspaceIDs = layer.KeyspaceIDs(&x.Catalog)
 	}
 	var last []byte
 	for _, p := range slices.Concat(c.pieces...) {

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
+	"github.com/flotillakv/flotilla/backup/internal/problem"
+	"github.com/flotillakv/flotilla/backup/internal/remote"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
@@ -20,11 +22,11 @@ func (c *creation) areasIn(catalog *keyspace.Catalog) area.List {
 func (c *creation) checkCatalog(ctx context.Context, catalog *keyspace.Catalog) error {
 	switch {
 	case catalog.Kind == kind.Transactional && !c.Transactional:
-		return notMet("the same command again", "the cluster has become transactional since the backup began")
+		return problem.NotMet("the same command again", "the cluster has become transactional since the backup began")
 	case c.Keyspace != "" && !area.Exists(catalog.Named(c.Keyspace)):
 		return noKeyspace("flotilla keyspace list", "the cluster", c.Keyspace)
 	case len(c.areasIn(catalog)) == 0:
-		return invalid("--keyspace, or another --prefix", "the prefix %q lies in the ranges of API V2, or in a keyspace that is being deleted", c.Prefix)
+		return problem.Invalid("--keyspace, or another --prefix", "the prefix %q lies in the ranges of API V2, or in a keyspace that is being deleted", c.Prefix)
 	}
 	return c.checkRights(ctx, catalog)
 }
@@ -61,7 +63,7 @@ func (c *creation) changesUntil(now *keyspace.Catalog) (ch changes) {
 
 // omissions returns the keyspaces that the backup must leave out. REQUIRES: all rows have been read.
 func (c *creation) omissions(ctx context.Context) (changes, error) {
-	now, err := c.catalog(ctx)
+	now, err := c.ReadCatalog(ctx)
 	if err != nil {
 		return changes{}, err
 	}
@@ -71,13 +73,13 @@ func (c *creation) omissions(ctx context.Context) (changes, error) {
 		if found, err := c.folder().list(ctx); err == nil {
 			c.removeLeftovers(ctx, found)
 		}
-		return ch, notMet("flotilla keyspace list", "no backup was made, because the drop of the %s deleted keys while they were copied", listed(ch.fatal))
+		return ch, problem.NotMet("flotilla keyspace list", "no backup was made, because the drop of the %s deleted keys while they were copied", problem.Keyspaces(ch.fatal))
 	}
 	if len(ch.created) > 0 {
-		c.notef("created after the backup's time, and so left out: %s", listed(ch.created))
+		c.notef("created after the backup's time, and so left out: %s", problem.Keyspaces(ch.created))
 	}
 	if len(ch.dropped) > 0 {
-		c.notef("deleted while the backup ran, and so left out: %s", listed(ch.dropped))
+		c.notef("deleted while the backup ran, and so left out: %s", problem.Keyspaces(ch.dropped))
 	}
 	if len(c.areas.Outside()) > 0 && hasForgotten(now, c.Catalog.LastID) {
 		c.notef("more keyspaces were created and deleted while the backup ran than the cluster remembers; if one had a prefix, the backup may lack keys with it")
@@ -97,16 +99,12 @@ func hasForgotten(c *keyspace.Catalog, after uint32) bool {
 
 // storedCatalog returns what the index keeps of the catalog, which is the zero value if a restore needs nothing.
 func (c *creation) storedCatalog(dropped []string) keyspace.Catalog {
-	stored := c.Catalog.Clone()
-	if stored.Reservation != keyspace.Reserved {
-		stored.Reservation = keyspace.Unreserved
-	}
-	stored.Keyspaces = slices.DeleteFunc(stored.Keyspaces, func(k keyspace.Keyspace) bool { return !area.Exists(&k) || slices.Contains(dropped, k.Name) })
+	stored := lasting(&c.Catalog, dropped)
 	switch {
 	case c.Keyspace != "":
 		k := stored.Named(c.Keyspace)
 		stored.Keyspaces, stored.Access = []keyspace.Keyspace{{ID: k.ID, Name: k.Name, Prefix: k.Prefix, State: k.State}}, keyspace.Access{}
-	case !c.whole() || len(stored.Keyspaces) == 0 && !hasRights(stored):
+	case !c.whole() || len(stored.Keyspaces) == 0 && !remote.HasRights(stored):
 		return keyspace.Catalog{}
 	}
 	return *stored
@@ -117,4 +115,14 @@ func namesIn(c *keyspace.Catalog) (names []string) {
 		names = append(names, k.Name)
 	}
 	return names
+}
+
+// lasting returns a catalog without some keyspaces, and without what is being created or deleted.
+func lasting(c *keyspace.Catalog, dropped []string) *keyspace.Catalog {
+	stored := c.Clone()
+	if stored.Reservation != keyspace.Reserved {
+		stored.Reservation = keyspace.Unreserved
+	}
+	stored.Keyspaces = slices.DeleteFunc(stored.Keyspaces, func(k keyspace.Keyspace) bool { return !area.Exists(&k) || slices.Contains(dropped, k.Name) })
+	return stored
 }

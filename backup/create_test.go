@@ -43,7 +43,7 @@ func TestAnyBytesComeBack(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, Restored{Backup: info, Keys: info.Keys, Bytes: info.Bytes}, restored)
 		to.requireRows("", rows)
-		regions, err := to.conn.regions(t.Context(), nil)
+		regions, err := to.conn.Regions(t.Context(), nil)
 		require.NoError(t, err)
 		require.Greater(t, len(regions), 3, "the range was split")
 		for _, s := range []*site{from, to} {

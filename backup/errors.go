@@ -1,10 +1,7 @@
 package backup
 
 import (
-	"fmt"
-	"strconv"
-	"strings"
-
+	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/internal/errcode"
 )
 
@@ -17,7 +14,10 @@ var (
 	ErrWrongKey = errcode.New(errcode.FailedPrecondition, "no key opens the backup")
 	// ErrNotEmpty means that the range to restore into has keys that the restore did not write.
 	ErrNotEmpty = errcode.New(errcode.FailedPrecondition, "the range is not empty")
-	// ErrWrongKind means that one of backup and cluster is raw, and the other transactional.
+	// ErrNotRestorable means that no backup has the selected keys at the requested time.
+	ErrNotRestorable = errcode.New(errcode.FailedPrecondition, "the time cannot be restored")
+	// ErrWrongKind means that one of backup and cluster is raw, and the other transactional, or that a
+	// cluster cannot have a chain because it is not transactional.
 	ErrWrongKind = errcode.New(errcode.WrongDataKind, "the cluster holds the other kind of data")
 )
 
@@ -32,69 +32,6 @@ func (e *Damaged) Error() string { return e.File + " " + e.Why }
 // Code returns "backup_damaged".
 func (e *Damaged) Code() string { return errcode.BackupDamaged }
 
-// problem is an error with advice that only the command shows. The types that embed it add a code.
-type problem struct {
-	text, advice string
-	is           error // one of the exported errors, or nil
-}
-
-func (e problem) Error() string  { return e.text }
-func (e problem) Advice() string { return e.advice }
-func (e problem) Unwrap() error  { return e.is }
-
-type (
-	unmet     struct{ problem }
-	misuse    struct{ problem }
-	absent    struct{ problem }
-	wrongKind struct{ problem }
-	forbidden struct{ problem }
-)
-
-func (unmet) Code() string     { return errcode.FailedPrecondition }
-func (misuse) Code() string    { return errcode.Usage }
-func (absent) Code() string    { return errcode.NotFound }
-func (wrongKind) Code() string { return errcode.WrongDataKind }
-func (forbidden) Code() string { return errcode.PermissionDenied }
-
-// because returns an error that matches one of the exported errors.
-func because(reason error, advice, format string, args ...any) error {
-	p := problem{fmt.Sprintf(format, args...), advice, reason}
-	switch reason {
-	case ErrNotFound:
-		return absent{p}
-	case ErrWrongKind:
-		return wrongKind{p}
-	}
-	return unmet{p}
-}
-
-func notMet(advice, format string, args ...any) error { return because(nil, advice, format, args...) }
-
-func invalid(advice, format string, args ...any) error {
-	return misuse{problem{text: fmt.Sprintf(format, args...), advice: advice}}
-}
-
-func denied(advice, format string, args ...any) error {
-	return forbidden{problem{text: fmt.Sprintf(format, args...), advice: advice}}
-}
-
 func noKeyspace(advice, where, name string) error {
-	return because(ErrNotFound, advice, "%s has no keyspace %q", where, name)
-}
-
-// listed names one or more keyspaces in a message.
-func listed(names []string) string {
-	const most = 20
-	var quoted []string
-	for _, name := range names[:min(len(names), most)] {
-		quoted = append(quoted, strconv.Quote(name))
-	}
-	switch text := strings.Join(quoted, ", "); {
-	case len(names) == 1:
-		return "keyspace " + text
-	case len(names) > most:
-		return fmt.Sprintf("keyspaces %s and %d more", text, len(names)-most)
-	default:
-		return "keyspaces " + text
-	}
+	return problem.Because(ErrNotFound, advice, "%s has no keyspace %q", where, name)
 }

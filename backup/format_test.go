@@ -48,7 +48,7 @@ func TestReleasedBackupsAreRestored(t *testing.T) {
 		s := newSite(t, false)
 		s.write(goldenRows...)
 		s.split("b")
-		require.NoError(t, s.conn.applySettings(t.Context(), map[string]json.RawMessage{"schedule.max-store-down-time": []byte(`"1h"`)}))
+		require.NoError(t, s.conn.ApplySettings(t.Context(), map[string]json.RawMessage{"schedule.max-store-down-time": []byte(`"1h"`)}))
 		s.create(dir, CreateOptions{})
 		s.create(dir, CreateOptions{Recipients: []string{goldenRecipient}})
 	}
@@ -85,8 +85,8 @@ func TestTheBytesOfAManifestAreFixed(t *testing.T) {
 		_, err := decodeManifest(id, flipped)
 		require.ErrorContains(t, err, id+"/manifest", "bit %d", i)
 	}
-	_, err = decodeManifest(id, bytes.Replace(text, []byte("backup 1 "), []byte("backup 3 "), 1))
-	require.ErrorContains(t, err, "has format 3, and this release reads up to 2")
+	_, err = decodeManifest(id, bytes.Replace(text, []byte("backup 1 "), []byte("backup 4 "), 1))
+	require.ErrorContains(t, err, "has format 4, and this release reads up to 3")
 	_, err = decodeManifest(strings.Replace(id, "2", "1", 1), text)
 	require.ErrorContains(t, err, "belongs to the backup "+id)
 

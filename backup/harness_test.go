@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/backup/internal/remote"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -21,6 +22,7 @@ import (
 
 func TestMain(m *testing.M) {
 	fileRowBytes, regionBytes = 64<<10, 100<<10 // so that little data makes many files and regions
+	sortBytes = 64 << 10
 	os.Exit(m.Run())
 }
 
@@ -29,7 +31,7 @@ type site struct {
 	*testcluster.Cluster
 	t       *testing.T
 	address Cluster
-	conn    *connection
+	conn    *remote.Connection
 	options Options
 	notes   []string
 }
@@ -42,7 +44,7 @@ func newSite(t *testing.T, transactional bool, options ...testcluster.Option) *s
 	var err error
 	s.conn, err = s.address.connect(t.Context())
 	require.NoError(t, err)
-	t.Cleanup(s.conn.close)
+	t.Cleanup(s.conn.Close)
 	s.conn.Transactional = transactional
 	return s
 }
@@ -152,14 +154,14 @@ func (s *site) interruptCreate(url string, o CreateOptions) {
 	require.ErrorIs(s.t, err, context.Canceled)
 }
 
-func (s *site) withAPI(do func(context.Context, *admin.Client) error) {
+func (s *site) WithAPI(do func(context.Context, *admin.Client) error) {
 	s.t.Helper()
-	require.NoError(s.t, s.conn.withAPI(s.t.Context(), do))
+	require.NoError(s.t, s.conn.WithAPI(s.t.Context(), do))
 }
 
 // holds returns the number of barriers and service safe points.
 func (s *site) holds() (n int) {
-	s.withAPI(func(ctx context.Context, api *admin.Client) error {
+	s.WithAPI(func(ctx context.Context, api *admin.Client) error {
 		gc, _, err := api.GC(ctx)
 		if err == nil {
 			n = len(gc.Holds)

@@ -12,6 +12,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
+	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/backup/internal/rowfile"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/bulk"
@@ -44,7 +45,7 @@ func (x *index) seal(s *seal.Sealer) ([]byte, error) {
 }
 
 func tooManyFiles() error {
-	return notMet("one backup for each of several prefixes", "the backup needs more files than a manifest and its index can list, which is %d at most", maxFiles)
+	return problem.NotMet("one backup for each of several prefixes", "the backup needs more files than a manifest and its index can list, which is %d at most", maxFiles)
 }
 
 // reader reads the rows of one backup.
@@ -54,6 +55,7 @@ type reader struct {
 	index
 	areas      area.List
 	identities []age.Identity // empty unless the backup is encrypted
+	merged     []mergedPart   // for a time after the full backup, they take the place of the files
 }
 
 // open reads the index, and so tries the keys.
@@ -62,7 +64,7 @@ func (d folder) open(ctx context.Context, m *manifest, identities []age.Identity
 	if m.Encrypted {
 		r.identities = identities
 		if len(identities) == 0 {
-			return nil, because(ErrWrongKey, "--identity with the file of the secret key", "backup %s is encrypted", d.id)
+			return nil, problem.Because(ErrWrongKey, "--identity with the file of the secret key", "backup %s is encrypted", d.id)
 		}
 	}
 	stored, err := d.Read(ctx, m.Index)
@@ -71,7 +73,7 @@ func (d folder) open(ctx context.Context, m *manifest, identities []age.Identity
 	}
 	switch err := r.decodeIndex(stored); {
 	case errors.As(err, new(*age.NoIdentityMatchError)):
-		return nil, because(ErrWrongKey, "--identity with the secret key of one of its recipients", "backup %s is encrypted for another key", d.id)
+		return nil, problem.Because(ErrWrongKey, "--identity with the secret key of one of its recipients", "backup %s is encrypted for another key", d.id)
 	case err != nil:
 		return nil, d.Damaged(m.Index.Name, "is malformed")
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
+	"github.com/flotillakv/flotilla/backup/internal/remote"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -27,7 +28,7 @@ import (
 
 var manyKeyspaces = flag.Int("keyspaces", 0, "number of keyspaces in TestManyKeyspaces")
 
-func (s *site) api() *admin.Client { return admin.NewClient("http://"+s.Endpoint(), s.conn.http.Do) }
+func (s *site) api() *admin.Client { return admin.NewClient("http://"+s.Endpoint(), s.conn.HTTP.Do) }
 
 func (s *site) keyspaces() *keyspaceadmin.Client { return keyspaceadmin.New(s.api()) }
 
@@ -43,7 +44,7 @@ func (s *site) add(name, prefix string) {
 }
 
 func (s *site) catalog() *keyspace.Catalog {
-	c, err := s.conn.catalog(s.t.Context())
+	c, err := s.conn.ReadCatalog(s.t.Context())
 	require.NoError(s.t, err)
 	return c
 }
@@ -57,7 +58,7 @@ func (s *site) dropNow(name string) {
 func (s *site) in(name string, mode keyspace.Mode) *site {
 	kv := client.New(client.Scheduler(s.conn.Scheduler), client.Options{Keyspace: name, NoWatch: true})
 	s.t.Cleanup(func() { kv.Close() })
-	return &site{t: s.t, conn: &connection{Cluster: bulk.Cluster{KV: kv, Transactional: mode == keyspace.Txn}}}
+	return &site{t: s.t, conn: &remote.Connection{Cluster: bulk.Cluster{KV: kv, Transactional: mode == keyspace.Txn}}}
 }
 
 // fill gives both modes of a keyspace rows that differ from all others.
@@ -114,7 +115,7 @@ func TestAWholeClusterComesBackWithItsKeyspaces(t *testing.T) {
 	from.must(from.keyspaces().SetQuota(ctx, "shop", keyspaceadmin.QuotaRequest{Bytes: new(uint64(1)), Requests: new(uint64(500))}))
 	from.must(from.keyspaces().Drop(ctx, "leaving", keyspaceadmin.DropRequest{}))
 	for _, name := range []string{"shop", keyspace.DefaultName} {
-		require.NoError(t, configure(ctx, from.api(), new(keyspace.Keyspace), &keyspace.Keyspace{Name: name, Config: map[string]string{"owner": name}}))
+		require.NoError(t, remote.Configure(ctx, from.api(), new(keyspace.Keyspace), &keyspace.Keyspace{Name: name, Config: map[string]string{"owner": name}}))
 	}
 	from.must(accessadmin.New(from.api()).Revoke(ctx, accessadmin.Request{Serials: []string{"abc"}}))
 	from.must(accessadmin.New(from.api()).Grant(ctx, accessadmin.Request{Grants: []accessadmin.Grant{
@@ -146,7 +147,7 @@ func TestAWholeClusterComesBackWithItsKeyspaces(t *testing.T) {
 	}
 	to.in("", keyspace.Txn).requireRows("", v1)
 	for _, r := range after.Named("shop").Ranges() {
-		regions, err := to.conn.regions(ctx, r.Start)
+		regions, err := to.conn.Regions(ctx, r.Start)
 		require.NoError(t, err)
 		require.Greater(t, len(regions), 1, "each mode is split beforehand")
 	}
@@ -329,8 +330,8 @@ func TestSpansCoverEveryKeyspace(t *testing.T) {
 	c.Keyspaces[1].State, c.Keyspaces[2].State = keyspace.Disabled, keyspace.Archived
 	all := area.OfCluster(c, true)
 	require.Len(t, all, 2*999+3)
-	for i, s := range divide(all, []span{{}, {From: keyspace.Raw.Prefix(2)}, {From: keyspace.Txn.Prefix(7)}}, 32)[:len(all)] {
-		require.Equal(t, span{From: all[i].Start, Area: i}, s, "the scheduler need not know the bounds")
+	for i, s := range area.Divide(all, []area.Span{{}, {From: keyspace.Raw.Prefix(2)}, {From: keyspace.Txn.Prefix(7)}}, 32)[:len(all)] {
+		require.Equal(t, area.Span{From: all[i].Start, Area: i}, s, "the scheduler need not know the bounds")
 	}
 	for _, of := range []area.List{all, area.OfKeyspace(c, c.WithID(255), nil)} {
 		_, found := of.Find([]byte("r\x00\x01"))
@@ -357,7 +358,7 @@ func TestManyKeyspaces(t *testing.T) {
 		k, _, err := from.keyspaces().Create(ctx, keyspaceadmin.CreateRequest{Name: fmt.Sprint("k", i), Quota: keyspaceadmin.Quota{Bytes: 1 << 30}})
 		for _, m := range []keyspace.Mode{keyspace.Raw, keyspace.Txn} {
 			if err == nil {
-				err = from.conn.keys(m == keyspace.Txn).Write(ctx, []bulk.Row{{Key: append(m.Prefix(k.ID), k.Name...)}})
+				err = from.conn.Keys(m == keyspace.Txn).Write(ctx, []bulk.Row{{Key: append(m.Prefix(k.ID), k.Name...)}})
 			}
 		}
 		return err

@@ -1,13 +1,17 @@
 package backup
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
+	"github.com/flotillakv/flotilla/backup/internal/layer"
+	"github.com/flotillakv/flotilla/backup/internal/problem"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 // State is the condition of a backup, as far as a listing of its files shows.
@@ -23,12 +27,21 @@ const (
 	Unusable State = "unusable"
 )
 
-// Entry is a backup at a URL. Without a readable manifest, its Info has only ID, Time and StoredBytes.
+// Entry is a backup at a URL, with its layers if it begins a chain.
+// Without a readable manifest, its Info has only ID, Time and StoredBytes.
 type Entry struct {
 	Info
 	State State
 	Err   error // why it is unusable
 
+	Layers     int
+	LayerBytes uint64 // of their files
+
+	// Restorable lists the times at which all transactional keys can be restored, in order. In a chain
+	// that lacks a file, they end before it.
+	Restorable []Period
+
+	survey          layer.Survey
 	modified        time.Time // of its newest file
 	manifestMissing bool
 }
@@ -47,7 +60,13 @@ func (e Entry) series() series {
 
 func (e Entry) hasManifest() bool { return e.Kind != "" }
 
-// List returns the backups at a URL, the oldest first. It reads only their manifests.
+// end returns the latest timestamp that the backup has or had.
+func (e Entry) end() uint64 {
+	return cmp.Or(e.survey.End, e.Timestamp, uint64(client.TimestampOf(e.Time)))
+}
+
+// List returns the backups at a URL, the oldest first. It reads only their manifests, and that of
+// the last layer of each chain.
 func List(ctx context.Context, url string) ([]Entry, error) {
 	b, err := bucket.Open(ctx, url)
 	if err != nil {
@@ -59,7 +78,7 @@ func List(ctx context.Context, url string) ([]Entry, error) {
 func listIDs(ctx context.Context, b bucket.Bucket) ([]string, error) {
 	objects, dirs, err := b.List(ctx, "")
 	if slices.ContainsFunc(objects, func(o bucket.Object) bool { return fileForm.MatchString(o.Name) }) {
-		return nil, invalid("the directory above it", "%s is the directory of a single backup", b)
+		return nil, problem.Invalid("the directory above it", "%s is the directory of a single backup", b)
 	}
 	return slices.DeleteFunc(dirs, func(id string) bool { return !idForm.MatchString(id) }), err
 }
@@ -105,9 +124,9 @@ func (d folder) entry(ctx context.Context) (Entry, error) {
 	}
 	m, err := d.manifest(ctx)
 	if err == nil {
-		e.Info, err = m.Info, d.requireFiles(found, m.files())
+		err = e.describe(ctx, d, m, found)
 	}
-	if isDamage(err) || errors.As(err, new(unmet)) {
+	if isUnusable(err) {
 		e.State, e.Err = Unusable, err
 		return e, nil
 	}
@@ -115,12 +134,31 @@ func (d folder) entry(ctx context.Context) (Entry, error) {
 	return e, err
 }
 
-// Latest stands for the newest backup in place of an id.
+// describe fills in what a manifest says, and returns the first fault that the listing shows.
+func (e *Entry) describe(ctx context.Context, d folder, m *manifest, found contents) (err error) {
+	if e.survey, err = d.chain(m, nil).Survey(ctx, found); err != nil {
+		return err
+	}
+	e.Info, e.Layers, e.LayerBytes = m.Info, e.survey.Layers, e.survey.Bytes
+	if err := d.requireFiles(found, m.files()); err != nil || m.Kind == kind.Raw {
+		return err
+	}
+	for from, to := range e.survey.Last.Gaps.Around(m.Timestamp, e.survey.Last.UpTo) {
+		e.Restorable = append(e.Restorable, Period{timeOf(from), timeOf(to), from, to})
+	}
+	return e.survey.Fault
+}
+
+// isUnusable reports whether err means that a file is damaged, or of a later release.
+func isUnusable(err error) bool { return isDamage(err) || problem.IsNotMet(err) }
+
+// Latest stands for the newest backup in place of an id. A chain is as new as its last layer.
 const Latest = "latest"
 
 // find returns the backup with an id, or the newest that is not incomplete for Latest.
 func find(b bucket.Bucket, entries []Entry, id string) (Entry, error) {
-	for _, e := range slices.Backward(entries) {
+	byEnd := slices.SortedStableFunc(slices.Values(entries), func(a, b Entry) int { return timeOf(a.end()).Compare(timeOf(b.end())) })
+	for _, e := range slices.Backward(byEnd) {
 		switch {
 		case e.ID == id && e.State == Incomplete:
 			return e, incomplete(e)
@@ -131,9 +169,9 @@ func find(b bucket.Bucket, entries []Entry, id string) (Entry, error) {
 	const advice = "flotilla backup list with this URL"
 	switch {
 	case id != Latest && !idForm.MatchString(id): // it may be a secret key that was meant for --identity
-		return Entry{}, invalid(advice, "an id is latest, or looks like 20260131T020000.123Z-9f3c2a1b")
+		return Entry{}, problem.Invalid(advice, "an id is latest, or looks like 20260131T020000.123Z-9f3c2a1b")
 	case id != Latest:
-		return Entry{}, because(ErrNotFound, advice, "%s has no backup %q", b, id)
+		return Entry{}, problem.Because(ErrNotFound, advice, "%s has no backup %q", b, id)
 	case len(entries) > 0:
 		return Entry{}, incomplete(entries[len(entries)-1])
 	}
@@ -141,9 +179,9 @@ func find(b bucket.Bucket, entries []Entry, id string) (Entry, error) {
 }
 
 func noBackups(b bucket.Bucket) error {
-	return because(ErrNotFound, "the URL that flotilla backup create was given", "%s has no backups", b)
+	return problem.Because(ErrNotFound, "the URL that flotilla backup create was given", "%s has no backups", b)
 }
 
 func incomplete(e Entry) error {
-	return because(ErrNotFound, "its flotilla backup create again, which continues it", "backup %s is incomplete: %s/%s is not written yet", e.ID, e.ID, manifestName)
+	return problem.Because(ErrNotFound, "its flotilla backup create again, which continues it", "backup %s is incomplete: %s/%s is not written yet", e.ID, e.ID, manifestName)
 }

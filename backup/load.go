@@ -24,10 +24,10 @@ func (m move) forth(b, key []byte) []byte { return append(append(b, m.to...), ke
 func (m move) back(b, key []byte) []byte { return append(append(b, m.from...), key[len(m.to):]...) }
 
 // selectedRows returns the rows of a part that have the selected prefix.
-func (r *restoration) selectedRows(i int, stored []byte) iter.Seq2[bulk.Row, error] {
+func (r *restoration) selectedRows(ctx context.Context, i int) iter.Seq2[bulk.Row, error] {
 	return func(yield func(bulk.Row, error) bool) {
 		prefix := r.targets[i].from
-		for row, err := range r.backup.rows(i, stored) {
+		for row, err := range r.backup.load(ctx, i) {
 			if (err != nil || bytes.HasPrefix(row.Key, prefix)) && !yield(row, err) {
 				return
 			}
@@ -78,7 +78,7 @@ func (r *restoration) load(ctx context.Context) error {
 				group.Go(func() error {
 					defer inFlight.Release(weight)
 					defer m.add(uint64(len(b.rows)), uint64(b.bytes))
-					return r.cluster.keys(r.targets[i].transactional).Write(ctx, b.rows)
+					return r.cluster.Keys(r.targets[i].transactional).Write(ctx, b.rows)
 				})
 				return nil
 			})
@@ -100,14 +100,10 @@ func (b *batch) takes(key []byte, size int) bool {
 
 // eachBatch reads a part's file, and passes its rows to write, without those that have expired.
 func (r *restoration) eachBatch(ctx context.Context, i int, write func(batch) error) error {
-	stored, err := r.backup.Read(ctx, r.backup.Rows[i])
-	if err != nil {
-		return err
-	}
 	t := r.targets[i]
 	var b batch
 	var memory []byte
-	for row, err := range r.selectedRows(i, stored) {
+	for row, err := range r.selectedRows(ctx, i) {
 		if err != nil {
 			return err
 		}

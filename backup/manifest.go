@@ -10,13 +10,17 @@ import (
 	"regexp"
 	"time"
 
+	"filippo.io/age"
+
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
+	"github.com/flotillakv/flotilla/backup/internal/layer"
+	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 const (
-	newestFormat = 2
+	newestFormat = 3
 	manifestName = "manifest"
 
 	maxFiles = 100_000
@@ -57,6 +61,9 @@ type Info struct {
 	StoredBytes uint64 `json:"stored_bytes"` // of the files, without the manifest
 	Encrypted   bool   `json:"encrypted"`
 
+	// Chain is set if the backup begins a chain. The other fields do not include its layers.
+	Chain bool `json:"chain,omitempty"`
+
 	// Settings holds the values that flotilla config set has stored in the cluster.
 	Settings map[string]json.RawMessage `json:"settings"`
 }
@@ -66,6 +73,17 @@ type manifest struct {
 	Info
 	Index seal.File   `json:"index"`
 	Rows  []seal.File `json:"rows"` // in the order of their keys
+
+	// What a writer of layers must know, although it cannot read the index.
+	RecipientsHash string   `json:"recipients_sha256,omitempty"`
+	KeyspaceIDs    []uint32 `json:"keyspace_ids,omitempty"`
+
+	hash string // of its file
+}
+
+// origin returns the backup as the predecessor of its first layer.
+func (m *manifest) origin() *layer.Manifest {
+	return &layer.Manifest{Chain: m.ID, UpTo: m.Timestamp, Changes: m.Keys, Bytes: m.Bytes, Files: m.files(), KeyspaceIDs: m.KeyspaceIDs, Hash: m.hash}
 }
 
 func (m *manifest) files() []seal.File { return append([]seal.File{m.Index}, m.Rows...) }
@@ -74,6 +92,9 @@ const manifestHead = "flotilla backup %d %s\n"
 
 // format returns the earliest format that can hold the backup.
 func (m *manifest) format() int {
+	if m.Chain { // an earlier release would restore it without its layers
+		return 3
+	}
 	if m.Keyspace == "" && len(m.Keyspaces) == 0 {
 		return 1
 	}
@@ -92,12 +113,12 @@ func decodeManifest(id string, data []byte) (*manifest, error) {
 	head, body, _ := bytes.Cut(data, []byte("\n"))
 	var version int
 	var hash string
-	m := new(manifest)
+	m := &manifest{hash: seal.Hash(data)}
 	switch _, err := fmt.Sscanf(string(head)+"\n", manifestHead, &version, &hash); {
 	case err != nil:
 		return nil, damaged("does not begin like a manifest")
 	case version > newestFormat:
-		return nil, notMet("a newer release of flotilla", "%s/%s has format %d, and this release reads up to %d", id, manifestName, version, newestFormat)
+		return nil, problem.NotMet("a newer release of flotilla", "%s/%s has format %d, and this release reads up to %d", id, manifestName, version, newestFormat)
 	case string(head)+"\n" != fmt.Sprintf(manifestHead, version, seal.Hash(body)):
 		return nil, damaged("has the wrong checksum")
 	case json.Unmarshal(body, m) != nil || !m.valid() || version != m.format():
@@ -114,7 +135,7 @@ func (m *manifest) valid() bool {
 			return false
 		}
 	}
-	return idForm.MatchString(m.ID) && (m.Kind == kind.Raw || m.Kind == kind.Transactional)
+	return idForm.MatchString(m.ID) && (m.Kind == kind.Raw && !m.Chain || m.Kind == kind.Transactional)
 }
 
 // folder is the directory of one backup.
@@ -135,6 +156,14 @@ func (d folder) Put(ctx context.Context, what string, data []byte) (seal.File, e
 	hash := seal.Hash(data)
 	f := seal.File{Name: what + "-" + hash[:16], Size: int64(len(data)), SHA256: hash}
 	return f, d.bucket.Put(ctx, d.path(f.Name), data)
+}
+
+func (d folder) Create(ctx context.Context, name string, data []byte) error {
+	return d.bucket.Create(ctx, d.path(name), data)
+}
+
+func (d folder) chain(m *manifest, identities []age.Identity) layer.Chain {
+	return layer.Chain{Folder: d, Origin: m.origin(), Identities: identities}
 }
 
 func (d folder) Get(ctx context.Context, name string, limit int64) ([]byte, error) {
@@ -177,7 +206,7 @@ func (d folder) list(ctx context.Context) (contents, error) {
 	objects, _, err := d.bucket.List(ctx, d.id)
 	found := make(contents, len(objects))
 	for _, o := range objects {
-		if o.Name == manifestName || fileForm.MatchString(o.Name) {
+		if number, _ := layer.NumberOf(o.Name); number > 0 || o.Name == manifestName || fileForm.MatchString(o.Name) {
 			found[o.Name] = o
 		}
 	}

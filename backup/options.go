@@ -24,7 +24,8 @@ type Options struct {
 	Rate int64
 
 	// StateDir is the directory of the journals, which contain some keys. The default is
-	// $XDG_STATE_HOME/flotilla, or ~/.local/state/flotilla. Verify has no journal.
+	// $XDG_STATE_HOME/flotilla, or ~/.local/state/flotilla. Verify has no journal. The restore of
+	// a chain also sorts the changed keys and values there, in encrypted temporary files.
 	StateDir string
 
 	// Progress receives frequent reports, one at a time. It may be nil.
@@ -36,7 +37,7 @@ type Options struct {
 
 // Progress is the state of one step of a job.
 type Progress struct {
-	Step        string // "copying", "verifying", "comparing", "creating keyspaces", "splitting", "loading" or "checking"
+	Step        string // "copying", "copying changes", "verifying", "reading layers", "comparing", "creating keyspaces", "splitting", "loading" or "checking"
 	Keys, Bytes uint64
 	TotalBytes  uint64 // an estimate while copying; 0 if unknown
 }

@@ -4,9 +4,11 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
+	"github.com/flotillakv/flotilla/backup/internal/problem"
 )
 
 // abandonedAfter is how long a backup without a manifest may get no new file before Prune removes it.
@@ -27,9 +29,12 @@ type PruneOptions struct {
 // a prefix or of a new, empty cluster never displaces another. An incomplete backup is removed after
 // a day without a new file. So is one that lacks only its manifest, once Keep newer ones are complete.
 // One with an unreadable manifest stays, because a later release may have written it.
+//
+// A chain counts as one backup of the time of its beginning, and is removed as a whole. It stays while
+// it may still get layers: for [DefaultChainHold] after its end, unless a newer chain ends later.
 func Prune(ctx context.Context, url string, o PruneOptions) (removed []Entry, err error) {
 	if o.Keep < 1 {
-		return nil, invalid("--keep 1 or more", "at least one backup must remain")
+		return nil, problem.Invalid("--keep 1 or more", "at least one backup must remain")
 	}
 	b, err := bucket.Open(ctx, url)
 	if err != nil {
@@ -56,10 +61,15 @@ func Prune(ctx context.Context, url string, o PruneOptions) (removed []Entry, er
 // old returns the entries to remove, the oldest first.
 func old(entries []Entry, keep int, now time.Time) (found []Entry) {
 	newer, newerOfAny := make(map[series]int), 0
+	ends := make(map[series]uint64) // of the newer chains
 	for _, e := range slices.Backward(entries) {
+		growing := e.Chain && e.State == Complete && e.end() > ends[e.series()] && now.Sub(timeOf(e.end())) < DefaultChainHold
+		if growing {
+			ends[e.series()] = e.end()
+		}
 		dispensable := e.State == Incomplete || e.manifestMissing && newerOfAny >= keep
 		abandoned := dispensable && now.Sub(e.modified) > abandonedAfter && now.Sub(e.Time) > abandonedAfter
-		if abandoned || e.hasManifest() && newer[e.series()] >= keep {
+		if abandoned || e.hasManifest() && newer[e.series()] >= keep && !growing {
 			found = append(found, e)
 		} else if e.State == Complete {
 			newer[e.series()]++
@@ -70,16 +80,20 @@ func old(entries []Entry, keep int, now time.Time) (found []Entry) {
 	return found
 }
 
-// removeAll deletes the manifest last. If it is interrupted, the backup is unusable and still known
-// to be old, so the next Prune ends the work.
+// removeAll deletes the index first, and the manifest last. If it is interrupted, the backup is
+// unusable and still known to be old, so the next Prune ends the work.
 func (d folder) removeAll(ctx context.Context) error {
 	found, err := d.list(ctx)
 	if err != nil {
 		return err
 	}
 	delete(found, manifestName)
-	if err := d.remove(ctx, slices.Collect(maps.Keys(found))); err != nil {
-		return err
+	names := slices.Collect(maps.Keys(found))
+	indexes := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !strings.HasPrefix(name, "index-") })
+	for _, names := range [][]string{indexes, names} {
+		if err := d.remove(ctx, names); err != nil {
+			return err
+		}
 	}
 	return d.bucket.Delete(ctx, d.path(manifestName))
 }

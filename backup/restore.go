@@ -11,19 +11,32 @@ import (
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
+	"github.com/flotillakv/flotilla/backup/internal/overlay"
+	"github.com/flotillakv/flotilla/backup/internal/problem"
+	"github.com/flotillakv/flotilla/backup/internal/remote"
 	"github.com/flotillakv/flotilla/backup/internal/rowfile"
+	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/journal"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
-// RestoreOptions configure Restore. The zero value restores the newest backup as it was taken.
+// RestoreOptions configure Restore. The zero value restores the newest backup at its latest time.
 type RestoreOptions struct {
 	Options
 
 	// ID selects a backup, and may be [Latest]. If it is empty, the newest is restored, unless the URL
 	// has backups of several clusters, keyspaces or prefixes.
 	ID string
+
+	// At selects the time to restore, to the millisecond, and with it the backup. AtTimestamp does so
+	// exactly. At most one may be set. [Entry].Restorable lists the times.
+	At          time.Time
+	AtTimestamp uint64
+
+	// OldRawKeys accepts that the raw keys of keyspaces are restored as the chain's full backup has
+	// them. Without it, a restore of a later time fails if the selected files have any.
+	OldRawKeys bool
 
 	// Identities are secret keys of age, for an encrypted backup.
 	Identities []string
@@ -55,6 +68,11 @@ type Restored struct {
 	Keys, Bytes uint64   // that the range has now; the bytes are those of the backup's keys and values
 	Expired     uint64   // keys that are left out, because their time has passed
 	Keyspaces   []string // those of the cluster that were restored into
+
+	// The time that was restored, and the number of layers up to it.
+	Timestamp uint64
+	Time      time.Time
+	Layers    int
 }
 
 // claim is the only record of a restore's journal. It says that the range was empty, so a later run
@@ -63,14 +81,20 @@ type claim struct {
 	ID     string
 	Target []byte      // the prefix
 	Areas  []area.Area `json:",omitempty"` // takes the place of Target; earlier releases lack it
+
+	At     uint64 `json:",omitempty"` // the timestamp that is restored
+	Chosen bool   `json:",omitempty"` // the caller has asked for it
 }
 
 // restoration is one run of Restore.
 type restoration struct {
 	RestoreOptions
-	cluster  *connection
+	cluster  *remote.Connection
 	backup   *reader
 	catalog  *keyspace.Catalog // of the cluster
+	at       uint64            // the timestamp to restore
+	layers   int               // that lead to it; until they are read, all of the chain
+	selected area.List         // of the backup
 	sections []*section
 	parts    []int                   // those that have selected keys
 	targets  map[int]target          // of those parts
@@ -88,9 +112,12 @@ type restoration struct {
 // The restore of a whole cluster creates its keyspaces, which needs an administrator. After the keys,
 // it restores their quotas and states, and the grants. It never turns rights on, or drops a keyspace.
 //
-// The errors [ErrNotFound], [ErrWrongKey], [ErrWrongKind] and [ErrNotEmpty] come before anything is
-// written. Restored transactional keys have new commit times, and no older versions.
+// The errors [ErrNotFound], [ErrWrongKey], [ErrWrongKind], [ErrNotRestorable] and [ErrNotEmpty] come
+// before anything is written. Restored transactional keys have new commit times, and no older versions.
 func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions) (_ Restored, err error) {
+	if !o.At.IsZero() && o.AtTimestamp != 0 {
+		return Restored{}, problem.Invalid("one of them", "both a time and a timestamp are given")
+	}
 	r := &restoration{RestoreOptions: o}
 	b, err := bucket.Open(ctx, url)
 	if err != nil {
@@ -99,7 +126,7 @@ func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions)
 	if r.cluster, err = cluster.connect(ctx); err != nil {
 		return Restored{}, err
 	}
-	defer r.cluster.close()
+	defer r.cluster.Close()
 	identity := []any{r.cluster.Scheduler.ClusterID(), b.String(), o.ID, fmt.Sprintf("%x", o.Prefix), o.ToPrefix}
 	if o.Keyspace != "" || o.FromKeyspace != "" || o.FromOutside {
 		identity = append(identity, o.Keyspace, o.FromKeyspace, o.FromOutside)
@@ -112,7 +139,9 @@ func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions)
 	if err := r.recall(ctx, earlier); err != nil {
 		return Restored{}, err
 	}
-	if err := r.prepare(ctx, b); err != nil {
+	changes := overlay.NewBuilder(j.Dir(), sortBytes)
+	defer changes.Close()
+	if err := r.prepare(ctx, b, changes); err != nil {
 		return Restored{}, err
 	}
 	if !r.resumed {
@@ -131,30 +160,41 @@ func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions)
 	if err != nil {
 		return Restored{}, err
 	}
+	result.Timestamp, result.Time, result.Layers = r.at, timeOf(r.at), r.layers
 	return result, j.Reset()
 }
 
 // recall reads the cluster's catalog, and finds out whether an earlier run has left rows.
 func (r *restoration) recall(ctx context.Context, earlier []claim) (err error) {
-	if r.catalog, err = r.cluster.catalog(ctx); err != nil || len(earlier) == 0 {
+	if r.catalog, err = r.cluster.ReadCatalog(ctx); err != nil || len(earlier) == 0 {
 		return err
 	}
 	claimed := earlier[0].Areas
 	if claimed == nil {
 		claimed = area.OfCluster(r.catalog, r.cluster.Transactional).OfV1().Clip(keyspace.PrefixRange(earlier[0].Target))
 	}
-	empty, err := r.cluster.isEmpty(ctx, slices.DeleteFunc(claimed, func(a area.Area) bool {
+	empty, err := r.cluster.AreEmpty(ctx, slices.DeleteFunc(claimed, func(a area.Area) bool {
 		return a.DroppedFrom(r.catalog) || !a.V2 && a.Transactional != r.cluster.Transactional
 	}))
-	if !empty {
-		r.resumed, r.ID = true, earlier[0].ID
+	if empty || err != nil {
+		return err
 	}
-	return err
+	r.resumed, r.ID = true, earlier[0].ID
+	r.at = earlier[0].At
+	if m := r.moment(); r.at != 0 && !m.overlaps(r.at, r.at) || m.Last == 0 && earlier[0].Chosen {
+		return problem.Because(ErrNotEmpty, "--at "+showTime(r.at)+", which continues it", "the range has keys of an unfinished restore of the time %s", showTime(r.at))
+	}
+	return nil
 }
 
 // prepare opens the backup, rejects what cannot succeed, and creates the keyspaces. It writes no keys.
-func (r *restoration) prepare(ctx context.Context, b bucket.Bucket) error {
+func (r *restoration) prepare(ctx context.Context, b bucket.Bucket, changes *overlay.Builder) error {
 	if err := r.open(ctx, b); err != nil {
+		return err
+	}
+	if r.at == r.backup.Timestamp {
+		r.layers = 0
+	} else if err := r.addLayers(ctx, changes); err != nil {
 		return err
 	}
 	if err := r.selectKeys(); err != nil {
@@ -167,7 +207,7 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket) error {
 	}
 	r.noteLimits()
 	if r.ApplySettings && len(r.backup.Settings) > 0 {
-		if err := r.cluster.applySettings(ctx, r.backup.Settings); err != nil {
+		if err := r.cluster.ApplySettings(ctx, r.backup.Settings); err != nil {
 			return fmt.Errorf("apply the backup's settings: %w", err)
 		}
 	}
@@ -175,7 +215,7 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket) error {
 }
 
 func (r *restoration) open(ctx context.Context, b bucket.Bucket) error {
-	identities, err := parseIdentities(r.Identities)
+	identities, err := seal.ParseIdentities(r.Identities)
 	if err != nil {
 		return err
 	}
@@ -185,14 +225,12 @@ func (r *restoration) open(ctx context.Context, b bucket.Bucket) error {
 	}
 	e, err := r.choose(b, entries)
 	if r.resumed && errors.Is(err, ErrNotFound) {
-		return because(ErrNotFound, elsewhere, "an unfinished restore has loaded a part of backup %s, which %s no longer has", r.ID, b)
+		return problem.Because(ErrNotFound, elsewhere, "an unfinished restore has loaded a part of backup %s, which %s no longer has", r.ID, b)
 	}
 	if err != nil {
 		return err
 	}
-	if e.Err != nil {
-		return e.Err
-	}
+	r.layers = e.Layers
 	d := folder{b, e.ID}
 	m, err := d.manifest(ctx)
 	if err == nil {
@@ -201,36 +239,60 @@ func (r *restoration) open(ctx context.Context, b bucket.Bucket) error {
 	return err
 }
 
+// choose returns the backup, and sets r.at.
 func (r *restoration) choose(b bucket.Bucket, entries []Entry) (Entry, error) {
 	if r.ID != "" {
-		return find(b, entries, r.ID)
+		e, err := find(b, entries, r.ID)
+		if err != nil {
+			return e, err
+		}
+		return r.chooseTime(e, []Entry{e})
 	}
 	if name := cmp.Or(r.FromKeyspace, r.Keyspace); name != "" && slices.ContainsFunc(entries, func(e Entry) bool { return e.Keyspace == name }) {
 		entries = slices.DeleteFunc(entries, func(e Entry) bool { return e.Keyspace != "" && e.Keyspace != name })
 	}
 	newest, err := find(b, entries, Latest)
-	if err != nil || newest.Err != nil {
-		return newest, err
+	if err != nil || !newest.hasManifest() || newest.Err != nil && r.moment().Last == 0 {
+		return newest, cmp.Or(err, newest.Err)
 	}
 	for _, e := range entries {
 		if e.hasManifest() && e.series() != newest.series() {
-			return e, invalid("--id with one that flotilla backup list shows", "%s has backups of several clusters or prefixes, or of different keyspaces", b)
+			return e, problem.Invalid("--id with one that flotilla backup list shows", "%s has backups of several clusters or prefixes, or of different keyspaces", b)
 		}
-		if e.ID > newest.ID {
+		if e.State == Incomplete && e.end() > newest.end() {
 			r.notef("the newer backup %s is incomplete", e.ID)
 		}
 	}
-	return newest, nil
+	return r.chooseTime(newest, entries)
+}
+
+func (r *restoration) chooseTime(newest Entry, entries []Entry) (e Entry, err error) {
+	m := r.moment()
+	if r.at != 0 && newest.Chain { // the chain may have grown since the earlier run
+		m = moment{r.at, r.at}
+	}
+	if m.Last != 0 {
+		e, r.at, err = m.among(entries)
+		return e, err
+	}
+	r.at = cmp.Or(m.in(newest), newest.Timestamp)
+	switch {
+	case newest.Err != nil && len(newest.Restorable) > 0:
+		r.notef("chain %s is intact up to %s, which --at can select", newest.ID, showTime(r.at))
+	case newest.Err == nil && r.at < newest.end():
+		r.notef("a range was deleted at the end of chain %s, so its latest restorable time is %s", newest.ID, showTime(r.at))
+	}
+	return newest, newest.Err
 }
 
 func (r *restoration) checkCluster(ctx context.Context) error {
 	transactional := r.backup.Kind == kind.Transactional
-	switch is := r.cluster.kind; {
+	switch is := r.cluster.Kind; {
 	case r.into() != "": // addInto has compared the kinds
 	case is == kind.Transactional && !transactional:
-		return because(ErrWrongKind, "--keyspace, or a cluster that is new, or raw", "the backup is raw, and the cluster is transactional")
+		return problem.Because(ErrWrongKind, "--keyspace, or a cluster that is new, or raw", "the backup is raw, and the cluster is transactional")
 	case is == kind.Raw && transactional:
-		return because(ErrWrongKind, "a cluster that is new, or transactional", "the backup is transactional, and the cluster is raw")
+		return problem.Because(ErrWrongKind, "a cluster that is new, or transactional", "the backup is transactional, and the cluster is raw")
 	default:
 		r.cluster.Transactional = transactional
 	}
@@ -239,9 +301,9 @@ func (r *restoration) checkCluster(ctx context.Context) error {
 		return err
 	}
 	r.skew = time.Until(now.Time())
-	if transactional && uint64(now) < r.backup.Timestamp { // applications may keep timestamps in values
-		return notMet("correct the scheduler's clock, or wait", "the cluster's time, %s, is before the backup's, %s",
-			now.Time().UTC().Format(time.RFC3339Nano), r.backup.Time.Format(time.RFC3339Nano))
+	if transactional && uint64(now) < r.at { // applications may keep timestamps in values
+		return problem.NotMet("correct the scheduler's clock, or wait", "the cluster's time, %s, is before the backup's, %s",
+			now.Time().UTC().Format(time.RFC3339Nano), timeOf(r.at).Format(time.RFC3339Nano))
 	}
 	return nil
 }
@@ -269,15 +331,15 @@ func (r *restoration) requireEmpty(ctx context.Context, a area.Area) error {
 	const advice = elsewhere + "; an unfinished restore continues only with its own arguments and --state-dir"
 	owner, prefix := "the cluster", r.prefixes().to
 	if a.V2 || r.into() != "" {
-		owner = listed([]string{a.Keyspace})
+		owner = problem.Keyspaces([]string{a.Keyspace})
 	}
-	switch empty, err := r.cluster.isEmpty(ctx, area.List{a}); {
+	switch empty, err := r.cluster.AreEmpty(ctx, area.List{a}); {
 	case err != nil || empty:
 		return err
 	case len(prefix) == 0:
-		return because(ErrNotEmpty, advice, "%s is not empty, and nothing was restored", owner)
+		return problem.Because(ErrNotEmpty, advice, "%s is not empty, and nothing was restored", owner)
 	}
-	return because(ErrNotEmpty, advice, "%s has keys with the prefix %q, and nothing was restored", owner, prefix)
+	return problem.Because(ErrNotEmpty, advice, "%s has keys with the prefix %q, and nothing was restored", owner, prefix)
 }
 
 // regionBytes is the least data for which a restore creates a region.
@@ -288,7 +350,7 @@ func (r *restoration) begin(ctx context.Context, j *journal.Journal[claim]) erro
 	if err := j.Reset(); err != nil {
 		return err
 	}
-	if err := j.Append(claim{r.backup.ID, r.prefixes().to, r.taken()}); err != nil {
+	if err := j.Append(claim{r.backup.ID, r.prefixes().to, r.taken(), r.at, r.moment().Last != 0}); err != nil {
 		return err
 	}
 	var keys [][]byte

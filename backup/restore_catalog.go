@@ -4,31 +4,25 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"net/http"
-	"net/url"
 	"slices"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
+	"github.com/flotillakv/flotilla/backup/internal/problem"
+	"github.com/flotillakv/flotilla/backup/internal/remote"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
-	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
-	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 )
 
-const (
-	keyspacesAtOnce = 16  // a change of a keyspace mostly waits for the stores
-	grantsAtOnce    = 200 // keeps a request below the scheduler's limit for a body
-)
+const keyspacesAtOnce = 16 // a change of a keyspace mostly waits for the stores
 
 // checkAdministrator sets r.withCatalog. A client may restore a cluster without keyspaces, but not its rights.
 func (r *restoration) checkAdministrator(ctx context.Context) (err error) {
 	keyspaces := len(r.backup.Keyspaces) > 0
-	if !r.whole() || !keyspaces && !hasRights(&r.backup.Catalog) {
+	if !r.whole() || !keyspaces && !remote.HasRights(&r.backup.Catalog) {
 		return nil
 	}
-	r.withCatalog, err = r.cluster.isAdministrator(ctx)
+	r.withCatalog, err = r.cluster.IsAdministrator(ctx)
 	switch tooOld := errors.As(err, new(*admin.NoRoute)); {
 	case r.withCatalog || err != nil && !tooOld:
 		return err
@@ -36,9 +30,9 @@ func (r *restoration) checkAdministrator(ctx context.Context) (err error) {
 		r.notef("the backup's grants and revoked certificates are left out: they need an administrator, and a release that has rights")
 		return nil
 	case tooOld:
-		return notMet("an upgrade of the cluster", "backup %s has keyspaces, and the cluster's release has none", r.backup.ID)
+		return problem.NotMet("an upgrade of the cluster", "backup %s has keyspaces, and the cluster's release has none", r.backup.ID)
 	}
-	return denied("an administrator's certificate, or --keyspace", "only an administrator may restore all keyspaces and their rights")
+	return problem.Denied("an administrator's certificate, or --keyspace", "only an administrator may restore all keyspaces and their rights")
 }
 
 // noteLimits tells the user what a restore of some keys leaves out, and what may stop it.
@@ -61,11 +55,13 @@ func (r *restoration) createKeyspaces(ctx context.Context) (err error) {
 	}
 	r.meter(Progress{Step: "creating keyspaces"})
 	missing := slices.DeleteFunc(slices.Clone(r.backup.Catalog.Keyspaces), func(k keyspace.Keyspace) bool { return area.Exists(r.catalog.Named(k.Name)) })
-	err = Options{Parallel: keyspacesAtOnce}.each(ctx, len(missing), func(ctx context.Context, i int) error { return r.createKeyspace(ctx, &missing[i]) })
+	err = Options{Parallel: keyspacesAtOnce}.each(ctx, len(missing), func(ctx context.Context, i int) error {
+		return r.cluster.CreateKeyspace(ctx, &missing[i], r.backup.Kind == kind.Raw)
+	})
 	if err != nil {
 		return err
 	}
-	if r.catalog, err = r.cluster.catalog(ctx); err != nil {
+	if r.catalog, err = r.cluster.ReadCatalog(ctx); err != nil {
 		return err
 	}
 	for _, name := range r.backup.Keyspaces {
@@ -76,34 +72,13 @@ func (r *restoration) createKeyspaces(ctx context.Context) (err error) {
 	return r.selectKeys()
 }
 
-func (r *restoration) createKeyspace(ctx context.Context, k *keyspace.Keyspace) error {
-	request := keyspaceadmin.CreateRequest{Name: k.Name, Prefix: k.Prefix, Raw: r.backup.Kind == kind.Raw}
-	if k.Name != keyspace.DefaultName { // its creation may have begun with another's, and only an equal request joins that
-		request.Config = k.Config
-	}
-	err := r.cluster.withAPI(ctx, func(ctx context.Context, api *admin.Client) error {
-		keyspaces := keyspaceadmin.New(api)
-		_, _, err := keyspaces.Create(ctx, request)
-		if err != nil { // an earlier attempt may have succeeded, and DEFAULT comes with any other keyspace
-			if present, _, failure := keyspaces.Show(ctx, k.Name); failure == nil && present.State == keyspaceadmin.Enabled {
-				return nil
-			}
-		}
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("create keyspace %q: %w", k.Name, err)
-	}
-	return nil
-}
-
 func droppedMeanwhile(name string) error {
-	return notMet("flotilla keyspace enable or create, and the same command again", "keyspace %q was dropped during the restore", name)
+	return problem.NotMet("flotilla keyspace enable or create, and the same command again", "keyspace %q was dropped during the restore", name)
 }
 
 // finishCatalog follows the load, so that neither a quota nor a state nor another user can disturb that.
 func (r *restoration) finishCatalog(ctx context.Context) error {
-	now, err := r.cluster.catalog(ctx)
+	now, err := r.cluster.ReadCatalog(ctx)
 	if err != nil {
 		return err
 	}
@@ -117,12 +92,12 @@ func (r *restoration) finishCatalog(ctx context.Context) error {
 	}
 	all := r.backup.Catalog.Keyspaces
 	err = Options{Parallel: keyspacesAtOnce}.each(ctx, len(all), func(ctx context.Context, i int) error {
-		return r.cluster.withAPI(ctx, func(ctx context.Context, api *admin.Client) error {
-			return configure(ctx, api, now.Named(all[i].Name), &all[i])
+		return r.cluster.WithAPI(ctx, func(ctx context.Context, api *admin.Client) error {
+			return remote.Configure(ctx, api, now.Named(all[i].Name), &all[i])
 		})
 	})
 	if err == nil {
-		err = r.restoreRights(ctx)
+		err = r.cluster.RestoreRights(ctx, &r.backup.Catalog)
 	}
 	if err != nil {
 		return fmt.Errorf("the keys are restored, but not all quotas, states and rights; the same command continues: %w", err)
@@ -147,67 +122,4 @@ func (r *restoration) keyspaces() []string {
 		return []string{r.into()}
 	}
 	return nil
-}
-
-// configure gives a keyspace the quota, the config and the state of the backup's.
-func configure(ctx context.Context, api *admin.Client, present, wanted *keyspace.Keyspace) (err error) {
-	keyspaces := keyspaceadmin.New(api)
-	if present.Quota != wanted.Quota {
-		_, _, err = keyspaces.SetQuota(ctx, wanted.Name, keyspaceadmin.QuotaRequest{Bytes: &wanted.Quota.Bytes, Requests: &wanted.Quota.Requests})
-	}
-	if err == nil && len(wanted.Config) > 0 && !maps.Equal(present.Config, wanted.Config) {
-		_, err = api.Do(ctx, http.MethodPatch, "/pd/api/v2/keyspaces/"+url.PathEscape(wanted.Name)+"/config", map[string]any{"config": wanted.Config}, nil)
-	}
-	switch {
-	case err != nil || present.State == wanted.State:
-	case wanted.State == keyspace.Disabled:
-		_, _, err = keyspaces.Disable(ctx, wanted.Name)
-	default:
-		_, _, err = keyspaces.Enable(ctx, wanted.Name)
-	}
-	if err != nil {
-		return fmt.Errorf("keyspace %q: %w", wanted.Name, err)
-	}
-	return nil
-}
-
-// restoreRights revokes the certificates first, so that none of them gains a right.
-func (r *restoration) restoreRights(ctx context.Context) error {
-	for serials := range slices.Chunk(r.backup.Catalog.Access.Revoked, grantsAtOnce) {
-		if err := r.cluster.withAPI(ctx, func(ctx context.Context, api *admin.Client) error {
-			_, _, err := accessadmin.New(api).Revoke(ctx, accessadmin.Request{Serials: serials})
-			return err
-		}); err != nil {
-			return err
-		}
-	}
-	for grants := range slices.Chunk(grantsIn(&r.backup.Catalog), grantsAtOnce) {
-		if err := r.cluster.withAPI(ctx, func(ctx context.Context, api *admin.Client) error {
-			_, _, err := accessadmin.New(api).Grant(ctx, accessadmin.Request{Grants: grants})
-			return err
-		}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func hasRights(c *keyspace.Catalog) bool {
-	return c.Access.Enabled || len(c.Access.Revoked) > 0 || len(grantsIn(c)) > 0
-}
-
-func grantsIn(c *keyspace.Catalog) (all []accessadmin.Grant) {
-	add := func(name string, grants keyspace.Grants) {
-		for _, user := range slices.Sorted(maps.Keys(grants)) {
-			all = append(all, accessadmin.Grant{User: user, Right: string(grants[user]), Keyspace: name, Outside: name == ""})
-		}
-	}
-	add("", c.Access.Outside)
-	for _, k := range c.Keyspaces {
-		add(k.Name, k.Grants)
-	}
-	for _, user := range c.Access.Hold {
-		all = append(all, accessadmin.Grant{User: user, Right: accessadmin.Hold})
-	}
-	return all
 }

@@ -97,7 +97,7 @@ func TestWhatCannotSucceedWritesNothing(t *testing.T) {
 	require.ErrorContains(t, err, "several clusters or prefixes")
 
 	to.requireRows("", []bulk.Row{row("k/zzz", "mine")})
-	regions, err := to.conn.regions(t.Context(), nil)
+	regions, err := to.conn.Regions(t.Context(), nil)
 	require.NoError(t, err)
 	require.Len(t, regions, 1)
 }
@@ -190,7 +190,7 @@ func TestSettingsAreAppliedOnRequest(t *testing.T) {
 	t.Parallel()
 	from, to, dir := newSite(t, false), newSite(t, false, testcluster.Stores(3)), t.TempDir()
 	settings := map[string]json.RawMessage{"replication.location-labels": []byte(`["zone"]`), "schedule.max-store-down-time": []byte(`"1h0m0s"`)}
-	require.NoError(t, from.conn.applySettings(t.Context(), settings))
+	require.NoError(t, from.conn.ApplySettings(t.Context(), settings))
 	from.write(row("k", "v"))
 	stored := from.create(dir, CreateOptions{}).Settings
 	require.Len(t, stored, 2)
@@ -198,7 +198,7 @@ func TestSettingsAreAppliedOnRequest(t *testing.T) {
 		restored, err := to.restore(dir, RestoreOptions{ApplySettings: apply, ToPrefix: []byte(map[bool]string{false: "a", true: "b"}[apply])})
 		require.NoError(t, err)
 		require.Equal(t, stored, restored.Backup.Settings)
-		now, err := to.conn.storedSettings(t.Context())
+		now, err := to.conn.StoredSettings(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, map[bool]map[string]json.RawMessage{false: {}, true: stored}[apply], now)
 	}

@@ -2,50 +2,13 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
-	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/backup/internal/problem"
+	"github.com/flotillakv/flotilla/backup/internal/remote"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/scheduler/admin"
-	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 )
-
-// reasonOf returns why the catalog has not allowed a request, or "" for any other error.
-func reasonOf(err error) keyspace.Reason {
-	if refused := new(client.Refused); errors.As(err, &refused) {
-		if refusal := keyspace.ParseRefusal(refused.Reason); refusal != nil {
-			return refusal.Reason
-		}
-	}
-	var coded interface{ Code() string }
-	if errors.As(err, &coded) && coded.Code() == errcode.PermissionDenied {
-		return keyspace.Denied
-	}
-	return ""
-}
-
-// isAdministrator reports whether the scheduler shows this caller the rights of all users.
-func (c *connection) isAdministrator(ctx context.Context) (bool, error) {
-	err := c.withAPI(ctx, func(ctx context.Context, api *admin.Client) error {
-		_, _, err := accessadmin.New(api).Show(ctx)
-		return err
-	})
-	if reasonOf(err) == keyspace.Denied {
-		return false, nil
-	}
-	return err == nil, err
-}
-
-// takeHold holds the versions at a timestamp, or at the present time for 0.
-func (c *creation) takeHold(ctx context.Context, at client.Timestamp) (err error) {
-	if c.hold, err = c.Hold(ctx, c.holdName(), at, c.HoldFor); reasonOf(err) == keyspace.Denied {
-		return denied("flotilla access grant USER hold, as an administrator", "a backup must keep old versions while it runs: %v", err)
-	}
-	return err
-}
 
 // checkRights names everything that belongs into the backup, and that the caller may not read.
 func (c *creation) checkRights(ctx context.Context, catalog *keyspace.Catalog) error {
@@ -55,7 +18,7 @@ func (c *creation) checkRights(ctx context.Context, catalog *keyspace.Catalog) e
 	}
 	advice := "an administrator's certificate, or flotilla access grant"
 	if c.whole() && catalog.Access.Enabled {
-		is, err := c.isAdministrator(ctx)
+		is, err := c.IsAdministrator(ctx)
 		if err != nil {
 			return err
 		}
@@ -66,7 +29,7 @@ func (c *creation) checkRights(ctx context.Context, catalog *keyspace.Catalog) e
 	if len(lacking) == 0 {
 		return nil
 	}
-	return denied(advice, "nothing was copied, because this certificate may not read %s", strings.Join(lacking, ", nor "))
+	return problem.Denied(advice, "nothing was copied, because this certificate may not read %s", strings.Join(lacking, ", nor "))
 }
 
 // unreadable asks the stores, because the catalog does not say whether the caller has every right.
@@ -77,8 +40,8 @@ func (c *creation) unreadable(ctx context.Context, catalog *keyspace.Catalog) (l
 		if a := all[i]; !catalog.Access.Enabled && (a.Keyspace == "" || catalog.WithID(a.ID).State == keyspace.Enabled) {
 			return nil
 		}
-		_, err := c.isEmpty(ctx, all[i:i+1])
-		if reasons[i] = reasonOf(err); reasons[i] != "" {
+		_, err := c.AreEmpty(ctx, all[i:i+1])
+		if reasons[i] = remote.ReasonOf(err); reasons[i] != "" {
 			return nil
 		}
 		return err
@@ -92,10 +55,10 @@ func (c *creation) unreadable(ctx context.Context, catalog *keyspace.Catalog) (l
 		}
 	}
 	if forbidden := names[keyspace.Denied]; len(forbidden) > 0 {
-		lacking = append(lacking, "the "+listed(forbidden))
+		lacking = append(lacking, "the "+problem.Keyspaces(forbidden))
 	}
 	if disabled := names[keyspace.NotEnabled]; len(disabled) > 0 {
-		lacking = append(lacking, "the disabled "+listed(disabled))
+		lacking = append(lacking, "the disabled "+problem.Keyspaces(disabled))
 	}
 	if outside {
 		lacking = append(lacking, "the keys outside all keyspaces")

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
+	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -46,13 +47,13 @@ func (r *restoration) prefixes() move {
 	return m
 }
 
-// selectKeys sets r.sections, r.parts and r.targets. It passes over the keyspaces of a whole
-// backup that the cluster does not have yet.
+// selectKeys sets r.selected, r.sections, r.parts and r.targets. It passes over the keyspaces of a
+// whole backup that the cluster does not have yet.
 func (r *restoration) selectKeys() error {
 	r.sections, r.parts, r.targets = nil, nil, make(map[int]target)
 	m := r.prefixes()
 	if !bytes.HasPrefix(m.from, r.backup.Prefix) {
-		return invalid("a --prefix that begins with it, or none", "backup %s has only the keys with the prefix %q", r.backup.ID, r.backup.Prefix)
+		return problem.Invalid("a --prefix that begins with it, or none", "backup %s has only the keys with the prefix %q", r.backup.ID, r.backup.Prefix)
 	}
 	sources, err := r.sources()
 	if err != nil {
@@ -75,6 +76,7 @@ func (r *restoration) selectKeys() error {
 	if !r.whole() {
 		return nil
 	}
+	r.selected = r.backup.areas
 	return r.addKeyspaces()
 }
 
@@ -85,7 +87,7 @@ func (r *restoration) addKeyspaces() (err error) {
 		switch present := r.catalog.Named(k.Name); {
 		case present == nil:
 		case !bytes.Equal(present.Prefix, k.Prefix):
-			return notMet("a new cluster, or --keyspace for each keyspace", "the cluster's keyspace %q has another prefix than the backup's", k.Name)
+			return problem.NotMet("a new cluster, or --keyspace for each keyspace", "the cluster's keyspace %q has another prefix than the backup's", k.Name)
 		case present.State == keyspace.Creating:
 		case k.V2():
 			err = r.addInto(k.Name, r.modesOf(&k))
@@ -99,7 +101,7 @@ func (r *restoration) addKeyspaces() (err error) {
 	return nil
 }
 
-// sources returns the sections that the options name, without their places in the cluster.
+// sources returns the sections that the options name, without their places in the cluster. It sets r.selected.
 func (r *restoration) sources() ([]section, error) {
 	name := cmp.Or(r.FromKeyspace, r.backup.Keyspace)
 	// The cluster's own backup from before its first keyspace has the keys of all applications.
@@ -109,17 +111,19 @@ func (r *restoration) sources() ([]section, error) {
 	}
 	switch k := r.backup.Catalog.Named(name); {
 	case name != "" && r.FromOutside:
-		return nil, invalid("a backup of the whole cluster, and no --from-keyspace", "--from-outside selects no keys of keyspace %q", name)
+		return nil, problem.Invalid("a backup of the whole cluster, and no --from-keyspace", "--from-outside selects no keys of keyspace %q", name)
 	case name != "" && k == nil:
 		return nil, noKeyspace("--from-keyspace with a name that flotilla backup list -o json shows, or --from-outside", "backup "+r.backup.ID, name)
 	case name != "":
+		r.selected = area.OfKeyspace(&r.backup.Catalog, k, r.prefixes().from)
 		return r.modesOf(k), nil
 	}
 	prefix, selected := r.prefixes().from, r.backup.areas.OfV1()
 	if r.FromOutside {
 		selected = selected.Outside()
 	}
-	parts := r.backup.partsIn(selected.Clip(keyspace.PrefixRange(prefix))...)
+	r.selected = selected.Clip(keyspace.PrefixRange(prefix))
+	parts := r.backup.partsIn(r.selected...)
 	return []section{{move: move{from: prefix}, transactional: r.backup.Kind == kind.Transactional, parts: parts}}, nil
 }
 
@@ -142,7 +146,7 @@ func (r *restoration) addInto(name string, sources []section) error {
 		if i := slices.IndexFunc(modes, func(a area.Area) bool { return a.Transactional == s.transactional }); i >= 0 {
 			r.add(s, modes[i].Start, modes[i:i+1])
 		} else if len(s.parts) > 0 {
-			return because(ErrWrongKind, "a keyspace of API V2", "the prefix keyspace %q takes only %s keys, and the backup has others", name, r.catalog.Kind)
+			return problem.Because(ErrWrongKind, "a keyspace of API V2", "the prefix keyspace %q takes only %s keys, and the backup has others", name, r.catalog.Kind)
 		}
 	}
 	return requireLasting(k)
@@ -152,9 +156,9 @@ func (r *restoration) addInto(name string, sources []section) error {
 func requireLasting(k *keyspace.Keyspace) error {
 	switch {
 	case !area.Exists(k):
-		return notMet("again when flotilla keyspace list no longer shows it", "keyspace %q is being deleted", k.Name)
+		return problem.NotMet("again when flotilla keyspace list no longer shows it", "keyspace %q is being deleted", k.Name)
 	case k.DropAt != 0:
-		return notMet("flotilla keyspace enable, which undoes the drop", "keyspace %q is dropped, and would be deleted with the restored keys", k.Name)
+		return problem.NotMet("flotilla keyspace enable, which undoes the drop", "keyspace %q is dropped, and would be deleted with the restored keys", k.Name)
 	}
 	return nil
 }
@@ -191,12 +195,8 @@ func (r *restoration) checkKeys(ctx context.Context) error {
 		if !mayStray && !mayVanish && r.backup.Parts[i].LongestKey+len(t.to)-len(t.from) <= request.DefaultLimits().KeyBytes {
 			return nil
 		}
-		stored, err := r.backup.Read(ctx, r.backup.Rows[i])
-		if err != nil {
-			return err
-		}
 		var key []byte
-		for row, err := range r.selectedRows(i, stored) {
+		for row, err := range r.selectedRows(ctx, i) {
 			if err == nil {
 				key = t.forth(key[:0], row.Key)
 				err = t.checkKey(key)
@@ -213,13 +213,13 @@ func (s *section) checkKey(key []byte) error {
 	limit := request.DefaultLimits().KeyBytes
 	switch a, found := s.areas.Find(key); {
 	case len(key) == 0:
-		return invalid("a --to-prefix that is not empty", "one key is the prefix itself, and would become empty")
+		return problem.Invalid("a --to-prefix that is not empty", "one key is the prefix itself, and would become empty")
 	case !found:
-		return notMet("--keyspace, or --to-prefix", "a key would lie in a range that the cluster keeps for keyspaces, and nothing was restored")
+		return problem.NotMet("--keyspace, or --to-prefix", "a key would lie in a range that the cluster keeps for keyspaces, and nothing was restored")
 	case len(key) > limit && a.Keyspace != "":
-		return invalid("a shorter --to-prefix, or no keyspace", "a key would have %d bytes with its keyspace's prefix, and the limit is %d", len(key), limit)
+		return problem.Invalid("a shorter --to-prefix, or no keyspace", "a key would have %d bytes with its keyspace's prefix, and the limit is %d", len(key), limit)
 	case len(key) > limit:
-		return invalid("a shorter --to-prefix", "a key would have %d bytes, and the limit is %d", len(key), limit)
+		return problem.Invalid("a shorter --to-prefix", "a key would have %d bytes, and the limit is %d", len(key), limit)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
+	"github.com/flotillakv/flotilla/backup/internal/layer"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 )
 
@@ -25,14 +27,15 @@ type VerifyOptions struct {
 // Verified is the result for one backup.
 type Verified struct {
 	Info
+	Layers  int
 	Decoded bool    // the rows were read too, not only the files' checksums
 	Faults  []error // each names a file, or matches ErrWrongKey; empty if the backup is intact
 }
 
-// Verify reads every file of the backups at a URL. If some have faults, it returns all results, and
-// an error that wraps the first fault.
+// Verify reads every file of the backups at a URL, and checks that each layer continues the previous
+// one. If some have faults, it returns all results, and an error that wraps the first fault.
 func Verify(ctx context.Context, url string, o VerifyOptions) (results []Verified, err error) {
-	identities, err := parseIdentities(o.Identities)
+	identities, err := seal.ParseIdentities(o.Identities)
 	if err != nil {
 		return nil, err
 	}
@@ -46,14 +49,14 @@ func Verify(ctx context.Context, url string, o VerifyOptions) (results []Verifie
 	}
 	begun := Progress{Step: "verifying"}
 	for _, e := range entries {
-		begun.TotalBytes += e.StoredBytes
+		begun.TotalBytes += e.StoredBytes + e.LayerBytes
 	}
 	v := verifier{o.Options, identities, o.meter(begun)}
 	var faults []error
 	for _, e := range entries {
 		result := Verified{Info: e.Info, Faults: []error{e.Err}}
 		if e.hasManifest() {
-			if result, err = v.verify(ctx, folder{b, e.ID}); err != nil {
+			if result, err = v.verify(ctx, folder{b, e.ID}, e.survey); err != nil {
 				return nil, err
 			}
 		}
@@ -97,7 +100,7 @@ type verifier struct {
 }
 
 // verify goes on after a damaged file, so that the result names all of them.
-func (v verifier) verify(ctx context.Context, d folder) (Verified, error) {
+func (v verifier) verify(ctx context.Context, d folder, s layer.Survey) (Verified, error) {
 	m, err := d.manifest(ctx)
 	if err != nil {
 		return Verified{}, err
@@ -122,7 +125,12 @@ func (v verifier) verify(ctx context.Context, d folder) (Verified, error) {
 			return faults[1+i]
 		})
 	}
-	result := Verified{Info: m.Info, Decoded: r != nil}
+	if err == nil {
+		var more []error
+		more, err = d.chain(m, cmp.Or(r, new(reader)).identities).Verify(ctx, s, r != nil, func(size uint64) error { return v.meter.pace(ctx, 0, size) })
+		faults = append(faults, more...)
+	}
+	result := Verified{Info: m.Info, Layers: s.Layers, Decoded: r != nil}
 	for _, fault := range faults {
 		if fault != nil {
 			result.Faults = append(result.Faults, fault)

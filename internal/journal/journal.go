@@ -57,7 +57,10 @@ func Open[T any](dir, job string, identity ...any) (_ *Journal[T], records []T, 
 	} else if err != nil {
 		return nil, nil, errcode.New(errcode.FailedPrecondition, fmt.Sprintf("the same %s is running already: wait for it, or stop it", job))
 	}
-	if records, err = j.load(path); err != nil {
+	if j.file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600); err == nil {
+		records, err = j.load()
+	}
+	if err != nil {
 		j.Close()
 		return nil, nil, unusable(err)
 	}
@@ -65,11 +68,8 @@ func Open[T any](dir, job string, identity ...any) (_ *Journal[T], records []T, 
 }
 
 // load reads the whole records, and removes what follows them.
-func (j *Journal[T]) load(path string) (records []T, err error) {
-	if j.file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
-		return nil, err
-	}
-	text, err := os.ReadFile(path)
+func (j *Journal[T]) load() (records []T, err error) {
+	text, err := os.ReadFile(j.file.Name())
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func (j *Journal[T]) load(path string) (records []T, err error) {
 	if err := j.truncate(int64(whole)); err != nil {
 		return nil, err
 	}
-	dir, err := vfs.Default.OpenDir(filepath.Dir(path))
+	dir, err := vfs.Default.OpenDir(j.Dir())
 	if err != nil {
 		return nil, err
 	}
@@ -98,6 +98,15 @@ func (j *Journal[T]) truncate(size int64) error {
 	_, err := j.file.Seek(size, io.SeekStart)
 	return errors.Join(err, j.file.Sync())
 }
+
+// Records returns the records so far. It must not overlap Append.
+func (j *Journal[T]) Records() ([]T, error) {
+	records, err := j.load()
+	return records, unusable(err)
+}
+
+// Dir returns the directory of the journal.
+func (j *Journal[T]) Dir() string { return filepath.Dir(j.file.Name()) }
 
 // Append adds a record.
 func (j *Journal[T]) Append(record T) error {

@@ -243,9 +243,18 @@ var layers = []layer{
 
 	// Where backups are kept.
 	{"backup/internal/bucket", []string{"internal/errcode"}},
+	// The contents of backups.
+	{"backup/internal/area", []string{"internal/keyspace", "proto/kind"}},
+	{"backup/internal/problem", []string{"internal/errcode"}},
+	{"backup/internal/seal", []string{"backup/internal/problem"}},
+	{"backup/internal/rowfile", []string{"internal/bulk"}},
+	{"backup/internal/layer", []string{"backup/internal/bucket", "backup/internal/rowfile", "backup/internal/seal", "internal/errcode", "internal/keyspace", "kv/client"}},
+	{"backup/internal/overlay", []string{"internal/bulk", "internal/keyspace"}},
 	// Copying data.
-	{"backup", []string{"backup/internal/bucket", "internal/bulk", "internal/errcode", "internal/journal", "internal/keyspace", "kv/client", "kv/mvcc", "kv/request",
+	{"backup/internal/remote", []string{"backup/internal/area", "backup/internal/problem", "internal/bulk", "internal/errcode", "internal/keyspace", "kv/client", "kv/mvcc",
 		"network", "proto/kind", "scheduler/admin/...", "scheduler/client", "security"}},
+	{"backup", []string{"backup/internal/...", "env", "internal/backupreport", "internal/bulk", "internal/errcode", "internal/journal", "internal/keyspace", "kv/client", "kv/request",
+		"proto/kind", "scheduler/admin/...", "scheduler/client", "security"}},
 	{"internal/journal", []string{"internal/errcode"}},
 	{"internal/bulk", []string{"env", "kv/client", "kv/mvcc", "scheduler/client"}},
 
@@ -300,7 +309,7 @@ var fences = []fence{
 	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "internal/caller", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/internal/arrival", "kv/internal/inspect", "kv/internal/slowlog", "kv/client", "kv/client/internal/connections", "kv/client/internal/watch", "kv/client/internal/wire", "kv/node",
 		"kv/internal/closedrpc", "kv/internal/feedrpc", "kv/internal/figures", "kv/internal/level", "kv/internal/detector", "kv/internal/destroyrange", "kv/internal/resolvelock", "scheduler/internal/audit", "scheduler/internal/keybrowser", "scheduler/internal/storecall", "scheduler/internal/storeprobe",
 		"scheduler/internal/access", "scheduler/internal/gcservice", "scheduler/internal/newer",
-		"scheduler/server", "scheduler/client", "scheduler/locks", "backup", "cmd/...", "tests/..."}},
+		"scheduler/server", "scheduler/client", "scheduler/locks", "backup/internal/remote", "backup", "cmd/...", "tests/..."}},
 	{"github.com/minio/minio-go/...", nil, []string{"backup/internal/bucket"}},
 	{"gopkg.in/ini.v1", nil, []string{"backup/internal/bucket"}},
 	{"github.com/johannesboyne/gofakes3/...", nil, []string{"internal/s3test"}},
@@ -318,7 +327,7 @@ var fences = []fence{
 var fileAccess = []string{
 	"cmd/...", "tests/...", "embedded", "datadir", "internal/journal", "kv/node", "scheduler/internal/member", "scheduler/storage", "security", "security/authority", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
 	"engine/enginetest", // a suite: it makes the directories its engines live in
-	"backup/internal/bucket",
+	"backup/internal/bucket", "backup/internal/overlay",
 }
 
 // dialers lists who may open connections to others. Everybody else does so through package

@@ -7,7 +7,7 @@ var Backups = []Mutant{
 	{"backup-holds-nothing", "the hold of a backup expires at once", "internal/bulk/hold.go",
 		"uint64(h.At), h.ttl)", "uint64(h.At), 0)"},
 	{"backup-keeps-its-hold", "a finished backup leaves its hold", "backup/create.go",
-		"\tc.release(ctx)\n\treport", "\treport"},
+		"\tc.release(ctx)\n\treturn m.Info", "\treturn m.Info"},
 	{"backup-repeats-a-key", "a continued backup begins at the last key that it has", "backup/copy.go",
 		"append(bytes.Clone(p.Last), 0)", "bytes.Clone(p.Last)"},
 	{"backup-continues-any-age", "tonight's job finishes yesterday's backup", "backup/create.go",

@@ -1,0 +1,195 @@
+package backup
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/flotillakv/flotilla/backup/internal/area"
+	"github.com/flotillakv/flotilla/backup/internal/layer"
+	"github.com/flotillakv/flotilla/backup/internal/problem"
+	"github.com/flotillakv/flotilla/backup/internal/seal"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/kind"
+)
+
+// chainJob is one run of CreateIncremental or Follow. It chooses the chain to write to.
+type chainJob struct {
+	*creation // is copied for each full backup
+	options   ChainOptions
+
+	follower string // see layer.Manifest
+	frequent bool   // the scheduler may expect a layer every minute
+	renewed  bool   // it has renewed a hold
+}
+
+func openChainJob(ctx context.Context, cluster Cluster, url string, o ChainOptions) (*chainJob, error) {
+	o.FullEvery, o.HoldChainFor = cmp.Or(max(o.FullEvery, 0), DefaultFullEvery), cmp.Or(max(o.HoldChainFor, 0), DefaultChainHold)
+	c, err := openCreation(ctx, cluster, url, o.CreateOptions, true)
+	if err != nil {
+		return nil, err
+	}
+	if c.Transactional {
+		return &chainJob{creation: c, options: o}, nil
+	}
+	if c.close(); c.Kind == kind.Raw {
+		return nil, problem.Because(ErrWrongKind, "flotilla backup create without --incremental", "the cluster holds raw keys, which have no history, so only full backups can copy them")
+	}
+	return nil, problem.Because(ErrWrongKind, "again after its first transaction", "a chain needs a transactional cluster, and this one has not been used yet")
+}
+
+// continued returns the chain to continue, or nil if a new one must begin.
+func (j *chainJob) continued(ctx context.Context) (*chainWriter, error) {
+	catalog, err := j.ReadCatalog(ctx)
+	if err == nil {
+		err = j.checkCatalog(ctx, catalog)
+	}
+	if err != nil {
+		return nil, err
+	}
+	full, err := j.newest(ctx)
+	if full == nil {
+		return nil, err
+	}
+	e, err := folder{j.bucket, full.ID}.entry(ctx)
+	if err != nil {
+		return nil, err
+	}
+	now, err := j.Now(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case uint64(now) <= e.survey.End:
+		return nil, problem.NotMet("correct the scheduler's clock, or use another URL", "chain %s ends at %s, and the cluster's time has gone back to %s", e.ID, showTime(e.survey.End), showTime(uint64(now)))
+	case j.options.NewChain:
+		return nil, nil
+	case e.State != Complete:
+		return j.abandon(full, fmt.Sprint("is unusable: ", e.Err))
+	case full.RecipientsHash != seal.HashOfRecipients(j.Recipients):
+		return j.abandon(full, "has other recipients")
+	case j.Keyspace != "" && catalog.Named(j.Keyspace).ID != full.KeyspaceID:
+		return j.abandon(full, "is that of an earlier keyspace with this name")
+	}
+	return j.takeOver(ctx, j.writer(full, e.survey, catalog))
+}
+
+// takeOver is the part of continued that concerns the hold.
+func (j *chainJob) takeOver(ctx context.Context, c *chainWriter) (*chainWriter, error) {
+	holds, err := j.Holds(ctx)
+	switch at := heldAt(holds, c.full.ID); {
+	case err != nil:
+		return nil, err
+	case at == 0:
+		return j.abandon(c.full, "has no hold any more")
+	case at < c.layers.Last.After: // a killed run leaves the hold only one layer behind
+		return j.abandon(c.full, "is ahead of its hold, so the cluster may have been started from older disks")
+	case at != c.layers.Last.UpTo || !j.renewed: // a job that only fails must let the hold expire
+		if err := c.moveHold(ctx); err != nil {
+			return nil, err
+		}
+	}
+	j.renewed = true
+	c.releaseOlder(ctx)
+	c.noteRawKeys(ctx)
+	return c, nil
+}
+
+func (j *chainJob) abandon(full *manifest, why string) (*chainWriter, error) {
+	j.notef("beginning a new chain with a full backup, because chain %s %s", full.ID, why)
+	return nil, nil
+}
+
+// overtaken reports whether err means that the versions after the end of a chain are gone.
+func (j *chainJob) overtaken(err error) bool {
+	if !errors.Is(err, client.ErrTooOld) {
+		return false
+	}
+	j.notef("beginning a new chain with a full backup, because garbage collection has passed the end of the last one")
+	return true
+}
+
+// newest returns the full backup of this cluster's newest chain of the job's keys, or nil.
+func (j *chainJob) newest(ctx context.Context) (*manifest, error) {
+	ids, err := listIDs(ctx, j.bucket)
+	if err != nil {
+		return nil, err
+	}
+	var foreign *manifest
+	for _, id := range slices.Backward(ids) {
+		switch m, err := (folder{j.bucket, id}).manifest(ctx); {
+		case isUnusable(err):
+		case err != nil:
+			return nil, err
+		case !j.hasKeysOf(m):
+		case m.ClusterID == j.Scheduler.ClusterID():
+			return m, nil
+		default:
+			foreign = cmp.Or(foreign, m)
+		}
+	}
+	if foreign != nil && !j.options.NewChain {
+		return nil, problem.NotMet("another URL, or --new-chain if this cluster replaces that one", "chain %s belongs to cluster %d, and this is cluster %d", foreign.ID, foreign.ClusterID, j.Scheduler.ClusterID())
+	}
+	j.notef("beginning a new chain with a full backup, because %s has no chain of these keys", j.bucket)
+	return nil, nil
+}
+
+func (j *chainJob) hasKeysOf(m *manifest) bool {
+	return m.Chain && m.Keyspace == j.Keyspace && bytes.Equal(m.Prefix, j.Prefix)
+}
+
+// begin makes or continues the full backup of a new chain.
+func (j *chainJob) begin(ctx context.Context) (*chainWriter, error) {
+	catalog, err := j.ReadCatalog(ctx)
+	if err == nil {
+		err = j.checkCatalog(ctx, catalog)
+	}
+	if err != nil {
+		return nil, err
+	}
+	// The first watch of a cluster makes it record range deletions, which it must do from the backup's time on.
+	for _, err := range j.watch(ctx, j.watched(catalog), 0, 0) {
+		if err != nil {
+			return nil, err
+		}
+		break
+	}
+	run := *j.creation
+	m, err := run.create(ctx)
+	if err != nil {
+		return nil, err
+	}
+	run.hold.Leave() // it stays until the chain has its own
+	c := j.writer(m, layer.Survey{Last: m.origin()}, &run.Catalog)
+	if err := c.moveHold(ctx); err != nil {
+		return nil, err
+	}
+	j.options.NewChain, j.renewed = false, true
+	c.noteRawKeys(ctx)
+	return c, j.journal.Reset()
+}
+
+// watched returns a range that has all transactional keys of the job. REQUIRES: checkCatalog has passed.
+func (j *chainJob) watched(catalog *keyspace.Catalog) keyspace.Range {
+	if j.Keyspace == "" {
+		return keyspace.PrefixRange(j.Prefix)
+	}
+	modes := j.areasIn(catalog)
+	return modes[slices.IndexFunc(modes, func(a area.Area) bool { return a.Transactional })].Range
+}
+
+func (j *chainJob) watch(ctx context.Context, keys keyspace.Range, after, until client.Timestamp) iter.Seq2[client.Event, error] {
+	return func(yield func(client.Event, error) bool) {
+		kv := j.KV
+		if j.Keyspace == "" && !j.whole() && keys.Overlaps(keyspace.Txn.Reserved()) { // a prefix selects no keys of API V2
+			kv = j.NewClient(false)
+			defer kv.Close()
+		}
+		kv.Watch(ctx, client.Watch{From: keys.Start, To: keys.End, After: client.Position{Cluster: j.Scheduler.ClusterID(), Time: after}, Until: until})(yield)
+	}
+}

@@ -1,0 +1,187 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/flotillakv/flotilla/backup/internal/problem"
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/backupreport"
+	"github.com/flotillakv/flotilla/internal/errcode"
+)
+
+// DefaultInterval is the time between the layers of Follow, unless FollowOptions say otherwise.
+const DefaultInterval = 10 * time.Second
+
+// FollowOptions configure Follow. Rate and Progress apply only to its full backups.
+type FollowOptions struct {
+	ChainOptions
+
+	// Interval is the time between two layers.
+	Interval time.Duration
+
+	// Added is called for each full backup and layer once it is durable. It may be nil. No calls of
+	// Added, Notify and Progress overlap.
+	Added func(Added)
+}
+
+// Follow is like [CreateIncremental], but adds a layer in every interval, until it returns the error
+// of ctx. The hold then stays, and a later call continues the chain.
+//
+// Once it has a chain, it outlasts outages of the cluster and of the URL. A chain that is older than
+// FullEvery gets layers until its successor has reached the present. Of two calls that follow one
+// chain, one fails.
+func Follow(ctx context.Context, cluster Cluster, url string, o FollowOptions) error {
+	var mu sync.Mutex
+	o.Notify, o.Progress = serialized(&mu, o.Notify), serialized(&mu, o.Progress)
+	j, err := openChainJob(ctx, cluster, url, o.ChainOptions)
+	if err != nil {
+		return err
+	}
+	defer j.close()
+	f := following{chainJob: j, interval: cmp.Or(max(o.Interval, 0), DefaultInterval), announce: serialized(&mu, o.Added)}
+	j.follower, j.frequent = fmt.Sprintf("%016x", rand.Uint64()), f.interval <= backupreport.MaxFollowInterval
+	for {
+		switch err = f.attempt(ctx, err); {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case j.overtaken(err):
+			j.options.NewChain = true
+		case !j.renewed || isFinal(err):
+			return err
+		default:
+			j.notef("no layers are added for now, and the job tries again: %v", err)
+		}
+		if err := env.Real().Sleep(ctx, min(f.interval, DefaultInterval)/2); err != nil {
+			return err
+		}
+	}
+}
+
+func serialized[T any](mu *sync.Mutex, f func(T)) func(T) {
+	return func(value T) {
+		mu.Lock()
+		defer mu.Unlock()
+		if f != nil {
+			f(value)
+		}
+	}
+}
+
+// isFinal reports whether an error needs the user.
+func isFinal(err error) bool {
+	entry, _ := errcode.Of(err)
+	final := []string{errcode.PermissionDenied, errcode.FailedPrecondition, errcode.NotFound, errcode.Usage, errcode.InvalidRequest}
+	return slices.Contains(final, entry.Code) && !errors.Is(err, errOtherWriter)
+}
+
+// following is one run of Follow.
+type following struct {
+	*chainJob
+	interval time.Duration
+	announce func(Added)
+}
+
+// attempt follows the newest chain and its successors until an error, given that of the last attempt.
+func (f following) attempt(ctx context.Context, last error) error {
+	c, err := f.continued(ctx)
+	if c == nil && err == nil {
+		c, err = f.beginChain(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	if winner := c.layers.Last.Follower; errors.Is(last, errOtherWriter) && winner != "" && winner != f.follower {
+		return problem.NotMet("one job for each URL", "another job follows chain %s, so this one ends", c.full.ID)
+	}
+	for s := f.start(ctx, c); ; {
+		c.releaseOlder(ctx)
+		if c = f.successor(s); c == nil {
+			return s.stop()
+		}
+		next := f.start(ctx, c)
+		<-next.current.Done()
+		_ = s.stop() // the successor has all that a failed layer would have had
+		s = next
+	}
+}
+
+func (f following) beginChain(ctx context.Context) (*chainWriter, error) {
+	c, err := f.begin(ctx)
+	if err == nil {
+		f.announce(c.added())
+	}
+	return c, err
+}
+
+// successor begins a new chain when it is due. It returns nil if the stream ends first.
+func (f following) successor(s *stream) *chainWriter {
+	for <-s.due.Done(); s.running.Err() == nil; {
+		s.chain.noteDue()
+		c, err := f.beginChain(s.running)
+		if err == nil || s.running.Err() != nil {
+			return c
+		}
+		f.notef("the new chain has not begun, so the old one continues: %v", err)
+		_ = env.Real().Sleep(s.running, 30*f.interval) // the loop ends with the context
+	}
+	return nil
+}
+
+// stream is the goroutine that adds the layers of one chain. Its contexts end with it at the latest.
+type stream struct {
+	chain   *chainWriter
+	running context.Context
+	current context.Context // ends when the chain has reached the time at which the stream began
+	due     context.Context // ends when the chain needs a successor
+	stop    func() error
+}
+
+func (f following) start(ctx context.Context, c *chainWriter) *stream {
+	running, cancel := context.WithCancel(ctx)
+	current, isCurrent := context.WithCancel(running)
+	due, isDue := context.WithCancel(running)
+	result := make(chan error, 1)
+	go func() {
+		defer cancel()
+		result <- f.addLayers(running, c, isCurrent, isDue)
+	}()
+	return &stream{c, running, current, due, func() error {
+		cancel()
+		return <-result
+	}}
+}
+
+func (f following) addLayers(ctx context.Context, c *chainWriter, isCurrent, isDue func()) error {
+	begun, err := c.Now(ctx)
+	if err != nil {
+		return err
+	}
+	last := time.Now()
+	for mark, err := range c.record(ctx, c.end(), 0, Options{}.meter(Progress{})) {
+		if err != nil {
+			return err
+		}
+		caughtUp := c.end() < begun && mark >= begun
+		if mark <= c.end() || !caughtUp && time.Since(last) < f.interval {
+			continue
+		}
+		last = time.Now()
+		if err := c.commit(ctx, mark); err != nil {
+			return err
+		}
+		if f.announce(c.added()); caughtUp {
+			isCurrent()
+		}
+		if c.due() {
+			isDue()
+		}
+	}
+	return errWatchEnded
+}

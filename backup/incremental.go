@@ -1,0 +1,98 @@
+package backup
+
+import (
+	"context"
+	"time"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// The defaults of ChainOptions.
+const (
+	DefaultChainHold = 48 * time.Hour
+	DefaultFullEvery = 7 * 24 * time.Hour
+)
+
+// ChainOptions configure CreateIncremental, and Follow.
+type ChainOptions struct {
+	CreateOptions
+
+	// NewChain begins with a full backup in any case, also at a URL that has another cluster's chain.
+	NewChain bool
+
+	// FullEvery is the age at which a chain is succeeded by a new one, so that Prune can remove it.
+	FullEvery time.Duration
+
+	// HoldChainFor is how long the cluster keeps the versions after the chain's end for the next layer.
+	HoldChainFor time.Duration
+}
+
+// Added describes a durable part of a chain: its full backup, or a layer.
+type Added struct {
+	Backup Info `json:"backup"` // the chain's full backup
+	Layer  int  `json:"layer"`  // 0 for the full backup
+
+	// The end of the chain.
+	Timestamp uint64    `json:"timestamp,string"`
+	Time      time.Time `json:"time"`
+
+	Changes     uint64 `json:"changes"`      // the keys, for the full backup
+	Bytes       uint64 `json:"bytes"`        // of the keys and values
+	StoredBytes uint64 `json:"stored_bytes"` // of the files, without the manifest
+
+	// Hold names the service safe point that stays at the end of the chain, until HoldExpires or [Release].
+	Hold        string    `json:"hold"`
+	HoldExpires time.Time `json:"hold_expires"`
+}
+
+// CreateIncremental adds a layer to the newest chain of the same keys at a URL. The layer has all
+// changes up to a time after the call began, and that time is restorable.
+//
+// It begins a new chain with a full backup if there is none, or if the chain has lost its hold, is
+// unusable, has other recipients, or is older than FullEvery. It fails if the chain is another
+// cluster's, or ends after the cluster's time. For a raw cluster, the error matches [ErrWrongKind].
+func CreateIncremental(ctx context.Context, cluster Cluster, url string, o ChainOptions) (Added, error) {
+	j, err := openChainJob(ctx, cluster, url, o)
+	if err != nil {
+		return Added{}, err
+	}
+	defer j.close()
+	c, err := j.continued(ctx)
+	if c != nil {
+		if err = c.addLayer(ctx); err == nil && !c.due() {
+			return c.added(), nil
+		}
+		if err == nil {
+			c.noteDue()
+		}
+	}
+	if err == nil || j.overtaken(err) {
+		c, err = j.begin(ctx)
+	}
+	if err != nil {
+		return Added{}, err
+	}
+	c.releaseOlder(ctx)
+	return c.added(), nil
+}
+
+// addLayer adds one layer that ends at a restorable time.
+func (c *chainWriter) addLayer(ctx context.Context) error {
+	until, err := c.Now(ctx)
+	if err != nil {
+		return err
+	}
+	m := c.meter(Progress{Step: "copying changes"})
+	// If a range is deleted meanwhile, the first watch ends in a gap, and the second has no end.
+	for _, w := range [][2]client.Timestamp{{c.end(), until}, {until, 0}} {
+		for mark, err := range c.record(ctx, w[0], w[1], m) {
+			if err != nil {
+				return err
+			}
+			if mark >= until && c.layers.Restorable(uint64(mark)) {
+				return c.commit(ctx, mark)
+			}
+		}
+	}
+	return errWatchEnded
+}

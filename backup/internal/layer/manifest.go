@@ -1,0 +1,118 @@
+package layer
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/flotillakv/flotilla/backup/internal/seal"
+	"github.com/flotillakv/flotilla/internal/errcode"
+)
+
+// Folder is the directory of a chain. A file that is missing or wrong causes an error of Damaged.
+type Folder interface {
+	Get(ctx context.Context, name string, limit int64) ([]byte, error)
+	// Read is like Get, and compares the size and the hash.
+	Read(ctx context.Context, f seal.File) ([]byte, error)
+	// Put stores data under a name that consists of what and a part of its hash.
+	Put(ctx context.Context, what string, data []byte) (seal.File, error)
+	// Create returns fs.ErrExist if the name has other data.
+	Create(ctx context.Context, name string, data []byte) error
+	// Damaged returns an error with the code errcode.BackupDamaged.
+	Damaged(name, format string, args ...any) error
+}
+
+func isDamage(err error) bool {
+	entry, _ := errcode.Of(err)
+	return entry.Code == errcode.BackupDamaged
+}
+
+// Manifest describes a layer. It is not encrypted. Number 0 stands for the full backup, and is not stored.
+type Manifest struct {
+	Chain    string `json:"chain"`
+	Number   int    `json:"number"`
+	Previous string `json:"previous"` // the Hash of the preceding manifest
+	After    uint64 `json:"after,string"`
+	UpTo     uint64 `json:"up_to,string"`
+	Follower string `json:"follower,omitempty"` // identifies the process, if it adds layers continuously
+
+	Changes uint64      `json:"changes"`
+	Bytes   uint64      `json:"bytes"`
+	Files   []seal.File `json:"files,omitempty"`
+
+	// The catalog at the end of the layer. Its file may be that of an earlier layer.
+	Catalog         seal.File `json:"catalog,omitzero"`
+	CatalogRevision uint64    `json:"catalog_revision,omitempty"`
+	KeyspaceIDs     []uint32  `json:"keyspace_ids,omitempty"`
+
+	// These include all earlier layers, so that a listing needs only the last manifest.
+	ChainBytes uint64 `json:"chain_bytes"` // of the files, without manifests
+	ChainFiles int    `json:"chain_files"`
+	Gaps       Gaps   `json:"gaps,omitempty"`
+
+	Hash string `json:"-"` // of the manifest's file
+}
+
+const manifestHead = "flotilla layer 1 "
+
+var nameForm = regexp.MustCompile(`^(?:layer-(\d{8})|(?:changes|catalog)-(\d{8})-[0-9a-f]{16})$`)
+
+// Name returns the name of a layer's manifest.
+func Name(number int) string {
+	if number == 0 {
+		return "manifest"
+	}
+	return numbered("layer", number)
+}
+
+func numbered(what string, number int) string { return fmt.Sprintf("%s-%08d", what, number) }
+
+// NumberOf returns the layer that a file belongs to, or 0 for a name that this package does not give.
+func NumberOf(name string) (number int, isManifest bool) {
+	match := nameForm.FindStringSubmatch(name)
+	if match == nil {
+		return 0, false
+	}
+	number, _ = strconv.Atoi(match[1] + match[2]) // eight digits
+	return number, match[1] != ""
+}
+
+// OwnFiles returns the files that were written for this layer.
+func (m *Manifest) OwnFiles() []seal.File {
+	if number, _ := NumberOf(m.Catalog.Name); number > 0 && number == m.Number {
+		return append(slices.Clip(m.Files), m.Catalog)
+	}
+	return m.Files
+}
+
+func (m *Manifest) encode() []byte {
+	body, _ := json.Marshal(m) // it has only numbers and strings
+	body = append(body, '\n')
+	return append([]byte(manifestHead+seal.Hash(body)+"\n"), body...)
+}
+
+// decodeManifest returns an error that continues a sentence after the file's name.
+func decodeManifest(data []byte) (*Manifest, error) {
+	head, body, _ := bytes.Cut(data, []byte("\n"))
+	m := &Manifest{Hash: seal.Hash(data)}
+	switch {
+	case string(head) != manifestHead+seal.Hash(body):
+		return nil, errors.New("has the wrong checksum")
+	case json.Unmarshal(body, m) != nil || !m.valid():
+		return nil, errors.New("is malformed")
+	}
+	return m, nil
+}
+
+func (m *Manifest) valid() bool {
+	invalid := func(f seal.File) bool {
+		number, isManifest := NumberOf(f.Name)
+		return number == 0 || number > m.Number || isManifest || f.Size < 0 || f.Size > seal.MaxFileBytes
+	}
+	return m.After < m.UpTo && m.Gaps.valid() && !slices.ContainsFunc(m.Files, invalid) && (m.Catalog == seal.File{} || !invalid(m.Catalog))
+}

@@ -1,0 +1,61 @@
+package overlay
+
+import (
+	"context"
+	"iter"
+
+	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+)
+
+// Overlay is the difference between two states of the keys. It is safe for concurrent use.
+type Overlay struct {
+	LongestKey int // in bytes; no key that it adds is longer
+
+	run    *run
+	resets resets
+}
+
+// Measure returns about how many bytes the changes of a range have, and whether there may be any.
+func (o *Overlay) Measure(keys keyspace.Range) (size uint64, changed bool) {
+	blocks := o.run.blocksIn(keys)
+	for _, b := range blocks {
+		if keys.Contains(b.first) {
+			size += uint64(b.size)
+		}
+	}
+	i, j := o.resets.overlapping(keys)
+	return size, len(blocks) > 0 || i < j
+}
+
+// Divide returns ascending keys inside a range, between which the changes have about some size.
+func (o *Overlay) Divide(keys keyspace.Range, size uint64) (bounds [][]byte) {
+	var sum uint64
+	for _, b := range o.run.blocksIn(keys) {
+		if sum >= size {
+			bounds, sum = append(bounds, b.first), 0
+		}
+		sum += uint64(b.size)
+	}
+	return bounds
+}
+
+// Apply returns the rows of a range in the later state, given sorted rows that include those of the
+// earlier one. A row is valid until the next one. An error is the last element.
+func (o *Overlay) Apply(ctx context.Context, keys keyspace.Range, rows iter.Seq2[bulk.Row, error]) iter.Seq2[bulk.Row, error] {
+	earlier := func(yield func(entry, error) bool) {
+		for row, err := range rows {
+			if (err != nil || keys.Contains(row.Key)) && !yield(entry{key: row.Key, value: row.Value}, err) {
+				return
+			}
+		}
+	}
+	return func(yield func(bulk.Row, error) bool) {
+		for e, err := range merge(earlier, o.run.entries(ctx, keys)) {
+			gone := e.deleted || e.resets < o.resets.last(e.key)
+			if (err != nil || !gone) && !yield(bulk.Row{Key: e.key, Value: e.value}, err) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/flotillakv/flotilla/backup/internal/area"
+	"github.com/flotillakv/flotilla/backup/internal/layer"
+	"github.com/flotillakv/flotilla/backup/internal/overlay"
+	"github.com/flotillakv/flotilla/backup/internal/problem"
+	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+)
+
+// sortBytes is the memory in which a restore sorts changes.
+var sortBytes = 32 << 20
+
+// addLayers replaces r.backup with the backup that Create would have made at r.at.
+func (r *restoration) addLayers(ctx context.Context, changes *overlay.Builder) error {
+	full, chain := r.backup, r.backup.chain(r.backup.manifest, r.backup.identities)
+	path, err := chain.PathTo(ctx, r.at, r.layers)
+	if err != nil {
+		return err
+	}
+	catalog, lost, err := chain.CatalogAt(ctx, path, r.at, &full.Catalog)
+	if err != nil {
+		return err
+	}
+	if r.backup, r.layers = full.withCatalog(catalog), path.Last.Number; !r.backup.validCatalog() {
+		return full.Damaged(path.Last.Catalog.Name, "is malformed")
+	}
+	selected, err := r.checkEarly(ctx, full)
+	if err != nil {
+		return err
+	}
+	for _, k := range lost {
+		if slices.ContainsFunc(k.Ranges(), func(keys keyspace.Range) bool { return len(selected.Clip(keys)) > 0 }) {
+			return r.inGap(problem.Keyspaces([]string{k.Name}), layer.Gap{After: path.Last.After, Before: path.Last.UpTo})
+		}
+	}
+	if err := r.replay(ctx, chain, path, selected, changes); err != nil {
+		return err
+	}
+	sorted, err := changes.Finish(ctx)
+	if err == nil {
+		r.backup.merge(full, sorted)
+	}
+	return err
+}
+
+// checkEarly rejects what it can before the layers are read, and returns the selected areas that they change.
+func (r *restoration) checkEarly(ctx context.Context, full *reader) (selected area.List, err error) {
+	if err = r.selectKeys(); err == nil {
+		err = r.checkCluster(ctx)
+	}
+	if err == nil && !r.resumed {
+		err = r.checkRange(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var raw area.List
+	for _, a := range r.selected {
+		if a.Transactional {
+			selected = append(selected, a)
+		} else {
+			raw = append(raw, a)
+		}
+	}
+	switch {
+	case !r.OldRawKeys && slices.ContainsFunc(full.partsIn(raw...), full.isRaw):
+		return nil, problem.Because(ErrNotRestorable, "--old-raw-keys to restore them as they were then, or --id with a full backup",
+			"the raw keys of keyspaces have no history, so chain %s has them only as of %s", full.ID, showTime(full.Timestamp))
+	case len(raw) > 0:
+		r.notef("raw keys have no history: any that were written to keyspaces after %s are not restored", showTime(full.Timestamp))
+	}
+	return selected, nil
+}
+
+func (r *restoration) replay(ctx context.Context, chain layer.Chain, path layer.Path, selected area.List, changes *overlay.Builder) error {
+	read := tally{meter: Options{Progress: r.Progress}.meter(Progress{Step: "reading layers", TotalBytes: path.Bytes})}
+	return chain.Replay(ctx, path, r.at, func(c layer.Change) (err error) {
+		switch _, found := selected.Find(c.Key); {
+		case c.Kind == layer.Put && found:
+			err = changes.Put(ctx, c.Key, c.Value)
+		case c.Kind == layer.Delete && found:
+			err = changes.Delete(ctx, c.Key)
+		case c.Kind != layer.Reset || len(selected.Clip(c.Range())) == 0:
+		case c.Gap().Contains(r.at):
+			err = r.inGap("a range of keys", c.Gap())
+		default:
+			changes.Reset(c.Range())
+		}
+		return cmp.Or(err, read.count(ctx, bulk.Row{Key: c.Key, Value: c.Value}))
+	})
+}
+
+func (r *restoration) inGap(what string, g layer.Gap) error {
+	return problem.Because(ErrNotRestorable, "--at with a time that flotilla backup list shows", "%s cannot be restored: %s was deleted with its history between %s and %s",
+		showTime(r.at), what, showTime(g.After), showTime(g.Before))
+}
