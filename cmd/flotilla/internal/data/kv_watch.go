@@ -16,13 +16,15 @@ import (
 // watcher is one run of kv watch.
 type watcher struct {
 	*kvFlags
-	times watchTimes
-	watch client.Watch
-	out   eventPrinter
+	con      *command.Console
+	keysOnly bool
+	times    watchTimes
+	watch    client.Watch
+	out      eventPrinter
 }
 
 func kvWatch(con *command.Console, f *kvFlags) *cobra.Command {
-	w := &watcher{kvFlags: f, out: eventPrinter{con: con}}
+	w := &watcher{kvFlags: f, con: con}
 	c := &cobra.Command{
 		Use:        "watch [FROM [TO]]",
 		SuggestFor: []string{"follow", "tail"},
@@ -47,7 +49,7 @@ Use that form to keep a copy of the keys. See docs/use/watch.md.`,
 	c.Flags().Var(&w.times.until, "until", `end at this time, which may also be "now" or a duration ahead (+30s)`)
 	c.Flags().BoolVar(&w.watch.Contents, "contents", false, "begin with the keys that exist")
 	c.Flags().BoolVar(&w.watch.Transactions, "transactions", false, "print whole transactions in commit order; implies --txn")
-	c.Flags().BoolVar(&w.out.keysOnly, "keys-only", false, "omit the values")
+	c.Flags().BoolVar(&w.keysOnly, "keys-only", false, "omit the values")
 	c.RunE = func(_ *cobra.Command, args []string) (err error) {
 		if f.at.Given() {
 			return command.Usage(errors.New("--at is not for a watch: give --since, and --contents for the keys at that time"))
@@ -83,33 +85,52 @@ func (w *watcher) run(ctx context.Context, s *scheduler.Client, c *client.Client
 			"drop --txn, --since and --transactions")
 	}
 	if !w.txn && is != kind.Transactional {
-		w.noteTransactionalKeys(ctx, w.out.con, c, w.watch.From, w.watch.To)
-		err := w.follow(ctx, c, client.Watch{From: w.watch.From, To: w.watch.To, Raw: true})
-		if is == kind.Raw || !command.WrongKind(err) {
+		if err = w.followRaw(ctx, s, c, is); !errors.Is(err, errNowTransactional) {
 			return err
 		}
-		w.watch.After.Time = now // the cluster's first write has come since, and is a transaction
+		w.watch.After.Time = now
 	}
-	if w.watch.After.Time != 0 {
-		w.out.recordedSince = func() client.Timestamp {
-			since, _ := s.EnableFeeds(ctx) // without it, the reset is printed like any other
-			return client.Timestamp(since)
-		}
-	}
-	return w.follow(ctx, c, w.watch)
+	return w.follow(ctx, s, c)
 }
 
-// follow prints the events of a watch. It applies --until to raw keys, which the client does not.
-func (w *watcher) follow(ctx context.Context, c *client.Client, watch client.Watch) error {
-	w.out.json, w.out.watch = w.JSON(), watch
-	for e, err := range c.Watch(ctx, watch) {
-		if err != nil && ctx.Err() != nil {
-			return command.Advise(outOfTime(), "a longer --timeout, or --until to end without an error")
+// follow prints the events of transactional keys.
+func (w *watcher) follow(ctx context.Context, s *scheduler.Client, c *client.Client) error {
+	w.out = eventPrinter{con: w.con, watch: w.watch, json: w.JSON(), keysOnly: w.keysOnly, recordedSince: func() client.Timestamp {
+		since, _ := s.EnableFeeds(ctx) // without it, the reset is printed like any other
+		return client.Timestamp(since)
+	}}
+	for e, err := range c.Watch(ctx, w.watch) {
+		if err != nil {
+			return err
 		}
-		if err == nil {
-			err = w.out.print(e)
+		if err := w.out.print(e); err != nil {
+			return err
 		}
-		if err != nil || e.Kind == client.EventResolved && w.watch.Until != 0 && e.Position.Time >= w.watch.Until {
+	}
+	return nil
+}
+
+// errNowTransactional ends the raw watch of a new cluster whose first write is a transaction.
+var errNowTransactional = errors.New("the cluster has become transactional")
+
+// followRaw prints the events of raw keys, up to the first mark at or after --until.
+func (w *watcher) followRaw(ctx context.Context, s *scheduler.Client, c *client.Client, is kind.Kind) error {
+	w.noteTransactionalKeys(ctx, w.con, c, w.watch.From, w.watch.To)
+	w.out = eventPrinter{con: w.con, watch: client.Watch{Raw: true, Until: w.watch.Until}, json: w.JSON(), keysOnly: w.keysOnly}
+	for e, err := range c.Watch(ctx, client.Watch{From: w.watch.From, To: w.watch.To, Raw: true}) {
+		if e.Kind == client.EventResolved && is == kind.Undecided { // the mark must not pass a first transaction
+			if is, err = w.kindOfKeys(ctx, s, c); err != nil {
+				is = kind.Undecided
+				continue
+			}
+		}
+		if is == kind.Transactional || command.WrongKind(err) {
+			return errNowTransactional
+		}
+		if err != nil {
+			return err
+		}
+		if err := w.out.print(e); err != nil || w.watch.Until != 0 && e.Position.Time >= w.watch.Until {
 			return err
 		}
 	}
@@ -124,6 +145,8 @@ func (w *watcher) end(err error) error {
 		return command.Advise(err, "a --since after the safe point in flotilla gc show, or "+beginAgain)
 	case errors.Is(err, client.ErrOtherCluster):
 		return command.Advise(err, "the --scheduler of that cluster, or "+beginAgain)
+	case errors.As(err, new(*client.Canceled)) && errors.Is(err, context.DeadlineExceeded):
+		err = command.Advise(outOfTime(), "a longer --timeout, or --until to end without an error")
 	}
 	w.out.notePosition()
 	if errors.As(err, new(*command.Signaled)) && !w.times.until.given() {

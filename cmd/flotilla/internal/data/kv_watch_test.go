@@ -82,8 +82,7 @@ T	put	hex:1b	hex:610962
 T	reset	keys may have been deleted as a range; --contents shows those that remain
 T	reset	keys may have been deleted as a range; --contents shows those that remain
 `, printed(eventPrinter{}))
-	require.Equal(t, `T	reset	(start)	(end)
-T	exists	old
+	require.Equal(t, `T	exists	old
 T	put	hex:1b
 T	reset	(start)	m
 T	reset	m	(end)

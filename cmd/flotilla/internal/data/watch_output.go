@@ -23,6 +23,7 @@ type eventPrinter struct {
 	position  client.Position  // of the last mark
 	explained client.Timestamp // the result of recordedSince, once the first reset has needed it
 	reported  bool             // a range deletion, since the last mark
+	shownKeys bool
 }
 
 // eventJSON is one line of JSON. Timestamps are strings, because jq rounds large numbers.
@@ -80,7 +81,10 @@ func (p *eventPrinter) print(e client.Event) error {
 		return nil
 	case onlyChanges && e.Kind == client.EventReset:
 		return p.summarize(e)
+	case e.Kind == client.EventReset && !p.shownKeys: // the reader has nothing to forget
+		return nil
 	}
+	p.shownKeys = true
 	return p.printText(p.fields(e))
 }
 
