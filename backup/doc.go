@@ -16,10 +16,21 @@
 // while Create runs. A backup of raw keys is not one moment: each key has a value that it held during
 // the backup, and no key that existed throughout is missing. Raw values keep their times of expiry.
 //
+// # Chains
+//
+// A chain is a full backup of a transactional cluster, and layers with all later changes.
+// [CreateIncremental] adds one layer, and [Follow] adds one every ten seconds. Restore can then
+// select a time between the chain's beginning and its end. Only these two functions leave a hold on the
+// safe point, so the cluster keeps old versions until the next layer, [Release], or the hold's expiry.
+//
+// The deletion of a range also removes its history. The times between the last changes that a chain
+// has copied and such a deletion cannot be restored for the regions that it touched.
+//
 // # Interruptions
 //
 // Create and Restore keep a small journal in [Options].StateDir. After an error, a canceled context or
 // the death of the process, a call with the same arguments continues where the last one stopped.
+// An interrupted layer is written again.
 //
 // A backup exists once its manifest does, which is written last. FORMAT.md describes the files.
 package backup

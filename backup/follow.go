@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/problem"
@@ -107,7 +108,10 @@ func (f following) attempt(ctx context.Context, last error) error {
 		}
 		next := f.start(ctx, c)
 		<-next.current.Done()
-		_ = s.stop() // the successor has all that a failed layer would have had
+		for s.end.Load() < c.full.Timestamp && s.running.Err() == nil { // no time may lie between the chains
+			_ = env.Real().Sleep(s.running, f.interval/10)
+		}
+		_ = s.stop() // its failure does not concern the successor
 		s = next
 	}
 }
@@ -137,6 +141,7 @@ func (f following) successor(s *stream) *chainWriter {
 // stream is the goroutine that adds the layers of one chain. Its contexts end with it at the latest.
 type stream struct {
 	chain   *chainWriter
+	end     *atomic.Uint64 // of the chain, once it has added a layer
 	running context.Context
 	current context.Context // ends when the chain has reached the time at which the stream began
 	due     context.Context // ends when the chain needs a successor
@@ -147,18 +152,26 @@ func (f following) start(ctx context.Context, c *chainWriter) *stream {
 	running, cancel := context.WithCancel(ctx)
 	current, isCurrent := context.WithCancel(running)
 	due, isDue := context.WithCancel(running)
-	result := make(chan error, 1)
+	result, end := make(chan error, 1), new(atomic.Uint64)
 	go func() {
 		defer cancel()
-		result <- f.addLayers(running, c, isCurrent, isDue)
+		result <- f.addLayers(running, c, func(caughtUp bool) {
+			end.Store(uint64(c.end()))
+			if f.announce(c.added()); caughtUp {
+				isCurrent()
+			}
+			if c.due() {
+				isDue()
+			}
+		})
 	}()
-	return &stream{c, running, current, due, func() error {
+	return &stream{c, end, running, current, due, func() error {
 		cancel()
 		return <-result
 	}}
 }
 
-func (f following) addLayers(ctx context.Context, c *chainWriter, isCurrent, isDue func()) error {
+func (f following) addLayers(ctx context.Context, c *chainWriter, durable func(caughtUp bool)) error {
 	begun, err := c.Now(ctx)
 	if err != nil {
 		return err
@@ -176,12 +189,7 @@ func (f following) addLayers(ctx context.Context, c *chainWriter, isCurrent, isD
 		if err := c.commit(ctx, mark); err != nil {
 			return err
 		}
-		if f.announce(c.added()); caughtUp {
-			isCurrent()
-		}
-		if c.due() {
-			isDue()
-		}
+		durable(caughtUp)
 	}
 	return errWatchEnded
 }

@@ -149,6 +149,12 @@ func (e *Entry) describe(ctx context.Context, d folder, m *manifest, found conte
 	return e.survey.Fault
 }
 
+func (o Options) noteUnfinished(e Entry) {
+	if e.survey.Unfinished {
+		o.notef("chain %s ends at %s: its next layer is being written, was interrupted, or has lost the file %s", e.ID, showTime(e.end()), layer.Name(e.Layers+1))
+	}
+}
+
 // isUnusable reports whether err means that a file is damaged, or of a later release.
 func isUnusable(err error) bool { return isDamage(err) || problem.IsNotMet(err) }
 

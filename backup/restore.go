@@ -275,6 +275,7 @@ func (r *restoration) chooseTime(newest Entry, entries []Entry) (e Entry, err er
 		e, r.at, err = m.among(entries)
 		return e, err
 	}
+	r.noteUnfinished(newest)
 	r.at = cmp.Or(m.in(newest), newest.Timestamp)
 	switch {
 	case newest.Err != nil && len(newest.Restorable) > 0:

@@ -54,6 +54,7 @@ func Verify(ctx context.Context, url string, o VerifyOptions) (results []Verifie
 	v := verifier{o.Options, identities, o.meter(begun)}
 	var faults []error
 	for _, e := range entries {
+		o.noteUnfinished(e)
 		result := Verified{Info: e.Info, Faults: []error{e.Err}}
 		if e.hasManifest() {
 			if result, err = v.verify(ctx, folder{b, e.ID}, e.survey); err != nil {

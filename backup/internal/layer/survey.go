@@ -12,12 +12,13 @@ import (
 
 // Survey is the state of a chain, as far as a listing of its files shows.
 type Survey struct {
-	Layers    int
-	Bytes     uint64    // of all their files
-	Last      *Manifest // the last before any fault
-	End       uint64    // the latest time that the chain is known to have had
-	Fault     error     // names the first file that is missing or damaged
-	Leftovers []string  // files that no manifest lists; the next layer may still do so
+	Layers     int
+	Bytes      uint64    // of all their files
+	Last       *Manifest // the last before any fault
+	End        uint64    // the latest time that the chain is known to have had
+	Fault      error     // names the first file that is missing or damaged
+	Unfinished bool      // the next layer has files, and no manifest
+	Leftovers  []string  // files that no manifest lists; the next layer may still do so
 
 	numbers   []int  // of the manifests, sorted
 	fileBytes uint64 // of the other files, without the leftovers
@@ -39,6 +40,7 @@ func count(found map[string]bucket.Object) (s Survey) {
 		s.Bytes += uint64(o.Size)
 	}
 	s.Leftovers = files[s.Layers+1]
+	s.Unfinished = len(s.Leftovers) > 0
 	for _, name := range s.Leftovers {
 		s.fileBytes -= uint64(found[name].Size)
 	}
@@ -142,5 +144,8 @@ func (c Chain) Verify(ctx context.Context, s Survey, decode bool, pace func(byte
 		}
 		return pace(uint64(f.Size))
 	})
+	if err == nil {
+		err = pace(s.Bytes - s.fileBytes) // the manifests
+	}
 	return faults, err
 }
