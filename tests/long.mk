@@ -92,6 +92,7 @@ backup: build ## ten backups of a bank under the faults of chaos, on each engine
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -run TestBackupUnderChaos -backups 10 -engine pebble
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/backups -large 80
 	$(GO) test -count=1 -timeout 30m -v ./backup -run TestManyKeyspaces -keyspaces 1000
+	$(GO) test -count=1 -timeout 30m -v ./backup/internal/layer -run TestALongChain -layers 60480
 
 .PHONY: chaos-long
 chaos-long: build ## five stores killed, stopped and cut off for 10 minutes
@@ -254,8 +255,8 @@ slow-mutants: ## the same for slow requests (3 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestSlowRequestMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: backup-mutants
-backup-mutants: ## the same for backup and restore (5 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestBackupMutants ./tests/mutants $(MUTANTS_FLAGS)
+backup-mutants: ## the same for backup and restore (8 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run 'TestBackupMutants|TestLayerMutants' ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: finding-mutants
 finding-mutants: ## the same for the findings (1 minute)

@@ -11,7 +11,7 @@ var Layers = []Mutant{
 	{"layer-ends-in-gap", "an incremental backup ends at a time that cannot be restored", "backup/incremental.go",
 		" && c.layers.Restorable(uint64(mark))", ""},
 	{"layer-holds-its-end", "the hold moves to the end of a layer that is not durable yet", "backup/incremental.go",
-		"\tm := c.meter(", "\t_, _ = c.holdAt(ctx, c.added().Hold, until, time.Hour)\n\tm := c.meter("},
+		"\tm := c.meter(", "\t_, _ = c.HoldAt(ctx, c.added().Hold, until, time.Hour)\n\tm := c.meter("},
 	{"layer-time-goes-back", "a chain is continued or replaced by a cluster with an earlier time", "backup/chain.go",
 		"uint64(now) <= e.survey.End", "now == 0"},
 	{"layer-of-another-cluster", "a chain is continued or replaced by another cluster", "backup/chain.go",

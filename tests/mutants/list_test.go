@@ -86,6 +86,9 @@ func TestSlowRequestsFitTheSource(t *testing.T) { requireFits(t, SlowRequests) }
 // TestBackupsFitTheSource: every mutant of backup and restore can be planted.
 func TestBackupsFitTheSource(t *testing.T) { requireFits(t, Backups) }
 
+// TestLayersFitTheSource: every mutant of incremental backups can be planted.
+func TestLayersFitTheSource(t *testing.T) { requireFits(t, Layers) }
+
 // TestRightsFitTheSource: every mutant of the rights on the scheduler can be planted.
 func TestRightsFitTheSource(t *testing.T) { requireFits(t, Rights) }
 

@@ -364,6 +364,13 @@ func TestBackupMutants(t *testing.T) {
 	}}).run(t)
 }
 
+// TestLayerMutants does the same for incremental backups.
+func TestLayerMutants(t *testing.T) {
+	(&suite{"layers", "backup-mutants", "layers.go", Layers, nil, []rig{
+		{name: "unit", pkg: "./backup", run: "Chain|BetweenLayers|LastDurableTime|KeepsItsTime"},
+	}}).run(t)
+}
+
 // TestFindingMutants does the same for the findings. Every mutant must be seen.
 func TestFindingMutants(t *testing.T) {
 	s := &suite{"findings", "finding-mutants", "findings.go", Findings, nil, []rig{
