@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math"
+	"strconv"
 
+	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
@@ -29,9 +31,50 @@ func withReader(e engine.Engine, read func(*mvcc.Reader) error) error {
 	return read(r)
 }
 
+// families of clients.
+var families = []engine.CF{engine.Default, engine.Lock, engine.Write, engine.Raw}
+
+// Rows returns the rows of a region in an engine.
+func Rows(e engine.Engine, r *metapb.Region) (rows []engine.Op, err error) {
+	view := e.Snapshot()
+	defer view.Close()
+	for _, cf := range families {
+		it := view.Iterator(cf, engine.IterOptions{Lower: r.StartKey, Upper: r.EndKey})
+		for ok := it.First(); ok && err == nil; ok = it.Next() {
+			var value []byte
+			value, err = it.Value()
+			rows = append(rows, engine.Op{CF: cf, Key: bytes.Clone(it.Key()), Value: bytes.Clone(value)})
+		}
+		_ = it.Close() // of a state in memory
+	}
+	return rows, err
+}
+
+// FirstDifference describes the first place at which two lists of rows differ, or returns "".
+func FirstDifference(a, b []engine.Op) string {
+	describe := func(op engine.Op) string {
+		return op.CF.String() + " " + strconv.Quote(string(op.Key)) + "=" + string(op.Value)
+	}
+	for i := range max(len(a), len(b)) {
+		switch {
+		case i >= len(a):
+			return "nothing and " + describe(b[i])
+		case i >= len(b):
+			return describe(a[i]) + " and nothing"
+		case describe(a[i]) != describe(b[i]):
+			return describe(a[i]) + " and " + describe(b[i])
+		}
+	}
+	return ""
+}
+
 // Scrub checks that the long values among the rows of an engine without locks are exactly those that its versions
 // point to. It returns the number of rows that a read of the present does not need.
-func Scrub(e engine.Engine, rows []engine.Op) (garbage int, err error) {
+func Scrub(e engine.Engine) (garbage int, err error) {
+	rows, err := Rows(e, &metapb.Region{})
+	if err != nil {
+		return 0, err
+	}
 	garbage, values, pointers := len(rows), 0, 0
 	err = withReader(e, func(r *mvcc.Reader) error {
 		previous := ""

@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/tests/sim"
+	"github.com/flotillakv/flotilla/tests/sim/ledger"
 )
 
 const (
@@ -187,13 +188,13 @@ func (c *cluster) same(r *metapb.Region) error {
 		if s.Leads {
 			leaders++
 		}
-		held, err := rowsIn(p, r)
+		held, err := ledger.Rows(p.engine, r)
 		if err != nil {
 			return err
 		}
 		if i == 0 {
 			first, rows = s, held
-		} else if at := firstDifference(rows, held); at != "" && c.planted.Key != nil {
+		} else if at := ledger.FirstDifference(rows, held); at != "" && c.planted.Key != nil {
 			return errors.Errorf("region %d: machines %d and %d differ: %s", r.Id, r.Peers[0].StoreId, peer.StoreId, at)
 		} else if at != "" {
 			c.World.Fail("region %d: machines %d and %d have applied %d and differ: %s", r.Id, r.Peers[0].StoreId, peer.StoreId, s.Applied, at)
@@ -203,42 +204,6 @@ func (c *cluster) same(r *metapb.Region) error {
 		return errors.Errorf("region %d: %d leaders", r.Id, leaders)
 	}
 	return nil
-}
-
-// families of clients.
-var families = []engine.CF{engine.Default, engine.Lock, engine.Write, engine.Raw}
-
-// rowsIn are the rows of a region on a machine.
-func rowsIn(p *process, r *metapb.Region) (rows []engine.Op, err error) {
-	view := p.engine.Snapshot()
-	defer view.Close()
-	for _, cf := range families {
-		it := view.Iterator(cf, engine.IterOptions{Lower: r.StartKey, Upper: r.EndKey})
-		for ok := it.First(); ok && err == nil; ok = it.Next() {
-			var value []byte
-			value, err = it.Value()
-			rows = append(rows, engine.Op{CF: cf, Key: bytes.Clone(it.Key()), Value: bytes.Clone(value)})
-		}
-		_ = it.Close() // of a state in memory
-	}
-	return rows, err
-}
-
-func firstDifference(a, b []engine.Op) string {
-	describe := func(op engine.Op) string {
-		return op.CF.String() + " " + strconv.Quote(string(op.Key)) + "=" + string(op.Value)
-	}
-	for i := range max(len(a), len(b)) {
-		switch {
-		case i >= len(a):
-			return "nothing and " + describe(b[i])
-		case i >= len(b):
-			return describe(a[i]) + " and nothing"
-		case describe(a[i]) != describe(b[i]):
-			return describe(a[i]) + " and " + describe(b[i])
-		}
-	}
-	return ""
 }
 
 // noMore: a machine has no peer that the scheduler does not know, and no row
@@ -260,7 +225,7 @@ func (c *cluster) noMore(p *process) error {
 	if log := p.log.Regions(); len(log) != len(p.store.Regions()) {
 		return errors.Errorf("machine %d has logs of regions %v, and %d regions", p.machine.ID, log, len(p.store.Regions()))
 	}
-	rows, err := rowsIn(p, &metapb.Region{})
+	rows, err := ledger.Rows(p.engine, &metapb.Region{})
 	if err != nil {
 		return err
 	}

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
 
 	kv "github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/sim"
+	"github.com/flotillakv/flotilla/tests/sim/dialect"
 	"github.com/flotillakv/flotilla/tests/sim/ledger"
 )
 
@@ -25,7 +25,7 @@ type txnProcess struct {
 	clock   sim.Clock
 	tasks   *sim.Tasks
 	client  *kv.Client
-	dialect dialect
+	dialect dialect.Dialect
 	pauses  int
 }
 
@@ -35,7 +35,7 @@ func (t *transactions) newProcess() *txnProcess {
 	p.tasks.Paused = func() bool { return p.pauses > 0 }
 	p.dialect = t.options.dialects[t.rand.IntN(len(t.options.dialects))]
 	p.client = kv.New(p, kv.Options{
-		Env: p.tasks, Transport: p, Budget: t.options.budget, Protocol: p.dialect.protocol, Zone: zoneOf(len(t.processes)),
+		Env: p.tasks, Transport: p, Budget: t.options.budget, Protocol: p.dialect.Protocol, Zone: zoneOf(len(t.processes)),
 		Logger: t.ledger.Logger(),
 	})
 	t.processes = append(t.processes, p)
@@ -130,7 +130,7 @@ func (p *txnProcess) disturb() {
 // Call implements client.Transport.
 func (p *txnProcess) Call(ctx context.Context, store uint64, r *tikvpb.BatchCommandsRequest_Request) (*tikvpb.BatchCommandsResponse_Response, error) {
 	prewrite, lock := r.GetPrewrite(), r.GetPessimisticLock()
-	p.dialect.translate(r)
+	p.dialect.Translate(r)
 	p.ledger.OnRequest(ctx, &p.Client, r)
 	if prewrite != nil {
 		p.beforePrewrite(ctx, int(store), prewrite)
@@ -154,11 +154,8 @@ func (p *txnProcess) Call(ctx context.Context, store uint64, r *tikvpb.BatchComm
 // lock sends a request for pessimistic locks. Now and then the client holds them for a while, so
 // that others wait, and rarely for so long that it needs heartbeats.
 func (p *txnProcess) lock(ctx context.Context, store int, r *tikvpb.BatchCommandsRequest_Request) (a *tikvpb.BatchCommandsResponse_Response, err error) {
-	if p.dialect.unforced && r.GetPessimisticLock().WakeUpMode == kvrpcpb.PessimisticLockWakeUpMode_WakeUpModeForceLock {
-		a, err = p.lockUnforced(ctx, store, r)
-	} else {
-		a, err = p.callStore(ctx, p.tasks, store, r)
-	}
+	a, err = p.dialect.Lock(r, func() (uint64, error) { return p.timestamp(ctx, p.tasks, 0) },
+		func() (*tikvpb.BatchCommandsResponse_Response, error) { return p.callStore(ctx, p.tasks, store, r) })
 	if err != nil {
 		p.ledger.Excuse(r.GetPessimisticLock().StartVersion) // the request may still take its lock
 	}

@@ -7,6 +7,7 @@ import (
 
 	kv "github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/isolation/workload"
+	"github.com/flotillakv/flotilla/tests/sim/dialect"
 )
 
 // txnOptions describes the transactional clients of a run, its garbage collection, and their faults.
@@ -14,7 +15,7 @@ type txnOptions struct {
 	tasks         int // in each client
 	keys          int // out of the registers' keys; fewer keys mean more conflicts
 	kinds         []workload.Kind
-	dialects      []dialect // each client draws one
+	dialects      []dialect.Dialect // each client draws one
 	locksInMemory int
 	settles       bool          // clients ask for outcomes that are unknown
 	upgradeAt     time.Duration // before it, stores neither calculate commit times nor collect
@@ -59,7 +60,7 @@ func (o *options) drawTransactions(r *rand.Rand) {
 	}
 	for range 1 + r.IntN(3) {
 		protocols := []kv.Protocol{kv.OnePhase, kv.OnePhase, kv.AsyncCommit, kv.TwoPhases}
-		o.txn.dialects = append(o.txn.dialects, dialect{protocol: protocols[r.IntN(len(protocols))], causal: r.IntN(3) == 0, adamant: r.IntN(3) == 0})
+		o.txn.dialects = append(o.txn.dialects, dialect.Dialect{Protocol: protocols[r.IntN(len(protocols))], Causal: r.IntN(3) == 0, Adamant: r.IntN(3) == 0})
 	}
 	if r.IntN(8) == 0 {
 		o.txn.upgradeAt = milliseconds(0, 10_000)
@@ -85,7 +86,7 @@ func (o *txnOptions) drawModes(r *rand.Rand) {
 		o.modes = append(o.modes, workload.PessimisticForUpdate)
 	}
 	for i := range o.dialects {
-		o.dialects[i].unforced = r.IntN(4) == 0
+		o.dialects[i].Unforced = r.IntN(4) == 0
 	}
 	o.locksAt = o.upgradeAt
 	if r.IntN(6) == 0 {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 
 	kv "github.com/flotillakv/flotilla/kv/client"
@@ -16,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/tests/isolation"
 	"github.com/flotillakv/flotilla/tests/isolation/workload"
 	"github.com/flotillakv/flotilla/tests/sim"
+	"github.com/flotillakv/flotilla/tests/sim/dialect"
 	"github.com/flotillakv/flotilla/tests/sim/ledger"
 )
 
@@ -56,7 +56,7 @@ func (t *transactions) rest() error {
 	}
 	t.requireLocks(none, "the last client has not resolved")
 	for _, p := range c.running[1:] {
-		if _, err := scrub(p); err != nil {
+		if _, err := ledger.Scrub(p.engine); err != nil {
 			t.world.Fail("machine %d: %v", p.machine.ID, err)
 		}
 		p.count()
@@ -121,20 +121,11 @@ func (t *transactions) collected(end uint64) error {
 		return err
 	}
 	for _, p := range t.cluster.running[1:] {
-		if garbage, err := scrub(p); err != nil || garbage > 0 {
+		if garbage, err := ledger.Scrub(p.engine); err != nil || garbage > 0 {
 			return errors.Errorf("machine %d has %d rows of garbage, or damage: %v", p.machine.ID, garbage, err)
 		}
 	}
 	return nil
-}
-
-// scrub checks the rows of a machine without locks, and returns how many of them are garbage.
-func scrub(p *process) (garbage int, err error) {
-	rows, err := rowsIn(p, &metapb.Region{})
-	if err != nil {
-		return 0, err
-	}
-	return ledger.Scrub(p.engine, rows)
 }
 
 // requireLocks fails the run if a store has a lock of a transaction that is not allowed one.
@@ -159,7 +150,7 @@ func (t *transactions) checkHistory() {
 		}
 	}
 	report, counts := t.workload.Check(), &t.cluster.tally.Counts
-	if slices.ContainsFunc(t.options.dialects, func(d dialect) bool { return d.causal }) { // which gives up that order
+	if slices.ContainsFunc(t.options.dialects, func(d dialect.Dialect) bool { return d.Causal }) { // which gives up that order
 		report.Findings = slices.DeleteFunc(report.Findings, func(f isolation.Finding) bool { return f.Anomaly == workload.EarlyCommit })
 	}
 	if len(report.Findings) > 0 {
