@@ -133,6 +133,25 @@ const (
 	BalanceOperators
 	Settings
 	RemovedStores // the last count of the product's scheduler
+	Watches       // the first count of watches
+	ResumedWatches
+	FinishedWatches
+	OldWatches
+	WatchedChanges
+	WatchedContents
+	WatchedTransactions
+	WatchedRawChanges
+	Marks
+	RangeDeletions
+	EarlyRangeDeletions
+	DeletionResets
+	Rescans
+	PagesInKeys
+	WatchedSnapshots
+	EndedRanges
+	BrokenStreams
+	BlockedSends
+	NamedLocks // the last count of watches
 	counts
 )
 
@@ -147,7 +166,11 @@ var countNames = [counts]string{"seeds", "events", "simulated seconds", "message
 	"pessimistic locks", "locks before their feature level", "lock waits", "forced locks", "deadlocks", "deadlocks across stores", "pessimistic locks expired",
 	"commits where no write skew is allowed", "closed times judged", "follower reads on followers", "stale reads on followers",
 	"scheduler terms", "timestamp requests", "metadata answers lost", "metadata requests late", "repairs", "balance operators",
-	"settings acknowledged", "stores removed"}
+	"settings acknowledged", "stores removed",
+	"watches", "watches resumed", "watches that reached their end", "watches too old", "changes watched", "contents watched",
+	"transactions watched", "raw changes watched", "marks judged", "ranges deleted", "ranges deleted before their feature level",
+	"resets for deleted keys", "scans after lost notes", "pages that end within a key", "snapshots under a stream", "ranges ended by a store",
+	"streams broken", "sends that blocked", "old locks named"}
 
 func (c Count) String() string { return countNames[c] }
 

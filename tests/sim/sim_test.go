@@ -24,7 +24,7 @@ import (
 )
 
 var (
-	tenantFlag  = flag.String("tenant", "groups", "with -seed: who lives in the world, groups, stores, transactions or scheduler")
+	tenantFlag  = flag.String("tenant", "groups", "with -seed: who lives in the world, groups, stores, transactions, watches or scheduler")
 	seedFlag    = flag.Uint64("seed", 0, "play this seed and no other")
 	keepFlag    = flag.String("keep", "", "with -seed: places of the faults in the plan that happen (1,4,7); - for none, empty for all")
 	shrinkFlag  = flag.Int("shrink", 300, "how many runs may be spent on finding a smaller plan that fails")
@@ -71,6 +71,9 @@ func tenant(t *testing.T, name string) sim.Tenant {
 	t.Helper()
 	if name == "optimistic" { // only the corpus has it
 		return stores.OptimisticTransactions
+	}
+	if name == "watches" { // TestWatches runs it
+		return stores.Watches
 	}
 	for _, tenant := range tenants {
 		if tenant.name == name {
@@ -171,13 +174,13 @@ func TestSeeds(t *testing.T) {
 			if *seedsFlag < 1000 {
 				least /= 4
 			}
-			for count := range sum.Counts {
+			for count := range sim.Watches {
 				least := least
-				if sim.Count(count) == sim.Deadlocks || sim.Count(count) == sim.DeadlocksAcrossStores { // only crowded runs have them
+				if count == sim.Deadlocks || count == sim.DeadlocksAcrossStores { // only crowded runs have them
 					least /= 5
 				}
-				if sum.Counts[count] < least && !slices.Contains(tenant.lacks, sim.Count(count)) {
-					t.Errorf("%v: only %d", sim.Count(count), sum.Counts[count])
+				if sum.Counts[count] < least && !slices.Contains(tenant.lacks, count) {
+					t.Errorf("%v: only %d", count, sum.Counts[count])
 				}
 			}
 			for _, kind := range tenant.faults {

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"bytes"
 	"maps"
 	"math"
 	"slices"
@@ -26,6 +27,9 @@ type Ledger struct {
 	resolved uint64 // the latest that all stores have reported
 
 	CollectPoint uint64 // the latest that a store has been given
+
+	// First is the first stored key that the ledger judges. Earlier ones belong to package watches.
+	First []byte
 }
 
 // A Client is a process that sends requests. Its address identifies it.
@@ -139,7 +143,7 @@ func (l *Ledger) OnBatch(e engine.Engine, b *engine.Batch) {
 	for _, op := range b.Ops() {
 		var err error
 		switch {
-		case op.Delete:
+		case op.Delete, bytes.Compare(op.Key, l.First) < 0:
 		case op.CF == engine.Lock:
 			err = l.onLock(op)
 		case op.CF == engine.Write && !l.versions[string(op.Key)]:

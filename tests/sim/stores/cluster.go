@@ -94,6 +94,9 @@ func play(run sim.Run, w *sim.World, o options) sim.Report {
 		faults = ScheduledFaults
 	}
 	draw := run.Draw(w, o.machines, faults)
+	for i := 0; o.briefFaults && i < len(draw.Plan); i++ {
+		draw.Plan[i].For /= 4
+	}
 	c := newCluster(w, o, draw.Swarm)
 	c.general = run.General
 	if o.scheduled != nil {

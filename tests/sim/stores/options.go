@@ -37,6 +37,8 @@ type options struct {
 	damaged  bool          // a replica gets a row from nowhere at the end
 	sickGap  time.Duration // between two replicas that fall ill, on average; 0: none does
 
+	briefFaults bool // they last for a quarter of the drawn time
+
 	txn       *txnOptions       // nil: the clients use registers
 	scheduled *scheduledOptions // nil: the model scheduler decides
 }

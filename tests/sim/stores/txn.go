@@ -7,6 +7,7 @@ import (
 	"github.com/flotillakv/flotilla/tests/isolation/workload"
 	"github.com/flotillakv/flotilla/tests/sim"
 	"github.com/flotillakv/flotilla/tests/sim/ledger"
+	"github.com/flotillakv/flotilla/tests/sim/watches"
 )
 
 // Transactions is the tenant whose clients run transactions. The stores, the scheduler's
@@ -55,6 +56,7 @@ type transactions struct {
 	oracle   oracle
 	workload *workload.Workload
 	ledger   *ledger.Ledger
+	watches  *watches.Run // nil without them
 
 	collection collection
 	upset      upset
@@ -73,6 +75,9 @@ func newTransactions(c *cluster, weather sim.Weather) *transactions {
 	for i := range keys {
 		keys[i] = keyOf(i * registers / len(keys))
 	}
+	if t.options.watches != nil {
+		keys = watches.Spread(registerKeys[:], len(keys))
+	}
 	t.workload = workload.New(workload.Options{Keys: keys, Now: w.Now, Kinds: t.options.kinds, Modes: t.options.modes, LockWait: t.options.lockWait})
 	t.ledger = ledger.New(w, &c.tally, keys, func() uint64 { return t.oracle.last })
 	t.collection = collection{transactions: t, database: storage.NewMemory()}
@@ -83,6 +88,7 @@ func newTransactions(c *cluster, weather sim.Weather) *transactions {
 		t.collection.beginTerm()
 		t.collection.startReader()
 	}
+	t.startWatches()
 	t.planUpset()
 	t.disturbClients()
 	t.disturbScheduler()

@@ -8,6 +8,7 @@ import (
 	kv "github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/isolation/workload"
 	"github.com/flotillakv/flotilla/tests/sim/dialect"
+	"github.com/flotillakv/flotilla/tests/sim/watches"
 )
 
 // txnOptions describes the transactional clients of a run, its garbage collection, and their faults.
@@ -39,8 +40,9 @@ type txnOptions struct {
 	lockWait       time.Duration
 	dawdlePerMille int // of the pessimistic locks are held for a while before their client goes on
 	dawdle         time.Duration
-	pullGap        time.Duration // between two pulls of closed times
-	watchClosed    bool          // the ledger sees every closed time, so the pulls never stop
+	pullGap        time.Duration    // between two pulls of closed times
+	watchClosed    bool             // the ledger sees every closed time, so the pulls never stop
+	watches        *watches.Options // nil: nobody watches
 }
 
 func (o *options) drawTransactions(r *rand.Rand) {

@@ -24,6 +24,9 @@ import (
 func (t *transactions) rest() error {
 	c := t.cluster
 	t.collection.endTerm()
+	if t.watches != nil {
+		return t.catchUp()
+	}
 	if err := c.await("no rest", func() error { return cmp.Or(t.idle(), c.level()) }); err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/tests/sim"
+	"github.com/flotillakv/flotilla/tests/sim/watches"
 )
 
 // service is the upper half of a store: the product's handlers, transaction executor, latches
@@ -27,6 +28,7 @@ type service struct {
 	tasks   *sim.Tasks
 	server  *server.Server
 	open    []*served
+	feed    *watches.Store // nil without watches
 
 	executor *txn.KV
 	metrics  *prometheus.Registry
@@ -61,9 +63,13 @@ func (s *service) start() {
 	b := replicated.New(p.store, s.tasks)
 	s.executor = txn.New(watchedBackend{b, p}, txn.Options{
 		Env: s.tasks, Locks: s.locks, Now: s.timestamp, Upgraded: t.upgraded, Pessimistic: s.askLevel, ReportWaits: s.reportWaits, Metrics: s.metrics,
-		Closed: &closedtime.Options{StoreID: uint64(p.machine.ID), Replicas: p.store, Stores: s, Env: s.tasks, Interval: t.options.pullGap},
+		ResetTimes: s.feed.ResetTimes,
+		Closed:     &closedtime.Options{StoreID: uint64(p.machine.ID), Replicas: p.store, Stores: s, Env: s.tasks, Interval: t.options.pullGap},
 	})
 	s.server = server.New(server.Options{StoreID: uint64(p.machine.ID), Backend: b, Txn: s.executor, Env: s.tasks})
+	if s.feed != nil {
+		s.feed.Start(watches.Parts{Tasks: s.tasks, Store: p.store, Backend: b, Executor: s.executor, Locks: s.locks})
+	}
 	if t.options.life > 0 {
 		s.tasks.Start(func() { s.collect(s.executor) })
 	}
@@ -121,7 +127,7 @@ func (b watchedBackend) Submit(ref region.Ref, w *backend.Write, done func(error
 
 // wake lets requests go on that the store may have answered.
 func (s *service) wake() {
-	if len(s.open) > 0 || s.sweeping || s.peerCalls > 0 {
+	if len(s.open) > 0 || s.sweeping || s.peerCalls > 0 || s.feed.Busy() {
 		s.tasks.Wake()
 	}
 }
@@ -142,7 +148,7 @@ func (s *service) tick() {
 	if o.watchClosed {
 		s.showClosed()
 	}
-	if o.modes != nil && (s.overdue || s.tasks.Len() > tasks) {
+	if (o.modes != nil || s.feed != nil) && (s.overdue || s.tasks.Len() > tasks) {
 		s.tasks.Wake()
 	}
 }

@@ -1,0 +1,176 @@
+package watches
+
+import (
+	"context"
+
+	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/closedtime"
+	"github.com/flotillakv/flotilla/internal/feed"
+	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/raw"
+	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/raftstore"
+	"github.com/flotillakv/flotilla/raftstore/region"
+	"github.com/flotillakv/flotilla/tests/sim"
+)
+
+// Parts are the parts of a store that a feed and this package's writes need.
+type Parts struct {
+	Tasks    *sim.Tasks
+	Store    *raftstore.Store
+	Backend  backend.Backend
+	Executor *txn.KV
+	Locks    *memlock.Table
+}
+
+// Store is the feed of a store, in one life of its machine.
+type Store struct {
+	run     *Run
+	parts   Parts
+	machine *sim.Machine
+	life    uint64
+	notes   *feed.Notes
+	feed    *feed.Feed
+	raw     *raw.KV
+
+	since           uint64 // 0 until the store has learned it
+	streams, writes int    // in service
+	changed         bool   // the engine, since the last call of Busy
+}
+
+// NewStore returns the feed of a starting store, and the engine that the store must use.
+func (r *Run) NewStore(m *sim.Machine, e engine.Engine) (*Store, engine.Engine) {
+	s := &Store{run: r, machine: m, life: m.Life(), notes: feed.NewNotes(r.options.noteBytes)}
+	return s, s.notes.Follow(recordedEngine{e, s})
+}
+
+// Start begins to serve.
+func (s *Store) Start(p Parts) {
+	r := s.run
+	s.parts, r.stores[s.machine.ID] = p, s
+	s.raw = raw.New(p.Backend, raw.Options{Env: p.Tasks})
+	slow := preempted{p.Backend, p.Executor.Closed(), s}
+	s.feed = feed.New(feed.Options{
+		Notes: s.notes, Backend: slow, Closed: slow, Replicas: p.Store, Locks: p.Locks,
+		Env: p.Tasks, Limits: r.options.limits, Since: s.enable, Now: s.dateNotes,
+		Room: func(bool) bool { return r.Rand.IntN(100) >= r.options.crampedPercent },
+	})
+}
+
+func (s *Store) up() bool { return s != nil && s.machine.Up() && s.machine.Life() == s.life }
+
+// Busy reports whether the store's last step may have woken a task of this package. s may be nil.
+func (s *Store) Busy() bool {
+	if s == nil {
+		return false
+	}
+	changed := s.changed
+	s.changed = false
+	return s.writes > 0 || s.streams > 0 && changed
+}
+
+// ResetTimes is txn.Options.ResetTimes. A nil Store says no.
+func (s *Store) ResetTimes(ctx context.Context) (inForce bool, err error) {
+	if s == nil || s.since != 0 {
+		return s != nil, nil
+	}
+	since, err := s.run.Ask(ctx, s.parts.Tasks, func() uint64 { return s.run.since })
+	return since != 0, err
+}
+
+// enable is feed.Options.Since.
+func (s *Store) enable(ctx context.Context) (uint64, error) {
+	if s.since != 0 {
+		return s.since, nil
+	}
+	r := s.run
+	since, err := r.Ask(ctx, s.parts.Tasks, func() uint64 {
+		if r.since == 0 {
+			r.since = r.Now()
+		}
+		return r.since
+	})
+	if err != nil {
+		return 0, errBroken
+	}
+	s.since = since
+	return since, nil
+}
+
+// dateNotes is feed.Options.Now. A watch asks when it begins to take notes, and then scans up to that time.
+// So it has lost notes if it asks again without a new range.
+func (s *Store) dateNotes(ctx context.Context) (uint64, error) {
+	now, err := s.run.Ask(ctx, s.parts.Tasks, s.run.Now)
+	if t, ok := ctx.Value(streamKey{}).(*stream); ok && err == nil && t.established {
+		s.run.count(sim.Rescans)
+	}
+	return now, err
+}
+
+// preempted lets the store go on between the feed's reads, as it does when they run on different threads.
+type preempted struct {
+	backend.Backend
+	feed.ClosedTimes
+	store *Store
+}
+
+func (p preempted) pause(oneIn int) {
+	if r := p.store.run; r.options.preemption > 0 && !r.resting() && r.Rand.IntN(oneIn) == 0 {
+		_ = p.store.parts.Tasks.Sleep(context.Background(), r.upTo(r.options.preemption)) // that context never ends
+	}
+}
+
+// Snapshot implements backend.Backend.
+func (p preempted) Snapshot(ctx context.Context, ref region.Ref, o backend.Read) (backend.Snapshot, error) {
+	p.pause(4)
+	view, err := p.Backend.Snapshot(ctx, ref, o)
+	p.pause(4)
+	return view, err
+}
+
+// Replica implements feed.ClosedTimes.
+func (p preempted) Replica(id uint64) (closedtime.Replica, bool) {
+	r, found := p.ClosedTimes.Replica(id)
+	p.pause(30)
+	return r, found
+}
+
+// recordedEngine shows the changes of an engine to the record.
+type recordedEngine struct {
+	engine.Engine
+	store *Store
+}
+
+// Write implements engine.Engine.
+func (e recordedEngine) Write(b *engine.Batch) (uint64, error) {
+	s, r := e.store, e.store.run
+	seq, err := e.Engine.Write(b)
+	if err != nil {
+		return seq, err
+	}
+	s.changed = true
+	for _, op := range b.Ops() {
+		if op.CF != engine.Write || op.Delete {
+			continue
+		}
+		if err := r.record.onRow(e.Engine, op); err != nil {
+			r.World.Fail("machine %d: row %q: %v", s.machine.ID, op.Key, err)
+		}
+	}
+	if held := s.notes.Bytes(); held > r.options.noteBytes {
+		r.World.Fail("machine %d has %d bytes of notes, and may have %d", s.machine.ID, held, r.options.noteBytes)
+	}
+	return seq, nil
+}
+
+// DeleteRange implements engine.Engine.
+func (e recordedEngine) DeleteRange(cf engine.CF, from, to []byte) (uint64, error) {
+	r := e.store.run
+	if e.store.changed = true; cf == engine.Write && r.record.onDeleteRange(from, r.Now()) {
+		if r.count(sim.RangeDeletions); r.since == 0 {
+			r.count(sim.EarlyRangeDeletions)
+		}
+	}
+	return e.Engine.DeleteRange(cf, from, to)
+}
