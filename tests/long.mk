@@ -54,6 +54,13 @@ sim: ## clusters in a simulated world, whole stores by hand, Raft on random sche
 txn-sim: ## 10,000 seeds of transactions in the simulated world (80 minutes of CPU)
 	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestSeeds$$/transactions' -seeds 33334 $(SIM_FLAGS)
 
+FIRST_SEED ?= 1
+LAST_SEED ?= 10000
+
+.PHONY: watch-sim
+watch-sim: ## watches in the simulated world (FIRST_SEED=1 LAST_SEED=10000; 17 minutes of CPU)
+	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestWatches$$' -first $(FIRST_SEED) -last $(LAST_SEED) $(SIM_FLAGS)
+
 .PHONY: placement
 placement: ## the schedulers in a model of 1,000 stores and 1,000,000 regions, on a virtual clock, with a plan (50 minutes)
 	$(GO) test -count=1 -timeout 2h -v ./tests/placement -run TestLargeCluster -stores 1000 -regions 1000000 $(PLACEMENT_FLAGS)
@@ -181,6 +188,10 @@ pessimistic-mutants: ## the same for pessimistic locks (5 minutes)
 .PHONY: txn-sim-mutants
 txn-sim-mutants: ## plants bugs of locks and closed times that the simulation must find by itself (10 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestSimulatedLockMutants ./tests/mutants $(MUTANTS_FLAGS)
+
+.PHONY: feed-mutants
+feed-mutants: ## plants bugs in the change feed, for its tests and the simulation (3 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestFeedMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: catalog-mutants
 catalog-mutants: ## the same for the creation, drop and recovery of keyspaces (3 minutes)

@@ -116,7 +116,9 @@ func (o options) String() string {
 	type plain options
 	more := ""
 	if o.txn != nil {
-		more, o.txn = fmt.Sprintf(" %+v", *o.txn), nil
+		t := *o.txn
+		t.watches = nil
+		more, o.txn = fmt.Sprintf(" %+v %+v", t, o.txn.watches), nil
 	}
 	if o.scheduled != nil {
 		more, o.scheduled = fmt.Sprintf(" %+v", *o.scheduled), nil

@@ -54,12 +54,13 @@ type record struct {
 	world    *sim.World
 	keys     []string // sorted
 	versions map[string]history
+	seen     map[string]bool // rows with their values
 	marks    map[span]uint64
 	pending  map[string]*deletion // by the stored lower bound, which is unique
 }
 
 func newRecord(w *sim.World) record {
-	return record{world: w, versions: map[string]history{}, marks: map[span]uint64{}, pending: map[string]*deletion{}}
+	return record{world: w, versions: map[string]history{}, seen: map[string]bool{}, marks: map[span]uint64{}, pending: map[string]*deletion{}}
 }
 
 // keysIn returns the keys of a span that have had a version.
@@ -74,19 +75,22 @@ func (r *record) onMark(s span, mark uint64) { r.marks[s] = max(r.marks[s], mark
 // onRow sees a row of the write family that an engine has just received.
 func (r *record) onRow(e engine.Engine, op engine.Op) error {
 	stored, commit, isVersion := mvcc.SplitVersionKey(op.Key)
-	decoded, _ := mvcc.DecodeKey(stored)
-	key := string(decoded)
-	h := r.versions[key]
-	if known := h.at(commit); !isVersion || known != nil && known.commit == commit {
+	id := string(op.Key) + string(op.Value)
+	if !isVersion || r.seen[id] {
 		return nil
 	}
+	r.seen[id] = true
+	decoded, _ := mvcc.DecodeKey(stored)
+	key := string(decoded)
+	// A version that was deleted with a range conflicts with nothing, so a commit may follow at an earlier time.
+	h := slices.DeleteFunc(r.versions[key], func(v *version) bool { return v.removed != nil && v.commit >= commit })
 	var mark uint64
 	for s, m := range r.marks { // the order does not matter
 		if s.has(key) {
 			mark = max(mark, m)
 		}
 	}
-	if commit <= mark || len(h.after(commit)) > 0 {
+	if commit <= mark || len(h.after(commit-1)) > 0 {
 		r.world.Fail("a version of %q appears at %d, after the mark %d or a later version", key, commit, mark)
 	}
 	r.world.Sayf("the record has %q at %d", key, commit)

@@ -20,6 +20,7 @@ type Options struct {
 	window         int           // unread responses of a stream
 	preemption     time.Duration // the longest pause of a feed within a step
 	crampedPercent int           // of the pages find no room, and wait for a later step
+	ingests        bool          // engines take snapshots as tables
 
 	watchers int
 	raw      bool          // one of them watches raw keys
@@ -41,7 +42,7 @@ func Draw(r *rand.Rand) *Options {
 	return &Options{
 		limits:    feed.Limits{PageBytes: oneOf(r, 1, 1, 600, 0), PageKeys: oneOf(r, 1, 3, 0), Scans: 1 + r.IntN(2)},
 		noteBytes: oneOf[int64](r, tenNotes/5, tenNotes, 1<<20, 1<<20), window: oneOf(r, 1, 4, 100),
-		preemption: oneOf(r, 0, 10*ms, 100*ms), crampedPercent: oneOf(r, 0, 0, 50),
+		preemption: oneOf(r, 0, 10*ms, 100*ms), crampedPercent: oneOf(r, 0, 0, 50), ingests: r.IntN(2) == 0,
 		watchers: 2 + r.IntN(2), raw: r.IntN(4) == 0, beginAt: oneOf(r, 1000*ms, 1500*ms, 3500*ms), life: oneOf(r, 1500*ms, 4000*ms, time.Minute),
 		keys: oneOf(r, 2, 4, 8), writeGap: oneOf(r, 50*ms, 100*ms, 300*ms), deletePercent: oneOf(r, 0, 4, 15), isolateGap: oneOf(r, 3000*ms, time.Minute),
 	}
@@ -93,7 +94,6 @@ type Run struct {
 // Start plans the writes and the watchers. REQUIRES: no store has started.
 func Start(o *Options, c Cluster) *Run {
 	r := &Run{Cluster: c, options: o, record: newRecord(c.World), raw: rawRecord{}, stores: make([]*Store, len(c.Machines)+1)}
-	c.World.Sayf("watches: %+v", *o)
 	c.Ledger.First = mvcc.EncodeKey(Spread(c.Keys, 1)[0])
 	for i := range o.watchers {
 		w := &watcher{Run: r, number: i}

@@ -42,6 +42,9 @@ type Store struct {
 // NewStore returns the feed of a starting store, and the engine that the store must use.
 func (r *Run) NewStore(m *sim.Machine, e engine.Engine) (*Store, engine.Engine) {
 	s := &Store{run: r, machine: m, life: m.Life(), notes: feed.NewNotes(r.options.noteBytes)}
+	if r.options.ingests {
+		return s, s.notes.Follow(ingestingEngine{recordedEngine{e, s}})
+	}
 	return s, s.notes.Follow(recordedEngine{e, s})
 }
 
@@ -134,43 +137,4 @@ func (p preempted) Replica(id uint64) (closedtime.Replica, bool) {
 	r, found := p.ClosedTimes.Replica(id)
 	p.pause(30)
 	return r, found
-}
-
-// recordedEngine shows the changes of an engine to the record.
-type recordedEngine struct {
-	engine.Engine
-	store *Store
-}
-
-// Write implements engine.Engine.
-func (e recordedEngine) Write(b *engine.Batch) (uint64, error) {
-	s, r := e.store, e.store.run
-	seq, err := e.Engine.Write(b)
-	if err != nil {
-		return seq, err
-	}
-	s.changed = true
-	for _, op := range b.Ops() {
-		if op.CF != engine.Write || op.Delete {
-			continue
-		}
-		if err := r.record.onRow(e.Engine, op); err != nil {
-			r.World.Fail("machine %d: row %q: %v", s.machine.ID, op.Key, err)
-		}
-	}
-	if held := s.notes.Bytes(); held > r.options.noteBytes {
-		r.World.Fail("machine %d has %d bytes of notes, and may have %d", s.machine.ID, held, r.options.noteBytes)
-	}
-	return seq, nil
-}
-
-// DeleteRange implements engine.Engine.
-func (e recordedEngine) DeleteRange(cf engine.CF, from, to []byte) (uint64, error) {
-	r := e.store.run
-	if e.store.changed = true; cf == engine.Write && r.record.onDeleteRange(from, r.Now()) {
-		if r.count(sim.RangeDeletions); r.since == 0 {
-			r.count(sim.EarlyRangeDeletions)
-		}
-	}
-	return e.Engine.DeleteRange(cf, from, to)
 }

@@ -70,7 +70,9 @@ func (w *watcher) draw() (o kv.Watch) {
 		return o
 	}
 	o.Contents, o.Transactions = r.IntN(3) == 0, r.IntN(3) == 0
-	if after := oneOf(r, 0, w.someCommit(), w.Ledger.CollectPoint); after != 0 {
+	if w.resting() { // a watch from now would have nothing to catch up on
+		o.After.Time = kv.Timestamp(max(w.Ledger.CollectPoint, 1))
+	} else if after := oneOf(r, 0, w.someCommit(), w.Ledger.CollectPoint); after != 0 {
 		o.After.Time = kv.Timestamp(min(after-1+r.Uint64N(3), w.Now()))
 		if until := oneOf(r, 0, 0, w.someCommit(), w.Now()+txn.Timestamp(r.Int64N(2000), 0)); until != 0 {
 			o.Until = max(kv.Timestamp(until), o.After.Time)
