@@ -37,7 +37,7 @@ func (w *Watch) Add(req *feedpb.WatchRequest) error {
 		}
 		p := &part{watch: w, from: w.stored(start), to: w.stored(end)}
 		if p.contents = w.Raw || r.GetContents(); !w.Raw {
-			p.mark = r.GetAfter()
+			p.mark = min(r.GetAfter(), unknown-1)
 		}
 		if err := w.charge(p.size()); err != nil {
 			return err
