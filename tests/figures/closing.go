@@ -31,11 +31,8 @@ func measureClosing(binary, engine string, regions int, settle time.Duration) er
 			defer func() { _ = conn.Close() }() // all calls have returned
 			stores = append(stores, tikvpb.NewTikvClient(conn))
 		}
-		for messages := uint64(1); messages > 0; { // until all regions sleep
-			var err error
-			if _, messages, err = idleCost(ctx, c, func() error { return pause(ctx, settle) }); err != nil {
-				return err
-			}
+		if err := awaitSleep(ctx, c, settle); err != nil {
+			return err
 		}
 		quiet, _, err := idleCost(ctx, c, func() error { return pause(ctx, 2*settle) })
 		if err != nil {
@@ -60,6 +57,15 @@ func measureClosing(binary, engine string, regions int, settle time.Duration) er
 		t.Render()
 		return missedGoal(messages > 0 || lag > closingLagGoal)
 	})
+}
+
+// awaitSleep returns when no region has sent a message for as long as settle.
+func awaitSleep(ctx context.Context, c *process.Cluster, settle time.Duration) error {
+	for {
+		if _, messages, err := idleCost(ctx, c, func() error { return pause(ctx, settle) }); err != nil || messages == 0 {
+			return err
+		}
+	}
 }
 
 // idleCost returns the cores that a cluster has used during a call, and the messages of its regions.

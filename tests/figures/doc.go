@@ -4,8 +4,9 @@
 // the cost of many idle regions (-regions), the restart time of a full store (-restarts),
 // the cost of many active regions (-active), the scheduler's cost of many regions
 // (-heartbeats), its rate of timestamps (-timestamps), a client's region errors while
-// leaders move (-moving-leaders), the cost of reads on followers (-replica-reads, -closing), or that
-// of keyspaces, rights and a neighbour above its quota (-keyspaces).
+// leaders move (-moving-leaders), the cost of reads on followers (-replica-reads, -closing), that of
+// watches (-watch-load, -watch-idle), or that of keyspaces, rights and a neighbour above its quota
+// (-keyspaces).
 //
 // It prints a table with the goals, and exits with 1 if one is missed. The current
 // results are in docs/performance.md and docs/performance-operations.md.

@@ -40,8 +40,10 @@ func main() {
 	moving := flag.Duration("moving-leaders", 0, "measure nothing but a client's region errors while leaders move, so long for each of eight runs")
 	replicaReads := flag.Int("replica-reads", 0, "measure nothing but the CPU of follower reads and stale reads against a leader's, in so many pairs of runs")
 	closing := flag.Int("closing", 0, "measure nothing but the closing of so many idle regions; the goal is for 10000")
+	watchLoad := flag.Int("watch-load", 0, "measure nothing but a watch of all keys under load, with so many regions")
+	watchIdle := flag.Int("watch-idle", 0, "measure nothing but 1,000 watches of so many idle regions")
 	keyspaces := flag.String("keyspaces", "", "measure nothing but these costs of keyspaces, separated by commas: raw, txn, rights, neighbour")
-	pairs := flag.Int("pairs", 13, "with -keyspaces: the pairs of runs of each comparison")
+	pairs := flag.Int("pairs", 13, "with -keyspaces or -watch-load: the pairs of runs of each comparison")
 	quota := flag.Int("quota", 200, "with -keyspaces: the neighbour's quota, in requests a second on each store")
 	flood := flag.Int("flood", 0, "set by -keyspaces for its child: be the neighbour, at this rate, in the cluster that the argument names")
 	flag.Parse()
@@ -65,6 +67,10 @@ func main() {
 		err = measureReplicaReads(*binary, *engine, *replicaReads)
 	case *closing > 0:
 		err = measureClosing(*binary, *engine, *closing, *settle)
+	case *watchLoad > 0:
+		err = measureWatchUnderLoad(*binary, *engine, *watchLoad, *pairs)
+	case *watchIdle > 0:
+		err = measureIdleWatches(*binary, *engine, *watchIdle, *settle)
 	case *heartbeats > 0:
 		err = measureHeartbeats(*binary, *heartbeats)
 	case *moving > 0:
