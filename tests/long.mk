@@ -205,6 +205,10 @@ level-mutants: ## the same for feature levels and expired values (a few minutes)
 reset-mutants: ## the same for the reset times of range deletions (3 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestResetTimeMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: feed-service-mutants
+feed-service-mutants: ## the same for the gRPC service of the change feed (5 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestFeedServiceMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: gate-mutants
 gate-mutants: ## the same for keyspaces and rights on a store (a few minutes)
 	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestGateMutants ./tests/mutants $(MUTANTS_FLAGS)
@@ -310,6 +314,11 @@ region-errors: build ## a client's region errors while leaders move, without and
 bench-replica-reads: build ## the CPU of follower reads and stale reads, and the closing of 10,000 idle regions (6 minutes)
 	$(GO) run ./tests/figures -flotilla $(BIN) -closing 10000 $(FIGURES_FLAGS)
 	$(GO) run ./tests/figures -flotilla $(BIN) -replica-reads 7 $(FIGURES_FLAGS)
+
+.PHONY: bench-watch
+bench-watch: build ## the time from commit to event, the rate of commits with a watcher, and 1,000 idle watches (4 minutes)
+	$(GO) run ./tests/figures -flotilla $(BIN) -watch-load 256 -pairs 7 $(FIGURES_FLAGS)
+	$(GO) run ./tests/figures -flotilla $(BIN) -watch-idle 10000 -settle 10s $(FIGURES_FLAGS)
 
 .PHONY: bench-keyspaces
 bench-keyspaces: build ## API V2 against V1, rights on against off, and the p99 beside a flood (12 minutes; PARTS=rights for less)

@@ -46,6 +46,8 @@ func TestClientKeyspacesFitTheSource(t *testing.T) { requireFits(t, ClientKeyspa
 func TestSimulatedLocksFitTheSource(t *testing.T) { requireFits(t, SimulatedLocks) }
 
 // TestLevelsFitTheSource: every mutant of feature levels can be planted.
+func TestFeedServiceFitsTheSource(t *testing.T) { requireFits(t, FeedService) }
+
 func TestGateFitsTheSource(t *testing.T) { requireFits(t, Gate) }
 
 func TestLevelsFitTheSource(t *testing.T) { requireFits(t, Levels) }

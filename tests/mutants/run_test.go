@@ -196,6 +196,16 @@ func TestGateMutants(t *testing.T) {
 	}
 }
 
+// TestFeedServiceMutants does the same for the change feed's service. Every mutant must be seen.
+func TestFeedServiceMutants(t *testing.T) {
+	s := &suite{"the feed's service", "feed-service-mutants", "feed_service.go", FeedService, nil, []rig{
+		{name: "cluster", pkg: "./tests/watches", run: "^TestProtocol", args: brief, below: []string{"kv/internal/feedrpc"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestEngineMutants does the same for engines that have aged or are damaged. Every mutant must be seen.
 func TestEngineMutants(t *testing.T) {
 	s := &suite{"the engines", "engine-mutants", "engines.go", Engines, nil, []rig{

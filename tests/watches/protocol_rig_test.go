@@ -1,0 +1,169 @@
+package watches
+
+import (
+	"context"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/embedded"
+	"github.com/flotillakv/flotilla/internal/testlength"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/node"
+	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/proto/feedpb"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+	"github.com/flotillakv/flotilla/security"
+)
+
+// plainCluster is a cluster that a test watches with plain gRPC. Its stores have the least memory.
+type plainCluster struct {
+	*embedded.Cluster
+	t         *testing.T
+	ctx       context.Context
+	kv        *client.Client
+	keyspaces *keyspaceadmin.Client
+	metrics   *prometheus.Registry // of the first store
+}
+
+func startPlain(t *testing.T, stores int) *plainCluster {
+	testlength.SkipIfShort(t)
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	t.Cleanup(cancel)
+	c := &plainCluster{t: t, ctx: ctx, metrics: prometheus.NewRegistry()}
+	var err error
+	c.Cluster, err = embedded.Start(ctx, embedded.Options{Dir: t.TempDir(), Stores: stores, Engine: node.Pebble, AdjustStore: func(i int, o *node.Options) {
+		if o.Config.Storage.MemoryLimit = 280 << 20; i == 0 {
+			o.Registry = c.metrics
+		}
+	}})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, c.Close(context.Background())) })
+	require.NoError(t, c.WaitReady(ctx))
+	c.kv, err = c.Client(ctx)
+	require.NoError(t, err)
+	t.Cleanup(c.kv.Close)
+	c.keyspaces = keyspaceadmin.New(admin.NewClient("http://"+c.Endpoint(), http.DefaultClient.Do))
+	for i := range stores { // a store is briefly unavailable for watches while the first one raises the level
+		conn := c.dial(i)
+		c.await("the store serves watches", func() bool {
+			s := c.open(conn, &feedpb.WatchRequest{Ranges: feedRange("", "")})
+			for {
+				if r, err := s.next(); err != nil || r.Resolved != 0 {
+					return err == nil
+				}
+			}
+		})
+		require.NoError(t, conn.Close())
+	}
+	return c
+}
+
+// dial returns a connection on which a stream takes only 64 KiB that the test has not read.
+func (c *plainCluster) dial(store int) *grpc.ClientConn {
+	conn, err := network.Dial(c.Store(store).Addr(), grpc.WithTransportCredentials(security.Plaintext()), grpc.WithStaticStreamWindowSize(64<<10))
+	require.NoError(c.t, err)
+	c.t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+func (c *plainCluster) put(raw bool, key string, value []byte) {
+	c.t.Helper()
+	if raw {
+		require.NoError(c.t, c.kv.Put(c.ctx, []byte(key), value))
+	} else {
+		require.NoError(c.t, c.kv.Update(c.ctx, func(tx *client.Tx) error { return tx.Put([]byte(key), value) }))
+	}
+}
+
+// metric returns the sum of the first store's samples whose first label has a value, or that have none.
+func (c *plainCluster) metric(name, label string) (sum float64) {
+	families, _ := c.metrics.Gather()
+	for _, f := range families {
+		for _, m := range f.Metric {
+			if f.GetName() == name && (len(m.Label) == 0 || m.Label[0].GetValue() == label) {
+				sum += m.GetGauge().GetValue() + m.GetCounter().GetValue()
+			}
+		}
+	}
+	return sum
+}
+
+func (c *plainCluster) await(what string, holds func() bool) {
+	c.t.Helper()
+	require.Eventually(c.t, holds, time.Minute, 20*time.Millisecond, what)
+}
+
+func feedRange(start, end string) []*feedpb.Range {
+	return []*feedpb.Range{{Start: []byte(start), End: []byte(end), Contents: true}}
+}
+
+type plainStream struct {
+	grpc.ClientStream
+	t *testing.T
+}
+
+// open sends the first request, unless it is nil.
+func (c *plainCluster) open(conn *grpc.ClientConn, first any, o ...grpc.CallOption) plainStream {
+	s, err := conn.NewStream(c.ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, feedpb.Watch, o...)
+	require.NoError(c.t, err)
+	if first != nil {
+		_ = s.SendMsg(first) // RecvMsg reports the status
+	}
+	return plainStream{s, c.t}
+}
+
+// next asks again for the ranges that a store ends on a busy machine.
+func (s plainStream) next() (*feedpb.WatchResponse, error) {
+	r := new(feedpb.WatchResponse)
+	err := s.RecvMsg(r)
+	for _, ended := range r.Ended {
+		_ = s.SendMsg(&feedpb.WatchRequest{Ranges: feedRange(string(ended.Start), string(ended.End))})
+	}
+	return r, err
+}
+
+func (s plainStream) awaitMark() {
+	s.t.Helper()
+	for {
+		r, err := s.next()
+		if require.NoError(s.t, err); r.Resolved != 0 {
+			return
+		}
+	}
+}
+
+// awaitKey returns the keys that arrive before one.
+func (s plainStream) awaitKey(key string) (others []string) {
+	s.t.Helper()
+	for {
+		r, err := s.next()
+		require.NoError(s.t, err)
+		for _, slice := range r.Slices {
+			for _, change := range slice.Changes {
+				if string(change.Key) == key {
+					return others
+				}
+				others = append(others, string(change.Key))
+			}
+		}
+	}
+}
+
+func (s plainStream) awaitEnd(code codes.Code, text string) {
+	s.t.Helper()
+	var err error
+	for err == nil {
+		_, err = s.next()
+	}
+	require.ErrorContains(s.t, err, text)
+	require.Equal(s.t, code, status.Code(err), err)
+}
