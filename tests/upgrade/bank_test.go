@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -56,6 +57,9 @@ type bank struct {
 	orders      *cluster.Orders
 	opened      time.Time // when the accounts were there
 	shop        *shop     // nil until the cluster has a keyspace
+
+	direct   []tikvpb.TikvClient // of the stores, once ranges are deleted
+	deleting sync.Mutex          // held by whoever uses the range trash
 
 	load     context.Context // ends with stopLoad
 	stopLoad func()

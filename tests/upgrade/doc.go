@@ -14,9 +14,10 @@
 // A cluster of the second release has the same raw load, or runs a bank and queues in transactions
 // while it collects garbage. The bank's sum must hold, the safe point must advance, and in the end
 // the disks must hold only live rows. Reads on followers and stale reads must be right at every
-// stage. Pessimistic locks and keyspaces are rejected until the last process is upgraded. All
-// processes can go back after the upgrade, until the first such lock is granted or the first
-// keyspace is created. That happens under load, and the keyspace gets raw keys and transactions.
+// stage, and so must range deletions. Pessimistic locks, keyspaces and watches are rejected until the
+// last process is upgraded. All processes can go back after the upgrade, until one of these is first
+// used. That happens under load. The keyspace gets raw keys and transactions, and the watch must
+// report the range deletions from before and after its level came into force.
 //
 // One test upgrades this checkout to a release of the next feature level, which it derives from the
 // source ([BuildLater]). The cluster must keep its features while one store holds that level back.

@@ -3,7 +3,6 @@ package upgrade_test
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"os/exec"
 	"sync/atomic"
 	"testing"
@@ -108,24 +107,4 @@ func (b *bank) gainKeyspace() {
 	})
 	b.serve()
 	awaitFormat(t, b.Cluster, b.dir, 5)
-}
-
-// requireFirstKeyspaceEndsDowngrades creates a keyspace in an upgraded cluster under load, and stops
-// the cluster. The second release must then reject the directories and leave them intact.
-func (b *bank) requireFirstKeyspaceEndsDowngrades() {
-	t := b.t
-	t.Helper()
-	b.gainKeyspace()
-	require.Contains(t, status(t, b.Cluster), "feature level 4 is in force.")
-	require.NoError(t, transfer(b.kv, pessimistic, rand.New(rand.NewPCG(2, 0))), "level 4 includes level 3")
-	ends(t, startNewStore(t, b.Cluster, *second, b.dir), "this cluster writes data of level 4")
-	if !testing.Short() {
-		b.roll(current(t), b.Roles()...)
-	}
-	b.finish()
-	requireRefusedDirectories(t, b.Cluster, *second, "format 5 is newer than 3")
-	if !testing.Short() {
-		b.startAll(current(t))
-		b.check()
-	}
 }

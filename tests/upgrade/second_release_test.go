@@ -2,6 +2,7 @@ package upgrade_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"os/exec"
 	"sync"
 	"testing"
@@ -13,8 +14,8 @@ import (
 
 // A transactional cluster of the second release is upgraded while it deletes and collects. Its
 // stores compact, except in a short run, and then all processes go back. Neither reads on followers
-// nor a pessimistic lock or a keyspace that was asked for too early may prevent that. After another
-// upgrade, the first granted lock or the first keyspace does.
+// and range deletions, nor a pessimistic lock, a keyspace or a watch that was asked for too early may
+// prevent that. After another upgrade, the first granted lock, keyspace or watch does.
 func TestRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 	t.Parallel()
 	richest := shape{members: 3, tls: true}
@@ -25,11 +26,13 @@ func TestRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 			}
 			t.Parallel()
 			b := startBank(t, *second, s)
+			b.startDeletingRanges()
 			awaitFormat(t, b.Cluster, b.dir, 3)
 			before := identities(t, b.Cluster, b.dir)
 			roles := b.Roles()
 			b.roll(current(t), roles[:len(roles)-1]...)
 			b.requireLocksTooEarly()
+			b.requireWatchTooEarly()
 			b.requireKeyspaceTooEarly(b.nameOf(roles[len(roles)-1]))
 			b.requireCollection()
 			b.roll(current(t), roles[len(roles)-1])
@@ -47,11 +50,36 @@ func TestRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 			if s.engine == "pebble" {
 				b.finish()
 				b.requireFirstLockEndsDowngrades()
-			} else {
-				b.roll(current(t), roles...)
-				b.requireFirstKeyspaceEndsDowngrades()
+				return
 			}
+			b.roll(current(t), roles...)
+			b.gainKeyspace()
+			level := 4
+			if s == richest {
+				b.requireWatchSeesDeletions()
+				level = 5
+			}
+			if !testing.Short() {
+				b.roll(current(t), roles...)
+			}
+			b.requireNoDowngrade(level)
 		})
+	}
+}
+
+// requireNoDowngrade requires that a level above 3 is in force, and stops the cluster. The second
+// release must then reject the directories and leave them intact.
+func (b *bank) requireNoDowngrade(level int) {
+	t := b.t
+	t.Helper()
+	require.Contains(t, status(t, b.Cluster), fmt.Sprintf("feature level %d is in force.", level))
+	require.NoError(t, transfer(b.kv, pessimistic, rand.New(rand.NewPCG(2, 0))), "it includes level 3")
+	ends(t, startNewStore(t, b.Cluster, *second, b.dir), fmt.Sprint("this cluster writes data of level ", level))
+	b.finish()
+	requireRefusedDirectories(t, b.Cluster, *second, fmt.Sprintf("format %d is newer than 3", level+1))
+	if !testing.Short() {
+		b.startAll(current(t))
+		b.check()
 	}
 }
 
