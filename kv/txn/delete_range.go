@@ -36,10 +36,11 @@ func (kv *KV) DeleteRange(ctx context.Context, ref region.Ref, start, end []byte
 		return err
 	}
 	users := engine.Range{From: bytes.Clone(start), To: bytes.Clone(end)} // the flight may outlast the request
-	if err := kv.deleteLocks(ctx, ref, users, from, to); err != nil {
+	hadLocks, err := kv.deleteLocks(ctx, ref, users, from, to)
+	if err != nil {
 		return err
 	}
-	if err := kv.deleteVersions(ctx, ref, users, from, to); err != nil {
+	if err := kv.deleteVersions(ctx, ref, users, from, to, hadLocks); err != nil {
 		return err
 	}
 	return kv.deleteOrphans(ctx, ref, from, to)
@@ -85,13 +86,13 @@ func (kv *KV) boundsIn(ctx context.Context, ref region.Ref, start, end []byte) (
 	return from, to, empty, nil
 }
 
-func (kv *KV) deleteLocks(ctx context.Context, ref region.Ref, users engine.Range, from, to []byte) error {
+func (kv *KV) deleteLocks(ctx context.Context, ref region.Ref, users engine.Range, from, to []byte) (found bool, _ error) {
 	inside := engine.Range{From: from, To: to}
 	for {
 		keys, _, err := kv.locksOf(ctx, ref, 0, from)
 		keys = slices.DeleteFunc(keys, func(k percolator.Key) bool { return !inside.Contains(k.Stored) })
 		if err != nil || len(keys) == 0 {
-			return err
+			return found, err
 		}
 		c := &command{keys: keys}
 		c.decide = func(d *draft) (err error) {
@@ -102,15 +103,16 @@ func (kv *KV) deleteLocks(ctx context.Context, ref region.Ref, users engine.Rang
 			return err
 		}
 		if err := kv.execute(ctx, ref, c); err != nil {
-			return err
+			return found, err
 		}
-		from = mvcc.After(keys[len(keys)-1].Stored)
+		from, found = mvcc.After(keys[len(keys)-1].Stored), true
 	}
 }
 
 // deleteVersions writes nothing if the range has none: every store of a region asks for the same
-// range to be destroyed.
-func (kv *KV) deleteVersions(ctx context.Context, ref region.Ref, users engine.Range, from, to []byte) error {
+// range to be destroyed. It does write if the range had locks, because open watches learn of a
+// deletion from this write.
+func (kv *KV) deleteVersions(ctx context.Context, ref region.Ref, users engine.Range, from, to []byte, hadLocks bool) error {
 	view, err := kv.backend.Snapshot(ctx, ref, backend.Read{})
 	if err != nil {
 		return err
@@ -120,7 +122,7 @@ func (kv *KV) deleteVersions(ctx context.Context, ref region.Ref, users engine.R
 	_ = it.Close() // Err has reported any failure
 	term := view.Term()
 	view.Close()
-	if !found {
+	if err != nil || !found && !hadLocks {
 		return err
 	}
 	f, resetTime, err := kv.beginReset(ctx, ref.Region, users)

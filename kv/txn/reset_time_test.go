@@ -18,6 +18,7 @@ import (
 // resetting is a store with the key "k", and a scheduler whose next timestamp is 101.
 type resetting struct {
 	*both
+	writes   uint64 // of a deletion: that of a lock is followed by that of the range
 	clock    atomic.Uint64
 	afterNow func() error // is called once, between a timestamp's allocation and its arrival
 	inForce  func(context.Context) (bool, error)
@@ -27,6 +28,9 @@ type resetting struct {
 func newResetting(t *testing.T, commit uint64) *resetting {
 	r := &resetting{both: newBoth(t), inForce: func(context.Context) (bool, error) { return true, nil }}
 	r.other(10, commit)
+	if r.writes = 1; commit == 0 {
+		r.writes = 2
+	}
 	r.clock.Store(100)
 	r.kv = txn.New(r.store, txn.Options{
 		Locks: r.locks, Now: r.now,
@@ -74,7 +78,7 @@ func TestResetTimeIsANewTimestamp(t *testing.T) {
 	forLockAndVersion(t, func(t *testing.T, r *resetting) {
 		for range 2 { // the second call finds nothing to delete
 			require.NoError(t, r.delete(t.Context()))
-			require.EqualValues(t, 101, r.resetTime())
+			require.EqualValues(t, 100+r.writes, r.resetTime())
 		}
 	})
 }
@@ -86,7 +90,7 @@ func TestResetTimeIsAboveAReadThatOvertakesIt(t *testing.T) {
 			return nil
 		}
 		require.NoError(t, r.delete(t.Context()))
-		require.EqualValues(t, 152, r.resetTime())
+		require.EqualValues(t, 151+r.writes, r.resetTime())
 	})
 }
 

@@ -30,6 +30,8 @@ var ResetTimes = []Mutant{
 		"return request.Write(ctx, kv.backend, kv.env, ref, change, f)", "defer f.end()\nreturn request.Write(ctx, kv.backend, kv.env, ref, change, commands{})"},
 	{"reset-locks", "the deletion of locks is not recorded", "kv/txn/delete_range.go",
 		"c.flight, d.reset, err =", "c.flight, _, err ="},
+	{"reset-only-locks", "open watches miss the deletion of a range that has only locks", "kv/txn/delete_range.go",
+		" && !hadLocks", ""},
 	{"reset-asks-first", "a store asks for the level before it begins the flight", "kv/txn/reset_time.go",
 		"\tf, resetTime = kv.flights", "if kv.resetTimes != nil {\n_, _ = kv.resetTimes(asking)\n}\n\tf, resetTime = kv.flights"},
 	{"reset-without-level", "a reset time is written while older stores run", "kv/txn/reset_time.go",
