@@ -125,7 +125,7 @@ func TestRangesEndThatTheStoreCannotAdvance(t *testing.T) {
 	s.frozen = true
 	s.pass(unclosedTimeout + 3*idleStep)
 	require.Len(t, c.ended, 3)
-	require.Zero(t, s.feed.rangeBytes.Load())
+	require.Zero(t, s.feed.rangeBytes.all)
 }
 
 func TestSlowWatcherAdvancesInBoundedMemory(t *testing.T) {
@@ -194,6 +194,6 @@ func TestRefusals(t *testing.T) {
 	early := s.watch(Watcher{})
 	s.pass(time.Second)
 	require.ErrorIs(t, early.err, ErrHeldBack)
-	require.Zero(t, s.feed.rangeBytes.Load()+s.feed.watches.Load())
+	require.Zero(t, s.feed.rangeBytes.all+s.feed.watches.Load())
 	require.Nil(t, s.feed.o.Notes.parts)
 }
