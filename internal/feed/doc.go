@@ -9,9 +9,11 @@
 //   - A scan reads them from the engine, if the notes do not reach back to the mark (scan.go).
 //
 // A part that begins to take notes gets a timestamp afterwards. Every version that it has missed was
-// committed by then, so the notes serve all later times, and the two sources are never combined. A part
-// loses its notes when they grow old, or when its rows are deleted or replaced as a range. It then
-// begins again in the same way, so apply never waits for a client.
+// committed by then, or by the latest commit time that the store has applied. So the notes serve all later
+// times, and the two sources are never combined.
+//
+// A part loses its notes when they grow old, or when its rows are deleted or replaced as a range. It
+// then begins again in the same way, so apply never waits for a client.
 //
 // Raw rows have no versions. Their scan sends the contents, and their notes are sent in the order of
 // apply (raw.go). docs/adr/0043-change-feed.md has the reasons.

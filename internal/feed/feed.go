@@ -21,7 +21,7 @@ import (
 // of Watcher.Admit or of Options.Since.
 var (
 	ErrFull     = errors.New("the store serves too many watches")
-	ErrHeldBack = errors.New("a member of the cluster runs a release without watches; upgrade the members that flotilla status names")
+	ErrHeldBack = errors.New("a member of the cluster runs a release without watches; upgrade all schedulers, and the stores that flotilla status names")
 	ErrKind     = errors.New("the cluster holds raw keys of API V1; watch them as such")
 )
 
@@ -69,9 +69,8 @@ type Feed struct {
 	o       Options
 	metrics *metrics
 	regions regions
-	turns   []env.Mutex // one is held while a page is scanned
 
-	pages      atomic.Uint64 // that were scanned
+	scanning   atomic.Int64 // pages
 	watches    atomic.Int64
 	rangeBytes budget
 }
@@ -87,11 +86,8 @@ func New(o Options) *Feed {
 	l := &o.Limits
 	l.Watches, l.RangeBytes = cmp.Or(l.Watches, 10_000), cmp.Or(l.RangeBytes, 64<<20)
 	l.PageBytes, l.PageKeys = cmp.Or(l.PageBytes, 256<<10), cmp.Or(l.PageKeys, 8192)
-	f := &Feed{o: o, metrics: newMetrics(o.Metrics), regions: regions{replicas: o.Replicas}}
-	for range max(l.Scans, 1) {
-		f.turns = append(f.turns, env.NewMutex(o.Env))
-	}
-	return f
+	l.Scans = max(l.Scans, 1)
+	return &Feed{o: o, metrics: newMetrics(o.Metrics), regions: regions{replicas: o.Replicas}}
 }
 
 // Access is what a watcher may see of a region.

@@ -50,7 +50,12 @@ type followedTables struct {
 // IngestRange implements engine.RangeIngester.
 func (f *followedTables) IngestRange(ctx context.Context, cf engine.CF, from, to []byte, next func() (key, value []byte, err error)) (uint64, error) {
 	f.notes.replacing(cf, from, to)
-	return f.tables.IngestRange(ctx, cf, from, to, next)
+	defer f.notes.replacing(cf, from, to) // only then is the latest commit time known
+	return f.tables.IngestRange(ctx, cf, from, to, func() (key, value []byte, err error) {
+		key, value, err = next()
+		f.notes.raiseLatest(cf, key)
+		return key, value, err
+	})
 }
 
 // DiscardRange implements engine.RangeDiscarder.

@@ -37,6 +37,9 @@ func (w *Watch) beginNotes(ctx context.Context, p *part) error {
 	if err != nil {
 		return err
 	}
+	if w.feed.o.Notes.unlocked(p) && w.mayBeDeleted(ctx, p) {
+		w.feed.o.Notes.take(p, false)
+	}
 	upTo = max(upTo, p.mark)
 	due, next, complete := w.feed.o.Notes.cut(p, upTo)
 	if next != 0 {
@@ -54,6 +57,17 @@ func (w *Watch) beginNotes(ctx context.Context, p *part) error {
 	p.pass = pass{upTo: upTo, next: p.from}
 	w.feed.o.Notes.keep(p, due)
 	return nil
+}
+
+// mayBeDeleted reports whether the deletion of a range may have begun in a part. That removes the locks
+// first, also those of committed transactions.
+func (w *Watch) mayBeDeleted(ctx context.Context, p *part) bool {
+	v, _ := w.view(ctx, p) // the next step meets the error again
+	if v == nil {
+		return true
+	}
+	defer v.Close()
+	return p.mark < v.resetTime()
 }
 
 // lastOfEach sorts notes, and keeps the last one of each row. After a scan of raw rows, the earlier ones

@@ -31,6 +31,7 @@ func compareNotes(a, b *note) int {
 // noted is the notes of one part. Notes.mu guards it.
 type noted struct {
 	taking   bool    // no note was lost since the watch has set this
+	unlocked bool    // a lock has gone without a version
 	waiting  []*note // in the order of apply
 	earliest uint64  // their smallest commit time
 	due      []*note // what the current pass has still to send, in its order; the array is immutable
@@ -62,7 +63,8 @@ func (n *noted) oldest() int64 {
 // been noted after its oldest one, so all notes together stay below the limit.
 type Notes struct {
 	limit   int64
-	watched atomic.Bool // parts is not empty
+	watched atomic.Bool   // parts is not empty
+	latest  atomic.Uint64 // commit time of any key, which may be ahead of the scheduler's clock
 
 	mu             sync.Mutex
 	parts          *tree
@@ -75,6 +77,9 @@ func NewNotes(limit int64) *Notes { return &Notes{limit: limit} }
 
 // record notes the versions and raw rows of a batch.
 func (n *Notes) record(ops []engine.Op) {
+	for i := range ops {
+		n.raiseLatest(ops[i].CF, ops[i].Key)
+	}
 	if !n.watched.Load() {
 		return
 	}
@@ -84,11 +89,28 @@ func (n *Notes) record(ops []engine.Op) {
 		switch op := &ops[i]; {
 		case op.CF == engine.Raw:
 			n.recordRow(op, op.Key, 0)
+		case op.CF == engine.Lock && op.Delete && !commits(ops, i):
+			n.parts.touching(op.Key, op.Key, func(p *part) { p.notes.unlocked = true })
 		case op.CF == engine.Write && !op.Delete: // only garbage collection deletes single versions
 			if key, commit, ok := mvcc.SplitVersionKey(op.Key); ok {
 				n.recordRow(op, key, commit)
 			}
 		}
+	}
+}
+
+// commits reports whether the removal of a lock follows the end of its transaction.
+func commits(ops []engine.Op, i int) bool {
+	return i > 0 && ops[i-1].CF == engine.Write && !ops[i-1].Delete && bytes.HasPrefix(ops[i-1].Key, ops[i].Key)
+}
+
+func (n *Notes) raiseLatest(cf engine.CF, row []byte) {
+	if cf != engine.Write {
+		return
+	}
+	_, commit, ok := mvcc.SplitVersionKey(row)
+	for was := n.latest.Load(); ok && commit > was; was = n.latest.Load() {
+		n.latest.CompareAndSwap(was, commit)
 	}
 }
 
@@ -157,7 +179,7 @@ func (n *Notes) replace(old *part, parts ...*part) {
 	}
 	for _, p := range parts {
 		n.serial++
-		p.serial, p.notes = n.serial, noted{taking: had.taking, dueFrom: had.dueFrom}
+		p.serial, p.notes = n.serial, noted{taking: had.taking, unlocked: had.unlocked, dueFrom: had.dueFrom}
 		for _, one := range had.waiting {
 			if p.has(one.key) {
 				p.notes.add(one)
@@ -171,6 +193,30 @@ func (n *Notes) replace(old *part, parts ...*part) {
 		n.parts = n.parts.insert(p)
 	}
 	n.watched.Store(n.parts != nil)
+}
+
+// absorb extends a part by the next one.
+// REQUIRES: neither has a pass.
+func (n *Notes) absorb(p, next *part) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.parts = n.parts.remove(p).remove(next)
+	p.to, p.notes.unlocked = next.to, p.notes.unlocked || next.notes.unlocked
+	for _, one := range next.notes.waiting {
+		p.notes.add(one)
+	}
+	slices.SortFunc(p.notes.waiting, func(a, b *note) int { return cmp.Compare(a.place, b.place) })
+	if n.parts = n.parts.insert(p); !p.notes.taking || !next.notes.taking {
+		p.notes = noted{}
+	}
+}
+
+// unlocked reports whether a lock has gone without a version since the last call.
+func (n *Notes) unlocked(p *part) (was bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	was, p.notes.unlocked = p.notes.unlocked, false
+	return was
 }
 
 // take makes a part take notes or stop, and reports whether it has taken them all since the last call.

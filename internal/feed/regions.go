@@ -55,8 +55,7 @@ func (f *Feed) replica(p *part) (r closedtime.Replica, found bool) {
 	return r, found && region.Contains(r.Region, p.from) && region.ContainsEnd(r.Region, p.to)
 }
 
-// locate divides the parts at the bounds of the store's replicas, and gives each its region. Parts stay
-// divided after a merge.
+// locate divides the parts at the bounds of the store's replicas, and gives each its region.
 func (w *Watch) locate(now time.Time) error {
 	for i := 0; i < len(w.parts); i++ {
 		p := w.parts[i]
@@ -84,4 +83,26 @@ func (w *Watch) locate(now time.Time) error {
 		}
 	}
 	return nil
+}
+
+// joinParts makes one part of neighbours that are in the same region and have come equally far.
+func (w *Watch) joinParts() {
+	live := func(p *part) bool { return p.pass.upTo == 0 && !p.needsScan() && !p.scanned }
+	var last *part
+	w.parts = slices.DeleteFunc(w.parts, func(p *part) bool {
+		if last == nil || last.region != p.region || last.mark != p.mark || !live(last) || !live(p) || !bytes.Equal(last.to, p.from) || !w.located(last, p) {
+			last = p
+			return false
+		}
+		both := last.size() + p.size()
+		w.feed.o.Notes.absorb(last, p)
+		_ = w.charge(last.size() - both) // only growth fails
+		return true
+	})
+}
+
+// located reports whether a region still has all keys of two parts that name it.
+func (w *Watch) located(first, second *part) bool {
+	r, found := w.feed.replica(first)
+	return found && region.ContainsEnd(r.Region, second.to)
 }

@@ -62,15 +62,16 @@ func (w *Watch) beginScan(ctx context.Context, p *part) error {
 	return err
 }
 
-// scanPage reads the next page of a pass, if there is one.
+// scanPage reads the next page of a pass. It does not wait for its turn, so the stream keeps responding.
 func (w *Watch) scanPage(ctx context.Context, p *part) (advanced bool, _ error) {
 	if p.pass.upTo == 0 {
 		return false, nil
 	}
-	turn := w.feed.turns[w.feed.pages.Add(1)%uint64(len(w.feed.turns))]
-	turn.Lock()
-	defer turn.Unlock()
-	if w.soon(); !w.feed.o.Room(true) {
+	defer w.feed.scanning.Add(-1)
+	if w.soon(); w.feed.scanning.Add(1) > int64(w.feed.o.Limits.Scans) {
+		return false, nil
+	}
+	if !w.feed.o.Room(true) {
 		return false, nil
 	}
 	v, err := w.view(ctx, p)

@@ -19,8 +19,8 @@ const (
 	// millisecond is the difference between two timestamps that are a millisecond apart.
 	millisecond = 1 << 18
 
-	// ahead is well above the time by which stores let a read or a commit precede the scheduler's clock.
-	ahead = 10 * millisecond
+	// ahead is above the time by which stores let a read or a commit precede the scheduler's clock.
+	ahead = 100 * millisecond
 )
 
 // step sends what the notes have, then some pages of scans, and then the mark of the whole stream.
@@ -36,6 +36,7 @@ func (w *Watch) step(ctx context.Context) error {
 	if err := w.locate(now); err != nil {
 		return err
 	}
+	w.joinParts()
 	var behind []*part
 	var stalled bool
 	for _, p := range w.parts {
@@ -121,11 +122,12 @@ func (w *Watch) dateNotes(ctx context.Context, parts []*part) error {
 	if err != nil {
 		return ctx.Err()
 	}
+	missed := max(now, w.feed.o.Notes.latest.Load())
 	for _, p := range parts {
 		if p.mark > now+ahead {
 			return request.Invalidf("the watch begins after %d, which is in the future: the cluster's time is %d", p.mark, now)
 		}
-		p.notedAfter, p.fellBehind = min(p.notedAfter, now+ahead), min(p.fellBehind, now+ahead)
+		p.notedAfter, p.fellBehind = min(p.notedAfter, missed), min(p.fellBehind, missed)
 	}
 	return nil
 }

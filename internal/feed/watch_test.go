@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/proto/feedpb"
 )
@@ -48,6 +49,7 @@ func TestChangesAndNeededTimesDoNotWaitForTheNextRound(t *testing.T) {
 
 func TestSplitsAndMergesNeedNoScan(t *testing.T) {
 	s, c := watching(t)
+	s.feed.scanning.Add(1) // none is possible
 	for _, bounds := range [][]string{{"b"}, nil} {
 		s.lock("a", "1")()
 		s.lock("c", "1")()
@@ -55,7 +57,7 @@ func TestSplitsAndMergesNeedNoScan(t *testing.T) {
 		s.pass(time.Second)
 	}
 	require.Len(t, c.changes, 4)
-	require.Zero(t, s.feed.pages.Load())
+	require.Len(t, c.parts, 1)
 }
 
 func TestLockHoldsBackOnlyItsRegion(t *testing.T) {
@@ -196,4 +198,49 @@ func TestRefusals(t *testing.T) {
 	require.ErrorIs(t, early.err, ErrHeldBack)
 	require.Zero(t, s.feed.rangeBytes.all+s.feed.watches.Load())
 	require.Nil(t, s.feed.o.Notes.parts)
+}
+
+func TestVersionAheadOfTheScheduler(t *testing.T) {
+	s := newStore(t, 1, 1<<20, 100, Limits{})
+	after := s.now()
+	s.write(func(w *mvcc.Writes) {
+		w.CommitUnlocked(encoded("a"), mvcc.Lock{Kind: mvcc.Put, Start: after, Value: []byte("1")}, mvcc.Front{}, after+500*millisecond)
+	})
+	c := s.watch(Watcher{}, &feedpb.Range{After: after})
+	s.pass(3 * time.Second)
+	require.Equal(t, []string{"a=1"}, c.changes)
+}
+
+func TestWatchBeginsWhileTheSchedulersClockStandsStill(t *testing.T) {
+	s := newStore(t, 1, 1<<20, 100, Limits{})
+	s.clock = s.now() + 3_600_000*millisecond
+	c := s.watch(Watcher{}, &feedpb.Range{})
+	s.pass(time.Second)
+	require.NotZero(t, c.resolved)
+}
+
+// The deletion of a range begins with its locks, whose transactions may be committed.
+func TestDeletedLockIsAReset(t *testing.T) {
+	s, c := watching(t)
+	for resets := range 2 {
+		if s.lock("a", "1"); resets > 0 {
+			s.deletedAt = s.now()
+		}
+		s.write(func(w *mvcc.Writes) { w.Unlock(encoded("a")) })
+		s.pass(3 * time.Second)
+		require.Equal(t, resets, c.resets)
+	}
+}
+
+func TestWatchRespondsWhileItWaitsForAScan(t *testing.T) {
+	s, _ := watching(t)
+	s.feed.scanning.Add(1)
+	c, responses := s.watch(Watcher{}, &feedpb.Range{Contents: true}), 0
+	c.receive = func(*feedpb.WatchResponse) { responses++ }
+	s.pass(10 * time.Second)
+	require.GreaterOrEqual(t, responses, 9)
+	require.Zero(t, c.resets)
+	s.feed.scanning.Add(-1)
+	s.pass(time.Second)
+	require.Equal(t, 1, c.resets)
 }

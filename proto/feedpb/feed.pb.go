@@ -21,7 +21,8 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// WatchRequest adds ranges to a stream. The first four fields count only in the first request.
+// WatchRequest adds ranges to a stream. The first four fields count only in the first request,
+// which must have a range.
 type WatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The cluster that the client expects. 0 accepts any.

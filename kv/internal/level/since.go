@@ -3,9 +3,13 @@ package level
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/flotillakv/flotilla/internal/feature"
 )
+
+// sinceTimeout ends a watch that waits for the scheduler, before its client finds it silent.
+const sinceTimeout = 2500 * time.Millisecond
 
 // Since caches the time from which watches can rely on the reset times of regions. The zero value is
 // ready for use.
@@ -28,6 +32,8 @@ func (s *Since) Get(ctx context.Context, g *Gate, enable func(context.Context) (
 	if since != 0 {
 		return since, nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, sinceTimeout)
+	defer cancel()
 	since, err := enable(ctx)
 	if err != nil || since == 0 {
 		return 0, err
