@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"sync"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/layer"
@@ -22,20 +23,23 @@ import (
 type chainJob struct {
 	*creation // is copied for each full backup
 	options   ChainOptions
+	callbacks *sync.Mutex // is held during each
 
 	follower string // see layer.Manifest
 	frequent bool   // the scheduler may expect a layer every minute
-	renewed  bool   // it has renewed a hold
+	started  bool   // it has found or begun a chain
 }
 
 func openChainJob(ctx context.Context, cluster Cluster, url string, o ChainOptions) (*chainJob, error) {
 	o.FullEvery, o.HoldChainFor = cmp.Or(max(o.FullEvery, 0), DefaultFullEvery), cmp.Or(max(o.HoldChainFor, 0), DefaultChainHold)
+	callbacks := new(sync.Mutex)
+	o.Notify, o.Progress = serialized(callbacks, o.Notify), serialized(callbacks, o.Progress)
 	c, err := openCreation(ctx, cluster, url, o.CreateOptions, true)
 	if err != nil {
 		return nil, err
 	}
 	if c.Transactional {
-		return &chainJob{creation: c, options: o}, nil
+		return &chainJob{creation: c, options: o, callbacks: callbacks}, nil
 	}
 	if c.close(); c.Kind == kind.Raw {
 		return nil, problem.Because(ErrWrongKind, "flotilla backup create without --incremental", "the cluster holds raw keys, which have no history, so only full backups can copy them")
@@ -88,12 +92,13 @@ func (j *chainJob) takeOver(ctx context.Context, c *chainWriter) (*chainWriter, 
 		return j.abandon(c.full, "has no hold any more")
 	case at < c.layers.Last.After: // a killed run leaves the hold only one layer behind
 		return j.abandon(c.full, "is ahead of its hold, so the cluster may have been started from older disks")
-	case at != c.layers.Last.UpTo || !j.renewed: // a job that only fails must let the hold expire
+	case at != c.layers.Last.UpTo || holds[holdNames(c.full.ID)[0]] != 0:
+		// The last run was killed before it moved the hold. Otherwise a job that only fails must let it expire.
 		if err := c.moveHold(ctx); err != nil {
 			return nil, err
 		}
 	}
-	j.renewed = true
+	j.started = true
 	c.releaseOlder(ctx)
 	c.noteRawKeys(ctx)
 	return c, nil
@@ -169,7 +174,7 @@ func (j *chainJob) begin(ctx context.Context) (*chainWriter, error) {
 	if err := c.moveHold(ctx); err != nil {
 		return nil, err
 	}
-	j.options.NewChain, j.renewed = false, true
+	j.options.NewChain, j.started = false, true
 	c.noteRawKeys(ctx)
 	return c, j.journal.Reset()
 }

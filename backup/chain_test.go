@@ -182,6 +182,23 @@ func TestTheHoldStaysAtTheLastDurableTime(t *testing.T) {
 	s.requireRestores(dir, "k/", RestoreOptions{}, row("k/b", "2"))
 }
 
+func TestFailingRunsDoNotExtendTheHold(t *testing.T) {
+	t.Parallel()
+	s, dir, o := newSite(t, true), t.TempDir(), ofPrefix("k/")
+	s.write(row("k/a", "1"))
+	s.increment(dir, o, 0)
+	s.Advance(DefaultChainHold - time.Hour)
+	s.Kill(1)
+	o.HoldFor = time.Nanosecond
+	_, err := s.tryIncrement(dir, o)
+	require.ErrorContains(t, err, "the stores have sent nothing")
+	s.requireNote("is waiting for the stores")
+	s.Restart(1)
+	s.Advance(2 * time.Hour)
+	s.RunGC()
+	require.Zero(t, s.holds())
+}
+
 func TestWhenANewChainBegins(t *testing.T) {
 	t.Parallel()
 	s, dir, o := newSite(t, true), t.TempDir(), ofPrefix("k/")
@@ -212,7 +229,10 @@ func TestWhenANewChainBegins(t *testing.T) {
 	begins("is unusable")
 	o.FullEvery = time.Hour
 	s.Advance(time.Hour)
+	previous := last.Backup.ID
 	begins("limit of its age")
+	_, err = s.restore(dir, RestoreOptions{ID: previous, AtTimestamp: last.Timestamp})
+	require.ErrorIs(t, err, ErrWrongKey, "the old chain has that time too")
 	s.Advance(DefaultChainHold + time.Minute)
 	s.RunGC()
 	begins("has no hold")

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"iter"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
@@ -67,14 +68,22 @@ func (c *chainWriter) noteRawKeys(ctx context.Context) {
 }
 
 // record adds the changes of a watch to the open layer, and returns its marks.
-func (c *chainWriter) record(ctx context.Context, after, until client.Timestamp, m *meter) iter.Seq2[client.Timestamp, error] {
+func (c *chainWriter) record(parent context.Context, after, until client.Timestamp, m *meter) iter.Seq2[client.Timestamp, error] {
 	return func(yield func(client.Timestamp, error) bool) {
+		ctx, cancel := context.WithCancelCause(parent)
+		var seen activity
+		var supervisor sync.WaitGroup
+		supervisor.Go(func() { cancel(c.supervise(ctx, &seen)) })
+		defer supervisor.Wait()
+		defer cancel(nil)
 		read := tally{meter: m}
 		var events layer.Events
 		for e, err := range c.watch(ctx, c.watching, after, until) {
-			switch {
+			switch seen.event.Store(true); {
 			case err != nil:
+				err = cmp.Or(parent.Err(), context.Cause(ctx), err)
 			case e.Kind == client.EventResolved:
+				seen.mark.Store(true)
 				err = read.flush(ctx)
 			default:
 				err = cmp.Or(c.layers.Add(ctx, events.Change(e)), read.count(ctx, bulk.Row{Key: e.Key, Value: e.Value}))

@@ -41,7 +41,7 @@ func TestAnyBytesComeBack(t *testing.T) {
 
 		restored, err := to.restore(dir, RestoreOptions{Identities: identities})
 		require.NoError(t, err)
-		require.Equal(t, Restored{Backup: info, Keys: info.Keys, Bytes: info.Bytes}, restored)
+		require.Equal(t, Restored{Backup: info, Timestamp: info.Timestamp, Time: info.Time, Keys: info.Keys, Bytes: info.Bytes}, restored)
 		to.requireRows("", rows)
 		regions, err := to.conn.Regions(t.Context(), nil)
 		require.NoError(t, err)

@@ -39,14 +39,12 @@ type FollowOptions struct {
 // FullEvery gets layers until its successor has reached the present. Of two calls that follow one
 // chain, one fails.
 func Follow(ctx context.Context, cluster Cluster, url string, o FollowOptions) error {
-	var mu sync.Mutex
-	o.Notify, o.Progress = serialized(&mu, o.Notify), serialized(&mu, o.Progress)
 	j, err := openChainJob(ctx, cluster, url, o.ChainOptions)
 	if err != nil {
 		return err
 	}
 	defer j.close()
-	f := following{chainJob: j, interval: cmp.Or(max(o.Interval, 0), DefaultInterval), announce: serialized(&mu, o.Added)}
+	f := following{chainJob: j, interval: cmp.Or(max(o.Interval, 0), DefaultInterval), announce: serialized(j.callbacks, o.Added)}
 	j.follower, j.frequent = fmt.Sprintf("%016x", rand.Uint64()), f.interval <= backupreport.MaxFollowInterval
 	for {
 		switch err = f.attempt(ctx, err); {
@@ -54,7 +52,7 @@ func Follow(ctx context.Context, cluster Cluster, url string, o FollowOptions) e
 			return ctx.Err()
 		case j.overtaken(err):
 			j.options.NewChain = true
-		case !j.renewed || isFinal(err):
+		case !j.started || isFinal(err):
 			return err
 		default:
 			j.notef("no layers are added for now, and the job tries again: %v", err)

@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) {
 	fileRowBytes, regionBytes = 64<<10, 100<<10 // so that little data makes many files and regions
-	sortBytes = 64 << 10
+	sortBytes, stallCheck = 64<<10, 200*time.Millisecond
 	os.Exit(m.Run())
 }
 

@@ -32,9 +32,10 @@ func (c *chainWriter) moveHold(ctx context.Context) error {
 		return err
 	}
 	hold.Leave()
+	first := c.heldUntil.IsZero()
 	c.heldUntil = now.Add(c.options.HoldChainFor)
 	for _, name := range holdNames(c.full.ID) {
-		if name != own {
+		if first && name != own {
 			c.Release(ctx, name)
 		}
 	}

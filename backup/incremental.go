@@ -51,26 +51,35 @@ type Added struct {
 // It begins a new chain with a full backup if there is none, or if the chain has lost its hold, is
 // unusable, has other recipients, or is older than FullEvery. It fails if the chain is another
 // cluster's, or ends after the cluster's time. For a raw cluster, the error matches [ErrWrongKind].
+// It gives up if the stores send nothing for HoldFor.
 func CreateIncremental(ctx context.Context, cluster Cluster, url string, o ChainOptions) (Added, error) {
 	j, err := openChainJob(ctx, cluster, url, o)
 	if err != nil {
 		return Added{}, err
 	}
 	defer j.close()
-	c, err := j.continued(ctx)
-	if c != nil {
-		if err = c.addLayer(ctx); err == nil && !c.due() {
-			return c.added(), nil
-		}
-		if err == nil {
-			c.noteDue()
-		}
+	old, err := j.continued(ctx)
+	if old != nil {
+		err = old.addLayer(ctx)
 	}
-	if err == nil || j.overtaken(err) {
-		c, err = j.begin(ctx)
+	switch {
+	case j.overtaken(err):
+		old = nil
+	case err != nil:
+		return Added{}, err
+	case old != nil && !old.due():
+		return old.added(), nil
+	case old != nil:
+		old.noteDue()
 	}
+	c, err := j.begin(ctx)
 	if err != nil {
 		return Added{}, err
+	}
+	if old != nil {
+		if err := old.addLayer(ctx); err != nil {
+			j.notef("the times between chain %s and its successor cannot be restored: %v", old.full.ID, err)
+		}
 	}
 	c.releaseOlder(ctx)
 	return c.added(), nil

@@ -79,6 +79,18 @@ func TestBackupsNeedOnlyTheRightsOnTheirKeys(t *testing.T) {
 	other.Endpoints[0] = testcluster.Start(t, testcluster.Stores(1)).Endpoint()
 	require.NoError(t, restore(other, whole, "", 6))
 	require.Contains(t, notes.String(), "until you run flotilla access enable")
+
+	for user, name := range map[string]string{"shop": "orders", "admin": ""} {
+		dir := t.TempDir()
+		for layer := range 2 {
+			added, err := backup.CreateIncremental(s.ctx, as(user), dir, backup.ChainOptions{CreateOptions: backup.CreateOptions{Options: o, Keyspace: name}})
+			require.NoError(t, err, user)
+			require.Equal(t, layer, added.Layer, user)
+		}
+		released, err := backup.Release(s.ctx, as(user), dir, backup.ReleaseOptions{})
+		require.NoError(t, err, user)
+		require.Len(t, released, 1)
+	}
 }
 
 func TestARestoreContinuesAfterItsQuotaIsRaised(t *testing.T) {

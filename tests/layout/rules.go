@@ -309,7 +309,7 @@ var fences = []fence{
 	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "internal/caller", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "kv/internal/arrival", "kv/internal/inspect", "kv/internal/slowlog", "kv/client", "kv/client/internal/connections", "kv/client/internal/watch", "kv/client/internal/wire", "kv/node",
 		"kv/internal/closedrpc", "kv/internal/feedrpc", "kv/internal/figures", "kv/internal/level", "kv/internal/detector", "kv/internal/destroyrange", "kv/internal/resolvelock", "scheduler/internal/audit", "scheduler/internal/keybrowser", "scheduler/internal/storecall", "scheduler/internal/storeprobe",
 		"scheduler/internal/access", "scheduler/internal/gcservice", "scheduler/internal/newer",
-		"scheduler/server", "scheduler/client", "scheduler/locks", "backup/internal/remote", "backup", "cmd/...", "tests/..."}},
+		"scheduler/server", "scheduler/client", "scheduler/locks", "backup/internal/remote", "cmd/...", "tests/..."}},
 	{"github.com/minio/minio-go/...", nil, []string{"backup/internal/bucket"}},
 	{"gopkg.in/ini.v1", nil, []string{"backup/internal/bucket"}},
 	{"github.com/johannesboyne/gofakes3/...", nil, []string{"internal/s3test"}},
