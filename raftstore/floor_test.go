@@ -129,6 +129,20 @@ func TestEveryPartOfASplitInheritsTheFloor(t *testing.T) {
 	}
 }
 
+// The first entry of a new region rewrites its state, but a store may restart before that.
+func TestASplitStoresTheResetTimeOfANewRegion(t *testing.T) {
+	m := newSplitting(t, 3).boot()
+	m.raise("k", 70)
+	m.lost = func(r *raft_serverpb.RaftMessage) bool { return r.RegionId > 1 }
+	n := m.nodes[0]
+	m.split(n, n.store.Regions()[0], "m")
+	m.run()
+	require.Len(t, n.store.Regions(), 2)
+	for _, r := range n.store.Regions() {
+		require.EqualValues(t, 140, n.storedState(t, r.Id).ResetTime)
+	}
+}
+
 func TestAMergeTakesTheLargerFloor(t *testing.T) {
 	for _, floors := range [][2]uint64{{80, 70}, {70, 80}, {80, 0}} {
 		m := newManual(t, 3).watchFloors().bootPair(2)

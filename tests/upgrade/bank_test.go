@@ -59,7 +59,7 @@ type bank struct {
 	shop        *shop     // nil until the cluster has a keyspace
 
 	direct   []tikvpb.TikvClient // of the stores, once ranges are deleted
-	deleting sync.Mutex          // held by whoever uses the range trash
+	deleting sync.Mutex          // guards the range trash
 
 	load     context.Context // ends with stopLoad
 	stopLoad func()
