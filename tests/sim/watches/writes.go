@@ -37,8 +37,11 @@ func (r *Run) write() {
 	}
 	keys = slices.DeleteFunc(keys[:min(len(keys), 1+r.Rand.IntN(3))], func(key string) bool { return !region.Contains(in, encode(key)) })
 	ref := region.Ref{Region: in.Id, Epoch: region.EpochOf(in)}
-	change := s.commit
-	switch raw, whole := r.options.raw && r.Rand.IntN(3) > 0, r.Rand.IntN(100) < r.options.deletePercent; {
+	change, deletePercent := s.commit, r.options.deletePercent
+	if r.since == 0 { // also in runs without later deletions, whose resets would cover these
+		deletePercent = 15
+	}
+	switch raw, whole := r.options.raw && r.Rand.IntN(3) > 0, r.Rand.IntN(100) < deletePercent; {
 	case raw && whole:
 		change = s.deleteRawRange
 	case raw:
