@@ -130,8 +130,8 @@ func (w *watcher) follow(check func(*kv.Event) error) {
 
 func (w *watcher) onError(ctx context.Context, err error, begun bool) {
 	w.World.Sayf("watcher %d: %v", w.number, err)
-	switch {
-	case errors.Is(err, kv.ErrTooOld) && !w.watch.Raw && uint64(max(w.position.Time, w.watch.After.Time)) < w.Ledger.CollectPoint:
+	switch at := uint64(max(w.position.Time, w.watch.After.Time)); {
+	case errors.Is(err, kv.ErrTooOld) && !w.watch.Raw && (at != 0 || w.watch.Contents) && at < w.Ledger.CollectPoint:
 		w.count(sim.OldWatches)
 		w.position = kv.Position{}
 	case ctx.Err() != nil:

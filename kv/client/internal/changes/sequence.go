@@ -54,6 +54,9 @@ func New(o Options) *Sequence {
 // Resolved returns the time up to which all changes have been delivered.
 func (s *Sequence) Resolved() uint64 { return s.resolved }
 
+// Choosing reports whether a watch from now has not found its start yet.
+func (s *Sequence) Choosing() bool { return s.choosing }
+
 // Buffered returns the time that must be resolved for the buffer to become empty.
 func (s *Sequence) Buffered() uint64 { return s.buffer.newest }
 

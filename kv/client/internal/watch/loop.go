@@ -8,6 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client/internal/changes"
 	"github.com/flotillakv/flotilla/proto/feedpb"
@@ -117,7 +120,7 @@ func (l *loop) streamTo(store uint64) *stream {
 	if i := slices.IndexFunc(l.streams, func(s *stream) bool { return s.store == store }); i >= 0 {
 		return l.streams[i]
 	}
-	s := &stream{store: store, env: l.Env}
+	s := &stream{store: store, env: l.Env, early: l.sequence.Choosing()}
 	l.streams = append(l.streams, s)
 	s.write(0, func(r *feedpb.WatchRequest) {
 		r.ClusterId, r.Raw, r.ApiV2, r.AllKeyspaces = l.clusterID, l.Raw, l.V2, l.AllKeyspaces
@@ -194,7 +197,8 @@ func (l *loop) close(s *stream) {
 
 // broke ends a stream, and lets its ranges continue elsewhere unless the cause is final.
 func (l *loop) broke(s *stream, cause error) error {
-	if err := l.final(s.store, cause); err != nil {
+	askAgain := s.early && status.Code(cause) == codes.OutOfRange // the collected versions may precede the start
+	if err := l.final(s.store, cause); err != nil && !askAgain {
 		return err
 	}
 	l.close(s)

@@ -22,6 +22,7 @@ type stream struct {
 
 	// Only the loop uses these.
 	cancel   context.CancelFunc // nil until the stream is opened
+	early    bool               // it is older than the start of the watch, so its store may have earlier marks
 	until    uint64
 	resolved uint64 // of the last response
 	needed   uint64 // of the last request that had one
