@@ -1,6 +1,6 @@
 package mutants
 
-// Feed are the mutants of a store's change feed.
+// Feed are the mutants of the change feed.
 var Feed = []Mutant{
 	{"feed-mark-overtakes-scan", "the stream's mark includes a scan that has not ended", "internal/feed/output.go",
 		"resolved = p.mark\n", "resolved = max(p.mark, p.pass.upTo)\n"},
@@ -10,6 +10,8 @@ var Feed = []Mutant{
 		"range had.waiting {", "range had.waiting[:0] {"},
 	{"feed-merge-drops-notes", "the notes of a merge's source end with its region", "internal/feed/regions.go",
 		"\t\t\tp.region = r.Id\n", "if _, exists := w.feed.o.Replicas.Progress(p.region); !exists {\np.notes.waiting = nil\n}\np.region = r.Id\n"},
+	{"feed-join-drops-notes", "two parts that become one after a merge keep only the notes of the first", "internal/feed/notes.go",
+		"range next.notes.waiting {", "range next.notes.waiting[:0] {"},
 	{"feed-split-ends-pass", "a split ends the pass of its left half, wherever that is", "internal/feed/part.go",
 		"right.pass.next, right.pass.after = key, 0", "right.pass.next, right.pass.after = key, 0\nleft.finishPass()"},
 	{"feed-page-ends-key", "a page that ends within a key claims all its versions", "internal/feed/page.go",
@@ -24,12 +26,16 @@ var Feed = []Mutant{
 		"g.after < floor", "false"},
 	{"feed-refuses-floor", "a watch cannot resume at the floor", "internal/feed/scan.go",
 		"g.after < floor", "g.after <= floor"},
+	{"feed-old-before-start", "a watch from now fails because versions before its start were collected", "kv/client/internal/watch/loop.go",
+		"early: l.sequence.Choosing()", "early: false"},
 	{"feed-no-reset", "a scan ignores the region's reset time", "internal/feed/scan.go",
 		"max(w.resetTime, v.resetTime())", "w.resetTime"},
 	{"feed-no-early-reset", "a range that was deleted before the feature level escapes", "internal/feed/scan.go",
 		"max(w.resetTime, v.resetTime())", "v.resetTime()"},
 	{"feed-notes-miss-deletion", "notes outlast the deletion of their range", "internal/feed/follow.go",
 		"\tf.notes.replacing(cf, from, to)\n\treturn f.Engine.DeleteRange", "\treturn f.Engine.DeleteRange"},
+	{"feed-notes-miss-unlock", "a mark passes a lock that was deleted with its range", "internal/feed/live.go",
+		"return p.mark < v.resetTime()", "return false"},
 	{"feed-notes-miss-snapshot", "notes outlast a snapshot, and lack its rows", "internal/feed/follow.go",
 		"\tf.notes.replacing(cf, from, to)\n\tdefer f.notes.replacing(cf, from, to)", ""},
 	{"feed-misses-early-commit", "a version that is ahead of the scheduler's clock is neither scanned nor noted", "internal/feed/step.go",
