@@ -190,6 +190,40 @@ func ExampleClient_Settle() {
 	// Output: committed: true
 }
 
+func ExampleClient_Watch() {
+	ctx := context.Background()
+	scheduler, stop := startExampleCluster(ctx)
+	defer stop()
+
+	c, err := client.Dial(ctx, []string{scheduler}, nil, client.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+
+	var position client.Position // a program stores it, and resumes there after a restart
+	for event, err := range c.Watch(ctx, client.Watch{From: []byte("order/"), To: []byte("order0")}) {
+		if err != nil {
+			log.Fatal(err)
+		}
+		if event.Kind == client.EventPut {
+			fmt.Printf("%s is %s\n", event.Key, event.Value)
+			break
+		}
+		if event.Kind != client.EventResolved {
+			continue
+		}
+		if position.Time == 0 { // the watch has begun, so it will deliver this change
+			err := c.Update(ctx, func(tx *client.Tx) error { return tx.Put([]byte("order/1"), []byte("paid")) })
+			if err != nil {
+				log.Fatal(err)
+			}
+		}
+		position = event.Position
+	}
+	// Output: order/1 is paid
+}
+
 // startExampleCluster starts an empty cluster of one store, and returns its scheduler's address.
 func startExampleCluster(ctx context.Context) (scheduler string, stop func()) {
 	dir, err := os.MkdirTemp("", "flotilla-")

@@ -40,8 +40,8 @@ func tooOld(safePoint string) error {
 	return Refused("the position " + request.TooOldText + safePoint + ", so changes after it may be gone; " + beginAgain)
 }
 
-func otherCluster(detail string) error {
-	return fmt.Errorf("watch: %w (%s); connect to that cluster, or %s", ErrOtherCluster, detail, beginAgain)
+func otherCluster(id uint64) error {
+	return fmt.Errorf("watch: %w, with the id %d; connect to that cluster, or %s", ErrOtherCluster, id, beginAgain)
 }
 
 // final returns the error with which a stream's error ends the watch, or nil if another stream may
@@ -63,13 +63,13 @@ func (c *Config) final(store uint64, err error) error {
 		}
 		return Refused(text)
 	case codes.FailedPrecondition:
-		switch detail, wrongCluster := strings.CutPrefix(text, "wrong cluster: "); {
+		switch {
 		case known:
 			return Refused(text)
-		case !wrongCluster:
+		case !strings.Contains(text, "another cluster"):
 			return fmt.Errorf("watch: %w: %s", ErrCannotWatch, text)
-		case c.ClusterID == 0: // otherwise the position is right, and the store's address is outdated
-			return otherCluster(detail)
+		case c.ClusterID == 0 && c.AfterCluster != 0: // otherwise the store's address is outdated
+			return otherCluster(c.AfterCluster)
 		}
 	}
 	return nil

@@ -58,7 +58,7 @@ func (c *Config) check() error {
 	case c.Raw && (c.After != 0 || c.Until != 0 || c.Transactions):
 		return invalid("raw keys have no history and no transactions; leave After, Until and Transactions unset")
 	case c.AfterCluster != 0 && c.ClusterID != 0 && c.AfterCluster != c.ClusterID:
-		return otherCluster(fmt.Sprintf("its id is %d, and this one's is %d", c.AfterCluster, c.ClusterID))
+		return otherCluster(c.AfterCluster)
 	case c.Until != 0 && c.Until < c.After:
 		return invalid("the time to end at is before the position; choose a later one")
 	}
