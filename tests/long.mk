@@ -229,6 +229,10 @@ event-mutants: ## the same for the audit log and the client's cache (3 minutes)
 client-lock-mutants: ## the same for the client's pessimistic locks, serializable transactions and views (5 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestClientLockMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: client-watch-mutants
+client-watch-mutants: ## the same for the client's watches (3 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestClientWatchMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: client-keyspace-mutants
 client-keyspace-mutants: ## the same for the client and the commands in a keyspace (2 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestClientKeyspaceMutants ./tests/mutants $(MUTANTS_FLAGS)

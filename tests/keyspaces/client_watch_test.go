@@ -51,6 +51,9 @@ func TestAWatchWithTheReadRightResolvesDeadTransactions(t *testing.T) {
 	for i := range 20 {
 		primary, secondary := fmt.Appendf(nil, "%sa%d", space.TxnPrefix, i), fmt.Appendf(nil, "%sb%d", space.TxnPrefix, i)
 		last = &kvrpcpb.PrewriteRequest{Context: header, Mutations: []*kvrpcpb.Mutation{{Key: primary}, {Key: secondary}}, PrimaryLock: primary, StartVersion: now(), LockTtl: 1}
+		if i == 19 {
+			last.LockTtl = 3_600_000
+		}
 		response, err := store.KvPrewrite(s.ctx, last)
 		require.NoError(t, err)
 		require.True(t, response.RegionError == nil && len(response.Errors) == 0, "%v", response)

@@ -39,6 +39,9 @@ func TestPessimisticFitsTheSource(t *testing.T) { requireFits(t, Pessimistic) }
 // TestClientLocksFitTheSource: every mutant of the client's locks and views can be planted.
 func TestClientLocksFitTheSource(t *testing.T) { requireFits(t, ClientLocks) }
 
+// TestClientWatchesFitTheSource: every mutant of the client's watches can be planted.
+func TestClientWatchesFitTheSource(t *testing.T) { requireFits(t, ClientWatches) }
+
 // TestClientKeyspacesFitTheSource: every mutant of the client in a keyspace can be planted.
 func TestClientKeyspacesFitTheSource(t *testing.T) { requireFits(t, ClientKeyspaces) }
 

@@ -251,6 +251,19 @@ func TestClientLockMutants(t *testing.T) {
 	}
 }
 
+// TestClientWatchMutants does the same for the client's watches. Every mutant must be seen.
+func TestClientWatchMutants(t *testing.T) {
+	s := &suite{"the client's watches", "client-watch-mutants", "client_watches.go", ClientWatches, nil, []rig{
+		{name: "sequence", pkg: "./kv/client/internal/changes", run: ".", args: brief, below: []string{"kv/client/internal/changes"}},
+		{name: "model", pkg: "./kv/client/internal/watch", run: ".", args: brief, below: []string{"kv/client"}},
+		{name: "stories", pkg: "./tests/watches", run: "TestClient(Sees|InKeyspaces|Checks)", args: brief,
+			below: []string{"kv/client/internal/watch/start.go", "kv/client/internal/scope"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestClientKeyspaceMutants does the same for the client in a keyspace. Every mutant must be seen.
 func TestClientKeyspaceMutants(t *testing.T) {
 	s := &suite{"the client in a keyspace", "client-keyspace-mutants", "client_keyspaces.go", ClientKeyspaces, nil, []rig{
