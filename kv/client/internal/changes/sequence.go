@@ -33,7 +33,7 @@ type Sequence struct {
 	resolved uint64 // the time of the last Resolved, or the start
 	choosing bool   // the start is not known yet, but will not be below resolved
 	announce bool   // the start still has to be reported as Resolved
-	limit    uint64 // Until, or the end of this pass; no mark is above it
+	limit    uint64 // Until, or the end of this pass; no mark rises beyond it
 
 	buffer   buffer
 	shrinkAt int
@@ -89,9 +89,6 @@ func (s *Sequence) Apply(store uint64, r *feedpb.WatchResponse) (events []Event,
 	if s.buffer.bytes > s.shrinkAt {
 		s.limit = s.buffer.shrink(s.o.BufferBytes / 2)
 		s.shrinkAt = s.buffer.bytes + s.o.BufferBytes/2
-		for i := range s.parts {
-			s.parts[i].mark = min(s.parts[i].mark, s.limit)
-		}
 	}
 	s.join()
 	events, s.events = s.events, nil
