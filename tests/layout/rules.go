@@ -161,7 +161,7 @@ var layers = []layer{
 	{"kv/client/internal/changes", []string{"proto/feedpb"}},
 	{"kv/client/internal/watch", []string{"env", "internal/errcode", "internal/keyspace", "kv/client/internal/cache", "kv/client/internal/changes", "kv/client/internal/scope",
 		"kv/client/internal/tasks", "kv/client/internal/wire", "kv/request", "proto/feedpb"}},
-	{"kv/client", []string{"proto/feedpb", "internal/keyspace", "proto/kind", "kv/client/internal/...", "proto/topologypb", "internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "proto/codec", "internal/kvfields"}},
+	{"kv/client", []string{"proto/feedpb", "internal/keyspace", "proto/kind", "kv/client/internal/...", "internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "proto/codec", "internal/kvfields"}},
 	{"kv/internal/keptsettings", []string{"kv/internal/textsum", "internal/settingscopy"}},
 	{"kv/internal/transfers", []string{"internal/settingscopy", "internal/transferwire", "snap"}},
 	{"kv/internal/level", []string{"env", "internal/feature", "proto/kind"}},
