@@ -370,6 +370,17 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/quotas.md#a-keyspace-is-full
 
+      - alert: FlotillaBackupStalled
+        expr: max by (job, code) (flotilla_scheduler_findings{code="backup-stalled"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A continuous or incremental backup has stalled.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/backup-chains.md#a-chain-has-stalled
+
       - alert: FlotillaBackupOld
         expr: max by (job, code) (flotilla_scheduler_findings{code="backup-old"}) > 0
         for: 10m

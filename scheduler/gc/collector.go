@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -104,6 +105,9 @@ var errUnconfirmed = safepoint.Refuse(safepoint.Conflict,
 
 // Points returns the safe points. It does not block.
 func (c *Collector) Points() safepoint.Points { return c.current().Points }
+
+// Holds returns the stored holds, of which some may have expired. It does not block.
+func (c *Collector) Holds() []safepoint.Hold { return slices.Clone(c.current().Holds) }
 
 func (c *Collector) current() stored {
 	c.mu.Lock()

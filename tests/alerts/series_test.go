@@ -51,6 +51,7 @@ var histories = []struct {
 	{"a process is unsecured", "5m", "ProcessUnsecured", samples{`flotilla_scheduler_findings{job="flotilla",code="process-unsecured"}`: always1}},
 	{"the keyspaces are unknown", "5m", "KeyspacesUnknown", samples{`flotilla_scheduler_findings{job="flotilla",code="keyspaces-unknown"}`: always1}},
 	{"a keyspace is full", "5m", "KeyspaceFull", samples{`flotilla_scheduler_findings{job="flotilla",code="keyspace-full"}`: always1}},
+	{"a chain of backups has stalled", "15m", "BackupStalled", samples{`flotilla_scheduler_findings{job="flotilla",code="backup-stalled"}`: always1}},
 	{"an engine is behind", "15m", "WritesSlowed", samples{debt: "0.6x20"}},
 
 	{"an earlier leader is not healthy", "15m", "NotHealthy", samples{healthy: always0}},

@@ -207,7 +207,7 @@ var layers = []layer{
 	{"scheduler/internal/storeprobe", []string{"env", "network", "scheduler/cluster"}},
 	{"scheduler/internal/audit", []string{"internal/errcode", "scheduler/admin", "scheduler/internal/events", "scheduler/storage", "security"}},
 	{"scheduler/internal/events", []string{"env", "internal/errcode", "scheduler/admin", "scheduler/cluster", "scheduler/recovery", "scheduler/settings", "scheduler/storage"}},
-	{"scheduler/internal/finding", []string{"internal/vitals", "quantity", "scheduler/admin", "scheduler/cluster", "scheduler/gc/safepoint", "scheduler/health", "scheduler/load", "scheduler/placement"}},
+	{"scheduler/internal/finding", []string{"internal/backupreport", "internal/vitals", "quantity", "scheduler/admin", "scheduler/cluster", "scheduler/gc/safepoint", "scheduler/health", "scheduler/load", "scheduler/placement"}},
 	{"scheduler/internal/inspector", []string{"env", "internal/keyspace", "scheduler/internal/catalog", "internal/vitals", "proto/kind", "scheduler/admin", "scheduler/cluster", "scheduler/coordinator", "scheduler/gc/...", "scheduler/health",
 		"scheduler/internal/finding", "scheduler/internal/member", "scheduler/internal/plan", "scheduler/internal/transfer", "scheduler/settings"}},
 	{"scheduler/internal/storequery", []string{"env", "internal/closedpb", "internal/inspectpb", "kv/mvcc", "scheduler/admin", "scheduler/cluster", "scheduler/gc/safepoint",

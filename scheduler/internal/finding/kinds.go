@@ -60,6 +60,7 @@ var (
 	zoneShared    = &Kind{"zone-shared", admin.SeverityWarning, manual + "zones.md#plan-the-zones", 0, 0}
 	labelMissing  = &Kind{"label-missing", admin.SeverityWarning, manual + "zones.md#label-the-stores", 0, 0}
 	labelUnused   = &Kind{"label-unused", admin.SeverityWarning, manual + "zones.md#label-the-stores", 0, 0}
+	backupStalled = &Kind{"backup-stalled", admin.SeverityWarning, manual + "backup-chains.md#a-chain-has-stalled", 0, 0}
 	backupOld     = &Kind{"backup-old", admin.SeverityWarning, manual + "backup.md#run-it-every-night", 0, 0}
 
 	keyspacesUnknown   = &Kind{"keyspaces-unknown", admin.SeverityCritical, manual + "lost-scheduler.md#check-the-keyspaces-and-rights", 0, 0}
@@ -76,6 +77,6 @@ var (
 var Kinds = []*Kind{
 	noMajority, noLeader, noRegion, diskFull, inconsistent, keyspacesUnknown, keyspaceFull, unsecured,
 	noStores, storeDown, schedulerDown, short, quarantined, storeSlow, unconfirmed, drainStalled, paused, gcFailing,
-	safePointHeld, certificate, clocksDiffer, hotRegion, zoneShared, labelMissing, labelUnused, backupOld, keyspaceNearlyFull,
+	safePointHeld, certificate, clocksDiffer, hotRegion, zoneShared, labelMissing, labelUnused, backupStalled, backupOld, keyspaceNearlyFull,
 	noReports, diskLow, noBackup,
 }

@@ -55,6 +55,7 @@ func observe(s *State, fewest map[uint64]int) []observation {
 	o.hotRegions()
 	o.settings()
 	o.garbage()
+	o.chains()
 	o.backups()
 	o.catalog()
 	o.keyspaces()

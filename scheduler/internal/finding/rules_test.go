@@ -115,6 +115,20 @@ var faults = []struct {
 		}
 	}},
 	{"the backup is old", func(w *world) { w.state.Backups.Whole.Time = dawn.Add(-26 * time.Hour) }},
+	{"chains of backups are on time", func(w *world) {
+		w.holdChain(true, 2*time.Minute, 2*day)
+		w.holdChain(false, 7*day, 14*day)
+		w.blockSafePoint(w.holdChain(false, 25*time.Hour, 2*day))
+	}},
+	{"a followed chain has had a long full backup", func(w *world) { w.holdChain(true, 5*time.Hour, 2*day).Since = safepoint.Timestamp(dawn) }},
+	{"a followed chain has stalled", func(w *world) { w.holdChain(true, 4*time.Minute, 2*day) }},
+	{"a followed chain with a short hold has stalled", func(w *world) { w.holdChain(true, 0, 3*time.Minute) }},
+	{"an incremental backup is overdue", func(w *world) { w.blockSafePoint(w.holdChain(false, 26*time.Hour, 2*day)) }},
+	{"the hold of a chain has expired", func(w *world) { w.holdChain(true, 3*day, 2*day) }},
+	{"a hold without an end has the name of a chain's", func(w *world) {
+		w.blockSafePoint(w.holdChain(false, day, 0))
+		w.state.Holds[0].Expires = safepoint.Never
+	}},
 	{"only a prefix has a backup", func(w *world) { w.state.Backups = health.Backups{Partial: &health.Backup{Time: dawn}} }},
 }
 

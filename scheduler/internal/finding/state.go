@@ -23,6 +23,7 @@ type State struct {
 	Drains       []Drain
 	Pauses       []string         // as transfer.Pauses returns them
 	SafePoint    *SafePoint       // nil unless it lags, as Lags decides
+	Holds        []safepoint.Hold // some may have expired
 	Survives     []admin.Survival // failures of stores
 	Unsecured    []uint64         // the stores that cannot enforce rights, while those are on
 
@@ -52,9 +53,10 @@ type Drain struct {
 
 // SafePoint describes how far garbage collection has come.
 type SafePoint struct {
-	At      time.Time
-	Blocker *safepoint.Blocker // nil if none is known
-	Manual  bool               // rounds run only on request
+	At       time.Time
+	Blocker  *safepoint.Blocker // nil if none is known
+	Manual   bool               // rounds run only on request
+	Interval time.Duration      // between two rounds
 }
 
 // Lags reports whether a safe point is so old that versions stay twice as long as they should.

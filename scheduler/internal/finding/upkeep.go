@@ -3,6 +3,7 @@ package finding
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,11 +33,21 @@ func (o *observer) garbage() {
 		o.add(gcFailing, theCluster, "flotilla gc show", "garbage collection fails, so old versions fill the disks: %s", why)
 	}
 	p := o.SafePoint
-	if p == nil || p.Blocker == nil && (o.Health.GCFailure != "" || o.Health.Unconfirmed != "") {
+	if p == nil {
+		return
+	}
+	b := p.Blocker
+	if b != nil && o.keepsChain(safepoint.Hold(*b)) {
+		if !p.At.Before(safepoint.Time(b.At).Add(-time.Millisecond)) { // the collect point may lie just before a hold
+			return // this is intended, and a stalled chain has a finding of its own
+		}
+		b = nil
+	}
+	if b == nil && (o.Health.GCFailure != "" || o.Health.Unconfirmed != "") {
 		return // the cause has a finding of its own
 	}
 	cause, command := "it does not advance", "flotilla gc show"
-	switch b := p.Blocker; {
+	switch {
 	case b == nil && p.Manual:
 		cause, command = "moves only on request, because gc.enable is false", "flotilla gc run"
 	case b == nil:
@@ -45,22 +56,11 @@ func (o *observer) garbage() {
 	default:
 		cause = fmt.Sprintf("the %s %q holds it", b.Kind, b.Name)
 	}
-	if p.Blocker != nil && p.Manual {
+	if b != nil && p.Manual {
 		cause += ", and gc.enable is false"
 	}
-	o.add(safePointHeld, theCluster, command, "the safe point is %s old and %s, so old versions fill the disks", span(o.View.Now.Sub(p.At)), cause)
-}
-
-// maxBackupAge leaves a nightly backup two hours to finish.
-const maxBackupAge = 26 * time.Hour
-
-func (o *observer) backups() {
-	const create = "flotilla backup create URL"
-	switch b := o.Backups.Whole; {
-	case !o.Bootstrapped:
-	case b == nil:
-		o.add(noBackup, theCluster, create, "no backup of all keys has been reported")
-	case o.View.Now.Sub(b.Time) > maxBackupAge:
-		o.add(backupOld, theCluster, create, "the last backup of all keys is %s old, so check the job that creates them", span(o.View.Now.Sub(b.Time)))
+	held := o.add(safePointHeld, theCluster, command, "the safe point is %s old and %s, so old versions fill the disks", span(o.View.Now.Sub(p.At)), cause)
+	if b == nil && slices.ContainsFunc(o.Holds, o.keepsChain) {
+		held.after = twoHeartbeats + 2*p.Interval // a hold may just have moved by a day
 	}
 }

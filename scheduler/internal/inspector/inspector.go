@@ -121,7 +121,7 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 	}
 	s := &finding.State{
 		View: v, Bootstrapped: in.o.Cluster.Bootstrapped(), Health: report, Backups: in.o.Backups(v.Now),
-		Loads: in.o.Coordinator.Loads(), Drains: in.drains, SafePoint: point, Survives: in.survives, Unsecured: in.o.Unsecured(),
+		Loads: in.o.Coordinator.Loads(), Drains: in.drains, SafePoint: point, Holds: in.o.GC.Holds(), Survives: in.survives, Unsecured: in.o.Unsecured(),
 	}
 	in.addKeyspaces(s)
 	s.Pauses, _ = transfer.Pauses(v, set)
@@ -174,7 +174,7 @@ func (in *Inspector) safePoint(ctx context.Context) *finding.SafePoint {
 	if at == 0 || in.o.Cluster.Kind() != kind.Transactional {
 		return nil
 	}
-	point := &finding.SafePoint{At: safepoint.Time(at), Manual: !in.o.GCSettings.Enabled}
+	point := &finding.SafePoint{At: safepoint.Time(at), Manual: !in.o.GCSettings.Enabled, Interval: in.o.GCSettings.Interval}
 	if !finding.Lags(in.o.Env.Now(), point.At, in.o.GCSettings.Life, in.o.GCSettings.Interval) {
 		return nil
 	}
