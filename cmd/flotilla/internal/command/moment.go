@@ -3,9 +3,11 @@ package command
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/quantity"
@@ -53,9 +55,18 @@ func parseMoment(text string, local *time.Location) (Moment, error) {
 	return Moment{text: text, time: t}, err
 }
 
-// parseTime accepts RFC 3339, also without the zone, the seconds or the time of day.
+// parseTime accepts RFC 3339, also without the zone, the seconds or the time of day. After a
+// space, the zone may also be UTC or a name such as Europe/Berlin.
 func parseTime(text string, local *time.Location) (time.Time, error) {
-	text = strings.Replace(strings.ToUpper(text), " ", "T", 1)
+	words := strings.Fields(text)
+	if last := len(words) - 1; last > 0 && strings.Contains(words[0], "-") && unicode.IsLetter(rune(words[last][0])) {
+		var err error
+		if local, err = parseZone(words[last]); err != nil {
+			return time.Time{}, err
+		}
+		words = words[:last]
+	}
+	text = strings.NewReplacer(" +", "+", " -", "-", " ", "T").Replace(strings.ToUpper(strings.Join(words, " ")))
 	for _, layout := range []string{"2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
 		for _, zone := range []string{"Z07:00", "Z0700"} {
 			if t, err := time.Parse(layout+zone, text); err == nil {
@@ -74,6 +85,19 @@ func parseTime(text string, local *time.Location) (time.Time, error) {
 		return t, checkEpoch(t)
 	}
 	return time.Time{}, errors.New("not a timestamp, a time like 2026-01-31T09:30:00Z, or a time ago like 5m or 2d")
+}
+
+// parseZone rejects abbreviations, because many of them mean several zones.
+func parseZone(name string) (*time.Location, error) {
+	if slices.Contains([]string{"UTC", "GMT", "Z"}, strings.ToUpper(name)) {
+		return time.UTC, nil
+	}
+	if strings.Contains(name, "/") {
+		if zone, err := time.LoadLocation(name); err == nil {
+			return zone, nil
+		}
+	}
+	return nil, fmt.Errorf("the time zone %q is unknown or ambiguous; write UTC, an offset such as +01:00, or a name such as Europe/Berlin", name)
 }
 
 func checkEpoch(t time.Time) error {

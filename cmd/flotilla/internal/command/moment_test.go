@@ -36,6 +36,10 @@ func TestTheFormsOfAt(t *testing.T) {
 		"2026-12-01T06:00:00-0500":            ago(time.Hour),
 		"2026-12-01T12:00:00":                 ago(time.Hour),
 		"2026-12-01 12:00":                    ago(time.Hour),
+		"2026-12-01 11:00 utc":                ago(time.Hour),
+		"2026-12-01  06:00:00 -0500":          ago(time.Hour),
+		"2026-12-01 16:30 +05:30":             ago(time.Hour),
+		"2026-12-01 20:00 Asia/Tokyo":         ago(time.Hour),
 		"2026-12-01":                          ago(13 * time.Hour),
 		WallTime(noon.Add(-time.Millisecond)): ago(time.Millisecond),
 	} {
@@ -56,6 +60,10 @@ func TestTheFormsOfAt(t *testing.T) {
 		"9999-01-01":           "in the future",
 		"0001-01-01T00:00:00Z": "begin in 1970",
 		"900000h":              "begin in 1970",
+		"2026-12-01 06:00 CST": "unknown or ambiguous",
+		"2026-12-01 06:00 PM":  "unknown or ambiguous",
+		"2026-12-01 06:00 A/B": "unknown or ambiguous",
+		"10 minutes ago":       "like 5m",
 		"2026-10-25 02:30":     "add its zone",
 		"2026-03-29 02:30":     "add its zone",
 	} {
