@@ -30,6 +30,8 @@ type Verified struct {
 	Layers  int
 	Decoded bool    // the rows were read too, not only the files' checksums
 	Faults  []error // each names a file, or matches ErrWrongKey; empty if the backup is intact
+
+	Restorable []Period // as in Entry, so it ignores the faults that a listing does not show
 }
 
 // Verify reads every file of the backups at a URL, and checks that each layer continues the previous
@@ -60,6 +62,7 @@ func Verify(ctx context.Context, url string, o VerifyOptions) (results []Verifie
 			if result, err = v.verify(ctx, folder{b, e.ID}, e.survey); err != nil {
 				return nil, err
 			}
+			result.Restorable = e.Restorable
 		}
 		results, faults = append(results, result), append(faults, result.Faults...)
 	}

@@ -22,6 +22,7 @@ func Backup(con *command.Console) *cobra.Command {
 A URL is a directory or s3://bucket/prefix, and holds any number of backups. Credentials for S3
 come from the environment, as for AWS's own tools. See docs/operate/backup.md.`,
 		Example: `  flotilla backup create /mnt/backups
+  flotilla backup follow /mnt/backups
   flotilla backup verify /mnt/backups --id latest
   flotilla backup prune /mnt/backups --keep 7`,
 		Args: func(c *cobra.Command, args []string) error {
@@ -32,7 +33,7 @@ come from the environment, as for AWS's own tools. See docs/operate/backup.md.`,
 		},
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	c.AddCommand(create(con), list(con), verify(con), prune(con), keygen(con))
+	c.AddCommand(create(con), follow(con), list(con), verify(con), prune(con), release(con), keygen(con))
 	return c
 }
 
@@ -63,6 +64,14 @@ func keyspaces(names ...string) string {
 		return "keyspace " + command.Printable([]byte(names[0]))
 	}
 	return command.Count(len(names), "keyspace")
+}
+
+// withLayers names a backup, and counts its layers if it has any.
+func withLayers(id string, layers int) string {
+	if layers == 0 {
+		return "backup " + id
+	}
+	return "backup " + id + " with " + command.Count(layers, "layer")
 }
 
 // contents describes what a backup has.

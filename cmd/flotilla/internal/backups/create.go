@@ -3,7 +3,7 @@ package backups
 import (
 	"context"
 	"fmt"
-	"time"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -12,17 +12,9 @@ import (
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
-// defaultRate leaves most of even a small cluster to its applications.
-const defaultRate = 8 << 20
-
 func create(con *command.Console) *cobra.Command {
-	var (
-		f      command.Flags
-		j      job
-		o      backup.CreateOptions
-		prefix string
-		files  []string
-	)
+	var s source
+	var incremental bool
 	c := &cobra.Command{
 		Use:   "create URL",
 		Short: "Back up a running cluster",
@@ -35,52 +27,87 @@ only an administrator can back up the whole cluster.
 A backup of transactional keys shows one moment. A backup of raw keys does not: each key has
 a value that it held at some time during the backup.
 
-If the command is interrupted, run it again within the time of --hold, and it continues.`,
+With --incremental, the command adds a layer with the changes since its last run, and flotilla
+restore --at can then restore the times in between. It leaves a hold, which keeps old versions on
+the stores until the next run, for at most --chain-hold. Without that hold it begins with a full
+backup. flotilla backup release ends the hold. See docs/operate/backup-chains.md.
+
+If a full backup is interrupted, run it again within the time of --hold, and it continues.`,
 		Example: `  flotilla backup create /mnt/backups
+  flotilla backup create /mnt/backups --incremental
   flotilla backup create /mnt/shop --keyspace shop
   flotilla backup create s3://backups/flotilla --recipients-file backup.pub --rate-limit 100MiB`,
 		Args: cobra.ExactArgs(1),
 	}
-	f.Add(c)
-	f.RemoveTimeLimit(c)
-	j.rate.Size = defaultRate
-	j.addWithState(c)
-	c.Flags().Var((*command.KeyspaceName)(&o.Keyspace), "keyspace", "copy only this keyspace, with its raw and its transactional keys")
-	c.Flags().StringVar(&prefix, "prefix", "", "copy only the keys with this prefix")
-	c.Flags().StringArrayVar(&o.Recipients, "recipient", nil, "encrypt for this public key of age; may be repeated")
-	c.Flags().StringArrayVar(&files, "recipients-file", nil, "encrypt for the public keys in this file; may be repeated")
-	c.Flags().DurationVar(&o.HoldFor, "hold", backup.DefaultHold, "how long an interrupted backup can be continued, and keeps old versions")
-	c.RunE = func(c *cobra.Command, args []string) (err error) {
-		noteIgnoredVariable(con, c)
-		if o.HoldFor < time.Second {
-			return command.Usage(fmt.Errorf("--hold %v is less than a second", o.HoldFor))
-		}
-		if o.Prefix, err = command.ParseBytes(prefix); err != nil {
+	s.addFlags(c)
+	c.Flags().BoolVar(&incremental, "incremental", false, "copy only the changes since the last run, and keep old versions until the next")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if err := s.parse(con, c); err != nil {
 			return err
 		}
-		keys, err := readKeys("--recipients-file", files)
-		if err != nil {
-			return err
+		if incremental {
+			return createIncremental(con, &s, args[0])
 		}
-		o.Recipients = append(o.Recipients, keys...)
-		var info backup.Info
-		if err := f.WithTarget(func(ctx context.Context, t command.Target) error {
-			return j.run(con, &f.Format, func(shared backup.Options) (err error) {
-				o.Options = shared
-				info, err = backup.Create(ctx, clusterAt(t), args[0], o)
-				return err
-			})
-		}); err != nil {
-			return err
+		if i := slices.IndexFunc(chainFlags, c.Flags().Changed); i >= 0 {
+			return command.Usage(fmt.Errorf("--%s needs --incremental", chainFlags[i]))
 		}
-		if info.Keys == 0 {
-			con.Notef("the backup has no keys: check --scheduler, --keyspace and --prefix")
-		} else if info.Kind == kind.Raw {
-			con.Notef("a backup of raw keys is not one moment: each key has a value that it held while the backup ran")
-		}
-		return con.PrintResult(&f.Format, jsonOf(info), func() {
-			con.Printf("created backup %s: %s, stored in %s\n", info.ID, contents(info), size(info.StoredBytes))
-		})
+		return createFull(con, &s, args[0])
 	}
 	return c
+}
+
+func createFull(con *command.Console, s *source, url string) error {
+	var info backup.Info
+	if err := s.copy(con, func(ctx context.Context, cluster backup.Cluster, o backup.ChainOptions) (err error) {
+		info, err = backup.Create(ctx, cluster, url, o.CreateOptions)
+		return err
+	}); err != nil {
+		return err
+	}
+	noteContents(con, info)
+	return con.PrintResult(&s.Format, jsonOf(info), func() { printCreated(con, info) })
+}
+
+func createIncremental(con *command.Console, s *source, url string) error {
+	var added backup.Added
+	if err := s.copy(con, func(ctx context.Context, cluster backup.Cluster, o backup.ChainOptions) (err error) {
+		added, err = backup.CreateIncremental(ctx, cluster, url, o)
+		return err
+	}); err != nil {
+		return err
+	}
+	defer noteHold(con, added)
+	return printAdded(con, &s.Format, added)
+}
+
+func noteContents(con *command.Console, info backup.Info) {
+	if info.Keys == 0 {
+		con.Notef("the backup has no keys: check --scheduler, --keyspace and --prefix")
+	} else if info.Kind == kind.Raw {
+		con.Notef("a backup of raw keys is not one moment: each key has a value that it held while the backup ran")
+	}
+}
+
+func printCreated(con *command.Console, info backup.Info) {
+	con.Printf("created backup %s: %s, stored in %s\n", info.ID, contents(info), size(info.StoredBytes))
+}
+
+// addedJSON is the output of create --incremental, and a line of that of follow.
+type addedJSON struct {
+	backup.Added
+	Backup infoJSON `json:"backup"`
+}
+
+func printAdded(con *command.Console, f *command.Format, a backup.Added) error {
+	if a.Layer == 0 {
+		noteContents(con, a.Backup)
+	}
+	return con.PrintResult(f, addedJSON{a, jsonOf(a.Backup)}, func() {
+		if a.Layer == 0 {
+			printCreated(con, a.Backup)
+			return
+		}
+		con.Printf("added layer %d to backup %s: %s up to %s, stored in %s\n",
+			a.Layer, a.Backup.ID, command.Count(int(a.Changes), "change"), command.WallTime(a.Time), size(a.StoredBytes))
+	})
 }

@@ -1,5 +1,6 @@
 // Package backups implements the commands backup and restore, on package backup.
 //
 // Each subcommand has its own file. job.go has the flags and the progress that the long ones share,
-// and keys.go reads and creates the files of encryption keys.
+// source.go has the flags of create and follow, and keys.go reads and creates the files of
+// encryption keys.
 package backups

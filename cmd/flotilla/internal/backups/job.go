@@ -20,6 +20,8 @@ type job struct {
 	parallel int
 	rate     command.RateLimit
 	stateDir string
+
+	progress *command.Progress // during run
 }
 
 func (j *job) add(c *cobra.Command, rateOf string) {
@@ -41,6 +43,7 @@ func (j *job) run(con *command.Console, f *command.Format, do func(backup.Option
 	defer command.LimitMemory(int64(j.parallel) * memoryPerFile)()
 	p := con.StartProgress(f)
 	defer p.Stop()
+	j.progress = p
 	return do(backup.Options{
 		Parallel: j.parallel, Rate: int64(j.rate.Size), StateDir: j.stateDir,
 		Progress: func(s backup.Progress) { p.Set(s.Step, s.Keys, s.Bytes, s.TotalBytes) },

@@ -17,12 +17,17 @@ type entryJSON struct {
 	infoJSON
 	State backup.State `json:"state"`
 	Error string       `json:"error,omitempty"`
+
+	Layers     int             `json:"layers,omitempty"`
+	LayerBytes uint64          `json:"layer_bytes,omitempty"`
+	Restorable []backup.Period `json:"restorable,omitempty"`
 }
 
 func entriesJSON(entries []backup.Entry) []entryJSON {
 	all := make([]entryJSON, len(entries))
 	for i, e := range entries {
-		if all[i] = (entryJSON{infoJSON: jsonOf(e.Info), State: e.State}); e.Err != nil {
+		all[i] = entryJSON{infoJSON: jsonOf(e.Info), State: e.State, Layers: e.Layers, LayerBytes: e.LayerBytes, Restorable: e.Restorable}
+		if e.Err != nil {
 			all[i].Error = e.Err.Error()
 		}
 	}
@@ -35,7 +40,9 @@ func list(con *command.Console) *cobra.Command {
 		Use:   "list URL",
 		Short: "List the backups at a URL",
 		Long: `List the backups at URL, the oldest first. A backup is complete if its manifest is intact, and all
-its files have their sizes. Only flotilla backup verify reads those files.`,
+its files have their sizes. Only flotilla backup verify reads those files.
+
+For each chain, a second table shows the times that flotilla restore --at can restore.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			return command.Interruptible(func(ctx context.Context) error {
@@ -65,11 +72,12 @@ func printEntries(con *command.Console, entries []backup.Entry) {
 		row := table.Row{e.ID, e.State, "", "", "", "", size(e.StoredBytes), ""}
 		if e.Kind != "" {
 			encrypted := map[bool]string{true: "yes", false: "no"}[e.Encrypted]
-			row = table.Row{e.ID, e.State, e.ClusterID, e.Kind, command.Abridged(command.Printable(e.Prefix)), e.Keys, size(e.StoredBytes), encrypted}
+			row = table.Row{e.ID, e.State, e.ClusterID, e.Kind, command.Abridged(command.Printable(e.Prefix)), e.Keys, size(e.StoredBytes + e.LayerBytes), encrypted}
 		}
 		t.AppendRow(append(row, keyspaceCell(e.Info))[:len(head)])
 	}
 	t.Render()
+	printChains(con, entries)
 	for _, e := range entries {
 		if e.Err != nil {
 			con.Notef("%v", e.Err)
@@ -77,6 +85,25 @@ func printEntries(con *command.Console, entries []backup.Entry) {
 		if len(e.OmittedKeyspaces) > 0 {
 			con.Notef("backup %s lacks what was created or deleted while it ran: %s", e.ID, keyspaces(e.OmittedKeyspaces...))
 		}
+	}
+}
+
+// printChains prints a row for each period that a chain can restore.
+func printChains(con *command.Console, entries []backup.Entry) {
+	t := command.NewTable(con.Out, "chain", "layers", "restorable from", "to")
+	for _, e := range entries {
+		if !e.Chain {
+			continue
+		}
+		first := table.Row{e.ID, e.Layers}
+		for _, p := range e.Restorable {
+			t.AppendRow(append(first, command.WallTime(p.From), command.WallTime(p.To)))
+			first = table.Row{"", ""}
+		}
+	}
+	if t.Length() > 0 {
+		con.Printf("\n")
+		t.Render()
 	}
 }
 

@@ -19,7 +19,9 @@ func prune(con *command.Console) *cobra.Command {
 		Short: "Remove old backups",
 		Long: `Remove all but the newest N complete backups of each cluster, keyspace and prefix at URL, and the
 incomplete backups that have had no new file for a day. Other files stay, and so does a backup whose
-manifest is unreadable. The command does not read the rows, so verify the newest backup first.`,
+manifest is unreadable. The command does not read the rows, so verify the newest backup first.
+
+A chain counts as one backup, and is removed with all its layers or not at all.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if !c.Flags().Changed("keep") {
@@ -46,7 +48,7 @@ func printRemoved(con *command.Console, removed []backup.Entry, dryRun bool) {
 		verb = "would remove"
 	}
 	for _, e := range removed {
-		con.Printf("%s backup %s (%s, %s)\n", verb, e.ID, e.State, size(e.StoredBytes))
+		con.Printf("%s %s (%s, %s)\n", verb, withLayers(e.ID, e.Layers), e.State, size(e.StoredBytes+e.LayerBytes))
 	}
 	if len(removed) == 0 {
 		con.Printf("no backup is old enough to be removed\n")

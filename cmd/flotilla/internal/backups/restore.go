@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -19,6 +20,11 @@ type restoredJSON struct {
 	Expired         uint64   `json:"expired_keys"`
 	SettingsApplied bool     `json:"settings_applied"`
 	Keyspaces       []string `json:"keyspaces,omitempty"`
+
+	// The moment that was restored.
+	Time      time.Time `json:"time"`
+	Timestamp uint64    `json:"timestamp,string,omitempty"`
+	Layers    int       `json:"layers,omitempty"`
 }
 
 // Restore returns the command restore.
@@ -27,6 +33,7 @@ func Restore(con *command.Console) *cobra.Command {
 		f                command.Flags
 		j                job
 		o                backup.RestoreOptions
+		at               command.Moment
 		prefix, toPrefix string
 		files            []string
 	)
@@ -36,12 +43,16 @@ func Restore(con *command.Console) *cobra.Command {
 		Long: `Load the newest backup at URL into a cluster of any size and engine, and compare the result with
 the backup. The range of the restored keys must be empty, and unused until the command has ended.
 
+A chain is restored up to its last layer, or up to --at. flotilla backup list shows the possible
+times. A time without a zone is in this machine's zone, and a time ago is by this machine's clock.
+
 A backup of the whole cluster brings back its keyspaces, quotas and grants, which needs an
 administrator. The command never turns rights on. With --keyspace it loads only keys, into a
 keyspace that exists.
 
 If the command is interrupted, run it again, and it continues. See docs/operate/restore.md.`,
 		Example: `  flotilla restore /mnt/backups
+  flotilla restore /mnt/backups --at "2026-01-31 09:30 UTC"
   flotilla restore s3://backups/flotilla --identity backup.key --apply-settings
   flotilla restore /mnt/backups --from-keyspace shop --keyspace shop-yesterday
   flotilla restore /mnt/backups --prefix order/ --to-prefix yesterday/order/`,
@@ -52,6 +63,8 @@ If the command is interrupted, run it again, and it continues. See docs/operate/
 	j.addWithState(c)
 	addIdentityFlag(c, &files)
 	c.Flags().StringVar(&o.ID, "id", "", "restore this backup instead of the newest")
+	c.Flags().Var(&at, "at", "restore the data of this moment: a time (2026-01-31T09:30:00Z), a time ago (5m) or a timestamp")
+	c.Flags().BoolVar(&o.OldRawKeys, "old-raw-keys", false, "accept that the raw keys of a chain are those of its full backup")
 	c.Flags().Var((*command.KeyspaceName)(&o.Keyspace), "keyspace", "restore into this keyspace; of a backup of all keyspaces, only the one with this name")
 	c.Flags().Var((*command.KeyspaceName)(&o.FromKeyspace), "from-keyspace", "restore only this keyspace of the backup")
 	c.Flags().BoolVar(&o.FromOutside, "from-outside", false, "restore only the keys that were outside all keyspaces")
@@ -69,6 +82,10 @@ If the command is interrupted, run it again, and it continues. See docs/operate/
 		if err != nil {
 			return err
 		}
+		timestamp, wall := at.Absolute(time.Now())
+		if o.AtTimestamp, o.At = uint64(timestamp), wall; !wall.IsZero() {
+			con.Notef("--at is %s", inBothZones(wall))
+		}
 		var r backup.Restored
 		if err := f.WithTarget(func(ctx context.Context, t command.Target) error {
 			return j.run(con, &f.Format, func(shared backup.Options) (err error) {
@@ -82,14 +99,22 @@ If the command is interrupted, run it again, and it continues. See docs/operate/
 		if r.Keys+r.Expired == 0 && len(o.Prefix) > 0 {
 			return command.NotFound("keys with the prefix " + command.Printable(o.Prefix) + " in backup " + r.Backup.ID)
 		}
-		result := restoredJSON{jsonOf(r.Backup), r.Keys, r.Bytes, r.Expired, o.ApplySettings, r.Keyspaces}
+		result := restoredJSON{jsonOf(r.Backup), r.Keys, r.Bytes, r.Expired, o.ApplySettings, r.Keyspaces, r.Time, r.Timestamp, r.Layers}
 		return con.PrintResult(&f.Format, result, func() { printRestored(con, result) })
 	}
 	return c
 }
 
+// inBothZones formats a time so that the user notices a wrong zone.
+func inBothZones(t time.Time) string {
+	if _, offset := t.Local().Zone(); offset == 0 {
+		return command.WallTime(t)
+	}
+	return command.WallTime(t) + ", or " + t.UTC().Format(time.DateTime) + " UTC"
+}
+
 func printRestored(con *command.Console, r restoredJSON) {
-	con.Printf("restored backup %s of %s: %s; the cluster matches it\n", r.Backup.ID, command.WallTime(r.Backup.Time), amount(r.Keys, r.Bytes))
+	con.Printf("restored backup %s of %s: %s; the cluster matches it\n", r.Backup.ID, command.WallTime(r.Time), amount(r.Keys, r.Bytes))
 	if len(r.Keyspaces) > 0 {
 		con.Printf("restored %s\n", keyspaces(r.Keyspaces...))
 	}

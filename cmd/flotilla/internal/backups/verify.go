@@ -15,6 +15,8 @@ type verifiedJSON struct {
 	infoJSON
 	Decoded bool     `json:"decoded"`
 	Faults  []string `json:"faults"`
+	Layers  int      `json:"layers,omitempty"`
+	Gaps    []gap    `json:"gaps,omitempty"`
 }
 
 func verify(con *command.Console) *cobra.Command {
@@ -27,7 +29,9 @@ func verify(con *command.Console) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "verify URL",
 		Short: "Check that backups are intact",
-		Long: `Read every file of the backups at URL, and name those that are damaged or missing.
+		Long: `Read every file of the backups at URL, and name those that are damaged or missing. In a chain,
+each layer must also continue the one before it. Times that no layer has recorded, such as those
+between two chains, are shown as gaps, and do not fail the check.
 
 The command compares the files' checksums, and decodes all rows. For the rows of an encrypted backup
 it needs --identity.`,
@@ -52,9 +56,9 @@ it needs --identity.`,
 		if len(results) == 0 {
 			return err
 		}
-		all := make([]verifiedJSON, len(results))
+		all, covered := make([]verifiedJSON, len(results)), coverage{}
 		for i, r := range results {
-			all[i] = verifiedJSON{jsonOf(r.Info), r.Decoded, []string{}}
+			all[i] = verifiedJSON{jsonOf(r.Info), r.Decoded, []string{}, r.Layers, covered.add(r.Info, r.Restorable)}
 			for _, fault := range r.Faults {
 				all[i].Faults = append(all[i].Faults, fault.Error())
 			}
@@ -73,9 +77,12 @@ func printVerified(con *command.Console, results []verifiedJSON) {
 				con.Printf("  %s\n", fault)
 			}
 		case r.Decoded:
-			con.Printf("backup %s is intact: %s\n", r.ID, contents(r.Info))
+			con.Printf("%s is intact: %s\n", withLayers(r.ID, r.Layers), contents(r.Info))
 		default:
-			con.Printf("backup %s is intact: all checksums match; its rows were not decrypted\n", r.ID)
+			con.Printf("%s is intact: all checksums match; its rows were not decrypted\n", withLayers(r.ID, r.Layers))
+		}
+		for _, g := range r.Gaps {
+			con.Printf("  gap: the times between %s and %s cannot be restored\n", command.WallTime(g.After), command.WallTime(g.Before))
 		}
 	}
 }

@@ -129,5 +129,14 @@ func (m *Moment) At(now client.Timestamp) client.Timestamp {
 	return min(client.TimestampOf(now.Time().Add(-m.ago)), now)
 }
 
+// Absolute returns either the moment's timestamp or its time, for a command that asks no cluster for
+// the present. Both are zero without the flag.
+func (m *Moment) Absolute(now time.Time) (client.Timestamp, time.Time) {
+	if m.Given() && m.timestamp == 0 && m.time.IsZero() {
+		return 0, now.Add(-m.ago).Truncate(time.Millisecond)
+	}
+	return m.timestamp, m.time
+}
+
 // WallTime formats a time so that --at accepts it.
 func WallTime(t time.Time) string { return t.Local().Format("2006-01-02T15:04:05.000Z07:00") }

@@ -82,6 +82,15 @@ func (p *Progress) Notef(format string, args ...any) {
 	p.con.Notef(format, args...)
 }
 
+// EndStep removes the bar, and calls show, which may print. Nothing is drawn until the next Set.
+func (p *Progress) EndStep(show func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.erase()
+	p.step = step{}
+	show()
+}
+
 // Stop removes the bar.
 func (p *Progress) Stop() {
 	close(p.stop)

@@ -1,0 +1,73 @@
+package backups
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/backup"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+)
+
+// defaultRate leaves most of even a small cluster to its applications.
+const defaultRate = 8 << 20
+
+// chainFlags are the flags that mean nothing to a backup without layers.
+var chainFlags = []string{"new-chain", "full-every", "chain-hold"}
+
+// source holds the flags of create and follow, which say what is copied and how.
+type source struct {
+	command.Flags
+	job
+	options backup.ChainOptions
+	prefix  string
+	files   []string
+}
+
+func (s *source) addFlags(c *cobra.Command) {
+	s.Add(c)
+	s.RemoveTimeLimit(c)
+	s.rate.Size = defaultRate
+	s.addWithState(c)
+	flags, o := c.Flags(), &s.options
+	flags.Var((*command.KeyspaceName)(&o.Keyspace), "keyspace", "copy only this keyspace, with its raw and its transactional keys")
+	flags.StringVar(&s.prefix, "prefix", "", "copy only the keys with this prefix")
+	flags.StringArrayVar(&o.Recipients, "recipient", nil, "encrypt for this public key of age; may be repeated")
+	flags.StringArrayVar(&s.files, "recipients-file", nil, "encrypt for the public keys in this file; may be repeated")
+	flags.DurationVar(&o.HoldFor, "hold", backup.DefaultHold, "how long an interrupted full backup can be continued, and keeps old versions")
+	flags.BoolVar(&o.NewChain, "new-chain", false, "begin a new chain with a full backup now")
+	flags.DurationVar(&o.FullEvery, "full-every", backup.DefaultFullEvery, "age of a chain at which a new one begins")
+	flags.DurationVar(&o.HoldChainFor, "chain-hold", backup.DefaultChainHold, "how long a chain waits for its next layer, and keeps old versions")
+}
+
+// parse checks the flags, and completes the options.
+func (s *source) parse(con *command.Console, c *cobra.Command) (err error) {
+	noteIgnoredVariable(con, c)
+	o := &s.options
+	for _, f := range []struct {
+		name  string
+		value time.Duration
+	}{{"hold", o.HoldFor}, {"full-every", o.FullEvery}, {"chain-hold", o.HoldChainFor}} {
+		if f.value < time.Second {
+			return command.Usage(fmt.Errorf("--%s %v is less than a second", f.name, f.value))
+		}
+	}
+	if o.Prefix, err = command.ParseBytes(s.prefix); err != nil {
+		return err
+	}
+	keys, err := readKeys("--recipients-file", s.files)
+	o.Recipients = append(o.Recipients, keys...)
+	return err
+}
+
+// copy calls do with the cluster and the options that the flags select.
+func (s *source) copy(con *command.Console, do func(context.Context, backup.Cluster, backup.ChainOptions) error) error {
+	return s.WithTarget(func(ctx context.Context, t command.Target) error {
+		return s.run(con, &s.Format, func(shared backup.Options) error {
+			s.options.Options = shared
+			return do(ctx, clusterAt(t), s.options)
+		})
+	})
+}
