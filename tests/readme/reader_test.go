@@ -235,7 +235,7 @@ func (r *reader) runOnce(script string) (string, error) {
 // localCluster names the process of dev or demo.
 const localCluster = "local cluster"
 
-var server = regexp.MustCompile(`(?m)^(?:bin/)?flotilla (scheduler|store|dev|demo|console)\b`)
+var server = regexp.MustCompile(`(?m)^(?:bin/)?flotilla (scheduler|store|dev|demo|console|backup follow)\b`)
 
 // begun is what a process prints when the reader may go on. The ids of stores follow that order,
 // and what is typed after dev or demo must work at once.
@@ -245,6 +245,8 @@ var begun = map[string]string{
 	"dev":       `{"ready":true`,
 	"demo":      "Ctrl-C stops the cluster",
 	"console":   "Ctrl-C stops the console",
+
+	"backup follow": "a hold keeps old versions",
 }
 
 // start types a block whose last command keeps running.
