@@ -348,6 +348,10 @@ bench-large: build ## a store of 3 GB and of 30 GB: what a start, a scan, a spli
 bench-backup: build ## backup, restore and import against scans and puts, and their cost at 1 GiB and 10 GiB (an hour, 35 GB of disk; BENCH_FLAGS="-parts rates")
 	$(GO) run ./tests/bench backup -flotilla $(BIN) $(BENCH_FLAGS)
 
+.PHONY: bench-chains
+bench-chains: build ## an incremental backup with 1 % changed against a full one, and the data at risk with backup follow (2 minutes; BENCH_FLAGS="-engine pebble")
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/backups -run TestFigures -figures $(BENCH_FLAGS)
+
 .PHONY: bench-locks
 bench-locks: build ## 1,000 clients on one locked key against one, the time to report a deadlock, and late time-outs (2 minutes; BENCH_FLAGS="-pairs 3 -duration 5s")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/lockwaits -run TestFigures -figures $(BENCH_FLAGS)

@@ -31,10 +31,11 @@ func TestMain(m *testing.M) {
 // site is a cluster of one store with TLS and roles. Its commands have only a client's certificate.
 type site struct {
 	bulk.Cluster
-	t      *testing.T
-	ctx    context.Context
-	binary string
-	env    []string
+	t       *testing.T
+	ctx     context.Context
+	cluster *process.Cluster
+	binary  string
+	env     []string
 }
 
 func newSite(t *testing.T, transactional bool, engine string, env ...string) *site {
@@ -48,24 +49,29 @@ func newSite(t *testing.T, transactional bool, engine string, env ...string) *si
 		require.NoError(t, dir.Add(string(role)+"-1", role, nil, 24*time.Hour))
 		return dir.Config(string(role) + "-1")
 	}
-	c, err := process.StartCluster(ctx, process.ClusterOptions{Binary: binary, Dir: t.TempDir(), Stores: 1, Engine: engine,
+	c, err := process.StartCluster(ctx, process.ClusterOptions{Binary: binary, Dir: t.TempDir(), Stores: 1, Engine: engine, Env: env,
 		Certificates: &process.Certificates{Scheduler: issue(authority.Scheduler), Store: issue(authority.Store), Admin: issue(authority.Admin)}})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Kill() })
 
 	tls := issue(authority.Client)
-	s := &site{t: t, ctx: ctx, binary: binary, env: slices.Concat(os.Environ(), env, []string{
+	s := &site{t: t, ctx: ctx, cluster: c, binary: binary, env: slices.Concat(os.Environ(), env, []string{
 		"XDG_STATE_HOME=" + t.TempDir(), "FLOTILLA_SCHEDULER=" + c.Scheduler.Address,
 		"FLOTILLA_SECURITY_CA_PATH=" + tls.CAPath, "FLOTILLA_SECURITY_CERT_PATH=" + tls.CertPath, "FLOTILLA_SECURITY_KEY_PATH=" + tls.KeyPath,
 	})}
-	s.Transactional = transactional
-	s.Scheduler, err = scheduler.New(ctx, c.Endpoints(), scheduler.Options{TLS: &tls})
-	require.NoError(t, err)
-	t.Cleanup(s.Scheduler.Close)
-	s.KV, err = client.Dial(ctx, c.Endpoints(), &tls, client.Options{})
-	require.NoError(t, err)
-	t.Cleanup(s.KV.Close)
+	s.connect(transactional, &tls)
 	return s
+}
+
+func (s *site) connect(transactional bool, tls *security.TLS) {
+	var err error
+	s.Transactional = transactional
+	s.Scheduler, err = scheduler.New(s.ctx, s.cluster.Endpoints(), scheduler.Options{TLS: tls})
+	require.NoError(s.t, err)
+	s.t.Cleanup(s.Scheduler.Close)
+	s.KV, err = client.Dial(s.ctx, s.cluster.Endpoints(), tls, client.Options{})
+	require.NoError(s.t, err)
+	s.t.Cleanup(s.KV.Close)
 }
 
 func bothKinds(t *testing.T, test func(t *testing.T, transactional bool)) {
