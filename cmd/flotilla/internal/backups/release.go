@@ -24,7 +24,7 @@ func release(con *command.Console) *cobra.Command {
 		Long: `Release the holds of this cluster's chains at URL, so that garbage collection can delete the old
 versions. The chains stay restorable. Stop their jobs first, because each run takes a hold again.
 
-If the files are gone, find the hold with flotilla gc show, and end it with flotilla gc release.`,
+If the files are gone, give --id. flotilla gc show has the id in the name of the hold.`,
 		Args: cobra.ExactArgs(1),
 	}
 	f.Add(c)
