@@ -7,7 +7,7 @@ import (
 )
 
 // Follow returns an engine whose changes n notes. Unlike engine.Follow it reports a change before making
-// it. So whoever finds that a lock is gone, in memory or in the engine, also finds its version noted.
+// it. So a watch that finds that a lock is gone, in memory or in the engine, also finds its version noted.
 func (n *Notes) Follow(e engine.Engine) engine.Engine {
 	f := &followed{e, n}
 	if t, ok := e.(tables); ok {

@@ -208,7 +208,7 @@ type WatchResponse struct {
 	Resolved uint64 `protobuf:"varint,3,opt,name=resolved,proto3" json:"resolved,omitempty"`
 	Requests uint64 `protobuf:"varint,4,opt,name=requests,proto3" json:"requests,omitempty"`
 	// Locks that have held a mark back for over a second. If a lock's client has died, the mark advances
-	// only when somebody resolves the lock, as any read of its key does.
+	// only when a client resolves the lock, as any read of its key does.
 	Locks []*Lock `protobuf:"bytes,5,rep,name=locks,proto3" json:"locks,omitempty"`
 	// Set in the first response.
 	ClusterId     uint64 `protobuf:"varint,6,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
