@@ -73,6 +73,9 @@ func TestKeyspaceRoutesFitTheSource(t *testing.T) { requireFits(t, KeyspaceRoute
 // TestWatchFitsTheSource: every mutant of the watch can be planted.
 func TestWatchFitsTheSource(t *testing.T) { requireFits(t, Watch) }
 
+// TestWatchCommandFitsTheSource: every mutant of kv watch and the example cache can be planted.
+func TestWatchCommandFitsTheSource(t *testing.T) { requireFits(t, WatchCommand) }
+
 // TestPlansFitTheSource: every mutant of plans can be planted.
 func TestPlansFitTheSource(t *testing.T) { requireFits(t, Plans) }
 

@@ -406,6 +406,17 @@ func TestFindingMutants(t *testing.T) {
 	}
 }
 
+// TestWatchCommandMutants does the same for kv watch and the example cache. Every mutant must be seen.
+func TestWatchCommandMutants(t *testing.T) {
+	s := &suite{"kv watch", "feed-mutants", "watch_command.go", WatchCommand, nil, []rig{
+		{name: "unit", pkg: "./cmd/flotilla/internal/data", run: "TestWatch", args: brief, below: []string{"cmd"}},
+		{name: "unit", pkg: "./examples/cache", run: ".", args: brief, below: []string{"examples"}},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestTransferMutants does the same for transfers. Every mutant must be seen.
 func TestTransferMutants(t *testing.T) {
 	s := &suite{"transfers", "transfer-mutants", "transfers.go", Transfers, nil, []rig{
