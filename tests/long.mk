@@ -90,8 +90,8 @@ upgrade: build ## rolling upgrades under load from both releases, and to the nex
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -v ./tests/upgrade $(UPGRADE_FLAGS)
 
 .PHONY: chaos
-chaos: build ## processes under sixteen writers: 30 times kill -9; five stores killed, stopped and cut off for 60 s; one history of transactions; two backups
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -cycles 30 -chaos 60s -histories 1 -backups 2 -strangers cgv207 $(CHAOS_FLAGS)
+chaos: build ## processes under sixteen writers: 30 times kill -9; five stores killed, stopped and cut off for 60 s; one history of transactions; two backups; watches and backup follow for 60 s
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -cycles 30 -chaos 60s -histories 1 -backups 2 -watch 60s -strangers cgv207 $(CHAOS_FLAGS)
 
 .PHONY: backup
 backup: build ## ten backups of a bank under the faults of chaos, on each engine; backup and restore killed at every file; large values; 1,000 keyspaces (8 minutes)
@@ -191,7 +191,7 @@ txn-sim-mutants: ## plants bugs of locks and closed times that the simulation mu
 
 .PHONY: feed-mutants
 feed-mutants: ## plants bugs in the change feed, for its tests and the simulation (3 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestFeedMutants ./tests/mutants $(MUTANTS_FLAGS)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run 'TestFeedMutants|TestWatchCommandMutants' ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: catalog-mutants
 catalog-mutants: ## the same for the creation, drop and recovery of keyspaces (3 minutes)

@@ -44,17 +44,9 @@ func TestBackupUnderChaos(t *testing.T) {
 		t.Skip("needs -backups; make chaos and make backup set it")
 	}
 	t.Parallel()
-	o := chaosCluster()
-	o.Dir, o.Env = t.TempDir(), []string{"FLOTILLA_GC_LIFE_TIME=1s", "FLOTILLA_GC_RUN_INTERVAL=300ms", "FLOTILLA_GC_POLL_INTERVAL=" + storePoll.String()}
-	s := newStage(t, o, *seed)
-	layout := Layout{Fewest: 8, Most: 20}
-	for i := 10; i < bankAccounts; i += 10 {
-		layout.Borders = append(layout.Borders, mvcc.EncodeKey(bankKey(i)))
-	}
-	transfers, stopTellers := openBank(t, s)
-	orders, err := layout.StartOrders(within(t, 30*time.Second), s.Cluster, *seed)
-	check(t, err)
-	t.Cleanup(orders.End)
+	s := newBankStage(t)
+	transfers, stopTellers := openBank(t, s, bankAccounts)
+	orders := orderBank(t, s, bankAccounts)
 
 	dir, options := t.TempDir(), backup.Options{Rate: 80 << 10, StateDir: t.TempDir()}
 	address := backup.Cluster{Endpoints: s.Endpoints(), ConnectTimeout: time.Minute}
@@ -83,13 +75,7 @@ func TestBackupUnderChaos(t *testing.T) {
 		_, err := backup.Restore(ctx, address, dir, backup.RestoreOptions{Options: options, ToPrefix: []byte("copy/")})
 		return err
 	})
-	collected := 0
-	check(t, process.Poll(within(t, time.Minute), storePoll, func() error { // a store's counters begin at its last start
-		if collected = s.sumOf(t, "flotilla_gc_deleted_rows_total{"); collected == 0 {
-			return errors.New("no version was collected")
-		}
-		return nil
-	}))
+	collected := s.awaitCollectedRows(t)
 	audit(t, dial(t, s.Cluster, client.Options{}), "copy")
 	stopTellers()
 	orders.End()
@@ -98,10 +84,39 @@ func TestBackupUnderChaos(t *testing.T) {
 	auditBackups(t, dir, ids)
 }
 
+// newBankStage starts the cluster of TestChaos, with versions that live for one second.
+func newBankStage(t *testing.T) *stage {
+	o := chaosCluster()
+	o.Dir, o.Env = t.TempDir(), []string{"FLOTILLA_GC_LIFE_TIME=1s", "FLOTILLA_GC_RUN_INTERVAL=300ms", "FLOTILLA_GC_POLL_INTERVAL=" + storePoll.String()}
+	return newStage(t, o, *seed)
+}
+
+// orderBank splits, merges and moves the regions of the accounts.
+func orderBank(t *testing.T, s *stage, accounts int) *Orders {
+	layout := Layout{Fewest: 8, Most: 20}
+	for i := accounts / 200; i < accounts; i += accounts / 200 {
+		layout.Borders = append(layout.Borders, mvcc.EncodeKey(bankKey(i)))
+	}
+	orders, err := layout.StartOrders(within(t, 30*time.Second), s.Cluster, *seed)
+	check(t, err)
+	t.Cleanup(orders.End)
+	return orders
+}
+
+func (s *stage) awaitCollectedRows(t *testing.T) (collected int) {
+	check(t, process.Poll(within(t, time.Minute), storePoll, func() error { // a store's counters begin at its last start
+		if collected = s.sumOf(t, "flotilla_gc_deleted_rows_total{"); collected == 0 {
+			return errors.New("no version was collected")
+		}
+		return nil
+	}))
+	return collected
+}
+
 // openBank creates the accounts, and starts tellers that use all commit protocols.
-func openBank(t *testing.T, s *stage) (transfers *atomic.Int64, stop func()) {
+func openBank(t *testing.T, s *stage, accounts int) (transfers *atomic.Int64, stop func()) {
 	check(t, dial(t, s.Cluster, client.Options{}).Update(within(t, time.Minute), func(tx *client.Tx) (err error) {
-		for i := range bankAccounts {
+		for i := range accounts {
 			err = errors.Join(err, tx.Put(bankKey(i), bankValue(bankBalance)))
 		}
 		return err
@@ -113,8 +128,8 @@ func openBank(t *testing.T, s *stage) (transfers *atomic.Int64, stop func()) {
 		kv, random := dial(t, s.Cluster, client.Options{Protocol: client.Protocol(id % 3)}), rand.New(rand.NewPCG(*seed, uint64(id)))
 		tellers.Go(func() {
 			for ctx.Err() == nil {
-				from := random.IntN(bankAccounts)
-				if transfer(ctx, kv, from, (from+1+random.IntN(bankAccounts-1))%bankAccounts, 1+random.IntN(99)) == nil {
+				from := random.IntN(accounts)
+				if transfer(ctx, kv, from, (from+1+random.IntN(accounts-1))%accounts, 1+random.IntN(99)) == nil {
 					transfers.Add(1)
 				}
 			}
@@ -141,16 +156,21 @@ func transfer(ctx context.Context, kv *client.Client, from, to, amount int) erro
 	})
 }
 
-func auditBackups(t *testing.T, dir string, ids []string) {
+func startOneStore(t *testing.T, engine string) *process.Cluster {
 	binary, err := process.Binary()
 	check(t, err)
+	c, err := process.StartCluster(within(t, time.Minute), process.ClusterOptions{Binary: binary, Dir: t.TempDir(), Stores: 1, Engine: engine})
+	check(t, err)
+	t.Cleanup(func() { _ = c.Kill() })
+	return c
+}
+
+func auditBackups(t *testing.T, dir string, ids []string) {
 	engine := "pebble"
 	if *kindOfEngine == engine {
 		engine = "badger"
 	}
-	other, err := process.StartCluster(within(t, time.Minute), process.ClusterOptions{Binary: binary, Dir: t.TempDir(), Stores: 1, Engine: engine})
-	check(t, err)
-	t.Cleanup(func() { _ = other.Kill() })
+	other := startOneStore(t, engine)
 	kv, changed := dial(t, other, client.Options{}), 0
 	for _, id := range ids {
 		_, err := backup.Restore(within(t, time.Minute), backup.Cluster{Endpoints: other.Endpoints()}, dir,

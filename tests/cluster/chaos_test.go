@@ -29,11 +29,12 @@ func chaosCluster() process.ClusterOptions {
 // the scheduler, and five stores killed, stopped and cut off from each other, each
 // direction by itself, several at a time and majorities too, while sixteen writers
 // and eight clients of hot keys go on. After every round of faults all is made well,
-// and the cluster must go on at once.
+// and the cluster must go on at once. A watch keeps a copy of all keys throughout.
 func TestChaos(t *testing.T) {
 	t.Parallel()
 	s := newScene(t, chaosCluster())
 	storm := &storm{stage: s.stage, seen: map[string]int{}}
+	copied := startRawCopy(t, s.kv)
 	others := s.startStrangers(t, *chaos)
 	orders, err := StartOrders(within(t, 30*time.Second), s.Cluster, *seed)
 	check(t, err)
@@ -57,6 +58,8 @@ func TestChaos(t *testing.T) {
 	check(t, s.StopBalancing(within(t, 90*time.Second))) // moving replicas cannot be compared
 	check(t, orders.Stop(within(t, 90*time.Second)))
 	tellOrders(t, orders.Ended, *chaos >= 5*time.Minute)
+	check(t, s.stop())
+	copied.verify(t)
 	s.verify(t)
 }
 

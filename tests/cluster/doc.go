@@ -15,6 +15,9 @@
 // and also kills clients. It mixes optimistic, pessimistic and serializable transactions, locking
 // reads, follower reads and stale reads. It runs only with -histories.
 //
+// TestWatchUnderChaos compares the copies that watches keep with a scan at each mark, and restores
+// the chain of backup follow to random moments. It runs only with -watch.
+//
 // Orders makes the scheduler split, merge and move regions during a test. ReadReplicas
 // and CompareReplicas inspect the data of stopped stores.
 //
