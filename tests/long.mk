@@ -190,7 +190,7 @@ txn-sim-mutants: ## plants bugs of locks and closed times that the simulation mu
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestSimulatedLockMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: feed-mutants
-feed-mutants: ## plants bugs in the change feed, for its tests and the simulation (3 minutes)
+feed-mutants: ## plants bugs in the change feed, for its tests and the simulation (4 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run 'TestFeedMutants|TestWatchCommandMutants' ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: catalog-mutants

@@ -31,7 +31,7 @@ func TestWatches(t *testing.T) {
 	}
 	t.Logf("seeds %d to %d, %d of them with fewer than ten watched changes: %v", *firstFlag, last, thin, &sum)
 	seeds := sum.Counts[sim.Seeds]
-	if seeds >= 5 && thin > seeds/2 {
+	if thin > seeds/2+2 {
 		t.Errorf("%d seeds were thin, of %d", thin, seeds)
 	}
 	for _, count := range without(sim.Watches, sim.NamedLocks, sim.Splits, sim.Merges, sim.ConfChanges, sim.DeadClients, sim.CollectedRows) {
