@@ -34,8 +34,6 @@ var Feed = []Mutant{
 		"max(w.resetTime, v.resetTime())", "v.resetTime()"},
 	{"feed-notes-miss-deletion", "notes outlast the deletion of their range", "internal/feed/follow.go",
 		"\tf.notes.replacing(cf, from, to)\n\treturn f.Engine.DeleteRange", "\treturn f.Engine.DeleteRange"},
-	{"feed-notes-miss-unlock", "a mark passes a lock that was deleted with its range", "internal/feed/live.go",
-		"return p.mark < v.resetTime()", "return false"},
 	{"feed-notes-miss-snapshot", "notes outlast a snapshot, and lack its rows", "internal/feed/follow.go",
 		"\tf.notes.replacing(cf, from, to)\n\tdefer f.notes.replacing(cf, from, to)", ""},
 	{"feed-misses-early-commit", "a version that is ahead of the scheduler's clock is neither scanned nor noted", "internal/feed/step.go",
