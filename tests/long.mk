@@ -321,8 +321,9 @@ bench-replica-reads: build ## the CPU of follower reads and stale reads, and the
 
 .PHONY: bench-watch
 bench-watch: build ## the time from commit to event, the rate of commits with a watcher, and 1,000 idle watches (4 minutes)
-	$(GO) run ./tests/figures -flotilla $(BIN) -watch-load 256 -pairs 7 $(FIGURES_FLAGS)
-	$(GO) run ./tests/figures -flotilla $(BIN) -watch-idle 10000 -settle 10s $(FIGURES_FLAGS)
+	missed=0; for part in '-watch-load 256' '-watch-idle 16' '-watch-idle 10000'; do \
+		$(GO) run ./tests/figures -flotilla $(BIN) $$part -pairs 7 -settle 10s $(FIGURES_FLAGS) || missed=1; \
+	done; exit $$missed
 
 .PHONY: bench-keyspaces
 bench-keyspaces: build ## API V2 against V1, rights on against off, and the p99 beside a flood (12 minutes; PARTS=rights for less)

@@ -1,6 +1,7 @@
 package feedrpc
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"testing"
@@ -73,6 +74,7 @@ func TestStatusCodes(t *testing.T) {
 	for err, want := range map[error]codes.Code{
 		&request.TooOld{Asked: 1, Floor: 2}:                      codes.OutOfRange,
 		feed.ErrHeldBack:                                         codes.FailedPrecondition,
+		context.DeadlineExceeded:                                 codes.Unavailable,
 		feed.ErrKind:                                             codes.FailedPrecondition,
 		fmt.Errorf("%w: ranges", feed.ErrFull):                   codes.ResourceExhausted,
 		status.Error(codes.PermissionDenied, "by the scheduler"): codes.Unavailable,

@@ -25,7 +25,7 @@ type unsent struct {
 	drop  func()
 }
 
-// add counts a response until remove is called. The outbox may call drop, which must not block. One
+// add counts a response until remove is called. The outbox may call drop once, under its lock. One
 // response counts for an eighth of the limit at most, so a few slow clients are never dropped.
 func (o *outbox) add(bytes int, now time.Time, drop func()) (remove func()) {
 	o.mu.Lock()

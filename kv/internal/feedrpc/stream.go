@@ -142,9 +142,8 @@ func (s *stream) write(r *feedpb.WatchResponse) (bytes int, _ error) {
 		return 0, err
 	}
 	bytes = message.Len()
-	call, drop := context.WithCancel(s.rpc.Context())
-	defer drop()
-	defer s.outbox.add(bytes, time.Now(), drop)()
+	call, dropped := s.rpc.Context(), make(chan struct{})
+	defer s.outbox.add(bytes, time.Now(), func() { close(dropped) })()
 	if err := s.rpc.SendMsg(message); err != nil {
 		return 0, err
 	}
@@ -154,11 +153,10 @@ func (s *stream) write(r *feedpb.WatchResponse) (bytes int, _ error) {
 	case <-s.running.Done():
 		return 0, errStopping
 	case <-call.Done():
-	}
-	if s.rpc.Context().Err() == nil {
+	case <-dropped:
 		s.disconnected.Inc()
 		addr := disconnect(call)
 		s.o.Logger.Warn("a watcher does not read while memory is short, closing its connection", "client", addr, "user", s.who.User)
 	}
-	return 0, call.Err()
+	return 0, io.ErrClosedPipe
 }
