@@ -31,7 +31,8 @@ type PruneOptions struct {
 // One with an unreadable manifest stays, because a later release may have written it.
 //
 // A chain counts as one backup of the time of its beginning, and is removed as a whole. It stays while
-// it may still get layers: for [DefaultChainHold] after its end, unless a newer chain ends later.
+// it has the latest data, or may still get layers: for [DefaultChainHold] after its end, unless a newer
+// chain ends later.
 func Prune(ctx context.Context, url string, o PruneOptions) (removed []Entry, err error) {
 	if o.Keep < 1 {
 		return nil, problem.Invalid("--keep 1 or more", "at least one backup must remain")
@@ -61,7 +62,7 @@ func Prune(ctx context.Context, url string, o PruneOptions) (removed []Entry, er
 // old returns the entries to remove, the oldest first.
 func old(entries []Entry, keep int, now time.Time) (found []Entry) {
 	newer, newerOfAny := make(map[series]int), 0
-	ends := make(map[series]uint64) // of the newer chains
+	ends, latest := make(map[series]uint64), make(map[series]uint64) // of the newer chains, and of all newer backups
 	for _, e := range slices.Backward(entries) {
 		growing := e.Chain && e.State == Complete && e.end() > ends[e.series()] && now.Sub(timeOf(e.end())) < DefaultChainHold
 		if growing {
@@ -69,11 +70,13 @@ func old(entries []Entry, keep int, now time.Time) (found []Entry) {
 		}
 		dispensable := e.State == Incomplete || e.manifestMissing && newerOfAny >= keep
 		abandoned := dispensable && now.Sub(e.modified) > abandonedAfter && now.Sub(e.Time) > abandonedAfter
-		if abandoned || e.hasManifest() && newer[e.series()] >= keep && !growing {
+		hasLatestData := e.Chain && moment{}.in(e) > latest[e.series()]
+		if abandoned || e.hasManifest() && newer[e.series()] >= keep && !growing && !hasLatestData {
 			found = append(found, e)
 		} else if e.State == Complete {
 			newer[e.series()]++
 			newerOfAny++
+			latest[e.series()] = max(latest[e.series()], moment{}.in(e))
 		}
 	}
 	slices.Reverse(found)

@@ -1,0 +1,27 @@
+package backup
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/kind"
+)
+
+func TestPruneKeepsTheChainWithTheLatestData(t *testing.T) {
+	t.Parallel()
+	day := func(n int) time.Time { return time.Date(2026, 1, n, 0, 0, 0, 0, time.UTC) }
+	entry := func(id string, from, to int) Entry {
+		p := Period{day(from), day(to), uint64(client.TimestampOf(day(from))), uint64(client.TimestampOf(day(to)))}
+		e := Entry{Info: Info{ID: id, Kind: kind.Transactional, Chain: to > from, Time: p.From, Timestamp: p.FromTimestamp}, State: Complete}
+		e.Restorable, e.survey.End = []Period{p}, p.ToTimestamp
+		return e
+	}
+	chain := entry("chain", 1, 6)
+	for _, chain.State = range []State{Complete, Unusable} {
+		require.Empty(t, idsOf(old([]Entry{chain, entry("plain", 2, 2)}, 1, day(20))))
+		require.Equal(t, []string{"chain"}, idsOf(old([]Entry{chain, entry("plain", 7, 7)}, 1, day(20))))
+	}
+}
