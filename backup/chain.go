@@ -90,7 +90,7 @@ func (j *chainJob) takeOver(ctx context.Context, c *chainWriter) (*chainWriter, 
 		return nil, err
 	case at == 0:
 		return j.abandon(c.full, "has no hold any more")
-	case at < c.layers.Last.After: // a killed run leaves the hold only one layer behind
+	case at < c.layers.Last.EarliestHold():
 		return j.abandon(c.full, "is ahead of its hold, so the cluster may have been started from older disks")
 	case at != c.layers.Last.UpTo || holds[holdNames(c.full.ID)[0]] != 0:
 		// The last run was killed before it moved the hold. Otherwise a job that only fails must let it expire.

@@ -25,3 +25,16 @@ func TestPruneKeepsTheChainWithTheLatestData(t *testing.T) {
 		require.Equal(t, []string{"chain"}, idsOf(old([]Entry{chain, entry("plain", 7, 7)}, 1, day(20))))
 	}
 }
+
+func TestDisksFromBeforeTheLastIncrementalBackupBeginANewChain(t *testing.T) {
+	t.Parallel()
+	s, dir, o := newSite(t, true), t.TempDir(), ofPrefix("k/")
+	s.write(row("k/a", "1"))
+	first := s.increment(dir, o, 0)
+	s.Advance(time.Hour)
+	s.increment(dir, o, 1)
+	_, err := s.conn.Scheduler.UpdateServiceSafePoint(t.Context(), first.Hold, first.Timestamp, time.Hour)
+	require.NoError(t, err)
+	s.requireOnlyHold(s.increment(dir, o, 0))
+	s.requireNote("older disks")
+}

@@ -9,9 +9,11 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/kv/client"
 )
 
 // Folder is the directory of a chain. A file that is missing or wrong causes an error of Damaged.
@@ -88,6 +90,16 @@ func (m *Manifest) OwnFiles() []seal.File {
 		return append(slices.Clip(m.Files), m.Catalog)
 	}
 	return m.Files
+}
+
+// EarliestHold returns the earliest hold with which a chain continues after this layer. A killed run
+// leaves its hold one layer behind, and so do disks that were copied during the layer. For a long
+// layer of an incremental backup, the disks are the more likely cause.
+func (m *Manifest) EarliestHold() uint64 {
+	if m.Follower == "" && client.Timestamp(m.UpTo).Time().Sub(client.Timestamp(m.After).Time()) > 5*time.Minute {
+		return m.UpTo
+	}
+	return m.After
 }
 
 func (m *Manifest) encode() []byte {
