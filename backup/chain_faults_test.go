@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -37,4 +38,25 @@ func TestDisksFromBeforeTheLastIncrementalBackupBeginANewChain(t *testing.T) {
 	require.NoError(t, err)
 	s.requireOnlyHold(s.increment(dir, o, 0))
 	s.requireNote("older disks")
+}
+
+func TestRetriesDoNotKeepAChainsFullBackupAlive(t *testing.T) {
+	t.Parallel()
+	s, dir, o := newSite(t, true), t.TempDir(), ofPrefix("k/")
+	s.write(sample("k/", 2000)...)
+	// interrupt returns the time from which the next run counts HoldFor.
+	interrupt := func(bytes uint64) time.Time {
+		var stopping context.Context
+		stopping, o.Options = s.stoppingAt("copying", bytes)
+		_, err := CreateIncremental(stopping, s.address, dir, o)
+		require.ErrorIs(t, err, context.Canceled)
+		c, err := openCreation(t.Context(), s.address, dir, o.CreateOptions, true)
+		require.NoError(t, err)
+		defer c.close()
+		records, err := c.journal.Records()
+		require.NoError(t, err)
+		return records[len(records)-1].Written
+	}
+	require.Equal(t, interrupt(200<<10), interrupt(0))
+	require.EqualValues(t, 2000, s.increment(dir, o, 0).Changes)
 }

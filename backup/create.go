@@ -211,6 +211,9 @@ func (c *creation) resume(ctx context.Context, earlier []record, changed []strin
 	}
 	c.notef("continuing backup %s; %d of its files are written", d.id, len(files))
 	c.pieces = pieces
+	if c.chain { // its job retries without end, so only new files may postpone the end of the hold
+		return c.complete(ctx, record{Written: earlier[len(earlier)-1].Written})
+	}
 	return c.complete(ctx, record{})
 }
 
@@ -274,7 +277,7 @@ func (c *creation) planSpans(ctx context.Context) error {
 
 // complete notes the start of this run in the journal, and does the remaining work.
 func (c *creation) complete(ctx context.Context, start record) (*manifest, error) {
-	start.Written = time.Now()
+	start.Written = cmp.Or(start.Written, time.Now())
 	if err := c.journal.Append(start); err != nil {
 		return nil, err
 	}
