@@ -158,7 +158,8 @@ func (j *chainJob) begin(ctx context.Context) (*chainWriter, error) {
 		return nil, err
 	}
 	// The first watch of a cluster makes it record range deletions, which it must do from the backup's time on.
-	for _, err := range j.watch(ctx, j.watched(catalog), 0, 0) {
+	first := chainWriter{chainJob: j, watching: j.watched(catalog)} // it needs no files, because a mark comes first
+	for _, err := range first.record(ctx, 0, 0, Options{}.meter(Progress{})) {
 		if err != nil {
 			return nil, err
 		}

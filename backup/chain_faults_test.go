@@ -60,3 +60,14 @@ func TestRetriesDoNotKeepAChainsFullBackupAlive(t *testing.T) {
 	require.Equal(t, interrupt(200<<10), interrupt(0))
 	require.EqualValues(t, 2000, s.increment(dir, o, 0).Changes)
 }
+
+func TestANewChainDoesNotWaitForEver(t *testing.T) {
+	t.Parallel()
+	s, o := newSite(t, true), ofPrefix("k/")
+	s.write(row("k/a", "1"))
+	s.Kill(1)
+	o.HoldFor = time.Nanosecond
+	_, err := s.tryIncrement(t.TempDir(), o)
+	require.ErrorContains(t, err, "the stores have sent nothing")
+	s.requireNote("is waiting for the stores")
+}

@@ -22,14 +22,14 @@ func (c *chainWriter) supervise(ctx context.Context, seen *activity) error {
 	for stalled, active := false, time.Now(); env.Real().Sleep(ctx, stallCheck) == nil; {
 		event, was := seen.event.Swap(false), stalled
 		if stalled = !seen.mark.Swap(false) && (!event || c.follower != ""); stalled && !was {
-			c.notef("chain %s is waiting for the stores, which may still be scanning; flotilla status shows whether the cluster is healthy", c.full.ID)
+			c.notef("the backup is waiting for the stores, which may still be scanning; flotilla status shows whether the cluster is healthy")
 		}
 		if event || c.follower != "" {
 			active = time.Now()
 		} else if _, err := c.Now(ctx); err != nil {
 			return err
 		} else if time.Since(active) > c.HoldFor {
-			return errcode.New(errcode.Unavailable, fmt.Sprintf("the stores have sent nothing for %v, so no layer was added", c.HoldFor))
+			return errcode.New(errcode.Unavailable, fmt.Sprintf("the stores have sent nothing for %v, so nothing was backed up", c.HoldFor))
 		}
 	}
 	return nil
