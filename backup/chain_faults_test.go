@@ -2,11 +2,14 @@ package backup
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/backup/internal/layer"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
@@ -70,4 +73,15 @@ func TestANewChainDoesNotWaitForEver(t *testing.T) {
 	_, err := s.tryIncrement(t.TempDir(), o)
 	require.ErrorContains(t, err, "the stores have sent nothing")
 	s.requireNote("is waiting for the stores")
+}
+
+func TestTheRestoreOfADamagedChainNamesItsLastIntactTime(t *testing.T) {
+	t.Parallel()
+	s, dir, o := newSite(t, true), t.TempDir(), ofPrefix("k/")
+	s.write(row("k/a", "1"))
+	first := s.increment(dir, o, 0)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, first.Backup.ID, layer.Name(1)), nil, 0o600))
+	_, err := s.restore(dir, RestoreOptions{ToPrefix: []byte("z/")})
+	require.ErrorContains(t, err, layer.Name(1))
+	s.requireNote("is intact up to " + showTime(first.Timestamp))
 }

@@ -252,7 +252,7 @@ func (r *restoration) choose(b bucket.Bucket, entries []Entry) (Entry, error) {
 		entries = slices.DeleteFunc(entries, func(e Entry) bool { return e.Keyspace != "" && e.Keyspace != name })
 	}
 	newest, err := find(b, entries, Latest)
-	if err != nil || !newest.hasManifest() || newest.Err != nil && r.moment().Last == 0 {
+	if err != nil || !newest.hasManifest() || newest.Err != nil && !newest.Chain && r.moment().Last == 0 {
 		return newest, cmp.Or(err, newest.Err)
 	}
 	for _, e := range entries {
