@@ -137,15 +137,15 @@ func (s *site) requireRestored(m moment) {
 	require.Equal(s.t, m.rows, rows)
 }
 
-// killAt runs a command, and kills it at its nth request with a method, before or after that has had
-// its effect.
-func (s *site) killAt(service *s3test.Server, method string, n int, after bool, args ...string) {
+// killAt runs a command, and kills it at its nth request that begins like "GET rows-", before or after
+// that has had its effect.
+func (s *site) killAt(service *s3test.Server, request string, n int, after bool, args ...string) {
 	s.t.Helper()
 	var requests atomic.Int64
 	reached, killed := make(chan struct{}), make(chan struct{})
 	reach := sync.OnceFunc(func() { close(reached) })
 	service.Inject(func(r *http.Request) s3test.Fault {
-		if r.Method != method || requests.Add(1) < int64(n) {
+		if !strings.HasPrefix(r.Method+" "+filepath.Base(r.URL.Path), request) || requests.Add(1) < int64(n) {
 			return nil
 		}
 		return func(_ http.ResponseWriter, r *http.Request, service http.Handler) {
@@ -186,7 +186,7 @@ const shortLife = time.Second
 func TestFollowAndRestoreAreKilledWhileGarbageIsCollected(t *testing.T) {
 	t.Parallel()
 	service := s3test.Start(t)
-	from := newSite(t, true, "badger", append(service.Env(), fmt.Sprint("FLOTILLA_GC_LIFE_TIME=", shortLife), "FLOTILLA_GC_RUN_INTERVAL=1s", "FLOTILLA_GC_POLL_INTERVAL=1s")...)
+	from := newSite(t, true, "badger", append(service.Env(), fmt.Sprint("FLOTILLA_GC_LIFE_TIME=", shortLife), "FLOTILLA_GC_POLL_INTERVAL=1s")...)
 	history := from.change(nil)
 	require.NoError(t, from.Split(from.ctx, [][]byte{key(1)})) // two files, so that a restore can be half done
 	first := from.incremental(service.URL)
@@ -195,7 +195,8 @@ func TestFollowAndRestoreAreKilledWhileGarbageIsCollected(t *testing.T) {
 	follow := []string{"backup", "follow", service.URL, "--interval=100ms", "-o=json"}
 	for i := range 4 { // at the file of changes, and at the manifest
 		history = from.change(from.change(history))
-		from.killAt(service, http.MethodPut, 1+i/2, i%2 == 1, follow...)
+		from.killAt(service, "PUT", 1+i/2, i%2 == 1, follow...)
+		from.awaitRoundAfter(first.Timestamp)
 	}
 	history = from.change(from.change(history))
 	end := history[len(history)-1]
@@ -212,10 +213,11 @@ func TestFollowAndRestoreAreKilledWhileGarbageIsCollected(t *testing.T) {
 		to.requireRestored(history[i])
 	}
 	restore := append(end.restoring(service.URL), "--parallel=1")
-	to.killAt(service, http.MethodGet, 10, false, restore...) // among the layers
-	k := &killer{method: http.MethodGet, asked: map[string]int{}}
-	service.Inject(k.choose)
-	require.GreaterOrEqual(t, k.repeat(to, func() {}, restore...), 2)
+	to.killAt(service, "GET changes-", 1, false, restore...)
+	to.killAt(service, "GET rows-", 1, false, restore...)
+	to.killAt(service, "GET rows-", 2, false, restore...)
+	require.Contains(t, to.fails(4, append(restore, fmt.Sprint("--at=", uint64(history[1].at)))...), "unfinished restore")
+	to.run(restore...)
 	to.requireRestored(end)
 
 	require.Contains(t, from.run("backup", "release", service.URL), first.Backup.ID)
