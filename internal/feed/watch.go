@@ -15,6 +15,9 @@ const (
 	// The time between two steps of a watch that waits for a mark, and of one that has nothing to send.
 	busyStep, idleStep = 30 * time.Millisecond, time.Second
 
+	// After quietAfter idle steps in a row, a watch steps only half as often.
+	quietAfter = 5
+
 	// schedulerTimeout bounds the wait for a timestamp.
 	schedulerTimeout = 2 * time.Second
 )
@@ -43,6 +46,7 @@ type Watch struct {
 	needed      uint64
 	neededUntil time.Time
 	pause       time.Duration // before the next step
+	idleSteps   int           // in a row
 	hurried     []uint64      // the stores whose closed times this step waits for
 	out         output
 }
@@ -107,10 +111,15 @@ func (w *Watch) rest(ctx context.Context) {
 	w.woken, w.sleeping = false, woken
 	notes.mu.Unlock()
 	if woken == nil {
+		w.idleSteps = 0
 		_ = e.Sleep(ctx, until(busyStep)) // Run checks ctx
 		return
 	}
-	ctx, cancel := env.WithTimeout(ctx, e, until(idleStep))
+	step := idleStep
+	if w.idleSteps++; w.idleSteps > quietAfter {
+		step *= 2
+	}
+	ctx, cancel := env.WithTimeout(ctx, e, until(step))
 	defer cancel()
 	_ = woken.Wait(ctx)
 }

@@ -32,6 +32,12 @@ func TestIdleWatchReadsNothing(t *testing.T) {
 	require.Greater(t, c.resolved, began)
 	require.Equal(t, hurries, s.hurries)
 	require.Zero(t, s.views)
+
+	s.pass(quietAfter * idleStep)
+	responses := 0
+	c.receive = func(*feedpb.WatchResponse) { responses++ }
+	s.pass(20 * time.Second)
+	require.InDelta(t, 10, responses, 1)
 }
 
 func TestChangesAndNeededTimesDoNotWaitForTheNextRound(t *testing.T) {
