@@ -95,3 +95,22 @@ T	reset	(start)	(end)
 {"event":"resolved","position":"7:30","time":"T","resolved_ts":"30"}
 `, printed(eventPrinter{json: true}))
 }
+
+// The contents arrive in pages, and the regions in any order.
+func TestWatchPrintsOnlyRepeatedResets(t *testing.T) {
+	var out strings.Builder
+	p := eventPrinter{con: &command.Console{Out: &out}, watch: client.Watch{Raw: true}, keysOnly: true}
+	for _, page := range [][2]string{{"m", "p"}, {"", "c"}, {"p", ""}, {"c", "m"}, {"d", "e"}, {"x", ""}} {
+		require.NoError(t, p.print(client.Event{Kind: client.EventReset, From: []byte(page[0]), To: []byte(page[1])}))
+		require.NoError(t, p.print(client.Event{Kind: client.EventPut, Key: []byte(page[0] + "1"), Contents: true}))
+	}
+	require.Equal(t, `exists	m1
+exists	1
+exists	p1
+exists	c1
+reset	d	e
+exists	d1
+reset	x	(end)
+exists	x1
+`, out.String())
+}

@@ -1,11 +1,14 @@
 package data
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -24,6 +27,7 @@ type eventPrinter struct {
 	explained client.Timestamp // the result of recordedSince, once the first reset has needed it
 	reported  bool             // a range deletion, since the last mark
 	shownKeys bool
+	loaded    []keyspace.Range // whose first contents have arrived
 }
 
 // eventJSON is one line of JSON. Timestamps are strings, because jq rounds large numbers.
@@ -81,11 +85,26 @@ func (p *eventPrinter) print(e client.Event) error {
 		return nil
 	case onlyChanges && e.Kind == client.EventReset:
 		return p.summarize(e)
-	case e.Kind == client.EventReset && !p.shownKeys: // the reader has nothing to forget
+	case e.Kind == client.EventReset && (p.load(e) || !p.shownKeys): // the reader has nothing to forget
 		return nil
 	}
 	p.shownKeys = true
 	return p.printText(p.fields(e))
+}
+
+// load reports whether a reset brings the first contents of its keys, and then records its range.
+func (p *eventPrinter) load(reset client.Event) (first bool) {
+	keys := keyspace.Range{Start: reset.From, End: reset.To}
+	if slices.ContainsFunc(p.loaded, keys.Overlaps) {
+		p.loaded = []keyspace.Range{{}} // it may have new keys too, so all further resets are printed
+		return false
+	}
+	if i := slices.IndexFunc(p.loaded, func(r keyspace.Range) bool { return len(r.End) > 0 && bytes.Equal(r.End, keys.Start) }); i >= 0 {
+		p.loaded[i].End = keys.End
+	} else {
+		p.loaded = append(p.loaded, keys)
+	}
+	return true
 }
 
 func (p *eventPrinter) printText(j eventJSON) error {
