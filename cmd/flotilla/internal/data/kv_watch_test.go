@@ -29,6 +29,8 @@ func TestWatchTimes(t *testing.T) {
 		{until: "now", after: now, end: now},
 		{until: "+30s", end: in(30 * time.Second)},
 		{until: "2026-01-31T10:30Z", end: in(time.Hour)},
+		{until: elsewhere.String(), cluster: 7, end: elsewhere.Time},
+		{since: client.Position{Cluster: 8, Time: now}.String(), until: elsewhere.String(), err: "different clusters"},
 		{until: "30s", err: "such as +30s"},
 		{since: "1m", until: "2m", err: "--until is before --since"},
 		{since: "+1m", err: "--since +1m is in the future"},

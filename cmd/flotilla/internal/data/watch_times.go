@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -63,8 +64,12 @@ func (t *watchTimes) resolve(now client.Timestamp) (after client.Position, until
 		}
 		after.Time = min(after.Time, now)
 	}
+	ends := t.until.position.Cluster
+	after.Cluster = cmp.Or(after.Cluster, ends)
 	switch {
 	case until == 0:
+	case ends != 0 && ends != after.Cluster:
+		err = errors.New("--since and --until are positions of different clusters")
 	case until < after.Time:
 		err = errors.New("--until is before --since")
 	case after.Time == 0 && until < now:
