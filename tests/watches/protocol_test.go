@@ -168,9 +168,12 @@ func TestProtocolDropsClientsThatDoNotRead(t *testing.T) {
 	large, reading, stuck := c.fill(), c.dial(0), c.dial(0)
 	live := c.open(reading, &feedpb.WatchRequest{Ranges: feedRange("small", "")})
 	live.awaitMark()
-	var last plainStream
-	for range 100 {
-		last = c.open(stuck, large, grpc.UseCompressor("gzip"))
+	unread := make([]plainStream, 100)
+	for i := range unread { // before any request, or a late stream could open a new connection
+		unread[i] = c.open(stuck, nil, grpc.UseCompressor("gzip"))
+	}
+	for _, s := range unread {
+		_ = s.SendMsg(large) // the connection may be closed already
 	}
 	for i := 0; c.metric("flotilla_feed_disconnected_total", "") == 0; i++ {
 		require.LessOrEqual(t, c.unreadBytes(), c.metric("flotilla_server_memory_share_bytes", "feed-responses"))
@@ -178,7 +181,7 @@ func TestProtocolDropsClientsThatDoNotRead(t *testing.T) {
 		live.awaitKey(fmt.Sprint("small", i))
 	}
 	c.await("their memory is free", func() bool { return c.metric("flotilla_feed_watches", "") == 1 && c.unreadBytes() == 0 })
-	last.awaitEnd(codes.Unavailable, "")
+	unread[0].awaitEnd(codes.Unavailable, "")
 	c.open(reading, large).awaitKey("large/2")
 }
 
