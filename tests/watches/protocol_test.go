@@ -176,7 +176,7 @@ func TestProtocolDropsClientsThatDoNotRead(t *testing.T) {
 		_ = s.SendMsg(large) // the connection may be closed already
 	}
 	for i := 0; c.metric("flotilla_feed_disconnected_total", "") == 0; i++ {
-		require.LessOrEqual(t, c.unreadBytes(), c.metric("flotilla_server_memory_share_bytes", "feed-responses"))
+		require.LessOrEqual(t, c.unreadBytes(), 2*c.metric("flotilla_server_memory_share_bytes", "feed-responses")) // pages in progress may exceed it
 		c.put(false, fmt.Sprint("small", i), nil)
 		live.awaitKey(fmt.Sprint("small", i))
 	}

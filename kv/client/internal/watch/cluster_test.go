@@ -48,9 +48,10 @@ type fake struct {
 	deletedAt       [keyCount]uint64
 	locks           []*kvrpcpb.LockInfo // in the order of keys; a lock with a time to live is alive
 
-	regions []*metapb.Region      // the first peer leads
-	down    [storeCount + 1]error // by store; the scheduler is 0
-	frozen  [storeCount + 1]bool
+	regions  []*metapb.Region      // the first peer leads
+	down     [storeCount + 1]error // by store; the scheduler is 0
+	frozen   [storeCount + 1]bool
+	transfer time.Duration // of a response
 
 	opened          []uint64 // the stores of all streams
 	needed, lookups int

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	// maxSilence ends a stream. A store responds at least every three seconds.
-	maxSilence = 8 * time.Second
+	// maxSilence ends a stream. A store responds at least every three seconds. A large response on
+	// a slow link looks the same, so the limit doubles for a store until the watch advances.
+	maxSilence, maxDoublings = 8 * time.Second, 5
 
 	// neededInterval repeats a needed time, which a store remembers for a second.
 	neededInterval = 800 * time.Millisecond
@@ -44,6 +45,7 @@ type loop struct {
 	unserved      bool                 // ranges may wait for a store
 	placing       bool                 // a task finds stores
 	failedLookups int                  // in a row
+	silences      map[uint64]int       // by store, since the last mark
 	broken        map[uint64]time.Time // when the stream to a store last broke
 
 	locks     []*feedpb.Lock // that wait to be resolved
@@ -55,7 +57,7 @@ func newLoop(c Config, now uint64, yield Yield) *loop {
 	return &loop{
 		Config: c, yield: yield, sequence: changes.New(c.Options), mailbox: mailbox{env: c.Env},
 		clusterID: cmp.Or(c.ClusterID, c.AfterCluster), began: c.Env.Now(), present: now,
-		unserved: true, broken: map[uint64]time.Time{},
+		unserved: true, broken: map[uint64]time.Time{}, silences: map[uint64]int{},
 	}
 }
 
@@ -75,11 +77,12 @@ func (l *loop) step(ctx context.Context) error {
 	now := l.Env.Now()
 	needed, wait := l.needed(now)
 	for _, s := range l.streams {
-		silence := s.silence(now)
-		if silence >= maxSilence {
+		left := maxSilence<<min(l.silences[s.store], maxDoublings) - s.silence(now)
+		if left <= 0 {
+			l.silences[s.store]++
 			return l.broke(s, errSilent)
 		}
-		wait = min(wait, maxSilence-silence)
+		wait = min(wait, left)
 		if needed > s.resolved {
 			wait = min(wait, s.need(needed, now))
 		}
@@ -164,6 +167,9 @@ func (l *loop) handle(ctx context.Context, s *stream, r *feedpb.WatchResponse) e
 	for _, e := range events {
 		if ctx.Err() != nil {
 			return ctx.Err()
+		}
+		if e.Kind == changes.Resolved {
+			clear(l.silences)
 		}
 		if !l.yield(e, l.clusterID) {
 			return errFinished

@@ -62,6 +62,12 @@ func TestASilentStoreIsLeftWithoutTheScheduler(t *testing.T) {
 	require.ElementsMatch(t, []uint64{1, 2, 3}, f.opened)
 }
 
+func TestLargeResponsesGetThroughASlowLink(t *testing.T) {
+	f := newFake(t, 1)
+	f.background(time.Second, 1, func() { f.transfer = 3 * maxSilence })
+	require.NoError(t, f.watch(f.lasting(5), time.Hour, all))
+}
+
 func TestAWatchOutlastsAnOutage(t *testing.T) {
 	f := newFake(t, 1)
 	f.background(time.Second, 1, func() {

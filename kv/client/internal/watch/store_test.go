@@ -72,6 +72,9 @@ func (s *fakeStream) Recv() (*feedpb.WatchResponse, error) {
 		response.Resolved = slices.MinFunc(s.ranges, func(a, b *feedpb.Range) int { return cmp.Compare(a.After, b.After) }).After
 	}
 	err := s.delay()
+	if s.transfer > 0 {
+		err = s.world.Sleep(s.ctx, s.transfer)
+	}
 	for err == nil && s.frozen[s.store] {
 		err = s.delay()
 	}
