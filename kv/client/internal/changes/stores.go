@@ -33,6 +33,9 @@ func (s *Sequence) Unserved() (ranges []Unserved) {
 func (s *Sequence) Assign(start, end []byte, store uint64, add func(*feedpb.Range) uint64) {
 	for i, j := s.isolate(start, end); i < j; i++ {
 		p := &s.parts[i]
+		if s.choosing { // the former store's present may be below the safe point by now
+			p.mark, p.answered = 0, false
+		}
 		p.store = store
 		p.request = add(&feedpb.Range{Start: p.start, End: s.endOf(i), After: p.mark, Contents: s.o.Contents && !p.answered})
 	}
