@@ -158,14 +158,15 @@ func (j *chainJob) begin(ctx context.Context) (*chainWriter, error) {
 		return nil, err
 	}
 	// The first watch of a cluster makes it record range deletions, which it must do from the backup's time on.
-	first := chainWriter{chainJob: j, watching: j.watched(catalog)} // it needs no files, because a mark comes first
-	for _, err := range first.record(ctx, 0, 0, Options{}.meter(Progress{})) {
+	first := chainWriter{chainJob: j, watching: j.watched(catalog)}
+	for _, err := range first.record(ctx, 0, 0, Options{}.meter(Progress{}), new(layer.Deletions).Add) {
 		if err != nil {
 			return nil, err
 		}
 		break
 	}
 	run := *j.creation
+	run.watcher = &first
 	m, err := run.create(ctx)
 	if err != nil {
 		return nil, err
@@ -178,6 +179,30 @@ func (j *chainJob) begin(ctx context.Context) (*chainWriter, error) {
 	j.options.NewChain, j.started = false, true
 	c.noteRawKeys(ctx)
 	return c, j.journal.Reset()
+}
+
+// findDeletions records what a chain's full backup may lack, because the deletion of a range ignores
+// holds. REQUIRES: all rows have been read.
+func (c *creation) findDeletions(ctx context.Context, m *manifest, x *index, dropped []string) error {
+	now, err := c.Now(ctx)
+	if err != nil {
+		return err
+	}
+	var found layer.Deletions
+	for _, a := range c.areas {
+		if slices.Contains(dropped, a.Keyspace) {
+			found.Include(a.Range, uint64(now))
+		}
+	}
+	for _, err := range c.watcher.record(ctx, c.Timestamp, now, Options{}.meter(Progress{}), found.Add) {
+		if err != nil {
+			return err
+		}
+	}
+	if m.DeletedAt, x.DeletedFrom, x.DeletedTo = found.At, found.Start, found.End; found.At != 0 {
+		c.notef("keys were deleted with their history during the full backup, so chain %s is restorable only from %s", m.ID, showTime(found.At))
+	}
+	return nil
 }
 
 // watched returns a range that has all transactional keys of the job. REQUIRES: checkCatalog has passed.

@@ -25,6 +25,7 @@ const maxChainFiles = 300_000
 
 var (
 	errWatchEnded  = errors.New("the watch has ended early")
+	errLaterDrop   = errors.New("a keyspace was dropped after the mark, so the layer must end at a later one")
 	errOtherWriter = errcode.New(errcode.FailedPrecondition, "another job has added a layer to the chain")
 )
 
@@ -42,6 +43,7 @@ type chainWriter struct {
 
 func (j *chainJob) writer(full *manifest, s layer.Survey, catalog *keyspace.Catalog) *chainWriter {
 	layers := layer.NewWriter(folder{j.bucket, full.ID}, s.Last, j.recipients, j.follower)
+	layers.HoldSeconds = j.options.HoldChainFor.Seconds()
 	return &chainWriter{chainJob: j, full: full, watching: j.watched(catalog), layers: layers, leftovers: s.Leftovers}
 }
 
@@ -67,8 +69,8 @@ func (c *chainWriter) noteRawKeys(ctx context.Context) {
 	}
 }
 
-// record adds the changes of a watch to the open layer, and returns its marks.
-func (c *chainWriter) record(parent context.Context, after, until client.Timestamp, m *meter) iter.Seq2[client.Timestamp, error] {
+// record passes the changes of a watch to add, and returns its marks.
+func (c *chainWriter) record(parent context.Context, after, until client.Timestamp, m *meter, add func(context.Context, layer.Change) error) iter.Seq2[client.Timestamp, error] {
 	return func(yield func(client.Timestamp, error) bool) {
 		ctx, cancel := context.WithCancelCause(parent)
 		var seen activity
@@ -86,7 +88,7 @@ func (c *chainWriter) record(parent context.Context, after, until client.Timesta
 				seen.mark.Store(true)
 				err = read.flush(ctx)
 			default:
-				err = cmp.Or(c.layers.Add(ctx, events.Change(e)), read.count(ctx, bulk.Row{Key: e.Key, Value: e.Value}))
+				err = cmp.Or(add(ctx, events.Change(e)), read.count(ctx, bulk.Row{Key: e.Key, Value: e.Value}))
 			}
 			if (err != nil || e.Kind == client.EventResolved) && !yield(e.Position.Time, err) || err != nil {
 				return
@@ -132,6 +134,9 @@ func (c *chainWriter) catalogAt(ctx context.Context, mark client.Timestamp) (*ke
 	if c.Keyspace != "" && !area.Exists(now.WithID(c.full.KeyspaceID)) {
 		return nil, problem.Because(ErrNotFound, "flotilla backup release", "keyspace %q was deleted, so chain %s has ended", c.Keyspace, c.full.ID)
 	}
+	if area.DroppedAfter(now, c.watching, mark.Time()) {
+		return nil, errLaterDrop
+	}
 	for _, k := range now.Keyspaces {
 		if k.State == keyspace.Archived && !k.V2() && k.Ranges()[0].Overlaps(c.watching) { // its keys must not come back outside all keyspaces
 			err = cmp.Or(err, c.layers.Add(ctx, layer.Change{Kind: layer.Reset, Time: uint64(mark), Key: k.Prefix, Value: bulk.PrefixEnd(k.Prefix)}))
@@ -140,7 +145,7 @@ func (c *chainWriter) catalogAt(ctx context.Context, mark client.Timestamp) (*ke
 	if !c.whole() {
 		return nil, err
 	}
-	return lasting(now, nil), err
+	return area.Lasting(now, nil), err
 }
 
 func (c *chainWriter) added() Added {

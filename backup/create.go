@@ -78,7 +78,8 @@ type creation struct {
 	CreateOptions
 	*remote.Connection
 	plan
-	chain      bool // the backup begins one
+	chain      bool         // the backup begins one
+	watcher    *chainWriter // of that chain
 	bucket     bucket.Bucket
 	recipients []age.Recipient
 	journal    *journal.Journal[record]
@@ -172,7 +173,7 @@ func (c *creation) run(ctx context.Context, earlier []record) (*manifest, error)
 	}
 	c.plan = *earlier[0].plan()
 	c.areas = c.areasIn(&c.Catalog)
-	return c.resume(ctx, earlier, c.changesUntil(catalog).all())
+	return c.resume(ctx, earlier, c.changesUntil(catalog).All())
 }
 
 // resume continues the plan if it can, given the keyspaces that were created or deleted since.
@@ -326,6 +327,11 @@ func (c *creation) finish(ctx context.Context) (_ *manifest, err error) {
 		return nil, err
 	}
 	m, x := c.describe(omitted)
+	if c.chain {
+		if err := c.findDeletions(ctx, m, x, omitted.Dropped); err != nil {
+			return nil, err
+		}
+	}
 	if m.Settings, err = c.StoredSettings(ctx); err != nil {
 		return nil, fmt.Errorf("read the cluster's settings: %w", err)
 	}
@@ -363,7 +369,7 @@ func (c *creation) finish(ctx context.Context) (_ *manifest, err error) {
 }
 
 // describe returns the manifest and the index of the pieces.
-func (c *creation) describe(omitted changes) (*manifest, *index) {
+func (c *creation) describe(omitted area.Changes) (*manifest, *index) {
 	m := &manifest{Info: Info{
 		ID: c.id(), ClusterID: c.Scheduler.ClusterID(), Kind: kind.Raw, Prefix: c.Prefix,
 		Timestamp: uint64(c.Timestamp), Time: c.Timestamp.Time().UTC(), Encrypted: len(c.recipients) > 0,
@@ -371,14 +377,14 @@ func (c *creation) describe(omitted changes) (*manifest, *index) {
 	if c.Transactional {
 		m.Kind = kind.Transactional
 	}
-	x := &index{Catalog: c.storedCatalog(omitted.dropped)}
+	x := &index{Catalog: c.storedCatalog(omitted.Dropped)}
 	if c.Keyspace != "" {
 		m.Keyspace, m.KeyspaceID = c.Keyspace, x.Catalog.Keyspaces[0].ID
 	} else {
-		m.Keyspaces, m.OmittedKeyspaces = namesIn(&x.Catalog), omitted.all()
+		m.Keyspaces, m.OmittedKeyspaces = area.NamesIn(&x.Catalog), omitted.All()
 	}
 	if c.chain {
-		m.Chain, m.RecipientsHash = true, seal.HashOfRecipients(c.Recipients)
+		m.Chain, m.RecipientsHash, m.HoldSeconds = true, seal.HashOfRecipients(c.Recipients), c.watcher.options.HoldChainFor.Seconds()
 	}
 	if c.chain && c.whole() {
 		m.KeyspaceIDs = layer.KeyspaceIDs(&x.Catalog)
@@ -386,24 +392,15 @@ func (c *creation) describe(omitted changes) (*manifest, *index) {
 	var last []byte
 	for _, p := range slices.Concat(c.pieces...) {
 		a := c.areas[c.Spans[p.Span].Area]
-		if p.Keys == 0 || slices.Contains(omitted.dropped, a.Keyspace) {
+		if p.Keys == 0 || slices.Contains(omitted.Dropped, a.Keyspace) {
 			continue
 		}
 		from := a.Start
 		if last != nil {
-			from = area.MaxKey(from, separator(last, p.First))
+			from = area.MaxKey(from, area.Separator(last, p.First))
 		}
 		m.Rows, m.Keys, m.Bytes = append(m.Rows, p.File), m.Keys+p.Keys, m.Bytes+p.Bytes
 		x.Parts, last = append(x.Parts, part{from, p.LongestKey, p.Summary}), p.Last
 	}
 	return m, x
-}
-
-// separator returns the shortest prefix of b that is greater than a. REQUIRES: a < b.
-func separator(a, b []byte) []byte {
-	n := 0
-	for n < len(a) && a[n] == b[n] {
-		n++
-	}
-	return b[:n+1]
 }

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"slices"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
@@ -31,75 +30,39 @@ func (c *creation) checkCatalog(ctx context.Context, catalog *keyspace.Catalog) 
 	return c.checkRights(ctx, catalog)
 }
 
-// changes are the keyspaces that have come and gone since a backup began, as far as they concern it.
-type changes struct {
-	created []string
-	dropped []string // the deletion of a range ignores holds, so their rows may be incomplete
-	fatal   []string // dropped too, but their files cannot just be left out
-}
-
-func (ch changes) all() []string { return slices.Concat(ch.created, ch.dropped, ch.fatal) }
-
-func (c *creation) changesUntil(now *keyspace.Catalog) (ch changes) {
-	for _, a := range c.areas {
-		if a.DroppedFrom(now) && !slices.Contains(ch.dropped, a.Keyspace) {
-			ch.dropped = append(ch.dropped, a.Keyspace)
-		}
-	}
-	if !c.whole() {
-		ch.dropped, ch.fatal = nil, ch.dropped
-	}
-	for _, k := range now.Keyspaces {
-		switch before := c.Catalog.WithID(k.ID); {
-		case k.State == keyspace.Creating || before != nil && before.State != keyspace.Creating:
-		case area.Exists(&k) && c.whole():
-			ch.created = append(ch.created, k.Name)
-		case !area.Exists(&k) && !k.V2() && len(c.areas.Clip(keyspace.PrefixRange(k.Prefix))) > 0:
-			ch.fatal = append(ch.fatal, k.Name) // it has taken keys with it that were outside all keyspaces
-		}
-	}
-	return ch
+func (c *creation) changesUntil(now *keyspace.Catalog) area.Changes {
+	return c.areas.ChangesBetween(&c.Catalog, now, c.whole())
 }
 
 // omissions returns the keyspaces that the backup must leave out. REQUIRES: all rows have been read.
-func (c *creation) omissions(ctx context.Context) (changes, error) {
+func (c *creation) omissions(ctx context.Context) (area.Changes, error) {
 	now, err := c.ReadCatalog(ctx)
 	if err != nil {
-		return changes{}, err
+		return area.Changes{}, err
 	}
 	ch := c.changesUntil(now)
-	if len(ch.fatal) > 0 {
+	if len(ch.Fatal) > 0 {
 		c.pieces = [][]piece{} // no later run can use them
 		if found, err := c.folder().list(ctx); err == nil {
 			c.removeLeftovers(ctx, found)
 		}
-		return ch, problem.NotMet("flotilla keyspace list", "no backup was made, because the drop of the %s deleted keys while they were copied", problem.Keyspaces(ch.fatal))
+		return ch, problem.NotMet("flotilla keyspace list", "no backup was made, because the drop of the %s deleted keys while they were copied", problem.Keyspaces(ch.Fatal))
 	}
-	if len(ch.created) > 0 {
-		c.notef("created after the backup's time, and so left out: %s", problem.Keyspaces(ch.created))
+	if len(ch.Created) > 0 {
+		c.notef("created after the backup's time, and so left out: %s", problem.Keyspaces(ch.Created))
 	}
-	if len(ch.dropped) > 0 {
-		c.notef("deleted while the backup ran, and so left out: %s", problem.Keyspaces(ch.dropped))
+	if len(ch.Dropped) > 0 {
+		c.notef("deleted while the backup ran, and so left out: %s", problem.Keyspaces(ch.Dropped))
 	}
-	if len(c.areas.Outside()) > 0 && hasForgotten(now, c.Catalog.LastID) {
+	if len(c.areas.Outside()) > 0 && area.HasForgotten(now, c.Catalog.LastID) {
 		c.notef("more keyspaces were created and deleted while the backup ran than the cluster remembers; if one had a prefix, the backup may lack keys with it")
 	}
 	return ch, nil
 }
 
-// hasForgotten reports whether a keyspace after some id has not even left a tombstone.
-func hasForgotten(c *keyspace.Catalog, after uint32) bool {
-	for id := after + 1; id <= c.LastID; id++ {
-		if c.WithID(id) == nil {
-			return true
-		}
-	}
-	return false
-}
-
 // storedCatalog returns what the index keeps of the catalog, which is the zero value if a restore needs nothing.
 func (c *creation) storedCatalog(dropped []string) keyspace.Catalog {
-	stored := lasting(&c.Catalog, dropped)
+	stored := area.Lasting(&c.Catalog, dropped)
 	switch {
 	case c.Keyspace != "":
 		k := stored.Named(c.Keyspace)
@@ -108,21 +71,4 @@ func (c *creation) storedCatalog(dropped []string) keyspace.Catalog {
 		return keyspace.Catalog{}
 	}
 	return *stored
-}
-
-func namesIn(c *keyspace.Catalog) (names []string) {
-	for _, k := range c.Keyspaces {
-		names = append(names, k.Name)
-	}
-	return names
-}
-
-// lasting returns a catalog without some keyspaces, and without what is being created or deleted.
-func lasting(c *keyspace.Catalog, dropped []string) *keyspace.Catalog {
-	stored := c.Clone()
-	if stored.Reservation != keyspace.Reserved {
-		stored.Reservation = keyspace.Unreserved
-	}
-	stored.Keyspaces = slices.DeleteFunc(stored.Keyspaces, func(k keyspace.Keyspace) bool { return !area.Exists(&k) || slices.Contains(dropped, k.Name) })
-	return stored
 }

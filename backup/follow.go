@@ -106,7 +106,7 @@ func (f following) attempt(ctx context.Context, last error) error {
 		}
 		next := f.start(ctx, c)
 		<-next.current.Done()
-		for s.end.Load() < c.full.Timestamp && s.running.Err() == nil { // no time may lie between the chains
+		for s.end.Load() < max(c.full.Timestamp, c.full.DeletedAt) && s.running.Err() == nil { // no time may lie between the chains
 			_ = env.Real().Sleep(s.running, f.interval/10)
 		}
 		_ = s.stop() // its failure does not concern the successor
@@ -175,7 +175,7 @@ func (f following) addLayers(ctx context.Context, c *chainWriter, durable func(c
 		return err
 	}
 	last := time.Now()
-	for mark, err := range c.record(ctx, c.end(), 0, Options{}.meter(Progress{})) {
+	for mark, err := range c.record(ctx, c.end(), 0, Options{}.meter(Progress{}), c.layers.Add) {
 		if err != nil {
 			return err
 		}
@@ -183,10 +183,13 @@ func (f following) addLayers(ctx context.Context, c *chainWriter, durable func(c
 		if mark <= c.end() || !caughtUp && time.Since(last) < f.interval {
 			continue
 		}
-		last = time.Now()
-		if err := c.commit(ctx, mark); err != nil {
+		now := time.Now()
+		if err := c.commit(ctx, mark); errors.Is(err, errLaterDrop) {
+			continue
+		} else if err != nil {
 			return err
 		}
+		last = now
 		durable(caughtUp)
 	}
 	return errWatchEnded

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/flotillakv/flotilla/kv/client"
@@ -73,6 +74,9 @@ func CreateIncremental(ctx context.Context, cluster Cluster, url string, o Chain
 		old.noteDue()
 	}
 	c, err := j.begin(ctx)
+	if err == nil && c.full.DeletedAt != 0 {
+		err = c.addLayer(ctx)
+	}
 	if err != nil {
 		return Added{}, err
 	}
@@ -94,12 +98,14 @@ func (c *chainWriter) addLayer(ctx context.Context) error {
 	m := c.meter(Progress{Step: "copying changes"})
 	// If a range is deleted meanwhile, the first watch ends in a gap, and the second has no end.
 	for _, w := range [][2]client.Timestamp{{c.end(), until}, {until, 0}} {
-		for mark, err := range c.record(ctx, w[0], w[1], m) {
+		for mark, err := range c.record(ctx, w[0], w[1], m, c.layers.Add) {
 			if err != nil {
 				return err
 			}
 			if mark >= until && c.layers.Restorable(uint64(mark)) {
-				return c.commit(ctx, mark)
+				if err := c.commit(ctx, mark); !errors.Is(err, errLaterDrop) {
+					return err
+				}
 			}
 		}
 	}

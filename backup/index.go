@@ -24,6 +24,10 @@ import (
 type index struct {
 	Parts   []part           `json:"parts"` // one for each file
 	Catalog keyspace.Catalog `json:"catalog,omitzero"`
+
+	// The keys that are unknown before the manifest's DeletedAt.
+	DeletedFrom []byte `json:"deleted_from,omitempty"`
+	DeletedTo   []byte `json:"deleted_to,omitempty"`
 }
 
 // part describes a file of rows. Its range ends where that of the next begins, or with its area.
@@ -108,7 +112,7 @@ func (r *reader) validCatalog() bool {
 			return false
 		}
 	}
-	return c.Validate() == nil && slices.Equal(names, namesIn(c))
+	return c.Validate() == nil && slices.Equal(names, area.NamesIn(c))
 }
 
 // bounds returns the range of a part. An empty to is no bound.

@@ -341,8 +341,8 @@ func TestSpansCoverEveryKeyspace(t *testing.T) {
 
 func TestAKeyspaceWithoutATombstoneIsNoticed(t *testing.T) {
 	c := &keyspace.Catalog{LastID: 3, Keyspaces: []keyspace.Keyspace{{ID: 1}, {ID: 3}}}
-	require.True(t, hasForgotten(c, 1))
-	require.False(t, hasForgotten(c, 2))
+	require.True(t, area.HasForgotten(c, 1))
+	require.False(t, area.HasForgotten(c, 2))
 }
 
 func TestManyKeyspaces(t *testing.T) {

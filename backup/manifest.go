@@ -77,14 +77,21 @@ type manifest struct {
 	// What a writer of layers must know, although it cannot read the index.
 	RecipientsHash string   `json:"recipients_sha256,omitempty"`
 	KeyspaceIDs    []uint32 `json:"keyspace_ids,omitempty"`
+	HoldSeconds    float64  `json:"hold_seconds,omitempty"`
+	DeletedAt      uint64   `json:"deleted_at,string,omitempty"` // of the last range that was deleted during the copy
 
 	hash string // of its file
 }
 
 // origin returns the backup as the predecessor of its first layer.
 func (m *manifest) origin() *layer.Manifest {
-	return &layer.Manifest{Chain: m.ID, UpTo: m.Timestamp, Changes: m.Keys, Bytes: m.Bytes, Files: m.files(), KeyspaceIDs: m.KeyspaceIDs, Hash: m.hash}
+	return &layer.Manifest{
+		Chain: m.ID, UpTo: m.Timestamp, Changes: m.Keys, Bytes: m.Bytes, Files: m.files(), KeyspaceIDs: m.KeyspaceIDs, Hash: m.hash,
+		HoldSeconds: m.HoldSeconds, Gaps: layer.Gaps{}.With(m.gap()),
+	}
 }
+
+func (m *manifest) gap() layer.Gap { return layer.Gap{After: m.Timestamp - 1, Before: m.DeletedAt} }
 
 func (m *manifest) files() []seal.File { return append([]seal.File{m.Index}, m.Rows...) }
 

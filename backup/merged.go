@@ -24,7 +24,7 @@ type mergedPart struct {
 func (r *reader) withCatalog(c *keyspace.Catalog) *reader {
 	later := &reader{folder: r.folder, manifest: &manifest{Info: r.Info}, index: index{Catalog: *c}, areas: area.OfBackup(c, true, r.Keyspace, r.Prefix)}
 	if r.Keyspace == "" {
-		later.Keyspaces, later.OmittedKeyspaces = namesIn(c), nil
+		later.Keyspaces, later.OmittedKeyspaces = area.NamesIn(c), nil
 	}
 	return later
 }

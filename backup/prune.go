@@ -31,8 +31,8 @@ type PruneOptions struct {
 // One with an unreadable manifest stays, because a later release may have written it.
 //
 // A chain counts as one backup of the time of its beginning, and is removed as a whole. It stays while
-// it has the latest data, or may still get layers: for [DefaultChainHold] after its end, unless a newer
-// chain ends later.
+// it has the latest data, or may still get layers: for its HoldChainFor after its end, and at least
+// [DefaultChainHold], unless a newer chain ends later. One without a restorable time displaces nothing.
 func Prune(ctx context.Context, url string, o PruneOptions) (removed []Entry, err error) {
 	if o.Keep < 1 {
 		return nil, problem.Invalid("--keep 1 or more", "at least one backup must remain")
@@ -64,7 +64,10 @@ func old(entries []Entry, keep int, now time.Time) (found []Entry) {
 	newer, newerOfAny := make(map[series]int), 0
 	ends, latest := make(map[series]uint64), make(map[series]uint64) // of the newer chains, and of all newer backups
 	for _, e := range slices.Backward(entries) {
-		growing := e.Chain && e.State == Complete && e.end() > ends[e.series()] && now.Sub(timeOf(e.end())) < DefaultChainHold
+		if e.Chain && e.State == Complete && len(e.Restorable) == 0 && newer[e.series()] < keep {
+			continue
+		}
+		growing := e.Chain && e.State == Complete && e.end() > ends[e.series()] && now.Sub(timeOf(e.end())) < max(e.survey.Hold(), DefaultChainHold)
 		if growing {
 			ends[e.series()] = e.end()
 		}

@@ -192,6 +192,9 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket, changes *ove
 	if err := r.open(ctx, b); err != nil {
 		return err
 	}
+	if err := r.checkDeletions(); err != nil {
+		return err
+	}
 	if r.at == r.backup.Timestamp {
 		r.layers = 0
 	} else if err := r.addLayers(ctx, changes); err != nil {
@@ -280,7 +283,7 @@ func (r *restoration) chooseTime(newest Entry, entries []Entry) (e Entry, err er
 	switch {
 	case newest.Err != nil && len(newest.Restorable) > 0:
 		r.notef("chain %s is intact up to %s, which --at can select", newest.ID, showTime(r.at))
-	case newest.Err == nil && r.at < newest.end():
+	case newest.Err == nil && r.at < newest.end() && len(newest.Restorable) > 0:
 		r.notef("a range was deleted at the end of chain %s, so its latest restorable time is %s", newest.ID, showTime(r.at))
 	}
 	return newest, newest.Err

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
@@ -49,6 +50,17 @@ func (r *restoration) addLayers(ctx context.Context, changes *overlay.Builder) e
 	return err
 }
 
+// checkDeletions rejects a time before a deletion that has taken selected keys from the full backup.
+func (r *restoration) checkDeletions() error {
+	if b := r.backup; b.gap().Contains(r.at) {
+		_, err := r.sources()
+		if errors.Is(err, ErrNotFound) || r.whole() || len(r.selected.Clip(keyspace.Range{Start: b.DeletedFrom, End: b.DeletedTo})) > 0 {
+			return r.inGap("a keyspace or a range of keys", b.gap())
+		}
+	}
+	return nil
+}
+
 // checkEarly rejects what it can before the layers are read, and returns the selected areas that they change.
 func (r *restoration) checkEarly(ctx context.Context, full *reader) (selected area.List, err error) {
 	if err = r.selectKeys(); err == nil {
@@ -86,7 +98,7 @@ func (r *restoration) replay(ctx context.Context, chain layer.Chain, path layer.
 			err = changes.Put(ctx, c.Key, c.Value)
 		case c.Kind == layer.Delete && found:
 			err = changes.Delete(ctx, c.Key)
-		case c.Kind != layer.Reset || len(selected.Clip(c.Range())) == 0:
+		case c.Kind != layer.Reset || len(selected.Clip(c.Range())) == 0 && !r.whole(): // the catalog may have missed a keyspace
 		case c.Gap().Contains(r.at):
 			err = r.inGap("a range of keys", c.Gap())
 		default:

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/flotillakv/flotilla/backup/internal/problem"
@@ -46,22 +45,5 @@ func (c *creation) unreadable(ctx context.Context, catalog *keyspace.Catalog) (l
 		}
 		return err
 	})
-	names, outside := make(map[keyspace.Reason][]string), false
-	for i, a := range all {
-		if a.Keyspace == "" {
-			outside = outside || reasons[i] == keyspace.Denied
-		} else if !slices.Contains(names[reasons[i]], a.Keyspace) {
-			names[reasons[i]] = append(names[reasons[i]], a.Keyspace)
-		}
-	}
-	if forbidden := names[keyspace.Denied]; len(forbidden) > 0 {
-		lacking = append(lacking, "the "+problem.Keyspaces(forbidden))
-	}
-	if disabled := names[keyspace.NotEnabled]; len(disabled) > 0 {
-		lacking = append(lacking, "the disabled "+problem.Keyspaces(disabled))
-	}
-	if outside {
-		lacking = append(lacking, "the keys outside all keyspaces")
-	}
-	return lacking, err
+	return remote.Refused(all, reasons), err
 }

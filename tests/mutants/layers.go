@@ -22,6 +22,8 @@ var Layers = []Mutant{
 		"m = moment{r.at, r.at}", "m = moment{}"},
 	{"layer-stale-raw-keys", "old raw keys are restored as those of a later time", "backup/restore_layers.go",
 		"case !r.OldRawKeys && ", "case false && "},
+	{"layer-full-backup-lacks-keys", "a full backup is restored without the keys that were deleted during its copy", "backup/restore_layers.go",
+		"b.gap().Contains(r.at)", "b.gap().Contains(0)"},
 	{"layer-pruned-while-growing", "a plain backup displaces the chain that a job writes to", "backup/prune.go",
 		" && !growing", ""},
 }

@@ -120,3 +120,12 @@ func MinEnd(a, b []byte) []byte {
 	}
 	return b
 }
+
+// Separator returns the shortest prefix of b that is greater than a. REQUIRES: a < b.
+func Separator(a, b []byte) []byte {
+	n := 0
+	for n < len(a) && a[n] == b[n] {
+		n++
+	}
+	return b[:n+1]
+}

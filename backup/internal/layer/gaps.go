@@ -26,8 +26,8 @@ func (all Gaps) Contains(at uint64) bool {
 	return slices.ContainsFunc(all, func(g Gap) bool { return g.Contains(at) })
 }
 
-// with returns the union with a gap. Beyond maxGaps, it joins the two that are closest.
-func (all Gaps) with(added Gap) Gaps {
+// With returns the union with a gap. Beyond maxGaps, it joins the two that are closest.
+func (all Gaps) With(added Gap) Gaps {
 	if !added.Contains(added.After + 1) {
 		return all
 	}

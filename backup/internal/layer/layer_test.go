@@ -275,7 +275,7 @@ func FuzzManifest(f *testing.F) {
 		for from, to := range m.Gaps.Around(m.After, m.UpTo) {
 			require.True(t, m.After <= from && from <= to && to <= m.UpTo && !m.Gaps.Contains(from) && !m.Gaps.Contains(to))
 		}
-		require.True(t, m.Gaps.with(Gap{m.After, m.UpTo}).valid())
+		require.True(t, m.Gaps.With(Gap{m.After, m.UpTo}).valid())
 	})
 }
 

@@ -43,6 +43,8 @@ type Manifest struct {
 	UpTo     uint64 `json:"up_to,string"`
 	Follower string `json:"follower,omitempty"` // identifies the process, if it adds layers continuously
 
+	HoldSeconds float64 `json:"hold_seconds,omitempty"` // how long the cluster waits for the next layer
+
 	Changes uint64      `json:"changes"`
 	Bytes   uint64      `json:"bytes"`
 	Files   []seal.File `json:"files,omitempty"`

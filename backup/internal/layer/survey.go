@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
@@ -22,6 +23,14 @@ type Survey struct {
 
 	numbers   []int  // of the manifests, sorted
 	fileBytes uint64 // of the other files, without the leftovers
+}
+
+// Hold returns how long the cluster waits for the next layer, or 0 if that is unknown.
+func (s Survey) Hold() time.Duration {
+	if s.Last == nil {
+		return 0
+	}
+	return time.Duration(min(s.Last.HoldSeconds, 1<<32)) * time.Second
 }
 
 func count(found map[string]bucket.Object) (s Survey) {

@@ -24,7 +24,8 @@ const maxFiles = 200_000
 
 // Writer adds layers to a chain, in the memory of one file. It cannot be used after an error.
 type Writer struct {
-	Last *Manifest // of the last durable layer
+	Last        *Manifest // of the last durable layer
+	HoldSeconds float64   // for the next manifests
 
 	folder    Folder
 	follower  string
@@ -68,7 +69,7 @@ func (w *Writer) Add(ctx context.Context, c Change) error {
 	w.written += len(w.encoded)
 	w.next.Changes++
 	w.next.Bytes += uint64(len(c.Key) + len(c.Value))
-	w.next.Gaps = w.next.Gaps.with(c.Gap())
+	w.next.Gaps = w.next.Gaps.With(c.Gap())
 	if w.written < w.fileBytes && w.sealer.Stored.Len() < fileStoredBytes {
 		return nil
 	}
@@ -101,7 +102,7 @@ func (w *Writer) Commit(ctx context.Context, upTo uint64, catalog *keyspace.Cata
 	if upTo <= w.Last.UpTo {
 		return errcode.New(errcode.FailedPrecondition, "a layer must end after the previous one")
 	}
-	w.next.UpTo = upTo
+	w.next.UpTo, w.next.HoldSeconds = upTo, w.HoldSeconds
 	if err := w.endFile(ctx); err != nil {
 		return err
 	}
@@ -136,7 +137,7 @@ func (w *Writer) putCatalog(ctx context.Context, c *keyspace.Catalog) error {
 		return nil
 	}
 	if slices.ContainsFunc(m.KeyspaceIDs, func(id uint32) bool { return c.WithID(id) == nil }) {
-		m.Gaps = m.Gaps.with(Gap{m.After, m.UpTo}) // its last changes may have been deleted with it
+		m.Gaps = m.Gaps.With(Gap{m.After, m.UpTo}) // its last changes may have been deleted with it
 	}
 	m.CatalogRevision, m.KeyspaceIDs = c.Revision, KeyspaceIDs(c)
 	text, err := json.Marshal(c)
