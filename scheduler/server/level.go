@@ -30,7 +30,7 @@ func (s *Server) raiseLevel(ctx context.Context, req *pdpb.GetClusterConfigReque
 
 // tryLevel puts a level in force, unless a member or a store holds it back.
 func (s *Server) tryLevel(ctx context.Context, t *term, wanted uint64) error {
-	if wanted > t.cluster.Level() && s.olderMember(ctx, wanted) == "" {
+	if wanted > t.cluster.Level() && s.olderMember(ctx, wanted) == "" && ctx.Err() == nil {
 		return t.cluster.RaiseLevel(ctx, wanted)
 	}
 	return nil
@@ -39,7 +39,7 @@ func (s *Server) tryLevel(ctx context.Context, t *term, wanted uint64) error {
 // olderMember returns a member that responds that it does not know a level, or "". It may lead next,
 // and would admit older stores and misread newer locks. A member that is down holds nothing back.
 func (s *Server) olderMember(ctx context.Context, level uint64) string {
-	ctx, cancel := context.WithTimeout(ctx, member.ProbeTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), member.ProbeTimeout) // a canceled probe would count as down
 	defer cancel()
 	var older atomic.Pointer[string]
 	older.Store(new(string))

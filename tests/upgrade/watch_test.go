@@ -33,7 +33,9 @@ func TestWatchesWaitForTheLastScheduler(t *testing.T) {
 	b.requireWatchTooEarly()
 	b.roll(current(t), b.Members[0].Role, b.Members[1].Role)
 	b.roll(*second, last) // it leads no longer
-	b.requireWatchTooEarly()
+	for range 100 { // the first refusal cancels the requests of the other stores, at any point
+		b.requireWatchTooEarly()
+	}
 	b.roll(current(t), last)
 	require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
 
@@ -120,7 +122,6 @@ func (b *bank) requireWatchTooEarly() {
 	}
 	require.ErrorIs(b.t, err, client.ErrCannotWatch)
 	require.ErrorContains(b.t, err, "upgrade")
-	b.t.Log(err)
 }
 
 // requireWatchSeesDeletions twice deletes a range, and watches from a time before that. If the first
