@@ -33,7 +33,7 @@ func TestWatchesWaitForTheLastScheduler(t *testing.T) {
 	b.requireWatchTooEarly()
 	b.roll(current(t), b.Members[0].Role, b.Members[1].Role)
 	b.roll(*second, last) // it leads no longer
-	for range 100 { // the first refusal cancels the requests of the other stores, at any point
+	for range 100 {       // the first refusal cancels the requests of the other stores, at any point
 		b.requireWatchTooEarly()
 	}
 	b.roll(current(t), last)
