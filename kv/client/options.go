@@ -31,6 +31,10 @@ type Options struct {
 	// are those of its V2 keyspaces.
 	AllKeyspaces bool
 
+	// AtomicWrites makes raw puts and deletes wait for a compare-and-swap of their keys, which could
+	// otherwise overwrite them. It sets for_cas in the requests. [Client.DeleteRange] never waits.
+	AtomicWrites bool
+
 	// Connections is the number of connections to each store. The default is 1. One
 	// connection carries a few hundred thousand small requests a second; below that rate,
 	// more connections only add cost.

@@ -53,7 +53,7 @@ func (c *Client) PutTTL(ctx context.Context, key, value []byte, ttl time.Duratio
 	if err != nil {
 		return err
 	}
-	cmd := &wire.RawPut{TTL: seconds}
+	cmd := &wire.RawPut{TTL: seconds, Atomic: c.options.AtomicWrites}
 	cmd.Key, cmd.Value = in.Pair(key, value)
 	a, _, err := c.do(ctx, c.at(in.Bound(cmd.Key), cmd))
 	if err != nil {
@@ -68,7 +68,7 @@ func (c *Client) Delete(ctx context.Context, key []byte) error {
 	if err != nil {
 		return err
 	}
-	cmd := &wire.RawDelete{Key: in.Whole(key)}
+	cmd := &wire.RawDelete{Key: in.Whole(key), Atomic: c.options.AtomicWrites}
 	a, _, err := c.do(ctx, c.at(in.Bound(cmd.Key), cmd))
 	if err != nil {
 		return err
@@ -94,8 +94,8 @@ func (c *Client) GetKeyTTL(ctx context.Context, key []byte) (ttl time.Duration, 
 	return time.Duration(answer.Ttl) * time.Second, true, nil
 }
 
-// Swap is the result of [Client.CompareAndSwap]. Previous is the key's value before the
-// call, or nil if the key did not exist.
+// Swap is the result of [Client.CompareAndSwap] and [Client.CompareAndDelete]. Previous is the key's
+// value before the call, or nil if the key did not exist.
 type Swap struct {
 	Swapped  bool
 	Previous []byte
@@ -108,14 +108,24 @@ func (c *Client) CompareAndSwap(ctx context.Context, key, previous, value []byte
 	if err != nil {
 		return Swap{}, err
 	}
-	if err := checkSize("compare and swap", len(key)+len(previous)+len(value)); err != nil {
+	return c.swap(ctx, &wire.RawSwap{TTL: seconds}, key, previous, value)
+}
+
+// CompareAndDelete removes key if its current value equals previous. A nil previous requires that
+// the key does not exist. It returns [*Refused] if the store runs the first release, which lacks it.
+func (c *Client) CompareAndDelete(ctx context.Context, key, previous []byte) (Swap, error) {
+	return c.swap(ctx, &wire.RawSwap{Delete: true}, key, previous, nil)
+}
+
+func (c *Client) swap(ctx context.Context, cmd *wire.RawSwap, key, previous, value []byte) (Swap, error) {
+	if err := checkSize(cmd.Name(), len(key)+len(previous)+len(value)); err != nil {
 		return Swap{}, err
 	}
 	in, err := c.rawKeys(ctx)
 	if err != nil {
 		return Swap{}, err
 	}
-	cmd := &wire.RawSwap{Previous: bytes.Clone(previous), TTL: seconds}
+	cmd.Previous = bytes.Clone(previous)
 	cmd.Key, cmd.Value = in.Pair(key, value)
 	a, _, err := c.do(ctx, c.at(in.Bound(cmd.Key), cmd))
 	if err != nil {

@@ -2,6 +2,7 @@ package newerfields
 
 import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/flotillakv/flotilla/proto/unknown"
 )
@@ -20,6 +21,11 @@ const (
 func Deletes(req *kvrpcpb.RawCASRequest) bool {
 	set, _, _ := unknown.Find(req.XXX_unrecognized, fieldCASDelete)
 	return set != 0
+}
+
+// SetDelete makes a compare-and-swap remove the key.
+func SetDelete(req *kvrpcpb.RawCASRequest) {
+	req.XXX_unrecognized = protowire.AppendVarint(protowire.AppendTag(req.XXX_unrecognized, fieldCASDelete, protowire.VarintType), 1)
 }
 
 // InKeyspace reports whether a request is for the keys of a keyspace only.

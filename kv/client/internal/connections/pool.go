@@ -12,6 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
+	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 // addressAge is the minimum age of a cached address before a failure triggers a new look-up.
@@ -49,6 +50,7 @@ type known struct {
 	store  *Store
 	asked  time.Time // when the address was last resolved
 	asking bool
+	level  uint64 // of the store's release, at that time
 }
 
 // Get returns the connections to a store.
@@ -120,9 +122,10 @@ func (p *Pool) Resolve(ctx context.Context, id uint64) (*Store, error) {
 	if p.closed {
 		return nil, p.ErrClosed
 	}
+	level := kind.LevelOf(meta.XXX_unrecognized)
 	k, ok := p.byID[id]
 	if ok && k.store.Addr == meta.Address {
-		k.asked = p.Env.Now()
+		k.asked, k.level = p.Env.Now(), level
 		return k.store, nil
 	}
 	fresh, err := p.dial(id, meta.Address)
@@ -135,7 +138,7 @@ func (p *Pool) Resolve(ctx context.Context, id uint64) (*Store, error) {
 	if p.byID == nil {
 		p.byID = make(map[uint64]*known)
 	}
-	p.byID[id] = &known{store: fresh, asked: p.Env.Now()}
+	p.byID[id] = &known{store: fresh, asked: p.Env.Now(), level: level}
 	return fresh, nil
 }
 

@@ -36,6 +36,13 @@ type Lost struct{ Cause error }
 func (e *Lost) Error() string { return "connection lost: " + e.Cause.Error() }
 func (e *Lost) Unwrap() error { return e.Cause }
 
+// notSent is ErrNotSent with the status of the stream, so that a refusal is final for queued calls too.
+type notSent struct{ cause error }
+
+func (e notSent) Error() string      { return e.cause.Error() + ": " + ErrNotSent.Error() }
+func (e notSent) Unwrap() error      { return ErrNotSent }
+func (e notSent) As(target any) bool { return errors.As(e.cause, target) }
+
 // stream is one BatchCommands stream and its calls. Callers append to queue. The sender
 // moves queued calls to inFlight and sends them in frames. The receiver finishes them.
 //
@@ -323,7 +330,7 @@ func (s *stream) fail(cause error) {
 
 	s.end()
 	for _, c := range queue {
-		c.finish(nil, errors.WithMessage(ErrNotSent, cause.Error()))
+		c.finish(nil, notSent{cause})
 	}
 	// A store that closes a stream cleanly has answered every request that it accepted.
 	left := error(&Lost{cause})

@@ -25,11 +25,11 @@ func Arrived(err error) bool {
 
 // Refusal reports whether the server rejected the call or stream before reading a request.
 func Refusal(err error) (reason string, refused bool) {
-	st, ok := status.FromError(err)
-	if !ok {
+	var cause interface{ GRPCStatus() *status.Status } // status.FromError would add our words to the server's
+	if !errors.As(err, &cause) {
 		return "", false
 	}
-	switch st.Code() {
+	switch st := cause.GRPCStatus(); st.Code() {
 	case codes.PermissionDenied, codes.Unauthenticated, codes.Unimplemented:
 		return st.Message(), true
 	}

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/kv/internal/newerfields"
 )
 
 // PageBytes is the size at which a store of this release ends a page of a scan.
@@ -49,6 +50,7 @@ func (c *RawGet) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Requ
 type RawPut struct {
 	Key, Value []byte
 	TTL        uint64
+	Atomic     bool
 }
 
 func (*RawPut) Name() string { return "put" }
@@ -61,21 +63,24 @@ func (c *RawPut) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Requ
 		kind    tikvpb.BatchCommandsRequest_Request_RawPut
 		body    kvrpcpb.RawPutRequest
 	})
-	m.body.Context, m.body.Key, m.body.Value, m.body.Ttl = ctx, c.Key, c.Value, c.TTL
+	m.body.Context, m.body.Key, m.body.Value, m.body.Ttl, m.body.ForCas = ctx, c.Key, c.Value, c.TTL, c.Atomic
 	m.kind.RawPut = &m.body
 	m.wrapper.Cmd = &m.kind
 	return &m.wrapper
 }
 
 // RawDelete removes a raw key.
-type RawDelete struct{ Key []byte }
+type RawDelete struct {
+	Key    []byte
+	Atomic bool
+}
 
 func (*RawDelete) Name() string { return "delete" }
 func (*RawDelete) writes() bool { return true }
 func (c *RawDelete) bytes() int { return Overhead + len(c.Key) }
 
 func (c *RawDelete) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
-	body := &kvrpcpb.RawDeleteRequest{Context: ctx, Key: c.Key}
+	body := &kvrpcpb.RawDeleteRequest{Context: ctx, Key: c.Key, ForCas: c.Atomic}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_RawDelete{RawDelete: body}}
 }
 
@@ -100,6 +105,7 @@ type RawBatchPut struct {
 	TTLs     []uint64 // none, one for all, or one for each pair
 	Expiries []uint64 // none, or one for each pair
 	Size     int
+	Atomic   bool
 }
 
 func (*RawBatchPut) Name() string { return "batch put" }
@@ -107,7 +113,7 @@ func (*RawBatchPut) writes() bool { return true }
 func (c *RawBatchPut) bytes() int { return c.Size }
 
 func (c *RawBatchPut) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
-	body := &kvrpcpb.RawBatchPutRequest{Context: ctx, Pairs: c.Pairs, Ttls: c.TTLs}
+	body := &kvrpcpb.RawBatchPutRequest{Context: ctx, Pairs: c.Pairs, Ttls: c.TTLs, ForCas: c.Atomic}
 	if c.Expiries != nil {
 		kvfields.SetExpiries(body, c.Expiries)
 	}
@@ -116,8 +122,9 @@ func (c *RawBatchPut) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest
 
 // RawBatchDelete removes raw keys.
 type RawBatchDelete struct {
-	Keys [][]byte
-	Size int
+	Keys   [][]byte
+	Size   int
+	Atomic bool
 }
 
 func (*RawBatchDelete) Name() string { return "batch delete" }
@@ -125,7 +132,7 @@ func (*RawBatchDelete) writes() bool { return true }
 func (c *RawBatchDelete) bytes() int { return c.Size }
 
 func (c *RawBatchDelete) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
-	body := &kvrpcpb.RawBatchDeleteRequest{Context: ctx, Keys: c.Keys}
+	body := &kvrpcpb.RawBatchDeleteRequest{Context: ctx, Keys: c.Keys, ForCas: c.Atomic}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_RawBatchDelete{RawBatchDelete: body}}
 }
 
@@ -180,14 +187,25 @@ func (c *RawTTL) call(ctx context.Context, rpc tikvpb.TikvClient, kv *kvrpcpb.Co
 type RawSwap struct {
 	Key, Previous, Value []byte // a nil previous means that the key must not exist
 	TTL                  uint64
+	Delete               bool // removes the key instead of writing the value
 }
 
-func (*RawSwap) Name() string { return "compare and swap" }
+func (c *RawSwap) Name() string {
+	if c.Delete {
+		return "compare and delete"
+	}
+	return "compare and swap"
+}
+
 func (*RawSwap) writes() bool { return true }
 
 func (c *RawSwap) call(ctx context.Context, rpc tikvpb.TikvClient, kv *kvrpcpb.Context, o ...grpc.CallOption) (answer, error) {
-	return rpc.RawCompareAndSwap(ctx, &kvrpcpb.RawCASRequest{Context: kv, Key: c.Key, Value: c.Value,
-		PreviousNotExist: c.Previous == nil, PreviousValue: c.Previous, Ttl: c.TTL}, o...)
+	req := &kvrpcpb.RawCASRequest{Context: kv, Key: c.Key, Value: c.Value,
+		PreviousNotExist: c.Previous == nil, PreviousValue: c.Previous, Ttl: c.TTL}
+	if c.Delete {
+		newerfields.SetDelete(req)
+	}
+	return rpc.RawCompareAndSwap(ctx, req, o...)
 }
 
 // RawChecksum sums up a range of raw keys.
