@@ -51,6 +51,9 @@ func (p *PeerPort) Secure(transport *http.Transport) { p.source.secure(transport
 // checkName rejects a valid certificate whose name is not a member's.
 func (p *PeerPort) checkName(state tls.ConnectionState) error {
 	t := p.source.tls
+	if theirs := state.PeerCertificates[0]; slices.Contains(t.GatewayCN, theirs.Subject.CommonName) {
+		return &notAllowed{theirs, "it is a gateway's"}
+	}
 	key, members := "cert-scheduler-cn", t.SchedulerCN
 	if len(members) == 0 && slices.Contains(t.PeerCN, p.source.current().certificate.Leaf.Subject.CommonName) {
 		key, members = "cert-peer-cn", t.PeerCN

@@ -29,9 +29,10 @@ func TestWhoPassesThePeerPort(t *testing.T) {
 		{security.TLS{PeerCN: []string{"pd1", "pd2"}}, "app", "127.0.0.1", false},
 		{security.TLS{PeerCN: []string{"store"}, SchedulerCN: []string{"pd1", "pd2"}}, "pd2", "127.0.0.9", true},
 		{security.TLS{PeerCN: []string{"store"}, SchedulerCN: []string{"pd1", "pd2"}}, "store", "127.0.0.1", false},
+		{security.TLS{GatewayCN: []string{"gateway"}}, "gateway", "127.0.0.1", false},
 	} {
 		ours := ca.Write(t, t.TempDir(), "pd1", -time.Hour, time.Hour)
-		ours.AllowedCN, ours.PeerCN, ours.SchedulerCN = c.lists.AllowedCN, c.lists.PeerCN, c.lists.SchedulerCN
+		ours.AllowedCN, ours.PeerCN, ours.SchedulerCN, ours.GatewayCN = c.lists.AllowedCN, c.lists.PeerCN, c.lists.SchedulerCN, c.lists.GatewayCN
 		port, err := ours.PeerPort(nil)
 		require.NoError(t, err)
 		l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -39,6 +39,21 @@ type TLS struct {
 	//
 	// [PeerPort] has the exact rule.
 	SchedulerCN []string `toml:"cert-scheduler-cn"`
+
+	// GatewayCN are the common names of the gateways. A store accepts a caller's name only from them,
+	// and applies that caller's rights. They have no rights of their own on keys, and cannot have
+	// another role. Empty means that no certificate may act as a gateway.
+	GatewayCN []string `toml:"cert-gateway-cn"`
+}
+
+// nameList is a list of common names with its configuration key.
+type nameList struct {
+	key   string
+	names []string
+}
+
+func (t *TLS) privilegedLists() []nameList {
+	return []nameList{{"cert-peer-cn", t.PeerCN}, {"cert-admin-cn", t.AdminCN}, {"cert-scheduler-cn", t.SchedulerCN}}
 }
 
 // Enabled reports whether connections are encrypted.
@@ -49,10 +64,7 @@ func (t *TLS) Enabled() bool { return t.CAPath != "" || t.CertPath != "" || t.Ke
 func (t *TLS) Validate() error {
 	if !t.Enabled() {
 		var bad []error
-		for _, list := range []struct {
-			key   string
-			names []string
-		}{{"cert-allowed-cn", t.AllowedCN}, {"cert-peer-cn", t.PeerCN}, {"cert-admin-cn", t.AdminCN}, {"cert-scheduler-cn", t.SchedulerCN}} {
+		for _, list := range slices.Concat([]nameList{{"cert-allowed-cn", t.AllowedCN}}, t.privilegedLists(), []nameList{{"cert-gateway-cn", t.GatewayCN}}) {
 			if len(list.names) > 0 {
 				bad = append(bad, &BadFile{Key: list.key, Why: "names certificates, and there are none: set ca-path, cert-path and key-path"})
 			}
@@ -60,11 +72,22 @@ func (t *TLS) Validate() error {
 		return errors.Join(bad...)
 	}
 	_, err := t.load()
+	for _, list := range t.privilegedLists() {
+		for _, name := range t.GatewayCN {
+			if slices.Contains(list.names, name) {
+				why := fmt.Sprintf("names %q, which is also in %s: give the gateway a certificate with a common name of its own", name, list.key)
+				err = errors.Join(err, &BadFile{Key: "cert-gateway-cn", Why: why})
+			}
+		}
+	}
 	return err
 }
 
 // allows reports whether an identity that may connect is of the wanted class.
 func (t *TLS) allows(name string, wanted Access) bool {
+	if slices.Contains(t.GatewayCN, name) { // even if the other lists are empty
+		return wanted != Peer && wanted != Admin
+	}
 	if slices.Contains(t.SchedulerCN, name) {
 		return true
 	}

@@ -35,11 +35,25 @@ type Caller struct {
 	User       string
 	Serial     string // of its certificate, in lower-case hexadecimal without leading zeros
 	Privileged bool   // an administrator, a store or a scheduler, who has every right
+	Via        string // the serial number of the gateway that has forwarded the request, if any
 }
 
-// Revokes reports whether the caller's certificate is revoked.
-func (c *Catalog) Revokes(who Caller) bool {
-	_, found := slices.BinarySearch(c.Access.Revoked, who.Serial)
+// Revokes reports whether the caller's certificate is revoked, or that of its gateway.
+func (c *Catalog) Revokes(who Caller) bool { return c.revoked(who.Serial) || c.revoked(who.Via) }
+
+// CheckCertificates returns a *Refusal that names the revoked certificate, or nil if Revokes is false.
+func (c *Catalog) CheckCertificates(who Caller) error {
+	switch {
+	case c.revoked(who.Serial):
+		return Denied.Errorf("certificate %s is revoked: ask an administrator for a new one", who.Serial)
+	case c.revoked(who.Via):
+		return Denied.Errorf("the gateway's certificate %s is revoked: ask an administrator to renew it and restart the gateway", who.Via)
+	}
+	return nil
+}
+
+func (c *Catalog) revoked(serial string) bool {
+	_, found := slices.BinarySearch(c.Access.Revoked, serial)
 	return found
 }
 

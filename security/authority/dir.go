@@ -40,7 +40,7 @@ func (d Dir) join(name string) string { return filepath.Join(string(d), name) }
 func (d Dir) KeyPath() string { return d.join(authorityFile) }
 
 // Init makes an authority and one certificate for each role, named after it, in a new or empty
-// directory. hosts are those of the scheduler and the stores.
+// directory. hosts are those of the schedulers, stores and gateways.
 func (d Dir) Init(hosts []string, life time.Duration) error {
 	if _, err := request(string(Store), Store, hosts); err != nil {
 		return err

@@ -7,6 +7,5 @@
 //
 // The common name of a certificate in a Dir is its Role, so a new certificate needs no change
 // to any configuration. Every file is replaced by a rename, and only its owner may read a key.
-// A change that was interrupted can be repeated. There is no revocation: Rotate, Renew and
-// Retire replace the authority.
+// A change that was interrupted can be repeated. Rotate, Renew and Retire replace the authority.
 package authority

@@ -19,19 +19,21 @@ const (
 	Store     Role = "store"
 	Client    Role = "client"
 	Admin     Role = "admin"
+	Gateway   Role = "gateway"
 )
 
 // Roles lists them all.
-var Roles = []Role{Scheduler, Store, Client, Admin}
+var Roles = []Role{Scheduler, Store, Client, Admin, Gateway}
 
 // Serves reports whether the holder of the role has ports.
-func (r Role) Serves() bool { return r == Scheduler || r == Store }
+func (r Role) Serves() bool { return r == Scheduler || r == Store || r == Gateway }
 
 // Config returns the configuration of the process that holds the named certificate. It gives each
 // role its rights.
 func (d Dir) Config(name string) security.TLS {
 	c := Files(d.join(name))
 	c.SchedulerCN, c.PeerCN, c.AdminCN = []string{string(Scheduler)}, []string{string(Store)}, []string{string(Admin)}
+	c.GatewayCN = []string{string(Gateway)}
 	return c
 }
 
@@ -59,7 +61,7 @@ func request(name string, role Role, hosts []string) (Request, error) {
 	r := Request{Subject: pkix.Name{CommonName: string(role), OrganizationalUnit: []string{name}}}
 	switch {
 	case !slices.Contains(Roles, role):
-		return r, &BadRequest{fmt.Sprintf("role %q is not scheduler, store, client or admin", role)}
+		return r, &BadRequest{fmt.Sprintf("role %q is not scheduler, store, client, admin or gateway", role)}
 	case role.Serves():
 		hosts = slices.Concat(hosts, []string{"localhost", "127.0.0.1", "::1"})
 	case len(hosts) > 0:

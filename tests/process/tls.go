@@ -45,7 +45,7 @@ func (o *ClusterOptions) securitySection(command string) string {
 		c = o.Certificates.Store
 	}
 	text := fmt.Sprintf("\n[security]\nca-path = %q\ncert-path = %q\nkey-path = %q\n", c.CAPath, c.CertPath, c.KeyPath)
-	for key, names := range map[string][]string{"allowed": c.AllowedCN, "peer": c.PeerCN, "admin": c.AdminCN, "scheduler": c.SchedulerCN} {
+	for key, names := range map[string][]string{"allowed": c.AllowedCN, "peer": c.PeerCN, "admin": c.AdminCN, "scheduler": c.SchedulerCN, "gateway": c.GatewayCN} {
 		if len(names) > 0 {
 			text += fmt.Sprintf("cert-%s-cn = [\"%s\"]\n", key, strings.Join(names, `", "`))
 		}

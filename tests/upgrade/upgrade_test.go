@@ -89,6 +89,7 @@ func (s shape) options(t *testing.T, binary string) process.ClusterOptions {
 		name := string(role) + "-1"
 		require.NoError(t, dir.Add(name, role, nil, 24*time.Hour))
 		c := dir.Config(name)
+		c.GatewayCN = nil        // no release knows this list
 		if binary == *released { // it has no list for schedulers
 			c.PeerCN, c.AdminCN, c.SchedulerCN = append(c.PeerCN, c.SchedulerCN...), append(c.AdminCN, c.SchedulerCN...), nil
 		}

@@ -63,7 +63,7 @@ func decideIn(x *keyspace.Index, who keyspace.Caller, r Request, p keyspace.Plac
 	case r.Op == 0:
 		return keyspace.Denied.Errorf("no rule allows this command")
 	case x.Revokes(who):
-		return keyspace.Denied.Errorf("certificate %s is revoked: ask an administrator for a new one", who.Serial)
+		return x.CheckCertificates(who)
 	}
 	if err := checkVersion(x, r, p); err != nil || unrestricted(x, who, r) {
 		return err

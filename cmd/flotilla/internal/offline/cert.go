@@ -76,13 +76,13 @@ func certInit(con *command.Console, f *certFlags) *cobra.Command {
 		Use:   "init",
 		Short: "Create a certificate authority and the first certificates",
 		Long: `Create a certificate authority, and one certificate for each of the roles scheduler, store,
-client and admin.`,
+client, admin and gateway.`,
 		Args: cobra.NoArgs,
 		RunE: f.run(func(d authority.Dir, _ []string) error {
 			if err := d.Init(command.SplitList(f.hosts), f.life()); err != nil {
 				return err
 			}
-			if err := printIssued(con, f, d, "admin", "client", "scheduler", "store"); err != nil {
+			if err := printIssued(con, f, d, "admin", "client", "gateway", "scheduler", "store"); err != nil {
 				return err
 			}
 			fmt.Fprintf(certAdvice(con, f), "\nKeep %s secret, and off the cluster's machines: it can issue every role.\n", d.KeyPath())
@@ -100,7 +100,7 @@ func certAdd(con *command.Console, f *certFlags) *cobra.Command {
 		Use:   "add NAME --role ROLE",
 		Short: "Create an additional certificate",
 		Long: `Create an additional certificate for a role. The cluster accepts it without any change to its
-configuration.`,
+configuration. Only the first gateway needs one: the stores must list it in cert-gateway-cn.`,
 		Args: cobra.ExactArgs(1),
 		RunE: f.run(func(d authority.Dir, args []string) error {
 			if err := d.Add(args[0], authority.Role(role), command.SplitList(f.hosts), f.life()); err != nil {
@@ -110,10 +110,14 @@ configuration.`,
 				return err
 			}
 			printUse(certAdvice(con, f), d, args[0], authority.Role(role))
+			if authority.Role(role) == authority.Gateway {
+				fmt.Fprintf(certAdvice(con, f), "\nEvery store and scheduler needs this line under [security]. Add it where it is missing, and restart that process:\n"+
+					"  cert-gateway-cn = [%q]\n", role)
+			}
 			return nil
 		}),
 	}))
-	c.Flags().StringVar(&role, "role", "", "role of the certificate: scheduler, store, client or admin")
+	c.Flags().StringVar(&role, "role", "", "role of the certificate: scheduler, store, client, admin or gateway")
 	return c
 }
 

@@ -110,5 +110,8 @@ func printUse(w io.Writer, d authority.Dir, name string, role authority.Role) {
 		return
 	}
 	fmt.Fprintf(w, "\nIn the --config file of a %s:\n  [security]\n  ca-path = %q\n  cert-path = %q\n  key-path = %q\n", role, c.CAPath, c.CertPath, c.KeyPath)
-	fmt.Fprintf(w, "  cert-scheduler-cn = %q\n  cert-peer-cn = %q\n  cert-admin-cn = %q\n", c.SchedulerCN, c.PeerCN, c.AdminCN)
+	if role == authority.Gateway { // the stores decide what its callers may do
+		return
+	}
+	fmt.Fprintf(w, "  cert-scheduler-cn = %q\n  cert-peer-cn = %q\n  cert-admin-cn = %q\n  cert-gateway-cn = %q\n", c.SchedulerCN, c.PeerCN, c.AdminCN, c.GatewayCN)
 }

@@ -63,6 +63,7 @@ var bothLimits = map[string]limits{
 
 	"security.ca-path": files, "security.cert-path": files, "security.key-path": files,
 	"security.cert-allowed-cn": commonNames, "security.cert-peer-cn": commonNames, "security.cert-admin-cn": commonNames, "security.cert-scheduler-cn": commonNames,
+	"security.cert-gateway-cn": commonNames,
 }
 
 var storeLimits = map[string]limits{

@@ -1,0 +1,37 @@
+package caller
+
+import (
+	"crypto/x509"
+	"slices"
+
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/authority"
+)
+
+// Identity is what a certificate says about its holder. It carries no rights: each server derives
+// them from its own configuration. The zero value has no certificate.
+type Identity struct{ commonName, user, serial string }
+
+// Identify returns the identity in a verified certificate, which may be nil.
+func Identify(c *x509.Certificate) Identity {
+	if c == nil {
+		return Identity{}
+	}
+	id := Identity{commonName: c.Subject.CommonName, user: c.Subject.CommonName, serial: c.SerialNumber.Text(16)}
+	if units := c.Subject.OrganizationalUnit; id.commonName == string(authority.Client) && len(units) > 0 {
+		id.user = units[0]
+	}
+	return id
+}
+
+// caller returns the holder as a server with the configuration t sees it. Only a name that t lists
+// is privileged: an empty list gives no rights on keyspaces.
+func (id Identity) caller(t *security.TLS) keyspace.Caller {
+	if id == (Identity{}) {
+		return keyspace.Caller{}
+	}
+	return keyspace.Caller{User: id.user, Serial: id.serial, Privileged: id.in(t.AdminCN) || id.in(t.PeerCN) || id.in(t.SchedulerCN)}
+}
+
+func (id Identity) in(commonNames []string) bool { return slices.Contains(commonNames, id.commonName) }
