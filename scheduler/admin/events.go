@@ -37,7 +37,7 @@ type Caller struct {
 
 // EventKinds returns the kinds of events that this release knows.
 func EventKinds() []string {
-	return []string{"store", "setting", "plan", "recovery", "member", "operator", "gc", "transaction", "keyspace", "access", "cluster", "access", "request"}
+	return []string{"store", "setting", "plan", "recovery", "member", "operator", "gc", "transaction", "keyspace", "access", "cluster", "request"}
 }
 
 // The limits of an EventQuery.

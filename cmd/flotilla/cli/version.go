@@ -44,7 +44,7 @@ func printVersion(con *command.Console, version string, asJSON bool) error {
 	if asJSON {
 		return json.NewEncoder(con.Out).Encode(b)
 	}
-	_, err := fmt.Fprintf(con.Out, "flotilla %s\ncommit   %s\ngo       %s %s\nengines  %s, %s\nkvproto  %s\ntikv     compatible with %s (raw keys, optimistic transactions)\n",
+	_, err := fmt.Fprintf(con.Out, "flotilla %s\ncommit   %s\ngo       %s %s\nengines  %s, %s\nkvproto  %s\ntikv     compatible with %s (raw keys, transactions, API V2)\n",
 		b.Version, b.Commit, b.Go, b.Target, b.Engines[0], b.Engines[1], b.Kvproto, b.TiKV)
 	return err
 }

@@ -128,7 +128,7 @@ func (g *commands) revoke() *cobra.Command {
 		Short: "Take a right from a user, or revoke a certificate",
 		Long: `Take a user's right on a keyspace or on the keys outside all keyspaces, or its right hold.
 
-With --certificate or --serial and no user, revoke one certificate. Every port then refuses it,
+With --certificate or --serial and no user, revoke one certificate. Every port then rejects it,
 even while rights are off. flotilla access show lists the serial numbers of recent clients.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {

@@ -53,7 +53,7 @@ flotilla explain to see the reasons for their decisions. See docs/operate/balanc
 		balanceLeaders(con, f, settings.EvictLeader, &cobra.Command{
 			Use:   "evict STORE",
 			Short: "Move all leaders off a store",
-			Long: `Move all leaders off a store, for example before you restart it.
+			Long: `Move all leaders off a store, for example before you work on its machine.
 
 The store gets no leaders until you run the command again with --stop.`,
 		}),

@@ -13,8 +13,8 @@ import (
 func (p *commands) disable() *cobra.Command {
 	return &cobra.Command{
 		Use:   "disable NAME",
-		Short: "Refuse the requests to a keyspace, and keep its data",
-		Long: `Make the stores refuse reads and writes of a keyspace. Transactions that are committing can still
+		Short: "Reject the requests to a keyspace, and keep its data",
+		Long: `Make the stores reject reads and writes of a keyspace. Transactions that are committing can still
 end. The data is kept, and flotilla keyspace enable serves it again. Only enable undoes a drop.`,
 		Example: "  flotilla keyspace disable orders",
 		RunE: func(c *cobra.Command, args []string) error {
