@@ -53,6 +53,7 @@ var layers = []layer{
 	{"internal/transferwire", []string{"proto/unknown"}},
 	{"proto/gcpb", []string{"proto/unknown"}},
 	{"proto/feedpb", nil},
+	{"proto/gatewaypb", nil},
 	{"proto/topologypb", nil},
 
 	// Consensus.
@@ -257,6 +258,7 @@ var layers = []layer{
 		"proto/kind", "scheduler/admin/...", "scheduler/client", "security"}},
 	{"internal/journal", []string{"internal/errcode"}},
 	{"internal/bulk", []string{"env", "kv/client", "kv/mvcc", "scheduler/client"}},
+	{"internal/gateway", []string{"internal/caller", "internal/keyspace", "kv/client", "kv/raw", "proto/gatewaypb", "proto/kind", "scheduler/client"}},
 
 	// Where everything meets.
 	{"embedded", []string{"network", "scheduler/admin", "scheduler/admin/keyspaceadmin", "internal/errcode", "raftstore/peer", "kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},
