@@ -259,6 +259,7 @@ var layers = []layer{
 	{"internal/journal", []string{"internal/errcode"}},
 	{"internal/bulk", []string{"env", "kv/client", "kv/mvcc", "scheduler/client"}},
 	{"internal/gateway", []string{"internal/caller", "internal/keyspace", "kv/client", "kv/raw", "proto/gatewaypb", "proto/kind", "scheduler/client"}},
+	{"internal/gateway/httpapi", []string{"internal/browser", "internal/caller", "internal/errcode", "internal/gateway", "proto/gatewaypb", "security"}},
 
 	// Where everything meets.
 	{"embedded", []string{"network", "scheduler/admin", "scheduler/admin/keyspaceadmin", "internal/errcode", "raftstore/peer", "kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},

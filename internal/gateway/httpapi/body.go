@@ -1,0 +1,110 @@
+package httpapi
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"time"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/gateway"
+)
+
+// A bodyKind says what a route's body may cost.
+type bodyKind struct {
+	name   string
+	limit  int64
+	copies int64 // that are in memory at once
+}
+
+var (
+	valueBody = bodyKind{"the value", gateway.MaxValue, 1}
+	jsonBody  = bodyKind{"the JSON", 16 << 20, 2} // gateway.MaxRequest, with room for base64 and escapes
+)
+
+func (k bodyKind) tooLarge() error {
+	return gateway.TooLarge("%s is larger than %d MiB: split it into several requests", k.name, k.limit>>20)
+}
+
+// admitBody admits the request and returns its whole body. A client that has sent
+// "Expect: 100-continue" is asked for the body only when there is memory for it.
+func (x *exchange) admitBody(kind bodyKind) ([]byte, error) {
+	size := x.r.ContentLength
+	switch {
+	case size > kind.limit:
+		return nil, kind.tooLarge()
+	case size < 0: // chunked
+		size = 4 << 10
+	}
+	if err := x.admit(size * kind.copies); err != nil {
+		return nil, err
+	}
+	body := make([]byte, 0, size+1) // with room to find the end
+	for x.unread {
+		if len(body) == cap(body) {
+			more := min(size, kind.limit-size)
+			if err := x.call.Grow(x.r.Context(), more*kind.copies); err != nil {
+				return nil, err
+			}
+			size += more
+			body = append(make([]byte, 0, size+1), body...)
+		}
+		n, err := x.readPiece(body[len(body):min(cap(body), len(body)+pieceSize)])
+		if err != nil {
+			return nil, err
+		}
+		if body = body[:len(body)+n]; int64(len(body)) > kind.limit {
+			return nil, kind.tooLarge()
+		}
+	}
+	return body, nil
+}
+
+// admitEmpty admits a request that must not have a body.
+func (x *exchange) admitEmpty() error {
+	if err := x.refuseBody(); err != nil {
+		return err
+	}
+	return x.admit(0)
+}
+
+func (x *exchange) refuseBody() error {
+	if !x.unread {
+		return nil
+	}
+	if n, err := x.readPiece(make([]byte, 1)); n == 0 {
+		return err
+	}
+	return gateway.Invalid("%s takes no body: put the parameters into the URL", x.r.Method)
+}
+
+// readPiece fills p, unless the body ends first. io.ReadFull would not tell that end from a
+// truncated body.
+func (x *exchange) readPiece(p []byte) (filled int, err error) {
+	x.setReadDeadline(x.deadline())
+	for filled < len(p) && err == nil {
+		var n int
+		n, err = x.r.Body.Read(p[filled:])
+		filled += n
+	}
+	switch {
+	case errors.Is(err, io.EOF):
+		x.unread = false
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return 0, reject(http.StatusRequestTimeout, errcode.Timeout, "the body arrived too slowly, and nothing was written: send the request again")
+	case err != nil:
+		return 0, gateway.Invalid("the body is incomplete, and nothing was written: %v", err)
+	}
+	x.setReadDeadline(time.Time{})
+	return filled, nil
+}
+
+// discardBody reads the rest of a rejected request. Many clients read the response only after they
+// have sent everything, and would otherwise report a broken connection instead of the error.
+func (x *exchange) discardBody() {
+	x.setReadDeadline(x.deadline())
+	if http.NewResponseController(x.w).Flush() == nil {
+		_, _ = io.CopyN(io.Discard, x.r.Body, 4*jsonBody.limit) // the connection is closed in any case
+	}
+}

@@ -1,0 +1,470 @@
+openapi: 3.0.3
+info:
+  title: Flotilla gateway
+  version: "1"
+  description: |
+    Reads and writes the keys of a Flotilla cluster. With TLS, the client's certificate decides its rights.
+
+    In a URL, keys are percent-encoded bytes. Unknown or repeated parameters and fields are rejected.
+    Later releases may add fields, events and error codes to the responses.
+servers:
+  - url: http://127.0.0.1:8379
+paths:
+  /v1/kv/{key}:
+    parameters:
+      - name: key
+        in: path
+        required: true
+        description: The rest of the path, including slashes. At most 8 KiB.
+        schema: {type: string}
+      - {$ref: "#/components/parameters/keyspace"}
+      - {$ref: "#/components/parameters/txn"}
+      - {$ref: "#/components/parameters/If-Match"}
+      - {$ref: "#/components/parameters/If-None-Match"}
+    get:
+      operationId: get
+      summary: Read a key
+      responses:
+        "200": {$ref: "#/components/responses/Value"}
+        "304": {$ref: "#/components/responses/NotModified"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    head:
+      operationId: head
+      summary: Read the ETag and the length of a value
+      responses:
+        "200": {$ref: "#/components/responses/Value"}
+        "304": {$ref: "#/components/responses/NotModified"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      operationId: put
+      summary: Write a key
+      parameters:
+        - {$ref: "#/components/parameters/ttl_seconds"}
+      requestBody: {$ref: "#/components/requestBodies/Value"}
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "412": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: delete
+      summary: Delete a key
+      responses:
+        "204": {$ref: "#/components/responses/Deleted"}
+        "412": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/kv:
+    parameters:
+      - name: key
+        in: query
+        required: true
+        description: Any key. Use this form if it may contain "." or "..", which clients remove from a path.
+        schema: {type: string}
+      - {$ref: "#/components/parameters/keyspace"}
+      - {$ref: "#/components/parameters/txn"}
+      - {$ref: "#/components/parameters/If-Match"}
+      - {$ref: "#/components/parameters/If-None-Match"}
+    get:
+      operationId: getByQuery
+      summary: Read a key
+      responses:
+        "200": {$ref: "#/components/responses/Value"}
+        "304": {$ref: "#/components/responses/NotModified"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    head:
+      operationId: headByQuery
+      summary: Read the ETag and the length of a value
+      responses:
+        "200": {$ref: "#/components/responses/Value"}
+        "304": {$ref: "#/components/responses/NotModified"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      operationId: putByQuery
+      summary: Write a key
+      parameters:
+        - {$ref: "#/components/parameters/ttl_seconds"}
+      requestBody: {$ref: "#/components/requestBodies/Value"}
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "412": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteByQuery
+      summary: Delete a key
+      responses:
+        "204": {$ref: "#/components/responses/Deleted"}
+        "412": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/scan:
+    get:
+      operationId: scan
+      summary: Read one page of a range
+      description: All pages of transactional keys show the same snapshot.
+      parameters:
+        - {$ref: "#/components/parameters/keyspace"}
+        - {$ref: "#/components/parameters/txn"}
+        - {$ref: "#/components/parameters/prefix"}
+        - {$ref: "#/components/parameters/start"}
+        - {$ref: "#/components/parameters/end"}
+        - {$ref: "#/components/parameters/limit"}
+        - {$ref: "#/components/parameters/reverse"}
+        - {$ref: "#/components/parameters/keys_only"}
+        - {$ref: "#/components/parameters/page_token"}
+      responses:
+        "200":
+          description: A page.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/ScanResponse"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/batch:
+    post:
+      operationId: batch
+      summary: Run several operations
+      description: A get sees the writes that precede it. A batch is atomic only on transactional keys.
+      parameters:
+        - {$ref: "#/components/parameters/keyspace"}
+        - {$ref: "#/components/parameters/txn"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/BatchRequest"}
+      responses:
+        "200":
+          description: The results.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/BatchResponse"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/txn:
+    post:
+      operationId: txn
+      summary: Check conditions and run operations in one serializable transaction
+      description: Runs success if all conditions hold, and failure otherwise. Raw keys have no transactions.
+      parameters:
+        - {$ref: "#/components/parameters/keyspace"}
+        - {$ref: "#/components/parameters/txn"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/TxnRequest"}
+      responses:
+        "200":
+          description: The results.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/TxnResponse"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/watch:
+    get:
+      operationId: watch
+      summary: Follow the changes of a range
+      parameters:
+        - {$ref: "#/components/parameters/keyspace"}
+        - {$ref: "#/components/parameters/txn"}
+        - {$ref: "#/components/parameters/prefix"}
+        - {$ref: "#/components/parameters/start"}
+        - {$ref: "#/components/parameters/end"}
+        - {$ref: "#/components/parameters/since"}
+        - {$ref: "#/components/parameters/contents"}
+        - {$ref: "#/components/parameters/transactions"}
+        - {$ref: "#/components/parameters/Last-Event-ID"}
+      responses:
+        "200":
+          description: Server-sent events. The data of each is one line with the schema Event. An error event ends the stream.
+          content:
+            text/event-stream:
+              schema: {type: string}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/openapi.yaml:
+    get:
+      operationId: openapi
+      summary: Read this file
+      responses:
+        "200":
+          description: This file.
+          content:
+            application/yaml:
+              schema: {type: object}
+        default: {$ref: "#/components/responses/Error"}
+components:
+  parameters:
+    keyspace:
+      name: keyspace
+      in: query
+      description: The name of the keyspace that holds the keys.
+      schema: {type: string}
+    txn:
+      name: txn
+      in: query
+      description: Selects transactional keys in a new cluster or a keyspace of API V2.
+      schema: {type: boolean}
+    If-Match:
+      name: If-Match
+      in: header
+      description: The key must have one of these quoted ETags. With *, it must exist.
+      schema: {type: string}
+    If-None-Match:
+      name: If-None-Match
+      in: header
+      description: The key must have none of these quoted ETags. With *, it must not exist.
+      schema: {type: string}
+    ttl_seconds:
+      name: ttl_seconds
+      in: query
+      description: The time to live.
+      schema: {$ref: "#/components/schemas/TTL"}
+    prefix:
+      name: prefix
+      in: query
+      description: Only keys that begin with this.
+      schema: {type: string}
+    start:
+      name: start
+      in: query
+      description: The lower bound, which is included.
+      schema: {type: string}
+    end:
+      name: end
+      in: query
+      description: The upper bound, which is not included.
+      schema: {type: string}
+    limit:
+      name: limit
+      in: query
+      description: The most pairs of a page, which also ends after 1 MiB. The default is 100.
+      schema: {type: integer, minimum: 0, maximum: 10000}
+    reverse:
+      name: reverse
+      in: query
+      description: Begins with the highest key.
+      schema: {type: boolean}
+    keys_only:
+      name: keys_only
+      in: query
+      description: Leaves out values and ETags.
+      schema: {type: boolean}
+    page_token:
+      name: page_token
+      in: query
+      description: The next_page_token of the previous page. Repeat the other parameters.
+      schema: {type: string}
+    since:
+      name: since
+      in: query
+      description: The position after which the changes begin. The default is now.
+      schema: {type: string}
+    contents:
+      name: contents
+      in: query
+      description: Begins with the keys that exist, as a watch of raw keys always does.
+      schema: {type: boolean}
+    transactions:
+      name: transactions
+      in: query
+      description: Sends whole transactions in commit order, each followed by a commit event.
+      schema: {type: boolean}
+    Last-Event-ID:
+      name: Last-Event-ID
+      in: header
+      description: Resumes after the resolved event with this id, and overrides since and contents.
+      schema: {type: string}
+  headers:
+    ETag:
+      required: true
+      schema: {type: string, pattern: '^"[0-9a-f]{32}"$'}
+  requestBodies:
+    Value:
+      description: The value, of at most 6 MiB. The content type is ignored.
+      content:
+        "*/*":
+          schema: {type: string, format: binary}
+  responses:
+    Value:
+      description: The value.
+      headers:
+        ETag: {$ref: "#/components/headers/ETag"}
+      content:
+        application/octet-stream:
+          schema: {type: string, format: binary}
+    NotModified:
+      description: The value matches If-None-Match.
+      headers:
+        ETag: {$ref: "#/components/headers/ETag"}
+    Written:
+      description: The key has the value.
+      headers:
+        ETag: {$ref: "#/components/headers/ETag"}
+    Deleted:
+      description: The key was deleted, or did not exist.
+    Error:
+      description: |
+        The request had no effect, unless the code is outcome_unknown.
+
+        - 400: invalid_request, rejected
+        - 403: permission_denied
+        - 404: not_found, no_route
+        - 405: no_route
+        - 408: timeout, if the body arrives too slowly
+        - 409: failed_precondition, wrong_data_kind, cluster_mismatch
+        - 410: too_old
+        - 412: failed_precondition, if If-Match or If-None-Match does not hold
+        - 413: invalid_request, if a limit is exceeded
+        - 415: invalid_request, if the body is compressed
+        - 500: outcome_unknown
+        - 503: unavailable, timeout, canceled
+      headers:
+        Flotilla-Error-Code:
+          required: true
+          schema: {type: string}
+        Retry-After:
+          description: With status 503, the seconds to wait.
+          schema: {type: integer}
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Error"}
+  schemas:
+    Data:
+      description: |
+        A key or a value. A string stands for its UTF-8. A response uses base64 if the bytes are not UTF-8,
+        or have control characters other than tabs and line ends.
+      oneOf:
+        - type: string
+        - type: object
+          required: [base64]
+          additionalProperties: false
+          properties:
+            base64: {type: string, format: byte}
+    ETag:
+      description: A digest of the value, without quotes.
+      type: string
+      pattern: "^[0-9a-f]{32}$"
+    TTL:
+      description: The seconds after which a raw key expires. 0 means never.
+      type: integer
+      format: int64
+      minimum: 0
+    Position:
+      description: A moment in the history of transactional keys, for the parameter since.
+      type: string
+    Error:
+      type: object
+      required: [code, error]
+      properties:
+        code: {type: string}
+        error: {type: string, description: A message for people.}
+    Pair:
+      type: object
+      required: [key]
+      properties:
+        key: {$ref: "#/components/schemas/Data"}
+        value: {$ref: "#/components/schemas/Data"}
+        etag: {$ref: "#/components/schemas/ETag"}
+    ScanResponse:
+      type: object
+      required: [pairs]
+      properties:
+        pairs:
+          type: array
+          items: {$ref: "#/components/schemas/Pair"}
+        next_page_token: {type: string, description: Absent on the last page.}
+        position: {$ref: "#/components/schemas/Position"}
+    Operation:
+      description: A put needs value, and may have ttl_seconds.
+      type: object
+      required: [op, key]
+      additionalProperties: false
+      properties:
+        op: {type: string, enum: [get, put, delete]}
+        key: {$ref: "#/components/schemas/Data"}
+        value: {$ref: "#/components/schemas/Data"}
+        ttl_seconds: {$ref: "#/components/schemas/TTL"}
+    Operations:
+      description: A request may have 10,000 operations and conditions, with 7 MiB of keys and values in 16 MiB of JSON.
+      type: array
+      nullable: true
+      items: {$ref: "#/components/schemas/Operation"}
+    Result:
+      description: A get has found, and value and etag if that is true. A put has etag, and a delete has nothing.
+      type: object
+      properties:
+        found: {type: boolean}
+        value: {$ref: "#/components/schemas/Data"}
+        etag: {$ref: "#/components/schemas/ETag"}
+    Results:
+      description: One for each operation that ran.
+      type: array
+      items: {$ref: "#/components/schemas/Result"}
+    BatchRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        keyspace: {type: string}
+        txn: {type: boolean}
+        operations: {$ref: "#/components/schemas/Operations"}
+    BatchResponse:
+      type: object
+      required: [results]
+      properties:
+        results: {$ref: "#/components/schemas/Results"}
+    Condition:
+      description: Has exactly one of exists, value and etag.
+      type: object
+      required: [key]
+      minProperties: 2
+      maxProperties: 2
+      additionalProperties: false
+      properties:
+        key: {$ref: "#/components/schemas/Data"}
+        exists: {type: boolean}
+        value: {$ref: "#/components/schemas/Data"}
+        etag: {type: string, description: With or without quotes.}
+    TxnRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        keyspace: {type: string}
+        txn: {type: boolean}
+        conditions:
+          type: array
+          nullable: true
+          items: {$ref: "#/components/schemas/Condition"}
+        success: {$ref: "#/components/schemas/Operations"}
+        failure: {$ref: "#/components/schemas/Operations"}
+    TxnResponse:
+      type: object
+      required: [succeeded, results, position]
+      properties:
+        succeeded: {type: boolean}
+        results: {$ref: "#/components/schemas/Results"}
+        position: {$ref: "#/components/schemas/Position"}
+    Event:
+      description: |
+        - put and delete change a key.
+        - reset means: forget the keys from start up to end, and take the contents that follow. An empty end is no bound.
+        - commit ends a transaction.
+        - resolved means that all changes up to position have been sent.
+        - error has code and error.
+      type: object
+      required: [event]
+      properties:
+        event: {type: string, enum: [put, delete, reset, commit, resolved, error]}
+        key: {$ref: "#/components/schemas/Data"}
+        value: {$ref: "#/components/schemas/Data"}
+        contents: {type: boolean, description: The put belongs to a reset.}
+        commit_ts: {type: string, pattern: "^[0-9]+$"}
+        expires_unix: {type: string, pattern: "^[0-9]+$", description: The second at which a raw value expires.}
+        start: {$ref: "#/components/schemas/Data"}
+        end: {$ref: "#/components/schemas/Data"}
+        position: {$ref: "#/components/schemas/Position"}
+        code: {type: string}
+        error: {type: string}
