@@ -66,6 +66,8 @@ proto: ## generate the Go code of our .proto files (needs protoc)
 	protoc --plugin=bin/protoc-gen-go -I . -I $$kvproto/proto -I $$kvproto/include --go_out=paths=source_relative:. \
 		$(foreach p,metapb encryptionpb,--go_opt=M$(p).proto=github.com/pingcap/kvproto/pkg/$(p)) \
 		$(foreach p,gogoproto/gogo rustproto google/protobuf/descriptor,--go_opt=M$(p).proto=unused/$(p)) proto/*/*.proto internal/*/*.proto
+	GOBIN=$(CURDIR)/bin $(GO) install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.2
+	protoc --plugin=bin/protoc-gen-go-grpc --go-grpc_out=paths=source_relative:. proto/gatewaypb/gateway.proto
 
 # The console's built files are committed, so only these targets need Node.js.
 CONSOLE_DIST := scheduler/internal/console/dist

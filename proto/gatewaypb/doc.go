@@ -1,3 +1,3 @@
-// Package gatewaypb has the messages of the gateway's gRPC service, flotilla.v1.KV. The file
-// gateway.proto defines them, and imports nothing.
+// Package gatewaypb has the messages and the client of the gateway's gRPC service, flotilla.v1.KV.
+// The file gateway.proto defines them, and imports nothing.
 package gatewaypb
