@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/browser"
 	"github.com/flotillakv/flotilla/internal/demohook"
+	"github.com/flotillakv/flotilla/internal/portmux"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/api"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
@@ -20,7 +21,6 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/console"
 	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
-	"github.com/flotillakv/flotilla/scheduler/internal/portmux"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
 	"github.com/flotillakv/flotilla/security"

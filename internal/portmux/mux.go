@@ -19,8 +19,7 @@ const (
 	preface = "PRI"
 )
 
-// Mux splits one port into a gRPC and an HTTP listener: tools expect PD's HTTP API on the
-// client port.
+// Mux splits one port into a gRPC and an HTTP listener.
 type Mux struct {
 	inner net.Listener // its connections make their TLS handshake themselves
 	rpc   *subListener

@@ -12,7 +12,7 @@ import (
 )
 
 // Wire is a stream as gRPC's own RecvMsg reads it. RecvMsg takes any message in as soon as it
-// has begun. The store looks at its length first, and makes room; until it reads on, HTTP/2's
+// has begun. A server looks at its length first, and makes room; until it reads on, HTTP/2's
 // flow control holds the client.
 type Wire interface {
 	ReadMessageHeader(header []byte) error

@@ -1,3 +1,0 @@
-// Package arrival reads the messages of a gRPC stream while they arrive, so that the store knows
-// the length of a message before it spends memory on it.
-package arrival
