@@ -264,6 +264,9 @@ var layers = []layer{
 	// Where everything meets.
 	{"embedded", []string{"network", "scheduler/admin", "scheduler/admin/keyspaceadmin", "internal/errcode", "raftstore/peer", "kv/client", "kv/node", "proto/kind", "quantity", "scheduler/client", "scheduler/server"}},
 	{"testcluster", []string{"embedded", "env", "kv/client", "kv/mvcc", "kv/node", "proto/kind", "quantity", "raftstore", "raftstore/region", "scheduler/client", "scheduler/server"}},
+	{"internal/gateway/grpcapi", []string{"internal/arrival", "internal/caller", "internal/errcode", "internal/gateway", "proto/codec", "proto/gatewaypb", "security"}},
+	{"internal/gateway/server", []string{"complaint", "internal/errcode", "internal/gateway/...", "internal/portmux", "kv/client", "logging", "network", "probe",
+		"quantity", "scheduler/client", "security"}},
 	{"examples/...", []string{"embedded", "kv/client"}},
 	{"cmd/...", []string{"..."}},
 	{"tests/...", []string{"..."}},
@@ -271,7 +274,7 @@ var layers = []layer{
 	// The commands. They share package command, and only cmd/flotilla/cli joins them.
 	{"cmd/flotilla/internal/command", []string{"cmd/flotilla/config", "internal/errcode", "kv/client",
 		"kv/mvcc", "network", "proto/kind", "quantity", "scheduler/admin", "scheduler/client", "security"}},
-	{"cmd/flotilla/internal/serve", []string{"cmd/flotilla/config", "cmd/flotilla/internal/command", "cmd/flotilla/internal/shop", "cmd/flotilla/unifiedlog",
+	{"cmd/flotilla/internal/serve", []string{"internal/gateway/server", "cmd/flotilla/config", "cmd/flotilla/internal/command", "cmd/flotilla/internal/shop", "cmd/flotilla/unifiedlog",
 		"complaint", "embedded", "internal/demohook", "internal/errcode", "kv/backend/local", "kv/client", "kv/mvcc", "kv/node", "kv/raw", "logging", "quantity",
 		"raftstore/peer", "raftstore/region", "scheduler/admin", "scheduler/client", "scheduler/server"}},
 	{"cmd/flotilla/internal/data", []string{"internal/keyspace", "cmd/flotilla/config", "cmd/flotilla/internal/command", "kv/client", "kv/request",

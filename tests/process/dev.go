@@ -13,6 +13,7 @@ type Ready struct {
 	Ready     bool        `json:"ready"`
 	ClusterID json.Number `json:"cluster_id"`
 	Scheduler string      `json:"scheduler"`
+	Gateway   string      `json:"gateway"`
 	Stores    []struct {
 		ID            json.Number `json:"id"`
 		Address       string      `json:"addr"`

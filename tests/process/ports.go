@@ -13,6 +13,7 @@ import (
 // The ports of `flotilla dev`, before the offset is added.
 const (
 	SchedulerPort = 2379
+	GatewayPort   = 8379
 	StorePort     = 20160
 	StatusPort    = 20180
 )
@@ -21,7 +22,7 @@ const (
 // outgoing connections, and keep two clusters apart by more than their stores.
 const (
 	offsetStep = 40
-	maxOffset  = 12_400
+	maxOffset  = 11_760 // keeps the gateways below the ports of stores
 )
 
 // given holds the offsets this process has given out last: what runs at one may not
@@ -39,8 +40,12 @@ func FreeOffset(stores int) (int, error) {
 	giving.Lock()
 	defer giving.Unlock()
 	for range 100 {
-		offset := offsetStep * (1 + rand.IntN(maxOffset/offsetStep-1))
-		if !slices.Contains(given, offset) && claim(offset) && free(offset, stores) {
+		step := offsetStep * (1 + rand.IntN(maxOffset/offsetStep-1))
+		offset := step
+		if SchedulerPort+step >= GatewayPort {
+			offset++ // the first port belongs to the gateway of a lower offset
+		}
+		if !slices.Contains(given, offset) && claim(step) && free(offset, stores) {
 			given = append(given[max(0, len(given)-remembered+1):], offset)
 			return offset, nil
 		}
@@ -62,7 +67,7 @@ func claim(offset int) bool {
 const claimTime = 10 * time.Second
 
 func free(offset, stores int) bool {
-	var ports []int
+	ports := []int{GatewayPort + offset}
 	for i := range maxMembers * memberPorts {
 		ports = append(ports, SchedulerPort+offset+i)
 	}

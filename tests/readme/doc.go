@@ -9,7 +9,7 @@
 //
 // A fenced block marked `sh` is a script that must succeed. What it exports is there for the next
 // block on that machine. A block marked `sh background` ends with a command that keeps running:
-// `flotilla scheduler`, `store`, `dev`, `demo`, `console` or `backup follow`.
+// `flotilla scheduler`, `store`, `gateway`, `dev`, `demo`, `console` or `backup follow`.
 //
 // A block marked `text` is the expected output of the block before it, which is repeated until
 // each expected line appears. Three dots match any text. A number of ten digits or more, a

@@ -235,13 +235,14 @@ func (r *reader) runOnce(script string) (string, error) {
 // localCluster names the process of dev or demo.
 const localCluster = "local cluster"
 
-var server = regexp.MustCompile(`(?m)^(?:bin/)?flotilla (scheduler|store|dev|demo|console|backup follow)\b`)
+var server = regexp.MustCompile(`(?m)^(?:bin/)?flotilla (scheduler|store|gateway|dev|demo|console|backup follow)\b`)
 
 // begun is what a process prints when the reader may go on. The ids of stores follow that order,
 // and what is typed after dev or demo must work at once.
 var begun = map[string]string{
 	"scheduler": "scheduler joined its cluster",
 	"store":     "store started",
+	"gateway":   "gateway is ready",
 	"dev":       `{"ready":true`,
 	"demo":      "Ctrl-C stops the cluster",
 	"console":   "Ctrl-C stops the console",

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
+	gateway "github.com/flotillakv/flotilla/internal/gateway/server"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/scheduler/settings"
@@ -97,7 +98,9 @@ func (k key) meaning(t *testing.T, s source) string {
 
 var (
 	compoundWord = regexp.MustCompile(`[a-z]+(?:[.-][a-z]+)+`)
-	allKeys      = sync.OnceValue(func() []key { return append(keysIn(node.DefaultConfig()), keysIn(server.DefaultConfig())...) })
+	allKeys      = sync.OnceValue(func() []key {
+		return slices.Concat(keysIn(node.DefaultConfig()), keysIn(server.DefaultConfig()), keysIn(gateway.DefaultConfig()))
+	})
 )
 
 // markKeys formats the configuration keys in a text as code.
@@ -164,12 +167,15 @@ func TestConfiguration(t *testing.T) {
 	p.printf("## Cluster settings")
 	p.prose(settingsIntroduction)
 	p.keys(t, "scheduler", cluster, nil)
+	p.printf("## Gateway")
+	p.prose(gatewayKeysIntroduction)
+	p.keys(t, "gateway", keysIn(gateway.DefaultConfig()), nil)
 	assert.Contains(t, p.text.String(), "`--data-dir`, ", "the help of a flag must name its key in parentheses")
 	p.check(t, "configuration.md")
 }
 
 const configurationIntroduction = `
-This page lists every configuration key with its default: those of a [store](#store), those of a [scheduler](#scheduler), and the
+This page lists every configuration key with its default: those of a [store](#store), a [scheduler](#scheduler) and a [gateway](#gateway), and the
 [cluster settings](#cluster-settings) that ´flotilla config´ changes. [Configuring](../operate/configure.md) shows how to use them.
 
 You can set each key in a TOML file (´--config´), with its environment variable, or with ´--set KEY=VALUE´. Some keys also have a
@@ -192,6 +198,12 @@ const schedulerKeysIntroduction = `
 These are the keys of ´flotilla scheduler´, besides the [cluster settings](#cluster-settings). Each scheduler of a cluster is called
 a member. [´POST /config´](http.md#configuration) changes ´log.level´ until the member restarts. To change any other key, restart
 the member.
+`
+
+const gatewayKeysIntroduction = `
+These are the keys of ´flotilla gateway´. ´FLOTILLA_SCHEDULER´ also sets ´pd.endpoints´. To change a key, restart the gateway.
+
+The gateway accepts the whole section ´[security]´ of a store, but only decides who may connect. The stores check roles and rights.
 `
 
 const settingsIntroduction = `

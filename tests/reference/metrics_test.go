@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	gateway "github.com/flotillakv/flotilla/internal/gateway/server"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/security/securitytest"
@@ -111,9 +112,9 @@ func namesInSource(t *testing.T) (names []string) {
 	return names
 }
 
-// runCluster returns the metrics of a scheduler and of a store with each engine. The cluster uses
+// runCluster returns the metrics of a scheduler, a store with each engine and a gateway. The cluster uses
 // TLS, because some metrics have no sample without it.
-func runCluster(t *testing.T) (ofScheduler, ofStores metrics) {
+func runCluster(t *testing.T) (ofScheduler, ofStores, ofGateway metrics) {
 	ctx := context.WithoutCancel(t.Context())
 	tls := securitytest.New(t).Write(t, t.TempDir(), "member", -time.Hour, time.Hour)
 	config, registry := server.DefaultConfig(), prometheus.NewRegistry()
@@ -133,6 +134,13 @@ func runCluster(t *testing.T) (ofScheduler, ofStores metrics) {
 		stores = append(stores, r)
 	}
 
+	ofGateway = metrics{}
+	o := gateway.Options{Addr: "127.0.0.1:0", Schedulers: []string{scheduler.Addr()}, TLS: &tls, Registry: prometheus.NewRegistry()}
+	g, err := gateway.Start(ctx, o)
+	require.NoError(t, err)
+	ofGateway.add(t, o.Registry)
+	g.Close()
+
 	// A store registers some metrics in the background, and the type of others shows only while the
 	// scheduler leads.
 	ofScheduler, ofStores = metrics{}, metrics{}
@@ -144,6 +152,7 @@ func runCluster(t *testing.T) (ofScheduler, ofStores metrics) {
 		}
 		all := maps.Clone(ofStores)
 		maps.Copy(all, ofScheduler)
+		maps.Copy(all, ofGateway)
 		for _, name := range slices.AppendSeq(slices.Clone(names), maps.Keys(all)) {
 			assert.NotEmpty(t, all[name].kind, "%s is not registered, or has no sample that shows its type", name)
 		}
@@ -159,7 +168,7 @@ func runCluster(t *testing.T) (ofScheduler, ofStores metrics) {
 			ofScheduler[name] = m
 		}
 	}
-	return ofScheduler, ofStores
+	return ofScheduler, ofStores, ofGateway
 }
 
 func (p *page) metrics(t *testing.T, all metrics) {
@@ -174,23 +183,25 @@ func (p *page) metrics(t *testing.T, all metrics) {
 
 func TestMetrics(t *testing.T) {
 	t.Parallel()
-	ofScheduler, ofStores := runCluster(t)
+	ofScheduler, ofStores, ofGateway := runCluster(t)
 	p := newPage("Metrics")
 	p.prose(metricsIntroduction)
 	p.printf("## Scheduler")
 	p.metrics(t, ofScheduler)
 	p.printf("## Store")
 	p.metrics(t, ofStores)
+	p.printf("## Gateway")
+	p.metrics(t, ofGateway)
 	p.check(t, "metrics.md")
 }
 
 const metricsIntroduction = `
 This page lists the Prometheus metrics of Flotilla. Every store and scheduler serves its own at [´/metrics´](http.md#every-status-port)
-on its status port. [Monitoring](../operate/monitor.md) says which ones to alert on.
+on its status port, and a gateway on its only port. [Monitoring](../operate/monitor.md) says which ones to alert on.
 
 A metric that starts with ´tikv_´ or ´raft_engine_´ has the name of TiKV's metric of the same meaning. A metric with labels may be
 missing until its first event. A histogram appears as three series, whose names end in ´_bucket´, ´_sum´ and ´_count´.
 
-Both roles also export the standard metrics of the Go runtime (´go_´) and of the process (´process_´), and a scheduler those of its
+All roles also export the standard metrics of the Go runtime (´go_´) and of the process (´process_´), and a scheduler those of its
 embedded etcd (´etcd_´). They are not listed here.
 `

@@ -54,7 +54,7 @@ To see a cluster at work, run flotilla demo. The manual begins at docs/README.md
 	recovery.AddCommand(offline.Rows(con, recoveryFormat))
 
 	addGroup(root, "try", "Try it out:", serve.Demo(con, binary), serve.Dev(con, binary))
-	addGroup(root, "run", "Run one role per process:", store, serve.Scheduler(con, binary))
+	addGroup(root, "run", "Run one role per process:", store, serve.Scheduler(con, binary), serve.Gateway(con))
 	addGroup(root, "use", "Use and manage a cluster:",
 		data.KV(con), data.Txn(con), keyspaces.Command(con), backups.Backup(con), backups.Restore(con),
 		admin.Status(con), webconsole.Command(con), admin.Events(con), inspect.Slow(con), plans.Command(con), transfers.Command(con),

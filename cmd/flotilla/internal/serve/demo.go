@@ -81,7 +81,7 @@ func runDemo(ctx context.Context, con *command.Console, o embedded.Options, d de
 			err = removeErr
 		}
 	}()
-	limitMemory(o.MemoryLimit())
+	limitMemory(o.MemoryLimit() + gatewayMemory)
 	var stores demoStores
 	cluster, err := embedded.Start(demohook.With(ctx, &stores), o)
 	if err != nil {
@@ -114,6 +114,16 @@ func runDemo(ctx context.Context, con *command.Console, o embedded.Options, d de
 	if err := cluster.WaitReady(limited); err != nil {
 		return abort(ctx, cluster, err)
 	}
+	return serveDemo(ctx, con, cluster, &stores, o, d)
+}
+
+// serveDemo hands the cluster to the user, and runs it until ctx ends.
+func serveDemo(ctx context.Context, con *command.Console, cluster *embedded.Cluster, stores *demoStores, o embedded.Options, d demonstration) error {
+	local, err := addGateway(ctx, cluster, o)
+	if err != nil {
+		return abort(ctx, cluster, err)
+	}
+	defer local.gateway.Close()
 	if d.load {
 		loaded, stop, err := d.startLoad(ctx, cluster)
 		if err != nil {
@@ -123,8 +133,8 @@ func runDemo(ctx context.Context, con *command.Console, o embedded.Options, d de
 		ctx = loaded // the cluster outlasts the load's last transactions
 	}
 	stores.control(cluster)
-	invite(con, cluster, o, d)
-	return serveEmbedded(ctx, cluster)
+	invite(con, local, o, d)
+	return serveEmbedded(ctx, local)
 }
 
 // showRaw writes and reads through the real client, and checks each store's engine.
@@ -189,7 +199,7 @@ func awaitReplica(ctx context.Context, s *node.Node, key, value []byte) error {
 	}
 }
 
-func invite(con *command.Console, cluster *embedded.Cluster, o embedded.Options, d demonstration) {
+func invite(con *command.Console, cluster localCluster, o embedded.Options, d demonstration) {
 	kind, commands := "raw", []string{"kv put greeting hello", "kv get greeting", "kv scan", "status", "bench raw --duration 5s"}
 	if d.transactions {
 		kind, commands = "transactional", []string{"kv scan --txn", "kv put --txn account/ada 80", "txn key account/ada", "region list", "status", "bench txn --duration 5s"}
@@ -208,8 +218,11 @@ func invite(con *command.Console, cluster *embedded.Cluster, o embedded.Options,
 	for _, line := range commands {
 		con.Printf("  %s %s%s\n", os.Args[0], line, flag) // the path by which the user ran this program
 	}
+	con.Printf("the gateway serves HTTP and plain gRPC at %s:\n", cluster.gateway.Addr())
+	con.Printf("  curl -X PUT -d hello http://%s/v1/kv/greeting\n", cluster.gateway.Addr())
+	con.Printf("  curl http://%s/v1/kv/greeting\n", cluster.gateway.Addr())
 	con.Printf("metrics, health and profiles: http://%s/metrics, /readyz?verbose, /debug/pprof\n", cluster.Stores()[0].StatusAddr())
-	con.Printf("open the console in a browser: %s\n", consoleURL(cluster))
+	con.Printf("open the console in a browser: %s\n", consoleURL(cluster.Cluster))
 	if d.load {
 		con.Printf("a light load is running; kill a store in the console to watch an election, and a repair after %s\n", repairAfter)
 	}

@@ -21,7 +21,8 @@ func Dev(con *command.Console, b Build) *cobra.Command {
 		Long: `Run a cluster for development and tests in one process, and keep its data in a directory.
 
 When the cluster is ready, the command prints one line of JSON with the addresses of the
-scheduler, the stores and the console. A script can wait for that line.`,
+scheduler, the stores, the console and the gateway. A script can wait for that line. If the
+gateway's port is in use, the gateway takes another.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("stores") {
@@ -55,7 +56,7 @@ scheduler, the stores and the console. A script can wait for that line.`,
 func runDev(ctx context.Context, con *command.Console, o embedded.Options) error {
 	limited, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	limitMemory(o.MemoryLimit())
+	limitMemory(o.MemoryLimit() + gatewayMemory)
 	cluster, err := embedded.Start(limited, o)
 	if err != nil {
 		return command.Interrupted(ctx, err)
@@ -63,10 +64,14 @@ func runDev(ctx context.Context, con *command.Console, o embedded.Options) error
 	if err := cluster.WaitReady(limited); err != nil {
 		return abort(ctx, cluster, fmt.Errorf("the cluster is not ready: %w", err))
 	}
-	if err := json.NewEncoder(con.Out).Encode(newReadyLine(cluster)); err != nil {
+	local, err := addGateway(ctx, cluster, o)
+	if err != nil {
+		return abort(ctx, cluster, err)
+	}
+	if err := json.NewEncoder(con.Out).Encode(newReadyLine(local)); err != nil {
 		return err
 	}
-	return serveEmbedded(ctx, cluster)
+	return serveEmbedded(ctx, local)
 }
 
 // readyLine is the output of dev. Scripts depend on its field names.
@@ -77,6 +82,7 @@ type readyLine struct {
 	Stores        []readyStore `json:"stores"`
 	ClusterIDText uint64       `json:"cluster_id_text,string"` // for programs that round the number
 	Console       string       `json:"console"`
+	Gateway       string       `json:"gateway"`
 }
 
 type readyStore struct {
@@ -85,9 +91,12 @@ type readyStore struct {
 	StatusAddr string `json:"status_addr"`
 }
 
-func newReadyLine(cluster *embedded.Cluster) readyLine {
+func newReadyLine(cluster localCluster) readyLine {
 	id := cluster.Scheduler().ClusterID()
-	line := readyLine{Ready: true, ClusterID: id, ClusterIDText: id, Scheduler: cluster.Endpoint(), Console: consoleURL(cluster)}
+	line := readyLine{
+		Ready: true, ClusterID: id, ClusterIDText: id, Scheduler: cluster.Endpoint(),
+		Console: consoleURL(cluster.Cluster), Gateway: cluster.gateway.Addr(),
+	}
 	for _, s := range cluster.Stores() {
 		line.Stores = append(line.Stores, readyStore{ID: s.StoreID(), Addr: s.Addr(), StatusAddr: s.StatusAddr()})
 	}

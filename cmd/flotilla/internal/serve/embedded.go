@@ -44,7 +44,7 @@ func consoleURL(cluster *embedded.Cluster) string {
 	return "http://" + cluster.Endpoint() + "/console/"
 }
 
-func serveEmbedded(ctx context.Context, cluster *embedded.Cluster) error {
+func serveEmbedded(ctx context.Context, cluster localCluster) error {
 	return serve(ctx, cluster, time.Duration(node.DefaultConfig().Server.DrainTimeout))
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/node"
 )
 
-// roleFlags are the flags of a store or a scheduler: the configuration file, the flags that print
+// roleFlags are the flags of a role: the configuration file, the flags that print
 // or validate it, and short names for some keys.
 type roleFlags struct {
 	file         string
@@ -120,7 +120,7 @@ func inForce(target any) any {
 	return target
 }
 
-// role is a running store, scheduler or embedded cluster.
+// role is a running store, scheduler, gateway or embedded cluster.
 type role interface {
 	Done() <-chan error
 	Close(context.Context) error

@@ -1,0 +1,65 @@
+package serve
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/errcode"
+	gateway "github.com/flotillakv/flotilla/internal/gateway/server"
+)
+
+// Gateway returns the command gateway.
+func Gateway(con *command.Console) *cobra.Command {
+	flags := roleFlags{aliases: map[string]string{command.SchedulerVariable: "pd.endpoints"}}
+	c := &cobra.Command{
+		Use:   "gateway",
+		Short: "Run a gateway for plain HTTP and gRPC clients",
+		Long: `Run a gateway, through which programs without a TiKV client read, write and watch keys. One
+port serves HTTP, gRPC, health checks and metrics. A gateway keeps no data, so you can run
+several behind a load balancer.
+
+A flag overrides an environment variable, and a variable overrides the configuration file.
+
+See docs/operate/gateway.md for the setup, and docs/reference/configuration.md for all keys.`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			cfg := gateway.DefaultConfig()
+			if done, err := flags.load(c, con, &cfg); done {
+				return err
+			} else if err != nil {
+				return logStartError(cfg.Log, err)
+			}
+			log, err := openLog(con.Err, cfg.Log)
+			if err != nil {
+				return err
+			}
+			limitMemory(cfg.Gateway.MemoryLimit)
+			o := cfg.Options()
+			o.Logger = log.Logger
+			return log.logExit(runRole(time.Duration(cfg.Server.DrainTimeout), log.reopen, func(ctx context.Context) (role, error) {
+				s, err := gateway.Start(ctx, o)
+				if entry, _ := errcode.Of(err); entry.Code == errcode.PortInUse {
+					err = command.Advise(err, "another port in --addr")
+				}
+				return gatewayRole{s}, err
+			}))
+		},
+	}
+	flags.add(c, map[string][2]string{
+		"addr":      {"server.addr", "address to listen on"},
+		"scheduler": {"pd.endpoints", "scheduler addresses, as host:port[,...]"},
+		"log-level": {"log.level", "log level: debug, info, warn or error"},
+		"log-file":  {"log.file.filename", "log to this file instead of standard error"},
+	})
+	return c
+}
+
+type gatewayRole struct{ *gateway.Server }
+
+func (g gatewayRole) Close(ctx context.Context) error {
+	g.Shutdown(ctx)
+	return nil
+}

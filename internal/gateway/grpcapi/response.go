@@ -1,0 +1,64 @@
+package grpcapi
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/proto"
+)
+
+// dropTime is how long gRPC gets to drop the response of a call that has ended. It does not give back
+// the buffers of a broken connection.
+const dropTime = 200 * time.Millisecond
+
+// send returns when gRPC holds at most a kilobyte of the response. Small events of a watch wait for
+// their reader without a limit, because gRPC takes only 64 KiB of them.
+func (e *exchange) send(ctx context.Context, response proto.Message) error {
+	data, err := proto.Marshal(response)
+	if err != nil {
+		return err
+	}
+	if mem.IsBelowBufferPoolingThreshold(len(data)) {
+		return e.rpc.SendMsg(mem.BufferSlice{mem.SliceBuffer(data)})
+	}
+	stall := time.AfterFunc(e.o.Stall, e.from.disconnect)
+	defer stall.Stop()
+	pieces, written, unwritten := split(data)
+	if err := e.rpc.SendMsg(pieces); err != nil {
+		return err
+	}
+	ended, dropped := ctx.Done(), (<-chan time.Time)(nil)
+	for unwritten > 0 {
+		select {
+		case <-written:
+			unwritten--
+			stall.Reset(e.o.Stall)
+		case <-ended:
+			ended, dropped = nil, time.After(dropTime)
+		case <-dropped:
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// split returns the pieces of a message, and a channel that receives n values as gRPC frees them.
+func split(data []byte) (pieces mem.BufferSlice, written progress, n int) {
+	written = make(progress, len(data)/piece+1)
+	for part := range slices.Chunk(data, piece) {
+		if mem.IsBelowBufferPoolingThreshold(len(part)) { // gRPC does not report it, so it must not keep data alive
+			pieces = append(pieces, mem.SliceBuffer(slices.Clone(part)))
+		} else {
+			pieces, n = append(pieces, mem.NewBuffer(&part, written)), n+1
+		}
+	}
+	return pieces, written, n
+}
+
+// progress is the pool of a message's pieces, and so learns when gRPC has written one.
+type progress chan struct{}
+
+func (progress) Get(size int) *[]byte { return new(make([]byte, size)) }
+func (p progress) Put(*[]byte)        { p <- struct{}{} }
