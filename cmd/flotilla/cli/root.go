@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/bench"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/data"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/doctor"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/inspect"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyspaces"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/offline"
@@ -60,7 +61,7 @@ To see a cluster at work, run flotilla demo. The manual begins at docs/README.md
 		admin.Status(con), webconsole.Command(con), admin.Events(con), inspect.Slow(con), plans.Command(con), transfers.Command(con),
 		admin.Member(con), admin.Region(con, inspect.Raft), admin.Operator(con),
 		admin.Balance(con), admin.Explain(con), admin.Config(con), admin.GC(con), recovery,
-		offline.Fsck(con), offline.Cert(con), access.Command(con), bench.Command(con), versionCommand(con, o.Version))
+		doctor.Command(con, serve.Settings), offline.Fsck(con), offline.Cert(con), access.Command(con), bench.Command(con), versionCommand(con, o.Version))
 	root.AddCommand(offline.FsckWorker(con))
 	acceptDays(root)
 	return root

@@ -31,10 +31,16 @@ type roleFlags struct {
 
 func (r *roleFlags) add(c *cobra.Command, keys map[string][2]string) {
 	f := c.Flags()
-	f.StringVarP(&r.file, "config", "C", "", "path of the configuration file (TOML)")
 	f.BoolVar(&r.print, "print-config", false, "print the effective configuration and exit")
 	f.BoolVar(&r.check, "check-config", false, "validate the configuration and exit")
 	r.output.AddLocal(c, "output format of --print-config and --check-config: table or json")
+	r.addSettings(c, keys)
+}
+
+// addSettings adds the flags that set keys.
+func (r *roleFlags) addSettings(c *cobra.Command, keys map[string][2]string) {
+	f := c.Flags()
+	f.StringVarP(&r.file, "config", "C", "", "path of the configuration file (TOML)")
 	f.StringArrayVar(&r.sets, "set", nil, "set a configuration key, as section.key=value; can be repeated")
 	r.keys = make(map[string]string)
 	for flag, key := range keys {
@@ -80,6 +86,22 @@ func (r *roleFlags) load(c *cobra.Command, con *command.Console, target roleConf
 	if c.Flags().Changed("output") && !r.print && !r.check {
 		return true, command.Usage(errors.New("--output is only for --print-config and --check-config; the key log.format sets the format of the log"))
 	}
+	wrong, err := r.read(c, target)
+	switch {
+	case err != nil:
+		return false, err
+	case r.check && !r.print:
+		return true, checkConfig(con, target, r.places, wrong, r.output.JSON())
+	case len(wrong) > 0:
+		return r.print, command.BadConfig(wrong)
+	case r.print:
+		return true, printConfig(con, inForce(target), r.output.JSON())
+	}
+	return false, nil
+}
+
+// read fills target from the file, the environment and the flags, and returns its invalid settings.
+func (r *roleFlags) read(c *cobra.Command, target roleConfig) (config.Errors, error) {
 	layers := config.Layers{File: r.file, Environ: os.Environ(), Aliases: r.aliases, Newer: newerKeys}
 	for _, flag := range slices.Sorted(maps.Keys(r.keys)) { // for a stable order of errors
 		if c.Flags().Changed(flag) {
@@ -89,7 +111,7 @@ func (r *roleFlags) load(c *cobra.Command, con *command.Console, target roleConf
 	for _, text := range r.sets {
 		key, value, found := strings.Cut(text, "=")
 		if !found {
-			return false, command.Usage(fmt.Errorf("--set %q is not section.key=value", text))
+			return nil, command.Usage(fmt.Errorf("--set %q is not section.key=value", text))
 		}
 		layers.Sets = append(layers.Sets, config.Flag{Name: "set", Key: key, Value: value})
 	}
@@ -101,15 +123,7 @@ func (r *roleFlags) load(c *cobra.Command, con *command.Console, target roleConf
 		wrong = append(wrong, locate(target.Validate(), places, wrong)...)
 	}
 	sortByLine(wrong)
-	switch {
-	case r.check && !r.print:
-		return true, checkConfig(con, target, places, wrong, r.output.JSON())
-	case len(wrong) > 0:
-		return r.print, command.BadConfig(wrong)
-	case r.print:
-		return true, printConfig(con, inForce(target), r.output.JSON())
-	}
-	return false, nil
+	return wrong, nil
 }
 
 // inForce fills in the values that a store would choose at its start.

@@ -43,20 +43,23 @@ See docs/operate/deploy.md for the setup, and docs/reference/configuration.md fo
 			}))
 		},
 	}
-	flags.add(c, map[string][2]string{
-		"name":                  {"name", "name of this member"},
-		"data-dir":              {"data-dir", "data directory, used only by this member"},
-		"client-urls":           {"client-urls", "URL to listen on for clients and stores"},
-		"advertise-client-urls": {"advertise-client-urls", "URL that clients and stores connect to"},
-		"peer-urls":             {"peer-urls", "URL to listen on for other members"},
-		"advertise-peer-urls":   {"advertise-peer-urls", "URL that other members connect to"},
-		"initial-cluster":       {"initial-cluster", "all members of a new cluster, as name=peer-url,..."},
-		"join":                  {"join", "comma-separated client URLs of the cluster to join; ignored once this member has data"},
-		"moved-members":         {"moved-members", "new peer URLs after all members have changed their addresses, as name=peer-url,..."},
-		"status-addr":           {"status-addr", "address for metrics, health checks and profiles"},
-		"recover-cluster-id":    {"recover-cluster-id", "ID of a cluster that has lost its scheduler's data; needs an empty data directory"},
-		"log-level":             {"log.level", "log level: debug, info, warn or error"},
-		"log-file":              {"log.file.filename", "log to this file instead of standard error"},
-	})
+	flags.add(c, schedulerKeys)
 	return c
+}
+
+// schedulerKeys gives the key and the usage of each flag.
+var schedulerKeys = map[string][2]string{
+	"name":                  {"name", "name of this member"},
+	"data-dir":              {"data-dir", "data directory, used only by this member"},
+	"client-urls":           {"client-urls", "URL to listen on for clients and stores"},
+	"advertise-client-urls": {"advertise-client-urls", "URL that clients and stores connect to"},
+	"peer-urls":             {"peer-urls", "URL to listen on for other members"},
+	"advertise-peer-urls":   {"advertise-peer-urls", "URL that other members connect to"},
+	"initial-cluster":       {"initial-cluster", "all members of a new cluster, as name=peer-url,..."},
+	"join":                  {"join", "comma-separated client URLs of the cluster to join; ignored once this member has data"},
+	"moved-members":         {"moved-members", "new peer URLs after all members have changed their addresses, as name=peer-url,..."},
+	"status-addr":           {"status-addr", "address for metrics, health checks and profiles"},
+	"recover-cluster-id":    {"recover-cluster-id", "ID of a cluster that has lost its scheduler's data; needs an empty data directory"},
+	"log-level":             {"log.level", "log level: debug, info, warn or error"},
+	"log-file":              {"log.file.filename", "log to this file instead of standard error"},
 }

@@ -12,7 +12,7 @@ import (
 
 // Store returns the command store.
 func Store(con *command.Console, b Build) *cobra.Command {
-	flags := roleFlags{aliases: map[string]string{command.SchedulerVariable: "pd.endpoints"}}
+	flags := roleFlags{aliases: storeAliases}
 	c := &cobra.Command{
 		Use:   "store",
 		Short: "Run a store, or manage the cluster's stores",
@@ -43,17 +43,22 @@ See docs/operate/deploy.md for the setup, and docs/reference/configuration.md fo
 			}))
 		},
 	}
-	flags.add(c, map[string][2]string{
-		"addr":           {"server.addr", "address to listen on"},
-		"advertise-addr": {"server.advertise-addr", "address that clients and other stores connect to"},
-		"status-addr":    {"server.status-addr", "address for metrics, health checks and profiles"},
-		"labels":         {"server.labels", "location labels of the store, such as zone=a,rack=b"},
-		"staged":         {"server.staged", "receive nothing until a plan admits this new store"},
-		"data-dir":       {"storage.data-dir", "data directory, used only by this store"},
-		"engine":         {"storage.engine", "storage engine: badger or pebble; an existing directory keeps its engine"},
-		"scheduler":      {"pd.endpoints", "scheduler addresses, as host:port[,...]"},
-		"log-level":      {"log.level", "log level: debug, info, warn or error"},
-		"log-file":       {"log.file.filename", "log to this file instead of standard error"},
-	})
+	flags.add(c, storeKeys)
 	return c
 }
+
+// storeKeys gives the key and the usage of each flag.
+var storeKeys = map[string][2]string{
+	"addr":           {"server.addr", "address to listen on"},
+	"advertise-addr": {"server.advertise-addr", "address that clients and other stores connect to"},
+	"status-addr":    {"server.status-addr", "address for metrics, health checks and profiles"},
+	"labels":         {"server.labels", "location labels of the store, such as zone=a,rack=b"},
+	"staged":         {"server.staged", "receive nothing until a plan admits this new store"},
+	"data-dir":       {"storage.data-dir", "data directory, used only by this store"},
+	"engine":         {"storage.engine", "storage engine: badger or pebble; an existing directory keeps its engine"},
+	"scheduler":      {"pd.endpoints", "scheduler addresses, as host:port[,...]"},
+	"log-level":      {"log.level", "log level: debug, info, warn or error"},
+	"log-file":       {"log.file.filename", "log to this file instead of standard error"},
+}
+
+var storeAliases = map[string]string{command.SchedulerVariable: "pd.endpoints"}
