@@ -88,6 +88,18 @@ func TestWhoMayConnectAndCall(t *testing.T) {
 	}
 }
 
+func TestEmptyListsGiveAGatewayNoOtherRole(t *testing.T) {
+	config := securitytest.New(t).Write(t, t.TempDir(), "gateway", -time.Hour, time.Hour)
+	config.GatewayCN = []string{"gateway"}
+	creds, err := config.Credentials(nil)
+	require.NoError(t, err)
+	for access, want := range map[security.Access]codes.Code{security.Client: codes.OK, security.Peer: codes.PermissionDenied, security.Admin: codes.PermissionDenied} {
+		require.Equal(t, want, status.Code(call(t, serve(t, &config, access, nil), creds)), access)
+	}
+	config.PeerCN, config.AdminCN, config.SchedulerCN = config.GatewayCN, config.GatewayCN, config.GatewayCN
+	require.Len(t, security.BadFiles(config.Validate()), 3)
+}
+
 // A new pair is used at the next handshake; a broken one never is.
 func TestCertificatesAreReplacedWithoutRestart(t *testing.T) {
 	dir, old, fresh := t.TempDir(), securitytest.New(t), securitytest.New(t)

@@ -1,7 +1,6 @@
 package caller
 
 import (
-	"context"
 	"encoding/json"
 	"net/http"
 	"strings"
@@ -22,20 +21,15 @@ type Guard struct {
 	Index func() *keyspace.Index // nil while the catalog is unknown
 }
 
-// Check returns a *keyspace.Refusal if the caller's certificate is revoked.
+// Check returns a *keyspace.Refusal if the caller's certificate is revoked, or that of its gateway.
 func (g Guard) Check(who keyspace.Caller) error {
-	if x := g.Index(); x != nil && x.Revokes(who) {
-		return keyspace.Denied.Errorf("certificate %s is revoked", who.Serial)
-	}
-	return nil
-}
-
-// checkCall is Check for a gRPC call. It looks at the certificate only if any is revoked.
-func (g Guard) checkCall(ctx context.Context) error {
-	if x := g.Index(); x == nil || len(x.Access.Revoked) == 0 {
+	switch x := g.Index(); {
+	case x == nil || !x.Revokes(who):
 		return nil
+	case who.Via != "":
+		return x.CheckCertificates(who)
 	}
-	return Status(g.Check(Of(ctx, g.TLS)))
+	return keyspace.Denied.Errorf("certificate %s is revoked", who.Serial) // the commands add their own advice
 }
 
 // Status returns a refusal as the error of a gRPC call, and nil for nil.
@@ -46,20 +40,17 @@ func Status(refusal error) error {
 	return status.Error(codes.PermissionDenied, refusal.Error())
 }
 
-// Unary is the interceptor for unary calls.
-func (g Guard) Unary(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
-	if err := g.checkCall(ctx); err != nil {
-		return nil, err
-	}
-	return next(ctx, req)
+// Stream is the interceptor for the streams of a port on which gateways name no callers.
+func (g Guard) Stream(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+	return g.serve(Of(stream.Context(), g.TLS), srv, stream, next)
 }
 
-// Stream is the interceptor for streams.
-func (g Guard) Stream(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+// serve runs the handler of a stream, and checks the caller at each message.
+func (g Guard) serve(who keyspace.Caller, srv any, stream grpc.ServerStream, next grpc.StreamHandler) error {
 	if !g.TLS.Enabled() {
 		return next(srv, stream)
 	}
-	guarded := &guardedStream{stream, g, Of(stream.Context(), g.TLS)}
+	guarded := &guardedStream{stream, g, who}
 	if err := guarded.check(); err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
-	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/feature"
@@ -25,17 +24,9 @@ func (n *Node) openCatalog() error {
 	}, n.level.Has(feature.Keyspaces))
 }
 
-// guard keeps revoked certificates away from the ports.
+// guard keeps revoked certificates away from the ports, and checks the names that gateways forward.
 func (n *Node) guard() caller.Guard {
 	return caller.Guard{TLS: &n.config.Security, Index: n.catalog.Index}
-}
-
-// guardStream leaves BatchCommands to the gate, because clients retry if that stream fails.
-func (n *Node) guardStream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
-	if info.FullMethod == "/tikvpb.Tikv/BatchCommands" {
-		return next(srv, stream)
-	}
-	return n.guard().Stream(srv, stream, info, next)
 }
 
 // ensureTimeout is how long the first V2 write of an undecided cluster waits for the scheduler.

@@ -367,7 +367,7 @@ func (n *Node) serve() error {
 	if err != nil {
 		return err
 	}
-	n.grpc = grpc.NewServer(append(options, grpc.ChainUnaryInterceptor(n.guard().Unary), grpc.ChainStreamInterceptor(n.guardStream, n.level.Listen))...)
+	n.grpc = grpc.NewServer(append(options, grpc.ChainUnaryInterceptor(n.guard().StoreUnary), grpc.ChainStreamInterceptor(n.guard().StoreStream, n.level.Listen))...)
 	n.detector.Own.Register(n.grpc)
 	n.feed.Register(n.grpc)
 	n.server.Register(n.grpc)

@@ -201,7 +201,10 @@ func TestAccessOutlivesTheScheduler(t *testing.T) {
 	require.NoError(t, s.member.Close(s.ctx))
 	require.NoError(t, s.store.Kill(s.ctx))
 	s.startStore()
-	require.Contains(t, s.open("shop")(), "permission denied")
+	stream, err := tikvpb.NewTikvClient(s.dial("shop", s.store.Addr())).BatchCommands(s.ctx)
+	require.NoError(t, err)
+	_, err = stream.Recv()
+	require.ErrorContains(t, err, "is revoked")
 	require.Contains(t, s.open("client")(), "permission denied")
 	require.Empty(t, s.open("blog")())
 
@@ -209,7 +212,7 @@ func TestAccessOutlivesTheScheduler(t *testing.T) {
 	s.memberConfig.DataDir, s.memberConfig.RecoverClusterID = t.TempDir(), s.member.ClusterID()
 	s.startMember()
 	shop := pdpb.NewPDClient(s.dial("shop", s.member.Addr()))
-	_, err := shop.GetMembers(s.ctx, new(pdpb.GetMembersRequest))
+	_, err = shop.GetMembers(s.ctx, new(pdpb.GetMembersRequest))
 	require.ErrorContains(t, err, "does not know the rights")
 	s.cut.Store(false)
 	s.await(func(c *assert.CollectT) {

@@ -32,8 +32,8 @@ import (
 
 // admitted lists the users that each right of testdata/rights.txt admits.
 var admitted = map[string][]string{
-	"none":          {"neighbour", "reader", "writer", "holder"},
-	"unimplemented": {"neighbour", "reader", "writer", "holder"},
+	"none":          {"neighbour", "reader", "writer", "holder", "gateway"},
+	"unimplemented": {"neighbour", "reader", "writer", "holder", "gateway"},
 	"read-all":      {"reader"},
 	"write":         {"writer"},
 	"hold":          {"holder"},
@@ -142,7 +142,7 @@ func (c *shared) everyUserTriesEverything(t *testing.T) {
 	for i := range size {
 		addrs[c.addr(storeStatus, i)] = storeRoutes
 	}
-	for _, user := range []string{"neighbour", "reader", "writer", "holder", "revoked"} {
+	for _, user := range []string{"neighbour", "reader", "writer", "holder", "gateway", "revoked"} {
 		reads := user == "reader" || user == "writer"
 		check := func(name, addr string, refused bool, answer string) {
 			assert.Equal(t, !slices.Contains(admitted[rights[name]], user), refused, "%s sends %s to %s: %.200q", user, name, addr, answer)
@@ -169,14 +169,11 @@ func (c *shared) everyUserTriesEverything(t *testing.T) {
 	}
 }
 
-// The table of the store's commands covers BatchCommands, which refuses each command by itself.
 func (c *shared) otherPortsRefuseARevokedCertificate(t *testing.T) {
 	conn := c.as("revoked").dial(t, c.addr(storePort, 0))
 	for _, method := range c.stores[0].Methods() {
-		if path.Base(method) != "BatchCommands" {
-			_, answer := exchange(t.Context(), conn, method, new(emptypb.Empty))
-			assert.Contains(t, answer, "is revoked", method)
-		}
+		_, answer := exchange(t.Context(), conn, method, new(emptypb.Empty))
+		assert.Contains(t, answer, "is revoked", method)
 	}
 	web := c.web("revoked")
 	for _, route := range etcdRoutes {

@@ -89,12 +89,12 @@ func (who caller) wants(t *testing.T, r *row) string {
 	return denied
 }
 
-func (who caller) dial(t *testing.T, addr string) *grpc.ClientConn {
+func (who caller) dial(t *testing.T, addr string, options ...grpc.DialOption) *grpc.ClientConn {
 	creds := insecure.NewCredentials()
 	if who.tls != nil {
 		creds = credentials.NewTLS(who.tls)
 	}
-	conn, err := network.Dial(addr, grpc.WithTransportCredentials(creds))
+	conn, err := network.Dial(addr, append(options, grpc.WithTransportCredentials(creds))...)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn

@@ -10,7 +10,8 @@ import (
 )
 
 // describe returns the rights of a catalog, and what the members and stores have said about them.
-func describe(c *keyspace.Catalog, members []member, unsecured, unconfirmed []uint64) *accessadmin.Access {
+// Gateways need no grants, so they are never locked out.
+func describe(c *keyspace.Catalog, members []member, unsecured, unconfirmed []uint64, gateways []string) *accessadmin.Access {
 	a := &accessadmin.Access{
 		Enabled: c.Access.Enabled, Revoked: append([]string{}, c.Access.Revoked...), Seen: seenBy(members),
 		LockedOut: []string{}, Unsecured: storeNames(unsecured), Unconfirmed: storeNames(unconfirmed),
@@ -21,7 +22,7 @@ func describe(c *keyspace.Catalog, members []member, unsecured, unconfirmed []ui
 		reads[g.User] = reads[g.User] || g.Right != accessadmin.Hold
 	}
 	for _, seen := range a.Seen {
-		if !reads[seen.User] && !c.Revokes(keyspace.Caller{Serial: seen.Serial}) {
+		if !reads[seen.User] && !slices.Contains(gateways, seen.User) && !c.Revokes(keyspace.Caller{Serial: seen.Serial}) {
 			insert(&a.LockedOut, seen.User)
 		}
 	}

@@ -65,7 +65,7 @@ func (s *Service) show(ctx context.Context, awaitStores bool) (*accessadmin.Acce
 	members, err := s.members(ctx, x.Revision)
 	stores.Wait()
 	unconfirmed := k.Unconfirmed(x.Revision)
-	return describe(x.Catalog, members, unsecured(k, unconfirmed), unconfirmed), err
+	return describe(x.Catalog, members, unsecured(k, unconfirmed), unconfirmed, s.Port.Guard.TLS.GatewayCN), err
 }
 
 // Grant gives rights, and admits certificates again.

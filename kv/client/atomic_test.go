@@ -1,0 +1,92 @@
+package client_test
+
+import (
+	"context"
+	"sync"
+	"testing"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/internal/newerfields"
+	"github.com/flotillakv/flotilla/proto/kind"
+)
+
+// forCAS is a Transport that records that field of each request.
+type forCAS struct {
+	*fakeCluster
+	seen []bool
+}
+
+func (f *forCAS) Call(_ context.Context, store uint64, r *tikvpb.BatchCommandsRequest_Request) (*tikvpb.BatchCommandsResponse_Response, error) {
+	f.seen = append(f.seen, r.GetRawPut().GetForCas() || r.GetRawDelete().GetForCas() || r.GetRawBatchPut().GetForCas() || r.GetRawBatchDelete().GetForCas())
+	answer, _ := f.stores[store].serve(r)
+	return answer, nil
+}
+
+func TestAtomicWritesMarksEveryWrite(t *testing.T) {
+	for _, on := range []bool{false, true} {
+		ctx, key, f := withTimeout(t), []byte("a"), &forCAS{fakeCluster: newFake(t, 1)}
+		c := f.client(client.Options{AtomicWrites: on, Transport: f})
+		require.NoError(t, c.Put(ctx, key, key))
+		require.NoError(t, c.Delete(ctx, key))
+		require.NoError(t, c.BatchPut(ctx, []client.Pair{{Key: key}}, 0))
+		require.NoError(t, c.BatchDelete(ctx, [][]byte{key}))
+		require.Equal(t, []bool{on, on, on, on}, f.seen)
+	}
+}
+
+// leveled is a Locator whose stores report a feature level.
+type leveled struct {
+	*fakeCluster
+	fields []byte
+}
+
+func (l *leveled) Store(ctx context.Context, id uint64) (*metapb.Store, error) {
+	s, err := l.fakeCluster.Store(ctx, id)
+	s.XXX_unrecognized = l.fields
+	return s, err
+}
+
+func TestCompareAndDeleteIsNotSentToTheFirstRelease(t *testing.T) {
+	var deletes []bool
+	record := grpc.WithUnaryInterceptor(func(_ context.Context, _ string, req, _ any, _ *grpc.ClientConn, _ grpc.UnaryInvoker, _ ...grpc.CallOption) error {
+		deletes = append(deletes, newerfields.Deletes(req.(*kvrpcpb.RawCASRequest)))
+		return nil
+	})
+	ctx, key, l := withTimeout(t), []byte("a"), &leveled{fakeCluster: newFake(t, 1)}
+	c := client.New(l, client.Options{DialOptions: []grpc.DialOption{record}})
+	defer c.Close()
+	_, err := c.CompareAndSwap(ctx, key, nil, key, 0)
+	require.NoError(t, err)
+	_, err = c.CompareAndDelete(ctx, key, key)
+	require.EqualError(t, err, "compare and delete: refused: store 1 runs a release without conditional deletes: upgrade it")
+
+	l.fields = kind.AppendLevel(nil, 2)
+	_, err = c.CompareAndDelete(ctx, key, key)
+	require.NoError(t, err)
+	require.Equal(t, []bool{false, true}, deletes)
+}
+
+func TestARefusedStreamIsFinalForSentAndQueuedWrites(t *testing.T) {
+	ctx, f, denied := withTimeout(t), newFake(t, 1), status.Error(codes.PermissionDenied, "permission denied: no")
+	f.hangUp = func(uint64) (bool, error) { return true, denied }
+	early := grpc.WithStreamInterceptor(func(context.Context, *grpc.StreamDesc, *grpc.ClientConn, string, grpc.Streamer, ...grpc.CallOption) (grpc.ClientStream, error) {
+		return nil, denied
+	})
+	var writers sync.WaitGroup
+	for _, options := range [][]grpc.DialOption{nil, {early}} {
+		c := f.client(client.Options{DialOptions: options})
+		for range 8 {
+			writers.Go(func() { assert.ErrorIs(t, c.Put(ctx, []byte("a"), nil), client.ErrPermissionDenied) })
+		}
+	}
+	writers.Wait()
+}
