@@ -296,6 +296,7 @@ var layers = []layer{
 	{"cmd/flotilla/internal/transfers", []string{"cmd/flotilla/internal/command", "quantity", "scheduler/admin"}},
 	{"cmd/flotilla/internal/webconsole", []string{"cmd/flotilla/internal/command", "internal/errcode", "scheduler/admin", "scheduler/client", "security"}},
 	{"cmd/flotilla/internal/access", []string{"cmd/flotilla/internal/command", "scheduler/admin/...", "security"}},
+	{"cmd/flotilla/internal/ready", []string{"cmd/flotilla/internal/command", "env", "internal/errcode", "network", "security"}},
 	{"cmd/flotilla/internal/shop", []string{"kv/client"}},
 	{"cmd/flotilla/internal/bench", []string{"cmd/flotilla/internal/command", "kv/client"}},
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyspaces"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/offline"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/plans"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/ready"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/serve"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transfers"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/webconsole"
@@ -58,7 +59,7 @@ To see a cluster at work, run flotilla demo. The manual begins at docs/README.md
 	addGroup(root, "run", "Run one role per process:", store, serve.Scheduler(con, binary), serve.Gateway(con))
 	addGroup(root, "use", "Use and manage a cluster:",
 		data.KV(con), data.Txn(con), keyspaces.Command(con), backups.Backup(con), backups.Restore(con),
-		admin.Status(con), webconsole.Command(con), admin.Events(con), inspect.Slow(con), plans.Command(con), transfers.Command(con),
+		admin.Status(con), ready.Command(con), webconsole.Command(con), admin.Events(con), inspect.Slow(con), plans.Command(con), transfers.Command(con),
 		admin.Member(con), admin.Region(con, inspect.Raft), admin.Operator(con),
 		admin.Balance(con), admin.Explain(con), admin.Config(con), admin.GC(con), recovery,
 		doctor.Command(con, serve.Settings), offline.Fsck(con), offline.Cert(con), access.Command(con), bench.Command(con), versionCommand(con, o.Version))

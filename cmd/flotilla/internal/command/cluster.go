@@ -61,8 +61,14 @@ func (f *Cluster) add(c *cobra.Command) {
 	if endpoint == "" {
 		endpoint = defaultScheduler
 	}
+	c.PersistentFlags().StringVar(&f.Scheduler, "scheduler", endpoint, "scheduler addresses, as host:port[,...] ("+SchedulerVariable+")")
+	f.AddConnection(c)
+}
+
+// AddConnection adds only the flags for the timeout and the certificates, for a command that needs
+// no scheduler.
+func (f *Cluster) AddConnection(c *cobra.Command) {
 	flags := c.PersistentFlags()
-	flags.StringVar(&f.Scheduler, "scheduler", endpoint, "scheduler addresses, as host:port[,...] ("+SchedulerVariable+")")
 	flags.DurationVar(&f.Timeout, "timeout", defaultTimeout, "time limit for the command")
 	for _, file := range []struct {
 		path       *string
@@ -150,13 +156,18 @@ func (f *Cluster) endpoints() ([]string, error) {
 	if len(list) == 0 {
 		return nil, Usage(errors.New("--scheduler is empty"))
 	}
+	return list, f.CheckConnection()
+}
+
+// CheckConnection validates the timeout and the certificates.
+func (f *Cluster) CheckConnection() error {
 	if f.Timeout <= 0 {
-		return nil, Usage(fmt.Errorf("--timeout %v is not positive", f.Timeout))
+		return Usage(fmt.Errorf("--timeout %v is not positive", f.Timeout))
 	}
 	if err := f.tls.Validate(); err != nil {
-		return nil, &badCertificate{err}
+		return &badCertificate{err}
 	}
-	return list, nil
+	return nil
 }
 
 // WithClient calls do with a client. The time-out or a signal ends its context.
