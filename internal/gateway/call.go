@@ -89,6 +89,7 @@ func (c *Call) open(ctx context.Context, req scope) (target, error) {
 		}
 		t.txn, t.undecided = t.txn || is == kind.Transactional, is == kind.Undecided
 	}
+	key.cluster = c.service.clusterID()
 	var err error
 	t.pooled, err = c.service.clients.acquire(key)
 	return t, err
@@ -135,5 +136,5 @@ func serve[R any](ctx context.Context, c *Call, req scope, attempt func(context.
 }
 
 func (s *Service) position(at client.Timestamp) string {
-	return client.Position{Cluster: s.clusterID, Time: at}.String()
+	return client.Position{Cluster: s.clusterID(), Time: at}.String()
 }

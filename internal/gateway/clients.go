@@ -18,6 +18,7 @@ const (
 
 // clientKey selects a client. A store knows one caller for each stream, and a client has one keyspace.
 type clientKey struct {
+	cluster  uint64
 	who      caller.Identity
 	keyspace string
 	id       uint32 // a dropped keyspace's name may be given to another
@@ -54,6 +55,7 @@ func (cs *clients) acquire(key clientKey) (*pooled, error) {
 		}
 		o := cs.options
 		o.Keyspace, o.NoWatch = key.keyspace, len(cs.open) >= watchingClients
+		o.ClusterID = key.cluster
 		if key.who != (caller.Identity{}) {
 			o.DialOptions = append(slices.Clip(o.DialOptions), caller.Forward(key.who))
 		}

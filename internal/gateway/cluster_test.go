@@ -3,8 +3,8 @@ package gateway
 import (
 	"net/http"
 	"slices"
-	"sync"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 

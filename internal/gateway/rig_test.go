@@ -11,8 +11,8 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
-	"github.com/flotillakv/flotilla/testcluster"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+	"github.com/flotillakv/flotilla/testcluster"
 )
 
 type rig struct {

@@ -25,7 +25,7 @@ func (c *Call) Scan(ctx context.Context, req *gatewaypb.ScanRequest) (*gatewaypb
 		if err != nil {
 			return nil, err
 		}
-		scan := fingerprint(c.service.clusterID, req, t.txn)
+		scan := fingerprint(c.service.clusterID(), req, t.txn)
 		var token pageToken
 		if req.PageToken != "" {
 			if token, err = parsePageToken(req.PageToken, scan); err != nil {

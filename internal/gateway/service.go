@@ -19,7 +19,7 @@ type Options struct {
 
 // Service serves the calls of all transports. It is safe for concurrent use.
 type Service struct {
-	clusterID uint64
+	clusterID func() uint64 // 0 until a scheduler has responded, which Call.open ensures
 	timeout   time.Duration
 	cluster   *cluster
 	clients   *clients
@@ -35,7 +35,7 @@ type Service struct {
 func New(o Options) *Service {
 	half := cmp.Or(o.Memory, 256<<20) / 2
 	s := &Service{
-		clusterID:      o.Scheduler.ClusterID(),
+		clusterID:      o.Scheduler.ClusterID,
 		timeout:        cmp.Or(o.Timeout, 20*time.Second),
 		cluster:        newCluster(o.Scheduler),
 		calls:          newPlaces(maxCalls, "requests in progress"),
@@ -44,7 +44,6 @@ func New(o Options) *Service {
 		requests:       newMemory(half, "requests"),
 		responses:      newMemory(half, "responses"),
 	}
-	o.Client.ClusterID = s.clusterID
 	o.Client.AtomicWrites = true
 	o.Client.Budget = s.timeout * 3 / 4 // a write that the deadline interrupts has an unknown outcome
 	s.clients = &clients{locator: client.Scheduler(o.Scheduler), options: o.Client, limit: maxClients, open: map[clientKey]*pooled{}}
