@@ -257,6 +257,10 @@ watch-mutants: ## the same for the watch of the topology (5 minutes)
 rights-mutants: ## the same for the rights on the scheduler, and for revoked certificates (5 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestRightsMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: forwarding-mutants
+forwarding-mutants: ## the same for the names that gateways forward (3 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestForwardingMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: access-mutants
 access-mutants: ## the same for the console's hosts, sessions and key browser (2 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestAccessMutants ./tests/mutants $(MUTANTS_FLAGS)

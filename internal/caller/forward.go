@@ -59,7 +59,7 @@ func Original(ctx context.Context, t *security.TLS) (keyspace.Caller, error) {
 var errGatewayItself = keyspace.Denied.Errorf("a gateway's certificate has no rights of its own: use a client's certificate")
 
 func original(sender Identity, named []string, t *security.TLS) (none keyspace.Caller, _ error) {
-	switch gateway := sender != (Identity{}) && sender.in(t.GatewayCN); {
+	switch gateway := sender.IsGateway(t); {
 	case !gateway && len(named) == 0:
 		return sender.caller(t), nil
 	case !gateway:
@@ -72,7 +72,7 @@ func original(sender Identity, named []string, t *security.TLS) (none keyspace.C
 	switch {
 	case !ok || len(named) > 1:
 		return none, keyspace.Denied.Errorf("the metadata %s does not name exactly one caller", forwardHeader)
-	case id.in(t.GatewayCN):
+	case id.IsGateway(t):
 		return none, errGatewayItself
 	case len(t.AllowedCN) > 0 && !id.in(t.AllowedCN) && !id.in(t.SchedulerCN): // as in a handshake
 		return none, keyspace.Denied.Errorf("the common name %q is not in the store's security.cert-allowed-cn", id.commonName)

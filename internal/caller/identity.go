@@ -25,6 +25,12 @@ func Identify(c *x509.Certificate) Identity {
 	return id
 }
 
+// Serial returns the certificate's serial number, in the form of keyspace.Caller.
+func (id Identity) Serial() string { return id.serial }
+
+// IsGateway reports whether t lists the holder as a gateway.
+func (id Identity) IsGateway(t *security.TLS) bool { return id != (Identity{}) && id.in(t.GatewayCN) }
+
 // caller returns the holder as a server with the configuration t sees it. Only a name that t lists
 // is privileged: an empty list gives no rights on keyspaces.
 func (id Identity) caller(t *security.TLS) keyspace.Caller {

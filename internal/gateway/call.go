@@ -22,6 +22,9 @@ type Call struct {
 // Begin admits a request of the given size. It waits up to five seconds for memory. The caller must
 // call End.
 func (s *Service) Begin(ctx context.Context, who caller.Identity, requestBytes int64) (*Call, error) {
+	if err := s.revoked.check(who); err != nil {
+		return nil, err
+	}
 	if err := s.calls.take(who); err != nil {
 		return nil, err
 	}

@@ -22,6 +22,7 @@ type Service struct {
 	clusterID func() uint64 // 0 until a scheduler has responded, which Call.open ensures
 	timeout   time.Duration
 	cluster   *cluster
+	revoked   revocations
 	clients   *clients
 
 	calls, watches, orderedWatches *places
@@ -38,6 +39,7 @@ func New(o Options) *Service {
 		clusterID:      o.Scheduler.ClusterID,
 		timeout:        cmp.Or(o.Timeout, 20*time.Second),
 		cluster:        newCluster(o.Scheduler),
+		revoked:        revocations{fetch: o.Scheduler.Catalog},
 		calls:          newPlaces(maxCalls, "requests in progress"),
 		watches:        newPlaces(maxWatches, "watches"),
 		orderedWatches: newPlaces(maxOrderedWatches, "watches of whole transactions"),

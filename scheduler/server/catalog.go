@@ -48,10 +48,14 @@ func (s *Server) syncCatalog(ctx context.Context, req *pdpb.GetClusterConfigRequ
 func (s *Server) getCatalog(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
 	return s.serveCatalog(req, func(k *catalog.Keeper) (u keyspace.Update, err error) {
 		x, err := k.Index()
-		if err == nil {
-			u.Catalog = catalog.VisibleTo(x.Catalog, caller.From(ctx)).Encode()
+		if err != nil {
+			return u, err
 		}
-		return u, err
+		visible := *catalog.VisibleTo(x.Catalog, caller.From(ctx))
+		if caller.Sender(ctx).IsGateway(&s.config.Security) { // it rejects revoked callers
+			visible.Access.Revoked = x.Access.Revoked
+		}
+		return keyspace.Update{Catalog: visible.Encode()}, nil
 	})
 }
 

@@ -98,6 +98,8 @@ func TestBackupsFitTheSource(t *testing.T) { requireFits(t, Backups) }
 func TestLayersFitTheSource(t *testing.T) { requireFits(t, Layers) }
 
 // TestRightsFitTheSource: every mutant of the rights on the scheduler can be planted.
+func TestForwardingFitsTheSource(t *testing.T) { requireFits(t, Forwarding) }
+
 func TestRightsFitTheSource(t *testing.T) { requireFits(t, Rights) }
 
 // TestConsoleAccessFitsTheSource: every mutant of the access to the console can be planted.

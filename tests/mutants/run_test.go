@@ -311,6 +311,16 @@ func TestRightsMutants(t *testing.T) {
 	}
 }
 
+// TestForwardingMutants does the same for the names that gateways forward. Every mutant must be seen.
+func TestForwardingMutants(t *testing.T) {
+	s := &suite{"the names that gateways forward", "forwarding-mutants", "forwarding.go", Forwarding, nil, []rig{
+		{name: "stories", pkg: "./tests/gateway", run: "TestRightsThroughAGateway", args: brief},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestWatchMutants does the same for the watch of the topology.
 func TestWatchMutants(t *testing.T) {
 	(&suite{"the watch", "watch-mutants", "watch.go", Watch, nil, []rig{

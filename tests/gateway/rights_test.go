@@ -1,0 +1,114 @@
+package gateway
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/proto/gatewaypb"
+	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+)
+
+func TestRightsThroughAGateway(t *testing.T) {
+	t.Parallel()
+	c := startSecuredCluster(t)
+	admin := c.user(t, c.gateway, "admin", "")
+	for _, in := range []string{"orders", "posts"} {
+		for _, txn := range []bool{false, true} {
+			require.NoError(t, errorOnly(admin.kv.Put(c.ctx, &gatewaypb.PutRequest{Keyspace: in, Txn: txn, Key: []byte("k")})))
+		}
+	}
+	t.Run("users", c.concurrentUsersKeepTheirOwnRights)
+	t.Run("unlisted gateway", c.anUnlistedGatewayIsToldWhatToConfigure)
+	t.Run("revoked right", c.aRevokedRightEndsWatches)
+	t.Run("revoked caller", c.aRevokedCallerLearnsNothing)
+	t.Run("revoked gateway", c.aRevokedGatewayServesNobody)
+	t.Run("quota", c.aQuotaLimitsTheCaller)
+}
+
+func (c *securedCluster) concurrentUsersKeepTheirOwnRights(t *testing.T) {
+	c.issue(t, "stranger", "stranger")
+	c.issue(t, "namesake", "client", "admin")
+	var all sync.WaitGroup
+	defer all.Wait()
+	for _, want := range []struct{ name, keyspace, reading, writing string }{
+		{"shop", "orders", "", ""},
+		{"zoe", "posts", "", ""},
+		{"admin", "posts", "", ""},
+		{"auditor", "orders", "", "auditor.* may not write"},
+		{"shop", "posts", "shop.* may not read", "shop.* may not"},
+		{"zoe", "orders", "商店.* may not read", "商店.* may not"},
+		{"namesake", "orders", "may not read", "may not"},
+		{"stranger", "orders", "cert-allowed-cn", "cert-allowed-cn"},
+		{"gateway", "orders", "no rights of its own", "no rights of its own"},
+	} {
+		u := c.user(t, c.gateway, want.name, want.keyspace)
+		all.Go(func() { u.expect(want.reading, want.writing) })
+	}
+}
+
+// Retries would end with the code unavailable.
+func (c *securedCluster) anUnlistedGatewayIsToldWhatToConfigure(t *testing.T) {
+	c.issue(t, "unlisted", "unlisted")
+	c.user(t, c.startGateway(t, "unlisted"), "admin", "orders").expect("cert-gateway-cn", "cert-gateway-cn")
+}
+
+func (c *securedCluster) aRevokedRightEndsWatches(t *testing.T) {
+	u := c.user(t, c.gateway, "auditor", "orders")
+	denied := u.openWatches()
+	c.change(t, c.access.Revoke, accessadmin.Request{Grants: []accessadmin.Grant{{User: "auditor", Right: "read", Keyspace: "orders"}}})
+	u.expect("may not read", "may not")
+	denied("may not read")
+}
+
+func (c *securedCluster) aRevokedCallerLearnsNothing(t *testing.T) {
+	c.issue(t, "lost", "client", "shop")
+	u, lost := c.user(t, c.gateway, "lost", "orders"), c.certificate(t, "lost")
+	u.expect("", "")
+	denied, why := u.openWatches(), lost.Serials[0]+" is revoked"
+	c.change(t, c.access.Revoke, lost)
+	u.expect(why, why)
+	denied(why)
+	c.user(t, c.gateway, "shop", "orders").expect("", "")
+
+	awaitLookUp := func(want string) { // it reaches no store
+		require.EventuallyWithT(t, func(t *assert.CollectT) {
+			assert.ErrorContains(t, errorOnly(u.kv.Scan(u.ctx, &gatewaypb.ScanRequest{Keyspace: "missing"})), want)
+		}, patience, 50*time.Millisecond)
+	}
+	awaitLookUp(why)
+	u.expect(why, why)
+	c.change(t, c.access.Grant, lost)
+	awaitLookUp("has no keyspace")
+	u.expect("", "")
+}
+
+func (c *securedCluster) aRevokedGatewayServesNobody(t *testing.T) {
+	c.issue(t, "retired", "gateway")
+	addr, retired := c.startGateway(t, "retired"), c.certificate(t, "retired")
+	u := c.user(t, addr, "admin", "orders")
+	u.expect("", "")
+	denied, why := u.openWatches(), retired.Serials[0]+" is revoked"
+	c.change(t, c.access.Revoke, retired)
+	u.expect(why, why)
+	denied(why)
+	c.user(t, addr, "shop", "orders").expect(why, why)
+	c.user(t, c.gateway, "admin", "orders").expect("", "")
+}
+
+func (c *securedCluster) aQuotaLimitsTheCaller(t *testing.T) {
+	_, _, err := c.keyspaces.SetQuota(c.ctx, "orders", keyspaceadmin.QuotaRequest{Requests: new(uint64(2))})
+	require.NoError(t, err)
+	u := c.user(t, c.gateway, "shop", "orders")
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		require.NoError(t, errorOnly(u.kv.Scan(u.ctx, &gatewaypb.ScanRequest{Keyspace: "orders"})))
+		metrics, err := c.storeMetrics.Gather()
+		require.NoError(t, err)
+		require.Contains(t, fmt.Sprint(metrics), "flotilla_server_quota_requests_total") // it appears with the first delay
+	}, patience, time.Millisecond)
+}

@@ -1,0 +1,11 @@
+package mutants
+
+// Forwarding are the mutants of the names that gateways forward.
+var Forwarding = []Mutant{
+	{"forward-any-sender", "a store accepts a caller's name from every certificate", "internal/caller/forward.go",
+		"case !gateway:", "case false:"},
+	{"forward-gateway-unchecked", "a revoked gateway keeps serving", "internal/caller/forward.go",
+		"who.Via = sender.serial", "_ = sender.serial"},
+	{"forward-gateways-rights", "a store applies the gateway's rights instead of the caller's", "kv/internal/gate/caller.go",
+		"who, _ := caller.Original(ctx, g.o.TLS)", "who := caller.Of(ctx, g.o.TLS)"},
+}
