@@ -297,6 +297,7 @@ var layers = []layer{
 	{"cmd/flotilla/internal/webconsole", []string{"cmd/flotilla/internal/command", "internal/errcode", "scheduler/admin", "scheduler/client", "security"}},
 	{"cmd/flotilla/internal/access", []string{"cmd/flotilla/internal/command", "scheduler/admin/...", "security"}},
 	{"cmd/flotilla/internal/ready", []string{"cmd/flotilla/internal/command", "env", "internal/errcode", "network", "security"}},
+	{"cmd/flotilla/internal/manpage", nil},
 	{"cmd/flotilla/internal/shop", []string{"kv/client"}},
 	{"cmd/flotilla/internal/bench", []string{"cmd/flotilla/internal/command", "kv/client"}},
 }
@@ -336,7 +337,7 @@ var fences = []fence{
 var fileAccess = []string{
 	"cmd/...", "tests/...", "embedded", "datadir", "internal/journal", "kv/node", "scheduler/internal/member", "scheduler/storage", "security", "security/authority", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
 	"engine/enginetest", // a suite: it makes the directories its engines live in
-	"backup/internal/bucket", "backup/internal/overlay",
+	"backup/internal/bucket", "backup/internal/overlay", "tools/packages",
 }
 
 // dialers lists who may open connections to others. Everybody else does so through package

@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/doctor"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/inspect"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyspaces"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/manpage"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/offline"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/plans"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/ready"
@@ -63,7 +64,7 @@ To see a cluster at work, run flotilla demo. The manual begins at docs/README.md
 		admin.Member(con), admin.Region(con, inspect.Raft), admin.Operator(con),
 		admin.Balance(con), admin.Explain(con), admin.Config(con), admin.GC(con), recovery,
 		doctor.Command(con, serve.Settings), offline.Fsck(con), offline.Cert(con), access.Command(con), bench.Command(con), versionCommand(con, o.Version))
-	root.AddCommand(offline.FsckWorker(con))
+	root.AddCommand(offline.FsckWorker(con), manpage.Command(b.Version))
 	acceptDays(root)
 	return root
 }

@@ -14,6 +14,10 @@ import (
 	"github.com/flotillakv/flotilla/kv/node"
 )
 
+// packagedCommit is set by make packages. It does not let Go record the commit, because what Go
+// records depends on untracked files and on the kind of checkout.
+var packagedCommit string
+
 // build describes the binary.
 type build struct {
 	Version string   `json:"version"`
@@ -52,7 +56,8 @@ func printVersion(con *command.Console, version string, asJSON bool) error {
 func describeBuild(version string) build {
 	info, _ := debug.ReadBuildInfo()
 	return build{
-		Version: cmp.Or(version, releaseOf(info)), Commit: commitOf(info), Go: runtime.Version(), Target: runtime.GOOS + "/" + runtime.GOARCH,
+		Version: cmp.Or(version, releaseOf(info)), Commit: cmp.Or(packagedCommit, commitOf(info)),
+		Go: runtime.Version(), Target: runtime.GOOS + "/" + runtime.GOARCH,
 		Engines: []string{node.Badger, node.Pebble}, Kvproto: moduleVersion("github.com/pingcap/kvproto"), TiKV: node.TiKVVersion,
 	}
 }

@@ -144,6 +144,7 @@ type role interface {
 func runRole(drain time.Duration, reopen func(), start func(context.Context) (role, error)) error {
 	ctx, stop := command.UntilSignal(context.Background(), reopen)
 	defer stop()
+	notify(stateStarting)
 	r, err := start(ctx)
 	if err != nil {
 		return command.Interrupted(ctx, err)
@@ -158,12 +159,14 @@ func serve(ctx context.Context, r role, drain time.Duration) error {
 	if store, ok := r.(*node.Node); ok {
 		removed = store.Drained()
 	}
+	notify(stateReady)
 	select {
 	case err := <-r.Done():
 		return err
 	case <-removed:
 	case <-ctx.Done():
 	}
+	notify(stateStopping)
 	limited, cancel := context.WithTimeout(context.Background(), drain)
 	defer cancel()
 	return r.Close(limited)
