@@ -33,6 +33,10 @@ help:
 build: ## build the binary, bin/flotilla
 	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/flotilla
 
+.PHONY: packages
+packages: ## build archives, deb and rpm in bin/packages (PLATFORMS=linux/amd64 builds only one)
+	$(GO) -C tools/packages run . -source ../.. $(PLATFORMS)
+
 .PHONY: check
 check: lint ## run the linters and the short tests (90 seconds on two cores)
 	@$(GO) test -short -vet=off -p $(TEST_JOBS) -timeout 5m $(CHECK_PKGS)
@@ -50,6 +54,7 @@ lint: ## run gofmt, go vet, our analyzers and staticcheck, and check the module 
 	$(TOOL) go-check-sumtype ./...
 	$(GO) mod verify
 	$(GO) mod tidy -diff
+	staticcheck=$$($(TOOL) -n staticcheck) && cd tools/packages && $(GO) vet . && "$$staticcheck" . && $(GO) mod tidy -diff
 
 .PHONY: race
 race: ## run the short tests under the race detector (needs a C compiler)

@@ -31,6 +31,16 @@ cross-check: ## type-checks our code for the same platforms, which is much faste
 readme: build ## every command of the README and the manual, and the examples
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/readme
 
+.PHONY: packages-test
+packages-test: PLATFORMS = $(shell $(GO) env GOHOSTOS)/$(shell $(GO) env GOHOSTARCH)
+packages-test: packages ## builds the packages twice, and installs them in empty roots (needs root, dpkg, rpm, systemd-analyze)
+	$(GO) -C tools/packages test -count=1 -vet=off .
+	$(GO) test -count=1 -vet=off -timeout 30m -v ./tests/packages -run TestPackage -platforms '$(PLATFORMS)'
+
+.PHONY: go-install-test
+go-install-test: ## go install from a local git URL, which compiles the product once more
+	$(GO) test -count=1 -timeout 30m -v ./tests/packages -run TestGoInstall -install
+
 # Simulations and models.
 
 # Most tests of the engines write until tables are compacted, which takes ten minutes of CPU under the
@@ -288,6 +298,10 @@ finding-mutants: ## the same for the findings (1 minute)
 .PHONY: transfer-mutants
 transfer-mutants: ## the same for the list, the limits and the cancellation of transfers (2 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestTransferMutants ./tests/mutants $(MUTANTS_FLAGS)
+
+.PHONY: notify-mutants
+notify-mutants: ## the same for what the servers report to systemd (1 minute)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestNotifyMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: scheduler-mutants
 scheduler-mutants: ## the same for the scheduler: election, timestamps, ids, the model, repair and balance (15 minutes)

@@ -1,0 +1,5 @@
+package mutants
+
+import "testing"
+
+func TestNotifyFitsTheSource(t *testing.T) { requireFits(t, Notify) }

@@ -1,0 +1,76 @@
+//go:build linux
+
+package packages
+
+import (
+	"context"
+	"flag"
+	"io"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/mod/modfile"
+	"golang.org/x/mod/zip"
+
+	"github.com/flotillakv/flotilla/tests/process"
+)
+
+const modulePath = "github.com/flotillakv/flotilla"
+
+var install = flag.Bool("install", false, "run go install on the last commit")
+
+// TestModuleCanBeDownloaded checks the rules of go install without compiling: the names and sizes
+// of the committed files, and the directives of go.mod.
+func TestModuleCanBeDownloaded(t *testing.T) {
+	mod, err := modfile.Parse("go.mod", []byte(read(t, repository+"/go.mod")), nil)
+	require.NoError(t, err)
+	require.Empty(t, mod.Replace)
+	require.Empty(t, mod.Exclude)
+
+	if exec.Command("git", "ls-files", "--error-unmatch", repository+"/go.mod").Run() != nil {
+		t.Skip("only git knows which files belong to the module")
+	}
+	dir := t.TempDir()
+	run(t, "git", "-C", repository, "checkout-index", "--all", "--prefix", dir+"/")
+	checked, err := zip.CheckDir(dir)
+	require.NoError(t, err)
+	require.Contains(t, checked.Valid, dir+"/scheduler/internal/console/dist/app.js")
+}
+
+func TestGoInstall(t *testing.T) {
+	if !*install {
+		t.Skip("run make go-install-test")
+	}
+	source, err := filepath.Abs(repository)
+	require.NoError(t, err)
+	dir, commit := t.TempDir(), run(t, "git", "rev-parse", "HEAD")
+	run(t, "go", "mod", "download")
+	// The module comes from git, and its dependencies from this machine's cache.
+	run(t, "env", "-C", dir, "GOBIN="+dir, "GOMODCACHE="+dir+"/modules", "GOFLAGS=-trimpath -modcacherw",
+		"GONOPROXY="+modulePath, "GOSUMDB=off", "GOPROXY=file://"+run(t, "go", "env", "GOMODCACHE")+"/cache/download",
+		"GIT_ALLOW_PROTOCOL=file", "GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+source+".insteadOf", "GIT_CONFIG_VALUE_0=https://"+modulePath,
+		"go", "install", modulePath+"/cmd/flotilla@"+commit)
+
+	want := `^flotilla v\S+\d{14}-` + commit[:12] + `\ncommit +` + commit[:12]
+	if run(t, "git", "tag", "--points-at", commit, "v[0-9]*") != "" {
+		want = `^flotilla v\d`
+	}
+	require.Regexp(t, want, run(t, dir+"/flotilla", "version"))
+
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	dev, err := process.StartDev(ctx, dir+"/flotilla", t.TempDir(), 1)
+	require.NoError(t, err)
+	defer dev.Kill()
+	for page, file := range map[string]string{"": "index.html", "app.js": "app.js", "app.css": "app.css"} {
+		response, err := http.Get("http://" + dev.Ready.Scheduler + "/console/" + page)
+		require.NoError(t, err)
+		body, err := io.ReadAll(response.Body)
+		require.NoError(t, err)
+		require.NoError(t, response.Body.Close())
+		require.True(t, string(body) == read(t, repository+"/scheduler/internal/console/dist/"+file), "the console's %s differs", file)
+	}
+}
