@@ -28,9 +28,6 @@ func requireUpgraded(t *testing.T, root string) {
 	require.Contains(t, read(t, root+storeConfig), edited)
 	require.Equal(t, "rows", read(t, root+dataFile))
 	require.Regexp(t, `^(daemon-reload\n)+$`, read(t, root+"/systemctl.log"), "no service may be started or stopped")
-	for _, role := range roles {
-		asFlotilla(t, root, "/usr/bin/flotilla", role, "--config", "/etc/flotilla/"+role+".toml", "--check-config")
-	}
 }
 
 func requireRemoved(t *testing.T, root string) {
@@ -105,6 +102,9 @@ func TestPackageForRPM(t *testing.T) {
 
 	rpm("--install", "--nodeps", file)
 	rpm("--verify", "--nodeps", "flotilla")
+	for _, role := range roles {
+		asFlotilla(t, root, "/usr/bin/flotilla", role, "--config", "/etc/flotilla/"+role+".toml", "--check-config")
+	}
 	use(t, root)
 	rpm("--reinstall", "--nodeps", file) // runs the scripts as an upgrade does
 	requireUpgraded(t, root)
