@@ -383,6 +383,16 @@ bench-slow: ## what the trace of a write costs, and a list of the slow requests 
 bench-snapshots: ## a region of 256 MiB, per engine: built, sent and verified, installed and durable
 	$(GO) test ./snap -run '^$$' -bench Snapshot -benchtime 2x $(BENCH_FLAGS)
 
+FUZZ_DIR ?= .
+FUZZ_TIME ?= 10s
+
+.PHONY: fuzz
+fuzz: ## run each fuzz test below FUZZ_DIR for FUZZ_TIME (10 seconds)
+	@git grep -o '^func Fuzz[A-Za-z0-9_]*' -- '$(FUZZ_DIR)/*_test.go' | while IFS=': ' read -r file _ name; do \
+		echo "$$name in $$file"; \
+		$(GO) -C "$$(dirname "$$file")" test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZ_TIME) -fuzzminimizetime 1s || exit 1; \
+	done
+
 .PHONY: bench-raft
 bench-raft: ## a proposal in our Raft core and in etcd's, one process, and what an idle group keeps
 	$(GO) test ./raft -run IdleGroups -v -bench Propose -benchtime 1s -count 3 $(BENCH_FLAGS)

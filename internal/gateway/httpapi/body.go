@@ -23,6 +23,10 @@ var (
 	jsonBody  = bodyKind{"the JSON", 16 << 20, 2} // gateway.MaxRequest, with room for base64 and escapes
 )
 
+// A body of unknown length that exceeds smallBody reserves memory for the limit. Requests that took
+// their memory step by step could all wait for each other.
+const smallBody = 16 << 10
+
 func (k bodyKind) tooLarge() error {
 	return gateway.TooLarge("%s is larger than %d MiB: split it into several requests", k.name, k.limit>>20)
 }
@@ -31,23 +35,24 @@ func (k bodyKind) tooLarge() error {
 // "Expect: 100-continue" is asked for the body only when there is memory for it.
 func (x *exchange) admitBody(kind bodyKind) ([]byte, error) {
 	size := x.r.ContentLength
-	switch {
-	case size > kind.limit:
+	if size > kind.limit {
 		return nil, kind.tooLarge()
-	case size < 0: // chunked
-		size = 4 << 10
 	}
-	if err := x.admit(size * kind.copies); err != nil {
+	if err := x.admit(max(size, 0) * kind.copies); err != nil {
 		return nil, err
+	}
+	if size < 0 {
+		size = smallBody
 	}
 	body := make([]byte, 0, size+1) // with room to find the end
 	for x.unread {
 		if len(body) == cap(body) {
-			more := min(size, kind.limit-size)
-			if err := x.call.Grow(x.r.Context(), more*kind.copies); err != nil {
-				return nil, err
+			if size == smallBody {
+				if err := x.call.Grow(x.r.Context(), kind.limit*kind.copies); err != nil {
+					return nil, err
+				}
 			}
-			size += more
+			size = min(2*size, kind.limit)
 			body = append(make([]byte, 0, size+1), body...)
 		}
 		n, err := x.readPiece(body[len(body):min(cap(body), len(body)+pieceSize)])

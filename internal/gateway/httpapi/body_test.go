@@ -19,7 +19,7 @@ const chunked = "Transfer-Encoding: chunked"
 func TestBodiesUpToTheLimit(t *testing.T) {
 	f := start(t)
 	text := strings.Repeat("0123456", gateway.MaxValue/6)
-	for _, size := range []int{0, 4096, 4097, pieceSize, gateway.MaxValue} {
+	for _, size := range []int{0, smallBody, smallBody + 1, pieceSize, gateway.MaxValue} {
 		etag := f.expect(204, "PUT /v1/kv/k", text[:size], chunked).Get("ETag")
 		require.True(t, text[:size] == f.expect(200, "GET /v1/kv/k", "").body, size)
 		require.Equal(t, etag, f.expect(204, "PUT /v1/kv/k", text[:size]).Get("ETag"))

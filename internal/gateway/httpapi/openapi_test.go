@@ -3,6 +3,7 @@ package httpapi
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
@@ -110,6 +111,11 @@ func TestOpenAPIDescribesEveryRouteAndStatus(t *testing.T) {
 	token := f.member(f.expect(200, "GET /v1/scan?limit=1", ""), "next_page_token")
 	f.cluster.Advance(24 * time.Hour)
 	f.cluster.RunGC()
+	require.Eventually(t, func() bool { // the store learns of the safe point
+		w := httptest.NewRecorder()
+		f.server.Config.Handler.ServeHTTP(w, httptest.NewRequest("GET", "/v1/scan?page_token="+token, nil))
+		return w.Code != http.StatusOK
+	}, time.Minute, 20*time.Millisecond)
 	f.expect(410, "GET /v1/scan?page_token="+token, "")
 
 	f.loseResponses.Store(true)
