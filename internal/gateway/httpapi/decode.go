@@ -48,7 +48,7 @@ func decode(body []byte, fs fields) error {
 // explain adds the place at which the decoder has stopped.
 func (d *decoder) explain(err error) error {
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		return gateway.Invalid("the body is not valid JSON after %d bytes: %v", syntax.ByteOffset, syntax.Err)
+		return gateway.Invalid("the body is not valid JSON at offset %d: %v", syntax.ByteOffset, syntax.Err)
 	}
 	switch place := string(d.StackPointer()); {
 	case errors.Is(err, errTooMany):

@@ -24,7 +24,7 @@ var badJSON = []struct{ body, says string }{
 	{" ", "the body is empty"},
 	{`null`, "the body must be a JSON object"},
 	{`{}{}`, "continues after"},
-	{`{"success":[`, "not valid JSON after 12 bytes"},
+	{`{"success":[`, "not valid JSON at offset 12"},
 	{`{"txn":true,}`, "not valid JSON"},
 	{"\xff\xfe{\x00}\x00", "UTF-16"},
 	{"\x00{\x00}", "UTF-16"},
