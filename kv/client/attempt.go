@@ -152,7 +152,7 @@ func (c *Client) afterRegionError(ctx context.Context, p *retrier, r *region, cm
 		return c.afterEpochNotMatch(ctx, p, r, e.EpochNotMatch, cause)
 
 	case e.StoreNotMatch != nil:
-		c.stores.Refresh(ctx, r.Peer.StoreId)
+		c.stores.Reconnect(ctx, r.Peer.StoreId)
 		c.regions.Forget(r)
 		return p.pause(ctx, regionMiss, cause, 0)
 

@@ -72,9 +72,10 @@ func call[T any](ctx context.Context, p *Pool, id uint64, addr string, f Func[T]
 	return Result[T]{Store: id, Value: value, Err: err}
 }
 
+// noResponse reports whether the store has not responded. FailedPrecondition comes from another store.
 func noResponse(err error) bool {
 	code := status.Code(err)
-	return code == codes.Unavailable || code == codes.DeadlineExceeded
+	return code == codes.Unavailable || code == codes.DeadlineExceeded || code == codes.FailedPrecondition
 }
 
 // OlderRelease reports whether a call failed because the store does not have the method.

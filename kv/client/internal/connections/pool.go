@@ -71,9 +71,15 @@ func (p *Pool) Cached(id uint64) *Store {
 	return nil
 }
 
-// Refresh resolves the address again after the store was unreachable or had another id. It
-// skips addresses younger than addressAge.
-func (p *Pool) Refresh(ctx context.Context, id uint64) {
+// Refresh resolves the address again after the store was unreachable. It skips addresses younger
+// than addressAge.
+func (p *Pool) Refresh(ctx context.Context, id uint64) { p.refresh(ctx, id, false) }
+
+// Reconnect is like Refresh after another store has responded. It connects again even if the address
+// is the same, because a host name may have had an outdated DNS record.
+func (p *Pool) Reconnect(ctx context.Context, id uint64) { p.refresh(ctx, id, true) }
+
+func (p *Pool) refresh(ctx context.Context, id uint64, reconnect bool) {
 	p.mu.Lock()
 	k, ok := p.byID[id]
 	ask := ok && !k.asking && p.Env.Now().Sub(k.asked) > addressAge
@@ -82,7 +88,7 @@ func (p *Pool) Refresh(ctx context.Context, id uint64) {
 	}
 	p.mu.Unlock()
 	if ask {
-		_, err := p.Resolve(ctx, id)
+		_, err := p.resolve(ctx, id, reconnect)
 		if err != nil { // the old address stays; the next failure asks again
 			p.Logger.Debug("store cannot be resolved", "store", id, "err", err)
 		}
@@ -110,6 +116,10 @@ func (p *Pool) Update(ctx context.Context, meta *metapb.Store) {
 
 // Resolve asks the scheduler for the address and connects if the address is new.
 func (p *Pool) Resolve(ctx context.Context, id uint64) (*Store, error) {
+	return p.resolve(ctx, id, false)
+}
+
+func (p *Pool) resolve(ctx context.Context, id uint64, reconnect bool) (*Store, error) {
 	meta, err := p.Locator.Store(ctx, id)
 	if err != nil {
 		return nil, errors.WithMessagef(err, "store %d: no address", id)
@@ -124,7 +134,7 @@ func (p *Pool) Resolve(ctx context.Context, id uint64) (*Store, error) {
 	}
 	level := kind.LevelOf(meta.XXX_unrecognized)
 	k, ok := p.byID[id]
-	if ok && k.store.Addr == meta.Address {
+	if ok && k.store.Addr == meta.Address && !reconnect {
 		k.asked, k.level = p.Env.Now(), level
 		return k.store, nil
 	}
