@@ -33,7 +33,7 @@ type ServerConfig struct {
 	// profiles over HTTP. Empty disables the port.
 	StatusAddr string `toml:"status-addr"`
 	// AdvertiseStatusAddr is the address of the status port that the scheduler publishes. Empty
-	// means server.status-addr.
+	// means server.status-addr, with the host of server.advertise-addr in place of 0.0.0.0.
 	AdvertiseStatusAddr string `toml:"advertise-status-addr"`
 	// Labels are names and values that describe where the store is, such as its zone and rack. The
 	// scheduler spreads replicas over the labels that replication.location-labels names.

@@ -209,7 +209,7 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 	n.store.Start()
 	n.serving.Store(true)
 	if n.joined.Load() {
-		n.readiness.Begin(time.Now())
+		n.readiness.Begin(time.Now(), n.oneWay)
 	}
 	n.log.Info("store started", "cluster", n.ident.cluster, "addr", n.Addr(), "status", n.StatusAddr(),
 		"engine", n.ident.engine, "took", time.Since(n.started))
@@ -417,7 +417,7 @@ func (n *Node) join(self *metapb.Store) {
 			// would come in ten seconds.
 			n.store.ReportStore()
 			if !n.joined.Load() {
-				n.readiness.Begin(time.Now())
+				n.readiness.Begin(time.Now(), n.oneWay)
 			}
 			n.joined.Store(true)
 			return

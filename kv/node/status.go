@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/browser"
 	"github.com/flotillakv/flotilla/kv/server"
+	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/raftstore"
 )
@@ -69,6 +71,10 @@ func (n *Node) advertisedStatus() string {
 	if a := n.config.Server.AdvertiseStatusAddr; a != "" {
 		return a
 	}
+	if _, port, err := net.SplitHostPort(n.StatusAddr()); err == nil && network.IsWildcard(n.StatusAddr()) {
+		host, _, _ := net.SplitHostPort(n.Addr()) // it has been validated
+		return net.JoinHostPort(host, port)
+	}
 	return n.StatusAddr()
 }
 
@@ -118,4 +124,9 @@ func (n *Node) checks() []probe.Check {
 	}
 	checks = append(checks, n.readiness.Checks(n.regions().Regions, time.Now())...)
 	return append(checks, probe.Check{Name: "draining", OK: !n.stopping.Load(), What: "a store that stops is not ready"})
+}
+
+// oneWay reports whether this store has a Raft stream to another one, but none from it.
+func (n *Node) oneWay(store uint64) bool {
+	return n.transport.SendsTo(store) && !n.server.ReceivesFrom(store)
 }

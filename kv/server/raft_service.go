@@ -68,3 +68,8 @@ type raftStream struct {
 }
 
 func (s raftStream) Context() context.Context { return s.ctx }
+
+// ReceivesFrom reports whether another store has a Raft stream open to this one.
+func (s *Server) ReceivesFrom(store uint64) bool {
+	return s.receiver != nil && s.receiver.ReceivesFrom(store)
+}

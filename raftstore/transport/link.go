@@ -25,6 +25,7 @@ type link struct {
 	transport *Transport
 	store     uint64
 	wake      chan struct{} // capacity 1: there may be something to send
+	connected atomic.Bool
 
 	mu    sync.Mutex
 	queue []queued
@@ -98,6 +99,8 @@ func (l *link) connection(ctx context.Context) error {
 	}
 	defer func() { _ = conn.Close() }() // its error is of no use
 	l.transport.metrics.connects.Inc()
+	l.connected.Store(true)
+	defer l.connected.Store(false)
 
 	ended := make(chan error, 1)
 	out := &outgoing{stream: stream}

@@ -60,6 +60,13 @@ func NewReceiver(o ReceiverOptions) *Receiver {
 	return &Receiver{o: o, metrics: newReceiverMetrics(o.Metrics), senders: make(map[uint64]*sender)}
 }
 
+// ReceivesFrom reports whether a store has a stream open.
+func (r *Receiver) ReceivesFrom(store uint64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.senders[store] != nil
+}
+
 // BatchRaft serves one stream until it ends.
 func (r *Receiver) BatchRaft(stream tikvpb.Tikv_BatchRaftServer) error {
 	return r.serve(stream, stream.Recv, stream.SendAndClose)

@@ -109,6 +109,14 @@ func (t *Transport) Flush() {
 	}
 }
 
+// SendsTo reports whether a stream to a store is open.
+func (t *Transport) SendsTo(store uint64) bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	l := t.links[store]
+	return l != nil && l.connected.Load()
+}
+
 // Close ends all links and drops queued messages.
 func (t *Transport) Close() error {
 	t.mu.Lock()

@@ -385,3 +385,15 @@ func value(t *testing.T, r *prometheus.Registry, name string) float64 {
 	t.Fatalf("no metric %s", name)
 	return 0
 }
+
+func TestBothEndsKnowOfAnOpenStream(t *testing.T) {
+	s, d := listen(t, 2, ""), dial(t, nil)
+	d.where.Store(uint64(2), s.addr)
+	closed := func() bool { return !d.SendsTo(2) && !s.receiver.ReceivesFrom(1) }
+	require.True(t, closed())
+	d.deliver(t, s, func() *raft_serverpb.RaftMessage { return message(2, 1, 0) })
+	require.True(t, d.SendsTo(2))
+	require.True(t, s.receiver.ReceivesFrom(1))
+	s.stop()
+	require.Eventually(t, closed, patience, time.Millisecond)
+}

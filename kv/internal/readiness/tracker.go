@@ -2,6 +2,7 @@ package readiness
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,13 +26,20 @@ type Tracker struct {
 	mu    sync.Mutex
 	began time.Time // zero: not yet
 	done  bool
+
+	oneWay    func(store uint64) bool
+	unreached time.Duration // how long after began a region last waited for such a store
 }
 
 // Begin starts the wait for replicas, once the store serves and has joined.
-func (r *Tracker) Begin(now time.Time) {
+//
+// oneWay reports whether this store is connected to another one that has not connected back, as
+// while DNS caches hold an old address. A region of both may have a leader that this store cannot
+// know yet, so the wait for leaders begins only afterwards.
+func (r *Tracker) Begin(now time.Time, oneWay func(store uint64) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.began = now
+	r.began, r.oneWay = now, oneWay
 }
 
 // Checks returns the checks of the status port for the replicas of the store.
@@ -52,12 +60,22 @@ func (r *Tracker) Checks(regions []raftstore.RegionStatus, now time.Time) []prob
 	if !r.began.IsZero() {
 		waited = now.Sub(r.began)
 	}
-	led, caughtUp := leaderless == 0 || waited >= leaderTimeout, lagging == 0 || waited >= catchUpTimeout
+	leaders := fmt.Sprintf("%d regions without a leader", leaderless)
+	if !r.done && !r.began.IsZero() && slices.ContainsFunc(regions, r.awaitsConnection) {
+		r.unreached = waited
+		leaders += "; other stores run, but have not reached this one at its advertised address"
+	}
+	late := waited >= catchUpTimeout
+	led, caughtUp := leaderless == 0 || waited-r.unreached >= leaderTimeout || late, lagging == 0 || late
 	r.done = r.done || !r.began.IsZero() && led && caughtUp
 	return []probe.Check{
-		{Name: "leaders", OK: r.done || led, What: fmt.Sprintf("%d regions without a leader", leaderless)},
+		{Name: "leaders", OK: r.done || led, What: leaders},
 		{Name: "replicas", OK: r.done || caughtUp, What: fmt.Sprintf("%d replicas lag behind their leaders", lagging)},
 	}
+}
+
+func (r *Tracker) awaitsConnection(s raftstore.RegionStatus) bool {
+	return s.Leader == 0 && votes(&s) && slices.ContainsFunc(s.Members, func(m raftstore.Member) bool { return r.oneWay(m.Store) })
 }
 
 // votes reports whether a replica counts for a majority. A replica that awaits its first

@@ -43,7 +43,7 @@ func TestReadiness(t *testing.T) {
 				checks := r.Checks(regions, now)
 				return checks[0].OK && checks[1].OK
 			}
-			r.Begin(start)
+			r.Begin(start, func(uint64) bool { return false })
 			if c.after > 0 {
 				require.False(t, ready(start.Add(c.after-1)))
 			}
@@ -53,4 +53,23 @@ func TestReadiness(t *testing.T) {
 			require.True(t, ready(start.Add(time.Hour)), "what happens later does not make it unready")
 		})
 	}
+}
+
+func TestAStoreWaitsUntilOthersReachIt(t *testing.T) {
+	start, oneWay := time.Unix(1_700_000_000, 0), true
+	var late, never, led Tracker
+	for _, r := range []*Tracker{&late, &never, &led} {
+		r.Begin(start, func(uint64) bool { return oneWay })
+	}
+	ready := func(r *Tracker, leader uint64, after time.Duration) bool {
+		return r.Checks([]raftstore.RegionStatus{replica(func(s *raftstore.RegionStatus) { s.Leader = leader })}, start.Add(after))[0].OK
+	}
+	require.True(t, ready(&led, 2, 0))
+	require.False(t, ready(&never, 0, catchUpTimeout-1))
+	require.True(t, ready(&never, 0, catchUpTimeout))
+
+	require.False(t, ready(&late, 0, time.Minute))
+	oneWay = false
+	require.False(t, ready(&late, 0, time.Minute+leaderTimeout-1), "the leader's first message may still come")
+	require.True(t, ready(&late, 0, time.Minute+leaderTimeout))
 }
