@@ -148,6 +148,10 @@ plans: build ## five stores with 500 regions under load: two join and one is dra
 balance-short: build ## 60 regions spread over new stores, a store lost and one drained (30 seconds)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/balance -run TestStoresComeAndGo $(BALANCE_FLAGS)
 
+.PHONY: containers
+containers: build ## validates the container file, Compose file and manifests, and as root runs them in namespaces (needs curl; 1 minute; CONTAINERS_FLAGS=-short)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -C tests/containers -count=1 -timeout 10m -parallel 6 -v $(CONTAINERS_FLAGS)
+
 .PHONY: alerts
 alerts: build ## a real Prometheus scrapes real clusters: every panel has data, and every alert fires (4 minutes; ALERTS_FLAGS=-short)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -parallel 3 -v ./tests/alerts $(ALERTS_FLAGS)
@@ -290,6 +294,10 @@ slow-mutants: ## the same for slow requests (3 minutes)
 .PHONY: backup-mutants
 backup-mutants: ## the same for backup and restore (8 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run 'TestBackupMutants|TestLayerMutants' ./tests/mutants $(MUTANTS_FLAGS)
+
+.PHONY: container-mutants
+container-mutants: ## the same for probes and outdated DNS records (1 minute)
+	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestContainerMutants ./tests/mutants $(MUTANTS_FLAGS)
 
 .PHONY: finding-mutants
 finding-mutants: ## the same for the findings (1 minute)

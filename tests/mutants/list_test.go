@@ -79,6 +79,8 @@ func TestWatchCommandFitsTheSource(t *testing.T) { requireFits(t, WatchCommand) 
 // TestPlansFitTheSource: every mutant of plans can be planted.
 func TestPlansFitTheSource(t *testing.T) { requireFits(t, Plans) }
 
+func TestContainersFitTheSource(t *testing.T) { requireFits(t, Containers) }
+
 // TestFindingsFitTheSource: every mutant of the findings can be planted.
 func TestFindingsFitTheSource(t *testing.T) { requireFits(t, Findings) }
 

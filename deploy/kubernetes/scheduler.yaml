@@ -1,0 +1,129 @@
+# The three schedulers; see docs/operate/kubernetes.md.
+apiVersion: v1
+kind: Service
+metadata: {name: scheduler, namespace: flotilla}
+spec:
+  clusterIP: None
+  # A pod becomes ready only after the others have reached it by its name.
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: scheduler}
+  ports:
+    - {name: client, port: 2379}
+    - {name: peer, port: 2380}
+    - {name: status, port: 2381}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: scheduler, namespace: flotilla}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: scheduler}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: scheduler, namespace: flotilla}
+spec:
+  replicas: 3
+  serviceName: scheduler
+  # The first pod cannot become ready alone. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  # An update waits until DNS caches have dropped the pod's old address.
+  minReadySeconds: 35
+  selector:
+    matchLabels: &labels {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: scheduler}
+  template:
+    metadata:
+      labels: *labels
+    spec:
+      automountServiceAccountToken: false
+      # A service named flotilla-... would add variables that look like settings.
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector: {matchLabels: *labels}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector: {matchLabels: *labels}
+      containers:
+        - name: scheduler
+          image: localhost/flotilla:dev
+          args:
+            - scheduler
+            - --name=$(POD)
+            - --data-dir=/var/lib/flotilla/scheduler
+            - --client-urls=https://0.0.0.0:2379
+            - --advertise-client-urls=https://$(POD).scheduler.flotilla.svc:2379
+            - --peer-urls=https://0.0.0.0:2380
+            - --advertise-peer-urls=https://$(POD).scheduler.flotilla.svc:2380
+            - "--initial-cluster=\
+              scheduler-0=https://scheduler-0.scheduler.flotilla.svc:2380,\
+              scheduler-1=https://scheduler-1.scheduler.flotilla.svc:2380,\
+              scheduler-2=https://scheduler-2.scheduler.flotilla.svc:2380"
+            - --status-addr=0.0.0.0:2381
+            - --set=replication.location-labels=zone
+          envFrom:
+            - configMapRef: {name: common}
+          env:
+            - name: POD
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            # The probes and kubectl exec use these files too.
+            - {name: FLOTILLA_SECURITY_CA_PATH, value: /etc/flotilla/$(POD)/ca.pem}
+            - {name: FLOTILLA_SECURITY_CERT_PATH, value: /etc/flotilla/$(POD)/cert.pem}
+            - {name: FLOTILLA_SECURITY_KEY_PATH, value: /etc/flotilla/$(POD)/key.pem}
+          ports:
+            - {name: client, containerPort: 2379}
+            - {name: peer, containerPort: 2380}
+            - {name: status, containerPort: 2381}
+          readinessProbe:
+            exec:
+              command: [flotilla, ready, scheduler, --timeout=4s]
+            periodSeconds: 5
+            timeoutSeconds: 5
+          # This passes while the server waits for others, so it needs no startup probe.
+          livenessProbe:
+            exec:
+              command: [flotilla, ready, scheduler, --live]
+            periodSeconds: 20
+            timeoutSeconds: 15
+            failureThreshold: 6
+          resources:
+            requests: {cpu: 500m, memory: 1Gi}
+            limits: {memory: 1Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/flotilla}
+            - {name: scheduler-0-tls, mountPath: /etc/flotilla/scheduler-0, readOnly: true}
+            - {name: scheduler-1-tls, mountPath: /etc/flotilla/scheduler-1, readOnly: true}
+            - {name: scheduler-2-tls, mountPath: /etc/flotilla/scheduler-2, readOnly: true}
+      # Each member has its own certificate, so an outdated DNS record cannot lead to another member.
+      # The mode 288 is 0440. Flotilla rejects a key that every user can read.
+      volumes:
+        - name: scheduler-0-tls
+          secret: {secretName: scheduler-0-tls, defaultMode: 288}
+        - name: scheduler-1-tls
+          secret: {secretName: scheduler-1-tls, defaultMode: 288}
+        - name: scheduler-2-tls
+          secret: {secretName: scheduler-2-tls, defaultMode: 288}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 10Gi}

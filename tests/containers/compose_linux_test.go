@@ -1,0 +1,65 @@
+package containers
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/compose-spec/compose-go/v2/types"
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
+)
+
+func (s *site) servicePlan(service types.ServiceConfig) plan {
+	require.Equal(s.t, "CMD", service.HealthCheck.Test[0], "the image has no shell")
+	require.Empty(s.t, service.Entrypoint)
+	uid, gid := s.parseUser(cmp.Or(service.User, s.image.user))
+	p := plan{
+		name: service.Name, dnsName: service.Name, resolver: "options ndots:0",
+		args: service.Command, ready: service.HealthCheck.Test[1:], grace: time.Duration(*service.StopGracePeriod),
+		user: syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, readOnly: service.ReadOnly,
+	}
+	for name, value := range service.Environment {
+		p.env = append(p.env, name+"="+*value)
+	}
+	for _, v := range service.Volumes { // a volume gets the owner of the image's directory
+		var covered unix.Stat_t
+		require.NoError(s.t, unix.Stat(s.mkdir(s.root, v.Target), &covered))
+		dir := s.mkdir(s.dir, "volumes", v.Source)
+		require.NoError(s.t, os.Chown(dir, int(covered.Uid), int(covered.Gid)))
+		p.mounts = append(p.mounts, mount{dir, v.Target, v.ReadOnly})
+	}
+	return p
+}
+
+func TestCompose(t *testing.T) {
+	isolated(t, func(s *site) {
+		project, err := loadCompose(t, readFile(t, repository, "deploy/compose.yaml"))
+		require.NoError(t, err)
+		var plans []plan
+		for _, service := range project.Services {
+			plans = append(plans, s.servicePlan(service))
+		}
+		s.startAll(plans)
+		s.awaitAllReady()
+		app := &application{site: s, url: fmt.Sprint("http://127.0.0.1:", project.Services["gateway"].Ports[0].Target)}
+		app.write()
+
+		for _, p := range plans {
+			s.containers[p.name].stop()
+			s.startAll([]plan{p})
+			s.containers[p.name].awaitReady()
+			app.write()
+		}
+		s.restartAll(unix.SIGTERM)
+		app.verify()
+
+		scheduler := s.containers["scheduler"]
+		scheduler.awaitOutput("3 stores up", "flotilla", "status", "--check")
+		scheduler.awaitOutput("value 0", "flotilla", "kv", "get", "key-0")
+		scheduler.awaitOutput("store-1:20180", "flotilla", "store", "list", "-o", "json")
+	})
+}

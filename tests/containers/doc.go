@@ -1,0 +1,13 @@
+// Package containers tests the container file, the Compose file and the Kubernetes manifests in
+// deploy, without a container engine. `make containers` runs it. It is a module of its own, so that
+// the product does not depend on the parsers.
+//
+// The files are validated against the schemas of pinned modules. As root on Linux, their containers
+// also run: each has its own network, mounts, host name and process ids, and a root directory with
+// only what the container file copies. A name server of the test serves their names, which are at
+// first missing or outdated. The test itself runs in new namespaces, and so neither changes nor
+// reaches the machine's network.
+//
+// The commands of docs/operate/kubernetes.md drive the test of the manifests, with a stand-in for
+// kubectl. It ignores the periods of probes and the pauses of updates, and waits only for readiness.
+package containers

@@ -1,0 +1,141 @@
+package containers
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"sigs.k8s.io/yaml"
+)
+
+const zoneLabel = "topology.kubernetes.io/zone"
+
+// object has the fields of all kinds of objects that the tests read. The types of k8s.io/api would
+// take much longer to compile.
+type object struct {
+	Kind     string
+	Metadata metadata
+	Data     map[string]string
+	Spec     struct {
+		Selector map[string]any
+
+		ClusterIP                string
+		PublishNotReadyAddresses bool
+		Ports                    []struct{ Port int }
+
+		MaxUnavailable int
+
+		Replicas                         int
+		ServiceName, PodManagementPolicy string
+		VolumeClaimTemplates             []struct{ Metadata metadata }
+		Template                         struct {
+			Metadata metadata
+			Spec     podSpec
+		}
+	}
+}
+
+type metadata struct {
+	Name, Namespace string
+	Labels          map[string]any
+}
+
+type podSpec struct {
+	EnableServiceLinks            *bool
+	TerminationGracePeriodSeconds int
+	SecurityContext               struct {
+		RunAsNonRoot                   bool
+		RunAsUser, RunAsGroup, FSGroup int
+		SeccompProfile                 struct{ Type string }
+	}
+	TopologySpreadConstraints []struct {
+		TopologyKey   string
+		LabelSelector map[string]any
+	}
+	Containers []containerSpec
+	Volumes    []struct {
+		Name   string
+		Secret struct {
+			SecretName  string
+			DefaultMode uint32
+		}
+	}
+}
+
+type containerSpec struct {
+	Command, Args []string
+	EnvFrom       []struct{ ConfigMapRef struct{ Name string } }
+	Env           []struct {
+		Name, Value string
+		ValueFrom   *struct{ FieldRef struct{ FieldPath string } }
+	}
+	ReadinessProbe, LivenessProbe struct{ Exec struct{ Command []string } }
+	Resources                     struct{ Requests, Limits map[string]string }
+	SecurityContext               struct {
+		AllowPrivilegeEscalation *bool
+		ReadOnlyRootFilesystem   bool
+		Capabilities             map[string][]string
+	}
+	VolumeMounts []struct {
+		Name, MountPath string
+		ReadOnly        bool
+	}
+}
+
+// documents returns the YAML documents of a file or directory of the repository.
+func documents(t *testing.T, path string) (all []string) {
+	if filepath.Ext(path) == "" {
+		path += "/*"
+	}
+	files, err := filepath.Glob(filepath.Join(repository, path))
+	require.NoError(t, err)
+	require.NotEmpty(t, files, path)
+	for _, file := range files {
+		all = append(all, strings.Split(readFile(t, file), "\n---\n")...)
+	}
+	return all
+}
+
+// readObjects returns the objects by their names in kubectl, such as service/store.
+func readObjects(t *testing.T, path string) map[string]*object {
+	all := make(map[string]*object)
+	for _, document := range documents(t, path) {
+		o := new(object)
+		require.NoError(t, yaml.Unmarshal([]byte(document), o))
+		all[strings.ToLower(o.Kind)+"/"+o.Metadata.Name] = o
+	}
+	return all
+}
+
+// This test covers what neither the schemas nor a run can show.
+func TestWorkloadsAreSelectedAndRestricted(t *testing.T) {
+	all := readObjects(t, "deploy/kubernetes")
+	for name, o := range all {
+		require.True(t, o.Kind == "Namespace" || all["namespace/"+o.Metadata.Namespace] != nil, "the namespace of %s", name)
+	}
+	for _, name := range []string{"statefulset/scheduler", "statefulset/store", "deployment/gateway"} {
+		t.Run(name, func(t *testing.T) {
+			w := all[name]
+			labels, pod, budget := w.Spec.Template.Metadata.Labels, w.Spec.Template.Spec, all["poddisruptionbudget/"+w.Metadata.Name].Spec
+			require.Equal(t, labels, w.Spec.Selector["matchLabels"])
+			require.Equal(t, labels, all["service/"+w.Metadata.Name].Spec.Selector)
+			require.Equal(t, w.Spec.Selector, budget.Selector)
+			require.Equal(t, 1, budget.MaxUnavailable)
+			require.Equal(t, zoneLabel, pod.TopologySpreadConstraints[0].TopologyKey)
+			require.Equal(t, w.Spec.Selector, pod.TopologySpreadConstraints[0].LabelSelector)
+
+			require.Equal(t, new(false), pod.EnableServiceLinks)
+			require.True(t, pod.SecurityContext.RunAsNonRoot)
+			require.NotZero(t, pod.SecurityContext.RunAsUser)
+			require.Equal(t, "RuntimeDefault", pod.SecurityContext.SeccompProfile.Type)
+			require.Len(t, pod.Containers, 1)
+			c := pod.Containers[0]
+			require.Empty(t, c.Command, "the image has the entry point")
+			require.Equal(t, new(false), c.SecurityContext.AllowPrivilegeEscalation)
+			require.True(t, c.SecurityContext.ReadOnlyRootFilesystem)
+			require.Equal(t, map[string][]string{"drop": {"ALL"}}, c.SecurityContext.Capabilities)
+			require.Equal(t, map[string]string{"memory": c.Resources.Requests["memory"]}, c.Resources.Limits)
+		})
+	}
+}
