@@ -97,7 +97,7 @@ func (c *securedCluster) aRevokedGatewayServesNobody(t *testing.T) {
 	c.change(t, c.access.Revoke, retired)
 	u.expect(why, why)
 	denied(why)
-	c.user(t, addr, "shop", "orders").expect(why, why)
+	assert.ErrorContains(t, errorOnly(c.user(t, addr, "shop", "orders").watch(c.ctx, true)), why, "a new caller")
 	c.user(t, c.gateway, "admin", "orders").expect("", "")
 }
 
