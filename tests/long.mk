@@ -275,6 +275,10 @@ rights-mutants: ## the same for the rights on the scheduler, and for revoked cer
 forwarding-mutants: ## the same for the names that gateways forward (3 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestForwardingMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: http-mutants
+http-mutants: ## the same for the gateway's HTTP routes (1 minute)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestHTTPMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: access-mutants
 access-mutants: ## the same for the console's hosts, sessions and key browser (2 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestAccessMutants ./tests/mutants $(MUTANTS_FLAGS)

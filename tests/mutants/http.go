@@ -1,0 +1,11 @@
+package mutants
+
+// HTTP are the mutants of the gateway's HTTP routes.
+var HTTP = []Mutant{
+	{"http-empty-condition", "an empty If-Match makes a write unconditional", "internal/gateway/httpapi/etag.go",
+		`rest != "" || tags == nil`, `rest != ""`},
+	{"http-truncated-body", "the beginning of a value is stored", "internal/gateway/httpapi/body.go",
+		"errors.Is(err, io.EOF)", "errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF)"},
+	{"http-page-of-another-port", "a page on another port learns which keys exist", "internal/gateway/httpapi/browser.go",
+		`site != "" && site != "none" && site != "same-origin"`, `site == "cross-site"`},
+}

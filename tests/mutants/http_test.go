@@ -1,0 +1,5 @@
+package mutants
+
+import "testing"
+
+func TestHTTPFitsTheSource(t *testing.T) { requireFits(t, HTTP) }
