@@ -27,7 +27,8 @@ type Journal[T any] struct {
 // DirHelp describes the directory of journals in the help of a flag.
 const DirHelp = "directory for the state that lets an interrupted command continue (default $XDG_STATE_HOME/flotilla or ~/.local/state/flotilla)"
 
-func defaultDir() (string, error) {
+// DefaultDir returns the user's state directory for Flotilla.
+func DefaultDir() (string, error) {
 	if dir := os.Getenv("XDG_STATE_HOME"); dir != "" {
 		return filepath.Join(dir, "flotilla"), nil
 	}
@@ -41,7 +42,7 @@ func defaultDir() (string, error) {
 func Open[T any](dir, job string, identity ...any) (_ *Journal[T], records []T, err error) {
 	text, err := json.Marshal(identity)
 	if err == nil && dir == "" {
-		dir, err = defaultDir()
+		dir, err = DefaultDir()
 	}
 	if err == nil {
 		err = os.MkdirAll(dir, 0o700)

@@ -182,19 +182,25 @@ func (f *Cluster) WithClientFor(limit time.Duration, o client.Options, do func(c
 
 // WithClients is like WithClientFor, and also passes the client of the scheduler.
 func (f *Cluster) WithClients(limit time.Duration, o client.Options, do func(context.Context, *scheduler.Client, *client.Client) error) error {
+	return Interruptible(func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		return f.Connect(ctx, o, func(s *scheduler.Client, c *client.Client) error { return do(ctx, s, c) })
+	})
+}
+
+// Connect is like WithClients for a command that handles signals and time limits itself. ctx
+// applies only to connecting.
+func (f *Cluster) Connect(ctx context.Context, o client.Options, do func(*scheduler.Client, *client.Client) error) error {
 	endpoints, err := f.endpoints()
 	if err != nil {
 		return err
 	}
-	ctx, stop := UntilSignal(context.Background(), nil)
-	defer stop()
-	limited, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	dialling, dialled := context.WithTimeout(limited, cmp.Or(f.connect, f.Timeout))
+	dialling, dialled := context.WithTimeout(ctx, cmp.Or(f.connect, f.Timeout))
 	s, err := scheduler.New(dialling, endpoints, scheduler.Options{TLS: &f.tls, FailFast: true})
 	dialled()
 	if err != nil {
-		return Interrupted(ctx, err)
+		return err
 	}
 	defer s.Close()
 	creds, err := f.tls.Credentials(nil)
@@ -205,13 +211,10 @@ func (f *Cluster) WithClients(limit time.Duration, o client.Options, do func(con
 	o.Keyspace = f.Keyspace
 	c := client.New(client.Scheduler(s), o)
 	defer c.Close()
-	if _, err := c.Keyspace(limited); err != nil {
-		return Interrupted(ctx, err)
+	if _, err := c.Keyspace(ctx); err != nil {
+		return err
 	}
-	if err := do(limited, s, c); err != nil {
-		return Interrupted(ctx, err)
-	}
-	return nil
+	return do(s, c)
 }
 
 // WithScheduler is like WithClient for a client of the scheduler.

@@ -17,6 +17,9 @@ type Console struct {
 	terminal io.Writer // Err without escaping if it is a terminal, and otherwise nil
 }
 
+// Terminal returns Err without escaping if it is a terminal, and otherwise nil.
+func (con *Console) Terminal() io.Writer { return con.terminal }
+
 // output records the first write error, so that commands need not check every write.
 type output struct {
 	to     io.Writer

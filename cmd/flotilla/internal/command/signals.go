@@ -11,7 +11,10 @@ import (
 )
 
 // signalCodes are the exit codes of a process that a signal ended.
-var signalCodes = map[os.Signal]int{syscall.SIGHUP: 129, os.Interrupt: 130, syscall.SIGTERM: 143}
+var signalCodes = map[os.Signal]int{syscall.SIGHUP: 129, os.Interrupt: 130, syscall.SIGQUIT: 131, syscall.SIGTERM: 143}
+
+// EndedBy returns the error of a command that s has ended.
+func EndedBy(s os.Signal) error { return &Signaled{Name: s.String(), Exit: signalCodes[s]} }
 
 // UntilSignal returns a context that ends at the first SIGINT or SIGTERM, to start an orderly
 // shutdown. A second signal exits at once.
@@ -38,7 +41,7 @@ func UntilSignal(parent context.Context, reopen func()) (ctx context.Context, st
 				case s == syscall.SIGHUP && reopen != nil:
 					reopen()
 				case ctx.Err() == nil:
-					cancel(&Signaled{Name: s.String(), Exit: signalCodes[s]})
+					cancel(EndedBy(s))
 				case s != syscall.SIGHUP: // a closing terminal sends several
 					os.Exit(signalCodes[s])
 				}
@@ -50,6 +53,28 @@ func UntilSignal(parent context.Context, reopen func()) (ctx context.Context, st
 	return ctx, func() {
 		signal.Stop(signals)
 		close(finished)
+		cancel(nil)
+	}
+}
+
+// UntilTermination is like UntilSignal for a command that must restore the terminal. SIGTERM, SIGHUP
+// and SIGQUIT end the context, and never exit at once. A write to a broken pipe returns an error.
+// SIGINT is left to the caller.
+func UntilTermination() (ctx context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(context.Background())
+	signals, ignored := make(chan os.Signal, 1), make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
+	signal.Notify(ignored, syscall.SIGPIPE)
+	go func() {
+		select {
+		case s := <-signals:
+			cancel(EndedBy(s))
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, func() {
+		signal.Stop(signals)
+		signal.Stop(ignored)
 		cancel(nil)
 	}
 }

@@ -1,8 +1,7 @@
 // Package data implements the commands that read and write keys: kv and txn.
 //
 // Each subcommand has its own file. On a transactional cluster, every write goes through
-// transaction.go, which retries after a conflict and finds out the result of a commit whose outcome
-// is unknown. txn_script.go parses the scripts of txn run.
+// package transaction. Package script has the language of txn run, and package shell has kv shell.
 //
 // kv import reads a file (import_file.go) or etcd (import_etcd.go) in rounds (import_rounds.go), and
 // records a checkpoint after each (import_job.go). Package tabular knows the formats of files.

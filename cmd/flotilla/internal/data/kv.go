@@ -105,7 +105,7 @@ keys unless you give --txn. See docs/use/keyspaces.md.
 	c.PersistentFlags().BoolVar(&f.txn, "txn", false, "run the command as one transaction")
 	c.PersistentFlags().Var(&f.at, "at", momentHelp+"; only for get, scan, count and export; implies --txn")
 	c.AddCommand(kvPut(con, f), kvGet(con, f), kvRemove(con, f), kvScan(con, f), kvCount(con, f), kvSwap(con, f), kvImport(con, f), kvExport(con, f),
-		kvWatch(con, f))
+		kvWatch(con, f), kvShell(con, f))
 	return c
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transaction"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -32,7 +33,7 @@ func kvPut(con *command.Console, f *kvFlags) *cobra.Command {
 				return errNoExpiry
 			}
 			if f.txn {
-				return commitWrite(ctx, con, c, f, func(t *transaction) error { return t.put(pair[0], pair[1]) })
+				return commitWrite(ctx, con, c, f, func(t *transaction.Attempt) error { return t.Put(pair[0], pair[1]) })
 			}
 			return c.PutTTL(ctx, pair[0], pair[1], time.Duration(*ttl))
 		})

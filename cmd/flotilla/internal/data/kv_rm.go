@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transaction"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -59,7 +60,7 @@ func kvRemove(con *command.Console, f *kvFlags) *cobra.Command {
 		Long: `Remove keys or a range of keys. Removing a range requires --yes.
 
 On a transactional cluster, all keys are removed in one transaction. A range then also requires
---txn, and may hold at most ` + txnLimits("keys") + `. Keys that other transactions add in the
+--txn, and may hold at most ` + transaction.Limits("keys") + `. Keys that other transactions add in the
 meantime are not removed.`,
 	}
 	r := &removalFlags{prefix: prefixFlag(c), given: c.Flags().Changed}
@@ -87,9 +88,9 @@ meantime are not removed.`,
 			case f.txn && r.ranged() && !askedForTxn:
 				return command.Advise(command.NotMet("this cluster is transactional, and removes a range only on request, as one transaction"), "add --txn")
 			case f.txn && r.ranged():
-				return commitWrite(ctx, con, c, f, func(t *transaction) error { return t.removeRange(ctx, from, to) })
+				return commitWrite(ctx, con, c, f, func(t *transaction.Attempt) error { return removeRange(ctx, t, from, to) })
 			case f.txn:
-				return commitWrite(ctx, con, c, f, func(t *transaction) error { return t.remove(keys...) })
+				return commitWrite(ctx, con, c, f, func(t *transaction.Attempt) error { return t.Remove(keys...) })
 			case r.ranged():
 				f.noteTransactionalKeys(ctx, con, c, from, to)
 				return c.DeleteRange(ctx, from, to)
@@ -101,18 +102,18 @@ meantime are not removed.`,
 }
 
 // removeRange removes the keys in [from, to) that the transaction sees.
-func (t *transaction) removeRange(ctx context.Context, from, to []byte) error {
+func removeRange(ctx context.Context, t *transaction.Attempt, from, to []byte) error {
 	var keys [][]byte
 	size := 0
-	for p, err := range t.tx.Range(ctx, client.Scan{From: from, To: to, KeyOnly: true}) {
+	for p, err := range t.Tx.Range(ctx, client.Scan{From: from, To: to, KeyOnly: true}) {
 		if err != nil {
 			return err
 		}
-		if size += len(p.Key); len(keys) == maxTxnKeys || size > maxTxnBytes {
-			tooMany := command.NotMet("nothing was removed: one transaction removes at most " + txnLimits("keys"))
+		if size += len(p.Key); len(keys) == transaction.MaxKeys || size > transaction.MaxBytes {
+			tooMany := command.NotMet("nothing was removed: one transaction removes at most " + transaction.Limits("keys"))
 			return command.Advise(tooMany, "remove the range in parts, the first with --to "+command.ShellWord(p.Key))
 		}
 		keys = append(keys, p.Key)
 	}
-	return t.remove(keys...)
+	return t.Remove(keys...)
 }

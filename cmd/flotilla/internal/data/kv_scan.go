@@ -54,7 +54,7 @@ With -o json, a key that expires has its remaining time to live in the field ttl
 			if limited {
 				pairs = firstPairs(con, pairs, s.Limit-1)
 			}
-			return con.Buffered(func(con *command.Console) error { return printLines(con, f, pairs, s.KeyOnly, command.Printable) })
+			return con.Buffered(func(con *command.Console) error { return printLines(con, f, pairs, s.KeyOnly) })
 		}
 		err = f.withKeys(func(ctx context.Context, c *client.Client) error {
 			if !f.transactional() {
@@ -131,21 +131,11 @@ func firstPairs(con *command.Console, pairs iter.Seq2[client.PairTTL, error], n 
 	}
 }
 
-// printPairs prints the pairs of a transaction.
-func printPairs(con *command.Console, f *kvFlags, pairs iter.Seq2[client.Pair, error], keyOnly bool, word func([]byte) string) error {
-	return printLines(con, f, withoutExpiry(pairs), keyOnly, word)
-}
-
-// printPair prints one pair of a transaction.
-func printPair(con *command.Console, f *kvFlags, p client.Pair, keyOnly bool, word func([]byte) string) error {
-	return printLine(con, f, client.PairTTL{Pair: p}, keyOnly, word)
-}
-
 // printLines prints each pair as it arrives.
-func printLines(con *command.Console, f *kvFlags, pairs iter.Seq2[client.PairTTL, error], keyOnly bool, word func([]byte) string) error {
+func printLines(con *command.Console, f *kvFlags, pairs iter.Seq2[client.PairTTL, error], keyOnly bool) error {
 	for p, err := range pairs {
 		if err == nil {
-			err = printLine(con, f, p, keyOnly, word)
+			err = printLine(con, f, p, keyOnly)
 		}
 		if err != nil {
 			return err
@@ -155,16 +145,16 @@ func printLines(con *command.Console, f *kvFlags, pairs iter.Seq2[client.PairTTL
 }
 
 // printLine prints a JSON object, or two words with a tab between them.
-func printLine(con *command.Console, f *kvFlags, p client.PairTTL, keyOnly bool, word func([]byte) string) (err error) {
+func printLine(con *command.Console, f *kvFlags, p client.PairTTL, keyOnly bool) (err error) {
 	switch {
 	case f.JSON() && keyOnly:
 		return con.PrintJSON(command.Pair{Key: command.Printable(p.Key), TTL: p.TTL.Seconds()})
 	case f.JSON():
 		return con.PrintJSON(command.Pair{Key: command.Printable(p.Key), Value: new(command.Printable(p.Value)), TTL: p.TTL.Seconds()})
 	case keyOnly:
-		_, err = fmt.Fprintln(con.Out, word(p.Key))
+		_, err = fmt.Fprintln(con.Out, command.Printable(p.Key))
 	default:
-		_, err = fmt.Fprintf(con.Out, "%s\t%s\n", word(p.Key), word(p.Value))
+		_, err = fmt.Fprintf(con.Out, "%s\t%s\n", command.Printable(p.Key), command.Printable(p.Value))
 	}
 	return err
 }

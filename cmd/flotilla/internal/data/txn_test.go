@@ -19,6 +19,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/script"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transaction"
 	"github.com/flotillakv/flotilla/internal/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -85,14 +87,19 @@ func runTapped(ctx context.Context, t *testing.T, cluster *testcluster.Cluster, 
 	c, err := client.Dial(ctx, []string{cluster.Endpoint()}, nil, client.Options{Protocol: client.TwoPhases, DialOptions: []grpc.DialOption{grpc.WithStreamInterceptor(intercept)}})
 	require.NoError(t, err)
 	defer c.Close()
-	script, err := readScript(strings.NewReader(text))
+	statements, err := script.Read(strings.NewReader(text))
 	require.NoError(t, err)
 	var out bytes.Buffer
-	err = commitScript(ctx, &command.Console{Out: &out, Err: io.Discard}, c, f, script)
+	err = commitScript(ctx, &command.Console{Out: &out, Err: io.Discard}, c, f, statements)
 	if err != nil {
 		err = command.Interrupted(ctx, err) // as withClient does
 	}
 	return out.String(), err
+}
+
+func TestAScriptThatWritesHasLimitedOutput(t *testing.T) {
+	_, err := new(heldOutput).Write(make([]byte, transaction.MaxBytes+1))
+	require.ErrorContains(t, err, "may print 64 MiB")
 }
 
 func withTimeout(d time.Duration) *kvFlags {
@@ -225,14 +232,14 @@ func TestARangeBeyondTheLimitIsRemovedInParts(t *testing.T) {
 	t.Parallel()
 	tx, err := testcluster.Start(t, testcluster.Stores(1)).Client().Begin(t.Context())
 	require.NoError(t, err)
-	for _, key := range numberedKeys(0, maxTxnKeys+1) {
+	for _, key := range numberedKeys(0, transaction.MaxKeys+1) {
 		require.NoError(t, tx.Put([]byte(key), nil)) // a range includes the transaction's own writes
 	}
-	removal := &transaction{tx: tx}
-	err = removal.removeRange(t.Context(), nil, nil)
+	removal := &transaction.Attempt{Tx: tx}
+	err = removeRange(t.Context(), removal, nil, nil)
 	require.Equal(t, command.ExitPrecondition, command.ExitCode(err))
 	require.Contains(t, command.Describe(err, "flotilla kv rm"), "the first with --to k100000")
-	require.NoError(t, removal.removeRange(t.Context(), nil, []byte("k100000")))
+	require.NoError(t, removeRange(t.Context(), removal, nil, []byte("k100000")))
 }
 
 func TestOnlyTheOldestTransactionsAreKept(t *testing.T) {
@@ -260,7 +267,7 @@ func TestOnlyTheOldestTransactionsAreKept(t *testing.T) {
 
 func TestAWriteToAFullDiskGetsAdviceThatHelps(t *testing.T) {
 	full := &client.Canceled{Op: "put", Cause: context.DeadlineExceeded, Last: &region.DiskFull{Store: 1}}
-	for _, err := range []error{full, nothingWritten(full)} {
+	for _, err := range []error{full, transaction.NothingWritten(full)} {
 		require.Contains(t, command.Describe(err, "flotilla kv put"), "Try: flotilla status to see the full stores")
 	}
 }

@@ -1,4 +1,4 @@
-package data
+package script
 
 import (
 	"io"
@@ -9,14 +9,15 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transaction"
 )
 
 func TestAScriptIsReadAsUsersSaveIt(t *testing.T) {
 	const plain = "put käse 'a b'\nget käse\nscan a '' 5\n"
-	want := []statement{
-		{verb: "put", args: [2][]byte{[]byte("käse"), []byte("a b")}},
-		{verb: "get", args: [2][]byte{[]byte("käse")}},
-		{verb: "scan", args: [2][]byte{[]byte("a"), {}}, limit: 5},
+	want := []Statement{
+		{Verb: "put", args: [2][]byte{[]byte("käse"), []byte("a b")}},
+		{Verb: "get", args: [2][]byte{[]byte("käse")}},
+		{Verb: "scan", args: [2][]byte{[]byte("a"), {}}, limit: 5},
 	}
 	crlf := strings.ReplaceAll(plain, "\n", "\r\n")
 	utf16 := func(order unicode.Endianness) string {
@@ -34,10 +35,10 @@ func TestAScriptIsReadAsUsersSaveIt(t *testing.T) {
 		"no final newline": strings.TrimSpace(plain),
 		"typed":            "# it's a comment\n\n  PUT\tkäse   \"a\\x20b\" # \"\n \t\nGet hex:6bc3a47365\nscan 'text:a' \"\" 5 \n",
 	} {
-		script, err := readScript(strings.NewReader(text))
+		script, err := Read(strings.NewReader(text))
 		require.NoError(t, err, name)
 		for i := range script {
-			script[i].line = 0
+			script[i].Line = 0
 		}
 		require.Equal(t, want, script, name)
 	}
@@ -65,7 +66,7 @@ func TestAMistakeInAScriptNamesItsLine(t *testing.T) {
 		"g\x00e\x00t\x00 \x00":                   "UTF-16 without a byte order mark",
 		"put a hex:" + strings.Repeat("z", 1000): "z…",
 	} {
-		_, err := readScript(strings.NewReader("put a b\r\n\r\n" + line + "\r\n"))
+		_, err := Read(strings.NewReader("put a b\r\n\r\n" + line + "\r\n"))
 		require.ErrorContains(t, err, want, line)
 		require.Regexp(t, `^line 3\b`, err.Error())
 		require.Equal(t, command.ExitUsage, command.ExitCode(err))
@@ -79,16 +80,14 @@ func (endlessComment) Read(p []byte) (int, error) {
 }
 
 func TestAScriptHasLimits(t *testing.T) {
-	full := strings.Repeat("rm a\n", maxTxnKeys)
-	script, err := readScript(strings.NewReader(full))
+	full := strings.Repeat("rm a\n", transaction.MaxKeys)
+	script, err := Read(strings.NewReader(full))
 	require.NoError(t, err)
-	require.Len(t, script, maxTxnKeys)
+	require.Len(t, script, transaction.MaxKeys)
 	for _, in := range []io.Reader{strings.NewReader(full + "rm a"), endlessComment{}} {
-		_, err = readScript(in)
+		_, err = Read(in)
 		require.EqualError(t, err, "the script exceeds the limit of 100000 commands and 64 MiB")
 	}
-	_, err = new(heldOutput).Write(make([]byte, maxTxnBytes+1))
-	require.ErrorContains(t, err, "may print 64 MiB")
 }
 
 // Any input gives statements or an error that a terminal can show.
@@ -97,13 +96,13 @@ func FuzzReadScript(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		script, err := readScript(strings.NewReader(string(text)))
+		script, err := Read(strings.NewReader(string(text)))
 		if err != nil {
 			require.True(t, command.PlainText(err.Error()) && strings.HasPrefix(err.Error(), "line "), "%q", err)
 		}
 		for _, s := range script {
-			require.Contains(t, verbs, s.verb)
-			require.True(t, s.verb == "scan" || len(s.args[0]) > 0)
+			require.Contains(t, verbs, s.Verb)
+			require.True(t, s.Verb == "scan" || len(s.args[0]) > 0)
 		}
 	})
 }
@@ -117,9 +116,9 @@ func FuzzPrintedPairsAreReadBack(f *testing.F) {
 		if len(key) == 0 {
 			key = []byte("key")
 		}
-		require.True(t, command.PlainText(scriptWord(key)+scriptWord(value)))
-		script, err := readScript(strings.NewReader("put " + scriptWord(key) + "\t" + scriptWord(value) + "\n"))
+		require.True(t, command.PlainText(Word(key)+Word(value)))
+		script, err := Read(strings.NewReader("put " + Word(key) + "\t" + Word(value) + "\n"))
 		require.NoError(t, err)
-		require.Equal(t, []statement{{line: 1, verb: "put", args: [2][]byte{key, append([]byte{}, value...)}}}, script)
+		require.Equal(t, []Statement{{Line: 1, Verb: "put", args: [2][]byte{key, append([]byte{}, value...)}}}, script)
 	})
 }

@@ -1,0 +1,183 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/script"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transaction"
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/kind"
+)
+
+// ownVerbs are the commands that a script does not have.
+var ownVerbs = []string{"begin", "commit", "rollback", "help", "exit", "quit"}
+
+var (
+	errExit    = errors.New("the user has left the shell")
+	errRawKeys = errcode.New(errcode.WrongDataKind, "this cluster holds raw keys, which have no transactions")
+	errFailed  = command.Advise(command.NotMet("not run, because the transaction has failed"), "rollback")
+)
+
+// session is the state of a shell between two lines.
+type session struct {
+	Options
+	interactive bool
+	bothKinds   bool             // the keyspace has raw and transactional keys
+	known       kind.Kind        // of the cluster; it never changes once it is decided
+	open        *openTransaction // nil outside a transaction
+}
+
+// openTransaction holds nothing in the cluster before its commit, so dropping it rolls it back.
+type openTransaction struct {
+	keys            *script.InTransaction // nil after a failure
+	commands, bytes int
+}
+
+func (s *session) failed() bool { return s.open != nil && s.open.keys == nil }
+
+// fail records that a line has failed. A begin that fails also leaves a failed transaction, because
+// the following lines were meant for one.
+func (s *session) fail(line string) {
+	if s.open != nil || strings.HasPrefix(strings.ToLower(strings.TrimSpace(line)), "begin") {
+		s.open = &openTransaction{}
+	}
+}
+
+// transactional reports whether a single command runs as a transaction.
+func (s *session) transactional(ctx context.Context) (_ bool, err error) {
+	if s.known != kind.Raw && s.known != kind.Transactional {
+		if s.known, err = s.Kind(ctx); err != nil {
+			return false, err
+		}
+	}
+	if s.Txn && s.known == kind.Raw {
+		return false, command.Advise(errRawKeys, "flotilla kv shell without --txn")
+	}
+	return s.Txn || s.known == kind.Transactional, nil
+}
+
+// execute runs one line within the timeout.
+func (s *session) execute(ctx context.Context, line string) error {
+	words, err := script.Split(line)
+	if err != nil {
+		return command.Usage(err)
+	}
+	if len(words) == 0 || ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	runner := transaction.Runner{Client: s.Client, Flags: &s.Flags.Cluster,
+		Interruptible: func(do func(context.Context) error) error { return do(ctx) }}
+	limited, cancel := context.WithTimeout(ctx, s.Flags.Timeout)
+	defer cancel()
+	if err = s.dispatch(limited, runner, words); err == nil || client.IsOutcomeUnknown(err) {
+		return err
+	}
+	return command.Interrupted(ctx, err)
+}
+
+func (s *session) dispatch(ctx context.Context, runner transaction.Runner, words []string) error {
+	switch verb := strings.ToLower(words[0]); {
+	case slices.Contains(script.Verbs(), verb):
+		return s.statement(ctx, runner, words)
+	case !slices.Contains(ownVerbs, verb):
+		return command.Usage(fmt.Errorf("%q is not a command", command.Abridged(words[0])))
+	case verb == "help":
+		_, err := io.WriteString(s.Console.Out, Help+"\n")
+		return err
+	case len(words) > 1:
+		return command.Usage(fmt.Errorf("%s takes no arguments", verb))
+	case verb == "exit", verb == "quit":
+		return errExit
+	case verb == "begin":
+		return s.begin(ctx)
+	case s.open == nil:
+		return command.NotMet("no transaction is open; without begin, each command takes effect at once")
+	case verb == "commit":
+		return s.commit(ctx, runner)
+	}
+	s.open = nil
+	s.confirm("rolled back")
+	return nil
+}
+
+// statement runs a command of package script.
+func (s *session) statement(ctx context.Context, runner transaction.Runner, words []string) error {
+	if s.failed() {
+		return errFailed
+	}
+	var statement script.Statement
+	if err := statement.Parse(words); err != nil {
+		return command.Usage(err)
+	}
+	runOn := func(keys script.Keys) error {
+		return s.Console.Buffered(func(con *command.Console) error {
+			return script.Run{Keys: keys, Console: con, JSON: s.Flags.JSON()}.One(ctx, statement)
+		})
+	}
+	if t := s.open; t != nil {
+		if t.commands, t.bytes = t.commands+1, t.bytes+statement.Size(); t.commands > transaction.MaxKeys || t.bytes > transaction.MaxBytes {
+			return command.Usage(errors.New("the transaction exceeds the limit of " + transaction.Limits("commands")))
+		}
+		return runOn(t.keys)
+	}
+	runIn := func(t *transaction.Attempt) error { return runOn(&script.InTransaction{Attempt: t}) }
+	switch transactional, err := s.transactional(ctx); {
+	case err != nil:
+		return err
+	case !transactional:
+		return runOn(script.Raw{Client: s.Client})
+	case !statement.Writes():
+		return s.Client.View(ctx, func(tx *client.Tx) error { return runIn(&transaction.Attempt{Tx: tx}) })
+	}
+	_, err := runner.Run(ctx, runIn)
+	return err
+}
+
+func (s *session) begin(ctx context.Context) error {
+	if s.open != nil {
+		return command.NotMet("a transaction is already open")
+	}
+	switch _, err := s.transactional(ctx); {
+	case err != nil:
+		return err
+	case s.known == kind.Raw:
+		return errRawKeys
+	case s.bothKinds && !s.Txn:
+		return command.Advise(errcode.New(errcode.WrongDataKind, "the shell works on the raw keys of this keyspace, which have no transactions"),
+			"flotilla kv shell --txn"+s.Flags.KeyspaceArgument())
+	}
+	tx, err := s.Client.Begin(ctx)
+	if err == nil {
+		s.open = &openTransaction{keys: &script.InTransaction{Attempt: &transaction.Attempt{Tx: tx}}}
+	}
+	return err
+}
+
+func (s *session) commit(ctx context.Context, runner transaction.Runner) error {
+	keys := s.open.keys
+	if s.open = nil; keys == nil {
+		return command.NotMet("nothing was written: the transaction had failed, and was rolled back")
+	}
+	at, err := runner.Commit(ctx, keys.Attempt)
+	switch {
+	case err == nil:
+		s.confirm("committed at %d", at)
+	case errors.Is(err, client.ErrConflict):
+		return command.Advise(fmt.Errorf("nothing was written: %w", err), "the transaction again, from begin")
+	}
+	return err
+}
+
+// confirm tells a user at a terminal that a command has succeeded.
+func (s *session) confirm(format string, args ...any) {
+	if s.interactive {
+		s.Console.Notef(format, args...)
+	}
+}
