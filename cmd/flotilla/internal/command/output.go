@@ -14,6 +14,7 @@ type Console struct {
 	Err      io.Writer // for progress, warnings and questions
 	Verbatim io.Writer // Out without escaping, for bytes that the user has asked for
 
+	stdout   io.Writer // where Out ends, which may be a file
 	terminal io.Writer // Err without escaping if it is a terminal, and otherwise nil
 }
 

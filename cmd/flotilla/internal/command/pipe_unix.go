@@ -11,7 +11,7 @@ import (
 // CheckPipe has the effect of a write if the output is a pipe whose reader has ended, and none
 // otherwise. A command that has nothing to print would not notice that, and its shell would wait.
 func (con *Console) CheckPipe() error {
-	file, ok := con.Verbatim.(*os.File)
+	file, ok := con.stdout.(*os.File)
 	if !ok {
 		return nil
 	}

@@ -7,7 +7,7 @@ import (
 
 // CanRedraw reports whether the results go to a terminal that can move its cursor.
 func (con *Console) CanRedraw() bool {
-	file, ok := con.Verbatim.(*os.File)
+	file, ok := con.stdout.(*os.File)
 	return ok && os.Getenv("TERM") != "dumb" && IsTerminal(file)
 }
 

@@ -13,10 +13,11 @@ import (
 // Run executes one command line on the commands that newRoot creates. It prints the error, if there
 // is one, and returns the exit code.
 func Run(newRoot func(*Console) *cobra.Command, args []string, stdout, stderr io.Writer) int {
-	out := &output{to: Escaped(stdout)}
-	con := &Console{Out: out, Err: Escaped(stderr), Verbatim: stdout}
+	results, remarks := Abandonable(stdout), Abandonable(stderr)
+	out := &output{to: Escaped(results)}
+	con := &Console{Out: out, Err: Escaped(remarks), Verbatim: results, stdout: stdout}
 	if file, ok := stderr.(*os.File); ok && IsTerminal(file) {
-		con.terminal = file
+		con.terminal = remarks
 	}
 	root, started := newRoot(con), false
 	root.SilenceErrors, root.SilenceUsage = true, true

@@ -42,6 +42,7 @@ func UntilSignal(parent context.Context, reopen func()) (ctx context.Context, st
 					reopen()
 				case ctx.Err() == nil:
 					cancel(EndedBy(s))
+					noteSignal(EndedBy(s))
 				case s != syscall.SIGHUP: // a closing terminal sends several
 					os.Exit(signalCodes[s])
 				}
@@ -69,6 +70,7 @@ func UntilTermination() (ctx context.Context, stop func()) {
 		select {
 		case s := <-signals:
 			cancel(EndedBy(s))
+			noteSignal(EndedBy(s))
 		case <-ctx.Done():
 		}
 	}()

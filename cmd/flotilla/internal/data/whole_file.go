@@ -15,11 +15,11 @@ import (
 // named pipe cannot be replaced, so it is written directly.
 func writeWhole(path string, write func(io.Writer) error) error {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-		file, err := os.OpenFile(path, os.O_WRONLY, 0)
+		file, err := command.UnlessBlocked(func() (*os.File, error) { return os.OpenFile(path, os.O_WRONLY, 0) })
 		if err != nil {
 			return command.Usage(err)
 		}
-		return cmp.Or(write(file), file.Close())
+		return cmp.Or(write(command.Abandonable(file)), file.Close())
 	}
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
