@@ -468,7 +468,10 @@ func (s *suite) run(t *testing.T) (survivors int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	chosen := s.chosenOnes(t)
+	chosen := selected.among(s.mutants)
+	if len(chosen) == 0 {
+		t.Skip("-only names no mutant of this suite")
+	}
 	if *with != "" {
 		s.rigs = slices.DeleteFunc(slices.Clone(s.rigs), func(r rig) bool { return !slices.Contains(strings.Split(*with, ","), r.name) })
 		if len(s.rigs) == 0 {
@@ -522,23 +525,17 @@ func (s *suite) run(t *testing.T) (survivors int) {
 	return len(chosen) - dead
 }
 
-func (s *suite) chosenOnes(t *testing.T) (chosen []Mutant) {
-	t.Helper()
-	if *only == "" {
-		return s.mutants
+// selected holds the names of -only.
+var selected selection
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	selected = newSelection(*only)
+	m.Run()
+	if unknown := selected.unknown(); len(unknown) > 0 {
+		fmt.Fprintln(os.Stderr, "no mutant is called", strings.Join(unknown, " or "))
+		os.Exit(1)
 	}
-	for _, name := range strings.Split(*only, ",") {
-		before := len(chosen)
-		for _, m := range s.mutants {
-			if m.Name == name {
-				chosen = append(chosen, m)
-			}
-		}
-		if len(chosen) == before {
-			t.Fatalf("no mutant is called %s", name)
-		}
-	}
-	return chosen
 }
 
 // verdicts are those of mutants, by name, and the file they are kept in.
