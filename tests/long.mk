@@ -207,6 +207,10 @@ txn-sim-mutants: ## plants bugs of locks and closed times that the simulation mu
 feed-mutants: ## plants bugs in the change feed, for its tests and the simulation (4 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run 'TestFeedMutants|TestWatchCommandMutants' ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: shell-mutants
+shell-mutants: ## the same for kv shell (2 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestShellMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: catalog-mutants
 catalog-mutants: ## the same for the creation, drop and recovery of keyspaces (3 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestCatalogMutants ./tests/mutants $(MUTANTS_FLAGS)
