@@ -297,7 +297,7 @@ var layers = []layer{
 	{"cmd/flotilla/internal/backups", []string{"backup", "cmd/flotilla/config", "cmd/flotilla/internal/command", "internal/journal", "proto/kind", "quantity"}},
 	{"cmd/flotilla/internal/offline", []string{"cmd/flotilla/internal/command", "kv/node", "proto/kind", "raftstore/fsck",
 		"security", "security/authority"}},
-	{"cmd/flotilla/internal/doctor", []string{"cmd/flotilla/config", "cmd/flotilla/internal/command", "kv/node", "network", "quantity", "scheduler/server", "security"}},
+	{"cmd/flotilla/internal/doctor", []string{"internal/gateway/server", "cmd/flotilla/config", "cmd/flotilla/internal/command", "kv/node", "network", "quantity", "scheduler/server", "security"}},
 	{"cmd/flotilla/internal/inspect", []string{"cmd/flotilla/internal/command", "scheduler/admin"}},
 	{"cmd/flotilla/internal/transfers", []string{"cmd/flotilla/internal/command", "quantity", "scheduler/admin"}},
 	{"cmd/flotilla/internal/webconsole", []string{"cmd/flotilla/internal/command", "internal/errcode", "scheduler/admin", "scheduler/client", "security"}},

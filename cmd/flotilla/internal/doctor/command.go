@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	gateway "github.com/flotillakv/flotilla/internal/gateway/server"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -34,6 +35,7 @@ The exit code is 4 if a check fails, and 0 if there are only warnings. See docs/
 	c.AddCommand(
 		roleCommand(con, settings, "store", node.DefaultConfig(), storeNeeds),
 		roleCommand(con, settings, "scheduler", server.DefaultConfig(), schedulerNeeds),
+		roleCommand(con, settings, "gateway", gateway.DefaultConfig(), gatewayNeeds),
 	)
 	return c
 }

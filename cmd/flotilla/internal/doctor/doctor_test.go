@@ -89,6 +89,7 @@ func TestPeerThatHasNotStartedIsAWarning(t *testing.T) {
 	args := []string{"scheduler", "--data-dir", t.TempDir(), "--client-urls", "http://" + anyPort, "--status-addr", "", "--peer", peer}
 	require.Equal(t, "warning/refused", verdicts(t, command.ExitOK, args...)["peer/"+peer])
 	verdicts(t, command.ExitPrecondition, append(args, "--strict")...)
+	require.Equal(t, "warning/refused", verdicts(t, command.ExitOK, "gateway", "--addr", anyPort, "--scheduler", peer)["peer/"+peer])
 }
 
 func TestAllProblemsAreReportedAtOnce(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	gateway "github.com/flotillakv/flotilla/internal/gateway/server"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -51,9 +52,7 @@ func storeNeeds(c *node.Config, places config.Places) needs {
 	if c.Server.AdvertiseStatusAddr != "" {
 		n.advertise(setting{"server.advertise-status-addr", c.Server.AdvertiseStatusAddr}, setting{"server.status-addr", c.Server.StatusAddr})
 	}
-	if places["pd.endpoints"] != "" {
-		n.addPeers("pd.endpoints", c.PD.Endpoints...)
-	}
+	n.addSchedulers(c.PD.Endpoints, places)
 	return n
 }
 
@@ -73,6 +72,13 @@ func schedulerNeeds(c *server.Config, _ config.Places) needs {
 	default:
 		n.addPeers("initial-cluster", otherMembers(c.InitialCluster, c.Name)...)
 	}
+	return n
+}
+
+func gatewayNeeds(c *gateway.Config, places config.Places) needs {
+	n := needs{checkFiles: c.CheckFiles, tls: &c.Security}
+	n.addPort("server.addr", c.Server.Addr)
+	n.addSchedulers(c.PD.Endpoints, places)
 	return n
 }
 
@@ -100,6 +106,13 @@ func (n *needs) advertise(public, listen setting) {
 	}
 	if listen.value != "" {
 		n.advertised = append(n.advertised, advertised{setting{public.key, hostPort(public.value)}, hostPort(listen.value)})
+	}
+}
+
+// addSchedulers ignores the default, where another program, such as etcd, may listen.
+func (n *needs) addSchedulers(endpoints []string, places config.Places) {
+	if key := "pd.endpoints"; places[key] != "" {
+		n.addPeers(key, endpoints...)
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 
 // Gateway returns the command gateway.
 func Gateway(con *command.Console) *cobra.Command {
-	flags := roleFlags{aliases: map[string]string{command.SchedulerVariable: "pd.endpoints"}}
+	flags := roleFlags{aliases: endpointAliases}
 	c := &cobra.Command{
 		Use:   "gateway",
 		Short: "Run a gateway for plain HTTP and gRPC clients",
@@ -48,13 +48,16 @@ See docs/operate/gateway.md for the setup, and docs/reference/configuration.md f
 			}))
 		},
 	}
-	flags.add(c, map[string][2]string{
-		"addr":      {"server.addr", "address to listen on"},
-		"scheduler": {"pd.endpoints", "scheduler addresses, as host:port[,...]"},
-		"log-level": {"log.level", "log level: debug, info, warn or error"},
-		"log-file":  {"log.file.filename", "log to this file instead of standard error"},
-	})
+	flags.add(c, gatewayKeys)
 	return c
+}
+
+// gatewayKeys gives the key and the usage of each flag.
+var gatewayKeys = map[string][2]string{
+	"addr":      {"server.addr", "address to listen on"},
+	"scheduler": {"pd.endpoints", "scheduler addresses, as host:port[,...]"},
+	"log-level": {"log.level", "log level: debug, info, warn or error"},
+	"log-file":  {"log.file.filename", "log to this file instead of standard error"},
 }
 
 type gatewayRole struct{ *gateway.Server }

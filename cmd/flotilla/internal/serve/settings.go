@@ -7,6 +7,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	gateway "github.com/flotillakv/flotilla/internal/gateway/server"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
@@ -17,10 +18,13 @@ func Settings(c *cobra.Command, target any) (load func() (config.Places, error))
 	var flags roleFlags
 	switch target.(type) {
 	case *node.Config:
-		flags.aliases = storeAliases
+		flags.aliases = endpointAliases
 		flags.addSettings(c, storeKeys)
 	case *server.Config:
 		flags.addSettings(c, schedulerKeys)
+	case *gateway.Config:
+		flags.aliases = endpointAliases
+		flags.addSettings(c, gatewayKeys)
 	default:
 		panic(fmt.Sprintf("%T is not the configuration of a server", target))
 	}

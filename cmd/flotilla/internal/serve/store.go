@@ -12,7 +12,7 @@ import (
 
 // Store returns the command store.
 func Store(con *command.Console, b Build) *cobra.Command {
-	flags := roleFlags{aliases: storeAliases}
+	flags := roleFlags{aliases: endpointAliases}
 	c := &cobra.Command{
 		Use:   "store",
 		Short: "Run a store, or manage the cluster's stores",
@@ -61,4 +61,4 @@ var storeKeys = map[string][2]string{
 	"log-file":       {"log.file.filename", "log to this file instead of standard error"},
 }
 
-var storeAliases = map[string]string{command.SchedulerVariable: "pd.endpoints"}
+var endpointAliases = map[string]string{command.SchedulerVariable: "pd.endpoints"}

@@ -1,0 +1,5 @@
+package mutants
+
+import "testing"
+
+func TestDoctorFitsTheSource(t *testing.T) { requireFits(t, Doctor) }
