@@ -18,6 +18,9 @@
 // TestWatchUnderChaos compares the copies that watches keep with a scan at each mark, and restores
 // the chain of backup follow to random moments. It runs only with -watch.
 //
+// TestGatewaysUnderChaos records histories through two gateways, over HTTP and gRPC, for the
+// checkers of linearizability and of isolation.
+//
 // Orders makes the scheduler split, merge and move regions during a test. ReadReplicas
 // and CompareReplicas inspect the data of stopped stores.
 //

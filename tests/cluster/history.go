@@ -31,7 +31,7 @@ const (
 )
 
 // call is one operation on a register. The empty value means that the key is absent;
-// clients never write it.
+// writing it is a delete.
 type call struct {
 	key           string
 	kind          kind
@@ -43,6 +43,7 @@ type call struct {
 type answer struct {
 	value   string // read, or found by a swap
 	swapped bool
+	noValue bool // a swap does not report what it has found
 	unknown bool
 }
 
@@ -69,7 +70,7 @@ var register = porcupine.Model{
 			return true, in.value
 		case swap:
 			swaps := now == in.expect
-			if !out.unknown && (out.swapped != swaps || out.value != now) {
+			if !out.unknown && (out.swapped != swaps || !out.noValue && out.value != now) {
 				return false, state
 			}
 			if swaps {
@@ -161,6 +162,9 @@ func describe(op porcupine.Operation) string {
 		put:  fmt.Sprintf("put %s = %q", c.key, c.value),
 		swap: fmt.Sprintf("swap %s from %q to %q, found %q", c.key, c.expect, c.value, a.value),
 	}[c.kind]
+	if c.kind == swap && a.noValue {
+		text = fmt.Sprintf("swap %s from %q to %q, swapped: %t", c.key, c.expect, c.value, a.swapped)
+	}
 	end := time.Duration(op.Return).Round(time.Microsecond).String()
 	if a.unknown {
 		end = "an unknown outcome"

@@ -121,7 +121,10 @@ func (s *storm) killRole(r *process.Role) (what string, begin, end func() error)
 }
 
 func (s *storm) suspend(i int) (what string, begin, end func() error) {
-	r := s.Stores[i]
+	return s.suspendRole(s.Stores[i])
+}
+
+func (s *storm) suspendRole(r *process.Role) (what string, begin, end func() error) {
 	if !s.take(r) {
 		return "", nil, nil
 	}

@@ -41,6 +41,7 @@ type rig struct {
 	args      []string // in the form that CI runs
 	long      []string // in the long form
 	skipTests string
+	processes bool     // it runs the binary flotilla, which gets the bug too
 	below     []string // it runs only on mutants whose files begin with one of these; nil: on all
 }
 
@@ -627,7 +628,7 @@ func (s *suite) judge(repository, dir, overlay string, m *Mutant) (verdict, erro
 			contains, err := contains(repository, r.pkg, path.Dir(m.File))
 			if err != nil {
 				return nil, err
-			} else if !contains || !r.runsOn(m) {
+			} else if !contains && !r.processes || !r.runsOn(m) {
 				continue
 			}
 		}
@@ -639,8 +640,12 @@ func (s *suite) judge(repository, dir, overlay string, m *Mutant) (verdict, erro
 			}
 			built[r.pkg] = binary
 		}
+		env, err := r.environment(repository, dir, overlay)
+		if err != nil {
+			return nil, err
+		}
 		began := time.Now()
-		passed, err := passes(filepath.Join(repository, r.pkg), binary, &r)
+		passed, err := passes(filepath.Join(repository, r.pkg), binary, &r, env...)
 		if err != nil {
 			return nil, err
 		}
@@ -702,8 +707,22 @@ func build(repository, dir, overlay, pkg string) (string, error) {
 	return binary, nil
 }
 
+// environment builds flotilla for a rig that runs it, and returns the variables that the rig needs.
+func (r *rig) environment(repository, dir, overlay string) ([]string, error) {
+	if !r.processes {
+		return nil, nil
+	}
+	binary := filepath.Join(dir, "flotilla")
+	cmd := exec.Command("go", "build", "-ldflags=-s -w", "-overlay="+overlay, "-o", binary, "./cmd/flotilla")
+	cmd.Dir = repository
+	if said, err := cmd.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("flotilla does not compile: %w\n%s", err, said)
+	}
+	return []string{"FLOTILLA_BIN=" + binary, "TMPDIR=" + dir}, nil // a failed history keeps its data
+}
+
 // passes runs a rig in the directory of its package.
-func passes(dir, binary string, r *rig) (bool, error) {
+func passes(dir, binary string, r *rig, env ...string) (bool, error) {
 	args := []string{"-test.run", r.run, "-test.failfast"}
 	if r.skipTests != "" {
 		args = append(args, "-test.skip", r.skipTests)
@@ -719,6 +738,7 @@ func passes(dir, binary string, r *rig) (bool, error) {
 	bounded := append([]string{"-c", `ulimit -d 6000000; exec "$0" "$@"`, binary}, args...)
 	cmd := exec.CommandContext(ctx, "sh", bounded...)
 	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), env...)
 	said, err := cmd.CombinedOutput()
 	if err == nil && bytes.Contains(said, []byte("no tests to run")) {
 		return false, fmt.Errorf("%s: no tests", r.name)

@@ -24,9 +24,12 @@ type Cluster struct {
 	Scheduler *Role     // the first member, if there are several
 	Members   []*Member // nil with one scheduler
 	Stores    []*Role
-	Network   *Network // nil if the stores talk to each other directly
+	Gateways  []*Gateway // see StartGateway
+	Network   *Network   // nil if the stores talk to each other directly
 
 	TLS *security.TLS // an administrator's certificate; nil without TLS
+
+	offset int // of its ports
 }
 
 // Role is one process of a cluster. The process changes when the role is started
@@ -74,7 +77,7 @@ func StartCluster(ctx context.Context, o ClusterOptions) (*Cluster, error) {
 	if o.Replicas == 0 {
 		o.Replicas = o.Stores
 	}
-	c := &Cluster{}
+	c := &Cluster{offset: offset}
 	if o.Certificates != nil {
 		c.TLS = &o.Certificates.Admin
 	}
@@ -242,7 +245,7 @@ func (c *Cluster) Split(ctx context.Context, keys ...[]byte) error {
 
 // Roles are all processes, the scheduler first.
 func (c *Cluster) Roles() []*Role {
-	return append(c.schedulers(), c.Stores...)
+	return slices.Concat(c.schedulers(), c.Stores, c.gatewayRoles())
 }
 
 func (c *Cluster) schedulers() []*Role {
@@ -267,9 +270,9 @@ func (c *Cluster) Kill() (err error) {
 	return err
 }
 
-// Stop ends all processes politely, stores first, each within the limit.
+// Stop ends all processes politely, the scheduler last, each within the limit.
 func (c *Cluster) Stop(limit time.Duration) (err error) {
-	for _, r := range slices.Concat(c.Stores, c.schedulers()) {
+	for _, r := range slices.Concat(c.gatewayRoles(), c.Stores, c.schedulers()) {
 		err = errors.Join(err, r.Stop(limit))
 	}
 	return err

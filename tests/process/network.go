@@ -3,7 +3,7 @@ package process
 // A Network is the links of a cluster: one from each store to each other store, and
 // one from each store to the scheduler. A store that is told where another one is
 // is told its own link there, so every direction can fail by itself. Clients of the
-// cluster are not part of it.
+// cluster are not part of it, except for gateways.
 type Network struct {
 	between   [][]*Link // from, to; nil to itself
 	scheduler []*Link   // from

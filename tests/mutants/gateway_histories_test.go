@@ -1,0 +1,5 @@
+package mutants
+
+import "testing"
+
+func TestGatewayHistoriesFitTheSource(t *testing.T) { requireFits(t, GatewayHistories) }
