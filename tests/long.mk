@@ -115,6 +115,14 @@ backup: build ## ten backups of a bank under the faults of chaos, on each engine
 chaos-long: build ## five stores killed, stopped and cut off for 10 minutes
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -run TestChaos -chaos 10m -strangers cgv207 $(CHAOS_FLAGS)
 
+.PHONY: gateway-chaos
+gateway-chaos: build ## histories through two gateways under 15 rounds of faults, checked for linearizability and serializability (2 minutes)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/cluster -run TestGatewaysUnderChaos -gateway-rounds 15 $(CHAOS_FLAGS)
+
+.PHONY: gateway-chaos-mutants
+gateway-chaos-mutants: ## plant bugs in the gateway, and see that those histories fail (2 minutes)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestGatewayHistoryMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: txn-chaos
 txn-chaos: build ## 30 histories of at least 5,000 transactions under the faults of chaos, in all modes and commit protocols, half of them with collection, checked for snapshot isolation (25 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/cluster -run TestTransactionsUnderChaos -histories 30 $(CHAOS_FLAGS)
@@ -319,6 +327,10 @@ transfer-mutants: ## the same for the list, the limits and the cancellation of t
 notify-mutants: ## the same for what the servers report to systemd (1 minute)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestNotifyMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: doctor-mutants
+doctor-mutants: ## the same for flotilla doctor
+	$(GO) test -tags mutants -count=1 -v -run TestDoctorMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: scheduler-mutants
 scheduler-mutants: ## the same for the scheduler: election, timestamps, ids, the model, repair and balance (15 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestSchedulerMutants ./tests/mutants $(MUTANTS_FLAGS)
@@ -366,6 +378,10 @@ bench-keyspaces: build ## API V2 against V1, rights on against off, and the p99 
 .PHONY: bench-txn
 bench-txn: build ## transactions and their reads, against raw keys and etcd (about 20 minutes; BENCH_FLAGS="-only scan")
 	$(GO) run ./tests/bench -flotilla $(BIN) -ops txn $(BENCH_FLAGS)
+
+.PHONY: bench-gateway
+bench-gateway: build ## puts and gets over HTTP, on raw and transactional keys, against etcd's JSON gateway (2 minutes)
+	$(GO) run ./tests/bench -flotilla $(BIN) -ops gateway -engines badger -regions 256 -inflight 256 -pairs 5 -duration 2s $(BENCH_FLAGS)
 
 .PHONY: bench-ycsb
 bench-ycsb: build ## the unmodified go-ycsb, workloads A, B, C and F, on 256 regions and on etcd (7 minutes)

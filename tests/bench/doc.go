@@ -15,6 +15,8 @@
 // With -ops ycsb, the load is the unmodified go-ycsb, with one connection to each store or to
 // etcd's leader.
 //
+// With -ops gateway, puts and gets go over HTTP; docs/performance-gateway.md has the method.
+//
 // With -ops txn it measures the figures of transactions instead, each against the raw
 // cluster, etcd or another load of transactions. Commits include their timestamps; reads
 // and scans share one. Scans count per key, and so does a transaction of three keys against

@@ -75,7 +75,7 @@ func readPlan() (p plan, err error) {
 	flag.StringVar(&p.against, "against", "", "another binary, such as that of a release, which gets the same loads and replaces etcd")
 	flag.StringVar(&p.dir, "dir", "", "where both clusters keep their data; a temporary directory if empty")
 	engines := flag.String("engines", "badger,pebble", "engines of the stores")
-	ops := flag.String("ops", "put,get", "kinds of load: put and get, or txn for the figures of transactions, or ycsb")
+	ops := flag.String("ops", "put,get", "kinds of load: put and get, or txn for the figures of transactions, or ycsb, or gateway")
 	flag.StringVar(&p.only, "only", "", "only the figures whose name contains this")
 	inFlight := flag.String("inflight", "1,64,256", "requests under way at once")
 	flag.IntVar(&p.pairs, "pairs", 3, "runs of each side for each load")
@@ -97,8 +97,8 @@ func readPlan() (p plan, err error) {
 		return p, err
 	}
 	for _, op := range p.ops {
-		if op != "put" && op != "get" && *ops != "txn" && (*ops != "ycsb" || p.against != "") {
-			return p, fmt.Errorf("-ops %q: want put and get, or txn alone, or ycsb alone and without -against", op)
+		if op != "put" && op != "get" && *ops != "txn" && (*ops != "ycsb" && *ops != "gateway" || p.against != "") {
+			return p, fmt.Errorf("-ops %q: want put and get, or txn alone, or ycsb or gateway alone and without -against", op)
 		}
 	}
 	if p.pairs < 1 || min(p.keys, p.readKeys) < max(txnKeys, slices.Max(p.regions)) || p.valueSize < minValueSize || p.valueSize > maxValueSize || flag.NArg() > 0 {
@@ -143,6 +143,8 @@ func run(ctx context.Context, p plan) (err error) {
 		measure = measureTransactions
 	case p.ops[0] == "ycsb":
 		measure = measureYCSB
+	case p.ops[0] == "gateway":
+		measure, r.ReadKeys = measureGateway, p.keys
 	}
 	for _, engine := range p.engines {
 		rows, err := measure(ctx, p, engine)
@@ -152,6 +154,9 @@ func run(ctx context.Context, p plan) (err error) {
 		r.Rows = append(r.Rows, rows...)
 	}
 	r.print(os.Stdout)
+	if p.ops[0] == "gateway" {
+		printGatewayGoal(os.Stdout, r.Rows)
+	}
 	if p.output == "" {
 		return nil
 	}
