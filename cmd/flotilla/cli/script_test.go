@@ -89,6 +89,7 @@ func TestScripts(t *testing.T) {
 			}
 			e.Setenv("OFFSET", strconv.Itoa(offset))
 			e.Setenv("SCHEDULER", process.Loopback(process.SchedulerPort+offset))
+			e.Setenv("GATEWAY", process.Loopback(process.GatewayPort+offset))
 			e.Setenv("SCHEDULER_STATUS", process.Loopback(process.SchedulerPort+2+offset))
 			for i := range 3 {
 				e.Setenv(fmt.Sprintf("STORE%d", i+1), process.Loopback(process.StorePort+offset+i))

@@ -95,5 +95,5 @@ func watch(ctx context.Context, e *exchange) error {
 	if err := e.receive(ctx, request); err != nil {
 		return err
 	}
-	return e.call.Watch(ctx, request, func(r *gatewaypb.WatchResponse) error { return e.send(ctx, r) })
+	return e.call.Watch(ctx, request, func(r *gatewaypb.WatchResponse) error { return e.sendEvent(ctx, r) })
 }

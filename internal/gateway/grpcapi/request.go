@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/arrival"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/gateway"
+	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
 
 const (
@@ -25,8 +26,11 @@ const (
 	piece = 256 << 10
 	// maxMessage leaves room for the tags and lengths of the largest request.
 	maxMessage = gateway.MaxRequest + 32*gateway.MaxOperations
-	// elementBytes is the memory of an empty element of a list, which takes two bytes on the wire.
-	elementBytes = 128
+	// maxInflation is the highest ratio that gzip can reach.
+	maxInflation = 1032
+	// An operation or a condition takes elementBytes of memory besides its key and value. A valid one
+	// takes at least leastElement bytes on the wire, and the service rejects the others.
+	elementBytes, leastElement = 128, 7
 )
 
 var (
@@ -37,98 +41,95 @@ var (
 
 // receive begins the call, and decodes its request.
 func (e *exchange) receive(ctx context.Context, request proto.Message) error {
-	data, err := e.read(ctx)
-	if err != nil {
-		return err
-	}
-	return decode(data, request, func(bytes int64) error { return e.call.Grow(ctx, bytes) })
-}
-
-// read returns the only message of the stream.
-func (e *exchange) read(ctx context.Context) ([]byte, error) {
 	wire, ok := grpc.ServerTransportStreamFromContext(ctx).(arrival.Wire)
 	if !ok {
-		return nil, errors.New("this version of gRPC delivers only whole messages: build with the version in Flotilla's go.mod")
+		return errors.New("this version of gRPC delivers only whole messages: build with the version in Flotilla's go.mod")
 	}
 	if !e.arriving.TryAcquire(1) {
-		return nil, errCrowded
+		return errCrowded
 	}
 	defer e.arriving.Release(1)
 	if wire.RecvCompress() != "" { // send cannot follow a compressed copy of the response
 		if err := grpc.SetSendCompressor(ctx, encoding.Identity); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	stall := time.AfterFunc(e.o.Stall, e.from.disconnect)
 	defer stall.Stop()
 	m, err := arrival.Next(wire, maxMessage)
-	switch {
-	case err == io.EOF:
-		return nil, errNotOne
-	case status.Code(err) == codes.ResourceExhausted:
-		return nil, errTooLarge
-	case err != nil:
-		return nil, unreadable(ctx, err)
-	}
-	data, err := e.readContent(ctx, m, stall)
 	if err != nil {
-		return nil, err
+		return unreadable(ctx, err)
 	}
-	if _, err := arrival.Next(wire, math.MaxInt); err == nil {
-		return nil, errNotOne
+	stall.Stop() // the wait for memory is not the client's fault
+	if e.call, err = e.service.Begin(ctx, e.from.who, memoryFor(m, request)); err != nil {
+		return err
+	}
+	data, err := readContent(m, func() { stall.Reset(e.o.Stall) })
+	if err != nil {
+		return unreadable(ctx, err)
+	}
+	if _, err := arrival.Next(wire, maxMessage); err == nil {
+		return errNotOne
 	} else if err != io.EOF {
-		return nil, unreadable(ctx, err)
+		return unreadable(ctx, err)
 	}
-	return data, nil
+	return decode(data, request)
 }
 
-// readContent takes memory for a message and reads it. stall runs only while it is the client's turn.
-func (e *exchange) readContent(ctx context.Context, m *arrival.Message, stall *time.Timer) (_ []byte, err error) {
-	stall.Stop()
-	if e.call, err = e.service.Begin(ctx, e.from.who, int64(m.Left)); err != nil {
-		return nil, err
+// memoryFor returns the most that a message can take once it is decoded. A call asks for all of it at
+// once, because calls that hold memory while they wait for more would block each other.
+func memoryFor(m *arrival.Message, request proto.Message) int64 {
+	size := int64(m.Left)
+	if m.Compressed {
+		size = min(size*maxInflation, maxMessage)
 	}
-	data := make([]byte, 0, m.Left+1) // with room to meet the end
-	stall.Reset(e.o.Stall)
+	switch request.(type) {
+	case *gatewaypb.BatchRequest, *gatewaypb.TxnRequest:
+		size += min(size/leastElement, gateway.MaxOperations) * elementBytes
+	}
+	return size
+}
+
+// readContent returns the decompressed message. It calls progress before each read.
+func readContent(m *arrival.Message, progress func()) ([]byte, error) {
+	progress()
+	data := make([]byte, 0, m.Left+1) // with room to find the end
 	content, err := m.Content()
 	for err == nil {
-		if len(data) == cap(data) { // the message is compressed
-			stall.Stop()
-			more := min(len(data), maxMessage+1-len(data))
-			if err := e.call.Grow(ctx, int64(more)); err != nil {
-				return nil, err
-			}
-			data = append(make([]byte, 0, len(data)+more), data...)
-		}
-		stall.Reset(e.o.Stall)
+		data = slices.Grow(data, 1)
+		progress()
 		var n int
 		n, err = content.Read(data[len(data):min(cap(data), len(data)+piece)])
 		if data = data[:len(data)+n]; len(data) > maxMessage {
 			return nil, errTooLarge
 		}
 	}
-	if err != io.EOF || m.Left > 0 {
-		return nil, unreadable(ctx, err)
+	switch {
+	case err != io.EOF:
+		return nil, err
+	case m.Left > 0:
+		return nil, io.ErrUnexpectedEOF
 	}
 	return data, nil
 }
 
 // unreadable gives a code to an error of the stream.
 func unreadable(ctx context.Context, err error) error {
-	if ctx.Err() != nil {
+	switch {
+	case err == io.EOF:
+		return errNotOne
+	case err == errTooLarge, status.Code(err) == codes.ResourceExhausted:
+		return errTooLarge
+	case ctx.Err() != nil:
 		return errcode.New(errcode.FromContext(ctx.Err()), "the call ended before its request had arrived")
 	}
 	return gateway.Invalid("the request cannot be read: %s", status.Convert(err).Message())
 }
 
-// decode fills in a request, after it has asked grow for the memory of its lists.
-func decode(data []byte, request proto.Message, grow func(bytes int64) error) error {
-	if n := countElements(data, request); n > gateway.MaxOperations {
+// decode fills in a request, unless its lists are too long. An empty element takes only two bytes.
+func decode(data []byte, request proto.Message) error {
+	if countElements(data, request) > gateway.MaxOperations {
 		return gateway.TooLarge("the request has more than %d operations, conditions or ETags: send it in parts", gateway.MaxOperations)
-	} else if n > 0 {
-		if err := grow(n * elementBytes); err != nil {
-			return err
-		}
 	}
 	if err := (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(data, request); err != nil {
 		return gateway.Invalid("the request is not a %s: %v", proto.MessageName(request), err)
@@ -138,7 +139,7 @@ func decode(data []byte, request proto.Message, grow func(bytes int64) error) er
 
 // countElements returns the total length of a request's lists, which are all at its top level. It
 // stops above the limit, and at a malformed field, as the decoder does.
-func countElements(data []byte, request proto.Message) (n int64) {
+func countElements(data []byte, request proto.Message) (n int) {
 	fields := request.ProtoReflect().Descriptor().Fields()
 	for len(data) > 0 && n <= gateway.MaxOperations {
 		number, _, size := protowire.ConsumeField(data)

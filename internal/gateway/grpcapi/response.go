@@ -7,14 +7,27 @@ import (
 
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
 
 // dropTime is how long gRPC gets to drop the response of a call that has ended. It does not give back
 // the buffers of a broken connection.
 const dropTime = 200 * time.Millisecond
 
-// send returns when gRPC holds at most a kilobyte of the response. Small events of a watch wait for
-// their reader without a limit, because gRPC takes only 64 KiB of them.
+// smallEvent is the size up to which the service counts no memory for an event.
+const smallEvent = 8 << 10
+
+// sendEvent lets a small event wait for its reader without a limit, because gRPC takes only 64 KiB of
+// them. A watcher that pauses should not lose the other calls of its connection.
+func (e *exchange) sendEvent(ctx context.Context, event *gatewaypb.WatchResponse) error {
+	if len(event.Value) <= smallEvent {
+		return e.rpc.SendMsg(event)
+	}
+	return e.send(ctx, event)
+}
+
+// send returns when gRPC holds at most a kilobyte of the response.
 func (e *exchange) send(ctx context.Context, response proto.Message) error {
 	data, err := proto.Marshal(response)
 	if err != nil {

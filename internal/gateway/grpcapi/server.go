@@ -1,7 +1,6 @@
 package grpcapi
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"net"
@@ -34,12 +33,12 @@ const (
 	stopGrace = time.Second
 )
 
-// Options configure a Server. Only Stall has a default.
+// Options configure a Server. All are required.
 type Options struct {
 	Logger  *slog.Logger
 	Observe func(call, code string, took time.Duration) // called after each call of flotilla.v1.KV
 	Idle    time.Duration                               // after which a connection without calls is closed
-	Stall   time.Duration                               // allowed for each piece of a message; 0 means 10s
+	Stall   time.Duration                               // allowed for each piece of a message
 }
 
 // Server is the gateway's gRPC server.
@@ -54,7 +53,6 @@ type Server struct {
 
 // New returns a server whose health is NOT_SERVING until SetReady is called.
 func New(service *gateway.Service, o Options) *Server {
-	o.Stall = cmp.Or(o.Stall, 10*time.Second)
 	s := &Server{o: o, service: service, health: health.NewServer(), arriving: semaphore.NewWeighted(maxArriving)}
 	s.grpc = grpc.NewServer(
 		grpc.Creds(identifier{insecure.NewCredentials(), o.Logger}),

@@ -41,7 +41,7 @@ type Options struct {
 	Client         client.Options // as in gateway.Options; Start adds the credentials
 	Memory         int64          // as in gateway.Options
 	Timeout        time.Duration  // as in gateway.Options
-	Stall          time.Duration  // as in grpcapi.Options
+	Stall          time.Duration  // how long a client may take for 256 KiB of a message; 0 means 30s
 	MaxConnections int
 }
 
@@ -65,6 +65,7 @@ type Server struct {
 func Start(ctx context.Context, o Options) (*Server, error) {
 	o.TLS = cmp.Or(o.TLS, new(security.TLS))
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Stall = cmp.Or(o.Stall, 30*time.Second)
 	s, m := &Server{log: o.Logger, failed: make(chan error, 1)}, newMetrics(o)
 	var err error
 	if s.port, err = listen(o, m); err != nil {
@@ -76,7 +77,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	}
 	s.rpc = grpcapi.New(s.service, grpcapi.Options{Logger: s.log, Observe: m.observer("grpc"), Idle: idleTimeout, Stall: o.Stall})
 	s.web = &http.Server{
-		Handler:           s.withStatus(httpapi.New(s.service, httpapi.Options{Observe: m.observer("http")}), m.registry),
+		Handler:           s.withStatus(httpapi.New(s.service, httpapi.Options{Observe: m.observer("http"), ClientTimeout: o.Stall}), m.registry),
 		ConnContext:       security.ConnContext,
 		MaxHeaderBytes:    maxHeader,
 		ReadHeaderTimeout: portmux.SniffTimeout,
