@@ -283,6 +283,10 @@ watch-mutants: ## the same for the watch of the topology (5 minutes)
 rights-mutants: ## the same for the rights on the scheduler, and for revoked certificates (5 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestRightsMutants ./tests/mutants $(MUTANTS_FLAGS)
 
+.PHONY: gateway-server-mutants
+gateway-server-mutants: ## the same for the gateway's server (1 minute)
+	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestGatewayServerMutants ./tests/mutants $(MUTANTS_FLAGS)
+
 .PHONY: forwarding-mutants
 forwarding-mutants: ## the same for the names that gateways forward (3 minutes)
 	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestForwardingMutants ./tests/mutants $(MUTANTS_FLAGS)
@@ -439,6 +443,10 @@ CONSOLE_RUN = cd console && FLOTILLA_BIN=$(abspath $(BIN)) node
 .PHONY: console-test
 console-test: build console-scripts ## test the console in Chromium against real processes (2 minutes)
 	$(CONSOLE_RUN) --test --test-concurrency=1 --test-reporter=spec $(CONSOLE_FLAGS) out/*.test.js
+
+.PHONY: gateway-memory
+gateway-memory: build ## measure a gateway's memory with 300 clients and values of 6 MiB (Linux, 1 minute)
+	FLOTILLA_BIN=$(CURDIR)/bin/flotilla $(GO) test -count=1 -v -run TestMemoryUnderACrowd ./tests/gateway -crowd 300
 
 .PHONY: console-mutants
 console-mutants: console-scripts ## plant bugs in the console's page, and see that its tests fail (6 minutes)

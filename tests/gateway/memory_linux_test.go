@@ -105,7 +105,9 @@ func measureCrowd(t *testing.T, binary, scheduler string, call func(t *testing.T
 	require.NoError(t, err)
 	t.Logf("%d of %d served, peak resident memory %d MiB", served.Load(), *crowd, peak>>20)
 	assert.Positive(t, served.Load())
-	assert.Less(t, peak, int64(server.DefaultConfig().Gateway.MemoryLimit)*11/10) // the limit leaves out the program's code
+	if !strings.HasSuffix(t.Name(), "watch") { // the limit does not count what a watch has received
+		assert.Less(t, peak, int64(server.DefaultConfig().Gateway.MemoryLimit))
+	}
 }
 
 // largeRequest calls the key k, and discards the response.

@@ -100,6 +100,8 @@ func TestBackupsFitTheSource(t *testing.T) { requireFits(t, Backups) }
 func TestLayersFitTheSource(t *testing.T) { requireFits(t, Layers) }
 
 // TestRightsFitTheSource: every mutant of the rights on the scheduler can be planted.
+func TestGatewayServerFitsTheSource(t *testing.T) { requireFits(t, GatewayServer) }
+
 func TestForwardingFitsTheSource(t *testing.T) { requireFits(t, Forwarding) }
 
 func TestRightsFitTheSource(t *testing.T) { requireFits(t, Rights) }

@@ -312,6 +312,16 @@ func TestRightsMutants(t *testing.T) {
 	}
 }
 
+// TestGatewayServerMutants does the same for the gateway's server. Every mutant must be seen.
+func TestGatewayServerMutants(t *testing.T) {
+	s := &suite{"the gateway's server", "gateway-server-mutants", "gateway_server.go", GatewayServer, nil, []rig{
+		{name: "stories", pkg: "./tests/gateway", run: "TestGRPCCounts|TestServerLets", args: brief},
+	}}
+	if survivors := s.run(t); survivors > 0 && *with == "" {
+		t.Errorf("%d mutants are not seen", survivors)
+	}
+}
+
 // TestForwardingMutants does the same for the names that gateways forward. Every mutant must be seen.
 func TestForwardingMutants(t *testing.T) {
 	s := &suite{"the names that gateways forward", "forwarding-mutants", "forwarding.go", Forwarding, nil, []rig{

@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 // quickScripts run with -short. With the race detector, racedScripts run too: between them they
 // start each kind of server, and end it with a signal.
 var (
-	quickScripts = []string{"compact", "json"}
+	quickScripts = []string{"compact", "gateway", "json"}
 	racedScripts = []string{"demo_txn", "lost_scheduler", "region_split_raw", "status"}
 )
 
