@@ -105,7 +105,7 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits":    exits,
-			"ready":    ready,
+			"ready":    awaitReady,
 			"post":     post,
 			"golden":   compareGolden,
 			"damage":   damage,
@@ -142,7 +142,7 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 
 // ready ADDRESS... waits until the health pages there say so; ! ready, until they
 // answer that they are not.
-func ready(ts *testscript.TestScript, neg bool, args []string) {
+func awaitReady(ts *testscript.TestScript, neg bool, args []string) {
 	for _, addr := range args {
 		for deadline := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) { //sleep: polls until the deadline
 			response, err := http.Get("http://" + addr + "/readyz")
