@@ -51,6 +51,6 @@ func TestPackagedArchive(t *testing.T) {
 	}
 	licenses := read(t, dir+"/THIRD_PARTY_LICENSES")
 	for _, name := range linked {
-		require.True(t, strings.Contains(licenses, name), "the licence of %s is missing", name)
+		require.True(t, strings.Contains(licenses, name), "the license of %s is missing", name)
 	}
 }

@@ -15,7 +15,7 @@ var (
 	noticeName  = regexp.MustCompile(`(?i)^(notice|patents)`)
 )
 
-// writeLicenses writes the licences and notices of all code that the platform's binary links.
+// writeLicenses writes the licenses and notices of all code that the platform's binary links.
 func writeLicenses(p platform, target string) error {
 	const format = "{{if and .Module (not .Module.Main)}}{{.Module.Path}}@{{.Module.Version}}\t{{.Module.Dir}}\t{{.Dir}}{{end}}"
 	listed, err := p.runGo("list", "-deps", "-f", format, mainPackage)
@@ -33,7 +33,7 @@ func writeLicenses(p platform, target string) error {
 		for _, source := range found {
 			sources[module+filepath.ToSlash(strings.TrimPrefix(source, root))] = source
 		}
-		if strings.HasPrefix(module, "golang.org/x/sys@") { // it has Go's licence, which distributions move out of GOROOT
+		if strings.HasPrefix(module, "golang.org/x/sys@") { // it has Go's license, which distributions move out of GOROOT
 			sources["The Go runtime and standard library"] = filepath.Join(root, "LICENSE")
 		}
 	}
@@ -52,7 +52,7 @@ func writeLicenses(p platform, target string) error {
 	return os.WriteFile(target, fmt.Appendf(all, "\n==== The console's libraries ====\n\n%s", console), 0o644)
 }
 
-// consoleLicenses returns the licences that make console puts at the top of the script.
+// consoleLicenses returns the licenses that make console puts at the top of the script.
 func consoleLicenses() ([]byte, error) {
 	const name = "scheduler/internal/console/dist/app.js"
 	script, err := os.ReadFile(name)
@@ -61,13 +61,13 @@ func consoleLicenses() ([]byte, error) {
 	}
 	m := regexp.MustCompile(`^/\*!.*\n\n((?s).*?)\*/`).FindSubmatch(script)
 	if m == nil {
-		return nil, fmt.Errorf("%s does not begin with the licences of its libraries", name)
+		return nil, fmt.Errorf("%s does not begin with the licenses of its libraries", name)
 	}
 	return m[1], nil
 }
 
-// findLicenses returns the licences and notices in a package's directory and above it, up to the
-// root of its module. A package without a licence is an error.
+// findLicenses returns the licenses and notices in a package's directory and above it, up to the
+// root of its module. A package without a license is an error.
 func findLicenses(root, pkg string) (found []string, err error) {
 	licensed := false
 	for dir := pkg; len(dir) >= len(root); dir = filepath.Dir(dir) {
@@ -84,7 +84,7 @@ func findLicenses(root, pkg string) (found []string, err error) {
 		}
 	}
 	if !licensed {
-		return nil, fmt.Errorf("%s has no licence file; check whether it may be distributed", pkg)
+		return nil, fmt.Errorf("%s has no license file; check whether it may be distributed", pkg)
 	}
 	return found, nil
 }

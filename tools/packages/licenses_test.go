@@ -15,9 +15,9 @@ func TestEveryPackageNeedsALicense(t *testing.T) {
 	}
 	module := filepath.Join(dir, "module")
 	if found, err := findLicenses(module, filepath.Join(module, "a")); len(found) != 2 {
-		t.Errorf("found %v (%v), want the package's licence and the module's notice", found, err)
+		t.Errorf("found %v (%v), want the package's license and the module's notice", found, err)
 	}
 	if found, err := findLicenses(module, filepath.Join(module, "b")); err == nil {
-		t.Errorf("found %v for a package without a licence", found)
+		t.Errorf("found %v for a package without a license", found)
 	}
 }
