@@ -24,7 +24,7 @@ func Command(con *command.Console, settings Settings) *cobra.Command {
 	c := roleCommand(con, settings, "store", node.DefaultConfig(), storeNeeds)
 	c.Use, c.Short, c.Args = "doctor", "Check a machine before a server's first start", command.Subcommand
 	c.Long = `Check the sync latency and free space of the disk, the limit for open files, the clock, the
-ports and the peers, and say what to change. The command changes nothing.
+ports and the connections to other servers, and say what to change. Nothing is left behind.
 
 Put the word doctor before the server's own subcommand and flags, and run it as the server's user.
 Without a subcommand, it checks the machine for a store.
