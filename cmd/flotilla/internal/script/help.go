@@ -5,8 +5,8 @@ const CommandsHelp = `  get KEY                   print the key and its value, o
   scan [FROM [TO [LIMIT]]]  print the keys from FROM up to TO, with their values
   put KEY VALUE             set the value of a key
   rm KEY                    remove a key
-  expect KEY VALUE          stop with exit code 4 unless the key holds the value
-  absent KEY                stop with exit code 4 if the key exists`
+  expect KEY VALUE          fail (exit code 4) unless the key holds the value
+  absent KEY                fail (exit code 4) if the key exists`
 
 // WordsHelp describes comments and quotes.
 const WordsHelp = `A word that begins with # starts a comment. Quote a word that is empty or contains spaces. Text
