@@ -77,7 +77,7 @@ func completeLine(line string, scan scanKeys) lineedit.Completion {
 }
 
 func verbsWith(prefix string) (verbs [][]byte) {
-	for _, verb := range slices.Concat(script.Verbs(), ownVerbs) {
+	for _, verb := range allVerbs {
 		if strings.HasPrefix(verb, prefix) {
 			verbs = append(verbs, []byte(verb))
 		}

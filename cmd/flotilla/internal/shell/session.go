@@ -19,6 +19,8 @@ import (
 // ownVerbs are the commands that a script does not have.
 var ownVerbs = []string{"begin", "commit", "rollback", "help", "exit", "quit"}
 
+var allVerbs = slices.Concat(script.Verbs(), ownVerbs)
+
 var (
 	errExit    = errors.New("the user has left the shell")
 	errRawKeys = errcode.New(errcode.WrongDataKind, "this cluster holds raw keys, which have no transactions")
@@ -87,7 +89,7 @@ func (s *session) dispatch(ctx context.Context, runner transaction.Runner, words
 	case slices.Contains(script.Verbs(), verb):
 		return s.statement(ctx, runner, words)
 	case !slices.Contains(ownVerbs, verb):
-		return command.Usage(fmt.Errorf("%q is not a command", command.Abridged(words[0])))
+		return command.Usage(fmt.Errorf("%q is not a command; the commands are %s", command.Abridged(words[0]), strings.Join(allVerbs, ", ")))
 	case verb == "help":
 		_, err := io.WriteString(s.Console.Out, Help+"\n")
 		return err
