@@ -54,7 +54,7 @@ var adviceByCode = map[string]string{
 	errcode.Timeout:             "a longer --timeout, or flotilla status",
 	errcode.CertificateRejected: "--ca-path, --cert-path and --key-path with files that the cluster accepts",
 	errcode.InvalidEndpoint:     "--scheduler " + defaultScheduler,
-	errcode.NotAScheduler:       "--scheduler with a scheduler's client port; another server listens there, perhaps a store",
+	errcode.NotAScheduler:       "--scheduler with a scheduler's client port; another server listens there, perhaps a store or a gateway",
 	errcode.ClusterMismatch:     "check that all endpoints belong to the same cluster",
 }
 

@@ -55,7 +55,7 @@ var rankedExits = []releasedExit{
 	{&client.Canceled{Cause: context.DeadlineExceeded}, 6, "a longer --timeout, or flotilla status"},
 	{&security.HandshakeError{Ours: true}, 8, "--ca-path, --cert-path and --key-path with files that the cluster accepts"},
 	{&scheduler.BadEndpoint{}, 2, "--scheduler 127.0.0.1:2379"},
-	{&scheduler.Refused{Why: "unknown service pdpb.PD"}, 1, "--scheduler with a scheduler's client port; another server listens there, perhaps a store"},
+	{&scheduler.Refused{Why: "unknown service pdpb.PD"}, 1, "--scheduler with a scheduler's client port; another server listens there, perhaps a store or a gateway"},
 	{&scheduler.Unavailable{Endpoints: []string{"localhost:1", "localhost:2"}, Cause: errOther}, 5,
 		"is a scheduler running at localhost:1,localhost:2? --scheduler or FLOTILLA_SCHEDULER names another"},
 	{&scheduler.ClusterMismatch{}, 4, "check that all endpoints belong to the same cluster"},
