@@ -21,8 +21,13 @@ func (e *NotFit) Error() string { return fmt.Sprintf("store %d %s", e.Store, e.W
 // Code returns "failed_precondition".
 func (e *NotFit) Code() string { return errcode.FailedPrecondition }
 
-// fullPercent is the part of its disk that a store must keep free.
-const fullPercent = 5
+// A store must keep fullPercent of its disk free, but no more than its data and spareBytes. The space is
+// for compactions, which cannot rewrite more than there is. On a large disk that other programs have
+// nearly filled, a small cluster could otherwise never repair or move a replica.
+const (
+	fullPercent = 5
+	spareBytes  = 1 << 30
+)
 
 // Fit returns an error if a store cannot take a replica of a region.
 func (f *Forecast) Fit(r *cluster.Region, store uint64) error {
@@ -53,7 +58,9 @@ func full(s *forecastStore, r *cluster.Region) bool {
 
 // Usable returns how many more bytes a store may receive, by its last heartbeat.
 func Usable(s *cluster.Store) uint64 {
-	return s.Stats.GetAvailable() - min(s.Stats.GetAvailable(), s.Stats.GetCapacity()/100*fullPercent)
+	above := func(reserve uint64) uint64 { return s.Stats.GetAvailable() - min(s.Stats.GetAvailable(), reserve) }
+	byDisk, byData := above(s.Stats.GetCapacity()/100*fullPercent), above(s.Stats.GetUsedSize()+spareBytes)
+	return max(byDisk, byData/2) // each byte that arrives also adds to the second reserve
 }
 
 // FitToLead returns an error if a store cannot take over the leadership of a region. A store

@@ -44,6 +44,24 @@ func view(t *testing.T, stores []*cluster.Store, regions ...*cluster.Region) *cl
 	return v
 }
 
+func TestTheReserveIsLimitedByTheStoresData(t *testing.T) {
+	const gib = 1 << 30
+	for name, c := range map[string]struct{ used, available, usable uint64 }{
+		"an empty disk":                         {0, 1000, 950},
+		"a disk that the store has filled":      {960, 40, 0},
+		"other programs leave a small store 4%": {3, 40, 18},
+		"they leave it less than it holds":      {40, 40, 0},
+		"they leave an empty store very little": {0, 1, 0},
+	} {
+		s := store(2, func(s *cluster.Store) {
+			s.Stats = &pdpb.StoreStats{Capacity: 1000 * gib, UsedSize: c.used * gib, Available: c.available * gib}
+		})
+		require.Equal(t, c.usable*gib, placement.Usable(s), name)
+		r := region(1, "", "", 1)
+		require.Equal(t, c.usable > 0, forecast(view(t, []*cluster.Store{s}, r)).Fit(r, 2) == nil, name)
+	}
+}
+
 func TestWhoMayNotTakeAReplica(t *testing.T) {
 	r := region(1, "", "", 1)
 	for why, change := range map[string]func(*cluster.Store){

@@ -72,7 +72,8 @@ func (w *World) serve() {
 
 func (w *World) heartbeat(s *store) {
 	stats := &pdpb.StoreStats{
-		StoreId: s.id, Capacity: uint64(s.capacity), Available: uint64(max(0, s.capacity-s.foreign-s.bytes)), RegionCount: uint32(s.replicas), QueryStats: new(pdpb.QueryStats),
+		StoreId: s.id, Capacity: uint64(s.capacity), Available: uint64(max(0, s.capacity-s.foreign-s.bytes)), UsedSize: uint64(s.bytes),
+		RegionCount: uint32(s.replicas), QueryStats: new(pdpb.QueryStats),
 		XXX_unrecognized: storefacts.Append(nil, storefacts.Facts{Interval: heartbeatSteps * step, SplitBytes: splitBytes, SplitKeys: 1 << 30}),
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.counts)) {

@@ -156,11 +156,13 @@ func (s *simulation) move(r *cluster.Region, to cluster.Placement) {
 	for _, id := range remove {
 		if store := s.draft.Store(id); store != nil && store.Stats != nil {
 			store.Stats.Available = min(store.Stats.Available+r.ApproximateSize, store.Stats.Capacity)
+			store.Stats.UsedSize -= min(store.Stats.UsedSize, r.ApproximateSize)
 		}
 	}
 	for _, id := range add {
 		if stats := s.draft.Store(id).Stats; stats != nil {
 			stats.Available -= min(stats.Available, r.ApproximateSize)
+			stats.UsedSize += r.ApproximateSize
 		}
 	}
 	s.put(r, to)
