@@ -57,7 +57,7 @@ func TestPackageSizes(t *testing.T) {
 	for name, file := range goFiles(t, fset) {
 		pkg := filepath.Dir(name)
 		declarations[pkg] += len(file.Decls)
-		if !strings.HasSuffix(name, "_test.go") {
+		if !strings.HasSuffix(name, "_test.go") && !ast.IsGenerated(file) {
 			sizes[pkg] = sizes[pkg].add(fset, file)
 		}
 	}

@@ -258,7 +258,7 @@ var layers = []layer{
 		"proto/kind", "scheduler/admin/...", "scheduler/client", "security"}},
 	{"internal/journal", []string{"internal/errcode"}},
 	{"internal/bulk", []string{"env", "kv/client", "kv/mvcc", "scheduler/client"}},
-	{"internal/gateway", []string{"internal/caller", "internal/keyspace", "kv/client", "kv/raw", "proto/gatewaypb", "proto/kind", "scheduler/client"}},
+	{"internal/gateway", []string{"internal/caller", "internal/errcode", "internal/keyspace", "kv/client", "kv/raw", "proto/gatewaypb", "proto/kind", "scheduler/client"}},
 	{"internal/gateway/httpapi", []string{"internal/browser", "internal/caller", "internal/errcode", "internal/gateway", "proto/gatewaypb", "security"}},
 
 	// Where everything meets.
@@ -324,7 +324,7 @@ var fences = []fence{
 	{"google.golang.org/grpc/...", nil, []string{"proto/reflection", "proto/codec", "security", "internal/caller", "network", "raftstore/transport", "kv/server", "kv/internal/wholemessages", "internal/arrival", "kv/internal/inspect", "kv/internal/slowlog", "kv/client", "kv/client/internal/connections", "kv/client/internal/watch", "kv/client/internal/wire", "kv/node",
 		"kv/internal/closedrpc", "kv/internal/feedrpc", "kv/internal/figures", "kv/internal/level", "kv/internal/detector", "kv/internal/destroyrange", "kv/internal/resolvelock", "scheduler/internal/audit", "scheduler/internal/keybrowser", "scheduler/internal/storecall", "scheduler/internal/storeprobe",
 		"scheduler/internal/access", "scheduler/internal/gcservice", "scheduler/internal/newer",
-		"proto/gatewaypb", "internal/gateway/grpcapi", "internal/gateway/server",
+		"proto/gatewaypb", "internal/gateway", "internal/gateway/grpcapi", "internal/gateway/server",
 		"scheduler/server", "scheduler/client", "scheduler/locks", "backup/internal/remote", "cmd/...", "tests/..."}},
 	{"github.com/minio/minio-go/...", nil, []string{"backup/internal/bucket"}},
 	{"github.com/nyaosorg/...", nil, []string{"cmd/flotilla/internal/lineedit"}},

@@ -26,7 +26,7 @@ var ceilings = map[string]size{
 	"tests/sim/stores":  {lines: 5500, methods: 80},
 }
 
-// size measures a package without its tests.
+// size measures a package without its tests and its generated code.
 type size struct {
 	lines   int
 	methods int // exported methods of exported types

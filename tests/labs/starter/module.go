@@ -86,7 +86,7 @@ func read(source fs.FS) (files, error) {
 			}
 			return nil
 		}
-		embedded := path.Dir(name) == "scheduler/internal/console/dist" || name == timelinePage
+		embedded := path.Dir(name) == "scheduler/internal/console/dist" || name == timelinePage || name == "internal/gateway/httpapi/openapi.yaml"
 		if foreign || name != "LICENSE" && !embedded && !slices.Contains([]string{".go", ".md", ".mod", ".sum", ".mk"}, path.Ext(name)) {
 			return nil
 		}
