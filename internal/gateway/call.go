@@ -68,7 +68,8 @@ type target struct {
 }
 
 var errRawCluster = errcode.New(errcode.WrongDataKind,
-	"this cluster holds raw keys, which have no transactions and no history: leave out txn, and use a conditional put or a batch")
+	"this cluster holds raw keys, which have no transactions and no history: "+
+		"use a conditional put or a batch without txn=true, or a new cluster for transactions")
 
 // open returns the target of a request. The caller must release its client.
 func (c *Call) open(ctx context.Context, req scope) (target, error) {

@@ -48,6 +48,7 @@ func New(o Options) http.Handler {
 	mux.HandleFunc("GET /console/{$}", serveFile)
 	mux.HandleFunc("GET /console/{name}", serveFile)
 	mux.HandleFunc("GET /console/info", o.serveInfo)
+	mux.HandleFunc("/v1/", referToGateway)
 	if o.Demo != nil {
 		mux.HandleFunc("POST /console/demo/stores/{id}/kill", changeStore(o.Demo.Kill))
 		mux.HandleFunc("POST /console/demo/stores/{id}/restart", changeStore(o.Demo.Restart))
@@ -71,6 +72,14 @@ func (o Options) serveInfo(w http.ResponseWriter, r *http.Request) {
 		i.Flags = "--scheduler " + o.Addr
 	}
 	reply(w, http.StatusOK, i)
+}
+
+// referToGateway responds to a user who has taken the console's address for the gateway's.
+func referToGateway(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set(errcode.Header, errcode.NoRoute)
+	reply(w, http.StatusNotFound, admin.Error{
+		Message: "this is a scheduler's port: send requests for keys to a gateway, whose default port is 8379", NoRoute: true,
+	})
 }
 
 // changeStore returns a route that kills or restarts one of the demo's stores.

@@ -57,6 +57,13 @@ func TestEveryFileIsServedCompressedAndRevalidated(t *testing.T) {
 	}
 }
 
+func TestARequestForTheGatewayIsToldWhereItBelongs(t *testing.T) {
+	w := ask(Options{}, "PUT", "/v1/kv/greeting")
+	require.Equal(t, http.StatusNotFound, w.Code)
+	require.Equal(t, errcode.NoRoute, w.Header().Get(errcode.Header), "not_found would mean that the key is missing")
+	require.Contains(t, w.Body.String(), "gateway")
+}
+
 func TestEveryResponseRestrictsThePage(t *testing.T) {
 	for target, status := range map[string]int{
 		"/": 302, "/console": 302, "/console/": 200, "/console/info": 200,

@@ -51,6 +51,13 @@ func Subcommand(c *cobra.Command, args []string) error {
 			near = c.SuggestionsFor(args[0])
 		}
 	}
+	if len(near) == 0 { // the name of the group may be missing
+		for _, group := range c.Commands() {
+			if found, _, _ := group.Find(args[:1]); found != group && found.IsAvailableCommand() {
+				near = append(near, group.Name()+" "+found.Name())
+			}
+		}
+	}
 	if len(near) > 0 {
 		text += "; the nearest is " + strings.Join(near, " or ")
 	}
