@@ -131,12 +131,17 @@ func TestShellHistoryAndInterruptions(t *testing.T) {
 	broken.send("get a\r", "broken pipe")
 	broken.ends(command.ExitFailed)
 
+	writer := start("TERM=xterm", "--no-history")
+	writer.send("begin\rput never 1\rget never\r", "never\t1")
+
 	cluster.Kill(testcluster.Scheduler)
+	writer.send("commit\r", "commit", "\n")
+	writer.send("\x03", "nothing") // is also said if the commit has not begun yet
 	one.send("get waits\rexit\r", "get waits", "\n")
 	one.send("\x03", "ended by interrupt")
 	plain.await("> ")
 	plain.send("\x03", "> ")
-	for _, d := range []*dialogue{one, plain} {
+	for _, d := range []*dialogue{one, plain, writer} {
 		d.send("help\r", "Ctrl-D")
 		d.send("\x04")
 		d.ends(0)

@@ -81,6 +81,9 @@ func (s *session) execute(ctx context.Context, line string) error {
 	if err = s.dispatch(limited, runner, words); err == nil || client.IsOutcomeUnknown(err) {
 		return err
 	}
+	if ctx.Err() != nil && strings.EqualFold(words[0], "commit") {
+		return fmt.Errorf("nothing was written: %w", context.Cause(ctx))
+	}
 	return command.Interrupted(ctx, err)
 }
 
