@@ -111,7 +111,7 @@ func TestAllProblemsAreReportedAtOnce(t *testing.T) {
 		"port/" + taken:        "failed/in_use",
 		"address/" + noHost:    "failed/unresolved",
 		"peer/" + noHost:       "failed/unresolved",
-		"peer/" + peer:         "ok/",
+		"peer/" + peer:         "failed/role",
 		"clock-offset/" + peer: "warning/behind",
 	})
 	require.Equal(t, "failed/unwritable", verdicts(t, command.ExitPrecondition, "--config", file, "--data-dir", file)["sync/"+file])
@@ -147,7 +147,7 @@ func TestSilentPeer(t *testing.T) {
 	var got contact
 	for timeout := 50 * time.Millisecond; !got.connected && timeout < time.Minute; timeout *= 2 {
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
-		got = callPeer(ctx, new(security.TLS), peer.value)
+		got = callPeer(ctx, new(security.TLS), peer)
 		cancel()
 	}
 	require.Equal(t, "silent", judgePeer(peer, got).Reason)
@@ -200,10 +200,15 @@ func TestRealPeers(t *testing.T) {
 				t.Run(fmt.Sprintf("%s calls %s %s", caller, servers, port), func(t *testing.T) {
 					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 					defer cancel()
-					got := callPeer(ctx, new(all[caller]), addr)
+					got := callPeer(ctx, new(all[caller]), setting{"--peer", addr})
 					require.Equal(t, want, judgePeer(setting{}, got).Reason, got.err)
 					if want == "" && addr != store {
 						require.Equal(t, passed, judgeOffset(addr, got.clock).Status)
+					}
+					if want == "" {
+						endpoint := setting{"pd.endpoints", addr}
+						verdict := judgePeer(endpoint, callPeer(ctx, new(all[caller]), endpoint))
+						require.Equal(t, addr != scheduler, verdict.Reason == "role", verdict.Message)
 					}
 				})
 			}

@@ -19,7 +19,7 @@ func examine(ctx context.Context, n needs, timeout time.Duration) []check {
 	ports := observeAll(ctx, timeout, n.ports, func(ctx context.Context, p setting) check { return judgePort(p, tryPort(ctx, p.value)) })
 	var names []resolution
 	running.Go(func() { names = observeAll(ctx, timeout, n.advertised, resolve) })
-	contacts := observeAll(ctx, timeout, n.peers, func(ctx context.Context, p setting) contact { return callPeer(ctx, n.tls, p.value) })
+	contacts := observeAll(ctx, timeout, n.peers, func(ctx context.Context, p setting) contact { return callPeer(ctx, n.tls, p) })
 	running.Wait()
 
 	all := slices.Concat(storage, []check{judgeFileLimit(network.FileLimit()), judgeClock(clockSynchronized())}, ports)

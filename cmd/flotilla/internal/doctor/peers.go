@@ -15,8 +15,11 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/pdpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
+	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/security"
@@ -33,7 +36,8 @@ type contact struct {
 
 // callPeer tries HTTP first, because the response has the peer's time. A store's main port speaks
 // only gRPC.
-func callPeer(ctx context.Context, secure *security.TLS, addr string) contact {
+func callPeer(ctx context.Context, secure *security.TLS, peer setting) contact {
+	addr := peer.value
 	var resolved, remote, connected atomic.Bool // a dial can outlive its request
 	clock, err := callHTTP(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		ConnectStart: func(_, to string) {
@@ -43,16 +47,32 @@ func callPeer(ctx context.Context, secure *security.TLS, addr string) contact {
 		ConnectDone: func(_, _ string, err error) { connected.CompareAndSwap(false, err == nil) },
 	}), secure, addr)
 	if err != nil && connected.Load() && ctx.Err() == nil && !isHandshake(err) {
-		if second := callGRPC(ctx, secure, addr); second == nil || isHandshake(second) {
+		if second := callGRPC(ctx, secure, addr, nil); second == nil || isHandshake(second) {
 			err = second
 		} else if !secure.Enabled() && speaksTLS(ctx, addr) {
 			err = errWantsTLS
 		}
 	}
+	if err == nil && (peer.key == "pd.endpoints" || peer.key == "join") {
+		// A scheduler that has no leader yet may fail in other ways.
+		role := callGRPC(ctx, secure, addr, askMembers)
+		if grpcstatus.Code(role) == codes.Unimplemented || role == errNoGRPC && ctx.Err() == nil {
+			err = errNoScheduler
+		}
+	}
 	return contact{err, resolved.Load(), remote.Load(), connected.Load(), clock}
 }
 
-var errWantsTLS = &security.HandshakeError{Why: "it uses TLS, and this server does not", Ours: true}
+var (
+	errWantsTLS    = &security.HandshakeError{Why: "it uses TLS, and this server does not", Ours: true}
+	errNoGRPC      = errors.New("no gRPC connection")
+	errNoScheduler = errors.New("it responds, but is not a scheduler's client port")
+)
+
+func askMembers(ctx context.Context, conn *grpc.ClientConn) error {
+	_, err := pdpb.NewPDClient(conn).GetMembers(ctx, &pdpb.GetMembersRequest{})
+	return err
+}
 
 // speaksTLS reports whether a server presents a certificate. A store with TLS closes a plaintext
 // connection without giving a reason.
@@ -98,8 +118,8 @@ func getLive(ctx context.Context, client *http.Client, scheme, addr string) (r c
 	return r, nil
 }
 
-// callGRPC opens a connection, and calls no method.
-func callGRPC(ctx context.Context, secure *security.TLS, addr string) (err error) {
+// callGRPC opens a connection, and makes the call unless it is nil.
+func callGRPC(ctx context.Context, secure *security.TLS, addr string, call func(context.Context, *grpc.ClientConn) error) (err error) {
 	credentials := security.Plaintext()
 	if secure.Enabled() {
 		if credentials, err = secure.Credentials(nil); err != nil {
@@ -110,17 +130,20 @@ func callGRPC(ctx context.Context, secure *security.TLS, addr string) (err error
 	if err != nil {
 		return err
 	}
-	defer func() { _ = conn.Close() }() // nothing was sent
+	defer func() { _ = conn.Close() }() // no call is in progress
 	conn.Connect()
 	for state := conn.GetState(); state != connectivity.Ready; state = conn.GetState() {
 		if state == connectivity.TransientFailure || !conn.WaitForStateChange(ctx, state) {
 			if why := security.Failure(credentials); why != nil {
 				return why
 			}
-			return errors.New("no gRPC connection")
+			return errNoGRPC
 		}
 	}
-	return nil
+	if call == nil {
+		return nil
+	}
+	return call(ctx, conn)
 }
 
 // judgePeer only warns of a refused connection, because some server has to start first.
@@ -135,6 +158,8 @@ func judgePeer(peer setting, got contact) check {
 	switch {
 	case got.err == nil:
 		return c.ok("it responds")
+	case got.err == errNoScheduler:
+		return c.is(failed, "role", "%v", got.err).try("correct %s; a scheduler's default port is 2379", peer.key)
 	case len(security.BadFiles(got.err)) > 0:
 		return c.is(skipped, "unknown", "it cannot be called without this server's certificate")
 	case !got.resolved:
