@@ -53,7 +53,13 @@ func TestReadyAndLive(t *testing.T) {
 func TestOtherServersAreNotReady(t *testing.T) {
 	page := func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>") }
 	redirect := http.RedirectHandler("http://"+serve(t, security.TLS{}, readyAfter(0))+"/readyz", http.StatusFound)
-	for _, h := range []http.HandlerFunc{http.NotFound, page, redirect.ServeHTTP} {
+	grpc := func(w http.ResponseWriter, _ *http.Request) {
+		if conn, _, err := http.NewResponseController(w).Hijack(); assert.NoError(t, err) {
+			_, _ = io.WriteString(conn, "\x00\x00\x00\x04\x00\x00\x00\x00\x00") // the first frame of HTTP/2
+			_ = conn.Close()
+		}
+	}
+	for _, h := range []http.HandlerFunc{http.NotFound, page, redirect.ServeHTTP, grpc} {
 		expect(t, 1, "does not respond like a probe", serve(t, security.TLS{}, h), "--wait", "--timeout=1h")
 	}
 	silent := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }

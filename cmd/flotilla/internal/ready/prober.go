@@ -78,7 +78,11 @@ func (p prober) judge(status int, body string) error {
 	case status == http.StatusForbidden:
 		return &security.HandshakeError{Server: p.addr, Why: "the server denies the request: " + body, Ours: true}
 	}
-	return command.Advise(fmt.Errorf("%s does not respond like a probe of Flotilla (HTTP status %d)", p.addr, status),
+	return p.otherPort(fmt.Sprint("HTTP status ", status))
+}
+
+func (p prober) otherPort(why string) error {
+	return command.Advise(fmt.Errorf("%s does not respond like a probe of Flotilla (%s)", p.addr, why),
 		"the status port of a store or scheduler, or the port of a gateway")
 }
 
@@ -89,6 +93,8 @@ func (p prober) noResponse(err error) error {
 		return err
 	case errors.As(err, &alert) && alert.Op == "remote error": // with TLS 1.3, it arrives after the handshake
 		return &security.HandshakeError{Server: p.addr, Why: "the server refuses our certificate: " + alert.Err.Error(), Ours: true}
+	case strings.Contains(err.Error(), "malformed HTTP"): // net/http has no type for it
+		return p.otherPort("it does not speak HTTP/1.1")
 	}
 	return command.Advise(errcode.New(errcode.Unavailable, fmt.Sprintf("%s does not respond: %v", p.addr, err)),
 		"check that the server runs, and that this is its status port")
