@@ -19,18 +19,28 @@ import (
 type Lines struct {
 	Number int // of the last line, from 1
 
-	in      *bufio.Reader
+	raw, in *bufio.Reader // before and after the conversion to UTF-8
+	utf16   bool
 	afterCR bool
 }
 
 // NewLines returns a reader of the lines of in.
 func NewLines(in io.Reader) *Lines {
-	return &Lines{in: bufio.NewReader(transform.NewReader(in, unicode.BOMOverride(transform.Nop)))}
+	raw := bufio.NewReader(in)
+	return &Lines{raw: raw, in: bufio.NewReader(transform.NewReader(raw, unicode.BOMOverride(transform.Nop)))}
 }
 
 // Next returns a line as soon as its end has arrived, or io.EOF after the last one.
 func (l *Lines) Next() (string, error) {
-	l.Number++
+	if l.Number++; l.Number == 1 {
+		first, err := l.raw.Peek(1)
+		if errors.Is(err, io.EOF) {
+			return "", io.EOF
+		} else if err != nil {
+			return "", fmt.Errorf("cannot read line 1: %w", err)
+		}
+		l.utf16 = first[0] >= 0xfe // a byte of the mark, which UTF-8 never has
+	}
 	for line := []byte{}; len(line) <= transaction.MaxBytes; {
 		b, err := l.in.ReadByte()
 		crlf := l.afterCR && b == '\n'
@@ -53,6 +63,9 @@ func (l *Lines) text(line []byte) (string, error) {
 	const mark = "\ufeff" // tells Decode that the line is UTF-8 by now
 	if _, _, err := config.Decode(append([]byte(mark), line...)); err != nil {
 		return "", command.Usage(fmt.Errorf("line %d %w", l.Number, err))
+	}
+	if l.utf16 && strings.Contains(string(line), "\ufffd") { // the decoder's replacement for half a character
+		return "", command.Usage(fmt.Errorf("line %d has a damaged character of UTF-16: correct it, or save the file as UTF-8", l.Number))
 	}
 	return strings.TrimPrefix(string(line), mark), nil // joined files have marks between them
 }
