@@ -28,7 +28,7 @@ func TestCertificatesChangeUnderLoad(t *testing.T) {
 	}
 	l := startLoad(c)
 	renew := func() {
-		require.NoError(t, c.certs.Renew(append(servers, "scheduler"), life))
+		require.NoError(t, c.certs.Renew(append(servers, "scheduler", "gateway"), life))
 		l.renewClient()
 	}
 	shown := c.certificates(servers)
