@@ -420,13 +420,14 @@ bench-snapshots: ## a region of 256 MiB, per engine: built, sent and verified, i
 	$(GO) test ./snap -run '^$$' -bench Snapshot -benchtime 2x $(BENCH_FLAGS)
 
 FUZZ_DIR ?= .
-FUZZ_TIME ?= 10s
+# With a time limit, Go's fuzzer sometimes reports its own deadline as a failure.
+FUZZ_INPUTS ?= 10000
 
 .PHONY: fuzz
-fuzz: ## run each fuzz test below FUZZ_DIR for FUZZ_TIME (10 seconds)
+fuzz: ## run each fuzz test below FUZZ_DIR with FUZZ_INPUTS inputs (10,000)
 	@git grep -o '^func Fuzz[A-Za-z0-9_]*' -- '$(FUZZ_DIR)/*_test.go' | while IFS=': ' read -r file _ name; do \
 		echo "$$name in $$file"; \
-		$(GO) -C "$$(dirname "$$file")" test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZ_TIME) -fuzzminimizetime 1s || exit 1; \
+		$(GO) -C "$$(dirname "$$file")" test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZ_INPUTS)x -fuzzminimizetime 10x || exit 1; \
 	done
 
 .PHONY: bench-raft
