@@ -271,7 +271,7 @@ func (c *checker) describeLog(f *found, log *logstore.Region) {
 		if why == nil {
 			continue
 		}
-		f.Marks = append(f.Marks, "out of service") //released: a value in the JSON report
+		f.Marks = append(f.Marks, "out of service") // a released value of the JSON report
 		do := "the scheduler replaces it once the store runs; flotilla region move-peer does so at once"
 		if log.State(peer.KeepMark) != nil {
 			do = "it may hold the only copy of committed writes, and stays until you discard it: see \"A replica is kept\" in docs/operating.md"

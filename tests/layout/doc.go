@@ -5,8 +5,8 @@
 // Start with rules.go, the layering table. imports.go compares it with the output of `go
 // list`. Package purity analyzes the deterministic packages, and vet runs that analyzer
 // under `go vet`. docs_test.go checks package comments and links, manual_test.go the
-// length of pages and their index, wording_test.go the glossary's terms, and sizes.go the
-// size of packages.
+// index of the manual, and file_names_test.go the files that texts name. The sizes of
+// packages and pages are only printed.
 //
 // Every check is a function from data to findings, and is itself tested on planted
 // violations (self_test.go). The package only reads code; it tests no behaviour.

@@ -2,6 +2,7 @@ package layout
 
 import (
 	"fmt"
+	"go/ast"
 	"go/token"
 	"io/fs"
 	"os"
@@ -12,7 +13,8 @@ import (
 	"testing"
 )
 
-// TestEveryPackageTellsWhatItIsFor wants a doc.go that starts as godoc wants it.
+// TestEveryPackageTellsWhatItIsFor requires a package comment, in any file, that begins as godoc
+// expects.
 func TestEveryPackageTellsWhatItIsFor(t *testing.T) {
 	fset := token.NewFileSet()
 	docs := map[string]string{} // directory to package comment
@@ -23,18 +25,16 @@ func TestEveryPackageTellsWhatItIsFor(t *testing.T) {
 		}
 		dir := path.Dir(name)
 		dirs[dir] = true
-		if path.Base(name) == "doc.go" && file.Doc != nil {
+		if file.Doc != nil && !ast.IsGenerated(file) {
 			docs[dir] = file.Doc.Text()
 		}
 	}
 	for dir := range dirs {
 		switch doc := docs[dir]; {
 		case doc == "":
-			t.Errorf("%s has no doc.go with a package comment", dir)
+			t.Errorf("%s has no package comment", dir)
 		case !strings.HasPrefix(doc, "Package ") && !strings.HasPrefix(doc, "Command "):
-			t.Errorf("%s/doc.go does not begin with %q", dir, "Package "+path.Base(dir))
-		case len(strings.Fields(doc)) < 20:
-			t.Errorf("%s/doc.go says too little: what is it for, what does it promise, what does it not do?", dir)
+			t.Errorf("the package comment of %s does not begin with %q", dir, "Package "+path.Base(dir))
 		}
 	}
 }

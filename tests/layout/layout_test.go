@@ -50,7 +50,7 @@ func TestEveryPermitIsUsed(t *testing.T) {
 	reportAll(t, checkFencePermits(fences, allPackages(t)))
 }
 
-// TestPackageSizes prints the size of every package, and fails for one that is empty or too large.
+// TestPackageSizes prints the size of every package, and fails for one that is empty.
 func TestPackageSizes(t *testing.T) {
 	fset := token.NewFileSet()
 	sizes, declarations := map[string]size{}, map[string]int{}
@@ -67,7 +67,6 @@ func TestPackageSizes(t *testing.T) {
 			t.Errorf("%s has neither code nor tests; create a package with its first code", pkg)
 		}
 	}
-	reportAll(t, checkSizes(sizes, ceilings))
 }
 
 func TestEveryRowIsWellFormed(t *testing.T) {

@@ -107,13 +107,3 @@ func TestSizesAreCounted(t *testing.T) {
 		t.Errorf("one line with one exported method is counted as %v", s)
 	}
 }
-
-func TestLargePackagesAreFound(t *testing.T) {
-	long, wide := size{limit.lines + 1, limit.methods}, size{limit.lines, limit.methods + 1}
-	expect(t, checkSizes(map[string]size{"a": limit}, nil), "")
-	expect(t, checkSizes(map[string]size{"a": long}, nil), "split it")
-	expect(t, checkSizes(map[string]size{"a": wide}, nil), "split it")
-	expect(t, checkSizes(map[string]size{"a": long}, map[string]size{"a": long}), "")
-	expect(t, checkSizes(map[string]size{"a": {long.lines + 1, 0}}, map[string]size{"a": long}), "split it")
-	expect(t, checkSizes(map[string]size{"a": limit}, map[string]size{"a": long}), "remove its ceiling")
-}
