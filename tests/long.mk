@@ -1,7 +1,7 @@
 # The campaigns, and the other targets that answer one question each. The Makefile includes this
 # file, and `make campaigns` lists it. CI runs the short forms of some; see .ci/run.
 
-LAST_RELEASE := 28a925c
+LAST_RELEASE := bbd5f9f
 PLATFORMS    := linux/amd64 linux/arm64 linux/riscv64 darwin/arm64 windows/amd64 freebsd/amd64
 SEEDS        ?= 20
 PARTS        ?= raw,txn,rights,neighbour
