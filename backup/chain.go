@@ -124,18 +124,27 @@ func (j *chainJob) newest(ctx context.Context) (*manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	var foreign *manifest
+	var own, foreign *manifest
 	for _, id := range slices.Backward(ids) {
+		// Within one millisecond, only the manifests show the order.
+		if own != nil && id[:len(idTime)] != own.ID[:len(idTime)] {
+			break
+		}
 		switch m, err := (folder{j.bucket, id}).manifest(ctx); {
+		case isUnreadable(err):
+			j.notef("skipping backup %s: %v", id, err)
 		case isUnusable(err):
 		case err != nil:
 			return nil, err
 		case !j.hasKeysOf(m):
-		case m.ClusterID == j.Scheduler.ClusterID():
-			return m, nil
-		default:
+		case m.ClusterID != j.Scheduler.ClusterID():
 			foreign = cmp.Or(foreign, m)
+		case own == nil || m.Timestamp > own.Timestamp:
+			own = m
 		}
+	}
+	if own != nil {
+		return own, nil
 	}
 	if foreign != nil && !j.options.NewChain {
 		return nil, problem.NotMet("another URL, or --new-chain if this cluster replaces that one", "chain %s belongs to cluster %d, and this is cluster %d", foreign.ID, foreign.ClusterID, j.Scheduler.ClusterID())

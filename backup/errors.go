@@ -1,6 +1,9 @@
 package backup
 
 import (
+	"context"
+	"errors"
+
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/internal/errcode"
 )
@@ -31,6 +34,25 @@ func (e *Damaged) Error() string { return e.File + " " + e.Why }
 
 // Code returns "backup_damaged".
 func (e *Damaged) Code() string { return errcode.BackupDamaged }
+
+// unreadable is a failure to read one backup that says nothing about the others: its files may be
+// archived, belong to another user, or lie on a bad part of a disk.
+type unreadable struct{ error }
+
+func (e unreadable) Unwrap() error { return e.error }
+
+func isUnreadable(err error) bool { return errors.As(err, new(unreadable)) }
+
+// readError marks an error of a bucket as unreadable, unless it is likely to pass.
+func readError(ctx context.Context, err error) error {
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	if entry, _ := errcode.Of(err); entry.Code == errcode.Unavailable {
+		return err
+	}
+	return unreadable{err}
+}
 
 func noKeyspace(advice, where, name string) error {
 	return problem.Because(ErrNotFound, advice, "%s has no keyspace %q", where, name)

@@ -46,7 +46,7 @@ func (c *chainWriter) moveHold(ctx context.Context) error {
 func (c *chainWriter) releaseOlder(ctx context.Context) {
 	ids, err := listIDs(ctx, c.bucket)
 	if err == nil {
-		_, err = releaseChains(ctx, c.Connection, c.bucket, ids, func(m *manifest) bool { return m != nil && m.ID < c.full.ID && c.hasKeysOf(m) })
+		_, err = releaseChains(ctx, c.Connection, c.bucket, ids, func(m *manifest) bool { return m != nil && m.Timestamp < c.full.Timestamp && c.hasKeysOf(m) })
 	}
 	if err != nil && ctx.Err() == nil {
 		c.notef("the hold of an earlier chain may remain until it expires: %v", err)

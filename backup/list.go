@@ -23,7 +23,8 @@ const (
 	Complete State = "complete"
 	// Incomplete means that the backup is running or was interrupted.
 	Incomplete State = "incomplete"
-	// Unusable means that a file is damaged or missing, or that the format is of a later release.
+	// Unusable means that a file is damaged, missing or unreadable, or that the format is of a
+	// later release.
 	Unusable State = "unusable"
 )
 
@@ -44,6 +45,7 @@ type Entry struct {
 	survey          layer.Survey
 	modified        time.Time // of its newest file
 	manifestMissing bool
+	hasLayers       bool // by the names of its files
 }
 
 // series identifies the backups that replace each other: those of one cluster, keyspace and prefix.
@@ -60,13 +62,33 @@ func (e Entry) series() series {
 
 func (e Entry) hasManifest() bool { return e.Kind != "" }
 
+// start returns the timestamp of the full backup. The id has only its millisecond, which many
+// backups share while the cluster's timestamps are ahead of the clock. One without a readable
+// manifest counts as the last of these, so that no older one is taken for the newest.
+func (e Entry) start() uint64 { return cmp.Or(e.Timestamp, uint64(client.TimestampOf(e.Time))) }
+
 // end returns the latest timestamp that the backup has or had.
-func (e Entry) end() uint64 {
-	return cmp.Or(e.survey.End, e.Timestamp, uint64(client.TimestampOf(e.Time)))
+func (e Entry) end() uint64 { return cmp.Or(e.survey.End, e.start()) }
+
+// mayEndLater reports whether the backup is a chain whose last layer could not be read.
+func (e Entry) mayEndLater() bool { return e.hasLayers && !e.survey.EndKnown }
+
+// isNewerThan compares the ends of two backups. If that of e is unknown, the times of their files
+// count too.
+func (e Entry) isNewerThan(other Entry) bool {
+	return e.end() > other.end() || e.mayEndLater() && e.modified.After(other.modified)
+}
+
+// newestFirst returns a copy of a listing in the reverse order of the backups' ends.
+func newestFirst(entries []Entry) []Entry {
+	sorted := slices.SortedStableFunc(slices.Values(entries), func(a, b Entry) int { return cmp.Compare(a.end(), b.end()) })
+	slices.Reverse(sorted)
+	return sorted
 }
 
 // List returns the backups at a URL, the oldest first. It reads only their manifests, and that of
-// the last layer of each chain.
+// the last layer of each chain. A backup that cannot be read is [Unusable], unless that is true of
+// all, which is an error.
 func List(ctx context.Context, url string) ([]Entry, error) {
 	b, err := bucket.Open(ctx, url)
 	if err != nil {
@@ -91,21 +113,44 @@ func list(ctx context.Context, b bucket.Bucket) ([]Entry, error) {
 	entries := make([]Entry, len(ids))
 	err = Options{}.each(ctx, len(ids), func(ctx context.Context, i int) (err error) {
 		entries[i], err = folder{b, ids[i]}.entry(ctx)
-		return err
+		if err != nil { // the service may keep failing for this backup alone
+			entries[i].State, entries[i].Err = Unusable, unreadable{err}
+		}
+		return nil
 	})
-	return slices.DeleteFunc(entries, func(e Entry) bool { return e.ID == "" }), err
+	if err != nil {
+		return nil, err
+	}
+
+	entries = slices.DeleteFunc(entries, func(e Entry) bool { return e.ID == "" })
+	slices.SortStableFunc(entries, func(a, b Entry) int { return cmp.Compare(a.start(), b.start()) })
+
+	if len(entries) > 0 && !slices.ContainsFunc(entries, func(e Entry) bool { return !isUnreadable(e.Err) }) {
+		return nil, entries[len(entries)-1].Err
+	}
+	return entries, nil
 }
 
-// entry returns the zero Entry if the folder has no file of a backup.
+// entry returns the zero Entry if the folder has no file of a backup. It fails only if the
+// service is unavailable, or ctx has ended.
 func (d folder) entry(ctx context.Context) (Entry, error) {
-	found, err := d.list(ctx)
-	if err != nil || len(found) == 0 {
-		return Entry{}, err
-	}
 	e := Entry{Info: Info{ID: d.id}, State: Incomplete}
 	e.Time, _ = time.Parse(idTime, d.id[:len(idTime)]) // an impossible date is only shown
+
+	found, err := d.list(ctx)
+	switch {
+	case isUnreadable(err):
+		e.State, e.Err = Unusable, err
+		return e, nil
+	case err != nil:
+		return e, err
+	case len(found) == 0:
+		return Entry{}, nil
+	}
+
 	onlyRows := true
 	for name, o := range found {
+		e.hasLayers = e.hasLayers || strings.HasPrefix(name, "layer-")
 		e.StoredBytes += uint64(o.Size)
 		onlyRows = onlyRows && strings.HasPrefix(name, "rows-")
 		if o.Modified.After(e.modified) {
@@ -155,23 +200,29 @@ func (o Options) noteUnfinished(e Entry) {
 	}
 }
 
-// isUnusable reports whether err means that a file is damaged, or of a later release.
-func isUnusable(err error) bool { return isDamage(err) || problem.IsNotMet(err) }
+// isUnusable reports whether err means that a file is damaged, unreadable, or of a later release.
+func isUnusable(err error) bool { return isDamage(err) || isUnreadable(err) || problem.IsNotMet(err) }
 
 // Latest stands for the newest backup in place of an id. A chain is as new as its last layer.
 const Latest = "latest"
 
 // find returns the backup with an id, or the newest that is not incomplete for Latest.
 func find(b bucket.Bucket, entries []Entry, id string) (Entry, error) {
-	byEnd := slices.SortedStableFunc(slices.Values(entries), func(a, b Entry) int { return timeOf(a.end()).Compare(timeOf(b.end())) })
-	for _, e := range slices.Backward(byEnd) {
+	sorted := newestFirst(entries)
+	for _, e := range sorted {
 		switch {
 		case e.ID == id && e.State == Incomplete:
 			return e, incomplete(e)
-		case e.ID == id, id == Latest && e.State != Incomplete:
+		case e.ID == id:
+			return e, nil
+		case id == Latest && e.State != Incomplete:
+			if i := slices.IndexFunc(sorted, func(c Entry) bool { return c.State == Unusable && c.isNewerThan(e) }); i >= 0 {
+				return sorted[i], nil
+			}
 			return e, nil
 		}
 	}
+
 	const advice = "flotilla backup list with this URL"
 	switch {
 	case id != Latest && !idForm.MatchString(id): // it may be a secret key that was meant for --identity

@@ -26,7 +26,7 @@ const (
 	maxFiles = 100_000
 )
 
-// idTime is the form of the time with which an id begins, so that ids sort by age.
+// idTime is the form of the time with which an id begins. Ids of different milliseconds sort by age.
 const idTime = "20060102T150405.000Z"
 
 // The names that this package gives. It reads and deletes nothing else.
@@ -181,7 +181,7 @@ func (d folder) Get(ctx context.Context, name string, limit int64) ([]byte, erro
 	case errors.Is(err, bucket.ErrTooLarge):
 		return nil, d.Damaged(name, "has more than %d bytes", limit)
 	}
-	return data, err
+	return data, readError(ctx, err)
 }
 
 // Read returns a file's bytes if they are as they were written.
@@ -217,7 +217,7 @@ func (d folder) list(ctx context.Context) (contents, error) {
 			found[o.Name] = o
 		}
 	}
-	return found, err
+	return found, readError(ctx, err)
 }
 
 func (c contents) has(name string) bool {

@@ -87,6 +87,8 @@ func (d *directory) List(ctx context.Context, dir string) (objects []Object, dir
 		info, err := os.Stat(d.path(path.Join(dir, entry.Name()))) // follows symbolic links
 		switch {
 		case errors.Is(err, fs.ErrNotExist): // deleted meanwhile
+		case err != nil && dir == "" && !entry.Type().IsRegular():
+			dirs = append(dirs, entry.Name()) // its own listing fails, and the others stay readable
 		case err != nil:
 			return nil, nil, d.explain(err)
 		case info.IsDir():

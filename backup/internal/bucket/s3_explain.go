@@ -126,6 +126,8 @@ func (s *s3) explainResponse(r *response, say func(what, advice string) problem)
 		return denied{say("the service does not know the access key", "check "+keys+", and the endpoint")}
 	case r.isExpired(), r.is("InvalidToken"):
 		return denied{say("the session token is invalid or has expired", "renew "+keys)}
+	case r.is("InvalidObjectState"):
+		return denied{say("the object is archived", "restore the backup's objects from their storage class, or use another backup")}
 	case r.status == http.StatusForbidden, r.status == http.StatusUnauthorized:
 		return denied{say("access is denied", "give "+keys+" the permissions in docs/operate/backup-s3.md")}
 	case r.code == "", r.status/100 == 3:

@@ -17,6 +17,7 @@ type Survey struct {
 	Bytes      uint64    // of all their files
 	Last       *Manifest // the last before any fault
 	End        uint64    // the latest time that the chain is known to have had
+	EndKnown   bool      // End is that of the last layer
 	Fault      error     // names the first file that is missing or damaged
 	Unfinished bool      // the next layer has files, and no manifest
 	Leftovers  []string  // files that no manifest lists; the next layer may still do so
@@ -63,7 +64,8 @@ func count(found map[string]bucket.Object) (s Survey) {
 func (c Chain) Survey(ctx context.Context, found map[string]bucket.Object) (s Survey, err error) {
 	s = count(found)
 	s.Last, err = c.manifest(ctx, s.Layers)
-	if s.End = cmp.Or(s.Last, c.Origin).UpTo; err != nil && !isDamage(err) {
+	s.End, s.EndKnown = cmp.Or(s.Last, c.Origin).UpTo, err == nil
+	if err != nil && !isDamage(err) {
 		return s, err
 	}
 	if err == nil && len(s.numbers) == s.Layers && s.Last.ChainBytes == s.fileBytes {
