@@ -9,7 +9,8 @@
 //  3. It publishes the transaction safe point. The same write checks the holds again, so a hold
 //     that was set meanwhile is honoured, and a later one for an earlier time is refused.
 //  4. It ends all locks before the published time.
-//  5. It moves the GC safe point, and with it the collect point.
+//  5. It moves the GC safe point, and with it the collect point. If only the hold of a chain of
+//     backups has kept it from an overdue transaction, it then rolls that transaction back.
 //  6. It ends the younger locks of dead transactions, because readers pay for each of them. This
 //     pass neither moves nor holds a safe point: the round succeeds even if the pass fails or is
 //     cut off after a minute. It also runs if an earlier step has failed because the stores refuse

@@ -26,6 +26,9 @@ func (c *Collector) round(ctx context.Context, full bool) error {
 		return c.endLocks(ctx, r, false, func(s *safepoint.State, spared uint64) { s.Spare(r, spared) })
 	}
 	err = c.advance(ctx, r)
+	if err == nil {
+		err = c.endOverdueBehindChains(ctx, r)
+	}
 	if err == nil || errors.As(err, new(stuck)) {
 		c.endDeadLocks(ctx, r)
 	}
@@ -75,10 +78,14 @@ func (c *Collector) publish(ctx context.Context, r safepoint.Round) (alive uint6
 		return 0, false, fmt.Errorf("publish the safe point: %w", err)
 	}
 	if alive != 0 && alive <= published.Overdue(r) {
-		c.o.Logger.Warn("a live transaction has held the safe point for too long, and is rolled back", "start", alive, "limit", safepoint.Grace)
+		c.warnOverdue(alive)
 		return 0, true, nil
 	}
 	return alive, false, nil
+}
+
+func (c *Collector) warnOverdue(start uint64) {
+	c.o.Logger.Warn("a live transaction has held the safe point for too long, and is rolled back", "start", start, "limit", safepoint.Grace)
 }
 
 // endLocks ends the locks before the published safe point. It stores that together with the

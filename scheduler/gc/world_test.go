@@ -37,6 +37,7 @@ type world struct {
 
 	settings gc.Settings
 	raw      bool
+	chained  bool   // a chain of backups holds the safe point
 	stop     func() // ends the term
 	step     time.Duration
 	last     uint64 // timestamp
@@ -177,7 +178,7 @@ func (w *world) endLocks(ctx context.Context, upTo, spareAfter uint64) (spared u
 			}
 		default:
 			require.False(w.t, alive && !w.overdue(start), "a live transaction is rolled back within its hour")
-			require.False(w.t, alive && start >= w.durable.Txn, "a live transaction is rolled back before the safe point has passed it")
+			require.False(w.t, alive && start >= w.durable.Txn && !w.chained, "a live transaction is rolled back before the safe point has passed it")
 			delete(w.locks, start)
 		}
 	}

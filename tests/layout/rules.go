@@ -198,7 +198,7 @@ var layers = []layer{
 	{"scheduler/coordinator", []string{"internal/transferwire", "scheduler/internal/transfer", "scheduler/admin", "scheduler/internal/plan", "scheduler/internal/planner", "internal/errcode", "scheduler/cluster", "scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers",
 		"scheduler/recovery", "scheduler/load", "scheduler/settings", "scheduler/storage", "scheduler/verdict", "env"}},
 	{"scheduler/gc/safepoint", []string{"internal/errcode"}},
-	{"scheduler/gc", []string{"scheduler/gc/safepoint", "scheduler/storage", "env"}},
+	{"scheduler/gc", []string{"internal/backupreport", "scheduler/gc/safepoint", "scheduler/storage", "env"}},
 	{"scheduler/locks", []string{"proto/kind", "scheduler/cluster", "kv/client", "env", "security"}},
 	{"scheduler/admin", []string{"internal/errcode"}},
 	{"scheduler/admin/accessadmin", []string{"scheduler/admin"}},

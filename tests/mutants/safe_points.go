@@ -24,6 +24,8 @@ var SafePoints = []Mutant{
 		"s.EndedLocks(upTo, spared)", "s.EndedLocks(max(s.Txn, 1)-1, spared)"},
 	{"T21-alive-not-spared", "the pass after a client's safe point rolls live transactions back", "scheduler/gc/round.go",
 		"EndLocks(ctx, upTo, published.Overdue(r))", "EndLocks(ctx, upTo, upTo)"},
+	{"chain-keeps-overdue-lock", "a chain of backups and an overdue lock wait for each other", "scheduler/gc/chains.go",
+		"if upTo < oldestChain {", "if true {"},
 	{"dead-locks-stay", "the locks of a dead client stay until the safe point reaches them", "scheduler/gc/round.go",
 		"\tc.endDeadLocks(ctx, r)\n", ""},
 	{"dead-locks-behind-stuck", "one stuck transaction keeps a round from the younger locks", "scheduler/gc/round.go",
