@@ -282,6 +282,17 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/reference/limits.md#clocks
 
+      - alert: FlotillaTimestampsAhead
+        expr: max by (job, code) (flotilla_scheduler_findings{code="timestamps-ahead"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Timestamps are ahead of the clock, so no lock or old version expires.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/troubleshoot.md#timestamps-are-ahead-of-the-clock
+
       - alert: FlotillaRegionHot
         expr: max by (job, code) (flotilla_scheduler_findings{code="region-hot"}) > 0
         for: 10m

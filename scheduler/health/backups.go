@@ -15,5 +15,5 @@ type Backup struct {
 	Time  time.Time `json:"time"` // the moment that the data shows
 	Keys  uint64    `json:"keys"`
 	Bytes uint64    `json:"bytes"`
-	Age   string    `json:"age,omitempty"` // by the scheduler's clock, such as "3h2m5s"
+	Age   string    `json:"age,omitempty"` // by the scheduler's clock, such as "3h2m5s"; empty if Time is in the future
 }

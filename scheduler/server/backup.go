@@ -22,7 +22,7 @@ func (s *Server) reportBackup(ctx context.Context, req *pdpb.GetClusterConfigReq
 	}
 	now, err := t.timestamp(ctx)
 	if err == nil {
-		err = t.backups.Add(ctx, backupreport.Of(req.XXX_unrecognized), safepoint.Time(now))
+		err = t.backups.Add(ctx, backupreport.Of(req.XXX_unrecognized), safepoint.Time(now), s.env.Now())
 	}
 	if errors.Is(err, lastbackup.ErrInvalid) {
 		return nil, status.Error(codes.InvalidArgument, err.Error())

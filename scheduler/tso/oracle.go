@@ -128,6 +128,17 @@ func (o *Oracle) Pass(ctx context.Context, ts uint64) error {
 	return nil
 }
 
+// Ahead returns how far the timestamps are ahead of the clock, or 0 if a change of leader explains
+// that. It allocates no timestamp.
+func (o *Oracle) Ahead() time.Duration {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if ahead := time.UnixMilli(o.last.Physical).Sub(o.o.Env.Now()); ahead > 2*o.o.Window {
+		return ahead
+	}
+	return 0
+}
+
 // draw allocates the next timestamps, or returns how long to wait for them.
 func (o *Oracle) draw(count int64) (ts Timestamp, wait time.Duration, err error) {
 	o.mu.Lock()

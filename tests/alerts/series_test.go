@@ -52,6 +52,7 @@ var histories = []struct {
 	{"the keyspaces are unknown", "5m", "KeyspacesUnknown", samples{`flotilla_scheduler_findings{job="flotilla",code="keyspaces-unknown"}`: always1}},
 	{"a keyspace is full", "5m", "KeyspaceFull", samples{`flotilla_scheduler_findings{job="flotilla",code="keyspace-full"}`: always1}},
 	{"a chain of backups has stalled", "15m", "BackupStalled", samples{`flotilla_scheduler_findings{job="flotilla",code="backup-stalled"}`: always1}},
+	{"a clock was ahead", "15m", "TimestampsAhead", samples{`flotilla_scheduler_findings{job="flotilla",code="timestamps-ahead"}`: always1}},
 	{"an engine is behind", "15m", "WritesSlowed", samples{debt: "0.6x20"}},
 
 	{"an earlier leader is not healthy", "15m", "NotHealthy", samples{healthy: always0}},

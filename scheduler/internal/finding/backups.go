@@ -25,6 +25,8 @@ func (o *observer) backups() {
 	case !o.Bootstrapped:
 	case b == nil:
 		o.add(noBackup, theCluster, create, "no backup of all keys has been reported")
+	case b.Time.Sub(o.View.Now) > maxLead:
+		o.add(backupOld, theCluster, create, "the last backup of all keys has a time in the future, so its age is unknown")
 	case o.View.Now.Sub(b.Time) > maxBackupAge:
 		o.add(backupOld, theCluster, create, "the last backup of all keys is %s old, so check the job that creates them", span(o.View.Now.Sub(b.Time)))
 	}
@@ -49,10 +51,16 @@ func (o *observer) chains() {
 		if followed {
 			limit, command = min(limit, maxFollowLag), "flotilla backup follow URL"
 		}
+
+		// A timestamp that was ahead of the clock does not tell when the hold has moved.
+		end := safepoint.Time(h.At)
+		if seen := o.moves[h.Key()].seen; moved.Sub(seen) > maxLead {
+			moved, end = seen, seen
+		}
 		if now.Sub(moved) > limit {
 			o.add(backupStalled, theCluster, command,
 				"backup %s lacks the changes of the last %s, so check its job on %s; its hold keeps old versions for another %s, and then a full backup is needed",
-				chain, span(now.Sub(safepoint.Time(h.At))), h.From, span(expires.Sub(now))).detail = h.Name
+				chain, span(now.Sub(end)), h.From, span(expires.Sub(now))).detail = h.Name
 		}
 	}
 }

@@ -39,3 +39,16 @@ func TestTheSafePointHasTwoRoundsToFollowAChain(t *testing.T) {
 		require.Contains(t, found[0].Text, "it does not advance")
 	}
 }
+
+func TestAChainStallsWhileTimestampsStandStill(t *testing.T) {
+	w := newWorld(t, 3)
+	h := w.holdChain(true, -30*day, 2*day)
+	for range 3 {
+		h.At++
+		require.Empty(t, w.wait(4*time.Minute).Findings)
+	}
+
+	found := w.wait(150 * time.Second).Findings
+	require.Len(t, found, 1)
+	require.Contains(t, found[0].Text, "lacks the changes of the last 6 minutes")
+}

@@ -63,6 +63,8 @@ var (
 	backupStalled = &Kind{"backup-stalled", admin.SeverityWarning, manual + "backup-chains.md#a-chain-has-stalled", 0, 0}
 	backupOld     = &Kind{"backup-old", admin.SeverityWarning, manual + "backup.md#run-it-every-night", 0, 0}
 
+	timestampsAhead = &Kind{"timestamps-ahead", admin.SeverityWarning, manual + "troubleshoot.md#timestamps-are-ahead-of-the-clock", 0, 0}
+
 	keyspacesUnknown   = &Kind{"keyspaces-unknown", admin.SeverityCritical, manual + "lost-scheduler.md#check-the-keyspaces-and-rights", 0, 0}
 	keyspaceFull       = &Kind{"keyspace-full", admin.SeverityCritical, manual + "quotas.md#a-keyspace-is-full", 0, 0}
 	keyspaceNearlyFull = &Kind{"keyspace-nearly-full", admin.SeverityWarning, manual + "quotas.md#a-keyspace-is-full", twoHeartbeats, 0}
@@ -77,6 +79,7 @@ var (
 var Kinds = []*Kind{
 	noMajority, noLeader, noRegion, diskFull, inconsistent, keyspacesUnknown, keyspaceFull, unsecured,
 	noStores, storeDown, schedulerDown, short, quarantined, storeSlow, unconfirmed, drainStalled, paused, gcFailing,
-	safePointHeld, certificate, clocksDiffer, hotRegion, zoneShared, labelMissing, labelUnused, backupStalled, backupOld, keyspaceNearlyFull,
+	safePointHeld, certificate, clocksDiffer, timestampsAhead, hotRegion, zoneShared, labelMissing, labelUnused,
+	backupStalled, backupOld, keyspaceNearlyFull,
 	noReports, diskLow, noBackup,
 }

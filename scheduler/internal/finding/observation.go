@@ -39,12 +39,13 @@ type observation struct {
 // observer applies the rules to one state.
 type observer struct {
 	*State
-	fewest map[uint64]int // as in Tracker
+	fewest map[uint64]int  // as in Tracker
+	moves  map[string]move // as in Tracker
 	seen   []observation
 }
 
-func observe(s *State, fewest map[uint64]int) []observation {
-	o := &observer{State: s, fewest: fewest}
+func observe(s *State, fewest map[uint64]int, moves map[string]move) []observation {
+	o := &observer{State: s, fewest: fewest, moves: moves}
 	o.regions()
 	o.stores()
 	o.drains()
@@ -52,6 +53,7 @@ func observe(s *State, fewest map[uint64]int) []observation {
 	o.certificates()
 	o.rights()
 	o.clocks()
+	o.timestamps()
 	o.hotRegions()
 	o.settings()
 	o.garbage()

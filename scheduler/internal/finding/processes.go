@@ -128,3 +128,15 @@ func (o *observer) clocks() {
 		}
 	}
 }
+
+// maxLead is how far timestamps may be ahead of the clock. A recovered scheduler begins ahead of it.
+const maxLead = time.Minute
+
+// timestamps observes that the leader's clock is behind the timestamps, whose time then stands still.
+func (o *observer) timestamps() {
+	if o.TimestampsAhead > maxLead {
+		o.add(timestampsAhead, theCluster, "flotilla member list",
+			"timestamps are %s ahead of the leading scheduler's clock, so check that clock; until it has caught up, commit times stand still, and no lock or old version expires",
+			span(o.TimestampsAhead))
+	}
+}

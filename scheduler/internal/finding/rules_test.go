@@ -28,6 +28,7 @@ var faults = []struct {
 		w.stores[0].stats.SlowScore, w.stores[1].stats.Available, w.stores[2].ahead = 79, 20<<30, 3*time.Second
 		w.state.Backups.Whole.Time = dawn.Add(-25 * time.Hour)
 		w.state.Drains = []Drain{{Store: 1}, {Store: 2, Left: 5, Moving: true}}
+		w.state.TimestampsAhead = time.Minute
 		w.serve(1999)
 	}},
 	{"heavy traffic that is spread", func(w *world) { w.serve(50_000, 40_000, 45_000) }},
@@ -82,6 +83,8 @@ var faults = []struct {
 			s.ahead = 3 * time.Hour
 		}
 	}},
+	{"timestamps are ahead", func(w *world) { w.state.TimestampsAhead = 30 * day }},
+	{"a backup was reported while the clock was ahead", func(w *world) { w.state.Backups.Whole.Time = dawn.Add(30 * day) }},
 	{"settings are not confirmed", func(w *world) { w.judged.Unconfirmed = "no store has a copy" }},
 	{"transfers are paused", func(w *world) { w.state.Pauses = []string{"receiving is paused on store 3, also for repairs"} }},
 	{"a label is not used", func(w *world) { w.label("zone", "a", "b", "c") }},

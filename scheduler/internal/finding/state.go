@@ -27,6 +27,8 @@ type State struct {
 	Survives     []admin.Survival // failures of stores
 	Unsecured    []uint64         // the stores that cannot enforce rights, while those are on
 
+	TimestampsAhead time.Duration // of the leader's clock
+
 	CatalogUnknown bool // the cluster has used keyspaces or rights, and the scheduler does not know them
 	CatalogLost    bool // no running store knows them either
 }

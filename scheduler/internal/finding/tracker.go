@@ -15,8 +15,9 @@ const MaxPerCode = 10
 
 // Tracker follows the findings of one term. The zero value is ready. It is not safe for concurrent use.
 type Tracker struct {
-	entries []entry        // in the order of the list
-	fewest  map[uint64]int // the fewest replicas that each store has had during its drain
+	entries []entry         // in the order of the list
+	fewest  map[uint64]int  // the fewest replicas that each store has had during its drain
+	moves   map[string]move // the last move of each hold, by its key
 }
 
 // An entry is an observation with its history.
@@ -29,7 +30,8 @@ type entry struct {
 // Update takes the next state, and returns the findings.
 func (t *Tracker) Update(s *State) *admin.Findings {
 	t.followDrains(s.Drains)
-	t.merge(s.View.Now, observe(s, t.fewest))
+	t.followHolds(s)
+	t.merge(s.View.Now, observe(s, t.fewest, t.moves))
 	list := &admin.Findings{
 		Now: s.View.Now.UTC(), Healthy: s.Health.Healthy, Summary: s.Health.Summary,
 		Survives: append([]admin.Survival{}, s.Survives...), Findings: []admin.Finding{},
@@ -75,6 +77,25 @@ func (t *Tracker) followDrains(drains []Drain) {
 		fewest[d.Store] = min(d.Left, cmp.Or(t.fewest[d.Store], d.Left))
 	}
 	t.fewest = fewest
+}
+
+// A move records when the leader first saw a hold at a timestamp.
+type move struct {
+	to   uint64
+	seen time.Time
+}
+
+// followHolds updates t.moves.
+func (t *Tracker) followHolds(s *State) {
+	moves := make(map[string]move, len(s.Holds))
+	for _, h := range s.Holds {
+		m, known := t.moves[h.Key()]
+		if !known || m.to != h.At || m.seen.After(s.View.Now) {
+			m = move{to: h.At, seen: s.View.Now}
+		}
+		moves[h.Key()] = m
+	}
+	t.moves = moves
 }
 
 // merge replaces the entries by those that are observed now or still linger.

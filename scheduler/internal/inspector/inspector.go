@@ -46,6 +46,8 @@ type Options struct {
 	Health      func(*settings.Settings) *health.Report
 	Unsecured   func() []uint64 // as in finding.State
 
+	TimestampsAhead func() time.Duration // of the clock
+
 	Self    uint64 // this member's id
 	Vitals  func(now time.Time) vitals.Vitals
 	Members func() []member.Info
@@ -122,6 +124,7 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 	s := &finding.State{
 		View: v, Bootstrapped: in.o.Cluster.Bootstrapped(), Health: report, Backups: in.o.Backups(v.Now),
 		Loads: in.o.Coordinator.Loads(), Drains: in.drains, SafePoint: point, Holds: in.o.GC.Holds(), Survives: in.survives, Unsecured: in.o.Unsecured(),
+		TimestampsAhead: in.o.TimestampsAhead(),
 	}
 	in.addKeyspaces(s)
 	s.Pauses, _ = transfer.Pauses(v, set)

@@ -55,7 +55,8 @@ func startTerm(t *testing.T) *term {
 	x.peer.Store(&pdpb.GetMembersResponse{Leader: &pdpb.Member{MemberId: 1}})
 	x.Inspector = New(Options{
 		Cluster: c, Coordinator: coord, GC: collector, Self: 1, Env: env.Real(),
-		Vitals: func(now time.Time) vitals.Vitals { return vitals.At(now, nil) }, Unsecured: func() []uint64 { return nil },
+		TimestampsAhead: func() time.Duration { return 0 },
+		Vitals:          func(now time.Time) vitals.Vitals { return vitals.At(now, nil) }, Unsecured: func() []uint64 { return nil },
 		Backups: func(now time.Time) health.Backups { return health.Backups{Whole: &health.Backup{Time: now}} },
 		Health: func(*settings.Settings) *health.Report {
 			x.inspections.Add(1)

@@ -31,12 +31,18 @@ type Record struct {
 	log *slog.Logger
 
 	mu     sync.Mutex
-	newest map[string]health.Backup // by path; never ahead of the storage
+	newest map[string]stored // by path; never ahead of the storage
+}
+
+// stored is a backup with the revision of its record.
+type stored struct {
+	health.Backup
+	revision int64
 }
 
 // Load reads the stored backups.
 func Load(ctx context.Context, kv storage.KV, log *slog.Logger) (*Record, error) {
-	r := &Record{kv: kv, log: log, newest: make(map[string]health.Backup)}
+	r := &Record{kv: kv, log: log, newest: make(map[string]stored)}
 	for _, path := range []string{storage.BackupPath, storage.PartialBackupPath} {
 		if _, _, err := r.read(ctx, path); err != nil {
 			return nil, err
@@ -57,21 +63,22 @@ func (r *Record) read(ctx context.Context, path string) (at time.Time, revision 
 		r.log.Warn("ignoring an invalid record of a backup", "path", path, "err", err)
 		return time.Time{}, item.Revision, nil
 	}
-	r.remember(path, b)
+	r.remember(path, stored{b, item.Revision})
 	return b.Time, item.Revision, nil
 }
 
-func (r *Record) remember(path string, b health.Backup) {
+func (r *Record) remember(path string, b stored) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if b.Time.After(r.newest[path].Time) {
+	if b.revision > r.newest[path].revision {
 		r.newest[path] = b
 	}
 }
 
-// Add stores a report, given the cluster's time. A report that is not newer than the stored one
-// changes nothing and is no error, because jobs may finish in any order.
-func (r *Record) Add(ctx context.Context, report backupreport.Report, now time.Time) error {
+// Add stores a report, given the time of a new timestamp and that of the scheduler's clock. A report
+// that is older than the stored one changes nothing and is no error, because jobs may finish in any
+// order.
+func (r *Record) Add(ctx context.Context, report backupreport.Report, now, clock time.Time) error {
 	switch {
 	case !validID.MatchString(report.ID):
 		return fmt.Errorf("%w: its id must have 1 to 128 visible ASCII characters", ErrInvalid)
@@ -83,30 +90,38 @@ func (r *Record) Add(ctx context.Context, report backupreport.Report, now time.T
 	case report.Time.After(now):
 		report.Time = now
 	}
+
+	// Timestamps that are ahead of the clock stand still, so a backup with their time would not age.
+	if inFuture(report.Time, clock) {
+		report.Time = clock.Add(report.Time.Sub(now)).Truncate(time.Millisecond)
+	}
+
 	path := storage.BackupPath
 	if report.Partial {
 		path = storage.PartialBackupPath
 	}
-	return r.store(ctx, path, health.Backup{ID: report.ID, Time: report.Time.UTC(), Keys: report.Keys, Bytes: report.Bytes})
+	return r.store(ctx, path, health.Backup{ID: report.ID, Time: report.Time.UTC(), Keys: report.Keys, Bytes: report.Bytes}, clock)
 }
+
+func inFuture(t, clock time.Time) bool { return t.Sub(clock) > maxSkew }
 
 // store compares with the storage and not with the memory, because a write whose caller has given
 // up may still have taken effect.
-func (r *Record) store(ctx context.Context, path string, b health.Backup) error {
+func (r *Record) store(ctx context.Context, path string, b health.Backup, clock time.Time) error {
 	value, err := json.Marshal(b)
 	if err != nil {
 		return err
 	}
 	for {
-		stored, revision, err := r.read(ctx, path)
-		if err != nil || !b.Time.After(stored) {
+		last, revision, err := r.read(ctx, path)
+		if err != nil || b.Time.Before(last) && !inFuture(last, clock) {
 			return err
 		}
-		_, err = r.kv.Commit(ctx, storage.Txn{
+		revision, err = r.kv.Commit(ctx, storage.Txn{
 			If: []storage.Cond{{Key: path, Revision: revision}}, Then: []storage.Op{storage.Put(path, value)},
 		})
 		if err == nil {
-			r.remember(path, b)
+			r.remember(path, stored{b, revision})
 		}
 		if !errors.Is(err, storage.ErrConflict) {
 			return err
@@ -114,7 +129,8 @@ func (r *Record) store(ctx context.Context, path string, b health.Backup) error 
 	}
 }
 
-// Show returns the newest backups with their ages.
+// Show returns the newest backups with their ages. One that was recorded while the clock was ahead
+// has no age, and any report replaces it.
 func (r *Record) Show(now time.Time) health.Backups {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -123,8 +139,10 @@ func (r *Record) Show(now time.Time) health.Backups {
 		if !ok {
 			return nil
 		}
-		b.Age = max(0, now.Sub(b.Time)).Round(time.Second).String()
-		return &b
+		if !inFuture(b.Time, now) {
+			b.Age = max(0, now.Sub(b.Time)).Round(time.Second).String()
+		}
+		return &b.Backup
 	}
 	return health.Backups{Whole: show(storage.BackupPath), Partial: show(storage.PartialBackupPath)}
 }

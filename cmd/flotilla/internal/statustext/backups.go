@@ -26,5 +26,9 @@ func describeBackup(b *health.Backup) string {
 	if b.Keys == 1 {
 		keys = "key"
 	}
-	return fmt.Sprintf("is %s old: %s, %d %s, %s", b.Age, b.ID, b.Keys, keys, quantity.Size(b.Bytes).Rounded())
+	age := "is " + b.Age + " old"
+	if b.Age == "" {
+		age = "has a time in the future"
+	}
+	return fmt.Sprintf("%s: %s, %d %s, %s", age, b.ID, b.Keys, keys, quantity.Size(b.Bytes).Rounded())
 }
