@@ -12,6 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/kvfields"
 )
 
 // move replaces the prefix of a backup's keys with that of the restored keys.
@@ -78,7 +79,7 @@ func (r *restoration) load(ctx context.Context) error {
 				group.Go(func() error {
 					defer inFlight.Release(weight)
 					defer m.add(uint64(len(b.rows)), uint64(b.bytes))
-					return r.cluster.Keys(r.targets[i].transactional).Write(ctx, b.rows)
+					return r.cluster.Keys(r.targets[i].transactional).Write(kvfields.WithKeyspace(ctx, b.keyspace), b.rows)
 				})
 				return nil
 			})
@@ -92,6 +93,9 @@ type batch struct {
 	rows  []bulk.Row
 	bytes int
 	end   []byte // of its area, because a user's transaction must stay in one keyspace
+
+	// keyspace is the id of the area's keyspace. After a drop, its prefix may belong to another one.
+	keyspace uint32
 }
 
 func (b *batch) takes(key []byte, size int) bool {
@@ -124,7 +128,7 @@ func (r *restoration) eachBatch(ctx context.Context, i int, write func(batch) er
 		}
 		if len(b.rows) == 0 {
 			a, _ := t.areas.Find(key)
-			b.end = a.End
+			b.end, b.keyspace = a.End, a.ID
 		}
 		b.rows, b.bytes = append(b.rows, bulk.Row{Key: key, Value: memory[len(key):], Expires: row.Expires}), b.bytes+size
 	}

@@ -65,6 +65,9 @@ type target struct {
 	v2        bool
 	undecided bool // the cluster's first write will decide its kind
 	maxKey    int  // without the prefix of the keyspace
+
+	keyspaceID uint32 // 0 without a keyspace
+	createdAt  int64  // of the keyspace, in Unix seconds
 }
 
 var errRawCluster = errcode.New(errcode.WrongDataKind,
@@ -81,6 +84,7 @@ func (c *Call) open(ctx context.Context, req scope) (target, error) {
 			return t, err
 		}
 		key.id, t.v2 = k.ID, k.V2()
+		t.createdAt = k.CreatedAt
 		t.maxKey -= len(k.Ranges()[0].Start)
 	}
 	if !t.v2 {
@@ -95,8 +99,18 @@ func (c *Call) open(ctx context.Context, req scope) (target, error) {
 	}
 	key.cluster = c.service.clusterID()
 	var err error
-	t.pooled, err = c.service.clients.acquire(key)
-	return t, err
+	if t.pooled, err = c.service.clients.acquire(key); err != nil {
+		return t, err
+	}
+
+	// A new client looks the name up itself, and may find a newer keyspace than the cached catalog has.
+	opened, err := t.kv.Keyspace(ctx)
+	if err != nil {
+		c.service.clients.release(t.pooled)
+		return t, err
+	}
+	t.keyspaceID = opened.ID
+	return t, nil
 }
 
 // noRoom ends an attempt that needs so many bytes for the values that it reads.
@@ -139,6 +153,6 @@ func serve[R any](ctx context.Context, c *Call, req scope, attempt func(context.
 	}
 }
 
-func (s *Service) position(at client.Timestamp) string {
-	return client.Position{Cluster: s.clusterID(), Time: at}.String()
+func (s *Service) position(t target, at client.Timestamp) string {
+	return client.Position{Cluster: s.clusterID(), Time: at, Keyspace: t.keyspaceID}.String()
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 	"github.com/flotillakv/flotilla/testcluster"
 )
@@ -63,6 +64,38 @@ func TestNameFollowsAKeyspaceThatIsCreatedAgain(t *testing.T) {
 	pairs := must(r, (*Call).Scan, &gatewaypb.ScanRequest{}).Pairs
 	require.Len(t, pairs, 1)
 	require.Equal(t, "new/k", string(pairs[0].Key))
+}
+
+func TestPageTokenBelongsToOneKeyspaceOfItsName(t *testing.T) {
+	r := start(t, Options{})
+	r.Keyspace("shop")
+	var scans []*gatewaypb.ScanRequest
+	for _, txn := range []bool{false, true} {
+		must(r, (*Call).Batch, &gatewaypb.BatchRequest{Keyspace: "shop", Txn: txn, Operations: []*gatewaypb.Operation{putOp("a", nil), putOp("b", nil)}})
+		req := &gatewaypb.ScanRequest{Keyspace: "shop", Txn: txn, Limit: 1}
+		first := must(r, (*Call).Scan, req)
+		require.Equal(t, txn, strings.HasSuffix(first.Position, ":1"))
+		req.PageToken = first.NextPageToken
+		require.Equal(t, "b", string(must(r, (*Call).Scan, req).Pairs[0].Key))
+		scans = append(scans, req)
+	}
+
+	require.Equal(t, http.StatusOK, r.administer("POST", "/shop/drop", `{"now": true}`))
+	require.Eventually(t, func() bool { return r.administer("GET", "/shop", "") == http.StatusNotFound }, time.Minute, 10*time.Millisecond)
+	r.Keyspace("shop")
+	r.expireCatalog()
+	for _, req := range scans {
+		require.Equal(t, errcode.InvalidRequest, codeOf(do(r, (*Call).Scan, req)))
+	}
+}
+
+func TestPageTokenWithoutAnIDIsValidUnlessOlderThanItsKeyspace(t *testing.T) {
+	const scan, second = 7, 1_800_000_000
+	text := pageToken{at: client.TimestampOf(time.Unix(second, 0))}.text(scan)
+	_, err := target{keyspaceID: 2, createdAt: second}.parsePageToken(text, scan)
+	require.NoError(t, err)
+	_, err = target{keyspaceID: 2, createdAt: second + 1}.parsePageToken(text, scan)
+	require.ErrorIs(t, err, errPageToken)
 }
 
 func TestRawBatchThatFailsHalfwayHasAnUnknownOutcome(t *testing.T) {

@@ -28,7 +28,7 @@ func (c *Call) Scan(ctx context.Context, req *gatewaypb.ScanRequest) (*gatewaypb
 		scan := fingerprint(c.service.clusterID(), req, t.txn)
 		var token pageToken
 		if req.PageToken != "" {
-			if token, err = parsePageToken(req.PageToken, scan); err != nil {
+			if token, err = t.parsePageToken(req.PageToken, scan); err != nil {
 				return nil, err
 			}
 			keys = keys.resumed(token.next, req.Reverse)
@@ -49,10 +49,10 @@ func (c *Call) Scan(ctx context.Context, req *gatewaypb.ScanRequest) (*gatewaypb
 		}
 		resp := &gatewaypb.ScanResponse{Pairs: p.pairs}
 		if t.txn {
-			resp.Position = c.service.position(token.at)
+			resp.Position = c.service.position(t, token.at)
 		}
 		if p.more {
-			resp.NextPageToken = pageToken{at: token.at, next: p.next}.text(scan)
+			resp.NextPageToken = pageToken{at: token.at, next: p.next}.text(t.inKeyspace(scan))
 		}
 		return resp, err
 	})

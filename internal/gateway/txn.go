@@ -66,7 +66,7 @@ func (c *Call) transact(ctx context.Context, t target, req *gatewaypb.TxnRequest
 		}
 		return nil
 	})
-	resp.Position = c.service.position(at)
+	resp.Position = c.service.position(t, at)
 	return resp, err
 }
 

@@ -96,6 +96,26 @@ func (c *Catalog) WithID(id uint32) *Keyspace {
 	return nil
 }
 
+// Predates reports whether the catalog is older than the keyspace with an id, if there is one.
+func (c *Catalog) Predates(id uint32) bool {
+	if k := c.WithID(id); k != nil {
+		return k.State == Creating
+	}
+	return id > c.LastID
+}
+
+// MayReuseName reports whether an earlier keyspace may have had the name of k. The catalog keeps
+// only the latest tombstones, so that is also the case if it lacks an earlier id.
+func (c *Catalog) MayReuseName(k *Keyspace) bool {
+	others := uint32(0)
+	for i := range c.Keyspaces {
+		if e := &c.Keyspaces[i]; DefaultID < e.ID && e.ID < k.ID && e.Name != k.Name {
+			others++
+		}
+	}
+	return others+1 < k.ID
+}
+
 // Clone returns a copy that shares no memory with c.
 func (c *Catalog) Clone() *Catalog {
 	next := *c

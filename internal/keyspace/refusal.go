@@ -20,6 +20,10 @@ const (
 	WrongKeyspace Reason = "wrong keyspace"
 )
 
+// AwaitsCatalog is in the region error of a store whose catalog is missing or too old for a request.
+// Clients recognize the text, and read from another replica.
+const AwaitsCatalog = "the store waits for the scheduler's catalog of keyspaces and rights"
+
 // Refusal is the error of a request that the catalog does not allow. The request had no effect, and
 // repeating it does not help. The text contains no keys.
 type Refusal struct {

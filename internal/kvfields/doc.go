@@ -2,7 +2,7 @@
 //   - A raw scan can return each pair's time to live, for which TiKV needs a call for each key.
 //   - A raw batch put can name the times at which its pairs expire, so that a copy is exact.
 //   - A scan can limit the bytes of its response, so that large values do not exhaust the client.
-//   - Any request can ask to see all keyspaces.
+//   - Any request can ask to see all keyspaces, and can name the keyspace that it was meant for.
 //
 // These travel in unknown fields, with numbers far above kvproto's. TiKV and stores of earlier
 // releases ignore them.

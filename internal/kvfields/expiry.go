@@ -13,6 +13,7 @@ const (
 	expiriesField
 	pageField
 	allKeyspacesField
+	keyspaceField
 )
 
 // AskTTLs makes a request ask for the times to live.

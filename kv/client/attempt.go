@@ -9,6 +9,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/errorpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 	"github.com/flotillakv/flotilla/kv/client/internal/stream"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
@@ -70,9 +71,29 @@ func (c *Client) attempt(ctx context.Context, t target, p *retrier) (answer, *re
 	}
 	p.reached = true
 	if e := a.GetRegionError(); e != nil {
+		if wire.AnyReplica(cmd) && strings.Contains(e.Message, keyspace.AwaitsCatalog) {
+			if a, replica := c.readElsewhere(ctx, t, r); a != nil {
+				return a, replica, nil
+			}
+		}
 		return nil, nil, c.afterRegionError(ctx, p, r, cmd, e)
 	}
 	return a, r, nil
+}
+
+// readElsewhere returns the first response of a region's other replicas, or nil. A leader that is cut
+// off from the scheduler may lack a keyspace for long, but still tells its followers what to apply.
+func (c *Client) readElsewhere(ctx context.Context, t target, r *region) (answer, *region) {
+	for _, peer := range c.replicas.Responding(r) {
+		if peer.Id == r.Peer.Id {
+			continue
+		}
+		replica := r.OnReplica(peer, false)
+		if a, err := c.askReplica(ctx, replica, t.command(r)); err == nil && a.GetRegionError() == nil {
+			return a, replica
+		}
+	}
+	return nil, nil
 }
 
 // afterLookup waits before the scheduler is asked again.

@@ -21,8 +21,9 @@ type Options struct {
 
 	// Keyspace names the keyspace that the client works in. The client adds its prefix to keys and
 	// bounds, and removes it from results. It looks the name up once: in [Dial], or on first use if it
-	// comes from [New] with the Locator from [Scheduler]. Without a name, the client sees all keys
-	// but those of V2 keyspaces.
+	// comes from [New] with the Locator from [Scheduler]. After the keyspace is deleted, requests fail
+	// with [ErrKeyspaceNotFound], even if another one has its name or its prefix. Without a name, the
+	// client sees all keys but those of V2 keyspaces.
 	Keyspace string
 
 	// AllKeyspaces is for tools that cover the whole cluster. Stores then hide no keyspace, refuse

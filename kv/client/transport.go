@@ -45,7 +45,7 @@ func callTransport(ctx context.Context, t Transport, store uint64, request *tikv
 
 // exchange sends the command to a store from connect, and waits for its answer.
 func (c *Client) exchange(ctx context.Context, s *connections.Store, r *region, cmd command) (answer, error) {
-	header := c.scope.Context(r, cmd)
+	header := c.scope.Context(ctx, r, cmd)
 	request, bytes := wire.Request(cmd, header)
 	if s == nil {
 		return callTransport(ctx, c.options.Transport, r.Peer.StoreId, request)

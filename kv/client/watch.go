@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"time"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client/internal/changes"
@@ -16,7 +17,8 @@ type Watch struct {
 	From, To []byte // the keys in [From, To); an empty To means no upper bound
 
 	// After is the position after which the changes begin. If its time is zero, the watch chooses
-	// the present, and names it in its first EventResolved.
+	// the present, and names it in its first EventResolved. If it belongs to another keyspace, such as
+	// a dropped one with the same name, the watch begins with resets, as with Contents.
 	After Position
 
 	// Until ends the watch, unless it is zero. No later change is delivered, and the last event is
@@ -97,9 +99,24 @@ func (c *Client) watch(ctx context.Context, w Watch, yield func(Event, error) bo
 	}
 	what := changes.Options{After: uint64(w.After.Time), Until: uint64(w.Until), Contents: w.Contents, Transactions: w.Transactions, Raw: w.Raw}
 	what.Start, what.End = in.Range(w.From, w.To)
+
+	// The caller has the keys of another keyspace, and the stores know no changes that remove them.
+	var replacedAt Timestamp
+	if w.After.Time != 0 && c.scope.IsForeign(w.After.Keyspace, w.After.Time.Time()) {
+		what.Contents = true
+		replacedAt = max(w.After.Time, TimestampOf(time.Unix(c.scope.Keyspace().CreatedAt, 0)))
+	}
+	deliver := func(from changes.Event, cluster uint64) bool {
+		e := eventOf(in, from, cluster, c.scope.ID())
+		if e.Kind == EventReset {
+			e.DeletedAt = max(e.DeletedAt, replacedAt)
+		}
+		return yield(e, nil)
+	}
+
 	return watch.Run(ctx, watch.Config{
 		Options: what, AfterCluster: w.After.Cluster, ClusterID: c.options.ClusterID, V2: c.scope.V2(in), AllKeyspaces: c.options.AllKeyspaces,
 		Budget: c.options.Budget, Cluster: watched{c}, Keys: in, Regions: c.regions, Env: c.options.Env, Logger: c.options.Logger,
-		IsFinal: func(err error) bool { return errors.As(err, new(*Refused)) },
-	}, func(e changes.Event, cluster uint64) bool { return yield(eventOf(in, e, cluster), nil) })
+		KeyspaceID: c.scope.ID(), IsFinal: func(err error) bool { return errors.As(err, new(*Refused)) },
+	}, deliver)
 }

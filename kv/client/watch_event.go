@@ -44,7 +44,7 @@ type Event struct {
 	Position Position // of EventResolved
 }
 
-func eventOf(in *scope.Keys, from changes.Event, cluster uint64) Event {
+func eventOf(in *scope.Keys, from changes.Event, cluster uint64, keyspace uint32) Event {
 	c := from.Change
 	e := Event{Kind: EventKind(from.Kind), Key: in.Strip(c.GetKey()), Start: Timestamp(c.GetStart()), Commit: Timestamp(c.GetCommit())}
 	switch e.Kind {
@@ -56,30 +56,45 @@ func eventOf(in *scope.Keys, from changes.Event, cluster uint64) Event {
 		e.From, e.To = in.StripRange(from.Reset.Start, from.Reset.End)
 		e.At, e.DeletedAt = Timestamp(from.Reset.After), Timestamp(from.Reset.DeletedAt)
 	case EventResolved:
-		e.Position = Position{Cluster: cluster, Time: Timestamp(from.Resolved)}
+		e.Position = Position{Cluster: cluster, Time: Timestamp(from.Resolved), Keyspace: keyspace}
 	}
 	return e
 }
 
-// Position is a point in the history of one cluster, after which a watch can resume. Its text is the
-// two numbers with a colon between them.
+// Position is a point in the history of one cluster, after which a watch can resume. Its text is
+// CLUSTER:TIMESTAMP, followed by :KEYSPACE unless that is zero.
 type Position struct {
 	Cluster uint64 // the cluster's id; zero accepts any cluster
 	Time    Timestamp
+
+	// Keyspace is the id of the watch's keyspace, or zero. It distinguishes keyspaces that have had
+	// the same name.
+	Keyspace uint32
 }
 
 // ParsePosition is the inverse of [Position.String]. It ignores surrounding white space.
 func ParsePosition(text string) (Position, error) {
 	first, second, _ := strings.Cut(strings.TrimSpace(text), ":")
+	second, third, inKeyspace := strings.Cut(second, ":")
+	if !inKeyspace {
+		third = "0"
+	}
+
 	cluster, errCluster := strconv.ParseUint(first, 10, 64)
 	at, errTime := strconv.ParseUint(second, 10, 64)
-	if errCluster != nil || errTime != nil {
+	keyspace, errKeyspace := strconv.ParseUint(third, 10, 32)
+	if errCluster != nil || errTime != nil || errKeyspace != nil {
 		return Position{}, errcode.New(errcode.InvalidRequest, fmt.Sprintf("%.60q is not a position; give CLUSTER:TIMESTAMP, as a watch reports it", text))
 	}
-	return Position{Cluster: cluster, Time: Timestamp(at)}, nil
+	return Position{Cluster: cluster, Time: Timestamp(at), Keyspace: uint32(keyspace)}, nil
 }
 
-func (p Position) String() string { return fmt.Sprintf("%d:%d", p.Cluster, p.Time) }
+func (p Position) String() string {
+	if p.Keyspace == 0 {
+		return fmt.Sprintf("%d:%d", p.Cluster, p.Time)
+	}
+	return fmt.Sprintf("%d:%d:%d", p.Cluster, p.Time, p.Keyspace)
+}
 
 // MarshalText implements [encoding.TextMarshaler].
 func (p Position) MarshalText() ([]byte, error) { return []byte(p.String()), nil }

@@ -21,7 +21,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// WatchRequest adds ranges to a stream. The first four fields count only in the first request,
+// WatchRequest adds ranges to a stream. The first five fields count only in the first request,
 // which must have a range.
 type WatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -33,6 +33,9 @@ type WatchRequest struct {
 	ApiV2 bool `protobuf:"varint,3,opt,name=api_v2,json=apiV2,proto3" json:"api_v2,omitempty"`
 	// Include the keys of API V2 keyspaces in a watch that is not api_v2, as a backup does.
 	AllKeyspaces bool `protobuf:"varint,4,opt,name=all_keyspaces,json=allKeyspaces,proto3" json:"all_keyspaces,omitempty"`
+	// The id of the keyspace that the client has looked up, or 0. The stream ends when that keyspace is
+	// dropped, even if another one takes its prefix. A store that does not know it yet is UNAVAILABLE.
+	KeyspaceId uint32 `protobuf:"varint,8,opt,name=keyspace_id,json=keyspaceId,proto3" json:"keyspace_id,omitempty"`
 	// The ranges must not overlap each other, or a range of this stream that has not ended.
 	Ranges []*Range `protobuf:"bytes,5,rep,name=ranges,proto3" json:"ranges,omitempty"`
 	// A timestamp that the client waits for. For a second, the store then advances the marks of
@@ -101,6 +104,13 @@ func (x *WatchRequest) GetAllKeyspaces() bool {
 		return x.AllKeyspaces
 	}
 	return false
+}
+
+func (x *WatchRequest) GetKeyspaceId() uint32 {
+	if x != nil {
+		return x.KeyspaceId
+	}
+	return 0
 }
 
 func (x *WatchRequest) GetRanges() []*Range {
@@ -534,13 +544,15 @@ var File_proto_feedpb_feed_proto protoreflect.FileDescriptor
 
 const file_proto_feedpb_feed_proto_rawDesc = "" +
 	"\n" +
-	"\x17proto/feedpb/feed.proto\x12\rflotilla.feed\"\xd7\x01\n" +
+	"\x17proto/feedpb/feed.proto\x12\rflotilla.feed\"\xf8\x01\n" +
 	"\fWatchRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x10\n" +
 	"\x03raw\x18\x02 \x01(\bR\x03raw\x12\x15\n" +
 	"\x06api_v2\x18\x03 \x01(\bR\x05apiV2\x12#\n" +
-	"\rall_keyspaces\x18\x04 \x01(\bR\fallKeyspaces\x12,\n" +
+	"\rall_keyspaces\x18\x04 \x01(\bR\fallKeyspaces\x12\x1f\n" +
+	"\vkeyspace_id\x18\b \x01(\rR\n" +
+	"keyspaceId\x12,\n" +
 	"\x06ranges\x18\x05 \x03(\v2\x14.flotilla.feed.RangeR\x06ranges\x12\x16\n" +
 	"\x06needed\x18\x06 \x01(\x04R\x06needed\x12\x14\n" +
 	"\x05until\x18\a \x01(\x04R\x05until\"a\n" +

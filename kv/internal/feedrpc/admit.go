@@ -23,7 +23,7 @@ func (s *stream) admitFirst(ctx context.Context, req *feedpb.WatchRequest) error
 	if len(req.Ranges) == 0 { // or a caller without any right could raise the feature level
 		return endf(codes.InvalidArgument, "the first request has no range: add one, with empty bounds for all keys")
 	}
-	r := gate.Request{Mode: keyspace.Txn, V2: req.ApiV2, All: req.AllKeyspaces}
+	r := gate.Request{Mode: keyspace.Txn, V2: req.ApiV2, All: req.AllKeyspaces, Keyspace: req.KeyspaceId}
 	if req.Raw {
 		r.Mode = keyspace.Raw
 	}

@@ -30,7 +30,7 @@ const (
 	ensureWait  = 500 * time.Millisecond // for the scheduler's response to a first write
 )
 
-var errNoCatalog = &region.Busy{Reason: "the store waits for the scheduler's catalog of keyspaces and rights"}
+var errNoCatalog = &region.Busy{Reason: keyspace.AwaitsCatalog}
 
 func newerCatalogMayHelp(err error) bool {
 	return err == errNoCatalog || err == errReserving || err == errUnreserved || err == errVacant

@@ -3,7 +3,8 @@
 // A command stays inside its region, and a region belongs to at most one keyspace. The gate
 // therefore decides by the region's bounds, and never by the keyspace that a request names. The
 // version in a region's epoch identifies those bounds, and the command fails unless the region
-// still has that version when it is served.
+// still has that version when it is served. Naming a keyspace gives no access, but lets the gate
+// notice that the client or the store is out of date (identity.go).
 //
 // [Decide] holds the rules, and is a pure function. [Gate.Try] applies them without waiting, for
 // commands that are served in groups. [Gate.Admit] handles all other cases: it reports refusals,

@@ -31,6 +31,9 @@ type Request struct {
 	V2   bool
 	All  bool // it has the mark of kvfields.MarkAllKeyspaces
 
+	// Keyspace is the id of kvfields.MarkKeyspace, or 0.
+	Keyspace uint32
+
 	// Primary and Secondaries are the keys that its locks name. They may be in other regions.
 	Primary     []byte
 	Secondaries [][]byte
@@ -44,7 +47,10 @@ type Message interface {
 
 // NewRequest describes a command that takes no locks.
 func NewRequest(c *kvrpcpb.Context, op Op, mode keyspace.Mode) Request {
-	return Request{Op: op, Mode: mode, V2: c.GetApiVersion() == kvrpcpb.APIVersion_V2, All: kvfields.AllKeyspaces(c)}
+	return Request{
+		Op: op, Mode: mode, V2: c.GetApiVersion() == kvrpcpb.APIVersion_V2,
+		All: kvfields.AllKeyspaces(c), Keyspace: kvfields.Keyspace(c),
+	}
 }
 
 // Describe describes any command.

@@ -35,12 +35,12 @@ func Decide(x *keyspace.Index, who keyspace.Caller, r Request, in *metapb.Region
 	p, within := x.OfRegion(in.StartKey, in.EndKey)
 	switch {
 	case r.V2 && x.Reservation != keyspace.Reserved:
-		return nil, errUnreserved
+		return nil, unlessBehind(x, who, r, errUnreserved)
 	case !within && (r.V2 || !unrestricted(x, who, r)):
 		return nil, errCrossing
 	}
 	if err := decideIn(x, who, r, p); err != nil {
-		return nil, err
+		return nil, unlessBehind(x, who, r, unlessUnknown(x, r, p, in, err))
 	}
 	// A delayed commit would only keep its locks longer.
 	if k := p.Keyspace; k != nil && k.Quota.Requests > 0 && r.Op != Finish && r.Op != Resolve && !unrestricted(x, who, r) {
@@ -64,6 +64,9 @@ func decideIn(x *keyspace.Index, who keyspace.Caller, r Request, p keyspace.Plac
 		return keyspace.Denied.Errorf("no rule allows this command")
 	case x.Revokes(who):
 		return x.CheckCertificates(who)
+	}
+	if err := checkDropped(x, r, p); err != nil {
+		return err
 	}
 	if err := checkVersion(x, r, p); err != nil || unrestricted(x, who, r) {
 		return err
@@ -116,7 +119,7 @@ func checkKeyspace(x *keyspace.Index, who keyspace.Caller, r Request, p keyspace
 	case k == nil:
 		return nil
 	case k.State == keyspace.Archived:
-		return keyspace.NotEnabled.Errorf("%s has been dropped", nameOf(k))
+		return archived(k)
 	case k.State == keyspace.Disabled && r.Op != Finish && r.Op != Resolve:
 		return keyspace.NotEnabled.Errorf("%s is disabled: ask an administrator to run flotilla keyspace enable", nameOf(k))
 	case k.Full && r.Op == Put:
@@ -156,7 +159,7 @@ func checkTransaction(x *keyspace.Index, who keyspace.Caller, r Request, p keysp
 // decideRange is Decide for a request that names no region.
 func decideRange(x *keyspace.Index, who keyspace.Caller, r Request, keys keyspace.Range) error {
 	if r.V2 && x.Reservation != keyspace.Reserved {
-		return errUnreserved
+		return unlessBehind(x, who, r, errUnreserved)
 	}
 	if keys.Contains(keys.Start) && r.V2 {
 		if k := x.OfKey(keys.Start).Keyspace; k != nil && k.V2() && keys.Contains(keyspace.Txn.Range(k.ID).End) {
@@ -165,7 +168,7 @@ func decideRange(x *keyspace.Index, who keyspace.Caller, r Request, keys keyspac
 	}
 	for _, p := range x.Parts(keys) {
 		if err := decideIn(x, who, r, p); err != nil && err != ErrEmpty {
-			return err
+			return unlessBehind(x, who, r, err)
 		}
 	}
 	return nil

@@ -2,7 +2,9 @@ package scope
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
@@ -34,6 +36,7 @@ type Scope struct {
 	lookups *env.Slots
 
 	found    atomic.Pointer[keyspace.Keyspace] // set before raw and txn
+	reused   atomic.Bool                       // an earlier keyspace may have had the name
 	raw, txn atomic.Pointer[Keys]
 }
 
@@ -59,6 +62,27 @@ func (s *Scope) Cached(m keyspace.Mode) *Keys {
 
 // Keyspace returns the keyspace that LookUp has found, or nil.
 func (s *Scope) Keyspace() *keyspace.Keyspace { return s.found.Load() }
+
+// ID returns the id of the keyspace that LookUp has found, or 0.
+func (s *Scope) ID() uint32 {
+	if k := s.found.Load(); k != nil {
+		return k.ID
+	}
+	return 0
+}
+
+// IsForeign reports whether a position may belong to another keyspace than the client's. A position
+// without an id does if it is from a time when an earlier keyspace may have had the name.
+func (s *Scope) IsForeign(id uint32, at time.Time) bool {
+	switch k := s.found.Load(); {
+	case k == nil:
+		return false
+	case id != 0:
+		return id != k.ID
+	default:
+		return s.reused.Load() && at.Unix() <= k.CreatedAt
+	}
+}
 
 // LookUp asks the scheduler for the keys of a mode. A *keyspace.Refusal is final.
 func (s *Scope) LookUp(ctx context.Context, m keyspace.Mode) (*Keys, error) {
@@ -121,6 +145,7 @@ func (s *Scope) find(ctx context.Context) (*keyspace.Keyspace, error) {
 		case k.State == keyspace.Archived:
 			return nil, keyspace.NotEnabled.Errorf("keyspace %q has been dropped", s.name)
 		}
+		s.reused.Store(catalog.MayReuseName(k))
 		return new(*k), nil // a copy lets the catalog be freed
 	}
 	if s.name == keyspace.DefaultName {
@@ -134,7 +159,7 @@ func (s *Scope) find(ctx context.Context) (*keyspace.Keyspace, error) {
 }
 
 // Context returns the context of a command. The keys of the command's mode must have been looked up.
-func (s *Scope) Context(r *cache.Region, cmd wire.Command) *kvrpcpb.Context {
+func (s *Scope) Context(ctx context.Context, r *cache.Region, cmd wire.Command) *kvrpcpb.Context {
 	if s.name == "" && !s.all {
 		return r.Context
 	}
@@ -142,6 +167,15 @@ func (s *Scope) Context(r *cache.Region, cmd wire.Command) *kvrpcpb.Context {
 	if s.raw.Load() == wholeRawV2 && wire.IsRaw(cmd) {
 		c = new(*c)
 		c.ApiVersion = kvrpcpb.APIVersion_V2
+	}
+	if s.name != "" {
+		return c
+	}
+
+	if id := kvfields.KeyspaceFrom(ctx); id != 0 {
+		c = new(*c)
+		c.XXX_unrecognized = slices.Clone(c.XXX_unrecognized) // other requests share the original
+		kvfields.MarkKeyspace(c, id)
 	}
 	return c
 }
@@ -157,6 +191,7 @@ func (s *Scope) Mark(c *kvrpcpb.Context) {
 	if k := s.found.Load(); k != nil && k.V2() {
 		c.ApiVersion, c.KeyspaceId = kvrpcpb.APIVersion_V2, k.ID
 	}
+	kvfields.MarkKeyspace(c, s.ID())
 	if s.all {
 		kvfields.MarkAllKeyspaces(c)
 	}

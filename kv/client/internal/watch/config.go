@@ -20,6 +20,7 @@ type Config struct {
 	AfterCluster    uint64 // the cluster of the position, or 0
 
 	ClusterID        uint64 // the client's, or 0
+	KeyspaceID       uint32 // the client's, or 0
 	V2, AllKeyspaces bool
 	Budget           time.Duration // of the retries until a store serves the watch
 

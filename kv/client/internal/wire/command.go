@@ -33,6 +33,15 @@ type batched interface {
 // Repeatable reports whether a command may be sent again while its outcome is unknown.
 func Repeatable(c Command) bool { return !c.writes() }
 
+// AnyReplica reports whether a command is a read that followers can serve.
+func AnyReplica(c Command) bool {
+	switch c.(type) {
+	case *Get, *BatchGet, *Scan, *RawGet, *RawBatchGet, *RawScan, *RawTTL, *RawChecksum:
+		return true
+	}
+	return false
+}
+
 // Request returns the request for a BatchCommands stream, and its approximate size. It returns nil if
 // the command needs [Call].
 func Request(c Command, ctx *kvrpcpb.Context) (_ *tikvpb.BatchCommandsRequest_Request, bytes int) {
