@@ -46,6 +46,7 @@ minutes.`,
 			if err != nil {
 				return err
 			}
+			command.Prefix(prefix).Note(con)
 			start, err := command.ParseBytes(prefix)
 			if err != nil {
 				return err

@@ -82,6 +82,8 @@ If the command is interrupted, run it again, and it continues. See docs/operate/
 		if err != nil {
 			return err
 		}
+		command.Prefix(prefix).Note(con) // the restore fails if it selects no key
+		command.Prefix(toPrefix).Note(con)
 		timestamp, wall := at.Absolute(time.Now())
 		if o.AtTimestamp, o.At = uint64(timestamp), wall; !wall.IsZero() {
 			con.Notef("--at is %s", inBothZones(wall))

@@ -65,9 +65,11 @@ func (s *source) parse(con *command.Console, c *cobra.Command) (err error) {
 // copy calls do with the cluster and the options that the flags select.
 func (s *source) copy(con *command.Console, do func(context.Context, backup.Cluster, backup.ChainOptions) error) error {
 	return s.WithTarget(func(ctx context.Context, t command.Target) error {
-		return s.run(con, &s.Format, func(shared backup.Options) error {
-			s.options.Options = shared
-			return do(ctx, clusterAt(t), s.options)
+		return command.Prefix(s.prefix).CheckDuring(ctx, con, s.hasKeys, func(ctx context.Context) error {
+			return s.run(con, &s.Format, func(shared backup.Options) error {
+				s.options.Options = shared
+				return do(ctx, clusterAt(t), s.options)
+			})
 		})
 	})
 }

@@ -31,6 +31,9 @@ func (im *importer) fromEtcd() error {
 	im.WaitLong(im.command, command.NoTimeLimit)
 	ctx, cancel := context.WithTimeout(context.Background(), im.Timeout)
 	defer cancel()
+	if err := command.Prefix(im.prefix).Check(ctx, im.con, im.etcdHasKeys); err != nil {
+		return err
+	}
 	reader, err := etcdsource.Open(ctx, im.etcd, prefix)
 	if err != nil {
 		return err
@@ -51,6 +54,21 @@ func (im *importer) fromEtcd() error {
 		return err
 	}
 	return im.printResult(done)
+}
+
+// etcdHasKeys is the command.KeyFinder of the source.
+func (im *importer) etcdHasKeys(ctx context.Context, prefix []byte) (bool, error) {
+	reader, err := etcdsource.Open(ctx, im.etcd, prefix)
+	if err != nil {
+		return false, err
+	}
+	defer reader.Close()
+
+	reader.NoExpiry = true
+	if _, err = reader.Next(ctx); err == io.EOF {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 func (j *importJob) loadEtcd(ctx context.Context, reader *etcdsource.Reader) (checkpoint, error) {

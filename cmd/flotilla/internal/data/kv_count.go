@@ -31,7 +31,7 @@ counted in one snapshot. Raw keys are counted one region after another.`,
 			return err
 		}
 		f.WaitLong(c, readAllTimeout)
-		return f.withKeys(func(ctx context.Context, c *client.Client) error {
+		return f.withPrefix(con, *prefix, func(ctx context.Context, c *client.Client) error {
 			f.noteTransactionalKeys(ctx, con, c, from, to)
 			n, err := f.count(ctx, c, from, to)
 			switch {

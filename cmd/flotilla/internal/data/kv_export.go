@@ -68,7 +68,12 @@ complete. There is no timeout unless you set one. See docs/use/export.md.`,
 		if err := e.chooseFormat(path); err != nil {
 			return command.Usage(err)
 		}
-		return f.withBulk(c, func(ctx context.Context, cluster bulk.Cluster) error { return e.run(ctx, cluster, path) })
+		return f.withBulk(c, func(ctx context.Context, cluster bulk.Cluster) error {
+			if err := command.Prefix(*prefix).Check(ctx, con, f.keyFinder(cluster.KV, cluster.Transactional)); err != nil {
+				return err
+			}
+			return e.run(ctx, cluster, path)
+		})
 	}
 	return c
 }

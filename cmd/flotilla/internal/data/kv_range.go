@@ -2,12 +2,14 @@ package data
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/client"
 )
 
 func prefixFlag(c *cobra.Command) *string {
@@ -36,4 +38,33 @@ func parseRange(prefixArg string, boundArgs ...string) (from, to []byte, err err
 		bounds[i] = bound
 	}
 	return bounds[0], bounds[1], nil
+}
+
+// keyFinder looks for raw keys, or for transactional ones at the time that the command reads.
+func (f *kvFlags) keyFinder(c *client.Client, transactional bool) command.KeyFinder {
+	return func(ctx context.Context, prefix []byte) (found bool, err error) {
+		first := client.Scan{From: prefix, To: bulk.PrefixEnd(prefix), Limit: 1, KeyOnly: true}
+		switch {
+		case !transactional:
+			return command.AnyKey(c.RangeTTL(ctx, first))
+		case !f.at.Given():
+			return command.AnyKey(c.Peek(ctx, first))
+		}
+
+		err = f.view(ctx, c, func(tx *client.Tx) (err error) {
+			found, err = command.AnyKey(tx.Range(ctx, first))
+			return err
+		})
+		return found, err
+	}
+}
+
+// withPrefix is like withKeys, and first checks the argument of --prefix.
+func (f *kvFlags) withPrefix(con *command.Console, prefix string, do func(context.Context, *client.Client) error) error {
+	return f.withKeys(func(ctx context.Context, c *client.Client) error {
+		if err := command.Prefix(prefix).Check(ctx, con, f.keyFinder(c, f.transactional())); err != nil {
+			return err
+		}
+		return do(ctx, c)
+	})
 }

@@ -83,7 +83,7 @@ meantime are not removed.`,
 			return err
 		}
 		askedForTxn := f.txn
-		return f.withKeys(func(ctx context.Context, c *client.Client) error {
+		return f.withPrefix(con, *r.prefix, func(ctx context.Context, c *client.Client) error {
 			switch {
 			case f.txn && r.ranged() && !askedForTxn:
 				return command.Advise(command.NotMet("this cluster is transactional, and removes a range only on request, as one transaction"), "add --txn")

@@ -56,7 +56,7 @@ With -o json, a key that expires has its remaining time to live in the field ttl
 			}
 			return con.Buffered(func(con *command.Console) error { return printLines(con, f, pairs, s.KeyOnly) })
 		}
-		err = f.withKeys(func(ctx context.Context, c *client.Client) error {
+		err = f.withPrefix(con, *prefix, func(ctx context.Context, c *client.Client) error {
 			if !f.transactional() {
 				f.noteTransactionalKeys(ctx, con, c, s.From, s.To)
 				return show(rawRange(ctx, c, s, f.JSON()))

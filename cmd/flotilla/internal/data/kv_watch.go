@@ -17,6 +17,7 @@ import (
 type watcher struct {
 	*kvFlags
 	con      *command.Console
+	prefix   command.Prefix
 	keysOnly bool
 	times    watchTimes
 	watch    client.Watch
@@ -60,6 +61,7 @@ Use that form to keep a copy of the keys. See docs/use/watch.md.`,
 		if to := string(w.watch.To); to != "" && to <= string(w.watch.From) {
 			return command.Usage(errors.New("the range is empty: FROM must be before TO"))
 		}
+		w.prefix = command.Prefix(*prefix)
 		f.txn = f.txn || w.times.since.given() || w.watch.Transactions
 		f.WaitLong(c, command.NoTimeLimit)
 		return w.end(f.WithClients(f.Timeout, client.Options{}, w.run))
@@ -85,12 +87,13 @@ func (w *watcher) run(ctx context.Context, s *scheduler.Client, c *client.Client
 			"drop --txn, --since and --transactions")
 	}
 	if !w.txn && is != kind.Transactional {
-		if err = w.followRaw(ctx, s, c, is); !errors.Is(err, errNowTransactional) {
+		err = w.prefix.CheckDuring(ctx, w.con, w.keyFinder(c, false), func(ctx context.Context) error { return w.followRaw(ctx, s, c, is) })
+		if !errors.Is(err, errNowTransactional) {
 			return err
 		}
 		w.watch.After.Time = now
 	}
-	return w.follow(ctx, s, c)
+	return w.prefix.CheckDuring(ctx, w.con, w.keyFinder(c, true), func(ctx context.Context) error { return w.follow(ctx, s, c) })
 }
 
 // follow prints the events of transactional keys.
