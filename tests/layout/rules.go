@@ -272,7 +272,7 @@ var layers = []layer{
 	{"tests/...", []string{"..."}},
 
 	// The commands. They share package command, and only cmd/flotilla/cli joins them.
-	{"cmd/flotilla/internal/command", []string{"cmd/flotilla/config", "internal/errcode", "kv/client",
+	{"cmd/flotilla/internal/command", []string{"cmd/flotilla/config", "env", "internal/errcode", "kv/client",
 		"kv/mvcc", "network", "proto/kind", "quantity", "scheduler/admin", "scheduler/client", "security"}},
 	{"cmd/flotilla/internal/serve", []string{"internal/gateway/server", "cmd/flotilla/config", "cmd/flotilla/internal/command", "cmd/flotilla/internal/shop", "cmd/flotilla/unifiedlog",
 		"complaint", "embedded", "internal/demohook", "internal/errcode", "kv/backend/local", "kv/client", "kv/mvcc", "kv/node", "kv/raw", "logging", "quantity",

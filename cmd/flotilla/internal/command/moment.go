@@ -1,14 +1,19 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	_ "time/tzdata" // the container image has no time zones, and neither has Windows
 	"unicode"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/quantity"
 )
@@ -30,8 +35,20 @@ func (m *Moment) String() string { return m.text }
 func (m *Moment) Type() string { return "time" }
 
 func (m *Moment) Set(text string) (err error) {
-	*m, err = parseMoment(strings.TrimSpace(text), time.Local)
+	*m, err = parseMoment(strings.TrimSpace(text), localZone(time.Local, os.Getenv("TZ")))
 	return err
+}
+
+// namesUTC matches the values of TZ that mean UTC, among them those in POSIX's notation.
+var namesUTC = regexp.MustCompile(`(?i)^:?((UTC|GMT)([+-]?0+(:00)*)?)?$`)
+
+// localZone returns local, or nil if package time has replaced an unknown TZ by UTC. A missing
+// /etc/localtime means UTC, whether or not TZ names it.
+func localZone(local *time.Location, tz string) *time.Location {
+	if local.String() == "UTC" && !namesUTC.MatchString(tz) && strings.TrimPrefix(tz, ":") != "/etc/localtime" {
+		return nil
+	}
+	return local
 }
 
 // earliestTimestamp lies in the year 2000. A smaller number is a Unix time, a date or a
@@ -55,10 +72,17 @@ func parseMoment(text string, local *time.Location) (Moment, error) {
 	return Moment{text: text, time: t}, err
 }
 
+// clockChanges are the amounts by which zones set their clocks back after the summer.
+var clockChanges = []time.Duration{30 * time.Minute, time.Hour, 2 * time.Hour}
+
+// logDate matches the date of a log line. The year comes first, so the order is not ambiguous.
+var logDate = regexp.MustCompile(`^(\d{4})/(\d\d)/(\d\d)`)
+
 // parseTime accepts RFC 3339, also without the zone, the seconds or the time of day. After a
-// space, the zone may also be UTC or a name such as Europe/Berlin.
+// space, the zone may also be UTC or a name such as Europe/Berlin. It also accepts the times of
+// our logs, with or without their brackets or quotes. If local is nil, the time needs a zone.
 func parseTime(text string, local *time.Location) (time.Time, error) {
-	words := strings.Fields(text)
+	words := strings.Fields(logDate.ReplaceAllString(strings.Trim(text, `[]"`), "$1-$2-$3"))
 	if last := len(words) - 1; last > 0 && strings.Contains(words[0], "-") && unicode.IsLetter(rune(words[last][0])) {
 		var err error
 		if local, err = parseZone(words[last]); err != nil {
@@ -77,9 +101,13 @@ func parseTime(text string, local *time.Location) (time.Time, error) {
 		if err != nil {
 			continue
 		}
+		if local == nil {
+			return time.Time{}, errors.New("the variable TZ names no known time zone; set it to a name such as Europe/Berlin, or add the zone to the time, such as +01:00")
+		}
 		t, _ := time.ParseInLocation(layout, text, local) // as above
 		same := func(t time.Time) bool { return t.Format(time.DateTime) == written.Format(time.DateTime) }
-		if !same(t) || same(t.Add(time.Hour)) || same(t.Add(-time.Hour)) {
+		repeats := func(d time.Duration) bool { return same(t.Add(d)) || same(t.Add(-d)) }
+		if !same(t) || slices.ContainsFunc(clockChanges, repeats) {
 			return t, errors.New("local clocks skip or repeat this time; add its zone, such as +01:00")
 		}
 		return t, checkEpoch(t)
@@ -116,6 +144,31 @@ func (m *Moment) Resolve(now client.Timestamp) (client.Timestamp, error) {
 		return 0, Usage(fmt.Errorf("--at %s: %w", m.text, err))
 	}
 	return m.At(now), nil
+}
+
+// CheckClock rejects a time or a time ago while the cluster's timestamps stand still, because it
+// would select the data from before they stopped. next returns another timestamp after now.
+func (m *Moment) CheckClock(ctx context.Context, now client.Timestamp, next func(context.Context) (client.Timestamp, error)) error {
+	if m.time.IsZero() && m.ago == 0 || time.Until(now.Time()) <= time.Minute {
+		return nil
+	}
+
+	// It may be this machine's clock that is wrong. The timestamps then advance.
+	const pause = 50 * time.Millisecond
+	if err := env.Real().Sleep(ctx, pause); err != nil {
+		return err
+	}
+	later, err := next(ctx)
+	if err != nil || later.Time().Sub(now.Time()) >= pause/2 {
+		return err
+	}
+
+	try := "a timestamp from flotilla txn key"
+	if !m.time.IsZero() {
+		try += fmt.Sprintf(", or %d if the scheduler's clock was correct until that time", m.At(now))
+	}
+	return Advise(NotMet(fmt.Sprintf("%q may select the wrong moment, because the cluster's timestamps are ahead of its clock and stand still at %s",
+		m.text, WallTime(now.Time()))), try)
 }
 
 // At is like Resolve, but accepts the future, and returns 0 for a time before 1970.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -40,6 +41,10 @@ func TestTheFormsOfAt(t *testing.T) {
 		"2026-12-01  06:00:00 -0500":          ago(time.Hour),
 		"2026-12-01 16:30 +05:30":             ago(time.Hour),
 		"2026-12-01 20:00 Asia/Tokyo":         ago(time.Hour),
+		"2026/12/01 06:59:59.750 -05:00":      ago(250 * time.Millisecond),
+		"[2026/12/01 11:00:00.000 +00:00]":    ago(time.Hour),
+		`"2026/12/01 16:30:00.000 +05:30"`:    ago(time.Hour),
+		"2026/12/01 12:00:00":                 ago(time.Hour),
 		"2026-12-01":                          ago(13 * time.Hour),
 		WallTime(noon.Add(-time.Millisecond)): ago(time.Millisecond),
 	} {
@@ -66,8 +71,38 @@ func TestTheFormsOfAt(t *testing.T) {
 		"10 minutes ago":       "like 5m",
 		"2026-10-25 02:30":     "add its zone",
 		"2026-03-29 02:30":     "add its zone",
+
+		"2026-04-05 01:45 Australia/Lord_Howe": "add its zone",
 	} {
 		_, err := at(text)
 		require.ErrorContains(t, err, want, text)
 	}
+}
+
+func TestAnUnknownLocalZoneIsNotUTC(t *testing.T) {
+	for tz, known := range map[string]bool{"": true, "UTC": true, ":UTC": true, "UTC0": true, "Europe/Berln": false, "UTC+2": false, "CET-1CEST": false} {
+		local := localZone(time.UTC, tz)
+		_, err := parseMoment("2026-12-01 12:00", local)
+		require.Equal(t, known, err == nil, "TZ=%s: %v", tz, err)
+		for _, text := range []string{"5m", "2026-12-01 12:00Z", "2026-12-01 12:00 Asia/Tokyo"} {
+			_, err := parseMoment(text, local)
+			require.NoError(t, err)
+		}
+	}
+}
+
+func TestOnlyATimestampNamesAMomentWhileTimestampsStandStill(t *testing.T) {
+	ahead := time.Now().AddDate(0, 0, 30)
+	now := client.TimestampOf(ahead)
+	check := func(text string, advance time.Duration) error {
+		var m Moment
+		require.NoError(t, m.Set(text))
+		return m.CheckClock(t.Context(), now, func(context.Context) (client.Timestamp, error) {
+			return client.TimestampOf(ahead.Add(advance)), nil
+		})
+	}
+	require.ErrorContains(t, check("5m", 0), "stand still")
+	require.ErrorContains(t, check(WallTime(time.Now()), 0), "stand still")
+	require.NoError(t, check(fmt.Sprint(now), 0))
+	require.NoError(t, check("5m", time.Second), "this machine's clock is behind")
 }

@@ -142,6 +142,9 @@ func (e *exporter) noteOmissions(ctx context.Context, cluster bulk.Cluster) {
 // hold returns the timestamp of the export, and holds it against garbage collection if the user may.
 func (e *exporter) hold(ctx context.Context, cluster bulk.Cluster) (at client.Timestamp, release func(context.Context), err error) {
 	now, err := cluster.Now(ctx)
+	if err == nil {
+		err = e.at.CheckClock(ctx, now, cluster.Now)
+	}
 	if err == nil && e.at.Given() {
 		at, err = e.at.Resolve(now)
 	}

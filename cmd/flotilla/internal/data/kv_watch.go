@@ -75,6 +75,11 @@ func (w *watcher) run(ctx context.Context, s *scheduler.Client, c *client.Client
 	if err != nil {
 		return err
 	}
+	for _, bound := range []*watchTime{&w.times.since, &w.times.until} {
+		if err := bound.moment.CheckClock(ctx, now, c.Now); err != nil {
+			return err
+		}
+	}
 	if w.watch.After, w.watch.Until, err = w.times.resolve(now); err != nil {
 		return command.Usage(err)
 	}

@@ -58,6 +58,9 @@ func (f *kvFlags) view(ctx context.Context, c *client.Client, fn func(*client.Tx
 	if err != nil {
 		return err
 	}
+	if err := f.at.CheckClock(ctx, now, c.Now); err != nil {
+		return err
+	}
 	at, err := f.at.Resolve(now)
 	if err != nil {
 		return err
