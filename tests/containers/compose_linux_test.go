@@ -61,5 +61,27 @@ func TestCompose(t *testing.T) {
 		scheduler.awaitOutput("3 stores up", "flotilla", "status", "--check")
 		scheduler.awaitOutput("value 0", "flotilla", "kv", "get", "key-0")
 		scheduler.awaitOutput("store-1:20180", "flotilla", "store", "list", "-o", "json")
+		scheduler.requireJobsRun()
+		scheduler.requireTimeZones()
 	})
+}
+
+// requireJobsRun runs the commands that copy data, with their default state directory.
+func (c *container) requireJobsRun() {
+	c.awaitOutput("", "flotilla", "backup", "create", "backups")
+	c.awaitOutput("restored", "flotilla", "restore", "backups", "--to-prefix", "restored/")
+	c.awaitOutput("exported", "flotilla", "kv", "export", "keys.csv")
+	c.awaitOutput("imported", "flotilla", "kv", "import", "keys.csv", "--key", "imported/{key}")
+	c.awaitOutput("value 0", "flotilla", "kv", "get", "imported/restored/key-0")
+}
+
+// requireTimeZones names a time that clocks in Berlin skip, which only the zone's rules can tell.
+func (c *container) requireTimeZones() {
+	for zone, want := range map[string]string{"Europe/Berlin": "local clocks skip", "Europe/Berln": "no known time zone"} {
+		get := c.command([]string{"flotilla", "kv", "get", "key-0", "--at", "2026-03-29 02:30"})
+		get.Env = append(get.Env, "TZ="+zone)
+		out, err := c.run(get)
+		require.Error(c.site.t, err)
+		require.Contains(c.site.t, out, want)
+	}
 }

@@ -114,7 +114,7 @@ func (c *container) command(args []string) *exec.Cmd {
 		path = "/usr/bin/" + path // in the default PATH of every engine
 	}
 	return &exec.Cmd{
-		Path: path, Args: args, Dir: c.site.image.dir, Env: append([]string{"HOME=/", "HOSTNAME=" + c.name}, c.env...),
+		Path: path, Args: args, Dir: c.site.image.dir, Env: slices.Concat([]string{"HOME=/", "HOSTNAME=" + c.name}, c.site.image.env, c.env),
 		SysProcAttr: &syscall.SysProcAttr{Chroot: c.site.root, Credential: &c.user},
 	}
 }

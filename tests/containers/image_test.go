@@ -27,6 +27,7 @@ type image struct {
 	copies     []*instructions.CopyCommand
 	user, dir  string
 	entrypoint []string
+	env        []string
 }
 
 func readImage(t *testing.T) image {
@@ -43,6 +44,10 @@ func readImage(t *testing.T) image {
 		case *instructions.CopyCommand:
 			require.Equal(t, stages[0].Name, c.From)
 			im.copies = append(im.copies, c)
+		case *instructions.EnvCommand:
+			for _, v := range c.Env {
+				im.env = append(im.env, v.Key+"="+v.Value)
+			}
 		case *instructions.UserCommand:
 			im.user = c.User
 		case *instructions.WorkdirCommand:
