@@ -96,7 +96,7 @@ compat: build ## real clients of several releases, and go-ycsb, against the buil
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -parallel 4 -v ./tests/compat $(COMPAT_FLAGS)
 
 .PHONY: upgrade
-upgrade: build ## rolling upgrades under load from both releases, and to the next feature level (needs git's history; UPGRADE_FLAGS=-short for less)
+upgrade: build ## rolling upgrades under load from every release, and to the next feature level (needs git's history; UPGRADE_FLAGS=-short for less)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -v ./tests/upgrade $(UPGRADE_FLAGS)
 
 .PHONY: chaos

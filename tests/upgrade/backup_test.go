@@ -2,6 +2,7 @@ package upgrade_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,13 +16,16 @@ import (
 func TestAReleasedClusterIsBackedUpAndRestored(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	for name, binary := range map[string]string{"first": *released, "second": *second, "second with transactions": *second} {
+	for name, binary := range map[string]string{
+		"first": *released, "second": *second, "second with transactions": *second, "third": *third, "third with transactions": *third,
+	} {
 		t.Run(name, func(t *testing.T) {
+			transactional := strings.HasSuffix(name, "with transactions")
 			c, _, _ := start(t, binary, 1)
 			ctx, kv, dir := within(t, time.Minute), dial(t, c), t.TempDir()
 			for i := range 50 {
 				key, value := fmt.Appendf(nil, "k/%02d", i), make([]byte, i<<12)
-				if name == "second with transactions" {
+				if transactional {
 					require.NoError(t, kv.Update(ctx, func(tx *client.Tx) error { return tx.Put(key, value) }))
 				} else {
 					require.NoError(t, kv.PutTTL(ctx, key, value, time.Duration(i)*time.Hour))
@@ -33,7 +37,7 @@ func TestAReleasedClusterIsBackedUpAndRestored(t *testing.T) {
 			restored, err := backup.Restore(ctx, address, dir, backup.RestoreOptions{Options: shared, ToPrefix: []byte("copy/")})
 			require.NoError(t, err)
 			require.EqualValues(t, 50, restored.Keys)
-			if name != "second with transactions" {
+			if !transactional {
 				ttl, _, err := kv.GetKeyTTL(ctx, []byte("copy/k/07"))
 				require.NoError(t, err)
 				require.InDelta(t, 7, ttl.Hours(), 0.1)

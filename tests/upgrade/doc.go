@@ -19,6 +19,9 @@
 // used. That happens under load. The keyspace gets raw keys and transactions, and the watch must
 // report the range deletions from before and after its level came into force.
 //
+// A cluster of the third release runs the bank with all of these features from the start. Watches
+// must be right in every mixture of the two releases, and all processes can be downgraded.
+//
 // One test upgrades this checkout to a release of the next feature level, which it derives from the
 // source ([BuildLater]). The cluster must keep its features while one store holds that level back.
 //

@@ -13,6 +13,7 @@ import (
 const (
 	First  = "501ab96"
 	Second = "28a925c"
+	Third  = "bbd5f9f"
 )
 
 // Build builds the binary of a release below dir, from the repository's history. The build

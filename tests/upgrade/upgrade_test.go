@@ -26,6 +26,7 @@ import (
 var (
 	released = flag.String("released", "", "binary of the first release; built from the repository's history if not given")
 	second   = flag.String("second", "", "binary of the second release; built in the same way if not given")
+	third    = flag.String("third", "", "binary of the third release; built in the same way if not given")
 	later    = flag.String("later", "", "binary of a release of the next feature level; built from this checkout if not given")
 )
 
@@ -36,7 +37,7 @@ func TestMain(m *testing.M) {
 		os.Exit(0)
 	}
 	dir, err := os.MkdirTemp("", "flotilla-released-")
-	for commit, binary := range map[string]*string{upgrade.First: released, upgrade.Second: second} {
+	for commit, binary := range map[string]*string{upgrade.First: released, upgrade.Second: second, upgrade.Third: third} {
 		if err == nil && *binary == "" {
 			*binary, err = upgrade.Build(filepath.Join(dir, commit), commit)
 		}
@@ -89,7 +90,7 @@ func (s shape) options(t *testing.T, binary string) process.ClusterOptions {
 		name := string(role) + "-1"
 		require.NoError(t, dir.Add(name, role, nil, 24*time.Hour))
 		c := dir.Config(name)
-		c.GatewayCN = nil        // no release knows this list
+		c.GatewayCN = nil        // the first two releases do not know this list
 		if binary == *released { // it has no list for schedulers
 			c.PeerCN, c.AdminCN, c.SchedulerCN = append(c.PeerCN, c.SchedulerCN...), append(c.AdminCN, c.SchedulerCN...), nil
 		}
@@ -132,7 +133,7 @@ func TestStatusOfAReleasedScheduler(t *testing.T) {
 	}, time.Minute, 100*time.Millisecond, "%s", status(t, c))
 }
 
-// The last release accepts a report of a backup without keeping it, and starts on a directory
+// The second release accepts a report of a backup without keeping it, and starts on a directory
 // that holds one.
 func TestAReportedBackupAllowsADowngrade(t *testing.T) {
 	skipIfShort(t)
