@@ -56,6 +56,13 @@ func (j *chainJob) continued(ctx context.Context) (*chainWriter, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := j.checkLastChain(ctx); err != nil {
+		return nil, err
+	}
+	if err := j.checkDestination(ctx); err != nil {
+		return nil, err
+	}
+
 	full, err := j.newest(ctx)
 	if full == nil {
 		return nil, err
@@ -64,12 +71,14 @@ func (j *chainJob) continued(ctx context.Context) (*chainWriter, error) {
 	if err != nil {
 		return nil, err
 	}
-	now, err := j.Now(ctx)
-	switch {
-	case err != nil:
+	if e.State != Complete {
+		j.withdraw(ctx, full.ID)
+	}
+	if err := j.checkTime(ctx, full.ID, e.survey.End); err != nil {
 		return nil, err
-	case uint64(now) <= e.survey.End:
-		return nil, problem.NotMet("correct the scheduler's clock, or use another URL", "chain %s ends at %s, and the cluster's time has gone back to %s", e.ID, showTime(e.survey.End), showTime(uint64(now)))
+	}
+
+	switch {
 	case j.options.NewChain:
 		return nil, nil
 	case e.State != Complete:
@@ -82,25 +91,57 @@ func (j *chainJob) continued(ctx context.Context) (*chainWriter, error) {
 	return j.takeOver(ctx, j.writer(full, e.survey, catalog))
 }
 
-// takeOver is the part of continued that concerns the hold.
+// checkLastChain notices that the job's last chain has lost its manifest, so that newest skips it.
+func (j *chainJob) checkLastChain(ctx context.Context) error {
+	id, err := j.chainMemo().Load()
+	if err != nil || !idForm.MatchString(id) {
+		return err
+	}
+	if _, err := (folder{j.bucket, id}).manifest(ctx); isUnusable(err) {
+		j.notef("chain %s can no longer be restored: %v", id, err)
+		j.withdraw(ctx, id)
+	}
+	return nil
+}
+
+// checkTime rejects a cluster whose time is not after the end of a chain.
+func (j *chainJob) checkTime(ctx context.Context, id string, end uint64) error {
+	now, err := j.Now(ctx)
+	if err == nil && uint64(now) <= end {
+		return problem.NotMet("correct the scheduler's clock, or use another URL",
+			"chain %s ends at %s, and the cluster's time has gone back to %s", id, showTime(end), showTime(uint64(now)))
+	}
+	return err
+}
+
+// takeOver is the part of continued that concerns the holds.
 func (j *chainJob) takeOver(ctx context.Context, c *chainWriter) (*chainWriter, error) {
-	holds, err := j.Holds(ctx)
-	switch at := heldAt(holds, c.full.ID); {
-	case err != nil:
+	holds, err := c.checkHolds(ctx)
+	if broken, ok := errors.AsType[*brokenChain](err); ok {
+		return j.abandon(c.full, broken.why)
+	} else if err != nil {
 		return nil, err
-	case at == 0:
-		return j.abandon(c.full, "has no hold any more")
-	case at < c.layers.Last.EarliestHold():
-		return j.abandon(c.full, "is ahead of its hold, so the cluster may have been started from older disks")
-	case at != c.layers.Last.UpTo || holds[holdNames(c.full.ID)[0]] != 0:
-		// The last run was killed before it moved the hold. Otherwise a job that only fails must let it expire.
+	}
+	j.started = true
+
+	c.held = client.Timestamp(heldEnd(holds, c.full.ID))
+	switch {
+	case c.held == 0 && holds[fullHoldName(c.full.ID)] > uint64(c.end()):
+		return j.abandon(c.full, "has no hold any more") // only the second one is left
+	case c.held > c.end() && c.layers.Taken(ctx):
+		return nil, c.otherWriter()
+	case c.held > c.end():
+		j.notef("chain %s has lost its last layers: it had reached %s, and now ends at %s; the job copies these changes again if the cluster still has them",
+			c.full.ID, showTime(uint64(c.held)), showTime(uint64(c.end())))
+		j.withdraw(ctx, c.full.ID)
+	}
+
+	// A hold that is in its place is not renewed, so that a job that only fails lets it expire.
+	if c.held != c.end() {
 		if err := c.moveHold(ctx); err != nil {
 			return nil, err
 		}
 	}
-	j.started = true
-	c.releaseOlder(ctx)
-	c.noteRawKeys(ctx)
 	return c, nil
 }
 
@@ -109,12 +150,16 @@ func (j *chainJob) abandon(full *manifest, why string) (*chainWriter, error) {
 	return nil, nil
 }
 
-// overtaken reports whether err means that the versions after the end of a chain are gone.
-func (j *chainJob) overtaken(err error) bool {
-	if !errors.Is(err, client.ErrTooOld) {
+// mustBeginAgain reports whether err means that a chain cannot be continued, and tells the user so.
+func (j *chainJob) mustBeginAgain(err error) bool {
+	switch {
+	case errors.As(err, new(*brokenChain)):
+		j.notef("beginning a new chain with a full backup, because %v", err)
+	case errors.Is(err, client.ErrTooOld):
+		j.notef("beginning a new chain with a full backup, because garbage collection has passed the end of the last one")
+	default:
 		return false
 	}
-	j.notef("beginning a new chain with a full backup, because garbage collection has passed the end of the last one")
 	return true
 }
 
@@ -186,7 +231,7 @@ func (j *chainJob) begin(ctx context.Context) (*chainWriter, error) {
 		return nil, err
 	}
 	j.options.NewChain, j.started = false, true
-	c.noteRawKeys(ctx)
+	_ = c.updateRawKeys(ctx) // only for its remark: the first layer looks again
 	return c, j.journal.Reset()
 }
 

@@ -78,7 +78,7 @@ func TestAChainDoesNotRecordADropBeforeItsTime(t *testing.T) {
 	mark, err := c.Now(t.Context())
 	require.NoError(t, err)
 	s.dropNow("shop")
-	require.ErrorContains(t, c.commit(t.Context(), mark), "dropped after")
+	require.ErrorContains(t, c.finishLayer(t.Context(), mark), "dropped after")
 }
 
 func TestPruneKeepsAChainAsLongAsItsHold(t *testing.T) {

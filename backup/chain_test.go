@@ -173,7 +173,9 @@ func TestTheHoldStaysAtTheLastDurableTime(t *testing.T) {
 	_, err := s.tryIncrement(dir, o)
 	require.ErrorIs(t, err, errOtherWriter)
 	require.LessOrEqual(t, uint64(s.RunGC()), first.Timestamp)
-	s.requireOnlyHold(first)
+	holds, err := s.conn.Holds(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, first.Timestamp, holds[first.Hold])
 
 	require.NoError(t, os.Remove(manifest))
 	s.write(row("k/b", "2"))
@@ -285,8 +287,7 @@ func TestAContinuedRestoreKeepsItsTime(t *testing.T) {
 	require.ErrorContains(t, err, "an unfinished restore of the time")
 	s.mustRestore(dir, into)
 	s.requireRows("z/", prefixed("z/", want))
-	left, _ := os.ReadDir(s.options.StateDir)
-	require.Empty(t, left)
+	s.requireOnlyMemos()
 }
 
 func TestAChainFollowsTheKeyspaces(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/layer"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
-	"github.com/flotillakv/flotilla/internal/backupreport"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
@@ -37,14 +36,25 @@ type chainWriter struct {
 	layers    *layer.Writer
 	leftovers []string // files of interrupted runs
 
-	rawKeys             bool // there are some, which the layers lack
-	heldUntil, reported time.Time
+	notedRaw []uint32 // the keyspaces whose raw keys the user knows of
+	revision uint64   // of the last catalog that has passed checkCatalog
+
+	lastChange client.Timestamp // the latest time of a change that was added
+	recorded   client.Timestamp // the holds show that the job has read this far
+	held       client.Timestamp // the time of the chain's own hold
+	heldUntil  time.Time
+}
+
+// boundary is a mark at which a layer may end.
+type boundary struct {
+	mark    client.Timestamp
+	catalog *keyspace.Catalog // nil if the chain keeps none
 }
 
 func (j *chainJob) writer(full *manifest, s layer.Survey, catalog *keyspace.Catalog) *chainWriter {
 	layers := layer.NewWriter(folder{j.bucket, full.ID}, s.Last, j.recipients, j.follower)
 	layers.HoldSeconds = j.options.HoldChainFor.Seconds()
-	return &chainWriter{chainJob: j, full: full, watching: j.watched(catalog), layers: layers, leftovers: s.Leftovers}
+	return &chainWriter{chainJob: j, full: full, watching: j.watched(catalog), layers: layers, leftovers: s.Leftovers, revision: catalog.Revision}
 }
 
 func (c *chainWriter) end() client.Timestamp { return client.Timestamp(c.layers.Last.UpTo) }
@@ -58,15 +68,10 @@ func (c *chainWriter) noteDue() {
 	c.notef("beginning a new chain with a full backup, because chain %s has reached the limit of its age or length", c.full.ID)
 }
 
-func (c *chainWriter) noteRawKeys(ctx context.Context) {
-	catalog, err := c.ReadCatalog(ctx)
-	if err != nil {
-		return // a restore tells the user too
-	}
-	empty, err := c.AreEmpty(ctx, slices.DeleteFunc(c.areasIn(catalog), func(a area.Area) bool { return a.Transactional }))
-	if c.rawKeys = !empty && err == nil; c.rawKeys {
-		c.notef("the raw keys of keyspaces have no history: chain %s has them only as of %s, so they still need full backups", c.full.ID, showTime(c.full.Timestamp))
-	}
+// add adds a change of the watch to the open layer.
+func (c *chainWriter) add(ctx context.Context, change layer.Change) error {
+	c.lastChange = max(c.lastChange, client.Timestamp(change.Time))
+	return c.layers.Add(ctx, change)
 }
 
 // record passes the changes of a watch to add, and returns its marks.
@@ -97,43 +102,72 @@ func (c *chainWriter) record(parent context.Context, after, until client.Timesta
 	}
 }
 
-// commit ends the open layer at a mark. The hold follows only when the layer is durable.
-func (c *chainWriter) commit(ctx context.Context, mark client.Timestamp) error {
-	catalog, err := c.catalogAt(ctx, mark)
-	if err == nil {
-		err = c.layers.Commit(ctx, uint64(mark), catalog)
-	}
-	if errors.Is(err, fs.ErrExist) {
-		return problem.Because(errOtherWriter, "one job for each URL", "another job has added a layer to chain %s meanwhile", c.full.ID)
-	}
-	if err == nil {
-		err = c.moveHold(ctx)
-	}
+// confirm does all that the end of a layer at a recent mark needs from the cluster. No change may be
+// added meanwhile.
+func (c *chainWriter) confirm(ctx context.Context, mark client.Timestamp) (boundary, error) {
+	now, err := c.currentCatalog(ctx)
 	if err != nil {
+		return boundary{}, err
+	}
+
+	// A job that has lost a right may see only a part of the catalog.
+	if now.Revision != c.revision {
+		if err := c.checkCatalog(ctx, now); err != nil {
+			return boundary{}, err
+		}
+		c.revision = now.Revision
+	}
+
+	if err := c.recordRead(ctx, max(mark, c.lastChange)); err != nil || mark <= c.end() {
+		return boundary{}, err
+	}
+	stored, err := c.catalogAt(ctx, mark, now)
+	return boundary{mark, stored}, err
+}
+
+// currentCatalog returns the catalog, or an error if the chain's keyspace is gone.
+func (c *chainWriter) currentCatalog(ctx context.Context) (*keyspace.Catalog, error) {
+	now, err := c.ReadCatalog(ctx)
+	if err == nil && c.Keyspace != "" && !area.Exists(now.WithID(c.full.KeyspaceID)) {
+		return nil, problem.Because(ErrNotFound, "flotilla backup release", "keyspace %q was deleted, so chain %s has ended", c.Keyspace, c.full.ID)
+	}
+	return now, err
+}
+
+// commit ends the open layer, without the cluster. The caller then moves the hold.
+func (c *chainWriter) commit(ctx context.Context, b boundary) error {
+	if err := c.layers.Commit(ctx, uint64(b.mark), b.catalog); errors.Is(err, fs.ErrExist) {
+		return c.otherWriter()
+	} else if err != nil {
 		return err
 	}
+
 	for _, f := range c.layers.Last.OwnFiles() {
 		c.leftovers = slices.DeleteFunc(c.leftovers, func(name string) bool { return name == f.Name })
 	}
-	if err := (folder{c.bucket, c.full.ID}).remove(ctx, c.leftovers); err != nil {
-		c.notef("files of an interrupted run remain: %v", err)
-	}
-	if c.leftovers = nil; time.Since(c.reported) >= time.Minute {
-		c.reported = time.Now()
-		c.report(ctx, c.full.Info, mark, c.rawKeys)
-	}
+	c.removeFiles(ctx, c.leftovers)
+	c.leftovers = nil
 	return nil
 }
 
+// discardLayer removes the files of a layer that has not been committed. Each attempt at an encrypted
+// layer writes other files, so they would fill the disk.
+func (c *chainWriter) discardLayer(ctx context.Context) {
+	c.removeFiles(ctx, c.layers.Abandon(ctx, c.leftovers))
+}
+
+func (c *chainWriter) removeFiles(ctx context.Context, names []string) {
+	if err := (folder{c.bucket, c.full.ID}).remove(ctx, names); err != nil && ctx.Err() == nil {
+		c.notef("files of an interrupted run remain: %v", err)
+	}
+}
+
+func (c *chainWriter) otherWriter() error {
+	return problem.Because(errOtherWriter, "one job for each URL", "another job has added a layer to chain %s meanwhile", c.full.ID)
+}
+
 // catalogAt returns the catalog for a layer that ends at a recent mark, or nil if the chain keeps none.
-func (c *chainWriter) catalogAt(ctx context.Context, mark client.Timestamp) (*keyspace.Catalog, error) {
-	now, err := c.ReadCatalog(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if c.Keyspace != "" && !area.Exists(now.WithID(c.full.KeyspaceID)) {
-		return nil, problem.Because(ErrNotFound, "flotilla backup release", "keyspace %q was deleted, so chain %s has ended", c.Keyspace, c.full.ID)
-	}
+func (c *chainWriter) catalogAt(ctx context.Context, mark client.Timestamp, now *keyspace.Catalog) (_ *keyspace.Catalog, err error) {
 	if area.DroppedAfter(now, c.watching, mark.Time()) {
 		return nil, errLaterDrop
 	}
@@ -152,7 +186,7 @@ func (c *chainWriter) added() Added {
 	m := c.layers.Last
 	a := Added{
 		Backup: c.full.Info, Layer: m.Number, Timestamp: m.UpTo, Time: timeOf(m.UpTo), Changes: m.Changes, Bytes: m.Bytes,
-		Hold: backupreport.HoldName(c.full.ID, c.frequent), HoldExpires: c.heldUntil,
+		Hold: c.holdName(), HoldExpires: c.heldUntil,
 	}
 	for _, f := range m.OwnFiles() {
 		a.StoredBytes += uint64(f.Size)

@@ -23,7 +23,6 @@ import (
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
-	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
 // DefaultHold is how long an interrupted backup can be continued, unless CreateOptions say otherwise.
@@ -46,6 +45,10 @@ type CreateOptions struct {
 	// HoldFor is how long the backup can be continued after an interruption. A transactional cluster
 	// keeps its old versions for that long. A later call starts a new backup.
 	HoldFor time.Duration
+
+	// MustExist rejects a directory that is missing, and a URL from which all backups have vanished
+	// since a job with this StateDir wrote one. Without it, the latter causes a remark.
+	MustExist bool
 }
 
 // record is an entry of a backup's journal. The first has the plan, and each other a piece.
@@ -98,6 +101,9 @@ func Create(ctx context.Context, cluster Cluster, url string, o CreateOptions) (
 		return Info{}, err
 	}
 	defer c.close()
+	if err := c.checkDestination(ctx); err != nil {
+		return Info{}, err
+	}
 	m, err := c.create(ctx)
 	if err != nil {
 		return Info{}, err
@@ -114,6 +120,9 @@ func openCreation(ctx context.Context, cluster Cluster, url string, o CreateOpti
 	}
 	if c.bucket, err = bucket.Open(ctx, url); err != nil {
 		return nil, err
+	}
+	if o.MustExist {
+		bucket.RequireRoot(c.bucket)
 	}
 	if c.Connection, err = cluster.connect(ctx); err != nil {
 		return nil, err
@@ -148,16 +157,13 @@ func (c *creation) create(ctx context.Context) (*manifest, error) {
 		c.pause(ctx)
 		return nil, err
 	}
-	c.report(ctx, m.Info, c.Timestamp, false)
-	return m, nil
-}
-
-// report tells the scheduler that a backup has the keys of some time.
-func (c *creation) report(ctx context.Context, i Info, at client.Timestamp, lacksKeys bool) {
-	report := scheduler.BackupReport{ID: i.ID, Time: at.Time().UTC(), Partial: lacksKeys || !c.whole(), Keys: i.Keys, Bytes: i.Bytes}
-	if err := c.Scheduler.ReportBackup(ctx, report); err != nil && ctx.Err() == nil {
-		c.notef("the backup is complete, but the scheduler has not recorded it: %v", err)
+	if m.DeletedAt == 0 { // otherwise it needs a layer before it can be restored
+		c.report(ctx, m.Info, c.Timestamp, false)
 	}
+	if err := c.destinationMemo().Store(m.ID); err != nil {
+		c.notef("the backup is complete, but a later run cannot notice its loss: %v", err)
+	}
+	return m, nil
 }
 
 func (c *creation) run(ctx context.Context, earlier []record) (*manifest, error) {
@@ -236,9 +242,6 @@ func (c *creation) piecesOf(records []record) (pieces [][]piece, files []seal.Fi
 
 // begin makes a new backup.
 func (c *creation) begin(ctx context.Context) (_ *manifest, err error) {
-	if _, err := listIDs(ctx, c.bucket); err != nil { // a wrong address fails before any work
-		return nil, err
-	}
 	c.Random = fmt.Sprintf("%08x", rand.Uint32())
 	if !c.Transactional {
 		c.Timestamp, err = c.Now(ctx)

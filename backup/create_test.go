@@ -47,9 +47,7 @@ func TestAnyBytesComeBack(t *testing.T) {
 		require.NoError(t, err)
 		require.Greater(t, len(regions), 3, "the range was split")
 		for _, s := range []*site{from, to} {
-			left, err := os.ReadDir(s.options.StateDir)
-			require.NoError(t, err)
-			require.Empty(t, left)
+			s.requireOnlyMemos()
 		}
 	})
 }

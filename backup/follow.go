@@ -33,7 +33,11 @@ type FollowOptions struct {
 }
 
 // Follow is like [CreateIncremental], but adds a layer in every interval, until it returns the error
-// of ctx. The hold then stays, and a later call continues the chain.
+// of ctx. It first writes the changes that it has received, which takes at most 20 seconds, and
+// returns another error if that fails. The hold stays, and a later call continues the chain.
+//
+// It keeps checking what it has checked at its start. It begins a new chain if files are lost or the
+// cluster has gone back to older disks, and fails if it has lost a right.
 //
 // Once it has a chain, it outlasts outages of the cluster and of the URL. A chain that is older than
 // FullEvery gets layers until its successor has reached the present. Of two calls that follow one
@@ -48,9 +52,11 @@ func Follow(ctx context.Context, cluster Cluster, url string, o FollowOptions) e
 	j.follower, j.frequent = fmt.Sprintf("%016x", rand.Uint64()), f.interval <= backupreport.MaxFollowInterval
 	for {
 		switch err = f.attempt(ctx, err); {
+		case errors.As(err, new(*lastLayerError)):
+			return err
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case j.overtaken(err):
+		case j.mustBeginAgain(err):
 			j.options.NewChain = true
 		case !j.started || isFinal(err):
 			return err
@@ -99,8 +105,9 @@ func (f following) attempt(ctx context.Context, last error) error {
 	if winner := c.layers.Last.Follower; errors.Is(last, errOtherWriter) && winner != "" && winner != f.follower {
 		return problem.NotMet("one job for each URL", "another job follows chain %s, so this one ends", c.full.ID)
 	}
+
+	c.releaseOlder(ctx)
 	for s := f.start(ctx, c); ; {
-		c.releaseOlder(ctx)
 		if c = f.successor(s); c == nil {
 			return s.stop()
 		}
@@ -111,6 +118,7 @@ func (f following) attempt(ctx context.Context, last error) error {
 		}
 		_ = s.stop() // its failure does not concern the successor
 		s = next
+		c.releaseOlder(ctx)
 	}
 }
 
@@ -151,46 +159,22 @@ func (f following) start(ctx context.Context, c *chainWriter) *stream {
 	current, isCurrent := context.WithCancel(running)
 	due, isDue := context.WithCancel(running)
 	result, end := make(chan error, 1), new(atomic.Uint64)
+	loop := &layerLoop{chainWriter: c, interval: f.interval, durable: func(caughtUp bool) {
+		end.Store(uint64(c.end()))
+		f.announce(c.added())
+		if caughtUp {
+			isCurrent()
+		}
+		if c.due() {
+			isDue()
+		}
+	}}
 	go func() {
 		defer cancel()
-		result <- f.addLayers(running, c, func(caughtUp bool) {
-			end.Store(uint64(c.end()))
-			if f.announce(c.added()); caughtUp {
-				isCurrent()
-			}
-			if c.due() {
-				isDue()
-			}
-		})
+		result <- loop.run(running)
 	}()
 	return &stream{c, end, running, current, due, func() error {
 		cancel()
 		return <-result
 	}}
-}
-
-func (f following) addLayers(ctx context.Context, c *chainWriter, durable func(caughtUp bool)) error {
-	begun, err := c.Now(ctx)
-	if err != nil {
-		return err
-	}
-	last := time.Now()
-	for mark, err := range c.record(ctx, c.end(), 0, Options{}.meter(Progress{}), c.layers.Add) {
-		if err != nil {
-			return err
-		}
-		caughtUp := c.end() < begun && mark >= begun
-		if mark <= c.end() || !caughtUp && time.Since(last) < f.interval {
-			continue
-		}
-		now := time.Now()
-		if err := c.commit(ctx, mark); errors.Is(err, errLaterDrop) {
-			continue
-		} else if err != nil {
-			return err
-		}
-		last = now
-		durable(caughtUp)
-	}
-	return errWatchEnded
 }

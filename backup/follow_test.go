@@ -2,9 +2,11 @@ package backup
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -24,9 +26,14 @@ type follower struct {
 
 	mu    sync.Mutex
 	added []Added
+	notes strings.Builder
 }
 
 func (s *site) follow(url string, o ChainOptions) *follower {
+	return s.followEvery(10*time.Millisecond, url, o)
+}
+
+func (s *site) followEvery(interval time.Duration, url string, o ChainOptions) *follower {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	f := &follower{t: s.t, ended: make(chan struct{})}
 	f.stop = func() {
@@ -34,10 +41,15 @@ func (s *site) follow(url string, o ChainOptions) *follower {
 		<-f.ended
 	}
 	o.StateDir = s.t.TempDir()
+	o.Notify = func(text string) {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		fmt.Fprintln(&f.notes, text)
+	}
 	s.t.Cleanup(f.stop)
 	go func() {
 		defer close(f.ended)
-		f.err = Follow(ctx, s.address, url, FollowOptions{ChainOptions: o, Interval: 10 * time.Millisecond, Added: func(a Added) {
+		f.err = Follow(ctx, s.address, url, FollowOptions{ChainOptions: o, Interval: interval, Added: func(a Added) {
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			f.added = append(f.added, a)

@@ -23,6 +23,7 @@ import (
 func TestMain(m *testing.M) {
 	fileRowBytes, regionBytes = 64<<10, 100<<10 // so that little data makes many files and regions
 	sortBytes, stallCheck = 64<<10, 200*time.Millisecond
+	checkInterval = 500 * time.Millisecond
 	os.Exit(m.Run())
 }
 
@@ -197,3 +198,13 @@ func newKey(t *testing.T) (identities, recipients []string) {
 }
 
 func inAnHour() int64 { return time.Now().Add(time.Hour).Unix() }
+
+// requireOnlyMemos fails if a job has left a journal or a temporary file.
+func (s *site) requireOnlyMemos() {
+	s.t.Helper()
+	left, err := os.ReadDir(s.options.StateDir)
+	require.NoError(s.t, err)
+	for _, f := range left {
+		require.Regexp(s.t, "^(destination|chain)-", f.Name())
+	}
+}

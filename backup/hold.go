@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
@@ -11,9 +10,12 @@ import (
 	"github.com/flotillakv/flotilla/internal/backupreport"
 )
 
-// holdNames returns the names that the hold of a chain can have. The first is that of its full backup.
+// fullHoldName returns the name of a full backup's hold. A chain uses it again for its second hold.
+func fullHoldName(id string) string { return plan{Random: id[len(idTime)+1:]}.holdName() }
+
+// holdNames returns the names that the holds of a chain can have.
 func holdNames(id string) []string {
-	return []string{plan{Random: id[len(idTime)+1:]}.holdName(), backupreport.HoldName(id, false), backupreport.HoldName(id, true)}
+	return []string{fullHoldName(id), backupreport.HoldName(id, false), backupreport.HoldName(id, true)}
 }
 
 // heldAt returns the latest time of a chain's holds, or 0.
@@ -24,38 +26,14 @@ func heldAt(holds map[string]uint64, id string) (at uint64) {
 	return at
 }
 
-// moveHold sets the chain's hold to its last durable time, and ends those with its other names.
-func (c *chainWriter) moveHold(ctx context.Context) error {
-	own, now := backupreport.HoldName(c.full.ID, c.frequent), time.Now().UTC().Truncate(time.Second)
-	hold, err := c.HoldAt(ctx, own, c.end(), c.options.HoldChainFor)
-	if err != nil {
-		return err
-	}
-	hold.Leave()
-	first := c.heldUntil.IsZero()
-	c.heldUntil = now.Add(c.options.HoldChainFor)
-	for _, name := range holdNames(c.full.ID) {
-		if first && name != own {
-			c.Release(ctx, name)
-		}
-	}
-	return nil
+// heldEnd returns the time of a chain's own hold, which is the end of a durable layer, or 0.
+func heldEnd(holds map[string]uint64, id string) uint64 {
+	return max(holds[backupreport.HoldName(id, false)], holds[backupreport.HoldName(id, true)])
 }
 
-// releaseOlder ends the holds of the chains that this one succeeds.
-func (c *chainWriter) releaseOlder(ctx context.Context) {
-	ids, err := listIDs(ctx, c.bucket)
-	if err == nil {
-		_, err = releaseChains(ctx, c.Connection, c.bucket, ids, func(m *manifest) bool { return m != nil && m.Timestamp < c.full.Timestamp && c.hasKeysOf(m) })
-	}
-	if err != nil && ctx.Err() == nil {
-		c.notef("the hold of an earlier chain may remain until it expires: %v", err)
-	}
-}
-
-// releaseChains ends the holds of those chains that are selected by their manifest, which is nil if
-// it is unreadable. It returns the ids of the chains that had one.
-func releaseChains(ctx context.Context, c *remote.Connection, b bucket.Bucket, ids []string, selected func(*manifest) bool) (released []string, _ error) {
+// releaseChains ends the holds of those chains that are selected by their manifest, or by the reason
+// why it cannot be read. It returns the ids of the chains that had one.
+func releaseChains(ctx context.Context, c *remote.Connection, b bucket.Bucket, ids []string, selected func(id string, m *manifest, fault error) bool) (released []string, _ error) {
 	held, err := c.Holds(ctx)
 	if err != nil {
 		return nil, err
@@ -65,10 +43,8 @@ func releaseChains(ctx context.Context, c *remote.Connection, b bucket.Bucket, i
 		if err != nil && !isUnusable(err) {
 			return released, err
 		}
-		if m == nil {
-			delete(held, holdNames(id)[0]) // it may be a backup that still runs
-		}
-		if heldAt(held, id) == 0 || !selected(m) {
+		mayStillRun := m == nil && heldEnd(held, id) == 0
+		if mayStillRun || !selected(id, m, err) {
 			continue
 		}
 		for _, name := range holdNames(id) {
@@ -88,8 +64,8 @@ type ReleaseOptions struct {
 }
 
 // Release ends the holds that a cluster has for the chains at a URL, and returns the ids of those
-// that had one. The chains stay restorable, and the next run begins a new one. A job that is
-// running sets its hold again.
+// that had one. The chains stay restorable, and the next run begins a new one. So does a job that
+// is running.
 func Release(ctx context.Context, cluster Cluster, url string, o ReleaseOptions) (ids []string, err error) {
 	b, err := bucket.Open(ctx, url)
 	if err == nil {
@@ -110,5 +86,5 @@ func Release(ctx context.Context, cluster Cluster, url string, o ReleaseOptions)
 		return nil, err
 	}
 	defer c.Close()
-	return releaseChains(ctx, c, b, ids, func(*manifest) bool { return true })
+	return releaseChains(ctx, c, b, ids, func(string, *manifest, error) bool { return true })
 }

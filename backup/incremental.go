@@ -61,10 +61,11 @@ func CreateIncremental(ctx context.Context, cluster Cluster, url string, o Chain
 	defer j.close()
 	old, err := j.continued(ctx)
 	if old != nil {
+		old.releaseOlder(ctx)
 		err = old.addLayer(ctx)
 	}
 	switch {
-	case j.overtaken(err):
+	case j.mustBeginAgain(err):
 		old = nil
 	case err != nil:
 		return Added{}, err
@@ -95,19 +96,40 @@ func (c *chainWriter) addLayer(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer c.discardLayer(ctx)
+
 	m := c.meter(Progress{Step: "copying changes"})
 	// If a range is deleted meanwhile, the first watch ends in a gap, and the second has no end.
 	for _, w := range [][2]client.Timestamp{{c.end(), until}, {until, 0}} {
-		for mark, err := range c.record(ctx, w[0], w[1], m, c.layers.Add) {
+		for mark, err := range c.record(ctx, w[0], w[1], m, c.add) {
 			if err != nil {
 				return err
 			}
 			if mark >= until && c.layers.Restorable(uint64(mark)) {
-				if err := c.commit(ctx, mark); !errors.Is(err, errLaterDrop) {
+				if err := c.finishLayer(ctx, mark); !errors.Is(err, errLaterDrop) {
 					return err
 				}
 			}
 		}
 	}
 	return errWatchEnded
+}
+
+// finishLayer ends the layer at a mark, moves the hold there, and reports the chain.
+func (c *chainWriter) finishLayer(ctx context.Context, mark client.Timestamp) error {
+	b, err := c.confirm(ctx, mark)
+	if err != nil {
+		return err
+	}
+	if err := c.updateRawKeys(ctx); err != nil {
+		return err
+	}
+	if err := c.commit(ctx, b); err != nil {
+		return err
+	}
+	if err := c.moveHold(ctx); err != nil {
+		return err
+	}
+	c.reportLayer(ctx, c.layers.Last, len(c.layers.RawKeyspaces) > 0)
+	return nil
 }

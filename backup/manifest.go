@@ -198,6 +198,17 @@ func (d folder) Read(ctx context.Context, f seal.File) ([]byte, error) {
 	return data, nil
 }
 
+// Require asks for one byte less than a file has, which a bucket rejects without a transfer. Unlike
+// a listing, that also fails for a file that S3 has archived.
+func (d folder) Require(ctx context.Context, f seal.File) error {
+	_, err := d.bucket.Get(ctx, d.path(f.Name), f.Size-1)
+	if errors.Is(err, bucket.ErrTooLarge) {
+		return nil
+	}
+	_, err = d.Read(ctx, f) // names the fault
+	return err
+}
+
 func (d folder) manifest(ctx context.Context) (*manifest, error) {
 	data, err := d.Get(ctx, manifestName, seal.MaxFileBytes)
 	if err != nil {

@@ -31,7 +31,7 @@ func (r *restoration) addLayers(ctx context.Context, changes *overlay.Builder) e
 	if r.backup, r.layers = full.withCatalog(catalog), path.Last.Number; !r.backup.validCatalog() {
 		return full.Damaged(path.Last.Catalog.Name, "is malformed")
 	}
-	selected, err := r.checkEarly(ctx, full)
+	selected, err := r.checkEarly(ctx, full, path.Last)
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (r *restoration) checkDeletions() error {
 }
 
 // checkEarly rejects what it can before the layers are read, and returns the selected areas that they change.
-func (r *restoration) checkEarly(ctx context.Context, full *reader) (selected area.List, err error) {
+func (r *restoration) checkEarly(ctx context.Context, full *reader, last *layer.Manifest) (selected area.List, err error) {
 	if err = r.selectKeys(); err == nil {
 		err = r.checkCluster(ctx)
 	}
@@ -80,8 +80,9 @@ func (r *restoration) checkEarly(ctx context.Context, full *reader) (selected ar
 			raw = append(raw, a)
 		}
 	}
+	foundLater := slices.ContainsFunc(raw, func(a area.Area) bool { return slices.Contains(last.RawKeyspaces, a.ID) })
 	switch {
-	case !r.OldRawKeys && slices.ContainsFunc(full.partsIn(raw...), full.isRaw):
+	case !r.OldRawKeys && (foundLater || slices.ContainsFunc(full.partsIn(raw...), full.isRaw)):
 		return nil, problem.Because(ErrNotRestorable, "--old-raw-keys to restore them as they were then, or --id with a full backup",
 			"the raw keys of keyspaces have no history, so chain %s has them only as of %s", full.ID, showTime(full.Timestamp))
 	case len(raw) > 0:

@@ -55,7 +55,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The cluster has never had a backup.
+          summary: The cluster has no backup.
           description: No backup of all keys of {{ $labels.job }} has been reported. Check the job that creates them.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/backup.md#run-it-every-night
 

@@ -20,6 +20,7 @@ const (
 	partialField
 	keysField
 	bytesField
+	withdrawnField
 )
 
 // Report describes a backup. Its time travels in milliseconds.
@@ -54,4 +55,17 @@ func Of(fields []byte) Report {
 		ID: string(id), Time: time.UnixMilli(int64(number(timeField))).UTC(), Partial: number(partialField) != 0,
 		Keys: number(keysField), Bytes: number(bytesField),
 	}
+}
+
+// Withdrawal returns the unknown fields of a request that takes a report back. They have no time,
+// so a scheduler that does not know withdrawals rejects them, and stores nothing.
+func Withdrawal(id string, partial bool) []byte {
+	fields := Report{ID: id, Time: time.UnixMilli(0), Partial: partial}.Fields()
+	return protowire.AppendVarint(protowire.AppendTag(fields, withdrawnField, protowire.VarintType), 1)
+}
+
+// IsWithdrawal reports whether the fields of a request come from Withdrawal.
+func IsWithdrawal(fields []byte) bool {
+	n, _, _ := unknown.Find(fields, withdrawnField)
+	return n != 0
 }

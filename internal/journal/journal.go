@@ -50,8 +50,7 @@ func Open[T any](dir, job string, identity ...any) (_ *Journal[T], records []T, 
 	if err != nil {
 		return nil, nil, unusable(err)
 	}
-	sum := sha256.Sum256(text)
-	path := filepath.Join(dir, fmt.Sprintf("%s-%x", job, sum[:8]))
+	path := pathOf(dir, job, text)
 	j := new(Journal[T])
 	if j.lock, err = vfs.Default.Lock(path + ".lock"); errors.As(err, new(*fs.PathError)) {
 		return nil, nil, unusable(err)
@@ -85,11 +84,20 @@ func (j *Journal[T]) load() (records []T, err error) {
 	if err := j.truncate(int64(whole)); err != nil {
 		return nil, err
 	}
-	dir, err := vfs.Default.OpenDir(j.Dir())
+	return records, syncDir(j.Dir())
+}
+
+func pathOf(dir, subject string, identity []byte) string {
+	sum := sha256.Sum256(identity)
+	return filepath.Join(dir, fmt.Sprintf("%s-%x", subject, sum[:8]))
+}
+
+func syncDir(name string) error {
+	dir, err := vfs.Default.OpenDir(name)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return records, errors.Join(dir.Sync(), dir.Close())
+	return errors.Join(dir.Sync(), dir.Close())
 }
 
 func (j *Journal[T]) truncate(size int64) error {

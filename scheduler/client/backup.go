@@ -22,3 +22,10 @@ func (c *Client) ReportBackup(ctx context.Context, r BackupReport) error {
 	_, err := c.agree(ctx, backupreport.Method, backupreport.Report(r).Fields())
 	return err
 }
+
+// WithdrawBackup takes back the report of a backup that can no longer be restored. It does nothing
+// if another backup was reported since. A scheduler of release bbd5f9f rejects it.
+func (c *Client) WithdrawBackup(ctx context.Context, id string, partial bool) error {
+	_, err := c.agree(ctx, backupreport.Method, backupreport.Withdrawal(id, partial))
+	return err
+}

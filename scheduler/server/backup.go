@@ -20,6 +20,11 @@ func (s *Server) reportBackup(ctx context.Context, req *pdpb.GetClusterConfigReq
 	if err != nil {
 		return nil, err
 	}
+	if backupreport.IsWithdrawal(req.XXX_unrecognized) {
+		err := t.backups.Withdraw(ctx, backupreport.Of(req.XXX_unrecognized))
+		return &pdpb.GetClusterConfigResponse{Header: s.header()}, callError(err)
+	}
+
 	now, err := t.timestamp(ctx)
 	if err == nil {
 		err = t.backups.Add(ctx, backupreport.Of(req.XXX_unrecognized), safepoint.Time(now), s.env.Now())

@@ -13,7 +13,7 @@ var Layers = []Mutant{
 	{"layer-holds-its-end", "the hold moves to the end of a layer that is not durable yet", "backup/incremental.go",
 		"\tm := c.meter(", "\t_, _ = c.HoldAt(ctx, c.added().Hold, until, time.Hour)\n\tm := c.meter("},
 	{"layer-time-goes-back", "a chain is continued or replaced by a cluster with an earlier time", "backup/chain.go",
-		"uint64(now) <= e.survey.End", "now == 0"},
+		"uint64(now) <= end", "now == 0"},
 	{"layer-of-another-cluster", "a chain is continued or replaced by another cluster", "backup/chain.go",
 		"m.ClusterID == j.Scheduler.ClusterID()", "m.ClusterID != 0"},
 	{"layer-later-changes", "a restore applies the whole last layer", "backup/internal/layer/chain.go",

@@ -19,6 +19,8 @@ type directory struct {
 	root string // absolute
 	link func(from, to string) error
 
+	mustExist bool // the root is never created
+
 	swept sync.Once
 	names sync.Mutex // held while objects get their names, and while subdirectories are removed
 }
@@ -35,6 +37,24 @@ func openDirectory(name string) (Bucket, error) {
 		return nil, badURL{problem{root + " is not a directory", urlForms}}
 	}
 	return &directory{root: root, link: os.Link}, nil
+}
+
+// RequireRoot makes listings and writes fail while a bucket's directory is missing. A bucket on S3
+// is never created anyway. It must precede all other calls.
+func RequireRoot(b Bucket) {
+	if d, ok := b.(*directory); ok {
+		d.mustExist = true
+	}
+}
+
+func (d *directory) checkRoot() error {
+	if !d.mustExist {
+		return nil
+	}
+	if _, err := os.Stat(d.root); errors.Is(err, fs.ErrNotExist) {
+		return noBucket{problem{"the directory " + d.root + " does not exist", "check that its mount is up, or create it"}}
+	}
+	return nil
 }
 
 func (d *directory) String() string { return d.root }
@@ -74,6 +94,9 @@ func (d *directory) Get(ctx context.Context, name string, limit int64) ([]byte, 
 
 func (d *directory) List(ctx context.Context, dir string) (objects []Object, dirs []string, err error) {
 	if err := errors.Join(ctx.Err(), checkDir(dir)); err != nil {
+		return nil, nil, err
+	}
+	if err := d.checkRoot(); err != nil {
 		return nil, nil, err
 	}
 	entries, err := os.ReadDir(d.path(dir))

@@ -42,6 +42,9 @@ func (d *directory) write(ctx context.Context, name string, data []byte, rename 
 	}
 	d.swept.Do(d.sweep)
 	for attempt := 1; ; attempt++ {
+		if err := d.checkRoot(); err != nil {
+			return err
+		}
 		err := d.writeOnce(name, data, rename)
 		if err == nil || err == errTaken {
 			return err

@@ -52,6 +52,11 @@ func (d *memory) Read(ctx context.Context, f seal.File) ([]byte, error) {
 	return d.Get(ctx, f.Name, f.Size)
 }
 
+func (d *memory) Require(ctx context.Context, f seal.File) error {
+	_, err := d.Read(ctx, f)
+	return err
+}
+
 func (d *memory) Put(ctx context.Context, what string, data []byte) (seal.File, error) {
 	f := seal.File{Name: what + "-" + seal.Hash(data)[:16], Size: int64(len(data))}
 	return f, d.Create(ctx, f.Name, data)

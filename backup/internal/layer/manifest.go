@@ -9,11 +9,9 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/kv/client"
 )
 
 // Folder is the directory of a chain. A file that is missing or wrong causes an error of Damaged.
@@ -21,6 +19,8 @@ type Folder interface {
 	Get(ctx context.Context, name string, limit int64) ([]byte, error)
 	// Read is like Get, and compares the size and the hash.
 	Read(ctx context.Context, f seal.File) ([]byte, error)
+	// Require fails if a file is missing or too short. It does not read it.
+	Require(ctx context.Context, f seal.File) error
 	// Put stores data under a name that consists of what and a part of its hash.
 	Put(ctx context.Context, what string, data []byte) (seal.File, error)
 	// Create returns fs.ErrExist if the name has other data.
@@ -53,6 +53,9 @@ type Manifest struct {
 	Catalog         seal.File `json:"catalog,omitzero"`
 	CatalogRevision uint64    `json:"catalog_revision,omitempty"`
 	KeyspaceIDs     []uint32  `json:"keyspace_ids,omitempty"`
+
+	// The sorted ids of the keyspaces in which the job has found raw keys, which layers lack.
+	RawKeyspaces []uint32 `json:"raw_keyspace_ids,omitempty"`
 
 	// These include all earlier layers, so that a listing needs only the last manifest.
 	ChainBytes uint64 `json:"chain_bytes"` // of the files, without manifests
@@ -92,16 +95,6 @@ func (m *Manifest) OwnFiles() []seal.File {
 		return append(slices.Clip(m.Files), m.Catalog)
 	}
 	return m.Files
-}
-
-// EarliestHold returns the earliest hold with which a chain continues after this layer. A killed run
-// leaves its hold one layer behind, and so do disks that were copied during the layer. For a long
-// layer of an incremental backup, the disks are the more likely cause.
-func (m *Manifest) EarliestHold() uint64 {
-	if m.Follower == "" && client.Timestamp(m.UpTo).Time().Sub(client.Timestamp(m.After).Time()) > 5*time.Minute {
-		return m.UpTo
-	}
-	return m.After
 }
 
 func (m *Manifest) encode() []byte {

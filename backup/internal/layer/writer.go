@@ -22,10 +22,13 @@ const (
 // maxFiles keeps a manifest below seal.MaxFileBytes.
 const maxFiles = 200_000
 
-// Writer adds layers to a chain, in the memory of one file. It cannot be used after an error.
+// Writer adds layers to a chain, in the memory of one file. It adds none after an error.
 type Writer struct {
-	Last        *Manifest // of the last durable layer
-	HoldSeconds float64   // for the next manifests
+	Last *Manifest // of the last durable layer
+
+	// These go into the next manifests.
+	HoldSeconds  float64
+	RawKeyspaces []uint32
 
 	folder    Folder
 	follower  string
@@ -35,11 +38,15 @@ type Writer struct {
 	next    Manifest
 	written int // to the open file; 0 if there is none
 	encoded []byte
+
+	err     error // the first
+	inDoubt bool  // the write of the next manifest has failed, and may still take effect
 }
 
 // NewWriter returns a writer of the layers after last.
 func NewWriter(d Folder, last *Manifest, recipients []age.Recipient, follower string) *Writer {
 	w := &Writer{folder: d, follower: follower, sealer: seal.Sealer{Recipients: recipients}, fileBytes: filePlainBytes}
+	w.RawKeyspaces = last.RawKeyspaces
 	w.beginAfter(last)
 	return w
 }
@@ -53,6 +60,13 @@ func (w *Writer) beginAfter(last *Manifest) {
 
 // Add adds a change to the next layer. Its time may be after the layer's end.
 func (w *Writer) Add(ctx context.Context, c Change) error {
+	if w.err == nil {
+		w.err = w.add(ctx, c)
+	}
+	return w.err
+}
+
+func (w *Writer) add(ctx context.Context, c Change) error {
 	if !c.valid() {
 		return fmt.Errorf("a backup cannot hold a change with a key of %d bytes and a value of %d bytes", len(c.Key), len(c.Value))
 	}
@@ -102,20 +116,29 @@ func (w *Writer) Commit(ctx context.Context, upTo uint64, catalog *keyspace.Cata
 	if upTo <= w.Last.UpTo {
 		return errcode.New(errcode.FailedPrecondition, "a layer must end after the previous one")
 	}
-	w.next.UpTo, w.next.HoldSeconds = upTo, w.HoldSeconds
+	if w.err == nil {
+		w.err = w.commit(ctx, upTo, catalog)
+	}
+	return w.err
+}
+
+func (w *Writer) commit(ctx context.Context, upTo uint64, catalog *keyspace.Catalog) error {
+	w.next.UpTo, w.next.HoldSeconds, w.next.RawKeyspaces = upTo, w.HoldSeconds, w.RawKeyspaces
 	if err := w.endFile(ctx); err != nil {
 		return err
 	}
 	if err := w.putCatalog(ctx, catalog); err != nil {
 		return err
 	}
-	// Nobody could restore the layers of a chain that was removed meanwhile.
-	switch previous, err := w.folder.Get(ctx, Name(w.Last.Number), seal.MaxFileBytes); {
-	case err != nil:
+
+	// Nobody could restore the layer if files were removed meanwhile.
+	if err := requireManifest(ctx, w.folder, w.Last); err != nil {
 		return err
-	case seal.Hash(previous) != w.Last.Hash:
-		return w.folder.Damaged(Name(w.Last.Number), "was replaced")
 	}
+	if err := checkFiles(ctx, w.folder, w.next.OwnFiles()); err != nil {
+		return err
+	}
+
 	m, counted := w.next, make(map[string]bool)
 	for _, f := range m.OwnFiles() {
 		if !counted[f.Name] { // equal files have one name
@@ -124,11 +147,40 @@ func (w *Writer) Commit(ctx context.Context, upTo uint64, catalog *keyspace.Cata
 	}
 	text := m.encode()
 	if err := w.folder.Create(ctx, Name(m.Number), text); err != nil {
+		w.inDoubt = true
 		return err
 	}
 	m.Hash = seal.Hash(text)
 	w.beginAfter(&m)
 	return nil
+}
+
+// Usable reports whether no write has failed.
+func (w *Writer) Usable() bool { return w.err == nil }
+
+// Taken reports whether the next layer exists already.
+func (w *Writer) Taken(ctx context.Context) bool {
+	_, err := w.folder.Get(ctx, Name(w.next.Number), seal.MaxFileBytes)
+	return err == nil
+}
+
+// Abandon returns the files that can be removed when the writer gives up its open layer, given the
+// leftovers of earlier attempts at it. It returns none unless it is sure that the layer is absent.
+func (w *Writer) Abandon(ctx context.Context, leftovers []string) []string {
+	unused := slices.Clone(leftovers)
+	for _, f := range w.next.OwnFiles() {
+		unused = slices.DeleteFunc(unused, func(name string) bool { return name == f.Name })
+		if !w.inDoubt {
+			unused = append(unused, f.Name)
+		}
+	}
+	if len(unused) == 0 {
+		return nil
+	}
+	if _, err := w.folder.Get(ctx, Name(w.next.Number), seal.MaxFileBytes); !isDamage(err) {
+		return nil
+	}
+	return unused
 }
 
 func (w *Writer) putCatalog(ctx context.Context, c *keyspace.Catalog) error {

@@ -2,5 +2,5 @@
 // scheduler's storage.
 //
 // The reports are only shown to people and to monitoring. The scheduler decides nothing by them,
-// and does not know where the files are or whether they still exist.
+// and does not know where the files are. A job that finds them lost withdraws its report.
 package lastbackup

@@ -44,27 +44,27 @@ type stored struct {
 func Load(ctx context.Context, kv storage.KV, log *slog.Logger) (*Record, error) {
 	r := &Record{kv: kv, log: log, newest: make(map[string]stored)}
 	for _, path := range []string{storage.BackupPath, storage.PartialBackupPath} {
-		if _, _, err := r.read(ctx, path); err != nil {
+		if _, err := r.read(ctx, path); err != nil {
 			return nil, err
 		}
 	}
 	return r, nil
 }
 
-// read returns the time and the revision of a stored backup, and remembers the backup. An invalid
+// read returns a stored backup, and remembers it. An invalid
 // value counts as absent, because it is no reason for a cluster to have no leader.
-func (r *Record) read(ctx context.Context, path string) (at time.Time, revision int64, err error) {
+func (r *Record) read(ctx context.Context, path string) (stored, error) {
 	item, err := r.kv.Get(ctx, path)
 	if item == nil || err != nil {
-		return time.Time{}, 0, err
+		return stored{}, err
 	}
 	var b health.Backup
 	if err := json.Unmarshal(item.Value, &b); err != nil {
 		r.log.Warn("ignoring an invalid record of a backup", "path", path, "err", err)
-		return time.Time{}, item.Revision, nil
+		return stored{revision: item.Revision}, nil
 	}
 	r.remember(path, stored{b, item.Revision})
-	return b.Time, item.Revision, nil
+	return stored{b, item.Revision}, nil
 }
 
 func (r *Record) remember(path string, b stored) {
@@ -96,11 +96,37 @@ func (r *Record) Add(ctx context.Context, report backupreport.Report, now, clock
 		report.Time = clock.Add(report.Time.Sub(now)).Truncate(time.Millisecond)
 	}
 
-	path := storage.BackupPath
-	if report.Partial {
-		path = storage.PartialBackupPath
+	return r.store(ctx, pathOf(report), health.Backup{ID: report.ID, Time: report.Time.UTC(), Keys: report.Keys, Bytes: report.Bytes}, clock)
+}
+
+// Withdraw forgets a backup, unless another has been reported since.
+func (r *Record) Withdraw(ctx context.Context, report backupreport.Report) error {
+	path := pathOf(report)
+	for {
+		last, err := r.read(ctx, path)
+		if err != nil || last.ID == "" || last.ID != report.ID {
+			return err
+		}
+
+		// The memory follows the storage even if the caller gives up.
+		revision, err := r.kv.Commit(context.WithoutCancel(ctx), storage.Txn{
+			If: []storage.Cond{{Key: path, Revision: last.revision}}, Then: []storage.Op{storage.Delete(path)},
+		})
+		if err == nil {
+			r.log.Warn("the last backup can no longer be restored", "id", last.ID)
+			r.remember(path, stored{revision: revision})
+		}
+		if !errors.Is(err, storage.ErrConflict) {
+			return err
+		}
 	}
-	return r.store(ctx, path, health.Backup{ID: report.ID, Time: report.Time.UTC(), Keys: report.Keys, Bytes: report.Bytes}, clock)
+}
+
+func pathOf(report backupreport.Report) string {
+	if report.Partial {
+		return storage.PartialBackupPath
+	}
+	return storage.BackupPath
 }
 
 func inFuture(t, clock time.Time) bool { return t.Sub(clock) > maxSkew }
@@ -113,12 +139,12 @@ func (r *Record) store(ctx context.Context, path string, b health.Backup, clock 
 		return err
 	}
 	for {
-		last, revision, err := r.read(ctx, path)
-		if err != nil || b.Time.Before(last) && !inFuture(last, clock) {
+		last, err := r.read(ctx, path)
+		if err != nil || b.Time.Before(last.Time) && !inFuture(last.Time, clock) {
 			return err
 		}
-		revision, err = r.kv.Commit(ctx, storage.Txn{
-			If: []storage.Cond{{Key: path, Revision: revision}}, Then: []storage.Op{storage.Put(path, value)},
+		revision, err := r.kv.Commit(ctx, storage.Txn{
+			If: []storage.Cond{{Key: path, Revision: last.revision}}, Then: []storage.Op{storage.Put(path, value)},
 		})
 		if err == nil {
 			r.remember(path, stored{b, revision})
@@ -135,8 +161,8 @@ func (r *Record) Show(now time.Time) health.Backups {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	show := func(path string) *health.Backup {
-		b, ok := r.newest[path]
-		if !ok {
+		b := r.newest[path]
+		if b.ID == "" {
 			return nil
 		}
 		if !inFuture(b.Time, now) {

@@ -112,3 +112,23 @@ func TestBackupsAgeWhileTimestampsStandStill(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheLastBackupCanBeWithdrawn(t *testing.T) {
+	kv := storage.NewMemory()
+	r := load(t, kv)
+	withdrawal := func(id string, partial bool) backupreport.Report {
+		return backupreport.Of(backupreport.Withdrawal(id, partial))
+	}
+	require.NoError(t, r.Add(t.Context(), aged("a", time.Hour), now, now))
+	require.NoError(t, r.Withdraw(t.Context(), withdrawal("b", false)))
+	require.NoError(t, r.Withdraw(t.Context(), withdrawal("a", true)))
+	require.Equal(t, "a", r.Show(now).Whole.ID)
+
+	require.NoError(t, r.Withdraw(t.Context(), withdrawal("a", false)))
+	require.Zero(t, r.Show(now))
+	require.Zero(t, load(t, kv).Show(now))
+	require.ErrorIs(t, r.Add(t.Context(), withdrawal("a", false), now, now), ErrInvalid, "as in an earlier release")
+
+	require.NoError(t, r.Add(t.Context(), aged("older", 2*time.Hour), now, now))
+	require.Equal(t, "older", r.Show(now).Whole.ID)
+}

@@ -57,12 +57,19 @@ func followUntilStopped(con *command.Console, s *source, url string, interval ti
 			last = a
 		})
 	}
+
+	var ended error
 	err := s.copy(con, func(ctx context.Context, cluster backup.Cluster, o backup.ChainOptions) error {
-		return backup.Follow(ctx, cluster, url, backup.FollowOptions{ChainOptions: o, Interval: interval, Added: report})
+		ended = backup.Follow(ctx, cluster, url, backup.FollowOptions{ChainOptions: o, Interval: interval, Added: report})
+		return ended
 	})
 	if last.Hold == "" || !errors.As(err, new(*command.Signaled)) {
 		return err
 	}
+	if !errors.Is(ended, context.Canceled) { // the signal must not hide that the last layer has failed
+		return ended
+	}
+
 	con.Notef("stopped; backup %s reaches %s", last.Backup.ID, command.WallTime(last.Time))
 	noteHold(con, last)
 	return nil
