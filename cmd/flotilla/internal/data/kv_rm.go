@@ -3,6 +3,7 @@ package data
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -16,6 +17,7 @@ type removalFlags struct {
 	from, to string
 	prefix   *string
 	all, yes bool
+	batches  bool
 	given    func(flag string) bool
 }
 
@@ -33,6 +35,8 @@ func (r *removalFlags) check(keys []string) error {
 	switch prefixed := r.given("prefix"); {
 	case !r.ranged() && len(keys) == 0:
 		return errors.New("give at least one key, --prefix, or --from and --to")
+	case !r.ranged() && r.batches:
+		return errors.New("--batches is only for a range: give --prefix, --from and --to, or --all")
 	case !r.ranged():
 		return nil
 	case len(keys) > 0:
@@ -61,13 +65,19 @@ func kvRemove(con *command.Console, f *kvFlags) *cobra.Command {
 
 On a transactional cluster, all keys are removed in one transaction. A range then also requires
 --txn, and may hold at most ` + transaction.Limits("keys") + `. Keys that other transactions add in the
-meantime are not removed.`,
+meantime are not removed.
+
+With --batches, the range may have any size. It is removed in ascending order, in many small
+transactions, so readers can see it partly removed. There is then no timeout unless you set one,
+which limits the whole command. After an interruption, the same command removes the rest.
+--print-commit prints the timestamp of the last batch. A range of raw keys needs no batches.`,
 	}
 	r := &removalFlags{prefix: prefixFlag(c), given: c.Flags().Changed}
 	c.Flags().StringVar(&r.from, "from", "", "first key of the range")
 	c.Flags().StringVar(&r.to, "to", "", "end of the range (exclusive)")
 	c.Flags().BoolVar(&r.all, "all", false, "remove all keys, or all keys from --from or up to --to")
 	c.Flags().BoolVar(&r.yes, "yes", false, "confirm the removal of a range")
+	c.Flags().BoolVar(&r.batches, "batches", false, "remove a range of any size, in several transactions")
 	f.addPrintCommit(c)
 	c.Args = func(_ *cobra.Command, args []string) error { return r.check(args) }
 	c.RunE = func(_ *cobra.Command, args []string) error {
@@ -82,9 +92,14 @@ meantime are not removed.`,
 		if err != nil {
 			return err
 		}
+		if r.batches {
+			f.WaitLong(c, command.NoTimeLimit)
+		}
 		askedForTxn := f.txn
 		return f.withPrefix(con, *r.prefix, func(ctx context.Context, c *client.Client) error {
 			switch {
+			case f.txn && r.batches:
+				return removeInBatches(ctx, con, c, f, from, to)
 			case f.txn && r.ranged() && !askedForTxn:
 				return command.Advise(command.NotMet("this cluster is transactional, and removes a range only on request, as one transaction"), "add --txn")
 			case f.txn && r.ranged():
@@ -103,17 +118,73 @@ meantime are not removed.`,
 
 // removeRange removes the keys in [from, to) that the transaction sees.
 func removeRange(ctx context.Context, t *transaction.Attempt, from, to []byte) error {
-	var keys [][]byte
-	size := 0
-	for p, err := range t.Tx.Range(ctx, client.Scan{From: from, To: to, KeyOnly: true}) {
-		if err != nil {
+	keys, next, err := firstKeys(ctx, t.Tx, from, to, transaction.MaxKeys, transaction.MaxBytes)
+	if err != nil {
+		return err
+	}
+	if next != nil {
+		tooMany := command.NotMet("nothing was removed: one transaction removes at most " + transaction.Limits("keys"))
+		return command.Advise(tooMany, "--batches to use several transactions, or remove the range in parts, the first with --to "+command.ShellWord(next))
+	}
+	return t.Remove(keys...)
+}
+
+// A batch is far smaller than the largest transaction, so that it holds its locks briefly, and is
+// cheap to repeat after a conflict.
+const (
+	removalBatchKeys  = 4096
+	removalBatchBytes = 1 << 20
+)
+
+// removeInBatches removes the keys in [from, to) in ascending order, with one transaction for each
+// batch. Unlike a range deletion, that keeps their history for watches and chains of backups.
+func removeInBatches(ctx context.Context, con *command.Console, c *client.Client, f *kvFlags, from, to []byte) error {
+	progress := con.StartProgress(&f.Format)
+	defer progress.Stop()
+
+	var removed, size uint64
+	for {
+		var keys [][]byte
+		var next []byte
+		at, err := f.runner(c).Run(ctx, func(t *transaction.Attempt) (err error) {
+			if keys, next, err = firstKeys(ctx, t.Tx, from, to, removalBatchKeys, removalBatchBytes); err != nil {
+				return err
+			}
+			return t.Remove(keys...)
+		})
+		if err != nil && removed == 0 {
+			return err
+		} else if err != nil {
+			progress.Notef("stopped after removing %s; the same command removes the rest", command.Count(int(removed), "key"))
+			return fmt.Errorf("the next batch: %w", err)
+		}
+
+		if next == nil {
+			progress.EndStep(func() { err = printCommit(con, f, at) })
 			return err
 		}
-		if size += len(p.Key); len(keys) == transaction.MaxKeys || size > transaction.MaxBytes {
-			tooMany := command.NotMet("nothing was removed: one transaction removes at most " + transaction.Limits("keys"))
-			return command.Advise(tooMany, "remove the range in parts, the first with --to "+command.ShellWord(p.Key))
+
+		for _, key := range keys {
+			removed++
+			size += uint64(len(key))
+		}
+		progress.Set("removing", removed, size, 0)
+		from = next
+	}
+}
+
+// firstKeys returns the first keys in [from, to) that fit the limits, and the key after them, or nil.
+func firstKeys(ctx context.Context, tx *client.Tx, from, to []byte, maxKeys, maxBytes int) (keys [][]byte, next []byte, _ error) {
+	size := 0
+	for p, err := range tx.Range(ctx, client.Scan{From: from, To: to, KeyOnly: true, Limit: maxKeys + 1}) {
+		if err != nil {
+			return nil, nil, err
+		}
+		size += len(p.Key)
+		if len(keys) == maxKeys || size > maxBytes {
+			return keys, p.Key, nil
 		}
 		keys = append(keys, p.Key)
 	}
-	return t.Remove(keys...)
+	return keys, nil, nil
 }

@@ -238,7 +238,7 @@ func TestARangeBeyondTheLimitIsRemovedInParts(t *testing.T) {
 	removal := &transaction.Attempt{Tx: tx}
 	err = removeRange(t.Context(), removal, nil, nil)
 	require.Equal(t, command.ExitPrecondition, command.ExitCode(err))
-	require.Contains(t, command.Describe(err, "flotilla kv rm"), "the first with --to k100000")
+	require.Regexp(t, "--batches .* the first with --to k100000", command.Describe(err, "flotilla kv rm"))
 	require.NoError(t, removeRange(t.Context(), removal, nil, []byte("k100000")))
 }
 
