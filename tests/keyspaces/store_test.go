@@ -81,6 +81,11 @@ func (c openStores) hasRawRow(store int, key []byte) bool {
 	return found
 }
 
+func (c openStores) leads(store int, key []byte) bool {
+	p, found := c.Store(store).Store().Progress(c.contextOf(store, key).RegionId)
+	return found && p.Leader.GetStoreId() == c.Store(store).StoreID()
+}
+
 func rawKeyOf(id uint32, key string) []byte { return append(keyspace.Raw.Prefix(id), key...) }
 
 // probedListener counts the health checks that a store has answered.
@@ -159,6 +164,26 @@ func TestStoreThatMissedTheFirstKeyspace(t *testing.T) {
 		response, _ := store.RawGet(t.Context(), get)
 		return string(response.GetValue()) == "v"
 	})
+
+	// It also misses a later keyspace, and leads its regions. The followers then serve the reads.
+	require.NoError(t, c.KillStore(ctx, 2))
+	kv := c.use("later")
+	require.NoError(t, kv.Put(ctx, []byte("k"), []byte("raw")))
+	cut.Store(c.Endpoint())
+	require.NoError(t, c.StartStore(ctx, 2))
+	c.await("the store leads the keyspace", func() bool {
+		for i := range 2 {
+			c.Store(i).Store().TransferLeaders(ctx, c.Store(1-i).StoreID())
+		}
+		return c.leads(2, keyspace.Raw.Prefix(2))
+	})
+
+	sum, err := kv.Checksum(ctx, nil, nil)
+	require.NoError(t, err)
+	require.EqualValues(t, 1, sum.Pairs)
+	pairs, err := kv.Scan(ctx, client.Scan{Limit: 2})
+	require.NoError(t, err)
+	require.Len(t, pairs, 1)
 }
 
 func TestStoreSplitsRawKeyspacesAtEncodedKeys(t *testing.T) {

@@ -66,3 +66,13 @@ func TestARequestEndsWithTheKeyspaceThatItNames(t *testing.T) {
 	require.ErrorContains(t, decideFor(c, Request{Op: Put, All: true, Keyspace: 3}, keys), "has been dropped")
 	require.NoError(t, decideFor(c, Request{Op: Resolve, All: true, Keyspace: 3}, keys))
 }
+
+func TestAWatchOfAMissedKeyspaceContinuesElsewhere(t *testing.T) {
+	c := catalogOf(0)
+	c.Access.Enabled = true
+	s, who := newStore(c), keyspace.Caller{User: "shop"}
+
+	named := s.Watch(who, Request{Mode: keyspace.Raw, V2: true, Keyspace: 1})
+	require.Equal(t, errBehind, named.AdmitRanges(t.Context(), []keyspace.Range{keyspace.Raw.Range(1)}))
+	require.Equal(t, errBehind, s.Watch(who, Request{Mode: keyspace.Txn, All: true}).AdmitRegion(s.o.Region(1)))
+}
