@@ -147,6 +147,9 @@ func (i *installer) clearRange(ctx context.Context, r engine.Range) error {
 			return err
 		}
 		to, some, err := i.clearStep(engine.Range{CF: r.CF, From: from, To: r.To})
+		if i.tables == nil && errors.As(err, new(*engine.Corrupt)) {
+			to, err = r.To, nil // the engine may be able to delete rows that it cannot read
+		}
 		if err != nil || !some && i.tables != nil {
 			return err
 		}

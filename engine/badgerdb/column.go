@@ -1,6 +1,7 @@
 package badgerdb
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"github.com/flotillakv/flotilla/engine"
@@ -21,6 +22,13 @@ var (
 
 func appendKey(buf []byte, cf engine.CF, key []byte) []byte {
 	return append(append(buf, byte(cf)), key...)
+}
+
+// familyEnd returns a stored key of a family that follows the longest key there can be.
+func familyEnd(family byte) []byte {
+	key := bytes.Repeat([]byte{0xff}, 1+mostKeyBytes+1)
+	key[0] = family
+	return key
 }
 
 // appendPieceKey makes the key of a piece out of that of its value.

@@ -145,7 +145,7 @@ func (e *Engine) dropDead(ctx context.Context, prefixes [][]byte) error {
 func (e *Engine) checkDropInput(prefixes [][]byte) error {
 	_, edges, top := e.planDrop(prefixes)
 	for _, t := range append(edges, top...) {
-		if err := e.checkTable(t.ID, nil, nil); err != nil {
+		if err := e.checkTable(t.ID); err != nil {
 			return err
 		}
 	}

@@ -168,7 +168,7 @@ func (e *Engine) DeleteRange(cf engine.CF, from, to []byte) (uint64, error) {
 	id := e.emptied.begin(cf, from, to)
 	e.writing.Unlock()
 
-	seq, err := engine.DeleteByKey(e, cf, from, to)
+	seq, err := e.deleteRows(cf, from, to, before)
 
 	e.writing.Lock()
 	defer e.writing.Unlock()

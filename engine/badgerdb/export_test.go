@@ -244,3 +244,20 @@ func (e *Engine) CollectorHasRested() bool {
 	defer e.collector.running.Unlock()
 	return !e.collector.notBefore.IsZero()
 }
+
+// Scrub runs one pass of the scrubber without pauses, and returns the bytes that it would pause for.
+func (e *Engine) Scrub() (paced int64, err error) {
+	err = e.scrubOnce(func(bytes int64) error {
+		paced += bytes
+		return nil
+	})
+	return paced, err
+}
+
+// Unverified returns how many tables from before the start have not been verified.
+func (e *Engine) Unverified() (tables int) {
+	for _, level := range e.suspects.current().unverified {
+		tables += len(level)
+	}
+	return tables
+}

@@ -17,7 +17,7 @@ import (
 // the end of a compaction and that check, its input stays unchecked.
 type inputs struct {
 	mu      sync.Mutex
-	check   func(table uint64, from, to []byte) error
+	check   func(table uint64) error
 	db      *badger.DB // nil until the engine is open
 	running map[int]bool
 	damage  error // the first error of a check
@@ -27,7 +27,7 @@ type inputs struct {
 	pinned []badger.TableInfo
 }
 
-func (in *inputs) begin(db *badger.DB, check func(table uint64, from, to []byte) error) {
+func (in *inputs) begin(db *badger.DB, check func(table uint64) error) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.check, in.db, in.running = check, db, map[int]bool{}
@@ -106,7 +106,7 @@ func (in *inputs) replace(pin *badger.Iterator) error {
 	}
 	for _, t := range in.pinned {
 		if !present[t.ID] && in.damage == nil {
-			in.damage = in.check(t.ID, nil, nil)
+			in.damage = in.check(t.ID)
 		}
 	}
 	if pin != in.pin {

@@ -19,6 +19,7 @@ type iterator struct {
 	pace     engine.Pace
 	buf      []byte // the key sought
 	row      row
+	guard    iteratorGuard
 	deleted  int  // rows passed since the last live one
 	older    int  // versions of row passed
 	valid    bool // the iterator is positioned at row
@@ -64,8 +65,8 @@ func bounds(buf []byte, cf engine.CF, o engine.IterOptions) (lower, upper []byte
 		return lower, appendKey(lower[len(lower):], cf, o.Upper)
 	case o.Reverse:
 		// Badger gives up when a reverse seek hits a key of the next family, so the end must be
-		// inside: after the longest key there can be.
-		return lower, appendKey(nil, cf, bytes.Repeat([]byte{0xff}, mostKeyBytes+1))
+		// inside.
+		return lower, familyEnd(byte(cf))
 	default:
 		return lower, appendKey(lower[len(lower):], cf+1, nil)
 	}
@@ -111,6 +112,11 @@ func (it *iterator) Next() bool {
 func (it *iterator) seek(stored []byte) bool {
 	it.valid = false
 	it.row.key, it.deleted = it.row.key[:0], 0
+	it.guard = iteratorGuard{origin: stored}
+	if !it.reach(stored) {
+		return false
+	}
+
 	defer notePanic(&it.err)
 	it.it.Seek(stored)
 	return it.find()
@@ -121,10 +127,15 @@ func (it *iterator) seekBefore() bool { return it.seek(it.opts.Upper) }
 
 // find moves to the next live row, from the position of Badger's iterator.
 func (it *iterator) find() bool {
+	end := it.opts.Upper
 	if it.opts.Reverse {
-		it.valid = it.findBackward()
+		it.valid, end = it.findBackward(), it.opts.Lower
 	} else {
 		it.valid = it.findForward()
+	}
+
+	if !it.valid && it.err == nil { // damage looks like the end
+		it.reach(end)
 	}
 	return it.valid
 }
@@ -135,7 +146,11 @@ func (it *iterator) findForward() bool {
 	for it.it.Valid() {
 		item := it.it.Item()
 		key := item.Key()
-		if bytes.Compare(key, it.opts.Upper) >= 0 || it.stopped() {
+		if bytes.Compare(key, it.opts.Upper) >= 0 || it.stopped() || !it.reach(key) {
+			return false
+		}
+		if it.snapshot.unguarded && bytes.Compare(key, it.opts.Lower) < 0 { // it must not be deleted
+			it.err = corrupt(it.opts.Lower, "a key is out of order")
 			return false
 		}
 		if bytes.Equal(key, it.row.key) {
@@ -167,8 +182,7 @@ func (it *iterator) passOlder() {
 		it.it.Next()
 		return
 	}
-	it.buf = append(append(it.buf[:0], it.row.key...), 0)
-	it.it.Seek(it.buf)
+	it.it.Seek(append(it.row.key, 0))
 }
 
 // findBackward meets the versions of a key from the oldest on. The last one that the view
@@ -192,7 +206,7 @@ func (it *iterator) findBackward() bool {
 				key = item.Key()
 			}
 		}
-		if bytes.Compare(key, it.opts.Lower) < 0 || it.stopped() {
+		if bytes.Compare(key, it.opts.Lower) < 0 || it.stopped() || !it.reach(key) {
 			return false
 		}
 		if item.Version() > it.snapshot.view.seq || bytes.Compare(key, it.opts.Upper) >= 0 {

@@ -28,6 +28,8 @@ type Engine struct {
 	audit  audit
 	inputs inputs
 
+	suspects suspects
+
 	// steering is held, by sending to it, during DropPrefix and Flatten, which stop and restart
 	// Badger's compactors. It is taken before writing.
 	steering  chan struct{}
@@ -105,6 +107,9 @@ func Open(dir string, o Options) (engine.Engine, error) {
 }
 
 func (e *Engine) open() (err error) {
+	if err := checkVersion(linkedBadger(), testLinkedLog, e.opts.Logger); err != nil {
+		return err
+	}
 	if err := refuseForeign(e.dir); err != nil {
 		return err
 	}
@@ -145,9 +150,14 @@ func (e *Engine) open() (err error) {
 		return err
 	}
 	e.memtable.size = e.opts.memtableSize(e.blobs != nil)
-	if e.db, err = openBadger(e.opts.badger(e.dir, e.memtable.size, log)); err != nil {
+	options := e.opts.badger(e.dir, e.memtable.size, log)
+	if err := e.verifyEnds(options); err != nil {
 		return openError(e.dir, err)
 	}
+	if e.db, err = openBadger(options); err != nil {
+		return openError(e.dir, err)
+	}
+	e.suspects.begin(e.db.Tables())
 	e.audit.begin(e.db.Tables)
 	e.inputs.begin(e.db, e.checkTable)
 	e.opened.Store(true)
@@ -172,6 +182,7 @@ func (e *Engine) open() (err error) {
 		}
 		e.watched.Go(e.watch)
 		e.watched.Go(e.reclaim)
+		e.watched.Go(e.scrub)
 		if e.blobs != nil {
 			e.watched.Go(e.collect)
 		}

@@ -22,6 +22,9 @@ type Options struct {
 	// read through the page cache.
 	CacheBytes int64
 
+	// ScrubBytesPerSec limits how fast the tables are verified in the background; 0 is 8 MiB.
+	ScrubBytesPerSec int64
+
 	// ReadOnly opens an engine that was closed cleanly, for reading. A failed read does not
 	// fail the engine.
 	ReadOnly bool
@@ -48,6 +51,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.MemtableBytes == 0 {
 		o.MemtableBytes = defaultMemtableBytes
+	}
+	if o.ScrubBytesPerSec <= 0 {
+		o.ScrubBytesPerSec = defaultScrubBytesPerSec
 	}
 	if o.values == nil {
 		o.values = vfs.Default

@@ -89,16 +89,19 @@ func (e *Engine) countPieces(key []byte, seq uint64) (count int, err error) {
 	return count, err
 }
 
-// findLongValues reports whether any family has pieces.
-func (e *Engine) findLongValues() bool {
+// findLongValues reports whether any family has pieces, or damage keeps it from knowing.
+func (e *Engine) findLongValues() (found bool) {
+	var damage error
+	defer func() { found = found || damage != nil }()
+	defer notePanic(&damage)
+
 	txn := e.db.NewTransactionAt(e.last.Load(), false)
 	for _, cf := range engine.CFs {
 		prefix := []byte{pieceSpace | byte(cf)}
 		it := txn.NewIterator(badger.IteratorOptions{Prefix: prefix})
+		defer it.Close()
 		it.Seek(prefix)
-		found := it.Valid()
-		it.Close()
-		if found {
+		if it.Valid() {
 			return true
 		}
 	}

@@ -2,6 +2,7 @@ package badgerdb
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 
 	"github.com/flotillakv/flotilla/engine"
@@ -16,7 +17,7 @@ const newestRows = math.MaxUint64 - 1
 func (e *Engine) firstLive(cf engine.CF, o engine.IterOptions) (key []byte, found bool, err error) {
 	o.KeyOnly, o.Stop = true, e.stopped
 	it := (&snapshot{engine: e, view: &view{seq: newestRows, engine: e}}).Iterator(cf, o)
-	defer func() { _ = it.Close() }() // Err has reported any failure
+	defer func() { err = cmp.Or(err, it.Close()) }()
 	found = it.First()
 	return bytes.Clone(it.Key()), found, it.Err()
 }
@@ -43,10 +44,11 @@ func (e *Engine) learnRun(cf engine.CF, first, last []byte) (run engine.Range, o
 	}
 
 	// Rows may have been put behind the iterations. From now on every put shrinks the range.
+	// Later scans skip the range, so it must not merely look empty because of damage.
 	e.writing.Lock()
 	id := e.emptied.begin(cf, run.From, run.To)
 	e.writing.Unlock()
-	_, found, err = e.firstLive(cf, engine.IterOptions{Lower: run.From, Upper: run.To})
+	_, found, err = e.firstLive(cf, engine.IterOptions{Lower: run.From, Upper: run.To, Verify: true})
 
 	e.writing.Lock()
 	defer e.writing.Unlock()

@@ -13,6 +13,8 @@ type snapshot struct {
 	engine *Engine
 	view   *view
 	closed atomic.Bool
+
+	unguarded bool // see deleteRows
 }
 
 // Snapshot implements engine.Engine.
@@ -38,7 +40,16 @@ func (s *snapshot) Get(cf engine.CF, key []byte) ([]byte, bool, error) {
 	if err := s.check(cf); err != nil {
 		return nil, false, err
 	}
-	value, err := s.view.get(appendKey(make([]byte, 0, 1+len(key)), cf, key))
+
+	stored := appendKey(make([]byte, 0, 1+len(key)), cf, key)
+	if err := s.engine.guard(span{stored, stored}); err != nil {
+		return nil, false, err
+	}
+	value, err := s.view.get(stored)
+	if err := s.engine.guardCompactions(); err != nil {
+		return nil, false, err
+	}
+
 	if err == badger.ErrKeyNotFound {
 		return nil, false, nil
 	} else if err != nil {

@@ -36,6 +36,7 @@ import (
 type tableFile struct {
 	*os.File
 	size    int64
+	index   *fb.TableIndex
 	cleared *cleared
 	buffers *tableBuffers
 }
@@ -47,10 +48,19 @@ var tableBufferPool = sync.Pool{New: func() any { return new(tableBuffers) }}
 // readAtOnce is how many bytes of blocks are read with one call.
 const readAtOnce = 256 << 10
 
-// checkTable returns *engine.Corrupt if damage may hide rows or tombstones of a table from an
-// iteration over the stored keys in [from, to). Nil bounds are open. A table that was deleted
-// meanwhile has no damage.
-func (e *Engine) checkTable(id uint64, from, to []byte) error {
+// blockRange is the blocks of a table from first to last, both included.
+type blockRange struct{ first, last int }
+
+var allBlocks = blockRange{0, math.MaxInt}
+
+// checkTable returns *engine.Corrupt if damage may hide rows or tombstones of a table.
+func (e *Engine) checkTable(id uint64) error {
+	return e.withTable(id, func(t tableFile) error { return t.check(allBlocks) })
+}
+
+// withTable opens a table, verifies its index, and calls check. A table that was deleted meanwhile
+// has no damage.
+func (e *Engine) withTable(id uint64, check func(tableFile) error) error {
 	file, err := os.Open(table.NewFilename(id, e.dir))
 	if os.IsNotExist(err) {
 		return nil
@@ -64,7 +74,11 @@ func (e *Engine) checkTable(id uint64, from, to []byte) error {
 	}
 	t := tableFile{File: file, size: info.Size(), cleared: &e.cleared, buffers: tableBufferPool.Get().(*tableBuffers)}
 	defer tableBufferPool.Put(t.buffers)
-	if err = t.check(from, to); err == nil {
+
+	if t.index, err = t.readIndex(); err == nil {
+		err = check(t)
+	}
+	if err == nil {
 		return nil
 	}
 	if info, statErr := file.Stat(); statErr == nil && info.Size() == 0 { // Badger truncates before it removes
@@ -73,43 +87,79 @@ func (e *Engine) checkTable(id uint64, from, to []byte) error {
 	return err
 }
 
-func (t tableFile) check(from, to []byte) error {
-	index, err := t.readIndex()
-	if err != nil {
-		return err
-	}
+// blocksOf returns the blocks that an iteration over the stored keys in [from, to) depends on, in
+// either direction. There is always at least one. Nil bounds are open.
+func (t tableFile) blocksOf(from, to []byte) blockRange {
 	var b fb.BlockOffset
 	firstAfter := func(key []byte) int {
-		key = y.KeyWithTs(key, math.MaxUint64)
-		return sort.Search(index.OffsetsLength(), func(i int) bool {
-			index.Offsets(&b, i)
+		return sort.Search(t.index.OffsetsLength(), func(i int) bool {
+			t.index.Offsets(&b, i)
 			return y.CompareKeys(b.KeyBytes(), key) > 0
 		})
 	}
-	first, last := 0, index.OffsetsLength()-1
+
+	blocks := allBlocks
 	if from != nil {
-		first = max(first, firstAfter(from)-1)
+		blocks.first = max(0, firstAfter(y.KeyWithTs(from, math.MaxUint64))-1)
 	}
 	if to != nil {
-		last = min(last, firstAfter(to)) // an iteration learns of its end in that block
+		blocks.last = firstAfter(y.KeyWithTs(to, 0)) // an iteration learns of its end in that block
 	}
-	index.Offsets(&b, last)
+	return blocks
+}
+
+// keysOf is the inverse of blocksOf: it returns the keys whose reads depend on some blocks. At the
+// ends of the table, these reach as far as widest.
+func (t tableFile) keysOf(blocks blockRange, widest span) span {
+	keys := widest
+	if blocks.first > 0 {
+		keys.first = bytes.Clone(firstKey(t.index, blocks.first-1))
+	}
+	if blocks.last < t.lastBlock() {
+		keys.last = bytes.Clone(firstKey(t.index, blocks.last+1))
+	}
+	return keys
+}
+
+func (t tableFile) lastBlock() int { return t.index.OffsetsLength() - 1 }
+
+func (t tableFile) check(blocks blockRange) error {
+	_, err := t.damagedRuns(blocks)
+	return err
+}
+
+// damagedRuns returns the runs of blocks whose damage may hide rows or tombstones, together with
+// *engine.Corrupt if there are any.
+func (t tableFile) damagedRuns(blocks blockRange) (runs []blockRange, err error) {
+	var b fb.BlockOffset
+	last := min(blocks.last, t.lastBlock())
+	t.index.Offsets(&b, last)
 	end := int64(b.Offset()) + int64(b.Len())
+
 	var read []byte // the blocks from the current one on
-	for i := first; i <= last; i++ {
-		index.Offsets(&b, i)
+	for i := blocks.first; i <= last; i++ {
+		t.index.Offsets(&b, i)
 		at, n := int64(b.Offset()), int64(b.Len())
 		if int64(len(read)) < n {
 			if read, err = t.read(&t.buffers.blocks, at, max(n, min(readAtOnce, end-at))); err != nil {
-				return err
+				return nil, err
 			}
 		}
-		if !hidesNothing(read[:n]) && !t.isCleared(index, i, read[:n]) {
-			return t.corrupt("the checksum of a block does not match")
+
+		switch {
+		case hidesNothing(read[:n]) || t.isCleared(t.index, i, read[:n]):
+		case len(runs) > 0 && runs[len(runs)-1].last == i-1:
+			runs[len(runs)-1].last = i
+		default:
+			runs = append(runs, blockRange{i, i})
 		}
 		read = read[n:]
 	}
-	return nil
+
+	if len(runs) > 0 {
+		return runs, t.corrupt("the checksum of a block does not match")
+	}
+	return nil, nil
 }
 
 // isCleared reports whether a damaged block lies in a range whose rows have all been deleted since.
@@ -215,7 +265,7 @@ func cutChecksum(data []byte) (rest []byte, sum uint32, ok bool) {
 // stays where it is, and every read of it fails, also after a compaction has copied it.
 func hidesNothing(block []byte) bool {
 	data, sum, ok := cutChecksum(block)
-	if !ok {
+	if !ok || len(data) == 0 {
 		return false
 	}
 	mismatch := crc32.Checksum(data, castagnoli) ^ sum
