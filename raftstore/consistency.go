@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/worker"
 )
 
@@ -39,6 +40,7 @@ type consistencyOptions struct {
 	cycle  time.Duration // Config.ConsistencyCheckCycle
 	pacer  *env.Pacer    // of hashing
 	router *router
+	damage func() []engine.Range // Options.DamagedRanges
 	send   func([]*raft_serverpb.RaftMessage)
 
 	origin time.Time            // when the store was opened
@@ -58,12 +60,22 @@ type consistencyChecker struct {
 	hashes *loop.Worker[apply.Hashing]
 
 	began   time.Duration // start of the last periodic check; owned by the ticker
+	polled  time.Duration // when damage was last called; owned by the ticker
 	leaders int           // recent number of leaders here; owned by the ticker
 	current atomic.Uint64 // the region whose check is under way; 0: none
 
 	mu       sync.Mutex
-	suspects map[uint64]time.Duration // by region: when damage last triggered a check
-	wanted   []uint64                 // regions to check out of turn
+	suspects map[uint64]suspicion // by region: when damage last triggered a check
+	wanted   []uint64             // regions to check out of turn
+}
+
+// suspicion is a check that damage has triggered. Another leader or epoch cancels that check, so
+// the next one need not wait for suspectPause.
+type suspicion struct {
+	at     time.Duration
+	term   uint64
+	leader uint64
+	epoch  region.Epoch
 }
 
 func newConsistencyChecker(o consistencyOptions) *consistencyChecker {
@@ -78,6 +90,11 @@ func (s *Store) CheckConsistency(id uint64) { s.consistency.want(id) }
 // tick starts the checks that are due. Only the ticker calls it.
 func (c *consistencyChecker) tick() {
 	now := c.now()
+	if c.damage != nil && now-c.polled >= time.Second {
+		c.polled = now
+		c.suspectRanges(c.damage())
+	}
+
 	if id := c.nextWanted(); id != 0 {
 		c.router.send(id, peer.CheckConsistency{})
 	}
@@ -162,7 +179,7 @@ func (c *consistencyChecker) suspect(id uint64, err error) (damaged bool) {
 		return false
 	}
 	m := c.router.find(id)
-	if m == nil || !c.note(id, c.now()) {
+	if m == nil || !c.note(m, c.now()) {
 		return true
 	}
 	c.logger.Error("a replica has a row that cannot be read; requesting a consistency check", "region", id, "err", err)
@@ -179,26 +196,51 @@ func (c *consistencyChecker) suspect(id uint64, err error) (damaged bool) {
 	return true
 }
 
+// suspectRanges requests a check of each region in which the engine has found damage, so that a
+// replica is replaced even if no client reads it.
+func (c *consistencyChecker) suspectRanges(damaged []engine.Range) {
+	if len(damaged) == 0 {
+		return
+	}
+
+	for m := range c.router.all() {
+		of := m.published.View().Region
+		if len(of.GetPeers()) == 0 { // it has no range before its first snapshot
+			continue
+		}
+		for _, r := range damaged {
+			if r.CF != engine.Local && (r.Contains(of.StartKey) || region.Contains(of, r.From)) {
+				c.suspect(m.region, &engine.Corrupt{Where: "family " + r.CF.String(), What: "a table is damaged"})
+				break
+			}
+		}
+	}
+}
+
 // onHashReport delivers another replica's hash to the peer. A report with index 0 requests a check.
 func (c *consistencyChecker) onHashReport(to *member, m *raft_serverpb.RaftMessage) {
 	if m.ExtraMsg.Index != 0 {
 		to.deliver(&peer.HashReport{Peer: m.FromPeer.Id, Index: m.ExtraMsg.Index, Hash: m.ExtraCtx}, true)
-	} else if c.note(to.region, c.now()) {
+	} else if c.note(to, c.now()) {
 		c.want(to.region)
 	}
 }
 
 // note records damage in a region, and reports whether it is the first within suspectPause.
-func (c *consistencyChecker) note(id uint64, now time.Duration) bool {
+func (c *consistencyChecker) note(m *member, now time.Duration) bool {
+	v := m.published.View()
+	s := suspicion{at: now, term: v.Term, leader: v.Leader.GetId(), epoch: region.EpochOf(v.Region)}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if seen, ok := c.suspects[id]; ok && now-seen < suspectPause {
+	seen, ok := c.suspects[m.region]
+	if ok && now-seen.at < suspectPause && seen.term == s.term && seen.leader == s.leader && seen.epoch == s.epoch {
 		return false
 	}
 	if len(c.suspects) >= maxSuspects || c.suspects == nil {
-		c.suspects = map[uint64]time.Duration{}
+		c.suspects = map[uint64]suspicion{}
 	}
-	c.suspects[id] = now
+	c.suspects[m.region] = s
 	return true
 }
 

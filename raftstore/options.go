@@ -57,6 +57,10 @@ type Options struct {
 	// before the write is answered.
 	Follow Follow
 
+	// DamagedRanges, if set, returns the ranges in which the engine has found damage. The store
+	// calls it once a second, and has the replicas there checked. It must not block.
+	DamagedRanges func() []engine.Range
+
 	// AlignSplitKey moves the key of a transaction's row back to where all rows of its
 	// user key begin; nil: every row may begin a region.
 	AlignSplitKey func(key []byte) []byte

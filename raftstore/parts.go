@@ -104,7 +104,7 @@ func (s *Store) newLogWriter() *logwriter.Writer[afterSync] {
 func (s *Store) consistencyOptions() consistencyOptions {
 	return consistencyOptions{
 		cycle: s.config.ConsistencyCheckCycle.Std(), pacer: s.newPacer(int64(s.config.ConsistencyCheckBytes)),
-		router: &s.router, send: s.sendAll, origin: s.origin, now: s.now,
+		router: &s.router, send: s.sendAll, origin: s.origin, now: s.now, damage: s.options.DamagedRanges,
 		logger: s.logger, verdicts: s.metrics.checked[:], finished: &s.counters.checks,
 	}
 }

@@ -154,6 +154,11 @@ func (it *countedIterator) Value() ([]byte, error) {
 	return value, it.of.unreadable(err)
 }
 
+func (it *countedIterator) ValueLen() (int, error) {
+	n, err := it.Iterator.ValueLen()
+	return n, it.of.unreadable(err)
+}
+
 func (it *countedIterator) Err() error { return it.of.unreadable(it.Iterator.Err()) }
 
 func (it *countedIterator) Close() error {

@@ -82,6 +82,9 @@ type StorageConfig struct {
 	// ReserveSpace is the disk space that the store keeps free. With less free space it rejects
 	// writes and still serves reads. 0 disables the check, so that a full disk stops the store.
 	ReserveSpace quantity.Size `toml:"reserve-space"`
+	// ScrubBytes limits the bytes per second at which a store on Badger verifies its tables in the
+	// background. A higher rate finds damage sooner. 0 means 8 MiB.
+	ScrubBytes quantity.Size `toml:"scrub-max-bytes-per-sec"`
 }
 
 // PDConfig says where the scheduler is.
@@ -118,7 +121,7 @@ func DefaultConfig() Config {
 			SnapReceive:   defaultSnaps,
 			SnapRate:      100 << 20,
 		},
-		Storage:   StorageConfig{DataDir: "flotilla-store", ReserveSpace: 512 << 20},
+		Storage:   StorageConfig{DataDir: "flotilla-store", ReserveSpace: 512 << 20, ScrubBytes: 8 << 20},
 		PD:        PDConfig{Endpoints: []string{"127.0.0.1:2379"}},
 		RaftStore: defaultRaftStore(),
 		Regions:   defaultRegions(),

@@ -57,6 +57,7 @@ func openEngine(fs vfs.FS, dir string, c *StorageConfig, log *slog.Logger, fatal
 		}
 		return badgerdb.Open(dir, badgerdb.Options{
 			Logger: log, MemtableBytes: int64(c.MemtableSize), CacheBytes: int64(c.CacheSize), OnFatal: fatal,
+			ScrubBytesPerSec: int64(c.ScrubBytes),
 		})
 	case Pebble:
 		return pebbledb.Open(dir, pebbledb.Options{
@@ -65,6 +66,15 @@ func openEngine(fs vfs.FS, dir string, c *StorageConfig, log *slog.Logger, fatal
 		})
 	}
 	return nil, errors.Errorf("engine %q is not known", c.Engine)
+}
+
+// damagedRanges returns the function that lists an engine's known damage, or nil. pebble keeps no
+// such list, because it verifies every block that it reads.
+func damagedRanges(e engine.Engine) func() []engine.Range {
+	if b, ok := e.(*badgerdb.Engine); ok {
+		return b.DamagedRanges
+	}
+	return nil
 }
 
 // pebbleFiles returns how many files pebble may keep open: the quarter of the process's

@@ -297,6 +297,8 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		AlignSplitKey: mvcc.AlignSplitKey,
 		AdmitSplit:    n.kind.AdmitSplit,
 		Metered:       n.catalog.Metered,
+
+		DamagedRanges: damagedRanges(n.engine),
 	})
 	var corrupt *recovery.Corrupt
 	if errors.As(err, &corrupt) {

@@ -7,6 +7,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/engine/badgerdb"
 	"github.com/flotillakv/flotilla/kv/internal/enginemetrics"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 )
@@ -44,6 +45,8 @@ func (n *Node) openStorage() (err error) {
 func isDamage(err error) bool {
 	switch {
 	case err == nil, errors.As(err, new(*engine.Locked)), errors.As(err, new(*engine.Foreign)):
+		return false
+	case errors.Is(err, badgerdb.ErrIncompatible):
 		return false
 	case errors.Is(err, os.ErrNotExist):
 		return true

@@ -87,6 +87,8 @@ var storeLimits = map[string]limits{
 	"storage.cache-size":    {least: "'0B'", most: "'1TiB'", bad: bad("'-1B'", "'1025GiB'")},
 	"storage.reserve-space": sizesFrom0,
 
+	"storage.scrub-max-bytes-per-sec": sizesFrom0,
+
 	"pd.endpoints": {least: "['127.0.0.1:2379']", most: "['127.0.0.1:2379', 'b:65535']", bad: bad("[]", "['nowhere']", "'127.0.0.1:2379'")},
 
 	"raftstore.raft-base-tick-interval":             {least: "'96ms'", most: "'3s'", bad: bad("'999µs'", "'95ms'", "'3.001s'", "'10.001s'"), alone: true},
