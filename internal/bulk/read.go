@@ -53,6 +53,8 @@ func (c Cluster) IsEmpty(ctx context.Context, from, to []byte) (bool, error) {
 
 // scan calls visit for each row until it returns false.
 func (c Cluster) scan(ctx context.Context, at client.Timestamp, s client.Scan, visit func(Row) bool) error {
+	s.Verify = true // a copy must not lack the rows that damage hides
+
 	if !c.Transactional {
 		for p, err := range c.KV.RangeTTL(ctx, s) {
 			if err != nil || !visit(Row{p.Key, p.Value, p.Expires}) {

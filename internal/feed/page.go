@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 
+	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/feedpb"
 )
@@ -59,6 +60,15 @@ func (g *page) add(key []byte, v mvcc.Version) (added bool, err error) {
 	}
 	g.changes = w.addChange(g.changes, key, c)
 	return true, err
+}
+
+// verify fails if damage may have hidden versions from the page.
+func (g *page) verify(v *view) error {
+	to := g.to
+	if g.inKey {
+		to = mvcc.After(g.key)
+	}
+	return engine.Verify(v, engine.Write, g.from, to)
 }
 
 // finish adds the slices to the response, and advances the pass.

@@ -15,13 +15,17 @@ func rawPut(stored []byte) (*feedpb.Change, error) {
 	return &feedpb.Change{Value: value, Expires: expiry * 1000}, err
 }
 
-// scanRaw adds a reset with the next rows of a pass to the response.
+// scanRaw adds a reset with the next rows of a pass to the response. It verifies them, because
+// a reset deletes the keys that it omits.
 func (w *Watch) scanRaw(p *part, v *view) (err error) {
 	it := v.Iterator(engine.Raw, engine.IterOptions{Lower: p.pass.next, Upper: p.to})
 	defer func() { err = cmp.Or(err, it.Err(), it.Close()) }()
 	s, now := &feedpb.Slice{IsReset: true}, uint64(w.feed.o.Env.Now().UnixMilli())
 	for ok, keys := it.First(), 0; ok; ok, keys = it.Next(), keys+1 {
 		if keys == w.feed.o.Limits.PageKeys || keys > 0 && w.full() {
+			if err := engine.Verify(v, engine.Raw, p.pass.next, it.Key()); err != nil {
+				return err
+			}
 			w.addSlice(p.pass.next, it.Key(), s)
 			p.pass.next = bytes.Clone(it.Key())
 			return nil
@@ -37,6 +41,10 @@ func (w *Watch) scanRaw(p *part, v *view) (err error) {
 		if c.Expires == 0 || c.Expires > now {
 			s.Changes = w.addChange(s.Changes, it.Key(), c)
 		}
+	}
+
+	if err := cmp.Or(it.Err(), engine.Verify(v, engine.Raw, p.pass.next, p.to)); err != nil {
+		return err
 	}
 	w.addSlice(p.pass.next, p.to, s)
 	p.finishPass()

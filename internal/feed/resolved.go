@@ -105,7 +105,7 @@ func oldestInMemory(locks memlock.View, p *part) (oldest memlock.Lock) {
 }
 
 func oldestInEngine(rows engine.Snapshot, p *part) (oldest memlock.Lock, err error) {
-	it := rows.Iterator(engine.Lock, engine.IterOptions{Lower: p.from, Upper: p.to})
+	it := rows.Iterator(engine.Lock, engine.IterOptions{Lower: p.from, Upper: p.to, Verify: true})
 	defer func() { err = cmp.Or(err, it.Close()) }()
 	for ok := it.First(); ok; ok = it.Next() {
 		stored, err := it.Value()

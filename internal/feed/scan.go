@@ -104,6 +104,9 @@ func (w *Watch) scanVersions(p *part, v *view) error {
 	if next != nil {
 		g.to = next
 	}
+	if err := g.verify(v); err != nil {
+		return err
+	}
 	g.finish()
 	return nil
 }

@@ -20,6 +20,11 @@ type Scan struct {
 	Limit    int
 	Reverse  bool
 	KeyOnly  bool
+
+	// Verify makes the stores verify the checksums of all blocks that they read, so that damage
+	// which they have not found yet cannot hide keys. Set it for scans that copy data. It makes
+	// short scans on Badger much slower. Stores of earlier releases ignore it.
+	Verify bool
 }
 
 // Scan returns the pairs that s selects, in order. It is not atomic: it reads one page at
@@ -171,6 +176,7 @@ func (p *pager) bounds(r *region) (low, high []byte, ok bool) {
 func (p *pager) command(r *region, limit int) command {
 	low, high, _ := p.bounds(r) // find has checked them
 	cmd := wire.RawScan{Start: maxKey(p.from, low), End: minEnd(p.to, high), Limit: uint32(limit), Reverse: p.scan.Reverse, KeyOnly: p.scan.KeyOnly, AskTTL: p.askTTL}
+	cmd.Verify = p.scan.Verify
 	if cmd.Reverse {
 		cmd.Start, cmd.End = cmd.End, cmd.Start
 	}

@@ -141,6 +141,10 @@ func (c *Cursor) newestBackward() (found bool) {
 		c.valid = c.it.Next()
 		at, ok = c.row()
 	}
+
+	if !c.valid && c.err == nil { // a row that could not be read may be a newer version
+		c.err = c.it.Err()
+	}
 	return found
 }
 

@@ -204,6 +204,10 @@ func (r *Reader) value(key []byte, start uint64, long bool, inline []byte) ([]by
 		return nil, err
 	}
 	if !found {
+		// If damage has hidden the row, the view's error sends the client to another replica.
+		if err := engine.Verify(r.view, engine.Default, row, append(slices.Clip(row), 0)); err != nil {
+			return nil, err
+		}
 		return nil, corrupt(engine.Default, "the long value of transaction %d is missing", start)
 	}
 	own, err := decodeOwn(row, stored)

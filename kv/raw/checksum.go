@@ -19,7 +19,7 @@ type Checksum struct {
 // Range is the keys [Start, End), with the bounds of a Scan.
 type Range struct{ Start, End []byte }
 
-// Checksum returns the checksum of the unexpired rows in the ranges.
+// Checksum returns the checksum of the unexpired rows in the ranges. It verifies what it reads.
 func (kv *KV) Checksum(ctx context.Context, ref region.Ref, ranges []Range) (Checksum, error) {
 	if len(ranges) > kv.limits.BatchKeys {
 		return Checksum{}, request.Invalidf("batch of %d ranges is larger than %d", len(ranges), kv.limits.BatchKeys)
@@ -33,7 +33,7 @@ func (kv *KV) Checksum(ctx context.Context, ref region.Ref, ranges []Range) (Che
 	var c Checksum
 	table := crc64.MakeTable(crc64.ECMA)
 	for _, r := range ranges {
-		err := view.eachRow(r.Start, r.End, false, func(key, value []byte, _ uint64) (bool, error) {
+		err := view.eachRow(&Scan{Start: r.Start, End: r.End, Verify: true}, func(key, value []byte, _ uint64) (bool, error) {
 			c.Sum ^= crc64.Update(crc64.Update(0, table, key), table, value)
 			c.Rows++
 			c.Bytes += uint64(len(key) + len(value))

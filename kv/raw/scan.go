@@ -2,6 +2,7 @@ package raw
 
 import (
 	"context"
+	"slices"
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/kv/mvcc"
@@ -19,7 +20,8 @@ type Scan struct {
 	Limit      uint32
 	Reverse    bool
 	KeyOnly    bool
-	Bytes      int // if not 0, the scan ends with the row that brings its keys and values to this size
+	Bytes      int  // if not 0, the scan ends with the row that brings its keys and values to this size
+	Verify     bool // fail if damage may have hidden rows; see engine.Verify
 }
 
 // Scan returns up to Limit rows: fewer only when the region has no more, or they have reached Bytes.
@@ -83,7 +85,7 @@ func (v *View) scan(s *Scan, c *collector) error {
 		return nil
 	}
 	left, bytes := s.Limit, 0
-	return v.eachRow(s.Start, s.End, s.Reverse, func(key, value []byte, ttl uint64) (bool, error) {
+	return v.eachRow(s, func(key, value []byte, ttl uint64) (bool, error) {
 		if s.KeyOnly {
 			value = nil
 		}
@@ -96,8 +98,8 @@ func (v *View) scan(s *Scan, c *collector) error {
 // eachRow calls visit for each unexpired row between the bounds of a Scan, until visit
 // returns false. Key and value are valid only during the call. Values are always read,
 // because they hold the expiry.
-func (v *View) eachRow(start, end []byte, reverse bool, visit func(key, value []byte, ttl uint64) (more bool, err error)) error {
-	start, end = v.kv.stored(start), v.kv.stored(end)
+func (v *View) eachRow(s *Scan, visit func(key, value []byte, ttl uint64) (more bool, err error)) error {
+	start, end, reverse := v.kv.stored(s.Start), v.kv.stored(s.End), s.Reverse
 	if err := request.CheckBegin(v.snapshot.Region(), start, reverse); err != nil {
 		return v.kv.asSent(err)
 	}
@@ -109,23 +111,33 @@ func (v *View) eachRow(start, end []byte, reverse bool, visit func(key, value []
 		return nil
 	}
 	it := v.snapshot.Iterator(engine.Raw, engine.IterOptions{Lower: lower, Upper: upper, Reverse: reverse})
-	err := v.visitAll(it, visit)
+	stoppedAt, err := v.visitAll(it, visit)
+	if err == nil && s.Verify {
+		// Only the page is verified. Otherwise each page would cost as much as its region.
+		if stoppedAt != nil && reverse {
+			lower = stoppedAt
+		} else if stoppedAt != nil {
+			upper = append(slices.Clip(stoppedAt), 0)
+		}
+		err = engine.Verify(v.snapshot, engine.Raw, lower, upper)
+	}
 	if closeErr := it.Close(); err == nil {
 		err = closeErr
 	}
 	return err
 }
 
-func (v *View) visitAll(it engine.Iterator, visit func(key, value []byte, ttl uint64) (bool, error)) error {
+// visitAll returns the stored key at which visit has ended the iteration, if it has.
+func (v *View) visitAll(it engine.Iterator, visit func(key, value []byte, ttl uint64) (bool, error)) (stoppedAt []byte, _ error) {
 	var key []byte
 	for ok := it.First(); ok; ok = it.Next() {
 		stored, err := it.Value()
 		if err != nil {
-			return err
+			return nil, err
 		}
 		value, expiry, err := DecodeValue(stored)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if v.clock.expired(expiry) {
 			continue
@@ -133,13 +145,13 @@ func (v *View) visitAll(it engine.Iterator, visit func(key, value []byte, ttl ui
 		if !v.kv.encoded {
 			key = it.Key()
 		} else if key, ok = mvcc.AppendDecoded(key[:0], it.Key()); !ok {
-			return errNotEncoded
+			return nil, errNotEncoded
 		}
 		if more, err := visit(key, value, v.clock.left(expiry)); err != nil || !more {
-			return err
+			return it.Key(), err
 		}
 	}
-	return it.Err()
+	return nil, it.Err()
 }
 
 // collector copies rows, because an iterator reuses its buffers.

@@ -164,6 +164,7 @@ var rawScan = register(&command[*kvrpcpb.RawScanRequest, *kvrpcpb.RawScanRespons
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawScanRequest) (*kvrpcpb.RawScanResponse, error) {
 		page := scanPage{limit: kvfields.PageLimit(req.XXX_unrecognized)}
 		scan := raw.Scan{CF: req.Cf, Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly, Bytes: page.limit}
+		scan.Verify = kvfields.AsksVerify(req.XXX_unrecognized)
 		if !kvfields.AsksTTLs(req) {
 			pairs, err := s.rawOf(req.Context).Scan(ctx, ref, scan)
 			return page.rawResponse(pairs), err

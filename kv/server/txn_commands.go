@@ -63,7 +63,7 @@ var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
 		page := scanPage{limit: kvfields.PageLimit(req.XXX_unrecognized)}
 		pairs, err := s.o.Txn.Scan(ctx, onReplica(ref, req.Context), txnwire.Read(req.Context, req.Version, false), txn.Scan{
 			Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly, Step: req.SampleStep,
-			Bytes: page.limit,
+			Bytes: page.limit, Verify: kvfields.AsksVerify(req.XXX_unrecognized),
 		})
 		for i := range pairs {
 			page.add(pairs[i].Key, pairs[i].Value)

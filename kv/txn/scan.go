@@ -23,6 +23,7 @@ type Scan struct {
 	KeyOnly    bool
 	Step       uint32 // returns every Step-th key and ignores locks; 0 and 1 return every key
 	Bytes      int    // if not 0, the scan ends with the row that brings its keys and values to this size
+	Verify     bool   // fail if damage may have hidden rows; see engine.Verify
 }
 
 // Scan returns up to Limit rows, and fewer only if the region has no more, or they have reached
@@ -59,6 +60,11 @@ func (kv *KV) Scan(ctx context.Context, ref region.Ref, r Read, s Scan) ([]Pair,
 	}
 	defer w.size.Done()
 	pairs, err := w.run(from, to)
+	if err == nil && s.Verify {
+		if err := w.verify(from, to); err != nil {
+			return nil, err
+		}
+	}
 	if _, large := err.(*request.TooLarge); large {
 		err = errors.WithMessagef(err, "scan with a batch size of %d (SetScanBatchSize in client-go)", s.Limit)
 	}
@@ -131,6 +137,25 @@ func (w *scanner) run(from, to []byte) ([]Pair, error) {
 		return nil, err
 	}
 	return w.pairs, nil
+}
+
+// verify fails if damage may have hidden versions or locks from the scan of [from, to). It covers
+// only the page, or each page would cost as much as its region. A hidden long value has already
+// failed the scan.
+func (w *scanner) verify(from, to []byte) error {
+	if w.full() {
+		last := mvcc.EncodeKey(w.pairs[len(w.pairs)-1].Key)
+		if w.scan.Reverse {
+			from = last
+		} else {
+			to = mvcc.After(last)
+		}
+	}
+
+	if err := engine.Verify(w.view.view, engine.Lock, from, to); err != nil {
+		return err
+	}
+	return engine.Verify(w.view.view, engine.Write, from, to)
 }
 
 func (w *scanner) full() bool {

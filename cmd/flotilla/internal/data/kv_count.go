@@ -53,7 +53,7 @@ func (f *kvFlags) count(ctx context.Context, c *client.Client, from, to []byte) 
 		return sum.Pairs, err
 	}
 	err = f.view(ctx, c, func(tx *client.Tx) error {
-		for _, err := range tx.Range(ctx, client.Scan{From: from, To: to, KeyOnly: true}) {
+		for _, err := range tx.Range(ctx, client.Scan{From: from, To: to, KeyOnly: true, Verify: true}) {
 			if err != nil {
 				return err
 			}

@@ -146,6 +146,15 @@ type RawScan struct {
 	Reverse    bool
 	KeyOnly    bool
 	AskTTL     bool
+	Verify     bool
+}
+
+// fields returns the unknown fields that raw and transactional scans share.
+func (c *RawScan) fields() []byte {
+	if c.Verify {
+		return kvfields.AskVerify(pageLimit)
+	}
+	return pageLimit
 }
 
 func (*RawScan) Name() string { return "scan" }
@@ -154,7 +163,7 @@ func (c *RawScan) bytes() int { return Overhead + len(c.Start) + len(c.End) }
 
 func (c *RawScan) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
 	body := &kvrpcpb.RawScanRequest{Context: ctx, StartKey: c.Start, EndKey: c.End,
-		Limit: c.Limit, Reverse: c.Reverse, KeyOnly: c.KeyOnly, XXX_unrecognized: pageLimit}
+		Limit: c.Limit, Reverse: c.Reverse, KeyOnly: c.KeyOnly, XXX_unrecognized: c.fields()}
 	if c.AskTTL {
 		kvfields.AskTTLs(body)
 	}

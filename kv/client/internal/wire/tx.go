@@ -69,7 +69,7 @@ func (c *Scan) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Reques
 	body := &kvrpcpb.ScanRequest{
 		Context: passing(ctx, c.Passed), Version: c.At,
 		StartKey: c.Start, EndKey: c.End, Limit: c.Limit, Reverse: c.Reverse, KeyOnly: c.KeyOnly,
-		XXX_unrecognized: pageLimit,
+		XXX_unrecognized: c.fields(),
 	}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_Scan{Scan: body}}
 }
