@@ -25,7 +25,7 @@ package raftstore
 //   - Apply publishes a snapshot's floor before the peer learns that the install is complete.
 //
 // A region's reset time (Write.ResetTime) is a second such number. It accompanies range deletions,
-// and is published and stored before they begin.
+// and is published and stored before they begin. deleted_ranges.go narrows it to the deleted keys.
 
 // onFloor publishes a region's raised floor. Only the region's apply worker calls it.
 func (s *Store) onFloor(id, floor uint64) {

@@ -35,6 +35,10 @@ func (m *manual) writeAt(key string, w *raftstore.Write) {
 func (m *manual) raise(key string, floor uint64) {
 	m.t.Helper()
 	m.writeAt(key, &raftstore.Write{Floor: floor, ResetTime: 2 * floor, Ops: []engine.Op{{CF: engine.Raw, Key: []byte(key), Delete: true}}})
+	if m.deletedAt == nil {
+		m.deletedAt = make(map[string]uint64)
+	}
+	m.deletedAt[key] = max(m.deletedAt[key], 2*floor)
 }
 
 func (n *manualNode) storedState(t *testing.T, id uint64) *apply.State {
@@ -64,6 +68,8 @@ func (m *manual) requireFloor(key string, want uint64) {
 					view.Close()
 					require.Equal(m.t, want, view.Floor(), "a view of %q on store %d", key, n.id)
 					require.Equal(m.t, 2*want, view.ResetTime(), "a view of %q on store %d", key, n.id)
+					deletedAt, _ := view.DeletedAfter([]byte(key), 0)
+					require.GreaterOrEqual(m.t, deletedAt, m.deletedAt[key], "a view of %q on store %d", key, n.id)
 				}
 			})
 			m.run()

@@ -44,6 +44,8 @@ type manual struct {
 
 	onWire func(*raft_serverpb.RaftMessage) // sees what is sent; may be nil
 	adjust func(*raftstore.Options)         // of a store that is opened; may be nil
+
+	deletedAt map[string]uint64 // the reset times with which raise has deleted keys
 }
 
 type manualNode struct {

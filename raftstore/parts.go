@@ -191,6 +191,7 @@ func (s *Store) applyWorkerOptions(number int) applyWorkerOptions {
 	round.OnBatch = o.Events.OnBatch
 	round.OnHash = s.consistency.offerHash
 	round.OnFloor, round.OnResetTime = s.onFloor, s.onResetTime
+	round.OnDeletion = s.viewHooks.deleted.add
 	round.OnDamage = func(id uint64, err error) { s.consistency.suspect(id, err) }
 	return applyWorkerOptions{
 		round: round, engine: o.Engine, router: &s.router, snapshots: s.snapshots, arrivals: &s.arrivals,

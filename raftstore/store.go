@@ -104,7 +104,10 @@ func Open(o Options) (*Store, error) {
 	s.peerConfig = o.Config.peerConfig()
 	s.peerConfig.Restored = o.Restored
 	s.assemble()
-	restart := func(r recovery.Replica) error { return s.createPeer(peerSpec{Replica: r, restarted: true}) }
+	restart := func(r recovery.Replica) error {
+		s.viewHooks.deleted.add(r.Region.StartKey, r.Region.EndKey, r.Applied.ResetTime)
+		return s.createPeer(peerSpec{Replica: r, restarted: true})
+	}
 	if err := s.storage().Recover(restart, s.retiredLogs.Add); err != nil {
 		s.metrics.unregister()
 		return nil, errors.WithMessagef(err, "store %d", o.StoreID)

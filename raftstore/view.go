@@ -33,6 +33,7 @@ type viewHooks struct {
 	boundary func(cf engine.CF, key []byte) []byte
 
 	readBytes atomic.Uint64
+	deleted   deletedRanges
 }
 
 // newSnapshot returns the view of m's region in rows, which were taken under v.

@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"slices"
@@ -92,7 +93,13 @@ func (w *Watch) scanVersions(p *part, v *view) error {
 	if floor := v.Floor(); g.after < floor {
 		return &request.TooOld{Asked: g.after, Floor: floor}
 	}
-	if deletedAt := max(w.resetTime, v.resetTime()); g.after < deletedAt {
+
+	// The page ends with the keys that share their last deletion, so a reset spares their neighbours.
+	keysDeletedAt, end := v.deletedAfter(g.from, g.after)
+	if len(end) > 0 && before(end, g.to) {
+		g.to = end
+	}
+	if deletedAt := max(w.resetTime, keysDeletedAt); g.after < deletedAt {
 		g.deletedAt = deletedAt
 	}
 	g.reset = g.deletedAt != 0 || p.contents && p.pass.after == 0
@@ -117,4 +124,29 @@ func (v *view) resetTime() uint64 {
 		return rows.ResetTime()
 	}
 	return 0
+}
+
+// deletedAfter is like resetTime for the keys in [key, end), where an empty end is no bound. It may
+// ignore the deletions up to some time.
+func (v *view) deletedAfter(key []byte, after uint64) (at uint64, end []byte) {
+	rows, ok := v.Snapshot.(interface {
+		DeletedAfter(key []byte, after uint64) (uint64, []byte)
+	})
+	if !ok {
+		return v.resetTime(), nil
+	}
+
+	at, end = rows.DeletedAfter(key, after)
+	if len(end) == 0 {
+		return at, nil
+	}
+
+	// A slice must end at a key. The bound of deleted locks lies just after one.
+	switch decoded, ok := mvcc.DecodeKey(end); {
+	case !ok:
+		return v.resetTime(), nil
+	case !bytes.Equal(mvcc.EncodeKey(decoded), end):
+		return at, successor(end)
+	}
+	return at, end
 }

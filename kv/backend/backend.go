@@ -52,7 +52,8 @@ type Read struct {
 // to the region's bounds.
 //
 // The views of both backends also have the method ResetTime() uint64, which is to Write.ResetTime
-// what Floor is to Write.Floor. A wrapper must pass it on.
+// what Floor is to Write.Floor. A wrapper must pass it on. It should also pass on the method
+// DeletedAfter of a replicated view, without which a watch resets whole regions.
 type Snapshot interface {
 	engine.Snapshot
 	Region() *metapb.Region // as of the view

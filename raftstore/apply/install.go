@@ -191,6 +191,9 @@ func (r *Round) Finish(a *Applier, s Snapshot) error {
 	if err := StageInstalled(&r.batch, s); err != nil {
 		return err
 	}
+	if r.OnDeletion != nil {
+		r.OnDeletion(s.Region.StartKey, s.Region.EndKey, s.ResetTime)
+	}
 	r.raiseFloor(a, s.Floor)
 	r.raiseResetTime(a, s.ResetTime)
 	a.region, a.merging, a.stateChanged = s.Region, nil, true

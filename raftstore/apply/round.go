@@ -58,6 +58,11 @@ type Round struct {
 	// OnResetTime is like OnFloor, for the reset time.
 	OnResetTime func(region, time uint64)
 
+	// OnDeletion receives the keys in [from, to) that a command with a reset time deletes, before
+	// the engine shows that. For a snapshot it receives the whole region, before the install is
+	// complete. The bounds are valid during the call. May be nil.
+	OnDeletion func(from, to []byte, time uint64)
+
 	// OnDamage receives the error of a row that a conditional delete cannot read. May be nil.
 	OnDamage func(region uint64, err error)
 }
@@ -199,6 +204,9 @@ func (r *Round) command(a *Applier, c *command) error {
 		case opFloor:
 			r.raiseFloor(a, op.time)
 		case opResetTime:
+			if err := r.reportDeletions(a, *c, op.time); err != nil {
+				return err
+			}
 			err = r.writeResetTime(a, op.time)
 		}
 		if err != nil {
