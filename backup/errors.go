@@ -41,6 +41,14 @@ type unreadable struct{ error }
 
 func (e unreadable) Unwrap() error { return e.error }
 
+// Advice passes on that of the bucket, which a command would miss in an error without a code.
+func (e unreadable) Advice() string {
+	if source, ok := e.error.(interface{ Advice() string }); ok {
+		return source.Advice()
+	}
+	return ""
+}
+
 func isUnreadable(err error) bool { return errors.As(err, new(unreadable)) }
 
 // readError marks an error of a bucket as unreadable, unless it is likely to pass.

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -21,6 +22,9 @@ type PruneOptions struct {
 
 	// DryRun returns what would be removed, and removes nothing.
 	DryRun bool
+
+	// SkipVerify counts every complete backup as intact, without reading its files.
+	SkipVerify bool
 }
 
 // Prune removes the old backups at a URL, and returns them, also after an error.
@@ -33,6 +37,9 @@ type PruneOptions struct {
 // A chain counts as one backup of the time of its beginning, and is removed as a whole. It stays while
 // it has the latest data, or may still get layers: for its HoldChainFor after its end, and at least
 // [DefaultChainHold], unless a newer chain ends later. One without a restorable time displaces nothing.
+//
+// Prune first compares the checksums of the backups that displace others. One that fails stays, and
+// does not count. That is an error, as is a backup that cannot be deleted, but the work goes on.
 func Prune(ctx context.Context, url string, o PruneOptions) (removed []Entry, err error) {
 	if o.Keep < 1 {
 		return nil, problem.Invalid("--keep 1 or more", "at least one backup must remain")
@@ -48,15 +55,54 @@ func Prune(ctx context.Context, url string, o PruneOptions) (removed []Entry, er
 	if len(entries) == 0 {
 		return nil, noBackups(b)
 	}
-	for _, e := range old(entries, o.Keep, time.Now()) {
+
+	var faults []error
+	now := time.Now()
+	if !o.SkipVerify {
+		entries, faults = withoutCorrupt(ctx, b, entries, o.Keep, now)
+	}
+
+	for _, e := range old(entries, o.Keep, now) {
 		if !o.DryRun {
 			if err := (folder{b, e.ID}).removeAll(ctx); err != nil {
-				return removed, err
+				faults = append(faults, fmt.Errorf("remove backup %s: %w", e.ID, err))
+				continue
 			}
 		}
 		removed = append(removed, e)
 	}
-	return removed, nil
+
+	if err := ctx.Err(); err != nil {
+		return removed, err
+	}
+	return removed, firstOf(faults)
+}
+
+// withoutCorrupt verifies the backups that would displace others, and leaves out those that fail.
+// An older backup then stays in place of each, and is verified in its turn.
+func withoutCorrupt(ctx context.Context, b bucket.Bucket, entries []Entry, keep int, now time.Time) (_ []Entry, faults []error) {
+	v := verifier{meter: Options{}.meter(Progress{})}
+	toRemove := old(entries, keep, now)
+	for i := len(entries) - 1; i >= 0; i-- {
+		e := entries[i]
+		if !displaces(e, toRemove) {
+			continue
+		}
+
+		if err := firstOf(v.verifyEntry(ctx, b, e).Faults); err != nil {
+			faults = append(faults, fmt.Errorf("backup %s does not count, and an older one stays in its place: %w", e.ID, err))
+			entries = slices.Delete(entries, i, i+1)
+			toRemove = old(entries, keep, now)
+		}
+	}
+	return entries, faults
+}
+
+// displaces reports whether a backup stays, while an older one of its series is to be removed.
+func displaces(e Entry, toRemove []Entry) bool {
+	isSelf := func(other Entry) bool { return other.ID == e.ID }
+	isOlder := func(other Entry) bool { return other.start() <= e.start() && other.series() == e.series() }
+	return e.State == Complete && !slices.ContainsFunc(toRemove, isSelf) && slices.ContainsFunc(toRemove, isOlder)
 }
 
 // old returns the entries to remove, the oldest first.

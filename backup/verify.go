@@ -57,22 +57,24 @@ func Verify(ctx context.Context, url string, o VerifyOptions) (results []Verifie
 	var faults []error
 	for _, e := range entries {
 		o.noteUnfinished(e)
-		result := Verified{Info: e.Info, Faults: []error{e.Err}}
-		if e.hasManifest() {
-			if result, err = v.verify(ctx, folder{b, e.ID}, e.survey); err != nil {
-				return nil, err
-			}
-			result.Restorable = e.Restorable
+		result := v.verifyEntry(ctx, b, e)
+		if err := ctx.Err(); err != nil {
+			return nil, err
 		}
 		results, faults = append(results, result), append(faults, result.Faults...)
 	}
+	return results, firstOf(faults)
+}
+
+// firstOf returns an error that wraps the first fault and counts the others, or nil.
+func firstOf(faults []error) error {
 	switch len(faults) {
 	case 0:
-		return results, nil
+		return nil
 	case 1:
-		return results, faults[0]
+		return faults[0]
 	}
-	return results, fmt.Errorf("%w, and there are %d more faults", faults[0], len(faults)-1)
+	return fmt.Errorf("%w, and there are %d more faults", faults[0], len(faults)-1)
 }
 
 func (o VerifyOptions) selected(ctx context.Context, b bucket.Bucket) (selected []Entry, err error) {
@@ -103,6 +105,20 @@ type verifier struct {
 	meter      *meter
 }
 
+// verifyEntry takes a file that cannot be read for a fault of this backup alone.
+func (v verifier) verifyEntry(ctx context.Context, b bucket.Bucket, e Entry) Verified {
+	if !e.hasManifest() {
+		return Verified{Info: e.Info, Faults: []error{e.Err}}
+	}
+
+	result, err := v.verify(ctx, folder{b, e.ID}, e.survey)
+	if err != nil {
+		result.Faults = append(result.Faults, err)
+	}
+	result.Info, result.Restorable = e.Info, e.Restorable
+	return result
+}
+
 // verify goes on after a damaged file, so that the result names all of them.
 func (v verifier) verify(ctx context.Context, d folder, s layer.Survey) (Verified, error) {
 	m, err := d.manifest(ctx)
@@ -122,11 +138,11 @@ func (v verifier) verify(ctx context.Context, d folder, s layer.Survey) (Verifie
 	if err == nil {
 		v.meter.add(0, uint64(m.Index.Size))
 		err = v.each(ctx, len(m.Rows), func(ctx context.Context, i int) error {
-			faults[1+i] = v.verifyRows(ctx, d, m.Rows[i], r, i)
-			if isDamage(faults[1+i]) {
-				return nil
+			err := v.verifyRows(ctx, d, m.Rows[i], r, i)
+			if isDamage(err) {
+				faults[1+i], err = err, nil
 			}
-			return faults[1+i]
+			return err
 		})
 	}
 	if err == nil {

@@ -19,7 +19,10 @@ func prune(con *command.Console) *cobra.Command {
 		Short: "Remove old backups",
 		Long: `Remove all but the newest N complete backups of each cluster, keyspace and prefix at URL, and the
 incomplete backups that have had no new file for a day. Other files stay, and so does a backup whose
-manifest is unreadable. The command does not read the rows, so verify the newest backup first.
+manifest is unreadable.
+
+The command first verifies the backups that take the place of older ones. A damaged one does not
+count. If it finds one, or cannot delete a backup, it does the rest of its work and then fails.
 
 A chain counts as one backup, and is removed with all its layers or not at all.`,
 		Args: cobra.ExactArgs(1),
@@ -39,6 +42,7 @@ A chain counts as one backup, and is removed with all its layers or not at all.`
 	f.Add(c)
 	c.Flags().IntVar(&o.Keep, "keep", 0, "number of complete backups that remain of each cluster, keyspace and prefix")
 	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "show what would be removed, and remove nothing")
+	c.Flags().BoolVar(&o.SkipVerify, "skip-verify", false, "count complete backups without reading their files")
 	return c
 }
 

@@ -29,9 +29,9 @@ func verify(con *command.Console) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "verify URL",
 		Short: "Check that backups are intact",
-		Long: `Read every file of the backups at URL, and name those that are damaged or missing. In a chain,
-each layer must also continue the one before it. Times that no layer has recorded, such as those
-between two chains, are shown as gaps, and do not fail the check.
+		Long: `Read every file of the backups at URL, and name those that are damaged, missing or unreadable. In a
+chain, each layer must also continue the one before it. Times that no layer has recorded, such as
+those between two chains, are shown as gaps, and do not fail the check.
 
 The command compares the files' checksums, and decodes all rows. For the rows of an encrypted backup
 it needs --identity.`,
