@@ -242,10 +242,14 @@ func (c *creation) findDeletions(ctx context.Context, m *manifest, x *index, dro
 	if err != nil {
 		return err
 	}
+	catalog, err := c.ReadCatalog(ctx)
+	if err != nil {
+		return err
+	}
 	var found layer.Deletions
 	for _, a := range c.areas {
 		if slices.Contains(dropped, a.Keyspace) {
-			found.Include(a.Range, uint64(now))
+			found.Include(a.Range, layer.DropTime(catalog, a.ID, m.Timestamp, uint64(now)))
 		}
 	}
 	for _, err := range c.watcher.record(ctx, c.Timestamp, now, Options{}.meter(Progress{}), found.Add) {
@@ -253,7 +257,8 @@ func (c *creation) findDeletions(ctx context.Context, m *manifest, x *index, dro
 			return err
 		}
 	}
-	if m.DeletedAt, x.DeletedFrom, x.DeletedTo = found.At, found.Start, found.End; found.At != 0 {
+	m.DeletedAt, x.DeletedFrom, x.DeletedTo, x.Deletions = found.At, found.Start, found.End, found.Each
+	if found.At != 0 {
 		c.notef("keys were deleted with their history during the full backup, so chain %s is restorable only from %s", m.ID, showTime(found.At))
 	}
 	return nil

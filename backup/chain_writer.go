@@ -179,7 +179,7 @@ func (c *chainWriter) catalogAt(ctx context.Context, mark client.Timestamp, now 
 	if !c.whole() {
 		return nil, err
 	}
-	return area.Lasting(now, nil), err
+	return now, err
 }
 
 func (c *chainWriter) added() Added {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"iter"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,7 +23,34 @@ type finding struct {
 	rowfile.Summary        // of the cluster's rows
 	foreign         uint64 // rows of the cluster that the backup lacks, or has with another value
 	missing         uint64
-	expired         uint64
+	expired         uint64 // rows that are absent, and have expired or are about to
+	expiring        uint64 // those of them that a load would still write
+}
+
+// verifyFiles reads the files of the full backup that remain to be loaded, so that a damaged one
+// leaves the cluster as it was. addLayers has read those of the layers.
+func (r *restoration) verifyFiles(ctx context.Context, full *reader) error {
+	if r.SkipVerify {
+		return nil
+	}
+
+	// r.parts lacks the keyspaces that are not created yet.
+	var files []int
+	for _, i := range r.backup.partsIn(r.selected...) {
+		if _, done := r.loaded[i]; !done && r.backup.fileOf(i) >= 0 {
+			files = append(files, r.backup.fileOf(i))
+		}
+	}
+	files = slices.Compact(files)
+
+	begun := Progress{Step: "verifying"}
+	for _, i := range files {
+		begun.TotalBytes += uint64(full.Rows[i].Size)
+	}
+	v := verifier{meter: Options{Progress: r.Progress}.meter(begun)} // the rate protects only the cluster
+	return r.each(ctx, len(files), func(ctx context.Context, n int) error {
+		return v.verifyRows(ctx, full.folder, full.Rows[files[n]], full, files[n])
+	})
 }
 
 // survey finds the parts that an earlier run has completed, and requires that it has written every row.
@@ -41,7 +69,7 @@ func (r *restoration) survey(ctx context.Context) error {
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		if found.missing == 0 {
+		if found.missing+found.expiring == 0 {
 			r.loaded[r.parts[n]] = found.Summary
 		}
 		return err
@@ -118,9 +146,13 @@ func (r *restoration) compare(wanted, present iter.Seq2[bulk.Row, error]) (f fin
 	// passOver counts the backup's rows before a key, or all of them for nil.
 	passOver := func(key []byte) {
 		for ; more && err == nil && area.Within(want.Key, nil, key); want, err, more = next() {
-			if r.expired(want, clockMargin) {
+			switch {
+			case r.expired(want):
 				f.expired++
-			} else {
+			case r.mayHaveExpired(want):
+				f.expired++
+				f.expiring++
+			default:
 				f.missing++
 			}
 		}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/keyspace"
 )
 
 var injuries = map[string]func(path string, stored []byte) error{
@@ -132,4 +134,61 @@ func TestWhichBackupsAreOld(t *testing.T) {
 		entry("of a prefix", Complete, 2, "p"),
 		{Info: Info{ID: "the newest, without its manifest"}, State: Unusable, manifestMissing: true},
 	}, 1, now)))
+}
+
+// flipLast changes a bit in the last file of a backup that has a prefix. A second call undoes that.
+func flipLast(t *testing.T, dir, id, prefix string) {
+	paths, err := filepath.Glob(filepath.Join(dir, id, prefix+"*"))
+	require.NoError(t, err)
+	stored, err := os.ReadFile(paths[len(paths)-1])
+	require.NoError(t, err)
+	require.NoError(t, injuries["flipped"](paths[len(paths)-1], stored))
+}
+
+func TestARestoreVerifiesItsFilesBeforeItWrites(t *testing.T) {
+	t.Parallel()
+	s, to, dir := newSite(t, true), newSite(t, true), t.TempDir()
+	s.add("shop", "")
+	s.in("shop", keyspace.Txn).write(sample("k/", 600)...)
+	full := s.increment(dir, ChainOptions{}, 0).Backup
+	s.write(row("a", "1"))
+	s.increment(dir, ChainOptions{}, 1)
+
+	for _, c := range []struct {
+		file string
+		at   uint64
+	}{{"rows-", full.Timestamp}, {"rows-", 0}, {"changes-", 0}} {
+		flipLast(t, dir, full.ID, c.file)
+		_, err := to.restore(dir, RestoreOptions{AtTimestamp: c.at})
+		require.ErrorAs(t, err, new(*Damaged))
+		require.Empty(t, to.catalog().Keyspaces)
+		to.requireRows("", nil)
+		flipLast(t, dir, full.ID, c.file)
+	}
+
+	flipLast(t, dir, full.ID, "rows-")
+	s.requireRestores(dir, "a", RestoreOptions{}, row("a", "1")) // it does not need that file
+	_, err := to.restore(dir, RestoreOptions{SkipVerify: true})
+	require.ErrorAs(t, err, new(*Damaged))
+	to.requireNote("may be loaded in part")
+}
+
+func TestACorruptBackupDisplacesNoOther(t *testing.T) {
+	t.Parallel()
+	s, dir := newSite(t, false), t.TempDir()
+	s.write(row("a", "1"))
+	var ids []string
+	for range 5 {
+		ids = append(ids, s.create(dir, CreateOptions{}).ID)
+	}
+	flipLast(t, dir, ids[4], "rows-")
+	flipLast(t, dir, ids[2], "rows-")
+
+	removed, err := Prune(t.Context(), dir, PruneOptions{Keep: 2, SkipVerify: true, DryRun: true})
+	require.NoError(t, err)
+	require.Equal(t, ids[:3], idsOf(removed))
+
+	removed, err = Prune(t.Context(), dir, PruneOptions{Keep: 2})
+	require.ErrorAs(t, err, new(*Damaged))
+	require.Equal(t, ids[:1], idsOf(removed))
 }

@@ -12,6 +12,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
+	"github.com/flotillakv/flotilla/backup/internal/layer"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/backup/internal/rowfile"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
@@ -28,6 +29,9 @@ type index struct {
 	// The keys that are unknown before the manifest's DeletedAt.
 	DeletedFrom []byte `json:"deleted_from,omitempty"`
 	DeletedTo   []byte `json:"deleted_to,omitempty"`
+
+	// Deletions narrows that to the single ranges and their times. Earlier releases lack it.
+	Deletions []layer.Deletion `json:"deletions,omitempty"`
 }
 
 // part describes a file of rows. Its range ends where that of the next begins, or with its area.

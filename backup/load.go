@@ -36,9 +36,17 @@ func (r *restoration) selectedRows(ctx context.Context, i int) iter.Seq2[bulk.Ro
 	}
 }
 
-// expired reports whether a row's time will have passed after a margin, by the cluster's clock.
-func (r *restoration) expired(row bulk.Row, margin time.Duration) bool {
-	return row.Expires != 0 && row.Expires <= time.Now().Add(r.skew+margin).Unix()
+// expired reports whether a row need not be written. This machine's clock must agree, because the
+// cluster's timestamps may be far ahead of the clocks by which the stores let values expire.
+func (r *restoration) expired(row bulk.Row) bool { return expiresWithin(row, min(r.skew, 0)) }
+
+// mayHaveExpired reports whether a store may no longer have a row that was written.
+func (r *restoration) mayHaveExpired(row bulk.Row) bool {
+	return expiresWithin(row, r.skew+clockMargin)
+}
+
+func expiresWithin(row bulk.Row, d time.Duration) bool {
+	return row.Expires != 0 && row.Expires <= time.Now().Add(d).Unix()
 }
 
 // progress returns the beginning of a step that goes through all selected parts.
@@ -111,7 +119,7 @@ func (r *restoration) eachBatch(ctx context.Context, i int, write func(batch) er
 		if err != nil {
 			return err
 		}
-		if r.expired(row, 0) {
+		if r.expired(row) {
 			continue
 		}
 		size := row.Size() + len(t.to) - len(t.from)

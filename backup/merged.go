@@ -90,6 +90,14 @@ func (r *reader) load(ctx context.Context, i int) iter.Seq2[bulk.Row, error] {
 	}
 }
 
+// fileOf returns the file of the full backup that a part needs, or -1.
+func (r *reader) fileOf(i int) int {
+	if r.merged != nil {
+		return r.merged[i].source
+	}
+	return i
+}
+
 // nameOf names a part in a message.
 func (r *reader) nameOf(i int) string {
 	if r.merged != nil {

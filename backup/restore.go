@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"filippo.io/age"
+
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
 	"github.com/flotillakv/flotilla/backup/internal/overlay"
@@ -38,6 +40,17 @@ type RestoreOptions struct {
 	// them. Without it, a restore of a later time fails if the selected files have any.
 	OldRawKeys bool
 
+	// AllowGaps accepts a time at which some of the selected keys are unknown, because they were
+	// later deleted with their history. The others are restored, and [Restored].Missing names these.
+	AllowGaps bool
+
+	// AllowFuture accepts a backup whose time is after the cluster's. Commit times then go back.
+	AllowFuture bool
+
+	// SkipVerify loads the full backup's files without reading them all first. A damaged one then
+	// ends the restore when a part of the keys is written.
+	SkipVerify bool
+
 	// Identities are secret keys of age, for an encrypted backup.
 	Identities []string
 
@@ -65,9 +78,10 @@ type RestoreOptions struct {
 // Restored is the result of Restore.
 type Restored struct {
 	Backup      Info
-	Keys, Bytes uint64   // that the range has now; the bytes are those of the backup's keys and values
-	Expired     uint64   // keys that are left out, because their time has passed
-	Keyspaces   []string // those of the cluster that were restored into
+	Keys, Bytes uint64    // that the range has now; the bytes are those of the backup's keys and values
+	Expired     uint64    // keys that are left out, because their time has passed
+	Keyspaces   []string  // those of the cluster that were restored into
+	Missing     []Missing // empty without AllowGaps
 
 	// The time that was restored, and the number of layers up to it.
 	Timestamp uint64
@@ -101,16 +115,22 @@ type restoration struct {
 	loaded   map[int]rowfile.Summary // the parts that an earlier run has completed
 	resumed  bool
 
+	entries    []Entry // all backups at the URL
+	identities []age.Identity
+	missing    []Missing
+	fromFuture bool // the cluster's time is before at
+
 	withCatalog bool          // it restores the keyspaces' properties and the rights too
 	skew        time.Duration // of the cluster's clock against this machine's
 }
 
 // Restore loads a backup from a URL into an empty range of a cluster, or continues a restore that was
-// interrupted. Nobody else may write to the range until it returns. It splits the range first, and
-// compares the cluster's rows with the backup at the end.
+// interrupted. Nobody else may write to the range until it returns. It first verifies the files
+// that it needs, and splits the range. At the end it compares the cluster's rows with the backup.
 //
 // The restore of a whole cluster creates its keyspaces, which needs an administrator. After the keys,
 // it restores their quotas and states, and the grants. It never turns rights on, or drops a keyspace.
+// It also revokes the certificates that are revoked in the newest backup of that cluster at the URL.
 //
 // The errors [ErrNotFound], [ErrWrongKey], [ErrWrongKind], [ErrNotRestorable] and [ErrNotEmpty] come
 // before anything is written. Restored transactional keys have new commit times, and no older versions.
@@ -161,6 +181,7 @@ func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions)
 		return Restored{}, err
 	}
 	result.Timestamp, result.Time, result.Layers = r.at, timeOf(r.at), r.layers
+	result.Missing = joinMissing(r.missing)
 	return result, j.Reset()
 }
 
@@ -192,9 +213,8 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket, changes *ove
 	if err := r.open(ctx, b); err != nil {
 		return err
 	}
-	if err := r.checkDeletions(); err != nil {
-		return err
-	}
+
+	full := r.backup
 	if r.at == r.backup.Timestamp {
 		r.layers = 0
 	} else if err := r.addLayers(ctx, changes); err != nil {
@@ -203,11 +223,22 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket, changes *ove
 	if err := r.selectKeys(); err != nil {
 		return err
 	}
+	if err := r.checkDeletions(full); err != nil {
+		return err
+	}
+	if err := r.addRevocations(ctx, b); err != nil {
+		return err
+	}
+
 	for _, check := range []func(context.Context) error{r.checkCluster, r.checkAdministrator, r.checkKeys, r.checkRange} {
 		if err := check(ctx); err != nil {
 			return err
 		}
 	}
+	if err := r.verifyFiles(ctx, full); err != nil { // last, because it takes longest
+		return err
+	}
+
 	r.noteLimits()
 	if r.ApplySettings && len(r.backup.Settings) > 0 {
 		if err := r.cluster.ApplySettings(ctx, r.backup.Settings); err != nil {
@@ -226,13 +257,19 @@ func (r *restoration) open(ctx context.Context, b bucket.Bucket) error {
 	if err != nil {
 		return err
 	}
-	e, err := r.choose(b, entries)
+	r.entries, r.identities = entries, identities
+
+	e, err := r.choose(b, slices.Clone(entries))
 	if r.resumed && errors.Is(err, ErrNotFound) {
 		return problem.Because(ErrNotFound, elsewhere, "an unfinished restore has loaded a part of backup %s, which %s no longer has", r.ID, b)
 	}
 	if err != nil {
 		return err
 	}
+	if len(e.OmittedKeyspaces) > 0 && r.at == e.Timestamp {
+		r.notef("backup %s lacks what was created or deleted while it ran: %s", e.ID, problem.Keyspaces(e.OmittedKeyspaces))
+	}
+
 	r.layers = e.Layers
 	d := folder{b, e.ID}
 	m, err := d.manifest(ctx)
@@ -255,11 +292,20 @@ func (r *restoration) choose(b bucket.Bucket, entries []Entry) (Entry, error) {
 		entries = slices.DeleteFunc(entries, func(e Entry) bool { return e.Keyspace != "" && e.Keyspace != name })
 	}
 	newest, err := find(b, entries, Latest)
-	if err != nil || !newest.hasManifest() || newest.Err != nil && !newest.Chain && r.moment().Last == 0 {
-		return newest, cmp.Or(err, newest.Err)
+	if err != nil {
+		return newest, err
 	}
+	if newest.Err != nil && !newest.Chain && r.moment().Last == 0 {
+		r.notef("the newest backup, %s, is unusable; --id selects another", newest.ID)
+		return newest, newest.Err
+	}
+
+	known := slices.IndexFunc(entries, Entry.hasManifest)
 	for _, e := range entries {
-		if e.hasManifest() && e.series() != newest.series() {
+		if e.State == Unusable && e.ID != newest.ID && (!e.hasManifest() || e.mayEndLater()) {
+			r.notef("backup %s is unusable: %v", e.ID, e.Err)
+		}
+		if e.hasManifest() && e.series() != entries[known].series() {
 			return e, problem.Invalid("--id with one that flotilla backup list shows", "%s has backups of several clusters or prefixes, or of different keyspaces", b)
 		}
 		if e.State == Incomplete && e.end() > newest.end() {
@@ -283,8 +329,10 @@ func (r *restoration) chooseTime(newest Entry, entries []Entry) (e Entry, err er
 	switch {
 	case newest.Err != nil && len(newest.Restorable) > 0:
 		r.notef("chain %s is intact up to %s, which --at can select", newest.ID, showTime(r.at))
+	case newest.Err == nil && r.AllowGaps:
+		r.at = newest.end()
 	case newest.Err == nil && r.at < newest.end() && len(newest.Restorable) > 0:
-		r.notef("a range was deleted at the end of chain %s, so its latest restorable time is %s", newest.ID, showTime(r.at))
+		r.notef("a range was deleted at the end of chain %s, so its latest restorable time is %s; --allow-gaps restores its end", newest.ID, showTime(r.at))
 	}
 	return newest, newest.Err
 }
@@ -305,8 +353,9 @@ func (r *restoration) checkCluster(ctx context.Context) error {
 		return err
 	}
 	r.skew = time.Until(now.Time())
-	if transactional && uint64(now) < r.at { // applications may keep timestamps in values
-		return problem.NotMet("correct the scheduler's clock, or wait", "the cluster's time, %s, is before the backup's, %s",
+	r.fromFuture = transactional && uint64(now) < r.at
+	if r.fromFuture && !r.AllowFuture { // applications may keep timestamps in values
+		return problem.NotMet("correct the scheduler's clock, or --allow-future if the backup's time is wrong", "the cluster's time, %s, is before the backup's, %s",
 			now.Time().UTC().Format(time.RFC3339Nano), timeOf(r.at).Format(time.RFC3339Nano))
 	}
 	return nil

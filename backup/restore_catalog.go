@@ -35,8 +35,12 @@ func (r *restoration) checkAdministrator(ctx context.Context) (err error) {
 	return problem.Denied("an administrator's certificate, or --keyspace", "only an administrator may restore all keyspaces and their rights")
 }
 
-// noteLimits tells the user what a restore of some keys leaves out, and what may stop it.
+// noteLimits tells the user what a restore changes or leaves out, and what may stop it.
 func (r *restoration) noteLimits() {
+	if r.fromFuture {
+		r.notef("the backup's time, %s, is in this cluster's future, so commit times go back: timestamps that applications have stored are later than new ones; back this cluster up to another URL", showTime(r.at))
+	}
+
 	k, size := r.catalog.Named(r.into()), r.progress("").TotalBytes
 	switch {
 	case k != nil && k.Quota.Bytes > 0 && size > k.Quota.Bytes:

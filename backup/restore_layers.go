@@ -3,7 +3,6 @@ package backup
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
@@ -35,30 +34,29 @@ func (r *restoration) addLayers(ctx context.Context, changes *overlay.Builder) e
 	if err != nil {
 		return err
 	}
+
+	var lostKeys []keyspace.Range
 	for _, k := range lost {
-		if slices.ContainsFunc(k.Ranges(), func(keys keyspace.Range) bool { return len(selected.Clip(keys)) > 0 }) {
-			return r.inGap(problem.Keyspaces([]string{k.Name}), layer.Gap{After: path.Last.After, Before: path.Last.UpTo})
+		for _, keys := range k.Ranges() {
+			if err := r.checkGap(problem.Keyspaces([]string{k.Name}), keys, path.Last.DropGap(k.ID)); err != nil {
+				return err
+			}
+			lostKeys = append(lostKeys, keys)
 		}
 	}
+
 	if err := r.replay(ctx, chain, path, selected, changes); err != nil {
 		return err
 	}
+	for _, keys := range lostKeys { // what the chain has of them may be outdated
+		changes.Reset(keys)
+	}
+
 	sorted, err := changes.Finish(ctx)
 	if err == nil {
 		r.backup.merge(full, sorted)
 	}
 	return err
-}
-
-// checkDeletions rejects a time before a deletion that has taken selected keys from the full backup.
-func (r *restoration) checkDeletions() error {
-	if b := r.backup; b.gap().Contains(r.at) {
-		_, err := r.sources()
-		if errors.Is(err, ErrNotFound) || r.whole() || len(r.selected.Clip(keyspace.Range{Start: b.DeletedFrom, End: b.DeletedTo})) > 0 {
-			return r.inGap("a keyspace or a range of keys", b.gap())
-		}
-	}
-	return nil
 }
 
 // checkEarly rejects what it can before the layers are read, and returns the selected areas that they change.
@@ -99,17 +97,10 @@ func (r *restoration) replay(ctx context.Context, chain layer.Chain, path layer.
 			err = changes.Put(ctx, c.Key, c.Value)
 		case c.Kind == layer.Delete && found:
 			err = changes.Delete(ctx, c.Key)
-		case c.Kind != layer.Reset || len(selected.Clip(c.Range())) == 0 && !r.whole(): // the catalog may have missed a keyspace
-		case c.Gap().Contains(r.at):
-			err = r.inGap("a range of keys", c.Gap())
-		default:
+		case c.Kind == layer.Reset && (r.whole() || len(selected.Clip(c.Range())) > 0):
+			err = r.checkGap("a range of keys", c.Range(), c.Gap())
 			changes.Reset(c.Range())
 		}
 		return cmp.Or(err, read.count(ctx, bulk.Row{Key: c.Key, Value: c.Value}))
 	})
-}
-
-func (r *restoration) inGap(what string, g layer.Gap) error {
-	return problem.Because(ErrNotRestorable, "--at with a time that flotilla backup list shows", "%s cannot be restored: %s was deleted with its history between %s and %s",
-		showTime(r.at), what, showTime(g.After), showTime(g.Before))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/testcluster"
 )
 
@@ -202,4 +203,68 @@ func TestSettingsAreAppliedOnRequest(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, map[bool]map[string]json.RawMessage{false: {}, true: stored}[apply], now)
 	}
+}
+
+func TestAContinuedRestoreLoadsKeysThatExpireSoon(t *testing.T) {
+	t.Parallel()
+	s, dir, rows := newSite(t, false), t.TempDir(), sample("k/", 2)
+	rows[1].Expires = time.Now().Add(clockMargin).Unix()
+	s.write(rows...)
+	s.create(dir, CreateOptions{Prefix: []byte("k/")})
+
+	ctx, o := s.stoppingAt("checking", 0)
+	_, err := Restore(ctx, s.address, dir, RestoreOptions{Options: o, ToPrefix: []byte("r/")})
+	require.ErrorIs(t, err, context.Canceled)
+	s.remove("r/00001") // as if its batch had not arrived
+
+	require.Zero(t, s.mustRestore(dir, RestoreOptions{ToPrefix: []byte("r/")}).Expired)
+	require.Len(t, s.rows("r/"), 2)
+}
+
+func TestTimestampsAheadOfTheClockExpireNoKey(t *testing.T) {
+	r := restoration{skew: 720 * time.Hour}
+	require.False(t, r.expired(bulk.Row{Expires: inAnHour()}))
+	require.True(t, r.expired(bulk.Row{Expires: 1}))
+}
+
+func TestABackupFromTheFutureIsRestoredOnRequest(t *testing.T) {
+	t.Parallel()
+	from, to, dir := newSite(t, true), newSite(t, true), t.TempDir()
+	from.write(row("a", "1"))
+	from.Advance(time.Hour)
+	from.create(dir, CreateOptions{})
+
+	to.requireRestores(dir, "a", RestoreOptions{AllowFuture: true}, row("a", "1"))
+	to.requireNote("commit times go back")
+}
+
+func TestARevokedCertificateStaysRevoked(t *testing.T) {
+	t.Parallel()
+	s, other, dir := newSite(t, true), newSite(t, true), t.TempDir()
+	revoke := func(s *site, serial string) {
+		s.must(accessadmin.New(s.api()).Revoke(t.Context(), accessadmin.Request{Serials: []string{serial}}))
+	}
+	requireRevoked := func(o RestoreOptions, want ...string) *site {
+		to := newSite(t, true)
+		to.mustRestore(dir, o)
+		require.Equal(t, want, to.catalog().Access.Revoked)
+		return to
+	}
+
+	s.write(row("a", "1"))
+	plain := s.create(dir, CreateOptions{})
+	s.increment(dir, ChainOptions{}, 0)
+	before := s.increment(dir, ChainOptions{}, 1)
+	revoke(s, "a1")
+	s.increment(dir, ChainOptions{}, 2)
+	requireRevoked(RestoreOptions{AtTimestamp: before.Timestamp}, "a1")
+
+	identities, recipients := newKey(t)
+	revoke(s, "b2")
+	s.increment(dir, ChainOptions{CreateOptions: CreateOptions{Recipients: recipients}}, 0)
+	s.create(dir, CreateOptions{Prefix: []byte("a")})
+	revoke(other, "c3")
+	other.create(dir, CreateOptions{})
+	requireRevoked(RestoreOptions{ID: plain.ID, Identities: identities}, "a1", "b2")
+	requireRevoked(RestoreOptions{ID: plain.ID}, "a1").requireNote("may be admitted again")
 }

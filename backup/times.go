@@ -65,6 +65,8 @@ func (m moment) among(entries []Entry) (Entry, uint64, error) {
 		}
 	}
 	switch newest := entries[len(entries)-1]; {
+	case spanning != nil && len(spanning.Restorable) > 0 && m.Last <= spanning.survey.Last.UpTo: // any fault is later
+		return *spanning, m.Last, nil
 	case spanning != nil:
 		return *spanning, min(m.Last, spanning.end()), spanning.Err
 	case newest.Err != nil:

@@ -249,7 +249,7 @@ var layers = []layer{
 	{"backup/internal/problem", []string{"internal/errcode"}},
 	{"backup/internal/seal", []string{"backup/internal/problem"}},
 	{"backup/internal/rowfile", []string{"internal/bulk"}},
-	{"backup/internal/layer", []string{"backup/internal/bucket", "backup/internal/rowfile", "backup/internal/seal", "internal/errcode", "internal/keyspace", "kv/client"}},
+	{"backup/internal/layer", []string{"backup/internal/area", "backup/internal/bucket", "backup/internal/rowfile", "backup/internal/seal", "internal/errcode", "internal/keyspace", "kv/client"}},
 	{"backup/internal/overlay", []string{"internal/bulk", "internal/keyspace"}},
 	// Copying data.
 	{"backup/internal/remote", []string{"backup/internal/area", "backup/internal/problem", "internal/bulk", "internal/errcode", "internal/keyspace", "kv/client", "kv/mvcc",

@@ -21,7 +21,7 @@ func KeyspaceIDs(c *keyspace.Catalog) (ids []uint32) {
 }
 
 // CatalogAt returns the catalog for the time of a path, given that of the full backup. The keyspaces
-// in lost were deleted during the last layer, so their keys at that time are unknown.
+// in lost were deleted later in the last layer, so their keys at that time are unknown.
 func (c Chain) CatalogAt(ctx context.Context, p Path, at uint64, first *keyspace.Catalog) (_ *keyspace.Catalog, lost []keyspace.Keyspace, _ error) {
 	after, err := c.catalog(ctx, p.Last, first)
 	if err != nil || at == p.Last.UpTo {
@@ -31,8 +31,30 @@ func (c Chain) CatalogAt(ctx context.Context, p Path, at uint64, first *keyspace
 	if err != nil {
 		return nil, nil, err
 	}
+
+	before = before.Clone()
+	before.Keyspaces = slices.DeleteFunc(before.Keyspaces, func(k keyspace.Keyspace) bool {
+		return after.WithID(k.ID) == nil && !p.Last.DropGap(k.ID).Contains(at)
+	})
 	between, lost := catalogBetween(before, after, client.Timestamp(at).Time())
 	return between, lost, nil
+}
+
+// LatestCatalog returns the catalog at the end of a chain, given that of the full backup. If it
+// cannot read that one, it returns the error together with an earlier catalog.
+func (c Chain) LatestCatalog(ctx context.Context, s Survey, first *keyspace.Catalog) (_ *keyspace.Catalog, failure error) {
+	for _, number := range []int{s.Layers, s.Last.Number} {
+		var catalog *keyspace.Catalog
+		m, err := c.manifest(ctx, number)
+		if err == nil {
+			catalog, err = c.catalog(ctx, m, first)
+		}
+		if err == nil {
+			return catalog, failure
+		}
+		failure = cmp.Or(failure, err)
+	}
+	return first, failure
 }
 
 // catalog returns the catalog at the end of a layer, given that of the full backup.

@@ -57,12 +57,22 @@ type Manifest struct {
 	// The sorted ids of the keyspaces in which the job has found raw keys, which layers lack.
 	RawKeyspaces []uint32 `json:"raw_keyspace_ids,omitempty"`
 
+	// Dropped has the keyspaces that were deleted during this layer. Earlier releases neither write
+	// nor read it, and take UpTo for the time of each.
+	Dropped []Drop `json:"dropped,omitempty"`
+
 	// These include all earlier layers, so that a listing needs only the last manifest.
 	ChainBytes uint64 `json:"chain_bytes"` // of the files, without manifests
 	ChainFiles int    `json:"chain_files"`
 	Gaps       Gaps   `json:"gaps,omitempty"`
 
 	Hash string `json:"-"` // of the manifest's file
+}
+
+// Drop has the time by which a keyspace was deleted.
+type Drop struct {
+	ID uint32 `json:"id"`
+	At uint64 `json:"at,string"`
 }
 
 const manifestHead = "flotilla layer 1 "
@@ -95,6 +105,16 @@ func (m *Manifest) OwnFiles() []seal.File {
 		return append(slices.Clip(m.Files), m.Catalog)
 	}
 	return m.Files
+}
+
+// DropGap returns the times at which a keyspace is unknown that was deleted during this layer.
+func (m *Manifest) DropGap(id uint32) Gap {
+	for _, d := range m.Dropped {
+		if d.ID == id {
+			return Gap{m.After, d.At}
+		}
+	}
+	return Gap{m.After, m.UpTo}
 }
 
 func (m *Manifest) encode() []byte {

@@ -8,6 +8,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
@@ -54,7 +55,7 @@ func NewWriter(d Folder, last *Manifest, recipients []age.Recipient, follower st
 func (w *Writer) beginAfter(last *Manifest) {
 	m := *last
 	m.Number, m.Previous, m.After, m.Follower = last.Number+1, last.Hash, last.UpTo, w.follower
-	m.Changes, m.Bytes, m.Files = 0, 0, nil
+	m.Changes, m.Bytes, m.Files, m.Dropped = 0, 0, nil, nil
 	w.Last, w.next = last, m
 }
 
@@ -188,9 +189,16 @@ func (w *Writer) putCatalog(ctx context.Context, c *keyspace.Catalog) error {
 	if c == nil || c.Revision == m.CatalogRevision {
 		return nil
 	}
-	if slices.ContainsFunc(m.KeyspaceIDs, func(id uint32) bool { return c.WithID(id) == nil }) {
-		m.Gaps = m.Gaps.With(Gap{m.After, m.UpTo}) // its last changes may have been deleted with it
+
+	// The last changes of a keyspace may have been deleted with it. Only its tombstone says when.
+	for _, id := range m.KeyspaceIDs {
+		if !area.Exists(c.WithID(id)) {
+			m.Dropped = append(m.Dropped, Drop{id, DropTime(c, id, m.After, m.UpTo)})
+			m.Gaps = m.Gaps.With(m.DropGap(id))
+		}
 	}
+
+	c = area.Lasting(c, nil)
 	m.CatalogRevision, m.KeyspaceIDs = c.Revision, KeyspaceIDs(c)
 	text, err := json.Marshal(c)
 	if err != nil {

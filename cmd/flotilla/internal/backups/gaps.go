@@ -29,10 +29,10 @@ func (c coverage) add(i backup.Info, restorable []backup.Period) (gaps []gap) {
 	s := series{i.ClusterID, i.Keyspace, string(i.Prefix)}
 	for _, p := range restorable {
 		last, found := c[s]
-		if found && p.From.After(last.To) {
+		if found && p.FromTimestamp > last.ToTimestamp+1 {
 			gaps = append(gaps, gap{last.To, p.From})
 		}
-		if p.To.After(last.To) {
+		if p.ToTimestamp > last.ToTimestamp {
 			c[s] = p
 		}
 	}

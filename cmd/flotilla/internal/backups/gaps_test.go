@@ -13,7 +13,7 @@ func TestGapsInAndBetweenChains(t *testing.T) {
 	at := func(second int64) time.Time { return time.Unix(second, 0) }
 	periods := func(bounds ...int64) (all []backup.Period) {
 		for ; len(bounds) > 0; bounds = bounds[2:] {
-			all = append(all, backup.Period{From: at(bounds[0]), To: at(bounds[1])})
+			all = append(all, backup.Period{From: at(bounds[0]), To: at(bounds[1]), FromTimestamp: uint64(10 * bounds[0]), ToTimestamp: uint64(10 * bounds[1])})
 		}
 		return all
 	}

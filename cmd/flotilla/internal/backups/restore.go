@@ -25,6 +25,37 @@ type restoredJSON struct {
 	Time      time.Time `json:"time"`
 	Timestamp uint64    `json:"timestamp,string,omitempty"`
 	Layers    int       `json:"layers,omitempty"`
+
+	Missing []missingJSON `json:"missing,omitempty"`
+}
+
+// missingJSON is a range that may lack keys. An absent bound is no bound.
+type missingJSON struct {
+	Keyspace  string    `json:"keyspace,omitempty"`
+	From      string    `json:"from,omitempty"`
+	To        string    `json:"to,omitempty"`
+	DeletedAt time.Time `json:"deleted_at"`
+}
+
+func jsonOfMissing(missing []backup.Missing) (all []missingJSON) {
+	for _, m := range missing {
+		all = append(all, missingJSON{m.Keyspace, command.Printable(m.From), command.Printable(m.To), m.DeletedAt})
+	}
+	return all
+}
+
+func (m missingJSON) String() string {
+	text := "keys"
+	if m.From != "" {
+		text += " from " + m.From
+	}
+	if m.To != "" {
+		text += " before " + m.To
+	}
+	if m.Keyspace != "" {
+		text += " of " + keyspaces(m.Keyspace)
+	}
+	return text + ", deleted with their history by " + command.WallTime(m.DeletedAt)
 }
 
 // Restore returns the command restore.
@@ -42,6 +73,7 @@ func Restore(con *command.Console) *cobra.Command {
 		Short: "Load a backup into an empty range of a cluster",
 		Long: `Load the newest backup at URL into a cluster of any size and engine, and compare the result with
 the backup. The range of the restored keys must be empty, and unused until the command has ended.
+The command verifies the files that it needs before it writes anything.
 
 A chain is restored up to its last layer, or up to --at. flotilla backup list shows the possible
 times. A time without a zone is in this machine's zone, and a time ago is by this machine's clock.
@@ -65,6 +97,9 @@ If the command is interrupted, run it again, and it continues. See docs/operate/
 	c.Flags().StringVar(&o.ID, "id", "", "restore this backup instead of the newest")
 	c.Flags().Var(&at, "at", "restore the data of this moment: a time (2026-01-31T09:30:00Z), a time ago (5m) or a timestamp")
 	c.Flags().BoolVar(&o.OldRawKeys, "old-raw-keys", false, "accept that the raw keys of a chain are those of its full backup")
+	c.Flags().BoolVar(&o.AllowGaps, "allow-gaps", false, "restore the keys outside a gap, and name the missing ones")
+	c.Flags().BoolVar(&o.AllowFuture, "allow-future", false, "accept a backup from the future; commit times then go back")
+	c.Flags().BoolVar(&o.SkipVerify, "skip-verify", false, "start writing without verifying all files first")
 	c.Flags().Var((*command.KeyspaceName)(&o.Keyspace), "keyspace", "restore into this keyspace; of a backup of all keyspaces, only the one with this name")
 	c.Flags().Var((*command.KeyspaceName)(&o.FromKeyspace), "from-keyspace", "restore only this keyspace of the backup")
 	c.Flags().BoolVar(&o.FromOutside, "from-outside", false, "restore only the keys that were outside all keyspaces")
@@ -98,10 +133,10 @@ If the command is interrupted, run it again, and it continues. See docs/operate/
 		}); err != nil {
 			return err
 		}
-		if r.Keys+r.Expired == 0 && len(o.Prefix) > 0 {
+		if r.Keys+r.Expired == 0 && len(r.Missing) == 0 && len(o.Prefix) > 0 {
 			return command.NotFound("keys with the prefix " + command.Printable(o.Prefix) + " in backup " + r.Backup.ID)
 		}
-		result := restoredJSON{jsonOf(r.Backup), r.Keys, r.Bytes, r.Expired, o.ApplySettings, r.Keyspaces, r.Time, r.Timestamp, r.Layers}
+		result := restoredJSON{jsonOf(r.Backup), r.Keys, r.Bytes, r.Expired, o.ApplySettings, r.Keyspaces, r.Time, r.Timestamp, r.Layers, jsonOfMissing(r.Missing)}
 		return con.PrintResult(&f.Format, result, func() { printRestored(con, result) })
 	}
 	return c
@@ -119,6 +154,9 @@ func printRestored(con *command.Console, r restoredJSON) {
 	con.Printf("restored backup %s of %s: %s; the cluster matches it\n", r.Backup.ID, command.WallTime(r.Time), amount(r.Keys, r.Bytes))
 	if len(r.Keyspaces) > 0 {
 		con.Printf("restored %s\n", keyspaces(r.Keyspaces...))
+	}
+	for _, m := range r.Missing {
+		con.Printf("missing: %s\n", m)
 	}
 	if r.Expired > 0 {
 		con.Printf("left out because they have expired: %s\n", command.Count(int(r.Expired), "key"))
