@@ -82,11 +82,15 @@ func TestClientSeesADeletedRange(t *testing.T) {
 
 	s.commit("2", "c")
 	s.destroy("b", "c")
-	for _, w := range []*clientWatch{w, s.watch(client.Watch{After: start, Transactions: true})} {
+	resumed := s.watch(client.Watch{After: start, Transactions: true})
+	resumed.copied = map[string]string{"a": "1", "b": "1", "c": "1"}
+	for _, w := range []*clientWatch{w, resumed} {
 		require.Equal(t, map[string]string{"a": "1", "c": "2"}, w.catchUp().copied)
 		require.Equal(t, []string{"c=2"}, w.changes)
 		resets := w.byKind[client.EventReset]
-		require.Greater(t, resets[len(resets)-1].DeletedAt, start.Time)
+		last := resets[len(resets)-1]
+		require.Greater(t, last.DeletedAt, start.Time)
+		require.Equal(t, []string{"b", "c"}, []string{string(last.From), string(last.To)})
 	}
 }
 
