@@ -24,7 +24,8 @@
 // safe point, so the cluster keeps old versions until the next layer, [Release], or the hold's expiry.
 //
 // The deletion of a range also removes its history. The times between the last changes that a chain
-// has copied and such a deletion cannot be restored for the regions that it touched.
+// has copied and such a deletion cannot be restored for the deleted keys. A store that has
+// restarted in between reports their whole regions.
 //
 // # Interruptions
 //
