@@ -16,6 +16,7 @@ func Decode(file []byte) (text []byte, line int, err error) {
 	if err != nil {
 		return nil, 1, err
 	}
+	isUTF16 := len(file) > 0 && file[0] >= 0xfe // a byte of the mark, which UTF-8 never has
 	for rest := range bytes.Lines(text) {
 		line++
 		switch {
@@ -23,6 +24,8 @@ func Decode(file []byte) (text []byte, line int, err error) {
 			return nil, line, errors.New("is not text, or is UTF-16 without a byte order mark: save the file as UTF-8")
 		case !utf8.Valid(rest):
 			return nil, line, errors.New("has characters that are not UTF-8: save the file as UTF-8")
+		case isUTF16 && bytes.ContainsRune(rest, utf8.RuneError): // the decoder's replacement for half a character
+			return nil, line, errors.New("has a damaged character of UTF-16: correct it, or save the file as UTF-8")
 		}
 	}
 	return text, 0, nil
