@@ -34,7 +34,7 @@ func openLog(w io.Writer, c logging.Config) (*processLog, error) {
 		if err != nil {
 			return nil, &config.Error{Where: "log.file.filename", What: err.Error()}
 		}
-		w = command.Escaped(file)
+		w = command.Escaped(&lossReporter{log: file, format: c.Format})
 		l.reopen = func() {
 			file.Reopen()
 			l.Info("log file reopened")
