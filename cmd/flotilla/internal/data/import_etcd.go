@@ -1,6 +1,7 @@
 package data
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -73,7 +74,9 @@ func (im *importer) etcdHasKeys(ctx context.Context, prefix []byte) (bool, error
 
 func (j *importJob) loadEtcd(ctx context.Context, reader *etcdsource.Reader) (checkpoint, error) {
 	if j.saved.Revision != 0 {
-		reader.Continue(j.saved.Revision, j.saved.LastKey)
+		if err := j.continueEtcd(ctx, reader); err != nil {
+			return checkpoint{}, err
+		}
 		j.progress.Notef("continuing at etcd's revision %d after %s; --restart would copy the present revision", reader.Revision, command.Count(int(j.saved.Rows), "key"))
 	}
 	j.saved.Revision = reader.Revision
@@ -89,6 +92,35 @@ func (j *importJob) loadEtcd(ctx context.Context, reader *etcdsource.Reader) (ch
 		err = last.end
 	}
 	return checkpoint{}, j.interrupted(err)
+}
+
+// continueEtcd reads the revision of the earlier run up to its checkpoint, and checks that the
+// cluster still has those keys.
+func (j *importJob) continueEtcd(ctx context.Context, reader *etcdsource.Reader) error {
+	reader.Revision = j.saved.Revision
+	r, written := new(round), newRecheck(j.cluster)
+	for read := new(checkpoint); bytes.Compare(read.LastKey, j.saved.LastKey) < 0; {
+		row, err := reader.Next(ctx)
+		if err == io.EOF || err == nil && bytes.Compare(row.Key, j.saved.LastKey) > 0 {
+			return cannotContinue("etcd has other keys at its revision now")
+		}
+		if err != nil {
+			return err
+		}
+
+		read.LastKey = row.Key
+		if row.Expires == 0 { // the copy of a key expires even if etcd renews its lease
+			r.add(row, read)
+		}
+		if r.full() {
+			if err := written.add(ctx, r); err != nil {
+				return err
+			}
+			r = new(round)
+			j.progress.Set("finding the place", read.Rows, 0, 0)
+		}
+	}
+	return written.finish(ctx, r)
 }
 
 func (s *etcdRounds) nextRound(ctx context.Context) *round {

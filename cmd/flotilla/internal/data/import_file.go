@@ -198,17 +198,25 @@ func (j *importJob) continueFile(ctx context.Context, s *fileSource) error {
 	if j.saved.Skipped > 0 && !j.skipBad {
 		return command.Advise(cannotContinue("it has skipped bad rows"), "--skip-bad to continue, or --restart")
 	}
-	for r := new(round); s.done.Rows+s.done.Skipped < j.saved.Rows+j.saved.Skipped && s.next(r) == nil; {
+
+	r, written := new(round), newRecheck(j.cluster)
+	for s.done.Rows+s.done.Skipped < j.saved.Rows+j.saved.Skipped && s.next(r) == nil {
 		if ctx.Err() != nil {
 			return outOfTime()
 		}
 		if r.full() {
+			if err := written.add(ctx, r); err != nil {
+				return err
+			}
 			*r = round{rows: r.rows[:0]}
 			j.progress.Set("finding the place", s.done.Rows, s.read, 0)
 		}
 	}
 	if !bytes.Equal(s.rowsSum.Sum(nil), j.saved.RowsSum) || s.done.Skipped != j.saved.Skipped {
 		return cannotContinue(fmt.Sprintf("the rows up to line %d or the flags have changed since", j.saved.Line))
+	}
+	if err := written.finish(ctx, r); err != nil {
+		return err
 	}
 	j.progress.Notef("continuing after line %d; --restart would begin at the first row", s.Line())
 	return nil

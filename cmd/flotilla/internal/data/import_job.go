@@ -1,10 +1,8 @@
 package data
 
 import (
-	"bytes"
 	"context"
 	"io"
-	"slices"
 	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
@@ -18,7 +16,6 @@ type checkpoint struct {
 	Began   int64  `json:"began"` // the Unix time of the first run
 	Rows    uint64 `json:"rows"`
 	Expired uint64 `json:"expired,omitempty"` // among Rows
-	Witness []byte `json:"witness,omitempty"` // a key that was written and does not expire
 
 	// For a file.
 	FileSum  []byte `json:"file_sum,omitempty"` // of all of it; none if the user has to correct it
@@ -62,9 +59,6 @@ func (im *importer) runJob(ctx context.Context, cluster bulk.Cluster, identity [
 	if im.restart { // the file of bad rows stays this import's own
 		j.saved = checkpoint{Began: time.Now().Unix(), BadFile: j.saved.BadFile}
 	}
-	if err := j.checkWitness(ctx); err != nil {
-		return err
-	}
 	j.progress = im.con.StartProgress(&im.Format)
 	defer j.progress.Stop()
 	return do(j)
@@ -74,21 +68,6 @@ func (im *importer) runJob(ctx context.Context, cluster bulk.Cluster, identity [
 func cannotContinue(why string) error {
 	return command.Advise(command.NotMet("an earlier run of this import has not finished, and "+why),
 		"--restart to begin at the first row; the keys of the earlier run stay")
-}
-
-// checkWitness notices if the user has removed the keys of an earlier run in order to start afresh.
-func (j *importJob) checkWitness(ctx context.Context) (err error) {
-	key, now := j.saved.Witness, client.Timestamp(0)
-	if key == nil {
-		return nil
-	}
-	if now, err = j.cluster.Now(ctx); err != nil {
-		return err
-	}
-	for _, err := range j.cluster.Rows(ctx, now, key, append(bytes.Clone(key), 0)) {
-		return err
-	}
-	return cannotContinue("a key that it wrote is gone")
 }
 
 func (j *importJob) save(c checkpoint) error {
@@ -138,10 +117,6 @@ func (j *importJob) load(ctx context.Context, size uint64, next func() *round, w
 			return r, j.forget()
 		} else if r.end != nil {
 			return r, nil
-		}
-		r.after.Witness = nil // an earlier one may just have been given an expiry time
-		if i := slices.IndexFunc(r.rows, func(row bulk.Row) bool { return row.Expires == 0 && len(row.Key) > 0 }); i >= 0 {
-			r.after.Witness = r.rows[i].Key
 		}
 		if err := j.save(r.after); err != nil {
 			return nil, err

@@ -200,6 +200,11 @@ func testStopAtBadRow(w workplace) {
 	want["k0"] = "later"
 	require.Equal(w, want, w.keys())
 	require.Empty(w, w.journal())
+
+	// Neither an empty value nor a key that a later round has removed counts as missing.
+	filler := strings.Repeat("empty,,\n", roundRows)
+	w.stopBeforeTheEnd("key,value,expires\ngone,1,\n"+filler+"gone,2,2020-01-01T00:00:00Z\n"+filler, "")
+	require.Contains(w, w.run(0, "import a.csv"), "continuing after line")
 }
 
 // stopBeforeTheEnd leaves the state of an import that is killed just before it removes its journal. It
@@ -261,10 +266,13 @@ func testChangesAreRejected(w workplace) {
 	rejected("--skip-bad", "it needs its file of bad rows")
 	w.write("a.csv", strings.Replace(text, ",10", ",99", 1)) // after the last checkpoint
 	rejected("--skip-bad", "a.csv has changed since")
-	w.clear()
-	rejected("--skip-bad", "a key that it wrote is gone")
-
 	w.write("a.csv", text)
+	for key := range keysOf(text, 8) { // those before the last checkpoint
+		w.run(0, "rm "+key)
+		rejected("--skip-bad", "a key that it wrote is gone")
+		w.run(0, "put "+key+" back")
+	}
+
 	w.run(command.ExitDoneInPart, "import a.csv --skip-bad --restart")
 	require.Equal(w, keysOf(text, allLines), w.keys())
 	require.Equal(w, bad, w.read("a.bad.csv"))

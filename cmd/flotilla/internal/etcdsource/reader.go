@@ -63,13 +63,6 @@ func Open(ctx context.Context, o Options, prefix []byte) (*Reader, error) {
 // Close closes the connection.
 func (r *Reader) Close() { _ = r.conn.Close() } // nothing was written
 
-// Continue takes the place of an earlier reader. The key is the last one that this has returned, if any.
-func (r *Reader) Continue(revision int64, key []byte) {
-	if r.Revision = revision; len(key) > 0 {
-		r.from = append(bytes.Clone(key), 0)
-	}
-}
-
 // Next returns the next key, or io.EOF.
 func (r *Reader) Next(ctx context.Context) (row bulk.Row, err error) {
 	for len(r.page) == 0 {
