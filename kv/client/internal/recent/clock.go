@@ -18,13 +18,17 @@ const (
 	// renewAfter is the age at which the kept timestamp should be replaced.
 	renewAfter = time.Second
 
+	// maxLead is how far timestamps may be ahead of the client's clock before they must be seen to
+	// advance. It is above the lead of a new scheduler.
+	maxLead = 5 * time.Second
+
 	logicalBits = 18
 )
 
 // Clock is safe for concurrent use. Env must be set.
 //
 // It never returns a timestamp later than one that the scheduler has allocated, so a read at its
-// timestamps is repeatable whatever the client's clock says. That clock only measures durations.
+// timestamps is repeatable whatever the client's clock says.
 type Clock struct {
 	Env env.Env
 
@@ -32,16 +36,36 @@ type Clock struct {
 	known   uint64    // 0 before the first
 	asked   time.Time // before the scheduler allocated known
 	renewed time.Time // when a renewal was last due
+	floor   uint64    // no earlier timestamp has a known age
 }
 
 // Learn keeps a timestamp that was requested at asked.
 func (c *Clock) Learn(timestamp uint64, asked time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if timestamp > c.known {
-		c.known, c.asked = timestamp, asked
+	if timestamp <= c.known {
+		return
 	}
+	if c.mayStandStill(timestamp, asked) {
+		c.floor = timestamp
+	}
+	c.known, c.asked = timestamp, asked
 }
+
+// mayStandStill reports whether the time of timestamps may have stopped, as it does while it is ahead
+// of the scheduler's clock. A timestamp of a millisecond earlier can then be days old. If it keeps
+// pace with the client's clock, that clock is merely behind.
+func (c *Clock) mayStandStill(timestamp uint64, asked time.Time) bool {
+	advance := timeOf(timestamp).Sub(timeOf(c.known))
+	elapsed := asked.Sub(c.asked)
+	if advance == 0 && elapsed > margin {
+		return true
+	}
+	keepsPace := c.known != 0 && advance > 0 && (advance-elapsed).Abs() <= margin
+	return timeOf(timestamp).Sub(asked) > maxLead && !keepsPace
+}
+
+func timeOf(timestamp uint64) time.Time { return time.UnixMilli(int64(timestamp >> logicalBits)) }
 
 // Passed reports whether the scheduler is known to have reached a timestamp.
 func (c *Clock) Passed(timestamp uint64) bool {
@@ -72,7 +96,8 @@ func (c *Clock) Choose(began time.Time, staleness time.Duration) (at, oldest uin
 	if c.known == 0 || age > most {
 		return 0, 0, false
 	}
-	return before(c.known, min(most, closedLag)-age), before(c.known, most-age), true
+	at, oldest = before(c.known, min(most, closedLag)-age), before(c.known, most-age)
+	return max(at, c.floor), max(oldest, c.floor), true
 }
 
 // before returns the timestamp that is d earlier, but at least 1.
