@@ -60,10 +60,15 @@ type Record struct {
 type History struct {
 	Lock    *Lock    // nil if the key is not locked
 	Records []Record // the newest first; a rollback is ordered by its start
+
+	// Truncated reports that older records were left out. Stores of bbd5f9f and earlier do not
+	// report that.
+	Truncated bool
 }
 
 // History returns the lock and the records of a key. It neither waits for the lock nor
-// resolves it. A store omits the oldest records if they exceed its limit for one response.
+// resolves it. A store omits the oldest records if they exceed its limit for one response, and
+// the history is then marked as truncated.
 func (c *Client) History(ctx context.Context, key []byte) (History, error) {
 	return c.history(ctx, key, 0)
 }
@@ -87,7 +92,9 @@ func (c *Client) history(ctx context.Context, key []byte, limit int) (History, e
 	if err := refused(cmd.Name(), response.Error); err != nil {
 		return History{}, err
 	}
-	return historyOf(in, cmd.Key, response.Info), nil
+	h := historyOf(in, cmd.Key, response.Info)
+	h.Truncated = kvfields.Full(response.XXX_unrecognized)
+	return h, nil
 }
 
 func historyOf(in *scope.Keys, key []byte, info *kvrpcpb.MvccInfo) (h History) {

@@ -42,7 +42,8 @@ func (c *Client) RecentHistory(ctx context.Context, key []byte, n int) (h Histor
 	if n = max(n, 0); len(h.Records) > n {
 		h.Records, more = slices.Clone(h.Records[:n]), true
 	}
-	return h, more, nil
+	h.Truncated = h.Truncated || more
+	return h, h.Truncated, nil
 }
 
 // withoutGaps returns the records up to the one at which a store has reached its limit. A store

@@ -12,6 +12,7 @@ type History struct {
 	Versions   []Version // the newest first, with their values
 	RolledBack []uint64  // starts, the newest first
 	Locked     []Version // of transactions that only locked the key
+	Truncated  bool      // older records were left out
 }
 
 // HistoryOf reads a key's rows, newest first, and stops after about limit bytes.
@@ -35,14 +36,20 @@ func HistoryOf(view engine.Snapshot, key []byte, limit int) (h History, err erro
 	if err != nil {
 		return h, err
 	}
-	return h, h.readOwn(view, key, limit)
+	h.Truncated = found
+	err = h.readOwn(view, key, limit)
+	return h, err
 }
 
 // readOwn reads the outcomes that left no version.
 func (h *History) readOwn(view engine.Snapshot, key []byte, limit int) error {
 	it := view.Iterator(engine.Default, engine.IterOptions{Lower: key, Upper: After(key)})
 	defer func() { _ = it.Close() }() // the reads have reported their errors
-	for ok := it.First(); ok && (len(h.RolledBack)+len(h.Locked))*32 < limit; ok = it.Next() {
+	for ok := it.First(); ok; ok = it.Next() {
+		if (len(h.RolledBack)+len(h.Locked))*32 >= limit {
+			h.Truncated = true
+			break
+		}
 		row := it.Key()
 		of, start, ok := splitVersion(row)
 		if !ok || !bytes.Equal(of, key) {

@@ -9,6 +9,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/kvfields"
 	"github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/raw"
@@ -159,4 +160,21 @@ func TestReverseScanFromTheEndNeedsTheLastRegion(t *testing.T) {
 	call(t, rawScan, &refused)
 	require.NotNil(t, refused.RegionError.GetRaftEntryTooLarge(), "the region error that no client repeats")
 	require.Contains(t, refused.RegionError.Message, "reverse scan has no upper bound")
+}
+
+func TestATruncatedHistoryIsMarked(t *testing.T) {
+	call := unaryDoor(start(t, func(o *server.Options) {
+		o.Txn = txn.New(o.Backend, txn.Options{Locks: memlock.NewTable(0), AnswerBytes: 60})
+	}))
+	for i, truncated := range []bool{false, false, true} { // a version counts 32 bytes and its value
+		put := prewrite(ms(1)+uint64(2*i), numbered(0, 1, "v")...)
+		key := put.Mutations[0].Key
+		require.Empty(t, ask[kvrpcpb.PrewriteResponse](t, call, put).Errors)
+		end := &kvrpcpb.CommitRequest{Context: kctx(), Keys: [][]byte{key}, StartVersion: put.StartVersion, CommitVersion: put.StartVersion + 1}
+		require.Nil(t, ask[kvrpcpb.CommitResponse](t, call, end).Error)
+
+		got := ask[kvrpcpb.MvccGetByKeyResponse](t, call, &kvrpcpb.MvccGetByKeyRequest{Context: kctx(), Key: key})
+		require.Len(t, got.Info.Writes, min(i+1, 2))
+		require.Equal(t, truncated, kvfields.Full(got.XXX_unrecognized))
+	}
 }

@@ -289,7 +289,11 @@ var mvccGetByKey = register(&command[*kvrpcpb.MvccGetByKeyRequest, *kvrpcpb.Mvcc
 	method: "MvccGetByKey", name: "mvcc_get_by_key", access: security.Client, txn: true,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.MvccGetByKeyRequest) (*kvrpcpb.MvccGetByKeyResponse, error) {
 		history, err := s.o.Txn.HistoryUpTo(ctx, ref, req.Key, kvfields.PageLimit(req.XXX_unrecognized))
-		return &kvrpcpb.MvccGetByKeyResponse{Info: txnwire.MvccInfo(history)}, err
+		response := &kvrpcpb.MvccGetByKeyResponse{Info: txnwire.MvccInfo(history)}
+		if history.Truncated {
+			response.XXX_unrecognized = kvfields.MarkFull(nil)
+		}
+		return response, err
 	},
 	refuse: func(r refusal) *kvrpcpb.MvccGetByKeyResponse {
 		return &kvrpcpb.MvccGetByKeyResponse{RegionError: r.region, Error: r.text}

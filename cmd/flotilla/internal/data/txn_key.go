@@ -17,6 +17,8 @@ type keyHistory struct {
 	Key     string      `json:"key"`
 	Lock    *keyLock    `json:"lock"`
 	Records []keyRecord `json:"records"`
+
+	Truncated bool `json:"truncated,omitempty"` // the key has older records
 }
 
 type keyLock struct {
@@ -42,7 +44,8 @@ nothing.
 
 The START column identifies the transaction. You can pass a value of the COMMIT or TIME column
 to flotilla kv get --at. The table shortens long values, and -o json prints them in full. If the
-records exceed the size limit of one response, the store omits the oldest ones.`,
+records exceed the size limit of one response, the store omits the oldest ones, and the command
+says so.`,
 		Example: "  flotilla txn key account/ada",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -93,9 +96,13 @@ func (f *kvFlags) readHistory(ctx context.Context, con *command.Console, c *clie
 		}
 		h.Lock = &keyLock{l.Effect, holder}
 	}
+	if stored.Truncated {
+		con.Notef("the key has more records than fit one response, so the store has sent only %d; flotilla kv get --at reads older values", len(stored.Records))
+		h.Truncated = true
+	}
 	if limit > 0 && len(stored.Records) > limit {
 		con.Notef("these are the newest %d of %d records; --limit 0 prints all", limit, len(stored.Records))
-		stored.Records = stored.Records[:limit]
+		stored.Records, h.Truncated = stored.Records[:limit], true
 	}
 	for _, r := range stored.Records {
 		record := keyRecord{Effect: r.Effect, Time: command.WallTime(max(r.Commit, r.Start).Time()), Commit: uint64(r.Commit), Start: uint64(r.Start)}

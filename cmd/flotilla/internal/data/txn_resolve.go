@@ -26,7 +26,7 @@ type resolution struct {
 func resolveLocks(ctx context.Context, c *client.Client, locks iter.Seq2[client.Lock, error], holders []lockHolder) (ended int, err error) {
 	r := resolution{client: c, dead: map[client.Timestamp]*lockHolder{}}
 	for i := range holders {
-		if h := &holders[i]; h.State != txnAlive {
+		if h := &holders[i]; !h.mayBeAlive {
 			r.dead[client.Timestamp(h.Start)] = h
 			ended += h.Locks
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
@@ -16,6 +17,7 @@ const (
 	txnExpired    = "expired"
 	txnCommitted  = "committed"
 	txnRolledBack = "rolled back"
+	txnUnknown    = "unknown"
 )
 
 // lockEnds says what ends the locks of a transaction in each state.
@@ -24,6 +26,7 @@ var lockEnds = map[string]string{
 	txnExpired:    "the next client that meets one of its locks, or the next round of garbage collection, completes an async commit that has locked all keys, or else rolls the transaction back",
 	txnCommitted:  "the next client that meets one of its locks commits that key, and the next round of garbage collection commits all",
 	txnRolledBack: "the next client that meets one of its locks removes that lock, and the next round of garbage collection removes all",
+	txnUnknown:    "the next round of garbage collection, as the primary key decides; that key has too many versions to show the outcome, or you may not read it",
 }
 
 // lockHolder is a transaction that holds locks.
@@ -43,6 +46,8 @@ type lockHolder struct {
 	// Remaining counts the locks that --resolve could not end, and Unresolved says why.
 	Remaining  int    `json:"remaining_locks,omitempty"`
 	Unresolved string `json:"unresolved,omitempty"`
+
+	mayBeAlive bool // it has neither expired nor a known outcome
 }
 
 // holderOf returns the transaction of a lock. It reads the primary key's history, because asking
@@ -59,8 +64,8 @@ func (f *kvFlags) holderOf(ctx context.Context, c *client.Client, l client.Lock,
 	return judgeHolder(l, primary, now), err
 }
 
-// historyOutside reads a whole key with a client of its own. The history is empty if the user may not
-// read it.
+// historyOutside reads a whole key with a client of its own. The history is empty and truncated if
+// the user may not read it.
 func (f *kvFlags) historyOutside(ctx context.Context, key []byte) (h client.History, err error) {
 	whole := f.Cluster
 	whole.Keyspace = ""
@@ -69,7 +74,7 @@ func (f *kvFlags) historyOutside(ctx context.Context, key []byte) (h client.Hist
 		return err
 	})
 	if errors.Is(err, client.ErrPermissionDenied) || errors.Is(err, client.ErrKeyspaceDisabled) {
-		return h, nil
+		return client.History{Truncated: true}, nil
 	}
 	return h, err
 }
@@ -95,8 +100,25 @@ func judgeHolder(l client.Lock, primary client.History, now client.Timestamp) lo
 			}
 		}
 	}
+
+	h.mayBeAlive = h.State == txnAlive
+	if !showsState(primary, l.Start) {
+		h.State = txnUnknown
+	}
 	h.EndedBy = lockEnds[h.State]
 	return h
+}
+
+// showsState reports whether the history of a primary key has a transaction's lock or record, or
+// goes back far enough to prove that it has not committed.
+func showsState(primary client.History, start client.Timestamp) bool {
+	if !primary.Truncated || primary.Lock != nil && primary.Lock.Start == start {
+		return true
+	}
+	return slices.ContainsFunc(primary.Records, func(r client.Record) bool {
+		isVersion := r.Effect == client.EffectPut || r.Effect == client.EffectDelete
+		return r.Start == start || isVersion && r.Commit < start
+	})
 }
 
 func (h *lockHolder) describe() string {
