@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -144,7 +146,11 @@ even while rights are off. flotilla access show lists the serial numbers of rece
 			}
 			if s.serial != "" {
 				req.Force = force
-				return g.change((*accessadmin.Client).Revoke, req, "certificate %s is revoked", s.serial)
+				revoke := (*accessadmin.Client).Revoke
+				if s.file == "" {
+					revoke = g.revokeTyped
+				}
+				return g.change(revoke, req, "certificate %s is revoked", s.serial)
 			}
 			return g.change((*accessadmin.Client).Revoke, req, "user %s has no right on %s any more", s.grant.User, object(s.grant))
 		},
@@ -153,6 +159,22 @@ even while rights are off. flotilla access show lists the serial numbers of rece
 	c.Flags().BoolVar(&hold, "hold", false, "select the right hold")
 	c.Flags().BoolVar(&force, "force", false, "revoke the certificate even if that cuts off stores or schedulers")
 	return c
+}
+
+// revokeTyped revokes a serial number, and warns if it may be mistyped. That cannot be an error,
+// because the cluster does not know which certificates exist.
+func (g *commands) revokeTyped(c *accessadmin.Client, ctx context.Context, req accessadmin.Request) (*accessadmin.Access, json.RawMessage, error) {
+	a, raw, err := c.Revoke(ctx, req)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	// The scheduler has validated the number, which may be in a notation of openssl.
+	digits := strings.NewReplacer("serial=", "", "0x", "", ":", "").Replace(strings.ToLower(strings.TrimSpace(req.Serials[0])))
+	if !slices.ContainsFunc(a.Seen, func(seen accessadmin.SeenCertificate) bool { return seen.Serial == strings.TrimLeft(digits, "0") }) {
+		g.con.Notef("no recent client of the schedulers has this serial number; if it is mistyped, the certificate that you mean still works")
+	}
+	return a, raw, nil
 }
 
 type changeMethod func(*accessadmin.Client, context.Context, accessadmin.Request) (*accessadmin.Access, json.RawMessage, error)
