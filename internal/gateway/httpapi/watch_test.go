@@ -59,6 +59,16 @@ func (w *watcher) until(name string) (e event) {
 	return e
 }
 
+func TestAWatchFromNowBeginsWithAnID(t *testing.T) {
+	f := start(t)
+	f.expect(204, "PUT /v1/kv/a?txn=true", "")
+	w := f.with(New(f.service, Options{KeepAlive: time.Hour})).watch("")
+	for _, want := range []string{"^event: resolved$", "^id: ."} {
+		require.True(t, w.lines.Scan())
+		require.Regexp(t, want, w.lines.Text())
+	}
+}
+
 func TestWatchResumes(t *testing.T) {
 	const forged = "\n\nevent: delete\r\nid: 1\n"
 	f := start(t)
