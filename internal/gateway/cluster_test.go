@@ -74,7 +74,7 @@ func TestPageTokenBelongsToOneKeyspaceOfItsName(t *testing.T) {
 		must(r, (*Call).Batch, &gatewaypb.BatchRequest{Keyspace: "shop", Txn: txn, Operations: []*gatewaypb.Operation{putOp("a", nil), putOp("b", nil)}})
 		req := &gatewaypb.ScanRequest{Keyspace: "shop", Txn: txn, Limit: 1}
 		first := must(r, (*Call).Scan, req)
-		require.Equal(t, txn, strings.HasSuffix(first.Position, ":1"))
+		require.Equal(t, txn, strings.HasSuffix(first.Position, ":k1"))
 		req.PageToken = first.NextPageToken
 		require.Equal(t, "b", string(must(r, (*Call).Scan, req).Pairs[0].Key))
 		scans = append(scans, req)

@@ -62,7 +62,7 @@ func eventOf(in *scope.Keys, from changes.Event, cluster uint64, keyspace uint32
 }
 
 // Position is a point in the history of one cluster, after which a watch can resume. Its text is
-// CLUSTER:TIMESTAMP, followed by :KEYSPACE unless that is zero.
+// CLUSTER:TIMESTAMP, followed by ":k" and Keyspace unless that is zero.
 type Position struct {
 	Cluster uint64 // the cluster's id; zero accepts any cluster
 	Time    Timestamp
@@ -75,7 +75,7 @@ type Position struct {
 // ParsePosition is the inverse of [Position.String]. It ignores surrounding white space.
 func ParsePosition(text string) (Position, error) {
 	first, second, _ := strings.Cut(strings.TrimSpace(text), ":")
-	second, third, inKeyspace := strings.Cut(second, ":")
+	second, third, inKeyspace := strings.Cut(second, ":k")
 	if !inKeyspace {
 		third = "0"
 	}
@@ -93,7 +93,7 @@ func (p Position) String() string {
 	if p.Keyspace == 0 {
 		return fmt.Sprintf("%d:%d", p.Cluster, p.Time)
 	}
-	return fmt.Sprintf("%d:%d:%d", p.Cluster, p.Time, p.Keyspace)
+	return fmt.Sprintf("%d:%d:k%d", p.Cluster, p.Time, p.Keyspace)
 }
 
 // MarshalText implements [encoding.TextMarshaler].

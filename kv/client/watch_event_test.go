@@ -9,7 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-var badPositions = []string{"", "7", "7:", ":7", "1:2:3", "-1:2", "+1:2", "1: 2", "0x1:2", "1:18446744073709551616", "\x1b[2J:1"}
+var badPositions = []string{"", "7", "7:", ":7", "1:2:3", "1:2:k", "1:2:k4294967296", "-1:2", "+1:2", "1: 2", "0x1:2", "1:18446744073709551616", "\x1b[2J:1"}
 
 func TestParsePosition(t *testing.T) {
 	p, err := client.ParsePosition("7:9\r\n")

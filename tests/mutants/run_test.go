@@ -188,6 +188,7 @@ func TestResetTimeMutants(t *testing.T) {
 func TestGateMutants(t *testing.T) {
 	s := &suite{"keyspaces on a store", "gate-mutants", "gate.go", Gate, nil, []rig{
 		{name: "table", pkg: "./kv/server", run: "Keyspace", args: brief, below: []string{"kv/server/groups.go", "kv/internal/gate"}},
+		{name: "rules", pkg: "./kv/internal/gate", run: "Keyspace", args: brief, below: []string{gateRules}},
 		{name: "unit", pkg: "./kv/internal/keptcatalog", run: ".", args: brief, below: []string{keptCatalog}},
 		{name: "cluster", pkg: "./tests/keyspaces", run: "^TestStore", args: brief,
 			below: []string{"kv/node", "kv/server/split_region.go", "kv/internal/contexts"}},

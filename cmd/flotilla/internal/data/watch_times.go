@@ -57,8 +57,8 @@ type watchTimes struct{ since, until watchTime }
 
 // resolve returns the fields After and Until of the watch.
 func (t *watchTimes) resolve(now client.Timestamp) (after client.Position, until client.Timestamp, err error) {
-	after, until = t.since.position, t.until.at(now)
-	after.Time = t.since.at(now)
+	after, until = client.Position{Cluster: t.since.position.Cluster, Time: t.since.at(now)}, t.until.at(now)
+	after.Keyspace = t.since.position.Keyspace
 	if after.Cluster == 0 { // the client checks a position, whose cluster may have another time
 		if after.Time.Time().Sub(now.Time()) > time.Second { // clocks differ a little
 			return after, 0, fmt.Errorf("--since %s is in the future: the cluster's time is %s", &t.since, command.WallTime(now.Time()))
