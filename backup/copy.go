@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/rowfile"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/scantrace"
 )
 
 // A file of rows ends before the row that would take it beyond one of these sizes.
@@ -28,12 +30,14 @@ type piece struct {
 	File        seal.File
 	First, Last []byte
 	LongestKey  int
+	Compared    bool `json:",omitempty"` // its run had CreateOptions.Compare
 }
 
 // copier copies the spans of one run.
 type copier struct {
 	*creation
 	meter   *meter
+	guard   bulk.Guard
 	sealers chan *seal.Sealer // those that are not in use
 
 	mu               sync.Mutex // guards the following, and additions to pieces
@@ -57,15 +61,23 @@ func (c *creation) copy(ctx context.Context) error {
 	}
 	begun.TotalBytes = k.estimate()
 	k.meter = c.meter(begun)
-	return c.each(ctx, len(c.Spans), func(ctx context.Context, i int) error {
+	err := c.each(ctx, len(c.Spans), func(ctx context.Context, i int) error {
 		err := k.copySpan(ctx, i)
-		if remote.ReasonOf(err) != "" {
+		if remote.ReasonOf(err) != "" || errors.As(err, new(*bulk.Deleted)) || errors.Is(err, errReplicasDiffer) {
 			if now, failure := c.ReadCatalog(ctx); failure == nil && c.areas[c.Spans[i].Area].DroppedFrom(now) {
 				return nil // omissions finds that too, because a deletion cannot be undone
 			}
 		}
 		return err
 	})
+	if err != nil || c.chain {
+		return err
+	}
+
+	if warning := k.guard.Warning(ctx, c.Cluster); warning != "" {
+		c.notef("%s", warning)
+	}
+	return nil
 }
 
 // account notes a piece that is in k.pieces.
@@ -102,9 +114,27 @@ func (k *copier) copySpan(ctx context.Context, i int) error {
 	w := &pieceWriter{sealer: <-k.sealers, piece: piece{Span: i}}
 	defer func() { k.sealers <- w.sealer }()
 	read := tally{meter: k.meter}
-	for row, err := range k.Keys(a.Transactional).Rows(ctx, k.Timestamp, from, to) {
+
+	second := comparison{copier: k} // without pages, it does nothing
+	traced := scantrace.With(ctx, &scantrace.Trace{Page: func(p scantrace.Page) error {
+		// A chain records a deletion as a gap instead; see findDeletions.
+		if err := k.guard.Page(p); err != nil && !k.chain {
+			return err
+		}
+		if !k.Compare {
+			return nil
+		}
+		return second.page(ctx, p)
+	}})
+
+	for row, err := range k.Keys(a.Transactional).Rows(traced, k.Timestamp, from, to) {
 		if err == nil && !w.fits(row) {
-			err = k.save(ctx, w)
+			if err = second.upTo(ctx, row.Key); err == nil {
+				err = k.save(ctx, w)
+			}
+		}
+		if err == nil && k.Compare {
+			second.sum.Add(row)
 		}
 		if err == nil {
 			err = w.add(row)
@@ -119,6 +149,9 @@ func (k *copier) copySpan(ctx context.Context, i int) error {
 	if err := read.flush(ctx); err != nil {
 		return err
 	}
+	if err := second.finish(ctx); err != nil {
+		return err
+	}
 	w.piece.Ends = true
 	return k.save(ctx, w)
 }
@@ -126,7 +159,7 @@ func (k *copier) copySpan(ctx context.Context, i int) error {
 // save stores the writer's file, notes it in the journal, and begins the next piece.
 func (k *copier) save(ctx context.Context, w *pieceWriter) error {
 	p := w.piece
-	p.Summary, p.Last = w.sum.Summary, bytes.Clone(p.Last)
+	p.Summary, p.Last, p.Compared = w.sum.Summary, bytes.Clone(p.Last), k.Compare
 	if p.Keys > 0 {
 		stored, err := w.sealer.End()
 		if err != nil {

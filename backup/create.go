@@ -28,6 +28,9 @@ import (
 // DefaultHold is how long an interrupted backup can be continued, unless CreateOptions say otherwise.
 const DefaultHold = time.Hour
 
+// maxAttempts limits how often a backup starts again because ranges are deleted while it runs.
+const maxAttempts = 3
+
 // CreateOptions configure Create. The zero value copies all keys, without encryption.
 type CreateOptions struct {
 	Options
@@ -49,6 +52,11 @@ type CreateOptions struct {
 	// MustExist rejects a directory that is missing, and a URL from which all backups have vanished
 	// since a job with this StateDir wrote one. Without it, the latter causes a remark.
 	MustExist bool
+
+	// Compare reads each range of transactional keys again from another store, and fails if the two
+	// differ or no second replica can be read. Rate counts both reads. Raw keys, which have no common
+	// moment, and the layers of a chain are not compared.
+	Compare bool
 }
 
 // record is an entry of a backup's journal. The first has the plan, and each other a piece.
@@ -70,6 +78,8 @@ type plan struct {
 	Timestamp client.Timestamp
 	Spans     []area.Span
 	Catalog   keyspace.Catalog `json:",omitzero"` // read after Timestamp, so it has every keyspace of that time
+
+	HoldCreated time.Time `json:",omitzero"`
 }
 
 func (p plan) id() string { return p.Timestamp.Time().UTC().Format(idTime) + "-" + p.Random }
@@ -152,9 +162,8 @@ func (c *creation) create(ctx context.Context) (*manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, err := c.run(ctx, earlier)
+	m, err := c.runAttempts(ctx, earlier)
 	if err != nil {
-		c.pause(ctx)
 		return nil, err
 	}
 	if m.DeletedAt == 0 { // otherwise it needs a layer before it can be restored
@@ -164,6 +173,28 @@ func (c *creation) create(ctx context.Context) (*manifest, error) {
 		c.notef("the backup is complete, but a later run cannot notice its loss: %v", err)
 	}
 	return m, nil
+}
+
+// runAttempts starts again at a later time if the cluster has lost the rows of the backup's time.
+func (c *creation) runAttempts(ctx context.Context, earlier []record) (*manifest, error) {
+	for attempt := 1; ; attempt++ {
+		m, err := c.run(ctx, earlier)
+		if err == nil {
+			return m, nil
+		}
+
+		lost := errors.As(err, new(*bulk.Deleted)) || errors.Is(err, errHoldLost)
+		if lost || errors.Is(err, errReplicasDiffer) {
+			c.discard(ctx)
+		}
+		c.pause(ctx)
+		if !lost || attempt == maxAttempts {
+			return nil, err
+		}
+
+		c.notef("starting the backup again, because %v", err)
+		earlier, c.pieces = nil, nil
+	}
 }
 
 func (c *creation) run(ctx context.Context, earlier []record) (*manifest, error) {
@@ -189,7 +220,7 @@ func (c *creation) resume(ctx context.Context, earlier []record, changed []strin
 	switch {
 	case err != nil:
 		return nil, err
-	case found.has(manifestName) && (c.chain || idle > c.HoldFor || len(changed) > 0):
+	case found.has(manifestName) && (c.chain || c.Compare || idle > c.HoldFor || len(changed) > 0):
 		return c.begin(ctx)
 	case found.has(manifestName): // the last run was killed at its very end
 		return d.manifest(ctx)
@@ -202,8 +233,14 @@ func (c *creation) resume(ctx context.Context, earlier []record, changed []strin
 	if idle > c.HoldFor {
 		obstacle = fmt.Errorf("it was interrupted %v ago", idle.Round(time.Second))
 	}
+	if c.Compare && slices.ContainsFunc(slices.Concat(pieces...), func(p piece) bool { return !p.Compared }) {
+		obstacle = errors.New("it was begun without a comparison")
+	}
 	if obstacle == nil && c.Transactional {
 		c.hold, err = c.HoldAt(ctx, c.holdName(), c.Timestamp, c.HoldFor)
+		if err == nil {
+			err = c.checkHold(ctx)
+		}
 	}
 	if errors.Is(err, client.ErrTooOld) {
 		obstacle = errors.New("garbage collection has passed its time")
@@ -274,6 +311,11 @@ func (c *creation) planSpans(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if c.Transactional {
+		if c.HoldCreated, err = c.HeldSince(ctx, c.holdName()); err != nil {
+			return err
+		}
+	}
 	c.Catalog, c.areas = *catalog, c.areasIn(catalog)
 	c.Spans, err = c.spans(ctx)
 	return err
@@ -306,12 +348,11 @@ func (c *creation) pause(ctx context.Context) {
 	}
 }
 
-func (c *creation) release(ctx context.Context) {
-	if c.hold != nil {
-		c.hold.Leave()
-	}
-	if c.Transactional {
-		c.Release(ctx, c.holdName())
+// discard removes all that a backup has written, because no later run can use it.
+func (c *creation) discard(ctx context.Context) {
+	c.pieces = [][]piece{}
+	if found, err := c.folder().list(ctx); err == nil {
+		c.removeLeftovers(ctx, found)
 	}
 }
 
@@ -330,6 +371,9 @@ func (c *creation) finish(ctx context.Context) (_ *manifest, err error) {
 		return nil, err
 	}
 	m, x := c.describe(omitted)
+	if c.Compare && c.hasRawKeys() {
+		c.notef("the raw keys were not compared, because their replicas cannot be read at one moment")
+	}
 	if c.chain {
 		if err := c.findDeletions(ctx, m, x, omitted.Dropped); err != nil {
 			return nil, err
@@ -340,6 +384,9 @@ func (c *creation) finish(ctx context.Context) (_ *manifest, err error) {
 	}
 	if c.hold != nil { // a store that serves reads behind the safe point may have returned too few rows
 		if err := c.hold.Renew(ctx); err != nil {
+			return nil, err
+		}
+		if err := c.checkHold(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -378,7 +425,7 @@ func (c *creation) describe(omitted area.Changes) (*manifest, *index) {
 		Timestamp: uint64(c.Timestamp), Time: c.Timestamp.Time().UTC(), Encrypted: len(c.recipients) > 0,
 	}}
 	if c.Transactional {
-		m.Kind = kind.Transactional
+		m.Kind, m.Compared = kind.Transactional, c.Compare
 	}
 	x := &index{Catalog: c.storedCatalog(omitted.Dropped)}
 	if c.Keyspace != "" {

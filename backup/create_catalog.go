@@ -42,10 +42,7 @@ func (c *creation) omissions(ctx context.Context) (area.Changes, error) {
 	}
 	ch := c.changesUntil(now)
 	if len(ch.Fatal) > 0 {
-		c.pieces = [][]piece{} // no later run can use them
-		if found, err := c.folder().list(ctx); err == nil {
-			c.removeLeftovers(ctx, found)
-		}
+		c.discard(ctx)
 		return ch, problem.NotMet("flotilla keyspace list", "no backup was made, because the drop of the %s deleted keys while they were copied", problem.Keyspaces(ch.Fatal))
 	}
 	if len(ch.Created) > 0 {
@@ -54,8 +51,12 @@ func (c *creation) omissions(ctx context.Context) (area.Changes, error) {
 	if len(ch.Dropped) > 0 {
 		c.notef("deleted while the backup ran, and so left out: %s", problem.Keyspaces(ch.Dropped))
 	}
-	if len(c.areas.Outside()) > 0 && area.HasForgotten(now, c.Catalog.LastID) {
-		c.notef("more keyspaces were created and deleted while the backup ran than the cluster remembers; if one had a prefix, the backup may lack keys with it")
+
+	// The stores report the deletion of transactional keys themselves.
+	if !c.Transactional && len(c.areas.Outside()) > 0 && area.HasForgotten(now, c.Catalog.LastID) {
+		c.discard(ctx)
+		return ch, problem.NotMet("the command again, or --keyspace",
+			"no backup was made, because more keyspaces were created and deleted meanwhile than the cluster remembers, and they may have taken keys with them")
 	}
 	return ch, nil
 }

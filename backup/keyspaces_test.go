@@ -283,8 +283,8 @@ func TestKeyspacesComeAndGoDuringABackup(t *testing.T) {
 	require.ErrorContains(t, err, `the drop of the keyspace "b"`)
 	s.write(sample("v/", 600)...)
 	s.during("copying", 1, func() { s.add("volume", "v/"); s.dropNow("volume") })
-	_, err = Create(t.Context(), s.address, dir, CreateOptions{Options: s.options})
-	require.ErrorContains(t, err, `the drop of the keyspace "volume"`)
+	require.Zero(t, s.create(t.TempDir(), CreateOptions{}).Keys)
+	s.requireNote("starting the backup again")
 	require.Equal(t, []State{Complete, Complete}, statesOf(t, dir))
 	require.Zero(t, s.holds())
 

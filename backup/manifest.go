@@ -61,6 +61,9 @@ type Info struct {
 	StoredBytes uint64 `json:"stored_bytes"` // of the files, without the manifest
 	Encrypted   bool   `json:"encrypted"`
 
+	// Compared is set if a second replica has returned the same transactional keys.
+	Compared bool `json:"compared,omitempty"`
+
 	// Chain is set if the backup begins a chain. The other fields do not include its layers.
 	Chain bool `json:"chain,omitempty"`
 

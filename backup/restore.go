@@ -18,8 +18,10 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/remote"
 	"github.com/flotillakv/flotilla/backup/internal/rowfile"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/journal"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -348,7 +350,7 @@ func (r *restoration) checkCluster(ctx context.Context) error {
 	default:
 		r.cluster.Transactional = transactional
 	}
-	now, err := r.cluster.Now(ctx)
+	now, err := r.awaitBackupTime(ctx)
 	if err != nil {
 		return err
 	}
@@ -359,6 +361,21 @@ func (r *restoration) checkCluster(ctx context.Context) error {
 			now.Time().UTC().Format(time.RFC3339Nano), timeOf(r.at).Format(time.RFC3339Nano))
 	}
 	return nil
+}
+
+// awaitBackupTime returns the cluster's time. It waits for a backup that is only seconds ahead, as
+// are those from just after the restart of a scheduler.
+func (r *restoration) awaitBackupTime(ctx context.Context) (client.Timestamp, error) {
+	const longest, margin = 10 * time.Second, 200 * time.Millisecond
+	now, err := r.cluster.Now(ctx)
+	ahead := timeOf(r.at).Sub(now.Time())
+	if err != nil || uint64(now) >= r.at || ahead > longest {
+		return now, err
+	}
+	if err := env.Real().Sleep(ctx, ahead+margin); err != nil {
+		return 0, err
+	}
+	return r.cluster.Now(ctx)
 }
 
 // elsewhere is the advice for a range that cannot be used.

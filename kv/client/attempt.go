@@ -27,6 +27,7 @@ type target struct {
 	name    string
 	find    func(context.Context) (*region, error)
 	command func(*region) command
+	avoid   uint64 // a store that must not serve the read of a transaction, or 0
 }
 
 // do retries until an attempt is served, and returns the response and its region.

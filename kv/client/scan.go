@@ -8,6 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/internal/scantrace"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
@@ -58,6 +59,7 @@ type pager struct {
 
 	askTTL    bool
 	rawAnswer *kvrpcpb.RawScanResponse // of the last page
+	txnAnswer *kvrpcpb.ScanResponse    // likewise
 }
 
 // newPager takes a scan whose bounds are whole keys. So are the keys of its pages.
@@ -101,6 +103,9 @@ func (p *pager) next(ctx context.Context, limit int) ([]Pair, error) {
 		last := kvs[len(kvs)-1].Key
 		low, high = bytes.Clone(last), after(last)
 	}
+	if err := p.tracePage(ctx, r, high); err != nil {
+		return nil, err
+	}
 	if p.scan.Reverse {
 		p.to, p.atEnd = low, len(low) == 0
 	} else {
@@ -113,12 +118,15 @@ func (p *pager) next(ctx context.Context, limit int) ([]Pair, error) {
 func (p *pager) read(ctx context.Context, limit int) (_ []*kvrpcpb.KvPair, full bool, _ *region, _ error) {
 	t := target{name: "scan", find: p.find, command: func(r *region) command { return p.command(r, limit) }}
 	if p.tx != nil {
+		if trace := scantrace.From(ctx); trace != nil {
+			t.avoid = trace.Avoid
+		}
 		a, r, err := p.tx.read(ctx, t)
 		if err != nil {
 			return nil, false, nil, err
 		}
-		response := a.(*kvrpcpb.ScanResponse)
-		return response.Pairs, kvfields.Full(response.XXX_unrecognized), r, nil
+		p.txnAnswer = a.(*kvrpcpb.ScanResponse)
+		return p.txnAnswer.Pairs, kvfields.Full(p.txnAnswer.XXX_unrecognized), r, nil
 	}
 	a, r, err := p.client.do(ctx, t)
 	if err != nil {

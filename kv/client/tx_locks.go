@@ -23,7 +23,9 @@ func (tx *Tx) read(ctx context.Context, t target) (answer, *region, error) {
 func (tx *Tx) send(ctx context.Context, t target, p *retrier, reader uint64) (a answer, r *region, err error) {
 	var previous *kvrpcpb.LockInfo
 	for again := false; ; again = true {
-		if tx.route != nil && !again { // only the leader is sure to know that a lock has been resolved
+		if t.avoid != 0 {
+			a, r, err = tx.client.retryAvoiding(ctx, t, p)
+		} else if tx.route != nil && !again { // only the leader is sure to know that a lock has been resolved
 			a, r, err = tx.retryOnReplicas(ctx, t, p)
 		} else {
 			a, r, err = tx.client.retry(ctx, t, p)

@@ -43,7 +43,7 @@ func (n *Node) transactions(b backend.Backend, room request.Room) *txn.KV {
 			Stores: closedrpc.NewStores(n.ctx, n.ident.cluster, n.resolve, n.storeDialOptions()),
 		},
 		Pessimistic: func(ctx context.Context) (bool, error) { return n.level.Require(ctx, feature.PessimisticLocks) },
-		ResetTimes:  func(ctx context.Context) (bool, error) { return n.level.Check(ctx, feature.ResetTimes) },
+		ResetTimes:  func(ctx context.Context) (bool, error) { return n.level.Require(ctx, feature.ResetTimes) },
 	})
 }
 

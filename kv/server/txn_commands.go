@@ -61,14 +61,20 @@ var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
 	unwrap: (*fromClient).GetScan,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ScanRequest) (*kvrpcpb.ScanResponse, error) {
 		page := scanPage{limit: kvfields.PageLimit(req.XXX_unrecognized)}
-		pairs, err := s.o.Txn.Scan(ctx, onReplica(ref, req.Context), txnwire.Read(req.Context, req.Version, false), txn.Scan{
+		verify := kvfields.AsksVerify(req.XXX_unrecognized)
+		found, err := s.o.Txn.ScanPage(ctx, onReplica(ref, req.Context), txnwire.Read(req.Context, req.Version, false), txn.Scan{
 			Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly, Step: req.SampleStep,
-			Bytes: page.limit, Verify: kvfields.AsksVerify(req.XXX_unrecognized),
+			Bytes: page.limit, Verify: verify,
 		})
-		for i := range pairs {
-			page.add(pairs[i].Key, pairs[i].Value)
+		for i := range found.Pairs {
+			page.add(found.Pairs[i].Key, found.Pairs[i].Value)
 		}
-		return &kvrpcpb.ScanResponse{Pairs: txnwire.Rows(pairs, false), XXX_unrecognized: page.mark()}, err
+
+		response := &kvrpcpb.ScanResponse{Pairs: txnwire.Rows(found.Pairs, false), XXX_unrecognized: page.mark()}
+		if verify {
+			kvfields.SetDeletedAt(response, found.DeletedAt)
+		}
+		return response, err
 	},
 	refuse: func(r refusal) *kvrpcpb.ScanResponse {
 		return &kvrpcpb.ScanResponse{RegionError: r.region, Error: r.key(), Pairs: r.pairs()}

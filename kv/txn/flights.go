@@ -29,6 +29,8 @@ type flights struct {
 	byKey    map[string]*flight   // by user key; a latch allows one flight for each
 	byRegion map[uint64][]*flight // for reads of ranges
 	deleting []*flight            // the deletions of ranges, for reads of keys
+
+	unrecorded uint64 // the latest reset time that this store could not write
 }
 
 // flight is one write in flight.
@@ -72,6 +74,20 @@ func (t *flights) beginDeletion(region uint64, users engine.Range, at uint64) (f
 	t.byRegion[region] = append(t.byRegion[region], f)
 	t.deleting = append(t.deleting, f)
 	return f, max(at, t.reads.LargestRead()+1)
+}
+
+// noteUnrecorded remembers a deletion that has no feature level for its reset time. That is enough
+// for the scans of a backup while this store keeps leading.
+func (t *flights) noteUnrecorded(resetTime uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.unrecorded = max(t.unrecorded, resetTime)
+}
+
+func (t *flights) lastUnrecorded() uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.unrecorded
 }
 
 // Release implements request.Guard.

@@ -8,6 +8,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/phase"
+	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -19,7 +20,7 @@ import (
 //     and the closed times of earlier leaders (see settler). The write is refused in any other term.
 //  2. It begins a flight at that timestamp, for which later reads wait until the outcome is known.
 //     The reset time is also above the reads that it has served meanwhile.
-//  3. Only then it asks whether the feature level is in force. If not, it records nothing. Watches
+//  3. Only then it asks for the feature level. If that is held back, it stores nothing. Watches
 //     rely on reset times only from a timestamp that the scheduler takes with the level in force.
 //     That timestamp is then younger than the flight, so the reads at or above it wait too.
 
@@ -48,7 +49,31 @@ func (kv *KV) beginReset(ctx context.Context, id uint64, users engine.Range) (f 
 		f.end()
 		return nil, 0, cmp.Or(ctx.Err(), busy)
 	case !inForce:
+		kv.flights.noteUnrecorded(resetTime)
 		return f, 0, nil
 	}
 	return f, resetTime, nil
+}
+
+// deletedAfter returns the time of the last range deletion that may have taken rows of the encoded
+// range [from, to) from a view, or 0 if that is not after some time.
+func (kv *KV) deletedAfter(view backend.Snapshot, from, to []byte, after uint64) uint64 {
+	last := kv.flights.lastUnrecorded()
+	switch rows := view.(type) {
+	case interface {
+		DeletedAfter(key []byte, after uint64) (uint64, []byte)
+	}:
+		for key, more := from, true; more; {
+			at, end := rows.DeletedAfter(key, after)
+			last, key = max(last, at), end
+			more = len(end) > 0 && (engine.Range{From: from, To: to}).Contains(end)
+		}
+	case interface{ ResetTime() uint64 }:
+		last = max(last, rows.ResetTime())
+	}
+
+	if last <= after {
+		return 0
+	}
+	return last
 }

@@ -29,8 +29,23 @@ type Scan struct {
 // Scan returns up to Limit rows, and fewer only if the region has no more, or they have reached
 // Bytes. A locked key counts as a row. A scan must begin inside the region; see request.CheckBegin.
 func (kv *KV) Scan(ctx context.Context, ref region.Ref, r Read, s Scan) ([]Pair, error) {
+	page, err := kv.ScanPage(ctx, ref, r, s)
+	return page.Pairs, err
+}
+
+// Page is the result of a scan.
+type Page struct {
+	Pairs []Pair
+
+	// DeletedAt is the time of a range deletion after the read's that may have taken rows from the
+	// page, or 0. Only a scan with Verify looks for one.
+	DeletedAt uint64
+}
+
+// ScanPage is like Scan, but returns more than the rows.
+func (kv *KV) ScanPage(ctx context.Context, ref region.Ref, r Read, s Scan) (Page, error) {
 	if err := kv.limits.CheckScan(s.Limit); err != nil {
-		return nil, err
+		return Page{}, err
 	}
 	lower, upper := s.Start, s.End
 	if s.Reverse {
@@ -41,18 +56,18 @@ func (kv *KV) Scan(ctx context.Context, ref region.Ref, r Read, s Scan) ([]Pair,
 	}
 	v, err := kv.viewOfRange(ctx, ref, r.At, lower, upper)
 	if err != nil {
-		return nil, err
+		return Page{}, err
 	}
 	defer v.Close()
 	if err := v.reaches(r.At); err != nil {
-		return nil, err
+		return Page{}, err
 	}
 	if err := request.CheckBegin(v.view.Region(), encodeBound(s.Start), s.Reverse); err != nil {
-		return nil, err
+		return Page{}, err
 	}
 	from, to, empty := v.clip(lower, upper)
 	if empty || s.Limit == 0 {
-		return nil, nil
+		return Page{}, nil
 	}
 	w := scanner{view: v, read: r, scan: s, size: kv.answer(&r)}
 	if s.Step > 1 {
@@ -61,14 +76,16 @@ func (kv *KV) Scan(ctx context.Context, ref region.Ref, r Read, s Scan) ([]Pair,
 	defer w.size.Done()
 	pairs, err := w.run(from, to)
 	if err == nil && s.Verify {
+		from, to = w.covered(from, to)
 		if err := w.verify(from, to); err != nil {
-			return nil, err
+			return Page{}, err
 		}
+		return Page{pairs, kv.deletedAfter(v.view, from, to, r.At)}, nil
 	}
 	if _, large := err.(*request.TooLarge); large {
 		err = errors.WithMessagef(err, "scan with a batch size of %d (SetScanBatchSize in client-go)", s.Limit)
 	}
-	return pairs, err
+	return Page{Pairs: pairs}, err
 }
 
 // clip encodes bounds that users gave and cuts them to the region.
@@ -139,10 +156,9 @@ func (w *scanner) run(from, to []byte) ([]Pair, error) {
 	return w.pairs, nil
 }
 
-// verify fails if damage may have hidden versions or locks from the scan of [from, to). It covers
-// only the page, or each page would cost as much as its region. A hidden long value has already
-// failed the scan.
-func (w *scanner) verify(from, to []byte) error {
+// covered returns the part of [from, to) that the scan has passed. If a page were checked beyond
+// that, it would cost as much as its region.
+func (w *scanner) covered(from, to []byte) (_, _ []byte) {
 	if w.full() {
 		last := mvcc.EncodeKey(w.pairs[len(w.pairs)-1].Key)
 		if w.scan.Reverse {
@@ -151,7 +167,12 @@ func (w *scanner) verify(from, to []byte) error {
 			to = mvcc.After(last)
 		}
 	}
+	return from, to
+}
 
+// verify fails if damage may have hidden versions or locks from the scan of [from, to). A hidden long
+// value has already failed the scan.
+func (w *scanner) verify(from, to []byte) error {
 	if err := engine.Verify(w.view.view, engine.Lock, from, to); err != nil {
 		return err
 	}

@@ -36,8 +36,6 @@ var ResetTimes = []Mutant{
 		"\tf, resetTime = kv.flights", "if kv.resetTimes != nil {\n_, _ = kv.resetTimes(asking)\n}\n\tf, resetTime = kv.flights"},
 	{"reset-without-level", "a reset time is written while older stores run", "kv/txn/reset_time.go",
 		"return f, 0, nil", "return f, resetTime, nil"},
-	{"reset-raises-level", "a range deletion ends the ability to downgrade", "kv/internal/level/require.go",
-		"g.o.Raise(ctx, 0)", "g.o.Raise(ctx, f.Level())"},
 	{"reset-since-early", "the scheduler lets watches begin before the level is in force", "scheduler/server/feeds.go",
 		"err == nil && feature.ResetTimes.In(t.cluster.Level())", "err == nil"},
 	{"reset-recovery-cached", "a store keeps the time of watches through a recovery", "kv/internal/level/since.go",

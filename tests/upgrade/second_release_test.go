@@ -14,8 +14,8 @@ import (
 
 // A transactional cluster of the second release is upgraded while it deletes and collects. Its
 // stores compact, except in a short run, and then all processes go back. Neither reads on followers
-// and range deletions, nor a pessimistic lock, a keyspace or a watch that was asked for too early may
-// prevent that. After another upgrade, the first granted lock, keyspace or watch does.
+// nor a range deletion, a pessimistic lock, a keyspace or a watch before the last store is upgraded
+// may prevent that. After another upgrade, the first of these does.
 func TestRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 	t.Parallel()
 	richest := shape{members: 3, tls: true}
@@ -35,6 +35,7 @@ func TestRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 			b.requireWatchTooEarly()
 			b.requireKeyspaceTooEarly(b.nameOf(roles[len(roles)-1]))
 			b.requireCollection()
+			b.deleteRanges(false)
 			b.roll(current(t), roles[len(roles)-1])
 			b.requireOneRound(b.Stores)
 			b.requireCollection()

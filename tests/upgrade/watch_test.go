@@ -19,8 +19,8 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-// One scheduler of the second release holds watches back, whether it leads or not. Ranges are deleted
-// throughout. The first watch raises the level from 2 to 5, and the cluster has no keyspace.
+// One scheduler of the second release holds watches back, whether it leads or not. Ranges can be deleted
+// meanwhile. Then the level rises from 2 to 5, and the cluster has no keyspace.
 func TestWatchesWaitForTheLastScheduler(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -31,6 +31,7 @@ func TestWatchesWaitForTheLastScheduler(t *testing.T) {
 	b.requireWatchTooEarly()
 	b.roll(current(t), b.Stores...)
 	b.requireWatchTooEarly()
+	b.deleteRanges(false)
 	b.roll(current(t), b.Members[0].Role, b.Members[1].Role)
 	b.roll(*second, last) // it leads no longer
 	for range 100 {       // the first refusal cancels the requests of the other stores, at any point
@@ -40,6 +41,7 @@ func TestWatchesWaitForTheLastScheduler(t *testing.T) {
 	require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
 
 	b.requireWatchSeesDeletions()
+	b.deleteRanges(true)
 	b.roll(current(t), b.Roles()...)
 	b.requireWatchSeesDeletions()
 	b.requireNoDowngrade(5)
@@ -65,12 +67,19 @@ func (b *bank) startDeletingRanges() {
 	b.repeat("deleter of ranges", func(int64) error {
 		b.deleting.Lock()
 		defer b.deleting.Unlock()
-		if err := b.fillTrash(); err != nil {
+		if err := b.fillTrash(); err != nil || b.keepsTrash {
 			return err
 		}
 		return b.emptyTrash()
 	})
 	b.serve()
+}
+
+// deleteRanges pauses or continues that client, whose deletions ask for level 5.
+func (b *bank) deleteRanges(on bool) {
+	b.deleting.Lock()
+	defer b.deleting.Unlock()
+	b.keepsTrash = !on
 }
 
 func (b *bank) fillTrash() error {
@@ -124,8 +133,8 @@ func (b *bank) requireWatchTooEarly() {
 	require.ErrorContains(b.t, err, "upgrade")
 }
 
-// requireWatchSeesDeletions twice deletes a range, and watches from a time before that. If the first
-// of these watches raises the level, no region has recorded its deletion.
+// requireWatchSeesDeletions twice deletes a range, and watches from a time before that. The first time
+// may be before the level was in force.
 func (b *bank) requireWatchSeesDeletions() {
 	t := b.t
 	t.Helper()

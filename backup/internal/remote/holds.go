@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/problem"
@@ -13,17 +14,37 @@ import (
 
 // Holds returns the times of the holds on the safe point, by name.
 func (c *Connection) Holds(ctx context.Context) (map[string]uint64, error) {
+	holds, err := c.listHolds(ctx)
 	found := make(map[string]uint64)
-	return found, c.WithAPI(ctx, func(ctx context.Context, api *admin.Client) error {
+	for _, h := range holds {
+		found[h.Name] = h.At.Timestamp
+	}
+	return found, err
+}
+
+// HeldSince returns when a hold was first set, or the zero time if there is none of that name.
+func (c *Connection) HeldSince(ctx context.Context, name string) (time.Time, error) {
+	holds, err := c.listHolds(ctx)
+	for _, h := range holds {
+		if h.Name == name {
+			return h.Since, nil
+		}
+	}
+	if errors.As(err, new(*admin.NoRoute)) { // as with PD
+		return time.Time{}, nil
+	}
+	return time.Time{}, err
+}
+
+func (c *Connection) listHolds(ctx context.Context) (holds []admin.Hold, err error) {
+	err = c.WithAPI(ctx, func(ctx context.Context, api *admin.Client) error {
 		gc, _, err := api.GC(ctx)
-		if err != nil {
-			return err
+		if err == nil {
+			holds = gc.Holds
 		}
-		for _, h := range gc.Holds {
-			found[h.Name] = h.At.Timestamp
-		}
-		return nil
+		return err
 	})
+	return holds, err
 }
 
 // HoldAt holds the versions at a timestamp, or at the present time for 0.

@@ -37,17 +37,3 @@ func (g *Gate) Require(ctx context.Context, f feature.Feature) (inForce bool, er
 	err = g.adopt(min(level, g.newest))
 	return err == nil, err
 }
-
-// Check is like Has, but returns false only if the scheduler has said since the call began that the
-// level is not in force. It never raises the level.
-func (g *Gate) Check(ctx context.Context, f feature.Feature) (inForce bool, err error) {
-	if g.Has(f) {
-		return true, nil
-	}
-	level, err := g.o.Raise(ctx, 0)
-	if err != nil || !f.In(level) {
-		return false, err
-	}
-	err = g.adopt(min(level, g.newest))
-	return err == nil, err
-}

@@ -60,18 +60,3 @@ func TestCallsThatRequireALevelShareOneRequest(t *testing.T) {
 		}
 	})
 }
-
-func TestCheckAsksTheSchedulerAndRaisesNothing(t *testing.T) {
-	s := newStore(5, 2)
-	inForce, err := s.Check(t.Context(), feature.ResetTimes)
-	require.NoError(t, err)
-	require.False(t, inForce)
-	s.ask(t)
-	require.EqualValues(t, 2, s.cluster)
-
-	s.cluster = 5 // for another store
-	inForce, err = s.Check(t.Context(), feature.ResetTimes)
-	require.NoError(t, err)
-	require.True(t, inForce)
-	require.EqualValues(t, 5, s.marked)
-}

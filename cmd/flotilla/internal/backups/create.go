@@ -90,6 +90,9 @@ func noteContents(con *command.Console, info backup.Info) {
 
 func printCreated(con *command.Console, info backup.Info) {
 	con.Printf("created backup %s: %s, stored in %s\n", info.ID, contents(info), size(info.StoredBytes))
+	if info.Compared {
+		con.Printf("a second replica has the same transactional keys\n")
+	}
 }
 
 // addedJSON is the output of create --incremental, and a line of that of follow.

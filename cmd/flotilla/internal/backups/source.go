@@ -37,6 +37,7 @@ func (s *source) addFlags(c *cobra.Command) {
 	flags.StringArrayVar(&o.Recipients, "recipient", nil, "encrypt for this public key of age; may be repeated")
 	flags.StringArrayVar(&s.files, "recipients-file", nil, "encrypt for the public keys in this file; may be repeated")
 	flags.DurationVar(&o.HoldFor, "hold", backup.DefaultHold, "how long an interrupted full backup can be continued, and keeps old versions")
+	flags.BoolVar(&o.Compare, "compare", false, "compare each full backup with a second replica")
 	flags.BoolVar(&o.MustExist, "must-exist", false, "fail if the directory is missing, or its backups have vanished")
 	flags.BoolVar(&o.NewChain, "new-chain", false, "begin a new chain with a full backup now")
 	flags.DurationVar(&o.FullEvery, "full-every", backup.DefaultFullEvery, "age of a chain at which a new one begins")

@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/tabular"
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/scantrace"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -170,7 +171,10 @@ func (e *exporter) copy(ctx context.Context, cluster bulk.Cluster, at client.Tim
 	shown := !stdout || !command.IsTerminal(os.Stdout) // a bar would be mixed with the rows
 	w := tabular.NewWriter(out, tabular.WriterOptions{Format: e.format, Expiry: !cluster.Transactional, BOM: !stdout})
 	limiter, size := bulk.NewLimiter(int64(e.rate.Size)), uint64(0)
-	for row, err := range cluster.Rows(ctx, at, e.from, e.to) {
+
+	var guard bulk.Guard
+	guarded := scantrace.With(ctx, &scantrace.Trace{Page: guard.Page})
+	for row, err := range cluster.Rows(guarded, at, e.from, e.to) {
 		if err == nil {
 			err = cmp.Or(w.Write(row), limiter.Wait(ctx, row.Size()))
 		}
@@ -182,6 +186,10 @@ func (e *exporter) copy(ctx context.Context, cluster bulk.Cluster, at client.Tim
 		if keys, size = keys+1, size+uint64(row.Size()); shown {
 			progress.Set("exporting", keys, size, 0)
 		}
+	}
+
+	if warning := guard.Warning(ctx, cluster); warning != "" {
+		progress.Notef("%s", warning)
 	}
 	for _, remark := range w.Remarks() {
 		progress.Notef("%s", remark)
