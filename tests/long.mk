@@ -104,11 +104,12 @@ chaos: build ## processes under sixteen writers: 30 times kill -9; five stores k
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -cycles 30 -chaos 60s -histories 1 -backups 2 -watch 60s -strangers cgv207 $(CHAOS_FLAGS)
 
 .PHONY: backup
-backup: build ## ten backups of a bank under the faults of chaos, on each engine; backup and restore killed at every file; large values; 1,000 keyspaces (8 minutes)
+backup: build ## ten backups of a bank under the faults of chaos, on each engine; backup and restore killed at every file; large values; 1,000 keyspaces; random faults against a model (12 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -run TestBackupUnderChaos -backups 10 -engine badger
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -run TestBackupUnderChaos -backups 10 -engine pebble
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/backups -large 80
 	$(GO) test -count=1 -timeout 30m -v ./backup -run TestManyKeyspaces -keyspaces 1000
+	$(GO) test -count=1 -timeout 30m ./tests/keyspaces -run TestBackupsAgainstAModel -backup-seeds 12 -backup-steps 80
 	$(GO) test -count=1 -timeout 30m -v ./backup/internal/layer -run TestALongChain -layers 60480
 
 .PHONY: chaos-long
