@@ -16,6 +16,8 @@
 // while Create runs. A backup of raw keys is not one moment: each key has a value that it held during
 // the backup, and no key that existed throughout is missing. Raw values keep their times of expiry.
 //
+// If the deletion of a range takes transactional keys before they are read, Create starts again.
+//
 // # Chains
 //
 // A chain is a full backup of a transactional cluster, and layers with all later changes.

@@ -39,6 +39,7 @@ func balanceOf(value []byte) (int, error) { return strconv.Atoi(strings.TrimSpac
 // TestBackupUnderChaos backs up a bank under the faults and orders of TestChaos, while versions live
 // for one second. Each backup takes at least five seconds. Restored on one store of the other engine,
 // it must have every account and the right total. So must the last one after a restore under the faults.
+// Every other backup is compared with a second replica.
 func TestBackupUnderChaos(t *testing.T) {
 	if *backups == 0 {
 		t.Skip("needs -backups; make chaos and make backup set it")
@@ -66,7 +67,7 @@ func TestBackupUnderChaos(t *testing.T) {
 	for len(ids) < *backups {
 		var info backup.Info
 		underFaults(fmt.Sprint("backup ", len(ids)+1), func(ctx context.Context) (err error) {
-			info, err = backup.Create(ctx, address, dir, backup.CreateOptions{Options: options})
+			info, err = backup.Create(ctx, address, dir, backup.CreateOptions{Options: options, Compare: len(ids)%2 == 0})
 			return err
 		})
 		ids = append(ids, info.ID)

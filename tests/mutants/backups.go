@@ -50,4 +50,12 @@ var Backups = []Mutant{
 		"r.backup.ClusterID == r.cluster.Scheduler.ClusterID()", "false"},
 	{"restore-into-foreign-keyspace", "a key of V1 is restored into the ranges of API V2", "backup/sections.go",
 		"if !mayStray && ", "if _ = mayStray; "},
+	{"backup-ignores-deletion", "a backup lacks a part of a range that was deleted meanwhile", "internal/bulk/deletions.go",
+		"p.DeletedAt != 0", "p.DeletedAt == 1"},
+	{"backup-compares-with-itself", "a comparison reads the same store again", "backup/compare.go",
+		"Avoid: c.pending.Store, ", ""},
+	{"backup-compares-counts", "a comparison only counts the keys", "backup/compare.go",
+		"other.Summary == c.sum.Summary", "other.Keys == c.sum.Keys"},
+	{"backup-mixes-histories", "a backup is continued on older disks", "backup/create_hold.go",
+		"!since.Equal(c.HoldCreated)", "since.IsZero()"},
 }

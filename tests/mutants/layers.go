@@ -26,4 +26,12 @@ var Layers = []Mutant{
 		"Before: d.At}", "Before: 0}"},
 	{"layer-pruned-while-growing", "a plain backup displaces the chain that a job writes to", "backup/prune.go",
 		" && !growing", ""},
+	{"layer-on-older-disks", "the open layer keeps changes that the cluster has lost", "backup/chain_hold.go",
+		"max(c.end(), c.recorded)", "c.end()"},
+	{"layer-splits-reset", "a layer ends between a reset and its contents", "backup/follow_layers.go",
+		"\tl.inReset = true\n", ""},
+	{"layer-files-unchecked", "a job keeps adding to a chain that has lost a file of changes", "backup/internal/layer/scrub.go",
+		"s.files[:n]); err", "nil); err"},
+	{"layer-hides-raw-keys", "a restore needs no consent to raw keys that came after the full backup", "backup/raw_keys.go",
+		"c.notedRaw = ids, ids", "c.notedRaw = nil, ids"},
 }

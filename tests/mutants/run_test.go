@@ -412,7 +412,7 @@ func TestBackupMutants(t *testing.T) {
 // TestLayerMutants does the same for incremental backups.
 func TestLayerMutants(t *testing.T) {
 	(&suite{"layers", "backup-mutants", "layers.go", Layers, nil, []rig{
-		{name: "unit", pkg: "./backup", run: "Chain|BetweenLayers|LastDurableTime|KeepsItsTime"},
+		{name: "unit", pkg: "./backup", run: "Chain|FollowNotices|AReset|BetweenLayers|LastDurableTime|KeepsItsTime"},
 	}}).run(t)
 }
 

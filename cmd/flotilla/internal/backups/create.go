@@ -27,6 +27,9 @@ only an administrator can back up the whole cluster.
 A backup of transactional keys shows one moment. A backup of raw keys does not: each key has
 a value that it held at some time during the backup.
 
+With --compare, each range of transactional keys is read again from another store. The command fails
+if the two differ, or if there is no second replica.
+
 With --incremental, the command adds a layer with the changes since its last run, and flotilla
 restore --at can then restore the times in between. It leaves a hold, which keeps old versions on
 the stores until the next run, for at most --chain-hold. Without that hold it begins with a full
