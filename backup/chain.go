@@ -28,6 +28,8 @@ type chainJob struct {
 	follower string // see layer.Manifest
 	frequent bool   // the scheduler may expect a layer every minute
 	started  bool   // it has found or begun a chain
+
+	suspect *suspectChain // the last error of that kind
 }
 
 func openChainJob(ctx context.Context, cluster Cluster, url string, o ChainOptions) (*chainJob, error) {
@@ -71,6 +73,13 @@ func (j *chainJob) continued(ctx context.Context) (*chainWriter, error) {
 	if err != nil {
 		return nil, err
 	}
+	if e.State == Complete {
+		if err := j.scrubber(full).Step(ctx, e.survey.Last); isUnusable(err) {
+			e.State, e.Err = Unusable, err
+		} else if err != nil {
+			return nil, err
+		}
+	}
 	if e.State != Complete {
 		j.withdraw(ctx, full.ID)
 	}
@@ -91,6 +100,14 @@ func (j *chainJob) continued(ctx context.Context) (*chainWriter, error) {
 	return j.takeOver(ctx, j.writer(full, e.survey, catalog))
 }
 
+// scrubber returns a scrubber of a chain, which begins at the file that has last failed a check.
+func (j *chainJob) scrubber(full *manifest) *layer.Scrubber {
+	if j.suspect != nil && j.suspect.id == full.ID {
+		return j.suspect.files
+	}
+	return layer.NewScrubber(folder{j.bucket, full.ID}.chain(full, nil))
+}
+
 // checkLastChain notices that the job's last chain has lost its manifest, so that newest skips it.
 func (j *chainJob) checkLastChain(ctx context.Context) error {
 	id, err := j.chainMemo().Load()
@@ -98,7 +115,7 @@ func (j *chainJob) checkLastChain(ctx context.Context) error {
 		return err
 	}
 	if _, err := (folder{j.bucket, id}).manifest(ctx); isUnusable(err) {
-		j.notef("chain %s can no longer be restored: %v", id, err)
+		j.notef("chain %s cannot be restored at present: %v", id, err)
 		j.withdraw(ctx, id)
 	}
 	return nil
@@ -123,6 +140,9 @@ func (j *chainJob) takeOver(ctx context.Context, c *chainWriter) (*chainWriter, 
 		return nil, err
 	}
 	j.started = true
+	if j.predecessor == "" { // the state directory is new
+		j.rememberBackup(c.full.ID)
+	}
 
 	c.held = client.Timestamp(heldEnd(holds, c.full.ID))
 	switch {
@@ -194,7 +214,7 @@ func (j *chainJob) newest(ctx context.Context) (*manifest, error) {
 	if foreign != nil && !j.options.NewChain {
 		return nil, problem.NotMet("another URL, or --new-chain if this cluster replaces that one", "chain %s belongs to cluster %d, and this is cluster %d", foreign.ID, foreign.ClusterID, j.Scheduler.ClusterID())
 	}
-	j.notef("beginning a new chain with a full backup, because %s has no chain of these keys", j.bucket)
+	j.notef("beginning a new chain with a full backup, because %s has no chain of these keys to continue", j.bucket)
 	return nil, nil
 }
 

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -134,7 +133,7 @@ func (c *chainWriter) tryReleaseOlder(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(c.chainMemo().Store(c.full.ID), c.destinationMemo().Store(c.full.ID))
+	return c.chainMemo().Store(c.full.ID)
 }
 
 // chainMemo has the id of the job's last chain, whose files may have vanished since.

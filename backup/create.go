@@ -49,7 +49,7 @@ type CreateOptions struct {
 	// keeps its old versions for that long. A later call starts a new backup.
 	HoldFor time.Duration
 
-	// MustExist rejects a directory that is missing, and a URL from which all backups have vanished
+	// MustExist rejects a directory that is missing, and a URL from which the backups have vanished
 	// since a job with this StateDir wrote one. Without it, the latter causes a remark.
 	MustExist bool
 
@@ -100,6 +100,10 @@ type creation struct {
 	checked    uint64     // the revision of the catalog that has passed checkCatalog
 	areas      area.List  // of the plan's catalog
 	pieces     [][]piece  // of each span
+
+	// These ids are set by checkDestination.
+	predecessor string // by which it has recognized the URL
+	vanished    string // whose loss the user knows of
 }
 
 func (c *creation) folder() folder { return folder{c.bucket, c.id()} }
@@ -169,9 +173,7 @@ func (c *creation) create(ctx context.Context) (*manifest, error) {
 	if m.DeletedAt == 0 { // otherwise it needs a layer before it can be restored
 		c.report(ctx, m.Info, c.Timestamp, false)
 	}
-	if err := c.destinationMemo().Store(m.ID); err != nil {
-		c.notef("the backup is complete, but a later run cannot notice its loss: %v", err)
-	}
+	c.rememberBackup(m.ID)
 	return m, nil
 }
 
@@ -389,6 +391,9 @@ func (c *creation) finish(ctx context.Context) (_ *manifest, err error) {
 		if err := c.checkHold(ctx); err != nil {
 			return nil, err
 		}
+	}
+	if err := c.checkDestination(ctx); err != nil { // a mount may have gone before the first file
+		return nil, err
 	}
 	sealed, err := x.seal(&seal.Sealer{Recipients: c.recipients})
 	if err != nil {

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -10,16 +11,24 @@ import (
 	"github.com/flotillakv/flotilla/internal/journal"
 )
 
-// destinationMemo has the id of the last backup that any job with this state directory has written
-// to the URL.
-func (c *creation) destinationMemo() journal.Memo {
-	return c.journal.Memo("destination", c.bucket.String())
+// destinationMemos have the id of the last backup that any job with this state directory has written
+// to the URL, and that of the one before it.
+func (c *creation) destinationMemos() (last, before journal.Memo) {
+	return c.journal.Memo("destination", c.bucket.String()), c.journal.Memo("destination", c.bucket.String(), "before")
 }
 
 // checkDestination notices a URL that is no longer the place of the earlier backups, such as the
 // mount point of a mount that is down.
+//
+// It needs one of the last two backups, or a later one. Any older one may be a stray backup that
+// was written under the mount point during an earlier outage.
 func (c *creation) checkDestination(ctx context.Context) error {
-	last, err := c.destinationMemo().Load()
+	lastMemo, beforeMemo := c.destinationMemos()
+	last, err := lastMemo.Load()
+	if err != nil {
+		return err
+	}
+	before, err := beforeMemo.Load()
 	if err != nil {
 		return err
 	}
@@ -28,18 +37,38 @@ func (c *creation) checkDestination(ctx context.Context) error {
 		return err
 	}
 
+	exists := func(id string) bool { // the limit of 0 bytes only asks whether the file is there
+		_, err := c.bucket.Get(ctx, folder{c.bucket, id}.path(manifestName), 0)
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	c.predecessor = last
+	if exists(last) {
+		return nil
+	}
+
+	c.withdraw(ctx, last)
 	for _, id := range slices.Backward(ids) {
-		// The limit of 0 bytes only asks whether the file is there.
-		if _, err := c.bucket.Get(ctx, folder{c.bucket, id}.path(manifestName), 0); !errors.Is(err, fs.ErrNotExist) {
+		if (id == before || id >= last[:len(idTime)]) && exists(id) {
+			c.predecessor = id
 			return nil
 		}
 	}
 
-	c.withdraw(ctx, last)
 	if c.MustExist {
 		return problem.NotMet("check the mount or the bucket; if the backups were removed on purpose, run the command once without --must-exist",
-			"all earlier backups have vanished from %s, the last of which was %s", c.bucket, last)
+			"the earlier backups have vanished from %s, the last of which was %s", c.bucket, last)
 	}
-	c.notef("warning: all earlier backups have vanished from %s, the last of which was %s; if it is a mount, check that it is up", c.bucket, last)
+	if c.vanished != last {
+		c.vanished = last
+		c.notef("warning: the earlier backups have vanished from %s, the last of which was %s; if it is a mount, check that it is up", c.bucket, last)
+	}
 	return nil
+}
+
+// rememberBackup records the URL's last backup. REQUIRES: checkDestination has passed.
+func (c *creation) rememberBackup(id string) {
+	last, before := c.destinationMemos()
+	if err := errors.Join(before.Store(cmp.Or(c.predecessor, id)), last.Store(id)); err != nil {
+		c.notef("a later run cannot notice the loss of backup %s: %v", id, err)
+	}
 }

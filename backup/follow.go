@@ -33,8 +33,9 @@ type FollowOptions struct {
 }
 
 // Follow is like [CreateIncremental], but adds a layer in every interval, until it returns the error
-// of ctx. It first writes the changes that it has received, which takes at most 20 seconds, and
-// returns another error if that fails. The hold stays, and a later call continues the chain.
+// of ctx. It first writes the changes that it has received, which takes at most 20 seconds. It
+// returns another error if that write fails, and makes a remark if it must leave some changes to the
+// next call. The hold stays, so that call continues the chain.
 //
 // It keeps checking what it has checked at its start. It begins a new chain if files are lost or the
 // cluster has gone back to older disks, and fails if it has lost a right.
@@ -61,6 +62,7 @@ func Follow(ctx context.Context, cluster Cluster, url string, o FollowOptions) e
 		case !j.started || isFinal(err):
 			return err
 		default:
+			errors.As(err, &j.suspect)
 			j.notef("no layers are added for now, and the job tries again: %v", err)
 		}
 		if err := env.Real().Sleep(ctx, min(f.interval, DefaultInterval)/2); err != nil {

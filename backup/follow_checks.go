@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/layer"
@@ -25,6 +24,16 @@ var checkInterval = 20 * time.Second
 // checkTimeout keeps an unavailable cluster from delaying the next check of the files.
 const checkTimeout = 40 * time.Second
 
+// suspectChain means that a file has failed a check. That may be a short outage of the destination,
+// so the job looks at the file again before it gives the chain up.
+type suspectChain struct {
+	id    string
+	fault error
+	files *layer.Scrubber // stands at that file
+}
+
+func (e *suspectChain) Error() string { return "a check of the chain has failed: " + e.fault.Error() }
+
 // keepChecking checks the job after its first layer and in every interval, until a check finds a
 // fault. A check that cannot be completed only keeps the chain from being reported.
 func (l *layerLoop) keepChecking(ctx context.Context, firstLayer <-chan struct{}) error {
@@ -44,10 +53,10 @@ func (l *layerLoop) keepChecking(ctx context.Context, firstLayer <-chan struct{}
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case isDamage(err) || isUnreadable(err) && failing: // one failed read may be an accident
+		case isDamage(err) || isUnreadable(err):
 			l.withdraw(ctx, l.full.ID)
-			return &brokenChain{l.full.ID, fmt.Sprint("is unusable: ", err)}
-		case isFinal(err) && !isUnreadable(err):
+			return &suspectChain{l.full.ID, err, files}
+		case isFinal(err):
 			return err
 		case err != nil && !failing:
 			l.notef("chain %s cannot be checked for now, so flotilla status does not count its new layers: %v", l.full.ID, err)

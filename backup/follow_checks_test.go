@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/backup/internal/layer"
@@ -81,7 +82,7 @@ func TestFollowNoticesRawKeys(t *testing.T) {
 	s, dir := newSite(t, true), t.TempDir()
 	s.add("shop", "")
 	f := s.follow(dir, ChainOptions{})
-	before := f.reach(f.reach(0).Timestamp + 1)
+	f.reach(f.reach(0).Timestamp + 1)
 	s.in("shop", keyspace.Raw).write(row("order", "paid"))
 	written := s.now()
 	f.awaitNote(`has those of the keyspace "shop" only as of`)
@@ -93,7 +94,10 @@ func TestFollowNoticesRawKeys(t *testing.T) {
 	o := RestoreOptions{FromKeyspace: "shop", Keyspace: keyspace.DefaultName}
 	_, err := s.restore(dir, o)
 	require.ErrorContains(t, err, "raw keys of keyspaces have no history")
-	o.AtTimestamp = before.Timestamp
+	o.AtTimestamp = written // the job had not found the key yet
+	_, err = s.restore(dir, o)
+	require.ErrorContains(t, err, "raw keys of keyspaces have no history")
+	o.OldRawKeys = true
 	s.mustRestore(dir, o)
 }
 
@@ -292,7 +296,7 @@ func TestADestinationThatHasVanished(t *testing.T) {
 	removeFiles(t, dir, s.create(dir, strict.CreateOptions).ID)
 	requireFailures("have vanished")
 	s.create(dir, CreateOptions{})
-	s.requireNote("warning: all earlier backups have vanished")
+	s.requireNote("warning: the earlier backups have vanished")
 
 	f := s.followEvery(time.Hour, dir, strict)
 	f.reach(f.reach(0).Timestamp + 1)
@@ -300,4 +304,52 @@ func TestADestinationThatHasVanished(t *testing.T) {
 	require.ErrorContains(t, f.awaitEnd(), "does not exist")
 	require.NoDirExists(t, dir)
 	require.Nil(t, s.reported().Whole)
+}
+
+func TestAStrayBackupDoesNotStandForAMount(t *testing.T) {
+	t.Parallel()
+	s, dir := newSite(t, true), filepath.Join(t.TempDir(), "mount")
+	s.write(row("k/a", "1"))
+	s.create(dir, CreateOptions{})
+	require.NoError(t, os.Rename(dir, dir+"-local"))
+	s.create(dir, CreateOptions{})
+	strict := CreateOptions{MustExist: true}
+	removeFiles(t, dir, s.create(dir, strict).ID)
+	s.create(dir, strict) // one lost backup is not all
+
+	s.during("copying", 0, func() {
+		require.NoError(t, os.Rename(dir, dir+"-remote"))
+		require.NoError(t, os.Rename(dir+"-local", dir))
+	})
+	strict.Options = s.options
+	_, err := Create(t.Context(), s.address, dir, strict)
+	require.ErrorContains(t, err, "have vanished")
+}
+
+func TestAChainOutlastsAFileThatComesBack(t *testing.T) {
+	t.Parallel()
+	s, dir, o := newSite(t, true), t.TempDir(), ofPrefix("k/")
+	s.write(row("k/a", "1"))
+	first := s.increment(dir, o, 0)
+	rows, _ := filepath.Glob(filepath.Join(dir, "*", "rows-*"))
+	data, err := os.ReadFile(rows[0])
+	require.NoError(t, err)
+
+	f := s.followEvery(time.Hour, dir, o)
+	f.reach(0)
+	f.mu.Lock() // the job waits at its remark
+	removeFiles(t, rows[0])
+	withdrawn := assert.Eventually(t, func() bool { return s.reported().Partial == nil }, time.Minute, 10*time.Millisecond)
+	err = os.WriteFile(rows[0], data, 0o600)
+	f.mu.Unlock()
+	require.True(t, withdrawn)
+	require.NoError(t, err)
+	require.Eventually(t, func() bool { return s.reported().Partial != nil }, time.Minute, 10*time.Millisecond)
+	require.Equal(t, first.Backup.ID, s.reported().Partial.ID)
+	f.stop()
+
+	data[len(data)/2]++
+	require.NoError(t, os.WriteFile(rows[0], data, 0o600))
+	s.increment(dir, o, 0)
+	s.requireNote("wrong checksum")
 }

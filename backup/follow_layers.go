@@ -61,13 +61,20 @@ func (l *layerLoop) run(ctx context.Context) (err error) {
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopTimeout, endWrites) })()
 	defer l.discardLayer(writing)
 
+	watching, endWatch := context.WithCancel(writing)
 	running, stop := context.WithCancelCause(ctx)
 	marks, firstLayer := make(chan struct{}, 1), make(chan struct{})
 	l.added = sync.OnceFunc(func() { close(firstLayer) })
 	var tasks sync.WaitGroup
-	tasks.Go(func() { stop(l.receive(running, writing, marks)) })
+	tasks.Go(func() { stop(l.receive(watching, writing, marks)) })
 	tasks.Go(func() { stop(l.keepChecking(running, firstLayer)) })
 	stop(l.addLayers(running, writing, marks))
+
+	var received client.Timestamp
+	if ctx.Err() != nil {
+		received = l.awaitLastMark(writing, marks)
+	}
+	endWatch()
 	tasks.Wait()
 
 	err = context.Cause(running)
@@ -76,7 +83,35 @@ func (l *layerLoop) run(ctx context.Context) (err error) {
 			return &lastLayerError{failure}
 		}
 	}
+	if received > l.end() {
+		l.notef("chain %s lacks the changes after %s, which could not be completed before the stop", l.full.ID, showTime(uint64(l.end())))
+	}
 	return err
+}
+
+// awaitLastMark waits briefly for a confirmed mark after the changes that have been received, and
+// returns the time of the last of these. A reset, a drop or another region may delay that mark.
+func (l *layerLoop) awaitLastMark(ctx context.Context, marks <-chan struct{}) (received client.Timestamp) {
+	ctx, cancel := context.WithTimeout(ctx, 2*stopClusterTimeout)
+	defer cancel()
+	l.mu.Lock()
+	received = l.lastChange
+	l.mu.Unlock()
+
+	done := func() bool {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		covered := func() bool { return max(l.confirmed.mark, l.end()) >= received && !l.inReset }
+		return covered() || l.confirmMark(ctx) != nil || covered()
+	}
+	for !done() {
+		select {
+		case <-marks:
+		case <-ctx.Done():
+			return received
+		}
+	}
+	return received
 }
 
 // lastLayerError means that a job has stopped without the changes that it had received. It hides

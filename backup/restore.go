@@ -117,10 +117,11 @@ type restoration struct {
 	loaded   map[int]rowfile.Summary // the parts that an earlier run has completed
 	resumed  bool
 
-	entries    []Entry // all backups at the URL
-	identities []age.Identity
-	missing    []Missing
-	fromFuture bool // the cluster's time is before at
+	entries      []Entry // all backups at the URL
+	identities   []age.Identity
+	missing      []Missing
+	rawKeyspaces []uint32 // as in the last layer
+	fromFuture   bool     // the cluster's time is before at
 
 	withCatalog bool          // it restores the keyspaces' properties and the rights too
 	skew        time.Duration // of the cluster's clock against this machine's
@@ -272,7 +273,7 @@ func (r *restoration) open(ctx context.Context, b bucket.Bucket) error {
 		r.notef("backup %s lacks what was created or deleted while it ran: %s", e.ID, problem.Keyspaces(e.OmittedKeyspaces))
 	}
 
-	r.layers = e.Layers
+	r.layers, r.rawKeyspaces = e.Layers, e.survey.Last.RawKeyspaces
 	d := folder{b, e.ID}
 	m, err := d.manifest(ctx)
 	if err == nil {

@@ -78,7 +78,10 @@ func (r *restoration) checkEarly(ctx context.Context, full *reader, last *layer.
 			raw = append(raw, a)
 		}
 	}
-	foundLater := slices.ContainsFunc(raw, func(a area.Area) bool { return slices.Contains(last.RawKeyspaces, a.ID) })
+
+	// A job finds raw keys some time after they were written, so the end of the chain counts too.
+	found := slices.Concat(last.RawKeyspaces, r.rawKeyspaces)
+	foundLater := slices.ContainsFunc(raw, func(a area.Area) bool { return slices.Contains(found, a.ID) })
 	switch {
 	case !r.OldRawKeys && (foundLater || slices.ContainsFunc(full.partsIn(raw...), full.isRaw)):
 		return nil, problem.Because(ErrNotRestorable, "--old-raw-keys to restore them as they were then, or --id with a full backup",

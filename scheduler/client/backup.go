@@ -2,7 +2,11 @@ package client
 
 import (
 	"context"
+	"errors"
 	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/backupreport"
 )
@@ -27,5 +31,8 @@ func (c *Client) ReportBackup(ctx context.Context, r BackupReport) error {
 // if another backup was reported since. A scheduler of release bbd5f9f rejects it.
 func (c *Client) WithdrawBackup(ctx context.Context, id string, partial bool) error {
 	_, err := c.agree(ctx, backupreport.Method, backupreport.Withdrawal(id, partial))
+	if status.Code(err) == codes.InvalidArgument {
+		return errors.New("the scheduler's release cannot withdraw the report of a backup; upgrade it")
+	}
 	return err
 }

@@ -29,15 +29,16 @@ func NewScrubber(c Chain) *Scrubber { return &Scrubber{chain: c} }
 
 // Step checks both ends of the chain, because a rule of expiry takes the oldest files and a return
 // to an older copy the newest. It then checks the next few of all files, which take turns.
+// After an error, the next step checks the same files.
 func (s *Scrubber) Step(ctx context.Context, last *Manifest) error {
-	origin := s.chain.Origin
-	for _, m := range []*Manifest{origin, last} {
+	for _, m := range []*Manifest{s.chain.Origin, last} {
 		if err := requireManifest(ctx, s.chain, m); err != nil {
 			return err
 		}
-	}
-	if err := checkFiles(ctx, s.chain, origin.Files[:min(2, len(origin.Files))]); err != nil {
-		return err
+		files := m.OwnFiles()
+		if err := checkFiles(ctx, s.chain, files[:min(2, len(files))]); err != nil {
+			return err
+		}
 	}
 
 	// A round ends with the layer that was the last at its start, or a growing chain might prolong
@@ -45,7 +46,7 @@ func (s *Scrubber) Step(ctx context.Context, last *Manifest) error {
 	if s.next > s.last && len(s.files) == 0 {
 		s.next = 0
 	}
-	if s.next == 0 {
+	if s.next == 0 || last.Number < s.last {
 		s.last = last.Number
 	}
 	if len(s.files) < scrubFiles {
