@@ -24,12 +24,15 @@
 //     With few writes or less free disk space, less garbage is allowed.
 //   - Badger compacts only levels that grow. So the engine estimates the bytes of deleted rows
 //     (deleted.go), and reclaims them itself (reclaim.go).
-//   - Every stored value carries a checksum that is tied to its key. Damage outside values may
-//     hide rows without an error, because Badger does not check its blocks. The engine does
-//     (table_file.go): on request (verify.go), and for the input of every compaction (inputs.go).
+//   - Every stored value carries a checksum that is tied to its key. Badger does not check its
+//     blocks, and takes a damaged one for the end of its table. So the engine checks them
+//     (table_file.go): before a table's first use after a start (guard.go), continuously
+//     (scrub.go), on request (verify.go), and for the input of every compaction (inputs.go).
+//     Reads near known damage fail (suspects.go).
 //   - Badger only logs its background errors. Its logger recognizes them and stops the
 //     engine (logger.go). One error is not even logged: a compaction omits a table that
-//     it could not write. So compactions are audited (audit.go).
+//     it could not write. So compactions are audited (audit.go). An untested version of
+//     Badger must show that it logs the same messages (version.go).
 //   - Badger writes through memory maps of sparse files, so a full disk kills the
 //     process. Disk space is therefore reserved before each batch, and compactions wait
 //     for it (room.go).

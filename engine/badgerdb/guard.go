@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/flotillakv/flotilla/engine"
 )
@@ -116,13 +118,20 @@ func (e *Engine) DamagedRanges() (ranges []engine.Range) {
 // iteratorGuard remembers how far an iteration may go without another call of guard. The bounds are
 // no measure for that: a scan of ten rows may have a whole family within them.
 type iteratorGuard struct {
+	current *atomic.Pointer[suspectList] // the engine's list
+
 	origin []byte       // the key of the last seek
 	list   *suspectList // for which limit holds
 	limit  []byte       // where the next suspect begins; nil: there is none
 }
 
 // reach reports whether the iteration can be trusted up to a stored key, and sets it.err if not.
+// It runs for every entry, and is short enough to be inlined.
 func (it *iterator) reach(key []byte) bool {
+	return it.guard.current.Load() == nil || it.reachAmongSuspects(key)
+}
+
+func (it *iterator) reachAmongSuspects(key []byte) bool {
 	e, g, reverse := it.snapshot.engine, &it.guard, it.opts.Reverse
 	list := e.suspects.list.Load()
 	if list == nil || list == g.list && (g.limit == nil || precedes(key, g.limit, reverse)) || it.snapshot.unguarded {
@@ -169,7 +178,7 @@ func (e *Engine) deleteRows(cf engine.CF, from, to []byte, upTo uint64) (uint64,
 		err = e.verifyRange(bounds(nil, cf, engine.IterOptions{Lower: from, Upper: to}))
 	}
 	if err != nil {
-		return 0, e.fail(err)
+		return 0, e.fail(fmt.Errorf("damaged rows cannot be deleted; replace this store: %w", err))
 	}
 	return seq, e.recheckAll()
 }

@@ -112,7 +112,7 @@ func (it *iterator) Next() bool {
 func (it *iterator) seek(stored []byte) bool {
 	it.valid = false
 	it.row.key, it.deleted = it.row.key[:0], 0
-	it.guard = iteratorGuard{origin: stored}
+	it.guard = iteratorGuard{current: &it.snapshot.engine.suspects.list, origin: stored}
 	if !it.reach(stored) {
 		return false
 	}

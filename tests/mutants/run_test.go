@@ -212,7 +212,7 @@ func TestFeedServiceMutants(t *testing.T) {
 func TestEngineMutants(t *testing.T) {
 	s := &suite{"the engines", "engine-mutants", "engines.go", Engines, nil, []rig{
 		{name: "unit", pkg: "./engine/badgerdb", args: []string{"-test.timeout=3m", "-test.failfast"}, below: []string{"engine"},
-			run: "Level0|Restart|OpenView|Dropping|FullDisk|Verify|OfDamage|TableLost|ValueFileStays"},
+			run: "Level0|Restart|OpenView|Dropping|FullDisk|Verify|OfDamage|TableLost|ValueFileStays|AScanVerifies|DamageBeside"},
 		{name: "unit", pkg: "./engine/pebbledb", run: "IsDropped|DoesNotFill|AfterASnapshot|LeftLevel0|EarlierCompaction|IdleEngine", args: brief, below: []string{"engine/pebbledb"}},
 		{name: "unit", pkg: "./kv/txn", run: "DamagedLeader", args: brief, below: []string{"kv"}},
 		{name: "unit", pkg: "./snap", run: "DamageHides", args: brief, below: []string{"snap"}},
