@@ -27,7 +27,7 @@ var Backups = []Mutant{
 	{"restore-overwrites", "a continued restore overwrites what an application has written", "backup/check.go",
 		"found.foreign > 0", "found.foreign > 1<<60"},
 	{"restore-skips-begun-files", "a continued restore skips a file of which some rows are there", "backup/check.go",
-		"found.missing == 0", "found.Keys > 0"},
+		"found.missing+found.expiring == 0", "found.Keys > 0"},
 	{"restore-takes-the-newest", "a continued restore mixes two backups", "backup/restore.go",
 		"true, earlier[0].ID", "true, r.ID"},
 	{"restore-counts-only", "the final check compares only the numbers of rows", "backup/check.go",
