@@ -212,7 +212,7 @@ func TestFollowAndRestoreAreKilledWhileGarbageIsCollected(t *testing.T) {
 		to.run(history[i].restoring(service.URL)...)
 		to.requireRestored(history[i])
 	}
-	restore := append(end.restoring(service.URL), "--parallel=1")
+	restore := append(end.restoring(service.URL), "--parallel=1", "--skip-verify") // so the kills hit the load
 	to.killAt(service, "GET changes-", 1, false, restore...)
 	to.killAt(service, "GET rows-", 1, false, restore...)
 	to.killAt(service, "GET rows-", 2, false, restore...)

@@ -117,7 +117,7 @@ func TestKilledAtEveryFile(t *testing.T) {
 
 		k = &killer{method: http.MethodGet, asked: map[string]int{}}
 		service.Inject(k.choose)
-		kills = k.repeat(to, func() {}, "restore", service.URL, "--parallel=1", "--rate-limit=1MiB")
+		kills = k.repeat(to, func() {}, "restore", service.URL, "--parallel=1", "--rate-limit=1MiB", "--skip-verify") // so the kills hit the load
 		require.GreaterOrEqual(t, kills, files+1)
 		require.True(t, want == to.run("kv", "export", "-"), "the restored cluster has other rows")
 	})

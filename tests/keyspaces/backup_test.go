@@ -119,7 +119,7 @@ func TestARestoreContinuesAfterItsQuotaIsRaised(t *testing.T) {
 	var notes strings.Builder
 	o.Notify = func(text string) { notes.WriteString(text) }
 	o.Progress = func(p backup.Progress) {
-		if p.Keys > 0 {
+		if p.Step == "loading" && p.Keys > 0 {
 			awaitFull()
 		}
 	}
