@@ -85,3 +85,18 @@ func TestTheRestoreOfADamagedChainNamesItsLastIntactTime(t *testing.T) {
 	require.ErrorContains(t, err, layer.Name(1))
 	s.requireNote("is intact up to " + showTime(first.Timestamp))
 }
+
+func TestAClockTimeIsNotRestoredAfterTheTimestampsHaveJumped(t *testing.T) {
+	t.Parallel()
+	s, dir, o := newSite(t, true), t.TempDir(), ofPrefix("k/")
+	s.write(row("k/a", "1"))
+	s.increment(dir, o, 0)
+	s.Advance(time.Hour)
+	s.write(row("k/a", "2"))
+	written := s.now()
+	s.increment(dir, o, 1)
+
+	_, err := s.restore(dir, RestoreOptions{At: time.Now(), ToPrefix: []byte("z/")})
+	require.ErrorContains(t, err, "may select the wrong moment")
+	s.requireRestores(dir, "k/", RestoreOptions{AtTimestamp: written}, row("k/a", "2"))
+}

@@ -3,7 +3,9 @@ package backup
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/layer"
@@ -21,6 +23,9 @@ func (r *restoration) addLayers(ctx context.Context, changes *overlay.Builder) e
 	full, chain := r.backup, r.backup.chain(r.backup.manifest, r.backup.identities)
 	path, err := chain.PathTo(ctx, r.at, r.layers)
 	if err != nil {
+		return err
+	}
+	if err := r.checkClockJump(path.Last); err != nil {
 		return err
 	}
 	catalog, lost, err := chain.CatalogAt(ctx, path, r.at, &full.Catalog)
@@ -57,6 +62,18 @@ func (r *restoration) addLayers(ctx context.Context, changes *overlay.Builder) e
 		r.backup.merge(full, sorted)
 	}
 	return err
+}
+
+// checkClockJump rejects a clock time in the layer during which the timestamps jumped into the future.
+// The changes that were made at that time may have later timestamps, so it would select older data.
+func (r *restoration) checkClockJump(m *layer.Manifest) error {
+	const tolerance = time.Minute
+	if r.At.IsZero() || r.At.After(time.Now()) || time.Until(timeOf(m.UpTo)) <= tolerance {
+		return nil
+	}
+	advice := fmt.Sprintf("--at with a timestamp, such as %d if the scheduler's clock was correct until that time", r.at)
+	return problem.Because(ErrNotRestorable, advice, "%s may select the wrong moment, because the chain's timestamps jump from %s to %s, which is in the future",
+		showTime(r.at), showTime(m.After), showTime(m.UpTo))
 }
 
 // checkEarly rejects what it can before the layers are read, and returns the selected areas that they change.
