@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine/memdb"
+	"github.com/flotillakv/flotilla/internal/oldcopywire"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/tests/sim/disk"
@@ -117,4 +118,21 @@ func TestAReplicaThatAloneHasACommittedWriteIsKept(t *testing.T) {
 	})
 	require.Equal(t, "newer", engineGet(t, third.engine, "k"))
 	require.ErrorAs(t, discard(1), new(*peer.NotKept))
+}
+
+func TestAStoreReportsItsKeptReplicasAndItsHighestID(t *testing.T) {
+	m := newSplitting(t, 3).withSnapshots()
+	m.now = time.Unix(1_800_000_000, 0)
+	m.boot()
+	third := m.forkOff()
+	m.cut[3] = false
+	m.await("the fork is found", func() bool { return third.status().Kept })
+	m.tick(2)
+
+	last := map[uint64]oldcopywire.Replicas{}
+	for _, s := range m.ids.stores {
+		last[s.StoreId] = oldcopywire.ReplicasOf(s.XXX_unrecognized)
+	}
+	require.Equal(t, oldcopywire.Replicas{HighestID: 103, Kept: []uint64{103}}, last[3])
+	require.Empty(t, last[1].Kept)
 }

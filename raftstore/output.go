@@ -35,6 +35,7 @@ func (s *Store) carryOut(out *peer.Output, began time.Duration) {
 		what := "replica quarantined; the scheduler will replace it"
 		if errors.As(q.Err, new(*raft.Forked)) {
 			what = "replica quarantined; it may hold the only copy of committed writes, and is kept until you decide: see \"A replica is kept\" in docs/operating.md"
+			s.ReportStore() // so that the scheduler resets the watches
 		}
 		s.logger.Error(what, "region", q.Region, "err", q.Err)
 		s.metrics.quarantined.Inc()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
+	"github.com/flotillakv/flotilla/internal/oldcopywire"
 	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/raftstore/internal/enginewatch"
@@ -126,12 +127,29 @@ func (rp *reporter) reportStore() {
 	}
 	report.FillStore(stats)
 	stats.XXX_unrecognized = vitals.Append(stats.XXX_unrecognized, found)
+	stats.XXX_unrecognized = rp.replicas().Append(stats.XXX_unrecognized)
 	slices.Sort(stats.DamagedRegionsId)
 	if m := rp.snapshots; m != nil {
 		stats.SendingSnapCount, stats.ReceivingSnapCount = uint32(m.Active(snap.Sending)), uint32(m.Active(snap.Receiving))
 		stats.ApplyingSnapCount = uint32(m.Active(snap.Ingesting))
 	}
 	rp.offer(worker.StoreReport{Stats: stats})
+}
+
+// replicas returns the facts from which the scheduler learns of older copies of disks.
+func (rp *reporter) replicas() (r oldcopywire.Replicas) {
+	for m := range rp.router.all() {
+		v := m.published.View()
+		r.HighestID = max(r.HighestID, m.region)
+		for _, p := range v.Region.GetPeers() {
+			r.HighestID = max(r.HighestID, p.Id)
+		}
+		if v.Kept {
+			r.Kept = append(r.Kept, v.Self.Id)
+		}
+	}
+	slices.Sort(r.Kept)
+	return r
 }
 
 // endInterval writes the time since the last store heartbeat to stats, with the store's facts.

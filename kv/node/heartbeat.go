@@ -14,6 +14,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/oldcopywire"
 	"github.com/flotillakv/flotilla/internal/settingscopy"
 	"github.com/flotillakv/flotilla/internal/transferwire"
 	"github.com/flotillakv/flotilla/internal/vitals"
@@ -106,12 +107,14 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 	stats.XXX_unrecognized = settingscopy.AppendStamp(stats.XXX_unrecognized, r.settings.Stamp())
 	stats.XXX_unrecognized = transferwire.AppendOwnLimits(stats.XXX_unrecognized, r.transfers.OwnLimits())
 	stats.XXX_unrecognized = vitals.Append(stats.XXX_unrecognized, r.vitals())
+	stats.XXX_unrecognized = r.since.Round().Append(stats.XXX_unrecognized)
 	resp, err := r.scheduler.StoreHeartbeat(ctx, stats, nil)
 	if err == nil {
 		r.settings.Receive(resp.XXX_unrecognized)
 		r.transfers.Answered(transferwire.Wanted(resp.XXX_unrecognized), r.settings.Current())
 		r.latest.Store(withoutTraffic(*stats))
 		r.accepted.Store(new(time.Now()))
+		r.followRound(resp)
 		r.recover(r.latest.Load(), resp.RecoveryPlan)
 	}
 	if errors.As(err, new(*client.StoreRemoved)) {
@@ -125,6 +128,15 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 		return nil // the first stores start before the cluster is bootstrapped
 	}
 	return err
+}
+
+// followRound acknowledges at once that the scheduler has announced a reset of all watches.
+func (r *reporter) followRound(resp *pdpb.StoreHeartbeatResponse) {
+	round, _ := oldcopywire.RoundOf(resp.XXX_unrecognized)
+	changed := r.since.SetRound(round)
+	if store := r.store.Load(); store != nil && changed && round.Announced() {
+		store.ReportStore()
+	}
 }
 
 // vitals returns what the scheduler's findings need to know of this process.

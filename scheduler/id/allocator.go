@@ -60,6 +60,17 @@ func (a *Allocator) Alloc(ctx context.Context, count uint32) (uint64, error) {
 	return first, nil
 }
 
+// Skip makes all ids up to last count as allocated, in this term and in later ones.
+func (a *Allocator) Skip(ctx context.Context, last uint64) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if err := a.bound.Raise(ctx, last); err != nil {
+		return errors.Wrap(err, "id: skip ids in use")
+	}
+	a.last.Store(max(last, a.last.Load()))
+	return nil
+}
+
 // Issued reports whether an id may have been allocated by this or an earlier term. It does
 // not wait for a write.
 func (a *Allocator) Issued(id uint64) bool { return id != 0 && id <= a.last.Load() }

@@ -87,6 +87,10 @@ func (s *pdService) report(
 	if from := req.GetLeader().GetStoreId(); from != 0 && !t.cluster.Registered(from) {
 		return callError(&cluster.StoreNotFound{Store: from})
 	}
+	if err := s.skipUsedID(t, highestID(req.Region)); err != nil {
+		return callError(err)
+	}
+
 	err := t.cluster.RegionHeartbeat(req)
 	s.metrics.heartbeat("region", err)
 	if err == nil {

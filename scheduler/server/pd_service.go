@@ -2,11 +2,13 @@ package server
 
 import (
 	"context"
+	"slices"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/flotillakv/flotilla/internal/oldcopywire"
 	"github.com/flotillakv/flotilla/internal/settingscopy"
 	"github.com/flotillakv/flotilla/internal/transferwire"
 	"github.com/flotillakv/flotilla/internal/vitals"
@@ -175,6 +177,15 @@ func (s *pdService) StoreHeartbeat(ctx context.Context, req *pdpb.StoreHeartbeat
 	if err != nil {
 		return nil, err
 	}
+
+	var replicas oldcopywire.Replicas
+	if req.Stats != nil {
+		replicas = oldcopywire.ReplicasOf(req.Stats.XXX_unrecognized)
+	}
+	if err := s.skipUsedID(t, replicas.HighestID); err != nil { // before splits see this heartbeat
+		return nil, callError(err)
+	}
+
 	store, err := t.cluster.StoreHeartbeat(req.Stats)
 	s.metrics.heartbeat("store", err)
 	if err != nil {
@@ -182,10 +193,18 @@ func (s *pdService) StoreHeartbeat(ctx context.Context, req *pdpb.StoreHeartbeat
 		return &pdpb.StoreHeartbeatResponse{Header: header}, err
 	}
 	t.coordinator.ObserveStore(req.Stats)
+	if err := t.kept.observe(ctx, s.env.Now(), store.Meta.Id, replicas.Kept); err != nil {
+		s.log.Warn("watches could not be reset for a kept replica; the next heartbeat retries", "err", err)
+	}
+
+	fields := transferwire.AnswerHeartbeat(req.Stats.XXX_unrecognized, t.copies.Answer(req.Stats))
+	if _, understood := oldcopywire.RoundOf(req.Stats.XXX_unrecognized); understood {
+		fields = t.kept.current().Append(slices.Clip(fields)) // other responses may share the bytes
+	}
 	return &pdpb.StoreHeartbeatResponse{
 		Header: s.header(), ClusterVersion: Version, State: store.Meta.NodeState,
 		RecoveryPlan: t.coordinator.HandleStoreReport(ctx, store.Meta.Id, req.StoreReport),
 
-		XXX_unrecognized: transferwire.AnswerHeartbeat(req.Stats.XXX_unrecognized, t.copies.Answer(req.Stats)),
+		XXX_unrecognized: fields,
 	}, nil
 }

@@ -40,12 +40,19 @@ func (s *pdService) askSplit(ctx context.Context, h *pdpb.RequestHeader, r *meta
 	if err != nil {
 		return nil, err
 	}
+	if err := t.awaitFirstReports(ctx); err != nil {
+		return nil, err
+	}
 	if err := t.cluster.CheckSplit(r, count); err != nil {
 		return nil, err
 	}
 	if t.coordinator.Merging(r.Id) {
 		return nil, &cluster.BadRegion{Region: r.Id, Why: "is merging, and must not split meanwhile"}
 	}
+	if err := s.skipUsedID(t, highestID(r)); err != nil {
+		return nil, err
+	}
+
 	each := uint32(1 + len(r.Peers))
 	next, err := t.ids.Alloc(ctx, count*each)
 	if err != nil {

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
@@ -50,6 +51,8 @@ type term struct {
 	stores      *storecall.Pool
 	slow        *storequery.Slow
 	figures     *figures.Collector
+	kept        *keptReplicas
+	reportsDue  time.Time // until then, splits wait for the first heartbeats of the stores
 }
 
 // lead serves one term.
@@ -137,6 +140,14 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	t.copies = takeover.NewDistributor(kv, copying)
 	t.health = &healthCache{cluster: model, rounds: t.gc.Progress, began: s.env.Now(), now: s.env.Now, unconfirmed: t.takeover.Unconfirmed, revision: feed.Revision}
 	t.inspector = s.newInspector(t)
+
+	t.kept = &keptReplicas{kv: t.kv, cluster: model, log: s.log}
+	if _, err := t.kept.load(ctx); err != nil {
+		return nil, err
+	}
+	if model.Bootstrapped() {
+		t.reportsDue = time.Now().Add(firstReportsTimeout)
+	}
 	return t, nil
 }
 

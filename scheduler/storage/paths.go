@@ -42,6 +42,9 @@ const (
 	// FeedsSincePath holds the time from which watches can rely on the reset times of regions.
 	FeedsSincePath = root + "feeds_since"
 
+	// FeedsRoundPath holds the progress of the resets of watches that kept replicas have caused.
+	FeedsRoundPath = root + "feeds_round"
+
 	// SettingsPath holds the settings that administrators have changed while the cluster ran.
 	SettingsPath = root + "settings"
 
@@ -81,6 +84,9 @@ func StorePath(id uint64) string { return fmt.Sprintf("%s%020d", StorePrefix, id
 
 // RegionPath returns the key of a region's descriptor.
 func RegionPath(id uint64) string { return fmt.Sprintf("%s%020d", RegionPrefix, id) }
+
+// KeptPath returns the key of a store's kept peers, for which watches need no further reset.
+func KeptPath(store uint64) string { return fmt.Sprintf("%skept/%020d", root, store) }
 
 // EventPath returns the key of an event of the audit log.
 func EventPath(id uint64) string { return fmt.Sprintf("%s%020d", EventPrefix, id) }

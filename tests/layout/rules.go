@@ -48,6 +48,7 @@ var layers = []layer{
 	{"internal/scantrace", nil},
 	{"internal/backupreport", []string{"proto/kind", "proto/unknown"}},
 	{"internal/raftframe", []string{"proto/unknown"}},
+	{"internal/oldcopywire", []string{"proto/unknown"}},
 	{"internal/vitals", []string{"proto/unknown"}},
 	{"internal/stagedstore", []string{"proto/unknown"}},
 	{"internal/settingscopy", []string{"proto/unknown"}},
@@ -102,7 +103,7 @@ var layers = []layer{
 	{"raftstore/internal/enginewatch", []string{"engine", "raftstore/loop", "raftstore/slowscore"}},
 	{"raftstore/internal/diskguard", []string{"engine", "raftstore/loop", "raftstore/peer", "raftstore/region"}},
 	{"raftstore/internal/splitter", []string{"engine", "env", "raftstore/apply", "raftstore/loop", "raftstore/peer", "raftstore/region", "raftstore/worker"}},
-	{"raftstore", []string{"internal/vitals", "internal/phase", "internal/raftframe", "env", "quantity", "complaint", "proto/oldcopy", "proto/refusal", "proto/storefacts", "raft", "engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore",
+	{"raftstore", []string{"internal/oldcopywire", "internal/vitals", "internal/phase", "internal/raftframe", "env", "quantity", "complaint", "proto/oldcopy", "proto/refusal", "proto/storefacts", "raft", "engine", "snap", "raftstore/region", "raftstore/keys", "raftstore/logstore",
 		"raftstore/apply", "raftstore/peer", "raftstore/worker",
 		"raftstore/internal/...", "raftstore/loop", "raftstore/logwriter", "raftstore/liveness", "raftstore/traffic", "raftstore/recovery", "raftstore/admission", "internal/figurespb"}},
 	{"raftstore/fsck", []string{"raftstore/recovery", "engine", "snap", "security", "raftstore/region", "raftstore/keys", "raftstore/logstore",
@@ -166,12 +167,12 @@ var layers = []layer{
 	{"kv/client", []string{"internal/scantrace", "proto/feedpb", "internal/keyspace", "proto/kind", "kv/client/internal/...", "internal/errcode", "kv/mvcc", "kv/request", "scheduler/client", "env", "security", "proto/codec", "internal/kvfields"}},
 	{"kv/internal/keptsettings", []string{"kv/internal/textsum", "internal/settingscopy"}},
 	{"kv/internal/transfers", []string{"internal/settingscopy", "internal/transferwire", "snap"}},
-	{"kv/internal/level", []string{"env", "internal/feature", "proto/kind"}},
+	{"kv/internal/level", []string{"internal/oldcopywire", "env", "internal/feature", "proto/kind"}},
 	{"kv/internal/datakind", []string{"internal/phase", "engine", "kv/backend", "kv/mvcc", "kv/request", "proto/kind", "raftstore/region"}},
 	{"kv/internal/firstregion", []string{"internal/stagedstore", "raftstore/region", "scheduler/client"}},
 	{"kv/internal/destroyrange", []string{"kv/internal/contexts", "env", "kv/mvcc", "kv/request", "network", "scheduler/client"}},
 	{"kv/internal/resolvelock", []string{"env", "kv/client", "scheduler/client"}},
-	{"kv/node", []string{"internal/feed", "internal/caller", "internal/closedtime", "internal/browser", "internal/vitals", "internal/inspectpb", "internal/transferwire", "internal/stagedstore", "proto/topologypb", "internal/errcode", "internal/feature", "internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
+	{"kv/node", []string{"internal/oldcopywire", "internal/feed", "internal/caller", "internal/closedtime", "internal/browser", "internal/vitals", "internal/inspectpb", "internal/transferwire", "internal/stagedstore", "proto/topologypb", "internal/errcode", "internal/feature", "internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
 
 	// Where data should live.
 	{"scheduler/storage", nil},
@@ -240,7 +241,7 @@ var layers = []layer{
 	{"scheduler/internal/lastbackup", []string{"internal/backupreport", "scheduler/health", "scheduler/storage"}},
 	{"scheduler/internal/member", []string{"internal/browser", "internal/feature", "scheduler/admin", "scheduler/api", "scheduler/election", "scheduler/storage",
 		"complaint", "datadir", "env", "network", "probe", "security"}},
-	{"scheduler/server", []string{"internal/portmux", "internal/caller", "internal/catalogwire", "internal/keyspace", "internal/vitals", "internal/backupreport", "internal/browser", "internal/demohook", "internal/errcode", "internal/feature", "internal/settingscopy", "internal/transferwire", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/topologypb", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
+	{"scheduler/server", []string{"internal/oldcopywire", "internal/portmux", "internal/caller", "internal/catalogwire", "internal/keyspace", "internal/vitals", "internal/backupreport", "internal/browser", "internal/demohook", "internal/errcode", "internal/feature", "internal/settingscopy", "internal/transferwire", "probe", "proto/reflection", "proto/gcpb", "proto/kind", "proto/topologypb", "proto/unknown", "scheduler/...", "env", "quantity", "complaint", "security", "network", "logging", "proto/codec"}},
 	{"scheduler/client", []string{"internal/catalogwire", "internal/keyspace", "internal/backupreport", "internal/errcode", "internal/settingscopy", "env", "security", "network", "proto/codec", "proto/gcpb", "proto/kind", "proto/topologypb"}},
 
 	// Where backups are kept.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/oldcopywire"
 )
 
 // sinceTimeout ends a watch that waits for the scheduler, before its client finds it silent.
@@ -15,12 +16,13 @@ const sinceTimeout = 2500 * time.Millisecond
 // ready for use.
 //
 // A recovery from a lost majority replaces that time. Every store receives a plan before that happens,
-// and caches nothing until the recovery is over.
+// and caches nothing until the recovery is over. A kept replica does the same through rounds.
 type Since struct {
 	mu         sync.Mutex
 	time       uint64 // 0 if the scheduler must be asked
 	recovering bool
-	changes    int // of recovering
+	round      oldcopywire.Round
+	changes    int // of recovering and round
 }
 
 // Get returns the time, or 0 while older releases hold its feature level back. enable is the
@@ -43,10 +45,29 @@ func (s *Since) Get(ctx context.Context, g *Gate, enable func(context.Context) (
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.recovering && s.changes == changes {
+	if !s.recovering && !s.round.Announced() && s.changes == changes {
 		s.time = since
 	}
 	return since, nil
+}
+
+// Round returns the round that the next heartbeat acknowledges.
+func (s *Since) Round() oldcopywire.Round {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.round
+}
+
+// SetRound records the round of the scheduler's last response, and reports whether it has changed.
+func (s *Since) SetRound(round oldcopywire.Round) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.round == round {
+		return false
+	}
+	s.time, s.round = 0, round
+	s.changes++
+	return true
 }
 
 // SetRecovering records whether the scheduler's last response had a plan of a recovery.

@@ -30,4 +30,14 @@ func TestSinceIsCachedExceptDuringARecovery(t *testing.T) {
 	require.Equal(t, 80, get(80))
 	require.Equal(t, 90, get(90), "a response from the time of the recovery is not kept")
 	require.Equal(t, 90, get(91))
+
+	require.False(t, since.SetRound(0))
+	require.True(t, since.SetRound(1))
+	require.Equal(t, 90, get(90))
+	require.Equal(t, 100, get(100), "nothing is cached while a reset is announced")
+	since.SetRound(2)
+	require.Equal(t, 100, get(100))
+	require.Equal(t, 100, get(101))
+	since.SetRound(4)
+	require.Equal(t, 110, get(110), "the store has missed the announcement")
 }
