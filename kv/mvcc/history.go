@@ -112,3 +112,18 @@ func findStart(it engine.Iterator, cf engine.CF, start uint64) ([]byte, error) {
 	}
 	return nil, it.Err()
 }
+
+// CommitOf returns the commit time in the current row of an iterator over the write family. For a
+// front row, that is the newest commit that only locked the key, or 0.
+func CommitOf(it engine.Iterator) (uint64, error) {
+	if _, commit, isVersion := SplitVersionKey(it.Key()); isVersion {
+		return commit, nil
+	}
+
+	stored, err := it.Value()
+	if err != nil {
+		return 0, err
+	}
+	front, err := decodeFront(it.Key(), stored)
+	return front.Locked, err
+}

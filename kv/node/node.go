@@ -331,9 +331,9 @@ func (n *Node) serve() error {
 		ClusterID: n.ident.cluster, Regions: n.store.Regions, Stopping: n.stopping.Load,
 		Locate: n.scheduler.GetRegion, Resolve: n.resolve, DialOptions: n.storeDialOptions(),
 	}
-	resolveLock := resolvelock.New(resolvelock.Options{
+	resolving := resolvelock.Options{
 		ClusterID: n.ident.cluster, Scheduler: n.scheduler, Timestamp: n.timestamp, DialOptions: n.storeDialOptions(), Logger: n.log,
-	})
+	}
 	gate := n.newGate(anyKind)
 	n.feed = n.newFeed(anyKind, gate)
 	n.server = server.New(server.Options{
@@ -351,7 +351,7 @@ func (n *Node) serve() error {
 		Admit:       n.kind.AdmitRequest,
 		Split:       n.splitRegion,
 		Destroy:     destroyer.Destroy,
-		Resolve:     resolveLock,
+		Resolve:     resolvelock.New(resolving),
 		SlowScore:   n.store.SlowScore,
 		Served:      n.store.Served,
 		Traffic:     n.store,
@@ -361,6 +361,8 @@ func (n *Node) serve() error {
 		Env:         n.host.Clock,
 		Logger:      n.log,
 		Metrics:     n.registry,
+
+		BeforeDeleteRange: resolvelock.NewFinisher(resolving, regions).Finish,
 	})
 	if err := n.registry.Register(memoryMetrics{n, room}); err != nil {
 		return errors.Wrap(err, "metrics of memory")

@@ -1,12 +1,14 @@
 package server
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 
+	"github.com/flotillakv/flotilla/internal/kvfields"
 	"github.com/flotillakv/flotilla/kv/internal/contexts"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -18,11 +20,7 @@ var kvDeleteRange = register(&command[*kvrpcpb.DeleteRangeRequest, *kvrpcpb.Dele
 	method: "KvDeleteRange", name: "kv_delete_range", query: traffic.DeleteRange, access: security.Client, txn: true,
 	unwrap: (*fromClient).GetDeleteRange,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.DeleteRangeRequest) (*kvrpcpb.DeleteRangeResponse, error) {
-		do := s.o.Txn.DeleteRange
-		if req.NotifyOnly { // the notice is for TiFlash; no replica of this cluster needs it
-			do = s.o.Txn.CheckRange
-		}
-		return &kvrpcpb.DeleteRangeResponse{}, do(ctx, ref, req.StartKey, req.EndKey)
+		return &kvrpcpb.DeleteRangeResponse{}, s.deleteRange(ctx, ref, req)
 	},
 	refuse: func(r refusal) *kvrpcpb.DeleteRangeResponse {
 		return &kvrpcpb.DeleteRangeResponse{RegionError: r.region, Error: r.text}
@@ -31,6 +29,22 @@ var kvDeleteRange = register(&command[*kvrpcpb.DeleteRangeRequest, *kvrpcpb.Dele
 		return &toClient{Cmd: &tikvpb.BatchCommandsResponse_Response_DeleteRange{DeleteRange: a}}
 	},
 })
+
+func (s *Server) deleteRange(ctx context.Context, ref region.Ref, req *kvrpcpb.DeleteRangeRequest) error {
+	err := s.o.Txn.CheckRange(ctx, ref, req.StartKey, req.EndKey)
+	if err != nil || req.NotifyOnly { // the notice is for TiFlash; no replica of this cluster needs it
+		return err
+	}
+
+	// The scheduler marks the requests that drop a keyspace, and has ended the transactions itself.
+	empty := len(req.EndKey) > 0 && bytes.Equal(req.StartKey, req.EndKey)
+	if s.o.BeforeDeleteRange != nil && !empty && !kvfields.AllKeyspaces(req.Context) {
+		if err := s.o.BeforeDeleteRange(ctx, ref, req.StartKey, req.EndKey); err != nil {
+			return err
+		}
+	}
+	return s.o.Txn.DeleteRange(ctx, ref, req.StartKey, req.EndKey)
+}
 
 // KvDeleteRange removes all versions and locks of a range within one region.
 func (s *Server) KvDeleteRange(ctx context.Context, req *kvrpcpb.DeleteRangeRequest) (*kvrpcpb.DeleteRangeResponse, error) {

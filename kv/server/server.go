@@ -28,6 +28,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/reflection"
+	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
 	"github.com/flotillakv/flotilla/raftstore/transport"
 	"github.com/flotillakv/flotilla/security"
@@ -114,6 +115,10 @@ type Options struct {
 	// Slow keeps the slow requests; nil records none. Replica is as in inspect.Service.
 	Slow    *slowlog.Log
 	Replica func(region uint64) *inspectpb.ReplicaResponse
+
+	// BeforeDeleteRange ends the transactions whose outcome may depend on the user keys [start, end)
+	// of a region. If it fails, nothing is deleted. May be nil.
+	BeforeDeleteRange func(ctx context.Context, ref region.Ref, start, end []byte) error
 
 	Raft      transport.Handler // nil: no Raft messages are taken
 	Snapshots transport.SnapshotHandler

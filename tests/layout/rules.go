@@ -171,7 +171,7 @@ var layers = []layer{
 	{"kv/internal/datakind", []string{"internal/phase", "engine", "kv/backend", "kv/mvcc", "kv/request", "proto/kind", "raftstore/region"}},
 	{"kv/internal/firstregion", []string{"internal/stagedstore", "raftstore/region", "scheduler/client"}},
 	{"kv/internal/destroyrange", []string{"kv/internal/contexts", "env", "kv/mvcc", "kv/request", "network", "scheduler/client"}},
-	{"kv/internal/resolvelock", []string{"env", "kv/client", "scheduler/client"}},
+	{"kv/internal/resolvelock", []string{"engine", "env", "kv/backend", "kv/client", "kv/mvcc", "raftstore/region", "scheduler/client"}},
 	{"kv/node", []string{"internal/oldcopywire", "internal/feed", "internal/caller", "internal/closedtime", "internal/browser", "internal/vitals", "internal/inspectpb", "internal/transferwire", "internal/stagedstore", "proto/topologypb", "internal/errcode", "internal/feature", "internal/settingscopy", "datadir", "probe", "kv/...", "raftstore/...", "engine/...", "snap", "env", "quantity", "complaint", "security", "network", "logging", "proto/kind", "proto/oldcopy", "proto/storefacts", "scheduler/client"}},
 
 	// Where data should live.

@@ -1,4 +1,5 @@
-// Package resolvelock lets a store end an expired lock, acting as a client of its own cluster.
+// Package resolvelock lets a store end locks, acting as a client of its own cluster.
 //
-// Only the locks of a faulty client need this, so no connection or cache is kept between calls.
+// Only the locks of a faulty client (resolve.go) and the deletion of a range (finish.go) need this,
+// so no connection is kept between calls.
 package resolvelock

@@ -21,8 +21,8 @@ const (
 	// maxResolvers limits the locks that a store resolves at once. Each has its own connections.
 	maxResolvers = 4
 
-	// resolveTimeout bounds the resolution of one lock, with the wait for its turn. client-go waits
-	// for 30 seconds.
+	// resolveTimeout bounds the resolution of one lock or a step of a Finisher, with the wait for
+	// its turn. client-go waits for 30 seconds.
 	resolveTimeout = 10 * time.Second
 )
 
@@ -32,7 +32,7 @@ type Scheduler interface {
 	GetStore(ctx context.Context, id uint64) (*metapb.Store, error)
 }
 
-// Options configure New. All must be set.
+// Options configure New and NewFinisher. All must be set.
 type Options struct {
 	ClusterID   uint64
 	Scheduler   Scheduler
@@ -57,7 +57,7 @@ func New(o Options) func(ctx context.Context, l *kvrpcpb.LockInfo, now uint64) (
 			return false
 		}
 		defer turns.Release()
-		c := kv.New(locator{o.Scheduler, o.Timestamp}, kv.Options{ClusterID: o.ClusterID, Logger: o.Logger, DialOptions: o.DialOptions, AllKeyspaces: true})
+		c := o.newClient()
 		defer c.Close()
 		alive, err := c.ResolveLocks(ctx, []kv.Lock{lock})
 		if err != nil {
@@ -65,6 +65,10 @@ func New(o Options) func(ctx context.Context, l *kvrpcpb.LockInfo, now uint64) (
 		}
 		return err == nil && alive == 0
 	}
+}
+
+func (o Options) newClient() *kv.Client {
+	return kv.New(locator{o.Scheduler, o.Timestamp}, kv.Options{ClusterID: o.ClusterID, Logger: o.Logger, DialOptions: o.DialOptions, AllKeyspaces: true})
 }
 
 // locator implements kv.Locator and kv.Timestamps for the resolution of locks.
