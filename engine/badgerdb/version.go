@@ -1,7 +1,6 @@
 package badgerdb
 
 import (
-	"cmp"
 	"fmt"
 	"log/slog"
 	"runtime/debug"
@@ -42,7 +41,8 @@ var testLinkedLog = sync.OnceValue(func() error {
 })
 
 // checkVersion rejects an untested version of Badger that fails a test of its log. One that passes
-// still gets a warning, because the test cannot provoke the messages about failures.
+// still gets a warning if it is known to differ, because the test cannot provoke the messages
+// about failures.
 func checkVersion(version string, test func() error, log *slog.Logger) error {
 	if version == testedBadger {
 		return nil
@@ -51,8 +51,11 @@ func checkVersion(version string, test func() error, log *slog.Logger) error {
 	if err := test(); err != nil {
 		return fmt.Errorf("%w: %v; build with %s %s, or use pebble", ErrIncompatible, err, badgerModule, testedBadger)
 	}
+	if version == "" { // as in the tests of most packages
+		return nil
+	}
 	log.Warn("this program links an untested version of Badger; it has passed a short test, but prefer the tested version",
-		"linked", cmp.Or(version, "unknown"), "tested", testedBadger)
+		"linked", version, "tested", testedBadger)
 	return nil
 }
 

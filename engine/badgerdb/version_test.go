@@ -48,6 +48,8 @@ func TestAnUntestedVersionWarnsOrIsRejected(t *testing.T) {
 
 	require.NoError(t, checkVersion(testedBadger, fails, log))
 	require.ErrorIs(t, checkVersion("v4.99.0", fails, log), ErrIncompatible)
+	require.ErrorIs(t, checkVersion("", fails, log), ErrIncompatible)
+	require.NoError(t, checkVersion("", testLinkedLog, log))
 	require.Empty(t, text.String())
 
 	require.NoError(t, checkVersion("v4.99.0", testLinkedLog, log))
