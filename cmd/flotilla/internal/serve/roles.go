@@ -66,7 +66,7 @@ func (*joined) Type() string            { return "string" }
 // newerKeys were added after the first release. A similar variable, such as FLOTILLA_MEMORY_LIMIT,
 // may already be set for another purpose, and must not prevent a start after an upgrade.
 var newerKeys = []string{
-	"security.cert-scheduler-cn", "security.cert-gateway-cn", "server.slow-request-threshold",
+	"security.cert-scheduler-cn", "security.cert-gateway-cn", "server.slow-request-threshold", "storage.scrub-max-bytes-per-sec",
 	"server.labels", "server.staged", "split.write-qps-threshold", "storage.memory-limit", "log.file.max-size", "log.file.max-days", "log.file.max-backups", "gc.rows-per-sec", "gc.poll-interval",
 	"join", "moved-members", "gc.enable", "gc.life-time", "gc.run-interval", "console.browse-keys",
 	"replication.location-labels", "schedule.replica-schedule-limit", "schedule.leader-schedule-limit", "schedule.region-schedule-limit",
