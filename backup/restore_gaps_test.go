@@ -8,6 +8,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/client"
 )
 
 func missingOf(r Restored) (ranges []string) {
@@ -91,7 +92,7 @@ func TestGapsOfAFullBackupAndOfDrops(t *testing.T) {
 		to, e := newSite(t, true), lastEntry(t, dir)
 		want := []bulk.Row{row("c", "1"), row("v/2", "new")}
 
-		between := RestoreOptions{At: e.Time.Add(30 * time.Minute), AllowFuture: true}
+		between := RestoreOptions{AtTimestamp: uint64(client.TimestampOf(e.Time.Add(30 * time.Minute))), AllowFuture: true}
 		to.requireGap(dir, between)
 		between.AllowGaps = true
 		require.Equal(t, []string{"shop[,)"}, missingOf(to.mustRestore(dir, between)))
@@ -99,7 +100,7 @@ func TestGapsOfAFullBackupAndOfDrops(t *testing.T) {
 		to.in("shop", keyspace.Txn).requireRows("", nil)
 
 		to = newSite(t, true)
-		after := RestoreOptions{At: e.Time.Add(90 * time.Minute), AllowFuture: true}
+		after := RestoreOptions{AtTimestamp: uint64(client.TimestampOf(e.Time.Add(90 * time.Minute))), AllowFuture: true}
 		require.NotZero(t, after.moment().in(e), "the listing lacks that time")
 		require.Equal(t, []string{"DEFAULT", "volume"}, to.mustRestore(dir, after).Keyspaces)
 		to.in("", keyspace.Txn).requireRows("", want)

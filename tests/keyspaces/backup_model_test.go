@@ -221,6 +221,7 @@ func (m *backupModel) dropOrCreate() {
 		})
 		maps.DeleteFunc(keys, func(p place, _ string) bool { return p.keyspace == name })
 	})
+	m.confirmed(nil, nil, nil) // the store knows that the prefix is free again
 	m.exists[name] = false
 	if name == "orders" {
 		m.loseRight()
