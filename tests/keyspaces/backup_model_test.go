@@ -49,7 +49,10 @@ func TestBackupsAgainstAModel(t *testing.T) {
 				m.changeRight()
 			}
 			for _, j := range m.jobs {
-				m.run(j, nil)
+				for range 3 {
+					m.writeTo("") // so that the deletion has keys to take
+				}
+				m.run(j, m.deleteRange)
 			}
 			m.checkStatus()
 			t.Logf("%d restores match the model", m.matches)
@@ -147,8 +150,9 @@ func (m *backupModel) versionsAt(at uint64) []version {
 	return m.history[i : i+1]
 }
 
-func (m *backupModel) write() {
-	name := pick(m, "", "", "orders", "volume")
+func (m *backupModel) write() { m.writeTo(pick(m, "", "", "orders", "volume")) }
+
+func (m *backupModel) writeTo(name string) {
 	if !m.exists[name] {
 		return
 	}
