@@ -58,9 +58,9 @@ type bank struct {
 	opened      time.Time // when the accounts were there
 	shop        *shop     // nil until the cluster has a keyspace
 
-	direct     []tikvpb.TikvClient // of the stores, once ranges are deleted
-	deleting   sync.Mutex          // guards the range trash
-	keepsTrash bool                // guarded by deleting
+	direct        []tikvpb.TikvClient // of the stores, once ranges are deleted
+	deleting      sync.Mutex          // guards the range trash
+	deleterPaused bool                // guarded by deleting
 
 	load     context.Context // ends with stopLoad
 	stopLoad func()

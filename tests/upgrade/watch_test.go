@@ -67,7 +67,10 @@ func (b *bank) startDeletingRanges() {
 	b.repeat("deleter of ranges", func(int64) error {
 		b.deleting.Lock()
 		defer b.deleting.Unlock()
-		if err := b.fillTrash(); err != nil || b.keepsTrash {
+		if b.deleterPaused {
+			return env.Real().Sleep(context.Background(), poll)
+		}
+		if err := b.fillTrash(); err != nil {
 			return err
 		}
 		return b.emptyTrash()
@@ -79,7 +82,7 @@ func (b *bank) startDeletingRanges() {
 func (b *bank) deleteRanges(on bool) {
 	b.deleting.Lock()
 	defer b.deleting.Unlock()
-	b.keepsTrash = !on
+	b.deleterPaused = !on
 }
 
 func (b *bank) fillTrash() error {
