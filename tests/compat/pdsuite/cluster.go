@@ -130,7 +130,14 @@ func (c *Cluster) AwaitLeader(t *testing.T, region, store uint64) {
 // Now returns a timestamp.
 func (c *Cluster) Now(t *testing.T) uint64 {
 	t.Helper()
-	physical, logical, err := c.RPC.GetTS(Context(t))
+
+	// After UpdateOption, the client replaces its streams in the background, and cancels their calls.
+	var physical, logical int64
+	var err error
+	eventually(t, "a call that the client does not cancel", func() bool {
+		physical, logical, err = c.RPC.GetTS(Context(t))
+		return err == nil || !strings.Contains(err.Error(), context.Canceled.Error())
+	})
 	check(t, err)
 	return uint64(physical<<18 + logical)
 }
