@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/s3test"
+	"github.com/flotillakv/flotilla/internal/testkit/s3test"
 )
 
 func TestBackupsOfOneMillisecondAreOrderedByTheirTimestamps(t *testing.T) {

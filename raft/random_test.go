@@ -8,7 +8,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 
-	"github.com/flotillakv/flotilla/internal/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raft/rafttest"
 )

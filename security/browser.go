@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/flotillakv/flotilla/internal/browser"
+	"github.com/flotillakv/flotilla/internal/rpc/browser"
 )
 
 // GuardOrigin keeps web pages from using a port through their visitor's browser. It rejects a

@@ -12,7 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
-	"github.com/flotillakv/flotilla/internal/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write golden files anew")

@@ -21,7 +21,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	kv "github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/internal/addressbook"
 	"github.com/flotillakv/flotilla/quantity"

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/internal/arrival"
 	"github.com/flotillakv/flotilla/internal/phase"
+	"github.com/flotillakv/flotilla/internal/rpc/arrival"
 	"github.com/flotillakv/flotilla/kv/internal/intake"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )

@@ -22,7 +22,7 @@
 //   - Everything has a limit: commands of a stream, bytes of all requests in
 //     service, answers that wait to be sent. A stream is read when there is room for
 //     its next frame, and a frame larger than the room is served while it arrives
-//     (internal/arrival, parts.go), unless the version of gRPC does not allow that.
+//     (internal/rpc/arrival, parts.go), unless the version of gRPC does not allow that.
 //     A client that waits too long is told that the server is busy.
 //   - Every command that concerns keys passes kv/internal/gate, alone or on its way into a group.
 //   - An errorpb.Error is made in region_errors.go and nowhere else, a kvrpcpb.KeyError

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/flotillakv/flotilla/internal/arrival"
+	"github.com/flotillakv/flotilla/internal/rpc/arrival"
 )
 
 // Clients put all waiting commands into one frame, even hundreds of megabytes. The server starts

@@ -7,8 +7,8 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 
-	"github.com/flotillakv/flotilla/internal/arrival"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/rpc/arrival"
 )
 
 // stream is the state of one BatchCommands stream: commands in service and unsent answers.

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/internal/arrival"
+	"github.com/flotillakv/flotilla/internal/rpc/arrival"
 	"github.com/flotillakv/flotilla/kv/internal/wholemessages"
 )
 

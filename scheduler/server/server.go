@@ -18,7 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/demohook"
 	"github.com/flotillakv/flotilla/internal/feature"
-	"github.com/flotillakv/flotilla/internal/portmux"
+	"github.com/flotillakv/flotilla/internal/rpc/portmux"
 	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/probe"

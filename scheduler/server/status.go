@@ -11,9 +11,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
-	"github.com/flotillakv/flotilla/internal/browser"
 	"github.com/flotillakv/flotilla/internal/demohook"
-	"github.com/flotillakv/flotilla/internal/portmux"
+	"github.com/flotillakv/flotilla/internal/rpc/browser"
+	"github.com/flotillakv/flotilla/internal/rpc/portmux"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/api"
 	"github.com/flotillakv/flotilla/scheduler/cluster"

@@ -22,7 +22,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/backupreport"
 	"github.com/flotillakv/flotilla/internal/bulk"
-	"github.com/flotillakv/flotilla/internal/s3test"
+	"github.com/flotillakv/flotilla/internal/testkit/s3test"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/process"
 )

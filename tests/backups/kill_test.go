@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/bulk"
-	"github.com/flotillakv/flotilla/internal/s3test"
+	"github.com/flotillakv/flotilla/internal/testkit/s3test"
 )
 
 const (

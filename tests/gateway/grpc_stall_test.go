@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/internal/gateway/server"
+	"github.com/flotillakv/flotilla/gateway"
 	pb "github.com/flotillakv/flotilla/proto/gatewaypb"
 	"github.com/flotillakv/flotilla/testcluster"
 )
@@ -63,7 +63,7 @@ func unreadGet(ctx context.Context, t *testing.T, addr string) *grpc.ClientConn 
 func TestGRPCCountsUnfinishedMessages(t *testing.T) {
 	t.Parallel()
 	cluster := testcluster.Start(t, testcluster.Stores(1))
-	g := startGateway(t, cluster.Endpoint(), func(o *server.Options) { o.Memory, o.Stall = 2<<20, time.Hour })
+	g := startGateway(t, cluster.Endpoint(), func(o *gateway.Options) { o.Memory, o.Stall = 2<<20, time.Hour })
 	ctx := rpcContext(t)
 	requireWaits := func(method string, request any) {
 		t.Helper()
@@ -97,7 +97,7 @@ func TestGRPCDisconnectsAClientThatStalls(t *testing.T) {
 	t.Parallel()
 	cluster, ctx := testcluster.Start(t, testcluster.Stores(1)), rpcContext(t)
 	require.NoError(t, cluster.Client().Put(ctx, megabytePut.Key, megabytePut.Value))
-	g := startGateway(t, cluster.Endpoint(), func(o *server.Options) { o.Stall = 200 * time.Millisecond })
+	g := startGateway(t, cluster.Endpoint(), func(o *gateway.Options) { o.Stall = 200 * time.Millisecond })
 	require.True(t, unreadGet(t.Context(), t, g.Addr()).WaitForStateChange(ctx, connectivity.Ready))
 
 	put, resume := pausedPut(t, g.Addr())

@@ -14,11 +14,16 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
 
-	"github.com/flotillakv/flotilla/internal/gateway"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/codec"
 	pb "github.com/flotillakv/flotilla/proto/gatewaypb"
 	"github.com/flotillakv/flotilla/testcluster"
+)
+
+// The limits that the manual states.
+const (
+	maxKey   = 8 << 10
+	maxValue = 6 << 20
 )
 
 // rpcContext limits the calls of a test.
@@ -95,7 +100,7 @@ func TestGRPCServesEveryMethod(t *testing.T) {
 	}
 	require.True(t, bytes.HasSuffix(values, long)) // a reset may precede it
 
-	for _, size := range []int{0, 1000, 256 << 10, gateway.MaxValue} { // around the pieces of a response
+	for _, size := range []int{0, 1000, 256 << 10, maxValue} { // around the pieces of a response
 		value := bytes.Repeat([]byte("1234567"), size/7+1)[:size]
 		_, err := g.kv.Put(ctx, &pb.PutRequest{Key: []byte("b"), Value: value})
 		require.NoError(t, err)
@@ -113,8 +118,8 @@ func TestGRPCAnswersBadInputWithACode(t *testing.T) {
 	compressing := dialGateway(t, g.Addr(), grpc.WithDefaultCallOptions(grpc.UseCompressor("gzip")))
 	huge, key := make([]byte, 8<<20), []byte("k")
 	for method, requests := range map[string][]proto.Message{
-		"Get":    {&pb.GetRequest{}, &pb.GetRequest{Key: huge[:gateway.MaxKey+1]}},
-		"Put":    {&pb.PutRequest{Key: key, Value: huge[:gateway.MaxValue+1]}, &pb.PutRequest{Key: key, TtlSeconds: 1 << 63}},
+		"Get":    {&pb.GetRequest{}, &pb.GetRequest{Key: huge[:maxKey+1]}},
+		"Put":    {&pb.PutRequest{Key: key, Value: huge[:maxValue+1]}, &pb.PutRequest{Key: key, TtlSeconds: 1 << 63}},
 		"Delete": {&pb.DeleteRequest{}, &pb.DeleteRequest{Key: key, IfMatch: make([]string, 20_000)}},
 		"Scan":   {&pb.ScanRequest{PageToken: "?"}},
 		"Batch":  {&pb.BatchRequest{Operations: []*pb.Operation{{Op: 99, Key: key}}}, &pb.BatchRequest{Operations: make([]*pb.Operation, 20_000)}},

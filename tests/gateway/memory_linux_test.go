@@ -16,8 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/flotillakv/flotilla/internal/gateway"
-	"github.com/flotillakv/flotilla/internal/gateway/server"
+	"github.com/flotillakv/flotilla/gateway"
 	"github.com/flotillakv/flotilla/network"
 	pb "github.com/flotillakv/flotilla/proto/gatewaypb"
 	"github.com/flotillakv/flotilla/tests/process"
@@ -35,7 +34,7 @@ func TestMemoryUnderACrowd(t *testing.T) {
 	dev, err := process.StartDev(rpcContext(t), binary, t.TempDir(), 1, "--engine", "pebble")
 	require.NoError(t, err)
 	defer func() { assert.NoError(t, dev.Kill()) }()
-	value, get := strings.Repeat("v", gateway.MaxValue), &pb.GetRequest{Key: []byte("k")}
+	value, get := strings.Repeat("v", maxValue), &pb.GetRequest{Key: []byte("k")}
 	require.NoError(t, largeRequest("PUT", dev.Ready.Gateway, value))
 	put, err := proto.Marshal(&pb.PutRequest{Key: get.Key, Value: []byte(value)})
 	require.NoError(t, err)
@@ -106,7 +105,7 @@ func measureCrowd(t *testing.T, binary, scheduler string, call func(t *testing.T
 	t.Logf("%d of %d served, peak resident memory %d MiB", served.Load(), *crowd, peak>>20)
 	assert.Positive(t, served.Load())
 	if !strings.HasSuffix(t.Name(), "watch") { // the limit does not count what a watch has received
-		assert.Less(t, peak, int64(server.DefaultConfig().Gateway.MemoryLimit))
+		assert.Less(t, peak, int64(gateway.DefaultConfig().Gateway.MemoryLimit))
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/flotillakv/flotilla/internal/gateway/server"
+	"github.com/flotillakv/flotilla/gateway"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
@@ -21,7 +21,7 @@ const patience = time.Minute
 
 // testGateway is a gateway in this process, with plaintext clients for both protocols.
 type testGateway struct {
-	*server.Server
+	*gateway.Server
 	t    *testing.T
 	url  string // without a final slash
 	web  *http.Client
@@ -30,13 +30,13 @@ type testGateway struct {
 }
 
 // startGateway runs a gateway until the test ends.
-func startGateway(t *testing.T, scheduler string, adjust ...func(*server.Options)) *testGateway {
+func startGateway(t *testing.T, scheduler string, adjust ...func(*gateway.Options)) *testGateway {
 	t.Helper()
-	o := server.Options{Addr: "127.0.0.1:0", Schedulers: []string{scheduler}}
+	o := gateway.Options{Addr: "127.0.0.1:0", Schedulers: []string{scheduler}}
 	for _, change := range adjust {
 		change(&o)
 	}
-	s, err := server.Start(t.Context(), o)
+	s, err := gateway.Start(t.Context(), o)
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
 	conn := dialGateway(t, s.Addr())

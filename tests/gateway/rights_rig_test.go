@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/gateway/server"
+	"github.com/flotillakv/flotilla/gateway"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
@@ -91,7 +91,7 @@ func (c *securedCluster) startServers(t *testing.T, storeAddr string) {
 // startGateway returns the address of a new gateway with the named certificate.
 func (c *securedCluster) startGateway(t *testing.T, name string) string {
 	files := authority.Files(filepath.Join(string(c.certs), name))
-	g, err := server.Start(c.ctx, server.Options{Addr: "127.0.0.1:0", Schedulers: []string{c.scheduler}, TLS: &files, Timeout: patience})
+	g, err := gateway.Start(c.ctx, gateway.Options{Addr: "127.0.0.1:0", Schedulers: []string{c.scheduler}, TLS: &files, Timeout: patience})
 	require.NoError(t, err)
 	t.Cleanup(g.Close)
 	return g.Addr()

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
-	"github.com/flotillakv/flotilla/internal/gateway/server"
+	"github.com/flotillakv/flotilla/gateway"
 	pb "github.com/flotillakv/flotilla/proto/gatewaypb"
 	"github.com/flotillakv/flotilla/security/securitytest"
 	"github.com/flotillakv/flotilla/testcluster"
@@ -60,7 +60,7 @@ func nextStatus(from *bufio.Reader) int {
 
 func TestServerWithoutAScheduler(t *testing.T) {
 	t.Parallel()
-	g := startGateway(t, silentScheduler(t), func(o *server.Options) { o.Timeout = 50 * time.Millisecond })
+	g := startGateway(t, silentScheduler(t), func(o *gateway.Options) { o.Timeout = 50 * time.Millisecond })
 	for path, want := range map[string]int{"/livez": 200, "/readyz": 503, "/v1/kv/a": 503, "/debug/pprof/": 404} {
 		got, body := g.do("GET", path, "")
 		assert.Equal(t, want, got, "%s: %s", path, body)
@@ -73,7 +73,7 @@ func TestServerWithoutAScheduler(t *testing.T) {
 
 func TestServerLimitsConnectionsAndHeaders(t *testing.T) {
 	t.Parallel()
-	g := startGateway(t, silentScheduler(t), func(o *server.Options) { o.MaxConnections = 1 })
+	g := startGateway(t, silentScheduler(t), func(o *gateway.Options) { o.MaxConnections = 1 })
 	const request = "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n"
 	first, responses := sendText(t, g.Addr(), request)
 	require.Equal(t, http.StatusOK, nextStatus(responses))
@@ -121,7 +121,7 @@ func TestServerWithTLS(t *testing.T) {
 	authority, dir := securitytest.New(t), t.TempDir()
 	own := authority.Write(t, dir, "gateway", -time.Hour, time.Hour)
 	own.AllowedCN = []string{"client"}
-	g := startGateway(t, silentScheduler(t), func(o *server.Options) { o.TLS = &own })
+	g := startGateway(t, silentScheduler(t), func(o *gateway.Options) { o.TLS = &own })
 	configOf := func(name string) *tls.Config {
 		files := authority.Write(t, t.TempDir(), name, -time.Hour, time.Hour)
 		config, err := files.HTTPClientConfig()

@@ -2,10 +2,10 @@ package mutants
 
 // HTTP are the mutants of the gateway's HTTP routes.
 var HTTP = []Mutant{
-	{"http-empty-condition", "an empty If-Match makes a write unconditional", "internal/gateway/httpapi/etag.go",
+	{"http-empty-condition", "an empty If-Match makes a write unconditional", "gateway/internal/httpapi/etag.go",
 		`rest != "" || tags == nil`, `rest != ""`},
-	{"http-truncated-body", "the beginning of a value is stored", "internal/gateway/httpapi/body.go",
+	{"http-truncated-body", "the beginning of a value is stored", "gateway/internal/httpapi/body.go",
 		"errors.Is(err, io.EOF)", "errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF)"},
-	{"http-page-of-another-port", "a page on another port learns which keys exist", "internal/gateway/httpapi/browser.go",
+	{"http-page-of-another-port", "a page on another port learns which keys exist", "gateway/internal/httpapi/browser.go",
 		`site != "" && site != "none" && site != "same-origin"`, `site == "cross-site"`},
 }

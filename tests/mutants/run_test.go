@@ -293,7 +293,7 @@ func TestFigureMutants(t *testing.T) {
 // TestAccessMutants does the same for the access to the console. Every mutant must be seen.
 func TestAccessMutants(t *testing.T) {
 	s := &suite{"the access to the console", "access-mutants", "console_access.go", ConsoleAccess, nil, []rig{
-		{name: "unit", pkg: "./internal/browser", run: ".", args: brief, below: []string{"security"}},
+		{name: "unit", pkg: "./internal/rpc/browser", run: ".", args: brief, below: []string{"security"}},
 		{name: "unit", pkg: "./cmd/flotilla/internal/webconsole", run: ".", skipTests: "Frozen", args: brief, below: []string{"cmd"}},
 		{name: "unit", pkg: "./scheduler/internal/keybrowser", run: "Pages|BadRequests", args: brief, below: []string{"scheduler", "kv"}},
 	}}

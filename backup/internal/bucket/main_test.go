@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/internal/s3test"
+	"github.com/flotillakv/flotilla/internal/testkit/s3test"
 )
 
 // TestMain fails the run if a test dials anything but a loopback address. It rejects such an

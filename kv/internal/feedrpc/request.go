@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/flotillakv/flotilla/internal/arrival"
+	"github.com/flotillakv/flotilla/internal/rpc/arrival"
 	"github.com/flotillakv/flotilla/kv/internal/wholemessages"
 	"github.com/flotillakv/flotilla/proto/feedpb"
 )

@@ -16,7 +16,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/etcdhttp"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 
-	"github.com/flotillakv/flotilla/internal/browser"
+	"github.com/flotillakv/flotilla/internal/rpc/browser"
 	"github.com/flotillakv/flotilla/security"
 )
 

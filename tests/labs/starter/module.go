@@ -69,8 +69,8 @@ func generate(source, dir, solution string) error {
 
 // top lists what belongs to the product at the root of its source. Anything else there, such as a
 // class's work, stays out of the module.
-var top = strings.Fields(`CHANGELOG.md CONTRIBUTING.md LICENSE README.md SECURITY.md go.mod go.sum backup cmd complaint console datadir deploy docs embedded engine env examples kv
-	internal logging network probe proto quantity raft raftstore scheduler security snap testcluster tests`)
+var top = strings.Fields(`CHANGELOG.md CONTRIBUTING.md LICENSE README.md SECURITY.md go.mod go.sum backup cmd complaint console datadir deploy docs embedded engine env examples
+	gateway internal kv logging network probe proto quantity raft raftstore scheduler security snap testcluster tests`)
 
 // read returns the code and the pages of the source's main module, with Unix line ends.
 func read(source fs.FS) (files, error) {
@@ -86,7 +86,7 @@ func read(source fs.FS) (files, error) {
 			}
 			return nil
 		}
-		embedded := path.Dir(name) == "scheduler/internal/console/dist" || name == timelinePage || name == "internal/gateway/httpapi/openapi.yaml"
+		embedded := path.Dir(name) == "scheduler/internal/console/dist" || name == timelinePage || name == "gateway/internal/httpapi/openapi.yaml"
 		if foreign || name != "LICENSE" && !embedded && !slices.Contains([]string{".go", ".md", ".mod", ".sum", ".mk"}, path.Ext(name)) {
 			return nil
 		}

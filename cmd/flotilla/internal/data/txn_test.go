@@ -21,7 +21,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/script"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transaction"
-	"github.com/flotillakv/flotilla/internal/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/testcluster"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	gateway "github.com/flotillakv/flotilla/internal/gateway/server"
+	"github.com/flotillakv/flotilla/gateway"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/server"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/embedded"
-	gateway "github.com/flotillakv/flotilla/internal/gateway/server"
+	"github.com/flotillakv/flotilla/gateway"
 )
 
 const (

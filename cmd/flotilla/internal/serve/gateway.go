@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/gateway"
 	"github.com/flotillakv/flotilla/internal/errcode"
-	gateway "github.com/flotillakv/flotilla/internal/gateway/server"
 )
 
 // Gateway returns the command gateway.

@@ -1,0 +1,120 @@
+package gateway
+
+import (
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/logging"
+	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/quantity"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+	"github.com/flotillakv/flotilla/security"
+)
+
+// DefaultPort is the port of a gateway unless it is configured.
+const DefaultPort = 8379
+
+const (
+	defaultConnections = 4096
+	leastMemory        = quantity.Size(256 << 20)
+)
+
+// Config holds the settings of the command gateway. A key that a store has too has the same name.
+type Config struct {
+	Server   PortConfig     `toml:"server"`
+	Gateway  LimitsConfig   `toml:"gateway"`
+	PD       PDConfig       `toml:"pd"`
+	Log      logging.Config `toml:"log"`
+	Security security.TLS   `toml:"security"`
+}
+
+// PortConfig holds the network settings.
+type PortConfig struct {
+	// Addr is the address on which the gateway serves HTTP, gRPC, metrics and health checks. Port 0
+	// picks a free port.
+	Addr string `toml:"addr"`
+	// Insecure allows the gateway to listen without TLS on an address that other machines can reach.
+	Insecure bool `toml:"insecure"`
+	// DrainTimeout is how long a shutdown waits for requests in progress.
+	DrainTimeout quantity.Duration `toml:"graceful-shutdown-timeout"`
+}
+
+// LimitsConfig holds the limits of a gateway.
+type LimitsConfig struct {
+	// MemoryLimit is the memory limit of the whole gateway. Requests and responses in progress may
+	// take a quarter of it, and further requests wait.
+	MemoryLimit quantity.Size `toml:"memory-limit"`
+	// RequestTimeout is how long the gateway works on a request, including its retries. It does not
+	// apply to watches.
+	RequestTimeout quantity.Duration `toml:"request-timeout"`
+	// MaxConnections is the number of client connections that may be open. The gateway closes further
+	// ones at once.
+	MaxConnections int `toml:"max-connections"`
+}
+
+// PDConfig says where the scheduler is.
+type PDConfig struct {
+	// Endpoints are the client addresses of the schedulers, each as host:port.
+	Endpoints []string `toml:"endpoints"`
+}
+
+// DefaultConfig returns the configuration of a gateway on the loopback interface.
+func DefaultConfig() Config {
+	return Config{
+		Server:  PortConfig{Addr: "127.0.0.1:" + strconv.Itoa(DefaultPort), DrainTimeout: quantity.Duration(25 * time.Second)},
+		Gateway: LimitsConfig{MemoryLimit: 1 << 30, RequestTimeout: quantity.Duration(20 * time.Second), MaxConnections: defaultConnections},
+		PD:      PDConfig{Endpoints: []string{"127.0.0.1:2379"}},
+		Log:     logging.DefaultConfig(),
+	}
+}
+
+// Options returns the options that a valid configuration stands for.
+func (c *Config) Options() Options {
+	return Options{
+		Addr: c.Server.Addr, Schedulers: c.PD.Endpoints, TLS: &c.Security,
+		Memory:  int64(c.Gateway.MemoryLimit / 4), // the rest is for copies, connections and garbage
+		Timeout: time.Duration(c.Gateway.RequestTimeout), MaxConnections: c.Gateway.MaxConnections,
+	}
+}
+
+// Validate checks all settings. Its error joins a complaint.Bad for each invalid value.
+func (c *Config) Validate() error {
+	bad := complaint.List{Of: "gateway"}
+	if addr := c.Server.Addr; !network.IsAddr(addr) {
+		bad.Add("server.addr", "%q is not host:port", addr)
+	} else if security.CheckBinding(addr, c.Security.Enabled(), c.Server.Insecure) != nil {
+		bad.Add("server.addr", "%s is reachable from other machines without TLS: set security.ca-path, cert-path and key-path, or server.insecure = true", addr)
+	}
+	bad.When(c.Server.DrainTimeout < 0, "server.graceful-shutdown-timeout", "%v is negative", time.Duration(c.Server.DrainTimeout))
+	bad.When(c.Gateway.MemoryLimit < leastMemory, "gateway.memory-limit", "%v is less than %v", c.Gateway.MemoryLimit, leastMemory)
+	bad.When(c.Gateway.RequestTimeout <= 0, "gateway.request-timeout", "%v is not positive", time.Duration(c.Gateway.RequestTimeout))
+	bad.When(c.Gateway.MaxConnections <= 0, "gateway.max-connections", "%d is not positive", c.Gateway.MaxConnections)
+	bad.When(len(c.PD.Endpoints) == 0, "pd.endpoints", "must name at least one scheduler")
+	for _, e := range c.PD.Endpoints {
+		bad.When(scheduler.CheckEndpoint(e) != nil, "pd.endpoints", "%q is not host:port", e)
+	}
+	c.Log.Check(bad.Add)
+	c.Security.Check(bad.Add)
+	return bad.Err()
+}
+
+// CheckFiles reports a log file that cannot be created, and a certificate that others would reject.
+func (c *Config) CheckFiles() error {
+	bad := complaint.List{Of: "gateway"}
+	if err := c.Log.File.CheckPlace(); err != nil {
+		bad.Add("log.file.filename", "%v", err)
+	}
+	security.Report(c.Security.CheckUse(time.Now(), certificateUse(c.Server.Addr)), bad.Add)
+	return bad.Err()
+}
+
+// certificateUse describes a gateway. On all interfaces, it cannot know the name that clients dial.
+func certificateUse(addr string) security.Use {
+	if network.IsWildcard(addr) {
+		return security.Use{Dials: true}
+	}
+	host, _, _ := net.SplitHostPort(addr)
+	return security.Use{Dials: true, Hosts: []string{host}}
+}

@@ -1,0 +1,158 @@
+package core
+
+import (
+	"context"
+	"errors"
+
+	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/kind"
+)
+
+// Call is an admitted request. It is not safe for concurrent use.
+type Call struct {
+	service           *Service
+	who               caller.Identity
+	requestBytes      int64
+	request, response share
+	ended             bool
+}
+
+// Begin admits a request of the given size. It waits up to five seconds for memory. The caller must
+// call End.
+func (s *Service) Begin(ctx context.Context, who caller.Identity, requestBytes int64) (*Call, error) {
+	if err := s.revoked.check(who); err != nil {
+		return nil, err
+	}
+	if err := s.calls.take(who); err != nil {
+		return nil, err
+	}
+	c := &Call{service: s, who: who, request: share{of: s.requests}, response: share{of: s.responses}}
+	if err := c.Grow(ctx, requestBytes); err != nil {
+		c.End()
+		return nil, err
+	}
+	return c, nil
+}
+
+// Grow adds to the size of the request, and waits like Begin.
+func (c *Call) Grow(ctx context.Context, bytes int64) error {
+	c.requestBytes += max(bytes, 0)
+	return c.request.wait(ctx, c.requestBytes)
+}
+
+// End releases the call's memory. Further calls of End do nothing.
+func (c *Call) End() {
+	if !c.ended {
+		c.ended = true
+		c.request.release()
+		c.response.release()
+		c.service.calls.release(c.who)
+	}
+}
+
+// scope has the fields by which every request selects its keys.
+type scope interface {
+	GetKeyspace() string
+	GetTxn() bool
+}
+
+// target holds the keys that a request has selected.
+type target struct {
+	*pooled
+	txn       bool
+	v2        bool
+	undecided bool // the cluster's first write will decide its kind
+	maxKey    int  // without the prefix of the keyspace
+
+	keyspaceID uint32 // 0 without a keyspace
+	createdAt  int64  // of the keyspace, in Unix seconds
+}
+
+var errRawCluster = errcode.New(errcode.WrongDataKind,
+	"this cluster holds raw keys, which have no transactions and no history: "+
+		"use a conditional put or a batch without txn=true, or a new cluster for transactions")
+
+// open returns the target of a request. The caller must release its client.
+func (c *Call) open(ctx context.Context, req scope) (target, error) {
+	t := target{txn: req.GetTxn(), maxKey: MaxKey}
+	key := clientKey{who: c.who, keyspace: req.GetKeyspace()}
+	if key.keyspace != "" {
+		k, err := c.service.cluster.keyspace(ctx, key.keyspace)
+		if err != nil {
+			return t, err
+		}
+		key.id, t.v2 = k.ID, k.V2()
+		t.createdAt = k.CreatedAt
+		t.maxKey -= len(k.Ranges()[0].Start)
+	}
+	if !t.v2 {
+		is, err := c.service.cluster.kind(ctx)
+		if err != nil {
+			return t, err
+		}
+		if t.txn && is == kind.Raw {
+			return t, errRawCluster
+		}
+		t.txn, t.undecided = t.txn || is == kind.Transactional, is == kind.Undecided
+	}
+	key.cluster = c.service.clusterID()
+	var err error
+	if t.pooled, err = c.service.clients.acquire(key); err != nil {
+		return t, err
+	}
+
+	// A new client looks the name up itself, and may find a newer keyspace than the cached catalog has.
+	opened, err := t.kv.Keyspace(ctx)
+	if err != nil {
+		c.service.clients.release(t.pooled)
+		return t, err
+	}
+	t.keyspaceID = opened.ID
+	return t, nil
+}
+
+// noRoom ends an attempt that needs so many bytes for the values that it reads.
+type noRoom int64
+
+func (noRoom) Error() string { return "no memory for the response" }
+
+// hold accounts for values that the call has read. It must precede the call's writes.
+func (c *Call) hold(bytes int) error {
+	if !c.response.try(int64(bytes)) {
+		return noRoom(bytes)
+	}
+	return nil
+}
+
+// serve runs a call within the service's timeout. The size of a response is known only after the
+// read. An attempt that finds no memory therefore drops its values, waits, and reads them again.
+func serve[R any](ctx context.Context, c *Call, req scope, attempt func(context.Context, target) (*R, error)) (*R, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.service.timeout)
+	defer cancel()
+	t, err := c.open(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	defer c.service.clients.release(t.pooled)
+	for {
+		resp, err := attempt(ctx, t)
+		if err == nil {
+			return resp, nil
+		}
+		need, ok := errors.AsType[noRoom](err)
+		if !ok {
+			return nil, err
+		}
+		twice := 2 * c.response.held // so that a long read starts again only a few times
+		c.response.release()
+		if err := c.response.wait(ctx, max(int64(need), twice)); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (s *Service) position(t target, at client.Timestamp) string {
+	return client.Position{Cluster: s.clusterID(), Time: at, Keyspace: t.keyspaceID}.String()
+}

@@ -1,0 +1,102 @@
+package core
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+const (
+	maxClients = 512
+
+	// Clients beyond this number do not watch the topology, which would multiply the scheduler's
+	// messages. They learn of a change from the first request that fails.
+	watchingClients = 16
+)
+
+// clientKey selects a client. A store knows one caller for each stream, and a client has one keyspace.
+type clientKey struct {
+	cluster  uint64
+	who      caller.Identity
+	keyspace string
+	id       uint32 // a dropped keyspace's name may be given to another
+}
+
+type pooled struct {
+	kv    *client.Client
+	calls int    // in progress
+	used  uint64 // the value of clients.uses at its last use
+}
+
+// clients keeps the most recently used clients open.
+type clients struct {
+	locator client.Locator
+	options client.Options
+	limit   int
+
+	mu      sync.Mutex
+	open    map[clientKey]*pooled // nil after close
+	uses    uint64
+	closing sync.WaitGroup
+}
+
+func (cs *clients) acquire(key clientKey) (*pooled, error) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	p := cs.open[key]
+	if p == nil {
+		if cs.open == nil {
+			return nil, errStopping
+		}
+		if len(cs.open) >= cs.limit && !cs.evict() {
+			return nil, unavailable("the gateway serves its limit of %d pairs of a certificate and a keyspace: try again, or add a gateway", cs.limit)
+		}
+		o := cs.options
+		o.Keyspace, o.NoWatch = key.keyspace, len(cs.open) >= watchingClients
+		o.ClusterID = key.cluster
+		if key.who != (caller.Identity{}) {
+			o.DialOptions = append(slices.Clip(o.DialOptions), caller.Forward(key.who))
+		}
+		p = &pooled{kv: client.New(cs.locator, o)}
+		cs.open[key] = p
+	}
+	cs.uses++
+	p.calls++
+	p.used = cs.uses
+	return p, nil
+}
+
+func (cs *clients) release(p *pooled) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	p.calls--
+}
+
+// evict closes the idle client whose last use is the earliest, and reports whether there was one.
+func (cs *clients) evict() bool {
+	var oldest *pooled
+	var oldestKey clientKey
+	for key, p := range cs.open {
+		if p.calls == 0 && (oldest == nil || p.used < oldest.used) {
+			oldest, oldestKey = p, key
+		}
+	}
+	if oldest == nil {
+		return false
+	}
+	delete(cs.open, oldestKey)
+	cs.closing.Go(oldest.kv.Close)
+	return true
+}
+
+func (cs *clients) close() {
+	cs.mu.Lock()
+	for _, p := range cs.open {
+		cs.closing.Go(p.kv.Close)
+	}
+	cs.open = nil
+	cs.mu.Unlock()
+	cs.closing.Wait()
+}

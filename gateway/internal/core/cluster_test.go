@@ -1,0 +1,130 @@
+package core
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/gatewaypb"
+	"github.com/flotillakv/flotilla/testcluster"
+)
+
+func (r *rig) administer(method, path, body string) int {
+	req, err := http.NewRequestWithContext(r.t.Context(), method, "http://"+r.Endpoint()+"/pd/api/v1/flotilla/keyspaces"+path, strings.NewReader(body))
+	require.NoError(r.t, err)
+	resp, err := http.DefaultClient.Do(req)
+	require.NoError(r.t, err)
+	require.NoError(r.t, resp.Body.Close())
+	return resp.StatusCode
+}
+
+func TestKeyspaceOfAPIV2KeepsItsKindsApart(t *testing.T) {
+	r, key := start(t, Options{}), []byte("k")
+	get := &gatewaypb.GetRequest{Keyspace: "shop", Key: key}
+	require.Equal(t, errcode.FailedPrecondition, codeOf(do(r, (*Call).Get, get)))
+	r.Keyspace("shop")
+	must(r, (*Call).Put, &gatewaypb.PutRequest{Keyspace: "shop", Key: key, Value: []byte("raw")})
+	txn := &gatewaypb.TxnRequest{Keyspace: "shop", Success: []*gatewaypb.Operation{putOp("k", []byte("txn"))}}
+	require.Equal(t, errcode.WrongDataKind, codeOf(do(r, (*Call).Txn, txn)))
+	txn.Txn = true
+	must(r, (*Call).Txn, txn)
+	require.Equal(t, "txn", string(must(r, (*Call).Get, &gatewaypb.GetRequest{Keyspace: "shop", Txn: true, Key: key}).Value))
+	require.Equal(t, errcode.NotFound, codeOf(do(r, (*Call).Get, &gatewaypb.GetRequest{Key: key})))
+	require.Equal(t, "raw", string(must(r, (*Call).Get, get).Value))
+
+	r.Kill(testcluster.Scheduler)
+	r.expireCatalog()
+	require.Equal(t, "raw", string(must(r, (*Call).Get, get).Value))
+}
+
+func (r *rig) expireCatalog() {
+	old := *r.service.cluster.catalog.Load()
+	old.asked = old.asked.Add(-catalogLife)
+	r.service.cluster.catalog.Store(&old)
+}
+
+func TestNameFollowsAKeyspaceThatIsCreatedAgain(t *testing.T) {
+	r := start(t, Options{})
+	r.SplitRaw()
+	r.PrefixKeyspace("shop", []byte("old/"))
+	req := &gatewaypb.PutRequest{Keyspace: "shop", Key: []byte("k")}
+	must(r, (*Call).Put, req)
+	require.Equal(t, http.StatusOK, r.administer("POST", "/shop/drop", `{"now": true}`))
+	require.Eventually(t, func() bool { return r.administer("GET", "/shop", "") == http.StatusNotFound }, time.Minute, 10*time.Millisecond)
+	r.PrefixKeyspace("shop", []byte("new/"))
+	r.expireCatalog()
+	must(r, (*Call).Put, req)
+	pairs := must(r, (*Call).Scan, &gatewaypb.ScanRequest{}).Pairs
+	require.Len(t, pairs, 1)
+	require.Equal(t, "new/k", string(pairs[0].Key))
+}
+
+func TestPageTokenBelongsToOneKeyspaceOfItsName(t *testing.T) {
+	r := start(t, Options{})
+	r.Keyspace("shop")
+	var scans []*gatewaypb.ScanRequest
+	for _, txn := range []bool{false, true} {
+		must(r, (*Call).Batch, &gatewaypb.BatchRequest{Keyspace: "shop", Txn: txn, Operations: []*gatewaypb.Operation{putOp("a", nil), putOp("b", nil)}})
+		req := &gatewaypb.ScanRequest{Keyspace: "shop", Txn: txn, Limit: 1}
+		first := must(r, (*Call).Scan, req)
+		require.Equal(t, txn, strings.HasSuffix(first.Position, ":k1"))
+		req.PageToken = first.NextPageToken
+		require.Equal(t, "b", string(must(r, (*Call).Scan, req).Pairs[0].Key))
+		scans = append(scans, req)
+	}
+
+	require.Equal(t, http.StatusOK, r.administer("POST", "/shop/drop", `{"now": true}`))
+	require.Eventually(t, func() bool { return r.administer("GET", "/shop", "") == http.StatusNotFound }, time.Minute, 10*time.Millisecond)
+	r.Keyspace("shop")
+	r.expireCatalog()
+	for _, req := range scans {
+		require.Equal(t, errcode.InvalidRequest, codeOf(do(r, (*Call).Scan, req)))
+	}
+}
+
+func TestPageTokenWithoutAnIDIsValidUnlessOlderThanItsKeyspace(t *testing.T) {
+	const scan, second = 7, 1_800_000_000
+	text := pageToken{at: client.TimestampOf(time.Unix(second, 0))}.text(scan)
+	_, err := target{keyspaceID: 2, createdAt: second}.parsePageToken(text, scan)
+	require.NoError(t, err)
+	_, err = target{keyspaceID: 2, createdAt: second + 1}.parsePageToken(text, scan)
+	require.ErrorIs(t, err, errPageToken)
+}
+
+func TestRawBatchThatFailsHalfwayHasAnUnknownOutcome(t *testing.T) {
+	r := start(t, Options{})
+	r.SplitRaw()
+	r.PrefixKeyspace("shop", []byte("shop/"))
+	require.Equal(t, http.StatusOK, r.administer("POST", "/shop/disable", "{}"))
+	req := &gatewaypb.BatchRequest{Operations: []*gatewaypb.Operation{putOp("shop/k", nil), putOp("k", nil)}}
+	require.Equal(t, errcode.FailedPrecondition, codeOf(do(r, (*Call).Batch, req)))
+	require.Equal(t, errcode.NotFound, codeOf(do(r, (*Call).Get, &gatewaypb.GetRequest{Key: []byte("k")})))
+	slices.Reverse(req.Operations)
+	require.Equal(t, errcode.OutcomeUnknown, codeOf(do(r, (*Call).Batch, req)))
+}
+
+func TestWatchOfANewClusterFollowsTheFirstTransaction(t *testing.T) {
+	r := start(t, Options{})
+	write := sync.OnceFunc(func() {
+		must(r, (*Call).Txn, &gatewaypb.TxnRequest{Success: []*gatewaypb.Operation{putOp("k", []byte("v"))}})
+	})
+	var value string
+	for e, err := range r.watch(&gatewaypb.WatchRequest{}) {
+		write()
+		if e.GetEvent() == gatewaypb.WatchResponse_PUT {
+			value = string(e.Value)
+			r.service.EndWatches()
+		}
+		if err != nil {
+			require.ErrorIs(t, err, errStopping)
+		}
+	}
+	require.Equal(t, "v", value)
+}

@@ -1,0 +1,92 @@
+package core
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/kv/raw"
+	"github.com/flotillakv/flotilla/proto/gatewaypb"
+)
+
+// The limits of one call. The first three are those of a store.
+const (
+	MaxKey        = 8 << 10
+	MaxValue      = 6 << 20
+	MaxRequest    = 7 << 20  // the keys and values of a batch or transaction
+	MaxRead       = 16 << 20 // the values that a batch or transaction reads
+	MaxOperations = 10_000   // including conditions
+	MaxETags      = 100      // in one list
+	MaxPage       = 10_000   // pairs
+)
+
+func (t target) checkKey(key []byte) error {
+	switch {
+	case len(key) == 0:
+		return Invalid("the key is missing or empty")
+	case len(key) > t.maxKey:
+		return TooLarge("a key of %d bytes exceeds the limit of %d", len(key), t.maxKey)
+	}
+	return nil
+}
+
+func (t target) checkValue(value []byte, ttlSeconds uint64) error {
+	switch {
+	case len(value) > MaxValue:
+		return TooLarge("a value of %d bytes exceeds the limit of %d", len(value), MaxValue)
+	case ttlSeconds > raw.MaxTTL:
+		return Invalid("ttl_seconds of %d exceeds the limit of 100 years", ttlSeconds)
+	case ttlSeconds > 0 && t.txn:
+		return errcode.New(errcode.WrongDataKind, "transactional keys do not expire: leave out ttl_seconds")
+	}
+	return nil
+}
+
+func (t target) checkOperation(op *gatewaypb.Operation) error {
+	switch op.GetOp() {
+	case gatewaypb.Operation_PUT:
+		return cmp.Or(t.checkKey(op.Key), t.checkValue(op.Value, op.TtlSeconds))
+	case gatewaypb.Operation_GET, gatewaypb.Operation_DELETE:
+		if len(op.Value) > 0 || op.TtlSeconds > 0 {
+			return Invalid("only a put takes a value and ttl_seconds")
+		}
+		return t.checkKey(op.Key)
+	}
+	return Invalid("op must be get, put or delete")
+}
+
+func (t target) checkCondition(c *gatewaypb.Condition) error {
+	switch test := c.GetTest().(type) {
+	case nil:
+		return Invalid("give one of exists, value and etag")
+	case *gatewaypb.Condition_Etag:
+		return cmp.Or(t.checkKey(c.Key), checkETags(test.Etag))
+	}
+	return t.checkKey(c.Key)
+}
+
+// totals adds up the lists of a batch or transaction.
+type totals struct{ items, bytes int }
+
+type item interface {
+	GetKey() []byte
+	GetValue() []byte
+}
+
+// checkList checks the items of a request's field, and adds them to the totals.
+func checkList[I item](sum *totals, field string, list []I, check func(I) error) error {
+	if sum.items += len(list); sum.items > MaxOperations {
+		return TooLarge("the request exceeds the limit of %d operations and conditions: divide it", MaxOperations)
+	}
+	for i, it := range list {
+		if err := check(it); err != nil {
+			f := Describe(err)
+			f.Message = fmt.Sprintf("%s[%d]: %s", field, i, f.Message)
+			return &refusal{f}
+		}
+		if sum.bytes += len(it.GetKey()) + len(it.GetValue()); sum.bytes > MaxRequest {
+			return TooLarge("the request's keys and values exceed the limit of %d MiB: divide it", MaxRequest>>20)
+		}
+	}
+	return nil
+}

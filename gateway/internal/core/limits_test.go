@@ -1,0 +1,92 @@
+package core
+
+import (
+	"crypto/x509"
+	"math/big"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/gatewaypb"
+)
+
+func TestLargestKeysAndValuesAreServed(t *testing.T) {
+	onBothKinds(t, Options{}, func(t *testing.T, r *rig, _ bool) {
+		first, second, value := strings.Repeat("a", MaxKey), strings.Repeat("b", MaxKey), make([]byte, MaxValue)
+		must(r, (*Call).Put, &gatewaypb.PutRequest{Key: []byte(first)})
+		etag := must(r, (*Call).Put, &gatewaypb.PutRequest{Key: []byte(second), Value: value}).Etag
+		must(r, (*Call).Put, &gatewaypb.PutRequest{Key: []byte(second), Value: value, IfMatch: []string{etag}})
+
+		token := must(r, (*Call).Scan, &gatewaypb.ScanRequest{Reverse: true}).NextPageToken
+		require.Equal(t, first, string(must(r, (*Call).Scan, &gatewaypb.ScanRequest{Reverse: true, PageToken: token}).Pairs[0].Key))
+		require.Equal(t, errcode.InvalidRequest, codeOf(do(r, (*Call).Scan, &gatewaypb.ScanRequest{PageToken: token})))
+
+		for limit, ops := range map[string][]*gatewaypb.Operation{
+			"limit of 16 MiB":  {putOp("k", nil), getOp(second), getOp(second), getOp(second)},
+			"read fewer keys":  {putOp("k", value), getOp("k"), getOp("k"), getOp("k")},
+			"limit of 7 MiB":   {putOp("k", value), putOp("l", value)},
+			"[1]: a key of":    {putOp("k", nil), putOp(first+"a", nil)},
+			"10000 operations": slices.Repeat([]*gatewaypb.Operation{putOp("k", nil)}, MaxOperations+1),
+		} {
+			_, err := do(r, (*Call).Batch, &gatewaypb.BatchRequest{Operations: ops})
+			require.ErrorContains(t, err, limit)
+			require.Equal(t, http.StatusRequestEntityTooLarge, Describe(err).HTTP)
+		}
+		require.Equal(t, errcode.NotFound, codeOf(do(r, (*Call).Get, &gatewaypb.GetRequest{Key: []byte("k")})))
+	})
+}
+
+func TestUnsentResponseDelaysOnlyLargeReads(t *testing.T) {
+	r := start(t, Options{Memory: 2 << 20})
+	large := &gatewaypb.GetRequest{Key: []byte("large")}
+	must(r, (*Call).Batch, &gatewaypb.BatchRequest{Operations: []*gatewaypb.Operation{putOp("small", nil), putOp("large", make([]byte, 600<<10))}})
+	unsent, err := r.service.Begin(t.Context(), caller.Identity{}, 0)
+	require.NoError(t, err)
+	_, err = unsent.Get(t.Context(), large)
+	require.NoError(t, err)
+
+	second := make(chan string, 1)
+	go func() { second <- codeOf(do(r, (*Call).Get, large)) }()
+	waits := func() bool { return !r.service.responses.free.TryAcquire(0) }
+	require.Eventually(t, waits, time.Minute, time.Millisecond)
+	must(r, (*Call).Get, &gatewaypb.GetRequest{Key: []byte("small")})
+	unsent.End()
+	require.Equal(t, "ok", <-second)
+	require.True(t, r.service.responses.free.TryAcquire(1<<20), "all memory is free again")
+}
+
+func holder(serial int64) caller.Identity {
+	return caller.Identify(&x509.Certificate{SerialNumber: big.NewInt(serial)})
+}
+
+func TestOneCertificateGetsHalfOfThePlaces(t *testing.T) {
+	p, one := newPlaces(2, "watches"), holder(1)
+	require.NoError(t, p.take(one))
+	require.ErrorContains(t, p.take(one), "this certificate has its limit of 1 watches")
+	require.NoError(t, p.take(holder(2)))
+	require.ErrorContains(t, p.take(holder(3)), "the gateway has its limit of 2 watches")
+	p.release(one)
+	require.NoError(t, p.take(one))
+}
+
+func TestOnlyIdleClientsAreClosed(t *testing.T) {
+	r := start(t, Options{})
+	r.Keyspace("shop")
+	r.service.clients.limit = 1
+	inShop := &gatewaypb.ScanRequest{Keyspace: "shop"}
+	busy, err := r.service.clients.acquire(clientKey{})
+	require.NoError(t, err)
+	require.Equal(t, errcode.Unavailable, codeOf(do(r, (*Call).Scan, inShop)))
+	r.service.clients.release(busy)
+	must(r, (*Call).Scan, inShop)
+	r.service.clients.closing.Wait()
+	_, _, err = busy.kv.Get(t.Context(), []byte("k"))
+	require.ErrorIs(t, err, client.ErrClosed)
+}

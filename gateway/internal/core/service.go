@@ -1,0 +1,63 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+)
+
+// Options configures a Service.
+type Options struct {
+	Scheduler *scheduler.Client // stays open until the service is closed
+	Client    client.Options    // for the stores, including the credentials
+	Memory    int64             // half for requests, and half for responses; the default is 256 MiB
+	Timeout   time.Duration     // of one call other than a watch; the default is 20 seconds
+}
+
+// Service serves the calls of all transports. It is safe for concurrent use.
+type Service struct {
+	clusterID func() uint64 // 0 until a scheduler has responded, which Call.open ensures
+	timeout   time.Duration
+	cluster   *cluster
+	revoked   revocations
+	clients   *clients
+
+	calls, watches, orderedWatches *places
+	requests, responses            *memory
+
+	watching   context.Context
+	endWatches context.CancelFunc
+}
+
+// New returns a service. It connects to the stores on first use.
+func New(o Options) *Service {
+	half := cmp.Or(o.Memory, 256<<20) / 2
+	s := &Service{
+		clusterID:      o.Scheduler.ClusterID,
+		timeout:        cmp.Or(o.Timeout, 20*time.Second),
+		cluster:        newCluster(o.Scheduler),
+		revoked:        revocations{fetch: o.Scheduler.Catalog},
+		calls:          newPlaces(maxCalls, "requests in progress"),
+		watches:        newPlaces(maxWatches, "watches"),
+		orderedWatches: newPlaces(maxOrderedWatches, "watches of whole transactions"),
+		requests:       newMemory(half, "requests"),
+		responses:      newMemory(half, "responses"),
+	}
+	o.Client.AtomicWrites = true
+	o.Client.Budget = s.timeout * 3 / 4 // a write that the deadline interrupts has an unknown outcome
+	s.clients = &clients{locator: client.Scheduler(o.Scheduler), options: o.Client, limit: maxClients, open: map[clientKey]*pooled{}}
+	s.watching, s.endWatches = context.WithCancel(context.Background())
+	return s
+}
+
+// EndWatches ends all present and future watches, for which a shutdown would wait in vain.
+func (s *Service) EndWatches() { s.endWatches() }
+
+// Close closes the connections to the stores. Calls in progress fail.
+func (s *Service) Close() {
+	s.endWatches()
+	s.clients.close()
+}

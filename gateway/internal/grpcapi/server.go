@@ -1,0 +1,107 @@
+package grpcapi
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/reflection"
+
+	"github.com/flotillakv/flotilla/gateway/internal/core"
+	"github.com/flotillakv/flotilla/proto/codec"
+	"github.com/flotillakv/flotilla/proto/gatewaypb"
+)
+
+const (
+	// window is how much a client may send of a request that has no memory yet.
+	window = 64 << 10
+	// maxArriving limits the requests that are not read yet, and so the memory of their windows.
+	maxArriving = 2048
+	// maxStreams limits the calls of one connection. A client queues further ones.
+	maxStreams = 1024
+	// maxSmall limits metadata, and the requests of health and reflection.
+	maxSmall = 16 << 10
+	// stopGrace is how long Stop waits for streams that only their clients would end.
+	stopGrace = time.Second
+)
+
+// Options configure a Server. All are required.
+type Options struct {
+	Logger  *slog.Logger
+	Observe func(call, code string, took time.Duration) // called after each call of flotilla.v1.KV
+	Idle    time.Duration                               // after which a connection without calls is closed
+	Stall   time.Duration                               // allowed for each piece of a message
+}
+
+// Server is the gateway's gRPC server.
+type Server struct {
+	o        Options
+	service  *core.Service
+	grpc     *grpc.Server
+	health   *health.Server
+	arriving *semaphore.Weighted
+	running  atomic.Int64 // calls other than watches
+}
+
+// New returns a server whose health is NOT_SERVING until SetReady is called.
+func New(service *core.Service, o Options) *Server {
+	s := &Server{o: o, service: service, health: health.NewServer(), arriving: semaphore.NewWeighted(maxArriving)}
+	s.grpc = grpc.NewServer(
+		grpc.Creds(identifier{insecure.NewCredentials(), o.Logger}),
+		codec.ServerOption(),
+		grpc.StaticStreamWindowSize(window),
+		grpc.StaticConnWindowSize(4<<20),
+		grpc.MaxConcurrentStreams(maxStreams),
+		grpc.MaxHeaderListSize(maxSmall),
+		grpc.MaxRecvMsgSize(maxSmall),
+		grpc.WaitForHandlers(true),
+		grpc.ConnectionTimeout(10*time.Second),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
+		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: o.Idle, Time: time.Minute}),
+	)
+	s.grpc.RegisterService(s.describe(), nil)
+	healthpb.RegisterHealthServer(s.grpc, s.health)
+	reflection.Register(s.grpc)
+	s.setHealth(healthpb.HealthCheckResponse_NOT_SERVING)
+	return s
+}
+
+// SetReady changes the server's health to SERVING, unless it is stopping.
+func (s *Server) SetReady() { s.setHealth(healthpb.HealthCheckResponse_SERVING) }
+
+func (s *Server) setHealth(to healthpb.HealthCheckResponse_ServingStatus) {
+	s.health.SetServingStatus("", to)
+	s.health.SetServingStatus(gatewaypb.KV_ServiceDesc.ServiceName, to)
+}
+
+// Serve serves connections until l closes. With TLS, they must have made their handshake.
+func (s *Server) Serve(l net.Listener) error { return s.grpc.Serve(l) }
+
+// Stop tells clients to go elsewhere, and lets their calls finish. When ctx ends, it cancels the rest.
+func (s *Server) Stop(ctx context.Context) {
+	s.health.Shutdown()
+	ctx, stopped := context.WithCancel(ctx)
+	go func() {
+		defer stopped()
+		s.grpc.GracefulStop()
+	}()
+	defer s.grpc.Stop()
+	for busy := time.Now(); time.Since(busy) < stopGrace; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(10 * time.Millisecond):
+		}
+		if s.running.Load() > 0 {
+			busy = time.Now()
+		}
+	}
+}

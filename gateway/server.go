@@ -1,0 +1,158 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc"
+
+	"github.com/flotillakv/flotilla/gateway/internal/core"
+	"github.com/flotillakv/flotilla/gateway/internal/grpcapi"
+	"github.com/flotillakv/flotilla/gateway/internal/httpapi"
+	"github.com/flotillakv/flotilla/internal/rpc/portmux"
+	"github.com/flotillakv/flotilla/kv/client"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+	"github.com/flotillakv/flotilla/security"
+)
+
+const (
+	// maxHeader has room for a scan's three keys in percent-encoding, and its page token.
+	maxHeader = 16 * core.MaxKey
+	// idleTimeout is longer than that of common clients and proxies, so that they close first.
+	idleTimeout = 2 * time.Minute
+)
+
+// Options configure a Server. Only Addr and Schedulers are required.
+type Options struct {
+	Addr       string
+	Schedulers []string
+	TLS        *security.TLS // for the port and towards the cluster
+	Logger     *slog.Logger
+	Registry   *prometheus.Registry // nil means a new one, with the metrics of the process
+
+	Client         client.Options // for the clients of the cluster; Start adds the credentials
+	Memory         int64          // bytes of requests and responses in progress
+	Timeout        time.Duration  // for a request, including its retries
+	Stall          time.Duration  // how long a client may take for 256 KiB of a message; 0 means 30s
+	MaxConnections int
+}
+
+// Server is a running gateway.
+type Server struct {
+	log       *slog.Logger
+	scheduler *scheduler.Client
+	service   *core.Service
+	port      *portmux.Mux
+	web       *http.Server
+	rpc       *grpcapi.Server
+
+	lacking atomic.Pointer[string] // why the gateway is not ready; nil once it is
+	failed  chan error
+	cancel  context.CancelFunc
+	tasks   sync.WaitGroup
+	stop    sync.Once
+}
+
+// Start opens the port and serves until Shutdown or Close, even if ctx ends before.
+func Start(ctx context.Context, o Options) (*Server, error) {
+	o.TLS = cmp.Or(o.TLS, new(security.TLS))
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Stall = cmp.Or(o.Stall, 30*time.Second)
+	s, m := &Server{log: o.Logger, failed: make(chan error, 1)}, newMetrics(o)
+	var err error
+	if s.port, err = listen(o, m); err != nil {
+		return nil, err
+	}
+	if err := s.connect(o); err != nil {
+		s.port.Close()
+		return nil, err
+	}
+	s.rpc = grpcapi.New(s.service, grpcapi.Options{Logger: s.log, Observe: m.observer("grpc"), Idle: idleTimeout, Stall: o.Stall})
+	s.web = &http.Server{
+		Handler:           s.withStatus(httpapi.New(s.service, httpapi.Options{Observe: m.observer("http"), ClientTimeout: o.Stall}), m.registry),
+		ConnContext:       security.ConnContext,
+		MaxHeaderBytes:    maxHeader,
+		ReadHeaderTimeout: portmux.SniffTimeout,
+		IdleTimeout:       idleTimeout,
+	}
+	s.lacking.Store(new("no scheduler has responded yet"))
+	o.TLS.WarnOfPlaintext(s.log, o.Addr)
+	s.log.Info("gateway started", "addr", s.Addr(), "schedulers", o.Schedulers, "tls", o.TLS.Enabled())
+
+	ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	s.tasks.Go(func() { s.awaitCluster(ctx) })
+	s.tasks.Go(func() { watchCertificate(ctx, o) })
+	s.tasks.Go(func() { _ = s.web.Serve(s.port.Web()) }) // fails only with the port
+	s.tasks.Go(func() { _ = s.rpc.Serve(s.port.RPC()) }) // likewise
+	s.tasks.Go(func() {
+		if err := s.port.Run(); ctx.Err() == nil {
+			s.failed <- fmt.Errorf("accept connections: %w", err)
+		}
+	})
+	return s, nil
+}
+
+// connect creates the service. It sends nothing yet.
+func (s *Server) connect(o Options) error {
+	credentials, err := o.TLS.Credentials(s.log)
+	if err != nil {
+		return err
+	}
+	if s.scheduler, err = scheduler.Open(o.Schedulers, scheduler.Options{Logger: s.log, TLS: o.TLS}); err != nil {
+		return err
+	}
+	o.Client.Logger = cmp.Or(o.Client.Logger, s.log)
+	o.Client.DialOptions = append(slices.Clip(o.Client.DialOptions), grpc.WithTransportCredentials(credentials))
+	s.service = core.New(core.Options{Scheduler: s.scheduler, Client: o.Client, Memory: o.Memory, Timeout: o.Timeout})
+	return nil
+}
+
+// watchCertificate logs the faults and the approaching expiry of the certificate until ctx ends.
+func watchCertificate(ctx context.Context, o Options) {
+	files := *o.TLS
+	files.AdminCN = []string{""} // Watch warns of an empty list, but a gateway has nothing to administer
+	files.Watch(ctx, certificateUse(o.Addr), o.Logger)
+}
+
+// Addr returns the address of the port.
+func (s *Server) Addr() string { return s.port.Addr().String() }
+
+// Done receives an error if the port fails.
+func (s *Server) Done() <-chan error { return s.failed }
+
+// Shutdown closes the port, ends the watches and lets other requests finish. When ctx ends, it closes
+// the remaining connections.
+func (s *Server) Shutdown(ctx context.Context) {
+	s.stop.Do(func() {
+		s.log.Info("gateway stopping")
+		s.cancel()
+		s.port.Close()
+		s.service.EndWatches()
+		s.tasks.Go(func() { s.rpc.Stop(ctx) })
+		if s.web.Shutdown(ctx) != nil {
+			_ = s.web.Close() // its listener is closed already
+		}
+		s.tasks.Wait()
+		if ctx.Err() == context.DeadlineExceeded {
+			s.log.Warn("server.graceful-shutdown-timeout has passed, the remaining requests were canceled")
+		}
+		s.service.Close()
+		s.scheduler.Close()
+		s.log.Info("gateway stopped")
+	})
+}
+
+// Close is like Shutdown, but does not wait for requests.
+func (s *Server) Close() {
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	s.Shutdown(ended)
+}
