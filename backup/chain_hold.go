@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/backupreport"
-	"github.com/flotillakv/flotilla/internal/journal"
+	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -137,6 +137,6 @@ func (c *chainWriter) tryReleaseOlder(ctx context.Context) error {
 }
 
 // chainMemo has the id of the job's last chain, whose files may have vanished since.
-func (j *chainJob) chainMemo() journal.Memo {
+func (j *chainJob) chainMemo() bulk.Memo {
 	return j.journal.Memo("chain", fmt.Sprint(j.Scheduler.ClusterID()), j.bucket.String(), j.Keyspace, string(j.Prefix))
 }

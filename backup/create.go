@@ -19,7 +19,6 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/remote"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/bulk"
-	"github.com/flotillakv/flotilla/internal/journal"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -95,7 +94,7 @@ type creation struct {
 	watcher    *chainWriter // of that chain
 	bucket     bucket.Bucket
 	recipients []age.Recipient
-	journal    *journal.Journal[record]
+	journal    *bulk.Journal[record]
 	hold       *bulk.Hold // nil for raw keys
 	checked    uint64     // the revision of the catalog that has passed checkCatalog
 	areas      area.List  // of the plan's catalog
@@ -148,7 +147,7 @@ func openCreation(ctx context.Context, cluster Cluster, url string, o CreateOpti
 	if chain {
 		identity = append(identity, chain)
 	}
-	if c.journal, _, err = journal.Open[record](o.StateDir, "backup", identity...); err != nil {
+	if c.journal, _, err = bulk.OpenJournal[record](o.StateDir, "backup", identity...); err != nil {
 		c.Connection.Close()
 		return nil, err
 	}

@@ -8,12 +8,12 @@ import (
 	"slices"
 
 	"github.com/flotillakv/flotilla/backup/internal/problem"
-	"github.com/flotillakv/flotilla/internal/journal"
+	"github.com/flotillakv/flotilla/internal/bulk"
 )
 
 // destinationMemos have the id of the last backup that any job with this state directory has written
 // to the URL, and that of the one before it.
-func (c *creation) destinationMemos() (last, before journal.Memo) {
+func (c *creation) destinationMemos() (last, before bulk.Memo) {
 	return c.journal.Memo("destination", c.bucket.String()), c.journal.Memo("destination", c.bucket.String(), "before")
 }
 

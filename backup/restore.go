@@ -19,7 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/rowfile"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/journal"
+	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -154,7 +154,7 @@ func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions)
 	if o.Keyspace != "" || o.FromKeyspace != "" || o.FromOutside {
 		identity = append(identity, o.Keyspace, o.FromKeyspace, o.FromOutside)
 	}
-	j, earlier, err := journal.Open[claim](o.StateDir, "restore", identity...)
+	j, earlier, err := bulk.OpenJournal[claim](o.StateDir, "restore", identity...)
 	if err != nil {
 		return Restored{}, err
 	}
@@ -417,7 +417,7 @@ func (r *restoration) requireEmpty(ctx context.Context, a area.Area) error {
 var regionBytes = uint64(8 << 20)
 
 // begin claims the empty range, and splits it at the bounds of files.
-func (r *restoration) begin(ctx context.Context, j *journal.Journal[claim]) error {
+func (r *restoration) begin(ctx context.Context, j *bulk.Journal[claim]) error {
 	if err := j.Reset(); err != nil {
 		return err
 	}

@@ -5,4 +5,8 @@
 // pages, whatever the size of the range and of the values.
 //
 // A [Hold] keeps one timestamp readable during a long scan, and a [Limiter] paces a job.
+//
+// A [Journal] lets a job continue after it was killed. It is a private local file with one JSON
+// record in each line. A record is durable when Append returns. A last line that a crash has left
+// incomplete is dropped. The file is locked, so that a job cannot run twice at the same time.
 package bulk

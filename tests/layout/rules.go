@@ -256,9 +256,9 @@ var layers = []layer{
 	// Copying data.
 	{"backup/internal/remote", []string{"backup/internal/area", "backup/internal/problem", "internal/bulk", "internal/errcode", "internal/keyspace", "kv/client", "kv/mvcc",
 		"network", "proto/kind", "scheduler/admin/...", "scheduler/client", "security"}},
-	{"backup", []string{"internal/scantrace", "backup/internal/...", "env", "internal/backupreport", "internal/bulk", "internal/errcode", "internal/journal", "internal/keyspace", "kv/client", "kv/request",
+	{"backup", []string{"internal/scantrace", "backup/internal/...", "env", "internal/backupreport", "internal/bulk", "internal/errcode", "internal/bulk", "internal/keyspace", "kv/client", "kv/request",
 		"proto/kind", "scheduler/admin/...", "scheduler/client", "security", "internal/kvfields"}},
-	{"internal/journal", []string{"internal/errcode"}},
+	{"internal/bulk", []string{"internal/errcode"}},
 	{"internal/bulk", []string{"internal/errcode", "internal/scantrace", "env", "kv/client", "kv/mvcc", "scheduler/client"}},
 	{"gateway/internal/core", []string{"internal/caller", "internal/errcode", "internal/keyspace", "kv/client", "kv/raw", "proto/gatewaypb", "proto/kind", "scheduler/client"}},
 	{"gateway/internal/httpapi", []string{"internal/rpc/browser", "internal/caller", "internal/errcode", "gateway/internal/core", "proto/gatewaypb", "security"}},
@@ -281,13 +281,13 @@ var layers = []layer{
 		"raftstore/peer", "raftstore/region", "scheduler/admin", "scheduler/client", "scheduler/server"}},
 	{"cmd/flotilla/internal/data", []string{"internal/scantrace", "internal/keyspace", "cmd/flotilla/internal/command", "kv/client", "kv/request",
 		"cmd/flotilla/internal/script", "cmd/flotilla/internal/shell", "cmd/flotilla/internal/transaction",
-		"cmd/flotilla/internal/etcdsource", "cmd/flotilla/internal/tabular", "internal/bulk", "internal/errcode", "internal/journal",
+		"cmd/flotilla/internal/etcdsource", "cmd/flotilla/internal/tabular", "internal/bulk", "internal/errcode", "internal/bulk",
 		"proto/kind", "quantity", "scheduler/admin", "scheduler/client"}},
 	{"cmd/flotilla/internal/transaction", []string{"cmd/flotilla/internal/command", "kv/client"}},
 	{"cmd/flotilla/internal/script", []string{"cmd/flotilla/config", "cmd/flotilla/internal/command", "cmd/flotilla/internal/transaction", "kv/client"}},
 	{"cmd/flotilla/internal/lineedit", []string{"cmd/flotilla/internal/command"}},
 	{"cmd/flotilla/internal/shell", []string{"cmd/flotilla/internal/command", "cmd/flotilla/internal/lineedit", "cmd/flotilla/internal/script", "cmd/flotilla/internal/transaction",
-		"internal/bulk", "internal/errcode", "internal/journal", "kv/client", "proto/kind"}},
+		"internal/bulk", "internal/errcode", "internal/bulk", "kv/client", "proto/kind"}},
 	{"cmd/flotilla/internal/tabular", []string{"cmd/flotilla/internal/command", "internal/bulk", "internal/errcode", "kv/request", "quantity"}},
 	{"cmd/flotilla/internal/etcdsource", []string{"cmd/flotilla/internal/command", "env", "internal/bulk", "internal/errcode", "network"}},
 	{"cmd/flotilla/internal/statustext", []string{"quantity", "scheduler/admin", "scheduler/health"}},
@@ -297,7 +297,7 @@ var layers = []layer{
 	{"cmd/flotilla/internal/keyspaces", []string{"cmd/flotilla/internal/command", "internal/keyspace", "proto/kind", "quantity", "scheduler/admin/..."}},
 	{"cmd/flotilla/internal/plans", []string{"cmd/flotilla/internal/command", "quantity", "scheduler/admin", "scheduler/client"}},
 	{"cmd/flotilla/internal/backups", []string{"backup", "internal/bulk", "kv/client", "scheduler/client",
-		"cmd/flotilla/config", "cmd/flotilla/internal/command", "internal/journal", "proto/kind", "quantity"}},
+		"cmd/flotilla/config", "cmd/flotilla/internal/command", "internal/bulk", "proto/kind", "quantity"}},
 	{"cmd/flotilla/internal/offline", []string{"cmd/flotilla/internal/command", "kv/node", "proto/kind", "raftstore/fsck",
 		"security", "security/authority"}},
 	{"cmd/flotilla/internal/doctor", []string{"gateway", "cmd/flotilla/config", "cmd/flotilla/internal/command", "kv/node", "network", "quantity", "scheduler/server", "security"}},
@@ -345,7 +345,7 @@ var fences = []fence{
 // fileAccess lists who may open, create, rename or remove files through package
 // os. Everybody else is given a vfs.FS, a reader, or bytes.
 var fileAccess = []string{
-	"cmd/...", "tests/...", "embedded", "datadir", "internal/journal", "kv/node", "scheduler/internal/member", "scheduler/storage", "security", "security/authority", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
+	"cmd/...", "tests/...", "embedded", "datadir", "internal/bulk", "kv/node", "scheduler/internal/member", "scheduler/storage", "security", "security/authority", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
 	"engine/enginetest", // a suite: it makes the directories its engines live in
 	"backup/internal/bucket", "backup/internal/overlay", "tools/packages",
 }

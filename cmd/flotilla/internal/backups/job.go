@@ -7,7 +7,7 @@ import (
 
 	"github.com/flotillakv/flotilla/backup"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/internal/journal"
+	"github.com/flotillakv/flotilla/internal/bulk"
 )
 
 const (
@@ -32,7 +32,7 @@ func (j *job) add(c *cobra.Command, rateOf string) {
 // addWithState is like add for a command that can be continued.
 func (j *job) addWithState(c *cobra.Command) {
 	j.add(c, "keys and values")
-	c.Flags().StringVar(&j.stateDir, "state-dir", "", journal.DirHelp)
+	c.Flags().StringVar(&j.stateDir, "state-dir", "", bulk.StateDirHelp)
 }
 
 // run calls do with options that show the progress.

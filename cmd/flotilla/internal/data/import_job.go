@@ -7,7 +7,6 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/bulk"
-	"github.com/flotillakv/flotilla/internal/journal"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -35,7 +34,7 @@ type importJob struct {
 	*importer
 	cluster  bulk.Cluster
 	progress *command.Progress
-	journal  *journal.Journal[checkpoint] // nil for a pipe
+	journal  *bulk.Journal[checkpoint] // nil for a pipe
 
 	saved checkpoint // the last one, perhaps of an earlier run
 }
@@ -47,7 +46,7 @@ func (im *importer) runJob(ctx context.Context, cluster bulk.Cluster, identity [
 		if im.Keyspace != "" { // not the name, which a new keyspace may have taken
 			identity = append(identity, im.keyspace.ID, cluster.Transactional)
 		}
-		opened, records, err := journal.Open[checkpoint](im.stateDir, "import", cluster.Scheduler.ClusterID(), identity)
+		opened, records, err := bulk.OpenJournal[checkpoint](im.stateDir, "import", cluster.Scheduler.ClusterID(), identity)
 		if err != nil {
 			return err
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/etcdsource"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/tabular"
-	"github.com/flotillakv/flotilla/internal/journal"
+	"github.com/flotillakv/flotilla/internal/bulk"
 )
 
 // importer holds the flags of kv import.
@@ -96,7 +96,7 @@ func (im *importer) addFlags(flags *pflag.FlagSet) {
 
 	flags.BoolVar(&im.dryRun, "dry-run", false, "check all rows and show the first, but write nothing")
 	flags.BoolVar(&im.restart, "restart", false, "begin at the first row, even if an earlier run has not finished")
-	flags.StringVar(&im.stateDir, "state-dir", "", journal.DirHelp)
+	flags.StringVar(&im.stateDir, "state-dir", "", bulk.StateDirHelp)
 }
 
 func (im *importer) checkArgs(args []string) (err error) {

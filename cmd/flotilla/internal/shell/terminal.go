@@ -8,7 +8,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/lineedit"
-	"github.com/flotillakv/flotilla/internal/journal"
+	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -95,7 +95,7 @@ func (s *session) prompt() string {
 func (s *session) openHistory() *lineedit.History {
 	history := new(lineedit.History)
 	if !s.NoHistory {
-		dir, err := journal.DefaultDir()
+		dir, err := bulk.DefaultStateDir()
 		if err == nil {
 			err = history.Load(filepath.Join(dir, "shell-history"))
 		}

@@ -1,4 +1,4 @@
-package journal
+package bulk
 
 import (
 	"bytes"
@@ -24,11 +24,11 @@ type Journal[T any] struct {
 	lock io.Closer
 }
 
-// DirHelp describes the directory of journals in the help of a flag.
-const DirHelp = "directory for the state that lets an interrupted command continue (default $XDG_STATE_HOME/flotilla or ~/.local/state/flotilla)"
+// StateDirHelp describes the directory of journals in the help of a flag.
+const StateDirHelp = "directory for the state that lets an interrupted command continue (default $XDG_STATE_HOME/flotilla or ~/.local/state/flotilla)"
 
-// DefaultDir returns the user's state directory for Flotilla.
-func DefaultDir() (string, error) {
+// DefaultStateDir returns the user's state directory for Flotilla.
+func DefaultStateDir() (string, error) {
 	if dir := os.Getenv("XDG_STATE_HOME"); dir != "" {
 		return filepath.Join(dir, "flotilla"), nil
 	}
@@ -36,13 +36,13 @@ func DefaultDir() (string, error) {
 	return filepath.Join(home, ".local", "state", "flotilla"), err
 }
 
-// Open locks the journal of a job, and returns the records of its earlier runs. An empty dir means
+// OpenJournal locks the journal of a job, and returns the records of its earlier runs. An empty dir means
 // the user's default. The job is a word such as "backup". Runs with an equal identity, which is
 // compared as JSON, share a journal.
-func Open[T any](dir, job string, identity ...any) (_ *Journal[T], records []T, err error) {
+func OpenJournal[T any](dir, job string, identity ...any) (_ *Journal[T], records []T, err error) {
 	text, err := json.Marshal(identity)
 	if err == nil && dir == "" {
-		dir, err = DefaultDir()
+		dir, err = DefaultStateDir()
 	}
 	if err == nil {
 		err = os.MkdirAll(dir, 0o700)

@@ -1,4 +1,4 @@
-package journal
+package bulk
 
 import (
 	"os"
@@ -11,7 +11,7 @@ import (
 func TestAJournalThatIsCutAnywhereKeepsItsWholeRecords(t *testing.T) {
 	dir := t.TempDir()
 	open := func() (*Journal[int], []int) {
-		j, records, err := Open[int](dir, "job", "same")
+		j, records, err := OpenJournal[int](dir, "job", "same")
 		require.NoError(t, err)
 		return j, records
 	}
@@ -33,13 +33,13 @@ func TestAJournalThatIsCutAnywhereKeepsItsWholeRecords(t *testing.T) {
 
 func TestOnlyTheSameJobIsExcluded(t *testing.T) {
 	dir := t.TempDir()
-	first, _, err := Open[int](dir, "job", "a", 1)
+	first, _, err := OpenJournal[int](dir, "job", "a", 1)
 	require.NoError(t, err)
-	_, _, err = Open[int](dir, "job", "a", 1)
+	_, _, err = OpenJournal[int](dir, "job", "a", 1)
 	require.ErrorContains(t, err, "the same job is running already")
-	other, _, err := Open[int](dir, "job", "a", 2)
+	other, _, err := OpenJournal[int](dir, "job", "a", 2)
 	require.NoError(t, err)
-	_, _, err = Open[int](filepath.Join(first.file.Name(), "below a file"), "job")
+	_, _, err = OpenJournal[int](filepath.Join(first.file.Name(), "below a file"), "job")
 	require.ErrorContains(t, err, "cannot keep the command's state")
 
 	first.Close()
