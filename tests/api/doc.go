@@ -3,7 +3,8 @@
 // A program that compiles against a release must compile against every later one. The test runs
 // apidiff on the release, which it takes from the repository's history, and on the working tree. It
 // fails for every incompatible change outside tests/, and for a new package that is neither under
-// internal/ nor listed as meant for users.
+// internal/ nor listed as meant for users. Another test rejects an exported name that exposes a
+// type of an internal package, because a release would fix that type in its place.
 //
 // The comparison needs git and a full clone, so it runs only with -release, as `make api` does.
 package api
