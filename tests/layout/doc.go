@@ -1,9 +1,10 @@
 // Package layout describes the project's structure as data, and checks the code against
-// it: which imports are permitted, which packages may use disks, engines and sockets, and
+// it: which imports are prohibited, which packages may use disks, engines and sockets, and
 // which must be deterministic.
 //
-// Start with rules.go, the layering table. imports.go compares it with the output of `go
-// list`. Package purity analyzes the deterministic packages, and vet runs that analyzer
+// Start with layers.go, the prohibitions between layers. rules.go has the other tables, and
+// imports.go compares both with the output of `go list`.
+// Package purity analyzes the deterministic packages, and vet runs that analyzer
 // under `go vet`. docs_test.go checks package comments and links, manual_test.go the
 // index of the manual, and file_names_test.go the files that texts name. The sizes of
 // packages and pages are only printed.

@@ -66,32 +66,50 @@ func ours(importPath string) (name string, ok bool) {
 	return strings.CutPrefix(importPath, module+"/")
 }
 
-// layerOf finds the most exact row for a package.
-func layerOf(layers []layer, name string) (row layer, ok bool) {
-	for _, l := range layers {
-		if matches(l.pkg, name) && (!ok || len(l.pkg) > len(row.pkg)) {
-			row, ok = l, true
+// A set of our packages is written as patterns that spaces separate. They are relative to the
+// module. "x/..." is x and all below it, and a minus sign excludes what a pattern matches.
+type set string
+
+func (s set) contains(name string) bool {
+	included := false
+	for field := range strings.FieldsSeq(string(s)) {
+		pattern, excludes := strings.CutPrefix(field, "-")
+		if !matches(pattern, name) {
+			continue
 		}
+		if excludes {
+			return false
+		}
+		included = true
 	}
-	return row, ok
+	return included
 }
 
-// checkLayers compares the imports of our packages with the table.
-func checkLayers(layers []layer, packages []listed) (findings []string) {
+// checkLayers finds the imports that are prohibited.
+func checkLayers(rules []prohibition, packages []listed) (findings []string) {
 	for _, p := range packages {
-		name, ok := ours(p.ImportPath)
-		if !ok {
-			continue
-		}
-		row, ok := layerOf(layers, name)
-		if !ok {
-			findings = append(findings, fmt.Sprintf("%s has no row in the layering table (tests/layout/rules.go)", name))
-			continue
-		}
+		from, _ := ours(p.ImportPath)
 		for _, imported := range p.Imports {
-			if to, ok := ours(imported); ok && !matchesAny(row.may, to) {
-				findings = append(findings, fmt.Sprintf("%s imports %s; it may import only %v", name, to, row.may))
+			to, ok := ours(imported)
+			if !ok {
+				continue
 			}
+			i := slices.IndexFunc(rules, func(r prohibition) bool { return r.from.contains(from) && r.to.contains(to) })
+			if i >= 0 {
+				findings = append(findings, fmt.Sprintf("%s must not import %s: %s", from, to, rules[i].reason))
+			}
+		}
+	}
+	return findings
+}
+
+// checkPatterns finds patterns that match no package. After a package has moved, such a pattern
+// would silently check nothing.
+func checkPatterns(s set, packages []listed) (findings []string) {
+	for field := range strings.FieldsSeq(string(s)) {
+		pattern := module + "/" + strings.TrimPrefix(field, "-")
+		if !slices.ContainsFunc(packages, func(p listed) bool { return matches(pattern, p.ImportPath) }) {
+			findings = append(findings, fmt.Sprintf("%s matches no package; correct or remove it", field))
 		}
 	}
 	return findings
@@ -109,29 +127,6 @@ func checkFences(fences []fence, packages []listed) (findings []string) {
 				if f.covers(imported) && !matchesAny(f.inside, name) {
 					findings = append(findings, fmt.Sprintf("%s imports %s, which belongs to %v", name, imported, f.inside))
 				}
-			}
-		}
-	}
-	return findings
-}
-
-// checkPermits finds rows without a package, and permitted imports that no package of the row makes.
-func checkPermits(layers []layer, packages []listed) (findings []string) {
-	imports := map[string][]string{} // by row
-	for _, p := range packages {
-		name, _ := ours(p.ImportPath)
-		row, _ := layerOf(layers, name)
-		imports[row.pkg] = append(imports[row.pkg], p.Imports...)
-	}
-	for _, row := range layers {
-		made, exists := imports[row.pkg]
-		if !exists {
-			findings = append(findings, fmt.Sprintf("%s has a row but no package; remove the row", row.pkg))
-			continue
-		}
-		for _, may := range row.may {
-			if !slices.ContainsFunc(made, func(path string) bool { return matches(module+"/"+may, path) }) {
-				findings = append(findings, fmt.Sprintf("%s does not import %s; remove the permit", row.pkg, may))
 			}
 		}
 	}

@@ -38,7 +38,7 @@ func reportAll(t *testing.T, findings []string) {
 }
 
 func TestImportsPointDown(t *testing.T) {
-	reportAll(t, checkLayers(layers, allPackages(t)))
+	reportAll(t, checkLayers(prohibitions, allPackages(t)))
 }
 
 func TestOutsidePackagesStayInTheirRooms(t *testing.T) {
@@ -46,7 +46,6 @@ func TestOutsidePackagesStayInTheirRooms(t *testing.T) {
 }
 
 func TestEveryPermitIsUsed(t *testing.T) {
-	reportAll(t, checkPermits(layers, allPackages(t)))
 	reportAll(t, checkFencePermits(fences, allPackages(t)))
 }
 
@@ -69,19 +68,11 @@ func TestPackageSizes(t *testing.T) {
 	}
 }
 
-func TestEveryRowIsWellFormed(t *testing.T) {
-	seen := map[string]bool{}
-	for _, l := range layers {
-		if seen[l.pkg] {
-			t.Errorf("%s has two rows", l.pkg)
-		}
-		seen[l.pkg] = true
-		for _, may := range l.may {
-			if _, ok := layerOf(layers, strings.TrimSuffix(may, "/...")); !ok && may != "..." && !strings.HasSuffix(may, "/...") {
-				t.Errorf("%s may import %s, which has no row", l.pkg, may)
-			}
-		}
+func TestEveryPatternMatchesAPackage(t *testing.T) {
+	for _, p := range prohibitions {
+		reportAll(t, checkPatterns(p.from+" "+p.to, allPackages(t)))
 	}
+	reportAll(t, checkPatterns(set(strings.Join(deterministic, " ")), allPackages(t)))
 }
 
 // TestDeterministicCore builds the project's go vet and lets it read the

@@ -33,15 +33,22 @@ func expect(t *testing.T, findings []string, text string) {
 }
 
 func TestLayerOffendersAreFound(t *testing.T) {
-	table := []layer{{"raft", nil}, {"kv/backend", []string{"engine"}}, {"kv/node", []string{"kv/..."}}, {"engine", nil}}
 	for _, c := range []struct{ from, to, want string }{
-		{"raft", "engine", "raft imports engine"},
+		{"raft", "engine", "raft must not import engine"},
+		{"raft", "raft/quorum", ""},
 		{"kv/backend", "engine", ""},
-		{"kv/backend", "engine/badgerdb", "imports engine/badgerdb"},
-		{"kv/node", "kv/backend", ""},
-		{"attic", "engine", "attic has no row"},
+		{"kv/backend", "engine/badgerdb", "chooses an engine"},
+		{"raftstore/internal/new", "kv/mvcc", "what a request means"},
+		{"kv/internal/new", "raftstore/peer", "through kv/backend"},
+		{"kv/internal/new", "raftstore/region", ""},
+		{"kv/node", "scheduler/cluster", "over the network"},
+		{"scheduler/gc", "kv/txn", "over the network"},
+		{"scheduler/gc", "kv/client", ""},
+		{"backup", "kv/node", "does not link a server"},
+		{"internal/new", "kv/raw", "shared code"},
+		{"attic", "tests/sim", "its tests"},
 	} {
-		expect(t, checkLayers(table, []listed{{ImportPath: module + "/" + c.from, Imports: []string{module + "/" + c.to}}}), c.want)
+		expect(t, checkLayers(prohibitions, []listed{{ImportPath: module + "/" + c.from, Imports: []string{module + "/" + c.to}}}), c.want)
 	}
 }
 
@@ -94,9 +101,8 @@ func TestBrokenLinksAreFound(t *testing.T) {
 
 func TestUnusedPermitsAreFound(t *testing.T) {
 	packages := []listed{{ImportPath: module + "/a", Imports: []string{module + "/b/c", "log"}}}
-	expect(t, checkPermits([]layer{{"a", []string{"b/..."}}}, packages), "")
-	expect(t, checkPermits([]layer{{"a", []string{"b"}}}, packages), "remove the permit")
-	expect(t, checkPermits([]layer{{"d", nil}}, packages), "remove the row")
+	expect(t, checkPatterns("... -a", packages), "")
+	expect(t, checkPatterns("a/... -d", packages), "-d matches no package")
 	expect(t, checkFencePermits([]fence{{"log", nil, []string{"a"}}}, packages), "")
 	expect(t, checkFencePermits([]fence{{"net", nil, []string{"a"}}}, packages), "remove it from the fence")
 }
