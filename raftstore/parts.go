@@ -6,7 +6,6 @@ import (
 	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/internal/diskguard"
-	"github.com/flotillakv/flotilla/raftstore/internal/enginewatch"
 	"github.com/flotillakv/flotilla/raftstore/internal/splitter"
 	"github.com/flotillakv/flotilla/raftstore/internal/throttle"
 	"github.com/flotillakv/flotilla/raftstore/liveness"
@@ -68,17 +67,6 @@ func (s *Store) newThrottle() *throttle.Throttle {
 		Locate: func(ref region.Ref) error {
 			_, err := s.locate(ref)
 			return err
-		},
-	})
-}
-
-func (s *Store) newEngineWatch() *enginewatch.Watch {
-	return enginewatch.New(enginewatch.Options{
-		Engine: s.options.Engine, Now: s.now, SizeInterval: s.config.StoreHeartbeatInterval.Std() / 2,
-		OnDebt: func(debt float64) {
-			s.metrics.debt.Set(debt)
-			s.throttle.OnDebt(debt)
-			s.throttle.TurnAway()
 		},
 	})
 }

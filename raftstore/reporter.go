@@ -10,7 +10,6 @@ import (
 	"github.com/flotillakv/flotilla/internal/oldcopywire"
 	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/proto/storefacts"
-	"github.com/flotillakv/flotilla/raftstore/internal/enginewatch"
 	"github.com/flotillakv/flotilla/raftstore/logwriter"
 	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
@@ -32,7 +31,7 @@ type reporterOptions struct {
 	router    *router
 	index     *region.Index
 	logWriter *logwriter.Writer[afterSync]
-	engine    *enginewatch.Watch
+	engine    *engineWatch
 	snapshots *snap.Manager // may be nil
 
 	origin time.Time // when the store was opened

@@ -10,10 +10,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/quantity"
-	"github.com/flotillakv/flotilla/raftstore/internal/claims"
 	"github.com/flotillakv/flotilla/raftstore/internal/diskguard"
-	"github.com/flotillakv/flotilla/raftstore/internal/enginewatch"
-	"github.com/flotillakv/flotilla/raftstore/internal/retired"
 	"github.com/flotillakv/flotilla/raftstore/internal/splitter"
 	"github.com/flotillakv/flotilla/raftstore/internal/throttle"
 	"github.com/flotillakv/flotilla/raftstore/liveness"
@@ -41,8 +38,8 @@ type Store struct {
 	newcomers   int // peers that do not know their region yet; guarded by lifecycle
 	early       earlyVotes
 	arrivals    arrivals
-	claims      claims.Table
-	retiredLogs retired.Logs
+	claims      claimTable
+	retiredLogs retiredLogs
 
 	// The path of a write.
 	pending      storePending
@@ -54,7 +51,7 @@ type Store struct {
 	// Background work.
 	liveness    *liveness.Tracker
 	disk        *diskguard.Guard
-	engine      *enginewatch.Watch
+	engine      *engineWatch
 	splitter    *splitter.Splitter
 	consistency *consistencyChecker
 	reporter    *reporter

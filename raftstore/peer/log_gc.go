@@ -2,8 +2,6 @@ package peer
 
 import (
 	"github.com/pingcap/kvproto/pkg/raft_cmdpb"
-
-	"github.com/flotillakv/flotilla/raftstore/internal/flushed"
 )
 
 // logGC decides how far the log is compacted. The leader proposes, in a CompactLog entry,
@@ -12,7 +10,7 @@ import (
 type logGC struct {
 	ticks    int
 	replicas uint64 // the index of the last applied CompactLog
-	flushed  flushed.Index
+	flushed  flushedIndex
 }
 
 func (g *logGC) onTick(durableSequence uint64) {

@@ -9,9 +9,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/raft"
-	"github.com/flotillakv/flotilla/raftstore/internal/contacts"
 	"github.com/flotillakv/flotilla/raftstore/internal/lease"
-	"github.com/flotillakv/flotilla/raftstore/internal/readqueue"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -52,10 +50,10 @@ type Peer struct {
 	role      raft.RoleState
 	successor uint64 // the target of the last transfer, until a leader is known; 0 if none
 
-	contacts   contacts.List // senders that are not members, as far as this peer knows
-	silence    uint64        // ticks since this peer heard another one, while it does not lead
-	leaderless int           // ticks for which this peer has known no leader
-	origin     region.Epoch  // as in Options
+	contacts   contactList  // senders that are not members, as far as this peer knows
+	silence    uint64       // ticks since this peer heard another one, while it does not lead
+	leaderless int          // ticks for which this peer has known no leader
+	origin     region.Epoch // as in Options
 
 	notices      notices
 	pendingSplit *pendingSplit // nil unless a tombstone arrived while a split may be pending
@@ -74,7 +72,7 @@ type Peer struct {
 	lastIndex uint64 // of the log, including writes in progress
 
 	proposals proposals
-	reads     readqueue.Queue[ReadReply]
+	reads     readQueue[ReadReply]
 	lease     lease.Lease
 	gc        logGC
 	snapshots snapshots

@@ -8,7 +8,6 @@ import (
 
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/apply"
-	"github.com/flotillakv/flotilla/raftstore/internal/members"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/snap"
 )
@@ -310,6 +309,3 @@ func (p *Peer) forgetIntent(durable uint64, out *Output) {
 	out.Group.SetState(p.region.Id, IntentMark, nil)
 	out.Tasks = append(out.Tasks, &ReleaseSnapshot{Region: p.region.Id})
 }
-
-// MembersOf returns the Raft configuration that a descriptor describes.
-func MembersOf(r *metapb.Region) eraftpb.ConfState { return members.Of(r) }

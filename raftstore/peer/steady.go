@@ -30,7 +30,7 @@ func (p *Peer) noteEventful(entries []*eraftpb.Entry) {
 }
 
 // maxDelayed bounds the delayed entries of a region. It is well below the lag at which a starting
-// store is not ready (kv/internal/readiness).
+// store is not ready (kv/node).
 const maxDelayed = 64
 
 // delay lets a follower's task wait, as long as more entries follow it.

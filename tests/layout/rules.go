@@ -50,10 +50,10 @@ var dialers = []string{
 // deterministic lists the packages that must do the same for the same input,
 // byte for byte: one seed replays them.
 var deterministic = []string{
-	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/contacts", "raftstore/internal/lease", "raftstore/internal/flushed", "raftstore/internal/readqueue", "internal/raftframe", "internal/keyspace", "internal/waitgraph", "tests/sim", "tests/sim/groups", "tests/isolation",
+	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/lease", "internal/raftframe", "internal/keyspace", "internal/waitgraph", "tests/sim", "tests/sim/groups", "tests/isolation",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
 	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict", "scheduler/internal/plan", "scheduler/internal/finding", "scheduler/internal/replica",
-	"scheduler/internal/catalog/lifecycle", "raftstore/internal/members", "kv/client/internal/changes",
+	"scheduler/internal/catalog/lifecycle", "kv/client/internal/changes",
 }
 
 // Deterministic reports whether a package, by its import path, is one of them.

@@ -1,12 +1,15 @@
-package members
+package peer
 
 import (
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 )
 
-// Of returns the Raft configuration that a descriptor describes.
-func Of(r *metapb.Region) (c eraftpb.ConfState) {
+// MembersOf returns the Raft configuration that a descriptor describes.
+//
+// A descriptor shows a joint configuration in the roles of its peers, so a store keeps no other
+// record of the members. MembersOf does not validate the descriptor.
+func MembersOf(r *metapb.Region) (c eraftpb.ConfState) {
 	var outgoing []uint64
 	joint := false
 	for _, p := range r.Peers {
