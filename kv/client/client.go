@@ -8,8 +8,6 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 	"github.com/flotillakv/flotilla/kv/client/internal/connections"
-	"github.com/flotillakv/flotilla/kv/client/internal/recent"
-	"github.com/flotillakv/flotilla/kv/client/internal/replicas"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 )
@@ -26,8 +24,8 @@ type Client struct {
 	tickets    atomic.Uint64 // spreads requests over connections
 	followUps  tasks.Background
 	heartbeats tasks.Delayed
-	replicas   replicas.Chooser
-	recent     recent.Clock
+	replicas   replicaChooser
+	recent     staleClock
 	starved    atomic.Pointer[time.Time] // when readers last kept a transaction from committing
 
 	ctx       context.Context // of streams, look-ups and pauses; ends with Close
@@ -55,7 +53,7 @@ func New(l Locator, o Options) *Client {
 	}
 	c.heartbeats = tasks.Delayed{Env: o.Env, Client: c.ctx, Interval: heartbeatInterval / 2}
 	c.recent.Env = c.options.Env
-	c.replicas = replicas.Chooser{Env: c.options.Env, Zone: o.Zone, Store: c.locator.Store, Patience: c.options.Silence}
+	c.replicas = replicaChooser{Env: c.options.Env, Zone: o.Zone, Store: c.locator.Store, Patience: c.options.Silence}
 	if s, ok := l.(locator); ok && !o.NoWatch {
 		c.following.Go(func() { c.stores.FollowTopology(s.scheduler) })
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/google/btree"
 
-	"github.com/flotillakv/flotilla/kv/client/internal/readset"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/request"
 )
@@ -133,10 +132,10 @@ type Tx struct {
 	aborted   error // the error that has ended it, such as a deadlock
 
 	serializable bool
-	forUpdate    bool        // GetForUpdate has read a key
-	protected    readset.Set // keys that the commit locks even if they are not written
-	locker       *locker     // nil unless it is pessimistic
-	route        *route      // nil if only leaders serve its reads
+	forUpdate    bool    // GetForUpdate has read a key
+	protected    readSet // keys that the commit locks even if they are not written
+	locker       *locker // nil unless it is pessimistic
+	route        *route  // nil if only leaders serve its reads
 
 	ignoresLocks bool // its scans return the last committed values; see Client.Peek
 

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/flotillakv/flotilla/kv/client/internal/readset"
 )
 
 // TxOptions configures a transaction. The zero value is an optimistic transaction with snapshot
@@ -73,7 +71,7 @@ func (tx *Tx) GetForUpdate(ctx context.Context, key []byte) (value []byte, found
 func (tx *Tx) protect(op string, key []byte) error {
 	if !tx.protected.Add(key) {
 		return refused(op, fmt.Sprintf("a transaction can protect %d keys that it reads, of %d MiB in all; divide it, or use View if it only reads",
-			readset.MaxKeys, readset.MaxKeyBytes>>20))
+			maxReadKeys, maxReadKeyBytes>>20))
 	}
 	return nil
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
-	"github.com/flotillakv/flotilla/kv/client/internal/readset"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
@@ -35,7 +34,7 @@ const (
 type locker struct {
 	tx      *Tx
 	wait    time.Duration
-	read    readset.Set // from the snapshot
+	read    readSet // from the snapshot
 	held    map[string]heldLock
 	unsure  map[string]bool // keys that an unanswered request may have locked, or may still lock
 	primary []byte          // the first key that was certainly locked

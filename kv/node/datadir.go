@@ -12,7 +12,6 @@ import (
 	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/feature"
-	"github.com/flotillakv/flotilla/kv/internal/addressbook"
 	"github.com/flotillakv/flotilla/kv/internal/textsum"
 )
 
@@ -166,7 +165,7 @@ func (d *dataDir) examineNew() error {
 			if len(inside) > 0 {
 				return d.Damagedf("the file %s is missing, but %s holds data", identFile, name)
 			}
-		case regionsFile, addressbook.File, timestampFile, positionFile, settingsFile, catalogFile:
+		case regionsFile, addressesFile, timestampFile, positionFile, settingsFile, catalogFile:
 			return d.Damagedf("the file %s is missing, but %s is there", identFile, name)
 		default:
 			return d.Foreignf("it holds %s", name)

@@ -18,9 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/settingscopy"
 	"github.com/flotillakv/flotilla/internal/transferwire"
 	"github.com/flotillakv/flotilla/internal/vitals"
-	"github.com/flotillakv/flotilla/kv/internal/keptsettings"
 	"github.com/flotillakv/flotilla/kv/internal/level"
-	"github.com/flotillakv/flotilla/kv/internal/transfers"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/proto/oldcopy"
 	"github.com/flotillakv/flotilla/proto/storefacts"
@@ -37,8 +35,8 @@ type reporter struct {
 	reserve   uint64 // of the disk, which is not for data: storage.reserve-space
 	started   time.Time
 	logger    *slog.Logger
-	settings  *keptsettings.Keeper
-	transfers *transfers.Agent
+	settings  *keptSettings
+	transfers *transferAgent
 	vitals    func() vitals.Vitals
 
 	fail             func(error)                   // ends the store

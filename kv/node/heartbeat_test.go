@@ -9,8 +9,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/kv/internal/keptsettings"
-	"github.com/flotillakv/flotilla/kv/internal/transfers"
 	"github.com/flotillakv/flotilla/proto/storefacts"
 	model "github.com/flotillakv/flotilla/scheduler/cluster"
 )
@@ -18,8 +16,8 @@ import (
 // What else is on the disk is not what the store uses, also while that is nothing.
 func TestAStoreReportsItsOwnUseOfTheDisk(t *testing.T) {
 	s := &fakeScheduler{}
-	r := &reporter{scheduler: s, vitals: new(Node).vitals, usage: (&Node{dir: dataDirAt(t.TempDir())}).diskUsage, started: time.Now(), reportedPosition: func() uint64 { return 5 }, logger: slog.New(slog.DiscardHandler), settings: new(keptsettings.Keeper),
-		transfers: new(transfers.Agent)}
+	r := &reporter{scheduler: s, vitals: new(Node).vitals, usage: (&Node{dir: dataDirAt(t.TempDir())}).diskUsage, started: time.Now(), reportedPosition: func() uint64 { return 5 }, logger: slog.New(slog.DiscardHandler), settings: new(keptSettings),
+		transfers: new(transferAgent)}
 	for _, used := range []uint64{0, 4711} {
 		require.NoError(t, r.StoreHeartbeat(t.Context(), &pdpb.StoreStats{StoreId: 1, UsedSize: used}))
 		beat := s.beats[len(s.beats)-1]
@@ -34,8 +32,8 @@ func TestAStoreReportsItsOwnUseOfTheDisk(t *testing.T) {
 // The scheduler hears at once that a store stops, and every later report says so too.
 func TestAStoreThatStopsSaysSo(t *testing.T) {
 	s := &fakeScheduler{}
-	r := &reporter{scheduler: s, vitals: new(Node).vitals, usage: (&Node{dir: dataDirAt(t.TempDir())}).diskUsage, started: time.Now(), reportedPosition: func() uint64 { return 5 }, logger: slog.New(slog.DiscardHandler), settings: new(keptsettings.Keeper),
-		transfers: new(transfers.Agent)}
+	r := &reporter{scheduler: s, vitals: new(Node).vitals, usage: (&Node{dir: dataDirAt(t.TempDir())}).diskUsage, started: time.Now(), reportedPosition: func() uint64 { return 5 }, logger: slog.New(slog.DiscardHandler), settings: new(keptSettings),
+		transfers: new(transferAgent)}
 	r.reportStopping(t.Context())
 	require.Empty(t, s.beats, "it was never heard of")
 	r.stopping.Store(false)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/feature"
-	"github.com/flotillakv/flotilla/kv/internal/addressbook"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -102,7 +101,7 @@ func listStores(ctx context.Context, s Scheduler, d *dataDir) ([]*metapb.Store, 
 }
 
 // register registers this store with the scheduler, and persists the addresses of all stores.
-func register(ctx context.Context, s Scheduler, a *addressbook.Book, self *metapb.Store, stores []*metapb.Store) error {
+func register(ctx context.Context, s Scheduler, a *addressBook, self *metapb.Store, stores []*metapb.Store) error {
 	err := s.PutStore(ctx, self)
 	var removed *client.StoreRemoved
 	if errors.As(err, &removed) {

@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/flotillakv/flotilla/kv/internal/addressbook"
-	"github.com/flotillakv/flotilla/kv/internal/keptsettings"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
@@ -215,7 +213,7 @@ func TestLateRefusalEndsTheStore(t *testing.T) {
 				require.ErrorAs(t, <-n.Done(), c.want)
 				return
 			}
-			a, err := addressbook.Open(n.dir.Dir)
+			a, err := openAddressBook(n.dir.Dir)
 			require.NoError(t, err)
 			require.Equal(t, c.at, a.Of(4))
 			require.NotEmpty(t, a.Of(9))
@@ -229,11 +227,11 @@ func newNode(t *testing.T, s Scheduler) *Node {
 	d, err := openDataDir(claimed(t), Badger)
 	require.NoError(t, err)
 	t.Cleanup(d.Close)
-	a, err := addressbook.Open(d.Dir)
+	a, err := openAddressBook(d.Dir)
 	require.NoError(t, err)
 	silent := slog.New(slog.DiscardHandler)
 	n := &Node{ctx: t.Context(), scheduler: s, dir: d, ident: *d.ident, addresses: a, base: silent, log: silent, done: make(chan error, 1), started: time.Now()}
-	n.engine, n.reports = memdb.New(memdb.Options{}), &reporter{settings: new(keptsettings.Keeper)}
+	n.engine, n.reports = memdb.New(memdb.Options{}), &reporter{settings: new(keptSettings)}
 	n.openGuards()
 	n.transport = transport.New(transport.Options{
 		ClusterID: sample.cluster, StoreID: sample.store, Incarnation: n.incarnation(), Resolve: n.resolve,

@@ -21,16 +21,13 @@ import (
 	"github.com/flotillakv/flotilla/internal/feed"
 	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
-	"github.com/flotillakv/flotilla/kv/internal/addressbook"
 	"github.com/flotillakv/flotilla/kv/internal/datakind"
 	"github.com/flotillakv/flotilla/kv/internal/destroyrange"
 	"github.com/flotillakv/flotilla/kv/internal/detector"
 	"github.com/flotillakv/flotilla/kv/internal/feedrpc"
 	"github.com/flotillakv/flotilla/kv/internal/firstregion"
 	"github.com/flotillakv/flotilla/kv/internal/keptcatalog"
-	"github.com/flotillakv/flotilla/kv/internal/keptsettings"
 	"github.com/flotillakv/flotilla/kv/internal/level"
-	"github.com/flotillakv/flotilla/kv/internal/readiness"
 	"github.com/flotillakv/flotilla/kv/internal/resolvelock"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/raw"
@@ -88,7 +85,7 @@ type Node struct {
 	memory   shares
 
 	dir       *dataDir
-	addresses *addressbook.Book
+	addresses *addressBook
 	watched   watchedAddresses
 	listener  net.Listener
 	scheduler Scheduler
@@ -120,7 +117,7 @@ type Node struct {
 
 	registered, serving, joined, stopping atomic.Bool
 
-	readiness readiness.Tracker
+	readiness readinessTracker
 
 	compacting sync.Mutex // held during a compaction on request
 
@@ -176,7 +173,7 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 	if err := n.serveStatus(); err != nil { // /livez must answer while the store waits
 		return err
 	}
-	if n.addresses, err = addressbook.Open(n.dir.Dir); err != nil {
+	if n.addresses, err = openAddressBook(n.dir.Dir); err != nil {
 		n.base.Warn("saved store addresses are unreadable, waiting for the scheduler", "err", err)
 	}
 	n.config.Security.WarnOfPlaintext(n.base, n.config.Server.Addr, n.config.Server.StatusAddr)
@@ -260,7 +257,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 	reports := &reporter{scheduler: n.scheduler, usage: n.diskUsage, reserve: uint64(n.config.Storage.ReserveSpace), started: n.started, logger: n.log,
 		vitals: n.vitals, noteRegions: n.dir.noteRegions, learnKind: n.kind.Learn, fail: n.end, follow: n.tasks.Go, ctx: n.ctx,
 		reportedPosition: n.reportedPosition, register: func(ctx context.Context) error { return n.register(ctx, self) }}
-	reports.settings = keptsettings.Open(n.dir, settingsFile, n.log)
+	reports.settings = openKeptSettings(n.dir, settingsFile, n.log)
 	reports.transfers = n.settings.transfers
 	reports.transfers.Follow(reports.settings.Current())
 	n.reports = reports

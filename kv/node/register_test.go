@@ -23,7 +23,6 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	kv "github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/kv/internal/addressbook"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
@@ -293,7 +292,7 @@ func TestWhoCanDoWithoutTheScheduler(t *testing.T) {
 	n := &Node{dir: openNew(t)}
 	n.config.Server.AdvertiseAddr = "here:1"
 	var err error
-	n.addresses, err = addressbook.Open(n.dir.Dir)
+	n.addresses, err = openAddressBook(n.dir.Dir)
 	require.NoError(t, err)
 	require.False(t, n.canServeAlone())
 	require.NoError(t, n.dir.claim(sample))

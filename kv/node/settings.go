@@ -14,7 +14,6 @@ import (
 
 	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/kv/internal/slowlog"
-	"github.com/flotillakv/flotilla/kv/internal/transfers"
 	"github.com/flotillakv/flotilla/logging"
 )
 
@@ -35,8 +34,8 @@ const logLevel = "log.level"
 type settings struct {
 	mu        sync.Mutex
 	config    Config
-	transfers *transfers.Agent // nil until the snapshots are open
-	level     *slog.LevelVar   // of the log; nil: not known
+	transfers *transferAgent // nil until the snapshots are open
+	level     *slog.LevelVar // of the log; nil: not known
 	slow      slowlog.Log
 }
 

@@ -5,7 +5,6 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/kv/internal/transfers"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/snap"
@@ -16,7 +15,7 @@ import (
 func (n *Node) openSnapshots() (err error) {
 	n.settings.mu.Lock()
 	defer n.settings.mu.Unlock()
-	n.settings.transfers, n.snapshots, err = transfers.Open(snap.Options{
+	n.settings.transfers, n.snapshots, err = openTransferAgent(snap.Options{
 		FS:      n.host.files(),
 		Dir:     n.dir.snapshots(),
 		StoreID: n.ident.store,

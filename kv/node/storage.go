@@ -8,7 +8,6 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
-	"github.com/flotillakv/flotilla/kv/internal/enginemetrics"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 )
 
@@ -36,7 +35,7 @@ func (n *Node) openStorage() (err error) {
 	if err != nil {
 		return err
 	}
-	return errors.Wrap(n.registry.Register(enginemetrics.Collector{Engine: n.engine}), "metrics of the engine")
+	return errors.Wrap(n.registry.Register(engineCollector{Engine: n.engine}), "metrics of the engine")
 }
 
 // isDamage reports whether an engine failed to open because of its files. Engines have no error

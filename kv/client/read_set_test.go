@@ -1,4 +1,4 @@
-package readset
+package client
 
 import (
 	"strconv"
@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestCovers(t *testing.T) {
-	var s Set
+func TestReadSetCovers(t *testing.T) {
+	var s readSet
 	require.True(t, s.Add([]byte("k")) && s.Add([]byte("a")) && s.Add([]byte("k")))
 	s.AddRange([]byte("c"), []byte("e"))
 	s.AddRange([]byte("x"), nil)
@@ -18,12 +18,12 @@ func TestCovers(t *testing.T) {
 	require.Equal(t, []string{"a", "k"}, s.Keys())
 }
 
-func TestFullSetCoversEverything(t *testing.T) {
-	var keys, ranges Set
-	for i := range MaxKeys {
+func TestFullReadSetCoversEverything(t *testing.T) {
+	var keys, ranges readSet
+	for i := range maxReadKeys {
 		keys.Add([]byte(strconv.Itoa(i)))
 	}
-	for range maxRanges {
+	for range maxReadRanges {
 		ranges.AddRange([]byte("a"), []byte("b"))
 	}
 	require.True(t, keys.Add([]byte("7")))
@@ -31,5 +31,5 @@ func TestFullSetCoversEverything(t *testing.T) {
 	require.False(t, keys.Add([]byte("more")))
 	ranges.AddRange([]byte("a"), []byte("b"))
 	require.True(t, keys.Covers([]byte("other")) && ranges.Covers([]byte("other")))
-	require.Len(t, keys.Keys(), MaxKeys)
+	require.Len(t, keys.Keys(), maxReadKeys)
 }

@@ -1,4 +1,4 @@
-package transfers
+package node
 
 import (
 	"reflect"
@@ -9,14 +9,14 @@ import (
 )
 
 // OwnLimits returns the limits of the store's configuration.
-func (a *Agent) OwnLimits() transferwire.Limits {
+func (a *transferAgent) OwnLimits() transferwire.Limits {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return wireLimits(a.own)
 }
 
 // SetOwnLimits changes the limits of the store's configuration.
-func (a *Agent) SetOwnLimits(own snap.Limits) error {
+func (a *transferAgent) SetOwnLimits(own snap.Limits) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err := own.Validate(); err != nil || own == a.own {
@@ -28,7 +28,7 @@ func (a *Agent) SetOwnLimits(own snap.Limits) error {
 }
 
 // Follow puts the limits in a copy of the scheduler's settings in force.
-func (a *Agent) Follow(c settingscopy.Copy) {
+func (a *transferAgent) Follow(c settingscopy.Copy) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	stamp := c.Stamp()
@@ -43,7 +43,7 @@ func (a *Agent) Follow(c settingscopy.Copy) {
 }
 
 // limit gives the snapshots the limits in force, and has them reported. REQUIRES: a.mu.
-func (a *Agent) limit() {
+func (a *transferAgent) limit() {
 	stored, limits := a.stored, a.own
 	a.snapshots.SetReceiverRates(func(store uint64) int64 {
 		return stored.Of(store).Apply(transferwire.Limits{}).Receive.BytesPerSecond

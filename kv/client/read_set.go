@@ -1,4 +1,4 @@
-package readset
+package client
 
 import (
 	"bytes"
@@ -8,27 +8,29 @@ import (
 
 // The most that a Set holds.
 const (
-	MaxKeys     = 100_000
-	MaxKeyBytes = 16 << 20
-	maxRanges   = 256
+	maxReadKeys     = 100_000
+	maxReadKeyBytes = 16 << 20
+	maxReadRanges   = 256
 )
 
-// Set holds keys and ranges of keys. The zero value is empty.
-type Set struct {
+// readSet records what a transaction has read from its snapshot, in bounded memory. A set that has
+// overflowed covers every key, so it never denies a read. It holds no values, and locks nothing.
+// The zero value is empty.
+type readSet struct {
 	keys   map[string]struct{}
 	bytes  int
-	ranges []keyRange
+	ranges []readRange
 	all    bool // something did not fit, so every key may have been read
 }
 
-type keyRange struct{ from, to []byte }
+type readRange struct{ from, to []byte }
 
 // Add records a key, and reports whether it fits.
-func (s *Set) Add(key []byte) bool {
+func (s *readSet) Add(key []byte) bool {
 	if _, ok := s.keys[string(key)]; ok {
 		return true
 	}
-	if len(s.keys) == MaxKeys || s.bytes+len(key) > MaxKeyBytes {
+	if len(s.keys) == maxReadKeys || s.bytes+len(key) > maxReadKeyBytes {
 		s.all = true
 		return false
 	}
@@ -41,21 +43,21 @@ func (s *Set) Add(key []byte) bool {
 }
 
 // AddRange records [from, to), and keeps the slices. An empty to means no upper bound.
-func (s *Set) AddRange(from, to []byte) {
-	if len(s.ranges) == maxRanges {
+func (s *readSet) AddRange(from, to []byte) {
+	if len(s.ranges) == maxReadRanges {
 		s.all = true
 		return
 	}
-	s.ranges = append(s.ranges, keyRange{from, to})
+	s.ranges = append(s.ranges, readRange{from, to})
 }
 
 // Covers reports whether key may have been read. It is true for all keys once something has not fit.
-func (s *Set) Covers(key []byte) bool {
+func (s *readSet) Covers(key []byte) bool {
 	_, ok := s.keys[string(key)]
-	return ok || s.all || slices.ContainsFunc(s.ranges, func(r keyRange) bool {
+	return ok || s.all || slices.ContainsFunc(s.ranges, func(r readRange) bool {
 		return bytes.Compare(key, r.from) >= 0 && (len(r.to) == 0 || bytes.Compare(key, r.to) < 0)
 	})
 }
 
 // Keys returns the keys that Add has recorded, in order.
-func (s *Set) Keys() []string { return slices.Sorted(maps.Keys(s.keys)) }
+func (s *readSet) Keys() []string { return slices.Sorted(maps.Keys(s.keys)) }

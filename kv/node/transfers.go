@@ -1,4 +1,4 @@
-package transfers
+package node
 
 import (
 	"context"
@@ -17,8 +17,14 @@ import (
 // minReportedRate is the rate in bytes a second below which received snapshots count as past.
 const minReportedRate = 1 << 10
 
-// Agent limits and reports the snapshots of one store. It is safe for concurrent use.
-type Agent struct {
+// transferAgent is a store's part of `flotilla transfers`.
+//
+// It gives the store's snapshots their limits: those that the scheduler stores, and else those of
+// the store's configuration. It reports the work on snapshots to the scheduler while there is any,
+// and sends nothing otherwise. It starts and ends no snapshot, because Raft does that.
+//
+// It is safe for concurrent use.
+type transferAgent struct {
 	store     uint64
 	snapshots *snap.Manager
 	woken     chan struct{} // capacity 1
@@ -30,16 +36,16 @@ type Agent struct {
 	stored   transferwire.Stored
 }
 
-// Open opens a store's snapshots, and returns their Agent. It sets o.Notify.
-func Open(o snap.Options) (a *Agent, snapshots *snap.Manager, err error) {
-	a = &Agent{store: o.StoreID, own: o.Config.Limits, woken: make(chan struct{}, 1)}
+// openTransferAgent opens a store's snapshots, and returns their Agent. It sets o.Notify.
+func openTransferAgent(o snap.Options) (a *transferAgent, snapshots *snap.Manager, err error) {
+	a = &transferAgent{store: o.StoreID, own: o.Config.Limits, woken: make(chan struct{}, 1)}
 	o.Notify = a.wake
 	a.snapshots, err = snap.Open(o)
 	return a, a.snapshots, err
 }
 
 // wake causes a report. It does not block.
-func (a *Agent) wake() {
+func (a *transferAgent) wake() {
 	select {
 	case a.woken <- struct{}{}:
 	default:
@@ -47,11 +53,11 @@ func (a *Agent) wake() {
 }
 
 // Pause stops the reports until a scheduler has answered a heartbeat.
-func (a *Agent) Pause() { a.wanted.Store(false) }
+func (a *transferAgent) Pause() { a.wanted.Store(false) }
 
 // Answered is called after each heartbeat. The stored limits do not apply under a scheduler of an
 // earlier release, because nobody could see or change them.
-func (a *Agent) Answered(wanted bool, c settingscopy.Copy) {
+func (a *transferAgent) Answered(wanted bool, c settingscopy.Copy) {
 	if !wanted {
 		c = settingscopy.Copy{}
 	}
@@ -63,7 +69,7 @@ func (a *Agent) Answered(wanted bool, c settingscopy.Copy) {
 
 // Run reports until ctx ends: at once when it is woken, and then regularly until all work has ended.
 // It calls heartbeat when the store's own limits have changed.
-func (a *Agent) Run(ctx context.Context, send func(*pdpb.RegionHeartbeatRequest), heartbeat func()) {
+func (a *transferAgent) Run(ctx context.Context, send func(*pdpb.RegionHeartbeatRequest), heartbeat func()) {
 	own := a.OwnLimits()
 	for {
 		select {

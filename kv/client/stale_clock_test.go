@@ -1,4 +1,4 @@
-package recent
+package client
 
 import (
 	"testing"
@@ -12,7 +12,7 @@ var noon = time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)
 func timestampOf(t time.Time) uint64 { return uint64(t.UnixMilli()) << logicalBits }
 
 func TestAStaleReadStaysRecentWhileTimestampsStandStill(t *testing.T) {
-	var c Clock
+	var c staleClock
 	for second := range 60 {
 		now, timestamp := noon.Add(time.Duration(second)*time.Second), timestampOf(noon.Add(time.Minute))+uint64(second)
 		c.Learn(timestamp, now)
@@ -22,7 +22,7 @@ func TestAStaleReadStaysRecentWhileTimestampsStandStill(t *testing.T) {
 }
 
 func TestAClientWhoseClockIsBehindReadsAtClosedTimes(t *testing.T) {
-	var c Clock
+	var c staleClock
 	now := noon
 	for range 4 {
 		now = now.Add(time.Second)

@@ -1,4 +1,4 @@
-package readiness
+package node
 
 import (
 	"testing"
@@ -36,7 +36,7 @@ func TestReadiness(t *testing.T) {
 		{"lags behind its leader", lags, catchUpTimeout},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			var r Tracker
+			var r readinessTracker
 			start := time.Unix(1_700_000_000, 0)
 			regions := []raftstore.RegionStatus{replica(nil), c.replica}
 			ready := func(now time.Time) bool {
@@ -57,11 +57,11 @@ func TestReadiness(t *testing.T) {
 
 func TestAStoreWaitsUntilOthersReachIt(t *testing.T) {
 	start, oneWay := time.Unix(1_700_000_000, 0), true
-	var late, never, led Tracker
-	for _, r := range []*Tracker{&late, &never, &led} {
+	var late, never, led readinessTracker
+	for _, r := range []*readinessTracker{&late, &never, &led} {
 		r.Begin(start, func(uint64) bool { return oneWay })
 	}
-	ready := func(r *Tracker, leader uint64, after time.Duration) bool {
+	ready := func(r *readinessTracker, leader uint64, after time.Duration) bool {
 		return r.Checks([]raftstore.RegionStatus{replica(func(s *raftstore.RegionStatus) { s.Leader = leader })}, start.Add(after))[0].OK
 	}
 	require.True(t, ready(&led, 2, 0))

@@ -1,4 +1,4 @@
-package addressbook
+package node
 
 import (
 	"bytes"
@@ -15,22 +15,24 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/textsum"
 )
 
-// File is the name of the file in the data directory.
-const File = "ADDRESSES"
+// addressesFile is the name of the file in the data directory.
+const addressesFile = "ADDRESSES"
 
-// Book holds the last known address of every store, including this one. It is kept in the
-// data directory, so that the store can start while the scheduler is unreachable.
-type Book struct {
+// addressBook keeps the addresses of all stores in the data directory of one.
+//
+// With them, a store that restarts reaches the other replicas of its regions while the scheduler is
+// down. A missing or damaged file is no failure: the store then waits for the scheduler.
+type addressBook struct {
 	write func(text []byte) error // atomic and durable
 
 	mu    sync.Mutex // held while known changes, on disk as well
 	known map[uint64]string
 }
 
-// Open reads the file. With an error it returns an empty table, which is usable.
-func Open(d *datadir.Dir) (*Book, error) {
-	a := &Book{write: func(text []byte) error { return d.Write(File, text) }, known: make(map[uint64]string)}
-	text, found, err := d.Read(File)
+// openAddressBook reads the file. With an error it returns an empty table, which is usable.
+func openAddressBook(d *datadir.Dir) (*addressBook, error) {
+	a := &addressBook{write: func(text []byte) error { return d.Write(addressesFile, text) }, known: make(map[uint64]string)}
+	text, found, err := d.Read(addressesFile)
 	if !found {
 		return a, err
 	}
@@ -38,18 +40,18 @@ func Open(d *datadir.Dir) (*Book, error) {
 	if err == nil {
 		a.known = known
 	}
-	return a, errors.WithMessage(err, File)
+	return a, errors.WithMessage(err, addressesFile)
 }
 
 // Of returns the address of a store, empty if it is unknown.
-func (a *Book) Of(store uint64) string {
+func (a *addressBook) Of(store uint64) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.known[store]
 }
 
 // Note persists changed addresses. Removed stores stay in the file; they are never looked up.
-func (a *Book) Note(stores ...*metapb.Store) error {
+func (a *addressBook) Note(stores ...*metapb.Store) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	known := maps.Clone(a.known)

@@ -1,4 +1,4 @@
-package replicas
+package client
 
 import (
 	"cmp"
@@ -24,20 +24,23 @@ const (
 // usualPeers is the length of a list of peers that needs no allocation.
 const usualPeers = 8
 
-// Chooser is safe for concurrent use. All exported fields but Zone must be set.
-type Chooser struct {
+// replicaChooser chooses the replicas that a read is sent to. It knows the zones of the stores, and
+// which stores have failed a read recently. It never changes the cache of regions.
+//
+// It is safe for concurrent use. All exported fields but Zone must be set.
+type replicaChooser struct {
 	Env      env.Env
 	Zone     string // of the client
 	Store    func(ctx context.Context, id uint64) (*metapb.Store, error)
 	Patience time.Duration // for one call of Store
 
 	mu      sync.Mutex
-	stores  map[uint64]store
+	stores  map[uint64]replicaStore
 	drawn   int
 	drawnAt time.Time
 }
 
-type store struct {
+type replicaStore struct {
 	near         bool      // it is in the client's zone
 	lookUpAt     time.Time // when near becomes outdated
 	avoidedUntil time.Time // Follower and Nearest omit it until then
@@ -45,13 +48,13 @@ type store struct {
 }
 
 // Follower returns a random follower, or the leader if no follower is available.
-func (c *Chooser) Follower(r *cache.Region) *metapb.Peer {
+func (c *replicaChooser) Follower(r *cache.Region) *metapb.Peer {
 	return c.anyOrLeader(r, slices.DeleteFunc(c.available(make([]*metapb.Peer, 0, usualPeers), r), func(p *metapb.Peer) bool { return p.Id == r.Peer.Id }))
 }
 
 // Nearest returns a replica in the client's zone, or the leader if none is available. Within the
 // zone it prefers the leader, whose reads cost least.
-func (c *Chooser) Nearest(ctx context.Context, r *cache.Region) *metapb.Peer {
+func (c *replicaChooser) Nearest(ctx context.Context, r *cache.Region) *metapb.Peer {
 	if c.Zone == "" {
 		return r.Peer
 	}
@@ -62,7 +65,7 @@ func (c *Chooser) Nearest(ctx context.Context, r *cache.Region) *metapb.Peer {
 	return c.anyOrLeader(r, near)
 }
 
-func (c *Chooser) anyOrLeader(r *cache.Region, peers []*metapb.Peer) *metapb.Peer {
+func (c *replicaChooser) anyOrLeader(r *cache.Region, peers []*metapb.Peer) *metapb.Peer {
 	if len(peers) == 0 {
 		return r.Peer
 	}
@@ -73,7 +76,7 @@ func (c *Chooser) anyOrLeader(r *cache.Region, peers []*metapb.Peer) *metapb.Pee
 
 // draw returns a random number that stays the same for keepChoice. Concurrent reads of one leader's regions
 // then go to the same follower, which asks the leader about all of them in one message.
-func (c *Chooser) draw() int {
+func (c *replicaChooser) draw() int {
 	now := c.Env.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -84,17 +87,17 @@ func (c *Chooser) draw() int {
 }
 
 // Responding returns the replicas whose stores have not failed lately.
-func (c *Chooser) Responding(r *cache.Region) []*metapb.Peer {
-	return c.appendPeers(nil, r, func(s store) time.Time { return s.failedUntil })
+func (c *replicaChooser) Responding(r *cache.Region) []*metapb.Peer {
+	return c.appendPeers(nil, r, func(s replicaStore) time.Time { return s.failedUntil })
 }
 
 // available appends the replicas whose stores have neither failed nor rejected a read lately.
-func (c *Chooser) available(peers []*metapb.Peer, r *cache.Region) []*metapb.Peer {
-	return c.appendPeers(peers, r, func(s store) time.Time { return s.avoidedUntil })
+func (c *replicaChooser) available(peers []*metapb.Peer, r *cache.Region) []*metapb.Peer {
+	return c.appendPeers(peers, r, func(s replicaStore) time.Time { return s.avoidedUntil })
 }
 
 // appendPeers omits learners, which may still be waiting for their data.
-func (c *Chooser) appendPeers(peers []*metapb.Peer, r *cache.Region, omitUntil func(store) time.Time) []*metapb.Peer {
+func (c *replicaChooser) appendPeers(peers []*metapb.Peer, r *cache.Region, omitUntil func(replicaStore) time.Time) []*metapb.Peer {
 	now := c.Env.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -108,21 +111,21 @@ func (c *Chooser) appendPeers(peers []*metapb.Peer, r *cache.Region, omitUntil f
 
 // Rejected keeps Follower and Nearest from choosing a store for a few seconds. A store that rejects
 // follower reads because their leader is gone can still serve stale reads.
-func (c *Chooser) Rejected(id uint64) {
-	c.update(id, func(s *store) { s.avoidedUntil = c.Env.Now().Add(avoidFor) })
+func (c *replicaChooser) Rejected(id uint64) {
+	c.update(id, func(s *replicaStore) { s.avoidedUntil = c.Env.Now().Add(avoidFor) })
 }
 
 // Failed keeps all reads away from a store that has not responded, for a few seconds.
-func (c *Chooser) Failed(id uint64) {
+func (c *replicaChooser) Failed(id uint64) {
 	c.Rejected(id)
-	c.update(id, func(s *store) { s.failedUntil = s.avoidedUntil })
+	c.update(id, func(s *replicaStore) { s.failedUntil = s.avoidedUntil })
 }
 
 // near reports whether a store is in the client's zone. One caller looks an outdated zone up, and
 // the others use the old one meanwhile.
-func (c *Chooser) near(ctx context.Context, id uint64) (near bool) {
+func (c *replicaChooser) near(ctx context.Context, id uint64) (near bool) {
 	now, outdated := c.Env.Now(), false
-	c.update(id, func(s *store) {
+	c.update(id, func(s *replicaStore) {
 		if near, outdated = s.near, !now.Before(s.lookUpAt); outdated {
 			s.lookUpAt = now.Add(avoidFor)
 		}
@@ -139,15 +142,15 @@ func (c *Chooser) near(ctx context.Context, id uint64) (near bool) {
 	near = slices.ContainsFunc(meta.GetLabels(), func(l *metapb.StoreLabel) bool {
 		return strings.EqualFold(l.Key, "zone") && strings.EqualFold(l.Value, c.Zone)
 	})
-	c.update(id, func(s *store) { s.near, s.lookUpAt = near, now.Add(zoneAge) })
+	c.update(id, func(s *replicaStore) { s.near, s.lookUpAt = near, now.Add(zoneAge) })
 	return near
 }
 
-func (c *Chooser) update(id uint64, change func(*store)) {
+func (c *replicaChooser) update(id uint64, change func(*replicaStore)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.stores == nil {
-		c.stores = map[uint64]store{}
+		c.stores = map[uint64]replicaStore{}
 	}
 	s := c.stores[id]
 	change(&s)

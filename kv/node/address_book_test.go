@@ -1,4 +1,4 @@
-package addressbook
+package node
 
 import (
 	"os"
@@ -31,13 +31,13 @@ func FuzzDecodeAddresses(f *testing.F) {
 // The file changes when an address does. One that is damaged is as good as none.
 func TestAddressesAreKept(t *testing.T) {
 	d := datadir.At(datadir.Store, t.TempDir())
-	a, err := Open(d)
+	a, err := openAddressBook(d)
 	require.NoError(t, err)
 	require.Empty(t, a.Of(4))
 	require.NoError(t, a.Note(&metapb.Store{Id: 4, Address: "a:1"}, &metapb.Store{Id: 5, Address: "b:1"}))
 	require.NoError(t, a.Note(&metapb.Store{Id: 5, Address: "c:1"}))
 
-	path := d.Join(File)
+	path := d.Join(addressesFile)
 	before, err := os.Stat(path)
 	require.NoError(t, err)
 	require.NoError(t, a.Note(&metapb.Store{Id: 4, Address: "a:1"}))
@@ -45,13 +45,13 @@ func TestAddressesAreKept(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, os.SameFile(before, after), "nothing was written")
 
-	a, err = Open(d)
+	a, err = openAddressBook(d)
 	require.NoError(t, err)
 	require.Equal(t, "a:1", a.Of(4))
 	require.Equal(t, "c:1", a.Of(5))
 
 	require.NoError(t, os.Truncate(path, 40))
-	a, err = Open(d)
+	a, err = openAddressBook(d)
 	require.ErrorContains(t, err, "ADDRESSES: it is damaged")
 	require.Empty(t, a.Of(4))
 	require.NoError(t, a.Note(&metapb.Store{Id: 4, Address: "a:1"}))

@@ -1,4 +1,4 @@
-package readiness
+package node
 
 import (
 	"fmt"
@@ -19,10 +19,13 @@ const (
 // catchUpWithin is the lag, in entries, that counts as caught up: some entries are always in flight.
 const catchUpWithin = 128
 
-// A Tracker tracks whether the replicas have caught up since the start. Until then no other
-// store should be stopped, because a region may need both. Afterwards no region makes the store
-// unready: the scheduler reports the health of the cluster.
-type Tracker struct {
+// readinessTracker decides when a store that has started is ready, by the state of its replicas.
+//
+// A store waits a limited time for leaders and for replicas that lag. Once it is ready, it stays
+// so.
+// Before that, no other store should be stopped, because a region may need both. Afterwards the
+// scheduler reports the health of the cluster.
+type readinessTracker struct {
 	mu    sync.Mutex
 	began time.Time // zero: not yet
 	done  bool
@@ -36,14 +39,14 @@ type Tracker struct {
 // oneWay reports whether this store is connected to another one that has not connected back, as
 // while DNS caches hold an old address. A region of both may have a leader that this store cannot
 // know yet, so the wait for leaders begins only afterwards.
-func (r *Tracker) Begin(now time.Time, oneWay func(store uint64) bool) {
+func (r *readinessTracker) Begin(now time.Time, oneWay func(store uint64) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.began, r.oneWay = now, oneWay
 }
 
 // Checks returns the checks of the status port for the replicas of the store.
-func (r *Tracker) Checks(regions []raftstore.RegionStatus, now time.Time) []probe.Check {
+func (r *readinessTracker) Checks(regions []raftstore.RegionStatus, now time.Time) []probe.Check {
 	leaderless, lagging := 0, 0
 	for i := range regions {
 		switch s := &regions[i]; {
@@ -74,7 +77,7 @@ func (r *Tracker) Checks(regions []raftstore.RegionStatus, now time.Time) []prob
 	}
 }
 
-func (r *Tracker) awaitsConnection(s raftstore.RegionStatus) bool {
+func (r *readinessTracker) awaitsConnection(s raftstore.RegionStatus) bool {
 	return s.Leader == 0 && votes(&s) && slices.ContainsFunc(s.Members, func(m raftstore.Member) bool { return r.oneWay(m.Store) })
 }
 

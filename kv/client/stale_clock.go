@@ -1,4 +1,4 @@
-package recent
+package client
 
 import (
 	"sync"
@@ -11,25 +11,24 @@ const (
 	// closedLag is the age at which all replicas of a healthy region have closed a timestamp.
 	closedLag = 2500 * time.Millisecond
 
-	// margin is subtracted from every staleness. It covers a timestamp that lags behind the
+	// staleMargin is subtracted from every staleness. It covers a timestamp that lags behind the
 	// scheduler's clock, and a client's clock that runs slow.
-	margin = 250 * time.Millisecond
+	staleMargin = 250 * time.Millisecond
 
-	// renewAfter is the age at which the kept timestamp should be replaced.
-	renewAfter = time.Second
+	// renewStaleAfter is the age at which the kept timestamp should be replaced.
+	renewStaleAfter = time.Second
 
 	// maxLead is how far timestamps may be ahead of the client's clock before they must be seen to
 	// advance. It is above the lead of a new scheduler.
 	maxLead = 5 * time.Second
-
-	logicalBits = 18
 )
 
-// Clock is safe for concurrent use. Env must be set.
+// staleClock chooses the timestamps of stale reads. It keeps one recent timestamp of the scheduler,
+// so that most of these reads need no scheduler.
 //
 // It never returns a timestamp later than one that the scheduler has allocated, so a read at its
-// timestamps is repeatable whatever the client's clock says.
-type Clock struct {
+// timestamps is repeatable whatever the client's clock says. It is safe for concurrent use.
+type staleClock struct {
 	Env env.Env
 
 	mu      sync.Mutex
@@ -40,7 +39,7 @@ type Clock struct {
 }
 
 // Learn keeps a timestamp that was requested at asked.
-func (c *Clock) Learn(timestamp uint64, asked time.Time) {
+func (c *staleClock) Learn(timestamp uint64, asked time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if timestamp <= c.known {
@@ -55,31 +54,31 @@ func (c *Clock) Learn(timestamp uint64, asked time.Time) {
 // mayStandStill reports whether the time of timestamps may have stopped, as it does while it is ahead
 // of the scheduler's clock. A timestamp of a millisecond earlier can then be days old. If it keeps
 // pace with the client's clock, that clock is merely behind.
-func (c *Clock) mayStandStill(timestamp uint64, asked time.Time) bool {
+func (c *staleClock) mayStandStill(timestamp uint64, asked time.Time) bool {
 	advance := timeOf(timestamp).Sub(timeOf(c.known))
 	elapsed := asked.Sub(c.asked)
-	if advance == 0 && elapsed > margin {
+	if advance == 0 && elapsed > staleMargin {
 		return true
 	}
-	keepsPace := c.known != 0 && advance > 0 && (advance-elapsed).Abs() <= margin
+	keepsPace := c.known != 0 && advance > 0 && (advance-elapsed).Abs() <= staleMargin
 	return timeOf(timestamp).Sub(asked) > maxLead && !keepsPace
 }
 
 func timeOf(timestamp uint64) time.Time { return time.UnixMilli(int64(timestamp >> logicalBits)) }
 
 // Passed reports whether the scheduler is known to have reached a timestamp.
-func (c *Clock) Passed(timestamp uint64) bool {
+func (c *staleClock) Passed(timestamp uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return timestamp <= c.known
 }
 
 // Due reports whether the caller should try to get a new timestamp. It tells one caller a second.
-func (c *Clock) Due() bool {
+func (c *staleClock) Due() bool {
 	now := c.Env.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	due := now.Sub(c.asked) >= renewAfter && now.Sub(c.renewed) >= renewAfter
+	due := now.Sub(c.asked) >= renewStaleAfter && now.Sub(c.renewed) >= renewStaleAfter
 	if due {
 		c.renewed = now
 	}
@@ -89,18 +88,18 @@ func (c *Clock) Due() bool {
 // Choose returns the timestamps for a read that began at a time of the client's clock: the newest that
 // is likely closed, and the oldest that staleness allows. If the kept timestamp is too old, it returns
 // false.
-func (c *Clock) Choose(began time.Time, staleness time.Duration) (at, oldest uint64, ok bool) {
+func (c *staleClock) Choose(began time.Time, staleness time.Duration) (at, oldest uint64, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	age, most := max(began.Sub(c.asked), 0), max(staleness-margin, 0)
+	age, most := max(began.Sub(c.asked), 0), max(staleness-staleMargin, 0)
 	if c.known == 0 || age > most {
 		return 0, 0, false
 	}
-	at, oldest = before(c.known, min(most, closedLag)-age), before(c.known, most-age)
+	at, oldest = timestampBefore(c.known, min(most, closedLag)-age), timestampBefore(c.known, most-age)
 	return max(at, c.floor), max(oldest, c.floor), true
 }
 
-// before returns the timestamp that is d earlier, but at least 1.
-func before(timestamp uint64, d time.Duration) uint64 {
+// timestampBefore returns the timestamp that is d earlier, but at least 1.
+func timestampBefore(timestamp uint64, d time.Duration) uint64 {
 	return timestamp - min(uint64(max(d, 0).Milliseconds())<<logicalBits, timestamp-1)
 }

@@ -1,4 +1,4 @@
-package keptsettings
+package node
 
 import (
 	"bytes"
@@ -14,8 +14,14 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/textsum"
 )
 
-// Keeper holds the newest copy. It is safe for concurrent use.
-type Keeper struct {
+// keptSettings keeps a store's copy of the scheduler's settings in a file.
+//
+// The copy serves a scheduler that replaces a lost one, and holds the limits of transfers. A newer
+// revision replaces an older one, and is written in the background. It does not interpret the
+// settings. The store works without them, so no failure here ends the store.
+//
+// It is safe for concurrent use.
+type keptSettings struct {
 	write func(text []byte) error // atomic and durable
 	log   *slog.Logger
 	wake  chan struct{} // capacity 1: newest should be written
@@ -25,15 +31,15 @@ type Keeper struct {
 	written settingscopy.Stamp // of the file
 }
 
-// Dir is the store's data directory.
-type Dir interface {
+// settingsDir is the store's data directory.
+type settingsDir interface {
 	Read(name string) (text []byte, found bool, err error)
 	Write(name string, text []byte) error // atomic and durable
 }
 
-// Open reads the copy in a file of d, if there is one.
-func Open(d Dir, file string, log *slog.Logger) *Keeper {
-	k := &Keeper{write: func(text []byte) error { return d.Write(file, text) }, log: log, wake: make(chan struct{}, 1)}
+// openKeptSettings reads the copy in a file of d, if there is one.
+func openKeptSettings(d settingsDir, file string, log *slog.Logger) *keptSettings {
+	k := &keptSettings{write: func(text []byte) error { return d.Write(file, text) }, log: log, wake: make(chan struct{}, 1)}
 	text, found, err := d.Read(file)
 	if found {
 		k.newest, err = decodeSettings(text)
@@ -46,14 +52,14 @@ func Open(d Dir, file string, log *slog.Logger) *Keeper {
 }
 
 // Stamp describes the file, so the scheduler repeats a copy that could not be written.
-func (k *Keeper) Stamp() settingscopy.Stamp {
+func (k *keptSettings) Stamp() settingscopy.Stamp {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.written
 }
 
 // Current returns the newest copy, which may not be written yet.
-func (k *Keeper) Current() settingscopy.Copy {
+func (k *keptSettings) Current() settingscopy.Copy {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.newest
@@ -61,7 +67,7 @@ func (k *Keeper) Current() settingscopy.Copy {
 
 // Receive takes the copy from the unknown fields of a response, and reports whether they had one.
 // It does not wait for the disk.
-func (k *Keeper) Receive(fields []byte) bool {
+func (k *keptSettings) Receive(fields []byte) bool {
 	c := settingscopy.Of(fields)
 	if c.Revision == 0 {
 		return false
@@ -79,7 +85,7 @@ func (k *Keeper) Receive(fields []byte) bool {
 }
 
 // Run writes the copies that arrive, until ctx ends.
-func (k *Keeper) Run(ctx context.Context) {
+func (k *keptSettings) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
@@ -89,7 +95,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-func (k *Keeper) save() {
+func (k *keptSettings) save() {
 	c := k.Current()
 	stamp := c.Stamp()
 	if stamp == k.Stamp() {
@@ -105,7 +111,7 @@ func (k *Keeper) save() {
 }
 
 // Offer adds the copy to the unknown fields of a registration, if the scheduler wants it.
-func (k *Keeper) Offer(ctx context.Context, getConfig func(context.Context) (*metapb.Cluster, error), fields []byte) ([]byte, error) {
+func (k *keptSettings) Offer(ctx context.Context, getConfig func(context.Context) (*metapb.Cluster, error), fields []byte) ([]byte, error) {
 	c := k.Current()
 	if c.Revision == 0 {
 		return fields, nil

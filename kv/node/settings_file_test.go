@@ -1,4 +1,4 @@
-package keptsettings
+package node
 
 import (
 	"errors"
@@ -24,7 +24,7 @@ func (f files) Write(name string, text []byte) error {
 func TestAStoreKeepsTheNewestCopyOfTheSettings(t *testing.T) {
 	d, log := files{}, slog.New(slog.DiscardHandler)
 	older, newer := settingscopy.Copy{Revision: 7, Body: []byte("{}")}, settingscopy.Copy{Revision: 8, Body: []byte(" \n\x00")}
-	k := Open(d, "SETTINGS", log)
+	k := openKeptSettings(d, "SETTINGS", log)
 	require.False(t, k.Receive(nil))
 	require.True(t, k.Receive(settingscopy.Append(nil, newer)))
 	require.True(t, k.Receive(settingscopy.Append(nil, older)))
@@ -36,7 +36,7 @@ func TestAStoreKeepsTheNewestCopyOfTheSettings(t *testing.T) {
 	k.write = write
 	k.save()
 	require.Equal(t, newer.Stamp(), k.Stamp())
-	require.Equal(t, newer, Open(d, "SETTINGS", log).Current())
+	require.Equal(t, newer, openKeptSettings(d, "SETTINGS", log).Current())
 
 	text := encodeSettings(newer)
 	for i := range text {
@@ -44,7 +44,7 @@ func TestAStoreKeepsTheNewestCopyOfTheSettings(t *testing.T) {
 		flipped[i] ^= 1
 		for _, damaged := range [][]byte{flipped, text[:i]} {
 			d["SETTINGS"] = damaged
-			require.Zero(t, Open(d, "SETTINGS", log).Current(), "%q", damaged)
+			require.Zero(t, openKeptSettings(d, "SETTINGS", log).Current(), "%q", damaged)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package transfers
+package node
 
 import (
 	"context"
@@ -21,7 +21,7 @@ import (
 // which its own limits apply.
 func TestAnIdleStoreReportsOnlyChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, snapshots, err := Open(snap.Options{
+		r, snapshots, err := openTransferAgent(snap.Options{
 			FS: vfs.NewMem(), Dir: "snap", StoreID: 4, Config: snap.DefaultConfig(), Env: env.Real(), Ranges: apply.Ranges,
 		})
 		require.NoError(t, err)
